@@ -1,0 +1,234 @@
+package netset
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"go4.org/netipx"
+)
+
+// LineError is a line of a list that cannot be read.
+type LineError struct {
+	Line int    // from 1
+	Text string // the part of the line that is wrong
+	Why  string // a predicate for Text; it quotes nothing
+}
+
+func (e *LineError) Error() string { return fmt.Sprintf("%.80q %s", e.Text, e.Why) }
+
+// ParseList returns the networks of a list in the forms in which lists are published and kept:
+//
+//	192.0.2.0/24 ; SBL1          a comment begins with ;, # or //
+//	192.0.2.1, 192.0.2.2         several in a line
+//	192.0.2.1,100,scanner        the first column of a table, which may have a header
+//	192.0.2.1-192.0.2.9          a range
+//	deny 192.0.2.0/24;           a line of nginx or Apache, if its action is the list's
+//	{"cidr":"192.0.2.0/24"}      Spamhaus' lines of JSON
+//	["192.0.2.1", "192.0.2.2"]   an array of JSON
+//
+// action is "deny" or "allow", or empty when the list is neither. No line is left out silently, except the header.
+// text is UTF-8, and its lines end with line feeds.
+func ParseList(text, action string) ([]netip.Prefix, *LineError) {
+	var all []netip.Prefix
+	var header *LineError
+	number, columns := 0, noTable
+	for line := range strings.Lines(text) {
+		number++
+		networks, err := parseLine(line, action, columns)
+		if err != nil {
+			err.Line = number
+			if columns = headerOf(line); len(all) > 0 || header != nil || columns == noTable {
+				return nil, err
+			}
+			header = err
+		}
+		all = append(all, networks...)
+	}
+	if len(all) == 0 {
+		return nil, header
+	}
+	return all, nil
+}
+
+// table says which columns have the network.
+type table int
+
+const (
+	noTable      table = iota // every address in the line counts
+	firstColumn               // other columns may have other addresses
+	firstAndLast              // the first two columns are a range
+)
+
+// headerOf returns the kind of table whose columns line names.
+func headerOf(line string) table {
+	names := strings.FieldsFunc(strings.ToLower(line), func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) })
+	if len(names) == 0 || strings.ContainsAny(line, ".:") {
+		return noTable
+	}
+	if slices.ContainsFunc(names[:min(2, len(names))], func(name string) bool { return name == "start" || name == "from" }) &&
+		slices.ContainsFunc(names, func(name string) bool { return name == "end" || name == "to" }) {
+		return firstAndLast
+	}
+	switch names[0] {
+	case "ip", "ips", "ipv4", "ipv6", "ipaddress", "address", "addresses", "cidr", "network", "networks", "prefix", "subnet", "range":
+		return firstColumn
+	}
+	return noTable
+}
+
+func parseLine(line, action string, columns table) ([]netip.Prefix, *LineError) {
+	line = strings.TrimSpace(strings.Map(visible, line))
+	if strings.HasPrefix(line, "{") {
+		var entry struct{ CIDR, Type string }
+		if json.Unmarshal([]byte(line), &entry) != nil || entry.CIDR == "" && entry.Type != "metadata" {
+			return nil, &LineError{Text: line, Why: "is JSON without a cidr; write one network in each line"}
+		}
+		line = entry.CIDR
+	}
+	words, err := withoutAction(wordsOf(line), action)
+	if err != nil {
+		return nil, err
+	}
+	switch {
+	case len(words) > 1 && columns == firstAndLast,
+		len(words) > 2 && words[2] == "24" && strings.HasSuffix(words[1], ".255"): // DShield: first, last, bits
+		return Parse(words[0] + "-" + words[1])
+	case len(words) > 1 && columns == firstColumn && !strings.HasPrefix(words[1], "255."):
+		return Parse(words[0])
+	}
+	var all []netip.Prefix
+	for i, word := range words {
+		networks, err := Parse(word)
+		switch {
+		case err == nil && i > 0 && strings.HasPrefix(word, "255.") && word != "255.255.255.255":
+			return nil, &LineError{Text: word, Why: "is a mask; write it behind a slash, as in 192.0.2.0/255.255.255.0"}
+		case err == nil:
+			all = append(all, networks...)
+		case i == 0 || looksLikeAddress(word):
+			return nil, err
+		default: // further columns
+			return all, nil
+		}
+	}
+	return all, nil
+}
+
+// visible removes the characters without width that come with text from web pages.
+func visible(c rune) rune {
+	switch {
+	case unicode.Is(unicode.Cf, c):
+		return -1
+	case c == '–':
+		return '-'
+	}
+	return c
+}
+
+// wordsOf splits a line without its comment.
+func wordsOf(line string) []string {
+	line, _, _ = strings.Cut(line, "#")
+	line, _, _ = strings.Cut(line, "//")
+	// A semicolon between two addresses separates them. Any other begins a comment.
+	for at := 0; ; at++ {
+		next := strings.IndexByte(line[at:], ';')
+		if next < 0 {
+			break
+		}
+		at += next
+		rest := strings.TrimLeft(line[at+1:], ` "`)
+		if end := strings.IndexAny(rest, ";, \t\""); end >= 0 {
+			rest = rest[:end]
+		}
+		if at == 0 || !looksLikeAddress(rest) && rest != "deny" && rest != "allow" {
+			line = line[:at]
+			break
+		}
+	}
+	line = strings.ReplaceAll(strings.TrimPrefix(line, "- "), " - ", "-")
+	return strings.FieldsFunc(line, func(c rune) bool { return unicode.IsSpace(c) || strings.ContainsRune(`,;"'[]`, c) })
+}
+
+// directives are the words before the networks in a line of nginx or Apache, with their action.
+var directives = []struct{ words, action string }{
+	{"deny from", "deny"}, {"deny", "deny"}, {"require not ip", "deny"},
+	{"allow from", "allow"}, {"allow", "allow"}, {"require ip", "allow"},
+	{"set_real_ip_from", ""},
+}
+
+// withoutAction removes the directives from words. One with another action is an error: in a list that denies, it would
+// deny whom it was to allow.
+func withoutAction(words []string, action string) ([]string, *LineError) {
+	var rest []string
+next:
+	for len(words) > 0 {
+		for _, d := range directives {
+			n := strings.Count(d.words, " ") + 1
+			if len(words) <= n || !strings.EqualFold(words[0][:1], d.words[:1]) ||
+				!strings.EqualFold(strings.Join(words[:n], " "), d.words) || len(rest) > 0 && !looksLikeAddress(words[n]) {
+				continue
+			}
+			if d.action != action {
+				return nil, &LineError{Text: strings.Join(words[:n+1], " "), Why: "has another action than this list; put it into a list of its own"}
+			}
+			words = words[n:]
+			continue next
+		}
+		rest, words = append(rest, words[0]), words[1:]
+	}
+	return rest, nil
+}
+
+// looksLikeAddress reports whether word was meant as an address, unlike a count, a date or a time.
+func looksLikeAddress(word string) bool {
+	if strings.Trim(word, "0123456789abcdefABCDEF.:/*-") != "" {
+		return false
+	}
+	return strings.Count(word, ".") >= 3 || strings.Contains(word, "::") || strings.Count(word, ":") > 3
+}
+
+// Parse returns the networks that word stands for: an address, a network with bits or a mask, or a range.
+func Parse(word string) ([]netip.Prefix, *LineError) {
+	if r, err := netipx.ParseIPRange(word); err == nil {
+		return r.Prefixes(), nil
+	}
+	text, bits, hasBits := strings.Cut(word, "/")
+	a, err := netip.ParseAddr(text)
+	if err != nil || a.Zone() != "" {
+		return nil, &LineError{Text: word, Why: whyNot(word)}
+	}
+	if !hasBits {
+		bits = strconv.Itoa(a.BitLen())
+	} else if mask, err := netip.ParseAddr(bits); err == nil && mask.Is4() && a.Is4() {
+		if p, ok := (netipx.IPRangeFrom(mask, netip.AddrFrom4([4]byte{255, 255, 255, 255}))).Prefix(); ok {
+			bits = strconv.Itoa(p.Bits())
+		}
+	}
+	p, err := netip.ParsePrefix(text + "/" + bits)
+	if err != nil {
+		return nil, &LineError{Text: word, Why: whyNot(word)}
+	}
+	if a.Is4In6() && p.Bits() >= 96 { // as logs of a socket for both families have it
+		p = netip.PrefixFrom(a.Unmap(), p.Bits()-96)
+	}
+	return []netip.Prefix{p.Masked()}, nil
+}
+
+func whyNot(word string) string {
+	if _, err := netip.ParseAddrPort(word); err == nil {
+		return "has a port; write the address alone"
+	}
+	switch {
+	case word == "all":
+		return "is not a network; write 0.0.0.0/0 and ::/0 for every address"
+	case strings.HasPrefix(word, "<"):
+		return "is HTML; the download of the list has probably failed"
+	case strings.HasSuffix(word, ".*"):
+		return "has a *; write a network, such as 203.0.113.0/24 for 203.0.113.*"
+	}
+	return "is neither an address nor a network, such as 203.0.113.0/24"
+}
