@@ -22,8 +22,8 @@ type Routing interface {
 // Route is a route of the current configuration.
 type Route struct {
 	Name       string            `json:"name"`
-	Location   string            `json:"place"` // file and line in the configuration
-	Host       string            `json:"host,omitempty"`
+	Location   string            `json:"place"`          // file and line in the configuration
+	Host       string            `json:"host,omitempty"` // with commas between several
 	Path       string            `json:"path"`
 	Methods    []string          `json:"methods,omitempty"`
 	Headers    map[string]string `json:"headers,omitempty"`

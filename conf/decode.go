@@ -1,7 +1,7 @@
 package conf
 
 import (
-	"bytes"
+	"cmp"
 	"fmt"
 	"reflect"
 	"strings"
@@ -14,20 +14,39 @@ import (
 // ones are in the file and which came from the environment.
 type decoder struct {
 	*report
-	lines     [][]byte
+	sources   *Sources
 	env       func(string) (string, bool)
+	origin    map[*yaml.Node]string // the files of the nodes that are not from the main file
+	parts     map[*yaml.Node]listPart
 	positions map[string]Position
 	names     map[string]Position // of the names in tables
 	given     map[string]bool     // paths with a value in the file
 	written   map[string]string   // what the file has where a variable was expanded
+	fromFile  map[string]bool     // paths whose value came from ${file:…}
 	defaults  bool                // decoding a default: nothing is recorded
 }
 
-func newDecoder(r *report, data []byte, env func(string) (string, bool)) *decoder {
-	return &decoder{
-		report: r, lines: bytes.Split(data, []byte("\n")), env: env,
-		positions: map[string]Position{}, names: map[string]Position{}, given: map[string]bool{}, written: map[string]string{},
+// newDecoder returns a decoder for the files of sources. A nil env is an empty environment.
+func newDecoder(r *report, sources *Sources, env func(string) (string, bool)) *decoder {
+	if env == nil {
+		env = func(string) (string, bool) { return "", false }
 	}
+	return &decoder{
+		report: r, sources: sources, env: env, origin: map[*yaml.Node]string{}, parts: map[*yaml.Node]listPart{},
+		positions: map[string]Position{}, names: map[string]Position{}, given: map[string]bool{},
+		written: map[string]string{}, fromFile: map[string]bool{},
+	}
+}
+
+func (d *decoder) pos(n *yaml.Node) Position { return nodePos(cmp.Or(d.origin[n], d.file), n) }
+
+// like returns a copy of n, which has the same position.
+func (d *decoder) like(n *yaml.Node) *yaml.Node {
+	c := *n
+	if file, ok := d.origin[n]; ok {
+		d.origin[&c] = file
+	}
+	return &c
 }
 
 func (d *decoder) document(root *yaml.Node, doc *Document) {
@@ -48,19 +67,19 @@ func (d *decoder) value(n *yaml.Node, v reflect.Value, path string, f field) boo
 		}
 		return true
 	}
-	composite := t.Kind() == reflect.Slice || t.Kind() == reflect.Map || isSection(t)
+	composite := t.Kind() == reflect.Slice && t != hostsType || t.Kind() == reflect.Map || isSection(t)
 	if composite && isNull(n) {
 		if f.need {
 			return false
 		}
-		d.warnAt(nodePos(d.file, n), path, "has no value and counts as absent", "remove the key, or give it a value")
+		d.warnAt(d.pos(n), path, "has no value and counts as absent", "remove the key, or give it a value")
 		return false
 	}
 	switch {
 	case isSection(t):
 		d.section(n, v, path)
 	case t.Kind() == reflect.Slice:
-		d.list(n, v, path, f)
+		return d.list(n, v, path, f)
 	case t.Kind() == reflect.Map:
 		d.table(n, v, path, f)
 	default:
@@ -71,7 +90,7 @@ func (d *decoder) value(n *yaml.Node, v reflect.Value, path string, f field) boo
 
 func (d *decoder) record(path string, n *yaml.Node) {
 	if !d.defaults {
-		d.positions[path] = nodePos(d.file, n)
+		d.positions[path] = d.pos(n)
 	}
 }
 
@@ -84,7 +103,7 @@ func (d *decoder) section(n *yaml.Node, v reflect.Value, path string) {
 			at := keyPath(path, short.key)
 			d.given[at] = d.value(n, v.FieldByIndex(short.index), at, short) && !d.defaults
 			if !d.given[at] && short.need {
-				d.at(nodePos(d.file, n), at, "is empty", "write "+lowerFirst(strings.TrimSuffix(short.doc, ".")))
+				d.at(d.pos(n), at, "is empty", "write "+lowerFirst(strings.TrimSuffix(short.doc, ".")))
 			}
 			d.fill(v, path, map[string]bool{short.key: true})
 			return
@@ -112,7 +131,7 @@ func (d *decoder) section(n *yaml.Node, v reflect.Value, path string) {
 	}
 	for _, f := range fieldsOf(t) {
 		if f.need && !given[f.key] {
-			d.at(nodePos(d.file, n), keyPath(path, f.key), "is missing", "add it: "+lowerFirst(strings.TrimSuffix(f.doc, ".")))
+			d.at(d.pos(n), keyPath(path, f.key), "is missing", "add it: "+lowerFirst(strings.TrimSuffix(f.doc, ".")))
 		}
 	}
 	d.fill(v, path, given)
@@ -158,7 +177,7 @@ func (d *decoder) unknownKey(key *yaml.Node, path string, t reflect.Type) {
 	for _, f := range fieldsOf(t) {
 		keys = append(keys, f.key)
 	}
-	d.at(nodePos(d.file, key), keyPath(path, key.Value), "unknown key", DidYouMean(ourName(key.Value, keys), "keys here", keys))
+	d.at(d.pos(key), keyPath(path, key.Value), "unknown key", DidYouMean(ourName(key.Value, keys), "keys here", keys))
 }
 
 // warnSoon warns when a setting is used that has no effect in this version.
@@ -168,38 +187,14 @@ func (d *decoder) warnSoon(key *yaml.Node, v reflect.Value, path string, f field
 	}
 	absent := reflect.New(f.typ).Elem()
 	if n := defaultNode(f); n != nil {
-		scratch := newDecoder(&report{failed: map[string]bool{}}, nil, nil)
+		scratch := newDecoder(&report{failed: map[string]bool{}}, new(Sources), nil)
 		scratch.defaults = true
 		scratch.value(n, absent, path, f)
 	}
 	if reflect.DeepEqual(v.Interface(), absent.Interface()) {
 		return
 	}
-	d.warnAt(nodePos(d.file, key), path, "accepted, but in this version "+f.soon, "remove it, or leave it for a later version")
-}
-
-// list decodes a sequence into a slice.
-func (d *decoder) list(n *yaml.Node, v reflect.Value, path string, f field) {
-	if n.Kind == yaml.ScalarNode && v.Type() == oneOrMoreType {
-		n = &yaml.Node{Kind: yaml.SequenceNode, Line: n.Line, Column: n.Column, Content: []*yaml.Node{n}}
-	}
-	if n.Kind != yaml.SequenceNode {
-		d.wrongKind(n, path, "a list", "write [a, b], or lines that begin with a dash")
-		return
-	}
-	v.Set(reflect.MakeSlice(v.Type(), len(n.Content), len(n.Content)))
-	element := field{owner: f.owner, key: f.key, enum: f.enum, typ: f.typ.Elem()}
-	for i, item := range n.Content {
-		at := indexPath(path, i)
-		if isNull(resolved(item)) {
-			d.record(at, resolved(item))
-			d.at(nodePos(d.file, resolved(item)), at, "has no value", "remove the dash or the comma, or give it a value")
-			continue
-		}
-		if !d.value(item, v.Index(i), at, element) {
-			d.at(nodePos(d.file, resolved(item)), at, "is empty", "remove it, or give it a value")
-		}
-	}
+	d.warnAt(d.pos(key), path, "accepted, but in this version "+f.soon, "remove it, or leave it for a later version")
 }
 
 // table decodes a mapping into a map with names as keys.
@@ -214,20 +209,20 @@ func (d *decoder) table(n *yaml.Node, v reflect.Value, path string, f field) {
 		name := e.key.Value
 		at := keyPath(path, name)
 		if name == "" {
-			d.at(nodePos(d.file, e.key), at, "the name is empty", "give it a name")
+			d.at(d.pos(e.key), at, "the name is empty", "give it a name")
 			continue
 		}
 		if strings.ContainsFunc(name, control) {
-			d.at(nodePos(d.file, e.key), at, "the name holds a line break or a control character", "give it a plain name")
+			d.at(d.pos(e.key), at, "the name holds a line break or a control character", "give it a plain name")
 			continue
 		}
 		if !d.defaults {
-			d.names[at] = nodePos(d.file, e.key)
+			d.names[at] = d.pos(e.key)
 		}
 		item := reflect.New(v.Type().Elem()).Elem()
 		if value := resolved(e.value); isNull(value) {
 			d.record(at, value)
-			d.at(nodePos(d.file, e.key), at, "has no value", "give it a value, or remove the name")
+			d.at(d.pos(e.key), at, "has no value", "give it a value, or remove the name")
 		} else {
 			d.value(value, item, at, element)
 		}
@@ -247,12 +242,12 @@ func (d *decoder) entries(n *yaml.Node, path string) []entry {
 		key, value := resolved(n.Content[i]), n.Content[i+1]
 		switch {
 		case key.Kind != yaml.ScalarNode:
-			d.at(nodePos(d.file, key), "", "a key must be a word", "write `key: value`")
+			d.at(d.pos(key), "", "a key must be a word", "write `key: value`")
 		case key.ShortTag() == "!!merge":
 			merged = append(merged, d.merged(value, path)...)
 		case seen[key.Value] != nil:
 			d.failed[keyPath(path, key.Value)] = false // report it even when the first one is wrong too
-			d.at(nodePos(d.file, key), keyPath(path, key.Value), "is given twice", fmt.Sprintf("remove this one, or the one in line %d", seen[key.Value].Line))
+			d.at(d.pos(key), keyPath(path, key.Value), "is given twice", fmt.Sprintf("remove this one, or the one in line %d", seen[key.Value].Line))
 		default:
 			seen[key.Value] = key
 			own = append(own, entry{key, value})
@@ -280,32 +275,31 @@ func (d *decoder) merged(n *yaml.Node, path string) []entry {
 				all = append(all, d.entries(item, path)...)
 				continue
 			}
-			d.at(nodePos(d.file, item), "", "<< can only merge groups of settings", "write <<: *name, or <<: [*one, *two]")
+			d.at(d.pos(item), "", "<< can only merge groups of settings", "write <<: *name, or <<: [*one, *two]")
 		}
 		return all
 	}
-	d.at(nodePos(d.file, n), "", "<< can only merge groups of settings", "write <<: *name, or <<: [*one, *two]")
+	d.at(d.pos(n), "", "<< can only merge groups of settings", "write <<: *name, or <<: [*one, *two]")
 	return nil
 }
 
 // wrongKind reports that n is not of the kind that path needs.
 func (d *decoder) wrongKind(n *yaml.Node, path, want, hint string) {
-	d.at(nodePos(d.file, n), path, "must be "+want+", not "+kindName(n), hint)
+	d.at(d.pos(n), path, "must be "+want+", not "+kindName(n), hint)
 }
 
-// offsetPos returns the position of the byte offset in the value of scalar n. For a value that is not written
+// offsetPos returns the position of the byte offset in the value at pos. For a value that is not written
 // literally (with escapes, or on several lines) it returns the beginning.
-func (d *decoder) offsetPos(n *yaml.Node, offset int) Position {
-	pos := nodePos(d.file, n)
-	if d.defaults || n.Line < 1 || n.Line > len(d.lines) {
+func (d *decoder) offsetPos(pos Position, value string, offset int) Position {
+	if d.defaults {
 		return pos
 	}
-	line := []rune(string(d.lines[n.Line-1]))
-	if n.Column-1 > len(line) {
+	line := []rune(d.sources.line(pos))
+	if pos.Column < 1 || pos.Column-1 > len(line) {
 		return pos
 	}
-	rest := string(line[n.Column-1:])
-	if i := strings.Index(rest, n.Value); i >= 0 && i <= 1 {
+	rest := string(line[pos.Column-1:])
+	if i := strings.Index(rest, value); i >= 0 && i <= 1 {
 		pos.Column += utf8.RuneCountInString(rest[:i+offset])
 	}
 	return pos

@@ -274,12 +274,13 @@ func (d *Document) deriveLimit(path string, l *Limit) {
 	}
 }
 
-// routeName returns the name of a route without one, such as "GET,POST api.example.com/items/*".
+// routeName returns the name of a route without one, such as "GET,POST api.example.com/items/*". It has only
+// the first host, so that a further one does not rename the route in metrics and policies.
 func routeName(rt *Route) string {
 	var b strings.Builder
 	if len(rt.Methods) > 0 {
 		b.WriteString(strings.Join(rt.Methods, ",") + " ")
 	}
-	b.WriteString(rt.Host + rt.Path)
+	b.WriteString(rt.Hosts.First() + rt.Path)
 	return b.String()
 }

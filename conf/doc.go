@@ -20,7 +20,7 @@
 //  4. A [Secret] is never printed. Neither problems nor excerpts quote a secret or anything
 //     that came from the environment.
 //  5. Variables are expanded in values, after the YAML was parsed. So a variable can change
-//     one value and never the structure.
+//     one value, or the items of one list of plain values, and never the structure.
 //
 // # Concurrency
 //

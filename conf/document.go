@@ -37,6 +37,8 @@ type Document struct {
 	positions map[string]Position
 	given     map[string]bool   // paths with a value in the file
 	written   map[string]string // what the file has where a variable was expanded
+	fromFile  map[string]bool   // paths whose value came from ${file:…}
+	sources   *Sources
 }
 
 // Node has the name of the process, its data directory and how it stops.

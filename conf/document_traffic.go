@@ -137,7 +137,7 @@ type OpenAPI struct {
 type Route struct {
 	Name       string            `yaml:"name" doc:"Name in logs and metrics. Default: its methods, host and path."`
 	Path       string            `yaml:"path" need:"true" doc:"/exact, /prefix/*, or with {segments}: /orgs/{org}/items/*."`
-	Host       string            `yaml:"host" doc:"Host name, or *.example.com for every name below. Absent: any."`
+	Hosts      Hosts             `yaml:"host" doc:"Host name, *.example.com for every name below, or a list of them. Absent: any."`
 	Methods    []string          `yaml:"methods" doc:"Methods. Absent: any."`
 	Headers    map[string]string `yaml:"headers" doc:"Headers that must have these values; * means any value."`
 	Tenants    []string          `yaml:"tenants" doc:"Only for these tenants. Needs auth required or optional."`

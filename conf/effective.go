@@ -132,14 +132,16 @@ func (e encoder) value(v reflect.Value, path string, f field) *yaml.Node {
 	switch {
 	case t.Kind() == reflect.Pointer:
 		return e.value(v.Elem(), path, f)
+	case e.redact && e.doc.fromFile[path]: // people keep in files what they do not want to be shown
+		return &yaml.Node{Kind: yaml.ScalarNode, Value: redacted, Style: yaml.SingleQuotedStyle}
 	case isSection(t):
 		n := e.section(v, path)
 		if short, ok := shortField(t); ok && e.sparse && len(n.Content) == 2 && n.Content[0].Value == short.key {
 			return n.Content[1]
 		}
 		return n
-	case t == oneOrMoreType && v.Len() == 1:
-		return e.scalar(v.Index(0))
+	case oneOrMore(t) && v.Len() == 1:
+		return e.value(v.Index(0), indexPath(path, 0), f)
 	case t.Kind() == reflect.Slice:
 		n := &yaml.Node{Kind: yaml.SequenceNode}
 		if !composite(t) {

@@ -107,7 +107,7 @@ func FuzzParse(f *testing.F) {
 		if errors, _ := ps.Count(); (d == nil) != (errors > 0) {
 			t.Fatalf("document given: %v, with %d errors", d != nil, errors)
 		}
-		lines := bytes.Split(bytes.TrimPrefix(data, byteOrderMark), []byte("\n"))
+		lines := bytes.Split(bytes.TrimPrefix(data, []byte("\ufeff")), []byte("\n"))
 		for _, p := range ps {
 			if p.Position.Line < 0 || p.Position.Line > len(lines) || p.Position.Column < 0 || p.Message == "" {
 				t.Errorf("problem %+v is nowhere in %d lines", p, len(lines))

@@ -1,20 +1,48 @@
 package conf
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"net/netip"
 	"regexp"
 	"strings"
+	"unicode/utf8"
 )
 
-// expand replaces ${NAME} with the variable NAME, ${NAME:-text} with text when the variable is unset or empty,
-// and $${ with ${. Any other $ is a plain character. The content of a variable is not expanded again. An IP
-// address gets brackets where it needs them.
+// expansion replaces the variables in one value:
 //
-// On an error it returns the byte offset of the expression in text.
-func expand(text string, env func(string) (string, bool)) (expanded string, used bool, offset int, err *valueError) {
+//	${NAME}, ${env:NAME}  the variable NAME, or else the content of the file that NAME_FILE names
+//	${file:PATH}          the content of a file
+//	${…:-text}            text when that is missing or empty; text may have variables itself
+//	${…:?text}            an error with this text when that is missing or empty
+//	$${                   a plain ${
+//
+// Any other $ is a plain character. The content of a variable or a file is not expanded again.
+type expansion struct {
+	env      func(name string) (string, bool)
+	file     func(name string) (string, error)
+	secret   bool // the value is a [Secret]
+	lines    bool // the value may end with a line break
+	unquoted bool // the value cannot begin and end with a quote
+	verbatim bool // the value of a header, in which even a URL may have quotes
+
+	used     bool // a variable or a file was read
+	fromFile bool
+	warnings []valueError
+}
+
+const (
+	variableHint = "write ${NAME}, ${NAME:-default} or ${file:PATH}; $${ is a plain ${"
+	// maxNesting limits defaults within defaults.
+	maxNesting = 16
+)
+
+// expand returns text with its variables replaced. An IP address gets brackets where it needs them. On an error it
+// returns the byte offset of the expression in text.
+func (e *expansion) expand(text string, depth int) (expanded string, offset int, err *valueError) {
 	if !strings.Contains(text, "${") {
-		return text, false, 0, nil
+		return text, 0, nil
 	}
 	var b []byte
 	for i := 0; i < len(text); {
@@ -28,30 +56,178 @@ func expand(text string, env func(string) (string, bool)) (expanded string, used
 			i++
 			continue
 		}
-		length := strings.IndexByte(text[i:], '}')
-		if length < 0 {
-			return "", true, i, &valueError{"the variable is not closed", "write ${NAME} or ${NAME:-default}; $${ is a plain ${"}
+		length := closingBrace(text[i:])
+		if length < 0 || depth > maxNesting {
+			return "", i, &valueError{"the variable is not closed", variableHint}
 		}
-		name, fallback, hasFallback := strings.Cut(text[i+2:i+length], ":-")
-		if !variableName(name) {
-			return "", true, i, &valueError{"this is not a variable name", "write ${NAME} or ${NAME:-default}; $${ is a plain ${"}
+		value, err := e.expression(text[i+2:i+length], depth)
+		if err != nil {
+			return "", i, err
 		}
-		value, set := env(name)
-		switch {
-		case set && (value != "" || !hasFallback):
-		case hasFallback:
-			value = fallback
-		default:
-			return "", true, i, &valueError{fmt.Sprintf("the environment variable %s is not set", name), fmt.Sprintf("set it, or give a default as ${%s:-default}", name)}
-		}
-		used = true
-		i += length + 1
-		b, i = appendValue(b, value, text, i)
+		e.used = true
+		b, i = appendValue(b, value, text, i+length+1)
 	}
-	return string(b), used, 0, nil
+	return string(b), 0, nil
+}
+
+// closingBrace returns the position of the brace that closes the ${ with which text begins, or -1. A default may have
+// pairs of braces. When they are no pairs, the first closing one counts.
+func closingBrace(text string) int {
+	open := 0
+	for i := range len(text) {
+		switch text[i] {
+		case '{':
+			if open++; open > 2*maxNesting {
+				return -1
+			}
+		case '}':
+			if open--; open == 0 {
+				return i
+			}
+		}
+	}
+	first := strings.IndexByte(text, '}')
+	if first < 0 || strings.Contains(text[2:first], "${") {
+		return -1
+	}
+	return first
+}
+
+// expression returns the value of what stands between ${ and }.
+func (e *expansion) expression(inner string, depth int) (string, *valueError) {
+	source, operator, operand := splitExpression(inner)
+	var value string
+	var missing, err *valueError
+	if path, ok := strings.CutPrefix(source, "file:"); ok {
+		if path, _, err = e.expand(path, depth+1); err == nil {
+			value, missing, err = e.content(path, "the file")
+		}
+	} else {
+		value, missing, err = e.variable(strings.TrimPrefix(source, "env:"), operator == ":-")
+	}
+	switch {
+	case err != nil:
+		return "", err
+	case missing == nil && (value != "" || operator == ""):
+		return value, nil
+	case operator == ":-":
+		value, _, err = e.expand(operand, depth+1)
+		return value, err
+	case operator == ":?":
+		message := source + " is missing or empty"
+		if operand == "" {
+			operand = "give it a value"
+		}
+		return "", &valueError{message, operand}
+	case depth > 0 && !e.secret && variableName(source):
+		// Files with such a default are in use. Only a secret is dangerous when everybody can guess it.
+		e.warnings = append(e.warnings, valueError{missing.Message + ", so the value has the text ${" + source + "}", missing.Hint})
+		return "${" + source + "}", nil
+	}
+	return "", missing
+}
+
+// splitExpression cuts inner at the first :- or :? that is not within braces.
+func splitExpression(inner string) (source, operator, operand string) {
+	open := 0
+	for i := range len(inner) {
+		switch rest := inner[i:]; {
+		case rest[0] == '{':
+			open++
+		case rest[0] == '}':
+			open--
+		case open == 0 && (strings.HasPrefix(rest, ":-") || strings.HasPrefix(rest, ":?")):
+			return inner[:i], rest[:2], rest[2:]
+		}
+	}
+	return inner, "", ""
+}
+
+// variable returns the value of the variable name, or why there is none. NAME_FILE is how images of Docker take their
+// secrets. It replaces a default only in a secret, because LOG_FILE does not mean the content of ${LOG:-stdout}.
+func (e *expansion) variable(name string, hasDefault bool) (value string, missing, err *valueError) {
+	if !variableName(name) {
+		return "", nil, &valueError{"this is not a variable name", variableHint}
+	}
+	value, set := e.env(name)
+	path, _ := e.env(name + "_FILE")
+	switch {
+	case path != "" && (e.secret && value == "" || !set && !hasDefault):
+		value, missing, err = e.content(path, "the file that "+name+"_FILE names")
+		if missing != nil {
+			err = missing // a default must not replace a secret that somebody meant to give
+		}
+		return value, nil, err
+	case !set:
+		return "", &valueError{
+			fmt.Sprintf("the environment variable %s is not set", name),
+			fmt.Sprintf("set it, or give a default as ${%s:-default}", name),
+		}, nil
+	}
+	return e.cleaned(name, value), nil, nil
+}
+
+// content returns the text of a file, or why there is none.
+func (e *expansion) content(path, noun string) (value string, missing, err *valueError) {
+	value, fault := e.file(path)
+	switch {
+	case errors.Is(fault, fs.ErrNotExist):
+		return "", &valueError{noun + " does not exist", "create it, or correct its name"}, nil
+	case fault != nil:
+		return "", nil, &valueError{noun + " cannot be read: " + pathless(fault).Error(), "name a file that the gateway's user may read"}
+	case !utf8.ValidString(value):
+		return "", nil, &valueError{noun + " is not UTF-8 text", "write the value as text, and random bytes in base64"}
+	}
+	e.fromFile = true
+	if !e.lines {
+		value = strings.TrimSpace(value)
+	}
+	return e.cleaned(noun, value), nil, nil
+}
+
+// cleaned returns the value of a variable without what the tool that set it has left on it. What may be a part of
+// the value stays, with a warning: somebody may rely on it.
+func (e *expansion) cleaned(name, value string) string {
+	if !e.lines {
+		value = strings.TrimRight(value, "\r\n")
+	}
+	inner, quoted := unquote(value)
+	switch {
+	case quoted && (e.unquoted || !e.verbatim && urlBegins.MatchString(inner)):
+		return inner
+	case quoted:
+		e.warnings = append(e.warnings, valueError{
+			"the quotes around the content of " + name + " are a part of the value",
+			"remove them: docker --env-file and a list under environment keep quotes",
+		})
+	case !e.lines && strings.Contains(value, " #"):
+		e.warnings = append(e.warnings, valueError{
+			"what follows # in " + name + " is a part of the value",
+			"put a comment on a line of its own: docker --env-file and systemd keep it",
+		})
+	case !e.lines && strings.TrimSpace(value) != value:
+		if e.unquoted {
+			return strings.TrimSpace(value)
+		}
+		e.warnings = append(e.warnings, valueError{"the spaces around the content of " + name + " are a part of the value", "remove them"})
+	}
+	return value
+}
+
+// unquote returns text without the one pair of quotes that encloses it.
+func unquote(text string) (inner string, quoted bool) {
+	for _, q := range [...][2]string{{`"`, `"`}, {`'`, `'`}, {"“", "”"}, {"„", "“"}, {"‘", "’"}} {
+		if rest, ok := strings.CutPrefix(text, q[0]); ok {
+			if inner, ok = strings.CutSuffix(rest, q[1]); ok && !strings.Contains(inner, q[1]) {
+				return inner, true
+			}
+		}
+	}
+	return text, false
 }
 
 var (
+	urlBegins = regexp.MustCompile(`^[a-z][a-z0-9+.-]*://`)
 	// hostBegins matches the text before a host: nothing, or the beginning of a URL.
 	hostBegins = regexp.MustCompile(`^$|^[A-Za-z][A-Za-z0-9+.-]*://(?:[^/?#]*[@,])?$`)
 	// portFollows matches a port, as digits or as a variable, when nothing after it can belong to an address.

@@ -1,10 +1,18 @@
 package conf
 
 import (
+	"io/fs"
 	"net/url"
 	"strings"
 	"testing"
 )
+
+// expand expands a text that is no secret, on a machine without files.
+func expand(text string, env func(string) (string, bool)) (string, bool, int, *valueError) {
+	e := expansion{env: env, file: func(string) (string, error) { return "", fs.ErrNotExist }}
+	text, offset, err := e.expand(text, 0)
+	return text, e.used, offset, err
+}
 
 func TestExpand(t *testing.T) {
 	env := func(name string) (string, bool) {
@@ -30,13 +38,30 @@ func TestExpand(t *testing.T) {
 		{"$$${A}", "$${A}", false},
 		{"$${A} ${A}", "${A} a", true},
 		{"${A}$${", "a${", true},
+		// What bash makes of them:
+		{"${NONE:-${A}}", "a", true},
+		{"${A:-${NONE}}", "a", true},
+		{"${NONE:-${EMPTY:-x${A}}y}z", "xayz", true},
+		{"${A:?is needed}", "a", true},
+		{"${NONE:-/users/{id}}", "/users/{id}", true},
+		{"${NONE:-a{b}", "a{b", true},
+		{"${file:-x}", "x", true},
+		// Docker Compose, and the collector of OpenTelemetry:
+		{"${A:-/users/{id}}", "a", true},
+		{"${env:A}", "a", true},
+		{"${env:NONE:-d}", "d", true},
+		{"${file:/none:-${A}}", "a", true},
 	} {
 		got, used, _, err := expand(c.text, env)
 		if err != nil || got != c.want || used != c.used {
 			t.Errorf("expand(%q) = %q, %v, %v; want %q, %v", c.text, got, used, err, c.want, c.used)
 		}
 	}
-	for text, offset := range map[string]int{"${NONE}": 0, "ab${NONE}": 2, "${A": 0, "${}": 0, "x${1}": 1, "${A B}": 0, "${A:=x}": 0, "é${NONE}": 2} {
+	for text, offset := range map[string]int{
+		"${NONE}": 0, "ab${NONE}": 2, "${A": 0, "${}": 0, "x${1}": 1, "${A B}": 0, "${A:=x}": 0, "é${NONE}": 2,
+		"${NONE:?say it}": 0, "${EMPTY:?}": 0, "${MY-NAME}": 0, "${A:x}": 0, "${NONE:-${A}": 0, "${file:/none}": 0, `${{ env "A" }}`: 0,
+		strings.Repeat("${NONE:-", 100) + strings.Repeat("}", 100): 0,
+	} {
 		if got, _, at, err := expand(text, env); err == nil || at != offset || err.Hint == "" {
 			t.Errorf("expand(%q) = %q at %d, %v; want an error at %d", text, got, at, err, offset)
 		}

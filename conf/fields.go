@@ -84,6 +84,18 @@ var (
 	oneOrMoreType   = reflect.TypeFor[OneOrMore]()
 )
 
+// oneOrMore reports whether t is a list whose only item needs no list around it.
+func oneOrMore(t reflect.Type) bool { return t == oneOrMoreType || t == hostsType }
+
+// holdsTexts reports whether the items of list t can be written as plain values.
+func holdsTexts(t reflect.Type) bool {
+	if !isSection(t.Elem()) {
+		return true
+	}
+	_, short := shortField(t.Elem())
+	return short
+}
+
 // isUnit reports whether values of t are read by their own UnmarshalText.
 func isUnit(t reflect.Type) bool { return reflect.PointerTo(t).Implements(textUnmarshaler) }
 

@@ -28,7 +28,7 @@ func (d *decoder) jsonValue(s scalarText, v reflect.Value, path string) {
 	case "!!int", "!!float", "!!bool":
 		text := strings.ToLower(s.text)
 		if !json.Valid([]byte(text)) {
-			d.at(nodePos(d.file, s.n), path, s.shown()+" is not a number of JSON", "write digits only, or put a text in quotes")
+			d.at(d.pos(s.n), path, s.shown()+" is not a number of JSON", "write digits only, or put a text in quotes")
 			return
 		}
 		v.SetString(text)

@@ -1,22 +1,19 @@
 package conf
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"slices"
 	"strings"
+
+	"sluice/internal/textfile"
 )
 
 // maxBytes limits a configuration file. The largest one known is a hundredth of it, so a larger file is the
 // wrong file.
 const maxBytes = 8 << 20
-
-// byteOrderMark is a prefix that some Windows editors add to UTF-8 text.
-var byteOrderMark = []byte("\ufeff")
 
 // Load reads the file at path, expands the variables of the process's environment, fills in defaults and checks
 // the result. The document is nil exactly when one of the problems is an error. All problems are returned at once,
@@ -58,9 +55,9 @@ func LoadSettings(path string, settings ...string) (*Document, Problems) {
 }
 
 func content(path string) ([]byte, Problems) {
-	data, err := readFile(path)
+	data, err := textfile.ReadUpTo(path, maxBytes)
 	if err != nil {
-		p := Problem{Position: Position{File: path}, Message: err.Error(), Hint: "name a configuration file that can be read"}
+		p := Problem{Position: Position{File: path}, Message: pathless(err).Error(), Hint: "name a configuration file that can be read"}
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			p.Message, p.Hint = "there is no such file", "name another file, or write one with: sluice init"
@@ -68,21 +65,6 @@ func content(path string) ([]byte, Problems) {
 			p.Hint = "run this as the gateway's user, or as root"
 		}
 		return nil, Problems{p}
-	}
-	return data, nil
-}
-
-func readFile(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, pathless(err)
-	}
-	defer f.Close()
-	// One byte more than allowed is enough to find that the input is too large, even for a device or a pipe
-	// without a size.
-	data, err := io.ReadAll(io.LimitReader(f, maxBytes+1))
-	if err != nil {
-		return nil, pathless(err)
 	}
 	return data, nil
 }
@@ -107,23 +89,20 @@ func whole(d *Document, ps Problems) (*Document, Problems) {
 // parse returns what could be read, even when there are errors, or nil when data is not YAML. Before the check,
 // find resolves the names of the files in the document.
 func parse(file string, data []byte, env func(string) (string, bool), find func(*Document)) (*Document, Problems) {
-	if env == nil {
-		env = func(string) (string, bool) { return "", false }
-	}
 	r := &report{file: file, failed: map[string]bool{}}
 	if len(data) > maxBytes {
 		r.at(Position{File: file}, "", fmt.Sprintf("the file is larger than %v", Size(maxBytes)), "name a configuration file")
 		return nil, r.problems
 	}
-	data = bytes.TrimPrefix(data, byteOrderMark)
+	data = textfile.Decode(data)
 	root := parseSyntax(r, data, maxNodes)
 	if root == nil {
 		return nil, r.finish()
 	}
-	d := &Document{file: file}
-	dec := newDecoder(r, data, env)
+	d := &Document{file: file, sources: newSources(file, data)}
+	dec := newDecoder(r, d.sources, env)
 	dec.document(root, d)
-	d.positions, d.given, d.written = dec.positions, dec.given, dec.written
+	d.positions, d.given, d.written, d.fromFile = dec.positions, dec.given, dec.written, dec.fromFile
 	deriveDefaults(d)
 	find(d)
 	validate(d, dec)

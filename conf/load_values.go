@@ -1,19 +1,20 @@
 package conf
 
 import (
-	"bytes"
 	"reflect"
 	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"sluice/internal/textfile"
 )
 
 // ParseTree reads data with the syntax of a configuration: one YAML or JSON document whose top is a mapping,
 // possibly an empty one. Its size is not limited, except for the expansion of aliases.
 func ParseTree(file string, data []byte) (*yaml.Node, Problems) {
 	r := &report{file: file, failed: map[string]bool{}}
-	data = bytes.TrimPrefix(data, byteOrderMark)
+	data = textfile.Decode(data)
 	root := parseSyntax(r, data, max(maxNodes, len(data)))
 	return root, r.finish()
 }
@@ -22,7 +23,7 @@ func ParseTree(file string, data []byte) (*yaml.Node, Problems) {
 // result is the text as typed: a date stays a date, and 0500 keeps its four digits. Members that t does not
 // have are kept, so that the reader can refuse them.
 func Plain(file string, n *yaml.Node, t reflect.Type) (any, Problems) {
-	d := newDecoder(&report{file: file, failed: map[string]bool{}}, nil, nil)
+	d := newDecoder(&report{file: file, failed: map[string]bool{}}, new(Sources), nil)
 	v := d.plain(n, t, "")
 	return v, d.finish()
 }

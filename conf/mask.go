@@ -22,7 +22,7 @@ var (
 	// query is the query of a URL, which may contain tokens.
 	query = regexp.MustCompile(`://[^\s"'?]*\?([^\s"'#,}\]]+)`)
 	// onlyVariable is a value that names a secret and does not contain one.
-	onlyVariable = regexp.MustCompile(`^\$\{[A-Za-z_][A-Za-z0-9_]*\}$`)
+	onlyVariable = regexp.MustCompile(`^\$\{(?:(?:env:)?[A-Za-z_]\w*|file:[\w./-]+)\}$`)
 )
 
 // secretSpans returns, by line, the parts of source that an excerpt must not show.

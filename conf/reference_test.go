@@ -120,7 +120,7 @@ func (r *reference) typeName(t reflect.Type, f field) string {
 		return r.typeName(t.Elem(), f)
 	case isSection(t):
 		return "[" + r.titles[t] + "](#" + anchor(r.titles[t]) + ")"
-	case t == oneOrMoreType:
+	case oneOrMore(t):
 		return "text, or list of texts"
 	case t.Kind() == reflect.Slice:
 		switch name := r.typeName(t.Elem(), f); name {

@@ -1,12 +1,13 @@
 package conf
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"sluice/internal/textfile"
 )
 
 // excerptWidth is the most that an excerpt shows of a long line.
@@ -15,7 +16,7 @@ const excerptWidth = 100
 // Render writes ps like the messages of a compiler: each with its line of source and, below it, what to write
 // instead. A last line counts them. Secrets in source are masked. With color it uses ANSI escapes.
 func (ps Problems) Render(w io.Writer, source []byte, color bool) error {
-	source = bytes.TrimPrefix(source, byteOrderMark)
+	source = textfile.Decode(source)
 	masks := secretSpans(source)
 	lines := strings.Split(string(source), "\n")
 	paint := painter(color)

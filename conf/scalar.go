@@ -24,13 +24,19 @@ func (d *decoder) scalar(n *yaml.Node, v reflect.Value, path string, f field) bo
 		d.wrongKind(n, path, scalarName(t), scalarHint(t, f))
 		return true
 	}
-	text, used, offset, fault := expand(n.Value, d.lookup())
-	if fault != nil {
-		d.at(d.offsetPos(n, offset), path, fault.Message, fault.Hint)
-		return true
+	part, used := d.parts[n]
+	text, fromFile := part.text, part.fromFile
+	if !used {
+		e := d.expansion(f)
+		e.unquoted = e.unquoted || t.Kind() != reflect.String
+		var ok bool
+		if text, ok = d.expanded(e, n, path); !ok {
+			return true
+		}
+		used, fromFile = e.used, e.fromFile
 	}
 	if used && t != secretType {
-		d.written[path] = n.Value
+		d.written[path], d.fromFile[path] = n.Value, fromFile
 	}
 	plain := n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle|yaml.LiteralStyle|yaml.FoldedStyle) == 0
 	tag := n.ShortTag()
@@ -40,13 +46,13 @@ func (d *decoder) scalar(n *yaml.Node, v reflect.Value, path string, f field) bo
 	}
 	switch {
 	case strings.HasPrefix(tag, "!") && !strings.HasPrefix(tag, "!!"), tag == "!!binary":
-		d.at(nodePos(d.file, n), path, "the tag "+tag+" is not supported", "remove it")
+		d.at(d.pos(n), path, "the tag "+tag+" is not supported", "remove it")
 		return true
 	case tag == "!!null" && !(t.Kind() == reflect.String && text == "" && used):
 		if f.need && !used {
 			return false // the error "is missing" follows
 		}
-		d.at(nodePos(d.file, n), path, "has no value", "give it a value, or remove the key")
+		d.at(d.pos(n), path, "has no value", "give it a value, or remove the key")
 		return true
 	}
 	s := scalarText{n: n, text: text, tag: tag, used: used}
@@ -84,29 +90,43 @@ func (s scalarText) shown() string {
 	return strconv.Quote(s.text)
 }
 
-func (d *decoder) lookup() func(string) (string, bool) {
-	if d.env == nil {
-		return func(string) (string, bool) { return "", false }
+// expansion returns the expansion for a value of f.
+func (d *decoder) expansion(f field) *expansion {
+	return &expansion{
+		env: d.env, file: d.sources.value, secret: f.typ == secretType, lines: f.lines, verbatim: f.setsHeaders(),
+		unquoted: f.enum != nil || slices.Contains(hostKeys, f.key) || f.key == "path",
 	}
-	return d.env
+}
+
+// expanded returns the text of scalar n with its variables replaced, or reports why it has none.
+func (d *decoder) expanded(e *expansion, n *yaml.Node, path string) (text string, ok bool) {
+	text, offset, fault := e.expand(n.Value, 0)
+	if fault != nil {
+		d.at(d.offsetPos(d.pos(n), n.Value, offset), path, fault.Message, fault.Hint)
+		return "", false
+	}
+	for _, w := range e.warnings {
+		d.warnAt(d.pos(n), path, w.Message, w.Hint)
+	}
+	return text, true
 }
 
 func (d *decoder) secret(s scalarText, v reflect.Value, path string, f field) bool {
 	if match := bareVariable.FindStringSubmatch(s.n.Value); match != nil && !d.defaults {
 		name := "NAME" // a password that begins with $ must not be shown
-		if _, set := d.lookup()(match[1]); set {
+		if _, set := d.env(match[1]); set {
 			name = match[1]
 		}
-		d.warnAt(nodePos(d.file, s.n), path, "the secret is the text $"+name+" itself, not what a variable holds",
+		d.warnAt(d.pos(s.n), path, "the secret is the text $"+name+" itself, not what a variable holds",
 			"write ${"+name+"}, with braces, for the variable")
 	}
 	switch {
 	case s.text == "":
-		d.at(nodePos(d.file, s.n), path, "the secret is empty", "give it a value, or remove the key")
+		d.at(d.pos(s.n), path, "the secret is empty", "give it a value, or remove the key")
 	case strings.ContainsFunc(s.text, control):
-		d.at(nodePos(d.file, s.n), path, "the secret holds a line break or a control character", "write it on one line")
+		d.at(d.pos(s.n), path, "the secret holds a line break or a control character", "write it on one line")
 	case f.key == "url":
-		v.SetString(weburl.Escaped(s.text))
+		v.SetString(asciiURL(weburl.Escaped(s.text)))
 	default:
 		v.SetString(s.text)
 	}
@@ -122,7 +142,7 @@ func (d *decoder) text(s scalarText, v reflect.Value, path string, f field) bool
 	case s.text == "":
 		return false
 	case strings.ContainsFunc(s.text, func(c rune) bool { return control(c) && !(f.lines && c == '\n') }):
-		d.at(nodePos(d.file, s.n), path, "the value holds a line break or a control character", "write it on one line")
+		d.at(d.pos(s.n), path, "the value holds a line break or a control character", "write it on one line")
 		return true
 	case f.enum != nil && !slices.Contains(f.enum, s.text):
 		hint := "write one of " + strings.Join(f.enum, ", ")
@@ -134,10 +154,10 @@ func (d *decoder) text(s scalarText, v reflect.Value, path string, f field) bool
 				hint = fmt.Sprintf("did you mean %q? (%s)", word, strings.Join(f.enum, ", "))
 			}
 		}
-		d.at(nodePos(d.file, s.n), path, "unknown value "+s.shown(), hint)
+		d.at(d.pos(s.n), path, "unknown value "+s.shown(), hint)
 		return true
 	}
-	v.SetString(s.text)
+	v.SetString(asciiNames(f.key, s.text))
 	return true
 }
 
@@ -173,9 +193,9 @@ func (d *decoder) integer(s scalarText, v reflect.Value, path string, f field) {
 	case s.tag == "!!str" && strings.Trim(s.text, "0123456789,") == "":
 		d.wrong(s, path, "a whole number", "write it without commas; 1_000 is fine")
 	case plainDigits && len(digits) > 1 && digits[0] == '0':
-		d.at(nodePos(d.file, s.n), path, s.shown()+" begins with a zero", "remove the zero: YAML takes such a number as octal")
+		d.at(d.pos(s.n), path, s.shown()+" begins with a zero", "remove the zero: YAML takes such a number as octal")
 	case errors.Is(err, strconv.ErrRange), err == nil && v.OverflowInt(value):
-		d.at(nodePos(d.file, s.n), path, s.shown()+" is too large", "write a smaller number")
+		d.at(d.pos(s.n), path, s.shown()+" is too large", "write a smaller number")
 	case err != nil || s.tag != "!!int":
 		d.wrong(s, path, "a whole number", "write digits only, such as 1000 or 1_000")
 	default:
@@ -192,7 +212,7 @@ func (d *decoder) unit(s scalarText, v reflect.Value, path string, f field) {
 		if why, ok := errors.AsType[*valueError](err); ok && !s.used {
 			message, hint = why.Message, why.Hint
 		}
-		d.at(nodePos(d.file, s.n), path, message, hint)
+		d.at(d.pos(s.n), path, message, hint)
 		return
 	}
 	if p, ok := v.Addr().Interface().(*Prefix); ok {
@@ -209,7 +229,7 @@ func (d *decoder) warnMasked(s scalarText, p Prefix, path string) {
 		if s.used {
 			network, host = "a whole network", "a single address"
 		}
-		d.warnAt(nodePos(d.file, s.n), path, s.shown()+" has bits beyond its mask and means "+network, "write the network itself, or "+host+" for one address")
+		d.warnAt(d.pos(s.n), path, s.shown()+" has bits beyond its mask and means "+network, "write the network itself, or "+host+" for one address")
 	}
 }
 
@@ -238,7 +258,7 @@ func (d *decoder) bounds(s scalarText, v reflect.Value, path string, f field) {
 			limit.SetInt(n)
 		}
 		if (v.Int() < limit.Int()) == (b.sign > 0) && v.Int() != limit.Int() {
-			d.at(nodePos(d.file, s.n), path, s.shown()+" is too "+b.word, "write "+b.hint+" "+b.tag)
+			d.at(d.pos(s.n), path, s.shown()+" is too "+b.word, "write "+b.hint+" "+b.tag)
 		}
 	}
 }
@@ -248,7 +268,7 @@ func (d *decoder) wrong(s scalarText, path, want, hint string) {
 	if s.tag == "!!float" {
 		got = "a fraction"
 	}
-	d.at(nodePos(d.file, s.n), path, "must be "+want+", not "+got, hint)
+	d.at(d.pos(s.n), path, "must be "+want+", not "+got, hint)
 }
 
 // scalarName returns a noun for a value of type t.

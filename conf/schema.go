@@ -18,7 +18,7 @@ func Schema() []byte {
 	s := schemaWriter{defs: object{
 		"Variable": object{
 			"type": "string", "pattern": `\$\{`,
-			"description": "A value with ${VARIABLE} or ${VARIABLE:-default}, expanded from the environment.",
+			"description": "A value with ${VARIABLE}, ${VARIABLE:-default} or ${file:PATH}, which sluice replaces.",
 		},
 	}}
 	root := s.section(reflect.TypeFor[Document]())
@@ -74,11 +74,15 @@ func (s *schemaWriter) value(t reflect.Type, f field) object {
 			}
 			return s.section(t)
 		})
-	case t == oneOrMoreType:
+	case oneOrMore(t):
 		one := s.value(t.Elem(), f)
 		return object{"anyOf": []any{one, object{"type": "array", "items": one}}}
 	case t.Kind() == reflect.Slice:
-		return object{"type": "array", "items": s.value(t.Elem(), f)}
+		list := object{"type": "array", "items": s.value(t.Elem(), f)}
+		if !holdsTexts(t) {
+			return list
+		}
+		return object{"anyOf": []any{list, object{"$ref": "#/$defs/Variable"}}}
 	case t.Kind() == reflect.Map:
 		return object{"type": "object", "propertyNames": object{"minLength": 1}, "additionalProperties": s.value(t.Elem(), f)}
 	case isUnit(t):

@@ -61,7 +61,7 @@ func checkText(r *report, data []byte) bool {
 		message := ""
 		switch {
 		case len(rest) == len(data) && (bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff"))):
-			message = "the file is not UTF-8 text, but UTF-16"
+			message = "the file is UTF-16 text whose end is cut off"
 		case c == utf8.RuneError && n == 1:
 			message = fmt.Sprintf("the file is not UTF-8 text: the byte 0x%02X here is none, but %q in Latin-1", rest[0], rune(rest[0]))
 		case c == 0:

@@ -84,6 +84,8 @@ func webURL(text string, schemes ...string) (*url.URL, *valueError) {
 		return nil, &valueError{"has a scheme other than " + strings.Join(schemes, ", "), example}
 	case u.Scheme == "file" && (u.Host != "" || u.Path == ""):
 		return nil, &valueError{"is not a URL of a local file", "write file:///path, with three slashes"}
+	case !isASCII(u.Host) && validHost(asciiHost(u.Hostname())):
+		return nil, &valueError{"has an international host name", "write the name in its xn-- form, as the other side does"}
 	case u.Scheme != "file" && !validHost(u.Hostname()):
 		return nil, &valueError{"has no valid host", example}
 	}
@@ -188,6 +190,12 @@ func hostPattern(host string) *valueError {
 	switch {
 	case host == "*":
 		return nil
+	case strings.ContainsAny(host, ", "):
+		return &valueError{"is several names in one text", "write a list: [a.example.com, b.example.com]"}
+	case strings.HasPrefix(host, "."):
+		return &valueError{"begins with a dot", "write [example.com, \"*.example.com\"] for a name and every name below it"}
+	case strings.HasPrefix(host, "~") || strings.ContainsAny(host, `^\(|`):
+		return &valueError{"is a regular expression", "write a list of names, or *.example.com for every name below"}
 	case strings.Contains(name, "*"):
 		return &valueError{"has a * that is not its first label", "write *.example.com for every name below example.com"}
 	case strings.Contains(host, "/"):

@@ -6,8 +6,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-
-	"golang.org/x/net/idna"
 )
 
 // maxDomains is how many certificates of a listener fit into the entries that nodes replicate, also while all of them
@@ -66,9 +64,6 @@ func orderable(name string, public bool) *valueError {
 	case strings.HasPrefix(name, "*."):
 		return &valueError{"is a wildcard, which needs a DNS challenge, and sluice has none", "list each name, or give certificate files"}
 	case !validHost(name) || strings.HasSuffix(name, ".") || strings.Contains(name, "_"):
-		if ascii, err := idna.Lookup.ToASCII(name); err == nil && strings.Contains(ascii, "xn--") {
-			return &valueError{"has letters that certificates cannot have", "write it as " + ascii}
-		}
 		return &valueError{"is not a host name", "write it as api.example.com"}
 	case public && (last == name || slices.Contains(privateSuffixes, strings.ToLower(last))):
 		return &valueError{"is not a public name, so Let's Encrypt issues no certificate for it", "name the directory of your own authority in url, or give certificate files"}

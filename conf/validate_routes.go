@@ -84,9 +84,12 @@ func (v *validator) match(path string, rt *Route) {
 	if rt.Path != "" && !v.broken(path+".path") {
 		v.syntax(path+".path", rt.Path, pathPattern(rt.Path))
 	}
-	if rt.Host != "" && !v.broken(path+".host") {
-		v.syntax(path+".host", rt.Host, hostPattern(rt.Host))
+	for i, host := range rt.Hosts {
+		if at := indexPath(path+".host", i); host != "" && !v.broken(at) {
+			v.syntax(at, host, hostPattern(host))
+		}
 	}
+	v.unique(path+".host", rt.Hosts, same)
 	v.methods(path+".methods", rt.Methods)
 	v.headerConditions(path+".headers", rt.Headers)
 }
@@ -225,12 +228,17 @@ func (v *validator) sameRequests() {
 	for i := range v.doc.Routes {
 		rt := &v.doc.Routes[i]
 		at := indexPath("routes", i)
-		if rt.Path == "" || v.broken(at+".path") || v.broken(at+".host") || v.broken(at) {
+		if rt.Path == "" || v.broken(at+".path") || v.broken(at+".host") || v.broken(at+".host[0]") || v.broken(at) {
 			continue
 		}
 		rival, dissent := -1, -1
-		for _, method := range orAny(rt.Methods) {
-			r := request{routeHost(rt.Host), PathShape(rt.Path), headerShape(rt.Headers), method}
+		var requests []request
+		for _, host := range orAny(rt.Hosts) {
+			for _, method := range orAny(rt.Methods) {
+				requests = append(requests, request{routeHost(host), PathShape(rt.Path), headerShape(rt.Headers), method})
+			}
+		}
+		for _, r := range requests {
 			if j, ok := wants[r]; !ok {
 				wants[r] = i
 			} else if v.doc.Routes[j].Auth != rt.Auth && dissent < 0 {

@@ -7,8 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
-
 	"sluice/internal/placeholder"
 )
 
@@ -41,9 +39,7 @@ func (v *validator) template(path, text string, rt *Route, groups *regexp.Regexp
 		v.errorf(path, "correct the variable, or write {{ for a plain brace", "the text has a wrong placeholder")
 		return nil
 	}
-	pos := v.pos(path)
-	pos = v.dec.offsetPos(&yaml.Node{Line: pos.Line, Column: pos.Column, Value: text}, wrong.Offset)
-	v.dec.at(pos, path, wrong.Message, wrong.Hint)
+	v.dec.at(v.dec.offsetPos(v.pos(path), text, wrong.Offset), path, wrong.Message, wrong.Hint)
 	return nil
 }
 

@@ -157,8 +157,10 @@ func (c *compiler) hostOf(name string, s conf.Service) string {
 		return s.Host
 	}
 	for _, r := range c.doc.Routes {
-		if r.Host != "" && !strings.HasPrefix(r.Host, "*") && slices.Contains(r.Services(), name) {
-			return r.Host
+		for _, host := range r.Hosts {
+			if !strings.HasPrefix(host, "*") && slices.Contains(r.Services(), name) {
+				return host
+			}
 		}
 	}
 	return ""
@@ -197,7 +199,10 @@ func (c *compiler) routes() {
 	specs := make([]router.Spec, len(c.doc.Routes))
 	for i := range c.doc.Routes {
 		r := &c.doc.Routes[i]
-		specs[i] = router.Spec{Host: r.Host, Path: r.Path, Methods: r.Methods, Headers: r.Headers, Tenants: r.Tenants, Tiers: r.Tiers}
+		specs[i] = router.Spec{Path: r.Path, Methods: r.Methods, Headers: r.Headers, Tenants: r.Tenants, Tiers: r.Tiers}
+		if len(r.Hosts) > 0 {
+			specs[i].Host, specs[i].Aliases = r.Hosts[0], r.Hosts[1:]
+		}
 		c.out.routes = append(c.out.routes, c.route(i, r))
 	}
 	compiled, err := router.Compile(specs)

@@ -62,7 +62,7 @@ func (g *Gateway) FindRoute(q *RouteQuery) RouteResult {
 		req.setTenant()
 		out.Tier = req.tierName()
 	}
-	for _, i := range snap.router.Order(method) {
+	for _, i := range snap.router.Order(q.Host, method) {
 		misses := snap.router.FailedConditions(i, q.Host, path, method, q.Header, req.tenant, out.Tier)
 		out.Verdicts = append(out.Verdicts, RouteCheck{i, misses})
 	}
@@ -102,5 +102,5 @@ func (g *Gateway) RoutesInOrder() (*conf.Document, []int) {
 	if snap == nil {
 		return new(conf.Document), nil
 	}
-	return snap.doc, snap.router.Order("")
+	return snap.doc, snap.router.Order("", "")
 }

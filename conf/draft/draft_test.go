@@ -471,7 +471,7 @@ func TestArrange(t *testing.T) {
 		var elements []*draft.Element[conf.Route]
 		var first []router.Spec
 		for i := range 2 + random.IntN(4) {
-			e := &draft.Element[conf.Route]{Value: conf.Route{Host: one("", "", "a.x", "*.x"), Path: one("/*", "/a/*", "/a", "/{p}", "/{p}/b", "/a/b/*", "/{p}/*"), Name: strconv.Itoa(i)}}
+			e := &draft.Element[conf.Route]{Value: conf.Route{Hosts: conf.OneHost(one("", "", "a.x", "*.x")), Path: one("/*", "/a/*", "/a", "/{p}", "/{p}/b", "/a/b/*", "/{p}/*"), Name: strconv.Itoa(i)}}
 			if random.IntN(4) == 0 {
 				e.Value.Methods = []string{one("PUT", "POST")}
 			}
@@ -522,7 +522,7 @@ func TestArrange(t *testing.T) {
 }
 
 func spec(e *draft.Element[conf.Route]) router.Spec {
-	return router.Spec{Host: e.Value.Host, Path: e.Value.Path, Methods: e.Value.Methods, Headers: e.Value.Headers}
+	return router.Spec{Host: e.Value.Hosts.First(), Path: e.Value.Path, Methods: e.Value.Methods, Headers: e.Value.Headers}
 }
 
 func TestOpenAPI(t *testing.T) {

@@ -96,7 +96,7 @@ func withoutExceptions(elements []*Element[conf.Route]) (all []*Element[conf.Rou
 					all = append(all, &Element[conf.Route]{Value: both, Counter: later.Counter, Order: e.Order, Heading: "not by the next one, as in the source"})
 				}
 			}
-			nobody := conf.Route{Host: hole.Host, Path: hole.Path, Methods: hole.Methods, Headers: hole.Headers, Respond: &conf.Respond{Status: 404}}
+			nobody := conf.Route{Hosts: hole.Hosts, Path: hole.Path, Methods: hole.Methods, Headers: hole.Headers, Respond: &conf.Respond{Status: 404}}
 			all = append(all, &Element[conf.Route]{Value: nobody, Order: e.Order, Heading: "not by the next one, as in the source"})
 		}
 		all = append(all, e)
@@ -120,14 +120,15 @@ func (e *Element[T]) answers(pattern string) bool {
 // covers reports whether a matches every request that b does.
 func covers(a, b *conf.Route) bool {
 	both, ok := meet(a, b)
-	return ok && both.Host == b.Host && conf.PathShape(both.Path) == conf.PathShape(b.Path) && maps.Equal(both.Headers, b.Headers) &&
+	return ok && slices.Equal(both.Hosts, b.Hosts) && conf.PathShape(both.Path) == conf.PathShape(b.Path) && maps.Equal(both.Headers, b.Headers) &&
 		len(both.Methods) == len(b.Methods)
 }
 
 // meet returns first with the conditions of both routes. ok is false when no request meets them.
 func meet(first, second *conf.Route) (both conf.Route, ok bool) {
 	both = *first
-	if both.Host, ok = meetHosts(first.Host, second.Host); !ok {
+	host, ok := meetHosts(first.Hosts.First(), second.Hosts.First())
+	if both.Hosts = conf.OneHost(host); !ok {
 		return both, false
 	}
 	if both.Path, ok = MeetPaths(first.Path, second.Path); !ok {
@@ -227,7 +228,7 @@ func specific(a, b *conf.Route) int {
 		return len(h)
 	}
 	return cmp.Or(
-		cmp.Compare(host(b.Host), host(a.Host)),
+		cmp.Compare(host(b.Hosts.First()), host(a.Hosts.First())),
 		specificPath(a.Path, b.Path),
 		cmp.Compare(len(b.Headers), len(a.Headers)),
 		cmp.Compare(min(len(b.Methods), 1), min(len(a.Methods), 1)),

@@ -8,12 +8,12 @@ import (
 )
 
 // Order returns the indexes of all routes in order of precedence (see the package documentation), for requests
-// with that method; "" stands for any. Routes that no single request matches are sorted by host and path.
-func (r *Router) Order(method string) []int {
+// with that host and method; "" stands for any. Routes that no single request matches are sorted by host and path.
+func (r *Router) Order(host, method string) []int {
 	routes := slices.Clone(r.routes)
 	slices.SortFunc(routes, func(a, b *route) int {
 		return cmp.Or(
-			a.host.compare(b.host), a.path.compare(b.path),
+			a.hostFor(host).compare(b.hostFor(host)), a.path.compare(b.path),
 			cmp.Compare(len(b.headers), len(a.headers)),
 			cmp.Compare(b.named(method), a.named(method)),
 			cmp.Compare(b.audience(), a.audience()),
@@ -25,6 +25,11 @@ func (r *Router) Order(method string) []int {
 		order[i] = rt.index
 	}
 	return order
+}
+
+// hostFor returns the most specific of the route's hosts that matches host, or else its most specific one.
+func (rt *route) hostFor(host string) hostPattern {
+	return rt.hosts[max(0, slices.IndexFunc(rt.hosts, func(h hostPattern) bool { return h.matches(host) }))]
 }
 
 // named is methodRank. Without a method, it ranks routes that name methods above the others.
@@ -97,7 +102,7 @@ func (r *Router) FailedConditions(i int, host, path, method string, h http.Heade
 			conditions = append(conditions, condition)
 		}
 	}
-	miss(ByHost, rt.host.matches(host))
+	miss(ByHost, rt.hostFor(host).matches(host))
 	miss(ByPath, rt.path.matches(path))
 	miss(ByMethods, rt.methodRank(method) > 0)
 	miss(ByHeaders, rt.headers.Match(h))

@@ -25,7 +25,7 @@ func TestOrderAndMissesAgreeWithMatch(t *testing.T) {
 					want, found = i, found+1
 				}
 			}
-			order := r.Order(q.method)
+			order := r.Order(q.host, q.method)
 			at := slices.IndexFunc(order, func(i int) bool {
 				return len(r.FailedConditions(i, q.host, q.path, q.method, q.header, q.tenant, q.tier)) == 0
 			})
@@ -48,7 +48,33 @@ func TestOrderWithoutAMethod(t *testing.T) {
 		{Path: "/*"}, {Path: "/a/{id}"}, {Path: "/a/b"}, {Host: "*.example.com", Path: "/*"}, {Host: "api.example.com", Path: "/*"},
 		{Host: "*.eu.example.com", Path: "/*"}, {Path: "/a/{id}", Methods: []string{"GET"}}, {Path: "/a/*"},
 	})
-	if got, want := r.Order(""), []int{4, 5, 3, 2, 6, 1, 7, 0}; !slices.Equal(got, want) {
+	if got, want := r.Order("", ""), []int{4, 5, 3, 2, 6, 1, 7, 0}; !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
+	}
+}
+
+// Each host of a route ranks by itself.
+func TestARouteWithSeveralHosts(t *testing.T) {
+	r, err := Compile([]Spec{
+		{Host: "a.example", Aliases: []string{"*.example", "b.test", "B.test"}, Path: "/*"},
+		{Host: "c.example", Path: "/*"},
+		{Path: "/*"},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for host, want := range map[string]int{"a.example": 0, "b.test:8080": 0, "x.example": 0, "c.example": 1, "a.test": 2} {
+		var m Match
+		if r.Match(host, "/x", "GET", nil, &m); !slices.Equal(m.Candidates(), []int{want}) {
+			t.Errorf("%s: the routes are %v, want %d", host, m.Candidates(), want)
+		}
+		order := r.Order(host, "GET")
+		matches := func(i int) bool { return r.FailedConditions(i, host, "/x", "GET", nil, "", "") == nil }
+		if first := order[slices.IndexFunc(order, matches)]; first != want {
+			t.Errorf("%s: route %d is the first of %v that matches, want %d", host, first, order, want)
+		}
+	}
+	if _, err := Compile([]Spec{{Host: "a", Aliases: []string{"b"}, Path: "/"}, {Host: "b", Path: "/"}}); err == nil {
+		t.Error("two routes for one host and path are accepted")
 	}
 }

@@ -56,9 +56,14 @@ func parseRoute(index int, s *Spec) (_ *route, faults []error) {
 		}
 	}
 	rt := &route{index: index}
+	for _, name := range append([]string{s.Host}, s.Aliases...) {
+		host, err := parseHost(name)
+		fault("host", err)
+		rt.hosts = append(rt.hosts, host)
+	}
+	slices.SortFunc(rt.hosts, hostPattern.compare)
+	rt.hosts = slices.Compact(rt.hosts)
 	var err error
-	rt.host, err = parseHost(s.Host)
-	fault("host", err)
 	rt.path, err = parsePath(s.Path)
 	fault("path", err)
 	rt.methods, err = parseMethods(s.Methods)

@@ -11,6 +11,7 @@ import (
 // Spec is one route as it was configured. The zero value of any field but Path means any.
 type Spec struct {
 	Host    string            // name, *.name, or empty for any
+	Aliases []string          // further hosts
 	Path    string            // /exact, /prefix/*, with {name} for single segments
 	Methods []string          // in capitals, unless an extension method is spelt otherwise
 	Headers map[string]string // field name to value; * for any value
@@ -68,11 +69,13 @@ func Compile(specs []Spec) (*Router, error) {
 				r.lowerCaseMethods = append(r.lowerCaseMethods, method)
 			}
 		}
-		l := r.tree(rt.host).leaf(rt.path)
-		if len(l.routes) == 0 {
-			leaves = append(leaves, l)
+		for _, host := range rt.hosts {
+			l := r.tree(host).leaf(rt.path)
+			if len(l.routes) == 0 {
+				leaves = append(leaves, l)
+			}
+			l.routes = append(l.routes, rt)
 		}
-		l.routes = append(l.routes, rt)
 	}
 	for _, l := range leaves {
 		faults = append(faults, l.compile()...)
@@ -185,7 +188,7 @@ func (r *Router) matchHost(host string, s *search) (done bool) {
 // route is a compiled Spec.
 type route struct {
 	index   int
-	host    hostPattern
+	hosts   []hostPattern // the most specific first, each once
 	path    pathPattern
 	methods []string // sorted, each once; nil for any
 	headers Headers

@@ -88,7 +88,7 @@ func (im *importer) route(r, service draft.Value, name string) {
 // add adds the routes for one host and one path.
 func (im *importer) add(e element, r draft.Value, host, path string, priority []int64) {
 	e.Remarks = slices.Clone(e.Remarks)
-	e.Value.Host = strings.ToLower(strings.Split(host, ":")[0])
+	e.Value.Hosts = conf.OneHost(strings.ToLower(strings.Split(host, ":")[0]))
 	patterns := []string{draft.Below(path)}
 	// What is stripped from a path is what matches.
 	match := regexp.MustCompile("^" + regexp.QuoteMeta(strings.TrimRight(path, "/")))

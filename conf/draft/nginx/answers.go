@@ -244,7 +244,7 @@ func (im *importer) condition(s *server, l *location, d *crossplane.Directive) (
 		c.require(&e.Value)
 		for _, host := range c.hosts {
 			one := *e
-			one.Value.Host = host
+			one.Value.Hosts = conf.OneHost(host)
 			before = append(before, &one)
 		}
 	}

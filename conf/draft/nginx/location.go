@@ -83,9 +83,9 @@ func (im *importer) server(s *server, servers []*server) {
 	for i, host := range hosts {
 		var own []*element
 		for _, e := range routes {
-			if e.Value.Host == "" || e.Value.Host == host || host == "" { // an if may be about one of the hosts
+			if named := e.Value.Hosts.First(); named == "" || named == host || host == "" { // an if may be about one of the hosts
 				one := *e
-				one.Off, one.Value.Host = e.Off || off, cmp.Or(e.Value.Host, host)
+				one.Off, one.Value.Hosts = e.Off || off, conf.OneHost(cmp.Or(named, host))
 				own = append(own, &one)
 			}
 		}
@@ -107,7 +107,7 @@ func (im *importer) server(s *server, servers []*server) {
 // add adds a route, unless another server has the same one for another port.
 func (im *importer) add(e *element) {
 	same := slices.ContainsFunc(im.draft.Routes, func(other *element) bool {
-		return other.Value.Host == e.Value.Host && other.Value.Path == e.Value.Path && draft.Same(other.Value, e.Value)
+		return slices.Equal(other.Value.Hosts, e.Value.Hosts) && other.Value.Path == e.Value.Path && draft.Same(other.Value, e.Value)
 	})
 	if !same || len(e.Remarks) > 0 {
 		e.Off = e.Off || same
@@ -329,7 +329,7 @@ func (im *importer) withoutSlash(s *server, routes []*element) (own []*element) 
 
 // redirectsAll reports whether a route redirects whatever its path matches.
 func redirectsAll(e *element) bool {
-	return e.Value.Redirect != nil && len(e.Value.Methods)+len(e.Value.Headers) == 0 && e.Value.Host == ""
+	return e.Value.Redirect != nil && len(e.Value.Methods)+len(e.Value.Headers) == 0 && len(e.Value.Hosts) == 0
 }
 
 // each makes a route for each of the paths of a location.

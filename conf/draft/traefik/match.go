@@ -26,7 +26,7 @@ func (m *match) apply(c matcher, rt *conf.Route) (why string) {
 		}
 		for _, host := range inverse.hosts {
 			for _, path := range inverse.paths {
-				hole.Host, hole.Path = host, path
+				hole.Hosts, hole.Path = conf.OneHost(host), path
 				m.except = append(m.except, hole)
 			}
 		}

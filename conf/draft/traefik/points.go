@@ -155,7 +155,7 @@ func (im *importer) acme() *conf.ACME {
 	from := im.root.Get("certificatesResolvers").Get(im.resolver).Get("acme")
 	a := &conf.ACME{Email: from.Get("email").Text(), URL: from.Get("caServer").Text()}
 	for _, e := range im.draft.Routes {
-		host := e.Value.Host
+		host := e.Value.Hosts.First()
 		if !e.Off && strings.Contains(host, ".") && !strings.HasPrefix(host, "*") && !strings.HasSuffix(host, ".invalid") && !slices.Contains(a.Domains, host) {
 			a.Domains = append(a.Domains, host)
 		}

@@ -150,7 +150,7 @@ func (im *importer) add(e element, conditions []matcher, rule draft.Value, servi
 		for _, path := range m.paths {
 			for _, path := range c.split(path) {
 				one := e
-				one.Value.Host, one.Value.Path = host, path
+				one.Value.Hosts, one.Value.Path = conf.OneHost(host), path
 				im.answer(&one, services, c)
 				im.routes = append(im.routes, &one)
 				e.Heading, e.Remarks = "", nil
@@ -161,7 +161,7 @@ func (im *importer) add(e element, conditions []matcher, rule draft.Value, servi
 
 // answer says where the requests of a route go.
 func (im *importer) answer(e *element, services []part, c *chain) {
-	to, ok := c.redirect(e.Value.Host, e.Value.Path)
+	to, ok := c.redirect(e.Value.Hosts.First(), e.Value.Path)
 	if !ok {
 		e.Off = true
 		e.Remarks = append(e.Remarks[:len(e.Remarks):len(e.Remarks)], draft.Remark{Source: e.From, Why: "sluice has no redirect like that of its redirectRegex; see redirect"})

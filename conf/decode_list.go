@@ -1,0 +1,164 @@
+package conf
+
+import (
+	"fmt"
+	"net/netip"
+	"reflect"
+	"slices"
+	"strings"
+	"unicode"
+
+	"go.yaml.in/yaml/v3"
+
+	"sluice/internal/netset"
+)
+
+// list decodes a sequence into a slice, or a variable or a file with the items. It reports whether a value was given.
+func (d *decoder) list(n *yaml.Node, v reflect.Value, path string, f field) bool {
+	t := v.Type()
+	items := n.Content
+	switch {
+	case n.Kind == yaml.SequenceNode:
+	case n.Kind == yaml.ScalarNode && t == hostsType && n.Value == "" && !isNull(n):
+		return false
+	case n.Kind == yaml.ScalarNode && (oneOrMore(t) || holdsTexts(t) && isExpression(n.Value)):
+		items = []*yaml.Node{n}
+	default:
+		d.wrongKind(n, path, "a list", "write [a, b], or lines that begin with a dash")
+		return true
+	}
+	element := field{owner: f.owner, key: f.key, enum: f.enum, typ: t.Elem()}
+	v.Set(reflect.MakeSlice(t, 0, len(items)))
+	add := func(item *yaml.Node) {
+		at := indexPath(path, v.Len())
+		v.Set(reflect.Append(v, reflect.Zero(t.Elem())))
+		switch {
+		case isNull(item):
+			d.record(at, item)
+			d.at(d.pos(item), at, "has no value", "remove the dash or the comma, or give it a value")
+		case !d.value(item, v.Index(v.Len()-1), at, element):
+			d.at(d.pos(item), at, "is empty", "remove it, or give it a value")
+		}
+	}
+	for _, item := range items {
+		item = resolved(item)
+		// A variable in place of the list has its items. So has one in place of an item, unless commas may be a part of it.
+		whole := item == n && t != oneOrMoreType
+		if item.Kind != yaml.ScalarNode || !isExpression(item.Value) || !whole && freeText(element) {
+			add(item)
+			continue
+		}
+		at := indexPath(path, v.Len())
+		e := d.expansion(element)
+		e.unquoted, e.lines = true, true
+		text, ok := d.expanded(e, item, at)
+		if !ok {
+			d.failed[path] = true
+			v.Set(reflect.Append(v, reflect.Zero(t.Elem())))
+			continue
+		}
+		before := v.Len()
+		if t.Elem() == prefixType && strings.ContainsAny(text, ",; \n") {
+			d.networks(item, text, v, path, f)
+		} else {
+			for _, part := range splitList(text, !freeText(element)) {
+				add(d.part(item, part, e.fromFile))
+			}
+		}
+		if v.Len() > before || d.failed[path] {
+			continue
+		}
+		// An empty list of conditions or of permissions admits everybody, so it must be meant.
+		switch {
+		case whole && (t == hostsType && !e.fromFile || strings.HasSuffix(item.Value, ":-}")):
+			return false
+		case whole:
+			d.at(d.pos(item), path, "the list is empty", "give it items, or write ${NAME:-} for a list that may be absent")
+		default:
+			add(d.part(item, "", e.fromFile))
+		}
+	}
+	if t == hostsType && v.Len() == 0 {
+		d.at(d.pos(n), path, "the list is empty", "name a host, or remove the key for any host")
+	}
+	return true
+}
+
+var prefixType = reflect.TypeFor[Prefix]()
+
+// networks appends the networks of an address list to v.
+func (d *decoder) networks(n *yaml.Node, text string, v reflect.Value, path string, f field) {
+	action := ""
+	if f.key == "allow" || f.key == "deny" {
+		action = f.key
+	}
+	networks, err := netset.ParseList(text, action)
+	if err != nil {
+		d.at(d.pos(n), path, fmt.Sprintf("an entry in line %d of %s cannot be read", err.Line, n.Value), "it "+err.Why)
+	}
+	for _, p := range networks {
+		v.Set(reflect.Append(v, reflect.ValueOf(Prefix{p})))
+	}
+}
+
+// listPart is one item of the list in a variable or a file.
+type listPart struct {
+	text     string
+	fromFile bool
+}
+
+// part returns a node for one item of the variable n. It has the position and the text of n, so that no message shows
+// the item, and nothing in the item is expanded.
+func (d *decoder) part(n *yaml.Node, text string, fromFile bool) *yaml.Node {
+	item := d.like(n)
+	d.parts[item] = listPart{text, fromFile}
+	return item
+}
+
+// isExpression reports whether text is one variable or file and nothing else.
+func isExpression(text string) bool {
+	return strings.HasPrefix(text, "${") && closingBrace(text) == len(text)-1
+}
+
+// freeText reports whether an item of f may have commas and spaces.
+func freeText(f field) bool {
+	return f.typ == secretType || slices.Contains([]string{
+		"tenants", "tiers", "require", "scopes", "roles_claim", "permissions_claim", "rules", "remove", "fields", "safe", "to",
+	}, f.key)
+}
+
+// splitList returns the items of a list in one text: an array of JSON, as pydantic's settings have it, or items with
+// commas or line breaks between them, and with spaces if they cannot be a part of an item.
+func splitList(text string, bySpaces bool) []string {
+	text = strings.TrimSpace(text)
+	if _, notAddress := netip.ParseAddr(strings.Trim(text, "[]")); notAddress != nil && strings.HasPrefix(text, "[") {
+		var items []string
+		if yaml.Unmarshal([]byte(text), &items) == nil && strings.HasSuffix(text, "]") {
+			return items
+		}
+	}
+	var items []string
+	for line := range strings.Lines(text) {
+		if blankLine(line) {
+			continue
+		}
+		line, _, _ = strings.Cut(line, " #")
+		first := len(items)
+		for _, item := range strings.FieldsFunc(line, func(c rune) bool { return c == ',' || bySpaces && unicode.IsSpace(c) }) {
+			item, _ = unquote(strings.TrimSpace(item))
+			switch last := len(items) - 1; {
+			case item == "":
+			case last >= first && hasURLPath(items[last]) && !urlBegins.MatchString(item):
+				items[last] += "," + item // the comma is in the path
+			default:
+				items = append(items, item)
+			}
+		}
+	}
+	return items
+}
+
+func hasURLPath(text string) bool {
+	_, rest, _ := strings.Cut(text, "://")
+	return strings.Contains(strings.TrimSuffix(rest, "/"), "/")
+}
