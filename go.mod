@@ -7,6 +7,7 @@ ignore ./admin/ui/node_modules
 require (
 	github.com/KimMachineGun/automemlimit v1.0.2
 	github.com/VictoriaMetrics/metrics v1.40.2
+	github.com/andybalholm/brotli v1.2.2
 	github.com/caddyserver/certmagic v0.25.6
 	github.com/cespare/xxhash/v2 v2.3.0
 	github.com/chromedp/cdproto v0.160.1

@@ -22,6 +22,7 @@ type bufferedBody struct {
 	pooled       *[]byte
 	decoded      []byte           // the decompressed buf, see decodeBody; nil if it is not compressed
 	async        *asyncInspection // nil: the body is not inspected while it passes
+	call         *callInspection  // nil: it is not a call that the firewall may end
 }
 
 // text returns the body that was read, decompressed if necessary, for inspection.
@@ -138,6 +139,9 @@ func (req *request) readTimed(b []byte, waits bool) (int, error) {
 
 // refuseBody returns the refusal for a body that could not be read to its end.
 func (req *request) refuseBody(err error) *refusal {
+	if ref := req.bodyRefusal(); ref != nil {
+		return ref
+	}
 	if errors.Is(err, os.ErrDeadlineExceeded) { // net/http then ends the context, too
 		return refuseCause(codeClientTimeout, err)
 	}

@@ -8,12 +8,11 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/andybalholm/brotli"
 	"github.com/klauspost/compress/flate"
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zlib"
 	"github.com/klauspost/compress/zstd"
-
-	"sluice/waf/crs"
 )
 
 // coding is how a body is compressed (RFC 9110 §8.4.1).
@@ -24,9 +23,15 @@ const (
 	gzipCoding
 	deflateCoding
 	zstdCoding
-	unknownCoding
+	unknownCoding // for a request: a compression that cannot be read
+	brotliCoding  // only for requests
+	foreignCoding // only for requests: a name that says nothing here
 )
 
+// isReadable reports whether the coding is a compression that can be undone.
+func (c coding) isReadable() bool { return c != noCoding && c != unknownCoding && c != foreignCoding }
+
+// codingOf returns the coding of a body that is changed, or of an answer.
 func codingOf(h http.Header) coding {
 	values := h["Content-Encoding"]
 	if len(values) == 0 {
@@ -35,7 +40,11 @@ func codingOf(h http.Header) coding {
 	if len(values) > 1 {
 		return unknownCoding
 	}
-	switch strings.ToLower(strings.TrimSpace(values[0])) {
+	return min(codingNamed(values[0]), unknownCoding)
+}
+
+func codingNamed(name string) coding {
+	switch name = strings.ToLower(strings.TrimSpace(name)); name {
 	case "", "identity":
 		return noCoding
 	case "gzip", "x-gzip":
@@ -44,8 +53,15 @@ func codingOf(h http.Header) coding {
 		return deflateCoding
 	case "zstd":
 		return zstdCoding
+	case "br":
+		return brotliCoding
+	case "compress", "x-compress":
+		return unknownCoding
 	}
-	return unknownCoding
+	if strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-_.") != "" { // not a name
+		return unknownCoding
+	}
+	return foreignCoding
 }
 
 var gzips, zstds sync.Pool // of *gzip.Reader, *zstd.Decoder
@@ -89,6 +105,8 @@ func (c coding) decode(packed []byte, read func(io.Reader) error) (whole bool, e
 			return false, err
 		}
 		r = z
+	case brotliCoding:
+		r = brotli.NewReader(from)
 	default:
 		panic("BUG: unknown content coding")
 	}
@@ -96,34 +114,8 @@ func (c coding) decode(packed []byte, read func(io.Reader) error) (whole bool, e
 	return len(from.rest) == 0, err
 }
 
-// inspectedCoding returns the coding of a request body that is decompressed for inspection.
-//
-// Most services ignore Content-Encoding. To them, compressed JSON or XML is an error, but a compressed form or
-// text is not: an attack could be hidden in the frame of its coding. Forms and text therefore stay compressed, and
-// so does deflate, which can be decoded in two ways. A rule refuses them because of their header.
-func inspectedCoding(h http.Header) coding {
-	c := codingOf(h)
-	if c != gzipCoding && c != zstdCoding {
-		return noCoding
-	}
-	if kind := crs.KindOf(single(h["Content-Type"])); kind != crs.KindJSON && kind != crs.KindXML {
-		return noCoding
-	}
-	return c
-}
-
 // errTooLarge says that a decompressed body is larger than what is inspected.
 var errTooLarge = errors.New("too large when unpacked")
-
-// decodeBody returns the decompressed request body. It returns nil if the body is not decompressed for inspection
-// or does not match its coding.
-func decodeBody(h http.Header, body []byte, limit int) ([]byte, error) {
-	c := inspectedCoding(h)
-	if c == noCoding || len(body) == 0 {
-		return nil, nil
-	}
-	return c.unpack(body, limit)
-}
 
 // unpack decompresses a body, or returns nil if it does not match the coding.
 func (c coding) unpack(body []byte, limit int) ([]byte, error) {
@@ -139,21 +131,6 @@ func (c coding) unpack(body []byte, limit int) ([]byte, error) {
 		return nil, nil
 	}
 	return plain.Bytes(), nil
-}
-
-// decodeBeginning returns the beginning of a compressed body, decompressed and completed like a whole one. It returns
-// nil if the body is not decompressed for inspection, or does not match its coding.
-func decodeBeginning(h http.Header, body []byte, limit int) []byte {
-	c := inspectedCoding(h)
-	if c == noCoding {
-		return nil
-	}
-	plain := crs.NewCopy(h, limit)
-	_, _ = c.decode(body, func(r io.Reader) error { // the body may end before its text
-		_, err := io.Copy(&plain, io.LimitReader(r, int64(limit)))
-		return err
-	})
-	return plain.Text(false)
 }
 
 // byteReader implements [io.ByteReader], so that a decoder reads no more than it needs.

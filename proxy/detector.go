@@ -51,12 +51,17 @@ func (req *request) responseSignals() detector.Signal {
 	return 0
 }
 
-// feedDetector reports a finished request to the detector. Clients on an allowlist do not count, nor does the
-// address of a trusted proxy, because many clients share it.
+// feedDetector reports a finished request to the detector.
 func (g *Gateway) feedDetector(req *request) {
-	if g.deps.Detector == nil {
-		return
+	if g.deps.Detector != nil {
+		o := g.detectorObservation(req)
+		g.deps.Detector.Observe(&o)
 	}
+}
+
+// detectorObservation returns what the detector learns of a finished request. Clients on an allowlist do not count,
+// nor does the address of a trusted proxy, because many clients share it.
+func (g *Gateway) detectorObservation(req *request) detector.Observation {
 	o := detector.Observation{
 		Time: req.start, Tenant: req.tenant, Route: req.record.Route, RequestID: req.record.RequestID, Path: req.path, Signals: req.detectorSignals(),
 		Good: req.record.Status > 0 && req.record.Status < http.StatusBadRequest, Failed: req.record.Status >= http.StatusInternalServerError,
@@ -78,7 +83,7 @@ func (g *Gateway) feedDetector(req *request) {
 			o.Credential = single(req.r.Header["Authorization"])
 		}
 	}
-	g.deps.Detector.Observe(&o)
+	return o
 }
 
 // servedTime returns how long the request took, for metrics. A stream counts as served when its answer begins,

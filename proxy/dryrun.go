@@ -53,12 +53,14 @@ func (g *Gateway) DryRunFirewall(r *crs.Request, tenant string) (DryRun, error) 
 	if t.Mode = "detect"; p.blocks {
 		t.Mode = "block"
 	}
-	if reads, while := p.readsBody(r.Header); !reads || while != nil && !while(r.Body) {
-		r.Body = nil
+	t.Threshold, t.Paranoia = p.settings.Threshold, p.paranoia
+	if isCall(r.Header) {
+		call := newMessages(r.Header)
+		call.add(r.Body)
+		t.Verdict = p.runCall(*r, call.form, call.kept)
+	} else {
+		t.Verdict = p.runBody(r, r.Body)
 	}
-	body := crs.NewCopy(r.Header, p.settings.Limits.Body)
-	_, _ = body.Write(r.Body)
-	t.Threshold, t.Paranoia, t.Verdict = p.settings.Threshold, p.paranoia, p.runCopy(r, &body, len(r.Body) > p.settings.Limits.Body, true)
 	t.Refused = p.refuses(&t.Verdict)
 	for _, f := range t.Verdict.Findings {
 		t.Families = append(t.Families, p.ruleSet.Family(f.Rule))

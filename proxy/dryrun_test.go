@@ -64,14 +64,14 @@ routes:
 	}
 }
 
-// Both inspect the same types of bodies: JSON, although it is called an image, but nothing of gRPC.
+// Both inspect the same types of bodies: JSON, although it is called an image or a call of gRPC.
 func TestADryRunInspectsTheBodiesThatThePipelineInspects(t *testing.T) {
 	g := newFixture(t, http.HandlerFunc(seen), `
 waf: {mode: block}
 routes: [{path: /*, service: app, auth: none}]
 `)
 	const attack = `{"note":"1' UNION SELECT password FROM users--"}`
-	for media, refused := range map[string]bool{"application/json": true, "image/png": true, "application/grpc": false} {
+	for media, refused := range map[string]bool{"application/json": true, "image/png": true, "application/grpc": true} {
 		a := g.do("POST", "/x", strings.NewReader(attack),
 			"Host: api.example.com", "User-Agent: curl/8.5.0", "Accept: */*", "Content-Type: "+media)
 		got, err := g.DryRunFirewall(&crs.Request{

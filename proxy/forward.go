@@ -103,9 +103,9 @@ func (g *Gateway) refuseFailed(req *request, err error) {
 		}
 		req.recordClientGone(err)
 	case upstream.ClientBody:
-		switch a := req.buffered.async; {
-		case a != nil && a.refusal != nil:
-			g.refuse(req, a.refusal)
+		switch ref := req.bodyRefusal(); {
+		case ref != nil:
+			g.refuse(req, ref)
 		case req.body.tooLarge:
 			g.refuse(req, refusedSize)
 		case req.body.timedOut:

@@ -166,10 +166,12 @@ func (g *Gateway) end(req *request) {
 	if req.limitsKnown && rec.LimitResult != "" {
 		rec.Cost = req.route.cost
 	}
-	g.deps.AccessLog.Write(rec)
-	g.feedDetector(req)
+	if !g.recordLater(req) {
+		g.deps.AccessLog.Write(rec)
+		g.feedDetector(req)
+		g.storeTrace(req)
+	}
 	g.endCapture(req)
-	g.storeTrace(req)
 
 	if req.tenant != "" && g.deps.LastSeen != nil && req.identity != nil {
 		g.deps.LastSeen.Note(req.tenant, req.identity.Tier, req.start, rec.Status == http.StatusTooManyRequests)

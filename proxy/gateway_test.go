@@ -263,6 +263,9 @@ func (g *fixture) lines() []map[string]any {
 	for end := time.Now().Add(time.Second); g.serving.Load() > 0 && time.Now().Before(end); {
 		time.Sleep(time.Millisecond)
 	}
+	if g.serving.Load() == 0 {
+		g.AwaitInspections() // a line may wait for its verdict
+	}
 	g.stopLog()
 	data, err := os.ReadFile(g.logFile)
 	if err != nil {

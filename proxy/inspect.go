@@ -21,58 +21,109 @@ type inspection struct {
 	settings           crs.Settings
 }
 
-// inspect passes the request to the firewall. If the type of a body is inspected, the body is read into a buffer,
-// up to the limit, and forwarded from there, so that there is only one copy. The answer names no rule.
+// inspect passes the request to the firewall. Where that blocks, a body that is inspected is read into a buffer, up
+// to the limit, and forwarded from there, so that there is only one copy. The answer names no rule.
 func (g *Gateway) inspect(req *request) *refusal {
 	p := req.snapshot.security.routes[req.route.index].inspectionFor(req.tenant)
 	if p == nil {
 		return nil
 	}
-	if !p.blocks && g.inspectAsync(req, p) {
+	r := crs.Request{
+		Client: req.origin.client, Method: req.r.Method, Target: req.inspectedTarget(), Proto: req.r.Proto,
+		Host: req.r.Host, Header: req.r.Header, Waiter: req.r,
+	}
+	switch {
+	case !hasBody(req.r):
+		return g.inspectHead(req, p, &r)
+	case p.blocks && isCall(r.Header):
+		ref := g.inspectHead(req, p, &r)
+		if ref == nil {
+			g.inspectCall(req, p, &r)
+		}
+		return ref
+	case p.blocks:
+		return g.inspectWithBody(req, p, &r)
+	case p.alwaysReads(r.Header) && !isCall(r.Header):
+		g.inspectRest(req, p, &r, false)
 		return nil
 	}
-	ref, inspected := req.readForInspection(p)
+	ref := g.inspectHead(req, p, &r)
+	if req.record.WAF == nil {
+		g.inspectRest(req, p, &r, true)
+	}
+	return ref
+}
+
+// inspectHead inspects a request without its body.
+func (g *Gateway) inspectHead(req *request, p *inspection, r *crs.Request) *refusal {
+	begin, head := time.Now(), *r
+	v := p.run(&head, nil, "")
+	g.deps.Metrics.Inspected(time.Since(begin))
+	return g.actOnVerdict(req, p, &v)
+}
+
+// inspectWithBody reads the body if it is inspected, and inspects the request. Of a body above the limit, it reads
+// the beginning, or nothing if the body is refused.
+func (g *Gateway) inspectWithBody(req *request, p *inspection, r *crs.Request) (ref *refusal) {
+	h, limit, held := r.Header, p.settings.Limits.Body, &req.buffered
+	switch {
+	case !p.alwaysReads(h):
+		if !p.mayRead(h, nil) {
+			return g.inspectHead(req, p, r)
+		}
+		ref = req.readWhile(limit, func(begin []byte) bool { return p.mayRead(h, begin) })
+	case p.forwardsLarge:
+		ref = req.readWhile(limit, nil)
+	default:
+		ref = req.readBody(limit)
+	}
 	if ref != nil {
 		return ref
-	}
-	held := &req.buffered
-	r := crs.Request{
-		Client: req.origin.client, Method: req.r.Method, Target: req.inspectedTarget(), Proto: req.r.Proto, Host: req.r.Host, Header: req.r.Header, Waiter: req.r,
-	}
-	if inspected {
-		r.Body = held.buf
 	}
 	begin := time.Now()
 	var v crs.Verdict
 	var first crs.Copy // of a body above the limit
+	whole := held.notInspected == "" && held.rest == nil
+	if whole {
+		r.Body = held.buf
+	}
 	if held.notInspected == "" {
-		v = p.run(&r, held.decoded, "")
+		v = p.run(r, held.decoded, "")
 	} else {
-		first = crs.NewCopy(r.Header, p.settings.Limits.Body)
+		first = crs.NewCopy(h, limit)
 		_, _ = first.Write(held.buf)
-		v = p.runCopy(&r, &first, true, false)
+		v = p.runCopy(r, &first, true, false)
 	}
 	g.deps.Metrics.Inspected(time.Since(begin))
+	if first.HasFiles() && !p.refuses(&v) {
+		g.inspectRest(req, p, r, false)
+		return nil
+	}
+	ref = g.actOnVerdict(req, p, &v)
+	if ref != nil && ref.code == codeBlocked && whole && held.decoded == nil && inspectedCodings(h).compression != noCoding {
+		return refusedCoding
+	}
+	return ref
+}
+
+// actOnVerdict records a verdict, and returns the refusal that follows from it.
+func (g *Gateway) actOnVerdict(req *request, p *inspection, v *crs.Verdict) *refusal {
 	switch {
 	case v.Overload && req.r.Context().Err() != nil:
 		req.recordClientGone(req.r.Context().Err())
 		return answered
-	case first.HasFiles() && !p.refuses(&v):
-		g.inspectRest(req, p, &r)
+	case !isNotable(v):
 		return nil
-	case !v.Refused && v.Exceeded == "" && len(v.Findings) == 0:
-		return nil
-	}
-	if !p.refuses(&v) {
-		g.recordFindings(req, p, &v, telemetry.WAFDetect)
+	case !p.refuses(v):
+		g.recordFindings(req, p, v, telemetry.WAFDetect)
 		return nil
 	}
-	g.recordFindings(req, p, &v, telemetry.WAFBlock)
-	if inspected && !v.Overload && v.Exceeded != "body" && held.decoded == nil && inspectedCoding(req.r.Header) != noCoding {
-		return refusedCoding
-	}
-	return refusalOf(&v)
+	g.recordFindings(req, p, v, telemetry.WAFBlock)
+	return refusalOf(v)
 }
+
+// isNotable reports whether a verdict is recorded.
+func isNotable(v *crs.Verdict) bool { return v.Refused || v.Exceeded != "" || len(v.Findings) > 0 }
 
 // refusalOf returns the answer to a request that the firewall refuses.
 func refusalOf(v *crs.Verdict) *refusal {
@@ -83,6 +134,13 @@ func refusalOf(v *crs.Verdict) *refusal {
 		return refusedSize
 	}
 	return refuse(codeBlocked)
+}
+
+// runBody passes a request to the engine with a whole body of any size.
+func (p *inspection) runBody(r *crs.Request, body []byte) crs.Verdict {
+	c := crs.NewCopy(r.Header, p.settings.Limits.Body)
+	_, _ = c.Write(body)
+	return p.runCopy(r, &c, len(body) > p.settings.Limits.Body, true)
 }
 
 // runCopy passes a request to the engine with what was kept of its body. large: the body is above the limit. ended: it
@@ -105,15 +163,21 @@ func (p *inspection) runCopy(r *crs.Request, c *crs.Copy, large, ended bool) crs
 // the firewall only detects, the verdict is that of a firewall which blocks, so that operators see beforehand what that
 // would refuse.
 func (p *inspection) run(r *crs.Request, plain []byte, excess string) (v crs.Verdict) {
-	if excess != "" && !p.forwardsLarge && p.blocks {
-		return crs.Verdict{Refused: true, Exceeded: excess}
-	}
+	codings := bodyCodingsOf(r.Header)
+	hidden := codings.compression != noCoding && plain == nil // a rule refuses such a body because of its header
 	if plain != nil {
 		r.Body, r.Packed = plain, len(r.Body)
 	}
-	if plain != nil || len(r.Body) == 0 && inspectedCoding(r.Header) != noCoding {
+	if len(r.Body) > 0 && !p.reads(r.Header, r.Body, hidden) {
+		r.Body, r.Packed, excess = nil, 0, ""
+	}
+	if excess != "" && !p.forwardsLarge && p.blocks {
+		return crs.Verdict{Refused: true, Exceeded: excess}
+	}
+	unread := len(r.Body) == 0 && r.Header["Content-Type"] != nil && codings.compression.isReadable()
+	if r.Header["Content-Encoding"] != nil && (!hidden || unread) {
 		r.Header = maps.Clone(r.Header)
-		delete(r.Header, "Content-Encoding") // a rule would refuse it, because it hides a body
+		delete(r.Header, "Content-Encoding")
 	}
 	if v = p.ruleSet.Inspect(r, &p.settings); excess != "" && !v.Refused {
 		if v.Exceeded = excess; !p.forwardsLarge {
@@ -137,52 +201,40 @@ func (req *request) inspectedTarget() string {
 	return req.r.URL.RequestURI()
 }
 
-// readsWhole reports whether a body of this type is always inspected, whatever its content.
-func readsWhole(h http.Header) bool {
+// alwaysReads reports whether a body with this header is inspected, whatever its content.
+func (p *inspection) alwaysReads(h http.Header) bool {
 	types := h["Content-Type"]
-	return len(types) > 1 || len(types) == 1 && crs.KindOf(types[0]) != crs.KindNone
+	if len(types) != 1 {
+		return len(types) > 1
+	}
+	kind := crs.KindOf(types[0])
+	return kind == crs.KindForm || kind == crs.KindMultipart || p.ruleSet.ReadsAll(types[0]) && !bodyCodingsOf(h).foreign
 }
 
-// isFile reports whether a body without a type begins like a picture, an archive or another file whose type is not
-// inspected. Most clients send files without a type unless they are told one, for example curl -T.
+// reads reports whether a body that begins so is inspected. Its media type is only the sender's word, and some
+// services ignore it. hidden: it is still compressed.
+func (p *inspection) reads(h http.Header, begin []byte, hidden bool) bool {
+	media := single(h["Content-Type"])
+	switch {
+	case p.alwaysReads(h):
+		return true
+	case media == "", p.ruleSet.ReadsAll(media): // or with a coding that says nothing
+		return hidden || !isFile(begin)
+	}
+	return p.ruleSet.Reads(media, begin)
+}
+
+// mayRead is reads for the beginning of a body as it was sent.
+func (p *inspection) mayRead(h http.Header, begin []byte) bool {
+	c := inspectedCodings(h).compression
+	if p.reads(h, begin, bodyCodingsOf(h).compression != noCoding) {
+		return true
+	}
+	return c != noCoding && p.reads(h, c.unpackBeginning(begin, sniffBytes), false)
+}
+
+// isFile reports whether a body begins like a picture, an archive or another file whose type is not inspected. Most
+// clients send files without a type unless they are told one, for example curl -T.
 func isFile(b []byte) bool {
 	return !crs.MayBeJSON(b) && !strings.HasPrefix(http.DetectContentType(b), "text/")
-}
-
-// readsBody reports whether a body of this type is inspected. Some services ignore the type, so a body of a type that
-// has no text, such as an image, is inspected while its beginning may be that of JSON.
-func (p *inspection) readsBody(h http.Header) (reads bool, while func([]byte) bool) {
-	if readsWhole(h) {
-		return true, nil
-	}
-	if len(h["Content-Type"]) == 0 {
-		if h["Content-Encoding"] != nil { // it may be a text that only looks like an archive
-			return true, nil
-		}
-		return true, func(b []byte) bool { return !isFile(b) }
-	}
-	// A gRPC client may wait for the answer to begin before it ends its body.
-	if !p.ruleSet.InspectsMislabelled() || strings.HasPrefix(mediaType(h), "application/grpc") {
-		return false, nil
-	}
-	return true, crs.MayBeJSON
-}
-
-// readForInspection reads the body if its type is inspected. Of a body above the inspection limit, it reads the
-// beginning, or nothing if the body is refused. notInspected says so.
-func (req *request) readForInspection(p *inspection) (ref *refusal, inspected bool) {
-	r := req.r
-	if !hasBody(r) || !p.blocks { // in detect mode nothing waits for a body, see inspectAsync
-		return nil, false
-	}
-	reads, while := p.readsBody(r.Header)
-	if !reads {
-		return nil, false
-	}
-	if while == nil && !p.forwardsLarge {
-		ref = req.readBody(p.settings.Limits.Body)
-	} else {
-		ref = req.readWhile(p.settings.Limits.Body, while)
-	}
-	return ref, ref == nil && req.buffered.notInspected == "" && req.buffered.rest == nil
 }

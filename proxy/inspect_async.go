@@ -1,21 +1,22 @@
 package proxy
 
 import (
-	"errors"
 	"io"
 	"net/http"
+	"reflect"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"sluice/telemetry"
 	"sluice/waf/crs"
+	"sluice/waf/detector"
 )
 
 // asyncInspection inspects a body while it is forwarded. It keeps a copy of what is inspected.
 //
-// In detect mode, it inspects the copy while the service works. The request never waits for it, and the end of the
-// response at most verdictWait.
+// In detect mode, it inspects the copy while the service works. Neither the request nor the answer waits for it.
 //
 // In block mode, it is for the rest of a form with large files. The end of the body waits for the verdict (holds), so
 // the service gets no complete request with an attack.
@@ -24,46 +25,48 @@ type asyncInspection struct {
 	p       *inspection
 	r       crs.Request
 	holds   bool
+	headRan bool // the head is inspected already, and r is not a copy yet: most such bodies turn out to have no text
 	src     io.Reader
 	length  int64 // -1: not known
 	read    int64
 	copied  crs.Copy
+	isCall  bool
+	call    messages // in place of copied
 	size    int64    // of the copy, as counted in asyncBytes
 	started bool     // the copy has all that is inspected
 	ended   bool     // and the body has ended
-	dropped bool     // the copy was dropped, because there is no memory for it
+	dropped bool     // the copy was dropped, because it has no text or there is no memory for it
+	late    bool     // the request has ended before the verdict
 	refusal *refusal // why the end of the body is not forwarded
 	verdict chan crs.Verdict
 }
 
-// Limits of inspections that run beside their requests.
-const (
-	maxAsyncBytes = 64 << 20              // of all copies together
-	verdictWait   = 10 * time.Millisecond // longest wait for a verdict after the answer was sent
-)
+// maxAsyncBytes bounds all copies together.
+const maxAsyncBytes = 64 << 20
 
 // asyncBytes is the size of all copies now.
 var asyncBytes atomic.Int64
 
-// inspectAsync has a body inspected while it passes. It returns false if there is no body to inspect.
-func (g *Gateway) inspectAsync(req *request, p *inspection) bool {
-	r := req.r
-	if !hasBody(r) || len(r.Header["Content-Type"]) > 0 && !readsWhole(r.Header) {
-		return false
+// inspectRest has the body inspected from now on, while it is forwarded.
+func (g *Gateway) inspectRest(req *request, p *inspection, r *crs.Request, headRan bool) {
+	a := &asyncInspection{
+		g: g, p: p, r: *r, holds: p.blocks, headRan: headRan, length: req.r.ContentLength, isCall: isCall(r.Header),
+		copied: crs.NewCopy(r.Header, p.settings.Limits.Body),
 	}
-	g.inspectRest(req, p, &crs.Request{ // a copy, because it may outlive the exchange
-		Client: req.origin.client, Method: strings.Clone(r.Method), Target: strings.Clone(req.inspectedTarget()), Proto: strings.Clone(r.Proto),
-		Host: strings.Clone(r.Host), Header: cloneHeader(r.Header),
-	})
-	return true
+	if a.isCall {
+		a.call = newMessages(r.Header)
+	}
+	if !a.holds && !headRan {
+		a.detach()
+	}
+	req.buffered.async = a
 }
 
-// inspectRest has the body inspected from now on, while it is forwarded.
-func (g *Gateway) inspectRest(req *request, p *inspection, r *crs.Request) {
-	req.buffered.async = &asyncInspection{
-		g: g, p: p, r: *r, holds: p.blocks, length: req.r.ContentLength, copied: crs.NewCopy(r.Header, p.settings.Limits.Body),
-		verdict: make(chan crs.Verdict, 1),
-	}
+// detach copies the head of the request, because the inspection may outlive the exchange.
+func (a *asyncInspection) detach() {
+	r := &a.r
+	r.Method, r.Target, r.Proto = strings.Clone(r.Method), strings.Clone(r.Target), strings.Clone(r.Proto)
+	r.Host, r.Header, r.Waiter = strings.Clone(r.Host), cloneHeader(r.Header), nil
 }
 
 // cloneHeader copies a header and its strings.
@@ -79,32 +82,23 @@ func cloneHeader(h http.Header) http.Header {
 	return out
 }
 
-// errRefusedBody ends a body whose rest is not forwarded.
-var errRefusedBody = errors.New("the firewall refuses the body")
-
 // Read implements [io.Reader].
 func (a *asyncInspection) Read(b []byte) (int, error) {
 	n, err := a.src.Read(b)
 	if a.started || a.dropped {
 		return n, err
 	}
-	a.read += int64(n)
-	_, _ = a.copied.Write(b[:n])
-	more := int64(a.copied.Len()) - a.size
-	a.size += more
-	if asyncBytes.Add(more) > maxAsyncBytes && !a.holds {
+	full, keeps := a.keep(b[:n])
+	if !keeps {
 		a.drop()
 		return n, err
 	}
-	a.ended = err == io.EOF || a.read == a.length
-	if a.started = a.ended || a.copied.Cut(); !a.started {
+	if a.ended = err == io.EOF || a.read == a.length; !a.ended && !full {
 		return n, err
 	}
-	if !a.holds {
-		a.g.asyncInspections.Go(a.inspect)
+	if a.start(); !a.holds {
 		return n, err
 	}
-	a.inspect()
 	v := <-a.verdict
 	a.verdict <- v
 	if a.p.refuses(&v) {
@@ -114,18 +108,59 @@ func (a *asyncInspection) Read(b []byte) (int, error) {
 	return n, err
 }
 
+// keep adds the next bytes of the body to the copy. It reports whether that has all that is inspected, and whether it
+// is worth keeping.
+func (a *asyncInspection) keep(b []byte) (full, keeps bool) {
+	sniffs := a.headRan && a.read < sniffBytes
+	a.read += int64(len(b))
+	size := 0
+	if a.isCall {
+		a.call.add(b)
+		size = len(a.call.kept)
+		full = size > a.p.settings.Limits.Body+envelope
+	} else {
+		if sniffs && !a.p.mayRead(a.r.Header, append(slices.Clip(a.copied.Text(true)), b[:min(len(b), sniffBytes)]...)) {
+			return false, false
+		}
+		_, _ = a.copied.Write(b)
+		size, full = a.copied.Len(), a.copied.Cut()
+	}
+	all := asyncBytes.Add(int64(size) - a.size)
+	a.size = int64(size)
+	return full, all <= maxAsyncBytes || a.holds
+}
+
 func (a *asyncInspection) drop() {
 	asyncBytes.Add(-a.size)
-	a.copied, a.size, a.read, a.dropped = crs.Copy{}, 0, 0, true
+	a.copied, a.call, a.size, a.read, a.dropped = crs.Copy{}, messages{}, 0, 0, true
+}
+
+// start inspects the copy, unless there is nothing new in it.
+func (a *asyncInspection) start() {
+	if a.headRan && a.size == 0 {
+		a.dropped = true
+		return
+	}
+	a.started, a.verdict = true, make(chan crs.Verdict, 1)
+	if a.holds {
+		a.inspect()
+		return
+	}
+	if a.headRan {
+		a.detach()
+	}
+	a.g.asyncInspections.Go(a.inspect)
 }
 
 func (a *asyncInspection) inspect() {
 	defer asyncBytes.Add(-a.size)
 	begin := time.Now()
-	if a.r.Header["Content-Type"] == nil && a.r.Header["Content-Encoding"] == nil && isFile(a.copied.Text(true)) {
-		a.copied, a.read = crs.Copy{}, 0
+	var v crs.Verdict
+	if a.isCall {
+		v = a.p.runCall(a.r, a.call.form, a.call.kept)
+	} else {
+		v = a.p.runCopy(&a.r, &a.copied, a.read > int64(a.p.settings.Limits.Body), a.ended)
 	}
-	v := a.p.runCopy(&a.r, &a.copied, a.read > int64(a.p.settings.Limits.Body), a.ended)
 	a.g.deps.Metrics.Inspected(time.Since(begin))
 	a.verdict <- v
 }
@@ -136,40 +171,77 @@ func (g *Gateway) AwaitInspections() { g.asyncInspections.Wait() }
 
 // endAsyncInspection records what was found in the body while the request was served.
 func (g *Gateway) endAsyncInspection(req *request) {
+	if c := req.buffered.call; c != nil {
+		g.endCallInspection(req, c)
+	}
 	a := req.buffered.async
 	if a == nil {
 		return
 	}
-	if !a.started && !a.dropped { // the service has not read the body
-		a.drop()
+	if !a.started { // the service has not read all of the body
+		if !a.isCall {
+			a.drop() // only the head is inspected
+		}
+		if !a.holds {
+			a.start()
+		}
 	}
-	switch {
-	case a.started:
-	case a.holds: // the service does not want the rest
+	if !a.started {
 		return
-	default: // only the head is inspected
-		a.g.asyncInspections.Go(a.inspect)
 	}
-	var v crs.Verdict
 	select {
-	case v = <-a.verdict:
-	default:
-		if !req.abort && req.record.Status != http.StatusSwitchingProtocols {
-			_ = http.NewResponseController(req.w).Flush() // fails if the client has gone
-		}
-		t := time.NewTimer(verdictWait)
-		defer t.Stop()
-		select {
-		case v = <-a.verdict:
-		case <-t.C:
-			v = crs.Verdict{Refused: true, Overload: true}
-		}
-	}
-	if v.Refused || v.Exceeded != "" || len(v.Findings) > 0 {
+	case v := <-a.verdict:
 		action := telemetry.WAFDetect
 		if a.refusal != nil {
 			action = telemetry.WAFBlock
 		}
-		g.recordFindings(req, a.p, &v, action)
+		if isNotable(&v) {
+			g.recordFindings(req, a.p, &v, action)
+		}
+	default:
+		a.late = true
+	}
+}
+
+// recordLater takes over the record of a request whose verdict is still to come, and reports whether it did. It does
+// for the access log, the detector and the request traces what [Gateway.end] does otherwise.
+func (g *Gateway) recordLater(req *request) bool {
+	a := req.buffered.async
+	if a == nil || !a.late {
+		return false
+	}
+	later := &request{
+		start: req.start, origin: clientOrigin{client: req.origin.client}, record: req.record,
+		tenant: strings.Clone(req.tenant), path: strings.Clone(req.path),
+	}
+	seen, trace := g.detectorObservation(req), req.trace()
+	trace.Stages, trace.Marks = g.stageNames, req.stageEnds[:req.stagesDone]
+	g.deps.Tracer.End(&req.record, &trace, req.spansWanted, req.parent)
+	trace.Charges, trace.Tries, trace.Marks = slices.Clone(trace.Charges), slices.Clone(trace.Tries), nil
+	cloneStrings(&later.record)
+	cloneStrings(&seen)
+	g.asyncInspections.Go(func() {
+		if v := <-a.verdict; isNotable(&v) {
+			if g.recordFindings(later, a.p, &v, telemetry.WAFDetect); later.record.WAF.Attack {
+				seen.Signals |= detector.Attack
+			}
+		}
+		g.deps.AccessLog.Write(&later.record)
+		if g.deps.Detector != nil {
+			g.deps.Detector.Observe(&seen)
+		}
+		if g.deps.Traces != nil {
+			g.deps.Traces.Add(&later.record, &trace)
+		}
+	})
+	return true
+}
+
+// cloneStrings copies the strings among the fields of a struct, which may point into the buffers of a connection.
+func cloneStrings[T any](of *T) {
+	for _, field := range reflect.ValueOf(of).Elem().Fields() {
+		if field.Kind() == reflect.String {
+			field.SetString(strings.Clone(field.String()))
+		}
 	}
 }

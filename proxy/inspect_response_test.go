@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/andybalholm/brotli"
 	"github.com/klauspost/compress/flate"
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zlib"
@@ -31,6 +32,8 @@ func packed(t testing.TB, coding, text string) string {
 		w = zlib.NewWriter(&b)
 	case "raw deflate":
 		w, _ = flate.NewWriter(&b, 5)
+	case "br":
+		w = brotli.NewWriter(&b)
 	case "zstd":
 		w, _ = zstd.NewWriter(&b)
 	default:

@@ -99,6 +99,7 @@ type refusal struct {
 	page      *errorPage    // for browsers; nil: the one for the status
 	faults    []problem.Fault
 	cause     error
+	notCall   bool // the body is no call of gRPC or Connect, whatever its media type says
 }
 
 func refuse(c code) *refusal { return &refusal{code: c} }
@@ -144,6 +145,9 @@ func (g *Gateway) refuse(req *request, ref *refusal) {
 		h.Set("Retry-After", itoa(seconds))
 	}
 	protocol, media := rpcOf(req.r)
+	if ref.notCall {
+		protocol = notRPC
+	}
 	var page *errorPage
 	if protocol == notRPC {
 		varyBy(h, "Accept")

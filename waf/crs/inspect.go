@@ -2,6 +2,7 @@ package crs
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"strconv"
 	"strings"
@@ -317,7 +318,7 @@ func (in *inspection) readBody(r *Request, set *Settings) (x limitName, complete
 		p.body = body
 		if p.kind == KindText && in.e.byContext && !mayBeForm(first(r.Header["Content-Type"]), body) {
 			p.ownParsing = true
-			return in.readText(body, mediaOf(first(r.Header["Content-Type"])), &set.Limits)
+			return in.readText(body, MediaOf(first(r.Header["Content-Type"])), &set.Limits)
 		}
 		p.post = p.texts.appendQuery(p.post, body)
 		s.Value(prefilter.Body, "", body)
@@ -347,10 +348,14 @@ func (in *inspection) readBody(r *Request, set *Settings) (x limitName, complete
 	return "", true
 }
 
-// readJSON lists the values of a document. complete is false when the engine must read the whole body.
+// readJSON lists the values of a document, or of a sequence of them. complete is false when the engine must read the
+// whole body.
 func (in *inspection) readJSON(body string, limits *Limits) (x limitName, complete bool) {
 	p := &in.parsed
 	switch {
+	case strings.HasPrefix(body, recordSeparator):
+		p.ownParsing = true
+		x = in.readDocuments(strings.SplitSeq(body, recordSeparator), limits)
 	case gjson.Valid(body):
 		if p.post, p.numbers, x = p.texts.flattenJSON(p.post, body, limits, in.e.textsOnly); x == "arguments" {
 			return "", false // the engine reports it
@@ -365,6 +370,26 @@ func (in *inspection) readJSON(body string, limits *Limits) (x limitName, comple
 	return x, true
 }
 
+// readDocuments lists the values of several texts of JSON.
+func (in *inspection) readDocuments(documents iter.Seq[string], limits *Limits) (x limitName) {
+	p := &in.parsed
+	for one := range documents {
+		if one = strings.TrimSpace(one); !gjson.Valid(one) {
+			p.post = appendBroken(p.post, one)
+			continue
+		}
+		if _, deep := measureJSON(bytesOf(one), limits.Depth, true); deep != nil {
+			return "depth"
+		}
+		var n int
+		p.post, n, x = p.texts.flattenJSON(p.post, one, limits, in.e.textsOnly)
+		if p.numbers += n; x != "" || len(p.post)-p.numbers > limits.Arguments {
+			return cmp.Or(x, "arguments")
+		}
+	}
+	return ""
+}
+
 // readText lists the values of a body that is not a form: lines of JSON, or a text.
 func (in *inspection) readText(body, media string, limits *Limits) (x limitName, complete bool) {
 	p, s := &in.parsed, in.scan
@@ -377,16 +402,8 @@ func (in *inspection) readText(body, media string, limits *Limits) (x limitName,
 		return "", true
 	case isJSON(strings.TrimSpace(body)): // alternativeParsings lists it
 	case strings.Contains(media, "json"):
-		for line := range strings.Lines(body) {
-			if line = strings.TrimSpace(line); !gjson.Valid(line) {
-				p.post = appendBroken(p.post, line)
-				continue
-			}
-			var n int
-			p.post, n, x = p.texts.flattenJSON(p.post, line, limits, in.e.textsOnly)
-			if p.numbers += n; x != "" || len(p.post)-p.numbers > limits.Arguments {
-				return cmp.Or(x, "arguments"), true
-			}
+		if x := in.readDocuments(strings.Lines(strings.ReplaceAll(body, recordSeparator, " ")), limits); x != "" {
+			return x, true
 		}
 	case strings.HasSuffix(media, "graphql"):
 		p.post = append(p.post, pair{"query", body})
@@ -402,7 +419,7 @@ func (in *inspection) readText(body, media string, limits *Limits) (x limitName,
 // mayBeForm reports whether a service may read a body of another type as a form: it begins with a name and a value.
 // A text type with a format of its own is never a form.
 func mayBeForm(contentType, body string) bool {
-	media := mediaOf(contentType)
+	media := MediaOf(contentType)
 	if media != "text/plain" && isTextType(media) || media != "" && !utf8.ValidString(body) {
 		return false
 	}

@@ -192,3 +192,26 @@ func repairNumbers(b []byte) []byte {
 	}
 	return b
 }
+
+// recordSeparator begins each text of a JSON text sequence (RFC 7464). No valid text contains it.
+const recordSeparator = "\x1e"
+
+// AppendToSequence appends a text to a JSON text sequence. A body of JSON may be such a sequence; each of its texts
+// is inspected as a document.
+func AppendToSequence(sequence, document []byte) []byte {
+	document = bytes.ReplaceAll(asUTF8(document), []byte(recordSeparator), []byte(" "))
+	return append(append(sequence, recordSeparator...), document...)
+}
+
+// IsDocument reports whether a service may read a body as JSON or XML.
+func IsDocument(b []byte) bool {
+	if !MayBeJSON(b) {
+		return bytes.HasPrefix(bytes.TrimLeft(asUTF8(b), " \t\r\n"), []byte("<"))
+	}
+	b = asUTF8(b)
+	_, deep := measureJSON(b, DefaultLimits.Depth, true)
+	if deep != nil {
+		b = deep
+	}
+	return gjson.ValidBytes(repairJSON(b))
+}

@@ -58,7 +58,8 @@ const (
 		"|application/json| |application/problem+json| |application/merge-patch+json| |application/json-patch+json| |application/vnd.api+json| " +
 		"|application/ld+json| |application/graphql| |application/graphql-response+json| |application/cloudevents+json| |application/x-ndjson| " +
 		"|application/problem+xml| |application/octet-stream| |application/protobuf| |application/x-protobuf| |application/grpc| |application/grpc+proto| " +
-		"|application/grpc-web| |application/grpc-web+proto| |application/grpc-web-text| |application/msgpack| |application/cbor| |application/pdf| " +
+		"|application/grpc-web| |application/grpc-web+proto| |application/grpc-web-text| |application/grpc+json| |application/grpc-web+json| " +
+		"|application/connect+proto| |application/connect+json| |application/proto| |application/msgpack| |application/cbor| |application/pdf| " +
 		"|application/gzip| |application/zip| |text/plain| |text/csv| |image/png| |image/jpeg| |image/webp| |image/gif|"
 	webHeaders = "/content-encoding/ /proxy/ /lock-token/ /content-range/ /if/ /x-http-method-override/ /x-http-method/ /x-method-override/ /x-middleware-subrequest/"
 	apiHeaders = "/content-encoding/ /proxy/ /x-http-method/ /x-method-override/ /x-middleware-subrequest/"

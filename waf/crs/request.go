@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/netip"
+	"regexp"
 	"strings"
 )
 
@@ -40,7 +41,7 @@ const (
 // KindOf returns how a body of this content type is read. It ignores case and white space, so that no type that a
 // service accepts is missed. A body without a type is inspected.
 func KindOf(contentType string) Kind {
-	media := mediaOf(contentType)
+	media := MediaOf(contentType)
 	major, minor, _ := strings.Cut(media, "/")
 	switch {
 	case media == "application/x-www-form-urlencoded":
@@ -53,16 +54,43 @@ func KindOf(contentType string) Kind {
 		return KindXML
 	case media == "", major == "text", textTypes[minor]:
 		return KindText
-	case major == "image", major == "audio", major == "video", major == "font", binaryTypes[media], strings.HasPrefix(minor, "grpc"):
+	case major == "image", major == "audio", major == "video", major == "font", binaryTypes[media],
+		strings.HasPrefix(minor, "grpc"), strings.HasPrefix(minor, "connect+"), binarySuffixes[minor[strings.LastIndexByte(minor, '+')+1:]]:
 		return KindNone
 	}
 	return KindText // an unknown type may be read as anything
 }
 
-func mediaOf(contentType string) string {
-	media, _, _ := strings.Cut(contentType, ";")
-	return strings.ToLower(strings.TrimSpace(media))
+// MediaOf returns the media type of a Content-Type, in lower case. PHP ends it at a comma or a space, too.
+func MediaOf(contentType string) string {
+	media := strings.TrimSpace(contentType)
+	if i := strings.IndexAny(media, ";, \t"); i >= 0 {
+		media = media[:i]
+	}
+	return lower(media)
 }
+
+// ReadsAll reports whether every body of this content type is inspected. For other types, see [RuleSet.Reads].
+func (e *RuleSet) ReadsAll(contentType string) bool {
+	kind := KindOf(contentType)
+	// The rule set's defaults and the operator's rules may have something to say about any body.
+	return kind != KindNone && (kind != KindText || !e.textsOnly || isTextType(MediaOf(contentType)))
+}
+
+// Reads reports whether a body of this content type is inspected, as far as its beginning tells. Services may ignore
+// the type, so JSON is inspected under any type. A body of an unknown type is inspected if it may be JSON, XML or a
+// form; otherwise it is bytes.
+func (e *RuleSet) Reads(contentType string, begin []byte) bool {
+	switch {
+	case contentType == "", e.ReadsAll(contentType):
+		return true
+	case KindOf(contentType) == KindNone:
+		return e.secondOpinion && MayBeJSON(begin)
+	}
+	return MayBeJSON(begin) || mayBeMarkupOrForm.Match(begin[:min(len(begin), 512)])
+}
+
+var mayBeMarkupOrForm = regexp.MustCompile(`^(?:\x{feff}?\s*<|[\w.%&\[\]$+-]*(?:=|$))`)
 
 // textTypes are the subtypes of text formats that do not begin with text/.
 var textTypes = set("graphql x-ndjson ndjson jsonl x-jsonl json-seq javascript yaml x-yaml sql toml")
@@ -74,6 +102,9 @@ var binaryTypes = map[string]bool{
 	"application/x-gzip": true, "application/zstd": true, "application/x-tar": true, "application/wasm": true, "application/avro": true,
 	"application/vnd.google.protobuf": true, "application/vnd.apache.parquet": true,
 }
+
+// binarySuffixes are the subtypes, or their ends behind a plus sign, of further such types.
+var binarySuffixes = set("octet-stream proto protobuf cbor zip gzip zstd der")
 
 // processors are the engine's names for the kinds.
 var processors = [...]string{KindJSON: "JSON", KindForm: "URLENCODED", KindMultipart: "MULTIPART", KindXML: "XML", KindText: "URLENCODED"}

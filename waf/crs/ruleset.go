@@ -212,9 +212,6 @@ var readByEngine = map[string]bool{
 	"FULL_REQUEST_LENGTH": true, "JSON": true, "REQUEST_XML": true, "ARGS_PATH": true,
 }
 
-// InspectsMislabelled reports whether JSON bodies with a binary media type are inspected: see [MayBeJSON].
-func (e *RuleSet) InspectsMislabelled() bool { return e.secondOpinion }
-
 // Unfiltered returns the rules for which the engine inspects every request.
 func (e *RuleSet) Unfiltered() []prefilter.Unfiltered { return e.prefilter.Unfiltered() }
 

@@ -48,6 +48,9 @@ func (p *parsed) isData(i int) bool {
 // text returns b as a string without a copy. b must not be written to afterwards.
 func text(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
+// bytesOf returns s as bytes without a copy. They must not be written to.
+func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
+
 // readHead reads the request line and the header.
 func (p *parsed) readHead(r *Request) {
 	p.method, p.proto, p.raw = r.Method, r.Proto, r.Target

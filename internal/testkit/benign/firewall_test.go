@@ -75,7 +75,7 @@ func TestFirewallLetsHarmlessRequestsPass(t *testing.T) {
 		}
 		g := of(groups, r.Group)
 		g.requests++
-		v := ruleSet.Inspect(inspected(t, r), set)
+		v := ruleSet.Inspect(inspected(t, ruleSet, r), set)
 		if !v.Refused {
 			continue
 		}
@@ -142,7 +142,7 @@ func ranked(by map[cause]int, most int) []cause {
 }
 
 // inspected returns the request as the gateway passes it to the engine.
-func inspected(t *testing.T, r *benign.Request) *crs.Request {
+func inspected(t *testing.T, ruleSet *crs.RuleSet, r *benign.Request) *crs.Request {
 	h, err := r.HTTP()
 	if err != nil {
 		t.Fatal(err)
@@ -151,7 +151,7 @@ func inspected(t *testing.T, r *benign.Request) *crs.Request {
 		Client: netip.MustParseAddr("192.0.2.1"),
 		Method: r.Method, Target: r.Target, Proto: "HTTP/1.1", Host: r.Host, Header: h.Header, Body: r.Body,
 	}
-	if crs.KindOf(h.Header.Get("Content-Type")) == crs.KindNone && !crs.MayBeJSON(r.Body) {
+	if !ruleSet.Reads(h.Header.Get("Content-Type"), r.Body) {
 		out.Body = nil
 	}
 	if len(out.Body) > crs.DefaultLimits.Body {
