@@ -153,9 +153,9 @@ func (s *Server) keyPrefix() (string, error) {
 }
 
 func (s *Server) createKey(c *call) error {
-	var body keyBody
+	var body newKeyBody
 	c.setSubject(store.KindKey, "")
-	check := func(b *keyBody) []Fault { return s.applyKeyBody(new(store.Key), b) }
+	check := func(b *newKeyBody) []Fault { return s.applyKeyBody(new(store.Key), &b.keyBody) }
 	if err := decodeAndCheck(c, &body, check); err != nil {
 		return err
 	}
@@ -164,8 +164,11 @@ func (s *Server) createKey(c *call) error {
 		return err
 	}
 	k := store.Key{CreatedAt: time.Now().UTC().Truncate(time.Second), CreatedBy: c.by.Name}
-	if faults := s.applyKeyBody(&k, &body); len(faults) > 0 {
+	if faults := s.applyKeyBody(&k, &body.keyBody); len(faults) > 0 {
 		return invalid(faults...)
+	}
+	if body.Text != nil || body.Hash != nil {
+		return c.importKey(&k, prefix, &body)
 	}
 	id := auth.NewKeyID()
 	if sum, ok := c.once(); ok {
@@ -219,6 +222,11 @@ func (s *Server) patchKey(c *call) error {
 	check := func(b *keyBody) []Fault { return s.applyKeyBody(new(store.Key), b) }
 	if err := decodeAndCheck(c, &patch, check); err != nil {
 		return err
+	}
+	for _, name := range []string{"key", "hash"} {
+		if _, given := patch[name]; given {
+			return invalid(Fault{Pointer: "#/" + name, Detail: "Only a rotation changes the text of a key."})
+		}
 	}
 	o, err := c.updateKey(func(k *store.Key) error {
 		was, body := keyBodyOf(k), keyBody{}

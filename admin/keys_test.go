@@ -70,3 +70,30 @@ func aKeysTextIsShownOnce(t *testing.T, s *Server) {
 		}
 	}
 }
+
+func aKeyIsImportedOnce(t *testing.T, s *Server) {
+	const text, hash = "The quick brown fox jumps over the lazy dog", "d7a8fbb307d7809469ca9abcb0082e4f8d5651e46d3cdb762d02d0bf37c9e592"
+	post := func(members string) *httptest.ResponseRecorder {
+		return send(t, s, "POST", "/api/v1/keys", asAdmin, `{"name":"old","tenant":"acme",`+members+`}`)
+	}
+	id := auth.ImportedID(auth.HashKey(text))
+	if made := expect(t, post(`"key":"`+text+`"`), 201); !strings.Contains(made, id) || strings.Contains(made, "fox") {
+		t.Error(made)
+	}
+	if again := expect(t, post(`"hash":"`+hash+`"`), 409); !strings.Contains(again, id) {
+		t.Error(again)
+	}
+	for members, want := range map[string]string{
+		`"key":""`: "#/key", `"key":"fox\n"`: "#/key", `"hash":"fox"`: "#/hash", `"key":"fox","hash":"` + hash + `"`: "#/hash",
+	} {
+		if w := post(members); strings.Contains(w.Body.String(), "fox") || faults(t, w) != want {
+			t.Errorf("%s: %s", members, w.Body)
+		}
+	}
+	if got := faults(t, send(t, s, "PATCH", "/api/v1/keys/"+id, asAdmin, `{"key":"another"}`)); got != "#/key" {
+		t.Error(got)
+	}
+	if auditLog := expect(t, ask(t, s, "GET", "/api/v1/audit?kind=key", asViewer), 200); strings.Contains(auditLog, "fox") {
+		t.Errorf("the audit has the key: %s", auditLog)
+	}
+}

@@ -143,6 +143,7 @@ func TestPoliciesHoldOnBothDatabases(t *testing.T) {
 		{"tiers are seeded by the file", tiersAreSeededByTheFile},
 		{"limits are counted by the calendar", limitsAreCountedByTheCalendar},
 		{"a key's text is shown once", aKeysTextIsShownOnce},
+		{"a key is imported once", aKeyIsImportedOnce},
 		{"deletions are made once", deletionsAreMadeOnce},
 		{"pages are as large as asked for", pagesAreAsLargeAsAskedFor},
 	} {

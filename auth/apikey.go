@@ -25,8 +25,8 @@ const (
 	keyAlphabet    = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 )
 
-// KeyHash is the SHA-256 of a key's text, which is stored instead of the key. A key has 190 random bits, so it
-// cannot be guessed from its hash at any speed. A slow hash would only slow down the gateway.
+// KeyHash is the SHA-256 of a key's text, which is stored instead of the key. A new key has 190 random bits, so
+// it cannot be guessed from its hash at any speed. A slow hash would only slow down the gateway.
 type KeyHash [sha256.Size]byte
 
 // HashKey returns the hash of a key's text.
@@ -138,8 +138,9 @@ func (k *Key) touch(now time.Time) {
 // Keyring holds the API keys. It is immutable and safe for concurrent use; the
 // zero Keyring is empty.
 type Keyring struct {
-	keys    shardmap.Map[*Key]
-	pending bool
+	keys     shardmap.Map[*Key]
+	imported int // how many of them are
+	pending  bool
 }
 
 // PendingKeyring returns the keyring for the time before the keys are loaded. It verifies no key, and reports
@@ -149,15 +150,28 @@ func PendingKeyring() Keyring { return Keyring{pending: true} }
 // With returns a keyring with the keys of set added or replaced, and without those whose ids are in gone. The
 // keyring then owns the keys.
 func (r *Keyring) With(set map[string]*Key, gone ...string) Keyring {
+	imported := r.imported
 	for id, k := range set {
 		k.networks = netset.New(k.Networks)
-		if was, ok := r.keys.Get(id); ok {
+		was, ok := r.keys.Get(id)
+		if ok {
 			k.used = was.used
 		} else if k.used == nil {
 			k.used = new(atomic.Int64)
 		}
+		if ok && was.isImported() {
+			imported--
+		}
+		if k.isImported() {
+			imported++
+		}
 	}
-	return Keyring{keys: r.keys.With(set, gone...)}
+	for _, id := range gone {
+		if was, ok := r.keys.Get(id); ok && was.isImported() {
+			imported--
+		}
+	}
+	return Keyring{keys: r.keys.With(set, gone...), imported: imported}
 }
 
 // Without returns a keyring without the keys for which drop returns true.
@@ -201,17 +215,21 @@ func (r *Keyring) Verify(prefix, text string, from netip.Addr, now time.Time) (*
 // Check is like Verify but records no use. It is for open streams, whose key was verified before.
 func (r *Keyring) Check(prefix, text string, from netip.Addr, now time.Time) (*Key, error) {
 	id := ParseKey(prefix, text)
-	if id == "" {
+	if id == "" && !r.HasImported() {
 		return nil, invalidToken(ReasonMalformed, "The API key is mistyped", nil)
 	}
 	if r.pending {
 		return nil, &Error{Code: CodeUnavailable, Description: "API keys cannot be verified yet; try again", Reason: ReasonKeysUnavailable}
 	}
 	k, known := r.keys.Get(id)
+	given := HashKey(text)
+	if !known && r.imported > 0 {
+		k, given = r.findImported(text)
+		known = k != nil
+	}
 	if !known {
 		k = noKey
 	}
-	given := HashKey(text)
 	current := subtle.ConstantTimeCompare(given[:], k.Hash[:])
 	previous := subtle.ConstantTimeCompare(given[:], k.Previous[:])
 	if !now.Before(k.PreviousUntil) {

@@ -50,6 +50,11 @@ func BearerToken(h http.Header) (token string, present bool, err error) {
 	return token, true, nil
 }
 
+// LooksLikeToken reports whether text has the form of a signed JSON Web Token.
+func LooksLikeToken(text string) bool {
+	return strings.HasPrefix(text, "eyJ") && strings.Count(text, ".") == 2
+}
+
 // b64token reports whether s is 1*( ALPHA / DIGIT / "-" / "." / "_" / "~" / "+" /
 // "/" ) *"=" (RFC 6750 §2.1).
 func b64token(s string) bool {

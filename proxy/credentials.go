@@ -35,6 +35,11 @@ func tokenLocations(r *conf.Route) (p auth.TokenLocations) {
 func (req *request) findCredential() (c auth.Credential, err error) {
 	snap := req.snapshot
 	c, err = auth.FindCredential(req.r.Header, snap.keyHeader, snap.keyPrefix, len(snap.doc.Auth.Issuers) > 0)
+	if err == nil && !c.Key {
+		if key := snap.importedKeyIn(req.r.Header); key != "" {
+			c = auth.Credential{Text: key, Key: true}
+		}
+	}
 	if err != nil || c.Text != "" || c.Key {
 		return c, err
 	}
@@ -47,7 +52,7 @@ func (req *request) findCredential() (c auth.Credential, err error) {
 			if req.tokenLocation == auth.LocationCookie && req.isForeignPage(rt.cors) {
 				return auth.Credential{}, errForeignPage // it is not verified, so this is not a guess
 			}
-			c.Key = snap.keyPrefix != "" && auth.ContainsKey(c.Text, snap.keyPrefix)
+			c.Key = snap.keyPrefix != "" && auth.ContainsKey(c.Text, snap.keyPrefix) || snap.isImportedKey(c.Text)
 			return c, nil
 		}
 	}
@@ -119,6 +124,7 @@ func (req *request) isForeignPage(p *cors) bool {
 // stripCredentials removes from the request what is only for the gateway: API keys, wherever they are, and
 // credentials in places for pages. The firewall, the logs and the service never see them.
 func (req *request) stripCredentials() {
+	req.stripImportedKeys()
 	if prefix := req.snapshot.keyPrefix; prefix != "" {
 		token := req.credential.Text
 		if req.credential.Key {

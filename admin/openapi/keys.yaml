@@ -24,7 +24,7 @@ paths:
                   items: {type: array, items: {$ref: "#/components/schemas/Key"}}
                   next: {$ref: "#/components/schemas/Next"}
     post:
-      summary: Make a key for a tenant
+      summary: Make a key for a tenant, or import one
       x-role: admin
       tags: [keys]
       parameters:
@@ -47,6 +47,8 @@ paths:
                 expires: {type: string, format: date-time}
                 for: {type: string, description: "How long the key is valid, instead of expires: 90d."}
                 notes: {type: string, maxLength: 4000}
+                key: {type: string, description: "The text of a key that another gateway has made, which then is valid here. The answer does not repeat it. A key that exists already gives 409."}
+                hash: {type: string, description: "Instead of key: its SHA-256 in hexadecimal or Base64, or Tyk's hash after murmur128:, murmur64: or murmur32:."}
       responses:
         "201": {description: The key with its text., content: {application/json: {schema: {$ref: "#/components/schemas/Key"}}}}
   /api/v1/keys/{id}:

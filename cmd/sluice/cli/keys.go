@@ -10,11 +10,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/admin"
+	"sluice/auth"
 )
 
 func newKey() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "key", Short: "Create, list, change, rotate and revoke API keys",
+		Use: "key", Short: "Create, import, list, change, rotate and revoke API keys",
 		Long: `An API key is for an integration that cannot log in. It belongs to a tenant. Its text is printed
 only once, because sluice stores only a hash.`,
 		Example: `  sluice key create --tenant acme --name "nightly export" --route export --for 90d
@@ -24,7 +25,7 @@ only once, because sluice stores only a hash.`,
 	}
 	target, out := AddTarget(cmd), addOutputFlag(cmd)
 	a := apiCall[admin.Key]{target, out, printKey}
-	cmd.AddCommand(keyCreate(a), keySet(a), keyList(apiCall[admin.Key]{target, out, printKeys}), keyRotate(a), keyRevoke(target),
+	cmd.AddCommand(keyCreate(a), keyImport(target), keySet(a), keyList(apiCall[admin.Key]{target, out, printKeys}), keyRotate(a), keyRevoke(target),
 		&cobra.Command{Use: "get KEY", Short: "Show a key, and when it was last used", Args: exactlyOne("KEY"), RunE: func(cmd *cobra.Command, args []string) error {
 			return a.send(cmd, http.MethodGet, resource("keys", keyID(args[0])), nil)
 		}})
@@ -33,8 +34,13 @@ only once, because sluice stores only a hash.`,
 
 // keyID returns the id in a text that may be a whole key.
 func keyID(text string) string {
-	if _, rest, ok := strings.Cut(text, "_live_"); ok && len(rest) >= 12 {
-		return rest[:12]
+	const idLen = 12
+	prefix, rest, own := strings.Cut(text, "_live_")
+	switch {
+	case own && (len(rest) == idLen || len(rest) > idLen && prefix == "slc" || auth.ParseKey(prefix, text) != ""):
+		return rest[:idLen]
+	case len(text) > idLen:
+		return auth.ImportedID(auth.HashKey(text))
 	}
 	return text
 }

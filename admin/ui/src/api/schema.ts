@@ -1981,7 +1981,7 @@ export interface paths {
             };
         };
         put?: never;
-        /** Make a key for a tenant */
+        /** Make a key for a tenant, or import one */
         post: {
             parameters: {
                 query?: never;
@@ -2001,6 +2001,10 @@ export interface paths {
                         expires?: string;
                         /** @description How long the key is valid, instead of expires: 90d. */
                         for?: string;
+                        /** @description Instead of key: its SHA-256 in hexadecimal or Base64, or Tyk's hash after murmur128:, murmur64: or murmur32:. */
+                        hash?: string;
+                        /** @description The text of a key that another gateway has made, which then is valid here. The answer does not repeat it. A key that exists already gives 409. */
+                        key?: string;
                         limit?: components["schemas"]["Limit"];
                         name: string;
                         notes?: string;

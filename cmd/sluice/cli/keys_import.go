@@ -1,0 +1,162 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"sluice/admin"
+	"sluice/internal/textfile"
+)
+
+// maxKeyFile bounds a file with keys, in bytes.
+const maxKeyFile = 64 << 20
+
+// shortKey is the length below which a key can be guessed.
+const shortKey = 16
+
+func keyImport(target *Target) *cobra.Command {
+	var k keyFlags
+	var tenant, algorithm string
+	var dry bool
+	cmd := &cobra.Command{
+		Use: "import FILE", Short: "Take over the keys of another gateway", Args: exactlyOne("FILE"),
+		Long: `import makes existing keys valid here, so that their owners need no new ones. FILE, or - for standard
+input, is Kong's declarative configuration or its answer to GET /key-auths; APISIX's apisix.yaml or its
+answer to GET /apisix/admin/consumers; Tyk's answer to GET /tyk/keys; or CSV with the columns tenant,
+name, and key or hash. A consumer becomes a tenant. Flags apply to all keys, unless the file says
+otherwise. Keys that exist already stay as they are, so the command can be repeated.`,
+		Example: `  sluice key import kong.yaml
+  sluice key import tyk-keys.json --tenant acme --hash murmur128 --route '/api/*'`,
+	}
+	cmd.Flags().StringVar(&tenant, "tenant", "", "tenant of the keys for which the file names none")
+	cmd.Flags().StringVar(&algorithm, "hash", "",
+		"how the file's hashes were made: sha256, murmur128, murmur64 or murmur32; none for Tyk without hash_keys")
+	cmd.Flags().BoolVar(&dry, "dry-run", false, "only list the keys that the file has")
+	k.add(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		common, err := k.body(cmd)
+		if err != nil {
+			return err
+		}
+		data, err := readKeyFile(cmd, args[0])
+		if err != nil {
+			return err
+		}
+		keys, err := parseOldKeys(data, algorithm)
+		if err != nil {
+			return fmt.Errorf("%s: %w", args[0], err)
+		}
+		var client *Client
+		if !dry {
+			if client, err = target.Client(); err != nil {
+				return err
+			}
+		}
+		for i := range keys {
+			keys[i].tenant = cmp.Or(keys[i].tenant, tenant)
+			keys[i].name = cmp.Or(keys[i].name, k.name, "imported")
+		}
+		return importKeys(cmd, client, keys, common)
+	}
+	return cmd
+}
+
+func readKeyFile(cmd *cobra.Command, path string) ([]byte, error) {
+	if path == "-" {
+		return textfile.ReadFrom(cmd.InOrStdin(), maxKeyFile)
+	}
+	return textfile.ReadUpTo(path, maxKeyFile)
+}
+
+// importKeys sends the keys one by one, and says what became of each. A key that is refused does not stop the others.
+// Without a client, it only lists them.
+func importKeys(cmd *cobra.Command, client *Client, keys []oldKey, common map[string]any) error {
+	out, notes := cmd.OutOrStdout(), cmd.ErrOrStderr()
+	owners := map[string]string{}
+	var done, existing, refused, weak int
+	for _, k := range keys {
+		made := admin.Key{}
+		err := k.check(owners)
+		if err == nil && client != nil {
+			_, err = client.Call(cmd.Context(), http.MethodPost, "/api/v1/keys", k.body(common), &made)
+			switch answer, ok := errors.AsType[*apiError](err); {
+			case ok && answer.Status == http.StatusConflict && strings.HasPrefix(answer.Detail, admin.KeyExists):
+				existing++
+				continue
+			case err != nil && (!ok || answer.Status != http.StatusUnprocessableEntity):
+				return fmt.Errorf("after %d of %d keys: %w", done+existing+refused, len(keys), err)
+			}
+		}
+		if err != nil {
+			refused++
+			fmt.Fprintln(notes, noControls(fmt.Sprintf("%s: not imported: %v", k.place, err)))
+			continue
+		}
+		done++
+		if k.text != "" && len(k.text) < shortKey || strings.HasPrefix(k.hash, "murmur32:") {
+			weak++
+		}
+		fmt.Fprintln(out, noControls(fmt.Sprintf("%-12s  %s  %s", orDash(made.ID), k.tenant, k.name)))
+	}
+	printImportSummary(notes, client == nil, done, existing, weak)
+	if refused > 0 {
+		return fmt.Errorf("%d of %d keys were not imported", refused, len(keys))
+	}
+	return nil
+}
+
+func printImportSummary(w io.Writer, dry bool, done, existing, weak int) {
+	if dry {
+		fmt.Fprintf(w, "%d found; nothing was imported\n", done)
+	} else {
+		fmt.Fprintf(w, "%d imported, %d existed already\n", done, existing)
+	}
+	if weak > 0 {
+		fmt.Fprintf(w, "%d can be guessed, with fewer than %d characters or a hash of 32 bits: rotate them soon\n",
+			weak, shortKey)
+	}
+}
+
+// check returns why the key must not be imported. owners has the tenants of the keys before it.
+func (k *oldKey) check(owners map[string]string) error {
+	if k.problem != nil {
+		return k.problem
+	}
+	for _, reference := range []string{"{vault://", "$env://", "$secret://", "${"} {
+		if strings.HasPrefix(strings.ToLower(k.text), reference) {
+			return errors.New("the key refers to a variable or a vault: write the text that it stands for")
+		}
+	}
+	secret := k.text + "\x00" + k.hash
+	switch first, seen := owners[secret]; {
+	case k.text == "" && k.hash == "":
+		return errors.New("it has neither a key nor a hash")
+	case k.tenant == "":
+		return errors.New("it has no tenant: name one with --tenant")
+	case seen && first != k.tenant:
+		return fmt.Errorf("the tenant %s has the same key", first)
+	}
+	owners[secret] = k.tenant
+	return nil
+}
+
+// body returns the body of the call that imports the key.
+func (k *oldKey) body(common map[string]any) map[string]any {
+	body := maps.Clone(common)
+	if k.settings["expires"] != nil || k.settings["for"] != nil {
+		delete(body, "expires")
+		delete(body, "for")
+	}
+	maps.Copy(body, k.settings)
+	body["tenant"], body["name"] = k.tenant, k.name
+	setIfGiven(body, "key", k.text)
+	setIfGiven(body, "hash", k.hash)
+	return body
+}

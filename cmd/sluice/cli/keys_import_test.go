@@ -1,0 +1,85 @@
+package cli
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+)
+
+var keyFiles = []struct{ name, algorithm, text, want string }{
+	{"Kong, nested", "", `
+_format_version: "3.0"
+consumers:
+  - username: acme
+    acls: [{group: admins}]
+    plugins: [{name: rate-limiting, config: {minute: 5}}]
+    keyauth_credentials: [{key: one}, {key: 0012345, ttl: 60}]
+  - {custom_id: c-7, keyauth_credentials: [{key: "{vault://env/key}"}]}
+  - {username: blocked, plugins: [{name: request-termination}], keyauth_credentials: [{key: three}]}
+`, "acme one map[permissions:[admins]]|acme 0012345 map[for:60s permissions:[admins]]|refused|refused"},
+	{"Kong, flat", "", `
+consumers: [{id: 8a4b, username: acme}, {id: 9c5d, username: inside}]
+keyauth_credentials: [{consumer: 8a4b, key: one}, {consumer: {username: acme}, key: two}, {consumer: 9c5d, key: three}]
+plugins: [{name: key-auth}, {name: ip-restriction, consumer: inside}]
+`, "acme one map[]|acme two map[]|refused"},
+	{"Kong's API", "", `{"next":null,"data":[{"key":"one","ttl":null,"tags":null,"consumer":{"id":"8a4b"}}]}`, "8a4b one map[]"},
+	{"a page of it", "", `{"next":"/key-auths?offset=x","data":[{"key":"one"}]}`, "only one page"},
+	{"APISIX", "", `
+consumers:
+  - {username: jack, plugins: {key-auth: {key: one}, limit-count: {count: 2, key: remote_addr}}}
+  - {id: jack/credentials/second, plugins: {key-auth: {key: two}}}
+  - {username: rose, plugins: {key-auth: {key: $ENV://KEY}}}
+  - {username: tom, credentials: [{type: key-auth, config: {key: one}}]}
+#END
+`, "jack one map[]|jack two map[]|refused|refused"},
+	{"APISIX's API", "", `{"total":1,"list":[{"key":"/apisix/consumers/jack","value":{"username":"jack","plugins":{"key-auth":{"key":"one"}}}}]}`, "jack one map[]"},
+	{"Tyk", "murmur64", `{"keys":["e34bbc7bbc071b6c"]}`, "flag murmur64:e34bbc7bbc071b6c map[]"},
+	{"Tyk without hashes", "none", `{"keys":["one"]}`, "flag one map[]"},
+	{"Tyk, and nobody says", "", `{"keys":["e34bbc7bbc071b6c"]}`, "add --hash"},
+	{"CSV", "", "tenant,key,routes,addresses\nacme,\"o,ne\",a b,192.0.2.7\nacme,,,\n", "acme o,ne map[addresses:[192.0.2.7/32] routes:[a b]]|refused"},
+	{"a spreadsheet", "", "\"Tenant\";\"Hash\"\r\nacme; abc \r\n;\r\n", "acme abc map[]"},
+	{"one column", "", "key\none\n", "flag one map[]"},
+	{"an unknown column", "", "key\tactive\none\tfalse\n", `"active" is unknown`},
+	{"no head", "", "acme,secret\n", "no keys found"},
+	{"nothing", "", "", "no keys found"},
+}
+
+func TestKeysAreReadFromTheFilesOfOtherGateways(t *testing.T) {
+	for _, f := range keyFiles {
+		keys, err := parseOldKeys([]byte(f.text), f.algorithm)
+		if err != nil {
+			if !strings.Contains(err.Error(), f.want) {
+				t.Errorf("%s: %v, want %s", f.name, err, f.want)
+			}
+			continue
+		}
+		var got []string
+		owners := map[string]string{}
+		for _, k := range keys {
+			if k.tenant == "" {
+				k.tenant = "flag"
+			}
+			line := fmt.Sprint(k.tenant, " ", k.text, k.hash, " ", k.settings)
+			if k.check(owners) != nil {
+				line = "refused"
+			}
+			got = append(got, line)
+		}
+		if got := strings.Join(got, "|"); got != f.want {
+			t.Errorf("%s:\n got %s\nwant %s", f.name, got, f.want)
+		}
+	}
+}
+
+func TestADamagedFileGivesKeysOrAnError(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	const marks = "\"{}[]:,;\n\t &*-"
+	for range 1000 {
+		text := []byte(keyFiles[random.IntN(len(keyFiles)-1)].text)
+		text[random.IntN(len(text))] = marks[random.IntN(len(marks))]
+		if keys, err := parseOldKeys(text, "none"); err == nil && len(keys) == 0 {
+			t.Errorf("neither from %q", text)
+		}
+	}
+}
