@@ -91,6 +91,9 @@ var defaults = map[string]fallback{
 	"Service.max_idle":        {`256`, "a burst can reuse its connections; more would cost the upstream memory"},
 	"Service.via":             {`true`, "RFC 9110 requires it, and it makes request loops visible"},
 	"Upstream.weight":         {`1`, "equal shares"},
+	"Sticky.path":             {`/`, "all routes to the service share the session"},
+	"Sticky.same_site":        {`lax`, "a link from another site leads to the same session"},
+	"Sticky.http_only":        {`true`, "no script needs it"},
 	"ServiceTimeouts.connect": {`1s`, "TCP repeats a lost SYN after a second; clients should not wait longer for one upstream"},
 	"ServiceTimeouts.request": {`30s`, "as long as people wait"},
 	"ServiceTimeouts.idle":    {`60s`, "event streams usually send something more often than that"},
@@ -119,6 +122,11 @@ var defaults = map[string]fallback{
 	"Route.auth":             {`required`, "a route is open only by an explicit decision"},
 	"Route.rewrite_response": {`[redirects]`, "a client that follows a redirect must reach the service again"},
 	"Route.cost":             {`1`, "one request counts as one"},
+
+	"Mirror.sample":     {`100%`, "as in nginx and Envoy"},
+	"Mirror.body":       {`true`, "a service needs it to do the same work"},
+	"Mirror.max_body":   {`1MiB`, "a copy is held in memory, and larger bodies are uploads"},
+	"Mirror.concurrent": {`256`, "a mirror that hangs holds no more connections than that"},
 
 	"BodyChanges.max":  {`1MiB`, "larger bodies are uploads and exports, whose members nobody changes"},
 	"BodyChanges.over": {`refuse`, "a member that must not pass does not pass in a large body either"},

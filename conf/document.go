@@ -18,6 +18,7 @@ type Document struct {
 	Redis     *Redis             `yaml:"redis" doc:"The authority that makes quotas exact across nodes."`
 	Cluster   *Cluster           `yaml:"cluster" doc:"Membership and gossip between nodes, which share quotas and bans."`
 	Auth      Auth               `yaml:"auth" doc:"Who may call: token issuers, API keys, the tenant header."`
+	TrustedCA OneOrMore          `yaml:"trusted_ca" doc:"Files with your own certificate authorities. All connections that sluice makes trust them beside those of the system, unless they have a ca of their own: to issuers, ACME authorities, services, webhooks, mail servers, receivers of logs, Redis and the database. Read at the start. Absent: only those of the system."`
 	Tiers     map[string]Limit   `yaml:"tiers" doc:"Quotas by tier name. Absent: standard, premium and enterprise at 1,000, 5,000 and 10,000 requests an hour."`
 	Limits    Limits             `yaml:"limits" doc:"Which limits apply to whom."`
 	Services  map[string]Service `yaml:"services" doc:"Upstream services by name."`
@@ -53,9 +54,10 @@ type Node struct {
 // Listener is one address that accepts client traffic.
 type Listener struct {
 	Address        string              `yaml:"address" need:"true" doc:"host:port to listen on; an empty host means every address."`
-	Redirect       string              `yaml:"redirect" enum:"https" doc:"Answer every request with a permanent redirect to HTTPS."`
+	Redirect       string              `yaml:"redirect" enum:"https" doc:"Answer with a permanent redirect to HTTPS, unless one of trusted_proxies says that the request came by HTTPS."`
 	TrustedProxies []Prefix            `yaml:"trusted_proxies" doc:"Networks whose forwarding headers (trusted_headers) and PROXY protocol headers are trusted. Default: none."`
-	TrustedHeaders []string            `yaml:"trusted_headers" enum:"X-Forwarded-For|X-Forwarded-Proto|X-Forwarded-Host|Forwarded" doc:"Which of these headers trusted_proxies write themselves. The others are ignored, because a proxy passes on what the client sent in a header that it does not write. Absent: all are trusted, and X-Forwarded-For before Forwarded."`
+	TrustedHeaders []string            `yaml:"trusted_headers" enum:"X-Forwarded-For|X-Forwarded-Proto|X-Forwarded-Host|Forwarded|X-Real-IP|X-Client-IP|True-Client-IP|CF-Connecting-IP|Fastly-Client-IP|Fly-Client-IP|DO-Connecting-IP|X-Azure-SocketIP|X-Envoy-External-Address|CloudFront-Viewer-Address|CloudFront-Forwarded-Proto|X-Forwarded-Scheme|X-Forwarded-Ssl|Front-End-Https" doc:"Which of these headers trusted_proxies write themselves. The others are ignored, because a proxy passes on what the client sent in a header that it does not write. Absent: the first four are trusted, and X-Forwarded-For before Forwarded."`
+	TrustedHops    int                 `yaml:"trusted_hops" min:"0" max:"8" doc:"How many addresses at the end of X-Forwarded-For are those of your own proxies, whatever they are: 1 behind Google's load balancer, or behind a CDN and a balancer. Only if every request comes that way. Absent: none but those in trusted_proxies."`
 	ProxyProtocol  bool                `yaml:"proxy_protocol" doc:"Connections from trusted_proxies must begin with a PROXY protocol header, version 1 or 2, which has the client's address; those without one are closed. Other connections must not have one."`
 	HTTP3          bool                `yaml:"http3" doc:"Serve HTTP/3 on the same UDP port." soon:"HTTP/1.1 and HTTP/2 are served"`
 	TLS            *TLS                `yaml:"tls" doc:"Serve TLS. Absent: plain HTTP."`

@@ -45,7 +45,9 @@ type Limits struct {
 type Service struct {
 	Upstreams []Upstream      `yaml:"upstreams" need:"true" doc:"Base URLs."`
 	Protocol  string          `yaml:"protocol" enum:"auto|h2c" doc:"auto: HTTP/1.1, or what TLS negotiates; h2c: HTTP/2 without TLS, for gRPC. Default: auto"`
-	Balance   string          `yaml:"balance" enum:"round_robin|least_request|two_choices|hash" doc:"How an upstream is chosen. hash keeps a tenant (or an anonymous address) on one upstream. Default: least_request"`
+	Balance   string          `yaml:"balance" enum:"round_robin|least_request|two_choices|hash" doc:"How an upstream is chosen. hash keeps requests with the same hash_on at one upstream. Default: least_request"`
+	HashOn    OneOrMore       `yaml:"hash_on" doc:"What balance: hash looks at: tenant, subject, address, host, path, uri (path and query), header:NAME, cookie:NAME or query:NAME. Of a list, the first that the request has counts; without any, the client's address. Absent: tenant."`
+	Sticky    *Sticky         `yaml:"sticky" doc:"Sticky sessions: a cookie keeps a client at the upstream that answered it first. Write {}, the name of the cookie, or a mapping. Absent: no cookie."`
 	Host      string          `yaml:"host" doc:"Host header that the upstream gets. Default: the client's."`
 	Via       bool            `yaml:"via" doc:"Whether requests get Via: 1.1 sluice, as RFC 9110 requires of gateways. Some servers, such as nginx, do not compress responses to requests that have it, unless gzip_proxied says so. Default: true"`
 	Timeout   ServiceTimeouts `yaml:"timeout" doc:"How long the upstream may take."`
@@ -70,6 +72,7 @@ type Capacity struct {
 type Upstream struct {
 	URL    string `yaml:"url" need:"true" short:"true" doc:"http:// or https:// with host, port and an optional path prefix."`
 	Weight int    `yaml:"weight" min:"1" max:"1000000" doc:"Share of the traffic relative to the others. Default: 1"`
+	Backup bool   `yaml:"backup" doc:"It gets requests only while no other upstream is available, and those that have failed at all others."`
 }
 
 // ServiceTimeouts limits the stages of one exchange with an upstream.
@@ -148,6 +151,7 @@ type Route struct {
 	Maintained *Maintenance      `yaml:"maintenance" doc:"Answers 503 to everybody, as in maintenance: 30m. The service may stay in the route meanwhile."`
 	ServiceFor ServiceFor        `yaml:"service_for" doc:"Another service for some tenants or tiers."`
 	Split      []Split           `yaml:"split" doc:"Other services for a part of the callers, such as a new version. A caller stays at its service."`
+	Mirror     []Mirror          `yaml:"mirror" doc:"Services that get a copy of each request, after the real one. Their answers are discarded, and no client waits for them."`
 	Strip      string            `yaml:"strip" doc:"Prefix removed from the path; the service gets it in X-Forwarded-Prefix."`
 	Rewrites   []string          `yaml:"rewrite_response" enum:"redirects|cookies" doc:"Which of the service's own addresses in its responses are changed into those that clients use: redirects (Location, Content-Location, Refresh) by host, scheme and strip; cookies (their Path) by strip. Default: [redirects]"`
 	Auth       string            `yaml:"auth" enum:"required|optional|none" doc:"required: 401 without a valid credential; optional: a missing credential is accepted, an invalid one gets 401; none: credentials are not checked. A route without a service and without conditions for callers has none. Default: required"`

@@ -23,6 +23,9 @@ func findFiles(d *Document) {
 			*name = filepath.Join(folder, *name)
 		}
 	}
+	for i := range d.TrustedCA {
+		find(&d.TrustedCA[i])
+	}
 	for _, l := range d.Listeners {
 		if l.TLS == nil {
 			continue

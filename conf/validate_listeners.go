@@ -36,6 +36,9 @@ func (v *validator) listeners() {
 				v.warnf(indexPath(path+".trusted_proxies", j), "name the networks of your load balancers", "everybody is trusted, so any client can forge its address")
 			}
 		}
+		if l.TrustedHops > 0 && len(l.TrustedProxies) == 0 && !v.broken(path+".trusted_proxies") {
+			v.errorf(path+".trusted_hops", "name the nearest proxy in trusted_proxies", "nobody is trusted to send X-Forwarded-For")
+		}
 		v.listenerTLS(path+".tls", l.TLS)
 	}
 	v.bindings()

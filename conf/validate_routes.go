@@ -32,6 +32,7 @@ func (v *validator) routes() {
 		v.unique(path+".require", rt.Require, same)
 		v.answer(path, rt)
 		v.split(path, rt, services)
+		v.mirrors(path+".mirror", rt, services)
 		v.match(path, rt)
 		v.access(path, rt)
 		v.tokenFrom(path+".token_from", rt)

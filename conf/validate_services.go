@@ -13,6 +13,7 @@ func (v *validator) services() {
 		s := v.doc.Services[name]
 		path := keyPath("services", name)
 		v.upstreams(path, &s)
+		v.balance(path, &s)
 		v.timeouts(path, &s)
 		v.checks(path, &s)
 		if s.Host != "" {
@@ -45,6 +46,9 @@ func (v *validator) usedServices() map[string]bool {
 		}
 		for _, name := range rt.Services() {
 			used[name] = true
+		}
+		for _, m := range rt.Mirror {
+			used[m.Service] = true
 		}
 	}
 	return used
@@ -154,7 +158,7 @@ func (v *validator) checks(path string, s *Service) {
 	if s.Eject != nil && s.Breaker != nil && !v.broken(path+".eject") && !v.broken(path+".breaker") {
 		v.errorf(path+".eject", "remove eject", "breaker does the same, and more")
 	}
-	if e := s.Eject; e != nil && len(s.Upstreams) > 0 && !v.broken(path+".eject") && !slices.ContainsFunc(s.Upstreams, named) {
+	if e := s.Eject; e != nil && len(s.Upstreams) > 0 && !v.broken(path+".eject") && !slices.ContainsFunc(s.Upstreams, func(u Upstream) bool { return named(u) || u.Backup }) {
 		if at := path + ".eject"; float64(e.Max)*float64(len(s.Upstreams)) < 1 {
 			v.warnf(v.eitherGiven(at+".max", at), "add upstreams, write a larger max, or remove eject", "%v of %s is none, so nothing is ever ejected", e.Max, counted(len(s.Upstreams), "upstream"))
 		}

@@ -1,6 +1,8 @@
 package proxy
 
 import (
+	"cmp"
+	"iter"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -14,69 +16,53 @@ import (
 type clientOrigin struct {
 	peer           netip.Addr // other end of the connection
 	client         netip.Addr // the nearest address that is not a trusted proxy; the peer if that is not trusted
+	beyond         netip.Addr // the address before the client's in X-Forwarded-For, which is not believed
 	trusted        bool       // the peer is a trusted proxy, so its forwarding headers are believed
 	inForwardedFor bool       // the client was found in X-Forwarded-For, so that list is continued
 	scheme         string     // http or https, as the client spoke it
 	host           string     // Host as the client sent it
 }
 
-// forwardingHeaders is a set of the headers in which proxies describe the client's request.
-type forwardingHeaders uint8
-
-const (
-	forwardedFor forwardingHeaders = 1 << iota
-	forwardedProto
-	forwardedHost
-	forwardedField // Forwarded (RFC 7239)
-
-	allForwarding = forwardedFor | forwardedProto | forwardedHost | forwardedField
-)
-
-// forwardingHeadersOf compiles trusted_headers. An empty set means all: see [resolveOrigin].
-func forwardingHeadersOf(names []string) (set forwardingHeaders) {
-	all := []string{"X-Forwarded-For", "X-Forwarded-Proto", "X-Forwarded-Host", "Forwarded"}
-	for _, name := range names {
-		set |= 1 << slices.Index(all, name)
-	}
-	return set
-}
-
 // resolveOrigin finds the client of r. Forwarding headers count only if the peer is trusted, and only up to the
 // first untrusted hop. A list is read from its end, and the first address outside the trusted networks is the
 // client. Anything before that may be the client's own invention (RFC 7239 §8.1).
 //
-// written are the headers that the trusted proxies write themselves. The others are ignored, because a proxy
-// passes on what it does not write. If the configuration does not say, Forwarded is ignored when there is an
-// X-Forwarded-For.
-func resolveOrigin(r *http.Request, peer netip.Addr, trusted netset.Set, written forwardingHeaders) clientOrigin {
+// Only the headers that the trusted proxies write themselves are read, because a proxy passes on what it does not
+// write. If the configuration does not name them, Forwarded is ignored when there is an X-Forwarded-For.
+func resolveOrigin(r *http.Request, peer netip.Addr, trust *proxyTrust) clientOrigin {
 	o := clientOrigin{peer: peer, client: peer, scheme: "http", host: r.Host}
 	if r.TLS != nil {
 		o.scheme = "https"
 	}
-	if !trusted.Contains(peer) {
+	if !trust.networks.Contains(peer) {
 		return o
 	}
 	o.trusted = true
 	list := r.Header["X-Forwarded-For"]
-	if written == 0 {
-		written = allForwarding
-		if len(list) > 0 {
-			written &^= forwardedField
+	if trust.forwarded && (trust.declared || len(list) == 0) {
+		o.readForwarded(r.Header["Forwarded"], trust.networks)
+	}
+	passed := 0
+	if trust.forwardedFor && len(list) > 0 {
+		passed = o.readForwardedFor(list, trust)
+	}
+	for _, h := range trust.addressHeaders {
+		// A trusted address there is that of a further proxy, behind which a list may lead.
+		if addr, ok := h.address(r.Header); ok && (o.client == peer || !trust.networks.Contains(addr)) {
+			o.client, o.beyond, o.inForwardedFor = addr, netip.Addr{}, o.inForwardedFor && addr == o.client
+			break
 		}
 	}
-	if written&forwardedField != 0 {
-		o.readForwarded(r.Header["Forwarded"], trusted)
+	if trust.forwardedProto {
+		o.scheme = cmp.Or(outermostScheme(r.Header["X-Forwarded-Proto"], passed), o.scheme)
 	}
-	if written&forwardedFor != 0 && len(list) > 0 {
-		o.inForwardedFor = true
-		o.client = lastUntrusted(list, peer, trusted)
-	}
-	if written&forwardedProto != 0 {
-		if scheme := webScheme(lastElement(r.Header["X-Forwarded-Proto"])); scheme != "" {
+	for _, h := range trust.schemeHeaders {
+		if scheme := h.scheme(r.Header); scheme != "" {
 			o.scheme = scheme
+			break
 		}
 	}
-	if written&forwardedHost != 0 {
+	if trust.forwardedHost {
 		if host := lastElement(r.Header["X-Forwarded-Host"]); h1.ValidHost(host) {
 			o.host = host
 		}
@@ -84,56 +70,71 @@ func resolveOrigin(r *http.Request, peer netip.Addr, trusted netset.Set, written
 	return o
 }
 
-// lastUntrusted reads the hops of X-Forwarded-For from the nearest to the farthest. It stops at a hop that it
-// cannot parse, because nothing beyond it can be trusted.
-func lastUntrusted(list []string, peer netip.Addr, trusted netset.Set) netip.Addr {
-	client := peer
-	for i := len(list) - 1; i >= 0; i-- {
-		for rest := list[i]; rest != ""; {
-			var hop string
-			if rest, hop = cutLast(rest); hop == "" {
-				continue
-			}
-			addr, ok := parseHop(hop)
-			if !ok {
-				return client
-			}
-			client = addr
-			if !trusted.Contains(addr) {
-				return client
+// readForwardedFor reads the hops of X-Forwarded-For from the nearest to the farthest, and returns how many proxies it
+// has passed. It stops at a hop that it cannot parse, because nothing beyond it can be trusted.
+func (o *clientOrigin) readForwardedFor(list []string, trust *proxyTrust) (passed int) {
+	o.client, o.inForwardedFor = o.peer, true
+	read, found := 0, false
+	for hop := range fromLast(list) {
+		addr, ok := parseHop(hop)
+		if found && ok {
+			o.beyond = addr
+		}
+		if found || !ok {
+			break
+		}
+		o.client, passed = addr, read
+		read++
+		found = read > trust.hops && !trust.networks.Contains(addr)
+	}
+	return passed
+}
+
+// outermostScheme returns the scheme in X-Forwarded-Proto, or "". Most proxies replace the field, and some append to
+// it. Those that were passed on the way to the client may have done so.
+func outermostScheme(list []string, passed int) (scheme string) {
+	for proto := range fromLast(list) {
+		if scheme = webScheme(proto); passed == 0 || scheme == "" {
+			break
+		}
+		passed--
+	}
+	return scheme
+}
+
+// fromLast yields the elements of a list header that are not empty, from the last to the first.
+func fromLast(list []string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for _, rest := range slices.Backward(list) {
+			for rest != "" {
+				var element string
+				if rest, element = cutLast(rest); element != "" && !yield(element) {
+					return
+				}
 			}
 		}
 	}
-	return client
 }
 
 // readForwarded takes client, scheme and host from the elements of Forwarded (RFC 7239 §4). It reads from the
 // nearest to the farthest element that a trusted proxy has written, because that proxy saw the client itself.
 func (o *clientOrigin) readForwarded(list []string, trusted netset.Set) {
-	for i := len(list) - 1; i >= 0; i-- {
-		for rest := list[i]; rest != ""; {
-			var element string
-			if rest, element = cutLast(rest); element == "" {
-				continue
-			}
-			hop, ok := parseForwarded(element)
-			if !ok {
-				return
-			}
-			if scheme := webScheme(hop.proto); scheme != "" {
-				o.scheme = scheme
-			}
-			if h1.ValidHost(hop.host) {
-				o.host = hop.host
-			}
-			addr, ok := parseHop(hop.node)
-			if !ok {
-				return // unknown, or an obfuscated identifier
-			}
-			o.client = addr
-			if !trusted.Contains(addr) {
-				return
-			}
+	for element := range fromLast(list) {
+		hop, ok := parseForwarded(element)
+		if !ok {
+			return
+		}
+		o.scheme = cmp.Or(webScheme(hop.proto), o.scheme)
+		if h1.ValidHost(hop.host) {
+			o.host = hop.host
+		}
+		addr, ok := parseHop(hop.node)
+		if !ok {
+			return // unknown, or an obfuscated identifier
+		}
+		o.client = addr
+		if !trusted.Contains(addr) {
+			return
 		}
 	}
 }

@@ -3,13 +3,16 @@ package proxy
 import (
 	"net/http"
 	"net/netip"
+	"reflect"
+	"slices"
+	"strings"
 	"testing"
 
+	"sluice/conf"
 	"sluice/internal/netset"
 )
 
 func TestTheClientIsFoundBehindTrustedProxies(t *testing.T) {
-	trusted := netset.New([]netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("fd00::/8")})
 	const xff, xfp, xfh, fwd = "X-Forwarded-For", "X-Forwarded-Proto", "X-Forwarded-Host", "Forwarded"
 	for _, tt := range []struct {
 		what                 string
@@ -50,13 +53,90 @@ func TestTheClientIsFoundBehindTrustedProxies(t *testing.T) {
 	} {
 		r := &http.Request{Host: "sent", Header: tt.header}
 		peer := netip.MustParseAddr("10.0.0.1")
-		o := resolveOrigin(r, peer, trusted, forwardingHeadersOf(tt.written))
+		o := resolveOrigin(r, peer, trusting(tt.written, 0))
 		if o.client.String() != tt.client || o.scheme != tt.scheme || o.host != tt.host {
 			t.Errorf("%s: %v, %s, %s; want %s, %s, %s", tt.what, o.client, o.scheme, o.host, tt.client, tt.scheme, tt.host)
 		}
-		o = resolveOrigin(r, netip.MustParseAddr("203.0.113.7"), trusted, forwardingHeadersOf(tt.written))
+		o = resolveOrigin(r, netip.MustParseAddr("203.0.113.7"), trusting(tt.written, 0))
 		if o.client != o.peer || o.scheme != "http" || o.host != "sent" {
 			t.Errorf("%s, from anybody: believed: %+v", tt.what, o)
 		}
 	}
+}
+
+// The headers are as the manuals of these products describe them. The client is 192.0.2.1 or 2001:db8::1, came by
+// https, and claims to be 6.6.6.6 wherever its proxies let it.
+func TestTheHabitsOfLoadBalancers(t *testing.T) {
+	const xff, xfp = "X-Forwarded-For", "X-Forwarded-Proto"
+	for _, tt := range []struct {
+		what    string
+		written []string
+		hops    int
+		lines   string
+	}{
+		{"AWS ALB", nil, 0, xff + ": 6.6.6.6, 192.0.2.1|" + xfp + ": https"},
+		{"AWS ALB with ports", nil, 0, xff + ": 6.6.6.6, [2001:db8::1]:8080|" + xfp + ": https"},
+		{"CloudFront and ALB", nil, 1, xff + ": 6.6.6.6,192.0.2.1, 198.51.100.7|" + xfp + ": https"},
+		{"CloudFront's own", []string{"CloudFront-Viewer-Address", "CloudFront-Forwarded-Proto", xfp}, 0,
+			"CloudFront-Viewer-Address: 192.0.2.1:46532|CloudFront-Forwarded-Proto: https|" + xfp + ": http"},
+		{"CloudFront with IPv6", []string{"CloudFront-Viewer-Address", xfp}, 0,
+			"CloudFront-Viewer-Address: 2001:db8:0:0:0:0:0:1:443|" + xfp + ": https"},
+		{"Google", nil, 1, xff + ": 6.6.6.6,192.0.2.1,198.51.100.1|" + xfp + ": https"},
+		{"Google, and an ingress", nil, 2, xff + ": 6.6.6.6,192.0.2.1,198.51.100.1, 35.191.0.7|" + xfp + ": https"},
+		{"Google, with its address trusted", nil, 0, xff + ": 6.6.6.6,192.0.2.1,10.9.9.9|" + xfp + ": https"},
+		{"fewer hops than counted", nil, 2, xff + ": 192.0.2.1|" + xfp + ": https"},
+		{"Azure Application Gateway", nil, 0, xff + ": 6.6.6.6, 192.0.2.1:50123|" + xfp + ": https"},
+		{"Azure Front Door", []string{"X-Azure-SocketIP", xfp}, 0,
+			"X-Azure-ClientIP: 6.6.6.6|X-Azure-SocketIP: 192.0.2.1|" + xff + ": 6.6.6.6, 192.0.2.1|" + xfp + ": https"},
+		{"Cloudflare and ALB", []string{"CF-Connecting-IP", xff, xfp}, 0,
+			"CF-Connecting-IP: 2001:db8::1|" + xff + ": 6.6.6.6,2001:db8::1, 198.51.100.7|" + xfp + ": https"},
+		{"nginx with X-Real-IP alone", []string{"X-Real-IP", xfp}, 0, "X-Real-IP: 192.0.2.1|" + xff + ": 6.6.6.6|" + xfp + ": https"},
+		{"nginx behind another proxy", []string{"X-Real-IP", xff, xfp}, 0,
+			"X-Real-IP: 10.0.0.2|" + xff + ": 6.6.6.6, 192.0.2.1, 10.0.0.2|" + xfp + ": https"},
+		{"nginx on IPv6 and IPv4", nil, 0, xff + ": ::ffff:192.0.2.1|" + xfp + ": https"},
+		{"ingress-nginx", []string{xff, "X-Forwarded-Scheme"}, 0, xff + ": 192.0.2.1|X-Forwarded-Scheme: https"},
+		{"HAProxy", nil, 0, xff + ": 6.6.6.6|" + xff + ": 192.0.2.1|" + xfp + ": http|" + xfp + ": https"},
+		{"HAProxy with another name", []string{"X-Client-IP", xfp}, 0, "X-Client-IP: 6.6.6.6|X-Client-IP: 192.0.2.1|" + xfp + ": https"},
+		{"Envoy", []string{"X-Envoy-External-Address", xfp}, 0, "X-Envoy-External-Address: 192.0.2.1|" + xfp + ": https"},
+		{"proxies that append the scheme", nil, 0, xff + ": 192.0.2.1,10.0.0.2|" + xfp + ": https,http"},
+		{"headers that nobody named", nil, 0,
+			xff + ": 192.0.2.1|X-Real-IP: 6.6.6.6|CF-Connecting-IP: 6.6.6.6|X-Forwarded-Ssl: off|" + xfp + ": https"},
+	} {
+		r := &http.Request{Header: http.Header{}}
+		for line := range strings.SplitSeq(tt.lines, "|") {
+			name, value, _ := strings.Cut(line, ": ")
+			r.Header.Add(name, value)
+		}
+		trust := trusting(tt.written, tt.hops)
+		o := resolveOrigin(r, netip.MustParseAddr("10.0.0.1"), trust)
+		if client := o.client.String(); client != "192.0.2.1" && client != "2001:db8::1" || o.scheme != "https" {
+			t.Errorf("%s: %s by %s", tt.what, client, o.scheme)
+		}
+		if o = resolveOrigin(r, netip.MustParseAddr("203.0.113.7"), trust); o.client != o.peer || o.scheme != "http" {
+			t.Errorf("%s, from anybody: believed: %+v", tt.what, o)
+		}
+	}
+}
+
+// Every header that the configuration accepts is read if it is named, and only the usual ones if none is.
+func TestAHeaderCountsOnlyWhereItIsNamed(t *testing.T) {
+	field, _ := reflect.TypeFor[conf.Listener]().FieldByName("TrustedHeaders")
+	peer := netip.MustParseAddr("10.0.0.1")
+	for i, name := range strings.Split(field.Tag.Get("enum"), "|") {
+		counts := func(written ...string) bool {
+			return slices.ContainsFunc([]string{"192.0.2.1:80", "https", "for=192.0.2.1"}, func(value string) bool {
+				o := resolveOrigin(&http.Request{Header: http.Header{http.CanonicalHeaderKey(name): {value}}}, peer, trusting(written, 0))
+				return o.client != peer || o.scheme != "http" || o.host != ""
+			})
+		}
+		if usual := i < 4; !counts(name) || counts() != usual {
+			t.Errorf("%s counts where it is named: %v; by default: %v", name, counts(name), counts())
+		}
+	}
+}
+
+func trusting(headers []string, hops int) *proxyTrust {
+	trust := compileProxyTrust(&conf.Listener{TrustedHeaders: headers, TrustedHops: hops})
+	trust.networks = netset.New([]netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("fd00::/8")})
+	return &trust
 }

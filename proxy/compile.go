@@ -11,7 +11,6 @@ import (
 
 	"sluice/auth"
 	"sluice/conf"
-	"sluice/internal/netset"
 	"sluice/proxy/router"
 	"sluice/proxy/upstream"
 	"sluice/telemetry"
@@ -94,11 +93,12 @@ func (c *compiler) listeners() {
 		_, port, _ := net.SplitHostPort(l.Address)
 		settings := &listenerSettings{
 			port: port, tlsPort: secure,
-			redirect:       l.Redirect == "https",
-			trustedProxies: netset.New(conf.NetPrefixes(l.TrustedProxies)),
-			trustedHeaders: forwardingHeadersOf(l.TrustedHeaders),
-			encodedSlash:   l.EncodedSlash,
-			metrics:        c.g.deps.Metrics.Listener(l.Address),
+			redirect:      l.Redirect == "https",
+			servesHTTPS:   believesScheme(&l, c.doc.Listeners),
+			proxies:       compileProxyTrust(&l),
+			proxyProtocol: l.ProxyProtocol,
+			encodedSlash:  l.EncodedSlash,
+			metrics:       c.g.deps.Metrics.Listener(l.Address),
 		}
 		if l.TLS != nil && l.TLS.Client != nil {
 			settings.asksCertificate = true
@@ -174,11 +174,11 @@ func (c *compiler) services() {
 		group, err := c.g.deps.Upstreams.Service(name, named)
 		c.fault("services."+name, err)
 		svc := &service{
-			Service: group,
-			host:    s.Host,
-			via:     s.Via,
-			hashed:  s.Balance == "hash",
-			request: s.Timeout.Request.Std(),
+			Service:  group,
+			host:     s.Host,
+			via:      s.Via,
+			affinity: compileAffinity(name, &s),
+			request:  s.Timeout.Request.Std(),
 			timeouts: upstream.Timeouts{
 				Connect: s.Timeout.Connect.Std(), Header: s.Timeout.Header.Std(), Idle: s.Timeout.Idle.Std(),
 			},
@@ -298,6 +298,7 @@ func (c *compiler) route(i int, r *conf.Route) *route {
 	out.byTenant = c.chosen(path+".service_for.tenants", r.ServiceFor.Tenants)
 	out.byTier = c.chosen(path+".service_for.tiers", r.ServiceFor.Tiers)
 	out.splits = c.splits(path, r.Split)
+	out.mirrors = c.mirrors(path, r.Mirror)
 	out.metrics = make(map[*service]*telemetry.RouteMetrics)
 	if out.service == nil {
 		out.metrics[nil] = c.g.deps.Metrics.Route(out.name, "")

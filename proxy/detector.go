@@ -71,7 +71,7 @@ func (g *Gateway) detectorObservation(req *request) detector.Observation {
 		allowlisted = g.isAllowlisted(req.snapshot, req.origin.client, req.start)
 	}
 	if !allowlisted && !req.banCheck.identityAllowed {
-		if !req.listener.trustedProxies.Contains(req.origin.client) {
+		if !req.listener.proxies.networks.Contains(req.origin.client) {
 			o.Address = req.origin.client
 		}
 		if req.identity.Authenticated() {
@@ -103,7 +103,7 @@ func (g *Gateway) feedDetectorUnparsed(l *listenerHandler, rec *telemetry.Record
 		return
 	}
 	snap := g.current.Load()
-	if snap.listeners[l.address].trustedProxies.Contains(rec.Client) || g.isAllowlisted(snap, rec.Client, rec.Time) {
+	if snap.listeners[l.address].proxies.networks.Contains(rec.Client) || g.isAllowlisted(snap, rec.Client, rec.Time) {
 		return
 	}
 	g.deps.Detector.Observe(&detector.Observation{Time: rec.Time, Address: rec.Client, RequestID: rec.RequestID, Signals: detector.Malformed})

@@ -20,7 +20,7 @@ func (g *Gateway) forward(req *request) {
 	req.in.On1xx = req.interimFunc
 	req.setAnswerTimeout()
 	for attempt := 1; ; attempt++ {
-		ep := svc.Pick(req.hash(), &req.tried)
+		ep := req.pickEndpoint()
 		if ep == nil {
 			g.refuse(req, &refusal{code: codeNoUpstream, retry: svc.RetryAfter(), cause: errAllOpen})
 			return
@@ -65,13 +65,6 @@ func (req *request) answerTimeout() time.Duration {
 		return req.route.timeout
 	}
 	return req.service.request
-}
-
-func (req *request) hash() uint64 {
-	if !req.service.hashed {
-		return 0
-	}
-	return req.affinityHash()
 }
 
 // passInterim forwards an interim response (RFC 9110 §15.2).
@@ -280,6 +273,7 @@ func (req *request) setResponseHeaders(h http.Header) {
 	req.setCORS(h)
 	req.snapshot.headers.apply(h, req.r.TLS != nil)
 	req.setSplitCookie(h)
+	req.setStickyCookie(h)
 	req.explain(h, req.handler.gateway.deps.AccessLog)
 	if req.handler.closing.Load() && req.in.Status != http.StatusSwitchingProtocols {
 		h["Connection"] = closing

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"sluice/conf"
 	"sluice/internal/testkit"
 )
 
@@ -193,10 +194,11 @@ func TestPanicEndsOneRequest(t *testing.T) {
 
 // All nodes, and all generations of a node, must choose the same upstream for a client.
 func TestAffinityIsTheSameEverywhere(t *testing.T) {
-	if got := (&request{tenant: "acme"}).affinityHash(); got != 0xbb189bfb846fec0c {
+	hashed := &service{affinity: compileAffinity("app", &conf.Service{Balance: "hash"})}
+	if got := (&request{tenant: "acme"}).hashFor(hashed); got != 0xbb189bfb846fec0c {
 		t.Errorf("tenant: %#x", got)
 	}
-	if got := (&request{origin: clientOrigin{client: netip.MustParseAddr("192.0.2.1")}}).affinityHash(); got != 0xde3cbbe5a2240bf0 {
+	if got := (&request{origin: clientOrigin{client: netip.MustParseAddr("192.0.2.1")}}).hashFor(hashed); got != 0xde3cbbe5a2240bf0 {
 		t.Errorf("address: %#x", got)
 	}
 }

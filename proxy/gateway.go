@@ -64,6 +64,7 @@ type Gateway struct {
 	policies          policies   // guarded by policyMu
 	requests          sync.Pool  // of *request
 	streams           streams
+	mirrors           *mirrors
 	tarpits           atomic.Int64 // requests in a tarpit now
 	undeclaredProxies undeclaredProxies
 	asyncInspections  sync.WaitGroup      // inspections that run beside their requests
@@ -79,7 +80,11 @@ func New(deps Deps) *Gateway {
 	if deps.Log == nil {
 		deps.Log = slog.New(slog.DiscardHandler)
 	}
-	return &Gateway{deps: deps, stageNames: stageNames(), queueWait: deps.Metrics.Timing("sluice_capacity_wait_seconds"), requests: sync.Pool{New: func() any { return newRequest() }}}
+	return &Gateway{
+		deps: deps, stageNames: stageNames(), mirrors: newMirrors(),
+		queueWait: deps.Metrics.Timing("sluice_capacity_wait_seconds"),
+		requests:  sync.Pool{New: func() any { return newRequest() }},
+	}
 }
 
 // Apply makes a revision the current one for new requests. Requests under way, including tunnels, finish with the
@@ -166,6 +171,7 @@ func (g *Gateway) end(req *request) {
 	if req.limitsKnown && rec.LimitResult != "" {
 		rec.Cost = req.route.cost
 	}
+	req.listener.misfits.observe(req, g.deps.Log)
 	if !g.recordLater(req) {
 		g.deps.AccessLog.Write(rec)
 		g.feedDetector(req)
@@ -258,27 +264,6 @@ func (req *request) answerText(status int, contentType, body string) {
 		n, _ := io.WriteString(req.w, body) // the server notices when a client has gone
 		req.bytesOut += int64(n)
 	}
-}
-
-// redirectToHTTPS sends the client to the same URL over TLS (308 keeps method
-// and body, RFC 9110 §15.4.9).
-func (g *Gateway) redirectToHTTPS(req *request) *refusal {
-	if !req.listener.redirect {
-		return nil
-	}
-	host := req.origin.host
-	if host == "" { // HTTP/1.0
-		return &refusal{code: codeBadRequest, detail: "The request names no host to be redirected to."}
-	}
-	target := "https://" + secureAuthority(host, req.listener.port, req.listener.tlsPort) + req.path
-	if q := req.snapshot.publicQuery(req.r.URL.RawQuery); q != "" { // without credentials
-		target += "?" + q
-	}
-	h := req.w.Header()
-	h["Location"] = []string{target}
-	req.setResponseHeaders(h)
-	req.respond(http.StatusPermanentRedirect, "redirect")
-	return answered
 }
 
 // AuthStats returns the state of the current verifier.

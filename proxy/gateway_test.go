@@ -153,6 +153,7 @@ func newFixtureWithout(t testing.TB, up *httptest.Server, sections string, liste
 		server.Close()
 		<-served
 		g.AwaitInspections()
+		g.EndMirrors()
 		g.stopLog()
 		cancel()
 		<-ended

@@ -62,6 +62,9 @@ func (l *listenerHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
+	if req.route.mirrors != nil {
+		defer g.sendCopies(req, g.beginCopies(req))
+	}
 	g.forward(req)
 }
 
@@ -69,7 +72,7 @@ func (l *listenerHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (g *Gateway) resolveClient(req *request) *refusal {
 	r := req.r
 	peer := parsePeer(r.RemoteAddr)
-	req.origin = resolveOrigin(r, peer, req.listener.trustedProxies, req.listener.trustedHeaders)
+	req.origin = resolveOrigin(r, peer, &req.listener.proxies)
 	rec := &req.record
 	rec.Client = req.origin.client
 	if req.origin.client != peer {
@@ -87,9 +90,9 @@ func (g *Gateway) resolveClient(req *request) *refusal {
 	req.traceContext, req.clientTrace = trace, valid
 	rec.TraceID, rec.SpanID = trace.TraceID, trace.SpanID
 
-	if client, named := namedClient(r.Header); named && !req.origin.trusted {
-		rec.UndeclaredProxy = true
-		g.undeclaredProxies.observe(g.deps.Log, req.handler.address, peer, client)
+	rec.Misfit, req.namedClient = findMisfit(r.Header, &req.origin, req.listener)
+	if rec.Misfit.Kind == telemetry.UndeclaredProxy {
+		g.undeclaredProxies.observe(g.deps.Log, req.handler.address, peer, req.namedClient)
 	}
 	return req.normalize()
 }

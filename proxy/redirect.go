@@ -2,13 +2,63 @@ package proxy
 
 import (
 	"net"
+	"net/http"
 	"slices"
 	"strings"
 
 	"sluice/conf"
+	"sluice/telemetry"
 )
 
 const httpPort, httpsPort = "80", "443" // what a URL without a port means
+
+// redirectToHTTPS sends the client to the same URL over TLS (308 keeps method and body, RFC 9110 §15.4.9), unless it
+// has come that way to a trusted proxy.
+func (g *Gateway) redirectToHTTPS(req *request) *refusal {
+	if !req.listener.redirect || req.origin.scheme == "https" && req.listener.servesHTTPS {
+		return nil
+	}
+	if name := claimsHTTPS(req.r.Header); name != "" && req.origin.trusted {
+		req.record.Misfit = telemetry.Misfit{Kind: telemetry.UnreadScheme, Header: name}
+	}
+	host := req.origin.host
+	if host == "" { // HTTP/1.0
+		return &refusal{code: codeBadRequest, detail: "The request names no host to be redirected to."}
+	}
+	target := "https://" + secureAuthority(host, req.listener.port, req.listener.tlsPort) + req.path
+	if q := req.snapshot.publicQuery(req.r.URL.RawQuery); q != "" { // without credentials
+		target += "?" + q
+	}
+	h := req.w.Header()
+	h["Location"] = []string{target}
+	req.setResponseHeaders(h)
+	req.respond(http.StatusPermanentRedirect, "redirect")
+	return answered
+}
+
+// believesScheme reports whether a listener that redirects takes the word of its proxies for https. Where a listener
+// with TLS admits only clients with a certificate, that word leads around it. It then counts only if trusted_headers
+// says that no client can have written it.
+func believesScheme(l *conf.Listener, all []conf.Listener) bool {
+	return len(l.TrustedHeaders) > 0 || !slices.ContainsFunc(all, func(other conf.Listener) bool {
+		return other.TLS != nil && other.TLS.Client != nil && other.TLS.Client.Mode != "optional"
+	})
+}
+
+var anySchemeHeader = append(proxyHeaders("X-Forwarded-Proto"), schemeHeaders...)
+
+// claimsHTTPS returns the name of a header that says that the request came by https, or "".
+func claimsHTTPS(h http.Header) string {
+	for _, p := range anySchemeHeader {
+		if p.scheme(h) == "https" {
+			return p.name
+		}
+	}
+	if hop, _ := parseForwarded(lastElement(h["Forwarded"])); webScheme(hop.proto) == "https" {
+		return "Forwarded"
+	}
+	return ""
+}
 
 // tlsPort returns the port for redirects: 443 if TLS listens there or nowhere, else the port of the first listener
 // with TLS.

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"net/http"
 	"testing"
 
 	"sluice/conf"
@@ -28,6 +29,32 @@ func TestRedirectsLeadToWhereTLSListens(t *testing.T) {
 	} {
 		if got := secureAuthority(c.host, c.port, tlsPort(c.listeners)); got != c.want {
 			t.Errorf("%s at %s leads to %s, want %s", c.host, c.port, got, c.want)
+		}
+	}
+}
+
+func TestWhatCameByHTTPSIsNotRedirected(t *testing.T) {
+	const trusted, mutual = "trusted_proxies: [127.0.0.1]", "\n  - {address: ':443', tls: {certificates: [{cert: c, key: k}], client: {ca: ca}}}"
+	for _, c := range []struct {
+		listener, header string
+		want             int
+	}{
+		{trusted, "X-Forwarded-Proto: https", 200},
+		{trusted, "X-Forwarded-Proto: wss", 200},
+		{trusted, "Forwarded: for=192.0.2.1;proto=https", 200},
+		{trusted, "X-Forwarded-Proto: http", 308},
+		{trusted, "X-Forwarded-Proto: https, http", 308},
+		{trusted, "X-Forwarded-For: 192.0.2.1", 308},
+		{trusted, "X-Forwarded-Ssl: on", 308},
+		{trusted + "\n    trusted_headers: [X-Forwarded-Ssl]", "X-Forwarded-Ssl: on", 200},
+		{trusted + "\n    trusted_headers: [X-Forwarded-For]", "X-Forwarded-Proto: https", 308},
+		{"trusted_proxies: [10.0.0.0/8]", "X-Forwarded-Proto: https", 308},
+		{trusted + mutual, "X-Forwarded-Proto: https", 308},
+		{trusted + "\n    trusted_headers: [X-Forwarded-Proto]" + mutual, "X-Forwarded-Proto: https", 200},
+	} {
+		g := newFixture(t, http.HandlerFunc(seen), "routes: [{path: /*, service: app, auth: none}]", "redirect: https", c.listener)
+		if a := g.get("/x", c.header); a.StatusCode != c.want {
+			t.Errorf("%s with %s: %d, want %d", c.header, c.listener, a.StatusCode, c.want)
 		}
 	}
 }

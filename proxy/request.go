@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"net/http"
+	"net/netip"
 	"time"
 
 	"sluice/auth"
@@ -29,7 +30,8 @@ type request struct {
 
 	// client
 	origin       clientOrigin
-	path         string // normalised, still escaped
+	namedClient  netip.Addr // the client that the headers name, if record.Misfit says that they are not believed
+	path         string     // normalised, still escaped
 	traceContext telemetry.TraceContext
 	clientTrace  bool             // the client's trace is continued
 	parent       telemetry.SpanID // the client's span
@@ -93,9 +95,10 @@ type request struct {
 	out          upstream.Request
 	in           upstream.Response
 	tried        upstream.Tried
-	upstreamWait time.Duration // time of waiting for upstreams, over all tries
-	transferTime time.Duration // time of transferring bodies, at the pace of the client and the upstream
-	isStream     bool          // the answer is or was a stream
+	stickTo      *upstream.Endpoint // for the client's sticky cookie; nil: it needs none
+	upstreamWait time.Duration      // time of waiting for upstreams, over all tries
+	transferTime time.Duration      // time of transferring bodies, at the pace of the client and the upstream
+	isStream     bool               // the answer is or was a stream
 	tries        [maxTracedTries]trace.Try
 	numTries     int
 
@@ -148,7 +151,7 @@ func (req *request) reset() {
 	req.banCheck = banCheck{}
 	req.cors, req.preflight, req.ownPreflight = nil, false, false
 	req.route, req.identity, req.tenant, req.tier, req.service = nil, nil, "", nil, nil
-	req.serviceReason, req.splitCookie = "", ""
+	req.serviceReason, req.splitCookie, req.stickTo = "", "", nil
 	req.override, req.key, req.credentialKind = nil, nil, ""
 	req.credential, req.tokenLocation, req.tokenSubprotocol = auth.Credential{}, auth.LocationNone, ""
 	req.capture, req.captureAsked = nil, false

@@ -5,8 +5,6 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/cespare/xxhash/v2"
-
 	"sluice/proxy/h1"
 	"sluice/proxy/upstream"
 )
@@ -182,14 +180,4 @@ func upgradeOf(r *http.Request) string {
 		}
 	}
 	return asked
-}
-
-// affinityHash returns the value by which balance: hash chooses an upstream, from the tenant or from an anonymous
-// client's address. Every node computes the same value, before and after an upgrade.
-func (req *request) affinityHash() uint64 {
-	if req.tenant != "" {
-		return xxhash.Sum64String(req.tenant)
-	}
-	address := req.origin.client.As16()
-	return xxhash.Sum64(address[:])
 }

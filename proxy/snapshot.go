@@ -5,7 +5,6 @@ import (
 
 	"sluice/auth"
 	"sluice/conf"
-	"sluice/internal/netset"
 	"sluice/proxy/inflight"
 	"sluice/proxy/router"
 	"sluice/proxy/upstream"
@@ -68,12 +67,14 @@ func (s *snapshot) tierOf(name string) *tier {
 
 // listenerSettings are the settings for the requests of one listener.
 type listenerSettings struct {
-	redirect       bool
-	port, tlsPort  string // of this listener, and of the one that redirects lead to
-	trustedProxies netset.Set
-	trustedHeaders forwardingHeaders // that trusted proxies write; 0: not configured
-	encodedSlash   string            // same_route, refuse or keep
-	metrics        *telemetry.ListenerMetrics
+	redirect      bool
+	port, tlsPort string // of this listener, and of the one that redirects lead to
+	servesHTTPS   bool   // requests that came to a trusted proxy by https are not redirected
+	proxies       proxyTrust
+	proxyProtocol bool
+	misfits       misfitWatch // the only part that changes
+	encodedSlash  string      // same_route, refuse or keep
+	metrics       *telemetry.ListenerMetrics
 
 	asksCertificate bool                   // clients are asked for certificates
 	certificate     auth.CertificateFields // that name the caller; zero: certificates are no credentials
@@ -119,6 +120,7 @@ type route struct {
 	byTenant map[string]*service
 	byTier   map[string]*service
 	splits   []split // nil: none
+	mirrors  []*mirror
 	metrics  map[*service]*telemetry.RouteMetrics
 }
 
@@ -127,7 +129,7 @@ type service struct {
 	*upstream.Service
 	host        string // "": the client's
 	via         bool   // send the Via field
-	hashed      bool   // balance: hash
+	affinity    affinity
 	timeouts    upstream.Timeouts
 	request     time.Duration
 	retry       retryRules

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"log/slog"
-	"net/http"
 	"net/netip"
 	"slices"
 	"sync"
@@ -31,21 +30,6 @@ const (
 	clientsOfAProxy = 3    // different ones, after which a peer counts as a proxy
 	maxPeers        = 1024 // that are remembered; then all are forgotten
 )
-
-// namedClient returns the client that a peer names in one of the headers of proxies.
-func namedClient(h http.Header) (client netip.Addr, ok bool) {
-	if list := h["X-Forwarded-For"]; len(list) > 0 {
-		return parseHop(lastElement(list))
-	}
-	if list := h["Forwarded"]; len(list) > 0 {
-		hop, _ := parseForwarded(lastElement(list))
-		return parseHop(hop.node)
-	}
-	if list := h["X-Real-Ip"]; len(list) > 0 {
-		return parseHop(list[0])
-	}
-	return client, false
-}
 
 // observe records that an untrusted peer has named a client.
 func (u *undeclaredProxies) observe(log *slog.Logger, listener string, peer, client netip.Addr) {

@@ -237,6 +237,7 @@ func (a *app) restartWarnings(doc *conf.Document) (warnings conf.Problems) {
 		"admin.token":      was.Admin.Token == doc.Admin.Token,
 		"admin.oidc":       reflect.DeepEqual(was.Admin.OIDC, doc.Admin.OIDC),
 		"admin.session":    was.Admin.Session == doc.Admin.Session,
+		"trusted_ca":       reflect.DeepEqual(was.TrustedCA, doc.TrustedCA),
 		"logs.access":      was.Logs.Access == doc.Logs.Access,
 		"logs.security":    was.Logs.Security == doc.Logs.Security,
 		"logs.payload":     samePayloadFile(&was.Logs.Payload, &doc.Logs.Payload),
@@ -400,6 +401,7 @@ func (a *app) drain(ctx context.Context) error {
 	a.gateway.AwaitStreams(ctx)
 	if err == nil { // otherwise requests are still running, and end with the process
 		a.gateway.AwaitInspections()
+		a.gateway.EndMirrors()
 	}
 	return err
 }

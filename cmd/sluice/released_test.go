@@ -400,6 +400,10 @@ func fill(t *testing.T, v reflect.Value) {
 				f.SetBool(true)
 			case reflect.Int, reflect.Int64:
 				f.SetInt(200)
+			case reflect.Uint8:
+				f.SetUint(1)
+			case reflect.Struct:
+				fill(t, f)
 			case reflect.Float64:
 				f.SetFloat(1)
 			case reflect.Array:

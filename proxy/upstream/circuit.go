@@ -133,7 +133,7 @@ func (s *Service) shouldOpen(e *Endpoint, now time.Time) bool {
 			out++
 		}
 	}
-	return e.streak.hard() >= s.circuit.errors && out <= int(s.circuit.maxOpen*float64(len(all)))
+	return e.streak.hard() >= s.circuit.errors && (out <= int(s.circuit.maxOpen*float64(len(all))) || hasBackupFor(e, all))
 }
 
 // open opens a circuit that is not open yet. The time doubles when the endpoint failed again sooner than its

@@ -47,7 +47,7 @@ func (s *Service) breaks(e *Endpoint, all []member, now time.Time) bool {
 		return true
 	}
 	best, others := s.bestOther(e, all)
-	if s.balance == hashed && others <= len(all)/2 {
+	if s.affine && others <= len(all)/2 {
 		// All requests of a tenant go to one endpoint. If they are the reason for its failures, they move on to the
 		// next one.
 		return false

@@ -17,6 +17,7 @@ import (
 type Service struct {
 	name    string
 	balance balance
+	affine  bool // the requests of one caller go to one endpoint, by a hash or a cookie
 	members []member
 	group   *group
 	health  *conf.Health
@@ -34,6 +35,7 @@ type Service struct {
 type member struct {
 	*Endpoint
 	weight int
+	backup bool
 }
 
 // group is what services of the same name share across reloads.
@@ -46,6 +48,7 @@ type group struct {
 type table struct {
 	members        []member
 	turns          []uint16    // indexes into members, in smooth weighted order
+	backups        *table      // for requests that have tried all members; nil: none, or they are the members
 	trials         []*Endpoint // get a few requests, before any member does
 	panic          bool        // no endpoint was available
 	allOpen        bool        // with a breaker: no circuit is closed, so there are no members
@@ -62,7 +65,7 @@ func newService(name string, c conf.Service, g *group, endpoint func(identity) (
 		return nil, fmt.Errorf("service %s: %w", name, err)
 	}
 	s := &Service{
-		name: name, balance: b, group: g, health: c.Health, circuit: compileCircuit(&c),
+		name: name, balance: b, affine: b == hashed || c.Sticky != nil, group: g, health: c.Health, circuit: compileCircuit(&c),
 		conns: c.MaxConns, idle: c.MaxIdle, keep: c.Timeout.Keepalive.Std(), host: c.Host,
 	}
 	for _, u := range c.Upstreams {
@@ -79,7 +82,7 @@ func newService(name string, c conf.Service, g *group, endpoint func(identity) (
 		if err != nil {
 			return nil, fmt.Errorf("service %s: upstream %s: %w", name, u.URL, err)
 		}
-		s.members = append(s.members, member{e, weight})
+		s.members = append(s.members, member{e, weight, u.Backup})
 	}
 	s.rebuild()
 	return s, nil
@@ -107,7 +110,7 @@ func (s *Service) endpoints() []member {
 		weight := max(1, m.weight*commonMultiple/len(list))
 		divisor = gcd(weight, divisor)
 		for _, e := range list {
-			all = append(all, member{e, weight})
+			all = append(all, member{e, weight, m.backup})
 		}
 	}
 	for i := range all {
@@ -125,12 +128,14 @@ func (s *Service) endpoints() []member {
 // those that answered their last health check: an ejected one may work again, and an unexpected HTTP status is
 // more often a wrong path than a service that is down. When there are none of those either, the table has all
 // endpoints, so that one that has just recovered need not wait for its next check. (Envoy's panic threshold,
-// nginx and most cloud load balancers fail open in the same way.)
+// nginx and most cloud load balancers fail open in the same way.) Of each of these groups, backups are members
+// only when it has no others.
 func (s *Service) rebuild() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t := new(table)
-	all := s.withoutDrained(s.endpoints())
+	listed := s.withoutDrained(s.endpoints())
+	all := listed
 	if s.hasBreaker() {
 		if all = s.withClosedCircuit(all, t); len(all) == 0 {
 			s.table.Store(t)
@@ -152,6 +157,7 @@ func (s *Service) rebuild() {
 		t.members = all
 		t.allUnreachable = !slices.ContainsFunc(all, func(m member) bool { return m.state.answers() })
 	}
+	t.preferPrimaries(listed)
 	t.turns = turns(t.members)
 	s.table.Store(t)
 }
@@ -197,6 +203,9 @@ func (s *Service) Pick(hash uint64, tried *Tried) *Endpoint {
 	if t.allOpen {
 		return nil
 	}
+	if t.backups != nil && tried.all(t.members) && !tried.all(t.backups.members) {
+		t = t.backups
+	}
 	if len(t.members) == 1 {
 		return t.members[0].Endpoint
 	}
@@ -205,6 +214,19 @@ func (s *Service) Pick(hash uint64, tried *Tried) *Endpoint {
 	}
 	return t.pick(s.balance, s.group, hash, tried)
 }
+
+// Find returns the endpoint with this [Endpoint.ID] if it gets requests now and was not tried yet, else nil.
+func (s *Service) Find(id uint64, tried *Tried) *Endpoint {
+	for _, m := range s.table.Load().members {
+		if m.ID() == id && !tried.has(m.Endpoint) {
+			return m.Endpoint
+		}
+	}
+	return nil
+}
+
+// ID identifies e among the endpoints of its service. It is the same on every node.
+func (e *Endpoint) ID() uint64 { return e.seed }
 
 // CanTryAnother reports whether a request of which nothing was sent should go to another endpoint immediately,
 // one that has not been tried yet. err is the error of the last try. The result is false after eight tries, and
@@ -215,7 +237,7 @@ func (s *Service) CanTryAnother(tried *Tried, err error) bool {
 		return false
 	}
 	t := s.table.Load()
-	return !(t.panic && f.Kind == ConnectTimeout) && !tried.all(t.members)
+	return !(t.panic && f.Kind == ConnectTimeout) && !t.allTried(tried)
 }
 
 // RetryAfter returns how long clients should wait when Pick has found no endpoint: at least until the next trial. It
@@ -226,7 +248,7 @@ func (s *Service) RetryAfter() time.Duration {
 }
 
 // AllTried reports whether tried has every endpoint that Pick may choose.
-func (s *Service) AllTried(tried *Tried) bool { return tried.all(s.table.Load().members) }
+func (s *Service) AllTried(tried *Tried) bool { return s.table.Load().allTried(tried) }
 
 // AllOpen reports whether the breaker has opened the circuits of all endpoints.
 func (s *Service) AllOpen() bool { return s.table.Load().allOpen }

@@ -26,6 +26,7 @@ type EndpointStatus struct {
 	URL          string    `json:"url"`
 	State        string    `json:"state"`
 	Weight       int       `json:"weight"`
+	Backup       bool      `json:"backup,omitempty"`
 	Inflight     int       `json:"inflight"` // exchanges in flight, tunnels included
 	Connections  int       `json:"connections"`
 	Idle         int       `json:"idle"`
@@ -60,7 +61,9 @@ func (r *Registry) Snapshot() []ServiceStatus {
 	for _, s := range r.services {
 		status := ServiceStatus{Name: s.name, Balance: s.balance.String(), Panic: s.table.Load().panic}
 		for _, m := range s.members {
-			status.Endpoints = append(status.Endpoints, m.withAddresses(m.weight))
+			e := m.withAddresses(m.weight)
+			e.Backup = m.backup
+			status.Endpoints = append(status.Endpoints, e)
 		}
 		list = append(list, status)
 	}

@@ -65,10 +65,10 @@ func (e *Endpoint) addFailure(number uint64, reason string) {
 }
 
 // addFault counts a bad answer that only a breaker takes into account: how an endpoint compares with others shows
-// whether it is at fault. With balance: hash it shows nothing, because others get the requests of other tenants.
+// whether it is at fault. With a hash or a cookie it shows nothing, because others get other callers' requests.
 func (e *Endpoint) addFault(number uint64, reason string, n uint64, v verdict) {
 	owner := e.state.service()
-	if !owner.hasBreaker() || v == verdictFaulty && owner.balance == hashed {
+	if !owner.hasBreaker() || v == verdictFaulty && owner.affine {
 		if v == verdictFaulty && !e.streak.none() {
 			e.noteGood(number)
 		}

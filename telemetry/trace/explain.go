@@ -68,9 +68,8 @@ type Finding struct {
 // Explain returns the redacted content of r and j. The caller adds the request's log line.
 func Explain(r *telemetry.Record, j *Request, red *redact.Redactor) *Explanation {
 	x := &Explanation{Source: "memory", Because: j.ServiceReason}
-	if r.UndeclaredProxy {
-		x.Notes = append(x.Notes, r.Client.String()+" sent the address of another client, as a load balancer does, but is not in listeners[].trusted_proxies: "+
-			"all clients behind it share its limits and bans")
+	if advice := r.Misfit.Advice(r.Client); advice != "" {
+		x.Notes = append(x.Notes, advice)
 	}
 	if j.Queued > 0 {
 		x.Notes = append(x.Notes, fmt.Sprintf("it waited %.1f ms for a place at the service %s, which was busy", millis(j.Queued), r.Service))

@@ -1,0 +1,68 @@
+package conf
+
+import (
+	"slices"
+	"strings"
+)
+
+// balance checks how a service chooses among its upstreams.
+func (v *validator) balance(path string, s *Service) {
+	if len(s.Upstreams) > 0 && !slices.ContainsFunc(s.Upstreams, func(u Upstream) bool { return !u.Backup }) {
+		v.errorf(indexPath(path+".upstreams", 0)+".backup", "remove backup from one of them", "every upstream is a backup")
+	}
+	if len(s.HashOn) > 0 && s.Balance != "hash" && !v.broken(path+".balance") {
+		v.errorf(path+".hash_on", "add balance: hash, or remove hash_on", "balance is %s, which uses no hash", s.Balance)
+	}
+	for i, key := range s.HashOn {
+		v.hashKey(indexPath(path+".hash_on", i), key)
+	}
+	if s.Sticky != nil {
+		v.sticky(path+".sticky", s.Sticky)
+	}
+}
+
+func (v *validator) hashKey(path, key string) {
+	kind, name, named := strings.Cut(key, ":")
+	switch {
+	case key == "" || v.broken(path):
+	case !named && slices.Contains([]string{"tenant", "subject", "address", "host", "path", "uri"}, kind):
+	case (kind == "header" || kind == "cookie") && token(name):
+	case kind == "query" && name != "" && !strings.ContainsAny(name, "&=# "):
+	default:
+		v.errorf(path, "write tenant, subject, address, host, path, uri, header:NAME, cookie:NAME or query:NAME",
+			"%s is no part of a request", v.quote(path, key))
+	}
+}
+
+func (v *validator) sticky(path string, s *Sticky) {
+	switch at := path + ".cookie"; {
+	case slices.Contains([]string{"true", "false", "on", "off", "yes", "no", "cookie"}, strings.ToLower(s.Cookie)):
+		v.errorf(at, "write sticky: {} or the name of a cookie; without sticky, there is none",
+			"%s would be the name of the cookie", v.quote(at, s.Cookie))
+	case s.Cookie != "" && !token(s.Cookie):
+		v.errorf(at, "write letters, digits and dashes", "%s is not the name of a cookie", v.quote(at, s.Cookie))
+	}
+	unfit := func(r rune) bool { return r <= ' ' || r > '~' || r == ';' }
+	if at := path + ".path"; !v.broken(at) && (!strings.HasPrefix(s.Path, "/") || strings.ContainsFunc(s.Path, unfit)) {
+		v.errorf(at, "write it as it stands in a URL, such as /shop", "%s is not the path of a cookie", v.quote(at, s.Path))
+	}
+	if at := path + ".domain"; s.Domain != "" && !validHost(strings.TrimPrefix(s.Domain, ".")) {
+		v.errorf(at, "write a name such as example.com", "%s is not a domain", v.quote(at, s.Domain))
+	}
+}
+
+// mirrors checks the services that get copies of a route's requests.
+func (v *validator) mirrors(path string, rt *Route, services []string) {
+	if len(rt.Mirror) > 0 && (rt.Redirect != nil || rt.Respond != nil) {
+		v.errorf(path, "remove mirror", "only requests that go to a service are copied")
+	}
+	taken := rt.Services()
+	for i, m := range rt.Mirror {
+		at := indexPath(path, i) + ".service"
+		v.reference(at, m.Service, "service", "services", services)
+		if m.Service != "" && slices.Contains(taken, m.Service) {
+			v.errorf(at, "name another service", "%s would get requests of this route twice", v.quote(at, m.Service))
+		}
+		taken = append(taken, m.Service)
+	}
+}

@@ -1,0 +1,229 @@
+package proxy
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sluice/conf"
+	"sluice/proxy/upstream"
+	"sluice/telemetry"
+)
+
+// A mirror gets copies of a route's requests. No request ever waits for it: the body is recorded while it passes to
+// the real service, and the copy is sent by a goroutine of its own after the real exchange has ended. What exceeds
+// a bound is not copied.
+type mirror struct {
+	service    *service
+	sample     float64
+	withBody   bool
+	maxBody    int64
+	concurrent int64
+	underWay   atomic.Int64
+	metrics    *telemetry.MirrorMetrics
+}
+
+const (
+	// maxMirrorBytes bounds the memory of all copies of a node.
+	maxMirrorBytes = 64 << 20
+	// maxMirrorAnswer is how much of an answer is read to keep its connection. A longer one is broken off.
+	maxMirrorAnswer = 1 << 20
+	// mirrorGrace is how long a process that stops waits for copies under way.
+	mirrorGrace = time.Second
+)
+
+// mirrors owns the copies under way, which outlive their requests and configurations.
+type mirrors struct {
+	ctx     context.Context
+	cancel  context.CancelFunc
+	senders sync.WaitGroup
+	bytes   atomic.Int64
+}
+
+func newMirrors() *mirrors {
+	m := new(mirrors)
+	m.ctx, m.cancel = context.WithCancel(context.Background())
+	return m
+}
+
+// reserve takes n bytes of the memory for copies, if they are left.
+func (m *mirrors) reserve(n int64) bool {
+	if m.bytes.Add(n) > maxMirrorBytes {
+		m.bytes.Add(-n)
+		return false
+	}
+	return true
+}
+
+// EndMirrors waits briefly for the copies under way, and ends the rest. No request may be under way.
+func (g *Gateway) EndMirrors() {
+	defer time.AfterFunc(mirrorGrace, g.mirrors.cancel).Stop()
+	g.mirrors.senders.Wait()
+}
+
+func (c *compiler) mirrors(path string, list []conf.Mirror) (out []*mirror) {
+	for i, m := range list {
+		out = append(out, &mirror{
+			service: c.serviceNamed(fmt.Sprintf("%s.mirror[%d].service", path, i), m.Service),
+			sample:  float64(m.Sample), withBody: m.Body, maxBody: int64(m.MaxBody), concurrent: int64(m.Concurrent),
+			metrics: c.g.deps.Metrics.Mirror(m.Service),
+		})
+	}
+	return out
+}
+
+// mirrorCopy is the copy of one request for one mirror. While the request is forwarded, it is the reader of its body.
+type mirrorCopy struct {
+	*mirror
+	all      *mirrors
+	src      io.Reader // nil: no body is recorded
+	body     []byte
+	complete bool
+	dropped  telemetry.MirrorResult // why it is not sent; "": it is
+	reserved int64                  // of all.bytes
+}
+
+// beginCopies chooses the mirrors that get a copy of the request, and lets them record its body.
+func (g *Gateway) beginCopies(req *request) (copies []*mirrorCopy) {
+	out := &req.out
+	for _, m := range req.route.mirrors {
+		if out.Upgrade != "" || rand.Float64() >= m.sample {
+			continue
+		}
+		c := &mirrorCopy{mirror: m, all: g.mirrors, complete: true}
+		switch {
+		case !m.withBody || out.Body == nil:
+		case out.BodyLength > m.maxBody:
+			c.dropped = telemetry.MirrorTooLarge
+		default:
+			c.src, c.complete, out.Body = out.Body, false, c
+		}
+		copies = append(copies, c)
+	}
+	return copies
+}
+
+// Read passes the body on unchanged, and records it.
+func (c *mirrorCopy) Read(p []byte) (int, error) {
+	n, err := c.src.Read(p)
+	switch {
+	case c.dropped != "":
+	case int64(len(c.body)+n) > c.maxBody:
+		c.drop(telemetry.MirrorTooLarge)
+	case !c.reserve(n):
+		c.drop(telemetry.MirrorBusy)
+	default:
+		c.body = append(c.body, p[:n]...)
+		c.complete = err == io.EOF
+	}
+	return n, err
+}
+
+func (c *mirrorCopy) reserve(n int) bool {
+	ok := c.all.reserve(int64(n))
+	if ok {
+		c.reserved += int64(n)
+	}
+	return ok
+}
+
+func (c *mirrorCopy) drop(why telemetry.MirrorResult) {
+	c.dropped = why
+	c.release()
+}
+
+func (c *mirrorCopy) release() {
+	c.all.bytes.Add(-c.reserved)
+	c.body, c.reserved = nil, 0
+}
+
+// sendCopies starts sending the copies of a request that has been forwarded.
+func (g *Gateway) sendCopies(req *request, copies []*mirrorCopy) {
+	req.in.Close() // after a panic, too, nothing reads the body any more
+	for _, c := range copies {
+		switch {
+		case c.dropped != "":
+		case !c.complete && int64(len(c.body)) != req.out.BodyLength:
+			c.drop(telemetry.MirrorIncomplete)
+		case c.underWay.Add(1) > c.concurrent || !c.reserve(headSize(&req.out)):
+			c.underWay.Add(-1)
+			c.drop(telemetry.MirrorBusy)
+		default:
+			out, hash := c.requestLike(req), req.hashFor(c.service)
+			g.mirrors.senders.Go(func() {
+				result := c.send(out, hash)
+				c.release()
+				c.underWay.Add(-1)
+				c.metrics.Count(result)
+			})
+			continue
+		}
+		c.metrics.Count(c.dropped)
+	}
+}
+
+// headSize returns about how many bytes the head of a request has.
+func headSize(out *upstream.Request) int {
+	n := len(out.Target)
+	for name, values := range out.Header {
+		for _, v := range values {
+			n += len(name) + len(v)
+		}
+	}
+	return n
+}
+
+// requestLike returns a request that shares no memory with req, whose texts the server uses again.
+func (c *mirrorCopy) requestLike(req *request) *upstream.Request {
+	sent := &req.out
+	out := &upstream.Request{
+		Method: strings.Clone(sent.Method), Target: strings.Clone(sent.Target), Bare: sent.Bare,
+		Host:   strings.Clone(cmp.Or(c.service.host, req.sent.host, req.origin.host)),
+		Header: cloneHeader(sent.Header), Drop: sent.Drop, Set: slices.Clone(sent.Set), Timeouts: c.service.timeouts,
+	}
+	for i, f := range out.Set {
+		out.Set[i] = upstream.Field{Name: strings.Clone(f.Name), Value: strings.Clone(f.Value)}
+	}
+	if len(c.body) > 0 {
+		out.Body, out.BodyLength = bytes.NewReader(c.body), int64(len(c.body))
+	}
+	return out
+}
+
+// send sends a copy once, and discards the answer. It tries another endpoint only if nothing was sent.
+func (c *mirrorCopy) send(out *upstream.Request, hash uint64) telemetry.MirrorResult {
+	defer out.Release()
+	ctx, cancel := context.WithTimeout(c.all.ctx, c.service.request)
+	defer cancel()
+	var in upstream.Response
+	var tried upstream.Tried
+	for {
+		e := c.service.Pick(hash, &tried)
+		if e == nil {
+			return telemetry.MirrorFailed
+		}
+		err := e.Do(ctx, out, &in)
+		if err == nil {
+			break
+		}
+		if tried.Add(e); ctx.Err() != nil || !c.service.CanTryAnother(&tried, err) {
+			return telemetry.MirrorFailed
+		}
+	}
+	defer in.Close()
+	_, err := io.CopyN(io.Discard, &in, maxMirrorAnswer)
+	if in.Status >= http.StatusInternalServerError || err != nil && !errors.Is(err, io.EOF) {
+		return telemetry.MirrorFailed
+	}
+	return telemetry.MirrorAnswered
+}
