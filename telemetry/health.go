@@ -101,7 +101,7 @@ func (h *Health) Degraded() []Reason {
 func reasons(of map[string]*condition) (list []Reason) {
 	for name, c := range of {
 		if c != nil {
-			list = append(list, Reason{name, c.err.Error(), c.since.UTC().Truncate(time.Second)})
+			list = append(list, Reason{name, WithAdvice(c.err.Error()), c.since.UTC().Truncate(time.Second)})
 		}
 	}
 	slices.SortFunc(list, func(a, b Reason) int { return strings.Compare(a.Name, b.Name) })

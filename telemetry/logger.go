@@ -75,7 +75,7 @@ func redactAttr(r *redact.Redactor) func([]string, slog.Attr) slog.Attr {
 		default:
 			return a
 		}
-		if clean := string(r.Secrets(nil, []byte(text))); clean != text {
+		if clean := WithAdvice(string(r.Secrets(nil, []byte(text)))); clean != text {
 			a.Value = slog.StringValue(clean)
 		}
 		return a

@@ -34,6 +34,7 @@ func compileOnly(doc *conf.Document) conf.Problems {
 		Metrics: telemetry.NewMetrics(telemetry.MetricsOptions{}), Log: quiet,
 	})
 	_, problems := g.Compile(doc)
+	problems = append(problems, checkTrustedCA(doc)...)
 	for i, l := range doc.Listeners {
 		if l.TLS == nil {
 			continue

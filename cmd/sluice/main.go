@@ -1,4 +1,6 @@
 // Command sluice is an API gateway for multi-tenant platforms.
+//
+//go:debug x509usefallbackroots=1
 package main
 
 import (

@@ -79,6 +79,9 @@ func serve(ctx context.Context, path string, withStdin bool) error {
 	if err := chain.CheckDataDir(doc.Node.DataDir); err != nil {
 		return chain.Fail(err)
 	}
+	if err := useTrustedCA(doc); err != nil {
+		return chain.Fail(err)
+	}
 	level := new(slog.LevelVar)
 	level.Set(logLevel(doc.Logs.Level))
 	redactor, err := newRedactor(&doc.Logs.Redact)

@@ -1,0 +1,18 @@
+package telemetry
+
+import "strings"
+
+// unknownAuthority is how crypto/x509 says that no trusted authority has issued a certificate. Libraries pass it on as
+// text, and so do other nodes.
+const unknownAuthority = "certificate signed by unknown authority"
+
+const authorityAdvice = " (it is not among the certificates of the system: if it is your own, name its file in " +
+	"trusted_ca, or in the ca of this connection if that has one)"
+
+// WithAdvice adds the setting that helps to the text of an error that any outgoing connection may have.
+func WithAdvice(text string) string {
+	if !strings.Contains(text, unknownAuthority) || strings.Contains(text, authorityAdvice) {
+		return text
+	}
+	return strings.Replace(text, unknownAuthority, unknownAuthority+authorityAdvice, 1)
+}
