@@ -26,8 +26,8 @@
 //  3. A cached token is never accepted after exp and leeway, after the issuer stopped listing its key, or with
 //     another configuration of the issuers.
 //  4. One token is never mistaken for another: see tokenCache.
-//  5. Any number of forged tokens causes at most one fetch from the issuer per cool-down, evicts no valid token
-//     from the cache, and uses a limited amount of memory.
+//  5. Any number of forged tokens causes at most one fetch from the issuer per cool-down after a burst, makes no
+//     valid token count as invalid, evicts none from the cache, and uses a limited amount of memory.
 //  6. The last answer of an issuer stays in force while it cannot be reached.
 //  7. The public fields of an Error have no content of the token. Its cause quotes at most 100 bytes of each claim.
 //
@@ -36,16 +36,13 @@
 // Requests do not wait for an issuer, with two exceptions of at most [KeyStoreOptions].Wait, 2 s:
 //
 //   - until the first attempt to get the issuer's keys has ended, successfully or not;
-//   - when the token names an unknown key, until the end of the fetch that this causes, or that is already in
-//     progress.
+//   - when no known key has signed the token, until the end of a fetch that began after it came.
 //
 // The alternative would be to answer 401 and fetch in the background. But then each node would refuse some
-// valid tokens at each rotation, and a client that gets a 401 logs its user out. The cost of waiting is small.
-// Such a fetch starts at most once per cool-down (60 s) for each key set, so no request waits between two of
-// them. At most 1,024 requests wait at a time, and requests with a known key never do. An unknown key id within
-// the cool-down causes a fetch at its end. So an attacker who triggers the fetch just before a rotation delays
-// the new key by at most a minute. If the issuer does not list an id, that id causes no further fetch for five
-// cool-downs.
+// valid tokens at each rotation, and a client that gets a 401 logs its user out. So a key counts as unknown only
+// when the issuer has just said so. If the issuer does not answer in time, or tokens have caused too many fetches
+// (five at once, then one per cool-down), the answer is [ReasonKeysUnavailable], and the fetch follows as soon as
+// it may. At most 1,024 requests wait at a time, and requests with a known key never do.
 //
 // # Concurrency
 //

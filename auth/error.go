@@ -24,7 +24,7 @@ const (
 	ReasonTokenType       = "token_type"       // typ is neither JWT nor at+jwt
 	ReasonUnknownIssuer   = "unknown_issuer"   // iss is not configured
 	ReasonUnknownKey      = "unknown_key"      // the issuer lists no such key
-	ReasonKeysUnavailable = "keys_unavailable" // the issuer's keys were never obtained
+	ReasonKeysUnavailable = "keys_unavailable" // it is not known whether the issuer lists the key
 	ReasonBadSignature    = "bad_signature"    //
 	ReasonExpired         = "expired"          //
 	ReasonNotYetValid     = "not_yet_valid"    // nbf is in the future

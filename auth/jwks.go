@@ -44,42 +44,27 @@ type keySet struct {
 	refused []string // why listed keys are not usable
 }
 
-// wantedKey describes the key that the header of a token names.
-type wantedKey struct {
-	id        string // kid
-	named     bool   // there is a kid
-	algorithm string // "": any
-}
+// maxCandidates bounds the keys that are tried for one token.
+const maxCandidates = 16
 
-// lookup finds the key that a token names. Several keys may have the same id with different algorithms (RFC
-// 7517 §4.5). If the token or the key has no kid, they match only when there is no other choice. If the only
-// key with the id has another algorithm, lookup returns it, and the caller refuses the token.
-func (s *keySet) lookup(w wantedKey) *publicKey {
-	var found, other *publicKey
+// candidates returns the keys that may have signed a token with this kid and algorithm; kid may be empty (RFC 7515
+// §4.1.4). named says that the set has keys with that id, and they are returned whatever their algorithm. Otherwise
+// all keys of the algorithm fit, unless both the token and the key have an id.
+func (s *keySet) candidates(kid, algorithm string) (keys []*publicKey, named bool) {
+	named = kid != "" && slices.ContainsFunc(s.keys, func(k *publicKey) bool { return k.id == kid })
 	for _, k := range s.keys {
-		switch {
-		case w.named && k.id != w.id && k.id != "":
-		case !k.mayVerify(w.algorithm):
-			if other == nil && (k.id == w.id || !w.named) {
-				other = k
+		if named && k.id == kid || !named && (kid == "" || k.id == "") && k.mayVerify(algorithm) {
+			if keys = append(keys, k); len(keys) == maxCandidates {
+				break
 			}
-		case w.named && k.id == w.id:
-			return k
-		case found != nil:
-			return nil
-		default:
-			found = k
 		}
 	}
-	if found == nil {
-		return other
-	}
-	return found
+	return keys, named
 }
 
 // mayVerify reports whether the key may be used with the algorithm.
 func (k *publicKey) mayVerify(algorithm string) bool {
-	return algorithm == "" || k.algorithm == algorithm || k.algorithm == "" && slices.Contains(rsaAlgorithms, algorithm)
+	return k.algorithm == algorithm || k.algorithm == "" && slices.Contains(rsaAlgorithms, algorithm)
 }
 
 // jwk has the relevant members of RFC 7517 §4 and RFC 7518 §6.
@@ -94,6 +79,7 @@ type jwk struct {
 	E         string   `json:"e"`
 	X         string   `json:"x"`
 	Y         string   `json:"y"`
+	Chain     any      `json:"x5c"`    // certificates; the first has the key
 	Issuer    any      `json:"issuer"` // Entra ID: the issuer whose tokens the key signs
 
 	// Private members. A key that was published with them is compromised.
@@ -108,62 +94,30 @@ var errOtherUse = errors.New("not for signatures")
 // ignoring them). A set without signature keys is valid: the issuer has withdrawn them all. If there are
 // signature keys but none is usable, the result is an error, because that is probably a mistake.
 func parseKeySet(body []byte) (*keySet, error) {
-	var listed struct {
-		Keys []json.RawMessage `json:"keys"`
-	}
-	body = bytes.TrimPrefix(body, []byte("\uFEFF")) // Windows editors add a byte order mark to files
-	if err := json.Unmarshal(body, &listed); err != nil {
+	listed, err := listedKeys(body)
+	if err != nil {
 		return nil, fmt.Errorf("not a JWK set: %w", err)
 	}
-	if listed.Keys == nil {
-		return nil, errors.New("not a JWK set: no list of keys")
-	}
-	if len(listed.Keys) > maxKeys {
-		return nil, fmt.Errorf("%d keys, more than %d", len(listed.Keys), maxKeys)
+	if len(listed) > maxKeys {
+		return nil, fmt.Errorf("%d keys, more than %d", len(listed), maxKeys)
 	}
 	set := &keySet{}
 	expected := false
-	for i, raw := range listed.Keys {
-		key, err := parseKey(raw)
+	for i, parse := range listed {
+		key, err := parse()
 		expected = expected || !errors.Is(err, errOtherUse)
 		if err != nil {
 			set.refused = append(set.refused, fmt.Sprintf("keys[%d]: %v", i, err))
 			continue
 		}
-		set.keys = append(set.keys, key)
+		if !slices.ContainsFunc(set.keys, key.same) {
+			set.keys = append(set.keys, key)
+		}
 	}
-	set.dropAmbiguous()
 	if len(set.keys) == 0 && expected {
-		return nil, fmt.Errorf("no usable key among %d: %w", len(listed.Keys), errors.Join(asErrors(set.refused)...))
+		return nil, fmt.Errorf("no usable key among %d: %w", len(listed), errors.Join(asErrors(set.refused)...))
 	}
 	return set, nil
-}
-
-// dropAmbiguous removes duplicates, and keys that a token cannot identify among those for its algorithm:
-// different keys with the same id, and a key without an id beside others.
-func (s *keySet) dropAmbiguous() {
-	var distinct []*publicKey
-	for _, key := range s.keys {
-		if !slices.ContainsFunc(distinct, key.same) {
-			distinct = append(distinct, key)
-		}
-	}
-	s.keys = nil
-	for _, key := range distinct {
-		clashes := func(of func(*publicKey) bool) bool {
-			return slices.ContainsFunc(distinct, func(k *publicKey) bool {
-				return k != key && of(k) && (k.mayVerify(key.algorithm) || key.mayVerify(k.algorithm))
-			})
-		}
-		switch {
-		case key.id == "" && clashes(func(*publicKey) bool { return true }):
-			s.refused = append(s.refused, "a key without kid beside others")
-		case clashes(func(k *publicKey) bool { return k.id == key.id }):
-			s.refused = append(s.refused, fmt.Sprintf("kid %q: several different keys", key.id))
-		default:
-			s.keys = append(s.keys, key)
-		}
-	}
 }
 
 // same reports whether both are the same key with the same id and algorithm.
@@ -176,6 +130,20 @@ func parseKey(raw json.RawMessage) (*publicKey, error) {
 	if err := json.Unmarshal(raw, &j); err != nil {
 		return nil, fmt.Errorf("not a JWK: %w", err)
 	}
+	if chain, _ := j.Chain.([]any); len(chain) > 0 && j.N == "" && j.X == "" && j.KeyType != "oct" {
+		text, _ := chain[0].(string)
+		der, err := decodeMember("x5c", text)
+		if err == nil {
+			err = j.setDER("CERTIFICATE", der)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return j.publicKey()
+}
+
+func (j jwk) publicKey() (*publicKey, error) {
 	switch {
 	case j.KeyType == "oct" || j.K != nil:
 		return nil, errors.New("a symmetric key has no place in a public set")
@@ -256,10 +224,13 @@ func (k *publicKey) setEC(j jwk) error {
 	if err != nil {
 		return err
 	}
-	// RFC 7518 §6.2.1.2: a coordinate has its full size, including leading zeros.
-	if size := (curve.Params().BitSize + 7) / 8; len(x) != size || len(y) != size {
+	// RFC 7518 §6.2.1.2 gives a coordinate its full size. Issuers that encode a number leave out leading zeros, and
+	// those in Java add one for the sign.
+	size := (curve.Params().BitSize + 7) / 8
+	if x, y = bytes.TrimLeft(x, "\x00"), bytes.TrimLeft(y, "\x00"); len(x) > size || len(y) > size {
 		return fmt.Errorf("coordinates of %d and %d bytes, not %d", len(x), len(y), size)
 	}
+	x, y = append(make([]byte, size-len(x)), x...), append(make([]byte, size-len(y)), y...)
 	public, err := ecdsa.ParseUncompressedPublicKey(curve, slices.Concat([]byte{4}, x, y))
 	if err != nil {
 		return fmt.Errorf("not a point of %s: %w", j.Curve, err)
@@ -289,9 +260,9 @@ func (k *publicKey) setOKP(j jwk) error {
 	return nil
 }
 
-// decodeMember decodes base64url without padding (RFC 7515 §2).
+// decodeMember decodes base64url without padding (RFC 7515 §2), and the ordinary Base64 that some issuers write.
 func decodeMember(name, text string) ([]byte, error) {
-	b, err := base64.RawURLEncoding.Strict().DecodeString(text)
+	b, err := base64.RawURLEncoding.DecodeString(urlAlphabet(text))
 	if err != nil {
 		return nil, fmt.Errorf("%s is not base64url", name)
 	}

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/ed25519"
 	"crypto/rsa"
@@ -10,6 +11,7 @@ import (
 	"math/big"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
@@ -85,7 +87,7 @@ func TestUnusableKeys_AreLeftOutWithAReason(t *testing.T) {
 		"RSA even e":            {with(r, map[string]any{"e": "BA"}), "out of range"},
 		"RSA huge e":            {with(r, map[string]any{"e": "AQAAAAAAAAAB"}), "out of range"},
 		"RSA without n":         {with(r, map[string]any{"n": nil}), "n is missing"},
-		"RSA bad base64":        {with(r, map[string]any{"n": "a+b/"}), "base64url"},
+		"RSA bad base64":        {with(r, map[string]any{"n": "a*b!"}), "base64url"},
 		"RSA with alg of EC":    {with(r, map[string]any{"alg": "ES256"}), "alg"},
 		"RSA with HS256":        {with(r, map[string]any{"alg": "HS256"}), "alg"},
 		"RSA-OAEP":              {with(r, map[string]any{"alg": "RSA-OAEP"}), "alg"},
@@ -93,7 +95,7 @@ func TestUnusableKeys_AreLeftOutWithAReason(t *testing.T) {
 		"EC P-521":              {with(ec, map[string]any{"crv": "P-521"}), "curve"},
 		"EC wrong alg":          {with(ec, map[string]any{"alg": "ES384"}), "alg"},
 		"EC not on the curve":   {with(ec, map[string]any{"y": ec["x"]}), "point"},
-		"EC short coordinate":   {with(ec, map[string]any{"x": "AAAA"}), "coordinates"},
+		"EC long coordinate":    {with(ec, map[string]any{"x": short}), "coordinates"},
 		"EC infinity":           {with(ec, map[string]any{"x": b64(make([]byte, 32)), "y": b64(make([]byte, 32))}), "point"},
 		"OKP X25519":            {with(ed, map[string]any{"crv": "X25519"}), "curve"},
 		"OKP short":             {with(ed, map[string]any{"x": "AAAA"}), "bytes"},
@@ -128,42 +130,24 @@ func TestKeys_AreReadAndPinnedToOneAlgorithm(t *testing.T) {
 		t.Fatalf("%d keys, refused %q, %v", len(set.keys), set.refused, err)
 	}
 	for kid, want := range map[string]string{r["kid"].(string): "", ec["kid"].(string): "ES256", ed["kid"].(string): "EdDSA", "pss": "PS384"} {
-		if got := set.lookup(wantedKey{id: kid, named: true}).algorithm; got != want {
-			t.Errorf("algorithm of %s is %q, want %q", kid, got, want)
+		if keys, named := set.candidates(kid, "RS256"); !named || len(keys) != 1 || keys[0].algorithm != want {
+			t.Errorf("%s names %+v, want one key for %q", kid, keys, want)
 		}
-	}
-	if set.lookup(wantedKey{id: "", named: false}) != nil || set.lookup(wantedKey{id: "", named: true}) != nil || set.lookup(wantedKey{id: "other", named: true}) != nil {
-		t.Error("a key is found that the token does not name")
 	}
 }
 
-func TestAmbiguousKeys_AreNotUsed(t *testing.T) {
-	r, _, ed := sampleKeys(t)
-	named := func(j map[string]any, kid any) map[string]any { return with(j, map[string]any{"kid": kid}) }
-
-	set, err := parse(t, named(r, "a"), named(r, "a"), named(ed, "b"))
-	if err != nil || len(set.keys) != 2 || set.lookup(wantedKey{id: "a", named: true}) == nil {
-		t.Errorf("the same key twice: %d keys, %v; want 2", len(set.keys), err)
+func TestTheKeysThatAreTriedForATokenAreBounded(t *testing.T) {
+	var keys []any
+	for range maxKeys / 2 {
+		key := ecJWK(newEC(), nil)
+		keys = append(keys, key, key)
 	}
-	other := with(r, map[string]any{"n": b64(new(big.Int).SetBit(big.NewInt(1), minRSABits-1, 1).Bytes())})
-	set, err = parse(t, named(r, "a"), named(other, "a"), named(ed, "b"), named(r, "a"))
-	if err != nil || len(set.keys) != 1 || set.lookup(wantedKey{id: "a", named: true}) != nil || set.lookup(wantedKey{id: "b", named: true}) == nil {
-		t.Errorf("two RSA keys of one kid: %d keys, %v; want only the other one", len(set.keys), err)
+	set, err := parse(t, keys...)
+	if err != nil {
+		t.Fatal(err)
 	}
-	if _, err = parse(t, named(r, "a"), named(other, "a")); err == nil {
-		t.Error("a set of one ambiguous kid is accepted")
-	}
-	set, err = parse(t, named(r, nil), named(other, "b"))
-	if err != nil || len(set.keys) != 1 || set.lookup(wantedKey{id: "x", named: true}) != nil {
-		t.Errorf("a key without kid beside another RSA key: %d keys, %v; want 1", len(set.keys), err)
-	}
-	set, err = parse(t, named(r, nil), map[string]any{"kty": "oct", "k": "AAAA"})
-	if err != nil || set.lookup(wantedKey{id: "", named: false}) == nil || set.lookup(wantedKey{id: "x", named: true}) == nil {
-		t.Errorf("a key without kid, alone: not found, %v", err)
-	}
-	set, err = parse(t, named(r, "a"))
-	if err != nil || set.lookup(wantedKey{id: "", named: false}) == nil || set.lookup(wantedKey{id: "x", named: true}) != nil {
-		t.Errorf("one key with a kid: %v", err)
+	if tried, _ := set.candidates("", "ES256"); len(set.keys) != maxKeys/2 || len(tried) != maxCandidates {
+		t.Errorf("%d of %d keys are tried", len(tried), len(set.keys))
 	}
 }
 
@@ -180,9 +164,10 @@ func TestKeysOfOneID_AreToldApartByTheirAlgorithm(t *testing.T) {
 			t.Fatalf("kid %v: %v; refused %q", kid, err, set.refused)
 		}
 		for _, algorithm := range []string{"RS256", "PS256", "ES256", "EdDSA"} {
-			for _, w := range []wantedKey{{"a", true, algorithm}, {"", false, algorithm}} {
-				if k := set.lookup(w); k == nil || k.algorithm != algorithm {
-					t.Errorf("kid %v, token %+v: got %+v", kid, w, k)
+			for _, id := range []string{"a", ""} {
+				keys, _ := set.candidates(id, algorithm)
+				if !slices.ContainsFunc(keys, func(k *publicKey) bool { return k.algorithm == algorithm }) {
+					t.Errorf("kid %v, token of %q and %s: got %+v", kid, id, algorithm, keys)
 				}
 			}
 		}
@@ -233,8 +218,9 @@ func FuzzKeySet(f *testing.F) {
 			t.Fatalf("%d keys", len(set.keys))
 		}
 		for _, key := range set.keys {
-			if found := set.lookup(wantedKey{key.id, key.id != "", key.algorithm}); found != key {
-				t.Errorf("key %q is not the one that its id finds", key.id)
+			found, _ := set.candidates(key.id, cmp.Or(key.algorithm, "RS256"))
+			if !slices.Contains(found, key) && len(found) < maxCandidates {
+				t.Errorf("key %q is not among those that its id finds", key.id)
 			}
 			switch public := key.public.(type) {
 			case *rsa.PublicKey:

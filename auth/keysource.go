@@ -15,20 +15,7 @@ import (
 	"sluice/telemetry"
 )
 
-const (
-	// absentFor is for how many cool-downs a key id causes no further fetch after the issuer did not list it. A
-	// client that keeps using a token of a removed key must not cause a fetch every minute.
-	absentFor = 5
-
-	// maxWanted bounds the number of ids for which one fetch is made. So at most maxWanted × absentFor ids are
-	// remembered as absent.
-	maxWanted = 64
-
-	// maxWaiters bounds the requests that wait for one key set at a time.
-	maxWaiters = 1024
-
-	firstRetry = time.Second // doubles with each failure, up to MinRefresh
-)
+const firstRetry = time.Second // doubles with each failure, up to MinRefresh
 
 // keySource has the last good keys of one JWKS URL, and a goroutine that refreshes them. Requests only read
 // set, unless a key is missing.
@@ -52,16 +39,16 @@ type keySource struct {
 	mu             sync.Mutex
 	used           bool
 	unusedAt       time.Time
-	running        bool                 // run handles requests for a fetch
-	fetchDone      chan struct{}        // closed when the requested or current fetch has ended; nil: none
-	fetching       bool                 // a fetch is in progress, and the issuer may have answered already
-	wanted         []string             // ids for which the next fetch is made
-	absent         map[string]time.Time // ids that the issuer did not list, and until when that applies
-	lastAsked      time.Time            // when an unknown id last caused a fetch
-	deferred       bool                 // an unknown id came within the cool-down: fetch at its end
-	due            time.Time            // next scheduled fetch
-	record         keySetRecord         // last good body, for Export
-	failuresInARow uint                 // consecutive failures
+	running        bool              // run handles requests for a fetch
+	fetchDone      chan struct{}     // closed when the requested or current fetch has ended; nil: none
+	fetching       bool              // a fetch is in progress, and the issuer may have answered already
+	askedFor       time.Time         // when the requested fetch begins
+	paidUntil      time.Time         // when tokens may cause a whole burst of fetches again
+	missed         map[string]uint64 // keys that a set lacked, with the number of the first fetch after that
+	lastGood       uint64            // number of the last fetch that succeeded
+	due            time.Time         // next scheduled fetch
+	record         keySetRecord      // last good body, for Export
+	failuresInARow uint              // consecutive failures
 	fetches        uint64
 	failures       uint64
 	err            error // of the last attempt
@@ -73,7 +60,7 @@ func newKeySource(ks *KeyStore, address string) *keySource {
 		tried:  make(chan struct{}),
 		loaded: make(chan struct{}),
 		wake:   make(chan struct{}, 1),
-		absent: map[string]time.Time{},
+		missed: map[string]uint64{},
 	}
 }
 
@@ -139,7 +126,7 @@ func (s *keySource) run(ctx context.Context) {
 func (s *keySource) stop() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.running, s.fetching = false, false
+	s.running, s.fetching, s.askedFor = false, false, time.Time{}
 	s.endFetchLocked()
 	// If the key set is no longer in use, tokens that its keys verified must not stay valid. Otherwise the
 	// process is ending, and its last requests still need them.
@@ -154,9 +141,7 @@ func (s *keySource) endFetchLocked() {
 		close(s.fetchDone)
 		s.fetchDone = nil
 	}
-	select {
-	case <-s.tried:
-	default:
+	if !isClosed(s.tried) {
 		close(s.tried)
 	}
 }
@@ -166,8 +151,8 @@ func (s *keySource) untilNext() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	next := s.due
-	if end := s.lastAsked.Add(s.store.opts.Cooldown); s.deferred && end.Before(next) {
-		next = end
+	if s.fetchDone != nil && s.askedFor.Before(next) {
+		next = s.askedFor
 	}
 	if end := s.unusedAt.Add(s.store.opts.Grace); !s.used && end.Before(next) {
 		next = end
@@ -186,16 +171,13 @@ func (s *keySource) begin() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.store.opts.Now()
-	if s.deferred && !now.Before(s.lastAsked.Add(s.store.opts.Cooldown)) {
-		s.lastAsked = now
-	} else if s.fetchDone == nil && now.Before(s.due) {
+	if now.Before(s.due) && (s.fetchDone == nil || now.Before(s.askedFor)) {
 		return false
 	}
 	if s.fetchDone == nil {
 		s.fetchDone = make(chan struct{})
 	}
 	s.fetching = true
-	s.deferred = false // this fetch replaces the deferred one
 	s.fetches++
 	return true
 }
@@ -219,18 +201,9 @@ func (s *keySource) finish(body []byte, maxAge time.Duration, err error) {
 		s.due = now.Add(s.interval(maxAge))
 		s.record = keySetRecord{URL: s.url, Fetched: now, MaxAge: maxAge, Body: body}
 		changed = s.install(set)
-		for _, kid := range s.wanted {
-			if set.lookup(wantedKey{id: kid, named: true}) == nil {
-				s.absent[kid] = now.Add(absentFor * s.store.opts.Cooldown)
-			}
-		}
+		s.lastGood = s.fetches
 	}
-	for kid, until := range s.absent {
-		if !now.Before(until) {
-			delete(s.absent, kid)
-		}
-	}
-	s.wanted, s.fetching = nil, false
+	s.fetching = false
 	streak := s.failuresInARow
 	s.endFetchLocked()
 	s.mu.Unlock()

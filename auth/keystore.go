@@ -24,11 +24,11 @@ type KeyStoreOptions struct {
 	// Now is the clock for ages, schedules and cool-downs. Timers always use the real clock. Default: time.Now.
 	Now func() time.Time
 
-	// Cooldown is the minimum time between two fetches that unknown key ids cause. Default: 60s.
+	// Cooldown is the time between the fetches that unknown keys cause, after a burst of five. Default: 5s.
 	Cooldown time.Duration
 
-	// Wait is how long a request waits for a fetch at most: see the package's section on rotation. Negative:
-	// never wait. Default: 2s.
+	// Wait is how long a request waits for a fetch at most: see the package's section on rotation.
+	// Default: 2s.
 	Wait time.Duration
 
 	// Timeout bounds one fetch. Default: 5s.
@@ -52,7 +52,7 @@ func (o KeyStoreOptions) withDefaults() KeyStoreOptions {
 			*d = otherwise
 		}
 	}
-	set(&o.Cooldown, time.Minute)
+	set(&o.Cooldown, 5*time.Second)
 	set(&o.Wait, 2*time.Second)
 	set(&o.Timeout, 5*time.Second)
 	set(&o.MinRefresh, time.Minute)

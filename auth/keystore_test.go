@@ -109,7 +109,7 @@ func TestRequests_WaitForTheFirstFetchButNotForLong(t *testing.T) {
 		}
 		i.SetDelay(4 * time.Second)
 		start = time.Now()
-		refused(t, v, issuertest.Token(t, i, issuer.Claims{Header: map[string]any{"kid": "x"}}), start, ReasonUnknownKey)
+		refused(t, v, issuertest.Token(t, i, issuer.Claims{Header: map[string]any{"kid": "x"}}), start, ReasonKeysUnavailable)
 		if waited := time.Since(start); waited != 2*time.Second {
 			t.Errorf("waited %v for an unknown key, want 2s", waited)
 		}
@@ -118,25 +118,9 @@ func TestRequests_WaitForTheFirstFetchButNotForLong(t *testing.T) {
 		}
 		time.Sleep(3 * time.Second)
 		start = time.Now()
-		refused(t, v, issuertest.Token(t, i, issuer.Claims{Header: map[string]any{"kid": "y"}}), start, ReasonUnknownKey)
+		refused(t, v, issuertest.Token(t, i, issuer.Claims{Header: map[string]any{"kid": "x"}}), start, ReasonUnknownKey)
 		if waited := time.Since(start); waited != 0 {
-			t.Errorf("waited %v within the cool-down", waited)
-		}
-	})
-}
-
-func TestWithoutWaiting_AnUnknownKeyIsFetchedBesideTheRequest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		i := issuertest.New(t, issuer.Options{MaxAge: time.Hour})
-		v, _ := inBubble(t, i, KeyStoreOptions{Wait: -1})
-		if err := i.Rotate(); err != nil {
-			t.Fatal(err)
-		}
-		token := issuertest.Token(t, i, issuer.Claims{})
-		refused(t, v, token, time.Now(), ReasonUnknownKey)
-		synctest.Wait()
-		if _, err := v.Verify(token, time.Now()); err != nil {
-			t.Errorf("after the fetch: %v", err)
+			t.Errorf("waited %v after the issuer has answered", waited)
 		}
 	})
 }
@@ -152,7 +136,7 @@ func TestWaiters_AreBounded(t *testing.T) {
 		var all sync.WaitGroup
 		for range maxWaiters + 50 {
 			all.Go(func() {
-				refused(t, v, token, start, ReasonUnknownKey)
+				refused(t, v, token, start, ReasonKeysUnavailable)
 				if time.Since(start) == 0 {
 					atOnce.Add(1)
 				}

@@ -2,6 +2,7 @@ package auth
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
 	"sync"
 	"testing"
@@ -56,105 +57,142 @@ func TestRetiredKeys_TakeTheirRememberedTokensWithThem(t *testing.T) {
 	refused(t, w.Verifier, old, time.Now(), ReasonUnknownKey)
 }
 
-// Invariant 5.
-func TestAFloodOfUnknownKeyIDs_CostsTheIssuerOneFetchPerCooldown(t *testing.T) {
-	at := newClock()
-	w := newFixture(t, KeyStoreOptions{Now: at.Now}, nil)
-	good := w.token(t, issuer.Claims{Tenant: "acme"})
-	forged := strings.SplitN(good, ".", 2)[1]
-	flood := func(round, n int) {
-		var all sync.WaitGroup
-		for worker := range 4 {
-			all.Go(func() {
-				for i := range n / 4 {
-					header := map[string]any{"alg": "RS256", "kid": fmt.Sprint("kid-", round, "-", worker, "-", i)}
-					refused(t, w.Verifier, segment(t, header)+"."+forged, time.Now(), ReasonUnknownKey)
-				}
-			})
-		}
-		all.Wait()
-	}
-	start := w.issuer.Requests().JWKS
-	flood(0, 10_000)
-	if n := w.issuer.Requests().JWKS - start; n > 1 {
-		t.Errorf("10,000 unknown kids cost %d fetches in one cool-down, want 1", n)
-	}
-	at.advance(59 * time.Second)
-	flood(1, 400)
-	if n := w.issuer.Requests().JWKS - start; n > 1 {
-		t.Errorf("%d fetches within 59 s, want 1", n)
-	}
-	at.advance(time.Second)
-	flood(2, 400)
-	if n := w.issuer.Requests().JWKS - start; n != 2 {
-		t.Errorf("%d fetches in two cool-downs, want 2", n)
-	}
-	w.accept(t, good)
-	if st := w.store.Stats()[0]; st.Unknown != 10_800 {
-		t.Errorf("%d tokens of unknown keys counted, want 10800", st.Unknown)
-	}
-	s := (*w.store.live.Load())[w.KeySets()[0]]
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if n := len(s.absent); n > 2*maxWanted {
-		t.Errorf("%d absent kids are stored after two fetches, want at most %d", n, 2*maxWanted)
-	}
+func stray(t *testing.T, i *issuer.Issuer, kid string) string {
+	return issuertest.Token(t, i, issuer.Claims{Algorithm: "EdDSA", Header: map[string]any{"kid": kid}})
 }
 
-// Invariant 5.
-func TestAKeyIDThatTheIssuerDoesNotList_IsNotAskedForAgainSoon(t *testing.T) {
-	at := newClock()
-	w := newFixture(t, KeyStoreOptions{Now: at.Now}, nil)
-	stale := w.token(t, issuer.Claims{Header: map[string]any{"kid": "long-gone"}})
-	start := w.issuer.Requests().JWKS
-	for _, c := range []struct {
-		after time.Duration
-		want  int64
-	}{{0, 1}, {time.Minute, 1}, {3 * time.Minute, 1}, {time.Minute, 2}} {
-		at.advance(c.after)
-		refused(t, w.Verifier, stale, time.Now(), ReasonUnknownKey)
-		if n := w.issuer.Requests().JWKS - start; n != c.want {
-			t.Errorf("%v later: %d fetches, want %d", c.after, n, c.want)
-		}
+func rotated(t *testing.T, i *issuer.Issuer) (token string) {
+	if err := i.Rotate(); err != nil {
+		t.Fatal(err)
 	}
+	return issuertest.Token(t, i, issuer.Claims{Tenant: "acme"})
 }
 
-// The same applies to an id that came within the cool-down of another.
-func TestAKeyIDThatWasPutOff_IsNotAskedForAgainSoon(t *testing.T) {
+func TestANewKeyCountsAtOnceAfterStrayTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		i := issuertest.New(t, issuer.Options{MaxAge: time.Hour})
 		v, _ := inBubble(t, i, KeyStoreOptions{})
-		for _, kid := range []string{"bait", "long-gone", "long-gone", "long-gone", "long-gone"} {
-			refused(t, v, issuertest.Token(t, i, issuer.Claims{Header: map[string]any{"kid": kid}}), time.Now(), ReasonUnknownKey)
-			time.Sleep(40 * time.Second)
-			synctest.Wait()
+		// Clients of another environment, a forger, and one whose token has expired, for a minute.
+		strays := map[string]string{
+			stray(t, i, "one"): ReasonUnknownKey, stray(t, i, "two"): ReasonUnknownKey, stray(t, i, "three"): ReasonUnknownKey,
+			issuertest.Token(t, issuertest.New(t, issuer.Options{}), issuer.Claims{Header: map[string]any{"kid": "four"}, TTL: -time.Hour}): ReasonUnknownKey,
+			withOtherSignature(stray(t, i, i.Keys()[2].ID)): ReasonBadSignature,
 		}
-		if n := i.Requests().JWKS; n != 3 {
-			t.Errorf("%d fetches, want the first, the attacker's and the deferred one", n)
+		for range 60 {
+			for token, reason := range strays {
+				refused(t, v, token, time.Now(), reason)
+			}
+			time.Sleep(time.Second)
+		}
+		start := time.Now()
+		if _, err := v.Verify(rotated(t, i), start); err != nil || time.Since(start) != 0 {
+			t.Errorf("the new key: %v after %v", err, time.Since(start))
 		}
 	})
 }
 
-// An attacker may cause a fetch just before a rotation. The new key is then fetched at the end of the
-// cool-down, without a further request.
-func TestAnUnknownKeyWithinTheCooldown_IsFetchedWhenItEnds(t *testing.T) {
+func withOtherSignature(token string) string {
+	return token[:strings.LastIndexByte(token, '.')+1] + b64(make([]byte, 64))
+}
+
+// Invariant 5.
+func TestAFloodOfUnknownKeys_SparesTheIssuerAndSignsNobodyOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		i := issuertest.New(t, issuer.Options{MaxAge: time.Hour})
+		v, ks := inBubble(t, i, KeyStoreOptions{})
+		var flood sync.WaitGroup
+		var fresh string
+		var refusals int
+		for n := range 600 { // for a minute
+			token := stray(t, i, fmt.Sprint("kid-", n))
+			flood.Go(func() {
+				if _, err := v.Verify(token, time.Now()); err == nil {
+					t.Error("a stray token is accepted")
+				}
+			})
+			time.Sleep(100 * time.Millisecond)
+			if n == 301 {
+				fresh = rotated(t, i)
+			}
+			if fresh == "" || n%10 != 1 {
+				continue
+			}
+			if _, err := v.Verify(fresh, time.Now()); err != nil {
+				if refusals++; Reason(err) != ReasonKeysUnavailable {
+					t.Errorf("a token of the new key: %v", err)
+				}
+			}
+		}
+		flood.Wait()
+		if refusals > 3 {
+			t.Errorf("the new key was not available for %d s, want at most the cool-down less the wait", refusals)
+		}
+		if n := i.Requests().JWKS - 1; n > fetchBurst+13 {
+			t.Errorf("%d fetches, want a burst and one per cool-down", n)
+		}
+		s := (*ks.live.Load())[v.KeySets()[0]]
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if len(s.missed) > maxMissed {
+			t.Errorf("%d keys are remembered", len(s.missed))
+		}
+	})
+}
+
+func TestAKeyIDThatTheIssuerDoesNotList_IsNotAskedForAgainSoon(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		i := issuertest.New(t, issuer.Options{MaxAge: time.Hour})
+		v, ks := inBubble(t, i, KeyStoreOptions{})
+		stale := stray(t, i, "long-gone")
+		for _, c := range []struct {
+			after time.Duration
+			want  int64
+		}{{0, 1}, {time.Second, 1}, {8 * time.Second, 1}, {time.Second, 2}} {
+			time.Sleep(c.after)
+			refused(t, v, stale, time.Now(), ReasonUnknownKey)
+			if n := i.Requests().JWKS - 1; n != c.want {
+				t.Errorf("%v later: %d fetches, want %d", c.after, n, c.want)
+			}
+		}
+		if n := ks.Stats()[0].Unknown; n != 4 {
+			t.Errorf("%d tokens of unknown keys counted, want 4", n)
+		}
+	})
+}
+
+func TestANewKeyOfAnIssuerThatIsDown_IsUnverifiableNotInvalid(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		i := issuertest.New(t, issuer.Options{MaxAge: time.Hour})
 		v, _ := inBubble(t, i, KeyStoreOptions{})
-		refused(t, v, issuertest.Token(t, i, issuer.Claims{Header: map[string]any{"kid": "bait"}}), time.Now(), ReasonUnknownKey)
-		if err := i.Rotate(); err != nil {
-			t.Fatal(err)
-		}
-		token := issuertest.Token(t, i, issuer.Claims{Tenant: "acme"})
-		time.Sleep(10 * time.Second)
-		refused(t, v, token, time.Now(), ReasonUnknownKey)
-		time.Sleep(51 * time.Second)
-		synctest.Wait()
-		if n := i.Requests().JWKS; n != 3 {
-			t.Errorf("%d fetches, want the first, the attacker's and the deferred one", n)
-		}
+		forged := withOtherSignature(stray(t, i, i.Keys()[2].ID))
+		token := rotated(t, i)
+		i.SetDown(true)
+		refused(t, v, forged, time.Now(), ReasonBadSignature)
+		refused(t, v, token, time.Now(), ReasonKeysUnavailable)
+		i.SetDown(false)
+		time.Sleep(5 * time.Second) // Retry-After
 		if _, err := v.Verify(token, time.Now()); err != nil {
-			t.Errorf("after the cool-down: %v", err)
+			t.Error(err)
+		}
+	})
+}
+
+// The issuer may have answered a fetch in progress before it added the key.
+func TestAFetchThatBeganBeforeTheToken_DoesNotRefuseIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		i := issuertest.New(t, issuer.Options{MaxAge: time.Hour})
+		v, _ := inBubble(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			i.ServeHTTP(w, r)
+			time.Sleep(time.Second / 2)
+		}), KeyStoreOptions{})
+		time.Sleep(2 * time.Second)
+		var stranger sync.WaitGroup
+		defer stranger.Wait()
+		bait := stray(t, i, "bait")
+		stranger.Go(func() { refused(t, v, bait, time.Now(), ReasonUnknownKey) })
+		synctest.Wait()
+		if _, err := v.Verify(rotated(t, i), time.Now()); err != nil {
+			t.Error(err)
 		}
 	})
 }

@@ -76,17 +76,9 @@ func (v *Verifier) Verify(token string, now time.Time) (*Identity, error) {
 // verification is the state of a verification.
 type verification struct {
 	issuer   *trustedIssuer // the issuer that the token names
-	key      *publicKey     // the key that the token names
+	key      *publicKey     // the key that has signed it
 	identity *Identity
 }
-
-// parser decodes tokens and checks signatures. A validator checks the claims, because issuer, audience and
-// leeway are known only after decoding.
-var parser = jwt.NewParser(
-	jwt.WithValidMethods(acceptable), // never none, never HS*: RFC 8725 §3.1
-	jwt.WithStrictDecoding(),
-	jwt.WithoutClaimsValidation(),
-)
 
 // verify verifies a token without the cache. It checks the form, algorithm, issuer, key, signature and claims,
 // in this order. Until the signature has been checked, the content is untrusted and only serves to find the
@@ -99,21 +91,17 @@ func (v *Verifier) verify(token string, now time.Time) (result verification, err
 		// Auth0 issues such tokens to clients that name no audience.
 		return result, malformed("The token is opaque or encrypted, not a signed JSON Web Token")
 	}
-	claims := jwt.MapClaims{}
-	_, err = parser.ParseWithClaims(token, claims, func(t *jwt.Token) (any, error) {
-		authErr := v.choose(t.Header, claims, &result)
-		if authErr != nil {
-			return nil, authErr
-		}
-		return result.key.public, nil
-	})
-	if err != nil {
-		refused := classify(err, result.key != nil)
-		if refused.Reason == ReasonBadSignature {
-			refused.Cause = result.issuer.badSignature(claims, err)
-		}
-		return result, refused
+	t, authErr := decodeToken(token)
+	if authErr == nil {
+		result.issuer, authErr = v.choose(t)
 	}
+	if authErr == nil {
+		result.key, authErr = v.signer(t, result.issuer, now)
+	}
+	if authErr != nil {
+		return result, authErr
+	}
+	claims := t.claims
 	if authErr := result.issuer.check(claims, now); authErr != nil {
 		return result, authErr
 	}
@@ -130,61 +118,30 @@ func (v *Verifier) verify(token string, now time.Time) (result verification, err
 	return result, nil
 }
 
-// choose finds the issuer and the key of a token whose signature has not been checked yet. From the header it
-// uses only alg and kid, and both must fit the configuration and the key. It ignores keys and addresses of keys
-// in the token (jwk, jku, x5u, x5c; RFC 8725 §3.10).
-func (v *Verifier) choose(header, claims map[string]any, result *verification) *Error {
-	if _, critical := header["crit"]; critical {
+// choose finds the issuer of a token, and checks that the header fits it. With an error, the issuer may be nil.
+func (v *Verifier) choose(t *signedToken) (*trustedIssuer, *Error) {
+	if _, critical := t.header["crit"]; critical {
 		// RFC 7515 §4.1.11: a token with an unsupported extension must be refused. The gateway supports none.
-		return invalidToken(ReasonCritical, "The token needs a header extension that is not supported", nil)
+		return nil, invalidToken(ReasonCritical, "The token needs a header extension that is not supported", nil)
 	}
-	if !tokenType(header["typ"]) {
-		return invalidToken(ReasonTokenType, "The token is not an access token", fmt.Errorf("typ is %s", shown(header["typ"])))
+	if typ := t.header["typ"]; !tokenType(typ) {
+		return nil, invalidToken(ReasonTokenType, "The token is not an access token", fmt.Errorf("typ is %s", shown(typ)))
 	}
-	candidates := v.issuersOf(claims)
+	candidates := v.issuersOf(t.claims)
 	if len(candidates) == 0 {
-		return invalidToken(ReasonUnknownIssuer, "The token's issuer is not accepted", v.unknownIssuer(claims))
+		return nil, invalidToken(ReasonUnknownIssuer, "The token's issuer is not accepted", v.unknownIssuer(t.claims))
 	}
-	result.issuer = candidates[0]
+	chosen := candidates[0]
 	for _, is := range candidates[1:] {
-		if !isFor(claims, result.issuer.audience) && isFor(claims, is.audience) {
-			result.issuer = is
+		if !isFor(t.claims, chosen.audience) && isFor(t.claims, is.audience) {
+			chosen = is
 		}
 	}
-	algorithm, _ := header["alg"].(string)
-	algorithm = canonicalAlgorithm(algorithm)
-	if accepted := result.issuer.algorithms; !slices.Contains(accepted, algorithm) {
-		return invalidToken(ReasonAlgorithm, "The token's signature algorithm is not accepted",
-			fmt.Errorf("alg is %s, algorithms has %s", shown(algorithm), strings.Join(accepted, ", ")))
+	if algorithm := t.method.Alg(); !slices.Contains(chosen.algorithms, algorithm) {
+		return chosen, invalidToken(ReasonAlgorithm, "The token's signature algorithm is not accepted",
+			fmt.Errorf("alg is %s, algorithms has %s", shown(algorithm), strings.Join(chosen.algorithms, ", ")))
 	}
-	id, named := header["kid"]
-	kid, text := id.(string)
-	if named && !text || len(kid) > maxKeyID {
-		return malformed("The token's kid is not a short text")
-	}
-	source := (*v.keys.live.Load())[result.issuer.keys]
-	if source == nil {
-		return keysUnavailable(errors.New("the key set is not in use"))
-	}
-	key, absence := source.key(wantedKey{kid, named, algorithm})
-	switch absence {
-	case keyUnknown:
-		return invalidToken(ReasonUnknownKey, "The token's key is not known", result.issuer.unknownKey(id))
-	case keysMissing:
-		return keysUnavailable(source.lastError())
-	}
-	pinned := key.algorithm
-	if pinned == "" {
-		pinned = result.issuer.rsaAlgorithm
-	}
-	if pinned != algorithm {
-		return invalidToken(ReasonAlgorithm, "The token's signature algorithm is not that of its key", fmt.Errorf("alg is %s, the key is for %s", algorithm, pinned))
-	}
-	if result.issuer.ofAllOrganizations() && !key.signsFor(claims) {
-		return invalidToken(ReasonUnknownKey, "The token's key is not one of its issuer", fmt.Errorf("the key is only for %s", shown(key.issuer)))
-	}
-	result.key = key
-	return nil
+	return chosen, nil
 }
 
 // tokenType accepts JWT and at+jwt (RFC 9068 §2.1), with or without application/, in any case (RFC 7515
@@ -263,20 +220,6 @@ func (is *trustedIssuer) identify(claims jwt.MapClaims) (*Identity, *Error) {
 	}
 	id.Expires = expires.Time
 	return id, nil
-}
-
-// classify converts an error of the parser to an *Error.
-func classify(err error, keyFound bool) *Error {
-	if authErr, ok := errors.AsType[*Error](err); ok {
-		return authErr
-	}
-	switch {
-	case errors.Is(err, jwt.ErrTokenMalformed):
-		return invalidToken(ReasonMalformed, "The token cannot be read", err)
-	case keyFound:
-		return invalidToken(ReasonBadSignature, "The token's signature does not hold", err)
-	}
-	return invalidToken(ReasonAlgorithm, "The token's signature algorithm is not accepted", err)
 }
 
 func invalidToken(reason, description string, cause error) *Error {
