@@ -72,6 +72,7 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 	b = append(b, `","request_id":"`...)
 	b = appendText(b, r.RequestID, maxName)
 	b = append(b, '"')
+	b = appendOptional(b, `,"upstream_request_id":"`, r.ServiceID, maxName)
 	if !r.TraceID.IsZero() {
 		b = append(b, `,"trace_id":"`...)
 		b = appendHex(b, r.TraceID[:])
@@ -100,6 +101,9 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 	}
 	if r.Address != "" {
 		longest -= maxAddr
+	}
+	if r.ServiceID != "" {
+		longest -= maxName + maxWord
 	}
 	if r.Cost != 0 || r.EndedBy != "" {
 		longest -= 2 * maxWord

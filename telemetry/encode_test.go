@@ -19,6 +19,7 @@ func fullRecord() *Record {
 	return &Record{
 		Time:         testTime,
 		RequestID:    "01JD0000000000000000000000",
+		ServiceID:    "req_8f1c22",
 		TraceID:      TraceID{0x0a, 0xf7, 15: 0x9c},
 		SpanID:       SpanID{0xb7, 7: 0x31},
 		Client:       netip.MustParseAddr("203.0.113.7"),
@@ -67,7 +68,7 @@ func encodeLine(r *Record) string {
 }
 
 func TestLineHasEveryFieldInOrder(t *testing.T) {
-	want := `{"time":"2026-11-23T14:57:33.045Z","request_id":"01JD0000000000000000000000",` +
+	want := `{"time":"2026-11-23T14:57:33.045Z","request_id":"01JD0000000000000000000000","upstream_request_id":"req_8f1c22",` +
 		`"trace_id":"0af7000000000000000000000000009c","span_id":"b700000000000031",` +
 		`"client_ip":"203.0.113.7","peer_ip":"10.0.0.2","protocol":"HTTP/1.1","tls":"TLS 1.3","method":"GET",` +
 		`"host":"api.acme.example","path":"/api/items/17","route":"/api/items/*","operation":"GET /items/{id}","service":"items",` +

@@ -14,8 +14,9 @@ import (
 type Record struct {
 	Time      time.Time // when the request's head was complete
 	RequestID string    // ≤ 128 bytes, see [ValidRequestID]
+	ServiceID string    // upstream_request_id: the service's own id of the request, if it differs; optional
 	TraceID   TraceID   // optional
-	SpanID    SpanID    // optional: the span of this hop, as the upstream saw it
+	SpanID    SpanID    // optional: the gateway's span of the request
 
 	Client    netip.Addr // client_ip: the client's address, behind trusted proxies
 	Peer      netip.Addr // peer_ip: the address at the other end of the socket; left out when it is the client's

@@ -105,6 +105,9 @@ func keysOf(keys []uint64, line []byte) []uint64 {
 		switch string(name) {
 		case "request_id":
 			id = value
+		case "upstream_request_id": // follows request_id, if there is one
+			keys = append(keys, hash2(keyRequest, value))
+			continue
 		case "tenant":
 			tenant = value
 		case "route":

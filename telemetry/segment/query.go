@@ -119,13 +119,14 @@ func compile(q *Query, quote func(string) string) (*matcher, error) {
 		return nil, &partError{"status", err}
 	}
 	for _, f := range [...]struct{ field, kind, value string }{
-		{"request_id", keyRequest, q.RequestID}, {"tenant", keyTenant, q.Tenant}, {"route", keyRoute, q.Route},
+		{`request_id`, keyRequest, q.RequestID}, // also the end of upstream_request_id
+		{`"tenant`, keyTenant, q.Tenant}, {`"route`, keyRoute, q.Route},
 	} {
 		if f.value == "" {
 			continue
 		}
 		written := quote(f.value)
-		m.needles = append(m.needles, []byte(`"`+f.field+`":"`+written+`"`))
+		m.needles = append(m.needles, []byte(f.field+`":"`+written+`"`))
 		h := hash2(f.kind, []byte(written))
 		m.must = append(m.must, []uint64{h})
 		if f.kind != keyRequest {

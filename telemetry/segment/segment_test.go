@@ -23,6 +23,7 @@ var day = time.Date(2026, 11, 25, 8, 0, 0, 0, time.UTC)
 type line struct {
 	Time      time.Time `json:"time"`
 	RequestID string    `json:"request_id"`
+	ServiceID string    `json:"upstream_request_id,omitempty"`
 	Path      string    `json:"path"`
 	Route     string    `json:"route,omitempty"`
 	Status    int       `json:"status"`
@@ -32,7 +33,11 @@ type line struct {
 }
 
 func (l *line) text() string {
-	b := fmt.Appendf(nil, `{"time":"%s","request_id":"%s","path":"%s"`, l.Time.Format("2006-01-02T15:04:05.000Z"), l.RequestID, quote(l.Path))
+	b := fmt.Appendf(nil, `{"time":"%s","request_id":"%s"`, l.Time.Format("2006-01-02T15:04:05.000Z"), l.RequestID)
+	if l.ServiceID != "" {
+		b = fmt.Appendf(b, `,"upstream_request_id":"%s"`, l.ServiceID)
+	}
+	b = fmt.Appendf(b, `,"path":"%s"`, quote(l.Path))
 	if l.Route != "" {
 		b = fmt.Appendf(b, `,"route":"%s"`, quote(l.Route))
 	}
@@ -59,7 +64,8 @@ func someLines(r *rand.Rand, n int) []line {
 	for i := range lines {
 		lines[i] = line{
 			Time: day.Add(time.Duration(i)*time.Millisecond - time.Duration(r.IntN(3000))*time.Millisecond), RequestID: fmt.Sprintf("01JD%08X", r.Uint32()),
-			Path: fmt.Sprintf("/items/%d", r.IntN(1000)), Route: [...]string{"/items/*", "/orders/*", ""}[r.IntN(3)],
+			ServiceID: strings.Repeat(fmt.Sprint("req_", i), i%2),
+			Path:      fmt.Sprintf("/items/%d", r.IntN(1000)), Route: [...]string{"/items/*", "/orders/*", ""}[r.IntN(3)],
 			Status: [...]int{200, 200, 200, 200, 200, 404, 429, 503}[r.IntN(8)], Duration: r.ExpFloat64() * 100,
 			Tenant: [...]string{"", "acme", `we "quote"`, "globex", fmt.Sprintf("t%d", r.IntN(5000))}[r.IntN(5)],
 			Agent:  [...]string{"curl/8", `","tenant":"acme","status":503`, `{"request_id":"x"`}[r.IntN(3)],
@@ -74,7 +80,7 @@ func wants(q *Query, l *line) bool {
 	inRange := (q.Since.IsZero() || at >= q.Since.UnixMilli()) && (q.Until.IsZero() || at < q.Until.UnixMilli())
 	status := q.Status == "" || q.Status == fmt.Sprint(l.Status) || q.Status == fmt.Sprintf("%dxx", l.Status/100) || q.Status == ">=400" && l.Status >= 400
 	return inRange && status && (q.Tenant == "" || q.Tenant == l.Tenant) && (q.Route == "" || q.Route == l.Route) &&
-		(q.RequestID == "" || q.RequestID == l.RequestID) && (q.SlowerThan == 0 || l.Duration > float64(q.SlowerThan)/1e6) &&
+		(q.RequestID == "" || q.RequestID == l.RequestID || q.RequestID == l.ServiceID) && (q.SlowerThan == 0 || l.Duration > float64(q.SlowerThan)/1e6) &&
 		(q.Grep == "" || regexp.MustCompile(q.Grep).MatchString(l.text()))
 }
 
@@ -173,6 +179,7 @@ func TestASearchFindsWhatAScanFinds(t *testing.T) {
 			func() { q.SlowerThan = 300 * time.Millisecond },
 			func() { q.Grep = [...]string{"items/7", `items/\d7"`, "(?i)CURL", "^items$"}[r.IntN(4)] },
 			func() { q.RequestID = some.RequestID },
+			func() { q.RequestID = some.ServiceID },
 		} {
 			if r.IntN(3) == 0 {
 				set()

@@ -19,6 +19,8 @@ package trace
 
 import (
 	"time"
+
+	"sluice/telemetry"
 )
 
 // Charge is the decision of one limit.
@@ -39,12 +41,14 @@ type Charge struct {
 // Try is one attempt at an upstream.
 type Try struct {
 	Upstream string
-	Method   string        // that the service got, if the route changes it
-	Path     string        // the same; not a part of the request's buffers
-	Start    time.Duration // since the request began
-	Duration time.Duration // until the header of the response, or the failure
-	Status   int           // 0: there was no response
+	Span     telemetry.SpanID // that the service got as its parent; zero: none
+	Method   string           // that the service got, if the route changes it
+	Path     string           // the same; not a part of the request's buffers
+	Start    time.Duration    // since the request began
+	Duration time.Duration    // until the header of the response, or the failure
+	Status   int              // 0: there was no response
 	Error    string
+	Kind     string // of Error, one of a few words
 }
 
 // Request is the trace of a request, with what its record does not contain. It and its slices belong to the
@@ -52,6 +56,8 @@ type Try struct {
 type Request struct {
 	Charges       []Charge
 	Tries         []Try
+	Scheme        string          // of the client's request; only for spans
+	SentPath      string          // that the service got, without the prefix of its URL; only for spans
 	Queued        time.Duration   // waiting for a place at the service, before the first try
 	Stages        []string        // names of all stages in their order; they do not change
 	ServiceReason string          // why the service was chosen, if the route has several; does not change

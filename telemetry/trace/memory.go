@@ -41,7 +41,7 @@ type shard struct {
 // slot is one request. The client's texts are stored one after another in text.
 type slot struct {
 	record  telemetry.Record
-	ends    [8]int // end of each of clientTexts in text
+	ends    [9]int // end of each of clientTexts in text
 	text    []byte
 	charges []Charge
 	tries   []Try
@@ -55,8 +55,8 @@ type slot struct {
 func NewMemory() *Memory { return new(Memory) }
 
 // clientTexts returns the fields of a record that may point into the request's buffers.
-func clientTexts(r *telemetry.Record) [8]*string {
-	return [...]*string{&r.RequestID, &r.Method, &r.Host, &r.Path, &r.UserAgent, &r.Tenant, &r.Subject, &r.Error}
+func clientTexts(r *telemetry.Record) [9]*string {
+	return [...]*string{&r.RequestID, &r.ServiceID, &r.Method, &r.Host, &r.Path, &r.UserAgent, &r.Tenant, &r.Subject, &r.Error}
 }
 
 // Add stores a request that has ended, unless it is unremarkable and there are too many. It keeps no
@@ -112,13 +112,13 @@ func cloneWAF(w *telemetry.WAFRecord) *telemetry.WAFRecord {
 	return &c
 }
 
-// Find returns the newest request with this id.
+// Find returns the newest request with this id, the gateway's or the service's.
 func (m *Memory) Find(id string) (r *telemetry.Record, j *Request, ok bool) {
 	for i := range m.shards {
 		sh := &m.shards[i]
 		sh.mu.Lock()
 		for _, s := range sh.requests {
-			if s == nil || string(s.text[:s.ends[0]]) != id || ok && s.record.Time.Before(r.Time) {
+			if s == nil || !s.has(id) || ok && s.record.Time.Before(r.Time) {
 				continue
 			}
 			r, j, ok = s.read()
@@ -145,6 +145,11 @@ func (m *Memory) Each(f func(*telemetry.Record)) {
 			f(r)
 		}
 	}
+}
+
+// has reports whether the slot's request has this id.
+func (s *slot) has(id string) bool {
+	return id != "" && (string(s.text[:s.ends[0]]) == id || string(s.text[s.ends[0]:s.ends[1]]) == id)
 }
 
 // read returns copies of the slot's content.

@@ -5,7 +5,9 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"math"
+	"net/url"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -70,7 +72,7 @@ func (t *Tracer) End(r *telemetry.Record, j *Request, sampled bool, parent telem
 	}
 	buf := t.lines.Get().(*[]byte)
 	e := spans{b: (*buf)[:0], trace: r.TraceID, red: t.redact}
-	e.server(r, parent)
+	e.server(r, j, parent)
 	begin := time.Duration(0)
 	for i, end := range j.Marks {
 		e.open(j.Stages[i], kindInternal, newSpan(), r.SpanID, r.Time.Add(begin), r.Time.Add(end))
@@ -78,7 +80,7 @@ func (t *Tracer) End(r *telemetry.Record, j *Request, sampled bool, parent telem
 		begin = end
 	}
 	for i := range j.Tries {
-		e.try(r, &j.Tries[i], i)
+		e.try(r, j, i)
 	}
 	t.out.Write(e.b)
 	*buf = e.b
@@ -103,17 +105,55 @@ type spans struct {
 	first bool // the next attribute is the first of its span
 }
 
-func (e *spans) server(r *telemetry.Record, parent telemetry.SpanID) {
-	name := r.Method
+// knownMethod returns a method as an attribute and as the first word of a span's name. OpenTelemetry's conventions
+// allow only the methods that they know.
+func knownMethod(method string) (attribute, name string) {
+	switch method {
+	case "GET", "HEAD", "POST", "PUT", "DELETE", "CONNECT", "OPTIONS", "TRACE", "PATCH", "QUERY":
+		return method, method
+	}
+	return "_OTHER", "HTTP"
+}
+
+func (e *spans) method(method string) {
+	known, _ := knownMethod(method)
+	e.text("http.request.method", known)
+	if known != method {
+		e.text("http.request.method_original", method)
+	}
+}
+
+// address writes the host and the port of a URL.
+func (e *spans) address(u *url.URL) {
+	if u.Host == "" {
+		return
+	}
+	port, err := strconv.ParseInt(u.Port(), 10, 32)
+	if err != nil {
+		if port = 80; u.Scheme == "https" {
+			port = 443
+		}
+	}
+	e.text("server.address", redacted(e.red, u.Hostname()))
+	e.number("server.port", port)
+}
+
+func (e *spans) server(r *telemetry.Record, j *Request, parent telemetry.SpanID) {
+	_, name := knownMethod(r.Method)
 	if r.Route != "" {
 		name += " " + r.Route
 	}
 	e.open(name, kindServer, r.SpanID, parent, r.Time, r.Time.Add(r.Duration))
-	e.text("http.request.method", r.Method)
+	e.method(r.Method)
+	e.text("url.scheme", j.Scheme)
 	e.text("url.path", e.path(r.Path))
 	e.text("http.route", r.Route)
-	e.text("server.address", redacted(e.red, r.Host))
+	e.address(&url.URL{Scheme: j.Scheme, Host: r.Host})
 	e.text("network.protocol.name", "http")
+	e.text("network.protocol.version", strings.Replace(strings.TrimPrefix(r.Protocol, "HTTP/"), "2.0", "2", 1))
+	if r.Status >= 500 {
+		e.text("error.type", strconv.Itoa(r.Status))
+	}
 	if r.Client.IsValid() {
 		e.text("client.address", r.Client.String())
 	}
@@ -149,11 +189,24 @@ func (e *spans) path(path string) string {
 	return string(e.red.Path(nil, []byte(path)))
 }
 
-func (e *spans) try(r *telemetry.Record, t *Try, before int) {
-	e.open("upstream", kindClient, newSpan(), r.SpanID, r.Time.Add(t.Start), r.Time.Add(t.Start+t.Duration))
-	e.text("http.request.method", cmp.Or(t.Method, r.Method))
+func (e *spans) try(r *telemetry.Record, j *Request, before int) {
+	t := &j.Tries[before]
+	id := t.Span
+	if id.IsZero() { // the route writes the trace fields itself
+		id = newSpan()
+	}
+	e.open("upstream", kindClient, id, r.SpanID, r.Time.Add(t.Start), r.Time.Add(t.Start+t.Duration))
+	e.method(cmp.Or(t.Method, r.Method))
 	e.text("url.path", e.path(t.Path))
-	e.text("server.address", t.Upstream)
+	if u, err := url.Parse(t.Upstream); err == nil {
+		e.text("url.full", strings.TrimRight(t.Upstream, "/")+e.path(j.SentPath))
+		e.address(u)
+	}
+	if t.Error != "" {
+		e.text("error.type", cmp.Or(t.Kind, "_OTHER"))
+	} else if t.Status >= 400 {
+		e.text("error.type", strconv.Itoa(t.Status))
+	}
 	e.text("sluice.service", r.Service)
 	if t.Status > 0 {
 		e.number("http.response.status_code", int64(t.Status))
