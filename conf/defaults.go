@@ -28,14 +28,12 @@ var defaults = map[string]fallback{
 	"Node.drain_timeout":   {`30s`, "service managers wait at least this long; a transfer that takes longer is cut off"},
 	"Node.upgrade_timeout": {`30s`, "many times what a healthy start takes with certificates, key sets and caches; the old process serves meanwhile"},
 
-	"Listener.engine":        {`auto`, "the fastest way that is correct for the connection"},
+	"Listener.engine":        {`auto`, "there is one server"},
 	"Listener.encoded_slash": {`same_route`, "GitLab, npm and others have such paths, and no service gets a path that belongs to another route"},
 	"Listener.max_header":    {`64KiB`, "tokens with many permissions fit, and a client that sends no body holds little memory"},
 
-	"ListenerTimeouts.header": {`10s`, "enough for slow mobile clients; one that sends a byte a second does not hold a connection for long"},
-	"ListenerTimeouts.body":   {`10s`, "a client that starts slowly is not cut off; after that, min_rate applies"},
+	"ListenerTimeouts.header": {`60s`, "as long as nginx waits; small devices need many seconds for a TLS handshake"},
 	"ListenerTimeouts.write":  {`60s`, "a client that has lost its network comes back within that, or not at all"},
-	"Listener.min_rate":       {`240B`, "any modem is faster, and a client that sends too slowly holds its place for only a few seconds"},
 	"ListenerTimeouts.idle":   {`75s`, "longer than the 60s of common load balancers, so that they close connections before sluice does"},
 
 	"ACME.url":        {`https://acme-v02.api.letsencrypt.org/directory`, "Let's Encrypt, whose certificates every browser accepts"},
@@ -86,16 +84,15 @@ var defaults = map[string]fallback{
 
 	"Service.protocol":        {`auto`, "nearly every service supports it"},
 	"Service.balance":         {`least_request`, "a slow upstream gets fewer requests automatically"},
-	"Service.max_connections": {`1024`, "far more than one upstream can usefully answer at once; limits what a stuck one can hold"},
 	"Capacity.wait":           {`1s`, "an interactive client that waits longer has usually given up or tried again"},
 	"Service.max_idle":        {`256`, "a burst can reuse its connections; more would cost the upstream memory"},
-	"Service.via":             {`true`, "RFC 9110 requires it, and it makes request loops visible"},
+	"Service.via":             {`false`, "nginx and HAProxy send none, and nginx as a service does not compress for requests that have it"},
+	"UpstreamTLS.legacy":      {`false`, "servers with a public certificate have not needed it for years"},
 	"Upstream.weight":         {`1`, "equal shares"},
 	"Sticky.path":             {`/`, "all routes to the service share the session"},
 	"Sticky.same_site":        {`lax`, "a link from another site leads to the same session"},
 	"Sticky.http_only":        {`true`, "no script needs it"},
-	"ServiceTimeouts.connect": {`1s`, "TCP repeats a lost SYN after a second; clients should not wait longer for one upstream"},
-	"ServiceTimeouts.request": {`30s`, "as long as people wait"},
+	"ServiceTimeouts.request": {`60s`, "as long as nginx waits; long polls are made to end before that"},
 	"ServiceTimeouts.idle":    {`60s`, "event streams usually send something more often than that"},
 	"Retry.attempts":          {`2`, "the second try finds another upstream; a third would add load to a service in trouble"},
 	"Retry.budget":            {`20%`, "a failing service must not get twice the load"},
@@ -236,7 +233,15 @@ func deriveDefaults(d *Document) {
 		if s.Timeout.Header == 0 {
 			s.Timeout.Header = s.Timeout.Request
 		}
+		if t := s.TLS; t != nil && !d.given[keyPath("services", name)+".tls.legacy"] {
+			t.Legacy = t.CA != ""
+		}
 		d.Services[name] = s
+	}
+	for i := range d.Listeners {
+		if l := &d.Listeners[i]; l.MinRate > 0 || l.Timeout.Body > 0 { // either turns the rule on
+			l.MinRate, l.Timeout.Body = cmp.Or(l.MinRate, 240), cmp.Or(l.Timeout.Body, Duration(10*time.Second))
+		}
 	}
 	deriveDetector(&d.WAF.Detector)
 	for i := range d.Routes {

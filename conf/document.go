@@ -61,11 +61,11 @@ type Listener struct {
 	ProxyProtocol  bool                `yaml:"proxy_protocol" doc:"Connections from trusted_proxies must begin with a PROXY protocol header, version 1 or 2, which has the client's address; those without one are closed. Other connections must not have one."`
 	HTTP3          bool                `yaml:"http3" doc:"Serve HTTP/3 on the same UDP port." soon:"HTTP/1.1 and HTTP/2 are served"`
 	TLS            *TLS                `yaml:"tls" doc:"Serve TLS. Absent: plain HTTP."`
-	Engine         string              `yaml:"engine" enum:"auto|nethttp" doc:"auto: sluice's own server, for HTTP/1.1 and HTTP/2; nethttp: that of Go's standard library. Default: auto"`
-	EncodedSlash   string              `yaml:"encoded_slash" enum:"same_route|refuse|keep" doc:"What happens to a path with %2F or %5C, which some services read as a slash: same_route accepts it if the same route matches either way, and otherwise answers 400; refuse always answers 400; keep matches and forwards it unchanged. Default: same_route"`
+	Engine         string              `yaml:"engine" enum:"auto|nethttp" doc:"Without effect: both words mean sluice's own server. Default: auto"`
+	EncodedSlash   string              `yaml:"encoded_slash" enum:"same_route|refuse|keep" doc:"What happens to a path with %2F or %5C, which some services read as a slash: same_route accepts it if the same route matches either way, or one that has all rules of the other, and otherwise answers 400; refuse always answers 400; keep matches and forwards it unchanged. Default: same_route"`
 	Timeout        ListenerTimeouts    `yaml:"timeout" doc:"How long a client may take."`
 	MaxHeader      Size                `yaml:"max_header" min:"1KiB" max:"16MiB" doc:"Largest size of request line and header together; larger ones get 431. Default: 64KiB"`
-	MinRate        Size                `yaml:"min_rate" min:"1B" max:"1MiB" doc:"Lowest rate of a request body in bytes a second, on average over the time that sluice waits for it; slower ones get 408. Default: 240B"`
+	MinRate        Size                `yaml:"min_rate" min:"1B" max:"1MiB" doc:"Lowest rate of a request body in bytes a second, on average over the time that sluice waits for it; slower ones get 408. It also holds for a client that reads its response. Absent: 240B with timeout.body, else any rate."`
 	Connections    ListenerConnections `yaml:"connections" doc:"Limits on the number of connections."`
 }
 
@@ -77,8 +77,8 @@ type ListenerConnections struct {
 
 // ListenerTimeouts limits how long a slow or silent client can hold a connection.
 type ListenerTimeouts struct {
-	Header Duration `yaml:"header" min:"1ms" doc:"Time to receive the request line and header. Default: 10s"`
-	Body   Duration `yaml:"body" min:"1ms" doc:"How long sluice waits for a body before min_rate applies. Default: 10s"`
+	Header Duration `yaml:"header" min:"1ms" doc:"Time for the TLS handshake, the request line and the header. Default: 60s"`
+	Body   Duration `yaml:"body" min:"1ms" doc:"How long sluice waits for a body before min_rate applies. Absent: 10s with min_rate."`
 	Write  Duration `yaml:"write" min:"1ms" doc:"How long one write of a response may wait for a client that does not read. Default: 60s"`
 	Idle   Duration `yaml:"idle" min:"1ms" doc:"How long a kept-alive connection may wait for its next request. Default: 75s"`
 }
@@ -88,6 +88,7 @@ type TLS struct {
 	Certificates []Certificate `yaml:"certificates" doc:"Certificate and key files. The name that the client asks for (SNI) selects one; without a name, the first is used."`
 	ACME         *ACME         `yaml:"acme" doc:"Obtain and renew certificates by ACME. For a name that certificates have, too, those are used."`
 	MinVersion   string        `yaml:"min_version" enum:"1.2|1.3" doc:"Oldest TLS version accepted. Default: 1.2"`
+	Legacy       bool          `yaml:"legacy" doc:"Also accept old clients: cipher suites of TLS 1.2 with RSA key exchange or CBC. Clients that have better ones still use those."`
 	Client       *ClientTLS    `yaml:"client" doc:"Ask clients for certificates (mTLS). Absent: none."`
 }
 

@@ -49,13 +49,13 @@ type Service struct {
 	HashOn    OneOrMore       `yaml:"hash_on" doc:"What balance: hash looks at: tenant, subject, address, host, path, uri (path and query), header:NAME, cookie:NAME or query:NAME. Of a list, the first that the request has counts; without any, the client's address. Absent: tenant."`
 	Sticky    *Sticky         `yaml:"sticky" doc:"Sticky sessions: a cookie keeps a client at the upstream that answered it first. Write {}, the name of the cookie, or a mapping. Absent: no cookie."`
 	Host      string          `yaml:"host" doc:"Host header that the upstream gets. Default: the client's."`
-	Via       bool            `yaml:"via" doc:"Whether requests get Via: 1.1 sluice, as RFC 9110 requires of gateways. Some servers, such as nginx, do not compress responses to requests that have it, unless gzip_proxied says so. Default: true"`
+	Via       bool            `yaml:"via" doc:"Whether requests get Via: 1.1 sluice, as RFC 9110 requires of gateways. Some servers, such as nginx, do not compress responses to requests that have it, unless gzip_proxied says so. Default: false"`
 	Timeout   ServiceTimeouts `yaml:"timeout" doc:"How long the upstream may take."`
 	Retry     Retry           `yaml:"retry" doc:"When a failed request is tried again."`
 	Health    *Health         `yaml:"health" doc:"Active health checks. Absent: none."`
 	Eject     *Eject          `yaml:"eject" doc:"When an upstream is taken out of service after errors. Absent: never."`
 	Breaker   *Breaker        `yaml:"breaker" doc:"Circuit breaker of each upstream, in place of eject. When the circuits of all upstreams are open, requests get 503 at once. Absent: none."`
-	MaxConns  int             `yaml:"max_connections" min:"1" doc:"Most connections to each upstream. Default: 1024"`
+	MaxConns  int             `yaml:"max_connections" min:"1" doc:"Most connections to each upstream, including those of streams and WebSockets; further requests wait for one. Absent: half of the files that the process may have open."`
 	Capacity  *Capacity       `yaml:"capacity" doc:"Requests that the service can work on at once. When there are more, they wait, and tenants get places in turn. Each node counts for itself. WebSockets and other streams no longer count once their response has begun. Absent: no bound."`
 	MaxIdle   int             `yaml:"max_idle" min:"1" doc:"Most idle connections that are kept to each upstream. Default: 256"`
 	TLS       *UpstreamTLS    `yaml:"tls" doc:"How the certificates of https upstreams are verified."`
@@ -77,9 +77,9 @@ type Upstream struct {
 
 // ServiceTimeouts limits the stages of one exchange with an upstream.
 type ServiceTimeouts struct {
-	Connect Duration `yaml:"connect" min:"1ms" doc:"Time to connect, TCP and TLS together. Default: 1s"`
+	Connect Duration `yaml:"connect" min:"1ms" doc:"Time to connect, TCP and TLS together. Absent: the same as request, but 1s for TCP while another upstream can be tried."`
 	Header  Duration `yaml:"header" min:"1ms" doc:"Time from the end of the request, including its body, to the end of the response's header. Default: the same as request"`
-	Request Duration `yaml:"request" min:"1ms" doc:"How long the service may take until the header of its response is complete, over all tries. Time in which the request's body is being sent does not count. What follows the header may last as long as data flows: see idle. Default: 30s"`
+	Request Duration `yaml:"request" min:"1ms" doc:"How long the service may take until the header of its response is complete, over all tries. Time in which the request's body is being sent does not count. What follows the header may last as long as data flows: see idle. Default: 60s"`
 	Idle    Duration `yaml:"idle" min:"1ms" doc:"Longest silence of either side during a body or a tunnel, which may itself last any time. Default: 60s"`
 
 	Keepalive Duration `yaml:"keepalive" min:"1ms" doc:"How long an idle connection to the upstream may be reused. Set it below the time after which the service closes idle connections. Absent: one second less than its Keep-Alive header says; without that header 4s, and 750ms for requests that cannot be repeated, such as POST."`
@@ -124,6 +124,7 @@ type UpstreamTLS struct {
 	Cert               string `yaml:"cert" doc:"PEM file with the certificate that sluice presents to the service, and its chain; reloaded when it changes."`
 	Key                string `yaml:"key" doc:"PEM file with the private key of cert."`
 	ServerName         string `yaml:"server_name" doc:"Name to verify and to send as SNI. Default: the URL's host"`
+	Legacy             bool   `yaml:"legacy" doc:"Also accept old servers, as nginx does: a certificate that has its name in the common name alone, cipher suites with RSA key exchange or CBC when the server has no others, and renegotiation. With ca it is true unless you set it. Default: false"`
 	InsecureSkipVerify bool   `yaml:"insecure_skip_verify" doc:"Accept any certificate. For tests only."`
 }
 

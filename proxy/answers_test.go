@@ -2,13 +2,11 @@ package proxy
 
 import (
 	"bufio"
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -50,26 +48,18 @@ func rawService(t *testing.T, answer string) (url string, n *atomic.Int64) {
 	return "http://" + l.Addr().String(), n
 }
 
-// servers are the ways in which a client reaches g: our own server, and net/http's with HTTP/1.1 and HTTP/2.
+// servers are the ways in which a client reaches g.
 func (g *fixture) servers() map[string]*http.Client {
 	g.t.Helper()
-	std := httptest.NewUnstartedServer(httpserver.WithTimeouts(g.Handler(":0"), httpserver.Timeouts{}))
-	std.EnableHTTP2 = true
-	std.StartTLS()
-	g.t.Cleanup(std.Close)
-	h2 := std.Client()
-	h1 := &http.Client{Transport: &http.Transport{TLSClientConfig: h2.Transport.(*http.Transport).TLSClientConfig.Clone()}}
-	own := &http.Client{Transport: &http.Transport{}}
-	h1.Transport.(*http.Transport).TLSClientConfig.NextProtos = []string{"http/1.1"}
-	clients := map[string]*http.Client{"own": own, "net/http": h1, "HTTP/2": h2}
-	for name, c := range clients {
+	h2c := new(http.Protocols)
+	h2c.SetUnencryptedHTTP2(true)
+	clients := map[string]*http.Client{
+		"HTTP/1.1": {Transport: &http.Transport{}}, "HTTP/2": {Transport: &http.Transport{Protocols: h2c}},
+	}
+	for _, c := range clients {
 		g.t.Cleanup(c.CloseIdleConnections)
 		c.Timeout = testkit.Timeout
-		url := std.URL
-		if name == "own" {
-			url = g.server.URL
-		}
-		c.Transport = toHost{c.Transport, strings.TrimPrefix(strings.TrimPrefix(url, "https://"), "http://")}
+		c.Transport = toHost{c.Transport, strings.TrimPrefix(g.server.URL, "http://")}
 	}
 	return clients
 }
@@ -83,13 +73,6 @@ type toHost struct {
 func (t toHost) RoundTrip(r *http.Request) (*http.Response, error) {
 	r.URL.Host = t.host
 	return t.RoundTripper.RoundTrip(r)
-}
-
-func schemeOf(server string) string {
-	if server == "own" {
-		return "http"
-	}
-	return "https"
 }
 
 // A client must see that an answer was broken off. If the connection were closed without a byte, it would look
@@ -114,7 +97,7 @@ func TestBrokenAnswersAreSeenAsBroken(t *testing.T) {
 			g := forwardFixture(t, fmt.Sprintf("{upstreams: [%q]}", url))
 			for server, client := range g.servers() {
 				n.Store(0)
-				resp, err := client.Post(schemeOf(server)+"://gateway/order", "application/json", strings.NewReader("{}"))
+				resp, err := client.Post("http://gateway/order", "application/json", strings.NewReader("{}"))
 				if err != nil {
 					t.Errorf("%s: %v, want a head", server, err)
 					continue
@@ -129,7 +112,7 @@ func TestBrokenAnswersAreSeenAsBroken(t *testing.T) {
 				}
 			}
 			lines := g.lines()
-			if len(lines) != 3 {
+			if len(lines) != 2 {
 				t.Errorf("%d lines", len(lines))
 			}
 			for _, line := range lines {
@@ -151,7 +134,7 @@ func TestBrokenStreamsAreSeenAsBroken(t *testing.T) {
 	})
 	g := forwardFixture(t, fmt.Sprintf("{protocol: h2c, upstreams: [%q]}", up))
 	for server, client := range g.servers() {
-		resp, err := client.Post(schemeOf(server)+"://gateway/order", "application/json", strings.NewReader("{}"))
+		resp, err := client.Post("http://gateway/order", "application/json", strings.NewReader("{}"))
 		if err != nil {
 			t.Errorf("%s: %v, want a head", server, err)
 			continue
@@ -230,7 +213,7 @@ func TestAnswersGetNoFieldsThatTheServiceDidNotSend(t *testing.T) {
 			g := forwardFixture(t, fmt.Sprintf("{upstreams: [%q]}", url))
 			g.earnRetries() // the service closes each connection without saying so, perhaps when the next request has arrived
 			for server, client := range g.servers() {
-				resp, err := client.Get(schemeOf(server) + "://gateway/")
+				resp, err := client.Get("http://gateway/")
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -251,37 +234,29 @@ func TestAnswersGetNoFieldsThatTheServiceDidNotSend(t *testing.T) {
 	}
 }
 
-// Over HTTP/1.1, field names are written as in their specifications and our docs, whichever server answers.
-func TestAnswersKeepTheSpellingOfFields(t *testing.T) {
-	url, _ := rawService(t, "HTTP/1.1 401 Unauthorized\r\netag: \"a\"\r\nwww-authenticate: Basic\r\n"+
-		"Content-Length: 0\r\n\r\n")
+// Over HTTP/1.1, the service's fields keep their order and spelling, and the gateway's own are written as in its docs.
+func TestAnswersKeepTheirHead(t *testing.T) {
+	const head = "HTTP/1.1 401 Subscription expired\r\nwww-authenticate: Basic\r\nSet-Cookie: a\r\nETAG: \"a\"\r\nset-cookie: b\r\n"
+	url, _ := rawService(t, head+"Content-Length: 0\r\n\r\n")
 	g := newFixture(t, http.HandlerFunc(seen), fmt.Sprintf(`  other: {upstreams: [%q]}
 routes:
   - {path: /*, service: other, auth: none}
 `, url))
-	std := httptest.NewServer(httpserver.WithTimeouts(g.Handler(":0"), httpserver.Timeouts{}))
-	defer std.Close()
-	for name, server := range map[string]string{"own": g.server.URL, "net/http": std.URL} {
-		c, err := net.Dial("tcp", strings.TrimPrefix(server, "http://"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer c.Close()
-		c.SetDeadline(time.Now().Add(testkit.Timeout))
-		io.WriteString(c, "GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n")
-		got, err := io.ReadAll(c)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, field := range []string{
-			"ETag", "WWW-Authenticate", "X-RateLimit-Limit", "X-RateLimit-Remaining", "RateLimit", "RateLimit-Policy",
-			"X-Request-ID",
-		} {
-			if !bytes.Contains(got, []byte("\r\n"+field+": ")) {
-				t.Errorf("%s: no %s in\n%s", name, field, got)
-			}
+	got := g.exchange("GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n")
+	if !strings.HasPrefix(got, head) {
+		t.Errorf("got\n%s\nwant it to begin with\n%s", got, head)
+	}
+	for _, field := range []string{"X-RateLimit-Limit", "X-RateLimit-Remaining", "RateLimit", "RateLimit-Policy", "X-Request-ID"} {
+		if !strings.Contains(got, "\r\n"+field+": ") {
+			t.Errorf("no %s in\n%s", field, got)
 		}
 	}
+}
+
+// exchange sends a request whose answer ends the connection, and returns that answer.
+func (g *fixture) exchange(request string) string {
+	g.t.Helper()
+	return testkit.Raw(g.t, strings.TrimPrefix(g.server.URL, "http://"), request, testkit.Timeout)
 }
 
 // An answer that is still coming is never cut off: timeout.request and a route's timeout only limit the wait for
@@ -332,7 +307,7 @@ routes:
 							w.Close()
 						}()
 					}
-					r, err := http.NewRequestWithContext(t.Context(), method, schemeOf(server)+"://gateway"+path, body)
+					r, err := http.NewRequestWithContext(t.Context(), method, "http://gateway"+path, body)
 					if err != nil {
 						t.Error(err)
 						return

@@ -36,7 +36,9 @@ func (p *bufferedBody) text() []byte {
 func (p *bufferedBody) Read(b []byte) (int, error) {
 	if p.off < len(p.buf) {
 		n := copy(b, p.buf[p.off:])
-		p.off += n
+		if p.off += n; p.off == len(p.buf) && p.rest == nil {
+			return n, io.EOF // a reader that knows the length does not read again
+		}
 		return n, nil
 	}
 	if p.rest != nil {

@@ -54,6 +54,8 @@ func (g *Gateway) Compile(doc *conf.Document) (*Revision, conf.Problems) {
 		c.out.keyHeader, c.out.keyPrefix = http.CanonicalHeaderKey(k.Header), k.Prefix
 	}
 	c.stripped = append(slices.Clone(conf.GatewayFields), c.out.tenantHeader, clientCert, clientCertChain)
+	// These pass unless a request says otherwise: see setTrace and setForwarded.
+	c.stripped = slices.DeleteFunc(c.stripped, func(name string) bool { return name == "Traceparent" || name == "X-Forwarded-Port" })
 	if c.out.keyHeader != "" {
 		c.stripped = append(c.stripped, c.out.keyHeader) // keys are only for the gateway
 	}
@@ -179,6 +181,7 @@ func (c *compiler) services() {
 			via:      s.Via,
 			affinity: compileAffinity(name, &s),
 			request:  s.Timeout.Request.Std(),
+			h2c:      s.Protocol == "h2c",
 			timeouts: upstream.Timeouts{
 				Connect: s.Timeout.Connect.Std(), Header: s.Timeout.Header.Std(), Idle: s.Timeout.Idle.Std(),
 			},
@@ -292,6 +295,7 @@ func (c *compiler) route(i int, r *conf.Route) *route {
 	}
 	out.drop = upstream.NewNameSet(dropped...)
 	out.written = upstream.NewNameSet(append(dropped, written...)...)
+	out.setsTrace = out.written.Has("Traceparent")
 	for _, name := range names {
 		out.setHeaders = append(out.setHeaders, upstream.Field{Name: http.CanonicalHeaderKey(name), Value: r.SetHeaders[name]})
 	}

@@ -219,7 +219,7 @@ func TestCompressedAnswersAreNotDelayed(t *testing.T) {
 	}), compressed)
 	for server, client := range g.servers() {
 		for _, coding := range []string{"gzip", "zstd"} {
-			r, err := http.NewRequestWithContext(t.Context(), "GET", schemeOf(server)+"://gateway/x", nil)
+			r, err := http.NewRequestWithContext(t.Context(), "GET", "http://gateway/x", nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -257,7 +257,7 @@ func TestBrokenCompressedAnswersAreSeenAsBroken(t *testing.T) {
 	up, _ := rawService(t, "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: 300000\r\n\r\n"+strings.Repeat("x", 200_000))
 	g := newFixture(t, http.HandlerFunc(seen), fmt.Sprintf("  other: {upstreams: [%q]}\ncompress: on\nroutes: [{path: /*, service: other, auth: none, cost: 0}]\n", up))
 	for server, client := range g.servers() {
-		r, _ := http.NewRequestWithContext(t.Context(), "GET", schemeOf(server)+"://gateway/x", nil)
+		r, _ := http.NewRequestWithContext(t.Context(), "GET", "http://gateway/x", nil)
 		r.Header.Set("Accept-Encoding", "gzip")
 		resp, err := client.Do(r)
 		if err != nil {

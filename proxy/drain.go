@@ -39,10 +39,11 @@ var ErrCut = errors.New("requests under way were cut off")
 // error is ErrCut.
 func (l *Listeners) drain(ctx context.Context, o *listener, idle time.Duration) error {
 	o.stopAccepting()
-	if s, ok := o.server.(*ownServer); ok {
-		s.Leave()
-	}
-	await(ctx, idle, func() bool { return o.server.connections() == 0 })
+	o.server.Leave()
+	await(ctx, idle, func() bool {
+		open := o.server.Stats()
+		return open.Connections+open.HTTP2 == 0
+	})
 	err := o.server.Shutdown(ctx)
 	if err != nil && ctx.Err() != nil {
 		err = ErrCut

@@ -2,9 +2,11 @@ package proxy
 
 import (
 	"encoding/json"
+	"errors"
 	"net/http"
 	"time"
 
+	"sluice/proxy/upstream"
 	"sluice/telemetry"
 	"sluice/telemetry/trace"
 )
@@ -33,13 +35,13 @@ func stageNames() (names []string) {
 }
 
 // recordTry remembers a try at an upstream.
-func (req *request) recordTry(url string, sent time.Time, took time.Duration, err error) {
+func (req *request) recordTry(url string, span telemetry.SpanID, sent time.Time, took time.Duration, err error) {
 	if req.numTries == len(req.tries) {
 		return // the number of attempts shows that there were more
 	}
 	t := &req.tries[req.numTries]
 	req.numTries++
-	*t = trace.Try{Upstream: url, Start: sent.Sub(req.start), Duration: took}
+	*t = trace.Try{Upstream: url, Span: span, Start: sent.Sub(req.start), Duration: took}
 	if c := req.route.request; c != nil {
 		if t.Path = req.sent.path; req.out.Method == c.method {
 			t.Method = c.method
@@ -47,6 +49,9 @@ func (req *request) recordTry(url string, sent time.Time, took time.Duration, er
 	}
 	if err != nil {
 		t.Error = err.Error()
+		if failed, ok := errors.AsType[*upstream.Error](err); ok {
+			t.Kind = failed.Kind.String()
+		}
 	} else {
 		t.Status = req.in.Status
 	}
@@ -77,6 +82,9 @@ func (g *Gateway) storeTrace(req *request) {
 	}
 	j := req.trace()
 	j.Stages, j.Marks = g.stageNames, req.stageEnds[:req.stagesDone]
+	if g.deps.Tracer != nil {
+		j.Scheme, j.SentPath = req.origin.scheme, pathAlone(req.out.Target)
+	}
 	if g.deps.Traces != nil {
 		g.deps.Traces.Add(&req.record, &j)
 	}

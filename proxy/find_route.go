@@ -56,7 +56,7 @@ func (g *Gateway) FindRoute(q *RouteQuery) RouteResult {
 	}
 	out.Path = path
 	method := snap.router.Method(q.Method)
-	outcome := snap.router.Match(q.Host, path, method, q.Header, &req.match)
+	outcome := req.findRoutes(q.Host, path, method, q.Header)
 	if outcome == router.Found && q.Tenant != "" && g.anyWantsIdentity(req) {
 		req.identity = &auth.Identity{Tenant: q.Tenant, Tier: q.Tier, Method: auth.MethodJWT}
 		req.setTenant()

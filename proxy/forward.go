@@ -9,6 +9,7 @@ import (
 
 	"sluice/proxy/h1"
 	"sluice/proxy/upstream"
+	"sluice/telemetry"
 )
 
 // forward sends the request to an upstream, or again to another one if that is safe, and returns the answer to the
@@ -19,19 +20,25 @@ func (g *Gateway) forward(req *request) {
 	req.in.Header = req.w.Header()
 	req.in.On1xx = req.interimFunc
 	req.setAnswerTimeout()
+	login := req.findLogin()
 	for attempt := 1; ; attempt++ {
-		ep := req.pickEndpoint()
+		ep := login
+		if ep == nil || attempt > 1 {
+			ep = req.pickEndpoint()
+		}
 		if ep == nil {
 			g.refuse(req, &refusal{code: codeNoUpstream, retry: svc.RetryAfter(), cause: errAllOpen})
 			return
 		}
 		req.record.Upstream, req.record.Address, req.record.Attempts = ep.URL(), ep.Address(), attempt
-		sent := time.Now()
+		req.tried.Add(ep)
+		req.setDestination()
+		span, sent := g.setTrace(req), time.Now()
+		req.setConnectTimeout(sent)
 		err := ep.Do(req.r.Context(), &req.out, &req.in)
 		took := time.Since(sent)
 		req.upstreamWait += took
-		req.recordTry(ep.URL(), sent, took, err)
-		req.tried.Add(ep)
+		req.recordTry(ep.URL(), span, sent, took, err)
 		if !req.tryAgain(attempt, err) {
 			if err != nil {
 				g.refuseFailed(req, err)
@@ -59,6 +66,22 @@ func (req *request) setAnswerTimeout() {
 	req.out.Deadline = req.start.Add(req.transferTime + req.queued + most)
 }
 
+// quickConnect is how long a request waits for TCP when it can go to another endpoint. A lost SYN is repeated after
+// that time.
+const quickConnect = time.Second
+
+// setConnectTimeout lets a connection take as long as the answer may, unless the service has a timeout for it.
+func (req *request) setConnectTimeout(now time.Time) {
+	if req.service.timeouts.Connect > 0 {
+		return
+	}
+	t, rules := &req.out.Timeouts, req.retryRules()
+	t.Connect, t.Reach = max(quickConnect, req.out.Deadline.Sub(now)), 0
+	if rules.attempts > 1 && rules.kinds&(1<<upstream.ConnectTimeout) != 0 && !req.service.AllTried(&req.tried) {
+		t.Reach = quickConnect
+	}
+}
+
 // answerTimeout returns the route's timeout, or else timeout.request of its service.
 func (req *request) answerTimeout() time.Duration {
 	if req.route.timeout > 0 {
@@ -73,6 +96,7 @@ func (req *request) passInterim(status int, header http.Header) {
 	for name, values := range header {
 		h[name] = values
 	}
+	req.relayHead()
 	req.w.WriteHeader(status)
 	clear(h)
 	req.wroteInterim = true
@@ -166,12 +190,19 @@ func (g *Gateway) relay(req *request) {
 	}
 	req.endUnderWayEarly()
 	h := in.Header
-	req.setResponseHeaders(h)
+	req.setRelayedHeaders(h)
 	length := in.BodyLength
 	if body.whole {
 		length = int64(len(body.buf))
 	}
 	g.compressAnswer(req, in.Status, h, length)
+	if length < 0 && req.packer == nil && req.r.ProtoAtLeast(1, 1) {
+		h["Transfer-Encoding"] = chunked // else the server gives a short body a length, and drops its trailer
+	}
+	if req.out.Body != nil && !in.Arrived() {
+		_ = http.NewResponseController(req.w).EnableFullDuplex() // else the server discards the rest of the body
+	}
+	req.relayHead()
 	req.respond(in.Status, originUpstream)
 	s := g.beginResponseStream(req) // nil: the answer is not a stream
 	defer g.endResponseStream(req, s)
@@ -211,6 +242,8 @@ func (g *Gateway) relay(req *request) {
 		h[name] = values
 	}
 }
+
+var chunked = []string{"chunked"}
 
 // abortRelay ends an answer that cannot be completed. The status has been sent, so only a broken connection can
 // show the client that the answer is incomplete. The record gets the status that the failure would have had
@@ -264,6 +297,20 @@ func (req *request) respond(status int, origin string) {
 	req.record.Status, req.record.Origin = status, origin
 	req.wroteHead = true
 	req.w.WriteHeader(status)
+}
+
+// setRelayedHeaders is setResponseHeaders for the answer of a service. If that has an id for the request, the client
+// gets it, and the record has both.
+func (req *request) setRelayedHeaders(h http.Header) {
+	ids := h["X-Request-Id"]
+	req.setResponseHeaders(h)
+	if len(ids) == 0 || ids[0] == "" {
+		return
+	}
+	h["X-Request-Id"] = ids
+	if ids[0] != req.record.RequestID && telemetry.ValidRequestID(ids[0]) {
+		req.record.ServiceID = ids[0]
+	}
 }
 
 // setResponseHeaders sets what the gateway adds to every answer, its own and the upstream's.

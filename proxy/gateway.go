@@ -125,6 +125,7 @@ func (g *Gateway) listenerHandler(address string) *listenerHandler {
 func (g *Gateway) begin(l *listenerHandler, w http.ResponseWriter, r *http.Request) *request {
 	req := g.requests.Get().(*request)
 	req.w, req.r, req.handler = w, r, l
+	req.wire, _ = w.(wire)
 	req.snapshot = g.current.Load()
 	req.cors = req.snapshot.cors
 	req.listener = req.snapshot.listeners[l.address]

@@ -146,7 +146,7 @@ func newFixtureWithout(t testing.TB, up *httptest.Server, sections string, liste
 		defer g.serving.Add(-1)
 		handler.ServeHTTP(w, r)
 	})
-	server := &httpserver.Server{Handler: counted, BadRequest: g.listenerHandler(":0").refuseUnparsed, Poison: !benchmark}
+	server := &httpserver.Server{Handler: counted, BadRequest: g.listenerHandler(":0").refuseUnparsed, Poison: !benchmark, H2C: true}
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(socket) }()
 	t.Cleanup(func() {

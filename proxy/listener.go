@@ -1,40 +1,19 @@
 package proxy
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
-	"net/http"
 	"sync"
 	"sync/atomic"
 
 	"sluice/conf"
 	"sluice/proxy/connlimit"
+	"sluice/proxy/httpserver"
 	"sluice/telemetry"
 )
-
-// server serves HTTP on a listener: net/http's server, or our own.
-type server interface {
-	Serve(net.Listener) error
-	Shutdown(context.Context) error
-	Close() error
-	connections() int64 // open client connections
-}
-
-// connGauge counts the open connections of a net/http server.
-type connGauge struct{ atomic.Int64 }
-
-func (n *connGauge) observe(_ net.Conn, state http.ConnState) {
-	switch state {
-	case http.StateNew:
-		n.Add(1)
-	case http.StateClosed, http.StateHijacked:
-		n.Add(-1)
-	}
-}
 
 // Sockets opens listeners and makes their TLS configurations.
 type Sockets struct {
@@ -65,7 +44,7 @@ type listener struct {
 	socket  net.Listener
 	limiter *connlimit.Limiter
 	tls     atomic.Pointer[tls.Config] // nil: plain; swapped by reloads
-	server  server
+	server  *httpserver.Server
 	handler *listenerHandler // of server
 
 	stopping atomic.Bool   // Serve is expected to end
@@ -174,7 +153,7 @@ func (l *Listeners) Commit(p *Prepared) {
 
 // needsNewServer reports whether a running server cannot take over a change of a listener's settings.
 func needsNewServer(was, is conf.Listener) bool {
-	return (was.TLS == nil) != (is.TLS == nil) || was.Engine != is.Engine ||
+	return (was.TLS == nil) != (is.TLS == nil) ||
 		asksCertificate(was) != asksCertificate(is) || // open connections have none
 		was.Timeout != is.Timeout || was.MinRate != is.MinRate || was.MaxHeader != is.MaxHeader
 }

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"strings"
@@ -69,13 +70,13 @@ func (req *request) clientURL(location string, followed bool) string {
 		return location
 	}
 	atClient := sameAuthority(authority, req.origin.host)
-	if !atClient && !sameAuthority(authority, req.out.Host) && !sameAuthority(authority, up.Host) {
+	if !atClient && !req.namesService(scheme, authority, up) {
 		return location
 	}
 	if !atClient || scheme != "https" {
 		scheme = req.origin.scheme // else the service redirects its client to TLS
 	}
-	public, ok := req.clientPath(path, true)
+	public, ok := req.clientPath(path, !atClient)
 	if !ok {
 		return location
 	}
@@ -89,6 +90,43 @@ func (req *request) clientURL(location string, followed bool) string {
 		return public
 	}
 	return scheme + "://" + req.origin.host + public
+}
+
+// namesService reports whether an authority is the service's own: the one that it was asked for, that of its URL, or
+// the name of the first with the port of the second, as nginx and Apache write it.
+func (req *request) namesService(scheme, authority string, up *url.URL) bool {
+	if sameAuthority(authority, req.out.Host) || sameAuthority(authority, up.Host) {
+		return true
+	}
+	named, asked := url.URL{Host: authority}, url.URL{Host: req.out.Host}
+	if scheme != up.Scheme || !strings.EqualFold(named.Hostname(), asked.Hostname()) {
+		return false
+	}
+	// An https URL without a port may be meant to lead a client of plain HTTP to TLS.
+	return sameAuthority("host:"+cmp.Or(named.Port(), "80"), "host:"+cmp.Or(up.Port(), "80")) &&
+		(named.Port() != "" || scheme == "http" || req.origin.scheme == "https")
+}
+
+// setDestination changes the target of WebDAV's COPY and MOVE to the address by which the service knows it
+// (RFC 4918 §10.3). It is the reverse of clientURL.
+func (req *request) setDestination() {
+	if method := req.out.Method; method != "COPY" && method != "MOVE" || !req.route.rewrites.redirects ||
+		req.route.written.Has("Destination") || req.sent.path != "" {
+		return
+	}
+	_, authority, path := splitLocation(single(req.r.Header["Destination"]))
+	up, err := url.Parse(req.record.Upstream)
+	if err != nil || path == "" || authority != "" && !sameAuthority(authority, req.origin.host) || !below(path, req.route.strip) {
+		return
+	}
+	own := strings.TrimRight(up.EscapedPath(), "/") + path[len(req.route.strip):]
+	if !strings.HasPrefix(own, "/") {
+		own = "/" + own
+	}
+	if authority != "" {
+		own = up.Scheme + "://" + cmp.Or(req.out.Host, up.Host) + own
+	}
+	(*requestHeader)(req).set("Destination", own)
 }
 
 // splitLocation splits an http or https URL, or a reference without scheme or host. path includes query and
@@ -128,9 +166,9 @@ func sameAuthority(a, b string) bool {
 // the prefix that strip removed, unless the service has added that itself. ok is false if the path is not below
 // the upstream's.
 //
-// A path without a host may also be meant as it is: an application sends users to /login, which another route
+// A path without a host, or with the client's, may also be meant as it is: an application sends users to /login, which another route
 // serves. It counts as the service's own only if no other route serves it, or if it is the requested path with the
-// closing slash added or removed. named says that there was a host.
+// closing slash added or removed. named says that it is the service's in any case.
 func (req *request) clientPath(path string, named bool) (public string, ok bool) {
 	up, err := url.Parse(req.record.Upstream)
 	if err != nil {

@@ -43,6 +43,12 @@ func TestRedirectsOfAServiceLeadBackToIt(t *testing.T) {
 		{"without a scheme", "/api", "http://10.0.0.5:8000", "", "https", "//shop.test/items/", "/api/items/"},
 		{"without a path", "/api", "http://10.0.0.5:8000", "", "http", "http://shop.test", "/api/"},
 		{"a service that knows its prefix", "/api", "http://10.0.0.5:8000", "", "http", "http://shop.test/api/items/", "http://shop.test/api/items/"},
+		{"an address that another route serves", "/api", "http://10.0.0.5:8000", "", "http", "http://shop.test/login?next=/", "http://shop.test/login?next=/"},
+
+		// nginx and Apache write the name from Host, and their own port.
+		{"the service's port", "", "http://10.0.0.5:8000", "", "https", "http://shop.test:8000/docs/", "/docs/"},
+		{"with a host of its own", "/api", "http://10.0.0.5:8000", "items.internal", "http", "http://items.internal:8000/items/", "/api/items/"},
+		{"a port of another server", "", "http://10.0.0.5:8000", "", "http", "http://shop.test:9000/docs/", "http://shop.test:9000/docs/"},
 
 		// Django and Flask send a path.
 		{"a path", "/api", "http://10.0.0.5:8000", "", "http", "/accounts/login/?next=/", "/api/accounts/login/?next=/"},

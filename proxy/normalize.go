@@ -10,20 +10,14 @@ import (
 	"sluice/telemetry"
 )
 
-// refusedAmbiguous refuses a request that a service could read as another one, for which other rules apply.
-var refusedAmbiguous = &refusal{code: codeBadRequest, detail: "Some services would read this request as one for which other rules hold here: " +
-	"leave path parameters (;…) and encoded slashes out, and send the method itself rather than in a header. " +
-	"The setting encoded_slash of the listener decides about slashes."}
-
-// normalize fixes host, method and path once, before anything depends on them. Routing, firewall, log and service
-// all get the same ones: this is invariant 7 of the package.
+// normalize fixes host, method and path once, before anything depends on them. Routes, rules and the log all get
+// the same ones.
 func (req *request) normalize() *refusal {
 	r, rec := req.r, &req.record
 	raw := r.RequestURI
 	if !strings.HasPrefix(raw, "/") { // absolute-form, or OPTIONS *
-		raw = r.URL.EscapedPath()
-		if r.URL.Path == "*" {
-			raw = "*"
+		if _, rest, absolute := strings.Cut(raw, "://"); absolute {
+			raw = rest[strings.IndexAny(rest+"/", "/?"):]
 		}
 	}
 	raw, _, _ = strings.Cut(raw, "?")
@@ -54,6 +48,6 @@ func (req *request) normalize() *refusal {
 	default:
 		return &refusal{code: codeBadRequest, cause: err, detail: "The path of the request is malformed."}
 	}
-	rec.Path = req.path
+	rec.Path, req.writtenPath = req.path, raw
 	return nil
 }

@@ -79,17 +79,7 @@ func (g *Gateway) resolveClient(req *request) *refusal {
 		rec.Peer = peer
 	}
 
-	trace, valid := telemetry.ParseTraceparent(single(r.Header["Traceparent"]))
-	if valid {
-		req.parent = trace.SpanID
-		trace = trace.Child()
-	} else {
-		trace = telemetry.NewTrace(telemetry.FlagRandom)
-	}
-	req.spansWanted = g.deps.Tracer.Begin(&trace, valid)
-	req.traceContext, req.clientTrace = trace, valid
-	rec.TraceID, rec.SpanID = trace.TraceID, trace.SpanID
-
+	g.beginTrace(req)
 	rec.Misfit, req.namedClient = findMisfit(r.Header, &req.origin, req.listener)
 	if rec.Misfit.Kind == telemetry.UndeclaredProxy {
 		g.undeclaredProxies.observe(g.deps.Log, req.handler.address, peer, req.namedClient)
@@ -142,7 +132,7 @@ func (g *Gateway) matchRoute(req *request) *refusal {
 	if isPreflight(req.r) && g.matchPreflight(req) {
 		return nil
 	}
-	switch req.snapshot.router.Match(req.origin.host, req.path, req.r.Method, req.r.Header, &req.match) {
+	switch req.findRoutes(req.origin.host, req.path, req.r.Method, req.r.Header) {
 	case router.Found:
 		req.cors = req.snapshot.routes[req.match.Candidates()[0]].cors
 		return nil
@@ -202,7 +192,7 @@ func (g *Gateway) identify(req *request) *refusal {
 	if req.override != nil && req.override.suspended != nil {
 		return req.override.suspended
 	}
-	return nil
+	return req.checkOtherRoute()
 }
 
 // selectRoute selects the final route for the tenant. It returns false if no candidate is meant for the tenant.

@@ -43,6 +43,7 @@ const (
 	codeUpstreamTimeout
 	codeWithheld
 	codeMaintenance
+	codeLoop
 	codeInternal
 	numCodes
 )
@@ -83,6 +84,7 @@ var refusals = [numCodes]struct {
 	codeUpstreamTimeout:   {"upstream-timeout", 504, "Upstream timed out", "The upstream did not answer in time."},
 	codeWithheld:          {"response-withheld", 502, "Response withheld", "The service's answer was withheld by a security rule. Quote the request id to support."},
 	codeMaintenance:       {"maintenance", 503, "Down for maintenance", "This service is being worked on."},
+	codeLoop:              {"loop", 508, "Request in a loop", "The request has passed the gateway too often: a service sends it back there."},
 	codeInternal:          {"internal", 500, "Internal error", "The gateway failed on this request; it was logged."},
 }
 

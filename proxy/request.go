@@ -21,6 +21,7 @@ import (
 type request struct {
 	// Set by begin, constant afterwards.
 	w        http.ResponseWriter
+	wire     wire // w; nil if the server is another one
 	r        *http.Request
 	handler  *listenerHandler
 	snapshot *snapshot // loaded once, so that a request sees one configuration
@@ -32,6 +33,7 @@ type request struct {
 	origin       clientOrigin
 	namedClient  netip.Addr // the client that the headers name, if record.Misfit says that they are not believed
 	path         string     // normalised, still escaped
+	writtenPath  string     // as the client sent it
 	traceContext telemetry.TraceContext
 	clientTrace  bool             // the client's trace is continued
 	parent       telemetry.SpanID // the client's span
@@ -48,13 +50,14 @@ type request struct {
 
 	ownPreflight bool // the gateway answers the preflight, not the service
 
-	match    router.Match
-	route    *route
-	identity *auth.Identity // nil: anonymous
-	tenant   string         // "": none
-	tier     *tier          // nil: no tenant
-	override *override      // nil: no policy applies to the tenant
-	key      *auth.Key      // nil: the credential is not an API key
+	match      router.Match
+	route      *route
+	otherRoute *route         // that of another reading of the request, whose rules route has; nil: none
+	identity   *auth.Identity // nil: anonymous
+	tenant     string         // "": none
+	tier       *tier          // nil: no tenant
+	override   *override      // nil: no policy applies to the tenant
+	key        *auth.Key      // nil: the credential is not an API key
 
 	credential       auth.Credential    // as the request brought it
 	tokenLocation    auth.TokenLocation // where it was, if not in the header
@@ -148,7 +151,7 @@ func (req *request) reset() {
 	req.w, req.r, req.handler, req.snapshot, req.listener = nil, nil, nil, nil, nil
 	req.start, req.now = time.Time{}, limiter.Instant{}
 	req.origin, req.path, req.traceContext, req.clientTrace = clientOrigin{}, "", telemetry.TraceContext{}, false
-	req.banCheck = banCheck{}
+	req.banCheck, req.wire, req.writtenPath, req.otherRoute = banCheck{}, nil, "", nil
 	req.cors, req.preflight, req.ownPreflight = nil, false, false
 	req.route, req.identity, req.tenant, req.tier, req.service = nil, nil, "", nil, nil
 	req.serviceReason, req.splitCookie, req.stickTo = "", "", nil

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"sluice/proxy/h1"
+	"sluice/proxy/router"
 	"sluice/proxy/upstream"
 )
 
@@ -13,12 +14,18 @@ import (
 func (g *Gateway) prepareRequest(req *request) *refusal {
 	r, rt := req.r, req.route
 	out := &req.out
+	if hasLooped(r.Header) {
+		return refuse(codeLoop)
+	}
 	out.Method = req.serviceMethod()
 	out.Target = req.target()
 	// A client that asks for the prefix without a slash behind it gets what the upstream has at its own path.
 	out.Bare = rt.strip != "" && req.sent.path == "" && strings.Count(req.path, "/") == strings.Count(rt.strip, "/")
 	out.Host = cmp.Or(req.sent.host, req.service.host, req.origin.host)
 	out.Header = r.Header
+	if req.wire != nil {
+		out.Layout = req.wire.RequestLayout()
+	}
 	out.Drop = rt.drop
 	out.Set = req.setFields[:0]
 	req.setForwarded()
@@ -51,7 +58,12 @@ func (g *Gateway) prepareRequest(req *request) *refusal {
 			out.Body = &req.body
 		}
 	case hasBody(r):
-		out.BodyLength = r.ContentLength
+		if out.BodyLength = r.ContentLength; out.BodyLength < 0 {
+			var ref *refusal
+			if out.BodyLength, ref = req.measureBody(); ref != nil {
+				return ref
+			}
+		}
 		req.body = countedBody{src: req.clientBody(), limit: rt.maxBody, trailer: &r.Trailer, drop: rt.drop}
 		out.Body = &req.body
 		out.Trailer = &r.Trailer
@@ -62,10 +74,14 @@ func (g *Gateway) prepareRequest(req *request) *refusal {
 	return nil
 }
 
-// target returns the request-target for the upstream: the normalised path without the route's prefix, and the
-// query.
+// target returns the request-target for the upstream: the path without the route's prefix, and the query.
 func (req *request) target() string {
-	path := req.servicePath()
+	path := req.sent.path
+	whole := path
+	if path == "" {
+		whole = req.forwardedPath()
+		path = router.Strip(whole, req.route.strip)
+	}
 	if req.sent.hasQuery {
 		if q := req.sent.query; q != "" {
 			return path + "?" + q
@@ -74,8 +90,8 @@ func (req *request) target() string {
 	}
 	if q := req.r.URL.RawQuery; q != "" || req.r.URL.ForceQuery {
 		// If the path is unchanged, the target is a part of the request line and needs no new string.
-		if uri := req.r.RequestURI; len(uri) == len(req.path)+1+len(q) && uri[:len(req.path)] == req.path && strings.HasSuffix(req.path, path) {
-			return uri[len(req.path)-len(path):]
+		if uri := req.r.RequestURI; len(uri) == len(whole)+1+len(q) && uri[:len(whole)] == whole && strings.HasSuffix(whole, path) {
+			return uri[len(whole)-len(path):]
 		}
 		return path + "?" + q
 	}
@@ -99,25 +115,49 @@ func (req *request) setForwarded() {
 	b = o.client.AppendTo(b)
 	clientEnd := len(b)
 	b = o.appendForwarded(b)
-	forwardedEnd := len(b)
-	b = req.traceContext.Append(b)
 	text := string(b) // one allocation for all of them
 
 	req.setField("X-Forwarded-For", text[:forEnd])
 	req.setField("X-Forwarded-Proto", o.scheme)
 	req.setField("X-Forwarded-Host", o.host)
 	req.setField("X-Real-Ip", text[forEnd:clientEnd]) // for services that do not read lists
-	req.setField("Forwarded", text[clientEnd:forwardedEnd])
+	req.setField("Forwarded", text[clientEnd:])
 	if req.route.strip != "" {
 		req.setField("X-Forwarded-Prefix", req.route.strip)
 	}
 	if req.service.via {
 		req.setField("Via", viaOf(req.r))
 	}
-	req.setField("Traceparent", text[forwardedEnd:])
-	if !req.clientTrace {
-		req.setField("Tracestate", "") // without a valid traceparent it belongs to no trace
+	if port := req.r.Header["X-Forwarded-Port"]; port != nil && !o.trusted && !isUsualPort(single(port), o.host) {
+		req.setField("X-Forwarded-Port", "") // services put it into the links that they send to others
 	}
+	req.markLoop()
+}
+
+// isUsualPort reports whether a port is one at which the host is reached anyway.
+func isUsualPort(port, host string) bool {
+	return port == "80" || port == "443" || port != "" && strings.HasSuffix(host, ":"+port)
+}
+
+// maxPasses is how often a request may pass a gateway before it is taken to be in a loop.
+const maxPasses = 10
+
+// markLoop counts this pass in CDN-Loop (RFC 8586), if the request has the fields that an earlier pass has written.
+// Others arrive without a field that nobody sent.
+func (req *request) markLoop() {
+	h := req.r.Header
+	if h["Forwarded"] != nil && h["X-Real-Ip"] != nil && h["X-Request-Id"] != nil {
+		req.setField("Cdn-Loop", string(appendList(nil, h["Cdn-Loop"]))+"sluice")
+	}
+}
+
+// hasLooped reports whether a request has passed gateways too often.
+func hasLooped(h http.Header) bool {
+	passes := 0
+	for _, line := range h["Cdn-Loop"] {
+		passes += strings.Count(line, "sluice")
+	}
+	return passes >= maxPasses
 }
 
 // viaOf returns the Via field with this hop (RFC 9110 §7.6.3): the protocol version of the request, and a name

@@ -60,15 +60,17 @@ func TestAServiceChoosesAmongTheProtocolsOffered(t *testing.T) {
 
 func TestViaNamesTheGateway(t *testing.T) {
 	g := newFixture(t, http.HandlerFunc(seen), apiRoutes)
+	plain := g.text
+	g.apply(strings.Replace(plain, "upstreams:", "via: true, upstreams:", 1))
 	if via := g.get("/public/x").seen(t)["Via"]; len(via) != 1 || via[0] != "1.1 sluice" {
 		t.Errorf("Via: %q", via)
 	}
 	if via := g.get("/public/x", "Via: 1.0 fred", "Via: 1.1 cdn.test").seen(t)["Via"]; len(via) != 1 || via[0] != "1.0 fred, 1.1 cdn.test, 1.1 sluice" {
 		t.Errorf("Via behind others: %q", via)
 	}
-	g.apply(strings.Replace(g.text, "upstreams:", "via: false, upstreams:", 1))
+	g.apply(plain)
 	if via := g.get("/public/x", "Via: 1.0 fred").seen(t)["Via"]; len(via) != 1 || via[0] != "1.0 fred" {
-		t.Errorf("switched off: %q", via)
+		t.Errorf("by default: %q", via)
 	}
 }
 

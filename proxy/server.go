@@ -1,13 +1,14 @@
 package proxy
 
 import (
+	"cmp"
 	"crypto/tls"
 	"log/slog"
-	"net"
 	"net/http"
+	"strings"
+	"sync/atomic"
 	"time"
 
-	"sluice/conf"
 	"sluice/internal/problem"
 	"sluice/proxy/h1"
 	"sluice/proxy/httpserver"
@@ -15,40 +16,39 @@ import (
 )
 
 // newServer makes the server of o by the listener's settings.
-func (l *Listeners) newServer(o *listener) server {
+func (l *Listeners) newServer(o *listener) *httpserver.Server {
 	o.handler = l.gateway.listenerHandler(o.conf.Address)
-	if o.conf.Engine == "nethttp" {
-		return l.newNetHTTPServer(o)
-	}
-	e := &ownServer{
-		Server: httpserver.Server{
-			Handler:       o.handler,
-			Limits:        h1.Limits{HeadBytes: int(o.conf.MaxHeader)},
-			HeaderTimeout: o.conf.Timeout.Header.Std(),
-			IdleTimeout:   o.conf.Timeout.Idle.Std(),
-			BodyRate:      bodyRate(o.conf),
-			BodyGrace:     o.conf.Timeout.Body.Std(),
-			WriteTimeout:  o.conf.Timeout.Write.Std(),
-			BadRequest:    o.handler.refuseUnparsed,
-			H2C:           o.conf.TLS == nil,
-			ErrorLog:      slog.NewLogLogger(l.log.Handler(), slog.LevelDebug),
-		},
+	s := &httpserver.Server{
+		Handler:         o.handler,
+		Limits:          h1.Limits{HeadBytes: int(o.conf.MaxHeader)},
+		HeaderTimeout:   o.conf.Timeout.Header.Std(),
+		IdleTimeout:     o.conf.Timeout.Idle.Std(),
+		BodyRate:        cmp.Or(int(o.conf.MinRate), -1),
+		BodyGrace:       o.conf.Timeout.Body.Std(),
+		WriteTimeout:    o.conf.Timeout.Write.Std(),
+		BadRequest:      o.handler.refuseUnparsed,
+		H2C:             o.conf.TLS == nil,
+		ErrorLog:        slog.NewLogLogger(l.log.Handler(), slog.LevelDebug),
+		HandshakeFailed: l.reportOldClients(o.conf.Address),
 	}
 	if o.conf.TLS != nil {
-		e.TLSConfig = o.tlsConfig()
+		s.TLSConfig = o.tlsConfig()
 	}
-	return e
+	return s
 }
 
-// bodyRate returns the slowest rate at which a body may arrive, in bytes a second.
-func bodyRate(c conf.Listener) int { return int(c.MinRate) }
-
-// ownServer serves HTTP with package httpserver.
-type ownServer struct{ httpserver.Server }
-
-func (e *ownServer) connections() int64 {
-	stats := e.Stats()
-	return int64(stats.Connections + stats.HTTP2)
+// reportOldClients returns a function that warns, at most once an hour, of clients that have only old cipher suites.
+// They get no answer that could say so.
+func (l *Listeners) reportOldClients(address string) func(remote string, err error) {
+	var next atomic.Int64
+	return func(remote string, err error) {
+		now, due := time.Now(), next.Load()
+		if strings.Contains(err.Error(), "no cipher suite supported") && // crypto/tls has no type for it
+			now.Unix() >= due && next.CompareAndSwap(due, now.Add(time.Hour).Unix()) {
+			l.log.Warn("a client has no cipher suite in common with the listener; tls.legacy of the listener allows old ones",
+				telemetry.KeyListener, address, telemetry.KeyClient, parsePeer(remote))
+		}
+	}
 }
 
 // tlsConfig returns a configuration that looks up the current one at every handshake, so that a reload needs no
@@ -66,48 +66,6 @@ func (o *listener) tlsConfig() *tls.Config {
 		NextProtos: []string{"h2", "http/1.1"},
 	}
 }
-
-// maxHeaderBytesSlack is what net/http reads beyond MaxHeaderBytes before it refuses. It is subtracted, so that
-// the configured limit is exact.
-const maxHeaderBytesSlack = 4 << 10
-
-// netHTTPServer serves everything with net/http.
-type netHTTPServer struct {
-	*http.Server
-	open *connGauge
-	tls  bool
-}
-
-func (l *Listeners) newNetHTTPServer(o *listener) server {
-	e := &netHTTPServer{open: new(connGauge), tls: o.conf.TLS != nil}
-	e.Server = &http.Server{
-		Handler:           httpserver.WithTimeouts(o.handler, httpserver.Timeouts{IdleTimeout: o.conf.Timeout.Idle.Std(), BodyRate: bodyRate(o.conf), BodyGrace: o.conf.Timeout.Body.Std(), WriteTimeout: o.conf.Timeout.Write.Std()}),
-		HTTP2:             httpserver.HTTP2(o.conf.Timeout.Idle.Std(), o.conf.Timeout.Write.Std()),
-		ReadHeaderTimeout: o.conf.Timeout.Header.Std(),
-		IdleTimeout:       o.conf.Timeout.Idle.Std(),
-		MaxHeaderBytes:    max(1, int(o.conf.MaxHeader)-maxHeaderBytesSlack),
-		ErrorLog:          slog.NewLogLogger(l.log.Handler(), slog.LevelDebug),
-		ConnState:         e.open.observe,
-		Protocols:         new(http.Protocols),
-	}
-	e.Protocols.SetHTTP1(true)
-	if e.tls {
-		e.TLSConfig = o.tlsConfig()
-		e.Protocols.SetHTTP2(true)
-	} else {
-		e.Protocols.SetUnencryptedHTTP2(true)
-	}
-	return e
-}
-
-func (e *netHTTPServer) Serve(l net.Listener) error {
-	if e.tls {
-		return e.ServeTLS(l, "", "")
-	}
-	return e.Server.Serve(l)
-}
-
-func (e *netHTTPServer) connections() int64 { return e.open.Load() }
 
 // unparsedCodes maps the status with which the server refused a request's head to a refusal.
 var unparsedCodes = map[int]code{

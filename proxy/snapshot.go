@@ -108,6 +108,7 @@ type route struct {
 	timeout        time.Duration // 0: the service's
 	retry          *retryRules   // nil: the service's
 	setHeaders     []upstream.Field
+	setsTrace      bool              // the route says what traceparent is
 	ownFields      *upstream.NameSet // client fields that no route forwards, because only the gateway may write them
 	drop           *upstream.NameSet // those, and others that the route writes or removes
 	written        *upstream.NameSet // those, and others that the route may write
@@ -128,6 +129,7 @@ type route struct {
 type service struct {
 	*upstream.Service
 	host        string // "": the client's
+	h2c         bool   // it speaks HTTP/2 alone
 	via         bool   // send the Via field
 	affinity    affinity
 	timeouts    upstream.Timeouts

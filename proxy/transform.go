@@ -83,7 +83,8 @@ func (req *request) rewritePath(c *rewrite) *refusal {
 	}
 	normal, err := router.Normalize(path)
 	switch {
-	case hasDotSegment(path), err != nil && !errors.Is(err, router.ErrEncodedSlash):
+	case hasDotSegment(path), err != nil && !errors.Is(err, router.ErrEncodedSlash),
+		router.HasControls(normal) && !router.HasControls(req.path):
 		return &refusal{code: codeBadRequest, cause: err, detail: "The path for the service, which comes from the request, is not valid."}
 	case !req.isReadAlike(c, normal):
 		return refusedAmbiguous

@@ -16,7 +16,7 @@ import (
 // side ends or sends nothing for the idle time.
 func (g *Gateway) tunnel(req *request) {
 	h := req.in.Header
-	req.setResponseHeaders(h)
+	req.setRelayedHeaders(h)
 	req.answerSubprotocol(h)
 	webSocket := strings.EqualFold(h.Get("Upgrade"), "websocket")
 	upstream, err := req.in.Hijack()
@@ -28,6 +28,7 @@ func (g *Gateway) tunnel(req *request) {
 	defer upstream.Close()
 	req.endUnderWay() // the tunnel may last for hours, and costs the service little
 	// The server writes the 101, because it knows how to write a head. Afterwards the connection is the gateway's.
+	req.relayHead()
 	req.respond(http.StatusSwitchingProtocols, originUpstream)
 	control := http.NewResponseController(req.w)
 	client, buffered, err := control.Hijack()

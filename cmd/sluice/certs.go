@@ -128,7 +128,7 @@ func (c *certStore) upstream(t conf.UpstreamTLS, host string) (*tls.Config, erro
 		if err != nil {
 			return nil, err
 		}
-		authorities.Verify(config)
+		tlsconfig.Verify(config, authorities.Pool, t.Legacy)
 	}
 	if t.Cert == "" {
 		return config, nil

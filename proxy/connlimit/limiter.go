@@ -226,8 +226,9 @@ type proxiedConn struct {
 	err    error
 }
 
-// headerTimeout bounds the wait for a PROXY header, which balancers send at once.
-const headerTimeout = 5 * time.Second
+// headerTimeout bounds the wait for a PROXY header, which some balancers send only with the client's first bytes.
+// nginx waits as long.
+const headerTimeout = time.Minute
 
 // RemoteAddr reads the header, if that was not done yet, and returns the client's address. If the header is
 // missing or wrong, it resets the connection, so that reads fail in every layer.

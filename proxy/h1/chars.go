@@ -29,9 +29,9 @@ var classes = func() (t [256]uint8) {
 	set(classHex, digits+"abcdefABCDEF")
 	// All visible ASCII except #, which begins a fragment. A fragment is never sent (RFC 9112 §3.2), and
 	// parsers that split at # see another path than others. RFC 3986 also forbids "<>\^`{|}, but browsers send
-	// some of them.
-	for c := '!'; c <= '~'; c++ {
-		if c != '#' {
+	// some of them. curl and many libraries send other letters than those of ASCII as they are.
+	for c := '!'; c <= 0xff; c++ {
+		if c != '#' && c != 0x7f {
 			t[c] |= classTarget
 		}
 	}

@@ -214,7 +214,7 @@ func (b *Body) readTrailer(buf []byte) (done bool, err error) {
 	if err := b.fields.scan(buf[:end], 0, b.limits.fields(), b.section); err != nil {
 		return false, err
 	}
-	b.fields.fill(string(buf[:end]))
+	b.fields.fill(buf[:end])
 	b.r.Discard(end)
 	b.trailer = b.fields.Header
 	for name := range b.trailer {

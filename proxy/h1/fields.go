@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"net/http"
+	"strings"
 )
 
 // Limits bound how much data a peer can make this side store. The zero value means the defaults.
@@ -48,6 +49,8 @@ type Fields struct {
 	Known Known
 	// Connection has the options of the Connection field.
 	Connection ConnOption
+	// Layout has the order and the spelling of the fields of Header.
+	Layout Layout
 
 	hosts   int      // number of Host lines
 	host    string   // value of the last one
@@ -57,6 +60,7 @@ type Fields struct {
 	coding  string   // value of the last one
 	values  []string // backs the one-element slices of Header
 	spans   []span   // positions of the fields in the current head
+	respelt []byte   // the canonical forms of the unknown names that the head spells otherwise
 }
 
 // span is the position of one field in its head.
@@ -64,6 +68,7 @@ type span struct {
 	name, nameEnd   int32
 	value, valueEnd int32 // without the surrounding whitespace
 	known           int16 // index in names, or -1
+	respelt         bool  // the canonical name is the next one in Fields.respelt
 }
 
 // A Fields larger than these limits is not kept, so that one unusual request does not leave its size in every
@@ -71,6 +76,7 @@ type span struct {
 const (
 	keepFields = 64
 	keepValues = 64
+	keepBytes  = 4 << 10
 )
 
 // Reset empties the storage and releases every string in it.
@@ -86,20 +92,24 @@ func (f *Fields) Reset() {
 	if cap(f.spans) > keepFields {
 		f.spans = nil
 	}
+	if cap(f.respelt) > keepBytes {
+		f.respelt = nil
+	}
 	clear(f.values)
-	*f = Fields{Header: f.Header, values: f.values[:0], spans: f.spans[:0]}
+	f.Layout.Reset()
+	*f = Fields{Header: f.Header, Layout: f.Layout, values: f.values[:0], spans: f.spans[:0], respelt: f.respelt[:0]}
 }
 
 // Has reports whether any field of the set was present.
 func (f *Fields) Has(k Known) bool { return f.Known&k != 0 }
 
 // scan parses the field lines of head from at to the empty line that ends it. It records their positions and
-// changes their names to canonical form in place. head must end with the empty line.
+// the canonical forms of their names. head must end with the empty line.
 //
 // In a response, a line may end in a bare LF (RFC 9112 §2.2) or continue the previous field (§5.2), whitespace
 // before the colon is removed (§5.1), and control characters become spaces (RFC 9110 §5.5).
 func (f *Fields) scan(head []byte, at, most int, of messagePart) error {
-	f.spans = f.spans[:0]
+	f.spans, f.respelt = f.spans[:0], f.respelt[:0]
 	for {
 		line := head[at:]
 		end := bytes.IndexByte(line, '\n')
@@ -142,14 +152,19 @@ func (f *Fields) scan(head []byte, at, most int, of messagePart) error {
 		if last := name[colon-1]; of == responseHead && (last == ' ' || last == '\t') {
 			name = bytes.TrimRight(name, " \t")
 		} // else a space before the colon is not a tchar, and so refused (RFC 9112 §5.1)
-		known := lookup(name)
+		known, respelt := lookup(name), false
 		if known < 0 {
-			valid, changed := canonicalise(name)
+			from := len(f.respelt)
+			f.respelt = append(f.respelt, name...)
+			valid, changed := canonicalise(f.respelt[from:])
 			if !valid {
 				return errFieldName
 			}
 			if changed {
-				known = lookup(name)
+				known = lookup(f.respelt[from:])
+			}
+			if respelt = changed && known < 0; !respelt {
+				f.respelt = f.respelt[:from]
 			}
 		}
 		value, valueEnd := colon+1, len(line)
@@ -168,7 +183,7 @@ func (f *Fields) scan(head []byte, at, most int, of messagePart) error {
 		f.spans = append(f.spans, span{
 			name: int32(at), nameEnd: int32(at + len(name)),
 			value: int32(at + value), valueEnd: int32(at + valueEnd),
-			known: int16(known),
+			known: int16(known), respelt: respelt,
 		})
 		at += end + 1
 	}
@@ -195,15 +210,24 @@ func replaceControls(value []byte) {
 	}
 }
 
-// fill puts the scanned fields into the map. head is a string copy of the scanned bytes.
-func (f *Fields) fill(head string) {
+// fill puts the scanned fields into the map. It returns the copy of head of which their texts are parts.
+func (f *Fields) fill(scanned []byte) (head string) {
+	var text strings.Builder
+	text.Grow(len(scanned) + len(f.respelt))
+	text.Write(scanned)
+	text.Write(f.respelt)
+	head, respelt := text.String()[:len(scanned)], text.String()[len(scanned):]
 	if cap(f.values) < len(f.spans) {
 		f.values = make([]string, 0, max(len(f.spans), 24))
 	}
 	for _, s := range f.spans {
-		value := head[s.value:s.valueEnd]
+		spelling, value := head[s.name:s.nameEnd], head[s.value:s.valueEnd]
 		if s.known < 0 {
-			f.add(head[s.name:s.nameEnd], value, false)
+			name := spelling
+			if s.respelt {
+				name, respelt = respelt[:len(name)], respelt[len(name):]
+			}
+			f.add(name, spelling, value, false)
 			continue
 		}
 		bit := Known(1) << s.known
@@ -219,18 +243,20 @@ func (f *Fields) fill(head string) {
 		case KnownContentLength:
 			f.lengths++
 			f.length = value
-			f.add(names[s.known], value, first)
+			f.add(names[s.known], spelling, value, first)
 		case KnownConnection:
 			f.Connection |= connOptions(value)
-			f.add(names[s.known], value, first)
+			f.add(names[s.known], spelling, value, first)
 		default:
-			f.add(names[s.known], value, first)
+			f.add(names[s.known], spelling, value, first)
 		}
 	}
+	return head
 }
 
 // add adds a value under the canonical name. first says that the name is certainly not in the map yet.
-func (f *Fields) add(name, value string, first bool) {
+func (f *Fields) add(name, spelling, value string, first bool) {
+	f.Layout.add(name, spelling)
 	if !first {
 		if old, ok := f.Header[name]; ok {
 			f.Header[name] = append(old, value)

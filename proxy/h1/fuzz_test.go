@@ -53,7 +53,7 @@ func FuzzRequestAgainstNetHTTP(f *testing.F) {
 			m.Framing.Length != std.ContentLength || (m.Framing.Kind == Chunked) != (len(std.TransferEncoding) > 0) {
 			t.Errorf("%q\nours %+v\nnet/http %+v", in, m, std)
 		}
-		if m.Host != std.Host {
+		if m.Host != std.Host && (m.Form != AbsoluteForm || !SameAuthority(m.URL.Scheme, m.Host, std.Host)) {
 			t.Errorf("%q: Host %q, net/http %q", in, m.Host, std.Host)
 		}
 		if diff := cmp.Diff(*std.URL, m.URL); diff != "" {

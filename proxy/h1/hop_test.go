@@ -51,7 +51,7 @@ func TestInternedNames(t *testing.T) {
 			t.Errorf("%s is not found", name)
 		}
 	}
-	for bit, name := range map[Known]string{KnownHost: "Host", KnownTE: "Te", KnownExpect: "Expect", KnownPragma: "Pragma", KnownDate: "Date"} {
+	for bit, name := range map[Known]string{KnownHost: "Host", KnownTE: "Te", KnownExpect: "Expect", KnownProxyAuthorization: "Proxy-Authorization"} {
 		if bit != 1<<lookup([]byte(name)) {
 			t.Errorf("the constant of %s has another index", name)
 		}

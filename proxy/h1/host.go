@@ -53,3 +53,13 @@ func validPort(s string) bool {
 	}
 	return n <= 65535
 }
+
+// SameAuthority reports whether two hosts with their ports are the same in URLs of a scheme, whose default port may
+// be left out (RFC 9110 §4.2.3).
+func SameAuthority(scheme, a, b string) bool {
+	port := ":80"
+	if equalFold(scheme, "https") {
+		port = ":443"
+	}
+	return equalFold(strings.TrimSuffix(a, port), strings.TrimSuffix(b, port))
+}

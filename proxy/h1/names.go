@@ -17,8 +17,6 @@ const (
 	KnownExpect
 	KnownProxyAuthenticate
 	KnownProxyAuthorization
-	KnownPragma
-	KnownDate
 )
 
 // HopByHop has the fields for one hop only (RFC 9110 §7.6.1) that are known by name. Connection can list
@@ -30,13 +28,13 @@ const HopByHop = KnownTransferEncoding | KnownConnection | KnownKeepAlive | Know
 // index of each is its bit in a Known.
 var names = [...]string{
 	"Host", "Content-Length", "Transfer-Encoding", "Connection", "Keep-Alive", "Proxy-Connection", "Te",
-	"Trailer", "Upgrade", "Expect", "Proxy-Authenticate", "Proxy-Authorization", "Pragma", "Date",
+	"Trailer", "Upgrade", "Expect", "Proxy-Authenticate", "Proxy-Authorization",
 
 	"Accept", "Accept-Encoding", "Accept-Language", "Accept-Ranges", "Access-Control-Allow-Origin",
 	"Access-Control-Request-Headers", "Access-Control-Request-Method", "Age", "Authorization",
 	"Cache-Control", "Content-Disposition", "Content-Encoding", "Content-Language", "Content-Range",
-	"Content-Security-Policy", "Content-Type", "Cookie", "Etag", "Expires", "Forwarded", "If-Match",
-	"If-Modified-Since", "If-None-Match", "Last-Modified", "Link", "Location", "Origin", "Priority",
+	"Content-Security-Policy", "Content-Type", "Cookie", "Date", "Etag", "Expires", "Forwarded", "If-Match",
+	"If-Modified-Since", "If-None-Match", "Last-Modified", "Link", "Location", "Origin", "Pragma", "Priority",
 	"Range", "Referer", "Retry-After", "Sec-Fetch-Dest", "Sec-Fetch-Mode", "Sec-Fetch-Site",
 	"Sec-Websocket-Key", "Sec-Websocket-Version", "Server", "Set-Cookie", "Strict-Transport-Security",
 	"Traceparent", "Tracestate", "User-Agent", "Vary", "Www-Authenticate", "X-Content-Type-Options",

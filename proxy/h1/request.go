@@ -28,7 +28,7 @@ type Request struct {
 	// Scheme and Host.
 	URL url.URL
 
-	// Host is the authority of an absolute-form target, else the Host field. It can be empty only in HTTP/1.0.
+	// Host is the Host field, or else the authority of an absolute-form target. It can be empty only in HTTP/1.0.
 	Host string
 
 	Framing Framing
@@ -48,8 +48,7 @@ func (m *Request) Reset() {
 // ParseRequest parses a complete head, from the first byte of the request line to the empty line, into m. m
 // must be new or Reset. The error is an *[Error]; m must then be Reset.
 //
-// Field names in head are changed to canonical form in place. Otherwise head stays unchanged. Nothing in m
-// points into it, and one string is allocated.
+// head stays unchanged. Nothing in m points into it, and one string is allocated.
 func ParseRequest(head []byte, m *Request, limits Limits) error {
 	if m.Header == nil {
 		m.Header = make(http.Header, 16)
@@ -74,10 +73,9 @@ func ParseRequest(head []byte, m *Request, limits Limits) error {
 	if err := m.scan(head, lf+1, limits.fields(), requestHead); err != nil {
 		return err
 	}
-	s := string(head)
+	s := m.fill(head)
 	m.Method = internMethod(s[:method])
 	m.Target = s[method+1 : target]
-	m.fill(s)
 	if m.Framing, err = requestFraming(m.Minor, m.codings, m.coding, m.lengths, m.length); err != nil {
 		return err
 	}

@@ -36,7 +36,7 @@ func TestParseRequestReadsWhatIsThere(t *testing.T) {
 	if diff := cmp.Diff(want, m.Header); diff != "" {
 		t.Errorf("Header (-want +got):\n%s", diff)
 	}
-	if want := KnownHost | KnownContentLength | KnownConnection; m.Known&(KnownDate<<1-1) != want {
+	if want := KnownHost | KnownContentLength | KnownConnection; m.Known&(KnownProxyAuthorization<<1-1) != want {
 		t.Errorf("Known = %b, want %b", m.Known, want)
 	}
 	if want := ConnClose | ConnOther; m.Connection != want {
@@ -59,6 +59,7 @@ func TestParseRequestRefuses(t *testing.T) {
 		{"CR CR LF", "GET / HTTP/1.1\r\n" + host + "A: b\r\r\n\r\n", 400},
 		{"NUL in a value", "GET / HTTP/1.1\r\n" + host + "A: b\x00c\r\n\r\n", 400},
 		{"control character in a long value", "GET / HTTP/1.1\r\n" + host + "A: 0123456789\x1f0123456789\r\n\r\n", 400},
+		{"default port of another scheme", "GET http://a:443/ HTTP/1.1\r\nHost: a\r\n\r\n", 400},
 		{"DEL in a value", "GET / HTTP/1.1\r\n" + host + "A: 0123456789\x7f\r\n\r\n", 400},
 		{"folded field", "GET / HTTP/1.1\r\n" + host + "A: b\r\n c\r\n\r\n", 400},
 		{"folded with a tab", "GET / HTTP/1.1\r\n" + host + "A: b\r\n\tc\r\n\r\n", 400},
@@ -80,7 +81,7 @@ func TestParseRequestRefuses(t *testing.T) {
 		{"no target", "GET HTTP/1.1\r\n" + host + "\r\n", 400},
 		{"space in the target", "GET /a b HTTP/1.1\r\n" + host + "\r\n", 400},
 		{"fragment", "GET /a#b HTTP/1.1\r\n" + host + "\r\n", 400},
-		{"non-ASCII target", "GET /\xc3\xa9 HTTP/1.1\r\n" + host + "\r\n", 400},
+		{"DEL in the target", "GET /\x7f HTTP/1.1\r\n" + host + "\r\n", 400},
 		{"control character in the target", "GET /\x01 HTTP/1.1\r\n" + host + "\r\n", 400},
 		{"bad percent-encoding", "GET /%zz HTTP/1.1\r\n" + host + "\r\n", 400},
 		{"relative target", "GET a HTTP/1.1\r\n" + host + "\r\n", 400},
@@ -131,7 +132,10 @@ func TestParseRequestAccepts(t *testing.T) {
 	}{
 		{"HTTP/1.0 without Host", "GET /a HTTP/1.0\r\n\r\n", "", "/a", OriginForm, true},
 		{"HTTP/1.0 kept alive", "GET /a HTTP/1.0\r\nConnection: Keep-Alive\r\n\r\n", "", "/a", OriginForm, false},
-		{"absolute-form", "GET http://A.example:80/x?y HTTP/1.1\r\nHost: a.example:80\r\n\r\n", "A.example:80", "/x", AbsoluteForm, false},
+		{"absolute-form", "GET http://A.example:80/x?y HTTP/1.1\r\nHost: a.example:80\r\n\r\n", "a.example:80", "/x", AbsoluteForm, false},
+		{"default port in the target", "GET http://a:80/x HTTP/1.1\r\nHost: a\r\n\r\n", "a", "/x", AbsoluteForm, false},
+		{"default port in Host", "GET https://a/x HTTP/1.1\r\nHost: a:443\r\n\r\n", "a:443", "/x", AbsoluteForm, false},
+		{"letters beyond ASCII", "GET /\xc3\xa9 HTTP/1.1\r\nHost: a\r\n\r\n", "a", "/\xc3\xa9", OriginForm, false},
 		{"absolute-form without a path", "GET http://a?y HTTP/1.1\r\nHost: a\r\n\r\n", "a", "", AbsoluteForm, false},
 		{"asterisk-form", "OPTIONS * HTTP/1.1\r\nHost: a\r\n\r\n", "a", "*", AsteriskForm, false},
 		{"IPv6", "GET / HTTP/1.1\r\nHost: [::1]:80\r\n\r\n", "[::1]:80", "/", OriginForm, false},
@@ -158,12 +162,12 @@ func TestResetForgetsEverything(t *testing.T) {
 	}
 	var fresh Request
 	fresh.Reset()
-	if len(m.Header) != 0 || len(m.values) != 0 || len(m.spans) != 0 {
+	if len(m.Header) != 0 || len(m.values) != 0 || len(m.spans)+len(m.respelt)+len(m.Layout.lines) != 0 {
 		t.Errorf("after Reset: header %v, %d values, %d spans", m.Header, len(m.values), len(m.spans))
 	}
 	m.Fields, fresh.Fields = Fields{Known: m.Known, Connection: m.Connection, hosts: m.hosts, host: m.host,
 		lengths: m.lengths, length: m.length, codings: m.codings, coding: m.coding}, Fields{}
-	if diff := cmp.Diff(fresh, *m, cmp.AllowUnexported(Request{}, Fields{})); diff != "" {
+	if diff := cmp.Diff(fresh, *m, cmp.AllowUnexported(Request{}, Fields{}, Layout{})); diff != "" {
 		t.Errorf("a reset request differs from a new one (-new +reset):\n%s", diff)
 	}
 }

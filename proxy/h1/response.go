@@ -36,8 +36,7 @@ func (m *Response) Reset() {
 // The parser is as lenient as other clients, and repairs what RFC 9112 allows. Unlike a client, a service gains
 // nothing from an ambiguous message. If the end of the response is in doubt, Close is set.
 //
-// Field names in head are changed to canonical form in place, and so are repairs. Nothing in m points into it,
-// and one string is allocated.
+// Repairs are made in head itself. Nothing in m points into it, and one string is allocated.
 func ParseResponse(head []byte, method string, m *Response, limits Limits) error {
 	if m.Header == nil {
 		m.Header = make(http.Header, 16)
@@ -59,9 +58,8 @@ func ParseResponse(head []byte, method string, m *Response, limits Limits) error
 	if err := m.scan(head, lf+1, limits.fields(), responseHead); err != nil {
 		return err
 	}
-	s := string(head)
+	s := m.fill(head)
 	m.Reason = reason(m.Status, s[reasonAt(end):end])
-	m.fill(s)
 	doubtful := m.codings > 0 && (m.lengths > 0 || m.Minor == 0)
 	switch {
 	case doubtful:

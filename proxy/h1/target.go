@@ -78,14 +78,12 @@ func (m *Request) absoluteURL() error {
 	if !ValidHost(authority) {
 		return errTarget // also refuses user information, as RFC 9110 §4.2.4 advises
 	}
-	if m.hosts == 1 && !equalFold(authority, m.host) {
+	if m.hosts == 0 {
+		m.Host = authority
+	} else if !SameAuthority(scheme, authority, m.host) {
 		return errHostDisagree
 	}
-	if err := m.parseURL(); err != nil {
-		return err
-	}
-	m.Host = authority
-	return nil
+	return m.parseURL()
 }
 
 // parseURL parses the target with [net/url], which decodes it or refuses it.

@@ -10,29 +10,30 @@ const LastChunk = "0\r\n\r\n"
 
 const crlf = "\r\n"
 
-// AppendStatusLine appends a status line of version 1.minor with the standard reason phrase. status must have
-// three digits.
-func AppendStatusLine(dst []byte, minor, status int) []byte {
-	if minor == 1 && status == http.StatusOK {
+// Reason returns the standard reason phrase of a status.
+func Reason(status int) string {
+	if text := http.StatusText(status); text != "" {
+		return text
+	}
+	return "status code " + strconv.Itoa(status)
+}
+
+// AppendStatusLine appends a status line of version 1.minor. status must have three digits.
+func AppendStatusLine(dst []byte, minor, status int, reason string) []byte {
+	if minor == 1 && status == http.StatusOK && reason == "OK" {
 		return append(dst, "HTTP/1.1 200 OK\r\n"...)
 	}
 	dst = append(dst, "HTTP/1."...)
 	dst = append(dst, '0'+byte(minor), ' ')
 	dst = strconv.AppendInt(dst, int64(status), 10)
-	dst = append(dst, ' ')
-	text := http.StatusText(status)
-	if text == "" {
-		dst = append(dst, "status code "...)
-		dst = strconv.AppendInt(dst, int64(status), 10)
-	}
-	dst = append(dst, text...)
+	dst = AppendValue(append(dst, ' '), reason)
 	return append(dst, crlf...)
 }
 
-// AppendField appends one field line. It writes the name in the [Spelling] of its specification. name must be a
-// token. Characters that are not allowed in a value are written as spaces, so no value can end its line.
+// AppendField appends one field line. name must be a token. Characters that are not allowed in a value are written
+// as spaces, so no value can end its line.
 func AppendField(dst []byte, name, value string) []byte {
-	dst = append(dst, Spelling(name)...)
+	dst = append(dst, name...)
 	dst = append(dst, ": "...)
 	dst = AppendValue(dst, TrimValue(value))
 	return append(dst, crlf...)
@@ -79,7 +80,7 @@ func AppendTrailer(dst []byte, trailer http.Header) []byte {
 			continue
 		}
 		for _, value := range values {
-			dst = AppendField(dst, name, value)
+			dst = AppendField(dst, Spelling(name), value)
 		}
 	}
 	return append(dst, crlf...)
@@ -88,7 +89,7 @@ func AppendTrailer(dst []byte, trailer http.Header) []byte {
 // ValidMethod reports whether s is a valid method: a token (RFC 9110 §9.1).
 func ValidMethod(s string) bool { return isToken(s) }
 
-// ValidTarget reports whether s can be sent as a request target: not empty, and only visible ASCII without #.
+// ValidTarget reports whether s can be sent as a request target: not empty, and without spaces, control characters and #.
 func ValidTarget(s string) bool { return len(s) > 0 && allOf(s, classTarget) }
 
 // ValidName reports whether s is a valid field name: a token (RFC 9110 §5.1).

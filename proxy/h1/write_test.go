@@ -11,10 +11,10 @@ import (
 
 func TestAppend(t *testing.T) {
 	tests := []struct{ got, want string }{
-		{string(AppendStatusLine(nil, 1, 200)), "HTTP/1.1 200 OK\r\n"},
-		{string(AppendStatusLine(nil, 0, 200)), "HTTP/1.0 200 OK\r\n"},
-		{string(AppendStatusLine(nil, 1, 404)), "HTTP/1.1 404 Not Found\r\n"},
-		{string(AppendStatusLine(nil, 1, 777)), "HTTP/1.1 777 status code 777\r\n"},
+		{string(AppendStatusLine(nil, 1, 200, Reason(200))), "HTTP/1.1 200 OK\r\n"},
+		{string(AppendStatusLine(nil, 0, 200, Reason(200))), "HTTP/1.0 200 OK\r\n"},
+		{string(AppendStatusLine(nil, 1, 404, Reason(404))), "HTTP/1.1 404 Not Found\r\n"},
+		{string(AppendStatusLine(nil, 1, 777, Reason(777))), "HTTP/1.1 777 status code 777\r\n"},
 		{string(AppendField(nil, "A", "b")), "A: b\r\n"},
 		{string(AppendField(nil, "A", " b\t")), "A: b\r\n"},
 		{string(AppendField(nil, "A", "b\r\nC: d\x00\x7f\te")), "A: b  C: d  \te\r\n"},
@@ -36,7 +36,7 @@ func TestValid(t *testing.T) {
 			t.Errorf("validValue(%q) = %v, want %v", s, got, want)
 		}
 	}
-	for s, want := range map[string]bool{"": false, "/": true, "/a b": false, "/#": false, "/\xff": false, "/|": true} {
+	for s, want := range map[string]bool{"": false, "/": true, "/a b": false, "/#": false, "/\xff": true, "/\x7f": false, "/|": true} {
 		if got := ValidTarget(s); got != want {
 			t.Errorf("ValidTarget(%q) = %v, want %v", s, got, want)
 		}

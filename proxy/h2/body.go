@@ -4,6 +4,7 @@ import (
 	"io"
 	"net/http"
 	"sync"
+	"time"
 )
 
 // queue holds the part of a body that has arrived and was not read.
@@ -40,7 +41,7 @@ func (q *queue) read(p []byte) int {
 // returnWindow counts n bytes of a body that were read or dropped. When enough have come together, it lets the
 // client send as many again. s is nil when the stream needs no window any more.
 func (c *conn) returnWindow(s *stream, n int) {
-	if c.returned += n; c.returned >= connWindow/4 {
+	if c.returned += n; c.returned >= connSlack {
 		c.appendWindowUpdate(0, c.returned)
 		c.unread -= c.returned
 		c.returned = 0
@@ -50,6 +51,11 @@ func (c *conn) returnWindow(s *stream, n int) {
 		return
 	}
 	if s.returned += n; s.returned >= streamWindow/4 {
+		if !s.wide && c.wide < maxWide && s.unread.len() == 0 { // its reader keeps up with the client
+			s.wide = true
+			c.wide++
+			s.returned += wideWindow - streamWindow
+		}
 		c.appendWindowUpdate(s.id, s.returned)
 		s.window += s.returned
 		s.returned = 0
@@ -66,7 +72,9 @@ type requestBody struct {
 }
 
 // Read implements [io.Reader].
-func (b *requestBody) Read(p []byte) (int, error) {
+func (b *requestBody) Read(p []byte) (int, error) { return b.read(p, time.Time{}) }
+
+func (b *requestBody) read(p []byte, deadline time.Time) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.closed || b.s == nil {
@@ -84,11 +92,9 @@ func (b *requestBody) Read(p []byte) (int, error) {
 				s.request.Trailer = s.trailer
 			}
 			return 0, io.EOF
+		case !s.awaitBody(deadline):
+			return 0, nil
 		}
-		s.sendContinue()
-		s.reading = true
-		s.readable.Wait()
-		s.reading = false
 	}
 	n := s.unread.read(p)
 	c.returnWindow(s, n)

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"sluice/internal/reqctx"
 )
 
 const (
@@ -20,12 +22,14 @@ const (
 	// maxQueued is how many reset and new streams may wait for a handler. More end the connection.
 	maxQueued = 4 * maxStreams
 
-	// streamWindow and connWindow are how much of the bodies of a stream and of a connection may be unread. A load
-	// balancer sends the requests of many clients on one connection, so there is room for eight uploads that their
-	// service does not read. With more, the bodies of all others wait, too. More room would let a few hundred clients
-	// fill the memory of a small gateway.
-	streamWindow = 256 << 10
-	connWindow   = 8 * streamWindow
+	// streamWindow is how much of a body may be unread. For throughput, up to maxWide bodies that are being read get
+	// wideWindow. connWindow has room for the windows of all streams at once, so uploads that their service does not
+	// read never stop the others. connSlack is what may have been read before the client is told.
+	streamWindow = 64 << 10
+	wideWindow   = 256 << 10
+	maxWide      = 8
+	connSlack    = 512 << 10
+	connWindow   = maxStreams*streamWindow + maxWide*(wideWindow-streamWindow) + connSlack
 
 	// inBytes holds a whole frame and the beginning of the next ones.
 	inBytes = 2 * maxFrameBytes
@@ -55,6 +59,7 @@ type conn struct {
 
 	reads      atomic.Uint32  // changes when the client sends something
 	goroutines sync.WaitGroup // handlers and the writer
+	slot       reqctx.Slot    // the handlers'
 
 	mu      sync.Mutex // guards the following, and what stream.go says
 	streams map[uint32]*stream
@@ -68,6 +73,7 @@ type conn struct {
 	clearTable    bool  // the next header block must begin with the size of the dynamic table
 	unread        int   // bytes of bodies for which the client has no new window yet
 	returned      int   // those of them that were read or dropped
+	wide          int   // streams with wideWindow
 	blocked       int   // streams that wait until they may write
 	pending       int   // answers to control frames in out
 
@@ -276,6 +282,7 @@ func (c *conn) end(cause error) {
 	}
 	_ = c.sock.Close() // an error concerns nobody any more
 	c.goroutines.Wait()
+	c.slot.Close()
 	if c.in != nil {
 		inBuffers.Put(c.in)
 		c.in = nil

@@ -28,7 +28,7 @@ func (c *conn) answerEarly(s *stream) {
 		code = codeProtocol
 	}
 	c.early = append(c.early, earlyAnswer{stream: s.id, code: code})
-	c.dropBody(s.id, streamWindow-s.window, false)
+	c.dropBody(s.id, max(0, wideWindow-s.window), false)
 }
 
 // dropBody counts n bytes for a stream that has ended. It does nothing if that was not answered early.

@@ -187,7 +187,7 @@ func (c *conn) onBlock(h frameHeader, block []byte) error {
 	s = getStream(c, h.stream)
 	s.raw = append(s.raw[:0], c.head.head...)
 	s.malformed, s.tooLarge = bad, c.head.tooLarge()
-	s.complete = h.has(flagEndStream)
+	s.complete, s.headOnly = h.has(flagEndStream), h.has(flagEndStream)
 	if bad == "" {
 		s.length = c.head.length
 	}

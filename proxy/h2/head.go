@@ -1,7 +1,6 @@
 package h2
 
 import (
-	"bytes"
 	"net/http"
 	"strconv"
 
@@ -82,7 +81,7 @@ func (b *headBuilder) add(name, value []byte) {
 		return
 	case "host":
 		if len(b.authority) > 0 {
-			if !bytes.EqualFold(value, b.authority) {
+			if !h1.SameAuthority(string(b.scheme), string(value), string(b.authority)) {
 				b.malformed("host and :authority differ") // RFC 9113 §8.3.1
 			}
 			return

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -24,10 +25,15 @@ type response struct {
 	isHead bool        // the request is a HEAD
 	done   bool        // the handler has returned
 
+	relayed bool         // the response is that of another server
+	source  *h1.Response // its head, until it is written; may be nil
+	layout  h1.Layout    // storage, for a response without a source
+
 	status   int   // 0 until WriteHeader
 	declared int64 // Content-Length; -1: none
 	written  int64 // body bytes that the handler has written
 	dated    bool  // the handler has set Date
+	unsized  bool  // the handler has set Transfer-Encoding, so no length is added
 	headSent bool
 	trailers []string // announced in Trailer
 
@@ -47,7 +53,8 @@ func (w *response) reset() {
 		block = nil
 	}
 	clear(w.trailers)
-	*w = response{s: w.s, header: h, declared: -1, block: block, body: body, trailers: w.trailers[:0]}
+	w.layout.Reset()
+	*w = response{s: w.s, header: h, layout: w.layout, declared: -1, block: block, body: body, trailers: w.trailers[:0]}
 }
 
 // Header implements [http.ResponseWriter].
@@ -68,8 +75,10 @@ func (w *response) WriteHeader(status int) {
 	if status >= 200 {
 		w.status = status
 	}
-	for name, values := range w.header {
-		if forOneHop(name) || status < 200 && name == "Content-Length" {
+	for _, line := range w.fields() {
+		name, values := line.Name, line.Values
+		if values == nil || forOneHop(name) || status < 200 && name == "Content-Length" {
+			w.unsized = w.unsized || name == "Transfer-Encoding"
 			if name == "Connection" && h1.HasToken(values, "close") {
 				w.s.conn.leave() // this answer is still sent
 			}
@@ -80,11 +89,11 @@ func (w *response) WriteHeader(status int) {
 			w.setLength(values)
 			continue
 		case "Content-Type":
-			if status == http.StatusNotModified {
+			if status == http.StatusNotModified && !w.relayed {
 				continue
 			}
 		case "Date":
-			w.dated = true
+			w.dated = status >= 200
 		case "Trailer":
 			w.trailers = h1.AppendTrailerNames(w.trailers, values)
 		default:
@@ -97,6 +106,7 @@ func (w *response) WriteHeader(status int) {
 		}
 	}
 	if status < 200 {
+		w.relayed = false
 		w.interim(status, w.block)
 	}
 }
@@ -263,11 +273,11 @@ func (w *response) send(p []byte, last bool) error {
 func (w *response) completeHead() {
 	length := w.declared
 	// When the handler has returned and all of its output is buffered, the length is known. For HEAD, no output
-	// may mean that the handler left out the body.
-	if w.done && length < 0 && h1.StatusAllowsBody(w.status) && (!w.isHead || len(w.body) > 0) {
+	// may mean that the handler left out the body. A relayed response without a body may be gRPC's status alone.
+	if w.done && length < 0 && !w.unsized && h1.StatusAllowsBody(w.status) && (len(w.body) > 0 || !w.isHead && !w.relayed) {
 		length = int64(len(w.body))
 	}
-	if length >= 0 && h1.StatusAllowsBody(w.status) {
+	if length >= 0 && (h1.StatusAllowsBody(w.status) || w.status == http.StatusNotModified && w.relayed) {
 		var digits [20]byte
 		text := strconv.AppendInt(digits[:0], length, 10)
 		w.block = append(appendInt(appendInt(w.block, 0, 4, int(staticName("Content-Length"))), 0, 7, len(text)), text...)
@@ -287,22 +297,13 @@ func (w *response) trailerBlock() (block []byte) {
 		}
 	}
 	for i, name := range w.trailers {
-		if !contains(w.trailers[:i], name) {
+		if !slices.Contains(w.trailers[:i], name) {
 			for _, value := range w.header[name] {
 				block = appendField(block, name, value)
 			}
 		}
 	}
 	return block
-}
-
-func contains(names []string, name string) bool {
-	for _, n := range names {
-		if n == name {
-			return true
-		}
-	}
-	return false
 }
 
 // EnableFullDuplex is called by [http.ResponseController.EnableFullDuplex]. HTTP/2 always is.

@@ -25,11 +25,13 @@ type stream struct {
 	writable   sync.Cond
 
 	window    int   // what the client may still send
+	wide      bool  // its window is wideWindow, and counts in conn.wide
 	returned  int   // read bytes for which the client has no new window yet
 	unread    queue // of the request's body
 	received  int64
 	length    int64 // Content-Length; -1: none
 	complete  bool  // the client has sent everything
+	headOnly  bool  // the head has ended the stream
 	trailer   http.Header
 	readErr   error // why nothing more can be read
 	reading   bool  // a goroutine waits for the body
@@ -227,14 +229,18 @@ func (s *stream) begin() {
 	s.w.isHead = m.Method == http.MethodHead
 	s.conn.mu.Lock()
 	defer s.conn.mu.Unlock()
-	if s.complete && s.received == 0 {
+	if s.headOnly {
+		return
+	}
+	// gRPC ends even a call without a message by a DATA frame, and services wait for it.
+	s.grpc = strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")
+	if s.complete && s.received == 0 && s.trailer == nil && !s.grpc {
 		return
 	}
 	r.ContentLength = s.length
 	s.handle = &requestBody{s: s}
 	r.Body = s.handle
 	s.continues = m.Has(h1.KnownExpect) && h1.HasToken(r.Header["Expect"], "100-continue")
-	s.grpc = strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")
 }
 
 // call calls the handler. It reports whether the handler returned normally.
@@ -274,7 +280,7 @@ func (c *conn) cancel(s *stream, err error) {
 		return
 	}
 	s.err = err
-	delete(c.streams, s.id)
+	c.forget(s)
 	c.stopReading(s, err)
 	s.writable.Broadcast()
 	s.ctx.Cancel()
@@ -304,8 +310,17 @@ func (c *conn) endStream(s *stream) {
 		c.answerEarly(s)
 	}
 	c.noteClosed(s.id, early)
-	delete(c.streams, s.id)
+	c.forget(s)
 	c.leaveIfDone()
+}
+
+// forget removes s from the open streams.
+func (c *conn) forget(s *stream) {
+	delete(c.streams, s.id)
+	if s.wide {
+		s.wide = false
+		c.wide--
+	}
 }
 
 func (c *conn) noteClosed(id uint32, reset bool) {

@@ -19,6 +19,11 @@ type requestBody struct {
 func (b *requestBody) Read(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	return b.read(p)
+}
+
+// read is Read for a caller that holds b.mu.
+func (b *requestBody) read(p []byte) (int, error) {
 	if b.closed || b.x == nil {
 		return 0, http.ErrBodyReadAfterClose
 	}

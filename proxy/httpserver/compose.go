@@ -12,9 +12,12 @@ import (
 // composeFields writes the status line and the handler's fields to out. This happens in WriteHeader, so later
 // changes by the handler are not sent. composeHead adds the fields that frame the message.
 func (w *response) composeFields() {
-	w.out = h1.AppendStatusLine(w.out[:0], w.minor, w.status)
 	f := &w.fields
-	for name, values := range w.header {
+	for _, line := range w.beginHead(w.status) {
+		name, values := line.Name, line.Values
+		if values == nil {
+			continue
+		}
 		switch name {
 		case "Content-Length":
 			w.setLength(values)
@@ -28,7 +31,7 @@ func (w *response) composeFields() {
 			f.connection = values
 			continue
 		case "Content-Type":
-			if w.status == http.StatusNotModified {
+			if w.status == http.StatusNotModified && !w.relayed {
 				continue
 			}
 		case "Date":
@@ -48,7 +51,7 @@ func (w *response) composeFields() {
 			}
 		}
 		for _, value := range values {
-			w.out = h1.AppendField(w.out, name, value)
+			w.out = h1.AppendField(w.out, line.Spelling, value)
 		}
 	}
 }
@@ -93,6 +96,7 @@ func (w *response) composeHead(more int) {
 		length, w.declared = -1, -1
 	}
 	switch {
+	case w.status == http.StatusNotModified && w.relayed:
 	case !allowed:
 		length = -1
 	case w.isHead || length >= 0:

@@ -210,7 +210,7 @@ var conformance = []struct {
 	{"HTTP/1.0 304", "GET / HTTP/1.0\r\nConnection: keep-alive\r\n\r\n", "GET",
 		func(_ *eventLog, w http.ResponseWriter, _ *http.Request) { w.WriteHeader(304) }},
 
-	{"everything of a request", "GET /a%20b/c;d?x=1&y%20z HTTP/1.1\r\nHost: A.example:80\r\nX-a: 1\r\nx-A: 2\r\nCookie: a=b\r\nPragma: no-cache\r\n\r\n", "GET", echo},
+	{"everything of a request", "GET /a%20b/c;d?x=1&y%20z HTTP/1.1\r\nHost: A.example:80\r\nX-a: 1\r\nx-A: 2\r\nCookie: a=b\r\n\r\n", "GET", echo},
 	{"raw path", "GET /a%2fb HTTP/1.1\r\nHost: a\r\n\r\n", "GET", echo},
 	{"strange path", "GET /!(a)'*/$|{b}?c?d HTTP/1.1\r\nHost: a\r\n\r\n", "GET", echo},
 	{"forced query", "GET /a? HTTP/1.1\r\nHost: a\r\n\r\n", "GET", echo},
@@ -226,7 +226,7 @@ var conformance = []struct {
 	{"body of length zero", "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n", "POST", echo},
 	{"body without a length", "POST / HTTP/1.1\r\nHost: a\r\n\r\n", "POST", echo},
 	{"chunked body", "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n1;x=y\r\n!\r\n0\r\n\r\n", "POST", echo},
-	{"body with a trailer", "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\nTrailer: X-Sum\r\n\r\n5\r\nhello\r\n0\r\nX-Sum: 1\r\nX-Other: 2\r\n\r\n", "POST", echo},
+	{"body with a trailer", "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n0\r\nX-Sum: 1\r\nX-Other: 2\r\n\r\n", "POST", echo},
 	{"Trailer without chunks", "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\nTrailer: X-Sum\r\n\r\nx", "POST", echo},
 	{"large body up", "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1000000\r\n\r\n" + strings.Repeat("x", 1_000_000), "POST",
 		func(n *eventLog, _ http.ResponseWriter, r *http.Request) {

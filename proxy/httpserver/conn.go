@@ -62,7 +62,8 @@ type conn struct {
 	// ownRead and ownWrite say that the handler has set a deadline; noRate says that BodyRate does not apply.
 	ownRead, ownWrite, noRate atomic.Bool
 
-	progress progress // used only by the sweeper
+	progress progress    // used only by the sweeper
+	slot     reqctx.Slot // the handler's
 
 	handedOver bool // hijacked, or handed over to HTTP/2; must not be closed here
 	lingers    bool // the client may still be sending: see linger
@@ -137,6 +138,7 @@ func (c *conn) serve() {
 		for c.await() && c.exchange() {
 		}
 	}
+	c.slot.Close()
 	if c.handedOver {
 		return
 	}
@@ -306,11 +308,13 @@ func (c *conn) refuse(x *exchange, err error) {
 	}
 }
 
-// lingerTime is how long a client has to read its response when its input was not read to the end. lingerBytes
-// is how much of that input is discarded.
+// A client whose input was not read to its end has time to finish and to read its response: lingerTime while it goes
+// on sending, and lingerSilence when it does not. These are nginx's defaults. A server that shuts down waits one
+// lingerStep.
 const (
-	lingerTime  = 500 * time.Millisecond
-	lingerBytes = 16 << 20
+	lingerTime    = 30 * time.Second
+	lingerSilence = 5 * time.Second
+	lingerStep    = 500 * time.Millisecond
 )
 
 // linger closes the sending side of the connection and reads for a while. The kernel answers unread input with
@@ -324,10 +328,18 @@ func (c *conn) linger() {
 	if !ok || half.CloseWrite() != nil {
 		return
 	}
-	if sock.SetReadDeadline(time.Now().Add(lingerTime)) != nil {
-		return
+	for began, heard := time.Now(), time.Now(); time.Since(began) < lingerTime && time.Since(heard) < lingerSilence; {
+		if sock.SetReadDeadline(time.Now().Add(lingerStep)) != nil {
+			return
+		}
+		n, err := io.Copy(io.Discard, sock)
+		if !errors.Is(err, os.ErrDeadlineExceeded) || c.server.closing.Load() {
+			return
+		}
+		if n > 0 {
+			heard = time.Now()
+		}
 	}
-	_, _ = io.CopyN(io.Discard, sock, lingerBytes) // the result does not matter
 }
 
 // Panicked implements [reqctx.Reporter].

@@ -62,7 +62,8 @@
 //   - There is no CloseNotifier. http.MaxBytesReader limits the body but cannot tell the server to close.
 //     Unread input beyond DrainBytes closes the connection anyway.
 //   - Up to 4 KiB of a body, not 2, are buffered to find its Content-Length. The fields of a response have no
-//     fixed order.
+//     fixed order, unless the handler relays another server's (relay.go).
+//   - A request's header is as it came: Pragma adds no Cache-Control, and Trailer stays in it.
 //   - Informational responses are not sent to HTTP/1.0 clients (RFC 9110 §15.2).
 //   - An invalid Content-Length that a handler sets is ignored, and so is one beside a Transfer-Encoding. Only
 //     chunked and identity are supported as Transfer-Encoding.

@@ -118,9 +118,6 @@ func (x *exchange) begin(c *conn) {
 	if m.Framing.Kind != h1.NoBody {
 		x.beginBody()
 	}
-	if m.Has(h1.KnownPragma) {
-		fixPragma(r.Header)
-	}
 	x.w.begin(m.Minor, m.Method == http.MethodHead)
 	x.w.closeAfter = m.Close
 	x.w.keepAlive10 = m.Minor == 0 && !m.Close
@@ -134,9 +131,6 @@ func (x *exchange) beginBody() {
 	if x.head.Framing.Kind == h1.Chunked {
 		x.coding[0] = "chunked"
 		r.TransferEncoding = x.coding[:]
-		if x.head.Has(h1.KnownTrailer) {
-			r.Trailer = declaredTrailer(r.Header)
-		}
 	}
 	c := x.conn
 	c.received.Store(0)
@@ -144,32 +138,6 @@ func (x *exchange) beginBody() {
 	x.body.Reset(&c.in, x.head.Framing, c.server.Limits)
 	x.handle = &requestBody{x: x}
 	r.Body = x.handle
-}
-
-// declaredTrailer moves the names in the Trailer field to a map, as net/http does.
-func declaredTrailer(h http.Header) http.Header {
-	var trailer http.Header
-	for _, value := range h["Trailer"] {
-		for name := range h1.Tokens(value) {
-			if name = http.CanonicalHeaderKey(name); h1.TrailerAllowed(name) {
-				if trailer == nil {
-					trailer = make(http.Header)
-				}
-				trailer[name] = nil
-			}
-		}
-	}
-	delete(h, "Trailer")
-	return trailer
-}
-
-// fixPragma applies RFC 9111 §5.4 in the same way as net/http.
-func fixPragma(h http.Header) {
-	if pragma := h["Pragma"]; len(pragma) > 0 && pragma[0] == "no-cache" {
-		if _, present := h["Cache-Control"]; !present {
-			h["Cache-Control"] = []string{"no-cache"}
-		}
-	}
 }
 
 // expect handles the Expect field (RFC 9110 §10.1.1). It reports whether the expectation can be met.

@@ -17,6 +17,9 @@ func (c *conn) handshake(secured *tls.Conn) bool {
 			err = errors.New("client sent an HTTP request to an HTTPS server")
 		}
 		c.server.logf("TLS handshake with %s: %v", c.remote, err)
+		if report := c.server.HandshakeFailed; report != nil {
+			report(c.remote, err)
+		}
 		c.lingers = c.state() == stateNew // otherwise the server is closing the connection
 		return false
 	}

@@ -1,12 +1,6 @@
 package httpserver
 
-import (
-	"cmp"
-	"net/http"
-	"time"
-
-	"sluice/proxy/h2"
-)
+import "sluice/proxy/h2"
 
 // prefaceHead is the beginning of an HTTP/2 connection. It has the form of a request head, so that HTTP/1.1
 // servers refuse it (RFC 9113 §3.4).
@@ -32,20 +26,4 @@ func (c *conn) serveHTTP2(seen string) {
 		c.enter(stateClosed)
 		c.server.registry.remove(c) // Shutdown waits for the connection at one of the two
 	})
-}
-
-// HTTP2 returns the limits for HTTP/2 clients in net/http's server: how many streams they may use at once, and
-// when a client that neither reads nor answers is disconnected.
-func HTTP2(idle, write time.Duration) *http.HTTP2Config {
-	return &http.HTTP2Config{
-		// More streams than this have to wait, including reset ones that have not ended yet. Four times as many
-		// end the connection. So a rapid reset attack (CVE-2023-44487) causes no more work than regular
-		// requests could.
-		MaxConcurrentStreams: 128,
-		SendPingTimeout:      cmp.Or(idle, DefaultIdleTimeout),
-		// For a slow client, a ping waits behind megabytes of a response in the kernels' buffers. The client
-		// answers it only after reading those.
-		PingTimeout:      10 * time.Minute,
-		WriteByteTimeout: cmp.Or(write, DefaultWriteTimeout),
-	}
 }

@@ -1,6 +1,7 @@
 package httpserver
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"net/textproto"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -136,7 +138,7 @@ func TestHTTP2AnswersAreThoseOfNetHTTP(t *testing.T) {
 
 // An answer with Connection: close is the last one of an HTTP/1.1 connection. In HTTP/2, the client is told to leave.
 func TestConnectionCloseIsGoAway(t *testing.T) {
-	onBothHTTP2(t, func(t *testing.T, dial func(Timeouts, http.HandlerFunc) *h2Client) {
+	onHTTP2(t, func(t *testing.T, dial func(Timeouts, http.HandlerFunc) *h2Client) {
 		c := dial(Timeouts{}, func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Connection", "close") })
 		c.request(1, "GET", true)
 		for {
@@ -237,7 +239,7 @@ func TestRefusedBodiesOfHTTP2GiveTheirWindowBack(t *testing.T) {
 			w.WriteHeader(status)
 		},
 	}).addr)
-	const body = 10 << 14 // less than the window of a stream
+	const body = 3 << 14 // less than the window of a stream
 	window := 1<<16 - 1
 	until := func(done func(f http2.Frame) bool) {
 		for {
@@ -251,7 +253,7 @@ func TestRefusedBodiesOfHTTP2GiveTheirWindowBack(t *testing.T) {
 			}
 		}
 	}
-	for id := uint32(1); id < 200; id += 2 { // in total, more than the connection's window
+	for id := uint32(1); id < 600; id += 2 { // in total, more than the connection's window
 		if window < body {
 			until(func(http2.Frame) bool { return window >= body })
 		}
@@ -264,6 +266,64 @@ func TestRefusedBodiesOfHTTP2GiveTheirWindowBack(t *testing.T) {
 		until(func(f http2.Frame) bool { _, ok := f.(*http2.PingFrame); return ok })
 		arrived <- struct{}{}
 	}
+}
+
+// However many uploads nobody reads, the client has room for another one on the same connection.
+func TestUnreadUploadsStopNoOther(t *testing.T) {
+	t.Parallel()
+	const stuck = 127
+	full := make(chan struct{}, stuck)
+	s := start(t, &Server{H2C: true, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/stuck" {
+			<-r.Context().Done()
+			return
+		}
+		n, _ := io.Copy(io.Discard, r.Body)
+		fmt.Fprint(w, n)
+	})})
+	h2c := new(http.Protocols)
+	h2c.SetUnencryptedHTTP2(true)
+	c, err := (&http.Transport{Protocols: h2c}).NewClientConn(t.Context(), "http", s.addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var all sync.WaitGroup
+	defer all.Wait()
+	defer c.Close()
+	post := func(path string, body io.Reader) (string, error) {
+		r, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://a"+path, body)
+		resp, err := c.RoundTrip(r)
+		if err != nil {
+			return "", err
+		}
+		defer resp.Body.Close()
+		text, err := io.ReadAll(resp.Body)
+		return string(text), err
+	}
+	large := make([]byte, 3<<20)
+	want := func(when string) {
+		if got, err := post("/", bytes.NewReader(large)); got != fmt.Sprint(len(large)) {
+			t.Fatalf("%s: the handler read %s bytes, %v", when, got, err)
+		}
+	}
+	want("alone") // the client now knows the server's settings
+	for range stuck {
+		all.Go(func() { // the end of the connection ends it
+			_, _ = post("/stuck", io.MultiReader(bytes.NewReader(large[:64<<10]), signalling(full), bytes.NewReader(large)))
+		})
+	}
+	for range stuck {
+		<-full
+	}
+	want("beside unread uploads")
+}
+
+// signalling is an empty reader that says when it is read.
+type signalling chan<- struct{}
+
+func (s signalling) Read([]byte) (int, error) {
+	s <- struct{}{}
+	return 0, io.EOF
 }
 
 // A client that cancels its requests at once never has more handlers running than one that waits.

@@ -37,6 +37,10 @@ type response struct {
 	hijacked    bool
 	done        bool // the handler has returned
 
+	relayed bool         // the response is that of another server
+	source  *h1.Response // its head, until it is written; may be nil
+	layout  h1.Layout    // storage, for a response without a source
+
 	status   int       // 0 until WriteHeader
 	fields   fieldsSet // what the handler has set
 	declared int64     // Content-Length; -1: none
@@ -80,7 +84,8 @@ func (w *response) reset() {
 	}
 	clear(h)
 	w.header = h
-	w.fields = fieldsSet{}
+	w.fields, w.relayed, w.source = fieldsSet{}, false, nil
+	w.layout.Reset()
 	w.status, w.declared, w.written, w.err = 0, -1, 0, nil
 	w.headDone, w.chunking, w.fullDuplex, w.hijacked, w.done = false, false, false, false, false
 	w.expects, w.continues, w.keepAlive10, w.closeAfter = false, false, false, false
@@ -119,16 +124,17 @@ func (w *response) WriteHeader(status int) {
 
 // interim writes an informational response immediately. HTTP/1.0 has none (RFC 9110 §15.2).
 func (w *response) interim(status int) {
+	w.relayed = false
 	if w.minor == 0 {
+		w.source = nil
 		return
 	}
-	w.out = h1.AppendStatusLine(w.out[:0], w.minor, status)
-	for name, values := range w.header {
-		if name == "Content-Length" || name == "Transfer-Encoding" || !h1.ValidName(name) {
+	for _, line := range w.beginHead(status) {
+		if line.Name == "Content-Length" || line.Name == "Transfer-Encoding" || !h1.ValidName(line.Name) {
 			continue
 		}
-		for _, value := range values {
-			w.out = h1.AppendField(w.out, name, value)
+		for _, value := range line.Values {
+			w.out = h1.AppendField(w.out, line.Spelling, value)
 		}
 	}
 	w.out = append(w.out, "\r\n"...)

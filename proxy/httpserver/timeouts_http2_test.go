@@ -23,10 +23,16 @@ type h2Client struct {
 	framer *http2.Framer
 }
 
+// Timeouts are those of a [Server].
+type Timeouts struct {
+	IdleTimeout, BodyGrace, WriteTimeout time.Duration
+	BodyRate                             int
+}
+
 // http2Servers are the two servers of HTTP/2: that of net/http, and that of a [Server].
 var http2Servers = map[string]func(t *testing.T, p Timeouts, h http.HandlerFunc) (address string){
 	"net/http": func(t *testing.T, p Timeouts, h http.HandlerFunc) string {
-		s := httptest.NewUnstartedServer(WithTimeouts(h, p))
+		s := httptest.NewUnstartedServer(h)
 		s.EnableHTTP2 = true
 		s.StartTLS()
 		t.Cleanup(func() { s.CloseClientConnections(); s.Close() })
@@ -41,15 +47,10 @@ var http2Servers = map[string]func(t *testing.T, p Timeouts, h http.HandlerFunc)
 	},
 }
 
-// onBothHTTP2 runs the test with each server of HTTP/2.
-func onBothHTTP2(t *testing.T, test func(t *testing.T, dial func(Timeouts, http.HandlerFunc) *h2Client)) {
+// onHTTP2 runs the test with a [Server].
+func onHTTP2(t *testing.T, test func(t *testing.T, dial func(Timeouts, http.HandlerFunc) *h2Client)) {
 	t.Parallel()
-	for name, run := range http2Servers {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			test(t, func(p Timeouts, h http.HandlerFunc) *h2Client { return dialHTTP2(t, run(t, p, h)) })
-		})
-	}
+	test(t, func(p Timeouts, h http.HandlerFunc) *h2Client { return dialHTTP2(t, http2Servers["ours"](t, p, h)) })
 }
 
 func dialHTTP2(t *testing.T, address string) *h2Client {
@@ -106,7 +107,7 @@ func (c *h2Client) reset() error {
 }
 
 func TestASlowBodyOfHTTP2IsGivenUp(t *testing.T) {
-	onBothHTTP2(t, func(t *testing.T, dial func(Timeouts, http.HandlerFunc) *h2Client) {
+	onHTTP2(t, func(t *testing.T, dial func(Timeouts, http.HandlerFunc) *h2Client) {
 		got := make(chan error, 1)
 		c := dial(Timeouts{BodyRate: 10_000, BodyGrace: 100 * time.Millisecond}, func(_ http.ResponseWriter, r *http.Request) {
 			_, err := io.Copy(io.Discard, r.Body)
@@ -130,7 +131,7 @@ func TestASlowBodyOfHTTP2IsGivenUp(t *testing.T) {
 }
 
 func TestABodyOfHTTP2ThatIsFastEnoughArrives(t *testing.T) {
-	onBothHTTP2(t, func(t *testing.T, dial func(Timeouts, http.HandlerFunc) *h2Client) {
+	onHTTP2(t, func(t *testing.T, dial func(Timeouts, http.HandlerFunc) *h2Client) {
 		got := make(chan int64, 1)
 		c := dial(Timeouts{BodyRate: 1, BodyGrace: 20 * time.Second}, func(_ http.ResponseWriter, r *http.Request) {
 			n, _ := io.Copy(io.Discard, r.Body)
@@ -150,7 +151,7 @@ func TestABodyOfHTTP2ThatIsFastEnoughArrives(t *testing.T) {
 // The handler of a client that opens no window returns, whether it waits in a write or has left the last write
 // to the server.
 func TestAClientThatOpensNoWindowIsGivenUp(t *testing.T) {
-	onBothHTTP2(t, func(t *testing.T, dial func(Timeouts, http.HandlerFunc) *h2Client) {
+	onHTTP2(t, func(t *testing.T, dial func(Timeouts, http.HandlerFunc) *h2Client) {
 		for name, size := range map[string]int{"large": 1 << 20, "small": 100} {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
@@ -171,7 +172,7 @@ func TestAClientThatOpensNoWindowIsGivenUp(t *testing.T) {
 
 // A bidirectional stream continues when its client is silent after the response has begun.
 func TestConversationsMayBeSilent(t *testing.T) {
-	onBothHTTP2(t, func(t *testing.T, dial func(Timeouts, http.HandlerFunc) *h2Client) {
+	onHTTP2(t, func(t *testing.T, dial func(Timeouts, http.HandlerFunc) *h2Client) {
 		got := make(chan error, 1)
 		c := dial(Timeouts{BodyRate: 1 << 20, BodyGrace: 50 * time.Millisecond, IdleTimeout: 50 * time.Millisecond}, func(w http.ResponseWriter, r *http.Request) {
 			w.WriteHeader(200)

@@ -30,57 +30,92 @@ var methodOverrideFields = [...]string{"X-Http-Method-Override", "X-Http-Method"
 
 // ambiguous reports whether a service could read the request as one for other routes. Some services decode slashes
 // before they split the path, as WSGI and ASGI require. Servlet containers drop path parameters (RFC 3986 §3.3).
-// Some frameworks let a field override the method. s is the search that found a route.
+// Some drop control characters, and some frameworks let a field override the method. s is the search that found a
+// route.
 func (r *Router) ambiguous(host string, s *search) bool {
 	overridden := s.method == http.MethodPost && r.anyMethods
 	if !overridden && strings.IndexByte(s.path, '%') < 0 && strings.IndexByte(s.path, ';') < 0 {
 		return false
 	}
-	paths := append(make([]string, 0, 6), s.path) // as services may read it
+	paths := append(make([]string, 0, 12), s.path) // as services may read it
 	add := func(path string) bool {
 		path, err := Normalize(path)
-		paths = append(paths, path)
-		return (err == nil || errors.Is(err, ErrEncodedSlash)) && !r.differs(host, path, s.method, s)
+		if !slices.Contains(paths, path) {
+			paths = append(paths, path)
+		}
+		return err == nil || errors.Is(err, ErrEncodedSlash)
 	}
+	valid := true
 	if !s.m.AsWritten {
-		if slash := strings.ReplaceAll(s.path, "%2F", "/"); slash != s.path && !add(slash) {
-			return true
+		if slash := strings.ReplaceAll(s.path, "%2F", "/"); slash != s.path {
+			valid = add(slash)
 		}
-		if strings.Contains(s.path, "%5C") && !add(strings.NewReplacer("%2F", "/", "%5C", "/").Replace(s.path)) {
-			return true
+		if strings.Contains(s.path, "%5C") {
+			valid = add(slashes.Replace(s.path)) && valid
 		}
 	}
+	for _, path := range paths {
+		if plain := withoutControls(path); plain != path {
+			valid = add(plain) && valid
+		}
+	}
+	onlyParameters := len(paths) == 1
 	if hasParameters(s.path) && !r.hasParameterPattern(s.m) {
 		for _, path := range paths {
-			if !add(withoutParameters(path)) {
-				return true
-			}
+			valid = valid && add(withoutParameters(path))
 		}
 	}
-	if !overridden {
-		return false
+	if !valid {
+		return true
 	}
+	found := others{route: -1}
+	for _, path := range paths[1:] {
+		found.add(r, host, path, s.method, s)
+	}
+	onlyParameters = onlyParameters && found.route >= 0
 	for _, name := range methodOverrideFields {
 		for _, method := range s.header[name] {
-			method = r.Method(strings.TrimSpace(method))
-			differs := func(path string) bool { return r.differs(host, path, method, s) }
-			if h1.ValidMethod(method) && slices.ContainsFunc(paths, differs) {
-				return true
+			if method = r.Method(strings.TrimSpace(method)); overridden && h1.ValidMethod(method) {
+				for _, path := range paths {
+					found.add(r, host, path, method, s)
+				}
 			}
 		}
 	}
-	return false
+	if found.route >= 0 && !found.unclear {
+		s.m.other, s.m.hasOther, s.m.byParameters = found.route, true, onlyParameters
+	}
+	return found.route >= 0 || found.unclear
 }
 
-// differs reports whether a request with this path and method has other routes than s has found.
-func (r *Router) differs(host, path, method string, s *search) bool {
+var slashes = strings.NewReplacer("%2F", "/", "%5C", "/")
+
+// others collects where the other readings of a request lead.
+type others struct {
+	route   int  // one that s has not found; -1: none
+	unclear bool // they lead to no route, to several, or to one that depends on the caller
+}
+
+// add looks for the routes of a request with this path and method.
+func (o *others) add(r *Router, host, path, method string, s *search) {
 	var m Match
 	r.match(host, &search{path: path, method: method, header: s.header, m: &m})
-	return !slices.Equal(m.candidates, s.m.candidates)
+	switch {
+	case slices.Equal(m.candidates, s.m.candidates):
+	case r.isCertain(&m) && r.isCertain(s.m) && (o.route < 0 || o.route == m.candidates[0]):
+		o.route = m.candidates[0]
+	default:
+		o.unclear = true
+	}
+}
+
+// isCertain reports whether a match has the same route for every caller.
+func (r *Router) isCertain(m *Match) bool {
+	return len(m.candidates) == 1 && r.routes[m.candidates[0]].audience() == 0
 }
 
 // Readings are the ways in which some services read a normalised path: with decoded slashes, unless those are kept as
-// written, and without path parameters.
+// written, without path parameters, and without control characters.
 func Readings(asWritten bool) []func(path string) string {
 	if asWritten {
 		return readings[1:]
@@ -93,7 +128,7 @@ var readings = [...]func(path string) string{
 		if strings.IndexByte(path, '%') < 0 {
 			return path
 		}
-		path, _ = Normalize(strings.NewReplacer("%2F", "/", "%5C", "/").Replace(path))
+		path, _ = Normalize(slashes.Replace(path))
 		return path
 	},
 	func(path string) string {
@@ -101,6 +136,12 @@ var readings = [...]func(path string) string{
 			return path
 		}
 		path, _ = Normalize(withoutParameters(path))
+		return path
+	},
+	func(path string) string {
+		if plain := withoutControls(path); plain != path {
+			path, _ = Normalize(plain)
+		}
 		return path
 	},
 }

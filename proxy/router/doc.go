@@ -57,8 +57,9 @@
 //
 // Servlet containers drop path parameters: they read /admin;a=b/x as /admin/x, while others read a segment of its
 // own. Some frameworks let a POST name another method in a field. If two readings of a request lead to different
-// routes, it is [Ambiguous], so that nobody can choose the weaker rules. If they lead to the same routes, it
-// passes unchanged. A pattern that has a semicolon itself is matched literally.
+// routes, it is [Ambiguous], so that nobody can choose the weaker rules; [Match.Other] lets the caller choose the
+// stricter ones. If they lead to the same routes, it passes unchanged. A pattern that has a semicolon itself is
+// matched literally. [Router.Compare] says whether a service may get the path as it was written.
 //
 // # Invariants
 //

@@ -14,6 +14,9 @@ type Match struct {
 	router     *Router
 	candidates []int    // best first
 	allow      []string // methods of the routes that refuse only this request's method; each once
+
+	other                  int // see Other
+	hasOther, byParameters bool
 }
 
 // Candidates returns the indexes of all routes that could still answer, best first. Only the last may be open to
@@ -31,6 +34,16 @@ func (m *Match) Select(tenant, tier string) (index int, ok bool) {
 	}
 	return -1, false
 }
+
+// Other returns, after Ambiguous, the route to which the other readings of the request lead. ok is false unless
+// that is one route, and both are the same for every caller. byParameters says that it is the route for the path
+// without its parameters.
+func (m *Match) Other() (index int, byParameters, ok bool) {
+	return m.other, m.byParameters, m.hasOther
+}
+
+// Swap exchanges the candidate and the route of Other.
+func (m *Match) Swap() { m.candidates[0], m.other = m.other, m.candidates[0] }
 
 // Allow returns the value of the Allow field after MethodNotAllowed (RFC 9110 §15.5.6): the sorted methods of the
 // routes for this host, path and header. It is empty after other outcomes.

@@ -2,6 +2,7 @@ package router
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 
 	"sluice/internal/hexdigit"
@@ -12,10 +13,10 @@ var (
 	// ErrEncodedSlash: a segment has %2F, %5C or a backslash. Some upstreams read them as separators and some do
 	// not, so a route's policy could be evaded. The path that comes with the error is normalised otherwise.
 	ErrEncodedSlash = errors.New("encoded slash or backslash")
-	// ErrHiddenDotSegment: a dot segment that only some upstreams see, after an encoded slash or before a path
-	// parameter (/..;/).
+	// ErrHiddenDotSegment: a dot segment that only some upstreams see, after an encoded slash, before a path
+	// parameter (/..;/), or when they drop control characters.
 	ErrHiddenDotSegment = errors.New("hidden dot segment")
-	// ErrControlCharacter: NUL or another control character, plain or encoded.
+	// ErrControlCharacter: a control character that is not encoded, or NUL, at which programs in C end the path.
 	ErrControlCharacter = errors.New("control character")
 	// ErrMalformedEscape: % without two hexadecimal digits.
 	ErrMalformedEscape = errors.New("malformed percent encoding")
@@ -30,7 +31,7 @@ const (
 	encodeByte  byteClass = iota // not allowed in a path (RFC 3986 §3.3): percent-encoded
 	plainByte                    // sub-delims, ":" and "@": kept as they are, plain or encoded
 	unreserved                   // always decoded (RFC 3986 §6.2.2.2)
-	controlByte                  // refused
+	controlByte                  // refused unless it is encoded
 	backslash                    // reported as ErrEncodedSlash
 	percentByte
 	slashByte
@@ -53,8 +54,8 @@ var classes = func() (t [256]byteClass) {
 
 func isControl(c byte) bool { return c < 0x20 || c == 0x7f }
 
-// Normalize returns the one form of a request's escaped path that is used for matching and for forwarding, so that
-// the gateway and an upstream cannot read it differently (RFC 3986 §6.2.2). It decodes unreserved characters,
+// Normalize returns the one form of a request's escaped path by which routes and rules are chosen
+// (RFC 3986 §6.2.2). It decodes unreserved characters,
 // writes other escapes with upper-case digits, encodes bytes that do not belong in a path, resolves dot segments
 // (%2e too) and merges repeated slashes. An empty path becomes "/". Reserved characters keep the spelling in which
 // they came; the router compares segments decoded.
@@ -154,7 +155,7 @@ func rewrite(raw string) (string, error) {
 			if last {
 				out = append(out, '/')
 			}
-		case (segment[0] == '.' || report) && hidesDots(string(segment), report):
+		case (segment[0] == '.' || segment[0] == '%' || report) && hidesDots(withoutControls(string(segment)), report):
 			return "", ErrHiddenDotSegment
 		}
 		slash = slash || report
@@ -194,7 +195,7 @@ func appendSegment(out []byte, raw string) (_ []byte, slash bool, err error) {
 		}
 		class := classes[c]
 		switch {
-		case class == controlByte:
+		case class == controlByte && (!escaped || c == 0):
 			return nil, false, ErrControlCharacter
 		case class == unreserved, class == plainByte && !escaped:
 			out = append(out, c)
@@ -214,7 +215,7 @@ func hidesDots(segment string, slashes bool) bool {
 	if slashes {
 		segment = strings.ReplaceAll(segment, "%5C", "%2F")
 		for part := range strings.SplitSeq(segment, "%2F") {
-			if part == "." || part == ".." || hidesDots(part, false) {
+			if hidesDots(part, false) {
 				return true
 			}
 		}
@@ -222,10 +223,36 @@ func hidesDots(segment string, slashes bool) bool {
 	}
 	rest, ok := strings.CutPrefix(segment, ".")
 	rest = strings.TrimPrefix(rest, ".")
-	return ok && (strings.HasPrefix(rest, ";") || strings.HasPrefix(rest, "%3B"))
+	return ok && (rest == "" || strings.HasPrefix(rest, ";") || strings.HasPrefix(rest, "%3B"))
 }
 
-// Strip removes as many segments from the front of a normalised path as prefix has. It returns "/" if nothing is
+// HasControls reports whether a normalised path has an encoded control character.
+func HasControls(path string) bool { return withoutControls(path) != path }
+
+// withoutControls removes the encoded control characters from a normalised path. Parsers of URLs drop tabs and line
+// ends, and routers trim or overlook others.
+func withoutControls(path string) string {
+	for at := 0; ; {
+		next := strings.IndexByte(path[at:], '%')
+		if at += next; next < 0 || at+2 >= len(path) {
+			return path
+		}
+		if isControl(hexdigit.Value(path[at+1])<<4 | hexdigit.Value(path[at+2])) {
+			return controls.Replace(path)
+		}
+		at++
+	}
+}
+
+var controls = func() *strings.Replacer {
+	pairs := []string{"%7F", ""}
+	for c := range ' ' {
+		pairs = append(pairs, fmt.Sprintf("%%%02X", c), "")
+	}
+	return strings.NewReplacer(pairs...)
+}()
+
+// Strip removes as many segments from the front of a path as prefix has. It returns "/" if nothing is
 // left. It counts segments and not bytes, because a literal of a pattern matches all its spellings: /@me also
 // matches /%40me. prefix has no closing slash, and the path must match a pattern that begins with it.
 func Strip(path, prefix string) string {

@@ -142,7 +142,7 @@ func (r *Router) Match(host, path, method string, h http.Header, m *Match) Outco
 func (r *Router) match(host string, s *search) Outcome {
 	m := s.m
 	m.router = r
-	m.candidates, m.allow = m.candidates[:0], m.allow[:0]
+	m.candidates, m.allow, m.hasOther = m.candidates[:0], m.allow[:0], false
 	if s.path == "" || s.path[0] != '/' {
 		return NotFound
 	}

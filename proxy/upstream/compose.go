@@ -116,18 +116,18 @@ func (e *Endpoint) compose(b []byte, out *Request) ([]byte, error) {
 	lines := 2
 
 	pass := newHeaderFilter(out)
-	for name, values := range out.Header {
-		if !pass.passes(name) {
+	for _, line := range out.Layout.Arrange(out.Header) {
+		if !pass.passes(line.Name) {
 			continue
 		}
-		for _, value := range values {
-			b = appendField(b, name, value)
+		for _, value := range line.Values {
+			b = appendField(b, line.Spelling, value)
 			lines++
 		}
 	}
 	for i := range out.Set {
 		if f := &out.Set[i]; f.Value != "" {
-			b = appendField(b, f.Name, f.Value)
+			b = appendField(b, h1.Spelling(f.Name), f.Value)
 			lines++
 		}
 	}
@@ -149,7 +149,7 @@ func (e *Endpoint) compose(b []byte, out *Request) ([]byte, error) {
 }
 
 func appendField(b []byte, name, value string) []byte {
-	b = append(b, h1.Spelling(name)...)
+	b = append(b, name...)
 	b = append(b, ": "...)
 	b = append(b, value...)
 	return append(b, "\r\n"...)
@@ -173,15 +173,16 @@ func appendFraming(b []byte, out *Request) (_ []byte, lines int) {
 				lines++
 			}
 		}
-	case out.Method == http.MethodPost || out.Method == http.MethodPut || out.Method == http.MethodPatch:
-		b = append(b, "Content-Length: 0\r\n"...) // RFC 9110 §8.6
+	case out.Method == http.MethodPost || out.Method == http.MethodPut || out.Method == http.MethodPatch, // RFC 9110 §8.6
+		out.Header["Content-Length"] != nil:
+		b = append(b, "Content-Length: 0\r\n"...)
 		lines++
 	}
 	if out.Expect && out.BodyLength != 0 {
 		b = append(b, "Expect: 100-continue\r\n"...)
 		lines++
 	}
-	trailers := len(out.Header["Te"]) > 0 && h1.HasToken(out.Header["Te"], "trailers")
+	trailers := out.wantsTrailers()
 	switch {
 	case out.Upgrade != "" && trailers:
 		b = append(b, "Connection: Upgrade, TE\r\nTE: trailers\r\nUpgrade: "...)
@@ -200,6 +201,9 @@ func appendFraming(b []byte, out *Request) (_ []byte, lines int) {
 	}
 	return b, lines
 }
+
+// wantsTrailers reports whether the client accepts trailers, as those of gRPC do.
+func (r *Request) wantsTrailers() bool { return h1.HasToken(r.Header["Te"], "trailers") }
 
 // Idempotent reports whether a request with this method may be repeated automatically (RFC 9110 §9.2.2).
 func Idempotent(method string) bool {

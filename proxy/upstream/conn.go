@@ -29,6 +29,7 @@ type conn struct {
 	born          int64         // likewise
 	reused        bool          // an exchange has succeeded on it
 	noReuse       bool          // must be closed after this exchange
+	login         *login        // not nil: it serves one caller only
 	total         uint64
 
 	// State of the current exchange, written only by its goroutine.
@@ -207,7 +208,9 @@ func (c *conn) tryRead(p []byte) (int, error) {
 // unlike a reset, carries an acknowledgement that the kernel records. A request that was received before it
 // would count as acknowledged.
 func (c *conn) notReceived(err error) bool {
-	c.noteClosedIdle()
+	if c.login == nil { // else it was kept for longer than the pool would
+		c.noteClosedIdle()
+	}
 	if c.wrote == 0 {
 		return true
 	}

@@ -44,9 +44,8 @@ type Endpoint struct {
 	h2        http2Client
 
 	// alpn is the protocol that the upstream chose in TLS.
-	alpn     atomic.Uint32
-	tlsBoth  *tls.Config // offers h2 and http/1.1
-	tlsHTTP1 *tls.Config // offers http/1.1
+	alpn atomic.Uint32
+	tls  *tlsConfigs // nil unless secure
 
 	// load has two counts in one word, because they change together: all exchanges ever begun in the upper 40
 	// bits, and those in flight in the lower 24.
@@ -119,17 +118,7 @@ func newEndpoint(r *Registry, id identity) (*Endpoint, error) {
 				return nil, err
 			}
 		}
-		config = config.Clone()
-		if config.ServerName == "" {
-			config.ServerName = u.Hostname()
-		}
-		if config.ClientSessionCache == nil {
-			config.ClientSessionCache = tls.NewLRUClientSessionCache(0)
-		}
-		config.NextProtos = []string{"h2", "http/1.1"}
-		e.tlsBoth = config
-		e.tlsHTTP1 = config.Clone()
-		e.tlsHTTP1.NextProtos = []string{"http/1.1"}
+		e.tls = newTLSConfigs(config, u.Hostname())
 	}
 	return e, nil
 }
@@ -176,7 +165,8 @@ func (in *Response) do(ctx context.Context, out *Request) *Error {
 	if out.bodyRead {
 		return &Error{Kind: ClientBody, Cause: errBodyGone}
 	}
-	if in.e.speaksHTTP2() && out.Upgrade == "" {
+	out.logsIn = out.LogsIn()
+	if in.e.speaksHTTP2() && !in.e.needsHTTP1(out) {
 		return in.doHTTP2(ctx, out)
 	}
 	return in.doHTTP1(ctx, out)
@@ -184,15 +174,25 @@ func (in *Response) do(ctx context.Context, out *Request) *Error {
 
 var errBodyGone = errors.New("the body was read by an earlier try")
 
-// speaksHTTP2 reports whether requests use HTTP/2. Upgrade requests never do, because only HTTP/1.1 has them.
+// speaksHTTP2 reports whether requests use HTTP/2.
 func (e *Endpoint) speaksHTTP2() bool {
 	return e.id.protocol == "h2c" || e.secure && e.alpn.Load() == alpnHTTP2
 }
 
-// acquire returns a connection: an idle one unless fresh is set, else a new one. A request that cannot be
-// repeated gets no idle connection that the upstream may be about to close.
+// needsHTTP1 reports whether a request needs what only HTTP/1.1 has: an upgrade, or a connection of its own to log
+// in. gRPC and services of h2c have no such log-ins, and verify each request.
+func (e *Endpoint) needsHTTP1(out *Request) bool {
+	return out.Upgrade != "" ||
+		(out.logsIn || out.Logins != nil) && e.id.protocol != "h2c" && !out.wantsTrailers()
+}
+
+// acquire returns a connection: the caller's own or an idle one unless fresh is set, else a new one. A request that
+// cannot be repeated gets no idle connection that the upstream may be about to close.
 func (e *Endpoint) acquire(ctx context.Context, out *Request, fresh bool) (*conn, error) {
 	if !fresh {
+		if c := out.Logins.take(e, out.Caller); c != nil {
+			return c, nil
+		}
 		if c := e.pool.take(Idempotent(out.Method) && !out.isStreamed()); c != nil {
 			return c, nil
 		}
@@ -202,13 +202,13 @@ func (e *Endpoint) acquire(ctx context.Context, out *Request, fresh bool) (*conn
 			e.pool.drop(old)
 			continue
 		}
-		c, err := e.pool.wait(ctx, out.Timeouts.Connect)
+		c, err := e.pool.wait(ctx, out.Timeouts.reach())
 		if c != nil || err != nil {
 			return c, err
 		}
 		break
 	}
-	c, err := e.dial(ctx, out.Timeouts.Connect, out.Upgrade == "")
+	c, err := e.dial(ctx, out.Timeouts, !e.needsHTTP1(out))
 	if err != nil {
 		e.pool.releasePermit()
 		return nil, err
@@ -216,43 +216,6 @@ func (e *Endpoint) acquire(ctx context.Context, out *Request, fresh bool) (*conn
 	e.pool.add(c)
 	e.noteConnected()
 	return c, nil
-}
-
-// dial makes a connection for HTTP/1.1. When http2 is set and the upstream chooses HTTP/2, dial remembers that
-// and returns errIsHTTP2.
-func (e *Endpoint) dial(ctx context.Context, most time.Duration, http2 bool) (*conn, error) {
-	e.ensureActive()
-	if most > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, most)
-		defer cancel()
-	}
-	sock, err := e.reg.dial(ctx, "tcp", e.addr)
-	if err != nil {
-		return nil, err
-	}
-	if !e.secure {
-		return newConn(e.pool, sock, sock), nil
-	}
-	config := e.tlsHTTP1
-	if http2 && e.alpn.Load() != alpnHTTP1 {
-		config = e.tlsBoth
-	}
-	secured := tls.Client(sock, config)
-	if err := secured.HandshakeContext(ctx); err != nil {
-		sock.Close()
-		e.alpn.CompareAndSwap(alpnHTTP1, alpnUnknown) // the upstream may support other protocols now
-		return nil, err
-	}
-	if secured.ConnectionState().NegotiatedProtocol == "h2" {
-		e.alpn.Store(alpnHTTP2)
-		sock.Close() // the HTTP/2 transport makes its own connections
-		return nil, errIsHTTP2
-	}
-	if http2 {
-		e.alpn.Store(alpnHTTP1)
-	}
-	return newConn(e.pool, secured, sock), nil
 }
 
 // ensureActive makes the registry's ticker check e, as long as e has anything to check.

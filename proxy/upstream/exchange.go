@@ -49,6 +49,9 @@ func (in *Response) doHTTP1(ctx context.Context, out *Request) *Error {
 		if err != nil {
 			return connectFailure(ctx, err)
 		}
+		if out.logsIn {
+			c.login = &login{out.Logins, out.Caller, in.e}
+		}
 		f, again := in.try(ctx, c, out, message)
 		if f == nil {
 			return nil
@@ -188,10 +191,13 @@ func (in *Response) accept(c *conn, out *Request) {
 	}
 	if m.Has(h1.HopByHop) {
 		c.readKeepaliveHint(m.Header["Keep-Alive"])
-		announced := m.Header["Trailer"]
+		announced, offered := m.Header["Trailer"], m.Header["Upgrade"]
 		m.RemoveHopByHop()
 		if announced != nil {
 			m.Header["Trailer"] = announced
+		}
+		if offered != nil && m.Status == http.StatusUpgradeRequired { // RFC 9110 §15.5.22
+			m.Header["Upgrade"] = offered
 		}
 	}
 	if !in.probe {

@@ -79,7 +79,7 @@ func (in *Response) doProbe(ctx context.Context, out *Request) *Error {
 	if err != nil {
 		return &Error{Kind: Invalid, Cause: err}
 	}
-	c, err := e.dial(ctx, out.Timeouts.Connect, true)
+	c, err := e.dial(ctx, out.Timeouts, true)
 	if err == errIsHTTP2 {
 		return in.doHTTP2(ctx, out)
 	}

@@ -1,7 +1,6 @@
 package upstream
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -12,8 +11,8 @@ import (
 	"net/http/httptrace"
 	"net/textproto"
 	"net/url"
+	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"sluice/proxy/h1"
@@ -24,7 +23,7 @@ import (
 type http2Client struct {
 	mu        sync.Mutex // guards the following
 	transport *http.Transport
-	conns     []*http.ClientConn
+	conns     []*http2Conn
 	retired   bool
 }
 
@@ -49,30 +48,14 @@ func (h *http2Client) transportFor(e *Endpoint) *http.Transport {
 			PingTimeout:     5 * time.Second,
 		},
 	}
-	if !e.secure {
+	if e.secure {
+		protocols.SetHTTP2(true)
+		protocols.SetHTTP1(true) // in case the upstream no longer chooses HTTP/2
+		h.transport.DialTLSContext = e.dialHTTP2
+	} else {
 		protocols.SetUnencryptedHTTP2(true)
-		h.transport.DialContext = h.dialer(e, func(ctx context.Context) (net.Conn, error) {
-			return e.reg.dial(ctx, "tcp", e.addr)
-		})
-		return h.transport
+		h.transport.DialContext = e.dialHTTP2
 	}
-	protocols.SetHTTP2(true)
-	protocols.SetHTTP1(true) // in case the upstream no longer chooses HTTP/2
-	h.transport.DialTLSContext = h.dialer(e, func(ctx context.Context) (net.Conn, error) {
-		sock, err := e.reg.dial(ctx, "tcp", e.addr)
-		if err != nil {
-			return nil, err
-		}
-		c := tls.Client(sock, e.tlsBoth)
-		if err := c.HandshakeContext(ctx); err != nil {
-			sock.Close()
-			return nil, err
-		}
-		if c.ConnectionState().NegotiatedProtocol != "h2" {
-			e.alpn.Store(alpnUnknown)
-		}
-		return c, nil
-	})
 	return h.transport
 }
 
@@ -85,22 +68,17 @@ type errDial struct{ error }
 
 func (e errDial) Unwrap() error { return e.error }
 
-// dialer bounds dial by the connect timeout of the exchange that needs the connection.
-func (h *http2Client) dialer(
-	e *Endpoint, dial func(context.Context) (net.Conn, error),
-) func(context.Context, string, string) (net.Conn, error) {
-	return func(ctx context.Context, _, _ string) (net.Conn, error) {
-		if most, _ := ctx.Value(connectTimeout{}).(time.Duration); most > 0 {
-			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeout(ctx, most)
-			defer cancel()
-		}
-		c, err := dial(ctx)
-		if err != nil {
-			return nil, errDial{err}
-		}
-		return c, nil
+// dialHTTP2 makes a connection for the transport, within the timeouts of the exchange that needs it.
+func (e *Endpoint) dialHTTP2(ctx context.Context, _, _ string) (net.Conn, error) {
+	t, _ := ctx.Value(connectTimeout{}).(Timeouts)
+	nc, _, err := e.connect(ctx, t, true)
+	if err != nil {
+		return nil, errDial{err}
 	}
+	if secured, ok := nc.(*tls.Conn); ok && secured.ConnectionState().NegotiatedProtocol != "h2" {
+		e.alpn.Store(alpnUnknown)
+	}
+	return nc, nil
 }
 
 // retire closes idle connections now, and busy ones when they become idle.
@@ -146,7 +124,10 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 		return &Error{Kind: Invalid, Cause: err}
 	}
 	s := new(stream)
-	ctx, s.cancel = context.WithCancelCause(context.WithValue(ctx, connectTimeout{}, out.Timeouts.Connect))
+	if out.BodyLength != 0 {
+		s.body = newStreamBody(out, &in.watchdog)
+	}
+	ctx, s.cancel = context.WithCancelCause(context.WithValue(ctx, connectTimeout{}, out.Timeouts))
 	in.h2 = s
 	in.watchdog.abort = func() {
 		s.cancel(errAborted)
@@ -166,7 +147,7 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 			},
 		})
 	}
-	r := e.http2Request(ctx, out, in)
+	r := e.http2Request(ctx, out, s.body)
 	e.ensureActive()
 	state := awaiting
 	if out.isStreamed() {
@@ -182,6 +163,9 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 		return in.http2Failed(err)
 	}
 	s.answer = answer
+	if s.body != nil {
+		s.body.commit()
+	}
 	in.watchdog.enter(receiving)
 	in.Status = answer.StatusCode
 	if in.Header == nil {
@@ -210,11 +194,14 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 }
 
 // http2Request returns the request in the form that net/http's transport takes.
-func (e *Endpoint) http2Request(ctx context.Context, out *Request, in *Response) *http.Request {
+func (e *Endpoint) http2Request(ctx context.Context, out *Request, body *streamBody) *http.Request {
 	prefix, rest := e.targetOf(out)
 	u := &url.URL{Scheme: "http", Host: e.host, Opaque: prefix + rest}
 	if e.secure {
 		u.Scheme = "https"
+	}
+	if strings.HasPrefix(u.Opaque, "//") { // would be taken for a host; the transport removes this one again
+		u.Opaque = "//" + e.hostOf(out) + u.Opaque
 	}
 	header := make(http.Header, len(out.Header)+len(out.Set))
 	pass := newHeaderFilter(out)
@@ -228,7 +215,7 @@ func (e *Endpoint) http2Request(ctx context.Context, out *Request, in *Response)
 			header[f.Name] = append(header[f.Name], f.Value)
 		}
 	}
-	if te := out.Header["Te"]; len(te) > 0 && h1.HasToken(te, "trailers") {
+	if out.wantsTrailers() {
 		header["Te"] = []string{"trailers"} // gRPC requires it
 	}
 	if _, ok := header["User-Agent"]; !ok {
@@ -241,110 +228,11 @@ func (e *Endpoint) http2Request(ctx context.Context, out *Request, in *Response)
 		Method: out.Method, URL: u, Host: e.hostOf(out), Header: header,
 		Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
 	}).WithContext(ctx)
-	switch {
-	case out.BodyLength == 0:
-	case out.buffered != nil:
-		held := out.buffered.b[:out.bufferedSize]
-		r.ContentLength = out.BodyLength
-		r.GetBody = func() (io.ReadCloser, error) {
-			in.h2.body = newStreamBody(in, out, bytes.NewReader(held), false)
-			return in.h2.body, nil
-		}
-		r.Body, _ = r.GetBody()
-	default:
-		r.ContentLength = out.BodyLength
-		in.h2.body = newStreamBody(in, out, out.Body, true)
-		r.Body = in.h2.body
-		if out.Trailer != nil {
-			r.Trailer = *out.Trailer
-		}
+	if body != nil {
+		r.ContentLength, r.GetBody, r.Trailer = out.BodyLength, body.open, body.trailer
+		r.Body, _ = body.open() // fails only after something was read
 	}
 	return r
-}
-
-// streamBody is the request body that the transport reads in its own goroutines, perhaps until after the
-// response has been read. After stop nothing accesses the source.
-type streamBody struct {
-	watchdog  *watchdog
-	interrupt func()
-	bodyRead  *bool
-	closed    atomic.Bool
-
-	mu   sync.Mutex // held while reading
-	src  io.Reader
-	left int64 // -1: unknown
-	err  error // of the client's body
-}
-
-func newStreamBody(in *Response, out *Request, src io.Reader, client bool) *streamBody {
-	b := &streamBody{watchdog: &in.watchdog, src: src, left: out.BodyLength}
-	if client {
-		b.interrupt, b.bodyRead = out.Interrupt, &out.bodyRead
-	}
-	return b
-}
-
-func (b *streamBody) Read(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.closed.Load() {
-		return 0, errStopped
-	}
-	if b.left >= 0 && int64(len(p)) > b.left {
-		p = p[:b.left]
-	}
-	if b.left == 0 {
-		b.watchdog.sent()
-		return 0, io.EOF
-	}
-	if b.bodyRead != nil {
-		*b.bodyRead = true
-	}
-	b.watchdog.client.Store(true)
-	if b.closed.Load() { // cut may have run since the check above
-		b.watchdog.client.Store(false)
-		return 0, errStopped
-	}
-	n, err := b.src.Read(p)
-	b.watchdog.client.Store(false)
-	b.watchdog.progress()
-	if b.left > 0 {
-		b.left -= int64(n)
-	}
-	switch {
-	case err == io.EOF && b.left > 0:
-		err = io.ErrUnexpectedEOF
-	case err == nil && b.left == 0, err == io.EOF:
-		err = io.EOF
-		b.watchdog.sent()
-	}
-	if err != nil && err != io.EOF {
-		b.err = err
-		b.watchdog.fail(ClientBody)
-	}
-	return n, err
-}
-
-// Close tells the body that the transport needs no more of it.
-func (b *streamBody) Close() error {
-	b.closed.Store(true)
-	return nil
-}
-
-// stop makes a current Read end soon, waits for it, and returns the error of the client's body.
-func (b *streamBody) stop() error {
-	b.cut()
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.err
-}
-
-// cut ends reading without waiting for a current Read.
-func (b *streamBody) cut() {
-	b.closed.Store(true)
-	if b.watchdog.client.Load() && b.interrupt != nil {
-		b.interrupt()
-	}
 }
 
 // http2Failed ends an exchange that got no response.

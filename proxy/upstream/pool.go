@@ -1,22 +1,27 @@
 package upstream
 
 import (
+	"cmp"
 	"container/list"
 	"context"
 	"errors"
+	"math"
 	"math/rand/v2"
 	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"sluice/internal/resources"
 )
 
-// Defaults of conf.Service.
-const (
-	defaultMaxConns = 1024
-	defaultMaxIdle  = 256
-)
+// defaultMaxIdle is the default of conf.Service.
+const defaultMaxIdle = 256
+
+// defaultMaxConns bounds the connections to an endpoint unless its service does. Streams and long polls hold one
+// each, beside the one of their client, so the process cannot have more of them.
+func defaultMaxConns() int { return cmp.Or(resources.MaxOpenFiles()/2, math.MaxInt32) }
 
 // maxWaiting bounds the requests that wait for a connection to one endpoint. It bounds the memory, and later
 // requests would wait in vain.
@@ -85,7 +90,7 @@ func newPool(clock *atomic.Int64, maxAge, mostIdle time.Duration) *pool {
 // new limit are closed when their exchange ends.
 func (p *pool) limit(conns, idle int, keep time.Duration) {
 	if conns <= 0 {
-		conns = defaultMaxConns
+		conns = defaultMaxConns()
 	}
 	if idle <= 0 {
 		idle = defaultMaxIdle
@@ -143,12 +148,16 @@ func (p *pool) takeIf(use idleUse) *conn {
 
 // put returns a connection that can serve another exchange.
 func (p *pool) put(c *conn) {
-	if c.noReuse || p.clock.Load()-c.born > p.maxAge {
+	c.reused = true
+	c.idleSince = p.clock.Load()
+	if c.login != nil && c.login.keeper != nil {
+		c.login.keeper.keep(c)
+		return
+	}
+	if c.noReuse || c.login != nil || c.idleSince-c.born > p.maxAge {
 		p.drop(c)
 		return
 	}
-	c.reused = true
-	c.idleSince = p.clock.Load()
 	if p.waiting.Load() > 0 && p.giveToWaiter(c) {
 		return
 	}

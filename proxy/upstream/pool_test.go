@@ -15,6 +15,7 @@ import (
 	"sluice/conf"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/race"
+	"sluice/proxy/h1"
 )
 
 func TestConnectionsAreLimitedAndWaitedFor(t *testing.T) {
@@ -195,9 +196,9 @@ func TestExchangesAllocateNextToNothing(t *testing.T) {
 	e := endpointOf(t, respond(t, 0, response(1000)))
 	var out Request
 	var in Response
-	header := clientHeader()
+	header, layout := clientHeader(), new(h1.Layout)
 	n := testing.AllocsPerRun(500, func() {
-		out.Method, out.Target, out.Header = "GET", "/", header
+		out.Method, out.Target, out.Header, out.Layout = "GET", "/", header, layout
 		if err := e.Do(context.Background(), &out, &in); err != nil {
 			t.Fatal(err)
 		}

@@ -6,6 +6,8 @@ import (
 	"net/textproto"
 	"strings"
 	"time"
+
+	"sluice/proxy/h1"
 )
 
 // Field is one header field line. Name is in canonical form.
@@ -16,12 +18,22 @@ type Field struct{ Name, Value string }
 type Timeouts struct {
 	// Connect bounds the wait for a free connection, and then the making of one: TCP and TLS.
 	Connect time.Duration
+	// Reach is a shorter bound for the same without TLS, for a request that can go to another endpoint.
+	Reach time.Duration
 	// Header bounds the time from the last byte of the request that the upstream accepted to the end of the
 	// response head.
 	Header time.Duration
 	// Idle is how long no byte of a body, or of a tunnel in either direction, may move. Time in which the
 	// client reads the response does not count.
 	Idle time.Duration
+}
+
+// reach returns the bound for a free connection, and for TCP.
+func (t *Timeouts) reach() time.Duration {
+	if t.Reach > 0 && (t.Connect == 0 || t.Reach < t.Connect) {
+		return t.Reach
+	}
+	return t.Connect
 }
 
 // Request is one request to an upstream. For another try, the same value is given to Do again. It must not be
@@ -36,6 +48,8 @@ type Request struct {
 	// fields for one hop (RFC 9110 §7.6.1, with those that Connection names) are not forwarded; "TE: trailers"
 	// is.
 	Header http.Header
+	// Layout, if not nil, has the order and spelling in which HTTP/1.1 writes the fields of Header.
+	Layout *h1.Layout
 	// Drop has further fields of Header that are not forwarded. It may be nil.
 	Drop *NameSet
 	// Set is written after Header and replaces fields of the same names there. An entry with an empty value
@@ -60,6 +74,11 @@ type Request struct {
 	// while a body is still to be sent.
 	Upgrade string
 
+	// Logins, if not nil, has the connections on which Caller has logged in, and keeps that of a request which
+	// [Request.LogsIn]. Without it, such a connection is closed.
+	Logins *Logins
+	Caller string
+
 	Timeouts Timeouts
 	// Deadline is when the response head must have arrived, over all tries; zero: none. The time that the
 	// client needs to send a small body is added to it. It does not apply to a larger body, which is sent only
@@ -68,6 +87,7 @@ type Request struct {
 
 	buffered     *buffer // the small body, kept so that it can be sent again
 	bufferedSize int
+	logsIn       bool
 	bodyRead     bool // Body was read and is not buffered
 }
 

@@ -146,8 +146,7 @@ func (e *Endpoint) at(a netip.Addr) *Endpoint {
 	_, port, _ := net.SplitHostPort(e.addr)
 	x := &Endpoint{
 		reg: e.reg, id: e.id, url: e.url, secure: e.secure, host: e.host, prefix: e.prefix, limits: e.limits,
-		tlsBoth: e.tlsBoth, tlsHTTP1: e.tlsHTTP1,
-		named: e, address: a, addr: net.JoinHostPort(a.String(), port),
+		tls: e.tls, named: e, address: a, addr: net.JoinHostPort(a.String(), port),
 	}
 	x.seed = seedOf(x.url + " " + x.addr)
 	x.pool = newPool(&e.reg.clock, e.reg.opts.MaxAge, e.reg.opts.IdleTimeout)

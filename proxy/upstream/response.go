@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"time"
 
 	"sluice/proxy/h1"
 )
@@ -127,6 +128,15 @@ func (in *Response) releaseConn(complete bool) (cause Kind, why error) {
 	return cause, why
 }
 
+// Head returns the head as an upstream of HTTP/1.1 sent it, for its reason phrase and its layout; nil for HTTP/2. It
+// is valid as long as Header is, and during On1xx.
+func (in *Response) Head() *h1.Response {
+	if in.h2 != nil {
+		return nil
+	}
+	return &in.m
+}
+
 // Arrived reports whether the whole response has arrived.
 func (in *Response) Arrived() bool { return in.c == nil && in.h2 == nil }
 
@@ -196,9 +206,8 @@ func failure(err error, cause Kind, why error, slow bool) *Error {
 }
 
 // WriteTo writes the rest of the body to w. A body that has arrived with its head is written in one call. If w has a
-// method FlushError() error or Flush(), w is flushed whenever the upstream pauses within the body. When the length is
-// unknown, it is also flushed before the first byte; else the body usually follows at once, and one write is enough
-// for both. The error is an *[Error] when the upstream is at fault, else that of w.
+// method FlushError() error or Flush(), w is flushed whenever the upstream pauses within the body. It is also flushed
+// before the first byte, unless that follows the head at once. The error is an *[Error] when the upstream is at fault, else that of w.
 func (in *Response) WriteTo(w io.Writer) (written int64, err error) {
 	if in.err != nil {
 		return 0, eofIsNil(in.err)
@@ -212,7 +221,7 @@ func (in *Response) WriteTo(w io.Writer) (written int64, err error) {
 	}
 	buf := newBuffer(int(size))
 	defer buf.release()
-	if in.BodyLength < 0 && len(in.r.Buffered()) == 0 {
+	if !in.bodyFollows() {
 		// The client may wait for the head before it continues.
 		if err := flush(w); err != nil {
 			return 0, err
@@ -243,6 +252,25 @@ func (in *Response) WriteTo(w io.Writer) (written int64, err error) {
 		}
 		held.enter(receiving)
 	}
+}
+
+// bodyGap is how long a head waits for a body of known length. Many servers write the two apart, uvicorn among them,
+// and one write to the client is enough for both.
+const bodyGap = 5 * time.Millisecond
+
+// bodyFollows reports whether the beginning of the body is there, or its end.
+func (in *Response) bodyFollows() bool {
+	switch {
+	case len(in.r.Buffered()) > 0 || in.BodyLength == 0:
+		return true
+	case in.BodyLength < 0 || in.c == nil:
+		return false
+	}
+	// If a deadline cannot be set, the connection is closed. The next read finds that, or any other error, again.
+	_ = in.c.nc.SetReadDeadline(time.Now().Add(bodyGap))
+	err := in.r.Fill()
+	_ = in.c.nc.SetReadDeadline(time.Time{})
+	return err == nil
 }
 
 // activeWatchdog returns the watchdog of the current exchange.

@@ -6,50 +6,64 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 )
 
 // errUnprocessed says that the upstream reported that it did not process a request, by GOAWAY or REFUSED_STREAM
 // (RFC 9113 §8.7).
 var errUnprocessed = errors.New("the upstream did not process the request")
 
-// roundTrip sends r over a connection that has room for another stream, or over a new one. A request that was
-// not processed is sent once more over a new connection, unless the first one was new. The error is then
-// errUnprocessed. (The transport's own pool would keep using the same upstream for a minute.)
+// maxConnections is over how many connections a request is sent that the upstream does not process. A server that
+// ends each connection after some requests can do so with a new one, too, because other requests share it.
+const maxConnections = 6
+
+// roundTrip sends r over a connection that has room for another stream, or over a new one. A request that was not
+// processed is sent again over a new connection, unless one that had no other stream has refused it. The error is
+// then errUnprocessed. (The transport's own pool would keep using the same upstream for a minute.)
 func (h *http2Client) roundTrip(e *Endpoint, r *http.Request) (*http.Response, error) {
-	c, fresh := h.reserve(), false
-	for {
-		if c == nil {
+	c := h.reserve()
+	for sent := 1; ; sent++ {
+		fresh := c == nil
+		if fresh {
 			var err error
 			if c, err = h.connect(e, r); err != nil {
 				return nil, err
 			}
-			fresh = true
 		}
 		answer, err := c.RoundTrip(r)
 		if err == nil || !unprocessed(err) {
 			return answer, err
 		}
 		err = fmt.Errorf("%w: %w", errUnprocessed, err)
-		if fresh || r.Body != nil && r.GetBody == nil {
+		if fresh && !c.shared.Load() || sent == maxConnections {
 			return nil, err
 		}
 		again := *r
 		if r.Body != nil {
-			if again.Body, err = r.GetBody(); err != nil {
-				return nil, err
+			r.Body.Close()
+			var lost error
+			if again.Body, lost = r.GetBody(); lost != nil {
+				return nil, fmt.Errorf("%w: %w", err, lost)
 			}
 		}
 		r, c = &again, nil
 	}
 }
 
+// http2Conn is a connection of an http2Client.
+type http2Conn struct {
+	*http.ClientConn
+	shared atomic.Bool // it got more than one request
+}
+
 // reserve returns a connection with a reserved stream, or nil.
-func (h *http2Client) reserve() *http.ClientConn {
+func (h *http2Client) reserve() *http2Conn {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.conns = slices.DeleteFunc(h.conns, func(c *http.ClientConn) bool { return c.Err() != nil })
+	h.conns = slices.DeleteFunc(h.conns, func(c *http2Conn) bool { return c.Err() != nil })
 	for _, c := range h.conns {
 		if c.Reserve() == nil {
+			c.shared.Store(true)
 			return c
 		}
 	}
@@ -57,11 +71,12 @@ func (h *http2Client) reserve() *http.ClientConn {
 }
 
 // connect returns a new connection with a reserved stream.
-func (h *http2Client) connect(e *Endpoint, r *http.Request) (*http.ClientConn, error) {
-	c, err := h.transportFor(e).NewClientConn(r.Context(), r.URL.Scheme, e.addr)
+func (h *http2Client) connect(e *Endpoint, r *http.Request) (*http2Conn, error) {
+	made, err := h.transportFor(e).NewClientConn(r.Context(), r.URL.Scheme, e.addr)
 	if err != nil {
 		return nil, err
 	}
+	c := &http2Conn{ClientConn: made}
 	if err := c.Reserve(); err != nil {
 		c.Close()
 		return nil, fmt.Errorf("%w: %w", errUnprocessed, err)
@@ -74,7 +89,7 @@ func (h *http2Client) connect(e *Endpoint, r *http.Request) (*http.ClientConn, e
 
 // closeIdle closes the connections without streams. h.mu is held.
 func (h *http2Client) closeIdle() {
-	h.conns = slices.DeleteFunc(h.conns, func(c *http.ClientConn) bool {
+	h.conns = slices.DeleteFunc(h.conns, func(c *http2Conn) bool {
 		idle := c.InFlight() == 0
 		if idle {
 			c.Close()

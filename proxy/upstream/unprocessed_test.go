@@ -2,11 +2,17 @@ package upstream
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -63,4 +69,47 @@ func TestRequestsThatHTTP2LeftUnprocessed(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A server that ends each connection after a few requests leaves the streams unprocessed that have begun meanwhile.
+func TestBodiesSurviveTheEndOfAConnection(t *testing.T) {
+	type counter struct{}
+	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Context().Value(counter{}).(*atomic.Int64).Add(1) == 10 {
+			w.Header().Set("Connection", "close") // GOAWAY
+			http.NewResponseController(w).Flush()
+		}
+		n, _ := io.Copy(io.Discard, r.Body)
+		fmt.Fprint(w, n)
+	}))
+	s.Config.ConnContext = func(ctx context.Context, _ net.Conn) context.Context {
+		return context.WithValue(ctx, counter{}, new(atomic.Int64))
+	}
+	s.Config.Protocols = new(http.Protocols)
+	s.Config.Protocols.SetUnencryptedHTTP2(true)
+	s.Start()
+	defer s.Close()
+	e := use(t, running(t, Options{}), conf.Service{Protocol: "h2c"}, s.URL).Pick(0, nil)
+	var all sync.WaitGroup
+	for range 6 {
+		all.Go(func() {
+			for i := range 40 {
+				const size = 100_000
+				out := Request{Method: http.MethodPost, Target: "/", Body: bytes.NewReader(make([]byte, size)), BodyLength: size}
+				if i%2 == 0 {
+					out.BodyLength = -1
+				}
+				var in Response
+				if err := e.Do(t.Context(), &out, &in); err != nil {
+					t.Error(err)
+					return
+				}
+				if got, err := io.ReadAll(&in); string(got) != fmt.Sprint(size) || err != nil {
+					t.Errorf("the upstream read %s bytes, %v", got, err)
+				}
+				in.Close()
+			}
+		})
+	}
+	all.Wait()
 }

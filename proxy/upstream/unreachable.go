@@ -8,6 +8,9 @@ import (
 // retryConnect is how often an endpoint that does not accept connections is tried again.
 const retryConnect = time.Second
 
+// patientConnect is how long such a try waits for a TLS handshake.
+const patientConnect = time.Minute
+
 // noteUnreachable records that a connection to e could not be made. As long as there are other endpoints, e
 // gets no requests until it accepts a connection. The registry tries to connect, so that no client has to.
 func (e *Endpoint) noteUnreachable() {
@@ -60,7 +63,7 @@ func (e *Endpoint) connectDue(now time.Time) bool {
 
 // reconnect tries once to connect to e.
 func (e *Endpoint) reconnect(ctx context.Context) {
-	c, err := e.dial(ctx, retryConnect, true)
+	c, err := e.dial(ctx, Timeouts{Connect: patientConnect, Reach: retryConnect}, true)
 	if err == nil {
 		c.sock.Close()
 	}

@@ -30,7 +30,8 @@ func (r *Request) isStreamed() bool {
 
 // bufferBody reads a small body into a buffer, unless an earlier try did.
 func (r *Request) bufferBody(ctx context.Context, in *Response) *Error {
-	if r.buffered != nil || r.Body == nil || r.BodyLength <= 0 || r.BodyLength > maxBufferedBody || r.Expect {
+	if r.buffered != nil || r.Body == nil || r.BodyLength <= 0 || r.BodyLength > maxBufferedBody || r.Expect ||
+		r.mayHaveTrailer() {
 		return nil
 	}
 	if r.Interrupt != nil {

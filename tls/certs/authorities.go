@@ -2,7 +2,6 @@ package certs
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"sync/atomic"
 
@@ -35,19 +34,5 @@ func (a *Authorities) Run(ctx context.Context) error {
 	return nil
 }
 
-// Verify makes connections with config verify the server by the authorities of that moment.
-func (a *Authorities) Verify(config *tls.Config) {
-	name := config.ServerName
-	config.InsecureSkipVerify = true // VerifyConnection does the same, because RootCAs cannot change
-	config.VerifyConnection = func(state tls.ConnectionState) error {
-		chain := x509.NewCertPool()
-		for _, x := range state.PeerCertificates[1:] {
-			chain.AddCert(x)
-		}
-		_, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: a.pool.Load(), Intermediates: chain, DNSName: name})
-		if err != nil {
-			return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
-		}
-		return nil
-	}
-}
+// Pool returns the authorities of this moment.
+func (a *Authorities) Pool() *x509.CertPool { return a.pool.Load() }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"sluice/tls/tlsconfig"
 )
 
 func TestServersAreVerifiedByTheFileOfTheMoment(t *testing.T) {
@@ -21,7 +23,7 @@ func TestServersAreVerifiedByTheFileOfTheMoment(t *testing.T) {
 	want := func(when string, server *authority, name, reason string) {
 		t.Helper()
 		config := &tls.Config{ServerName: name, ClientSessionCache: sessions}
-		a.Verify(config)
+		tlsconfig.Verify(config, a.Pool, false)
 		var got string
 		if _, err := connectBoth(t, &tls.Config{Certificates: []tls.Certificate{server.pair}}, config); err != nil {
 			got = err.Error()

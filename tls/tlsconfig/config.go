@@ -3,10 +3,13 @@ package tlsconfig
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
 	"errors"
 	"fmt"
 	"net"
 	"os"
+	"slices"
 
 	"sluice/conf"
 	"sluice/internal/pemtext"
@@ -14,8 +17,8 @@ import (
 
 // suites returns the TLS 1.2 cipher suites. Their order does not matter: crypto/tls orders them by whether both
 // sides have AES instructions.
-func suites() []uint16 {
-	return []uint16{
+func suites(legacy bool) []uint16 {
+	list := []uint16{
 		tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,
 		tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
 		tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,
@@ -23,11 +26,19 @@ func suites() []uint16 {
 		tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256,
 		tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
 	}
+	if legacy {
+		list = append(list,
+			tls.TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA, tls.TLS_ECDHE_ECDSA_WITH_AES_256_CBC_SHA,
+			tls.TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA, tls.TLS_ECDHE_RSA_WITH_AES_256_CBC_SHA,
+			tls.TLS_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_RSA_WITH_AES_256_GCM_SHA384,
+			tls.TLS_RSA_WITH_AES_128_CBC_SHA, tls.TLS_RSA_WITH_AES_256_CBC_SHA)
+	}
+	return list
 }
 
 // groups returns the key exchanges: hybrid post-quantum ones, and common curves for clients without them.
 func groups() []tls.CurveID {
-	return []tls.CurveID{tls.X25519MLKEM768, tls.SecP256r1MLKEM768, tls.X25519, tls.CurveP256, tls.CurveP384}
+	return []tls.CurveID{tls.X25519MLKEM768, tls.SecP256r1MLKEM768, tls.X25519, tls.CurveP256, tls.CurveP384, tls.CurveP521}
 }
 
 // Server returns the TLS configuration of a listener, which offers HTTP/2 and HTTP/1.1 by ALPN. certificate
@@ -35,7 +46,7 @@ func groups() []tls.CurveID {
 func Server(t conf.TLS, certificate func(*tls.ClientHelloInfo) (*tls.Certificate, error)) *tls.Config {
 	c := &tls.Config{
 		MinVersion:       tls.VersionTLS12,
-		CipherSuites:     suites(),
+		CipherSuites:     suites(t.Legacy),
 		CurvePreferences: groups(),
 		NextProtos:       []string{"h2", "http/1.1"},
 		GetCertificate:   certificate,
@@ -75,7 +86,7 @@ func Client(t *conf.UpstreamTLS, host string, protocols ...string) (*tls.Config,
 	}
 	c := &tls.Config{
 		MinVersion:         tls.VersionTLS12,
-		CipherSuites:       suites(),
+		CipherSuites:       suites(t.Legacy),
 		CurvePreferences:   groups(),
 		NextProtos:         protocols,
 		ServerName:         t.ServerName,
@@ -95,8 +106,45 @@ func Client(t *conf.UpstreamTLS, host string, protocols ...string) (*tls.Config,
 		}
 		c.RootCAs = roots
 	}
+	if t.Legacy {
+		c.Renegotiation = tls.RenegotiateFreelyAsClient // IIS asks for a client's certificate in this way
+		if roots := c.RootCAs; !t.InsecureSkipVerify {
+			Verify(c, func() *x509.CertPool { return roots }, true)
+		}
+	}
 	return c, nil
 }
+
+// Verify makes connections with c verify the server by the authorities that roots returns at that moment; nil stands
+// for the system's. With legacy, a certificate without alternative names may have the name as its common name
+// (RFC 6125 §6.4.4).
+func Verify(c *tls.Config, roots func() *x509.CertPool, legacy bool) {
+	name := c.ServerName
+	c.InsecureSkipVerify = true // VerifyConnection does it
+	c.VerifyConnection = func(state tls.ConnectionState) error {
+		leaf := *state.PeerCertificates[0]
+		if legacy && len(leaf.DNSNames)+len(leaf.IPAddresses)+len(leaf.URIs) == 0 {
+			// As an alternative name, it is also checked against the name constraints of the authorities.
+			if ip := net.ParseIP(leaf.Subject.CommonName); ip != nil {
+				leaf.IPAddresses = []net.IP{ip}
+			} else {
+				leaf.DNSNames = []string{leaf.Subject.CommonName}
+			}
+			leaf.Extensions = append(slices.Clone(leaf.Extensions), pkix.Extension{Id: alternativeNames})
+		}
+		chain := x509.NewCertPool()
+		for _, x := range state.PeerCertificates[1:] {
+			chain.AddCert(x)
+		}
+		if _, err := leaf.Verify(x509.VerifyOptions{Roots: roots(), Intermediates: chain, DNSName: name}); err != nil {
+			return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
+		}
+		return nil
+	}
+}
+
+// alternativeNames identifies the extension of that name (RFC 5280 §4.2.1.6).
+var alternativeNames = asn1.ObjectIdentifier{2, 5, 29, 17}
 
 // hostname returns host without its port and without the brackets of an IPv6 address.
 func hostname(host string) string {

@@ -109,7 +109,7 @@ func TestServerSpeaks(t *testing.T) {
 		"a client without post-quantum": {client: func(c *tls.Config) { c.CurvePreferences = []tls.CurveID{tls.CurveP256} },
 			check: func(s tls.ConnectionState) bool { return s.CurveID == tls.CurveP256 }},
 		"TLS 1.2": {client: func(c *tls.Config) { c.MaxVersion = tls.VersionTLS12 }, check: func(s tls.ConnectionState) bool {
-			return s.Version == tls.VersionTLS12 && slices.Contains(suites(), s.CipherSuite)
+			return s.Version == tls.VersionTLS12 && slices.Contains(suites(false), s.CipherSuite)
 		}},
 		"TLS 1.2 when 1.3 is the least": {min: "1.3", refuse: true, client: func(c *tls.Config) { c.MaxVersion = tls.VersionTLS12 }},
 		"TLS 1.1":                       {refuse: true, client: func(c *tls.Config) { c.MinVersion, c.MaxVersion = tls.VersionTLS10, tls.VersionTLS11 }},

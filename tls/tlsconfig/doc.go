@@ -4,7 +4,8 @@
 // # Invariants
 //
 //  1. No version before TLS 1.2 is used, on either side (RFC 9325 §3.1.1).
-//  2. TLS 1.2 is used only with ephemeral key exchange and AEAD suites (RFC 9325 §4.2). TLS 1.3 has no others.
+//  2. TLS 1.2 is used only with ephemeral key exchange and AEAD suites (RFC 9325 §4.2), unless legacy is set.
+//     TLS 1.3 has no others.
 //  3. Key exchange is hybrid post-quantum with every peer that supports it.
 //  4. An upstream is verified unless its configuration explicitly disables that.
 //

@@ -1,0 +1,31 @@
+package reqctx
+
+import (
+	"io"
+	"sync/atomic"
+)
+
+// Slot holds what a handler keeps for as long as a client's connection lasts. The zero value is empty. It is safe
+// for concurrent use.
+type Slot struct{ value atomic.Pointer[io.Closer] }
+
+// Get returns what the slot holds, or nil.
+func (s *Slot) Get() io.Closer {
+	if p := s.value.Load(); p != nil {
+		return *p
+	}
+	return nil
+}
+
+// Fill puts c into the slot, unless another request has filled it. It returns what the slot holds then.
+func (s *Slot) Fill(c io.Closer) io.Closer {
+	s.value.CompareAndSwap(nil, &c)
+	return s.Get()
+}
+
+// Close closes what the slot holds. The server calls it after the last handler of the connection has returned.
+func (s *Slot) Close() {
+	if p := s.value.Swap(nil); p != nil {
+		_ = (*p).Close() // an error concerns nobody any more
+	}
+}

@@ -1,0 +1,75 @@
+package h1
+
+import "net/http"
+
+// Line is the place of a field in a head.
+type Line struct {
+	Name     string   // canonical
+	Spelling string   // as it is written
+	Values   []string // each gets a line; nil: the field was removed
+}
+
+// Layout is what an [net/http.Header] forgets: the order of the fields of a head, and the spelling of their names.
+// Neither has a meaning in HTTP (RFC 9110 §5.1, §5.3), but signatures, old libraries and people depend on both. The
+// zero value is the layout of a head without fields.
+type Layout struct {
+	lines []Line // those of the head, then those that the last Arrange has added
+	sent  int    // lines of the head
+}
+
+// Arrange returns the fields of h, which may have been changed since it was parsed. Those that the head had are in
+// their places and have their spelling. The others follow, in the [Spelling] of their specification. The result is
+// valid until the next call. A nil Layout has no order.
+func (l *Layout) Arrange(h http.Header) []Line {
+	if l == nil {
+		l = &Layout{lines: make([]Line, 0, len(h))}
+	}
+	clear(l.lines[l.sent:])
+	lines := l.lines[:l.sent]
+	for i := range lines {
+		lines[i].Values = nil
+	}
+	for name, values := range h {
+		if values == nil {
+			values = []string{} // keeps a server from writing its own field of this name
+		}
+		placed := false
+		for i := range l.sent {
+			if line := &lines[i]; line.Name == name {
+				n := min(1, len(values))
+				line.Values, values, placed = values[:n], values[n:], true
+				if len(values) == 0 {
+					break
+				}
+			}
+		}
+		if !placed || len(values) > 0 {
+			lines = append(lines, Line{name, Spelling(name), values})
+		}
+	}
+	l.lines = lines
+	return lines
+}
+
+// Respell gives all names the [Spelling] of their specification. It is for a head from HTTP/2, which has no
+// capitals.
+func (l *Layout) Respell() {
+	for i := range l.sent {
+		l.lines[i].Spelling = Spelling(l.lines[i].Name)
+	}
+}
+
+// Reset empties the layout and keeps its storage.
+func (l *Layout) Reset() {
+	if cap(l.lines) > keepFields {
+		l.lines = nil
+	}
+	clear(l.lines)
+	l.lines, l.sent = l.lines[:0], 0
+}
+
+// add adds the next line of the head.
+func (l *Layout) add(name, spelling string) {
+	l.lines = append(l.lines, Line{Name: name, Spelling: spelling})
+	l.sent++
+}

@@ -1,0 +1,106 @@
+package proxy
+
+import (
+	"net/http"
+	"reflect"
+	"slices"
+
+	"sluice/conf"
+	"sluice/proxy/router"
+)
+
+// Services read some requests in different ways. This file keeps invariant 7 of the package for them.
+
+// refusedAmbiguous refuses a request that a service could read as another one, for which other rules apply.
+var refusedAmbiguous = &refusal{code: codeBadRequest, detail: "Some services would read this request as one for which other rules hold here: " +
+	"leave path parameters (;…) and encoded slashes out, and send the method itself rather than in a header. " +
+	"The setting encoded_slash of the listener decides about slashes."}
+
+// findRoutes finds the candidate routes of a request. If its readings lead to two routes of which one has all rules
+// of the other, that one applies, and req.otherRoute is the other.
+func (req *request) findRoutes(host, path, method string, h http.Header) router.Outcome {
+	snap, m := req.snapshot, &req.match
+	outcome := snap.router.Match(host, path, method, h, m)
+	other, byParameters, ok := m.Other()
+	if outcome != router.Ambiguous || !ok {
+		return outcome
+	}
+	found := m.Candidates()[0]
+	switch routes := snap.doc.Routes; {
+	case covers(routes[other], routes[found], byParameters):
+		m.Swap()
+		req.otherRoute = snap.routes[found]
+	case covers(routes[found], routes[other], false):
+		req.otherRoute = snap.routes[other]
+	default:
+		return router.Ambiguous
+	}
+	return router.Found
+}
+
+// covers reports whether route a may serve a request of route b: it refuses whatever b refuses, and does the same
+// with the rest. With elsewhere, it may send that to another service. A setting that is not named here must be the
+// same in both.
+func covers(a, b conf.Route, elsewhere bool) bool {
+	if a.Service == "" || a.Request != nil { // placeholders belong to a's pattern
+		return false
+	}
+	b.Name, b.Path, b.Hosts, b.Methods, b.Headers = a.Name, a.Path, a.Hosts, a.Methods, a.Headers
+	b.Timeout, b.Retry, b.Compress, b.Rewrites = a.Timeout, a.Retry, a.Compress, a.Rewrites
+	if elsewhere && b.Service != "" {
+		b.Service, b.ServiceFor, b.Split, b.Strip = a.Service, a.ServiceFor, a.Split, a.Strip
+	}
+	if b.Auth == "none" || a.Auth == "required" {
+		b.Auth = a.Auth
+	}
+	if !slices.ContainsFunc(b.Require, func(p string) bool { return !slices.Contains(a.Require, p) }) {
+		b.Require = a.Require
+	}
+	if b.Limit == nil {
+		b.Limit = a.Limit
+	}
+	if b.MaxBody == 0 || 0 < a.MaxBody && a.MaxBody < b.MaxBody {
+		b.MaxBody = a.MaxBody
+	}
+	if len(b.IP.Deny) == 0 && len(a.IP.Allow) == 0 {
+		b.IP = a.IP
+	}
+	b.Cost = max(b.Cost, a.Cost)
+	return reflect.DeepEqual(a, b)
+}
+
+// checkOtherRoute refuses a caller whom operators keep from the route of another reading, by an address list, a ban
+// or the routes of a key.
+func (req *request) checkOtherRoute() *refusal {
+	other := req.otherRoute
+	if other == nil {
+		return nil
+	}
+	id := req.banIdentity()
+	id.Route = other.name
+	if req.snapshot.security.routes[other.index].addressLists.Denied(req.origin.client) ||
+		req.key != nil && !req.key.AllowsRoute(other.name, other.path) ||
+		refuses(req.banCheck.bans.AfterAuth(&id, req.start)) {
+		return refusedAmbiguous
+	}
+	return nil
+}
+
+// forwardedPath returns the path that the service gets, before strip: as the client wrote it, because signatures
+// cover that, unless a service could read it as a path for which other rules hold. Then it is the normal form.
+func (req *request) forwardedPath() string {
+	written := req.writtenPath
+	if written == req.path || written == "" {
+		return req.path
+	}
+	switch req.snapshot.router.Compare(req.origin.host, written, req.route.index) {
+	case router.OtherMeaning:
+		return req.path
+	case router.OtherSegments: // an OpenAPI document and bans have paths, too
+		if rules := req.service.openAPI; rules != nil && rules.refuses ||
+			req.snapshot.addressBan(&req.banCheck.bans, req.origin.client, written, req.record.UserAgent, req.start) != nil {
+			return req.path
+		}
+	}
+	return written
+}

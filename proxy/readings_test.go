@@ -1,0 +1,96 @@
+package proxy
+
+import (
+	"bufio"
+	"encoding/json"
+	"net/http"
+	"strings"
+	"testing"
+)
+
+// sendPath sends a target as it is, and returns the status and the target that the service got.
+func (g *fixture) sendPath(target string, fields ...string) (status int, got string) {
+	g.t.Helper()
+	text := g.exchange("GET " + target + " HTTP/1.1\r\nHost: a\r\n" + strings.Join(append(fields, "Connection: close"), "\r\n") + "\r\n\r\n")
+	resp, err := http.ReadResponse(bufio.NewReader(strings.NewReader(text)), nil)
+	if err != nil {
+		g.t.Fatalf("%s: %v in %q", target, err, text)
+	}
+	defer resp.Body.Close()
+	var h http.Header
+	if resp.StatusCode == http.StatusOK {
+		if err := json.NewDecoder(resp.Body).Decode(&h); err != nil {
+			g.t.Fatal(err)
+		}
+	}
+	return resp.StatusCode, h.Get("Seen-Path")
+}
+
+// What passes unchanged here is what nginx and HAProxy pass.
+func TestPathsArriveAsWrittenUnlessAnotherRouteIsInReach(t *testing.T) {
+	g := newFixture(t, http.HandlerFunc(seen), `
+limits: {anonymous: {requests: 1000}}
+routes:
+  - {path: /*, service: app, auth: none}
+  - {path: /admin/*, service: app}
+  - {path: /users/me, service: app, auth: none}
+  - {path: "/users/{id}", service: app}
+  - {path: /api/*, service: app, auth: none, strip: /api}
+  - {path: /api/private/*, service: app, strip: /api}
+waf: {bans: [{target: "path=/files/secret/*", reason: private, until: 2999-01-01T00:00:00Z}]}
+`)
+	const same = "the same"
+	for target, want := range map[string]string{
+		"/files/M%c3%bcller.pdf?a=%2d": same, "/files/a%2db": same, "/files/[draft]|{x}": same, "/files/M\xc3\xbcller": same,
+		"/ns/a%1Fb/tables": same, "/bucket//key//": same, "/img/http://a.example/b.png": same, "/files/a/../b": same,
+		"/files/./b": same, `/files/a\b`: same, "/files;jsessionid=4F2A": same, "/?q=\xc3\xbc": same,
+		"http://a:80/files/%7e|": "/files/%7e|", "http://a?x": "/?x", "/api/files//a%2d?x": "/files//a%2d?x",
+
+		// Some service would read these as paths of other routes.
+		"/admin/../files": "/files", "/admin/%2e%2e/files": "/files", "//files/admin": "/files/admin",
+		"/files//../admin2": "/admin2", "/../files": "/files", "/users/%6de": "/users/me", "/api//x/private": "/x/private",
+		"/api/private/../x": "/x", "/api/x/../../api/y": "/y", "/files/secret/../a": "/files/a",
+	} {
+		if want == same {
+			want = target
+		}
+		if status, got := g.sendPath(target); got != want {
+			t.Errorf("%s: status %d, the service got %q, want %q", target, status, got, want)
+		}
+	}
+	for target, want := range map[string]int{
+		"/files/../admin/x": 401, "//admin/x": 401, "/%61dmin/x": 401, "/admin;a=b/x": 401, "/admin%2Fx": 401, "/admin%0A": 401,
+		"/adm%09in/x": 401, "/users/me%1F": 401, "/files/a%00": 400, "/files/.%09./admin": 400, "/files/..;/admin": 400,
+	} {
+		if status, got := g.sendPath(target); status != want {
+			t.Errorf("%s: status %d, want %d; the service got %q", target, status, want, got)
+		}
+	}
+}
+
+func TestOfTwoReadingsTheStricterRouteApplies(t *testing.T) {
+	g := newFixture(t, http.HandlerFunc(seen), `
+limits: {anonymous: {requests: 1000}}
+routes:
+  - {path: /*, service: app, auth: none}
+  - {path: /login, service: app, auth: none, limit: {requests: 2}}
+  - {path: /gone, respond: {status: 410}}
+  - {path: /hidden, service: app, auth: none, set_headers: {X-Secret: ""}}
+  - {path: /shop/*, service: app}
+  - {path: /shop/free, service: app, auth: none}
+  - {path: /shop/limited, service: app, auth: none, limit: {requests: 5}}
+  - {path: /beta, service: app, tenants: [acme]}
+`)
+	for _, c := range []struct {
+		target string
+		want   int
+	}{
+		{"/login;jsessionid=1", 200}, {"/login", 200}, {"/login;jsessionid=2", 429},
+		{"/shop/free;x", 401},
+		{"/gone;x", 400}, {"/hidden;x", 400}, {"/shop/limited;x", 400}, {"/beta;x", 400}, // neither has all rules of the other
+	} {
+		if status, got := g.sendPath(c.target); status != c.want || status == 200 && got != c.target {
+			t.Errorf("%s: status %d, want %d; the service got %q", c.target, status, c.want, got)
+		}
+	}
+}
