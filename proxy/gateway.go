@@ -54,6 +54,8 @@ type Deps struct {
 	// LimitsRevision numbers the limits of a document. While nodes have different limits, the higher number is the
 	// later one. nil: all have the same.
 	LimitsRevision func(*conf.Document) uint64
+
+	RuleSet *EarlyRuleSet // optional
 }
 
 // Gateway serves requests by the current configuration. It is safe for concurrent use.

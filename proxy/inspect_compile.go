@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"time"
 
 	"sluice/conf"
@@ -55,7 +56,7 @@ func (c *compiler) inspection(w *conf.WAF, r *conf.Route, excluded []store.Secur
 	if mode != "detect" && mode != "block" {
 		return nil
 	}
-	e := c.ruleSet(crs.Profile{Paranoia: paranoia, Web: w.Profile == "web", Second: w.Second, Rules: w.Rules})
+	e := c.ruleSet(requestProfile(w, paranoia))
 	if e == nil {
 		return nil
 	}
@@ -113,6 +114,41 @@ func (c *compiler) gate(w *conf.WAFEngine) *inspectionGate {
 	return &inspectionGate{crs.NewGate(slots, time.Duration(w.Time)), *w}
 }
 
+func requestProfile(w *conf.WAF, paranoia int) crs.Profile {
+	return crs.Profile{Paranoia: paranoia, Web: w.Profile == "web", Second: w.Second, Rules: w.Rules}
+}
+
+// EarlyRuleSet is a rule set that is built while the process opens its files and its database.
+type EarlyRuleSet struct {
+	profile crs.Profile
+	built   chan *crs.RuleSet // gets it, or nil, and is closed
+}
+
+// BeginRuleSet begins to build the rule set of routes without settings of their own. The first [Gateway.Compile]
+// waits for it. It returns nil if there is none, or if it depends on files.
+func BeginRuleSet(doc *conf.Document) *EarlyRuleSet {
+	w := &doc.WAF
+	if w.Mode == "off" || len(w.Rules) > 0 || !slices.ContainsFunc(doc.Routes, func(r conf.Route) bool { return r.WAF == nil }) {
+		return nil
+	}
+	early := &EarlyRuleSet{requestProfile(w, w.Paranoia), make(chan *crs.RuleSet, 1)}
+	go func() {
+		defer close(early.built)
+		if e, err := crs.NewRuleSet(early.profile); err == nil { // otherwise Compile gets the error, too
+			early.built <- e
+		}
+	}()
+	return early
+}
+
+// take returns the rule set, once, if it is that of p.
+func (e *EarlyRuleSet) take(p crs.Profile) *crs.RuleSet {
+	if e == nil || e.profile.Key() != p.Key() {
+		return nil
+	}
+	return <-e.built
+}
+
 // ruleSet returns the rule set of a profile: the current one if that is the same, or else a new one.
 func (c *compiler) ruleSet(p crs.Profile) (e *crs.RuleSet) {
 	if e, ok := c.out.ruleSetsByProfile[p.Key()]; ok { // not read again: the files may have changed meanwhile
@@ -131,7 +167,9 @@ func (c *compiler) ruleSet(p crs.Profile) (e *crs.RuleSet) {
 		c.out.ruleSets[key] = live.ruleSets[key]
 		return c.out.ruleSets[key]
 	}
-	e, err = crs.NewRuleSet(p)
+	if e = c.g.deps.RuleSet.take(p); e == nil {
+		e, err = crs.NewRuleSet(p)
+	}
 	c.fault("waf.rules", err)
 	if err != nil {
 		e = nil

@@ -90,6 +90,8 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, chain *u
 		idleGrace: stopIdleGrace, joined: make(chan struct{}),
 	}
 
+	ruleSet := proxy.BeginRuleSet(doc)
+
 	// Logs, metrics, health.
 	a.health = new(telemetry.Health)
 	a.lastSeen = new(lastseen.Tenants)
@@ -127,7 +129,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, chain *u
 
 	// The request pipeline.
 	a.gateway = proxy.New(proxy.Deps{
-		Limiter: a.limits, Keys: a.keys, Upstreams: a.upstreams,
+		Limiter: a.limits, Keys: a.keys, Upstreams: a.upstreams, RuleSet: ruleSet,
 		Metrics: a.metrics, AccessLog: a.logs.access, Payloads: a.logs.captures.recorder, Health: a.health, LastSeen: a.lastSeen, Traces: a.explainer.Memory, Tracer: a.logs.tracer,
 		Bans: a.bans, GeoIP: a.geo, Detector: a.detector, SecurityLog: a.events, OpenAPI: a.apiDocuments, UpstreamTLS: a.certs.upstream, Challenge: a.certs.acme.AnswerHTTP, Log: log, LimitsRevision: newLimitsRevisions(doc, a.replicated, log).number,
 	})

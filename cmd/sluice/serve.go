@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"runtime/debug"
 	"strings"
 	"syscall"
 	"time"
@@ -108,6 +109,7 @@ func serve(ctx context.Context, path string, withStdin bool) error {
 	}
 	upgrade.NotifyReady(log, chain.Generation)
 	chain.ReportServing()
+	debug.FreeOSMemory() // the garbage of the start, which an idle process would keep for minutes
 	err = a.serve(ctx, signals, withStdin)
 	if s := a.upgrader.Successor(); s != nil {
 		s.AwaitServing(signals, a.handleLateSignal)

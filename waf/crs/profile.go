@@ -113,7 +113,8 @@ type loaded struct {
 	files      []string // names for the engine, in order
 	root       rootFS
 	directives []seclang.Directive
-	amendments []amendment // from the operator's files
+	rules      []*seclang.Rule // among the directives
+	amendments []amendment     // from the operator's files
 }
 
 const setupFile, lastFile = "sluice/setup.conf", "sluice/last.conf"
@@ -163,6 +164,7 @@ func (p Profile) load() (*loaded, error) {
 		fmt.Fprintf(&remove, "SecRuleRemoveByTag paranoia-level/%d\n", level)
 	}
 	var own []seclang.Directive
+	builtIn := make(map[string][]seclang.Directive)
 	for _, name := range l.files {
 		text, err := fs.ReadFile(l.root, name)
 		if err != nil {
@@ -182,6 +184,8 @@ func (p Profile) load() (*loaded, error) {
 					return nil, err
 				}
 			}
+		} else {
+			builtIn[name] = ds
 		}
 		l.directives = append(l.directives, ds...)
 	}
@@ -196,6 +200,14 @@ func (p Profile) load() (*loaded, error) {
 	}
 	if err := p.unique(rules); err != nil {
 		return nil, err
+	}
+	l.rules = rules
+	places := make(map[place]*seclang.Rule, len(rules))
+	for _, r := range rules {
+		places[place{r.File, r.Line}] = r
+	}
+	for name, ds := range builtIn {
+		l.root[name] = p.forEngine(ds, places)
 	}
 	if last := amend(rules, l.amendments) + remove.String(); last != "" {
 		l.root[lastFile] = last

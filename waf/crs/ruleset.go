@@ -1,6 +1,7 @@
 package crs
 
 import (
+	"cmp"
 	_ "embed" // for ordinaryText
 	"encoding/base64"
 	"fmt"
@@ -29,10 +30,10 @@ type RuleSet struct {
 	rules         map[int]Rule
 	influencing   []int // rules, by index, whose first conditions alone may keep others from matching
 	tags          map[string][]int
-	otherNames    map[string]bool // ids and tags of the rules for responses if this is for requests, and the reverse
-	scans         sync.Pool       // of *inspection
-	whole         bool            // a rule needs variables that only the engine can fill
-	secondOpinion bool            // the alternative parsings are inspected, too
+	otherNames    func() map[string]bool // ids and tags of the rules for responses if this is for requests, and the reverse
+	scans         sync.Pool              // of *inspection
+	whole         bool                   // a rule needs variables that only the engine can fill
+	secondOpinion bool                   // the alternative parsings are inspected, too
 	profile       Profile
 	byContext     bool // rules are selected by an argument's context
 	// textsOnly: no rule checks numbers in arrays, see flattenJSON.
@@ -50,15 +51,36 @@ type Rule struct {
 	influences bool // may keep other rules from matching
 }
 
-// NewRuleSet builds the engine of a profile. It takes most of a second and tens of megabytes.
+// NewRuleSet builds the engine and the prefilter of a profile.
 func NewRuleSet(p Profile) (*RuleSet, error) {
 	text, err := p.load()
 	if err != nil {
 		return nil, err
 	}
+	return p.build(text)
+}
+
+func (p Profile) build(text *loaded) (_ *RuleSet, err error) {
 	e := &RuleSet{rules: make(map[int]Rule), tags: make(map[string][]int), secondOpinion: p.Second, profile: p, byContext: p.views() != nil, textsOnly: !p.Web && len(p.Rules) == 0}
 	e.scans.New = func() any { return newInspection(e) }
 	var ids []int
+	var failed error
+	var building sync.WaitGroup
+	building.Go(func() { ids, failed = e.buildEngine(text) })
+	err = e.compilePrefilter(text)
+	building.Wait()
+	if err = cmp.Or(failed, err); err != nil {
+		return nil, err
+	}
+	if err := e.index(p, text, ids); err != nil {
+		return nil, err
+	}
+	e.otherNames = sync.OnceValue(p.otherNames)
+	return e, e.checkAmendments(text.amendments)
+}
+
+// buildEngine builds the engine, and returns the ids of its rules in order.
+func (e *RuleSet) buildEngine(text *loaded) (ids []int, err error) {
 	cfg := coraza.NewWAFConfig().WithRootFS(text.root)
 	for _, name := range text.files {
 		cfg = cfg.WithDirectivesFromFile(name)
@@ -69,33 +91,39 @@ func NewRuleSet(p Profile) (*RuleSet, error) {
 		}
 	})
 	if e.waf, err = coraza.NewWAF(cfg); err != nil {
-		return nil, p.findBadRule(text, err)
+		return nil, e.profile.findBadRule(text, err)
 	}
-	if p.Responses {
-		return e, e.compilePrefilter(p, text, ids)
+	if e.profile.Responses {
+		return ids, nil
 	}
 	e.parser, err = coraza.NewWAF(coraza.NewWAFConfig().WithDirectives("SecRuleEngine On\nSecRequestBodyAccess On\n" +
 		"SecRequestBodyLimit 1073741824\nSecRequestBodyInMemoryLimit 1073741824\nSecArgumentsLimit 1000000\nSecAuditEngine Off\n"))
 	if err != nil {
 		return nil, fmt.Errorf("build the parser: %w", err)
 	}
-	return e, e.compilePrefilter(p, text, ids)
+	return ids, nil
+}
+
+// source returns what the prefilter is compiled from.
+func (p Profile) source(text *loaded, patterns prefilter.Patterns) prefilter.Source {
+	return prefilter.Source{
+		Directives: text.directives, Files: text.root, Paranoia: p.Paranoia, Patterns: patterns,
+		Overridden: []string{thresholdVariable, responseThreshold},
+		Responses:  p.Responses, IsSetupOrScoring: isSetupOrScoring, Views: p.views(),
+	}
 }
 
 // compilePrefilter compiles the prefilter of the rules.
-func (e *RuleSet) compilePrefilter(p Profile, text *loaded, ids []int) (err error) {
-	e.prefilter, err = prefilter.Compile(prefilter.Source{
-		Directives: text.directives, Files: text.root, Paranoia: p.Paranoia, Overridden: []string{thresholdVariable, responseThreshold},
-		Responses: p.Responses, IsSetupOrScoring: isSetupOrScoring, Views: p.views(),
-	})
+func (e *RuleSet) compilePrefilter(text *loaded) error {
+	patterns, err := prefilter.ReadPatterns(preparedPatterns)
 	if err != nil {
+		panic("BUG: " + err.Error())
+	}
+	if e.prefilter, err = prefilter.Compile(e.profile.source(text, patterns)); err != nil {
 		return fmt.Errorf("read the rules: %w", err)
 	}
-	if err := e.index(p, text, ids); err != nil {
-		return err
-	}
 	e.warm()
-	return e.indexOthers(p, text)
+	return nil
 }
 
 //go:embed rules/ordinary.txt
@@ -104,7 +132,7 @@ var ordinaryText string
 // warm runs the prefilter on ordinary text, so that the patterns' automata build their common states now, and not
 // at the cost of the first requests.
 func (e *RuleSet) warm() {
-	noise := make([]byte, 24<<10) // like pictures and keys
+	noise := make([]byte, 1<<10) // like pictures and keys
 	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
 	s := e.prefilter.NewScan()
 	for _, text := range []string{ordinaryText, base64.StdEncoding.EncodeToString(noise)} {
@@ -114,29 +142,30 @@ func (e *RuleSet) warm() {
 	}
 }
 
-// indexOthers records the ids and tags of the rules for responses if this is a set for requests, and the reverse.
-// Exclusions and the operator's files may name rules of both kinds. own has the operator's files.
-func (e *RuleSet) indexOthers(p Profile, own *loaded) error {
+// otherNames returns the ids and tags of the rules for responses if the profile is for requests, and the reverse.
+// Exclusions and the operator's files may name rules of both kinds.
+func (p Profile) otherNames() map[string]bool {
 	p.Responses, p.Rules = !p.Responses, nil
 	text, err := p.load()
 	if err != nil {
-		return err
+		panic("BUG: the built-in rules: " + err.Error())
 	}
-	rules, err := seclang.Rules(text.directives)
-	if err != nil {
-		return err
-	}
-	e.otherNames = make(map[string]bool)
-	for _, r := range rules {
+	names := make(map[string]bool)
+	for _, r := range text.rules {
 		if isSetupOrScoring(r) {
 			continue
 		}
-		e.otherNames[strconv.Itoa(r.ID)] = true
+		names[strconv.Itoa(r.ID)] = true
 		for _, t := range r.Values("tag") {
-			e.otherNames[t] = true
+			names[t] = true
 		}
 	}
-	for _, a := range own.amendments {
+	return names
+}
+
+// checkAmendments returns an error if the operator's files change a rule that does not exist.
+func (e *RuleSet) checkAmendments(amendments []amendment) error {
+	for _, a := range amendments {
 		for _, n := range a.ids {
 			if n[0] == n[1] && !e.Knows(n[0], "") {
 				return fmt.Errorf("%s:%d: no rule has the id %d", a.File, a.Line, n[0])
@@ -154,17 +183,13 @@ func (e *RuleSet) Knows(id int, tag string) bool {
 	if id != 0 {
 		tag = strconv.Itoa(id)
 	}
-	return e.otherNames[tag] || len(e.Rules(id, tag)) > 0
+	return len(e.Rules(id, tag)) > 0 || e.otherNames()[tag]
 }
 
 // index checks that the prefilter was made from the engine's rules, and records their descriptions.
 func (e *RuleSet) index(p Profile, text *loaded, ids []int) error {
-	rules, err := seclang.Rules(text.directives)
-	if err != nil {
-		return err
-	}
 	var read []int
-	for _, r := range rules {
+	for _, r := range text.rules {
 		read = append(read, r.ID)
 		at, inProgram := e.prefilter.Index(r.ID)
 		inProgram = inProgram && e.prefilter.Possible(at)

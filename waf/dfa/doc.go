@@ -8,6 +8,7 @@
 //
 // A [Machine] is the deterministic automaton of the expression's program. It builds a state when a text first
 // reaches it. Runes that the program cannot distinguish form one class, so that a state has few transitions.
+// The program and the classes are a [Table], which may be made long before the machine.
 //
 // # Invariants
 //

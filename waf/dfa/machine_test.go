@@ -20,7 +20,7 @@ func TestMatchesAsPackageRegexpDoes(t *testing.T) {
 	parts := []string{"a", "b", "c", "d", "e", "x", "y", "foo", "\n", " ", "\\", "K", "\u212a", "ſ", "s", "é", "\xff", "\xe2\x84", "\ufffd", "union ", "select", "Kelvin", "_", "9", "-"}
 	rnd := rand.New(rand.NewPCG(1, 2))
 	for _, pattern := range expressions {
-		m, err := Compile(pattern)
+		m, err := compile(pattern)
 		if err != nil {
 			t.Errorf("%q: %v", pattern, err)
 			continue
@@ -45,7 +45,7 @@ func TestMatchesAsPackageRegexpDoes(t *testing.T) {
 
 func TestAnExpressionThatIsNoneIsAnError(t *testing.T) {
 	for _, pattern := range []string{`(`, `a{2000}`, `\8`} {
-		if _, err := Compile(pattern); err == nil {
+		if _, err := compile(pattern); err == nil {
 			t.Errorf("%q was compiled", pattern)
 		}
 	}
@@ -54,7 +54,7 @@ func TestAnExpressionThatIsNoneIsAnError(t *testing.T) {
 // Invariant 2: a text that always needs new states is matched by package regexp, the states stay within their
 // memory, and the machine is as fast as before for other texts.
 func TestAHostileTextFillsNoMemory(t *testing.T) {
-	m, err := Compile(`[ab]*a[ab]{18}c`) // up to 2^19 states
+	m, err := compile(`[ab]*a[ab]{18}c`) // up to 2^19 states
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,7 +101,7 @@ func TestAHostileTextFillsNoMemory(t *testing.T) {
 }
 
 func TestMatchAllocatesNothingWhenWarm(t *testing.T) {
-	m, err := Compile(`(?i)\bunion\s+select\b`)
+	m, err := compile(`(?i)\bunion\s+select\b`)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,7 +122,7 @@ func FuzzMatch(f *testing.F) {
 			return
 		}
 		re, err := regexp.Compile(pattern)
-		m, err2 := Compile(pattern)
+		m, err2 := compile(pattern)
 		if err != nil && err2 == nil {
 			t.Fatalf("%q is not an expression, and was compiled", pattern)
 		}
@@ -142,7 +142,7 @@ func FuzzMatch(f *testing.F) {
 
 // BenchmarkBuild compares the time to build states with their price.
 func BenchmarkBuild(b *testing.B) {
-	m, err := Compile(`(?i)\b(?:union\s+(?:all\s+|distinct\s+)?select|select\s.{1,80}\sinto)\b`)
+	m, err := compile(`(?i)\b(?:union\s+(?:all\s+|distinct\s+)?select|select\s.{1,80}\sinto)\b`)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -159,7 +159,7 @@ func BenchmarkBuild(b *testing.B) {
 func BenchmarkMatch(b *testing.B) {
 	const pattern = `(?i)\b(?:union\s+(?:all\s+|distinct\s+)?select|select\s.{1,80}\sinto)\b`
 	text := strings.Repeat("The order from the shop was sent today, and it's good; we select new chairs. ", 13)
-	m, err := Compile(pattern)
+	m, err := compile(pattern)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -176,4 +176,12 @@ func BenchmarkMatch(b *testing.B) {
 			re.MatchString(text)
 		}
 	})
+}
+
+func compile(pattern string) (*Machine, error) {
+	t, err := NewTable(pattern)
+	if err != nil {
+		return nil, err
+	}
+	return New(t), nil
 }

@@ -52,13 +52,13 @@ func (s *set) add(pc uint32) bool {
 }
 
 func (m *Machine) newCache(again bool) *cache {
-	n := len(m.prog.Inst)
+	n := m.Size()
 	c := &cache{
 		again:  again,
 		states: make(map[string]*state), now: newSet(n), then: newSet(n),
 		matched: &state{final: true, matches: true}, failed: &state{final: true},
 	}
-	c.start = c.follow(m, &c.then, uint32(m.prog.Start), 0, false)
+	c.start = c.follow(m, &c.then, m.Start, 0, false)
 	if c.start == nil {
 		c.start = c.intern(m, &c.then, beginning)
 	}
@@ -76,14 +76,14 @@ func (c *cache) follow(m *Machine, into *set, pc uint32, given syntax.EmptyOp, a
 		if !into.add(pc) {
 			continue
 		}
-		switch inst := &m.prog.Inst[pc]; inst.Op {
+		switch m.op(pc) {
 		case syntax.InstAlt, syntax.InstAltMatch:
-			c.stack = append(c.stack, inst.Out, inst.Arg)
+			c.stack = append(c.stack, m.Out[pc], m.Arg[pc])
 		case syntax.InstCapture, syntax.InstNop:
-			c.stack = append(c.stack, inst.Out)
+			c.stack = append(c.stack, m.Out[pc])
 		case syntax.InstEmptyWidth:
-			if asked && syntax.EmptyOp(inst.Arg)&^given == 0 {
-				c.stack = append(c.stack, inst.Out)
+			if asked && syntax.EmptyOp(m.Arg[pc])&^given == 0 {
+				c.stack = append(c.stack, m.Out[pc])
 			}
 		case syntax.InstMatch:
 			return c.matched
@@ -93,7 +93,7 @@ func (c *cache) follow(m *Machine, into *set, pc uint32, given syntax.EmptyOp, a
 }
 
 // room returns how many bytes the states of a machine may take.
-func (m *Machine) room() int { return baseBytes + bytesPerPosition*len(m.prog.Inst) }
+func (m *Machine) room() int { return baseBytes + bytesPerPosition*m.Size() }
 
 // step builds the transition of a state for a class of runes, or for the end of the text. When the cache is full,
 // it replaces and returns the cache.
@@ -118,10 +118,10 @@ func (m *Machine) step(c *cache, from *state, class int) (*state, *cache) {
 }
 
 func (c *cache) build(m *Machine, from *state, class int) *state {
-	end := class == len(m.kinds)
+	end := class == len(m.Samples)
 	r := rune(-1)
 	if !end {
-		r = m.kinds[class].rune
+		r = m.Samples[class]
 	}
 	given := syntax.EmptyOpContext(contextRune[from.before], r)
 	c.now.dense = c.now.dense[:0]
@@ -135,30 +135,17 @@ func (c *cache) build(m *Machine, from *state, class int) *state {
 	}
 	c.then.dense = c.then.dense[:0]
 	for _, pc := range c.now.dense {
-		if !takes(&m.prog.Inst[pc], r) {
+		if !m.takes(pc, class) {
 			continue
 		}
-		if c.follow(m, &c.then, m.prog.Inst[pc].Out, 0, false) != nil {
+		if c.follow(m, &c.then, m.Out[pc], 0, false) != nil {
 			return c.matched
 		}
 	}
-	if !m.anchored && c.follow(m, &c.then, uint32(m.prog.Start), 0, false) != nil {
+	if !m.Anchored && c.follow(m, &c.then, m.Start, 0, false) != nil {
 		return c.matched
 	}
-	return c.intern(m, &c.then, m.kinds[class].before)
-}
-
-// takes reports whether an instruction reads r.
-func takes(inst *syntax.Inst, r rune) bool {
-	switch inst.Op {
-	case syntax.InstRune, syntax.InstRune1:
-		return inst.MatchRune(r)
-	case syntax.InstRuneAny:
-		return true
-	case syntax.InstRuneAnyNotNL:
-		return r != '\n'
-	}
-	return false
+	return c.intern(m, &c.then, contextOf(r))
 }
 
 // intern returns the state for a set of positions.
@@ -166,11 +153,11 @@ func (c *cache) intern(m *Machine, positions *set, before uint8) *state {
 	kept := make([]uint32, 0, len(positions.dense))
 	conditions := false
 	for _, pc := range positions.dense {
-		switch m.prog.Inst[pc].Op {
+		switch m.op(pc) {
 		case syntax.InstEmptyWidth:
 			conditions = true
 			kept = append(kept, pc)
-		case syntax.InstRune, syntax.InstRune1, syntax.InstRuneAny, syntax.InstRuneAnyNotNL:
+		case syntax.InstRune:
 			kept = append(kept, pc)
 		}
 	}
@@ -188,7 +175,7 @@ func (c *cache) intern(m *Machine, positions *set, before uint8) *state {
 	if st := c.states[string(c.key)]; st != nil {
 		return st
 	}
-	st := &state{positions: kept, before: before, next: make([]atomic.Pointer[state], len(m.kinds)+1)}
+	st := &state{positions: kept, before: before, next: make([]atomic.Pointer[state], len(m.Samples)+1)}
 	c.states[string(c.key)] = st
 	c.bytes += 8*len(st.next) + 8*len(kept) + 128
 	return st

@@ -10,6 +10,7 @@ import (
 // A literal is found anywhere, also where long texts are divided.
 func TestLiteralsAreFoundAnywhere(t *testing.T) {
 	literalsAreFound(t, "x", "yy", "union select", "information_schema")
+	literalsAreFound(t, "information_schema", "information", "information_schema", "informatics", "formation_s", "on_")
 	literalsAreFound(t, "x", strings.Repeat("a long one ", 30), strings.Repeat("one that is longer than the text ", 99))
 }
 

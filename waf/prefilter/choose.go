@@ -14,14 +14,18 @@ func (c *compiler) loaded(r *seclang.Rule) bool {
 	if p := phase(r); p > 4 || (p > 2) != c.src.Responses || c.frame(r) || skipsLevel(r) {
 		return false
 	}
-	for _, tag := range r.Values("tag") {
-		if level, ok := strings.CutPrefix(tag, "paranoia-level/"); ok {
-			if n, err := strconv.Atoi(level); err == nil && n > c.src.Paranoia {
-				return false
-			}
+	return Level(r) <= c.src.Paranoia
+}
+
+// Level returns the paranoia level from which a rule applies, or 0 if it has none.
+func Level(r *seclang.Rule) (level int) {
+	for _, a := range r.Actions {
+		if digits, ok := strings.CutPrefix(a.Value, "paranoia-level/"); ok && a.Name == "tag" {
+			n, _ := strconv.Atoi(digits)
+			level = max(level, n)
 		}
 	}
-	return true
+	return level
 }
 
 // skipsLevel reports whether r only skips the rules of higher paranoia levels, by a condition on transaction
@@ -82,7 +86,7 @@ func (c *compiler) informs(r, part *seclang.Rule) bool {
 			continue
 		}
 		for _, l := range other.Links() {
-			if strings.Contains(l.Raw, "%{") && readsByMacro(l.Raw, one.settersOf) {
+			if readsByMacro(l.Raw, one.settersOf) {
 				return true
 			}
 			for _, t := range l.Targets {
@@ -97,8 +101,8 @@ func (c *compiler) informs(r, part *seclang.Rule) bool {
 
 // readsByMacro reports whether the text of a rule expands a variable that one of the setters sets.
 func readsByMacro(raw string, setters []setter) bool {
-	for _, m := range macros.FindAllStringSubmatch(raw, -1) {
-		name, isTX := strings.CutPrefix(strings.ToLower(m[1]), "tx.")
+	for macro := range macrosOf(raw) {
+		name, isTX := strings.CutPrefix(strings.ToLower(macro), "tx.")
 		for _, s := range setters {
 			if isTX && (name == s.name || s.prefix && strings.HasPrefix(name, s.name)) {
 				return true

@@ -3,7 +3,6 @@ package prefilter
 import (
 	"fmt"
 	"math"
-	"path"
 	"slices"
 	"strings"
 
@@ -37,6 +36,7 @@ type linkTarget struct {
 	link   uint16
 	target seclang.Target
 	except []seclang.Target
+	vars   Vars // of the target
 }
 
 // Compile returns the program of the rules.
@@ -44,6 +44,9 @@ func Compile(src Source) (*Program, error) {
 	rules, err := seclang.Rules(src.Directives)
 	if err != nil {
 		return nil, err
+	}
+	if src.Patterns == nil {
+		src.Patterns = Patterns{}
 	}
 	c := &compiler{
 		src: src, constants: constants(rules, src), literals: make(map[string]uint16), bytes: make(map[byteSet]uint16),
@@ -185,7 +188,7 @@ func (c *compiler) link(index int, l *seclang.Rule) (n uint16, setters []int, v 
 	if err != nil {
 		return 0, nil, unknown, err.Error()
 	}
-	op, ok := compileOperator(l.Op, c.constant, c.src.Files, path.Dir(l.File))
+	op, ok := c.operator(l)
 	if !ok {
 		return 0, nil, unknown, errUnknown("the operator", l.Op.Name+" "+l.Op.Arg).Error()
 	}
@@ -196,7 +199,11 @@ func (c *compiler) link(index int, l *seclang.Rule) (n uint16, setters []int, v 
 	c.p.links = append(c.p.links, link{rule: index, test: op.test, size: op.size, exact: op.test == nil, chain: chain, each: l.Has("multimatch")})
 	c.needs(n, op.alternatives)
 	for _, t := range include {
-		c.targets = append(c.targets, linkTarget{n, t, except})
+		target := linkTarget{link: n, target: t, except: except}
+		for _, v := range variables[t.Name] {
+			target.vars |= 1 << v
+		}
+		c.targets = append(c.targets, target)
 	}
 	return n, nil, sometimes, ""
 }
@@ -204,7 +211,7 @@ func (c *compiler) link(index int, l *seclang.Rule) (n uint16, setters []int, v 
 // transactionLink compiles a condition on transaction variables only.
 func (c *compiler) transactionLink(include []seclang.Target, l *seclang.Rule) (n uint16, setters []int, v verdict, why string) {
 	chain, err := chainOf(l)
-	op, known := compileOperator(l.Op, c.constant, c.src.Files, path.Dir(l.File))
+	op, known := c.operator(l)
 	setters = []int{}
 	for _, t := range include {
 		if t.Name != "TX" {
@@ -278,12 +285,12 @@ func (c *compiler) needs(n uint16, alternatives [][]need) {
 		slices.SortStableFunc(needs, func(a, b need) int { return b.strength() - a.strength() })
 		alt := alternative{link: n}
 		for i, need := range needs {
-			if len(need.literals) == 0 {
-				b, ok := c.bytes[need.bytes]
+			if len(need.Literals) == 0 {
+				b, ok := c.bytes[need.Bytes]
 				if !ok {
 					b = uint16(len(c.p.byteOf))
-					c.bytes[need.bytes] = b
-					c.p.byteOf = append(c.p.byteOf, need.bytes)
+					c.bytes[need.Bytes] = b
+					c.p.byteOf = append(c.p.byteOf, need.Bytes)
 				}
 				if i == 0 {
 					alt.trigger = b
@@ -292,13 +299,13 @@ func (c *compiler) needs(n uint16, alternatives [][]need) {
 				}
 				continue
 			}
-			key := strings.Join(need.literals, "\x00")
+			key := strings.Join(need.Literals, "\x00")
 			l, ok := c.literals[key]
 			if !ok {
 				l = uint16(c.p.terms)
 				c.literals[key] = l
 				c.p.terms++
-				for _, text := range need.literals {
+				for _, text := range need.Literals {
 					c.list = append(c.list, literal{text, l})
 				}
 				c.p.byNeed = append(c.p.byNeed, nil)
@@ -309,7 +316,7 @@ func (c *compiler) needs(n uint16, alternatives [][]need) {
 				alt.literals = append(alt.literals, l)
 			}
 		}
-		if len(needs[0].literals) == 0 {
+		if len(needs[0].Literals) == 0 {
 			c.p.byBytes = append(c.p.byBytes, alt)
 		} else {
 			c.p.byNeed[alt.trigger] = append(c.p.byNeed[alt.trigger], alt)

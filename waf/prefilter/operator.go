@@ -6,16 +6,13 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"regexp"
 	"regexp/syntax"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/corazawaf/libinjection-go"
-	"rsc.io/binaryregexp"
 
-	"sluice/waf/dfa"
 	"sluice/waf/seclang"
 )
 
@@ -81,22 +78,22 @@ func (t test) or(u test) test {
 	}
 }
 
-// compileOperator returns the operator of a link, or false if it is unknown. constant returns the values of
-// transaction variables that never change.
-func compileOperator(op seclang.Operator, constant func(name string) (string, bool), files fs.FS, dir string) (operator, bool) {
-	arg, ok := expand(op.Arg, constant)
+// operator returns the operator of a link, or false if it is unknown.
+func (c *compiler) operator(l *seclang.Rule) (operator, bool) {
+	op := l.Op
+	arg, ok := expand(op.Arg, c.constant)
 	if !ok {
 		return operator{}, false
 	}
 	var o operator
 	switch strings.ToLower(op.Name) {
 	case "rx":
-		o, ok = compileRx(arg)
+		o, ok = c.src.Patterns.operator(arg)
 	case "pm":
 		o, ok = compilePhrases(strings.Split(strings.ToLower(arg), " "))
 	case "pmfromfile", "pmf":
 		var phrases []string
-		if phrases, ok = phraseFile(files, path.Join(dir, arg)); ok {
+		if phrases, ok = phraseFile(c.src.Files, path.Join(path.Dir(l.File), arg)); ok {
 			o, ok = compilePhrases(phrases)
 		}
 	case "detectsqli":
@@ -181,50 +178,6 @@ func compare(name, arg string) (func(string) bool, bool) {
 	return nil, false
 }
 
-// highEscape finds an escape of a byte outside ASCII in a pattern. The engine matches some of these patterns
-// against bytes, not characters.
-var highEscape = regexp.MustCompile(`\\x(?:[89a-fA-F][0-9a-fA-F]|\{[0-9a-fA-F]*[89a-fA-F][0-9a-fA-F]\})`)
-
-func compileRx(pattern string) (o operator, ok bool) {
-	flags := "(?sm)" + pattern // the engine's flags
-	bytewise := highEscape.MatchString(pattern) || !utf8.ValidString(pattern)
-	byRunes, size, err := compileRunes(flags)
-	o.size = size
-	switch {
-	case bytewise:
-		// The engine may use bytes or characters, so a match of either counts.
-		byBytes, err2 := binaryregexp.Compile(pattern)
-		if err2 != nil {
-			return operator{}, false
-		}
-		o.test = slow(byBytes.MatchString, byteByByte)
-		if err == nil {
-			o.test = o.test.or(byRunes)
-		}
-	case err != nil:
-		return operator{}, false
-	default:
-		o.test = byRunes
-	}
-	if alternatives, ok := requirements(flags, bytewise); ok {
-		o.alternatives = alternatives
-	}
-	return o, true
-}
-
-// compileRunes returns the test of an expression that is matched against characters, and its number of
-// instructions.
-func compileRunes(pattern string) (t test, size int, err error) {
-	if m, err := dfa.Compile(pattern); err == nil {
-		return m.Match, m.Size(), nil
-	}
-	re, err := regexp.Compile(pattern)
-	if err != nil {
-		return nil, 0, err
-	}
-	return slow(re.MatchString, byteByByte), len(pattern), nil
-}
-
 // compilePhrases returns the operator that looks for one of the phrases, ignoring the case of ASCII letters.
 func compilePhrases(phrases []string) (operator, bool) {
 	for _, p := range phrases {
@@ -235,7 +188,7 @@ func compilePhrases(phrases []string) (operator, bool) {
 	if len(phrases) == 0 {
 		return operator{}, false
 	}
-	return operator{alternatives: [][]need{{{literals: unique(phrases)}}}}, true
+	return operator{alternatives: [][]need{{{Literals: unique(phrases)}}}}, true
 }
 
 func phraseFile(files fs.FS, name string) ([]string, bool) {
@@ -243,16 +196,17 @@ func phraseFile(files fs.FS, name string) ([]string, bool) {
 		return nil, false
 	}
 	data, err := fs.ReadFile(files, name)
-	if err != nil {
-		return nil, false
-	}
-	var phrases []string
+	return Phrases(data), err == nil
+}
+
+// Phrases returns the phrases in a file for @pmFromFile, in lower case.
+func Phrases(data []byte) (phrases []string) {
 	for sc := bufio.NewScanner(bytes.NewReader(data)); sc.Scan(); {
 		if l := strings.TrimSpace(sc.Text()); l != "" && l[0] != '#' {
 			phrases = append(phrases, strings.ToLower(l))
 		}
 	}
-	return phrases, true
+	return phrases
 }
 
 // byteRange returns the operator that matches a value with a byte outside of the range.

@@ -18,6 +18,8 @@ type Source struct {
 	// Views are additional selections of rules for arguments, beside the one with all rules. Each reports the ids
 	// of the rules that do not apply. See [Scan.View].
 	Views []func(id int) bool
+	// Patterns spares the work for the expressions that it has, and gets those that it lacks. It may be nil.
+	Patterns Patterns
 }
 
 // Program is the compiled prefilter for one set of rules. It is immutable.

@@ -22,8 +22,8 @@ func (s *byteSet) len() int {
 // need is one requirement of a pattern: every text that matches contains at least one of these literals, in any
 // case, or at least one of these bytes. Exactly one of the two is set.
 type need struct {
-	literals []string // in lower case
-	bytes    byteSet
+	Literals []string // in lower case
+	Bytes    byteSet
 }
 
 // Limits of expanded patterns. Beyond them a need is split into weaker ones, never guessed.
@@ -104,11 +104,11 @@ func oneOf(literals []string) (need, bool) {
 		single = single && len(l) == 1
 	}
 	if !single {
-		return need{literals: literals}, true
+		return need{Literals: literals}, true
 	}
 	var n need
 	for _, l := range literals {
-		n.bytes.addFolded(l[0])
+		n.Bytes.addFolded(l[0])
 	}
 	return n, true
 }
@@ -126,7 +126,7 @@ type analysis struct{ bytewise bool }
 
 // highBytes returns the need for a byte outside ASCII.
 func highBytes() (n need) {
-	n.bytes[2], n.bytes[3] = ^uint64(0), ^uint64(0)
+	n.Bytes[2], n.Bytes[3] = ^uint64(0), ^uint64(0)
 	return n
 }
 
@@ -147,7 +147,7 @@ func (a analysis) of(re *syntax.Regexp) patternFacts {
 			b = utf8.AppendRune(b, foldASCII(r))
 		}
 		if len(b) > maxLiteralLength {
-			return patternFacts{demands: []need{{literals: []string{string(b[:maxLiteralLength])}}}}
+			return patternFacts{demands: []need{{Literals: []string{string(b[:maxLiteralLength])}}}}
 		}
 		return exactly(string(b))
 	case syntax.OpCharClass:
@@ -200,12 +200,12 @@ func analyseClass(ranges []rune) patternFacts {
 					continue
 				}
 				for c := 0x80; c < 0x100; c++ {
-					n.bytes.add(byte(c))
+					n.Bytes.add(byte(c))
 				}
 				spelt = false
 				break
 			}
-			n.bytes.addFolded(byte(foldASCII(r)))
+			n.Bytes.addFolded(byte(foldASCII(r)))
 			if spelt = spelt && len(exact) <= 2*maxClassExact; spelt {
 				exact = append(exact, string(foldASCII(r)))
 			}
@@ -214,7 +214,7 @@ func analyseClass(ranges []rune) patternFacts {
 	if exact = unique(exact); spelt && len(exact) > 0 && len(exact) <= maxClassExact {
 		return exactly(exact...)
 	}
-	if n.bytes.len() == 256 || n.bytes.len() == 0 {
+	if n.Bytes.len() == 256 || n.Bytes.len() == 0 {
 		return patternFacts{}
 	}
 	return patternFacts{demands: []need{n}}
@@ -290,37 +290,37 @@ func (a analysis) alternate(subs []*syntax.Regexp) patternFacts {
 
 // strength sorts needs by how rarely a text fulfils them.
 func (n *need) strength() int {
-	if len(n.literals) == 0 {
+	if len(n.Literals) == 0 {
 		letters := 0
 		for c := range 256 {
-			if n.bytes.has(byte(c)) && (c|0x20 >= 'a' && c|0x20 <= 'z' || c >= '0' && c <= '9' || c == ' ') {
+			if n.Bytes.has(byte(c)) && (c|0x20 >= 'a' && c|0x20 <= 'z' || c >= '0' && c <= '9' || c == ' ') {
 				letters++
 			}
 		}
-		return 40 - letters - n.bytes.len()/8
+		return 40 - letters - n.Bytes.len()/8
 	}
-	return 40 * len(slices.MinFunc(n.literals, func(a, b string) int { return len(a) - len(b) }))
+	return 40 * len(slices.MinFunc(n.Literals, func(a, b string) int { return len(a) - len(b) }))
 }
 
 // or returns the need that one of two needs is fulfilled.
 func (n need) or(m need) need {
-	empty := func(x *need) bool { return len(x.literals) == 0 && x.bytes == byteSet{} }
+	empty := func(x *need) bool { return len(x.Literals) == 0 && x.Bytes == byteSet{} }
 	switch {
 	case empty(&n):
 		return m
 	case empty(&m):
 		return n
-	case len(n.literals) > 0 && len(m.literals) > 0:
-		return need{literals: unique(append(slices.Clone(n.literals), m.literals...))}
+	case len(n.Literals) > 0 && len(m.Literals) > 0:
+		return need{Literals: unique(append(slices.Clone(n.Literals), m.Literals...))}
 	}
-	out := n.bytes
+	out := n.Bytes
 	for i := range out {
-		out[i] |= m.bytes[i]
+		out[i] |= m.Bytes[i]
 	}
-	for _, l := range append(slices.Clone(n.literals), m.literals...) {
+	for _, l := range append(slices.Clone(n.Literals), m.Literals...) {
 		out.addFolded(rarest(l))
 	}
-	return need{bytes: out}
+	return need{Bytes: out}
 }
 
 // rarest returns a byte of l that stands for it in a set of bytes, if possible one that is not a letter.

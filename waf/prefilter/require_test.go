@@ -22,11 +22,11 @@ func fulfils(alternatives [][]need, s string) bool {
 		all := true
 		for _, n := range needs {
 			ok := false
-			for _, l := range n.literals {
+			for _, l := range n.Literals {
 				ok = ok || strings.Contains(lower, l)
 			}
 			for i := range len(s) {
-				ok = ok || n.bytes.has(s[i])
+				ok = ok || n.Bytes.has(s[i])
 			}
 			all = all && ok
 		}

@@ -1,6 +1,7 @@
 package prefilter
 
 import (
+	"iter"
 	"regexp"
 	"slices"
 	"strings"
@@ -101,8 +102,8 @@ func (c *compiler) inputs(l *seclang.Rule) (out []Input, reads []string, ok bool
 			out = append(out, Input{t.Name, strings.ToLower(t.Key), t.Count})
 		}
 	}
-	for _, m := range macros.FindAllStringSubmatch(l.Op.Arg, -1) {
-		name, isTX := strings.CutPrefix(strings.ToLower(m[1]), "tx.")
+	for macro := range macrosOf(l.Op.Arg) {
+		name, isTX := strings.CutPrefix(strings.ToLower(macro), "tx.")
 		if !isTX {
 			return nil, nil, false
 		}
@@ -111,7 +112,18 @@ func (c *compiler) inputs(l *seclang.Rule) (out []Input, reads []string, ok bool
 	return out, reads, true
 }
 
-var macros = regexp.MustCompile(`%\{([^}]*)\}`)
+// macrosOf returns what stands between %{ and } in a text.
+func macrosOf(s string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for {
+			_, rest, _ := strings.Cut(s, "%{")
+			name, rest, found := strings.Cut(rest, "}")
+			if s = rest; !found || !yield(name) {
+				return
+			}
+		}
+	}
+}
 
 // closed reports whether a rule depends on no other rule: the transaction variables that it reads are constants,
 // its own captures, or set only by itself.

@@ -63,6 +63,9 @@ type Vars uint64
 // Has reports whether v is in the set.
 func (s Vars) Has(v Var) bool { return s>>v&1 != 0 }
 
+// inViews are the parts for which views select rules.
+const inViews Vars = 1<<ArgGet | 1<<ArgGetName | 1<<ArgPost | 1<<ArgPostName | 1<<Cookie | 1<<Body | 1<<XMLText
+
 // inBody reports whether v has entries from a request's body.
 func (v Var) inBody() bool {
 	switch v {
@@ -144,13 +147,17 @@ func (c *compiler) assignLinks() error {
 	p := c.p
 	p.vars = make([][NumVars]variable, 1+len(c.src.Views))
 	all := c.targets
-	for view := range p.vars {
-		if view > 0 {
-			c.targets = slices.DeleteFunc(slices.Clone(all), func(t linkTarget) bool {
-				return !t.target.Count && c.src.Views[view-1](p.rules[p.links[t.link].rule].id)
+	for v := range NumVars {
+		of := slices.DeleteFunc(slices.Clone(all), func(t linkTarget) bool { return !t.vars.Has(v) })
+		for view := range p.vars {
+			if view > 0 && !inViews.Has(v) {
+				p.vars[view][v] = p.vars[0][v]
+				p.vars[view][v].regex = slices.Clip(p.vars[0][v].regex) // counts are appended
+				continue
+			}
+			c.targets = slices.DeleteFunc(slices.Clone(of), func(t linkTarget) bool {
+				return view > 0 && !t.target.Count && c.src.Views[view-1](p.rules[p.links[t.link].rule].id)
 			})
-		}
-		for v := range NumVars {
 			c.assignTo(&p.vars[view][v], v)
 		}
 	}
@@ -163,13 +170,10 @@ func (c *compiler) assignLinks() error {
 	return nil
 }
 
-// assignTo adds the links of c.targets to one part of a request.
+// assignTo adds the links of c.targets to one part of a request, which they all name.
 func (c *compiler) assignTo(x *variable, v Var) {
 	keys := make(map[string]bool)
 	for _, t := range c.targets {
-		if !slices.Contains(variables[t.target.Name], v) {
-			continue
-		}
 		if t.target.Key != "" && !t.target.Regex && !t.target.Count {
 			keys[strings.ToLower(t.target.Key)] = true
 		}
@@ -187,7 +191,7 @@ func (c *compiler) assignTo(x *variable, v Var) {
 		}
 	}
 	for _, t := range c.targets {
-		if !t.target.Regex || t.target.Count || !slices.Contains(variables[t.target.Name], v) {
+		if !t.target.Regex || t.target.Count {
 			continue
 		}
 		re, err := regexp.Compile("(?i)" + t.target.Key)
@@ -204,7 +208,7 @@ var everyKey = regexp.MustCompile("")
 func (c *compiler) classFor(v Var, key string) *class {
 	var links []uint16
 	for _, t := range c.targets {
-		if t.target.Count || t.target.Regex || !slices.Contains(variables[t.target.Name], v) || slices.Contains(links, t.link) {
+		if t.target.Count || t.target.Regex || len(links) > 0 && links[len(links)-1] == t.link {
 			continue
 		}
 		if t.target.Name == "XML" { // the key selects the part

@@ -272,7 +272,7 @@ func closingSlash(s string) int {
 
 // parseActions splits a list of actions at commas outside of single quotes.
 func parseActions(s string) []Action {
-	var out []Action
+	out := make([]Action, 0, strings.Count(s, ",")+1)
 	begin, inQuotes := 0, false
 	add := func(part string) {
 		name, value, _ := strings.Cut(part, ":")
