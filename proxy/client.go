@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"sluice/internal/netset"
+	"sluice/proxy/connlimit"
 	"sluice/proxy/h1"
 )
 
@@ -31,7 +32,7 @@ type clientOrigin struct {
 // write. If the configuration does not name them, Forwarded is ignored when there is an X-Forwarded-For.
 func resolveOrigin(r *http.Request, peer netip.Addr, trust *proxyTrust) clientOrigin {
 	o := clientOrigin{peer: peer, client: peer, scheme: "http", host: r.Host}
-	if r.TLS != nil {
+	if r.TLS != nil || trust.proxyProtocol && cameByTLS(r) {
 		o.scheme = "https"
 	}
 	if !trust.networks.Contains(peer) {
@@ -68,6 +69,12 @@ func resolveOrigin(r *http.Request, peer netip.Addr, trust *proxyTrust) clientOr
 		}
 	}
 	return o
+}
+
+// cameByTLS reports whether the PROXY header of r's connection says that a balancer has ended the client's TLS.
+func cameByTLS(r *http.Request) bool {
+	_, secure := r.Context().Value(http.LocalAddrContextKey).(connlimit.SecureAddr)
+	return secure
 }
 
 // readForwardedFor reads the hops of X-Forwarded-For from the nearest to the farthest, and returns how many proxies it
@@ -168,6 +175,9 @@ func parseHop(s string) (netip.Addr, bool) {
 		s = host
 	}
 	a, err := netip.ParseAddr(s)
+	if i := strings.LastIndexByte(s, ':'); err != nil && i > 0 { // Azure has ::ffff:192.0.2.1:4711
+		a, err = netip.ParseAddr(s[:i])
+	}
 	return a.Unmap().WithZone(""), err == nil
 }
 

@@ -12,9 +12,10 @@ import (
 
 // proxyTrust is what a listener believes of the proxies in front of it.
 type proxyTrust struct {
-	networks netset.Set
-	hops     int  // addresses at the end of X-Forwarded-For that are proxies, whatever they are
-	declared bool // the configuration names the headers that the proxies write
+	networks      netset.Set
+	hops          int  // addresses at the end of X-Forwarded-For that are proxies, whatever they are
+	declared      bool // the configuration names the headers that the proxies write
+	proxyProtocol bool
 
 	forwardedFor, forwardedProto, forwardedHost, forwarded bool // which of the usual headers are read
 
@@ -48,7 +49,8 @@ func compileProxyTrust(l *conf.Listener) proxyTrust {
 	}
 	return proxyTrust{
 		networks: netset.New(conf.NetPrefixes(l.TrustedProxies)), hops: l.TrustedHops, declared: len(names) > 0,
-		forwardedFor: usual("X-Forwarded-For"), forwardedProto: usual("X-Forwarded-Proto"),
+		proxyProtocol: l.ProxyProtocol,
+		forwardedFor:  usual("X-Forwarded-For"), forwardedProto: usual("X-Forwarded-Proto"),
 		forwardedHost: usual("X-Forwarded-Host"), forwarded: usual("Forwarded"),
 		addressHeaders: named(addressHeaders), schemeHeaders: named(schemeHeaders),
 	}

@@ -86,6 +86,7 @@ func TestTheHabitsOfLoadBalancers(t *testing.T) {
 		{"Google, with its address trusted", nil, 0, xff + ": 6.6.6.6,192.0.2.1,10.9.9.9|" + xfp + ": https"},
 		{"fewer hops than counted", nil, 2, xff + ": 192.0.2.1|" + xfp + ": https"},
 		{"Azure Application Gateway", nil, 0, xff + ": 6.6.6.6, 192.0.2.1:50123|" + xfp + ": https"},
+		{"Azure App Service", nil, 0, xff + ": 6.6.6.6, ::ffff:192.0.2.1:50123|" + xfp + ": https"},
 		{"Azure Front Door", []string{"X-Azure-SocketIP", xfp}, 0,
 			"X-Azure-ClientIP: 6.6.6.6|X-Azure-SocketIP: 192.0.2.1|" + xff + ": 6.6.6.6, 192.0.2.1|" + xfp + ": https"},
 		{"Cloudflare and ALB", []string{"CF-Connecting-IP", xff, xfp}, 0,
@@ -139,4 +140,12 @@ func trusting(headers []string, hops int) *proxyTrust {
 	trust := compileProxyTrust(&conf.Listener{TrustedHeaders: headers, TrustedHops: hops})
 	trust.networks = netset.New([]netip.Prefix{netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("fd00::/8")})
 	return &trust
+}
+
+func TestFindingTheClientAllocatesNothing(t *testing.T) {
+	r := &http.Request{Header: http.Header{"X-Forwarded-For": {"6.6.6.6, 192.0.2.1, 10.0.0.2"}, "X-Forwarded-Proto": {"https"}}}
+	peer, trust := netip.MustParseAddr("10.0.0.1"), trusting(nil, 0)
+	if n := testing.AllocsPerRun(10, func() { o := resolveOrigin(r, peer, trust); findMisfit(r.Header, &o, trust) }); n != 0 {
+		t.Errorf("%v allocations", n)
+	}
 }

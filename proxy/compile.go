@@ -95,12 +95,11 @@ func (c *compiler) listeners() {
 		_, port, _ := net.SplitHostPort(l.Address)
 		settings := &listenerSettings{
 			port: port, tlsPort: secure,
-			redirect:      l.Redirect == "https",
-			servesHTTPS:   believesScheme(&l, c.doc.Listeners),
-			proxies:       compileProxyTrust(&l),
-			proxyProtocol: l.ProxyProtocol,
-			encodedSlash:  l.EncodedSlash,
-			metrics:       c.g.deps.Metrics.Listener(l.Address),
+			redirect:     l.Redirect == "https",
+			servesHTTPS:  believesScheme(&l, c.doc.Listeners),
+			proxies:      compileProxyTrust(&l),
+			encodedSlash: l.EncodedSlash,
+			metrics:      c.g.deps.Metrics.Listener(l.Address),
 		}
 		if l.TLS != nil && l.TLS.Client != nil {
 			settings.asksCertificate = true

@@ -17,7 +17,7 @@ import (
 
 // findMisfit returns how the headers of a request differ from what its listener expects of a proxy, and the client
 // that they name.
-func findMisfit(h http.Header, o *clientOrigin, l *listenerSettings) (telemetry.Misfit, netip.Addr) {
+func findMisfit(h http.Header, o *clientOrigin, trust *proxyTrust) (telemetry.Misfit, netip.Addr) {
 	switch {
 	case !o.trusted:
 		if _, client, ok := namedClient(h, usualAddressHeaders); ok {
@@ -28,7 +28,7 @@ func findMisfit(h http.Header, o *clientOrigin, l *listenerSettings) (telemetry.
 		if !o.beyond.IsPrivate() && !o.beyond.IsLoopback() && o.beyond != o.client {
 			return telemetry.Misfit{Kind: telemetry.FurtherHop}, o.beyond
 		}
-	case o.client == o.peer && !l.proxyProtocol:
+	case o.client == o.peer && !trust.proxyProtocol:
 		name, client, ok := namedClient(h, addressHeaders)
 		if !ok {
 			return telemetry.Misfit{Kind: telemetry.NoAddress}, netip.Addr{}

@@ -80,7 +80,7 @@ func (g *Gateway) resolveClient(req *request) *refusal {
 	}
 
 	g.beginTrace(req)
-	rec.Misfit, req.namedClient = findMisfit(r.Header, &req.origin, req.listener)
+	rec.Misfit, req.namedClient = findMisfit(r.Header, &req.origin, &req.listener.proxies)
 	if rec.Misfit.Kind == telemetry.UndeclaredProxy {
 		g.undeclaredProxies.observe(g.deps.Log, req.handler.address, peer, req.namedClient)
 	}

@@ -71,7 +71,6 @@ type listenerSettings struct {
 	port, tlsPort string // of this listener, and of the one that redirects lead to
 	servesHTTPS   bool   // requests that came to a trusted proxy by https are not redirected
 	proxies       proxyTrust
-	proxyProtocol bool
 	misfits       misfitWatch // the only part that changes
 	encodedSlash  string      // same_route, refuse or keep
 	metrics       *telemetry.ListenerMetrics

@@ -223,6 +223,7 @@ type proxiedConn struct {
 	*conn
 	once   sync.Once
 	client *net.TCPAddr // nil: the connection is the balancer's own
+	secure net.Addr     // a SecureAddr, or nil
 	err    error
 }
 
@@ -240,6 +241,16 @@ func (a *proxiedConn) RemoteAddr() net.Addr {
 	return a.conn.RemoteAddr()
 }
 
+// LocalAddr reads the header, too. It returns a [SecureAddr] if the client came by TLS. Every server gives that to its
+// handlers, in the request's context.
+func (a *proxiedConn) LocalAddr() net.Addr {
+	a.once.Do(a.read)
+	if a.secure != nil {
+		return a.secure
+	}
+	return a.conn.LocalAddr()
+}
+
 // Read reads what follows the header.
 func (a *proxiedConn) Read(p []byte) (int, error) {
 	a.once.Do(a.read)
@@ -252,7 +263,7 @@ func (a *proxiedConn) Read(p []byte) (int, error) {
 func (a *proxiedConn) read() {
 	// A caller's own deadline stays, because this changes it only when headerTimeout has passed.
 	late := time.AfterFunc(headerTimeout, func() { _ = a.conn.SetReadDeadline(time.Unix(1, 0)) })
-	client, err := ReadHeader(a.TCPConn)
+	header, err := ReadHeader(a.TCPConn)
 	if !late.Stop() && err == nil {
 		err = errNoHeader
 	}
@@ -262,8 +273,12 @@ func (a *proxiedConn) read() {
 		reset(a.TCPConn)
 		return
 	}
+	client := header.Client
 	if !client.IsValid() {
 		return
+	}
+	if header.Secure {
+		a.secure = SecureAddr{a.conn.LocalAddr()}
 	}
 	a.client = net.TCPAddrFromAddrPort(client)
 	if !a.count(a.limiter.rules.Load(), client.Addr()) {

@@ -43,13 +43,30 @@ func TestHeadersAreReadToTheirLastByteAndNoFurther(t *testing.T) {
 			const rest = "\x16\x03\x01GET / HTTP/1.1\r\n"
 			r := strings.NewReader(c.header + rest)
 			got, err := ReadHeader(r)
-			if err != nil || got.String() != c.want {
+			if err != nil || got.Client.String() != c.want || got.Secure {
 				t.Errorf("%v, %v, want %s", got, err, c.want)
 			}
 			if left, _ := io.ReadAll(r); string(left) != rest {
 				t.Errorf("left %q", left)
 			}
 		})
+	}
+}
+
+func TestAHeaderSaysWhetherTheClientCameByTLS(t *testing.T) {
+	const other, verified = "\x01\x00\x02h2", "\x00\x00\x00\x00"
+	for header, want := range map[string]bool{
+		"PROXY TCP4 203.0.113.7 10.0.0.1 1024 443\r\n":                    true,
+		"PROXY TCP4 203.0.113.7 10.0.0.1 443 80\r\n":                      false,
+		binaryHeader(0x21, 0x11, ends4[:10]+"\x01\xbb"):                   true,
+		binaryHeader(0x21, 0x21, ends6+other+"\x20\x00\x05\x01"+verified): true,
+		binaryHeader(0x21, 0x11, ends4+"\x20\x00\x05\x00"+verified):       false,
+		binaryHeader(0x21, 0x11, ends4+"\x02\x00\x04\x20\x00\x05\x01"):    false, // in a name that the client chose
+		binaryHeader(0x21, 0x11, ends4+"\x02\xff\xffx"):                   false,
+	} {
+		if got, err := ReadHeader(strings.NewReader(header)); err != nil || got.Secure != want {
+			t.Errorf("%q: %+v, %v; want %v", header, got, err, want)
+		}
 	}
 }
 
@@ -97,7 +114,7 @@ func FuzzReadHeader(f *testing.F) {
 		if read > maxExtras+16 || !bytes.HasPrefix(text, []byte(signature)) && read > maxLine {
 			t.Fatalf("it read %d bytes", read)
 		}
-		if err == nil && !bytes.HasPrefix(text, []byte("PROXY ")) && !bytes.HasPrefix(text, []byte(signature)) || err != nil && a.IsValid() {
+		if err == nil && !bytes.HasPrefix(text, []byte("PROXY ")) && !bytes.HasPrefix(text, []byte(signature)) || err != nil && a != (Header{}) {
 			t.Fatalf("%v, %v", a, err)
 		}
 	})

@@ -22,13 +22,22 @@ const (
 // errNoHeader says that something other than a header was sent.
 var errNoHeader = errors.New("no PROXY header")
 
-// ReadHeader reads a header of either version, to its last byte and no further. An invalid address means that the
-// connection is the balancer's own, for example for a health check.
-func ReadHeader(r io.Reader) (netip.AddrPort, error) {
+// Header is what a load balancer says about a connection.
+type Header struct {
+	Client netip.AddrPort // invalid: the connection is the balancer's own, for example for a health check
+	// Secure says that the client came by TLS: the header says so, or, from balancers that end TLS without saying it,
+	// the client connected to port 443.
+	Secure bool
+}
+
+const httpsPort = 443
+
+// ReadHeader reads a header of either version, to its last byte and no further.
+func ReadHeader(r io.Reader) (Header, error) {
 	// The shortest line, PROXY UNKNOWN, is longer than that.
 	var begin [len(signature)]byte
 	if _, err := io.ReadFull(r, begin[:]); err != nil {
-		return netip.AddrPort{}, err
+		return Header{}, err
 	}
 	switch {
 	case string(begin[:]) == signature:
@@ -36,87 +45,105 @@ func ReadHeader(r io.Reader) (netip.AddrPort, error) {
 	case strings.HasPrefix(string(begin[:]), "PROXY "):
 		return readLine(r, begin[:])
 	}
-	return netip.AddrPort{}, errNoHeader
+	return Header{}, errNoHeader
 }
 
 // readLine reads the rest of a header of version 1. Its length is not known in advance, so it is read byte by
 // byte.
-func readLine(r io.Reader, begin []byte) (netip.AddrPort, error) {
+func readLine(r io.Reader, begin []byte) (Header, error) {
 	line := append(make([]byte, 0, maxLine), begin...)
 	for n := len(line); line[n-1] != '\n'; n++ {
 		if n == maxLine {
-			return netip.AddrPort{}, fmt.Errorf("a PROXY line of more than %d bytes", maxLine)
+			return Header{}, fmt.Errorf("a PROXY line of more than %d bytes", maxLine)
 		}
 		line = line[:n+1]
 		if _, err := io.ReadFull(r, line[n:]); err != nil {
-			return netip.AddrPort{}, err
+			return Header{}, err
 		}
 	}
 	text, whole := strings.CutSuffix(string(line), "\r\n")
 	if !whole {
-		return netip.AddrPort{}, errors.New("a PROXY line without CR")
+		return Header{}, errors.New("a PROXY line without CR")
 	}
 	if text == "PROXY UNKNOWN" || strings.HasPrefix(text, "PROXY UNKNOWN ") {
-		return netip.AddrPort{}, nil
+		return Header{}, nil
 	}
 	fields := strings.Split(text, " ")
 	if len(fields) != 6 || fields[1] != "TCP4" && fields[1] != "TCP6" {
-		return netip.AddrPort{}, errors.New("a PROXY line with unexpected fields")
+		return Header{}, errors.New("a PROXY line with unexpected fields")
 	}
 	var ends [2]netip.AddrPort
 	for i := range ends {
 		addr, err := netip.ParseAddr(fields[2+i])
 		if err != nil || addr.Is4() != (fields[1] == "TCP4") || addr.Zone() != "" {
-			return netip.AddrPort{}, errors.New("a PROXY line with a wrong address")
+			return Header{}, errors.New("a PROXY line with a wrong address")
 		}
 		port, err := strconv.ParseUint(fields[4+i], 10, 16)
 		if err != nil || fields[4+i] != strconv.FormatUint(port, 10) {
-			return netip.AddrPort{}, errors.New("a PROXY line with a wrong port")
+			return Header{}, errors.New("a PROXY line with a wrong port")
 		}
 		ends[i] = netip.AddrPortFrom(addr.Unmap(), uint16(port))
 	}
-	return ends[0], nil
+	return Header{ends[0], ends[1].Port() == httpsPort}, nil
 }
 
 // readBinary reads the rest of a header of version 2.
-func readBinary(r io.Reader) (netip.AddrPort, error) {
+func readBinary(r io.Reader) (Header, error) {
 	var head [4]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
-		return netip.AddrPort{}, err
+		return Header{}, err
 	}
 	size := int(binary.BigEndian.Uint16(head[2:]))
 	if size > maxExtras {
-		return netip.AddrPort{}, fmt.Errorf("a PROXY header of more than %d bytes", maxExtras)
+		return Header{}, fmt.Errorf("a PROXY header of more than %d bytes", maxExtras)
 	}
 	body := make([]byte, size)
 	if _, err := io.ReadFull(r, body); err != nil {
-		return netip.AddrPort{}, err
+		return Header{}, err
 	}
 	const local, proxied = 0x20, 0x21
 	switch head[0] {
 	case local:
-		return netip.AddrPort{}, nil
+		return Header{}, nil
 	case proxied:
 	default:
-		return netip.AddrPort{}, errors.New("a PROXY header of another version or command")
+		return Header{}, errors.New("a PROXY header of another version or command")
 	}
 	const tcp4, tcp6, unspecified = 0x11, 0x21, 0x00
+	var n int // bytes of one address
 	switch head[1] {
 	case tcp4:
-		if size < 12 {
-			return netip.AddrPort{}, errors.New("a PROXY header that is too short for its addresses")
-		}
-		return netip.AddrPortFrom(netip.AddrFrom4([4]byte(body)), binary.BigEndian.Uint16(body[8:])), nil
+		n = net.IPv4len
 	case tcp6:
-		if size < 36 {
-			return netip.AddrPort{}, errors.New("a PROXY header that is too short for its addresses")
-		}
-		return netip.AddrPortFrom(netip.AddrFrom16([16]byte(body)).Unmap(), binary.BigEndian.Uint16(body[32:])), nil
+		n = net.IPv6len
 	case unspecified:
-		return netip.AddrPort{}, nil
+		return Header{}, nil
+	default:
+		return Header{}, errors.New("a PROXY header of another transport than TCP")
 	}
-	return netip.AddrPort{}, errors.New("a PROXY header of another transport than TCP")
+	if size < 2*n+4 {
+		return Header{}, errors.New("a PROXY header that is too short for its addresses")
+	}
+	client, _ := netip.AddrFromSlice(body[:n]) // it has one of the two lengths
+	from, to := binary.BigEndian.Uint16(body[2*n:]), binary.BigEndian.Uint16(body[2*n+2:])
+	return Header{netip.AddrPortFrom(client.Unmap(), from), to == httpsPort || saysTLS(body[2*n+4:])}, nil
 }
+
+// saysTLS reports whether the additional fields of a header say that the client came by TLS (§2.2.6).
+func saysTLS(fields []byte) bool {
+	const typeSSL, clientSSL = 0x20, 0x01
+	for len(fields) > 3 {
+		size := int(binary.BigEndian.Uint16(fields[1:]))
+		if fields[0] == typeSSL && size > 0 {
+			return fields[3]&clientSSL != 0
+		}
+		fields = fields[min(3+size, len(fields)):]
+	}
+	return false
+}
+
+// SecureAddr is the local address of a connection whose [Header] is Secure.
+type SecureAddr struct{ net.Addr }
 
 // addrOf returns the IP address in a.
 func addrOf(a net.Addr) netip.Addr {
