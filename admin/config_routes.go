@@ -32,7 +32,8 @@ type Route struct {
 	Service    string            `json:"service"`
 	ServiceFor *ServiceFor       `json:"service_for,omitempty"`
 	Split      []Split           `json:"split,omitempty"`
-	Answer     *OwnAnswer        `json:"answer,omitempty"` // absent: a service answers
+	Mirrors    []string          `json:"mirrors,omitempty"` // services that get copies
+	Answer     *OwnAnswer        `json:"answer,omitempty"`  // absent: a service answers
 	Auth       string            `json:"auth"`
 	Require    []string          `json:"require,omitempty"` // permissions
 	Limit      *RouteLimit       `json:"limit,omitempty"`

@@ -45,6 +45,7 @@ type CapacitySeen struct {
 type Endpoint struct {
 	URL    string         `json:"url"`
 	Weight int            `json:"weight"`
+	Backup bool           `json:"backup,omitempty"`
 	Drain  *Drain         `json:"drain,omitempty"`
 	Nodes  []EndpointSeen `json:"nodes"`
 }

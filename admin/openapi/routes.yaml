@@ -158,6 +158,7 @@ components:
           properties:
             tenants: {type: object, additionalProperties: {type: string}}
             tiers: {type: object, additionalProperties: {type: string}}
+        mirrors: {type: array, items: {type: string}, description: Services that get copies of requests.}
         split:
           type: array
           description: Other services for a part of the callers.
@@ -243,6 +244,7 @@ components:
             properties:
               url: {type: string}
               weight: {type: integer}
+              backup: {type: boolean, description: It gets requests only while no other endpoint is available.}
               drain: {$ref: "#/components/schemas/Drain"}
               nodes:
                 type: array

@@ -83,6 +83,9 @@ func answeredBy(r *admin.Route) string {
 	if r.ServiceFor != nil {
 		text += ", others for some callers"
 	}
+	for _, m := range r.Mirrors {
+		text += ", a copy to " + m
+	}
 	return text
 }
 

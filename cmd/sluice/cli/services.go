@@ -72,6 +72,9 @@ func printServices(w io.Writer, list []admin.Service) {
 					words = append(words, fmt.Sprintf("%s on %d of %d", state, n, len(e.Nodes)))
 				}
 			}
+			if e.Backup {
+				words = append(words, "backup")
+			}
 			if e.Drain != nil {
 				drain = e.Drain.ID
 			}

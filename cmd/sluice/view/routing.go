@@ -100,6 +100,9 @@ func routeOf(doc *conf.Document, i int) admin.Route {
 	for _, s := range c.Split {
 		out.Split = append(out.Split, admin.Split{Service: s.Service, Share: float64(s.Weight), Headers: s.Headers})
 	}
+	for _, m := range c.Mirror {
+		out.Mirrors = append(out.Mirrors, m.Service)
+	}
 	if l := c.Limit; l != nil {
 		out.Limit = &admin.RouteLimit{Limit: admin.LimitOf(l.Limit), By: cmp.Or(l.By, "tenant")}
 	}
@@ -229,7 +232,8 @@ func addEndpointView(s *admin.Service, node string, e *upstream.EndpointStatus, 
 	if i < 0 {
 		i = len(s.Endpoints)
 		s.Endpoints = append(s.Endpoints, admin.Endpoint{
-			URL: e.URL, Weight: e.Weight, Drain: drains[upstream.EndpointName{Service: s.Name, URL: e.URL}],
+			URL: e.URL, Weight: e.Weight, Backup: e.Backup,
+			Drain: drains[upstream.EndpointName{Service: s.Name, URL: e.URL}],
 		})
 	}
 	one := admin.EndpointSeen{

@@ -5126,6 +5126,8 @@ export interface components {
             max_body_bytes?: number;
             /** @description Absent: any. */
             methods?: string[];
+            /** @description Services that get copies of requests. */
+            mirrors?: string[];
             /** @description The name in logs, metrics and limits. */
             name: string;
             path: string;
@@ -5228,6 +5230,8 @@ export interface components {
                 waiting: number;
             }[];
             endpoints: {
+                /** @description It gets requests only while no other endpoint is available. */
+                backup?: boolean;
                 drain?: components["schemas"]["Drain"];
                 /** @description The state on each node. */
                 nodes: {
