@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"sluice/telemetry"
 )
 
 // Notification is one message to a receiver: the alerts of one rule.
@@ -185,7 +187,7 @@ func (e *Evaluator) Test(ctx context.Context) []Delivery {
 		cancel()
 		d := Delivery{Receiver: r.Name}
 		if err != nil {
-			d.Error = err.Error()
+			d.Error = telemetry.WithAdvice(err.Error())
 		}
 		list = append(list, d)
 	}
