@@ -3,6 +3,9 @@ package pemtext
 import (
 	"bytes"
 	"encoding/pem"
+	"os/exec"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf16"
@@ -45,6 +48,54 @@ func TestEveryBlockIsFound(t *testing.T) {
 	} {
 		if got := blocks(Clean([]byte(text))); strings.Join(got, "|") != strings.Join(want, "|") {
 			t.Errorf("%s: found %q, want %q", name, got, want)
+		}
+	}
+}
+
+// The files come from OpenSSL, as those of authorities do.
+func TestOtherFormatsBecomePEM(t *testing.T) {
+	dir := t.TempDir()
+	openssl := func(args string) []byte {
+		t.Helper()
+		cmd := exec.Command("openssl", strings.Fields(args)...)
+		cmd.Dir = dir
+		out, err := cmd.Output()
+		if err != nil {
+			t.Fatalf("openssl %s: %v", args, err)
+		}
+		return out
+	}
+	for _, name := range []string{"a", "b"} {
+		openssl("req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=" + name + " -keyout " + name + ".key -out " + name + ".crt")
+	}
+	a, b := openssl("x509 -in a.crt"), openssl("x509 -in b.crt")
+	both := slices.Concat(a, b)
+	const bundle = "crl2pkcs7 -nocrl -certfile a.crt -certfile b.crt"
+	for name, c := range map[string]struct{ file, want []byte }{
+		"DER":            {openssl("x509 -in a.crt -outform der"), a},
+		"two in DER":     {slices.Concat(openssl("x509 -in a.crt -outform der"), openssl("x509 -in b.crt -outform der")), both},
+		"PKCS #7":        {openssl(bundle), both},
+		"PKCS #7 in DER": {openssl(bundle + " -outform der"), both},
+		"PKCS #7 in BER": {openssl("cms -sign -stream -in b.crt -signer a.crt -inkey a.key -outform der"), a},
+		"Microsoft's":    {bytes.ReplaceAll(openssl(bundle), []byte("PKCS7-"), []byte("CERTIFICATE-")), both},
+		"base64 of PEM":  {openssl("base64 -A -in a.crt"), a},
+		"no boundaries":  {regexp.MustCompile(`-.*\n`).ReplaceAll(a, nil), a},
+		"from JSON":      {bytes.ReplaceAll(both, []byte("\n"), []byte(`\n`)), both},
+		"from echo":      {bytes.ReplaceAll(both, []byte("\n"), []byte(" ")), both},
+		"key in PKCS #8": {openssl("pkcs8 -topk8 -nocrypt -in a.key -outform der"), openssl("pkcs8 -topk8 -nocrypt -in a.key")},
+		"key of SEC 1":   {openssl("ec -in a.key -outform der"), openssl("ec -in a.key")},
+	} {
+		if got, want := blocks(Clean(c.file)), blocks(c.want); len(want) == 0 || !slices.Equal(got, want) {
+			t.Errorf("%s: %d blocks, want %d", name, len(got), len(want))
+		}
+	}
+	// Neither may become a list of authorities: the first can say that a certificate is not trusted.
+	for advice, file := range map[string][]byte{
+		"openssl x509":   openssl("x509 -in a.crt -addreject serverAuth"),
+		"openssl pkcs12": openssl("pkcs12 -export -in a.crt -inkey a.key -passout pass:x"),
+	} {
+		if _, err := Pool("f", file); err == nil || !strings.Contains(err.Error(), advice) {
+			t.Errorf("%v, want %s", err, advice)
 		}
 	}
 }

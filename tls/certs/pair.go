@@ -222,11 +222,11 @@ func parseKeyBlock(path string, block *pem.Block) (crypto.Signer, error) {
 }
 
 func notPEM(what, path string, data []byte) error {
-	switch {
-	case len(bytes.TrimSpace(data)) == 0:
+	if len(bytes.TrimSpace(data)) == 0 {
 		return fmt.Errorf("%s: %s is empty", what, path)
-	case data[0] == 0x30: // an ASN.1 sequence
-		return fmt.Errorf("%s: %s is not PEM; it looks like DER or PKCS #12, convert it with openssl", what, path)
+	}
+	if advice := pemtext.Advice(data); advice != "" {
+		return fmt.Errorf("%s: %s is not PEM; %s", what, path, advice)
 	}
 	return fmt.Errorf("%s: %s is not PEM", what, path)
 }

@@ -141,7 +141,7 @@ func TestErrorsNameTheFileAndTheFault(t *testing.T) {
 		"pkcs7":         {pem.EncodeToMemory(&pem.Block{Type: "PKCS7", Bytes: []byte{1}}), good.key, "cert", "openssl pkcs7 -print_certs"},
 		"text":          {[]byte("hello"), good.key, "cert", "is not PEM"},
 		"empty":         {[]byte("\n"), good.key, "cert", "is empty"},
-		"der":           {block.Bytes, good.key, "cert", "looks like DER"},
+		"other DER":     {block.Bytes[:20], good.key, "cert", "openssl pkcs12"},
 		"encrypted":     {good.cert, pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte{1}}), "key", "-out FILE.plain"}, // openssl would empty a FILE that it still has to read
 		"encrypted old": {good.cert, pem.EncodeToMemory(legacy), "key", "is encrypted"},
 		"cut key":       {good.cert, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyBlock.Bytes[:20]}), "key", "asn1"},
