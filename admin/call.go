@@ -146,6 +146,7 @@ func (c *call) decodeAs(pattern string, body []byte, v any) error {
 	if err != nil {
 		return malformedError(err)
 	}
+	body = wholeNumbers(body)
 	faults, err := c.s.document().check(pattern, body)
 	if err != nil {
 		return malformedError(err)
