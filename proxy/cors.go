@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 
 	"sluice/conf"
@@ -32,7 +33,12 @@ func compileCORS(c *conf.CORS) *cors {
 		credentials: c.Credentials,
 		maxAge:      int64(c.MaxAge.Std().Seconds()),
 	}
+	// For browsers * does not cover Authorization (Fetch standard, §4.8), so the answer names what they ask for.
+	if slices.Contains(c.Headers, "*") {
+		p.headers = ""
+	}
 	for _, o := range c.Origins {
+		o = strings.ToLower(o)
 		scheme, host, _ := strings.Cut(o, "://")
 		switch {
 		case o == "*":
@@ -40,7 +46,7 @@ func compileCORS(c *conf.CORS) *cors {
 		case strings.HasPrefix(host, "*."):
 			p.suffixes = append(p.suffixes, scheme+"://\x00"+host[1:])
 		default:
-			p.exact[strings.ToLower(o)] = true
+			p.exact[o] = true
 		}
 	}
 	return p

@@ -157,8 +157,7 @@ func (p *cors) allowsRequest(asked http.Header) bool {
 	for _, line := range asked["Access-Control-Request-Headers"] {
 		for name := range strings.SplitSeq(line, ",") {
 			name = strings.TrimSpace(name)
-			wildcard := p.headers == "*" && !strings.EqualFold(name, "Authorization")
-			if p.headers != "" && !wildcard && !inList(p.headers, name, true) {
+			if p.headers != "" && !inList(p.headers, name, true) {
 				return false
 			}
 		}
