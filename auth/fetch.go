@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"sluice/internal/textfile"
 	"sluice/internal/weburl"
 )
 
@@ -66,7 +67,7 @@ func (s *keySource) fetch(ctx context.Context) (body []byte, maxAge time.Duratio
 		}
 		defer f.Close()
 		body, err = readBounded(f)
-		return body, 0, err
+		return textfile.Decode(body), 0, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.store.opts.Timeout)
 	defer cancel()

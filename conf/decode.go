@@ -2,7 +2,6 @@ package conf
 
 import (
 	"cmp"
-	"fmt"
 	"reflect"
 	"strings"
 	"unicode/utf8"
@@ -23,6 +22,7 @@ type decoder struct {
 	given     map[string]bool     // paths with a value in the file
 	written   map[string]string   // what the file has where a variable was expanded
 	fromFile  map[string]bool     // paths whose value came from ${file:…}
+	doubtful  map[string]bool     // paths whose value is probably not what was meant
 	defaults  bool                // decoding a default: nothing is recorded
 }
 
@@ -34,7 +34,7 @@ func newDecoder(r *report, sources *Sources, env func(string) (string, bool)) *d
 	return &decoder{
 		report: r, sources: sources, env: env, origin: map[*yaml.Node]string{}, parts: map[*yaml.Node]listPart{},
 		positions: map[string]Position{}, names: map[string]Position{}, given: map[string]bool{},
-		written: map[string]string{}, fromFile: map[string]bool{},
+		written: map[string]string{}, fromFile: map[string]bool{}, doubtful: map[string]bool{},
 	}
 }
 
@@ -177,7 +177,8 @@ func (d *decoder) unknownKey(key *yaml.Node, path string, t reflect.Type) {
 	for _, f := range fieldsOf(t) {
 		keys = append(keys, f.key)
 	}
-	d.at(d.pos(key), keyPath(path, key.Value), "unknown key", DidYouMean(ourName(key.Value, keys), "keys here", keys))
+	hint := cmp.Or(foreignKeyHint(key.Value, keys), DidYouMean(ourName(key.Value, keys), "keys here", keys))
+	d.at(d.pos(key), keyPath(path, key.Value), "unknown key", hint)
 }
 
 // warnSoon warns when a setting is used that has no effect in this version.
@@ -216,6 +217,11 @@ func (d *decoder) table(n *yaml.Node, v reflect.Value, path string, f field) {
 			d.at(d.pos(e.key), at, "the name holds a line break or a control character", "give it a plain name")
 			continue
 		}
+		if c, _ := firstInvisible(name); c != 0 {
+			d.warnAt(d.pos(e.key), at, "the name has "+invisibleName(c), "type it again")
+		} else if strings.Contains(name, "${") {
+			d.warnAt(d.pos(e.key), at, "variables are not replaced in names", "write the name itself")
+		}
 		if !d.defaults {
 			d.names[at] = d.pos(e.key)
 		}
@@ -247,7 +253,7 @@ func (d *decoder) entries(n *yaml.Node, path string) []entry {
 			merged = append(merged, d.merged(value, path)...)
 		case seen[key.Value] != nil:
 			d.failed[keyPath(path, key.Value)] = false // report it even when the first one is wrong too
-			d.at(d.pos(key), keyPath(path, key.Value), "is given twice", fmt.Sprintf("remove this one, or the one in line %d", seen[key.Value].Line))
+			d.givenTwice(key, seen[key.Value], keyPath(path, key.Value))
 		default:
 			seen[key.Value] = key
 			own = append(own, entry{key, value})
@@ -285,6 +291,9 @@ func (d *decoder) merged(n *yaml.Node, path string) []entry {
 
 // wrongKind reports that n is not of the kind that path needs.
 func (d *decoder) wrongKind(n *yaml.Node, path, want, hint string) {
+	if strings.HasPrefix(n.Tag, "!include") {
+		hint = includeHint
+	}
 	d.at(d.pos(n), path, "must be "+want+", not "+kindName(n), hint)
 }
 

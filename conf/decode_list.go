@@ -124,6 +124,7 @@ func isExpression(text string) bool {
 func freeText(f field) bool {
 	return f.typ == secretType || slices.Contains([]string{
 		"tenants", "tiers", "require", "scopes", "roles_claim", "permissions_claim", "rules", "remove", "fields", "safe", "to",
+		"trusted_ca",
 	}, f.key)
 }
 

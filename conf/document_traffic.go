@@ -222,7 +222,7 @@ func (r *Route) Services() []string {
 type CORS struct {
 	Origins     []string `yaml:"origins" need:"true" doc:"Exact origins, https://*.example.com for every name below, or * alone without credentials."`
 	Methods     []string `yaml:"methods" doc:"Methods. Default: [GET, HEAD, POST, PUT, PATCH, DELETE]"`
-	Headers     []string `yaml:"headers" doc:"Request headers. Default: those that the browser asks for."`
+	Headers     []string `yaml:"headers" doc:"Request headers; * means all, including Authorization. Default: those that the browser asks for."`
 	Expose      []string `yaml:"expose" doc:"Response headers that scripts may read. Default: [X-RateLimit-Limit, X-RateLimit-Remaining, X-RateLimit-Reset, RateLimit, RateLimit-Policy, Retry-After, X-Request-ID]"`
 	Credentials bool     `yaml:"credentials" doc:"Whether cookies and credentials may be sent."`
 	MaxAge      Duration `yaml:"max_age" doc:"How long a browser caches these answers. Default: 10m"`

@@ -148,7 +148,11 @@ func (e encoder) value(v reflect.Value, path string, f field) *yaml.Node {
 			n.Style = yaml.FlowStyle
 		}
 		for i := range v.Len() {
-			n.Content = append(n.Content, e.value(v.Index(i), indexPath(path, i), f))
+			item := e.value(v.Index(i), indexPath(path, i), f)
+			if composite(t) {
+				item.HeadComment = e.origin(indexPath(path, i))
+			}
+			n.Content = append(n.Content, item)
 		}
 		return n
 	case t.Kind() == reflect.Map:
@@ -161,11 +165,20 @@ func (e encoder) value(v reflect.Value, path string, f field) *yaml.Node {
 			}
 			key := &yaml.Node{}
 			key.SetString(name)
+			key.HeadComment = e.origin(at)
 			n.Content = append(n.Content, key, child)
 		}
 		return n
 	}
 	return e.scalar(v)
+}
+
+// origin returns a comment with the file of a route, a service or another item of a section, when there are several files.
+func (e encoder) origin(path string) string {
+	if !e.redact || len(e.doc.sources.settings) < 2 || parentPath(parentPath(path)) != "" || !e.doc.given[parentPath(path)] {
+		return ""
+	}
+	return "from " + strings.Map(visible, e.doc.Pos(path).File)
 }
 
 func reflectKeys(v reflect.Value) map[string]struct{} {

@@ -114,7 +114,7 @@ func FuzzParse(f *testing.F) {
 			}
 		}
 		var b bytes.Buffer
-		if err := ps.Render(&b, data, false); err != nil {
+		if err := ps.Render(&b, only(data), false); err != nil {
 			t.Fatal(err)
 		}
 		if d == nil {

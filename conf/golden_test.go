@@ -111,7 +111,7 @@ func checkBroken(t *testing.T, file string, data []byte) []byte {
 		}
 	}
 	var rendered bytes.Buffer
-	if err := ps.Render(&rendered, data, false); err != nil {
+	if err := ps.Render(&rendered, only(data), false); err != nil {
 		t.Fatal(err)
 	}
 	asJSON, err := json.Marshal(ps)

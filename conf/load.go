@@ -22,30 +22,45 @@ func Load(path string) (*Document, Problems) { return LoadWith(path, os.LookupEn
 
 // LoadWith is [Load] with variables from env.
 func LoadWith(path string, env func(string) (string, bool)) (*Document, Problems) {
-	data, problems := content(path)
+	d, _, problems := LoadSources(path, env)
+	return d, problems
+}
+
+// LoadSources is [LoadWith] that also returns the files that it has read or tried to read, even when there are errors.
+func LoadSources(path string, env func(string) (string, bool)) (*Document, *Sources, Problems) {
+	sources := newSources(path)
+	data, problems := content(sources)
 	if problems != nil {
-		return nil, problems
+		return nil, sources, problems
 	}
-	return LoadText(path, data, env)
+	d, problems := whole(parse(sources, data, env, findFiles))
+	return d, sources, problems
 }
 
 // LoadText is [LoadWith] for the content that the file at path has or is about to get.
 func LoadText(path string, content []byte, env func(string) (string, bool)) (*Document, Problems) {
-	return whole(parse(path, content, env, findFiles))
+	return whole(parse(newSources(path), content, env, findFiles))
 }
 
 // LoadSettings loads the file at path for a caller that needs only a few of its settings, such as
 // admin.address. The other settings must not be used, and errors in them are not reported. So a client can
 // reach a gateway while somebody edits its routes, and without the variables that have its secrets.
 func LoadSettings(path string, settings ...string) (*Document, Problems) {
-	data, problems := content(path)
+	sources := newSources(path)
+	data, problems := content(sources)
 	if problems != nil {
 		return nil, problems
 	}
-	d, problems := parse(path, data, os.LookupEnv, findFiles)
+	d, problems := parse(sources, data, os.LookupEnv, findFiles)
 	if d != nil {
 		problems = slices.DeleteFunc(problems, func(p Problem) bool {
-			return !slices.ContainsFunc(settings, func(s string) bool { return strings.HasPrefix(s+".", p.Path+".") })
+			return !slices.ContainsFunc(settings, func(s string) bool {
+				if section, _, _ := strings.Cut(s, "."); p.Path == "" && p.Position.File != path {
+					// An included file is not YAML, and may have the setting.
+					return slices.ContainsFunc(sources.lines[p.Position.File], func(l string) bool { return strings.HasPrefix(l, section+":") })
+				}
+				return strings.HasPrefix(s+".", p.Path+".")
+			})
 		})
 	}
 	if problems.Err() != nil {
@@ -54,15 +69,18 @@ func LoadSettings(path string, settings ...string) (*Document, Problems) {
 	return d, problems
 }
 
-func content(path string) ([]byte, Problems) {
-	data, err := textfile.ReadUpTo(path, maxBytes)
+// content returns the text of the main file.
+func content(sources *Sources) ([]byte, Problems) {
+	data, err := sources.read(sources.main)
 	if err != nil {
-		p := Problem{Position: Position{File: path}, Message: pathless(err).Error(), Hint: "name a configuration file that can be read"}
+		p := Problem{Position: Position{File: sources.main}, Message: pathless(err).Error(), Hint: "name a configuration file that can be read"}
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			p.Message, p.Hint = "there is no such file", "name another file, or write one with: sluice init"
 		case errors.Is(err, fs.ErrPermission):
 			p.Hint = "run this as the gateway's user, or as root"
+		case isFolder(sources.main):
+			p.Hint = "name a file; one with the line include: FOLDER has the settings of all files in a folder"
 		}
 		return nil, Problems{p}
 	}
@@ -86,28 +104,35 @@ func whole(d *Document, ps Problems) (*Document, Problems) {
 	return d, ps
 }
 
-// parse returns what could be read, even when there are errors, or nil when data is not YAML. Before the check,
-// find resolves the names of the files in the document.
-func parse(file string, data []byte, env func(string) (string, bool), find func(*Document)) (*Document, Problems) {
+// parse returns what could be read, even when there are errors, or nil when data, the content of the main file, is not
+// YAML. Before the check, find resolves the names of the files in the document.
+func parse(sources *Sources, data []byte, env func(string) (string, bool), find func(*Document)) (d *Document, _ Problems) {
+	file := sources.main
 	r := &report{file: file, failed: map[string]bool{}}
 	if len(data) > maxBytes {
 		r.at(Position{File: file}, "", fmt.Sprintf("the file is larger than %v", Size(maxBytes)), "name a configuration file")
 		return nil, r.problems
 	}
 	data = textfile.Decode(data)
-	root := parseSyntax(r, data, maxNodes)
-	if root == nil {
-		return nil, r.finish()
+	sources.addSettings(file, data)
+	if root := parseSyntax(r, file, data, maxNodes); root != nil {
+		d = &Document{file: file, sources: sources}
+		dec := newDecoder(r, sources, env)
+		root, whole := dec.withIncluded(root)
+		dec.document(root, d)
+		d.positions, d.given, d.written, d.fromFile = dec.positions, dec.given, dec.written, dec.fromFile
+		deriveDefaults(d)
+		find(d)
+		if whole { // otherwise every name that the missing file defines would be another error
+			validate(d, dec)
+		}
 	}
-	d := &Document{file: file, sources: newSources(file, data)}
-	dec := newDecoder(r, d.sources, env)
-	dec.document(root, d)
-	d.positions, d.given, d.written, d.fromFile = dec.positions, dec.given, dec.written, dec.fromFile
-	deriveDefaults(d)
-	find(d)
-	validate(d, dec)
+	nameInvisible(r.problems, sources)
 	return d, r.finish()
 }
+
+// Sources returns the files that d was read from.
+func (d *Document) Sources() *Sources { return d.sources }
 
 // File returns the name that d was parsed under.
 func (d *Document) File() string { return d.file }

@@ -15,7 +15,10 @@ import (
 func ParseTree(file string, data []byte) (*yaml.Node, Problems) {
 	r := &report{file: file, failed: map[string]bool{}}
 	data = textfile.Decode(data)
-	root := parseSyntax(r, data, max(maxNodes, len(data)))
+	root := parseSyntax(r, file, data, max(maxNodes, len(data)))
+	sources := newSources(file)
+	sources.addSettings(file, data)
+	nameInvisible(r.problems, sources)
 	return root, r.finish()
 }
 
@@ -39,6 +42,9 @@ func (d *decoder) plain(n *yaml.Node, t reflect.Type, path string) any {
 	case yaml.MappingNode:
 		values := map[string]any{}
 		for _, e := range d.entries(n, path) {
+			if c, _ := firstInvisible(e.key.Value); c != 0 {
+				d.warnAt(d.pos(e.key), keyPath(path, e.key.Value), "the name has "+invisibleName(c), "type it again")
+			}
 			values[e.key.Value] = d.plain(e.value, memberType(t, e.key.Value), keyPath(path, e.key.Value))
 		}
 		return values
@@ -72,6 +78,11 @@ func (d *decoder) plainScalar(n *yaml.Node, t reflect.Type, path string) any {
 		whole := reflect.New(reflect.TypeFor[int64]()).Elem()
 		d.integer(scalarText{n: n, text: n.Value, tag: tag}, whole, path, field{})
 		return whole.Int()
+	}
+	if c, _ := firstInvisible(n.Value); c != 0 {
+		d.warnAt(d.pos(n), path, "the value has "+invisibleName(c), "type it again")
+	} else if unexpanded.MatchString(n.Value) {
+		d.warnAt(d.pos(n), path, "variables are not replaced in this file", "write the value itself, or pass the file through envsubst")
 	}
 	return n.Value
 }

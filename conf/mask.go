@@ -36,7 +36,7 @@ func secretSpans(source []byte) map[int][]span {
 			m.add(i+1, utf8.RuneCountInString(line[:at[2]]), utf8.RuneCountInString(line[:at[3]]))
 		}
 	}
-	docs, err := parseYAML(source)
+	docs, err := parseYAML(withoutComments(source))
 	if err != nil {
 		for i, line := range m.lines {
 			if at := secretLine.FindStringSubmatchIndex(line); at != nil {

@@ -26,6 +26,14 @@ func (p Position) String() string {
 	return p.File + ":" + strconv.Itoa(p.Line) + ":" + strconv.Itoa(p.Column)
 }
 
+// from returns the line of p for a message about the position other, with the file if that is another one.
+func (p Position) from(other Position) string {
+	if p.File == other.File {
+		return "line " + strconv.Itoa(p.Line)
+	}
+	return p.File + ":" + strconv.Itoa(p.Line)
+}
+
 // Severity says whether a problem prevents the use of the document.
 type Severity int
 

@@ -14,14 +14,18 @@ import (
 const excerptWidth = 100
 
 // Render writes ps like the messages of a compiler: each with its line of source and, below it, what to write
-// instead. A last line counts them. Secrets in source are masked. With color it uses ANSI escapes.
-func (ps Problems) Render(w io.Writer, source []byte, color bool) error {
-	source = textfile.Decode(source)
-	masks := secretSpans(source)
-	lines := strings.Split(string(source), "\n")
+// instead. A last line counts them. source returns the text of a file, or nil. Secrets in it are masked. With color it
+// uses ANSI escapes.
+func (ps Problems) Render(w io.Writer, source func(file string) []byte, color bool) error {
+	var masks map[int][]span
+	var lines []string
 	paint := painter(color)
 	var b strings.Builder
-	for _, p := range ps {
+	for i, p := range ps {
+		if i == 0 || p.Position.File != ps[i-1].Position.File {
+			text := textfile.Decode(source(p.Position.File))
+			masks, lines = secretSpans(text), strings.Split(string(text), "\n")
+		}
 		b.Reset()
 		word := paint(ansiRed, p.Severity.String())
 		if p.Severity == SeverityWarning {

@@ -68,7 +68,7 @@ func TestRenderedExcerpts(t *testing.T) {
 	} {
 		var b bytes.Buffer
 		ps := Problems{{Position: Position{"f", c.line, c.column}, Message: "M", Hint: "HINT"}}
-		if err := ps.Render(&b, []byte(c.source), false); err != nil {
+		if err := ps.Render(&b, only([]byte(c.source)), false); err != nil {
 			t.Fatal(err)
 		}
 		_, got, _ := strings.Cut(b.String(), "\n")
@@ -85,7 +85,7 @@ func TestRenderWithoutSourceAndWithColor(t *testing.T) {
 		{Position: Position{File: "f"}, Message: "there is no such file", Hint: "name one"},
 		{Position: Position{"f", 7, 1}, Severity: SeverityWarning, Path: "a.b", Message: "M", Hint: "H"},
 	}
-	if err := ps.Render(&b, nil, false); err != nil {
+	if err := ps.Render(&b, only(nil), false); err != nil {
 		t.Fatal(err)
 	}
 	want := "f: error: there is no such file; name one\nf:7:1: warning: a.b: M; H\n1 error, 1 warning. Nothing was applied.\n"
@@ -93,13 +93,13 @@ func TestRenderWithoutSourceAndWithColor(t *testing.T) {
 		t.Errorf("got:\n%swant:\n%s", b.String(), want)
 	}
 	b.Reset()
-	if err := ps.Render(&b, []byte("x: y"), true); err != nil {
+	if err := ps.Render(&b, only([]byte("x: y")), true); err != nil {
 		t.Fatal(err)
 	}
 	if !strings.Contains(b.String(), "\x1b[1;31merror\x1b[0m") || !strings.Contains(b.String(), "\x1b[1;33mwarning\x1b[0m") {
 		t.Errorf("no color in %q", b.String())
 	}
-	if err := ps.Render(failingWriter{}, nil, false); err == nil {
+	if err := ps.Render(failingWriter{}, only(nil), false); err == nil {
 		t.Error("a failing writer goes unnoticed")
 	}
 }
@@ -145,7 +145,7 @@ func TestSecretsAreMasked(t *testing.T) {
 			}
 		}
 		var b bytes.Buffer
-		if err := ps.Render(&b, []byte(source), false); err != nil {
+		if err := ps.Render(&b, only([]byte(source)), false); err != nil {
 			t.Fatal(err)
 		}
 		if strings.Contains(b.String(), canary) {
@@ -156,7 +156,7 @@ func TestSecretsAreMasked(t *testing.T) {
 	// The name of a variable with a secret may be shown.
 	var b bytes.Buffer
 	ps := Problems{{Position: Position{"f", 1, 9}, Message: "M"}}
-	if err := ps.Render(&b, []byte("admin: {token: \"${TOKEN}\"}"), false); err != nil || !strings.Contains(b.String(), "${TOKEN}") {
+	if err := ps.Render(&b, only([]byte("admin: {token: \"${TOKEN}\"}")), false); err != nil || !strings.Contains(b.String(), "${TOKEN}") {
 		t.Errorf("the name of a variable is masked: %s %v", b.String(), err)
 	}
 }

@@ -10,6 +10,7 @@ type report struct {
 	file     string
 	problems Problems
 	failed   map[string]bool // paths with an error, about which nothing more is reported
+	nodes    int             // of all files, with aliases expanded
 	count    [2]int          // of all problems, by severity
 }
 

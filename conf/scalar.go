@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -46,7 +47,7 @@ func (d *decoder) scalar(n *yaml.Node, v reflect.Value, path string, f field) bo
 	}
 	switch {
 	case strings.HasPrefix(tag, "!") && !strings.HasPrefix(tag, "!!"), tag == "!!binary":
-		d.at(d.pos(n), path, "the tag "+tag+" is not supported", "remove it")
+		d.at(d.pos(n), path, "the tag "+tag+" is not supported", tagHint(tag))
 		return true
 	case tag == "!!null" && !(t.Kind() == reflect.String && text == "" && used):
 		if f.need && !used {
@@ -56,6 +57,9 @@ func (d *decoder) scalar(n *yaml.Node, v reflect.Value, path string, f field) bo
 		return true
 	}
 	s := scalarText{n: n, text: text, tag: tag, used: used}
+	if t.Kind() == reflect.String || used {
+		d.foreignText(s, path, f)
+	}
 	switch {
 	case t == secretType:
 		return d.secret(s, v, path, f)
@@ -106,10 +110,14 @@ func (d *decoder) expanded(e *expansion, n *yaml.Node, path string) (text string
 		return "", false
 	}
 	for _, w := range e.warnings {
-		d.warnAt(d.pos(n), path, w.Message, w.Hint)
+		d.misread(scalarText{n: n}, path, w.Message, w.Hint)
 	}
 	return text, true
 }
+
+// encodedLetter matches a URL whose password has the escape of a letter, a digit or a control character. No program writes
+// these, so the password was probably not escaped at all.
+var encodedLetter = regexp.MustCompile(`(?i)^[^/]*//[^/@:]*:[^@]*%([01][0-9a-f]|3[0-9]|[46][1-9a-f]|[57][0-9a])[^@]*@`)
 
 func (d *decoder) secret(s scalarText, v reflect.Value, path string, f field) bool {
 	if match := bareVariable.FindStringSubmatch(s.n.Value); match != nil && !d.defaults {
@@ -126,7 +134,12 @@ func (d *decoder) secret(s scalarText, v reflect.Value, path string, f field) bo
 	case strings.ContainsFunc(s.text, control):
 		d.at(d.pos(s.n), path, "the secret holds a line break or a control character", "write it on one line")
 	case f.key == "url":
-		v.SetString(asciiURL(weburl.Escaped(s.text)))
+		address := weburl.Escaped(s.text)
+		if encodedLetter.MatchString(address) {
+			d.warnAt(d.pos(s.n), path, "the password in the URL has % and two digits, which are the escape of one character there",
+				"if the password itself has the %, write it as %25")
+		}
+		v.SetString(asciiURL(address))
 	default:
 		v.SetString(s.text)
 	}
@@ -267,6 +280,9 @@ func (d *decoder) wrong(s scalarText, path, want, hint string) {
 	got := kindName(&yaml.Node{Kind: yaml.ScalarNode, Tag: s.tag})
 	if s.tag == "!!float" {
 		got = "a fraction"
+	}
+	if form := foreignFormOf(s, field{}); form != nil {
+		got, hint = form.what, form.hint
 	}
 	d.at(d.pos(s.n), path, "must be "+want+", not "+got, hint)
 }

@@ -2,6 +2,7 @@ package conf
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +12,8 @@ import (
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+
+	"sluice/internal/textfile"
 )
 
 const (
@@ -23,19 +26,23 @@ const (
 
 // parseSyntax reads data as exactly one YAML document whose top is a mapping. When it cannot, it reports the
 // error and returns nil. An empty document is an empty mapping, so that all defaults apply.
-func parseSyntax(r *report, data []byte, maxNodes int) *yaml.Node {
-	if !checkText(r, data) {
+func parseSyntax(r *report, file string, data []byte, maxNodes int) *yaml.Node {
+	if !checkText(r, file, data) {
 		return nil
 	}
-	docs, err := parseYAML(data)
+	docs, err := parseYAML(withoutComments(data))
 	if err != nil {
-		pos, message, hint := locateSyntax(r.file, data, err)
+		if pos, message, ok := locateInJSON(file, data); ok {
+			r.at(pos, "", message, "put names and texts in double quotes, and commas between values")
+			return nil
+		}
+		pos, message, hint := locateSyntax(file, data, err)
 		r.at(pos, "", message, hint)
 		return nil
 	}
 	if len(docs) > 1 {
 		n := docs[1]
-		r.at(Position{r.file, max(n.Line, 1), max(n.Column, 1)}, "", "a second document begins here", "keep one document in the file: remove the --- line, or split the file")
+		r.at(Position{file, max(n.Line, 1), max(n.Column, 1)}, "", "a second document begins here", "keep one document in the file: remove the --- line, or split the file")
 		return nil
 	}
 	if len(docs) == 0 {
@@ -43,18 +50,40 @@ func parseSyntax(r *report, data []byte, maxNodes int) *yaml.Node {
 	}
 	root := docs[0].Content[0]
 	if root.Kind != yaml.MappingNode {
-		r.at(nodePos(r.file, root), "", "the file holds "+kindName(root)+", not settings", "write settings as `key: value`, beginning with listeners, services and routes")
+		r.at(nodePos(file, root), "", "the file holds "+kindName(root)+", not settings", "write settings as `key: value`, beginning with listeners, services and routes")
 		return nil
 	}
-	c := treeCheck{r: r, max: maxNodes, active: map[*yaml.Node]bool{}}
+	c := treeCheck{r: r, file: file, max: maxNodes, active: map[*yaml.Node]bool{}}
 	if !c.walk(root, 1) {
 		return nil
 	}
 	return root
 }
 
+// withoutComments returns JSON with comments in a form that is also YAML, and any other text as it is.
+func withoutComments(data []byte) []byte {
+	if plain := textfile.PlainJSON(data); json.Valid(plain) {
+		return plain
+	}
+	return data
+}
+
+// locateInJSON says where and why data is not JSON, if its name or its comments show that it is meant to be. A parser of
+// YAML would take a comment for the error.
+func locateInJSON(file string, data []byte) (pos Position, message string, ok bool) {
+	plain := textfile.PlainJSON(data)
+	commented := bytes.Count(plain, []byte("/")) < bytes.Count(data, []byte("/"))
+	wrong, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(plain, new(json.RawMessage)))
+	if !ok || plain == nil || !commented && !strings.HasSuffix(file, ".json") {
+		return pos, "", false
+	}
+	before := plain[:max(wrong.Offset-1, 0)]
+	column := utf8.RuneCount(before[bytes.LastIndexByte(before, '\n')+1:]) + 1
+	return Position{file, bytes.Count(before, []byte("\n")) + 1, column}, "this is not JSON: " + wrong.Error(), true
+}
+
 // checkText refuses data that is not UTF-8 text.
-func checkText(r *report, data []byte) bool {
+func checkText(r *report, file string, data []byte) bool {
 	line, column := 1, 1
 	for rest := data; len(rest) > 0; {
 		c, n := utf8.DecodeRune(rest)
@@ -70,7 +99,7 @@ func checkText(r *report, data []byte) bool {
 			message = fmt.Sprintf("the file holds the control character U+%04X", c)
 		}
 		if message != "" {
-			r.at(Position{r.file, line, column}, "", message, "save it as plain UTF-8 text, or name another file")
+			r.at(Position{file, line, column}, "", message, "save it as plain UTF-8 text, or name another file")
 			return false
 		}
 		if c == '\n' {
@@ -133,22 +162,22 @@ func parseDocuments(data []byte) (docs []*yaml.Node, err error) {
 // treeCheck limits depth and size with aliases expanded, so that all later code can follow aliases freely.
 type treeCheck struct {
 	r      *report
-	nodes  int
+	file   string
 	max    int
 	active map[*yaml.Node]bool // the nodes around the current one
 }
 
 func (c *treeCheck) walk(n *yaml.Node, depth int) bool {
-	if c.nodes++; c.nodes > c.max {
-		c.r.at(nodePos(c.r.file, n), "", "the document grows too large through its aliases", fmt.Sprintf("keep it below %d values; repeat less with *aliases", c.max))
+	if c.r.nodes++; c.r.nodes > c.max {
+		c.r.at(nodePos(c.file, n), "", "the document grows too large through its aliases", fmt.Sprintf("keep it below %d values; repeat less with *aliases", c.max))
 		return false
 	}
 	if depth > maxDepth {
-		c.r.at(nodePos(c.r.file, n), "", fmt.Sprintf("the document is nested more than %d levels deep", maxDepth), "close the brackets that were opened by mistake")
+		c.r.at(nodePos(c.file, n), "", fmt.Sprintf("the document is nested more than %d levels deep", maxDepth), "close the brackets that were opened by mistake")
 		return false
 	}
 	if c.active[n] {
-		c.r.at(nodePos(c.r.file, n), "", fmt.Sprintf("the anchor &%s contains itself", n.Anchor), "use the alias outside of what it names")
+		c.r.at(nodePos(c.file, n), "", fmt.Sprintf("the anchor &%s contains itself", n.Anchor), "use the alias outside of what it names")
 		return false
 	}
 	c.active[n] = true
@@ -224,6 +253,11 @@ func locateSyntax(file string, data []byte, err error) (Position, string, string
 	text := l.text(line)
 	if tab := tabInIndent(text); tab > 0 {
 		return Position{file, line + 1, tab}, "a tab indents this line", "indent with spaces"
+	}
+	for _, n := range []int{max(line-1, 0), line} {
+		if indented := strings.TrimLeft(l.text(n), " "); strings.HasPrefix(indented, "//") {
+			return Position{file, n + 1, len(l.text(n)) - len(indented) + 1}, "this is not a comment in YAML", "begin a comment with #"
+		}
 	}
 	if above := l.text(max(line-1, 0)); strings.Contains(message, "mapping values") && line > 0 &&
 		strings.IndexByte(text, ':') == column-1 && !strings.Contains(above, ":") && !blankLine(above) {
@@ -369,8 +403,9 @@ func syntaxHint(message string) string {
 		{"could not find expected ':'", "write `key: value`"},
 		{"did not find expected key", "indent the line like its neighbours"},
 		{"did not find expected '-'", "indent the line like its neighbours"},
-		{"unknown anchor", "define it with &name before it is used as *name"},
+		{"unknown anchor", "define it with &name in this file before it is used as *name; put a value that begins with * in quotes"},
 		{"cannot start any token", "put the value in quotes"},
+		{"alphabetic or numeric", "put a value that begins with * or & in quotes"},
 		{"escape", "use single quotes, in which a backslash is only a backslash"},
 		{"exceeded max depth", "close the brackets that were opened by mistake"},
 	} {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -125,8 +126,17 @@ const (
 	maxParams   = 16
 )
 
+var regexpClass = regexp.MustCompile(`\\[dws.]`)
+
 // pathPattern checks the path of a route: /exact, /prefix/* or with {segments}.
 func pathPattern(path string) *valueError {
+	const patterns = "write /exact, /prefix/* for everything below, or {name} for one segment"
+	if strings.HasPrefix(path, "~") || strings.HasPrefix(path, "^") || strings.Contains(path, "(?") || regexpClass.MatchString(path) {
+		return &valueError{"is a regular expression, which no route has", patterns}
+	}
+	if strings.HasPrefix(path, "=") || strings.HasPrefix(path, "Path") {
+		return &valueError{"has the syntax of another gateway", patterns}
+	}
 	if !strings.HasPrefix(path, "/") {
 		return &valueError{"does not begin with a slash", "write /path from the root"}
 	}
@@ -155,6 +165,9 @@ func pathPattern(path string) *valueError {
 			return &valueError{"has a * that is not its last segment", "write /prefix/* for everything below, or {name} for one segment"}
 		case strings.HasPrefix(s, "{") && strings.HasSuffix(s, "}"):
 			name := s[1 : len(s)-1]
+			if strings.HasSuffix(name, ":path") || strings.HasSuffix(name, "+") || strings.HasSuffix(name, "...") {
+				return &valueError{"has a parameter for several segments", "write /prefix/* for everything below"}
+			}
 			if !variableName(name) {
 				return &valueError{"has a segment without a proper name", "write letters, digits and _ in the braces, such as {id}"}
 			}

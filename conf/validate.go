@@ -21,6 +21,7 @@ func validate(d *Document, dec *decoder) {
 	v.browser()
 	v.waf()
 	v.observability()
+	v.misreadRoutes()
 	v.unreachable()
 }
 

@@ -2,6 +2,7 @@ package conf
 
 import (
 	"net/url"
+	"slices"
 	"strings"
 
 	"golang.org/x/net/publicsuffix"
@@ -30,11 +31,14 @@ func (v *validator) cors(path string, c *CORS) {
 		}
 	}
 	v.unique(path+".origins", c.Origins, strings.ToLower)
+	if i := slices.Index(c.Methods, "*"); i >= 0 {
+		v.errorf(indexPath(path+".methods", i), "list the methods, or remove methods for the usual ones", "* is not a method")
+	}
 	v.methods(path+".methods", c.Methods)
 	for key, names := range map[string][]string{path + ".headers": c.Headers, path + ".expose": c.Expose} {
 		for i, name := range names {
 			at := indexPath(key, i)
-			if name == "*" && c.Credentials {
+			if name == "*" && c.Credentials && key == path+".expose" {
 				v.errorf(at, "name the headers", "with credentials browsers take * as a header of that name")
 			}
 			v.headerName(at, name)

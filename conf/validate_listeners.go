@@ -161,13 +161,7 @@ func publicHost(host string) bool {
 // dependencies checks the settings for the store, for Redis and for the other nodes.
 func (v *validator) dependencies() {
 	if s := v.doc.Store; s != nil && s.URL != "" {
-		// The URL is secret, so no message quotes it.
-		u, err := url.Parse(s.URL.Reveal())
-		if err != nil || u.Scheme != "sqlite" && u.Scheme != "postgres" && u.Scheme != "postgresql" {
-			v.errorf("store.url", "write sqlite://FILE or postgres://USER@HOST/DATABASE", "the address is of no known database")
-		} else if u.Host+u.Path == "" {
-			v.errorf("store.url", "write sqlite://FILE or postgres://USER@HOST/DATABASE", "the address names no database")
-		}
+		v.database(s.URL.Reveal())
 	}
 	v.redis()
 	if c := v.doc.Cluster; c != nil {
@@ -196,6 +190,30 @@ func (v *validator) dependencies() {
 			}
 		}
 		v.unique("cluster.join", c.Join, strings.ToLower)
+	}
+}
+
+// database checks the URL of the store. It is secret, so no message quotes it.
+func (v *validator) database(address string) {
+	const at, hint = "store.url", "write sqlite://FILE or postgres://USER@HOST/DATABASE"
+	u, err := url.Parse(address)
+	switch {
+	case strings.HasPrefix(address, "postgresql+"), strings.HasPrefix(address, "jdbc:postgresql:"):
+		v.errorf(at, "begin it with postgres://", "the address names a driver of Python or Java")
+	case err != nil || u.Scheme != "sqlite" && u.Scheme != "postgres" && u.Scheme != "postgresql":
+		v.errorf(at, hint, "the address is of no known database")
+	case u.Host+u.Path == "":
+		v.errorf(at, hint, "the address names no database")
+	case u.Scheme == "sqlite" && (strings.HasPrefix(address, "sqlite:///.") || u.Host == "" && strings.Count(u.Path, "/") == 1):
+		v.warnf(at, "write sqlite://FILE, with two slashes, for a relative name", "unlike in SQLAlchemy, this name counts from the root folder")
+	case u.Scheme == "sqlite" && u.RawQuery != "":
+		v.warnf(at, "remove it", "what follows ? is a part of the file's name")
+	case u.Scheme != "sqlite":
+		for _, foreign := range []string{"ssl", "schema", "currentSchema", "pgbouncer", "connection_limit"} {
+			if u.Query().Has(foreign) {
+				v.warnf(at, "write those of libpq, such as sslmode=require and search_path=NAME", "PostgreSQL does not take the parameter %s", foreign)
+			}
+		}
 	}
 }
 

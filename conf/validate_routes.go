@@ -1,7 +1,6 @@
 package conf
 
 import (
-	"fmt"
 	"net/http"
 	"net/textproto"
 	"slices"
@@ -30,6 +29,11 @@ func (v *validator) routes() {
 		v.unique(path+".tiers", rt.Tiers, same)
 		v.unique(path+".tenants", rt.Tenants, same)
 		v.unique(path+".require", rt.Require, same)
+		for j, permission := range rt.Require {
+			if at := indexPath(path+".require", j); strings.ContainsAny(permission, ", ") {
+				v.warnf(at, "write a list for several: [a, b]", "%s is one permission", v.quote(at, permission))
+			}
+		}
 		v.answer(path, rt)
 		v.split(path, rt, services)
 		v.mirrors(path+".mirror", rt, services)
@@ -209,7 +213,7 @@ func (v *validator) routeNames() {
 		case named(i) || named(j) || rt.Limit != nil && v.doc.Routes[j].Limit != nil:
 			v.warnf(at+".name", "give each of them a name",
 				"logs and metrics cannot tell this route, and its limit, from %s: both are called %s",
-				v.routeAt(j), v.quote(at+".name", rt.Name))
+				v.routeAt(j, at), v.quote(at+".name", rt.Name))
 		case rt.Limit != nil:
 			first[rt.Name] = i
 		}
@@ -258,21 +262,21 @@ func (v *validator) sameRequests() {
 		}
 		switch {
 		case rival >= 0:
-			v.errorf(at+".path", "give them different hosts, paths, methods, headers, tenants or tiers", "matches the same requests as %s", v.routeAt(rival))
+			v.errorf(at+".path", "give them different hosts, paths, methods, headers, tenants or tiers", "matches the same requests as %s", v.routeAt(rival, at))
 		case dissent >= 0 && !v.broken(at+".auth") && !v.broken(indexPath("routes", dissent)+".auth"):
 			where := at + ".auth"
 			if !v.given(where) {
 				where = at + ".path"
 			}
-			v.errorf(where, "write the same auth in both", "auth is %s here but %s in %s, which only tenant or tier tells apart", rt.Auth, v.doc.Routes[dissent].Auth, v.routeAt(dissent))
+			v.errorf(where, "write the same auth in both", "auth is %s here but %s in %s, which only tenant or tier tells apart", rt.Auth, v.doc.Routes[dissent].Auth, v.routeAt(dissent, at))
 		}
 	}
 }
 
-// routeAt returns the path of route i with its line.
-func (v *validator) routeAt(i int) string {
+// routeAt returns the path of route i with its line, for a message about the setting at from.
+func (v *validator) routeAt(i int, from string) string {
 	path := indexPath("routes", i)
-	return fmt.Sprintf("%s in line %d", path, v.pos(path+".path").Line)
+	return path + " in " + v.pos(path+".path").from(v.pos(from))
 }
 
 func orAny(words []string) []string {

@@ -128,6 +128,9 @@ func publicText(err error) string {
 		return own.text + ": " + publicText(own.cause)
 	}
 	if pg, ok := errors.AsType[*pgconn.PgError](err); ok {
+		if pg.Code == "28P01" { // invalid_password
+			return pg.Message + " (in a URL, write % in a password as %25)"
+		}
 		return pg.Message
 	}
 	if lite, ok := errors.AsType[*sqlite.Error](err); ok {

@@ -1,8 +1,10 @@
 package filewatch
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,42 +15,47 @@ import (
 )
 
 const (
-	fileEvents   = unix.IN_MODIFY | unix.IN_CLOSE_WRITE | unix.IN_ATTRIB
+	writeEvents  = unix.IN_MODIFY | unix.IN_CLOSE_WRITE
+	fileEvents   = writeEvents | unix.IN_ATTRIB
 	folderEvents = unix.IN_CREATE | unix.IN_MOVED_TO | unix.IN_MOVED_FROM | unix.IN_DELETE | unix.IN_ONLYDIR
 )
 
-// Watcher watches one file. The watch of the file reports when it is written and closed. The watches of its
+// Watcher watches files. The watch of a file reports when it is written and closed. The watches of its
 // folder, and of the folder of the link's target, report when an editor or Kubernetes replaces the file. A
 // nil Watcher reports nothing.
 type Watcher struct {
-	path  string
 	queue *os.File // the inotify queue
 	conn  syscall.RawConn
 	saved chan struct{}
 	done  chan struct{} // closed when the reading goroutine has ended
 
 	mu      sync.Mutex // guards the fields below, and reading the queue
-	file    int        // the watch of the file; -1: none
-	folders []int      // the watches of the folders
-	state   State
+	paths   Paths
+	files   map[int]*file   // by their watches
+	folders map[int]string  // the watches of the folders, with the names of those in which files may appear
+	begun   map[string]bool // files in such folders that are being written, perhaps before they had a watch
+	changes uint64
 }
 
-// Open watches the file at path, which need not exist. Its folder must exist.
-func Open(path string) (*Watcher, error) {
+type file struct {
+	path    string
+	writing bool
+}
+
+// Open watches the files that paths returns, which need not exist. The folder of one of them must exist.
+func Open(paths Paths) (*Watcher, error) {
 	fd, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
 	if err != nil {
 		return nil, fmt.Errorf("watch files: %w", err)
 	}
-	w := &Watcher{
-		path: path, queue: os.NewFile(uintptr(fd), "inotify"), file: -1, done: make(chan struct{}),
-	}
+	w := &Watcher{paths: paths, queue: os.NewFile(uintptr(fd), "inotify"), begun: map[string]bool{}, done: make(chan struct{})}
 	if w.conn, err = w.queue.SyscallConn(); err == nil {
-		err = w.follow(fd)
+		_, err = w.follow(fd)
 	}
-	w.saved = make(chan struct{}, 1) // what follow found first is not a change
+	w.saved = make(chan struct{}, 1)
 	if err != nil {
 		w.queue.Close()
-		return nil, fmt.Errorf("watch %s: %w", path, err)
+		return nil, fmt.Errorf("watch files: %w", err)
 	}
 	go func() {
 		defer close(w.done)
@@ -56,6 +63,20 @@ func Open(path string) (*Watcher, error) {
 		_ = w.conn.Read(func(fd uintptr) bool { w.readEvents(int(fd)); return false })
 	}()
 	return w, nil
+}
+
+// Replace makes w watch the files that paths returns. That is not a change of the files.
+func (w *Watcher) Replace(paths Paths) {
+	if w == nil {
+		return
+	}
+	_ = w.conn.Control(func(fd uintptr) { // after Close there is nothing to watch
+		w.readEvents(int(fd))
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.paths = paths
+		_, _ = w.follow(int(fd)) // a missing folder is found again by callers that poll
+	})
 }
 
 // Close ends the watch.
@@ -68,7 +89,7 @@ func (w *Watcher) Close() error {
 	return err
 }
 
-// Saved returns a channel that delivers a value after the file was written and closed, or replaced. One
+// Saved returns a channel that delivers a value after a file was written and closed, or replaced. One
 // value stands for all changes since the last value.
 func (w *Watcher) Saved() <-chan struct{} {
 	if w == nil {
@@ -85,7 +106,11 @@ func (w *Watcher) State() State {
 	_ = w.conn.Control(func(fd uintptr) { w.readEvents(int(fd)) }) // after Close, the last state remains
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.state
+	s := State{Changes: w.changes}
+	for _, f := range w.files {
+		s.Writing = s.Writing || f.writing || w.begun[f.path]
+	}
+	return s
 }
 
 // readEvents handles the events in the queue.
@@ -105,33 +130,46 @@ func (w *Watcher) readEvents(fd int) {
 		for events := buf[:n]; len(events) >= unix.SizeofInotifyEvent; {
 			watch := int(int32(binary.NativeEndian.Uint32(events)))
 			mask := binary.NativeEndian.Uint32(events[4:])
-			name := binary.NativeEndian.Uint32(events[12:])
-			events = events[unix.SizeofInotifyEvent+int(name):]
-			moved = w.event(watch, mask) || moved
+			end := unix.SizeofInotifyEvent + int(binary.NativeEndian.Uint32(events[12:]))
+			name := unix.ByteSliceToString(events[unix.SizeofInotifyEvent:end])
+			events = events[end:]
+			moved = w.event(watch, mask, name) || moved
 		}
 		if moved {
-			_ = w.follow(fd) // a missing folder is found again by callers that poll
+			if other, _ := w.follow(fd); other { // a missing folder is found again by callers that poll
+				w.changed()
+			}
 		}
 	}
 }
 
-// event handles one event. It reports whether the path may lead to another file now.
-func (w *Watcher) event(watch int, mask uint32) (moved bool) {
+// event handles one event. It reports whether the paths may lead to other files now.
+func (w *Watcher) event(watch int, mask uint32, name string) (moved bool) {
+	f := w.files[watch]
 	switch {
-	case mask&unix.IN_Q_OVERFLOW != 0: // events were lost, so assume that the file is complete
-		w.state.Writing = false
+	case mask&unix.IN_Q_OVERFLOW != 0: // events were lost, so assume that the files are complete
+		for _, f := range w.files {
+			f.writing = false
+		}
+		clear(w.begun)
 		w.changed()
 		return true
-	case watch != w.file:
-		return true
+	case f == nil:
+		if folder := w.folders[watch]; folder != "" && mask&unix.IN_MODIFY != 0 {
+			w.begun[filepath.Join(folder, name)] = true
+		} else if folder != "" {
+			delete(w.begun, filepath.Join(folder, name))
+		}
+		return mask&writeEvents == 0
 	case mask&unix.IN_IGNORED != 0: // deleted
-		w.file = -1
+		delete(w.files, watch)
+		w.changed()
 		return true
 	case mask&unix.IN_MODIFY != 0:
-		w.state.Writing = true
-		w.state.Changes++
+		f.writing = true
+		w.changes++
 	case mask&unix.IN_CLOSE_WRITE != 0:
-		w.state.Writing = false
+		f.writing = false
 		w.changed()
 	default: // for example, the file's permissions
 		w.changed()
@@ -140,43 +178,53 @@ func (w *Watcher) event(watch int, mask uint32) (moved bool) {
 }
 
 func (w *Watcher) changed() {
-	w.state.Changes++
+	w.changes++
 	select {
 	case w.saved <- struct{}{}:
 	default:
 	}
 }
 
-// follow watches the file to which the path leads now. A file that is watched already keeps its watch, so
-// that its events can be distinguished from those of other files.
-func (w *Watcher) follow(fd int) error {
-	var folders []int
-	for _, path := range []string{w.path, target(w.path)} {
-		watch, err := unix.InotifyAddWatch(fd, filepath.Dir(path), folderEvents)
-		if err != nil {
-			return err
+// follow watches the files to which the paths lead now, and reports whether these are other files than before. A file
+// that is watched already keeps its watch, so that its events can be distinguished from those of other files.
+func (w *Watcher) follow(fd int) (other bool, err error) {
+	paths, growing := w.paths()
+	folders, asked := map[int]string{}, map[string]bool{}
+	add := func(folder, name string, events uint32) {
+		if asked[folder] {
+			return
 		}
-		folders = append(folders, watch)
+		asked[folder] = true
+		var watch int
+		if watch, err = unix.InotifyAddWatch(fd, folder, events|unix.IN_MASK_ADD); err == nil && folders[watch] == "" {
+			folders[watch] = name
+		}
 	}
-	for _, watch := range w.folders {
-		if !slices.Contains(folders, watch) {
+	for _, folder := range growing {
+		add(folder, folder, folderEvents|writeEvents)
+	}
+	files := map[int]*file{}
+	for _, path := range paths {
+		add(filepath.Dir(path), "", folderEvents)
+		add(filepath.Dir(target(path)), "", folderEvents)
+		watch, missing := unix.InotifyAddWatch(fd, path, fileEvents|unix.IN_MASK_ADD)
+		if _, isFolder := folders[watch]; missing == nil && !isFolder {
+			other = other || w.files[watch] == nil
+			files[watch] = cmp.Or(w.files[watch], &file{path: path})
+		}
+	}
+	other = other || len(files) != len(w.files)
+	for _, watch := range slices.AppendSeq(slices.Collect(maps.Keys(w.files)), maps.Keys(w.folders)) {
+		if _, isFolder := folders[watch]; !isFolder && files[watch] == nil {
 			_, _ = unix.InotifyRmWatch(fd, uint32(watch)) // it may have ended by itself
 		}
 	}
-	w.folders = folders
-	file, err := unix.InotifyAddWatch(fd, w.path, fileEvents)
-	if err != nil {
-		file = -1 // the file does not exist at the moment
+	w.files, w.folders = files, folders
+	maps.DeleteFunc(w.begun, func(path string, _ bool) bool { return !slices.Contains(growing, filepath.Dir(path)) })
+	if len(folders) > 0 {
+		err = nil
 	}
-	if file == w.file {
-		return nil
-	}
-	if w.file >= 0 {
-		_, _ = unix.InotifyRmWatch(fd, uint32(w.file))
-	}
-	w.file, w.state.Writing = file, false
-	w.changed()
-	return nil
+	return other, err
 }
 
 // target returns the file to which the links at path lead, or path itself when they cannot be resolved.

@@ -6,7 +6,10 @@ package filewatch
 type Watcher struct{}
 
 // Open returns ErrUnsupported.
-func Open(string) (*Watcher, error) { return nil, ErrUnsupported }
+func Open(Paths) (*Watcher, error) { return nil, ErrUnsupported }
+
+// Replace does nothing.
+func (*Watcher) Replace(Paths) {}
 
 // Saved returns nil, a channel that never delivers.
 func (*Watcher) Saved() <-chan struct{} { return nil }

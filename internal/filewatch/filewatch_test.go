@@ -14,7 +14,7 @@ const patience = 30 * time.Second
 
 func open(t *testing.T, path string) *Watcher {
 	t.Helper()
-	w, err := Open(path)
+	w, err := Open(func() (_, _ []string) { return []string{path}, nil })
 	if err != nil {
 		t.Fatal(err)
 	}

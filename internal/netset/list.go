@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -218,6 +219,8 @@ func Parse(word string) ([]netip.Prefix, *LineError) {
 	return []netip.Prefix{p.Masked()}, nil
 }
 
+var leadingZero = regexp.MustCompile(`^([0-9]+\.){0,3}0[0-9]+([./-]|$)`)
+
 func whyNot(word string) string {
 	if _, err := netip.ParseAddrPort(word); err == nil {
 		return "has a port; write the address alone"
@@ -227,6 +230,10 @@ func whyNot(word string) string {
 		return "is not a network; write 0.0.0.0/0 and ::/0 for every address"
 	case strings.HasPrefix(word, "<"):
 		return "is HTML; the download of the list has probably failed"
+	case strings.HasPrefix(word, "\x1f"), strings.HasPrefix(word, "PK\x03"):
+		return "is compressed; unpack the list, or save it as text"
+	case leadingZero.MatchString(word):
+		return "has a number that begins with 0, which some programs read as octal; remove the zero"
 	case strings.HasSuffix(word, ".*"):
 		return "has a *; write a network, such as 203.0.113.0/24 for 203.0.113.*"
 	}

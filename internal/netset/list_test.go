@@ -42,6 +42,7 @@ func TestListsAsTheyArePublished(t *testing.T) {
 		"a mask":           {"192.0.2.0 255.255.255.0", `1: "255.255.255.0" is a mask`},
 		"holes in a mask":  {"192.0.2.0/255.0.255.0", `1: "192.0.2.0/255.0.255.0" is neither`},
 		"a reversed range": {"192.0.2.9-192.0.2.1", `1: "192.0.2.9-192.0.2.1" is neither`},
+		"zeros":            {"192.0.2.040", `1: "192.0.2.040" has a number that begins with 0`},
 		"a port":           {"192.0.2.1:80", `1: "192.0.2.1:80" has a port`},
 		"a star":           {"192.0.2.*", `1: "192.0.2.*" has a *`},
 		"an error page":    {"<html>\n", `1: "<html>" is HTML`},

@@ -59,3 +59,19 @@ func TestTheLimit(t *testing.T) {
 		t.Errorf("an endless file: %v", err)
 	}
 }
+
+func TestPlainJSON(t *testing.T) {
+	for text, want := range map[string]string{
+		"// ü\n{\t\"a\": [1, /* b\nc */ 2,], // d\n}": "    \n{ \"a\": [1,     \n     2 ]      \n}",
+		`{"a": "http://x/*", "b\"//": "*/,}"}`:        `{"a": "http://x/*", "b\"//": "*/,}"}`,
+		`{"a": "\`:                                    `{"a": "\`,
+		`{"a": 1 /*`:                                  `{"a": 1   `,
+		"{a: /*}":                                     "",
+		"a: http://x":                                 "",
+		"// a":                                        "",
+	} {
+		if got := string(PlainJSON([]byte(text))); got != want {
+			t.Errorf("%q gives %q, want %q", text, got, want)
+		}
+	}
+}

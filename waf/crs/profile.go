@@ -14,6 +14,7 @@ import (
 	coreruleset "github.com/corazawaf/coraza-coreruleset/v4"
 	"github.com/corazawaf/coraza/v3"
 
+	"sluice/internal/textfile"
 	"sluice/waf/prefilter"
 	"sluice/waf/seclang"
 )
@@ -357,5 +358,5 @@ func (f rootFS) ReadFile(name string) ([]byte, error) {
 	if i >= 0 {
 		return fs.ReadFile(coreruleset.FS, name[i:])
 	}
-	return os.ReadFile(name)
+	return textfile.Read(name)
 }

@@ -13,6 +13,8 @@ import (
 	"go.yaml.in/yaml/v3"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"sluice/internal/textfile"
 )
 
 // A value is nil, a bool, a json.Number, a string, a []any or a map[string]any.
@@ -77,17 +79,14 @@ func quoteNumbers(text []byte) []byte {
 
 // read parses a document into a tree.
 func read(text []byte) (map[string]any, error) {
-	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), text)
-	if err != nil {
-		return nil, fmt.Errorf("the document cannot be read: %w", err)
-	}
+	text = textfile.Decode(text)
 	// Every value except the first of an object or list follows a comma or a line break, so a document with too
 	// many values is found without parsing it.
 	if max(bytes.Count(text, []byte(",")), bytes.Count(text, []byte("\n"))) > maxValues {
 		return nil, fmt.Errorf("the document has more than %d values", maxValues)
 	}
 	var value any
-	err = errors.ErrUnsupported
+	err := errors.ErrUnsupported
 	if trimmed := bytes.TrimSpace(text); len(trimmed) > 0 && trimmed[0] == '{' {
 		value, err = decodeJSON(text)
 	}

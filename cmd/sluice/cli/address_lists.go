@@ -5,12 +5,12 @@ import (
 	"io"
 	"net/http"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"sluice/internal/netset"
 	"sluice/store"
 )
 
@@ -46,7 +46,7 @@ func addressListSet(a apiCall[store.AddressList]) *cobra.Command {
 	var dry bool
 	cmd := &cobra.Command{Use: "set NAME", Short: "Create or replace a list", Args: exactlyOne("NAME")}
 	f := cmd.Flags()
-	f.StringSliceVar(&deny, "deny", nil, "networks to refuse, or @FILE with one per line")
+	f.StringSliceVar(&deny, "deny", nil, "networks to refuse, or @FILE with a list of them (@-: standard input)")
 	f.StringSliceVar(&allow, "allow", nil, "networks that are never refused, or @FILE")
 	f.StringVar(&route, "route", "", "only for the route with this name")
 	f.BoolVar(&dry, "dry-run", false, "show what would be written, and write nothing")
@@ -60,7 +60,7 @@ func addressListSet(a apiCall[store.AddressList]) *cobra.Command {
 			list.Action = "allow"
 		}
 		var err error
-		if list.Networks, err = parseNetworks(append(deny, allow...)); err != nil {
+		if list.Networks, err = readNetworks(cmd.InOrStdin(), append(deny, allow...), list.Action); err != nil {
 			return err
 		}
 		return a.put(cmd, resource("address-lists", args[0]), dry, listBody(list))
@@ -83,10 +83,6 @@ func addressListChange(a apiCall[store.AddressList], verb, short string, change 
 		return nil
 	}}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		nets, err := parseNetworks(args[1:])
-		if err != nil {
-			return err
-		}
 		client, err := a.target.Client()
 		if err != nil {
 			return err
@@ -94,6 +90,10 @@ func addressListChange(a apiCall[store.AddressList], verb, short string, change 
 		var list store.AddressList
 		path := resource("address-lists", args[0])
 		header, err := client.Call(cmd.Context(), http.MethodGet, path, nil, &list)
+		if err != nil {
+			return err
+		}
+		nets, err := readNetworks(cmd.InOrStdin(), args[1:], list.Action)
 		if err != nil {
 			return err
 		}
@@ -105,46 +105,51 @@ func addressListChange(a apiCall[store.AddressList], verb, short string, change 
 	return cmd
 }
 
-// parseNetworks parses networks and single addresses. @FILE is a file with one per line, in which # begins
-// a comment.
-func parseNetworks(words []string) ([]netip.Prefix, error) {
-	var out []netip.Prefix
+// parseNetworks parses networks, ranges and single addresses.
+func parseNetworks(words []string) (all []netip.Prefix, _ error) {
 	for _, word := range words {
-		lines, where := []string{word}, ""
-		if path, ok := strings.CutPrefix(word, "@"); ok {
-			text, err := os.ReadFile(path)
-			if err != nil {
-				return nil, err
-			}
-			lines, where = strings.Split(string(text), "\n"), path
+		networks, wrong := netset.Parse(strings.TrimSpace(word))
+		if wrong != nil {
+			return nil, wrong
 		}
-		for i, line := range lines {
-			line, _, _ = strings.Cut(line, "#")
-			if line = strings.TrimSpace(line); line == "" && where != "" {
-				continue
-			}
-			p, err := parseNetwork(line)
-			if err != nil && where != "" {
-				return nil, fmt.Errorf("%s:%d: %w", where, i+1, err)
-			}
+		all = append(all, networks...)
+	}
+	return all, nil
+}
+
+// readNetworks is parseNetworks for arguments. @FILE is a list in one of the forms of [netset.ParseList], and
+// @- is one on standard input. action is that of the list that the networks are for.
+func readNetworks(stdin io.Reader, words []string, action string) ([]netip.Prefix, error) {
+	var all []netip.Prefix
+	for _, word := range words {
+		path, inFile := strings.CutPrefix(word, "@")
+		if !inFile {
+			networks, err := parseNetworks([]string{word})
 			if err != nil {
 				return nil, usageError{err}
 			}
-			out = append(out, p)
+			all = append(all, networks...)
+			continue
 		}
+		text, err := readText(stdin, path)
+		if err != nil {
+			return nil, err
+		}
+		networks, wrong := netset.ParseList(string(text), action)
+		if wrong != nil {
+			return nil, fmt.Errorf("%s:%d: %w", path, wrong.Line, wrong)
+		}
+		all = append(all, networks...)
 	}
-	return out, nil
-}
-
-func parseNetwork(s string) (netip.Prefix, error) {
-	if a, err := netip.ParseAddr(s); err == nil && a.Zone() == "" {
-		return netip.PrefixFrom(a, a.BitLen()), nil
+	if len(all) == 0 && len(words) > 0 { // a download that failed must not remove a restriction
+		return nil, fmt.Errorf("%s is empty: it has no network", strings.TrimPrefix(words[0], "@"))
 	}
-	p, err := netip.ParsePrefix(s)
-	if err != nil {
-		return p, fmt.Errorf("%q is neither an address nor a network, such as 203.0.113.0/24", s)
-	}
-	return p.Masked(), nil
+	seen := map[netip.Prefix]bool{}
+	return slices.DeleteFunc(all, func(p netip.Prefix) bool {
+		was := seen[p]
+		seen[p] = true
+		return was
+	}), nil
 }
 
 func printAddressLists(w io.Writer, lists []store.AddressList) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -12,17 +13,20 @@ func TestNetworksAreReadFromWordsAndFiles(t *testing.T) {
 	if err := os.WriteFile(file, []byte("# feed\n192.0.2.0/24\n\n2001:db8::1 # one\n198.51.100.77/24\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	got, err := parseNetworks([]string{"203.0.113.7", "@" + file})
+	got, err := readNetworks(strings.NewReader("\ufeff203.0.113.7\r\n"), []string{"203.0.113.7", "@-", "@" + file}, "deny")
 	if want := "[203.0.113.7/32 192.0.2.0/24 2001:db8::1/128 198.51.100.0/24]"; err != nil || fmt.Sprint(got) != want {
 		t.Errorf("%v %v, want %s", got, err, want)
 	}
 	if err := os.WriteFile(file, []byte("192.0.2.0/24\n192.0.2.0/33\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := parseNetworks([]string{"@" + file}); err == nil || err.Error() != file+`:2: "192.0.2.0/33" is neither an address nor a network, such as 203.0.113.0/24` {
+	if _, err := readNetworks(nil, []string{"@" + file}, "deny"); err == nil || err.Error() != file+`:2: "192.0.2.0/33" is neither an address nor a network, such as 203.0.113.0/24` {
 		t.Error(err)
 	}
-	if _, err := parseNetworks([]string{"here"}); err == nil {
+	if _, err := readNetworks(nil, []string{"here"}, "deny"); err == nil {
 		t.Error("a word was accepted as a network")
+	}
+	if _, err := readNetworks(strings.NewReader("# none\n"), []string{"@-"}, "allow"); err == nil {
+		t.Error("an empty list was accepted")
 	}
 }

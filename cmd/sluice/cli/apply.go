@@ -30,7 +30,8 @@ type policyFile struct {
 	SecurityRules bodies `json:"security_rules,omitempty" yaml:"security_rules"`
 	AlertRules    bodies `json:"alert_rules,omitempty" yaml:"alert_rules"`
 
-	empty bool // the file has no kind at all, not even an empty one
+	empty    bool // the file has no kind at all, not even an empty one
+	warnings conf.Problems
 }
 
 // bodies are the objects of one kind, by name.
@@ -160,6 +161,9 @@ With --dry-run it exits with 1 when there is a difference.`,
 		if err != nil {
 			return err
 		}
+		for _, w := range want.warnings {
+			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", w)
+		}
 		if prune && want.empty {
 			return fmt.Errorf("%s is empty: --prune would delete everything; nothing was changed. "+
 				"Write tenants: {} to delete all policies", args[0])
@@ -208,12 +212,7 @@ With --dry-run it exits with 1 when there is a difference.`,
 }
 
 func readPolicies(stdin io.Reader, path string) (*policyFile, error) {
-	text, err := []byte(nil), error(nil)
-	if path == "-" {
-		text, err = io.ReadAll(stdin)
-	} else {
-		text, err = os.ReadFile(path)
-	}
+	text, err := readText(stdin, path)
 	if err != nil {
 		return nil, err
 	}
@@ -282,6 +281,7 @@ func parsePolicies(path string, text []byte) (*policyFile, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	f.empty = reflect.DeepEqual(f, new(policyFile))
+	f.warnings = problems
 	for _, g := range f.groups() {
 		for name, body := range g.bodies {
 			if body == nil {

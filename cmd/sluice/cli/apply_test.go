@@ -107,12 +107,11 @@ func TestAPolicyFileIsReadAsItWasTyped(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"tenants: {a: {limit: {requests: 0500}}}":       "begins with a zero",
-		"tenants: {a: {limit: {requests: 1.5}}}":        "not a fraction",
-		"tenants: {a: {}}\n---\ntenants: {b: {}}\n":     "f.yaml:2:1: a second document",
-		"tenants: {a: {name: M\xfcller}}":               `not UTF-8 text: the byte 0xFC here is none, but 'ü' in Latin-1`,
-		"\xff\xfet\x00":                                 "not UTF-8 text, but UTF-16",
-		"t\x00e\x00n\x00a\x00n\x00t\x00s\x00:\x00 \x00": "UTF-16",
+		"tenants: {a: {limit: {requests: 0500}}}":   "begins with a zero",
+		"tenants: {a: {limit: {requests: 1.5}}}":    "not a fraction",
+		"tenants: {a: {}}\n---\ntenants: {b: {}}\n": "f.yaml:2:1: a second document",
+		"tenants: {a: {name: M\xfcller}}":           `not UTF-8 text: the byte 0xFC here is none, but 'ü' in Latin-1`,
+		"\xff\xfet":                                 "UTF-16",
 	} {
 		if _, err := parsePolicies("f.yaml", []byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", text, err)
@@ -138,4 +137,14 @@ func FuzzParsePolicies(f *testing.F) {
 			c.diff(false)
 		}
 	})
+}
+
+func TestTextThatLooksRightInAPolicyFileIsNamed(t *testing.T) {
+	wide := "\xff\xfe" + strings.Join(strings.Split("tenants: {a: {tier: '${TIER}'}}\r\n", ""), "\x00") + "\x00"
+	for text, want := range map[string]string{wide: "not replaced", "tenants: {a\u200b: {}}": "U+200B", "tenants: {a: {tier: x\u00a0}}": "U+00A0"} {
+		f, err := parsePolicies("f.yaml", []byte(text))
+		if err != nil || len(f.Tenants) != 1 || len(f.warnings) != 1 || !strings.Contains(f.warnings[0].Message, want) {
+			t.Errorf("%q: %+v, %v; want a warning with %q", text, f, err, want)
+		}
+	}
 }

@@ -56,7 +56,7 @@ type checked struct {
 }
 
 func check(w io.Writer, path string, asJSON bool, compile func(*conf.Document) conf.Problems) error {
-	doc, problems := conf.Load(path)
+	doc, sources, problems := conf.LoadSources(path, os.LookupEnv)
 	if problems.Err() == nil {
 		problems = append(problems, compile(doc)...)
 		problems.Sort()
@@ -73,11 +73,7 @@ func check(w io.Writer, path string, asJSON bool, compile func(*conf.Document) c
 			return err
 		}
 	case len(problems) > 0:
-		source, err := os.ReadFile(path)
-		if err != nil {
-			source = nil // Load has reported it
-		}
-		if err := problems.Render(w, source, w == io.Writer(os.Stdout) && IsTerminal(os.Stdout)); err != nil {
+		if err := problems.Render(w, sources.Text, w == io.Writer(os.Stdout) && IsTerminal(os.Stdout)); err != nil {
 			return err
 		}
 	}
@@ -85,7 +81,12 @@ func check(w io.Writer, path string, asJSON bool, compile func(*conf.Document) c
 		return ErrReported
 	}
 	if !asJSON {
-		fmt.Fprintf(w, "%s: ok: %s, %s, %s\n", path, plural(len(doc.Listeners), "listener"), plural(len(doc.Services), "service"), plural(len(doc.Routes), "route"))
+		files := ""
+		if n := len(sources.Files()); n > 1 {
+			files = " in " + plural(n, "file")
+		}
+		fmt.Fprintf(w, "%s: ok: %s, %s, %s%s\n", path,
+			plural(len(doc.Listeners), "listener"), plural(len(doc.Services), "service"), plural(len(doc.Routes), "route"), files)
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,11 +17,13 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/spf13/cobra"
 
 	"sluice/conf"
 	"sluice/internal/problem"
+	"sluice/internal/textfile"
 )
 
 // Target says which gateway a command calls, and with which token. The default is the gateway that runs on this
@@ -35,8 +38,8 @@ func AddTarget(cmd *cobra.Command) *Target {
 	f := new(Target)
 	flags := cmd.PersistentFlags()
 	flags.StringVarP(&f.Config, "config", "c", "", "configuration file of the running gateway"+configUsage)
-	flags.StringVar(&f.admin, "admin", "", "base URL or host:port of the admin listener; default: as configured")
-	flags.StringVar(&f.token, "token", "", "operator's token, or @FILE with it; default: $SLUICE_ADMIN_TOKEN, then as configured")
+	flags.StringVar(&f.admin, "admin", "", "base URL or host:port of the admin listener; default: $SLUICE_ADMIN, then as configured")
+	flags.StringVar(&f.token, "token", "", "operator's token, or @FILE with it; default: $SLUICE_ADMIN_TOKEN or its _FILE, then as configured")
 	if err := cmd.MarkPersistentFlagFilename("config", "yaml", "yml"); err != nil {
 		panic("BUG: " + err.Error())
 	}
@@ -50,11 +53,18 @@ func (f *Target) Client() (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	if f.Config == "" { // who names a configuration means its gateway
+		f.admin = cmp.Or(f.admin, os.Getenv("SLUICE_ADMIN"))
+	}
 	if f.admin != "" && token != "" {
 		f.Config = FindConfigQuietly(f.Config) // not needed here; sluice reload quotes it
 		return NewClient(f.admin, token)
 	}
 	f.Config = FindConfig(f.Config)
+	if !exists(f.Config) {
+		return nil, fmt.Errorf("%s does not exist; use --config for the gateway's configuration file, or from another machine "+
+			"--admin and --token, or $SLUICE_ADMIN and $SLUICE_ADMIN_TOKEN", f.Config)
+	}
 	var needed []string
 	if f.admin == "" {
 		needed = append(needed, "admin.address")
@@ -83,13 +93,19 @@ func (f *Target) Client() (*Client, error) {
 func (f *Target) givenToken() (conf.Secret, error) {
 	path, inFile := strings.CutPrefix(f.token, "@")
 	if !inFile {
-		return conf.Secret(cmp.Or(f.token, os.Getenv("SLUICE_ADMIN_TOKEN"))), nil
+		token := cmp.Or(f.token, os.Getenv("SLUICE_ADMIN_TOKEN"))
+		if path = os.Getenv("SLUICE_ADMIN_TOKEN_FILE"); token != "" || path == "" {
+			return conf.Secret(strings.TrimRight(token, "\r\n")), nil
+		}
 	}
-	text, err := os.ReadFile(path)
-	if err != nil {
+	token, err := textfile.Value(path)
+	switch {
+	case err != nil:
 		return "", fmt.Errorf("read the operator's token: %w", err)
+	case token == "" || strings.ContainsFunc(token, unicode.IsControl):
+		return "", fmt.Errorf("%s is empty or has several lines; it must have the operator's token and nothing else", path)
 	}
-	return conf.Secret(strings.TrimSpace(string(text))), nil
+	return conf.Secret(token), nil
 }
 
 // ReadToken returns the operator's token: the configured one, or the one that the gateway has created. It
@@ -98,11 +114,10 @@ func ReadToken(doc *conf.Document) (conf.Secret, error) {
 	if doc.Admin.Token != "" {
 		return doc.Admin.Token, nil
 	}
-	text, err := os.ReadFile(TokenFile(doc))
+	token, err := textfile.Value(TokenFile(doc))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", fmt.Errorf("read operator token: %w", err)
 	}
-	token := strings.TrimSpace(string(text))
 	if len(token) < minToken {
 		return "", nil
 	}
@@ -135,7 +150,8 @@ type Client struct {
 
 // NewClient returns a client for the gateway whose admin listener has the address, a URL or host:port.
 func NewClient(address string, token conf.Secret) (*Client, error) {
-	base := strings.TrimSuffix(address, "/")
+	// People copy the address from the browser or from a call of the API.
+	base := strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(address, "/"), "/api/v1"), "/ui")
 	if !strings.Contains(base, "://") {
 		base = "http://" + base
 	}
@@ -221,6 +237,9 @@ func (c *Client) Call(ctx context.Context, method, resource string, body, answer
 		o(r)
 	}
 	resp, err := http.DefaultClient.Do(r)
+	if unknown, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
+		return nil, fmt.Errorf("%s: %w; set SSL_CERT_FILE to a PEM file with its authority", c.base, unknown)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("the gateway does not answer on %s; is it running with this configuration? (%w)", c.base, errors.Unwrap(err))
 	}

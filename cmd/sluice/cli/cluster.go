@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/admin"
+	"sluice/internal/textfile"
 )
 
 // clusterStatus is what the command prints: one node's view of the cluster, and the problems of all nodes.
@@ -69,7 +70,7 @@ it into every node's configuration, and remove the old one.`,
 		Use: "install", Short: "Give every member another key, read from standard input", Args: NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			// The key is not an argument, because all users of the machine can see arguments.
-			text, err := io.ReadAll(io.LimitReader(cmd.InOrStdin(), 1<<10))
+			text, err := textfile.ReadFrom(cmd.InOrStdin(), 1<<10)
 			if err != nil {
 				return err
 			}

@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 
 	"github.com/spf13/cobra"
+
+	"sluice/internal/textfile"
 )
 
 const (
@@ -60,4 +63,12 @@ func chooseConfig(named, environment string, exists func(string) bool) (path str
 func exists(path string) bool {
 	_, err := os.Stat(path)
 	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// readText returns the text of the file that an argument names. The name - stands for standard input.
+func readText(stdin io.Reader, path string) ([]byte, error) {
+	if path == "-" {
+		return textfile.ReadFrom(stdin, textfile.MaxBytes)
+	}
+	return textfile.Read(path)
 }

@@ -1,10 +1,14 @@
 package cli
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
+
+	"sluice/internal/textfile"
 )
 
 // serviceEnvironment has the variables of the system's service: the EnvironmentFile of its unit.
@@ -23,11 +27,47 @@ func addServiceVariables(config string) {
 		}
 		return
 	}
+	for _, mistake := range mistakesInEnvironment(text) {
+		fmt.Fprintf(os.Stderr, "%s:%s\n", serviceEnvironment, mistake)
+	}
 	for name, value := range parseEnvironment(string(text)) {
 		if _, set := os.LookupEnv(name); !set {
 			_ = os.Setenv(name, value) // a name that is not valid cannot be in the configuration either
 		}
 	}
+}
+
+var (
+	exported         = regexp.MustCompile(`^\s*(?:export|set)\s+\w+=`)
+	commentedQuote   = regexp.MustCompile(`^\s*\w+\s*=\s*(?:"(?:[^"\\]|\\.)*"|'[^']*')\s*#`)
+	variableInValue  = regexp.MustCompile(`^\s*\w+\s*=[^']*\$\{\w+`)
+	colonForEquality = regexp.MustCompile(`^\s*[A-Z_][A-Z0-9_]*:\s`)
+)
+
+// mistakesInEnvironment returns the lines that a shell or a .env file may have and that systemd reads otherwise, each with
+// its number. They cannot be made to work: systemd reads the file, and the gateway's user may not.
+func mistakesInEnvironment(text []byte) (mistakes []string) {
+	decoded := textfile.Decode(text)
+	if len(text) > 0 && (len(decoded) == 0 || text[0] != decoded[0] && text[0] != '\r' || bytes.IndexByte(text, 0) >= 0) {
+		mistakes = append(mistakes, "1: warning: systemd reads neither a byte-order mark nor UTF-16; save the file as plain UTF-8")
+	}
+	for i, line := range strings.Split(string(decoded), "\n") {
+		var mistake string
+		switch {
+		case exported.MatchString(line):
+			mistake = "systemd ignores this line; write NAME=value, without export"
+		case colonForEquality.MatchString(line):
+			mistake = "systemd ignores this line; write NAME=value"
+		case commentedQuote.MatchString(line):
+			mistake = "for systemd the comment is a part of the value; put it on a line of its own"
+		case variableInValue.MatchString(line):
+			mistake = "systemd does not replace variables here; write the value itself"
+		default:
+			continue
+		}
+		mistakes = append(mistakes, fmt.Sprintf("%d: warning: %s", i+1, mistake))
+	}
+	return mistakes
 }
 
 // parseEnvironment returns the variables in text by the rules of EnvironmentFile in systemd.exec(5).

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -31,5 +32,23 @@ K=last`)
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
+	}
+}
+
+func TestLinesThatSystemdReadsOtherwiseAreNamed(t *testing.T) {
+	for text, want := range map[string]string{
+		"A=a\r\nB=\"a # b\"\n# export C=c\nD='${A}'\nexport=1\n": "",
+		"A=a\nexport B=b\n":     "2: warning: systemd ignores this line; write NAME=value, without export",
+		"A=\"a\" # the first\n": "1: warning: for systemd the comment is",
+		"A='a'#b":               "1: warning: for systemd the comment is",
+		"A=x${B}":               "1: warning: systemd does not replace",
+		"A: a":                  "1: warning: systemd ignores",
+		"\ufeffA=a":             "1: warning: systemd reads neither",
+		"A\x00=\x00a\x00":       "1: warning: systemd reads neither",
+	} {
+		got := strings.Join(mistakesInEnvironment([]byte(text)), "\n")
+		if !strings.HasPrefix(got, want) || want == "" && got != "" {
+			t.Errorf("%q: %q, want %q", text, got, want)
+		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"strings"
 	"time"
 
@@ -78,7 +79,7 @@ func (k *keyFlags) body(cmd *cobra.Command) (map[string]any, error) {
 			body[flag] = nil
 		}
 	}
-	networks, err := parseNetworks(k.networks)
+	networks, err := readNetworks(os.Stdin, k.networks, "allow")
 	if err != nil {
 		return nil, err
 	}

@@ -72,6 +72,7 @@ your services. It is configured in one YAML file:
   sluice check sluice.yaml          show all problems of a configuration
   sluice serve --config sluice.yaml run the gateway
   sluice reload                     apply the changed configuration at once
+  sluice config                     show the configuration in force
   sluice upgrade                    replace the running binary with a new one`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
@@ -100,7 +101,7 @@ type commandGroup struct {
 // groups returns all commands, grouped by task.
 func (c *Commands) groups() []commandGroup {
 	return []commandGroup{
-		{"Run a gateway", []*cobra.Command{c.Demo, newInit(c.Compile), newImport(c.Compile), newCheck(c.Compile), c.Serve, newReload(), c.Upgrade, c.Drain, newRoute(), newService(), newCluster()}},
+		{"Run a gateway", []*cobra.Command{c.Demo, newInit(c.Compile), newImport(c.Compile), newCheck(c.Compile), newConfig(), c.Serve, newReload(), c.Upgrade, c.Drain, newRoute(), newService(), newCluster()}},
 		{"Tenants and their limits", []*cobra.Command{newTenant(), newTier(), newKey(), newBypass(), newExport(), newApply(), newAudit()}},
 		{"Stop attacks", []*cobra.Command{newBan(), newAllow(), newAddressList(), newFirewall(), newRule()}},
 		{"See what happens", []*cobra.Command{newStatus(), newUI(), newTop(), newLogs(), newExplain(), newCapture(), newAlertCommands(), newAlertRule()}},

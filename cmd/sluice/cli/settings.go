@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 
 	"sluice/conf"
 )
@@ -26,13 +29,31 @@ func LoadSettings(path string, settings ...string) (*conf.Document, error) {
 	return doc, nil
 }
 
-// PrintProblems prints problems together with their lines in the file.
+// PrintProblems prints problems together with their lines in the configuration at path.
 func PrintProblems(w *os.File, path string, problems conf.Problems) error {
-	source, err := os.ReadFile(path)
-	if err != nil {
-		source = nil // a problem says why
+	_, sources, _ := conf.LoadSources(path, os.LookupEnv)
+	return problems.Render(w, func(name string) []byte { return sources.Text(sameFile(name, sources.Files())) }, IsTerminal(w))
+}
+
+// sameFile returns the one of files that a gateway calls name, or "". The gateway may have another working directory, or
+// see the files in another place, so the file with the longest common end of the path is taken.
+func sameFile(name string, files []string) (same string) {
+	parts := func(path string) []string {
+		names := strings.Split(filepath.ToSlash(path), "/")
+		slices.Reverse(names)
+		return names
 	}
-	return problems.Render(w, source, IsTerminal(w))
+	wanted, longest := parts(name), 0
+	for _, file := range files {
+		n := 0
+		for have := parts(file); n < min(len(have), len(wanted)) && have[n] == wanted[n]; {
+			n++
+		}
+		if n > longest {
+			same, longest = file, n
+		}
+	}
+	return same
 }
 
 // IsTerminal reports whether w is a terminal on which colours are wanted.

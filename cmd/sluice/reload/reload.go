@@ -1,10 +1,9 @@
-// Package reload applies the configuration file when it changes, and on request.
+// Package reload applies the configuration when one of its files changes, and on request.
 package reload
 
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"log/slog"
 	"os"
@@ -28,6 +27,7 @@ type Reloader struct {
 	mu        sync.Mutex         // one reload at a time; guards the fields below
 	watch     *filewatch.Watcher // nil: the file is only polled
 	inForce   *conf.Document
+	sources   *conf.Sources // of the last load, whether it was applied or not
 	failed    bool
 	reason    error     // why the file was refused: the first problem
 	refusedAt time.Time // the time of the last refusal
@@ -45,7 +45,9 @@ type Options struct {
 }
 
 // New returns a reloader. It reads the file for the first time when it runs.
-func New(o Options) *Reloader { return &Reloader{o: o, inForce: o.InForce} }
+func New(o Options) *Reloader {
+	return &Reloader{o: o, inForce: o.InForce, sources: o.InForce.Sources()}
+}
 
 // Pause stops reloads until resume is called. resume(true) stops them for good, because another process
 // serves. Pause returns an error when a successor must not read the file at the moment.
@@ -73,18 +75,34 @@ const pollInterval = 5 * time.Second
 // load reads the file. unfit says why it must not replace the configuration in force although it may be
 // valid: a shell empties a file before it runs the command that writes to it, and the command may fail.
 func (r *Reloader) load() (doc *conf.Document, problems, unfit conf.Problems) {
-	because := func(message, hint string) conf.Problems {
-		return conf.Problems{{Position: conf.Position{File: r.o.File}, Message: message, Hint: hint}}
+	because := func(file, message, hint string) conf.Problems {
+		return conf.Problems{{Position: conf.Position{File: file}, Message: message, Hint: hint}}
 	}
 	before := r.watch.State()
-	doc, problems = conf.Load(r.o.File)
-	switch after := r.watch.State(); {
+	doc, r.sources, problems = conf.LoadSources(r.o.File, os.LookupEnv)
+	after := r.watch.State()
+	r.watch.Replace(r.sources.Paths)
+	switch emptied := r.emptied(); {
+	case (after.Writing || after != before) && len(r.sources.Files()) > 1:
+		unfit = because(r.o.File, "one of the files is still being written", "they are applied when the writing process has closed it")
 	case after.Writing || after != before:
-		unfit = because("the file is still being written", "it is applied when the writing process has closed it")
+		unfit = because(r.o.File, "the file is still being written", "it is applied when the writing process has closed it")
 	case doc != nil && doc.Empty() && len(r.inForce.Routes) > 0:
-		unfit = because("the file is empty, and the configuration in force has routes", "write routes: [] for a gateway without any")
+		unfit = because(r.o.File, "the file is empty, and the configuration in force has routes", "write routes: [] for a gateway without any")
+	case emptied != "":
+		unfit = because(emptied, "the file is empty, and was not so before", "delete it, or leave a comment in it")
 	}
 	return doc, problems, unfit
+}
+
+// emptied returns an included file that has lost all its text, or "".
+func (r *Reloader) emptied() string {
+	for _, file := range r.sources.Files() {
+		if file != r.o.File && len(bytes.TrimSpace(r.sources.Text(file))) == 0 && len(bytes.TrimSpace(r.inForce.Sources().Text(file))) > 0 {
+			return file
+		}
+	}
+	return ""
 }
 
 // Reload applies the file on disk. It returns false when the file was refused.
@@ -110,7 +128,7 @@ func (r *Reloader) reload() (admin.Reloaded, bool) {
 		problems = unfit
 	}
 	if problems.Err() == nil && doc.Same(r.inForce) {
-		r.failed, r.reason = false, nil
+		r.inForce, r.failed, r.reason = doc, false, nil // the settings may be in other files now
 		return admin.Reloaded{Hash: doc.Hash(), Problems: problems}, true
 	}
 	if problems.Err() == nil {
@@ -159,6 +177,12 @@ func (r *Reloader) State() *admin.NodeConfig {
 	return c
 }
 
+func (r *Reloader) lastRead() *conf.Sources {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.sources
+}
+
 func (r *Reloader) refused() bool {
 	_, failed := r.Document()
 	return failed
@@ -166,7 +190,7 @@ func (r *Reloader) refused() bool {
 
 // Run follows the file until ctx ends.
 func (r *Reloader) Run(ctx context.Context) error {
-	watch, err := filewatch.Open(r.o.File)
+	watch, err := filewatch.Open(r.lastRead().Paths)
 	if err != nil {
 		r.o.Log.Warn("configuration file is polled, because it cannot be watched",
 			telemetry.KeyFile, r.o.File, telemetry.KeyError, err)
@@ -178,11 +202,11 @@ func (r *Reloader) Run(ctx context.Context) error {
 	return r.follow(ctx, watch)
 }
 
-// follow reloads when the file was saved with new content, or saved again after it was refused.
+// follow reloads when a file was saved with new content, or saved again after it was refused.
 func (r *Reloader) follow(ctx context.Context, watch *filewatch.Watcher) error {
-	seen, gone, open := fileDigest(r.o.File), false, false
-	r.Reload(ctx) // the file may have changed since the start
-	polled := seen
+	gone, open := false, false
+	r.Reload(ctx) // the files may have changed since the start
+	polled := r.lastRead().Digest()
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
 	settled := time.NewTimer(settleTime)
@@ -199,8 +223,7 @@ func (r *Reloader) follow(ctx context.Context, watch *filewatch.Watcher) error {
 		case <-settled.C:
 			saved = true
 		}
-		before := watch.State()
-		if before.Writing { // an event reports when the writer closes the file
+		if watch.State().Writing { // an event reports when the writer closes the file
 			if !saved && !open {
 				r.o.Log.Warn("configuration file is still being written; the one in force stays", telemetry.KeyFile, r.o.File)
 			}
@@ -208,30 +231,28 @@ func (r *Reloader) follow(ctx context.Context, watch *filewatch.Watcher) error {
 			continue
 		}
 		open = false
-		now := fileDigest(r.o.File)
-		twice := bytes.Equal(now, polled)
-		polled = now
-		switch {
-		case now == nil && !gone:
-			r.o.Log.Warn("configuration file cannot be read; the one in force stays", telemetry.KeyFile, r.o.File)
-			gone = true
-		case now != nil && (saved && r.refused() || !bytes.Equal(now, seen) && (saved || twice)):
-			seen, gone = now, false
-			if r.Reload(ctx); watch.State() != before {
-				seen = nil // the file has changed since Reload read it
+		if !readable(r.o.File) {
+			if !gone {
+				r.o.Log.Warn("configuration file cannot be read; the one in force stays", telemetry.KeyFile, r.o.File)
 			}
-		case now != nil:
-			gone = false
+			gone = true
+			continue
+		}
+		gone = false
+		read := r.lastRead()
+		now := read.DigestNow()
+		twice := now == polled
+		polled = now
+		if saved && r.refused() || now != read.Digest() && (saved || twice) {
+			r.Reload(ctx)
 		}
 	}
 }
 
-// fileDigest returns a digest of the file, or nil when it cannot be read.
-func fileDigest(path string) []byte {
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return nil
+func readable(path string) bool {
+	f, err := os.Open(path)
+	if err == nil {
+		f.Close()
 	}
-	sum := sha256.Sum256(data)
-	return sum[:]
+	return err == nil
 }

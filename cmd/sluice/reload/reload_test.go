@@ -36,7 +36,7 @@ func follow(t *testing.T) *followed {
 		File: path, Log: slog.New(slog.DiscardHandler), InForce: doc,
 		Apply: func(d *conf.Document) conf.Problems { f.applied <- d; return nil },
 	})
-	watch, err := filewatch.Open(path)
+	watch, err := filewatch.Open(doc.Sources().Paths)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -158,5 +158,54 @@ func TestReloadsAreInTheAudit(t *testing.T) {
 			!strings.Contains(entries[0].Reason+string(entries[0].After), step.want) {
 			t.Errorf("after %q: %+v, want %d and %q", step.text, entries, step.status, step.want)
 		}
+	}
+}
+
+func TestIncludedFilesAndSecretsAreFollowed(t *testing.T) {
+	f := follow(t)
+	dir := filepath.Dir(f.o.File)
+	if err := os.Mkdir(filepath.Join(dir, "conf.d"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	secret, more := filepath.Join(dir, "key"), filepath.Join(dir, "conf.d/more.yaml")
+	save(t, secret, "one\n")
+	save(t, f.o.File, oneRoute+"include: conf.d/*.yaml\nnode: {name: '${file:key}'}\n")
+	f.next(t)
+	save(t, secret, "two\n")
+	if d := f.next(t); d.Node.Name != "two" {
+		t.Errorf("after a change of the file, the value is %q", d.Node.Name)
+	}
+
+	// A new file counts when it is whole. Its first half alone would open the route.
+	file, err := os.Create(more)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, part := range []string{"routes:\n- path: /b\n  service: a\n", "  require: [admin]\n"} {
+		if _, err := file.WriteString(part); err != nil {
+			t.Fatal(err)
+		}
+		if _, ok := f.Reload(t.Context()); ok {
+			t.Error("a partial file is applied")
+		}
+	}
+	if err := file.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if d := f.next(t); len(d.Routes) != 2 || len(d.Routes[1].Require) != 1 {
+		t.Errorf("applied %+v", d.Routes)
+	}
+
+	for _, text := range []string{"", "routes: ["} {
+		save(t, more, text)
+		if outcome, ok := f.Reload(t.Context()); ok || outcome.Problems[0].Position.File != more {
+			t.Errorf("with %q in the file: %+v", text, outcome)
+		}
+	}
+	if err := os.Remove(more); err != nil {
+		t.Fatal(err)
+	}
+	if d := f.next(t); len(d.Routes) != 1 {
+		t.Errorf("without the file, %d routes are applied", len(d.Routes))
 	}
 }

@@ -66,7 +66,11 @@ func NewRouting(d *Deps) *Routing {
 // configLocation returns the file and line of a path in the configuration.
 func configLocation(doc *conf.Document, path string) string {
 	at := doc.Pos(path)
-	return fmt.Sprintf("%s:%d", filepath.Base(at.File), at.Line)
+	file, err := filepath.Rel(filepath.Dir(doc.File()), at.File)
+	if err != nil {
+		file = at.File
+	}
+	return fmt.Sprintf("%s:%d", file, at.Line)
 }
 
 // Routes implements admin.Routing.

@@ -1,0 +1,218 @@
+package conf
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// Limits of all files of a configuration together.
+const (
+	maxFiles    = 10_000
+	maxAllBytes = 64 << 20
+)
+
+// settingsFiles are the files that count when a folder is included.
+var settingsFiles = []string{"*.yaml", "*.yml", "*.json"}
+
+// includer reads the files that a configuration includes.
+type includer struct {
+	*decoder
+	roots []*yaml.Node    // of all files, without their key include
+	seen  map[string]bool // the files, with their links resolved
+	bytes int
+	whole bool // every file could be read
+}
+
+// withIncluded returns the settings of the main file, whose tree is root, and of all included files as one tree. whole is
+// false when a file is missing from it.
+func (d *decoder) withIncluded(root *yaml.Node) (merged *yaml.Node, whole bool) {
+	in := includer{decoder: d, seen: map[string]bool{realPath(d.file): true}, whole: true}
+	in.add(root, d.file)
+	return d.merge(in.roots, reflect.TypeFor[Document](), ""), in.whole
+}
+
+// add adds the tree of a file, and then the files that it includes.
+func (in *includer) add(root *yaml.Node, file string) {
+	own := in.like(root)
+	own.Content = nil
+	in.roots = append(in.roots, own)
+	var names *yaml.Node
+	for _, e := range in.entries(root, "") {
+		if e.key.Value == "include" {
+			names = resolved(e.value)
+		} else {
+			own.Content = append(own.Content, e.key, e.value)
+		}
+	}
+	if names == nil {
+		return
+	}
+	items := []*yaml.Node{names}
+	if names.Kind == yaml.SequenceNode {
+		items = names.Content
+	}
+	for _, item := range items {
+		for _, included := range in.filesOf(resolved(item), filepath.Dir(file)) {
+			in.read(resolved(item), included)
+		}
+	}
+}
+
+// fail reports that the files of item are missing.
+func (in *includer) fail(item *yaml.Node, message, hint string) {
+	in.whole = false
+	in.report.add(Problem{Position: in.pos(item), Path: "include", Message: message, Hint: hint})
+}
+
+// filesOf returns the files that one item of include names. A relative name counts from folder.
+func (in *includer) filesOf(item *yaml.Node, folder string) []string {
+	var name string
+	delete(in.failed, "include") // each item has its own errors
+	in.scalar(item, reflect.ValueOf(&name).Elem(), "include", field{key: "include", typ: reflect.TypeFor[string]()})
+	if in.whole = in.whole && !in.failed["include"]; name == "" {
+		return nil
+	}
+	dir, base := filepath.Split(name)
+	if _, err := filepath.Match(base, ""); err != nil || strings.ContainsAny(dir, "*?") || strings.Contains(base, "{") {
+		in.fail(item, "this is no pattern for the files of one folder", "write conf.d/*.yaml, or a list of such patterns")
+		return nil
+	}
+	if !filepath.IsAbs(name) {
+		name = filepath.Join(folder, name)
+	}
+	pattern := filePattern{filepath.Dir(name), []string{base}}
+	if base == "" || isFolder(name) {
+		pattern = filePattern{filepath.Clean(name), settingsFiles}
+	} else if !strings.ContainsAny(base, "*?[") {
+		return []string{name}
+	}
+	in.sources.patterns = append(in.sources.patterns, pattern)
+	files, err := pattern.files()
+	if err != nil {
+		in.fail(item, "the folder cannot be read: "+pathless(err).Error(), "create it; a relative name counts from the folder of this file")
+	}
+	return files
+}
+
+// read adds a file, unless it was added before.
+func (in *includer) read(item *yaml.Node, file string) {
+	if in.bytes > maxAllBytes || in.nodes > maxNodes || len(in.seen) > maxFiles {
+		return // it was reported
+	}
+	text, err := in.sources.read(file)
+	real := realPath(file)
+	if in.seen[real] {
+		return
+	}
+	in.seen[real] = true
+	switch in.bytes += len(text); {
+	case os.IsNotExist(err):
+		in.fail(item, "there is no file "+file, "create it; a relative name counts from the folder of this file")
+	case err != nil:
+		in.fail(item, file+" cannot be read: "+pathless(err).Error(), "name files that the gateway's user may read")
+	case in.bytes > maxAllBytes || len(in.seen) > maxFiles:
+		in.fail(item, fmt.Sprintf("there are more than %d files, or more than %v in them", maxFiles, Size(maxAllBytes)), "include fewer")
+	default:
+		in.sources.addSettings(file, text)
+		root := parseSyntax(in.report, file, text, maxNodes)
+		if root == nil {
+			in.whole = false
+			return
+		}
+		in.mark(root, file)
+		in.add(root, file)
+	}
+}
+
+// mark notes that n and all nodes in it are from file.
+func (d *decoder) mark(n *yaml.Node, file string) {
+	d.origin[n] = file
+	for _, child := range n.Content {
+		d.mark(child, file)
+	}
+}
+
+func realPath(file string) string {
+	if abs, err := filepath.Abs(file); err == nil {
+		file = abs
+	}
+	if real, err := filepath.EvalSymlinks(file); err == nil {
+		return real
+	}
+	return file
+}
+
+// merge returns one node for the values of type t that several files have at path. Lists are joined, and sections and
+// tables get the keys of all files. No file overrides another: a second value is an error, and so is a second service or
+// tier with the same name. t is nil for a value that cannot be merged.
+func (d *decoder) merge(values []*yaml.Node, t reflect.Type, path string) *yaml.Node {
+	first := values[0]
+	values = slices.DeleteFunc(values, isNull)
+	switch {
+	case len(values) == 0:
+		return first
+	case len(values) == 1:
+		return values[0]
+	}
+	for t != nil && t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	all := func(kind yaml.Kind) bool {
+		return t != nil && !slices.ContainsFunc(values, func(n *yaml.Node) bool { return n.Kind != kind })
+	}
+	merged := d.like(values[0])
+	merged.Content = nil
+	switch {
+	case all(yaml.SequenceNode) && t.Kind() == reflect.Slice:
+		for _, n := range values {
+			merged.Content = append(merged.Content, n.Content...)
+		}
+	case all(yaml.MappingNode) && (isSection(t) || t.Kind() == reflect.Map):
+		merged.Content = d.mergeKeys(values, t, path)
+	default:
+		d.givenTwice(values[1], values[0], path)
+		return values[0]
+	}
+	return merged
+}
+
+// mergeKeys returns the keys and values of several mappings.
+func (d *decoder) mergeKeys(mappings []*yaml.Node, t reflect.Type, path string) (content []*yaml.Node) {
+	var order []string
+	byKey := map[string][]entry{}
+	for _, n := range mappings {
+		for _, e := range d.entries(n, path) {
+			if byKey[e.key.Value] == nil {
+				order = append(order, e.key.Value)
+			}
+			byKey[e.key.Value] = append(byKey[e.key.Value], e)
+		}
+	}
+	for _, key := range order {
+		entries, at := byKey[key], keyPath(path, key)
+		value := entries[0].value
+		if t.Kind() == reflect.Map {
+			if len(entries) > 1 {
+				d.givenTwice(entries[1].key, entries[0].key, at)
+			}
+		} else if f, known := fieldOf(t, key); known {
+			values := make([]*yaml.Node, len(entries))
+			for i, e := range entries {
+				values[i] = resolved(e.value)
+			}
+			value = d.merge(values, f.typ, at)
+		}
+		content = append(content, entries[0].key, value)
+	}
+	return content
+}
+
+func (d *decoder) givenTwice(second, first *yaml.Node, path string) {
+	d.at(d.pos(second), path, "is given twice", "remove this one, or the one in "+d.pos(first).from(d.pos(second)))
+}
