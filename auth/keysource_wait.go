@@ -24,7 +24,7 @@ const (
 
 var (
 	errNotRunning = errors.New("the key set is not refreshed any more")
-	errTooOften   = errors.New("the key is not among the known ones, and the issuer was asked too often to ask again now")
+	errTooOften   = errors.New("the key is not among the known ones, and the issuer cannot be asked again yet")
 	errNoAnswer   = errors.New("the key is not among the known ones, and the issuer has not answered yet")
 )
 

@@ -89,7 +89,8 @@ func (is *trustedIssuer) firstSigner(t *signedToken, keys []*publicKey) (*public
 		if err == nil {
 			return key, nil
 		}
-		refused = invalidToken(ReasonBadSignature, "The token's signature does not hold", is.badSignature(t.claims, err))
+		refused = invalidToken(ReasonBadSignature, "The token's signature does not hold",
+			is.badSignature(t.claims, err))
 	}
 	if refused == nil {
 		refused = invalidToken(ReasonUnknownKey, "The token's key is not known", is.unknownKey(t.header["kid"]))

@@ -8,10 +8,12 @@ import (
 // balance checks how a service chooses among its upstreams.
 func (v *validator) balance(path string, s *Service) {
 	if len(s.Upstreams) > 0 && !slices.ContainsFunc(s.Upstreams, func(u Upstream) bool { return !u.Backup }) {
-		v.errorf(indexPath(path+".upstreams", 0)+".backup", "remove backup from one of them", "every upstream is a backup")
+		v.errorf(indexPath(path+".upstreams", 0)+".backup", "remove backup from one of them",
+			"every upstream is a backup")
 	}
 	if len(s.HashOn) > 0 && s.Balance != "hash" && !v.broken(path+".balance") {
-		v.errorf(path+".hash_on", "add balance: hash, or remove hash_on", "balance is %s, which uses no hash", s.Balance)
+		v.errorf(path+".hash_on", "add balance: hash, or remove hash_on",
+			"balance is %s, which uses no hash", s.Balance)
 	}
 	for i, key := range s.HashOn {
 		v.hashKey(indexPath(path+".hash_on", i), key)
@@ -44,7 +46,8 @@ func (v *validator) sticky(path string, s *Sticky) {
 	}
 	unfit := func(r rune) bool { return r <= ' ' || r > '~' || r == ';' }
 	if at := path + ".path"; !v.broken(at) && (!strings.HasPrefix(s.Path, "/") || strings.ContainsFunc(s.Path, unfit)) {
-		v.errorf(at, "write it as it stands in a URL, such as /shop", "%s is not the path of a cookie", v.quote(at, s.Path))
+		v.errorf(at, "write it as it stands in a URL, such as /shop",
+			"%s is not the path of a cookie", v.quote(at, s.Path))
 	}
 	if at := path + ".domain"; s.Domain != "" && !validHost(strings.TrimPrefix(s.Domain, ".")) {
 		v.errorf(at, "write a name such as example.com", "%s is not a domain", v.quote(at, s.Domain))

@@ -51,7 +51,8 @@ func compileAffinity(service string, s *conf.Service) affinity {
 		name := cmp.Or(c.Cookie, fmt.Sprintf("sluice-%08x", uint32(xxhash.Sum64String(service))))
 		a.sticky = &stickyCookie{place: auth.TokenLocations{Cookies: []string{name}}, cookie: http.Cookie{
 			Name: name, Path: c.Path, Domain: c.Domain, MaxAge: int(c.For.Std() / time.Second), HttpOnly: c.HTTPOnly,
-			SameSite: sameSites[c.SameSite], Secure: c.Secure || c.SameSite == "none", // browsers refuse None without it
+			SameSite: sameSites[c.SameSite],
+			Secure:   c.Secure || c.SameSite == "none", // browsers refuse None without it
 		}}
 	}
 	return a

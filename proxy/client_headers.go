@@ -37,8 +37,10 @@ const cloudFrontAddress = "CloudFront-Viewer-Address"
 
 var (
 	addressHeaders = proxyHeaders("CF-Connecting-IP", "True-Client-IP", "Fastly-Client-IP", "Fly-Client-IP",
-		"DO-Connecting-IP", cloudFrontAddress, "X-Azure-SocketIP", "X-Envoy-External-Address", "X-Client-IP", "X-Real-IP")
-	schemeHeaders = proxyHeaders("CloudFront-Forwarded-Proto", "X-Forwarded-Scheme", "X-Forwarded-Ssl", "Front-End-Https")
+		"DO-Connecting-IP", cloudFrontAddress, "X-Azure-SocketIP", "X-Envoy-External-Address", "X-Client-IP",
+		"X-Real-IP")
+	schemeHeaders = proxyHeaders("CloudFront-Forwarded-Proto", "X-Forwarded-Scheme", "X-Forwarded-Ssl",
+		"Front-End-Https")
 )
 
 func compileProxyTrust(l *conf.Listener) proxyTrust {

@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"math/rand/v2"
 	"net/http"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -160,12 +162,7 @@ func (g *Gateway) sendCopies(req *request, copies []*mirrorCopy) {
 			c.drop(telemetry.MirrorBusy)
 		default:
 			out, hash := c.requestLike(req), req.hashFor(c.service)
-			g.mirrors.senders.Go(func() {
-				result := c.send(out, hash)
-				c.release()
-				c.underWay.Add(-1)
-				c.metrics.Count(result)
-			})
+			g.mirrors.senders.Go(func() { c.run(out, hash, g.deps.Log) })
 			continue
 		}
 		c.metrics.Count(c.dropped)
@@ -188,7 +185,7 @@ func (c *mirrorCopy) requestLike(req *request) *upstream.Request {
 	sent := &req.out
 	out := &upstream.Request{
 		Method: strings.Clone(sent.Method), Target: strings.Clone(sent.Target), Bare: sent.Bare,
-		Host:   strings.Clone(cmp.Or(c.service.host, req.sent.host, req.origin.host)),
+		Host:   strings.Clone(cmp.Or(req.sent.host, c.service.host, req.origin.host)),
 		Header: cloneHeader(sent.Header), Drop: sent.Drop, Set: slices.Clone(sent.Set), Timeouts: c.service.timeouts,
 	}
 	for i, f := range out.Set {
@@ -198,6 +195,21 @@ func (c *mirrorCopy) requestLike(req *request) *upstream.Request {
 		out.Body, out.BodyLength = bytes.NewReader(c.body), int64(len(c.body))
 	}
 	return out
+}
+
+// run sends a copy and counts the result. Like a panic in a request, one in a copy ends only that copy.
+func (c *mirrorCopy) run(out *upstream.Request, hash uint64, log *slog.Logger) {
+	result := telemetry.MirrorFailed
+	defer func() {
+		if cause := recover(); cause != nil {
+			log.Error("panic while sending a copy",
+				telemetry.KeyError, fmt.Sprint(cause), "stack", string(debug.Stack()))
+		}
+		c.release()
+		c.underWay.Add(-1)
+		c.metrics.Count(result)
+	}()
+	result = c.send(out, hash)
 }
 
 // send sends a copy once, and discards the answer. It tries another endpoint only if nothing was sent.

@@ -63,7 +63,8 @@ func parseKeyTable(data []byte) (keys []oldKey, err error) {
 	for i, name := range columns {
 		columns[i] = strings.ToLower(strings.TrimSpace(name))
 		if !slices.Contains(keyColumns, columns[i]) || slices.Contains(columns[:i], columns[i]) {
-			return nil, fmt.Errorf("the column %q is unknown or repeated; there are %s", name, strings.Join(keyColumns, ", "))
+			return nil, fmt.Errorf("the column %q is unknown or repeated; there are %s",
+				name, strings.Join(keyColumns, ", "))
 		}
 	}
 	for {
@@ -185,8 +186,8 @@ func parseKeyExport(data []byte, algorithm string) (keys []oldKey, err error) {
 	case file.Next != "":
 		return nil, errors.New("this is only one page of Kong's keys: use deck gateway dump, or ask with a larger size")
 	case len(file.Keys) > 0 && algorithm == "":
-		return nil, errors.New("the list does not say whether it has keys or hashes: add --hash with Tyk's hash_key_function " +
-			"(murmur32 if that is not set), or --hash none without hash_keys")
+		return nil, errors.New("the list does not say whether it has keys or hashes: add --hash with Tyk's " +
+			"hash_key_function (murmur32 if that is not set), or --hash none without hash_keys")
 	}
 	for i, entry := range file.Keys {
 		k := oldKey{place: fmt.Sprintf("keys[%d]", i), hash: entry}
@@ -269,8 +270,8 @@ func (o *keyOwner) oldKeys() (keys []oldKey) {
 			k.settings["permissions"] = o.groups
 		}
 		if i := slices.IndexFunc(o.plugins, func(p string) bool { return !harmlessPlugin.MatchString(p) }); i >= 0 {
-			k.problem = fmt.Errorf("its plugin %s may restrict the key: import it from CSV, with its addresses and routes",
-				o.plugins[i])
+			k.problem = fmt.Errorf("its plugin %s may restrict the key: import it from CSV, "+
+				"with its addresses and routes", o.plugins[i])
 		}
 		keys = append(keys, k)
 	}
