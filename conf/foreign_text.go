@@ -3,6 +3,7 @@ package conf
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -147,6 +148,11 @@ func foreignKeyHint(key string, keys []string) string {
 	}
 	if key == "include" || key == "import" || key == "$ref" {
 		return includeHint
+	}
+	// The section of an issuer, or of a receiver of alerts or traces, has no authorities of its own.
+	if slices.Contains([]string{"ca", "cafile", "cacert", "tls"}, folded(key)) &&
+		slices.ContainsFunc(keys, func(k string) bool { return k == "issuer" || k == "severity" || k == "otlp" }) {
+		return "to trust an authority of your own, write trusted_ca: FILE at the top level"
 	}
 	return ""
 }
