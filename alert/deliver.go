@@ -31,6 +31,7 @@ type Notification struct {
 type change struct {
 	alert    *Alert
 	since    time.Time // when it happened
+	replaces *Alert    // the same alert as it fired before, if the receiver has missed that end
 	repeated bool      // the receiver was notified before, so this does not wait for other alerts
 }
 
@@ -97,11 +98,15 @@ func (e *Evaluator) dueNotifications(c *Config, r *Receiver, now time.Time) (lis
 		case a.isFiring():
 			firing[a.Rule] = append(firing[a.Rule], a)
 			switch { // the severity of its rule may have changed since the notification
-			case t == nil || !t.Alert.Fired.Equal(a.Fired):
+			case t == nil:
 				changes[a.Rule] = append(changes[a.Rule], change{alert: a, since: a.Fired})
+			case !t.Alert.Fired.Equal(a.Fired):
+				changes[a.Rule] = append(changes[a.Rule], change{alert: a, since: a.Fired, replaces: t.Alert.end(a.Fired)})
 			case now.Sub(t.At) >= r.repeat(c):
-				changes[a.Rule] = append(changes[a.Rule], change{a, t.At, true})
+				changes[a.Rule] = append(changes[a.Rule], change{alert: a, since: t.At, repeated: true})
 			}
+		case t != nil && a.State == Resolved && r.single: // the incident that it knows may be an earlier one
+			changes[a.Rule] = append(changes[a.Rule], change{alert: t.Alert.end(a.Ended), since: a.Ended})
 		case t != nil && a.State == Resolved:
 			changes[a.Rule] = append(changes[a.Rule], change{alert: a, since: a.Ended})
 		}
@@ -116,38 +121,58 @@ func (e *Evaluator) dueNotifications(c *Config, r *Receiver, now time.Time) (lis
 		}
 	}
 	for rule, all := range changes {
+		if r.single {
+			for _, ch := range all {
+				if ch.replaces != nil {
+					list = append(list, e.notification(c, r, []change{{alert: ch.replaces}}, nil, silences, now))
+				}
+				var firing []*Alert
+				if ch.alert.isFiring() {
+					firing = []*Alert{ch.alert}
+				}
+				list = append(list, e.notification(c, r, []change{ch}, firing, silences, now))
+			}
+			continue
+		}
 		oldest := slices.MinFunc(all, func(a, b change) int { return a.since.Compare(b.since) })
 		again := slices.ContainsFunc(all, func(ch change) bool { return ch.repeated })
 		if !again && now.Sub(oldest.since) < c.GroupWait {
 			continue // other alerts of the rule may follow
 		}
-		n := Notification{
-			Version: 1, Status: "resolved", Rule: rule, Node: e.o.Node, Time: now,
-			id: r.messageID(all), until: now.Add(3*r.repeat(c) + c.Interval),
-		}
-		for _, ch := range all {
-			if !ch.alert.isFiring() {
-				n.Alerts = append(n.Alerts, e.view(c, ch.alert, silences))
-			}
-		}
-		for _, a := range firing[rule] {
-			n.Status = "firing"
-			n.Alerts = append(n.Alerts, e.view(c, a, silences))
-		}
-		slices.SortFunc(n.Alerts, func(a, b View) int {
-			if a.isFiring() != b.isFiring() {
-				if a.isFiring() {
-					return -1
-				}
-				return 1
-			}
-			return strings.Compare(labelsText(a.Labels), labelsText(b.Labels))
-		})
-		n.Severity, n.Condition, n.Summary = n.Alerts[0].Severity, n.Alerts[0].Condition, n.summary()
-		list = append(list, n)
+		list = append(list, e.notification(c, r, all, firing[rule], silences, now))
 	}
-	slices.SortFunc(list, func(a, b Notification) int { return strings.Compare(a.Rule, b.Rule) })
+	slices.SortStableFunc(list, func(a, b Notification) int { return strings.Compare(a.Rule, b.Rule) })
 	return list
+}
+
+// notification describes the alerts of one rule that fire, and those among the changes that have ended.
+func (e *Evaluator) notification(
+	c *Config, r *Receiver, all []change, firing []*Alert, silences []Silence, now time.Time,
+) Notification {
+	n := Notification{
+		Version: 1, Status: "resolved", Rule: all[0].alert.Rule, Node: e.o.Node, Time: now,
+		id: r.messageID(all), until: now.Add(3*r.repeat(c) + c.Interval),
+	}
+	for _, ch := range all {
+		if !ch.alert.isFiring() {
+			n.Alerts = append(n.Alerts, e.view(c, ch.alert, silences))
+		}
+	}
+	for _, a := range firing {
+		n.Status = "firing"
+		n.Alerts = append(n.Alerts, e.view(c, a, silences))
+	}
+	slices.SortFunc(n.Alerts, func(a, b View) int {
+		if a.isFiring() != b.isFiring() {
+			if a.isFiring() {
+				return -1
+			}
+			return 1
+		}
+		return strings.Compare(labelsText(a.Labels), labelsText(b.Labels))
+	})
+	n.Severity, n.Condition, n.Summary = n.Alerts[0].Severity, n.Alerts[0].Condition, n.summary()
+	return n
 }
 
 // summary describes the notification in one line.
@@ -168,13 +193,16 @@ type Delivery struct {
 	Error    string `json:"error,omitempty"`
 }
 
+// testKind is the kind of the alert in a test notification.
+const testKind = "test"
+
 // Test sends a test notification to every receiver.
 func (e *Evaluator) Test(ctx context.Context) []Delivery {
 	c, now := e.config.Load(), e.o.Now().UTC().Truncate(time.Millisecond)
 	list := []Delivery{}
 	for _, r := range c.Receivers {
 		a := Alert{
-			ID: identify("test", nil), Rule: "test", Kind: "test", Severity: "info",
+			ID: identify("test", nil), Rule: "test", Kind: testKind, Severity: "info",
 			State: Resolved, Since: now, Fired: now, Ended: now, Seen: now,
 		}
 		n := Notification{

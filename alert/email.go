@@ -2,6 +2,7 @@ package alert
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -70,8 +71,8 @@ func (m *mailer) send(ctx context.Context, n *Notification) (err error) {
 			return fmt.Errorf("STARTTLS: %w", err)
 		}
 	}
-	if m.Username != "" {
-		auth, err := m.auth(c, host)
+	if m.Username != "" || m.OAuth != nil {
+		auth, err := m.auth(ctx, c, host, from)
 		if err != nil {
 			return err
 		}
@@ -104,12 +105,16 @@ func heloName(host string, local net.Addr) string {
 }
 
 // auth chooses a login method that the server offers.
-func (m *mailer) auth(c *smtp.Client, host string) (smtp.Auth, error) {
+func (m *mailer) auth(ctx context.Context, c *smtp.Client, host string, from *mail.Address) (smtp.Auth, error) {
 	ok, offered := c.Extension("AUTH")
 	ways := strings.Fields(strings.ToUpper(offered))
 	switch {
 	case !ok:
 		return nil, errors.New("the server offers no log-in; it may require TLS")
+	case m.OAuth != nil && slices.Contains(ways, "XOAUTH2"):
+		return newTokenAuth(ctx, m.OAuth, cmp.Or(m.Username, from.Address), host)
+	case m.OAuth != nil:
+		return nil, fmt.Errorf("the server offers the log-in methods %s, but not XOAUTH2", offered)
 	case slices.Contains(ways, "PLAIN"):
 		return smtp.PlainAuth("", m.Username, m.Password.Reveal(), host), nil
 	case slices.Contains(ways, "LOGIN"):
@@ -119,8 +124,8 @@ func (m *mailer) auth(c *smtp.Client, host string) (smtp.Auth, error) {
 	return nil, fmt.Errorf("the server offers the log-in methods %s, but neither PLAIN nor LOGIN", offered)
 }
 
-// loginAuth implements LOGIN, the only method that Microsoft's servers offer. The server asks for the user
-// and then for the password; the texts of its questions vary.
+// loginAuth implements LOGIN, the only method for passwords that Microsoft's servers offer. The server asks for the
+// user and then for the password; the texts of its questions vary.
 type loginAuth struct {
 	plain   smtp.Auth // checks whether the password may be sent to this server
 	answers []string  // the remaining ones

@@ -51,8 +51,11 @@ func post(ctx context.Context, address string, body any, set func(http.Header, [
 	return nil
 }
 
-// newWebhook returns a receiver that gets POST requests with a [Notification] or with a Slack message.
+// newWebhook returns a receiver that gets POST requests with a [Notification], or in the format of its service.
 func newWebhook(w conf.Webhook) *Receiver {
+	if service, ok := onCallServices[w.Format]; ok {
+		return newOnCall(w, service)
+	}
 	address := w.URL.Reveal()
 	key, err := conf.SigningKey(w.Secret)
 	if err != nil {
@@ -60,8 +63,11 @@ func newWebhook(w conf.Webhook) *Receiver {
 	}
 	return newReceiver(w.Name, w.Severity, w.Timeout, address, func(ctx context.Context, n *Notification) error {
 		var body any = n
-		if w.Format == "slack" {
+		switch w.Format {
+		case "slack":
 			body = slackOf(n)
+		case "teams":
+			body = teamsOf(n)
 		}
 		return post(ctx, address, body, func(h http.Header, text []byte) {
 			if len(key) > 0 {

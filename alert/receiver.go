@@ -20,6 +20,7 @@ type Receiver struct {
 	minSeverity     int    // rank of the lowest severity that it gets
 	timeout         time.Duration
 	expiresSilently bool // it regards an alert without repetitions as resolved, and has silences of its own
+	single          bool // each notification has one alert
 	send            func(context.Context, *Notification) error
 }
 

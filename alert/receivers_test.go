@@ -54,7 +54,7 @@ func server(t *testing.T, status int) (url string, got chan asked) {
 	got = make(chan asked, 10)
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
-		got <- asked{r.URL.Path, r.Header, body}
+		got <- asked{r.URL.RequestURI(), r.Header, body}
 		w.Header().Set("Location", "http://127.0.0.1:1/")
 		w.WriteHeader(status)
 	}))
@@ -178,11 +178,17 @@ func TestAlertmanagerTakesAlertsAndTheirEnd(t *testing.T) {
 }
 
 const mailServer = `
-import sys, time
+import base64, sys, time
 from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import AuthResult, SMTP
 
 class Keep:
+    async def auth_XOAUTH2(self, server, args):
+        if base64.b64decode(args[1]) == b"user=sluice@example.com\x01auth=Bearer t0ken\x01\x01":
+            return AuthResult(success=True, auth_data="token")
+        await server.challenge_auth('{"status":"401"}')
+        return AuthResult(success=False, handled=False)
+
     async def handle_RCPT(self, server, session, envelope, address, options):
         if address.startswith("gone"):
             return "550 5.1.1 no such user"

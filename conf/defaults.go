@@ -71,6 +71,7 @@ var defaults = map[string]fallback{
 	"Alertmanager.severity": {`info`, "it routes alerts itself"},
 	"Alertmanager.timeout":  {`10s`, "the same as for webhooks"},
 	"Email.severity":        {`info`, "all alerts"},
+	"MailOAuth.scope":       {`https://outlook.office365.com/.default`, "Exchange Online requires it"},
 	"Email.timeout":         {`30s`, "mail servers delay unknown senders"},
 
 	"Limit.per":           {`1h`, "quotas are sold by the hour"},

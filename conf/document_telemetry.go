@@ -59,8 +59,9 @@ type Redact struct {
 
 // LogOutput is a destination of log lines in addition to their file.
 type LogOutput struct {
-	Type     string            `yaml:"type" need:"true" enum:"stdout|syslog|json|loki|elasticsearch|otlp|webhook" doc:"How lines are sent: to standard output, as syslog messages (RFC 5424), or over HTTP as JSON lines (VictoriaLogs and others), to Loki, to the bulk API of Elasticsearch or OpenSearch, by OTLP, or as the events of a webhook."`
+	Type     string            `yaml:"type" need:"true" enum:"stdout|syslog|json|loki|elasticsearch|otlp|webhook" doc:"How lines are sent: to standard output, as syslog messages, or over HTTP as JSON lines (VictoriaLogs and others), to Loki, to the bulk API of Elasticsearch or OpenSearch, by OTLP, or as the events of a webhook."`
 	Format   string            `yaml:"format" enum:"json|cef" doc:"Format of syslog messages: json sends the line as it is; cef, for the security log, sends Common Event Format. Default: json"`
+	Protocol string            `yaml:"protocol" enum:"rfc5424|rfc3164|http/protobuf|grpc" doc:"For syslog, rfc5424 or rfc3164; for otlp, http/protobuf or grpc. Absent: rfc3164 for the system's log socket and grpc for port 4317, otherwise the first."`
 	URL      Secret            `yaml:"url" doc:"Destination: udp://, tcp://, tls:// or unix:// for syslog, http:// or https:// for the others, with the path that the receiver documents."`
 	Streams  []string          `yaml:"streams" enum:"access|security|payload" doc:"Which logs are sent. Default: [access, security]"`
 	Labels   map[string]string `yaml:"labels" doc:"Labels of the Loki stream or attributes of the OTLP resource, in addition to job, node and stream."`
@@ -77,9 +78,10 @@ type LogOutput struct {
 
 // Traces says where spans are exported to.
 type Traces struct {
-	OTLP    string            `yaml:"otlp" need:"true" doc:"OTLP/HTTP address of a collector; /v1/traces is added to it."`
-	Headers map[string]Secret `yaml:"headers" doc:"Header fields of the requests to the collector, such as an API key."`
-	Sample  Percent           `yaml:"sample" doc:"Share of new traces that are sampled. For a trace that a client began, the client decides; requests with a 5xx response are always sampled. Default: 1%"`
+	OTLP     string            `yaml:"otlp" need:"true" doc:"Address of a collector; for OTLP/HTTP, /v1/traces is added to it."`
+	Protocol string            `yaml:"protocol" enum:"http/protobuf|grpc" doc:"Transport of OTLP. Absent: grpc for port 4317, otherwise http/protobuf."`
+	Headers  map[string]Secret `yaml:"headers" doc:"Header fields of the requests to the collector, such as an API key."`
+	Sample   Percent           `yaml:"sample" doc:"Share of new traces that are sampled. For a trace that a client began, the client decides; requests with a 5xx response are always sampled. Default: 1%"`
 }
 
 // Alerts has the conditions that raise an alert, and who is notified.
@@ -95,9 +97,10 @@ type Alerts struct {
 
 // Webhook is a receiver of alerts over HTTP.
 type Webhook struct {
-	URL      Secret   `yaml:"url" need:"true" doc:"URL that receives the POST."`
+	URL      Secret   `yaml:"url" doc:"URL that receives the POST. Absent: for pagerduty and opsgenie, their API in the United States."`
 	Name     string   `yaml:"name" doc:"Name in logs and metrics. Absent: webhook-1 and so on."`
-	Format   string   `yaml:"format" enum:"generic|slack" doc:"Body of the request: generic is sluice's own format; slack is for Slack, Mattermost and others. Default: generic"`
+	Format   string   `yaml:"format" enum:"generic|slack|teams|pagerduty|opsgenie" doc:"Body of the request: generic is sluice's own format; slack is for Slack, Mattermost and others; teams for workflows of Microsoft Teams; pagerduty for its Events API v2; opsgenie for Opsgenie and Jira Service Management. Default: generic"`
+	Key      Secret   `yaml:"key" doc:"Integration key of PagerDuty, or API key of Opsgenie."`
 	Secret   Secret   `yaml:"secret" doc:"Key that signs the requests as Standard Webhooks specifies: at least 16 characters, or whsec_ and base64. Absent: they are not signed."`
 	Severity string   `yaml:"severity" enum:"info|ticket|page" doc:"Lowest severity of the alerts that it gets. Default: info"`
 	Timeout  Duration `yaml:"timeout" min:"100ms" doc:"Longest wait for an answer. Default: 10s"`
@@ -116,12 +119,21 @@ type Alertmanager struct {
 
 // Email is a receiver of alerts by email.
 type Email struct {
-	SMTP     string   `yaml:"smtp" need:"true" doc:"Mail server: smtp://host:587, with STARTTLS if the server offers it, or smtps://host:465, with TLS from the start."`
-	To       []string `yaml:"to" need:"true" doc:"Addresses of the recipients."`
-	From     string   `yaml:"from" need:"true" doc:"Address of the sender."`
-	Name     string   `yaml:"name" doc:"Name in logs and metrics. Absent: email-1 and so on."`
-	Username string   `yaml:"username" doc:"User name at the mail server. It is sent only to a server with TLS or on this machine."`
-	Password Secret   `yaml:"password" doc:"Password at the mail server."`
-	Severity string   `yaml:"severity" enum:"info|ticket|page" doc:"Lowest severity of the alerts that it gets. Default: info"`
-	Timeout  Duration `yaml:"timeout" min:"100ms" doc:"Longest time that sending may take. Default: 30s"`
+	SMTP     string     `yaml:"smtp" need:"true" doc:"Mail server: smtp://host:587, with STARTTLS if the server offers it, or smtps://host:465, with TLS from the start."`
+	To       []string   `yaml:"to" need:"true" doc:"Addresses of the recipients."`
+	From     string     `yaml:"from" need:"true" doc:"Address of the sender."`
+	Name     string     `yaml:"name" doc:"Name in logs and metrics. Absent: email-1 and so on."`
+	Username string     `yaml:"username" doc:"User name at the mail server. It is sent only to a server with TLS or on this machine."`
+	Password Secret     `yaml:"password" doc:"Password at the mail server."`
+	OAuth    *MailOAuth `yaml:"oauth" doc:"Logs in with an access token instead of a password (XOAUTH2), as Exchange Online requires. Without username, the mailbox is that of from."`
+	Severity string     `yaml:"severity" enum:"info|ticket|page" doc:"Lowest severity of the alerts that it gets. Default: info"`
+	Timeout  Duration   `yaml:"timeout" min:"100ms" doc:"Longest time that sending may take. Default: 30s"`
+}
+
+// MailOAuth says how to get an access token for a mail server, by the client credentials grant of OAuth 2.
+type MailOAuth struct {
+	TokenURL     string `yaml:"token_url" need:"true" doc:"Token endpoint, such as https://login.microsoftonline.com/TENANT/oauth2/v2.0/token."`
+	ClientID     string `yaml:"client_id" need:"true" doc:"Id of the application."`
+	ClientSecret Secret `yaml:"client_secret" need:"true" doc:"Secret of the application."`
+	Scope        string `yaml:"scope" doc:"Scopes of the token, separated by spaces. Default: https://outlook.office365.com/.default"`
 }

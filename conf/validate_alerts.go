@@ -51,6 +51,7 @@ func (v *validator) alerts() {
 				v.errorf(at+".url", err.Hint, "the address %s", err.Message)
 			}
 		}
+		v.webhookKey(at, &w)
 		if _, err := SigningKey(w.Secret); err != nil {
 			v.errorf(at+".secret", "write at least 16 characters, or whsec_ and base64 of 16 bytes or more", "is not a signing key: %v", err)
 		}
@@ -73,6 +74,20 @@ func (v *validator) alerts() {
 		at := indexPath("alerts.email", i)
 		receiver(at, a.Email[i].Name, "email", i)
 		v.email(at, &a.Email[i])
+	}
+}
+
+// webhookKey checks that a webhook has the URL or the key that its format needs.
+func (v *validator) webhookKey(at string, w *Webhook) {
+	keyed := w.Format == "pagerduty" || w.Format == "opsgenie"
+	switch {
+	case v.broken(at+".format") || v.broken(at+".key") || v.broken(at+".url"):
+	case keyed && w.Key == "":
+		v.errorf(at, "add key: that of the integration", "the format %s needs a key", w.Format)
+	case !keyed && w.Key != "":
+		v.errorf(at+".key", "remove it; to sign requests, write secret", "only pagerduty and opsgenie have a key")
+	case !keyed && w.URL == "":
+		v.errorf(at, "add url", "the format %s needs a url", w.Format)
 	}
 }
 
@@ -107,8 +122,28 @@ func (v *validator) email(at string, m *Email) {
 	for i, to := range m.To {
 		address(indexPath(at+".to", i), to)
 	}
-	if (m.Username == "") != (m.Password == "") {
+	switch {
+	case m.OAuth != nil:
+		v.mailOAuth(at, m)
+	case (m.Username == "") != (m.Password == ""):
 		v.errorf(at, "give both username and password, or neither", "logs in with half of what that needs")
+	case m.Password != "" && strings.Contains(strings.ToLower(m.SMTP), "//smtp.office365.com"):
+		v.warnf(at+".password", "log in with oauth instead", "Exchange Online is ending passwords for SMTP")
+	}
+}
+
+func (v *validator) mailOAuth(at string, m *Email) {
+	if m.Password != "" {
+		v.errorf(at+".password", "leave one of them out", "password and oauth are both given")
+	}
+	at += ".oauth.token_url"
+	if m.OAuth.TokenURL == "" || v.broken(at) {
+		return
+	}
+	u, err := webURL(m.OAuth.TokenURL, "https", "http")
+	v.syntax(at, m.OAuth.TokenURL, err)
+	if err == nil && u.Scheme == "http" && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback() {
+		v.errorf(at, "write https://", "the client secret would cross the network without TLS")
 	}
 }
 

@@ -67,6 +67,9 @@ var outputSchemes = map[string][]string{
 	"webhook":       {"http", "https"},
 }
 
+// protocolTypes has the type of output that each protocol belongs to.
+var protocolTypes = map[string]string{"rfc5424": "syslog", "rfc3164": "syslog", "http/protobuf": "otlp", "grpc": "otlp"}
+
 func (v *validator) output(path string, o LogOutput) {
 	if o.Format == "cef" && !v.broken(path+".format") {
 		switch {
@@ -83,6 +86,9 @@ func (v *validator) output(path string, o LogOutput) {
 		case o.Secret != "" && o.Type != "webhook":
 			v.errorf(path+".secret", "write type: webhook, or remove secret", "only webhooks are signed")
 		}
+	}
+	if of := protocolTypes[o.Protocol]; of != "" && of != o.Type && !v.broken(path+".type") {
+		v.errorf(path+".protocol", "write type: "+of+", or remove protocol", "%s is a protocol of %s", o.Protocol, of)
 	}
 	v.outputNames(path, o)
 	at := path + ".url"

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -19,6 +20,9 @@ func openOutputs(doc *conf.Document, stream string, log *slog.Logger) (sinks []t
 		if !slices.Contains(o.Streams, stream) {
 			continue
 		}
+		if o.Type == "otlp" {
+			o.Labels = otelResource(o.Labels, log)
+		}
 		protocol, err := newProtocol(&o, stream, doc.Node.Name)
 		if err != nil {
 			return nil, fmt.Errorf("log output %s: %w", name, err)
@@ -32,19 +36,59 @@ func openOutputs(doc *conf.Document, stream string, log *slog.Logger) (sinks []t
 		}
 		sinks = append(sinks, out)
 	}
-	return sinks, nil
+	for _, o := range doc.Logs.Outputs {
+		if o.Type == "otlp" {
+			return sinks, nil // the file takes precedence over the environment
+		}
+	}
+	if stream == "payload" {
+		return sinks, nil
+	}
+	c := otelCollector("LOGS", log)
+	if c == nil {
+		return sinks, nil
+	}
+	c.Stream, c.Node, c.Labels = stream, doc.Node.Name, otelResource(nil, log)
+	out, err := export.Open(export.Options{
+		Name: "OTEL", Protocol: export.NewOTLP(c.HTTPOptions), Timeout: c.Timeout, Logger: log,
+	})
+	return append(sinks, out), err
+}
+
+// otel has the OTEL_* variables. A platform often sets them for all its programs, so one that cannot be used is
+// reported and does not stop the gateway.
+var otel = export.Environment(os.Getenv)
+
+func warnOfVariable(log *slog.Logger, err error) {
+	if err != nil {
+		log.Warn("a variable of OpenTelemetry cannot be used", telemetry.KeyError, err)
+	}
+}
+
+func otelCollector(signal string, log *slog.Logger) *export.Collector {
+	c, err := otel.Collector(signal)
+	warnOfVariable(log, err)
+	return c
+}
+
+func otelResource(labels map[string]string, log *slog.Logger) map[string]string {
+	all, err := otel.Resource(labels)
+	warnOfVariable(log, err)
+	return all
 }
 
 func newProtocol(o *conf.LogOutput, stream, node string) (export.Protocol, error) {
 	push := export.HTTPOptions{
 		URL: o.URL.Reveal(), Headers: o.Headers, Username: o.Username, Password: o.Password.Reveal(), Token: o.Token.Reveal(),
-		Stream: stream, Node: node, Labels: o.Labels, Index: o.Index,
+		Stream: stream, Node: node, Labels: o.Labels, Index: o.Index, Protocol: o.Protocol,
 	}
 	switch o.Type {
 	case "stdout":
 		return export.NewStdout()
 	case "syslog":
-		return export.NewSyslog(export.SyslogOptions{URL: o.URL.Reveal(), Stream: stream, Node: node, CEF: o.Format == "cef", Version: version})
+		return export.NewSyslog(export.SyslogOptions{
+			URL: o.URL.Reveal(), Protocol: o.Protocol, Stream: stream, Node: node, CEF: o.Format == "cef", Version: version,
+		})
 	case "json":
 		return export.NewJSON(push), nil
 	case "loki":

@@ -11,20 +11,18 @@ import (
 	"sluice/telemetry/trace"
 )
 
-// openTraces opens the stream for spans. Without traces in the configuration, the stream writes nothing.
+// openTraces opens the stream for spans. Without a collector, the stream writes nothing.
 func openTraces(doc *conf.Document, r *redact.Redactor, log *slog.Logger) (*telemetry.Stream, *trace.Tracer, error) {
 	o := telemetry.StreamOptions{Name: "traces", File: "off", MaxLine: trace.MaxLine, Buffer: 4 << 20, Logger: log}
-	if doc.Traces == nil {
+	c := traceCollector(doc, log)
+	if c == nil {
 		s, err := telemetry.OpenStream(o)
 		return s, nil, err
 	}
-	headers := map[string]string{}
-	for name, value := range doc.Traces.Headers {
-		headers[name] = value.Reveal()
-	}
+	c.Node, c.Labels = doc.Node.Name, otelResource(nil, log)
 	// Spans are not buffered on disk: what the collector does not accept in time is dropped.
 	out, err := export.Open(export.Options{
-		Name: "otlp", Protocol: export.NewOTLPTraces(export.HTTPOptions{URL: doc.Traces.OTLP, Headers: headers, Node: doc.Node.Name}), Buffer: 4 << 20, Logger: log,
+		Name: "otlp", Protocol: export.NewOTLPTraces(c.HTTPOptions), Timeout: c.Timeout, Buffer: 4 << 20, Logger: log,
 	})
 	if err != nil {
 		return nil, nil, err
@@ -34,7 +32,29 @@ func openTraces(doc *conf.Document, r *redact.Redactor, log *slog.Logger) (*tele
 	if err != nil {
 		return nil, nil, err
 	}
-	return s, trace.NewTracer(s, r), nil
+	tracer := trace.NewTracer(s, r)
+	if doc.Traces == nil {
+		share, err := otel.Sample(defaultSample)
+		warnOfVariable(log, err)
+		tracer.Sample(share)
+	}
+	return s, tracer, nil
+}
+
+// defaultSample is the default of traces.sample, for a collector that the environment names.
+const defaultSample = 0.01
+
+// traceCollector returns the collector of the configuration, else that of the environment, else nil.
+func traceCollector(doc *conf.Document, log *slog.Logger) *export.Collector {
+	t := doc.Traces
+	if t == nil {
+		return otelCollector("TRACES", log)
+	}
+	o := export.HTTPOptions{URL: t.OTLP, Protocol: t.Protocol, Headers: map[string]string{}}
+	for name, value := range t.Headers {
+		o.Headers[name] = value.Reveal()
+	}
+	return &export.Collector{HTTPOptions: o}
 }
 
 // apply applies the settings of doc that need no restart.
@@ -50,5 +70,5 @@ func sameCollector(a, b *conf.Traces) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	return a.OTLP == b.OTLP && maps.Equal(a.Headers, b.Headers)
+	return a.OTLP == b.OTLP && a.Protocol == b.Protocol && maps.Equal(a.Headers, b.Headers)
 }

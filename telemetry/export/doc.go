@@ -28,8 +28,7 @@
 //
 // # Sources
 //
-// RFC 5424 (syslog), RFC 6587 (octet counting over TCP), RFC 5425 (over TLS), RFC
-// 5426 (over UDP); Loki's POST /loki/api/v1/push; Elasticsearch's POST /_bulk;
-// OpenTelemetry protocol 1.x, OTLP/HTTP, and its log data model; RFC 9110 §10.2.3
-// (Retry-After).
+// RFC 5424 and RFC 3164 (syslog), RFC 6587 (over TCP), RFC 5425 (over TLS), RFC 5426 (over UDP); Loki's POST
+// /loki/api/v1/push; Elasticsearch's POST /_bulk; OpenTelemetry protocol 1.x over HTTP and gRPC, its log data model
+// and its environment variables; RFC 9110 §10.2.3 (Retry-After).
 package export

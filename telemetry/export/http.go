@@ -3,6 +3,7 @@ package export
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,7 +12,6 @@ import (
 	"net/url"
 	"regexp"
 	"strconv"
-	"strings"
 	"time"
 
 	"sluice/internal/webhook"
@@ -27,13 +27,21 @@ type HTTPOptions struct {
 	Node               string
 	Labels             map[string]string // Loki and OTLP
 	Index              string            // Elasticsearch
-	Key                []byte            // signs the requests of a webhook; empty: they are not signed
+	// Protocol of OTLP: grpc or http/protobuf. Default: grpc for port 4317
+	Protocol string
+	ExactURL bool        // OTLP/HTTP adds no path to URL
+	Gzip     bool        // compresses the requests of OTLP
+	TLS      *tls.Config // nil: the defaults
+	Key      []byte      // signs the requests of a webhook; empty: they are not signed
 }
 
 // encoding turns lines into the body of a request, and interprets the answer.
 type encoding struct {
 	contentType string
 	encode      func(dst []byte, lines []byte) []byte
+	protocols   *http.Protocols // nil: HTTP/1.1, or HTTP/2 where TLS agrees on it
+	// translate rewrites an answer whose status is not that of HTTP; nil: no change.
+	translate func(got *http.Response, a *response)
 	// prepare changes the header of a request with this body; nil: no change.
 	prepare func(h http.Header, body []byte)
 	// inspect reads the body of an answer with 2xx. It returns the lines to send again, and how many were
@@ -58,6 +66,8 @@ func newHTTPPush(o HTTPOptions, form encoding) *httpPush {
 	return &httpPush{o: o, encoding: form, client: &http.Client{
 		Transport: &http.Transport{
 			Proxy:               http.ProxyFromEnvironment,
+			TLSClientConfig:     o.TLS,
+			Protocols:           form.protocols,
 			MaxIdleConnsPerHost: 1,
 			IdleConnTimeout:     90 * time.Second,
 			TLSHandshakeTimeout: 10 * time.Second,
@@ -117,85 +127,6 @@ func ignoredByLoki(body []byte) (lines int, ok bool) {
 	}
 	lines, err := strconv.Atoi(string(m[1]))
 	return lines, err == nil
-}
-
-// NewElasticsearch pushes to the bulk API of Elasticsearch or OpenSearch. Each
-// line becomes a document with an @timestamp, created in INDEX-STREAM, which may be
-// a data stream.
-func NewElasticsearch(o HTTPOptions) Protocol {
-	action, err := json.Marshal(map[string]any{"create": map[string]string{"_index": o.Index + "-" + o.Stream}})
-	if err != nil {
-		panic("BUG: an index does not marshal: " + err.Error())
-	}
-	action = append(action, '\n')
-	if !strings.HasSuffix(strings.SplitN(o.URL, "?", 2)[0], "/_bulk") {
-		o.URL = strings.TrimSuffix(o.URL, "/") + "/_bulk"
-	}
-	return newHTTPPush(o, encoding{
-		contentType: "application/x-ndjson",
-		encode: func(dst, lines []byte) []byte {
-			for _, line := range each(lines) {
-				dst = append(dst, action...)
-				dst = append(dst, `{"@timestamp":"`...)
-				dst = lineTime(line).UTC().AppendFormat(dst, "2006-01-02T15:04:05.000Z")
-				dst = append(dst, '"')
-				if len(line) > 2 {
-					dst = append(dst, ',')
-				}
-				dst = append(append(dst, line[1:]...), '\n')
-			}
-			return dst
-		},
-		inspect: inspectBulk,
-	})
-}
-
-// inspectBulk finds the documents that a bulk request did not create. The status of the answer is 200 even
-// when none was created.
-func inspectBulk(body, lines []byte) (again []byte, refused int, err error) {
-	var answer struct {
-		Errors bool `json:"errors"`
-		Items  []map[string]struct {
-			Status int `json:"status"`
-			Error  struct {
-				Type, Reason string
-			} `json:"error"`
-		} `json:"items"`
-	}
-	if err := json.Unmarshal(body, &answer); err != nil {
-		return lines, 0, fmt.Errorf("the answer is not a bulk answer: %w", err)
-	}
-	if !answer.Errors {
-		return nil, 0, nil
-	}
-	for i, line := range each(lines) {
-		if i >= len(answer.Items) {
-			break
-		}
-		for _, item := range answer.Items[i] {
-			if item.Status < 300 {
-				continue
-			}
-			if refusesDocument(item.Status, item.Error.Type) {
-				refused++
-			} else {
-				again = append(append(again, line...), '\n')
-			}
-			err = fmt.Errorf("document refused with %d: %s: %s", item.Status, item.Error.Type, item.Error.Reason)
-		}
-	}
-	return again, refused, err
-}
-
-// refusesDocument reports whether an error in a bulk answer is caused by the document. Errors of the index,
-// the permissions or the cluster can be fixed, so those documents are sent again.
-func refusesDocument(status int, kind string) bool {
-	switch kind {
-	case "index_closed_exception", "invalid_index_name_exception",
-		"validation_exception": // the cluster has reached its maximum of shards
-		return false
-	}
-	return status == http.StatusConflict || refusesLines(status)
 }
 
 // refusesLines reports whether a status means that the lines are invalid. 401, 403 and 404 are errors of
@@ -336,6 +267,9 @@ func (p *httpPush) post(ctx context.Context, lines []byte) (*response, error) {
 	a.body, err = io.ReadAll(io.LimitReader(got.Body, maxAnswer))
 	if a.status/100 == 2 && err != nil {
 		return nil, err
+	}
+	if p.encoding.translate != nil {
+		p.encoding.translate(got, a)
 	}
 	return a, nil
 }

@@ -73,13 +73,13 @@ func appendEscaped(dst, s []byte) []byte {
 	return dst
 }
 
-// fields yields the fields of a flat JSON object: names and values as written, strings without their quotes.
+// fields yields the fields of a JSON object: names and values as written, strings without their quotes.
 // It stops at the first syntax error.
 func fields(line []byte) iter.Seq2[[]byte, value] {
 	return func(yield func([]byte, value) bool) {
-		i := 0
+		i := bytes.IndexByte(line, '{') + 1
 		skip := func() {
-			for i < len(line) && (line[i] == ' ' || line[i] == ',' || line[i] == '{' || line[i] == ':') {
+			for i < len(line) && (line[i] == ' ' || line[i] == ',' || line[i] == ':') {
 				i++
 			}
 		}

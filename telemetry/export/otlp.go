@@ -1,9 +1,13 @@
 package export
 
 import (
+	"bytes"
+	"compress/gzip"
 	"encoding/hex"
 	"fmt"
+	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,35 +19,62 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// NewOTLP pushes log records to a collector by OTLP/HTTP in protobuf. The line is
-// the record's body, its fields are attributes.
+// NewOTLP pushes log records to a collector. The line is the record's body, its fields are attributes.
 func NewOTLP(o HTTPOptions) Protocol {
-	if !strings.HasSuffix(o.URL, "/v1/logs") {
-		o.URL = strings.TrimSuffix(o.URL, "/") + "/v1/logs"
-	}
-	about := &resource.Resource{Attributes: []*common.KeyValue{
-		text("service.name", "sluice"), text("service.instance.id", o.Node), text("log.stream", o.Stream),
-	}}
-	for _, name := range sorted(o.Labels) {
-		about.Attributes = append(about.Attributes, text(name, o.Labels[name]))
-	}
-	return newHTTPPush(o, encoding{
-		contentType: "application/x-protobuf",
-		encode: func(dst, lines []byte) []byte {
-			scope := &logs.ScopeLogs{Scope: &common.InstrumentationScope{Name: "sluice"}}
-			for _, line := range each(lines) {
-				scope.LogRecords = append(scope.LogRecords, record(line))
-			}
-			// ExportLogsServiceRequest has the same single field as LogsData.
-			all := &logs.LogsData{ResourceLogs: []*logs.ResourceLogs{{Resource: about, ScopeLogs: []*logs.ScopeLogs{scope}}}}
-			dst, err := proto.MarshalOptions{}.MarshalAppend(dst, all)
-			if err != nil {
-				panic("BUG: log records do not marshal: " + err.Error())
-			}
-			return dst
-		},
-		inspect: inspectOTLP, isRefusal: refusesOTLP,
+	about := resourceOf(&o, map[string]string{"log.stream": o.Stream})
+	const method = "/opentelemetry.proto.collector.logs.v1.LogsService/Export"
+	return newOTLP(o, "/v1/logs", method, func(lines []byte) proto.Message {
+		scope := &logs.ScopeLogs{Scope: &common.InstrumentationScope{Name: "sluice"}}
+		for _, line := range each(lines) {
+			scope.LogRecords = append(scope.LogRecords, record(line))
+		}
+		// ExportLogsServiceRequest has the same single field as LogsData.
+		return &logs.LogsData{ResourceLogs: []*logs.ResourceLogs{{Resource: about, ScopeLogs: []*logs.ScopeLogs{scope}}}}
 	})
+}
+
+// resourceOf describes this node. The labels of o replace other attributes of the same name.
+func resourceOf(o *HTTPOptions, more map[string]string) *resource.Resource {
+	all := map[string]string{"service.name": "sluice", "service.instance.id": o.Node}
+	maps.Copy(all, more)
+	maps.Copy(all, o.Labels)
+	about := new(resource.Resource)
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		about.Attributes = append(about.Attributes, text(name, all[name]))
+	}
+	return about
+}
+
+// newOTLP sends the message that request makes of lines: to path by OTLP/HTTP, or to method by gRPC.
+func newOTLP(o HTTPOptions, path, method string, request func(lines []byte) proto.Message) Protocol {
+	form := encoding{
+		contentType: "application/x-protobuf", inspect: inspectOTLP, isRefusal: refusesOTLP,
+		encode: func(dst, lines []byte) []byte {
+			message, err := proto.Marshal(request(lines))
+			if err != nil {
+				panic("BUG: a request of OTLP does not marshal: " + err.Error())
+			}
+			if !o.Gzip {
+				return append(dst, message...)
+			}
+			b := bytes.NewBuffer(dst)
+			w := gzip.NewWriter(b)
+			_, _ = w.Write(message) // writing to a buffer cannot fail
+			_ = w.Close()
+			return b.Bytes()
+		},
+	}
+	if u, err := url.Parse(o.URL); err == nil && usesGRPC(o.Protocol, u) {
+		o.URL = u.Scheme + "://" + u.Host + method
+		return newHTTPPush(o, overGRPC(form, o.Gzip))
+	}
+	if !o.ExactURL {
+		o.URL = withPath(o.URL, path)
+	}
+	if o.Gzip {
+		form.prepare = func(h http.Header, _ []byte) { h.Set("Content-Encoding", "gzip") }
+	}
+	return newHTTPPush(o, form)
 }
 
 // refusesOTLP reports true for each error status except the four that the specification marks as retryable.
@@ -137,13 +168,4 @@ func text(key, s string) *common.KeyValue {
 		Key:   strings.ToValidUTF8(key, "\uFFFD"),
 		Value: &common.AnyValue{Value: &common.AnyValue_StringValue{StringValue: strings.ToValidUTF8(s, "\uFFFD")}},
 	}
-}
-
-func sorted(m map[string]string) []string {
-	names := make([]string, 0, len(m))
-	for name := range m {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
 }

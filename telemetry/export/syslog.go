@@ -9,7 +9,10 @@ import (
 	"net/url"
 	"os"
 	"strconv"
+	"strings"
 	"sync/atomic"
+	"syscall"
+	"time"
 )
 
 // SyslogOptions configures a syslog receiver.
@@ -18,19 +21,23 @@ type SyslogOptions struct {
 	Stream string // the log's name, used as MSGID
 	Node   string // used as HOSTNAME
 	TLS    *tls.Config
+	// Protocol is rfc5424 or rfc3164. Default: rfc3164 for the system's log socket, otherwise rfc5424
+	Protocol string
 	// CEF sends events of the security log in ArcSight's Common Event Format instead of JSON. Version is the
 	// product version in them.
 	CEF     bool
 	Version string
 }
 
-// syslog sends each line as a message of RFC 5424. Over UDP (RFC 5426) and to a Unix socket, a message is a
-// datagram; over TCP (RFC 6587 §3.4.1) and TLS (RFC 5425), its length in octets precedes it.
+// syslog sends each line as a message. Over UDP (RFC 5426) and to a datagram socket, a message is a datagram. Over
+// TCP (RFC 6587 §3.4.1) and TLS (RFC 5425), its length in octets precedes it. On a Unix stream socket, and in the
+// format of RFC 3164 over TCP (RFC 6587 §3.4.2), a line feed ends it.
 type syslog struct {
 	o          SyslogOptions
 	network    string
 	address    string
-	datagram   bool
+	datagram   bool   // for a Unix socket, known after dial
+	counted    bool   // the length precedes a message
 	headerTail []byte // the header from the host to the structured data
 	conn       net.Conn
 	closed     *atomic.Bool // the receiver has closed conn
@@ -48,7 +55,10 @@ func NewSyslog(o SyslogOptions) (Protocol, error) {
 	case "udp":
 		s.datagram = true
 	case "unix":
-		s.network, s.address, s.datagram = "unixgram", u.Path, true
+		s.address = u.Path
+		if o.Protocol == "" && isSystemLog(u.Path) {
+			s.o.Protocol = rfc3164
+		}
 	case "tls":
 		s.network = "tcp"
 		if s.o.TLS == nil {
@@ -58,8 +68,25 @@ func NewSyslog(o SyslogOptions) (Protocol, error) {
 	default:
 		return nil, fmt.Errorf("%q is not a scheme of syslog", u.Scheme)
 	}
-	s.headerTail = fmt.Appendf(nil, " %s sluice %d %s - ", printable(o.Node), os.Getpid(), printable(o.Stream))
+	s.counted = u.Scheme == "tls" || u.Scheme == "tcp" && s.o.Protocol != rfc3164
+	node, stream := printable(o.Node), printable(o.Stream)
+	switch {
+	case s.o.Protocol != rfc3164:
+		s.headerTail = fmt.Appendf(nil, " %s sluice %d %s - ", node, os.Getpid(), stream)
+	case u.Scheme == "unix": // as syslog(3) writes it: the daemon would take a host for the program
+		s.headerTail = fmt.Appendf(nil, " sluice-%s[%d]: ", stream, os.Getpid())
+	default:
+		s.headerTail = fmt.Appendf(nil, " %s sluice-%s[%d]: ", node, stream, os.Getpid())
+	}
 	return s, nil
+}
+
+const rfc3164 = "rfc3164"
+
+// isSystemLog reports whether path is the socket of syslog(3), also in a chroot or mounted into a container. What
+// listens there, journald or rsyslog, does not read RFC 5424.
+func isSystemLog(path string) bool {
+	return strings.HasSuffix(path, "/dev/log") || strings.HasSuffix(path, "/dev-log")
 }
 
 // printable returns s as a header field: printable ASCII without blanks.
@@ -97,8 +124,11 @@ func severity(line []byte) int {
 func (s *syslog) appendMessage(dst, line []byte) []byte {
 	dst = append(dst, '<')
 	dst = strconv.AppendInt(dst, int64(facility*8+severity(line)), 10)
-	dst = append(dst, ">1 "...)
-	dst = lineTime(line).UTC().AppendFormat(dst, "2006-01-02T15:04:05.000Z")
+	if s.o.Protocol == rfc3164 {
+		dst = lineTime(line).Local().AppendFormat(append(dst, '>'), time.Stamp)
+	} else {
+		dst = lineTime(line).UTC().AppendFormat(append(dst, ">1 "...), "2006-01-02T15:04:05.000Z")
+	}
 	dst = append(dst, s.headerTail...)
 	if s.o.CEF {
 		return appendCEF(dst, line, s.o.Version, s.o.Node)
@@ -144,6 +174,10 @@ func (s *syslog) write(lines []byte) error {
 	s.buf = s.buf[:0]
 	var message []byte
 	for _, line := range each(lines) {
+		if !s.counted {
+			s.buf = append(s.appendMessage(s.buf, line), '\n')
+			continue
+		}
 		message = s.appendMessage(message[:0], line)
 		s.buf = strconv.AppendInt(s.buf, int64(len(message)), 10)
 		s.buf = append(append(s.buf, ' '), message...)
@@ -152,9 +186,21 @@ func (s *syslog) write(lines []byte) error {
 	return err
 }
 
-func (s *syslog) dial(ctx context.Context) error {
+// connect opens the socket. A Unix socket may be of either type, and of the other after its daemon has restarted.
+func (s *syslog) connect(ctx context.Context) (net.Conn, error) {
 	var d net.Dialer
-	conn, err := d.DialContext(ctx, s.network, s.address)
+	if s.network != "unix" {
+		return d.DialContext(ctx, s.network, s.address)
+	}
+	conn, err := d.DialContext(ctx, "unixgram", s.address)
+	if s.datagram = !errors.Is(err, syscall.EPROTOTYPE); s.datagram {
+		return conn, err
+	}
+	return d.DialContext(ctx, "unix", s.address)
+}
+
+func (s *syslog) dial(ctx context.Context) error {
+	conn, err := s.connect(ctx)
 	if err != nil {
 		return err
 	}

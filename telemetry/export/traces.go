@@ -4,37 +4,24 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"strconv"
-	"strings"
 
 	common "go.opentelemetry.io/proto/otlp/common/v1"
-	resource "go.opentelemetry.io/proto/otlp/resource/v1"
 	trace "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
 )
 
-// NewOTLPTraces pushes spans to a collector by OTLP/HTTP in protobuf. A line has one or more spans in OTLP's
-// JSON encoding, separated by commas. Other lines are left out.
+// NewOTLPTraces pushes spans to a collector. A line has one or more spans in OTLP's JSON encoding, separated by
+// commas. Other lines are left out.
 func NewOTLPTraces(o HTTPOptions) Protocol {
-	if !strings.HasSuffix(o.URL, "/v1/traces") {
-		o.URL = strings.TrimSuffix(o.URL, "/") + "/v1/traces"
-	}
-	about := &resource.Resource{Attributes: []*common.KeyValue{text("service.name", "sluice"), text("service.instance.id", o.Node)}}
-	return newHTTPPush(o, encoding{
-		contentType: "application/x-protobuf",
-		encode: func(dst, lines []byte) []byte {
-			scope := &trace.ScopeSpans{Scope: &common.InstrumentationScope{Name: "sluice"}}
-			for _, line := range each(lines) {
-				scope.Spans = append(scope.Spans, spans(line)...)
-			}
-			// ExportTraceServiceRequest has the same single field as TracesData.
-			all := &trace.TracesData{ResourceSpans: []*trace.ResourceSpans{{Resource: about, ScopeSpans: []*trace.ScopeSpans{scope}}}}
-			dst, err := proto.MarshalOptions{}.MarshalAppend(dst, all)
-			if err != nil {
-				panic("BUG: spans do not marshal: " + err.Error())
-			}
-			return dst
-		},
-		inspect: inspectOTLP, isRefusal: refusesOTLP,
+	about := resourceOf(&o, nil)
+	const method = "/opentelemetry.proto.collector.trace.v1.TraceService/Export"
+	return newOTLP(o, "/v1/traces", method, func(lines []byte) proto.Message {
+		scope := &trace.ScopeSpans{Scope: &common.InstrumentationScope{Name: "sluice"}}
+		for _, line := range each(lines) {
+			scope.Spans = append(scope.Spans, spans(line)...)
+		}
+		// ExportTraceServiceRequest has the same single field as TracesData.
+		return &trace.TracesData{ResourceSpans: []*trace.ResourceSpans{{Resource: about, ScopeSpans: []*trace.ScopeSpans{scope}}}}
 	})
 }
 

@@ -28,7 +28,7 @@ func TestOTLPTraces(t *testing.T) {
 		t.Errorf("%s %v", r.path, r.last)
 	}
 	about := got.ResourceSpans[0].Resource.Attributes
-	if len(about) != 2 || about[0].Value.GetStringValue() != "sluice" || about[1].Value.GetStringValue() != "gw-1" {
+	if len(about) != 2 || about[0].Value.GetStringValue() != "gw-1" || about[1].Value.GetStringValue() != "sluice" {
 		t.Errorf("resource %v", about)
 	}
 	spans := got.ResourceSpans[0].ScopeSpans[0].Spans

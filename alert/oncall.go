@@ -1,0 +1,103 @@
+package alert
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"sluice/conf"
+)
+
+// onCallService calls people, and keeps an incident for each alert from its first event to its last.
+type onCallService struct {
+	url  string // the default
+	send func(ctx context.Context, address, key string, e *event) error
+}
+
+var onCallServices = map[string]onCallService{
+	"pagerduty": {"https://events.pagerduty.com/v2/enqueue", sendPagerDuty},
+	"opsgenie":  {"https://api.opsgenie.com", sendOpsgenie},
+}
+
+// event opens or closes the incident of an alert.
+type event struct {
+	*View
+	incident string // the same on every node, and for both events
+	node     string
+	opens    bool
+}
+
+func newOnCall(w conf.Webhook, service onCallService) *Receiver {
+	address, key := cmp.Or(w.URL.Reveal(), service.url), w.Key.Reveal()
+	r := newReceiver(w.Name, w.Severity, w.Timeout, address+" "+key, func(ctx context.Context, n *Notification) error {
+		a := &n.Alerts[0]
+		// Two clusters that share a key have the same ids, but their alerts did not fire in the same millisecond.
+		incident := "sluice-" + a.ID + "-" + a.Fired.UTC().Format("20060102T150405.000")
+		e := event{View: a, incident: incident, node: n.Node, opens: a.isFiring()}
+		if a.Kind == testKind { // the end of an unknown incident would be accepted and shown to nobody
+			if err := service.send(ctx, address, key, &event{a, incident, n.Node, true}); err != nil {
+				return err
+			}
+		}
+		return service.send(ctx, address, key, &e)
+	})
+	r.single = true
+	return r
+}
+
+// details returns the labels of the alert, and what helps to find its cause.
+func (e *event) details() map[string]string {
+	all := map[string]string{"rule": e.Rule, "condition": e.Condition, "command": e.Command, "runbook": e.Runbook}
+	maps.Copy(all, e.Labels)
+	maps.DeleteFunc(all, func(_, value string) bool { return value == "" })
+	return all
+}
+
+// sendPagerDuty uses the Events API v2.
+func sendPagerDuty(ctx context.Context, address, key string, e *event) error {
+	body := object{"routing_key": key, "dedup_key": e.incident, "event_action": "resolve"}
+	if e.opens {
+		body["event_action"], body["client"] = "trigger", "sluice"
+		body["payload"] = object{
+			"summary": shortened(e.Summary, 1024), "source": e.node, "class": e.Rule,
+			"severity":  map[string]string{"page": "critical", "ticket": "warning", "info": "info"}[e.Severity],
+			"timestamp": e.Fired.UTC().Format(time.RFC3339), "custom_details": e.details(),
+		}
+		if e.URL != "" {
+			body["client_url"] = e.URL
+		}
+	}
+	return post(ctx, address, body, func(http.Header, []byte) {})
+}
+
+// sendOpsgenie uses the Alert API v2, which Jira Service Management has as well.
+func sendOpsgenie(ctx context.Context, address, key string, e *event) error {
+	authorize := func(h http.Header, _ []byte) { h.Set("Authorization", "GenieKey "+key) }
+	for _, end := range []string{"/", "/alerts", "/v2"} { // manuals give the address with or without these
+		address = strings.TrimSuffix(address, end)
+	}
+	address += "/v2/alerts"
+	source := shortened(e.node, 100)
+	if !e.opens {
+		address += "/" + url.PathEscape(e.incident) + "/close?identifierType=alias"
+		return post(ctx, address, object{"source": source}, authorize)
+	}
+	return post(ctx, address, object{
+		"alias": e.incident, "message": shortened(e.Summary, 130), "source": source,
+		"description": strings.TrimSpace(e.Summary + "\n" + e.Command + "\n" + e.URL),
+		"priority":    map[string]string{"page": "P1", "ticket": "P3", "info": "P5"}[e.Severity],
+		"tags":        []string{"sluice", shortened(e.Rule, 50)}, "details": e.details(),
+	}, authorize)
+}
+
+// shortened returns text with at most n bytes, and so with at most n characters however they are counted.
+func shortened(text string, n int) string {
+	if len(text) <= n {
+		return text
+	}
+	return strings.ToValidUTF8(text[:n-len("…")], "") + "…"
+}

@@ -1,0 +1,135 @@
+package export
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"path"
+	"regexp"
+	"strings"
+)
+
+// NewElasticsearch pushes to the bulk API of Elasticsearch or OpenSearch. Each line becomes a document with an
+// @timestamp, created in INDEX-STREAM, which may be a data stream.
+func NewElasticsearch(o HTTPOptions) Protocol {
+	index := o.Index + "-" + o.Stream
+	action, err := json.Marshal(map[string]any{"create": map[string]string{"_index": index}})
+	if err != nil {
+		panic("BUG: an index does not marshal: " + err.Error())
+	}
+	b := &bulk{action: append(action, '\n'), objects: map[string]bool{}}
+	// Such a stream may accept a document that does not fit, for its failure store, without saying why.
+	b.objects["host"], _ = path.Match("logs-*-*", index) // the pattern is valid
+	o.URL = withPath(o.URL, "/_bulk")
+	return newHTTPPush(o, encoding{contentType: "application/x-ndjson", encode: b.encode, inspect: b.inspect})
+}
+
+// bulk writes requests of the bulk API and reads their answers.
+type bulk struct {
+	action  []byte          // the line before each document
+	objects map[string]bool // fields that the index has as objects, and that are sent under another name
+}
+
+// ecsNames has the names that the Elastic Common Schema gives to fields whose own names are objects there.
+var ecsNames = map[string]string{
+	"host": "url.domain", "user_agent": "user_agent.original", "error": "error.message",
+	"service": "service.target.name", "rule": "rule.id",
+}
+
+func (b *bulk) encode(dst, lines []byte) []byte {
+	for _, line := range each(lines) {
+		dst = append(append(dst, b.action...), `{"@timestamp":"`...)
+		dst = append(lineTime(line).UTC().AppendFormat(dst, "2006-01-02T15:04:05.000Z"), '"')
+		for name, v := range fields(line) {
+			if b.objects[string(name)] {
+				name = []byte(cmp.Or(ecsNames[string(name)], "sluice."+string(name)))
+			}
+			dst = append(append(append(dst, `,"`...), name...), `":`...)
+			if v.quoted {
+				dst = append(append(append(dst, '"'), v.text...), '"')
+			} else {
+				dst = append(dst, v.text...)
+			}
+		}
+		dst = append(dst, "}\n"...)
+	}
+	return dst
+}
+
+var mappedAsObject = regexp.MustCompile(`^(?:\[\d+:\d+\] )?object mapping for \[(\w+)\] tried to parse field`)
+
+var errFailureStore = errors.New("the document does not fit the mapping, and is in the failure store of the stream")
+
+// inspect finds the documents that a bulk request did not create. The status of the answer is 200 even when none
+// was created.
+func (b *bulk) inspect(body, lines []byte) (again []byte, refused int, err error) {
+	var answer struct {
+		Errors bool `json:"errors"`
+		Items  []map[string]struct {
+			Status       int                           `json:"status"`
+			FailureStore string                        `json:"failure_store"`
+			Error        struct{ Type, Reason string } `json:"error"`
+		} `json:"items"`
+	}
+	if err := json.Unmarshal(body, &answer); err != nil {
+		return lines, 0, fmt.Errorf("the answer is not a bulk answer: %w", err)
+	}
+	if !answer.Errors && !bytes.Contains(body, []byte(`"failure_store"`)) {
+		return nil, 0, nil
+	}
+	var learnt []string
+	for i, line := range each(lines) {
+		if i >= len(answer.Items) {
+			break
+		}
+		for _, item := range answer.Items[i] {
+			if item.FailureStore == "used" {
+				refused, err = refused+1, errFailureStore
+			}
+			if item.Status < 300 {
+				continue
+			}
+			object := mappedAsObject.FindStringSubmatch(item.Error.Reason)
+			renamed := object != nil && !b.objects[object[1]]
+			if renamed {
+				learnt = append(learnt, object[1])
+			}
+			if !renamed && refusesDocument(item.Status, item.Error.Type) {
+				refused++
+			} else {
+				again = append(append(again, line...), '\n')
+			}
+			err = fmt.Errorf("document refused with %d: %s: %s", item.Status, item.Error.Type, item.Error.Reason)
+		}
+	}
+	for _, name := range learnt {
+		b.objects[name] = true
+	}
+	return again, refused, err
+}
+
+// withPath returns the address with a path that ends in suffix. Its query stays.
+func withPath(address, suffix string) string {
+	base, query, asks := strings.Cut(address, "?")
+	if base = strings.TrimSuffix(base, "/"); !strings.HasSuffix(base, suffix) {
+		base += suffix
+	}
+	if asks {
+		return base + "?" + query
+	}
+	return base
+}
+
+// refusesDocument reports whether an error in a bulk answer is caused by the document. Errors of the index,
+// the permissions or the cluster can be fixed, so those documents are sent again.
+func refusesDocument(status int, kind string) bool {
+	switch kind {
+	case "index_closed_exception", "invalid_index_name_exception",
+		"validation_exception": // the cluster has reached its maximum of shards
+		return false
+	}
+	return status == http.StatusConflict || refusesLines(status)
+}
