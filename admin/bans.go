@@ -127,7 +127,10 @@ func (s *Server) add(kind string, l bans.List) handler {
 		var faults []Fault
 		e.Until, faults = parseEnd(body.For, body.Until, bans.MaxFor)
 		var err error
-		if e.Target, err = bans.ParseTarget(body.Target); err != nil {
+		if e.Target, err = bans.ParseTarget(body.Target); err == nil {
+			err = e.Target.Misread()
+		}
+		if err != nil {
 			faults = append(faults, Fault{Pointer: "#/target", Detail: asSentence(err)})
 		}
 		if e.Action, err = bans.ParseAction(body.Action); err != nil {

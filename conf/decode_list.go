@@ -42,7 +42,8 @@ func (d *decoder) list(n *yaml.Node, v reflect.Value, path string, f field) bool
 	}
 	for _, item := range items {
 		item = resolved(item)
-		// A variable in place of the list has its items. So has one in place of an item, unless commas may be a part of it.
+		// A variable in place of the list has its items. So has one in place of an item, unless commas may be a part of
+		// it.
 		whole := item == n && t != oneOrMoreType
 		if item.Kind != yaml.ScalarNode || !isExpression(item.Value) || !whole && freeText(element) {
 			add(item)
@@ -73,7 +74,8 @@ func (d *decoder) list(n *yaml.Node, v reflect.Value, path string, f field) bool
 		case whole && (t == hostsType && !e.fromFile || strings.HasSuffix(item.Value, ":-}")):
 			return false
 		case whole:
-			d.at(d.pos(item), path, "the list is empty", "give it items, or write ${NAME:-} for a list that may be absent")
+			d.at(d.pos(item), path, "the list is empty",
+				"give it items, or end it with :-} for a list that may be absent")
 		default:
 			add(d.part(item, "", e.fromFile))
 		}

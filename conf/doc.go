@@ -29,9 +29,9 @@
 //
 // # What it does not do
 //
-// It opens only the file that it is given and those that this names by include or ${file:…}, and no connection. A missing certificate or an unreachable issuer is
-// found by the package that needs it, which reports the position by [Document.Pos]. conf applies nothing and
-// watches nothing.
+// It opens only the file that it is given and those that this names by include or ${file:…}, and no connection. A
+// missing certificate or an unreachable issuer is found by the package that needs it, which reports the position by
+// [Document.Pos]. conf applies nothing and watches nothing.
 //
 // # Sources
 //

@@ -173,9 +173,11 @@ func (e encoder) value(v reflect.Value, path string, f field) *yaml.Node {
 	return e.scalar(v)
 }
 
-// origin returns a comment with the file of a route, a service or another item of a section, when there are several files.
+// origin returns a comment with the file of a route, a service or another item of a section, when there are several
+// files.
 func (e encoder) origin(path string) string {
-	if !e.redact || len(e.doc.sources.settings) < 2 || parentPath(parentPath(path)) != "" || !e.doc.given[parentPath(path)] {
+	if !e.redact || len(e.doc.sources.settings) < 2 || parentPath(parentPath(path)) != "" ||
+		!e.doc.given[parentPath(path)] {
 		return ""
 	}
 	return "from " + strings.Map(visible, e.doc.Pos(path).File)

@@ -121,7 +121,8 @@ func (e *expansion) expression(inner string, depth int) (string, *valueError) {
 		return "", &valueError{message, operand}
 	case depth > 0 && !e.secret && variableName(source):
 		// Files with such a default are in use. Only a secret is dangerous when everybody can guess it.
-		e.warnings = append(e.warnings, valueError{missing.Message + ", so the value has the text ${" + source + "}", missing.Hint})
+		e.warnings = append(e.warnings,
+			valueError{missing.Message + ", so the value has the text ${" + source + "}", missing.Hint})
 		return "${" + source + "}", nil
 	}
 	return "", missing
@@ -174,7 +175,8 @@ func (e *expansion) content(path, noun string) (value string, missing, err *valu
 	case errors.Is(fault, fs.ErrNotExist):
 		return "", &valueError{noun + " does not exist", "create it, or correct its name"}, nil
 	case fault != nil:
-		return "", nil, &valueError{noun + " cannot be read: " + pathless(fault).Error(), "name a file that the gateway's user may read"}
+		return "", nil, &valueError{noun + " cannot be read: " + pathless(fault).Error(),
+			"name a file that the gateway's user may read"}
 	case !utf8.ValidString(value):
 		return "", nil, &valueError{noun + " is not UTF-8 text", "write the value as text, and random bytes in base64"}
 	}
@@ -209,7 +211,8 @@ func (e *expansion) cleaned(name, value string) string {
 		if e.unquoted {
 			return strings.TrimSpace(value)
 		}
-		e.warnings = append(e.warnings, valueError{"the spaces around the content of " + name + " are a part of the value", "remove them"})
+		e.warnings = append(e.warnings,
+			valueError{"the spaces around the content of " + name + " are a part of the value", "remove them"})
 	}
 	return value
 }

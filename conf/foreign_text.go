@@ -31,11 +31,14 @@ var foreignForms = []foreignForm{
 	{regexp.MustCompile(`\{(env\.|file\.|\$)[\w/][^{}]*\}`), "a placeholder of Caddy", writeEither, nil},
 	{regexp.MustCompile(`\{vault://`), "a reference of Kong", writeEither, nil},
 	{regexp.MustCompile(`^\$(?i:env|secret)://`), "a reference of APISIX", writeEither, nil},
-	{regexp.MustCompile(`\$\([A-Z_][A-Z0-9_]+\)|^\$\(cat .*\)$`), "a variable of Kubernetes or a command of a shell", writeEither, nil},
+	{regexp.MustCompile(`\$\([A-Z_][A-Z0-9_]+\)|^\$\(cat .*\)$`), "a variable of Kubernetes or a command of a shell",
+		writeEither, nil},
 	{regexp.MustCompile(`^%[A-Z_][A-Z0-9_]{2,}%$|^\$env:\w+$`), "a variable of Windows", writeVariable, nil},
 	{regexp.MustCompile(`(^|[^$\w])\$[A-Z][A-Z0-9_]{2,}\b`), "a variable without braces", writeVariable, isNoSecret},
-	{regexp.MustCompile(`^\{\{\w+\}\}$|^<[\w -]+>$|^__[A-Z_]+__$`), "a placeholder that was not replaced", writeEither, isSecret},
-	{regexp.MustCompile(`^(file:|@\.?/|(/var)?/run/(secrets|credentials)/|/vault/secrets/|/etc/)`), "the name of a file", writeFile, isSecret},
+	{regexp.MustCompile(`^\{\{\w+\}\}$|^<[\w -]+>$|^__[A-Z_]+__$`), "a placeholder that was not replaced", writeEither,
+		isSecret},
+	{regexp.MustCompile(`^(file:|@\.?/|(/var)?/run/(secrets|credentials)/|/vault/secrets/|/etc/)`),
+		"the name of a file", writeFile, isSecret},
 	{
 		regexp.MustCompile(`^(env:|os\.environ/|vault:|op://|ref\+\w+://|arn:aws:s|ENC\[|\$ANSIBLE_VAULT;|@Microsoft\.KeyVault\()`),
 		"a reference to a store of secrets", writeEither, isSecret,
@@ -50,14 +53,15 @@ var foreignForms = []foreignForm{
 // unexpanded matches a variable as the content of a variable.
 var unexpanded = regexp.MustCompile(`^\$\{\w+(:-.*)?\}$`)
 
-// foreignText reports a value that is probably not the text that its author meant. It is a warning, because the value may
-// be in use as it is. But an operator's token that is not a secret is an error.
+// foreignText reports a value that is probably not the text that its author meant. It is a warning, because the value
+// may be in use as it is. But an operator's token that is not a secret is an error.
 func (d *decoder) foreignText(s scalarText, path string, f field) {
 	if d.defaults || f.lines {
 		return
 	}
 	if c, _ := firstInvisible(s.text); c != 0 && asciiNames(f.key, s.text) == s.text {
-		d.misread(s, path, "the value has "+invisibleName(c), "type it again: such characters come with text from web pages and chats")
+		d.misread(s, path, "the value has "+invisibleName(c),
+			"type it again: such characters come with text from web pages and chats")
 	}
 	if _, quoted := unquote(s.text); quoted && !s.used && s.text[0] >= utf8.RuneSelf {
 		d.misread(s, path, "the typographic quotes are a part of the value", `write plain quotes (") or none`)
@@ -73,8 +77,10 @@ func (d *decoder) foreignText(s scalarText, path string, f field) {
 }
 
 func foreignFormOf(s scalarText, f field) *foreignForm {
-	if s.used && !f.setsHeaders() && unexpanded.MatchString(s.text) && !strings.Contains(s.n.Value, s.text) && !strings.Contains(s.n.Value, "$${") {
-		return &foreignForm{what: "a variable in the content of a variable", hint: "set the variable to the value itself, or write ${A:-${B}}"}
+	if s.used && !f.setsHeaders() && unexpanded.MatchString(s.text) && !strings.Contains(s.n.Value, s.text) &&
+		!strings.Contains(s.n.Value, "$${") {
+		return &foreignForm{what: "a variable in the content of a variable",
+			hint: "set the variable to the value itself, or write ${A:-${B}}"}
 	}
 	if f.typ != secretType && !strings.ContainsAny(s.text, `{$%\`) || f.key == "match" {
 		return nil
@@ -93,7 +99,8 @@ func (d *decoder) misread(s scalarText, path, message, hint string) {
 	d.warnAt(d.pos(s.n), path, message, hint)
 }
 
-// invisible reports whether c looks like a space or like nothing. The joiners of emoji and of Persian do so only in ASCII.
+// invisible reports whether c looks like a space or like nothing. The joiners of emoji and of Persian do so only in
+// ASCII.
 func invisible(before, c rune) bool {
 	if c == '\u200c' || c == '\u200d' {
 		return before < utf8.RuneSelf
@@ -138,12 +145,9 @@ func nameInvisible(problems Problems, sources *Sources) {
 
 // foreignKeyHint returns what to write in place of a key that other tools have, or "". keys are the known ones.
 func foreignKeyHint(key string, keys []string) string {
-	for _, ours := range keys {
-		switch folded(key) {
-		case folded(ours) + "file":
-			return "write " + ours + ": ${file:PATH}"
-		case folded(ours) + "env":
-			return "write " + ours + ": ${NAME}"
+	for suffix, value := range map[string]string{"_file": "${file:PATH}", "_env": "${NAME}"} {
+		if ours, ok := strings.CutSuffix(key, suffix); ok && slices.Contains(keys, ours) {
+			return "write " + ours + ": " + value
 		}
 	}
 	if key == "include" || key == "import" || key == "$ref" {

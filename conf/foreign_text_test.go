@@ -51,29 +51,29 @@ func TestPathsOfOtherRouters(t *testing.T) {
 func TestAMisreadRouteIsRefusedOnlyWhenItLeavesSomethingOpen(t *testing.T) {
 	const open = ", {path: /*, service: s, auth: none}"
 	for routes, want := range map[string]string{
-		"{path: '/u/.+', service: s, require: [a]}, {path: /*, service: s}":                          "error",
-		"{path: '/u/.+', respond: {status: 403}}" + open:                                             "error",
-		"{path: '/u/.+', service: s, auth: none, ip: {deny: [0.0.0.0/0]}}" + open:                    "error",
-		"{path: '/u/.+', service: s, host: a.x}, {path: /*, service: s, auth: none, host: '*.x'}":    "error",
-		"{path: /u, service: s, methods: [ANY]}" + open:                                              "error",
-		"{path: /u, respond: {status: 403}, headers: {X-A: \"b\u200b\"}}" + open:                     "error.*zero-width",
-		"{path: '/u/:id', service: s, auth: none}" + open:                                            "warning",
-		"{path: '/u/:id', service: s}, {path: /u/*, service: s}" + open:                              "warning",
-		"{path: '/u/:id', service: s, host: a.x}, {path: /*, service: s, auth: none, host: b.x}":     "warning",
-		"{path: '/u/:id', service: s}, {path: /*, respond: {status: 404}}":                           "warning",
-		"{path: '/u/:id', service: s}, {path: '/u/{x}', service: s, auth: none}":                     "error",
-		"{path: '/u/:id', service: s}, {path: /*, service: s, auth: none, ip: {deny: [10.0.0.0/8]}}": "error",
-		"{path: /Patient/$everything, service: s}" + open:                                            "warning",
-		"{path: /u, service: s, headers: {X-A: '^v[12]$'}}" + open:                                   "warning",
-		"{path: /u, service: s, tenants: ['*']}":                                                     "warning",
-		"{path: /u, service: s, host: _}":                                                            "warning",
-		"{path: /api/, service: s, strip: /api}":                                                     "warning.*write /api/*",
-		"{path: /api, service: s, strip: /api}":                                                      "warning.*write /api/*",
-		"{path: /, service: s}":                                                                      "warning.*write /*",
-		"{path: /admin/, service: s}" + open:                                                         "warning.*without this route's protection",
-		"{path: /items/, service: s}, {path: '/items/{id}', service: s}" + open:                      "",
-		"{path: /, redirect: /docs}" + open:                                                          "",
-		"{path: /u, service: s, headers: {Accept: '*/*', X-A: '*', X-B: text/*}}" + open:             "",
+		"{path: '/u/.+', service: s, require: [a]}, {path: /*, service: s}":                                "error",
+		"{path: '/u/.+', respond: {status: 403}}" + open:                                                   "error",
+		"{path: '/u/.+', service: s, auth: none, ip: {deny: [0.0.0.0/0]}}" + open:                          "error",
+		"{path: '/u/.+', service: s, host: a.x}, {path: /*, service: s, auth: none, host: '*.x'}":          "error",
+		"{path: /u, service: s, methods: [ANY]}" + open:                                                    "error",
+		"{path: /u, respond: {status: 403}, headers: {X-A: \"b\u200b\"}}" + open:                           "error.*zero-width",
+		"{path: '/u/:id', service: s, auth: none}" + open:                                                  "warning",
+		"{path: '/u/:id', service: s}, {path: /u/*, service: s}" + open:                                    "warning",
+		"{path: '/u/:id', service: s, host: a.x}, {path: /*, service: s, auth: none, host: b.x}":           "warning",
+		"{path: '/u/:id', service: s}, {path: /*, respond: {status: 404}}":                                 "warning",
+		"{path: '/u/:id', service: s, auth: none, ip: {deny: [10.0.0.0/8]}}, {path: '/u/{x}', service: s}": "error",
+		"{path: '/u/:id', service: s}, {path: /*, service: s, auth: none, ip: {deny: [10.0.0.0/8]}}":       "error",
+		"{path: /Patient/$everything, service: s}" + open:                                                  "warning",
+		"{path: /u, service: s, headers: {X-A: '^v[12]$'}}" + open:                                         "warning",
+		"{path: /u, service: s, tenants: ['*']}":                                                           "warning",
+		"{path: /u, service: s, host: _}":                                                                  "warning",
+		"{path: /api/, service: s, strip: /api}":                                                           "warning.*write /api/*",
+		"{path: /api, service: s, strip: /api}":                                                            "warning.*write /api/*",
+		"{path: /, service: s}":                                                                            "warning.*write /*",
+		"{path: /admin/, service: s}" + open:                                                               "warning.*without this route's protection",
+		"{path: /items/, service: s}, {path: '/items/{id}', service: s}" + open:                            "",
+		"{path: /, redirect: /docs}" + open:                                                                "",
+		"{path: /u, service: s, headers: {Accept: '*/*', X-A: '*', X-B: text/*}}" + open:                   "",
 	} {
 		got := verdict("auth: {api_keys: {}}\n"+oneService+"routes: ["+routes+"]", "routes[0]")
 		begin, part, _ := strings.Cut(want, ".*")
@@ -146,5 +146,24 @@ func TestTextOfOtherToolsIsNamed(t *testing.T) {
 		if _, problems := Parse("f", []byte(text+"\nroutes: [{path: /, respond: {text: \"5\u00a0€ $HOME\"}}]"), nil); len(problems) > 0 {
 			t.Errorf("%q: %v", text, problems)
 		}
+	}
+}
+
+func TestEveryOneOfManyMisreadRoutesProtects(t *testing.T) {
+	text := "auth: {api_keys: {}}\n" + oneService + "routes:\n- {path: /*, service: s, auth: none}\n"
+	for i := range 2 * maxProblems {
+		text += fmt.Sprintf("- {path: '/api/%d/:id', service: s, methods: [GET]}\n- {path: '/api/%[1]d/:id', service: s}\n", i)
+	}
+	d, problems := Parse("f", []byte(text), nil)
+	if d == nil {
+		t.Fatal(problems.Err())
+	}
+	for _, rt := range d.Routes[1:] {
+		if !strings.HasSuffix(rt.Path, "/{id}") {
+			t.Fatalf("%s matches nothing", rt.Path)
+		}
+	}
+	if d, _ := Parse("f", []byte(text+"- {path: '/api/0/{x}', service: s, auth: none}"), nil); d != nil {
+		t.Error("two routes for the same requests are accepted")
 	}
 }

@@ -29,17 +29,20 @@ func (h Hosts) String() string { return strings.Join(h, ",") }
 // First returns the first name, or "" for any host.
 func (h Hosts) First() string { return orAny(h)[0] }
 
-// browserNames converts names as browsers do (WHATWG URL, "domain to ASCII"): ß stays a letter of its own, and _ is allowed.
-var browserNames = idna.New(idna.MapForLookup(), idna.BidiRule(), idna.StrictDomainName(false), idna.CheckHyphens(false))
+// browserNames converts names as browsers do (WHATWG URL, "domain to ASCII"): ß stays a letter of its own, and _ is
+// allowed.
+var browserNames = idna.New(idna.MapForLookup(), idna.BidiRule(), idna.StrictDomainName(false),
+	idna.CheckHyphens(false))
 
-// The keys of the settings that are host names, and of those that are URLs. An issuer is none of them: it is compared as
-// text.
+// The keys of the settings that are host names, and of those that are URLs. An issuer is none of them: it is compared
+// as text.
 var (
 	hostKeys = []string{"host", "hosts", "domains", "server_name", "address", "addresses", "join"}
 	urlKeys  = []string{"url", "jwks_url", "origins"}
 )
 
-// asciiNames returns the value of the setting key with an international host name in the form that goes over the network.
+// asciiNames returns the value of the setting key with an international host name in the form that goes over the
+// network.
 func asciiNames(key, value string) string {
 	switch {
 	case slices.Contains(hostKeys, key) && !strings.Contains(value, "{"):

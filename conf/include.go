@@ -29,8 +29,8 @@ type includer struct {
 	whole bool // every file could be read
 }
 
-// withIncluded returns the settings of the main file, whose tree is root, and of all included files as one tree. whole is
-// false when a file is missing from it.
+// withIncluded returns the settings of the main file, whose tree is root, and of all included files as one tree. whole
+// is false when a file is missing from it.
 func (d *decoder) withIncluded(root *yaml.Node) (merged *yaml.Node, whole bool) {
 	in := includer{decoder: d, seen: map[string]bool{realPath(d.file): true}, whole: true}
 	in.add(root, d.file)
@@ -80,7 +80,8 @@ func (in *includer) filesOf(item *yaml.Node, folder string) []string {
 	}
 	dir, base := filepath.Split(name)
 	if _, err := filepath.Match(base, ""); err != nil || strings.ContainsAny(dir, "*?") || strings.Contains(base, "{") {
-		in.fail(item, "this is no pattern for the files of one folder", "write conf.d/*.yaml, or a list of such patterns")
+		in.fail(item, "this is no pattern for the files of one folder",
+			"write conf.d/*.yaml, or a list of such patterns")
 		return nil
 	}
 	if !filepath.IsAbs(name) {
@@ -95,7 +96,8 @@ func (in *includer) filesOf(item *yaml.Node, folder string) []string {
 	in.sources.patterns = append(in.sources.patterns, pattern)
 	files, err := pattern.files()
 	if err != nil {
-		in.fail(item, "the folder cannot be read: "+pathless(err).Error(), "create it; a relative name counts from the folder of this file")
+		in.fail(item, "the folder cannot be read: "+pathless(err).Error(),
+			"create it; a relative name counts from the folder of this file")
 	}
 	return files
 }
@@ -117,7 +119,8 @@ func (in *includer) read(item *yaml.Node, file string) {
 	case err != nil:
 		in.fail(item, file+" cannot be read: "+pathless(err).Error(), "name files that the gateway's user may read")
 	case in.bytes > maxAllBytes || len(in.seen) > maxFiles:
-		in.fail(item, fmt.Sprintf("there are more than %d files, or more than %v in them", maxFiles, Size(maxAllBytes)), "include fewer")
+		in.fail(item, fmt.Sprintf("there are more than %d files, or more than %v in them", maxFiles, Size(maxAllBytes)),
+			"include fewer")
 	default:
 		in.sources.addSettings(file, text)
 		root := parseSyntax(in.report, file, text, maxNodes)
@@ -149,8 +152,8 @@ func realPath(file string) string {
 }
 
 // merge returns one node for the values of type t that several files have at path. Lists are joined, and sections and
-// tables get the keys of all files. No file overrides another: a second value is an error, and so is a second service or
-// tier with the same name. t is nil for a value that cannot be merged.
+// tables get the keys of all files. No file overrides another: a second value is an error, and so is a second service
+// or tier with the same name. t is nil for a value that cannot be merged.
 func (d *decoder) merge(values []*yaml.Node, t reflect.Type, path string) *yaml.Node {
 	first := values[0]
 	values = slices.DeleteFunc(values, isNull)

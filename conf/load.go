@@ -73,7 +73,8 @@ func LoadSettings(path string, settings ...string) (*Document, Problems) {
 func content(sources *Sources) ([]byte, Problems) {
 	data, err := sources.read(sources.main)
 	if err != nil {
-		p := Problem{Position: Position{File: sources.main}, Message: pathless(err).Error(), Hint: "name a configuration file that can be read"}
+		p := Problem{Position: Position{File: sources.main}, Message: pathless(err).Error(),
+			Hint: "name a configuration file that can be read"}
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			p.Message, p.Hint = "there is no such file", "name another file, or write one with: sluice init"

@@ -82,7 +82,8 @@ func (d *decoder) plainScalar(n *yaml.Node, t reflect.Type, path string) any {
 	if c, _ := firstInvisible(n.Value); c != 0 {
 		d.warnAt(d.pos(n), path, "the value has "+invisibleName(c), "type it again")
 	} else if unexpanded.MatchString(n.Value) {
-		d.warnAt(d.pos(n), path, "variables are not replaced in this file", "write the value itself, or pass the file through envsubst")
+		d.warnAt(d.pos(n), path, "variables are not replaced in this file",
+			"write the value itself, or pass the file through envsubst")
 	}
 	return n.Value
 }

@@ -115,8 +115,8 @@ func (d *decoder) expanded(e *expansion, n *yaml.Node, path string) (text string
 	return text, true
 }
 
-// encodedLetter matches a URL whose password has the escape of a letter, a digit or a control character. No program writes
-// these, so the password was probably not escaped at all.
+// encodedLetter matches a URL whose password has the escape of a letter, a digit or a control character. No program
+// writes these, so the password was probably not escaped at all.
 var encodedLetter = regexp.MustCompile(`(?i)^[^/]*//[^/@:]*:[^@]*%([01][0-9a-f]|3[0-9]|[46][1-9a-f]|[57][0-9a])[^@]*@`)
 
 func (d *decoder) secret(s scalarText, v reflect.Value, path string, f field) bool {
@@ -136,7 +136,8 @@ func (d *decoder) secret(s scalarText, v reflect.Value, path string, f field) bo
 	case f.key == "url":
 		address := weburl.Escaped(s.text)
 		if encodedLetter.MatchString(address) {
-			d.warnAt(d.pos(s.n), path, "the password in the URL has % and two digits, which are the escape of one character there",
+			d.warnAt(d.pos(s.n), path,
+				"the password in the URL has % and two digits, which are the escape of one character there",
 				"if the password itself has the %, write it as %25")
 		}
 		v.SetString(asciiURL(address))
@@ -242,7 +243,8 @@ func (d *decoder) warnMasked(s scalarText, p Prefix, path string) {
 		if s.used {
 			network, host = "a whole network", "a single address"
 		}
-		d.warnAt(d.pos(s.n), path, s.shown()+" has bits beyond its mask and means "+network, "write the network itself, or "+host+" for one address")
+		d.warnAt(d.pos(s.n), path, s.shown()+" has bits beyond its mask and means "+network,
+			"write the network itself, or "+host+" for one address")
 	}
 }
 

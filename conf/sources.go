@@ -38,7 +38,8 @@ func (s *Sources) Text(file string) []byte {
 	return nil
 }
 
-// Paths returns the files that the same settings would be read from now, and the folders in which further ones may appear.
+// Paths returns the files that the same settings would be read from now, and the folders in which further ones may
+// appear.
 func (s *Sources) Paths() (files, folders []string) {
 	files = slices.Collect(maps.Keys(s.sums))
 	for _, p := range s.patterns {
@@ -70,8 +71,8 @@ func digestOf(sums map[string][sha256.Size]byte) [sha256.Size]byte {
 	return [sha256.Size]byte(h.Sum(nil))
 }
 
-// read returns the text of a file, and remembers that the configuration depends on it. Only the main file may be a pipe,
-// because the others are read again and again.
+// read returns the text of a file, and remembers that the configuration depends on it. Only the main file may be a
+// pipe, because the others are read again and again.
 func (s *Sources) read(file string) ([]byte, error) {
 	s.sums[file] = [sha256.Size]byte{}
 	if info, err := os.Stat(file); err == nil && file != s.main && !info.Mode().IsRegular() && !info.IsDir() {

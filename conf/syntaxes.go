@@ -86,7 +86,8 @@ func webURL(text string, schemes ...string) (*url.URL, *valueError) {
 	case u.Scheme == "file" && (u.Host != "" || u.Path == ""):
 		return nil, &valueError{"is not a URL of a local file", "write file:///path, with three slashes"}
 	case !isASCII(u.Host) && validHost(asciiHost(u.Hostname())):
-		return nil, &valueError{"has an international host name", "write the name in its xn-- form, as the other side does"}
+		return nil, &valueError{"has an international host name",
+			"write the name in its xn-- form, as the other side does"}
 	case u.Scheme != "file" && !validHost(u.Hostname()):
 		return nil, &valueError{"has no valid host", example}
 	}
@@ -131,7 +132,8 @@ var regexpClass = regexp.MustCompile(`\\[dws.]`)
 // pathPattern checks the path of a route: /exact, /prefix/* or with {segments}.
 func pathPattern(path string) *valueError {
 	const patterns = "write /exact, /prefix/* for everything below, or {name} for one segment"
-	if strings.HasPrefix(path, "~") || strings.HasPrefix(path, "^") || strings.Contains(path, "(?") || regexpClass.MatchString(path) {
+	if strings.HasPrefix(path, "~") || strings.HasPrefix(path, "^") || strings.Contains(path, "(?") ||
+		regexpClass.MatchString(path) {
 		return &valueError{"is a regular expression, which no route has", patterns}
 	}
 	if strings.HasPrefix(path, "=") || strings.HasPrefix(path, "Path") {
@@ -206,7 +208,8 @@ func hostPattern(host string) *valueError {
 	case strings.ContainsAny(host, ", "):
 		return &valueError{"is several names in one text", "write a list: [a.example.com, b.example.com]"}
 	case strings.HasPrefix(host, "."):
-		return &valueError{"begins with a dot", "write [example.com, \"*.example.com\"] for a name and every name below it"}
+		return &valueError{"begins with a dot",
+			"write [example.com, \"*.example.com\"] for a name and every name below it"}
 	case strings.HasPrefix(host, "~") || strings.ContainsAny(host, `^\(|`):
 		return &valueError{"is a regular expression", "write a list of names, or *.example.com for every name below"}
 	case strings.Contains(name, "*"):

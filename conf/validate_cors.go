@@ -32,7 +32,8 @@ func (v *validator) cors(path string, c *CORS) {
 	}
 	v.unique(path+".origins", c.Origins, strings.ToLower)
 	if i := slices.Index(c.Methods, "*"); i >= 0 {
-		v.errorf(indexPath(path+".methods", i), "list the methods, or remove methods for the usual ones", "* is not a method")
+		v.errorf(indexPath(path+".methods", i), "list the methods, or remove methods for the usual ones",
+			"* is not a method")
 	}
 	v.methods(path+".methods", c.Methods)
 	for key, names := range map[string][]string{path + ".headers": c.Headers, path + ".expose": c.Expose} {

@@ -204,14 +204,17 @@ func (v *validator) database(address string) {
 		v.errorf(at, hint, "the address is of no known database")
 	case u.Host+u.Path == "":
 		v.errorf(at, hint, "the address names no database")
-	case u.Scheme == "sqlite" && (strings.HasPrefix(address, "sqlite:///.") || u.Host == "" && strings.Count(u.Path, "/") == 1):
-		v.warnf(at, "write sqlite://FILE, with two slashes, for a relative name", "unlike in SQLAlchemy, this name counts from the root folder")
+	case u.Scheme == "sqlite" &&
+		(strings.HasPrefix(address, "sqlite:///.") || u.Host == "" && strings.Count(u.Path, "/") == 1):
+		v.warnf(at, "write sqlite://FILE, with two slashes, for a relative name",
+			"unlike in SQLAlchemy, this name counts from the root folder")
 	case u.Scheme == "sqlite" && u.RawQuery != "":
 		v.warnf(at, "remove it", "what follows ? is a part of the file's name")
 	case u.Scheme != "sqlite":
 		for _, foreign := range []string{"ssl", "schema", "currentSchema", "pgbouncer", "connection_limit"} {
 			if u.Query().Has(foreign) {
-				v.warnf(at, "write those of libpq, such as sslmode=require and search_path=NAME", "PostgreSQL does not take the parameter %s", foreign)
+				v.warnf(at, "write those of libpq, such as sslmode=require and search_path=NAME",
+					"PostgreSQL does not take the parameter %s", foreign)
 			}
 		}
 	}

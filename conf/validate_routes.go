@@ -240,7 +240,8 @@ func (v *validator) sameRequests() {
 		var requests []request
 		for _, host := range orAny(rt.Hosts) {
 			for _, method := range orAny(rt.Methods) {
-				requests = append(requests, request{routeHost(host), PathShape(rt.Path), headerShape(rt.Headers), method})
+				requests = append(requests,
+					request{routeHost(host), PathShape(rt.Path), headerShape(rt.Headers), method})
 			}
 		}
 		for _, r := range requests {
@@ -262,13 +263,15 @@ func (v *validator) sameRequests() {
 		}
 		switch {
 		case rival >= 0:
-			v.errorf(at+".path", "give them different hosts, paths, methods, headers, tenants or tiers", "matches the same requests as %s", v.routeAt(rival, at))
+			v.errorf(at+".path", "give them different hosts, paths, methods, headers, tenants or tiers",
+				"matches the same requests as %s", v.routeAt(rival, at))
 		case dissent >= 0 && !v.broken(at+".auth") && !v.broken(indexPath("routes", dissent)+".auth"):
 			where := at + ".auth"
 			if !v.given(where) {
 				where = at + ".path"
 			}
-			v.errorf(where, "write the same auth in both", "auth is %s here but %s in %s, which only tenant or tier tells apart", rt.Auth, v.doc.Routes[dissent].Auth, v.routeAt(dissent, at))
+			v.errorf(where, "write the same auth in both",
+				"auth is %s here but %s in %s, which only tenant or tier tells apart", rt.Auth, v.doc.Routes[dissent].Auth, v.routeAt(dissent, at))
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"sluice/conf"
 	"sluice/waf/bans"
 	"sluice/waf/detector"
 	"sluice/waf/geo"
@@ -166,11 +167,16 @@ func (c *compiler) compileBans() {
 		path := "waf.bans[" + strconv.Itoa(i) + "]"
 		target, err := bans.ParseTarget(b.Target)
 		c.fault(path+".target", err)
+		if err := target.Misread(); err != nil {
+			at := path + ".target"
+			c.problems = append(c.problems,
+				conf.Problem{Position: c.doc.Pos(at), Path: at, Severity: conf.SeverityWarning, Message: err.Error()})
+		}
 		action, err := bans.ParseAction(b.Action)
 		c.fault(path+".action", err)
 		entries = append(entries, bans.FromConfig(target, action, b.Reason, b.Until.Time))
 	}
-	if len(c.problems) == 0 {
+	if c.problems.Err() == nil {
 		c.out.bans = bans.NewSet(entries)
 	}
 	c.out.detector = detector.Compile(c.doc.WAF.Detector)

@@ -283,3 +283,18 @@ routes:
 		}
 	}
 }
+
+func TestABanThatHitsNobodyIsNamedAndTheOthersHold(t *testing.T) {
+	g := newFixture(t, http.HandlerFunc(seen), apiRoutes+`
+waf:
+  bans:
+    - {target: "path=/public/:id", reason: a, until: 2999-01-01T00:00:00Z}
+    - {target: path=/public/x, reason: b, until: 2999-01-01T00:00:00Z}
+`)
+	if a := g.get("/public/x"); a.StatusCode != http.StatusForbidden {
+		t.Errorf("got %d, want 403", a.StatusCode)
+	}
+	if _, problems := g.Compile(g.current.Load().doc); !strings.Contains(fmt.Sprint(problems), "write * for") {
+		t.Errorf("the problems are %v", problems)
+	}
+}

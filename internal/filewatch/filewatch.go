@@ -7,8 +7,8 @@ import "errors"
 // ErrUnsupported is returned on systems that do not report when a file is closed.
 var ErrUnsupported = errors.New("this system does not report when a file is closed")
 
-// Paths returns the files to watch, and the folders in which it may find further files later. A watcher calls it whenever
-// a name in one of the folders of these files has changed, from its own goroutine.
+// Paths returns the files to watch, and the folders in which it may find further files later. A watcher calls it
+// whenever a name in one of the folders of these files has changed, from its own goroutine.
 type Paths func() (files, folders []string)
 
 // State is the state of the files at one moment.

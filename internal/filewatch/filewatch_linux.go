@@ -48,7 +48,8 @@ func Open(paths Paths) (*Watcher, error) {
 	if err != nil {
 		return nil, fmt.Errorf("watch files: %w", err)
 	}
-	w := &Watcher{paths: paths, queue: os.NewFile(uintptr(fd), "inotify"), begun: map[string]bool{}, done: make(chan struct{})}
+	w := &Watcher{paths: paths, queue: os.NewFile(uintptr(fd), "inotify"), begun: map[string]bool{},
+		done: make(chan struct{})}
 	if w.conn, err = w.queue.SyscallConn(); err == nil {
 		_, err = w.follow(fd)
 	}

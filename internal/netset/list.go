@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/netip"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -26,7 +25,7 @@ func (e *LineError) Error() string { return fmt.Sprintf("%.80q %s", e.Text, e.Wh
 //
 //	192.0.2.0/24 ; SBL1          a comment begins with ;, # or //
 //	192.0.2.1, 192.0.2.2         several in a line
-//	192.0.2.1,100,scanner        the first column of a table, which may have a header
+//	192.0.2.1,100,scanner        the first column of a table, or the one that its header names
 //	192.0.2.1-192.0.2.9          a range
 //	deny 192.0.2.0/24;           a line of nginx or Apache, if its action is the list's
 //	{"cidr":"192.0.2.0/24"}      Spamhaus' lines of JSON
@@ -36,53 +35,28 @@ func (e *LineError) Error() string { return fmt.Sprintf("%.80q %s", e.Text, e.Wh
 // text is UTF-8, and its lines end with line feeds.
 func ParseList(text, action string) ([]netip.Prefix, *LineError) {
 	var all []netip.Prefix
-	var header *LineError
-	number, columns := 0, noTable
+	number, offset := 0, 0
 	for line := range strings.Lines(text) {
-		number++
-		networks, err := parseLine(line, action, columns)
+		number, offset = number+1, offset+len(line)
+		networks, err := parseLine(line, action)
+		if err != nil && len(all) == 0 {
+			if strings.HasPrefix(line, "sep=") { // of Excel
+				continue
+			}
+			if t, ok := tableOf(line); ok {
+				return t.parse(text[offset:], number)
+			}
+		}
 		if err != nil {
 			err.Line = number
-			if columns = headerOf(line); len(all) > 0 || header != nil || columns == noTable {
-				return nil, err
-			}
-			header = err
+			return nil, err
 		}
 		all = append(all, networks...)
-	}
-	if len(all) == 0 {
-		return nil, header
 	}
 	return all, nil
 }
 
-// table says which columns have the network.
-type table int
-
-const (
-	noTable      table = iota // every address in the line counts
-	firstColumn               // other columns may have other addresses
-	firstAndLast              // the first two columns are a range
-)
-
-// headerOf returns the kind of table whose columns line names.
-func headerOf(line string) table {
-	names := strings.FieldsFunc(strings.ToLower(line), func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) })
-	if len(names) == 0 || strings.ContainsAny(line, ".:") {
-		return noTable
-	}
-	if slices.ContainsFunc(names[:min(2, len(names))], func(name string) bool { return name == "start" || name == "from" }) &&
-		slices.ContainsFunc(names, func(name string) bool { return name == "end" || name == "to" }) {
-		return firstAndLast
-	}
-	switch names[0] {
-	case "ip", "ips", "ipv4", "ipv6", "ipaddress", "address", "addresses", "cidr", "network", "networks", "prefix", "subnet", "range":
-		return firstColumn
-	}
-	return noTable
-}
-
-func parseLine(line, action string, columns table) ([]netip.Prefix, *LineError) {
+func parseLine(line, action string) ([]netip.Prefix, *LineError) {
 	line = strings.TrimSpace(strings.Map(visible, line))
 	if strings.HasPrefix(line, "{") {
 		var entry struct{ CIDR, Type string }
@@ -95,12 +69,8 @@ func parseLine(line, action string, columns table) ([]netip.Prefix, *LineError) 
 	if err != nil {
 		return nil, err
 	}
-	switch {
-	case len(words) > 1 && columns == firstAndLast,
-		len(words) > 2 && words[2] == "24" && strings.HasSuffix(words[1], ".255"): // DShield: first, last, bits
+	if len(words) > 2 && words[2] == "24" && strings.HasSuffix(words[1], ".255") { // DShield: first, last, bits
 		return Parse(words[0] + "-" + words[1])
-	case len(words) > 1 && columns == firstColumn && !strings.HasPrefix(words[1], "255."):
-		return Parse(words[0])
 	}
 	var all []netip.Prefix
 	for i, word := range words {
@@ -170,11 +140,13 @@ next:
 		for _, d := range directives {
 			n := strings.Count(d.words, " ") + 1
 			if len(words) <= n || !strings.EqualFold(words[0][:1], d.words[:1]) ||
-				!strings.EqualFold(strings.Join(words[:n], " "), d.words) || len(rest) > 0 && !looksLikeAddress(words[n]) {
+				!strings.EqualFold(strings.Join(words[:n], " "), d.words) ||
+				len(rest) > 0 && !looksLikeAddress(words[n]) {
 				continue
 			}
 			if d.action != action {
-				return nil, &LineError{Text: strings.Join(words[:n+1], " "), Why: "has another action than this list; put it into a list of its own"}
+				return nil, &LineError{Text: strings.Join(words[:n+1], " "),
+					Why: "has another action than this list; put it into a list of its own"}
 			}
 			words = words[n:]
 			continue next

@@ -20,8 +20,8 @@ const sequence = 0x30
 // feed, and each block beginning and ending on a line of its own. Without this, encoding/pem leaves out a block
 // that follows a byte-order mark, an indentation, or a file without a line break at its end.
 //
-// Certificates and keys in DER, the certificates of PKCS #7, and all of these in base64, as a Secret of Kubernetes shows
-// them, become blocks, too.
+// Certificates and keys in DER, the certificates of PKCS #7, and all of these in base64, as a Secret of Kubernetes
+// shows them, become blocks, too.
 func Clean(data []byte) []byte {
 	if blocks := fromDER(data); blocks != nil {
 		return blocks
@@ -47,14 +47,14 @@ func Clean(data []byte) []byte {
 
 var (
 	boundary = regexp.MustCompile(`-----(?:BEGIN|END) [ -,.-~]+-----[ \t]*`)
-	// signedData is a block of PKCS #7. Microsoft's authorities label it as a certificate; its content begins with its own
-	// identifier behind the length.
+	// signedData is a block of PKCS #7. Microsoft's authorities label it as a certificate; its content begins with its
+	// own identifier behind the length.
 	signedData = regexp.MustCompile(`-----BEGIN (?:PKCS7|CMS|PKCS #7 SIGNED DATA)-----[^-]*-----END [^-]+-----|` +
 		`-----BEGIN CERTIFICATE-----\s*MI[I-L]..[AQgw]YJKoZIhvcNAQcC[^-]*-----END CERTIFICATE-----`)
 )
 
-// fromDER returns the blocks for a key or for certificates in DER, or nil. It finds certificates wherever they are, because
-// PKCS #7 may be in BER, which encoding/asn1 does not read.
+// fromDER returns the blocks for a key or for certificates in DER, or nil. It finds certificates wherever they are,
+// because PKCS #7 may be in BER, which encoding/asn1 does not read.
 func fromDER(data []byte) (blocks []byte) {
 	if len(data) < 2 || data[0] != sequence {
 		return nil

@@ -5,9 +5,9 @@ import (
 	"unicode/utf8"
 )
 
-// PlainJSON returns JSON as editors allow it, with comments, tabs and a comma behind the last value, as JSON of RFC 8259.
-// Each character that it removes becomes a space, so that lines and columns stay. It returns nil for a text that does not
-// begin like an object of JSON. It does not check the rest.
+// PlainJSON returns JSON as editors allow it, with comments, tabs and a comma behind the last value, as JSON of RFC
+// 8259. Each character that it removes becomes a space, so that lines and columns stay. It returns nil for a text that
+// does not begin like an object of JSON. It does not check the rest.
 func PlainJSON(text []byte) []byte {
 	var plain []byte
 	comma, tokens := -1, 0 // where plain has a comma that no value has followed yet

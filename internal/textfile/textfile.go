@@ -58,8 +58,8 @@ func size(n int64) string {
 const byteOrderMark = "\ufeff"
 
 // Decode returns data as UTF-8 whose lines end with a line feed alone. It removes byte-order marks from the beginning
-// of every line, because files are joined with cat. Bytes of another encoding, such as Latin-1, stay as they are: nothing
-// says which one it is. The result may share memory with data.
+// of every line, because files are joined with cat. Bytes of another encoding, such as Latin-1, stay as they are:
+// nothing says which one it is. The result may share memory with data.
 func Decode(data []byte) []byte {
 	if e, unit := wideEncoding(data); e != nil && len(data)%unit == 0 {
 		if text, err := e.NewDecoder().Bytes(data); err == nil {

@@ -86,7 +86,8 @@ func check(w io.Writer, path string, asJSON bool, compile func(*conf.Document) c
 			files = " in " + plural(n, "file")
 		}
 		fmt.Fprintf(w, "%s: ok: %s, %s, %s%s\n", path,
-			plural(len(doc.Listeners), "listener"), plural(len(doc.Services), "service"), plural(len(doc.Routes), "route"), files)
+			plural(len(doc.Listeners), "listener"), plural(len(doc.Services), "service"), plural(len(doc.Routes),
+				"route"), files)
 	}
 	return nil
 }

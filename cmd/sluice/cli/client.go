@@ -38,8 +38,10 @@ func AddTarget(cmd *cobra.Command) *Target {
 	f := new(Target)
 	flags := cmd.PersistentFlags()
 	flags.StringVarP(&f.Config, "config", "c", "", "configuration file of the running gateway"+configUsage)
-	flags.StringVar(&f.admin, "admin", "", "base URL or host:port of the admin listener; default: $SLUICE_ADMIN, then as configured")
-	flags.StringVar(&f.token, "token", "", "operator's token, or @FILE with it; default: $SLUICE_ADMIN_TOKEN or its _FILE, then as configured")
+	flags.StringVar(&f.admin, "admin", "",
+		"base URL or host:port of the admin listener; default: $SLUICE_ADMIN, then as configured")
+	flags.StringVar(&f.token, "token", "",
+		"operator's token, or @FILE with it; default: $SLUICE_ADMIN_TOKEN or its _FILE, then as configured")
 	if err := cmd.MarkPersistentFlagFilename("config", "yaml", "yml"); err != nil {
 		panic("BUG: " + err.Error())
 	}
@@ -103,7 +105,8 @@ func (f *Target) givenToken() (conf.Secret, error) {
 	case err != nil:
 		return "", fmt.Errorf("read the operator's token: %w", err)
 	case token == "" || strings.ContainsFunc(token, unicode.IsControl):
-		return "", fmt.Errorf("%s is empty or has several lines; it must have the operator's token and nothing else", path)
+		return "", fmt.Errorf("%s is empty or has several lines; it must have the operator's token and nothing else",
+			path)
 	}
 	return conf.Secret(token), nil
 }

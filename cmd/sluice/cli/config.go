@@ -68,7 +68,8 @@ func configInForce(cmd *cobra.Command, target *Target) ([]byte, error) {
 		return nil, err
 	}
 	if !status.Config.ReloadOK {
-		fmt.Fprintf(printable{cmd.ErrOrStderr()}, "The gateway has refused the last change of %s; sluice reload says why.\n", status.Config.File)
+		fmt.Fprintf(printable{cmd.ErrOrStderr()},
+			"The gateway has refused the last change of %s; sluice reload says why.\n", status.Config.File)
 	}
 	return text, nil
 }

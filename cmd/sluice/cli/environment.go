@@ -44,12 +44,14 @@ var (
 	colonForEquality = regexp.MustCompile(`^\s*[A-Z_][A-Z0-9_]*:\s`)
 )
 
-// mistakesInEnvironment returns the lines that a shell or a .env file may have and that systemd reads otherwise, each with
-// its number. They cannot be made to work: systemd reads the file, and the gateway's user may not.
+// mistakesInEnvironment returns the lines that a shell or a .env file may have and that systemd reads otherwise, each
+// with its number. They cannot be made to work: systemd reads the file, and the gateway's user may not.
 func mistakesInEnvironment(text []byte) (mistakes []string) {
 	decoded := textfile.Decode(text)
-	if len(text) > 0 && (len(decoded) == 0 || text[0] != decoded[0] && text[0] != '\r' || bytes.IndexByte(text, 0) >= 0) {
-		mistakes = append(mistakes, "1: warning: systemd reads neither a byte-order mark nor UTF-16; save the file as plain UTF-8")
+	if len(text) > 0 && (len(decoded) == 0 || text[0] != decoded[0] && text[0] != '\r' ||
+		bytes.IndexByte(text, 0) >= 0) {
+		mistakes = append(mistakes,
+			"1: warning: systemd reads neither a byte-order mark nor UTF-16; save the file as plain UTF-8")
 	}
 	for i, line := range strings.Split(string(decoded), "\n") {
 		var mistake string

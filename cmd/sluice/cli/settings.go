@@ -32,11 +32,12 @@ func LoadSettings(path string, settings ...string) (*conf.Document, error) {
 // PrintProblems prints problems together with their lines in the configuration at path.
 func PrintProblems(w *os.File, path string, problems conf.Problems) error {
 	_, sources, _ := conf.LoadSources(path, os.LookupEnv)
-	return problems.Render(w, func(name string) []byte { return sources.Text(sameFile(name, sources.Files())) }, IsTerminal(w))
+	text := func(name string) []byte { return sources.Text(sameFile(name, sources.Files())) }
+	return problems.Render(w, text, IsTerminal(w))
 }
 
-// sameFile returns the one of files that a gateway calls name, or "". The gateway may have another working directory, or
-// see the files in another place, so the file with the longest common end of the path is taken.
+// sameFile returns the one of files that a gateway calls name, or "". The gateway may have another working directory,
+// or see the files in another place, so the file with the longest common end of the path is taken.
 func sameFile(name string, files []string) (same string) {
 	parts := func(path string) []string {
 		names := strings.Split(filepath.ToSlash(path), "/")

@@ -84,11 +84,14 @@ func (r *Reloader) load() (doc *conf.Document, problems, unfit conf.Problems) {
 	r.watch.Replace(r.sources.Paths)
 	switch emptied := r.emptied(); {
 	case (after.Writing || after != before) && len(r.sources.Files()) > 1:
-		unfit = because(r.o.File, "one of the files is still being written", "they are applied when the writing process has closed it")
+		unfit = because(r.o.File, "one of the files is still being written",
+			"they are applied when the writing process has closed it")
 	case after.Writing || after != before:
-		unfit = because(r.o.File, "the file is still being written", "it is applied when the writing process has closed it")
+		unfit = because(r.o.File, "the file is still being written",
+			"it is applied when the writing process has closed it")
 	case doc != nil && doc.Empty() && len(r.inForce.Routes) > 0:
-		unfit = because(r.o.File, "the file is empty, and the configuration in force has routes", "write routes: [] for a gateway without any")
+		unfit = because(r.o.File, "the file is empty, and the configuration in force has routes",
+			"write routes: [] for a gateway without any")
 	case emptied != "":
 		unfit = because(emptied, "the file is empty, and was not so before", "delete it, or leave a comment in it")
 	}
@@ -98,7 +101,8 @@ func (r *Reloader) load() (doc *conf.Document, problems, unfit conf.Problems) {
 // emptied returns an included file that has lost all its text, or "".
 func (r *Reloader) emptied() string {
 	for _, file := range r.sources.Files() {
-		if file != r.o.File && len(bytes.TrimSpace(r.sources.Text(file))) == 0 && len(bytes.TrimSpace(r.inForce.Sources().Text(file))) > 0 {
+		if file != r.o.File && len(bytes.TrimSpace(r.sources.Text(file))) == 0 &&
+			len(bytes.TrimSpace(r.inForce.Sources().Text(file))) > 0 {
 			return file
 		}
 	}

@@ -1,0 +1,126 @@
+package conf
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+)
+
+// routeIndex finds the routes of a document by their paths, for checks that ask which route would answer.
+type routeIndex struct {
+	routes  []Route
+	byShape map[string][]int
+	below   map[string]bool // the shapes that longer ones begin with
+	users   map[string]int  // how many routes name a service
+}
+
+func newRouteIndex(routes []Route) *routeIndex {
+	x := &routeIndex{routes: routes, byShape: map[string][]int{}, below: map[string]bool{}, users: map[string]int{}}
+	for i := range routes {
+		x.add(i)
+		x.users[routes[i].Service]++
+	}
+	return x
+}
+
+// add lets route i be found by the path that it has now.
+func (x *routeIndex) add(i int) {
+	shape := decodedShape(x.routes[i].Path)
+	x.byShape[shape] = append(x.byShape[shape], i)
+	for at := range len(shape) - 1 {
+		if shape[at] == '/' {
+			x.below[shape[:at]] = true
+		}
+	}
+}
+
+func decodedShape(path string) string {
+	shape := PathShape(path)
+	if decoded, err := url.PathUnescape(shape); err == nil {
+		return decoded
+	}
+	return shape
+}
+
+// matching appends the routes whose paths begin with shape and go on to match rest, the most specific first.
+func (x *routeIndex) matching(found []int, shape, rest string) []int {
+	if rest == "" {
+		found = append(found, x.byShape[shape]...)
+	} else if x.below[shape] || x.byShape[shape+"/"] != nil {
+		segment, _, _ := strings.Cut(rest[1:], "/")
+		rest = rest[1+len(segment):]
+		if found = x.matching(found, shape+"/"+segment, rest); segment != "" {
+			found = x.matching(found, shape+"/{}", rest)
+		}
+	}
+	return append(found, x.byShape[shape+"/*"]...)
+}
+
+// moreOpen returns a route that answers requests for path in place of rt and protects them less, or -1.
+func (x *routeIndex) moreOpen(rt *Route, path string) int {
+	matching := slices.DeleteFunc(x.matching(nil, "", decodedShape(path)), func(i int) bool {
+		other := &x.routes[i]
+		return other == rt || !shareHost(other.Hosts, rt.Hosts) || !shareMethod(rt.Methods, other.Methods)
+	})
+	slices.SortStableFunc(matching, func(a, b int) int { return hostRank(&x.routes[a]) - hostRank(&x.routes[b]) })
+	covering := "" // the host and path of a route that takes all of these requests
+	for _, i := range matching {
+		other := &x.routes[i]
+		place := other.Hosts.First() + PathShape(other.Path)
+		switch {
+		case covering != "" && place != covering: // those of the same place may still come before it
+			return -1
+		case protectsMore(rt, other):
+			return i
+		case len(other.Headers)+len(other.Tenants)+len(other.Tiers) == 0 && within(rt.Hosts, other.Hosts) &&
+			within(rt.Methods, other.Methods):
+			covering = place
+		}
+	}
+	return -1
+}
+
+// hostRank is smaller for the route that the router prefers by its host.
+func hostRank(rt *Route) int {
+	if host := rt.Hosts.First(); host == "" || host[0] == '*' {
+		return 1000 - len(host)
+	}
+	return 0
+}
+
+func shareHost(a, b Hosts) bool {
+	covers := func(pattern, host string) bool {
+		below, wildcard := strings.CutPrefix(pattern, "*")
+		return pattern == "" || pattern == host || wildcard && strings.HasSuffix(host, below)
+	}
+	return slices.ContainsFunc(orAny(a), func(one string) bool {
+		return slices.ContainsFunc(orAny(b), func(two string) bool { return covers(one, two) || covers(two, one) })
+	})
+}
+
+// shareMethod reports whether other has one of the methods that are meant. One that is not standard may mean any.
+func shareMethod(meant, other []string) bool {
+	return len(meant) == 0 || len(other) == 0 || slices.ContainsFunc(meant, func(m string) bool {
+		return slices.Contains(other, m) || !slices.Contains(standardMethods, m)
+	})
+}
+
+// within reports whether the condition outer admits all that inner does. An empty one admits everything.
+func within(inner, outer []string) bool {
+	return len(outer) == 0 || len(inner) > 0 && !slices.ContainsFunc(inner, func(s string) bool { return !slices.Contains(outer, s) })
+}
+
+// protectsMore reports whether rt keeps somebody from a service whom other lets through.
+func protectsMore(rt, other *Route) bool {
+	switch {
+	case other.answersItself():
+		return false
+	case rt.Respond != nil:
+		return rt.Respond.Status >= 400
+	case rt.answersItself():
+		return false
+	}
+	return rt.Auth == "required" && other.Auth != "required" ||
+		slices.ContainsFunc(rt.Require, func(p string) bool { return !slices.Contains(other.Require, p) }) ||
+		slices.ContainsFunc(rt.IP.Deny, func(p Prefix) bool { return !slices.Contains(other.IP.Deny, p) })
+}
