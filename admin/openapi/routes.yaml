@@ -144,7 +144,7 @@ components:
       properties:
         name: {type: string, description: "The name in logs, metrics and limits."}
         place: {type: string, description: File and line in the configuration.}
-        host: {type: string, description: "Absent: any."}
+        host: {type: string, description: "With commas between several. Absent: any."}
         path: {type: string}
         methods: {type: array, items: {type: string}, description: "Absent: any."}
         headers: {type: object, additionalProperties: {type: string}, description: Headers that requests must have; * means any value.}

@@ -5105,7 +5105,7 @@ export interface components {
             headers?: {
                 [key: string]: string;
             };
-            /** @description Absent: any. */
+            /** @description With commas between several. Absent: any. */
             host?: string;
             limit?: {
                 burst?: components["schemas"]["Burst"];
