@@ -35,9 +35,10 @@
 //  4. Every request has exactly one access line and is counted once.
 //  5. An answer that cannot be completed is broken off, so that the client does not take it for complete.
 //  6. Nothing keeps a request state after ServeHTTP has returned.
-//  7. The service gets the host, method and path that selected the route. normalize.go fixes them once. A request
-//     that a service could read as one for another route is refused. If the route itself changes them, the result is
-//     what its text describes, and no value from the client reaches beyond its place.
+//  7. However a service reads host, method and path, the rules of their route were applied (readings.go). If the
+//     route itself changes them, the result is what its text describes, and no value from the client reaches beyond
+//     its place.
+//  8. What no setting changes passes as it came. docs/forwarding.md lists the exceptions, and test/differ finds others.
 //
 // # Configuration
 //

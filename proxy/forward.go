@@ -224,6 +224,11 @@ func (g *Gateway) relay(req *request) {
 	if err == nil && req.capture != nil {
 		req.capture.ResponseEnded()
 	}
+	if err == nil && req.packer == nil && in.Uploading() && http.NewResponseController(req.w).Flush() == nil {
+		began = time.Now()
+		in.AwaitUpload() // the service has said yes before it had all of the body
+		req.transferTime += time.Since(began)
+	}
 	trailer := in.Trailer
 	if err != nil {
 		if s.ended() {

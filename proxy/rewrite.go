@@ -68,6 +68,7 @@ func (g *Gateway) prepareRequest(req *request) *refusal {
 		out.Body = &req.body
 		out.Trailer = &r.Trailer
 		out.Interrupt = req.interruptFunc
+		out.Completes = r.ProtoMajor == 1 // in HTTP/2, the client would not see the end of the answer meanwhile
 	}
 	out.Expect = out.BodyLength != 0 && !req.sent.bodyChanged && strings.EqualFold(single(r.Header["Expect"]), "100-continue")
 	out.Upgrade = upgradeOf(r)

@@ -63,7 +63,7 @@ func (o *listener) tlsConfig() *tls.Config {
 			}
 			return c, nil
 		},
-		NextProtos: []string{"h2", "http/1.1"},
+		NextProtos: []string{"h2", "http/1.1", "http/1.0"},
 	}
 }
 
@@ -73,7 +73,6 @@ var unparsedCodes = map[int]code{
 	http.StatusRequestTimeout:              codeClientTimeout,
 	http.StatusRequestURITooLong:           codeTargetTooLong,
 	http.StatusRequestHeaderFieldsTooLarge: codeHeaderTooLarge,
-	http.StatusExpectationFailed:           codeBadRequest,
 	http.StatusNotImplemented:              codeBadRequest,
 	http.StatusHTTPVersionNotSupported:     codeBadRequest,
 }

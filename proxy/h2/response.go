@@ -247,7 +247,7 @@ func (w *response) send(p []byte, last bool) error {
 	w.body = w.body[:0]
 	if !w.headSent {
 		w.headSent, s.continues, s.started = true, false, true
-		ends := end && len(body)+len(p) == 0
+		ends := end && len(body)+len(p) == 0 && !w.unsized
 		c.appendHeaders(s.id, w.block, ends)
 		if ends {
 			return nil

@@ -145,7 +145,12 @@ func (w *response) composeConnection(keep10, override bool) {
 // It returns false when the body is too large, and the connection has to end.
 func (w *response) finishRequestBody() bool {
 	x := w.x
-	if x.handle == nil || w.fullDuplex {
+	if x.handle == nil {
+		return true
+	}
+	if w.fullDuplex {
+		// A client that was not told to go on may leave its body out, and its next request would be read as that.
+		w.closeAfter = w.closeAfter || w.expects && !w.continued
 		return true
 	}
 	if !x.handle.mu.TryLock() {

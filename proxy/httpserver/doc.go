@@ -56,6 +56,7 @@
 //
 //   - Heads are refused that net/http accepts: [sluice/proxy/h1] lists them. A request line that is too long
 //     gets 414, CONNECT 501, a late head 408.
+//   - An unknown expectation is ignored, and does not get 417.
 //   - OPTIONS * goes to the handler (as with DisableGeneralOptionsHandler).
 //   - After the handler has returned, Request and ResponseWriter belong to another request. net/http tolerates
 //     handlers that keep them.

@@ -71,10 +71,9 @@ func (x *exchange) renewContext() {
 // serve answers the request in x.head. It reports whether another request may follow on the connection.
 func (x *exchange) serve(c *conn) (keep bool) {
 	x.begin(c)
-	if expect := x.request.Header["Expect"]; expect != nil && !x.expect(expect) {
-		c.lingers = x.refuse(c, http.StatusExpectationFailed, "the expectation cannot be met")
-		x.end()
-		return false
+	// HTTP/1.0 has no interim responses. Other expectations are ignored, as RFC 9110 §10.1.1 allows.
+	if x.handle != nil && x.head.Minor > 0 && h1.HasToken(x.request.Header["Expect"], "100-continue") {
+		x.w.expects, x.w.continues = true, true
 	}
 	if !x.call(c.server.Handler) || x.w.hijacked {
 		// Other code may still hold parts of x, so it is not reused.
@@ -138,18 +137,6 @@ func (x *exchange) beginBody() {
 	x.body.Reset(&c.in, x.head.Framing, c.server.Limits)
 	x.handle = &requestBody{x: x}
 	r.Body = x.handle
-}
-
-// expect handles the Expect field (RFC 9110 §10.1.1). It reports whether the expectation can be met.
-func (x *exchange) expect(values []string) bool {
-	if h1.HasToken(values, "100-continue") {
-		// HTTP/1.0 has no interim responses, so the field is ignored there.
-		if x.head.Minor > 0 && x.handle != nil {
-			x.w.expects, x.w.continues = true, true
-		}
-		return true
-	}
-	return len(values[0]) == 0
 }
 
 // call calls the handler. It reports whether the handler returned normally.

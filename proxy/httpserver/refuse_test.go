@@ -46,8 +46,6 @@ var refused = []struct {
 	{"long target", "GET /" + strings.Repeat("a", 100_000) + " HTTP/1.1\r\nHost: a\r\n\r\n", 414, false},
 	{"large header", "GET / HTTP/1.1\r\nHost: a\r\nA: " + strings.Repeat("b", 100_000) + "\r\n\r\n", 431, false},
 	{"many fields", "GET / HTTP/1.1\r\nHost: a\r\n" + strings.Repeat("A: b\r\n", 200) + "\r\n", 431, true},
-	{"expectation", "GET / HTTP/1.1\r\nHost: a\r\nExpect: more\r\n\r\n", 417, false},
-	{"expectation with a body", "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\nExpect: more\r\n\r\nx", 417, false},
 }
 
 func TestRefusals(t *testing.T) {

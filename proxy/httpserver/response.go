@@ -59,6 +59,7 @@ type response struct {
 
 	continueMu sync.Mutex // guards continues, and orders 100 Continue before the head
 	continues  bool       // 100 Continue may still be sent
+	continued  bool       // it was sent
 }
 
 // fieldsSet is what composeFields has found in the handler's header.
@@ -88,7 +89,7 @@ func (w *response) reset() {
 	w.layout.Reset()
 	w.status, w.declared, w.written, w.err = 0, -1, 0, nil
 	w.headDone, w.chunking, w.fullDuplex, w.hijacked, w.done = false, false, false, false, false
-	w.expects, w.continues, w.keepAlive10, w.closeAfter = false, false, false, false
+	w.expects, w.continues, w.continued, w.keepAlive10, w.closeAfter = false, false, false, false, false
 	clear(w.trailers)
 	w.trailers = w.trailers[:0]
 	w.out, w.body = w.outBuf[:0], w.bodyBuf[:0] // drops a larger buffer that a large head needed
@@ -161,7 +162,7 @@ func (w *response) sendContinue() {
 	if !w.continues {
 		return
 	}
-	w.continues = false
+	w.continues, w.continued = false, true
 	c := w.x.conn
 	c.writing.Add(1)
 	_, _ = io.WriteString(c.sock, "HTTP/1.1 100 Continue\r\n\r\n") // a disconnected client sends no body

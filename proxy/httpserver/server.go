@@ -60,7 +60,7 @@ type Server struct {
 	DrainBytes int64
 
 	// BadRequest, if not nil, answers a request that never reaches the handler: a head that is refused (400,
-	// 414, 431, 501, 505) or late (408), or an expectation that cannot be met (417). The connection then
+	// 414, 431, 501, 505) or late (408). The connection then
 	// closes. reason is a sentence without any part of the request; remote is the client's address and port.
 	BadRequest func(w http.ResponseWriter, proto, remote string, status int, reason string)
 

@@ -167,16 +167,16 @@ func appendFraming(b []byte, out *Request) (_ []byte, lines int) {
 	case out.BodyLength < 0:
 		b = append(b, "Transfer-Encoding: chunked\r\n"...)
 		lines++
-		if announced := out.Header["Trailer"]; out.Trailer != nil {
-			for _, value := range announced {
-				b = appendField(b, "Trailer", value)
-				lines++
-			}
-		}
 	case out.Method == http.MethodPost || out.Method == http.MethodPut || out.Method == http.MethodPatch, // RFC 9110 §8.6
 		out.Header["Content-Length"] != nil:
 		b = append(b, "Content-Length: 0\r\n"...)
 		lines++
+	}
+	if out.Trailer != nil {
+		for _, value := range out.Header["Trailer"] {
+			b = appendField(b, "Trailer", value)
+			lines++
+		}
 	}
 	if out.Expect && out.BodyLength != 0 {
 		b = append(b, "Expect: 100-continue\r\n"...)
@@ -202,7 +202,7 @@ func appendFraming(b []byte, out *Request) (_ []byte, lines int) {
 	return b, lines
 }
 
-// wantsTrailers reports whether the client accepts trailers, as those of gRPC do.
+// wantsTrailers reports whether the client accepts trailers.
 func (r *Request) wantsTrailers() bool { return h1.HasToken(r.Header["Te"], "trailers") }
 
 // Idempotent reports whether a request with this method may be repeated automatically (RFC 9110 §9.2.2).

@@ -183,7 +183,7 @@ func (e *Endpoint) speaksHTTP2() bool {
 // in. gRPC and services of h2c have no such log-ins, and verify each request.
 func (e *Endpoint) needsHTTP1(out *Request) bool {
 	return out.Upgrade != "" ||
-		(out.logsIn || out.Logins != nil) && e.id.protocol != "h2c" && !out.wantsTrailers()
+		(out.logsIn || out.Logins != nil) && e.id.protocol != "h2c" && !out.isCall()
 }
 
 // acquire returns a connection: the caller's own or an idle one unless fresh is set, else a new one. A request that

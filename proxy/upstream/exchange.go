@@ -204,7 +204,10 @@ func (in *Response) accept(c *conn, out *Request) {
 		in.e.noteStatus(in.number, m.Status)
 	}
 	in.body.ResetResponse(&in.r, m.Framing, in.e.limits)
+	in.accepted = in.up != nil && in.up.begun.Load() && in.acceptsRest(out)
 	switch arrived := int64(len(in.r.Buffered())); {
+	case in.Uploading():
+		c.watchdog.enter(receiving)
 	case m.Framing.Kind == h1.NoBody:
 		in.releaseConn(in.canReuseConn())
 		in.countDone()

@@ -89,10 +89,15 @@ func (h *http2Client) retire() {
 	h.closeIdle()
 }
 
-// closeIfRetired closes idle connections of a retired client. It is called at the end of each exchange.
-func (h *http2Client) closeIfRetired() {
+// end is called at the end of each exchange. It closes idle connections of a retired client.
+func (h *http2Client) end(s *stream) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	for _, c := range h.conns {
+		if c.upload == s {
+			c.upload = nil
+		}
+	}
 	if h.retired {
 		h.closeIdle()
 	}
@@ -102,7 +107,9 @@ func (h *http2Client) closeIfRetired() {
 type stream struct {
 	cancel context.CancelCauseFunc
 	body   *streamBody // nil: the request has no body
+	large  bool        // the body is not buffered, and not gRPC's, whose servers read every stream
 	answer *http.Response
+	sent   chan struct{} // closed when the transport has written the request, or given up; nil without a body
 
 	interim sync.Mutex // held while On1xx runs, in a goroutine of the transport
 	over    bool       // guarded by interim; On1xx is not called any more
@@ -125,7 +132,7 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 	}
 	s := new(stream)
 	if out.BodyLength != 0 {
-		s.body = newStreamBody(out, &in.watchdog)
+		s.body, s.large = newStreamBody(out, &in.watchdog), out.isStreamed() && !out.isCall()
 	}
 	ctx, s.cancel = context.WithCancelCause(context.WithValue(ctx, connectTimeout{}, out.Timeouts))
 	in.h2 = s
@@ -135,18 +142,7 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 			s.body.cut() // the transport does not notice the context's end while it reads the body
 		}
 	}
-	if in.On1xx != nil {
-		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-			Got1xxResponse: func(status int, header textproto.MIMEHeader) error {
-				s.interim.Lock()
-				defer s.interim.Unlock()
-				if !s.over && status != http.StatusContinue && status != http.StatusSwitchingProtocols {
-					in.On1xx(status, http.Header(header))
-				}
-				return nil
-			},
-		})
-	}
+	ctx = httptrace.WithClientTrace(ctx, s.trace(in.On1xx))
 	r := e.http2Request(ctx, out, s.body)
 	e.ensureActive()
 	state := awaiting
@@ -155,7 +151,7 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 	}
 	in.watchdog.begin(ctx, out, state)
 	e.watchdogs.add(&in.watchdog)
-	answer, err := e.h2.roundTrip(e, r)
+	answer, err := e.h2.roundTrip(e, r, s)
 	s.interim.Lock() // after a cancellation, RoundTrip returns while that goroutine still runs
 	s.over = true
 	s.interim.Unlock()
@@ -185,12 +181,31 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 	}
 	in.BodyLength = answer.ContentLength
 	if out.Method == http.MethodHead || !h1.StatusAllowsBody(in.Status) {
-		in.BodyLength = 0
+		in.BodyLength, in.err = 0, io.EOF // the transport would miss the bytes that Content-Length describes
 	}
+	in.accepted = s.body != nil && !out.Expect && in.acceptsRest(out)
 	if !in.probe {
 		e.noteStatus(in.number, in.Status)
 	}
 	return nil
+}
+
+// trace returns what the transport calls for the stream.
+func (s *stream) trace(on1xx func(int, http.Header)) *httptrace.ClientTrace {
+	t := &httptrace.ClientTrace{Got1xxResponse: func(status int, header textproto.MIMEHeader) error {
+		s.interim.Lock()
+		defer s.interim.Unlock()
+		if on1xx != nil && !s.over && status != http.StatusContinue && status != http.StatusSwitchingProtocols {
+			on1xx(status, http.Header(header))
+		}
+		return nil
+	}}
+	if s.body != nil {
+		s.sent = make(chan struct{})
+		done := sync.OnceFunc(func() { close(s.sent) })
+		t.WroteRequest = func(httptrace.WroteRequestInfo) { done() }
+	}
+	return t
 }
 
 // http2Request returns the request in the form that net/http's transport takes.
@@ -246,6 +261,7 @@ func (in *Response) http2Failed(err error) *Error {
 		clientErr = s.body.stop()
 	}
 	in.h2 = nil
+	in.e.h2.end(s)
 	var dial errDial
 	if cause == 0 && errors.As(err, &dial) {
 		return connectFailure(context.Background(), dial.error)
@@ -301,5 +317,5 @@ func (s *stream) close(in *Response) {
 		s.body.stop()
 	}
 	in.h2 = nil
-	in.e.h2.closeIfRetired()
+	in.e.h2.end(s)
 }

@@ -53,8 +53,12 @@ func newStreamBody(out *Request, w *watchdog) *streamBody {
 // mayHaveTrailer reports whether trailer fields are announced, or the body is one after which clients send them
 // without that. Waiting for them costs a frame, which gRPC's calls are spared.
 func (r *Request) mayHaveTrailer() bool {
-	return r.Trailer != nil && (r.Header["Trailer"] != nil ||
-		r.BodyLength < 0 && !strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc"))
+	return r.Trailer != nil && (r.Header["Trailer"] != nil || r.BodyLength < 0 && !r.isCall())
+}
+
+// isCall reports whether the request is a call of gRPC.
+func (r *Request) isCall() bool {
+	return strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")
 }
 
 // open returns a reader of the body from its beginning.

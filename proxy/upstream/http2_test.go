@@ -243,3 +243,38 @@ func (s *watchdogs) len() (n int) {
 	s.each(func(*watchdog) { n++ })
 	return n
 }
+
+// net/http's server has one window of 1 MiB for all bodies of a connection.
+func TestAnUnreadUploadStopsNoOtherOverHTTP2(t *testing.T) {
+	stuck, release := make(chan struct{}), make(chan struct{})
+	e := use(t, running(t, Options{}), conf.Service{Protocol: "h2c"}, h2cServer(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/stuck" {
+			<-release
+		}
+		io.Copy(io.Discard, r.Body)
+	})).Pick(0, nil)
+	large := strings.Repeat("x", 2<<20)
+	ended := make(chan error)
+	go func() {
+		out := post(io.MultiReader(strings.NewReader(large[:1<<20]), closing(stuck), strings.NewReader(large)), -1)
+		out.Target = "/stuck"
+		_, err := exchange(e, out, new(Response))
+		ended <- err
+	}()
+	<-stuck
+	for _, size := range []int{100, len(large)} {
+		fetch(t, e, post(strings.NewReader(large[:size]), int64(size)))
+	}
+	close(release)
+	if err := <-ended; err != nil {
+		t.Error(err)
+	}
+}
+
+// closing is an empty reader that is closed when it is read.
+type closing chan struct{}
+
+func (c closing) Read([]byte) (int, error) {
+	close(c)
+	return 0, io.EOF
+}

@@ -64,6 +64,8 @@ type Request struct {
 	// Interrupt makes a blocked Read of Body return soon; what Body returns afterwards does not matter. It is
 	// called when the exchange ends before Body does. Without it, the end of the exchange waits for the Read.
 	Interrupt func()
+	// Completes lets the body outlast a successful response: see [Response.Uploading].
+	Completes bool
 	// Trailer, if not nil, points to the trailer fields. It is read after Body has ended.
 	Trailer *http.Header
 

@@ -35,6 +35,7 @@ type Response struct {
 	e        *Endpoint // nil: no exchange
 	number   uint64    // of the exchange, by the count of e.load
 	counted  bool      // e.load still includes this exchange
+	accepted bool      // the upstream may want the rest of the request after its response
 	probe    bool      // a health check, which does not affect the counts of exchanges
 	watchdog watchdog  // for exchanges without a conn
 	err      error     // sticky: what Read returns from now on
@@ -52,7 +53,7 @@ type Response struct {
 
 // open begins an exchange with e.
 func (in *Response) open(e *Endpoint) {
-	in.e, in.err, in.counted, in.probe = e, nil, true, false
+	in.e, in.err, in.counted, in.probe, in.accepted = e, nil, true, false, false
 	in.Status, in.BodyLength, in.Trailer = 0, 0, nil
 	in.number = e.load.Add(loadBegin) >> loadBits
 }
@@ -90,7 +91,7 @@ func (in *Response) Close() error {
 		in.releaseReader()
 	}
 	in.countDone()
-	in.e = nil
+	in.e, in.accepted = nil, false
 	if in.err == nil {
 		in.err = errClosed
 	}
@@ -110,7 +111,7 @@ func (in *Response) releaseConn(complete bool) (cause Kind, why error) {
 	if c == nil {
 		return 0, nil
 	}
-	in.c = nil
+	in.c, in.accepted = nil, false
 	if in.up != nil {
 		grace := uploadGrace
 		if !complete {
@@ -135,6 +136,43 @@ func (in *Response) Head() *h1.Response {
 		return nil
 	}
 	return &in.m
+}
+
+// Uploading reports whether the request's body is still being sent to an upstream that has answered with success and
+// a length, if the request has Completes. The caller may pass the whole response on, and call AwaitUpload.
+func (in *Response) Uploading() bool {
+	if !in.accepted {
+		return false
+	}
+	select {
+	case <-in.uploaded():
+		return false
+	default:
+		return true
+	}
+}
+
+func (in *Response) uploaded() <-chan struct{} {
+	if in.h2 != nil {
+		return in.h2.sent
+	}
+	return in.up.done
+}
+
+// AwaitUpload waits, after the response was read, until the request's body is sent or has failed. Timeouts.Idle and
+// the context bound that.
+func (in *Response) AwaitUpload() {
+	if !in.accepted {
+		return
+	}
+	in.activeWatchdog().enter(receiving)
+	<-in.uploaded()
+	in.releaseConn(in.canReuseConn())
+}
+
+// acceptsRest reports whether the upstream may want the rest of a body whose sending has begun.
+func (in *Response) acceptsRest(out *Request) bool {
+	return out.Completes && in.Status/100 == 2 && in.BodyLength >= 0
 }
 
 // Arrived reports whether the whole response has arrived.
@@ -162,8 +200,10 @@ func (in *Response) Read(p []byte) (int, error) {
 func (in *Response) endBody(err error) error {
 	if err == io.EOF {
 		in.Trailer = in.body.Trailer()
-		in.releaseConn(in.canReuseConn())
-		in.countDone()
+		if !in.Uploading() {
+			in.releaseConn(in.canReuseConn())
+			in.countDone()
+		}
 		in.err = io.EOF
 		return io.EOF
 	}
@@ -245,7 +285,7 @@ func (in *Response) WriteTo(w io.Writer) (written int64, err error) {
 		if err != nil {
 			return written, eofIsNil(err)
 		}
-		if written != in.BodyLength && (in.h2 != nil || len(in.r.Buffered()) == 0) {
+		if in.h2 != nil || written != in.BodyLength && len(in.r.Buffered()) == 0 {
 			if err := flush(w); err != nil {
 				return written, err
 			}

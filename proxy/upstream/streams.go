@@ -20,13 +20,13 @@ const maxConnections = 6
 // roundTrip sends r over a connection that has room for another stream, or over a new one. A request that was not
 // processed is sent again over a new connection, unless one that had no other stream has refused it. The error is
 // then errUnprocessed. (The transport's own pool would keep using the same upstream for a minute.)
-func (h *http2Client) roundTrip(e *Endpoint, r *http.Request) (*http.Response, error) {
-	c := h.reserve()
+func (h *http2Client) roundTrip(e *Endpoint, r *http.Request, s *stream) (*http.Response, error) {
+	c := h.reserve(s)
 	for sent := 1; ; sent++ {
 		fresh := c == nil
 		if fresh {
 			var err error
-			if c, err = h.connect(e, r); err != nil {
+			if c, err = h.connect(e, r, s); err != nil {
 				return nil, err
 			}
 		}
@@ -54,16 +54,26 @@ func (h *http2Client) roundTrip(e *Endpoint, r *http.Request) (*http.Response, e
 type http2Conn struct {
 	*http.ClientConn
 	shared atomic.Bool // it got more than one request
+	upload *stream     // that has the window for bodies; guarded by http2Client.mu
 }
 
-// reserve returns a connection with a reserved stream, or nil.
-func (h *http2Client) reserve() *http2Conn {
+// take gives the connection to a stream that has reserved it. http2Client.mu is held.
+func (c *http2Conn) take(s *stream) {
+	if s.large {
+		c.upload = s
+	}
+}
+
+// reserve returns a connection with a reserved stream, or nil. No body shares a connection with a large one: in many
+// servers, a body that is not read uses up the window of its whole connection.
+func (h *http2Client) reserve(s *stream) *http2Conn {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.conns = slices.DeleteFunc(h.conns, func(c *http2Conn) bool { return c.Err() != nil })
 	for _, c := range h.conns {
-		if c.Reserve() == nil {
+		if (s.body == nil || c.upload == nil) && c.Reserve() == nil {
 			c.shared.Store(true)
+			c.take(s)
 			return c
 		}
 	}
@@ -71,7 +81,7 @@ func (h *http2Client) reserve() *http2Conn {
 }
 
 // connect returns a new connection with a reserved stream.
-func (h *http2Client) connect(e *Endpoint, r *http.Request) (*http2Conn, error) {
+func (h *http2Client) connect(e *Endpoint, r *http.Request, s *stream) (*http2Conn, error) {
 	made, err := h.transportFor(e).NewClientConn(r.Context(), r.URL.Scheme, e.addr)
 	if err != nil {
 		return nil, err
@@ -83,6 +93,7 @@ func (h *http2Client) connect(e *Endpoint, r *http.Request) (*http2Conn, error) 
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	c.take(s)
 	h.conns = append(h.conns, c)
 	return c, nil
 }

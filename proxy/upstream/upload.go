@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"sluice/proxy/h1"
@@ -82,6 +83,8 @@ type upload struct {
 	stop chan struct{} // closed: the rest of the body is not wanted
 	done chan struct{} // closed: the upload accesses nothing of the request any more
 
+	begun atomic.Bool // the body is being read
+
 	// Valid after done is closed.
 	complete bool
 	err      error // of the client's body
@@ -93,6 +96,7 @@ func startUpload(c *conn, out *Request) *upload {
 		u.gate = make(chan struct{}, 1)
 	} else {
 		out.bodyRead = true
+		u.begun.Store(true)
 	}
 	go u.run()
 	return u
@@ -120,6 +124,7 @@ func (u *upload) run() {
 			return
 		}
 		u.out.bodyRead = true
+		u.begun.Store(true)
 	}
 	var err error
 	if u.out.BodyLength > 0 {

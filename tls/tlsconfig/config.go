@@ -48,7 +48,7 @@ func Server(t conf.TLS, certificate func(*tls.ClientHelloInfo) (*tls.Certificate
 		MinVersion:       tls.VersionTLS12,
 		CipherSuites:     suites(t.Legacy),
 		CurvePreferences: groups(),
-		NextProtos:       []string{"h2", "http/1.1"},
+		NextProtos:       []string{"h2", "http/1.1", "http/1.0"}, // curl --http1.0 offers only the last
 		GetCertificate:   certificate,
 	}
 	if t.MinVersion == "1.3" {
