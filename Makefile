@@ -15,6 +15,8 @@ FUZZTIME ?= 20s
 DEMO_FLAGS ?=
 UPGRADES ?= 50
 SEEDS ?= 2000
+SECONDS ?= 600
+SEED ?= $(shell date +%s)000000
 TENANTS ?= 40
 TAIL ?= 1m
 PARTITION ?= available
@@ -107,13 +109,13 @@ needs:
 	@.ci/run prepare
 
 # Debian has servers in /usr/sbin, which is not in every user's PATH.
-unit unit-quick integration: export PATH := $(PATH):/usr/sbin:/sbin
+unit unit-quick integration differ: export PATH := $(PATH):/usr/sbin:/sbin
 
 # The recorded profile is for the released binary. Checks and tests compile each package without it: once for the race
 # detector, and once without cgo if the integration tests need it.
 # .ci/run sets GCFLAGS and RACE_GCFLAGS, with which an empty build cache is filled in half the time.
-lint lint-go lint-ui vet unit unit-quick unit-long integration k6-test upgrade-test drills drills-long limits storm bench fuzz generate: export GOFLAGS := -pgo=off $(GCFLAGS)
-lint lint-go lint-ui integration k6-test upgrade-test drills drills-long limits storm bench: export CGO_ENABLED := 0
+lint lint-go lint-ui vet unit unit-quick unit-long integration differ k6-test upgrade-test drills drills-long limits storm bench fuzz generate: export GOFLAGS := -pgo=off $(GCFLAGS)
+lint lint-go lint-ui integration differ k6-test upgrade-test drills drills-long limits storm bench: export CGO_ENABLED := 0
 
 TESTED := $(CURDIR)/$(BIN)/tested/sluice
 .PHONY: tested
@@ -153,6 +155,10 @@ sim: ## Simulate a cluster with SEEDS random fault schedules, and check the limi
 .PHONY: integration
 integration: tested $(MODULES) ## Test the built binary with FastAPI on uvicorn and real clients.
 	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -vet=off -tags integration -count=1 -timeout 30m -parallel 4 ./test/...
+
+.PHONY: differ
+differ: tested ## Play generated exchanges for SECONDS (600) directly, through nginx, HAProxy and sluice, and show where sluice differs.
+	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -tags integration -count=1 -v -timeout 0 ./test/differ -seconds $(SECONDS) -seed $(SEED)
 
 .PHONY: k6-test
 k6-test: tested $(K6) ## Test the k6 scripts against good and bad gateways. make test leaves them out, because k6 takes minutes to build.

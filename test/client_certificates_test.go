@@ -81,7 +81,7 @@ func TestCertificatesOnBothSides(t *testing.T) {
     client: {ca: "%[1]s/ca.pem", crl: "%[1]s/crl.pem", tenant: organization, subject: common_name}}`, dir)
 	testkit.StartGateway(t, `
 node: {data_dir: "{{.Dir}}/data", drain_timeout: 3s}
-listeners: [{address: "{{.Listen}}"}, {address: "{{.Own}}", {{.TLS}}}, {address: "{{.Net}}", engine: nethttp, {{.TLS}}}]
+listeners: [{address: "{{.Listen}}"}, {address: "{{.Own}}", {{.TLS}}}, {address: "{{.Net}}", {{.TLS}}}]
 admin: {address: "{{.Admin}}"}
 services:
   app: {upstreams: ["{{.Upstream}}"], tls: {ca: "{{.Certs}}/ca.pem", cert: "{{.Certs}}/gateway.pem", key: "{{.Certs}}/gateway-key.pem"}}

@@ -62,17 +62,14 @@ func wantLogged(t *testing.T, g *testkit.Gateway, text string) {
 }
 
 // TestPROXYHeadersNameTheClient has HAProxy send PROXY headers of both versions, before plain HTTP and before TLS
-// with HTTP/1.1 and HTTP/2, to both servers.
+// with HTTP/1.1 and HTTP/2.
 func TestPROXYHeadersNameTheClient(t *testing.T) {
 	t.Parallel()
-	for _, server := range []string{"auto", "nethttp"} {
-		t.Run(server, func(t *testing.T) {
-			t.Parallel()
-			g, secure := startForConnections(t, ", proxy_protocol: true, trusted_proxies: [127.0.0.1/32], engine: "+server)
-			plain := strings.TrimPrefix(g.URL, "http://")
-			dir := filepath.Dir(g.Config)
-			ports := [4]string{testkit.FreeAddr(t), testkit.FreeAddr(t), testkit.FreeAddr(t), testkit.FreeAddr(t)}
-			config := fmt.Sprintf(`
+	g, secure := startForConnections(t, ", proxy_protocol: true, trusted_proxies: [127.0.0.1/32]")
+	plain := strings.TrimPrefix(g.URL, "http://")
+	dir := filepath.Dir(g.Config)
+	ports := [4]string{testkit.FreeAddr(t), testkit.FreeAddr(t), testkit.FreeAddr(t), testkit.FreeAddr(t)}
+	config := fmt.Sprintf(`
 defaults
   mode tcp
   timeout connect 5s
@@ -91,49 +88,47 @@ listen tls2
   bind %s
   server g %s send-proxy-v2
 `, ports[0], plain, ports[1], plain, ports[2], secure, ports[3], secure)
-			if err := os.WriteFile(filepath.Join(dir, "haproxy.cfg"), []byte(config), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			testkit.Start(t, testkit.Command{Path: "/usr/sbin/haproxy", Args: []string{"-db", "-f", filepath.Join(dir, "haproxy.cfg")}, Dir: dir})
-			testkit.Eventually(t, testkit.Timeout, func() error {
-				c, err := net.Dial("tcp", ports[3])
-				if err == nil {
-					c.Close()
-				}
-				return err
-			})
-			// curl connects from 127.0.0.2, so HAProxy must name that address.
-			for i, port := range ports {
-				scheme := "http"
-				if i >= 2 {
-					scheme = "https"
-				}
-				for _, version := range []string{"--http1.1", "--http2"} {
-					out, err := exec.Command("curl", "-sSk", version, "--interface", "127.0.0.2", scheme+"://"+port+"/").CombinedOutput()
-					if err != nil || string(out) != "127.0.0.2" {
-						t.Errorf("%s %s through HAProxy: %q, %v", port, version, out, err)
-					}
-				}
-			}
-			// The PROXY header has priority over an X-Forwarded-For of the client.
-			raw := testkit.Raw(t, plain, "PROXY TCP4 203.0.113.7 10.0.0.1 1024 80\r\nGET / HTTP/1.1\r\nHost: a\r\nX-Forwarded-For: 1.2.3.4\r\nConnection: close\r\n\r\n", time.Second)
-			if !strings.HasSuffix(raw, "203.0.113.7") {
-				t.Errorf("a client behind a balancer that claims another address: %s", raw)
-			}
-			raw = testkit.Raw(t, plain, "PROXY TCP4 203.0.113.66 10.0.0.1 1024 80\r\nGET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n", time.Second)
-			if !strings.HasPrefix(raw, "HTTP/1.1 403") {
-				t.Errorf("a banned client behind a balancer: %s", raw)
-			}
-			if raw := testkit.Raw(t, plain, "GET / HTTP/1.1\r\nHost: a\r\n\r\n", time.Second); raw != "" {
-				t.Errorf("without a header: %s", raw)
-			}
-			metrics := string(testkit.NewClient(t, g.AdminURL).Get("/metrics").Want(200).Body)
-			if want := `sluice_connections_refused_total{listener="` + plain + `",reason="proxy_header"} 1`; !strings.Contains(metrics, want) {
-				t.Errorf("the metrics have no %s", want)
-			}
-			wantLogged(t, g, `"kind":"connection","action":"refuse","rule":"proxy_header"`)
-		})
+	if err := os.WriteFile(filepath.Join(dir, "haproxy.cfg"), []byte(config), 0o600); err != nil {
+		t.Fatal(err)
 	}
+	testkit.Start(t, testkit.Command{Path: "/usr/sbin/haproxy", Args: []string{"-db", "-f", filepath.Join(dir, "haproxy.cfg")}, Dir: dir})
+	testkit.Eventually(t, testkit.Timeout, func() error {
+		c, err := net.Dial("tcp", ports[3])
+		if err == nil {
+			c.Close()
+		}
+		return err
+	})
+	// curl connects from 127.0.0.2, so HAProxy must name that address.
+	for i, port := range ports {
+		scheme := "http"
+		if i >= 2 {
+			scheme = "https"
+		}
+		for _, version := range []string{"--http1.1", "--http2"} {
+			out, err := exec.Command("curl", "-sSk", version, "--interface", "127.0.0.2", scheme+"://"+port+"/").CombinedOutput()
+			if err != nil || string(out) != "127.0.0.2" {
+				t.Errorf("%s %s through HAProxy: %q, %v", port, version, out, err)
+			}
+		}
+	}
+	// The PROXY header has priority over an X-Forwarded-For of the client.
+	raw := testkit.Raw(t, plain, "PROXY TCP4 203.0.113.7 10.0.0.1 1024 80\r\nGET / HTTP/1.1\r\nHost: a\r\nX-Forwarded-For: 1.2.3.4\r\nConnection: close\r\n\r\n", time.Second)
+	if !strings.HasSuffix(raw, "203.0.113.7") {
+		t.Errorf("a client behind a balancer that claims another address: %s", raw)
+	}
+	raw = testkit.Raw(t, plain, "PROXY TCP4 203.0.113.66 10.0.0.1 1024 80\r\nGET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n", time.Second)
+	if !strings.HasPrefix(raw, "HTTP/1.1 403") {
+		t.Errorf("a banned client behind a balancer: %s", raw)
+	}
+	if raw := testkit.Raw(t, plain, "GET / HTTP/1.1\r\nHost: a\r\n\r\n", time.Second); raw != "" {
+		t.Errorf("without a header: %s", raw)
+	}
+	metrics := string(testkit.NewClient(t, g.AdminURL).Get("/metrics").Want(200).Body)
+	if want := `sluice_connections_refused_total{listener="` + plain + `",reason="proxy_header"} 1`; !strings.Contains(metrics, want) {
+		t.Errorf("the metrics have no %s", want)
+	}
+	wantLogged(t, g, `"kind":"connection","action":"refuse","rule":"proxy_header"`)
 }
 
 // TestUntrustedPROXYHeadersAreRefused sends a PROXY header from an address that is not trusted.

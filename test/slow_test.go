@@ -28,8 +28,8 @@ import (
 const slowConfig = `
 node: {data_dir: "{{.Dir}}/data"}
 listeners:
-  - {address: "{{.Listen}}", engine: {{.Engine}}, timeout: {header: 2s, body: 500ms, write: 1s}, min_rate: 10KiB}
-  - {address: "{{.Secure}}", engine: {{.Engine}}, timeout: {header: 2s, body: 500ms, write: 1s}, min_rate: 10KiB, tls: {certificates: [{cert: "{{.Dir}}/api.pem", key: "{{.Dir}}/api-key.pem"}]}}
+  - {address: "{{.Listen}}", timeout: {header: 2s, body: 500ms, write: 1s}, min_rate: 10KiB}
+  - {address: "{{.Secure}}", timeout: {header: 2s, body: 500ms, write: 1s}, min_rate: 10KiB, tls: {certificates: [{cert: "{{.Dir}}/api.pem", key: "{{.Dir}}/api-key.pem"}]}}
 admin: {address: "{{.Admin}}"}
 services:
   app: {upstreams: ["{{.Upstream}}"]}
@@ -49,7 +49,7 @@ type slowGateway struct {
 	requests      atomic.Int64
 }
 
-func startSlow(t *testing.T, server string) *slowGateway {
+func startSlow(t *testing.T) *slowGateway {
 	g := &slowGateway{secure: testkit.FreeAddr(t)}
 	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		g.requests.Add(1)
@@ -75,7 +75,7 @@ func startSlow(t *testing.T, server string) *slowGateway {
 	t.Cleanup(up.Close)
 	dir := t.TempDir()
 	writeCert(t, dir, "api", 1, "api.example")
-	g.Gateway = testkit.StartGateway(t, slowConfig, map[string]any{"Dir": dir, "Secure": g.secure, "Upstream": up.URL, "Engine": server})
+	g.Gateway = testkit.StartGateway(t, slowConfig, map[string]any{"Dir": dir, "Secure": g.secure, "Upstream": up.URL})
 	g.plain = strings.TrimPrefix(g.URL, "http://")
 	return g
 }
@@ -168,106 +168,101 @@ func (a h2Attacker) await(want func(http2.Frame) bool) error {
 // not read the response, over HTTP/1.1 and HTTP/2. Meanwhile it serves other clients.
 func TestSlowClientsHoldNothing(t *testing.T) {
 	t.Parallel()
-	for _, server := range []string{"auto", "nethttp"} {
-		t.Run(server, func(t *testing.T) {
-			t.Parallel()
-			g := startSlow(t, server)
-			stop := g.good(t)
+	g := startSlow(t)
+	stop := g.good(t)
 
-			// Slowloris: each client sends a byte of its header from time to time.
-			var heads [100]net.Conn
-			for i := range heads {
-				c, err := net.Dial("tcp", g.plain)
-				if err != nil {
-					t.Fatal(err)
+	// Slowloris: each client sends a byte of its header from time to time.
+	var heads [100]net.Conn
+	for i := range heads {
+		c, err := net.Dial("tcp", g.plain)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		heads[i] = c
+		io.WriteString(c, "GET / HTTP/1.1\r\nHost: a\r\nX-A: ")
+		ended := make(chan struct{})
+		t.Cleanup(func() { <-ended })
+		go func() {
+			defer close(ended)
+			for {
+				if _, err := io.WriteString(c, "b"); err != nil {
+					return
 				}
-				defer c.Close()
-				heads[i] = c
-				io.WriteString(c, "GET / HTTP/1.1\r\nHost: a\r\nX-A: ")
-				ended := make(chan struct{})
-				t.Cleanup(func() { <-ended })
-				go func() {
-					defer close(ended)
-					for {
-						if _, err := io.WriteString(c, "b"); err != nil {
-							return
-						}
-						time.Sleep(100 * time.Millisecond) // the slow client
-					}
-				}()
+				time.Sleep(100 * time.Millisecond) // the slow client
 			}
-			for i, c := range heads {
-				if text, err := closedWithin(c, 20*time.Second); err != nil || text != "" && !strings.HasPrefix(text, "HTTP/1.1 408") {
-					t.Fatalf("head %d: %q, %v", i, text, err)
-				}
-				c.Close() // ends its writer
-			}
-			// A client that sends no TLS handshake.
-			silent, err := net.Dial("tcp", g.secure)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer silent.Close()
-			if _, err := closedWithin(silent, 20*time.Second); err != nil {
-				t.Errorf("a handshake: %v", err)
-			}
+		}()
+	}
+	for i, c := range heads {
+		if text, err := closedWithin(c, 20*time.Second); err != nil || text != "" && !strings.HasPrefix(text, "HTTP/1.1 408") {
+			t.Fatalf("head %d: %q, %v", i, text, err)
+		}
+		c.Close() // ends its writer
+	}
+	// A client that sends no TLS handshake.
+	silent, err := net.Dial("tcp", g.secure)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	if _, err := closedWithin(silent, 20*time.Second); err != nil {
+		t.Errorf("a handshake: %v", err)
+	}
 
-			// A body that stops after one byte.
-			slow, err := net.Dial("tcp", g.plain)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer slow.Close()
-			io.WriteString(slow, "POST / HTTP/1.1\r\nHost: a\r\nContent-Type: image/png\r\nContent-Length: 100000\r\n\r\nx")
-			if text, err := closedWithin(slow, 20*time.Second); err != nil || !strings.HasPrefix(text, "HTTP/1.1 408") {
-				t.Errorf("a body of HTTP/1.1: %q, %v", text, err)
-			}
-			h2 := g.attack(t, 65535)
-			if err := h2.head(1, "POST", "/", true, false); err != nil {
-				t.Fatal(err)
-			}
-			var status string
-			decoder := hpack.NewDecoder(4096, func(f hpack.HeaderField) {
-				if f.Name == ":status" {
-					status = f.Value
-				}
-			})
-			if err := h2.await(func(f http2.Frame) bool {
-				h, ok := f.(*http2.HeadersFrame)
-				if ok {
-					decoder.Write(h.HeaderBlockFragment())
-				}
-				return ok
-			}); err != nil || status != "408" {
-				t.Errorf("a body of HTTP/2: status %q, %v", status, err)
-			}
+	// A body that stops after one byte.
+	slow, err := net.Dial("tcp", g.plain)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer slow.Close()
+	io.WriteString(slow, "POST / HTTP/1.1\r\nHost: a\r\nContent-Type: image/png\r\nContent-Length: 100000\r\n\r\nx")
+	if text, err := closedWithin(slow, 20*time.Second); err != nil || !strings.HasPrefix(text, "HTTP/1.1 408") {
+		t.Errorf("a body of HTTP/1.1: %q, %v", text, err)
+	}
+	h2 := g.attack(t, 65535)
+	if err := h2.head(1, "POST", "/", true, false); err != nil {
+		t.Fatal(err)
+	}
+	var status string
+	decoder := hpack.NewDecoder(4096, func(f hpack.HeaderField) {
+		if f.Name == ":status" {
+			status = f.Value
+		}
+	})
+	if err := h2.await(func(f http2.Frame) bool {
+		h, ok := f.(*http2.HeadersFrame)
+		if ok {
+			decoder.Write(h.HeaderBlockFragment())
+		}
+		return ok
+	}); err != nil || status != "408" {
+		t.Errorf("a body of HTTP/2: status %q, %v", status, err)
+	}
 
-			// Endless responses that the client does not read: over HTTP/1.1, and over HTTP/2 with a window of one
-			// byte.
-			deaf, err := net.Dial("tcp", g.plain)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer deaf.Close()
-			io.WriteString(deaf, "GET /large HTTP/1.1\r\nHost: a\r\n\r\n")
-			shut := g.attack(t, 1)
-			if err := shut.head(1, "GET", "/large", true, true); err != nil {
-				t.Fatal(err)
-			}
-			if err := shut.await(func(f http2.Frame) bool { _, ok := f.(*http2.RSTStreamFrame); return ok }); err != nil {
-				t.Errorf("an answer of HTTP/2 without a window: %v", err)
-			}
-			sent, failed := stop()
-			testkit.Eventually(t, testkit.Timeout, func() error {
-				if n := g.running.Load(); n != 0 {
-					return fmt.Errorf("the service still has %d requests of clients that do not read", n)
-				}
-				return nil
-			})
-			if failed > 0 || sent == 0 {
-				t.Errorf("%d of %d requests of a good client failed", failed, sent)
-			}
-		})
+	// Endless responses that the client does not read: over HTTP/1.1, and over HTTP/2 with a window of one
+	// byte.
+	deaf, err := net.Dial("tcp", g.plain)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer deaf.Close()
+	io.WriteString(deaf, "GET /large HTTP/1.1\r\nHost: a\r\n\r\n")
+	shut := g.attack(t, 1)
+	if err := shut.head(1, "GET", "/large", true, true); err != nil {
+		t.Fatal(err)
+	}
+	if err := shut.await(func(f http2.Frame) bool { _, ok := f.(*http2.RSTStreamFrame); return ok }); err != nil {
+		t.Errorf("an answer of HTTP/2 without a window: %v", err)
+	}
+	sent, failed := stop()
+	testkit.Eventually(t, testkit.Timeout, func() error {
+		if n := g.running.Load(); n != 0 {
+			return fmt.Errorf("the service still has %d requests of clients that do not read", n)
+		}
+		return nil
+	})
+	if failed > 0 || sent == 0 {
+		t.Errorf("%d of %d requests of a good client failed", failed, sent)
 	}
 }
 
@@ -275,63 +270,58 @@ func TestSlowClientsHoldNothing(t *testing.T) {
 // (CVE-2024-24549 and similar ones).
 func TestFloodsOfHTTP2AreBounded(t *testing.T) {
 	t.Parallel()
-	for _, server := range []string{"auto", "nethttp"} {
-		t.Run(server, func(t *testing.T) {
-			t.Parallel()
-			g := startSlow(t, server)
-			stop := g.good(t)
+	g := startSlow(t)
+	stop := g.good(t)
 
-			const streams = 20_000
-			resets := g.attack(t, 65535)
-			ended := make(chan error, 1)
-			go func() { // reads the frames of the server
-				ended <- resets.await(func(http2.Frame) bool { return false })
-			}()
-			opened := 0
-			for ; opened < streams; opened++ {
-				id := uint32(2*opened + 1)
-				if resets.head(id, "GET", "/slow", true, true) != nil || resets.WriteRSTStream(id, http2.ErrCodeCancel) != nil {
-					break
-				}
-			}
-			resets.Close()
-			if err := <-ended; err == nil {
-				t.Error("the connection did not end")
-			}
-			// This includes the requests of the good client.
-			if most := g.most.Load(); most > 2*128 {
-				t.Errorf("the service had %d requests at once", most)
-			}
-			t.Logf("%d streams were opened and reset; the service saw %d requests, %d at once", opened, g.requests.Load(), g.most.Load())
-
-			heads := g.attack(t, 65535)
-			if err := heads.head(1, "GET", "/", false, true); err != nil {
-				t.Fatal(err)
-			}
-			go func() { ended <- heads.await(func(http2.Frame) bool { return false }) }()
-			var bytes int
-			for fragment := []byte(strings.Repeat("\x00\x01a\x7f\x81\x01"+strings.Repeat("b", 256), 60)); ; bytes += len(fragment) {
-				if heads.WriteContinuation(1, false, fragment) != nil || bytes > 1<<30 {
-					break
-				}
-			}
-			if bytes > 64<<20 {
-				t.Errorf("the gateway accepted a header of %d MiB", bytes>>20)
-			}
-			heads.Close()
-			<-ended
-
-			if sent, failed := stop(); failed > 0 || sent == 0 {
-				t.Errorf("%d of %d requests of a good client failed", failed, sent)
-			}
-			testkit.Eventually(t, testkit.Timeout, func() error {
-				if n := g.running.Load(); n != 0 {
-					return fmt.Errorf("the service still has %d requests", n)
-				}
-				return nil
-			})
-		})
+	const streams = 20_000
+	resets := g.attack(t, 65535)
+	ended := make(chan error, 1)
+	go func() { // reads the frames of the server
+		ended <- resets.await(func(http2.Frame) bool { return false })
+	}()
+	opened := 0
+	for ; opened < streams; opened++ {
+		id := uint32(2*opened + 1)
+		if resets.head(id, "GET", "/slow", true, true) != nil || resets.WriteRSTStream(id, http2.ErrCodeCancel) != nil {
+			break
+		}
 	}
+	resets.Close()
+	if err := <-ended; err == nil {
+		t.Error("the connection did not end")
+	}
+	// This includes the requests of the good client.
+	if most := g.most.Load(); most > 2*128 {
+		t.Errorf("the service had %d requests at once", most)
+	}
+	t.Logf("%d streams were opened and reset; the service saw %d requests, %d at once", opened, g.requests.Load(), g.most.Load())
+
+	heads := g.attack(t, 65535)
+	if err := heads.head(1, "GET", "/", false, true); err != nil {
+		t.Fatal(err)
+	}
+	go func() { ended <- heads.await(func(http2.Frame) bool { return false }) }()
+	var bytes int
+	for fragment := []byte(strings.Repeat("\x00\x01a\x7f\x81\x01"+strings.Repeat("b", 256), 60)); ; bytes += len(fragment) {
+		if heads.WriteContinuation(1, false, fragment) != nil || bytes > 1<<30 {
+			break
+		}
+	}
+	if bytes > 64<<20 {
+		t.Errorf("the gateway accepted a header of %d MiB", bytes>>20)
+	}
+	heads.Close()
+	<-ended
+
+	if sent, failed := stop(); failed > 0 || sent == 0 {
+		t.Errorf("%d of %d requests of a good client failed", failed, sent)
+	}
+	testkit.Eventually(t, testkit.Timeout, func() error {
+		if n := g.running.Load(); n != 0 {
+			return fmt.Errorf("the service still has %d requests", n)
+		}
+		return nil
+	})
 }
 
 // TestDecompressionIsLimited: the gateway decompresses a body only as far as the firewall inspects it.

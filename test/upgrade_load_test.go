@@ -175,8 +175,8 @@ type latency struct {
 	took time.Duration
 }
 
-// startLoad saturates the gateway with every kind of traffic. secure is its listener with TLS, other the one with the
-// server of net/http.
+// startLoad saturates the gateway with every kind of traffic. secure is its listener with TLS, other a second one
+// without.
 func startLoad(t *testing.T, g *testkit.Gateway, secure, other string) *load {
 	l := &load{t: t, addr: strings.TrimPrefix(g.URL, "http://")}
 	for range 6 {

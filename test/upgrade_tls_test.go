@@ -13,8 +13,8 @@ import (
 	"sluice/internal/testkit"
 )
 
-// TestUpgradesResumeSessions: a client of the old process resumes its TLS session with the new one, with either
-// server and each version of TLS.
+// TestUpgradesResumeSessions: a client of the old process resumes its TLS session with the new one, on each
+// listener and with each version of TLS.
 func TestUpgradesResumeSessions(t *testing.T) {
 	t.Parallel()
 	up := everything(t)
@@ -22,7 +22,7 @@ func TestUpgradesResumeSessions(t *testing.T) {
 	writeCert(t, dir, "api", 1, "gateway.example")
 	listener := fmt.Sprintf(`tls: {certificates: [{cert: "%[1]s/api.pem", key: "%[1]s/api-key.pem"}]}`, dir)
 	g := testkit.StartGateway(t, publicConfig, map[string]any{"Upstream": up.URL, "More": "", "Listener": "",
-		"Listeners": fmt.Sprintf(`{address: %q, %s}, {address: %q, engine: nethttp, %s}`, front, listener, other, listener)})
+		"Listeners": fmt.Sprintf(`{address: %q, %s}, {address: %q, %s}`, front, listener, other, listener)})
 
 	type client struct {
 		addr   string

@@ -1,0 +1,117 @@
+//go:build integration
+
+package differ
+
+import (
+	"flag"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"sluice/internal/testkit"
+)
+
+var (
+	seconds = flag.Int("seconds", 0, "play exchanges for this long, in place of a fixed number")
+	first   = flag.Uint64("seed", 1, "the seed of the first exchange")
+	count   = flag.Uint64("exchanges", 600, "how many exchanges to play")
+)
+
+func TestMain(m *testing.M) { testkit.Main(m) }
+
+// How long a late step waits. It is short where a proxy is known to hold parts back, because that happens often.
+const (
+	patient   = 20 * time.Second
+	impatient = 300 * time.Millisecond
+)
+
+// atOnce is how many exchanges are under way. Most of their time is spent waiting for what nginx holds back.
+const atOnce = 48
+
+// comparison plays exchanges on all ways.
+type comparison struct {
+	t       *testing.T
+	stage   *stage
+	proxies *proxies
+}
+
+func (c *comparison) play(x *exchange, address string, patience time.Duration) aspects {
+	r, err := c.stage.play(x, address, patience)
+	if err != nil {
+		c.t.Error(err)
+		return nil
+	}
+	return r.aspects()
+}
+
+func (c *comparison) compare(x *exchange) *outcome {
+	o, own := new(outcome), patient
+	if x.hasSmallBody() {
+		own = impatient
+	}
+	var all sync.WaitGroup
+	peers := func(patience time.Duration) {
+		all.Go(func() { o.nginx = c.play(x, c.proxies.nginx[x.client], patience) })
+		all.Go(func() { o.haproxy = c.play(x, c.proxies.haproxy, patience) })
+		all.Wait()
+	}
+	all.Go(func() { o.direct = c.play(x, c.stage.address, patient) })
+	all.Go(func() { o.sluice = c.play(x, c.proxies.sluice[x.defaults], own) })
+	if peers(impatient); o.differences() != nil || o.sluice[timing] != "" {
+		peers(10 * impatient) // on a slow machine, the peers may not have shown what they do
+	}
+	return o
+}
+
+// shrink returns the simplest exchange that still has the difference.
+func (c *comparison) shrink(x *exchange, o *outcome, name string) (*exchange, *outcome) {
+	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); {
+		simpler := x.simpler()
+		outcomes := make([]*outcome, len(simpler))
+		var all sync.WaitGroup
+		for i, y := range simpler {
+			all.Go(func() { outcomes[i] = c.compare(y) })
+		}
+		all.Wait()
+		i := slices.IndexFunc(outcomes, func(o *outcome) bool { return slices.Contains(o.differences(), name) })
+		if i < 0 {
+			break
+		}
+		x, o = simpler[i], outcomes[i]
+	}
+	return x, o
+}
+
+func TestWhatPassesArrivesAsThroughNginxAndHAProxy(t *testing.T) {
+	changedAnyway = readTable(t)
+	c := &comparison{t: t, stage: newStage(t)}
+	c.proxies = startProxies(t, c.stage.address)
+	var played atomic.Uint64
+	var reported sync.Map // aspects
+	var all sync.WaitGroup
+	end := time.Now().Add(time.Duration(*seconds) * time.Second)
+	for range atOnce {
+		all.Go(func() {
+			for time.Now().Before(end) || *seconds == 0 && played.Load() < *count {
+				seed := *first + played.Add(1) - 1
+				x := generate(seed)
+				o := c.compare(x)
+				if held := o.direct[timing]; held != "" {
+					t.Errorf("seed %d: even without a proxy, the %s does not arrive\n%s", seed, held, x)
+				}
+				names := o.differences()
+				if len(names) == 0 {
+					continue
+				}
+				if _, known := reported.LoadOrStore(names[0], true); !known {
+					x, o = c.shrink(x, o, names[0])
+					t.Errorf("seed %d: %q differs, of %q\n%s\n%s", seed, names[0], o.differences(), o.show(names[0]), x)
+				}
+			}
+		})
+	}
+	all.Wait()
+	t.Logf("%d exchanges, from seed %d", played.Load(), *first)
+}

@@ -1,0 +1,19 @@
+// Package differ has a test that finds what the gateway changes and should not. It plays the same exchange directly,
+// through nginx, through HAProxy and through sluice, and compares what the service got and what the client got.
+//
+//	seed ─▶ exchange ─▶ steps ─▶ client ─▶ [nothing | nginx | HAProxy | sluice] ─▶ service ─▶ aspects
+//
+// Client and service have their own code for HTTP/1.1, and write the frames of HTTP/2 themselves, so that nothing is
+// tidied on the way.
+//
+// # Verdict
+//
+// An aspect, such as one field or the framing of a body, may differ from the direct exchange when nginx or HAProxy
+// gives it the same value, or when the table in docs/forwarding.md names it. Every other difference fails the test,
+// which prints the smallest exchange that shows it.
+//
+// # Time
+//
+// No clock is compared. A late step of an exchange waits until all earlier ones have arrived at the other side. If
+// they do not, the proxy holds something back. sluice may do that only where both peers do.
+package differ
