@@ -11,7 +11,36 @@ import (
 	"sluice/internal/netset"
 	"sluice/proxy/connlimit"
 	"sluice/proxy/h1"
+	"sluice/telemetry"
 )
+
+// resolveClient finds the client's address, the trace context and the normalised path.
+func (g *Gateway) resolveClient(req *request) *refusal {
+	r := req.r
+	peer := parsePeer(r.RemoteAddr)
+	req.origin = resolveOrigin(r, peer, &req.listener.proxies)
+	rec := &req.record
+	rec.Client = req.origin.client
+	if req.origin.client != peer {
+		rec.Peer = peer
+	}
+
+	g.beginTrace(req)
+	rec.Misfit, req.namedClient = findMisfit(r.Header, &req.origin, &req.listener.proxies)
+	if rec.Misfit.Kind == telemetry.UndeclaredProxy {
+		g.undeclaredProxies.observe(g.deps.Log, req.handler.address, peer, req.namedClient)
+	}
+	return req.normalize()
+}
+
+// parsePeer returns the address of the other end of a connection.
+func parsePeer(remoteAddr string) netip.Addr {
+	ap, err := netip.ParseAddrPort(remoteAddr)
+	if err != nil {
+		return netip.Addr{} // a Unix socket has no address, and so is in no network
+	}
+	return ap.Addr().Unmap().WithZone("")
+}
 
 // clientOrigin says where a request came from, as far as trusted proxies report it.
 type clientOrigin struct {

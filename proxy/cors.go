@@ -1,103 +1,176 @@
 package proxy
 
 import (
+	"math"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
-	"sluice/conf"
+	"sluice/proxy/router"
 )
 
-// cors is a compiled CORS policy (Fetch standard, §3.2 "CORS protocol").
-type cors struct {
-	any         bool
-	exact       map[string]bool
-	suffixes    []string // of "https://*.example.com": scheme "https://" + NUL + ".example.com"
-	methods     string
-	headers     string // "" allows what the browser asks for
-	expose      string
-	credentials bool
-	maxAge      int64 // seconds
+// isPreflight reports whether r is a CORS preflight, which the browser sends on its own before the page's request.
+func isPreflight(r *http.Request) bool {
+	return r.Method == http.MethodOptions && len(r.Header["Origin"]) == 1 &&
+		len(r.Header["Access-Control-Request-Method"]) == 1
 }
 
-// compileCORS returns nil if there is no policy. Then the service's own CORS headers stay.
-func compileCORS(c *conf.CORS) *cors {
-	if c == nil {
-		return nil
+// isPlainPreflight reports whether a preflight is as browsers send it. A request with a body or a credential is
+// meant for the service, and is authenticated like any other.
+func isPlainPreflight(r *http.Request) bool {
+	return r.Header["Authorization"] == nil && r.Header["Cookie"] == nil && !hasBody(r)
+}
+
+// matchPreflight finds out who answers a preflight. The request that it announces has another method, and another
+// route may answer it; the CORS policy of that route decides. Without a policy, the preflight goes to the service,
+// by the route for OPTIONS if there is one. The result is false if the request must be handled like any other.
+func (g *Gateway) matchPreflight(req *request) bool {
+	snap, h := req.snapshot, req.r.Header
+	asked := router.PreflightRequest{Method: h["Access-Control-Request-Method"][0], Fields: h["Access-Control-Request-Headers"]}
+	found := snap.router.MatchPreflight(req.origin.host, req.path, &asked, h, &req.match) == router.Found
+	if found && slices.ContainsFunc(req.match.Candidates(), func(i int) bool { return snap.routes[i].cors != nil }) {
+		req.preflight, req.ownPreflight = true, true
+		return true
 	}
-	p := &cors{
-		exact:       make(map[string]bool),
-		methods:     strings.Join(c.Methods, ", "),
-		headers:     strings.Join(c.Headers, ", "),
-		expose:      strings.Join(c.Expose, ", "),
-		credentials: c.Credentials,
-		maxAge:      int64(c.MaxAge.Std().Seconds()),
+	if !found && req.corsOfOtherMethods() != nil {
+		// The refusal of the request itself will say that it has no route, if the page may read that.
+		req.preflight, req.ownPreflight = true, true
+		return true
 	}
-	// For browsers * does not cover Authorization (Fetch standard, §4.8), so the answer names what they ask for.
-	if slices.Contains(c.Headers, "*") {
-		p.headers = ""
+	if !isPlainPreflight(req.r) {
+		return false
 	}
-	for _, o := range c.Origins {
-		o = strings.ToLower(o)
-		scheme, host, _ := strings.Cut(o, "://")
-		switch {
-		case o == "*":
-			p.any = true
-		case strings.HasPrefix(host, "*."):
-			p.suffixes = append(p.suffixes, scheme+"://\x00"+host[1:])
-		default:
-			p.exact[o] = true
+	options := snap.router.Match(req.origin.host, req.path, http.MethodOptions, h, &req.match) == router.Found
+	if !options || !slices.Contains(snap.doc.Routes[req.match.Candidates()[0]].Methods, http.MethodOptions) {
+		if found {
+			snap.router.MatchPreflight(req.origin.host, req.path, &asked, h, &req.match)
 		}
 	}
-	return p
+	req.preflight = found || options
+	req.cors = nil
+	return req.preflight
 }
 
-// allows reports whether scripts of origin may read answers.
-func (p *cors) allows(origin string) bool {
-	if p.any {
-		return true
+// corsOfOtherMethods returns the policy for a request that no route takes. It is that of a route which takes the
+// path with another method, or else the policy for all routes. nil: there is none.
+func (req *request) corsOfOtherMethods() *cors {
+	snap := req.snapshot
+	for method := range strings.SplitSeq(req.match.Allow(), ", ") {
+		m := router.Match{AsWritten: req.match.AsWritten}
+		if method != "" && snap.router.Match(req.origin.host, req.path, method, req.r.Header, &m) == router.Found {
+			return snap.routes[m.Candidates()[0]].cors
+		}
 	}
-	origin = strings.ToLower(origin)
-	if p.exact[origin] {
-		return true
+	return snap.cors
+}
+
+// answerPreflight answers a preflight in the service's place. The route may depend on the tenant and on values of
+// headers, which a preflight does not have. Then the policies of all candidates must allow the request.
+func (g *Gateway) answerPreflight(req *request) *refusal {
+	if !req.ownPreflight {
+		return nil
 	}
-	for _, s := range p.suffixes {
-		scheme, suffix, _ := strings.Cut(s, "\x00")
-		if strings.HasPrefix(origin, scheme) && strings.HasSuffix(origin, suffix) && len(origin) > len(scheme)+len(suffix) {
+	var rules []*cors
+	candidates := req.match.Candidates()
+	for _, i := range candidates {
+		if p := req.snapshot.routes[i].cors; !slices.Contains(rules, p) {
+			rules = append(rules, p)
+		}
+	}
+	switch len(candidates) {
+	case 0:
+		rules = append(rules, req.corsOfOtherMethods())
+	case 1:
+		req.record.Route = req.snapshot.routes[candidates[0]].name
+	}
+	h := req.w.Header()
+	if len(rules) == 1 {
+		rules[0].answerPreflight(h, req.r.Header)
+	} else {
+		answerPreflight(rules, h, req.r.Header)
+	}
+	req.setResponseHeaders(h)
+	req.respond(http.StatusNoContent, "cors")
+	return answered
+}
+
+// passPreflight chooses the route by which a service gets a preflight. A preflight has no tenant, so this is the
+// best route that is open to everybody, or else the best candidate.
+func (g *Gateway) passPreflight(req *request) *refusal {
+	i, ok := req.match.Select("", "")
+	if !ok {
+		i = req.match.Candidates()[0]
+	}
+	req.route = req.snapshot.routes[i]
+	req.service = req.route.service
+	req.stripCredentials()
+	g.recordIdentity(req)
+	return nil
+}
+
+// answerPreflight sets the headers of the answer to a preflight. An origin that is not allowed gets none, which
+// makes the browser refuse.
+func (p *cors) answerPreflight(h, asked http.Header) {
+	h["Vary"] = varyPreflight
+	if !p.common(h, asked) {
+		return
+	}
+	h.Set("Access-Control-Allow-Methods", p.methods)
+	if p.headers != "" {
+		h.Set("Access-Control-Allow-Headers", p.headers)
+	} else if want := asked["Access-Control-Request-Headers"]; len(want) > 0 {
+		h.Set("Access-Control-Allow-Headers", strings.Join(want, ", "))
+	}
+	h.Set("Access-Control-Max-Age", strconv.FormatInt(p.maxAge, 10))
+}
+
+// answerPreflight allows the announced request if each of several policies does. It allows nothing else, because
+// what only one policy allows does not apply to the routes of the others.
+func answerPreflight(rules []*cors, h, asked http.Header) {
+	h["Vary"] = varyPreflight
+	strictest := cors{any: true, credentials: true, maxAge: math.MaxInt64}
+	for _, p := range rules {
+		if p == nil || !p.allowsRequest(asked) {
+			return
+		}
+		strictest.any = strictest.any && p.any
+		strictest.credentials = strictest.credentials && p.credentials
+		strictest.maxAge = min(strictest.maxAge, p.maxAge)
+	}
+	strictest.methods = asked["Access-Control-Request-Method"][0]
+	strictest.exact = map[string]bool{strings.ToLower(asked["Origin"][0]): true}
+	strictest.answerPreflight(h, asked)
+}
+
+// varyPreflight lists the fields on which the answer to a preflight depends, for caches.
+var varyPreflight = []string{"Origin", "Access-Control-Request-Method", "Access-Control-Request-Headers"}
+
+// allowsRequest reports whether a browser would send the announced request if p were the only policy (Fetch
+// standard, §4.8).
+func (p *cors) allowsRequest(asked http.Header) bool {
+	method := asked["Access-Control-Request-Method"][0]
+	simple := method == http.MethodGet || method == http.MethodHead || method == http.MethodPost
+	if !p.allows(asked["Origin"][0]) || !simple && !inList(p.methods, method, false) {
+		return false
+	}
+	for _, line := range asked["Access-Control-Request-Headers"] {
+		for name := range strings.SplitSeq(line, ",") {
+			name = strings.TrimSpace(name)
+			if p.headers != "" && !inList(p.headers, name, true) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// inList reports whether a list of a compiled policy has a word.
+func inList(list, word string, fold bool) bool {
+	for w := range strings.SplitSeq(list, ", ") {
+		if w == word || fold && strings.EqualFold(w, word) {
 			return true
 		}
 	}
 	return false
-}
-
-// answer sets the CORS headers of an ordinary answer. They replace the upstream's, so that only one policy
-// decides.
-func (p *cors) answer(h, asked http.Header) {
-	h.Del("Access-Control-Allow-Origin")
-	h.Del("Access-Control-Allow-Credentials")
-	h.Del("Access-Control-Expose-Headers")
-	if !p.any {
-		h.Add("Vary", "Origin") // caches must keep the answers of different origins apart
-	}
-	if p.common(h, asked) && p.expose != "" {
-		h.Set("Access-Control-Expose-Headers", p.expose)
-	}
-}
-
-// common sets the headers that ordinary answers and answers to preflights share. It reports whether the origin is
-// allowed.
-func (p *cors) common(h, asked http.Header) bool {
-	origins := asked["Origin"]
-	if len(origins) != 1 || !p.allows(origins[0]) {
-		return false
-	}
-	if p.any {
-		h.Set("Access-Control-Allow-Origin", "*")
-		return true
-	}
-	h.Set("Access-Control-Allow-Origin", origins[0])
-	if p.credentials {
-		h.Set("Access-Control-Allow-Credentials", "true")
-	}
-	return true
 }

@@ -2,9 +2,7 @@ package proxy
 
 import (
 	"crypto/tls"
-	"encoding/json"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"runtime/debug"
@@ -241,32 +239,6 @@ func (g *Gateway) recoverFrom(req *request, cause any) {
 		return
 	}
 	req.record.Error = fmt.Sprintf("panic: %v", cause)
-}
-
-// answerStatus answers a health check.
-func (g *Gateway) answerStatus(req *request, ok bool) {
-	status, text := http.StatusOK, "ok"
-	if !ok {
-		status, text = http.StatusServiceUnavailable, "not ready"
-	}
-	body, err := json.Marshal(map[string]string{"status": text})
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
-	req.answerText(status, "application/json", string(body)+"\n")
-}
-
-// answerText answers a request for an endpoint of the gateway itself.
-func (req *request) answerText(status int, contentType, body string) {
-	h := req.w.Header()
-	h["Content-Type"] = []string{contentType}
-	h["Cache-Control"] = []string{"no-store"}
-	req.setResponseHeaders(h)
-	req.respond(status, "endpoint")
-	if req.r.Method != http.MethodHead {
-		n, _ := io.WriteString(req.w, body) // the server notices when a client has gone
-		req.bytesOut += int64(n)
-	}
 }
 
 // AuthStats returns the state of the current verifier.

@@ -140,27 +140,6 @@ func isUsualPort(port, host string) bool {
 	return port == "80" || port == "443" || port != "" && strings.HasSuffix(host, ":"+port)
 }
 
-// maxPasses is how often a request may pass a gateway before it is taken to be in a loop.
-const maxPasses = 10
-
-// markLoop counts this pass in CDN-Loop (RFC 8586), if the request has the fields that an earlier pass has written.
-// Others arrive without a field that nobody sent.
-func (req *request) markLoop() {
-	h := req.r.Header
-	if h["Forwarded"] != nil && h["X-Real-Ip"] != nil && h["X-Request-Id"] != nil {
-		req.setField("Cdn-Loop", string(appendList(nil, h["Cdn-Loop"]))+"sluice")
-	}
-}
-
-// hasLooped reports whether a request has passed gateways too often.
-func hasLooped(h http.Header) bool {
-	passes := 0
-	for _, line := range h["Cdn-Loop"] {
-		passes += strings.Count(line, "sluice")
-	}
-	return passes >= maxPasses
-}
-
 // viaOf returns the Via field with this hop (RFC 9110 §7.6.3): the protocol version of the request, and a name
 // that reveals nothing about the network.
 func viaOf(r *http.Request) string {

@@ -9,6 +9,19 @@ import (
 	"sluice/conf"
 )
 
+// checkSize refuses a request whose head the route does not accept, or that declares too large a body.
+func (g *Gateway) checkSize(req *request) *refusal {
+	if a := req.route.accept; a != nil {
+		if ref := a.checkHead(req.r); ref != nil {
+			return ref
+		}
+	}
+	if limit := req.route.maxBody; limit >= 0 && req.r.ContentLength > limit {
+		return refusedSize
+	}
+	return nil
+}
+
 // accept limits the form of requests on one route. A bound of zero means no bound.
 type accept struct {
 	types     mediaTypes // nil: any
@@ -95,22 +108,6 @@ func (a *accept) checkBody(text []byte) *refusal {
 // readsBody reports whether a body of this type must be read to be checked.
 func (a *accept) readsBody(media string) bool {
 	return a != nil && (a.depth > 0 || a.utf8) && isJSON(media)
-}
-
-// hasBody reports whether there is a body, or may be one.
-func hasBody(r *http.Request) bool {
-	return r.Body != nil && r.Body != http.NoBody && r.ContentLength != 0
-}
-
-// mediaType returns the media type in a header, in lower case, without parameters. It returns "" for two fields,
-// because the gateway and the service could each read another one.
-func mediaType(h http.Header) string {
-	media, _, _ := strings.Cut(single(h["Content-Type"]), ";")
-	return strings.ToLower(strings.TrimSpace(media))
-}
-
-func isJSON(media string) bool {
-	return media == "application/json" || strings.HasPrefix(media, "application/") && strings.HasSuffix(media, "+json")
 }
 
 // sizeOf returns the total length of the names and values of all fields.

@@ -79,38 +79,6 @@ func (g *Gateway) checkBans(req *request) *refusal {
 	return g.applyBan(req, ban)
 }
 
-// authorize identifies the caller and checks whether they are banned. All that a banned address learns about a
-// credential is whether it is an allowed one.
-func (g *Gateway) authorize(req *request) *refusal {
-	ref := g.identify(req)
-	v := &req.banCheck.bans
-	if ref != nil {
-		if ban := req.banCheck.pendingBan; ban != nil {
-			if refused := g.applyBan(req, ban); refused != nil {
-				return refused
-			}
-		}
-		return ref
-	}
-	id := req.banIdentity()
-	if req.snapshot.security.routes[req.route.index].addressLists.Denied(req.origin.client) {
-		return g.applyBan(req, denylisted)
-	}
-	req.banCheck.identityAllowed = v.AllowsIdentity(&id, req.start)
-	if req.banCheck.allowlisted || req.banCheck.identityAllowed {
-		return nil
-	}
-	if ban := req.banCheck.pendingBan; ban != nil {
-		if refused := g.applyBan(req, ban); refused != nil {
-			return refused
-		}
-	}
-	if ban := v.AfterAuth(&id, req.start); ban != nil {
-		return g.applyBan(req, ban)
-	}
-	return nil
-}
-
 // banIdentity returns the caller's identity as bans name it.
 func (req *request) banIdentity() bans.Identity {
 	id := bans.Identity{Route: req.route.name}

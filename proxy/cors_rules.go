@@ -1,0 +1,103 @@
+package proxy
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"sluice/conf"
+)
+
+// cors is a compiled CORS policy (Fetch standard, §3.2 "CORS protocol").
+type cors struct {
+	any         bool
+	exact       map[string]bool
+	suffixes    []string // of "https://*.example.com": scheme "https://" + NUL + ".example.com"
+	methods     string
+	headers     string // "" allows what the browser asks for
+	expose      string
+	credentials bool
+	maxAge      int64 // seconds
+}
+
+// compileCORS returns nil if there is no policy. Then the service's own CORS headers stay.
+func compileCORS(c *conf.CORS) *cors {
+	if c == nil {
+		return nil
+	}
+	p := &cors{
+		exact:       make(map[string]bool),
+		methods:     strings.Join(c.Methods, ", "),
+		headers:     strings.Join(c.Headers, ", "),
+		expose:      strings.Join(c.Expose, ", "),
+		credentials: c.Credentials,
+		maxAge:      int64(c.MaxAge.Std().Seconds()),
+	}
+	// For browsers * does not cover Authorization (Fetch standard, §4.8), so the answer names what they ask for.
+	if slices.Contains(c.Headers, "*") {
+		p.headers = ""
+	}
+	for _, o := range c.Origins {
+		o = strings.ToLower(o)
+		scheme, host, _ := strings.Cut(o, "://")
+		switch {
+		case o == "*":
+			p.any = true
+		case strings.HasPrefix(host, "*."):
+			p.suffixes = append(p.suffixes, scheme+"://\x00"+host[1:])
+		default:
+			p.exact[o] = true
+		}
+	}
+	return p
+}
+
+// allows reports whether scripts of origin may read answers.
+func (p *cors) allows(origin string) bool {
+	if p.any {
+		return true
+	}
+	origin = strings.ToLower(origin)
+	if p.exact[origin] {
+		return true
+	}
+	for _, s := range p.suffixes {
+		scheme, suffix, _ := strings.Cut(s, "\x00")
+		if strings.HasPrefix(origin, scheme) && strings.HasSuffix(origin, suffix) && len(origin) > len(scheme)+len(suffix) {
+			return true
+		}
+	}
+	return false
+}
+
+// answer sets the CORS headers of an ordinary answer. They replace the upstream's, so that only one policy
+// decides.
+func (p *cors) answer(h, asked http.Header) {
+	h.Del("Access-Control-Allow-Origin")
+	h.Del("Access-Control-Allow-Credentials")
+	h.Del("Access-Control-Expose-Headers")
+	if !p.any {
+		h.Add("Vary", "Origin") // caches must keep the answers of different origins apart
+	}
+	if p.common(h, asked) && p.expose != "" {
+		h.Set("Access-Control-Expose-Headers", p.expose)
+	}
+}
+
+// common sets the headers that ordinary answers and answers to preflights share. It reports whether the origin is
+// allowed.
+func (p *cors) common(h, asked http.Header) bool {
+	origins := asked["Origin"]
+	if len(origins) != 1 || !p.allows(origins[0]) {
+		return false
+	}
+	if p.any {
+		h.Set("Access-Control-Allow-Origin", "*")
+		return true
+	}
+	h.Set("Access-Control-Allow-Origin", origins[0])
+	if p.credentials {
+		h.Set("Access-Control-Allow-Credentials", "true")
+	}
+	return true
+}
