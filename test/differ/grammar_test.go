@@ -81,7 +81,7 @@ func generate(seed uint64) *exchange {
 		g.plain(x)
 	}
 	x.reason = pick(g, http.StatusText(x.status), http.StatusText(x.status), "Subscription expired", "", "Très bien")
-	x.again = x.shape == inTurn && g.oneIn(2)
+	x.again = x.shape == inTurn && g.oneIn(2) && x.answer.framing != untilClose
 	return x
 }
 
