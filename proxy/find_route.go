@@ -40,7 +40,7 @@ type RouteResult struct {
 // not met.
 func (g *Gateway) FindRoute(q *RouteQuery) RouteResult {
 	snap := g.current.Load()
-	req := &request{snapshot: snap, start: time.Now()}
+	req := &request{snapshot: snap, start: time.Now(), storage: new(storage)}
 	out := RouteResult{Document: new(conf.Document), Index: -1}
 	refuse := func(status int, reason string) RouteResult {
 		out.Status, out.Reason = status, reason

@@ -91,8 +91,3 @@ func (v *headerValues) set(h http.Header, name, value string) {
 	slot[0] = value
 	h[name] = slot[:1:1]
 }
-
-func (v *headerValues) reset() {
-	clear(v.slots[:v.used])
-	v.used = 0
-}

@@ -65,6 +65,7 @@ func TestRedirectsOfAServiceLeadBackToIt(t *testing.T) {
 		{"two slashes behind the upstream's path", "", "http://10.0.0.5:8000/v1", "", "https", "/v1//evil.test", "/evil.test"},
 	} {
 		req := &request{
+			storage:  new(storage),
 			snapshot: &snapshot{router: r}, route: &route{index: -1, strip: tt.strip, rewrites: rewriting{redirects: true}},
 			origin: clientOrigin{host: "shop.test", scheme: tt.scheme}, out: upstream.Request{Host: tt.host, Target: "/items"},
 		}

@@ -50,7 +50,6 @@ type request struct {
 
 	ownPreflight bool // the gateway answers the preflight, not the service
 
-	match      router.Match
 	route      *route
 	otherRoute *route         // that of another reading of the request, whose rules route has; nil: none
 	identity   *auth.Identity // nil: anonymous
@@ -96,7 +95,6 @@ type request struct {
 	// rewrite, then forward
 	body         countedBody
 	out          upstream.Request
-	in           upstream.Response
 	tried        upstream.Tried
 	stickTo      *upstream.Endpoint // for the client's sticky cookie; nil: it needs none
 	upstreamWait time.Duration      // time of waiting for upstreams, over all tries
@@ -115,25 +113,32 @@ type request struct {
 
 	record telemetry.Record
 
-	// Storage, kept from one request to the next.
+	chargeTraces [limiter.MaxCharges]trace.Charge
+	headerValues headerValues
+
+	*storage
+}
+
+// storage is all that a pooled request keeps for the next one. Its parts clear themselves before each use.
+type storage struct {
+	match         router.Match
+	in            upstream.Response
 	setFields     []upstream.Field // empty; used as out.Set
-	chargeTraces  [limiter.MaxCharges]trace.Charge
-	headerValues  headerValues
 	scratch       [512]byte
 	interruptFunc func()
 	interimFunc   func(int, http.Header)
 }
 
-// newRequest makes a request state with the storage that it keeps.
+// newRequest makes a request state with its storage.
 func newRequest() *request {
-	req := &request{setFields: make([]upstream.Field, 0, 16)}
+	req := &request{storage: &storage{setFields: make([]upstream.Field, 0, 16)}}
 	req.interruptFunc = req.interruptBody
 	req.interimFunc = req.passInterim
 	return req
 }
 
-// reset clears everything but the storage, so that a pooled request state keeps no request and no retired snapshot
-// alive.
+// reset returns what the request has borrowed, and overwrites everything but the storage. So no field can carry one
+// tenant's data into another's request, or keep a retired snapshot alive.
 func (req *request) reset() {
 	if req.out.Set != nil {
 		clear(req.out.Set)
@@ -143,33 +148,10 @@ func (req *request) reset() {
 		req.releasePacker()
 	}
 	req.out.Release()
-	req.match.Reset()
-	req.tried.Reset()
-	req.headerValues.reset()
-	clear(req.charges[:])
-	clear(req.limits[:])
-	req.w, req.r, req.handler, req.snapshot, req.listener = nil, nil, nil, nil, nil
-	req.start, req.now = time.Time{}, limiter.Instant{}
-	req.origin, req.path, req.traceContext, req.clientTrace = clientOrigin{}, "", telemetry.TraceContext{}, false
-	req.banCheck, req.wire, req.writtenPath, req.otherRoute = banCheck{}, nil, "", nil
-	req.cors, req.preflight, req.ownPreflight = nil, false, false
-	req.route, req.identity, req.tenant, req.tier, req.service = nil, nil, "", nil, nil
-	req.serviceReason, req.splitCookie, req.stickTo = "", "", nil
-	req.override, req.key, req.credentialKind = nil, nil, ""
-	req.credential, req.tokenLocation, req.tokenSubprotocol = auth.Credential{}, auth.LocationNone, ""
-	req.capture, req.captureAsked = nil, false
-	req.numCharges, req.limitsKnown, req.decision = 0, false, limiter.Decision{}
-	req.queued, req.unlimited = 0, false
-	req.body = countedBody{}
 	req.buffered.release()
-	req.operation, req.sent = nil, sentRequest{}
+	req.match.Reset()
 	req.in.Header, req.in.Trailer, req.in.Status, req.in.BodyLength = nil, nil, 0, 0
-	req.upstreamWait, req.transferTime, req.bytesOut, req.isStream = 0, 0, 0, false
-	clear(req.tries[:req.numTries])
-	clear(req.chargeTraces[:])
-	req.numTries, req.stagesDone, req.spansWanted, req.parent = 0, 0, false, telemetry.SpanID{}
-	req.wroteHead, req.wroteInterim, req.abort = false, false, false
-	req.record = telemetry.Record{}
+	*req = request{storage: req.storage}
 }
 
 // tierName returns the name of the tenant's tier, "" without a tenant.

@@ -269,9 +269,6 @@ func (t *Tried) Add(e *Endpoint) {
 	t.n++
 }
 
-// Reset empties t.
-func (t *Tried) Reset() { *t = Tried{} }
-
 func (t *Tried) has(e *Endpoint) bool {
 	if t == nil {
 		return false
