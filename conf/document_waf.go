@@ -71,6 +71,7 @@ type RouteWAF struct {
 	Threshold int    `yaml:"threshold" min:"1" max:"10000" doc:"Score from which a request is refused. Absent: waf.threshold."`
 	Body      Size   `yaml:"body" min:"1KiB" max:"16MiB" doc:"How much of a body is inspected. Absent: waf.limits.body."`
 	Over      string `yaml:"over" enum:"deny|pass" doc:"What happens to larger bodies. Absent: waf.limits.over."`
+	Expects   string `yaml:"expects" enum:"sql|influxql|promql|logql" doc:"The query language that the service speaks. Queries in it are data, and no injection. Absent: the path, the names of arguments and the OpenAPI document tell."`
 
 	Responses *RouteResponses `yaml:"responses" doc:"Settings for responses. Absent: waf.responses."`
 }

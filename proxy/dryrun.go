@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"errors"
+	"net/http"
 	"net/url"
 
 	"sluice/proxy/router"
@@ -53,6 +54,8 @@ func (g *Gateway) DryRunFirewall(r *crs.Request, tenant string) (DryRun, error) 
 	if t.Mode = "detect"; p.blocks {
 		t.Mode = "block"
 	}
+	req := request{r: &http.Request{Method: r.Method}, path: path, route: snap.routes[i], service: snap.routes[i].service}
+	r.Formats = req.declaredFormats()
 	t.Threshold, t.Paranoia = p.settings.Threshold, p.paranoia
 	if isCall(r.Header) {
 		call := newMessages(r.Header)

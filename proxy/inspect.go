@@ -31,6 +31,7 @@ func (g *Gateway) inspect(req *request) *refusal {
 	r := crs.Request{
 		Client: req.origin.client, Method: req.r.Method, Target: req.inspectedTarget(), Proto: req.r.Proto,
 		Host: req.r.Host, Header: req.r.Header, Waiter: req.r,
+		Formats: req.declaredFormats(),
 	}
 	switch {
 	case !hasBody(req.r):
@@ -52,6 +53,14 @@ func (g *Gateway) inspect(req *request) *refusal {
 		g.inspectRest(req, p, &r, true)
 	}
 	return ref
+}
+
+// declaredFormats returns what the OpenAPI document of the service says about passwords and queries in the request.
+func (req *request) declaredFormats() crs.Formats {
+	if req.service == nil || req.service.openAPI == nil {
+		return nil
+	}
+	return req.service.openAPI.source.Document().Formats(req.serviceMethod(), req.servicePath())
 }
 
 // inspectHead inspects a request without its body.

@@ -27,8 +27,9 @@ func (c *compiler) inspection(w *conf.WAF, r *conf.Route, excluded []store.Secur
 		Body: int(w.Limits.Body), Arguments: w.Limits.Arguments, NameLength: int(w.Limits.NameLength), Depth: w.Limits.Depth, Parts: w.Limits.Parts,
 		DTD: w.Limits.DTD == "pass", Work: int(w.Limits.CPU),
 	}
-	over := w.Limits.Over
+	over, expects := w.Limits.Over, ""
 	if x := r.WAF; x != nil {
+		expects = x.Expects
 		if x.Mode != "" {
 			mode, asked = x.Mode, true
 		}
@@ -66,7 +67,10 @@ func (c *compiler) inspection(w *conf.WAF, r *conf.Route, excluded []store.Secur
 	}
 	return &inspection{
 		ruleSet: e, paranoia: paranoia, modeGiven: asked, blocks: mode == "block", forwardsLarge: over == "pass", forwardsOnOverload: w.Engine.Overload == "pass",
-		settings: crs.Settings{Threshold: threshold, Limits: limits, Exceptions: e.Except(c.exceptions(e, w, r, excluded, tenant)), Gate: gate},
+		settings: crs.Settings{
+			Threshold: threshold, Limits: limits, Exceptions: e.Except(c.exceptions(e, w, r, excluded, tenant)), Gate: gate,
+			Expects: expects,
+		},
 	}
 }
 

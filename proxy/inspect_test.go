@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"sluice/internal/issuer"
+	"sluice/waf/openapi"
 )
 
 // Attacks are refused, only reported, or not looked for, as the route and the tenant say. What passes reaches the
@@ -135,6 +138,58 @@ routes:
 		}
 		if n := strings.Count(g.events.text(), `"rule":"overload"`); n != 1 { // in detect mode only the access log has it
 			t.Errorf("overload: %s: %d events, want 1: %s", c.overload, n, g.events.text())
+		}
+	}
+}
+
+// The route and the service's OpenAPI document say which arguments are passwords and queries.
+func TestDeclaredArguments(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "api.yaml")
+	const document = `
+openapi: 3.1.0
+info: {title: shop, version: "1"}
+paths:
+  /accounts:
+    post:
+      parameters: [{name: report, in: query, schema: {type: string, contentMediaType: application/sql}}]
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/Account"}}}}
+components:
+  schemas:
+    Account:
+      properties:
+        name: {type: string}
+        magicWord: {anyOf: [{type: string, format: password}, {type: "null"}]}
+        code: {type: string, format: password}
+        owner: {$ref: "#/components/schemas/Account"}
+        coupon: {properties: {code: {type: string}}}
+`
+	if err := os.WriteFile(file, []byte(document), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	g := newFixture(t, http.HandlerFunc(echoBody), `
+waf: {mode: block}
+routes:
+  - {path: /api/*, service: app, auth: none, strip: /api}
+  - {path: /editor/*, service: app, auth: none, waf: {expects: sql}}
+`)
+	g.deps.OpenAPI = openapi.NewLibrary("", nil)
+	g.apply(strings.Replace(g.text, "app: {", "app: {openapi: {file: "+file+", validate: \"off\"}, ", 1))
+	const quote, union = `"' OR 1=1--"`, "SELECT+1+UNION+SELECT+password+FROM+users"
+	for _, c := range []struct {
+		target, body string
+		status       int
+	}{
+		{"/api/accounts", `{"magicWord":` + quote + `,"owner":{"magicWord":` + quote + `}}`, 200},
+		{"/api/others", `{"magicWord":` + quote + `}`, 403},
+		{"/api/accounts", `{"name":` + quote + `}`, 403},
+		{"/api/accounts", `{"coupon":{"code":` + quote + `}}`, 403},
+		{"/api/accounts?report=" + union, `{}`, 200},
+		{"/api/others?report=" + union, `{}`, 403},
+		{"/editor/run?report=" + union, `{}`, 200},
+	} {
+		head := []string{"Content-Type: application/json", "Host: api.example.com", "Accept: */*", "User-Agent: python-httpx/0.27.0"}
+		if a := g.do("POST", c.target, strings.NewReader(c.body), head...); a.StatusCode != c.status {
+			t.Errorf("%s %s: status %d, want %d", c.target, c.body, a.StatusCode, c.status)
 		}
 	}
 }

@@ -111,8 +111,8 @@ func TestEachRuleOfTheSecondOpinionFinds(t *testing.T) {
 // ordinaries is the number of ordinary requests for each seed. docs/waf.md has the results for 5,000.
 var ordinaries = flag.Int("ordinary", 1500, "how many ordinary requests are inspected for each seed")
 
-// forProse are the exclusions from docs/waf.md for routes with texts that people write, and for GraphQL.
-var forProse = []Exception{
+// proseExclusions are the exclusions from docs/waf.md for routes with texts that people write, and for GraphQL.
+var proseExclusions = []Exception{
 	{Rule: 932140}, {Rule: 932230}, {Rule: 932250}, {Rule: 942190}, {Rule: 942230}, {Rule: 942270},
 	{Rule: 932235, Argument: "json.query"}, {Rule: 942290, Argument: "json.query"},
 }
@@ -121,7 +121,7 @@ var forProse = []Exception{
 // requests are refused.
 func TestExclusionsForProse(t *testing.T) {
 	e := ruleSetOf(t, Profile{Paranoia: 1, Second: true})
-	set := &Settings{Threshold: 5, Limits: DefaultLimits, Exceptions: e.Except(forProse)}
+	set := &Settings{Threshold: 5, Limits: DefaultLimits, Exceptions: e.Except(proseExclusions)}
 	step := sample(20)
 	for i, a := range attacks.All() {
 		if i%step != 0 {

@@ -1,6 +1,7 @@
 package crs
 
 import (
+	"cmp"
 	"net/http"
 	"regexp"
 	"slices"
@@ -169,8 +170,9 @@ func (in *inspection) contextFilter() contextFilter {
 		}
 		f.cookies[c.name] |= 1 << context
 	}
-	for _, text := range p.xml.texts {
-		f.xml |= 1 << in.contextOfText(text)
+	for i, text := range p.xml.texts {
+		f.xml |= 1 << in.contextOfText(i)
+		f.values[pair{value: text}] |= 1 << in.contextOfText(i)
 	}
 	return f
 }
@@ -226,10 +228,13 @@ func (f contextFilter) contextsOf(d types.MatchData) uint {
 	case variables.RequestCookies:
 		return f.cookies[d.Key()]
 	case variables.RequestXML:
-		return f.xml
+		if slices.Contains(f.in.parsed.xml.attributes, d.Value()) {
+			return f.xml &^ (1 << inSecret)
+		}
+		return cmp.Or(f.values[pair{value: d.Value()}], f.xml)
 	case variables.RequestBody:
 		if f.in.parsed.ownParsing {
-			return 1 << inText
+			return 1 << inCode
 		}
 	}
 	return 0

@@ -20,6 +20,8 @@ type Settings struct {
 	Limits     Limits
 	Exceptions *Exceptions // nil: none
 	Gate       *Gate       // nil: only the work is bounded
+	// Expects is the query language that the service speaks: sql, influxql, promql, logql, or "".
+	Expects string
 	// Whole runs the engine with all rules for every request, without the prefilter. It is for comparisons.
 	Whole bool
 }
@@ -39,6 +41,7 @@ type inspection struct {
 	e        *RuleSet
 	scan     *prefilter.Scan
 	parsed   parsed
+	setting  setting
 	keep     []bool // by index in parsed.post: a rule may match
 	work     int    // see DefaultWork
 	budget   int    // for work
@@ -69,6 +72,7 @@ func (in *inspection) reset() {
 	p.texts.reset()
 	*p = parsed{get: p.get, post: p.post, header: p.header, cookies: p.cookies, parts: p.parts[:0], data: p.data[:0], texts: p.texts}
 	in.keep, in.work, in.entries, in.timedOut = in.keep[:0], 0, [prefilter.NumVars]amount{}, false
+	in.setting = setting{}
 	in.scan.Reset()
 }
 
@@ -150,6 +154,7 @@ func (in *inspection) inspect(r *Request, set *Settings) Verdict {
 	if x := in.read(r, &set.Limits); x != "" {
 		return Verdict{Refused: true, Exceeded: string(x)}
 	}
+	in.setting = settingOf(r, set, p.filename)
 	if set.Whole || p.failed || p.ambiguity != "" {
 		if !in.e.profile.Web && !p.failed && p.ambiguity == "" && p.kind != KindNone { // for the contexts of the arguments that the engine reads
 			_, _ = in.readBody(r, set)
@@ -215,6 +220,10 @@ func (in *inspection) read(r *Request, limits *Limits) limitName {
 			}
 		}
 	}
+	if !in.e.profile.Web {
+		p.post = p.appendFileNames(p.post)
+		p.numAlternatives = len(p.post)
+	}
 	if !in.e.secondOpinion {
 		return ""
 	}
@@ -246,9 +255,9 @@ func (in *inspection) prefilterArgs(v prefilter.Var, args []pair, set *Settings,
 			return // the caller sees that it was given up
 		}
 		a := &args[i]
-		data, kind := keep != nil && in.parsed.isData(i), uint8(0)
+		data, kind := keep != nil && in.parsed.isData(i), in.setting.key(a.name)<<1
 		if data {
-			kind = 1
+			kind |= 1
 		}
 		entry, clearly, hashed := in.scan.Known(v, kind, a.name, a.value)
 		if !clearly {
@@ -284,15 +293,19 @@ func (in *inspection) contextsOf(a *pair, data bool) (value, name int) {
 	if !in.e.byContext {
 		return inFull, inFull
 	}
-	return contextOf(a, data), contextOfName(a, data)
+	return in.setting.contextOf(a, data), contextOfName(a, data)
 }
 
-// contextOfText returns the context of a text in XML.
-func (in *inspection) contextOfText(text string) int {
+// contextOfText returns the context of a text in XML, by its index.
+func (in *inspection) contextOfText(i int) int {
 	if !in.e.byContext {
 		return inFull
 	}
-	return contextOf(&pair{"xml", text}, true)
+	doc := &in.parsed.xml
+	if in.setting.meaningOf(lower(doc.elements[i]), doc.texts[i]) == meansSecret {
+		return inSecret
+	}
+	return contextOfMember("", doc.texts[i])
 }
 
 // lower is strings.ToLower without a cost for texts in lower case.
@@ -327,8 +340,8 @@ func (in *inspection) readBody(r *Request, set *Settings) (x limitName, complete
 		if p.xml.broken {
 			return "", false
 		}
-		for _, text := range p.xml.texts {
-			s.View(in.contextOfText(text))
+		for i, text := range p.xml.texts {
+			s.View(in.contextOfText(i))
 			in.value(prefilter.XMLText, "", text)
 		}
 		s.View(inFull)
@@ -393,7 +406,7 @@ func (in *inspection) readDocuments(documents iter.Seq[string], limits *Limits) 
 // readText lists the values of a body that is not a form: lines of JSON, or a text.
 func (in *inspection) readText(body, media string, limits *Limits) (x limitName, complete bool) {
 	p, s := &in.parsed, in.scan
-	s.View(inText)
+	s.View(inCode)
 	s.Value(prefilter.Body, "", body)
 	s.View(inFull)
 	s.Value(prefilter.BodyLength, "", strconv.Itoa(len(body)))

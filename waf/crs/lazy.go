@@ -26,9 +26,12 @@ var preparedPatterns []byte
 // prefilter cannot exclude. So the built-in rules, which are known to be valid, get operators that do what @rx and
 // @pmFromFile do, and compile when they first run. The operator's own rules keep those of the engine, which report
 // errors.
-var registerLazyOperators = sync.OnceFunc(func() {
+var registerOperators = sync.OnceFunc(func() {
 	plugins.RegisterOperator("lazyRx", newLazyRx)
 	plugins.RegisterOperator("lazyPmFromFile", newLazyList)
+	plugins.RegisterOperator(sqlOperator, func(plugintypes.OperatorOptions) (plugintypes.Operator, error) {
+		return sqlDetector{}, nil
+	})
 })
 
 // place is where a directive stands.
@@ -40,7 +43,7 @@ type place struct {
 // forEngine returns the text of a built-in file for the engine: with the lazy operators, and with only the ids of
 // rules above the paranoia level, which other directives may name.
 func (p Profile) forEngine(ds []seclang.Directive, rules map[place]*seclang.Rule) string {
-	registerLazyOperators()
+	registerOperators()
 	var b strings.Builder
 	for i := 0; i < len(ds); i++ {
 		d := &ds[i]

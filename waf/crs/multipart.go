@@ -2,6 +2,8 @@ package crs
 
 import (
 	"net/textproto"
+	"path"
+	"regexp"
 	"strings"
 )
 
@@ -194,3 +196,40 @@ func token(s string) bool {
 	}
 	return s != ""
 }
+
+// appendFileNames appends the names of a form's files as strings of data, under file. and the name of the field.
+// Services show and store them like any other text. The extension is left out, because an attacker adds one.
+func (p *parsed) appendFileNames(out []pair) []pair {
+	from := len(out)
+	for i := range p.parts {
+		t := &p.parts[i]
+		names := []string{t.filename}
+		if p.form != formClear {
+			names = t.possibleFileNames()
+		}
+		for _, name := range names {
+			if extension := path.Ext(name); len(extension) < len(name) && isName(extension) {
+				name = name[:len(name)-len(extension)]
+			}
+			if name != "" {
+				out = append(out, pair{"file." + t.name, name})
+			}
+		}
+	}
+	p.data = append(p.data, span{from, len(out)})
+	return out
+}
+
+// possibleFileNames returns what services may take for the file name of a doubtful part.
+func (t *part) possibleFileNames() (names []string) {
+	for _, line := range t.head {
+		if value, is := strings.CutPrefix(line, "Content-Disposition: "); is {
+			for _, m := range fileNameParameter.FindAllStringSubmatch(value, 4) {
+				names = append(names, strings.ReplaceAll(m[1], `\"`, `"`)+unescapePath(m[2]))
+			}
+		}
+	}
+	return names
+}
+
+var fileNameParameter = regexp.MustCompile(`(?i)filename\*?\s*=\s*(?:"((?:\\.|[^"])*)|(?:[\w-]+'[\w-]*')?([^;]*))`)

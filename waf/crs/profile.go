@@ -53,8 +53,7 @@ func (p Profile) Fingerprint() (string, error) {
 // Additions for APIs to the Core Rule Set's defaults, which were made for web sites: methods, content types, and
 // Expect, which curl sends with larger bodies.
 const (
-	webMethods = "GET HEAD POST OPTIONS PUT PATCH DELETE"
-	apiMethods = webMethods + " QUERY PROPFIND PROPPATCH MKCOL MKCALENDAR COPY MOVE LOCK UNLOCK REPORT SEARCH ACL"
+	methods    = "GET HEAD POST OPTIONS PUT PATCH DELETE"
 	mediaTypes = "|application/x-www-form-urlencoded| |multipart/form-data| |text/xml| |application/xml| |application/soap+xml| " +
 		"|application/json| |application/problem+json| |application/merge-patch+json| |application/json-patch+json| |application/vnd.api+json| " +
 		"|application/ld+json| |application/graphql| |application/graphql-response+json| |application/cloudevents+json| |application/x-ndjson| " +
@@ -92,9 +91,9 @@ func (p Profile) setup() string {
 			"SecDefaultAction \"phase:3,log,auditlog,pass\"\nSecDefaultAction \"phase:4,log,auditlog,pass\"\n" +
 			fmt.Sprintf(`SecAction "id:900990,phase:1,pass,t:none,nolog,setvar:tx.crs_setup_version=4250,setvar:tx.blocking_paranoia_level=%d"`+"\n", p.Paranoia)
 	}
-	methods, headers, more := apiMethods, apiHeaders, ",setvar:'tx.allowed_request_content_type_charset="+charsets+"'"
+	headers, more := apiHeaders, ",setvar:'tx.allowed_request_content_type_charset="+charsets+"'"
 	if p.Web {
-		methods, headers, more = webMethods, webHeaders, ""
+		headers, more = webHeaders, ""
 	}
 	return "SecRuleEngine On\n" +
 		"SecRequestBodyAccess On\n" +
@@ -155,6 +154,9 @@ func (p Profile) load() (*loaded, error) {
 	l := &loaded{root: rootFS{setupFile: p.setup()}}
 	if !p.Web && !p.Responses {
 		l.root.keepProjects()
+		if p.Paranoia <= 2 {
+			l.root.askForSQLWords()
+		}
 	}
 	var err error
 	if l.files, err = p.names(l.root); err != nil {

@@ -10,15 +10,16 @@ import (
 
 // Request is a request to inspect. It is only read.
 type Request struct {
-	Client netip.Addr
-	Method string
-	Target string // request-target as received, in origin form
-	Proto  string // HTTP/1.1, HTTP/2.0…
-	Host   string
-	Header http.Header // without Host
-	Body   []byte      // complete; empty when its type is not inspected
-	Packed int         // size of the body before decompression; 0 if it was not compressed
-	Waiter Waiter      // who waits for the verdict; nil: do not check
+	Client  netip.Addr
+	Method  string
+	Target  string // request-target as received, in origin form
+	Proto   string // HTTP/1.1, HTTP/2.0…
+	Host    string
+	Header  http.Header // without Host
+	Body    []byte      // complete; empty when its type is not inspected
+	Packed  int         // size of the body before decompression; 0 if it was not compressed
+	Formats Formats     // may be nil
+	Waiter  Waiter      // who waits for the verdict; nil: do not check
 }
 
 // Waiter has a context that ends when the client is gone, such as an [http.Request]. Context is only called when

@@ -110,6 +110,7 @@ func (p Profile) source(text *loaded, patterns prefilter.Patterns) prefilter.Sou
 		Directives: text.directives, Files: text.root, Paranoia: p.Paranoia, Patterns: patterns,
 		Overridden: []string{thresholdVariable, responseThreshold},
 		Responses:  p.Responses, IsSetupOrScoring: isSetupOrScoring, Views: p.views(),
+		Detectors: map[string]func(string) bool{sqlOperator: hasSQLInjection},
 	}
 }
 

@@ -12,11 +12,6 @@ func isJSON(s string) bool {
 	return len(s) > 1 && (s[0] == '{' && s[len(s)-1] == '}' || s[0] == '[' && s[len(s)-1] == ']') && gjson.Valid(s)
 }
 
-// isSelector reports whether a value begins like a query of Prometheus or Loki, with names and values of labels.
-func isSelector(s string) bool { return s != "" && s[0] == '{' && selector.MatchString(s) }
-
-var selector = regexp.MustCompile(`^\{\s*[A-Za-z_]\w*\s*(?:=~?|!=|!~)\s*"`)
-
 // isRepository reports whether a value is the address of a git repository, possibly followed by a path.
 func isRepository(s string) bool { return strings.Contains(s, ".git/") && repository.MatchString(s) }
 
@@ -38,23 +33,16 @@ var formula = regexp.MustCompile(`^=[A-Z][A-Z0-9.]*\((?:[^"'|\\]|"[^"'|\\]*")*\)
 // isYAML reports whether a value is a YAML document, by its first line.
 func isYAML(s string) bool { return strings.HasPrefix(s, "---\n") || strings.HasPrefix(s, "---\r\n") }
 
-// isSelect reports whether a value is a complete SQL query. An injection is not one, because it must first end the
-// string around it.
-func isSelect(s string) bool {
-	return len(s) > 6 && s[6] == ' ' && strings.EqualFold(s[:6], "select") && wholeSelect.MatchString(s)
+// hasCodeBlock reports whether a text has a fenced block of Markdown.
+func hasCodeBlock(s string) bool {
+	_, rest, _ := strings.Cut(s, "```")
+	return strings.Contains(rest, "\n```")
 }
 
-var wholeSelect = regexp.MustCompile(`(?i)^select [\w., ()*]+ from [\w.]+` +
-	`(?: (?:where|order by|group by|limit) [^;#]*)?$`)
-
-// isCondition reports whether a value is an SQL condition that is not valid JavaScript. In JavaScript, one name
-// cannot follow another.
-func isCondition(s string) bool {
-	return !strings.ContainsAny(s, "\r\n\\`/;{}\"") && condition.MatchString(s)
+// isProgram reports whether a value has the size of a program: several lines, a line with blocks, or a long one.
+func isProgram(s string) bool {
+	return len(s) > 400 || len(s) > 40 && strings.Count(s, "\n") > 1 || len(s) > 80 && strings.Contains(s, ") { ")
 }
-
-var condition = regexp.MustCompile(`(?i)^[a-z_][\w.]*\s*(?:=|<>|!=|<=?|>=?)\s*(?:\d+|'[^']*')\s+(?:and|or)\s+[a-z_]|` +
-	`^[a-z_][\w.]*\s+like\s+'`)
 
 // isXML reports whether a value is an XML document whose root element is unknown to HTML.
 func isXML(s string) bool {
@@ -101,6 +89,17 @@ func isName(s string) bool {
 		}
 	}
 	return s != "" && quotes < 2 && ats < 2 && !((digits || ats > 0) && (spaces || quotes > 0))
+}
+
+// isLines reports whether a value is a few lines of words that begin with a capital, as a short letter or an address
+// is. Shells know their commands only in lower case.
+func isLines(s string) bool {
+	for line := range strings.Lines(s) {
+		if line = strings.TrimSpace(line); line != "" && (!isName(line) || 'a' <= line[0] && line[0] <= 'z') {
+			return false
+		}
+	}
+	return strings.Contains(s, "\n")
 }
 
 // isToken reports whether a value is long and has only the characters of Base64 and similar encodings. Without
@@ -151,12 +150,6 @@ func withoutTail(s string) string {
 	return s[:min(len(s), begin+inspectedOfTail)]
 }
 
-// isStatement reports whether a value is a complete SQL statement, as sent by clients of databases and by tracing.
-func isStatement(s string) bool {
-	word, _, more := strings.Cut(s[:min(len(s), 10)], " ")
-	return more && statements[lower(word)]
-}
-
 // manyWords is the number of words from which a value is a text. Attacks have up to five words besides those of
 // SQL.
 const manyWords = 6
@@ -165,7 +158,7 @@ const manyWords = 6
 const someWords = 3
 
 // reads reports whether a value has at least so many words: letters with white space before them, and white space
-// or punctuation after them. Words of SQL do not count. In Chinese and similar scripts, two characters count as a
+// or punctuation after them, or a remark in parentheses. Words of SQL do not count. In Chinese and similar scripts, two characters count as a
 // word.
 func reads(s string, enough int) bool {
 	words, start, characters := 0, 0, 0
@@ -191,6 +184,10 @@ func reads(s string, enough int) bool {
 				words++
 			}
 			start = -1
+		case (c == '-' || c == '\'') && start >= 0 && i > start && i+1 < len(s) && s[i+1]|0x20 >= 'a' && s[i+1]|0x20 <= 'z':
+		case c == '(' && start == i && i > 0 && isRemark(s[i:]):
+			words++
+			start = -1
 		case c == '>': // the end of a tag
 			start = i + 1
 		default:
@@ -200,17 +197,26 @@ func reads(s string, enough int) bool {
 	return words >= enough
 }
 
+// isRemark reports whether s begins with a word or a number in parentheses.
+func isRemark(s string) bool {
+	inner, _, closed := strings.Cut(s[1:min(len(s), 40)], ")")
+	return closed && inner != "" && strings.Trim(lower(inner), "abcdefghijklmnopqrstuvwxyz0123456789.:+~-") == ""
+}
+
 // ofSQL are the words that SQL injections use.
 var ofSQL = set("all and as asc between by case cast char concat convert count create declare delete desc distinct drop else end exec " +
 	"exists from group having if in insert into is join like limit not null offset on or order row select set sleep table then top union update values when where with")
 
-func isOfSQL(word string) bool {
-	var small [8]byte // no word of SQL is longer
-	if len(word) > len(small) {
+func isOfSQL(word string) bool { return isAmong(ofSQL, word) }
+
+// isAmong reports whether a word is one of some of up to eight letters, in any case.
+func isAmong(words map[string]bool, word string) bool {
+	var small [8]byte
+	if len(word) < 2 || len(word) > len(small) {
 		return false
 	}
 	for i := range len(word) {
 		small[i] = word[i] | 0x20
 	}
-	return ofSQL[string(small[:len(word)])]
+	return words[string(small[:len(word)])]
 }

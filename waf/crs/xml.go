@@ -10,6 +10,7 @@ import (
 // document is an XML body as the engine reads it.
 type document struct {
 	texts, attributes []string
+	elements          []string // for each text, the name of the element that begins before it, or ""
 	// joined has the texts of elements that comments, processing instructions or CDATA sections divide. Services
 	// read one text where the engine sees several.
 	joined []string
@@ -34,7 +35,7 @@ func readXML(body string, asHTML bool) (doc document) {
 		d.AutoClose = xml.HTMLAutoClose
 	}
 	var text []byte
-	pieces := 0
+	pieces, element := 0, ""
 	for {
 		t, err := d.Token()
 		if t == nil {
@@ -45,16 +46,18 @@ func readXML(body string, asHTML bool) (doc document) {
 		switch t := t.(type) {
 		case xml.CharData:
 			if s := strings.TrimSpace(string(t)); s != "" {
-				doc.texts = append(doc.texts, s)
+				doc.texts, doc.elements = append(doc.texts, s), append(doc.elements, element)
 			}
 			text = append(text, t...)
 			pieces++
 			continue
 		case xml.StartElement:
+			element = t.Name.Local
 			for _, a := range t.Attr {
 				doc.attributes = append(doc.attributes, a.Value)
 			}
 		case xml.EndElement:
+			element = ""
 		default:
 			continue
 		}

@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 )
 
 // Limits of a document. A document above them is refused; below them, time and memory grow with its size.
@@ -33,6 +34,7 @@ type Document struct {
 	paths      node
 	bases      []string // path prefixes of servers, longest first, without the closing slash
 	operations int
+	hasFormats bool // a schema has a format, see formatOf
 	nulls      bool // the document tells where null is valid; otherwise it is valid everywhere
 }
 
@@ -51,6 +53,8 @@ type Operation struct {
 	// others have the same method, and the same path but for the names of its parameters. Only the service knows
 	// which of them a request is for.
 	others []*Operation
+
+	formats atomic.Pointer[map[string]string] // collected when first needed
 }
 
 // Parse compiles a document in JSON or YAML. A part that it does not understand leads to a warning, and everything

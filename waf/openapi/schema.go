@@ -42,12 +42,13 @@ func (t types) String() string {
 
 // schema is a compiled schema. For a nil schema, everything is valid.
 type schema struct {
-	types    types // 0: any
-	never    bool  // the schema false: nothing is valid
-	optional bool  // requests may omit it even if it is required: it is readOnly or has a default
-	free     bool  // a number with its own text formats, such as a duration
-	plain    bool  // a string without rules, such as a path parameter that contains slashes
-	options  []any // of enum or const
+	types    types  // 0: any
+	never    bool   // the schema false: nothing is valid
+	optional bool   // requests may omit it even if it is required: it is readOnly or has a default
+	free     bool   // a number with its own text formats, such as a duration
+	plain    bool   // a string without rules, such as a path parameter that contains slashes
+	format   string // see formatOf
+	options  []any  // of enum or const
 	text     *textRules
 	number   *numberRules
 	array    *arrayRules
@@ -122,6 +123,9 @@ func (c *compiler) schema(value any, at string) *schema {
 		queue = queue[:len(queue)-1]
 		b := builder{c, &queue, next.object, next.at}
 		b.build(next.s)
+		if next.s.format = formatOf(next.object); next.s.format != "" {
+			c.doc.hasFormats = true
+		}
 	}
 	return s
 }

@@ -113,6 +113,10 @@ func (c *compiler) operator(l *seclang.Rule) (operator, bool) {
 	case "nomatch":
 		o.test = plain(func(string) bool { return false })
 	default:
+		if detect := c.src.Detectors[op.Name]; detect != nil {
+			o.test = slow(detect, tokenByToken)
+			break
+		}
 		var holds func(string) bool
 		holds, ok = compare(strings.ToLower(op.Name), arg)
 		o.test = plain(holds)

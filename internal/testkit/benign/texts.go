@@ -1,0 +1,128 @@
+package benign
+
+import (
+	"cmp"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+// Text is a paragraph that people wrote for a module on which sluice depends.
+type Text struct {
+	Text   string
+	Source string // the module's folder and the file
+	Unseen bool   // it judges rules, and must not be used to tune them
+}
+
+// Bounds of the texts.
+const (
+	shortestText, longestText = 12, 4 << 10
+	largestFile               = 200 << 10 // larger ones are generated
+	mostOfDocuments           = 600       // texts of one module, so that none outweighs the others
+	mostOfComments            = 200
+)
+
+// aboutAttacks matches the modules whose documents quote attacks.
+var aboutAttacks = regexp.MustCompile(`/corazawaf/`)
+
+// Texts returns paragraphs of the documentation, changelogs, licences and comments of the modules that sluice is built
+// from, without blocks of code. It reads them in the module cache, where go.sum fixes them. All texts of a file are in
+// the same half.
+func Texts() ([]Text, error) {
+	const format = "{{with .Module}}{{if not .Main}}{{.Dir}}{{end}}{{end}}"
+	list, err := exec.Command("go", "list", "-deps", "-f", format, "sluice/cmd/sluice").Output()
+	if err != nil {
+		return nil, fmt.Errorf("list the modules: %w", err)
+	}
+	var all []Text
+	seen := map[string]bool{}
+	for _, dir := range slices.Compact(slices.Sorted(strings.Lines(string(list)))) {
+		if dir = strings.TrimSpace(dir); dir == "" || aboutAttacks.MatchString(dir) {
+			continue
+		}
+		documents, comments, err := textsOfModule(dir, seen)
+		if err != nil {
+			return nil, err
+		}
+		all = slices.Concat(all, some(documents, mostOfDocuments), some(comments, mostOfComments))
+	}
+	return all, nil
+}
+
+// document matches the names of files for people.
+var document = regexp.MustCompile(`(?i)\.(?:md|rst)$|^(?:licen[cs]e|copying|notice|authors|contributors|patents|changes|readme)`)
+
+// textsOfModule returns the texts that are not seen yet, and adds them to those.
+func textsOfModule(dir string, seen map[string]bool) (documents, comments []Text, err error) {
+	err = filepath.WalkDir(dir, func(name string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			if err == nil && (d.Name() == "testdata" || d.Name() == "internal") {
+				return fs.SkipDir
+			}
+			return err
+		}
+		to, paragraphs := &documents, paragraphsOfDocument
+		if strings.HasSuffix(name, ".go") && filepath.Dir(name) == dir && !strings.HasSuffix(name, "_test.go") {
+			to, paragraphs = &comments, paragraphsOfComments
+		} else if !document.MatchString(d.Name()) {
+			return nil
+		}
+		if info, err := d.Info(); err != nil || info.Size() > largestFile {
+			return err
+		}
+		content, err := os.ReadFile(name)
+		module, _, _ := strings.Cut(filepath.Base(dir), "@")
+		source := module + strings.TrimPrefix(name, dir)
+		for p := range strings.SplitSeq(paragraphs(string(content)), "\n\n") {
+			if p = strings.TrimSpace(p); shortestText <= len(p) && len(p) <= longestText && utf8.ValidString(p) && !seen[p] {
+				seen[p], *to = true, append(*to, Text{p, source, hash(source)>>8&1 == 1})
+			}
+		}
+		return err
+	})
+	return documents, comments, err
+}
+
+// paragraphsOfDocument returns a document without its fenced and indented blocks of code.
+func paragraphsOfDocument(content string) string {
+	var b strings.Builder
+	fenced, indented, last := false, false, ""
+	for line := range strings.Lines(strings.ReplaceAll(content, "\r\n", "\n")) {
+		bare := strings.TrimSpace(line)
+		fence := strings.HasPrefix(bare, "```") || strings.HasPrefix(bare, "~~~")
+		fenced = fenced != fence
+		indented = (indented || last == "") && (line[0] == '\t' || strings.HasPrefix(line, "    "))
+		if last = bare; fence || fenced || indented || bare == "" {
+			line = "\n"
+		}
+		b.WriteString(line)
+	}
+	return b.String()
+}
+
+// paragraphsOfComments returns the comments of a file of Go that begin their lines, without examples.
+func paragraphsOfComments(content string) string {
+	var b strings.Builder
+	for line := range strings.Lines(content) {
+		text, is := strings.CutPrefix(line, "// ")
+		if !is {
+			text = "\n"
+		}
+		b.WriteString(text)
+	}
+	return paragraphsOfDocument(b.String())
+}
+
+// some returns at most n texts, chosen by their hashes.
+func some(texts []Text, n int) []Text {
+	slices.SortFunc(texts, func(a, b Text) int {
+		return cmp.Or(cmp.Compare(hash(a.Text), hash(b.Text)), strings.Compare(a.Text, b.Text))
+	})
+	return texts[:min(len(texts), n)]
+}

@@ -1,0 +1,133 @@
+package crs
+
+import (
+	"regexp"
+	"strings"
+
+	"github.com/corazawaf/coraza/v3/experimental/plugins/plugintypes"
+	"github.com/corazawaf/libinjection-go"
+)
+
+// isStatement reports whether a value begins as a statement of SQL or InfluxQL does.
+func isStatement(s string) bool {
+	s = strings.TrimLeft(s, " \t\r\n")
+	for strings.HasPrefix(s, "-- ") { // editors send the comments, too
+		_, s, _ = strings.Cut(s, "\n")
+		s = strings.TrimLeft(s, " \t\r\n")
+	}
+	end := strings.IndexAny(s[:min(len(s), 10)], " \t\r\n")
+	return end > 0 && statements[lower(s[:end])]
+}
+
+var statements = set("select insert update delete create alter drop with merge explain show describe grant revoke truncate")
+
+// isSelect reports whether a value is a complete SQL query. An injection is not one, because it must first end the
+// string around it.
+func isSelect(s string) bool {
+	return len(s) > 6 && s[6] == ' ' && strings.EqualFold(s[:6], "select") && wholeSelect.MatchString(s)
+}
+
+var wholeSelect = regexp.MustCompile(`(?i)^select [\w., ()*]+ from [\w.]+` +
+	`(?: (?:where|order by|group by|limit) [^;#]*)?$`)
+
+// isCondition reports whether a value is an SQL condition that is not valid JavaScript. In JavaScript, one name
+// cannot follow another.
+func isCondition(s string) bool {
+	return !strings.ContainsAny(s, "\r\n\\`/;{}\"") && condition.MatchString(s)
+}
+
+var condition = regexp.MustCompile(`(?i)^[a-z_][\w.]*\s*(?:=|<>|!=|<=?|>=?)\s*(?:\d+|'[^']*')\s+(?:and|or)\s+[a-z_]|` +
+	`^[a-z_][\w.]*\s+like\s+'`)
+
+// isFilterExpression reports whether a value begins as a condition of any language does, with a name that is compared
+// or a function of one, and closes all of its strings. An injection begins with the end of a value.
+func isFilterExpression(s string) bool {
+	return strings.Count(s, "'")%2 == 0 && strings.Count(s, `"`)%2 == 0 && filterExpression.MatchString(s)
+}
+
+var filterExpression = regexp.MustCompile(`(?i)^[\s(!]*(?:not\s+)?(?:\w+\(\s*)*[a-z_@{\[][\w./:@{}\[\]-]*\)*` +
+	`(?:\s*(?:[=!<>~]=?|[:,])|\s+(?:eq|ne|gt|ge|lt|le|co|sw|ew|pr|in|is|not|like|between|has|contains)\b)|^\(+[a-z]+\s+(?:and|or)\s+\pL`)
+
+// isSelector reports whether a value begins like a query of Prometheus or Loki, with names and values of labels.
+func isSelector(s string) bool { return s != "" && s[0] == '{' && selector.MatchString(s) }
+
+var selector = regexp.MustCompile(`^\{\s*[A-Za-z_]\w*\s*(?:=~?|!=|!~)\s*"`)
+
+// isSeriesQuery reports whether a value is a query of Prometheus or Loki. It has something that only these have, and
+// nothing that ends a string or a statement of SQL in single quotes, or runs a command.
+func isSeriesQuery(s string) bool {
+	if !strings.ContainsAny(s, "({[") {
+		return false
+	}
+	bare := quotedTexts.ReplaceAllString(s, `""`)
+	return !strings.ContainsAny(bare, "';`\\&#") && !strings.Contains(bare, "--") && !strings.Contains(bare, "/*") &&
+		strings.Count(bare, "(") == strings.Count(bare, ")") && seriesQuery.MatchString(bare)
+}
+
+var (
+	quotedTexts = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|` + "`[^`]*`")
+	seriesQuery = regexp.MustCompile(`\{\s*\w+\s*(?:=~?|!=|!~)\s*""|\[(?:\d+[smhdwy]\w*|\$\w+)(?::\w*)?\]|` +
+		`\b(?:by|without|on|ignoring)\s*\([\w\s,]*\)|` +
+		`^[\s\d(*/+-]*(?:sum|avg|min|max|count|topk|bottomk|abs|absent|ceil|floor|round|scalar|vector|time|timestamp|sort|sort_desc)\([\w:\s(),*/+.-]*\)[\w:\s()*/+.<>=!^%-]*$`)
+)
+
+// isGraphQL reports whether a value begins as an operation of GraphQL does.
+func isGraphQL(s string) bool { return graphQL.MatchString(s) }
+
+var graphQL = regexp.MustCompile(`^\s*(?:(?:query|mutation|subscription|fragment)\b[\w\s]*[({]|\{\s*\w+\s*[\w:]*\s*(?:\(\s*\w+\s*:|[{}]))`)
+
+// sqlOperator is @detectSQLi for APIs, see hasSQLInjection.
+const sqlOperator = "detectSQLiWithWords"
+
+// hasSQLInjection is libinjection for values that have anything of SQL. By the order of their tokens alone, it takes
+// phone numbers, addresses and "50% off -- today only" for a number and a comment.
+func hasSQLInjection(s string) bool {
+	if !hasSQL(s) {
+		return false
+	}
+	found, _ := libinjection.IsSQLi(s)
+	return found
+}
+
+// hasSQL reports whether a value can end a string or a statement, compares, calls a function, has a word of a
+// condition, or is one number and a comment.
+func hasSQL(s string) bool {
+	begin := 0 // of the current word
+	for i := 0; i <= len(s); i++ {
+		c := byte(' ')
+		if i < len(s) {
+			c = s[i]
+		}
+		switch {
+		case c|0x20 >= 'a' && c|0x20 <= 'z':
+			continue
+		case strings.IndexByte("'\"`;=|\\", c) >= 0, c == '(' && i > begin, i > 0 && (c == '&' || c == '@') && s[i-1] == c,
+			c == '!' && strings.HasSuffix(s[:i], "/*"), isAmong(ofConditions, s[begin:i]):
+			return true
+		}
+		begin = i + 1
+	}
+	rest := strings.TrimLeft(strings.TrimLeft(s, "-0123456789"), ") ")
+	return len(rest) < len(s) && rest != "" && strings.Trim(rest, "-#/* ") == ""
+}
+
+var ofConditions = set("and or xor union select having where like rlike regexp between order group limit case waitfor exec " +
+	"from into insert update delete drop null declare")
+
+// askForSQLWords gives rule 942100 the operator for APIs.
+func (f rootFS) askForSQLWords() {
+	const rules, operator = "@owasp_crs/REQUEST-942-APPLICATION-ATTACK-SQLI.conf", `"@detectSQLi" \` + "\n    \"id:942100,"
+	text, err := f.ReadFile(rules)
+	if err != nil || !strings.Contains(string(text), operator) {
+		panic("BUG: the rule set has no rule 942100 with libinjection")
+	}
+	f[rules] = strings.Replace(string(text), operator, strings.Replace(operator, "detectSQLi", sqlOperator, 1), 1)
+}
+
+// sqlDetector is the operator for the engine.
+type sqlDetector struct{}
+
+// Evaluate implements [plugintypes.Operator].
+func (sqlDetector) Evaluate(_ plugintypes.TransactionState, value string) bool {
+	return hasSQLInjection(value)
+}

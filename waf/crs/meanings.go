@@ -1,0 +1,122 @@
+package crs
+
+import (
+	"regexp"
+	"strings"
+)
+
+// meaning is what an argument is known to be by its place, whatever its value.
+type meaning uint8
+
+const (
+	meansAnything meaning = iota
+	meansSecret           // a password: services hash or compare it, and any text may be one
+	meansSeries           // a query of Prometheus or Loki
+	meansQuery            // a statement of SQL or InfluxQL, which the service runs on purpose
+)
+
+// Formats has what a service says about the arguments of an operation: "password" or a query language, by the last
+// part of the argument's name in lower case.
+type Formats map[string]string
+
+// setting is what a request says about all of its arguments.
+type setting struct {
+	logIn    bool // the path is one for logging in or signing up
+	queries  bool // the path is one to which queries are sent
+	expected bool // the route expects a query language
+	sql      bool // which is SQL or like it
+	formats  Formats
+}
+
+func settingOf(r *Request, set *Settings, path string) setting {
+	s := setting{expected: set.Expects != "", sql: set.Expects == "sql" || set.Expects == "influxql", formats: r.Formats}
+	path = strings.TrimSuffix(path, "/")
+	for range 2 { // /login, /password/reset
+		i := strings.LastIndexByte(path, '/')
+		if last := path[i+1:]; len(last) <= longestPathWord {
+			last = lower(last)
+			s.logIn, s.queries = s.logIn || logInPaths[last], s.queries || queryPaths[last]
+		}
+		path = path[:max(i, 0)]
+	}
+	return s
+}
+
+// key returns a number for what the context of an argument depends on, besides its name and value. It is below 128.
+func (s *setting) key(name string) (key uint8) {
+	for i, is := range [...]bool{s.logIn, s.queries, s.expected, s.sql} {
+		if is {
+			key |= 1 << i
+		}
+	}
+	if s.formats != nil {
+		key |= uint8(s.declared(lastName(name))) << 4
+	}
+	return key
+}
+
+// declared returns what the service says that an argument is.
+func (s *setting) declared(name string) meaning {
+	switch s.formats[name] {
+	case "":
+		return meansAnything
+	case "password":
+		return meansSecret
+	case "promql", "logql":
+		return meansSeries
+	}
+	return meansQuery
+}
+
+// longestSecret bounds the values that are taken for passwords. Services take up to 128 or 256 characters.
+const longestSecret = 512
+
+// meaningOf returns what an argument is, by the last part of its name.
+func (s *setting) meaningOf(name, value string) meaning {
+	switch declared := s.declared(name); {
+	case declared == meansQuery, declared == meansSeries:
+		return declared
+	case declared == meansSecret || isSecretName(name) || s.logIn && secretsOfLogIn[name]:
+		if len(value) <= longestSecret {
+			return meansSecret
+		}
+	case s.sql && (carriesQuery(name) || isStatement(value)):
+		return meansQuery
+	case (sqlNames[name] || s.queries && carriesQuery(name)) && isStatement(value):
+		return meansQuery // an injection is no statement, because it must first end what stands before it
+	case s.expected && carriesQuery(name) && !strings.Contains(value, "'"), (s.expected || carriesQuery(name)) && isSeriesQuery(value):
+		return meansSeries
+	}
+	return meansAnything
+}
+
+// isSecretName reports whether a name is that of a password: new_password, passwordConfirmation, client_secret. The
+// name of something else about one is not: password_hint, secret_name.
+func isSecretName(name string) bool {
+	for _, word := range [...]string{"pass", "pw", "secret", "wort", "woord", "senha", "contrase", "haslo", "parola"} {
+		if strings.Contains(name, word) {
+			return secretName.MatchString(name)
+		}
+	}
+	return false
+}
+
+var secretName = regexp.MustCompile(`^(?:[\w.-]*(?:pass(?:word|wd|phrase|code|wort)|mot_?de_?passe|kennwort|wachtwoord|senha|contrase(?:n|ñ)a|haslo|parola|secret|pwd)|` +
+	`(?:[\w.-]*[_.-]|new|old|user|confirm)?(?:pass|pw))[_.-]?(?:\d|confirm(?:ation|ed)?|repeat(?:ed)?|again|new|old|current|check|verify|key)?$`)
+
+// carriesQuery reports whether services that speak a query language take it in an argument of this name. "body" is a
+// body that is one text.
+func carriesQuery(name string) bool { return sqlNames[name] || queryCarriers[name] }
+
+// longestPathWord bounds the words of logInPaths and queryPaths.
+const longestPathWord = 16
+
+var (
+	logInPaths = set("login log-in log_in logon signin sign-in sign_in signup sign-up sign_up register registration auth " +
+		"authenticate session sessions token password passwords change-password reset-password j_security_check")
+	// secretsOfLogIn are names that mean a password only on such a path.
+	secretsOfLogIn = set("p key pin credential credentials new old current confirm confirmation repeat")
+	queryPaths     = set("query queries query_range sql _sql statement statements")
+	sqlNames       = set("sql rawsql raw_sql sql_query sqlquery influxql")
+	queryCarriers  = set("q query queries expr expression statement statements stmt match match[] promql logql body")
+)
