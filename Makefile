@@ -211,7 +211,7 @@ fmt: ## Format all Go files.
 
 .PHONY: bench
 bench: ## Benchmarks of the hot path: ns/op, B/op, allocs/op.
-	$(GO) test -run '^$$' -bench . -benchmem ./auth ./limiter/... ./telemetry ./proxy/...
+	$(GO) test -run '^$$' -bench . -benchmem ./auth ./limiter/... ./telemetry ./proxy/... ./wire/...
 
 .PHONY: overhead
 overhead: ## CPU time per request with and without logs, metrics, live series and traces of 1 %, in one run.

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"sluice/internal/netset"
-	"sluice/proxy/connlimit"
-	"sluice/proxy/h1"
 	"sluice/telemetry"
+	"sluice/wire/connlimit"
+	"sluice/wire/h1"
 )
 
 // resolveClient finds the client's address, the trace context and the normalised path.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"sluice/conf"
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
 )
 
 // compression says which answers of a route are compressed.

@@ -21,7 +21,6 @@ import (
 	"sluice/conf/conftest"
 	"sluice/internal/issuer"
 	"sluice/limiter"
-	"sluice/proxy/httpserver"
 	"sluice/proxy/upstream"
 	"sluice/telemetry"
 	"sluice/telemetry/payload"
@@ -30,6 +29,7 @@ import (
 	"sluice/waf/detector"
 	"sluice/waf/event"
 	"sluice/waf/geo"
+	"sluice/wire/httpserver"
 )
 
 // fixture is a gateway with its components, an issuer and an upstream, in this process and with real sockets.

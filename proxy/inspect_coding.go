@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"sluice/proxy/h1"
 	"sluice/waf/crs"
+	"sluice/wire/h1"
 )
 
 // bodyCodings is what the header says about the codings of a request body.

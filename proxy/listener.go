@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 
 	"sluice/conf"
-	"sluice/proxy/connlimit"
-	"sluice/proxy/httpserver"
 	"sluice/telemetry"
+	"sluice/wire/connlimit"
+	"sluice/wire/httpserver"
 )
 
 // Sockets opens listeners and makes their TLS configurations.

@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"strings"
 
-	"sluice/proxy/h1"
 	"sluice/proxy/router"
 	"sluice/telemetry"
+	"sluice/wire/h1"
 )
 
 // normalize fixes host, method and path once, before anything depends on them. Routes, rules and the log all get

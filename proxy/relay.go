@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"time"
 
-	"sluice/proxy/h1"
 	"sluice/proxy/upstream"
 	"sluice/telemetry"
+	"sluice/wire/h1"
 )
 
 // relay returns the upstream's answer to the client.

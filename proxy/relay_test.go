@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
-	"sluice/proxy/httpserver"
+	"sluice/wire/httpserver"
 )
 
 // rawService answers each request with these bytes and then closes the connection. n counts the requests.

@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"strings"
 
-	"sluice/proxy/h1"
 	"sluice/proxy/router"
 	"sluice/proxy/upstream"
+	"sluice/wire/h1"
 )
 
 // prepareRequest builds what is sent to the upstream. This is a new request, not the client's with changes.

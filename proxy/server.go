@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"sluice/internal/problem"
-	"sluice/proxy/h1"
-	"sluice/proxy/httpserver"
 	"sluice/telemetry"
+	"sluice/wire/h1"
+	"sluice/wire/httpserver"
 )
 
 // newServer makes the server of o by the listener's settings.

@@ -10,8 +10,8 @@ import (
 
 	"sluice/internal/jsonedit"
 	"sluice/internal/problem"
-	"sluice/proxy/h1"
 	"sluice/proxy/router"
+	"sluice/wire/h1"
 )
 
 // requestChanges say what the service of a route gets in place of what the client sent.

@@ -3,9 +3,9 @@ package proxy
 import (
 	"strings"
 
-	"sluice/internal/reqctx"
-	"sluice/proxy/h1"
 	"sluice/proxy/upstream"
+	"sluice/wire/h1"
+	"sluice/wire/reqctx"
 )
 
 // wire is what the servers of HTTP/1.1 and HTTP/2 offer beyond [http.ResponseWriter], so that messages pass as they

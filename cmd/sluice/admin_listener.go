@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"time"
 
-	"sluice/proxy/connlimit"
 	"sluice/telemetry"
+	"sluice/wire/connlimit"
 )
 
 func (a *app) startAdmin(context.Context) error {

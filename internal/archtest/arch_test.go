@@ -21,8 +21,8 @@ var layers = map[string]int{
 	"cmd/sluice/upgrade": 6,
 	"cmd/sluice/cli":     5,
 	"proxy":              4, "admin": 4,
-	"proxy/router": 3, "proxy/upstream": 3, "proxy/httpserver": 3, "proxy/connlimit": 3, "proxy/inflight": 3,
-	"proxy/h1": 1, "proxy/h2": 2, "conf/draft": 2,
+	"proxy/router": 3, "proxy/upstream": 3, "proxy/inflight": 3,
+	"wire": 2, "conf/draft": 2,
 	"alert": 1, "auth": 1, "limiter": 1, "cluster": 1, "waf": 1, "store": 1, "tls/certs": 1, "tls/tlsconfig": 1,
 	"conf": 0, "telemetry": 0, "internal": 0,
 }
@@ -116,7 +116,7 @@ func TestViolationsAreSeen(t *testing.T) {
 		bad      bool
 	}{
 		{"sluice/proxy", "sluice/auth", false},
-		{"sluice/proxy/upstream", "sluice/proxy/h1", false},
+		{"sluice/proxy/upstream", "sluice/wire/h1", false},
 		{"sluice/limiter", "sluice/limiter/core", false},
 		{"sluice/auth", "sluice/limiter", true},
 		{"sluice/auth", "sluice/proxy", true},

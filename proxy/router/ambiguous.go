@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
 )
 
 // Method returns the spelling in which a method is matched and must be forwarded: in capitals, unless a route

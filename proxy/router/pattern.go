@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
 )
 
 const (

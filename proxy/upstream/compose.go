@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
 )
 
 var (

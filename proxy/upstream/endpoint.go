@@ -14,7 +14,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"sluice/conf"
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
 )
 
 // Endpoint is one upstream of a service, with its connections, its health and its counters. It outlives the

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
 )
 
 var (

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
 )
 
 // http2Client sends requests over HTTP/2. It has a transport of net/http, made when it is first needed, and its

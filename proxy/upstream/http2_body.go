@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
 )
 
 // maxKeptBody is how much of a body is kept until the response begins. An upstream that does not process a stream

@@ -15,7 +15,7 @@ import (
 	"sluice/conf"
 	"sluice/internal/testkit"
 	"sluice/internal/testkit/race"
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
 )
 
 func TestConnectionsAreLimitedAndWaitedFor(t *testing.T) {

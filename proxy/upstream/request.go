@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
 )
 
 // Field is one header field line. Name is in canonical form.

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
 )
 
 // Response is the response of an upstream. Its owner makes one, uses it for one exchange after another, and

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
 )
 
 const (

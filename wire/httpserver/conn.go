@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"sluice/internal/rawsock"
-	"sluice/internal/reqctx"
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
+	"sluice/wire/reqctx"
 )
 
 // connState is what a connection is doing.

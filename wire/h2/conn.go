@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"sluice/internal/reqctx"
+	"sluice/wire/reqctx"
 )
 
 const (

@@ -1,5 +1,5 @@
 // Package h1 reads and writes the wire format of HTTP/1.1, strictly and in place. It serves both the server
-// side (proxy/httpserver) and the client side (proxy/upstream). It has no handlers, no connection pool and no
+// side (wire/httpserver) and the client side (proxy/upstream). It has no handlers, no connection pool and no
 // clock.
 //
 //	connection ──▶ Reader ──head──▶ ParseRequest / ParseResponse ──▶ Request, Response

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
 )
 
 // composeFields writes the status line and the handler's fields to out. This happens in WriteHeader, so later

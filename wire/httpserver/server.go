@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/proxy/h1"
-	"sluice/proxy/h2"
+	"sluice/wire/h1"
+	"sluice/wire/h2"
 )
 
 // Server serves HTTP/1.1 and HTTP/2 to an [http.Handler]. Its fields must not

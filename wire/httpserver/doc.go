@@ -1,6 +1,6 @@
 // Package httpserver is the server side of HTTP/1.1. It accepts connections and passes their requests to a
 // [net/http.Handler], at about a third of the cost of net/http's server. Handlers see no difference between the
-// two, except for what is listed below. [sluice/proxy/h2] serves connections that choose HTTP/2.
+// two, except for what is listed below. [sluice/wire/h2] serves connections that choose HTTP/2.
 //
 //	Serve ──accept──▶ conn: one goroutine ──────────────────────────────────┐
 //	                    │ TLS handshake ── h2? ──▶ package h2                │
@@ -54,7 +54,7 @@
 //
 // # Differences from net/http
 //
-//   - Heads are refused that net/http accepts: [sluice/proxy/h1] lists them. A request line that is too long
+//   - Heads are refused that net/http accepts: [sluice/wire/h1] lists them. A request line that is too long
 //     gets 414, CONNECT 501, a late head 408.
 //   - An unknown expectation is ignored, and does not get 417.
 //   - OPTIONS * goes to the handler (as with DisableGeneralOptionsHandler).
@@ -77,7 +77,7 @@
 //
 // # What it does not do
 //
-// It does not serve HTTP/3, HTTP/0.9 or CONNECT. [sluice/proxy/connlimit] reads the PROXY protocol. It
+// It does not serve HTTP/3, HTTP/0.9 or CONNECT. [sluice/wire/connlimit] reads the PROXY protocol. It
 // does not route or log requests, and counts only connections.
 //
 // # Sources

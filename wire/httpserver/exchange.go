@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"sync"
 
-	"sluice/internal/reqctx"
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
+	"sluice/wire/reqctx"
 )
 
 // exchange is one request and its response. Exchanges are reused: a connection takes one from a pool when a

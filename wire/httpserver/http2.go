@@ -1,6 +1,6 @@
 package httpserver
 
-import "sluice/proxy/h2"
+import "sluice/wire/h2"
 
 // prefaceHead is the beginning of an HTTP/2 connection. It has the form of a request head, so that HTTP/1.1
 // servers refuse it (RFC 9113 §3.4).

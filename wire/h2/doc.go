@@ -1,5 +1,5 @@
 // Package h2 serves HTTP/2 connections to a [net/http.Handler], at less than half of the cost of net/http's server.
-// Handlers see the same requests and write the same answers as with [sluice/proxy/httpserver], which accepts the
+// Handlers see the same requests and write the same answers as with [sluice/wire/httpserver], which accepts the
 // connections.
 //
 //	ServeConn ── reader: frames ─▶ HPACK ─▶ head in HTTP/1.1 form ─▶ stream ─▶ queue

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
 )
 
 // The encoder uses HPACK's static table and no dynamic one, and no Huffman code. So a response is encoded without

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
 )
 
 // Server serves HTTP/2 connections to an [http.Handler]. Its fields must not change after the first ServeConn.
@@ -26,7 +26,7 @@ type Server struct {
 	// Limits bound the size of a head.
 	Limits h1.Limits
 
-	// The timeouts mean the same as in sluice/proxy/httpserver, which has the defaults. All must be set.
+	// The timeouts mean the same as in sluice/wire/httpserver, which has the defaults. All must be set.
 	HeaderTimeout, IdleTimeout, BodyGrace, WriteTimeout time.Duration
 	BodyRate                                            int
 

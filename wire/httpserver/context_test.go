@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"sluice/internal/reqctx"
 	"sluice/internal/testkit"
+	"sluice/wire/reqctx"
 )
 
 func TestContextEndsWithItsRequest(t *testing.T) {

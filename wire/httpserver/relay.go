@@ -5,8 +5,8 @@ import (
 	"os"
 	"time"
 
-	"sluice/internal/reqctx"
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
+	"sluice/wire/reqctx"
 )
 
 // These methods let a gateway pass messages on as they came, which the interfaces of net/http cannot express.

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"sluice/internal/reqctx"
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
+	"sluice/wire/reqctx"
 )
 
 const (
@@ -333,7 +333,7 @@ func (w *response) logMisuse(what string) {
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(3, pcs[:])])
 	for {
 		frame, more := frames.Next()
-		if !strings.HasPrefix(frame.Function, "sluice/proxy/httpserver.(*response)") || !more {
+		if !strings.HasPrefix(frame.Function, "sluice/wire/httpserver.(*response)") || !more {
 			w.x.conn.server.logf("%s, from %s (%s:%d)", what, frame.Function, frame.File, frame.Line)
 			return
 		}

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync"
 
-	"sluice/internal/reqctx"
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
+	"sluice/wire/reqctx"
 )
 
 // stream is one request and its response. Streams are reused after a handler that has returned normally.

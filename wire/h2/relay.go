@@ -3,8 +3,8 @@ package h2
 import (
 	"time"
 
-	"sluice/internal/reqctx"
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
+	"sluice/wire/reqctx"
 )
 
 // These methods let a gateway pass messages on as they came. Package httpserver has the same, and describes them.

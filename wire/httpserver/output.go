@@ -4,7 +4,7 @@ import (
 	"crypto/tls"
 	"net"
 
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
 )
 
 // send writes the buffered data, then p. last ends the body. It makes one write when everything fits the

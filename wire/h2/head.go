@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
 )
 
 // headBuilder turns the fields of a header block into the head of an HTTP/1.1 request. Package h1 then checks and

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"sluice/internal/reqctx"
-	"sluice/proxy/h1"
+	"sluice/wire/h1"
+	"sluice/wire/reqctx"
 )
 
 // bodyBytes is how much of a response is buffered until its length is known or the handler flushes.
