@@ -271,6 +271,7 @@ func (c *compiler) route(i int, r *conf.Route) *route {
 	if r.MaxBody > 0 {
 		out.maxBody = int64(r.MaxBody)
 	}
+	out.httpsOnly = r.HTTPSOnly
 	out.accept = compileAccept(r.Accept, c.doc.Accept)
 	out.compression = compileCompression(r.Compress, c.doc.Compress)
 	out.cors = c.out.cors

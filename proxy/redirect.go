@@ -18,6 +18,21 @@ func (g *Gateway) redirectToHTTPS(req *request) *refusal {
 	if !req.listener.redirect || req.origin.scheme == "https" && req.listener.servesHTTPS {
 		return nil
 	}
+	return req.sendToHTTPS()
+}
+
+// requireHTTPS redirects a plain request if one of the routes that may answer it is for HTTPS only.
+func (req *request) requireHTTPS() *refusal {
+	secure := req.origin.scheme == "https" && (req.r.TLS != nil || req.listener.servesHTTPS)
+	for _, i := range req.match.Candidates() {
+		if req.snapshot.routes[i].httpsOnly && !secure {
+			return req.sendToHTTPS()
+		}
+	}
+	return nil
+}
+
+func (req *request) sendToHTTPS() *refusal {
 	if name := claimsHTTPS(req.r.Header); name != "" && req.origin.trusted {
 		req.record.Misfit = telemetry.Misfit{Kind: telemetry.UnreadScheme, Header: name}
 	}

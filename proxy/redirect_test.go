@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 
 	"sluice/conf"
@@ -55,6 +56,21 @@ func TestWhatCameByHTTPSIsNotRedirected(t *testing.T) {
 		g := newFixture(t, http.HandlerFunc(seen), "routes: [{path: /*, service: app, auth: none}]", "redirect: https", c.listener)
 		if a := g.get("/x", c.header); a.StatusCode != c.want {
 			t.Errorf("%s with %s: %d, want %d", c.header, c.listener, a.StatusCode, c.want)
+		}
+	}
+}
+
+func TestARouteForHTTPSOnly(t *testing.T) {
+	const routes = "routes: [{path: /*, service: app, auth: none}, {path: /login, service: app, https_only: true}]"
+	g := newFixture(t, http.HandlerFunc(seen), routes, "trusted_proxies: [127.0.0.1]")
+	for _, c := range []struct {
+		path, scheme string
+		want         int
+	}{{"/x", "http", 200}, {"/login?a=b", "http", 308}, {"/login", "https", 401}} {
+		a := g.get(c.path, "X-Forwarded-Proto: "+c.scheme)
+		to := a.Header.Get("Location")
+		if a.StatusCode != c.want || c.want == 308 && (!strings.HasPrefix(to, "https://") || !strings.HasSuffix(to, c.path)) {
+			t.Errorf("%s by %s: %d to %q, want %d", c.path, c.scheme, a.StatusCode, to, c.want)
 		}
 	}
 }

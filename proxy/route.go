@@ -12,7 +12,7 @@ func (g *Gateway) matchRoute(req *request) *refusal {
 	switch req.findRoutes(req.origin.host, req.path, req.r.Method, req.r.Header) {
 	case router.Found:
 		req.cors = req.snapshot.routes[req.match.Candidates()[0]].cors
-		return nil
+		return req.requireHTTPS()
 	case router.Ambiguous:
 		return refusedAmbiguous
 	case router.MethodNotAllowed:

@@ -93,6 +93,7 @@ type route struct {
 	index          int // in snapshot.routes
 	name           string
 	path           string // as the configuration has it
+	httpsOnly      bool
 	auth           authMode
 	tokenLocations auth.TokenLocations // where credentials may be, besides the header
 	require        []string
