@@ -345,3 +345,32 @@ func answerOf(t *testing.T, base, method, host, path, body string, fields ...str
 	}
 	return fmt.Sprintf("%+v %s", got, seen)
 }
+
+func TestImportNamesWhatItReads(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for name, c := range map[string]struct{ text, want string }{
+		"Caddyfile":    {"example.com {\n\treverse_proxy /api/* app:8000\n}\n", "is a Caddyfile, which cannot be imported"},
+		"haproxy.cfg":  {"defaults\n  mode http\nfrontend web\n  bind :80\nbackend app\n  server a app:8000\n", "is a HAProxy configuration"},
+		"ingress.yaml": {"apiVersion: networking.k8s.io/v1\nkind: Ingress\nmetadata: {name: a}\nspec: {rules: []}\n", "is a Kubernetes Ingress"},
+		"apisix.yaml":  {"routes:\n  - uri: /a/*\n    upstream: {nodes: {'app:80': 1}}\n#END\n", "is an APISIX configuration"},
+	} {
+		file := filepath.Join(dir, name)
+		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for _, product := range [][]string{{}, {"nginx"}, {"kong"}, {"traefik"}, {strings.TrimSuffix(name, filepath.Ext(name))}} {
+			out, code := sluice(t, slices.Concat([]string{"import"}, product, []string{file})...)
+			if code == 0 || !strings.Contains(out, c.want) || !strings.Contains(out, "sluice import kong FILE") {
+				t.Errorf("import %s %s: exit code %d\n%s", product, name, code, out)
+			}
+		}
+	}
+	file := filepath.Join(dir, "gateway.yaml")
+	if err := os.WriteFile(file, []byte("_format_version: '3.0'\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if out, code := sluice(t, "import", "traefik", file); code != 1 || !strings.Contains(out, "write: sluice import kong "+file) {
+		t.Errorf("a file of Kong for Traefik: exit code %d\n%s", code, out)
+	}
+}

@@ -21,37 +21,24 @@ var Everybody = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustPar
 // Nobody refuses everybody whom no earlier rule admits.
 var Nobody = []AccessRule{{Network: Everybody[0]}, {Network: Everybody[1]}}
 
-// IPLists returns the lists that admit the same addresses as rules. An address that no rule has is admitted.
-func IPLists(rules []AccessRule) (conf.IPLists, error) {
-	var denied netipx.IPSetBuilder
-	all := 0 // how many of Everybody are refused in the end
+// ipLists returns the lists that admit the same addresses as rules. An address that no rule has is admitted. It names
+// the admitted networks or the refused ones, whichever are fewer.
+func ipLists(rules []AccessRule) conf.IPLists {
+	var b netipx.IPSetBuilder
 	for _, r := range slices.Backward(rules) {
 		if r.Allow {
-			denied.RemovePrefix(r.Network)
-			continue
-		}
-		denied.AddPrefix(r.Network)
-		if r.Network.Bits() == 0 {
-			all++
+			b.RemovePrefix(r.Network)
+		} else {
+			b.AddPrefix(r.Network)
 		}
 	}
-	set, err := denied.IPSet()
-	if err != nil {
-		return conf.IPLists{}, err
+	refused, _ := b.IPSet() // the networks are valid
+	b.Complement()
+	admitted, _ := b.IPSet()
+	if deny, allow := refused.Prefixes(), admitted.Prefixes(); len(allow) < len(deny) {
+		return conf.IPLists{Deny: prefixes(Everybody), Allow: prefixes(allow)}
 	}
-	if all == 0 {
-		return conf.IPLists{Deny: prefixes(set.Prefixes())}, nil
-	}
-	var allowed netipx.IPSetBuilder
-	for _, p := range Everybody {
-		allowed.AddPrefix(p)
-	}
-	allowed.RemoveSet(set)
-	admitted, err := allowed.IPSet()
-	if err != nil {
-		return conf.IPLists{}, err
-	}
-	return conf.IPLists{Deny: prefixes(Everybody), Allow: prefixes(admitted.Prefixes())}, nil
+	return conf.IPLists{Deny: prefixes(refused.Prefixes())}
 }
 
 func prefixes(list []netip.Prefix) []conf.Prefix {
@@ -65,4 +52,21 @@ func prefixes(list []netip.Prefix) []conf.Prefix {
 // RefusesAll reports whether the lists admit nobody.
 func RefusesAll(lists conf.IPLists) bool {
 	return len(lists.Allow) == 0 && slices.Equal(lists.Deny, prefixes(Everybody))
+}
+
+// Restrict makes a route admit only those of its addresses that rules admit, too.
+func Restrict(r *conf.Route, rules []AccessRule) {
+	var before netipx.IPSetBuilder // refused so far
+	for _, p := range r.IP.Deny {
+		before.AddPrefix(p.Prefix)
+	}
+	for _, p := range r.IP.Allow {
+		before.RemovePrefix(p.Prefix)
+	}
+	refused, _ := before.IPSet() // the networks are valid
+	var first []AccessRule
+	for _, p := range refused.Prefixes() {
+		first = append(first, AccessRule{Network: p})
+	}
+	r.IP = ipLists(append(first, rules...))
 }

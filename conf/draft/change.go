@@ -33,45 +33,67 @@ func (c Change) To(r *conf.Route) {
 // ChangeOf returns the change that does the same as convert for all paths of a pattern. convert reports whether it
 // has a rule for the path. ok is false when there is no such change.
 func ChangeOf(pattern string, convert func(path string) (string, bool)) (c Change, ok bool) {
-	to, ok := Template(pattern, convert)
+	to, ok := Template(PathTemplate(pattern), convert)
 	if !ok || strings.ContainsAny(to, "?#") {
 		return Change{}, false
 	}
-	if to == "" {
-		to = "/"
-	}
-	if strip, base, ok := move(pattern, to); ok {
-		return Change{Strip: strip, Base: base}, true
-	}
-	return Change{Path: &conf.Rewrite{To: to}}, true
+	return ChangeTo(pattern, to), true
 }
 
-// samples are texts for the parts of a path. A conversion that treats them alike treats all alike.
-var samples = []string{"Sample-1_a.b~", "another/One-2_c"}
-
-// Template returns what convert makes of the paths of a pattern, with placeholders for its parts.
-func Template(pattern string, convert func(path string) (string, bool)) (template string, ok bool) {
-	parts := strings.Split(pattern, "/")
-	for round, text := range samples {
-		sample := make([]string, len(parts))
-		var placeholders []string
-		for i, part := range parts {
-			sample[i] = part
-			switch {
-			case part == "*":
-				sample[i] = "rest." + text
-				placeholders = append(placeholders, sample[i], "{path.*}")
-			case strings.HasPrefix(part, "{"):
-				sample[i] = "part" + strconv.Itoa(i) + strings.ReplaceAll(text, "/", "-")
-				placeholders = append(placeholders, sample[i], "{path."+strings.Trim(part, "{}")+"}")
-			}
+// ChangeTo returns the change that makes a text with placeholders of the paths of a pattern.
+func ChangeTo(pattern, to string) Change {
+	if !strings.HasPrefix(to, "/") {
+		to = "/" + to
+	}
+	if strip, base, ok := move(pattern, to); ok {
+		return Change{Strip: strip, Base: base}
+	}
+	if !strings.Contains(strings.TrimSuffix(to, "/{path.*}"), "{path.*}") {
+		return Change{Path: &conf.Rewrite{To: to}}
+	}
+	// The rest of the path may stand at the end only; a group may stand anywhere.
+	parts := strings.Split(strings.TrimSuffix(pattern, "/*"), "/")
+	for i, part := range parts {
+		if parts[i] = regexp.QuoteMeta(part); strings.HasPrefix(part, "{") {
+			parts[i] = "[^/]+"
 		}
-		result, matched := convert(strings.Join(sample, "/"))
+	}
+	match := strings.Join(parts, "/") + "/?(.*)"
+	return Change{Path: &conf.Rewrite{Match: match, To: strings.ReplaceAll(to, "{path.*}", "{match.1}")}}
+}
+
+// PathTemplate returns the paths of a pattern as a text with placeholders: /a/{path.id}/{path.*} for /a/{id}/*.
+func PathTemplate(pattern string) string {
+	text := strings.ReplaceAll(pattern, "/{", "/{path.")
+	if above, ok := strings.CutSuffix(text, "/*"); ok {
+		return above + "/{path.*}"
+	}
+	return text
+}
+
+// PathPart matches the placeholder for a part of a path.
+var PathPart = regexp.MustCompile(`\{path\.(?:\w+|\*)\}`)
+
+// samples are texts for the parts of a path. A conversion that treats them alike treats all alike.
+var samples = []string{"Sample-1_a.b~", "another/One-2_c", "3/of/them/"}
+
+// Template returns what convert makes of the texts that from stands for, with the same placeholders.
+func Template(from string, convert func(path string) (string, bool)) (template string, ok bool) {
+	for round, text := range samples {
+		var back []string
+		sample := PathPart.ReplaceAllStringFunc(from, func(part string) string {
+			value := "zq" + strconv.Itoa(len(back)) + text
+			if part != "{path.*}" {
+				value = strings.ReplaceAll(value, "/", "-")
+			}
+			back = append(back, value, part)
+			return value
+		})
+		result, matched := convert(sample)
 		if !matched || strings.ContainsAny(result, "{}$") {
 			return "", false
 		}
-		result = strings.NewReplacer(placeholders...).Replace(result)
-		if strings.Contains(result, "rest.") || round > 0 && result != template {
+		if result = strings.NewReplacer(back...).Replace(result); round > 0 && result != template {
 			return "", false
 		}
 		template = result
@@ -81,10 +103,7 @@ func Template(pattern string, convert func(path string) (string, bool)) (templat
 
 // move returns how a template differs from its pattern in the beginning.
 func move(pattern, to string) (strip, base string, ok bool) {
-	from := strings.ReplaceAll(pattern, "/{", "/{path.")
-	if above, ok := strings.CutSuffix(from, "/*"); ok {
-		from = above + "/{path.*}"
-	}
+	from := PathTemplate(pattern)
 	if from == to {
 		return "", "", true
 	}

@@ -9,11 +9,12 @@
 //
 //  1. What [Draft.Text] returns passes the check that it is given. An element with an error becomes a comment that
 //     says what is wrong.
-//  2. Whatever could not be carried over is a remark with its file and line. Where the source asks for a credential
-//     that sluice cannot check, the route requires one that it can. A remark about a limit, a refusal or a credential
-//     is marked, and the command lists it.
+//  2. Whatever could not be carried over is a remark with its file and line. A remark about a limit, a refusal or a
+//     credential is marked, and the command lists it.
 //  3. Each route answers the requests that it answered in the source, although sluice takes the most specific route
 //     and others the first: see [Arrange].
+//  4. What may protect a route and is not understood closes it: see [Close] and [Draft.Guard]. A route that is left
+//     out does not leave its requests to another one.
 package draft
 
 import (
@@ -22,6 +23,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"sluice/conf"
 )
@@ -34,12 +36,14 @@ type Draft struct {
 	Quotas    string // comment above the quotas
 	Listeners []*Element[conf.Listener]
 	Services  []*Element[conf.Service]
-	Routes    []*Element[conf.Route]
+	Routes    []*Route
 	Remarks   []Remark // about no element
 	Unneeded  []Source // what sluice does by itself, or has no use for
 
-	settings []span            // where the settings are in the text
-	without  map[string]string // settings with an error, which are only comments, and the error
+	named    map[string]*Element[conf.Service] // services by their text
+	prefix   string                            // of a route whose source matched longer segments, too
+	settings []span                            // where the settings are in the text
+	without  map[string]string                 // settings with an error, which are only comments, and the error
 }
 
 // Element is a listener, a service or a route with the remarks about what it was made from.
@@ -50,6 +54,15 @@ type Element[T any] struct {
 	Remarks []Remark
 	Off     bool // it is only a comment, because a remark says what is missing
 
+	// Incomplete is Off for a route whose conditions are known: its requests get 503, and no other route.
+	Incomplete bool
+	// Vague is set when the source has conditions that sluice has not, so that only some of the requests are meant.
+	Vague bool
+	// Closed is set when a route requires a credential in place of a protection that is not carried over.
+	Closed bool
+	// Absent is set when a route answers 404 because nothing is there, and not to refuse callers.
+	Absent bool
+
 	From Source // what it was made from
 
 	// Order is the place of a route in the source, and so in the text. Routes with the same one stay as they are.
@@ -58,24 +71,36 @@ type Element[T any] struct {
 	// Counter names what the source counts for the limit of a route. Routes with the same counter share the limit.
 	Counter string
 
-	// Matches reports whether the expression of the source matches a path. It is nil when the pattern of the route
-	// matches the same paths.
+	// Fit says how the pattern of a route differs from the source. Where it is wider, Matches reports whether the
+	// expression of the source matches a path.
+	Fit     Fit
 	Matches func(path string) bool
 
 	// Except are conditions of requests that a route does not answer although it matches them.
 	Except []conf.Route
 
-	line int // where it begins in the text
+	line, end int // its first line in the text, and the one after its last
 }
 
-// Remark adds a remark.
-func (e *Element[T]) Remark(remarks ...Remark) { e.Remarks = append(e.Remarks, remarks...) }
+// Route is a route in the making.
+type Route = Element[conf.Route]
+
+// Remark adds the remarks that the element does not have. Copies of the element do not get them.
+func (e *Element[T]) Remark(remarks ...Remark) {
+	for _, r := range remarks {
+		if !slices.Contains(e.Remarks, r) {
+			e.Remarks = append(slices.Clip(e.Remarks), r)
+		}
+	}
+}
 
 // Source is a part of the files that a draft is made from.
 type Source struct {
 	File string
 	Line int
 	Text string
+
+	column int // tells the parts of a file in one line apart
 }
 
 func (s Source) String() string {
@@ -123,21 +148,28 @@ func shorten(text string) string {
 // Service returns the name of a service that is the same as s, and adds it when there is none. The name begins with
 // wanted.
 func (d *Draft) Service(wanted string, s conf.Service, remarks ...Remark) string {
+	if s.Timeout.Request == conf.Duration(time.Minute) {
+		s.Timeout.Request = 0 // the default, as in nginx and Kong
+	}
 	text := oneLine(conf.Part(s))
+	if e := d.named[text]; e != nil {
+		e.Remark(remarks...)
+		return e.Name
+	}
 	base := name(wanted)
 	taken := map[string]bool{}
 	for _, e := range d.Services {
-		if oneLine(conf.Part(e.Value)) == text {
-			e.Remarks = append(e.Remarks, remarks...)
-			return e.Name
-		}
 		taken[e.Name] = true
 	}
 	free := base
 	for n := 2; taken[free]; n++ {
 		free = fmt.Sprintf("%s-%d", base, n)
 	}
-	d.Services = append(d.Services, &Element[conf.Service]{Name: free, Value: s, Remarks: remarks})
+	if d.named == nil {
+		d.named = map[string]*Element[conf.Service]{}
+	}
+	d.named[text] = &Element[conf.Service]{Name: free, Value: s, Remarks: remarks}
+	d.Services = append(d.Services, d.named[text])
 	return free
 }
 
@@ -160,7 +192,7 @@ func (d *Draft) Count() (services, routes int, remarks []Remark) {
 	}
 	for _, e := range d.Routes {
 		remarks = append(remarks, e.Remarks...)
-		routes += one(!e.Off)
+		routes += one(!e.Off && !e.Incomplete)
 	}
 	remarks = append(remarks, d.Remarks...)
 	said := map[string]bool{}
@@ -182,5 +214,5 @@ func one(yes bool) int {
 // AnswerAlone removes from a route without a service what only matters to one.
 func AnswerAlone(r *conf.Route) {
 	r.Service, r.Strip, r.Rewrites, r.Split, r.Timeout, r.Retry = "", "", nil, nil, 0, nil
-	r.SetHeaders, r.Request, r.Response, r.TokenFrom = nil, nil, nil, nil
+	r.SetHeaders, r.Request, r.Response, r.TokenFrom, r.Mirror = nil, nil, nil, nil, nil
 }

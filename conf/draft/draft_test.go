@@ -129,10 +129,10 @@ plugins:
 		"auth: {api_keys: {header: apikey}}",
 		"upstreams: [{url: 'http://10.0.0.1:8000/v1', weight: 100}, {url: 'http://10.0.0.2:8000/v1', weight: 300}]",
 		"health: {path: /up, interval: 3s, healthy: 2}", "eject: {errors: 4}",
-		"- path: /api/*", "host: api.example.com", "methods: [GET]", "strip: /api",
+		"- path: /api/*", "host: api.example.com", "methods: [GET]", "strip: /api", "require: [staff]",
 		"limit: {requests: 500, per: 1h, burst: {rate: 20/m, size: 20}}",
 		"- path: '/users/{id}'", "path: '/people/{path.id}'", "query: {remove: [debug]}", "headers: {add: {X-User: '{header.x-user}', X-Via: kong}}",
-		"split: [{service: open-canary, weight: 10%}]", "max_body: 2MiB", "open-canary: {upstreams: ['http://next.internal:8080'], host: next.internal, timeout: {request: 1m}}",
+		"split: [{service: open-canary, weight: 10%}]", "max_body: 2MiB", "open-canary: {upstreams: ['http://next.internal:8080'], host: next.internal}",
 		`respond: {status: 403, text: '{"message":"No"}', type: application/json}`,
 	)
 	if strings.Contains(text, "see cors") {
@@ -141,7 +141,7 @@ plugins:
 	if strings.Contains(text, "do-not-print-this") {
 		t.Errorf("a credential is in\n%s", text)
 	}
-	want := []string{"plugin acl", "", "plugin rate-limiting", "username: ann"} // "": each route of items counts by itself
+	want := []string{"", "", "plugin rate-limiting", "username: ann"} // "": each route of items counts by itself; /open/closed-old
 	if got := protection(d); !slices.Equal(got, want) {
 		t.Errorf("protection that is lost: %q, want %q, in\n%s", got, want, text)
 	}
@@ -163,8 +163,8 @@ consumers: [{username: ann, jwt_secrets: [{key: "https://acme.eu.auth0.com/", al
 	text := made(t, d, err)
 	wants(t, text,
 		"auth: {api_keys: {header: apikey}}",
-		"verify: {upstreams: ['http://auth-host.invalid/verify'], host: auth-host.invalid, timeout: {request: 1m}}",
-		"pool: {upstreams: ['http://blue:3000', 'http://green:3000'], host: 'blue:3000', timeout: {request: 1m}}",
+		"verify: {upstreams: ['http://auth-host.invalid/verify'], host: auth-host.invalid}",
+		"pool: {upstreams: ['http://blue:3000', 'http://green:3000'], host: 'blue:3000'}",
 		"- {path: /verify/*, service: verify, strip: /verify, auth: required, token_from: ['query:apikey']}",
 		"# PROTECTION: kong.yml:7: plugin jwt: name https://acme.eu.auth0.com/ and the audience in auth.issuers; without it,",
 	)
@@ -207,8 +207,8 @@ func TestTraefik(t *testing.T) {
 		"- {address: ':80', redirect: https}",
 		"health: {path: /health, interval: 10s}", "split: [{service: next-2, weight: 25%}]", "breaker: {failures: 30%}",
 		"limit: {requests: 36020, burst: {rate: 10/s, size: 20}, concurrent: 5, by: address}",
-		"- {path: /api/*, host: api.example.com, methods: [TRACE], respond: {status: 404}}", // no other router has it
-		"- {path: /ping/*, host: staff.example.com, service: next, auth: none}",             // by its priority
+		"- {path: /api/*, host: api.example.com, methods: [TRACE], respond: {status: 404}}",        // no other router has it
+		"- {path: /ping/*, host: [staff.example.com, old.example.com], service: next, auth: none}", // by its priority
 		"- {path: /*, host: old.example.com, redirect: {to: 'https://new.example.com/{path.*}', status: \"301\"}, auth: none}",
 		"- path: /v1/*", "strip: /v1", "auth: required", "response: {headers: {remove: [Server], set: {Strict-Transport-Security: max-age=600, X-Frame-Options: DENY}}}",
 		"cors: {origins: ['https://app.example.com']}",
@@ -233,8 +233,7 @@ func TestTraefik(t *testing.T) {
 	d, err = traefik.Read(toml)
 	wants(t, made(t, d, err),
 		"items: {upstreams: ['http://10.0.0.1:8000', 'http://10.0.0.2:8000'], timeout: {request: 1h}}",
-		"- {path: /*, host: a.example.com, service: items, auth: none}",
-		"- {path: /*, host: b.example.com, service: items, auth: none}",
+		"- {path: /*, host: [a.example.com, b.example.com], service: items, auth: none}",
 		"# dynamic.toml:8: tcp: sluice forwards HTTP only",
 	)
 
@@ -309,7 +308,7 @@ http {
 		location /staff { return 301 $scheme://$host/staff/; }
 		location ~ \.php$ { fastcgi_pass 127.0.0.1:9000; }
 		location ~ /\.git { deny all; }
-		if ($arg_token != do-not-print-this) { return 403; }
+		location /hooks/ { if ($arg_token != do-not-print-this) { return 403; } proxy_pass http://10.0.0.3; }
 		location /api/store/ { proxy_pass http://10.0.0.3; }
 		location /item/ { rewrite ^/item/(.*)$ /item?id=$1 break; proxy_pass http://10.0.0.3; }
 		location /fields/ {
@@ -319,7 +318,7 @@ http {
 			add_header Access-Control-Allow-Origin https://app.example.com always;
 		}
 		location ~ ^/api/[1-9]\d*/ { proxy_pass http://10.0.0.4; }
-		include conf.d/missing.conf;
+		location /tools/ { include conf.d/missing.conf; proxy_pass http://10.0.0.3; }
 	}
 	server { listen 127.0.0.1:8081; location / { proxy_pass http://10.0.0.9; } }
 }
@@ -330,14 +329,14 @@ http {
 		"compress: {mode: on, types: [text/html]}", // once, because all routes have it
 		"- {address: ':80', redirect: https}", "client: {ca: ca.pem, crl: ca.crl, mode: optional, subject: common_name}",
 		"# nginx.conf:15: location /files/ {...}: sluice serves no files",
-		"- {path: /staff/*, service: 10.0.0.1-8000, auth: required, max_body: 1MiB}",
+		"- {path: /staff/*, service: 10.0.0.1-8000, auth: required, require: ['import:review'], max_body: 1MiB}",
 		"- {path: /partners/*, service: 10.0.0.2, auth: required, max_body: 1MiB}", "# nginx.conf:12: sub_filter a b: sluice does not change texts in bodies; for JSON see response.body",
 		"tls: {cert: gw.pem, key: gw.key, insecure_skip_verify: true}",
 		"- {path: /staff, redirect: {to: /staff/, status: \"301\"}}", "- {path: /files/*, respond: {status: 404}}",
 		"limit: {requests: 18011, burst: {rate: 5/s, size: 11}, by: address}",
 		"- {path: /api/store/*, service: 10.0.0.3, auth: none, max_body: 1MiB}", // its name is no number
 		`set_headers: {X-Forwarded-Port: "443"}`,
-		"# nginx.conf:21: rewrite ^/item/(.*)$ /item?id=$1 break: sluice has no rule like it; see request.path and redirect",
+		"request: {path: /item, query: {set: {id: '{path.*}'}}}",
 		"# nginx.conf:24: expires 1h: errors of the service get this, too, so clients may keep them",
 		"- {path: '/api/{part2}/*', service: 10.0.0.4, auth: none, max_body: 1MiB}",
 	)
@@ -370,7 +369,7 @@ http {
 	}
 
 	d, err = nginx.Read(file, "8081")
-	wants(t, made(t, d, err), "- {address: '127.0.0.1:8081'}", "10.0.0.9: {upstreams: ['http://10.0.0.9'], host: 10.0.0.9, timeout: {request: 1m}}")
+	wants(t, made(t, d, err), "- {address: '127.0.0.1:8081'}", "10.0.0.9: {upstreams: ['http://10.0.0.9'], host: 10.0.0.9}")
 	for name, text := range map[string]string{"open": "server {", "closed": "}", "empty": "", "deep": strings.Repeat("a {", 5000), "if": "server { if () { } }"} {
 		if d, err := nginx.Read(write(t, name, text), ""); err == nil {
 			made(t, d, err)
@@ -543,9 +542,12 @@ func TestOpenAPI(t *testing.T) {
 func TestPathsOfExpressions(t *testing.T) {
 	for expression, want := range map[string]string{
 		`^/api/`: "/api/*", `^/api(/|$)`: "/api/*", `^/(a|b)/x$`: "/a/x /b/x", `^/users/[^/]+$`: "/users/{part2}", `^/v[12]/.*`: "/v1/* /v2/*",
-		`^/`: "/*", `^/users/(?<id>[^/]+)$`: "/users/{id}", `^/\d+/x$`: "/{part1}/x", `\.php$`: "", `/api`: "", `^/a.*b$`: "", `^/(docs|openapi.json)$`: "/docs /openapi.json", `^/\.`: "", `^/img-[0-9]+`: "", `(`: "",
+		`^/`: "/*", `^/users/(?<id>[^/]+)$`: "/users/{id}", `^/\d+/x$`: "/{part1}/x", `\.php$`: "", `/api`: "/api/*", `^/a.*b$`: "", `^/(docs|openapi.json)$`: "/docs /openapi.json", `^/\.`: "", `^/img-[0-9]+`: "", `(`: "",
 	} {
-		patterns, _, _ := draft.Paths(expression)
+		patterns, _, ok := draft.Paths(expression)
+		if !ok {
+			patterns = nil
+		}
 		if got := strings.Join(patterns, " "); got != want {
 			t.Errorf("%s: %q, want %q", expression, got, want)
 		}
@@ -567,10 +569,10 @@ func TestIPLists(t *testing.T) {
 		if random.IntN(2) == 0 {
 			rules = append(rules, draft.Nobody...)
 		}
-		lists, err := draft.IPLists(rules)
-		if err != nil {
-			t.Fatal(err)
-		}
+		var route conf.Route
+		draft.Restrict(&route, rules)
+		draft.Restrict(&route, nil) // changes nothing
+		lists := route.IP
 		for range 50 {
 			a := address()
 			want := true

@@ -15,11 +15,28 @@ var framing = []string{"Connection", "Content-Length", "Keep-Alive", "Proxy-Conn
 // Plain returns text for a value with placeholders that has none.
 func Plain(text string) string { return strings.ReplaceAll(text, "{", "{{") }
 
-// SentByGateway reports whether sluice writes a header of the requests to services itself.
+// Framing reports whether a header of a request belongs to its connection, so that each side writes its own.
+func Framing(name string) bool {
+	canonical := textproto.CanonicalMIMEHeaderKey(strings.TrimSpace(name))
+	return slices.Contains(framing, canonical) || strings.HasPrefix(canonical, "Sec-Websocket-")
+}
+
+// Identity reports whether a header tells services who calls. sluice sets these from the credential alone.
+func Identity(name string) bool {
+	return slices.Contains([]string{"X-Tenant-Id", "X-Tenant-Tier", "X-Auth-Subject", "X-Auth-Permissions"},
+		textproto.CanonicalMIMEHeaderKey(strings.TrimSpace(name)))
+}
+
+// gatewayValues has what sluice sends to services by itself.
+var gatewayValues = map[string]string{
+	"X-Forwarded-For": "{client_ip}", "X-Real-Ip": "{client_ip}", "X-Forwarded-Proto": "{scheme}",
+	"X-Forwarded-Host": "{host}", "X-Request-Id": "{request_id}",
+}
+
+// SentByGateway reports whether sluice sends a header to services by itself.
 func SentByGateway(name string) bool {
 	canonical := textproto.CanonicalMIMEHeaderKey(strings.TrimSpace(name))
-	return slices.Contains(framing, canonical) || strings.HasPrefix(canonical, "Sec-Websocket-") || canonical == "Via" ||
-		slices.Contains(conf.GatewayFields, canonical) && canonical != "X-Forwarded-Port" // which sluice only removes
+	return gatewayValues[canonical] != "" || canonical == "Forwarded" || canonical == "Traceparent" || Framing(name)
 }
 
 // Forgeable reports whether clients would decide about a header that services trust to come from the gateway. value may
@@ -31,27 +48,42 @@ func Forgeable(name, value string) bool {
 }
 
 // SetRequest makes a route set a header of the requests to its service, or remove it if value is empty. value may have
-// placeholders.
-func SetRequest(r *conf.Route, name, value string) {
+// placeholders. why is what is different.
+func SetRequest(r *conf.Route, name, value string) (why string) {
 	switch {
 	case strings.EqualFold(name, "Host"):
 		requestOf(r).Host = value
-		return
-	case SentByGateway(name):
-		return
+		return ""
+	case Identity(name) && value != "":
+		return FromCredential
+	case Identity(name), Framing(name), value != "" && gatewayValues[textproto.CanonicalMIMEHeaderKey(name)] == value:
+		return ""
 	}
 	if !strings.Contains(value, "{") {
 		if r.SetHeaders == nil {
 			r.SetHeaders = map[string]string{}
 		}
 		r.SetHeaders[name] = value
-		return
+		return ""
 	}
 	changes := requestOf(r)
 	if changes.Headers == nil {
 		changes.Headers = new(conf.FieldChanges)
 	}
 	set(changes.Headers, name, value)
+	return ""
+}
+
+// FromCredential says why a header that names the caller is not set.
+const FromCredential = "sluice sets this header from the credential alone; see auth.tenant_header"
+
+// SetParameter makes a route set a parameter in the query for its service. value may have placeholders.
+func SetParameter(r *conf.Route, name, value string) {
+	changes := requestOf(r)
+	if changes.Query == nil {
+		changes.Query = new(conf.FieldChanges)
+	}
+	set(changes.Query, name, value)
 }
 
 func requestOf(r *conf.Route) *conf.RequestChanges {
@@ -172,9 +204,9 @@ func names(list []string, convert func(string) string) (out []string) {
 	return out
 }
 
-// ShareSettings says once at the top what all routes with a service say: how answers are compressed, and the rules for
+// shareSettings says once at the top what all routes with a service say: how answers are compressed, and the rules for
 // browsers.
-func (d *Draft) ShareSettings() {
+func (d *Draft) shareSettings() {
 	var first *conf.Route
 	compress, cors := true, true
 	for _, e := range d.Routes {

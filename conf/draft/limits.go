@@ -12,11 +12,11 @@ import (
 // that another gateway admits.
 const Unlimited = 1_000_000_000
 
-// WithoutQuotas gives nobody a quota, as in gateways that have none by default.
-func (d *Draft) WithoutQuotas() {
+// withoutQuotas gives nobody a quota, as in gateways that have none by default.
+func (d *Draft) withoutQuotas() {
 	d.Quotas = "There were no quotas. Write the number of requests that each caller may make in an hour."
 	d.Settings.Limits.Anonymous = &conf.Limit{Requests: Unlimited}
-	if slices.ContainsFunc(d.Routes, func(e *Element[conf.Route]) bool { return e.Value.Service != "" && e.Value.Auth != "none" }) {
+	if slices.ContainsFunc(d.Routes, func(e *Route) bool { return e.Value.Service != "" && e.Value.Auth != "none" }) {
 		d.Settings.Tiers = map[string]conf.Limit{"standard": {Requests: Unlimited}}
 	}
 }
@@ -42,10 +42,10 @@ func Concurrent(l *conf.RouteLimit, most int64, by string) (_ *conf.RouteLimit, 
 	return l, true
 }
 
-// ShareLimits makes routes that count together in the source do so here. A limit by address that all routes have
+// shareLimits makes routes that count together in the source do so here. A limit by address that all routes have
 // becomes limits.address. Of others it says that each route counts by itself.
-func (d *Draft) ShareLimits() {
-	counters := map[string][]*Element[conf.Route]{}
+func (d *Draft) shareLimits() {
+	counters := map[string][]*Route{}
 	var names []string
 	answering := 0
 	for _, e := range d.Routes {

@@ -2,224 +2,272 @@ package draft
 
 import (
 	"fmt"
+	"regexp"
 	"regexp/syntax"
 	"slices"
 	"strings"
 )
 
 // maxAlternatives limits the number of patterns that one expression can become.
-const maxAlternatives = 32
+const maxAlternatives = 256
 
-// Paths returns the path patterns that match what the regular expression matches. exact is false when they match
-// some more: a {name} matches every segment. ok is false when there are none, because the expression does not begin at
-// the start of the path or looks into segments.
-func Paths(expression string) (patterns []string, exact, ok bool) {
-	e, ok := expand(expression)
-	if !ok || !e.anchored {
-		return nil, false, false
-	}
-	for _, text := range e.texts {
-		if !e.ended && !strings.HasSuffix(text, "/") && !strings.HasSuffix(text, rest) {
-			e.exact = false // /api matches /apis, too
-		}
-		pattern, ok := pathPattern(text, e.ended)
-		if !ok {
-			return nil, false, false
-		}
-		if !slices.Contains(patterns, pattern) {
-			patterns = append(patterns, pattern)
-		}
-	}
-	return patterns, e.exact, true
+// Fit says how patterns differ from the prefix or the expression that they are made from.
+type Fit struct {
+	Wider    bool // they match more: {name} matches every segment
+	Narrower bool // they miss paths with a longer last segment, as /apis for /api, or in another case
+	Anywhere bool // they miss paths that have them in the middle
 }
 
-// Hosts is [Paths] for names of hosts: api.example.com or *.example.com.
+// And returns the differences of both.
+func (f Fit) And(other Fit) Fit {
+	return Fit{f.Wider || other.Wider, f.Narrower || other.Narrower, f.Anywhere || other.Anywhere}
+}
+
+// Difference says in what patterns differ from their expression, or returns "".
+func (f Fit) Difference(patterns []string) string {
+	var parts []string
+	if f.Wider {
+		parts = append(parts, "whatever a segment consists of")
+	}
+	if f.Narrower {
+		parts = append(parts, "as whole segments and in this case only")
+	}
+	if f.Anywhere {
+		parts = append(parts, "and not within other paths")
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	list := strings.Join(patterns[:min(len(patterns), 3)], " and ")
+	if len(patterns) > 3 {
+		list += " and others"
+	}
+	return "in place of the expression, the route matches " + list + ", " + strings.Join(parts, ", ")
+}
+
+// Paths returns the path patterns for a regular expression. ok is false when there are none, because the expression
+// looks into segments or at the end of the path. Then the patterns are bounds: they have its paths among others.
+func Paths(expression string) (patterns []string, fit Fit, ok bool) {
+	expression, fit.Narrower = strings.CutPrefix(expression, "(?i)") // people write the case that they use
+	e, texts := expand(expression)
+	if texts == nil {
+		return []string{beginning(expression)}, Fit{}, false
+	}
+	ok = !e.lost
+	var bounds []string
+	for _, text := range texts {
+		if _, after, _ := strings.Cut(text, end); strings.HasPrefix(text, begin+end) || strings.Trim(after, end+rest) != "" { // no path is so
+			continue
+		}
+		pattern, bound, own := pathPattern(text)
+		ok, fit = ok && pattern != "", fit.And(own)
+		patterns, bounds = append(patterns, pattern), append(bounds, bound)
+	}
+	if !ok {
+		return distinct(bounds), Fit{}, false
+	}
+	return distinct(patterns), fit.And(e.Fit), true
+}
+
+// plainBeginning matches the whole segments with which an expression begins.
+var plainBeginning = regexp.MustCompile(`^\^((?:/[\w-]+)*)/[^?*{]`)
+
+// beginning returns a bound for an expression that Go cannot read, such as one that looks ahead.
+func beginning(expression string) string {
+	if found := plainBeginning.FindStringSubmatch(expression); found != nil && !strings.Contains(expression, "|^") {
+		return Below(found[1])
+	}
+	return "/*"
+}
+
+// distinct returns each pattern once, and without /a and /a/ where /a/* is there.
+func distinct(patterns []string) (all []string) {
+	for _, p := range patterns {
+		if !slices.Contains(all, p) && !slices.Contains(patterns, Below(p)) {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+// Hosts is [Paths] for names of hosts: api.example.com, *.example.com, or "" for all. exact is false when they are
+// not quite those of the expression.
 func Hosts(expression string) (patterns []string, exact, ok bool) {
-	e, ok := expand(expression)
-	if !ok || !e.anchored || !e.ended {
-		return nil, false, false
-	}
-	for _, text := range e.texts {
-		host, ok := hostPattern(text)
-		if !ok {
+	e, texts := expand(strings.TrimPrefix(expression, "(?i)"))
+	exact = !e.Wider
+	for _, text := range texts {
+		host, ok := hostPattern(strings.Trim(text, begin+end))
+		if !ok || e.lost {
 			return nil, false, false
 		}
-		patterns = append(patterns, host)
+		if host == "*" {
+			return []string{""}, true, true
+		}
+		exact = exact && whole(text)
+		patterns = append(patterns, strings.ToLower(host))
 	}
-	return patterns, e.exact, true
+	return patterns, exact, texts != nil
 }
 
-// Words returns the texts that the regular expression matches when these are few, such as GET and HEAD.
+// Words returns the texts that the regular expression matches when these are few, such as v1 and v2.
 func Words(expression string) (words []string, ok bool) {
-	e, ok := expand(expression)
-	if !ok || !e.anchored || !e.ended || !e.exact || slices.ContainsFunc(e.texts, func(text string) bool { return strings.ContainsAny(text, segment+rest) }) {
-		return nil, false
+	e, texts := expand(expression)
+	for _, text := range texts {
+		if !whole(text) || strings.ContainsAny(text, segment+rest) {
+			return nil, false
+		}
+		words = append(words, strings.Trim(text, begin+end))
 	}
-	return e.texts, true
+	return words, texts != nil && e.Fit == Fit{}
 }
 
 // Origins returns the origins of pages that the regular expression matches, such as https://*.example.com.
 func Origins(expression string) (origins []string, ok bool) {
-	e, ok := expand(expression)
-	if !ok {
-		return nil, false
-	}
-	for _, text := range e.texts {
-		scheme, name, found := strings.Cut(text, "://")
+	e, texts := expand(expression)
+	for _, text := range texts {
+		scheme, name, found := strings.Cut(strings.Trim(text, begin+end), "://")
 		host, ok := hostPattern(name)
-		if !found || !ok || strings.ContainsAny(scheme, segment+rest) {
+		if !found || !ok || host == "*" || e.lost || strings.ContainsAny(scheme, segment+rest) {
 			return nil, false
 		}
 		origins = append(origins, scheme+"://"+host)
 	}
-	return origins, true
+	return origins, texts != nil
 }
 
 // hostPattern returns the pattern for a text with stand-ins.
 func hostPattern(text string) (pattern string, ok bool) {
-	host := strings.Replace(strings.Replace(text, rest, "*", 1), segment, "*", 1)
-	return host, !strings.ContainsAny(host, segment+rest) && strings.LastIndex(host, "*") <= 0 && (!strings.HasPrefix(host, "*") || strings.HasPrefix(host, "*."))
+	host := standIns.ReplaceAllString(text, "*")
+	below, _ := strings.CutPrefix(host, "*.")
+	return host, host == "*" || below != "" && !strings.ContainsAny(below, "*"+begin+end)
 }
 
-// expand returns what the regular expression matches.
-func expand(expression string) (*expansion, bool) {
-	tree, err := syntax.Parse(expression, syntax.Perl)
-	if err != nil {
-		return nil, false
-	}
-	e := &expansion{exact: true}
-	return e, e.add([]string{""}, tree)
-}
-
-// Stand-ins for parts of an expression that match more than one text.
+// Stand-ins for parts of an expression that are no plain text.
 const (
 	segment = "\x00" // some characters, without a slash
 	rest    = "\x01" // any characters
-	nameEnd = "\x02" // ends the name of a group, which may follow segment
+	named   = "\x02" // before and after the name of a group, which may follow segment
+	begin   = "\x03"
+	end     = "\x04"
 )
 
-// expansion collects the texts that an expression matches.
+// standIns matches the stand-ins for characters that follow each other.
+var standIns = regexp.MustCompile("(?:[\x00\x01](?:\x02\\w+\x02)?)+")
+
+// whole reports whether a text has both ends of what it matches.
+func whole(text string) bool { return strings.HasPrefix(text, begin) && strings.HasSuffix(text, end) }
+
+// expansion says how the texts of an expression differ from it.
 type expansion struct {
-	texts    []string
-	anchored bool // it begins at the start
-	ended    bool // it ends at the end
-	exact    bool
+	Fit
+	lost bool // rest stands for a part that is something else
 }
 
-// add appends what tree matches to each of the texts in before. It reports whether that can be listed.
-func (e *expansion) add(before []string, tree *syntax.Regexp) bool {
-	e.texts = before
-	literal := func(text string) bool {
-		if e.ended {
-			return false
-		}
-		for i := range e.texts {
-			e.texts[i] += text
-		}
-		return true
+// expand returns the texts that a regular expression matches, or nil when it is none.
+func expand(expression string) (*expansion, []string) {
+	e := new(expansion)
+	tree, err := syntax.Parse(expression, syntax.Perl)
+	if err != nil {
+		return e, nil
 	}
+	return e, e.texts(tree)
+}
+
+func (e *expansion) texts(tree *syntax.Regexp) (texts []string) {
 	switch tree.Op {
 	case syntax.OpEmptyMatch:
-		return true
+		return []string{""}
 	case syntax.OpBeginText, syntax.OpBeginLine:
-		e.anchored = e.anchored || len(before) == 1 && before[0] == ""
-		return e.anchored
+		return []string{begin}
 	case syntax.OpEndText, syntax.OpEndLine:
-		e.ended = true
-		return true
+		return []string{end}
 	case syntax.OpLiteral:
 		if tree.Flags&syntax.FoldCase != 0 {
-			e.exact = false // sluice takes the lower case only
-			return literal(strings.ToLower(string(tree.Rune)))
+			e.Narrower = true
+			return []string{strings.ToLower(string(tree.Rune))}
 		}
-		return literal(string(tree.Rune))
-	case syntax.OpCapture:
-		ok := e.add(slices.Clone(before), tree.Sub[0])
-		for i, text := range e.texts {
-			if strings.HasSuffix(text, "/"+segment) && tree.Name != "" {
-				e.texts[i] = text + tree.Name + nameEnd
-			}
-		}
-		return ok
-	case syntax.OpConcat:
-		for _, part := range tree.Sub {
-			if !e.add(e.texts, part) {
-				return false
-			}
-		}
-		return true
+		return []string{string(tree.Rune)}
 	case syntax.OpAnyChar, syntax.OpAnyCharNotNL:
-		e.exact = false
-		return literal(".") // people forget to escape it, as in openapi.json
+		e.Narrower = true
+		return []string{"."} // people forget to escape it, as in openapi.json
+	case syntax.OpCapture:
+		if texts = e.texts(tree.Sub[0]); tree.Name != "" && slices.Equal(texts, []string{segment}) {
+			texts[0] += named + tree.Name + named
+		}
+		return texts
+	case syntax.OpConcat:
+		return e.sequence(tree.Sub)
 	case syntax.OpAlternate:
-		return e.either(before, tree.Sub...)
+		for _, part := range tree.Sub {
+			texts = append(texts, e.texts(part)...)
+		}
+		return texts
 	case syntax.OpQuest:
-		return e.either(before, &syntax.Regexp{Op: syntax.OpEmptyMatch}, tree.Sub[0])
+		return append([]string{""}, e.texts(tree.Sub[0])...)
 	case syntax.OpCharClass:
-		if n := runes(tree); n > 0 && n <= 4 {
-			return e.either(before, letters(tree)...)
+		if texts = letters(tree); texts != nil {
+			return texts
 		}
-		e.exact = false
-		return excludesSlash(tree) && literal(segment)
+		if excludesSlash(tree) {
+			e.Wider = true
+			return []string{segment}
+		}
 	case syntax.OpStar, syntax.OpPlus, syntax.OpRepeat:
-		if tree.Op == syntax.OpRepeat && tree.Max == 0 {
-			return false
-		}
-		switch class := tree.Sub[0]; class.Op {
-		case syntax.OpAnyChar, syntax.OpAnyCharNotNL:
-			e.exact = e.exact && tree.Op == syntax.OpStar
-			return literal(rest)
-		case syntax.OpCharClass:
-			if !excludesSlash(class) {
-				return false
-			}
-			e.exact = e.exact && tree.Op == syntax.OpPlus && runes(class) > 0x10ff00
-			return literal(segment)
+		if texts = e.repeated(tree); texts != nil {
+			return texts
 		}
 	}
-	return false
+	e.lost = true
+	return []string{rest}
 }
 
-// either appends each of the parts in turn.
-func (e *expansion) either(before []string, parts ...*syntax.Regexp) bool {
-	var all []string
-	ended := e.ended
-	ends := 0
+// sequence returns the texts of parts that follow each other.
+func (e *expansion) sequence(parts []*syntax.Regexp) []string {
+	texts := []string{""}
 	for _, part := range parts {
-		e.ended = ended
-		if !e.add(slices.Clone(before), part) {
-			return false
+		ends := e.texts(part)
+		if len(texts)*len(ends) > maxAlternatives {
+			e.lost, ends = true, []string{rest}
 		}
-		if all = append(all, e.texts...); len(all) > maxAlternatives {
-			return false
+		var longer []string
+		for _, text := range texts {
+			for _, next := range ends {
+				longer = append(longer, text+next)
+			}
 		}
-		ends += one(e.ended)
+		texts = longer
 	}
-	// (/|$): the end or a slash is what a pattern with /* means.
-	if ends > 0 && ends < len(parts) {
-		e.ended = false
-		all = slices.DeleteFunc(all, func(text string) bool { return !strings.HasSuffix(text, "/") })
-		if len(all) == 0 {
-			return false
-		}
-	}
-	e.texts = all
-	return true
+	return texts
 }
 
-// runes returns how many characters a class has.
-func runes(class *syntax.Regexp) (n int) {
-	for i := 0; i+1 < len(class.Rune); i += 2 {
-		n += int(class.Rune[i+1]-class.Rune[i]) + 1
+// repeated returns the texts of a repetition, or nil.
+func (e *expansion) repeated(tree *syntax.Regexp) []string {
+	switch part := tree.Sub[0]; {
+	case part.Op == syntax.OpAnyChar || part.Op == syntax.OpAnyCharNotNL:
+		e.Wider = e.Wider || tree.Op == syntax.OpRepeat
+		return []string{rest}
+	case part.Op == syntax.OpCharClass && excludesSlash(part):
+		e.Wider = e.Wider || tree.Op == syntax.OpRepeat || len(part.Rune) != 4 || part.Rune[0] != 0 // it is not [^/]
+		return []string{segment}
+	case part.Op == syntax.OpCharClass:
+		e.Wider = true
+		return []string{rest}
+	case part.Op == syntax.OpLiteral && string(part.Rune) == "/" && tree.Op == syntax.OpStar:
+		return []string{"", "/"}
+	case part.Op == syntax.OpLiteral && string(part.Rune) == "/" && tree.Op == syntax.OpPlus:
+		return []string{"/"}
 	}
-	return n
+	return nil
 }
 
-// letters returns the characters of a class as literals. Both cases of a letter are one.
-func letters(class *syntax.Regexp) (all []*syntax.Regexp) {
+// letters returns the characters of a class that has few, or nil.
+func letters(class *syntax.Regexp) (all []string) {
+	const few = 8
 	for i := 0; i+1 < len(class.Rune); i += 2 {
 		for c := class.Rune[i]; c <= class.Rune[i+1]; c++ {
-			all = append(all, &syntax.Regexp{Op: syntax.OpLiteral, Rune: []rune{c}})
+			if all = append(all, string(c)); len(all) > few {
+				return nil
+			}
 		}
 	}
 	return all
@@ -234,42 +282,92 @@ func excludesSlash(class *syntax.Regexp) bool {
 	return true
 }
 
-// pathPattern returns the pattern for a text with stand-ins.
-func pathPattern(text string, ended bool) (pattern string, ok bool) {
+// pathPattern returns the pattern for a text with stand-ins, or "", and one that has all its paths among others.
+func pathPattern(text string) (pattern, bound string, fit Fit) {
+	text, anchored := strings.CutPrefix(text, begin)
+	text, _, ended := strings.Cut(text, end)
+	if strings.HasSuffix(text, rest) {
+		text, ended = strings.TrimRight(text, rest), false
+	}
+	if text == "" || text == "/" && !ended {
+		return "/*", "/*", fit
+	}
 	if !strings.HasPrefix(text, "/") {
-		if text != rest && text != "" {
-			return "", false
+		return "", "/*", fit
+	}
+	fit = Fit{Anywhere: !anchored}
+	parts := strings.Split(text, "/")
+	for i := 1; i < len(parts); i++ {
+		part, last := parts[i], i == len(parts)-1
+		name := fmt.Sprintf("{part%d}", i)
+		switch found := standIns.FindString(part); {
+		case strings.ContainsAny(part, rest+begin+"{}*?#\\") || part == "." || part == ".." || part == "" && !last,
+			// Something like v\d+ needs a later segment that tells its paths from others.
+			found != "" && found != part && !slices.ContainsFunc(parts[i+1:], isLiteral):
+			if bound = Below(strings.Join(parts[:i], "/")); !anchored {
+				bound = "/*"
+			}
+			return "", bound, fit
+		case found == "":
+			fit.Narrower = last && !ended && part != "" // /api matches /apis, too
+			continue
+		case found != part:
+			fit.Wider = true
+		case strings.Count(part, segment) == 1 && part != segment:
+			name = "{" + strings.Trim(part, segment+named) + "}"
 		}
-		return "/*", true
+		parts[i] = name
 	}
-	if strings.HasSuffix(text, rest) && strings.Count(text, rest) == 1 {
-		text, ended = strings.TrimSuffix(text, rest), false
-	}
-	if strings.Contains(text, rest) {
-		return "", false
-	}
-	for strings.Contains(text, segment+segment) {
-		text = strings.ReplaceAll(text, segment+segment, segment)
-	}
-	parts := strings.Split(strings.TrimPrefix(text, "/"), "/")
-	for i, part := range parts {
-		switch {
-		case part == "." || part == "..":
-			return "", false // no request has such a segment in the end
-		case part == segment:
-			parts[i] = fmt.Sprintf("{part%d}", i+1)
-		case strings.HasPrefix(part, segment) && strings.Index(part, nameEnd) == len(part)-1:
-			parts[i] = "{" + part[1:len(part)-1] + "}"
-		case strings.Contains(part, segment) || strings.ContainsAny(part, "{}*"):
-			return "", false
-		}
-	}
-	pattern = "/" + strings.Join(parts, "/")
-	if !ended {
+	if pattern = strings.Join(parts, "/"); !ended {
 		pattern = Below(pattern)
 	}
-	return pattern, true
+	switch {
+	case !anchored:
+		return pattern, "/*", fit
+	case fit.Narrower:
+		return pattern, Below(strings.Join(parts[:len(parts)-1], "/")), fit
+	}
+	return pattern, pattern, fit
 }
+
+func isLiteral(part string) bool { return part != "" && !standIns.MatchString(part) }
 
 // Below returns the pattern for a path and everything below it.
 func Below(prefix string) string { return strings.TrimRight(prefix, "/") + "/*" }
+
+// Prefix returns the pattern for the paths that begin with a text.
+func Prefix(text string) (pattern string, fit Fit) {
+	return Below(text), Fit{Narrower: !strings.HasSuffix(text, "/") && !strings.HasSuffix(text, "}")}
+}
+
+// Loosened returns an expression that takes any characters where the given one takes some kinds. It matches the paths
+// of the patterns that [Paths] returns, and finds the same groups in them.
+func Loosened(expression *regexp.Regexp) *regexp.Regexp {
+	tree, err := syntax.Parse(expression.String(), syntax.Perl)
+	if err != nil {
+		return expression
+	}
+	var loosen func(tree *syntax.Regexp)
+	loosen = func(tree *syntax.Regexp) {
+		if tree.Op != syntax.OpCharClass && (len(tree.Sub) != 1 || tree.Sub[0].Op != syntax.OpCharClass || tree.Op == syntax.OpCapture) {
+			for _, part := range tree.Sub {
+				loosen(part)
+			}
+			return
+		}
+		class := tree
+		if len(tree.Sub) == 1 {
+			class = tree.Sub[0]
+		}
+		if letters(class) == nil {
+			text := map[bool]string{true: "[^/]*", false: ".*"}[excludesSlash(class)]
+			loose, _ := syntax.Parse(text, syntax.Perl) // both are valid
+			*tree = *loose
+		}
+	}
+	loosen(tree)
+	if loose, err := regexp.Compile(tree.String()); err == nil {
+		return loose
+	}
+	return expression
+}

@@ -25,6 +25,7 @@ func (d *Draft) Text(path string, check func(*conf.Document) conf.Problems) ([]b
 		text := d.render()
 		doc, problems := conf.LoadText(path, text, os.LookupEnv)
 		if problems.Err() == nil {
+			doc.WAF.Mode = "off" // a draft has no rules of its own, and the others take long to compile
 			problems = check(doc)
 		}
 		if problems.Err() == nil {
@@ -48,7 +49,7 @@ func (d *Draft) turnOff(problems conf.Problems) bool {
 			why += "; " + p.Hint
 		}
 		line := p.Position.Line
-		if turnOff(d.Listeners, line, why) || turnOff(d.Services, line, why) || turnOff(d.Routes, line, why) || d.turnOffSetting(line, why) {
+		if turnOff(d.Listeners, line, why) || turnOff(d.Services, line, why) || d.turnOffRoute(line, why) || d.turnOffSetting(line, why) {
 			found = true
 		}
 	}
@@ -74,25 +75,54 @@ func (d *Draft) turnOffSetting(line int, why string) bool {
 	return false
 }
 
-func turnOff[T any](elements []*Element[T], line int, why string) bool {
-	for _, e := range slices.Backward(elements) {
-		if e.Off || e.line == 0 || e.line > line {
-			continue
+// at returns the element that has a line of the text and is in force, or nil.
+func at[T any](elements []*Element[T], line int) *Element[T] {
+	for _, e := range elements {
+		if !e.Off && e.line <= line && line < e.end {
+			return e
 		}
-		if line >= e.line+strings.Count(e.text(), "\n") {
-			return false
-		}
-		e.Off = true
-		e.Remarks = append(e.Remarks, Remark{Source: e.From, Why: "left out: " + why, Protects: protects(e.Value)})
-		return true
 	}
-	return false
+	return nil
 }
 
-// protects reports whether an element is a route that refuses or authenticates callers.
-func protects(element any) bool {
-	r, ok := element.(conf.Route)
-	return ok && (r.Auth == "required" || len(r.IP.Deny) > 0 || r.Respond != nil && r.Respond.Status >= 400)
+func turnOff[T any](elements []*Element[T], line int, why string) bool {
+	e := at(elements, line)
+	if e != nil {
+		e.Off = true
+		e.Remark(Remark{Source: e.From, Why: "left out: " + why})
+	}
+	return e != nil
+}
+
+// turnOffRoute makes a route with an error incomplete. When it is that already, the error is in its conditions.
+func (d *Draft) turnOffRoute(line int, why string) bool {
+	e := at(d.Routes, line)
+	switch {
+	case e == nil:
+		return false
+	case e.Incomplete:
+		e.Off = true
+		d.closeAround(e)
+	}
+	e.Incomplete, e.end = true, 0 // further errors in these lines are no news
+	e.Remark(Remark{Source: e.From, Why: "left out: " + why, Protects: guarded(e)})
+	return true
+}
+
+// standIn returns a line that keeps the requests of an incomplete route from the other routes, or "" if none would get
+// them.
+func (d *Draft) standIn(e *Route) string {
+	r := &e.Value
+	if !slices.ContainsFunc(d.Routes, func(other *Route) bool {
+		_, meets := MeetPaths(r.Path, other.Value.Path)
+		return meets && !other.Off && !other.Incomplete
+	}) {
+		return ""
+	}
+	unavailable := Route{Value: conf.Route{
+		Path: r.Path, Hosts: r.Hosts, Methods: r.Methods, Headers: r.Headers, Respond: &conf.Respond{Status: 503},
+	}}
+	return strings.TrimSuffix(unavailable.text(), "\n") + " # until the route above is complete\n"
 }
 
 // chooseAdminPort moves the admin listener to another port when a listener needs that of the default.
@@ -152,7 +182,7 @@ func (d *Draft) render() []byte {
 	}
 	f.folder = d.Folder
 	d.settings = nil
-	section(f, "listeners", d.Listeners)
+	section(f, "listeners", d.Listeners, nil)
 	settings := conf.Part(d.Settings)
 	for i := 0; i+1 < len(settings.Content); i += 2 {
 		member := &yaml.Node{Kind: yaml.MappingNode, Content: settings.Content[i : i+2]}
@@ -168,13 +198,16 @@ func (d *Draft) render() []byte {
 		d.settings = append(d.settings, span{settings.Content[i].Value, f.lines + 1, f.lines + len(lines)})
 		f.write(strings.Join(lines, "\n") + "\n")
 	}
-	section(f, "services", d.Services)
-	section(f, "routes", d.Routes)
+	section(f, "services", d.Services, nil)
+	section(f, "routes", d.Routes, d.standIn)
 	if len(d.Remarks) > 0 {
 		f.gap()
 		f.comment("", "Not carried over:")
 		for _, r := range d.Remarks {
-			f.comment("", r.String())
+			if text := r.String(); !f.said[text] {
+				f.comment("", text)
+				f.said[text] = true
+			}
 		}
 	}
 	if len(d.Unneeded) > 0 {
@@ -210,12 +243,13 @@ func (d *Draft) unneeded() string {
 	return strings.Join(files, "; ")
 }
 
-func section[T any](f *file, key string, elements []*Element[T]) {
+// section writes elements. standIn returns what is in force in place of an incomplete one.
+func section[T any](f *file, key string, elements []*Element[T], standIn func(*Element[T]) string) {
 	if len(elements) == 0 {
 		return
 	}
 	f.gap()
-	if !slices.ContainsFunc(elements, func(e *Element[T]) bool { return !e.Off }) {
+	if !slices.ContainsFunc(elements, func(e *Element[T]) bool { return !e.Off && !e.Incomplete }) {
 		f.write("# ") // a key without a value would be an error
 	}
 	f.write(key + ":\n")
@@ -230,11 +264,15 @@ func section[T any](f *file, key string, elements []*Element[T]) {
 			}
 		}
 		text := e.text()
-		if e.Off {
+		if e.Off || e.Incomplete {
 			text = "  # " + strings.ReplaceAll(strings.TrimSuffix(text[2:], "\n"), "\n  ", "\n  # ") + "\n"
+		}
+		if e.Incomplete && !e.Off {
+			text += standIn(e)
 		}
 		e.line = f.lines + 1
 		f.write(text)
+		e.end = f.lines + 1
 	}
 }
 

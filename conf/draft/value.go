@@ -18,12 +18,13 @@ type Value struct {
 	node *yaml.Node
 	tree *tree
 	key  string // with which it is a member
+	file string
 	line int
 }
 
 type tree struct {
-	file string
-	read map[*yaml.Node]bool
+	files map[*yaml.Node]string // where a node begins another file than that of its parent
+	read  map[*yaml.Node]bool
 }
 
 // ReadFile returns the content of a file in YAML, JSON or TOML. expand, which may be nil, changes its text
@@ -52,14 +53,40 @@ func ReadFile(file string, expand func(text string) string) (Value, error) {
 
 // NewValue returns a tree that was read from file.
 func NewValue(file string, node *yaml.Node) Value {
-	return Value{node: node, tree: &tree{file, map[*yaml.Node]bool{}}, line: node.Line}
+	return Value{node: node, tree: &tree{read: map[*yaml.Node]bool{}}, file: file, line: node.Line}
+}
+
+// Merge returns one tree with the members of several. Of two values at the same place, the first one counts,
+// but for lists of certificates, which are joined.
+func Merge(parts []Value) Value {
+	all := NewValue("", &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map"})
+	all.tree.files = map[*yaml.Node]string{}
+	var merge func(to *yaml.Node, from Value)
+	merge = func(to *yaml.Node, from Value) {
+		for _, m := range from.members() {
+			others := all.child(to, "", 0).members()
+			switch i := slices.IndexFunc(others, func(other Value) bool { return strings.EqualFold(other.key, m.key) }); {
+			case i < 0:
+				to.Content = append(to.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: m.key, Line: m.line}, m.node)
+				all.tree.files[m.node] = m.file
+			case others[i].node.Kind == yaml.MappingNode:
+				merge(others[i].node, m)
+			case others[i].node.Kind == yaml.SequenceNode && m.key == "certificates":
+				others[i].node.Content = append(others[i].node.Content, m.node.Content...)
+			}
+		}
+	}
+	for _, part := range parts {
+		merge(all.node, part)
+	}
+	return all
 }
 
 func (v Value) child(n *yaml.Node, key string, line int) Value {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
 	}
-	return Value{node: n, tree: v.tree, key: key, line: line}
+	return Value{node: n, tree: v.tree, key: key, file: cmp.Or(v.tree.files[n], v.file), line: line}
 }
 
 // members returns the members of a mapping, with those of merge keys after its own.
@@ -204,13 +231,13 @@ func (v Value) Source() Source {
 	if values := strings.Join(v.Texts(), ", "); strings.Trim(values, ", ") != "" && !Secret(v.key) {
 		text += ": " + values
 	}
-	return Source{v.tree.file, v.line, text}
+	return Source{v.file, v.line, text, v.node.Column}
 }
 
 // Secret reports whether a setting of this name holds a credential, which must not be in a comment.
 func Secret(name string) bool {
 	name = strings.ToLower(name)
-	for _, word := range []string{"secret", "password", "key", "token", "users", "credential"} {
+	for _, word := range []string{"secret", "password", "key", "token", "users", "credential", "authorization", "cookie_"} {
 		if strings.Contains(name, word) {
 			return true
 		}
@@ -242,7 +269,7 @@ func (v Value) Unread(reasons map[string]string) (remarks []Remark) {
 	}
 	for _, e := range v.List() {
 		if untouched := !slices.ContainsFunc(e.members(), func(m Value) bool { return v.tree.read[m.node] }); untouched && e.node.Kind == yaml.MappingNode {
-			remarks = append(remarks, Remark{Source: Source{v.tree.file, e.line, strings.TrimSpace(v.key + " " + e.Get("name").Text())}, Why: cmp.Or(reasons[strings.ToLower(v.key)], "not used here")})
+			remarks = append(remarks, Remark{Source: Source{File: v.file, Line: e.line, Text: strings.TrimSpace(v.key + " " + e.Get("name").Text())}, Why: cmp.Or(reasons[strings.ToLower(v.key)], "not used here")})
 			e.Done()
 			continue
 		}

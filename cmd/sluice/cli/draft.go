@@ -14,9 +14,6 @@ import (
 
 	"sluice/conf"
 	"sluice/conf/draft"
-	"sluice/conf/draft/kong"
-	"sluice/conf/draft/nginx"
-	"sluice/conf/draft/traefik"
 	"sluice/internal/atomicfile"
 )
 
@@ -146,53 +143,5 @@ URL of an OpenAPI document; then the file has a route for each path in it.`,
 		},
 	}
 	f.add(cmd)
-	return cmd
-}
-
-func newImport(compile func(*conf.Document) conf.Problems) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:        "import",
-		SuggestFor: []string{"migrate", "convert"},
-		Short:      "Write a configuration from that of nginx, Kong or Traefik",
-		Long: `import reads the configuration of another gateway and writes one for sluice, which passes
-sluice check. Comments in it say, with file and line, what could not be carried over.
-The exit code is 1 when that is a limit, a refusal or a credential.`,
-		Example: "  sluice import nginx /etc/nginx/nginx.conf\n  sluice import kong kong.yaml\n  sluice import traefik dynamic.yml",
-		Args:    NoArgs,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	port := ""
-	for _, from := range []struct {
-		use, title, long string
-		read             func(file string) (*draft.Draft, error)
-	}{
-		{"nginx FILE", "nginx", "FILE is nginx.conf, or one of the files that it includes.",
-			func(file string) (*draft.Draft, error) { return nginx.Read(file, port) }},
-		{"kong FILE", "Kong", "FILE is a declarative configuration in YAML or JSON, such as decK writes.", kong.Read},
-		{"traefik FILE", "Traefik", "FILE has the dynamic configuration in YAML or TOML, the labels of a Compose file, or IngressRoutes of Kubernetes.", traefik.Read},
-	} {
-		var f newFile
-		one := &cobra.Command{Use: from.use, Short: "Write a configuration from that of " + from.title, Long: from.long, Args: exactlyOne("FILE")}
-		one.RunE = func(cmd *cobra.Command, args []string) error {
-			if err := f.free(); err != nil {
-				return err
-			}
-			d, err := from.read(filepath.Clean(args[0]))
-			if err != nil {
-				return err
-			}
-			d.Title = []string{
-				"Made from " + args[0] + " by sluice import.",
-				"A comment with a file and a line says what is different, or could not be carried over.",
-				"sluice answers /healthz and /readyz itself, unless a route has exactly that path.",
-			}
-			return f.draft(cmd, d, compile)
-		}
-		f.add(one)
-		if from.title == "nginx" {
-			one.Flags().StringVar(&port, "port", "", "take the servers that listen on this port; default: 80 and 443, or that of the first server")
-		}
-		cmd.AddCommand(one)
-	}
 	return cmd
 }

@@ -26,11 +26,11 @@ type importer struct {
 	upstreams map[string]draft.Value
 	routes    []candidate
 	source    draft.Source          // of the plugin that is carried over
-	used      map[draft.Source]bool // plugins that a route has
+	used      map[draft.Source]bool // plugins that a route has, and upstreams that a service has
 }
 
 // element is a route in the making.
-type element = draft.Element[conf.Route]
+type element = draft.Route
 
 // candidate is a route with what decides when several match a request: the greatest list wins.
 type candidate struct {
@@ -69,7 +69,7 @@ func Read(file string) (*draft.Draft, error) {
 		im.service(s, routes)
 	}
 	for _, r := range loose {
-		if !r.Get("service").Exists() {
+		if !slices.ContainsFunc(root.Get("services").List(), func(s draft.Value) bool { return refers(r.Get("service"), s) }) {
 			im.route(r, draft.Value{}, "")
 		}
 	}
@@ -78,21 +78,31 @@ func Read(file string) (*draft.Draft, error) {
 	for i, r := range im.routes {
 		ordered[i] = r.element
 	}
+	ordered = im.draft.Guard(ordered)
+	for _, e := range ordered { // only now, because Guard asks which service a refusal protects
+		if e.Value.Respond != nil || e.Value.Redirect != nil {
+			draft.AnswerAlone(&e.Value)
+		}
+	}
 	routes, remarks := draft.Arrange(ordered)
 	im.draft.Routes, im.draft.Remarks = routes, append(im.draft.Remarks, remarks...)
-	im.draft.Services = slices.DeleteFunc(im.draft.Services, func(s *draft.Element[conf.Service]) bool {
-		return len(s.Remarks) == 0 && !slices.ContainsFunc(routes, func(r *element) bool { // plugins have chosen others
-			return r.Value.Service == s.Name || slices.ContainsFunc(r.Value.Split, func(to conf.Split) bool { return to.Service == s.Name })
-		})
-	})
 	im.lostPlugins()
 	for _, c := range append(root.Get("consumers").List(), root.Get("consumer_groups").List()...) {
 		im.consumer(c)
 	}
+	for _, u := range root.Get("upstreams").List() {
+		if !im.used[u.Source()] {
+			im.draft.Remarks = append(im.draft.Remarks, u.Get("name").Lost(reasons["upstreams"])...)
+			u.Done()
+		}
+	}
+	root.Get("acls").Done() // sluice key import reads them
+	if auth := im.draft.Settings.Auth; auth.APIKeys != nil && len(auth.Issuers) > 0 || len(auth.Issuers) > 1 {
+		im.draft.Remarks = append(im.draft.Remarks, draft.Remark{Protects: true,
+			Why: "routes of sluice admit API keys and the tokens of all issuers alike; tell them apart by require"})
+	}
 	im.draft.Remarks = append(im.draft.Remarks, root.Unread(reasons)...)
-	im.draft.ShareLimits()
-	im.draft.ShareSettings()
-	im.draft.WithoutQuotas()
+	im.draft.Finish()
 	return im.draft, nil
 }
 
@@ -102,7 +112,9 @@ func (im *importer) consumer(c draft.Value) {
 	for _, m := range c.Members() {
 		if name := m.Key(); strings.HasSuffix(name, "credentials") || strings.HasSuffix(name, "secrets") || name == "plugins" {
 			protects = protects || len(m.List()) > 0
-			why = newKeys
+			if len(m.List()) > 0 && why != keys {
+				why = cmp.Or(map[string]string{"keyauth_credentials": keys}[name], newKeys)
+			}
 		}
 	}
 	name := c.Get("username", "custom_id", "name")
@@ -111,6 +123,9 @@ func (im *importer) consumer(c draft.Value) {
 	}
 	c.Done()
 }
+
+// keys says what becomes of API keys, which sluice keeps in its database.
+const keys = "its keys work after you have started sluice and run, with this file: sluice key import FILE"
 
 // newKeys says what becomes of the credentials of callers.
 const newKeys = "make a key for each caller: sluice key create --tenant NAME --name NAME; tenants have limits of their own"
@@ -135,7 +150,7 @@ var reasons = map[string]string{
 	"_format_version": "", "_info": "", "_transform": "", "_comment": "", "_konnect": "", "_workspace": "", "_plugin_configs": "", "_ignore": "",
 	"id": "", "name": "", "tags": "", "created_at": "", "updated_at": "", "path_handling": "", "request_buffering": "", "response_buffering": "",
 	"enabled": "", "protocols": "", "algorithm": "", "instance_name": "", "ordering": "", "slots": "", "run_on": "", "write_timeout": "", "ws_id": "",
-	"acls": "see require, tenants and tiers in routes", "keyauth_credentials": newKeys, "basicauth_credentials": newKeys, "hmacauth_credentials": newKeys,
+	"keyauth_credentials": keys, "basicauth_credentials": newKeys, "hmacauth_credentials": newKeys,
 	"jwt_secrets": "name the issuer of the tokens in auth.issuers", "oauth2_credentials": "name the issuer of the tokens in auth.issuers",
 
 	"certificates":               "write the certificate and its key into files, and name them in listeners[].tls",
@@ -252,13 +267,8 @@ func (im *importer) targets(scheme, host, port, base string, s *conf.Service) (l
 	if !ok {
 		return []conf.Upstream{{URL: address(host, port)}}, nil
 	}
-	switch u.Get("algorithm").Text() {
-	case "consistent-hashing", "sticky-sessions":
-		s.Balance = "hash"
-	}
-	if hash := u.Get("hash_on"); hash.Exists() && hash.Text() != "none" {
-		s.Balance = "hash"
-	}
+	im.used[u.Source()] = true
+	affinity(u, s)
 	targets := u.Get("targets").List()
 	for _, t := range im.root.Get("targets").List() {
 		if refers(t.Get("upstream"), u) {
@@ -275,7 +285,7 @@ func (im *importer) targets(scheme, host, port, base string, s *conf.Service) (l
 			remarks = append(remarks, t.Get("target").Lost("its weight is 0, so it gets no requests")...)
 			continue
 		}
-		up := conf.Upstream{URL: address(host, port), Weight: int(weight.Int())}
+		up := conf.Upstream{URL: address(host, port), Weight: int(weight.Int()), Backup: t.Get("failover").Bool(false)}
 		if up.Weight == 100 { // Kong's default
 			up.Weight = 0
 		}
@@ -290,6 +300,34 @@ func (im *importer) targets(scheme, host, port, base string, s *conf.Service) (l
 	}
 	im.health(u, s)
 	return list, remarks
+}
+
+// affinity carries over what keeps a client at one target.
+func affinity(u draft.Value, s *conf.Service) {
+	if name := u.Get("sticky_sessions_cookie").Text(); name != "" && u.Get("algorithm").Text() == "sticky-sessions" {
+		s.Sticky = &conf.Sticky{Cookie: name, Path: u.Get("sticky_sessions_cookie_path").Text()}
+	}
+	for _, setting := range []string{"hash_on", "hash_fallback"} {
+		key := map[string]string{"consumer": "tenant", "ip": "address", "path": "path"}[u.Get(setting).Text()]
+		switch u.Get(setting).Text() {
+		case "header":
+			key = "header:" + u.Get(setting+"_header").Text()
+		case "query_arg":
+			key = "query:" + u.Get(setting+"_query_arg").Text()
+		case "uri_capture":
+			key = "path"
+		case "cookie": // Kong sets it when the client has none
+			name := u.Get("hash_on_cookie").Text()
+			if key = "cookie:" + name; setting == "hash_on" {
+				// Under the same name, it would replace a cookie that the service may have set.
+				s.Sticky = &conf.Sticky{Cookie: name + "-upstream", Path: u.Get("hash_on_cookie_path").Text()}
+			}
+		}
+		if key != "" {
+			s.Balance, s.HashOn = "hash", append(s.HashOn, key)
+		}
+	}
+	u.Get("hash_on_cookie_path").Done() // dumps have it in any case
 }
 
 // health carries over checks over HTTP, and after how many errors of clients an upstream is left out.

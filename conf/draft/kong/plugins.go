@@ -21,7 +21,7 @@ var plugins = map[string]plugin{
 	"response-transformer": responseTransformer, "response-transformer-advanced": responseTransformer, "correlation-id": correlation,
 
 	// sluice does not check these, so the route requires a credential that it can check.
-	"basic-auth": closed, "hmac-auth": closed, "ldap-auth": closed, "ldap-auth-advanced": closed, "mtls-auth": closed, "session": closed, "acl": closed, "opa": closed,
+	"basic-auth": closed, "hmac-auth": closed, "ldap-auth": closed, "ldap-auth-advanced": closed, "mtls-auth": closed, "session": closed, "acl": acl, "opa": closed,
 	"oauth2-introspection": closed, "saml": closed, "vault-auth": closed, "header-cert-auth": closed,
 
 	// sluice does these by itself.
@@ -29,16 +29,28 @@ var plugins = map[string]plugin{
 	"datadog": nil, "statsd": nil, "statsd-advanced": nil, "opentelemetry": nil, "zipkin": nil, "grpc-web": nil,
 }
 
-// reasonsOfPlugins says for common plugins why they are not carried over.
-var reasonsOfPlugins = map[string]string{
+// harmless says why plugins that refuse nobody are not carried over.
+var harmless = map[string]string{
 	"proxy-cache": "sluice has no cache", "proxy-cache-advanced": "sluice has no cache",
-	"response-ratelimiting": "sluice counts requests, not what services answer", "bot-detection": "see waf.detector",
-	"request-validator": "see services.NAME.openapi", "oas-validation": "see services.NAME.openapi", "forward-proxy": "sluice connects to services itself",
+	"graphql-proxy-cache-advanced": "sluice has no cache", "forward-proxy": "sluice connects to services itself",
+	"acme": "see listeners[].tls.acme", "route-by-header": "see split", "route-transformer-advanced": "see request",
+	"exit-transformer": "see error_pages", "upstream-timeout": "see timeout", "mocking": "see respond",
+	"grpc-gateway": "", "degraphql": "", "aws-lambda": "", "azure-functions": "", "openwhisk": "", "kafka-upstream": "",
+	"ai-proxy": "", "ai-proxy-advanced": "", "ai-a2a-proxy": "", "ai-prompt-decorator": "", "ai-prompt-template": "", "ai-semantic-cache": "",
+	"ai-request-transformer": "", "ai-response-transformer": "", "upstream-oauth": "", "jq": "", "app-dynamics": "",
+	"moesif": "", "request-id": "", "response-compression": "", "gzip": "",
 }
 
-// limiting are plugins without a counterpart that limit or refuse callers.
-var limiting = []string{"response-ratelimiting", "bot-detection", "request-validator", "oas-validation", "graphql-rate-limiting-advanced", "json-threat-protection", "injection-protection",
-	"websocket-size-limit", "ai-rate-limiting-advanced", "ai-prompt-guard", "pre-function", "post-function", "serverless-functions", "service-protection"}
+// filters says where sluice has something like plugins that refuse some requests.
+var filters = map[string]string{
+	"bot-detection": "waf.detector", "injection-protection": "waf", "json-threat-protection": "accept",
+	"request-validator": "services.NAME.openapi", "oas-validation": "services.NAME.openapi",
+}
+
+// limiting reports whether a plugin limits how much callers may send.
+func limiting(name string) bool {
+	return strings.Contains(name, "limit") || name == "service-protection"
+}
 
 // plugins carries over the plugins that apply to a route: its own, or else those of its service, or else global ones.
 func (im *importer) plugins(route, service draft.Value, e *element) {
@@ -53,7 +65,9 @@ func (im *importer) plugins(route, service draft.Value, e *element) {
 		plugins []draft.Value
 	}{
 		{"", append(route.Get("plugins").List(), of("route", route)...)},
-		{"service " + service.Get("name").Text(), append(service.Get("plugins").List(), of("service", service)...)},
+		{"service " + service.Get("name").Text(), slices.DeleteFunc(append(service.Get("plugins").List(), of("service", service)...), func(p draft.Value) bool {
+			return p.Get("route").Exists() && !refers(p.Get("route"), route)
+		})},
 		{"all routes", global},
 	} {
 		for _, p := range scope.plugins {
@@ -61,11 +75,11 @@ func (im *importer) plugins(route, service draft.Value, e *element) {
 			if seen[name] || forCallers(p) {
 				continue
 			}
-			seen[name], im.used[source(p)] = true, true
-			if !p.Get("enabled").Bool(true) {
-				p.Done()
+			if im.used[source(p)] = true; !p.Get("enabled").Bool(true) {
+				p.Done() // then that of the service counts, or the global one
 				continue
 			}
+			seen[name] = true
 			limit := e.Value.Limit
 			im.plugin(name, p, e)
 			if e.Value.Limit != limit && scope.name != "" {
@@ -84,8 +98,14 @@ func (im *importer) plugin(name string, p draft.Value, e *element) {
 	carry, known := plugins[name]
 	switch {
 	case !known:
-		why := cmp.Or(reasonsOfPlugins[name], "sluice has no plugin like it")
-		e.Remark(draft.Remark{Source: source(p), Why: why, Protects: slices.Contains(limiting, name)})
+		switch why, ok := harmless[name]; {
+		case ok || limiting(name) && !strings.Contains(name, "auth"):
+			e.Remark(draft.Remark{Source: source(p), Why: cmp.Or(why, "sluice has no plugin like it"), Protects: !ok})
+		case filters[name] != "":
+			draft.Close(e, source(p), "this is not carried over (see "+filters[name]+")")
+		default:
+			draft.Close(e, source(p), draft.NotKnown)
+		}
 		p.Done()
 	case carry == nil:
 		p.Done()
@@ -132,19 +152,52 @@ func (im *importer) lostPlugins() {
 
 // protects reports whether a plugin limits, refuses or authenticates callers.
 func protects(name string) bool {
-	for _, word := range []string{"limit", "auth", "acl", "restriction", "termination", "jwt", "oauth2", "openid"} {
-		if strings.Contains(name, word) {
-			return true
-		}
-	}
-	return slices.Contains(limiting, name)
+	_, isHarmless := harmless[name]
+	carry, known := plugins[name]
+	changes := strings.Contains(name, "transformer") || slices.Contains([]string{"cors", "correlation-id", "canary"}, name)
+	return !isHarmless && !changes && (!known || carry != nil)
 }
 
 // closed requires a credential where Kong did, although sluice checks another one.
 func closed(im *importer, config draft.Value, e *element) {
-	e.Value.Auth = "required"
-	e.Remark(draft.Remark{Source: im.source, Why: "sluice does not check this, so the route requires a token or an API key; see auth", Protects: true})
+	draft.Close(e, im.source, draft.NotChecked)
 	config.Done()
+}
+
+// acl carries over a group that callers must be in. sluice key import gives keys the groups of their consumer as
+// permissions. A route can require several of them, but not one of several.
+func acl(im *importer, config draft.Value, e *element) {
+	allow := config.Get("allow", "whitelist").Texts()
+	switch {
+	case len(allow) == 1:
+		e.Value.Auth, e.Value.Require = "required", append(e.Value.Require, allow[0])
+		e.Remark(draft.Remark{Source: im.source, Why: "callers need this permission; imported keys have those of their groups"})
+	case len(allow) > 1 && im.allIn(allow):
+		e.Value.Auth = "required"
+		e.Remark(draft.Remark{Source: im.source, Protects: true,
+			Why: "every consumer of this file is in one of these groups, so the route admits every credential, also later ones"})
+	default:
+		draft.Close(e, im.source, draft.NotChecked+" (see require)")
+	}
+	config.Done()
+}
+
+// allIn reports whether the file has consumers with keys, and each of them is in one of the groups.
+func (im *importer) allIn(groups []string) (yes bool) {
+	for _, c := range im.root.Get("consumers").List() {
+		if len(c.Get("keyauth_credentials").List()) == 0 {
+			continue
+		}
+		own := slices.DeleteFunc(im.root.Get("acls").List(), func(a draft.Value) bool {
+			return !refers(a.Get("consumer"), c) && a.Get("consumer").Text() != c.Get("username").Text()
+		})
+		if yes = slices.ContainsFunc(append(own, c.Get("acls").List()...), func(a draft.Value) bool {
+			return slices.Contains(groups, a.Get("group").Text())
+		}); !yes {
+			return false
+		}
+	}
+	return yes && !im.root.Get("keyauth_credentials").Exists()
 }
 
 // keyAuth requires a key where Kong looks for it: in a header and, unless the settings say otherwise, in the query.
@@ -154,7 +207,12 @@ func keyAuth(im *importer, config draft.Value, e *element) {
 	if names := config.Get("key_names").Texts(); len(names) > 0 {
 		name = names[0]
 	}
-	im.draft.Settings.Auth.APIKeys = &conf.APIKeys{Header: name}
+	if im.draft.Settings.Auth.APIKeys == nil {
+		im.draft.Settings.Auth.APIKeys = &conf.APIKeys{Header: name}
+	}
+	if header := im.draft.Settings.Auth.APIKeys.Header; !strings.EqualFold(header, name) || len(config.Get("key_names").Texts()) > 1 {
+		e.Remark(draft.Remark{Source: im.source, Why: "sluice looks for keys in the headers " + header + " and Authorization only"})
+	}
 	if config.Get("key_in_query").Bool(true) {
 		e.Value.TokenFrom = []string{"query:" + name}
 	}
@@ -165,7 +223,7 @@ func keyAuth(im *importer, config draft.Value, e *element) {
 }
 
 func tokens(im *importer, config draft.Value, e *element) {
-	e.Value.Auth = "required"
+	e.Value.Auth, e.Closed = "required", true
 	issuer := cmp.Or(im.issuer(), "the issuer of the tokens")
 	e.Remark(draft.Remark{Source: im.source, Why: "name " + issuer + " and the audience in auth.issuers; without it, everybody gets 401", Protects: true})
 	config.Done()
@@ -193,6 +251,15 @@ func openID(im *importer, config draft.Value, e *element) {
 		return
 	}
 	e.Value.Auth = "required"
+	if scopes := config.Get("scopes_required").Texts(); len(scopes) == 1 { // several are alternatives
+		e.Value.Require = append(e.Value.Require, strings.Fields(scopes[0])...)
+	}
+	for _, m := range config.Members() {
+		asks := strings.HasSuffix(m.Key(), "_required") || m.Key() == "domains" || m.Key() == "consumer_claim"
+		if n := len(m.Texts()); asks && n > 0 && (n > 1 || m.Key() != "scopes_required") && m.Key() != "audience_required" {
+			draft.Close(e, m.Source(), draft.NotChecked+" (see require)")
+		}
+	}
 	is := conf.Issuer{Issuer: issuer, Audience: audience[0]}
 	known := slices.ContainsFunc(im.draft.Settings.Auth.Issuers, func(i conf.Issuer) bool { return i.Issuer == is.Issuer && i.Audience == is.Audience })
 	if !known {
@@ -210,8 +277,7 @@ func ipRestriction(_ *importer, config draft.Value, e *element) {
 		for _, text := range list.from.Texts() {
 			p, err := conf.ParsePrefix(text)
 			if err != nil {
-				e.Off = true
-				e.Remark(draft.Remark{Source: list.from.Source(), Why: text + " is not a network", Protects: true})
+				draft.Close(e, list.from.Source(), text+" is not a network")
 				continue
 			}
 			rules = append(rules, draft.AccessRule{Allow: list.allow, Network: p.Prefix})
@@ -220,9 +286,7 @@ func ipRestriction(_ *importer, config draft.Value, e *element) {
 	if len(config.Get("allow", "whitelist").Texts()) > 0 {
 		rules = append(rules, draft.Nobody...)
 	}
-	if lists, err := draft.IPLists(rules); err == nil {
-		e.Value.IP = lists
-	}
+	draft.Restrict(&e.Value, rules)
 	config.Done()
 }
 

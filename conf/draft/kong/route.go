@@ -15,17 +15,24 @@ import (
 // have not.
 var expression = regexp.MustCompile(`[^a-zA-Z0-9._~/%-]`)
 
+// maxHeaders limits the combinations of headers' values that become routes.
+const maxHeaders = 256
+
 // route carries over a route as one for each of its hosts and paths.
 func (im *importer) route(r, service draft.Value, name string) {
 	e := element{From: r.Source(), Heading: "route " + cmp.Or(r.Get("name").Text(), "without a name") + ", " + r.Source().String(), Value: conf.Route{Service: name, Auth: "none"}}
-	for _, m := range r.Get("methods").Texts() {
+	c, simple := parseExpression(r.Get("expression").Text())
+	if !simple {
+		c = conditions{r.Get("hosts").Texts(), r.Get("paths").Texts(), r.Get("methods").Texts()}
+	}
+	for _, m := range c.methods {
 		e.Value.Methods = append(e.Value.Methods, strings.ToUpper(m))
 	}
 	headers := []map[string]string{nil} // one of them must match
 	for _, h := range r.Get("headers").Members() {
 		values := h.Texts()
-		if len(values) == 0 || strings.HasPrefix(values[0], "~*") {
-			e.Off = true
+		if len(values) == 0 || len(headers)*len(values) > maxHeaders || strings.HasPrefix(values[0], "~*") {
+			e.Off, e.Vague = true, true
 			e.Remark(h.Lost("write a route for each value of the header")...)
 			continue
 		}
@@ -39,25 +46,22 @@ func (im *importer) route(r, service draft.Value, name string) {
 		}
 		headers = all
 	}
-	if protocols := r.Get("protocols").Texts(); slices.Equal(protocols, []string{"https"}) {
-		e.Remark(draft.Remark{Source: r.Get("protocols").Source(), Why: "Kong refuses this without TLS: let the plain listener redirect to HTTPS", Protects: true})
+	if protocols := r.Get("protocols").Texts(); len(protocols) > 0 && !slices.ContainsFunc(protocols, withoutTLS) {
+		e.Value.HTTPSOnly = true
+		e.Remark(draft.Remark{Source: r.Get("protocols").Source(), Why: "add a listener with tls, or name the proxies that end TLS in trusted_proxies"})
 	}
 	for _, condition := range []string{"expression", "sources", "destinations"} {
-		if x := r.Get(condition); x.Exists() {
-			e.Off = true
+		if x := r.Get(condition); x.Exists() && (condition != "expression" || !simple) {
+			e.Off, e.Vague = true, true
 			e.Remark(x.Lost(reasons[condition])...)
 		}
 	}
 	im.plugins(r, service, &e)
-	if e.Value.Respond != nil || e.Value.Redirect != nil {
-		draft.AnswerAlone(&e.Value)
-	}
 	if e.Value.Service == "" && e.Value.Respond == nil && e.Value.Redirect == nil {
-		im.draft.Remarks = append(im.draft.Remarks, draft.Remark{Source: r.Source(), Why: e.Heading + ": it has no service"})
-		r.Done()
-		return
+		e.Value.Service, e.Incomplete = "name-the-service", true
+		e.Remark(draft.Remark{Source: r.Source(), Why: "the route has no service in this file"})
 	}
-	hosts, paths := r.Get("hosts").Texts(), r.Get("paths").Texts()
+	hosts, paths := c.hosts, c.paths
 	// Kong compares how many kinds of conditions a route has, whether its hosts are whole names, whether its path is an
 	// expression, the number of headers, then regex_priority, which counts for expressions only, and the length of the path.
 	priority := []int64{0, 1, 0, int64(len(headers[0])), 0, 0}
@@ -66,8 +70,14 @@ func (im *importer) route(r, service draft.Value, name string) {
 			priority[0]++
 		}
 	}
+	if r.Get("expression").Exists() { // these come before all others
+		priority[0] = 1<<8 + max(r.Get("priority").Int(), 0)
+	}
 	if len(hosts) == 0 || slices.ContainsFunc(hosts, func(h string) bool { return strings.Contains(h, "*") }) {
 		priority[1] = 0
+	}
+	if len(hosts) == 0 {
+		hosts = r.Get("snis").Texts() // clients name the same host in both places
 	}
 	if len(hosts) == 0 {
 		hosts = []string{""}
@@ -79,44 +89,52 @@ func (im *importer) route(r, service draft.Value, name string) {
 		for _, path := range paths {
 			for _, e.Value.Headers = range headers {
 				im.add(e, r, host, path, slices.Clone(priority))
-				e.Heading, e.Remarks = "", nil // with the first one
+				e.Heading = "" // with the first one
 			}
 		}
 	}
 }
 
+func withoutTLS(protocol string) bool {
+	return protocol == "http" || protocol == "ws" || protocol == "grpc"
+}
+
 // add adds the routes for one host and one path.
 func (im *importer) add(e element, r draft.Value, host, path string, priority []int64) {
-	e.Remarks = slices.Clone(e.Remarks)
 	e.Value.Hosts = conf.OneHost(strings.ToLower(strings.Split(host, ":")[0]))
-	patterns := []string{draft.Below(path)}
+	if strings.HasSuffix(host, "*") {
+		e.Off, e.Vague, e.Value.Hosts = true, true, nil
+		e.Remark(r.Get("hosts").Lost("write the whole names: sluice has * at their beginning only")...)
+	}
+	patterns := make([]string, 1)
+	patterns[0], e.Fit = draft.Prefix(path)
 	// What is stripped from a path is what matches.
 	match := regexp.MustCompile("^" + regexp.QuoteMeta(strings.TrimRight(path, "/")))
 	priority[5] = int64(len(path))
 	plain, isExpression := strings.CutPrefix(path, "~")
 	if isExpression || im.regexes && expression.MatchString(path) {
-		plain = "^" + strings.TrimPrefix(plain, "^")
+		if plain = "^" + strings.TrimPrefix(plain, "^"); strings.HasPrefix(plain, "^(?i)") {
+			plain = "(?i)^" + strings.TrimPrefix(plain[len("^(?i)"):], "^")
+		}
 		priority[2], priority[4], priority[5] = 1, r.Get("regex_priority").Int(), 0
-		var exact, ok bool
-		why := ""
-		switch patterns, exact, ok = draft.Paths(plain); {
-		case !ok:
-			patterns, e.Off = []string{"/*"}, true
+		ok := false
+		patterns, e.Fit, ok = draft.Paths(plain)
+		why := e.Fit.Difference(patterns)
+		if !ok {
+			e.Off, e.Vague = true, true
 			why = "write the path " + plain + " without a regular expression, such as /files/*"
-		case !exact:
-			why = "the route matches " + strings.Join(patterns, " and ") + " in place of the expression " + plain
 		}
 		if why != "" {
 			e.Remark(draft.Remark{Source: r.Get("paths").Source(), Why: why})
 		}
 		if compiled, err := regexp.Compile(plain); err == nil {
-			match = compiled
-			if !exact {
+			match = draft.Loosened(compiled)
+			if e.Fit.Wider {
 				e.Matches = compiled.MatchString
 			}
 		}
 	}
-	strip := r.Get("strip_path").Bool(true) && e.Value.Service != "" && (e.Value.Request == nil || e.Value.Request.Path == nil)
+	strip := r.Get("strip_path").Bool(true) && e.Value.Respond == nil && e.Value.Redirect == nil && (e.Value.Request == nil || e.Value.Request.Path == nil)
 	for _, pattern := range patterns {
 		one := e
 		one.Value.Path, one.Order = pattern, len(im.routes)
@@ -129,12 +147,12 @@ func (im *importer) add(e element, r draft.Value, host, path string, priority []
 				c, ok = draft.StripExpression(plain)
 			}
 			if !ok && !one.Off {
-				one.Off = true
-				one.Remarks = append(one.Remarks[:len(one.Remarks):len(one.Remarks)], draft.Remark{Source: r.Get("paths").Source(), Why: "sluice cannot remove this (strip_path); see request.path"})
+				one.Incomplete = true
+				one.Remark(draft.Remark{Source: r.Get("paths").Source(), Why: "sluice cannot remove this (strip_path); see request.path"})
 			}
 			c.To(&one.Value)
 		}
 		im.routes = append(im.routes, candidate{&one, priority})
-		e.Heading, e.Remarks = "", nil
+		e.Heading = ""
 	}
 }

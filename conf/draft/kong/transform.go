@@ -3,6 +3,7 @@ package kong
 import (
 	"cmp"
 	"encoding/json"
+	"maps"
 	"net/url"
 	"regexp"
 	"slices"
@@ -55,16 +56,24 @@ func changes(im *importer, config draft.Value, e *element, kind string) *conf.Fi
 				c.Remove = append(c.Remove, name)
 				continue
 			}
-			if kind == "headers" && draft.SentByGateway(name) || name == "" {
+			if kind == "headers" && (draft.Identity(name) || action.name == "rename" && draft.Identity(text)) {
+				e.Remark(draft.Remark{Source: list.Source(), Why: name + ": " + draft.FromCredential})
 				continue
 			}
-			if *action.to == nil {
-				*action.to = map[string]string{}
+			if kind == "headers" && draft.Framing(name) || name == "" {
+				continue
 			}
-			(*action.to)[name] = text
+			to := action.to
+			if kind == "headers" && action.name != "rename" && (draft.SentByGateway(name) || strings.HasPrefix(strings.ToLower(name), "x-forwarded-")) {
+				to = &c.Set // in place of what sluice sends
+			}
+			if *to == nil {
+				*to = map[string]string{}
+			}
+			(*to)[name] = text
 		}
 	}
-	c.Remove = slices.DeleteFunc(c.Remove, func(name string) bool { return name == "" || kind == "headers" && draft.SentByGateway(name) })
+	c.Remove = slices.DeleteFunc(c.Remove, func(name string) bool { return name == "" || kind == "headers" && draft.Framing(name) })
 	slices.Sort(c.Remove)
 	if c.Remove = slices.Compact(c.Remove); draft.Same(*c, conf.FieldChanges{}) {
 		return nil
@@ -110,17 +119,39 @@ func requestTransformer(im *importer, config draft.Value, e *element) {
 			r.Path = &conf.Rewrite{To: to}
 			im.withoutPath(e) // Kong replaces that of the service, too
 		} else {
-			e.Off = true
+			e.Incomplete = true
 			e.Remark(uri.Lost("see request.path")...)
 		}
 	}
-	if r.Headers != nil && len(r.Headers.Set) > 0 {
+	if r.Headers != nil {
+		for _, set := range []map[string]string{r.Headers.Set, r.Headers.Add} {
+			for name, value := range set {
+				if strings.EqualFold(name, "Host") {
+					r.Host = value
+					delete(set, name)
+				}
+			}
+		}
+	}
+	if len(config.Get("replace").Get("headers").Texts()) > 0 {
 		e.Remark(draft.Remark{Source: im.source, Why: "replaced headers are set, also when the client does not send them"})
+	}
+	if e.Value.Request != nil && e.Value.Request.Headers != nil && r.Headers != nil { // of correlation-id
+		r.Headers.Set = joined(r.Headers.Set, e.Value.Request.Headers.Set)
+	} else if e.Value.Request != nil && r.Headers == nil {
+		r.Headers = e.Value.Request.Headers
 	}
 	if !draft.Same(*r, conf.RequestChanges{}) {
 		e.Value.Request = r
 	}
 	config.Done()
+}
+
+func joined(a, b map[string]string) map[string]string {
+	all := map[string]string{}
+	maps.Copy(all, a)
+	maps.Copy(all, b)
+	return all
 }
 
 func responseTransformer(im *importer, config draft.Value, e *element) {

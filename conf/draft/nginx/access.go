@@ -6,18 +6,50 @@ import (
 	"strconv"
 	"strings"
 
+	crossplane "github.com/nginxinc/nginx-go-crossplane"
+
 	"sluice/conf"
 	"sluice/conf/draft"
 )
 
-// access carries over who may use a location.
-func (im *importer) access(s *scope, e *element) {
-	var rules []draft.AccessRule
+// access carries over who may use a location, and those that the request has passed.
+func (im *importer) access(r *request, e *element) {
+	e.Value.IP = r.route.IP
+	for _, s := range append(slices.Clip(r.passed), r.scope) {
+		rules := im.accessRules(s, e)
+		// With satisfy any, one of the checks is enough.
+		enough := s.value(im, "satisfy") == "any" && len(rules) > 0
+		everybody := enough && len(rules) >= len(draft.Everybody) && rules[0].Allow && rules[0].Network.Bits() == 0
+		closed := false
+		for _, d := range guards(s) {
+			im.useAll(d)
+			if !isOff(d) && (len(d.Args) == 0 || im.resolve(r, d.Args[0]) != "off") && !(everybody && credential(d.Directive)) {
+				draft.Close(e, source(d), guardReason(d))
+				closed = true
+			}
+		}
+		if enough && closed {
+			e.Remark(im.lose(s.one("satisfy"), "the credential is required from every address")...)
+			continue
+		}
+		draft.Restrict(&e.Value, rules)
+	}
+}
+
+// accessRules returns what allow and deny say.
+func (im *importer) accessRules(s *scope, e *element) (rules []draft.AccessRule) {
 	for _, d := range s.all("allow", "deny") {
+		im.use(d)
 		networks := draft.Everybody
-		if len(d.Args) == 1 && d.Args[0] != "all" {
-			p, err := conf.ParsePrefix(d.Args[0])
-			if err != nil {
+		if text := strings.Join(d.Args, " "); text != "all" {
+			p, err := conf.ParsePrefix(text)
+			switch {
+			case text == "unix:":
+				continue
+			case err != nil && d.Directive == "deny":
+				draft.Close(e, source(d), "this is not a network")
+				continue
+			case err != nil:
 				e.Remark(im.lose(d, "this is not a network")...)
 				continue
 			}
@@ -26,59 +58,43 @@ func (im *importer) access(s *scope, e *element) {
 		for _, n := range networks {
 			rules = append(rules, draft.AccessRule{Allow: d.Directive == "allow", Network: n})
 		}
-		im.use(d)
 	}
-	if lists, err := draft.IPLists(rules); err == nil {
-		e.Value.IP = lists
-	}
-	for _, name := range []string{"auth_basic", "auth_request", "auth_jwt", "auth_oidc", "auth_digest", "auth_ldap", "auth_pam", "access_by_lua_block", "access_by_lua_file", "js_access"} {
-		d := s.one(name)
-		if d == nil || len(d.Args) > 0 && d.Args[0] == "off" {
-			im.use(d)
-			continue
-		}
-		// Fail closed: a route without a check would be open to everybody.
-		e.Value.Auth = "required"
-		remark := draft.Remark{Source: source(d), Why: "sluice does not check this, so the route requires a token or an API key; see auth", Protects: true}
-		if name == "auth_jwt" {
-			remark.Why = "name the issuer in auth.issuers"
-		}
-		if !im.done[originOf(d)] {
-			e.Remark(remark)
-		}
-		im.use(d)
-		im.use(s.all(name+"_user_file", name+"_set", name+"_key_file", name+"_key_request")...)
-	}
-	if d := s.one("satisfy"); d != nil && slices.Contains(d.Args, "any") && len(rules) > 0 && e.Value.Auth == "required" {
-		e.Remark(im.lose(d, "both the address and the credential are checked")...)
-	}
+	return rules
 }
 
-// exceptions carries over limit_except: what holds for methods that it does not name.
-func (im *importer) exceptions(l *location, own []*element) (others []*element) {
-	for _, d := range l.scope.own("limit_except") {
-		inner := l.scope.inner(d)
-		for _, e := range own {
-			if e.Value.Service == "" {
-				continue
+// guards returns the directives that hold in s, may refuse callers, and have no counterpart in sluice.
+func guards(s *scope) (found crossplane.Directives) {
+	inner := map[string]bool{}
+	for ; s != nil; s = s.around {
+		begin := len(found)
+		for _, d := range s.block {
+			if guard(d) && (!inner[d.Directive] || d.Directive == "include") {
+				found = append(found, d)
 			}
-			other := &element{Value: e.Value, Counter: e.Counter}
-			other.Value.IP = conf.IPLists{}
-			im.access(inner, other)
-			if draft.RefusesAll(other.Value.IP) {
-				other.Value = conf.Route{Path: e.Value.Path, Respond: &conf.Respond{Status: 403}}
-			}
-			others = append(others, other)
-			e.Value.Methods = d.Args
 		}
-		im.useAll(d)
+		for _, d := range found[begin:] {
+			inner[d.Directive] = true
+		}
 	}
-	return others
+	return found
 }
 
-// limits carries over limits of requests, at once and in a time.
-func (im *importer) limits(s *scope, e *element) {
-	for _, d := range s.all("limit_req", "limit_conn") {
+// limits carries over limits of requests, at once and in a time. nginx counts a request in the first location that has
+// some.
+func (im *importer) limits(r *request, e *element) {
+	var all crossplane.Directives
+	for _, name := range []string{"limit_req", "limit_conn"} {
+		for _, s := range append(slices.Clip(r.passed), r.scope) {
+			if found := s.all(name); len(found) > 0 {
+				if all = append(all, found...); s.value(im, name+"_dry_run") == "on" {
+					all = all[:len(all)-len(found)]
+					im.use(found...)
+				}
+				break
+			}
+		}
+	}
+	for _, d := range all {
 		name := option(d.Args, "zone")
 		if d.Directive == "limit_conn" && len(d.Args) == 2 {
 			name = d.Args[0]
@@ -90,7 +106,7 @@ func (im *importer) limits(s *scope, e *element) {
 		}
 		by, exact := im.counted(zone.Args[0])
 		ok := by != ""
-		if d.Directive == "limit_conn" && ok {
+		if d.Directive == "limit_conn" && len(d.Args) == 2 && ok {
 			most, err := strconv.ParseInt(d.Args[1], 10, 32)
 			var l *conf.RouteLimit
 			if l, ok = draft.Concurrent(e.Value.Limit, most, by); ok && err == nil {
@@ -111,7 +127,7 @@ func (im *importer) limits(s *scope, e *element) {
 			e.Remark(im.lose(d, "a route has one limit, by address, tenant, subject or for all callers; this is another one")...)
 			continue
 		}
-		if !exact && !im.done[originOf(d)] {
+		if !exact {
 			e.Remark(draft.Remark{Source: source(d), Why: "all callers have this limit, also those that " + zone.Args[0] + " exempts", Protects: true})
 		}
 		im.use(d, zone)

@@ -1,10 +1,13 @@
 package nginx
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
 	crossplane "github.com/nginxinc/nginx-go-crossplane"
+
+	"sluice/conf/draft"
 )
 
 // unneeded reports whether a directive changes nothing for clients and services, or is about something that sluice
@@ -32,10 +35,11 @@ func unneeded(name string) bool {
 		"limit_req_status", "limit_req_log_level", "limit_conn_status", "limit_conn_log_level", "proxy_ssl_server_name", "proxy_next_upstream_timeout",
 		"satisfy", "ssl", "ssl_reject_handshake", "proxy_ignore_headers", "proxy_ignore_client_abort", "gunzip", "real_ip_recursive",
 		// Where their variables matter, the directive with the variable is carried over, or is in a remark.
-		"map", "geo", "split_clients", "set", "geoip_country", "geoip_city", "geoip2", "userid", "perl_set", "js_set", "auth_request_set", "set_by_lua_block":
+		"map", "geo", "split_clients", "set", "geoip_country", "geoip_city", "geoip2", "userid", "perl_set", "js_set", "auth_request_set", "set_by_lua_block",
+		"valid_referers", "secure_link", "secure_link_md5":
 		return true
 	}
-	return false
+	return setting(name)
 }
 
 // unused reports whether a directive around locations is not needed, also because none of them has it: those are carried
@@ -54,7 +58,7 @@ func unused(name string) bool {
 
 // reasons says for common directives why they are not carried over.
 var reasons = map[string]string{
-	"if":                     "sluice has no condition like it; routes match hosts, methods and headers",
+	"if":                     "sluice has no condition like it; routes match hosts, paths, methods and headers",
 	"error_page":             "services' errors are passed on; for errors of sluice, name an HTML file in error_pages",
 	"proxy_cache":            "sluice has no cache",
 	"rewrite":                "sluice has no rule like it; see request.path and redirect",
@@ -63,7 +67,8 @@ var reasons = map[string]string{
 	"limit_rate":             "sluice does not slow down responses",
 	"limit_req":              "write a limit by address, tenant, subject or route",
 	"limit_conn":             "write a limit with concurrent, by address, tenant, subject or route",
-	"mirror":                 "sluice does not copy requests",
+	"mirror":                 "name the service that gets the copies in mirror",
+	"mirror_request_body":    "write body: false in mirror",
 	"sub_filter":             "sluice does not change texts in bodies; for JSON see response.body",
 	"proxy_intercept_errors": "services' errors are passed on",
 	"fastcgi_pass":           "sluice speaks HTTP to services, not FastCGI",
@@ -79,29 +84,81 @@ var reasons = map[string]string{
 	"set_real_ip_from":       "see listeners[].trusted_proxies",
 	"real_ip_header":         "see listeners[].trusted_headers",
 	"proxy_ssl_crl":          "sluice checks no revocation lists of services",
-	"valid_referers":         "sluice has no condition on Referer",
 }
 
-// protects reports whether a directive, or one within it, limits, refuses or authenticates callers.
-func protects(d *crossplane.Directive) bool {
-	first := ""
-	if len(d.Args) > 0 {
-		first = d.Args[0]
-	}
-	if first == "off" {
-		return false
-	}
-	switch d.Directive {
-	case "deny", "internal", "limit_req", "limit_conn", "limit_rate", "limit_except", "valid_referers", "secure_link", "modsecurity", "proxy_ssl_crl", "ssl_verify_client",
-		"auth_basic", "auth_request", "auth_jwt", "auth_oidc", "auth_digest", "auth_ldap", "auth_pam", "access_by_lua_block", "access_by_lua_file", "js_access":
-		return true
-	case "return":
-		return slices.Contains([]string{"401", "403", "404", "444"}, first)
-	}
-	for _, inner := range d.Block {
-		if protects(inner) {
+// credential reports whether a directive asks callers for a credential. Those that begin with its name are its settings.
+func credential(name string) bool {
+	return slices.Contains([]string{"auth_basic", "auth_request", "auth_jwt", "auth_oidc", "auth_digest", "auth_ldap", "auth_pam",
+		"auth_gss", "auth_require", "shib_request", "secure_link_secret"}, name)
+}
+
+// setting reports whether a directive is a setting of one for which credential holds.
+func setting(name string) bool {
+	for i := range name {
+		if name[i] == '_' && credential(name[:i]) {
 			return true
 		}
 	}
 	return false
+}
+
+// guard reports whether a directive may refuse callers in a way that sluice has not: by a credential, by code, in a file
+// that is not here, or because nobody here knows it.
+func guard(d *crossplane.Directive) bool {
+	name := d.Directive
+	switch {
+	case name == "include":
+		return !strings.Contains(d.Args[0], "*") || !serverFolders.MatchString(d.Args[0])
+	case credential(name), strings.Contains(name, "access_by_lua"), strings.Contains(name, "rewrite_by_lua"), name == "js_access":
+		return true
+	case unneeded(name), setting(name), strings.HasPrefix(name, "modsecurity_"), harmlessModules.MatchString(name):
+		return false
+	}
+	return !slices.ContainsFunc([]crossplane.MatchFunc{
+		crossplane.MatchOssLatest, crossplane.MatchNginxPlusLatest, crossplane.MatchLuaLatest, crossplane.MatchNjsLatest,
+		crossplane.MatchHeadersMoreLatest, crossplane.MatchGeoip2Latest,
+	}, func(match crossplane.MatchFunc) bool {
+		_, known := match(name)
+		return known
+	})
+}
+
+// serverFolders matches the folders whose files have servers and modules of their own.
+var serverFolders = regexp.MustCompile(`conf\.d/|sites-|servers/|vhosts?|modules|http\.d/`)
+
+// harmlessModules matches the directives of other modules than nginx's that refuse nobody.
+var harmlessModules = regexp.MustCompile(`^(?:brotli|pagespeed|passenger_|fancyindex|echo|subs_filter|set_(?:un)?escape|` +
+	`cache_purge|srcache_|upload_|push_stream|nchan_|rtmp|vod_|dav_ext|check|stream_|datadog|opentelemetry|spdy_|upsync|` +
+	`proxy_|fastcgi_|ssl_|cookie_flag|set_cookie_flag|security_headers|hide_server_tokens)`)
+
+func guardReason(d *crossplane.Directive) string {
+	switch {
+	case d.Directive == "include":
+		return "this file cannot be read here, and may refuse callers"
+	case d.Directive == "auth_jwt" || d.Directive == "auth_oidc":
+		return "sluice needs the issuer in auth.issuers"
+	case d.Directive == "modsecurity":
+		return "the firewall is not carried over (see waf)"
+	case credential(d.Directive):
+		return draft.NotChecked
+	}
+	return draft.NotKnown
+}
+
+func isOff(d *crossplane.Directive) bool { return len(d.Args) > 0 && d.Args[0] == "off" }
+
+// protects reports whether a directive, or one within it, refuses or authenticates callers.
+func protects(d *crossplane.Directive) bool {
+	switch {
+	case isOff(d) || d.IsMapBlockParameter || d.Directive == "types":
+		return false
+	case d.Directive == "deny" || d.Directive == "internal" || guard(d):
+		return true
+	}
+	return refusal(crossplane.Directives{d}) != nil || slices.ContainsFunc(d.Block, protects)
+}
+
+// limits reports whether a directive limits callers, or checks services.
+func limits(d *crossplane.Directive) bool {
+	return !isOff(d) && slices.Contains([]string{"limit_req", "limit_conn", "limit_rate", "proxy_ssl_crl"}, d.Directive)
 }

@@ -15,13 +15,17 @@ import (
 // placeholders are what sluice has in place of nginx's variables.
 var placeholders = map[string]string{
 	"remote_addr": "client_ip", "realip_remote_addr": "client_ip", "scheme": "scheme", "host": "host", "http_host": "host", "request_method": "method",
-	"request_id": "request_id", "request_uri": "uri", "uri": "path", "document_uri": "path",
+	"request_id": "request_id", "request_uri": "uri", "proxy_add_x_forwarded_for": "client_ip", "proxy_protocol_addr": "client_ip",
+	wholePath: "path",
 }
 
+// wholePath is the name of a variable for the client's path, which nginx has not.
+const wholePath = "whole_path"
+
 // template replaces the variables of nginx that sluice has, too. ok is false when there are others.
-func (im *importer) template(s *server, within *scope, text string) (_ string, ok bool) {
-	text = draft.Plain(within.resolve(im, text))
-	text = strings.ReplaceAll(text, "${{", "${")
+func (im *importer) template(r *request, text string) (_ string, ok bool) {
+	text = strings.NewReplacer("${{", "${", "{{path.", "{path.").Replace(draft.Plain(im.resolve(r, text)))
+	s := r.server
 	ok = true
 	alone := variable.FindString(text) == text
 	text = variable.ReplaceAllStringFunc(text, func(v string) string {
@@ -38,10 +42,12 @@ func (im *importer) template(s *server, within *scope, text string) (_ string, o
 			}
 		}
 		switch {
-		case name == "server_name" && len(s.names) > 0:
+		case name == "server_name" && len(s.hosts) > 0 && s.hosts[0] == s.names[0] && !strings.Contains(s.hosts[0], "*"):
 			return s.names[0]
-		case name == "server_port" && s.onePort():
-			return s.sockets[0].port
+		case name == "server_name":
+			word = "host"
+		case name == "server_port":
+			return cmp.Or(s.port(true), s.port(false)) // one route serves both
 		case word == "" || slices.ContainsFunc(conf.GatewayFields, func(own string) bool { return strings.EqualFold("header."+own, strings.TrimSuffix(word, ":-")) }):
 			ok = false
 		}
@@ -51,25 +57,24 @@ func (im *importer) template(s *server, within *scope, text string) (_ string, o
 }
 
 // requestHeaders carries over what is set on requests to the service.
-func (im *importer) requestHeaders(s *server, within *scope, e *element) {
+func (im *importer) requestHeaders(r *request, e *element) {
+	within := r.scope
 	for _, d := range within.all("proxy_set_header", "grpc_set_header") {
 		if len(d.Args) != 2 || strings.EqualFold(d.Args[0], "host") {
 			continue
 		}
 		name := d.Args[0]
-		if strings.EqualFold(name, "X-Real-IP") && !slices.Contains([]string{"", "$remote_addr", "$realip_remote_addr", "$proxy_protocol_addr"}, d.Args[1]) {
-			e.Remark(im.lose(d, "the service gets the address that sluice finds; see listeners[].trusted_proxies")...)
-			continue
-		}
 		if d.Args[1] == "$http_"+strings.ToLower(strings.ReplaceAll(name, "-", "_")) && !strings.EqualFold(name, "X-Forwarded-Port") {
 			im.use(d) // the client's own, which sluice forwards
 			continue
 		}
-		text, ok := im.template(s, within, d.Args[1])
+		text, ok := im.template(r, d.Args[1])
 		if !ok || draft.Forgeable(name, text) {
 			text = ""
 			if draft.SentByGateway(name) {
-				im.use(d)
+				if im.use(d); !draft.Framing(name) && !strings.EqualFold(name, "X-Request-ID") {
+					e.Remark(im.lose(d, "the service gets what sluice finds; see listeners[].trusted_proxies")...)
+				}
 				continue
 			}
 			why := "sluice has no such variable; " + name + " is removed, so that no client can forge it"
@@ -79,7 +84,9 @@ func (im *importer) requestHeaders(s *server, within *scope, e *element) {
 			e.Remark(im.lose(d, "%s", why)...)
 		}
 		im.use(d)
-		draft.SetRequest(&e.Value, name, text)
+		if why := draft.SetRequest(&e.Value, name, text); why != "" {
+			e.Remark(im.lose(d, "%s", why)...)
+		}
 	}
 	if method := within.value(im, "proxy_method"); method != "" && !strings.Contains(method, "$") {
 		if e.Value.Request == nil {
@@ -90,13 +97,14 @@ func (im *importer) requestHeaders(s *server, within *scope, e *element) {
 }
 
 // responses carries over changes to the headers of responses, and their compression.
-func (im *importer) responses(s *scope, e *element) {
-	im.cors(s, e)
+func (im *importer) responses(r *request, e *element) {
+	s := r.scope
+	im.cors(r, e)
 	for _, d := range s.all("add_header") {
 		if len(d.Args) < 2 || im.done[originOf(d)] && strings.HasPrefix(strings.ToLower(d.Args[0]), "access-control-") {
 			continue
 		}
-		value, ok := im.template(&server{}, s, d.Args[1])
+		value, ok := im.template(r, d.Args[1])
 		why := "sluice has no such variable"
 		if ok {
 			why = draft.AddResponse(&e.Value, d.Args[0], value)
@@ -170,7 +178,8 @@ func (im *importer) expires(s *scope, e *element) {
 
 // cors carries over the headers that tell browsers which pages may read an answer. They may also stand in an if for
 // preflights.
-func (im *importer) cors(s *scope, e *element) {
+func (im *importer) cors(r *request, e *element) {
+	s := r.scope
 	found := map[string]*crossplane.Directive{}
 	collect := func(all crossplane.Directives) {
 		for _, d := range all {
@@ -179,7 +188,7 @@ func (im *importer) cors(s *scope, e *element) {
 			}
 		}
 	}
-	for _, d := range s.own("if") {
+	for _, d := range r.at.scope.own("if") {
 		if slices.Equal(d.Args, []string{"$request_method", "=", "OPTIONS"}) {
 			collect(s.inner(d).own("add_header"))
 		}
@@ -192,7 +201,7 @@ func (im *importer) cors(s *scope, e *element) {
 		if found[name] == nil {
 			return ""
 		}
-		return s.resolve(im, found[name].Args[1])
+		return im.resolve(r, found[name].Args[1])
 	}
 	c := conf.CORS{
 		Methods: strings.Split(value("allow-methods"), ","), Headers: strings.Split(value("allow-headers"), ","),
@@ -208,16 +217,14 @@ func (im *importer) cors(s *scope, e *element) {
 		remarks = append(remarks, "name the origins in cors")
 	}
 	for _, why := range remarks {
-		if !im.done[originOf(origin)] {
-			e.Remark(draft.Remark{Source: source(origin), Why: why})
-		}
+		e.Remark(draft.Remark{Source: source(origin), Why: why})
 	}
 	e.Value.CORS = cors
 	for _, d := range found {
 		im.use(d)
 	}
 	for _, d := range s.all("add_header") { // the same as in the if for preflights
-		if other := found[strings.TrimPrefix(strings.ToLower(d.Args[0]), "access-control-")]; other != nil && len(d.Args) > 1 && d.Args[1] == other.Args[1] {
+		if len(d.Args) > 1 && found[strings.TrimPrefix(strings.ToLower(d.Args[0]), "access-control-")] != nil {
 			im.use(d)
 		}
 	}

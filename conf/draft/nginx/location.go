@@ -13,413 +13,326 @@ import (
 )
 
 // element is a route in the making.
-type element = draft.Element[conf.Route]
+type element = draft.Route
 
-// location is a location block with the paths that it stands for. The server itself counts as one for all paths.
+// maxJumps is how often nginx lets a request go to another location.
+const maxJumps = 10
+
+// location is a location block with the paths that it stands for.
 type location struct {
-	block *crossplane.Directive
-	scope *scope
-	kind  string // "=", "^~", "~", "~*", or "" for a prefix
-	path  string // what nginx compares: a path, a prefix or an expression
-	paths []string
-	order int  // in the file
-	exact bool // paths match what the expression matches
-	first bool // it comes before expressions
+	block      *crossplane.Directive
+	scope      *scope
+	kind       string // "=", "^~", "~" for an expression, or "" for a prefix
+	path       string // what nginx compares: a path, a prefix or an expression
+	expression *regexp.Regexp
+	patterns   []string
+	fit        draft.Fit
+	vague      bool // the patterns are bounds: sluice has none for its paths
+	nested     []*location
 }
 
-// server makes the routes of a server.
-func (im *importer) server(s *server, servers []*server) {
-	im.use(s.block)
-	for _, name := range []string{"ssl_certificate", "ssl_certificate_key"} {
-		im.use(s.scope.own(name)...)
-	}
-	if s.upgrades && s.plainOnly() { // the listener redirects
-		for _, d := range s.block.Block {
-			if d.Directive == "location" && !servesFiles(d) && !slices.Equal(d.Args, []string{"/"}) {
-				im.loseAll(d, "the listener redirects every request to HTTPS")
-			}
-			im.useAll(d)
-		}
-		return
-	}
-	hosts, remarks := im.hosts(s, servers)
-	im.scheme = "https"
-	if s.plainOnly() {
-		im.scheme = "http"
-	}
-	im.errorPages(s)
-	s.locations = im.locations(s.scope, &remarks)
-	slices.SortStableFunc(s.locations, func(a, b location) int { return cmp.Or(cmp.Compare(a.rank(), b.rank()), a.compare(&b)) })
-	whole := location{block: s.block, scope: s.scope, path: "/", paths: []string{"/*"}}
-	routes, only := im.conditions(s, &whole)
-	if answer := im.answer(&whole, "/*"); answer != nil {
-		routes = append(routes, answer)
-	} else {
-		var located []*element
-		for i := range s.locations {
-			located = append(located, im.location(s, &s.locations[i])...)
-		}
-		routes = append(append(routes, im.withoutSlash(s, located)...), located...)
-		if root := s.scope.own("root"); len(root) > 0 && len(routes) > 0 && s.find("/") == nil {
-			im.use(root...) // files for all other paths
-		}
-	}
-	only.apply(&routes)
-	heading := strings.TrimSpace("server "+strings.Join(s.names, " ")) + ", " + source(s.block).String()
-	if len(routes) == 0 {
-		im.draft.Remarks = append(im.draft.Remarks, remarks...)
-		return
-	}
-	off := len(hosts) == 0
-	if off {
-		hosts = s.names // for the user to complete
-	}
-	if !off && !slices.Equal(hosts, []string{""}) {
-		// Otherwise the routes of the default server would match.
-		routes = append(routes, &element{Value: conf.Route{Path: "/*", Respond: notFound()}})
-	}
-	remarks = append(append(remarks, im.certificate(s, routes)...), im.left(s.block.Block, unused)...)
-	never := map[string]int{} // remarks about routes that are never used, by the number of hosts for which this is so
-	for i, host := range hosts {
-		var own []*element
-		for _, e := range routes {
-			if named := e.Value.Hosts.First(); named == "" || named == host || host == "" { // an if may be about one of the hosts
-				one := *e
-				one.Off, one.Value.Hosts = e.Off || off, conf.OneHost(cmp.Or(named, host))
-				own = append(own, &one)
-			}
-		}
-		own, unused := draft.Arrange(own)
-		for _, r := range unused {
-			if never[r.String()]++; never[r.String()] == len(hosts) {
-				im.draft.Remarks = append(im.draft.Remarks, r)
-			}
-		}
-		if i == 0 && len(own) > 0 {
-			own[0].Heading, own[0].Remarks = heading, append(remarks, own[0].Remarks...)
-		}
-		for _, e := range own {
-			im.add(e)
-		}
-	}
-}
-
-// add adds a route, unless another server has the same one for another port.
-func (im *importer) add(e *element) {
-	same := slices.ContainsFunc(im.draft.Routes, func(other *element) bool {
-		return slices.Equal(other.Value.Hosts, e.Value.Hosts) && other.Value.Path == e.Value.Path && draft.Same(other.Value, e.Value)
-	})
-	if !same || len(e.Remarks) > 0 {
-		e.Off = e.Off || same
-		im.draft.Routes = append(im.draft.Routes, e)
-	}
-}
-
-// certificate requires a credential on all routes of a server that asks clients for certificates. The listener makes
-// one of the certificate.
-func (im *importer) certificate(s *server, routes []*element) (remarks []draft.Remark) {
-	verify := s.scope.one("ssl_verify_client")
-	mode := s.scope.value(im, "ssl_verify_client")
-	switch {
-	case mode == "" || mode == "off" || mode == "optional":
-		return nil
-	case mode == "on" && s.scope.one("ssl_client_certificate") != nil:
-	default:
-		remarks = []draft.Remark{{Source: source(verify), Why: "sluice checks certificates of clients by ssl_client_certificate; without it, these routes require a token", Protects: true}}
-	}
-	for _, e := range routes {
-		if e.Value.Service != "" {
-			e.Value.Auth = "required"
-		}
-	}
-	return remarks
-}
-
-// locations returns the locations of a block with those in others, as far as sluice has patterns for them.
-func (im *importer) locations(s *scope, remarks *[]draft.Remark) (all []location) {
+// locationsOf returns the locations of a block in the order in which nginx tries them: exact paths, prefixes from the
+// longest, expressions.
+func locationsOf(s *scope) (all []*location) {
 	for _, d := range s.own("location") {
-		l := location{block: d, scope: s.inner(d), order: d.Line}
-		switch {
-		case len(d.Args) == 1 && strings.HasPrefix(d.Args[0], "@"):
+		l := &location{block: d, scope: s.inner(d), path: strings.Join(d.Args, "")} // a space after the modifier is optional
+		if strings.HasPrefix(l.path, "@") {
 			continue // used where it is named
-		case len(d.Args) == 1:
-			l.path = d.Args[0]
-			// The modifier may stand next to the path.
-			for _, kind := range []string{"=", "^~", "~*", "~"} {
-				if rest, ok := strings.CutPrefix(l.path, kind); ok {
-					l.kind, l.path = kind, rest
-					break
-				}
-			}
-		case len(d.Args) == 2:
-			l.kind, l.path = d.Args[0], d.Args[1]
 		}
-		why := l.patterns()
-		for i, pattern := range l.paths {
-			if path := strings.TrimSuffix(pattern, "/*"); path != pattern && (path == "/healthz" || path == "/readyz") {
-				l.paths = slices.Insert(l.paths, i, path) // sluice answers these itself, unless a route has exactly the path
+		for _, kind := range []string{"=", "^~", "~*", "~"} {
+			if rest, ok := strings.CutPrefix(l.path, kind); ok {
+				l.kind, l.path = kind, rest
 				break
 			}
 		}
-		all = append(all, im.locations(l.scope, remarks)...)
-		if len(l.paths) == 0 {
-			*remarks = append(*remarks, im.lose(d, "%s", why)...)
-			continue
-		}
-		if why != "" {
-			*remarks = append(*remarks, draft.Remark{Source: source(d), Why: why, Protects: protects(d)})
-		}
+		l.findPatterns()
+		l.nested = locationsOf(l.scope)
 		all = append(all, l)
 	}
-	for i := range all {
-		// With /a/ beside it, the location /a is for that path alone. Usually it redirects to the other one.
-		if l := &all[i]; l.kind == "" && slices.ContainsFunc(all, func(other location) bool { return !strings.HasPrefix(other.kind, "~") && other.path == l.path+"/" }) {
-			l.paths = []string{l.path}
+	rank := func(l *location) int { return cmp.Or(map[string]int{"=": -1 << 30, "~": 1}[l.kind], -len(l.path)) }
+	slices.SortStableFunc(all, func(a, b *location) int { return rank(a) - rank(b) })
+	return all
+}
+
+func (l *location) findPatterns() {
+	if l.kind == "~*" {
+		l.kind, l.path = "~", "(?i)"+l.path
+	}
+	switch last := l.path[strings.LastIndexByte(l.path, '/')+1:]; {
+	case l.kind == "~":
+		var ok bool
+		l.expression, _ = regexp.Compile(l.path) // nil when Go cannot read it
+		l.patterns, l.fit, ok = draft.Paths(l.path)
+		l.vague = !ok
+	case !strings.HasPrefix(l.path, "/"): // no request has such a path
+	case strings.ContainsAny(l.path, `{}*$?#\`), l.kind != "=" && strings.TrimRight(last, "-_.~") != last:
+		l.patterns, _, _ = draft.Paths("^" + regexp.QuoteMeta(l.path) + ".*x")
+		l.vague = true
+	case l.kind == "=":
+		l.patterns = []string{l.path}
+	default:
+		pattern, fit := draft.Prefix(l.path)
+		l.patterns, l.fit = []string{pattern}, fit
+	}
+}
+
+func (l *location) matches(path string) bool {
+	switch l.kind {
+	case "=":
+		return path == l.path
+	case "~":
+		return l.expression != nil && l.expression.MatchString(path)
+	}
+	return strings.HasPrefix(path, l.path)
+}
+
+// find returns the location that nginx takes for a path, or nil.
+func find(locations []*location, path string) *location {
+	var prefix *location
+	expressions := true
+	for _, l := range locations {
+		if !l.matches(path) || l.kind == "~" && !expressions || l.kind != "~" && prefix != nil {
+			continue
+		}
+		prefix, expressions = cmp.Or(find(l.nested, path), l), l.kind != "^~"
+		if prefix.kind == "=" || prefix.kind == "~" {
+			break
 		}
 	}
-	for i := range all {
-		// The longest prefix counts, so what is longer than one with ^~ comes before that.
-		l := &all[i]
-		l.first = l.kind == "" && slices.ContainsFunc(all, func(other location) bool {
-			return other.kind == "^~" && len(other.path) < len(l.path) && strings.HasPrefix(l.path, other.path)
-		})
+	return prefix
+}
+
+// entry is a location for the paths of a pattern.
+type entry struct {
+	*location
+	pattern string
+}
+
+// entries returns locations for the paths within a pattern, so that the first one that matches a path is that which
+// nginx takes. outer are the expressions of the blocks around; toRoot says that the pattern leads to the root of a
+// service.
+func entries(locations []*location, within string, outer []*location, toRoot bool) (all []entry) {
+	expressions := slices.DeleteFunc(slices.Clone(locations), func(l *location) bool { return l.kind != "~" })
+	expressions = append(expressions, outer...)
+	add := func(l *location, patterns []string, before []*location) {
+		for _, pattern := range patterns {
+			if both, ok := draft.MeetPaths(pattern, within); ok {
+				to := pass(l.scope)
+				toRoot := l.kind != "=" && l.kind != "~" && to != nil && strings.HasSuffix(to.Args[0], "/")
+				all = append(append(all, entries(l.nested, both, before, toRoot)...), entry{l, both})
+			}
+		}
+	}
+	for _, l := range locations {
+		switch {
+		case l.kind == "=" || l.kind != "~" && l.vague:
+			add(l, l.patterns, nil)
+		case l.kind != "~" && slices.ContainsFunc(locations, func(other *location) bool { return other.kind != "~" && other.kind != "=" && other.path == l.path+"/" }):
+			// It is for one path, which withoutSlash finds.
+		case l.kind == "^~":
+			add(l, l.patterns, outer)
+		case l.kind == "":
+			add(l, l.patterns, expressions)
+		}
+	}
+	for _, l := range expressions {
+		add(l, l.patterns, nil)
+		if l.fit.Anywhere && l.protects() {
+			elsewhere := *l
+			elsewhere.vague = true
+			all = append(all, entry{&elsewhere, within})
+		}
+		if l.hidesFiles() && (within == "/*" || toRoot) {
+			for _, pattern := range hiddenFiles {
+				pattern = strings.TrimSuffix(within, "/*") + pattern
+				if l.matches(strings.Replace(pattern, "*", "x", 1)) {
+					known := *l
+					known.vague, known.fit = false, draft.Fit{}
+					all = append(all, entry{&known, pattern})
+				}
+			}
+		}
 	}
 	return all
 }
 
-// patterns fills in paths. It returns in what they differ from the location, or why there are none.
-func (l *location) patterns() (why string) {
-	switch l.kind {
-	case "~", "~*":
-		expression := l.path
-		if l.kind == "~*" {
-			expression = "(?i)" + expression
-		}
-		paths, exact, ok := draft.Paths(expression)
-		if !ok && !strings.HasPrefix(l.path, "^") {
-			// People forget to write ^.
-			if paths, _, ok = draft.Paths("^(" + expression + ")"); ok {
-				why = "the route matches " + strings.Join(paths, " and ") + ", and not the expression within other paths"
-				l.paths = paths
-				return why
-			}
-		}
-		switch {
-		case !ok:
-			return "sluice has no regular expressions for paths, so the other routes get these requests; write a route such as /files/*"
-		case !exact:
-			why = "the route matches " + strings.Join(paths, " and ") + " in place of the expression"
-		}
-		l.paths, l.exact = paths, exact
-		return why
-	case "=":
-		if strings.HasPrefix(l.path, "/") && !strings.ContainsAny(l.path, "{}*$") {
-			l.paths = []string{l.path}
-		}
-	default:
-		last := l.path[strings.LastIndexByte(l.path, '/')+1:]
-		if strings.HasPrefix(l.path, "/") && !strings.ContainsAny(l.path, "{}*$") && strings.TrimRight(last, "-_.~") == last {
-			l.paths = []string{draft.Below(l.path)}
-		}
-	}
-	if len(l.paths) == 0 {
-		return "sluice matches whole segments of paths only"
-	}
-	if l.kind != "=" && !strings.HasSuffix(l.path, "/") && protects(l.block) {
-		return "nginx protects all paths that begin so, such as " + l.path + "-old; sluice " + l.path + " and what is below it"
-	}
-	return ""
-}
+// hiddenFiles are those for which people write location ~ /\. { deny all; }.
+var hiddenFiles = []string{"/.env", "/.git/*"}
 
-// rank orders locations as nginx does: exact paths, prefixes that come before expressions, expressions, other prefixes.
-func (l *location) rank() int {
-	switch {
-	case l.kind == "=" || l.kind == "" && slices.Equal(l.paths, []string{l.path}):
-		return 0
-	case l.kind == "^~" || l.first:
-		return 1
-	case strings.HasPrefix(l.kind, "~"):
-		return 2
-	}
-	return 3
-}
+// fileNames matches expressions for hidden files, endings of files, and the copies that editors make.
+var fileNames = regexp.MustCompile(`^(?:\(\?i\))?(?:\^?\.[*+]|\(\??:?\^\|/\)|\^)?/?(?:\((?:\?:)?)?(?:\\\.|~\$)`)
 
-// compare orders locations of one rank.
-func (l *location) compare(other *location) int {
-	if strings.HasPrefix(l.kind, "~") {
-		return cmp.Compare(l.order, other.order)
-	}
-	return cmp.Compare(len(other.path), len(l.path))
-}
-
-// find returns the location that nginx takes for a path, or nil.
-func (s *server) find(path string) *location {
-	for i := range s.locations {
-		l := &s.locations[i]
-		matches := strings.HasPrefix(path, l.path)
-		switch l.kind {
-		case "=":
-			matches = path == l.path
-		case "~", "~*":
-			expression, err := compile(l.kind, l.path)
-			matches = err == nil && expression.MatchString(path)
-		}
-		if matches {
-			return l
-		}
-	}
-	return nil
-}
-
-func compile(kind, expression string) (*regexp.Regexp, error) {
-	if kind == "~*" {
-		expression = "(?i)" + expression
-	}
-	return regexp.Compile(expression)
-}
-
-// servesFiles reports whether the location only serves files.
-func servesFiles(d *crossplane.Directive) bool {
-	return !slices.ContainsFunc(d.Block, func(d *crossplane.Directive) bool {
-		return strings.HasSuffix(d.Directive, "_pass") || strings.HasPrefix(d.Directive, "content_by") || d.Directive == "return" || d.Directive == "try_files" ||
-			d.Directive == "if" || d.Directive == "stub_status" || d.Directive == "rewrite" || d.Directive == "location"
+// hidesFiles reports whether a location refuses files by their names, wherever they are. That is meant for folders
+// that nginx serves, so it closes no route.
+func (l *location) hidesFiles() bool {
+	refuses := refusal(l.block.Block) != nil || slices.ContainsFunc(l.scope.own("deny"), func(d *crossplane.Directive) bool {
+		return slices.Equal(d.Args, []string{"all"}) && len(l.scope.own("allow")) == 0
 	})
+	return l.kind == "~" && (l.vague || l.fit.Anywhere) && refuses && fileNames.MatchString(l.path)
 }
 
-// location returns the routes of a location, in the order in which nginx would take them.
-func (im *importer) location(s *server, l *location) []*element {
-	im.use(l.block)
-	if internal := l.scope.own("internal"); len(internal) > 0 {
-		im.useAll(l.block)
-		return each(l, func(string) *element { return &element{Value: conf.Route{Respond: notFound()}} })
-	}
-	routes, only := im.conditions(s, l)
-	if l.pass() == nil && len(routes) == len(l.paths) && len(only) == 0 && !slices.ContainsFunc(routes, func(e *element) bool { return !slices.Contains(l.paths, e.Value.Path) || !redirectsAll(e) }) {
-		return routes
-	}
-	own := each(l, func(pattern string) *element { return im.serve(s, l, pattern) })
-	others := im.exceptions(l, own)
-	if len(own) > 0 {
-		own[0].Remark(im.left(l.scope.block, unneeded)...)
-	}
-	own = append(own, others...)
-	only.apply(&own)
-	return append(routes, own...)
-}
+// protects reports whether the location has something that refuses callers.
+func (l *location) protects() bool { return slices.ContainsFunc(l.block.Block, protects) }
 
-// withoutSlash returns routes for the paths to which others redirect by removing a closing slash. The patterns of these
-// redirects have such a path, too, so clients would be sent to it again and again.
-func (im *importer) withoutSlash(s *server, routes []*element) (own []*element) {
-	for _, redirect := range routes {
-		path := strings.TrimSuffix(redirect.Value.Path, "/*")
-		if path == redirect.Value.Path || redirect.Value.Redirect == nil || redirect.Value.Redirect.To != path ||
-			slices.ContainsFunc(routes, func(e *element) bool { return e.Value.Path == path }) {
+// locate returns the routes of a request for which nginx looks for a location.
+func (im *importer) locate(r request) (routes []*element) {
+	if r.jumps++; r.jumps > maxJumps {
+		return []*element{im.finish(r, &element{Value: conf.Route{Respond: &conf.Respond{Status: 500}}})}
+	}
+	if constant(r.path) {
+		return im.enter(r, find(r.server.locations, r.path))
+	}
+	own, whole := r.pattern()
+	seen := map[entry]bool{}
+	for _, e := range r.server.entries {
+		both, ok := draft.MeetPaths(own, e.pattern)
+		if !ok || seen[e] {
 			continue
 		}
-		if l := s.find(path); l != nil {
-			alone := *l
-			alone.paths = []string{path}
-			own = append(own, im.location(s, &alone)...)
-		} else {
-			own = append(own, &element{Value: conf.Route{Path: path, Respond: notFound()}})
+		seen[e] = true
+		if !whole && (both != own || e.vague) {
+			if e.protects() && !e.hidesFiles() {
+				r = r.doubt(e.block, "sluice cannot tell which of the rewritten paths lead here")
+			}
+			continue
+		}
+		part, ok := r.below(e.pattern)
+		if !ok {
+			continue
+		}
+		found := im.within(part, e.location)
+		routes = append(routes, found...)
+		if both == own && len(found) > 0 && !e.vague && !e.fit.Wider {
+			return routes
 		}
 	}
-	return own
+	return append(routes, im.enter(r, nil)...)
 }
 
-// redirectsAll reports whether a route redirects whatever its path matches.
-func redirectsAll(e *element) bool {
-	return e.Value.Redirect != nil && len(e.Value.Methods)+len(e.Value.Headers) == 0 && len(e.Value.Hosts) == 0
-}
-
-// each makes a route for each of the paths of a location.
-func each(l *location, make func(pattern string) *element) (routes []*element) {
-	for _, pattern := range l.paths {
-		if e := make(pattern); e != nil {
-			e.Value.Path, e.From = pattern, source(l.block)
-			if expression, err := compile(l.kind, l.path); err == nil && strings.HasPrefix(l.kind, "~") && !l.exact {
-				e.Matches = expression.MatchString
-			}
-			routes = append(routes, e)
+// within returns the routes of those requests that have a pattern of a location, and for which nginx takes it.
+func (im *importer) within(r request, l *location) (routes []*element) {
+	im.use(l.block)
+	switch {
+	case constant(r.path) && !l.vague:
+		return im.enter(r, find(r.server.locations, r.path))
+	case l.vague:
+		return im.vaguely(r, l)
+	case l.expression == nil:
+		r.fit = r.fit.And(l.fit)
+	default:
+		ok := false
+		if r, ok = r.fitting(l.expression, l.fit); !ok {
+			return nil
 		}
+		if l.hidesFiles() {
+			r.fit.Narrower = false // vaguely says it
+		} else if why := l.fit.Difference(l.patterns); why != "" {
+			r = r.note(l.block, why)
+		}
+	}
+	routes = im.enter(r, l)
+	return draft.Before(im.withoutSlash(r, l, routes), routes)
+}
+
+// vaguely returns the routes of a location for whose paths sluice has no pattern. They are comments, which close other
+// routes if they protect something.
+func (im *importer) vaguely(r request, l *location) []*element {
+	const why = "sluice has no pattern for these paths, so the other routes get their requests"
+	if l.hidesFiles() {
+		im.useAll(l.block)
+		remark := draft.Remark{Source: source(l.block), Why: why + "; let the services refuse them", Protects: true}
+		im.draft.Remarks = append(im.draft.Remarks, remark)
+		return nil
+	}
+	routes := slices.DeleteFunc(im.enter(r, l), func(e *element) bool { return e.Absent })
+	for _, e := range routes {
+		e.Off, e.Vague, e.From = true, true, source(l.block)
+		e.Remarks = []draft.Remark{{Source: e.From, Why: why + "; write a path such as /files/*"}}
+	}
+	if len(routes) == 0 {
+		im.loseAll(l.block, why)
 	}
 	return routes
 }
 
-// serve returns the route for one path of a location.
-func (im *importer) serve(s *server, l *location, pattern string) *element {
-	if answer := im.answer(l, pattern); answer != nil {
-		return answer
-	}
-	if target := s.fileFallback(im, l); target != nil {
-		l = target
-	}
-	e := &element{Value: conf.Route{Path: pattern, Auth: "none"}}
-	to := im.forward(s, l, pattern, e)
-	if to == nil {
-		return im.unserved(l)
-	}
-	im.access(to.scope, e)
-	im.limits(to.scope, e)
-	im.responses(to.scope, e)
-	return e
-}
-
-// unserved returns the answer for a location without a service. Without this route, another one could answer.
-func (im *importer) unserved(l *location) *element {
-	lost, why := l.block, "sluice serves no files"
-	for _, d := range l.scope.block {
-		if strings.HasSuffix(d.Directive, "_pass") || d.Directive == "return" || d.Directive == "stub_status" || strings.HasPrefix(d.Directive, "content_by") {
-			lost, why = d, cmp.Or(reasons[d.Directive], "sluice has nothing like it")
-		}
-	}
-	refused := new(element)
-	im.access(l.scope, refused)
-	im.useAll(l.block)
-	if draft.RefusesAll(refused.Value.IP) {
-		return &element{Value: conf.Route{Respond: &conf.Respond{Status: 403}}}
-	}
-	return &element{Value: conf.Route{Respond: notFound()}, Remarks: []draft.Remark{{Source: source(lost), Why: why}}}
-}
-
-// fileFallback returns the location to which try_files sends requests without a file.
-func (s *server) fileFallback(im *importer, l *location) *location {
-	if l.pass() != nil {
+// withoutSlash returns routes for /a, where the location is for /a/ only and the difference matters: the pattern /a/*
+// has that path, too.
+func (im *importer) withoutSlash(r request, l *location, own []*element) []*element {
+	path, below := strings.CutSuffix(r.route.Path, "/*")
+	if !below || path == "" || len(own) == 0 || r.path != r.original() || !constant(draft.PathTemplate(path)) || l.matches(path) {
 		return nil
 	}
-	files := l.scope.own("try_files")
-	if len(files) == 0 {
-		files = s.scope.own("try_files")
+	other := find(r.server.locations, path)
+	named := other != nil && other.path == path
+	if other == nil || other.kind == "=" || !named && l.kind != "~" && pass(l.scope) != nil { // there nginx redirects to /a/
+		other = nil
 	}
-	if len(files) == 0 || len(files[0].Args) == 0 {
+	last := own[len(own)-1].Value
+	circles := last.Redirect != nil && last.Redirect.To == path
+	if !circles && other == nil {
 		return nil
 	}
-	name := files[0].Args[len(files[0].Args)-1]
-	for _, d := range s.scope.own("location") {
-		if !slices.Equal(d.Args, []string{name}) || !strings.HasPrefix(name, "@") {
-			continue
-		}
-		named := &location{block: d, scope: s.scope.inner(d), path: l.path, kind: l.kind, paths: l.paths}
-		if named.pass() != nil {
-			im.use(d, files[0]) // a service answers for files that nginx would not find, too
-			return named
-		}
+	r.route.Path, r.path, r.fit = path, path, draft.Fit{}
+	routes := im.enter(r, other)
+	absent, bare := own[len(own)-1].Absent, routes[len(routes)-1]
+	refuses := last.Respond != nil && !absent && last.Respond.Status >= 400
+	// A further route with a limit would count by itself.
+	needless := refuses || bare.Absent || absent && bare.Value.Service == "" || bare.Value.Limit != nil && (absent || other == nil || !other.protects())
+	if !circles && !named && needless {
+		return nil
 	}
-	return nil
+	for _, e := range routes {
+		e.Order = own[0].Order
+	}
+	return routes
 }
 
-// pass returns the directive that sends the requests of a location to a service.
-func (l *location) pass() *crossplane.Directive {
-	for _, name := range []string{"proxy_pass", "grpc_pass"} {
-		if found := l.scope.own(name); len(found) > 0 && len(found[0].Args) == 1 {
-			return found[0]
+// enter returns the routes of a request in a location. Without one, the settings of the server hold.
+func (im *importer) enter(r request, l *location) []*element {
+	outside := r.at == nil && !r.rewritten && !r.stopped
+	r.rewritten, r.stopped = false, false
+	if l == nil {
+		r.at, r.scope = &location{block: r.server.block, scope: r.server.scope}, r.server.scope
+		return im.content(r)
+	}
+	im.use(l.block)
+	if outside {
+		r.from = l.block
+	}
+	if r.at, r.scope = l, l.scope; l.expression != nil && constant(r.path) {
+		r, _ = r.capture(l.expression, r.path)
+	}
+	if internal := l.scope.one("internal"); internal != nil && outside {
+		im.use(internal)
+		im.hidden = append(im.hidden, l.block)
+		return []*element{im.finish(r, &element{Value: conf.Route{Respond: notFound()}})}
+	}
+	defer im.passOver(l.block.Block)
+	except := l.scope.own("limit_except")
+	if len(except) == 0 {
+		return im.run(r, l.block.Block)
+	}
+	im.use(except[0])
+	v, _ := condition{operator: "~", value: "(?i)^(?:" + strings.Join(except[0].Args, "|") + ")$"}.byMethod(r)
+	return divide(v, func(r request) []*element { return im.run(r, l.block.Block) }, func() []*element {
+		r.scope = l.scope.inner(except[0]) // which has no script
+		return im.content(r)
+	})
+}
+
+// jump returns the routes of a request that try_files or error_page send to a named location or to a path.
+func (im *importer) jump(r request, d *crossplane.Directive, target string) []*element {
+	im.use(d)
+	if !strings.HasPrefix(target, "@") {
+		return im.locate(im.moved(r, d, target))
+	}
+	for _, block := range r.server.scope.own("location") {
+		if slices.Equal(block.Args, []string{target}) && im.active[block] == 0 {
+			im.active[block]++
+			defer func() { im.active[block]-- }()
+			r.stopped = true
+			return im.enter(r, &location{block: block, scope: r.server.scope.inner(block)})
 		}
 	}
-	// An if in a location has the service of the location.
-	if l.block.Directive == "if" && l.scope.around != nil {
-		outer := *l
-		outer.scope, outer.block = l.scope.around, &crossplane.Directive{}
-		return outer.pass()
-	}
-	return nil
+	return []*element{im.finish(r.note(d, "there is no such location"), &element{Value: conf.Route{Respond: notFound()}})}
 }

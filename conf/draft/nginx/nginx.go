@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	crossplane "github.com/nginxinc/nginx-go-crossplane"
@@ -24,7 +25,14 @@ type importer struct {
 	zones     map[string]*crossplane.Directive // limit_req_zone and limit_conn_zone, by name
 	done      map[origin]bool                  // directives that are carried over, or in a remark
 	servers   []*server
-	scheme    string // of the server that is carried over
+	hidden    crossplane.Directives // locations whose settings no request needs, unless it has used them
+	keys      *crossplane.Directive // the map with API keys
+	shown     map[draft.Source]bool // locations that have a route
+
+	active    map[*crossplane.Directive]int // jumps that the present request has made, against circles
+	depth     int                           // of maps that are being resolved
+	divisions int                           // of the requests of the present server
+	askedHost bool                          // the routes of the present server depend on the host
 }
 
 // origin tells directives apart. One that is included in several places counts once.
@@ -46,6 +54,7 @@ func Read(file, port string) (*draft.Draft, error) {
 	}
 	im := &importer{
 		draft: &draft.Draft{Folder: filepath.Dir(file), Remarks: failed}, done: map[origin]bool{},
+		shown: map[draft.Source]bool{}, active: map[*crossplane.Directive]int{},
 		upstreams: map[string]*crossplane.Directive{}, variables: map[string]*crossplane.Directive{}, zones: map[string]*crossplane.Directive{},
 	}
 	im.collect(&scope{block: directives})
@@ -57,14 +66,12 @@ func Read(file, port string) (*draft.Draft, error) {
 		return nil, err
 	}
 	im.listeners(kept)
-	kept = im.byHost(kept)
-	for _, s := range kept {
-		im.server(s, kept)
+	im.routes(kept, directives)
+	for _, d := range im.hidden {
+		im.useAll(d)
 	}
-	im.draft.ShareLimits()
-	im.draft.ShareSettings()
-	im.draft.WithoutQuotas()
 	im.leftovers(directives)
+	im.draft.Finish()
 	return im.draft, nil
 }
 
@@ -100,7 +107,7 @@ func (im *importer) collect(s *scope) {
 	}
 	if len(loose) > 0 {
 		d := &crossplane.Directive{Directive: "server", File: loose[0].File, Line: loose[0].Line, Block: s.block}
-		im.servers = append(im.servers, newServer(im, d, s))
+		im.servers = append(im.servers, newServer(im, d, &scope{s.around, s.block, "server"}))
 	}
 }
 
@@ -121,13 +128,10 @@ func (im *importer) useAll(d *crossplane.Directive) {
 	}
 }
 
-// lose returns the remark that d is not carried over, or nothing when there is one already.
+// lose returns the remark that d is not carried over.
 func (im *importer) lose(d *crossplane.Directive, why string, args ...any) []draft.Remark {
-	if d == nil || im.done[originOf(d)] {
-		return nil
-	}
 	im.useAll(d)
-	return []draft.Remark{{Source: source(d), Why: fmt.Sprintf(why, args...), Protects: protects(d)}}
+	return []draft.Remark{{Source: source(d), Why: fmt.Sprintf(why, args...), Protects: limits(d)}}
 }
 
 // loseAll is lose for a directive that belongs to no element.
@@ -137,7 +141,9 @@ func (im *importer) loseAll(d *crossplane.Directive, why string, args ...any) {
 
 func source(d *crossplane.Directive) draft.Source {
 	text := d.String()
-	if len(d.Args) > 1 && draft.Secret(d.Args[0]) {
+	if strings.HasSuffix(d.Directive, "_block") || d.Directive == "secure_link_secret" {
+		text = d.Directive // code may have secrets
+	} else if len(d.Args) > 1 && draft.Secret(d.Args[0]) {
 		text = d.Directive + " " + d.Args[0] + " …"
 	}
 	return draft.Source{File: d.File, Line: d.Line, Text: text}
@@ -147,7 +153,7 @@ func source(d *crossplane.Directive) draft.Source {
 // are not needed, are left for later.
 func (im *importer) left(block crossplane.Directives, unneeded func(name string) bool) (remarks []draft.Remark) {
 	for _, d := range block {
-		if d.Directive != "location" && d.Directive != "include" && !unneeded(d.Directive) {
+		if d.Directive != "location" && !im.done[originOf(d)] && !unneeded(d.Directive) && !guard(d) {
 			remarks = append(remarks, im.lose(d, "%s", cmp.Or(reasons[d.Directive], "sluice has nothing like it"))...)
 		}
 	}
@@ -160,7 +166,11 @@ func (im *importer) leftovers(block crossplane.Directives) {
 		switch {
 		case im.done[originOf(d)]:
 			im.leftovers(d.Block)
-		case d.Directive == "include": // the parser has said why it cannot be read
+		case d.Directive == "include":
+			im.draft.Remarks = append(im.draft.Remarks, draft.Remark{Source: source(d), Why: missing, Protects: true})
+		case d.Directive == "location":
+			im.loseAll(d, "no request comes here")
+		case guard(d) || d.Directive == "allow" || d.Directive == "deny" || limits(d): // no route with a service has it
 		case unused(d.Directive):
 			im.useAll(d)
 			im.draft.Unneeded = append(im.draft.Unneeded, draft.Source{File: d.File, Line: d.Line, Text: d.Directive})
@@ -174,9 +184,10 @@ func (im *importer) leftovers(block crossplane.Directives) {
 type scope struct {
 	around *scope
 	block  crossplane.Directives
+	kind   string // the directive that has the block
 }
 
-func (s *scope) inner(d *crossplane.Directive) *scope { return &scope{s, d.Block} }
+func (s *scope) inner(d *crossplane.Directive) *scope { return &scope{s, d.Block, d.Directive} }
 
 // all returns the directives of a name that hold in s. As in nginx, a block that has some does not inherit others.
 func (s *scope) all(names ...string) (found crossplane.Directives) {
@@ -236,48 +247,14 @@ func (im *importer) file(name string) string {
 	return path
 }
 
-// resolve replaces the variables in text that are set to a constant.
-func (s *scope) resolve(im *importer, text string) string {
-	for range 8 { // a variable may contain others
-		if !strings.Contains(text, "$") {
-			return text
-		}
-		before := text
-		for around := s; around != nil; around = around.around {
-			for _, d := range around.own("set") {
-				if len(d.Args) != 2 || !strings.HasPrefix(d.Args[0], "$") {
-					continue
-				}
-				if replaced := replaceVariable(text, d.Args[0][1:], d.Args[1]); replaced != text {
-					im.use(d)
-					text = replaced
-				}
-			}
-		}
-		if text == before {
-			return text
-		}
-	}
-	return text
-}
-
 // replaceVariable replaces $name and ${name}.
 func replaceVariable(text, name, value string) string {
-	text = strings.ReplaceAll(text, "${"+name+"}", value)
-	var b strings.Builder
-	for {
-		before, after, found := strings.Cut(text, "$"+name)
-		b.WriteString(before)
-		if !found {
-			return b.String()
+	return variable.ReplaceAllStringFunc(text, func(v string) string {
+		if nameOf(v) == name {
+			return value
 		}
-		if after != "" && (after[0] == '_' || after[0] >= '0' && after[0] <= '9' || after[0]|0x20 >= 'a' && after[0]|0x20 <= 'z') {
-			b.WriteString("$" + name) // a longer name
-		} else {
-			b.WriteString(value)
-		}
-		text = after
-	}
+		return v
+	})
 }
 
 // option returns the value of name=value in args.
@@ -294,6 +271,11 @@ func option(args []string, name string) string {
 func duration(text string) (conf.Duration, bool) {
 	if strings.Trim(text, "0123456789") == "" && text != "" {
 		text += "s"
+	}
+	for unit, days := range map[string]int{"w": 7, "M": 30, "y": 365} {
+		if n, err := strconv.Atoi(strings.TrimSuffix(text, unit)); err == nil {
+			text = strconv.Itoa(n*days) + "d"
+		}
 	}
 	d, err := conf.ParseDuration(strings.ReplaceAll(text, " ", ""))
 	return d, err == nil && d > 0

@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"sort"
 	"strings"
 
@@ -22,36 +24,108 @@ const maxDepth = 100
 // missing says what it means that an included file is not here.
 const missing = "this file cannot be read here, and may limit or refuse callers"
 
-// parse returns the directives of the file and of those that it includes, and remarks about what cannot be read.
+// maxDirectives limits the size of a configuration, in which a file counts each time that it is included.
+const maxDirectives = 1_000_000
+
+// parse returns the directives of the file and of those that it includes, and remarks about variables without a value.
+// An include remains where its file cannot be read.
 func parse(file string) (crossplane.Directives, []draft.Remark, error) {
-	var failed []draft.Remark
-	payload, err := parseAll(file, func(pattern string) {
-		failed = append(failed, draft.Remark{Source: draft.Source{File: file, Text: "include " + pattern}, Why: missing, Protects: true})
-	})
+	absent := map[string]bool{} // patterns without a folder
+	payload, err := parseAll(file, func(pattern string) { absent[pattern] = true })
 	if err != nil {
 		return nil, nil, fmt.Errorf("read the configuration of nginx: %w", err)
 	}
 	for _, e := range payload.Errors {
-		r := draft.Remark{Source: draft.Source{File: e.File}, Why: e.Error.Error()}
-		if e.Line != nil {
-			r.Line = *e.Line
+		// nginx would not start with such a file, and what the parser skips may protect something.
+		if p, ok := errors.AsType[*crossplane.ParseError](e.Error); !ok || !strings.HasPrefix(p.Statement, "include") {
+			return nil, nil, fmt.Errorf("read the configuration of nginx: %w", e.Error)
 		}
-		if p, ok := errors.AsType[*crossplane.ParseError](e.Error); ok {
-			r.Why, r.Text = p.What, p.Statement
-		}
-		if strings.HasPrefix(r.Text, "include") {
-			r.Why, r.Protects = missing, true
-		}
-		failed = append(failed, r)
 	}
 	if len(payload.Config) == 0 {
 		return nil, nil, errors.New("there is nothing in " + file)
 	}
-	if len(payload.Config[0].Parsed) == 0 && len(failed) > 0 {
-		return nil, nil, errors.New(failed[0].String())
+	c := combiner{files: payload.Config, folder: filepath.Dir(file), absent: absent}
+	all := c.combine(payload.Config[0].Parsed, file)
+	if c.count > maxDirectives {
+		return nil, nil, fmt.Errorf("%s has more than %d directives with the files that it includes", file, maxDirectives)
 	}
-	unescape(payload.Config[0].Parsed)
-	return payload.Config[0].Parsed, failed, nil
+	unescape(all)
+	variables := draft.NewVariables(file, environment)
+	substitute(all, all, variables)
+	return all, variables.Remarks(file), nil
+}
+
+// combiner puts the directives of included files in the place of their include.
+type combiner struct {
+	files  []crossplane.Config
+	folder string
+	absent map[string]bool
+	count  int
+}
+
+func (c *combiner) combine(block crossplane.Directives, file string) (all crossplane.Directives) {
+	for _, original := range block {
+		if c.count++; c.count > maxDirectives {
+			return nil
+		}
+		d := *original
+		d.File, d.Args = file, slices.Clone(d.Args)
+		if d.Directive != "include" || len(d.Args) == 0 {
+			if d.Block != nil {
+				d.Block = append(crossplane.Directives{}, c.combine(d.Block, file)...)
+			}
+			all = append(all, &d)
+			continue
+		}
+		for _, i := range d.Includes {
+			all = append(all, c.combine(c.files[i].Parsed, c.files[i].File)...)
+		}
+		name := d.Args[0]
+		empty := strings.ContainsAny(name, "*?[") && !c.absent[name] && !c.absent[filepath.Join(c.folder, name)]
+		if len(d.Includes) > 0 || empty || harmlessFiles.MatchString(name) {
+			continue
+		}
+		if filepath.Base(name) != "proxy_params" {
+			all = append(all, &d)
+			continue
+		}
+		// Debian's file. sluice sends its other headers by itself.
+		d.Directive, d.Args = "proxy_set_header", []string{"Host", "$http_host"}
+		all = append(all, &d)
+	}
+	return all
+}
+
+// harmlessFiles matches the files of nginx's packages and of certbot that refuse nobody.
+var harmlessFiles = regexp.MustCompile(`(?:mime\.types|(?:fastcgi|uwsgi|scgi)_params|fastcgi(?:-php)?\.conf|` +
+	`options-ssl-nginx\.conf|modules(?:-enabled)?/\*\.conf)$`)
+
+// environment matches a variable that envsubst replaces before nginx reads a template, as its image for Docker does.
+var environment = regexp.MustCompile(`\$\{(?<name>[A-Z][A-Z0-9_]+)\}|\$(?<name2>[A-Z][A-Z0-9_]+)\b`)
+
+// substitute replaces the variables of the environment in a block, but for those that the configuration sets.
+func substitute(block, config crossplane.Directives, variables *draft.Variables) {
+	for _, d := range block {
+		for i, arg := range d.Args {
+			if v := environment.FindString(arg); v != "" && !strings.HasSuffix(d.Directive, "_block") && !defines(config, nameOf(v)) {
+				d.Args[i] = variables.Expand(arg)
+			}
+		}
+		substitute(d.Block, config, variables)
+	}
+}
+
+// defines reports whether a block gives a variable its value.
+func defines(block crossplane.Directives, name string) bool {
+	return slices.ContainsFunc(block, func(d *crossplane.Directive) bool {
+		switch {
+		case len(d.Args) == 0:
+		case strings.Contains(d.Directive, "set") && d.Args[0] == "$"+name, d.Block != nil && d.Directive != "if" && d.Args[len(d.Args)-1] == "$"+name,
+			strings.Contains(strings.Join(d.Args, " "), "<"+name+">"):
+			return true
+		}
+		return defines(d.Block, name)
+	})
 }
 
 // escapes are those of nginx in arguments. The parser leaves them as they are, but for quotes.
@@ -78,7 +152,6 @@ func parseAll(file string, missing func(pattern string)) (payload *crossplane.Pa
 	}()
 	folder := filepath.Dir(file)
 	return crossplane.Parse(file, &crossplane.ParseOptions{
-		CombineConfigs:            true,
 		SkipDirectiveContextCheck: true, // the file may be a part that is included somewhere
 		SkipDirectiveArgsCheck:    true, // nginx checks them
 		LexOptions:                crossplane.LexOptions{Lexers: []crossplane.RegisterLexer{new(crossplane.Lua).RegisterLexer()}},

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"net"
 	"net/textproto"
-	"net/url"
 	"regexp"
 	"slices"
 	"strconv"
@@ -16,21 +15,14 @@ import (
 	"sluice/conf/draft"
 )
 
-// forward carries over where the requests of a location go, and how. It returns the location whose settings hold for
-// them, or nil when they go to no service.
-func (im *importer) forward(s *server, l *location, pattern string, e *element) *location {
-	to := im.follow(s, l, strings.NewReplacer("/*", "/x", "{", "", "}", "").Replace(pattern))
-	pass := to.pass()
-	if pass == nil {
-		return nil
-	}
-	im.use(l.block, pass)
-	targets := im.targets(to.scope, pass.Args[0])
-	for i, t := range targets {
-		name, off := im.service(s, l, to.location, t.address, pattern, e)
-		if off != "" && !e.Off {
-			e.Off = true
-			e.Remark(draft.Remark{Source: source(pass), Why: off})
+// forward carries over where a request goes, and how.
+func (im *importer) forward(r *request, pass *crossplane.Directive, e *element) {
+	im.use(pass)
+	for i, t := range im.targets(r, pass.Args[0]) {
+		name, incomplete := im.service(r, pass, t.address, e)
+		if incomplete != "" {
+			e.Incomplete = true
+			e.Remark(draft.Remark{Source: source(pass), Why: incomplete})
 		}
 		if i == 0 {
 			e.Value.Service = name
@@ -38,15 +30,20 @@ func (im *importer) forward(s *server, l *location, pattern string, e *element) 
 			e.Value.Split = append(e.Value.Split, conf.Split{Service: name, Weight: t.weight, Headers: t.headers})
 		}
 	}
-	im.requestHeaders(s, to.scope, e)
-	if limit := to.scope.value(im, "client_max_body_size"); limit != "0" {
-		e.Value.MaxBody = 1 << 20 // nginx's default
-		if n, ok := size(limit); ok && n > 0 {
-			e.Value.MaxBody = n
+	im.requestHeaders(r, e)
+	for _, s := range append(slices.Clip(r.passed), r.scope) {
+		if limit := s.value(im, "client_max_body_size"); limit != "0" {
+			n, ok := size(limit)
+			if !ok || n <= 0 {
+				n = 1 << 20 // nginx's default
+			}
+			e.Value.MaxBody = min(n, cmp.Or(e.Value.MaxBody, n))
 		}
 	}
-	return to.location
 }
+
+// splits reports whether an argument of proxy_pass becomes a split.
+func (im *importer) splits(r *request, address string) bool { return len(im.targets(r, address)) > 1 }
 
 // target is an address to which some of the requests go.
 type target struct {
@@ -57,14 +54,16 @@ type target struct {
 
 // targets returns the addresses that an argument of proxy_pass stands for, that for all other requests first. It may
 // have a variable of split_clients, or a map of a header.
-func (im *importer) targets(s *scope, address string) []target {
-	address = s.resolve(im, address)
-	for name, d := range im.variables {
-		if !variable.MatchString(address) || replaceVariable(address, name, "") == address {
+func (im *importer) targets(r *request, address string) []target {
+	address = im.resolve(r, address)
+	for _, v := range variable.FindAllString(address, -1) {
+		name := nameOf(v)
+		d := im.variables[name]
+		if d == nil {
 			continue
 		}
 		header, byHeader := strings.CutPrefix(d.Args[0], "$http_")
-		if d.Directive != "split_clients" && (d.Directive != "map" || !byHeader) {
+		if d.Directive != "split_clients" && (d.Directive != "map" || !byHeader || keyHeader(d) != "") {
 			continue
 		}
 		targets := []target{{}}
@@ -72,7 +71,7 @@ func (im *importer) targets(s *scope, address string) []target {
 			if len(choice.Args) != 1 {
 				continue
 			}
-			t := target{address: s.resolve(im, replaceVariable(address, name, choice.Args[0]))}
+			t := target{address: im.resolve(r, replaceVariable(address, name, choice.Args[0]))}
 			if d.Directive == "map" {
 				t.headers = map[string]string{textproto.CanonicalMIMEHeaderKey(strings.ReplaceAll(header, "_", "-")): choice.Directive}
 			}
@@ -96,7 +95,7 @@ func (im *importer) targets(s *scope, address string) []target {
 }
 
 // service returns the name of the service for an address in proxy_pass, and why it cannot be used.
-func (im *importer) service(srv *server, l, within *location, address, pattern string, e *element) (name, off string) {
+func (im *importer) service(r *request, pass *crossplane.Directive, address string, e *element) (name, off string) {
 	scheme, rest, found := strings.Cut(address, "://")
 	if !found { // grpc_pass needs no scheme
 		scheme, rest = "grpc", address
@@ -113,21 +112,22 @@ func (im *importer) service(srv *server, l, within *location, address, pattern s
 		scheme = "https"
 	}
 	switch {
-	case strings.Contains(host, "$") || strings.Contains(scheme, "$"):
+	case !constant(host + scheme):
 		off = "name the service: sluice has no variables for it"
 		scheme, host = "http", "name-the-service"
 	case strings.HasPrefix(rest, "unix:"):
 		off = "let the service listen on a port: sluice has no connections to Unix sockets"
 		host, uri = "127.0.0.1", ""
 	}
-	c, ok := im.change(srv, l, uri, pattern, e)
+	c, ok := im.change(r, pass, uri, e)
 	if !ok {
 		off = "sluice cannot change the path in this way; see request.path"
 	}
 	c.To(&e.Value)
-	scope := within.scope
+	im.parameters(r, pass, e)
+	scope := r.scope
 	s.Upstreams = im.upstreamsOf(scheme, host, c.Base, &s, e)
-	im.host(scope, host, &s, e)
+	im.host(r, host, &s, e)
 	im.timeouts(scope, &s, e)
 	if scheme == "https" {
 		im.upstreamTLS(scope, &s)
@@ -140,96 +140,48 @@ func (im *importer) service(srv *server, l, within *location, address, pattern s
 	return im.draft.Service(host, s), off
 }
 
+// change returns how the path changes on the way to the service: by rewrites, and by uri, the path in proxy_pass.
+func (im *importer) change(r *request, pass *crossplane.Directive, uri string, e *element) (draft.Change, bool) {
+	path := r.path
+	switch rest, below := strings.CutPrefix(r.path, r.at.path); {
+	case uri == "":
+	case strings.Contains(pass.Args[0], "$"): // then it is the whole path
+		*r = im.moved(*r, pass, uri)
+		path, r.partial = r.path, nil
+	case r.stopped:
+	case r.at.kind == "~" || !below:
+		return draft.Change{}, false
+	case rest == "" || strings.HasSuffix(uri, "/") || strings.HasPrefix(rest, "/"):
+		path = strings.ReplaceAll(uri+rest, "//", "/")
+	default:
+		path = uri + "/" + rest
+		why := "nginx puts no slash between " + uri + " and what follows " + r.at.path + "; sluice does"
+		e.Remark(draft.Remark{Source: source(pass), Why: why})
+	}
+	if r.partial != nil {
+		return draft.Change{Path: r.partial}, path == r.original()
+	}
+	path, ok := im.template(r, path)
+	return draft.ChangeTo(r.route.Path, path), ok
+}
+
+// parameters carries over those that rewrites have added to the query.
+func (im *importer) parameters(r *request, pass *crossplane.Directive, e *element) {
+	for name, value := range r.query {
+		text, ok := im.template(r, value)
+		if !ok {
+			e.Remark(draft.Remark{Source: source(pass), Why: "the service does not get the parameter " + name + "; see request.query"})
+			continue
+		}
+		draft.SetParameter(&e.Value, name, text)
+	}
+}
+
 // beginsPath matches where the path begins in an address: at a slash, or a variable that has one.
-var beginsPath = regexp.MustCompile(`/|\$(?:request_uri|uri|[0-9])`)
-
-// upstreamsOf returns the upstreams of a host, which may be the name of an upstream block.
-func (im *importer) upstreamsOf(scheme, host, base string, s *conf.Service, e *element) (list []conf.Upstream) {
-	add := func(address string, weight int) {
-		address = scheme + "://" + address + base
-		if i := slices.IndexFunc(list, func(u conf.Upstream) bool { return u.URL == address }); i >= 0 {
-			list[i].Weight = max(list[i].Weight, 1) + max(weight, 1)
-			return
-		}
-		list = append(list, conf.Upstream{URL: address, Weight: weight})
-	}
-	block := im.upstreams[host]
-	if block == nil {
-		add(host, 0)
-		return list
-	}
-	im.use(block)
-	var spares []string // upstreams for when the others fail
-	for _, d := range block.Block {
-		switch d.Directive {
-		case "server":
-			switch {
-			case len(d.Args) == 0:
-				continue
-			case strings.HasPrefix(d.Args[0], "unix:"):
-				e.Remark(im.lose(d, "sluice has no connections to Unix sockets")...)
-				continue
-			case slices.Contains(d.Args, "down"):
-				e.Remark(im.lose(d, "it is down")...)
-				continue
-			}
-			im.use(d)
-			weight, _ := strconv.Atoi(option(d.Args, "weight")) // 0: the default
-			address := d.Args[0]
-			if u, err := url.Parse(scheme + "://" + address); err == nil && u.Port() == "" {
-				address += map[string]string{"http": ":80", "https": ":443"}[scheme] // nginx's default is 80 for both
-			}
-			add(address, weight)
-			if slices.Contains(d.Args, "backup") {
-				spares = append(spares, list[len(list)-1].URL)
-			}
-			im.ejection(d, s)
-			if most, err := strconv.Atoi(option(d.Args, "max_conns")); err == nil && most > 0 {
-				s.MaxConns = most
-			}
-		case "ip_hash":
-			im.use(d)
-			s.Balance = "hash"
-		case "hash", "sticky":
-			s.Balance = "hash"
-			if len(d.Args) == 0 || !strings.HasSuffix(d.Args[0], "remote_addr") {
-				e.Remark(im.lose(d, "a tenant, or an address, stays on one upstream")...)
-			}
-			im.use(d)
-		case "least_conn", "random", "least_time":
-			im.use(d) // sluice's default does the same
-		}
-	}
-	draft.Spare(s, list, spares)
-	return list
-}
-
-// ejection carries over after how many errors an upstream is left out.
-func (im *importer) ejection(d *crossplane.Directive, s *conf.Service) {
-	errors, _ := strconv.Atoi(option(d.Args, "max_fails"))
-	if errors == 0 {
-		return
-	}
-	s.Eject = &conf.Eject{Errors: errors}
-	if t, ok := duration(option(d.Args, "fail_timeout")); ok {
-		s.Eject.For = t
-	}
-}
-
-// health carries over the active checks of nginx Plus.
-func (im *importer) health(s *scope, service *conf.Service) {
-	for _, d := range s.own("health_check") {
-		im.use(d)
-		h := &conf.Health{Path: cmp.Or(option(d.Args, "uri"), "/")}
-		h.Interval, _ = duration(option(d.Args, "interval"))
-		h.Unhealthy, _ = strconv.Atoi(option(d.Args, "fails"))
-		h.Healthy, _ = strconv.Atoi(option(d.Args, "passes"))
-		service.Health = h
-	}
-}
+var beginsPath = regexp.MustCompile(`/|\$\{?(?:request_uri|[0-9])`)
 
 // host carries over the Host of requests to the service. Without a word about it, nginx sends the name in proxy_pass.
-func (im *importer) host(s *scope, host string, service *conf.Service, e *element) {
+func (im *importer) host(r *request, host string, service *conf.Service, e *element) {
 	if service.Host = host; len(service.Upstreams) == 0 {
 		return
 	}
@@ -239,15 +191,19 @@ func (im *importer) host(s *scope, host string, service *conf.Service, e *elemen
 			service.Host = strings.TrimSuffix(service.Host, ":"+port)
 		}
 	}
-	for _, d := range s.all("proxy_set_header", "grpc_set_header") {
+	for _, d := range r.scope.all("proxy_set_header", "grpc_set_header") {
 		if len(d.Args) != 2 || !strings.EqualFold(d.Args[0], "host") {
 			continue
 		}
 		im.use(d)
-		switch value := s.resolve(im, d.Args[1]); {
+		switch value := im.resolve(r, d.Args[1]); {
 		case slices.Contains([]string{"$proxy_host", "$proxy_host:$proxy_port"}, value):
-		case slices.Contains([]string{"$host", "$http_host", "$host:$server_port", "$server_name", "$host:$http_port"}, value):
+		case slices.Contains([]string{"$host", "$http_host", "$host:$server_port", "$host:$http_port"}, value):
 			service.Host = ""
+		case value == "$server_name":
+			if service.Host = ""; len(r.server.hosts) > 0 && r.server.hosts[0] == r.server.names[0] && !strings.Contains(r.server.hosts[0], "*") {
+				service.Host = r.server.hosts[0]
+			}
 		case strings.Contains(value, "$"):
 			service.Host = ""
 			e.Remark(draft.Remark{Source: source(d), Why: "the service gets the client's Host"})

@@ -1,8 +1,10 @@
 package traefik
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -10,84 +12,164 @@ import (
 	"sluice/conf/draft"
 )
 
-// fromLabels returns the dynamic configuration that the labels of a Compose file make, with the entry points in the
-// arguments of Traefik. ok is false when there are no labels.
-func fromLabels(file string, root draft.Value) (v draft.Value, remarks []draft.Remark, ok bool) {
-	tree := &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: 1}
-	values := draft.NewVariables(file, reference)
-	for _, container := range root.Get("services").Members() {
-		command := append(container.Get("command").List(), container.Get("command"))
-		for _, argument := range command {
-			for word := range strings.FieldsSeq(values.Expand(argument.Text())) {
+// fromLabels returns the configuration that a Compose file makes: the dynamic one in the labels of containers, and the
+// static one in the arguments and the environment of Traefik.
+func fromLabels(file string, root draft.Value) (draft.Value, []draft.Remark) {
+	c := compose{tree: &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: 1}, values: draft.NewVariables(file, reference), exposed: true}
+	containers := root.Get("services").Members()
+	for _, container := range containers {
+		for _, argument := range append(container.Get("command").List(), container.Get("command")) {
+			for word := range strings.FieldsSeq(argument.Text()) {
 				name, value, given := strings.Cut(strings.TrimPrefix(word, "--"), "=")
-				path := strings.Split(name, ".")
-				if static := strings.ToLower(path[0]); given && len(path) > 2 && (static == "entrypoints" || static == "certificatesresolvers") {
-					set(tree, path, value, argument.Source().Line)
-				}
+				c.static(strings.Split(name, "."), cmp.Or(value, map[bool]string{false: "true"}[given]), argument)
 			}
 		}
-		ok = labels(tree, container, values) || ok
+		for _, v := range pairs(container.Get("environment")) {
+			if name, ok := strings.CutPrefix(strings.ToLower(v.name), "traefik_"); ok {
+				c.static(strings.Split(name, "_"), v.value, v.from)
+			}
+		}
 	}
-	return draft.NewValue(file, tree), values.Remarks(file), ok
+	// A file in which no container is enabled adds to another one.
+	c.exposed = c.exposed || !slices.ContainsFunc(containers, func(container draft.Value) bool {
+		return slices.ContainsFunc(labelsOf(container), func(l pair) bool { return strings.EqualFold(l.name, "traefik.enable") })
+	})
+	for _, container := range containers {
+		c.labels(container)
+	}
+	return draft.NewValue(file, c.tree), append(c.remarks, c.values.Remarks(file)...)
 }
 
-// labels adds what the labels of a container say. It reports whether there are any.
-func labels(tree *yaml.Node, container draft.Value, values *draft.Variables) (found bool) {
-	all := container.Get("labels")
-	if !all.Exists() {
-		all = container.Get("deploy").Get("labels")
+// compose has the state of reading a Compose file.
+type compose struct {
+	tree    *yaml.Node
+	values  *draft.Variables
+	exposed bool // containers need no traefik.enable
+	remarks []draft.Remark
+}
+
+// pair is a label, or a variable of the environment.
+type pair struct {
+	name, value string
+	from        draft.Value
+}
+
+// pairs returns those of a list or a mapping.
+func pairs(v draft.Value) (all []pair) {
+	for _, e := range v.List() {
+		name, value, _ := strings.Cut(e.Text(), "=")
+		all = append(all, pair{name, value, e})
 	}
-	line := container.Source().Line
+	for _, m := range v.Members() {
+		all = append(all, pair{m.Key(), m.Text(), m})
+	}
+	return all
+}
+
+func labelsOf(container draft.Value) []pair {
+	return append(pairs(container.Get("labels")), pairs(container.Get("deploy").Get("labels"))...)
+}
+
+// static adds a setting of Traefik itself.
+func (c *compose) static(path []string, value string, from draft.Value) {
+	switch first := strings.ToLower(path[0]); {
+	case len(path) < 3:
+	case first == "entrypoints" || first == "certificatesresolvers":
+		set(c.tree, path, c.values.Expand(value), from.Source().Line)
+	case first == "providers" && strings.EqualFold(path[2], "exposedByDefault"):
+		c.exposed = !strings.EqualFold(c.values.Expand(value), "false")
+	}
+}
+
+// labels adds what the labels of a container say.
+func (c *compose) labels(container draft.Value) {
+	all := labelsOf(container)
+	enabled, said := c.exposed, false
+	for _, l := range all {
+		if strings.EqualFold(l.name, "traefik.enable") {
+			enabled, said = !strings.EqualFold(c.values.Expand(l.value), "false"), true
+		}
+	}
 	var routers, services []string
 	server := map[string]string{} // port and scheme, by service
-	for _, l := range append(all.List(), all.Members()...) {
-		name, value, _ := strings.Cut(l.Text(), "=")
-		if l.Key() != "" {
-			name, value = l.Key(), l.Text()
-		}
-		path := strings.Split(values.Expand(name), ".")
-		value = values.Expand(value)
-		if strings.EqualFold(name, "traefik.enable") && strings.EqualFold(value, "false") {
-			return false
-		}
-		if len(path) < 4 || path[0] != "traefik" || path[1] != "http" {
+	for _, l := range all {
+		if !strings.HasPrefix(strings.ToLower(l.name), "traefik.") {
 			continue
 		}
-		found = true
+		path := strings.Split(c.values.Expand(l.name), ".")
 		switch {
-		case path[2] == "routers" && !slices.Contains(routers, path[3]):
+		case len(path) < 5:
+			continue
+		case !enabled && !said:
+			c.remarks = append(c.remarks, container.Lost("Traefik ignores its labels, because it has no traefik.enable=true")...)
+			fallthrough
+		case !enabled:
+			return
+		}
+		switch kind := strings.ToLower(path[1] + "." + path[2]); {
+		case kind == "http.routers" && !slices.Contains(routers, path[3]):
 			routers = append(routers, path[3])
-		case path[2] == "services" && !slices.Contains(services, path[3]):
+		case kind == "http.services" && !slices.Contains(services, path[3]):
 			services = append(services, path[3])
 		}
-		if len(path) == 7 && path[2] == "services" && strings.EqualFold(path[5], "server") {
-			server[path[3]+" "+strings.ToLower(path[6])] = value
+		if len(path) == 7 && strings.EqualFold(path[1]+path[2]+path[5], "httpservicesserver") {
+			server[path[3]+" "+strings.ToLower(path[6])] = c.values.Expand(l.value)
 			continue
 		}
-		set(tree, path[1:], value, l.Source().Line)
+		set(c.tree, path[1:], c.values.Expand(l.value), l.from.Source().Line)
+	}
+	if len(routers) == 0 && len(services) == 0 && said && enabled && !strings.Contains(container.Get("image").Text(), "traefik") {
+		c.remarks = append(c.remarks, container.Lost("it has no router, so Traefik gave it one by its defaultRule; write a route")...)
 	}
 	if len(services) == 0 && len(routers) > 0 {
 		services = []string{container.Key()}
 	}
 	for _, router := range routers {
-		if at := find(tree, "http", "routers", router); at != nil && find(at, "service") == nil {
+		if at := find(c.tree, "http", "routers", router); at != nil && find(at, "service") == nil {
 			set(at, []string{"service"}, services[0], at.Line)
 		}
 	}
 	for _, service := range services {
-		value := func(name, otherwise string) string {
-			if text := server[service+" "+name]; text != "" {
-				return text
+		address := server[service+" url"]
+		if address == "" {
+			port := server[service+" port"]
+			if port == "" {
+				port = c.port(container, slices.ContainsFunc(routers, func(router string) bool {
+					return text(find(c.tree, "http", "routers", router, "service")) == service
+				}))
 			}
-			return otherwise
+			address = c.values.Expand(cmp.Or(server[service+" scheme"], "http") + "://" + container.Key() + ":" + port)
 		}
-		url := &yaml.Node{Kind: yaml.SequenceNode, Tag: "!!seq", Line: line, Content: []*yaml.Node{{Kind: yaml.MappingNode, Tag: "!!map"}}}
-		set(url.Content[0], []string{"url"}, values.Expand(value("url", value("scheme", "http")+"://"+container.Key()+":"+value("port", "80"))), line)
-		balancer := set(tree, []string{"http", "services", service, "loadBalancer"}, "", line)
-		balancer.Kind, balancer.Tag = yaml.MappingNode, "!!map"
-		balancer.Content = append(balancer.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: "servers"}, url)
+		c.server(service, address, container.Source().Line)
 	}
-	return found
+}
+
+// port returns the port that Traefik takes without a label: the lowest one of the container. used says whether a
+// router has the service.
+func (c *compose) port(container draft.Value, used bool) string {
+	var ports []int
+	for _, p := range append(container.Get("expose").List(), container.Get("ports").List()...) {
+		text := c.values.Expand(cmp.Or(p.Text(), p.Get("target").Text()))
+		text, _, _ = strings.Cut(strings.TrimSuffix(text[strings.LastIndexByte(text, ':')+1:], "/tcp"), "-")
+		if n, err := strconv.Atoi(text); err == nil {
+			ports = append(ports, n)
+		}
+	}
+	if len(ports) > 0 {
+		return strconv.Itoa(slices.Min(ports))
+	}
+	if used {
+		c.remarks = append(c.remarks, container.Lost("Traefik took the port from the image; here it is 80, so correct the upstream")...)
+	}
+	return "80"
+}
+
+// server adds an address to a service, which several containers may have.
+func (c *compose) server(service, address string, line int) {
+	servers := set(c.tree, []string{"http", "services", service, "loadBalancer", "servers"}, "", line)
+	server := &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: line}
+	set(server, []string{"url"}, address, line)
+	servers.Kind, servers.Tag, servers.Content = yaml.SequenceNode, "!!seq", append(servers.Content, server)
 }
 
 // reference matches $NAME, ${NAME}, ${NAME:-otherwise}, and $$ for a plain dollar sign.

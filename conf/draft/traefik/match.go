@@ -1,6 +1,8 @@
 package traefik
 
 import (
+	"cmp"
+	"regexp"
 	"strings"
 
 	"sluice/conf"
@@ -11,7 +13,9 @@ import (
 type match struct {
 	hosts, paths []string
 	except       []conf.Route // conditions that a request must not meet
-	off          bool
+	fit          draft.Fit
+	matches      func(path string) bool
+	vague        bool // the rule has further conditions
 }
 
 // apply adds a condition to the match, or to the route. It returns what is lost.
@@ -20,8 +24,8 @@ func (m *match) apply(c matcher, rt *conf.Route) (why string) {
 		inverse := match{hosts: []string{""}, paths: []string{"/*"}}
 		var hole conf.Route
 		c.not = false
-		if why := inverse.apply(c, &hole); why != "" || len(hole.IP.Deny) > 0 {
-			m.off = true
+		if why := inverse.apply(c, &hole); why != "" {
+			m.vague = true
 			return "sluice has no rule for what a request must not be"
 		}
 		for _, host := range inverse.hosts {
@@ -32,50 +36,38 @@ func (m *match) apply(c matcher, rt *conf.Route) (why string) {
 		}
 		return ""
 	}
-	patterns := func(convert func(string) ([]string, bool, bool), into *[]string, hint string) string {
-		*into = nil
-		for _, expression := range c.args {
-			found, exact, ok := convert(expression)
-			if !ok {
-				m.off, *into = true, append(*into, "")
-				return hint
-			}
-			if !exact {
-				why = "the route matches about what the expression does"
-			}
-			*into = append(*into, found...)
-		}
-		return why
-	}
-	switch strings.ToLower(c.name) {
+	var found []string
+	switch name := strings.ToLower(c.name); name {
 	case "host", "hostheader":
-		m.hosts = nil
 		for _, host := range c.args {
-			m.hosts = append(m.hosts, strings.ToLower(host))
+			found = append(found, strings.ToLower(host))
 		}
+		m.hosts = both(m.hosts, found, draft.MeetHosts)
 	case "hostregexp":
-		why = patterns(func(x string) ([]string, bool, bool) { return draft.Hosts(braces(x)) }, &m.hosts, "write the names of the hosts, or *.example.com")
-	case "path":
-		m.paths = named(c.args)
-	case "pathprefix":
-		m.paths = nil
-		for _, prefix := range named(c.args) {
-			m.paths = append(m.paths, draft.Below(prefix))
-		}
-	case "pathregexp":
-		why = patterns(draft.Paths, &m.paths, "write the paths, such as /files/*")
-		for i, p := range m.paths {
-			if p == "" {
-				m.paths[i] = "/*"
+		for _, expression := range c.args {
+			hosts, exact, ok := draft.Hosts(braces(expression, "[^.]+", "$"))
+			if !ok {
+				m.vague = true
+				return "write the names of the hosts, or *.example.com"
+			}
+			if found = append(found, hosts...); !exact {
+				why = "in place of the expression, the route is for " + strings.Join(hosts, " and ")
 			}
 		}
+		m.hosts = both(m.hosts, found, draft.MeetHosts)
+	case "path", "pathprefix", "pathregexp":
+		for _, text := range c.args {
+			paths, lost := m.pathsOf(name, text)
+			found, why = append(found, paths...), cmp.Or(lost, why)
+		}
+		m.paths = both(m.paths, found, draft.MeetPaths)
 	case "method":
 		for _, method := range c.args {
 			rt.Methods = append(rt.Methods[:len(rt.Methods):len(rt.Methods)], strings.ToUpper(method))
 		}
 	case "header", "headers":
 		if len(c.args) != 2 {
-			m.off = true
+			m.vague = true
 			return "a header needs a name and a value"
 		}
 		headers := map[string]string{c.args[0]: c.args[1]}
@@ -90,49 +82,67 @@ func (m *match) apply(c matcher, rt *conf.Route) (why string) {
 				rules = append(rules, draft.AccessRule{Allow: true, Network: p.Prefix})
 			}
 		}
-		rt.IP, _ = draft.IPLists(append(rules, draft.Nobody...))
+		draft.Restrict(rt, append(rules, draft.Nobody...))
 		return "others get 403, and not another route"
 	default:
-		m.off = true
+		m.vague = true
 		return "sluice has no condition like it"
 	}
 	return why
 }
 
-// named returns paths with the parameters that version 2 writes as {name:expression}.
-func named(paths []string) (all []string) {
-	for _, path := range paths {
-		parts := strings.Split(path, "/")
-		for i, part := range parts {
-			if name, _, found := strings.Cut(part, ":"); found && strings.HasPrefix(name, "{") && strings.HasSuffix(part, "}") {
-				parts[i] = name + "}"
+// both returns the patterns for what is in two lists.
+func both(a, b []string, meet func(a, b string) (string, bool)) (all []string) {
+	for _, one := range a {
+		for _, other := range b {
+			if pattern, ok := meet(other, one); ok {
+				all = append(all, pattern)
 			}
 		}
-		all = append(all, strings.Join(parts, "/"))
 	}
 	return all
 }
 
-// braces turns version 2's {name:expression} into an expression for the whole text.
-func braces(text string) string {
-	if !strings.Contains(text, "{") || strings.HasPrefix(text, "^") {
+// pathsOf returns the patterns for an argument of Path, PathPrefix or PathRegexp, and what is lost.
+func (m *match) pathsOf(condition, text string) (paths []string, why string) {
+	switch {
+	case condition == "pathregexp":
+	case strings.Contains(text, "{"):
+		text = braces(text, "[^/]+", map[string]string{"path": "$"}[condition])
+	case condition == "path":
+		return []string{text}, ""
+	default:
+		pattern, fit := draft.Prefix(text)
+		m.fit = m.fit.And(fit)
+		return []string{pattern}, ""
+	}
+	paths, fit, ok := draft.Paths(text)
+	if !ok {
+		m.vague = true
+		return paths, "write the paths, such as /files/*"
+	}
+	if expression, err := regexp.Compile(text); err == nil && fit.Wider {
+		m.matches = expression.MatchString
+	}
+	fit.Narrower = fit.Narrower || fit.Anywhere
+	m.fit = m.fit.And(fit)
+	return paths, fit.Difference(paths)
+}
+
+// parameter matches version 2's {name} and {name:expression}.
+var parameter = regexp.MustCompile(`\{([a-zA-Z_]\w*)(?::((?:[^{}]|\{[^{}]*\})*))?\}`)
+
+// braces turns a text with parameters into an expression. usual is that of a parameter without one.
+func braces(text, usual, end string) string {
+	found := parameter.FindAllStringSubmatch(text, -1)
+	if found == nil {
 		return text
 	}
-	var b strings.Builder
-	b.WriteString("^")
-	for text != "" {
-		before, after, found := strings.Cut(text, "{")
-		b.WriteString(strings.ReplaceAll(before, ".", `\.`))
-		if !found {
-			break
+	expression := "^"
+	for i, plain := range parameter.Split(text, -1) {
+		if expression += regexp.QuoteMeta(plain); i < len(found) {
+			expression += "(?P<" + found[i][1] + ">" + cmp.Or(found[i][2], usual) + ")"
 		}
-		inner, rest, _ := strings.Cut(after, "}")
-		_, expression, has := strings.Cut(inner, ":")
-		if !has {
-			expression = "[^.]+"
-		}
-		b.WriteString("(" + expression + ")")
-		text = rest
 	}
-	return b.String() + "$"
+	return expression + end
 }

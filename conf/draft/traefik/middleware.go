@@ -1,7 +1,6 @@
 package traefik
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -23,6 +22,8 @@ type chain struct {
 	redirects []conversion
 	breaker   *conf.Breaker
 	depth     int
+
+	allowedHosts draft.Value
 }
 
 // conversion changes a path, or the URL of a request. ok is false when it does not apply.
@@ -45,19 +46,12 @@ func init() { // chain uses the others
 
 func handled(_ *chain, v draft.Value) { v.Done() }
 
-// reasonsOfMiddlewares says for common middlewares why they are not carried over.
-var reasonsOfMiddlewares = map[string]string{
-	"errors": "services' errors are passed on; for errors of sluice, name HTML files in error_pages",
-	"plugin": "sluice has no plugins; if this one protects services, see waf, limit and auth",
-}
-
 // use carries over the middleware of a name.
 func (c *chain) use(name string, from draft.Value) {
 	name, _, _ = strings.Cut(name, "@")
 	m := c.http.Get("middlewares").Get(name)
 	if !m.Exists() || c.depth > 10 {
-		c.element.Remark(draft.Remark{Source: from.Source(), Why: "there is no middleware " + name + " in the file, so the route is off: it may refuse callers", Protects: true})
-		c.element.Off = true
+		draft.Close(c.element, from.Source(), name+" is not here"+elsewhere+", and may refuse callers")
 		return
 	}
 	for _, kind := range m.Members() {
@@ -67,11 +61,11 @@ func (c *chain) use(name string, from draft.Value) {
 			c.element.Remark(kind.Unread(nil)...)
 			continue
 		}
-		why := reasonsOfMiddlewares[lower]
-		if why == "" {
-			why = "sluice has no middleware like it"
+		if lower == "errors" {
+			c.lose(kind, "services' errors are passed on; for errors of sluice, name HTML files in error_pages")
+			continue
 		}
-		c.element.Remark(draft.Remark{Source: kind.Source(), Why: why, Protects: lower != "errors"})
+		draft.Close(c.element, kind.Source(), draft.NotKnown)
 		kind.Done()
 	}
 }
@@ -95,176 +89,8 @@ func (c *chain) protection(v draft.Value, why string) {
 
 // credentials requires a credential where Traefik did, although sluice checks another one.
 func credentials(c *chain, v draft.Value) {
-	c.element.Value.Auth = "required"
-	c.protection(v, "sluice does not check this, so the route requires a token or an API key; see auth")
-}
-
-func stripPrefix(c *chain, v draft.Value) {
-	var prefixes []string
-	for _, p := range v.Get("prefixes").Texts() {
-		prefixes = append(prefixes, strings.TrimRight(p, "/"))
-	}
+	draft.Close(c.element, v.Source(), draft.NotChecked)
 	v.Done()
-	for _, p := range prefixes {
-		c.parts = append(c.parts, draft.Below(p))
-	}
-	c.changes = append(c.changes, func(path string) (string, bool) {
-		for _, p := range prefixes {
-			if rest, ok := strings.CutPrefix(path, p); ok {
-				return "/" + strings.TrimLeft(rest, "/"), true
-			}
-		}
-		return path, true
-	})
-}
-
-// only notes that a middleware is for the paths that an expression matches. It reports whether these have patterns;
-// otherwise nobody knows which other paths stay as they are.
-func (c *chain) only(expression string) (known bool) {
-	patterns, _, known := draft.Paths("^" + strings.TrimPrefix(expression, "^")) // people forget it
-	c.parts = append(c.parts, patterns...)
-	return known
-}
-
-func stripPrefixRegex(c *chain, v draft.Value) {
-	for _, text := range v.Get("regex").Texts() {
-		expression, err := regexp.Compile(text)
-		if err != nil {
-			c.element.Off = true
-			c.lose(v, "this is not a regular expression")
-			return
-		}
-		known := c.only(text)
-		c.stripped = text
-		c.changes = append(c.changes, func(path string) (string, bool) {
-			if at := expression.FindStringIndex(path); at != nil && at[0] == 0 {
-				return "/" + strings.TrimLeft(path[at[1]:], "/"), true
-			}
-			return path, known
-		})
-	}
-	v.Done()
-}
-
-func addPrefix(c *chain, v draft.Value) {
-	prefix := "/" + strings.Trim(v.Get("prefix").Text(), "/")
-	c.changes = append(c.changes, func(path string) (string, bool) { return prefix + path, true })
-}
-
-func replacePath(c *chain, v draft.Value) {
-	path := v.Get("path").Text()
-	c.changes = append(c.changes, func(string) (string, bool) { return path, true })
-}
-
-// expression returns a conversion by the regex and the replacement of a middleware.
-func (c *chain) expression(v draft.Value) (conversion, bool) {
-	expression, err := regexp.Compile(v.Get("regex").Text())
-	if err != nil {
-		c.element.Off = true
-		c.lose(v, "this is not a regular expression of Go")
-		return nil, false
-	}
-	replacement := regexp.MustCompile(`\$(\d+)`).ReplaceAllString(v.Get("replacement").Text(), "$${$1}")
-	return func(text string) (string, bool) {
-		return expression.ReplaceAllString(text, replacement), expression.MatchString(text)
-	}, true
-}
-
-func replacePathRegex(c *chain, v draft.Value) {
-	known := c.only(v.Get("regex").Text())
-	if convert, ok := c.expression(v); ok {
-		c.changes = append(c.changes, func(path string) (string, bool) {
-			to, matches := convert(path)
-			return to, matches || known
-		})
-	}
-}
-
-func redirectRegex(c *chain, v draft.Value) {
-	if secures(v) {
-		c.upgrades = true
-		v.Done()
-		return
-	}
-	if convert, ok := c.expression(v); ok {
-		status := "302"
-		if v.Get("permanent").Bool(false) {
-			status = "301"
-		}
-		// The expression is for the whole URL.
-		expression := strings.ReplaceAll(v.Get("regex").Text(), "[^/]", `[^\x2f]`)
-		if _, address, found := strings.Cut(expression, "://"); found && strings.Contains(address, "/") {
-			if _, path, _ := strings.Cut(address, "/"); !c.only("/" + path) {
-				c.lose(v, "write a route that redirects these paths, if they are not all")
-			}
-		}
-		c.redirects = append(c.redirects, func(url string) (string, bool) {
-			to, ok := convert(url)
-			return status + to, ok
-		})
-	}
-}
-
-// secures reports whether a redirectRegex only sends plain requests to HTTPS.
-func secures(v draft.Value) bool {
-	return strings.HasPrefix(strings.TrimPrefix(v.Get("regex").Text(), "^"), "http://(.*)") && slices.Contains([]string{"https://$1", "https://${1}"}, v.Get("replacement").Text())
-}
-
-func redirectScheme(c *chain, v draft.Value) {
-	if v.Get("scheme").Text() != "https" {
-		c.lose(v, "see redirect")
-		return
-	}
-	c.upgrades = true
-	v.Done()
-}
-
-// redirect returns the redirect that the middlewares answer to requests with a host and a path, or nil. ok is false when
-// they answer one that sluice has not.
-func (c *chain) redirect(host, pattern string) (_ *conf.Redirect, ok bool) {
-	const any = "host.invalid"
-	name := cmp.Or(strings.Replace(host, "*", "any", 1), any)
-	for _, convert := range c.redirects {
-		for _, scheme := range []string{"https://", "http://"} {
-			to, ok := draft.Template(pattern, func(path string) (string, bool) { return convert(scheme + name + path) })
-			switch _, matches := convert(scheme + name + strings.NewReplacer("*", "a", "{", "", "}", "").Replace(pattern)); {
-			case ok && to[3:] == scheme+name+pattern:
-			case ok && !strings.Contains(to, any) && (scheme == "https://" || !strings.HasPrefix(to[3:], "https://"+name+"/")): // no circle
-				return &conf.Redirect{To: to[3:], Status: to[:3]}, true
-			case ok || matches:
-				return nil, false
-			}
-		}
-	}
-	return nil, true
-}
-
-// split returns the patterns into which a path falls when middlewares change only a part of it.
-func (c *chain) split(path string) []string {
-	all := []string{path}
-	for _, part := range c.parts {
-		if both, ok := draft.MeetPaths(path, part); ok && !slices.Contains(all, both) {
-			all = append([]string{both}, all...)
-		}
-	}
-	return all
-}
-
-// change returns how the middlewares change the paths of a pattern.
-func (c *chain) change(pattern string) (draft.Change, bool) {
-	change, ok := draft.ChangeOf(pattern, func(path string) (string, bool) {
-		for _, next := range c.changes {
-			var ok bool
-			if path, ok = next(path); !ok {
-				return "", false
-			}
-		}
-		return path, true
-	})
-	if !ok && c.stripped != "" && len(c.changes) == 1 {
-		return draft.StripExpression(c.stripped)
-	}
-	return change, ok
 }
 
 func retry(c *chain, v draft.Value) {
@@ -363,9 +189,14 @@ func ipAllowList(c *chain, v draft.Value) {
 		}
 		rules = append(rules, draft.AccessRule{Allow: true, Network: p.Prefix})
 	}
-	c.element.Value.IP, _ = draft.IPLists(append(rules, draft.Nobody...))
-	if s := v.Get("ipStrategy"); s.Exists() {
-		c.lose(s, "name the load balancer's networks in listeners[].trusted_proxies")
+	draft.Restrict(&c.element.Value, append(rules, draft.Nobody...))
+	if s := v.Get("ipStrategy"); s.Get("depth").Int() > 0 || len(s.Get("excludedIPs").Texts()) > 0 {
+		const why = "name the load balancer's networks in listeners[].trusted_proxies"
+		if slices.ContainsFunc(rules, func(r draft.AccessRule) bool { return r.Network.Addr().IsPrivate() || r.Network.Addr().IsLoopback() }) && !c.trusts() {
+			draft.Close(c.element, s.Source(), why+"; until then its own address counts, which the list may admit")
+		} else {
+			c.lose(s, why)
+		}
 	}
 	v.Done()
 }
@@ -382,7 +213,9 @@ var securityHeaders = []struct{ setting, header, value string }{
 func headers(c *chain, v draft.Value) {
 	route := &c.element.Value
 	for _, h := range v.Get("customRequestHeaders").Members() {
-		draft.SetRequest(route, h.Key(), draft.Plain(h.Text()))
+		if why := draft.SetRequest(route, h.Key(), draft.Plain(h.Text())); why != "" {
+			c.lose(h, why)
+		}
 	}
 	answer := func(from draft.Value, name, value string) {
 		if why := draft.SetResponse(route, name, draft.Plain(value)); why != "" {
@@ -409,9 +242,9 @@ func headers(c *chain, v draft.Value) {
 		answer(seconds, "Strict-Transport-Security", value)
 	}
 	if hosts := v.Get("allowedHosts"); len(hosts.Texts()) > 0 {
-		c.protection(hosts, "name the hosts in the routes")
+		c.allowedHosts = hosts
 	}
-	c.upgrades = c.upgrades || v.Get("sslRedirect").Bool(false)
+	c.upgrades = c.upgrades || v.Get("sslRedirect").Bool(false) || v.Get("sslTemporaryRedirect").Bool(false)
 	rules, remarks := draft.CORS(conf.CORS{
 		Origins: append(v.Get("accessControlAllowOriginList").Texts(), v.Get("accessControlAllowOriginListRegex").Texts()...),
 		Methods: v.Get("accessControlAllowMethods").Texts(), Headers: v.Get("accessControlAllowHeaders").Texts(),

@@ -13,13 +13,8 @@ import (
 	"sluice/conf/draft"
 )
 
-// fromObjects returns the dynamic configuration that the Kubernetes objects in a file make. ok is false when there is no
-// IngressRoute.
-func fromObjects(file string) (v draft.Value, ok bool, err error) {
-	content, err := draft.ReadText(file)
-	if err != nil || !bytes.Contains(content, []byte("IngressRoute")) || !bytes.Contains(content, []byte("kind:")) {
-		return draft.Value{}, false, err
-	}
+// fromObjects returns the dynamic configuration that the Kubernetes objects in a file make.
+func fromObjects(file string, content []byte) (draft.Value, error) {
 	tree := &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: 1}
 	documents := yaml.NewDecoder(bytes.NewReader(content))
 	for {
@@ -27,7 +22,7 @@ func fromObjects(file string) (v draft.Value, ok bool, err error) {
 		if err := documents.Decode(&document); errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
-			return draft.Value{}, false, fmt.Errorf("%s: %w", file, err)
+			return draft.Value{}, fmt.Errorf("%s: %w", file, err)
 		}
 		object := document.Content[0]
 		name, spec := find(object, "metadata", "name"), find(object, "spec")
@@ -36,7 +31,6 @@ func fromObjects(file string) (v draft.Value, ok bool, err error) {
 		}
 		switch text(find(object, "kind")) {
 		case "IngressRoute":
-			ok = true
 			ingress(tree, name.Value, spec)
 		case "Middleware":
 			if chain := find(spec, "chain", "middlewares"); chain != nil {
@@ -51,10 +45,7 @@ func fromObjects(file string) (v draft.Value, ok bool, err error) {
 			put(tree, spec, "tls", "options", name.Value)
 		}
 	}
-	if !ok {
-		return draft.Value{}, false, errors.New("there is no IngressRoute in " + file + "; sluice forwards HTTP only")
-	}
-	return draft.NewValue(file, tree), true, nil
+	return draft.NewValue(file, tree), nil
 }
 
 // ingress adds a router for each route of an IngressRoute.
@@ -111,6 +102,11 @@ func service(tree, spec *yaml.Node) *yaml.Node {
 	}
 	if mirroring := find(spec, "mirroring"); mirroring != nil {
 		set(mirroring, []string{"service"}, serviceName(tree, mirroring), mirroring.Line)
+		if mirrors := find(mirroring, "mirrors"); mirrors != nil {
+			for _, m := range mirrors.Content {
+				put(m, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: serviceName(tree, m), Line: m.Line}, "name")
+			}
+		}
 	}
 	return spec
 }

@@ -2,6 +2,7 @@ package traefik
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -17,8 +18,9 @@ type point struct {
 	tls       bool
 	redirects bool // to HTTPS, for all routers
 	usual     bool // routers that name no entry point have this one
-	some      bool // a router redirects to HTTPS
-	answers   bool // a router answers on it
+	used      bool // a router answers on it
+
+	middlewares, options draft.Value // for all of its routers
 }
 
 // usual are the addresses of entry points with the names of Traefik's guides. Their addresses are in the static
@@ -30,15 +32,17 @@ func (im *importer) entryPoints(routers []draft.Value) {
 	im.points = map[string]*point{}
 	static := im.root.Get("entryPoints")
 	add := func(name string) {
-		if im.points[name] != nil {
+		if name = strings.ToLower(name); im.points[name] != nil {
 			return
 		}
 		v := static.Get(name)
 		p := &point{name: name, address: strings.TrimSuffix(v.Get("address").Text(), "/tcp"), source: v}
 		if p.address == "" {
-			p.address = usual[strings.ToLower(name)]
+			p.address = usual[name]
 		}
-		p.tls = v.Get("http").Get("tls").Exists()
+		tls := v.Get("http").Get("tls")
+		p.tls = tls.Exists() && tls.Text() != "false" || strings.HasSuffix(p.address, ":443")
+		p.middlewares, p.options = v.Get("http").Get("middlewares"), tls.Get("options")
 		p.redirects = v.Get("http").Get("redirections").Get("entryPoint").Exists()
 		p.usual = v.Get("asDefault").Bool(false)
 		im.resolver = cmp.Or(im.resolver, v.Get("http").Get("tls").Get("certResolver").Text())
@@ -58,59 +62,58 @@ func (im *importer) entryPoints(routers []draft.Value) {
 	}
 }
 
+// trusts reports whether an entry point names the proxies in front of it.
+func (im *importer) trusts() bool {
+	for _, p := range im.points {
+		if len(p.source.Get("forwardedHeaders").Get("trustedIPs").Texts()) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // site reports whether the entry point is for browsers and API clients in general.
 func (p *point) site() bool {
 	return strings.HasSuffix(p.address, ":80") || strings.HasSuffix(p.address, ":443")
 }
 
-// reach notes on which entry points a router answers. It reports whether all of them redirect to HTTPS. The routes of
-// sluice answer on every listener, so a router that only answers on another port than those of the web is a comment.
-func (im *importer) reach(r draft.Value, e *draft.Element[conf.Route]) (redirected bool) {
-	names := r.Get("entryPoints").Texts()
-	if len(names) == 0 { // on the usual ones, or else on all
-		chosen := false
-		for _, p := range im.points {
-			chosen = chosen || p.usual
-		}
-		for name, p := range im.points {
-			if p.usual || !chosen {
-				names = append(names, name)
-			}
-		}
+// reach returns the entry points on which a router answers with TLS and without. The routes of sluice answer on every
+// listener, so a router that only answers on another port than those of the web is a comment.
+func (im *importer) reach(r draft.Value, e *element) (secure, plain []*point) {
+	var points []*point
+	for _, name := range r.Get("entryPoints").Texts() {
+		points = append(points, im.points[strings.ToLower(name)])
 	}
-	web := slices.ContainsFunc(names, func(name string) bool { return im.points[name].site() })
-	for _, p := range im.points {
-		if p.site() && !web && !e.Off {
-			e.Off = true
-			e.Remarks = append(e.Remarks, draft.Remark{Source: r.Get("entryPoints").Source(),
-				Why: "routes of sluice answer on every listener; put this one into a configuration of its own if others must not reach it"})
+	all := slices.SortedFunc(maps.Values(im.points), func(a, b *point) int { return cmp.Compare(a.name, b.name) })
+	if len(points) == 0 { // on the usual ones, or else on all
+		chosen := slices.ContainsFunc(all, func(p *point) bool { return p.usual })
+		points = slices.DeleteFunc(slices.Clone(all), func(p *point) bool { return chosen && !p.usual || !chosen && p.name == "traefik" })
+	}
+	if im.main == nil { // the entry points of the web, or else those of the first router
+		if im.main = slices.DeleteFunc(all, func(p *point) bool { return !p.site() }); len(im.main) == 0 {
+			im.main = points
 		}
 	}
-	redirected = true
-	for _, name := range names {
-		p := im.points[name]
-		p.tls = p.tls || r.Get("tls").Exists() && (len(names) == 1 || strings.HasSuffix(p.address, ":443"))
-		redirected = redirected && p.redirects
+	if !slices.ContainsFunc(points, func(p *point) bool { return slices.Contains(im.main, p) }) {
+		e.Off = true
+		e.Remark(draft.Remark{Source: r.Get("entryPoints").Source(),
+			Why: "routes of sluice answer on every listener; put this one into a configuration of its own if others must not reach it"})
 	}
-	if e.Off || redirected {
-		return redirected
+	tls := r.Get("tls").Exists() && r.Get("tls").Text() != "false"
+	for _, p := range points {
+		p.used = p.used || !e.Off
+		p.tls = p.tls || tls && !e.Off && (len(points) == 1 || !p.redirects && strings.Contains(p.name, "secure"))
+		switch {
+		case p.tls:
+			secure = append(secure, p)
+		case !tls:
+			plain = append(plain, p)
+		}
 	}
-	upgrades := im.onlyRedirects(r)
-	for _, name := range names {
-		p := im.points[name]
-		p.some = p.some || upgrades
-		p.answers = p.answers || !upgrades
+	if len(secure)+len(plain) == 0 {
+		secure = points
 	}
-	return false
-}
-
-// onlyRedirects reports whether a router has a middleware that redirects to HTTPS.
-func (im *importer) onlyRedirects(r draft.Value) bool {
-	return slices.ContainsFunc(r.Get("middlewares").Texts(), func(name string) bool {
-		name, _, _ = strings.Cut(name, "@")
-		m := im.http.Get("middlewares").Get(name)
-		return m.Get("redirectScheme").Get("scheme").Text() == "https" || secures(m.Get("redirectRegex"))
-	})
+	return secure, plain
 }
 
 // listeners makes the listeners for the entry points that are used.
@@ -123,7 +126,7 @@ func (im *importer) listeners() {
 	certificates := im.certificates()
 	for _, name := range names {
 		p := im.points[name]
-		if !p.answers && !p.some && !p.redirects {
+		if !p.used && !p.redirects {
 			continue
 		}
 		e := &draft.Element[conf.Listener]{Value: conf.Listener{Address: p.address}}
@@ -135,7 +138,7 @@ func (im *importer) listeners() {
 		switch {
 		case p.tls:
 			e.Value.TLS = &conf.TLS{Certificates: certificates, Client: im.client, ACME: im.acme()}
-		case p.redirects || p.some && !p.answers:
+		case p.redirects:
 			e.Value.Redirect = "https"
 		}
 		for _, text := range p.source.Get("forwardedHeaders").Get("trustedIPs").Texts() {
@@ -154,9 +157,13 @@ func (im *importer) acme() *conf.ACME {
 	}
 	from := im.root.Get("certificatesResolvers").Get(im.resolver).Get("acme")
 	a := &conf.ACME{Email: from.Get("email").Text(), URL: from.Get("caServer").Text()}
+	if !strings.Contains(a.Email, "@") { // a variable without a value
+		a.Email = ""
+	}
 	for _, e := range im.draft.Routes {
 		host := e.Value.Hosts.First()
-		if !e.Off && strings.Contains(host, ".") && !strings.HasPrefix(host, "*") && !strings.HasSuffix(host, ".invalid") && !slices.Contains(a.Domains, host) {
+		if !e.Off && strings.Contains(host, ".") && !strings.HasPrefix(host, "*") && !strings.HasSuffix(host, ".invalid") &&
+			!strings.HasSuffix(host, ".localhost") && !slices.Contains(a.Domains, host) {
 			a.Domains = append(a.Domains, host)
 		}
 	}
@@ -184,14 +191,21 @@ func (im *importer) certificates() (list []conf.Certificate) {
 
 // certificate carries over that a router asks clients for certificates. The listener makes a credential of them, which
 // its routes require.
-func (im *importer) certificate(r draft.Value, e *element) {
-	name, _, _ := strings.Cut(r.Get("tls").Get("options").Text(), "@")
-	if name == "" {
-		name = "default"
+func (im *importer) certificate(r draft.Value, points []*point, e *element) {
+	named := r.Get("tls").Get("options")
+	for _, p := range points {
+		if !named.Exists() {
+			named = p.options
+		}
 	}
-	auth := im.root.Get("tls").Get("options").Get(name).Get("clientAuth")
+	name, _, _ := strings.Cut(cmp.Or(named.Text(), "default"), "@")
+	options := im.root.Get("tls").Get("options").Get(name)
+	if !options.Exists() && name != "default" {
+		draft.Close(e, named.Source(), "these options are not here"+elsewhere+", and may ask for certificates")
+	}
+	auth := options.Get("clientAuth")
 	kind := auth.Get("clientAuthType").Text()
-	if !r.Get("tls").Exists() || !strings.HasPrefix(kind, "Require") {
+	if !strings.HasPrefix(kind, "Require") {
 		return
 	}
 	e.Value.Auth = "required"
@@ -199,5 +213,5 @@ func (im *importer) certificate(r draft.Value, e *element) {
 		im.client = &conf.ClientTLS{CA: ca[0], Mode: "optional", Subject: "common_name"}
 		return
 	}
-	e.Remark(draft.Remark{Source: auth.Source(), Why: "sluice checks certificates of clients by one file with authorities; the route requires a token or such a certificate", Protects: true})
+	draft.Close(e, auth.Source(), "sluice checks certificates of clients by one file with authorities")
 }

@@ -48,6 +48,9 @@ func (p *ruleParser) either(depth int) (all [][]matcher, err error) {
 		if err != nil {
 			return nil, err
 		}
+		if last := len(all) - 1; last >= 0 && address(all[last]) && len(part) == 1 && address(part[0]) {
+			all[last][0].args, part = append(all[last][0].args, part[0][0].args...), nil // a route has one list
+		}
 		if all = append(all, part...); len(all) > maxAlternatives {
 			return nil, errors.New("the rule has too many alternatives")
 		}
@@ -55,6 +58,11 @@ func (p *ruleParser) either(depth int) (all [][]matcher, err error) {
 			return all, nil
 		}
 	}
+}
+
+// address reports whether conditions are one about the address of the client.
+func address(conditions []matcher) bool {
+	return len(conditions) == 1 && !conditions[0].not && strings.EqualFold(conditions[0].name, "ClientIP")
 }
 
 func (p *ruleParser) both(depth int) ([][]matcher, error) {

@@ -16,6 +16,7 @@ type part struct {
 	name    string
 	share   float64
 	service conf.Service
+	mirrors []part // with the share of the requests that they get
 }
 
 // service carries over a service. Others may consist of it. That with the largest share comes first.
@@ -25,12 +26,11 @@ func (im *importer) service(name string, share float64, depth int) (parts []part
 	if !v.Exists() || depth > 10 {
 		return nil, false
 	}
-	for _, kind := range []string{"mirroring", "failover"} {
-		if k := v.Get(kind); k.Exists() {
-			main := k.Get("service").Text()
-			im.draft.Remarks = append(im.draft.Remarks, k.Lost("all requests go to "+main)...)
-			return im.service(main, share, depth+1)
-		}
+	if m := v.Get("mirroring"); m.Exists() {
+		return im.mirroring(m, share, depth)
+	}
+	if f := v.Get("failover"); f.Exists() {
+		return im.failover(f, share, depth)
 	}
 	weighted := v.Get("weighted")
 	if !weighted.Exists() {
@@ -59,6 +59,59 @@ func (im *importer) service(name string, share float64, depth int) (parts []part
 	return parts, len(parts) > 0
 }
 
+// mirroring carries over a service whose requests others get, too.
+func (im *importer) mirroring(v draft.Value, share float64, depth int) ([]part, bool) {
+	parts, ok := im.service(v.Get("service").Text(), share, depth+1)
+	for _, m := range v.Get("mirrors").List() {
+		m.Done()
+		percent := min(m.Get("percent").Int(), 100)
+		switch copies, _ := im.service(m.Get("name").Text(), float64(percent)/100, depth+1); {
+		case percent <= 0: // Traefik's default
+		case ok && len(copies) > 0:
+			parts[0].mirrors = append(parts[0].mirrors, copies...)
+		default:
+			im.draft.Remarks = append(im.draft.Remarks, m.Get("name").Lost("the service is not here"+elsewhere)...)
+		}
+	}
+	if body := v.Get("mirrorBody"); !body.Bool(true) {
+		im.draft.Remarks = append(im.draft.Remarks, body.Lost("write body: false in mirror")...)
+	}
+	v.Done()
+	return parts, ok
+}
+
+// failover carries over a service for when another one fails: its servers become the backups of that.
+func (im *importer) failover(v draft.Value, share float64, depth int) ([]part, bool) {
+	parts, ok := im.service(v.Get("service").Text(), share, depth+1)
+	others, found := im.service(v.Get("fallback").Text(), 1, depth+1)
+	if !found {
+		im.draft.Remarks = append(im.draft.Remarks, v.Get("fallback").Lost("the service is not here"+elsewhere)...)
+	}
+	for i := range parts {
+		for _, other := range others {
+			for _, u := range other.service.Upstreams {
+				u.Backup = true
+				parts[i].service.Upstreams = append(parts[i].service.Upstreams, u)
+			}
+		}
+	}
+	v.Get("healthCheck").Done()
+	return parts, ok
+}
+
+// sticky returns the cookie that keeps a client at one server, or nil.
+func sticky(v draft.Value) *conf.Sticky {
+	defer v.Done()
+	c := v.Get("cookie")
+	if !v.Exists() || v.Text() == "false" || c.Text() == "false" {
+		return nil
+	}
+	return &conf.Sticky{
+		Cookie: c.Get("name").Text(), Path: c.Get("path").Text(), Domain: c.Get("domain").Text(),
+		SameSite: strings.ToLower(c.Get("sameSite").Text()), Secure: c.Get("secure").Bool(false), For: max(duration(c.Get("maxAge")), 0),
+	}
+}
+
 // noLimit stands for a time that Traefik does not limit.
 const noLimit = conf.Duration(time.Hour)
 
@@ -74,7 +127,7 @@ func (im *importer) balancer(v draft.Value, s *conf.Service) (list []conf.Upstre
 		if u.Scheme == "h2c" {
 			u.Scheme, s.Protocol = "http", "h2c"
 		}
-		if !v.Get("preservePath").Bool(false) {
+		if !server.Get("preservePath").Bool(v.Get("preservePath").Bool(false)) {
 			u.Path, u.RawPath = "", "" // Traefik ignores it
 		}
 		list = append(list, conf.Upstream{URL: u.String(), Weight: int(server.Get("weight").Int())})
@@ -85,10 +138,7 @@ func (im *importer) balancer(v draft.Value, s *conf.Service) (list []conf.Upstre
 	if h := v.Get("healthCheck"); h.Exists() {
 		s.Health = &conf.Health{Path: h.Get("path").Text(), Interval: duration(h.Get("interval")), Timeout: duration(h.Get("timeout"))}
 	}
-	if sticky := v.Get("sticky"); sticky.Exists() && sticky.Text() != "false" {
-		s.Balance = "hash"
-		im.draft.Remarks = append(im.draft.Remarks, sticky.Lost("a tenant, or an address, stays on one upstream; sluice sets no cookie")...)
-	}
+	s.Sticky = sticky(v.Get("sticky"))
 	transport, _, _ := strings.Cut(v.Get("serversTransport").Text(), "@")
 	t := im.http.Get("serversTransports").Get(transport)
 	tls := conf.UpstreamTLS{ServerName: t.Get("serverName").Text(), InsecureSkipVerify: t.Get("insecureSkipVerify").Bool(false)}

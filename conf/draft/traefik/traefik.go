@@ -5,9 +5,6 @@ package traefik
 import (
 	"cmp"
 	"errors"
-	"fmt"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -20,58 +17,49 @@ type importer struct {
 	draft  *draft.Draft
 	root   draft.Value
 	http   draft.Value
-	points map[string]*point // entry points by name
-	routes []*element        // in order of priority
-	client *conf.ClientTLS   // the certificates that clients must show
+	points map[string]*point    // entry points by name
+	main   []*point             // those whose routers are carried over
+	order  map[draft.Source]int // of the routers in the files
+	// The routes that answer with TLS and without, in order of priority.
+	secure, plain []*element
+	client        *conf.ClientTLS // the certificates that clients must show
 	// resolver is the name of Traefik's settings by which it obtains certificates, "" without any.
 	resolver string
 }
 
 // element is a route in the making.
-type element = draft.Element[conf.Route]
+type element = draft.Route
 
-// Read returns a draft for the routers in the file.
-func Read(file string) (*draft.Draft, error) {
-	variables := draft.NewVariables(file, template)
-	root, objects, err := fromObjects(file)
-	if err == nil && !objects {
-		root, err = draft.ReadFile(file, variables.Expand)
-	}
+// Read returns a draft for the routers in a file, or in the files of a folder.
+func Read(path string) (*draft.Draft, error) {
+	root, folder, remarks, err := read(path)
 	if err != nil {
 		return nil, err
 	}
-	remarks := variables.Remarks(file)
-	if labels, unset, ok := fromLabels(file, root); ok {
-		root, remarks = labels, unset
-	}
-	if root.Get("frontends").Exists() {
-		return nil, errors.New(file + " is a configuration of Traefik 1; convert it with traefik-migration-tool first")
-	}
-	im := &importer{draft: &draft.Draft{Folder: filepath.Dir(file), Remarks: remarks}, root: root, http: root.Get("http")}
+	im := &importer{draft: &draft.Draft{Folder: folder, Remarks: remarks}, root: root, http: root.Get("http")}
 	routers := im.http.Get("routers").Members()
 	if len(routers) == 0 {
-		return nil, errors.New(file + " has no http.routers; name the file with the dynamic configuration, a Compose file with labels, or one with IngressRoutes")
+		return nil, errors.New(path + " has no http.routers; name the dynamic configuration, a Compose file with labels, a file with IngressRoutes, or their folder")
+	}
+	im.order = map[draft.Source]int{}
+	for i, r := range routers {
+		im.order[r.Source()] = i
 	}
 	slices.SortStableFunc(routers, func(a, b draft.Value) int { return cmp.Compare(priority(b), priority(a)) })
 	im.entryPoints(routers)
 	for _, r := range routers {
 		im.router(r)
 	}
-	im.draft.Routes, remarks = draft.Arrange(im.routes)
+	im.draft.Routes, remarks = draft.Arrange(im.draft.Schemes(im.draft.Guard(im.secure), im.draft.Guard(im.plain)))
 	im.draft.Remarks = append(im.draft.Remarks, remarks...)
 	im.listeners()
 	for _, name := range []string{"services", "middlewares", "serversTransports"} {
 		im.draft.Remarks = append(im.draft.Remarks, im.http.Get(name).Unused("no router uses it")...)
 	}
 	im.draft.Remarks = append(im.draft.Remarks, root.Unread(reasons)...)
-	im.draft.ShareLimits()
-	im.draft.ShareSettings()
-	im.draft.WithoutQuotas()
+	im.draft.Finish()
 	return im.draft, nil
 }
-
-// template matches a variable in the files that Traefik reads: {{ env "HOST" }}.
-var template = regexp.MustCompile("{{-?\\s*env\\s+[\"`](?<name>\\w+)[\"`]\\s*-?}}")
 
 // priority returns that of a router: its own, or the length of its rule.
 func priority(r draft.Value) int64 {
@@ -87,7 +75,6 @@ var reasons = map[string]string{
 	"providers": "", "log": "", "accesslog": "", "api": "", "metrics": "", "tracing": "", "global": "", "ping": "", "pilot": "", "experimental": "", "certificatesresolvers": "",
 	"rulesyntax": "", "observability": "", "serverstransport": "", "hub": "", "core": "", "entrypoints": "", "certresolver": "", "domains": "", "transport": "", "asdefault": "",
 	"redirections": "", "http3": "", "http2": "", "proxyprotocol": "", "defaultgeneratedcert": "",
-	"sticky":             "balance: hash keeps a tenant on one upstream",
 	"responseforwarding": "", "strategy": "", "stores": "", "alpnprotocols": "", "curvepreferences": "", "ciphersuites": "", "maxversion": "", "snistrict": "",
 	"options":    "sluice has safe TLS settings of its own; see listeners[].tls",
 	"minversion": "see listeners[].tls.min_version",
@@ -95,103 +82,135 @@ var reasons = map[string]string{
 
 // router carries over a router as one or more routes.
 func (im *importer) router(r draft.Value) {
-	e := element{From: r.Source(), Order: r.Source().Line, Heading: "router " + r.Key() + ", " + r.Source().String(), Value: conf.Route{Auth: "none"}}
-	upgrades := im.reach(r, &e)
-	rule := r.Get("rule")
-	alternatives, err := parseRule(rule.Text())
-	if err != nil {
-		im.draft.Remarks = append(im.draft.Remarks, rule.Lost(err.Error())...)
-		r.Done()
-		return
-	}
+	defer r.Done()
+	e := element{From: r.Source(), Order: im.order[r.Source()], Heading: "router " + r.Key() + ", " + r.Source().String(), Value: conf.Route{Auth: "none"}}
+	name := r.Get("service").Text()
+	secure, plain := im.reach(r, &e)
 	c := chain{importer: im, element: &e}
+	seen := map[string]bool{}
+	for _, p := range slices.Concat(secure, plain) {
+		for _, name := range p.middlewares.Texts() {
+			if !seen[name] && !p.redirects {
+				seen[name] = true
+				c.use(name, p.middlewares)
+			}
+		}
+	}
 	for _, name := range r.Get("middlewares").Texts() {
 		c.use(name, r.Get("middlewares"))
 	}
-	im.certificate(r, &e)
+	if parents := r.Get("parentRefs"); parents.Exists() {
+		draft.Close(&e, parents.Source(), "the rules and middlewares of other routers are not carried over to this one")
+	}
+	services, ok := im.service(name, 1, 0)
+	upgrades := c.upgrades || !slices.ContainsFunc(plain, func(p *point) bool { return !p.redirects })
+	if !ok && strings.HasSuffix(name, "@internal") && name != "noop@internal" && len(c.redirects) == 0 && (len(secure) > 0 || !upgrades) {
+		im.draft.Remarks = append(im.draft.Remarks, r.Get("service").Lost("see the web page and the metrics on the admin address")...)
+		return
+	}
+	if !ok && !strings.HasSuffix(name, "@internal") && name != "noop" && len(c.redirects) == 0 && (len(secure) > 0 || !upgrades) {
+		e.Value.Service, e.Incomplete = cmp.Or(name, "name-the-service"), true
+		e.Remark(draft.Remark{Source: cmp.Or(r.Get("service").Source(), r.Source()), Why: "the service is not here" + elsewhere})
+	}
+	if len(secure) > 0 {
+		im.certificate(r, secure, &e)
+	}
 	im.resolver = cmp.Or(im.resolver, r.Get("tls").Get("certResolver").Text())
 	if e.Value.Limit != nil {
 		e.Counter = "router " + r.Key()
 	}
-	if upgrades || c.upgrades {
-		// The listener redirects. What the router has beside that is never used.
-		r.Done()
-		return
+	rule := r.Get("rule")
+	alternatives, err := parseRule(rule.Text())
+	if err != nil {
+		e.Off, e.Vague, alternatives = true, !e.Off, [][]matcher{nil}
+		e.Remark(draft.Remark{Source: cmp.Or(rule.Source(), r.Source()), Why: err.Error()})
 	}
-	services, ok := im.service(r.Get("service").Text(), 1, 0)
-	if !ok && len(c.redirects) == 0 {
-		why := "there is no service of this name in the file"
-		if strings.HasSuffix(r.Get("service").Text(), "@internal") {
-			why = "see the web page and the metrics on the admin address"
-		}
-		im.draft.Remarks = append(im.draft.Remarks, draft.Remark{Source: r.Get("service").Source(), Why: why})
-		r.Done()
-		return
-	}
-	r.Done()
 	for _, conditions := range alternatives {
-		im.add(e, conditions, rule, services, &c)
-		e.Heading, e.Remarks = "", nil // with the first one
+		for _, route := range im.add(e, conditions, rule, services, &c) {
+			if len(secure) > 0 {
+				im.secure = append(im.secure, route)
+			}
+			if len(plain) > 0 {
+				without := *route
+				without.Value.HTTPSOnly = upgrades
+				im.plain = append(im.plain, &without)
+			}
+		}
+		e.Heading = "" // with the first one
 	}
 }
 
-// add adds the routes for conditions that hold together.
-func (im *importer) add(e element, conditions []matcher, rule draft.Value, services []part, c *chain) {
+// elsewhere ends the remarks about parts of the configuration that are in other files.
+const elsewhere = " (import the folder with all files of Traefik)"
+
+// add returns the routes for conditions that hold together.
+func (im *importer) add(e element, conditions []matcher, rule draft.Value, services []part, c *chain) (routes []*element) {
 	m := match{hosts: []string{""}, paths: []string{"/*"}}
 	for _, condition := range conditions {
 		if why := m.apply(condition, &e.Value); why != "" {
-			text := fmt.Sprintf("%s(`%s`)", condition.name, strings.Join(condition.args, "`, `"))
-			e.Remarks = append(e.Remarks[:len(e.Remarks):len(e.Remarks)], draft.Remark{Source: draft.Source{File: rule.Source().File, Line: rule.Source().Line, Text: text}, Why: why})
+			at := rule.Source()
+			if at.Text = condition.name; !strings.HasPrefix(condition.name, "Header") && !strings.HasPrefix(condition.name, "Query") {
+				at.Text += "(`" + strings.Join(condition.args, "`, `") + "`)" // those may be credentials
+			}
+			e.Remark(draft.Remark{Source: at, Why: why})
 		}
 	}
-	e.Off = e.Off || m.off
-	e.Except = m.except
+	e.Vague = e.Vague || m.vague && !e.Off
+	e.Off, e.Except, e.Fit, e.Matches = e.Off || m.vague, m.except, m.fit, m.matches
 	for _, host := range m.hosts {
+		if c.allowedHosts.Exists() && !slices.Contains(c.allowedHosts.Texts(), host) {
+			draft.Close(&e, c.allowedHosts.Source(), "the route is for other hosts, too")
+		}
 		for _, path := range m.paths {
 			for _, path := range c.split(path) {
 				one := e
 				one.Value.Hosts, one.Value.Path = conf.OneHost(host), path
 				im.answer(&one, services, c)
-				im.routes = append(im.routes, &one)
-				e.Heading, e.Remarks = "", nil
+				routes = append(routes, &one)
+				e.Heading = ""
 			}
 		}
 	}
+	return routes
 }
 
 // answer says where the requests of a route go.
 func (im *importer) answer(e *element, services []part, c *chain) {
 	to, ok := c.redirect(e.Value.Hosts.First(), e.Value.Path)
 	if !ok {
-		e.Off = true
-		e.Remarks = append(e.Remarks[:len(e.Remarks):len(e.Remarks)], draft.Remark{Source: e.From, Why: "sluice has no redirect like that of its redirectRegex; see redirect"})
+		e.Incomplete = true
+		e.Remark(draft.Remark{Source: e.From, Why: "sluice has no redirect like that of its redirectRegex; see redirect"})
 	}
-	if to != nil || len(services) == 0 {
+	if to != nil || len(services) == 0 && e.Value.Service == "" {
 		draft.AnswerAlone(&e.Value)
 		if e.Value.Redirect = to; to == nil {
-			e.Value.Respond = &conf.Respond{Status: 404}
+			e.Value.Respond, e.Absent = &conf.Respond{Status: 404}, true
 		}
 		return
 	}
 	change, ok := c.change(e.Value.Path)
 	if !ok {
-		e.Off = true
-		e.Remarks = append(e.Remarks[:len(e.Remarks):len(e.Remarks)], draft.Remark{Source: e.From, Why: "sluice cannot change the path in this way; see request.path"})
+		e.Incomplete = true
+		e.Remark(draft.Remark{Source: e.From, Why: "sluice cannot change the path in this way; see request.path"})
 	}
 	change.To(&e.Value)
-	e.Value.Split = nil
-	for i, p := range services {
+	add := func(p part) string {
 		s := p.service
 		s.Breaker = c.breaker
 		s.Upstreams = slices.Clone(s.Upstreams)
 		for i := range s.Upstreams {
 			s.Upstreams[i].URL = strings.TrimRight(s.Upstreams[i].URL, "/") + change.Base
 		}
-		name := im.draft.Service(p.name, s)
-		if i == 0 {
+		return im.draft.Service(p.name, s)
+	}
+	for i, p := range services {
+		if name := add(p); i == 0 {
 			e.Value.Service = name
 		} else if name != e.Value.Service {
 			e.Value.Split = append(e.Value.Split, conf.Split{Service: name, Weight: conf.Percent(p.share)})
+		}
+		for _, m := range p.mirrors {
+			e.Value.Mirror = append(e.Value.Mirror, conf.Mirror{Service: add(m), Sample: conf.Percent(m.share)})
 		}
 	}
 }

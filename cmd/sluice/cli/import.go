@@ -1,0 +1,102 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"sluice/conf"
+	"sluice/conf/draft"
+	"sluice/conf/draft/kong"
+	"sluice/conf/draft/nginx"
+	"sluice/conf/draft/traefik"
+)
+
+func newImport(compile func(*conf.Document) conf.Problems) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:        "import",
+		SuggestFor: []string{"migrate", "convert"},
+		Short:      "Write a configuration from that of nginx, Kong or Traefik",
+		Long: `import reads the configuration of another gateway and writes one for sluice, which passes
+sluice check. Comments in it say, with file and line, what could not be carried over.
+The exit code is 1 when that is a limit, a refusal or a credential. A route whose protection
+is not understood requires a credential.`,
+		Example: "  sluice import nginx /etc/nginx/nginx.conf\n  sluice import kong kong.yaml\n  sluice import traefik dynamic.yml",
+		Args:    noProduct,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	port := ""
+	for _, from := range []struct {
+		use, title, long string
+		read             func(file string) (*draft.Draft, error)
+	}{
+		{"nginx FILE", "nginx", "FILE is nginx.conf, or one of the files that it includes.",
+			func(file string) (*draft.Draft, error) { return nginx.Read(file, port) }},
+		{"kong FILE", "Kong", "FILE is a declarative configuration in YAML or JSON, such as decK writes.", kong.Read},
+		{"traefik FILE", "Traefik", "FILE has the dynamic configuration in YAML or TOML, the labels of a Compose file, or IngressRoutes of Kubernetes.\nIt may also be a folder with such files, and with the static configuration.", traefik.Read},
+	} {
+		var f newFile
+		one := &cobra.Command{Use: from.use, Short: "Write a configuration from that of " + from.title, Long: from.long, Args: exactlyOne("FILE")}
+		one.RunE = func(cmd *cobra.Command, args []string) error {
+			if err := f.free(); err != nil {
+				return err
+			}
+			d, err := from.read(filepath.Clean(args[0]))
+			if err != nil || !slices.ContainsFunc(d.Services, func(s *draft.Element[conf.Service]) bool { return len(s.Value.Upstreams) > 0 }) {
+				if format, known := draft.FormatOf(args[0]); known && format.Command != cmd.Name() && exists(args[0]) {
+					return otherFormat(args[0], format)
+				}
+			}
+			if err != nil {
+				return err
+			}
+			d.Title = []string{
+				"Made from " + args[0] + " by sluice import.",
+				"A comment with a file and a line says what is different, or could not be carried over.",
+				"sluice answers /healthz and /readyz itself, unless a route has exactly that path.",
+			}
+			return f.draft(cmd, d, compile)
+		}
+		f.add(one)
+		if from.title == "nginx" {
+			one.Flags().StringVar(&port, "port", "", "take the servers that listen on this port; default: 80 and 443, or that of the first server")
+		}
+		cmd.AddCommand(one)
+	}
+	return cmd
+}
+
+// importable names what import reads.
+const importable = `sluice imports these:
+  sluice import nginx FILE      nginx.conf, or one of the files that it includes
+  sluice import kong FILE       a declarative configuration, such as decK writes
+  sluice import traefik PATH    the dynamic configuration, a Compose file with labels, IngressRoutes, or their folder`
+
+// noProduct says what to write when the first argument of import is none of the products.
+func noProduct(_ *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	for _, word := range slices.Backward(args) { // a file says more than its product
+		if format, known := draft.FormatOf(word); known {
+			return usageError{otherFormat(word, format)}
+		}
+	}
+	return usageError{fmt.Errorf("sluice import does not know what %q means\n%s", args[0], importable)}
+}
+
+// otherFormat returns the error for a file or a product that the command does not read.
+func otherFormat(word string, format draft.Format) error {
+	switch {
+	case format.Command != "" && exists(word):
+		return fmt.Errorf("%s is %s; write: sluice import %s %[1]s", word, format.Name, format.Command)
+	case format.Command != "":
+		return fmt.Errorf("for %s, write: sluice import %s FILE", word, format.Command)
+	case exists(word):
+		return fmt.Errorf("%s is %s, which cannot be imported; %s\n%s", word, format.Name, format.Advice, importable)
+	}
+	return errors.New(format.Name + " cannot be imported; " + format.Advice + "\n" + importable)
+}

@@ -1,0 +1,61 @@
+package draft
+
+import (
+	"slices"
+
+	"sluice/conf"
+)
+
+// Finish says once what several routes say, and removes the services that no route uses and no remark is about.
+func (d *Draft) Finish() {
+	d.keepClosed()
+	d.shareHTTPS()
+	d.joinHosts()
+	d.shareLimits()
+	d.shareSettings()
+	d.withoutQuotas()
+	used := map[string]bool{}
+	for _, e := range d.Routes {
+		for _, name := range e.Value.Services() {
+			used[name] = true
+		}
+		for _, m := range e.Value.Mirror {
+			used[m.Service] = true
+		}
+	}
+	d.Services = slices.DeleteFunc(d.Services, func(s *Element[conf.Service]) bool {
+		return !used[s.Name] && len(s.Remarks) == 0
+	})
+	if d.prefix != "" {
+		d.Remarks = append(d.Remarks, Remark{Why: "routes match whole segments: " + d.prefix + "/* does not match " +
+			"longer names such as " + d.prefix + "-docs, which the source did; add a route for each such path that clients use"})
+	}
+}
+
+// joinHosts makes one route of those that come from the same part of the source and differ in their host alone.
+func (d *Draft) joinHosts() {
+	type key struct {
+		from            Source
+		text            string
+		off, incomplete bool
+	}
+	first := map[key]*Route{}
+	d.Routes = slices.DeleteFunc(d.Routes, func(e *Route) bool {
+		if len(e.Value.Hosts) == 0 || e.From.Line == 0 {
+			return false
+		}
+		rest := e.Value
+		rest.Hosts = nil
+		k := key{e.From, oneLine(conf.Part(rest)), e.Off, e.Incomplete}
+		other := first[k]
+		if other == nil {
+			first[k] = e
+			return false
+		}
+		if host := e.Value.Hosts.First(); !slices.Contains(other.Value.Hosts, host) {
+			other.Value.Hosts = append(slices.Clip(other.Value.Hosts), host)
+		}
+		other.Remark(e.Remarks...)
+		return true
+	})
+}

@@ -1,0 +1,157 @@
+package draft
+
+import (
+	"net/url"
+	"reflect"
+	"slices"
+	"strings"
+
+	"sluice/conf"
+)
+
+// NotChecked is the reason for closing a route whose source asks for a credential or a permission.
+const NotChecked = "sluice does not check this"
+
+// NotKnown is the reason for closing a route whose source has a part of which sluice knows nothing.
+const NotKnown = "this is not known to sluice, and may refuse callers"
+
+// Close makes a route require a credential, because a part of the source that is not carried over may protect it.
+func Close(e *Route, from Source, why string) {
+	e.Value.Auth, e.Closed = "required", true
+	e.Remark(Remark{Source: from, Why: why + ", so the route requires a token or an API key; see auth", Protects: true})
+}
+
+// reviewed is a permission that nobody has.
+const reviewed = "import:review"
+
+// keepClosed makes sure that credentials that were carried over for other routes do not open the closed ones.
+func (d *Draft) keepClosed() {
+	credentials := len(d.Settings.Auth.Issuers) > 0 || d.Settings.Auth.APIKeys != nil ||
+		slices.ContainsFunc(d.Listeners, func(l *Element[conf.Listener]) bool {
+			return l.Value.TLS != nil && l.Value.TLS.Client != nil
+		})
+	said := false
+	for _, e := range d.Routes {
+		if credentials && e.Closed && !slices.Contains(e.Value.Require, reviewed) {
+			e.Value.Require = append(slices.Clip(e.Value.Require), reviewed)
+			if !said {
+				e.Remark(Remark{Why: "no credential has the permission " + reviewed + "; write who may call in its place"})
+			}
+			said = true
+		}
+	}
+}
+
+// guarded reports whether a route refuses or authenticates callers.
+func guarded(e *Route) bool {
+	r := &e.Value
+	return r.Auth == "required" || len(r.IP.Deny) > 0 || refuses(e)
+}
+
+func refuses(e *Route) bool {
+	a := e.Value.Respond
+	return a != nil && a.Status >= 400 && a.Status != 410 && !e.Absent
+}
+
+// stricter reports whether b would pass requests to its service that a refuses.
+func stricter(a, b *Route) bool {
+	switch x, y := &a.Value, &b.Value; {
+	case y.Service == "" || y.Respond != nil || y.Redirect != nil || b.Closed:
+		return false
+	case refuses(a) || a.Closed:
+		return true
+	default:
+		return x.Auth == "required" && (y.Auth != "required" || len(x.Require) > 0 && !slices.Equal(x.Require, y.Require)) ||
+			len(x.IP.Deny) > 0 && !reflect.DeepEqual(x.IP, y.IP)
+	}
+}
+
+// Guard finds the requests that would pass because the conditions of a route are not quite those of its source. It
+// takes and returns routes of which the first one that matches a request answers.
+func (d *Draft) Guard(elements []*Route) (all []*Route) {
+	for i, e := range elements {
+		later := elements[i+1:]
+		if !e.Off && e.Fit.Wider {
+			for _, other := range behind(&e.Value, later) {
+				both, _ := meet(&e.Value, &other.Value)
+				if other.From != e.From && stricter(other, e) && (specific(&e.Value, &other.Value) <= 0 || e.answers(both.Path)) {
+					Close(e, e.From, "its pattern also matches requests that "+other.From.String()+" protects")
+				}
+			}
+		}
+		if !e.Off && e.Fit.Narrower && !e.Vague {
+			d.narrower(e, later)
+		}
+		all = append(all, e)
+		if !e.Vague || !guarded(e) {
+			continue
+		}
+		others := behind(&e.Value, later)
+		if !slices.ContainsFunc(others, func(other *Route) bool { return stricter(e, other) }) {
+			continue
+		}
+		for _, other := range others {
+			part := within(other, &e.Value) // also of those that stay as they are, to keep their order
+			part.Heading, part.Remarks = other.Heading, other.Remarks
+			if all = append(all, part); stricter(e, other) {
+				Close(part, e.From, "sluice cannot tell the requests that this protects from others")
+			}
+		}
+	}
+	return all
+}
+
+// behind returns the routes among later that get requests which match r.
+func behind(r *conf.Route, later []*Route) (found []*Route) {
+	for _, other := range later {
+		if _, ok := meet(r, &other.Value); ok && !other.Off {
+			if found = append(found, other); covers(&other.Value, r) {
+				break
+			}
+		}
+	}
+	return found
+}
+
+// narrower says where a route protects /admin, and another one passes /admin.php to the same upstream.
+func (d *Draft) narrower(e *Route, later []*Route) {
+	longer := e.Value
+	longer.Path = strings.TrimSuffix(longer.Path, "/*") + "-old"
+	if d.prefix == "" && strings.HasSuffix(e.Value.Path, "/*") && e.Value.Service != "" {
+		d.prefix = strings.TrimSuffix(e.Value.Path, "/*")
+	}
+	for _, other := range behind(&longer, later) {
+		if stricter(e, other) && (e.Value.Service == "" || d.sameUpstream(e.Value.Service, other.Value.Service)) {
+			why := "sluice protects " + e.Value.Path + "; paths that only resemble it, such as " + longer.Path +
+				", go to " + other.Value.Path
+			e.Remark(Remark{Source: e.From, Why: why, Protects: true})
+			return
+		}
+	}
+}
+
+// sameUpstream reports whether two services have an address in common.
+func (d *Draft) sameUpstream(a, b string) bool {
+	hosts := map[string][]string{}
+	for _, s := range d.Services {
+		for _, up := range s.Value.Upstreams {
+			if u, err := url.Parse(up.URL); err == nil && (s.Name == a || s.Name == b) {
+				hosts[s.Name] = append(hosts[s.Name], u.Host)
+			}
+		}
+	}
+	return slices.ContainsFunc(hosts[a], func(host string) bool { return slices.Contains(hosts[b], host) })
+}
+
+// closeAround closes the routes that would get the requests of one whose conditions cannot be written.
+func (d *Draft) closeAround(e *Route) {
+	for _, other := range d.Routes {
+		elsewhere := len(e.Value.Hosts) > 0 && len(other.Value.Hosts) > 0 && !slices.ContainsFunc(other.Value.Hosts, func(host string) bool {
+			return strings.HasPrefix(host, "*") || slices.Contains(e.Value.Hosts, host)
+		})
+		if !other.Off && !elsewhere && stricter(e, other) {
+			Close(other, e.From, "this is left out, and its requests may come here")
+		}
+	}
+	d.keepClosed()
+}

@@ -1,0 +1,223 @@
+package nginx
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	crossplane "github.com/nginxinc/nginx-go-crossplane"
+
+	"sluice/conf"
+	"sluice/conf/draft"
+)
+
+// site is the routes of a host: a name, a wildcard, or "" for all others.
+type site struct {
+	host   string
+	server *server // that says most about it
+	routes []*element
+}
+
+// routes makes the routes of the servers. A host gets its own where nginx treats it differently from those around it.
+func (im *importer) routes(servers []*server, config crossplane.Directives) {
+	hosts := []string{""}
+	for _, s := range servers {
+		im.prepare(s)
+		hosts = append(hosts, s.hosts...)
+	}
+	hosts = append(hosts, mentionedHosts(config)...)
+	slices.SortStableFunc(hosts, func(a, b string) int { return cmp.Compare(precision(a), precision(b)) })
+	var sites []site
+	seen := map[string]bool{}
+	for _, host := range hosts {
+		if seen[host] {
+			continue
+		}
+		seen[host] = true
+		own := im.site(servers, host)
+		if !slices.ContainsFunc(around(sites, host), func(s site) bool { return draft.SameRoutes(s.routes, own.routes) }) {
+			sites = append(sites, own)
+		}
+	}
+	slices.SortStableFunc(sites, func(a, b site) int { return slices.Index(servers, a.server) - slices.Index(servers, b.server) })
+	for _, s := range sites {
+		im.add(s)
+	}
+	for _, s := range servers {
+		im.draft.Remarks = append(im.draft.Remarks, s.remarks...)
+	}
+}
+
+// precision orders hosts as nginx and sluice do: the greater one counts.
+func precision(host string) int {
+	if host != "" && host[0] != '*' {
+		return 1 << 20
+	}
+	return len(host)
+}
+
+// around returns the site that has a host if that has none of its own, or nothing. sites are in the order of precision.
+func around(sites []site, host string) []site {
+	for i, s := range slices.Backward(sites) {
+		if s.host == "" || s.host[0] == '*' && strings.HasSuffix(host, s.host[1:]) {
+			return sites[i : i+1]
+		}
+	}
+	return nil
+}
+
+// site returns the routes of a host, from the server that has it with TLS and the one that has it without.
+func (im *importer) site(servers []*server, host string) site {
+	secure, secureNamed := serverFor(servers, host, true)
+	plain, plainNamed := serverFor(servers, host, false)
+	withTLS, without := im.routesOf(secure, host, "https"), im.routesOf(plain, host, "http")
+	upgrades := slices.ContainsFunc(without, func(e *element) bool { return e.Value.HTTPSOnly })
+	serves := slices.ContainsFunc(without, func(e *element) bool { return e.Value.Service != "" })
+	switch {
+	case secure == nil, !secureNamed && !upgrades && (plainNamed || serves && len(secure.hosts) > 0 && secure != plain):
+		return site{host, plain, im.draft.Schemes(nil, without)}
+	case secureNamed && !plainNamed && secure != plain && !upgrades:
+		without = nil // another site answers them
+	}
+	return site{host, secure, im.draft.Schemes(withTLS, without)}
+}
+
+// serverFor returns the server that nginx takes for a host, with or without TLS, or nil. named is false when that is
+// the default one.
+func serverFor(servers []*server, host string, secure bool) (found *server, named bool) {
+	var first, marked *server
+	best := 0
+	for _, s := range servers {
+		if s.port(secure) == "" {
+			continue
+		}
+		first = cmp.Or(first, s)
+		if slices.ContainsFunc(s.sockets, func(sock socket) bool { return sock.tls == secure && sock.first }) {
+			marked = cmp.Or(marked, s)
+		}
+		for _, name := range s.hosts {
+			below, wildcard := strings.CutPrefix(name, "*")
+			if has := name == host || name == "" || wildcard && strings.HasSuffix(host, below); has && precision(name)+1 > best {
+				found, best = s, precision(name)+1
+			}
+		}
+	}
+	return cmp.Or(found, marked, first), found != nil
+}
+
+// routesOf returns the routes of a server, which may be nil, for a host and a scheme.
+func (im *importer) routesOf(s *server, host, scheme string) []*element {
+	if s == nil {
+		return nil
+	}
+	if routes, ok := s.routes[scheme]; ok {
+		return routes
+	}
+	im.askedHost, im.divisions = false, 0
+	r := request{
+		server: s, host: host, scheme: scheme, route: conf.Route{Path: "/*"}, path: "/{path.*}",
+		scope: s.scope, from: s.block, doubts: s.doubts,
+	}
+	r.credential = s.scope.value(im, "ssl_verify_client") == "on"
+	routes := im.draft.Guard(im.run(r, s.block.Block))
+	im.passOver(s.block.Block)
+	if !im.askedHost {
+		s.routes[scheme] = routes
+	}
+	return routes
+}
+
+// add adds the routes of a site to the draft.
+func (im *importer) add(s site) {
+	var own []*element
+	for _, e := range s.routes {
+		one := *e
+		one.Value.Hosts = conf.OneHost(s.host)
+		if path := strings.TrimSuffix(e.Value.Path, "/*"); path != e.Value.Path && (path == "/healthz" || path == "/readyz") && e.Value.Redirect == nil {
+			exact := one // sluice answers these itself, unless a route has exactly the path
+			exact.Value.Path = path
+			own = append(own, &exact)
+		}
+		own = append(own, &one)
+	}
+	own, remarks := draft.Arrange(own)
+	im.draft.Remarks = append(im.draft.Remarks, remarks...)
+	own = slices.DeleteFunc(own, func(e *element) bool {
+		nothing := s.host == "" && e.Absent && e.Value.Path == "/*" && len(e.Remarks) == 0 && len(e.Value.Methods)+len(e.Value.Headers) == 0
+		if e.Vague && e.Value.Service == "" || e.Vague && im.shown[e.From] {
+			im.draft.Remarks = append(im.draft.Remarks, e.Remarks...)
+			return true
+		}
+		im.shown[e.From] = true
+		return nothing
+	})
+	if len(own) > 0 {
+		own[0].Heading = strings.TrimSpace("server "+strings.Join(s.server.names, " ")) + ", " + source(s.server.block).String()
+	}
+	im.draft.Routes = append(im.draft.Routes, own...)
+}
+
+// prepare finds the locations and the hosts of a server.
+func (im *importer) prepare(s *server) {
+	im.use(s.block)
+	im.errorPages(s)
+	s.locations = locationsOf(s.scope)
+	s.entries = entries(s.locations, "/*", nil, false)
+	s.routes = map[string][]*element{}
+	if verify := s.scope.one("ssl_verify_client"); verify != nil && s.scope.one("ssl_client_certificate") == nil &&
+		slices.Equal(verify.Args, []string{"on"}) {
+		why := "sluice checks certificates of clients by ssl_client_certificate, which is not here"
+		s.doubts = append(s.doubts, draft.Remark{Source: source(verify), Why: why})
+	}
+	for _, name := range s.names {
+		lost := ""
+		switch {
+		case name == "" || name == "_":
+		case strings.HasPrefix(name, "~"):
+			patterns, exact, ok := draft.Hosts(name[1:])
+			if s.hosts = append(s.hosts, patterns...); !ok {
+				lost = "sluice has no regular expressions for hosts, so the default server gets these; name them in its place"
+			} else if !exact {
+				lost = "the routes are for " + strings.Join(patterns, " and ") + " in place of the expression"
+			}
+		case strings.HasSuffix(name, "*"):
+			lost = "sluice has * at the beginning of names only, so the default server gets these; write the whole names"
+		case strings.HasPrefix(name, "."):
+			s.hosts = append(s.hosts, strings.ToLower(name[1:]), "*"+strings.ToLower(name))
+		default:
+			s.hosts = append(s.hosts, strings.ToLower(name))
+		}
+		if lost != "" {
+			at := draft.Source{File: s.block.File, Line: s.block.Line, Text: "server_name " + name}
+			s.remarks = append(s.remarks, draft.Remark{Source: at, Why: lost})
+		}
+		if begin, ok := strings.CutSuffix(name, ".*"); ok && !strings.HasPrefix(name, "~") {
+			s.hosts = append(s.hosts, begin+".invalid") // for the user to complete
+		}
+	}
+}
+
+// mentionedHosts returns the hosts that ifs and maps tell from others.
+func mentionedHosts(block crossplane.Directives) (hosts []string) {
+	for _, d := range block {
+		var conditions []condition
+		switch {
+		case d.Directive == "if":
+			conditions = []condition{parseCondition(d.Args)}
+		case d.Directive == "map" && len(d.Args) == 2:
+			conditions, _, _ = entriesOf(d)
+		}
+		for _, c := range conditions {
+			switch {
+			case !isHost(c.subject):
+			case c.operator == "~":
+				patterns, _, _ := draft.Hosts(c.value)
+				hosts = append(hosts, patterns...)
+			case constant(c.value) && !strings.Contains(c.value, ":"):
+				hosts = append(hosts, c.value)
+			}
+		}
+		hosts = append(hosts, mentionedHosts(d.Block)...)
+	}
+	return hosts
+}

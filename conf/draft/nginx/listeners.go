@@ -1,0 +1,145 @@
+package nginx
+
+import (
+	"cmp"
+	"net"
+	"slices"
+	"strings"
+
+	crossplane "github.com/nginxinc/nginx-go-crossplane"
+
+	"sluice/conf"
+	"sluice/conf/draft"
+)
+
+// listeners makes the listeners of the servers.
+func (im *importer) listeners(servers []*server) {
+	type listener struct {
+		hosts []string
+		conf.Listener
+		servers []*server
+	}
+	var ports []string
+	all := map[string]*listener{}
+	for _, s := range servers {
+		for _, sock := range s.sockets {
+			l := all[sock.port]
+			if l == nil {
+				l = new(listener)
+				all[sock.port], ports = l, append(ports, sock.port)
+			}
+			if !slices.Contains(l.hosts, sock.host) {
+				l.hosts = append(l.hosts, sock.host)
+			}
+			l.ProxyProtocol = l.ProxyProtocol || sock.proxy
+			if sock.tls {
+				l.TLS = im.certificates(s, l.TLS)
+			}
+			l.servers = append(l.servers, s)
+		}
+	}
+	for _, port := range ports {
+		l := all[port]
+		trusting := max(slices.IndexFunc(l.servers, func(s *server) bool { return s.scope.one("set_real_ip_from") != nil }), 0)
+		remarks := im.trusted(l.servers[trusting].scope, &l.Listener)
+		if l.TLS != nil && slices.ContainsFunc(l.TLS.Certificates, func(c conf.Certificate) bool { return strings.Contains(c.Cert, "letsencrypt/") }) {
+			remarks = append(remarks, draft.Remark{Why: "sluice is neither nginx nor a web root, so " + renewal})
+		}
+		if slices.Contains(l.hosts, "") {
+			l.hosts = []string{""}
+		}
+		for _, host := range l.hosts {
+			one := l.Listener
+			one.Address = net.JoinHostPort(host, port)
+			im.draft.Listeners = append(im.draft.Listeners, &draft.Element[conf.Listener]{Value: one, Remarks: remarks})
+		}
+	}
+}
+
+// certificates adds the certificates of a server to those of its listener.
+func (im *importer) certificates(srv *server, t *conf.TLS) *conf.TLS {
+	s := srv.scope
+	if t == nil {
+		t = new(conf.TLS)
+	}
+	certs, keys := s.all("ssl_certificate"), s.all("ssl_certificate_key")
+	im.use(certs...)
+	im.use(keys...)
+	for i := range min(len(certs), len(keys)) {
+		if len(certs[i].Args) == 0 || len(keys[i].Args) == 0 {
+			continue
+		}
+		c := conf.Certificate{Cert: im.file(certs[i].Args[0]), Key: im.file(keys[i].Args[0])}
+		if !slices.Contains(t.Certificates, c) {
+			t.Certificates = append(t.Certificates, c)
+		}
+	}
+	if verify := s.value(im, "ssl_verify_client"); verify == "on" || verify == "optional" {
+		// Other servers on the port may need no certificate, so it is the routes that require one.
+		if ca := im.file(s.value(im, "ssl_client_certificate")); ca != "" && t.Client == nil {
+			t.Client = &conf.ClientTLS{CA: ca, CRL: im.file(s.value(im, "ssl_crl")), Mode: "optional", Subject: "common_name"}
+		} else if ca != "" && t.Client.CA != ca {
+			why := "a listener has one file with authorities, which is " + t.Client.CA
+			srv.doubts = append(srv.doubts, draft.Remark{Source: source(s.one("ssl_client_certificate")), Why: why})
+		}
+	}
+	if p := s.one("ssl_protocols"); p != nil {
+		im.use(p)
+		if slices.Equal(p.Args, []string{"TLSv1.3"}) {
+			t.MinVersion = "1.3"
+		}
+	}
+	return t
+}
+
+// trusted carries over from which load balancers the address of the client is taken.
+func (im *importer) trusted(s *scope, l *conf.Listener) []draft.Remark {
+	for _, d := range s.all("set_real_ip_from") {
+		if len(d.Args) == 1 {
+			if p, err := conf.ParsePrefix(d.Args[0]); err == nil {
+				l.TrustedProxies = append(l.TrustedProxies, p)
+				im.use(d)
+			}
+		}
+	}
+	top := s
+	for top.around != nil {
+		top = top.around
+	}
+	scheme := mention(top.block, "$http_x_forwarded_proto")
+	if len(l.TrustedProxies) == 0 {
+		if scheme == nil {
+			return nil
+		}
+		return []draft.Remark{{Source: source(scheme), Why: "write the networks of your load balancer in trusted_proxies; from others, sluice ignores its headers"}}
+	}
+	s.value(im, "real_ip_recursive")
+	header := cmp.Or(s.value(im, "real_ip_header"), "X-Real-IP")
+	i := slices.IndexFunc(addressHeaders, func(name string) bool { return strings.EqualFold(name, header) })
+	if l.TrustedHeaders = []string{addressHeaders[max(i, 0)]}; scheme != nil {
+		l.TrustedHeaders = append(l.TrustedHeaders, "X-Forwarded-Proto")
+	}
+	if header == "proxy_protocol" {
+		l.TrustedHeaders = nil
+	} else if i < 0 {
+		return []draft.Remark{{Source: source(s.one("real_ip_header")), Why: "sluice does not read this header; see trusted_headers"}}
+	}
+	return nil
+}
+
+// addressHeaders are those from which sluice can take the address of a client.
+var addressHeaders = []string{"X-Forwarded-For", "X-Real-IP", "X-Client-IP", "True-Client-IP", "CF-Connecting-IP",
+	"Fastly-Client-IP", "Fly-Client-IP", "DO-Connecting-IP", "X-Azure-SocketIP", "X-Envoy-External-Address"}
+
+// mention returns the first directive that has a variable in its arguments, or nil.
+func mention(block crossplane.Directives, variable string) *crossplane.Directive {
+	for _, d := range block {
+		if slices.ContainsFunc(d.Args, func(arg string) bool { return strings.Contains(arg, variable) }) {
+			return d
+		}
+		if inner := mention(d.Block, variable); inner != nil {
+			return inner
+		}
+	}
+	return nil
+}

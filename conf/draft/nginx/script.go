@@ -1,0 +1,234 @@
+package nginx
+
+import (
+	"cmp"
+	"net/url"
+	"slices"
+	"strings"
+
+	crossplane "github.com/nginxinc/nginx-go-crossplane"
+
+	"sluice/conf/draft"
+)
+
+// run returns the routes of a request that has the directives of a script before it: set, if, rewrite, break and
+// return, which nginx obeys in their order. The first route that matches a request answers, and one always does.
+func (im *importer) run(r request, script crossplane.Directives) []*element {
+	for i, d := range script {
+		switch {
+		case d.Directive == "set":
+			r = im.set(r, d)
+		case d.Directive == "if":
+			return im.branch(r, d, script[i+1:])
+		case d.Directive == "rewrite" && len(d.Args) > 1:
+			return im.rewrite(r, d, script[i+1:])
+		case d.Directive == "return" && len(d.Args) > 0:
+			return im.eachCase(r, d.Args[len(d.Args)-1], func(r request) []*element { return im.answer(r, d) })
+		case d.Directive == "break":
+			im.use(d)
+			r.rewritten, r.stopped = false, r.rewritten
+			return im.proceed(r)
+		}
+	}
+	return im.proceed(r)
+}
+
+// set returns r after a set.
+func (im *importer) set(r request, d *crossplane.Directive) request {
+	if len(d.Args) != 2 {
+		return r
+	}
+	im.use(d)
+	name := nameOf(d.Args[0])
+	r.variables = with(r.variables, name, im.resolve(&r, d.Args[1]))
+	if asks, unsure := r.isUnsure(d.Args[1]); unsure {
+		r.unsure = with(r.unsure, name, asks)
+	}
+	return r
+}
+
+// proceed returns the routes of a request at the end of a script.
+func (im *importer) proceed(r request) []*element {
+	if r.at == nil || r.rewritten {
+		return im.locate(r)
+	}
+	return im.content(r)
+}
+
+// divide returns the routes of the requests that meet a condition, and then those of all others.
+func divide(v division, meeting func(request) []*element, others func() []*element) []*element {
+	var routes []*element
+	for _, part := range v.meet {
+		routes = append(routes, meeting(part)...)
+	}
+	if v.all {
+		return routes
+	}
+	return draft.Before(routes, others())
+}
+
+// branch returns the routes of a request at an if.
+func (im *importer) branch(r request, d *crossplane.Directive, rest crossplane.Directives) []*element {
+	im.use(d)
+	c := parseCondition(d.Args)
+	if refusal(d.Block) != nil {
+		if guarded, ok := im.byCaller(r, c); ok {
+			im.useAll(d)
+			return im.run(guarded, rest)
+		}
+		if guarded, ok := im.byKey(r, c); ok {
+			im.useAll(d)
+			return im.run(guarded, rest)
+		}
+	}
+	return im.eachCase(r, c.subject, func(r request) []*element {
+		c := c
+		if c.operator == "=" && c.value == "" && strings.HasPrefix(im.resolve(&r, c.subject), "$http_") {
+			c.operator, c.not = "", !c.not // routes can ask for a header, but not for its absence
+		}
+		v, ok := im.test(r, c)
+		if !ok || v.fit.Anywhere && !c.not && refusal(d.Block) != nil {
+			return im.run(im.unknown(r, d, c), rest)
+		}
+		if strings.HasPrefix(c.operator, "-") {
+			r = r.note(d, "sluice serves no files, so the route is that for when there is none")
+			v = either(r, false)
+		}
+		skip := func(r request) []*element { return im.run(r, rest) }
+		enter := func(r request) []*element {
+			if r.at != nil {
+				r.scope = r.at.scope.inner(d)
+			}
+			routes := im.run(r, slices.Concat(d.Block, rest))
+			im.passOver(d.Block)
+			return routes
+		}
+		if c.not {
+			skip, enter = enter, skip
+		}
+		return divide(v, enter, func() []*element { return skip(r) })
+	})
+}
+
+// passOver marks the directives of a script as carried over, because no request comes to those that are not.
+func (im *importer) passOver(script crossplane.Directives) {
+	for _, d := range script {
+		if scripted(d.Directive) {
+			im.useAll(d)
+		}
+	}
+}
+
+func scripted(name string) bool {
+	return slices.Contains([]string{"set", "if", "rewrite", "return", "break"}, name)
+}
+
+// refusal returns the return with which a script refuses requests, or nil. 410 is for what is gone, 418
+// leads to a named location, and 503 is for maintenance.
+func refusal(script crossplane.Directives) *crossplane.Directive {
+	for _, d := range script {
+		if status := statusOf(d); status >= 400 && !slices.Contains([]int{410, 418, 503}, status) {
+			return d
+		}
+	}
+	return nil
+}
+
+// unknown returns r after an if whose condition sluice has not. It goes on as if the block were not there.
+func (im *importer) unknown(r request, d *crossplane.Directive, c condition) request {
+	im.useAll(d)
+	asks := im.asksWhoCalls(&r, c.subject, 0)
+	diverts := false
+	for _, inner := range d.Block {
+		switch inner.Directive {
+		case "set":
+			if len(inner.Args) > 0 {
+				r.unsure = with(r.unsure, nameOf(inner.Args[0]), asks)
+			}
+		case "return", "rewrite", "proxy_pass", "grpc_pass":
+			diverts = true
+		}
+	}
+	if refusal(d.Block) != nil || asks && diverts {
+		return r.doubt(d, "sluice has no condition like it")
+	}
+	return r.note(d, reasons["if"])
+}
+
+// rewrite returns the routes of a request at a rewrite.
+func (im *importer) rewrite(r request, d *crossplane.Directive, rest crossplane.Directives) []*element {
+	im.use(d)
+	v, ok := r.matching(d.Args[0])
+	flag := strings.Join(d.Args[2:], " ")
+	status := map[string]int{"permanent": 301, "redirect": 302}[flag]
+	if slices.ContainsFunc([]string{"http://", "https://", "$scheme"}, func(s string) bool { return strings.HasPrefix(d.Args[1], s) }) {
+		status = cmp.Or(status, 302)
+	}
+	if !ok {
+		return im.run(im.unknownRewrite(r, d, flag == "break" && status == 0), rest)
+	}
+	return divide(v, func(part request) []*element {
+		if why := v.fit.Difference([]string{part.route.Path}); why != "" {
+			part = part.note(d, why)
+		}
+		if r.at == nil {
+			part.from = d
+		}
+		if status != 0 {
+			return im.redirect(part, d, status, d.Args[1])
+		}
+		part = im.moved(part, d, d.Args[1])
+		switch flag {
+		case "last":
+			return im.locate(part)
+		case "break":
+			part.rewritten, part.stopped = false, true
+			return im.proceed(part)
+		}
+		return im.run(part, rest)
+	}, func() []*element { return im.run(r, rest) })
+}
+
+// unknownRewrite returns r after a rewrite for paths that sluice has no pattern for. last says whether it only changes
+// the path for the service.
+func (im *importer) unknownRewrite(r request, d *crossplane.Directive, last bool) request {
+	if last && r.at != nil && r.partial == nil && r.path == r.original() {
+		if rule, ok := draft.Rewrite(d.Args[0], withoutArguments(d.Args[1])); ok {
+			r.partial = rule
+			return r
+		}
+	}
+	target, _, _ := strings.Cut(variable.ReplaceAllString(d.Args[1], "x"), "?")
+	if l := find(r.server.locations, target); !last && l != nil && l != r.at && l.protects() {
+		return r.doubt(d, "sluice has no rule like it, and this one leads to a location that checks callers")
+	}
+	return r.note(d, reasons["rewrite"])
+}
+
+// withoutArguments returns a target without the client's query, which sluice always keeps.
+func withoutArguments(target string) string {
+	for _, arguments := range []string{"?", "$is_args$args", "${is_args}$args", "$is_args$query_string", "${is_args}$query_string",
+		"?$args", "?$query_string", "&$args", "&$query_string"} {
+		target = strings.TrimSuffix(target, arguments)
+	}
+	return target
+}
+
+// moved returns r with the path and the parameters of a target.
+func (im *importer) moved(r request, d *crossplane.Directive, target string) request {
+	target = replaceVariable(withoutArguments(im.resolve(&r, target)), "request_uri", r.original())
+	path, query, _ := strings.Cut(target, "?")
+	for parameter := range strings.SplitSeq(query, "&") {
+		name, value, _ := strings.Cut(parameter, "=")
+		if plain, err := url.QueryUnescape(value); err == nil && value != "" && constant(name) {
+			r.query = with(r.query, name, plain)
+		} else if parameter != "" {
+			r = r.note(d, "the service does not get "+parameter+"; see request.query")
+		}
+	}
+	if !strings.HasPrefix(path, "/") && !strings.HasPrefix(path, "$") {
+		path = "/" + path
+	}
+	r.path, r.rewritten = strings.ReplaceAll(path, "//", "/"), true
+	return r
+}

@@ -1,0 +1,182 @@
+package nginx
+
+import (
+	"cmp"
+	"net/textproto"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	crossplane "github.com/nginxinc/nginx-go-crossplane"
+
+	"sluice/conf"
+)
+
+// upstreamsOf returns the upstreams of a host, which may be the name of an upstream block.
+func (im *importer) upstreamsOf(scheme, host, base string, s *conf.Service, e *element) (list []conf.Upstream) {
+	add := func(address string, weight int) {
+		address = scheme + "://" + address + base
+		if i := slices.IndexFunc(list, func(u conf.Upstream) bool { return u.URL == address }); i >= 0 {
+			list[i].Weight = max(list[i].Weight, 1) + max(weight, 1)
+			return
+		}
+		list = append(list, conf.Upstream{URL: address, Weight: weight})
+	}
+	block := im.upstreams[host]
+	if block == nil {
+		add(host, 0)
+		return list
+	}
+	im.use(block)
+	for _, d := range block.Block {
+		switch d.Directive {
+		case "server":
+			switch {
+			case len(d.Args) == 0:
+				continue
+			case strings.HasPrefix(d.Args[0], "unix:"):
+				e.Remark(im.lose(d, "sluice has no connections to Unix sockets")...)
+				continue
+			case slices.Contains(d.Args, "down"):
+				e.Remark(im.lose(d, "it is down")...)
+				continue
+			}
+			im.use(d)
+			weight, _ := strconv.Atoi(option(d.Args, "weight")) // 0: the default
+			address := d.Args[0]
+			if u, err := url.Parse(scheme + "://" + address); err == nil && u.Port() == "" {
+				address += map[string]string{"http": ":80", "https": ":443"}[scheme] // nginx's default is 80 for both
+			}
+			add(address, weight)
+			if slices.Contains(d.Args, "backup") {
+				list[len(list)-1].Backup = true
+			}
+			im.ejection(d, s)
+			if most, err := strconv.Atoi(option(d.Args, "max_conns")); err == nil && most > 0 {
+				s.MaxConns = most
+			}
+		case "ip_hash":
+			im.use(d)
+			s.Balance, s.HashOn = "hash", conf.OneOrMore{"address"}
+		case "hash":
+			im.hash(d, s, e)
+		case "sticky":
+			im.sticky(d, s, e)
+		case "least_conn", "random", "least_time":
+			im.use(d) // sluice's default does the same
+		}
+	}
+	if len(list) == 0 {
+		e.Incomplete = true
+		add("name-the-service", 0)
+	}
+	return list
+}
+
+// hash carries over by what requests stay at one upstream.
+func (im *importer) hash(d *crossplane.Directive, s *conf.Service, e *element) {
+	im.use(d)
+	s.Balance = "hash"
+	found := variable.FindAllString(strings.Join(d.Args, " "), -1)
+	for _, v := range found {
+		if key := hashKey(nameOf(v)); key != "" && !slices.Contains(s.HashOn, key) {
+			s.HashOn = append(s.HashOn, key)
+		}
+	}
+	if len(found) != 1 || len(s.HashOn) != 1 {
+		e.Remark(im.lose(d, "sluice takes the first value of hash_on that a request has, or else its address")...)
+	}
+}
+
+// hashKey returns what hash_on has for a variable, or "".
+func hashKey(name string) string {
+	whole := map[string]string{
+		"remote_addr": "address", "binary_remote_addr": "address", "http_x_forwarded_for": "address", "http_x_real_ip": "address",
+		"host": "host", "http_host": "host", "uri": "path", "document_uri": "path", "request_uri": "uri",
+	}
+	switch kind, rest, _ := strings.Cut(name, "_"); {
+	case whole[name] != "":
+		return whole[name]
+	case kind == "http":
+		return "header:" + textproto.CanonicalMIMEHeaderKey(strings.ReplaceAll(rest, "_", "-"))
+	case kind == "cookie":
+		return "cookie:" + rest
+	case kind == "arg":
+		return "query:" + rest
+	}
+	return ""
+}
+
+// sticky carries over the cookie of nginx, or of the module of this name, that keeps a client at one upstream.
+func (im *importer) sticky(d *crossplane.Directive, s *conf.Service, e *element) {
+	im.use(d)
+	s.Sticky = &conf.Sticky{
+		Cookie: cmp.Or(option(d.Args, "name"), "route"), Path: option(d.Args, "path"), Domain: option(d.Args, "domain"),
+		SameSite: strings.ToLower(option(d.Args, "samesite")), Secure: slices.Contains(d.Args, "secure"),
+	}
+	s.Sticky.For, _ = duration(option(d.Args, "expires"))
+	switch {
+	case len(d.Args) > 1 && d.Args[0] == "cookie":
+		s.Sticky.Cookie = d.Args[1]
+	case len(d.Args) > 0 && (d.Args[0] == "learn" || d.Args[0] == "route"):
+		s.Sticky = new(conf.Sticky)
+		e.Remark(im.lose(d, "sluice sets a cookie of its own")...)
+	}
+}
+
+// mirrors carries over the services that get copies of a request.
+func (im *importer) mirrors(r *request, e *element) {
+	for _, d := range r.scope.all("mirror") {
+		l := find(r.server.locations, strings.Join(d.Args, ""))
+		if im.use(d); isOff(d) {
+			continue
+		}
+		// A location with conditions copies some requests only.
+		if l == nil || pass(l.scope) == nil || len(l.scope.own("if")) > 0 {
+			e.Remark(im.lose(d, "%s", reasons["mirror"])...)
+			continue
+		}
+		copied, to := *r, &element{Value: conf.Route{Path: r.route.Path}}
+		copied.at, copied.scope, copied.path, copied.query, copied.partial = l, l.scope, d.Args[0], nil, nil
+		for _, set := range l.scope.own("set") {
+			copied = im.set(copied, set)
+		}
+		name, incomplete := im.service(&copied, pass(l.scope), im.resolve(&copied, pass(l.scope).Args[0]), to)
+		if incomplete != "" || to.Incomplete || slices.Contains(e.Value.Services(), name) {
+			e.Remark(im.lose(d, "%s", reasons["mirror"])...)
+			continue
+		}
+		if to.Value.Strip != e.Value.Strip || to.Value.Request != nil || e.Value.Request != nil && e.Value.Request.Path != nil {
+			e.Remark(im.lose(d, "the copy has the path that the service gets")...)
+		}
+		e.Value.Mirror = append(e.Value.Mirror, conf.Mirror{Service: name})
+	}
+	if d := r.scope.one("mirror_request_body"); d != nil && !isOff(d) {
+		im.use(d)
+	}
+}
+
+// ejection carries over after how many errors an upstream is left out.
+func (im *importer) ejection(d *crossplane.Directive, s *conf.Service) {
+	errors, _ := strconv.Atoi(option(d.Args, "max_fails"))
+	if errors == 0 {
+		return
+	}
+	s.Eject = &conf.Eject{Errors: errors}
+	if t, ok := duration(option(d.Args, "fail_timeout")); ok {
+		s.Eject.For = t
+	}
+}
+
+// health carries over the active checks of nginx Plus.
+func (im *importer) health(s *scope, service *conf.Service) {
+	for _, d := range s.own("health_check") {
+		im.use(d)
+		h := &conf.Health{Path: cmp.Or(option(d.Args, "uri"), "/")}
+		h.Interval, _ = duration(option(d.Args, "interval"))
+		h.Unhealthy, _ = strconv.Atoi(option(d.Args, "fails"))
+		h.Healthy, _ = strconv.Atoi(option(d.Args, "passes"))
+		service.Health = h
+	}
+}

@@ -1,0 +1,78 @@
+package traefik
+
+import (
+	"bytes"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"sluice/conf/draft"
+)
+
+// maxFiles limits how many files of a folder are read.
+const maxFiles = 1000
+
+// template matches a variable in the files that Traefik reads: {{ env "HOST" }}.
+var template = regexp.MustCompile("{{-?\\s*env\\s+[\"`](?<name>\\w+)[\"`]\\s*-?}}")
+
+// own matches what the files of Traefik have, and others in the same folder have not.
+var own = regexp.MustCompile(`(?im)^(?:\[+)?(?:http|tcp|udp|tls|entryPoints|certificatesResolvers)[:.\]]|` +
+	`traefik\.(?:http\.|io/|containo\.us/)|--entrypoints\.|TRAEFIK_ENTRYPOINTS_`)
+
+// read returns the configuration in a file, or in the files of a folder and of those in it, and the folder.
+func read(path string) (root draft.Value, folder string, remarks []draft.Remark, err error) {
+	if info, err := os.Stat(path); err != nil || !info.IsDir() {
+		root, remarks, err = readFile(path)
+		return root, filepath.Dir(path), remarks, err
+	}
+	var parts []draft.Value
+	err = filepath.WalkDir(path+string(filepath.Separator), func(file string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && strings.HasPrefix(entry.Name(), ".") && filepath.Clean(file) != path:
+			return fs.SkipDir // such as .git, and the second copy that Kubernetes has of each file
+		case entry.IsDir() || !slices.Contains([]string{".yml", ".yaml", ".toml"}, filepath.Ext(file)):
+			return nil
+		case len(parts) == maxFiles:
+			return errors.New(path + " has more than 1000 files of Traefik")
+		}
+		text, err := draft.ReadText(file)
+		if err != nil || !own.Match(text) {
+			return err
+		}
+		part, unset, err := readFile(file)
+		parts, remarks = append(parts, part), append(remarks, unset...)
+		return err
+	})
+	if err != nil {
+		return root, "", nil, err
+	}
+	return draft.Merge(parts), path, remarks, nil
+}
+
+// readFile returns the configuration in a file of any kind.
+func readFile(file string) (draft.Value, []draft.Remark, error) {
+	text, err := draft.ReadText(file)
+	if err != nil {
+		return draft.Value{}, nil, err
+	}
+	if bytes.Contains(text, []byte("kind:")) && (bytes.Contains(text, []byte("IngressRoute")) || bytes.Contains(text, []byte("apiVersion:"))) {
+		root, err := fromObjects(file, text)
+		return root, nil, err
+	}
+	variables := draft.NewVariables(file, template)
+	root, err := draft.ReadFile(file, variables.Expand)
+	if err != nil {
+		return root, nil, err
+	}
+	if root.Get("services").Exists() && !root.Get("http").Exists() {
+		root, remarks := fromLabels(file, root)
+		return root, remarks, nil
+	}
+	return root, variables.Remarks(file), nil
+}
