@@ -39,7 +39,6 @@ func (m *memory) write(lines []byte) (int, error) {
 	return m.lines.Write(lines)
 }
 func (m *memory) idle() error               { return nil }
-func (m *memory) reopen() error             { return nil }
 func (m *memory) sweep(ctx context.Context) { <-ctx.Done() }
 func (m *memory) close() error              { return nil }
 

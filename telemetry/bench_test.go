@@ -95,6 +95,6 @@ func BenchmarkTraceparent(b *testing.B) {
 	buf := make([]byte, 0, 64)
 	for b.Loop() {
 		c, _ := ParseTraceparent(validTraceparent)
-		buf, _ = c.AppendChild(buf[:0])
+		buf = c.Child().Append(buf[:0])
 	}
 }

@@ -195,9 +195,6 @@ func (m *Metrics) Route(route, service string) *RouteMetrics {
 	return m.routes.get(routeKey{labelText(route), labelText(service)})
 }
 
-// Unrouted returns the handle of requests that no route matched.
-func (m *Metrics) Unrouted() *RouteMetrics { return m.unrouted }
-
 // Service returns the handle of a service.
 func (m *Metrics) Service(name string) *ServiceMetrics { return m.services.get(labelText(name)) }
 

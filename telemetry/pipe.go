@@ -39,7 +39,6 @@ func (s *pipe) write(lines []byte) (int, error) {
 }
 
 func (s *pipe) idle() error           { return nil }
-func (s *pipe) reopen() error         { return nil }
 func (s *pipe) sweep(context.Context) {}
 func (s *pipe) close() error          { return s.w.Close() }
 

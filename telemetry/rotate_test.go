@@ -359,7 +359,7 @@ func TestProcessesShareAFile(t *testing.T) {
 	}
 }
 
-func TestRunWritesRotatesAndReopens(t *testing.T) {
+func TestRunWritesWhatIsLeftWhenItEnds(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "access.log")
 	a, err := OpenAccessLog(AccessLogOptions{File: path})
 	if err != nil {
@@ -367,7 +367,6 @@ func TestRunWritesRotatesAndReopens(t *testing.T) {
 	}
 	stop := run(t, a)
 	a.Write(fullRecord())
-	a.Reopen()
 	stop()
 	if got := strings.Count(readAll(t, path), "\n"); got != 1 {
 		t.Errorf("%d lines, want 1", got)

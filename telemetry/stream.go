@@ -110,7 +110,6 @@ type Stream struct {
 	size        int          // of a batch
 	unallocated atomic.Int64 // batches that may still be allocated
 	dropped     atomic.Uint64
-	reopen      chan struct{}
 	failing     Throttle
 }
 
@@ -120,8 +119,6 @@ type output interface {
 	write(lines []byte) (int, error)
 	// idle is called about once a second while there is nothing to write.
 	idle() error
-	// reopen opens the output again.
-	reopen() error
 	// sweep compresses and removes old files until ctx is done. It runs on its own goroutine, at the same
 	// time as the other methods.
 	sweep(ctx context.Context)
@@ -179,7 +176,6 @@ func newStream(o StreamOptions, out output) *Stream {
 		maxBacklog: batches,
 		free:       make(chan []byte, batches),
 		size:       size,
-		reopen:     make(chan struct{}, 1),
 	}
 	if len(o.Sinks) > 0 {
 		s.maxBacklog = max(batches-2*shards, batches/2)
@@ -363,8 +359,6 @@ func (s *Stream) runDisk(ctx context.Context) error {
 			s.write(batch)
 		case <-idle.C:
 			s.report(s.out.idle(), 0)
-		case <-s.reopen:
-			s.report(s.out.reopen(), 0)
 		}
 		idle.Reset(idleEvery)
 	}
@@ -389,15 +383,6 @@ func (s *Stream) report(err error, lost int) {
 	if err != nil {
 		s.failing.Warn(s.log, s.name+" log cannot be written",
 			slog.String(KeyError, err.Error()), slog.Int(KeyCount, lost))
-	}
-}
-
-// Reopen makes Run open the path again, for rotation by another program. Without it, Run notices a renamed or
-// removed file within about a second.
-func (s *Stream) Reopen() {
-	select {
-	case s.reopen <- struct{}{}:
-	default: // a pending one is enough
 	}
 }
 

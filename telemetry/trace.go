@@ -147,11 +147,4 @@ func (c TraceContext) String() string {
 	return string(c.Append(make([]byte, 0, traceparentLen)))
 }
 
-// AppendChild appends the traceparent of a new span under c, and returns that
-// span's id for the record.
-func (c TraceContext) AppendChild(dst []byte) ([]byte, SpanID) {
-	c = c.Child()
-	return c.Append(dst), c.SpanID
-}
-
 const hexDigits = "0123456789abcdef"

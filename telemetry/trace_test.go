@@ -63,7 +63,8 @@ func TestTraceparentRefused(t *testing.T) {
 
 func TestChildKeepsTheTraceAndFlags(t *testing.T) {
 	parent, _ := ParseTraceparent(validTraceparent)
-	b, span := parent.AppendChild(nil)
+	made := parent.Child()
+	b, span := made.Append(nil), made.SpanID
 	child, ok := ParseTraceparent(string(b))
 	if !ok || child.TraceID != parent.TraceID || child.Flags != parent.Flags || child.SpanID != span || span == parent.SpanID {
 		t.Errorf("child %s of %s", b, parent)
@@ -106,7 +107,7 @@ func TestTraceAllocatesNothing(t *testing.T) {
 	buf := make([]byte, 0, 64)
 	if n := testing.AllocsPerRun(100, func() {
 		c, _ := ParseTraceparent(validTraceparent)
-		buf, _ = c.AppendChild(buf[:0])
+		buf = c.Child().Append(buf[:0])
 	}); n != 0 {
 		t.Errorf("%v allocations, want 0", n)
 	}
