@@ -12,7 +12,6 @@ import (
 	"sluice/cmd/sluice/cli"
 	"sluice/cmd/sluice/demo"
 	"sluice/cmd/sluice/upgrade"
-	"sluice/internal/mutelog"
 	"sluice/telemetry"
 )
 
@@ -21,7 +20,6 @@ var version string
 
 func main() {
 	version = telemetry.ReadBuild(version).Version
-	mutelog.End()
 	os.Exit(cli.Run(context.Background(), newRoot(), os.Args[1:]))
 }
 
