@@ -112,7 +112,7 @@ var metricName = regexp.MustCompile(`\b(sluice|go|process)_[a-z]+(_[a-z]+)*\b`)
 func libraryMetrics(t *testing.T) []string {
 	var names []string
 	for series := range scrapeText(t, NewMetrics(MetricsOptions{})) {
-		if strings.HasPrefix(series, "sluice_") || strings.HasPrefix(series, "process_pressure_") {
+		if strings.HasPrefix(series, "sluice_") || strings.HasPrefix(series, "process_pressure_") || strings.HasPrefix(series, "process_cgroup_") {
 			continue
 		}
 		names = append(names, labelValue.ReplaceAllString(series, "$1"))

@@ -327,7 +327,7 @@ func TestFloodsOfHTTP2AreBounded(t *testing.T) {
 // TestDecompressionIsLimited: the gateway decompresses a body only as far as the firewall inspects it.
 func TestDecompressionIsLimited(t *testing.T) {
 	t.Parallel()
-	g := startSlow(t, "auto")
+	g := startSlow(t)
 	var bomb bytes.Buffer
 	w := gzip.NewWriter(&bomb)
 	zeros := make([]byte, 1<<20)
