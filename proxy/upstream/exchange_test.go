@@ -141,7 +141,7 @@ func TestResponseBodies(t *testing.T) {
 func TestMalformedResponseIsRefused(t *testing.T) {
 	for name, text := range map[string]string{
 		"garbage":              "SSH-2.0-OpenSSH_9.2\r\n\r\n",
-		"HTTP/2":               "HTTP/2.0 200 OK\r\n\r\n",
+		"HTTP/0.9":             "HTTP/0.9 200 OK\r\n\r\n",
 		"two lengths":          "HTTP/1.1 200 OK\r\nContent-Length: 5\r\nContent-Length: 6\r\n\r\nhello",
 		"negative length":      "HTTP/1.1 200 OK\r\nContent-Length: -5\r\n\r\nhello",
 		"length with a plus":   "HTTP/1.1 200 OK\r\nContent-Length: +5\r\n\r\nhello",

@@ -78,7 +78,7 @@ func TestBodyRefuses(t *testing.T) {
 		{"space before", " 5\r\nhello\r\n", errChunkSize},
 		{"space inside", "5 5\r\nhello\r\n", errChunkSize},
 		{"underscore", "1_0\r\nhello\r\n", errChunkSize},
-		{"too many digits", "0000000000000005\r\nhello\r\n", errChunkSizeLarge},
+		{"too many digits", "1000000000000005\r\nhello\r\n", errChunkSizeLarge},
 		{"overflow", "fffffffffffffffff\r\n", errChunkSizeLarge},
 		{"bare LF after the size", "5\nhello\r\n0\r\n\r\n", errBareLF},
 		{"bare CR in an extension", "5;a\rb\r\nhello\r\n", errChunkExtension},

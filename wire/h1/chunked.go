@@ -161,7 +161,7 @@ func chunkSize(line []byte) (int64, error) {
 	var size int64
 	digits := 0
 	for digits < len(line) && classes[line[digits]]&classHex != 0 {
-		if digits == chunkDigits {
+		if size>>(4*chunkDigits-4) != 0 { // zeros before them do not count
 			return 0, errChunkSizeLarge
 		}
 		size = size<<4 | int64(hexdigit.Value(line[digits]))

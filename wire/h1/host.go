@@ -5,8 +5,8 @@ import "strings"
 // ValidHost reports whether s is a valid host of a request: a DNS name, an IPv4 address or an IPv6 address in
 // brackets, with an optional port (RFC 9110 §7.2).
 //
-// It is stricter than the grammar of RFC 3986, which allows percent-encoding and sub-delims in names, zone ids
-// and an empty port. No such host is served, and two parsers could read each of them as different hosts.
+// It is stricter than the grammar of RFC 3986, which allows percent-encoding and sub-delims in names, and zone
+// ids. No such host is served, and two parsers could read each of them as different hosts.
 func ValidHost(s string) bool {
 	host, port := s, ""
 	if strings.HasPrefix(s, "[") {
@@ -44,7 +44,7 @@ func validIPv6(s string) bool {
 }
 
 func validPort(s string) bool {
-	if len(s) == 0 || len(s) > 5 || !allOf(s, classDigit) {
+	if len(s) > 5 || !allOf(s, classDigit) {
 		return false
 	}
 	n := 0
@@ -58,7 +58,7 @@ func validPort(s string) bool {
 // be left out (RFC 9110 §4.2.3).
 func SameAuthority(scheme, a, b string) bool {
 	port := ":80"
-	if equalFold(scheme, "https") {
+	if equalFold(scheme, "https") || equalFold(scheme, "wss") {
 		port = ":443"
 	}
 	return equalFold(strings.TrimSuffix(a, port), strings.TrimSuffix(b, port))

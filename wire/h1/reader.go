@@ -135,8 +135,7 @@ func (r *Reader) ReadRequestHead(limits Limits) ([]byte, error) {
 	return r.readHead(limits.headBytes(), requestHead)
 }
 
-// ReadResponseHead is like ReadRequestHead, for [ParseResponse]. It skips no empty line, because nothing may
-// come between two responses.
+// ReadResponseHead is like ReadRequestHead, for [ParseResponse].
 func (r *Reader) ReadResponseHead(limits Limits) ([]byte, error) {
 	return r.readHead(limits.headBytes(), responseHead)
 }
@@ -147,7 +146,7 @@ func (r *Reader) InHead() bool { return r.r != r.w }
 
 func (r *Reader) readHead(limit int, of messagePart) ([]byte, error) {
 	for {
-		if of == requestHead && !r.head.skipped && r.w-r.r >= 2 && string(r.buf[r.r:r.r+2]) == crlf {
+		if !r.head.skipped && r.w-r.r >= 2 && string(r.buf[r.r:r.r+2]) == crlf {
 			r.Discard(2)
 			r.head = headScan{skipped: true}
 		}

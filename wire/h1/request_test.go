@@ -135,6 +135,8 @@ func TestParseRequestAccepts(t *testing.T) {
 		{"absolute-form", "GET http://A.example:80/x?y HTTP/1.1\r\nHost: a.example:80\r\n\r\n", "a.example:80", "/x", AbsoluteForm, false},
 		{"default port in the target", "GET http://a:80/x HTTP/1.1\r\nHost: a\r\n\r\n", "a", "/x", AbsoluteForm, false},
 		{"default port in Host", "GET https://a/x HTTP/1.1\r\nHost: a:443\r\n\r\n", "a:443", "/x", AbsoluteForm, false},
+		{"an empty port", "GET /x HTTP/1.1\r\nHost: a:\r\n\r\n", "a:", "/x", OriginForm, false},
+		{"the URL of a WebSocket", "GET wss://a:443/x HTTP/1.1\r\nHost: a\r\n\r\n", "a", "/x", AbsoluteForm, false},
 		{"letters beyond ASCII", "GET /\xc3\xa9 HTTP/1.1\r\nHost: a\r\n\r\n", "a", "/\xc3\xa9", OriginForm, false},
 		{"absolute-form without a path", "GET http://a?y HTTP/1.1\r\nHost: a\r\n\r\n", "a", "", AbsoluteForm, false},
 		{"asterisk-form", "OPTIONS * HTTP/1.1\r\nHost: a\r\n\r\n", "a", "*", AsteriskForm, false},
@@ -211,8 +213,8 @@ func TestValidHost(t *testing.T) {
 			t.Errorf("ValidHost(%q) = false", s)
 		}
 	}
-	for _, s := range []string{"", ":80", "a:", "a:b", "a:65536", "a:000080", "a:80:80", "a b", "a@b", "a/b", "a?b", "a#b", "a\\b",
-		"a%20", "a,b", "[::1", "::1", "[::1]x", "[::1]:", "[]", "[a]", "[::1%25lo]", "[v1.a]", "é", "a\x00", strings.Repeat("a", 256)} {
+	for _, s := range []string{"", ":80", "a:b", "a:65536", "a:000080", "a:80:80", "a b", "a@b", "a/b", "a?b", "a#b", "a\\b",
+		"a%20", "a,b", "[::1", "::1", "[::1]x", "[]", "[a]", "[::1%25lo]", "[v1.a]", "é", "a\x00", strings.Repeat("a", 256)} {
 		if ValidHost(s) {
 			t.Errorf("ValidHost(%q) = true", s)
 		}

@@ -52,14 +52,15 @@ func ParseResponse(head []byte, method string, m *Response, limits Limits) error
 	if lf > 0 && head[lf-1] == '\r' {
 		end--
 	}
-	if err := m.statusLine(head[:end]); err != nil {
+	reasonAt, err := m.statusLine(head[:end])
+	if err != nil {
 		return err
 	}
 	if err := m.scan(head, lf+1, limits.fields(), responseHead); err != nil {
 		return err
 	}
 	s := m.fill(head)
-	m.Reason = reason(m.Status, s[reasonAt(end):end])
+	m.Reason = reason(m.Status, s[reasonAt:end])
 	doubtful := m.codings > 0 && (m.lengths > 0 || m.Minor == 0)
 	switch {
 	case doubtful:
@@ -67,7 +68,6 @@ func ParseResponse(head []byte, method string, m *Response, limits Limits) error
 	case m.lengths > 1, m.lengths == 1 && strings.IndexByte(m.length, ',') >= 0:
 		m.mergeLengths()
 	}
-	var err error
 	if m.Framing, err = responseFraming(method, m.Status, m.Minor, m.codings, m.coding, m.lengths, m.length); err != nil {
 		return err
 	}
@@ -91,31 +91,24 @@ func (m *Response) mergeLengths() {
 	m.Header["Content-Length"] = []string{one}
 }
 
-const lineStatus = len("HTTP/1.1 200")
-
-// reasonAt returns where the reason phrase begins in a status line that ends at end.
-func reasonAt(end int) int { return min(lineStatus+1, end) }
-
-// statusLine checks "version SP status SP [reason]" (RFC 9112 §4). The second space may be missing when there
-// is no reason, because many servers omit it.
-func (m *Response) statusLine(line []byte) (err error) {
-	if len(line) < lineStatus || line[8] != ' ' || len(line) > lineStatus && line[lineStatus] != ' ' {
-		return errStatusLine
+// statusLine parses "version SP status SP [reason]" (RFC 9112 §4), and returns where the reason begins. Like nginx and
+// HAProxy, it accepts more spaces, none before a missing reason, and a later version, as stubs and old proxies write it.
+func (m *Response) statusLine(line []byte) (reasonAt int, err error) {
+	named, rest, _ := bytes.Cut(line, []byte{' '})
+	if m.Minor, err = version(named); err == errVersionNot && string(named) > "HTTP/1.1" {
+		m.Minor = 1
+	} else if err != nil {
+		return 0, errStatusLine
 	}
-	if m.Minor, err = version(line[:8]); err != nil {
-		return err
+	status, reason, _ := bytes.Cut(bytes.TrimLeft(rest, " "), []byte{' '})
+	if len(status) != 3 || !allOf(status, classDigit) || status[0] == '0' {
+		return 0, errStatus // 600 and above are also invalid (RFC 9110 §15), but in use
 	}
-	if !allOf(line[9:lineStatus], classDigit) {
-		return errStatus
+	m.Status = int(status[0]-'0')*100 + int(status[1]-'0')*10 + int(status[2]-'0')
+	if !validValue(reason) {
+		replaceControls(reason)
 	}
-	m.Status = int(line[9]-'0')*100 + int(line[10]-'0')*10 + int(line[11]-'0')
-	if m.Status < 100 {
-		return errStatus // 600 and above are also invalid (RFC 9110 §15), but in use
-	}
-	if len(line) > lineStatus && !validValue(line[lineStatus+1:]) {
-		return errStatusLine
-	}
-	return nil
+	return len(line) - len(reason), nil
 }
 
 // reason returns the constant standard phrase if that is what was sent.

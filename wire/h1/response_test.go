@@ -2,6 +2,7 @@ package h1
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -44,9 +45,9 @@ func TestParseResponseStatusLine(t *testing.T) {
 		}
 	}
 	for _, line := range []string{
-		"", "HTTP/1.1", "HTTP/1.1 ", "HTTP/1.1 20", "HTTP/1.1 2000", "HTTP/1.1  200", "HTTP/1.1 +20 OK", "HTTP/1.1 099 A",
-		"HTTP/1.1\t200 OK", "HTTP/1.1 200\tOK", "HTTP/1.1 200 O\x00K", "HTTP/1.1 200 O\rK",
-		"http/1.1 200 OK", "HTTP/2.0 200 OK", "HTTP/1.2 200 OK", "ICY 200 OK", "HTTP/11 200 OK", " HTTP/1.1 200 OK",
+		"", "HTTP/1.1", "HTTP/1.1 ", "HTTP/1.1 20", "HTTP/1.1 2000", "HTTP/1.1 +20 OK", "HTTP/1.1 099 A",
+		"HTTP/1.1\t200 OK", "HTTP/1.1 200\tOK",
+		"http/1.1 200 OK", "HTTP/0.9 200 OK", "ICY 200 OK", "HTTP/11 200 OK", " HTTP/1.1 200 OK",
 	} {
 		var m Response
 		if err := ParseResponse([]byte(line+"\r\n\r\n"), "GET", &m, Limits{}); err == nil {
@@ -105,6 +106,25 @@ func TestParseResponseRepairsWhatServicesGetWrong(t *testing.T) {
 	} {
 		if err := ParseResponse([]byte("HTTP/1.1 200 OK\r\n"+fields+"\r\n"), "GET", new(Response), Limits{}); err == nil {
 			t.Errorf("%s is accepted", name)
+		}
+	}
+}
+
+// nginx 1.22 and HAProxy 2.6 pass these on.
+func TestUntidyStatusLinesAreRead(t *testing.T) {
+	for line, reason := range map[string]string{
+		"HTTP/2.0 404 Gone": "Gone", "HTTP/1.2 404 Gone": "Gone", "HTTP/1.1  404 Gone": "Gone", "\r\nHTTP/1.1 404 Gone": "Gone",
+		"HTTP/1.1 404 a\x00b\rc": "a b c", "HTTP/1.1 404": "",
+	} {
+		var r Reader
+		r.Reset(strings.NewReader(line + "\r\nContent-Length: 0\r\n\r\n"))
+		var m Response
+		head, err := r.ReadResponseHead(Limits{})
+		if err == nil {
+			err = ParseResponse(head, "GET", &m, Limits{})
+		}
+		if err != nil || m.Status != 404 || m.Reason != reason || m.Close {
+			t.Errorf("%q: %d %q, close %v, %v", line, m.Status, m.Reason, m.Close, err)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package h1
 import (
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 )
 
@@ -68,7 +69,7 @@ var plainPath = func() (t [256]bool) {
 // because a proxy in front of the gateway may have checked either.
 func (m *Request) absoluteURL() error {
 	scheme, rest, found := strings.Cut(m.Target, "://")
-	if !found || !equalFold(scheme, "http") && !equalFold(scheme, "https") {
+	if !found || !slices.Contains([]string{"http", "https", "ws", "wss"}, strings.ToLower(scheme)) {
 		return errTarget
 	}
 	authority := rest
