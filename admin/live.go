@@ -15,6 +15,8 @@ import (
 // second; the others are returned as missing.
 type Live interface {
 	Window(ctx context.Context, d time.Duration, cluster bool) LiveWindow
+	// Past is Window without the last part of the time, whose length is skip.
+	Past(ctx context.Context, d, skip time.Duration, cluster bool) LiveWindow
 	History(ctx context.Context, k series.Key, d time.Duration, cluster bool) LiveHistory
 }
 
@@ -35,6 +37,7 @@ type LiveHistory struct {
 func (s *Server) liveRoutes() {
 	s.viewer("GET /api/v1/live", s.liveWindow)
 	s.viewer("GET /api/v1/live/history", s.liveHistory)
+	s.viewer("GET /api/v1/live/endpoints", s.liveEndpoints)
 	s.viewer("GET /api/v1/live/stream", s.liveStream)
 }
 
@@ -121,8 +124,25 @@ type liveAnswer struct {
 	Tenants []Traffic `json:"tenants"`
 }
 
-func (s *Server) liveWindow(c *call) error {
+// liveReport returns the traffic that the parameters window, scope and until select.
+func (c *call) liveReport() (LiveWindow, error) {
 	d, cluster, err := c.window(time.Minute)
+	if err != nil {
+		return LiveWindow{}, err
+	}
+	var skip time.Duration
+	if text := c.query("until"); text != "" {
+		until, err := time.Parse(time.RFC3339, text)
+		if err != nil {
+			return LiveWindow{}, invalid(Fault{Parameter: "until", Detail: "is not a time as 2026-12-31T18:00:00Z"})
+		}
+		skip = max(0, time.Since(until))
+	}
+	return c.s.deps.Live.Past(c.r.Context(), d, skip, cluster), nil
+}
+
+func (s *Server) liveWindow(c *call) error {
+	w, err := c.liveReport()
 	if err != nil {
 		return err
 	}
@@ -132,7 +152,7 @@ func (s *Server) liveWindow(c *call) error {
 			return invalid(Fault{Parameter: "top", Detail: "is not a number from 1 to 1000"})
 		}
 	}
-	return c.ok(liveOf(s.deps.Live.Window(c.r.Context(), d, cluster), top))
+	return c.ok(liveOf(w, top))
 }
 
 // liveOf returns the totals, and the top busiest routes and tenants.
@@ -169,7 +189,9 @@ func notNil(names []string) []string {
 	return names
 }
 
-var liveKinds = map[string]series.Kind{"total": series.Total, "route": series.Route, "tenant": series.Tenant}
+var liveKinds = map[string]series.Kind{
+	"total": series.Total, "route": series.Route, "tenant": series.Tenant, "operation": series.Operation,
+}
 
 type historyAnswer struct {
 	Seconds float64       `json:"step_seconds"`
@@ -190,11 +212,21 @@ func (s *Server) liveHistory(c *call) error {
 	}
 	kind, ok := liveKinds[cmp.Or(c.query("kind"), "total")]
 	if !ok {
-		return invalid(Fault{Parameter: "kind", Detail: "is not total, route or tenant"})
+		return invalid(Fault{Parameter: "kind", Detail: "is not total, route, tenant or operation"})
 	}
 	name := c.query("name")
 	if (kind == series.Total) != (name == "") {
 		return invalid(Fault{Parameter: "name", Detail: "names the route or the tenant; total has none"})
+	}
+	switch tenant, service := c.query("tenant"), c.query("service"); {
+	case (kind == series.Operation) != (service != ""):
+		return invalid(Fault{Parameter: "service", Detail: "names the service of an operation; other kinds have none"})
+	case tenant != "" && kind != series.Route:
+		return invalid(Fault{Parameter: "tenant", Detail: "is only for the kind route"})
+	case tenant != "":
+		kind, name = series.TenantRoute, series.Joined(tenant, name)
+	case service != "":
+		name = series.Joined(service, name)
 	}
 	h := s.deps.Live.History(c.r.Context(), series.Key{Kind: kind, Name: name}, d, cluster)
 	step := series.StepFor(d)

@@ -31,6 +31,10 @@ func (noTraffic) Window(_ context.Context, d time.Duration, cluster bool) LiveWi
 	return w
 }
 
+func (n noTraffic) Past(ctx context.Context, d, skip time.Duration, cluster bool) LiveWindow {
+	return n.Window(ctx, d-skip, cluster)
+}
+
 func (noTraffic) History(_ context.Context, k series.Key, _ time.Duration, _ bool) LiveHistory {
 	if k.Name == "nobody" {
 		return LiveHistory{Nodes: []string{"gw-1"}}

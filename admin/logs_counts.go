@@ -34,7 +34,7 @@ func (c *OutcomeCounts) sum() (all, refused int64) {
 	return all, refused
 }
 
-// of returns the number of requests that an order names: one of Outcomes, refused, or requests for all.
+// of returns the number of requests that an order names: one of Outcomes, refused, suspect, or requests for all.
 func (c *OutcomeCounts) of(order string) int64 {
 	all, refused := c.sum()
 	switch i := slices.Index(Outcomes, order); {
@@ -42,6 +42,8 @@ func (c *OutcomeCounts) of(order string) int64 {
 		return c[i]
 	case order == orderRequests:
 		return all
+	case order == anySuspect:
+		return refused - c[outcomeLimit]
 	}
 	return refused
 }
@@ -62,13 +64,14 @@ type LogCounts struct {
 	First int64                               `json:"first"` // time of the oldest line, in Unix milliseconds
 }
 
-// dimensionNames are the properties by which requests can be grouped. A filter with the same name selects one
-// value.
+// dimensionNames are the properties by which requests can be grouped. Except for limit, a filter with the same
+// name selects one value.
 var dimensionNames = []string{
 	"address", "network", "country", "asn", "path", "agent", "tenant", "route", "subject", "key", "rule", "node",
+	"limit",
 }
 
-// sliceValues is how many values of each dimension a node returns in one slice. With 12 dimensions they fit
+// sliceValues is how many values of each dimension a node returns in one slice. With 13 dimensions they fit
 // into a message. Values that are left out are small on every node.
 const sliceValues = 200
 
@@ -150,6 +153,8 @@ func (c *counter) value(l *logFields, dimension string) []byte {
 		return l.subject
 	case "key":
 		return l.key
+	case "limit":
+		return l.refuser()
 	}
 	return l.node
 }
@@ -463,8 +468,9 @@ func (s *Server) countRequests(c *call) error {
 		}
 	}
 	order := conditions.Get("order")
-	if order != "" && order != orderRequests && order != anyRefused && !slices.Contains(Outcomes, order) {
-		detail := "is none of requests, refused, " + strings.Join(Outcomes, ", ")
+	if order != "" && order != orderRequests && order != anyRefused && order != anySuspect &&
+		!slices.Contains(Outcomes, order) {
+		detail := "is none of requests, refused, suspect, " + strings.Join(Outcomes, ", ")
 		faults = append(faults, Fault{Parameter: "order", Detail: detail})
 	}
 	if q.Until.IsZero() {

@@ -3,9 +3,11 @@ package admin
 import (
 	"bytes"
 	"encoding/json"
+	"net/http"
 	"slices"
 	"strconv"
 
+	"sluice/telemetry"
 	"sluice/telemetry/segment"
 )
 
@@ -14,7 +16,7 @@ import (
 type logFields struct {
 	status                                                 int
 	client, path, agent, tenant, route, subject, key, node []byte
-	origin, rule, waf                                      []byte
+	origin, rule, waf, limit, cause                        []byte
 }
 
 func readFields(line []byte) (f logFields) {
@@ -52,6 +54,10 @@ func (f *logFields) take(name, value []byte) {
 		f.rule = value
 	case "waf":
 		f.waf = value
+	case "limit":
+		f.limit = value
+	case "error":
+		f.cause = value
 	}
 }
 
@@ -110,4 +116,29 @@ func (f *logFields) outcome() int {
 		return outcomeInvalid
 	}
 	return outcomeGood
+}
+
+// refuser returns what answered with 429, or nil: quota, burst or concurrent, a space and the limit, such as tenant,
+// route:NAME or key:ID. It is service and a route when the service did, and ban for a ban.
+func (f *logFields) refuser() []byte {
+	switch origin := string(f.origin); {
+	case f.status != http.StatusTooManyRequests:
+		return nil
+	case origin == "upstream":
+		return append([]byte("service route:"), f.route...)
+	case origin == "abnormal-usage":
+		return []byte("ban")
+	case len(f.limit) == 0:
+		return nil
+	}
+	part, limit := "quota ", f.limit
+	if string(f.origin) == "too-many-at-once" {
+		part, limit = "concurrent ", bytes.TrimSuffix(limit, []byte("-concurrent"))
+	} else if string(f.cause) == telemetry.BurstRefused {
+		part = "burst "
+	}
+	if string(limit) == "key" {
+		return slices.Concat([]byte(part), []byte("key:"), f.key)
+	}
+	return append([]byte(part), limit...)
 }

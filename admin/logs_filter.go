@@ -52,12 +52,12 @@ func filterLines(q *segment.Query, v url.Values, geoIP GeoIP, fault func(paramet
 		}
 	}
 	switch f.kind = v.Get("kind"); {
-	case f.kind == "", f.kind == anyRefused, slices.Contains(Outcomes, f.kind):
+	case f.kind == "", f.kind == anyRefused, f.kind == anySuspect, slices.Contains(Outcomes, f.kind):
 	case slices.Contains(eventKinds, f.kind):
 		q.Texts = append(q.Texts, `"kind":"`+f.kind+`"`)
 		f.kind = ""
 	default:
-		fault("kind", "is not one of "+strings.Join(Outcomes, ", ")+" or "+anyRefused+
+		fault("kind", "is not one of "+strings.Join(Outcomes, ", ")+", "+anySuspect+" or "+anyRefused+
 			"; and, in the security log, not one of "+strings.Join(eventKinds, ", "))
 	}
 	if text := v.Get("rule"); text != "" {
@@ -84,9 +84,7 @@ func (f *lineFilter) add(t bans.Target) {
 func (f *lineFilter) matches(line []byte) bool {
 	l := readFields(line)
 	switch {
-	case f.kind == anyRefused && !isRefused(l.outcome()):
-		return false
-	case f.kind != "" && f.kind != anyRefused && Outcomes[l.outcome()] != f.kind:
+	case f.kind != "" && !isOf(l.outcome(), f.kind):
 		return false
 	case f.rule > 0 && !slices.Contains(l.rules(), f.rule):
 		return false
@@ -124,7 +122,14 @@ const (
 	numOutcomes
 
 	anyRefused = "refused"
+	anySuspect = "suspect" // refused, but not by a limit: a customer over its quota is no attacker
 )
+
+// isOf reports whether an outcome has that name, or belongs to that group.
+func isOf(outcome int, name string) bool {
+	return Outcomes[outcome] == name ||
+		isRefused(outcome) && (name == anyRefused || name == anySuspect && outcome != outcomeLimit)
+}
 
 func isRefused(kind int) bool { return kind >= outcomeAuth }
 

@@ -11,10 +11,10 @@ func assignCauses(alerts map[string]*Alert, services map[string]string) {
 			tenants[serviceOf(a, services)]++
 		}
 	}
-	var open []*Alert
+	var all []*Alert
 	for _, a := range alerts {
-		if a.isOpen() {
-			open = append(open, a)
+		if a != nil {
+			all = append(all, a)
 		}
 	}
 	for id, a := range alerts {
@@ -22,8 +22,9 @@ func assignCauses(alerts map[string]*Alert, services map[string]string) {
 			continue
 		}
 		cause := ""
-		for _, b := range open {
-			if b.ID != a.ID && !a.startedAt().After(b.startedAt().Add(causeWithin)) && rank(b.Severity) >= rank(a.Severity) &&
+		for _, b := range all {
+			if b.ID != a.ID && (b.isOpen() || a.outlasts(b)) && !a.startedAt().After(b.startedAt().Add(causeWithin)) &&
+				rank(b.Severity) >= rank(a.Severity) &&
 				(cause == "" || b.Rule < cause) && causes(b, a, services, tenants) {
 				cause = b.Rule
 			}
@@ -83,6 +84,8 @@ func causes(b, a *Alert, services map[string]string, tenants map[string]int) boo
 			return ofTenant && tenants[service] > fewTenants
 		}
 		return ofOperation || a.Labels["route"] == b.Labels["route"]
+	case ErrorRise, LatencyRise:
+		return explainsRise(b, a, services)
 	case AuthFailures:
 		return b.Kind == AuthRise
 	case Bans:

@@ -59,8 +59,9 @@ type Evaluator struct {
 	evaluated atomic.Uint64
 
 	// Used only by the evaluation loop:
-	truncated       bool      // a warning about omitted alerts has been logged
-	nextBaselineTry time.Time // when to query an hour's traffic again
+	truncated       bool                   // a warning about omitted alerts has been logged
+	pasts           map[time.Duration]past // by Rule.Over
+	nextBaselineTry time.Time              // when to query an hour's traffic again
 }
 
 // New returns an evaluator that does nothing before Run. All other methods need a configuration: see
@@ -172,16 +173,11 @@ const (
 func (e *Evaluator) evaluate(ctx context.Context, c *Config) {
 	now := e.o.Now().UTC().Truncate(time.Millisecond)
 	baselineRate := e.updateBaseline(ctx, now)
-	var over []time.Duration
-	for i := range c.Rules {
-		if r := &c.Rules[i]; r.onRequests() && !slices.Contains(over, r.Over) {
-			over = append(over, r.Over)
-		}
-	}
-	measured := e.o.Measure(ctx, over)
+	measured := e.o.Measure(ctx, e.periods(c, now))
 	if ctx.Err() != nil {
 		return // answers may be missing only because of the cancellation
 	}
+	e.addPasts(c, measured, now)
 	e.outliers.Store(newOutliers(measured.Signals))
 	known := decode[Alert](e.o.Replicated.All(alertKind))
 	next := map[string]*Alert{} // by id; nil: there is no alert any more

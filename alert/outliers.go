@@ -1,34 +1,38 @@
 package alert
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 )
 
-// outliers are the nodes, upstreams and addresses with the most errors while an alert is open,
-// the worst first.
-type outliers struct{ nodes, upstreams, addresses []Signal }
+// outliers are the nodes and upstreams with the most errors, and the most active attackers, by the kind of their
+// signal. The worst come first.
+type outliers map[string][]Signal
 
 func newOutliers(signals []Signal) *outliers {
-	c := new(outliers)
+	c := outliers{}
 	for _, s := range signals {
-		if s.Value <= 0 {
-			continue
-		}
-		switch s.Kind {
-		case NodeErrors:
-			c.nodes = append(c.nodes, s)
-		case UpstreamErrors:
-			c.upstreams = append(c.upstreams, s)
-		case AddressFaults:
-			c.addresses = append(c.addresses, s)
+		if s.Value > 0 {
+			c[s.Kind] = append(c[s.Kind], s)
 		}
 	}
-	for _, list := range [][]Signal{c.nodes, c.upstreams, c.addresses} {
-		slices.SortFunc(list, func(a, b Signal) int { return int(b.Value - a.Value) })
+	for _, list := range c {
+		slices.SortStableFunc(list, func(a, b Signal) int { return cmp.Compare(b.Value, a.Value) })
 	}
-	return c
+	return &c
+}
+
+// worst names up to n of a kind by their label, without those that have less than a tenth of the first.
+func (c *outliers) worst(kind, label, format string, n int) string {
+	var names []string
+	for _, s := range (*c)[kind] {
+		if len(names) < n && s.Value >= (*c)[kind][0].Value/10 {
+			names = append(names, fmt.Sprintf(format+" (%.0f)", s.Labels[label], s.Value))
+		}
+	}
+	return strings.Join(names, ", ")
 }
 
 // of describes the outliers that belong to an alert; "" when there are none.
@@ -38,24 +42,26 @@ func (c *outliers) of(a *Alert, services map[string]string) string {
 	}
 	var parts []string
 	switch a.Kind {
-	case ErrorRate:
+	case ErrorRate, ErrorRise:
 		service := serviceOf(a, services)
-		for _, s := range c.upstreams {
+		for _, s := range (*c)[UpstreamErrors] {
 			if service == "" || s.Labels["service"] == service {
 				parts = append(parts, fmt.Sprintf("upstream %s failed %.0f times within a minute", s.Labels["upstream"], s.Value))
 				break
 			}
 		}
-		if len(c.nodes) > 0 {
-			parts = append(parts, fmt.Sprintf("most 5xx at node %s", c.nodes[0].Labels["node"]))
+		if nodes := (*c)[NodeErrors]; len(nodes) > 0 {
+			parts = append(parts, fmt.Sprintf("most 5xx at node %s", nodes[0].Labels["node"]))
 		}
-	case AuthFailures, AuthRise, Attacks, Bans, ClientErrors:
-		var worst []string
-		for _, s := range c.addresses[:min(len(c.addresses), 3)] {
-			worst = append(worst, fmt.Sprintf("%s (%.0f)", s.Labels["address"], s.Value))
+	case AuthFailures, AuthRise, Attacks, Bans:
+		if who := c.worst(AddressAttacks, "address", "%s", 3); who != "" && (a.Kind == Attacks || a.Kind == Bans) {
+			parts = append(parts, "attacks come from "+who)
 		}
-		if len(worst) > 0 {
-			parts = append(parts, "addresses that stand out: "+strings.Join(worst, ", "))
+		if who := c.worst(NetworkGuesses, "network", "%s", 5); who != "" {
+			parts = append(parts, "credentials are guessed from "+who)
+		}
+		if who := c.worst(AgentGuesses, "agent", "%q", 2); who != "" {
+			parts = append(parts, "programs that guess: "+who)
 		}
 	}
 	return strings.Join(parts, "; ")

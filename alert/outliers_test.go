@@ -8,14 +8,18 @@ func TestAnAlertNamesOutliers(t *testing.T) {
 		{Kind: NodeErrors, Labels: map[string]string{"node": "gw-2"}, Value: 90},
 		{Kind: UpstreamErrors, Labels: map[string]string{"service": "pay", "upstream": "http://p"}, Value: 500},
 		{Kind: UpstreamErrors, Labels: map[string]string{"service": "items", "upstream": "http://i"}, Value: 40},
-		{Kind: AddressFaults, Labels: map[string]string{"address": "203.0.113.7"}, Value: 0},
-		{Kind: AddressFaults, Labels: map[string]string{"address": "203.0.113.8"}, Value: 12},
+		{Kind: AddressAttacks, Labels: map[string]string{"address": "203.0.113.7"}, Value: 0},
+		{Kind: AddressAttacks, Labels: map[string]string{"address": "203.0.113.8"}, Value: 12},
+		{Kind: NetworkGuesses, Labels: map[string]string{"network": "192.0.2.0/24"}, Value: 2},
+		{Kind: NetworkGuesses, Labels: map[string]string{"network": "198.51.100.0/24"}, Value: 90},
+		{Kind: AgentGuesses, Labels: map[string]string{"agent": "hydra"}, Value: 90},
 	})
 	services := map[string]string{"/items/*": "items"}
 	for want, a := range map[string]*Alert{
-		"upstream http://i failed 40 times within a minute; most 5xx at node gw-2": {Kind: ErrorRate, Labels: map[string]string{"route": "/items/*"}},
-		"addresses that stand out: 203.0.113.8 (12)":                               {Kind: AuthFailures},
-		"": {Kind: Disk},
+		"upstream http://i failed 40 times within a minute; most 5xx at node gw-2":                                                 {Kind: ErrorRate, Labels: map[string]string{"route": "/items/*"}},
+		`credentials are guessed from 198.51.100.0/24 (90); programs that guess: "hydra" (90)`:                                     {Kind: AuthFailures},
+		`attacks come from 203.0.113.8 (12); credentials are guessed from 198.51.100.0/24 (90); programs that guess: "hydra" (90)`: {Kind: Attacks},
+		"": {Kind: ClientErrors},
 	} {
 		if got := c.of(a, services); got != want {
 			t.Errorf("%s: %q, want %q", a.Kind, got, want)

@@ -36,7 +36,7 @@ func (a *Alert) Page() string {
 	case LimitViolations:
 		page = "security"
 		q.Set("kind", "limit")
-	case ErrorRate:
+	case ErrorRate, ErrorRise:
 		page = "requests"
 		q.Set("status", "5xx")
 	case ClientErrors:
@@ -44,6 +44,11 @@ func (a *Alert) Page() string {
 		q.Set("status", "4xx")
 	case P50, P90, P95, P99:
 		page = "requests"
+	case LatencyRise:
+		page = "" // the overview has the endpoints of all routes
+		if route := q.Get("route"); route != "" {
+			page = "routes/" + url.PathEscape(route)
+		}
 	case UpstreamDown:
 		page = "routes"
 	case NodeLost, RedisDown, StoreDown, LimitsAlone, Certificate, ACME, Disk, Memory, OpenFiles, ConfigRefused, LogsDropped:

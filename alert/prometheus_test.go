@@ -42,6 +42,15 @@ func otherErrors(over string) string {
 		")) or vector(0))) / sum(rate(sluice_requests_total" + over + "))"
 }
 
+func failedShare(over string) string {
+	const sum = "sum by (tenant, route) (rate(sluice_tenant_route_requests_total"
+	return sum + `{class="5xx"}` + over + ")) / " + sum + over + "))"
+}
+
+func p95Of(over string) string {
+	return "histogram_quantile(0.95, sum by (le, route) (rate(sluice_request_seconds_bucket" + over + ")))"
+}
+
 var prometheusRules = []prometheusRule{
 	{"error_rate", "SluiceHighErrorRate", shareExpr("service, route", `sluice_requests_total{class="5xx"}`, "sluice_requests_total", "sluice_requests_total"),
 		"{{ $value | humanizePercentage }} of the answers of {{ $labels.route }} are 5xx", "route", true},
@@ -54,6 +63,13 @@ var prometheusRules = []prometheusRule{
 	{"p99", "SluiceSlowResponses", "histogram_quantile(0.99, sum by (le, route) (rate(sluice_request_seconds_bucket[5m]))) BOUND\n" +
 		"and sum by (route) (increase(sluice_request_seconds_count[5m])) >= 20",
 		"p99 of {{ $labels.route }} is {{ $value | humanizeDuration }}", "route", true},
+	{"error_rise", "SluiceErrorsRise", failedShare("[5m]") + "\n/ clamp_min(" + failedShare("[1d] offset 5m") + "\nor 0 * " +
+		failedShare("[5m]") + ", 0.002) BOUND\n" +
+		`and sum by (tenant, route) (increase(sluice_tenant_route_requests_total{class="5xx"}[5m])) >= 5`,
+		"{{ $labels.route }} fails {{ $value | humanize }} times as often as usual for {{ $labels.tenant }}", "tenant route", false},
+	{"latency_rise", "SluiceLatencyRise", p95Of("[5m]") + "\n/ clamp_min(" + p95Of("[1d] offset 5m") + ", 0.05) BOUND\n" +
+		"and sum by (route) (increase(sluice_request_seconds_count[5m])) >= 20",
+		"p95 of {{ $labels.route }} is {{ $value | humanize }} times the usual", "route", false},
 	{"traffic_high", "SluiceTrafficHigh", trafficExpr, "traffic is {{ $value | humanizePercentage }} of what is usual at this hour", "", true},
 	{"traffic_low", "SluiceTrafficLow", trafficExpr, "traffic is {{ $value | humanizePercentage }} of what is usual at this hour", "", true},
 	{"client_errors", "SluiceClientErrors", otherErrors("[5m]") + "\n- " + otherErrors("[1d] offset 5m") + " BOUND\n" + enough,

@@ -30,6 +30,8 @@ const (
 	ACME            = "acme"             // how often in a row a certificate could not be obtained
 	Disk            = "disk"             // share of a node's disk that is used
 
+	ErrorRise        = "error_rise"        // share of 5xx, as a multiple of that in the same series' past
+	LatencyRise      = "latency_rise"      // 95th percentile, likewise
 	ClientErrors     = "client_errors"     // share of 4xx except 401 and 429, minus that of the day before
 	AuthRise         = "auth_rise"         // share of 401, as a multiple of that of the day before
 	Attacks          = "attacks"           // attackers found and their refused requests, per minute
@@ -45,7 +47,9 @@ const (
 	// Signals without rules, which are used to find outliers.
 	NodeErrors     = "node_errors"     // answers of a node with 5xx within a minute
 	UpstreamErrors = "upstream_errors" // exchanges with an upstream that failed within a minute
-	AddressFaults  = "address_faults"  // recent faults of one address
+	AddressAttacks = "address_attacks" // recent attacks from one address
+	NetworkGuesses = "network_guesses" // recent guesses of credentials from one network
+	AgentGuesses   = "agent_guesses"   // the same, by one program
 )
 
 var quantiles = map[string]float64{P50: .5, P90: .9, P95: .95, P99: .99}
@@ -65,7 +69,7 @@ type Rule struct {
 // onRequests reports whether the rule measures requests.
 func (r *Rule) onRequests() bool {
 	switch r.Kind {
-	case ErrorRate, P50, P90, P95, P99, Traffic, AuthFailures, LimitViolations:
+	case ErrorRate, P50, P90, P95, P99, Traffic, AuthFailures, LimitViolations, ErrorRise, LatencyRise:
 		return true
 	}
 	return false
@@ -108,8 +112,9 @@ func MergeSignals(lists ...[]Signal) []Signal {
 
 // Measurements are what the nodes of the cluster report at one moment.
 type Measurements struct {
-	Reports map[time.Duration]*series.Report // key: Rule.Over
+	Reports map[time.Duration]*series.Report // key: the length of the period
 	Signals []Signal                         // of all nodes, merged
+	pasts   map[time.Duration]*series.Report // what rises are compared with; key: Rule.Over
 	Partial bool                             // a node that is not known to be lost did not answer
 }
 
@@ -117,6 +122,7 @@ type Measurements struct {
 type Sample struct {
 	Labels map[string]string
 	Value  float64
+	Usual  float64 // of a rise: see [Alert.Usual]
 }
 
 // samples returns the rule's values. baselineRate is the usual number of requests per second at this hour, or
@@ -125,7 +131,7 @@ func (r *Rule) samples(l *Measurements, baselineRate float64) (samples []Sample)
 	if !r.onRequests() {
 		for _, s := range l.Signals {
 			if s.Kind == r.Kind {
-				samples = append(samples, Sample{clipped(s.Labels), s.Value})
+				samples = append(samples, Sample{Labels: clipped(s.Labels), Value: s.Value})
 			}
 		}
 		return samples
@@ -141,7 +147,7 @@ func (r *Rule) samples(l *Measurements, baselineRate float64) (samples []Sample)
 			p = new(series.Point)
 		}
 		if v, ok := r.value(p, report.Covered, baselineRate); ok {
-			samples = append(samples, Sample{nil, v})
+			samples = append(samples, Sample{Value: v})
 		}
 		return samples
 	}
@@ -150,7 +156,7 @@ func (r *Rule) samples(l *Measurements, baselineRate float64) (samples []Sample)
 			continue
 		}
 		if v, ok := r.value(p, report.Covered, baselineRate); ok {
-			samples = append(samples, Sample{clipped(labelsOf(k)), v})
+			samples = append(samples, Sample{Labels: clipped(labelsOf(k)), Value: v})
 		}
 	}
 	return samples

@@ -26,14 +26,16 @@ func (a *Alert) Command() string {
 		}
 	}
 	logs := "sluice logs --since 15m" + of
+	if path := pathOf(a.Labels["operation"]); path != "" {
+		logs += " --grep " + shellQuoted(regexp.QuoteMeta(path))
+	}
 	switch a.Kind {
-	case ErrorRate:
-		if path := pathOf(a.Labels["operation"]); path != "" {
-			logs += " --grep " + shellQuoted(regexp.QuoteMeta(path))
-		}
+	case ErrorRate, ErrorRise:
 		return logs + " --status 5xx"
 	case P50, P90, P95, P99:
 		return fmt.Sprintf("%s --slower-than %dms", logs, int(a.Value*800)) // includes requests that are nearly as slow
+	case LatencyRise:
+		return fmt.Sprintf("%s --slower-than %dms", logs, int(a.Value*usualLevel(a.Kind, a.Usual)*800))
 	case Traffic:
 		return "sluice top --window 5m"
 	case AuthFailures, AuthRise:

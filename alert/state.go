@@ -37,6 +37,10 @@ type Alert struct {
 	Ended    time.Time         `json:"ended,omitzero"`
 	Seen     time.Time         `json:"seen"` // when it was last evaluated
 
+	// Of a rise: when it was first seen, and the share of 5xx or the 95th percentile in seconds before that.
+	Began time.Time `json:"began,omitzero"`
+	Usual float64   `json:"usual,omitempty"`
+
 	// Cause is the rule of another alert that explains this one. Receivers are notified only of that one.
 	Cause string `json:"cause,omitempty"`
 }
@@ -68,6 +72,9 @@ func (r *Rule) next(was *Alert, labels map[string]string, s *Sample, now time.Ti
 		}
 		to(Pending)
 		next.Seen = now
+		if isRise(r.Kind) {
+			next.Began, next.Usual = now.Truncate(time.Second), s.Usual
+		}
 	}
 	if next.State == Pending {
 		switch {
@@ -110,7 +117,12 @@ func (r *Rule) evaluate(
 		next[id] = a
 		return a
 	}
-	samples := r.samples(measured, baselineRate)
+	var samples []Sample
+	if isRise(r.Kind) {
+		samples = r.rises(measured, known, now)
+	} else {
+		samples = r.samples(measured, baselineRate)
+	}
 	slices.SortFunc(samples, func(a, b Sample) int { // the worst first
 		if r.Fire.Below {
 			return cmp.Compare(a.Value, b.Value)
@@ -184,6 +196,11 @@ func (a *Alert) Summary() string {
 		return percent(a.Value) + " of the answers" + of + " are 5xx"
 	case P50, P90, P95, P99:
 		return a.Kind + of + " is " + duration(a.Value)
+	case ErrorRise:
+		now := percent(a.Value * usualLevel(a.Kind, a.Usual))
+		return now + " of the answers" + of + " are 5xx, usually " + percent(a.Usual)
+	case LatencyRise:
+		return "p95" + of + " is " + duration(a.Value*usualLevel(a.Kind, a.Usual)) + ", usually " + duration(a.Usual)
 	case Traffic:
 		return "traffic is " + percent(a.Value) + " of what is usual at this hour"
 	case AuthFailures:
@@ -246,6 +263,8 @@ func duration(v float64) string {
 		return strings.TrimSuffix(d.Round(time.Minute).String(), "0s")
 	case d >= time.Second:
 		return d.Round(10 * time.Millisecond).String()
+	case d >= 100*time.Millisecond:
+		return d.Round(time.Millisecond).String()
 	}
 	return d.Round(100 * time.Microsecond).String()
 }

@@ -70,6 +70,8 @@ var alertKinds = map[string]alertKind{
 	"acme":             {fallback: "> 0"},
 	"disk":             {units: "%"},
 
+	"error_rise":        {units: "%", scoped: true},
+	"latency_rise":      {units: "%", scoped: true},
 	"client_errors":     {units: "%"},
 	"auth_rise":         {units: "%"},
 	"attacks":           {fallback: "> 0"},
@@ -101,6 +103,8 @@ var DefaultAlertRules = map[string]string{
 
 	"tenant_errors":     "error_rate by tenant,route > 5% for 2m until < 2.5% severity ticket",
 	"operation_errors":  "error_rate by operation > 5% for 2m until < 2.5% severity ticket",
+	"error_rise":        "> 500% for 2m until < 200% for 1m severity ticket",
+	"latency_rise":      "> 200% for 3m until < 150% for 2m severity ticket",
 	"client_errors":     "> 20% for 1m until < 10% for 5m severity ticket",
 	"auth_rise":         "> 500% for 1m until < 200% for 5m severity ticket",
 	"attacks":           "> 10 for 1m until < 5 for 5m severity ticket",
@@ -268,11 +272,11 @@ func (p *alertParser) scope(r *AlertRule, kind alertKind) *valueError {
 	if !single && (of || r.By != "operation" && r.By != "tenant,route") {
 		hint := "write " + word + " route or " + word + " tenant"
 		if !of {
-			hint += ", or of 5xx by operation or by tenant,route"
+			hint += ", by operation or by tenant,route"
 		}
 		return &valueError{fmt.Sprintf("has %q after %s", r.By, word), hint}
 	}
-	if r.By == "operation" && r.Kind != "error_rate" {
+	if r.By == "operation" && (r.Kind == "auth_failures" || r.Kind == "limit_violations") {
 		return &valueError{r.Kind + " is not measured by operation", "write by route or by tenant"}
 	}
 	if of {

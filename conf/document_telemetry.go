@@ -61,7 +61,7 @@ type Redact struct {
 type LogOutput struct {
 	Type     string            `yaml:"type" need:"true" enum:"stdout|syslog|json|loki|elasticsearch|otlp|webhook" doc:"How lines are sent: to standard output, as syslog messages, or over HTTP as JSON lines (VictoriaLogs and others), to Loki, to the bulk API of Elasticsearch or OpenSearch, by OTLP, or as the events of a webhook."`
 	Format   string            `yaml:"format" enum:"json|cef" doc:"Format of syslog messages: json sends the line as it is; cef, for the security log, sends Common Event Format. Default: json"`
-	Protocol string            `yaml:"protocol" enum:"rfc5424|rfc3164|http/protobuf|grpc" doc:"For syslog, rfc5424 or rfc3164; for otlp, http/protobuf or grpc. Absent: rfc3164 for the system's log socket and grpc for port 4317, otherwise the first."`
+	Protocol string            `yaml:"protocol" enum:"rfc5424|rfc3164|http/protobuf|grpc" doc:"For syslog, rfc5424 or rfc3164; for otlp, http/protobuf or grpc. Absent: rfc3164 for the system's log and for Unix stream sockets, grpc for port 4317, otherwise the first."`
 	URL      Secret            `yaml:"url" doc:"Destination: udp://, tcp://, tls:// or unix:// for syslog, http:// or https:// for the others, with the path that the receiver documents."`
 	Streams  []string          `yaml:"streams" enum:"access|security|payload" doc:"Which logs are sent. Default: [access, security]"`
 	Labels   map[string]string `yaml:"labels" doc:"Labels of the Loki stream or attributes of the OTLP resource, in addition to job, node and stream."`

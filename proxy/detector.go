@@ -79,6 +79,7 @@ func (g *Gateway) detectorObservation(req *request) detector.Observation {
 		}
 	}
 	if o.Signals&detector.AuthFailure != 0 {
+		o.Agent = req.record.UserAgent
 		if o.Credential = req.credential.Text; o.Credential == "" {
 			o.Credential = single(req.r.Header["Authorization"])
 		}

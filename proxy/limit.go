@@ -1,6 +1,8 @@
 package proxy
 
 import (
+	"errors"
+
 	"sluice/limiter"
 	"sluice/telemetry"
 )
@@ -127,5 +129,10 @@ func (req *request) recordDecision() *refusal {
 	if d.Quotas[d.Tightest].Unanswered {
 		return refusedQuotaUnknown
 	}
+	if d.Quotas[d.Tightest].BurstRefused {
+		return refusedBurst
+	}
 	return refusedQuota
 }
+
+var refusedBurst = refuseCause(codeQuotaExceeded, errors.New(telemetry.BurstRefused))

@@ -69,3 +69,6 @@ const (
 
 	AuthCertificate = "certificate" // of the client, in TLS
 )
+
+// BurstRefused is the field error of a request that the burst of a limit refused, and not its quota.
+const BurstRefused = "faster than the burst allows"

@@ -18,16 +18,18 @@ type operationKey struct{ service, operation string }
 type invalidKey struct{ service, operation, action string }
 
 // OperationMetrics counts the requests of one operation of a service's OpenAPI document. An operation has
-// fewer requests than a route, and a request costs two additions, so the counters have no stripes.
+// fewer requests than a route, and a request costs three additions, so the counters have no stripes.
 type OperationMetrics struct {
 	key      operationKey
 	requests [6]atomic.Uint64 // by class
 	nanos    atomic.Uint64
-	read     [6]uint64 // what is already in the live series; used only by the collecting goroutine
+	latency  [series.Buckets]atomic.Uint64 // since the last collection
+	read     [6]uint64                     // what is already in the live series; used only by the collecting goroutine
 }
 
 // Observe counts a request.
 func (o *OperationMetrics) Observe(status int, d time.Duration) {
+	o.latency[series.Index(d)].Add(1) // first, so that no collection has a request without its duration
 	o.requests[classIndex(status)].Add(1)
 	o.nanos.Add(uint64(max(0, d)))
 }
@@ -67,6 +69,9 @@ func (c *operationMetrics) collectLive(t int64, to *series.Store) {
 			p.Classes[i], o.read[i] = now-o.read[i], now
 		}
 		if p.Requests() > 0 {
+			for i := range p.Latency {
+				p.Latency[i] = o.latency[i].Swap(0)
+			}
 			to.Add(t, series.Key{Kind: series.Operation, Name: series.Joined(o.key.service, o.key.operation)}, &p)
 		}
 	})

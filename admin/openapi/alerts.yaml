@@ -164,6 +164,8 @@ components:
         share: {type: boolean, description: "true: value is a share of requests, not a rate."}
         since: {type: string, format: date-time, description: When this state began.}
         fired: {type: string, format: date-time}
+        began: {type: string, format: date-time, description: "Of error_rise and latency_rise: when the rise was first seen."}
+        usual: {type: number, description: "Of these: the share of 5xx, or the 95th percentile in seconds, before the rise."}
         ended: {type: string, format: date-time}
         seen: {type: string, format: date-time, description: When the rule was last evaluated for this alert.}
         silenced: {type: boolean}

@@ -12,6 +12,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/window"}
         - {$ref: "#/components/parameters/scope"}
+        - {$ref: "#/components/parameters/windowEnd"}
         - {name: top, in: query, description: The largest number of routes and tenants., schema: {type: integer, minimum: 1, maximum: 1000, default: 20}}
       responses:
         "200":
@@ -19,6 +20,33 @@ paths:
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Live"}
+  /api/v1/live/endpoints:
+    get:
+      summary: Recent traffic by endpoint, the slowest first
+      description: |
+        An endpoint is an operation of a service that has an OpenAPI document, and otherwise a route. With `tenant`, the
+        items are the tenant's routes. With `route`, they are the route, its tenants and the operations of its service.
+      x-role: viewer
+      tags: [live]
+      parameters:
+        - {$ref: "#/components/parameters/window"}
+        - {$ref: "#/components/parameters/windowEnd"}
+        - {$ref: "#/components/parameters/scope"}
+        - {name: tenant, in: query, description: Only this tenant., schema: {type: string}}
+        - {name: route, in: query, description: Only this route., schema: {type: string}}
+        - {name: service, in: query, description: Only this service., schema: {type: string}}
+      responses:
+        "200":
+          description: The endpoints with requests.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [seconds, missing, items]
+                properties:
+                  seconds: {type: number, description: The time that the numbers cover.}
+                  missing: {type: array, items: {type: string}, description: Members that did not answer.}
+                  items: {type: array, items: {$ref: "#/components/schemas/EndpointTraffic"}}
   /api/v1/live/stream:
     get:
       summary: The current traffic of the whole cluster, once a second
@@ -42,8 +70,10 @@ paths:
       x-role: viewer
       tags: [live]
       parameters:
-        - {name: kind, in: query, description: What the series is about., schema: {enum: [total, route, tenant], default: total}}
-        - {name: name, in: query, description: Name of the route or tenant., schema: {type: string, maxLength: 256}}
+        - {name: kind, in: query, description: What the series is about., schema: {enum: [total, route, tenant, operation], default: total}}
+        - {name: name, in: query, description: "Name of the route, tenant or operation.", schema: {type: string, maxLength: 256}}
+        - {name: service, in: query, description: The service of an operation., schema: {type: string}}
+        - {name: tenant, in: query, description: "For a route: only the requests of this tenant.", schema: {type: string}}
         - {$ref: "#/components/parameters/window"}
         - {$ref: "#/components/parameters/scope"}
       responses:
@@ -62,6 +92,7 @@ paths:
 components:
   parameters:
     window: {name: window, in: query, description: "How far back, from 1s to 24h, such as 30s or 5m.", schema: {type: string}}
+    windowEnd: {name: until, in: query, description: "Leaves out the part of the window after this time, in whole steps.", schema: {type: string, format: date-time}}
     scope: {name: scope, in: query, description: "The whole cluster, or only this node.", schema: {enum: [cluster, node], default: cluster}}
   schemas:
     Live:
@@ -75,6 +106,10 @@ components:
         total: {$ref: "#/components/schemas/Traffic"}
         routes: {type: array, items: {$ref: "#/components/schemas/Traffic"}}
         tenants: {type: array, items: {$ref: "#/components/schemas/Traffic"}}
+    EndpointTraffic:
+      allOf:
+        - {type: object, properties: {service: {type: string}, operation: {type: string}, route: {type: string}, tenant: {type: string}}}
+        - {$ref: "#/components/schemas/Traffic"}
     LiveStep:
       allOf:
         - {type: object, required: [time], properties: {time: {type: string, format: date-time}}}

@@ -12,9 +12,9 @@ paths:
       parameters:
         - {name: since, in: query, description: "A time (RFC 3339), or how long ago: 1h, 7d. Default: 15m.", schema: {type: string}}
         - {name: until, in: query, description: "The same. Default: now", schema: {type: string}}
-        - {name: by, in: query, description: "Dimensions, separated by commas: address, network, country, asn, path, agent, tenant, route, subject, key, rule, node.", schema: {type: string}}
+        - {name: by, in: query, description: "Dimensions, separated by commas: address, network, country, asn, path, agent, tenant, route, subject, key, rule, node, limit. limit is what answered with 429: quota, burst or concurrent, and the limit, as in burst route:export or quota key:ID; or service and the route; or ban.", schema: {type: string}}
         - {name: top, in: query, description: "Values of each dimension, 8 by default.", schema: {type: integer, minimum: 1, maximum: 100}}
-        - {name: order, in: query, description: "What the values are sorted by: refused (the default), requests, or one of the outcomes.", schema: {type: string}}
+        - {name: order, in: query, description: "What the values are sorted by: refused (the default), suspect, requests, or one of the outcomes.", schema: {type: string}}
         - {name: tenant, in: query, description: Only requests of this tenant., schema: {type: string}}
         - {name: route, in: query, description: Name of the route., schema: {type: string}}
         - {name: status, in: query, description: "503, 5xx or >=400.", schema: {type: string}}
@@ -28,7 +28,7 @@ paths:
         - {name: subject, in: query, description: Only requests with this subject in their token., schema: {type: string}}
         - {name: key, in: query, description: "Only requests with this API key, by its public part.", schema: {type: string}}
         - {name: rule, in: query, description: "Only requests that this rule of the firewall matched, by its number.", schema: {type: string}}
-        - {name: kind, in: query, description: "The outcome: good, failed, auth, limit, attack, ban, invalid, or refused for the last five.", schema: {type: string}}
+        - {name: kind, in: query, description: "The outcome: good, failed, auth, limit, attack, ban, invalid, refused for the last five, or suspect for these without limit.", schema: {type: string}}
       responses:
         "200":
           description: The counts.

@@ -58,13 +58,7 @@ func (al *alerts) localSignals(now time.Time, add func(kind string, value float6
 		}
 	}
 	add(alert.Bans, float64(banned), nil)
-	attacks := 0.0
-	a.events.Collect(func(_ string, n float64, labels ...string) {
-		if action := labels[1]; action != "detect" && action != "observe" && attackEvents[labels[0]] {
-			attacks += n
-		}
-	})
-	add(alert.Attacks, al.counters.increase("attacks", attacks, now), nil)
+	add(alert.Attacks, al.counters.increase("attacks", float64(a.events.Attacks()), now), nil)
 	a.logs.collect(func(name string, n float64, labels ...string) {
 		if name == "sluice_log_dropped_total" {
 			dropped := al.counters.increase("log "+labels[0], n, now)
@@ -85,16 +79,20 @@ func (al *alerts) outlierSignals(now time.Time, add func(kind string, value floa
 			add(alert.UpstreamErrors, failed, map[string]string{"service": s.Name, "upstream": e.URL})
 		}
 	}
-	for _, w := range a.detector.MostFaults(5) {
-		add(alert.AddressFaults, w.Faults, map[string]string{"address": w.Address})
+	worst := a.detector.Offenders(10)
+	for _, o := range worst.Attackers {
+		add(alert.AddressAttacks, o.Faults, map[string]string{"address": o.Name})
+	}
+	for _, o := range worst.Networks {
+		add(alert.NetworkGuesses, o.Faults, map[string]string{"network": o.Name})
+	}
+	for _, o := range worst.Programs {
+		add(alert.AgentGuesses, o.Faults, map[string]string{"agent": o.Name})
 	}
 }
 
 // recentBans is how long a ban counts for the alert on many of them.
 const recentBans = 10 * time.Minute
-
-// attackEvents are the kinds of security events that indicate an attack.
-var attackEvents = map[string]bool{"waf": true, "ban": true, "detector": true}
 
 // counterWindow computes by how much counters rose within the last minute.
 type counterWindow struct {

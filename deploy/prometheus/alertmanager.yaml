@@ -6,6 +6,9 @@ inhibit_rules:
   - {source_matchers: [rule=upstream_down], target_matchers: [rule=~"error_rate|operation_errors"], equal: [service]}
   - {source_matchers: [rule=error_rate], target_matchers: [rule=operation_errors], equal: [service]}
   - {source_matchers: [rule=error_rate], target_matchers: [rule=tenant_errors], equal: [route]}
+  - {source_matchers: [rule=error_rate], target_matchers: [rule=error_rise], equal: [route]}
+  - {source_matchers: [rule=tenant_errors], target_matchers: [rule=error_rise], equal: [tenant, route]}
+  - {source_matchers: [rule=p99], target_matchers: [rule=latency_rise], equal: [route]}
   - {source_matchers: [alertname=SluiceNoUpstream], target_matchers: [rule=upstream_down], equal: [service]}
   - {source_matchers: [rule=node_lost], target_matchers: [alertname=SluiceNodeDown]}
   - {source_matchers: [rule=~"redis_down|node_lost"], target_matchers: [rule=limits_alone]}

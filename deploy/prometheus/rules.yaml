@@ -66,6 +66,29 @@ groups:
           summary: "p99 of {{ $labels.route }} is {{ $value | humanizeDuration }}"
           command: 'sluice logs --since 15m --route ''{{ reReplaceAll "''" "" $labels.route }}'' --slower-than 4000ms'
           runbook_url: 'docs/alerts.md#p50-p90-p95-p99'
+      - alert: SluiceErrorsRise
+        expr: |
+          sum by (tenant, route) (rate(sluice_tenant_route_requests_total{class="5xx"}[5m])) / sum by (tenant, route) (rate(sluice_tenant_route_requests_total[5m]))
+            / clamp_min(sum by (tenant, route) (rate(sluice_tenant_route_requests_total{class="5xx"}[1d] offset 5m)) / sum by (tenant, route) (rate(sluice_tenant_route_requests_total[1d] offset 5m))
+            or 0 * sum by (tenant, route) (rate(sluice_tenant_route_requests_total{class="5xx"}[5m])) / sum by (tenant, route) (rate(sluice_tenant_route_requests_total[5m])), 0.002) > 5
+            and sum by (tenant, route) (increase(sluice_tenant_route_requests_total{class="5xx"}[5m])) >= 5
+        for: 2m
+        labels: {severity: ticket, rule: error_rise}
+        annotations:
+          summary: "{{ $labels.route }} fails {{ $value | humanize }} times as often as usual for {{ $labels.tenant }}"
+          command: 'sluice logs --since 15m --tenant ''{{ reReplaceAll "''" "" $labels.tenant }}'' --route ''{{ reReplaceAll "''" "" $labels.route }}'' --status 5xx'
+          runbook_url: 'docs/alerts.md#error_rise'
+      - alert: SluiceLatencyRise
+        expr: |
+          histogram_quantile(0.95, sum by (le, route) (rate(sluice_request_seconds_bucket[5m])))
+            / clamp_min(histogram_quantile(0.95, sum by (le, route) (rate(sluice_request_seconds_bucket[1d] offset 5m))), 0.05) > 2
+            and sum by (route) (increase(sluice_request_seconds_count[5m])) >= 20
+        for: 3m
+        labels: {severity: ticket, rule: latency_rise}
+        annotations:
+          summary: "p95 of {{ $labels.route }} is {{ $value | humanize }} times the usual"
+          command: 'sluice logs --since 15m --route ''{{ reReplaceAll "''" "" $labels.route }}'' --slower-than 80ms'
+          runbook_url: 'docs/alerts.md#latency_rise'
       - alert: SluiceTrafficHigh
         expr: |
           sum(rate(sluice_requests_total[5m])) / sum(sluice:requests:usual) > 3 and sum(sluice:requests:usual) * 300 >= 20

@@ -21,7 +21,7 @@ type SyslogOptions struct {
 	Stream string // the log's name, used as MSGID
 	Node   string // used as HOSTNAME
 	TLS    *tls.Config
-	// Protocol is rfc5424 or rfc3164. Default: rfc3164 for the system's log socket, otherwise rfc5424
+	// Protocol is rfc5424 or rfc3164. Default: rfc3164 for the system's log and Unix stream sockets, else rfc5424
 	Protocol string
 	// CEF sends events of the security log in ArcSight's Common Event Format instead of JSON. Version is the
 	// product version in them.
@@ -38,6 +38,7 @@ type syslog struct {
 	address    string
 	datagram   bool   // for a Unix socket, known after dial
 	counted    bool   // the length precedes a message
+	bsd        bool   // messages are those of RFC 3164
 	headerTail []byte // the header from the host to the structured data
 	conn       net.Conn
 	closed     *atomic.Bool // the receiver has closed conn
@@ -56,9 +57,6 @@ func NewSyslog(o SyslogOptions) (Protocol, error) {
 		s.datagram = true
 	case "unix":
 		s.address = u.Path
-		if o.Protocol == "" && isSystemLog(u.Path) {
-			s.o.Protocol = rfc3164
-		}
 	case "tls":
 		s.network = "tcp"
 		if s.o.TLS == nil {
@@ -68,17 +66,24 @@ func NewSyslog(o SyslogOptions) (Protocol, error) {
 	default:
 		return nil, fmt.Errorf("%q is not a scheme of syslog", u.Scheme)
 	}
-	s.counted = u.Scheme == "tls" || u.Scheme == "tcp" && s.o.Protocol != rfc3164
-	node, stream := printable(o.Node), printable(o.Stream)
+	s.counted = u.Scheme == "tls" || u.Scheme == "tcp" && o.Protocol != rfc3164
+	return s, nil
+}
+
+// chooseFormat sets the format of messages, once the type of the socket is known. The daemons behind a Unix stream
+// socket expect what syslog(3) writes, as those behind the system's log do.
+func (s *syslog) chooseFormat() {
+	local := s.network == "unix"
+	s.bsd = s.o.Protocol == rfc3164 || s.o.Protocol == "" && local && (!s.datagram || isSystemLog(s.address))
+	node, stream := printable(s.o.Node), printable(s.o.Stream)
 	switch {
-	case s.o.Protocol != rfc3164:
+	case !s.bsd:
 		s.headerTail = fmt.Appendf(nil, " %s sluice %d %s - ", node, os.Getpid(), stream)
-	case u.Scheme == "unix": // as syslog(3) writes it: the daemon would take a host for the program
+	case local: // the daemon would take a host for the program
 		s.headerTail = fmt.Appendf(nil, " sluice-%s[%d]: ", stream, os.Getpid())
 	default:
 		s.headerTail = fmt.Appendf(nil, " %s sluice-%s[%d]: ", node, stream, os.Getpid())
 	}
-	return s, nil
 }
 
 const rfc3164 = "rfc3164"
@@ -124,7 +129,7 @@ func severity(line []byte) int {
 func (s *syslog) appendMessage(dst, line []byte) []byte {
 	dst = append(dst, '<')
 	dst = strconv.AppendInt(dst, int64(facility*8+severity(line)), 10)
-	if s.o.Protocol == rfc3164 {
+	if s.bsd {
 		dst = lineTime(line).Local().AppendFormat(append(dst, '>'), time.Stamp)
 	} else {
 		dst = lineTime(line).UTC().AppendFormat(append(dst, ">1 "...), "2006-01-02T15:04:05.000Z")
@@ -212,6 +217,7 @@ func (s *syslog) dial(ctx context.Context) error {
 		conn = secure
 	}
 	s.conn, s.closed = conn, new(atomic.Bool)
+	s.chooseFormat()
 	if !s.datagram {
 		// A receiver sends nothing, so this read ends when the receiver closes the connection. A write would
 		// notice that only one batch too late.

@@ -12,8 +12,8 @@ import (
 
 func TestSyslogStreamsEndMessagesWithLineFeeds(t *testing.T) {
 	for _, c := range []struct{ network, protocol, head string }{
-		{"unix", "", `<13\d>1 \S+ gw-1 sluice \d+ access - `},
-		{"unix", "rfc3164", `<13\d>[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d sluice-access\[\d+\]: `},
+		{"unix", "rfc5424", `<13\d>1 \S+ gw-1 sluice \d+ access - `},
+		{"unix", "", `<13\d>[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d sluice-access\[\d+\]: `},
 		{"tcp", "rfc3164", `<13\d>[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d gw-1 sluice-access\[\d+\]: `},
 	} {
 		l, err := net.Listen(c.network, map[string]string{"unix": socketDir(t) + "/in", "tcp": "127.0.0.1:0"}[c.network])

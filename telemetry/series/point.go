@@ -45,6 +45,18 @@ func (p *Point) Merge(o *Point) {
 	p.Latency.Merge(&o.Latency)
 }
 
+// Subtract removes the requests of o from p. No count falls below zero, though nodes may have answered for only one
+// of the two.
+func (p *Point) Subtract(o *Point) {
+	from, less := p.counters(), o.counters()
+	for i := range from {
+		*from[i] -= min(*from[i], *less[i])
+	}
+	for i, n := range o.Latency {
+		p.Latency[i] -= min(p.Latency[i], n)
+	}
+}
+
 // counters returns all counters except the sketch, in the order of the encoding.
 func (p *Point) counters() [classes + 5]*uint64 {
 	c := &p.Classes

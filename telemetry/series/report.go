@@ -14,18 +14,21 @@ type Report struct {
 }
 
 // Report returns the traffic in the period d before now.
-func (s *Store) Report(now time.Time, d time.Duration) *Report {
+func (s *Store) Report(now time.Time, d time.Duration) *Report { return s.Past(now, d, 0) }
+
+// Past is [Store.Report] without the last part of the period, whose length is skip.
+func (s *Store) Past(now time.Time, d, skip time.Duration) *Report {
 	r := &Report{Series: map[Key]*Point{}}
 	s.mu.Lock()
 	keys := make([]Key, 0, len(s.series))
 	for k := range s.series {
 		keys = append(keys, k)
 	}
-	r.Covered = s.coveredLocked(now, d)
+	r.Covered = max(0, s.coveredLocked(now, d)-skip)
 	s.mu.Unlock()
 	for _, k := range keys {
 		p := new(Point)
-		if s.Window(p, k, now, d); p.Requests() > 0 {
+		if s.window(p, k, now, d, skip); p.Requests() > 0 {
 			r.Series[k] = p
 		}
 	}

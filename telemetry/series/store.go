@@ -17,7 +17,7 @@ const (
 	Route  Kind = 'r' // those of one route
 	Tenant Kind = 'n' // those of one tenant
 
-	Operation   Kind = 'o' // those of one operation of a service, without latencies; see [Joined]
+	Operation   Kind = 'o' // those of one operation of a service; see [Joined]
 	TenantRoute Kind = 'b' // those of one tenant to one route; see [Joined]
 )
 
@@ -155,12 +155,20 @@ func (s *Store) Keys(kind Kind) []string {
 // finest level that covers it. Window returns the time for which there is data: d, or less when the store is
 // younger.
 func (s *Store) Window(p *Point, k Key, now time.Time, d time.Duration) time.Duration {
+	return s.window(p, k, now, d, 0)
+}
+
+// window is Window without the steps that began within the time skip before now.
+func (s *Store) window(p *Point, k Key, now time.Time, d, skip time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if l := s.series[k]; l != nil {
 		level := levelFor(d)
-		from := now.Add(-d).Unix()
-		l[level].each(level, from, func(_ int64, short []byte, open *Point) {
+		from, until := now.Add(-d).Unix(), now.Add(-skip).Unix()
+		l[level].each(level, from, func(start int64, short []byte, open *Point) {
+			if skip > 0 && start >= until {
+				return
+			}
 			if open != nil {
 				p.Merge(open)
 			} else if err := p.Add(short); err != nil {

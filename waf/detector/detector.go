@@ -39,6 +39,7 @@ type Observation struct {
 	Route     string
 	RequestID string
 	Path      string // distinguishes refusals
+	Agent     string // the User-Agent
 	// Credential distinguishes failed credentials. Only its hash is used. "": unknown.
 	Credential string
 	Signals    Signal
@@ -96,7 +97,7 @@ type Detector struct {
 	spareCounts *sketch                // belongs to Run
 	tenants     tenants
 	blame       attribution
-	mostFaults  faultCounter
+	offenders   offenders
 
 	mu      sync.Mutex
 	tracked map[uint64]*tracked     // guarded by mu; by hash
@@ -152,7 +153,7 @@ func (d *Detector) Observe(o *Observation) {
 	if o.Signals == 0 {
 		return
 	}
-	d.mostFaults.add(o.Address)
+	d.offenders.add(o, d.windows.seed)
 	for r := range numWindows {
 		if o.Signals&ruleInputs[r].signals == 0 {
 			continue

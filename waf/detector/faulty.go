@@ -2,70 +2,131 @@ package detector
 
 import (
 	"cmp"
+	"hash/maphash"
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 )
 
-// FaultyAddress is an address with many faults, and approximately how many it had recently.
-type FaultyAddress struct {
-	Address string
-	Faults  float64
+// Offender is an address, a network or a program, and approximately how many faults it had recently.
+type Offender struct {
+	Name   string
+	Faults float64
 }
 
-// maxWorst bounds the addresses that are counted.
-const maxWorst = 256
-
-// faultCounter finds the addresses with the most faults. It takes a sample: a fault that would have to wait for the
-// lock is not counted.
-type faultCounter struct {
-	mu     sync.Mutex
-	faults map[netip.Addr]float64 // guarded by mu
+// Offenders are those who attack or guess credentials most. Requests that are only over a limit, or for what does
+// not exist, make no offender: customers send most of these.
+type Offenders struct {
+	Attackers          []Offender // addresses
+	Networks, Programs []Offender // that guess
 }
 
-func (w *faultCounter) add(a netip.Addr) {
-	if !a.IsValid() || !w.mu.TryLock() {
+// maxOffenders bounds what is counted of each kind.
+const maxOffenders = 256
+
+// offenders takes a sample: a fault that would have to wait for the lock is not counted.
+type offenders struct {
+	mu        sync.Mutex // guards the fields below
+	attackers frequent[netip.Addr]
+	networks  frequent[netip.Prefix]
+	programs  frequent[string]
+	tried     [1024]uint64 // hashes of an address and a credential that failed lately
+}
+
+func (w *offenders) add(o *Observation, seed maphash.Seed) {
+	// When a service refuses a caller whom the gateway has verified, that caller guesses nothing.
+	guess := o.Signals&AuthFailure != 0 && o.Subject == "" && o.Key == ""
+	if !guess && o.Signals&Attack == 0 || !o.Address.IsValid() || !w.mu.TryLock() {
 		return
 	}
 	defer w.mu.Unlock()
-	if w.faults == nil {
-		w.faults = make(map[netip.Addr]float64)
+	address := o.Address.Unmap()
+	if o.Signals&Attack != 0 {
+		w.attackers.add(address)
 	}
-	if _, known := w.faults[a]; !known && len(w.faults) >= maxWorst {
-		w.fadeLocked(1) // remove addresses with few faults (Misra and Gries, 1982)
+	if !guess {
 		return
 	}
-	w.faults[a]++
-}
-
-func (w *faultCounter) fadeLocked(by float64) {
-	maps.DeleteFunc(w.faults, func(a netip.Addr, n float64) bool {
-		w.faults[a] = n - by
-		return n <= by
-	})
-}
-
-// tick reduces all counts by a tenth.
-func (w *faultCounter) tick() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	maps.DeleteFunc(w.faults, func(a netip.Addr, n float64) bool {
-		w.faults[a] = n * 0.9
-		return n < 1
-	})
-}
-
-// MostFaults returns up to n addresses with the most recent faults.
-func (d *Detector) MostFaults(n int) []FaultyAddress {
-	d.mostFaults.mu.Lock()
-	defer d.mostFaults.mu.Unlock()
-	list := make([]FaultyAddress, 0, len(d.mostFaults.faults))
-	for a, faults := range d.mostFaults.faults {
-		list = append(list, FaultyAddress{targetOf(a).Value, faults})
+	if o.Credential != "" { // the same one again is a customer's program with an old token
+		hash := maphash.String(seed, o.Credential) ^ maphash.Comparable(seed, address)
+		slot := &w.tried[hash%uint64(len(w.tried))]
+		if *slot == hash {
+			return
+		}
+		*slot = hash
 	}
-	slices.SortFunc(list, func(a, b FaultyAddress) int {
-		return cmp.Or(cmp.Compare(b.Faults, a.Faults), cmp.Compare(a.Address, b.Address))
+	bits := 48
+	if address.Is4() {
+		bits = 24
+	}
+	w.networks.add(netip.PrefixFrom(address, bits).Masked())
+	if name := programOf(o.Agent); w.programs[name] != nil {
+		w.programs.add(name)
+	} else if name != "" {
+		w.programs.add(strings.Clone(name)) // it is part of the request's buffers
+	}
+}
+
+// programOf returns the product in a User-Agent, without the comments, which may name a person. What tells browsers
+// apart comes last.
+func programOf(agent string) string {
+	name, rest, _ := strings.Cut(agent, " ")
+	if strings.HasPrefix(name, "Mozilla/") {
+		name = cmp.Or(strings.TrimSpace(rest[strings.LastIndexByte(rest, ')')+1:]), name)
+	}
+	return name[:min(len(name), 60)]
+}
+
+// frequent counts the most frequent values of a stream (Misra and Gries, 1982).
+type frequent[K comparable] map[K]*float64
+
+func (f *frequent[K]) add(k K) {
+	switch n := (*f)[k]; {
+	case n != nil:
+		*n++
+	case len(*f) >= maxOffenders:
+		maps.DeleteFunc(*f, func(_ K, n *float64) bool { *n--; return *n <= 0 })
+	case *f == nil:
+		*f = frequent[K]{k: new(1.0)}
+	default:
+		(*f)[k] = new(1.0)
+	}
+}
+
+// fade reduces all counts by a tenth.
+func (f *frequent[K]) fade() {
+	maps.DeleteFunc(*f, func(_ K, n *float64) bool { *n *= 0.9; return *n < 0.5 })
+}
+
+// most returns up to n values, the most frequent first.
+func (f *frequent[K]) most(n int, name func(K) string) (list []Offender) {
+	for k, faults := range *f {
+		list = append(list, Offender{name(k), *faults})
+	}
+	slices.SortFunc(list, func(a, b Offender) int {
+		return cmp.Or(cmp.Compare(b.Faults, a.Faults), cmp.Compare(a.Name, b.Name))
 	})
 	return list[:min(n, len(list))]
+}
+
+func (w *offenders) tick() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.attackers.fade()
+	w.networks.fade()
+	w.programs.fade()
+}
+
+// Offenders returns up to n of each kind.
+func (d *Detector) Offenders(n int) Offenders {
+	w := &d.offenders
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return Offenders{
+		Attackers: w.attackers.most(n, func(a netip.Addr) string { return targetOf(a).Value }),
+		Networks:  w.networks.most(n, netip.Prefix.String),
+		Programs:  w.programs.most(n, func(name string) string { return strings.ToValidUTF8(name, "") }),
+	}
 }

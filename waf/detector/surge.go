@@ -68,7 +68,7 @@ func (d *Detector) tick(now time.Time) {
 		d.spareCounts = past
 	}()
 	d.windows.sweep(now.Add(-2 * s.longest()).UnixNano())
-	d.mostFaults.tick()
+	d.offenders.tick()
 	if s.off {
 		return
 	}

@@ -63,8 +63,9 @@ type Log struct {
 	to     Writer
 	redact *redact.Redactor
 
-	mu     sync.Mutex
-	counts map[[3]string]uint64 // guarded by mu; by kind, action and tenant
+	mu      sync.Mutex
+	counts  map[[3]string]uint64 // guarded by mu; by kind, action and tenant
+	attacks uint64               // guarded by mu
 }
 
 // New returns a log that writes to w.
@@ -110,6 +111,9 @@ func (l *Log) count(e *Event) {
 		}
 	}
 	l.counts[key]++
+	if e.isAttack() {
+		l.attacks++
+	}
 }
 
 // Collect emits the metrics.

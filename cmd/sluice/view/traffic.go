@@ -38,6 +38,7 @@ func NewTraffic(node string, store *series.Store, g *member.Membership) *Traffic
 // TrafficQuestion is a question to another node. Each node answers by its own clock.
 type TrafficQuestion struct {
 	Windows []time.Duration  `json:"windows,omitempty"`
+	Skip    time.Duration    `json:"skip,omitempty"` // the last part of each window, which is left out
 	History *historyQuestion `json:"history,omitempty"`
 	Signals bool             `json:"signals,omitempty"`
 	Hits    bool             `json:"hits,omitempty"`
@@ -54,6 +55,7 @@ type historyQuestion struct {
 // TrafficAnswer has a report for each requested window, in the order of the question.
 type TrafficAnswer struct {
 	Windows []*series.Report `json:"windows,omitempty"`
+	Skip    time.Duration    `json:"skip,omitempty"` // that of the question; earlier versions ignore it
 	History []series.Step    `json:"history,omitempty"`
 	Signals []alert.Signal   `json:"signals,omitempty"`
 
@@ -65,9 +67,9 @@ type TrafficAnswer struct {
 
 func (t *Traffic) local(_ context.Context, q *TrafficQuestion) *TrafficAnswer {
 	now := time.Now().Truncate(time.Second) // the data up to this second is complete
-	a := new(TrafficAnswer)
+	a := &TrafficAnswer{Skip: q.Skip}
 	for _, d := range q.Windows {
-		a.Windows = append(a.Windows, t.Store.Report(now, d))
+		a.Windows = append(a.Windows, t.Store.Past(now, d, q.Skip))
 	}
 	for _, d := range q.Totals {
 		var p series.Point
@@ -97,7 +99,7 @@ func (t *Traffic) Ask(ctx context.Context, q *TrafficQuestion, others bool) (ans
 	}
 	replies, missing := t.topic.AskOthers(ctx, q)
 	for name, a := range replies {
-		if len(a.Windows) != len(q.Windows) {
+		if len(a.Windows) != len(q.Windows) || a.Skip != q.Skip {
 			missing = append(missing, name)
 			continue
 		}
@@ -110,7 +112,12 @@ func (t *Traffic) Ask(ctx context.Context, q *TrafficQuestion, others bool) (ans
 
 // Window implements [admin.Live].
 func (t *Traffic) Window(ctx context.Context, d time.Duration, others bool) admin.LiveWindow {
-	answers, nodes, missing := t.Ask(ctx, &TrafficQuestion{Windows: []time.Duration{d}}, others)
+	return t.Past(ctx, d, 0, others)
+}
+
+// Past implements [admin.Live].
+func (t *Traffic) Past(ctx context.Context, d, skip time.Duration, others bool) admin.LiveWindow {
+	answers, nodes, missing := t.Ask(ctx, &TrafficQuestion{Windows: []time.Duration{d}, Skip: skip}, others)
 	w := admin.LiveWindow{Report: new(series.Report), Nodes: nodes, Missing: missing}
 	for _, a := range answers {
 		w.Report.Merge(a.Windows[0])

@@ -1,0 +1,73 @@
+package admin
+
+import (
+	"cmp"
+	"slices"
+
+	"sluice/telemetry/series"
+)
+
+// endpointTraffic is the traffic of an operation, of a route, or of a tenant on a route.
+type endpointTraffic struct {
+	Service   string `json:"service,omitempty"`
+	Operation string `json:"operation,omitempty"`
+	Route     string `json:"route,omitempty"`
+	Tenant    string `json:"tenant,omitempty"`
+	Traffic
+}
+
+// liveEndpoints lists the finest parts of the traffic that are measured, the slowest first.
+func (s *Server) liveEndpoints(c *call) error {
+	w, err := c.liveReport()
+	if err != nil {
+		return err
+	}
+	services := map[string]string{} // by route
+	for _, r := range s.deps.Routing.Routes() {
+		services[r.Name] = r.Service
+	}
+	var all []endpointTraffic
+	described := map[string]bool{} // services with operations
+	for k, p := range w.Report.Series {
+		var e endpointTraffic
+		switch k.Kind {
+		case series.Operation:
+			e.Service, e.Operation = series.Parts(k.Name)
+			described[e.Service] = true
+		case series.Route:
+			e.Route, e.Service = k.Name, services[k.Name]
+		case series.TenantRoute:
+			e.Tenant, e.Route = series.Parts(k.Name)
+			e.Service = services[e.Route]
+		}
+		if e.Operation != "" || e.Route != "" { // the series for what is over a maximum have no second part
+			e.Traffic = traffic("", p, w.Report.Covered)
+			all = append(all, e)
+		}
+	}
+	tenant, route, service := c.query("tenant"), c.query("route"), c.query("service")
+	items := []endpointTraffic{}
+	for _, e := range all {
+		var wanted bool
+		switch {
+		case tenant != "":
+			wanted = e.Tenant == tenant && (route == "" || e.Route == route)
+		case route != "":
+			wanted = e.Route == route || e.Operation != "" && e.Service == services[route]
+		default:
+			wanted = e.Tenant == "" && (e.Operation != "" || !described[e.Service])
+		}
+		if wanted && (service == "" || e.Service == service) {
+			items = append(items, e)
+		}
+	}
+	slices.SortFunc(items, func(a, b endpointTraffic) int {
+		return cmp.Or(cmp.Compare(b.P95, a.P95), cmp.Compare(a.Service, b.Service), cmp.Compare(a.Operation, b.Operation),
+			cmp.Compare(a.Route, b.Route), cmp.Compare(a.Tenant, b.Tenant))
+	})
+	return c.ok(struct {
+		Seconds float64           `json:"seconds"`
+		Missing []string          `json:"missing"`
+		Items   []endpointTraffic `json:"items"`
+	}{w.Report.Covered.Seconds(), notNil(w.Missing), items})
+}

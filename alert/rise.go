@@ -1,0 +1,235 @@
+package alert
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"sluice/telemetry/series"
+)
+
+// A rise compares a series with its own past. A fixed bound misses a fast route that becomes five times slower, and
+// a fixed number of requests misses a small tenant whose every request fails.
+
+const (
+	// pastSpan is how far back the past reaches, and for how long an alert keeps the past that it began with. The
+	// fault becomes part of the past, and would otherwise soon look usual.
+	pastSpan = 24 * time.Hour
+	// longFactor is the length of the period for series with few requests, as a multiple of the rule's.
+	longFactor = 10
+	// Lower usual values count as these, because a multiple of almost nothing harms nobody.
+	leastErrors, leastLatencySec = 0.002, 0.05
+	// leastBad is the smallest number of failed or slow requests that can be a rise.
+	leastBad = 5
+	// chance is the highest probability with which the past would have produced a rise.
+	chance = 1e-5
+)
+
+func isRise(kind string) bool { return kind == ErrorRise || kind == LatencyRise }
+
+// long returns the period that a rise looks at when the rule's own has too few requests.
+func (r *Rule) long() time.Duration { return min(longFactor*r.Over, pastSpan) }
+
+// past is the traffic of the day before a rule's long period.
+type past struct {
+	report *series.Report
+	at     time.Time
+}
+
+// periods returns the periods whose requests the rules need now. A day takes long to add up, so it is needed only
+// once in each rule's period.
+func (e *Evaluator) periods(c *Config, now time.Time) (list []time.Duration) {
+	for i := range c.Rules {
+		r := &c.Rules[i]
+		if r.onRequests() {
+			list = append(list, r.Over)
+		}
+		if isRise(r.Kind) {
+			if list = append(list, r.long()); now.Sub(e.pasts[r.Over].at) >= r.Over {
+				list = append(list, pastSpan)
+			}
+		}
+	}
+	slices.Sort(list)
+	return slices.Compact(list)
+}
+
+// addPasts gives the measurements the past for each rise.
+func (e *Evaluator) addPasts(c *Config, m *Measurements, now time.Time) {
+	kept := map[time.Duration]past{}
+	m.pasts = map[time.Duration]*series.Report{}
+	for i := range c.Rules {
+		r := &c.Rules[i]
+		if _, done := kept[r.Over]; done || !isRise(r.Kind) {
+			continue
+		}
+		p := e.pasts[r.Over]
+		if day, long := m.Reports[pastSpan], m.Reports[r.long()]; day != nil && long != nil {
+			p = past{&series.Report{Series: make(map[series.Key]*series.Point, len(day.Series))}, now}
+			for k, all := range day.Series {
+				before := *all
+				before.Subtract(pointOf(long, k))
+				p.report.Series[k] = &before
+			}
+		}
+		kept[r.Over], m.pasts[r.Over] = p, p.report
+	}
+	e.pasts = kept
+}
+
+func pointOf(r *series.Report, k series.Key) *series.Point {
+	if p := r.Series[k]; p != nil {
+		return p
+	}
+	return new(series.Point)
+}
+
+// rises returns a sample for each series that has risen, or whose alert fires.
+func (r *Rule) rises(m *Measurements, known map[string]*Alert, now time.Time) (samples []Sample) {
+	short, long, before := m.Reports[r.Over], m.Reports[r.long()], m.pasts[r.Over]
+	if short == nil || long == nil || before == nil {
+		return nil
+	}
+	tenants := map[string]int{} // that have a sample, by route
+	for k, p := range long.Series {
+		if !r.covers(k) {
+			continue
+		}
+		labels := clipped(labelsOf(k))
+		was := known[identify(r.Name, labels)]
+		if !was.isOpen() || now.Sub(was.Began) > pastSpan {
+			was = nil
+		}
+		if s, ok := r.rise(pointOf(short, k), p, pointOf(before, k), was); ok {
+			s.Labels = labels
+			if samples = append(samples, s); k.Kind == series.TenantRoute {
+				tenants[labels["route"]]++
+			}
+		}
+	}
+	// What many tenants of a route have is a fault of the route. So is what a tenant has only after the route's alert
+	// has fired: as the fault enters their pasts, tenants stop counting as risen one by one.
+	return slices.DeleteFunc(samples, func(s Sample) bool {
+		if r.By != "" || s.Labels["tenant"] == "" {
+			return false
+		}
+		route := known[identify(r.Name, map[string]string{"route": s.Labels["route"]})]
+		named := route != nil && route.isFiring() && (r.Kind == LatencyRise || route.Cause != r.Name)
+		return tenants[s.Labels["route"]] > fewTenants || named && !known[identify(r.Name, s.Labels)].isOpen()
+	})
+}
+
+// covers reports whether a rise looks at a series. Without by, it looks at routes, operations, and tenants on routes.
+func (r *Rule) covers(k series.Key) bool {
+	if r.By == "" {
+		return k.Kind == series.Route || k.Kind == series.Operation || k.Kind == series.TenantRoute
+	}
+	return k.Kind == seriesOf[r.By] && (r.Only == "" || r.Only == k.Name)
+}
+
+// rise compares the requests of the rule's period, or else those of its long period, with the past. was is the open
+// alert of the series, or nil.
+func (r *Rule) rise(short, long, before *series.Point, was *Alert) (s Sample, ok bool) {
+	switch {
+	case was != nil:
+		s.Usual = was.Usual
+	case r.Kind == LatencyRise && before.Latency.Count() < r.Requests:
+		return s, false // without a past, no duration is known to be wrong; an error is
+	default:
+		s.Usual = math.Round(level(r.Kind, before)*1e6) / 1e6
+	}
+	usual := usualLevel(r.Kind, s.Usual)
+	bad := func(p *series.Point) float64 { // the failed requests, or those beyond the bound
+		if r.Kind == ErrorRise {
+			return float64(p.Classes[series.Class5xx])
+		}
+		bound := time.Duration(r.Fire.Value * usual * float64(time.Second))
+		return math.Round(p.Latency.Above(bound) * float64(p.Latency.Count()))
+	}
+	// One bad request in a hundred is assumed, which matters only for a short past.
+	expected := (bad(before) + 1) / float64(before.Requests()+100)
+	firing := was != nil && was.isFiring()
+	from := long
+	switch n := float64(short.Requests()); {
+	case unlikely(bad(short), n, expected):
+		from = short
+	case firing && bad(short) == 0 && n*bad(long) >= 3*float64(long.Requests()):
+		from = short // three bad ones were due, and none came
+	case firing:
+	case bad(short) == 0 || !unlikely(bad(long), float64(long.Requests()), expected):
+		return s, false // the long period still has what is over
+	}
+	s.Value = level(r.Kind, from) / usual
+	return s, true
+}
+
+// level returns what a rise of this kind compares.
+func level(kind string, p *series.Point) float64 {
+	if kind == LatencyRise {
+		return p.Latency.Quantile(.95).Seconds()
+	}
+	return float64(p.Classes[series.Class5xx]) / float64(max(p.Requests(), 1))
+}
+
+// usualLevel returns the level of which the value of a rise is a multiple.
+func usualLevel(kind string, usual float64) float64 {
+	if kind == LatencyRise {
+		return max(usual, leastLatencySec)
+	}
+	return max(usual, leastErrors)
+}
+
+// unlikely reports whether k bad requests of n are too many for the probability p, by Chernoff's bound on the tail of
+// the binomial distribution.
+func unlikely(k, n, p float64) bool {
+	if k < leastBad || k <= n*p {
+		return false
+	}
+	exponent := k * math.Log(k/(n*p))
+	if k < n {
+		exponent += (n - k) * math.Log((n-k)/(n*(1-p)))
+	}
+	return math.Exp(-exponent) < chance
+}
+
+// explainsRise reports whether b explains the rise a. An alert with a fixed bound comes before a rise. Of rises, the
+// one that names the fault best comes first: the tenant for errors, and the operation for durations.
+func explainsRise(b, a *Alert, services map[string]string) bool {
+	route, other := a.Labels["route"], b.Labels["route"]
+	tenant, others := a.Labels["tenant"], b.Labels["tenant"]
+	service := serviceOf(a, services)
+	switch {
+	case tenant != "" && others != "" && tenant != others:
+		return false
+	case route != "" && other != "":
+		if route != other {
+			return false
+		}
+	case service == "" || service != serviceOf(b, services):
+		return false
+	}
+	if b.Kind != a.Kind {
+		return b.Kind == UpstreamDown || a.Kind == ErrorRise && b.Kind == ErrorRate ||
+			a.Kind == LatencyRise && quantiles[b.Kind] > 0
+	}
+	order := []string{"tenant", "operation", "route"}
+	if a.Kind == LatencyRise {
+		order = []string{"operation", "route", "tenant"}
+	}
+	return slices.Index(order, b.subject()) < slices.Index(order, a.subject())
+}
+
+// subject returns the narrowest label of a rise.
+func (a *Alert) subject() string {
+	for _, label := range []string{"tenant", "operation"} {
+		if a.Labels[label] != "" {
+			return label
+		}
+	}
+	return "route"
+}
+
+// outlasts reports whether a is a rise that began before b ended, and whose long period still has requests of then.
+func (a *Alert) outlasts(b *Alert) bool {
+	return isRise(a.Kind) && b.State == Resolved && a.Began.Before(b.Ended) && a.Seen.Sub(b.Ended) < causeWithin
+}
