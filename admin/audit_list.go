@@ -9,7 +9,10 @@ import (
 )
 
 // auditRoutes adds the calls for the audit log.
-func (s *Server) auditRoutes() { s.viewer("GET /api/v1/audit", s.listAudit) }
+func (s *Server) auditRoutes() {
+	s.viewer("GET /api/v1/audit", s.listAudit)
+	s.viewer("GET /api/v1/operators", s.listOperators)
+}
 
 // listAudit lists the audit log, the newest entry first.
 func (s *Server) listAudit(c *call) error {

@@ -39,13 +39,15 @@ type Ban struct {
 	Since   time.Time `json:"since,omitzero"`
 	Until   time.Time `json:"until"`
 	Strikes int       `json:"strikes,omitempty"`
-	Hits    uint64    `json:"hits"` // on all nodes; for a ban of the configuration only on this one
+	Bans    []string  `json:"bans,omitempty"`   // with which an allowance ends
+	Except  []string  `json:"except,omitempty"` // the allowances that end with a ban
+	Hits    uint64    `json:"hits"`             // on all nodes; for a ban of the configuration only on this one
 }
 
 func banOf(e *bans.Entry) Ban {
 	b := Ban{
 		Target: e.Target.String(), Kind: e.Kind, Action: e.Action.String(), Reason: e.Reason, By: e.By, Source: e.List.Source(),
-		Since: e.Since, Until: e.Until, Strikes: e.Strikes, Hits: e.Count(),
+		Since: e.Since, Until: e.Until, Strikes: e.Strikes, Bans: e.Bans, Hits: e.Count(),
 	}
 	if e.List == bans.Allowed {
 		b.Action = ""
@@ -88,8 +90,12 @@ func (s *Server) listEntries(c *call, entries []*bans.Entry) error {
 	}
 	items := make([]Ban, 0, len(entries))
 	now, hits := time.Now(), s.deps.Bans.Hits(c.r.Context())
+	exceptions := s.exceptions()
 	for _, e := range entries {
 		b := banOf(e)
+		if e.List != bans.Allowed {
+			b.Except = exceptions[b.Target]
+		}
 		b.Hits = max(b.Hits, hits[b.Target])
 		if (kind == "" || b.Kind.String() == kind) && (source == "" || b.Source == source) && b.Until.After(now) {
 			items = append(items, b)
@@ -116,8 +122,9 @@ func sortable(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.0
 func (s *Server) add(kind string, l bans.List) handler {
 	return func(c *call) error {
 		var body struct {
-			Target, Action, Reason, For string
-			Until                       *time.Time
+			Target, Action, Reason, For, Ban string
+			Except                           []string
+			Until                            *time.Time
 		}
 		if err := c.decode(&body); err != nil {
 			return err
@@ -125,7 +132,12 @@ func (s *Server) add(kind string, l bans.List) handler {
 		c.entry.Reason = body.Reason
 		e := bans.Entry{Reason: body.Reason, By: c.by.Name, List: l}
 		var faults []Fault
-		e.Until, faults = parseEnd(body.For, body.Until, bans.MaxFor)
+		var ban *bans.Entry
+		if body.Ban == "" {
+			e.Until, faults = parseEnd(body.For, body.Until, bans.MaxFor)
+		} else if ban = s.findBan(body.Ban); ban == nil || body.For != "" || body.Until != nil {
+			faults = []Fault{{Pointer: "#/ban", Detail: "Name a ban that is in force, and give neither for nor until."}}
+		}
 		var err error
 		if e.Target, err = bans.ParseTarget(body.Target); err == nil {
 			err = e.Target.Misread()
@@ -136,7 +148,11 @@ func (s *Server) add(kind string, l bans.List) handler {
 		if e.Action, err = bans.ParseAction(body.Action); err != nil {
 			faults = append(faults, Fault{Pointer: "#/action", Detail: asSentence(err)})
 		}
-		if len(faults) > 0 {
+		if ban != nil {
+			e = s.exception(e, ban)
+		}
+		exceptions, wrong := s.newExceptions(&e, body.Except)
+		if faults = append(faults, wrong...); len(faults) > 0 {
 			return invalid(faults...)
 		}
 		var before any
@@ -147,7 +163,17 @@ func (s *Server) add(kind string, l bans.List) handler {
 		if c.dry {
 			write, status = s.deps.Bans.Check, http.StatusOK
 		}
-		e, err = write(e)
+		if _, err = s.deps.Bans.Check(e); err == nil {
+			for i := 0; i < len(exceptions) && err == nil; i++ { // first, so that the ban never refuses them
+				_, err = write(exceptions[i])
+			}
+		}
+		if err == nil {
+			e, err = write(e)
+		}
+		if err == nil && !c.dry && l == bans.Banned {
+			err = s.followBan(e.Target, &e)
+		}
 		switch _, bad := errors.AsType[*bans.BadEntry](err); {
 		case bad:
 			return invalid(Fault{Pointer: "#/target", Detail: asSentence(err)})
@@ -157,6 +183,9 @@ func (s *Server) add(kind string, l bans.List) handler {
 			return unavailable(asSentence(err))
 		}
 		answer := banOf(&e)
+		for _, x := range exceptions {
+			answer.Except = append(answer.Except, x.Target.String())
+		}
 		if status == http.StatusCreated {
 			c.recordChange(kind, e.Target.String(), before, answer)
 		}
@@ -190,6 +219,11 @@ func (s *Server) remove(kind string, lists ...bans.List) handler {
 			return notFound(kind, t.String())
 		}
 		c.recordChange(kind, t.String(), before, nil)
+		if kind == "ban" {
+			if err := s.followBan(t, nil); err != nil {
+				return unavailable(asSentence(err))
+			}
+		}
 		return c.noContent()
 	}
 }

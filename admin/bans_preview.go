@@ -62,7 +62,10 @@ func (s *Server) previewBan(c *call) error {
 	}
 	now := time.Now()
 	q := CountQuery{By: []string{"tenant", "subject", "key", "address"}, StepMS: stepFor(window).Milliseconds()}
-	conditions := url.Values{t.Kind.String(): {t.Value}} // a filter has the name of the kind
+	conditions := url.Values{}
+	for _, part := range t.Parts() {
+		conditions.Set(part.Kind.String(), part.Value) // a filter has the name of the kind
+	}
 	p := banPreview{Target: t.String(), Self: t.Contains(c.from), Hit: map[string][]TalliedItem{}}
 	nodes, since := s.deps.LogNodes(), now.Add(-window)
 	p.LogSummary, err = countNodes(c.r.Context(), nodes, conditions, q, since, now, 2*sliceValues, countTime)

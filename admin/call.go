@@ -29,6 +29,7 @@ type call struct {
 	audited bool     // entry is already recorded
 	dry     bool     // answer what would be written, but write nothing
 	status  int
+	tiers   map[string]Tier // read once for all tenants of the call; nil: not yet
 }
 
 // serve passes a request through login, check of the role, handler and audit log, in this order.

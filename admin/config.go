@@ -27,6 +27,12 @@ func (s *Server) configRoutes() {
 // config answers with the configuration in the form of a file, or as JSON.
 func (s *Server) config(c *call) error {
 	text := s.deps.Config()
+	if part := c.query("part"); part != "" {
+		var err error
+		if text, err = configPart(text, part); err != nil {
+			return err
+		}
+	}
 	switch c.query("format") {
 	case "", "yaml":
 		return c.text("application/yaml", text)

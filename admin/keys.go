@@ -24,6 +24,9 @@ type Key struct {
 func keyOf(o store.Object) (Key, error) {
 	k, err := store.ParseKey(o)
 	k.Hash = nil
+	if k.Raise != nil && !k.Raise.Until.After(time.Now()) {
+		k.Raise = nil
+	}
 	if k.Rotated != nil {
 		if k.Rotated.Hash = nil; !k.Rotated.Until.After(time.Now()) {
 			k.Rotated = nil
@@ -39,12 +42,14 @@ func (s *Server) keyRoutes() {
 	s.viewer("GET /api/v1/keys/{id}", s.getKey)
 	s.admin("PATCH /api/v1/keys/{id}", s.patchKey)
 	s.admin("POST /api/v1/keys/{id}/rotate", s.rotateKey)
+	s.operator("POST /api/v1/keys/{id}/raise", s.raiseKey)
+	s.operator("DELETE /api/v1/keys/{id}/raise", s.endKeyRaise)
 	s.admin("DELETE /api/v1/keys/{id}", s.revokeKey)
 }
 
 func (s *Server) listKeys(c *call) error {
 	tenant, q := c.query("tenant"), strings.ToLower(c.query("q"))
-	page, err := objects(c, store.KindKey, func(o store.Object) (Key, bool, error) {
+	page, err := objectsOf(c, store.Query{Kind: store.KindKey, Tenant: tenant, Words: plainWords(q)}, func(o store.Object) (Key, bool, error) {
 		k, err := keyOf(o)
 		if err != nil || tenant != "" && k.Tenant != tenant || q != "" && !strings.Contains(strings.ToLower(k.ID+"\n"+k.Name), q) {
 			return k, false, err

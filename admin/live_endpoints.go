@@ -40,7 +40,8 @@ func (s *Server) liveEndpoints(c *call) error {
 			e.Tenant, e.Route = series.Parts(k.Name)
 			e.Service = services[e.Route]
 		}
-		if e.Operation != "" || e.Route != "" { // the series for what is over a maximum have no second part
+		// Left out: requests without a route, and the series for what is over a maximum.
+		if _, routed := services[e.Route]; routed || e.Operation != "" {
 			e.Traffic = traffic("", p, w.Report.Covered)
 			all = append(all, e)
 		}

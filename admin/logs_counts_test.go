@@ -70,8 +70,8 @@ func attacked(t *testing.T) *Server {
 		accessLine(time.Minute, "198.51.100.1", 403, `,"origin":"blocked","waf":{"action":"block","score":5,"rules":[942100,942200]}`) +
 		accessLine(time.Minute, "198.51.100.1", 200, `,"origin":"upstream","waf":{"action":"detect","score":3,"rules":[920300]}`) +
 		accessLine(time.Minute, "198.51.100.2", 403, `,"origin":"blocked"`) +
-		accessLine(0, "198.51.100.2", 404, `,"origin":"no-route"`) + accessLine(0, "198.51.100.2", 502, `,"origin":"connect-failed"`)
-	for name, text := range map[string]string{"gw-1": text, "old": strings.Replace(accessLine(0, "192.0.2.1", 500, ""), "/api/items", "/old", 1)} {
+		accessLine(time.Second, "198.51.100.2", 404, `,"origin":"no-route"`) + accessLine(0, "198.51.100.2", 502, `,"origin":"connect-failed"`)
+	for name, text := range map[string]string{"gw-1": text, "old": strings.Replace(accessLine(time.Second, "192.0.2.1", 500, ""), "/api/items", "/old", 1)} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -272,7 +272,7 @@ func TestFieldsAreReadLikeAJSONParser(t *testing.T) {
 }
 
 func BenchmarkCount(b *testing.B) {
-	line := []byte(strings.TrimSpace(accessLine(0, "203.0.113.7", 401, `,"origin":"upstream","tenant":"acme","route":"api","user_agent":"python-requests/2.31","node":"gw-1"`)))
+	line := []byte(strings.TrimSpace(accessLine(time.Second, "203.0.113.7", 401, `,"origin":"upstream","tenant":"acme","route":"api","user_agent":"python-requests/2.31","node":"gw-1"`)))
 	c := newCounter(&CountQuery{By: []string{"address", "network", "path", "agent", "tenant", "rule", "route", "key", "subject"}, StepMS: 15000}, where)
 	b.SetBytes(int64(len(line)))
 	b.ReportAllocs()

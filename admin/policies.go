@@ -21,14 +21,15 @@ var ErrNoStore = errors.New("no database is configured")
 // Policies gives access to what operators set for tenants, tiers, keys and bypasses. All methods are safe for
 // concurrent use.
 type Policies interface {
-	// Get, List, Put, Delete, DeleteTenant and Entries are those of store.Store. Without a database they fail
-	// with ErrNoStore.
+	// Get, List, Put, Delete, DeleteTenant, ChangeTenants and Entries are those of store.Store. Without a database
+	// they fail with ErrNoStore.
 	Get(ctx context.Context, kind, id string) (store.Object, error)
 	List(context.Context, store.Query) ([]store.Object, error)
 	Put(ctx context.Context, by store.Entry, match int64, kind, id string, body json.RawMessage) (store.Object, error)
 	Delete(ctx context.Context, by store.Entry, match int64, kind, id string) (store.Object, error)
 	// DeleteTenant removes a tenant and its keys, which it returns.
 	DeleteTenant(ctx context.Context, by store.Entry, match int64, id string) (now store.Object, keys []store.Object, err error)
+	ChangeTenants(ctx context.Context, by store.Entry, changes []store.TenantChange) ([]store.Object, error)
 	Entries(ctx context.Context, before int64, limit int, f store.Filter) ([]store.Entry, error)
 	// Used returns when keys were last used. Keys that were never used are left out.
 	Used(ctx context.Context, ids []string) (map[string]time.Time, error)
@@ -189,11 +190,16 @@ func parseEnd(lasts string, until *time.Time, most time.Duration) (time.Time, []
 
 // objects returns a page of a list in the store, with the objects that keep accepts.
 func objects[T any](c *call, kind string, keep func(store.Object) (T, bool, error)) (*list[T], error) {
+	return objectsOf(c, store.Query{Kind: kind}, keep)
+}
+
+// objectsOf is objects for a query by which the store leaves out most of what keep would refuse.
+func objectsOf[T any](c *call, q store.Query, keep func(store.Object) (T, bool, error)) (*list[T], error) {
 	p, err := c.page("id", "updated")
 	if err != nil {
 		return nil, err
 	}
-	q := store.Query{Kind: kind, ByRevision: p.sort == "updated", Descending: p.descending}
+	q.ByRevision, q.Descending = p.sort == "updated", p.descending
 	if p.after != nil {
 		if q.ByRevision {
 			if q.AfterRevision, err = strconv.ParseInt(p.after[0], 10, 64); err != nil {
@@ -208,7 +214,7 @@ func objects[T any](c *call, kind string, keep func(store.Object) (T, bool, erro
 	for q.Limit = p.limit + 1; ; q.Limit = maxPage { // further pages are needed only when some objects are left out
 		batch, err := c.s.deps.Policies.List(c.r.Context(), q)
 		if err != nil {
-			return nil, storeError(kind, store.Object{}, "", err)
+			return nil, storeError(q.Kind, store.Object{}, "", err)
 		}
 		for _, o := range batch {
 			item, wanted, err := keep(o)

@@ -297,6 +297,9 @@ func (s *Server) signIn(c *call) error {
 	s.sessions.setCookie(c.w, x)
 	c.by, c.session = by, x
 	c.setSubject("session", "")
+	if by.Display != "" && by.Display != by.Name {
+		c.recordChange("session", "", nil, signedIn{by.Display})
+	}
 	return c.ok(s.sessionInfo(c))
 }
 

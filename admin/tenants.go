@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -22,6 +21,7 @@ func (s *Server) tenantRoutes() {
 	s.viewer("GET /api/v1/tenants/{id}", s.getTenant)
 	s.operator("PUT /api/v1/tenants/{id}", s.putTenant)
 	s.operator("PATCH /api/v1/tenants/{id}", s.patchTenant)
+	s.operator("POST /api/v1/tenants:change", s.changeTenants)
 	s.admin("DELETE /api/v1/tenants/{id}", s.deleteTenant)
 	s.operator("POST /api/v1/tenants/{id}/suspend", s.suspendTenant)
 	s.operator("POST /api/v1/tenants/{id}/resume", s.resumeTenant)
@@ -30,26 +30,11 @@ func (s *Server) tenantRoutes() {
 
 func (s *Server) listTenants(c *call) error {
 	q, tier, suspended := strings.ToLower(c.query("q")), c.query("tier"), c.query("suspended")
-	// With many objects, most can be skipped without parsing them.
-	var parts [][]byte
-	if plainWord(q) {
-		parts = append(parts, []byte(q))
-	}
-	if plainWord(tier) {
-		parts = append(parts, []byte(`"tier":"`+strings.ToLower(tier)+`"`))
-	}
+	query := store.Query{Kind: store.KindTenant, Words: plainWords(q, strings.ToLower(tier))}
 	if isTrue(suspended) {
-		parts = append(parts, []byte(`"suspended":`))
+		query.Words = append(query.Words, `"suspended":`)
 	}
-	page, err := objects(c, store.KindTenant, func(o store.Object) (store.Tenant, bool, error) {
-		if len(parts) > 0 {
-			text := bytes.ToLower(append([]byte(o.ID), o.Body...))
-			for _, part := range parts {
-				if !bytes.Contains(text, part) {
-					return store.Tenant{}, false, nil
-				}
-			}
-		}
+	page, err := objectsOf(c, query, func(o store.Object) (store.Tenant, bool, error) {
 		t, err := readTenant(o)
 		wanted := (q == "" || strings.Contains(strings.ToLower(t.ID+"\n"+t.Name), q)) && (tier == "" || t.Tier == tier) &&
 			(suspended == "" || isTrue(suspended) == (t.Suspended != ""))
@@ -59,6 +44,11 @@ func (s *Server) listTenants(c *call) error {
 		return err
 	}
 	return c.ok(page)
+}
+
+// plainWords returns the words for which the text of a stored object can be searched.
+func plainWords(words ...string) []string {
+	return slices.DeleteFunc(words, func(word string) bool { return !plainWord(word) })
 }
 
 // plainWord reports whether JSON writes s unchanged.
@@ -86,12 +76,13 @@ func (c *call) tenant(status int, o store.Object) error {
 	return c.answer(status, t)
 }
 
-// readTenant returns the current tenant, without a raise that has ended.
+// readTenant returns the current tenant, without raises that have ended.
 func readTenant(o store.Object) (store.Tenant, error) {
 	t, err := store.ParseTenant(o)
 	if t.Raise != nil && !t.Raise.Until.After(time.Now()) {
 		t.Raise = nil
 	}
+	maps.DeleteFunc(t.RouteRaises, func(_ string, r store.Raise) bool { return !r.Until.After(time.Now()) })
 	return t, err
 }
 
@@ -125,12 +116,14 @@ func (s *Server) putTenant(c *call) error {
 func (c *call) tenantFaults(t *store.Tenant) ([]Fault, error) {
 	faults := c.s.limitFault(nil, "#/limit", t.Limit)
 	if t.Tier != "" {
-		tiers, err := c.tiersNow()
-		if err != nil {
-			return nil, storeError(store.KindTier, store.Object{}, t.Tier, err)
+		if c.tiers == nil {
+			var err error
+			if c.tiers, err = c.tiersNow(); err != nil {
+				return nil, storeError(store.KindTier, store.Object{}, t.Tier, err)
+			}
 		}
-		if _, there := tiers[t.Tier]; !there {
-			instead := conf.DidYouMean(t.Tier, "tiers", slices.Sorted(maps.Keys(tiers)))
+		if _, there := c.tiers[t.Tier]; !there {
+			instead := conf.DidYouMean(t.Tier, "tiers", slices.Sorted(maps.Keys(c.tiers)))
 			detail := fmt.Sprintf("There is no tier %q; %s.", t.Tier, instead)
 			faults = append(faults, Fault{Pointer: "#/tier", Detail: detail})
 		}
@@ -144,6 +137,9 @@ func (c *call) tenantFaults(t *store.Tenant) ([]Fault, error) {
 	}
 	if r := t.Raise; r != nil {
 		faults = c.s.limitFault(faults, "#/raise/limit", &r.Limit)
+	}
+	for name, r := range t.RouteRaises {
+		faults = c.s.limitFault(faults, pointer("route_raises", name, "limit"), &r.Limit)
 	}
 	return faults, nil
 }
@@ -257,6 +253,7 @@ func (c *call) updateTenant(id string, match int64, change func(*store.Tenant) e
 		if err := change(&t); err != nil {
 			return err
 		}
+		keepEndedRaises(&t, o)
 		err = c.writeTenant(id, at, status, &t)
 		refused, ok := errors.AsType[*APIError](err)
 		if !ok || refused.Status != http.StatusPreconditionFailed || match != anyRevision || try == 5 {
@@ -315,35 +312,4 @@ func (s *Server) resumeTenant(c *call) error {
 		return err
 	}
 	return c.updateTenant(id, match, func(t *store.Tenant) error { t.Suspended = ""; return nil })
-}
-
-// maxRaise is how long a raise can last. For a longer time, set the tenant's own limit.
-const maxRaise = 90 * 24 * time.Hour
-
-func (s *Server) raiseTenant(c *call) error {
-	id, err := c.tenantID()
-	if err != nil {
-		return err
-	}
-	var body struct {
-		Limit       store.Limit
-		For, Reason string
-		Until       *time.Time
-	}
-	if err := c.decode(&body); err != nil {
-		return err
-	}
-	c.entry.Reason = body.Reason
-	until, faults := parseEnd(body.For, body.Until, maxRaise)
-	if faults = s.limitFault(faults, "#/limit", &body.Limit); len(faults) > 0 {
-		return invalid(faults...)
-	}
-	match, err := c.ifMatchOrAny()
-	if err != nil {
-		return err
-	}
-	return c.updateTenant(id, match, func(t *store.Tenant) error {
-		t.Raise = &store.Raise{Limit: body.Limit, Until: until, Reason: body.Reason}
-		return nil
-	})
 }

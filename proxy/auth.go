@@ -22,7 +22,7 @@ func (g *Gateway) authorize(req *request) *refusal {
 		}
 		return ref
 	}
-	id := req.banIdentity()
+	id := req.banIdentity(v)
 	if req.snapshot.security.routes[req.route.index].addressLists.Denied(req.origin.client) {
 		return g.applyBan(req, denylisted)
 	}

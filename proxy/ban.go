@@ -39,10 +39,7 @@ func (snap *snapshot) addressBan(v *bans.View, client netip.Addr, path, agent st
 	if snap.security.addressLists.Denied(client) {
 		return denylisted
 	}
-	c := bans.Caller{Address: client, Path: path, Agent: agent}
-	if snap.geoIP != nil && (snap.geoIP.refusesAny || v.NeedsGeoIP()) {
-		c.Country, c.ASN = snap.geoIP.countryDB.Country(client), snap.geoIP.asnDB.ASN(client)
-	}
+	c := snap.caller(v, client, path, agent)
 	ban := v.BeforeAuth(&c, now)
 	if !refuses(ban) {
 		if denied := snap.geoIP.banFor(&c); denied != nil {
@@ -50,6 +47,15 @@ func (snap *snapshot) addressBan(v *bans.View, client netip.Addr, path, agent st
 		}
 	}
 	return ban
+}
+
+// caller returns a client as bans name it. Its location is looked up only when something depends on it.
+func (snap *snapshot) caller(v *bans.View, client netip.Addr, path, agent string) bans.Caller {
+	c := bans.Caller{Address: client, Path: path, Agent: agent}
+	if snap.geoIP != nil && (snap.geoIP.refusesAny || v.NeedsGeoIP()) {
+		c.Country, c.ASN = snap.geoIP.countryDB.Country(client), snap.geoIP.asnDB.ASN(client)
+	}
+	return c
 }
 
 // refuses reports whether a ban refuses requests. A tarpit delays them and then admits them.
@@ -80,8 +86,11 @@ func (g *Gateway) checkBans(req *request) *refusal {
 }
 
 // banIdentity returns the caller's identity as bans name it.
-func (req *request) banIdentity() bans.Identity {
+func (req *request) banIdentity(v *bans.View) bans.Identity {
 	id := bans.Identity{Route: req.route.name}
+	if v.Combines() {
+		id.Caller = req.snapshot.caller(v, req.origin.client, req.path, req.record.UserAgent)
+	}
 	if req.identity.Authenticated() {
 		id.Tenant, id.Subject, id.Key = req.tenant, req.identity.Subject, req.record.KeyID
 	}

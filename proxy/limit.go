@@ -52,7 +52,8 @@ func (g *Gateway) collectCharges(req *request) {
 		req.charge(l.rateLimit, rule, req.routeKey(lim, rule, l.countBy), cost)
 	}
 	if req.key != nil {
-		if p, limited := snap.overrides.keyLimits.Get(req.key.ID); limited && cost > 0 {
+		if l, limited := snap.overrides.keyLimits.Get(req.key.ID); limited && cost > 0 {
+			p := l.at(req.start)
 			rule := p.rule.In(req.now)
 			req.charge(p, rule, lim.KeyString(rule, req.key.ID), cost)
 		}

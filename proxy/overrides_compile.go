@@ -114,7 +114,7 @@ func (r *overrideCompiler) tenant(o store.Object) (*override, error) {
 		return nil, err
 	}
 	for name, l := range t.Routes {
-		p, err := r.limit("route:"+name, l.Conf(), o.UpdatedMS)
+		p, err := r.limit("route:"+name, l.Conf(), max(o.UpdatedMS, t.RouteRaises[name].Until.UnixMilli()))
 		if err != nil {
 			return nil, fmt.Errorf("routes.%s: %w", name, err)
 		}
@@ -123,11 +123,14 @@ func (r *overrideCompiler) tenant(o store.Object) (*override, error) {
 		}
 		out.routes[name] = &routeLimit{rateLimit: p, countBy: "tenant"}
 	}
+	if err := r.routeRaises(out, &t, o.UpdatedMS); err != nil {
+		return nil, err
+	}
 	if t.Suspended != "" {
 		out.suspended = &refusal{code: codeSuspended, detail: "The tenant is suspended: " + t.Suspended}
 	}
 	if out.suspended == nil && out.tier == nil && out.quota == nil && out.byTier == nil &&
-		out.temporary == nil && out.routes == nil {
+		out.temporary == nil && out.routes == nil && out.routeRaises == nil {
 		return nil, nil
 	}
 	return out, nil
@@ -171,7 +174,7 @@ func (r *overrideCompiler) quotas(out *override, t *store.Tenant, at int64) (err
 }
 
 func (r *overrideCompiler) keys(objects map[string]store.Object) {
-	set, limits := make(map[string]*auth.Key, len(objects)), make(map[string]*rateLimit)
+	set, limits := make(map[string]*auth.Key, len(objects)), make(map[string]*keyLimit)
 	var gone, unlimited []string
 	for id, o := range objects {
 		if o.Body == nil {
@@ -195,7 +198,7 @@ func (r *overrideCompiler) keys(objects map[string]store.Object) {
 	r.w.overrides.keyLimits = r.w.overrides.keyLimits.With(limits, unlimited...)
 }
 
-func (r *overrideCompiler) key(o store.Object) (*auth.Key, *rateLimit, error) {
+func (r *overrideCompiler) key(o store.Object) (*auth.Key, *keyLimit, error) {
 	k, err := store.ParseKey(o)
 	if err != nil {
 		return nil, nil, err
@@ -218,7 +221,7 @@ func (r *overrideCompiler) key(o store.Object) (*auth.Key, *rateLimit, error) {
 	if k.Limit == nil {
 		return out, nil, nil
 	}
-	p, err := r.limit(keyLimitName, k.Limit.Conf(), o.UpdatedMS)
+	p, err := r.keyLimit(&k, o.UpdatedMS)
 	if err != nil {
 		return nil, nil, fmt.Errorf("limit: %w", err)
 	}

@@ -24,8 +24,8 @@ type policies struct {
 type overrides struct {
 	tenants   shardmap.Map[*override]
 	keys      auth.Keyring
-	keyLimits shardmap.Map[*rateLimit] // of the keys that have one
-	bypasses  []Bypass                 // current and expired ones; few
+	keyLimits shardmap.Map[*keyLimit] // of the keys that have one
+	bypasses  []Bypass                // current and expired ones; few
 }
 
 // override is what applies to one tenant instead of the configuration and the credential. Absent parts change
@@ -38,6 +38,7 @@ type override struct {
 	temporary      *rateLimit
 	temporaryUntil time.Time
 	routes         map[string]*routeLimit // by the route's name
+	routeRaises    map[string]*routeRaise // likewise
 }
 
 // Bypass is an emergency exemption from limits, for a tenant, a route, both, or everybody if it names neither.
@@ -162,8 +163,15 @@ func (req *request) isBypassed() bool {
 // limitOf returns the limit on a route for the tenant: the tenant's own, or else the route's.
 func (req *request) limitOf(rt *route) *routeLimit {
 	if r := req.override; r != nil {
-		if l := r.routes[rt.name]; l != nil {
-			return l
+		raise := r.routeRaises[rt.name]
+		switch own := r.routes[rt.name]; {
+		case own == nil && rt.limit == nil:
+		case raise != nil && req.start.Before(raise.until):
+			return raise.limit
+		case own != nil:
+			return own
+		case raise != nil && raise.after != nil:
+			return raise.after
 		}
 	}
 	return rt.limit

@@ -76,7 +76,7 @@ func (req *request) checkOtherRoute() *refusal {
 	if other == nil {
 		return nil
 	}
-	id := req.banIdentity()
+	id := req.banIdentity(&req.banCheck.bans)
 	id.Route = other.name
 	if req.snapshot.security.routes[other.index].addressLists.Denied(req.origin.client) ||
 		req.key != nil && !req.key.AllowsRoute(other.name, other.path) ||

@@ -93,7 +93,7 @@ func (n *reviewBasis) endReason(req *request, now time.Time) (why *streamEnd, un
 // and authorize do.
 func (n *reviewBasis) isBanned(req *request, now time.Time) bool {
 	snap, client := n.snapshot, req.origin.client
-	id := req.banIdentity()
+	id := req.banIdentity(&n.bans)
 	if rt := snap.sameRoute(req.route); rt != nil && snap.security.routes[rt.index].addressLists.Denied(client) {
 		return true
 	}

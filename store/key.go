@@ -20,6 +20,7 @@ type Key struct {
 	Routes      []string       `json:"routes,omitempty"`    // names or paths; absent: all
 	Addresses   []netip.Prefix `json:"addresses,omitempty"` // absent: all
 	Limit       *Limit         `json:"limit,omitempty"`     // of this key, in addition to the tenant's
+	Raise       *Raise         `json:"raise,omitempty"`     // replaces Limit for a while; earlier versions ignore it
 	Expires     time.Time      `json:"expires,omitzero"`
 	Notes       string         `json:"notes,omitempty"`
 	Hash        []byte         `json:"hash,omitempty"`

@@ -21,6 +21,10 @@ type Query struct {
 	AfterID       string
 	AfterRevision int64
 	Limit         int
+	// Tenant and Words let the database leave out objects, so that a caller who looks for one does not read them
+	// all. It may return others, too.
+	Tenant string   // of a key
+	Words  []string // in lower case; each is in the id or in the body's text
 }
 
 // List returns the current objects. While the database is down it returns the last known ones, or ErrDown when
@@ -40,11 +44,26 @@ func (s *Store) List(ctx context.Context, q Query) (list []Object, err error) {
 		where += " AND " + column + " " + compare + " $3"
 		args = append(args, after)
 	}
+	from := "objects"
+	if q.Kind == KindKey && q.Tenant != "" {
+		var tenant string
+		from, tenant = s.keysByTenant()
+		args = append(args, clean(q.Tenant))
+		where += fmt.Sprintf(" AND kind = 'key' AND %s = $%d", tenant, len(args))
+	}
+	like := "LIKE" // in SQLite, it ignores the case of ASCII letters
+	if s.postgres {
+		like = "ILIKE"
+	}
+	for _, word := range q.Words {
+		args = append(args, "%"+word+"%")
+		where += fmt.Sprintf(" AND (id %[1]s $%[2]d OR body %[1]s $%[2]d)", like, len(args))
+	}
 	err = s.query(ctx, func(rows *sql.Rows) error {
 		o, err := scan(rows)
 		list = append(list, o)
 		return err
-	}, func() { list = nil }, "SELECT "+columns+" FROM objects WHERE "+where+
+	}, func() { list = nil }, "SELECT "+columns+" FROM "+from+" WHERE "+where+
 		" ORDER BY "+column+" "+order+" LIMIT $2", args...)
 	if errors.Is(err, ErrDown) && s.hasLastKnown() {
 		return s.listLastKnown(q, first), nil

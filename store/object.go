@@ -46,17 +46,7 @@ func (s *Store) change(ctx context.Context, by Entry, match int64, kind, id stri
 	var now Object
 	err := s.transact(ctx, func(ctx context.Context, tx *sql.Tx, n int64) error {
 		var err error
-		if now, err = read(ctx, tx, kind, id); err != nil {
-			return err
-		}
-		there := now.Body != nil
-		switch {
-		case body == nil && !there:
-			return ErrAbsent
-		case match == NoRevision && there, match > 0 && (!there || match != now.Revision):
-			return ErrChanged
-		}
-		if now, err = write(ctx, tx, n, by, now, body); err != nil {
+		if now, err = set(ctx, tx, n, by, match, kind, id, body); err != nil {
 			return err
 		}
 		return s.announce(ctx, tx)
@@ -65,6 +55,22 @@ func (s *Store) change(ctx context.Context, by Entry, match int64, kind, id stri
 		s.Wake()
 	}
 	return now, err
+}
+
+// set writes an object under number n if its revision is match. With an error, it returns the current object.
+func set(
+	ctx context.Context, tx *sql.Tx, n int64, by Entry, match int64, kind, id string, body json.RawMessage,
+) (Object, error) {
+	now, err := read(ctx, tx, kind, id)
+	switch there := now.Body != nil; {
+	case err != nil:
+		return now, err
+	case body == nil && !there:
+		return now, ErrAbsent
+	case match == NoRevision && there, match > 0 && (!there || match != now.Revision):
+		return now, ErrChanged
+	}
+	return write(ctx, tx, n, by, now, body)
 }
 
 // write sets the body of the object was under number n, and adds the entry to the audit log.

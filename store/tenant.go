@@ -13,17 +13,18 @@ const KindTenant = "tenant"
 // Tenant has the settings that operators made for one tenant. For absent ones, the configuration and the
 // credential apply.
 type Tenant struct {
-	ID        string           `json:"id"`
-	Revision  int64            `json:"revision,omitempty"`
-	Name      string           `json:"name,omitempty"`
-	Tier      string           `json:"tier,omitempty"`      // replaces that of the credential
-	Limit     *Limit           `json:"limit,omitempty"`     // replaces the tier's
-	Routes    map[string]Limit `json:"routes,omitempty"`    // by the route's name: replaces the route's own limit
-	Raise     *Raise           `json:"raise,omitempty"`     // replaces the limit for a while
-	Suspended string           `json:"suspended,omitempty"` // the reason; empty: not suspended
-	Notes     string           `json:"notes,omitempty"`
-	UpdatedAt time.Time        `json:"updated_at,omitzero"`
-	UpdatedBy string           `json:"updated_by,omitempty"`
+	ID          string           `json:"id"`
+	Revision    int64            `json:"revision,omitempty"`
+	Name        string           `json:"name,omitempty"`
+	Tier        string           `json:"tier,omitempty"`         // replaces that of the credential
+	Limit       *Limit           `json:"limit,omitempty"`        // replaces the tier's
+	Routes      map[string]Limit `json:"routes,omitempty"`       // by the route's name: replaces the route's own limit
+	Raise       *Raise           `json:"raise,omitempty"`        // replaces the limit for a while
+	RouteRaises map[string]Raise `json:"route_raises,omitempty"` // likewise, by route; earlier versions ignore them
+	Suspended   string           `json:"suspended,omitempty"`    // the reason; empty: not suspended
+	Notes       string           `json:"notes,omitempty"`
+	UpdatedAt   time.Time        `json:"updated_at,omitzero"`
+	UpdatedBy   string           `json:"updated_by,omitempty"`
 }
 
 // Limit is a conf.Limit in JSON.

@@ -25,6 +25,34 @@ paths:
                 properties:
                   items: {type: array, items: {$ref: "#/components/schemas/AuditEntry"}}
                   next: {$ref: "#/components/schemas/Next"}
+  /api/v1/operators:
+    get:
+      summary: Who has signed in or changed something, the latest first
+      description: From the last 2,000 sign-ins and the last 2,000 other entries of the audit log. The identity provider decides who is an operator.
+      x-role: viewer
+      tags: [audit]
+      responses:
+        "200":
+          description: The operators.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [items]
+                properties:
+                  items:
+                    type: array
+                    items:
+                      type: object
+                      required: [name, display_name, role, method, last_seen]
+                      additionalProperties: false
+                      properties:
+                        name: {type: string, description: As in the audit log.}
+                        display_name: {type: string, description: From the provider at the last sign-in. The person may be able to change it.}
+                        role: {type: string, description: When last seen.}
+                        method: {type: string}
+                        last_seen: {type: string, format: date-time}
+                        signed_in: {type: string, format: date-time, description: The last sign-in to the web page.}
 components:
   schemas:
     AuditEntry:

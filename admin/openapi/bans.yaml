@@ -39,11 +39,12 @@ paths:
               required: [target, reason]
               additionalProperties: false
               properties:
-                target: &target {type: string, minLength: 1, maxLength: 256, description: "An address or a network, or country=KP, asn=64496, tenant=, subject=, key=, route=, path=/api/export/* or agent=sqlmap."}
+                target: &target {type: string, minLength: 1, maxLength: 256, description: "An address or a network, or country=KP, asn=64496, tenant=, subject=, key=, route=, path=/api/export/* or agent=sqlmap. For a ban, also several that must all match: path=/api/login and agent=curl."}
                 action: {enum: [block, challenge, tarpit], description: "block answers 403; challenge answers 429 with the remaining time; tarpit delays requests. Default: block."}
                 reason: &reason {type: string, pattern: '\S', maxLength: 300, description: why this is needed.}
                 for: &for {type: string, description: "Duration, such as 30m, 12h or 7d; a year at most. Give either for or until."}
                 until: &until {type: string, format: date-time}
+                except: {type: array, maxItems: 100, items: *target, description: Targets that are allowed for as long as this ban lasts.}
       responses:
         "200": &would {description: What would be written., content: {application/json: {schema: {$ref: "#/components/schemas/Ban"}}}}
         "201": &written {description: What was written., content: {application/json: {schema: {$ref: "#/components/schemas/Ban"}}}}
@@ -168,7 +169,12 @@ paths:
               type: object
               required: [target, reason]
               additionalProperties: false
-              properties: {target: *target, reason: *reason, for: *for, until: *until}
+              properties:
+                target: *target
+                reason: *reason
+                for: *for
+                until: *until
+                ban: {type: string, maxLength: 256, description: "Instead of for and until: the target of a ban, with which the allowance ends, also when the ban is changed or removed."}
       responses:
         "200": *would
         "201": *written
@@ -189,7 +195,7 @@ paths:
         "204": {description: The allowance has ended.}
 components:
   schemas:
-    BanKind: {enum: [address, country, asn, tenant, subject, key, route, path, agent]}
+    BanKind: {enum: [address, country, asn, tenant, subject, key, route, path, agent, all]}
     Ban:
       type: object
       required: [target, kind, reason, source, until, hits]
@@ -204,6 +210,8 @@ components:
         since: {type: string, format: date-time}
         until: {type: string, format: date-time}
         strikes: {type: integer, description: How many times in a row a rule of the detector has matched the target.}
+        bans: {type: array, items: {type: string}, description: "Of an allowance: the bans with which it ends."}
+        except: {type: array, items: {type: string}, description: "Of a ban: the allowances that end with it."}
         hits: {type: integer, description: "Requests to which it applied on all nodes that answer; for a ban of the configuration, only on this node."}
     BanOnNodes:
       type: object

@@ -31,6 +31,7 @@ paths:
       x-role: viewer
       tags: [node]
       parameters:
+        - {name: part, in: query, description: "Only one setting of a section, and without defaults: routes/NAME, services/NAME or admin/oidc.", schema: {type: string}}
         - {name: format, in: query, description: "yaml, in the form of the file, or json. Default: yaml", schema: {type: string}}
       responses:
         "200": {description: The configuration., content: {application/yaml: {schema: {type: string}}, application/json: {schema: {type: object}}}}

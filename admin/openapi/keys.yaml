@@ -83,6 +83,35 @@ paths:
         - {$ref: "#/components/parameters/ifMatch"}
       responses:
         "204": {description: The key is revoked.}
+  /api/v1/keys/{id}/raise:
+    post:
+      summary: Give a key another limit for a while
+      description: What the limit leaves out stays as in the key's own.
+      x-role: operator
+      tags: [keys]
+      parameters: [*id, {$ref: "#/components/parameters/ifMatch"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [limit, reason]
+              additionalProperties: false
+              properties:
+                limit: {$ref: "#/components/schemas/Limit"}
+                for: {type: string, description: "Duration, such as 30m, 12h or 7d; 90d at most. Give either for or until."}
+                until: {type: string, format: date-time}
+                reason: {type: string, pattern: '\S', maxLength: 300, description: why this is needed.}
+      responses:
+        "200": *key
+    delete:
+      summary: End the raise of a key
+      x-role: operator
+      tags: [keys]
+      parameters: [*id, {$ref: "#/components/parameters/ifMatch"}]
+      responses:
+        "204": {description: The key has its own limit again.}
   /api/v1/keys/{id}/rotate:
     post:
       summary: Replace the text of a key
@@ -120,6 +149,7 @@ components:
         limit: {$ref: "#/components/schemas/Limit"}
         expires: {type: string, format: date-time}
         notes: {type: string}
+        raise: {$ref: "#/components/schemas/Raise"}
         rotated: {type: object, required: [until], additionalProperties: false, properties: {until: {type: string, format: date-time}}, description: The text before the last rotation is valid until then.}
         created_at: {type: string, format: date-time}
         created_by: {type: string}

@@ -24,6 +24,38 @@ paths:
                 properties:
                   items: {type: array, items: {$ref: "#/components/schemas/Tenant"}}
                   next: {$ref: "#/components/schemas/Next"}
+  /api/v1/tenants:change:
+    post:
+      summary: Set and delete many tenants at once
+      description: All changes are made, or none. Each has its own entry in the audit log. Deleting needs the role admin.
+      x-role: operator
+      tags: [tenants]
+      parameters:
+        - {name: dry_run, in: query, description: "true: only check the settings.", schema: {type: boolean}}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [items]
+              additionalProperties: false
+              properties:
+                items:
+                  type: array
+                  minItems: 1
+                  maxItems: 200
+                  items:
+                    type: object
+                    required: [id]
+                    additionalProperties: false
+                    properties:
+                      id: {type: string}
+                      revision: {type: integer, minimum: 1, description: "The revision that is replaced or deleted. Absent: the tenant must have no settings yet."}
+                      tenant: {$ref: "#/components/schemas/Tenant"}
+                      delete: {type: boolean, description: "true: delete the settings and the API keys."}
+      responses:
+        "204": {description: The tenants are changed.}
   /api/v1/tenants/{id}:
     get:
       summary: The settings of a tenant
@@ -118,6 +150,7 @@ paths:
               additionalProperties: false
               properties:
                 limit: {$ref: "#/components/schemas/Limit"}
+                route: {type: string, description: "Raise the limit on this route instead of the quota. What limit leaves out stays as it is there."}
                 for: {type: string, description: "Duration, such as 30m, 12h or 7d; 90d at most. Give either for or until."}
                 until: {type: string, format: date-time}
                 reason: *reason
@@ -221,15 +254,17 @@ components:
         tier: {type: string, minLength: 1, maxLength: 64, description: It replaces the tier in the credential.}
         limit: {$ref: "#/components/schemas/Limit"}
         routes: {type: object, maxProperties: 100, description: "Limits by the name of the route, which replace the route's own.", additionalProperties: {$ref: "#/components/schemas/Limit"}}
-        raise:
-          type: object
-          required: [limit, until, reason]
-          additionalProperties: false
-          properties:
-            limit: {$ref: "#/components/schemas/Limit"}
-            until: {type: string, format: date-time}
-            reason: {type: string, pattern: '\S', maxLength: 300, description: why this is needed.}
+        raise: {$ref: "#/components/schemas/Raise"}
+        route_raises: {type: object, description: Raises by the name of the route., additionalProperties: {$ref: "#/components/schemas/Raise"}}
         suspended: {type: string, maxLength: 300, description: "Why its requests are refused; absent: the tenant is not suspended."}
         notes: {type: string, maxLength: 4000}
         updated_at: {type: string, format: date-time}
         updated_by: {type: string}
+    Raise:
+      type: object
+      required: [limit, until, reason]
+      additionalProperties: false
+      properties:
+        limit: {$ref: "#/components/schemas/Limit"}
+        until: {type: string, format: date-time}
+        reason: {type: string, pattern: '\S', maxLength: 300, description: why this is needed.}

@@ -51,6 +51,12 @@ func (k durableBans) Check(e bans.Entry) (bans.Entry, error) {
 // checkTarget returns why a ban of t would stop no request, or nil.
 func checkTarget(doc *conf.Document, t bans.Target) error {
 	switch t.Kind {
+	case bans.All:
+		for _, part := range t.Parts() {
+			if err := checkTarget(doc, part); err != nil {
+				return err
+			}
+		}
 	case bans.Route:
 		names := make([]string, len(doc.Routes))
 		for i := range doc.Routes {

@@ -90,6 +90,8 @@ type Entry struct {
 	Until   time.Time
 	Strikes int // how many times in a row the detector has banned the target
 	List    List
+	// Bans are the targets of the bans with which an entry of the allowlist ends; none: it has its own end.
+	Bans []string
 
 	untilNS int64
 	hits    *Hits
@@ -188,15 +190,16 @@ func (e *Entry) check(now time.Time) error {
 
 // value is the value of an entry in the store. The target is the key there, and the end is the expiry.
 type value struct {
-	Action  string `json:"a,omitempty"`
-	Reason  string `json:"r"`
-	By      string `json:"b,omitempty"`
-	Since   int64  `json:"s"` // Unix seconds
-	Strikes int    `json:"n,omitempty"`
+	Action  string   `json:"a,omitempty"`
+	Reason  string   `json:"r"`
+	By      string   `json:"b,omitempty"`
+	Since   int64    `json:"s"` // Unix seconds
+	Strikes int      `json:"n,omitempty"`
+	Bans    []string `json:"x,omitempty"`
 }
 
 func (e *Entry) encode() []byte {
-	v := value{Reason: e.Reason, By: e.By, Since: e.Since.Unix(), Strikes: e.Strikes}
+	v := value{Reason: e.Reason, By: e.By, Since: e.Since.Unix(), Strikes: e.Strikes, Bans: e.Bans}
 	if e.Action != Block {
 		v.Action = e.Action.String()
 	}
@@ -238,6 +241,6 @@ func decode(l List, f StoredEntry) (*Entry, error) {
 	}
 	return &Entry{
 		Target: t, Action: action, Reason: v.Reason, By: v.By, Since: time.Unix(v.Since, 0).UTC(),
-		Until: f.Expires.UTC(), Strikes: v.Strikes, List: l, untilNS: endNS(f.Expires),
+		Until: f.Expires.UTC(), Strikes: v.Strikes, Bans: v.Bans, List: l, untilNS: endNS(f.Expires),
 	}, nil
 }

@@ -19,7 +19,7 @@ type ReplicatedStore interface {
 	Delete(kind, key string) error
 }
 
-// maxPatterns bounds the path patterns and the user agents of each list: every
+// maxPatterns bounds the path patterns, the user agents and the combinations of each list: every
 // request is compared with all of them.
 const maxPatterns = 256
 
@@ -97,7 +97,7 @@ func (b *Registry) Apply(changes []StoredEntry) {
 			}
 			continue
 		}
-		if err == nil && (e.Kind == Path || e.Kind == Agent) && next[l].find(e.Target) == nil && len(next[l].patternsOf(e.Kind)) >= 2*maxPatterns {
+		if err == nil && next[l].find(e.Target) == nil && next[l].compared(e.Kind) >= 2*maxPatterns {
 			err = fmt.Errorf("too many patterns")
 		}
 		if err != nil {
@@ -122,11 +122,15 @@ func (b *Registry) Apply(changes []StoredEntry) {
 	}
 }
 
-func (s *Set) patternsOf(k Kind) []pattern {
-	if s == nil {
-		return nil
+// compared returns the number of entries of a kind with which every request is compared.
+func (s *Set) compared(k Kind) int {
+	switch {
+	case s == nil:
+		return 0
+	case k == All:
+		return len(s.combinations)
 	}
-	return s.patterns[k]
+	return len(s.patterns[k])
 }
 
 // ErrFull is returned for a pattern when the list has no room for more.
@@ -138,7 +142,7 @@ func (b *Registry) Check(e Entry) (Entry, error) {
 	if err := e.check(now); err != nil {
 		return e, err
 	}
-	if (e.Kind == Path || e.Kind == Agent) && b.Find(e.List, e.Target) == nil && len(b.current.Load()[e.List].patternsOf(e.Kind)) >= maxPatterns {
+	if b.Find(e.List, e.Target) == nil && b.current.Load()[e.List].compared(e.Kind) >= maxPatterns {
 		return e, fmt.Errorf("%w: it holds %d patterns of kind %s, and every request is compared with each", ErrFull, maxPatterns, e.Kind)
 	}
 	e.Since = now.UTC().Truncate(time.Second)

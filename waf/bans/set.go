@@ -16,6 +16,9 @@ type Set struct {
 	names    [numKinds]map[string]*Entry
 	patterns [numKinds][]pattern // of Path and Agent
 	size     int
+
+	combinations  []combination // of All
+	combinesGeoIP bool          // one of them names a country or an autonomous system
 }
 
 type pattern struct {
@@ -55,6 +58,10 @@ func (s *Set) with(e *Entry) *Set {
 	case Path, Agent:
 		list := withoutPattern(next.patterns[e.Kind], e.Value)
 		next.patterns[e.Kind] = append(list, pattern{newGlob(e.Kind, e.Value), e})
+	case All:
+		c := newCombination(e)
+		next.combinations = append(withoutCombination(next.combinations, e.Value), c)
+		next.combinesGeoIP = next.combinesGeoIP || c.needsGeoIP()
 	}
 	next.names[e.Kind] = maps.Clone(next.names[e.Kind])
 	if next.names[e.Kind] == nil {
@@ -82,6 +89,9 @@ func (s *Set) without(t Target) *Set {
 		return next
 	case Path, Agent:
 		next.patterns[t.Kind] = withoutPattern(next.patterns[t.Kind], t.Value)
+	case All:
+		next.combinations = withoutCombination(next.combinations, t.Value)
+		next.combinesGeoIP = slices.ContainsFunc(next.combinations, func(c combination) bool { return c.needsGeoIP() })
 	}
 	next.names[t.Kind] = maps.Clone(next.names[t.Kind])
 	delete(next.names[t.Kind], t.Value)

@@ -24,10 +24,11 @@ const (
 	Route   // a route's name
 	Path    // pattern for the normalised path; * stands for any bytes
 	Agent   // part of the User-Agent, in any case; * stands for any bytes
+	All     // targets of several other kinds, which must all match: path=/api/login and agent=curl
 	numKinds
 )
 
-var kindWords = [numKinds]string{"address", "country", "asn", "tenant", "subject", "key", "route", "path", "agent"}
+var kindWords = [numKinds]string{"address", "country", "asn", "tenant", "subject", "key", "route", "path", "agent", "all"}
 
 func (k Kind) String() string {
 	if k < numKinds {
@@ -61,7 +62,7 @@ type Target struct {
 }
 
 func (t Target) String() string {
-	if t.Kind == Address {
+	if t.Kind == Address || t.Kind == All {
 		return t.Value
 	}
 	return t.Kind.String() + "=" + t.Value
@@ -85,6 +86,8 @@ func NewTarget(kind Kind, value string) (Target, error) {
 		return Target{}, fmt.Errorf("%s: the value contains a control character or is not valid UTF-8", kind)
 	}
 	switch kind {
+	case All:
+		return combine(splitConditions(value))
 	case Address:
 		p, err := parseNetwork(value)
 		if err != nil {
@@ -116,8 +119,16 @@ func NewTarget(kind Kind, value string) (Target, error) {
 	return Target{kind, value}, nil
 }
 
-// ParseTarget reads a target in the form that users write: an address, a network, or kind=value.
+// ParseTarget reads a target in the form that users write: an address, a network, kind=value, or several of these with
+// "and" between them.
 func ParseTarget(text string) (Target, error) {
+	if parts := splitConditions(text); len(parts) > 1 {
+		return combine(parts)
+	}
+	return parseSingle(text)
+}
+
+func parseSingle(text string) (Target, error) {
 	if word, value, found := strings.Cut(text, "="); found {
 		kind, err := ParseKind(word)
 		if err != nil {
@@ -132,9 +143,9 @@ func ParseTarget(text string) (Target, error) {
 	return t, nil
 }
 
-// Contains reports whether the target is a network that contains the address.
+// Contains reports whether the target is, or is limited to, a network that contains the address.
 func (t Target) Contains(a netip.Addr) bool {
-	if t.Kind != Address {
+	if t = t.Parts()[0]; t.Kind != Address {
 		return false
 	}
 	p, err := parseNetwork(t.Value)

@@ -41,12 +41,15 @@ func (v *View) AllowsAddress(a netip.Addr, now time.Time) bool {
 // NeedsGeoIP reports whether a ban names a country or an autonomous system, so that they must be looked up.
 func (v *View) NeedsGeoIP() bool {
 	for _, s := range v.banning() {
-		if s.has(Country) || s.has(ASN) {
+		if s.has(Country) || s.has(ASN) || s != nil && s.combinesGeoIP {
 			return true
 		}
 	}
 	return false
 }
+
+// Combines reports whether a ban has several conditions, so that [View.AfterAuth] needs the caller, too.
+func (v *View) Combines() bool { return v.lists[Banned].has(All) || v.configured.has(All) }
 
 // AllowsIdentities reports whether the allowlist contains an identity. Then a request from a banned address
 // may still be admitted after authentication.
@@ -114,12 +117,20 @@ func (v *View) BeforeAuth(c *Caller, now time.Time) *Entry {
 				return e
 			}
 		}
+		if s.has(All) {
+			if e := s.combined(&Identity{Caller: *c}, false, ns); refuses(e, &tarpit) {
+				return e
+			}
+		}
 	}
 	return tarpit
 }
 
 // Identity is what a verified credential tells of a caller, and the route of the request.
-type Identity struct{ Tenant, Subject, Key, Route string }
+type Identity struct {
+	Tenant, Subject, Key, Route string
+	Caller                      // for bans that combine these with what was known before
+}
 
 // AllowsIdentity reports whether the allowlist contains the identity.
 func (v *View) AllowsIdentity(id *Identity, now time.Time) bool {
@@ -146,6 +157,9 @@ func (v *View) AfterAuth(id *Identity, now time.Time) *Entry {
 			return e
 		}
 		if e := s.name(Route, id.Route, ns); refuses(e, &tarpit) {
+			return e
+		}
+		if e := s.combined(id, true, ns); refuses(e, &tarpit) {
 			return e
 		}
 	}

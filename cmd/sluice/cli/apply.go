@@ -186,10 +186,15 @@ With --dry-run it exits with 1 when there is a difference.`,
 			fmt.Fprint(cmd.OutOrStdout(), c.diff(color))
 		}
 		write := func(dry bool) (failed int) {
-			for _, c := range changes {
-				if err := c.write(cmd.Context(), client, dry, want); err != nil {
-					failed++
-					fmt.Fprintf(cmd.ErrOrStderr(), "%s: %v\n", c.name, err)
+			for batch := range batches(changes) {
+				if writeTenants(cmd.Context(), client, batch, dry, want) {
+					continue
+				}
+				for _, c := range batch {
+					if err := c.write(cmd.Context(), client, dry, want); err != nil {
+						failed++
+						fmt.Fprintf(cmd.ErrOrStderr(), "%s: %v\n", c.name, err)
+					}
 				}
 			}
 			return failed
@@ -376,10 +381,7 @@ func (c change) write(ctx context.Context, client *Client, dry bool, want *polic
 	path, body := c.path, c.is
 	if dry {
 		path += "?dry_run=true"
-		if tier, _ := body["tier"].(string); want.Tiers[tier] != nil { // an earlier change may create the tier
-			body = maps.Clone(body)
-			delete(body, "tier")
-		}
+		body = c.checked(want)
 	}
 	_, err := client.Call(ctx, http.MethodPut, path, body, nil, ifMatch(c.etag), func(r *http.Request) {
 		if c.was == nil {

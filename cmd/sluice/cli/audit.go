@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"sluice/admin"
 	"sluice/conf"
 	"sluice/store"
 )
@@ -45,17 +47,31 @@ func newAudit() *cobra.Command {
 			return err
 		}
 		return out.print(cmd.OutOrStdout(), page.Items, func(w io.Writer) {
+			names := displayNames(cmd.Context(), client)
 			fmt.Fprintln(w, "TIME\tOPERATOR\tFROM\tACTION\tWHAT\tSTATUS\tREASON")
 			for _, e := range page.Items {
 				what := "-"
 				if e.Kind != "" {
 					what = e.Kind + " " + e.ID
 				}
-				fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", e.Time.Format(time.RFC3339), e.Operator, e.Address, e.Action, what, e.Status, orDash(e.Reason))
+				fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", e.Time.Format(time.RFC3339), e.Operator+names[e.Operator], e.Address, e.Action, what, e.Status, orDash(e.Reason))
 			}
 		})
 	}
 	return cmd
+}
+
+// displayNames returns what to write after an operator's name: the name that the web page shows, if it is another.
+func displayNames(ctx context.Context, client *Client) map[string]string {
+	var seen struct{ Items []admin.SeenOperator }
+	_, _ = client.Call(ctx, http.MethodGet, "/api/v1/operators", nil, &seen) // an earlier version knows none
+	names := map[string]string{}
+	for _, o := range seen.Items {
+		if o.Display != o.Name {
+			names[o.Name] = " (" + o.Display + ")"
+		}
+	}
+	return names
 }
 
 // timeParameter returns a time in the API's format. text is a time, or how long ago it was.

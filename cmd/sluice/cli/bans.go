@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -27,8 +29,10 @@ TARGET is an address or a network, or one of
   country=KP  asn=64496  tenant=acme  subject=auth0|7  key=PUBLIC_PART
   route=NAME  path=/api/export/*      agent=sqlmap
 
+or several that must all match: "path=/api/login and agent=curl".
 An allowance has priority over every ban; see sluice allow.`
 	cmd.Example = `  sluice ban add 203.0.113.0/24 --for 1h --reason "credential stuffing, ticket 7"
+  sluice ban add 192.0.2.0/24 198.51.100.0/24 --except tenant=acme --for 6h --reason "ticket 7"
   sluice ban list
   sluice ban remove 203.0.113.0/24
   sluice ban lift --last 15m --reason "bad deploy, ticket 8"`
@@ -90,9 +94,16 @@ Bans made by operators stay.`}
 }
 
 func (l banCommand) add(a apiCall[admin.Ban]) *cobra.Command {
-	var action, lasts, until, reason string
+	var action, lasts, until, reason, ban string
+	var except []string
 	var dry bool
-	cmd := &cobra.Command{Use: "add TARGET", Short: "Start to " + l.verb + " a target", Args: exactlyOne("TARGET, such as 203.0.113.0/24 or tenant=acme")}
+	cmd := &cobra.Command{Use: "add TARGET...", Short: "Start to " + l.verb + " one or more targets"}
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if slices.Contains(args, "and") { // each condition would be a ban of its own
+			return usageError{fmt.Errorf("put conditions into quotes: %q", strings.Join(args, " "))}
+		}
+		return exactlyOne("TARGET, such as 203.0.113.0/24 or tenant=acme")(cmd, args[:min(len(args), 1)])
+	}
 	flags := cmd.Flags()
 	flags.StringVar(&lasts, "for", "", "how long, such as 30m, 12h or 7d")
 	flags.StringVar(&until, "until", "", "end time instead of --for, such as 2026-12-31T18:00:00Z")
@@ -100,28 +111,62 @@ func (l banCommand) add(a apiCall[admin.Ban]) *cobra.Command {
 	reasonFlag(cmd, &reason)
 	if l.bans {
 		flags.StringVar(&action, "action", "block", "block (403), challenge (429) or tarpit (delayed)")
+		flags.StringArrayVar(&except, "except", nil, "allow this target for as long as the ban lasts; may be repeated")
+	} else {
+		flags.StringVar(&ban, "ban", "", "instead of --for: for as long as the ban of this target lasts")
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if (lasts == "") == (until == "") {
+		if ban == "" && (lasts == "") == (until == "") {
 			return usageError{fmt.Errorf("either --for or --until is required, such as --for 1h or --until 2026-12-31T18:00:00Z")}
 		}
-		body := map[string]any{"target": args[0], "reason": reason}
+		body := map[string]any{"reason": reason}
 		setIfGiven(body, "for", lasts)
 		setIfGiven(body, "until", until)
 		setIfGiven(body, "action", action)
-		path := "/api/v1/" + l.collection
-		if dry {
-			path += "?dry_run=true"
+		setIfGiven(body, "ban", ban)
+		if len(except) > 0 {
+			body["except"] = except
 		}
-		return a.send(cmd, http.MethodPost, path, body)
+		return l.addAll(cmd, a, args, body, dry)
 	}
 	return cmd
+}
+
+// addAll adds an entry for each target. When one of them is not valid, it adds none.
+func (l banCommand) addAll(cmd *cobra.Command, a apiCall[admin.Ban], targets []string, body map[string]any, dry bool) error {
+	const check = "?dry_run=true"
+	path := "/api/v1/" + l.collection
+	paths := []string{path + check, path}
+	if dry {
+		paths = paths[:1]
+	}
+	if len(targets) == 1 {
+		body["target"] = targets[0]
+		return a.send(cmd, http.MethodPost, paths[len(paths)-1], body)
+	}
+	client, err := a.target.Client()
+	if err != nil {
+		return err
+	}
+	entries := make([]admin.Ban, len(targets))
+	for _, path := range paths {
+		for i, target := range targets {
+			body["target"] = target
+			if _, err := client.Call(cmd.Context(), http.MethodPost, path, body, &entries[i]); err != nil {
+				if strings.HasSuffix(path, check) {
+					i = 0
+				}
+				return fmt.Errorf("%s: %w (%d of %d were added)", target, err, i, len(targets))
+			}
+		}
+	}
+	return a.out.print(cmd.OutOrStdout(), entries, func(w io.Writer) { a.table(w, entries) })
 }
 
 func (l banCommand) list(a apiCall[admin.Ban]) *cobra.Command {
 	var kind, source string
 	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the entries in force", Args: NoArgs}
-	cmd.Flags().StringVar(&kind, "kind", "", "only this kind: address, country, asn, tenant, subject, key, route, path, agent")
+	cmd.Flags().StringVar(&kind, "kind", "", "only this kind: address, country, asn, tenant, subject, key, route, path, agent, all")
 	if l.bans {
 		cmd.Flags().StringVar(&source, "source", "", "only bans from this source: operator, detector, file")
 	}

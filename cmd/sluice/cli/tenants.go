@@ -73,7 +73,7 @@ func tenantSet(a apiCall[store.Tenant]) *cobra.Command {
 	f.StringVar(&notes, "notes", "", "notes")
 	f.StringVar(&route, "route", "", "set only the limit of the route with this name")
 	f.BoolVar(&noLimit, "no-limit", false, "remove the tenant's own limit (with --route, that of the route)")
-	f.BoolVar(&noRaise, "no-raise", false, "end a raise")
+	f.BoolVar(&noRaise, "no-raise", false, "end its raises")
 	f.BoolVar(&dry, "dry-run", false, "show what would be written, and write nothing")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		limit, err := l.body()
@@ -102,7 +102,7 @@ func tenantSet(a apiCall[store.Tenant]) *cobra.Command {
 			body["limit"] = set
 		}
 		if noRaise {
-			body["raise"] = nil
+			body["raise"], body["route_raises"] = nil, nil
 		}
 		if len(body) == 0 {
 			return usageError{fmt.Errorf("say what to set: --tier, --requests, --name, --notes …")}
@@ -136,9 +136,10 @@ func tenantSuspend(a apiCall[store.Tenant]) *cobra.Command {
 
 func tenantRaise(a apiCall[store.Tenant]) *cobra.Command {
 	var l limitFlags
-	var lasts, until, reason string
+	var lasts, until, reason, route string
 	cmd := &cobra.Command{Use: "raise TENANT", Short: "Give a tenant another limit for some time", Args: exactlyOne("TENANT")}
 	l.add(cmd)
+	cmd.Flags().StringVar(&route, "route", "", "raise its limit on this route; window and burst stay unless given")
 	cmd.Flags().StringVar(&lasts, "for", "", "how long, such as 30m, 12h or 7d")
 	cmd.Flags().StringVar(&until, "until", "", "end time instead of --for, such as 2026-12-31T18:00:00Z")
 	reasonFlag(cmd, &reason)
@@ -153,6 +154,7 @@ func tenantRaise(a apiCall[store.Tenant]) *cobra.Command {
 		body := map[string]any{"limit": limit, "reason": reason}
 		setIfGiven(body, "for", lasts)
 		setIfGiven(body, "until", until)
+		setIfGiven(body, "route", route)
 		return a.send(cmd, http.MethodPost, resource("tenants", args[0], "/raise"), body)
 	}
 	return cmd
@@ -164,18 +166,25 @@ func printTenants(w io.Writer, list []store.Tenant) {
 		limits := []string{}
 		switch {
 		case isRaised(&t):
-			limits = append(limits, limitText(&t.Raise.Limit)+" for "+roundedDuration(time.Until(t.Raise.Until)))
+			limits = append(limits, raiseText(*t.Raise))
 		case t.Limit != nil:
 			limits = append(limits, limitText(t.Limit))
 		}
 		for _, name := range slices.Sorted(maps.Keys(t.Routes)) {
 			limits = append(limits, name+" "+limitText(new(t.Routes[name])))
 		}
+		for _, name := range slices.Sorted(maps.Keys(t.RouteRaises)) {
+			limits = append(limits, name+" "+raiseText(t.RouteRaises[name]))
+		}
 		if n := len(limits); n > 3 {
 			limits = append(limits[:2], fmt.Sprintf("%d more routes", n-2))
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", t.ID, orDash(t.Name), orDash(t.Tier), orDash(strings.Join(limits, ", ")), tenantStatus(&t), relativeTimeBy(t.UpdatedAt, t.UpdatedBy))
 	}
+}
+
+func raiseText(r store.Raise) string {
+	return limitText(&r.Limit) + " for " + roundedDuration(time.Until(r.Until))
 }
 
 // isRaised reports whether the tenant has a raised limit now.
@@ -198,7 +207,10 @@ func printTenant(w io.Writer, list []store.Tenant) {
 		printField(w, "limit", limitText(t.Limit))
 	}
 	if isRaised(&t) {
-		printField(w, "raised to", fmt.Sprintf("%s for %s: %s", limitText(&t.Raise.Limit), roundedDuration(time.Until(t.Raise.Until)), t.Raise.Reason))
+		printField(w, "raised to", raiseText(*t.Raise)+": "+t.Raise.Reason)
+	}
+	for _, name := range slices.Sorted(maps.Keys(t.RouteRaises)) {
+		printField(w, "raised on", name+" to "+raiseText(t.RouteRaises[name])+": "+t.RouteRaises[name].Reason)
 	}
 	for _, name := range slices.Sorted(maps.Keys(t.Routes)) {
 		printField(w, "limit of "+name, limitText(new(t.Routes[name])))

@@ -265,6 +265,23 @@ func (p *Policies) DeleteTenant(ctx context.Context, by store.Entry, match int64
 	return o, keys, err
 }
 
+// ChangeTenants sets and deletes several tenants.
+func (p *Policies) ChangeTenants(ctx context.Context, by store.Entry, changes []store.TenantChange) ([]store.Object, error) {
+	if p.store == nil {
+		return nil, admin.ErrNoStore
+	}
+	changed, err := p.store.ChangeTenants(ctx, by, changes)
+	if err != nil {
+		return changed, err
+	}
+	p.announce(&by, changed[0].Kind, changed[0].ID, nil) // once is enough for the other nodes
+	for _, o := range changed[1:] {
+		by.Kind, by.ID = o.Kind, o.ID
+		logCall(p.log, &by)
+	}
+	return changed, nil
+}
+
 // announce announces a change to the other nodes and logs it.
 func (p *Policies) announce(by *store.Entry, kind, id string, err error) {
 	if err != nil {

@@ -1,0 +1,120 @@
+package admin
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"sluice/waf/bans"
+)
+
+// An exception is an allowance that lasts as long as the bans that it was made for.
+
+// findBan returns the ban of a target that ends last, or nil.
+func (s *Server) findBan(target string) (last *bans.Entry) {
+	t, err := bans.ParseTarget(target)
+	if err != nil {
+		return nil
+	}
+	for _, e := range append([]*bans.Entry{s.deps.Bans.Find(bans.Banned, t), s.deps.Bans.Find(bans.Detected, t)}, s.deps.FileBans()...) {
+		if e != nil && e.Target == t && e.Until.After(time.Now()) && (last == nil || e.Until.After(last.Until)) {
+			last = e
+		}
+	}
+	return last
+}
+
+// exceptions returns the targets of the exceptions, by the target of their ban.
+func (s *Server) exceptions() map[string][]string {
+	all := map[string][]string{}
+	for _, e := range s.deps.Bans.Entries(bans.Allowed) {
+		for _, ban := range e.Bans {
+			all[ban] = append(all[ban], e.Target.String())
+		}
+	}
+	return all
+}
+
+// exception returns the allowance e so that it lasts at least as long as ban. It never shortens the allowance that the
+// target already has, and one with an end of its own does not become an exception.
+func (s *Server) exception(e bans.Entry, ban *bans.Entry) bans.Entry {
+	e.Until, e.Bans = allowedUntil(ban), []string{ban.Target.String()}
+	was := s.deps.Bans.Find(bans.Allowed, e.Target)
+	if was == nil {
+		return e
+	}
+	if was.Until.After(e.Until) {
+		e.Until = was.Until
+	}
+	e.Reason, e.Bans = was.Reason, slices.Compact(slices.Sorted(slices.Values(append(e.Bans, was.Bans...))))
+	size := 0
+	for _, target := range e.Bans {
+		size += len(target) + len(`"",`)
+	}
+	if len(was.Bans) == 0 || size > maxBansText {
+		e.Bans = nil
+	}
+	return e
+}
+
+// maxBansText bounds the bans of an exception in bytes, so that it fits into a replicated entry. With more, it keeps
+// its end and no longer follows them.
+const maxBansText = 300
+
+// allowedUntil returns the end of a ban, or the latest end of an allowance: a ban of the file may be for ever.
+func allowedUntil(ban *bans.Entry) time.Time {
+	if last := time.Now().Add(bans.MaxFor); ban.Until.After(last) {
+		return last
+	}
+	return ban.Until
+}
+
+// newExceptions returns the allowances for the targets that a new ban leaves out.
+func (s *Server) newExceptions(ban *bans.Entry, targets []string) (list []bans.Entry, faults []Fault) {
+	for i, text := range targets {
+		t, err := bans.ParseTarget(text)
+		if err == nil { // with any end and reason: the ban's are checked with the ban
+			_, err = s.deps.Bans.Check(bans.Entry{Target: t, List: bans.Allowed, Reason: "-", Until: time.Now().Add(time.Hour)})
+		}
+		if err != nil {
+			faults = append(faults, Fault{Pointer: "#/except/" + strconv.Itoa(i), Detail: asSentence(err)})
+			continue
+		}
+		e := bans.Entry{Target: t, List: bans.Allowed, By: ban.By, Reason: "excepted from the ban of " + ban.Target.String()}
+		list = append(list, s.exception(e, ban))
+	}
+	return list, faults
+}
+
+// followBan gives the exceptions from a ban the end of the last of their bans, after it has become now. It removes
+// those that have no ban left.
+func (s *Server) followBan(t bans.Target, now *bans.Entry) error {
+	for _, was := range s.deps.Bans.Entries(bans.Allowed) {
+		if !slices.Contains(was.Bans, t.String()) {
+			continue
+		}
+		e := bans.Entry{Target: was.Target, List: bans.Allowed, Reason: was.Reason, By: was.By}
+		for _, target := range was.Bans {
+			ban := now
+			if target != t.String() {
+				ban = s.findBan(target)
+			}
+			if ban == nil {
+				continue
+			}
+			if e.Bans = append(e.Bans, target); allowedUntil(ban).After(e.Until) {
+				e.Until = allowedUntil(ban)
+			}
+		}
+		var err error
+		if len(e.Bans) == 0 {
+			_, err = s.deps.Bans.Remove(bans.Allowed, e.Target)
+		} else if !e.Until.Equal(was.Until) || len(e.Bans) < len(was.Bans) {
+			_, err = s.deps.Bans.Add(e)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,133 @@
+package admin
+
+import (
+	"cmp"
+	"net/http"
+	"time"
+
+	"sluice/store"
+)
+
+// maxRaise is how long a raise can last. For a longer time, set the limit itself.
+const maxRaise = 90 * 24 * time.Hour
+
+// raiseBody is the body of a call that raises a limit.
+type raiseBody struct {
+	Limit              store.Limit
+	Route, For, Reason string
+	Until              *time.Time
+}
+
+// raise returns the raise that the body asks for. What its limit leaves out is taken from usual, unless that is nil:
+// 200 requests an hour would be no raise of 100 a minute.
+func (s *Server) raise(b *raiseBody, usual *store.Limit) (*store.Raise, error) {
+	l := b.Limit
+	if usual != nil {
+		if l.Per == 0 || l.Per == usual.Per {
+			l.Per, l.TimeZone, l.Window = usual.Per, cmp.Or(l.TimeZone, usual.TimeZone), cmp.Or(l.Window, usual.Window)
+		}
+		l.Burst, l.Concurrent = cmp.Or(l.Burst, usual.Burst), cmp.Or(l.Concurrent, usual.Concurrent)
+	}
+	until, faults := parseEnd(b.For, b.Until, maxRaise)
+	if faults = s.limitFault(faults, "#/limit", &l); len(faults) > 0 {
+		return nil, invalid(faults...)
+	}
+	return &store.Raise{Limit: l, Until: until, Reason: b.Reason}, nil
+}
+
+func (s *Server) raiseTenant(c *call) error {
+	id, err := c.tenantID()
+	if err != nil {
+		return err
+	}
+	var body raiseBody
+	if err := c.decode(&body); err != nil {
+		return err
+	}
+	c.entry.Reason = body.Reason
+	match, err := c.ifMatchOrAny()
+	if err != nil {
+		return err
+	}
+	return c.updateTenant(id, match, func(t *store.Tenant) (err error) {
+		if body.Route == "" {
+			t.Raise, err = s.raise(&body, nil)
+			return err
+		}
+		usual := s.limitOnRoute(t, body.Route)
+		if usual == nil {
+			wrong := cmp.Or(s.noRoute(body.Route, false), "This route has no limit of its own; raise the tenant's quota instead.")
+			return invalid(Fault{Pointer: "#/route", Detail: wrong})
+		}
+		raise, err := s.raise(&body, usual)
+		if err != nil {
+			return err
+		}
+		if t.RouteRaises == nil {
+			t.RouteRaises = map[string]store.Raise{}
+		}
+		t.RouteRaises[body.Route] = *raise
+		return nil
+	})
+}
+
+// limitOnRoute returns the limit that a tenant has on a route without a raise, or nil.
+func (s *Server) limitOnRoute(t *store.Tenant, route string) *store.Limit {
+	if own, ok := t.Routes[route]; ok {
+		return &own
+	}
+	for _, r := range s.deps.Routing.Routes() {
+		if r.Name == route && r.Limit != nil {
+			return &r.Limit.Limit
+		}
+	}
+	return nil
+}
+
+// endedRaiseTTL is longer than any window that still counts requests from before the end of a raise.
+const endedRaiseTTL = 32 * 24 * time.Hour
+
+// keepEndedRaises keeps the raises on routes that the stored tenant has and t lacks, as ended ones. By these, nodes
+// know that the route's own limit is newer than the raise.
+func keepEndedRaises(t *store.Tenant, stored store.Object) {
+	was, _ := store.ParseTenant(stored) // it has been read before, or there is none
+	now := time.Now().UTC().Truncate(time.Second)
+	for name, r := range was.RouteRaises {
+		if _, stays := t.RouteRaises[name]; stays || now.Sub(r.Until) > endedRaiseTTL {
+			continue
+		}
+		if r.Until.After(now) {
+			r.Until = now
+		}
+		if t.RouteRaises == nil {
+			t.RouteRaises = map[string]store.Raise{}
+		}
+		t.RouteRaises[name] = r
+	}
+}
+
+func (s *Server) raiseKey(c *call) error {
+	var body raiseBody
+	if err := c.decode(&body); err != nil {
+		return err
+	}
+	c.entry.Reason = body.Reason
+	o, err := c.updateKey(func(k *store.Key) (err error) {
+		if k.Limit == nil {
+			return conflict("This key has no limit of its own; raise the quota of its tenant instead.")
+		}
+		k.Raise, err = s.raise(&body, k.Limit)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return c.key(http.StatusOK, o, "")
+}
+
+func (s *Server) endKeyRaise(c *call) error {
+	if _, err := c.updateKey(func(k *store.Key) error { k.Raise = nil; return nil }); err != nil {
+		return err
+	}
+	return c.noContent()
+}

@@ -1,0 +1,73 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"iter"
+	"maps"
+	"net/http"
+	"strings"
+
+	"sluice/admin"
+)
+
+// tenant returns the id of the tenant that c changes; false: it changes something else.
+func (c change) tenant() (string, bool) { return strings.CutPrefix(c.name, "tenants.") }
+
+// batches yields the changes in their order: those of tenants as many as one call takes, and the others one by one.
+func batches(changes []change) iter.Seq[[]change] {
+	return func(yield func([]change) bool) {
+		for len(changes) > 0 {
+			n := 0
+			for ; n < min(len(changes), admin.MaxTenantChanges); n++ {
+				if _, ok := changes[n].tenant(); !ok {
+					break
+				}
+			}
+			n = max(n, 1)
+			if !yield(changes[:n]) {
+				return
+			}
+			changes = changes[n:]
+		}
+	}
+}
+
+// writeTenants makes several changes of tenants in one call, and reports whether it did. Otherwise the caller makes
+// them one by one: that tells which are wrong, and works with a gateway of an earlier version.
+func writeTenants(ctx context.Context, client *Client, batch []change, dry bool, want *policyFile) bool {
+	if len(batch) < 2 {
+		return false
+	}
+	items := make([]map[string]any, len(batch))
+	for i, c := range batch {
+		id, _ := c.tenant()
+		switch items[i] = (map[string]any{"id": id}); {
+		case c.is == nil:
+			items[i]["delete"] = true
+		case dry:
+			items[i]["tenant"] = c.checked(want)
+		default:
+			items[i]["tenant"] = c.is
+		}
+		if c.etag != "" {
+			items[i]["revision"] = json.Number(strings.Trim(c.etag, `"`))
+		}
+	}
+	path := "/api/v1/tenants:change"
+	if dry {
+		path += "?dry_run=true"
+	}
+	_, err := client.Call(ctx, http.MethodPost, path, map[string]any{"items": items}, nil)
+	return err == nil
+}
+
+// checked returns the body for a dry run: without a tier that an earlier change may create.
+func (c change) checked(want *policyFile) map[string]any {
+	body := c.is
+	if tier, _ := body["tier"].(string); want.Tiers[tier] != nil {
+		body = maps.Clone(body)
+		delete(body, "tier")
+	}
+	return body
+}

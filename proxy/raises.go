@@ -1,0 +1,80 @@
+package proxy
+
+import (
+	"fmt"
+	"time"
+
+	"sluice/conf"
+	"sluice/store"
+)
+
+// Nodes count by the newest limit that any of them knows. So the limit that follows a raise is compiled with the time
+// at which the raise ends.
+
+// routeRaise replaces a tenant's limit on a route for a while.
+type routeRaise struct {
+	limit *routeLimit
+	until time.Time
+	after *routeLimit // the route's own limit, if it shares its counts with the raise; otherwise nil
+}
+
+// routeRaises compiles a tenant's raises on routes. A raise of a limit that counts by address, or all callers
+// together, gives the tenant a count of its own, because other callers must not get the higher limit.
+func (r *overrideCompiler) routeRaises(out *override, t *store.Tenant, atMS int64) error {
+	for name, raise := range t.RouteRaises {
+		made := &routeRaise{limit: &routeLimit{countBy: "tenant"}, until: raise.Until}
+		var err error
+		made.limit.rateLimit, err = r.limit("route:"+name, raise.Limit.Conf(), atMS)
+		_, own := t.Routes[name]
+		if l := onlyLimit(r.w.doc, name); err == nil && !own && l != nil && (l.By == "tenant" || l.By == "subject") {
+			made.limit.countBy, made.after = l.By, &routeLimit{countBy: l.By}
+			made.after.rateLimit, err = r.limit("route:"+name, l.Limit, max(atMS, raise.Until.UnixMilli()))
+		}
+		if err != nil {
+			return fmt.Errorf("route_raises.%s: %w", name, err)
+		}
+		if out.routeRaises == nil {
+			out.routeRaises = make(map[string]*routeRaise, len(t.RouteRaises))
+		}
+		out.routeRaises[name] = made
+	}
+	return nil
+}
+
+// onlyLimit returns the limit of the routes with this name; nil when they have none, or several.
+func onlyLimit(doc *conf.Document, name string) (limit *conf.RouteLimit) {
+	for i := range doc.Routes {
+		if rt := &doc.Routes[i]; rt.Name == name && rt.Limit != nil {
+			if limit != nil {
+				return nil
+			}
+			limit = rt.Limit
+		}
+	}
+	return limit
+}
+
+// keyLimit is the limit of an API key.
+type keyLimit struct {
+	usual, raised *rateLimit
+	until         time.Time // when the raise ends; zero: there is none
+}
+
+func (l *keyLimit) at(now time.Time) *rateLimit {
+	if now.Before(l.until) {
+		return l.raised
+	}
+	return l.usual
+}
+
+func (r *overrideCompiler) keyLimit(k *store.Key, atMS int64) (l *keyLimit, err error) {
+	l = new(keyLimit)
+	if k.Raise != nil {
+		if l.raised, err = r.limit(keyLimitName, k.Raise.Limit.Conf(), atMS); err != nil {
+			return nil, err
+		}
+		l.until = k.Raise.Until
+	}
+	l.usual, err = r.limit(keyLimitName, k.Limit.Conf(), max(atMS, l.until.UnixMilli()))
+	return l, err
+}

@@ -1,0 +1,131 @@
+package bans
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+)
+
+// and stands between the conditions of a target of the kind All.
+const and = " and "
+
+// splitConditions splits text at each "and" that a target follows. Any other belongs to a value.
+func splitConditions(text string) (parts []string) {
+	for i, piece := range strings.Split(text, and) {
+		word, _, named := strings.Cut(strings.TrimSpace(piece), "=")
+		_, notNetwork := parseNetwork(word)
+		// A misspelt kind must be an error, and not a part of a pattern that then matches nothing.
+		if i == 0 || notNetwork == nil || named && !strings.ContainsAny(word, " /(") {
+			parts = append(parts, strings.TrimSpace(piece))
+		} else {
+			parts[len(parts)-1] += and + piece
+		}
+	}
+	return parts
+}
+
+// combine returns the target that matches when all parts do. Its text has them in the order of their kinds.
+func combine(parts []string) (Target, error) {
+	targets := make([]Target, len(parts))
+	for i, text := range parts {
+		t, err := parseSingle(text)
+		switch {
+		case err != nil:
+			return Target{}, err
+		case t.Kind == All || len(parts) < 2:
+			return Target{}, errors.New("write several conditions as path=/api/login and agent=curl")
+		case slices.ContainsFunc(targets[:i], func(o Target) bool { return o.Kind == t.Kind }):
+			return Target{}, fmt.Errorf("%s stands twice, but a request has only one; make a ban for each", t.Kind)
+		}
+		targets[i] = t
+	}
+	slices.SortFunc(targets, func(a, b Target) int { return cmp.Compare(a.Kind, b.Kind) })
+	texts := make([]string, len(targets))
+	for i, t := range targets {
+		texts[i] = t.String()
+	}
+	value := strings.Join(texts, and)
+	switch {
+	case len(value) > maxValue:
+		return Target{}, fmt.Errorf("the conditions are longer than %d bytes together", maxValue)
+	case !slices.Equal(splitConditions(value), texts):
+		return Target{}, errors.New("a value has the word and before what looks like a condition; write * in its place")
+	}
+	return Target{All, value}, nil
+}
+
+// Parts returns the conditions of a target, in the order of their kinds: the target itself, unless its kind is All.
+func (t Target) Parts() (parts []Target) {
+	if t.Kind != All {
+		return []Target{t}
+	}
+	for _, text := range splitConditions(t.Value) {
+		part, err := parseSingle(text)
+		if err != nil {
+			panic("BUG: a target is not in its normal form: " + err.Error())
+		}
+		parts = append(parts, part)
+	}
+	return parts
+}
+
+// combination is an entry of the kind All, prepared for requests.
+type combination struct {
+	entry       *Entry
+	network     netip.Prefix     // not valid: any address
+	names       [numKinds]string // "": any; for Path and Agent, see the patterns
+	path, agent glob
+}
+
+func newCombination(e *Entry) combination {
+	c := combination{entry: e}
+	for _, t := range e.Parts() {
+		switch c.names[t.Kind] = t.Value; t.Kind {
+		case Address:
+			c.network, _ = parseNetwork(t.Value) // it is in its normal form
+		case Path:
+			c.path = newGlob(Path, t.Value)
+		case Agent:
+			c.agent = newGlob(Agent, t.Value)
+		}
+	}
+	return c
+}
+
+// afterAuth reports whether a condition needs the identity or the route.
+func (c *combination) afterAuth() bool {
+	return c.names[Tenant] != "" || c.names[Subject] != "" || c.names[Key] != "" || c.names[Route] != ""
+}
+
+func (c *combination) needsGeoIP() bool { return c.names[Country] != "" || c.names[ASN] != "" }
+
+func (c *combination) match(id *Identity) bool {
+	is := func(k Kind, value string) bool { return c.names[k] == "" || c.names[k] == value }
+	var buffer [512]byte
+	return (!c.network.IsValid() || c.network.Contains(id.Address.Unmap())) &&
+		is(Country, id.Country) && is(ASN, id.ASN) &&
+		is(Tenant, id.Tenant) && is(Subject, id.Subject) && is(Key, id.Key) && is(Route, id.Route) &&
+		(c.names[Path] == "" || c.path.match(append(buffer[:0], id.Path...))) &&
+		(c.names[Agent] == "" || c.agent.match(appendLower(buffer[:0], id.Agent)))
+}
+
+// combined returns the first entry of the kind All that matches, a tarpit only if no other does. Each entry is judged
+// at one stage, so that a tarpit delays once.
+func (s *Set) combined(id *Identity, afterAuth bool, nowNS int64) *Entry {
+	var tarpit *Entry
+	for i := range s.combinations {
+		c := &s.combinations[i]
+		if c.afterAuth() == afterAuth && c.match(id) && c.entry.live(nowNS) && refuses(c.entry, &tarpit) {
+			return c.entry
+		}
+	}
+	return tarpit
+}
+
+// withoutCombination returns a copy of list without the entry for the text.
+func withoutCombination(list []combination, text string) []combination {
+	return slices.DeleteFunc(slices.Clone(list), func(c combination) bool { return c.entry.Value == text })
+}
