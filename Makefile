@@ -91,7 +91,7 @@ ui: $(MODULES) ## Build the web UI's types and bundle from its sources (needs No
 
 .PHONY: screenshots
 screenshots: tested $(MODULES) ## Screenshots of every page of the web UI, light and dark, desktop and phone, in out/screenshots; PAGES="overview tenants" for some.
-	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -tags 'integration screenshots' -count=1 -run Screenshots ./test
+	SLUICE_TEST_BINARY=$(TESTED) $(GO) test -tags 'integration screenshots' -count=1 -run 'Screenshots|UIJobs' ./test
 
 .PHONY: demo
 demo: build ## Run a gateway, an upstream and a token issuer on this machine; Ctrl-C stops all.

@@ -41,12 +41,14 @@ admin: {address: "{{.Admin}}", token: operator-0123456789abcdef}
 cluster: {bind: "{{.Gossip}}", join: [{{.Join}}], secret: "{{.Secret}}"}
 redis: {addresses: ["{{.Redis}}"]}
 auth: {api_keys: {}, issuers: [{issuer: "{{.Issuer}}", audience: ` + audience + `}]}
-tiers: {standard: {requests: 1000000, per: 1h}}
+tiers: {standard: {requests: 1000000, per: 1h}, trial: {requests: 5, per: 1h}}
 limits: {default_tier: standard, anonymous: {requests: 100000, per: 1h}}
-services: {app: {upstreams: ["{{.Upstream}}"]}}
+services: {app: {upstreams: ["{{.Upstream}}"]}, books: {upstreams: ["{{.Upstream}}"]}}
 routes:
   - {name: orders, path: {{.Orders}}, service: app}
   - {name: search, path: /search, service: app}
+  - {name: reports, path: /reports, service: books}
+  - {name: invoices, path: /invoices, service: books}
   - {name: live, path: /live, service: app}
   - {name: files, path: /files, service: app, auth: none}
 logs: {access: {file: "{{.Dir}}/data/access.log"}}
@@ -71,6 +73,8 @@ type incidentCluster struct {
 
 	failing atomic.Pointer[string] // the tenant for whom /orders/export fails
 	slow    atomic.Bool
+	slower  atomic.Bool // /reports, but within the bound of p99
+	unpaid  atomic.Bool // /invoices fails
 }
 
 func newIncidentCluster(t *testing.T) *incidentCluster {
@@ -90,6 +94,10 @@ func newIncidentCluster(t *testing.T) *incidentCluster {
 			w.WriteHeader(http.StatusInternalServerError)
 		case r.URL.Path == "/search" && n.slow.Load():
 			time.Sleep(7 * time.Second)
+		case r.URL.Path == "/reports" && n.slower.Load():
+			time.Sleep(2 * time.Second)
+		case r.URL.Path == "/invoices" && n.unpaid.Load():
+			w.WriteHeader(http.StatusInternalServerError)
 		}
 	}))
 	t.Cleanup(up.Close)
@@ -352,6 +360,8 @@ func TestIncidents(t *testing.T) {
 	acme, globex := n.token("acme"), n.token("globex")
 	n.send(40*time.Millisecond, client{path: "/orders/export", token: acme, times: 1}, client{path: "/orders/list", token: acme, times: 2},
 		client{path: "/search", token: globex, times: 3}, client{path: "/orders/export", token: globex, times: 24})
+	n.send(400*time.Millisecond, client{path: "/reports", token: globex, times: 1})
+	n.send(1500*time.Millisecond, client{path: "/invoices", token: n.token("initech"), times: 1}) // too few for tenant_errors
 	n.awaitPages(t)
 	t.Run("a tenant doubts its count", n.checkQuota)
 	t.Run("an upgrade ends a WebSocket", n.upgradeWithWebSocket)
@@ -412,12 +422,29 @@ func TestIncidents(t *testing.T) {
 				return func() { n.nodes[2].Signal(syscall.SIGCONT) }
 			}, "node_lost", []string{"gw-3 is dead since"}},
 		},
+		{ // their rules need a past
+			{"a route is slower than it was", func(*testing.T) func() {
+				n.slower.Store(true)
+				return func() { n.slower.Store(false) }
+			}, "latency_rise", []string{"/reports", "UPSTREAM MS"}},
+
+			{"the few requests of a tenant fail", func(*testing.T) func() {
+				n.unpaid.Store(true)
+				return func() { n.unpaid.Store(false) }
+			}, "error_rise", []string{"/invoices", "initech", "500"}},
+		},
 		{ // their rules compare with the minute before, so their alerts last longer: they come last
 			{"passwords are guessed from many addresses", func(*testing.T) func() {
 				var i atomic.Uint32
 				address := func() string { k := i.Add(1); return fmt.Sprintf("198.51.%d.%d", k>>8&255, k&255) }
 				return n.send(400*time.Millisecond, client{path: "/search", token: "slc_live_" + strings.Repeat("x", 32), times: 1, address: address})
 			}, "auth_rise", []string{"401", "/search"}},
+
+			{"a customer is over its quota", func(t *testing.T) func() {
+				trial := token(t, n.tokens, issuer.Claims{Tenant: "hooli", Tier: "trial", TTL: time.Hour})
+				address := func() string { return "192.0.2.7" }
+				return n.send(250*time.Millisecond, client{path: "/search", token: trial, times: 1, address: address})
+			}, "limit_violations", []string{"trial"}},
 
 			{"a configuration is valid and wrong", func(t *testing.T) func() {
 				n.configure(t, "/order/*")
@@ -446,6 +473,11 @@ func TestIncidents(t *testing.T) {
 					n.checkCommand(t, by, &i, &p)
 				}
 			}
+			if p, ok := own["auth_rise"]; ok {
+				if says := p.Annotations["summary"]; !strings.Contains(says, "guessed from 198.51.0.0/24") || strings.Contains(says, "192.0.2.") {
+					t.Errorf("the alert must name who guesses, and no customer: %s", says)
+				}
+			}
 			end()
 			if rules[0] != "auth_rise" {
 				n.awaitPages(t)
@@ -466,7 +498,7 @@ func (n *incidentCluster) fillMemory(t *testing.T) {
 		}
 		for _, list := range []map[string]page{own, prometheus} {
 			for rule := range list {
-				if !slices.Contains([]string{"memory", "auth_rise", "client_errors"}, rule) {
+				if !slices.Contains([]string{"memory", "auth_rise", "client_errors", "limit_violations"}, rule) {
 					return fmt.Errorf("there is an alert of %s, which has no cause", rule)
 				}
 			}

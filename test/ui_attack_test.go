@@ -64,7 +64,7 @@ func TestUIUnderAttack(t *testing.T) {
 	p.Click("Block this")
 	p.Sees("address " + customer)
 	p.Click("Let in")
-	p.Sees("Let in for a day")
+	p.Sees("Let in while the ban lasts")
 	p.Click("Block")
 	p.Sees("In force on 3 of 3 nodes")
 	awaitOnAll(t, nodes, 403, "/open/health", from(accomplice)...)

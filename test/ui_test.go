@@ -88,6 +88,7 @@ var views = []struct{ name, path string }{
 	{"security", "/ui/security"},
 	{"alerts", "/ui/alerts"},
 	{"cluster", "/ui/cluster"},
+	{"operators", "/ui/operators"},
 	{"audit", "/ui/audit"},
 }
 

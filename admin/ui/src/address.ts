@@ -39,13 +39,16 @@ export function useQuery(): [Record<string, string>, (change: Query, how?: "push
 }
 
 export interface Range {
-  /** Length up to now, for /live: 1h. For a range in the past, the time since its start. */
+  /** The time since its start, and a day at most: 3600s. */
   window: string;
+  /** The time since its start. */
   seconds: number;
   /** For logs: 1h, or a time. */
   since: string;
   /** For logs. undefined: now. */
   until?: string;
+  /** Whether the viewer has chosen it. */
+  chosen: boolean;
   /** For the viewer: last hour. */
   label: string;
   /** The same within a sentence: in the last hour, or since a time. */
@@ -58,28 +61,51 @@ export const ranges: Record<string, { label: string; seconds: number }> = {
   "1h": { label: "last hour", seconds: 3600 },
   "6h": { label: "last 6 hours", seconds: 21600 },
   "24h": { label: "last 24 hours", seconds: 86400 },
+  "7d": { label: "last 7 days", seconds: 7 * 86400 },
+  "30d": { label: "last 30 days", seconds: 30 * 86400 },
 };
 
-const day = 86400;
+/** How far back the nodes keep figures in memory, in seconds. Logs reach further. */
+export const day = 86400;
+
+/** Ranges by the calendar of the viewer's time zone, as parameters of the address. */
+export function namedRanges(now = new Date()): Record<string, { since: string; until?: string }> {
+  const at = (days: number, hour = 0) => new Date(now.getFullYear(), now.getMonth(), now.getDate() + days, hour).toISOString();
+  return {
+    "since noon": { since: at(now.getHours() < 12 ? -1 : 0, 12) },
+    "today": { since: at(0) },
+    "yesterday": { since: at(-1), until: at(0) },
+  };
+}
 
 /** The time range that the viewer has chosen: ?range=1h, or ?since=…&until=… with times. */
 export function useRange(): Range {
   const { query } = useLocation();
-  const { range = "1h", since, until } = query;
+  const { range, since, until } = query;
   return useMemo(() => {
-    const start = since ? Date.parse(since) : NaN;
-    if (since && !Number.isNaN(start)) {
-      const seconds = Math.min(Math.max(Math.ceil((Date.now() - start) / 1000), 60), day);
-      const end = until && !Number.isNaN(Date.parse(until)) ? until : undefined;
-      const clock = (t: string) => new Date(t).toLocaleString([], { month: "short", day: "numeric", hour: "2-digit", minute: "2-digit", hourCycle: "h23" });
-      const from = clock(since);
-      return {
-        window: `${seconds}s`, seconds, since, until: end,
-        label: end ? `${from} – ${clock(end)}` : `since ${from}`, within: end ? `from ${from} to ${clock(end)}` : `since ${from}`,
-      };
-    }
-    const window = range in ranges ? range : "1h";
-    const { label, seconds } = ranges[window] ?? { label: "last hour", seconds: 3600 };
-    return { window, seconds, since: window, label, within: `in the ${label}` };
+    if (since && !Number.isNaN(Date.parse(since))) return between(since, until && !Number.isNaN(Date.parse(until)) ? until : undefined);
+    const name = range && Object.hasOwn(ranges, range) ? range : "1h";
+    const { label, seconds } = ranges[name] ?? { label: "last hour", seconds: 3600 };
+    return { window: `${Math.min(seconds, day)}s`, seconds, since: name, chosen: name === range, label, within: `in the ${label}` };
   }, [range, since, until]);
+}
+
+function between(since: string, until: string | undefined): Range {
+  const seconds = Math.max(Math.ceil((Date.now() - Date.parse(since)) / 1000), 60);
+  const clock = (t: string) => new Date(t).toLocaleString([], { month: "short", day: "numeric", hour: "2-digit", minute: "2-digit", hourCycle: "h23" });
+  const name = Object.entries(namedRanges()).find(([, r]) => r.since === since && r.until === until)?.[0];
+  const label = name ?? (until ? `${clock(since)} – ${clock(until)}` : `since ${clock(since)}`);
+  const within = !name && until ? `from ${clock(since)} to ${clock(until)}` : label;
+  return { window: `${Math.min(seconds, day)}s`, seconds, since, until, chosen: true, label, within };
+}
+
+/** When a range begins, in Unix milliseconds. */
+export function startOf(range: Range): number {
+  return Object.hasOwn(ranges, range.since) ? Date.now() - range.seconds * 1000 : Date.parse(range.since);
+}
+
+/** The parameters of /live for a range. A range with a fixed start grows while the page is open. */
+export function liveQuery(range: Range): { window: string; until?: string } {
+  const seconds = Math.round((Date.now() - startOf(range)) / 1000);
+  return { window: `${Math.min(Math.max(seconds, 60), day)}s`, ...(range.until && { until: new Date(range.until).toISOString() }) };
 }

@@ -3,6 +3,7 @@ import { Alerts } from "./pages/alerts";
 import { Audit } from "./pages/audit";
 import { Cluster } from "./pages/cluster";
 import { Keys } from "./pages/keys";
+import { Operators } from "./pages/operators";
 import { Overview } from "./pages/overview";
 import { Requests } from "./pages/requests";
 import { Routes } from "./pages/routes";
@@ -19,18 +20,21 @@ interface Page {
   path: string;
   title: string;
   view: ComponentType<PageProps>;
+  /** Other words by which the search finds it. */
+  words?: string;
 }
 
 /** All pages, in the order of the navigation. */
 export const pages: readonly Page[] = [
-  { path: "/", title: "Overview", view: Overview },
+  { path: "/", title: "Overview", view: Overview, words: "latency slow" },
   { path: "/tenants", title: "Tenants", view: Tenants },
   { path: "/tiers", title: "Tiers", view: Tiers },
   { path: "/keys", title: "API keys", view: Keys },
-  { path: "/routes", title: "Routes", view: Routes },
+  { path: "/routes", title: "Routes", view: Routes, words: "services upstreams endpoints configuration yaml" },
   { path: "/requests", title: "Requests", view: Requests },
-  { path: "/security", title: "Security", view: Security },
+  { path: "/security", title: "Security", view: Security, words: "bans block attacks firewall waf" },
   { path: "/alerts", title: "Alerts", view: Alerts },
-  { path: "/cluster", title: "Cluster", view: Cluster },
-  { path: "/audit", title: "Audit", view: Audit },
+  { path: "/cluster", title: "Cluster", view: Cluster, words: "nodes certificates" },
+  { path: "/operators", title: "Operators", view: Operators, words: "admins administrators roles users people permissions oidc sso" },
+  { path: "/audit", title: "Audit", view: Audit, words: "changes history" },
 ];

@@ -84,7 +84,8 @@ api.use({
 async function problem(response: Response): Promise<ApiError> {
   const wait = Number(response.headers.get("Retry-After")) || 0;
   try {
-    const p = (await response.json()) as Schema<"Problem">;
+    const p = (await response.json()) as Schema<"Problem"> | Schema<"Reloaded">;
+    if ("problems" in p) return new ApiError(response.status, "The file was refused", `The file was refused: ${(p.problems ?? []).map((x) => x.message).join("; ")}`);
     return new ApiError(response.status, p.title, p.detail, p.errors ?? [], p.request_id ?? "", wait);
   } catch {
     return new ApiError(response.status, `The gateway answered ${response.status} ${response.statusText}`, "", [], "", wait);

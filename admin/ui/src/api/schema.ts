@@ -588,11 +588,13 @@ export interface paths {
             requestBody: {
                 content: {
                     "application/json": {
+                        /** @description Instead of for and until: the target of a ban, with which the allowance ends, also when the ban is changed or removed. */
+                        ban?: string;
                         /** @description Duration, such as 30m, 12h or 7d; a year at most. Give either for or until. */
                         for?: string;
                         /** @description why this is needed. */
                         reason: string;
-                        /** @description An address or a network, or country=KP, asn=64496, tenant=, subject=, key=, route=, path=/api/export/* or agent=sqlmap. */
+                        /** @description An address or a network, or country=KP, asn=64496, tenant=, subject=, key=, route=, path=/api/export/* or agent=sqlmap. For a ban, also several that must all match: path=/api/login and agent=curl. */
                         target: string;
                         /** Format: date-time */
                         until?: string;
@@ -813,11 +815,13 @@ export interface paths {
                          * @enum {unknown}
                          */
                         action?: "block" | "challenge" | "tarpit";
+                        /** @description Targets that are allowed for as long as this ban lasts. */
+                        except?: string[];
                         /** @description Duration, such as 30m, 12h or 7d; a year at most. Give either for or until. */
                         for?: string;
                         /** @description why this is needed. */
                         reason: string;
-                        /** @description An address or a network, or country=KP, asn=64496, tenant=, subject=, key=, route=, path=/api/export/* or agent=sqlmap. */
+                        /** @description An address or a network, or country=KP, asn=64496, tenant=, subject=, key=, route=, path=/api/export/* or agent=sqlmap. For a ban, also several that must all match: path=/api/login and agent=curl. */
                         target: string;
                         /** Format: date-time */
                         until?: string;
@@ -1626,6 +1630,8 @@ export interface paths {
         get: {
             parameters: {
                 query?: {
+                    /** @description Only one setting of a section, and without defaults: routes/NAME, services/NAME or admin/oidc. */
+                    part?: string;
                     /** @description yaml, in the form of the file, or json. Default: yaml */
                     format?: string;
                 };
@@ -2139,6 +2145,92 @@ export interface paths {
         };
         trace?: never;
     };
+    "/api/v1/keys/{id}/raise": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Give a key another limit for a while
+         * @description What the limit leaves out stays as in the key's own.
+         */
+        post: {
+            parameters: {
+                query?: never;
+                header?: {
+                    /** @description The ETag of the revision to change; 412 when the resource has another one now. */
+                    "If-Match"?: components["parameters"]["ifMatch"];
+                };
+                path: {
+                    /** @description The 12 characters after live_. */
+                    id: string;
+                };
+                cookie?: never;
+            };
+            requestBody: {
+                content: {
+                    "application/json": {
+                        /** @description Duration, such as 30m, 12h or 7d; 90d at most. Give either for or until. */
+                        for?: string;
+                        limit: components["schemas"]["Limit"];
+                        /** @description why this is needed. */
+                        reason: string;
+                        /** Format: date-time */
+                        until?: string;
+                    };
+                };
+            };
+            responses: {
+                /** @description The key. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Key"];
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        /** End the raise of a key */
+        delete: {
+            parameters: {
+                query?: {
+                    /** @description Reason for the audit log. */
+                    reason?: components["parameters"]["reason"];
+                };
+                header?: {
+                    /** @description The ETag of the revision to change; 412 when the resource has another one now. */
+                    "If-Match"?: components["parameters"]["ifMatch"];
+                };
+                path: {
+                    /** @description The 12 characters after live_. */
+                    id: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The key has its own limit again. */
+                204: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content?: never;
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/keys/{id}/rotate": {
         parameters: {
             query?: never;
@@ -2209,6 +2301,8 @@ export interface paths {
                     window?: components["parameters"]["window"];
                     /** @description The whole cluster, or only this node. */
                     scope?: components["parameters"]["scope"];
+                    /** @description Leaves out the part of the window after this time, in whole steps. */
+                    until?: components["parameters"]["windowEnd"];
                     /** @description The largest number of routes and tenants. */
                     top?: number;
                 };
@@ -2238,6 +2332,66 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/live/endpoints": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Recent traffic by endpoint, the slowest first
+         * @description An endpoint is an operation of a service that has an OpenAPI document, and otherwise a route. With `tenant`, the
+         *     items are the tenant's routes. With `route`, they are the route, its tenants and the operations of its service.
+         */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description How far back, from 1s to 24h, such as 30s or 5m. */
+                    window?: components["parameters"]["window"];
+                    /** @description Leaves out the part of the window after this time, in whole steps. */
+                    until?: components["parameters"]["windowEnd"];
+                    /** @description The whole cluster, or only this node. */
+                    scope?: components["parameters"]["scope"];
+                    /** @description Only this tenant. */
+                    tenant?: string;
+                    /** @description Only this route. */
+                    route?: string;
+                    /** @description Only this service. */
+                    service?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The endpoints with requests. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            items: components["schemas"]["EndpointTraffic"][];
+                            /** @description Members that did not answer. */
+                            missing: string[];
+                            /** @description The time that the numbers cover. */
+                            seconds: number;
+                        };
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/live/history": {
         parameters: {
             query?: never;
@@ -2250,9 +2404,13 @@ export interface paths {
             parameters: {
                 query?: {
                     /** @description What the series is about. */
-                    kind?: "total" | "route" | "tenant";
-                    /** @description Name of the route or tenant. */
+                    kind?: "total" | "route" | "tenant" | "operation";
+                    /** @description Name of the route, tenant or operation. */
                     name?: string;
+                    /** @description The service of an operation. */
+                    service?: string;
+                    /** @description For a route: only the requests of this tenant. */
+                    tenant?: string;
                     /** @description How far back, from 1s to 24h, such as 30s or 5m. */
                     window?: components["parameters"]["window"];
                     /** @description The whole cluster, or only this node. */
@@ -2390,7 +2548,7 @@ export interface paths {
                     key?: string;
                     /** @description Only requests that this rule of the firewall matched, by its number. */
                     rule?: string;
-                    /** @description The outcome: good, failed, auth, limit, attack, ban, invalid, or refused for the last five. In the security log, the kind of the event. */
+                    /** @description The outcome: good, failed, auth, limit, attack, ban, invalid, refused for the last five, or suspect for these without limit. In the security log, the kind of the event. */
                     kind?: string;
                     /** @description Lines on a page, 100 by default. When following, the number of past lines that come first, 0 by default. */
                     limit?: number;
@@ -2499,7 +2657,7 @@ export interface paths {
                     key?: string;
                     /** @description Only requests that this rule of the firewall matched, by its number. */
                     rule?: string;
-                    /** @description The outcome: good, failed, auth, limit, attack, ban, invalid, or refused for the last five. In the security log, the kind of the event. */
+                    /** @description The outcome: good, failed, auth, limit, attack, ban, invalid, refused for the last five, or suspect for these without limit. In the security log, the kind of the event. */
                     kind?: string;
                     /** @description Lines on a page, 100 by default. When following, the number of past lines that come first, 0 by default. */
                     limit?: number;
@@ -2558,6 +2716,63 @@ export interface paths {
                     };
                     content: {
                         "application/json": Record<string, never>;
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/operators": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Who has signed in or changed something, the latest first
+         * @description From the last 2,000 sign-ins and the last 2,000 other entries of the audit log. The identity provider decides who is an operator.
+         */
+        get: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The operators. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            items: {
+                                /** @description From the provider at the last sign-in. The person may be able to change it. */
+                                display_name: string;
+                                /** Format: date-time */
+                                last_seen: string;
+                                method: string;
+                                /** @description As in the audit log. */
+                                name: string;
+                                /** @description When last seen. */
+                                role: string;
+                                /**
+                                 * Format: date-time
+                                 * @description The last sign-in to the web page.
+                                 */
+                                signed_in?: string;
+                            }[];
+                        };
                     };
                 };
                 default: components["responses"]["Problem"];
@@ -2708,11 +2923,11 @@ export interface paths {
                     since?: string;
                     /** @description The same. Default: now */
                     until?: string;
-                    /** @description Dimensions, separated by commas: address, network, country, asn, path, agent, tenant, route, subject, key, rule, node. */
+                    /** @description Dimensions, separated by commas: address, network, country, asn, path, agent, tenant, route, subject, key, rule, node, limit. limit is what answered with 429: quota, burst or concurrent, and the limit, as in burst route:export or quota key:ID; or service and the route; or ban. */
                     by?: string;
                     /** @description Values of each dimension, 8 by default. */
                     top?: number;
-                    /** @description What the values are sorted by: refused (the default), requests, or one of the outcomes. */
+                    /** @description What the values are sorted by: refused (the default), suspect, requests, or one of the outcomes. */
                     order?: string;
                     /** @description Only requests of this tenant. */
                     tenant?: string;
@@ -2740,7 +2955,7 @@ export interface paths {
                     key?: string;
                     /** @description Only requests that this rule of the firewall matched, by its number. */
                     rule?: string;
-                    /** @description The outcome: good, failed, auth, limit, attack, ban, invalid, or refused for the last five. */
+                    /** @description The outcome: good, failed, auth, limit, attack, ban, invalid, refused for the last five, or suspect for these without limit. */
                     kind?: string;
                 };
                 header?: never;
@@ -3803,6 +4018,8 @@ export interface paths {
                         limit: components["schemas"]["Limit"];
                         /** @description why this is needed. */
                         reason: string;
+                        /** @description Raise the limit on this route instead of the quota. What limit leaves out stays as it is there. */
+                        route?: string;
                         /** Format: date-time */
                         until?: string;
                     };
@@ -3980,6 +4197,60 @@ export interface paths {
         };
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/tenants:change": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Set and delete many tenants at once
+         * @description All changes are made, or none. Each has its own entry in the audit log. Deleting needs the role admin.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description true: only check the settings. */
+                    dry_run?: boolean;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody: {
+                content: {
+                    "application/json": {
+                        items: {
+                            /** @description true: delete the settings and the API keys. */
+                            delete?: boolean;
+                            id: string;
+                            /** @description The revision that is replaced or deleted. Absent: the tenant must have no settings yet. */
+                            revision?: number;
+                            tenant?: components["schemas"]["Tenant"];
+                        }[];
+                    };
+                };
+            };
+            responses: {
+                /** @description The tenants are changed. */
+                204: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content?: never;
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
         delete?: never;
         options?: never;
         head?: never;
@@ -4420,6 +4691,11 @@ export interface components {
             updated_by?: string;
         };
         Alert: {
+            /**
+             * Format: date-time
+             * @description Of error_rise and latency_rise: when the rise was first seen.
+             */
+            began?: string;
             /** @description The rule of another alert that explains this one. Receivers are notified only of that one. */
             cause?: string;
             /** @description A sluice command that helps to find the cause. */
@@ -4461,6 +4737,8 @@ export interface components {
             summary: string;
             /** @description The page with more details, if admin.url is set. */
             url?: string;
+            /** @description Of these: the share of 5xx, or the 95th percentile in seconds, before the rise. */
+            usual?: number;
             /** @description The last value that did not end the alert. Shares are written as 0.05, times in seconds, and other values as counted. */
             value: number;
         };
@@ -4514,8 +4792,12 @@ export interface components {
              * @enum {unknown}
              */
             action?: "block" | "challenge" | "tarpit";
+            /** @description Of an allowance: the bans with which it ends. */
+            bans?: string[];
             /** @description Name of the operator, or the rule of the detector. */
             by?: string;
+            /** @description Of a ban: the allowances that end with it. */
+            except?: string[];
             /** @description Requests to which it applied on all nodes that answer; for a ban of the configuration, only on this node. */
             hits: number;
             kind: components["schemas"]["BanKind"];
@@ -4531,15 +4813,19 @@ export interface components {
             until: string;
         };
         /** @enum {unknown} */
-        BanKind: "address" | "country" | "asn" | "tenant" | "subject" | "key" | "route" | "path" | "agent";
+        BanKind: "address" | "country" | "asn" | "tenant" | "subject" | "key" | "route" | "path" | "agent" | "all";
         BanOnNodes: {
             /**
              * @description Only for bans.
              * @enum {unknown}
              */
             action?: "block" | "challenge" | "tarpit";
+            /** @description Of an allowance: the bans with which it ends. */
+            bans?: string[];
             /** @description Name of the operator, or the rule of the detector. */
             by?: string;
+            /** @description Of a ban: the allowances that end with it. */
+            except?: string[];
             /** @description Requests to which it applied on all nodes that answer; for a ban of the configuration, only on this node. */
             hits: number;
             kind: components["schemas"]["BanKind"];
@@ -4762,6 +5048,12 @@ export interface components {
                 [key: string]: number;
             } | null;
         };
+        EndpointTraffic: {
+            operation?: string;
+            route?: string;
+            service?: string;
+            tenant?: string;
+        } & components["schemas"]["Traffic"];
         Explanation: {
             firewall?: {
                 /** @enum {unknown} */
@@ -4898,6 +5190,7 @@ export interface components {
             name: string;
             notes?: string;
             permissions?: string[];
+            raise?: components["schemas"]["Raise"];
             revision?: number;
             /** @description The text before the last rotation is valid until then. */
             rotated?: {
@@ -5023,6 +5316,13 @@ export interface components {
             title: string;
             /** Format: uri */
             type: string;
+        };
+        Raise: {
+            limit: components["schemas"]["Limit"];
+            /** @description why this is needed. */
+            reason: string;
+            /** Format: date-time */
+            until: string;
         };
         Ready: {
             /** @description Problems that do not prevent the node from serving. */
@@ -5380,15 +5680,13 @@ export interface components {
             limit?: components["schemas"]["Limit"];
             name?: string;
             notes?: string;
-            raise?: {
-                limit: components["schemas"]["Limit"];
-                /** @description why this is needed. */
-                reason: string;
-                /** Format: date-time */
-                until: string;
-            };
+            raise?: components["schemas"]["Raise"];
             /** @description Only in answers; the same as the ETag. */
             revision?: number;
+            /** @description Raises by the name of the route. */
+            route_raises?: {
+                [key: string]: components["schemas"]["Raise"];
+            };
             /** @description Limits by the name of the route, which replace the route's own. */
             routes?: {
                 [key: string]: components["schemas"]["Limit"];
@@ -5602,6 +5900,8 @@ export interface components {
         sort: string;
         /** @description How far back, from 1s to 24h, such as 30s or 5m. */
         window: string;
+        /** @description Leaves out the part of the window after this time, in whole steps. */
+        windowEnd: string;
     };
     requestBodies: never;
     headers: never;

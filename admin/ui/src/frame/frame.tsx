@@ -1,6 +1,6 @@
 import type { ComponentChildren } from "preact";
 import { useCallback, useEffect, useRef, useState } from "preact/hooks";
-import { ranges, useHref, useQuery, useRange } from "../address";
+import { useHref } from "../address";
 import { Action, Icon } from "../kit";
 import { pages } from "../pages";
 import { operator, signOut } from "../session";
@@ -8,6 +8,7 @@ import { useStore } from "../store";
 import { Emergencies } from "./emergencies";
 import { Help } from "./help";
 import { Nodes } from "./nodes";
+import { TimeRange } from "./range";
 import { Search } from "./search";
 
 interface FrameProps {
@@ -32,7 +33,7 @@ export function Frame({ at, hidden, children }: FrameProps) {
         <button type="button" class="quiet menu" aria-label="Pages" aria-expanded={open} onClick={() => setOpen(!open)}><Icon name="menu" /></button>
         <a class="brand" href={href("/")}>sluice</a>
         <Search box={box} />
-        <TimeRange />
+        <TimeRange open={at === "/audit"} />
         <Nodes />
         <Who />
       </header>
@@ -46,19 +47,6 @@ export function Frame({ at, hidden, children }: FrameProps) {
       </main>
       <Help find={find} />
     </div>
-  );
-}
-
-function TimeRange() {
-  const range = useRange();
-  const [, setQuery] = useQuery();
-  const known = range.window in ranges && range.since === range.window;
-  return (
-    <select class="range" aria-label="Time range" value={known ? range.window : ""}
-      onChange={(e) => setQuery({ range: e.currentTarget.value, since: undefined, until: undefined }, "push")}>
-      {!known && <option value="">{range.label}</option>}
-      {Object.entries(ranges).map(([value, { label }]) => <option key={value} value={value}>{label}</option>)}
-    </select>
   );
 }
 

@@ -96,7 +96,11 @@ function guesses(text: string, href: Href): Hit[] {
     hits.push({ kind: "request", text, href: href("/requests", text) });
   }
   const low = text.toLowerCase();
-  for (const p of pages) if (p.title.toLowerCase().startsWith(low)) hits.push({ kind: "page", text: p.title, href: href(p.path) });
+  for (const p of pages) {
+    const word = low.length > 2 && p.words?.split(" ").find((w) => w.startsWith(low));
+    if (p.title.toLowerCase().startsWith(low)) hits.push({ kind: "page", text: p.title, href: href(p.path) });
+    else if (word) hits.push({ kind: "page", text: `${p.title}: ${word}`, href: href(p.path) });
+  }
   return hits;
 }
 

@@ -53,23 +53,23 @@ export function Chart({ label, times, series, format = short, height = 180, from
     const u = new uPlot({
       width: Math.max(element.clientWidth, 100),
       height,
-      padding: [8, 22, 0, 0], // half of the last time on the axis
+      padding: [8, 28, 0, 0], // half of the last time on the axis
       cursor: { drag: { x: true, y: false, setScale: false }, points: { size: 7 } },
       scales: {
         x: { time: true, range: (_, low, high) => [span.current[0] ?? low, span.current[1] ?? high] },
         y: { range: (_, __, high) => [0, high > 0 ? high * 1.1 : 1] },
       },
       axes: [
-        { ...axis, values: clock, space: 60, size: 30, grid: { show: false } },
+        { ...axis, values: clock, space: 84, size: 30, grid: { show: false } },
         { ...axis, size: 52, space: 34, values: (_, splits) => splits.map((v) => format(v)) },
       ],
       series: [
-        { label: "Time", value: (_, v: number | null | undefined) => (v == null ? "" : new Date(v * 1000).toLocaleTimeString([], { hourCycle: "h23" })) },
+        { label: "Time", value: (_, v: number | null | undefined) => (v == null ? "" : new Date(v * 1000).toLocaleString([], { hourCycle: "h23", ...(!today(v) && { dateStyle: "short" }), timeStyle: "medium" })) },
         ...series.map((s, at): uPlot.Series => ({
           label: s.label,
           stroke: color(s, at),
           width: 1.75,
-          points: { show: (self) => self.data[0].length < 3 },
+          points: { show: true, size: 4, fill: color(s, at), filter: lonely },
           ...(s.area && { fill: () => `color-mix(in srgb, ${color(s, at)()} 14%, transparent)` }),
           value: (_, v: number | null | undefined) => (v == null ? "–" : format(v)),
         })),
@@ -107,6 +107,12 @@ export function Chart({ label, times, series, format = short, height = 180, from
   return <div class="chart" ref={box} role="img" aria-label={`${label}; now: ${now}`} />;
 }
 
+/** The values that no line leads to, because their neighbours are unknown. */
+function lonely(u: uPlot, series: number): number[] {
+  const values = Array.from(u.data[series] ?? []);
+  return values.flatMap((v, i) => (v != null && values[i - 1] == null && values[i + 1] == null ? [i] : []));
+}
+
 function useDark(): boolean {
   const [dark, setDark] = useState(() => scheme.matches);
   useEffect(() => {
@@ -122,6 +128,11 @@ function latestFigures(u: uPlot): void {
   if (n > 0) u.setLegend({ idx: n - 1 });
 }
 
+function today(at: number): boolean {
+  return new Date(at * 1000).toDateString() === new Date().toDateString();
+}
+
 function clock(_: uPlot, splits: number[], __: number, ___: number, step: number): string[] {
+  if (step >= 86_400) return splits.map((at) => new Date(at * 1000).toLocaleDateString([], { month: "short", day: "numeric" }));
   return splits.map((at) => new Date(at * 1000).toLocaleTimeString([], { hour: "2-digit", minute: "2-digit", hourCycle: "h23", ...(step < 60 && { second: "2-digit" }) }));
 }

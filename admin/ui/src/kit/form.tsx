@@ -105,9 +105,13 @@ export function Field({ label, name, pointer = `#/${name}`, help, type = "text",
     ...rest, id, name, ref: box, autofocus: autoFocus,
     "aria-invalid": own.length > 0,
     "aria-describedby": `${id}-more`,
+    onInvalid: (e: Event) => {
+      const input = e.currentTarget as HTMLInputElement;
+      if (input.validity.valueMissing) input.setCustomValidity(`${label} is empty. Fill it in${rest.placeholder ? `, as in “${rest.placeholder}”` : ""}.`);
+    },
     onInput: (e: Event) => {
       const input = e.currentTarget as HTMLInputElement;
-      if (type === "whole") input.setCustomValidity(input.value && !whole(input.value) ? "Enter a whole number above zero, such as 2000." : "");
+      input.setCustomValidity(type === "whole" && input.value && !whole(input.value) ? `${label} must be a whole number above zero, such as 500.` : "");
       onInput?.(input.value);
     },
   };
@@ -123,14 +127,15 @@ export function Field({ label, name, pointer = `#/${name}`, help, type = "text",
         <input {...common} type={(type === "whole" ? "text" : type) as "text"} inputmode={type === "whole" ? "numeric" : undefined} defaultValue={String(value ?? "")} autocomplete="off" spellcheck={false} />
       )}
       <div id={`${id}-more`} class="more">
-        {own.map((f) => <strong key={f.detail}>{sentence(f.detail)}</strong>)}
+        {own.map((f) => <strong key={f.detail}>{sentence(label, f.detail)}</strong>)}
         {help}
       </div>
     </div>
   );
 }
 
-/** Makes a sentence of a fault's detail, which has no subject: "is not one of …". */
-function sentence(detail: string): string {
-  return `${/^(is|has|must|needs|does|cannot|may)\b/.test(detail) ? "It " : ""}${detail}`.replace(/\.?$/, ".");
+/** Makes a sentence that names the field. Most details of faults have no subject: "is not one of …". */
+function sentence(label: string, detail: string): string {
+  const verb = /^(is|has|must|needs|does|cannot|may)\b/i.test(detail);
+  return (verb ? `${label} ${detail.charAt(0).toLowerCase()}${detail.slice(1)}` : `${label}: ${detail}`).replace(/\.?$/, ".");
 }

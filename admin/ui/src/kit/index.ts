@@ -8,6 +8,7 @@ export { Choice, Filters, Find } from "./filter";
 export { Field, Form } from "./form";
 export { Icon, type IconName } from "./icon";
 export { Failure, Loaded, Skeleton, useLoad, type Load } from "./load";
+export { Name } from "./name";
 export { bytes, duration, exact, percent, short, whole } from "./numbers";
 export { Sparkline, Stat } from "./stat";
 export { Table, type Column, type PageQuery } from "./table";

@@ -110,7 +110,7 @@ export function Failure({ error, retry, stale = false }: { error: Error; retry?:
       <Icon name="warning" />
       <div>
         <strong>{title}.</strong> {error.message !== title && error.message}
-        {faults.length > 0 && <ul>{faults.map((f) => <li key={f.detail}>{f.parameter ?? f.pointer} {f.detail}</li>)}</ul>}
+        {faults.length > 0 && <ul>{faults.map((f) => <li key={f.detail}>{(f.parameter ?? f.pointer ?? "").replace(/^#\/?/, "").replaceAll(/[/_]/g, " ")}: {f.detail}</li>)}</ul>}
         {stale && <> The data shown is older.</>}
         {error instanceof ApiError && error.requestId && <small> Request {error.requestId}</small>}
       </div>

@@ -14,8 +14,8 @@ export function useNow(everyMs = 15_000): number {
 interface TimeProps {
   /** RFC 3339. */
   at: string;
-  /** clock: 14:02:11, with the date unless it is today. ago: 2 min ago, or in 3 h. */
-  as?: "clock" | "ago";
+  /** clock: 14:02:11, with the date unless it is today. minute: the same without seconds. ago: 2 min ago, or in 3 h. */
+  as?: "clock" | "minute" | "ago";
 }
 
 /** A time in the viewer's time zone, with UTC on hover. */
@@ -27,7 +27,7 @@ export function Time({ at, as = "clock" }: TimeProps) {
   const ago = Math.abs(distance) < 5000 ? "now" : distance < 0 ? `${duration(coarse(-distance))} ago` : `in ${duration(coarse(distance))}`;
   return (
     <time dateTime={at} title={`${time.toISOString().replace("T", " ").replace("Z", "")} UTC\n${ago}`}>
-      {as === "ago" ? ago : clock(time, new Date(now))}
+      {as === "ago" ? ago : clock(time, new Date(now), as === "clock")}
     </time>
   );
 }
@@ -36,8 +36,8 @@ function coarse(ms: number): number {
   return Math.round(ms / 1000) * 1000;
 }
 
-function clock(time: Date, now: Date): string {
-  const hours = time.toLocaleTimeString([], { hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23" });
+function clock(time: Date, now: Date, seconds: boolean): string {
+  const hours = time.toLocaleTimeString([], { hour: "2-digit", minute: "2-digit", second: seconds ? "2-digit" : undefined, hourCycle: "h23" });
   if (time.toDateString() === now.toDateString()) return hours;
   const year = time.getFullYear() === now.getFullYear() ? undefined : "numeric";
   return `${time.toLocaleDateString([], { day: "numeric", month: "short", year })}, ${hours}`;

@@ -22,7 +22,7 @@ export function Now() {
     <Loaded of={load} lines={6}>
       {({ items }) => {
         const active = items.filter((a) => a.state === "firing" || a.state === "recovering");
-        active.sort((a, b) => Number(a.silenced) - Number(b.silenced) || weight[a.severity] - weight[b.severity]);
+        active.sort((a, b) => Number(a.silenced) - Number(b.silenced) || weight[a.severity] - weight[b.severity] || Number(Boolean(a.cause)) - Number(Boolean(b.cause)));
         const soon = items.filter((a) => a.state === "pending");
         const over = items.filter((a) => a.state === "resolved");
         return (
@@ -51,7 +51,7 @@ function One({ alert: a, onSilence }: { alert: Alert; onSilence: () => void }) {
         <code>{a.rule}</code> {states[a.state]} <Time at={a.state === "resolved" || !a.fired ? a.since : a.fired} />
         {a.condition && <> · <small>{a.condition}</small></>}
         {a.silenced && <> · <Badge state="idle">silenced</Badge></>}
-        {a.cause && <> · caused by <code>{a.cause}</code>, so no notification is sent</>}
+        {a.cause && <> · caused by {a.cause === a.rule && "another alert of "}<code>{a.cause}</code>, so no notification is sent</>}
       </p>
       {active && (
         <div class="alerts-next">
@@ -72,8 +72,8 @@ function Places({ alert: { labels = {}, kind, fired, since } }: { alert: Alert }
   const links: [string, string][] = [];
   if (labels.tenant) links.push([`Tenant ${labels.tenant}`, href("/tenants", labels.tenant, query)]);
   if (labels.route) links.push([`Requests of ${labels.route}`, href("/requests", undefined, { ...query, route: labels.route })]);
-  if (labels.service) links.push([`Service ${labels.service}`, href("/routes", undefined, query)]);
-  if (["attacks", "bans", "credential_banned", "auth_failures"].includes(kind)) links.push(["Security", href("/security", undefined, query)]);
+  if (labels.service) links.push([`Service ${labels.service}`, href("/routes", undefined, { ...query, service: labels.service })]);
+  if (["attacks", "bans", "credential_banned", "auth_failures", "auth_rise"].includes(kind)) links.push(["Security", href("/security", undefined, query)]);
   if (labels.node || /^(redis|store|certificate|disk|memory|node|config|open_files|limits_alone)/.test(kind)) links.push(["Cluster", href("/cluster")]);
   return <>{links.map(([text, to]) => <a key={to} class="alerts-place" href={to}>{text}</a>)}</>;
 }

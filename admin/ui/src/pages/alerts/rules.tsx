@@ -2,6 +2,7 @@ import { useEffect, useState } from "preact/hooks";
 import { api, ApiError, ok, tagged } from "../../api/client";
 import { Action, Badge, Dialog, Empty, Field, Form, Loaded, Table, toast, useLoad, type Column, type State } from "../../kit";
 import { may } from "../../session";
+import { Person } from "../operators/person";
 
 interface Rule {
   name: string;
@@ -52,7 +53,7 @@ function Off({ turn, onDone }: { turn: number; onDone: () => void }) {
       <h2>Switched off</h2>
       <ul>{off.map((r) => (
         <li key={r.name}>
-          <code>{r.name}</code> by {r.updated_by}: {r.reason} {may("admin") && <Action look="quiet" run={() => restore(r.name ?? "", onDone)}>Switch on</Action>}
+          <code>{r.name}</code> by <Person name={r.updated_by ?? ""} />: {r.reason} {may("admin") && <Action look="quiet" run={() => restore(r.name ?? "", onDone)}>Switch on</Action>}
         </li>
       ))}</ul>
     </section>

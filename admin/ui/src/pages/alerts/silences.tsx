@@ -3,6 +3,7 @@ import { api, ok, type Schema } from "../../api/client";
 import { Action, Empty, Table, Time, toast, useLoad, type Column } from "../../kit";
 import { may } from "../../session";
 import { SilenceForm } from "./silence_form";
+import { Person } from "../operators/person";
 
 type Silence = Schema<"Silence">;
 
@@ -20,7 +21,7 @@ export function Silences() {
   const columns: Column<Silence>[] = [
     { title: "What", cell: (s) => <>{s.rule ? <code>{s.rule}</code> : "every rule"} {labels(s)}</>, text: (s) => `${s.rule ?? ""} ${labels(s)}`.trim() },
     { title: "Why", cell: (s) => s.reason, text: (s) => s.reason },
-    { title: "By", cell: (s) => s.by, text: (s) => s.by, minor: true },
+    { title: "By", cell: (s) => <Person name={s.by} />, text: (s) => s.by, minor: true },
     { title: "Ends", cell: (s) => <Time at={s.until} as="ago" />, text: (s) => s.until },
     { title: "", cell: (s) => may("operator") && <Action run={() => end(s)}>End</Action> },
   ];

@@ -6,7 +6,7 @@ export interface Change {
 }
 
 /** Members that are not part of the decision. */
-const bookkeeping = new Set(["revision", "updated_at", "updated_by", "name", "id"]);
+const bookkeeping = new Set(["revision", "updated_at", "updated_by", "id", "display_name"]);
 
 /** The differences between two bodies, member by member. "" stands for an absent member. */
 export function changes(before: unknown, after: unknown): Change[] {
@@ -14,7 +14,8 @@ export function changes(before: unknown, after: unknown): Change[] {
   const is = flat(after as Json);
   return [...new Set([...was.keys(), ...is.keys()])]
     .filter((path) => !bookkeeping.has(path) && was.get(path) !== is.get(path))
-    .map((path) => ({ path, before: was.get(path) ?? "", after: is.get(path) ?? "" }));
+    .map((path) => ({ path, before: was.get(path) ?? "", after: is.get(path) ?? "" }))
+    .filter((c) => c.before !== c.after);
 }
 
 type Json = string | number | boolean | null | undefined | Json[] | { [name: string]: Json };

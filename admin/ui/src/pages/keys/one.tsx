@@ -9,6 +9,7 @@ import { RequestLines, type Line } from "../tenants/lately";
 import { limitWords } from "../tiers/limit";
 import { RevokeKey, RotateKey } from "./change";
 import { KeyState, type Key } from "./key";
+import { Person } from "../operators/person";
 
 export function OneKey({ id }: { id: string }) {
   const [doing, setDoing] = useState<"rotate" | "revoke">();
@@ -55,7 +56,8 @@ function Facts({ of: k }: { of: Key }) {
     ["Routes", k.routes?.join(", ") ?? "all"],
     ["From", k.addresses?.join(", ") ?? "anywhere"],
     ["Limit", k.limit ? limitWords(k.limit) : "none; the tenant's limit applies"],
-    ["Created", <>{k.created_at && <Time at={k.created_at} />} {k.created_by && `by ${k.created_by}`}</>],
+    ["Raised to", k.raise && <>{limitWords(k.raise.limit)} until <Time at={k.raise.until} />: {k.raise.reason}</>],
+    ["Created", <>{k.created_at && <Time at={k.created_at} />} {k.created_by && <>by <Person name={k.created_by} /></>}</>],
     ["Notes", k.notes],
   ];
   return (

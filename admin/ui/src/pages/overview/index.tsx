@@ -1,7 +1,8 @@
-import { useHref, useRange } from "../../address";
+import { liveQuery, useHref, useRange } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
-import { complete } from "../../api/history";
-import { Chart, Command, duration, Empty, Failure, Loaded, percent, short, Stat, useLoad } from "../../kit";
+import { loadSteps, measuredWords } from "../../api/history";
+import { Chart, Command, duration, Empty, Failure, Loaded, percent, short, Skeleton, Stat, useLoad } from "../../kit";
+import { Latency, useSlower } from "../routes/latency";
 import { BusiestTenants, Services, WorstRoutes } from "./lists";
 import "./overview.css";
 import { Verdict } from "./verdict";
@@ -10,26 +11,26 @@ type Traffic = Schema<"Traffic">;
 
 /** Shows whether everything works. If not, since when, and where to look. */
 export function Overview() {
-  const { window, seconds, within } = useRange();
+  const chosen = useRange();
   const href = useHref();
   const now = useLoad((signal) => ok(api.GET("/api/v1/live", { params: { query: { window: "1m", top: 1 } }, signal })), [], { every: 3000 });
-  const range = useLoad((signal) => ok(api.GET("/api/v1/live", { params: { query: { window, top: 1000 } }, signal })), [window], { every: 15_000 });
-  // Shorter spans have finer steps. Nodes that have run for minutes need no steps made for hours.
-  const covered = range.data?.seconds ?? seconds;
-  const span = `${Math.min(seconds, [60, 600, 3600, 86400].find((s) => s >= covered) ?? seconds)}s`;
-  const history = useLoad((signal) => ok(api.GET("/api/v1/live/history", { params: { query: { window: span } }, signal })), [span], { every: 10_000 });
+  const range = useLoad(async (signal) => {
+    const live = await ok(api.GET("/api/v1/live", { params: { query: { ...liveQuery(chosen), top: 1000 } }, signal }));
+    return { ...live, ...await loadSteps({}, chosen, live.seconds, signal) };
+  }, [chosen], { every: 10_000 });
+  const slower = useSlower();
 
-  const step = history.data?.step_seconds ?? 1;
-  const steps = complete(history.data);
+  const { step = 1, steps = [], seconds = 0 } = range.data ?? {};
+  const within = measuredWords(chosen, seconds);
   const times = steps.map((s) => Date.parse(s.time) / 1000);
   const values = (of: (t: Traffic) => number) => steps.map(of);
   const refused = (t: Traffic) => t.limited + t.unauthenticated + t.forbidden;
-  const total = range.data?.total;
+  const total = seconds > 0 ? range.data?.total : undefined;
 
   return (
     <>
       <h1>Overview</h1>
-      <Verdict traffic={now.data?.total} missing={now.data?.missing ?? []} />
+      {(now.data ?? !now.error) && <Verdict traffic={now.data?.total} missing={now.data?.missing ?? []} />}
       <Loaded of={now} lines={4}>
         {({ total: t }) => (
           <div class="stats">
@@ -37,25 +38,31 @@ export function Overview() {
               value={<>{short(t.rate)} <small>a second</small></>}
               more={total && `${short(total.requests)} ${within}`} />
             <Stat title="Errors" trend={values((s) => s.error_ratio)} href={href("/requests", undefined, { status: "5xx" })}
-              value={percent(t.error_ratio)} state={t.error_ratio >= 0.05 ? "bad" : t.error_ratio >= 0.01 ? "warn" : undefined}
-              more={total && `responses with 5xx; ${percent(total.error_ratio)} ${within}`} />
-            <Stat title="Latency" trend={values((s) => s.p95_ms)}
-              value={<>{duration(t.p95_ms)} <small>p95</small></>}
-              more={`p50 ${duration(t.p50_ms)} · p99 ${duration(t.p99_ms)}`} />
+              value={t.requests > 0 ? percent(t.error_ratio) : "–"} state={t.error_ratio >= 0.05 ? "bad" : t.error_ratio >= 0.01 ? "warn" : undefined}
+              more={`responses with 5xx${total?.requests ? `; ${percent(total.error_ratio)} ${within}` : ""}`} />
+            <Stat title="Latency" trend={steps.filter((s) => s.requests > 0).map((s) => s.p95_ms)}
+              state={range.data?.routes.some((r) => slower({ route: r.name })) ? "warn" : undefined}
+              value={t.requests > 0 ? <>{duration(t.p95_ms)} <small>p95</small></> : "–"}
+              more={t.requests > 0 ? `p50 ${duration(t.p50_ms)} · p99 ${duration(t.p99_ms)}` : "no requests in the last minute"} />
             <Stat title="Refused" trend={values(refused)} href={href("/security")}
               value={<>{short(refused(t))} <small>a minute</small></>}
               more={`${short(t.limited)} by limits · ${short(t.unauthenticated)} without a login · ${short(t.forbidden)} forbidden`} />
           </div>
         )}
       </Loaded>
-      {history.error && <Failure error={history.error} retry={history.reload} stale={history.data !== undefined} />}
-      {range.data?.total.requests === 0 ? <FirstRequest /> : (
+      {range.error && !now.error && <Failure error={range.error} retry={range.reload} stale={range.data !== undefined} />}
+      {!range.data ? !range.error && <Skeleton lines={8} /> : !total && chosen.until ? (
+        <Empty title="This time was not measured">
+          <p>The nodes keep figures for 24 hours since their start. The <a href={href("/requests")}>requests in the logs</a> reach further back.</p>
+        </Empty>
+      ) : range.data.total.requests === 0 ? <FirstRequest /> : (
         <>
           <Chart label="Requests a second" times={times} from={Math.min(times[0] ?? 0, (times.at(-1) ?? 0) - 10 * step)} to={times.at(-1) ?? 0} series={[
             { label: "Requests a second", values: values((s) => s.rate), area: true },
             { label: "refused", values: values((s) => refused(s) / step), color: 2 },
             { label: "errors", values: values((s) => s.rate * s.error_ratio), color: "bad" },
           ]} />
+          <Latency />
           <div class="overview-lists">
             <BusiestTenants />
             <WorstRoutes traffic={range} />

@@ -14,7 +14,7 @@ export function BusiestTenants() {
           <ul>
             {items.map((t) => (
               <li key={t.tenant}>
-                <a href={href("/tenants", t.tenant)} title={t.tenant}>{t.name ?? t.tenant}</a>
+                <a href={href("/tenants", t.tenant)} title={t.tenant}><bdi>{t.name ?? t.tenant}</bdi></a>
                 <Meter value={t.used} of={t.limit} label={`${t.tenant}: used of its quota`} />
               </li>
             ))}
@@ -65,7 +65,7 @@ export function Services() {
             {items.map((s) => ({ name: s.name, all: s.endpoints.length, up: s.endpoints.filter(serves).length }))
               .toSorted((a, b) => a.up / a.all - b.up / b.all || a.name.localeCompare(b.name)).slice(0, 8).map((s) => (
                 <li key={s.name}>
-                  <a href={href("/routes")}>{s.name}</a>
+                  <a href={href("/routes", undefined, { service: s.name })}>{s.name}</a>
                   <Badge state={s.up === s.all ? "good" : s.up === 0 ? "bad" : "warn"}>{s.up} of {s.all} up</Badge>
                 </li>
               ))}

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useHref } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
-import { Icon, percent, Time, useLoad } from "../../kit";
+import { Failure, Icon, percent, Time, useLoad } from "../../kit";
 
 interface VerdictProps {
   /** Figures of the last minute. */
@@ -10,42 +10,62 @@ interface VerdictProps {
   missing: readonly string[];
 }
 
-/** Lists what is wrong, one line each, with a link to details, or says that everything works. */
+/** How bad a line is, the worst first. */
+const levels = ["node", "page", "ticket", "pending", "info"] as const;
+
+interface Line {
+  key: string;
+  level: (typeof levels)[number];
+  text: ComponentChildren;
+}
+
+const shown = 6;
+
+/** Lists what is wrong, the worst first, each with a link to details, or says that everything works. */
 export function Verdict({ traffic, missing }: VerdictProps) {
   const href = useHref();
-  const alerts = useLoad((signal) => ok(api.GET("/api/v1/alerts", { params: { query: { state: "active", sort: "-since", limit: 20 } }, signal })), [], { every: 10_000 });
+  const alerts = useLoad((signal) => ok(api.GET("/api/v1/alerts", { params: { query: { sort: "-since", limit: 1000 } }, signal })), [], { every: 10_000 });
   const nodes = useLoad((signal) => ok(api.GET("/api/v1/cluster/nodes", { signal })), [], { every: 10_000 });
+  for (const load of [alerts, nodes]) if (traffic && load.error && !load.data) return <Failure error={load.error} retry={load.reload} />;
   if (!alerts.data || !nodes.data || !traffic) return <p class="verdict coming"><span /></p>;
 
-  const lines: { key: string; bad: boolean; text: ComponentChildren }[] = [];
-  // An alert that is caused by another one adds nothing.
-  for (const a of alerts.data.items.filter((x) => !x.silenced && !x.cause)) {
+  const down = nodes.data.nodes.filter((n) => n.state in words);
+  const lines: Line[] = down.map((n) => ({
+    key: n.name, level: n.state === "silent" ? "ticket" : "node",
+    text: <><a href={href("/cluster")}>{n.name}</a> {words[n.state]}{n.since && <> since <Time at={n.since} /></>}</>,
+  }));
+  for (const a of alerts.data.items) {
+    // A rise is beyond chance from its first moment, so it is shown before it fires.
+    const active = a.state === "firing" || a.state === "recovering" || (a.state === "pending" && a.began);
+    const repeats = a.cause ?? (a.kind === "node_lost" && down.some((n) => n.name === a.labels?.node));
+    if (!active || a.silenced || repeats) continue;
     lines.push({
-      key: a.id, bad: a.severity === "page",
-      text: <><a href={href("/alerts", a.id)}>{a.summary}</a> since <Time at={a.fired ?? a.since} />{where(a.labels, href)}</>,
-    });
-  }
-  for (const n of nodes.data.nodes.filter((x) => ["unready", "silent", "dead"].includes(x.state))) {
-    lines.push({
-      key: n.name, bad: n.state !== "silent",
-      text: <><a href={href("/cluster")}>{n.name}</a> {words[n.state]}{n.since && <> since <Time at={n.since} /></>}</>,
+      key: a.id, level: a.state === "pending" ? "pending" : a.severity,
+      text: <><a href={href("/alerts", a.id)}>{a.summary}</a>, since <Time at={a.began ?? a.fired ?? a.since} as="minute" />{where(a, href)}</>,
     });
   }
   if (lines.length === 0 && traffic.error_ratio >= 0.01) {
     lines.push({
-      key: "errors", bad: false,
+      key: "errors", level: "ticket",
       text: <><a href={href("/requests", undefined, { status: "5xx" })}>{percent(traffic.error_ratio)} of the responses</a> in the last minute were errors. No alert is firing.</>,
     });
   }
   if (lines.length === 0 && missing.length > 0) {
-    lines.push({ key: "missing", bad: false, text: <>The figures do not include <a href={href("/cluster")}>{missing.join(", ")}</a>, which did not answer.</> });
+    lines.push({ key: "missing", level: "ticket", text: <>The figures do not include <a href={href("/cluster")}>{missing.join(", ")}</a>, which did not answer.</> });
   }
   if (lines.length === 0) {
     return <p class="verdict good"><Icon name="ok" /> <span>Everything works: no alert is firing, and every node serves requests.</span></p>;
   }
+  lines.sort((a, b) => levels.indexOf(a.level) - levels.indexOf(b.level));
+  if (lines.length > shown + 1) {
+    lines.splice(shown, Infinity, { key: "more", level: "info", text: <a href={href("/alerts")}>{lines.length - shown} more</a> });
+  }
   return (
     <ul class="verdict">
-      {lines.map((l) => <li key={l.key} class={l.bad ? "bad" : "warn"}><Icon name={l.bad ? "bad" : "warning"} /> <span>{l.text}</span></li>)}
+      {lines.map(({ key, level, text }) => {
+        const look = level === "node" || level === "page" ? "bad" : level === "info" ? "info" : "warn";
+        return <li key={key} class={look}><Icon name={look === "warn" ? "warning" : look} /> <span>{text}</span></li>;
+      })}
     </ul>
   );
 }
@@ -54,11 +74,14 @@ const words: Partial<Record<Schema<"Node">["state"], string>> = {
   unready: "is not ready", silent: "does not answer", dead: "has failed or cannot be reached",
 };
 
-/** A link to the page about the route, tenant or service of an alert. */
-function where(labels: Record<string, string> | undefined, href: ReturnType<typeof useHref>): ComponentChildren {
+/** A link to the page that shows the cause of an alert. */
+function where({ kind, labels }: Schema<"Alert">, href: ReturnType<typeof useHref>): ComponentChildren {
   const { route, tenant, service } = labels ?? {};
-  if (route) return <> → <a href={href("/requests", undefined, { route, status: "5xx" })}>its errors</a></>;
-  if (tenant) return <> → <a href={href("/tenants", tenant)}>{tenant}</a></>;
-  if (service) return <> → <a href={href("/routes")}>{service}</a></>;
+  const link = (text: string, to: string) => <> → <a href={to}>{text}</a></>;
+  if (kind.startsWith("error_") && (route ?? tenant)) return link("its errors", href("/requests", undefined, { route, tenant, status: "5xx" }));
+  if (tenant) return link(tenant, href("/tenants", tenant));
+  if (route) return link(route, href("/routes", route));
+  if (service) return link(service, href("/routes", undefined, { service }));
+  if (/^(attacks|bans|auth_)/.test(kind)) return link("who it is", href("/security", undefined, { kind: kind.startsWith("auth_") ? "auth" : undefined }));
   return null;
 }

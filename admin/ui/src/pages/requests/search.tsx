@@ -1,13 +1,15 @@
 import { useState } from "preact/hooks";
 import { useHref, useQuery, useRange } from "../../address";
 import { api, ok } from "../../api/client";
-import { Badge, Choice, duration, Empty, Filters, Find, Icon, Table, Time } from "../../kit";
+import { Badge, Choice, duration, Empty, exact, Filters, Find, Icon, Name, Skeleton, Table, Time, useLoad } from "../../kit";
 import { TenantName } from "../tenants/name";
 import { filters, filtersOf } from "../security/words";
 import { type Line, originWords, stateOf } from "./line";
+import { CountsChart, stepWords } from "./over";
 
 const outcomes = [
-  ["", "All"], ["good", "Good"], ["failed", "Failed (5xx)"], ["refused", "Refused"], ["auth", "Refused: sign-in"], ["limit", "Refused: limit"],
+  ["", "All"], ["good", "Good"], ["failed", "Failed (5xx)"], ["refused", "Refused"], ["suspect", "Refused, not by a limit"],
+  ["auth", "Refused: sign-in"], ["limit", "Refused: limit"],
   ["attack", "Firewall"], ["ban", "Banned"], ["invalid", "Not found, malformed"],
 ] as const;
 
@@ -18,10 +20,13 @@ export function Search() {
   const range = useRange();
   const [live, setLive] = useState(false);
   const { kind, status, slower_than, q } = query;
-  const asked = { ...filtersOf(query), ...(kind && { kind }), ...(status && { status }), ...(slower_than && { slower_than }), ...(q && { grep: q }) };
+  const asked = { ...filtersOf(query), ...(kind && { kind }), ...(status && { status }), ...(slower_than && { slower_than: /^\d+([.,]\d+)?$/.test(slower_than) ? `${slower_than.replace(",", ".")}ms` : slower_than.replace(" ", "") }), ...(q && { grep: q }) };
   const key = JSON.stringify(asked);
   const [sample, setSample] = useState(false);
   const [missing, setMissing] = useState<readonly string[]>([]);
+  const counts = useLoad((signal) => ok(api.GET("/api/v1/requests:count", {
+    params: { query: { ...(JSON.parse(key) as typeof asked), since: range.since, ...(range.until && { until: range.until }) } }, signal,
+  })), [key, range.since, range.until], { every: live ? 10_000 : 0 });
   const hidden = filters.filter(([name]) => !["address", "path", "tenant"].includes(name) && query[name]);
   return (
     <>
@@ -32,7 +37,7 @@ export function Search() {
         <Find name="tenant" label="Tenant" />
         <Find name="address" label="Address or network" />
         <Find name="path" label="Path" />
-        <Find name="slower_than" label="Slower than" />
+        <Find name="slower_than" label="Slower than, in ms" />
         <Find name="q" label="Text" />
         <button type="button" class="live" aria-pressed={live} onClick={() => setLive(!live)}><Icon name={live ? "ok" : "clock"} /> {live ? "Live" : "Follow live"}</button>
       </Filters>
@@ -49,6 +54,19 @@ export function Search() {
         <p><Badge state="warn">Incomplete</Badge> {missing.length > 0 && `${missing.join(", ")} did not answer. `}
           {sample && "The access log is not written to a file, so these are only the latest requests, which the nodes keep in memory. Set logs.access.file to search further back."}</p>
       )}
+      {!counts.error && (!counts.data ? <Skeleton lines={6} /> : counts.data.total.requests > 0 && (
+        <section aria-label="Requests over time">
+          <h2>
+            {exact(counts.data.total.requests)} {counts.data.complete ? range.within : <>since <Time at={counts.data.since} /></>}{" "}
+            <small>per {stepWords(counts.data.step_seconds)}{!counts.data.complete && "; there were too many to count the earlier ones"}</small>
+          </h2>
+          <CountsChart counts={counts.data} label="Requests" series={[
+            { label: "requests", of: (t) => t.requests, area: true },
+            { label: "refused", of: (t) => t.refused, color: 2 },
+            { label: "failed", of: (t) => t.failed, color: "bad" },
+          ]} />
+        </section>
+      ))}
       <Table<Line> name="requests" deps={[key, range.since, range.until]} every={live ? 2000 : 0} id={(l) => `${l.request_id} ${l.time}`}
         load={async ({ limit, after }, signal) => {
           const page = await ok(api.GET("/api/v1/logs/{log}", {
@@ -73,8 +91,8 @@ export function Search() {
           { title: "Request", cell: (l) => <><span class="method">{l.method}</span> <span class="path">{l.path}</span></>, text: (l) => `${l.method} ${l.path}` },
           { title: "Tenant", cell: (l) => l.tenant && <a href={href("/tenants", l.tenant)}><TenantName id={l.tenant} /></a>, text: (l) => l.tenant, minor: true },
           { title: "Address", cell: (l) => <a class="address" href={href("/requests", undefined, { ...query, address: l.client_ip })}>{l.client_ip}</a>, text: (l) => l.client_ip, minor: true },
-          { title: "Route", cell: (l) => l.route, text: (l) => l.route, minor: true },
-          { title: "Answered by", cell: (l) => (l.origin === "upstream" ? l.upstream : originWords(l.origin)), text: (l) => l.origin, minor: true },
+          { title: "Route", cell: (l) => l.route && <Name>{l.route}</Name>, text: (l) => l.route, minor: true },
+          { title: "Answered by", cell: (l) => (l.origin === "upstream" ? <Name title={l.upstream}>{l.upstream?.replace(/^\w+:\/\//, "") ?? ""}</Name> : originWords(l.origin)), text: (l) => l.origin, minor: true },
           { title: "Duration", cell: (l) => duration(l.duration_ms), text: (l) => l.duration_ms, number: true },
         ]} />
     </>

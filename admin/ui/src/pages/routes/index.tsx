@@ -1,58 +1,85 @@
-import { useHref } from "../../address";
+import { liveQuery, useHref, useQuery, useRange } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
-import { Badge, Empty, exact, Loaded, useLoad } from "../../kit";
+import { measuredWords } from "../../api/history";
+import { Badge, duration, Empty, exact, Loaded, short, useLoad } from "../../kit";
 import type { PageProps } from "../../pages";
 import { limitWords } from "../tiers/limit";
+import { Add } from "./configure";
+import { Errors, Slower, useSlower } from "./latency";
 import { OneRoute, splitWords } from "./route";
-import { Services } from "./services";
+import { OneService, Services } from "./services";
 import { Tester } from "./tester";
 import "../tenants/tenants.css";
 import "./routes.css";
 
 type Route = Schema<"Route">;
 
-/** All routes, in order of precedence, and the services; or one route. */
+/** All routes, in order of precedence, and the services; or one route; or one service. */
 export function Routes({ id }: PageProps) {
-  return id ? <OneRoute name={id} /> : <All />;
+  const [{ service }] = useQuery();
+  return id ? <OneRoute name={id} /> : service ? <OneService key={service} name={service} /> : <All />;
 }
 
 function All() {
   const routes = useLoad((signal) => ok(api.GET("/api/v1/routes", { signal })), [], { every: 30_000 });
+  const range = useRange();
+  const live = useLoad((signal) => ok(api.GET("/api/v1/live", { params: { query: { ...liveQuery(range), top: 1000 } }, signal })), [range], { every: 15_000 });
   return (
     <>
       <h1>Routes and services</h1>
       <Tester />
       <section class="tenant-part">
-        <header><h2>Routes</h2><span class="tenant-quiet">the first match answers</span></header>
+        <header><h2>Routes</h2><span class="tenant-quiet">the first match answers{live.data && `; figures ${measuredWords(range, live.data.seconds)}`}</span></header>
         <Loaded of={routes} lines={6}>
-          {({ items }) => items.length > 0 ? <RouteTable items={items} /> : <Empty title="There are no routes"><p>Add them to the configuration and reload it.</p></Empty>}
+          {({ items }) => items.length > 0 ? <RouteTable items={items} traffic={live.data?.routes ?? []} /> : <Empty title="There are no routes"><p>See below how to add one.</p></Empty>}
         </Loaded>
       </section>
       <Services />
+      <Add />
     </>
   );
 }
 
-function RouteTable({ items }: { items: readonly Route[] }) {
+function RouteTable({ items, traffic }: { items: readonly Route[]; traffic: readonly Schema<"Traffic">[] }) {
+  const slower = useSlower();
   const href = useHref();
   return (
     <div class="tenant-scroll">
       <table class="tenant-lines">
-        <thead><tr><th scope="col" class="number minor">#</th><th scope="col">Request</th><th scope="col">Callers</th><th scope="col" class="minor">Limits</th><th scope="col" class="minor">Firewall</th><th scope="col">Answered by</th></tr></thead>
+        <thead>
+          <tr>
+            <th scope="col" class="number minor">#</th><th scope="col">Request</th>
+            <th scope="col" class="number minor">Requests/s</th><th scope="col" class="number">Errors</th><th scope="col" class="number">p95</th>
+            <th scope="col" class="minor">Callers</th><th scope="col" class="minor">Limits</th><th scope="col" class="minor">Firewall</th><th scope="col" class="minor">Answered by</th>
+          </tr>
+        </thead>
         <tbody>
           {items.map((r, i) => (
             <tr key={r.place + r.name}>
               <td class="number minor">{exact(i + 1)}</td>
-              <td><a href={href("/routes", r.name)}><Request of={r} /></a>{r.name !== r.path && r.name !== (r.host ?? "") + r.path && <small class="below">{r.name}</small>}</td>
-              <td class="routes-callers"><Callers of={r} /></td>
+              <td><a href={href("/routes", r.name)}><Request of={r} /></a>{r.name !== r.path && r.name !== (r.host ?? "") + r.path && <small class="below">{r.name}</small>}
+                <Slower alert={slower({ route: r.name })} />
+              </td>
+              <Figures of={traffic.find((t) => t.name === r.name)} />
+              <td class="routes-callers minor"><Callers of={r} /></td>
               <td class="minor">{r.limit ? `${limitWords(r.limit)} by ${r.limit.by}` : r.cost === 0 ? "none" : quotas[r.auth]}{r.cost > 1 && <small class="below">each request counts as {exact(r.cost)}</small>}</td>
               <td class="minor">{r.firewall}</td>
-              <td><Does of={r} /></td>
+              <td class="minor"><Does of={r} /></td>
             </tr>
           ))}
         </tbody>
       </table>
     </div>
+  );
+}
+
+function Figures({ of: t }: { of: Schema<"Traffic"> | undefined }) {
+  return (
+    <>
+      <td class="number minor">{t ? short(t.rate) : "–"}</td>
+      <td class="number">{t ? <Errors share={t.error_ratio} /> : "–"}</td>
+      <td class="number">{t ? duration(t.p95_ms) : "–"}</td>
+    </>
   );
 }
 

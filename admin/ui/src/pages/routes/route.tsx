@@ -1,14 +1,17 @@
 import type { ComponentChildren } from "preact";
-import { useHref, useRange } from "../../address";
+import { liveQuery, useHref, useRange } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
+import { loadSteps, measuredWords } from "../../api/history";
 import { bytes, Chart, duration, Empty, exact, Loaded, percent, short, Stat, useLoad } from "../../kit";
 import { limitWords } from "../tiers/limit";
+import { Configure } from "./configure";
 import { answerWords, Callers, quotas, Request } from "./index";
+import { Latency } from "./latency";
 
 /** One route: its settings, and figures about its requests. */
 export function OneRoute({ name }: { name: string }) {
   const href = useHref();
-  const routes = useLoad((signal) => ok(api.GET("/api/v1/routes", { signal })), []);
+  const routes = useLoad((signal) => ok(api.GET("/api/v1/routes", { signal })), [], { every: 10_000 });
   return (
     <>
       <header class="tenants-head">
@@ -16,11 +19,12 @@ export function OneRoute({ name }: { name: string }) {
         <a href={href("/requests", undefined, { route: name })}>Its requests</a>
       </header>
       <Traffic name={name} />
+      <Latency of={{ route: name }} />
       <Loaded of={routes} lines={8}>
         {({ items }) => {
           const at = items.findIndex((r) => r.name === name);
           const r = items[at];
-          return r ? <Facts of={r} at={at + 1} count={items.length} /> : (
+          return r ? <><Facts of={r} at={at + 1} count={items.length} /><Configure section="routes" name={name} place={r.place} /></> : (
             <Empty title="This route does not exist any more"><p><a href={href("/routes")}>All routes</a></p></Empty>
           );
         }}
@@ -30,18 +34,22 @@ export function OneRoute({ name }: { name: string }) {
 }
 
 function Traffic({ name }: { name: string }) {
-  const { window, within } = useRange();
-  const history = useLoad((signal) => ok(api.GET("/api/v1/live/history", { params: { query: { kind: "route", name, window } }, signal })), [name, window], { every: 10_000 });
-  const live = useLoad((signal) => ok(api.GET("/api/v1/live", { params: { query: { window, top: 1000 } }, signal })), [window], { every: 10_000 });
-  const steps = history.data?.steps ?? [];
-  const now = live.data?.routes.find((r) => r.name === name);
+  const range = useRange();
+  const load = useLoad(async (signal) => {
+    const live = await ok(api.GET("/api/v1/live", { params: { query: { ...liveQuery(range), top: 1000 } }, signal }));
+    return { live, ...await loadSteps({ kind: "route", name }, range, live.seconds, signal) };
+  }, [name, range], { every: 10_000 });
+  if (!load.data) return <Loaded of={load} lines={8}>{() => null}</Loaded>;
+  const { live, steps } = load.data;
+  const now = live.routes.find((r) => r.name === name);
+  const count = (n = 0) => (live.seconds > 0 ? short(n) : "–");
   return (
     <>
       <div class="stats">
-        <Stat title="Requests" value={now ? short(now.requests) : "0"} more={within} />
-        <Stat title="Errors" value={percent(now?.error_ratio ?? 0)} more="responses with 5xx" state={now && now.error_ratio > 0.05 ? "bad" : undefined} />
-        <Stat title="Latency" value={now ? duration(now.p95_ms) : "–"} more={now && `p50 ${duration(now.p50_ms)} · p99 ${duration(now.p99_ms)}`} />
-        <Stat title="Refused by limits" value={short(now?.limited ?? 0)} more="responses with 429" />
+        <Stat title="Requests" value={count(now?.requests)} more={measuredWords(range, live.seconds)} />
+        <Stat title="Errors" value={now ? percent(now.error_ratio) : "–"} more="responses with 5xx" state={now && now.error_ratio > 0.05 ? "bad" : undefined} />
+        <Stat title="Latency" value={now ? <>{duration(now.p95_ms)} <small>p95</small></> : "–"} more={now && `p50 ${duration(now.p50_ms)} · p99 ${duration(now.p99_ms)}`} />
+        <Stat title="Refused by limits" value={count(now?.limited)} more="responses with 429" />
       </div>
       {steps.length > 1 && (
         <Chart label="Requests per second" times={steps.map((s) => Date.parse(s.time) / 1000)}
@@ -58,6 +66,7 @@ export function splitWords(s: NonNullable<Schema<"Route">["split"]>[number]) {
 }
 
 function Facts({ of: r, at, count }: { of: Schema<"Route">; at: number; count: number }) {
+  const href = useHref();
   const services = [...Object.entries(r.service_for?.tenants ?? {}), ...Object.entries(r.service_for?.tiers ?? {}).map(([tier, s]) => [`tier ${tier}`, s])];
   const facts: [string, ComponentChildren][] = [
     ["Requests", <Request key="request" of={r} />],
@@ -67,7 +76,7 @@ function Facts({ of: r, at, count }: { of: Schema<"Route">; at: number; count: n
     ["Limit", r.limit ? `${limitWords(r.limit)}, counted by ${r.limit.by}${r.cost > 0 ? `, in addition to ${quotas[r.auth]}` : ""}` : r.cost > 0 ? `only ${quotas[r.auth]}` : "none"],
     ["Cost of a request", r.cost > 0 && `${exact(r.cost)} of the quota`],
     ["Answer", r.answer && `${answerWords(r.answer)}${r.answer.retry_after_seconds ? `; clients should try again after ${duration(r.answer.retry_after_seconds * 1000)}` : ""}`],
-    ["Service", r.service],
+    ["Service", r.service && <a href={href("/routes", undefined, { service: r.service })}>{r.service}</a>],
     ["Other services for", services.map(([who, s]) => `${who ?? ""}: ${s ?? ""}`).join(", ")],
     ["Split", r.split?.map((s) => splitWords(s)).join("; ")],
     ["Changes to requests", r.request_changes?.join(", ")],
@@ -80,11 +89,13 @@ function Facts({ of: r, at, count }: { of: Schema<"Route">; at: number; count: n
     ["Refused networks", r.deny?.join(", ")],
     ["Allowed networks", r.allow?.join(", ")],
     ["CORS origins", r.cors_origins?.join(", ")],
-    ["Configured at", <code key="place">{r.place}</code>],
   ];
   return (
-    <table class="tenant-lines facts tenant-part">
-      <tbody>{facts.filter(([, value]) => value).map(([name, value]) => <tr key={name}><th scope="row">{name}</th><td>{value}</td></tr>)}</tbody>
-    </table>
+    <section class="tenant-part">
+      <header><h2>Settings</h2></header>
+      <table class="tenant-lines facts">
+        <tbody>{facts.filter(([, value]) => value).map(([name, value]) => <tr key={name}><th scope="row">{name}</th><td>{value}</td></tr>)}</tbody>
+      </table>
+    </section>
   );
 }

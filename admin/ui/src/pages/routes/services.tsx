@@ -3,12 +3,34 @@ import { useHref } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
 import { Action, Badge, Dialog, Empty, exact, Field, Form, Loaded, short, Time, toast, useLoad } from "../../kit";
 import { may } from "../../session";
+import { Person } from "../operators/person";
+import { Configure } from "./configure";
+import { Latency } from "./latency";
 
 type Service = Schema<"Service">;
 type Endpoint = Service["endpoints"][number];
 
-/** The services, and the state of each endpoint on all nodes. */
-export function Services() {
+/** One service: its latency, the state of its endpoints, and how to change it. */
+export function OneService({ name }: { name: string }) {
+  const services = useLoad((signal) => ok(api.GET("/api/v1/services", { signal })), []);
+  const href = useHref();
+  return (
+    <>
+      <h1>Service {name}</h1>
+      <Loaded of={services} lines={8}>
+        {({ items }) => {
+          const s = items.find((x) => x.name === name);
+          return s ? <><Latency of={{ service: name }} /><Services only={name} /><Configure section="services" name={name} place={s.place} /></> : (
+            <Empty title="This service does not exist any more"><p><a href={href("/routes")}>All routes and services</a></p></Empty>
+          );
+        }}
+      </Loaded>
+    </>
+  );
+}
+
+/** The services, or only one, and the state of each endpoint on all nodes. */
+export function Services({ only }: { only?: string }) {
   const [draining, setDraining] = useState<{ service: string; endpoint: string }>();
   const services = useLoad((signal) => ok(api.GET("/api/v1/services", { signal })), [], { every: 5000 });
   const href = useHref();
@@ -19,18 +41,18 @@ export function Services() {
   };
   return (
     <section class="tenant-part" id="services">
-      <header><h2>Services</h2></header>
+      <header><h2>{only ? "Upstreams" : "Services"}</h2></header>
       <Loaded of={services} lines={6}>
         {({ items, missing }) => (
           <>
             {missing.length > 0 && <p><Badge state="warn">{missing.join(", ")} did not answer</Badge></p>}
-            {items.length === 0 && <Empty title="There are no services"><p>Add them to the configuration and reload it.</p></Empty>}
-            {items.map((s) => (
+            {items.length === 0 && <Empty title="There are no services"><p>See below how to add one.</p></Empty>}
+            {items.filter((s) => !only || s.name === only).map((s) => (
               <div key={s.name} class="routes-service">
-                <h3>{s.name}</h3>
+                {!only && <h3><a href={href("/routes", undefined, { service: s.name })}>{s.name}</a></h3>}
                 <div class="tenant-quiet">
                   for {s.routes.map((r, i) => <span key={r}>{i > 0 && ", "}<a href={href("/routes", r)}>{r}</a></span>)}{s.routes.length === 0 && "no route"}
-                  {!s.health_checked && "; without health checks, so only failing requests show that an endpoint is down"}
+                  {!s.health_checked && "; without health checks, so only failing requests show that an upstream is down"}
                 </div>
                 {s.capacity?.map((c) => (
                   <p key={c.node}>
@@ -41,7 +63,7 @@ export function Services() {
                 ))}
                 <div class="tenant-scroll">
                   <table class="tenant-lines">
-                    <thead><tr><th scope="col">Endpoint</th><th scope="col">State</th><th scope="col" class="number minor">In progress</th><th scope="col" class="number minor">Requests</th><th scope="col" class="number minor">Failures</th>{may("operator") && <th scope="col">Actions</th>}</tr></thead>
+                    <thead><tr><th scope="col">Upstream</th><th scope="col">State</th><th scope="col" class="number minor">In progress</th><th scope="col" class="number minor">Requests</th><th scope="col" class="number minor">Failures</th>{may("operator") && <th scope="col">Actions</th>}</tr></thead>
                     <tbody>
                       {s.endpoints.map((e) => (
                         <tr key={e.url}>
@@ -94,7 +116,7 @@ function StateOf({ of: e }: { of: Endpoint }) {
   return (
     <>
       {draining < all ? <Badge state="warn">draining on {draining} of {all} nodes</Badge> : left > 0 ? <Badge state="warn">draining</Badge> : <Badge state="idle">drained: it can be switched off</Badge>}
-      <small class="below">{e.drain.reason}, {e.drain.by}; {e.drain.until ? <>ends <Time at={e.drain.until} as="ago" /></> : "until somebody ends it"}</small>
+      <small class="below">{e.drain.reason}, <Person name={e.drain.by} />; {e.drain.until ? <>ends <Time at={e.drain.until} as="ago" /></> : "until somebody ends it"}</small>
     </>
   );
 }

@@ -6,6 +6,7 @@ import { may } from "../../session";
 import { useStore } from "../../store";
 import { AllowDialog, BanDialog, disallow, unban } from "./ban";
 import { changed, changes } from "./changes";
+import { Person } from "../operators/person";
 
 type Ban = Schema<"Ban">;
 
@@ -15,7 +16,7 @@ function End({ ban, kind }: { ban: Ban; kind: "ban" | "allowance" }) {
   if (!may("operator")) return null;
   if (ban.source === "file") return <small>in the configuration</small>;
   const again = () => api.POST(kind === "ban" ? "/api/v1/bans" : "/api/v1/allowances", {
-    body: { target: ban.target, reason: ban.reason, until: ban.until, ...(kind === "ban" && ban.action && { action: ban.action }) },
+    body: { target: ban.target, reason: ban.reason, until: ban.until, ...(kind === "ban" && { action: ban.action, except: ban.except }) },
   }).then(changed);
   return (
     <Action run={async () => {
@@ -52,7 +53,7 @@ export function InForce() {
               <li key={`${kind} ${ban.target} ${ban.source}`}>
                 <div>
                   <Badge state={kind === "ban" ? "bad" : "good"}>{kind === "ban" ? "Banned" : "Let in"}</Badge> <code>{ban.target}</code>
-                  <small> ends <Time at={ban.until} as="ago" />{kind === "ban" && <> · {short(ban.hits)} hits</>} · {ban.reason}{ban.by && ` (${ban.by})`}</small>
+                  <small> ends {ban.bans && "with its ban, "}<Time at={ban.until} as="ago" />{kind === "ban" && <> · {short(ban.hits)} hits</>} · {ban.reason}{ban.by && <> (<Person name={ban.by} />)</>}</small>
                 </div>
                 <End ban={ban} kind={kind} />
               </li>
@@ -69,14 +70,14 @@ export function InForce() {
 export function Bans() {
   const turn = useStore(changes);
   const [adding, setAdding] = useState<"ban" | "allow">();
-  const [target, setTarget] = useState("");
+  const [targets, setTargets] = useState<string[]>();
   const columns = (kind: "ban" | "allowance"): Column<Ban>[] => [
     { title: "Target", cell: (b) => <code>{b.target}</code>, text: (b) => b.target, sort: "target" },
     ...(kind === "ban" ? [{ title: "Requests are", cell: (b: Ban) => actions[b.action ?? ""] ?? b.action, text: (b: Ban) => b.action, minor: true }] : []),
     { title: "Reason", cell: (b) => b.reason, text: (b) => b.reason },
-    { title: "By", cell: (b) => b.by ?? b.source, text: (b) => b.by ?? b.source, minor: true },
+    { title: "By", cell: (b) => <Person name={b.by ?? b.source} />, text: (b) => b.by ?? b.source, minor: true },
     { title: "Since", cell: (b) => b.since && <Time at={b.since} />, text: (b) => b.since, sort: "since", minor: true },
-    { title: "Ends", cell: (b) => <Time at={b.until} as="ago" />, text: (b) => b.until, sort: "until" },
+    { title: "Ends", cell: (b) => <><Time at={b.until} as="ago" />{b.bans && <small class="below">with its ban</small>}</>, text: (b) => b.until, sort: "until" },
     ...(kind === "ban" ? [{ title: "Hits", cell: (b: Ban) => exact(b.hits), text: (b: Ban) => b.hits, sort: "hits", number: true }] : []),
     { title: "", cell: (b) => <End ban={b} kind={kind} /> },
   ];
@@ -98,18 +99,18 @@ export function Bans() {
         load={(page, signal) => ok(api.GET("/api/v1/allowances", { params: { query: page }, signal }))}
         empty={<p class="none">Nobody. Add customers who are banned by mistake, or your office.</p>} />
       <Suspects onBan={(t) => {
-        setTarget(t);
+        setTargets([t]);
         setAdding("ban");
       }} />
-      {adding && !target && <Ask title={adding === "ban" ? "New ban" : "New allowance"} ban={adding === "ban"} onClose={() => setAdding(undefined)} onTarget={setTarget} />}
-      {adding === "ban" && target && <BanDialog targets={[target]} why="" onClose={close} />}
-      {adding === "allow" && target && <AllowDialog targets={[target]} onClose={close} />}
+      {adding && !targets && <Ask title={adding === "ban" ? "New ban" : "New allowance"} ban={adding === "ban"} onClose={() => setAdding(undefined)} onTargets={setTargets} />}
+      {adding === "ban" && targets && <BanDialog targets={targets} why="" onClose={close} />}
+      {adding === "allow" && targets && <AllowDialog targets={targets} onClose={close} />}
     </>
   );
 
   function close() {
     setAdding(undefined);
-    setTarget("");
+    setTargets(undefined);
   }
 }
 
@@ -122,18 +123,20 @@ function BanTable({ turn, columns }: { turn: number; columns: Column<Ban>[] }) {
   );
 }
 
-/** Asks for a target, and has the API check and normalize it. */
-function Ask({ title, ban, onTarget, onClose }: { title: string; ban: boolean; onTarget: (target: string) => void; onClose: () => void }) {
+/** Asks for targets, and has the API check and normalize them. */
+function Ask({ title, ban, onTargets, onClose }: { title: string; ban: boolean; onTargets: (targets: string[]) => void; onClose: () => void }) {
   return (
     <Dialog title={title} onClose={onClose}>
       <Form submit="Next" onCancel={onClose} onSubmit={async ({ target = "" }) => {
         const path = ban ? "/api/v1/bans" : "/api/v1/allowances";
-        const would = await ok(api.POST(path, { params: { query: { dry_run: true } }, body: { target, for: "1h", reason: "dry run" } }));
-        onTarget(would.target);
+        // Only lists of addresses are split within a line: other values may have commas and spaces.
+        const texts = target.split("\n").flatMap((line) => (line.includes("=") ? line : line.split(/[\s,;]+/))).map((t) => t.trim()).filter(Boolean);
+        const would = await Promise.all(texts.map((text) => ok(api.POST(path, { params: { query: { dry_run: true } }, body: { target: text, for: "1h", reason: "dry run" } }))));
+        onTargets([...new Set(would.map((b) => b.target))]);
       }}>
-        <Field label="Target" name="target" required autoFocus placeholder="203.0.113.0/24"
-          help={ban ? "An address or a network, country=KP, asn=64496, tenant=, subject=, key=, route=, path=/api/export/* or agent=sqlmap."
-            : "An address or a network, tenant=, subject= or key=."} />
+        <Field label="Target" name="target" type={ban ? "area" : "text"} required autoFocus placeholder="203.0.113.0/24"
+          help={ban ? <>One or more, each on a line: an address or a network, country=KP, asn=64496, tenant=, subject=, key=, route=, path=/api/export/* or agent=sqlmap.
+            Conditions that must all match go on one line: <code>path=/api/login and agent=curl</code></> : "An address or a network, tenant=, subject= or key=."} />
       </Form>
     </Dialog>
   );

@@ -3,6 +3,7 @@ import { useQuery } from "../../address";
 import { api, ok, tagged, type Schema } from "../../api/client";
 import { Action, Badge, Dialog, Empty, exact, Field, Filters, Find, Form, Icon, Table, Time, toast } from "../../kit";
 import { may } from "../../session";
+import { Person } from "../operators/person";
 
 type List = Schema<"AddressList">;
 
@@ -29,7 +30,7 @@ export function Lists() {
           { title: "Networks", cell: (l) => <span title={l.networks.slice(0, 20).join("\n")}>{exact(l.networks.length)}</span>, text: (l) => l.networks.join(" "), number: true },
           { title: "Route", cell: (l) => l.route ?? "all", text: (l) => l.route, minor: true },
           { title: "Reason", cell: (l) => l.reason, text: (l) => l.reason },
-          { title: "Changed", cell: (l) => l.updated_at && <><Time at={l.updated_at} as="ago" /> <small>{l.updated_by}</small></>, text: (l) => l.updated_at, sort: "updated", minor: true },
+          { title: "Changed", cell: (l) => l.updated_at && <><Time at={l.updated_at} as="ago" /> <small><Person name={l.updated_by ?? ""} /></small></>, text: (l) => l.updated_at, sort: "updated", minor: true },
         ]} />
       {editing && <Edit list={editing === "new" ? undefined : editing} onDone={done} onClose={() => setEditing(undefined)} />}
     </>

@@ -7,6 +7,7 @@ import { changed, changes } from "./changes";
 import { Exclude } from "./exclude";
 import { useRuleWords } from "./rulewords";
 import type { Item } from "./words";
+import { Person } from "../operators/person";
 
 type Rule = Schema<"FirewallRule">;
 type StoredRule = Schema<"SecurityRule">;
@@ -106,7 +107,7 @@ function StoredRules() {
                 <div>
                   {r.mode ? <Badge state="info">Firewall: {r.mode}</Badge> : r.threshold ? <Badge state="info">Threshold {r.threshold}</Badge> : <><Icon name="shield" /> Without <code>{r.rule ?? r.tag}</code></>}
                   {" "}for {r.tenant ?? "everybody"} on {r.route ?? "every route"}{r.argument && <> in <code>{r.argument}</code></>}
-                  <small> · {r.reason} · {r.updated_by}{r.updated_at && <>, <Time at={r.updated_at} as="ago" /></>}</small>
+                  <small> · {r.reason} · <Person name={r.updated_by ?? ""} />{r.updated_at && <>, <Time at={r.updated_at} as="ago" /></>}</small>
                 </div>
                 {may("admin") && <Action run={() => end(r)}>Undo</Action>}
               </li>

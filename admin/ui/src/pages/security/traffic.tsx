@@ -1,13 +1,14 @@
-import { useMemo, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { useHref, useQuery, useRange } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
-import { Badge, Chart, Empty, exact, Icon, Loaded, short, useLoad } from "../../kit";
+import { Badge, Empty, exact, Icon, Loaded, short, useLoad } from "../../kit";
 import { may } from "../../session";
 import { AllowDialog, BanDialog } from "./ban";
 import { InForce } from "./bans";
+import { CountsChart, stepWords } from "../requests/over";
 import { TenantName } from "../tenants/name";
 import { useRuleWords } from "./rulewords";
-import { allowTargets, banTargets, dimensions, filters, filtersOf, type Item, type Kind, kindOf, kinds, kindWords, standsOut, type Tally } from "./words";
+import { allowTargets, banTargets, count, dimensions, filters, filtersOf, type Kind, kindOf, kinds, kindWords, mostlyBad, shareOf, standsOut, type Tally } from "./words";
 
 type Counts = Schema<"RequestCounts">;
 
@@ -28,9 +29,14 @@ export function Traffic() {
     [key, range.since, range.until, kind, by],
     { every: range.seconds > 900 ? 60_000 : 15_000 },
   );
-  const [dialog, setDialog] = useState<"ban" | "allow">();
+  const [dialog, setDialog] = useState<"allow" | { targets: string[]; chosen: string[] }>();
   const bans = banTargets(asked);
   const allowances = allowTargets(asked);
+  const blockNetworks = (data: Counts) => {
+    const networks = (data.by.network ?? []).filter((n) => count(n, kind) > 0);
+    const target = (n: { value: string }) => banTargets({ ...asked, address: n.value })[0] ?? n.value;
+    setDialog({ targets: networks.map(target), chosen: networks.filter((n) => mostlyBad(n, data.total, kind)).map(target) });
+  };
   return (
     <>
       <Loaded of={counts} lines={9}>
@@ -41,7 +47,7 @@ export function Traffic() {
             <Coverage counts={data} />
             {data.total.requests === 0 ? <Nothing filtered={key !== "{}"} /> : (
               <>
-                <StandOut counts={data} kind={kind} />
+                <StandOut counts={data} kind={kind} onBlock={() => blockNetworks(data)} />
                 <Over counts={data} kind={kind} />
               </>
             )}
@@ -53,12 +59,12 @@ export function Traffic() {
       </Loaded>
       {may("operator") && (bans.length > 0 || allowances.length > 0) && (
         <div class="act">
-          {bans.length > 0 && <button type="button" class="danger" onClick={() => setDialog("ban")}><Icon name="shield" /> Block this</button>}
+          {bans.length > 0 && <button type="button" class="danger" onClick={() => setDialog({ targets: bans, chosen: bans.slice(0, 1) })}><Icon name="shield" /> Block this</button>}
           {allowances.length > 0 && <button type="button" onClick={() => setDialog("allow")}>Let in</button>}
           <button type="button" class="quiet" onClick={() => setQuery(Object.fromEntries(filters.map(([name]) => [name, undefined])), "push")}>Clear filters</button>
         </div>
       )}
-      {dialog === "ban" && <BanDialog targets={bans} why={why(kind, counts.data?.total)} onClose={() => setDialog(undefined)} />}
+      {typeof dialog === "object" && <BanDialog {...dialog} why={why(kind, counts.data?.total)} onClose={() => setDialog(undefined)} />}
       {dialog === "allow" && <AllowDialog targets={allowances} onClose={() => setDialog(undefined)} />}
       <InForce />
     </>
@@ -66,18 +72,18 @@ export function Traffic() {
 }
 
 function why(kind: Kind, total: Tally | undefined): string {
-  return total ? `${kindWords[kind]}: ${exact(total[kind])} requests` : "";
+  return total ? `${kindWords[kind]}: ${exact(count(total, kind))} requests` : "";
 }
 
 /** How many requests were refused for each reason. A click filters by the reason. */
 function Kinds({ total, at }: { total: Tally; at: Kind }) {
   const [, setQuery] = useQuery();
-  const all: readonly (readonly [Kind, string])[] = [["refused", "All refused"], ...kinds.filter(([kind]) => kind === at || total[kind] > 0)];
+  const all: readonly (readonly [Kind, string])[] = [["suspect", "All but limits"], ...kinds.filter(([kind]) => kind === at || count(total, kind) > 0)];
   return (
     <div class="kinds" role="group" aria-label="Refused for">
       {all.map(([kind, words]) => (
-        <button key={kind} type="button" aria-pressed={kind === at} onClick={() => setQuery({ kind: kind === "refused" ? undefined : kind }, "push")}>
-          <span>{words}</span> <strong>{short(total[kind])}</strong>
+        <button key={kind} type="button" aria-pressed={kind === at} onClick={() => setQuery({ kind: kind === "suspect" ? undefined : kind }, "push")}>
+          <span>{words}</span> <strong>{short(count(total, kind))}</strong>
         </button>
       ))}
     </div>
@@ -95,13 +101,13 @@ function Coverage({ counts }: { counts: Counts }) {
 }
 
 function Over({ counts, kind }: { counts: Counts; kind: Kind }) {
-  const { steps, step_seconds: seconds } = counts;
-  const times = useMemo(() => steps.map((s) => Date.parse(s.time) / 1000), [steps]);
-  const series = useMemo(() => [
-    { label: kindWords[kind], values: steps.map((s) => s[kind] / seconds), color: "bad" as const, area: true },
-    { label: "Good", values: steps.map((s) => s.good / seconds), color: 1 as const },
-  ], [steps, seconds, kind]);
-  return <Chart label="Requests per second" times={times} series={series} height={150} />;
+  const per = `per ${stepWords(counts.step_seconds)}`;
+  return (
+    <CountsChart counts={counts} label={`Requests ${per}`} series={[
+      { label: `${kindWords[kind]}, ${per}`, of: (t) => count(t, kind), color: kind === "limit" ? 2 : "bad", area: true },
+      { label: "Good", of: (t) => t.good, color: 1 },
+    ]} />
+  );
 }
 
 /** The filters in force. A click removes one. */
@@ -118,7 +124,7 @@ function Filtered() {
           <small>{words}</small> <span>{asked[name]}</span> <Icon name="close" />
         </button>
       ))}
-      <a href={href("/requests", undefined, { ...asked, kind: query.kind ?? "refused" })}>Show these requests</a>
+      <a href={href("/requests", undefined, { ...asked, kind: kindOf(query.kind) })}>Show these requests</a>
     </div>
   );
 }
@@ -135,13 +141,16 @@ function Nothing({ filtered }: { filtered: boolean }) {
  * Values that most refused requests have in common, but few good ones. A value that is already a filter stays
  * in its place, so that nobody clicks on another one by mistake.
  */
-function StandOut({ counts, kind }: { counts: Counts; kind: Kind }) {
+function StandOut({ counts, kind, onBlock }: { counts: Counts; kind: Kind; onBlock: () => void }) {
   const [query, setQuery] = useQuery();
   const found = dimensions.flatMap((d) => {
     const first = counts.by[d.name]?.[0];
     return first && standsOut(first, counts.total, kind) ? [{ ...d, first }] : [];
   }).slice(0, 3);
-  if (found.length === 0) return null;
+  const networks = (counts.by.network ?? []).filter((n) => mostlyBad(n, counts.total, kind));
+  const together = networks.length > 1 ? networks.reduce((sum, n) => sum + shareOf(n, counts.total, kind), 0) : 0;
+  if (kind === "limit") return <p class="none">These are customers over a limit. The page of a tenant says which limit it is, and raises it.</p>;
+  if (found.length === 0 && together < 0.4) return null;
   return (
     <section class="standout" aria-label="What stands out">
       <h2><Icon name="warning" /> Stands out</h2>
@@ -150,10 +159,13 @@ function StandOut({ counts, kind }: { counts: Counts; kind: Kind }) {
         return (
           <button key={name} type="button" aria-pressed={on} onClick={() => setQuery({ [filter]: on ? undefined : first.value }, "push")}>
             <small>{one}</small> <span>{first.value}</span>{" "}
-            <strong>{Math.round((first[kind] / counts.total[kind]) * 100)} %</strong>
+            <strong>{Math.round(shareOf(first, counts.total, kind) * 100)} %</strong>
           </button>
         );
       })}
+      {together >= 0.4 && may("operator") && (
+        <button type="button" onClick={onBlock}><Icon name="shield" /> <span>Block {networks.length} networks</span> <strong>{Math.round(together * 100)} %</strong></button>
+      )}
     </section>
   );
 }
@@ -161,7 +173,7 @@ function StandOut({ counts, kind }: { counts: Counts; kind: Kind }) {
 function Dimension({ name, title, filter, counts, kind }: (typeof dimensions)[number] & { counts: Counts; kind: Kind }) {
   const [query, setQuery] = useQuery();
   const words = useRuleWords(name === "rule" && (counts.by.rule ?? []).length > 0);
-  const items = (counts.by[name] ?? []).filter((i) => i[kind] > 0);
+  const items = (counts.by[name] ?? []).filter((i) => count(i, kind) > 0);
   if (items.length === 0) return null;
   return (
     <section class="dimension" aria-label={title}>
@@ -170,9 +182,9 @@ function Dimension({ name, title, filter, counts, kind }: (typeof dimensions)[nu
         {items.map((i) => (
           <li key={i.value}>
             <button type="button" aria-pressed={query[filter] === i.value} onClick={() => setQuery({ [filter]: query[filter] === i.value ? undefined : i.value }, "push")}>
-              <span class="share" style={{ width: `${share(i, counts.total, kind)}%` }} />
+              <span class="share" style={{ width: `${Math.min(shareOf(i, counts.total, kind), 1) * 100}%` }} />
               <span class="value" title={i.value}>{name === "rule" && words ? <>{words.get(i.value)?.message ?? "Rule"} <small>{i.value}</small></> : name === "tenant" ? <TenantName id={i.value} /> : i.value}</span>{" "}
-              <span class="count" title={`${exact(i[kind])} ${kindWords[kind].toLowerCase()}`}>{short(i[kind])}</span>{" "}
+              <span class="count" title={`${exact(count(i, kind))} ${kindWords[kind].toLowerCase()}`}>{short(count(i, kind))}</span>{" "}
               <span class="good" title={`${exact(i.good)} good`}>{short(i.good)}</span>
             </button>
           </li>
@@ -180,8 +192,4 @@ function Dimension({ name, title, filter, counts, kind }: (typeof dimensions)[nu
       </ul>
     </section>
   );
-}
-
-function share(item: Item, total: Tally, kind: Kind): number {
-  return total[kind] > 0 ? Math.min((item[kind] / total[kind]) * 100, 100) : 0;
 }

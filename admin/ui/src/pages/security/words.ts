@@ -13,13 +13,19 @@ export const kinds = [
   ["invalid", "Not found, malformed"],
 ] as const;
 
-export type Kind = "refused" | (typeof kinds)[number][0];
+/** suspect: refused, but not by a limit. A customer over its quota is no attacker. */
+export type Kind = "suspect" | (typeof kinds)[number][0];
 
 export function kindOf(text: string | undefined): Kind {
-  return kinds.find(([kind]) => kind === text)?.[0] ?? "refused";
+  return kinds.find(([kind]) => kind === text)?.[0] ?? "suspect";
 }
 
-export const kindWords: Record<Kind, string> = { refused: "Refused", ...(Object.fromEntries(kinds) as Record<Exclude<Kind, "refused">, string>) };
+/** How many of the requests are of a kind. */
+export function count(t: Tally, kind: Kind): number {
+  return kind === "suspect" ? t.refused - t.limit : t[kind];
+}
+
+export const kindWords: Record<Kind, string> = { suspect: "Suspect", ...(Object.fromEntries(kinds) as Record<Exclude<Kind, "suspect">, string>) };
 
 /** Properties that refused requests can have in common. Each value can be a filter in the view's address. */
 export const dimensions = [
@@ -65,8 +71,10 @@ export function target(name: FilterName, value: string): string {
   return name === "address" ? value : `${name}=${value}`;
 }
 
+/** The target that is what the filters show, and then each filter alone. */
 export function banTargets(query: Query): string[] {
-  return targetsOf(bannable, query);
+  const each = targetsOf(bannable, query);
+  return each.length > 1 ? [each.join(" and "), ...each] : each;
 }
 
 export function allowTargets(query: Query): string[] {
@@ -82,7 +90,15 @@ function targetsOf(names: FilterName[], query: Query): string[] {
 
 /** Whether a value stands out: many refused requests have it, and a much smaller share of the good ones. */
 export function standsOut(item: Tally, total: Tally, kind: Kind): boolean {
-  const share = total[kind] > 0 ? item[kind] / total[kind] : 0;
-  const good = total.good > 0 ? item.good / total.good : 0;
-  return total[kind] >= 10 && share >= 0.4 && good < share / 2;
+  return shareOf(item, total, kind) >= 0.4 && mostlyBad(item, total, kind);
+}
+
+export function shareOf(item: Tally, total: Tally, kind: Kind): number {
+  return count(item, kind) / Math.max(count(total, kind), 1);
+}
+
+/** Whether a value has a part in an attack that may come from several. */
+export function mostlyBad(item: Tally, total: Tally, kind: Kind): boolean {
+  const share = shareOf(item, total, kind);
+  return kind !== "limit" && count(total, kind) >= 10 && share >= 0.03 && item.good / Math.max(total.good, 1) < share / 2;
 }

@@ -47,28 +47,6 @@ export function ChangeLimits({ id, tenant, etag, quota, tokenTier, onClose, onDo
   );
 }
 
-/** Changes a tenant's limit until a given time. */
-export function RaiseLimit({ id, quota, onClose, onDone }: ChangeProps & { quota: Usage | undefined }) {
-  const per = quota?.per ?? quota?.window ?? "1h";
-  const [next, setNext] = useState<Limit>({ requests: 2 * (quota?.limit ?? 500), per });
-  const raise = async (values: Record<string, string>) => {
-    const limit = limitOf(values) ?? next;
-    await ok(api.POST("/api/v1/tenants/{id}/raise", { params: { path: { id } }, body: { limit, for: values.for ?? "1h", reason: values.reason ?? "" } }));
-    onDone();
-  };
-  return (
-    <Dialog title={`Raise the limit of ${id}`} onClose={onClose}>
-      <Form submit="Raise" onSubmit={raise} onCancel={onClose}>
-        <LimitFields pointer="#/limit" limit={next} required onInput={(l) => setNext({ ...l })} />
-        {quota && next.requests > 0 && <Preview id={id} quota={quota} next={next} />}
-        <Field label="For" name="for" value="1h" options={[["1h", "1 hour"], ["4h", "4 hours"], ["24h", "1 day"], ["7d", "7 days"], ["30d", "30 days"]]}
-          help="After that, the previous limit applies again." />
-        <Field label="Reason" name="reason" required autoFocus placeholder="Import of last year's orders" />
-      </Form>
-    </Dialog>
-  );
-}
-
 export function Suspend({ id, onClose, onDone }: ChangeProps) {
   const suspend = async ({ reason = "" }: Record<string, string>) => {
     await ok(api.POST("/api/v1/tenants/{id}/suspend", { params: { path: { id } }, body: { reason } }));
@@ -106,7 +84,7 @@ export function RouteLimit({ id, route, limit, onClose, onDone }: ChangeProps & 
 const day = 86_400;
 
 /** The effect of a new limit, judged by the current use and the last 24 hours. */
-function Preview({ id, quota, next }: { id: string; quota: Usage; next: Pick<Limit, "requests" | "per"> }) {
+export function Preview({ id, quota, next }: { id: string; quota: Usage; next: Pick<Limit, "requests" | "per"> }) {
   const history = useLoad((signal) => ok(api.GET("/api/v1/tenants/{id}/history", { params: { path: { id }, query: { window: "24h", by: "node" } }, signal })), [id]);
   const seconds = windowSeconds(next.per);
   const same = (quota.per ?? quota.window) === next.per || windowSeconds(quota.per ?? quota.window) === seconds;

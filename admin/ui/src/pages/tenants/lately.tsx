@@ -2,6 +2,8 @@ import type { ComponentChildren } from "preact";
 import { useHref, useRange } from "../../address";
 import { api, ok } from "../../api/client";
 import { Badge, duration, exact, Loaded, Time, useLoad, type State } from "../../kit";
+import { Changes as Differences } from "../audit";
+import { Person } from "../operators/person";
 
 /** The fields of an access or security log line that are shown here. */
 export interface Line {
@@ -114,7 +116,8 @@ export function Events({ tenant }: { tenant: string }) {
 
 const actions: Record<string, string> = {
   "PUT /api/v1/tenants/{id}": "set it up", "PATCH /api/v1/tenants/{id}": "changed it", "DELETE /api/v1/tenants/{id}": "removed all settings",
-  "POST /api/v1/tenants/{id}/suspend": "suspended it", "POST /api/v1/tenants/{id}/resume": "resumed it", "POST /api/v1/tenants/{id}/raise": "raised its limit",
+  "POST /api/v1/tenants/{id}/suspend": "suspended it", "POST /api/v1/tenants/{id}/resume": "resumed it", "POST /api/v1/tenants/{id}/raise": "raised a limit",
+  "POST /api/v1/tenants:change": "applied a file",
 };
 
 /** Who changed the tenant. */
@@ -130,7 +133,9 @@ export function Changes({ tenant }: { tenant: string }) {
               {items.map((e) => (
                 <tr key={e.n}>
                   <td><Time at={e.time} /></td>
-                  <td>{e.operator} {actions[e.action] ?? e.action}{e.status >= 400 && <> <Badge state="warn">refused with {exact(e.status)}</Badge></>}{e.reason && <small class="below">{e.reason}</small>}</td>
+                  <td><Person name={e.operator} /> {actions[e.action] ?? e.action}{e.status >= 400 && <> <Badge state="warn">refused with {exact(e.status)}</Badge></>}{e.reason && <small class="below">{e.reason}</small>}
+                    {!e.reason && <Differences of={e} />}
+                  </td>
                 </tr>
               ))}
             </tbody>

@@ -1,9 +1,7 @@
 import { useState } from "preact/hooks";
 import { useHref, useQuery } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
-import {
-  Badge, Choice, Command, Dialog, Empty, exact, Field, Filters, Find, Form, Icon, Meter, Table, Time, useLoad, type Column,
-} from "../../kit";
+import { Badge, Choice, Command, Dialog, Empty, exact, Field, Filters, Find, Form, Icon, Meter, Name, Table, Time, useLoad, type Column } from "../../kit";
 import { may } from "../../session";
 import { windowWords } from "../tiers/limit";
 import { useLocation } from "preact-iso";
@@ -24,7 +22,7 @@ export function TenantList() {
   const columns: Column<TenantUse>[] = [
     {
       title: "Tenant", sort: "tenant", text: (t) => t.tenant,
-      cell: (t) => <><a href={href("/tenants", t.tenant)}>{t.tenant}</a>{t.name && <small class="below">{t.name}</small>}</>,
+      cell: (t) => <><a href={href("/tenants", t.tenant)}><Name>{t.tenant}</Name></a>{t.name && <small class="below"><Name>{t.name}</Name></small>}</>,
     },
     { title: "Name", cell: () => null, text: (t) => t.name, minor: true },
     { title: "Quota used", sort: "used_ratio", cell: (t) => <Meter value={t.used} of={t.limit} label={`Quota used by ${t.tenant}`} />, text: (t) => t.used_ratio },

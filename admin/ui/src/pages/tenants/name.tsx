@@ -1,5 +1,6 @@
 import { useEffect } from "preact/hooks";
 import { api, ok } from "../../api/client";
+import { Name } from "../../kit";
 import { operator } from "../../session";
 import { createStore, useStore } from "../../store";
 
@@ -19,5 +20,5 @@ async function load(): Promise<void> {
 export function TenantName({ id }: { id: string }) {
   const name = useStore(names).get(id);
   useEffect(() => void load().catch(() => undefined), [id]); // without names, the ids are shown
-  return <span title={id}>{name ?? id}</span>;
+  return <Name title={name ? `${name} (${id})` : id}>{name ?? id}</Name>;
 }

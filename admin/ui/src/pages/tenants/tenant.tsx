@@ -1,13 +1,15 @@
 import { useState } from "preact/hooks";
 import { useHref } from "../../address";
 import { api, ApiError, ok, tagged, type Schema } from "../../api/client";
-import { Action, Badge, exact, Failure, Icon, Loaded, Meter, short, Stat, Time, toast, useLoad } from "../../kit";
+import { Action, Badge, exact, Failure, Icon, Loaded, Meter, Name, short, Stat, Time, toast, useLoad } from "../../kit";
 import { may } from "../../session";
 import { TenantKeys } from "../keys/of-tenant";
-import { limitWords, windowWords } from "../tiers/limit";
-import { ChangeLimits, RaiseLimit, RouteLimit, Suspend } from "./change";
+import { Latency } from "../routes/latency";
+import { windowWords } from "../tiers/limit";
+import { ChangeLimits, RouteLimit, Suspend } from "./change";
 import { Traffic } from "./history";
 import { Changes, Events, Requests } from "./lately";
+import { endRaise, RaiseLimit, Raises, Refusals, useApplied, useRefusers, type Refuser } from "./raise";
 
 type Tenant = Schema<"Tenant">;
 type Usage = Schema<"TenantUsage">["items"][number];
@@ -32,6 +34,13 @@ export function OneTenant({ id }: { id: string }) {
   const use = seen.data?.items[0];
   const t = tenant.data?.data;
   const quota = usage.data?.items[0];
+  const applied = useApplied(id, t, quota?.tier);
+  const refusers = useRefusers(id);
+  const [refuser, setRefuser] = useState<Refuser>();
+  const raise = (of?: Refuser) => {
+    setRefuser(of);
+    setDoing("raise");
+  };
   const done = (text?: string, undo?: () => unknown) => {
     setDoing(undefined);
     if (text) toast(text, undo && (async () => {
@@ -41,15 +50,14 @@ export function OneTenant({ id }: { id: string }) {
     for (const load of [tenant, usage, seen]) load.reload();
   };
   const resume = () => ok(api.POST("/api/v1/tenants/{id}/resume", { params: { path: { id } } }));
-  const patch = (change: Record<string, unknown>) => ok(api.PATCH("/api/v1/tenants/{id}", { params: { path: { id } }, body: change }));
   return (
     <div class="tenants">
       <header class="tenants-head">
-        <h1>{id} {t?.name && <small>{t.name}</small>}</h1>
+        <h1>{id} {t?.name && <small><Name>{t.name}</Name></small>}</h1>
         {may("operator") && (
           <div class="tenant-doing">
             <button type="button" disabled={!t} onClick={() => setDoing("limits")}>Change limits</button>
-            <button type="button" onClick={() => setDoing("raise")}>Raise for a while</button>
+            <button type="button" onClick={() => raise()}>Raise for a while</button>
             {t?.suspended ? <Action look="main" run={async () => {
               await resume();
               done(`${id} is served again`);
@@ -60,23 +68,18 @@ export function OneTenant({ id }: { id: string }) {
       {tenant.error && <Failure error={tenant.error} retry={tenant.reload} stale={t !== undefined} />}
       <p class="tenant-states">
         {t?.suspended ? <Badge state="bad">suspended: {t.suspended}</Badge> : t && <Badge state="good">served</Badge>}
-        {t?.raise && (
-          <span><Badge state="info">{limitWords(t.raise.limit)}</Badge> until <Time at={t.raise.until} />: {t.raise.reason}{" "}
-            {may("operator") && <Action look="quiet" run={async () => {
-              await patch({ raise: null });
-              done("The raise has ended");
-            }}>End it</Action>}
-          </span>
-        )}
+        <Raises tenant={id} applied={applied.data ?? []} onEnded={() => done("The raise has ended")} />
         {use && <span>{use.last_seen ? <>last seen <Time at={use.last_seen} as="ago" /></> : "not seen since the nodes started"}</span>}
         {seen.data && !use && <span>never seen, and not set up</span>}
       </p>
+      {refusers.data && applied.data && <Refusals tenant={id} refusers={refusers.data} applied={applied.data} onRaise={raise} />}
       <div class="stats">
         <Quota usage={quota} />
         <Stat title="Tier" value={quota?.tier ?? "–"} more={t && <TierSource tenant={t} token={use?.token_tier} />} />
         <Stat title="Refused in the last hour" value={use ? short(use.refused) : "–"} more="responses with 429" state={use && use.refused > 0 ? "warn" : undefined} />
       </div>
       <Traffic tenant={id} />
+      <Latency of={{ tenant: id }} />
       <section class="tenant-part">
         <header>
           <h2>Limits</h2>
@@ -93,7 +96,10 @@ export function OneTenant({ id }: { id: string }) {
         <ChangeLimits id={id} tenant={tenant.data.data} etag={tenant.data.etag} quota={quota} tokenTier={use?.token_tier}
           onClose={() => setDoing(undefined)} onDone={() => done(`The limits of ${id} have changed`)} />
       )}
-      {doing === "raise" && <RaiseLimit id={id} quota={quota} onClose={() => setDoing(undefined)} onDone={() => done(`The limit of ${id} is raised`, () => patch({ raise: null }))} />}
+      {doing === "raise" && (refusers.data ?? refusers.error) && (
+        <RaiseLimit tenant={id} applied={applied} refusers={refusers.data?.items ?? []} first={refuser} usage={usage.data?.items ?? []}
+          onClose={() => setDoing(undefined)} onDone={(of) => done(`${id}: ${of.title} is raised`, () => endRaise(id, of.id))} />
+      )}
       {doing === "suspend" && <Suspend id={id} onClose={() => setDoing(undefined)} onDone={() => done(`${id} is suspended`, resume)} />}
       {typeof doing === "object" && (
         <RouteLimit id={id} route={doing.route} limit={t?.routes?.[doing.route]} onClose={() => setDoing(undefined)} onDone={() => done("The limit on the route has changed")} />

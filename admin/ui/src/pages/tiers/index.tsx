@@ -4,6 +4,7 @@ import { api, ok, type Schema } from "../../api/client";
 import { Command, Dialog, Empty, exact, Field, Form, Icon, Loaded, Table, toast, useLoad, whole, type Column } from "../../kit";
 import { may } from "../../session";
 import { LimitFields, limitOf, limitWords } from "./limit";
+import { Person } from "../operators/person";
 import "../tenants/tenants.css";
 
 type Tier = Schema<"Tier">;
@@ -22,7 +23,7 @@ export function Tiers() {
     { title: "Tier", sort: "name", cell: (t) => <strong>{t.name}</strong>, text: (t) => t.name },
     { title: "Quota", cell: (t) => limitWords(t), text: (t) => limitWords(t) },
     { title: "Tenants", number: true, cell: (t) => <TenantsOf key={turn} tier={t.name ?? ""} href={href("/tenants", undefined, { tier: t.name })} /> },
-    { title: "Set in", minor: true, cell: (t) => (t.source === "file" ? "the configuration" : `here, by ${t.updated_by ?? "an operator"}`), text: (t) => t.source },
+    { title: "Set in", minor: true, cell: (t) => (t.source === "file" ? "the configuration" : <>here, by <Person name={t.updated_by ?? "an operator"} /></>), text: (t) => t.source },
     { title: "Notes", minor: true, cell: (t) => t.notes, text: (t) => t.notes },
   ];
   if (may("admin")) columns.push({

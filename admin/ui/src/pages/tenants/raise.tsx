@@ -1,0 +1,194 @@
+import { useState } from "preact/hooks";
+import { useHref, useRange } from "../../address";
+import { api, ok, type Schema } from "../../api/client";
+import { Action, Badge, Dialog, exact, Field, Form, Loaded, Time, useLoad, whole, type Load } from "../../kit";
+import { may } from "../../session";
+import { LimitFields, limitOf, limitWords, type Limit } from "../tiers/limit";
+import { Preview } from "./change";
+
+type Usage = Schema<"TenantUsage">["items"][number];
+
+/** A limit that applies to a tenant. */
+export interface Applied {
+  /** As the access log names it: tenant, route:NAME or key:ID. */
+  id: string;
+  title: string;
+  /** With its raise, if it has one. */
+  limit: Limit;
+  raise: Schema<"Raise"> | undefined;
+}
+
+/** What has answered some of a tenant's requests with 429. */
+export interface Refuser {
+  /** quota, burst or concurrent of a limit; or service, or ban. */
+  part: string;
+  id: string;
+  requests: number;
+}
+
+/** The limits of a tenant: its quota, then those on routes and of its keys. */
+export function useApplied(id: string, tenant: Schema<"Tenant"> | undefined, tier: string | undefined): Load<Applied[]> {
+  return useLoad(async (signal) => {
+    const [tiers, routes, keys] = await Promise.all([
+      ok(api.GET("/api/v1/tiers", { params: { query: { limit: 1000 } }, signal })),
+      ok(api.GET("/api/v1/routes", { signal })),
+      ok(api.GET("/api/v1/keys", { params: { query: { tenant: id, limit: 1000 } }, signal })).catch(() => ({ items: [] })), // there may be no database
+    ]);
+    const all: Applied[] = [];
+    const add = (name: string, title: string, limit: Limit | undefined, raise: Applied["raise"]) => {
+      if (!limit || all.some((a) => a.id === name)) return;
+      const { requests, per, time_zone, window, burst, concurrent } = raise?.limit ?? limit;
+      all.push({ id: name, title, limit: { requests, per, time_zone, window, burst, concurrent }, raise });
+    };
+    const ofTier = tiers.items.find((t) => t.name === tier);
+    add("tenant", "its quota", tenant?.limit ? { concurrent: ofTier?.concurrent, ...tenant.limit } : ofTier, tenant?.raise);
+    for (const r of routes.items) add(`route:${r.name}`, `the limit of the route ${r.name}`, tenant?.routes?.[r.name] ?? r.limit, tenant?.route_raises?.[r.name]);
+    for (const k of keys.items) add(`key:${k.id}`, `the limit of the key ${k.name}`, k.limit, k.raise);
+    return all;
+  }, [id, tenant, tier]);
+}
+
+/** What has refused a tenant's requests in the time range, the most frequent first. */
+export function useRefusers(tenant: string): Load<{ items: Refuser[]; sample: boolean }> {
+  const { since, until } = useRange();
+  return useLoad(async (signal) => {
+    const counts = await ok(api.GET("/api/v1/requests:count", {
+      params: { query: { tenant, status: "429", by: "limit", order: "requests", since, ...(until && { until }) } }, signal,
+    }));
+    const items = (counts.by.limit ?? []).map(({ value, requests }) => {
+      const [part = "", ...name] = value.split(" ");
+      return { part, id: name.join(" "), requests };
+    });
+    return { items, sample: counts.sample || !counts.complete };
+  }, [tenant, since, until], { every: 15_000 });
+}
+
+function partWords({ part }: Refuser, limit: Limit): string {
+  if (part === "burst" && limit.burst) return `faster than its burst of ${limit.burst.rate}`;
+  if (part === "concurrent" && limit.concurrent) return `more than ${exact(limit.concurrent)} at once`;
+  return limitWords({ requests: limit.requests, per: limit.per });
+}
+
+/** Says which limits answer with 429, each with a button to raise it. */
+export function Refusals({ tenant, refusers, applied, onRaise }: {
+  tenant: string;
+  refusers: { items: readonly Refuser[]; sample: boolean };
+  applied: readonly Applied[];
+  onRaise: (of: Refuser) => void;
+}) {
+  const href = useHref();
+  const { within } = useRange();
+  if (refusers.items.length === 0) return null;
+  return (
+    <section class="tenant-refusals" aria-label="Why it gets 429">
+      <header><h2>Why it gets 429 <small>{within}</small></h2><a href={href("/requests", undefined, { tenant, status: "429" })}>These requests</a></header>
+      <ul>
+        {refusers.items.map((r) => {
+          const of = r.part === "service" ? undefined : applied.find((a) => a.id === r.id);
+          const other = { service: `the service behind ${r.id.replace("route:", "the route ")}, not by sluice`, ban: "a ban; see Security" }[r.part];
+          return (
+            <li key={r.part + r.id}>
+              <span>
+                {refusers.sample && "At least "}<strong>{exact(r.requests)}</strong> refused by{" "}
+                {of ? <><strong>{of.title}</strong>{of.raise ? ", which is raised now" : `: ${partWords(r, of.limit)}`}</> : other ?? `the limit ${r.id}`}
+              </span>
+              {of && may("operator") && <button type="button" aria-label={`Raise ${of.title}`} onClick={() => onRaise(r)}>Raise</button>}
+            </li>
+          );
+        })}
+      </ul>
+    </section>
+  );
+}
+
+/** Ends the raise of a limit. */
+export function endRaise(tenant: string, id: string): Promise<unknown> {
+  const name = id.slice(id.indexOf(":") + 1);
+  if (id.startsWith("key:")) return api.DELETE("/api/v1/keys/{id}/raise", { params: { path: { id: name } } });
+  return api.PATCH("/api/v1/tenants/{id}", { params: { path: { id: tenant } }, body: id === "tenant" ? { raise: null } : { route_raises: { [name]: null } } });
+}
+
+/** The raises in force. */
+export function Raises({ tenant, applied, onEnded }: { tenant: string; applied: readonly Applied[]; onEnded: () => void }) {
+  return (
+    <>
+      {applied.map(({ id, title, raise }) => raise && (
+        <span key={id}>
+          <Badge state="info">raised</Badge> {title}: {limitWords(raise.limit)} until <Time at={raise.until} />: {raise.reason}{" "}
+          {may("operator") && <Action look="quiet" run={() => endRaise(tenant, id).then(onEnded)}>End it</Action>}
+        </span>
+      ))}
+    </>
+  );
+}
+
+interface RaiseProps {
+  tenant: string;
+  applied: Load<Applied[]>;
+  refusers: readonly Refuser[];
+  /** The refusal that the operator wants to end. undefined: the most frequent one. */
+  first: Refuser | undefined;
+  usage: readonly Usage[];
+  onClose: () => void;
+  onDone: (raised: Applied) => void;
+}
+
+/** Raises one of a tenant's limits until a given time. It proposes twice as much of what refuses. */
+export function RaiseLimit({ applied, ...rest }: RaiseProps) {
+  return (
+    <Dialog title={`Raise a limit of ${rest.tenant}`} onClose={rest.onClose}>
+      <Loaded of={applied} lines={6}>{(all) => all.length > 0 && <RaiseForm {...rest} all={all} />}</Loaded>
+    </Dialog>
+  );
+}
+
+function RaiseForm({ tenant, all, refusers, first, usage, onClose, onDone }: Omit<RaiseProps, "applied"> & { all: readonly Applied[] }) {
+  const refusing = [...(first ? [first] : []), ...refusers].filter((r) => r.part !== "service" && all.some((a) => a.id === r.id));
+  const [id, setId] = useState(refusing[0]?.id ?? "tenant");
+  const [typed, setTyped] = useState<{ requests: number; per: string }>();
+  const of = all.find((a) => a.id === id) ?? all[0];
+  if (!of) return null;
+  const { limit } = of;
+  const part = refusing.find((r) => r.id === id)?.part ?? "quota";
+  const twice = (n: number, what: string) => (part === what ? 2 * n : n);
+  const next = typed ?? { requests: twice(limit.requests, "quota"), per: limit.per ?? "1h" };
+  const [rate = "", unit = "s"] = limit.burst?.rate.split("/") ?? [];
+  const used = usage.find((u) => u.policy === id);
+  const raise = async (v: Record<string, string>) => {
+    const asked = limitOf(v) ?? next;
+    const burst = limit.burst && (v.burst ?? "").replace(",", ".").replace(/^[\d.]+$/, `$&/${unit}`);
+    const size = limit.burst?.size && Math.ceil(limit.burst.size * Math.max(parseFloat(burst ?? "") / Number(rate) || 1, 1));
+    const body = {
+      limit: {
+        ...(asked.per === limit.per && { time_zone: limit.time_zone, window: limit.window }), ...asked,
+        ...(burst && { burst: { rate: burst, size } }), ...(v.concurrent && { concurrent: whole(v.concurrent) }),
+      },
+      for: v.for ?? "1h", reason: v.reason ?? "",
+    };
+    const name = id.slice(id.indexOf(":") + 1);
+    if (id.startsWith("key:")) await api.POST("/api/v1/keys/{id}/raise", { params: { path: { id: name } }, body });
+    else await api.POST("/api/v1/tenants/{id}/raise", { params: { path: { id: tenant } }, body: { ...body, ...(id !== "tenant" && { route: name }) } });
+    onDone(of);
+  };
+  const choose = (chosen: string) => {
+    setId(chosen);
+    setTyped(undefined);
+  };
+  return (
+    <Form submit="Raise" onSubmit={raise} onCancel={onClose}>
+      <Field label="Limit" name="which" pointer="#/route" value={id} onInput={choose} help={`Now ${limitWords(limit)}.`}
+        options={all.map((a) => [a.id, `${a.title.replace("the limit of the ", "")}${refusing.some((r) => r.id === a.id) ? " (refuses)" : ""}`] as const)} />
+      <div key={id}>
+        <LimitFields pointer="#/limit" limit={next} required onInput={(l) => setTyped({ ...l })} />
+        {limit.burst && (
+          <Field label={`Burst, in requests per ${{ s: "second", m: "minute", h: "hour" }[unit] ?? unit}`} name="burst" pointer="#/limit/burst" required value={twice(Number(rate), "burst")} />
+        )}
+        {limit.concurrent && <Field label="Requests at once" name="concurrent" type="whole" pointer="#/limit/concurrent" required value={twice(limit.concurrent, "concurrent")} />}
+      </div>
+      {used && id === "tenant" && next.requests > 0 && <Preview id={tenant} quota={used} next={next} />}
+      <Field label="For" name="for" value="1h" options={[["1h", "1 hour"], ["4h", "4 hours"], ["24h", "1 day"], ["7d", "7 days"], ["30d", "30 days"]]}
+        help="After that, the previous limit applies again." />
+      <Field label="Reason" name="reason" required autoFocus placeholder="Import of last year's orders" />
+    </Form>
+  );
+}
