@@ -66,8 +66,8 @@ func TestReadHeadSaysHowItFailed(t *testing.T) {
 			}
 		}
 	}
-	if _, err := newReader(strings.NewReader("\r\nHTTP/1.1 200 OK\r\n\r\n")).ReadResponseHead(limits); err != errEmptyFirst {
-		t.Errorf("empty line before a response: %v", err)
+	if _, err := newReader(strings.NewReader("\r\n\r\nHTTP/1.1 200 OK\r\n\r\n")).ReadResponseHead(limits); err != errEmptyFirst {
+		t.Errorf("empty lines before a response: %v", err)
 	}
 }
 
