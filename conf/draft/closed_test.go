@@ -105,6 +105,15 @@ func TestNothingOpensOrVanishes(t *testing.T) {
 		"nginx: a port that one server shares": {`server { listen 80; listen 9000; location / { proxy_pass http://app; } }
 			server { listen 9000; server_name ops.test; location / { proxy_pass http://ops; } }`,
 			false, map[string]string{"ops.test/": "http://app"}, []string{"--port 9000"}},
+		"nginx: conditions that turn callers away": {`server { location /denied { return 403; }
+			location /a/ { if ($args ~ debug) { rewrite ^ /denied last; } proxy_pass http://app; }
+			location /b/ { if ($cookie_u != 1) { return 302 https://id.test/; } proxy_pass http://app; }
+			location /c/ { if ($http_user_agent ~ curl) { return 503; } proxy_pass http://app; }
+			location /d/ { if ($arg_page = 1) { return 301 /d/; } if ($cookie_beta) { proxy_pass http://next; } proxy_pass http://app; } }`,
+			true, map[string]string{"x/a/1": "401", "x/b/1": "401", "x/c/1": "401", "x/d/1": "http://app"}, nil},
+		"nginx: names without a pattern": {`server { location / { proxy_pass http://app; } }
+			server { server_name admin.*; auth_basic a; location / { proxy_pass http://app/; } }`,
+			true, map[string]string{"admin.test/": "401"}, nil},
 		"nginx: a template": {`server { location / { set $UP http://${IMPORT_TEST_HOST}; proxy_pass $UP; } }`,
 			false, map[string]string{"x/": "http://import-test-host.invalid"}, nil},
 		"nginx: sessions": {`upstream u { sticky cookie srv expires=1h path=/; server a; server b backup; } upstream h { hash $http_x_user; server c; }

@@ -422,6 +422,7 @@ func TestDamagedFiles(t *testing.T) {
 			limit_req_zone $remote_addr zone=z:1m rate=1r/s; upstream a { server h:1 weight=2 max_fails=1; server unix:/x backup; }
 			server { listen 80 default_server; server_name a.x ~^b; error_page 404 /e.html; if ($host = b) { return 301 https://c$request_uri; } rewrite ^/r/(.*)$ /$1 last;
 			location = /e.html { root /x; } location ~ ^/(a|b)/(\d+)$ { proxy_pass http://$w/$2; } location /l/ { limit_req zone=z burst=1; limit_except GET { deny all; } proxy_pass http://$v; }
+			location /t/ { try_files $uri @n; if ($v) { set $a $1; rewrite ^/t/(.+) /l/$1?a=b last; } mirror /l/; location ~ /x { deny all; } } location @n { error_page 418 = @n; return 418; }
 			location / { expires 1h; gzip on; gzip_types *; add_header A b always; add_header Access-Control-Allow-Origin *; proxy_redirect http://a/ /; proxy_pass http://a; allow 10.0.0.0/8; deny all; } }`,
 			func(file string) (*draft.Draft, error) { return nginx.Read(file, "") }},
 		"kong.yaml": {`{_format_version: "1.1", services: [{name: a, url: "http://u/x", retries: 1, routes: [{name: r, hosts: ["a.x", "*.b"], paths: [/a, "/b/\\d+"], methods: [GET], headers: {x: [y]}}],
@@ -438,7 +439,7 @@ func TestDamagedFiles(t *testing.T) {
 		} else {
 			made(t, d, err)
 		}
-		for range 60 {
+		for range 150 {
 			text := []byte(c.text)
 			for range 1 + random.IntN(3) {
 				i := random.IntN(len(text) - 20)

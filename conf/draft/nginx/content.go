@@ -126,7 +126,7 @@ func (im *importer) serve(r request, to *crossplane.Directive) *element {
 	im.limits(&r, e)
 	im.responses(&r, e)
 	for s := r.scope; s.kind != "server" && s.around != nil; s = s.around {
-		e.Remark(im.left(s.block, func(name string) bool { return unneeded(name) || scripted(name) })...)
+		e.Remark(im.left(s.block, func(name string) bool { return unneeded(name) || scripted(name) || name == to.Directive })...)
 	}
 	return im.finish(r, e)
 }

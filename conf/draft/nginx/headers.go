@@ -50,6 +50,7 @@ func (im *importer) template(r *request, text string) (_ string, ok bool) {
 			return cmp.Or(s.port(true), s.port(false)) // one route serves both
 		case word == "" || slices.ContainsFunc(conf.GatewayFields, func(own string) bool { return strings.EqualFold("header."+own, strings.TrimSuffix(word, ":-")) }):
 			ok = false
+			return "<" + name + ">" // for the user to replace
 		}
 		return "{" + word + "}"
 	})

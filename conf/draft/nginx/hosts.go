@@ -3,6 +3,7 @@ package nginx
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 
 	crossplane "github.com/nginxinc/nginx-go-crossplane"
@@ -25,6 +26,9 @@ func (im *importer) routes(servers []*server, config crossplane.Directives) {
 		im.prepare(s)
 		hosts = append(hosts, s.hosts...)
 	}
+	for _, s := range servers {
+		inherit(servers, s)
+	}
 	hosts = append(hosts, mentionedHosts(config)...)
 	slices.SortStableFunc(hosts, func(a, b string) int { return cmp.Compare(precision(a), precision(b)) })
 	var sites []site
@@ -46,6 +50,32 @@ func (im *importer) routes(servers []*server, config crossplane.Directives) {
 	for _, s := range servers {
 		im.draft.Remarks = append(im.draft.Remarks, s.remarks...)
 	}
+}
+
+// inherit closes the default server where it gets the requests of s, whose names sluice cannot write, and passes them to
+// a service that s protects.
+func inherit(servers []*server, s *server) {
+	if !s.unnamed || !protects(s.block) {
+		return
+	}
+	for _, secure := range []bool{false, true} {
+		other, _ := serverFor(servers, "", secure)
+		if other != nil && other != s && slices.ContainsFunc(services(s.block), func(to string) bool { return slices.Contains(services(other.block), to) }) {
+			why := "sluice has no pattern for these names, and without it the default server gets their requests"
+			other.doubts = append(other.doubts, draft.Remark{Source: source(s.scope.one("server_name")), Why: why})
+		}
+	}
+}
+
+// services returns the hosts in the proxy_pass directives within a block.
+func services(d *crossplane.Directive) (all []string) {
+	if parts := strings.Split(strings.Join(d.Args, ""), "/"); d.Directive == "proxy_pass" {
+		return parts[min(2, len(parts)-1):][:1]
+	}
+	for _, inner := range d.Block {
+		all = append(all, services(inner)...)
+	}
+	return all
 }
 
 // precision orders hosts as nginx and sluice do: the greater one counts.
@@ -176,6 +206,7 @@ func (im *importer) prepare(s *server) {
 		case strings.HasPrefix(name, "~"):
 			patterns, exact, ok := draft.Hosts(name[1:])
 			if s.hosts = append(s.hosts, patterns...); !ok {
+				s.hosts, s.unnamed = append(s.hosts, "name-the-host-"+strconv.Itoa(s.block.Line)+".invalid"), true
 				lost = "sluice has no regular expressions for hosts, so the default server gets these; name them in its place"
 			} else if !exact {
 				lost = "the routes are for " + strings.Join(patterns, " and ") + " in place of the expression"
@@ -192,7 +223,7 @@ func (im *importer) prepare(s *server) {
 			s.remarks = append(s.remarks, draft.Remark{Source: at, Why: lost})
 		}
 		if begin, ok := strings.CutSuffix(name, ".*"); ok && !strings.HasPrefix(name, "~") {
-			s.hosts = append(s.hosts, begin+".invalid") // for the user to complete
+			s.hosts, s.unnamed = append(s.hosts, begin+".invalid"), true // for the user to complete
 		}
 	}
 }

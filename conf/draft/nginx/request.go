@@ -233,6 +233,9 @@ func (im *importer) finish(r request, e *element) *element {
 	e.From, e.Fit, e.Matches = source(r.from), r.fit, r.matches
 	e.Remarks, e.Order = slices.Concat(r.remarks, e.Remarks), r.server.order(r.from)
 	if e.Value.HTTPSOnly || e.Value.Respond != nil && e.Value.Respond.Status >= 400 {
+		if !e.Absent && !e.Value.HTTPSOnly && r.at != nil {
+			e.Remark(r.doubts...)
+		}
 		return e
 	}
 	if e.Value.Service == "" {

@@ -3,6 +3,7 @@ package nginx
 import (
 	"cmp"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -138,21 +139,36 @@ func refusal(script crossplane.Directives) *crossplane.Directive {
 func (im *importer) unknown(r request, d *crossplane.Directive, c condition) request {
 	im.useAll(d)
 	asks := im.asksWhoCalls(&r, c.subject, 0)
-	diverts := false
+	refuses := false
 	for _, inner := range d.Block {
-		switch inner.Directive {
-		case "set":
-			if len(inner.Args) > 0 {
-				r.unsure = with(r.unsure, nameOf(inner.Args[0]), asks)
-			}
-		case "return", "rewrite", "proxy_pass", "grpc_pass":
-			diverts = true
+		switch {
+		case len(inner.Args) == 0:
+		case inner.Directive == "set":
+			r.unsure = with(r.unsure, nameOf(inner.Args[0]), asks)
+		case inner.Directive == "return" || inner.Directive == "rewrite":
+			refuses = refuses || asks || turnsAway(r.server, inner) || strings.Contains(c.subject, "$cookie_")
+		case strings.HasSuffix(inner.Directive, "_pass"):
+			refuses = refuses || asks
 		}
 	}
-	if refusal(d.Block) != nil || asks && diverts {
+	if refuses {
 		return r.doubt(d, "sluice has no condition like it")
 	}
 	return r.note(d, reasons["if"])
+}
+
+// signIn matches the addresses to which callers without a session are sent.
+var signIn = regexp.MustCompile(`(?i)log-?in|sign[-_]?in|auth|sso|denied|forbidden`)
+
+// turnsAway reports whether a return or a rewrite refuses requests, or leads to a place that does.
+func turnsAway(s *server, d *crossplane.Directive) bool {
+	target := d.Args[min(1, len(d.Args)-1)]
+	if page, _ := errorHandler(s.scope, statusOf(d)); statusOf(d) >= 400 {
+		return statusOf(d) != 418 || page != nil && signIn.MatchString(strings.Join(page.Args, " "))
+	}
+	path, _, _ := strings.Cut(variable.ReplaceAllString(target, "x"), "?")
+	l := find(s.locations, path)
+	return signIn.MatchString(target) || d.Directive == "rewrite" && l != nil && l.protects()
 }
 
 // rewrite returns the routes of a request at a rewrite.

@@ -19,6 +19,7 @@ type server struct {
 	names   []string
 	sockets []socket
 	hosts   []string // patterns for the names
+	unnamed bool     // there is none for some of them
 
 	locations []*location
 	entries   []entry
