@@ -111,7 +111,7 @@ func move(pattern, to string) (strip, base string, ok bool) {
 	for strip != "" && base != "" && path.Base(strip) == path.Base(base) && strip != "/" && base != "/" {
 		strip, base = parent(strip), parent(base)
 	}
-	if strings.ContainsAny(strip+base, "{}") || strip == from && strip != "" && to != "/" {
+	if strings.ContainsAny(strip+base, "{}") || strings.HasSuffix(strip, "/") || strip == from && strip != "" && to != "/" {
 		return "", "", false // a move always keeps what follows strip, which would be a closing slash
 	}
 	if base != "" {

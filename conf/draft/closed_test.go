@@ -143,6 +143,8 @@ func TestNothingOpensOrVanishes(t *testing.T) {
 			false, map[string]string{"x/a/1": "https http://app", "x/b": "http://app"}, nil},
 		"Kong: the expressions router": {kongApp + `  routes: [{expression: 'http.path ^= "/a/" && http.host == "a.test"', plugins: [{name: key-auth}]}, {paths: [/]}]`,
 			false, map[string]string{"a.test/a/1": "401", "b.test/a/1": "http://app"}, nil},
+		"Kong: one path with a closing slash": {kongApp + `  routes: [{expression: 'http.path == "/a/"'}]`,
+			false, map[string]string{"x/a/": "http://app", "x/a/b": "404"}, nil},
 		"Kong: sessions": {kongApp + "  routes: [{paths: [/]}]\nupstreams: [{name: app, hash_on: header, hash_on_header: X-U, hash_fallback: ip, targets: [{target: 'a:1'}]}]",
 			false, nil, []string{"hash_on: ['header:X-U', address]"}},
 
@@ -219,6 +221,7 @@ func TestAFolderOfTraefik(t *testing.T) {
 		"compose.yml":        strings.ReplaceAll(composeApp, "'", "`") + "    - traefik.http.routers.app.middlewares=sso@file\n    expose: [3000]",
 		"dynamic/sso.toml":   "[http.middlewares.sso.forwardAuth]\naddress = 'http://sso'",
 		"dynamic/routes.yml": "http:\n  routers: {b: {rule: 'Host(`b.test`)', service: app@docker}}",
+		"dynamic/second.yml": "http:\n  routers: {b: {rule: 'Host(`c.test`)'}}",
 		"prometheus.yml":     "scrape_configs: [ not YAML",
 		".git/old.yml":       "http: [",
 	} {
@@ -232,7 +235,8 @@ func TestAFolderOfTraefik(t *testing.T) {
 	d, err := traefik.Read(dir)
 	text := made(t, d, err)
 	if a, b := fate(t, text, "a.test/"), fate(t, text, "b.test/"); a != "401" || b != "http://app:3000" ||
-		!strings.Contains(text, "PROTECTION: dynamic/sso.toml:1: forwardAuth") || !strings.Contains(text, ":8000") {
+		!strings.Contains(text, "PROTECTION: dynamic/sso.toml:1: forwardAuth") || !strings.Contains(text, ":8000") ||
+		!strings.Contains(text, "dynamic/second.yml:2: rule: Host(`c.test`): an earlier file") {
 		t.Errorf("a.test: %s, b.test: %s, from\n%s", a, b, text)
 	}
 }

@@ -57,9 +57,9 @@ func NewValue(file string, node *yaml.Node) Value {
 }
 
 // Merge returns one tree with the members of several. Of two values at the same place, the first one counts,
-// but for lists of certificates, which are joined.
-func Merge(parts []Value) Value {
-	all := NewValue("", &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map"})
+// but for lists of certificates, which are joined. ignored has the second ones that differ.
+func Merge(parts []Value) (all Value, ignored []Value) {
+	all = NewValue("", &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map"})
 	all.tree.files = map[*yaml.Node]string{}
 	var merge func(to *yaml.Node, from Value)
 	merge = func(to *yaml.Node, from Value) {
@@ -73,13 +73,15 @@ func Merge(parts []Value) Value {
 				merge(others[i].node, m)
 			case others[i].node.Kind == yaml.SequenceNode && m.key == "certificates":
 				others[i].node.Content = append(others[i].node.Content, m.node.Content...)
+			case oneLine(others[i].node) != oneLine(m.node):
+				ignored = append(ignored, m)
 			}
 		}
 	}
 	for _, part := range parts {
 		merge(all.node, part)
 	}
-	return all
+	return all, ignored
 }
 
 func (v Value) child(n *yaml.Node, key string, line int) Value {

@@ -52,7 +52,13 @@ func read(path string) (root draft.Value, folder string, remarks []draft.Remark,
 	if err != nil {
 		return root, "", nil, err
 	}
-	return draft.Merge(parts), path, remarks, nil
+	root, ignored := draft.Merge(parts)
+	for _, v := range ignored {
+		protects := slices.Contains([]string{"middlewares", "sourcerange", "options", "entrypoints"}, strings.ToLower(v.Key()))
+		why := "an earlier file says something else under the same name, and that counts"
+		remarks = append(remarks, draft.Remark{Source: v.Source(), Why: why, Protects: protects})
+	}
+	return root, path, remarks, nil
 }
 
 // readFile returns the configuration in a file of any kind.
