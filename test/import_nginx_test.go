@@ -28,8 +28,9 @@ import (
 	"sluice/internal/testkit"
 )
 
-// TestImportFromNginx_SideBySide runs nginx with each configuration in testdata/import, and sluice with what is imported
-// from it, and sends both the same requests: for the paths and hosts that the configuration names, and some others.
+// TestImportFromNginx_SideBySide runs nginx with each configuration in testdata/import, and sluice with what is
+// imported from it, and sends both the same requests: for the paths and hosts that the configuration names, and some
+// others.
 //
 // APP, API and NEXT are the addresses of services, DEAD one where nothing listens, and DIR a folder. Comments say more:
 //
@@ -69,11 +70,13 @@ func TestImportFromNginx_SideBySide(t *testing.T) {
 	}
 }
 
-// importNeighbours starts the services and writes the files of the configurations. It returns what their words stand for.
+// importNeighbours starts the services and writes the files of the configurations. It returns what their words stand
+// for.
 func importNeighbours(t *testing.T) *strings.Replacer {
 	dir := t.TempDir()
 	writeCert(t, dir, "site", 1, "example.com")
-	for name, text := range map[string]string{"passwords": "ann:{PLAIN}unknown\n", "sign-in.conf": "auth_request /_check;\n"} {
+	for name, text := range map[string]string{"passwords": "ann:{PLAIN}unknown\n",
+		"sign-in.conf": "auth_request /_check;\n"} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -135,7 +138,9 @@ func compareWithNginx(t *testing.T, config string) map[string]int {
 			text.WriteString(line)
 		}
 	}
-	protection := slices.ContainsFunc(comments["#!"], func(w []string) bool { return w[0] == "closed" || w[0] == "remark" })
+	protection := slices.ContainsFunc(comments["#!"], func(w []string) bool {
+		return w[0] == "closed" || w[0] == "remark"
+	})
 	made := importNginx(t, text.String(), protection)
 	defer func() {
 		if t.Failed() {
@@ -143,7 +148,8 @@ func compareWithNginx(t *testing.T, config string) map[string]int {
 		}
 	}()
 	for _, words := range comments["#="] {
-		if want := strings.Join(words, " "); !strings.Contains(strings.Join(strings.Fields(strings.ReplaceAll(made, "#", "")), " "), want) {
+		if want := strings.Join(words, " "); !strings.Contains(strings.Join(strings.Fields(strings.ReplaceAll(made, "#",
+			"")), " "), want) {
 			t.Errorf("%q is missing", want)
 		}
 	}
@@ -188,12 +194,14 @@ type doors struct {
 }
 
 func newDoors(t *testing.T) *doors {
-	return &doors{map[string]string{"http": testkit.FreeAddr(t), "https": testkit.FreeAddr(t)}, map[string]*http.Client{}}
+	return &doors{map[string]string{"http": testkit.FreeAddr(t), "https": testkit.FreeAddr(t)},
+		map[string]*http.Client{}}
 }
 
 func startNginxWith(t *testing.T, text string) *doors {
 	d, dir := newDoors(t), t.TempDir()
-	text = strings.NewReplacer("listen 80", "listen "+d.addresses["http"], "listen 443", "listen "+d.addresses["https"]).Replace(text)
+	text = strings.NewReplacer("listen 80", "listen "+d.addresses["http"], "listen 443",
+		"listen "+d.addresses["https"]).Replace(text)
 	for name, text := range map[string]string{
 		"proxy_params": "proxy_set_header Host $http_host;\n",
 		"nginx.conf": "daemon off; master_process off; pid nginx.pid; error_log stderr; events {}\n" +
@@ -213,9 +221,11 @@ func startNginxWith(t *testing.T, text string) *doors {
 
 func startImported(t *testing.T, config string) *doors {
 	d := newDoors(t)
-	config = strings.NewReplacer("':80'", d.addresses["http"], "':443'", d.addresses["https"], "{{", `{{"{{"}}`).Replace(config)
+	config = strings.NewReplacer("':80'", d.addresses["http"], "':443'", d.addresses["https"], "{{",
+		`{{"{{"}}`).Replace(config)
 	// The firewall only logs by default, and would take most of the time of this test to start.
-	g := testkit.StartGateway(t, config+"\nwaf: {mode: off}\nadmin: {address: \"{{.Admin}}\"}\nnode: {data_dir: \"{{.Dir}}/data\"}\n", nil)
+	g := testkit.StartGateway(t, config+"\nwaf: {mode: off}\nadmin: {address: \"{{.Admin}}\"}\nnode: {data_dir: "+
+		"\"{{.Dir}}/data\"}\n", nil)
 	t.Cleanup(g.Kill) // there is nothing to drain
 	return d
 }
@@ -230,7 +240,8 @@ func samplesFor(config string, named [][]string) (all []sample) {
 	var hosts, schemes []string
 	for _, found := range hostsInConfig.FindAllStringSubmatch(config, -1) {
 		for name := range strings.FieldsSeq(found[1]) {
-			if name = strings.Replace(strings.TrimPrefix(name, "."), "*", "any", 1); name != "_" && !slices.Contains(hosts, name) {
+			if name = strings.Replace(strings.TrimPrefix(name, "."), "*", "any", 1); name != "_" &&
+				!slices.Contains(hosts, name) {
 				hosts = append(hosts, name)
 			}
 		}
@@ -250,9 +261,11 @@ func samplesFor(config string, named [][]string) (all []sample) {
 	}
 	for _, path := range paths {
 		requests = append(requests, []string{"GET", cmp.Or(path, "/index")}, []string{"GET", path + "/"},
-			[]string{"GET", path + "/x/y?a=b&c=%2F"}, []string{"POST", path + "/x", "size=10"}, []string{"DELETE", path + "/x/7"})
+			[]string{"GET", path + "/x/y?a=b&c=%2F"}, []string{"POST", path + "/x", "size=10"}, []string{"DELETE",
+				path + "/x/7"})
 	}
-	ends := []string{"/a%20b", "/x/", "/x;y", "/caf%C3%A9", "/a.b/c.json", "/x?q=a+b", "/a,b", "/a:b/@c", "/1/2/3/4/5", "/X"}
+	ends := []string{"/a%20b", "/x/", "/x;y", "/caf%C3%A9", "/a.b/c.json", "/x?q=a+b", "/a,b", "/a:b/@c", "/1/2/3/4/5",
+		"/X"}
 	for i := 0; len(requests)*len(hosts)*len(schemes) < 30; i++ {
 		method := []string{"GET", "HEAD", "PUT"}[i/len(ends)%3]
 		requests = append(requests, []string{method, paths[(i+1)%len(paths)] + ends[i%len(ends)]})
@@ -277,7 +290,8 @@ func (d *doors) client(t *testing.T, from string) *http.Client {
 		transport := &http.Transport{
 			TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, //nolint:gosec // one certificate stands for all hosts
 			DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-				return dialer.DialContext(ctx, network, d.addresses[map[bool]string{true: "https", false: "http"}[strings.HasSuffix(address, ":443")]])
+				return dialer.DialContext(ctx, network,
+					d.addresses[map[bool]string{true: "https", false: "http"}[strings.HasSuffix(address, ":443")]])
 			},
 		}
 		t.Cleanup(transport.CloseIdleConnections)
@@ -342,7 +356,9 @@ func (d *doors) send(t *testing.T, p sample) reply {
 func differenceOf(p sample, nginx, got reply, config string, declarations [][]string) string {
 	// sluice always sends forwarding headers; those that nginx sends must be the same.
 	got.got = maps.Clone(got.got)
-	maps.DeleteFunc(got.got, func(name, _ string) bool { return !strings.HasPrefix(name, "X-Set-") && nginx.got[name] == "" })
+	maps.DeleteFunc(got.got, func(name, _ string) bool {
+		return !strings.HasPrefix(name, "X-Set-") && nginx.got[name] == ""
+	})
 	for _, field := range p.fields { // nginx passes them on, and sluice only from trusted proxies
 		if name, _, _ := strings.Cut(field, "="); strings.HasPrefix(name, "X-Forwarded-") {
 			delete(nginx.got, name)
@@ -350,7 +366,8 @@ func differenceOf(p sample, nginx, got reply, config string, declarations [][]st
 		}
 	}
 	same := func(a, b reply) bool {
-		return a.status == b.status && a.location == b.location && a.service == b.service && a.seen == b.seen && maps.Equal(a.got, b.got)
+		return a.status == b.status && a.location == b.location && a.service == b.service && a.seen == b.seen &&
+			maps.Equal(a.got, b.got)
 	}
 	slashed, err := url.Parse(nginx.location)
 	upgraded := got.status == 308 && got.location == "https://"+p.host+p.target
@@ -361,13 +378,15 @@ func differenceOf(p sample, nginx, got reply, config string, declarations [][]st
 		return "403 for 444"
 	case nginx.status == 301 && nginx.service == "" && err == nil && slashed.Path == p.path()+"/" && got.status < 500:
 		return "no redirect to a closing slash"
-	case upgraded && nginx.status == 301 && strings.HasPrefix(nginx.location, "https://") && strings.HasSuffix(nginx.location, p.target):
+	case upgraded && nginx.status == 301 && strings.HasPrefix(nginx.location, "https://") &&
+		strings.HasSuffix(nginx.location, p.target):
 		return "308 for 301"
 	case upgraded && (nginx.status == 404 || nginx.status == 405):
 		return "308 for 404"
 	case nginx.status == 405 && got.status == 404: // where nginx looks for files
 		return "404 for 405"
-	case strings.Contains(config, p.path()+"/") && p.path() != "/" && (nginx.status == 404 || got.status == 403 || got.status == 404):
+	case strings.Contains(config, p.path()+"/") && p.path() != "/" &&
+		(nginx.status == 404 || got.status == 403 || got.status == 404):
 		return "/a/* has /a"
 	}
 	noQuery := func(r reply) reply {
@@ -376,7 +395,8 @@ func differenceOf(p sample, nginx, got reply, config string, declarations [][]st
 	}
 	for _, words := range declarations {
 		at := func(place string) bool {
-			return place == p.host || place == p.path() || strings.HasPrefix(p.path(), strings.TrimSuffix(place, "/")+"/")
+			return place == p.host || place == p.path() ||
+				strings.HasPrefix(p.path(), strings.TrimSuffix(place, "/")+"/")
 		}
 		declared := map[string]bool{
 			"closed":     got.status == 401,                          // by a protection that is not understood

@@ -111,7 +111,8 @@ func move(pattern, to string) (strip, base string, ok bool) {
 	for strip != "" && base != "" && path.Base(strip) == path.Base(base) && strip != "/" && base != "/" {
 		strip, base = parent(strip), parent(base)
 	}
-	if strings.ContainsAny(strip+base, "{}") || strings.HasSuffix(strip, "/") || strip == from && strip != "" && to != "/" {
+	if strings.ContainsAny(strip+base, "{}") || strings.HasSuffix(strip, "/") ||
+		strip == from && strip != "" && to != "/" {
 		return "", "", false // a move always keeps what follows strip, which would be a closing slash
 	}
 	if base != "" {
@@ -136,15 +137,16 @@ func StripExpression(expression string) (c Change, ok bool) {
 // group matches a reference to a group in a replacement: $1, ${1} or $name.
 var group = regexp.MustCompile(`\$\{?(\w+)\}?`)
 
-// Rewrite returns the change of whole texts that match an expression. ok is false when sluice has no such expression, or
-// no such replacement.
+// Rewrite returns the change of whole texts that match an expression. ok is false when sluice has no such expression,
+// or no such replacement.
 func Rewrite(expression, replacement string) (r *conf.Rewrite, ok bool) {
 	compiled, err := regexp.Compile(expression)
 	if err != nil || strings.ContainsAny(replacement, "?#") {
 		return nil, false
 	}
 	for _, found := range group.FindAllStringSubmatch(replacement, -1) {
-		if n, err := strconv.Atoi(found[1]); err == nil && n > compiled.NumSubexp() || err != nil && compiled.SubexpIndex(found[1]) < 0 {
+		if n, err := strconv.Atoi(found[1]); err == nil && n > compiled.NumSubexp() ||
+			err != nil && compiled.SubexpIndex(found[1]) < 0 {
 			return nil, false
 		}
 	}

@@ -28,7 +28,8 @@ func (d *Draft) Finish() {
 	})
 	if d.prefix != "" {
 		d.Remarks = append(d.Remarks, Remark{Why: "routes match whole segments: " + d.prefix + "/* does not match " +
-			"longer names such as " + d.prefix + "-docs, which the source did; add a route for each such path that clients use"})
+			"longer names such as " + d.prefix + "-docs, which the source did; add a route for each such path that " +
+			"clients use"})
 	}
 }
 

@@ -11,30 +11,36 @@ type Format struct {
 	words, marks *regexp.Regexp // its names on the command line, and what only its files have
 }
 
-// byHand is the advice for most formats.
-const byHand = "write its routes by hand, beginning with: sluice init"
+// anew is the advice for most formats.
+const anew = "write its routes anew, beginning with: sluice init"
 
 // formats has those first whose marks could be taken for those of a later one.
 var formats = []Format{
-	format("an nginx configuration", "nginx", "", `openresty|angie|tengine`, `^\s*(?:(?:http|server)\s*\{|location\s[^{]*\{|proxy_pass\s)`),
+	format("an nginx configuration", "nginx", "", `openresty|angie|tengine`,
+		`^\s*(?:(?:http|server)\s*\{|location\s[^{]*\{|proxy_pass\s)`),
 	format("a Traefik configuration", "traefik", "", `compose|docker`,
 		`traefik\.http\.routers\.|^\s+routers:|\[http\.routers|kind:\s*["']?IngressRoute`),
-	format("a Traefik 1 configuration", "", "convert it with traefik-migration-tool first", `traefik1`, `traefik\.frontend\.|^\[frontends`),
+	format("a Traefik 1 configuration", "", "convert it with traefik-migration-tool first", `traefik1`,
+		`traefik\.frontend\.|^\[frontends`),
 	format("a Kong configuration", "kong", "", `deck`, `_format_version`),
-	format("a Kubernetes Ingress or HTTPRoute", "", "the controller ingress-nginx has an nginx.conf, of which sluice reads all but the Lua; or "+byHand,
+	format("a Kubernetes Ingress or HTTPRoute", "", anew,
 		`ingress(?:-nginx)?|k8s|kubernetes|gateway-api|httproute`, `^\s*-?\s*"?kind"?:\s*["']?(?:Ingress|HTTPRoute)\b`),
-	format("an APISIX configuration", "", byHand, `apisix`, `^#END\s*$|^\s*-?\s*"?(?:uris?|upstream_id)"?:\s*["'\[/\d]|^apisix:|kind:\s*Apisix`),
-	format("an Envoy configuration", "", byHand, `envoy|istio`, `^\s*"?static_resources"?:|kind:\s*VirtualService`),
-	format("a Tyk definition", "", byHand, `tyk`, `"listen_path"|x-tyk-api-gateway`),
-	format("a KrakenD configuration", "", byHand, `krakend`, `"url_pattern"`),
-	format("an OpenAPI document", "", "sluice init FILE writes a route for each of its paths", `openapi|swagger`, `^\s*\{?\s*"?(?:openapi|swagger)"?:\s*["'\d]`),
-	format("a HAProxy configuration", "", byHand, `haproxy`, `^(?:frontend|backend)[ \t]+[\w.:-]+\s*$|^defaults\s*$`),
-	format("a Caddyfile", "", byHand, `caddy(?:file)?`, `^\s*(?:reverse_proxy|file_server|php_fastcgi)\b|"handler":\s*"reverse_proxy"`),
-	format("an Apache configuration", "", byHand, `apache2?|httpd`, `^\s*(?:<VirtualHost|ProxyPass\s)`),
+	format("an APISIX configuration", "", anew, `apisix`,
+		`^#END\s*$|^\s*-?\s*"?(?:uris?|upstream_id)"?:\s*["'\[/\d]|^apisix:|kind:\s*Apisix`),
+	format("an Envoy configuration", "", anew, `envoy|istio`, `^\s*"?static_resources"?:|kind:\s*VirtualService`),
+	format("a Tyk definition", "", anew, `tyk`, `"listen_path"|x-tyk-api-gateway`),
+	format("a KrakenD configuration", "", anew, `krakend`, `"url_pattern"`),
+	format("an OpenAPI document", "", "sluice init FILE writes a route for each of its paths", `openapi|swagger`,
+		`^\s*\{?\s*"?(?:openapi|swagger)"?:\s*["'\d]`),
+	format("a HAProxy configuration", "", anew, `haproxy`, `^(?:frontend|backend)[ \t]+[\w.:-]+\s*$|^defaults\s*$`),
+	format("a Caddyfile", "", anew, `caddy(?:file)?`,
+		`^\s*(?:reverse_proxy|file_server|php_fastcgi)\b|"handler":\s*"reverse_proxy"`),
+	format("an Apache configuration", "", anew, `apache2?|httpd`, `^\s*(?:<VirtualHost|ProxyPass\s)`),
 }
 
 func format(name, command, advice, words, marks string) Format {
-	return Format{name, command, advice, regexp.MustCompile(`(?i)^(?:` + words + `)$`), regexp.MustCompile("(?m)" + marks)}
+	return Format{name, command, advice, regexp.MustCompile(`(?i)^(?:` + words + `)$`),
+		regexp.MustCompile("(?m)" + marks)}
 }
 
 // FormatOf returns the format that a word names, or else that of the file with this name.

@@ -35,7 +35,8 @@ func (d *Draft) keepClosed() {
 		if credentials && e.Closed && !slices.Contains(e.Value.Require, reviewed) {
 			e.Value.Require = append(slices.Clip(e.Value.Require), reviewed)
 			if !said {
-				e.Remark(Remark{Why: "no credential has the permission " + reviewed + "; write who may call in its place"})
+				e.Remark(Remark{Why: "no credential has the permission " + reviewed + "; write who may call in " +
+					"its place"})
 			}
 			said = true
 		}
@@ -61,7 +62,8 @@ func stricter(a, b *Route) bool {
 	case refuses(a) || a.Closed:
 		return true
 	default:
-		return x.Auth == "required" && (y.Auth != "required" || len(x.Require) > 0 && !slices.Equal(x.Require, y.Require)) ||
+		return x.Auth == "required" && (y.Auth != "required" ||
+			len(x.Require) > 0 && !slices.Equal(x.Require, y.Require)) ||
 			len(x.IP.Deny) > 0 && !reflect.DeepEqual(x.IP, y.IP)
 	}
 }
@@ -74,7 +76,8 @@ func (d *Draft) Guard(elements []*Route) (all []*Route) {
 		if !e.Off && e.Fit.Wider {
 			for _, other := range behind(&e.Value, later) {
 				both, _ := meet(&e.Value, &other.Value)
-				if other.From != e.From && stricter(other, e) && (specific(&e.Value, &other.Value) <= 0 || e.answers(both.Path)) {
+				if other.From != e.From && stricter(other, e) &&
+					(specific(&e.Value, &other.Value) <= 0 || e.answers(both.Path)) {
 					Close(e, e.From, "its pattern also matches requests that "+other.From.String()+" protects")
 				}
 			}
@@ -146,9 +149,10 @@ func (d *Draft) sameUpstream(a, b string) bool {
 // closeAround closes the routes that would get the requests of one whose conditions cannot be written.
 func (d *Draft) closeAround(e *Route) {
 	for _, other := range d.Routes {
-		elsewhere := len(e.Value.Hosts) > 0 && len(other.Value.Hosts) > 0 && !slices.ContainsFunc(other.Value.Hosts, func(host string) bool {
-			return strings.HasPrefix(host, "*") || slices.Contains(e.Value.Hosts, host)
-		})
+		elsewhere := len(e.Value.Hosts) > 0 && len(other.Value.Hosts) > 0 &&
+			!slices.ContainsFunc(other.Value.Hosts, func(host string) bool {
+				return strings.HasPrefix(host, "*") || slices.Contains(e.Value.Hosts, host)
+			})
 		if !other.Off && !elsewhere && stricter(e, other) {
 			Close(other, e.From, "this is left out, and its requests may come here")
 		}

@@ -10,7 +10,8 @@ import (
 )
 
 // framing are fields that belong to one connection, or say where a message ends. Each side writes its own.
-var framing = []string{"Connection", "Content-Length", "Keep-Alive", "Proxy-Connection", "Te", "Trailer", "Transfer-Encoding", "Upgrade"}
+var framing = []string{"Connection", "Content-Length", "Keep-Alive", "Proxy-Connection", "Te", "Trailer",
+	"Transfer-Encoding", "Upgrade"}
 
 // Plain returns text for a value with placeholders that has none.
 func Plain(text string) string { return strings.ReplaceAll(text, "{", "{{") }
@@ -172,7 +173,8 @@ func CORS(c conf.CORS) (_ *conf.CORS, remarks []string) {
 		origins = []string{"*"}
 		if c.Credentials {
 			c.Credentials = false
-			remarks = append(remarks, "with every origin and credentials, any page could act for its visitor; name your origins to allow credentials")
+			remarks = append(remarks, "with every origin and credentials, any page could act for its visitor; name "+
+				"your origins to allow credentials")
 		}
 	}
 	slices.Sort(origins)

@@ -77,7 +77,8 @@ func (d *Draft) shareLimits() {
 				}
 			}
 		default:
-			routes[0].Remark(Remark{Why: fmt.Sprintf("the limit of %s counts for each of its %d routes by itself, so callers may send more requests in total", name, len(routes)), Protects: true})
+			routes[0].Remark(Remark{Why: fmt.Sprintf("the limit of %s counts for each of its %d routes by itself, "+
+				"so callers may send more requests in total", name, len(routes)), Protects: true})
 		}
 	}
 }

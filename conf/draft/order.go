@@ -23,9 +23,9 @@ type ranked struct {
 }
 
 // Arrange returns routes for sluice, where the most specific one answers, that do what elements do where the first one
-// that matches a request answers. It leaves out those that could never answer, and returns remarks about them. Where two
-// routes match the same requests and sluice would take the later one, it adds a route for these requests that does what
-// the earlier one does. When that would take many, the earlier one gets a remark instead.
+// that matches a request answers. It leaves out those that could never answer, and returns remarks about them. Where
+// two routes match the same requests and sluice would take the later one, it adds a route for these requests that does
+// what the earlier one does. When that would take many, the earlier one gets a remark instead.
 func Arrange(elements []*Route) (arranged []*Route, remarks []Remark) {
 	elements = withoutExceptions(elements)
 	var all []ranked
@@ -35,7 +35,9 @@ func Arrange(elements []*Route) (arranged []*Route, remarks []Remark) {
 		})
 		if by >= 0 {
 			if remarks = append(remarks, e.Remarks...); e.From.Line > 0 && e.From != all[by].From {
-				remarks = append(remarks, Remark{Source: e.From, Why: "never used for " + e.Value.Path + ", because " + cmp.Or(all[by].From.String(), all[by].Value.Path) + " comes first"})
+				remarks = append(remarks, Remark{Source: e.From,
+					Why: "never used for " + e.Value.Path + ", because " + cmp.Or(all[by].From.String(),
+						all[by].Value.Path) + " comes first"})
 			}
 			continue
 		}
@@ -43,7 +45,8 @@ func Arrange(elements []*Route) (arranged []*Route, remarks []Remark) {
 	}
 	added := make([]int, len(elements)) // by rank
 	tooMany := func(r ranked) bool {
-		return r.rank >= 0 && !guarded(r.Route) && (added[r.rank] > maxAdded || added[r.rank] > 0 && len(all) > maxArranged)
+		return r.rank >= 0 && !guarded(r.Route) &&
+			(added[r.rank] > maxAdded || added[r.rank] > 0 && len(all) > maxArranged)
 	}
 	for i := 0; i < len(all); i++ {
 		for j := range i {
@@ -51,14 +54,17 @@ func Arrange(elements []*Route) (arranged []*Route, remarks []Remark) {
 			if first.rank > second.rank {
 				first, second = second, first
 			}
-			if first.rank == second.rank || first.Off || second.Off || first.rank < 0 || tooMany(first) || second.added && tooMany(second) {
+			if first.rank == second.rank || first.Off || second.Off || first.rank < 0 || tooMany(first) ||
+				second.added && tooMany(second) {
 				continue
 			}
 			both, ok := meet(&first.Value, &second.Value)
 			if !ok || specific(&first.Value, &second.Value) <= 0 || !first.answers(both.Path) {
 				continue // sluice takes the first one, too, or the first one does not match
 			}
-			same := slices.IndexFunc(all, func(r ranked) bool { return !r.Off && covers(&r.Value, &both) && covers(&both, &r.Value) })
+			same := slices.IndexFunc(all, func(r ranked) bool {
+				return !r.Off && covers(&r.Value, &both) && covers(&both, &r.Value)
+			})
 			if same >= 0 && all[same].rank <= first.rank {
 				continue
 			}
@@ -98,8 +104,11 @@ func withOwnMethods(e *Route, earlier []*Route) bool {
 		return true
 	}
 	for _, other := range earlier {
-		if o := &other.Value; !other.Off && slices.Equal(o.Hosts, r.Hosts) && conf.PathShape(o.Path) == conf.PathShape(r.Path) && maps.Equal(o.Headers, r.Headers) {
-			r.Methods = slices.DeleteFunc(slices.Clone(r.Methods), func(m string) bool { return slices.Contains(o.Methods, m) })
+		if o := &other.Value; !other.Off && slices.Equal(o.Hosts, r.Hosts) &&
+			conf.PathShape(o.Path) == conf.PathShape(r.Path) && maps.Equal(o.Headers, r.Headers) {
+			r.Methods = slices.DeleteFunc(slices.Clone(r.Methods), func(m string) bool {
+				return slices.Contains(o.Methods, m)
+			})
 		}
 	}
 	return len(r.Methods) > 0
@@ -122,7 +131,8 @@ func withoutExceptions(elements []*Route) (all []*Route) {
 			}
 			nobody := conf.Route{Hosts: hole.Hosts, Path: hole.Path, Methods: hole.Methods, Headers: hole.Headers,
 				HTTPSOnly: e.Value.HTTPSOnly, Respond: &conf.Respond{Status: 404}}
-			all = append(all, &Route{Value: nobody, Absent: true, Order: e.Order, Heading: "not by the next one, as in the source"})
+			all = append(all, &Route{Value: nobody, Absent: true, Order: e.Order,
+				Heading: "not by the next one, as in the source"})
 		}
 		all = append(all, e)
 	}
@@ -146,7 +156,9 @@ func alike(a, b *Route) bool {
 
 // SameRoutes reports whether two lists of routes do the same.
 func SameRoutes(a, b []*Route) bool {
-	return slices.EqualFunc(a, b, func(x, y *Route) bool { return covers(&x.Value, &y.Value) && covers(&y.Value, &x.Value) && alike(x, y) })
+	return slices.EqualFunc(a, b, func(x, y *Route) bool {
+		return covers(&x.Value, &y.Value) && covers(&y.Value, &x.Value) && alike(x, y)
+	})
 }
 
 // Before returns first and then others, of which the first route that matches a request answers. It leaves out those of
@@ -156,7 +168,8 @@ func Before(first, others []*Route) []*Route {
 	for i, e := range slices.Backward(first) {
 		then := behind(&e.Value, others)
 		last := len(then) - 1
-		if last < 0 || !covers(&then[last].Value, &e.Value) || !alike(then[last], e) || len(behind(&e.Value, kept)) > 0 ||
+		if last < 0 || !covers(&then[last].Value, &e.Value) || !alike(then[last], e) ||
+			len(behind(&e.Value, kept)) > 0 ||
 			slices.ContainsFunc(then[:last], func(o *Route) bool { return !covered(within(o, &e.Value), first[:i]) }) {
 			kept = append(kept, e)
 			continue
@@ -190,7 +203,8 @@ func MayMatch(matches func(path string) bool, pattern string) bool {
 // covers reports whether a matches every request that b does.
 func covers(a, b *conf.Route) bool {
 	both, ok := meet(a, b)
-	return ok && slices.Equal(both.Hosts, b.Hosts) && conf.PathShape(both.Path) == conf.PathShape(b.Path) && maps.Equal(both.Headers, b.Headers) &&
+	return ok && slices.Equal(both.Hosts, b.Hosts) && conf.PathShape(both.Path) == conf.PathShape(b.Path) &&
+		maps.Equal(both.Headers, b.Headers) &&
 		len(both.Methods) == len(b.Methods)
 }
 
@@ -207,7 +221,9 @@ func meet(first, second *conf.Route) (both conf.Route, ok bool) {
 	if len(second.Methods) > 0 {
 		both.Methods = second.Methods
 		if len(first.Methods) > 0 {
-			both.Methods = slices.DeleteFunc(slices.Clone(first.Methods), func(m string) bool { return !slices.Contains(second.Methods, m) })
+			both.Methods = slices.DeleteFunc(slices.Clone(first.Methods), func(m string) bool {
+				return !slices.Contains(second.Methods, m)
+			})
 			if len(both.Methods) == 0 {
 				return both, false
 			}
@@ -243,9 +259,11 @@ func Renamed(template, from, to string) string {
 	for i, part := range parts {
 		switch {
 		case part == "*":
-			template = strings.ReplaceAll(template, "{path.*}", PathTemplate("/" + strings.Join(narrow[min(i, len(narrow)):], "/"))[1:])
+			template = strings.ReplaceAll(template, "{path.*}",
+				PathTemplate("/" + strings.Join(narrow[min(i, len(narrow)):], "/"))[1:])
 		case strings.HasPrefix(part, "{") && i < len(narrow) && narrow[i] != part:
-			template = strings.ReplaceAll(template, "{path."+strings.Trim(part, "{}")+"}", PathTemplate("/" + narrow[i])[1:])
+			template = strings.ReplaceAll(template, "{path."+strings.Trim(part, "{}")+"}",
+				PathTemplate("/" + narrow[i])[1:])
 		}
 	}
 	return template

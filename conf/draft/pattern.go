@@ -56,7 +56,8 @@ func Paths(expression string) (patterns []string, fit Fit, ok bool) {
 	ok = !e.lost
 	var bounds []string
 	for _, text := range texts {
-		if _, after, _ := strings.Cut(text, end); strings.HasPrefix(text, begin+end) || strings.Trim(after, end+rest) != "" { // no path is so
+		if _, after, _ := strings.Cut(text, end); strings.HasPrefix(text, begin+end) ||
+			strings.Trim(after, end+rest) != "" { // no path is so
 			continue
 		}
 		pattern, bound, own := pathPattern(text)
@@ -349,7 +350,8 @@ func Loosened(expression *regexp.Regexp) *regexp.Regexp {
 	}
 	var loosen func(tree *syntax.Regexp)
 	loosen = func(tree *syntax.Regexp) {
-		if tree.Op != syntax.OpCharClass && (len(tree.Sub) != 1 || tree.Sub[0].Op != syntax.OpCharClass || tree.Op == syntax.OpCapture) {
+		if tree.Op != syntax.OpCharClass && (len(tree.Sub) != 1 || tree.Sub[0].Op != syntax.OpCharClass ||
+			tree.Op == syntax.OpCapture) {
 			for _, part := range tree.Sub {
 				loosen(part)
 			}

@@ -44,7 +44,9 @@ func (d *Draft) Schemes(secure, plain []*Route) (all []*Route) {
 			continue
 		}
 		own := *p
-		if slices.ContainsFunc(plain[:i], func(q *Route) bool { return q.Value.HTTPSOnly && covers(&q.Value, &p.Value) }) {
+		if slices.ContainsFunc(plain[:i], func(q *Route) bool {
+			return q.Value.HTTPSOnly && covers(&q.Value, &p.Value)
+		}) {
 			own.Value.HTTPSOnly = true
 		} else if own.Value.Redirect != nil {
 			own.Value.HTTPSOnly = false // it redirects by itself
@@ -63,7 +65,8 @@ func (d *Draft) Schemes(secure, plain []*Route) (all []*Route) {
 		if at += after; at < after {
 			at = len(all)
 		} else if all[at].Value.HTTPSOnly && covers(&all[at].Value, &p.Value) && !p.Off {
-			own.Remark(Remark{Source: p.From, Why: "this was for plain requests only; here it answers those with TLS, too"})
+			own.Remark(Remark{Source: p.From, Why: "this was for plain requests only; here it answers those with " +
+				"TLS, too"})
 		}
 		all, place[p] = slices.Insert(all, at, &own), &own
 	}

@@ -49,7 +49,8 @@ func (d *Draft) turnOff(problems conf.Problems) bool {
 			why += "; " + p.Hint
 		}
 		line := p.Position.Line
-		if turnOff(d.Listeners, line, why) || turnOff(d.Services, line, why) || d.turnOffRoute(line, why) || d.turnOffSetting(line, why) {
+		if turnOff(d.Listeners, line, why) || turnOff(d.Services, line, why) || d.turnOffRoute(line, why) ||
+			d.turnOffSetting(line, why) {
 			found = true
 		}
 	}
@@ -165,7 +166,9 @@ func (f *file) comment(indent, text string) {
 		text = strings.ReplaceAll(text, f.folder+"/", "")
 	}
 	line := indent + "#"
-	for _, word := range strings.FieldsFunc(text, func(c rune) bool { return unicode.IsSpace(c) || !unicode.IsPrint(c) }) {
+	for _, word := range strings.FieldsFunc(text, func(c rune) bool {
+		return unicode.IsSpace(c) || !unicode.IsPrint(c)
+	}) {
 		if len(line)+1+len(word) > width && len(line) > len(indent)+3 {
 			f.write(line + "\n")
 			line = indent + "#  "
@@ -187,7 +190,8 @@ func (d *Draft) render() []byte {
 	for i := 0; i+1 < len(settings.Content); i += 2 {
 		member := &yaml.Node{Kind: yaml.MappingNode, Content: settings.Content[i : i+2]}
 		f.gap()
-		if key := member.Content[0].Value; d.Quotas != "" && (key == "tiers" || key == "limits" && d.Settings.Tiers == nil) {
+		if key := member.Content[0].Value; d.Quotas != "" &&
+			(key == "tiers" || key == "limits" && d.Settings.Tiers == nil) {
 			f.comment("", d.Quotas)
 		}
 		lines := block(member, width)

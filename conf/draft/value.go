@@ -65,9 +65,12 @@ func Merge(parts []Value) (all Value, ignored []Value) {
 	merge = func(to *yaml.Node, from Value) {
 		for _, m := range from.members() {
 			others := all.child(to, "", 0).members()
-			switch i := slices.IndexFunc(others, func(other Value) bool { return strings.EqualFold(other.key, m.key) }); {
+			switch i := slices.IndexFunc(others, func(other Value) bool {
+				return strings.EqualFold(other.key, m.key)
+			}); {
 			case i < 0:
-				to.Content = append(to.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: m.key, Line: m.line}, m.node)
+				to.Content = append(to.Content,
+					&yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: m.key, Line: m.line}, m.node)
 				all.tree.files[m.node] = m.file
 			case others[i].node.Kind == yaml.MappingNode:
 				merge(others[i].node, m)
@@ -239,7 +242,8 @@ func (v Value) Source() Source {
 // Secret reports whether a setting of this name holds a credential, which must not be in a comment.
 func Secret(name string) bool {
 	name = strings.ToLower(name)
-	for _, word := range []string{"secret", "password", "key", "token", "users", "credential", "authorization", "cookie_"} {
+	for _, word := range []string{"secret", "password", "key", "token", "users", "credential", "authorization",
+		"cookie_"} {
 		if strings.Contains(name, word) {
 			return true
 		}
@@ -270,8 +274,12 @@ func (v Value) Unread(reasons map[string]string) (remarks []Remark) {
 		}
 	}
 	for _, e := range v.List() {
-		if untouched := !slices.ContainsFunc(e.members(), func(m Value) bool { return v.tree.read[m.node] }); untouched && e.node.Kind == yaml.MappingNode {
-			remarks = append(remarks, Remark{Source: Source{File: v.file, Line: e.line, Text: strings.TrimSpace(v.key + " " + e.Get("name").Text())}, Why: cmp.Or(reasons[strings.ToLower(v.key)], "not used here")})
+		if untouched := !slices.ContainsFunc(e.members(), func(m Value) bool {
+			return v.tree.read[m.node]
+		}); untouched && e.node.Kind == yaml.MappingNode {
+			remarks = append(remarks, Remark{Source: Source{File: v.file, Line: e.line,
+				Text: strings.TrimSpace(v.key + " " + e.Get("name").Text())},
+				Why: cmp.Or(reasons[strings.ToLower(v.key)], "not used here")})
 			e.Done()
 			continue
 		}

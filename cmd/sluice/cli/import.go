@@ -24,9 +24,10 @@ func newImport(compile func(*conf.Document) conf.Problems) *cobra.Command {
 sluice check. Comments in it say, with file and line, what could not be carried over.
 The exit code is 1 when that is a limit, a refusal or a credential. A route whose protection
 is not understood requires a credential.`,
-		Example: "  sluice import nginx /etc/nginx/nginx.conf\n  sluice import kong kong.yaml\n  sluice import traefik dynamic.yml",
-		Args:    noProduct,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Example: "  sluice import nginx /etc/nginx/nginx.conf\n  sluice import kong kong.yaml\n  sluice import " +
+			"traefik dynamic.yml",
+		Args: noProduct,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	port := ""
 	for _, from := range []struct {
@@ -36,16 +37,21 @@ is not understood requires a credential.`,
 		{"nginx FILE", "nginx", "FILE is nginx.conf, or one of the files that it includes.",
 			func(file string) (*draft.Draft, error) { return nginx.Read(file, port) }},
 		{"kong FILE", "Kong", "FILE is a declarative configuration in YAML or JSON, such as decK writes.", kong.Read},
-		{"traefik FILE", "Traefik", "FILE has the dynamic configuration in YAML or TOML, the labels of a Compose file, or IngressRoutes of Kubernetes.\nIt may also be a folder with such files, and with the static configuration.", traefik.Read},
+		{"traefik FILE", "Traefik", "FILE has the dynamic configuration in YAML or TOML, the labels of a Compose " +
+			"file, or IngressRoutes of Kubernetes.\nIt may also be a folder with such files, and with the static " +
+			"configuration.", traefik.Read},
 	} {
 		var f newFile
-		one := &cobra.Command{Use: from.use, Short: "Write a configuration from that of " + from.title, Long: from.long, Args: exactlyOne("FILE")}
+		one := &cobra.Command{Use: from.use, Short: "Write a configuration from that of " + from.title, Long: from.long,
+			Args: exactlyOne("FILE")}
 		one.RunE = func(cmd *cobra.Command, args []string) error {
 			if err := f.free(); err != nil {
 				return err
 			}
 			d, err := from.read(filepath.Clean(args[0]))
-			if err != nil || !slices.ContainsFunc(d.Services, func(s *draft.Element[conf.Service]) bool { return len(s.Value.Upstreams) > 0 }) {
+			if err != nil || !slices.ContainsFunc(d.Services, func(s *draft.Element[conf.Service]) bool {
+				return len(s.Value.Upstreams) > 0
+			}) {
 				if format, known := draft.FormatOf(args[0]); known && format.Command != cmd.Name() && exists(args[0]) {
 					return otherFormat(args[0], format)
 				}
@@ -62,7 +68,8 @@ is not understood requires a credential.`,
 		}
 		f.add(one)
 		if from.title == "nginx" {
-			one.Flags().StringVar(&port, "port", "", "take the servers that listen on this port; default: 80 and 443, or that of the first server")
+			one.Flags().StringVar(&port, "port", "",
+				"take the servers that listen on this port; default: 80 and 443, or that of the first server")
 		}
 		cmd.AddCommand(one)
 	}

@@ -49,15 +49,18 @@ func Read(file string) (*draft.Draft, error) {
 		variables.ExpandAll(root.Get(part)) // credentials need no values
 	}
 	if !root.Get("_format_version").Exists() && !root.Get("services").Exists() && !root.Get("routes").Exists() {
-		return nil, errors.New(file + " is not a declarative configuration of Kong: it has neither _format_version nor services")
+		return nil, errors.New(file + " is not a declarative configuration of Kong: it has neither _format_version " +
+			"nor services")
 	}
-	im := &importer{draft: &draft.Draft{Folder: filepath.Dir(file), Remarks: variables.Remarks(file)}, root: root, upstreams: map[string]draft.Value{}, used: map[draft.Source]bool{}}
+	im := &importer{draft: &draft.Draft{Folder: filepath.Dir(file), Remarks: variables.Remarks(file)}, root: root,
+		upstreams: map[string]draft.Value{}, used: map[draft.Source]bool{}}
 	version, _ := strconv.ParseFloat(root.Get("_format_version").Text(), 64) // 0 without one
 	im.regexes = version < 3
 	for _, u := range root.Get("upstreams").List() {
 		im.upstreams[u.Get("name").Text()] = u
 	}
-	im.draft.Listeners = []*draft.Element[conf.Listener]{{Value: conf.Listener{Address: ":8000"}, Heading: "Kong's default port for clients"}}
+	im.draft.Listeners = []*draft.Element[conf.Listener]{{Value: conf.Listener{Address: ":8000"},
+		Heading: "Kong's default port for clients"}}
 	loose := root.Get("routes").List()
 	for _, s := range root.Get("services").List() {
 		routes := s.Get("routes").List()
@@ -69,7 +72,9 @@ func Read(file string) (*draft.Draft, error) {
 		im.service(s, routes)
 	}
 	for _, r := range loose {
-		if !slices.ContainsFunc(root.Get("services").List(), func(s draft.Value) bool { return refers(r.Get("service"), s) }) {
+		if !slices.ContainsFunc(root.Get("services").List(), func(s draft.Value) bool {
+			return refers(r.Get("service"), s)
+		}) {
 			im.route(r, draft.Value{}, "")
 		}
 	}
@@ -110,7 +115,8 @@ func Read(file string) (*draft.Draft, error) {
 func (im *importer) consumer(c draft.Value) {
 	why, protects := "callers of this name are not known to sluice", false
 	for _, m := range c.Members() {
-		if name := m.Key(); strings.HasSuffix(name, "credentials") || strings.HasSuffix(name, "secrets") || name == "plugins" {
+		if name := m.Key(); strings.HasSuffix(name, "credentials") || strings.HasSuffix(name, "secrets") ||
+			name == "plugins" {
 			protects = protects || len(m.List()) > 0
 			if len(m.List()) > 0 && why != keys {
 				why = cmp.Or(map[string]string{"keyauth_credentials": keys}[name], newKeys)
@@ -128,11 +134,13 @@ func (im *importer) consumer(c draft.Value) {
 const keys = "its keys work after you have started sluice and run, with this file: sluice key import FILE"
 
 // newKeys says what becomes of the credentials of callers.
-const newKeys = "make a key for each caller: sluice key create --tenant NAME --name NAME; tenants have limits of their own"
+const newKeys = "make a key for each caller: sluice key create --tenant NAME --name NAME; tenants have limits of " +
+	"their own"
 
-// reference matches a variable of decK, ${{ env "DECK_HOST" }}, and those that people have replaced before Kong reads the
-// file: $HOST and ${HOST}.
-var reference = regexp.MustCompile(`\$\{\{\s*env\s+["'](?<name>\w+)["']\s*\}\}|\$(?<name2>[A-Z][A-Z0-9_]+)\b|\$\{(?<name3>[A-Z][A-Z0-9_]+)\}`)
+// reference matches a variable of decK, ${{ env "DECK_HOST" }}, and those that people have replaced before Kong reads
+// the file: $HOST and ${HOST}.
+var reference = regexp.MustCompile(`\$\{\{\s*env\s+["'](?<name>\w+)["']\s*\}\}|\$(?<name2>[A-Z][A-Z0-9_]+)\b|` +
+	`\$\{(?<name3>[A-Z][A-Z0-9_]+)\}`)
 
 // refers reports whether of, which is a name, an id or a mapping with one of them, means the object.
 func refers(of, object draft.Value) bool {
@@ -147,11 +155,16 @@ func refers(of, object draft.Value) bool {
 
 // reasons says why members are not carried over; "" when nothing is lost.
 var reasons = map[string]string{
-	"_format_version": "", "_info": "", "_transform": "", "_comment": "", "_konnect": "", "_workspace": "", "_plugin_configs": "", "_ignore": "",
-	"id": "", "name": "", "tags": "", "created_at": "", "updated_at": "", "path_handling": "", "request_buffering": "", "response_buffering": "",
-	"enabled": "", "protocols": "", "algorithm": "", "instance_name": "", "ordering": "", "slots": "", "run_on": "", "write_timeout": "", "ws_id": "",
+	"_format_version": "", "_info": "", "_transform": "", "_comment": "", "_konnect": "", "_workspace": "",
+	"_plugin_configs": "", "_ignore": "",
+	"id": "", "name": "", "tags": "", "created_at": "", "updated_at": "", "path_handling": "", "request_buffering": "",
+	"response_buffering": "",
+	"enabled":            "", "protocols": "", "algorithm": "", "instance_name": "", "ordering": "", "slots": "",
+	"run_on":        "",
+	"write_timeout": "", "ws_id": "",
 	"keyauth_credentials": keys, "basicauth_credentials": newKeys, "hmacauth_credentials": newKeys,
-	"jwt_secrets": "name the issuer of the tokens in auth.issuers", "oauth2_credentials": "name the issuer of the tokens in auth.issuers",
+	"jwt_secrets":        "name the issuer of the tokens in auth.issuers",
+	"oauth2_credentials": "name the issuer of the tokens in auth.issuers",
 
 	"certificates":               "write the certificate and its key into files, and name them in listeners[].tls",
 	"snis":                       "a listener chooses the certificate by its names",
@@ -220,7 +233,8 @@ func (im *importer) service(v draft.Value, routes []draft.Value) {
 	}
 	if len(routes) == 0 {
 		v.Get("plugins").Done()
-		im.draft.Service(cmp.Or(name, host), s, append(remarks, draft.Remark{Source: v.Get("name").Source(), Why: "no route uses this service"})...)
+		im.draft.Service(cmp.Or(name, host), s,
+			append(remarks, draft.Remark{Source: v.Get("name").Source(), Why: "no route uses this service"})...)
 	}
 }
 
@@ -237,7 +251,8 @@ func (im *importer) host(name string, upstreams []conf.Upstream, service draft.V
 		case host == "":
 			host = u.Host
 		case host != u.Host:
-			*remarks = append(*remarks, draft.Remark{Source: service.Get("host", "url").Source(), Why: "every target gets the Host " + host + ", and not its own name"})
+			*remarks = append(*remarks, draft.Remark{Source: service.Get("host", "url").Source(),
+				Why: "every target gets the Host " + host + ", and not its own name"})
 			return host
 		}
 	}
@@ -252,7 +267,8 @@ func milliseconds(v draft.Value, otherwise time.Duration) conf.Duration {
 }
 
 // targets returns the upstreams of a service, whose host may be the name of an upstream with targets.
-func (im *importer) targets(scheme, host, port, base string, s *conf.Service) (list []conf.Upstream, remarks []draft.Remark) {
+func (im *importer) targets(scheme, host, port, base string, s *conf.Service) (list []conf.Upstream,
+	remarks []draft.Remark) {
 	standard := map[string]string{"http": "80", "https": "443"}[scheme]
 	address := func(host, port string) string {
 		if port = cmp.Or(port, standard); port != standard {
@@ -338,8 +354,10 @@ func (im *importer) health(u draft.Value, s *conf.Service) {
 	interval := max(healthy.Get("interval").Int(), unhealthy.Get("interval").Int())
 	if kind := cmp.Or(active.Get("type").Text(), "http"); interval > 0 && strings.HasPrefix(kind, "http") {
 		s.Health = &conf.Health{
-			Path: cmp.Or(active.Get("http_path").Text(), "/"), Interval: conf.Duration(time.Duration(min(interval, 1<<31)) * time.Second), Timeout: seconds(active.Get("timeout")),
-			Healthy: int(min(healthy.Get("successes").Int(), 255)), Unhealthy: int(min(unhealthy.Get("http_failures").Int(), 255)),
+			Path: cmp.Or(active.Get("http_path").Text(), "/"), Interval: conf.Duration(time.Duration(min(interval,
+				1<<31)) * time.Second), Timeout: seconds(active.Get("timeout")),
+			Healthy:   int(min(healthy.Get("successes").Int(), 255)),
+			Unhealthy: int(min(unhealthy.Get("http_failures").Int(), 255)),
 		}
 	}
 	for _, kind := range []string{"http_failures", "tcp_failures", "timeouts"} {

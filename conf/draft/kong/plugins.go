@@ -15,17 +15,22 @@ type plugin func(im *importer, config draft.Value, e *element)
 // plugins says what becomes of each plugin. Others are not carried over.
 var plugins = map[string]plugin{
 	"rate-limiting": rateLimiting, "rate-limiting-advanced": rateLimiting, "request-size-limiting": requestSize,
-	"key-auth": keyAuth, "key-auth-enc": keyAuth, "openid-connect": openID, "jwt": tokens, "jwt-signer": tokens, "oauth2": tokens,
-	"cors": cors, "ip-restriction": ipRestriction, "request-termination": termination, "redirect": redirect, "canary": canary,
+	"key-auth": keyAuth, "key-auth-enc": keyAuth, "openid-connect": openID, "jwt": tokens, "jwt-signer": tokens,
+	"oauth2": tokens,
+	"cors":   cors, "ip-restriction": ipRestriction, "request-termination": termination, "redirect": redirect,
+	"canary":              canary,
 	"request-transformer": requestTransformer, "request-transformer-advanced": requestTransformer,
-	"response-transformer": responseTransformer, "response-transformer-advanced": responseTransformer, "correlation-id": correlation,
+	"response-transformer": responseTransformer, "response-transformer-advanced": responseTransformer,
+	"correlation-id": correlation,
 
 	// sluice does not check these, so the route requires a credential that it can check.
-	"basic-auth": closed, "hmac-auth": closed, "ldap-auth": closed, "ldap-auth-advanced": closed, "mtls-auth": closed, "session": closed, "acl": acl, "opa": closed,
+	"basic-auth": closed, "hmac-auth": closed, "ldap-auth": closed, "ldap-auth-advanced": closed, "mtls-auth": closed,
+	"session": closed, "acl": acl, "opa": closed,
 	"oauth2-introspection": closed, "saml": closed, "vault-auth": closed, "header-cert-auth": closed,
 
 	// sluice does these by itself.
-	"prometheus": nil, "file-log": nil, "http-log": nil, "tcp-log": nil, "udp-log": nil, "syslog": nil, "kafka-log": nil, "loggly": nil,
+	"prometheus": nil, "file-log": nil, "http-log": nil, "tcp-log": nil, "udp-log": nil, "syslog": nil,
+	"kafka-log": nil, "loggly": nil,
 	"datadog": nil, "statsd": nil, "statsd-advanced": nil, "opentelemetry": nil, "zipkin": nil, "grpc-web": nil,
 }
 
@@ -36,7 +41,8 @@ var harmless = map[string]string{
 	"acme": "see listeners[].tls.acme", "route-by-header": "see split", "route-transformer-advanced": "see request",
 	"exit-transformer": "see error_pages", "upstream-timeout": "see timeout", "mocking": "see respond",
 	"grpc-gateway": "", "degraphql": "", "aws-lambda": "", "azure-functions": "", "openwhisk": "", "kafka-upstream": "",
-	"ai-proxy": "", "ai-proxy-advanced": "", "ai-a2a-proxy": "", "ai-prompt-decorator": "", "ai-prompt-template": "", "ai-semantic-cache": "",
+	"ai-proxy": "", "ai-proxy-advanced": "", "ai-a2a-proxy": "", "ai-prompt-decorator": "", "ai-prompt-template": "",
+	"ai-semantic-cache":      "",
 	"ai-request-transformer": "", "ai-response-transformer": "", "upstream-oauth": "", "jq": "", "app-dynamics": "",
 	"moesif": "", "request-id": "", "response-compression": "", "gzip": "",
 }
@@ -56,16 +62,21 @@ func limiting(name string) bool {
 func (im *importer) plugins(route, service draft.Value, e *element) {
 	loose := im.root.Get("plugins").List()
 	of := func(kind string, object draft.Value) []draft.Value {
-		return slices.DeleteFunc(slices.Clone(loose), func(p draft.Value) bool { return !object.Exists() || !refers(p.Get(kind), object) })
+		return slices.DeleteFunc(slices.Clone(loose), func(p draft.Value) bool {
+			return !object.Exists() || !refers(p.Get(kind), object)
+		})
 	}
-	global := slices.DeleteFunc(slices.Clone(loose), func(p draft.Value) bool { return p.Get("route").Exists() || p.Get("service").Exists() })
+	global := slices.DeleteFunc(slices.Clone(loose), func(p draft.Value) bool {
+		return p.Get("route").Exists() || p.Get("service").Exists()
+	})
 	seen := map[string]bool{}
 	for _, scope := range []struct {
 		name    string
 		plugins []draft.Value
 	}{
 		{"", append(route.Get("plugins").List(), of("route", route)...)},
-		{"service " + service.Get("name").Text(), slices.DeleteFunc(append(service.Get("plugins").List(), of("service", service)...), func(p draft.Value) bool {
+		{"service " + service.Get("name").Text(), slices.DeleteFunc(append(service.Get("plugins").List(),
+			of("service", service)...), func(p draft.Value) bool {
 			return p.Get("route").Exists() && !refers(p.Get("route"), route)
 		})},
 		{"all routes", global},
@@ -134,7 +145,8 @@ func source(p draft.Value) draft.Source {
 }
 
 // usual are settings of plugins without which nothing is lost.
-var usual = map[string]string{"policy": "", "fault_tolerant": "", "anonymous": "", "hide_credentials": "", "run_on_preflight": "", "realm": ""}
+var usual = map[string]string{"policy": "", "fault_tolerant": "", "anonymous": "", "hide_credentials": "",
+	"run_on_preflight": "", "realm": ""}
 
 // lostPlugins says which plugins of no route and no service are lost.
 func (im *importer) lostPlugins() {
@@ -154,7 +166,8 @@ func (im *importer) lostPlugins() {
 func protects(name string) bool {
 	_, isHarmless := harmless[name]
 	carry, known := plugins[name]
-	changes := strings.Contains(name, "transformer") || slices.Contains([]string{"cors", "correlation-id", "canary"}, name)
+	changes := strings.Contains(name, "transformer") ||
+		slices.Contains([]string{"cors", "correlation-id", "canary"}, name)
 	return !isHarmless && !changes && (!known || carry != nil)
 }
 
@@ -171,11 +184,13 @@ func acl(im *importer, config draft.Value, e *element) {
 	switch {
 	case len(allow) == 1:
 		e.Value.Auth, e.Value.Require = "required", append(e.Value.Require, allow[0])
-		e.Remark(draft.Remark{Source: im.source, Why: "callers need this permission; imported keys have those of their groups"})
+		e.Remark(draft.Remark{Source: im.source,
+			Why: "callers need this permission; imported keys have those of their groups"})
 	case len(allow) > 1 && im.allIn(allow):
 		e.Value.Auth = "required"
 		e.Remark(draft.Remark{Source: im.source, Protects: true,
-			Why: "every consumer of this file is in one of these groups, so the route admits every credential, also later ones"})
+			Why: "every consumer of this file is in one of these groups, so the route admits every credential, " +
+				"also later ones"})
 	default:
 		draft.Close(e, im.source, draft.NotChecked+" (see require)")
 	}
@@ -210,8 +225,10 @@ func keyAuth(im *importer, config draft.Value, e *element) {
 	if im.draft.Settings.Auth.APIKeys == nil {
 		im.draft.Settings.Auth.APIKeys = &conf.APIKeys{Header: name}
 	}
-	if header := im.draft.Settings.Auth.APIKeys.Header; !strings.EqualFold(header, name) || len(config.Get("key_names").Texts()) > 1 {
-		e.Remark(draft.Remark{Source: im.source, Why: "sluice looks for keys in the headers " + header + " and Authorization only"})
+	if header := im.draft.Settings.Auth.APIKeys.Header; !strings.EqualFold(header, name) ||
+		len(config.Get("key_names").Texts()) > 1 {
+		e.Remark(draft.Remark{Source: im.source,
+			Why: "sluice looks for keys in the headers " + header + " and Authorization only"})
 	}
 	if config.Get("key_in_query").Bool(true) {
 		e.Value.TokenFrom = []string{"query:" + name}
@@ -225,7 +242,8 @@ func keyAuth(im *importer, config draft.Value, e *element) {
 func tokens(im *importer, config draft.Value, e *element) {
 	e.Value.Auth, e.Closed = "required", true
 	issuer := cmp.Or(im.issuer(), "the issuer of the tokens")
-	e.Remark(draft.Remark{Source: im.source, Why: "name " + issuer + " and the audience in auth.issuers; without it, everybody gets 401", Protects: true})
+	e.Remark(draft.Remark{Source: im.source, Why: "name " + issuer + " and the audience in auth.issuers; without " +
+		"it, everybody gets 401", Protects: true})
 	config.Done()
 }
 
@@ -244,7 +262,8 @@ func (im *importer) issuer() string {
 }
 
 func openID(im *importer, config draft.Value, e *element) {
-	issuer, audience := config.Get("issuer").Text(), append(config.Get("audience_required").Texts(), config.Get("client_id").Texts()...)
+	issuer, audience := config.Get("issuer").Text(), append(config.Get("audience_required").Texts(),
+		config.Get("client_id").Texts()...)
 	issuer = strings.TrimSuffix(issuer, ".well-known/openid-configuration")
 	if issuer == "" || len(audience) == 0 || strings.Contains(issuer+audience[0], "{vault://") {
 		tokens(im, config, e)
@@ -256,12 +275,15 @@ func openID(im *importer, config draft.Value, e *element) {
 	}
 	for _, m := range config.Members() {
 		asks := strings.HasSuffix(m.Key(), "_required") || m.Key() == "domains" || m.Key() == "consumer_claim"
-		if n := len(m.Texts()); asks && n > 0 && (n > 1 || m.Key() != "scopes_required") && m.Key() != "audience_required" {
+		if n := len(m.Texts()); asks && n > 0 && (n > 1 || m.Key() != "scopes_required") &&
+			m.Key() != "audience_required" {
 			draft.Close(e, m.Source(), draft.NotChecked+" (see require)")
 		}
 	}
 	is := conf.Issuer{Issuer: issuer, Audience: audience[0]}
-	known := slices.ContainsFunc(im.draft.Settings.Auth.Issuers, func(i conf.Issuer) bool { return i.Issuer == is.Issuer && i.Audience == is.Audience })
+	known := slices.ContainsFunc(im.draft.Settings.Auth.Issuers, func(i conf.Issuer) bool {
+		return i.Issuer == is.Issuer && i.Audience == is.Audience
+	})
 	if !known {
 		im.draft.Settings.Auth.Issuers = append(im.draft.Settings.Auth.Issuers, is)
 	}
@@ -304,8 +326,10 @@ func correlation(_ *importer, config draft.Value, e *element) {
 
 func cors(_ *importer, config draft.Value, e *element) {
 	c := conf.CORS{
-		Origins: config.Get("origins").Texts(), Methods: config.Get("methods").Texts(), Headers: config.Get("headers").Texts(),
-		Expose: config.Get("exposed_headers").Texts(), Credentials: config.Get("credentials").Bool(false), MaxAge: seconds(config.Get("max_age")),
+		Origins: config.Get("origins").Texts(), Methods: config.Get("methods").Texts(),
+		Headers: config.Get("headers").Texts(),
+		Expose:  config.Get("exposed_headers").Texts(), Credentials: config.Get("credentials").Bool(false),
+		MaxAge: seconds(config.Get("max_age")),
 	}
 	if len(c.Origins) == 0 {
 		c.Origins = []string{"*"}

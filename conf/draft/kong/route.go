@@ -20,7 +20,8 @@ const maxHeaders = 256
 
 // route carries over a route as one for each of its hosts and paths.
 func (im *importer) route(r, service draft.Value, name string) {
-	e := element{From: r.Source(), Heading: "route " + cmp.Or(r.Get("name").Text(), "without a name") + ", " + r.Source().String(), Value: conf.Route{Service: name, Auth: "none"}}
+	e := element{From: r.Source(), Heading: "route " + cmp.Or(r.Get("name").Text(),
+		"without a name") + ", " + r.Source().String(), Value: conf.Route{Service: name, Auth: "none"}}
 	c, simple := parseExpression(r.Get("expression").Text())
 	if !simple {
 		c = conditions{r.Get("hosts").Texts(), r.Get("paths").Texts(), r.Get("methods").Texts()}
@@ -48,7 +49,8 @@ func (im *importer) route(r, service draft.Value, name string) {
 	}
 	if protocols := r.Get("protocols").Texts(); len(protocols) > 0 && !slices.ContainsFunc(protocols, withoutTLS) {
 		e.Value.HTTPSOnly = true
-		e.Remark(draft.Remark{Source: r.Get("protocols").Source(), Why: "add a listener with tls, or name the proxies that end TLS in trusted_proxies"})
+		e.Remark(draft.Remark{Source: r.Get("protocols").Source(),
+			Why: "add a listener with tls, or name the proxies that end TLS in trusted_proxies"})
 	}
 	for _, condition := range []string{"expression", "sources", "destinations"} {
 		if x := r.Get(condition); x.Exists() && (condition != "expression" || !simple) {
@@ -63,9 +65,11 @@ func (im *importer) route(r, service draft.Value, name string) {
 	}
 	hosts, paths := c.hosts, c.paths
 	// Kong compares how many kinds of conditions a route has, whether its hosts are whole names, whether its path is an
-	// expression, the number of headers, then regex_priority, which counts for expressions only, and the length of the path.
+	// expression, the number of headers, then regex_priority, which counts for expressions only, and the length of the
+	// path.
 	priority := []int64{0, 1, 0, int64(len(headers[0])), 0, 0}
-	for _, used := range []bool{len(hosts) > 0, len(paths) > 0, len(e.Value.Methods) > 0, len(headers[0]) > 0, r.Get("snis").Exists()} {
+	for _, used := range []bool{len(hosts) > 0, len(paths) > 0, len(e.Value.Methods) > 0, len(headers[0]) > 0,
+		r.Get("snis").Exists()} {
 		if used {
 			priority[0]++
 		}
@@ -134,7 +138,8 @@ func (im *importer) add(e element, r draft.Value, host, path string, priority []
 			}
 		}
 	}
-	strip := r.Get("strip_path").Bool(true) && e.Value.Respond == nil && e.Value.Redirect == nil && (e.Value.Request == nil || e.Value.Request.Path == nil)
+	strip := r.Get("strip_path").Bool(true) && e.Value.Respond == nil && e.Value.Redirect == nil &&
+		(e.Value.Request == nil || e.Value.Request.Path == nil)
 	for _, pattern := range patterns {
 		one := e
 		one.Value.Path, one.Order = pattern, len(im.routes)
@@ -148,7 +153,8 @@ func (im *importer) add(e element, r draft.Value, host, path string, priority []
 			}
 			if !ok && !one.Off {
 				one.Incomplete = true
-				one.Remark(draft.Remark{Source: r.Get("paths").Source(), Why: "sluice cannot remove this (strip_path); see request.path"})
+				one.Remark(draft.Remark{Source: r.Get("paths").Source(),
+					Why: "sluice cannot remove this (strip_path); see request.path"})
 			}
 			c.To(&one.Value)
 		}

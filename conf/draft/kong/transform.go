@@ -52,7 +52,8 @@ func changes(im *importer, config draft.Value, e *element, kind string) *conf.Fi
 				text, ok = value, true
 			}
 			if !ok || kind == "headers" && draft.Forgeable(name, text) {
-				e.Remark(draft.Remark{Source: list.Source(), Why: "sluice has no such value; " + name + " is removed, so that no client can forge it"})
+				e.Remark(draft.Remark{Source: list.Source(),
+					Why: "sluice has no such value; " + name + " is removed, so that no client can forge it"})
 				c.Remove = append(c.Remove, name)
 				continue
 			}
@@ -64,7 +65,8 @@ func changes(im *importer, config draft.Value, e *element, kind string) *conf.Fi
 				continue
 			}
 			to := action.to
-			if kind == "headers" && action.name != "rename" && (draft.SentByGateway(name) || strings.HasPrefix(strings.ToLower(name), "x-forwarded-")) {
+			if kind == "headers" && action.name != "rename" &&
+				(draft.SentByGateway(name) || strings.HasPrefix(strings.ToLower(name), "x-forwarded-")) {
 				to = &c.Set // in place of what sluice sends
 			}
 			if *to == nil {
@@ -73,7 +75,9 @@ func changes(im *importer, config draft.Value, e *element, kind string) *conf.Fi
 			(*to)[name] = text
 		}
 	}
-	c.Remove = slices.DeleteFunc(c.Remove, func(name string) bool { return name == "" || kind == "headers" && draft.Framing(name) })
+	c.Remove = slices.DeleteFunc(c.Remove, func(name string) bool {
+		return name == "" || kind == "headers" && draft.Framing(name)
+	})
 	slices.Sort(c.Remove)
 	if c.Remove = slices.Compact(c.Remove); draft.Same(*c, conf.FieldChanges{}) {
 		return nil
@@ -94,7 +98,8 @@ func body(im *importer, config draft.Value, e *element, kind string) *conf.BodyC
 				out.Set = map[string]conf.JSONValue{}
 			}
 			value, err := json.Marshal(text)
-			if _, number := strconv.ParseFloat(text, 64); number == nil && json.Valid([]byte(text)) && slices.Contains(config.Get("add").Get("json_types").Texts(), "number") {
+			if _, number := strconv.ParseFloat(text, 64); number == nil && json.Valid([]byte(text)) &&
+				slices.Contains(config.Get("add").Get("json_types").Texts(), "number") {
 				value = []byte(text)
 			}
 			if err == nil {
@@ -110,8 +115,9 @@ func body(im *importer, config draft.Value, e *element, kind string) *conf.BodyC
 
 func requestTransformer(im *importer, config draft.Value, e *element) {
 	r := &conf.RequestChanges{
-		Method: strings.ToUpper(config.Get("http_method").Text()), Headers: changes(im, config, e, "headers"), Query: changes(im, config, e, "querystring"),
-		Body: body(im, config, e, "body"),
+		Method: strings.ToUpper(config.Get("http_method").Text()), Headers: changes(im, config, e, "headers"),
+		Query: changes(im, config, e, "querystring"),
+		Body:  body(im, config, e, "body"),
 	}
 	if uri := config.Get("replace").Get("uri"); uri.Text() != "" {
 		to, ok := template(uri.Text())
@@ -134,7 +140,8 @@ func requestTransformer(im *importer, config draft.Value, e *element) {
 		}
 	}
 	if len(config.Get("replace").Get("headers").Texts()) > 0 {
-		e.Remark(draft.Remark{Source: im.source, Why: "replaced headers are set, also when the client does not send them"})
+		e.Remark(draft.Remark{Source: im.source,
+			Why: "replaced headers are set, also when the client does not send them"})
 	}
 	if e.Value.Request != nil && e.Value.Request.Headers != nil && r.Headers != nil { // of correlation-id
 		r.Headers.Set = joined(r.Headers.Set, e.Value.Request.Headers.Set)
@@ -175,11 +182,13 @@ func responseTransformer(im *importer, config draft.Value, e *element) {
 // termination carries over an answer that needs no service.
 func termination(im *importer, config draft.Value, e *element) {
 	if trigger := config.Get("trigger"); trigger.Text() != "" {
-		e.Remark(draft.Remark{Source: trigger.Source(), Why: "write a route with this header that responds", Protects: true})
+		e.Remark(draft.Remark{Source: trigger.Source(), Why: "write a route with this header that responds",
+			Protects: true})
 		config.Done()
 		return
 	}
-	a := &conf.Respond{Status: int(config.Get("status_code").Int()), Text: config.Get("body").Text(), Type: config.Get("content_type").Text()}
+	a := &conf.Respond{Status: int(config.Get("status_code").Int()), Text: config.Get("body").Text(),
+		Type: config.Get("content_type").Text()}
 	if a.Status == 0 {
 		a.Status = 503 // Kong's default
 	}
@@ -195,7 +204,8 @@ func termination(im *importer, config draft.Value, e *element) {
 }
 
 func redirect(_ *importer, config draft.Value, e *element) {
-	e.Value.Redirect = &conf.Redirect{To: draft.Plain(config.Get("location").Text()), Status: cmp.Or(config.Get("status_code").Text(), "301")}
+	e.Value.Redirect = &conf.Redirect{To: draft.Plain(config.Get("location").Text()),
+		Status: cmp.Or(config.Get("status_code").Text(), "301")}
 	if config.Get("keep_incoming_path").Bool(false) {
 		e.Value.Redirect.To = strings.TrimRight(e.Value.Redirect.To, "/") + "{path}"
 	}
@@ -204,7 +214,9 @@ func redirect(_ *importer, config draft.Value, e *element) {
 
 // serviceOf returns the service of a route, with upstreams that can be changed.
 func (im *importer) serviceOf(e *element) (s conf.Service, ok bool) {
-	i := slices.IndexFunc(im.draft.Services, func(s *draft.Element[conf.Service]) bool { return s.Name == e.Value.Service })
+	i := slices.IndexFunc(im.draft.Services, func(s *draft.Element[conf.Service]) bool {
+		return s.Name == e.Value.Service
+	})
 	if i < 0 || len(im.draft.Services[i].Value.Upstreams) == 0 {
 		return s, false
 	}
@@ -245,10 +257,12 @@ func canary(im *importer, config draft.Value, e *element) {
 		path = "/" + path
 	}
 	var remarks []draft.Remark
-	next.Upstreams, remarks = im.targets(scheme, cmp.Or(host, name), cmp.Or(port, standard), cmp.Or(config.Get("upstream_uri").Text(), path), &next)
+	next.Upstreams, remarks = im.targets(scheme, cmp.Or(host, name), cmp.Or(port, standard),
+		cmp.Or(config.Get("upstream_uri").Text(), path), &next)
 	if next.Host != "" {
 		next.Host = cmp.Or(host, name)
 	}
-	e.Value.Split = append(e.Value.Split, conf.Split{Service: im.draft.Service(e.Value.Service+"-canary", next, remarks...), Weight: conf.Percent(float64(min(share, 100)) / 100)})
+	e.Value.Split = append(e.Value.Split, conf.Split{Service: im.draft.Service(e.Value.Service+"-canary", next,
+		remarks...), Weight: conf.Percent(float64(min(share, 100)) / 100)})
 	config.Done()
 }

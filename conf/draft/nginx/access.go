@@ -23,7 +23,8 @@ func (im *importer) access(r *request, e *element) {
 		closed := false
 		for _, d := range guards(s) {
 			im.useAll(d)
-			if !isOff(d) && (len(d.Args) == 0 || im.resolve(r, d.Args[0]) != "off") && !(everybody && credential(d.Directive)) {
+			if !isOff(d) && (len(d.Args) == 0 || im.resolve(r, d.Args[0]) != "off") &&
+				!(everybody && credential(d.Directive)) {
 				draft.Close(e, source(d), guardReason(d))
 				closed = true
 			}
@@ -124,11 +125,13 @@ func (im *importer) limits(r *request, e *element) {
 			}
 		}
 		if !ok {
-			e.Remark(im.lose(d, "a route has one limit, by address, tenant, subject or for all callers; this is another one")...)
+			e.Remark(im.lose(d, "a route has one limit, by address, tenant, subject or for all callers; this is "+
+				"another one")...)
 			continue
 		}
 		if !exact {
-			e.Remark(draft.Remark{Source: source(d), Why: "all callers have this limit, also those that " + zone.Args[0] + " exempts", Protects: true})
+			e.Remark(draft.Remark{Source: source(d),
+				Why: "all callers have this limit, also those that " + zone.Args[0] + " exempts", Protects: true})
 		}
 		im.use(d, zone)
 		e.Counter = strings.TrimPrefix(e.Counter+" and "+name, " and ")
@@ -152,7 +155,8 @@ func (im *importer) counted(key string) (by string, exact bool) {
 	switch strings.Trim(key, ":-_ ") {
 	case "":
 		return "route", true
-	case "$binary_remote_addr", "$remote_addr", "$http_x_forwarded_for", "$http_cf_connecting_ip", "$http_x_real_ip", "$realip_remote_addr", "$proxy_add_x_forwarded_for":
+	case "$binary_remote_addr", "$remote_addr", "$http_x_forwarded_for", "$http_cf_connecting_ip", "$http_x_real_ip",
+		"$realip_remote_addr", "$proxy_add_x_forwarded_for":
 		return "address", true
 	}
 	return "", false

@@ -106,7 +106,8 @@ func (im *importer) answerHeaders(s *scope, r *conf.Respond) {
 		r.Type = kind.Args[0]
 	}
 	for _, d := range s.all("add_header") {
-		if len(d.Args) < 2 || variable.MatchString(d.Args[1]) || strings.HasPrefix(strings.ToLower(d.Args[0]), "access-control-") {
+		if len(d.Args) < 2 || variable.MatchString(d.Args[1]) ||
+			strings.HasPrefix(strings.ToLower(d.Args[0]), "access-control-") {
 			continue
 		}
 		im.use(d)
@@ -133,14 +134,15 @@ func (im *importer) redirect(r request, d *crossplane.Directive, status int, tar
 	if hasQuery {
 		query = "?" + query // there $request_uri has the client's query
 	}
-	if to = replaceVariable(address, "request_uri", r.original()) + query; !constant(r.original()) {
-		to = strings.Replace(to, r.original(), "${"+wholePath+"}", 1) // /old is not /old/
-		if before, _, found := strings.Cut(to, "${"+wholePath+"}"); found && strings.Count(before, "/") > 2 || found && strings.HasPrefix(before, "/") {
-			to = strings.Replace(to, "${"+wholePath+"}", r.original(), 1)
-		}
+	to = replaceVariable(address, "request_uri", r.original()) + query
+	// Where the target has the client's whole path, it keeps /old and /old/ apart.
+	before, after, found := strings.Cut(to, r.original())
+	if found && !constant(r.original()) && strings.Count(before, "/") <= 2 && !strings.HasPrefix(before, "/") {
+		to = before + "${" + wholePath + "}" + after
 	}
 	to, ok := im.template(&r, to)
-	if path, local := strings.CutPrefix(to, r.scheme+"://{host}"); local && (strings.HasPrefix(path, "/") || strings.HasPrefix(path, "{path}")) {
+	if path, local := strings.CutPrefix(to, r.scheme+"://{host}"); local &&
+		(strings.HasPrefix(path, "/") || strings.HasPrefix(path, "{path}")) {
 		to = path
 	}
 	e := &element{Value: conf.Route{Redirect: &conf.Redirect{To: to, Status: strconv.Itoa(status)}}}
@@ -154,7 +156,8 @@ func (im *importer) redirect(r request, d *crossplane.Directive, status int, tar
 	}
 	if found := upgrade.FindStringSubmatch(same); found != nil && r.scheme == "http" {
 		im.askedHost = im.askedHost || found[1] != "{host}"
-		e.Value.HTTPSOnly = found[1] == "{host}" || found[1] == r.host || r.host == "" && slices.Contains(r.server.hosts, found[1])
+		e.Value.HTTPSOnly = found[1] == "{host}" || found[1] == r.host ||
+			r.host == "" && slices.Contains(r.server.hosts, found[1])
 	}
 	return []*element{im.finish(r, e)}
 }

@@ -215,7 +215,9 @@ func entriesOf(d *crossplane.Directive) (conditions []condition, values []string
 	rank := func(e *crossplane.Directive) int {
 		return strings.IndexByte("*.~", (e.Directive + " ")[0]) // -1 for plain texts
 	}
-	for _, e := range slices.SortedStableFunc(slices.Values(d.Block), func(a, b *crossplane.Directive) int { return rank(a) - rank(b) }) {
+	for _, e := range slices.SortedStableFunc(slices.Values(d.Block), func(a, b *crossplane.Directive) int {
+		return rank(a) - rank(b)
+	}) {
 		c := condition{subject: d.Args[0], operator: "=", value: strings.TrimPrefix(e.Directive, `\`)}
 		switch key := e.Directive; {
 		case len(e.Args) != 1:
@@ -276,7 +278,8 @@ func (im *importer) asksWhoCalls(r *request, text string, depth int) bool {
 	return asks || slices.ContainsFunc(variable.FindAllString(text+" "+im.resolve(r, text), -1), func(v string) bool {
 		d := im.variables[nameOf(v)]
 		return aboutCaller.MatchString(nameOf(v)) ||
-			d != nil && (d.Directive == "geo" || d.Directive == "map" && depth < 8 && im.asksWhoCalls(r, d.Args[0], depth+1))
+			d != nil && (d.Directive == "geo" ||
+				d.Directive == "map" && depth < 8 && im.asksWhoCalls(r, d.Args[0], depth+1))
 	})
 }
 
@@ -299,7 +302,8 @@ func (im *importer) byCaller(r request, c condition) (_ request, ok bool) {
 			return r, false
 		}
 		networks[p.Prefix] = c.value
-	case d != nil && (d.Directive == "geo" && len(d.Args) == 1 || d.Args[0] == "$remote_addr" && d.Directive != "split_clients"):
+	case d != nil && (d.Directive == "geo" && len(d.Args) == 1 ||
+		d.Args[0] == "$remote_addr" && d.Directive != "split_clients"):
 		for _, entry := range d.Block {
 			p, err := conf.ParsePrefix(entry.Directive)
 			switch {
@@ -328,8 +332,8 @@ func (im *importer) byCaller(r request, c condition) (_ request, ok bool) {
 	return r, true
 }
 
-// byKey returns r for the callers with an API key, where a condition is met by those whose key a map does not have. ok is
-// false when the condition is another one, or about a second list of keys.
+// byKey returns r for the callers with an API key, where a condition is met by those whose key a map does not have. ok
+// is false when the condition is another one, or about a second list of keys.
 func (im *importer) byKey(r request, c condition) (_ request, ok bool) {
 	d := im.variables[nameOf(im.resolve(&r, c.subject))]
 	if _, unsure := r.isUnsure(c.subject); unsure || d == nil || d.Directive != "map" || keyHeader(d) == "" ||
@@ -351,7 +355,8 @@ func (im *importer) byKey(r request, c condition) (_ request, ok bool) {
 		im.draft.Settings.Auth.APIKeys.Header = keyHeader(d)
 	}
 	r.remarks = append(slices.Clip(r.remarks), draft.Remark{Source: source(d), Protects: true,
-		Why: "everybody gets 401 until these keys are in a CSV file with the columns tenant and key, and you run: sluice key import FILE"})
+		Why: "everybody gets 401 until these keys are in a CSV file with the columns tenant and key, and you run: " +
+			"sluice key import FILE"})
 	return r, true
 }
 

@@ -75,7 +75,8 @@ func (im *importer) withoutFile(r request, proxies bool) []*element {
 // errorHandler returns the error_page that lets another location answer in place of a status, with its target.
 func errorHandler(s *scope, status int) (*crossplane.Directive, string) {
 	for _, d := range s.all("error_page") {
-		if last := len(d.Args) - 1; last > 1 && slices.Contains(d.Args, strconv.Itoa(status)) && !strings.Contains(d.Args[last], "://") &&
+		if last := len(d.Args) - 1; last > 1 && slices.Contains(d.Args, strconv.Itoa(status)) &&
+			!strings.Contains(d.Args[last], "://") &&
 			(d.Args[last-1] == "=" || d.Args[last-1] == "=200") {
 			return d, d.Args[last]
 		}
@@ -86,7 +87,8 @@ func errorHandler(s *scope, status int) (*crossplane.Directive, string) {
 // handler returns the directive by which a location answers with something else than files, or nil.
 func handler(s *scope) *crossplane.Directive {
 	for _, d := range s.block {
-		if strings.HasSuffix(d.Directive, "_pass") || d.Directive == "stub_status" || strings.Contains(d.Directive, "content") {
+		if strings.HasSuffix(d.Directive, "_pass") || d.Directive == "stub_status" ||
+			strings.Contains(d.Directive, "content") {
 			return d
 		}
 	}
@@ -102,7 +104,8 @@ func (im *importer) unserved(r request) *element {
 	remark := draft.Remark{Source: source(r.at.block), Why: "sluice serves no files"}
 	if d := handler(r.at.scope); d != nil {
 		remark = draft.Remark{Source: source(d), Why: cmp.Or(reasons[d.Directive], "sluice has nothing like it")}
-	} else if strings.Contains(r.at.path, "acme-challenge") || strings.HasSuffix(strings.TrimRight(r.at.path, "/"), ".well-known") {
+	} else if strings.Contains(r.at.path, "acme-challenge") ||
+		strings.HasSuffix(strings.TrimRight(r.at.path, "/"), ".well-known") {
 		remark.Why += ", so " + renewal
 	}
 	im.hidden = append(im.hidden, r.at.block)
@@ -111,7 +114,8 @@ func (im *importer) unserved(r request) *element {
 }
 
 // renewal says what becomes of certificates that a program has renewed through nginx.
-const renewal = "certbot cannot renew certificates through it, and they will expire; write tls: {acme: {domains: [NAME]}} " +
+const renewal = "certbot cannot renew certificates through it, and they will expire; write tls: {acme: {domains: " +
+	"[NAME]}} " +
 	"in the listener in place of certificates, and sluice obtains and renews them"
 
 // serve returns the route of a request that goes to a service.
@@ -126,7 +130,9 @@ func (im *importer) serve(r request, to *crossplane.Directive) *element {
 	im.limits(&r, e)
 	im.responses(&r, e)
 	for s := r.scope; s.kind != "server" && s.around != nil; s = s.around {
-		e.Remark(im.left(s.block, func(name string) bool { return unneeded(name) || scripted(name) || name == to.Directive })...)
+		e.Remark(im.left(s.block, func(name string) bool {
+			return unneeded(name) || scripted(name) || name == to.Directive
+		})...)
 	}
 	return im.finish(r, e)
 }

@@ -14,9 +14,11 @@ import (
 
 // placeholders are what sluice has in place of nginx's variables.
 var placeholders = map[string]string{
-	"remote_addr": "client_ip", "realip_remote_addr": "client_ip", "scheme": "scheme", "host": "host", "http_host": "host", "request_method": "method",
-	"request_id": "request_id", "request_uri": "uri", "proxy_add_x_forwarded_for": "client_ip", "proxy_protocol_addr": "client_ip",
-	wholePath: "path",
+	"remote_addr": "client_ip", "realip_remote_addr": "client_ip", "scheme": "scheme", "host": "host",
+	"http_host": "host", "request_method": "method",
+	"request_id": "request_id", "request_uri": "uri", "proxy_add_x_forwarded_for": "client_ip",
+	"proxy_protocol_addr": "client_ip",
+	wholePath:             "path",
 }
 
 // wholePath is the name of a variable for the client's path, which nginx has not.
@@ -42,13 +44,16 @@ func (im *importer) template(r *request, text string) (_ string, ok bool) {
 			}
 		}
 		switch {
-		case name == "server_name" && len(s.hosts) > 0 && s.hosts[0] == s.names[0] && !strings.Contains(s.hosts[0], "*"):
+		case name == "server_name" && len(s.hosts) > 0 && s.hosts[0] == s.names[0] &&
+			!strings.Contains(s.hosts[0], "*"):
 			return s.names[0]
 		case name == "server_name":
 			word = "host"
 		case name == "server_port":
 			return cmp.Or(s.port(true), s.port(false)) // one route serves both
-		case word == "" || slices.ContainsFunc(conf.GatewayFields, func(own string) bool { return strings.EqualFold("header."+own, strings.TrimSuffix(word, ":-")) }):
+		case word == "" || slices.ContainsFunc(conf.GatewayFields, func(own string) bool {
+			return strings.EqualFold("header."+own, strings.TrimSuffix(word, ":-"))
+		}):
 			ok = false
 			return "<" + name + ">" // for the user to replace
 		}
@@ -65,7 +70,8 @@ func (im *importer) requestHeaders(r *request, e *element) {
 			continue
 		}
 		name := d.Args[0]
-		if d.Args[1] == "$http_"+strings.ToLower(strings.ReplaceAll(name, "-", "_")) && !strings.EqualFold(name, "X-Forwarded-Port") {
+		if d.Args[1] == "$http_"+strings.ToLower(strings.ReplaceAll(name, "-", "_")) &&
+			!strings.EqualFold(name, "X-Forwarded-Port") {
 			im.use(d) // the client's own, which sluice forwards
 			continue
 		}
@@ -110,7 +116,8 @@ func (im *importer) responses(r *request, e *element) {
 		if ok {
 			why = draft.AddResponse(&e.Value, d.Args[0], value)
 		}
-		if strings.EqualFold(d.Args[0], "Cache-Control") && strings.Contains(value, "max-age") && !slices.Contains(d.Args, "always") {
+		if strings.EqualFold(d.Args[0], "Cache-Control") && strings.Contains(value, "max-age") &&
+			!slices.Contains(d.Args, "always") {
 			why = cmp.Or(why, cachedErrors)
 		}
 		if why != "" {
@@ -184,7 +191,8 @@ func (im *importer) cors(r *request, e *element) {
 	found := map[string]*crossplane.Directive{}
 	collect := func(all crossplane.Directives) {
 		for _, d := range all {
-			if name, ok := strings.CutPrefix(strings.ToLower(slices.Concat(d.Args, []string{""})[0]), "access-control-"); ok && len(d.Args) > 1 && found[name] == nil {
+			if name, ok := strings.CutPrefix(strings.ToLower(slices.Concat(d.Args, []string{""})[0]),
+				"access-control-"); ok && len(d.Args) > 1 && found[name] == nil {
 				found[name] = d
 			}
 		}

@@ -39,11 +39,15 @@ func (im *importer) routes(servers []*server, config crossplane.Directives) {
 		}
 		seen[host] = true
 		own := im.site(servers, host)
-		if !slices.ContainsFunc(around(sites, host), func(s site) bool { return draft.SameRoutes(s.routes, own.routes) }) {
+		if !slices.ContainsFunc(around(sites, host), func(s site) bool {
+			return draft.SameRoutes(s.routes, own.routes)
+		}) {
 			sites = append(sites, own)
 		}
 	}
-	slices.SortStableFunc(sites, func(a, b site) int { return slices.Index(servers, a.server) - slices.Index(servers, b.server) })
+	slices.SortStableFunc(sites, func(a, b site) int {
+		return slices.Index(servers, a.server) - slices.Index(servers, b.server)
+	})
 	for _, s := range sites {
 		im.add(s)
 	}
@@ -52,15 +56,17 @@ func (im *importer) routes(servers []*server, config crossplane.Directives) {
 	}
 }
 
-// inherit closes the default server where it gets the requests of s, whose names sluice cannot write, and passes them to
-// a service that s protects.
+// inherit closes the default server where it gets the requests of s, whose names sluice cannot write, and passes them
+// to a service that s protects.
 func inherit(servers []*server, s *server) {
 	if !s.unnamed || !protects(s.block) {
 		return
 	}
 	for _, secure := range []bool{false, true} {
 		other, _ := serverFor(servers, "", secure)
-		if other != nil && other != s && slices.ContainsFunc(services(s.block), func(to string) bool { return slices.Contains(services(other.block), to) }) {
+		if other != nil && other != s && slices.ContainsFunc(services(s.block), func(to string) bool {
+			return slices.Contains(services(other.block), to)
+		}) {
 			why := "sluice has no pattern for these names, and without it the default server gets their requests"
 			other.doubts = append(other.doubts, draft.Remark{Source: source(s.scope.one("server_name")), Why: why})
 		}
@@ -127,7 +133,8 @@ func serverFor(servers []*server, host string, secure bool) (found *server, name
 		}
 		for _, name := range s.hosts {
 			below, wildcard := strings.CutPrefix(name, "*")
-			if has := name == host || name == "" || wildcard && strings.HasSuffix(host, below); has && precision(name)+1 > best {
+			has := name == host || name == "" || wildcard && strings.HasSuffix(host, below)
+			if has && precision(name)+1 > best {
 				found, best = s, precision(name)+1
 			}
 		}
@@ -163,7 +170,8 @@ func (im *importer) add(s site) {
 	for _, e := range s.routes {
 		one := *e
 		one.Value.Hosts = conf.OneHost(s.host)
-		if path := strings.TrimSuffix(e.Value.Path, "/*"); path != e.Value.Path && (path == "/healthz" || path == "/readyz") && e.Value.Redirect == nil {
+		if path, below := strings.CutSuffix(e.Value.Path, "/*"); below && (path == "/healthz" || path == "/readyz") &&
+			e.Value.Redirect == nil {
 			exact := one // sluice answers these itself, unless a route has exactly the path
 			exact.Value.Path = path
 			own = append(own, &exact)
@@ -173,7 +181,8 @@ func (im *importer) add(s site) {
 	own, remarks := draft.Arrange(own)
 	im.draft.Remarks = append(im.draft.Remarks, remarks...)
 	own = slices.DeleteFunc(own, func(e *element) bool {
-		nothing := s.host == "" && e.Absent && e.Value.Path == "/*" && len(e.Remarks) == 0 && len(e.Value.Methods)+len(e.Value.Headers) == 0
+		nothing := s.host == "" && e.Absent && e.Value.Path == "/*" && len(e.Remarks) == 0 &&
+			len(e.Value.Methods)+len(e.Value.Headers) == 0
 		if e.Vague && e.Value.Service == "" || e.Vague && im.shown[e.From] {
 			im.draft.Remarks = append(im.draft.Remarks, e.Remarks...)
 			return true
@@ -182,7 +191,8 @@ func (im *importer) add(s site) {
 		return nothing
 	})
 	if len(own) > 0 {
-		own[0].Heading = strings.TrimSpace("server "+strings.Join(s.server.names, " ")) + ", " + source(s.server.block).String()
+		title := strings.TrimSpace("server " + strings.Join(s.server.names, " "))
+		own[0].Heading = title + ", " + source(s.server.block).String()
 	}
 	im.draft.Routes = append(im.draft.Routes, own...)
 }
@@ -207,12 +217,14 @@ func (im *importer) prepare(s *server) {
 			patterns, exact, ok := draft.Hosts(name[1:])
 			if s.hosts = append(s.hosts, patterns...); !ok {
 				s.hosts, s.unnamed = append(s.hosts, "name-the-host-"+strconv.Itoa(s.block.Line)+".invalid"), true
-				lost = "sluice has no regular expressions for hosts, so the default server gets these; name them in its place"
+				lost = "sluice has no regular expressions for hosts, so the default server gets these; name them " +
+					"in its place"
 			} else if !exact {
 				lost = "the routes are for " + strings.Join(patterns, " and ") + " in place of the expression"
 			}
 		case strings.HasSuffix(name, "*"):
-			lost = "sluice has * at the beginning of names only, so the default server gets these; write the whole names"
+			lost = "sluice has * at the beginning of names only, so the default server gets these; write the " +
+				"whole names"
 		case strings.HasPrefix(name, "."):
 			s.hosts = append(s.hosts, strings.ToLower(name[1:]), "*"+strings.ToLower(name))
 		default:

@@ -40,9 +40,13 @@ func (im *importer) listeners(servers []*server) {
 	}
 	for _, port := range ports {
 		l := all[port]
-		trusting := max(slices.IndexFunc(l.servers, func(s *server) bool { return s.scope.one("set_real_ip_from") != nil }), 0)
+		trusting := max(slices.IndexFunc(l.servers, func(s *server) bool {
+			return s.scope.one("set_real_ip_from") != nil
+		}), 0)
 		remarks := im.trusted(l.servers[trusting].scope, &l.Listener)
-		if l.TLS != nil && slices.ContainsFunc(l.TLS.Certificates, func(c conf.Certificate) bool { return strings.Contains(c.Cert, "letsencrypt/") }) {
+		if l.TLS != nil && slices.ContainsFunc(l.TLS.Certificates, func(c conf.Certificate) bool {
+			return strings.Contains(c.Cert, "letsencrypt/")
+		}) {
 			remarks = append(remarks, draft.Remark{Why: "sluice is neither nginx nor a web root, so " + renewal})
 		}
 		if slices.Contains(l.hosts, "") {
@@ -77,7 +81,8 @@ func (im *importer) certificates(srv *server, t *conf.TLS) *conf.TLS {
 	if verify := s.value(im, "ssl_verify_client"); verify == "on" || verify == "optional" {
 		// Other servers on the port may need no certificate, so it is the routes that require one.
 		if ca := im.file(s.value(im, "ssl_client_certificate")); ca != "" && t.Client == nil {
-			t.Client = &conf.ClientTLS{CA: ca, CRL: im.file(s.value(im, "ssl_crl")), Mode: "optional", Subject: "common_name"}
+			t.Client = &conf.ClientTLS{CA: ca, CRL: im.file(s.value(im, "ssl_crl")), Mode: "optional",
+				Subject: "common_name"}
 		} else if ca != "" && t.Client.CA != ca {
 			why := "a listener has one file with authorities, which is " + t.Client.CA
 			srv.doubts = append(srv.doubts, draft.Remark{Source: source(s.one("ssl_client_certificate")), Why: why})
@@ -111,7 +116,9 @@ func (im *importer) trusted(s *scope, l *conf.Listener) []draft.Remark {
 		if scheme == nil {
 			return nil
 		}
-		return []draft.Remark{{Source: source(scheme), Why: "write the networks of your load balancer in trusted_proxies; from others, sluice ignores its headers"}}
+		return []draft.Remark{{Source: source(scheme),
+			Why: "write the networks of your load balancer in trusted_proxies; from others, sluice ignores " +
+				"its headers"}}
 	}
 	s.value(im, "real_ip_recursive")
 	header := cmp.Or(s.value(im, "real_ip_header"), "X-Real-IP")
@@ -122,7 +129,8 @@ func (im *importer) trusted(s *scope, l *conf.Listener) []draft.Remark {
 	if header == "proxy_protocol" {
 		l.TrustedHeaders = nil
 	} else if i < 0 {
-		return []draft.Remark{{Source: source(s.one("real_ip_header")), Why: "sluice does not read this header; see trusted_headers"}}
+		return []draft.Remark{{Source: source(s.one("real_ip_header")),
+			Why: "sluice does not read this header; see trusted_headers"}}
 	}
 	return nil
 }

@@ -35,7 +35,8 @@ type location struct {
 // longest, expressions.
 func locationsOf(s *scope) (all []*location) {
 	for _, d := range s.own("location") {
-		l := &location{block: d, scope: s.inner(d), path: strings.Join(d.Args, "")} // a space after the modifier is optional
+		// A space after the modifier is optional.
+		l := &location{block: d, scope: s.inner(d), path: strings.Join(d.Args, "")}
 		if strings.HasPrefix(l.path, "@") {
 			continue // used where it is named
 		}
@@ -127,7 +128,9 @@ func entries(locations []*location, within string, outer []*location, toRoot boo
 		switch {
 		case l.kind == "=" || l.kind != "~" && l.vague:
 			add(l, l.patterns, nil)
-		case l.kind != "~" && slices.ContainsFunc(locations, func(other *location) bool { return other.kind != "~" && other.kind != "=" && other.path == l.path+"/" }):
+		case l.kind != "~" && slices.ContainsFunc(locations, func(other *location) bool {
+			return other.kind != "~" && other.kind != "=" && other.path == l.path+"/"
+		}):
 			// It is for one path, which withoutSlash finds.
 		case l.kind == "^~":
 			add(l, l.patterns, outer)
@@ -165,9 +168,10 @@ var fileNames = regexp.MustCompile(`^(?:\(\?i\))?(?:\^?\.[*+]|\(\??:?\^\|/\)|\^)
 // hidesFiles reports whether a location refuses files by their names, wherever they are. That is meant for folders
 // that nginx serves, so it closes no route.
 func (l *location) hidesFiles() bool {
-	refuses := refusal(l.block.Block) != nil || slices.ContainsFunc(l.scope.own("deny"), func(d *crossplane.Directive) bool {
-		return slices.Equal(d.Args, []string{"all"}) && len(l.scope.own("allow")) == 0
-	})
+	refuses := refusal(l.block.Block) != nil ||
+		slices.ContainsFunc(l.scope.own("deny"), func(d *crossplane.Directive) bool {
+			return slices.Equal(d.Args, []string{"all"}) && len(l.scope.own("allow")) == 0
+		})
 	return l.kind == "~" && (l.vague || l.fit.Anywhere) && refuses && fileNames.MatchString(l.path)
 }
 
@@ -259,12 +263,14 @@ func (im *importer) vaguely(r request, l *location) []*element {
 // has that path, too.
 func (im *importer) withoutSlash(r request, l *location, own []*element) []*element {
 	path, below := strings.CutSuffix(r.route.Path, "/*")
-	if !below || path == "" || len(own) == 0 || r.path != r.original() || !constant(draft.PathTemplate(path)) || l.matches(path) {
+	if !below || path == "" || len(own) == 0 || r.path != r.original() || !constant(draft.PathTemplate(path)) ||
+		l.matches(path) {
 		return nil
 	}
 	other := find(r.server.locations, path)
 	named := other != nil && other.path == path
-	if other == nil || other.kind == "=" || !named && l.kind != "~" && pass(l.scope) != nil { // there nginx redirects to /a/
+	// For a prefix with a service, nginx redirects to /a/.
+	if other == nil || other.kind == "=" || !named && l.kind != "~" && pass(l.scope) != nil {
 		other = nil
 	}
 	last := own[len(own)-1].Value
@@ -277,7 +283,8 @@ func (im *importer) withoutSlash(r request, l *location, own []*element) []*elem
 	absent, bare := own[len(own)-1].Absent, routes[len(routes)-1]
 	refuses := last.Respond != nil && !absent && last.Respond.Status >= 400
 	// A further route with a limit would count by itself.
-	needless := refuses || bare.Absent || absent && bare.Value.Service == "" || bare.Value.Limit != nil && (absent || other == nil || !other.protects())
+	needless := refuses || bare.Absent || absent && bare.Value.Service == "" ||
+		bare.Value.Limit != nil && (absent || other == nil || !other.protects())
 	if !circles && !named && needless {
 		return nil
 	}
@@ -334,5 +341,6 @@ func (im *importer) jump(r request, d *crossplane.Directive, target string) []*e
 			return im.enter(r, &location{block: block, scope: r.server.scope.inner(block)})
 		}
 	}
-	return []*element{im.finish(r.note(d, "there is no such location"), &element{Value: conf.Route{Respond: notFound()}})}
+	return []*element{im.finish(r.note(d, "there is no such location"),
+		&element{Value: conf.Route{Respond: notFound()}})}
 }

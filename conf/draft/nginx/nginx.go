@@ -55,7 +55,8 @@ func Read(file, port string) (*draft.Draft, error) {
 	im := &importer{
 		draft: &draft.Draft{Folder: filepath.Dir(file), Remarks: failed}, done: map[origin]bool{},
 		shown: map[draft.Source]bool{}, active: map[*crossplane.Directive]int{},
-		upstreams: map[string]*crossplane.Directive{}, variables: map[string]*crossplane.Directive{}, zones: map[string]*crossplane.Directive{},
+		upstreams: map[string]*crossplane.Directive{}, variables: map[string]*crossplane.Directive{},
+		zones: map[string]*crossplane.Directive{},
 	}
 	im.collect(&scope{block: directives})
 	if len(im.servers) == 0 {

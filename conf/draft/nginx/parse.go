@@ -47,7 +47,8 @@ func parse(file string) (crossplane.Directives, []draft.Remark, error) {
 	c := combiner{files: payload.Config, folder: filepath.Dir(file), absent: absent}
 	all := c.combine(payload.Config[0].Parsed, file)
 	if c.count > maxDirectives {
-		return nil, nil, fmt.Errorf("%s has more than %d directives with the files that it includes", file, maxDirectives)
+		return nil, nil, fmt.Errorf("%s has more than %d directives with the files that it includes", file,
+			maxDirectives)
 	}
 	unescape(all)
 	variables := draft.NewVariables(file, environment)
@@ -107,7 +108,8 @@ var environment = regexp.MustCompile(`\$\{(?<name>[A-Z][A-Z0-9_]+)\}|\$(?<name2>
 func substitute(block, config crossplane.Directives, variables *draft.Variables) {
 	for _, d := range block {
 		for i, arg := range d.Args {
-			if v := environment.FindString(arg); v != "" && !strings.HasSuffix(d.Directive, "_block") && !defines(config, nameOf(v)) {
+			if v := environment.FindString(arg); v != "" && !strings.HasSuffix(d.Directive, "_block") &&
+				!defines(config, nameOf(v)) {
 				d.Args[i] = variables.Expand(arg)
 			}
 		}
@@ -120,7 +122,8 @@ func defines(block crossplane.Directives, name string) bool {
 	return slices.ContainsFunc(block, func(d *crossplane.Directive) bool {
 		switch {
 		case len(d.Args) == 0:
-		case strings.Contains(d.Directive, "set") && d.Args[0] == "$"+name, d.Block != nil && d.Directive != "if" && d.Args[len(d.Args)-1] == "$"+name,
+		case strings.Contains(d.Directive, "set") && d.Args[0] == "$"+name, d.Block != nil && d.Directive != "if" &&
+			d.Args[len(d.Args)-1] == "$"+name,
 			strings.Contains(strings.Join(d.Args, " "), "<"+name+">"):
 			return true
 		}
@@ -223,9 +226,9 @@ func regularFiles(names []string) (files []string) {
 	return files
 }
 
-// places returns where an included file may be. Names without a folder count from that of nginx.conf, which is above that
-// of the file when somebody imports one of sites-enabled. In a copy of a configuration, /etc/nginx/conf.d is beside the
-// file.
+// places returns where an included file may be. Names without a folder count from that of nginx.conf, which is above
+// that of the file when somebody imports one of sites-enabled. In a copy of a configuration, /etc/nginx/conf.d is
+// beside the file.
 func places(folder, name string) (all []string) {
 	inside, err := filepath.Rel(folder, name)
 	if err == nil && filepath.IsLocal(inside) {

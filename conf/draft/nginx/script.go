@@ -177,7 +177,9 @@ func (im *importer) rewrite(r request, d *crossplane.Directive, rest crossplane.
 	v, ok := r.matching(d.Args[0])
 	flag := strings.Join(d.Args[2:], " ")
 	status := map[string]int{"permanent": 301, "redirect": 302}[flag]
-	if slices.ContainsFunc([]string{"http://", "https://", "$scheme"}, func(s string) bool { return strings.HasPrefix(d.Args[1], s) }) {
+	if slices.ContainsFunc([]string{"http://", "https://", "$scheme"}, func(s string) bool {
+		return strings.HasPrefix(d.Args[1], s)
+	}) {
 		status = cmp.Or(status, 302)
 	}
 	if !ok {
@@ -223,7 +225,8 @@ func (im *importer) unknownRewrite(r request, d *crossplane.Directive, last bool
 
 // withoutArguments returns a target without the client's query, which sluice always keeps.
 func withoutArguments(target string) string {
-	for _, arguments := range []string{"?", "$is_args$args", "${is_args}$args", "$is_args$query_string", "${is_args}$query_string",
+	for _, arguments := range []string{"?", "$is_args$args", "${is_args}$args", "$is_args$query_string",
+		"${is_args}$query_string",
 		"?$args", "?$query_string", "&$args", "&$query_string"} {
 		target = strings.TrimSuffix(target, arguments)
 	}

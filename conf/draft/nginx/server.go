@@ -178,9 +178,12 @@ func (im *importer) confine(servers []*server, groups map[string]bool) {
 	for _, s := range servers {
 		s.sockets = slices.DeleteFunc(slices.Clone(s.sockets), func(sock socket) bool {
 			shared := groups[web] || groups[sock.group()] ||
-				!slices.ContainsFunc(servers, func(other *server) bool { return !other.in(map[string]bool{sock.group(): true}) })
+				!slices.ContainsFunc(servers, func(other *server) bool {
+					return !other.in(map[string]bool{sock.group(): true})
+				})
 			if !shared {
-				why := "other servers do not listen on port " + sock.port + ", and routes answer on every listener; import it with --port"
+				why := "other servers do not listen on port " + sock.port + ", and routes answer on every " +
+					"listener; import it with --port"
 				im.draft.Remarks = append(im.draft.Remarks, draft.Remark{Source: source(s.block), Why: why})
 			}
 			return !shared
@@ -191,7 +194,9 @@ func (im *importer) confine(servers []*server, groups map[string]bool) {
 			own := &s.sockets[i]
 			own.tls = slices.ContainsFunc(all, func(sock socket) bool { return sock.port == own.port && sock.tls })
 		}
-		private := !slices.ContainsFunc(s.sockets, func(sock socket) bool { return !net.ParseIP(sock.host).IsPrivate() })
+		private := !slices.ContainsFunc(s.sockets, func(sock socket) bool {
+			return !net.ParseIP(sock.host).IsPrivate()
+		})
 		if private && slices.ContainsFunc(all, func(sock socket) bool { return !net.ParseIP(sock.host).IsPrivate() }) {
 			why := "this is for a private network, but routes of sluice answer on every listener"
 			s.doubts = append(s.doubts, draft.Remark{Source: source(s.scope.one("listen")), Why: why})

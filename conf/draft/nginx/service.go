@@ -73,7 +73,8 @@ func (im *importer) targets(r *request, address string) []target {
 			}
 			t := target{address: im.resolve(r, replaceVariable(address, name, choice.Args[0]))}
 			if d.Directive == "map" {
-				t.headers = map[string]string{textproto.CanonicalMIMEHeaderKey(strings.ReplaceAll(header, "_", "-")): choice.Directive}
+				t.headers = map[string]string{textproto.CanonicalMIMEHeaderKey(strings.ReplaceAll(header, "_",
+					"-")): choice.Directive}
 			}
 			switch weight, err := conf.ParsePercent(choice.Directive); {
 			case choice.Directive == "*" || choice.Directive == "default":
@@ -170,7 +171,8 @@ func (im *importer) parameters(r *request, pass *crossplane.Directive, e *elemen
 	for name, value := range r.query {
 		text, ok := im.template(r, value)
 		if !ok {
-			e.Remark(draft.Remark{Source: source(pass), Why: "the service does not get the parameter " + name + "; see request.query"})
+			e.Remark(draft.Remark{Source: source(pass),
+				Why: "the service does not get the parameter " + name + "; see request.query"})
 			continue
 		}
 		draft.SetParameter(&e.Value, name, text)
@@ -201,7 +203,8 @@ func (im *importer) host(r *request, host string, service *conf.Service, e *elem
 		case slices.Contains([]string{"$host", "$http_host", "$host:$server_port", "$host:$http_port"}, value):
 			service.Host = ""
 		case value == "$server_name":
-			if service.Host = ""; len(r.server.hosts) > 0 && r.server.hosts[0] == r.server.names[0] && !strings.Contains(r.server.hosts[0], "*") {
+			if service.Host = ""; len(r.server.hosts) > 0 && r.server.hosts[0] == r.server.names[0] &&
+				!strings.Contains(r.server.hosts[0], "*") {
 				service.Host = r.server.hosts[0]
 			}
 		case strings.Contains(value, "$"):
@@ -233,7 +236,8 @@ func (im *importer) timeouts(s *scope, service *conf.Service, e *element) {
 			continue
 		}
 		words := map[string][]string{
-			"error": {"connect", "reset"}, "timeout": {"timeout"}, "http_500": {"500"}, "http_502": {"502"}, "http_503": {"503"}, "http_504": {"504"},
+			"error": {"connect", "reset"}, "timeout": {"timeout"}, "http_500": {"500"}, "http_502": {"502"},
+			"http_503": {"503"}, "http_504": {"504"},
 			"invalid_header": {}, "off": {},
 		}
 		for _, word := range d.Args {
@@ -248,7 +252,8 @@ func (im *importer) timeouts(s *scope, service *conf.Service, e *element) {
 		}
 		im.use(d)
 	}
-	if n, err := strconv.Atoi(cmp.Or(s.value(im, "proxy_next_upstream_tries"), s.value(im, "grpc_next_upstream_tries"))); err == nil && n > 0 {
+	if n, err := strconv.Atoi(cmp.Or(s.value(im, "proxy_next_upstream_tries"),
+		s.value(im, "grpc_next_upstream_tries"))); err == nil && n > 0 {
 		service.Retry.Attempts = min(n, 10)
 	}
 }
@@ -294,13 +299,15 @@ func (im *importer) addresses(s *scope, e *element) {
 		im.use(d)
 	}
 	for _, d := range s.all("proxy_cookie_path") {
-		if len(d.Args) != 2 || strings.Contains(d.Args[1], ";") || response().Cookies.Path != nil || !im.prefix(d, &response().Cookies.Path) {
+		if len(d.Args) != 2 || strings.Contains(d.Args[1], ";") || response().Cookies.Path != nil ||
+			!im.prefix(d, &response().Cookies.Path) {
 			e.Remark(im.lose(d, "see response.cookies; sluice does not add attributes")...)
 		}
 		im.use(d)
 	}
 	for _, d := range s.all("proxy_cookie_domain") {
-		if len(d.Args) != 2 || variable.MatchString(d.Args[1]) || strings.HasPrefix(d.Args[0], "~") || response().Cookies.Domain != nil {
+		if len(d.Args) != 2 || variable.MatchString(d.Args[1]) || strings.HasPrefix(d.Args[0], "~") ||
+			response().Cookies.Domain != nil {
 			e.Remark(im.lose(d, "see response.cookies")...)
 		} else {
 			response().Cookies.Domain = &conf.Rewrite{Match: regexp.QuoteMeta(d.Args[0]), To: draft.Plain(d.Args[1])}

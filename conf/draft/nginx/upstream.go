@@ -92,8 +92,9 @@ func (im *importer) hash(d *crossplane.Directive, s *conf.Service, e *element) {
 // hashKey returns what hash_on has for a variable, or "".
 func hashKey(name string) string {
 	whole := map[string]string{
-		"remote_addr": "address", "binary_remote_addr": "address", "http_x_forwarded_for": "address", "http_x_real_ip": "address",
-		"host": "host", "http_host": "host", "uri": "path", "document_uri": "path", "request_uri": "uri",
+		"remote_addr": "address", "binary_remote_addr": "address", "http_x_forwarded_for": "address",
+		"http_x_real_ip": "address",
+		"host":           "host", "http_host": "host", "uri": "path", "document_uri": "path", "request_uri": "uri",
 	}
 	switch kind, rest, _ := strings.Cut(name, "_"); {
 	case whole[name] != "":
@@ -147,7 +148,8 @@ func (im *importer) mirrors(r *request, e *element) {
 			e.Remark(im.lose(d, "%s", reasons["mirror"])...)
 			continue
 		}
-		if to.Value.Strip != e.Value.Strip || to.Value.Request != nil || e.Value.Request != nil && e.Value.Request.Path != nil {
+		if to.Value.Strip != e.Value.Strip || to.Value.Request != nil ||
+			e.Value.Request != nil && e.Value.Request.Path != nil {
 			e.Remark(im.lose(d, "the copy has the path that the service gets")...)
 		}
 		e.Value.Mirror = append(e.Value.Mirror, conf.Mirror{Service: name})

@@ -54,7 +54,8 @@ func read(path string) (root draft.Value, folder string, remarks []draft.Remark,
 	}
 	root, ignored := draft.Merge(parts)
 	for _, v := range ignored {
-		protects := slices.Contains([]string{"middlewares", "sourcerange", "options", "entrypoints"}, strings.ToLower(v.Key()))
+		protects := slices.Contains([]string{"middlewares", "sourcerange", "options", "entrypoints"},
+			strings.ToLower(v.Key()))
 		why := "an earlier file says something else under the same name, and that counts"
 		remarks = append(remarks, draft.Remark{Source: v.Source(), Why: why, Protects: protects})
 	}
@@ -67,7 +68,8 @@ func readFile(file string) (draft.Value, []draft.Remark, error) {
 	if err != nil {
 		return draft.Value{}, nil, err
 	}
-	if bytes.Contains(text, []byte("kind:")) && (bytes.Contains(text, []byte("IngressRoute")) || bytes.Contains(text, []byte("apiVersion:"))) {
+	if bytes.Contains(text, []byte("kind:")) &&
+		(bytes.Contains(text, []byte("IngressRoute")) || bytes.Contains(text, []byte("apiVersion:"))) {
 		root, err := fromObjects(file, text)
 		return root, nil, err
 	}

@@ -15,7 +15,8 @@ import (
 // fromLabels returns the configuration that a Compose file makes: the dynamic one in the labels of containers, and the
 // static one in the arguments and the environment of Traefik.
 func fromLabels(file string, root draft.Value) (draft.Value, []draft.Remark) {
-	c := compose{tree: &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: 1}, values: draft.NewVariables(file, reference), exposed: true}
+	c := compose{tree: &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: 1},
+		values: draft.NewVariables(file, reference), exposed: true}
 	containers := root.Get("services").Members()
 	for _, container := range containers {
 		for _, argument := range append(container.Get("command").List(), container.Get("command")) {
@@ -32,7 +33,9 @@ func fromLabels(file string, root draft.Value) (draft.Value, []draft.Remark) {
 	}
 	// A file in which no container is enabled adds to another one.
 	c.exposed = c.exposed || !slices.ContainsFunc(containers, func(container draft.Value) bool {
-		return slices.ContainsFunc(labelsOf(container), func(l pair) bool { return strings.EqualFold(l.name, "traefik.enable") })
+		return slices.ContainsFunc(labelsOf(container), func(l pair) bool {
+			return strings.EqualFold(l.name, "traefik.enable")
+		})
 	})
 	for _, container := range containers {
 		c.labels(container)
@@ -101,7 +104,8 @@ func (c *compose) labels(container draft.Value) {
 		case len(path) < 5:
 			continue
 		case !enabled && !said:
-			c.remarks = append(c.remarks, container.Lost("Traefik ignores its labels, because it has no traefik.enable=true")...)
+			c.remarks = append(c.remarks, container.Lost("Traefik ignores its labels, because it has no "+
+				"traefik.enable=true")...)
 			fallthrough
 		case !enabled:
 			return
@@ -118,8 +122,10 @@ func (c *compose) labels(container draft.Value) {
 		}
 		set(c.tree, path[1:], c.values.Expand(l.value), l.from.Source().Line)
 	}
-	if len(routers) == 0 && len(services) == 0 && said && enabled && !strings.Contains(container.Get("image").Text(), "traefik") {
-		c.remarks = append(c.remarks, container.Lost("it has no router, so Traefik gave it one by its defaultRule; write a route")...)
+	if len(routers) == 0 && len(services) == 0 && said && enabled &&
+		!strings.Contains(container.Get("image").Text(), "traefik") {
+		c.remarks = append(c.remarks, container.Lost("it has no router, so Traefik gave it one by its defaultRule; "+
+			"write a route")...)
 	}
 	if len(services) == 0 && len(routers) > 0 {
 		services = []string{container.Key()}
@@ -159,7 +165,8 @@ func (c *compose) port(container draft.Value, used bool) string {
 		return strconv.Itoa(slices.Min(ports))
 	}
 	if used {
-		c.remarks = append(c.remarks, container.Lost("Traefik took the port from the image; here it is 80, so correct the upstream")...)
+		c.remarks = append(c.remarks, container.Lost("Traefik took the port from the image; here it is 80, so "+
+			"correct the upstream")...)
 	}
 	return "80"
 }
@@ -204,7 +211,8 @@ func set(n *yaml.Node, path []string, text string, line int) *yaml.Node {
 			if n.Kind != yaml.MappingNode { // a=x after a.b=y
 				n.Kind, n.Tag, n.Content = yaml.MappingNode, "!!map", nil
 			}
-			n.Content = append(n.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: name, Line: line}, next)
+			n.Content = append(n.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: name, Line: line},
+				next)
 		}
 		n = next
 	}

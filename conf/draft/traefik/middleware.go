@@ -34,11 +34,14 @@ var middlewares map[string]func(c *chain, v draft.Value)
 
 func init() { // chain uses the others
 	middlewares = map[string]func(c *chain, v draft.Value){
-		"chain": useAll, "stripprefix": stripPrefix, "stripprefixregex": stripPrefixRegex, "addprefix": addPrefix, "replacepath": replacePath, "replacepathregex": replacePathRegex,
+		"chain": useAll, "stripprefix": stripPrefix, "stripprefixregex": stripPrefixRegex, "addprefix": addPrefix,
+		"replacepath": replacePath, "replacepathregex": replacePathRegex,
 		"redirectscheme": redirectScheme, "redirectregex": redirectRegex, "headers": headers,
-		"ratelimit": rateLimit, "inflightreq": inFlight, "buffering": buffering, "ipallowlist": ipAllowList, "ipwhitelist": ipAllowList,
-		"retry": retry, "circuitbreaker": circuitBreaker, "compress": compress,
-		"basicauth": credentials, "digestauth": credentials, "forwardauth": credentials, "jwt": credentials, "oidc": credentials, "apikey": credentials, "ldap": credentials,
+		"ratelimit": rateLimit, "inflightreq": inFlight, "buffering": buffering, "ipallowlist": ipAllowList,
+		"ipwhitelist": ipAllowList,
+		"retry":       retry, "circuitbreaker": circuitBreaker, "compress": compress,
+		"basicauth": credentials, "digestauth": credentials, "forwardauth": credentials, "jwt": credentials,
+		"oidc": credentials, "apikey": credentials, "ldap": credentials,
 		// sluice does these by itself.
 		"contenttype": handled, "grpcweb": handled, "passtlsclientcert": handled,
 	}
@@ -106,7 +109,8 @@ func circuitBreaker(c *chain, v draft.Value) {
 		b.Window = 0 // sluice judges at least a second
 	}
 	expression := v.Get("expression")
-	share := regexp.MustCompile(`^\s*(?:NetworkErrorRatio\(\)|ResponseCodeRatio\(500, ?600, ?0, ?600\))\s*>=?\s*([0-9.]+)\s*$`).FindStringSubmatch(expression.Text())
+	share := regexp.MustCompile(`^\s*(?:NetworkErrorRatio\(\)|` +
+		`ResponseCodeRatio\(500, ?600, ?0, ?600\))\s*>=?\s*([0-9.]+)\s*$`).FindStringSubmatch(expression.Text())
 	if share != nil {
 		if n, err := strconv.ParseFloat(share[1], 64); err == nil && n > 0 && n <= 1 {
 			b.Failures = conf.Percent(n)
@@ -119,7 +123,8 @@ func circuitBreaker(c *chain, v draft.Value) {
 }
 
 func compress(c *chain, v draft.Value) {
-	rules := &conf.Compress{Mode: "on", Types: v.Get("includedContentTypes").Texts(), MinSize: conf.Size(v.Get("minResponseBodyBytes").Int())}
+	rules := &conf.Compress{Mode: "on", Types: v.Get("includedContentTypes").Texts(),
+		MinSize: conf.Size(v.Get("minResponseBodyBytes").Int())}
 	if excluded := v.Get("excludedContentTypes"); len(excluded.Texts()) > 0 {
 		c.lose(excluded, "name the types that are compressed in compress.types")
 	}
@@ -159,7 +164,8 @@ func rateLimit(c *chain, v draft.Value) {
 	by := c.counted(v, "address")
 	if average > 0 {
 		before := c.element.Value.Limit // of inFlightReq
-		c.element.Value.Limit = draft.Burst(conf.Rate(float64(average)/period.Std().Seconds()), max(v.Get("burst").Int(), 1), by)
+		c.element.Value.Limit = draft.Burst(conf.Rate(float64(average)/period.Std().Seconds()),
+			max(v.Get("burst").Int(), 1), by)
 		switch {
 		case before == nil:
 		case before.By == by && before.Burst == nil:
@@ -192,7 +198,9 @@ func ipAllowList(c *chain, v draft.Value) {
 	draft.Restrict(&c.element.Value, append(rules, draft.Nobody...))
 	if s := v.Get("ipStrategy"); s.Get("depth").Int() > 0 || len(s.Get("excludedIPs").Texts()) > 0 {
 		const why = "name the load balancer's networks in listeners[].trusted_proxies"
-		if slices.ContainsFunc(rules, func(r draft.AccessRule) bool { return r.Network.Addr().IsPrivate() || r.Network.Addr().IsLoopback() }) && !c.trusts() {
+		if slices.ContainsFunc(rules, func(r draft.AccessRule) bool {
+			return r.Network.Addr().IsPrivate() || r.Network.Addr().IsLoopback()
+		}) && !c.trusts() {
 			draft.Close(c.element, s.Source(), why+"; until then its own address counts, which the list may admit")
 		} else {
 			c.lose(s, why)
@@ -203,9 +211,12 @@ func ipAllowList(c *chain, v draft.Value) {
 
 // securityHeaders are settings of headers that stand for a header of the answer, with its value for true.
 var securityHeaders = []struct{ setting, header, value string }{
-	{"frameDeny", "X-Frame-Options", "DENY"}, {"customFrameOptionsValue", "X-Frame-Options", ""}, {"contentTypeNosniff", "X-Content-Type-Options", "nosniff"},
-	{"browserXssFilter", "X-XSS-Protection", "1; mode=block"}, {"customBrowserXSSValue", "X-XSS-Protection", ""}, {"contentSecurityPolicy", "Content-Security-Policy", ""},
-	{"contentSecurityPolicyReportOnly", "Content-Security-Policy-Report-Only", ""}, {"referrerPolicy", "Referrer-Policy", ""}, {"permissionsPolicy", "Permissions-Policy", ""},
+	{"frameDeny", "X-Frame-Options", "DENY"}, {"customFrameOptionsValue", "X-Frame-Options", ""}, {"contentTypeNosniff",
+		"X-Content-Type-Options", "nosniff"},
+	{"browserXssFilter", "X-XSS-Protection", "1; mode=block"}, {"customBrowserXSSValue", "X-XSS-Protection",
+		""}, {"contentSecurityPolicy", "Content-Security-Policy", ""},
+	{"contentSecurityPolicyReportOnly", "Content-Security-Policy-Report-Only", ""}, {"referrerPolicy",
+		"Referrer-Policy", ""}, {"permissionsPolicy", "Permissions-Policy", ""},
 	{"featurePolicy", "Feature-Policy", ""}, {"publicKey", "Public-Key-Pins", ""},
 }
 
@@ -246,9 +257,11 @@ func headers(c *chain, v draft.Value) {
 	}
 	c.upgrades = c.upgrades || v.Get("sslRedirect").Bool(false) || v.Get("sslTemporaryRedirect").Bool(false)
 	rules, remarks := draft.CORS(conf.CORS{
-		Origins: append(v.Get("accessControlAllowOriginList").Texts(), v.Get("accessControlAllowOriginListRegex").Texts()...),
+		Origins: append(v.Get("accessControlAllowOriginList").Texts(),
+			v.Get("accessControlAllowOriginListRegex").Texts()...),
 		Methods: v.Get("accessControlAllowMethods").Texts(), Headers: v.Get("accessControlAllowHeaders").Texts(),
-		Expose: v.Get("accessControlExposeHeaders").Texts(), Credentials: v.Get("accessControlAllowCredentials").Bool(false), MaxAge: duration(v.Get("accessControlMaxAge")),
+		Expose:      v.Get("accessControlExposeHeaders").Texts(),
+		Credentials: v.Get("accessControlAllowCredentials").Bool(false), MaxAge: duration(v.Get("accessControlMaxAge")),
 	})
 	for _, why := range remarks {
 		c.element.Remark(draft.Remark{Source: v.Source(), Why: why})

@@ -70,7 +70,8 @@ func ingress(tree *yaml.Node, name string, spec *yaml.Node) {
 		for _, key := range []string{"entryPoints", "tls"} {
 			if value := find(spec, key); value != nil {
 				if options := find(value, "options"); options != nil && options.Kind == yaml.MappingNode {
-					*options = yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text(find(options, "name")), Line: options.Line}
+					*options = yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text(find(options, "name")),
+						Line: options.Line}
 				}
 				put(at, value, key)
 			}
@@ -104,15 +105,16 @@ func service(tree, spec *yaml.Node) *yaml.Node {
 		set(mirroring, []string{"service"}, serviceName(tree, mirroring), mirroring.Line)
 		if mirrors := find(mirroring, "mirrors"); mirrors != nil {
 			for _, m := range mirrors.Content {
-				put(m, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: serviceName(tree, m), Line: m.Line}, "name")
+				put(m, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: serviceName(tree, m), Line: m.Line},
+					"name")
 			}
 		}
 	}
 	return spec
 }
 
-// serviceName returns the name of the service that an object refers to. A service of Kubernetes is added, with the name by
-// which the cluster finds it.
+// serviceName returns the name of the service that an object refers to. A service of Kubernetes is added, with the name
+// by which the cluster finds it.
 func serviceName(tree, to *yaml.Node) string {
 	name, port := text(find(to, "name")), text(find(to, "port"))
 	if text(find(to, "kind")) == "TraefikService" {
@@ -133,7 +135,8 @@ func serviceName(tree, to *yaml.Node) string {
 	balancer := &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: to.Line}
 	server := &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: to.Line}
 	set(server, []string{"url"}, strings.TrimSuffix(scheme+"://"+host+":"+port, ":"), to.Line)
-	put(balancer, &yaml.Node{Kind: yaml.SequenceNode, Tag: "!!seq", Line: to.Line, Content: []*yaml.Node{server}}, "servers")
+	put(balancer, &yaml.Node{Kind: yaml.SequenceNode, Tag: "!!seq", Line: to.Line, Content: []*yaml.Node{server}},
+		"servers")
 	for _, setting := range []string{"passHostHeader", "healthCheck", "sticky", "serversTransport"} {
 		if value := find(to, setting); value != nil {
 			put(balancer, value, setting)
@@ -147,7 +150,8 @@ func serviceName(tree, to *yaml.Node) string {
 func names(references *yaml.Node) *yaml.Node {
 	list := &yaml.Node{Kind: yaml.SequenceNode, Tag: "!!seq", Line: references.Line}
 	for _, r := range references.Content {
-		list.Content = append(list.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text(find(r, "name")), Line: r.Line})
+		list.Content = append(list.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str",
+			Value: text(find(r, "name")), Line: r.Line})
 	}
 	return list
 }

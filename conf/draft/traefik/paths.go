@@ -120,7 +120,8 @@ func redirectRegex(c *chain, v draft.Value) {
 
 // secures reports whether a redirectRegex only sends plain requests to HTTPS.
 func secures(v draft.Value) bool {
-	return strings.HasPrefix(strings.TrimPrefix(v.Get("regex").Text(), "^"), "http://(.*)") && slices.Contains([]string{"https://$1", "https://${1}"}, v.Get("replacement").Text())
+	return strings.HasPrefix(strings.TrimPrefix(v.Get("regex").Text(), "^"), "http://(.*)") &&
+		slices.Contains([]string{"https://$1", "https://${1}"}, v.Get("replacement").Text())
 }
 
 func redirectScheme(c *chain, v draft.Value) {
@@ -132,17 +133,21 @@ func redirectScheme(c *chain, v draft.Value) {
 	v.Done()
 }
 
-// redirect returns the redirect that the middlewares answer to requests with a host and a path, or nil. ok is false when
-// they answer one that sluice has not.
+// redirect returns the redirect that the middlewares answer to requests with a host and a path, or nil. ok is false
+// when they answer one that sluice has not.
 func (c *chain) redirect(host, pattern string) (_ *conf.Redirect, ok bool) {
 	const any = "host.invalid"
 	name := cmp.Or(strings.Replace(host, "*", "any", 1), any)
 	for _, convert := range c.redirects {
 		for _, scheme := range []string{"https://", "http://"} {
-			to, ok := draft.Template(draft.PathTemplate(pattern), func(path string) (string, bool) { return convert(scheme + name + path) })
-			switch _, matches := convert(scheme + name + strings.NewReplacer("*", "a", "{", "", "}", "").Replace(pattern)); {
+			to, ok := draft.Template(draft.PathTemplate(pattern), func(path string) (string, bool) {
+				return convert(scheme + name + path)
+			})
+			switch _, matches := convert(scheme + name + strings.NewReplacer("*", "a", "{", "", "}",
+				"").Replace(pattern)); {
 			case ok && to[3:] == scheme+name+pattern:
-			case ok && !strings.Contains(to, any) && (scheme == "https://" || !strings.HasPrefix(to[3:], "https://"+name+"/")): // no circle
+			case ok && !strings.Contains(to, any) &&
+				(scheme == "https://" || !strings.HasPrefix(to[3:], "https://"+name+"/")): // no circle
 				return &conf.Redirect{To: strings.Replace(to[3:], "//{path.*}", "/{path.*}", 1), Status: to[:3]}, true
 			case ok || matches:
 				return nil, false

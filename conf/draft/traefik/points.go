@@ -87,7 +87,9 @@ func (im *importer) reach(r draft.Value, e *element) (secure, plain []*point) {
 	all := slices.SortedFunc(maps.Values(im.points), func(a, b *point) int { return cmp.Compare(a.name, b.name) })
 	if len(points) == 0 { // on the usual ones, or else on all
 		chosen := slices.ContainsFunc(all, func(p *point) bool { return p.usual })
-		points = slices.DeleteFunc(slices.Clone(all), func(p *point) bool { return chosen && !p.usual || !chosen && p.name == "traefik" })
+		points = slices.DeleteFunc(slices.Clone(all), func(p *point) bool {
+			return chosen && !p.usual || !chosen && p.name == "traefik"
+		})
 	}
 	if im.main == nil { // the entry points of the web, or else those of the first router
 		if im.main = slices.DeleteFunc(all, func(p *point) bool { return !p.site() }); len(im.main) == 0 {
@@ -97,7 +99,8 @@ func (im *importer) reach(r draft.Value, e *element) (secure, plain []*point) {
 	if !slices.ContainsFunc(points, func(p *point) bool { return slices.Contains(im.main, p) }) {
 		e.Off = true
 		e.Remark(draft.Remark{Source: r.Get("entryPoints").Source(),
-			Why: "routes of sluice answer on every listener; put this one into a configuration of its own if others must not reach it"})
+			Why: "routes of sluice answer on every listener; put this one into a configuration of its own if " +
+				"others must not reach it"})
 	}
 	tls := r.Get("tls").Exists() && r.Get("tls").Text() != "false"
 	for _, p := range points {
@@ -162,7 +165,8 @@ func (im *importer) acme() *conf.ACME {
 	}
 	for _, e := range im.draft.Routes {
 		host := e.Value.Hosts.First()
-		if !e.Off && strings.Contains(host, ".") && !strings.HasPrefix(host, "*") && !strings.HasSuffix(host, ".invalid") &&
+		if !e.Off && strings.Contains(host, ".") && !strings.HasPrefix(host, "*") &&
+			!strings.HasSuffix(host, ".invalid") &&
 			!strings.HasSuffix(host, ".localhost") && !slices.Contains(a.Domains, host) {
 			a.Domains = append(a.Domains, host)
 		}
@@ -209,7 +213,8 @@ func (im *importer) certificate(r draft.Value, points []*point, e *element) {
 		return
 	}
 	e.Value.Auth = "required"
-	if ca := auth.Get("caFiles").Texts(); len(ca) > 0 && kind == "RequireAndVerifyClientCert" && (im.client == nil || im.client.CA == ca[0]) {
+	if ca := auth.Get("caFiles").Texts(); len(ca) > 0 && kind == "RequireAndVerifyClientCert" &&
+		(im.client == nil || im.client.CA == ca[0]) {
 		im.client = &conf.ClientTLS{CA: ca[0], Mode: "optional", Subject: "common_name"}
 		return
 	}

@@ -108,7 +108,8 @@ func sticky(v draft.Value) *conf.Sticky {
 	}
 	return &conf.Sticky{
 		Cookie: c.Get("name").Text(), Path: c.Get("path").Text(), Domain: c.Get("domain").Text(),
-		SameSite: strings.ToLower(c.Get("sameSite").Text()), Secure: c.Get("secure").Bool(false), For: max(duration(c.Get("maxAge")), 0),
+		SameSite: strings.ToLower(c.Get("sameSite").Text()), Secure: c.Get("secure").Bool(false),
+		For: max(duration(c.Get("maxAge")), 0),
 	}
 }
 
@@ -136,12 +137,14 @@ func (im *importer) balancer(v draft.Value, s *conf.Service) (list []conf.Upstre
 		}
 	}
 	if h := v.Get("healthCheck"); h.Exists() {
-		s.Health = &conf.Health{Path: h.Get("path").Text(), Interval: duration(h.Get("interval")), Timeout: duration(h.Get("timeout"))}
+		s.Health = &conf.Health{Path: h.Get("path").Text(), Interval: duration(h.Get("interval")),
+			Timeout: duration(h.Get("timeout"))}
 	}
 	s.Sticky = sticky(v.Get("sticky"))
 	transport, _, _ := strings.Cut(v.Get("serversTransport").Text(), "@")
 	t := im.http.Get("serversTransports").Get(transport)
-	tls := conf.UpstreamTLS{ServerName: t.Get("serverName").Text(), InsecureSkipVerify: t.Get("insecureSkipVerify").Bool(false)}
+	tls := conf.UpstreamTLS{ServerName: t.Get("serverName").Text(),
+		InsecureSkipVerify: t.Get("insecureSkipVerify").Bool(false)}
 	if ca := t.Get("rootCAs").Texts(); len(ca) > 0 {
 		tls.CA = ca[0]
 	}

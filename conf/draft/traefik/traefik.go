@@ -39,7 +39,8 @@ func Read(path string) (*draft.Draft, error) {
 	im := &importer{draft: &draft.Draft{Folder: folder, Remarks: remarks}, root: root, http: root.Get("http")}
 	routers := im.http.Get("routers").Members()
 	if len(routers) == 0 {
-		return nil, errors.New(path + " has no http.routers; name the dynamic configuration, a Compose file with labels, a file with IngressRoutes, or their folder")
+		return nil, errors.New(path + " has no http.routers; name the dynamic configuration, a Compose file with " +
+			"labels, a file with IngressRoutes, or their folder")
 	}
 	im.order = map[draft.Source]int{}
 	for i, r := range routers {
@@ -72,10 +73,13 @@ func priority(r draft.Value) int64 {
 // reasons says why members are not carried over; "" when nothing is lost.
 var reasons = map[string]string{
 	"tcp": "sluice forwards HTTP only", "udp": "sluice forwards HTTP only",
-	"providers": "", "log": "", "accesslog": "", "api": "", "metrics": "", "tracing": "", "global": "", "ping": "", "pilot": "", "experimental": "", "certificatesresolvers": "",
-	"rulesyntax": "", "observability": "", "serverstransport": "", "hub": "", "core": "", "entrypoints": "", "certresolver": "", "domains": "", "transport": "", "asdefault": "",
+	"providers": "", "log": "", "accesslog": "", "api": "", "metrics": "", "tracing": "", "global": "", "ping": "",
+	"pilot": "", "experimental": "", "certificatesresolvers": "",
+	"rulesyntax": "", "observability": "", "serverstransport": "", "hub": "", "core": "", "entrypoints": "",
+	"certresolver": "", "domains": "", "transport": "", "asdefault": "",
 	"redirections": "", "http3": "", "http2": "", "proxyprotocol": "", "defaultgeneratedcert": "",
-	"responseforwarding": "", "strategy": "", "stores": "", "alpnprotocols": "", "curvepreferences": "", "ciphersuites": "", "maxversion": "", "snistrict": "",
+	"responseforwarding": "", "strategy": "", "stores": "", "alpnprotocols": "", "curvepreferences": "",
+	"ciphersuites": "", "maxversion": "", "snistrict": "",
 	"options":    "sluice has safe TLS settings of its own; see listeners[].tls",
 	"minversion": "see listeners[].tls.min_version",
 }
@@ -83,7 +87,8 @@ var reasons = map[string]string{
 // router carries over a router as one or more routes.
 func (im *importer) router(r draft.Value) {
 	defer r.Done()
-	e := element{From: r.Source(), Order: im.order[r.Source()], Heading: "router " + r.Key() + ", " + r.Source().String(), Value: conf.Route{Auth: "none"}}
+	e := element{From: r.Source(), Order: im.order[r.Source()],
+		Heading: "router " + r.Key() + ", " + r.Source().String(), Value: conf.Route{Auth: "none"}}
 	name := r.Get("service").Text()
 	secure, plain := im.reach(r, &e)
 	c := chain{importer: im, element: &e}
@@ -104,13 +109,16 @@ func (im *importer) router(r draft.Value) {
 	}
 	services, ok := im.service(name, 1, 0)
 	upgrades := c.upgrades || !slices.ContainsFunc(plain, func(p *point) bool { return !p.redirects })
-	if !ok && strings.HasSuffix(name, "@internal") && name != "noop@internal" && len(c.redirects) == 0 && (len(secure) > 0 || !upgrades) {
-		im.draft.Remarks = append(im.draft.Remarks, r.Get("service").Lost("see the web page and the metrics on the admin address")...)
+	missing := !ok && !strings.HasPrefix(name+"@", "noop@") && len(c.redirects) == 0 && (len(secure) > 0 || !upgrades)
+	if missing && strings.HasSuffix(name, "@internal") {
+		im.draft.Remarks = append(im.draft.Remarks,
+			r.Get("service").Lost("see the web page and the metrics on the admin address")...)
 		return
 	}
-	if !ok && !strings.HasSuffix(name, "@internal") && name != "noop" && len(c.redirects) == 0 && (len(secure) > 0 || !upgrades) {
+	if missing {
 		e.Value.Service, e.Incomplete = cmp.Or(name, "name-the-service"), true
-		e.Remark(draft.Remark{Source: cmp.Or(r.Get("service").Source(), r.Source()), Why: "the service is not here" + elsewhere})
+		e.Remark(draft.Remark{Source: cmp.Or(r.Get("service").Source(), r.Source()),
+			Why: "the service is not here" + elsewhere})
 	}
 	if len(secure) > 0 {
 		im.certificate(r, secure, &e)
@@ -144,12 +152,14 @@ func (im *importer) router(r draft.Value) {
 const elsewhere = " (import the folder with all files of Traefik)"
 
 // add returns the routes for conditions that hold together.
-func (im *importer) add(e element, conditions []matcher, rule draft.Value, services []part, c *chain) (routes []*element) {
+func (im *importer) add(e element, conditions []matcher, rule draft.Value, services []part,
+	c *chain) (routes []*element) {
 	m := match{hosts: []string{""}, paths: []string{"/*"}}
 	for _, condition := range conditions {
 		if why := m.apply(condition, &e.Value); why != "" {
 			at := rule.Source()
-			if at.Text = condition.name; !strings.HasPrefix(condition.name, "Header") && !strings.HasPrefix(condition.name, "Query") {
+			if at.Text = condition.name; !strings.HasPrefix(condition.name, "Header") &&
+				!strings.HasPrefix(condition.name, "Query") {
 				at.Text += "(`" + strings.Join(condition.args, "`, `") + "`)" // those may be credentials
 			}
 			e.Remark(draft.Remark{Source: at, Why: why})
@@ -179,7 +189,8 @@ func (im *importer) answer(e *element, services []part, c *chain) {
 	to, ok := c.redirect(e.Value.Hosts.First(), e.Value.Path)
 	if !ok {
 		e.Incomplete = true
-		e.Remark(draft.Remark{Source: e.From, Why: "sluice has no redirect like that of its redirectRegex; see redirect"})
+		e.Remark(draft.Remark{Source: e.From, Why: "sluice has no redirect like that of its redirectRegex; see " +
+			"redirect"})
 	}
 	if to != nil || len(services) == 0 && e.Value.Service == "" {
 		draft.AnswerAlone(&e.Value)
