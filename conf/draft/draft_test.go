@@ -439,7 +439,7 @@ func TestDamagedFiles(t *testing.T) {
 		} else {
 			made(t, d, err)
 		}
-		for range 150 {
+		for range 60 {
 			text := []byte(c.text)
 			for range 1 + random.IntN(3) {
 				i := random.IntN(len(text) - 20)

@@ -136,7 +136,7 @@ func (im *importer) listeners() {
 		if p.address == "" {
 			e.Off = true
 			e.Value.Address = ":8080"
-			e.Remarks = append(e.Remarks, draft.Remark{Why: "write the address of the entry point " + name + ", which is in the static configuration"})
+			e.Remark(draft.Remark{Why: "write the address of the entry point " + name + elsewhere})
 		}
 		switch {
 		case p.tls:
