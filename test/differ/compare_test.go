@@ -126,6 +126,9 @@ func readTable(t *testing.T) map[string]bool {
 	return names
 }
 
+// essential are the aspects that sluice must get right if one peer does. Of the others, it may do as either peer.
+var essential = []string{timing, "request: start", "request: body", "answer: status", "answer: body", "next request"}
+
 // outcome is what became of an exchange on each way.
 type outcome struct{ direct, nginx, haproxy, sluice aspects }
 
@@ -138,9 +141,8 @@ func (o *outcome) differences() (names []string) {
 		switch {
 		case got == o.direct[name], changedAnyway[name]:
 		case strings.HasSuffix(name, ": framing") && got == "": // it has a more special name
-		case name == timing && (o.nginx[name] == "" || o.haproxy[name] == ""):
-			names = append(names, name)
-		case name != timing && got != o.nginx[name] && got != o.haproxy[name]:
+		case slices.Contains(essential, name) && (o.nginx[name] == o.direct[name] || o.haproxy[name] == o.direct[name]),
+			name != timing && got != o.nginx[name] && got != o.haproxy[name]:
 			names = append(names, name)
 		}
 	}

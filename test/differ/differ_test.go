@@ -21,10 +21,11 @@ var (
 
 func TestMain(m *testing.M) { testkit.Main(m) }
 
-// How long a late step waits. It is short where a proxy is known to hold parts back, because that happens often.
-const (
-	patient   = 20 * time.Second
-	impatient = 300 * time.Millisecond
+// The peers often hold parts back, and cannot complete some exchanges. They get more time only where it matters.
+var (
+	patient   = patience{20 * time.Second, limit}
+	impatient = patience{300 * time.Millisecond, 3 * time.Second}
+	again     = patience{3 * time.Second, 20 * time.Second}
 )
 
 // atOnce is how many exchanges are under way. Most of their time is spent waiting for what nginx holds back.
@@ -37,7 +38,7 @@ type comparison struct {
 	proxies *proxies
 }
 
-func (c *comparison) play(x *exchange, address string, patience time.Duration) aspects {
+func (c *comparison) play(x *exchange, address string, patience patience) aspects {
 	r, err := c.stage.play(x, address, patience)
 	if err != nil {
 		c.t.Error(err)
@@ -49,10 +50,10 @@ func (c *comparison) play(x *exchange, address string, patience time.Duration) a
 func (c *comparison) compare(x *exchange) *outcome {
 	o, own := new(outcome), patient
 	if x.hasSmallBody() {
-		own = impatient
+		own.step = impatient.step
 	}
 	var all sync.WaitGroup
-	peers := func(patience time.Duration) {
+	peers := func(patience patience) {
 		all.Go(func() { o.nginx = c.play(x, c.proxies.nginx[x.client], patience) })
 		all.Go(func() { o.haproxy = c.play(x, c.proxies.haproxy, patience) })
 		all.Wait()
@@ -60,7 +61,7 @@ func (c *comparison) compare(x *exchange) *outcome {
 	all.Go(func() { o.direct = c.play(x, c.stage.address, patient) })
 	all.Go(func() { o.sluice = c.play(x, c.proxies.sluice[x.defaults], own) })
 	if peers(impatient); o.differences() != nil || o.sluice[timing] != "" {
-		peers(10 * impatient) // on a slow machine, the peers may not have shown what they do
+		peers(again) // on a slow machine, the peers may not have shown what they do
 	}
 	return o
 }

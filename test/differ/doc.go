@@ -9,11 +9,12 @@
 // # Verdict
 //
 // An aspect, such as one field or the framing of a body, may differ from the direct exchange when nginx or HAProxy
-// gives it the same value, or when the table in docs/forwarding.md names it. Every other difference fails the test,
-// which prints the smallest exchange that shows it.
+// gives it the same value, or when the table in docs/forwarding.md names it. Start lines, bodies and timing must be
+// right if one of the two has them right. Every other difference fails the test, which prints the smallest exchange that
+// shows it.
 //
 // # Time
 //
 // No clock is compared. A late step of an exchange waits until all earlier ones have arrived at the other side. If
-// they do not, the proxy holds something back. sluice may do that only where both peers do.
+// they do not, the proxy holds something back.
 package differ

@@ -21,6 +21,9 @@ import (
 // limit is how long anything may take that must happen.
 const limit = time.Minute
 
+// patience is how long a run waits for a late step, and for the end of a message.
+type patience struct{ step, end time.Duration }
+
 // head is the beginning of a message, in either version of HTTP.
 type head struct {
 	method, target, host string
@@ -58,7 +61,7 @@ const complete, broken = "complete", "broken"
 type run struct {
 	x        *exchange
 	steps    []step
-	patience time.Duration // of a late step
+	patience patience
 
 	mu      sync.Mutex // guards the following
 	changed chan struct{}
@@ -143,7 +146,7 @@ func (r *run) arrived(s step) bool {
 // awaitSteps waits until the first n steps have arrived. Once something was held back, nothing waits any more.
 func (r *run) awaitSteps(n int) {
 	missing := func() int { return slices.IndexFunc(r.steps[:n], func(s step) bool { return !r.arrived(s) }) }
-	if !r.await(r.patience, func() bool { return r.held != "" || missing() < 0 }) {
+	if !r.await(r.patience.step, func() bool { return r.held != "" || missing() < 0 }) {
 		r.note(client, func(*received) {
 			if i := missing(); i >= 0 && r.held == "" {
 				r.held = r.steps[i].String()
@@ -165,7 +168,7 @@ func (r *run) perform(by side, to sender, id string) {
 			to.flush()
 		}
 		if by == service && s.pace != late && slices.ContainsFunc(r.steps[:i], func(s step) bool { return s.by == client && s.action == sendEnd }) &&
-			!r.await(limit, func() bool { return r.from[client].ending != "" }) {
+			!r.await(r.patience.end, func() bool { return r.from[client].ending != "" }) {
 			return
 		}
 		if s.pace == late {
@@ -263,7 +266,7 @@ type connection interface {
 }
 
 // play plays an exchange with the server at an address.
-func (s *stage) play(x *exchange, address string, patience time.Duration) (*run, error) {
+func (s *stage) play(x *exchange, address string, patience patience) (*run, error) {
 	sock, err := net.Dial("tcp", address)
 	if err != nil {
 		return nil, err
@@ -288,7 +291,7 @@ func (s *stage) play(x *exchange, address string, patience time.Duration) (*run,
 	return r, nil
 }
 
-func (s *stage) playOn(c connection, x *exchange, patience time.Duration) *run {
+func (s *stage) playOn(c connection, x *exchange, patience patience) *run {
 	r := &run{x: x, steps: x.steps(), patience: patience, changed: make(chan struct{})}
 	id := strconv.FormatInt(s.ids.Add(1), 10)
 	s.runs.Store(id, r)
@@ -297,7 +300,7 @@ func (s *stage) playOn(c connection, x *exchange, patience time.Duration) *run {
 	if last := r.steps[len(r.steps)-1]; last.action == sendReset && last.by == client {
 		r.awaitSteps(len(r.steps))
 	} else {
-		r.await(limit, func() bool { return r.from[service].ending != "" })
+		r.await(r.patience.end, func() bool { return r.from[service].ending != "" })
 	}
 	if x.shape == bothWays { // its answer may be complete first
 		r.awaitSteps(len(r.steps))
