@@ -7,6 +7,7 @@ import (
 
 	"sluice/auth"
 	"sluice/cluster/replicated"
+	"sluice/cmd/sluice/policies"
 	"sluice/conf"
 	"sluice/limiter"
 	"sluice/proxy"
@@ -62,6 +63,7 @@ func compileOnly(doc *conf.Document) conf.Problems {
 				"%s lacks the certificate of its issuer, so clients other than browsers refuse the connection", file)
 		}
 	}
+	problems = append(problems, policies.CheckOwnDatabase(doc)...)
 	if doc.Store != nil {
 		// Only a warning: serve starts without a database.
 		if err := store.CheckURL(doc.Store.URL.Reveal()); err != nil {

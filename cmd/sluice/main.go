@@ -11,6 +11,7 @@ import (
 
 	"sluice/cmd/sluice/cli"
 	"sluice/cmd/sluice/demo"
+	"sluice/cmd/sluice/policies"
 	"sluice/cmd/sluice/upgrade"
 	"sluice/telemetry"
 )
@@ -27,5 +28,6 @@ func newRoot() *cobra.Command {
 	return cli.New(cli.Commands{
 		Build: telemetry.ReadBuild(version), Compile: compileOnly,
 		Demo: demo.Command(), Serve: newServe(), Upgrade: upgrade.Command(), Drain: upgrade.DrainCommand(),
+		Database: policies.Command(),
 	})
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/cmd/sluice/cli"
+	"sluice/cmd/sluice/policies"
 	"sluice/cmd/sluice/upgrade"
 	"sluice/conf"
 	"sluice/internal/task"
@@ -63,6 +64,7 @@ func serve(ctx context.Context, path string, withStdin bool) error {
 	timeout := defaultUpgradeTimeout
 	if doc != nil && problems.Err() == nil {
 		timeout = doc.Node.UpgradeTimeout.Std()
+		problems = append(problems, policies.CheckOwnDatabase(doc)...)
 	}
 	chain, err := upgrade.Join(version, timeout)
 	if err != nil {
@@ -96,6 +98,7 @@ func serve(ctx context.Context, path string, withStdin bool) error {
 	signal.Ignore(syscall.SIGPIPE)
 	tuneMemory(log)
 
+	chain.ReportWaiting("its own start: loading its data and compiling the configuration")
 	a, err := newApp(doc, log, level, chain)
 	if err != nil {
 		return chain.Fail(err)

@@ -34,9 +34,9 @@ func Usagef(format string, args ...any) error { return usageError{fmt.Errorf(for
 
 // Commands are the parts of the command line that need more than the admin API.
 type Commands struct {
-	Build                       telemetry.Build
-	Compile                     func(*conf.Document) conf.Problems // finds what is wrong with a valid document
-	Demo, Serve, Upgrade, Drain *cobra.Command
+	Build                                 telemetry.Build
+	Compile                               func(*conf.Document) conf.Problems // finds what is wrong with a valid document
+	Demo, Serve, Upgrade, Drain, Database *cobra.Command
 }
 
 // Run runs the command that args name, and returns the exit code of the process.
@@ -101,7 +101,7 @@ type commandGroup struct {
 // groups returns all commands, grouped by task.
 func (c *Commands) groups() []commandGroup {
 	return []commandGroup{
-		{"Run a gateway", []*cobra.Command{c.Demo, newInit(c.Compile), newImport(c.Compile), newCheck(c.Compile), newConfig(), c.Serve, newReload(), c.Upgrade, c.Drain, newRoute(), newService(), newCluster()}},
+		{"Run a gateway", []*cobra.Command{c.Demo, newInit(c.Compile), newImport(c.Compile), newCheck(c.Compile), newConfig(), c.Serve, newReload(), c.Upgrade, c.Drain, newRoute(), newService(), newCluster(), c.Database}},
 		{"Tenants and their limits", []*cobra.Command{newTenant(), newTier(), newKey(), newBypass(), newExport(), newApply(), newAudit()}},
 		{"Stop attacks", []*cobra.Command{newBan(), newAllow(), newAddressList(), newFirewall(), newRule()}},
 		{"See what happens", []*cobra.Command{newStatus(), newUI(), newTop(), newLogs(), newExplain(), newCapture(), newAlertCommands(), newAlertRule()}},

@@ -150,7 +150,7 @@ func (g *Membership) Join(handover []byte) error {
 	member, err := cluster.New(cluster.Options{
 		Name: g.node.Name, ID: g.id, Meta: g.meta(), Config: *g.conf, Version: g.version, Generation: uint32(g.chain.Generation),
 		Sockets: sockets, Handover: handover, Store: g.replicated, Logger: g.log,
-		PeersFile: filepath.Join(g.node.DataDir, "peers.json"),
+		PeersFile: PeersFile(g.node.DataDir),
 	})
 	if err != nil {
 		return fmt.Errorf("join the cluster: %w", err)
@@ -305,3 +305,6 @@ func (g *Membership) Collect(emit telemetry.Emit) {
 		emit("sluice_cluster_clock_skew_seconds", p.Skew.Seconds(), p.Name)
 	}
 }
+
+// PeersFile is the file in which a node remembers the other members.
+func PeersFile(dataDir string) string { return filepath.Join(dataDir, "peers.json") }

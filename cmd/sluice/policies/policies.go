@@ -51,7 +51,7 @@ func storeURL(doc *conf.Document) string {
 	case doc.Store != nil:
 		return doc.Store.URL.Reveal()
 	case doc.Cluster == nil:
-		return "sqlite://" + filepath.Join(doc.Node.DataDir, "sluice.db")
+		return "sqlite://" + ownDatabase(doc)
 	}
 	return ""
 }

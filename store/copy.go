@@ -1,0 +1,116 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// ErrDiffers says that two databases have different policies under one name.
+var ErrDiffers = errors.New("the other database has another policy of this name")
+
+// Policies returns how many objects operators have set. Bans and bypasses do not count: nodes replicate them.
+func (s *Store) Policies(ctx context.Context) (count int64, err error) {
+	err = s.query(ctx, func(rows *sql.Rows) error { return rows.Scan(&count) }, func() {},
+		"SELECT COUNT(*) FROM objects WHERE body IS NOT NULL AND expires_ms = 0")
+	return count, err
+}
+
+// copyBatch is how many rows one transaction of CopyTo writes.
+const copyBatch = 200
+
+// CopyTo copies the policies, the audit log and the last uses of keys to another database, which nodes may be
+// using. It returns the number of policies. It overwrites nothing: when the other database has changed or deleted
+// one of these policies, the result is ErrDiffers and nothing is copied. It can be repeated after a failure.
+func (s *Store) CopyTo(ctx context.Context, to *Store) (int, error) {
+	ours, _, _, err := s.changesSince(ctx, 0)
+	if err != nil {
+		return 0, err
+	}
+	theirs, _, _, err := to.changesSince(ctx, 0)
+	if err != nil {
+		return 0, err
+	}
+	there := map[[2]string]Object{}
+	for _, o := range theirs {
+		there[[2]string{o.Kind, o.ID}] = o
+	}
+	ours = slices.DeleteFunc(ours, func(o Object) bool { return o.Body == nil || o.ExpiresMS > 0 })
+	var missing []Object
+	var keys []string
+	for _, o := range ours {
+		switch other, ok := there[[2]string{o.Kind, o.ID}]; {
+		case !ok:
+			missing = append(missing, o)
+		case other.UpdatedMS != o.UpdatedMS || !slices.Equal(other.Body, o.Body):
+			return 0, fmt.Errorf("%w: the %s %q", ErrDiffers, o.Kind, o.ID)
+		}
+		if o.Kind == KindKey {
+			keys = append(keys, o.ID)
+		}
+	}
+	for part := range slices.Chunk(missing, copyBatch) {
+		if err := to.Mirror(ctx, part); err != nil {
+			return 0, err
+		}
+	}
+	for part := range slices.Chunk(keys, copyBatch) {
+		used, err := s.Used(ctx, part)
+		if err == nil {
+			err = to.Touch(ctx, used)
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
+	return len(ours), s.copyAudit(ctx, to)
+}
+
+// copyAudit appends the entries of the audit log that the other database does not have.
+func (s *Store) copyAudit(ctx context.Context, to *Store) error {
+	type identity struct {
+		timeMS                      int64
+		requestID, action, kind, id string
+	}
+	of := func(e *Entry) identity { return identity{e.Time.UnixMilli(), e.RequestID, e.Action, e.Kind, e.ID} }
+	ours, err := s.wholeAudit(ctx)
+	if err != nil {
+		return err
+	}
+	theirs, err := to.wholeAudit(ctx)
+	if err != nil {
+		return err
+	}
+	there := map[identity]bool{}
+	for i := range theirs {
+		there[of(&theirs[i])] = true
+	}
+	ours = slices.DeleteFunc(ours, func(e Entry) bool { return there[of(&e)] })
+	slices.Reverse(ours)
+	for part := range slices.Chunk(ours, copyBatch) {
+		err := to.inTransaction(ctx, func(ctx context.Context, tx *sql.Tx) (err error) {
+			for i := 0; i < len(part) && err == nil; i++ {
+				if part[i].N, err = next(ctx, tx); err == nil {
+					err = insert(ctx, tx, &part[i])
+				}
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// wholeAudit returns all entries of the audit log, the newest first.
+func (s *Store) wholeAudit(ctx context.Context) (all []Entry, err error) {
+	for before := int64(0); ; before = all[len(all)-1].N {
+		page, err := s.Audit(ctx, before, pageSize, Filter{})
+		if all = append(all, page...); err != nil || len(page) < pageSize {
+			return all, err
+		}
+	}
+}
