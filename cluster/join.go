@@ -102,7 +102,7 @@ func (n *Node) resolve(target string) []netip.AddrPort {
 	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 	if err != nil {
 		n.counters.joinFailures.Add(1)
-		n.counters.joinLog.Warn(n.log, "name of the join list not found", attrError(err))
+		n.joinFailed("name of the join list not found", err)
 		return nil
 	}
 	var all []netip.AddrPort
@@ -125,9 +125,19 @@ func (n *Node) join(addresses []string) {
 			if list, ok := err.(interface{ WrappedErrors() []error }); ok { //nolint:errorlint // several lines
 				err = errors.Join(list.WrappedErrors()...) // a single error, for a single address
 			}
-			n.counters.joinLog.Warn(n.log, "no member reached, trying again", attrError(err))
+			n.joinFailed("no member reached, trying again", err)
 		}
 	}
+}
+
+// joinFailed logs a failed attempt. It warns only while members are missing: addresses of the join list go out of
+// use when nodes are replaced, and a member that has died has a warning of its own.
+func (n *Node) joinFailed(message string, err error) {
+	if members := 1 + len(n.members.others()); members > 1 && members >= n.o.Config.Nodes {
+		n.log.Debug(message, attrError(err))
+		return
+	}
+	n.counters.joinLog.Warn(n.log, message, attrError(err))
 }
 
 // failedPeers are addresses of members that failed. They are kept longer than the library keeps its dead

@@ -56,6 +56,25 @@ func TestHalvesOfASplitFindEachOtherAgain(t *testing.T) {
 	})
 }
 
+// The node in the join list has been replaced. The others are complete without it.
+func TestAJoinAddressThatIsGoneIsNoWarning(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSim(t, 1)
+		defer s.stop()
+		var said strings.Builder // written by one goroutine at a time
+		s.add(0)
+		s.add(1, func(o *Options) {
+			o.Logger = slog.New(slog.NewTextHandler(&said, nil))
+			o.Config.Join = append(o.Config.Join, "10.9.9.9:7946")
+		})
+		time.Sleep(3 * time.Minute)
+		synctest.Wait()
+		if failed := s.nodes[1].Stats().JoinFailures; failed < 5 || strings.Contains(said.String(), "no member reached") {
+			t.Errorf("%d attempts have failed, and the log says:\n%s", failed, said.String())
+		}
+	})
+}
+
 func TestANodeThatStartsAloneKeepsTrying(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSim(t, 1)

@@ -87,7 +87,7 @@ type record struct {
 // and causes no error; a file that cannot be read does.
 func Open(o Options) (*Store, error) {
 	o.MaxKinds = cmp.Or(o.MaxKinds, 64)
-	o.MaxPerKind = cmp.Or(o.MaxPerKind, 10_000)
+	o.MaxPerKind = cmp.Or(o.MaxPerKind, MaxPerKind)
 	if o.Now == nil {
 		o.Now = time.Now
 	}
@@ -359,3 +359,6 @@ func (s *Store) Stats() Stats {
 	}
 	return Stats{Live: s.live, Tombstones: s.total - s.live, Refused: refused}
 }
+
+// MaxPerKind is the default of [Options].MaxPerKind.
+const MaxPerKind = 10_000
