@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -76,6 +77,29 @@ func lossyGateway(t *testing.T) string {
 				w.Header().Set("Retry-After", "3600")
 				w.WriteHeader(http.StatusTooManyRequests)
 			}
+		case r.URL.Path == "/endless":
+			w.Header().Set("X-RateLimit-Limit", "5")
+			w.Header().Set("RateLimit-Policy", `"tenant";q=5;w=3600`)
+		case r.URL.Path == "/turn":
+			// The clock passes a full minute, which gives a sliding window nothing back.
+			w.Header().Set("X-RateLimit-Limit", "5")
+			w.Header().Set("RateLimit-Policy", `"tenant";q=5;w=60`)
+			w.Header().Set("X-RateLimit-Reset", "1800000030")
+			if quota.Add(1) > 9 {
+				w.WriteHeader(http.StatusTooManyRequests)
+			}
+		case r.URL.Path == "/fixed":
+			w.Header().Set("X-RateLimit-Limit", "5")
+			w.Header().Set("RateLimit-Policy", `"tenant";q=5;w=3600`)
+			n := quota.Add(1)
+			w.Header().Set("X-RateLimit-Reset", strconv.FormatInt(1800000000+3600*min(n/5, 1), 10))
+			if n > 9 {
+				w.WriteHeader(http.StatusTooManyRequests)
+			}
+		case r.URL.Path == "/breaks":
+			if requests.Add(1) > 10 {
+				w.WriteHeader(http.StatusInternalServerError)
+			}
 		case requests.Add(1)%3 == 0:
 			w.Header().Set("Content-Length", "100")
 			io.WriteString(w, "not all")
@@ -131,13 +155,17 @@ func TestLoadScripts(t *testing.T) {
 		{"baseline", with(append(good, "DIRECT_URL", api.URL+"/health")...), 0, `(?s)direct .*gateway .*added .*passed`},
 		{"tenants", with(append(good, "TOKENS", acme+","+bolt)...), 0, `(?s)uses up the quota.*tenant-1 +30 +30 +5 +0\n.*tenant-2 +30 +30 +5 +0\n.*passed`},
 		{"fairness", with(good...), 0, `passed`},
-		{"spike", with(good...), 0, `passed`},
+		{"spike", with(good...), 0, `(?s)Recovered 0 s.*passed`},
 		{"soak", with(good...), 0, `passed`},
 		{"websocket", with(good...), 0, `(?s)3 opened, 0 ended early.*passed`},
 		{"upgrade", with(good...), 0, `(?s)No upgrade was noticed.*passed`},
 
 		{"baseline", bad(), 99, `(?s)FAILED: requests failed.*the connection ended before the answer was complete`},
 		{"tenants", bad("REQUEST_PATH", "/quota"), 99, `FAILED: .*got more than its quota`},
+		{"tenants", bad("REQUEST_PATH", "/endless"), 99, `(?s)tenant-1 +5 +10 +0 .*more than its quota.*never refused`},
+		{"tenants", bad("REQUEST_PATH", "/turn", "TOKENS", "a"), 99, `got more than its quota`},
+		{"tenants", bad("REQUEST_PATH", "/fixed", "TOKENS", "a", "VUS", "1"), 0, `(?s)tenant-1 +5 +9 +5 .*passed`},
+		{"spike", bad("REQUEST_PATH", "/breaks"), 99, `No recovery`},
 		{"fairness", bad(), 99, `FAILED: more than 1 % of the usual requests failed`},
 		{"spike", bad(), 99, `FAILED: more than 1 % of the requests failed during the spike`},
 		{"soak", bad(), 99, `FAILED: more than 1 of 1000 requests failed`},

@@ -56,16 +56,20 @@ export function handleSummary(data) {
   }
   const { calm, most } = data.setup_data;
   const late = steps.findLastIndex((step) => data.metrics[step].values.rate > 0.1) + 1;
+  // Requests that hang leave the last steps empty, which is no recovery.
+  const recovered = steps.slice(late).some((step) => data.metrics[step].values.fails > 0);
   const rows = { before: calm, spike: figures(data, tags[0]), after: figures(data, tags[1]) };
   return report({
     title: `${RATE} requests/s, then ${RATE * RATIO} for ${DURATION} s, then ${RATE} again`,
     lines: [
       ...table(rows),
       '',
-      `Recovered ${late * STEP} s after the spike: answers within ${most} ms, and no failures.`,
+      recovered
+        ? `Recovered ${late * STEP} s after the spike: from then on, 9 of 10 answers were good and within ${most} ms.`
+        : `No recovery in the ${DURATION} s after the spike: to the end, requests failed or took more than ${most} ms.`,
     ],
     broken: unmet(data, goals),
     look: failures(data, tags),
-    result: { ...rows, recovery: late * STEP },
+    result: { ...rows, recovery: recovered ? late * STEP : null },
   });
 }

@@ -90,12 +90,38 @@ export function setup() {
   return tenants.map((headers) => ({ headers, began }));
 }
 
-// The limit that refused a request, and whether it is a quota and not the limit of a burst, which has a shorter window.
-function refuser(answer) {
+// The limit that an answer is about, and whether it is a quota and not the limit of a burst, which has a shorter window.
+function limitOf(answer) {
   const quota = Number(header(answer, 'X-RateLimit-Limit'));
   const all = limits(answer);
   const { window } = all.find((limit) => limit.quota === quota) || { window: Infinity };
   return { quota, window, burst: all.some((limit) => limit.window > window) };
+}
+
+// Follows the answers of a tenant, and says how many requests its quota has allowed since began.
+function allowance(began) {
+  const ends = new Set(); // of fixed windows; a sliding window is not bound to the clock
+  let last;
+  const age = () => Date.now() / 1000 - began;
+  return {
+    note(answer) {
+      const limit = limitOf(answer);
+      if (limit.burst || limit.window === Infinity) {
+        return;
+      }
+      last = limit;
+      // Days and months end at midnight of a time zone, which is at a quarter of an hour.
+      const grain = limit.window >= 23 * 3600 ? 900 : limit.window;
+      const reset = Number(header(answer, 'X-RateLimit-Reset'));
+      if (reset % grain <= 1) {
+        ends.add(Math.floor(reset / grain));
+      }
+    },
+    quota: () => last?.quota || 0,
+    most: () => (last ? last.quota * Math.max(ends.size, 1 + Math.floor(age() / last.window)) : Infinity),
+    // Whether the quota comes back faster than this test can use it.
+    outruns: () => Boolean(last) && age() > 2 * last.window + 5,
+  };
 }
 
 export default function (callers) {
@@ -109,25 +135,27 @@ export default function (callers) {
   for (const counter of Object.values(counters)) {
     counter.add(0); // k6 only checks the threshold of a metric that has a value
   }
-  const most = name === exempt ? tiers.standard + OVER : Infinity;
+  const allowed = allowance(began || Date.now() / 1000);
+  // Where limits refuse nothing, only this ends the test.
+  const most = () => (name === exempt ? tiers.standard : allowed.most()) + OVER;
   let admitted = demo ? 0 : 1; // setup() sent one
   counters.admitted.add(admitted);
-  let refusal;
-  for (let left = OVER; left > 0 && admitted < most;) {
-    const size = Math.min(VUS, left, most - admitted);
+  let left = OVER;
+  while (left > 0 && admitted < most() && !(left === OVER && allowed.outruns())) {
+    const size = Math.min(VUS, left, most() - admitted);
     let pause = 0;
     for (const answer of http.batch(Array.from({ length: size }, () => ({ method: 'GET', url: url(PATH), params })))) {
+      allowed.note(answer);
       if (answer.status >= 200 && answer.status < 400) {
         admitted++;
         counters.admitted.add(1);
         if (demo && name !== exempt) {
           checkAdmitted(answer, tiers[name], tenant);
         }
-      } else if (answer.status === 429 && refuser(answer).burst) {
+      } else if (answer.status === 429 && limitOf(answer).burst) {
         pause = Math.max(pause, Number(header(answer, 'Retry-After')) || 1);
       } else if (answer.status === 429) {
         left--;
-        refusal = answer;
         counters.refused.add(1);
         if (demo) {
           checkRefused(answer, tiers[name], tenant);
@@ -139,14 +167,9 @@ export default function (callers) {
     }
     sleep(pause);
   }
-  if (refusal) {
-    const { quota, window } = refuser(refusal);
-    // A quota with fixed windows begins anew with each, and a short one comes back during the test.
-    const windows = demo ? 1 : 1 + Math.floor(Date.now() / 1000 / window) - Math.floor(began / window);
-    quotas.add(quota);
-    counters.above.add(Math.max(0, admitted - quota * windows));
-  }
-  counters.finished.add(1);
+  quotas.add(allowed.quota());
+  counters.above.add(Math.max(0, admitted - allowed.most()));
+  counters.finished.add(left === 0 || admitted >= most() ? 1 : 0);
 }
 
 export function handleSummary(data) {
@@ -165,7 +188,12 @@ export function handleSummary(data) {
     title: 'Each tenant sends requests until its quota is used up',
     lines: grid(rows),
     broken: unmet(data, goals),
-    look: failedChecks(data.root_group),
+    look: [
+      ...rows
+        .filter(({ quota, admitted, refused }) => admitted > quota && refused === 0)
+        .map(({ tenant }) => `${tenant} was never refused: is limits.mode shadow, or is a bypass on?`),
+      ...failedChecks(data.root_group),
+    ],
     result: { tenants: rows },
   });
 }

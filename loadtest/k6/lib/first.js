@@ -45,12 +45,16 @@ function reason(body) {
   return typeof detail === 'string' ? detail.replace(/[^.]$/, '$&.') : '';
 }
 
+const MORE_QUOTA =
+  'Use a token that is exempt from limits, or of a tenant with a higher quota. ' +
+  'Without tokens, raise limits.anonymous in the configuration.';
+
 const advice = {
   400: () => 'If the gateway expects TLS here, begin BASE_URL with https://.',
   401: () => 'Set TOKEN to a valid access token, or API_KEY to an API key.',
   403: (variable) => `Use a token that may use this path, or another ${variable}.`,
   404: (variable) => `Set ${variable} to a path that answers with 200.`,
-  429: () => 'Use a token that is exempt from limits, or of a tenant with a higher quota.',
+  429: () => MORE_QUOTA,
 };
 
 function refused(url, status, body, variable) {
@@ -120,7 +124,8 @@ function admits(response, rate, seconds) {
       stop(
         `The test sends ${Math.ceil(rate * time)} requests in ${Math.ceil(time)} s.`,
         `The limit "${name}" admits ${most}.`,
-        'Use a token that is exempt from limits, or of a tenant with a higher quota, or lower RATE or DURATION.',
+        MORE_QUOTA,
+        'Or lower RATE or DURATION.',
       );
     }
   }
