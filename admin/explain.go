@@ -7,24 +7,35 @@ import (
 
 func (s *Server) explainRoutes() {
 	s.viewer("GET /api/v1/requests/{id}", s.explainRequest)
+	s.admin("POST /api/v1/requests/{id}/allow", s.allowRequest)
 }
 
 func (s *Server) explainRequest(c *call) error {
 	id := c.path("id")
-	if !telemetry.ValidRequestID(id) {
-		return notFound("request", id)
-	}
-	x, missing, err := s.deps.Explain(c.r.Context(), id)
+	x, missing, err := s.explanationOf(c, id)
 	if err != nil {
 		return err
 	}
-	if x == nil {
-		r := notFound("request", id)
-		r.Detail = "No node has the request " + id + " in memory or in its access log."
-		return r
-	}
+	s.addFindings(c, id, x)
 	return c.ok(struct {
 		*trace.Explanation
 		Missing []string `json:"missing"`
 	}{x, notNil(missing)})
+}
+
+// explanationOf returns the explanation of a request, and the nodes that did not answer.
+func (s *Server) explanationOf(c *call, id string) (*trace.Explanation, []string, error) {
+	if !telemetry.ValidRequestID(id) {
+		return nil, nil, notFound("request", id)
+	}
+	x, missing, err := s.deps.Explain(c.r.Context(), id)
+	if err != nil {
+		return nil, nil, err
+	}
+	if x == nil {
+		r := notFound("request", id)
+		r.Detail = "No node has the request " + id + " in memory or in its access log."
+		return nil, nil, r
+	}
+	return x, missing, nil
 }

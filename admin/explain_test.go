@@ -36,3 +36,23 @@ func TestARequestIsExplained(t *testing.T) {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
 }
+
+// replay knows the request "one".
+func replay(_ context.Context, id string) *Replay {
+	if id != "one" {
+		return nil
+	}
+	return &Replay{
+		Route: "/api/*", Findings: []trace.Finding{{Rule: 942100, Match: "a' aa 9=9", Text: "x' or 1=1"}},
+		Needed: []Exclusion{{Rule: 942100, Argument: "q"}}, Passes: true,
+	}
+}
+
+func TestOnlyOperatorsSeeTheTextThatMatched(t *testing.T) {
+	s, _ := newServer(t, new(bool))
+	for role, sees := range map[string]bool{"viewer": false, "operator": true} {
+		if w := ask(t, s, http.MethodGet, "/api/v1/requests/one", "Bearer oidc-"+role); strings.Contains(w.Body.String(), "or 1=1") != sees {
+			t.Errorf("%s: %d %s", role, w.Code, w.Body)
+		}
+	}
+}

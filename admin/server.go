@@ -45,7 +45,9 @@ type Deps struct {
 	LogFile     func(log string) string // the file of one of LogNames; "": none
 	LogNodes    func() []LogNode        // this node, and the others of its cluster
 	// Explain returns how a request came to its answer; nil: no node knows the request.
-	Explain  func(ctx context.Context, requestID string) (x *trace.Explanation, missing []string, err error)
+	Explain func(ctx context.Context, requestID string) (x *trace.Explanation, missing []string, err error)
+	// Replay inspects a refused request again; nil: no node has it.
+	Replay   func(ctx context.Context, requestID string) *Replay
 	Firewall Firewall
 	Log      *slog.Logger
 }

@@ -43,6 +43,9 @@ func (g *Gateway) recordFindings(req *request, p *inspection, v *crs.Verdict, ac
 		family = p.ruleSet.Family(v.Findings[0].Rule)
 	}
 	g.deps.Metrics.Found(family, req.tenant, action)
+	if v.Request != nil {
+		g.keptRequests.add(req, v)
+	}
 	req.record.WAF = g.firewallRecord(action, v)
 	req.record.WAF.Attack = p.modeGiven && v.Refused && isAttack(v.Findings)
 	if !v.Refused && len(v.Findings) == 0 || !p.blocks && (v.Overload || !v.Refused || len(v.Findings) == 0 && !p.modeGiven) {

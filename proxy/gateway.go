@@ -67,6 +67,7 @@ type Gateway struct {
 	mirrors           *mirrors
 	tarpits           atomic.Int64 // requests in a tarpit now
 	undeclaredProxies undeclaredProxies
+	keptRequests      keptRequests
 	asyncInspections  sync.WaitGroup      // inspections that run beside their requests
 	underWay          inflight.Counts     // requests that count for limits with concurrent
 	queueWait         func(time.Duration) // records how long a request waited for its service

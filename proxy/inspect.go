@@ -19,6 +19,7 @@ type inspection struct {
 	forwardsOnOverload bool // a request that could not be inspected in time is forwarded
 	modeGiven          bool // the mode is configured, so findings count for the detector
 	settings           crs.Settings
+	exceptions         []crs.Exception // of settings
 }
 
 // inspect passes the request to the firewall. Where that blocks, a body that is inspected is read into a buffer, up
@@ -192,6 +193,9 @@ func (p *inspection) run(r *crs.Request, plain []byte, excess string) (v crs.Ver
 		if v.Exceeded = excess; !p.forwardsLarge {
 			v = crs.Verdict{Refused: true, Exceeded: excess}
 		}
+	}
+	if v.Refused && len(v.Findings) > 0 {
+		v.Request = cloneRequest(*r)
 	}
 	return v
 }

@@ -63,10 +63,13 @@ func (g *Gateway) inspectRest(req *request, p *inspection, r *crs.Request, headR
 }
 
 // detach copies the head of the request, because the inspection may outlive the exchange.
-func (a *asyncInspection) detach() {
-	r := &a.r
+func (a *asyncInspection) detach() { a.r = *cloneRequest(a.r) }
+
+// cloneRequest returns a request that shares no memory with its connection, and that nobody waits for.
+func cloneRequest(r crs.Request) *crs.Request {
 	r.Method, r.Target, r.Proto = strings.Clone(r.Method), strings.Clone(r.Target), strings.Clone(r.Proto)
-	r.Host, r.Header, r.Waiter = strings.Clone(r.Host), cloneHeader(r.Header), nil
+	r.Host, r.Header, r.Body, r.Waiter = strings.Clone(r.Host), cloneHeader(r.Header), slices.Clone(r.Body), nil
+	return &r
 }
 
 // cloneHeader copies a header and its strings.

@@ -65,12 +65,11 @@ func (c *compiler) inspection(w *conf.WAF, r *conf.Route, excluded []store.Secur
 	if mode == "detect" {
 		gate = gate.NonBlocking()
 	}
+	exceptions := c.exceptions(e, w, r, excluded, tenant)
 	return &inspection{
 		ruleSet: e, paranoia: paranoia, modeGiven: asked, blocks: mode == "block", forwardsLarge: over == "pass", forwardsOnOverload: w.Engine.Overload == "pass",
-		settings: crs.Settings{
-			Threshold: threshold, Limits: limits, Exceptions: e.Except(c.exceptions(e, w, r, excluded, tenant)), Gate: gate,
-			Expects: expects,
-		},
+		settings:   crs.Settings{Threshold: threshold, Limits: limits, Exceptions: e.Except(exceptions), Gate: gate, Expects: expects},
+		exceptions: exceptions,
 	}
 }
 

@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -191,5 +193,29 @@ routes:
 		if a := g.do("POST", c.target, strings.NewReader(c.body), head...); a.StatusCode != c.status {
 			t.Errorf("%s %s: status %d, want %d", c.target, c.body, a.StatusCode, c.status)
 		}
+	}
+}
+
+// BenchmarkInspectStage measures what the firewall adds to a request without a body in the default mode: one that
+// comes again, and one with a new trace id.
+func BenchmarkInspectStage(b *testing.B) {
+	g := newFixture(b, http.HandlerFunc(seen), `
+waf: {mode: detect}
+routes: [{path: /*, service: app, auth: none}]
+`)
+	for _, kind := range []string{"repeated", "new"} {
+		b.Run(kind, func(b *testing.B) {
+			r := httptest.NewRequest("GET", "/api/items/42", nil)
+			r.Header = http.Header{"User-Agent": {"h2load"}, "Authorization": {"Bearer " + strings.Repeat("eyJhbGci", 90)}, "X-Trace": {"1"}}
+			snap := g.current.Load()
+			req := &request{r: r, snapshot: snap, route: snap.routes[0]}
+			b.ReportAllocs()
+			for n := 1000; b.Loop(); n++ {
+				if kind == "new" {
+					r.Header["X-Trace"][0] = strconv.Itoa(n)
+				}
+				g.inspect(req)
+			}
+		})
 	}
 }

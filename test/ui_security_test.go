@@ -3,6 +3,7 @@
 package test
 
 import (
+	"net/url"
 	"strings"
 	"testing"
 
@@ -24,7 +25,7 @@ func TestUISecurity(t *testing.T) {
 	visit(p, "/ui/requests/"+id)
 	p.Sees("SQL Injection Attack Detected via libinjection", "Detected, not blocked", agent, "answered by the service")
 	p.Accessible()
-	p.Click("False positive? Exclude…")
+	p.Click("Exclude this rule…")
 	p.Sees("the rule matched in 1 request there")
 	p.Fill("Reason", "a forum about SQL "+agent)
 	p.Accessible()
@@ -66,4 +67,31 @@ func TestUISecurity(t *testing.T) {
 	visit(p, "/ui/security?tab=events")
 	p.Sees("Ban made", "203.0.113.0/24")
 	p.Accessible()
+}
+
+// One action on the page allows a request that several rules match, and one takes that back.
+func TestUIFalseAlarm(t *testing.T) {
+	t.Parallel()
+	u := startUI(t)
+	const text = "1' UNION SELECT password FROM users-- <script>alert(1)</script>"
+	target := "/public/info?q=" + url.QueryEscape(text)
+	u.Client(t).Get(target).Want(200)
+	id := u.Client(t).Get(target).Want(200).Header.Get("X-Request-Id")
+	isAttack := func() bool {
+		dryRun := testkit.NewClient(t, u.AdminURL).Post("/api/v1/waf:test", testkit.JSON(map[string]any{"url": target}), testkit.Bearer(u.token))
+		return strings.Contains(string(dryRun.Want(200).Body), `"attack": true`)
+	}
+	p := u.open(t, "/ui/requests?kind=attack&range=15m")
+	p.Sees("/public/info", "200")
+	visit(p, "/ui/requests/"+id)
+	p.Sees(text)
+	p.Click("False alarm? Allow this request…")
+	p.Sees("these rules no longer check", "rule 941100", "The same request passes then", "1 other request would have passed")
+	p.Fill("Reason", "a forum about attacks")
+	p.Accessible()
+	p.Click("Allow")
+	p.Sees("Such requests are allowed")
+	testkit.Await(t, "the request is allowed", func() bool { return !isAttack() })
+	p.Click("Undo")
+	testkit.Await(t, "it is an attack again", isAttack)
 }

@@ -50,8 +50,72 @@ paths:
         "200":
           description: The result for this request.
           content: {application/json: {schema: {$ref: "#/components/schemas/FirewallVerdict"}}}
+  /api/v1/requests/{id}/allow:
+    post:
+      summary: Let a request pass that the firewall took for an attack
+      description: >-
+        Writes a security rule for each rule that matches the request, for its route and the part in which the rule matches. The node that
+        got the request tries them against it first; if it is still refused, nothing is written and the answer is 409. When no node has the
+        request any more, the exclusions follow its line in the access log.
+      x-role: admin
+      tags: [firewall]
+      parameters:
+        - {name: id, in: path, required: true, description: The request id., schema: {type: string}}
+        - {name: dry_run, in: query, description: "true: only return what would be written.", schema: {type: boolean}}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                reason: {type: string, pattern: '\S', maxLength: 1000, description: why this is no attack. A dry run needs none.}
+                tenant_only: {type: boolean, description: Whether the exclusions are only for the tenant of the request.}
+      responses:
+        "200":
+          description: The exclusions and their effect.
+          content: {application/json: {schema: {$ref: "#/components/schemas/FalseAlarm"}}}
 components:
   schemas:
+    FalseAlarm:
+      type: object
+      required: [route, exclusions, tried, passes, others]
+      properties:
+        route: {type: string}
+        tenant: {type: string, description: "For whom the exclusions are. Absent: everybody."}
+        exclusions:
+          type: array
+          description: Those that are needed besides the ones in force.
+          items:
+            type: object
+            required: [name, rule, argument]
+            properties:
+              name: {type: string, description: Of the security rule.}
+              rule: {type: integer}
+              argument: {type: string, description: "The part of requests, such as json.items.*.note."}
+        tried: {type: boolean, description: A node still had the request and inspected it again.}
+        passes: {type: boolean, description: "It was tried, and passes with the exclusions."}
+        limit: {type: string, description: "The limit that it exceeds, which no exclusion changes."}
+        others:
+          type: object
+          description: The other requests of the last 24 hours that would have passed, by the rules and the first part in their lines of the access log.
+          required: [requests, clients, complete, latest]
+          properties:
+            requests: {type: integer}
+            clients: {type: integer, description: Different addresses.}
+            complete: {type: boolean, description: The logs of all nodes were read to the end.}
+            latest:
+              type: array
+              items:
+                type: object
+                required: [request_id, time, client_ip, path]
+                properties:
+                  request_id: {type: string}
+                  time: {type: string, format: date-time}
+                  client_ip: {type: string}
+                  tenant: {type: string}
+                  path: {type: string}
     FirewallVerdict:
       type: object
       required: [route, mode, score, attack, refused, findings]

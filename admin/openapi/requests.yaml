@@ -112,7 +112,8 @@ components:
                 properties:
                   rule: {type: integer}
                   part: {type: string}
-                  match: {type: string}
+                  match: {type: string, description: "The text that matched, with letters and digits replaced."}
+                  text: {type: string, description: "The text that matched, redacted as in the payload log. Only for operators and admins, and while a node has the request."}
         firewall_response:
           type: object
           description: What the firewall found in the response, if it inspects responses.

@@ -65,6 +65,7 @@ type app struct {
 	routing      *view.Routing
 	alerts       *alerts
 	explainer    *view.Explainer
+	replays      *view.Replays
 	banNodes     *view.BanNodes
 	cluster      *view.Cluster
 
@@ -134,6 +135,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, chain *u
 		Bans: a.bans, GeoIP: a.geo, Detector: a.detector, SecurityLog: a.events, OpenAPI: a.apiDocuments, UpstreamTLS: a.certs.upstream, Challenge: a.certs.acme.AnswerHTTP, Log: log, LimitsRevision: newLimitsRevisions(doc, a.replicated, log).number,
 	})
 	a.explainer.GeoIP = a.gateway.GeoIP
+	a.replays = view.NewReplays(a.gateway, a.gossip)
 	a.listeners = proxy.NewListeners(a.gateway, proxy.Sockets{Listen: chain.Listen, TLS: a.certs.config}, log)
 	a.reloader = reload.New(reload.Options{
 		File: doc.File(), InForce: doc, Log: log, Apply: a.apply,

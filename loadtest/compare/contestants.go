@@ -48,6 +48,8 @@ var contestants = []contestant{
 	{name: "relay", label: "Go, copies bytes without HTTP", program: "self",
 		arguments: func(s site) []string { return []string{relayCommand, s.Address, s.Upstream} }},
 	{name: "sluice-plain", label: "**sluice**", program: "sluice", config: "sluice.yaml", arguments: sluiceArguments, large: true},
+	{name: "sluice-default", label: "**sluice, firewall reporting (the default)**", program: "sluice", config: "sluice.yaml", arguments: sluiceArguments,
+		firewall: true},
 	{name: "sluice-full", label: "**sluice full**", program: "sluice", config: "sluice.yaml", arguments: sluiceArguments,
 		identifies: true, verifies: true, limits: true, logs: true, large: true},
 	{name: "sluice-newtokens", label: "**sluice full, every token new**", program: "sluice", config: "sluice.yaml", arguments: sluiceArguments,
@@ -60,6 +62,8 @@ var contestants = []contestant{
 	{name: "nginx-h2", label: "nginx, HTTP/2", program: "nginx", config: "nginx.conf", arguments: nginxArguments, over: load.HTTP2, peer: "haproxy-h2"},
 	{name: "haproxy-h2", label: "HAProxy, HTTP/2", program: "haproxy", config: "haproxy.cfg", arguments: haproxyArguments, over: load.HTTP2, peer: "haproxy-h2"},
 	{name: "sluice-h2", label: "**sluice, HTTP/2**", program: "sluice", config: "sluice.yaml", arguments: sluiceArguments, over: load.HTTP2, peer: "haproxy-h2"},
+	{name: "sluice-default-h2", label: "**sluice, firewall reporting (the default), HTTP/2**", program: "sluice", config: "sluice.yaml", arguments: sluiceArguments,
+		firewall: true, over: load.HTTP2, peer: "haproxy-h2"},
 	{name: "nginx-tls", label: "nginx, HTTP/1.1", program: "nginx", config: "nginx.conf", arguments: nginxArguments, over: load.TLS, peer: "haproxy-tls"},
 	{name: "haproxy-tls", label: "HAProxy, HTTP/1.1", program: "haproxy", config: "haproxy.cfg", arguments: haproxyArguments, over: load.TLS, peer: "haproxy-tls"},
 	{name: "sluice-tls", label: "**sluice, HTTP/1.1**", program: "sluice", config: "sluice.yaml", arguments: sluiceArguments, over: load.TLS, peer: "haproxy-tls"},
@@ -79,6 +83,8 @@ var bases = report.Bases{Plain: "haproxy", Full: "haproxy-full"}
 // goals are the ratios that sluice must not exceed.
 var goals = []report.Goal{
 	{What: "sluice / HAProxy", Rows: "small", Name: "sluice-plain", Base: "haproxy", AtMost: 1.0},
+	{What: "sluice, firewall reporting / HAProxy", Rows: "small", Name: "sluice-default", Base: "haproxy", AtMost: 1.25,
+		Remark: "what users get without a setting"},
 	{What: "sluice / Caddy", Rows: "small", Name: "sluice-plain", Base: "caddy", AtMost: 0.25},
 	{What: "sluice full / HAProxy full", Rows: "small", Name: "sluice-full", Base: "haproxy-full", AtMost: 0.4,
 		Remark: "HAProxy verifies each request's signature, sluice each token's"},
@@ -92,6 +98,8 @@ var goals = []report.Goal{
 		Remark: "what logs, metrics, live series and traces of 1 % cost"},
 	{What: "sluice / HAProxy, 100 KB bodies", Rows: "large", Name: "sluice-plain", Base: "haproxy", AtMost: 1.0},
 	{What: "sluice / HAProxy, HTTP/2", Rows: "tls", Name: "sluice-h2", Base: "haproxy-h2", AtMost: 1.2},
+	{What: "sluice, firewall reporting / HAProxy, HTTP/2", Rows: "tls", Name: "sluice-default-h2", Base: "haproxy-h2", AtMost: 1.6,
+		Remark: "what users get without a setting"},
 	{What: "sluice / HAProxy, HTTP/1.1 over TLS", Rows: "tls", Name: "sluice-tls", Base: "haproxy-tls", AtMost: 1.0},
 	{What: "sluice / HAProxy, handshakes", Rows: "tls", Name: "sluice-handshake", Base: "haproxy-handshake", AtMost: 1.0},
 }

@@ -63,6 +63,7 @@ type Finding struct {
 	Rule  int    `json:"rule"`
 	Part  string `json:"part,omitempty"`
 	Match string `json:"match,omitempty"`
+	Text  string `json:"text,omitempty"` // not masked; only the admin API adds it, for those who may see it
 }
 
 // Explain returns the redacted content of r and j. The caller adds the request's log line.

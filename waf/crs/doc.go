@@ -19,7 +19,8 @@
 //     transformations in waf/prefilter.
 //  3. No content is cut off during inspection. What exceeds a limit is refused. Only the caller may pass the first part
 //     of a larger body (Copy), and then says so.
-//  4. A rule set is built once for all routes with the same rules, and only when one of them needs it.
+//  4. A rule set is built once for all routes with the same rules, and only when one of them needs it. What does
+//     not depend on the configuration is prepared before the build, or compiled when it first runs: see lazy.go.
 //
 // # Failure
 //

@@ -1,7 +1,10 @@
 package crs
 
 import (
+	"regexp"
+	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/corazawaf/coraza/v3/types/variables"
 
@@ -12,8 +15,8 @@ import (
 type Exception struct {
 	Rule int
 	Tag  string
-	// Argument is the name of an argument, such as json.note, or a part of the request in the form of findings:
-	// REQUEST_HEADERS:referer, REQUEST_FILENAME, XML. "": everywhere.
+	// Argument is the name of an argument, such as json.note or, with * for every index of an array, json.items.*.note;
+	// or a part of the request in the form of findings: REQUEST_HEADERS:referer, REQUEST_FILENAME, XML. "": everywhere.
 	Argument string
 }
 
@@ -22,6 +25,7 @@ type Exceptions struct {
 	everywhere []bool            // rule, by index
 	somewhere  []bool            // rule, by index: excepted in a part that is not an argument
 	byArgument map[string][]bool // argument, in lower case → rule
+	wildcards  bool              // some of byArgument have them
 	targets    []target
 }
 
@@ -29,7 +33,8 @@ type Exceptions struct {
 type target struct {
 	rule int
 	in   []variables.RuleVariable
-	key  string // "": the whole variable
+	key  string         // "": the whole variable
+	keys *regexp.Regexp // in place of a key with wildcards
 }
 
 // Except compiles exceptions. It ignores rules that the engine does not have.
@@ -42,11 +47,16 @@ func (e *RuleSet) Except(list []Exception) *Exceptions {
 	for _, l := range list {
 		in, key := partOf(l.Argument)
 		rules := x.somewhere
+		var keys *regexp.Regexp
 		switch {
 		case l.Argument == "":
 			rules = x.everywhere
 		case in == nil:
 			in = arguments
+			if strings.HasPrefix(key, "json.") && slices.Contains(strings.Split(key, "."), "*") && utf8.ValidString(key) {
+				key, x.wildcards = withWildcards(key), true
+				keys = regexp.MustCompile(`(?i)^` + strings.ReplaceAll(regexp.QuoteMeta(key), `\.\*`, `\.(?:[0-9]+|\*)`) + `$`)
+			}
 			if rules = x.byArgument[lower(key)]; rules == nil {
 				rules = none()
 				x.byArgument[lower(key)] = rules
@@ -56,9 +66,14 @@ func (e *RuleSet) Except(list []Exception) *Exceptions {
 			if i, ok := e.prefilter.Index(id); ok {
 				rules[i] = true
 				if l.Argument != "" {
-					x.targets = append(x.targets, target{id, in, key})
+					x.targets = append(x.targets, target{id, in, key, keys})
 				}
 			}
+		}
+	}
+	for name, rules := range x.byArgument { // an element also has the exceptions of all elements
+		for i, is := range x.byArgument[withWildcards(name)] {
+			rules[i] = rules[i] || is
 		}
 	}
 	return x
@@ -99,7 +114,10 @@ func (x *Exceptions) of(argument string) []bool {
 	if x == nil {
 		return nil
 	}
-	return x.byArgument[argument]
+	if rules := x.byArgument[argument]; rules != nil || !x.wildcards {
+		return rules
+	}
+	return x.byArgument[withWildcards(argument)]
 }
 
 // apply excludes the parts from the engine's rules, as ctl:ruleRemoveTargetById does.
@@ -109,7 +127,7 @@ func (x *Exceptions) apply(tx state) {
 	}
 	for _, t := range x.targets {
 		for _, v := range t.in {
-			tx.RemoveRuleTargetByID(t.rule, v, t.key, nil)
+			tx.RemoveRuleTargetByID(t.rule, v, t.key, t.keys)
 		}
 	}
 }

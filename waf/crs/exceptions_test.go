@@ -5,6 +5,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"sluice/internal/testkit/attacks"
 )
 
 // A finding can be excluded with the name of its part. The attack is still found elsewhere, and by the same engine
@@ -84,4 +86,55 @@ func TestExceptionsOfRequestsAtOnce(t *testing.T) {
 		})
 	}
 	group.Wait()
+}
+
+// A request that passes because of its route does not pass elsewhere afterwards, nor does a similar one.
+func TestRememberedHeadsAreCleanEverywhere(t *testing.T) {
+	e := ruleSetOf(t, Profile{Paranoia: 1, Second: true})
+	plain := Settings{Threshold: 5, Limits: DefaultLimits}
+	excepted, expecting, narrow := plain, plain, plain
+	excepted.Exceptions, expecting.Expects, narrow.Limits.Arguments = e.Except([]Exception{{Tag: "attack-sqli"}}), "sql", 1
+	attack, good, inHeader := get("/a?text=SELECT+1+UNION+SELECT+password+FROM+users"), get("/a?b=1&c=2"), get("/a?b=1&c=2")
+	inHeader.Header.Add("User-Agent", "${jndi:ldap://a/b}")
+	for range 3 {
+		for i, c := range []struct {
+			r       *Request
+			set     *Settings
+			refused bool
+		}{
+			{attack, &excepted, false}, {attack, &expecting, false}, {attack, &plain, true},
+			{good, &plain, false}, {good, &narrow, true}, {inHeader, &plain, true},
+		} {
+			if v := e.Inspect(c.r, c.set); v.Refused != c.refused {
+				t.Errorf("request %d: %+v", i, v)
+			}
+		}
+	}
+}
+
+// The exceptions for a request name every part in which a rule matches, and all elements of an array.
+func TestExceptionsForARequest(t *testing.T) {
+	e, set := ruleSetOf(t, Profile{Paranoia: 1, Second: true}), Settings{Threshold: 5, Limits: DefaultLimits}
+	for i, a := range attacks.All() {
+		if a.Whole != nil || i%(7*sample(5)) != 0 {
+			continue
+		}
+		for _, r := range a.Requests(attacks.Positions...) {
+			if needed, v := e.ExceptionsFor(inspected(r), set, nil); v.Refused && v.Exceeded == "" {
+				t.Errorf("%s %q is refused in spite of %v: %+v", r.Target, r.Body, needed, v.Findings)
+			}
+		}
+	}
+	needed, _ := e.ExceptionsFor(post("/", typeJSON, `{"Items":[{"note":"' OR 1=1--"}]}`), set, nil)
+	set.Exceptions = e.Except(needed)
+	for body, refused := range map[string]bool{
+		`{"Items":[{},{"note":"' OR 1=1--"}]}`: false, `{"Items":[{"note":"' OR 1=1--","name":"' OR 1=1--"}]}`: true,
+		`{"Items":{"a":{"note":"' OR 1=1--"}}}`: true,
+	} {
+		for _, set.Whole = range []bool{false, true} {
+			if v := e.Inspect(post("/", typeJSON, body), &set); v.Refused != refused {
+				t.Errorf("%s with %v: %+v", body, needed, v)
+			}
+		}
+	}
 }

@@ -14,6 +14,8 @@ type Finding struct {
 	Severity string
 	Part     string // where it matched, for example ARGS:json.note
 	Match    string // the masked text that matched, see Mask
+	Text     string // the text that matched, with what stands around it; it is the client's, and for no log
+	Argument string // for an [Exception] of this part; "": there can be none
 }
 
 // Form reports whether the rule concerns the form of a request, not its content: the files 911 to 922 of the Core
@@ -57,8 +59,9 @@ func (e *RuleSet) findings(tx state, what found) []Finding {
 			if f.Part = d.Variable().Name(); d.Variable() == variables.RequestXML {
 				f.Part = "XML" // the name in rules and exclusions
 			}
+			f.Argument, f.Text = strings.Clone(argumentOf(f.Part, d)), excerpt(d)
 			if d.Key() != "" {
-				f.Part += ":" + nameOf(d.Key())
+				f.Part += ":" + nameOf(d.Key()) // a new string
 			}
 			f.Match = Mask(matchedText(d))
 		}
@@ -83,15 +86,29 @@ func nameOf(key string) string {
 // matchedText returns the text that a rule matched: the captured part of a response body, or the whole of any other
 // value.
 func matchedText(d types.MatchData) string {
-	if d.Variable() == variables.ResponseBody {
-		const before, after = "Matched Data: ", " found within "
-		if s, ok := strings.CutPrefix(d.Data(), before); ok {
-			if i := strings.LastIndex(s, after); i > 0 {
-				return s[:i]
-			}
-		}
+	if s := captured(d); s != "" && d.Variable() == variables.ResponseBody {
+		return s
 	}
 	return d.Value()
+}
+
+// captured returns the part of a value that a rule says it has matched, or "".
+func captured(d types.MatchData) string {
+	s, says := strings.CutPrefix(d.Data(), "Matched Data: ")
+	if i := strings.Index(s, " found within"); says && i > 0 {
+		return s[:i]
+	}
+	return ""
+}
+
+// excerpt returns a copy of a short value, or of the part of a long one in which a rule has matched.
+func excerpt(d types.MatchData) string {
+	const longest, before = 300, 60
+	value, begin := d.Value(), ""
+	if at := strings.Index(value, captured(d)); len(value) > longest && at > before {
+		value, begin = value[at-before:], "…"
+	}
+	return strings.Clone(begin + strings.ToValidUTF8(cut(value, longest), ""))
 }
 
 // shortMessage removes quotations of the request from a rule's message.

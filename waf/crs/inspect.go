@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"iter"
 	"maps"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -34,6 +35,8 @@ type Verdict struct {
 	Score    int    // anomaly score; 0 when the engine did not run
 	Findings []Finding
 	Engine   bool // the engine ran
+	// Request is a copy of a request that is refused with findings. [RuleSet.Inspect] leaves it to its caller.
+	Request *Request
 }
 
 // inspection has the buffers and the state of one inspection.
@@ -78,11 +81,33 @@ func (in *inspection) reset() {
 
 // Inspect inspects a request. It does not keep it.
 func (e *RuleSet) Inspect(r *Request, set *Settings) Verdict {
+	var head prefilter.Fingerprint
+	isHead := len(r.Body) == 0 && !set.Whole
+	if isHead {
+		if head = e.fingerprintOf(r, &set.Limits); e.cleanHeads.Has(head) {
+			return Verdict{}
+		}
+	}
 	in := e.scans.Get().(*inspection)
 	v := in.inspectWithSlot(r, set)
 	in.reset()
 	e.scans.Put(in) // not after a panic, because the state is unknown then
+	if isHead && !v.Engine && !v.Refused && set.Exceptions == nil && set.Expects == "" && r.Formats == nil {
+		e.cleanHeads.Put(head) // it is clean for every route
+	}
 	return v
+}
+
+// fingerprintOf hashes all that the prefilter reads of a request without a body, and the limits for it.
+func (e *RuleSet) fingerprintOf(r *Request, l *Limits) (f prefilter.Fingerprint) {
+	f = e.cleanHeads.Add(f, -1-l.Work, r.Method, r.Target)
+	f = e.cleanHeads.Add(f, math.MinInt+l.Arguments+l.NameLength<<20, r.Proto, r.Host)
+	for name, values := range r.Header {
+		for i, v := range values {
+			f = e.cleanHeads.Add(f, i, name, v)
+		}
+	}
+	return f
 }
 
 // inspectWithSlot inspects a request, and releases the slot of the gate even if the engine panics.

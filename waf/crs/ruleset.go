@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,7 +27,8 @@ type RuleSet struct {
 	waf           coraza.WAF
 	parser        coraza.WAF // without rules, to read doubtful forms; nil for responses
 	prefilter     *prefilter.Program
-	remove        []int // by index in the program: the id of a rule with findings, or 0 if it has none or is removed
+	cleanHeads    prefilter.Memo // requests without a body that no rule can match: polls and probes come again and again
+	remove        []int          // by index in the program: the id of a rule with findings, or 0 if it has none or is removed
 	rules         map[int]Rule
 	influencing   []int // rules, by index, whose first conditions alone may keep others from matching
 	tags          map[string][]int
@@ -62,6 +64,7 @@ func NewRuleSet(p Profile) (*RuleSet, error) {
 
 func (p Profile) build(text *loaded) (_ *RuleSet, err error) {
 	e := &RuleSet{rules: make(map[int]Rule), tags: make(map[string][]int), secondOpinion: p.Second, profile: p, byContext: p.views() != nil, textsOnly: !p.Web && len(p.Rules) == 0}
+	e.cleanHeads = prefilter.NewMemo()
 	e.scans.New = func() any { return newInspection(e) }
 	var ids []int
 	var failed error
@@ -74,6 +77,10 @@ func (p Profile) build(text *loaded) (_ *RuleSet, err error) {
 	}
 	if err := e.index(p, text, ids); err != nil {
 		return nil, err
+	}
+	if !p.Responses { // the rules that set up every request are compiled now, and not for the first client
+		first := &Request{Method: "GET", Target: "/a?b=c", Proto: "HTTP/1.1", Host: "example.com", Header: http.Header{"Accept": {"*/*"}}}
+		e.Inspect(first, &Settings{Threshold: 5, Limits: DefaultLimits})
 	}
 	e.otherNames = sync.OnceValue(p.otherNames)
 	return e, e.checkAmendments(text.amendments)

@@ -164,7 +164,9 @@ func (a *automaton) scan(s string, seen []uint64, found []uint16) []uint16 {
 			state = next[int(state)*classes+int(a.class[s3[i]])]
 			if max(t0, t1, t2, state) >= accept {
 				for part, t := range [...]uint16{t0, t1, t2, state} {
-					found = a.note(t, s[part*quarter+i+1:], seen, found)
+					if t >= accept {
+						found = a.note(t, s[part*quarter+i+1:], seen, found)
+					}
 				}
 			}
 		}
@@ -178,11 +180,8 @@ func (a *automaton) scan(s string, seen []uint64, found []uint16) []uint16 {
 	return found
 }
 
-// note appends the meanings of a state to found, if the text goes on as their literals do.
+// note appends the meanings of an accepting state to found, if the text goes on as their literals do.
 func (a *automaton) note(state uint16, rest string, seen []uint64, found []uint16) []uint16 {
-	if state < a.accept {
-		return found
-	}
 	for _, l := range a.outputs[state-a.accept] {
 		if m := l.mean; seen[m>>6]&(1<<(m&63)) == 0 && beginsWith(rest, l.text) {
 			seen[m>>6] |= 1 << (m & 63)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -104,6 +105,9 @@ func printExplained(w io.Writer, x *explained) {
 		}
 		fmt.Fprintf(w, "%s\t%s, score %d %s\n", name, f.Action, f.Score, f.Limit)
 		for _, r := range f.Findings {
+			if r.Text != "" {
+				r.Match = strconv.Quote(r.Text) // a client wrote it
+			}
 			fmt.Fprintf(w, "\trule %d %s %s\n", r.Rule, r.Part, r.Match)
 		}
 	}

@@ -21,11 +21,12 @@ func newFirewall() *cobra.Command {
 		Use: "waf", Short: "Test requests against the firewall, and exclude rules that refuse valid requests",
 		Example: `  sluice waf test '/api/items?q=1%27%20OR%201=1--'
   sluice waf test /notes/1 -H 'Content-Type: application/json' -d '{"note":"select a chair"}' --tenant acme
+  sluice waf allow 01JDCN3K5T8V7XQ2M4B6A9WZ0E --reason "a forum about SQL"
   sluice waf exclude 942100 --route '/notes/*' --argument json.note --reason "a forum about SQL"`,
 		Args: NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	target, out := AddTarget(cmd), addOutputFlag(cmd)
-	cmd.AddCommand(firewallTest(target, out), firewallExclude(apiCall[store.SecurityRule]{target, out, printSecurityRules}))
+	cmd.AddCommand(firewallTest(target, out), firewallAllow(target, out), firewallExclude(apiCall[store.SecurityRule]{target, out, printSecurityRules}))
 	return cmd
 }
 

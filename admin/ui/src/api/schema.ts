@@ -2904,6 +2904,61 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/requests/{id}/allow": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Let a request pass that the firewall took for an attack
+         * @description Writes a security rule for each rule that matches the request, for its route and the part in which the rule matches. The node that got the request tries them against it first; if it is still refused, nothing is written and the answer is 409. When no node has the request any more, the exclusions follow its line in the access log.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description true: only return what would be written. */
+                    dry_run?: boolean;
+                };
+                header?: never;
+                path: {
+                    /** @description The request id. */
+                    id: string;
+                };
+                cookie?: never;
+            };
+            requestBody: {
+                content: {
+                    "application/json": {
+                        /** @description why this is no attack. A dry run needs none. */
+                        reason?: string;
+                        /** @description Whether the exclusions are only for the tenant of the request. */
+                        tenant_only?: boolean;
+                    };
+                };
+            };
+            responses: {
+                /** @description The exclusions and their effect. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["FalseAlarm"];
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/requests:count": {
         parameters: {
             query?: never;
@@ -5059,9 +5114,12 @@ export interface components {
                 /** @enum {unknown} */
                 action: "detect" | "block";
                 findings: {
+                    /** @description The text that matched, with letters and digits replaced. */
                     match?: string;
                     part?: string;
                     rule: number;
+                    /** @description The text that matched, redacted as in the payload log. Only for operators and admins, and while a node has the request. */
+                    text?: string;
                 }[];
                 /** @description The exceeded limit. */
                 limit?: string;
@@ -5130,6 +5188,41 @@ export interface components {
                 took_ms: number;
                 upstream: string;
             }[];
+        };
+        FalseAlarm: {
+            /** @description Those that are needed besides the ones in force. */
+            exclusions: {
+                /** @description The part of requests, such as json.items.*.note. */
+                argument: string;
+                /** @description Of the security rule. */
+                name: string;
+                rule: number;
+            }[];
+            /** @description The limit that it exceeds, which no exclusion changes. */
+            limit?: string;
+            /** @description The other requests of the last 24 hours that would have passed, by the rules and the first part in their lines of the access log. */
+            others: {
+                /** @description Different addresses. */
+                clients: number;
+                /** @description The logs of all nodes were read to the end. */
+                complete: boolean;
+                latest: {
+                    client_ip: string;
+                    path: string;
+                    request_id: string;
+                    tenant?: string;
+                    /** Format: date-time */
+                    time: string;
+                }[];
+                requests: number;
+            };
+            /** @description It was tried, and passes with the exclusions. */
+            passes: boolean;
+            route: string;
+            /** @description For whom the exclusions are. Absent: everybody. */
+            tenant?: string;
+            /** @description A node still had the request and inspected it again. */
+            tried: boolean;
         };
         FirewallRule: {
             /** @description sqli, xss, rce, protocol…, or own. */

@@ -6,6 +6,7 @@ import { Badge, bytes, Copy, duration, exact, Loaded, Meter, Time, useLoad } fro
 import { may } from "../../session";
 import { AllowDialog, BanDialog } from "../security/ban";
 import { Exclude } from "../security/exclude";
+import { FalseAlarm } from "../security/false-alarm";
 import { useRuleWords } from "../security/rulewords";
 import { type Line, originWords, stateOf } from "./line";
 
@@ -26,7 +27,7 @@ export function One({ id }: { id: string }) {
 
 function Told({ x, line }: { x: Explanation; line: Line }) {
   const href = useHref();
-  const [dialog, setDialog] = useState<"ban" | "allow">();
+  const [dialog, setDialog] = useState<"ban" | "allow" | "false alarm">();
   const [rule, setRule] = useState<{ id: number; argument?: string | undefined }>();
   const caller = [line.key_id && `key=${line.key_id}`, line.subject && `subject=${line.subject}`, line.tenant && `tenant=${line.tenant}`].filter((t): t is string => Boolean(t));
   return (
@@ -50,7 +51,7 @@ function Told({ x, line }: { x: Explanation; line: Line }) {
           {line.tenant ? <><a href={href("/tenants", line.tenant)}>{line.tenant}</a>{line.tier && `, tier ${line.tier}`}</> : "No tenant"}
           {" "}<small>{[line.auth, line.tenant_source && `tenant by ${line.tenant_source}`, line.subject, line.key_id].filter(Boolean).join(" · ")}</small>
         </Step>
-        {x.firewall && <Found title="Firewall" found={x.firewall} onExclude={setRule} />}
+        {x.firewall && <Found title="Firewall" found={x.firewall} onExclude={setRule} onAllow={() => setDialog("false alarm")} />}
         {(x.limits ?? []).length > 0 && (
           <Step title="Limits">
             {x.limits?.map((l) => (
@@ -87,6 +88,7 @@ function Told({ x, line }: { x: Explanation; line: Line }) {
       <details><summary>Access log entry</summary><pre>{JSON.stringify(line, null, 2)}</pre></details>
       {dialog === "ban" && <BanDialog targets={[line.client_ip, ...caller, `path=${line.path}`]} why={`Request ${line.request_id}`} onClose={() => setDialog(undefined)} />}
       {dialog === "allow" && <AllowDialog targets={[...caller, line.client_ip]} onClose={() => setDialog(undefined)} />}
+      {dialog === "false alarm" && <FalseAlarm id={line.request_id} tenant={line.tenant} onClose={() => setDialog(undefined)} />}
       {rule && <Exclude rule={rule.id} argument={rule.argument} tenant={line.tenant} route={line.route} onClose={() => setRule(undefined)} />}
     </>
   );
@@ -96,20 +98,40 @@ function Step({ title, children }: { title: string; children: ComponentChildren 
   return <li><h2>{title}</h2><div>{children}</div></li>;
 }
 
-function Found({ title, found, onExclude }: { title: string; found: Firewall; onExclude: (rule: { id: number; argument?: string | undefined }) => void }) {
+interface FoundProps {
+  title: string;
+  found: Firewall;
+  onExclude: (rule: { id: number; argument?: string | undefined }) => void;
+  /** Allows the whole request. A response has only exclusions of single rules. */
+  onAllow?: () => void;
+}
+
+function Found({ title, found, onExclude, onAllow }: FoundProps) {
   const words = useRuleWords(found.findings.length > 0);
   return (
     <Step title={title}>
       <Badge state={found.action === "block" ? "bad" : "warn"}>{found.action === "block" ? "Refused" : "Detected, not blocked"}</Badge> score {found.score}
       {found.limit && <>, above the limit {found.limit}</>}
-      <ul>
-        {found.findings.map((f, i) => (
-          <li key={i}>
-            <strong>{words?.get(String(f.rule))?.message ?? `Rule ${f.rule}`}</strong> <small>rule {f.rule}{f.part && <> in <code>{f.part}</code></>}{f.match && <> on <code>{f.match}</code></>}</small>
-            {may("admin") && <button type="button" class="quiet" onClick={() => onExclude({ id: f.rule, argument: argument(f.part) })}>False positive? Exclude…</button>}
-          </li>
-        ))}
-      </ul>
+      {onAllow && may("admin") && found.findings.length > 0 && (
+        <> <button type="button" onClick={onAllow}>False alarm? Allow this request…</button></>
+      )}
+      {[...new Set(found.findings.map((f) => f.part))].map((part) => {
+        const findings = found.findings.filter((f) => f.part === part);
+        const text = findings[0]?.text ?? findings[0]?.match;
+        return (
+          <div key={part ?? ""}>
+            {part && <p>In <code>{part}</code>{text && <>: <code>{text}</code></>}</p>}
+            <ul>
+              {findings.map((f) => (
+                <li key={f.rule}>
+                  <strong>{words?.get(String(f.rule))?.message}</strong> <small>rule {f.rule}</small>
+                  {may("admin") && <button type="button" class="quiet" onClick={() => onExclude({ id: f.rule, argument: argument(part) })}>Exclude this rule…</button>}
+                </li>
+              ))}
+            </ul>
+          </div>
+        );
+      })}
     </Step>
   );
 }

@@ -1,0 +1,98 @@
+import { useState } from "preact/hooks";
+import { useHref } from "../../address";
+import { api, ok, type Schema } from "../../api/client";
+import { Badge, Dialog, exact, Field, Form, Loaded, Time, toast, useLoad } from "../../kit";
+import { changed } from "./changes";
+import { useRuleWords } from "./rulewords";
+
+type Trial = Schema<"FalseAlarm">;
+
+/**
+ * Allows a request that the firewall took for an attack. It first shows the exclusions, whether the same request
+ * passes with them, and what else would have passed.
+ */
+export function FalseAlarm({ id, tenant, onClose }: { id: string; tenant: string | undefined; onClose: () => void }) {
+  const [tenantOnly, setTenantOnly] = useState(false);
+  const path = "/api/v1/requests/{id}/allow";
+  const trial = useLoad(
+    (signal) => ok(api.POST(path, { params: { path: { id }, query: { dry_run: true } }, body: { tenant_only: tenantOnly }, signal })),
+    [id, tenantOnly],
+  );
+  const save = async (v: Record<string, string>) => {
+    const { exclusions } = await ok(api.POST(path, { params: { path: { id } }, body: { tenant_only: tenantOnly, reason: v.reason ?? "" } }));
+    changed();
+    toast("Such requests are allowed, on every node within a second.", async () => {
+      for (const { name } of exclusions) await api.DELETE("/api/v1/security-rules/{name}", { params: { path: { name } } });
+      changed();
+    });
+    onClose();
+  };
+  return (
+    <Dialog title="Allow this request?" onClose={onClose}>
+      <Loaded of={trial} lines={6}>
+        {(x) => x.exclusions.length === 0 || (x.tried && !x.passes) ? <Outcome x={x} /> : (
+          <Form submit="Allow" onSubmit={save} onCancel={onClose}>
+            <Exclusions x={x} />
+            <Outcome x={x} />
+            <Others others={x.others} onLeave={onClose} />
+            {tenant && (
+              <Field label="For" name="tenant_only" options={[["", "Everybody"], ["yes", `Only the tenant ${tenant}`]]}
+                value={tenantOnly ? "yes" : ""} onInput={(value) => setTenantOnly(value !== "")} />
+            )}
+            <Field label="Reason" name="reason" required placeholder="a forum about SQL" />
+          </Form>
+        )}
+      </Loaded>
+    </Dialog>
+  );
+}
+
+function Exclusions({ x }: { x: Trial }) {
+  const words = useRuleWords(true);
+  return (
+    <>
+      {[...new Set(x.exclusions.map((e) => e.argument))].map((argument) => (
+        <div key={argument}>
+          <p>On the route <code>{x.route}</code>, these rules no longer check <code>{argument}</code>:</p>
+          <ul>
+            {x.exclusions.filter((e) => e.argument === argument).map((e) => (
+              <li key={e.rule}>{words?.get(String(e.rule))?.message} <small>rule {e.rule}</small></li>
+            ))}
+          </ul>
+        </div>
+      ))}
+    </>
+  );
+}
+
+/** What became of the same request with the exclusions. */
+function Outcome({ x }: { x: Trial }) {
+  if (x.passes) {
+    return <p><Badge state="good">Tried</Badge> The same request passes {x.exclusions.length > 0 ? "then" : "already"}.</p>;
+  }
+  if (x.limit && (x.tried || x.exclusions.length === 0)) {
+    return <p><Badge state="bad">Still refused</Badge> It is above the limit {x.limit}. No exclusion changes that.</p>;
+  }
+  if (x.tried || x.exclusions.length === 0) {
+    return <p><Badge state="bad">Still refused</Badge> Its rules must be excluded for the whole route.</p>;
+  }
+  return <p><Badge state="warn">Not tried</Badge> No node has the request any more. The exclusions follow its line in the access log.</p>;
+}
+
+function Others({ others, onLeave }: { others: Trial["others"]; onLeave: () => void }) {
+  const href = useHref();
+  const { requests, clients, complete, latest } = others;
+  return (
+    <section class="hits" aria-label="Other requests of the last 24 hours">
+      <p>
+        In the last 24 hours, {!complete && "at least "}<strong>{exact(requests)}</strong> other {requests === 1 ? "request" : "requests"} would
+        have passed{requests > 0 && `, from ${exact(clients)} ${clients === 1 ? "address" : "addresses"}`}.
+      </p>
+      {latest.map((r) => (
+        <div key={r.request_id}>
+          <small><a href={href("/requests", r.request_id)} onClick={onLeave}>{r.path}</a> from {r.tenant ?? r.client_ip}, <Time at={r.time} /></small>
+        </div>
+      ))}
+    </section>
+  );
+}
