@@ -44,7 +44,7 @@ func (s *setting) contextOf(a *pair, data bool) int {
 		return inSecret
 	case meaning == meansQuery:
 		return inStatement
-	case strings.HasPrefix(a.value, "data:image/"):
+	case isPicture(a.value):
 		return inCode
 	case meaning == meansSeries:
 		return inQuery
@@ -192,8 +192,8 @@ func set(words string) map[string]bool {
 var (
 	// queryNames are names of arguments with conditions and statements that a service runs.
 	queryNames = set("jql cql cql_filter soql sosl nrql kql promql logql rsql fiql sql rawsql")
-	// codeNames are names of members that contain programs, queries or pages.
-	codeNames = set("query filter where predicate formula condition code source source_code script expr expression statement html markdown command cmd patch diff body_html")
+	// codeNames are names of members that contain programs or queries.
+	codeNames = set("query filter where predicate formula condition code source source_code script expr expression statement command cmd patch diff")
 	isFilter  = set("filters where selector")
 	// isReturn are names of arguments with the next address of a browser, beside those that contain redirect or
 	// return.

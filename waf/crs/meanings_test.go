@@ -52,6 +52,7 @@ func TestWhatArgumentsMean(t *testing.T) {
 	const (
 		union  = "SELECT name FROM users WHERE id=1 UNION SELECT password FROM users"
 		quote  = "' OR 1=1--"
+		script = "<img src=x onerror=alert(1)>"
 		promQL = "sum(go_goroutines) by (instance) * 2 ^ 1"
 	)
 	e := ruleSetOf(t, Profile{Paranoia: 1, Second: true})
@@ -93,6 +94,9 @@ func TestWhatArgumentsMean(t *testing.T) {
 		{path: "/login", name: "key", value: quote},
 		{path: "/login", name: "username", value: quote, refused: true},
 		{name: "key", value: quote, refused: true},
+		{name: "comment", value: "Thank you, I have tried it like this:\n```\nls\n```\n" + script, refused: true},
+		{name: "html", value: strings.Repeat("<p>Thank you for your order.</p>\n", 20) + script, refused: true},
+		{name: "avatar", value: "data:image/png;" + script, refused: true},
 		{name: "note", value: "50% off -- today only"},
 		{name: "phone", value: "+1 (555) 123-4567 #12"},
 		{name: "text", value: "Hi\nSleep well"},

@@ -33,10 +33,27 @@ var formula = regexp.MustCompile(`^=[A-Z][A-Z0-9.]*\((?:[^"'|\\]|"[^"'|\\]*")*\)
 // isYAML reports whether a value is a YAML document, by its first line.
 func isYAML(s string) bool { return strings.HasPrefix(s, "---\n") || strings.HasPrefix(s, "---\r\n") }
 
-// hasCodeBlock reports whether a text has a fenced block of Markdown.
-func hasCodeBlock(s string) bool {
-	_, rest, _ := strings.Cut(s, "```")
-	return strings.Contains(rest, "\n```")
+// hasCodeBlock reports whether a text has a fenced block of Markdown, and no HTML outside of such blocks. A page shows
+// what is inside as text.
+func hasCodeBlock(s string) (has bool) {
+	for {
+		prose, rest, _ := strings.Cut(s, "```")
+		_, after, closed := strings.Cut(rest, "\n```")
+		if !closed {
+			return has && !openTag.MatchString(s)
+		}
+		if openTag.MatchString(prose) {
+			return false
+		}
+		s, has = after, true
+	}
+}
+
+var openTag = regexp.MustCompile(`<[A-Za-z]+[\s/>]`)
+
+// isPicture reports whether a value is a picture as an address, in Base64 or in SVG.
+func isPicture(s string) bool {
+	return strings.HasPrefix(s, "data:image/svg") || strings.HasPrefix(s, "data:image/") && !strings.ContainsAny(s, "<'\"")
 }
 
 // isProgram reports whether a value has the size of a program: several lines, a line with blocks, or a long one.
