@@ -149,10 +149,17 @@ func TestTheServicesParentIsAnExportedSpanOrTheCallers(t *testing.T) {
 		}
 	}
 
+	g = newFixture(t, http.HandlerFunc(seen), "routes: [{path: /*, service: app, auth: none}]\n")
 	g.deps.Tracer = nil
 	for _, sent := range [][]string{nil, {"Traceparent: " + parent, "Tracestate: a=b"}, {"Traceparent: new-kind", "Tracestate: a=b"}} {
 		var arrived []string
-		h := g.get("/", sent...).seen(t)
+		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil)
+		for _, line := range sent {
+			name, value, _ := strings.Cut(line, ": ")
+			r.Header.Set(name, value)
+		}
+		g.Handler(":0").ServeHTTP(w, r)
+		h := answer{w.Result(), w.Body.String()}.seen(t)
 		for _, name := range []string{"Traceparent", "Tracestate"} {
 			for _, value := range h[name] {
 				arrived = append(arrived, name+": "+value)
