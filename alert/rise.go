@@ -148,16 +148,19 @@ func (r *Rule) rise(short, long, before *series.Point, was *Alert) (s Sample, ok
 	}
 	// One bad request in a hundred is assumed, which matters only for a short past.
 	expected := (bad(before) + 1) / float64(before.Requests()+100)
-	firing := was != nil && was.isFiring()
+	n, k := float64(short.Requests()), bad(short)
+	// The long period may have a fault that is over. The rule's period tells which of the two rates holds now.
+	lasts := evidence(k, n*bad(long)/float64(max(long.Requests(), 1)), n*expected)
 	from := long
-	switch n := float64(short.Requests()); {
-	case unlikely(bad(short), n, expected):
+	switch {
+	case unlikely(k, n, expected):
 		from = short
-	case firing && bad(short) == 0 && n*bad(long) >= 3*float64(long.Requests()):
-		from = short // three bad ones were due, and none came
-	case firing:
-	case bad(short) == 0 || !unlikely(bad(long), float64(long.Requests()), expected):
-		return s, false // the long period still has what is over
+	case was != nil && was.isFiring():
+		if lasts < -3 || was.State == Recovering && lasts < 0 {
+			from = short
+		}
+	case k == 0 || lasts < 0 || !unlikely(bad(long), float64(long.Requests()), expected):
+		return s, false
 	}
 	s.Value = level(r.Kind, from) / usual
 	return s, true
@@ -190,6 +193,15 @@ func unlikely(k, n, p float64) bool {
 		exponent += (n - k) * math.Log((n-k)/(n*(1-p)))
 	}
 	return math.Exp(-exponent) < chance
+}
+
+// evidence returns the logarithm of how much likelier k events are when risen are due than when usual are, by the
+// Poisson distribution.
+func evidence(k, risen, usual float64) float64 {
+	if k == 0 || risen == 0 {
+		return usual - risen
+	}
+	return k*math.Log(risen/usual) + usual - risen
 }
 
 // explainsRise reports whether b explains the rise a. An alert with a fixed bound comes before a rise. Of rises, the

@@ -142,11 +142,12 @@ func TestARouteThatBecomesSlower(t *testing.T) {
 
 func TestWhatIsUsualOrShortIsNoRise(t *testing.T) {
 	fast, quiet := &flow{"acme", "api", "", 100, 2 * time.Millisecond, 0}, &flow{"hooli", "invoices", "", 7, 2 * time.Second, .03}
-	p := newPlatform(t, 1, fast, quiet, &flow{"globex", "invoices", "", 300, 900 * time.Millisecond, .01})
+	busy := &flow{"globex", "api", "", 2000, 30 * time.Millisecond, .002} // it has an error in almost every minute
+	p := newPlatform(t, 1, fast, quiet, busy, &flow{"globex", "invoices", "", 300, 900 * time.Millisecond, .01})
 	p.expect(t, 2*time.Hour)
-	fast.failing = .5
+	fast.failing, busy.failing = .5, 1
 	p.expect(t, simulatedStep)
-	fast.failing, fast.p95 = 0, 20*time.Millisecond
+	fast.failing, fast.p95, busy.failing = 0, 20*time.Millisecond, .002
 	p.expect(t, 20*time.Minute)
 }
 

@@ -40,7 +40,7 @@ waf: {mode: off}
 admin: {address: "{{.Admin}}", token: operator-0123456789abcdef}
 cluster: {bind: "{{.Gossip}}", join: [{{.Join}}], secret: "{{.Secret}}"}
 redis: {addresses: ["{{.Redis}}"]}
-auth: {api_keys: {}, issuers: [{issuer: "{{.Issuer}}", audience: ` + audience + `}]}
+auth: {api_keys: {}, issuers: [{issuer: "{{.Issuer}}", audience: ` + audience + `, tier_claim: "` + issuer.TierClaim + `"}]}
 tiers: {standard: {requests: 1000000, per: 1h}, trial: {requests: 5, per: 1h}}
 limits: {default_tier: standard, anonymous: {requests: 100000, per: 1h}}
 services: {app: {upstreams: ["{{.Upstream}}"]}, books: {upstreams: ["{{.Upstream}}"]}}

@@ -107,6 +107,9 @@ func (p *Page) with(name string, roles []string, do func(context.Context, cdp.Ba
 		if err != nil {
 			return err
 		}
+		// A click that is given up may still arrive, and the next try would not find what it has covered.
+		ctx, cancel = context.WithTimeout(p.ctx, time.Minute)
+		defer cancel()
 		if err := do(ctx, node); err != nil {
 			return fmt.Errorf("%q: %w", name, err)
 		}

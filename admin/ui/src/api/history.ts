@@ -39,7 +39,7 @@ export function stepTimes(range: Range, measured: number, step: number): number[
   const now = Date.now() / 1000 - 2; // the nodes count a second when the next has ended
   const end = Math.min(range.until ? Date.parse(range.until) / 1000 : now, now);
   const times: number[] = [];
-  for (let at = Math.ceil((end - measured) / step) * step; at < end && at + step <= now; at += step) times.push(at);
+  for (let at = Math.floor((end - measured) / step) * step; measured > 0 && at < end && at + step <= now; at += step) times.push(at);
   return times;
 }
 

@@ -115,7 +115,7 @@ function Lines({ of, measured }: { of: readonly { label: string; subject: Subjec
           const known = new Map(steps.filter((s) => s.requests > 0).map((s) => [Date.parse(s.time) / 1000, s.p95_ms]));
           return { label: label.length > 40 ? `${label.slice(0, 39)}…` : label, values: times.map((at) => known.get(at) ?? null) };
         });
-        return times.length > 0 && <Chart label="95th percentile of the latency" times={times} series={series} format={duration} />;
+        return series.some((s) => s.values.some((v) => v !== null)) && <Chart label="95th percentile of the latency" times={times} series={series} format={duration} />;
       }}
     </Loaded>
   );
