@@ -16,7 +16,8 @@ func (s *Server) findBan(target string) (last *bans.Entry) {
 	if err != nil {
 		return nil
 	}
-	for _, e := range append([]*bans.Entry{s.deps.Bans.Find(bans.Banned, t), s.deps.Bans.Find(bans.Detected, t)}, s.deps.FileBans()...) {
+	made := []*bans.Entry{s.deps.Bans.Find(bans.Banned, t), s.deps.Bans.Find(bans.Detected, t)}
+	for _, e := range append(made, s.deps.FileBans()...) {
 		if e != nil && e.Target == t && e.Until.After(time.Now()) && (last == nil || e.Until.After(last.Until)) {
 			last = e
 		}
@@ -73,14 +74,15 @@ func allowedUntil(ban *bans.Entry) time.Time {
 func (s *Server) newExceptions(ban *bans.Entry, targets []string) (list []bans.Entry, faults []Fault) {
 	for i, text := range targets {
 		t, err := bans.ParseTarget(text)
-		if err == nil { // with any end and reason: the ban's are checked with the ban
-			_, err = s.deps.Bans.Check(bans.Entry{Target: t, List: bans.Allowed, Reason: "-", Until: time.Now().Add(time.Hour)})
+		e := bans.Entry{Target: t, List: bans.Allowed, By: ban.By, Until: time.Now().Add(time.Hour)}
+		e.Reason = "excepted from the ban of " + ban.Target.String()
+		if err == nil { // with any end: the ban's is checked with the ban
+			_, err = s.deps.Bans.Check(e)
 		}
 		if err != nil {
 			faults = append(faults, Fault{Pointer: "#/except/" + strconv.Itoa(i), Detail: asSentence(err)})
 			continue
 		}
-		e := bans.Entry{Target: t, List: bans.Allowed, By: ban.By, Reason: "excepted from the ban of " + ban.Target.String()}
 		list = append(list, s.exception(e, ban))
 	}
 	return list, faults

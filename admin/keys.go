@@ -49,7 +49,8 @@ func (s *Server) keyRoutes() {
 
 func (s *Server) listKeys(c *call) error {
 	tenant, q := c.query("tenant"), strings.ToLower(c.query("q"))
-	page, err := objectsOf(c, store.Query{Kind: store.KindKey, Tenant: tenant, Words: plainWords(q)}, func(o store.Object) (Key, bool, error) {
+	query := store.Query{Kind: store.KindKey, Tenant: tenant, Words: plainWords(q)}
+	page, err := objectsOf(c, query, func(o store.Object) (Key, bool, error) {
 		k, err := keyOf(o)
 		if err != nil || tenant != "" && k.Tenant != tenant || q != "" && !strings.Contains(strings.ToLower(k.ID+"\n"+k.Name), q) {
 			return k, false, err

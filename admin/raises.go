@@ -56,8 +56,8 @@ func (s *Server) raiseTenant(c *call) error {
 		}
 		usual := s.limitOnRoute(t, body.Route)
 		if usual == nil {
-			wrong := cmp.Or(s.noRoute(body.Route, false), "This route has no limit of its own; raise the tenant's quota instead.")
-			return invalid(Fault{Pointer: "#/route", Detail: wrong})
+			const unlimited = "This route has no limit of its own; raise the tenant's quota instead."
+			return invalid(Fault{Pointer: "#/route", Detail: cmp.Or(s.noRoute(body.Route, false), unlimited)})
 		}
 		raise, err := s.raise(&body, usual)
 		if err != nil {

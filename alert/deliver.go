@@ -101,7 +101,8 @@ func (e *Evaluator) dueNotifications(c *Config, r *Receiver, now time.Time) (lis
 			case t == nil:
 				changes[a.Rule] = append(changes[a.Rule], change{alert: a, since: a.Fired})
 			case !t.Alert.Fired.Equal(a.Fired):
-				changes[a.Rule] = append(changes[a.Rule], change{alert: a, since: a.Fired, replaces: t.Alert.end(a.Fired)})
+				missed := t.Alert.end(a.Fired)
+				changes[a.Rule] = append(changes[a.Rule], change{alert: a, since: a.Fired, replaces: missed})
 			case now.Sub(t.At) >= r.repeat(c):
 				changes[a.Rule] = append(changes[a.Rule], change{alert: a, since: t.At, repeated: true})
 			}

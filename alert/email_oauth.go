@@ -22,7 +22,8 @@ type tokenAuth struct {
 // newTokenAuth gets a token. Mail is rare, so no token is kept for the next one.
 func newTokenAuth(ctx context.Context, o *conf.MailOAuth, user, host string) (smtp.Auth, error) {
 	grant := clientcredentials.Config{
-		TokenURL: o.TokenURL, ClientID: o.ClientID, ClientSecret: o.ClientSecret.Reveal(), Scopes: strings.Fields(o.Scope),
+		TokenURL: o.TokenURL, ClientID: o.ClientID, ClientSecret: o.ClientSecret.Reveal(),
+		Scopes: strings.Fields(o.Scope),
 	}
 	token, err := grant.Token(context.WithValue(ctx, oauth2.HTTPClient, client))
 	if refusal, ok := errors.AsType[*oauth2.RetrieveError](err); ok { // its text may have the whole answer

@@ -41,7 +41,7 @@ func newPlatform(t *testing.T, seed uint64, flows ...*flow) *platform {
 		Measure: func(_ context.Context, over []time.Duration) *Measurements {
 			m := &Measurements{Reports: map[time.Duration]*series.Report{}}
 			for _, d := range over {
-				m.Reports[d] = p.store.Report(p.now, d)
+				m.Reports[d] = p.store.Past(p.now, d, 0)
 			}
 			return m
 		},

@@ -87,7 +87,8 @@ func newProtocol(o *conf.LogOutput, stream, node string) (export.Protocol, error
 		return export.NewStdout()
 	case "syslog":
 		return export.NewSyslog(export.SyslogOptions{
-			URL: o.URL.Reveal(), Protocol: o.Protocol, Stream: stream, Node: node, CEF: o.Format == "cef", Version: version,
+			URL: o.URL.Reveal(), Protocol: o.Protocol, Stream: stream, Node: node,
+			CEF: o.Format == "cef", Version: version,
 		})
 	case "json":
 		return export.NewJSON(push), nil

@@ -163,7 +163,8 @@ func pairs(variable, text string) (map[string]string, error) {
 		name, value, ok := strings.Cut(pair, "=")
 		value, err := url.PathUnescape(strings.TrimSpace(value))
 		if name = strings.TrimSpace(name); !ok || name == "" || err != nil {
-			return map[string]string{}, fmt.Errorf("%s cannot be read: write name=value,name=value, and %% as %%25", variable)
+			clear(all)
+			return all, fmt.Errorf("%s cannot be read: write name=value,name=value, and %% as %%25", variable)
 		}
 		all[name] = value
 	}

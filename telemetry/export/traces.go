@@ -21,7 +21,8 @@ func NewOTLPTraces(o HTTPOptions) Protocol {
 			scope.Spans = append(scope.Spans, spans(line)...)
 		}
 		// ExportTraceServiceRequest has the same single field as TracesData.
-		return &trace.TracesData{ResourceSpans: []*trace.ResourceSpans{{Resource: about, ScopeSpans: []*trace.ScopeSpans{scope}}}}
+		all := &trace.ResourceSpans{Resource: about, ScopeSpans: []*trace.ScopeSpans{scope}}
+		return &trace.TracesData{ResourceSpans: []*trace.ResourceSpans{all}}
 	})
 }
 

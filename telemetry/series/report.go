@@ -13,10 +13,7 @@ type Report struct {
 	Series  map[Key]*Point
 }
 
-// Report returns the traffic in the period d before now.
-func (s *Store) Report(now time.Time, d time.Duration) *Report { return s.Past(now, d, 0) }
-
-// Past is [Store.Report] without the last part of the period, whose length is skip.
+// Past returns the traffic in the period d before now, without its last part, whose length is skip.
 func (s *Store) Past(now time.Time, d, skip time.Duration) *Report {
 	r := &Report{Series: map[Key]*Point{}}
 	s.mu.Lock()

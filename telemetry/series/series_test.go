@@ -404,7 +404,7 @@ func TestReportsOfNodesMerge(t *testing.T) {
 		b.Add(1_800_000_020+i, Key{Total, ""}, one(time.Second))
 	}
 	b.Add(1_800_000_050, Key{Tenant, "acme"}, one(time.Second))
-	text, err := b.Report(now, time.Minute).MarshalJSON()
+	text, err := b.Past(now, time.Minute, 0).MarshalJSON()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -412,7 +412,7 @@ func TestReportsOfNodesMerge(t *testing.T) {
 	if err := told.UnmarshalJSON(text); err != nil {
 		t.Fatal(err)
 	}
-	all := a.Report(now, time.Minute)
+	all := a.Past(now, time.Minute, 0)
 	all.Merge(&told)
 	if all.Covered != time.Minute || len(all.Series) != 2 || all.Series[Key{Total, ""}].Requests() != 60 || all.Series[Key{Tenant, "acme"}].Requests() != 1 {
 		t.Errorf("%+v", all)

@@ -28,7 +28,9 @@ const (
 	numKinds
 )
 
-var kindWords = [numKinds]string{"address", "country", "asn", "tenant", "subject", "key", "route", "path", "agent", "all"}
+var kindWords = [numKinds]string{
+	"address", "country", "asn", "tenant", "subject", "key", "route", "path", "agent", "all",
+}
 
 func (k Kind) String() string {
 	if k < numKinds {

@@ -54,7 +54,8 @@ func newAudit() *cobra.Command {
 				if e.Kind != "" {
 					what = e.Kind + " " + e.ID
 				}
-				fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", e.Time.Format(time.RFC3339), e.Operator+names[e.Operator], e.Address, e.Action, what, e.Status, orDash(e.Reason))
+				fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n",
+					e.Time.Format(time.RFC3339), e.Operator+names[e.Operator], e.Address, e.Action, what, e.Status, orDash(e.Reason))
 			}
 		})
 	}

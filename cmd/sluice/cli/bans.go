@@ -133,7 +133,9 @@ func (l banCommand) add(a apiCall[admin.Ban]) *cobra.Command {
 }
 
 // addAll adds an entry for each target. When one of them is not valid, it adds none.
-func (l banCommand) addAll(cmd *cobra.Command, a apiCall[admin.Ban], targets []string, body map[string]any, dry bool) error {
+func (l banCommand) addAll(
+	cmd *cobra.Command, a apiCall[admin.Ban], targets []string, body map[string]any, dry bool,
+) error {
 	const check = "?dry_run=true"
 	path := "/api/v1/" + l.collection
 	paths := []string{path + check, path}

@@ -266,7 +266,9 @@ func (p *Policies) DeleteTenant(ctx context.Context, by store.Entry, match int64
 }
 
 // ChangeTenants sets and deletes several tenants.
-func (p *Policies) ChangeTenants(ctx context.Context, by store.Entry, changes []store.TenantChange) ([]store.Object, error) {
+func (p *Policies) ChangeTenants(
+	ctx context.Context, by store.Entry, changes []store.TenantChange,
+) ([]store.Object, error) {
 	if p.store == nil {
 		return nil, admin.ErrNoStore
 	}
