@@ -59,11 +59,11 @@ func (l *Limiter) Allocations(ctx context.Context, k Key) (Allocations, error) {
 	}
 	h := <-answer
 	if h.Authority == "redis" {
-		table, err := c.redis.Inspect(ctx, lease.Key(k))
+		tables, err := c.redis.Inspect(ctx, lease.Key(k))
 		if err != nil {
 			return h, err
 		}
-		h.fill(table)
+		h.fill(tables[0])
 	}
 	return h, nil
 }

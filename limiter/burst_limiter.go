@@ -247,12 +247,8 @@ func (p *burstLimiter) Withdraw(n int64) int64 {
 	return free
 }
 
-// Deposit implements lease.LocalBucket.
-func (p *burstLimiter) Deposit(n int64) {
-	p.b.mu.Lock()
-	defer p.b.mu.Unlock()
-	p.resize(p.rule(), p.client.clock(), p.share+n, 0)
-}
+// Standing implements lease.LocalBucket.
+func (p *burstLimiter) Standing() bool { return true }
 
 // IdleFor implements lease.LocalBucket.
 func (p *burstLimiter) IdleFor(lease.Instant) time.Duration {

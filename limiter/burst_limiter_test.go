@@ -200,13 +200,15 @@ func TestABurstWithoutAnAnswerIsNotCalledUsed(t *testing.T) {
 		ask := func(cost int64) {
 			n.Decide(n.clock(), []Charge{{Rule: r, Key: n.KeyString(r, "acme"), Cost: cost}}, &d)
 		}
-		if ask(1); !d.Admitted {
-			t.Fatalf("%+v", d)
+		for _, cost := range []int64{25, 1} { // so that the node has tokens of the quota in advance
+			if ask(cost); !d.Admitted {
+				t.Fatalf("%+v", d)
+			}
 		}
 		cluster.mu.Lock()
 		cluster.slow = time.Hour
 		cluster.mu.Unlock()
-		if ask(50); d.Admitted || !d.Quotas[0].BurstRefused || !d.Quotas[0].Unanswered {
+		if ask(20); d.Admitted || !d.Quotas[0].BurstRefused || !d.Quotas[0].Unanswered {
 			t.Errorf("%+v", d)
 		}
 	})

@@ -132,9 +132,6 @@ func newLeaseClient(clock func() Instant, o *ClusterOptions) *leaseClient {
 	}
 	c.clock, c.bootClock, c.budget, c.wake = clock, bootNS, waitBudget, make(chan struct{}, 1)
 	c.waiters.New = newWaiter
-	if o.Available {
-		c.budget = waitAvailable
-	}
 	if c.log == nil {
 		c.log = slog.New(slog.DiscardHandler)
 	}

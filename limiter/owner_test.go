@@ -241,7 +241,7 @@ func TestAnOwnerThatDoesNotAnswerIsWaitedForOnce(t *testing.T) {
 			waited += time.Since(begin)
 			time.Sleep(10 * time.Millisecond)
 		}
-		if waited < waitBudget || waited > 2*waitBudget {
+		if patience := nodes[0].leases.node.Patience; waited < patience || waited > 2*patience {
 			t.Errorf("requests waited %v in all", waited)
 		}
 	})

@@ -124,7 +124,7 @@ func (s *remoteSource) status(b *bucket, r *Rule, now Instant, c int64, tried bo
 	case s.retryNS > now.MonoNS:
 		st.wait, st.unanswered = time.Duration(s.retryNS-now.MonoNS), s.unanswered
 	case tried:
-		st.wait, st.unanswered = waitBudget, s.unanswered // the authority did not answer in time
+		st.wait, st.unanswered = retryAfter, s.unanswered // the authority did not answer in time
 	}
 	return st
 }
@@ -266,13 +266,9 @@ type waiter struct {
 
 const (
 	maxWaiters = 1024
-	// waitBudget is the time that a request may wait, for all its limits together. The authority answers
-	// within a millisecond. Where many processes share few processors it may take twenty, and a request far
-	// below its quota should rather wait than be refused.
-	waitBudget = 50 * time.Millisecond
-	// waitAvailable is the same in the available mode, where the node's own share answers when no authority
-	// does in time.
-	waitAvailable = time.Second
+	// waitBudget is the time that a request may wait, for all its limits together. The lease client answers sooner,
+	// also when no authority does, unless it gets no processor.
+	waitBudget = time.Second
 )
 
 func newWaiter() any {

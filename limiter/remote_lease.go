@@ -101,20 +101,8 @@ func (s *remoteSource) Withdraw(n int64) int64 {
 	return k
 }
 
-// Deposit implements lease.LocalBucket.
-func (s *remoteSource) Deposit(n int64) {
-	b := s.b
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.account.Held += n
-	if s.incarnation != s.client.incarnation.Load() {
-		s.returning += n
-		return
-	}
-	s.spare += n // the next request moves them into the word
-	b.refusedUntil.Store(0)
-	s.retryNS = 0
-}
+// Standing implements lease.LocalBucket.
+func (s *remoteSource) Standing() bool { return false }
 
 // IdleFor implements lease.LocalBucket.
 func (s *remoteSource) IdleFor(lease.Instant) time.Duration {
@@ -170,7 +158,7 @@ func (s *remoteSource) Answer(then lease.Instant, a lease.Answer) {
 		if a.Reset > 0 {
 			s.resetNS = now.MonoNS + int64(a.Reset)
 		}
-		if a.Granted > 0 || a.Outcome != lease.Recalling {
+		if a.Granted > 0 || a.Outcome != lease.Recalling && !a.Report {
 			s.refillAt = min(a.Granted, maxTokens) / 4
 		}
 		if a.Outcome == lease.Exhausted {

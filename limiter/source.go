@@ -82,7 +82,7 @@ func (s localSource) get(b *bucket, r *Rule, now Instant, c int64, waited time.D
 		s.markExhausted(b, r, b.tick(r, now), c)
 		return gotNone, waited
 	default:
-		b.account.Return(b.deposit(b.account.Grant(r.limit, lack, 1)))
+		b.account.Return(b.deposit(b.account.Grant(r.limit, lack, 0, 1)))
 	}
 	return gotMore, waited
 }

@@ -3,6 +3,7 @@ package limiter
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"sluice/limiter/lease"
 )
@@ -20,20 +21,35 @@ const usesPerTurn = 128
 // Uses returns how much of each bucket is used inside the window. In a cluster that is only what this node
 // has used. ctx bounds the wait.
 func (l *Limiter) Uses(ctx context.Context, buckets []RuleKey) ([]int64, error) {
-	uses := make([]int64, len(buckets))
-	if l.leases == nil {
-		for i, b := range buckets {
+	uses, keys := make([]int64, len(buckets)), make([]Key, len(buckets))
+	for i, b := range buckets {
+		if keys[i] = b.Key; l.leases == nil {
 			uses[i] = l.Usage(b.Rule, b.Key).Used
 		}
-		return uses, nil
 	}
+	counts, err := l.Counts(ctx, keys)
+	for i, c := range counts {
+		uses[i] = c.Own
+	}
+	return uses, err
+}
+
+// Count is what one node of a cluster knows of the uses of a key.
+type Count = lease.Count
+
+// Counts returns what this node knows of the uses of keys; nil when it shares no limits. ctx bounds the wait.
+func (l *Limiter) Counts(ctx context.Context, keys []Key) ([]Count, error) {
 	c := l.leases
-	for from := 0; from < len(buckets); from += usesPerTurn {
+	if c == nil {
+		return nil, nil
+	}
+	counts := make([]Count, 0, len(keys))
+	for part := range slices.Chunk(keys, usesPerTurn) {
 		done := make(chan struct{})
 		ask := func(n *lease.Node) {
 			defer close(done)
-			for i := from; i < min(from+usesPerTurn, len(buckets)); i++ {
-				_, uses[i], _ = n.Own(c.now(), lease.Key(buckets[i].Key))
+			for _, k := range part {
+				counts = append(counts, n.Count(c.now(), lease.Key(k)))
 			}
 		}
 		select {
@@ -43,5 +59,29 @@ func (l *Limiter) Uses(ctx context.Context, buckets []RuleKey) ([]int64, error) 
 			return nil, errors.Join(ErrNotRunning, ctx.Err())
 		}
 	}
-	return uses, nil
+	return counts, nil
+}
+
+// CountsInRedis returns the uses of keys that were reported to Redis; nil when Redis is not the authority.
+func (l *Limiter) CountsInRedis(ctx context.Context, keys []Key) ([]Count, error) {
+	if l.leases == nil || l.leases.state.Load().Authority != "redis" {
+		return nil, nil
+	}
+	counts := make([]Count, 0, len(keys))
+	for part := range slices.Chunk(keys, usesPerTurn) {
+		names := make([]lease.Key, len(part))
+		for i, k := range part {
+			names[i] = lease.Key(k)
+		}
+		tables, err := l.leases.redis.Inspect(ctx, names...)
+		if err != nil {
+			return nil, err
+		}
+		for _, t := range tables {
+			if counts = append(counts, Count{}); t != nil {
+				counts[len(counts)-1].Table = t.Used
+			}
+		}
+	}
+	return counts, nil
 }

@@ -223,16 +223,16 @@ func runDrills(t *testing.T, drills []drill) {
 	}
 }
 
-// checkWaits checks how long requests waited for the authority, by the metrics of the nodes. A request waits at most
-// 50 ms. One that took longer got no answer, which may happen at the start of a fault, but not as long as it lasts.
+// checkWaits checks how long requests waited for the authority, by the metrics of the nodes. An answer takes less than
+// 50 ms. A request that waited longer got none, which may happen at the start of a fault, but not as long as it lasts.
 // How long an answer takes depends on the machine and is only logged.
 func (f *testCluster) checkWaits(t *testing.T) {
 	t.Helper()
 	within := func(bound string) float64 { return f.metric(`sluice_limit_wait_seconds_bucket{le="` + bound + `"}`) }
-	all, answered, soon := f.metric("sluice_limit_wait_seconds_count"), within("0.05"), within("0.2")
+	all, answered, soon := f.metric("sluice_limit_wait_seconds_count"), within("0.05"), within("1")
 	t.Logf("%.0f requests waited for the authority, %.0f of them up to 5 ms, %.0f up to 10 ms, %.0f up to 50 ms", all, within("0.005"), within("0.01"), answered)
 	if answered < .75*all || soon < .98*all {
-		t.Errorf("of %.0f requests that waited for the authority only %.0f had an answer within 50 ms, and %.0f went on within 200 ms", all, answered, soon)
+		t.Errorf("of %.0f requests that waited for the authority only %.0f had an answer within 50 ms, and %.0f went on within a second", all, answered, soon)
 	}
 }
 

@@ -26,7 +26,7 @@ func readOnlyRedis(name string, breaks, repairs []any) drill {
 			f.server.Do(repairs...)
 			fixRedis(t, f)
 		},
-		calmRefused: .1,
+		calmRefused: .3, // nodes hold few tokens, so the strict mode refuses during both changes of the authority
 	}
 }
 

@@ -115,7 +115,7 @@ func startTestClusterWith(t *testing.T, o testClusterOptions) *testCluster {
 	if o.redis {
 		f.server = redistest.Start(t)
 		f.redis = testkit.StartFaultProxy(t, f.server.Address)
-		o.redisSettings = fmt.Sprintf("addresses: [%q]", f.redis.Addr)
+		o.redisSettings = fmt.Sprintf("addresses: [%q], timeout: 250ms", f.redis.Addr) // a busy machine is no fault
 	}
 	// Each node has its own loopback address, so that the proxies can recognise the sender.
 	subnet := clustersStarted.Add(1)

@@ -23,9 +23,12 @@ func (a *Account) Pool(l Limit) int64 { return l.Tokens - a.Log.Used() - a.Held 
 func (a *Account) Expire(now Stamp, l Limit) int64 { return a.Log.Expire(now, l.Span) }
 
 // Grant moves tokens from the pool to a node (P→H) and returns how many: want, or the node's Share when that
-// is more, but never more than the pool.
-func (a *Account) Grant(l Limit, want int64, incarnations int) int64 {
+// is more, but never more than the pool. Unless most is 0, it bounds the share.
+func (a *Account) Grant(l Limit, want, most int64, incarnations int) int64 {
 	g := Share(a.Pool(l), want, incarnations)
+	if most > 0 {
+		g = min(g, max(want, most))
+	}
 	a.Held += g
 	return g
 }

@@ -32,7 +32,7 @@ func TestSpendingAFreshWindowTakesFewGrants(t *testing.T) {
 		l := Limit{Tokens: c.limit, Span: 36000}
 		var calls int64
 		for a.Pool(l) > 0 {
-			n := a.Grant(l, 1, int(c.incarnations))
+			n := a.Grant(l, 1, 0, int(c.incarnations))
 			a.Settle(1, n, MaxRuns)
 			calls++
 		}
@@ -55,7 +55,7 @@ func TestAnAccountAlwaysAddsUp(t *testing.T) {
 		for range 400 {
 			switch rnd.IntN(7) {
 			case 0:
-				a.Grant(l, rnd.Int64N(10), 1+rnd.IntN(4))
+				a.Grant(l, rnd.Int64N(10), rnd.Int64N(3), 1+rnd.IntN(4))
 			case 1:
 				n := rnd.Int64N(a.Held + 1)
 				at := now + 1 - Stamp(rnd.IntN(5))

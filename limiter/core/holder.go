@@ -84,41 +84,22 @@ func (h *Holder) Used() int64 { return h.log.Used() }
 // Oldest is the stamp of the own uses that leave the window first.
 func (h *Holder) Oldest() (at Stamp, ok bool) { return h.log.Oldest() }
 
-// Newest is the stamp of the own uses that leave the window last.
-func (h *Holder) Newest() (at Stamp, ok bool) {
-	runs := h.log.Runs()
-	if len(runs) == 0 {
-		return 0, false
-	}
-	return runs[len(runs)-1].At, true
-}
-
 // Rescale converts the log to ticks of another length, see Log.Rescale.
 func (h *Holder) Rescale(now, then Stamp, from, to int64) {
 	h.log.Rescale(now, then, from, to)
 	h.span = 0 // until the next Expire
 }
 
-// Expire forgets own uses that have left the window. The tokens of those that no message has reported can be
-// spent again; it returns their number. So a holder whose uses fit into what it was granted once does not
-// need its authority.
-func (h *Holder) Expire(now Stamp, l Limit) (renewed int64) {
+// Expire forgets own uses that have left the window. The next Take returns the tokens of those that were not
+// reported.
+func (h *Holder) Expire(now Stamp, l Limit) {
 	h.span = l.Span
 	h.log.Expire(now, l.Span)
-	// The newest uses are the unreported ones. Those that are no longer in the log have left the window.
-	if renewed = int64(h.unsent) - h.log.Used(); renewed <= 0 {
-		return 0
-	}
-	h.spend(-renewed)
-	return renewed
 }
 
 // AddUngranted adds n tokens that no authority has granted. The next Take reports them, and the authority
 // counts them as tokens that it had forgotten.
 func (h *Holder) AddUngranted(n int64) { h.granted += n }
-
-// MarkReported treats all uses so far as reported, so that Expire returns none of their tokens.
-func (h *Holder) MarkReported() { h.unsent = 0 }
 
 // Recall gives back all tokens when the holder is idle, otherwise half, rounded up, and returns their number.
 // The next Take reports it.
@@ -136,14 +117,14 @@ func (h *Holder) Recall(idle bool) int64 {
 func (h *Holder) Take(now Stamp, want int64) Take {
 	h.seq++
 	h.unsent = 0
-	return h.message(now, int64(h.unconfirmed), want)
+	return h.message(now, int64(h.unconfirmed), want, reportRuns)
 }
 
 // FullTake is Take with all uses inside the window, for an authority that may know nothing.
 func (h *Holder) FullTake(now Stamp, want int64) Take {
 	h.seq++
 	h.unsent = 0
-	return h.message(now, h.log.Used(), want)
+	return h.message(now, h.log.Used(), want, fullRuns)
 }
 
 // CompleteTake returns t, which must be the last Take, with all uses inside the window that it covers: for a
@@ -160,12 +141,12 @@ func (h *Holder) CompleteTake(now Stamp, t Take) Take {
 			sent = sent[:len(sent)-1]
 		}
 	}
-	t.Uses, t.Complete = h.uses(now, sent), true
+	t.Uses, t.Complete = h.uses(now, sent, reportRuns), true
 	return t
 }
 
 // message has the row and the newest n uses, oldest first.
-func (h *Holder) message(now Stamp, n, want int64) Take {
+func (h *Holder) message(now Stamp, n, want int64, parts Stamp) Take {
 	t := Take{From: h.Self, Epoch: h.Epoch, Seq: h.seq, Row: h.Row(), Want: want}
 	runs := h.log.Runs()
 	first := len(runs)
@@ -173,17 +154,17 @@ func (h *Holder) message(now Stamp, n, want int64) Take {
 		have += int64(runs[first-1].N)
 	}
 	t.Complete = first == 0
-	t.Uses = h.uses(now, runs[first:])
+	t.Uses = h.uses(now, runs[first:], parts)
 	return t
 }
 
-// uses returns runs of the log in the form of a message.
-func (h *Holder) uses(now Stamp, runs []Run) (uses []Uses) {
+// uses returns runs of the log in the form of a message, in about so many parts at most.
+func (h *Holder) uses(now Stamp, runs []Run, parts Stamp) (uses []Uses) {
 	if len(runs) == 0 {
 		return nil
 	}
 	// Runs that are close together are reported as one, with the age of the youngest.
-	same := max(h.span/reportGrain, (runs[len(runs)-1].At-runs[0].At)/reportRuns)
+	same := max(h.span/reportGrain, (runs[len(runs)-1].At-runs[0].At)/parts)
 	since, sum := runs[0].At, int64(0)
 	for i, r := range runs {
 		if sum += int64(r.N); i+1 < len(runs) && runs[i+1].At-since <= same {
@@ -207,9 +188,11 @@ func (h *Holder) uses(now Stamp, runs []Run) (uses []Uses) {
 const maxDriftShare = 2000
 
 // A message combines uses that are closer together than a 16th of the time that it covers, or than a 1024th
-// of the window if that is more.
+// of the window if that is more. A FullTake is finer, because a new authority keeps its uses as they come: a
+// 16th of a window too long would refuse a tenant at 95 % of its quota.
 const (
 	reportRuns  = 16
+	fullRuns    = 64
 	reportGrain = 1024
 )
 

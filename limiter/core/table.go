@@ -50,6 +50,8 @@ type Take struct {
 	// Want is how many tokens the incarnation lacks. 0 asks for its share, for later use. ReportOnly asks for
 	// none.
 	Want int64
+	// Most bounds the share, but not Want. 0: there is no bound.
+	Most int64
 }
 
 // ReportOnly is the Want of a Take that only reports or returns.
@@ -165,7 +167,7 @@ func (g *Table) Serve(now Stamp, l Limit, t Take, maxRuns int) (r Reply, ok bool
 	}
 	granted := int64(0)
 	if t.Want != ReportOnly {
-		granted = g.Grant(l, t.Want, g.activeHolders(now, l))
+		granted = g.Grant(l, t.Want, t.Most, g.activeHolders(now, l))
 	}
 	row.Granted += granted
 	r.Granted, r.Pool = row.Granted, max(0, g.Pool(l))

@@ -67,6 +67,18 @@ func (n *Node) storeCopy(now Instant, k Key, l Limit, t core.Take) {
 	b.table.Learn(b.limit().Stamp(now), b.limit().core(now), t, core.MaxRuns)
 }
 
+// confirmCopies stores copies of what Redis was told, and confirms them.
+func (n *Node) confirmCopies(now Instant, from Member, m *Message) {
+	var stored []Item
+	for _, it := range m.Items {
+		t := it.Take
+		t.Row.Granted = max(t.Row.Granted, it.Reply.Granted)
+		n.storeCopy(now, it.Key, it.Limit, t)
+		stored = append(stored, Item{Key: it.Key, Reply: core.Reply{To: t.From, Seq: t.Seq}})
+	}
+	n.send(from, Message{Kind: MsgCopied, Items: stored})
+}
+
 // resendCopies repeats unconfirmed copies.
 func (n *Node) resendCopies(now Instant) {
 	for range min(copiesPerTick, n.copyQueue.len()) {
@@ -146,7 +158,7 @@ func (n *Node) handOnCopies(now Instant) {
 	}
 	for _, m := range others {
 		for part := range slices.Chunk(items[m], itemsEach) {
-			n.out = append(n.out, Envelope{To: m, Reliable: true, Message: Message{Kind: MsgCopy, Epoch: n.epoch, Items: part}})
+			n.post(Envelope{To: m, Reliable: true, Message: Message{Kind: MsgCopy, Epoch: n.epoch, Items: part}})
 		}
 	}
 }

@@ -11,6 +11,12 @@
 // carries the time, and messages to be sent are in its outbox. In production one goroutine drives it. In
 // loadtest/sim an event queue drives a hundred nodes.
 //
+// # Files
+//
+// A take goes through node.go (Ask and the reply), lease.go (one key at this node) and owner.go or redis.go (the
+// authority). pace.go says how many tokens a node holds, waiting.go how long requests wait, and own_share.go what
+// they get then. term.go and voters.go choose the authority, and transfer.go brings it up to date.
+//
 // # Invariants
 //
 //  1. One authority at a time grants tokens. Each epoch has one, and only the newest epoch that a
@@ -39,9 +45,9 @@
 // them, so nothing is missing. One that is not in touch has spent nothing since its fence (2): a term begins
 // after a majority has left the older one, and Redis keeps only those in touch that are quorate. What it used
 // and held before is in the allocation tables of the last term in which all nodes had sent all that they knew
-// ([Term].CompleteOwners). The owner has them, and so has the replica, because no take is answered before the
-// replica has it. If either is there, it has sent the row (5). If neither is, nobody knows what is free. In
-// the strict mode, all tokens that seem free then count as used at that moment
+// ([Term].CompleteOwners). The owner has them, and so have the replica and the witness (witness.go), because no
+// take is answered before they have it. If one is there, it has sent the row (5). If none is, nobody knows what is
+// free. In the strict mode, all tokens that seem free then count as used at that moment
 // ([core.Table.CountFreeAsUsed]), for a whole window and in each later epoch (losses.go). By induction over
 // the terms, nothing is ever missing.
 //
@@ -62,8 +68,8 @@
 // While Redis keeps the allocation tables, replicas learn of a grant after the node that asked. So when a
 // node dies and Redis loses its memory, too, the grants of the node's last unacknowledged copy are forgotten:
 // those of a fraction of a second, at most one for each key. If the node had lost contact to the other nodes,
-// but not to Redis, what it used in the 1.5 seconds until they noticed is forgotten as well. When owner and
-// replica die together in the available mode, the uses of dead incarnations are forgotten. When all nodes and
+// but not to Redis, what it used in the 1.5 seconds until they noticed is forgotten as well. When all keepers
+// of a table die together in the available mode, the uses of dead incarnations are forgotten. When all nodes and
 // Redis end together, everything is.
 //
 // # Concurrency

@@ -22,11 +22,13 @@ type lease struct {
 	presenting    bool   // counted in Node.presenting
 	lowered       bool   // the limit is lower now: tokens of the former limit go back with the next take
 	recallPending bool   // other nodes have asked for tokens while a take was in flight
-	exhaustedSec  uint32 // when an authority last said that nothing is left, MonoNS in seconds; 0: never
+	served        bool   // an authority that grants has answered once
+	exhausted     bool   // it had less than was wanted, when it was last asked for tokens
 	askedMS       uint32 // since when the local bucket waits for an answer, MonoNS in ms; 0: it does not wait
+	pace          pace
 
 	pool    int64 // of the authority, as last heard
-	heardNS int64 // when the authority last answered
+	heardNS int64 // when an authority that grants last answered
 
 	// There may be millions of leases, and few need any of these.
 	former   *formerHolders
@@ -114,19 +116,21 @@ func (h *lease) sync(now Instant) Instant {
 		n = h.former.payDebt(n)
 		h.holder.Use(at, n, core.MaxRuns)
 		h.share.spend(at, n)
+		h.pace.add(now, n)
 	})
+	h.pace.add(now, 0)
 	tick, l := h.limit().Stamp(now), h.limit().core(now)
 	if s := h.share; s != nil {
-		h.holder.MarkReported() // otherwise tokens of the share would come back twice
 		if s.Expire(tick, l); s.Held == 0 && s.Log.Used() == 0 {
 			h.share = nil
 		}
 	}
-	if n := h.holder.Expire(tick, l); n > 0 {
-		h.bucket.Deposit(n)
-	}
+	h.holder.Expire(tick, l)
 	if p := h.former; p != nil {
-		for len(p.holders) > p.due && expirePast(p.holders[0], tick, l) == 0 {
+		for len(p.holders) > p.due {
+			if p.holders[0].Expire(tick, l); p.holders[0].Used() > 0 {
+				break
+			}
 			p.holders = p.holders[1:]
 		}
 		if len(p.holders) == 0 && p.debt == 0 {
@@ -134,13 +138,6 @@ func (h *lease) sync(now Instant) Instant {
 		}
 	}
 	return now
-}
-
-// expirePast is Expire for a holder that has ended: tokens of uses that no longer need a report are given
-// back. It returns the number of uses that are still in the window.
-func expirePast(p *core.Holder, tick core.Stamp, l core.Limit) int64 {
-	p.Return(p.Expire(tick, l))
-	return p.Used()
 }
 
 // nextTake makes the next take, and returns the moment that it describes: see sync.
@@ -151,15 +148,23 @@ func (n *Node) nextTake(now Instant, h *lease) (core.Take, Instant) {
 		h.lowered = false
 		n.giveBack(h, 1<<62)
 	}
-	want := h.bucket.Wanted()
 	if p := h.former.next(); p != nil {
-		expirePast(p, tick, h.limit().core(now))
+		p.Expire(tick, h.limit().core(now))
+		n.counts.Reports++
 		return p.FullTake(tick, core.ReportOnly), now
 	}
+	take := h.holder.Take
 	if h.sendComplete {
-		return h.holder.FullTake(tick, want), now
+		take = h.holder.FullTake
 	}
-	return h.holder.Take(tick, want), now
+	t := take(tick, h.bucket.Wanted())
+	if t.Want == core.ReportOnly {
+		n.counts.Reports++
+	} else {
+		n.counts.Takes++
+		t.Most = max(1, h.stock())
+	}
+	return t, now
 }
 
 // giveBack returns up to most unspent tokens to the authority, with the next take, and returns their number.
@@ -182,25 +187,29 @@ func (n *Node) apply(now Instant, h *lease, r core.Reply, wanted int64) {
 	h.holder.Apply(r)
 	granted := h.holder.Tokens() - before
 	n.counts.Granted += granted
-	h.pool, h.heardNS = r.Pool, now.MonoNS
+	if r.Verdict == core.Served {
+		h.pool, h.heardNS, h.served = r.Pool, now.MonoNS, true
+		h.exhausted = granted < wanted || h.exhausted && wanted == core.ReportOnly
+	}
 	fenced := n.onOwnShare || now.MonoNS >= n.FenceNS()
 	if fenced {
 		h.holder.Return(granted) // nobody may spend them
 		n.counts.GivenBack += granted
 		granted = 0
 	}
-	a := Answer{Granted: granted, Pool: r.Pool, Reset: h.limit().duration(r.Reset), HeldElsewhere: len(r.Holders) > 0}
+	a := Answer{
+		Granted: granted, Pool: r.Pool, Reset: h.limit().duration(r.Reset),
+		HeldElsewhere: len(r.Holders) > 0, Report: wanted == core.ReportOnly,
+	}
 	switch {
 	case fenced:
 		a.Outcome = Unavailable
+	case r.Verdict == core.Closed && h.askedMS != 0 && n.ownersRule() && n.answersSoon(now):
+		return // see askWaiting
 	case r.Verdict == core.Closed:
 		a.Outcome, a.Wait = Closed, h.limit().duration(r.Wait)
 	case recalling:
 		a.Outcome = Recalling
-	case granted < wanted && n.o.Available && n.shareOfUnreachable(now, h.limit().Tokens, r.Holders) > 0:
-		a.Outcome = Unavailable
-		n.answerFromShare(now, h, a, n.shareOfUnreachable(now, h.limit().Tokens, r.Holders))
-		return
 	case granted < wanted:
 		a.Outcome, a.Wait, a.Recall = Exhausted, h.limit().duration(r.Wait), h.recall.untilNext(now)
 	}
@@ -208,8 +217,9 @@ func (n *Node) apply(now Instant, h *lease, r core.Reply, wanted int64) {
 		n.unanswered(now, h, a)
 		return
 	}
-	if h.answer(now, a); a.Outcome == Exhausted {
-		h.exhaustedSec = max(1, uint32(now.MonoNS/1e9))
+	h.answer(now, a)
+	if h.share != nil {
+		h.share.lent = 0
 	}
 	if h.share != nil && h.share.Held > 0 {
 		h.repay(now, n.giveBack(h, h.share.Held))
@@ -224,49 +234,4 @@ func (h *lease) resetAfter(now Instant) time.Duration {
 		return 0
 	}
 	return h.limit().duration(h.limit().core(now).Wait(h.limit().Stamp(now), at))
-}
-
-// Intervals at which a lease reports or gives back unasked.
-const (
-	settleAfter = 30 * time.Minute // beyond the window: the longest time without a report
-	reportAfter = 30 * time.Second // the same while little is free and the unreported uses are much of it
-	unusedMin   = 10 * time.Second // while little is free, tokens that are unused for a quarter of the window
-	unusedMax   = 5 * time.Minute  // go back, within these bounds; nodes that lack them sooner ask for them
-	forgetAfter = 3 * time.Minute  // beyond the window: when a lease without tokens and uses is dropped
-)
-
-// due gives back unused tokens, and reports whether the lease has something to tell the authority unasked.
-// Uses stay unreported as long as no node asks for tokens, because their tokens come back to the node itself,
-// see core.Holder.Expire. Only in the available mode, where the unreported uses of a dead node count as
-// unused, are they reported early.
-func (n *Node) due(now Instant, h *lease) (report bool) {
-	heard := time.Duration(now.MonoNS - h.heardNS)
-	low := h.low()
-	settleAfter := h.limit().Window + settleAfter
-	if quiet := h.bucket.IdleFor(now); h.bucket.Tokens() > 0 && (quiet > settleAfter || low && quiet > min(max(h.limit().Window/4, unusedMin), unusedMax)) {
-		return n.giveBack(h, 1<<62) > 0
-	}
-	unreported := h.holder.Unreported()
-	switch {
-	case heard > settleAfter:
-		return unreported > 0 || h.holder.Tokens() > 0 // otherwise the authority forgets the row
-	case unreported == 0:
-		return false
-	case low && n.o.Available:
-		return heard > reportAfter && unreported >= max(1, h.pool/16)
-	}
-	return false
-}
-
-// low reports whether the authority had few free tokens when it was last heard.
-func (h *lease) low() bool { return h.pool < h.limit().Tokens/4 }
-
-// finished reports whether neither the node nor the authority needs the lease any more.
-func (h *lease) finished(now Instant) bool {
-	window := h.limit().Window
-	if h.limit().Fixed {
-		window *= 2
-	}
-	return h.share == nil && (h.former == nil || len(h.former.holders) == 0) && h.holder.Tokens() == 0 && h.holder.Unreported() == 0 && h.holder.Used() == 0 &&
-		time.Duration(now.MonoNS-h.heardNS) > window+forgetAfter
 }

@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -45,27 +46,34 @@ func TestUsesDuringATurnAreNotCountedEarlier(t *testing.T) {
 	}
 }
 
-// The tokens of an idle key stay in the lease, and its next local bucket gets them without a take.
-func TestTokensOfAnIdleKeyOutliveItsBucket(t *testing.T) {
-	n, now := loneNode(t)
-	k, p := Key{1, 2}, &fakeBucket{limit: Limit{Tokens: 100, Window: 10 * time.Second}, lack: 1}
-	n.Ask(now, k, p)
-	n.Dispatch(now)
-	p.lack, p.tokens, p.used = core.ReportOnly, p.tokens-2, 2
-	had, asked := p.tokens, n.Counts()
-	n.Tick(now.After(time.Second))
-	if p.tokens != had {
-		t.Fatalf("%d of %d tokens in a local bucket that is in use", p.tokens, had)
-	}
-	p.idle = idleMin + 1
-	n.Tick(now.After(2 * time.Second))
-	if p.tokens != 0 {
-		t.Fatalf("%d tokens in a local bucket that nobody uses", p.tokens)
-	}
-	next := &fakeBucket{limit: p.limit, lack: 1}
-	n.Ask(now.After(3*time.Second), k, next)
-	if next.tokens != had || n.Counts() != asked {
-		t.Errorf("%d tokens in the next local bucket, want %d; %+v, and %+v before", next.tokens, had, n.Counts(), asked)
+// A node leases what it has used lately, within a small part of the limit, and gives it back when requests end.
+func TestWhatANodeHoldsFollowsWhatItSpends(t *testing.T) {
+	for _, c := range []struct {
+		limit Limit
+		most  int64
+	}{
+		{Limit{Tokens: 200, Window: time.Hour}, 1},
+		{Limit{Tokens: 10_000, Window: time.Hour}, 50},
+		{Limit{Tokens: 10_000, Window: time.Second}, 500},
+	} {
+		n, now := loneNode(t)
+		k, p := Key{1, 2}, &fakeBucket{limit: c.limit}
+		var leases []int64
+		for range 12 {
+			p.lack, p.used, p.tokens = 1, p.tokens, 0
+			n.Ask(now, k, p)
+			n.Dispatch(now)
+			leases = append(leases, p.tokens)
+		}
+		if leases[0] != 1 || !slices.IsSorted(leases) || slices.Max(leases) != c.most {
+			t.Errorf("%+v: leases of %v, want them to grow from 1 to %d", c.limit, leases, c.most)
+		}
+		p.lack, now = core.ReportOnly, now.After(2*time.Second)
+		n.Tick(now)
+		n.Dispatch(now)
+		if held := n.Describe(now, k).Allocations.Held; p.tokens != 0 || held != 0 {
+			t.Errorf("%+v: %d local tokens and %d held, two seconds after the last use", c.limit, p.tokens, held)
+		}
 	}
 }
 
@@ -92,8 +100,8 @@ func TestTheOwnShareCountsAsNeitherGrantedNorReturned(t *testing.T) {
 	n := NewNode(Options{Self: 1<<32 | 1, Available: true})
 	p := &fakeBucket{limit: Limit{Tokens: 100, Window: time.Minute}, lack: 1}
 	n.Ask(now, Key{1, 2}, p)
-	if p.tokens != 100 {
-		t.Fatalf("%d tokens, want the share of a node that knows no other", p.tokens)
+	if p.tokens != 1 {
+		t.Fatalf("%d tokens, want the one that a request waits for", p.tokens)
 	}
 	n.Leave(now)
 	if c := n.Counts(); p.tokens != 0 || c.Granted != 0 || c.GivenBack != 0 {

@@ -11,6 +11,9 @@ import (
 type LocalBucket interface {
 	// Limit is the key's limit now.
 	Limit() Limit
+	// Standing says that requests do not use the tokens up, as with a node's part of a burst. The node then keeps
+	// them for as long as the key has requests.
+	Standing() bool
 	// TakeUses calls use for the tokens that were spent since its last call, oldest first: n tokens, none of
 	// them spent after the stamp at, in the limit's ticks. It returns the moment at which it looked. That is
 	// later than now when the machine has stood still since now was read. No authority may record the uses as
@@ -23,8 +26,6 @@ type LocalBucket interface {
 	Tokens() int64
 	// Withdraw takes out up to n unspent tokens, and returns how many.
 	Withdraw(n int64) int64
-	// Deposit adds n tokens, whose uses have left the window without having been reported.
-	Deposit(n int64)
 	// Answer adds the granted tokens and ends the wait of requests.
 	Answer(now Instant, a Answer)
 	// IdleFor is the time since tokens were last spent or wanted.
@@ -45,8 +46,8 @@ type Answer struct {
 	// until they may be asked again.
 	HeldElsewhere bool
 	Recall        time.Duration
-	// Limit is the authority's limit, when that is newer than the local bucket's.
-	Limit Limit
+	// Report says that the node has not asked for tokens, so the answer does not say whether there are any.
+	Report bool
 }
 
 // Outcome is the kind of an answer.

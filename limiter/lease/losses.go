@@ -9,7 +9,7 @@ import (
 	"sluice/limiter/core"
 )
 
-// loss is a loss of allocation tables. Either two owners or more ended before other nodes had what they knew,
+// loss is a loss of allocation tables. Either too many owners ended before other nodes had what they knew,
 // or an incarnation was alive only to Redis, and Redis was lost (partitioned.go). In the strict mode, an
 // owner then counts all free tokens of a key that may be concerned as used at that moment. It does so when it
 // is first asked for the key. That may be in a later epoch, in which another node owns the key. So losses are
@@ -27,8 +27,8 @@ var lossesKey = Key{}
 // noteLoss remembers which owners are missing when an epoch begins to grant.
 func (n *Node) noteLoss(now Instant) {
 	n.losses = slices.DeleteFunc(n.losses, func(l loss) bool { return now.MonoNS-l.atNS > int64(longestWindow) })
-	if lost := n.missingOwners(); len(lost) > 1 {
-		n.addLoss(loss{n.term.CompleteOwners, lost, now.MonoNS})
+	if n.tablesLost() {
+		n.addLoss(loss{n.term.CompleteOwners, n.missingOwners(), now.MonoNS})
 	}
 }
 

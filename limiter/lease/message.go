@@ -17,6 +17,7 @@ const (
 	MsgRecall                         // other nodes lack tokens of these keys
 	MsgSnap                           // rows that their incarnations cannot present, to an owner or replica
 	MsgSnapped                        // the rows have been merged
+	MsgRelay                          // another message, on its way through a third node
 )
 
 // Message is what nodes send each other. Each one may be lost, repeated, late or overtaken.
@@ -31,9 +32,18 @@ type Message struct {
 	MayVote     bool             // the sender would know of a newer epoch, so it may vote
 	Presented   bool             // in this epoch, the sender has presented its own rows
 	Transferred bool             // in this epoch, the sender has sent all that it knows
+	Extended    bool             // the sender knows relays and witnesses
+	Witnessed   bool             // in this epoch, the sender uses witnesses
 
 	Term  *Term  // of MsgTerm
+	Relay *Relay // of MsgRelay
 	Items []Item // of the other kinds
+}
+
+// Relay is a message between two members that do not reach each other.
+type Relay struct {
+	From, To Member
+	Message
 }
 
 // Item is the part of a message about one key.
@@ -79,4 +89,7 @@ type Term struct {
 	// CompleteOwners are the owners of the last term in which all nodes had sent all that they knew. The
 	// owner and the replica of a key among them each know everything about it. There are none after Redis.
 	CompleteOwners []Member
+	// Witnessed says that each key has a witness, and CompleteWitnessed that it had one among CompleteOwners:
+	// see witness.go.
+	Witnessed, CompleteWitnessed bool
 }

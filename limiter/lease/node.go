@@ -109,6 +109,7 @@ type Node struct {
 	copyQueue          queue  // leases whose copies may be behind
 	uncopiedNS         int64  // when Redis was last told something that no copy has
 	completeEpoch      uint64 // the epoch in which all nodes have sent all that they know
+	witnessedEpoch     uint64 // the same, if all of them used witnesses in it
 	losses             []loss // within the longest window
 	lossesSent         uint64 // the epoch whose owners get them, or have them
 	copiesLeft         int    // allocation tables that a leaving node has yet to copy to others: see Depart
@@ -197,21 +198,21 @@ func (n *Node) Joined() bool {
 // Ask says that a local bucket lacks tokens, or soon will. p stays the key's local bucket until its Release
 // has returned true.
 func (n *Node) Ask(now Instant, k Key, p LocalBucket) {
+	n.fallBack(now) // after a pause, requests come before the next tick
 	h := n.leases.get(k)
 	if h == nil {
 		h = &lease{key: k, bucket: p, holder: core.Holder{Self: n.self, Epoch: n.epoch}, heardNS: now.MonoNS}
 		n.leases.add(h)
 	}
-	if _, rests := h.bucket.(*idleBucket); rests {
-		n.wakeLease(now, h, p)
-	}
+	h.bucket = p // the lease may have been idle
 	if h.sync(now); h.bucket.Wanted() == core.ReportOnly && !h.lowered {
-		h.answer(now, Answer{Outcome: Enough}) // uses have left the window in the meantime
+		h.answer(now, Answer{Outcome: Enough}) // tokens have come in the meantime
 		return
 	}
 	// In the strict mode, a bucket that does not lack tokens yet gets no refusal, because it would then
 	// refuse requests.
-	if refuse, a := n.refuses(now); refuse && (h.bucket.Wanted() > 0 || n.o.Available && h.bucket.Wanted() == 0) {
+	refuse, a := n.refuses(now)
+	if refuse && !n.answersSoon(now) && (h.bucket.Wanted() > 0 || n.o.Available && h.bucket.Wanted() == 0) {
 		n.unanswered(now, h, a)
 		return
 	}
@@ -277,7 +278,9 @@ func (n *Node) pop() *lease {
 
 // Tick does what is due without input. Call it every 20 to 50 ms.
 func (n *Node) Tick(now Instant) {
+	n.fallBack(now)
 	n.answerOverdue(now)
+	n.askWaiting(now)
 	if !n.o.Alone {
 		n.ping(now)
 		n.reconfigure(now)
@@ -314,7 +317,7 @@ func (n *Node) Tick(now Instant) {
 			n.leases.drop(n.cursor)
 		case h.mayIdle(now) && h.bucket.Release():
 			h.bucket = (*idleBucket)(h)
-		case n.due(now, h) || ready && h.share != nil && h.share.Held > 0:
+		case ready && n.due(now, h):
 			n.push(h, false)
 		}
 	}

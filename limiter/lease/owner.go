@@ -46,14 +46,15 @@ func (n *Node) computeGrantsFrom(now Instant) int64 {
 	if n.quorateNS == 0 {
 		n.quorateNS = now.MonoNS
 	}
-	opens := n.quorateNS + int64(HoldDown)
 	away, waits := n.absent(now)
-	if n.o.Available && !away && !waits && n.transferred() {
-		opens = n.quorateNS // every node in touch has sent all that it knows; strict also waits for others
+	if !away && !waits && n.transferred() {
+		// Every node follows this term and has sent all that it knows. The hold-down is over, whoever joins now.
+		n.quorateNS = min(n.quorateNS, now.MonoNS-int64(HoldDown))
 	}
-	// Nodes that are absent have fenced themselves by then. When only one owner is missing, its replicas know
-	// what it knew, and what every node holds.
-	if away && (len(n.term.CompleteOwners) == 0 || len(n.missingOwners()) > 1) {
+	opens := n.quorateNS + int64(HoldDown)
+	// Nodes that are absent have fenced themselves by then. While a copy of each table is left, it says what
+	// every node holds.
+	if away && (len(n.term.CompleteOwners) == 0 || n.tablesLost()) {
 		opens = max(opens, n.quorateNS+int64(FenceDown))
 	}
 	// Once this node grants, it goes on: a node that comes back later has been fenced in the meantime, and
@@ -63,6 +64,9 @@ func (n *Node) computeGrantsFrom(now Instant) int64 {
 	}
 	if opens <= now.MonoNS && n.completeEpoch != n.epoch {
 		n.completeEpoch = n.epoch
+		if n.allUseWitnesses() {
+			n.witnessedEpoch = n.epoch
+		}
 		n.noteLoss(now)
 	}
 	return opens
@@ -94,7 +98,7 @@ func (n *Node) Dispatch(now Instant) {
 	if !n.ownersRule() {
 		return
 	}
-	var batches map[Member][]Item
+	var takes batches
 	for range 4 * itemsEach {
 		h := n.pop()
 		if h == nil {
@@ -104,33 +108,20 @@ func (n *Node) Dispatch(now Instant) {
 		t, now = n.nextTake(now, h) // a take to this node itself is served as of that moment
 		h.inFlight, h.request = true, &openTake{Take: t, sentNS: now.MonoNS}
 		n.takesInFlight.push(h)
-		if t.Want >= 0 {
-			n.counts.Takes++
-		} else {
-			n.counts.Reports++
-		}
 		owner, _ := place(n.term.Owners, h.key)
 		if t.Want != core.ReportOnly && owner != n.o.Self {
 			h.request.againNS = now.MonoNS + int64(resendWait)
 			n.resends.push(h)
 		}
-		if batches == nil {
-			batches = make(map[Member][]Item)
-		}
-		batches[owner] = append(batches[owner], Item{Key: h.key, Limit: h.limit(), Take: t})
+		takes.add(owner, Item{Key: h.key, Limit: h.limit(), Take: t})
 	}
 	for _, m := range n.term.Owners {
-		items := batches[m]
-		for len(items) > 0 {
-			k := min(len(items), itemsEach)
-			msg := Message{Kind: MsgTake, Items: items[:k]}
+		for items := range slices.Chunk(takes[m], itemsEach) {
 			if m == n.o.Self {
-				msg.Epoch = n.epoch
-				n.serve(now, m, &msg)
+				n.serve(now, m, &Message{Kind: MsgTake, Epoch: n.epoch, Items: items})
 			} else {
-				n.send(m, msg)
+				n.send(m, Message{Kind: MsgTake, Items: items})
 			}
-			items = items[k:]
 		}
 	}
 }
@@ -152,13 +143,18 @@ func (n *Node) resendTakes(now Instant) {
 
 // Receive processes a message from another member. It checks whether the member may send it: only the owner
 // of a key in this epoch grants its tokens.
-func (n *Node) Receive(now Instant, from Member, m *Message) {
+func (n *Node) Receive(now Instant, from Member, m *Message) { n.receive(now, from, 0, m) }
+
+// receive is Receive for a message that came through via, or directly when via is 0.
+func (n *Node) receive(now Instant, from, via Member, m *Message) {
 	if from == n.o.Self || !slices.Contains(n.members, from) {
 		return
 	}
 	switch m.Kind {
 	case MsgPing, MsgPong:
-		n.receivePing(now, from, m)
+		n.receivePing(now, from, via, m)
+	case MsgRelay:
+		n.receiveRelay(now, from, m)
 	case MsgTerm:
 		if m.Term != nil {
 			n.receiveTerm(now, *m.Term)
@@ -172,13 +168,16 @@ func (n *Node) Receive(now Instant, from Member, m *Message) {
 		for i := range m.Items {
 			it := &m.Items[i]
 			h := n.leases.get(it.Key)
-			if owner, replica := place(n.term.Owners, it.Key); h == nil || from != owner && from != replica {
-				continue
+			if top := rank(n.term.Owners, it.Key); h != nil && slices.Contains(top[:], from) {
+				n.receiveReply(now, h, it.Reply)
 			}
-			n.receiveReply(now, h, it.Reply)
 		}
 	case MsgCopy:
-		n.receiveCopies(now, from, m)
+		if m.Epoch == n.epoch && n.ownersRule() {
+			n.receiveCopies(now, from, m)
+		} else if m.Epoch == n.epoch {
+			n.confirmCopies(now, from, m)
+		}
 	case MsgCopied:
 		n.copyConfirmed(from, m)
 	case MsgRecall:
@@ -274,8 +273,8 @@ func (n *Node) serve(now Instant, from Member, m *Message) {
 		return
 	}
 	dead := func(r core.Incarnation) bool { return n.dead(now, r) }
-	var replies, copies []Item
-	var copyTo Member
+	var replies []Item
+	var copies batches
 	for i := range m.Items {
 		it := &m.Items[i]
 		owner, replica := place(n.term.Owners, it.Key)
@@ -306,28 +305,23 @@ func (n *Node) serve(now Instant, from Member, m *Message) {
 		if !ok {
 			continue
 		}
-		if replica == 0 || r.Verdict > core.Closed || n.o.Available {
-			replies = append(replies, Item{Key: it.Key, Reply: r})
-		}
 		if replica == 0 || r.Verdict > core.Closed {
+			replies = append(replies, Item{Key: it.Key, Reply: r})
 			continue
 		}
 		// The replica must have a grant before the asking node hears of it. If this node dies, the replica
 		// must not grant the same tokens again. So the replica sends the reply, which also saves a message.
 		c := Item{Key: it.Key, Limit: b.limit(), Take: it.Take, Reply: r}
 		if n.o.Available {
-			// This node replies at once. So the copy may get lost, and the next one has to be complete.
-			c.Reply.To, c.Take = 0, b.table.TakeOf(tick, l, it.Take.From)
+			c.Take = b.table.TakeOf(tick, l, it.Take.From) // an earlier copy may have got lost
 		}
-		if copyTo != 0 && copyTo != replica {
-			n.send(copyTo, Message{Kind: MsgCopy, Items: copies})
-			copies = nil
+		if n.o.Available && b.table.Closed == 0 {
+			// This node replies at once. Not so while nodes present their rows: no other copy may follow.
+			replies, c.Reply.To = append(replies, Item{Key: it.Key, Reply: r}), 0
 		}
-		copyTo, copies = replica, append(copies, c)
+		copies.add(replica, c)
 	}
-	if len(copies) > 0 {
-		n.send(copyTo, Message{Kind: MsgCopy, Items: copies})
-	}
+	n.sendCopies(copies)
 	n.reply(now, from, replies)
 }
 
@@ -346,35 +340,48 @@ func (n *Node) reply(now Instant, to Member, items []Item) {
 	}
 }
 
-// receiveCopies stores copies of what an owner has done, and sends the owner's replies to the node that
-// asked. Or it stores copies of what Redis was told, and confirms them.
+// receiveCopies stores copies of what an owner has done, and passes them on to the witness, or sends the owner's
+// replies to the node that asked.
 func (n *Node) receiveCopies(now Instant, from Member, m *Message) {
-	if m.Epoch != n.epoch {
-		return
-	}
-	var back []Item
-	var asker Member
-	for i := range m.Items {
-		it := &m.Items[i]
-		if n.ownersRule() {
-			if owner, replica := place(n.term.Owners, it.Key); owner != from || replica != n.o.Self {
-				continue
-			}
+	var replies []Item
+	var onward batches
+	for _, it := range m.Items {
+		top := rank(n.term.Owners, it.Key)
+		replica := from == top[0] && n.o.Self == top[1]
+		if witness := from == top[1] && n.o.Self == top[2]; !replica && !witness {
+			continue
 		}
 		t := it.Take
 		t.Row.Granted = max(t.Row.Granted, it.Reply.Granted)
 		n.storeCopy(now, it.Key, it.Limit, t)
-		if !n.ownersRule() {
-			back = append(back, Item{Key: it.Key, Reply: core.Reply{To: t.From, Seq: t.Seq}})
+		if replica && n.term.Witnessed {
+			onward.add(top[2], it)
 		} else if it.Reply.To != 0 {
-			// All takes of a message are from one node.
-			asker, back = n.memberOf(t.From), append(back, Item{Key: it.Key, Reply: it.Reply})
+			replies = append(replies, Item{Key: it.Key, Reply: it.Reply})
 		}
 	}
-	if n.ownersRule() {
-		n.reply(now, asker, back)
-	} else if len(back) > 0 {
-		n.send(from, Message{Kind: MsgCopied, Items: back})
+	n.sendCopies(onward)
+	if len(replies) > 0 {
+		n.reply(now, n.memberOf(replies[0].Reply.To), replies) // all takes of a message are from one node
+	}
+}
+
+// batches are items by their receiver.
+type batches map[Member][]Item
+
+func (b *batches) add(to Member, it Item) {
+	if *b == nil {
+		*b = batches{}
+	}
+	(*b)[to] = append((*b)[to], it)
+}
+
+// sendCopies sends copies to owners, in the order of their names.
+func (n *Node) sendCopies(copies batches) {
+	for _, m := range n.term.Owners {
+		if items := copies[m]; items != nil {
+			n.send(m, Message{Kind: MsgCopy, Items: items})
+		}
 	}
 }
 

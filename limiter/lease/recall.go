@@ -13,9 +13,9 @@ import (
 
 const (
 	recallWait   = 1500 * time.Microsecond // for a datagram, and the holder's take to the authority; doubled each time
-	recallTries  = 4                       // takes after one recall: holders with busy processors need longer
-	resendWait   = 2500 * time.Microsecond // an owner that has not replied by then gets the same take again
-	resendFor    = 8 * time.Millisecond    // until so long after the first time
+	recallTries  = 7                       // takes after one recall: enough for a holder that must ask again itself
+	resendWait   = 10 * time.Millisecond   // an owner that has not replied by then gets the same take again
+	resendFor    = 25 * time.Millisecond   // until so long after the first time
 	recallGapMin = 50 * time.Millisecond   // between recalls of a key that yield nothing; doubled each time
 	recallGapMax = 5 * time.Second         // up to this
 )
@@ -71,7 +71,7 @@ func (n *Node) recall(now Instant, h *lease, r core.Reply, wanted int64) (again 
 		return false
 	}
 	switch {
-	case len(r.Holders) == 0 || c.tries >= n.recallTries():
+	case len(r.Holders) == 0 || c.tries >= recallTries:
 		if c.tries > 0 {
 			c.gap = min(max(2*c.gap, recallGapMin), recallGapMax)
 		}
@@ -87,15 +87,6 @@ func (n *Node) recall(now Instant, h *lease, r core.Reply, wanted int64) (again 
 	c.againNS = now.MonoNS + int64(recallWait)<<(c.tries-1)
 	n.again.push(h)
 	return true
-}
-
-// recallTries is how many takes follow a recall. The available mode also waits for holders whose own take
-// went to an owner that has just left: they ask the next owner after askAgain.
-func (n *Node) recallTries() int {
-	if n.o.Available {
-		return recallTries + 3
-	}
-	return recallTries
 }
 
 // askHolders sends the recall, and reports whether any holder could be asked.

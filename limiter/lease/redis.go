@@ -11,6 +11,7 @@ import (
 type redisLink struct {
 	inFlight     bool
 	down         bool  // the last pipeline failed
+	downNS       int64 // since when
 	retryNS      int64 // no pipeline is sent before this moment
 	backoff      time.Duration
 	beatNS       int64 // when the last beat was sent
@@ -120,21 +121,11 @@ func (n *Node) Calls(now Instant, most int) []Call {
 			}
 			t, _ := n.nextTake(now, h)
 			h.inFlight = true
-			if t.Want >= 0 {
-				n.counts.Takes++
-			} else {
-				n.counts.Reports++
-			}
 			calls = append(calls, Call{Kind: CallTake, Key: h.key, Limit: h.limit(), Take: t, Lenient: n.o.Available, lease: h})
 		}
 	}
 	l.inFlight = len(calls) > 0
 	return calls
-}
-
-// HasRequests reports whether Calls would return takes now.
-func (n *Node) HasRequests() bool {
-	return !n.redis.inFlight && !n.redis.down && !(n.urgent.empty() && n.later.empty())
 }
 
 // claim asks Redis to begin a new epoch, above all known ones.
@@ -251,12 +242,11 @@ func (n *Node) receiveBeat(now Instant, sentNS int64, c *Call, r *Result) {
 func (n *Node) failed(now Instant, calls []Call) {
 	l := &n.redis
 	if !l.down {
-		n.pingNS = 0
+		n.pingNS, l.downNS = 0, now.MonoNS
 	}
 	l.down, l.sinceNS = true, 0
 	l.backoff = min(max(backoffMin, 2*l.backoff), backoffMax)
 	l.retryNS = now.MonoNS + int64(l.backoff)
-	a := Answer{Outcome: Unavailable}
 	for i := range calls {
 		c := &calls[i]
 		if c.Kind == CallTake && c.lease == nil {
@@ -266,13 +256,15 @@ func (n *Node) failed(now Instant, calls []Call) {
 		}
 		if h := c.lease; h != nil && !n.ownersRule() {
 			h.inFlight = false
-			n.push(h, false)
-			n.unanswered(now, h, a)
+			n.push(h, h.askedMS != 0)
 		}
 	}
+	if n.ownersRule() || n.answersSoon(now) {
+		return
+	}
 	for _, h := range n.urgent.items {
-		if h != nil && !n.ownersRule() {
-			n.unanswered(now, h, a)
+		if h != nil {
+			n.unanswered(now, h, Answer{Outcome: Unavailable})
 		}
 	}
 }

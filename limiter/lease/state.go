@@ -38,8 +38,11 @@ import (
 //	runs:  count, and of each: stamp  uses
 const (
 	stateVersion = 3 // wireVersion is 1
-	stateHead    = 'h'
-	stateTables  = 'b'
+	// stateWitnessed is the version in a term with witnesses; its head ends with witnessedEpoch. A successor that
+	// knows no witnesses cannot read it and starts as a new member. It would break the promise to use them.
+	stateWitnessed = 4
+	stateHead      = 'h'
+	stateTables    = 'b'
 )
 
 // chunkSize is about the length of one part of the exported state, in bytes.
@@ -73,7 +76,7 @@ func (n *Node) ExportState(now Instant, sameClock bool, leave func(part []byte))
 	var b []byte
 	for i, k := range n.tables.list {
 		if b == nil {
-			b = append(make([]byte, 0, chunkSize+chunkSize/4), stateVersion, stateTables)
+			b = append(make([]byte, 0, chunkSize+chunkSize/4), n.stateVersion(), stateTables)
 		}
 		b = appendTable(b, k)
 		if len(b) >= chunkSize || i == len(n.tables.list)-1 {
@@ -81,6 +84,13 @@ func (n *Node) ExportState(now Instant, sameClock bool, leave func(part []byte))
 			b = nil
 		}
 	}
+}
+
+func (n *Node) stateVersion() byte {
+	if n.term.Witnessed {
+		return stateWitnessed
+	}
+	return stateVersion
 }
 
 // exportLease adds the lease's rows to the allocation tables, if the authority may not know them. It reports
@@ -106,7 +116,7 @@ func (n *Node) exportLease(now Instant, h *lease) (known bool) {
 
 func (n *Node) appendHead(b, term []byte, transferred bool) []byte {
 	le := binary.LittleEndian
-	b = append(b, stateVersion, stateHead)
+	b = append(b, n.stateVersion(), stateHead)
 	b = le.AppendUint64(b, uint64(n.o.Self))
 	b = binary.AppendUvarint(b, uint64(len(term)))
 	b = append(b, term...)
@@ -134,7 +144,7 @@ func (n *Node) appendHead(b, term []byte, transferred bool) []byte {
 			b = binary.AppendVarint(b, at)
 		}
 		b = binary.AppendUvarint(b, p.transferred)
-		b = append(b, bit(p.redisUp)*flagRedisUp|bit(p.mayVote)*flagMayVote)
+		b = append(b, bit(p.redisUp)*flagRedisUp|bit(p.mayVote)*flagMayVote|bit(!p.plain)*flagExtended)
 	}
 	for _, moments := range []map[core.Incarnation]int64{n.heard, n.partitionedNS} {
 		b = binary.AppendUvarint(b, uint64(len(moments)))
@@ -143,7 +153,11 @@ func (n *Node) appendHead(b, term []byte, transferred bool) []byte {
 			b = binary.AppendVarint(b, at)
 		}
 	}
-	return binary.AppendVarint(b, n.uncopiedNS)
+	b = binary.AppendVarint(b, n.uncopiedNS)
+	if n.term.Witnessed {
+		b = binary.AppendUvarint(b, n.witnessedEpoch)
+	}
+	return b
 }
 
 func appendTable(b []byte, k *keyTable) []byte {
@@ -181,7 +195,7 @@ func appendRuns(b []byte, runs []core.Run) []byte {
 // the member Member. ErrMessage means that the predecessor's version is unknown; the node can start without
 // the state. After any other error the node has loaded a part, and cannot be used.
 func (n *Node) ImportState(part []byte) error {
-	if len(part) > 1 && part[0] == stateVersion {
+	if len(part) > 1 && (part[0] == stateVersion || part[0] == stateWitnessed) {
 		r := wireReader{b: part[2:]}
 		switch part[1] {
 		case stateHead:
@@ -245,6 +259,7 @@ func (n *Node) readHead(r *wireReader) {
 		p.transferred = r.uvarint(1 << 62)
 		flags := r.byte()
 		p.redisUp, p.mayVote = flags&flagRedisUp != 0, flags&flagMayVote != 0
+		p.plain, p.directNS = flags&flagExtended == 0, p.anyNS
 		n.peers[m] = p
 		n.expected = append(n.expected, m)
 	}
@@ -255,6 +270,9 @@ func (n *Node) readHead(r *wireReader) {
 		}
 	}
 	n.uncopiedNS = r.varint()
+	if n.term.Witnessed {
+		n.witnessedEpoch = r.uvarint(1 << 62)
+	}
 }
 
 func (n *Node) readTable(r *wireReader) {

@@ -87,7 +87,7 @@ func TestASuccessorGrantsBeforeItHasMetAnybody(t *testing.T) {
 func TestStateThatCannotBeReadIsRefused(t *testing.T) {
 	parts := exported(owner())
 	newSuccessor := func() *Node { return NewNode(Options{Self: 1<<32 | 8, Nonce: func() uint32 { return 99 }}) }
-	for _, p := range [][]byte{nil, {9}, {stateVersion}, {stateVersion, 'x'}, {stateVersion + 1, stateHead}} {
+	for _, p := range [][]byte{nil, {9}, {stateVersion}, {stateVersion, 'x'}, {stateWitnessed + 1, stateHead}} {
 		if err := newSuccessor().ImportState(p); err != ErrMessage {
 			t.Errorf("%v: %v, want %v", p, err, ErrMessage)
 		}

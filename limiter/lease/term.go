@@ -1,7 +1,6 @@
 package lease
 
 import (
-	"math/bits"
 	"slices"
 	"time"
 
@@ -13,7 +12,7 @@ import (
 // the voters has said within the last QuorumFor that it follows the term, counted from the moment at which
 // the ping was sent. It begins HoldDown after that was so for the first time. Two majorities have a voter in
 // common, and a voter follows one term at a time. So when the newer authority begins, the older one has
-// ended.
+// ended. It need not wait when every node has said that it follows: then none is left to act for the older one.
 
 // peer is what is known of another member.
 type peer struct {
@@ -24,8 +23,11 @@ type peer struct {
 	heardNS     int64
 	presented   uint64 // the epoch in which it has presented its own rows
 	transferred uint64 // the epoch in which it has sent all that it knows
-	redisUp     bool
-	mayVote     bool
+	witnessed   uint64 // the epoch in which it uses witnesses
+	plain       bool   // its version knows neither relays nor witnesses
+	route
+	redisUp bool
+	mayVote bool
 }
 
 const (
@@ -47,8 +49,8 @@ func (n *Node) SetMembers(now Instant, members []Member) {
 	slices.Sort(n.members)
 	for _, m := range n.members {
 		if m != n.o.Self && !slices.Contains(was, m) {
-			n.peers[m] = &peer{heardNS: now.MonoNS, incarnation: m}
-			n.joinedNS[m] = now.MonoNS
+			n.peers[m] = &peer{heardNS: now.MonoNS, incarnation: m, route: route{directNS: now.MonoNS}}
+			n.joinedNS[m], n.pingNS = now.MonoNS, 0 // owners may wait until they have heard from it
 		}
 	}
 	for m := range n.peers {
@@ -61,7 +63,7 @@ func (n *Node) SetMembers(now Instant, members []Member) {
 
 func (n *Node) send(to Member, m Message) {
 	m.Epoch = n.epoch
-	n.out = append(n.out, Envelope{To: to, Message: m})
+	n.post(Envelope{To: to, Message: m})
 }
 
 // Outbox returns the messages to be sent, and clears the outbox.
@@ -78,25 +80,31 @@ func (n *Node) ping(now Instant) {
 		return
 	}
 	n.pingNS, n.lastPing = now.MonoNS, told // owners wait for it, so a change is sent at once
-	for _, m := range n.members {
-		if m != n.o.Self {
-			n.send(m, n.pingMessage(MsgPing, now.MonoNS))
-		}
+	for m, p := range n.sortedPeers() {
+		n.chooseRoute(now, m, p)
+		n.send(m, n.pingMessage(MsgPing, now.MonoNS))
 	}
 }
 
 func (n *Node) pingMessage(kind MessageKind, sentNS int64) Message {
-	return Message{Kind: kind, SentNS: sentNS, Incarnation: n.self, RedisUp: n.o.Redis && !n.redis.down && n.redis.beat > 0, MayVote: n.mayVote, Presented: n.presenting == 0, Transferred: n.transferred()}
+	return Message{
+		Kind: kind, Epoch: n.epoch, SentNS: sentNS, Incarnation: n.self, RedisUp: n.o.Redis && n.RedisUp(),
+		MayVote: n.mayVote, Presented: n.presenting == 0, Transferred: n.transferred(),
+		Extended: true, Witnessed: n.ownersRule() && n.term.Witnessed,
+	}
 }
 
-// receivePing processes a ping or a pong.
-func (n *Node) receivePing(now Instant, from Member, m *Message) {
+// receivePing processes a ping or a pong. via is the member that has relayed it, or 0.
+func (n *Node) receivePing(now Instant, from, via Member, m *Message) {
 	p := n.peers[from]
 	if p == nil {
 		return
 	}
 	p.heardNS, p.incarnation, p.epoch, p.redisUp, p.mayVote = now.MonoNS, m.Incarnation, m.Epoch, m.RedisUp, m.MayVote
 	n.heard[m.Incarnation] = now.MonoNS
+	if p.plain = !m.Extended; m.Witnessed {
+		p.witnessed = max(p.witnessed, m.Epoch)
+	}
 	if m.Presented {
 		p.presented = max(p.presented, m.Epoch)
 	}
@@ -104,8 +112,9 @@ func (n *Node) receivePing(now Instant, from Member, m *Message) {
 		p.transferred = max(p.transferred, m.Epoch)
 	}
 	if m.Kind == MsgPing {
-		n.send(from, n.pingMessage(MsgPong, m.SentNS))
+		n.postVia(via, Envelope{To: from, Message: n.pingMessage(MsgPong, m.SentNS)})
 	} else {
+		p.answered(via, m.SentNS)
 		p.anyNS = max(p.anyNS, m.SentNS)
 		if m.Epoch == n.epoch && m.MayVote {
 			p.echoNS = max(p.echoNS, m.SentNS)
@@ -155,7 +164,8 @@ func (n *Node) reconfigure(now Instant) {
 	if !n.mayVote && up > int64(settleTime) {
 		n.mayVote = n.seesMajority(now)
 	}
-	if !n.mayVote || now.MonoNS-n.reconfiguredNS < int64(time.Second) {
+	hasLeft := func(m Member) bool { return slices.Contains(n.left, nodeOf(m)) && !slices.Contains(n.members, m) }
+	if !n.mayVote || now.MonoNS-n.reconfiguredNS < int64(time.Second) && !slices.ContainsFunc(n.term.Owners, hasLeft) {
 		return
 	}
 	any := func(p *peer) int64 { return p.anyNS }
@@ -187,15 +197,17 @@ func (n *Node) reconfigure(now Instant) {
 		next.By, next.Owners = ByRedis, nil
 	} else {
 		next.By, next.Owners, next.CompleteOwners = ByOwners, n.nextOwners(now), n.term.CompleteOwners
+		next.Witnessed, next.CompleteWitnessed = n.wantsWitnesses(&next), n.term.CompleteWitnessed && n.term.Witnessed
 		if n.ownersRule() && n.completeEpoch == n.epoch {
-			next.CompleteOwners = n.term.Owners
+			next.CompleteOwners, next.CompleteWitnessed = n.term.Owners, n.witnessedEpoch == n.epoch
 		}
 	}
 	first := n.term.Epoch == 0 || n.term.Epoch != n.epoch
 	if next.By == ByRedis && n.epoch == 0 && n.redis.epoch == 0 {
 		return // wait for the epoch in Redis's register
 	}
-	changed := next.By != n.term.By || !slices.Equal(next.Owners, n.term.Owners) || !slices.Equal(next.Voters, n.term.Voters) || highest > n.epoch
+	changed := next.By != n.term.By || next.Witnessed != n.term.Witnessed ||
+		!slices.Equal(next.Owners, n.term.Owners) || !slices.Equal(next.Voters, n.term.Voters) || highest > n.epoch
 	if !first && !changed {
 		return
 	}
@@ -286,26 +298,4 @@ func (n *Node) redisWanted(now Instant, voters []uint32) bool {
 		n.redisBackNS = now.MonoNS
 	}
 	return now.MonoNS-n.redisBackNS > int64(redisBack)
-}
-
-// rendezvous is the score of an owner for a key: two folded multiplications over the half of the owner's name
-// that stays the same over restarts.
-func rendezvous(m Member, k Key) uint64 {
-	h, l := bits.Mul64(uint64(nodeOf(m))^0xa0761d6478bd642f, k[0]^0xe7037ed1a0b428db)
-	h, l = bits.Mul64(h^l^0x8ebc6af09c88c6e3, k[1]+0x589965cc75374cc3)
-	return h ^ l
-}
-
-// place returns a key's owner and its replica; 0 where there is none.
-func place(owners []Member, k Key) (owner, replica Member) {
-	var first, second uint64
-	for _, m := range owners {
-		switch s := rendezvous(m, k); {
-		case owner == 0 || s > first:
-			owner, replica, first, second = m, owner, s, first
-		case replica == 0 || s > second:
-			replica, second = m, s
-		}
-	}
-	return owner, replica
 }

@@ -36,13 +36,9 @@ type orphanRow struct {
 // transferEvery is how often unconfirmed rows are sent again.
 const transferEvery = 250 * time.Millisecond
 
-// Nodes in touch have this time to present their rows before others do it for them. A node that hears of the
-// epoch together with the others needs a moment. One that does not reach the authority cannot present them.
-// The available mode waits only for nodes that it hears, because nobody grants in the meantime.
-const (
-	presentMin = time.Second
-	presentMax = 4 * time.Second
-)
+// presentMax is how long nodes in touch have to present their rows before others do it for them. A node that does
+// not reach the authority cannot present them.
+const presentMax = 4 * time.Second
 
 // hasPresented reports whether an incarnation has presented its rows in this epoch.
 func (n *Node) hasPresented(r core.Incarnation) bool {
@@ -65,7 +61,7 @@ func (n *Node) awaitsPresenters(now Instant) bool {
 			return true
 		}
 	}
-	return !n.o.Available && since < int64(presentMin)
+	return false
 }
 
 // rowsNotPresented returns the rows of a table that their incarnations have not presented.
@@ -113,7 +109,7 @@ func (n *Node) sendTransfers(now Instant) {
 					items = append(items, Item{Key: k, Limit: b.limit(), Snap: n.rowsNotPresented(now, b)})
 				}
 			}
-			n.out = append(n.out, Envelope{To: m, Reliable: true, Message: Message{Kind: MsgSnap, Epoch: n.epoch, Items: items}})
+			n.post(Envelope{To: m, Reliable: true, Message: Message{Kind: MsgSnap, Epoch: n.epoch, Items: items}})
 		}
 	}
 }
@@ -134,8 +130,7 @@ func (n *Node) transferTable(now Instant, b *keyTable) {
 		}
 		return
 	}
-	owner, replica := place(n.term.Owners, b.key)
-	for _, to := range []Member{owner, replica} {
+	for _, to := range n.keepers(b.key) {
 		if to != 0 && to != n.o.Self {
 			n.queueTransfer(to, b.key)
 		}
@@ -191,7 +186,7 @@ func (n *Node) receiveTransfer(now Instant, from Member, m *Message) {
 		it := &m.Items[i]
 		if it.Key == lossesKey {
 			n.learnLosses(now, it.Snap)
-		} else if owner, replica := place(n.term.Owners, it.Key); owner == n.o.Self || replica == n.o.Self {
+		} else if top := rank(n.term.Owners, it.Key); slices.Contains(top[:], n.o.Self) {
 			b := n.tableOf(now, it.Key, it.Limit)
 			b.table.MergeSnapshot(b.limit().Stamp(now), b.limit().core(now), it.Snap, core.MaxRuns)
 		}

@@ -14,6 +14,7 @@ import (
 //	version (1)  kind (1)  flags (1)  epoch
 //	pings and pongs: sentNS  incarnation (8)
 //	term:            epoch  by (1)  voters  previous voters  owners  complete owners
+//	relay:           from (8)  to (8)  a message of another kind
 //	items:           count, and of each: key (16), and by kind
 //	  takes, copies: limit  take  [reply of copies]
 //	  grants:        reply
@@ -29,8 +30,9 @@ import (
 // Most numbers are written as differences, to take one byte: epochs from the message's epoch, the reply in a
 // copy from its take, and each age from the one before.
 //
-// A reader of another version drops the message. So nodes of two versions use only what both know, which is
-// this.
+// A reader drops a message of another version or of an unknown kind, and ignores unknown flags. Relays go only to
+// nodes whose pings have flagExtended. core.Take.Most is written as the age of a last entry with no uses, which
+// changes nothing for a reader that does not know it.
 const wireVersion = 1
 
 const (
@@ -38,6 +40,9 @@ const (
 	flagMayVote
 	flagTransferred
 	flagPresented
+	flagExtended
+	flagWitnessed // of pings, pongs and terms
+	flagCompleteWitnessed
 )
 
 // Bounds of what is read, since a peer may run other software.
@@ -53,18 +58,10 @@ var ErrMessage = errors.New("limiter: not a message of this version")
 
 // Append appends the message to b.
 func (m *Message) Append(b []byte) []byte {
-	flags := byte(0)
-	if m.RedisUp {
-		flags |= flagRedisUp
-	}
-	if m.MayVote {
-		flags |= flagMayVote
-	}
-	if m.Transferred {
-		flags |= flagTransferred
-	}
-	if m.Presented {
-		flags |= flagPresented
+	flags := bit(m.RedisUp)*flagRedisUp | bit(m.MayVote)*flagMayVote | bit(m.Transferred)*flagTransferred |
+		bit(m.Presented)*flagPresented | bit(m.Extended)*flagExtended | bit(m.Witnessed)*flagWitnessed
+	if m.Kind == MsgTerm {
+		flags = bit(m.Term.Witnessed)*flagWitnessed | bit(m.Term.CompleteWitnessed)*flagCompleteWitnessed
 	}
 	b = append(b, wireVersion, byte(m.Kind), flags)
 	b = binary.AppendUvarint(b, m.Epoch)
@@ -72,6 +69,9 @@ func (m *Message) Append(b []byte) []byte {
 	case MsgPing, MsgPong:
 		b = binary.AppendVarint(b, m.SentNS)
 		return binary.LittleEndian.AppendUint64(b, uint64(m.Incarnation))
+	case MsgRelay:
+		b = binary.LittleEndian.AppendUint64(b, uint64(m.Relay.From))
+		return m.Relay.Append(binary.LittleEndian.AppendUint64(b, uint64(m.Relay.To)))
 	case MsgTerm:
 		d := m.Term
 		b = binary.AppendUvarint(b, d.Epoch)
@@ -171,6 +171,9 @@ func appendTake(b []byte, t *core.Take, epoch uint64) []byte {
 	b = binary.AppendUvarint(b, t.Seq)
 	b = appendRow(b, t.Row)
 	b = binary.AppendUvarint(b, uint64(t.Want-core.ReportOnly)<<1|uint64(bit(t.Complete)))
+	if t.Most > 0 {
+		return appendUses(b, append(slices.Clip(t.Uses), core.Uses{Age: core.Stamp(t.Most)}))
+	}
 	return appendUses(b, t.Uses)
 }
 
@@ -208,9 +211,13 @@ func Parse(b []byte) (m Message, err error) {
 	m.Epoch = r.uvarint(1 << 62)
 	switch {
 	case m.Kind == MsgPing || m.Kind == MsgPong:
+		m.Extended, m.Witnessed = flags&flagExtended != 0, flags&flagWitnessed != 0
 		m.SentNS, m.Incarnation = r.varint(), core.Incarnation(r.u64())
 	case m.Kind == MsgTerm:
 		m.Term = r.term()
+		m.Term.Witnessed, m.Term.CompleteWitnessed = flags&flagWitnessed != 0, flags&flagCompleteWitnessed != 0
+	case m.Kind == MsgRelay:
+		m.Relay = r.relay()
 	case m.Kind < MsgTake || m.Kind > MsgSnapped:
 		return m, ErrMessage
 	default:
@@ -302,6 +309,21 @@ func (r *wireReader) term() *Term {
 	return d
 }
 
+// relay reads the rest of the message.
+func (r *wireReader) relay() *Relay {
+	relay := &Relay{From: Member(r.u64()), To: Member(r.u64())}
+	inner := r.bytes(len(r.b))
+	if len(inner) < 2 || MessageKind(inner[1]) == MsgRelay {
+		r.fail()
+		return nil
+	}
+	var err error
+	if relay.Message, err = Parse(inner); err != nil {
+		r.fail()
+	}
+	return relay
+}
+
 func (r *wireReader) item(kind MessageKind, epoch uint64) (it Item) {
 	it.Key = r.key()
 	switch kind {
@@ -375,6 +397,9 @@ func (r *wireReader) take(epoch uint64) (t core.Take) {
 	want := r.uvarint(maxTokens << 1)
 	t.Complete, t.Want = want&1 != 0, int64(want>>1)+core.ReportOnly
 	t.Uses = r.uses()
+	if last := len(t.Uses) - 1; last >= 0 && t.Uses[last].N == 0 && t.Uses[last].Age > 0 {
+		t.Most, t.Uses = int64(t.Uses[last].Age), t.Uses[:last]
+	}
 	return t
 }
 

@@ -16,8 +16,14 @@ func messages() []Message {
 	limit := Limit{Tokens: 1000, Window: time.Hour, Fixed: true, Version: 4}
 	snap := core.Snapshot{Rows: []core.SnapshotRow{{Incarnation: 1 << 32, Row: core.Row{Granted: 3, Settled: 1}, Seq: 2, Reclaimed: true, Uses: []core.Uses{{Age: 1, N: 2}}}}}
 	k := Key{1, 1 << 63}
+	bounded := take
+	bounded.Want, bounded.Most = 1, 50
 	return []Message{
 		{Kind: MsgPing, Epoch: 5, SentNS: -3, Incarnation: 1 << 40, RedisUp: true},
+		{Kind: MsgPing, Extended: true, Witnessed: true},
+		{Kind: MsgTerm, Term: &Term{Epoch: 9, By: ByOwners, Witnessed: true, CompleteWitnessed: true}},
+		{Kind: MsgTake, Items: []Item{{Key: k, Limit: limit, Take: bounded}}},
+		{Kind: MsgRelay, Relay: &Relay{From: 1 << 32, To: 2 << 32, Message: Message{Kind: MsgRecall, Items: []Item{{Key: k}}}}},
 		{Kind: MsgPong, MayVote: true, Transferred: true},
 		{Kind: MsgTerm, Term: &Term{Epoch: 9, By: ByOwners, Voters: []uint32{1, 2}, PreviousVoters: []uint32{3}, Owners: []Member{1 << 32}, CompleteOwners: []Member{2 << 32, 3 << 32}}},
 		{Kind: MsgTake, Epoch: 1, Items: []Item{{Key: k, Limit: limit, Take: take}, {Key: k, Limit: limit, Take: take}}},
@@ -112,6 +118,6 @@ func (p *fakeBucket) Wanted() int64                         { return p.lack }
 func (p *fakeBucket) Tokens() int64                         { return p.tokens }
 func (p *fakeBucket) Withdraw(n int64) int64                { k := min(n, p.tokens); p.tokens -= k; return k }
 func (p *fakeBucket) Answer(_ Instant, a Answer)            { p.tokens += a.Granted }
-func (p *fakeBucket) Deposit(n int64)                       { p.tokens += n }
+func (p *fakeBucket) Standing() bool                        { return false }
 func (p *fakeBucket) IdleFor(Instant) (quiet time.Duration) { return p.idle }
 func (p *fakeBucket) Release() bool                         { p.tokens = 0; return true }

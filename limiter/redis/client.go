@@ -308,10 +308,10 @@ func (c *Client) commands(to []command, i int, call *lease.Call) []command {
 
 func takeArgs(call *lease.Call) []any {
 	t, l := &call.Take, &call.Limit
-	args := make([]any, 0, 16+2*len(t.Uses))
+	args := make([]any, 0, 17+2*len(t.Uses))
 	args = append(args, t.Epoch, incarnation(t.From), t.Seq, t.Row.Granted, t.Row.Settled, t.Row.Returned, t.Want,
 		flag(t.Complete), l.Version, l.Tokens, l.Window.Microseconds(), l.Tick().Microseconds(),
-		flag(l.Fixed), flag(call.Lenient), core.MaxRuns, len(t.Uses))
+		flag(l.Fixed), flag(call.Lenient), core.MaxRuns, t.Most, len(t.Uses))
 	for _, u := range t.Uses {
 		args = append(args, uint32(u.Age), u.N)
 	}
@@ -389,19 +389,24 @@ func parseIncarnation(s string) core.Incarnation {
 	return core.Incarnation(n)
 }
 
-// Inspect returns the allocation table of a key; nil when there is none, as before the key's first use. Any
+// Inspect returns the allocation table of each key; nil where there is none, as before the key's first use. Any
 // goroutine may call it.
-func (c *Client) Inspect(ctx context.Context, k lease.Key) (*lease.Allocations, error) {
-	bucket, _ := c.bucket(k)
-	cmd := []command{{program: inspect, keys: []string{bucket}}}
-	if err := c.run(ctx, cmd); err != nil {
+func (c *Client) Inspect(ctx context.Context, keys ...lease.Key) (tables []*lease.Allocations, err error) {
+	commands := make([]command, len(keys))
+	for i, k := range keys {
+		bucket, _ := c.bucket(k)
+		commands[i] = command{program: inspect, keys: []string{bucket}}
+	}
+	if err := c.run(ctx, commands); err != nil {
 		return nil, fmt.Errorf("redis: %s", c.explain(err))
 	}
-	b, err := parseInspect(cmd[0].reply)
-	if err != nil {
-		return nil, fmt.Errorf("redis: inspect: %w", err)
+	tables = make([]*lease.Allocations, len(keys))
+	for i := range commands {
+		if tables[i], err = parseInspect(commands[i].reply); err != nil {
+			return nil, fmt.Errorf("redis: inspect: %w", err)
+		}
 	}
-	return b, nil
+	return tables, nil
 }
 
 // parseInspect reads the answer of inspect.lua; nil when there is no allocation table.

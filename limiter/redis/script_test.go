@@ -124,6 +124,12 @@ func (h *history) step() {
 		if h.rnd.IntN(4) == 0 {
 			h.limit.Tokens = 1 + h.rnd.Int64N(2*h.limit.Tokens+1)
 		}
+		// Without a majority, the script grants nothing for the next 100 ms.
+		quorate := 1 << 50
+		if h.table.Closed = 0; h.rnd.IntN(4) == 0 {
+			quorate, h.table.Closed = 0, core.Stamp(100*time.Millisecond/tick)
+		}
+		h.c.rdb.HSet(h.ctx, h.c.register(0), "quorate", quorate)
 	case 9:
 		if len(h.sent) > 0 { // repeated, and late
 			h.serve(h.sent[h.rnd.IntN(len(h.sent))], nil)
@@ -138,6 +144,7 @@ func (h *history) step() {
 		if h.rnd.IntN(5) == 0 {
 			t = n.FullTake(stamp, 0)
 		}
+		t.Most = h.rnd.Int64N(2) * h.rnd.Int64N(h.limit.Tokens/4+2)
 		h.sent = append(h.sent, t)
 		switch h.rnd.IntN(6) {
 		case 0: // the take is lost

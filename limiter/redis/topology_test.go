@@ -118,7 +118,7 @@ func (b *tableTest) check() {
 		if sum != testTokens {
 			b.t.Errorf("key %d: %d tokens granted, the limit is %d", i, sum, testTokens)
 		}
-		if got, err := b.c.Inspect(b.t.Context(), key(i)); err != nil || got == nil || got.Held != testTokens || len(got.Rows) != 2 {
+		if got, err := b.c.Inspect(b.t.Context(), key(i)); err != nil || got[0] == nil || got[0].Held != testTokens || len(got[0].Rows) != 2 {
 			b.t.Errorf("key %d: the allocation table is %+v, %v", i, got, err)
 		}
 	}

@@ -5,7 +5,8 @@
 -- KEYS  1 bucket  2 register of the cluster (epoch, when it grants, who is alive)
 -- ARGV  1 epoch  2 incarnation  3 seq  4 granted  5 settled  6 returned  7 want (-1: report only)
 --       8 complete  9 version  10 tokens  11 window in microseconds  12 tick in microseconds
---       13 fixed  14 lenient  15 most runs  16 number of uses, then age and count of each
+--       13 fixed  14 lenient  15 most runs  16 largest share (0: any)
+--       17 number of uses, then age and count of each
 -- Answer: verdict granted pool wait reset version tokens holders
 --
 -- Fields of the bucket: "0" is {tick, version, tokens, window, fixed, held, log};
@@ -101,7 +102,7 @@ if row and row[1] - row[2] - row[3] == 0 and now - row[5] > span + ends + recent
   row, rows[me] = nil, nil
 end
 local uses = 0
-for i = 1, arg[16] do uses = uses + arg[16 + 2 * i] end
+for i = 1, arg[17] do uses = uses + arg[17 + 2 * i] end
 if not row then
   if arg[8] == 0 and arg[5] > uses then return 'unknown' end
   row = {0, 0, 0, 0, 0, 0, ''}
@@ -116,9 +117,9 @@ held = held + g - row[1]
 local fresh = s - row[2]
 held = held - fresh
 local past = uses - fresh
-for i = 1, arg[16] do
-  local n = arg[16 + 2 * i]
-  put(now + 1 - arg[15 + 2 * i], n - math.min(n, math.max(0, past)))
+for i = 1, arg[17] do
+  local n = arg[17 + 2 * i]
+  put(now + 1 - arg[16 + 2 * i], n - math.min(n, math.max(0, past)))
   past = past - n
   fresh = fresh - n
 end
@@ -158,6 +159,7 @@ if want >= 0 then
   end
   granted = want
   if pool > 2 * sharers then granted = math.max(granted, math.floor(pool / (2 * sharers))) end
+  if arg[16] > 0 then granted = math.min(granted, math.max(want, arg[16])) end
   granted = math.max(0, math.min(granted, pool))
 end
 held = held + granted

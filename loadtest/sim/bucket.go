@@ -57,10 +57,7 @@ func (p *bucket) Withdraw(n int64) int64 {
 	return k
 }
 
-func (p *bucket) Deposit(n int64) {
-	p.tokens += n
-	p.retryNS = 0
-}
+func (p *bucket) Standing() bool { return false }
 
 func (p *bucket) IdleFor(now lease.Instant) time.Duration {
 	return time.Duration(now.MonoNS - p.lastUsedNS)
@@ -83,12 +80,12 @@ func (p *bucket) Answer(now lease.Instant, a lease.Answer) {
 	for len(p.waiting) > 0 && p.spend(now) {
 		p.waiting = p.waiting[1:]
 	}
-	if a.Outcome == lease.Served || a.Granted > 0 {
+	if a.Outcome == lease.Served && !a.Report || a.Granted > 0 {
 		p.refillAt = a.Granted / 4
 	}
 	if a.Outcome != lease.Served && a.Outcome != lease.Recalling {
 		p.refillAt = 0
-		p.n.w.Refused += int64(len(p.waiting))
+		p.n.w.refused(len(p.waiting))
 		p.waiting = p.waiting[:0]
 		wait := 50 * time.Millisecond
 		if a.Outcome == lease.Exhausted {
@@ -98,13 +95,24 @@ func (p *bucket) Answer(now lease.Instant, a lease.Answer) {
 		}
 		p.retryNS = now.MonoNS + int64(wait)
 	}
+	if len(p.waiting) > 0 && !p.asked {
+		// They came while this answer was on its way.
+		node := p.n.node
+		p.asked = true
+		p.n.w.after(0, func() {
+			if n := p.n; n.node == node && n.alive && !n.paused {
+				node.Ask(n.clock(), key(p.key), p)
+				n.flush()
+			}
+		})
+	}
 }
 
 // expire refuses requests that have waited too long.
 func (p *bucket) expire() {
 	for len(p.waiting) > 0 && p.waiting[0].deadline <= p.n.w.now {
 		p.waiting = p.waiting[1:]
-		p.n.w.Refused++
+		p.n.w.refused(1)
 	}
 }
 
@@ -143,15 +151,11 @@ func (p *bucket) request() {
 		return
 	}
 	if now.MonoNS < p.retryNS {
-		p.n.w.Refused++
+		p.n.w.refused(1)
 		return
 	}
 	p.lastUsedNS = now.MonoNS
-	budget := 50 * time.Millisecond
-	if p.n.w.Available {
-		budget = time.Second
-	}
-	p.waiting = append(p.waiting, request{p.n.w.now + int64(budget)})
+	p.waiting = append(p.waiting, request{p.n.w.now + int64(time.Second)})
 	p.asked = true
 	p.n.node.Ask(now, key(p.key), p)
 }

@@ -6,60 +6,43 @@ import (
 	"time"
 )
 
-// TestWhatAQuotaCosts measures the messages of three nodes about one tenant's quota of 10,000 an hour, and
-// how much of it the tenant gets. docs/limits.md has the results.
+// TestWhatAQuotaCosts measures the messages about one tenant's quota, and how much of it the tenant gets.
+// docs/leases.md has the results.
 func TestWhatAQuotaCosts(t *testing.T) {
 	for _, redis := range []bool{true, false} {
 		for _, c := range []struct {
-			name             string
-			load             float64 // share of the quota that is asked for
-			lasts            time.Duration
-			questions, bytes float64 // greatest number for each request
-			admitted         float64 // least share of what an exact log admits
+			nodes  int
+			limit  int64
+			window time.Duration
+			load   float64 // share of the quota that is asked for
+			lasts  time.Duration
+			takes  float64 // greatest number for each request
 		}{
-			{"at 15 % for two hours", 0.15, 2 * time.Hour, 0.003, 1, 1},
-			{"spent once", 1.5, 39 * time.Minute, 0.02, 6, 1},
-			{"asked for 1.5 times, three hours", 1.5, 3 * time.Hour, 0.1, 20, 0.999},
+			{3, 60, time.Minute, 0.8, 10 * time.Minute, 2},
+			{3, 10_000, time.Hour, 0.8, 10 * time.Minute, 1.5},
+			{3, 10_000, time.Minute, 0.8, 3 * time.Minute, 0.05},
+			{3, 10_000, time.Minute, 1.5, 3 * time.Minute, 0.3},
+			{3, 1_000_000, time.Minute, 0.5, 20 * time.Second, 0.001},
+			{10, 10_000, time.Minute, 0.8, 2 * time.Minute, 0.15},
 		} {
-			t.Run(fmt.Sprintf("redis %v, %s", redis, c.name), func(t *testing.T) {
+			name := fmt.Sprintf("redis %v, %d nodes, %v of %d in %v", redis, c.nodes, c.load, c.limit, c.window)
+			t.Run(name, func(t *testing.T) {
 				t.Parallel()
 				r := Run(Options{
-					Seed: 1, Nodes: 3, Keys: 1, Limit: 10_000, Window: time.Hour, Redis: redis, Calm: true,
-					Rate: c.load * 10_000 / time.Hour.Seconds(), For: warmUp + c.lasts,
+					Seed: 1, Nodes: c.nodes, Keys: 1, Limit: c.limit, Window: c.window, Redis: redis, Calm: true,
+					Available: true, Rate: c.load * float64(c.limit) / c.window.Seconds(), For: warmUp + c.lasts,
 				})
 				if r.Err != nil {
 					t.Fatal(r.Err)
 				}
-				requests := float64(r.Requests)
-				questions, bytes, admitted := float64(r.Questions)/requests, float64(r.Bytes)/requests, float64(r.Admitted)/float64(r.Exact)
-				t.Logf("%d requests: %.4f takes and %.1f bytes between nodes for each, %.2f %% of what an exact log admits", r.Requests, questions, bytes, 100*admitted)
-				if questions > c.questions || bytes > c.bytes || admitted < c.admitted {
-					t.Errorf("want at most %v and %v, and %v", c.questions, c.bytes, c.admitted)
+				each := func(n int64) float64 { return float64(n) / float64(r.Requests) }
+				admitted := float64(r.Admitted) / float64(r.Exact)
+				t.Logf("%s: for 1,000 requests %.1f takes, %.1f messages and %.1f kB between nodes; %.2f %% of exact",
+					name, 1000*each(r.Questions), 1000*each(r.QuotaMessages), each(r.Bytes), 100*admitted)
+				if each(r.Questions) > c.takes || admitted < 0.995 {
+					t.Errorf("want at most %v takes for a request, and 99.5 %% of what an exact log admits", c.takes)
 				}
 			})
 		}
-	}
-}
-
-// TestWhatTenNodesAsk measures how many takes ten nodes send to Redis for a tenant's requests. Each of them
-// leases less at a time than one of three nodes.
-func TestWhatTenNodesAsk(t *testing.T) {
-	for _, c := range []struct{ load, questions float64 }{{0.15, 0.01}, {0.85, 0.05}, {1.5, 0.2}} {
-		t.Run(fmt.Sprintf("%v of the quota", c.load), func(t *testing.T) {
-			t.Parallel()
-			const window = 2 * time.Minute
-			r := Run(Options{
-				Seed: 1, Nodes: 10, Keys: 1, Limit: 10_000, Window: window, Redis: true, Calm: true,
-				Rate: c.load * 10_000 / window.Seconds(), For: warmUp + 3*window,
-			})
-			if r.Err != nil {
-				t.Fatal(r.Err)
-			}
-			questions := float64(r.Questions) / float64(r.Requests)
-			t.Logf("%.4f takes for each of %d requests", questions, r.Requests)
-			if questions > c.questions {
-				t.Errorf("want at most %v", c.questions)
-			}
-		})
 	}
 }

@@ -18,7 +18,7 @@ func (w *Simulation) fault(f Fault, on bool) {
 		}
 	case Pause:
 		n.paused = on && n.alive
-		if !on && n.alive {
+		if !on && n.alive && w.Steady == nil {
 			// It gets requests before its timers have run.
 			for _, k := range w.keysOf(n) {
 				for range 20 {

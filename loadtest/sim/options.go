@@ -29,8 +29,15 @@ type Options struct {
 	Spread    Spread        // how requests are distributed over the nodes
 	// Burst replaces Rate: once a window, this many times the limit comes for each key within 100 ms. 0:
 	// requests come one by one, at random.
-	Burst  float64
-	Pause  time.Duration // between a window and the next burst
+	Burst float64
+	Pause time.Duration // between a window and the next burst
+	// Steady replaces Rate: the requests of each key come at even intervals, for this share of its limit.
+	Steady []float64
+	// Plain are nodes that know no relays, witnesses and bounded leases, like earlier versions, until they are
+	// upgraded.
+	Plain []int
+	// Grace is the time from the start of the run in which requests and refusals are not counted.
+	Grace  time.Duration
 	Faults []Fault
 	Bugs   Bugs
 }
@@ -92,7 +99,7 @@ func (k FaultKind) String() string {
 type Result struct {
 	Admitted, Refused, Requests, Takes, Messages int64
 	Questions                                    int64 // takes sent to Redis or to owners
-	Bytes                                        int64 // between nodes, without pings and terms: see frameBytes
+	QuotaMessages, Bytes                         int64 // between nodes, without pings and terms: see frameBytes
 	Epochs                                       int   // since requests began
 	Exact                                        int64 // what an exact log would have admitted
 	Peak                                         int64 // most admissions in a window

@@ -17,6 +17,22 @@ func (w *Simulation) arrive() {
 	w.send(w.rnd.IntN(w.Keys))
 }
 
+// steady sends one request for a key, and schedules the next one.
+func (w *Simulation) steady(k int, every time.Duration) {
+	w.after(every, func() { w.steady(k, every) })
+	w.send(k)
+}
+
+// counts reports whether Grace is over.
+func (w *Simulation) counts() bool { return w.now-int64(time.Hour) >= int64(w.Grace) }
+
+// refused records n refusals.
+func (w *Simulation) refused(n int) {
+	if w.counts() {
+		w.Refused += int64(n)
+	}
+}
+
 // burst sends many requests for every key, and schedules the next burst a little more than a window later.
 func (w *Simulation) burst() {
 	w.after(w.Window+w.Options.Pause+50*time.Millisecond, w.burst)
@@ -46,6 +62,9 @@ func (w *Simulation) spread() int {
 				there = append(there, i)
 			}
 		}
+		if len(there) == 0 {
+			return 0
+		}
 		return there[w.rnd.IntN(len(there))]
 	}
 	return w.rnd.IntN(len(w.nodes))
@@ -61,7 +80,9 @@ func (w *Simulation) send(k int) {
 	if !n.alive || n.paused {
 		return
 	}
-	w.Requests++
+	if w.counts() {
+		w.Requests++
+	}
 	limit := lease.Limit{Tokens: w.Limit, Window: w.Window}
 	if w.Calendar {
 		// Nodes whose clocks are slow still count in the last period.

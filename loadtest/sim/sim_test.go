@@ -155,6 +155,22 @@ func schedule(seed uint64) Options {
 		f.At = 12*time.Second + time.Duration(rnd.Int64N(int64(60*time.Second)))
 		o.Faults = append(o.Faults, f)
 	}
+	if rnd.IntN(4) == 0 {
+		o.Limit, o.Rate = 8*o.Limit, 8*o.Rate // so that nodes hold tokens in advance
+	}
+	if rnd.IntN(4) == 0 {
+		// Two of five nodes fail at about the same time.
+		o.Nodes, o.Redis = 5, false
+		at, first := 15*time.Second+time.Duration(rnd.Int64N(int64(50*time.Second))), rnd.IntN(5)
+		for _, node := range []int{first, first + 1 + rnd.IntN(4)} {
+			at += time.Duration(rnd.Int64N(int64(2 * time.Second)))
+			kind := []FaultKind{Die, Die, Cut, Pause}[rnd.IntN(4)]
+			o.Faults = append(o.Faults, Fault{Kind: kind, Node: node, At: at, Until: at + time.Duration(rnd.IntN(40))*time.Second})
+		}
+	}
+	if rnd.IntN(4) == 0 {
+		o.Plain = rnd.Perm(o.Nodes + 1)[:1+rnd.IntN(2)] // one of them may join later
+	}
 	return o
 }
 
@@ -222,6 +238,7 @@ func TestASeededBugIsFound(t *testing.T) {
 				o.Bugs = bugs
 				if bugs.NoFence {
 					// The node wakes up with tokens that were reclaimed while it slept.
+					o.Limit, o.Rate, o.Burst = 4000, 6000*float64(o.Keys)/o.Window.Seconds(), 0
 					o.Faults = []Fault{{Kind: Pause, Node: int(s), At: 20 * time.Second, Until: 60 * time.Second}}
 				}
 				if found(o) {

@@ -51,6 +51,7 @@ type node struct {
 	nonce   uint32
 	cut     bool // cut off from the other nodes
 	noRedis bool
+	plain   bool // see Options.Plain
 	oneWay  map[int]bool
 	bornNS  int64
 	againNS int64 // when the next take must be repeated
@@ -108,9 +109,15 @@ func Run(o Options) Result {
 			w.after(f.Until, func() { w.fault(f, false) })
 		}
 	}
-	if o.Burst > 0 {
+	switch {
+	case o.Steady != nil:
+		for k, load := range o.Steady {
+			every := time.Duration(float64(o.Window) / (load * float64(o.Limit)))
+			w.after(warmUp+time.Duration(w.rnd.Int64N(int64(every))), func() { w.steady(k, every) })
+		}
+	case o.Burst > 0:
 		w.after(warmUp, w.burst)
-	} else {
+	default:
 		w.after(warmUp, w.arrive)
 	}
 	var begun uint64
@@ -135,6 +142,7 @@ func Run(o Options) Result {
 // join adds a node.
 func (w *Simulation) join() *node {
 	n := &node{w: w, id: len(w.nodes), nonce: uint32(len(w.nodes) + 1)}
+	n.plain = slices.Contains(w.Plain, n.id)
 	w.nodes = append(w.nodes, n)
 	n.boot()
 	w.after(time.Duration(w.rnd.Int64N(int64(20*time.Millisecond))), n.tick)
@@ -170,7 +178,7 @@ func (n *node) gossip() {
 		if o == n {
 			continue
 		}
-		if o.alive && !o.paused && n.reaches(o) && o.reaches(n) {
+		if o.alive && !o.paused && n.probes(o) {
 			n.seen[o.id] = n.w.now
 			delete(n.left, o.id)
 		}
@@ -188,6 +196,14 @@ func (n *node) gossip() {
 }
 
 func (n *node) reaches(o *node) bool { return !n.cut && !o.cut && !n.oneWay[o.id] }
+
+// probes reports whether the gossip of n gets an answer from o: directly, or through a third node.
+func (n *node) probes(o *node) bool {
+	both := func(a, b *node) bool { return a.reaches(b) && b.reaches(a) }
+	return both(n, o) || slices.ContainsFunc(n.w.nodes, func(via *node) bool {
+		return via != n && via != o && via.alive && !via.paused && both(n, via) && both(via, o)
+	})
+}
 
 // tick is the node's timer. It does not run while the node is paused.
 func (n *node) tick() {
@@ -214,6 +230,7 @@ func (n *node) flush() {
 	for _, e := range n.node.Outbox() {
 		w.Messages++
 		if w.Calm && e.Kind >= lease.MsgTake {
+			w.QuotaMessages++
 			w.Bytes += int64(len(e.Append(nil))) + frameBytes
 		}
 		// The upper half of a name is the node's number, counted from 1.
@@ -237,10 +254,15 @@ func (n *node) flush() {
 				if !w.Calm && w.rnd.IntN(200) == 0 {
 					delay += time.Duration(w.rnd.Int64N(int64(3 * time.Second))) // very late
 				}
-				name := o.name
+				name, m := o.name, &e.Message
+				if n.plain || o.plain {
+					if m = plain(*m); m == nil {
+						continue
+					}
+				}
 				w.after(delay, func() {
 					if o.alive && !o.paused && o.name == name {
-						o.node.Receive(o.clock(), n.name, &e.Message)
+						o.node.Receive(o.clock(), n.name, m)
 						o.flush()
 					}
 				})

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"sluice/limiter/lease"
@@ -28,10 +29,11 @@ func (n *node) upgrade() {
 		c := n.node.Counts()
 		w.Questions += int64(c.Takes + c.Reports)
 		for _, k := range w.keysOf(n) {
-			w.Refused += int64(len(n.buckets[k].waiting))
+			w.refused(len(n.buckets[k].waiting))
 		}
 		n.forget()
 		n.nonce++
+		n.plain = false
 		n.name = lease.Member(uint64(n.id+1)<<32 | uint64(n.nonce))
 		n.buckets = map[int]*bucket{}
 		n.node = n.newNode()
@@ -58,4 +60,20 @@ func (n *node) upgrade() {
 			n.flush()
 		})
 	})
+}
+
+// plain returns what a node of Options.Plain understands of a message, or nil.
+func plain(m lease.Message) *lease.Message {
+	if m.Kind == lease.MsgRelay {
+		return nil
+	}
+	m.Extended, m.Witnessed, m.Items = false, false, slices.Clone(m.Items)
+	for i := range m.Items {
+		m.Items[i].Take.Most = 0
+	}
+	if m.Term != nil {
+		term := *m.Term
+		term.Witnessed, term.CompleteWitnessed, m.Term = false, false, &term
+	}
+	return &m
 }

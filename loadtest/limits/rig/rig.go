@@ -36,8 +36,10 @@ type Options struct {
 	Network *Network
 	Nodes   int
 	Window  time.Duration
-	Limits  []int64        // of the tiers: a tenant's limit is the name of its tier
-	Redis   *redisd.Server // nil: owner nodes keep the quotas
+	Limits  []int64 // of the tiers: a tenant's limit is the name of its tier
+	// Hourly are the limits of further tiers, whose window is an hour. They must differ from Limits.
+	Hourly []int64
+	Redis  *redisd.Server // nil: owner nodes keep the quotas
 	// Partition is limits.partition. Default: strict
 	Partition string
 	// Bug is a bug for the nodes, see limiter/drill.go; empty: none.
@@ -67,7 +69,7 @@ type Cluster struct {
 
 // node is one gateway.
 type node struct {
-	name, dir             string
+	name, dir, binary     string
 	listen, admin, gossip string
 	process               *proc.Process
 	client                *client
@@ -90,14 +92,17 @@ func Build(dir string) (string, error) {
 	return path, nil
 }
 
-var config = template.Must(template.New("sluice.yaml").Parse(`node: {name: {{.Name}}, data_dir: {{.Dir}}/data}
+var config = template.Must(template.New("sluice.yaml").Parse(`node: {name: {{.Name}}, data_dir: "{{.Dir}}/data"}
 listeners: [{address: "{{.Listen}}"}]
-admin: {address: "{{.Admin}}", token: rig-operator-token-0123456789}
+admin: {address: "{{.Admin}}", token: {{.Token}}}
 auth:
   issuers: [{issuer: "{{.Issuer}}", audience: "{{.Audience}}", jwks_url: "file://{{.JWKS}}", tier_claim: "{{.TierClaim}}"}]
 tiers:
 {{- range .Limits}}
   "{{.}}": {requests: {{.}}, per: {{$.Window}}}
+{{- end}}
+{{- range .Hourly}}
+  "{{.}}": {requests: {{.}}, per: 1h}
 {{- end}}
 limits: {default_tier: "{{index .Limits 0}}", partition: {{.Partition}}}
 {{- if .Redis}}
@@ -160,7 +165,7 @@ func Start(o Options) (_ *Cluster, err error) {
 	rand.Read(secret)
 	c.secret = base64.StdEncoding.EncodeToString(secret)
 	for i := range o.Nodes {
-		n := &node{name: fmt.Sprintf("gw-%d", i), dir: filepath.Join(o.Dir, fmt.Sprintf("gw-%d", i))}
+		n := &node{binary: o.Binary, name: fmt.Sprintf("gw-%d", i), dir: filepath.Join(o.Dir, fmt.Sprintf("gw-%d", i))}
 		for to, port := range map[*string]string{&n.listen: "8080", &n.admin: "9090", &n.gossip: "7946"} {
 			if *to, err = o.Network.address(i, port); err != nil {
 				return nil, err
@@ -206,7 +211,7 @@ func (c *Cluster) launch(i int) error {
 		"Name": n.name, "Dir": n.dir, "Listen": n.listen, "Admin": n.admin, "Gossip": n.gossip, "Join": strings.Join(join, ", "),
 		"Issuer": c.issuer.URL(), "Audience": c.issuer.Audience(), "JWKS": c.jwks(), "TierClaim": issuer.TierClaim,
 		"Limits": c.o.Limits, "Window": c.o.Window, "Partition": c.o.Partition, "Redis": redis, "Secret": c.secret,
-		"Nodes": c.o.Nodes, "Upstream": c.upstream, "Log": c.o.Log,
+		"Nodes": c.o.Nodes, "Upstream": c.upstream, "Log": c.o.Log, "Hourly": c.o.Hourly, "Token": OperatorToken,
 	})
 	if err != nil {
 		return err
@@ -221,7 +226,7 @@ func (c *Cluster) launch(i int) error {
 	}
 	defer log.Close()
 	n.process, err = proc.Start(proc.Spec{
-		Args: c.o.Network.command(i, c.o.Binary, "serve", "--config", path), Dir: n.dir, Output: log,
+		Args: c.o.Network.command(i, n.binary, "serve", "--config", path), Dir: n.dir, Output: log,
 		Env: []string{"SLUICE_DRILL_LOG=" + c.decisions(), "SLUICE_DRILL_BUG=" + c.o.Bug, "SLUICE_DRILL_FLOOD=" + c.o.Flood},
 	})
 	return err
@@ -275,11 +280,25 @@ func (n *node) tail() string {
 // Name returns the cluster's name.
 func (c *Cluster) Name() string { return c.o.Label }
 
+// OperatorToken is the token of every node's admin API.
+const OperatorToken = "rig-operator-token-0123456789"
+
+// Node returns the addresses of a node's listener and of its admin API, and whether clients should use the node.
+// Many goroutines may call it.
+func (c *Cluster) Node(i int) (listen, admin string, up bool) {
+	return c.nodes[i].listen, c.nodes[i].admin, !c.nodes[i].down.Load()
+}
+
+// Token returns an access token of a tenant in the tier with this limit.
+func (c *Cluster) Token(tenant string, limit int64) (string, error) {
+	return c.issuer.Token(issuer.Claims{Tenant: tenant, Tier: fmt.Sprint(limit), TTL: 12 * time.Hour})
+}
+
 // Begin makes tokens for the tenants of a plan.
 func (c *Cluster) Begin(p *traffic.Plan, _ time.Time) error {
 	requests := make([][]byte, len(p.Tenants))
 	for i, t := range p.Tenants {
-		token, err := c.issuer.Token(issuer.Claims{Tenant: t.Name, Tier: fmt.Sprint(t.Limit), TTL: 12 * time.Hour})
+		token, err := c.Token(t.Name, t.Limit)
 		if err != nil {
 			return err
 		}
@@ -372,49 +391,6 @@ func (n *node) metric(name string) (value float64, err error) {
 	}
 	return 0, nil
 }
-
-// KillNode kills a node.
-func (c *Cluster) KillNode(i int) error {
-	n := c.nodes[i]
-	n.down.Store(true)
-	err := syscall.Kill(n.process.PID(), syscall.SIGKILL)
-	<-n.process.Ended()
-	n.client.close()
-	n.gossipBefore += n.gossipSeen
-	n.gossipSeen = 0
-	return err
-}
-
-// StartNode starts a node that was killed. Clients use it once it is ready.
-func (c *Cluster) StartNode(i int) error {
-	if err := c.launch(i); err != nil {
-		return err
-	}
-	if err := c.ready(i, time.Minute); err != nil {
-		return err
-	}
-	c.nodes[i].down.Store(false)
-	return nil
-}
-
-// PauseNode suspends a node's process. With away, clients use the other nodes.
-func (c *Cluster) PauseNode(i int, away bool) error {
-	c.nodes[i].down.Store(away)
-	return syscall.Kill(c.nodes[i].process.PID(), syscall.SIGSTOP)
-}
-
-// ContinueNode continues a paused process, as if the node had slept.
-func (c *Cluster) ContinueNode(i int) error {
-	err := syscall.Kill(c.nodes[i].process.PID(), syscall.SIGCONT)
-	c.nodes[i].down.Store(false)
-	return err
-}
-
-// CutGossip cuts a node off from the others. All still reach Redis.
-func (c *Cluster) CutGossip(node int) error { return c.o.Network.CutGossip(node) }
-
-// HealGossip ends CutGossip.
-func (c *Cluster) HealGossip() error { return c.o.Network.Heal() }
 
 // Stop stops the cluster.
 func (c *Cluster) Stop() {

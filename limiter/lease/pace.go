@@ -1,0 +1,129 @@
+package lease
+
+import (
+	"math"
+	"time"
+
+	"sluice/limiter/core"
+)
+
+// What a node holds follows what it spends. It leases as many tokens as it has used in the last one or two
+// seconds, and never more than a small part of the limit. It reports its uses after a second, and gives back
+// what it no longer needs. So the allocation table is never far behind, and a node that dies takes few tokens
+// with it. A key with a small limit or few requests has no tokens at any node: each request asks the authority.
+
+const (
+	// A lease has at most this part of the limit, or what the limit allows in leaseLasts if that is more. With
+	// less, the tokens of a short window would run out before the next ones arrive.
+	leasePart  = 200
+	leaseLasts = 50 * time.Millisecond
+
+	reportAfter = time.Second      // how long uses stay unreported
+	reportLate  = time.Minute      // the same while they are less than one in leasePart of all uses
+	renewAfter  = 30 * time.Minute // how long a node that holds tokens stays silent; Redis forgets it much later
+	unusedAfter = 10 * time.Second // how long a standing lease is kept without requests
+	forgetAfter = 3 * time.Minute  // beyond the window: when a lease without tokens and uses is dropped
+)
+
+// pace counts the uses of a key in the present second and in the one before.
+type pace struct {
+	second          uint32 // MonoNS in seconds
+	present, before uint32
+}
+
+// add counts n uses. With 0, it only moves on to the present second.
+func (p *pace) add(now Instant, n int64) {
+	switch second := uint32(now.MonoNS / 1e9); {
+	case second == p.second+1:
+		*p = pace{second: second, before: p.present}
+	case second > p.second:
+		*p = pace{second: second}
+	}
+	p.present = uint32(min(int64(p.present)+n, math.MaxUint32))
+}
+
+// stock is how many tokens the node should have in advance, as of the last sync.
+func (h *lease) stock() int64 {
+	l := h.limit()
+	if h.bucket.Standing() {
+		return l.Tokens
+	}
+	most := max(1, l.Tokens/leasePart, l.Tokens*int64(min(leaseLasts, l.Window))/int64(l.Window))
+	return min(int64(h.pace.present)+int64(h.pace.before), most)
+}
+
+// surplus is how many local tokens should go back. The pace varies, so only a large excess counts. An owner that
+// ignores core.Take.Most grants one with every reply.
+func (h *lease) surplus(now Instant) int64 {
+	tokens, keep := h.bucket.Tokens(), h.stock()
+	if h.bucket.Standing() && h.bucket.IdleFor(now) > unusedAfter {
+		keep = 0
+	}
+	if tokens <= 4*keep || h.askedMS != 0 {
+		return 0
+	}
+	return tokens - keep
+}
+
+// due gives back the surplus, and reports whether the lease has something to tell the authority unasked.
+func (n *Node) due(now Instant, h *lease) bool {
+	if h.share != nil && h.share.Held > 0 {
+		return true // they go back when the authority has answered
+	}
+	if surplus := h.surplus(now); surplus > 0 && n.giveBack(h, surplus) > 0 {
+		return true
+	}
+	silent, unreported := time.Duration(now.MonoNS-h.heardNS), h.holder.Unreported()
+	switch {
+	case unreported == 0:
+		return silent > renewAfter && h.holder.Tokens() > 0
+	case unreported*leasePart < h.limit().Tokens-h.pool:
+		return silent > min(reportLate, max(reportAfter, h.limit().Window/leasePart))
+	}
+	return silent > reportAfter
+}
+
+// finished reports whether neither the node nor the authority needs the lease any more.
+func (h *lease) finished(now Instant) bool {
+	window := h.limit().Window
+	if h.limit().Fixed {
+		window *= 2
+	}
+	return h.share == nil && (h.former == nil || len(h.former.holders) == 0) &&
+		h.holder.Tokens() == 0 && h.holder.Unreported() == 0 && h.holder.Used() == 0 &&
+		time.Duration(now.MonoNS-h.heardNS) > window+forgetAfter
+}
+
+// Of millions of keys, few are in use at any time. The lease of an idle key has no tokens, and keeps only the
+// node's uses. Its local bucket can be freed.
+
+// How long a key must have been unused: a quarter of the window, within these bounds.
+const (
+	idleMin = 5 * time.Second
+	idleMax = time.Minute
+)
+
+// mayIdle reports whether the lease may become idle. Without a local bucket, this node cannot say how much of
+// the quota is left until a request asks for tokens. So much of it must be left.
+func (h *lease) mayIdle(now Instant) bool {
+	_, already := h.bucket.(*idleBucket)
+	if already || h.lowered || h.presenting || h.former != nil || h.holder.Tokens() > 0 {
+		return false
+	}
+	l := h.limit()
+	return h.bucket.IdleFor(now) > min(max(l.Window/4, idleMin), idleMax) &&
+		h.holder.Used() <= l.Tokens/16 && h.pool >= l.Tokens/4
+}
+
+// idleBucket is the LocalBucket of an idle lease: it has no tokens and no requests.
+type idleBucket lease
+
+func (b *idleBucket) Limit() Limit                                            { return b.limit() }
+func (b *idleBucket) Standing() bool                                          { return false }
+func (b *idleBucket) TakeUses(now Instant, _ func(core.Stamp, int64)) Instant { return now }
+func (b *idleBucket) Wanted() int64                                           { return core.ReportOnly }
+func (b *idleBucket) Tokens() int64                                           { return 0 }
+func (b *idleBucket) Withdraw(int64) int64                                    { return 0 }
+func (b *idleBucket) Answer(Instant, Answer)                                  {}
+func (b *idleBucket) IdleFor(Instant) time.Duration                           { return idleMax }
+func (b *idleBucket) Release() bool                                           { return true }
