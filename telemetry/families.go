@@ -104,7 +104,7 @@ var families = []Family{
 	{"sluice_store_seconds", typeHistogram, nil, "Time that one call of the database took, from the first try to the last."},
 	{"sluice_store_up", typeGauge, []string{"engine"}, "1 when the database can be read and written. When it is 0, the current policies stay in force."},
 	{"sluice_streams", typeGauge, []string{"kind", "generation"}, "Long-lived exchanges (event streams, gRPC calls, WebSockets, other tunnels) by the generation of their process. After an upgrade, the previous process is included until it has drained."},
-	{"sluice_tenant_quota_used_ratio", typeGauge, []string{"tenant"}, "Share of the tenant's quota that the cluster has used; the same on every node within half a minute. For the 200 tenants with live series, until an hour after their last request."},
+	{"sluice_tenant_quota_used_ratio", typeGauge, []string{"tenant"}, "Share of the tenant's quota that the cluster has used; the same on every node within ten seconds. For the 200 tenants with live series, until an hour after their last request."},
 	{"sluice_tenant_requests_total", typeCounter, []string{"tenant", "class"}, "Requests by tenant and status class; tenants over the cap count as other."},
 	{"sluice_tenant_responses_total", typeCounter, []string{"tenant", "status"}, "Answers by tenant and exact status, such as 429, of the 200 tenants with live series; other tenants and rare statuses count as other."},
 	{"sluice_tenant_route_requests_total", typeCounter, []string{"tenant", "route", "class"}, "Requests by tenant, route and class of the answer, of the 400 pairs that have live series; the others are left out."},

@@ -194,7 +194,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, chain *u
 		a.background("limits' health", a.watchLimits, time.Second),
 		a.background("other health checks", a.watchTrouble, time.Second),
 		a.background("use of quotas", func(ctx context.Context) error {
-			return a.cluster.FollowQuotaUse(ctx, a.metrics.Live())
+			return a.tenancy.FollowQuotaUse(ctx, a.cluster, a.metrics.Live())
 		}, time.Second),
 		a.background("tenants", a.tenancy.Run, time.Second),
 		a.background("readiness", a.logReady, time.Second),

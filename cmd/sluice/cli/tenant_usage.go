@@ -142,4 +142,8 @@ func printUsage(w io.Writer, items []admin.Usage) {
 		fmt.Fprintf(w, "%s\t%s\t%d/%s\t%d\t%d\t%s\t%s%s\t%s\n",
 			u.Policy, orDash(u.Tier), u.Limit, cmp.Or(u.Per, u.Window.String()), u.Used, u.Remaining, relativeTime(u.Reset), underWay(now), u.Scope, orDash(strings.Join(parts, ", ")))
 	}
+	if len(items) > 0 && len(items[0].Silent) > 0 && items[0].Limit > 0 {
+		u := items[0]
+		fmt.Fprintf(w, "\nwithout %s, at least %d %% of the quota is used\n", strings.Join(u.Silent, ", "), 100*u.Used/u.Limit)
+	}
 }

@@ -17,8 +17,12 @@ import (
 	"sluice/telemetry"
 )
 
-// quotaQueryTimeout bounds the wait for the authority.
-const quotaQueryTimeout = 2 * time.Second
+// quotaQueryTimeout bounds a question to another node. A quota may need three, one after the other: to its owner,
+// to its replica, and to all members.
+const (
+	quotaQueryTimeout = time.Second
+	quotaTimeout      = 4 * quotaQueryTimeout
+)
 
 // Quota implements admin.Cluster.
 func (v *Cluster) Quota(ctx context.Context, tenant, tier, route string) (admin.QuotaStatus, error) {
@@ -32,7 +36,7 @@ func (v *Cluster) Quota(ctx context.Context, tenant, tier, route string) (admin.
 		s.Authority, s.Known, s.Limit, s.Used, s.Free = "local", u.Known, u.Limit, u.Used, u.Remaining
 		return s, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, quotaQueryTimeout)
+	ctx, cancel := context.WithTimeout(ctx, quotaTimeout)
 	defer cancel()
 	h, err := v.readAllocations(ctx, q.Key)
 	if err != nil {
@@ -54,12 +58,22 @@ func (v *Cluster) readAllocations(ctx context.Context, k limiter.Key) (limiter.A
 	if err != nil {
 		return h, fmt.Errorf("the allocation table of this quota cannot be read: %w", err)
 	}
-	if !h.Known && h.Owner != 0 && h.Owner != uint64(v.ID()) {
-		if h, err = v.allocations.read(ctx, h.Owner, k); err != nil {
-			return h, fmt.Errorf("the allocation table is on %s, which does not answer: %w", v.nameOf(h.Owner), err)
-		}
+	here := func(keeper uint64) bool { return cluster.NodeID(keeper).Stable() == v.ID().Stable() }
+	if h.Known || h.Owner == 0 || here(h.Owner) {
+		return h, nil
 	}
-	return h, nil
+	there, err := v.allocations.read(ctx, h.Owner, k)
+	switch {
+	case err == nil:
+	case here(h.Replica):
+		return h, nil
+	case h.Replica != 0:
+		there, err = v.allocations.read(ctx, h.Replica, k)
+	}
+	if err != nil {
+		return h, fmt.Errorf("the allocation table is on %s, which does not answer: %w", v.nameOf(h.Owner), err)
+	}
+	return there, nil
 }
 
 func (v *Cluster) allocationOf(h limiter.Allocation) admin.Allocation {
@@ -71,7 +85,7 @@ const maxUsageQueries = 8
 
 // Usage implements admin.Cluster.
 func (v *Cluster) Usage(ctx context.Context, tenant, tier string) []admin.Usage {
-	ctx, cancel := context.WithTimeout(ctx, quotaQueryTimeout)
+	ctx, cancel := context.WithTimeout(ctx, quotaTimeout)
 	defer cancel()
 	quotas := v.d.Gateway.Buckets(tenant, tier)
 	list := make([]admin.Usage, len(quotas))
@@ -165,7 +179,7 @@ func (v *Cluster) addUnreported(ctx context.Context, k limiter.Key, h *limiter.A
 	var mu sync.Mutex // guards h, reset and silent
 	var asking sync.WaitGroup
 	for _, m := range n.Members() {
-		if m.Self || m.State != cluster.Alive || !member.SharesLimits(&m) {
+		if m.Self || m.State != cluster.Alive && m.State != cluster.Suspect || !member.SharesLimits(&m) {
 			continue
 		}
 		asking.Go(func() {

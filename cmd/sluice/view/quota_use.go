@@ -2,42 +2,110 @@ package view
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
-	"sluice/admin"
+	"sluice/limiter"
 	"sluice/telemetry"
 )
 
-// quotaUseInterval is how often the usage of tenants' quotas is read from the allocation tables.
-const quotaUseInterval = 10 * time.Second
+// What a tenant has used is what its allocation table says, and what nodes have not reported yet. The table also has
+// the uses of nodes that have ended. Cluster.usage reads that for one quota, with the part of each node, and
+// Tenancy.used for many at once.
 
-// FollowQuotaUse updates the metrics of tenants' usage from the cluster's allocation tables. They
-// distinguish used tokens from those that a node only holds. It reads one tenant at a time, so as not to
-// flood a cluster with many tenants.
-func (v *Cluster) FollowQuotaUse(ctx context.Context, live *telemetry.Live) error {
+// countsEach is how many keys fit into one question.
+const countsEach = 8192
+
+// used returns how much of each bucket is used, on all nodes together. missing are the nodes that did not answer:
+// the numbers lack their last few requests. When older is true, some nodes are of a version that cannot tell what it
+// has not reported, which may be much.
+func (t *Tenancy) used(ctx context.Context, buckets []limiter.RuleKey) (used []int64, missing []string, older bool, err error) {
+	if !t.limits.Shared() {
+		used, err = t.limits.Uses(ctx, buckets)
+		return used, nil, false, err
+	}
+	silent := map[string]bool{}
+	for part := range slices.Chunk(buckets, countsEach) {
+		keys := make([]limiter.Key, len(part))
+		for i, b := range part {
+			keys[i] = b.Key
+		}
+		// Redis comes first, so that no use counts as reported and as unreported.
+		inRedis, err := t.limits.CountsInRedis(ctx, keys)
+		if err != nil {
+			return nil, nil, false, err
+		}
+		answers, names := t.topic.Ask(ctx, &tenancyQuestion{Counts: keys})
+		for _, name := range names {
+			silent[name] = true
+		}
+		all := [][]limiter.Count{inRedis}
+		for _, a := range answers {
+			all, older = append(all, a.Counts), older || len(a.Counts) != len(keys)
+		}
+		used = append(used, sumCounts(len(keys), all)...)
+	}
+	return used, slices.Sorted(maps.Keys(silent)), older, ctx.Err()
+}
+
+// sumCounts adds up what nodes know of so many keys. Lists of another length do not count.
+func sumCounts(keys int, all [][]limiter.Count) []int64 {
+	used := make([]int64, keys)
+	for i := range used {
+		var sum limiter.Count
+		for _, counts := range all {
+			if len(counts) == keys {
+				sum.Own += counts[i].Own
+				sum.Unreported += counts[i].Unreported
+				sum.Table = max(sum.Table, counts[i].Table) // of the owner, or of a copy
+			}
+		}
+		used[i] = max(sum.Own, sum.Table+sum.Unreported) // the table may be on its way to another owner
+	}
+	return used
+}
+
+// quotaUseInterval is how often the metrics of tenants' quotas are updated.
+const quotaUseInterval = 5 * time.Second
+
+// FollowQuotaUse updates the metrics of tenants' usage until ctx ends.
+func (t *Tenancy) FollowQuotaUse(ctx context.Context, v *Cluster, live *telemetry.Live) error {
 	tick := time.NewTicker(quotaUseInterval)
 	defer tick.Stop()
 	for {
-		for _, c := range live.ActiveTenants() {
-			quotas := v.d.Gateway.Buckets(c.Tenant, c.Tier)
-			if len(quotas) == 0 {
-				continue
-			}
-			bounded, cancel := context.WithTimeout(ctx, quotaQueryTimeout)
-			u := v.usage(bounded, quotas[0])
-			cancel()
-			if ctx.Err() != nil {
-				return nil
-			}
-			if u.Scope == admin.ScopeNode && v.d.Limits.Shared() {
-				break // the allocation tables cannot be read: keep the last values, and do not try other tenants
-			}
-			live.SetQuotaUsed(c.Tenant, u.Used, u.Limit)
-		}
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
+			t.updateQuotaUse(ctx, v, live)
+		}
+	}
+}
+
+// updateQuotaUse updates the metrics once. When the numbers cannot be read, the last ones stay.
+func (t *Tenancy) updateQuotaUse(ctx context.Context, v *Cluster, live *telemetry.Live) {
+	ctx, cancel := context.WithTimeout(ctx, quotaUseInterval)
+	defer cancel()
+	quotaOf := t.gateway.TenantQuotas()
+	var tenants []telemetry.ActiveTenant
+	var buckets []limiter.RuleKey
+	var limits []int64
+	for _, c := range live.ActiveTenants() {
+		if q, ok := quotaOf(c.Tenant, c.Tier); ok {
+			tenants, buckets, limits = append(tenants, c), append(buckets, q.RuleKey), append(limits, q.Limit)
+		}
+	}
+	used, _, older, err := t.used(ctx, buckets)
+	if err != nil {
+		return
+	}
+	for i, c := range tenants {
+		if quotas := t.gateway.Buckets(c.Tenant, c.Tier); older && len(quotas) > 0 {
+			used[i] = max(used[i], v.usage(ctx, quotas[0]).Used)
+		}
+		if ctx.Err() == nil {
+			live.SetQuotaUsed(c.Tenant, used[i], limits[i])
 		}
 	}
 }

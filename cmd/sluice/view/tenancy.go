@@ -46,6 +46,7 @@ type Tenancy struct {
 type tenancyQuestion struct {
 	Uses    *int            `json:"uses,omitempty"` // asks for the tenants of the parts from this one on
 	History *tenantQuestion `json:"history,omitempty"`
+	Counts  []limiter.Key   `json:"counts,omitempty"`
 }
 
 type tenantQuestion struct {
@@ -58,6 +59,7 @@ type tenancyAnswer struct {
 	// Uses has as many parts as fit a message.
 	Uses    [][]localTenantUse       `json:"uses,omitempty"`
 	History map[string][]series.Step `json:"history,omitempty"` // by route
+	Counts  []limiter.Count          `json:"counts,omitempty"`  // of the keys in the question
 }
 
 // localTenantUse is what one node knows about a tenant.
@@ -91,6 +93,7 @@ func (t *Tenancy) local(ctx context.Context, q *tenancyQuestion) *tenancyAnswer 
 			a.Uses = append(a.Uses, part)
 		}
 	}
+	a.Counts, _ = t.limits.Counts(ctx, q.Counts) // none while the limiter stops
 	if q.History != nil {
 		a.History = t.localHistory(q.History)
 	}
@@ -274,7 +277,7 @@ func (t *Tenancy) readOverrides(objects shardmap.Map[store.Object]) {
 func (t *Tenancy) fill(ctx context.Context, u *admin.TenantUsages, all map[string]*localTenantUse) {
 	standing, now := t.gateway.TenantQuotas(), time.Now()
 	u.Tenants = make([]admin.TenantUsage, 0, len(all)+len(t.overrides))
-	var unseen []int // indices of tenants that no node has seen since its start
+	var counted []int // indices of the tenants in buckets
 	var buckets []limiter.RuleKey
 	add := func(id string, here *localTenantUse) {
 		d, configured := t.overrides[id]
@@ -288,8 +291,8 @@ func (t *Tenancy) fill(ctx context.Context, u *admin.TenantUsages, all map[strin
 		}
 		if s, ok := standing(id, one.TokenTier); ok {
 			one.Tier, one.Limit, one.Per = s.Tier, s.Limit, s.Per
-			if here == nil {
-				unseen, buckets = append(unseen, len(u.Tenants)), append(buckets, s.RuleKey)
+			if here == nil || t.limits.Shared() {
+				counted, buckets = append(counted, len(u.Tenants)), append(buckets, s.RuleKey)
 			}
 		}
 		u.Tenants = append(u.Tenants, one)
@@ -302,12 +305,16 @@ func (t *Tenancy) fill(ctx context.Context, u *admin.TenantUsages, all map[strin
 			add(id, nil)
 		}
 	}
-	// Usage may survive a restart, but the times at which tenants were seen do not.
-	if uses, err := t.limits.Uses(ctx, buckets); err == nil {
-		for i, n := range uses {
-			u.Tenants[unseen[i]].Used = n
-		}
+	// The nodes have counted only their own requests since they started.
+	used, missing, _, err := t.used(ctx, buckets)
+	if err != nil {
+		missing = []string{"the authority of the quotas"}
 	}
+	for i, n := range used {
+		one := &u.Tenants[counted[i]]
+		one.Used = max(one.Used, n)
+	}
+	u.Missing = slices.Compact(slices.Sorted(slices.Values(append(u.Missing, missing...))))
 	for i := range u.Tenants {
 		if one := &u.Tenants[i]; one.Limit > 0 {
 			one.UsedRatio = float64(one.Used) / float64(one.Limit)
