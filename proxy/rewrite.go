@@ -65,6 +65,9 @@ func (g *Gateway) prepareRequest(req *request) *refusal {
 			}
 		}
 		req.body = countedBody{src: req.clientBody(), limit: rt.maxBody, trailer: &r.Trailer, drop: rt.drop}
+		if req.sent.mustBeCall {
+			req.body.src = &callBody{src: req.body.src}
+		}
 		out.Body = &req.body
 		out.Trailer = &r.Trailer
 		out.Interrupt = req.interruptFunc

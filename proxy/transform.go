@@ -31,6 +31,7 @@ type sentRequest struct {
 	hasQuery    bool
 	host        string // "": not changed
 	bodyChanged bool
+	mustBeCall  bool  // the body is not changed because it is called a call of gRPC
 	clientBytes int64 // length of the client's body, if it was changed
 }
 
@@ -190,7 +191,11 @@ func (req *request) changeBody(c *bodyChanges) *refusal {
 	r, held := req.r, &req.buffered
 	media := mediaType(r.Header)
 	labelled := isJSON(media) || len(r.Header["Content-Type"]) == 0 // FastAPI takes a body without a type for JSON
-	if !hasBody(r) || strings.HasPrefix(media, "application/grpc") {
+	if !hasBody(r) {
+		return nil
+	}
+	if strings.HasPrefix(media, "application/grpc") { // its client may wait for an answer before it sends anything
+		req.sent.mustBeCall = !c.passes
 		return nil
 	}
 	held.notInspected = "" // the limit of an earlier stage was another one
@@ -247,10 +252,13 @@ func (c *bodyChanges) unchangeable(ref *refusal) *refusal {
 	return ref
 }
 
+// beforeJSON has the bytes of white space and byte-order marks, in any of the encodings of Unicode.
+const beforeJSON = " \t\r\n\x00\xef\xbb\xbf\xfe\xff"
+
 // mayBeObject reports whether a text begins like a JSON object or list, in any of the encodings of Unicode.
 func mayBeObject(b []byte) bool {
 	for _, c := range b {
-		if strings.IndexByte(" \t\r\n\x00\xef\xbb\xbf\xfe\xff", c) < 0 {
+		if strings.IndexByte(beforeJSON, c) < 0 {
 			return c == '{' || c == '['
 		}
 	}
