@@ -106,7 +106,7 @@ func TestUIAlertsAndAudit(t *testing.T) {
 	p.Fill("Fires when", "error_rate by route > lots")
 	p.Fill("Reason", "orders matter")
 	p.Click("Save")
-	p.Sees("Has no number after")
+	p.Sees("“Fires when” has no number after")
 	p.Fill("Fires when", "error_rate by route > 3% for 1m")
 	p.Click("Save")
 	p.Sees("error_rate_app is in force on every node.", "set here")

@@ -107,11 +107,11 @@ export function Field({ label, name, pointer = `#/${name}`, help, type = "text",
     "aria-describedby": `${id}-more`,
     onInvalid: (e: Event) => {
       const input = e.currentTarget as HTMLInputElement;
-      if (input.validity.valueMissing) input.setCustomValidity(`${label} is empty. Fill it in${rest.placeholder ? `, as in “${rest.placeholder}”` : ""}.`);
+      if (input.validity.valueMissing) input.setCustomValidity(`“${label}” is empty. Fill it in${rest.placeholder ? `, as in “${rest.placeholder}”` : ""}.`);
     },
     onInput: (e: Event) => {
       const input = e.currentTarget as HTMLInputElement;
-      input.setCustomValidity(type === "whole" && input.value && !whole(input.value) ? `${label} must be a whole number above zero, such as 500.` : "");
+      input.setCustomValidity(type === "whole" && input.value && !whole(input.value) ? `“${label}” must be a whole number above zero, such as 500.` : "");
       onInput?.(input.value);
     },
   };
@@ -137,5 +137,5 @@ export function Field({ label, name, pointer = `#/${name}`, help, type = "text",
 /** Makes a sentence that names the field. Most details of faults have no subject: "is not one of …". */
 function sentence(label: string, detail: string): string {
   const verb = /^(is|has|must|needs|does|cannot|may)\b/i.test(detail);
-  return (verb ? `${label} ${detail.charAt(0).toLowerCase()}${detail.slice(1)}` : `${label}: ${detail}`).replace(/\.?$/, ".");
+  return (verb ? `“${label}” ${detail.charAt(0).toLowerCase()}${detail.slice(1)}` : `${label}: ${detail}`).replace(/\.?$/, ".");
 }
