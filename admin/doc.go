@@ -34,5 +34,5 @@
 //     something must come from this listener's own page.
 //  9. The time and memory for a request are bounded by its size: see bounds.go.
 //
-// admin imports no package of the data path. cmd/sluice passes functions that answer.
+// admin imports no package of the data path. Package node passes functions that answer.
 package admin

@@ -9,10 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"sluice/cmd/sluice/cli"
-	"sluice/cmd/sluice/demo"
-	"sluice/cmd/sluice/policies"
-	"sluice/cmd/sluice/upgrade"
+	"sluice/cli"
+	"sluice/demo"
+	"sluice/node"
+	"sluice/node/policies"
+	"sluice/node/upgrade"
 	"sluice/telemetry"
 )
 
@@ -26,7 +27,7 @@ func main() {
 
 func newRoot() *cobra.Command {
 	return cli.New(cli.Commands{
-		Build: telemetry.ReadBuild(version), Compile: compileOnly,
+		Build: telemetry.ReadBuild(version), Compile: node.Check,
 		Demo: demo.Command(), Serve: newServe(), Upgrade: upgrade.Command(), Drain: upgrade.DrainCommand(),
 		Database: policies.Command(),
 	})

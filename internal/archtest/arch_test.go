@@ -17,10 +17,10 @@ import (
 // layers has the layer of every package. Sub-packages without an entry belong to the package above them.
 var layers = map[string]int{
 	"cmd": 8, "test": 8, "loadtest": 8, "examples": 8, "deploy": 8,
-	"cmd/sluice/demo":    7,
-	"cmd/sluice/upgrade": 6,
-	"cmd/sluice/cli":     5,
-	"proxy":              4, "admin": 4,
+	"demo": 7, "node": 7,
+	"node/upgrade": 6,
+	"cli":          5,
+	"proxy":        4, "admin": 4,
 	"proxy/router": 3, "proxy/upstream": 3, "proxy/inflight": 3,
 	"wire": 2, "conf/draft": 2,
 	"alert": 1, "auth": 1, "limiter": 1, "cluster": 1, "waf": 1, "store": 1, "tls/certs": 1, "tls/tlsconfig": 1,
@@ -45,18 +45,19 @@ func layerOf(pkg string) string {
 // violation returns what is wrong when from imports to, or "" when it is allowed.
 func violation(from, to string) string {
 	a, b := layerOf(from), layerOf(to)
-	program, _, _ := strings.Cut(b, "/")
 	switch {
 	case a == "" || b == "":
 		return "is in no layer: add it to layers"
 	case a == b:
 		return ""
-	case layers[b] >= 5 && !strings.HasPrefix(a+"/", program+"/"):
+	case layers[b] == 8:
 		return "nothing imports cmd, test, loadtest, examples or deploy"
+	case layers[b] >= 5 && layers[a] == 8 && a != "cmd":
+		return "tests and tools run the binary, and do not import its parts"
 	case layers[b] > layers[a]:
 		return "imports go down only"
 	case layers[b] == layers[a] && b != "internal":
-		return "packages of one layer do not import each other: declare an interface, and let cmd connect them"
+		return "packages of one layer do not import each other: declare an interface, and let node connect them"
 	}
 	return ""
 }
@@ -95,7 +96,7 @@ func TestImportsGoDownOnly(t *testing.T) {
 // TestTheCommandLineUsesTheAPI checks that commands ask a gateway instead of computing what it would do. It includes
 // indirect imports.
 func TestTheCommandLineUsesTheAPI(t *testing.T) {
-	out, err := exec.Command("go", "list", "-pgo=off", "-deps", "sluice/cmd/sluice/cli").Output()
+	out, err := exec.Command("go", "list", "-pgo=off", "-deps", "sluice/cli").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
@@ -105,7 +106,7 @@ func TestTheCommandLineUsesTheAPI(t *testing.T) {
 	}
 	for _, p := range packages {
 		if strings.HasPrefix(p+"/", "sluice/proxy/") || strings.HasPrefix(p+"/", "sluice/limiter/") {
-			t.Errorf("cmd/sluice/cli depends on %s: add a call to the admin API, or pass a function in cli.Commands", p)
+			t.Errorf("cli depends on %s: add a call to the admin API, or pass a function in cli.Commands", p)
 		}
 	}
 }
@@ -125,11 +126,11 @@ func TestViolationsAreSeen(t *testing.T) {
 		{"sluice/proxy/router", "sluice/proxy/upstream", true},
 		{"sluice/proxy", "sluice/cmd/sluice", true},
 		{"sluice/proxy", "sluice/nowhere", true},
-		{"sluice/cmd/sluice", "sluice/cmd/sluice/cli", false},
-		{"sluice/cmd/sluice/demo", "sluice/cmd/sluice/upgrade", false},
-		{"sluice/cmd/sluice/cli", "sluice/cmd/sluice/upgrade", true},
-		{"sluice/cmd/sluice/cli", "sluice/cmd/sluice", true},
-		{"sluice/test", "sluice/cmd/sluice/cli", true},
+		{"sluice/cmd/sluice", "sluice/cli", false},
+		{"sluice/demo", "sluice/node/upgrade", false},
+		{"sluice/cli", "sluice/node/upgrade", true},
+		{"sluice/cli", "sluice/cmd/sluice", true},
+		{"sluice/test", "sluice/cli", true},
 		{"sluice/cmd/sluice", "sluice/loadtest/sim", true},
 	} {
 		if got := violation(c.from, c.to); (got != "") != c.bad {

@@ -17,7 +17,7 @@ import (
 	"sluice/limiter/redis/redistest"
 )
 
-// plainTLS makes the TLS configuration like cmd/sluice, with the standard library only.
+// plainTLS makes the TLS configuration like package node, with the standard library only.
 func plainTLS(c conf.RedisTLS, address string) (*tls.Config, error) {
 	host, _, err := net.SplitHostPort(address)
 	config := &tls.Config{ServerName: host}

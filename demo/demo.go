@@ -1,0 +1,350 @@
+// Package demo runs a complete example on this machine: gateways, a service and a token issuer.
+package demo
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"text/template"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"sluice/cli"
+	"sluice/conf"
+	"sluice/internal/issuer"
+)
+
+// demo has the settings and state of the demo.
+type demo struct {
+	Dir              string
+	Issuer, Upstream int // ports
+	Nodes            []demoPorts
+	Redis            string  // host:port; empty: none
+	Secret           string  // the gossip key
+	Key              string  // last part of the address that signs in to the web page
+	Rate             float64 // generated requests per second
+	out              io.Writer
+	color            bool
+}
+
+// Cluster reports whether there are several nodes.
+func (d *demo) Cluster() bool { return len(d.Nodes) > 1 }
+
+// First returns the node whose settings are the defaults in the configuration.
+func (d *demo) First() demoPorts { return d.Nodes[0] }
+
+// demoFile is demo.json: the demo's addresses and tokens, for scripts.
+type demoFile struct {
+	UI       string            `json:"ui"` // signs in to the web page
+	Gateway  string            `json:"gateway"`
+	Admin    string            `json:"admin"`
+	Issuer   string            `json:"issuer"`
+	Upstream string            `json:"upstream"`
+	Redis    string            `json:"redis,omitempty"`
+	Token    string            `json:"admin_token_file"`
+	Tokens   map[string]string `json:"tokens"`
+	Steps    []demoStep        `json:"steps"`
+	Nodes    []demoNode        `json:"nodes"`
+}
+
+// demoStep is one thing that the user can try.
+type demoStep struct {
+	Title   string `json:"title"`
+	Command string `json:"command"` // for a shell that has read tokens.env
+	Expect  string `json:"expect"`  // what the command shows
+	First   bool   `json:"-"`       // it is on the first screen
+}
+
+// tokenTTL is how long the printed tokens are valid.
+const tokenTTL = 24 * time.Hour
+
+const demoAudience = "https://api.sluice.example"
+
+// Command returns the command sluice demo.
+func Command() *cobra.Command {
+	var d demo
+	var base, nodes int
+	var redis string
+	cmd := &cobra.Command{
+		Use:   "demo",
+		Short: "Run a cluster, a service and a token issuer on this machine to try sluice",
+		Long: `demo needs no other software. It starts a small service that returns what it received, a
+local token issuer with real keys, and three gateway nodes in front of them, which share
+quotas. It prints the address of the web page, which signs you in, and curl commands to
+copy. It writes its configuration, tokens and a longer guide into a directory. A node that ends
+is started again. Ctrl-C stops everything.
+
+If a Redis answers on 127.0.0.1:6379, the nodes use it, with keys that begin with
+"sluice:demo". Otherwise they keep the allocation tables of quotas themselves.`,
+		Example: "  sluice demo\n  sluice demo --nodes 1\n  sluice demo --dir /tmp/demo --port-base 18000",
+		Args:    cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if nodes < 1 || nodes > maxDemoNodes {
+				return cli.Usagef("--nodes %d: must be from 1 to %d", nodes, maxDemoNodes)
+			}
+			if !cmd.Flags().Changed("port-base") {
+				base = 0
+			} else if n := demoPortCount(nodes); base < 1 || base > 65536-n {
+				return cli.Usagef("--port-base %d: the %d ports must be within 1 to 65535", base, n)
+			}
+			if d.Rate < 0 || d.Rate > 1000 {
+				return cli.Usagef("--traffic %v: must be from 0 to 1000", d.Rate)
+			}
+			d.assignPorts(nodes, base)
+			d.out, d.color = cmd.OutOrStdout(), cli.IsTerminal(os.Stdout)
+			if d.Cluster() {
+				var err error
+				if d.Redis, err = findRedis(cmd.Context(), redis); err != nil {
+					return err
+				}
+			}
+			return d.run(cmd.Context())
+		},
+	}
+	cmd.Flags().StringVar(&d.Dir, "dir", "demo-data", "directory for the demo's configuration, tokens and logs")
+	cmd.Flags().IntVar(&nodes, "nodes", 3, "how many gateway nodes")
+	cmd.Flags().IntVar(&base, "port-base", 0, "first of the ports to use instead of 8080, 9090, 7946 (and the following ones), 9099 and 9098")
+	cmd.Flags().Float64Var(&d.Rate, "traffic", 4, "generated requests per second, as data for the web page; 0: none")
+	cmd.Flags().StringVar(&redis, "redis", "auto", "host:port of a Redis, off, or auto: 127.0.0.1:6379 if a Redis answers there")
+	return cmd
+}
+
+// run starts the parts in the order of their dependencies. It stops them when a signal arrives or one of
+// them fails.
+func (d *demo) run(ctx context.Context) error {
+	ctx, cancel := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	defer cancel()
+	if err := d.portsFree(); err != nil {
+		return err
+	}
+	if err := d.prepare(); err != nil {
+		return err
+	}
+	tokens, err := issuer.New(issuer.Options{URL: d.url(d.Issuer) + "/", Audience: demoAudience})
+	if err != nil {
+		return fmt.Errorf("make the issuer: %w", err)
+	}
+	failed := make(chan error, 3+len(d.Nodes)) // one for each part
+	d.Key = strings.ToLower(rand.Text()[:12])
+	mux := http.NewServeMux() // the issuer's paths
+	mux.Handle("/", tokens)
+	mux.HandleFunc("GET /ui/"+d.Key, d.openUI)
+	for port, handler := range map[int]http.Handler{d.Issuer: mux, d.Upstream: http.HandlerFunc(echo)} {
+		stop, err := d.serve(port, handler, failed)
+		if err != nil {
+			return err
+		}
+		defer stop()
+	}
+	nodes := &demoNodes{d: d, failed: failed}
+	defer nodes.stop()
+	if err := nodes.start(); err != nil {
+		return err
+	}
+	if d.Cluster() {
+		fmt.Fprintf(d.out, "Starting %d nodes. They find each other and choose the owners of quotas; this takes a few seconds.\n", len(d.Nodes))
+	}
+	for _, n := range d.Nodes {
+		if err := d.awaitReady(ctx, n, failed); ctx.Err() != nil {
+			return d.stopped()
+		} else if err != nil {
+			return err
+		}
+	}
+	nodes.begun.Store(true)
+	file, err := d.write(tokens)
+	if err != nil {
+		return err
+	}
+	if d.Rate > 0 {
+		var visits sync.WaitGroup
+		defer visits.Wait()
+		visiting, end := context.WithCancel(ctx)
+		defer end()
+		visits.Go(func() {
+			if err := d.traffic(visiting, file, tokens, d.Rate); err != nil {
+				failed <- err
+			}
+		})
+	}
+	if err := d.guide(file); err != nil {
+		return err
+	}
+	select {
+	case <-ctx.Done():
+		return d.stopped()
+	case err := <-failed:
+		return err
+	}
+}
+
+// stopped tells the user that Ctrl-C has arrived, because the nodes take a moment to stop.
+func (d *demo) stopped() error {
+	_, err := fmt.Fprintln(d.out, "\nStopping.")
+	return err
+}
+
+// openUI signs the visitor in to the web page of the first node. The address contains a random key, so that
+// other users of this machine do not know it.
+func (d *demo) openUI(w http.ResponseWriter, r *http.Request) {
+	token, err := os.ReadFile(filepath.Join(d.First().data(d), "admin.token"))
+	if err == nil {
+		var client *cli.Client
+		if client, err = cli.NewClient(d.url(d.First().Admin), conf.Secret(strings.TrimSpace(string(token)))); err == nil {
+			var address string
+			if address, err = client.SignInLink(r.Context(), time.Minute); err == nil {
+				w.Header().Set("Cache-Control", "no-store")
+				http.Redirect(w, r, address, http.StatusFound)
+				return
+			}
+		}
+	}
+	http.Error(w, err.Error(), http.StatusBadGateway)
+}
+
+func (d *demo) url(port int) string { return "http://127.0.0.1:" + strconv.Itoa(port) }
+
+// portsFree checks every port before the start, so that the error names all that are in use.
+func (d *demo) portsFree() error {
+	var taken []string
+	for _, port := range d.ports() {
+		l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port))
+		if err != nil {
+			taken = append(taken, strconv.Itoa(port))
+			continue
+		}
+		l.Close()
+	}
+	if len(taken) > 0 {
+		return fmt.Errorf("in use on 127.0.0.1: port %s; choose others with --port-base, such as: sluice demo --port-base 18000", strings.Join(taken, ", "))
+	}
+	return nil
+}
+
+// serve runs handler on a loopback port until stop is called.
+func (d *demo) serve(port int, handler http.Handler, failed chan<- error) (stop func(), err error) {
+	l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port))
+	if err != nil {
+		return nil, err
+	}
+	s := &http.Server{Handler: handler, ReadHeaderTimeout: 5 * time.Second, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, 0)}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+			failed <- err
+		}
+	}()
+	return func() { s.Close(); <-done }, nil
+}
+
+// demoConfig is the configuration that the demo writes and its gateways use. Users can start their own from
+// it.
+var demoConfig = template.Must(template.New("sluice.yaml").Parse(`# The configuration of sluice demo. Change it while the demo runs: it is applied at once.
+{{- if .Cluster}}
+# One file for all nodes: variables distinguish them. The defaults are the first node's;
+# node-2.env and so on have the other nodes' values.
+node: {name: "demo-${NODE:-1}", data_dir: "{{.Dir}}/node-${NODE:-1}"}
+listeners:
+  - address: "127.0.0.1:${GATEWAY_PORT:-{{.First.Gateway}}}"
+admin:
+  address: "127.0.0.1:${ADMIN_PORT:-{{.First.Admin}}}"        # the web page, the API, /metrics, /healthz, /readyz
+  oidc: {issuer: "http://127.0.0.1:{{.Issuer}}/", client_id: sluice-ui, audience: https://sluice.example/admin}
+cluster:
+  bind: "127.0.0.1:${GOSSIP_PORT:-{{.First.Gossip}}}"
+  join: [{{range $i, $n := .Nodes}}{{if $i}}, {{end}}"127.0.0.1:{{$n.Gossip}}"{{end}}]
+  secret: "{{.Secret}}"
+  label: demo
+  nodes: {{len .Nodes}}
+{{- if .Redis}}
+redis: {addresses: ["{{.Redis}}"]}          # has the allocation tables of quotas; the nodes have them when it fails
+{{- end}}
+{{- else}}
+node: {name: demo, data_dir: "{{.Dir}}/data"}
+listeners:
+  - address: "127.0.0.1:{{.First.Gateway}}"
+admin:
+  address: "127.0.0.1:{{.First.Admin}}"        # the web page, the API, /metrics, /healthz, /readyz
+  oidc: {issuer: "http://127.0.0.1:{{.Issuer}}/", client_id: sluice-ui, audience: https://sluice.example/admin}
+{{- end}}
+store: {url: "sqlite://{{.Dir}}/sluice.db"}    # what sluice tenant, tier and key set; nodes on several machines share a PostgreSQL
+auth:
+  api_keys: {}                              # sluice key create --tenant acme --name try
+  issuers:
+    - issuer: "http://127.0.0.1:{{.Issuer}}/"
+      audience: https://api.sluice.example
+      tenant_claim: org_id
+      tier_claim: https://sluice.example/tier
+  super_admin_permission: platform:admin    # its holders are exempt from limits
+tiers:
+  standard:   {requests: 1000,  per: 1h}
+  premium:    {requests: 5000,  per: 1h}
+  enterprise: {requests: 10000, per: 1h}
+limits:
+  default_tier: standard
+  anonymous: {requests: 1000, per: 1h}      # callers without a tenant, by address
+services:
+  echo:
+    upstreams: ["http://127.0.0.1:{{.Upstream}}"]
+routes:
+  - {path: /api/*, service: echo}
+  - {path: /api/admin/*, service: echo, require: [platform:admin]}
+  - {path: /public/*, service: echo, auth: none}
+logs: {access: {file: "{{if .Cluster}}{{.Dir}}/node-${NODE:-1}/access.log{{else}}{{.Dir}}/access.log{{end}}"}}
+`))
+
+func (d *demo) file(name string) string { return filepath.Join(d.Dir, name) }
+
+// write creates the tokens and writes demo.json and tokens.env.
+func (d *demo) write(tokens *issuer.Issuer) (*demoFile, error) {
+	first := d.First()
+	f := &demoFile{
+		UI:      d.url(d.Issuer) + "/ui/" + d.Key,
+		Gateway: d.url(first.Gateway), Admin: d.url(first.Admin), Issuer: d.url(d.Issuer), Upstream: d.url(d.Upstream), Redis: d.Redis,
+		Token:  filepath.Join(first.data(d), "admin.token"),
+		Tokens: make(map[string]string),
+	}
+	for _, n := range d.Nodes {
+		f.Nodes = append(f.Nodes, demoNode{
+			Name: n.Name, Address: d.url(n.Gateway), Admin: d.url(n.Admin), PIDFile: n.pidFile(d), Log: n.log(d), Env: n.env(d),
+		})
+	}
+	for name, c := range map[string]issuer.Claims{
+		"standard":   {Tenant: "acme", Tier: "standard", Subject: "auth0|ann", TTL: tokenTTL},
+		"premium":    {Tenant: "globex", Tier: "premium", Subject: "auth0|bob", TTL: tokenTTL},
+		"enterprise": {Tenant: "initech", Tier: "enterprise", Subject: "auth0|eve", TTL: tokenTTL},
+		"admin":      {Tenant: "platform", Subject: "auth0|root", Permissions: []string{"platform:admin"}, TTL: tokenTTL},
+	} {
+		token, err := tokens.Token(c)
+		if err != nil {
+			return nil, err
+		}
+		f.Tokens[name] = token
+	}
+	f.Steps = d.steps(f)
+	body, err := json.MarshalIndent(f, "", "  ")
+	if err != nil {
+		return nil, err
+	}
+	var env strings.Builder
+	for _, v := range demoVariables {
+		fmt.Fprintf(&env, "%s=%s\n", v.name, f.Tokens[v.token])
+	}
+	return f, errors.Join(
+		os.WriteFile(d.file("demo.json"), append(body, '\n'), 0o600),
+		os.WriteFile(d.file("tokens.env"), []byte(env.String()), 0o600))
+}

@@ -1,0 +1,57 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"sluice/telemetry"
+	"sluice/wire/connlimit"
+)
+
+func (a *app) startAdmin(context.Context) error {
+	a.health.Set("starting", errors.New("the node is starting"))
+	a.limitsPending()
+	doc := a.startConfig
+	socket, err := a.chain.Listen("tcp", doc.Admin.Address)
+	if err != nil {
+		return fmt.Errorf("%s: %w", doc.Pos("admin.address"), err)
+	}
+	a.adminSocket = socket
+	a.adminServer = &http.Server{
+		Handler:           a.newAdmin(),
+		ReadHeaderTimeout: 5 * time.Second,
+		IdleTimeout:       adminIdleTimeout,
+		ConnState:         (&idleConns{limit: adminMaxIdle}).observe,
+		MaxHeaderBytes:    32 << 10,
+		ErrorLog:          slog.NewLogLogger(a.log.Handler(), slog.LevelDebug),
+	}
+	a.adminServer.RegisterOnShutdown(a.endAdminStreams)
+	if !a.chain.HasPredecessor() { // otherwise the predecessor still answers
+		a.serveAdmin()
+	}
+	return nil
+}
+
+func (a *app) serveAdmin() {
+	bounds := connlimit.New(new(connlimit.Table), func(r connlimit.Report) {
+		a.log.Warn("the admin listener refuses connections", telemetry.KeyClient, r.Client.String(), telemetry.KeyCount, r.Count, "limit", r.Limit, "reason", r.Reason.String())
+	})
+	bounds.Use(connlimit.Rules{Max: adminMaxConns, PerAddress: adminMaxPerAddress, Loopback: true})
+	go func() {
+		if err := a.adminServer.Serve(bounds.Listen(a.adminSocket)); !errors.Is(err, http.ErrServerClosed) {
+			a.log.Error("admin listener failed", telemetry.KeyError, err)
+		}
+	}()
+}
+
+func (a *app) stopAdmin(ctx context.Context) error {
+	defer a.adminSocket.Close() // in case it was never served
+	if err := a.adminServer.Shutdown(ctx); err != nil {
+		return a.adminServer.Close()
+	}
+	return nil
+}

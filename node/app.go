@@ -1,0 +1,261 @@
+package node
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"net/http"
+	"time"
+
+	"sluice/auth"
+	"sluice/cluster/replicated"
+	"sluice/conf"
+	"sluice/internal/task"
+	"sluice/limiter"
+	"sluice/node/member"
+	"sluice/node/policies"
+	"sluice/node/reload"
+	"sluice/node/revision"
+	"sluice/node/signin"
+	"sluice/node/tlsfiles"
+	"sluice/node/upgrade"
+	"sluice/node/view"
+	"sluice/proxy"
+	"sluice/proxy/upstream"
+	"sluice/store"
+	"sluice/telemetry"
+	"sluice/telemetry/lastseen"
+	"sluice/waf/bans"
+	"sluice/waf/detector"
+	"sluice/waf/event"
+	"sluice/waf/geo"
+	"sluice/waf/openapi"
+)
+
+// app is the running gateway. It has every component; newApp builds and connects them.
+type app struct {
+	version     string
+	started     time.Time
+	startConfig *conf.Document // the configuration at the start; some settings change only with the next start
+	log         *slog.Logger
+	level       *slog.LevelVar
+	token       conf.Secret
+
+	metrics      *telemetry.Metrics
+	health       *telemetry.Health
+	lastSeen     *lastseen.Tenants
+	logs         *logs
+	replicated   *replicated.Store
+	bans         *bans.Registry
+	detector     *detector.Detector
+	events       *event.Log
+	geo          *geo.Files
+	apiDocuments *openapi.Library
+	keys         *auth.KeyStore
+	limits       *limiter.Limiter
+	upstreams    *upstream.Registry
+	gateway      *proxy.Gateway
+	listeners    *proxy.Listeners
+	certs        *tlsfiles.Store
+	reloader     *reload.Reloader
+	gossip       *member.Membership
+	policies     *policies.Policies
+	oidc         *signin.Operators
+	traffic      *view.Traffic
+	tenancy      *view.Tenancy
+	routing      *view.Routing
+	alerts       *alerts
+	explainer    *view.Explainer
+	replays      *view.Replays
+	banNodes     *view.BanNodes
+	cluster      *view.Cluster
+
+	adminSocket     net.Listener
+	adminServer     *http.Server
+	endAdminStreams func()
+
+	chain          *upgrade.Chain
+	limitsHandover *limiter.Handover // in progress; nil: none
+	upgrader       *upgrade.Upgrader
+	history        *upgrade.History // what the predecessor recorded
+	joined         chan struct{}    // closed when the node has joined the cluster, or has none
+	keysLater      bool             // finishKeys waits for the keys of issuers
+	idleGrace      time.Duration    // how long idle connections may still send a request during a drain
+
+	components []component
+}
+
+// newApp builds the components for doc. Each may use those built before it. It starts nothing.
+func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Options) (*app, error) {
+	chain, version := o.Chain, o.Version
+	a := &app{
+		version: version, started: time.Now(), startConfig: doc, log: log, level: level, chain: chain,
+		idleGrace: stopIdleGrace, joined: make(chan struct{}),
+	}
+
+	ruleSet := proxy.BeginRuleSet(doc)
+
+	// Logs, metrics, health.
+	a.health = new(telemetry.Health)
+	a.lastSeen = new(lastseen.Tenants)
+	a.metrics = telemetry.NewMetrics(telemetry.MetricsOptions{Version: version})
+	if err := openDataDir(doc.Node.DataDir, log); err != nil {
+		return nil, err
+	}
+	var err error
+	if a.logs, err = openLogs(doc, version, chain.Generation, log); err != nil {
+		return nil, err
+	}
+	if a.token, err = operatorToken(doc); err != nil {
+		return nil, err
+	}
+
+	// Cluster, security, limits and connections to services.
+	if a.replicated, err = openReplicated(doc, chain, log); err != nil {
+		return nil, err
+	}
+	a.newSecurity(doc)
+	a.keys = auth.NewKeyStore(auth.KeyStoreOptions{Logger: log})
+	a.gossip = member.New(doc, a.replicated, chain, version, log)
+	a.gossip.ShareCounts(a.detector)
+	a.traffic = view.NewTraffic(doc.Node.Name, a.metrics.Live().Store(), a.gossip)
+	a.explainer = view.NewExplainer(doc.Node.Name, view.LogOptions{
+		File: a.logs.file, Line: a.logs.access.Line, Redactor: a.logs.redactor,
+	}, a.gossip)
+	a.banNodes = view.NewBanNodes(a.bans, a.detector, a.gossip)
+	a.certs = tlsfiles.New(doc, a.replicated, log)
+	if a.limits, err = a.newLimits(doc); err != nil {
+		return nil, err
+	}
+	a.gossip.ShareLimits(a.limits.Fingerprint())
+	a.upstreams = upstream.NewRegistry(upstream.Options{TLS: a.certs.Service, Log: log})
+
+	// The request pipeline.
+	a.gateway = proxy.New(proxy.Deps{
+		Limiter: a.limits, Keys: a.keys, Upstreams: a.upstreams, RuleSet: ruleSet,
+		Metrics: a.metrics, AccessLog: a.logs.access, Payloads: a.logs.captures.recorder, Health: a.health, LastSeen: a.lastSeen, Traces: a.explainer.Memory, Tracer: a.logs.tracer,
+		Bans: a.bans, GeoIP: a.geo, Detector: a.detector, SecurityLog: a.events, OpenAPI: a.apiDocuments, UpstreamTLS: a.certs.Service, Challenge: a.certs.ACME.AnswerHTTP, Log: log, LimitsRevision: revision.New(doc, a.replicated, log).Of,
+	})
+	a.explainer.GeoIP = a.gateway.GeoIP
+	a.replays = view.NewReplays(a.gateway, a.gossip)
+	a.listeners = proxy.NewListeners(a.gateway, proxy.Sockets{Listen: chain.Listen, TLS: a.certs.Listener}, log)
+	a.reloader = reload.New(reload.Options{
+		File: doc.File(), InForce: doc, Log: log, Apply: a.apply,
+		Audit: func(ctx context.Context, e store.Entry) { a.policies.RecordFile(ctx, e) },
+	})
+	a.policies, err = policies.New(doc, policies.Options{
+		Config:  func() *conf.Document { d, _ := a.reloader.Document(); return d },
+		Gateway: a.gateway, Replicated: a.replicated, Health: a.health, Metrics: a.metrics, Log: log,
+		Successor:  chain.HasPredecessor(),
+		AlertRules: func(rules map[string]string) { a.alerts.Use(rules) },
+	})
+	if err != nil {
+		return nil, err
+	}
+	shown := &view.Deps{
+		Config: doc, Member: a.gossip, Gateway: a.gateway, Limits: a.limits, Upstreams: a.upstreams, Replicated: a.replicated,
+		LastSeen: a.lastSeen, Traffic: a.traffic, Log: log,
+	}
+	a.cluster, a.tenancy, a.routing = view.NewCluster(shown), view.NewTenancy(shown), view.NewRouting(shown)
+	if a.oidc, err = signin.New(doc.Admin.OIDC, auth.KeyStoreOptions{Logger: log}); err != nil {
+		return nil, err
+	}
+	a.alerts = newAlerts(a, doc)
+	a.upgrader = upgrade.New(upgrade.Options{
+		Chain: chain, DataDir: doc.Node.DataDir, Started: a.started, Log: log,
+		Parts: a.parts, Pause: a.reloader.Pause, Streams: a.gateway.Streams, EndStreams: a.gateway.EndStreams,
+	})
+	chain.ImportEarly(a.parts(), log)
+	a.logs.captures.follow(a.replicated)
+	a.collect()
+
+	a.components = []component{
+		a.background("logs", a.logs.Run, 5*time.Second),
+		a.background("metrics", a.metrics.Run, time.Second),
+		a.background("memory", followHeap, time.Second),
+		a.background("replicated entries", a.replicated.Run, 2*time.Second),
+		a.background("operators' keys", a.oidc.Run, time.Second),
+		a.background("policies", a.policies.Run, 3*time.Second),
+		a.background("keys", a.keys.Run, time.Second),
+		a.background("upstreams", a.upstreams.Run, time.Second),
+		a.background("certificates", a.certs.Run, time.Second),
+		{"cluster", func(context.Context) error { return a.gossip.Bind() }, a.gossip.Stop, 6 * time.Second},
+		a.background("GeoIP", a.geo.Run, time.Second),
+		a.background("API descriptions", a.apiDocuments.Run, time.Second),
+		a.background("detector", a.detector.Run, time.Second),
+		a.background("limiter", a.runLimits, 5*time.Second), // stops before gossip, which it needs to return tokens
+		{"limits on disk", a.recoverLimits, nil, 0},
+		{"admin", a.startAdmin, a.stopAdmin, 2 * time.Second},
+		a.background("predecessor", func(ctx context.Context) error { return chain.ServePredecessor(ctx, a.limits.Answer, a.parts(), log) }, time.Second),
+		{"proxy", a.startProxy, a.drain, 0},                   // it has its own limit, node.drain_timeout
+		a.background("ACME", a.certs.ACME.Run, 2*time.Second), // the proxy answers challenges
+		a.background("keys of issuers", a.finishKeys, time.Second),
+		a.background("alerts", a.alerts.Run, time.Second),
+		a.background("configuration", a.reloader.Run, time.Second),
+		a.background("upgrades", a.upgrader.Run, time.Second),
+		a.background("limits' health", a.watchLimits, time.Second),
+		a.background("other health checks", a.watchTrouble, time.Second),
+		a.background("use of quotas", func(ctx context.Context) error {
+			return a.tenancy.FollowQuotaUse(ctx, a.cluster, a.metrics.Live())
+		}, time.Second),
+		a.background("tenants", a.tenancy.Run, time.Second),
+		a.background("readiness", a.logReady, time.Second),
+	}
+	return a, nil
+}
+
+// background returns a component that runs in its own goroutine.
+func (a *app) background(name string, run func(context.Context) error, grace time.Duration) component {
+	var r *task.Task
+	return component{name,
+		func(context.Context) error { r = task.Start(run); return nil },
+		func(ctx context.Context) error { return r.Stop(ctx) },
+		grace}
+}
+
+// Limits of a drain.
+const (
+	// stopIdleGrace and upgradeIdleGrace are how long an idle connection may still send a request, but at
+	// most half of node.drain_timeout. After an upgrade it may take longer, because clients that are asked
+	// to reconnect reach the successor.
+	stopIdleGrace    = time.Second
+	upgradeIdleGrace = 5 * time.Second
+	// drainMargin is the time after node.drain_timeout in which streams can end as their protocol
+	// specifies.
+	drainMargin = 2 * time.Second
+)
+
+// drain stops accepting requests and lets those in progress finish.
+func (a *app) drain(ctx context.Context) error {
+	doc, _ := a.reloader.Document()
+	limit := doc.Node.DrainTimeout.Std()
+	end := time.AfterFunc(limit, a.gateway.EndStreams)
+	defer end.Stop()
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit+drainMargin)
+	defer cancel()
+	err := a.listeners.Drain(ctx, min(a.idleGrace, limit/2))
+	a.gateway.AwaitStreams(ctx)
+	if err == nil { // otherwise requests are still running, and end with the process
+		a.gateway.AwaitInspections()
+		a.gateway.EndMirrors()
+	}
+	return err
+}
+
+// Limits of the admin listener. Its connections use file descriptors that the clients' listeners leave
+// free.
+const (
+	adminMaxConns      = 256
+	adminMaxPerAddress = 128 // so that one address, even this machine's own, does not block the others
+	adminMaxIdle       = 64  // idle connections; beyond this number, those that have been idle longest are closed
+	adminIdleTimeout   = 2 * time.Minute
+)
+
+func (a *app) effective() []byte {
+	doc, _ := a.reloader.Document()
+	text, err := conf.Effective(doc)
+	if err != nil {
+		panic("BUG: the configuration in force cannot be rendered: " + err.Error())
+	}
+	return text
+}

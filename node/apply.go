@@ -1,0 +1,71 @@
+package node
+
+import (
+	"reflect"
+
+	"sluice/conf"
+	"sluice/proxy"
+)
+
+// use makes doc the configuration of requests, and returns the sockets that it needs. They accept nothing yet. With
+// errors in problems, nothing has changed.
+func (a *app) use(doc *conf.Document) (_ *proxy.Prepared, problems conf.Problems) {
+	compiled, problems := a.gateway.Compile(doc)
+	if problems.Err() != nil {
+		return nil, problems
+	}
+	prepared, problems := a.listeners.Prepare(doc)
+	if problems.Err() != nil {
+		return nil, problems
+	}
+	a.level.Set(logLevel(doc.Logs.Level))
+	a.gateway.Apply(compiled)
+	a.logs.apply(doc)
+	return prepared, nil
+}
+
+// apply applies doc, or returns the problems and changes nothing.
+func (a *app) apply(doc *conf.Document) conf.Problems {
+	prepared, problems := a.use(doc)
+	if problems.Err() != nil {
+		return problems
+	}
+	a.alerts.apply(doc)
+	a.listeners.Commit(prepared)
+	a.certs.Retain(doc)
+	a.certs.ACME.Use(doc.Listeners)
+	return a.restartWarnings(doc)
+}
+
+// restartWarnings warns about changes that need a restart.
+func (a *app) restartWarnings(doc *conf.Document) (warnings conf.Problems) {
+	was := a.startConfig
+	for path, same := range map[string]bool{
+		"node.name":        was.Node.Name == doc.Node.Name,
+		"node.data_dir":    was.Node.DataDir == doc.Node.DataDir,
+		"admin.address":    was.Admin.Address == doc.Admin.Address,
+		"admin.token":      was.Admin.Token == doc.Admin.Token,
+		"admin.oidc":       reflect.DeepEqual(was.Admin.OIDC, doc.Admin.OIDC),
+		"admin.session":    was.Admin.Session == doc.Admin.Session,
+		"trusted_ca":       reflect.DeepEqual(was.TrustedCA, doc.TrustedCA),
+		"logs.access":      was.Logs.Access == doc.Logs.Access,
+		"logs.security":    was.Logs.Security == doc.Logs.Security,
+		"logs.payload":     samePayloadFile(&was.Logs.Payload, &doc.Logs.Payload),
+		"logs.redact":      reflect.DeepEqual(was.Logs.Redact, doc.Logs.Redact),
+		"logs.outputs":     reflect.DeepEqual(was.Logs.Outputs, doc.Logs.Outputs),
+		"traces":           sameCollector(was.Traces, doc.Traces),
+		"cluster":          reflect.DeepEqual(was.Cluster, doc.Cluster),
+		"redis":            reflect.DeepEqual(was.Redis, doc.Redis),
+		"store":            reflect.DeepEqual(was.Store, doc.Store),
+		"limits.durable":   was.Limits.Durable == doc.Limits.Durable,
+		"limits.key":       was.Limits.Key == doc.Limits.Key,
+		"limits.partition": was.Limits.Partition == doc.Limits.Partition,
+	} {
+		if !same {
+			warnings = append(warnings, conf.Problem{Position: doc.Pos(path), Path: path, Severity: conf.SeverityWarning,
+				Message: "changed, which takes effect with the next start"})
+		}
+	}
+	warnings.Sort()
+	return warnings
+}

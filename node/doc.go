@@ -1,0 +1,12 @@
+// Package node builds a running gateway from the other packages, starts and stops them in order, and applies each new
+// configuration to all of them. [Run] is sluice serve, and [Check] is the part of sluice check that compiles.
+//
+//	app.go        the components, and how they are connected
+//	lifecycle.go  their start in order, and their stop in reverse
+//	start.go      the takeover from a predecessor, and the first connection
+//	apply.go      a new configuration
+//	serve.go      signals, and the end of the process
+//
+// The packages below it have what a node needs beside requests: its place in the cluster, policies, certificates,
+// reloads and upgrades, and the answers for operators.
+package node

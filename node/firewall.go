@@ -1,0 +1,63 @@
+package node
+
+import (
+	"cmp"
+	"net/http"
+	"net/netip"
+	"strconv"
+	"strings"
+
+	"sluice/admin"
+	"sluice/proxy"
+	"sluice/waf/crs"
+)
+
+// firewall gives operators access to the gateway's firewall. It implements admin.Firewall.
+type firewall struct{ gateway *proxy.Gateway }
+
+// DryRun implements admin.Firewall.
+func (f firewall) DryRun(t admin.FirewallRequest) (admin.FirewallVerdict, error) {
+	r := crs.Request{
+		Client: netip.IPv4Unspecified(), Method: t.Method, Target: t.URL, Proto: "HTTP/1.1", Host: cmp.Or(t.Host, "api.example.com"),
+		Header: http.Header{"User-Agent": {"sluice"}, "Accept": {"*/*"}}, Body: []byte(t.Body),
+	}
+	for name, value := range t.Headers {
+		r.Header.Set(name, value)
+	}
+	if t.Body != "" {
+		r.Header.Set("Content-Length", strconv.Itoa(len(t.Body)))
+	}
+	found, err := f.gateway.DryRunFirewall(&r, t.Tenant)
+	if err != nil {
+		return admin.FirewallVerdict{}, admin.InvalidFirewallRequest(err)
+	}
+	v := admin.FirewallVerdict{
+		Route: found.Route, Mode: found.Mode, Paranoia: found.Paranoia, Threshold: found.Threshold, Score: found.Verdict.Score,
+		Attack: found.Verdict.Refused, Refused: found.Refused, Limit: found.Verdict.Exceeded,
+		Findings: []admin.FirewallFinding{},
+	}
+	if found.Verdict.Overload {
+		v.Attack, v.Limit = false, "overload"
+	}
+	for i, x := range found.Verdict.Findings {
+		v.Findings = append(v.Findings, admin.FirewallFinding{
+			Rule: x.Rule, Family: found.Families[i], Severity: x.Severity, Message: x.Message, Part: x.Part, Match: x.Match,
+		})
+	}
+	return v, nil
+}
+
+// Rules implements admin.Firewall.
+func (f firewall) Rules() []admin.FirewallRule {
+	rules := f.gateway.FirewallRules()
+	out := make([]admin.FirewallRule, len(rules))
+	for i, r := range rules {
+		out[i] = admin.FirewallRule{ID: r.ID, Message: r.Message, Family: r.Family, Severity: r.Severity, Tags: r.Tags}
+		for _, t := range r.Tags {
+			if level, ok := strings.CutPrefix(t, "paranoia-level/"); ok {
+				out[i].Paranoia, _ = strconv.Atoi(level)
+			}
+		}
+	}
+	return out
+}

@@ -1,0 +1,90 @@
+package node
+
+import (
+	"errors"
+
+	"sluice/cluster"
+	"sluice/limiter/lease"
+	"sluice/node/upgrade"
+	"sluice/telemetry"
+)
+
+// parts returns the state that this process takes over and hands over.
+func (a *app) parts() []upgrade.Part {
+	whole := func(export func() []byte) func(func([]byte) error) error {
+		return func(send func([]byte) error) error { return send(export()) }
+	}
+	return []upgrade.Part{
+		{Name: "keys", Early: true, Export: whole(a.keys.Export), Restore: a.keys.Import},
+		{Name: "upstreams", Early: true, Export: whole(a.upstreams.Export), Restore: a.upstreams.Import},
+		{Name: "tenants seen", Early: true, Export: whole(a.lastSeen.Encode), Restore: a.lastSeen.Restore},
+		{Name: "session tickets", Early: true, Export: whole(a.certs.Tickets.Export), Restore: a.certs.Tickets.Import},
+		a.limitsPart(), // before gossip, which is needed to return tokens
+		a.clusterLimitsPart(),
+		{Name: "limiters", Export: whole(a.gossip.Limiters), Restore: a.gossip.Inherit},
+		a.gossip.Part(),
+		replicatedPart(a.replicated), // after gossip, which adds entries
+		seriesPart(a.metrics.Live()),
+	}
+}
+
+// seriesPart is the traffic of the last day, and then what the predecessor counts until its end.
+func seriesPart(l *telemetry.Live) upgrade.Part {
+	return upgrade.Part{
+		Name: "series", Optional: true,
+		Export:  func(send func([]byte) error) error { return send(l.Store().HandOver()) },
+		Restore: l.Store().Restore,
+		Resume:  func() error { l.Store().Resume(); return nil },
+		Follow:  l.Follow,
+	}
+}
+
+// clusterLimitsPart is what the limiter knows about the cluster, including the allocation tables that it
+// has when there is no Redis. A successor that cannot read it collects what it needs, as after a restart.
+func (a *app) clusterLimitsPart() upgrade.Part {
+	return upgrade.Part{
+		Name: "limits of the cluster",
+		Export: func(send func([]byte) error) error {
+			for _, p := range a.limitsHandover.ClusterState() {
+				if err := send(p); err != nil {
+					return err
+				}
+			}
+			return nil
+		},
+		Restore: func(p []byte) error {
+			self, err := a.limits.ImportClusterState(p)
+			if errors.Is(err, lease.ErrMessage) {
+				a.log.Warn("the predecessor's state of cluster limits cannot be read", telemetry.KeyError, err)
+				return nil
+			}
+			if err == nil && self != 0 {
+				a.gossip.AdoptID(cluster.NodeID(self))
+			}
+			return err
+		},
+	}
+}
+
+// limitsPart is the limiter's part of a handover.
+func (a *app) limitsPart() upgrade.Part {
+	p := upgrade.Part{Name: "limits", Restore: a.limits.Import}
+	p.Export = func(send func([]byte) error) error {
+		h, err := a.limits.BeginHandover()
+		if err != nil {
+			return err
+		}
+		a.limitsHandover = h
+		return h.Export(send)
+	}
+	p.Resume = func() error {
+		if a.limitsHandover == nil {
+			return nil
+		}
+		h := a.limitsHandover
+		a.limitsHandover = nil
+		return h.Resume()
+	}
+	p.HandedOver = func(ask func([]byte) ([]byte, error)) { a.limitsHandover.Forward(ask) }
+	return p
+}

@@ -1,0 +1,109 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"sluice/internal/humanize"
+	"sluice/internal/resources"
+	"sluice/telemetry"
+)
+
+// troubleInterval is how often watchTrouble checks.
+const troubleInterval = time.Second
+
+// watchTrouble reports problems with the configuration file, logs, memory, certificates, proxies and other nodes
+// to /readyz, the metrics and sluice top. None of them makes this node unready.
+func (a *app) watchTrouble(ctx context.Context) error {
+	tick := time.NewTicker(troubleInterval)
+	defer tick.Stop()
+	var lost droppedLines
+	for {
+		a.health.Degrade("configuration", a.reloader.Trouble())
+		a.health.Degrade("logs", lost.update(a.logs.collect, time.Now()))
+		a.health.Degrade("nodes", a.gossip.DeadMembers())
+		a.health.Degrade("certificates", a.certs.ACME.Trouble())
+		a.health.Degrade("memory", a.fullMemory())
+		a.health.Degrade("proxies", a.gateway.ProxyTrouble(time.Now()))
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// memoryFull is the share of memory above which operators get details of its use. The memory alert ends at
+// the same share.
+const memoryFull = 0.85
+
+// fullMemory returns what uses the memory when little is left, or nil when there is enough.
+func (a *app) fullMemory() error {
+	used, ok := resources.MemoryUsed()
+	available, _ := resources.MemoryLimit() // tuneMemory has logged the error
+	if !ok || available == 0 || float64(used) < memoryFull*float64(available) {
+		return nil
+	}
+	sums := map[string]float64{}
+	add := func(name string, value float64, _ ...string) { sums[name] += value }
+	a.listeners.Collect(add)
+	a.logs.collect(add)
+	streams := 0
+	for _, n := range a.gateway.Streams() {
+		streams += n
+	}
+	requests := 0
+	for _, s := range a.upstreams.Snapshot() {
+		for _, e := range s.Endpoints {
+			requests += int(e.Inflight)
+		}
+	}
+	return fmt.Errorf("%s of %s are in use, with %.0f connections, %d requests at services, %d WebSockets and other streams, and %s of log lines that wait",
+		humanize.Bytes(float64(used)), humanize.Bytes(float64(available)), sums["sluice_connections"], requests, streams, humanize.Bytes(sums["sluice_log_queue_bytes"]))
+}
+
+// droppedReportTime is how long dropped lines are reported.
+const droppedReportTime = 5 * time.Minute
+
+// droppedLines records which logs have recently dropped lines.
+type droppedLines struct {
+	dropped  map[string]float64   // by sink, at the last check
+	lastDrop map[string]time.Time // when the sink last dropped lines
+}
+
+// update reads the logs' metrics. It returns which logs have dropped lines or cannot deliver them.
+func (l *droppedLines) update(collect func(telemetry.Emit), now time.Time) error {
+	if l.dropped == nil {
+		l.dropped, l.lastDrop = map[string]float64{}, map[string]time.Time{}
+	}
+	var wrong []string
+	collect(func(name string, value float64, labels ...string) {
+		if len(labels) != 1 {
+			return
+		}
+		sink := labels[0]
+		switch name {
+		case "sluice_log_dropped_total":
+			if value > l.dropped[sink] {
+				l.dropped[sink], l.lastDrop[sink] = value, now
+			}
+			if at, ok := l.lastDrop[sink]; ok && now.Sub(at) < droppedReportTime {
+				text := fmt.Sprintf("%s has dropped %.0f lines, the last at %s", sink, value, at.Format(time.TimeOnly))
+				wrong = append(wrong, text)
+			}
+		case "sluice_log_output_up":
+			if value == 0 {
+				wrong = append(wrong, sink+" does not take lines")
+			}
+		}
+	})
+	if len(wrong) == 0 {
+		return nil
+	}
+	slices.Sort(wrong)
+	return errors.New(strings.Join(wrong, "; "))
+}

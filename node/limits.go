@@ -1,0 +1,225 @@
+package node
+
+import (
+	"context"
+	"crypto/hkdf"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"sluice/conf"
+	"sluice/internal/atomicfile"
+	"sluice/limiter"
+	"sluice/node/view"
+	"sluice/telemetry"
+)
+
+// newLimits builds the limiter. A single node is its own authority; other nodes share limits through Redis,
+// the gossip, or both.
+func (a *app) newLimits(doc *conf.Document) (*limiter.Limiter, error) {
+	secret, err := limitsSecret(doc)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkRedis(doc, a.certs); err != nil {
+		return nil, fmt.Errorf("redis.tls: %w", err)
+	}
+	o := limiter.Options{Secret: secret, Durable: durableOptions(doc, a.log), Cluster: limiter.ClusterOptions{
+		Redis: doc.Redis, RedisTLS: a.certs.Redis, Available: doc.Limits.Partition == "available", Logger: a.log,
+		Self:   uint64(a.gossip.ID()),
+		Waited: a.metrics.Timing("sluice_limit_wait_seconds"), RedisTook: a.metrics.Timing("sluice_redis_seconds"),
+	}}
+	if c := doc.Cluster; c != nil {
+		o.Cluster.Peers, o.Cluster.Nodes, o.Cluster.Prefix = a.gossip.Peers(), c.Nodes, "sluice:"+c.Label
+	}
+	return limiter.New(o), nil
+}
+
+// limitsKeyFile has the key that was derived from the cluster's first secret. It stays the same when the
+// secret changes, because rotating the gossip key must not reset the counts. Its content may be written
+// into limits.key.
+const limitsKeyFile = "limits.key"
+
+// limitsSecret returns the secret for hashing the names of buckets. It is zero on a single node, which
+// shares no buckets.
+func limitsSecret(doc *conf.Document) (secret [16]byte, err error) {
+	if doc.Redis == nil && doc.Cluster == nil {
+		return secret, nil
+	}
+	text := doc.Limits.Key.Reveal()
+	if text == "" {
+		path := filepath.Join(doc.Node.DataDir, limitsKeyFile)
+		data, err := os.ReadFile(path)
+		switch text = strings.TrimSpace(string(data)); {
+		case err != nil && !errors.Is(err, fs.ErrNotExist):
+			return secret, fmt.Errorf("read the key of limits: %w", err)
+		case len(text) < 16:
+			raw, err := hkdf.Key(sha256.New, []byte(doc.Cluster.Secret.Reveal()), nil, "sluice limits key", 24)
+			if err != nil {
+				return secret, fmt.Errorf("make the key of limits: %w", err)
+			}
+			text = base64.StdEncoding.EncodeToString(raw)
+			if err := atomicfile.WriteSynced(path, []byte(text+"\n"), 0o600); err != nil {
+				return secret, fmt.Errorf("save the key of limits: %w", err)
+			}
+		}
+	}
+	sum := sha256.Sum256([]byte("sluice limits\x00" + text))
+	copy(secret[:], sum[:])
+	return secret, nil
+}
+
+// Intervals of watchLimits.
+const (
+	limitsPoll = 200 * time.Millisecond
+	// limitsReadyTimeout is how long a starting node stays unready because no authority grants tokens.
+	// After that it serves requests that need no quota.
+	limitsReadyTimeout = 15 * time.Second
+)
+
+// limitsPending makes a starting node unready at once, before watchLimits checks for the first time. A
+// successor continues with its predecessor's state.
+func (a *app) limitsPending() {
+	if a.limits.Shared() && !a.chain.HasPredecessor() {
+		a.health.Set("limits", limitsTrouble(a.limits.Stats().Cluster))
+	}
+}
+
+// watchLimits reports the state of the limits' authority to health.
+//
+// Once a node has been ready, limits do not make it unready again. Other nodes would have the same problem,
+// and requests that need no quota are still served. Only a starting node waits, so that its first requests
+// are not refused because a majority or Redis is missing. It also waits as long as its key for limits
+// differs from the other nodes': it would count separately and admit every quota a second time.
+func (a *app) watchLimits(ctx context.Context) error {
+	if !a.limits.Shared() {
+		return nil
+	}
+	began := time.Now()
+	started := a.chain.HasPredecessor() // see limitsPending
+	tick := time.NewTicker(limitsPoll)
+	defer tick.Stop()
+	var shares shareWatch
+	for {
+		s := a.limits.Stats().Cluster
+		a.health.Degrade("limits shares", shares.update(time.Now(), s, a.log))
+		strangers := a.gossip.OtherLimitKeys(a.limits.Fingerprint())
+		a.health.Degrade("limits", limitsTrouble(s))
+		a.health.Degrade("limits key", strangers)
+		a.health.Degrade("versions", a.gossip.NewerMembers())
+		if a.startConfig.Redis != nil {
+			a.health.Degrade("redis", view.RedisTrouble(s))
+		}
+		if !started {
+			err := limitsTrouble(s)
+			if err == nil && !s.Joined {
+				err = errors.New("the cluster is taking this node in") // until then, no other node may be stopped
+			}
+			if time.Since(began) > limitsReadyTimeout {
+				err = nil
+			}
+			if strangers != nil {
+				err = strangers
+			}
+			a.health.Set("limits", err)
+			if started = err == nil; started && !s.Ready {
+				a.log.Warn("no authority grants quotas yet; until one does, limits.partition decides about requests that need one", telemetry.KeyReason, fmt.Sprint(limitsTrouble(s)))
+			}
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// limitsTrouble returns why the authority does not grant tokens, or nil.
+func limitsTrouble(s limiter.ClusterStats) error {
+	switch {
+	case s.Fenced && s.Epoch != 0:
+		return errors.New("this node reaches neither Redis nor a majority of the cluster")
+	case s.Authority == "none":
+		return errors.New("no authority of limits is known: neither Redis nor a majority of the cluster answers")
+	case !s.Ready && s.Authority == "home":
+		return errors.New("the owner nodes of the quotas grant nothing at the moment")
+	case !s.Ready:
+		return fmt.Errorf("the authority of limits (%s) grants nothing at the moment", s.Authority)
+	}
+	return nil
+}
+
+// shareWatch detects when this node uses its own share of quotas.
+type shareWatch struct {
+	spent int64
+	at    time.Time // when spent last increased; zero: an authority answers
+}
+
+// shareReportTime is how long the use of a share is reported.
+const shareReportTime = 10 * time.Second
+
+// update logs when the use of shares begins and ends. In between, it returns the problem for operators.
+func (w *shareWatch) update(now time.Time, s limiter.ClusterStats, log *slog.Logger) error {
+	if s.Lent > w.spent {
+		if w.at.IsZero() {
+			log.Warn("no authority answers about some quotas; this node spends its own share of them", "authority", s.Authority)
+		}
+		w.spent, w.at = s.Lent, now
+	}
+	if w.at.IsZero() {
+		return nil
+	}
+	if now.Sub(w.at) > shareReportTime {
+		w.at = time.Time{}
+		log.Info("an authority answers about all quotas again", "authority", s.Authority, "spent", s.Lent)
+		return nil
+	}
+	return errors.New("no authority answers about some quotas: each node spends its own share of them, so that up to twice a quota may be admitted")
+}
+
+// collectLimits emits metrics of the limiter in the cluster.
+func (a *app) collectLimits(emit telemetry.Emit) {
+	s := a.limits.Stats().Cluster
+	for _, state := range []string{"local", "redis", "home", "none"} {
+		emit("sluice_limit_authority", number(s.Authority == state), state)
+	}
+	if !a.limits.Shared() {
+		return
+	}
+	emit("sluice_limit_epoch", float64(s.Epoch))
+	emit("sluice_limit_fenced", number(s.Fenced))
+	emit("sluice_limit_overadmission_ratio", s.Overadmission)
+	emit("sluice_limit_share_total", float64(s.Lent))
+	emit("sluice_limit_takes_total", float64(s.Takes), "take")
+	emit("sluice_limit_takes_total", float64(s.Reports), "report")
+	emit("sluice_limit_recalls_total", float64(s.Recalls))
+	emit("sluice_limit_reclaims_total", float64(s.Reclaimed))
+	emit("sluice_limit_rights_total", float64(s.Granted), "granted")
+	emit("sluice_limit_rights_total", float64(s.GivenBack), "returned")
+	emit("sluice_limit_messages_dropped_total", float64(s.Garbled), "garbled")
+	emit("sluice_limit_messages_dropped_total", float64(s.Dropped), "full")
+	if a.startConfig.Redis != nil {
+		a.collectRedis(emit, &s)
+	}
+}
+
+// runLimits runs the limiter after this process has joined the cluster and taken over: before that, the
+// limiter does not know its peers. On a single node it starts at once, because it writes the usage to disk.
+func (a *app) runLimits(ctx context.Context) error {
+	if isStandalone(a.startConfig) {
+		return a.limits.Run(ctx)
+	}
+	select {
+	case <-a.joined:
+		return a.limits.Run(ctx)
+	case <-ctx.Done():
+		return nil
+	}
+}

@@ -1,0 +1,119 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+
+	"sluice/conf"
+	"sluice/telemetry"
+	"sluice/telemetry/payload"
+	"sluice/telemetry/redact"
+	"sluice/telemetry/trace"
+)
+
+// logs are the log streams of this process, with the redactor for all of them.
+type logs struct {
+	redactor *redact.Redactor
+	access   *telemetry.AccessLog
+	security *telemetry.Stream
+	payload  *telemetry.Stream
+	captures *captures
+	traces   *telemetry.Stream
+	tracer   *trace.Tracer     // nil: no spans
+	files    map[string]string // the files by stream, for streams that are written to files; read only
+}
+
+// openLogs opens the files, so that the start fails when one of them cannot be written.
+func openLogs(doc *conf.Document, version string, generation int, log *slog.Logger) (l *logs, err error) {
+	l = new(logs)
+	if l.redactor, err = newRedactor(&doc.Logs.Redact); err != nil {
+		return nil, fmt.Errorf("%s: logs.redact: %w", doc.Pos("logs.redact"), err)
+	}
+	access, security := &doc.Logs.Access, &doc.Logs.Security
+	sinks, err := openOutputs(doc, version, "access", log)
+	if err != nil {
+		return nil, err
+	}
+	l.access, err = telemetry.OpenAccessLog(telemetry.AccessLogOptions{
+		File: access.File, Keep: access.Keep.Std(), MaxSize: int64(access.MaxSize),
+		Node: doc.Node.Name, Generation: generation, Redact: l.redactor, Sinks: sinks, Logger: log,
+	})
+	if err != nil {
+		return nil, err
+	}
+	if sinks, err = openOutputs(doc, version, "security", log); err != nil {
+		return nil, err
+	}
+	l.security, err = telemetry.OpenStream(telemetry.StreamOptions{
+		Name: "security", File: security.File, Keep: security.Keep.Std(), MaxSize: int64(security.MaxSize),
+		Buffer: 4 << 20, Sinks: sinks, Logger: log,
+	})
+	if err != nil {
+		return nil, err
+	}
+	if sinks, err = openOutputs(doc, version, "payload", log); err != nil {
+		return nil, err
+	}
+	bodies := &doc.Logs.Payload
+	l.payload, err = telemetry.OpenStream(telemetry.StreamOptions{
+		Name: "payload", Mode: 0o600, File: bodies.File, Keep: bodies.Keep.Std(), MaxSize: int64(bodies.MaxSize), MaxLine: payload.MaxLine(int(bodies.MaxBody)),
+		Buffer: 16 << 20, Sinks: sinks, Logger: log,
+	})
+	if err != nil {
+		return nil, err
+	}
+	if l.traces, l.tracer, err = openTraces(doc, l.redactor, log); err != nil {
+		return nil, err
+	}
+	l.files = map[string]string{}
+	for name, file := range map[string]string{"access": access.File, "security": security.File, "payload": bodies.File} {
+		if file != "stdout" && file != "off" {
+			l.files[name] = file
+		}
+	}
+	l.captures = newCaptures(payload.Options{Writer: l.payload, Redact: l.redactor, MaxBody: int(bodies.MaxBody)}, log)
+	return l, nil
+}
+
+var redactModes = map[string]redact.Mode{"mask": redact.Mask, "hash": redact.Hash, "drop": redact.Drop}
+
+func newRedactor(c *conf.Redact) (*redact.Redactor, error) {
+	return redact.New(redact.Options{
+		Mode: redactModes[c.Mode], HashKey: []byte(c.Key.Reveal()),
+		Fields: c.Fields, Safe: c.Safe, Patterns: c.Patterns, Off: c.Off,
+	})
+}
+
+// file returns the file of a stream, or "" when it has none.
+func (l *logs) file(name string) string { return l.files[name] }
+
+// Run writes all streams until ctx ends.
+func (l *logs) Run(ctx context.Context) error {
+	var running sync.WaitGroup
+	runs := []func(context.Context) error{l.access.Run, l.security.Run, l.payload.Run, l.traces.Run}
+	errs := make([]error, len(runs))
+	for i, run := range runs {
+		running.Go(func() { errs[i] = run(ctx) })
+	}
+	running.Wait()
+	return errors.Join(errs...)
+}
+
+func (l *logs) collect(emit telemetry.Emit) {
+	l.access.Collect(emit)
+	l.security.Collect(emit)
+	l.payload.Collect(emit)
+	l.traces.Collect(emit)
+}
+
+// redisLog logs the messages of the Redis client at debug level. The limiter reports once when Redis does
+// not answer.
+type redisLog struct{ *slog.Logger }
+
+// Printf implements the client's logger.
+func (l redisLog) Printf(_ context.Context, format string, v ...any) {
+	l.Debug("message of the redis client", telemetry.KeyReason, fmt.Sprintf(format, v...))
+}

@@ -1,0 +1,310 @@
+// Package member makes this process a member of the cluster while it serves. It connects the limiters and detectors
+// of all nodes, and gives the other packages topics for questions.
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cloudflare/tableflip"
+
+	"sluice/admin"
+	"sluice/cluster"
+	"sluice/cluster/query"
+	"sluice/cluster/replicated"
+	"sluice/conf"
+	"sluice/internal/task"
+	"sluice/limiter"
+	"sluice/node/upgrade"
+	"sluice/telemetry"
+	"sluice/waf/detector"
+)
+
+// Membership is this process's membership in the cluster. Without a cluster section it does nothing. Otherwise
+// the process is a member while it serves. An upgrade passes the membership to the successor, with the same
+// name and the same sockets, which only one process reads at a time.
+type Membership struct {
+	conf  *conf.Cluster // nil: no cluster
+	node  conf.Node
+	id    cluster.NodeID // of this process's limiter, and of its member unless it continues a predecessor's
+	peers *peers
+	meta  func() []byte // returns what other nodes see beside the name
+	// sharedCounts connects the detectors of all nodes.
+	sharedCounts *detectorCounts
+	replicated   *replicated.Store
+	chain        *upgrade.Chain
+	version      string
+	fds          *tableflip.Fds
+	log          *slog.Logger
+
+	// onNewMember has functions that are called with each new member before it runs, to register topics.
+	onNewMember []func(*cluster.Node)
+
+	// member is nil while this process is not a member. Questions of other nodes read it, and a member ends only when
+	// they are answered, so reading must never wait for mu.
+	member atomic.Pointer[cluster.Node]
+
+	mu            sync.Mutex // held while the member changes; guards the fields below
+	base          *cluster.Sockets
+	run           *task.Task
+	handoverState []byte // the state given to the successor; nil: none
+}
+
+// New returns the membership that doc describes. The process joins later, with [Membership.Join].
+func New(doc *conf.Document, store *replicated.Store, chain *upgrade.Chain, version string, log *slog.Logger) *Membership {
+	id := cluster.NewID(doc.Node.Name)
+	return &Membership{
+		conf: doc.Cluster, node: doc.Node, id: id, peers: &peers{self: id}, sharedCounts: new(detectorCounts), meta: func() []byte { return nil },
+		replicated: store, chain: chain, version: version, fds: chain.Fds(), log: log,
+	}
+}
+
+// AddTopic returns a topic on which this node asks the others, and answers them.
+func AddTopic[Q, A any](g *Membership, o query.Options[Q, A]) *query.Topic[Q, A] {
+	o.Node = g.node.Name
+	t := query.New(o)
+	g.onNewMember = append(g.onNewMember, t.Attach)
+	return t
+}
+
+// ErrNoCluster is returned when the node belongs to no cluster.
+var ErrNoCluster = errors.New("this node is in no cluster: its configuration has no cluster section")
+
+// ErrNoMember is returned when the node belongs to a cluster, but this process is not a member.
+var ErrNoMember = errors.New("this process is not a member of the cluster at the moment: it is starting, or another process is taking over")
+
+// ID returns the id of this process's limiter.
+func (g *Membership) ID() cluster.NodeID { return g.id }
+
+// Configured reports whether the node belongs to a cluster, even if this process is not a member at the moment.
+func (g *Membership) Configured() bool { return g.conf != nil }
+
+// Peers connects the limiters of all nodes.
+func (g *Membership) Peers() limiter.Peers { return g.peers }
+
+// Inherit sets the limiters that the predecessor knew. Its argument comes from [Membership.Limiters].
+func (g *Membership) Inherit(limiters []byte) error { return g.peers.inherit(limiters) }
+
+// ShareLimits makes the fingerprint of the limits' key known to the other nodes: only nodes with the same key
+// share limits.
+func (g *Membership) ShareLimits(fingerprint [8]byte) {
+	g.meta = func() []byte { return nodeMeta(fingerprint, g.id) }
+}
+
+// ShareCounts makes d share its counts with the detectors of the other nodes. It must be called before d runs.
+func (g *Membership) ShareCounts(d *detector.Detector) {
+	if g.conf != nil {
+		g.sharedCounts.join(d)
+	}
+}
+
+// AdoptID makes this process's limiter continue the predecessor's. It must be called before Join.
+func (g *Membership) AdoptID(limiter cluster.NodeID) { g.id, g.peers.self = limiter, limiter }
+
+// Bind takes the predecessor's sockets, or opens new ones. It does not read from them.
+func (g *Membership) Bind() error {
+	if g.conf == nil {
+		return nil
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	tcp, err := g.fds.Listener("tcp", g.conf.Bind)
+	if err != nil {
+		return err
+	}
+	udp, err := g.fds.PacketConn("udp", g.conf.Bind)
+	if err != nil {
+		return err
+	}
+	if tcp != nil && udp != nil {
+		g.base = &cluster.Sockets{TCP: tcp, UDP: udp}
+		return nil
+	}
+	if g.base, err = cluster.Listen(g.conf.Bind); err != nil {
+		return err
+	}
+	return errors.Join(
+		g.fds.AddListener("tcp", g.conf.Bind, g.base.TCP.(*net.TCPListener)),
+		g.fds.AddPacketConn("udp", g.conf.Bind, g.base.UDP.(*net.UDPConn)))
+}
+
+// Join makes this process a member, unless it is one. With a handover it continues the predecessor's
+// membership.
+func (g *Membership) Join(handover []byte) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.conf == nil || g.member.Load() != nil {
+		return nil
+	}
+	sockets, err := duplicate(g.base)
+	if err != nil {
+		return err
+	}
+	member, err := cluster.New(cluster.Options{
+		Name: g.node.Name, ID: g.id, Meta: g.meta(), Config: *g.conf, Version: g.version, Generation: uint32(g.chain.Generation),
+		Sockets: sockets, Handover: handover, Store: g.replicated, Logger: g.log,
+		PeersFile: PeersFile(g.node.DataDir),
+	})
+	if err != nil {
+		return fmt.Errorf("join the cluster: %w", err)
+	}
+	g.peers.attach(member)
+	g.sharedCounts.attach(member)
+	for _, f := range g.onNewMember {
+		f(member)
+	}
+	// Wait for the member to run, because the first request may need tokens from another node.
+	run := task.Start(member.Run)
+	select {
+	case <-member.Running():
+	case err := <-run.Done():
+		g.peers.detach()
+		return fmt.Errorf("join the cluster: %w", err)
+	}
+	g.run, g.handoverState = run, nil
+	g.member.Store(member)
+	return nil
+}
+
+// duplicate returns sockets with their own descriptors for a member, which closes them when it ends. The
+// base sockets must stay open.
+func duplicate(base *cluster.Sockets) (*cluster.Sockets, error) {
+	tcp, err := base.TCP.(*net.TCPListener).File()
+	if err != nil {
+		return nil, err
+	}
+	defer tcp.Close()
+	udp, err := base.UDP.(*net.UDPConn).File()
+	if err != nil {
+		return nil, err
+	}
+	defer udp.Close()
+	l, err := net.FileListener(tcp)
+	if err != nil {
+		return nil, err
+	}
+	p, err := net.FilePacketConn(udp)
+	if err != nil {
+		l.Close()
+		return nil, err
+	}
+	return &cluster.Sockets{TCP: l, UDP: p}, nil
+}
+
+// Stop leaves the cluster and ends the member. After a handover there is none.
+func (g *Membership) Stop(ctx context.Context) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	member := g.member.Load()
+	if member == nil {
+		return nil
+	}
+	err := member.Leave(ctx)
+	g.peers.detach()
+	err = errors.Join(err, g.run.Stop(ctx))
+	g.member.Store(nil)
+	return err
+}
+
+// Part returns the member's part of a handover.
+func (g *Membership) Part() upgrade.Part {
+	return upgrade.Part{
+		Name: "cluster",
+		Export: func(send func([]byte) error) error {
+			g.mu.Lock()
+			defer g.mu.Unlock()
+			member := g.member.Load()
+			if member == nil {
+				return nil
+			}
+			state, err := member.Handover()
+			if err != nil {
+				return err
+			}
+			ended, cancel := context.WithTimeout(context.Background(), time.Second)
+			defer cancel()
+			if err := g.run.Stop(ended); err != nil {
+				return err
+			}
+			g.peers.detach()
+			g.member.Store(nil)
+			g.handoverState = state
+			return send(state)
+		},
+		Restore: g.Join,
+		Resume: func() error {
+			g.mu.Lock()
+			state := g.handoverState
+			g.mu.Unlock()
+			if state == nil {
+				return nil
+			}
+			return g.Join(state)
+		},
+	}
+}
+
+// Current returns the member, or nil when this process is not a member.
+func (g *Membership) Current() *cluster.Node { return g.member.Load() }
+
+// Keys lists or changes the gossip keys of all members. It implements admin.Cluster.
+func (g *Membership) Keys(ctx context.Context, change admin.KeyChange) ([]admin.GossipKeys, error) {
+	n := g.Current()
+	switch {
+	case g.conf == nil:
+		return nil, ErrNoCluster
+	case n == nil:
+		return nil, ErrNoMember
+	}
+	var list []cluster.KeyStatus
+	var err error
+	switch change.Action {
+	case "":
+		list = n.Keys(ctx)
+	case "install":
+		list, err = n.InstallKey(ctx, change.Secret)
+	case "use":
+		list, err = n.UseKey(ctx, change.Fingerprint)
+	case "remove":
+		list, err = n.RemoveKey(ctx, change.Fingerprint)
+	}
+	out := make([]admin.GossipKeys, len(list))
+	for i, k := range list {
+		out[i] = admin.GossipKeys{Name: k.Name, Primary: k.Primary, Keys: k.Keys}
+		if k.Err != nil {
+			out[i].Error = k.Err.Error()
+		}
+	}
+	return out, err
+}
+
+// Collect emits metrics of the cluster.
+func (g *Membership) Collect(emit telemetry.Emit) {
+	n := g.Current()
+	if n == nil {
+		return
+	}
+	s := n.Stats()
+	for _, state := range []cluster.State{cluster.Alive, cluster.Suspect, cluster.Dead, cluster.Left} {
+		emit("sluice_cluster_members", float64(s.Members[state]), state.String())
+	}
+	emit("sluice_gossip_bytes_total", float64(s.PacketBytesIn+s.StreamBytesIn), "in")
+	emit("sluice_gossip_bytes_total", float64(s.PacketBytesOut+s.StreamBytesOut), "out")
+	for reason, count := range s.Dropped {
+		emit("sluice_gossip_dropped_total", float64(count), reason)
+	}
+	emit("sluice_gossip_lag_seconds", s.Replicated.LagMax.Seconds())
+	for _, p := range s.Peers {
+		emit("sluice_cluster_clock_skew_seconds", p.Skew.Seconds(), p.Name)
+	}
+}
+
+// PeersFile is the file in which a node remembers the other members.
+func PeersFile(dataDir string) string { return filepath.Join(dataDir, "peers.json") }

@@ -1,0 +1,119 @@
+package policies
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"sluice/cli"
+	"sluice/conf"
+	"sluice/node/member"
+	"sluice/store"
+)
+
+// ownDatabase is the file of the database that a node has by default, while it is in no cluster.
+func ownDatabase(doc *conf.Document) string { return filepath.Join(doc.Node.DataDir, "sluice.db") }
+
+// openOwn opens the node's own database. It returns nil when there is none, or when doc uses it.
+func openOwn(doc *conf.Document) (*store.Store, error) {
+	own, err := os.Stat(ownDatabase(doc))
+	if err != nil || own.Size() == 0 {
+		return nil, nil //nolint:nilerr // the node has never had one, or it is another user's
+	}
+	if file, ok := strings.CutPrefix(storeURL(doc), "sqlite://"); ok {
+		if used, err := os.Stat(file); err == nil && os.SameFile(own, used) {
+			return nil, nil
+		}
+	}
+	return store.Open(store.Options{URL: "sqlite://" + ownDatabase(doc)})
+}
+
+// CheckOwnDatabase reports policies that the node has from its time alone, and would no longer apply. That is an
+// error when it is about to join its first cluster without a database. Otherwise it is a warning: they may have
+// been copied, or the node has long done without them.
+func CheckOwnDatabase(doc *conf.Document) conf.Problems {
+	own, err := openOwn(doc)
+	if own == nil || err != nil {
+		return nil
+	}
+	defer own.Close()
+	count, err := own.Policies(context.Background())
+	if count == 0 || err != nil {
+		return nil
+	}
+	file := ownDatabase(doc)
+	if doc.Store != nil {
+		return conf.Problems{{
+			Position: doc.Pos("store.url"), Path: "store.url", Severity: conf.SeverityWarning,
+			Message: fmt.Sprintf("%s has API keys, tenants or other policies (%d), and is not the database in use", file, count),
+			Hint:    "sluice database copy adds them to this one; afterwards, or if you do not need them, move the file away",
+		}}
+	}
+	severity := conf.SeverityError
+	if _, err := os.Stat(member.PeersFile(doc.Node.DataDir)); err == nil {
+		severity = conf.SeverityWarning
+	}
+	return conf.Problems{{
+		Position: doc.Pos("cluster"), Path: "cluster", Severity: severity,
+		Message: fmt.Sprintf("the API keys, tenants or other policies in %s (%d) would be lost: nodes of a cluster need a common database", file, count),
+		Hint: fmt.Sprintf(`add store: {url: "postgres://…"} and run sluice database copy; for nodes on one machine, `+
+			`add store: {url: "sqlite://%s"}; if you do not need them, move the file away`, file),
+	}}
+}
+
+// Command returns the command sluice database.
+func Command() *cobra.Command {
+	var path string
+	copyCmd := &cobra.Command{
+		Use: "copy", Short: "Copy this node's own database to the one in store.url", Args: cli.NoArgs,
+		Long: `copy adds the tenants, tiers, API keys, lists, rules and the audit log of DATA_DIR/sluice.db to the
+database that the configuration names in store.url. Run it on the first node before that node
+joins a cluster. It overwrites nothing, leaves the file as it is, and can be repeated.`,
+		Example: "  sluice database copy --config sluice.yaml",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			doc, problems := conf.Load(cli.FindConfig(path))
+			if err := problems.Err(); err != nil {
+				return err
+			}
+			return copyOwn(cmd.Context(), cmd.OutOrStdout(), doc)
+		},
+	}
+	cli.ConfigFlag(copyCmd, &path)
+	cmd := &cobra.Command{
+		Use: "database", Short: "Move policies to the database of a cluster", Args: cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(copyCmd)
+	return cmd
+}
+
+func copyOwn(ctx context.Context, w io.Writer, doc *conf.Document) error {
+	if doc.Store == nil {
+		return errors.New(`the configuration names no database to copy to: add store: {url: "postgres://…"}`)
+	}
+	own, err := openOwn(doc)
+	if err != nil {
+		return err
+	}
+	if own == nil {
+		return fmt.Errorf("nothing to copy: %s does not exist, or is the database in store.url", ownDatabase(doc))
+	}
+	defer own.Close()
+	common, err := store.Open(store.Options{URL: storeURL(doc)})
+	if err != nil {
+		return err
+	}
+	defer common.Close()
+	count, err := own.CopyTo(ctx, common)
+	if err != nil {
+		return fmt.Errorf("copy %s: %w", ownDatabase(doc), err)
+	}
+	_, err = fmt.Fprintf(w, "policies copied: %d\nRestart the node with this configuration, and then move %s away.\n", count, ownDatabase(doc))
+	return err
+}

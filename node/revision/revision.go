@@ -1,0 +1,142 @@
+// Package revision numbers the limits of configurations, so that nodes with different ones know which are newer.
+package revision
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"sluice/cluster/replicated"
+	"sluice/conf"
+	"sluice/internal/atomicfile"
+	"sluice/telemetry"
+)
+
+// limitsKind is the kind of the replicated entries with the revision numbers of limits. The key is the hash
+// of the limits, the value their number.
+const limitsKind = "limits"
+
+// limitsRevisionFile has the hash and number of the last limits in force. When a process starts with older
+// limits, the file tells two cases apart: the node had newer limits and an operator has gone back, or the
+// node has not received the newer limits yet.
+const limitsRevisionFile = "limits-revision.json"
+
+// Numbers numbers the limits of configurations.
+type Numbers struct {
+	replicated *replicated.Store
+	path       string // path of limitsRevisionFile
+	log        *slog.Logger
+
+	mu       sync.Mutex // guards the fields below
+	readOnce sync.Once
+	last     limitsRevision // the limits compiled last, by this process or the one before it
+}
+
+// limitsRevision has the hash of limits and their number.
+type limitsRevision struct {
+	Hash   string `json:"hash"`
+	Number uint64 `json:"number"`
+}
+
+func New(doc *conf.Document, store *replicated.Store, log *slog.Logger) *Numbers {
+	return &Numbers{replicated: store, path: filepath.Join(doc.Node.DataDir, limitsRevisionFile), log: log}
+}
+
+// Of returns the revision number of a configuration's limits. While nodes have different
+// configurations, the number tells them which limits are newer. It is the Unix time, in milliseconds, at
+// which a node of the cluster first had these limits or went back to them. A node uses the number that
+// another node has given to the same limits.
+func (r *Numbers) Of(doc *conf.Document) uint64 {
+	hash := limitsHash(doc)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.readOnce.Do(r.read)
+	var number, highest uint64
+	for _, f := range r.replicated.Snapshot(limitsKind) {
+		n := revisionOf(f)
+		highest = max(highest, n)
+		if f.Key == hash {
+			number = n
+		}
+	}
+	switch {
+	case hash == r.last.Hash:
+		number = max(number, r.last.Number) // another node may have gone back to these limits
+	case number <= r.last.Number: // new, or older than the last limits of this node: they are the newest now
+		number = max(uint64(time.Now().UnixMilli()), highest+1, r.last.Number+1)
+		value := binary.BigEndian.AppendUint64(nil, number)
+		if err := r.replicated.Set(limitsKind, hash, value, time.Now().Add(limitsRevisionTTL)); err != nil {
+			// The number still grows with time, and other nodes choose their own.
+			r.log.Debug("the revision of limits is known only to this node", telemetry.KeyError, err)
+		}
+	}
+	if now := (limitsRevision{hash, number}); now != r.last {
+		r.last = now
+		r.write()
+	}
+	return number
+}
+
+// read reads the revision that the previous process saved. Without it, older limits are treated as if this
+// node had not received the newer ones.
+func (r *Numbers) read() {
+	text, err := os.ReadFile(r.path)
+	if err == nil {
+		err = json.Unmarshal(text, &r.last)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		r.last = limitsRevision{}
+		r.log.Warn("the last revision of limits is not known", telemetry.KeyError, err)
+	}
+}
+
+func (r *Numbers) write() {
+	text, err := json.Marshal(r.last)
+	if err != nil {
+		panic("BUG: " + err.Error())
+	}
+	if err := atomicfile.WriteOrOverwrite(r.path, append(text, '\n'), 0o644); err != nil {
+		r.log.Warn("the revision of limits is not saved for the next start", telemetry.KeyError, err)
+	}
+}
+
+// limitsRevisionTTL is how long a number is remembered.
+const limitsRevisionTTL = 90 * 24 * time.Hour
+
+func revisionOf(f replicated.Entry) uint64 {
+	if len(f.Value) != 8 {
+		return 0
+	}
+	return binary.BigEndian.Uint64(f.Value)
+}
+
+// limitsHash returns a hash of all settings in doc that define limits.
+func limitsHash(doc *conf.Document) string {
+	type route struct {
+		Path  string
+		Limit any
+	}
+	all := struct {
+		Tiers, Limits any
+		Routes        []route
+	}{Tiers: doc.Tiers, Limits: []any{doc.Limits.DefaultTier, doc.Limits.Anonymous, doc.Limits.Address}}
+	for _, r := range doc.Routes {
+		if r.Limit != nil {
+			all.Routes = append(all.Routes, route{r.Path, r.Limit})
+		}
+	}
+	text, err := json.Marshal(all)
+	if err != nil {
+		panic("BUG: limits do not marshal: " + err.Error())
+	}
+	sum := sha256.Sum256(text)
+	return hex.EncodeToString(sum[:12])
+}

@@ -1,0 +1,70 @@
+package revision
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"sluice/cluster/replicated"
+	"sluice/conf"
+	"sluice/conf/conftest"
+)
+
+const withLimits = `
+listeners: [{address: "127.0.0.1:1"}]
+services: {app: {upstreams: ["http://127.0.0.1:9"]}}
+routes: [{path: /*, service: app}]
+tiers: {standard: {requests: `
+
+func TestLimitsAreNumberedInTheOrderInWhichTheyCome(t *testing.T) {
+	known, err := replicated.Open(replicated.Options{Node: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	in := func(dir string) *Numbers {
+		doc := &conf.Document{Node: conf.Node{DataDir: dir}}
+		return New(doc, known, slog.New(slog.DiscardHandler))
+	}
+	node := func() *Numbers { return in(t.TempDir()) }
+	small, large := conftest.Document(t, withLimits+"1000}}"), conftest.Document(t, withLimits+"2000}}")
+	one, two := node(), node()
+	first := one.Of(small)
+	if got := two.Of(small); got != first {
+		t.Errorf("two nodes number the same limits %d and %d", first, got)
+	}
+	second := one.Of(large)
+	if second <= first {
+		t.Errorf("changed limits have number %d, after %d", second, first)
+	}
+	if got := node().Of(small); got != first {
+		t.Errorf("a node that starts with the old limits gives them number %d, want %d", got, first)
+	}
+	if got := one.Of(small); got <= second {
+		t.Errorf("limits that were taken back have number %d, not above %d", got, second)
+	}
+
+	// A process that continues another, or starts after it, knows its last number.
+	dir := t.TempDir()
+	third := in(dir).Of(small)
+	if got := in(dir).Of(small); got != third {
+		t.Errorf("the same limits after a restart have number %d, want %d", got, third)
+	}
+	fourth := in(dir).Of(large)
+	if fourth <= third {
+		t.Errorf("limits changed by a restart have number %d, after %d", fourth, third)
+	}
+	if got := in(dir).Of(small); got <= fourth {
+		t.Errorf("limits taken back by a restart have number %d, not above %d", got, fourth)
+	}
+	if err := os.WriteFile(filepath.Join(dir, limitsRevisionFile), []byte("{"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if in(dir).Of(small) == 0 {
+		t.Error("a damaged file leaves limits without a number")
+	}
+	if now := uint64(time.Now().UnixMilli()); first > now+1 || first < now-60_000 {
+		t.Errorf("number %d is not the current time, %d", first, now)
+	}
+}

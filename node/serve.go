@@ -1,0 +1,222 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"os/signal"
+	"runtime/debug"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"sluice/conf"
+	"sluice/internal/task"
+	"sluice/node/upgrade"
+	"sluice/telemetry"
+)
+
+// Options are what a node gets beside its configuration.
+type Options struct {
+	Version       string
+	Chain         *upgrade.Chain // the processes of this node; it learns why a start fails
+	StopWithStdin bool           // the end of standard input counts as SIGTERM
+}
+
+// Run runs a node until ctx ends, a signal stops it, or an upgrade has replaced it. It takes over the process's
+// signals and its standard log.
+func Run(ctx context.Context, doc *conf.Document, o Options) error {
+	chain := o.Chain
+	if err := chain.CheckDataDir(doc.Node.DataDir); err != nil {
+		return chain.Fail(err)
+	}
+	if err := useTrustedCA(doc); err != nil {
+		return chain.Fail(err)
+	}
+	level := new(slog.LevelVar)
+	level.Set(logLevel(doc.Logs.Level))
+	redactor, err := newRedactor(&doc.Logs.Redact)
+	if err != nil {
+		return chain.Fail(err)
+	}
+	log := telemetry.NewLogger(telemetry.LogOptions{Level: level, Format: doc.Logs.Format, Redact: redactor}, os.Stderr)
+	slog.SetDefault(log) // so that libraries log in the same format
+	redis.SetLogger(redisLog{log})
+	// The reader of the log may end. That must not end the gateway.
+	signal.Ignore(syscall.SIGPIPE)
+	tuneMemory(log)
+
+	chain.ReportWaiting("its own start: loading its data and compiling the configuration")
+	a, err := newApp(doc, log, level, o)
+	if err != nil {
+		return chain.Fail(err)
+	}
+	signals := make(chan os.Signal, 4)
+	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
+	defer signal.Stop(signals)
+	if err := startAll(ctx, a.components); err != nil {
+		upgrade.RemovePID(upgrade.PIDFile(doc))
+		return chain.Fail(err)
+	}
+	upgrade.NotifyReady(log, chain.Generation)
+	chain.ReportServing()
+	debug.FreeOSMemory() // the garbage of the start, which an idle process would keep for minutes
+	err = a.serve(ctx, signals, o.StopWithStdin)
+	if s := a.upgrader.Successor(); s != nil {
+		s.AwaitServing(signals, a.handleLateSignal)
+	} else {
+		upgrade.RemovePID(upgrade.PIDFile(doc))
+	}
+	return err
+}
+
+// readyPoll is how often logReady checks a node that has started.
+const readyPoll = 50 * time.Millisecond
+
+// logReady logs when the node is ready for the first time and, if it is not ready at once, why.
+func (a *app) logReady(ctx context.Context) error {
+	tick := time.NewTicker(readyPoll)
+	defer tick.Stop()
+	doc, _ := a.reloader.Document()
+	about := []any{telemetry.KeyNode, doc.Node.Name, telemetry.KeyVersion, a.version, telemetry.KeyHash, doc.Hash(),
+		telemetry.KeyGeneration, a.chain.Generation, "admin", a.adminSocket.Addr().String(), "config", doc.File()}
+	for reported := false; ; reported = true {
+		ready, reasons := a.health.Ready()
+		if ready {
+			a.log.Info("ready", about...)
+			return nil
+		}
+		if !reported {
+			a.log.Info("started; not ready yet", append(about, telemetry.KeyReason, joinReasons(reasons))...)
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// joinReasons returns in one line why a node is not ready.
+func joinReasons(reasons []telemetry.Reason) string {
+	parts := make([]string, len(reasons))
+	for i, r := range reasons {
+		parts[i] = r.Name + ": " + r.Reason
+	}
+	return strings.Join(parts, "; ")
+}
+
+// serve waits until the process is told to stop or has been replaced, and then drains.
+func (a *app) serve(ctx context.Context, signals <-chan os.Signal, withStdin bool) error {
+	var stdin <-chan struct{}
+	if withStdin {
+		stdin = endOf(os.Stdin)
+	}
+	for {
+		select {
+		case <-ctx.Done():
+			return a.stop(signals)
+		case <-stdin:
+			a.log.Info("stopping: standard input has ended")
+			return a.stop(signals)
+		case s := <-a.upgrader.Replaced():
+			return a.drainReplaced(signals, s)
+		case s := <-signals:
+			if s == syscall.SIGHUP {
+				a.upgrader.Request()
+				continue
+			}
+			a.log.Info("stopping: requests under way may finish", telemetry.KeySignal, s.String())
+			return a.stop(signals)
+		}
+	}
+}
+
+// endOf returns a channel that is closed when f has ended.
+func endOf(f *os.File) <-chan struct{} {
+	end := make(chan struct{})
+	go func() { // runs until the process ends
+		defer close(end)
+		_, _ = io.Copy(io.Discard, f) // an error counts as the end, too
+	}()
+	return end
+}
+
+// stop stops the gateway. If a successor has just taken over, it is stopped, too.
+func (a *app) stop(signals <-chan os.Signal) error {
+	if s := a.upgrader.Stop(); s != nil { // an upgrade succeeded at the same moment
+		s.ForwardTERM()
+		return a.drainReplaced(signals, s)
+	}
+	upgrade.NotifyStopping(a.log)
+	a.health.Set("draining", errors.New("this node is stopping"))
+	a.chain.Stop() // ends a successor that is starting
+	doc, _ := a.reloader.Document()
+	delay := doc.Node.DrainDelay.Std()
+	if delay > 0 {
+		a.log.Info("not ready any more; connections are still accepted", "for", delay.String())
+	}
+	return a.shutDown(signals, 1, delay)
+}
+
+// drainReplaced drains this process after a successor has taken over.
+func (a *app) drainReplaced(signals <-chan os.Signal, s *upgrade.Successor) error {
+	a.log.Info("replaced: requests under way may finish", "successor", s.PID(),
+		telemetry.KeyGeneration, a.chain.Generation+1, telemetry.KeyVersion, s.Version(), "decisions_paused", s.PausedFor().String())
+	a.health.Set("draining", fmt.Errorf("process %d has taken over", s.PID()))
+	a.idleGrace = upgradeIdleGrace
+	ctx, cancel := context.WithCancel(context.Background())
+	reports := task.Start(func(context.Context) error { s.ReportStreams(ctx); return nil })
+	// The admin address belongs to the successor now.
+	go a.adminServer.Shutdown(ctx) //nolint:errcheck // stopAdmin does it again and says so
+	err := a.shutDown(signals, 2, 0)
+	cancel()
+	<-reports.Done()
+	return err
+}
+
+// shutDown stops the components in reverse order after a delay. It returns early after interruptsLeft
+// interrupts.
+func (a *app) shutDown(signals <-chan os.Signal, interruptsLeft int, delay time.Duration) error {
+	done := make(chan error, 1)
+	time.AfterFunc(delay, func() { done <- stopAll(a.components, a.log) })
+	for {
+		select {
+		case err := <-done:
+			return err
+		case s := <-signals:
+			if s == syscall.SIGINT {
+				if interruptsLeft--; interruptsLeft == 0 {
+					return fmt.Errorf("stopped at once by a second interrupt; requests under way were cut off")
+				}
+			}
+			a.handleLateSignal(s)
+		}
+	}
+}
+
+// handleLateSignal handles signals to a process that is already ending.
+func (a *app) handleLateSignal(s os.Signal) {
+	switch s {
+	case syscall.SIGHUP:
+		a.upgrader.Request()
+	case syscall.SIGTERM:
+		if s := a.upgrader.Successor(); s != nil {
+			s.ForwardTERM()
+		}
+	}
+}
+
+// logLevel returns the level for a value of logs.level.
+func logLevel(word string) slog.Level {
+	var l slog.Level
+	if err := l.UnmarshalText([]byte(word)); err != nil {
+		return slog.LevelInfo // conf accepts no other value
+	}
+	return l
+}

@@ -1,0 +1,121 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"sluice/node/upgrade"
+	"sluice/telemetry"
+)
+
+// keyWait is how long a node waits for the issuers' keys before it is ready. It should not refuse the first tokens, but
+// it must also become ready when an issuer is down.
+const keyWait = 5 * time.Second
+
+func (a *app) awaitKeys(ctx context.Context) {
+	wait, cancel := context.WithTimeout(ctx, keyWait)
+	defer cancel()
+	if err := a.keys.AwaitKeys(wait); err != nil && ctx.Err() == nil {
+		a.log.Warn("not every issuer's keys are there yet; their tokens are refused until then", telemetry.KeyError, err)
+	}
+}
+
+// finishKeys waits for the keys of issuers after a first start. The node accepts connections already, and a request with
+// a token waits for its key by itself.
+func (a *app) finishKeys(ctx context.Context) error {
+	if a.keysLater {
+		a.awaitKeys(ctx)
+		a.health.Set("keys", nil)
+	}
+	return nil
+}
+
+// startProxy makes this process serve requests. When everything else works, it takes over from the
+// predecessor, if there is one, and starts to accept connections.
+func (a *app) startProxy(ctx context.Context) error {
+	doc, _ := a.reloader.Document()
+	prepared, problems := a.use(doc)
+	if problems.Err() != nil {
+		return problems.Err()
+	}
+	if a.keysLater = !a.chain.HasPredecessor() && len(doc.Auth.Issuers) > 0; a.keysLater {
+		a.health.Set("keys", errors.New("waiting for the keys of issuers"))
+	} else { // there are none, or the predecessor serves meanwhile
+		a.chain.ReportWaiting("the keys of issuers")
+		a.awaitKeys(ctx)
+	}
+	a.chain.ReportWaiting("tenants and rules from the database")
+	if err := a.policies.AwaitLoaded(ctx); err != nil {
+		prepared.Close()
+		return err
+	}
+	if a.chain.HasPredecessor() { // health must be ready for the takeover, which replaces this reason
+		a.health.Set("starting", nil)
+	}
+	if err := a.takeOver(ctx); err != nil {
+		prepared.Close()
+		return err
+	}
+	switch err := a.gossip.Join(nil); {
+	case err != nil && !a.chain.HasPredecessor():
+		prepared.Close()
+		return err
+	case err != nil: // the predecessor has ended: serving alone is better than not serving
+		a.log.Error("this node is in no cluster", telemetry.KeyError, err)
+		a.health.Set("cluster", err)
+	}
+	close(a.joined)
+	if err := a.limits.AwaitRun(ctx); err != nil {
+		prepared.Close()
+		return err
+	}
+	a.chain.TookOver()
+	a.listeners.Commit(prepared)
+	a.certs.ACME.Use(doc.Listeners)
+	a.upgrader.Begin(a.history)
+	a.health.Set("starting", nil) // last: whoever sees this may send requests, and signals to the process
+	return nil
+}
+
+// takeOver takes over from the predecessor, once this process is healthy.
+func (a *app) takeOver(ctx context.Context) (err error) {
+	if !a.chain.HasPredecessor() {
+		a.writePIDFile()
+		return a.chain.Ready()
+	}
+	tick := time.NewTicker(20 * time.Millisecond)
+	defer tick.Stop()
+	for reported := ""; ; { // the predecessor limits the wait with node.upgrade_timeout
+		ready, reasons := a.health.Ready()
+		if ready {
+			break
+		}
+		if reason := joinReasons(reasons); reason != reported {
+			reported = reason
+			a.log.Info("taking over has to wait for health", telemetry.KeyReason, reason)
+			a.chain.ReportWaiting(reason)
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	if a.history, err = a.chain.TakeOver(a.parts(), a.log); err != nil {
+		return err
+	}
+	a.replicated.Thaw()
+	a.persistLimits(ctx)
+	a.writePIDFile()
+	a.serveAdmin()
+	return nil
+}
+
+// writePIDFile writes the pid file.
+func (a *app) writePIDFile() {
+	path := upgrade.PIDFile(a.startConfig)
+	if err := upgrade.WritePID(path); err != nil {
+		a.log.Warn("pid file not written", telemetry.KeyFile, path, telemetry.KeyError, err)
+	}
+}

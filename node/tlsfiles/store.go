@@ -1,0 +1,254 @@
+// Package tlsfiles has the certificates and authorities that the configuration names, and makes the TLS configurations
+// of listeners and of connections to services from them.
+package tlsfiles
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"sluice/cluster/replicated"
+	"sluice/conf"
+	"sluice/internal/task"
+	"sluice/node/acme"
+	"sluice/telemetry"
+	"sluice/tls/certs"
+	"sluice/tls/tlsconfig"
+)
+
+// Store has the certificates of all TLS listeners and those for services, and the authorities of clients and
+// services. It loads each set of files once, and keeps it while the configuration names it.
+type Store struct {
+	log     *slog.Logger
+	Tickets *tlsconfig.Tickets
+	ACME    *acme.Manager
+
+	mu      sync.Mutex // guards the fields below
+	running bool
+	watched map[string]*watchedFiles // by their names and settings
+}
+
+// reloader follows files. It is a *certs.Store, *certs.Clients or *certs.Authorities.
+type reloader interface{ Run(context.Context) error }
+
+type watchedFiles struct {
+	reloader
+	watch *task.Task // nil: not started
+}
+
+// New returns a store without certificates. Those that an authority has issued are in entries.
+func New(doc *conf.Document, entries *replicated.Store, log *slog.Logger) *Store {
+	s := &Store{log: log, Tickets: tlsconfig.NewTickets(time.Now()), watched: make(map[string]*watchedFiles)}
+	s.ACME = acme.New(acme.Options{
+		Entries: entries, Node: doc.Node.Name, Clustered: doc.Cluster != nil, Log: log, Changed: s.refresh,
+	})
+	return s
+}
+
+// refresh is called when an authority has issued certificates.
+func (s *Store) refresh() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, files := range s.watched {
+		if store, ok := files.reloader.(*certs.Store); ok {
+			if err := store.Refresh(); err != nil {
+				s.log.Warn("certificates not replaced", telemetry.KeyError, err)
+			}
+		}
+	}
+}
+
+// openLocked returns what follows the files of key. The first call for a key loads them; they are watched from then
+// on. The caller holds mu.
+func openLocked[T reloader](s *Store, key string, open func() (T, error)) (T, error) {
+	if known, ok := s.watched[key]; ok {
+		return known.reloader.(T), nil
+	}
+	opened, err := open()
+	if err != nil {
+		return opened, err
+	}
+	files := &watchedFiles{reloader: opened}
+	if s.running {
+		files.watch = task.Start(files.Run)
+	}
+	s.watched[key] = files
+	return opened, nil
+}
+
+// Listener returns a listener's TLS configuration.
+func (s *Store) Listener(t conf.TLS) (*tls.Config, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	o := certs.Options{Logger: s.log}
+	if t.ACME != nil {
+		if err := acme.Check(*t.ACME); err != nil {
+			return nil, fmt.Errorf("acme: %w", err)
+		}
+		o.Issued = func() []*tls.Certificate { return s.ACME.Certificates(*t.ACME) }
+	}
+	store, err := openLocked(s, certsKey(t), func() (*certs.Store, error) { return certs.Open(t.Certificates, o) })
+	if err != nil {
+		return nil, err
+	}
+	fresh := func() *tls.Config { return tlsconfig.Server(t, store.GetCertificate) }
+	var config *tls.Config
+	if t.Client == nil {
+		config = s.Tickets.Config(ticketScope(t), fresh)
+	} else {
+		clients, err := openLocked(s, clientsKey(t), func() (*certs.Clients, error) {
+			return certs.OpenClients(*t.Client, fresh(), certs.Options{Logger: s.log})
+		})
+		if err != nil {
+			return nil, err
+		}
+		config = &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: clients.Config}
+	}
+	if t.ACME != nil {
+		config = tlsconfig.WithProtocol(config, acme.ALPN, s.ACME.AnswerTLS)
+	}
+	return config, nil
+}
+
+// Service returns the TLS configuration for connections to host.
+func (s *Store) Service(t conf.UpstreamTLS, host string) (*tls.Config, error) {
+	file := t.CA
+	t.CA = "" // tlsconfig would read the file only once
+	config, err := tlsconfig.Client(&t, host)
+	if err != nil {
+		return nil, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if file != "" && !t.InsecureSkipVerify {
+		authorities, err := openLocked(s, authoritiesKey(file), func() (*certs.Authorities, error) {
+			return certs.OpenAuthorities(file, certs.Options{Logger: s.log})
+		})
+		if err != nil {
+			return nil, err
+		}
+		tlsconfig.Verify(config, authorities.Pool, t.Legacy)
+	}
+	if t.Cert == "" {
+		return config, nil
+	}
+	own := []conf.Certificate{{Cert: t.Cert, Key: t.Key}}
+	store, err := openLocked(s, clientCertKey(t.Cert, t.Key), func() (*certs.Store, error) {
+		return certs.Open(own, certs.Options{Logger: s.log, ForClient: true})
+	})
+	if err != nil {
+		return nil, fmt.Errorf("client %w", err)
+	}
+	store.Present(config)
+	return config, nil
+}
+
+// Certificates returns the certificates of a listener's configuration that Listener has loaded.
+func (s *Store) Certificates(of conf.TLS) *certs.Store {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.watched[certsKey(of)].reloader.(*certs.Store)
+}
+
+// ticketScope identifies the listeners among which sessions may be resumed: those with the same TLS
+// settings, as far as tlsconfig.Server uses them.
+func ticketScope(t conf.TLS) string { return t.MinVersion + certsKey(t) }
+
+func certsKey(t conf.TLS) string {
+	if t.ACME == nil {
+		return fmt.Sprintf("%q", t.Certificates)
+	}
+	return fmt.Sprintf("%q %q", t.Certificates, *t.ACME)
+}
+
+func clientsKey(t conf.TLS) string { return fmt.Sprintf("%s %q", ticketScope(t), *t.Client) }
+
+func clientCertKey(cert, key string) string { return fmt.Sprintf("client %q %q", cert, key) }
+
+func authoritiesKey(file string) string { return "authorities " + file }
+
+// Retain removes the certificates that doc does not name.
+func (s *Store) Retain(doc *conf.Document) {
+	named, scopes := make(map[string]bool), make(map[string]bool)
+	for _, l := range doc.Listeners {
+		if l.TLS != nil {
+			named[certsKey(*l.TLS)], scopes[ticketScope(*l.TLS)] = true, true
+			if l.TLS.Client != nil {
+				named[clientsKey(*l.TLS)] = true
+			}
+		}
+	}
+	for _, service := range doc.Services {
+		if t := service.TLS; t != nil {
+			named[clientCertKey(t.Cert, t.Key)], named[authoritiesKey(t.CA)] = true, true
+		}
+	}
+	if r := doc.Redis; r != nil && r.TLS != nil {
+		named[clientCertKey(r.TLS.Cert, r.TLS.Key)], named[authoritiesKey(r.TLS.CA)] = true, true
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.Tickets.Retain(func(scope string) bool { return scopes[scope] })
+	for key, files := range s.watched {
+		if named[key] {
+			continue
+		}
+		delete(s.watched, key)
+		if files.watch != nil {
+			files.watch.Cancel() // it ends by itself; no caller waits for it
+		}
+	}
+}
+
+// Run watches the files, and rotates the session ticket keys, until ctx ends.
+func (s *Store) Run(ctx context.Context) error {
+	s.mu.Lock()
+	s.running = true
+	for _, files := range s.watched {
+		files.watch = task.Start(files.Run)
+	}
+	s.mu.Unlock()
+
+	hourly := time.NewTicker(time.Hour)
+	defer hourly.Stop()
+	for ctx.Err() == nil {
+		select {
+		case now := <-hourly.C:
+			s.Tickets.Rotate(now)
+		case <-ctx.Done():
+		}
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.running = false
+	bounded, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	for _, files := range s.watched {
+		if err := files.watch.Stop(bounded); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// Collect emits when the certificate of each name expires.
+func (s *Store) Collect(emit telemetry.Emit) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, files := range s.watched {
+		if store, ok := files.reloader.(*certs.Store); ok {
+			store.Collect(emit)
+		}
+	}
+}
+
+// Redis returns the TLS configuration for a connection to Redis at host.
+func (s *Store) Redis(t conf.RedisTLS, host string) (*tls.Config, error) {
+	return s.Service(conf.UpstreamTLS{
+		CA: t.CA, Cert: t.Cert, Key: t.Key, ServerName: t.ServerName, InsecureSkipVerify: t.InsecureSkipVerify,
+	}, host)
+}

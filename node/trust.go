@@ -1,0 +1,54 @@
+package node
+
+import (
+	"crypto/x509"
+	"fmt"
+	"os"
+
+	"sluice/conf"
+	"sluice/internal/pemtext"
+)
+
+// useTrustedCA makes every connection of the process that has no authorities of its own trust those of trusted_ca,
+// too, whichever library makes it. It replaces the roots of crypto/x509, which the directive go:debug in main.go
+// permits. That works only once, so a change needs an upgrade or a restart.
+func useTrustedCA(doc *conf.Document) error {
+	if len(doc.TrustedCA) == 0 {
+		return nil
+	}
+	roots, err := trustedRoots(doc.TrustedCA)
+	if err != nil {
+		return fmt.Errorf("trusted_ca: %w", err)
+	}
+	x509.SetFallbackRoots(roots)
+	return nil
+}
+
+// trustedRoots returns the authorities of the system together with those in the files.
+func trustedRoots(files []string) (*x509.CertPool, error) {
+	roots, err := x509.SystemCertPool()
+	if err != nil {
+		roots = x509.NewCertPool() // a container may have none
+	}
+	for _, file := range files {
+		data, err := os.ReadFile(file)
+		if err != nil {
+			return nil, err
+		}
+		if !roots.AppendCertsFromPEM(pemtext.Clean(data)) {
+			return nil, fmt.Errorf("%s holds no PEM certificate", file)
+		}
+	}
+	return roots, nil
+}
+
+// checkTrustedCA returns the problem of trusted_ca, if it has one.
+func checkTrustedCA(doc *conf.Document) conf.Problems {
+	if len(doc.TrustedCA) == 0 {
+		return nil
+	}
+	if _, err := trustedRoots(doc.TrustedCA); err != nil {
+		return conf.Problems{{Position: doc.Pos("trusted_ca"), Path: "trusted_ca", Message: err.Error()}}
+	}
+	return nil
+}

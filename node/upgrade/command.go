@@ -1,0 +1,149 @@
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"sluice/cli"
+	"sluice/conf"
+)
+
+// Command returns the command sluice upgrade.
+func Command() *cobra.Command {
+	var path string
+	var wait time.Duration
+	cmd := &cobra.Command{
+		Use:        "upgrade",
+		SuggestFor: []string{"restart"},
+		Short:      "Replace the running gateway with the binary and the configuration on disk",
+		Long: `upgrade tells the gateway that runs with this configuration file to start the binary on disk with
+the configuration on disk, and waits. It sends HUP to the process in node.data_dir/sluice.pid. The
+new process takes over all sockets and counts. When it is ready, the old process finishes its
+requests. No connection is refused, and no quota starts again from zero.
+
+When the new process does not become ready, the old one continues as if nothing had happened.
+Then upgrade prints the reason and exits with 1.`,
+		Args: cli.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			ctx, cancel := context.WithTimeout(cmd.Context(), wait)
+			defer cancel()
+			return upgrade(ctx, cmd.OutOrStdout(), cli.FindConfig(path))
+		},
+	}
+	cli.ConfigFlag(cmd, &path)
+	cmd.Flags().DurationVar(&wait, "wait", 3*time.Minute, "how long to wait for the result, including the drain of an earlier process")
+	return cmd
+}
+
+// successorFilesTimeout is how long after the end of a process its successor may take to write its files.
+// The successor writes them shortly after the takeover, and a process without open requests ends at once.
+const successorFilesTimeout = 3 * time.Second
+
+func upgrade(ctx context.Context, w io.Writer, path string) error {
+	doc, err := cli.LoadSettings(path, "node.data_dir")
+	if err != nil {
+		return err
+	}
+	pid, err := runningPID(doc)
+	if err != nil {
+		return err
+	}
+	doc, problems := conf.LoadWith(path, variablesOf(pid))
+	if problems.Err() != nil {
+		if err := cli.PrintProblems(os.Stderr, path, problems); err != nil {
+			return err
+		}
+		fmt.Fprintln(os.Stderr, "Nothing was changed: the running gateway goes on.")
+		return cli.ErrReported
+	}
+	file := historyFile(doc.Node.DataDir)
+	before, err := readHistory(file)
+	if err != nil {
+		return fmt.Errorf("read the record of upgrades: %w", err)
+	}
+	if err := signalGateway(pid, syscall.SIGHUP); err != nil {
+		return err
+	}
+	tick := time.NewTicker(20 * time.Millisecond)
+	defer tick.Stop()
+	reported := ""
+	var ended time.Time // when pid was first found to have ended; zero: it runs
+	for ticket := 0; ; {
+		now, err := readHistory(file)
+		if err != nil {
+			return fmt.Errorf("read the record of upgrades: %w", err)
+		}
+		if ticket == 0 && now.Requested > before.Requested {
+			ticket = now.Requested // this request, or one that arrived at the same moment
+		}
+		if ticket > 0 {
+			if a, done := now.attemptFor(ticket); done {
+				return a.report(w, doc)
+			}
+			if now.Queued != "" && now.Queued != reported {
+				reported = now.Queued
+				fmt.Fprintf(w, "queued: %s\n", reported)
+			}
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return errors.New("no result yet; it will be in " + file + " and in the gateway's log")
+		}
+		switch {
+		case syscall.Kill(pid, 0) == nil:
+			ended = time.Time{}
+		case ended.IsZero():
+			ended = time.Now()
+		case time.Since(ended) > successorFilesTimeout:
+			other, err := runningPID(doc)
+			if err != nil || other == pid {
+				return fmt.Errorf("process %d has ended, and no other serves; its log says why", pid)
+			}
+			pid = other
+			if ticket == 0 { // the signal reached the old process too late, and the new one does not know about it
+				if err := signalGateway(pid, syscall.SIGHUP); err != nil {
+					return err
+				}
+			}
+		}
+	}
+}
+
+// variablesOf looks up environment variables of the process pid, which its successor inherits. Where they
+// cannot be read, it uses this process's variables.
+func variablesOf(pid int) func(string) (string, bool) {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/environ", pid))
+	if err != nil {
+		return os.LookupEnv
+	}
+	return func(name string) (string, bool) {
+		for pair := range strings.SplitSeq(string(text), "\x00") {
+			if value, ok := strings.CutPrefix(pair, name+"="); ok {
+				return value, true
+			}
+		}
+		return "", false
+	}
+}
+
+// report prints the result of an attempt, or returns it as an error.
+func (a attempt) report(w io.Writer, doc *conf.Document) error {
+	if !a.OK && a.Reason == reasonStopping {
+		return fmt.Errorf("upgrade refused: process %d (%s) is stopping", a.From, a.FromVersion)
+	}
+	if !a.OK {
+		return fmt.Errorf("upgrade failed: %s\nprocess %d (%s) goes on", a.Reason, a.From, a.FromVersion)
+	}
+	fmt.Fprintf(w, "upgraded: process %d (%s) serves as generation %d, ready after %d ms; process %d (%s) finishes what it has, at most %v\n",
+		a.To, a.ToVersion, a.Generation, a.TookMS, a.From, a.FromVersion, doc.Node.DrainTimeout.Std())
+	return nil
+}

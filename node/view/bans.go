@@ -1,0 +1,90 @@
+package view
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"sluice/admin"
+	"sluice/cluster/query"
+	"sluice/node/member"
+	"sluice/waf/bans"
+	"sluice/waf/detector"
+)
+
+// bansTopic is the topic for questions between nodes about bans in force and suspects of the detector.
+// Versions that do not know it do not answer.
+const bansTopic = "bans"
+
+// BanNodes finds out on which nodes a ban is in force, and collects the suspects of all detectors.
+type BanNodes struct {
+	registry *bans.Registry
+	detector *detector.Detector
+	topic    *query.Topic[banQuestion, banAnswer]
+}
+
+// NewBanNodes returns the view of the bans on all nodes.
+func NewBanNodes(b *bans.Registry, d *detector.Detector, g *member.Membership) *BanNodes {
+	n := &BanNodes{registry: b, detector: d}
+	n.topic = member.AddTopic(g, query.Options[banQuestion, banAnswer]{Name: bansTopic, Local: n.local})
+	return n
+}
+
+// banQuestion is a question to another node. Fields can be added, but never changed or removed.
+type banQuestion struct {
+	List     bans.List    `json:"list"`
+	Target   *bans.Target `json:"target,omitempty"` // whether it is on the list
+	Suspects bool         `json:"suspects,omitempty"`
+}
+
+type banAnswer struct {
+	InForce  bool            `json:"in_force"`
+	Suspects []admin.Suspect `json:"suspects,omitempty"`
+}
+
+// nodeSuspects is how many suspects one node returns, at most.
+const nodeSuspects = 100
+
+func (n *BanNodes) local(_ context.Context, q *banQuestion) *banAnswer {
+	a := new(banAnswer)
+	if q.Target != nil {
+		a.InForce = n.registry.Find(q.List, *q.Target) != nil
+	}
+	if q.Suspects {
+		for _, s := range n.detector.Suspects(time.Now(), nodeSuspects) {
+			a.Suspects = append(a.Suspects, admin.Suspect{
+				Target: s.Target.String(), Kind: s.Target.Kind, Rule: s.Rule.String(), What: s.What,
+				Count: math.Round(s.Count), Limit: s.Limit, Seen: s.Seen.UTC(),
+				Banned: n.registry.Find(bans.Detected, s.Target) != nil || n.registry.Find(bans.Banned, s.Target) != nil,
+			})
+		}
+	}
+	return a
+}
+
+// NodesWith returns the nodes on which a target is on a list.
+func (n *BanNodes) NodesWith(ctx context.Context, l bans.List, t bans.Target) admin.BanNodes {
+	answers, missing := n.topic.Ask(ctx, &banQuestion{List: l, Target: &t})
+	b := admin.BanNodes{Nodes: []string{}, Waiting: []string{}, Missing: append([]string{}, missing...)}
+	for name, a := range answers {
+		if a.InForce {
+			b.Nodes = append(b.Nodes, name)
+		} else {
+			b.Waiting = append(b.Waiting, name)
+		}
+	}
+	slices.Sort(b.Nodes)
+	slices.Sort(b.Waiting)
+	slices.Sort(b.Missing)
+	return b
+}
+
+// Suspects returns the suspects of all detectors, and the nodes that did not answer.
+func (n *BanNodes) Suspects(ctx context.Context) (items []admin.Suspect, missing []string) {
+	answers, missing := n.topic.Ask(ctx, &banQuestion{Suspects: true})
+	for _, a := range answers {
+		items = append(items, a.Suspects...)
+	}
+	return items, missing
+}

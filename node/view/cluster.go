@@ -1,0 +1,124 @@
+// Package view answers operators for all nodes of the cluster: it asks the others and merges their answers with those of
+// this node. It implements interfaces of package admin.
+package view
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"sluice/admin"
+	"sluice/cluster"
+	"sluice/cluster/replicated"
+	"sluice/conf"
+	"sluice/limiter"
+	"sluice/node/member"
+	"sluice/proxy"
+	"sluice/proxy/upstream"
+	"sluice/telemetry/lastseen"
+)
+
+// Cluster returns information about the cluster to operators. It implements admin.Cluster.
+type Cluster struct {
+	*member.Membership
+	d           *Deps
+	allocations *allocationQueries
+}
+
+// Deps are the components whose state operators see.
+type Deps struct {
+	Config     *conf.Document // at the start
+	Member     *member.Membership
+	Gateway    *proxy.Gateway
+	Limits     *limiter.Limiter
+	Upstreams  *upstream.Registry
+	Replicated *replicated.Store
+	LastSeen   *lastseen.Tenants
+	Traffic    *Traffic
+	Log        *slog.Logger
+}
+
+// NewCluster returns the view of the cluster.
+func NewCluster(d *Deps) *Cluster {
+	return &Cluster{d.Member, d, newAllocationQueries(d.Limits, d.Member)}
+}
+
+// Status implements admin.Cluster.
+func (v *Cluster) Status() (admin.ClusterStatus, error) {
+	s := admin.ClusterStatus{Node: v.d.Config.Node.Name, Members: []admin.ClusterMember{}, Peers: []admin.ClusterPeer{}, Limits: v.limits()}
+	n := v.Current()
+	switch {
+	case n != nil:
+		v.fill(&s, n)
+	case v.Configured():
+		return s, member.ErrNoMember
+	case v.d.Config.Redis == nil:
+		return s, member.ErrNoCluster
+	}
+	return s, nil
+}
+
+func (v *Cluster) fill(s *admin.ClusterStatus, n *cluster.Node) {
+	stats := n.Stats()
+	s.Node, s.Address, s.Dropped, s.Replicated = n.Name(), n.Addr().String(), stats.Dropped, stats.Replicated.Live
+	s.Gossip = admin.GossipTraffic{
+		BytesIn: stats.PacketBytesIn + stats.StreamBytesIn, BytesOut: stats.PacketBytesOut + stats.StreamBytesOut, LagMS: milliseconds(stats.Replicated.LagMax),
+	}
+	for _, m := range n.Members() {
+		s.Members = append(s.Members, admin.ClusterMember{
+			Name: m.Name, Address: m.Address.String(), State: m.State.String(), Self: m.Self, Since: m.Since,
+			Version: m.Version, Generation: m.Generation,
+		})
+	}
+	for _, p := range stats.Peers {
+		s.Peers = append(s.Peers, admin.ClusterPeer{Name: p.Name, SkewMS: milliseconds(p.Skew), RTTMS: milliseconds(p.RTT)})
+	}
+}
+
+func (v *Cluster) limits() admin.LimitsStatus {
+	c := v.d.Limits.Stats().Cluster
+	s := admin.LimitsStatus{
+		Authority: c.Authority, Epoch: c.Epoch, Ready: c.Ready, Fenced: c.Fenced, Keys: c.Keys, Tables: c.Tables,
+		Takes: c.Takes, Reports: c.Reports, Recalls: c.Recalls, Reclaims: c.Reclaimed,
+	}
+	if r := v.d.Config.Redis; r != nil {
+		s.Redis = &admin.RedisStatus{Up: c.RedisUp, Addresses: r.Addresses, LatencyMS: milliseconds(c.RedisLatency), Errors: c.RedisFails}
+		if err := RedisTrouble(c); err != nil {
+			s.Redis.Trouble = err.Error()
+		}
+	}
+	return s
+}
+
+func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
+
+// nameOf returns the name of an incarnation's node, or its number when the node is not known any more.
+func (v *Cluster) nameOf(incarnation uint64) string {
+	id := cluster.NodeID(incarnation)
+	if id == 0 {
+		return ""
+	}
+	if id.Stable() == v.ID().Stable() {
+		return v.d.Config.Node.Name
+	}
+	if n := v.Current(); n != nil {
+		for _, m := range n.Members() {
+			if m.ID.Stable() == id.Stable() {
+				return m.Name
+			}
+		}
+	}
+	return fmt.Sprintf("%08x", id.Stable())
+}
+
+// RedisTrouble returns why Redis does not have the allocation tables, or nil.
+func RedisTrouble(s limiter.ClusterStats) error {
+	switch {
+	case s.RedisUp:
+		return nil
+	case s.RedisTrouble != nil:
+		return errors.New(s.RedisTrouble.String())
+	}
+	return errors.New("it works, but does not have the allocation tables of limits yet")
+}

@@ -1,0 +1,124 @@
+package view
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/url"
+	"time"
+
+	"sluice/admin"
+	"sluice/cluster"
+	"sluice/cluster/query"
+	"sluice/node/member"
+	"sluice/telemetry"
+	"sluice/telemetry/redact"
+	"sluice/telemetry/trace"
+)
+
+// explainTopic is the topic for questions between nodes about requests.
+const explainTopic = "explain"
+
+// Explainer finds out why a request got its response. It uses this node's memory, that of the other nodes,
+// or the access logs.
+type Explainer struct {
+	node   string
+	Memory *trace.Memory // of recent requests
+	o      LogOptions
+	Logs   *Logs
+	topic  *query.Topic[string, json.RawMessage] // the question is the id of a request
+	GeoIP  admin.GeoIP                           // set before the first question
+}
+
+// LogOptions give access to the logs of this node.
+type LogOptions struct {
+	File     func(log string) string        // "": it is in no file
+	Line     func(*telemetry.Record) []byte // of the access log
+	Redactor *redact.Redactor
+}
+
+// NewExplainer returns the explainer of this node.
+func NewExplainer(node string, o LogOptions, g *member.Membership) *Explainer {
+	x := &Explainer{node: node, Memory: trace.NewMemory(), o: o}
+	x.Logs = newLogNodes(node, x.source, g)
+	x.topic = member.AddTopic(g, query.Options[string, json.RawMessage]{
+		Name: explainTopic, Local: x.answer, AnswerKind: query.Answer,
+		// The id is sent as it is, not as JSON.
+		Encode: func(id *string) (kind byte, text []byte) { return query.Question, []byte(*id) },
+		Decode: func(kind byte, text []byte) *string {
+			if kind != query.Question {
+				return nil
+			}
+			id := string(text)
+			return &id
+		},
+	})
+	return x
+}
+
+// source returns where to find a log's lines on this node. For the access log, this includes the requests
+// in memory.
+func (x *Explainer) source(log string) admin.LogSource {
+	s := admin.LogSource{File: x.o.File(log), GeoIP: x.GeoIP}
+	if log == "access" {
+		s.Recent = func(each func(time.Time, []byte)) {
+			x.Memory.Each(func(r *telemetry.Record) { each(r.Time.Add(r.Duration), x.o.Line(r)) })
+		}
+	}
+	return s
+}
+
+// local looks for a request in this node's memory.
+func (x *Explainer) local(id string) *trace.Explanation {
+	r, j, ok := x.Memory.Find(id)
+	if !ok {
+		return nil
+	}
+	e := trace.Explain(r, j, x.o.Redactor)
+	e.Node, e.Request = x.node, x.o.Line(r)
+	return e
+}
+
+// answer answers another node's question, with null when this node does not know the request.
+func (x *Explainer) answer(_ context.Context, id *string) *json.RawMessage {
+	text, err := json.Marshal(x.local(*id))
+	if err != nil || len(text) > cluster.MaxMessage-1024 {
+		text = []byte("null")
+	}
+	return (*json.RawMessage)(&text)
+}
+
+// Explain implements [admin.Deps].
+func (x *Explainer) Explain(ctx context.Context, id string) (e *trace.Explanation, missing []string, err error) {
+	if e := x.local(id); e != nil {
+		return e, nil, nil
+	}
+	answers, missing := x.topic.AskOthers(ctx, &id)
+	for name, text := range answers {
+		var remote *trace.Explanation
+		if json.Unmarshal(*text, &remote) == nil && remote != nil {
+			remote.Node = name
+			return remote, missing, nil
+		}
+	}
+	return x.fromLogs(ctx, id)
+}
+
+// fromLogs looks for a request in the access logs of all nodes.
+func (x *Explainer) fromLogs(ctx context.Context, id string) (e *trace.Explanation, missing []string, err error) {
+	q := admin.LogQuery{Log: "access", Conditions: url.Values{"request_id": {id}, "limit": {"1"}}}
+	page, err := admin.SearchNodes(ctx, x.Logs.All(), q, 1, "")
+	if _, ok := errors.AsType[*admin.APIError](err); ok {
+		return nil, nil, nil // no node writes the log to a file
+	} else if err != nil {
+		return nil, nil, err
+	}
+	if len(page.Items) > 0 {
+		var line struct{ Node string }
+		if json.Unmarshal(page.Items[0], &line) != nil || line.Node == "" {
+			line.Node = x.node
+		}
+		e = &trace.Explanation{Node: line.Node, Source: "log", Request: page.Items[0]}
+	}
+	return e, page.Missing, nil
+}

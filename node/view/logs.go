@@ -1,0 +1,95 @@
+package view
+
+import (
+	"context"
+	"time"
+
+	"sluice/admin"
+	"sluice/cluster"
+	"sluice/cluster/query"
+	"sluice/node/member"
+)
+
+// Topics for questions between nodes about their logs. Versions that do not know them do not answer.
+const (
+	logsTopic    = "logs"
+	logTailTopic = "logs onward" // new lines
+)
+
+// logQueryTimeout is how long a node may take for one part of a search, which needs about a quarter of a
+// second.
+const logQueryTimeout = 3 * time.Second
+
+// Logs searches the logs of this node and of the others.
+type Logs struct {
+	node   string
+	source func(log string) admin.LogSource
+	search *query.Topic[admin.LogQuery, admin.LogSlice]
+	tail   *query.Topic[admin.TailQuery, admin.TailSlice]
+}
+
+func newLogNodes(node string, source func(log string) admin.LogSource, g *member.Membership) *Logs {
+	l := &Logs{node: node, source: source}
+	// A question that cannot be answered comes from another version.
+	l.search = member.AddTopic(g, query.Options[admin.LogQuery, admin.LogSlice]{
+		Name: logsTopic, Timeout: logQueryTimeout,
+		Local: func(ctx context.Context, q *admin.LogQuery) *admin.LogSlice {
+			slice, err := localLog{l}.Search(ctx, *q)
+			if err != nil {
+				return nil
+			}
+			return slice
+		},
+	})
+	l.tail = member.AddTopic(g, query.Options[admin.TailQuery, admin.TailSlice]{
+		Name: logTailTopic,
+		Local: func(ctx context.Context, q *admin.TailQuery) *admin.TailSlice {
+			slice, err := localLog{l}.Tail(ctx, *q)
+			if err != nil {
+				return nil
+			}
+			return slice
+		},
+	})
+	return l
+}
+
+// All returns this node and the others.
+func (l *Logs) All() []admin.LogNode {
+	nodes := []admin.LogNode{localLog{l}}
+	for _, m := range l.search.Others() {
+		if m.Name != l.node { // during an upgrade, two processes have the same files
+			nodes = append(nodes, remoteLog{l, m})
+		}
+	}
+	return nodes
+}
+
+// localLog has the logs of this node. It implements [admin.LogTailer].
+type localLog struct{ nodes *Logs }
+
+func (o localLog) Name() string { return o.nodes.node }
+
+func (o localLog) Search(ctx context.Context, q admin.LogQuery) (*admin.LogSlice, error) {
+	return admin.SearchSlice(ctx, o.nodes.source(q.Log), q)
+}
+
+func (o localLog) Tail(_ context.Context, q admin.TailQuery) (*admin.TailSlice, error) {
+	return admin.ReadTail(o.nodes.source(q.Log).File, q)
+}
+
+// remoteLog has the logs of another node. It implements [admin.LogTailer].
+type remoteLog struct {
+	nodes  *Logs
+	member cluster.Member
+}
+
+func (o remoteLog) Name() string { return o.member.Name }
+
+func (o remoteLog) Search(ctx context.Context, q admin.LogQuery) (*admin.LogSlice, error) {
+	return o.nodes.search.AskOne(ctx, o.member, &q)
+}
+
+func (o remoteLog) Tail(ctx context.Context, q admin.TailQuery) (*admin.TailSlice, error) {
+	return o.nodes.tail.AskOne(ctx, o.member, &q)
+}

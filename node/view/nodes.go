@@ -1,0 +1,94 @@
+package view
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"sluice/admin"
+	"sluice/cluster"
+	"sluice/node/member"
+	"sluice/telemetry"
+)
+
+// notNil returns an empty list for nil, so that JSON has [] instead of null.
+func notNil[T any](list []T) []T {
+	if list == nil {
+		return []T{}
+	}
+	return list
+}
+
+// Nodes returns the state of every node of the cluster, sorted by name.
+func (t *Traffic) Nodes(ctx context.Context) []admin.Node {
+	answers, answering, _ := t.Ask(ctx, &TrafficQuestion{Node: true}, true)
+	answered, lost := map[string]*admin.Node{}, map[string]admin.Node{}
+	for _, answer := range answers {
+		if answer.Node != nil {
+			answered[answer.Node.Name] = answer.Node
+		}
+		for _, n := range answer.Lost { // a node that started later does not know them
+			lost[n.Name] = n
+		}
+	}
+	self := *answered[t.node]
+	self.Self = true
+	var members []cluster.Member
+	if g := t.member.Current(); g != nil {
+		self.Address = g.Addr().String()
+		members = g.Members()
+	}
+	list := []admin.Node{self}
+	for _, m := range members {
+		delete(lost, m.Name)
+		if !m.Self {
+			list = append(list, nodeOf(&m, answered[m.Name], slices.Contains(answering, m.Name)))
+		}
+	}
+	delete(lost, self.Name)
+	for _, n := range lost {
+		list = append(list, n)
+	}
+	slices.SortFunc(list, func(x, y admin.Node) int { return cmp.Compare(x.Name, y.Name) })
+	return list
+}
+
+// nodeOf returns the state of another member: its own report or, without one, what the gossip knows.
+func nodeOf(m *cluster.Member, reported *admin.Node, answered bool) admin.Node {
+	n := admin.Node{
+		Name: m.Name, Address: m.Address.String(), Since: m.Since.UTC().Truncate(time.Second), Version: m.Version,
+		Reasons: []telemetry.Reason{}, Degraded: []telemetry.Reason{},
+	}
+	because := func(reason string) {
+		n.Reasons = append(n.Reasons, telemetry.Reason{Name: "cluster", Reason: reason, Since: n.Since})
+	}
+	switch {
+	case m.State == cluster.Left:
+		n.State = admin.NodeLeft
+	case m.State == cluster.Dead:
+		n.State = admin.NodeDead
+		because("no member reaches it: it has died, hangs, or is cut off")
+	case reported != nil:
+		n.State, n.Since, n.Config = reported.State, reported.Since, reported.Config
+		n.Reasons, n.Degraded = notNil(reported.Reasons), notNil(reported.Degraded)
+	case answered:
+		n.State = admin.NodeAlive
+	default:
+		n.State, n.Since = admin.NodeSilent, m.Heard.UTC().Truncate(time.Second)
+		because("it did not answer within a second: it has just ended, hangs, or is overloaded")
+	}
+	return n
+}
+
+// deadNodes returns the members that have failed.
+func deadNodes(g *member.Membership) (list []admin.Node) {
+	if n := g.Current(); n != nil {
+		for _, m := range n.Members() {
+			if m.State == cluster.Dead {
+				list = append(list, nodeOf(&m, nil, false))
+			}
+		}
+	}
+	return list
+}

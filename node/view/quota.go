@@ -1,0 +1,199 @@
+package view
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"sluice/admin"
+	"sluice/cluster"
+	"sluice/conf"
+	"sluice/limiter"
+	"sluice/node/member"
+	"sluice/proxy"
+	"sluice/telemetry"
+)
+
+// quotaQueryTimeout bounds a question to another node. A quota may need three, one after the other: to its owner,
+// to its replica, and to all members.
+const (
+	quotaQueryTimeout = time.Second
+	quotaTimeout      = 4 * quotaQueryTimeout
+)
+
+// Quota implements admin.Cluster.
+func (v *Cluster) Quota(ctx context.Context, tenant, tier, route string) (admin.QuotaStatus, error) {
+	q, err := v.d.Gateway.Bucket(tenant, tier, route)
+	if err != nil {
+		return admin.QuotaStatus{}, err
+	}
+	s := admin.QuotaStatus{Tenant: tenant, Name: q.Name, Nodes: []admin.Allocation{}}
+	if !v.d.Limits.Shared() {
+		u := v.d.Limits.Usage(q.Rule, q.Key)
+		s.Authority, s.Known, s.Limit, s.Used, s.Free = "local", u.Known, u.Limit, u.Used, u.Remaining
+		return s, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, quotaTimeout)
+	defer cancel()
+	h, err := v.readAllocations(ctx, q.Key)
+	if err != nil {
+		return s, err
+	}
+	s.Authority, s.Known, s.Limit, s.Used, s.Leased = h.Authority, h.Known, h.Limit, h.Used, h.Held
+	s.Owner, s.Replica = v.nameOf(h.Owner), v.nameOf(h.Replica)
+	s.Free = max(0, h.Limit-h.Used-h.Held)
+	for _, n := range h.Nodes {
+		s.Nodes = append(s.Nodes, v.allocationOf(n))
+	}
+	slices.SortStableFunc(s.Nodes, func(a, b admin.Allocation) int { return int(b.Leased - a.Leased) })
+	return s, nil
+}
+
+// readAllocations reads the allocation table of a key from the authority.
+func (v *Cluster) readAllocations(ctx context.Context, k limiter.Key) (limiter.Allocations, error) {
+	h, err := v.d.Limits.Allocations(ctx, k)
+	if err != nil {
+		return h, fmt.Errorf("the allocation table of this quota cannot be read: %w", err)
+	}
+	here := func(keeper uint64) bool { return cluster.NodeID(keeper).Stable() == v.ID().Stable() }
+	if h.Known || h.Owner == 0 || here(h.Owner) {
+		return h, nil
+	}
+	there, err := v.allocations.read(ctx, h.Owner, k)
+	switch {
+	case err == nil:
+	case here(h.Replica):
+		return h, nil
+	case h.Replica != 0:
+		there, err = v.allocations.read(ctx, h.Replica, k)
+	}
+	if err != nil {
+		return h, fmt.Errorf("the allocation table is on %s, which does not answer: %w", v.nameOf(h.Owner), err)
+	}
+	return there, nil
+}
+
+func (v *Cluster) allocationOf(h limiter.Allocation) admin.Allocation {
+	return admin.Allocation{Node: v.nameOf(h.Incarnation), Incarnation: fmt.Sprintf("%08x", uint32(h.Incarnation)), Leased: h.Held, Used: h.Used, Reclaimed: h.Reclaimed}
+}
+
+// maxUsageQueries is how many allocation tables are requested at the same time.
+const maxUsageQueries = 8
+
+// Usage implements admin.Cluster.
+func (v *Cluster) Usage(ctx context.Context, tenant, tier string) []admin.Usage {
+	ctx, cancel := context.WithTimeout(ctx, quotaTimeout)
+	defer cancel()
+	quotas := v.d.Gateway.Buckets(tenant, tier)
+	list := make([]admin.Usage, len(quotas))
+	slots := make(chan struct{}, maxUsageQueries)
+	var asking sync.WaitGroup
+	for i, q := range quotas {
+		slots <- struct{}{}
+		asking.Go(func() {
+			list[i] = v.usage(ctx, q)
+			<-slots
+		})
+	}
+	asking.Wait()
+	return list
+}
+
+func (v *Cluster) usage(ctx context.Context, q proxy.Bucket) admin.Usage {
+	here := v.d.Limits.Usage(q.Rule, q.Key)
+	u := admin.Usage{
+		Policy: q.Name, Tier: q.Tier, Scope: admin.ScopeNode, Limit: here.Limit, Used: here.Used, Remaining: here.Remaining,
+		Window: conf.Duration(q.Rule.Window()), Nodes: []admin.NodeUsage{},
+		Concurrent: q.Concurrent, UnderWay: q.UnderWay,
+	}
+	if q.Per.Calendar() {
+		u.Per = q.Per.String()
+	}
+	reset := func(after time.Duration) {
+		if after > 0 {
+			u.Reset = time.Now().Add(after).UTC().Round(time.Millisecond)
+		}
+	}
+	reset(here.ResetAfter)
+	if !v.d.Limits.Shared() {
+		return u
+	}
+	h, err := v.readAllocations(ctx, q.Key)
+	if err != nil {
+		v.d.Log.Warn("a tenant's usage is known only for this node", telemetry.KeyError, err.Error())
+		return u
+	}
+	u.Scope = admin.ScopeCluster
+	soonest, silent := v.addUnreported(ctx, q.Key, &h)
+	soonest = q.Rule.ResetAfter(limiter.Now(), soonest)
+	if u.Silent = silent; here.ResetAfter == 0 || soonest > 0 && soonest < here.ResetAfter {
+		reset(soonest)
+	}
+	u.Used, u.Remaining = h.Used, max(0, u.Limit-h.Used)
+	for _, n := range h.Nodes {
+		if n.Reclaimed && n.Used == 0 {
+			continue
+		}
+		u.Nodes = append(u.Nodes, admin.NodeUsage{Node: v.nameOf(n.Incarnation), Used: n.Used, Held: n.Held})
+	}
+	u.Nodes = byNode(u.Nodes)
+	return u
+}
+
+// byNode sorts the entries of an allocation table by node, and adds up those of a node that has been restarted.
+func byNode(entries []admin.NodeUsage) []admin.NodeUsage {
+	slices.SortStableFunc(entries, func(a, b admin.NodeUsage) int { return strings.Compare(a.Node, b.Node) })
+	sums := entries[:0]
+	for _, e := range entries {
+		if last := len(sums) - 1; last >= 0 && sums[last].Node == e.Node {
+			sums[last].Used += e.Used
+			sums[last].Held += e.Held
+		} else {
+			sums = append(sums, e)
+		}
+	}
+	return sums
+}
+
+// addUnreported adds to a key's allocation table what nodes have used and not reported yet. It returns when
+// the oldest use leaves the window, and the names of the nodes that do not answer.
+func (v *Cluster) addUnreported(ctx context.Context, k limiter.Key, h *limiter.Allocations) (reset time.Duration, silent []string) {
+	add := func(own limiter.NodeUsage) {
+		h.AddUnreported(own)
+		if own.Reset > 0 && (reset == 0 || own.Reset < reset) {
+			reset = own.Reset
+		}
+	}
+	if own, err := v.d.Limits.OwnUsage(ctx, k); err != nil {
+		silent = append(silent, v.d.Config.Node.Name)
+	} else {
+		add(own)
+	}
+	n := v.Current()
+	if n == nil {
+		return reset, silent
+	}
+	var mu sync.Mutex // guards h, reset and silent
+	var asking sync.WaitGroup
+	for _, m := range n.Members() {
+		if m.Self || m.State != cluster.Alive && m.State != cluster.Suspect || !member.SharesLimits(&m) {
+			continue
+		}
+		asking.Go(func() {
+			own, err := v.allocations.readUsage(ctx, m, k)
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				silent = append(silent, m.Name)
+				return
+			}
+			add(own)
+		})
+	}
+	asking.Wait()
+	slices.Sort(silent)
+	return reset, silent
+}

@@ -1,0 +1,291 @@
+package view
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/base32"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"sluice/admin"
+	"sluice/cluster/query"
+	"sluice/cluster/replicated"
+	"sluice/conf"
+	"sluice/node/member"
+	"sluice/proxy"
+	"sluice/proxy/inflight"
+	"sluice/proxy/upstream"
+	"sluice/telemetry"
+)
+
+// Routing shows routes and services to operators, and applies the drains of endpoints that they start. It
+// implements admin.Routing.
+type Routing struct {
+	d     *Deps
+	topic *query.Topic[servicesQuestion, servicesAnswer]
+}
+
+// servicesQuestion asks for the state of all services.
+type servicesQuestion struct{}
+
+type servicesAnswer struct {
+	Services   []upstream.ServiceStatus  `json:"services"`
+	Capacities map[string]inflight.Stats `json:"capacities,omitempty"` // of the services that have one
+}
+
+// NewRouting returns the view of routes and services, and applies drains.
+func NewRouting(d *Deps) *Routing {
+	r := &Routing{d: d}
+	r.topic = member.AddTopic(d.Member, query.Options[servicesQuestion, servicesAnswer]{
+		Name: "services",
+		Local: func(context.Context, *servicesQuestion) *servicesAnswer {
+			return &servicesAnswer{d.Upstreams.Snapshot(), d.Gateway.Capacities()}
+		},
+	})
+	d.Replicated.Watch(drainKind, func(changes []replicated.Change) {
+		if len(changes) == 0 {
+			return
+		}
+		var list []upstream.EndpointName
+		for _, d := range r.Drains() {
+			list = append(list, upstream.EndpointName{Service: d.Service, URL: d.Endpoint})
+		}
+		d.Upstreams.Drain(list)
+		d.Log.Info("drained endpoints changed", telemetry.KeyCount, len(list))
+	})
+	return r
+}
+
+// configLocation returns the file and line of a path in the configuration.
+func configLocation(doc *conf.Document, path string) string {
+	at := doc.Pos(path)
+	file, err := filepath.Rel(filepath.Dir(doc.File()), at.File)
+	if err != nil {
+		file = at.File
+	}
+	return fmt.Sprintf("%s:%d", file, at.Line)
+}
+
+// Routes implements admin.Routing.
+func (r *Routing) Routes() []admin.Route {
+	doc, order := r.d.Gateway.RoutesInOrder()
+	list := make([]admin.Route, 0, len(order))
+	for _, i := range order {
+		list = append(list, routeOf(doc, i))
+	}
+	return list
+}
+
+func routeOf(doc *conf.Document, i int) admin.Route {
+	c := &doc.Routes[i]
+	out := admin.Route{
+		Name: c.Name, Location: configLocation(doc, fmt.Sprintf("routes[%d]", i)),
+		Host: c.Hosts.String(), Path: c.Path, Methods: c.Methods, Headers: c.Headers, Tenants: c.Tenants, Tiers: c.Tiers, Service: c.Service, Auth: cmp.Or(c.Auth, "required"),
+		Require: c.Require, Cost: c.Cost, MaxBody: int64(c.MaxBody), Strip: c.Strip, Firewall: doc.WAF.Mode,
+		Deny: prefixTexts(c.IP.Deny), Allow: prefixTexts(c.IP.Allow),
+		TimeoutMS: milliseconds(cmp.Or(c.Timeout, doc.Services[c.Service].Timeout.Request).Std()),
+	}
+	if out.Answer = ownAnswer(c); c.RefusesEverybody() {
+		out.Auth, out.Require, out.Cost = "none", nil, 0
+	}
+	out.RequestChanges, out.ResponseChanges = changedParts(c)
+	compress := cmp.Or(c.Compress, doc.Compress)
+	out.Compress = compress != nil && compress.Mode != "off"
+	if len(c.ServiceFor.Tenants)+len(c.ServiceFor.Tiers) > 0 {
+		out.ServiceFor = &admin.ServiceFor{Tenants: c.ServiceFor.Tenants, Tiers: c.ServiceFor.Tiers}
+	}
+	for _, s := range c.Split {
+		out.Split = append(out.Split, admin.Split{Service: s.Service, Share: float64(s.Weight), Headers: s.Headers})
+	}
+	for _, m := range c.Mirror {
+		out.Mirrors = append(out.Mirrors, m.Service)
+	}
+	if l := c.Limit; l != nil {
+		out.Limit = &admin.RouteLimit{Limit: admin.LimitOf(l.Limit), By: cmp.Or(l.By, "tenant")}
+	}
+	if c.WAF != nil {
+		out.Firewall = cmp.Or(c.WAF.Mode, out.Firewall)
+	}
+	switch {
+	case c.CORS != nil:
+		out.Origins = c.CORS.Origins
+	case doc.CORS != nil:
+		out.Origins = doc.CORS.Origins
+	}
+	return out
+}
+
+// ownAnswer returns what the gateway answers in place of a service, or nil.
+func ownAnswer(c *conf.Route) *admin.OwnAnswer {
+	switch {
+	case c.Maintained != nil:
+		return &admin.OwnAnswer{Kind: "maintenance", Status: http.StatusServiceUnavailable, RetryAfter: c.Maintained.RetryAfter.Std().Seconds()}
+	case c.Redirect != nil:
+		status, _ := strconv.Atoi(c.Redirect.Status) // conf has checked it
+		return &admin.OwnAnswer{Kind: "redirect", Status: status, To: c.Redirect.To}
+	case c.Respond != nil:
+		return &admin.OwnAnswer{Kind: "respond", Status: c.Respond.Status}
+	}
+	return nil
+}
+
+// changedParts returns which parts of requests and responses the route changes.
+func changedParts(c *conf.Route) (request, response []string) {
+	to, from := cmp.Or(c.Request, new(conf.RequestChanges)), cmp.Or(c.Response, new(conf.ResponseChanges))
+	return used(map[string]bool{
+			"path": to.Path != nil, "query": to.Query != nil, "method": to.Method != "", "host": to.Host != "",
+			"headers": to.Headers != nil || len(c.SetHeaders) > 0, "body": to.Body != nil,
+		}), used(map[string]bool{
+			"status": len(from.Status) > 0, "location": from.Location != nil, "cookies": from.Cookies != conf.CookieChanges{},
+			"headers": from.Headers != nil, "body": from.Body != nil,
+		})
+}
+
+// used returns the names that are true, in order.
+func used(names map[string]bool) []string {
+	maps.DeleteFunc(names, func(_ string, is bool) bool { return !is })
+	return slices.Sorted(maps.Keys(names))
+}
+
+func prefixTexts(list []conf.Prefix) (out []string) {
+	for _, p := range list {
+		out = append(out, p.String())
+	}
+	return out
+}
+
+// Which implements admin.Routing.
+func (r *Routing) Which(q *admin.RouteQuery) admin.RouteAnswer {
+	w := r.d.Gateway.FindRoute(&proxy.RouteQuery{
+		Method: q.Method, Host: q.Host, Path: q.Path, Header: q.Header, Tenant: q.Tenant, Tier: q.Tier,
+	})
+	doc := w.Document
+	a := admin.RouteAnswer{
+		Path: w.Path, Tier: w.Tier, Service: w.Service, ServiceReason: w.Because, Status: w.Status, Reason: w.Reason,
+		Items: []admin.RouteVerdict{},
+	}
+	if w.Index >= 0 {
+		a.Route = doc.Routes[w.Index].Name
+		if w.Status == 0 {
+			a.Answer = ownAnswer(&doc.Routes[w.Index])
+		}
+	}
+	for _, v := range w.Verdicts {
+		one := admin.RouteVerdict{
+			Route: doc.Routes[v.Index].Name, Misses: v.Misses,
+			Location: configLocation(doc, fmt.Sprintf("routes[%d]", v.Index)),
+		}
+		if one.Misses == nil {
+			one.Misses = []string{}
+		}
+		a.Items = append(a.Items, one)
+	}
+	return a
+}
+
+// Services implements admin.Services.
+func (r *Routing) Services(ctx context.Context) (all []admin.Service, nodes, missing []string) {
+	doc, order := r.d.Gateway.RoutesInOrder()
+	answers, missing := r.topic.Ask(ctx, new(servicesQuestion))
+	nodes = slices.Sorted(maps.Keys(answers))
+	drains := map[upstream.EndpointName]*admin.Drain{}
+	for _, d := range r.Drains() {
+		drains[upstream.EndpointName{Service: d.Service, URL: d.Endpoint}] = &d
+	}
+	all = []admin.Service{}
+	for _, name := range slices.Sorted(maps.Keys(doc.Services)) {
+		s := doc.Services[name]
+		one := admin.Service{
+			Name: name, Location: configLocation(doc, "services."+name),
+			Balance: cmp.Or(s.Balance, "least_request"), Checked: s.Health != nil, Routes: []string{}, Endpoints: []admin.Endpoint{},
+		}
+		for _, i := range order {
+			if slices.Contains(doc.Routes[i].Services(), name) {
+				one.Routes = append(one.Routes, doc.Routes[i].Name)
+			}
+		}
+		for _, node := range nodes {
+			if c, ok := answers[node].Capacities[name]; ok {
+				one.Capacity = append(one.Capacity, admin.CapacitySeen{
+					Node: node, Requests: c.Capacity, UnderWay: c.UnderWay, Waiting: c.Waiting, Refused: c.Full + c.Late,
+				})
+			}
+			for _, reported := range answers[node].Services {
+				if reported.Name == name {
+					for _, e := range reported.Endpoints {
+						addEndpointView(&one, node, &e, drains)
+					}
+				}
+			}
+		}
+		all = append(all, one)
+	}
+	return all, nodes, missing
+}
+
+// addEndpointView adds a node's report about an endpoint.
+func addEndpointView(s *admin.Service, node string, e *upstream.EndpointStatus, drains map[upstream.EndpointName]*admin.Drain) {
+	i := slices.IndexFunc(s.Endpoints, func(known admin.Endpoint) bool { return known.URL == e.URL })
+	if i < 0 {
+		i = len(s.Endpoints)
+		s.Endpoints = append(s.Endpoints, admin.Endpoint{
+			URL: e.URL, Weight: e.Weight, Backup: e.Backup,
+			Drain: drains[upstream.EndpointName{Service: s.Name, URL: e.URL}],
+		})
+	}
+	one := admin.EndpointSeen{
+		Node: node, State: e.State, Drained: e.Drained, Inflight: e.Inflight, Requests: e.Exchanges, Failures: e.Failures,
+		EjectedUntil: e.EjectedUntil, LastError: e.LastError,
+	}
+	for _, a := range e.Addresses {
+		if a.State == upstream.Healthy {
+			one.Addresses = append(one.Addresses, a.Address)
+		}
+	}
+	s.Endpoints[i].Nodes = append(s.Endpoints[i].Nodes, one)
+}
+
+// drainKind is the kind of the replicated entries with drains.
+const drainKind = "drain"
+
+// Drains implements admin.Services.
+func (r *Routing) Drains() []admin.Drain {
+	list := []admin.Drain{}
+	for _, f := range r.d.Replicated.Snapshot(drainKind) {
+		var d admin.Drain
+		if err := json.Unmarshal(f.Value, &d); err != nil || d.ID != f.Key {
+			r.d.Log.Warn("a drain of another node cannot be read", telemetry.KeyName, f.Key)
+			continue
+		}
+		list = append(list, d)
+	}
+	slices.SortFunc(list, func(a, b admin.Drain) int { return strings.Compare(a.ID, b.ID) })
+	return list
+}
+
+// StartDrain implements admin.Services. An endpoint has at most one drain, because its id depends only on
+// service and endpoint.
+func (r *Routing) StartDrain(d admin.Drain) error {
+	sum := sha256.Sum256([]byte(d.Service + "\x00" + d.Endpoint))
+	d.ID = strings.ToLower(base32.StdEncoding.EncodeToString(sum[:])[:10])
+	value, err := json.Marshal(d)
+	if err != nil {
+		return err
+	}
+	return r.d.Replicated.Set(drainKind, d.ID, value, d.Until)
+}
+
+// EndDrain implements admin.Services.
+func (r *Routing) EndDrain(id string) (bool, error) {
+	if _, ok := r.d.Replicated.Get(drainKind, id); !ok {
+		return false, nil
+	}
+	return true, r.d.Replicated.Delete(drainKind, id)
+}

@@ -1,0 +1,367 @@
+package view
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"sluice/admin"
+	"sluice/cluster/query"
+	"sluice/internal/shardmap"
+	"sluice/limiter"
+	"sluice/node/member"
+	"sluice/proxy"
+	"sluice/store"
+	"sluice/telemetry/lastseen"
+	"sluice/telemetry/series"
+)
+
+// Tenancy lists all tenants with their usage in the cluster, when they were last seen, and their settings.
+// It updates the list only while somebody requests it.
+type Tenancy struct {
+	gateway *proxy.Gateway
+	limits  *limiter.Limiter
+	seen    *lastseen.Tenants
+	series  *series.Store
+	topic   *query.Topic[tenancyQuestion, tenancyAnswer]
+
+	wanted chan struct{} // has room for one value: the list is requested
+
+	mu              sync.Mutex
+	latest          *admin.TenantUsages        // guarded by mu; nil: not requested for a while
+	latestOverrides shardmap.Map[store.Object] // guarded by mu; the settings in latest
+	built           chan struct{}              // guarded by mu; closed when the next list is ready
+	lastAsked       time.Time                  // guarded by mu
+
+	overrides     map[string]tenantOverride  // used only by Run's goroutine
+	overridesRead shardmap.Map[store.Object] // the settings from which overrides was read
+}
+
+// tenancyQuestion is a question to another node.
+type tenancyQuestion struct {
+	Uses    *int            `json:"uses,omitempty"` // asks for the tenants of the parts from this one on
+	History *tenantQuestion `json:"history,omitempty"`
+	Counts  []limiter.Key   `json:"counts,omitempty"`
+}
+
+type tenantQuestion struct {
+	Tenant string        `json:"tenant"`
+	Window time.Duration `json:"window"`
+	Whole  bool          `json:"whole,omitempty"` // all routes together
+}
+
+type tenancyAnswer struct {
+	// Uses has as many parts as fit a message.
+	Uses    [][]localTenantUse       `json:"uses,omitempty"`
+	History map[string][]series.Step `json:"history,omitempty"` // by route
+	Counts  []limiter.Count          `json:"counts,omitempty"`  // of the keys in the question
+}
+
+// localTenantUse is what one node knows about a tenant.
+type localTenantUse struct {
+	lastseen.Tenant
+	Used int64 `json:"u,omitempty"` // in the window, on this node
+}
+
+// maxUsesBytes is the largest size of the tenants in an answer, so that it fits a message.
+const maxUsesBytes = 600 << 10
+
+// NewTenancy returns the list of this node.
+func NewTenancy(d *Deps) *Tenancy {
+	t := &Tenancy{
+		gateway: d.Gateway, limits: d.Limits, seen: d.LastSeen, series: d.Traffic.Store,
+		wanted: make(chan struct{}, 1), built: make(chan struct{}),
+	}
+	t.topic = member.AddTopic(d.Member, query.Options[tenancyQuestion, tenancyAnswer]{Name: "tenancy", Local: t.local})
+	return t
+}
+
+func (t *Tenancy) local(ctx context.Context, q *tenancyQuestion) *tenancyAnswer {
+	a := new(tenancyAnswer)
+	if q.Uses != nil {
+		standing, size := t.gateway.TenantQuotas(), 0
+		for i := max(0, *q.Uses); i < lastseen.Parts && size < maxUsesBytes; i++ {
+			part := t.localUses(ctx, i, standing)
+			for j := range part {
+				size += 60 + len(part[j].Name) + len(part[j].Tier)
+			}
+			a.Uses = append(a.Uses, part)
+		}
+	}
+	a.Counts, _ = t.limits.Counts(ctx, q.Counts) // none while the limiter stops
+	if q.History != nil {
+		a.History = t.localHistory(q.History)
+	}
+	return a
+}
+
+type standings = func(tenant, tier string) (proxy.TenantQuota, bool)
+
+func (t *Tenancy) localUses(ctx context.Context, part int, standing standings) []localTenantUse {
+	tenants := t.seen.Part(part, time.Now())
+	list, buckets := make([]localTenantUse, len(tenants)), make([]limiter.RuleKey, 0, len(tenants))
+	for i, one := range tenants {
+		list[i].Tenant = one
+		if s, ok := standing(one.Name, one.Tier); ok {
+			buckets = append(buckets, s.RuleKey)
+		}
+	}
+	uses, err := t.limits.Uses(ctx, buckets)
+	if err != nil || len(uses) != len(list) { // the limiter is stopping, or there is no configuration yet
+		return list
+	}
+	for i, n := range uses {
+		list[i].Used = n
+	}
+	return list
+}
+
+// Intervals of the list of all tenants.
+const (
+	tenantListInterval = 5 * time.Second  // how often it is updated while it is requested
+	tenantListIdle     = 30 * time.Second // how long after the last request the updates stop
+	tenantListTimeout  = time.Second      // how long a request waits for a list with the latest settings
+)
+
+// Uses implements [admin.Tenancy]. It waits only for the first list and, for a short time, when settings
+// have changed since the latest list. So operators see the changes that they have made.
+func (t *Tenancy) Uses(ctx context.Context) (*admin.TenantUsages, error) {
+	timeout := time.NewTimer(tenantListTimeout)
+	defer timeout.Stop()
+	for began, waiting := time.Now(), true; ; {
+		overrides := t.gateway.TenantPolicies()
+		t.mu.Lock()
+		t.lastAsked = time.Now()
+		latest, made, same := t.latest, t.built, t.latestOverrides == overrides
+		t.mu.Unlock()
+		if latest != nil && (same || !waiting || latest.At.After(began)) {
+			return latest, nil
+		}
+		select {
+		case t.wanted <- struct{}{}:
+		default:
+		}
+		select {
+		case <-made:
+		case <-timeout.C:
+			waiting = false
+		case <-ctx.Done():
+			return nil, errors.New("the tenants could not be counted in time")
+		}
+	}
+}
+
+// Run updates the list until ctx ends.
+func (t *Tenancy) Run(ctx context.Context) error {
+	tick := time.NewTicker(tenantListInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-t.wanted:
+		case <-tick.C:
+			t.mu.Lock()
+			idle := time.Since(t.lastAsked) > tenantListIdle
+			if idle {
+				t.latest = nil
+			}
+			t.mu.Unlock()
+			if idle {
+				t.overrides = nil
+				continue
+			}
+		}
+		overrides := t.gateway.TenantPolicies()
+		fresh := t.build(ctx, overrides)
+		t.mu.Lock()
+		t.latest, t.latestOverrides = fresh, overrides
+		close(t.built)
+		t.built = make(chan struct{})
+		t.mu.Unlock()
+	}
+}
+
+// build makes the list from the reports of all nodes and the settings.
+func (t *Tenancy) build(ctx context.Context, overrides shardmap.Map[store.Object]) *admin.TenantUsages {
+	began := time.Now()
+	all := map[string]*localTenantUse{}
+	nodes, missing := map[string]bool{}, map[string]bool{}
+	for from := 0; from < lastseen.Parts && ctx.Err() == nil; {
+		answers, silent := t.topic.Ask(ctx, &tenancyQuestion{Uses: &from})
+		for _, name := range silent {
+			missing[name] = true
+		}
+		parts := lastseen.Parts
+		for name, a := range answers {
+			if len(a.Uses) == 0 { // the node has another version
+				missing[name] = true
+				delete(answers, name)
+				continue
+			}
+			parts = min(parts, len(a.Uses))
+		}
+		for name, a := range answers {
+			nodes[name] = true
+			for _, part := range a.Uses[:min(parts, len(a.Uses))] {
+				for i := range part {
+					merge(all, &part[i])
+				}
+			}
+		}
+		from += parts
+	}
+	maps.DeleteFunc(nodes, func(name string, _ bool) bool { return missing[name] })
+	u := &admin.TenantUsages{
+		At: began, Nodes: slices.Sorted(maps.Keys(nodes)), Missing: slices.Sorted(maps.Keys(missing)),
+	}
+	t.readOverrides(overrides)
+	t.fill(ctx, u, all)
+	return u
+}
+
+// merge adds another node's data about a tenant. The tier is that of the latest request.
+func merge(all map[string]*localTenantUse, one *localTenantUse) {
+	known := all[one.Name]
+	if known == nil {
+		all[one.Name] = one
+		return
+	}
+	known.Used += one.Used
+	known.Limited += one.Limited
+	if one.Tier != "" && (known.Tier == "" || one.LastSec > known.LastSec) {
+		known.Tier = one.Tier
+	}
+	known.LastSec = max(known.LastSec, one.LastSec)
+}
+
+// tenantOverride has a tenant's settings that the list shows.
+type tenantOverride struct {
+	revision        int64
+	name, suspended string
+	raised          time.Time
+}
+
+// readOverrides reads the settings that have changed since the last call.
+func (t *Tenancy) readOverrides(objects shardmap.Map[store.Object]) {
+	if t.overrides != nil && t.overridesRead == objects {
+		return
+	}
+	t.overridesRead = objects
+	next := make(map[string]tenantOverride, objects.Len())
+	for id, o := range objects.All() {
+		if o.Body == nil {
+			continue
+		}
+		d, known := t.overrides[id]
+		if !known || d.revision != o.Revision {
+			one, err := store.ParseTenant(o)
+			if err != nil { // the gateway reports it
+				continue
+			}
+			d = tenantOverride{revision: o.Revision, name: one.Name, suspended: one.Suspended}
+			if one.Raise != nil {
+				d.raised = one.Raise.Until
+			}
+		}
+		next[id] = d
+	}
+	t.overrides = next
+}
+
+func (t *Tenancy) fill(ctx context.Context, u *admin.TenantUsages, all map[string]*localTenantUse) {
+	standing, now := t.gateway.TenantQuotas(), time.Now()
+	u.Tenants = make([]admin.TenantUsage, 0, len(all)+len(t.overrides))
+	var counted []int // indices of the tenants in buckets
+	var buckets []limiter.RuleKey
+	add := func(id string, here *localTenantUse) {
+		d, configured := t.overrides[id]
+		one := admin.TenantUsage{Tenant: id, Name: d.name, Configured: configured, Suspended: d.suspended}
+		if d.raised.After(now) {
+			one.RaisedUntil = d.raised
+		}
+		if here != nil {
+			one.Used, one.Refused, one.TokenTier = here.Used, here.Limited, here.Tier
+			one.LastSeen = time.Unix(here.LastSec, 0).UTC()
+		}
+		if s, ok := standing(id, one.TokenTier); ok {
+			one.Tier, one.Limit, one.Per = s.Tier, s.Limit, s.Per
+			if here == nil || t.limits.Shared() {
+				counted, buckets = append(counted, len(u.Tenants)), append(buckets, s.RuleKey)
+			}
+		}
+		u.Tenants = append(u.Tenants, one)
+	}
+	for id, here := range all {
+		add(id, here)
+	}
+	for id := range t.overrides {
+		if all[id] == nil {
+			add(id, nil)
+		}
+	}
+	// The nodes have counted only their own requests since they started.
+	used, missing, _, err := t.used(ctx, buckets)
+	if err != nil {
+		missing = []string{"the authority of the quotas"}
+	}
+	for i, n := range used {
+		one := &u.Tenants[counted[i]]
+		one.Used = max(one.Used, n)
+	}
+	u.Missing = slices.Compact(slices.Sorted(slices.Values(append(u.Missing, missing...))))
+	for i := range u.Tenants {
+		if one := &u.Tenants[i]; one.Limit > 0 {
+			one.UsedRatio = float64(one.Used) / float64(one.Limit)
+		}
+	}
+	slices.SortFunc(u.Tenants, func(a, b admin.TenantUsage) int { return strings.Compare(a.Tenant, b.Tenant) })
+}
+
+// localHistory returns a tenant's traffic on this node.
+func (t *Tenancy) localHistory(q *tenantQuestion) map[string][]series.Step {
+	now, out := time.Now().Truncate(time.Second), map[string][]series.Step{}
+	if q.Whole {
+		out[""] = t.series.History(series.Key{Kind: series.Tenant, Name: q.Tenant}, now, q.Window)
+		return out
+	}
+	for _, name := range t.series.Keys(series.TenantRoute) {
+		if tenant, route := series.Parts(name); tenant == q.Tenant {
+			if steps := t.series.History(series.Key{Kind: series.TenantRoute, Name: name}, now, q.Window); steps != nil {
+				out[route] = steps
+			}
+		}
+	}
+	return out
+}
+
+// History implements [admin.Tenancy].
+func (t *Tenancy) History(ctx context.Context, tenant string, d time.Duration, byNode bool) admin.TenantHistory {
+	q := &tenantQuestion{Tenant: tenant, Window: d, Whole: byNode}
+	answers, missing := t.topic.Ask(ctx, &tenancyQuestion{History: q})
+	h := admin.TenantHistory{Series: map[string]admin.Steps{}, Missing: missing}
+	parts := map[string][][]series.Step{}
+	for node, a := range answers {
+		h.Nodes = append(h.Nodes, node)
+		for name, steps := range a.History {
+			if len(steps) > 0 {
+				name = cmp.Or(name, node)
+				parts[name] = append(parts[name], steps)
+			}
+		}
+	}
+	slices.Sort(h.Nodes)
+	for name, histories := range parts {
+		starts, points, err := series.MergeHistories(histories...)
+		if err != nil { // a node has another version: show the data of the others
+			continue
+		}
+		h.Series[name] = admin.Steps{Starts: starts, Points: points}
+	}
+	return h
+}

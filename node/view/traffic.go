@@ -1,0 +1,150 @@
+package view
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"sluice/admin"
+	"sluice/alert"
+	"sluice/cluster/query"
+	"sluice/node/member"
+	"sluice/telemetry/series"
+)
+
+// trafficTopic is the topic for questions between nodes about their traffic.
+const trafficTopic = "traffic"
+
+// Traffic returns the traffic of the last day, of this node and of the others.
+type Traffic struct {
+	node   string
+	member *member.Membership
+	Store  *series.Store
+	topic  *query.Topic[TrafficQuestion, TrafficAnswer]
+
+	// Signals returns this node's state for alerts, except its requests.
+	Signals func() []alert.Signal
+	Hits    func() map[string]uint64 // of bans, by target
+	State   func() *admin.Node       // returns the state of this node
+}
+
+// NewTraffic returns the traffic of this node, whose series are in store.
+func NewTraffic(node string, store *series.Store, g *member.Membership) *Traffic {
+	t := &Traffic{node: node, member: g, Store: store}
+	t.topic = member.AddTopic(g, query.Options[TrafficQuestion, TrafficAnswer]{Name: trafficTopic, Local: t.local})
+	return t
+}
+
+// TrafficQuestion is a question to another node. Each node answers by its own clock.
+type TrafficQuestion struct {
+	Windows []time.Duration  `json:"windows,omitempty"`
+	Skip    time.Duration    `json:"skip,omitempty"` // the last part of each window, which is left out
+	History *historyQuestion `json:"history,omitempty"`
+	Signals bool             `json:"signals,omitempty"`
+	Hits    bool             `json:"hits,omitempty"`
+	Totals  []time.Duration  `json:"totals,omitempty"` // windows for which only the total of all requests is needed
+	Node    bool             `json:"node,omitempty"`   // asks for the node's state
+}
+
+type historyQuestion struct {
+	Kind   string        `json:"kind"`
+	Name   string        `json:"name"`
+	Window time.Duration `json:"window"`
+}
+
+// TrafficAnswer has a report for each requested window, in the order of the question.
+type TrafficAnswer struct {
+	Windows []*series.Report `json:"windows,omitempty"`
+	Skip    time.Duration    `json:"skip,omitempty"` // that of the question; earlier versions ignore it
+	History []series.Step    `json:"history,omitempty"`
+	Signals []alert.Signal   `json:"signals,omitempty"`
+
+	Hits   map[string]uint64 `json:"hits,omitempty"`
+	Totals [][]byte          `json:"totals,omitempty"`
+	Node   *admin.Node       `json:"node,omitempty"` // nil from versions without it
+	Lost   []admin.Node      `json:"lost,omitempty"`
+}
+
+func (t *Traffic) local(_ context.Context, q *TrafficQuestion) *TrafficAnswer {
+	now := time.Now().Truncate(time.Second) // the data up to this second is complete
+	a := &TrafficAnswer{Skip: q.Skip}
+	for _, d := range q.Windows {
+		a.Windows = append(a.Windows, t.Store.Past(now, d, q.Skip))
+	}
+	for _, d := range q.Totals {
+		var p series.Point
+		t.Store.Window(&p, series.Key{Kind: series.Total}, now, d)
+		a.Totals = append(a.Totals, p.Append(nil))
+	}
+	if h := q.History; h != nil && len(h.Kind) == 1 {
+		a.History = t.Store.History(series.Key{Kind: series.Kind(h.Kind[0]), Name: h.Name}, now, h.Window)
+	}
+	if q.Signals {
+		a.Signals = t.Signals()
+	}
+	if q.Hits {
+		a.Hits = t.Hits()
+	}
+	if q.Node {
+		a.Node, a.Lost = t.State(), deadNodes(t.member)
+	}
+	return a
+}
+
+// Ask asks this node and, with others set, all other nodes. It returns the answers that arrive in time.
+func (t *Traffic) Ask(ctx context.Context, q *TrafficQuestion, others bool) (answers []*TrafficAnswer, nodes, missing []string) {
+	answers, nodes = []*TrafficAnswer{t.local(ctx, q)}, []string{t.node}
+	if !others {
+		return answers, nodes, nil
+	}
+	replies, missing := t.topic.AskOthers(ctx, q)
+	for name, a := range replies {
+		if len(a.Windows) != len(q.Windows) || a.Skip != q.Skip {
+			missing = append(missing, name)
+			continue
+		}
+		answers, nodes = append(answers, a), append(nodes, name)
+	}
+	slices.Sort(nodes)
+	slices.Sort(missing)
+	return answers, nodes, missing
+}
+
+// Window implements [admin.Live].
+func (t *Traffic) Window(ctx context.Context, d time.Duration, others bool) admin.LiveWindow {
+	return t.Past(ctx, d, 0, others)
+}
+
+// Past implements [admin.Live].
+func (t *Traffic) Past(ctx context.Context, d, skip time.Duration, others bool) admin.LiveWindow {
+	answers, nodes, missing := t.Ask(ctx, &TrafficQuestion{Windows: []time.Duration{d}, Skip: skip}, others)
+	w := admin.LiveWindow{Report: new(series.Report), Nodes: nodes, Missing: missing}
+	for _, a := range answers {
+		w.Report.Merge(a.Windows[0])
+	}
+	return w
+}
+
+// History implements [admin.Live].
+func (t *Traffic) History(ctx context.Context, k series.Key, d time.Duration, others bool) admin.LiveHistory {
+	answers, nodes, missing := t.Ask(ctx, &TrafficQuestion{History: &historyQuestion{string(rune(k.Kind)), k.Name, d}}, others)
+	return mergeHistories(t.node, answers, nodes, missing)
+}
+
+// mergeHistories adds the histories of the nodes. The first answer is that of node, which asked.
+func mergeHistories(node string, answers []*TrafficAnswer, nodes, missing []string) admin.LiveHistory {
+	h := admin.LiveHistory{Nodes: nodes, Missing: missing}
+	histories := make([][]series.Step, len(answers))
+	for i, a := range answers {
+		histories[i] = a.History
+	}
+	var err error
+	if h.Starts, h.Points, err = series.MergeHistories(histories...); err != nil {
+		// A node's data cannot be read, so return only this node's.
+		others := slices.DeleteFunc(nodes, func(name string) bool { return name == node })
+		h.Nodes, h.Missing = []string{node}, append(missing, others...)
+		slices.Sort(h.Missing)
+		h.Starts, h.Points, _ = series.MergeHistories(histories[0])
+	}
+	return h
+}
