@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -66,7 +67,7 @@ func someLines(r *rand.Rand, n int) []line {
 			Time: day.Add(time.Duration(i)*time.Millisecond - time.Duration(r.IntN(3000))*time.Millisecond), RequestID: fmt.Sprintf("01JD%08X", r.Uint32()),
 			ServiceID: strings.Repeat(fmt.Sprint("req_", i), i%2),
 			Path:      fmt.Sprintf("/items/%d", r.IntN(1000)), Route: [...]string{"/items/*", "/orders/*", ""}[r.IntN(3)],
-			Status: [...]int{200, 200, 200, 200, 200, 404, 429, 503}[r.IntN(8)], Duration: r.ExpFloat64() * 100,
+			Status: [...]int{200, 200, 200, 200, 200, 404, 429, 503}[r.IntN(8)], Duration: math.Round(r.ExpFloat64()*100_000) / 1000, // as exact as the log
 			Tenant: [...]string{"", "acme", `we "quote"`, "globex", fmt.Sprintf("t%d", r.IntN(5000))}[r.IntN(5)],
 			Agent:  [...]string{"curl/8", `","tenant":"acme","status":503`, `{"request_id":"x"`}[r.IntN(3)],
 		}

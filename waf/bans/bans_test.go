@@ -388,6 +388,8 @@ func look(b *Registry, now time.Time) bool {
 // Invariant 5.
 func TestLookingAllocatesNothing(t *testing.T) {
 	b, now := fullRegistry(t), time.Now()
+	add(t, b, Banned, "path=/* and agent=python", time.Hour)
+	add(t, b, Banned, "tenant=acme and 203.0.113.0/24", time.Hour)
 	if n := testing.AllocsPerRun(1000, func() { look(b, now) }); n != 0 {
 		t.Errorf("a lookup allocates %v times, want 0", n)
 	}

@@ -78,9 +78,6 @@ func TestACombinationNeedsAllItsConditions(t *testing.T) {
 		if got != want {
 			t.Errorf("%+v: %q, want %q", id, got, want)
 		}
-		if n := testing.AllocsPerRun(5, func() { v.BeforeAuth(&id.Caller, now); v.AfterAuth(&id, now) }); n > 0 {
-			t.Errorf("%v allocations", n)
-		}
 	}
 	if _, err := b.Remove(Banned, early.Target); err != nil {
 		t.Fatal(err)
