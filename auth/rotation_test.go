@@ -44,8 +44,8 @@ func TestRotation_LosesNoRequest(t *testing.T) {
 
 // Invariant 3.
 func TestRetiredKeys_TakeTheirRememberedTokensWithThem(t *testing.T) {
-	at := newClock()
-	w := newFixture(t, KeyStoreOptions{Now: at.Now}, nil)
+	at := time.Now()
+	w := newFixture(t, KeyStoreOptions{Now: func() time.Time { return at }}, nil)
 	old := w.token(t, issuer.Claims{Tenant: "acme"})
 	w.accept(t, old)
 	if err := w.issuer.Rotate(); err != nil {

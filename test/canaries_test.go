@@ -144,7 +144,7 @@ func canaryRequests() (all []canaryRequest) {
 	for _, c := range canaryKinds {
 		switch c.kind {
 		case "card": // a client also chooses methods and header names
-			put(canaryRequest{position: attackName, method: c.text})
+			put(canaryRequest{position: "method", method: c.text})
 			put(canaryRequest{position: "header's name", method: "GET", header: http.Header{c.text: {"1"}}})
 		case "api key", "cloud key":
 			put(canaryRequest{position: "request id", method: "GET", header: http.Header{"X-Request-Id": {c.text}}})

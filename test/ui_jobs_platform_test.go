@@ -39,7 +39,7 @@ routes:
 logs: {access: {file: "{{.Data}}/access.log"}}
 alerts:
   interval: 500ms
-  rules: {latency_rise: "> 1000% for 1s until < 500% for 1s over 1s"}
+  rules: {latency_rise: "> 1000% for 1s until < 500% for 1s over 3s"} # the latest second may not be counted yet
 `
 
 const shopDocument = `{"openapi": "3.1.0", "info": {"title": "shop", "version": "1"}, "paths": {

@@ -78,8 +78,6 @@ const (
 	service
 )
 
-func (s side) other() side { return 1 - s }
-
 type action string
 
 const (
