@@ -71,7 +71,7 @@ type Server struct {
 	// Accept, and misuse of the writer.
 	ErrorLog *log.Logger
 
-	// HandshakeFailed, if not nil, is told of each TLS handshake that fails.
+	// HandshakeFailed, if not nil, is called for each TLS handshake that fails.
 	HandshakeFailed func(remote string, err error)
 
 	// Poison overwrites each request and its header after the handler has returned, so that tests find handlers
