@@ -160,15 +160,15 @@ func TestAnErrorNeverReplacesKnownPolicies(t *testing.T) {
 		},
 		{
 			"a newer schema",
-			[]string{"INSERT INTO sluice_schema VALUES (7)"},
-			[]string{"DELETE FROM sluice_schema WHERE version = 7"},
-			reads, "has version 7, and this sluice knows 6; upgrade this node",
+			[]string{"INSERT INTO sluice_schema VALUES (8, 8)"},
+			[]string{"DELETE FROM sluice_schema WHERE version = 8"},
+			reads, "has version 8, and this sluice knows 7; upgrade this node",
 		},
 		{
 			"an older schema",
-			[]string{"DELETE FROM sluice_schema WHERE version = 6"},
-			[]string{"INSERT INTO sluice_schema VALUES (6)"},
-			changes, "cannot be brought from version 5 to 6: ",
+			[]string{"DELETE FROM sluice_schema WHERE version = 7"},
+			[]string{"INSERT INTO sluice_schema VALUES (7)"},
+			changes, "cannot be brought from version 6 to 7: ",
 		},
 		{
 			"read-only",
@@ -272,21 +272,20 @@ func TestANewerSchemaMayAdmitOlderNodes(t *testing.T) {
 	onEachDatabase(t, func(t *testing.T, another func() *Store) {
 		s := another()
 		put(t, s, "acme", `1`)
-		for _, statement := range []string{
-			"ALTER TABLE sluice_schema ADD COLUMN needs BIGINT", "INSERT INTO sluice_schema VALUES (7, 6)",
-		} {
-			if _, err := s.db.ExecContext(t.Context(), statement); err != nil {
-				t.Fatal(err)
-			}
+		if needs, err := s.minVersion(t.Context()); needs != 6 || err != nil {
+			t.Errorf("nodes that know version 6 must work with this schema, but it needs %d: %v", needs, err)
+		}
+		if _, err := s.db.ExecContext(t.Context(), "INSERT INTO sluice_schema VALUES (8, 7)"); err != nil {
+			t.Fatal(err)
 		}
 		f := follow(t, another())
 		put(t, another(), "globex", `2`)
 		f.await(t, "map[acme:1 globex:2]")
-		if _, err := s.db.ExecContext(t.Context(), "INSERT INTO sluice_schema VALUES (8, 8)"); err != nil {
+		if _, err := s.db.ExecContext(t.Context(), "INSERT INTO sluice_schema VALUES (9, 9)"); err != nil {
 			t.Fatal(err)
 		}
 		_, err := another().Put(t.Context(), by, AnyRevision, KindTenant, "acme", nil)
-		if !errors.Is(err, ErrDown) || !strings.Contains(Explain(err), "version 8") {
+		if !errors.Is(err, ErrDown) || !strings.Contains(Explain(err), "version 9") {
 			t.Error(err)
 		}
 	})

@@ -12,17 +12,17 @@ import (
 
 // migrations are N.sql, for both databases, and N.DIALECT.sql, for one of them.
 //
-// Nodes refuse a newer schema. A migration with which older nodes still work can say so in a column needs,
-// which the first such migration adds to sluice_schema: the lowest version that a node must know.
+// Nodes refuse a newer schema, unless the column needs of sluice_schema says that they still work with it: it has
+// the lowest version that a node must know. A migration with which older nodes cannot work must raise it.
 //
 //go:embed migrations/*.sql
 var migrations embed.FS
 
 const (
 	// schemaVersion is the number of the last migration.
-	schemaVersion = 6
-	// schemaReadable is the lowest version that has everything that nodes read; 6 only added views for people.
-	// It is enough while no node can migrate.
+	schemaVersion = 7
+	// schemaReadable is the lowest version from which nodes can read all policies. It is enough for that while no
+	// node can migrate.
 	schemaReadable = 5
 )
 

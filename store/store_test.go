@@ -256,22 +256,39 @@ func TestNodesThatStartAtOnceMigrateOnce(t *testing.T) {
 // Earlier versions accepted a NUL in the name of a key, which PostgreSQL does not read as JSON.
 func TestKeysOfEarlierVersionsAreMigrated(t *testing.T) {
 	onEachDatabase(t, func(t *testing.T, another func() *Store) {
-		s, ctx := another(), t.Context()
-		put(t, s, "acme", `{}`)
-		for _, statement := range []string{
-			"DROP VIEW sluice_bypasses", "DROP VIEW sluice_bans", "DROP VIEW sluice_alert_rules", "DROP VIEW sluice_security_rules", "DROP VIEW sluice_address_lists",
-			"DROP VIEW sluice_keys", "DROP VIEW sluice_tiers", "DROP VIEW sluice_tenants", "DROP VIEW sluice_key_use", "DROP VIEW sluice_objects",
-			"ALTER TABLE objects DROP COLUMN expires_ms", "DROP INDEX keys_by_tenant", "DROP INDEX audit_by_time", "DELETE FROM sluice_schema WHERE version > 3",
-			`INSERT INTO objects VALUES ('key', 'k1', 1000, '{"name":"a\u0000b","tenant":"acme"}', 1, 'ann')`, "UPDATE sequence SET n = 1000",
-		} {
-			if _, err := s.db.ExecContext(ctx, statement); err != nil {
-				t.Fatal(err)
-			}
-		}
+		ctx := t.Context()
+		makeSchema(t, another(), 3,
+			`INSERT INTO objects VALUES ('tenant', 'acme', 999, '{}', 1, 'ann')`,
+			`INSERT INTO objects VALUES ('key', 'k1', 1000, '{"name":"a\u0000b","tenant":"acme"}', 1, 'ann')`,
+			"UPDATE sequence SET n = 1000")
 		if _, keys, err := another().DeleteTenant(ctx, by, AnyRevision, "acme"); err != nil || len(keys) != 1 || keys[0].ID != "k1" {
 			t.Errorf("%+v %v", keys, err)
 		}
 	})
+}
+
+// makeSchema gives an empty database the schema of an earlier version, and then runs the statements.
+func makeSchema(t *testing.T, s *Store, version int, statements ...string) {
+	t.Helper()
+	ctx := t.Context()
+	tx, err := s.db.BeginTx(ctx, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for n := 1; n <= version; n++ {
+		if err := s.step(ctx, tx, n); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, statement := range append(statements,
+		"CREATE TABLE sluice_schema (version BIGINT NOT NULL)", fmt.Sprintf("INSERT INTO sluice_schema VALUES (%d)", version)) {
+		if _, err := tx.ExecContext(ctx, statement); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := tx.Commit(); err != nil {
+		t.Fatal(err)
+	}
 }
 
 func TestListsComeInPages(t *testing.T) {
