@@ -34,9 +34,41 @@ func (p *Page) Click(name string) {
 		if err != nil {
 			return err
 		}
-		return chromedp.Do(ctx, chromedp.MouseClickXY(x, y))
+		if err := on(ctx, node, guardClick); err != nil {
+			return err
+		}
+		if err := chromedp.Do(ctx, chromedp.MouseClickXY(x, y)); err != nil {
+			return err
+		}
+		if err := on(ctx, node, checkClick); err != nil && strings.Contains(err.Error(), "the click missed") {
+			return err
+		}
+		return nil // other errors say that the click has led to another page
 	})
 }
+
+// A page may change between the look at it and the click: a dialog opens, or a table grows and moves the button.
+// guardClick keeps such a click from acting on another element, and checkClick reports it, so that it is repeated.
+const (
+	guardClick = `function() {
+		const guard = this.clickGuard = {end: new AbortController(), arrived: false};
+		for (const type of ["pointerdown", "mousedown", "pointerup", "mouseup", "click"]) {
+			addEventListener(type, event => {
+				if (guard.arrived) return;
+				if (event.composedPath().some(e => e === this || e.control === this)) {
+					guard.arrived = type === "click" || this instanceof HTMLSelectElement;
+					return;
+				}
+				event.preventDefault();
+				event.stopImmediatePropagation();
+			}, {capture: true, signal: guard.end.signal});
+		}
+	}`
+	checkClick = `function() {
+		this.clickGuard.end.abort();
+		if (!this.clickGuard.arrived) throw new Error("the click missed: it has moved, is covered or is disabled");
+	}`
+)
 
 // Fill replaces the content of the field with this label.
 func (p *Page) Fill(label, text string) {

@@ -69,7 +69,7 @@ export function Chart({ label, times, series, format = short, height = 180, from
           label: s.label,
           stroke: color(s, at),
           width: 1.75,
-          points: { show: true, size: 4, fill: color(s, at), filter: lonely },
+          points: { show: true, size: 4, fill: color(s, at), filter: isolatedPoints },
           ...(s.area && { fill: () => `color-mix(in srgb, ${color(s, at)()} 14%, transparent)` }),
           value: (_, v: number | null | undefined) => (v == null ? "–" : format(v)),
         })),
@@ -108,7 +108,7 @@ export function Chart({ label, times, series, format = short, height = 180, from
 }
 
 /** The values that no line leads to, because their neighbours are unknown. */
-function lonely(u: uPlot, series: number): number[] {
+function isolatedPoints(u: uPlot, series: number): number[] {
   const values = Array.from(u.data[series] ?? []);
   return values.flatMap((v, i) => (v != null && values[i - 1] == null && values[i + 1] == null ? [i] : []));
 }

@@ -1,5 +1,5 @@
 import type { ComponentChildren } from "preact";
-import { useEffect, useId, useRef } from "preact/hooks";
+import { useId, useLayoutEffect, useRef } from "preact/hooks";
 import { operator } from "../session";
 import { useStore } from "../store";
 import { Icon } from "./icon";
@@ -17,7 +17,8 @@ export function Dialog({ title, onClose, children }: DialogProps) {
   const id = useId();
   const at = useRef<HTMLElement>(undefined); // what had the focus in the dialog
   const shown = useStore(operator) !== undefined; // an open dialog would block the sign-in page
-  useEffect(() => {
+  useLayoutEffect(() => {
+    // At once, so that a second click cannot reach the page behind the dialog.
     if (!shown) return;
     const dialog = box.current;
     const before = document.activeElement;
