@@ -74,6 +74,13 @@ var defaults = map[string]fallback{
 	"MailOAuth.scope":       {`https://outlook.office365.com/.default`, "Exchange Online requires it"},
 	"Email.timeout":         {`30s`, "mail servers delay unknown senders"},
 
+	"Usage.mode":        {`on`, "nobody can count last month's requests afterwards"},
+	"Usage.keep_hours":  {`90d`, "an invoice is disputed within a quarter of a year"},
+	"Usage.keep_days":   {`762d`, "25 months, so that a month can be compared with those of two years before"},
+	"UsageExport.event": {`api_usage`, "it says what the events are"},
+	"UsageExport.value": {`served`, "customers do not expect to pay for refusals and failures"},
+	"UsageExport.every": {`1h`, "receivers charge by the event, and Stripe waits an hour before it finalizes an invoice"},
+
 	"Limit.per":           {`1h`, "quotas are sold by the hour"},
 	"Limit.window":        {`sliding`, "a fixed window admits twice the limit around its edge"},
 	"RouteLimit.by":       {`tenant`, "one tenant must not use up another's share"},

@@ -32,6 +32,7 @@ type Document struct {
 	Logs      Logs               `yaml:"logs" doc:"Access and payload logs."`
 	Traces    *Traces            `yaml:"traces" doc:"Where the spans of requests are exported to."`
 	Alerts    Alerts             `yaml:"alerts" doc:"Conditions that raise an alert, and who is notified."`
+	Usage     Usage              `yaml:"usage" doc:"Usage by tenant, key, route and endpoint for invoices, and its export to billing: on, off, or a mapping."`
 	Include   OneOrMore          `yaml:"include" doc:"Further files with settings: a file, a folder, a pattern such as conf.d/*.yaml, or a list of them."` // nil after loading
 
 	file      string

@@ -62,4 +62,5 @@ func (v *validator) observability() {
 		}
 	}
 	v.alerts()
+	v.usage()
 }

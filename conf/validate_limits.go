@@ -1,7 +1,6 @@
 package conf
 
 import (
-	"errors"
 	"fmt"
 	"math"
 )
@@ -84,10 +83,7 @@ func (v *validator) period(path string, l *Limit) {
 		v.errorf(path+".window", "remove it, or write the window's length, such as per: 30d",
 			"a %v of the calendar does not slide", l.Per)
 	}
-	if _, err := TimeZone(l.TimeZone); err != nil && !v.broken(path+".time_zone") {
-		why, _ := errors.AsType[*valueError](err)
-		v.errorf(path+".time_zone", why.Hint, "there is no time zone %s", v.quote(path+".time_zone", l.TimeZone))
-	}
+	v.timeZone(path+".time_zone", l.TimeZone)
 }
 
 // cost checks that each limit that applies to the route can admit at least one request.

@@ -23,6 +23,7 @@ type Tenant struct {
 	RouteRaises map[string]Raise `json:"route_raises,omitempty"` // likewise, by route; earlier versions ignore them
 	Suspended   string           `json:"suspended,omitempty"`    // the reason; empty: not suspended
 	Notes       string           `json:"notes,omitempty"`
+	BillingID   string           `json:"billing_id,omitempty"` // its name in the billing system; empty: ID
 	UpdatedAt   time.Time        `json:"updated_at,omitzero"`
 	UpdatedBy   string           `json:"updated_by,omitempty"`
 }

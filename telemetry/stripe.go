@@ -81,3 +81,7 @@ func (c *cells) sum(i int) uint64 {
 	}
 	return n
 }
+
+// Stripes returns the number of stripes, and a function that returns the one of the calling processor. It is for
+// counters outside this package.
+func (m *Metrics) Stripes() (int, func() int) { return m.stripes.stripes, m.stripes.stripe }

@@ -1,0 +1,87 @@
+package conf
+
+import (
+	"errors"
+	"slices"
+)
+
+// Usage says how long the usage of tenants is kept, and which billing systems get it.
+type Usage struct {
+	Mode      string                 `yaml:"mode" short:"true" enum:"on|off" doc:"off: nothing is counted, reported or exported. Read at the start. Default: on"`
+	TimeZone  string                 `yaml:"time_zone" doc:"Time zone of invoices, in which hours, days and months begin: a name of the IANA database, such as Europe/Berlin. Absent: UTC."`
+	KeepHours Duration               `yaml:"keep_hours" min:"2d" doc:"How long usage is kept by the hour. Default: 90d"`
+	KeepDays  Duration               `yaml:"keep_days" min:"2d" doc:"How long usage is kept by the day. Default: 762d"`
+	Exports   map[string]UsageExport `yaml:"exports" doc:"Billing systems that get usage events, by name. The database keeps under this name what is still to be sent."`
+}
+
+// UsageExport is a billing system that gets usage events.
+type UsageExport struct {
+	Type  string   `yaml:"type" need:"true" enum:"openmeter|lago|stripe|cloudevents" doc:"The receiver; cloudevents is any that takes batches of CloudEvents."`
+	URL   string   `yaml:"url" doc:"Address of the receiver, without the path of its API; for cloudevents, the whole URL. Absent: the vendor's cloud."`
+	Token Secret   `yaml:"token" doc:"API key, which is sent as a bearer token."`
+	Event string   `yaml:"event" doc:"What the receiver finds its meter by: the type of a CloudEvent, the code of Lago's billable metric, the event name of Stripe's meter. Default: api_usage"`
+	By    []string `yaml:"by" enum:"key|route|endpoint" doc:"A tenant gets one event for each value of these, and the event names it. Absent: one for all its requests."`
+	Value string   `yaml:"value" enum:"served|requests|cost|bytes_in|bytes_out" doc:"For stripe, whose events have one number: which one. served counts requests that were neither refused nor failed. Default: served"`
+	Unit  string   `yaml:"unit" doc:"Only requests whose cost has this unit, such as tokens. Absent: all; with value: cost, those whose cost has no unit."`
+	Every Duration `yaml:"every" min:"1s" max:"1h" doc:"How often events are made. Default: 1h"`
+}
+
+// maxEventName is the longest event name that Stripe takes.
+const maxEventName = 100
+
+// usage checks the settings of usage and its exports.
+func (v *validator) usage() {
+	u := &v.doc.Usage
+	v.timeZone("usage.time_zone", u.TimeZone)
+	if u.KeepDays < u.KeepHours && !v.broken("usage.keep_days") && !v.broken("usage.keep_hours") {
+		v.errorf("usage.keep_days", "keep days at least as long as hours",
+			"%v is less than keep_hours, %v", u.KeepDays, u.KeepHours)
+	}
+	if u.Mode == "off" && len(u.Exports) > 0 {
+		v.warnf("usage.exports", "write mode: on, or remove them", "nothing is exported while the mode is off")
+	}
+	for _, name := range sortedKeys(u.Exports) {
+		v.usageExport(keyPath("usage.exports", name), u.Exports[name])
+		if name == "" {
+			v.keyErrorf(keyPath("usage.exports", name), "write one, such as billing", "an export needs a name")
+		}
+	}
+}
+
+func (v *validator) usageExport(at string, e UsageExport) {
+	if e.URL != "" && !v.broken(at+".url") {
+		u, err := webURL(e.URL, "https", "http")
+		v.syntax(at+".url", e.URL, err)
+		if err == nil && u.User != nil {
+			v.errorf(at+".url", "use token", "the URL holds a user or a password")
+		}
+	}
+	needsToken := e.Type == "lago" || e.Type == "stripe" || e.Type == "openmeter" && e.URL == ""
+	switch {
+	case v.broken(at+".url") || v.broken(at+".token"):
+	case e.Type == "cloudevents" && e.URL == "":
+		v.errorf(at, "add url", "the type cloudevents needs a url")
+	case needsToken && e.Token == "":
+		v.errorf(at, "add token, such as ${BILLING_KEY}", "%s needs an API key", e.Type)
+	}
+	if e.Type != "stripe" && v.given(at+".value") && !v.broken(at+".type") {
+		v.errorf(at+".value", "remove it, and choose the number in the receiver's meter",
+			"events for %s have all numbers", e.Type)
+	}
+	if (e.Event == "" || len(e.Event) > maxEventName) && !v.broken(at+".event") {
+		v.errorf(at+".event", "write the name that the receiver's meter has", "must have 1 to %d bytes", maxEventName)
+	}
+	for i, name := range e.By {
+		if slices.Index(e.By, name) < i && !v.broken(indexPath(at+".by", i)) {
+			v.errorf(indexPath(at+".by", i), "remove one", "%s is named twice", name)
+		}
+	}
+}
+
+// timeZone checks the name of a time zone.
+func (v *validator) timeZone(path, name string) {
+	if _, err := TimeZone(name); err != nil && !v.broken(path) {
+		why, _ := errors.AsType[*valueError](err)
+		v.errorf(path, why.Hint, "there is no time zone %s", v.quote(path, name))
+	}
+}
