@@ -108,6 +108,8 @@ var prometheusRules = []prometheusRule{
 		"{{ $labels.instance }} refused its configuration and goes on with the one before", "", false},
 	{"logs_dropped", "SluiceLogsDropped", "rate(sluice_log_dropped_total[5m]) BOUND", "{{ $labels.sink }} drops lines", "", false},
 	{"limits_alone", "SluiceLimitsAlone", signalOf("sum", "limits_alone"), "{{ $value }} nodes cannot reach the authority of limits: each admits its own share or, in the strict mode, nothing", "", false},
+	{"budget", "SluiceBudgetNearlySpent", "max by (tenant, limit) (sluice_budget_used_ratio) BOUND",
+		"{{ $labels.tenant }} has spent {{ $value | humanizePercentage }} of the budget {{ $labels.limit }}", "tenant", false},
 }
 
 func signalOf(sum, kind string) string {

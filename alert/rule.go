@@ -43,6 +43,7 @@ const (
 	ConfigRefused    = "config_refused"    // number of nodes that refused their configuration
 	LogsDropped      = "logs_dropped"      // lines of a log that a node dropped within a minute
 	LimitsAlone      = "limits_alone"      // number of nodes that cannot reach the authority of limits
+	Budget           = "budget"            // share of a tenant's budget that is spent
 
 	// Signals without rules, which are used to find outliers.
 	NodeErrors     = "node_errors"     // answers of a node with 5xx within a minute
@@ -83,7 +84,7 @@ type Signal struct {
 }
 
 // knownToAll has the kinds whose values are the same on all nodes.
-var knownToAll = map[string]bool{NodeLost: true, Bans: true, CredentialBanned: true, Bypass: true, ACME: true}
+var knownToAll = map[string]bool{NodeLost: true, Bans: true, CredentialBanned: true, Bypass: true, ACME: true, Budget: true}
 
 // MergeSignals merges the signals of several nodes. Values are added, with two exceptions: for a certificate,
 // the one that expires first counts, and a value that all nodes know counts once.

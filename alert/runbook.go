@@ -40,7 +40,7 @@ func (a *Alert) Command() string {
 		return "sluice top --window 5m"
 	case AuthFailures, AuthRise:
 		return logs + " --status 401"
-	case LimitViolations:
+	case LimitViolations, Budget:
 		if t := a.Labels["tenant"]; t != "" && t != noRoute {
 			return "sluice tenant usage " + argument(t)
 		}

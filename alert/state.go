@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -244,6 +245,11 @@ func (a *Alert) Summary() string {
 		return fmt.Sprintf("%s drops lines of the log %s: %.0f within a minute", a.Labels["node"], a.Labels["log"], a.Value)
 	case LimitsAlone:
 		return nodes + " cannot reach the authority of limits: each admits its own share or, in the strict mode, nothing"
+	case Budget:
+		size, unit, _ := strings.Cut(a.Labels["budget"], " ")
+		whole, _ := strconv.ParseFloat(size, 64) // a node wrote it
+		spent := strconv.FormatFloat(math.Round(a.Value*whole*1e6)/1e6, 'f', -1, 64)
+		return fmt.Sprintf("%s has spent %s of %s %s (limit %s)", a.Labels["tenant"], spent, size, unit, a.Labels["limit"])
 	case Disk:
 		return fmt.Sprintf("the disk of %s on %s is %s full", a.Labels["path"], a.Labels["node"], percent(a.Value))
 	}

@@ -88,7 +88,7 @@ func printExplained(w io.Writer, x *explained) {
 		if l.ByBurst {
 			verdict += ", its burst"
 		}
-		fmt.Fprintf(w, "limit\t%s %s: %d of %d left", l.Policy, verdict, l.Remaining, l.Limit)
+		fmt.Fprintf(w, "limit\t%s %s: %s of %s left", l.Policy, verdict, amount(l.Remaining, ""), amount(l.Limit, l.Unit))
 		if l.BurstLimit > 0 {
 			fmt.Fprintf(w, ", burst %d of %d", l.BurstRemaining, l.BurstLimit)
 		}
@@ -98,6 +98,7 @@ func printExplained(w io.Writer, x *explained) {
 		fmt.Fprintln(w)
 	}
 	row("decided by", "limit", "limit_result", "zone", "remaining", "cost")
+	row("cost", "amount", "unit", "held", "estimated")
 	found := func(name, key string, f *trace.Firewall) {
 		if f == nil {
 			row(name, key)
@@ -132,4 +133,9 @@ func printExplained(w io.Writer, x *explained) {
 	if len(x.Missing) > 0 {
 		fmt.Fprintf(w, "\tno answer from %s\n", strings.Join(x.Missing, " "))
 	}
+}
+
+// amount returns a number with its unit, which may be empty.
+func amount(n float64, unit string) string {
+	return strings.TrimSpace(strconv.FormatFloat(n, 'f', -1, 64) + " " + unit)
 }

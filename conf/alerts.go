@@ -83,6 +83,7 @@ var alertKinds = map[string]alertKind{
 	"config_refused":    {fallback: "> 0"},
 	"logs_dropped":      {fallback: "> 0"},
 	"limits_alone":      {fallback: "> 0"},
+	"budget":            {units: "%"},
 }
 
 // DefaultAlertRules apply unless the configuration has rules with the same names.
@@ -116,6 +117,7 @@ var DefaultAlertRules = map[string]string{
 	"config_refused":    "> 0 for 1m severity ticket",
 	"logs_dropped":      "> 0 for 1m severity ticket",
 	"limits_alone":      "> 0 for 1m severity ticket",
+	"budget":            "> 90% for 1m until < 80% severity info",
 }
 
 // defaultSeverity returns the severity of the default rule called name. A rule that replaces it keeps this

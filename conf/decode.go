@@ -130,7 +130,7 @@ func (d *decoder) section(n *yaml.Node, v reflect.Value, path string) {
 		}
 	}
 	for _, f := range fieldsOf(t) {
-		if f.need && !given[f.key] {
+		if f.need && !given[f.key] && !given[f.or] {
 			d.at(d.pos(n), keyPath(path, f.key), "is missing", "add it: "+lowerFirst(strings.TrimSuffix(f.doc, ".")))
 		}
 	}

@@ -7,7 +7,8 @@ package conf
 //
 // The tags define everything that is generated from these types: the strict decoder, the JSON Schema and
 // docs/configuration.md. `yaml` is the key, `doc` its description, `enum` the allowed words, and `need:"true"`
-// marks a required key. `soon` marks a setting that is accepted and checked but has no effect yet; the
+// marks a required key, unless the key in `or` is given.
+// `soon` marks a setting that is accepted and checked but has no effect yet; the
 // description says so, and check and serve warn when it is used. `min` and `max` bound a number, a duration or
 // a size. `lines:"true"` lets a text have several lines. `short:"true"` is the key that a plain text stands for, in place of a mapping.
 type Document struct {

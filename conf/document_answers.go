@@ -45,6 +45,6 @@ func (d *Document) deriveAnswer(path string, r *Route) {
 		r.Auth = "none"
 	}
 	if !d.given[path+".cost"] {
-		r.Cost = 0
+		r.Cost = Cost{}
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 // Limit is a number of requests per window, with an optional burst limit.
 type Limit struct {
-	Requests int64  `yaml:"requests" need:"true" min:"1" max:"2147483647" doc:"Requests per window."`
+	Requests int64  `yaml:"requests" need:"true" or:"budget" min:"1" max:"2147483647" doc:"Requests per window."`
 	Per      Period `yaml:"per" min:"1s" max:"366d" doc:"Length of the window; or day, week or month for a calendar window, whose count restarts at midnight, on Monday or on the 1st. Default: 1h"`
 	TimeZone string `yaml:"time_zone" json:",omitempty" doc:"Time zone in which a calendar day, week or month begins: a name of the IANA database, such as Europe/Berlin. Absent: UTC."`
 	Window   string `yaml:"window" enum:"sliding|fixed" doc:"sliding: any trailing window holds at most the limit; fixed: the count restarts when the clock reaches a multiple of the window. A calendar window is always fixed. Default: sliding"`
@@ -28,6 +28,10 @@ type Burst struct {
 type RouteLimit struct {
 	Limit `yaml:",inline"`
 	By    string `yaml:"by" enum:"tenant|subject|address|route" doc:"What is counted separately: each tenant (an anonymous caller counts by address), each subject, each client address, or the route as a whole. Default: tenant"`
+
+	Budget Amount            `yaml:"budget" json:",omitempty" doc:"In place of requests: how much may be spent per window, in the unit of the cost."`
+	Tiers  map[string]Amount `yaml:"tiers" json:",omitempty" doc:"Another budget, or number of requests, for tenants of these tiers."`
+	Cost   *Cost             `yaml:"cost" json:",omitempty" doc:"What a request takes from this limit alone: a number, or where its answer says it. Absent: the route's cost."`
 }
 
 // Limits says which limits apply to whom.
@@ -160,7 +164,7 @@ type Route struct {
 	TokenFrom  []string          `yaml:"token_from" doc:"Where a credential may be besides the header, because pages cannot set a header for a WebSocket or an EventSource: subprotocol, query or cookie, with a name as in query:token, or without one for access_token. Default: [subprotocol] with auth: required, else none."`
 	Require    []string          `yaml:"require" doc:"Permissions that the caller must have, all of them."`
 	Limit      *RouteLimit       `yaml:"limit" doc:"A further limit for this route."`
-	Cost       int64             `yaml:"cost" min:"0" max:"2147483647" doc:"How much of the quota one request uses; 0 uses nothing, which holds for routes without a service. Default: 1"`
+	Cost       Cost              `yaml:"cost" doc:"How much of the quota one request uses: a number, or where its answer says it. 0 uses nothing, which holds for routes without a service. Default: 1"`
 	Timeout    Duration          `yaml:"timeout" min:"1ms" doc:"How long the service may take to answer. Default: the service's timeout.request"`
 	Retry      *Retry            `yaml:"retry" doc:"When a failed request of this route is tried again. It replaces the service's retry completely. Absent: as the service says."`
 	IP         IPLists           `yaml:"ip" doc:"Address lists of this route. Only the route's own allow list admits an address that is denied; to admit only some networks, deny 0.0.0.0/0 and ::/0."`

@@ -101,10 +101,10 @@ func (e encoder) section(v reflect.Value, path string) *yaml.Node {
 			continue
 		}
 		child := e.value(fv, at, f)
-		if isSection(f.typ) && len(child.Content) == 0 {
+		if isSection(f.typ) && child.Kind == yaml.MappingNode && len(child.Content) == 0 {
 			continue
 		}
-		if e.redact && !e.doc.given[at] && !composite(f.typ) {
+		if e.redact && !e.doc.given[at] && (!composite(f.typ) || child.Kind == yaml.ScalarNode) {
 			child.LineComment = "default"
 		}
 		n.Content = append(n.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: f.key}, child)
@@ -134,6 +134,8 @@ func (e encoder) value(v reflect.Value, path string, f field) *yaml.Node {
 		return e.value(v.Elem(), path, f)
 	case e.redact && e.doc.fromFile[path]: // people keep in files what they do not want to be shown
 		return &yaml.Node{Kind: yaml.ScalarNode, Value: redacted, Style: yaml.SingleQuotedStyle}
+	case t == reflect.TypeFor[Cost]() && v.Interface().(Cost).From == "":
+		return e.scalar(v.FieldByName("Each"))
 	case isSection(t):
 		n := e.section(v, path)
 		if short, ok := shortField(t); ok && e.sparse && len(n.Content) == 2 && n.Content[0].Value == short.key {

@@ -14,6 +14,7 @@ type field struct {
 	doc   string
 	enum  []string
 	need  bool
+	or    string // a key that may stand in place of a needed one
 	short bool
 	lines bool // a text that may have several lines
 	soon  string
@@ -46,7 +47,7 @@ func fieldsOf(t reflect.Type) []field {
 		f := field{
 			owner: t.Name(), key: key, doc: sf.Tag.Get("doc"),
 			need: sf.Tag.Get("need") == "true", short: sf.Tag.Get("short") == "true", lines: sf.Tag.Get("lines") == "true",
-			soon: sf.Tag.Get("soon"), min: sf.Tag.Get("min"), max: sf.Tag.Get("max"),
+			or: sf.Tag.Get("or"), soon: sf.Tag.Get("soon"), min: sf.Tag.Get("min"), max: sf.Tag.Get("max"),
 			index: sf.Index, typ: sf.Type,
 		}
 		if words := sf.Tag.Get("enum"); words != "" {
@@ -115,6 +116,7 @@ var unitForms = map[reflect.Type]unitForm{
 	reflect.TypeFor[Size]():     {"a size", "512B, 64KiB, 1MiB or 10GB", `^(0|[0-9]+(\.[0-9]*)?(B|[kKMGT]B|[KMGT]iB))$`},
 	reflect.TypeFor[Rate]():     {"a rate", "50/s, 600/m or 1000/h", `^[0-9]+(\.[0-9]*)?/[smhd]$`},
 	reflect.TypeFor[Percent]():  {"a share", "20% or 0.2", `^[0-9]+(\.[0-9]*)?%?$`},
+	reflect.TypeFor[Amount]():   {"an amount", "20, 0.15 or 1_000_000", `^[0-9][0-9_]*(\.[0-9]*)?$`},
 	reflect.TypeFor[Time]():     {"a time", "2026-11-26T12:00:00Z", `^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-][0-9]{2}:[0-9]{2})$`},
 	reflect.TypeFor[Prefix]():   {"a network", "10.0.0.0/8, 2001:db8::/32 or a single address", `^[0-9a-fA-F:.]+(/[0-9]{1,3})?$`},
 }

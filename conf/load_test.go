@@ -133,8 +133,8 @@ routes:
   - {path: /free, service: a, auth: none, cost: 0}
   - {path: /one, service: a, auth: none}
 `)
-	if d.Routes[0].Cost != 0 || d.Routes[1].Cost != 1 {
-		t.Errorf("costs %d and %d, want 0 as given and 1 by default", d.Routes[0].Cost, d.Routes[1].Cost)
+	if d.Routes[0].Cost.Each != 0 || d.Routes[1].Cost.Each != 1 {
+		t.Errorf("costs %d and %d, want 0 as given and 1 by default", d.Routes[0].Cost.Each, d.Routes[1].Cost.Each)
 	}
 	a := d.Services["a"]
 	if d.Node.DrainTimeout != 0 || d.Auth.CacheTokens != 0 || a.Retry.Budget != 0 || len(a.Retry.On) != 0 {

@@ -51,7 +51,7 @@ func (s *schemaWriter) section(t reflect.Type) object {
 			p["default"] = plainValue(n)
 		}
 		properties[f.key] = p
-		if f.need {
+		if _, other := fieldOf(t, f.or); f.need && !other {
 			required = append(required, f.key)
 		}
 	}
@@ -106,6 +106,8 @@ func (s *schemaWriter) unit(t reflect.Type) object {
 		switch t {
 		case reflect.TypeFor[Duration](), reflect.TypeFor[Size]():
 			forms = append(forms, object{"const": 0})
+		case reflect.TypeFor[Amount]():
+			forms = append(forms, object{"type": "number", "minimum": 0})
 		case reflect.TypeFor[Percent]():
 			forms = append(forms, object{"type": "number", "minimum": 0, "maximum": 1})
 		}

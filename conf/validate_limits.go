@@ -86,27 +86,27 @@ func (v *validator) period(path string, l *Limit) {
 	v.timeZone(path+".time_zone", l.TimeZone)
 }
 
-// cost checks that each limit that applies to the route can admit at least one request.
-func (v *validator) cost(path string, rt *Route) {
-	if v.broken(path+".cost") || rt.Cost <= 1 {
+// fixedCost checks that each limit that applies to the route can admit at least one request.
+func (v *validator) fixedCost(path string, rt *Route) {
+	if v.broken(path+".cost") || rt.Cost.Each <= 1 {
 		return
 	}
 	fits := func(name string, l *Limit) bool {
 		if l == nil || l.Requests == 0 {
 			return true
 		}
-		if l.Requests < rt.Cost {
+		if l.Requests < rt.Cost.Each {
 			v.errorf(path+".cost", "write a smaller cost, or raise the limit",
-				"one request costs %d, but %s admits %d in %s", rt.Cost, name, l.Requests, l.Per.article())
+				"one request costs %d, but %s admits %d in %s", rt.Cost.Each, name, l.Requests, l.Per.article())
 			return false
 		}
-		if l.Burst != nil && l.Burst.Size < rt.Cost {
-			v.errorf(path+".cost", "write a smaller cost, or raise burst.size", "one request costs %d, but %s admits bursts of %d", rt.Cost, name, l.Burst.Size)
+		if l.Burst != nil && l.Burst.Size < rt.Cost.Each {
+			v.errorf(path+".cost", "write a smaller cost, or raise burst.size", "one request costs %d, but %s admits bursts of %d", rt.Cost.Each, name, l.Burst.Size)
 			return false
 		}
 		return true
 	}
-	if rt.Limit != nil && !fits("the route's limit", &rt.Limit.Limit) {
+	if rt.Limit != nil && rt.Limit.Cost == nil && !fits("the route's limit", &rt.Limit.Limit) {
 		return
 	}
 	tiers := rt.Tiers

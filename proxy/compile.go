@@ -240,7 +240,7 @@ func (c *compiler) route(i int, r *conf.Route) *route {
 		name:    r.Name,
 		path:    r.Path,
 		require: r.Require,
-		cost:    r.Cost,
+		cost:    r.Cost.Each,
 		maxBody: -1,
 		strip:   strings.TrimSuffix(r.Strip, "/"),
 		timeout: r.Timeout.Std(),

@@ -65,7 +65,7 @@ func covers(a, b conf.Route, elsewhere bool) bool {
 	if len(b.IP.Deny) == 0 && len(a.IP.Allow) == 0 {
 		b.IP = a.IP
 	}
-	b.Cost = max(b.Cost, a.Cost)
+	b.Cost.Each = max(b.Cost.Each, a.Cost.Each)
 	return reflect.DeepEqual(a, b)
 }
 

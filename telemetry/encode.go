@@ -8,6 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"sluice/internal/decimal"
 	"sluice/telemetry/redact"
 )
 
@@ -108,6 +109,9 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 	if r.Cost != 0 || r.EndedBy != "" {
 		longest -= 2 * maxWord
 	}
+	if r.Unit != "" {
+		longest -= maxAmount
+	}
 	b = e.appendPath(b, r.Path, longest)
 	b = append(b, '"')
 	b = appendOptional(b, `,"route":"`, r.Route, maxName)
@@ -143,12 +147,15 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 		b = append(b, `,"limit":"`...)
 		b = appendText(b, r.Limit, maxName)
 		b = append(b, `","remaining":`...)
-		b = strconv.AppendInt(b, r.Remaining, 10)
+		b = decimal.Append(b, r.Remaining, r.Decimals)
 		if r.Cost != 0 {
 			b = strconv.AppendInt(append(b, `,"cost":`...), r.Cost, 10)
 		}
 		b = appendOptional(b, `,"limit_result":"`, r.LimitResult, maxWord)
 		b = appendOptional(b, `,"zone":"`, r.Zone, maxWord)
+	}
+	if r.Unit != "" {
+		b = r.appendAmount(b)
 	}
 	if r.WAF != nil {
 		b = r.WAF.append(append(b, `,"waf":`...))
@@ -330,6 +337,22 @@ func appendEscaped(b []byte, s string, limit int) []byte {
 			cut = len(b)
 		}
 		i += size
+	}
+	return b
+}
+
+// maxAmount bounds what appendAmount writes: two numbers, a word, and the names.
+const maxAmount = 2*24 + maxWord + 48
+
+// appendAmount appends what the answer has cost.
+func (r *Record) appendAmount(b []byte) []byte {
+	b = strconv.AppendFloat(append(b, `,"amount":`...), r.Amount, 'f', -1, 64)
+	b = appendOptional(b, `,"unit":"`, r.Unit, maxWord)
+	if r.Held != 0 {
+		b = strconv.AppendFloat(append(b, `,"held":`...), r.Held, 'f', -1, 64)
+	}
+	if r.Estimated {
+		b = append(b, `,"estimated":true`...)
 	}
 	return b
 }

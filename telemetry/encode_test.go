@@ -54,6 +54,11 @@ func fullRecord() *Record {
 		Zone:         ZoneGreen,
 		Remaining:    417,
 		Cost:         2,
+		Decimals:     1,
+		Amount:       0.00021,
+		Unit:         "USD",
+		Held:         0.5,
+		Estimated:    true,
 		EndedBy:      EndedByClient,
 		WAF:          &WAFRecord{Action: WAFDetect, Score: 5, Limit: "depth", Rules: []int{942100, 942190}, Parts: []string{"ARGS:q"}, MaskedMatches: []string{"9' aa 9=9"}},
 		WAFResponse:  &WAFRecord{Action: WAFBlock, Score: 4, Rules: []int{770900}, Parts: []string{"RESPONSE_BODY"}, MaskedMatches: []string{"aaa:"}},
@@ -75,7 +80,8 @@ func TestLineHasEveryFieldInOrder(t *testing.T) {
 		`"upstream":"items:8000","upstream_address":"127.0.0.1:8000","attempts":1,"status":200,"origin":"upstream","duration_ms":18.617,` +
 		`"upstream_ms":18.400,"overhead_ms":0.217,"bytes_in":0,"bytes_out":1024,"tenant":"acme",` +
 		`"tenant_source":"claim","tier":"standard","subject":"auth0|5f7c8ec7c33c6c004bbafe82","auth":"jwt",` +
-		`"key_id":"slc_live_ab12","limit":"tenant-hour","remaining":417,"cost":2,"limit_result":"admit","zone":"green",` +
+		`"key_id":"slc_live_ab12","limit":"tenant-hour","remaining":41.7,"cost":2,"limit_result":"admit","zone":"green",` +
+		`"amount":0.00021,"unit":"USD","held":0.5,"estimated":true,` +
 		`"waf":{"action":"detect","score":5,"limit":"depth","rules":[942100,942190],"part":"ARGS:q","match":"9' aa 9=9"},` +
 		`"waf_response":{"action":"block","score":4,"rules":[770900],"part":"RESPONSE_BODY","match":"aaa:"},` +
 		`"user_agent":"curl/8.5.0","ended":"client","error":"connection reset by peer","node":"gw-1","generation":2}` + "\n"

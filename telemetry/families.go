@@ -35,6 +35,7 @@ var families = []Family{
 	{"sluice_auth_failures_total", typeCounter, []string{"method", "reason"}, "Credentials that were refused."},
 	{"sluice_auth_total", typeCounter, []string{"method"}, "Requests by how the caller was identified: jwt, key, certificate or anonymous."},
 	{"sluice_bans", typeGauge, []string{"kind", "source"}, "Bans in force on this node, by kind of target and by source: operator or detector."},
+	{"sluice_budget_used_ratio", typeGauge, []string{"tenant", "limit"}, "Share of a tenant's budget that the cluster has spent, for limits whose cost comes from the answer. For the tenants with live series."},
 	{"sluice_build_info", typeGauge, []string{"version", "revision", "go"}, "Always 1; the labels say what this binary was built from."},
 	{"sluice_capacity", typeGauge, []string{"service"}, "Requests that the service may get at once from this node; only for services with a capacity."},
 	{"sluice_capacity_refused_total", typeCounter, []string{"service", "reason"}, "Requests that got 503 because the service was busy: the queue was full (full), or no place became free in time (late)."},

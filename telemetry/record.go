@@ -53,7 +53,13 @@ type Record struct {
 	Zone        string // see ZoneGreen
 	Remaining   int64  // what is left of that limit
 	Cost        int64  // what the request takes from its quotas; optional
+	Decimals    uint8  // Remaining is in so many decimal places of the limit's unit
 	EndedBy     string // who ended a stream, see [EndedByClient]; optional
+
+	Amount    float64 // what the answer has cost, in Unit
+	Unit      string  // optional: the route's cost comes from the answer; when empty, the others here are left out
+	Held      float64 // what was held for the request before its answer, in Unit; optional
+	Estimated bool    // the answer did not say all of Amount; optional
 
 	WAF         *WAFRecord // optional: what the firewall found in the request
 	WAFResponse *WAFRecord // waf_response; optional: what it found in the response

@@ -301,6 +301,15 @@ groups:
           summary: "{{ $value }} nodes cannot reach the authority of limits: each admits its own share or, in the strict mode, nothing"
           command: 'sluice cluster status'
           runbook_url: 'docs/alerts.md#limits_alone'
+      - alert: SluiceBudgetNearlySpent
+        expr: |
+          max by (tenant, limit) (sluice_budget_used_ratio) > 0.9
+        for: 1m
+        labels: {severity: info, rule: budget}
+        annotations:
+          summary: "{{ $labels.tenant }} has spent {{ $value | humanizePercentage }} of the budget {{ $labels.limit }}"
+          command: 'sluice tenant usage ''{{ reReplaceAll "''" "" $labels.tenant }}'''
+          runbook_url: 'docs/alerts.md#budget'
 
       # For Prometheus alone.
       - alert: SluiceNodeDown

@@ -88,7 +88,7 @@ func routeOf(doc *conf.Document, i int) admin.Route {
 	out := admin.Route{
 		Name: c.Name, Location: configLocation(doc, fmt.Sprintf("routes[%d]", i)),
 		Host: c.Hosts.String(), Path: c.Path, Methods: c.Methods, Headers: c.Headers, Tenants: c.Tenants, Tiers: c.Tiers, Service: c.Service, Auth: cmp.Or(c.Auth, "required"),
-		Require: c.Require, Cost: c.Cost, MaxBody: int64(c.MaxBody), Strip: c.Strip, Firewall: doc.WAF.Mode,
+		Require: c.Require, Cost: c.Cost.Each, MaxBody: int64(c.MaxBody), Strip: c.Strip, Firewall: doc.WAF.Mode,
 		Deny: prefixTexts(c.IP.Deny), Allow: prefixTexts(c.IP.Allow),
 		TimeoutMS: milliseconds(cmp.Or(c.Timeout, doc.Services[c.Service].Timeout.Request).Std()),
 	}

@@ -36,6 +36,8 @@ type Charge struct {
 	Shadow         bool   // counted but not enforced
 	InHeaders      bool   // its values are in the headers of the response
 	Zone           string // see telemetry.ZoneGreen
+	Unit           string // what the limit counts; "": requests
+	Decimals       uint8  // Limit and Remaining are in so many decimal places of Unit
 }
 
 // Try is one attempt at an upstream.

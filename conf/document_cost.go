@@ -1,0 +1,108 @@
+package conf
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"sluice/internal/decimal"
+)
+
+// What requests cost. docs/cost.md has examples.
+
+// Cost is what a request costs: a fixed number, or what its answer says.
+type Cost struct {
+	Each     int64             `yaml:"each" short:"true" min:"0" max:"2147483647" doc:"What each request costs. With from, it is added to what the answer says. Absent: 0."`
+	From     string            `yaml:"from" doc:"What is counted in the answer: usage (the tokens of a language model, as OpenAI and Anthropic report them), header:NAME (a header or trailer), json:PATH (a member, such as json:meta.rows), or bytes (of the body that the client is sent). Absent: nothing."`
+	Unit     string            `yaml:"unit" doc:"Name of the unit of cost, such as credits or USD. Absent: tokens for usage, bytes for bytes, otherwise units."`
+	Decimals *int              `yaml:"decimals" min:"0" max:"9" doc:"Decimal places of the unit that a route's limit counts. With each place, the largest budget, 2147483647, is ten times smaller. Absent: 4 for a currency (three capital letters), otherwise 0."`
+	Price    *Amount           `yaml:"price" doc:"Price of what is counted, in the unit. With prices, it is for the models that are not listed. Absent: 1; with prices, the highest of them."`
+	Prices   map[string]Prices `yaml:"prices" doc:"With from: usage, the prices by model. A name may end in *."`
+	Per      int64             `yaml:"per" min:"1" max:"1000000000000" doc:"For how many tokens, bytes or other things the prices are, such as 1_000_000. Absent: 1."`
+	Hold     string            `yaml:"hold" doc:"What is held until the answer ends. recent: what the caller's requests have cost of late, or the rest of the budget. max_tokens: the most that the request can cost, with from: usage. A number: so much of the unit. With the last two, a request that does not fit is refused. Absent: recent."`
+}
+
+// Prices are those of a language model.
+type Prices struct {
+	Input      Amount  `yaml:"input" need:"true" doc:"Price of tokens of the prompt."`
+	Output     Amount  `yaml:"output" doc:"Price of tokens of the answer, including reasoning. Absent: 0."`
+	CacheRead  *Amount `yaml:"cache_read" doc:"Price of tokens of the prompt that came from the cache. Absent: as input."`
+	CacheWrite *Amount `yaml:"cache_write" doc:"Price of tokens of the prompt that were written to the cache. Absent: as input."`
+}
+
+// Kinds of Cost.From, and words of Cost.Hold.
+const (
+	FromUsage  = "usage"
+	FromHeader = "header"
+	FromJSON   = "json"
+	FromBytes  = "bytes"
+
+	HoldRecent    = "recent"
+	HoldMaxTokens = "max_tokens"
+)
+
+// Source returns the kind of From, and the name of its header or the path of its member.
+func (c *Cost) Source() (kind, name string) {
+	kind, name, _ = strings.Cut(c.From, ":")
+	return kind, strings.TrimSpace(name)
+}
+
+// Unit is what a limit counts. The zero Unit is requests.
+type Unit struct {
+	Name     string
+	Decimals uint8 // the limiter counts steps of so many decimal places
+}
+
+// Counts returns the unit of the cost.
+func (c *Cost) Counts() Unit {
+	if c.From == "" {
+		return Unit{}
+	}
+	u := Unit{Name: cmp.Or(c.Unit, map[string]string{FromUsage: "tokens", FromBytes: "bytes"}[c.From], "units")}
+	switch {
+	case c.Decimals != nil:
+		u.Decimals = uint8(*c.Decimals)
+	case len(u.Name) == 3 && strings.Trim(u.Name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") == "":
+		u.Decimals = 4
+	}
+	return u
+}
+
+// LimitCost returns what a request takes from the route's limit.
+func (r *Route) LimitCost() *Cost {
+	if r.Limit != nil && r.Limit.Cost != nil {
+		return r.Limit.Cost
+	}
+	return &r.Cost
+}
+
+// InSteps returns the limit for tenants of a tier, with Requests in steps of the unit u.
+func (l *RouteLimit) InSteps(tier string, u Unit) Limit {
+	out := l.Limit
+	out.Requests = int64(decimal.Steps(float64(cmp.Or(l.Tiers[tier], l.Budget, Amount(l.Requests))), u.Decimals))
+	return out
+}
+
+// Amount is a number that is not negative, and may have a fraction.
+type Amount float64
+
+// maxAmount is below the numbers that float64 no longer counts exactly.
+const maxAmount = 1e15
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (a *Amount) UnmarshalText(text []byte) error {
+	n, err := strconv.ParseFloat(strings.ReplaceAll(string(text), "_", ""), 64)
+	if err != nil || !(n >= 0 && n <= maxAmount) {
+		return &valueError{
+			fmt.Sprintf("%q is not an amount", text), "write a number from 0 on without a unit, such as 20, 0.15 or 1_000_000",
+		}
+	}
+	*a = Amount(n)
+	return nil
+}
+
+// MarshalText implements encoding.TextMarshaler.
+func (a Amount) MarshalText() ([]byte, error) { return []byte(a.String()), nil }
+
+func (a Amount) String() string { return strconv.FormatFloat(float64(a), 'f', -1, 64) }

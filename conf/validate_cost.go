@@ -1,0 +1,135 @@
+package conf
+
+import (
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+
+	"sluice/internal/decimal"
+)
+
+// costs checks the costs of a route, and the budgets of its limit.
+func (v *validator) costs(path string, rt *Route, tiers []string) {
+	if v.cost(path+".cost", &rt.Cost, rt) {
+		v.quotaUnit(path+".cost", rt)
+	}
+	l := rt.Limit
+	if path += ".limit"; l == nil || v.broken(path) {
+		return
+	}
+	if l.Cost != nil && v.cost(path+".cost", l.Cost, rt) && rt.Cost.From != "" {
+		v.errorf(path+".cost.from", "remove one of them; a number may stand in its place",
+			"the route's cost comes from the answer already")
+	}
+	if v.given(path+".budget") && v.given(path+".requests") {
+		v.errorf(path+".budget", "remove one of them", "the limit has both requests and a budget")
+	}
+	if len(l.Tiers) > 0 && l.By != "tenant" && l.By != "subject" {
+		v.errorf(path+".tiers", "write by: tenant or by: subject", "tenants of several tiers share a limit by %s", l.By)
+	}
+	c := rt.LimitCost()
+	switch {
+	case v.given(path + ".budget"):
+		v.budget(path+".budget", l.Budget, c)
+	case l.Cost != nil:
+		v.budget(path+".requests", Amount(l.Requests), c)
+	}
+	for _, tier := range sortedKeys(l.Tiers) {
+		at := keyPath(path+".tiers", tier)
+		v.reference(at, tier, "tier", "tiers", tiers)
+		v.budget(at, l.Tiers[tier], c)
+	}
+}
+
+var unitName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_./-]{0,23}$`)
+
+// cost checks one cost, and reports whether it comes from the answer.
+func (v *validator) cost(path string, c *Cost, rt *Route) (fromAnswer bool) {
+	if v.broken(path) || v.broken(path+".from") {
+		return false
+	}
+	if c.From == "" {
+		others := []string{"unit", "decimals", "price", "prices", "per", "hold"}
+		if v.lacksNumber(path) || slices.ContainsFunc(others, func(key string) bool { return v.given(path + "." + key) }) {
+			v.errorf(path, "add from: usage, header:NAME, json:PATH or bytes; or write a number", "it does not say what is counted")
+		}
+		return false
+	}
+	kind, name := c.Source()
+	switch {
+	case kind == FromHeader && name != "":
+		v.headerName(path+".from", name)
+	case kind == FromJSON && !slices.Contains(strings.Split(name, "."), "") && !strings.ContainsAny(name, "[]$*") &&
+		strings.Count(name, ".") < 8:
+	case kind == FromJSON:
+		v.errorf(path+".from", "write up to 8 names or indexes with dots between them, such as json:meta.rows or json:items.0.cost",
+			"%s is not the path of a member", v.quote(path+".from", name))
+	case c.From != FromUsage && c.From != FromBytes:
+		v.errorf(path+".from", "write usage, header:NAME, json:PATH or bytes", "unknown value %s", v.quote(path+".from", c.From))
+	}
+	if rt.answersItself() {
+		v.errorf(path+".from", "write a number as the cost", "the route has no service whose answer could say it")
+	}
+	if c.Unit != "" && !unitName.MatchString(c.Unit) {
+		v.errorf(path+".unit", "write a word of up to 24 ASCII letters and digits, such as credits or USD",
+			"%s cannot stand in a header", v.quote(path+".unit", c.Unit))
+	}
+	if len(c.Prices) > 0 && kind != FromUsage {
+		v.errorf(path+".prices", "write price, or from: usage", "only language models have prices by model")
+	}
+	for _, model := range sortedKeys(c.Prices) {
+		if strings.Contains(strings.TrimSuffix(model, "*"), "*") {
+			v.keyErrorf(keyPath(path+".prices", model), "write it as gpt-4o*", "a * may stand only at the end of the name")
+		}
+	}
+	var fixed Amount
+	switch {
+	case c.Hold == HoldMaxTokens && kind != FromUsage:
+		v.errorf(path+".hold", "write recent or a number", "max_tokens needs from: usage")
+	case c.Hold == "" || c.Hold == HoldRecent || c.Hold == HoldMaxTokens:
+	case fixed.UnmarshalText([]byte(c.Hold)) != nil || fixed == 0:
+		v.errorf(path+".hold", "write recent, max_tokens or a number above 0", "unknown value %s", v.quote(path+".hold", c.Hold))
+	}
+	return true
+}
+
+// lacksNumber reports whether the cost at path is written as a mapping without a number.
+func (v *validator) lacksNumber(path string) bool {
+	return v.given(path) && !v.given(path+".each") && !v.broken(path+".each")
+}
+
+// quotaUnit checks the unit of a cost that counts in the tenants' quotas, which all routes share.
+func (v *validator) quotaUnit(path string, rt *Route) {
+	u := rt.Cost.Counts()
+	if u.Decimals > 0 {
+		v.errorf(path+".unit", "move this cost into the route's limit, as limit: {budget: …, cost: …}; or count whole credits",
+			"the quotas of tiers count whole numbers, and %s has %d decimal places", u.Name, u.Decimals)
+		return
+	}
+	first := slices.IndexFunc(v.doc.Routes, func(r Route) bool { return r.Cost.From != "" })
+	if other := v.doc.Routes[first].Cost.Counts(); other.Name != u.Name {
+		v.errorf(path+".unit", "give both the same unit, or move one cost into its route's limit",
+			"a tenant's quota cannot count %s here and %s in %s", u.Name, other.Name, indexPath("routes", first))
+	}
+}
+
+// budget checks that the limiter can count an amount in the unit of c, and that a request fits it.
+func (v *validator) budget(path string, a Amount, c *Cost) {
+	if v.broken(path) {
+		return
+	}
+	u := c.Counts()
+	var fixed Amount
+	_ = fixed.UnmarshalText([]byte(c.Hold)) // a word leaves it at 0
+	switch steps := decimal.Steps(float64(a), u.Decimals); {
+	case steps < 1 || steps != math.Trunc(steps):
+		v.errorf(path, "write a multiple of "+decimal.String(1, u.Decimals)+", or more decimals in the cost",
+			"%v cannot be counted with %d decimal places", a, u.Decimals)
+	case steps > math.MaxInt32:
+		v.errorf(path, "write fewer decimals in the cost, or count a larger unit, such as {unit: MB, per: 1_000_000}",
+			"%v is more than a limit can count, which is %s", a, decimal.String(math.MaxInt32, u.Decimals))
+	case max(fixed, Amount(c.Each)) > a:
+		v.errorf(path, "raise it", "one request needs %v, but the limit admits %v", max(fixed, Amount(c.Each)), a)
+	}
+}
