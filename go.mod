@@ -8,6 +8,7 @@ godebug x509negativeserial=1
 ignore ./admin/ui/node_modules
 
 require (
+	filippo.io/bigmod v0.1.0
 	github.com/KimMachineGun/automemlimit v1.0.2
 	github.com/VictoriaMetrics/metrics v1.45.0
 	github.com/andybalholm/brotli v1.2.2

@@ -59,14 +59,18 @@ func LooksLikeToken(text string) bool {
 // "/" ) *"=" (RFC 6750 §2.1).
 func b64token(s string) bool {
 	s = strings.TrimRight(s, "=")
-	for i := 0; i < len(s); i++ {
-		c := s[i]
-		switch {
-		case 'A' <= c && c <= 'Z', 'a' <= c && c <= 'z', '0' <= c && c <= '9':
-		case c == '-', c == '.', c == '_', c == '~', c == '+', c == '/':
-		default:
+	for i := range len(s) {
+		if !inToken[s[i]] {
 			return false
 		}
 	}
 	return s != ""
 }
+
+// inToken is a table because comparisons of random characters make the processor mispredict most branches.
+var inToken = func() (in [256]bool) {
+	for _, c := range "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~+/" {
+		in[c] = true
+	}
+	return in
+}()

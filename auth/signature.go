@@ -26,10 +26,7 @@ var parser = jwt.NewParser(jwt.WithStrictDecoding())
 
 func decodeToken(text string) (*signedToken, *Error) {
 	t := &signedToken{claims: jwt.MapClaims{}}
-	token, parts, err := parser.ParseUnverified(text, t.claims)
-	if err == nil {
-		t.signature, err = parser.DecodeSegment(parts[2])
-	}
+	token, _, err := parser.ParseUnverified(text, t.claims)
 	if err == nil && !slices.Contains(acceptable, token.Method.Alg()) { // never none, never HS*: RFC 8725 §3.1
 		err = fmt.Errorf("%w: alg is %s", jwt.ErrTokenUnverifiable, token.Method.Alg())
 	}
@@ -39,7 +36,8 @@ func decodeToken(text string) (*signedToken, *Error) {
 	case err != nil:
 		return nil, invalidToken(ReasonMalformed, "The token cannot be read", err)
 	}
-	t.header, t.method, t.signed = token.Header, token.Method, text[:strings.LastIndexByte(text, '.')]
+	t.header, t.method = token.Header, token.Method
+	t.signed, t.signature = text[:strings.LastIndexByte(text, '.')], token.Signature
 	return t, nil
 }
 
@@ -85,7 +83,7 @@ func (is *trustedIssuer) firstSigner(t *signedToken, keys []*publicKey) (*public
 			refused = cmp.Or(refused, unfit)
 			continue
 		}
-		err := t.method.Verify(t.signed, t.signature, key.public)
+		err := key.verify(t)
 		if err == nil {
 			return key, nil
 		}
