@@ -38,7 +38,6 @@ type request struct {
 	clientTrace  bool             // the client's trace is continued
 	parent       telemetry.SpanID // the client's span
 	spansWanted  bool             // spans of stages are wanted
-	stageEnds    [maxStages]time.Duration
 	stagesDone   int
 
 	// ban
@@ -100,7 +99,6 @@ type request struct {
 	upstreamWait time.Duration      // time of waiting for upstreams, over all tries
 	transferTime time.Duration      // time of transferring bodies, at the pace of the client and the upstream
 	isStream     bool               // the answer is or was a stream
-	tries        [maxTracedTries]trace.Try
 	numTries     int
 
 	packer *packer // nil: the answer is not compressed
@@ -113,7 +111,6 @@ type request struct {
 
 	record telemetry.Record
 
-	chargeTraces [limiter.MaxCharges]trace.Charge
 	headerValues headerValues
 
 	*storage
@@ -127,6 +124,11 @@ type storage struct {
 	scratch       [512]byte
 	interruptFunc func()
 	interimFunc   func(int, http.Header)
+
+	// For the request trace. Only the elements that stagesDone, numTries and numCharges count are valid.
+	stageEnds    [maxStages]time.Duration
+	tries        [maxTracedTries]trace.Try
+	chargeTraces [limiter.MaxCharges]trace.Charge
 }
 
 // newRequest makes a request state with its storage.

@@ -82,7 +82,7 @@ const (
 // Reset empties the storage and releases every string in it.
 func (f *Fields) Reset() {
 	if len(f.Header) > keepFields || f.Header == nil {
-		f.Header = make(http.Header, 16)
+		f.Header = make(http.Header) // without a size: up to eight fields need no hashing and a quarter of the memory
 	} else {
 		clear(f.Header)
 	}

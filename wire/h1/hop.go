@@ -2,6 +2,7 @@ package h1
 
 import (
 	"iter"
+	"math/bits"
 	"net/http"
 	"net/textproto"
 	"strings"
@@ -41,20 +42,22 @@ func RemoveHopByHop(h http.Header) {
 			delete(h, textproto.CanonicalMIMEHeaderKey(name))
 		}
 	}
-	for i, name := range names {
-		if bit := Known(1) << i; HopByHop&bit != 0 {
-			delete(h, name)
-		} else if bit > HopByHop {
-			return
-		}
-	}
+	removeKnown(h, HopByHop)
 }
 
-// RemoveHopByHop applies [RemoveHopByHop] to f.Header. It costs nothing when the parser saw no such field. It
-// does not notice fields that were added later.
+// RemoveHopByHop applies [RemoveHopByHop] to f.Header. It looks only for fields that the parser saw, so it does not
+// notice those that were added later.
 func (f *Fields) RemoveHopByHop() {
-	if f.Has(HopByHop) {
+	if f.Connection&(ConnOther|ConnClose) != 0 {
 		RemoveHopByHop(f.Header)
+		return
+	}
+	removeKnown(f.Header, f.Known&HopByHop)
+}
+
+func removeKnown(h http.Header, set Known) {
+	for ; set != 0; set &= set - 1 {
+		delete(h, names[bits.TrailingZeros64(uint64(set))])
 	}
 }
 

@@ -51,7 +51,7 @@ func (m *Request) Reset() {
 // head stays unchanged. Nothing in m points into it, and one string is allocated.
 func ParseRequest(head []byte, m *Request, limits Limits) error {
 	if m.Header == nil {
-		m.Header = make(http.Header, 16)
+		m.Header = make(http.Header)
 	}
 	if len(head) > limits.headBytes() {
 		return errHeadTooLarge

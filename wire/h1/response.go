@@ -39,7 +39,7 @@ func (m *Response) Reset() {
 // Repairs are made in head itself. Nothing in m points into it, and one string is allocated.
 func ParseResponse(head []byte, method string, m *Response, limits Limits) error {
 	if m.Header == nil {
-		m.Header = make(http.Header, 16)
+		m.Header = make(http.Header)
 	}
 	if len(head) > limits.headBytes() {
 		return errHeadTooLarge

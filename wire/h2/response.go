@@ -45,7 +45,7 @@ type response struct {
 func (w *response) reset() {
 	h := w.header
 	if h == nil || len(h) > 64 {
-		h = make(http.Header, 16)
+		h = make(http.Header)
 	}
 	clear(h)
 	block, body := w.block[:0], w.body[:0]

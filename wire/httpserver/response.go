@@ -81,7 +81,7 @@ func (w *response) init(x *exchange) {
 func (w *response) reset() {
 	h := w.header
 	if h == nil || len(h) > 64 {
-		h = make(http.Header, 16)
+		h = make(http.Header)
 	}
 	clear(h)
 	w.header = h
