@@ -39,6 +39,8 @@ type Options struct {
 	Previous *Verifier
 	// Claims are the names of further claims that identities keep, sorted: see [Identity.Claim].
 	Claims []string
+	// AllClaims lets identities keep every claim: see [Identity.Claims].
+	AllClaims bool
 }
 
 // settings is the part of conf.Auth that affects how tokens are verified. Cached tokens are kept across
@@ -48,6 +50,7 @@ type settings struct {
 	superAdmin string
 	capacity   int
 	claims     []string
+	allClaims  bool
 }
 
 // trustedIssuer is one compiled conf.Issuer.
@@ -70,7 +73,7 @@ type trustedIssuer struct {
 func Compile(a conf.Auth, keys *KeyStore, o Options) (*Verifier, error) {
 	v := &Verifier{
 		keys:     keys,
-		settings: settings{a.Issuers, a.SuperAdminPermission, a.CacheTokens, o.Claims},
+		settings: settings{a.Issuers, a.SuperAdminPermission, a.CacheTokens, o.Claims, o.AllClaims},
 		issuers:  map[string][]*trustedIssuer{},
 		header:   http.CanonicalHeaderKey(cmp.Or(a.TenantHeader.Name, defaultTenantHeader)),
 	}

@@ -49,6 +49,7 @@ type Identity struct {
 
 	signer *publicKey        // the key that signed a JWT
 	claims map[string]string // further claims, see Options.Claims
+	all    map[string]any    // see Options.AllClaims
 }
 
 // Claim returns the text of a claim that [Options].Claims names, or "" if the credential does not have it. The text may
@@ -58,6 +59,15 @@ func (id *Identity) Claim(name string) string {
 		return ""
 	}
 	return id.claims[name]
+}
+
+// Claims returns all claims of a token as JSON has them, if [Options].AllClaims is set, or else nil. They must not be
+// changed.
+func (id *Identity) Claims() map[string]any {
+	if id == nil {
+		return nil
+	}
+	return id.all
 }
 
 // Withdrawn reports whether the issuer no longer lists the key that signed the token.

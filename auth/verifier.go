@@ -114,6 +114,9 @@ func (v *Verifier) verify(token string, now time.Time) (result verification, err
 		identity.SuperAdmin = identity.Has(admin) && !result.issuer.ofAllOrganizations()
 	}
 	identity.signer, identity.claims = result.key, claimTexts(claims, v.settings.claims)
+	if v.settings.allClaims {
+		identity.all = claims
+	}
 	result.identity = identity
 	return result, nil
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"reflect"
 	"strings"
-	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -297,21 +296,12 @@ func (d *decoder) wrongKind(n *yaml.Node, path, want, hint string) {
 	d.at(d.pos(n), path, "must be "+want+", not "+kindName(n), hint)
 }
 
-// offsetPos returns the position of the byte offset in the value at pos. For a value that is not written
-// literally (with escapes, or on several lines) it returns the beginning.
+// offsetPos returns the position of the byte offset in the value at pos.
 func (d *decoder) offsetPos(pos Position, value string, offset int) Position {
 	if d.defaults {
 		return pos
 	}
-	line := []rune(d.sources.line(pos))
-	if pos.Column < 1 || pos.Column-1 > len(line) {
-		return pos
-	}
-	rest := string(line[pos.Column-1:])
-	if i := strings.Index(rest, value); i >= 0 && i <= 1 {
-		pos.Column += utf8.RuneCountInString(rest[:i+offset])
-	}
-	return pos
+	return d.sources.offsetPos(pos, value, offset)
 }
 
 func lowerFirst(s string) string {

@@ -128,6 +128,11 @@ var defaults = map[string]fallback{
 	"Route.rewrite_response": {`[redirects]`, "a client that follows a redirect must reach the service again"},
 	"Route.cost":             {`1`, "one request counts as one"},
 
+	"Authorizer.path":     {`/`, "small authorizers answer on every path"},
+	"Authorizer.protocol": {`forward_auth`, "most authorizers speak it, and it leaves the refusal to them"},
+	"Authorizer.timeout":  {`5s`, "enough to renew a session at an identity provider; every request waits this long for one that hangs"},
+	"AuthorizerCache.by":  {`request`, "an answer about one request must not open another"},
+
 	"Mirror.sample":     {`100%`, "as in nginx and Envoy"},
 	"Mirror.body":       {`true`, "a service needs it to do the same work"},
 	"Mirror.max_body":   {`1MiB`, "a copy is held in memory, and larger bodies are uploads"},

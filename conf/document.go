@@ -23,18 +23,21 @@ type Document struct {
 	Tiers     map[string]Limit   `yaml:"tiers" doc:"Quotas by tier name. Absent: standard, premium and enterprise at 1,000, 5,000 and 10,000 requests an hour."`
 	Limits    Limits             `yaml:"limits" doc:"Which limits apply to whom."`
 	Services  map[string]Service `yaml:"services" doc:"Upstream services by name."`
-	Routes    []Route            `yaml:"routes" doc:"Which requests go to which service. The most specific route applies; the order in the file does not matter."`
-	Accept    *Accept            `yaml:"accept" doc:"What requests may look like, on routes without their own accept. Absent: anything that is HTTP."`
-	CORS      *CORS              `yaml:"cors" doc:"Cross-origin rules for browsers, on routes without their own cors. Absent: the CORS headers of services are not changed."`
-	Compress  *Compress          `yaml:"compress" doc:"Compression of responses, on routes without their own compress: on, off, or a mapping. Absent: responses are not changed."`
-	Headers   Headers            `yaml:"headers" doc:"Security headers on responses."`
-	ErrorPage map[string]string  `yaml:"error_pages" doc:"HTML files for sluice's own errors, by status or class: {404: missing.html, 5xx: trouble.html}. Browsers get them when a person opens a page; other clients get problem+json. Absent: a built-in page."`
-	WAF       WAF                `yaml:"waf" doc:"The web application firewall and the address lists."`
-	Logs      Logs               `yaml:"logs" doc:"Access and payload logs."`
-	Traces    *Traces            `yaml:"traces" doc:"Where the spans of requests are exported to."`
-	Alerts    Alerts             `yaml:"alerts" doc:"Conditions that raise an alert, and who is notified."`
-	Usage     Usage              `yaml:"usage" doc:"Usage by tenant, key, route and endpoint for invoices, and its export to billing: on, off, or a mapping."`
-	Include   OneOrMore          `yaml:"include" doc:"Further files with settings: a file, a folder, a pattern such as conf.d/*.yaml, or a list of them."` // nil after loading
+
+	Authorizers map[string]Authorizer `yaml:"authorizers" doc:"Services that decide whether a request may pass, by name."`
+
+	Routes    []Route           `yaml:"routes" doc:"Which requests go to which service. The most specific route applies; the order in the file does not matter."`
+	Accept    *Accept           `yaml:"accept" doc:"What requests may look like, on routes without their own accept. Absent: anything that is HTTP."`
+	CORS      *CORS             `yaml:"cors" doc:"Cross-origin rules for browsers, on routes without their own cors. Absent: the CORS headers of services are not changed."`
+	Compress  *Compress         `yaml:"compress" doc:"Compression of responses, on routes without their own compress: on, off, or a mapping. Absent: responses are not changed."`
+	Headers   Headers           `yaml:"headers" doc:"Security headers on responses."`
+	ErrorPage map[string]string `yaml:"error_pages" doc:"HTML files for sluice's own errors, by status or class: {404: missing.html, 5xx: trouble.html}. Browsers get them when a person opens a page; other clients get problem+json. Absent: a built-in page."`
+	WAF       WAF               `yaml:"waf" doc:"The web application firewall and the address lists."`
+	Logs      Logs              `yaml:"logs" doc:"Access and payload logs."`
+	Traces    *Traces           `yaml:"traces" doc:"Where the spans of requests are exported to."`
+	Alerts    Alerts            `yaml:"alerts" doc:"Conditions that raise an alert, and who is notified."`
+	Usage     Usage             `yaml:"usage" doc:"Usage by tenant, key, route and endpoint for invoices, and its export to billing: on, off, or a mapping."`
+	Include   OneOrMore         `yaml:"include" doc:"Further files with settings: a file, a folder, a pattern such as conf.d/*.yaml, or a list of them."` // nil after loading
 
 	file      string
 	hash      string
@@ -134,6 +137,9 @@ type Admin struct {
 	OIDC    *AdminOIDC   `yaml:"oidc" doc:"OpenID Connect provider whose access tokens identify operators, in addition to the token."`
 	Audit   AdminAudit   `yaml:"audit" doc:"The audit log of what operators did."`
 	Session AdminSession `yaml:"session" doc:"How long operators stay signed in to the web page."`
+
+	TLS            *Certificate `yaml:"tls" doc:"Serve TLS with this certificate, which is reloaded when its files change. Without TLS, other machines then get only /healthz, /readyz and /metrics. Absent: plain HTTP."`
+	TrustedProxies []Prefix     `yaml:"trusted_proxies" doc:"Networks of proxies in front of the admin listener. Their X-Forwarded-For names the operator's address, for the audit log and the limit on wrong tokens. Absent: none."`
 }
 
 // AdminSession bounds the sessions of the web page.

@@ -40,7 +40,8 @@ func (d *Document) deriveAnswer(path string, r *Route) {
 	if !r.answersItself() {
 		return
 	}
-	callers := len(r.Tenants)+len(r.Tiers)+len(r.Require) > 0 || r.Limit != nil && r.Limit.By == "subject"
+	callers := len(r.Tenants)+len(r.Tiers)+len(r.Require) > 0 || r.Limit != nil && r.Limit.By == "subject" ||
+		r.Allow != "" || r.Authorizer != ""
 	if !d.given[path+".auth"] && !callers {
 		r.Auth = "none"
 	}

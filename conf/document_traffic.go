@@ -163,6 +163,8 @@ type Route struct {
 	Auth       string            `yaml:"auth" enum:"required|optional|none" doc:"required: 401 without a valid credential; optional: a missing credential is accepted, an invalid one gets 401; none: credentials are not checked. A route without a service and without conditions for callers has none. Default: required"`
 	TokenFrom  []string          `yaml:"token_from" doc:"Where a credential may be besides the header, because pages cannot set a header for a WebSocket or an EventSource: subprotocol, query or cookie, with a name as in query:token, or without one for access_token. Default: [subprotocol] with auth: required, else none."`
 	Require    []string          `yaml:"require" doc:"Permissions that the caller must have, all of them."`
+	Authorizer string            `yaml:"authorizer" json:",omitempty" doc:"The authorizer that is asked whether a request may pass."`
+	Allow      string            `yaml:"allow" json:",omitempty" lines:"true" doc:"Rule in CEL that must be true, or the request gets 403. It knows tenant, tier, subject, permissions, claims, request.method, request.host, request.path and request.headers."`
 	Limit      *RouteLimit       `yaml:"limit" doc:"A further limit for this route."`
 	Cost       Cost              `yaml:"cost" doc:"How much of the quota one request uses: a number, or where its answer says it. 0 uses nothing, which holds for routes without a service. Default: 1"`
 	Timeout    Duration          `yaml:"timeout" min:"1ms" doc:"How long the service may take to answer. Default: the service's timeout.request"`

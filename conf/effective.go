@@ -12,9 +12,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"go.yaml.in/yaml/v3"
 
+	"sluice/internal/placeholder"
 	"sluice/internal/weburl"
 )
 
@@ -22,6 +24,14 @@ import (
 // the secrets, it is a configuration with the same meaning.
 func Effective(d *Document) ([]byte, error) {
 	e := encoder{doc: d, redact: true}
+	return marshal(e.section(reflect.ValueOf(d).Elem(), ""))
+}
+
+// Public is [Effective] for operators who may not read the files. It also redacts the plain texts that routes and
+// authorizers send to services, because nobody can tell which of them are credentials, and the credentials that
+// routes expect in headers.
+func Public(d *Document) ([]byte, error) {
+	e := encoder{doc: d, redact: true, public: true}
 	return marshal(e.section(reflect.ValueOf(d).Elem(), ""))
 }
 
@@ -88,6 +98,7 @@ func writeTree(w io.Writer, n *yaml.Node) {
 type encoder struct {
 	doc    *Document
 	redact bool
+	public bool // redacts more: see Public
 	sparse bool // leaves out every zero value, and so the defaults
 }
 
@@ -132,7 +143,8 @@ func (e encoder) value(v reflect.Value, path string, f field) *yaml.Node {
 	switch {
 	case t.Kind() == reflect.Pointer:
 		return e.value(v.Elem(), path, f)
-	case e.redact && e.doc.fromFile[path]: // people keep in files what they do not want to be shown
+	// People keep in files what they do not want to be shown, and a rule may compare a header with a secret.
+	case e.redact && (e.doc.fromFile[path] || f.owner == "Route" && f.key == "allow" && e.doc.written[path] != ""):
 		return &yaml.Node{Kind: yaml.ScalarNode, Value: redacted, Style: yaml.SingleQuotedStyle}
 	case t == reflect.TypeFor[Cost]() && v.Interface().(Cost).From == "":
 		return e.scalar(v.FieldByName("Each"))
@@ -162,7 +174,8 @@ func (e encoder) value(v reflect.Value, path string, f field) *yaml.Node {
 		for _, name := range sortedKeys(reflectKeys(v)) {
 			at := keyPath(path, name)
 			child := e.value(v.MapIndex(reflect.ValueOf(name)), at, f)
-			if e.redact && f.setsHeaders() && e.secretHeader(name, at) {
+			if (e.redact && f.setsHeaders() || e.public && f.key == "headers") && e.doc.SecretHeader(name, at) ||
+				e.public && f.goesToService(path) && hasPlainText(child) {
 				child.SetString(redacted)
 			}
 			key := &yaml.Node{}
@@ -193,17 +206,17 @@ func reflectKeys(v reflect.Value) map[string]struct{} {
 	return keys
 }
 
-// secretHeader reports whether the value of a configured header may be a credential for a service: by its name,
-// or because it came from the environment.
-func (e encoder) secretHeader(name, path string) bool {
-	_, written := e.doc.written[path]
+// SecretHeader reports whether the value of the header at path may be a credential: by its name, or because it came
+// from the environment.
+func (d *Document) SecretHeader(name, path string) bool {
+	_, written := d.written[path]
 	return written || secretName.MatchString(name)
 }
 
 // setsHeaders reports whether f maps names of headers to the values that are sent.
 func (f field) setsHeaders() bool {
 	switch f.owner {
-	case "Route":
+	case "Route", "Authorizer":
 		return f.key == "set_headers"
 	case "Headers":
 		return f.key == "set"
@@ -213,6 +226,20 @@ func (f field) setsHeaders() bool {
 		return f.key == "set" || f.key == "add" || f.key == "append"
 	}
 	return false
+}
+
+// goesToService reports whether f, which is at path, maps names to values that only a service gets.
+func (f field) goesToService(path string) bool {
+	changes := (f.owner == "FieldChanges" || f.owner == "BodyChanges") && f.key != "rename"
+	return f.key == "set_headers" || changes && strings.Contains(path, "].request.")
+}
+
+// hasPlainText reports whether a value has a letter or a digit outside of its placeholders, or in their defaults.
+func hasPlainText(n *yaml.Node) bool {
+	parts, wrong := placeholder.Parse(n.Value)
+	return wrong != nil || slices.ContainsFunc(parts, func(p placeholder.Part) bool {
+		return strings.ContainsFunc(p.Text+p.Default, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) })
+	})
 }
 
 func (e encoder) scalar(v reflect.Value) *yaml.Node {

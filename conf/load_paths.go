@@ -39,6 +39,10 @@ func findFiles(d *Document) {
 			find(&c.CRL)
 		}
 	}
+	if t := d.Admin.TLS; t != nil {
+		find(&t.Cert)
+		find(&t.Key)
+	}
 	for _, s := range d.Services {
 		if s.TLS != nil {
 			find(&s.TLS.CA)

@@ -121,6 +121,7 @@ func protectsMore(rt, other *Route) bool {
 		return false
 	}
 	return rt.Auth == "required" && other.Auth != "required" ||
+		rt.Authorizer != "" && rt.Authorizer != other.Authorizer || rt.Allow != "" && rt.Allow != other.Allow ||
 		slices.ContainsFunc(rt.Require, func(p string) bool { return !slices.Contains(other.Require, p) }) ||
 		slices.ContainsFunc(rt.IP.Deny, func(p Prefix) bool { return !slices.Contains(other.IP.Deny, p) })
 }

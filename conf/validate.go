@@ -18,6 +18,7 @@ func validate(d *Document, dec *decoder) {
 	v.limits()
 	v.services()
 	v.routes()
+	v.authorizers()
 	v.browser()
 	v.waf()
 	v.observability()

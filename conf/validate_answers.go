@@ -32,7 +32,7 @@ func (v *validator) answer(path string, rt *Route) {
 		v.withoutService(path, rt)
 	}
 	if rt.Redirect != nil && !v.broken(path+".redirect") {
-		v.redirect(path+".redirect", rt)
+		v.redirectTarget(path+".redirect.to", rt.Redirect.To, rt)
 	}
 	if a := rt.Respond; a != nil && !v.broken(path+".respond") {
 		v.respond(path+".respond", a)

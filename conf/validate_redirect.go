@@ -6,10 +6,9 @@ import (
 	"sluice/internal/placeholder"
 )
 
-// redirect checks the target of a redirect. Its host is written, or comes from what sluice knows about the caller:
-// otherwise anybody could make links to the gateway that lead elsewhere.
-func (v *validator) redirect(path string, rt *Route) {
-	at, to := path+".to", rt.Redirect.To
+// redirectTarget checks the target of a redirect. Its host is written, or comes from what sluice knows about the
+// caller: otherwise anybody could make links to the gateway that lead elsewhere.
+func (v *validator) redirectTarget(at, to string, rt *Route) {
 	parts := v.template(at, to, rt, nil)
 	if parts == nil || v.broken(at) {
 		return

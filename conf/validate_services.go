@@ -37,6 +37,9 @@ func (v *validator) services() {
 // exist, because any service may have been meant.
 func (v *validator) usedServices() map[string]bool {
 	used := map[string]bool{}
+	for _, a := range v.doc.Authorizers {
+		used[a.Service] = true
+	}
 	for i, rt := range v.doc.Routes {
 		if rt.answersItself() {
 			continue

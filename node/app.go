@@ -253,7 +253,7 @@ const (
 
 func (a *app) effective() []byte {
 	doc, _ := a.reloader.Document()
-	text, err := conf.Effective(doc)
+	text, err := conf.Public(doc)
 	if err != nil {
 		panic("BUG: the configuration in force cannot be rendered: " + err.Error())
 	}

@@ -16,8 +16,8 @@ import (
 // troubleInterval is how often watchTrouble checks.
 const troubleInterval = time.Second
 
-// watchTrouble reports problems with the configuration file, logs, memory, certificates, proxies and other nodes
-// to /readyz, the metrics and sluice top. None of them makes this node unready.
+// watchTrouble reports problems with the configuration file, logs, memory, certificates, proxies, authorizers and
+// other nodes to /readyz, the metrics and sluice top. None of them makes this node unready.
 func (a *app) watchTrouble(ctx context.Context) error {
 	tick := time.NewTicker(troubleInterval)
 	defer tick.Stop()
@@ -29,6 +29,7 @@ func (a *app) watchTrouble(ctx context.Context) error {
 		a.health.Degrade("certificates", a.certs.ACME.Trouble())
 		a.health.Degrade("memory", a.fullMemory())
 		a.health.Degrade("proxies", a.gateway.ProxyTrouble(time.Now()))
+		a.health.Degrade("authorizers", a.gateway.AuthorizerTrouble(time.Now()))
 		select {
 		case <-tick.C:
 		case <-ctx.Done():

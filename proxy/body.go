@@ -9,8 +9,6 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"sluice/proxy/upstream"
 )
 
 // bufferedBody is a request body that was read for inspection, and the rest that was not read.
@@ -189,7 +187,7 @@ type countedBody struct {
 	timedOut bool // the client sent it too slowly, or the exchange with the upstream was over
 
 	trailer *http.Header
-	drop    *upstream.NameSet
+	route   *route // says which fields of the trailer are dropped
 }
 
 func (b *countedBody) Read(p []byte) (int, error) {
@@ -206,7 +204,7 @@ func (b *countedBody) Read(p []byte) (int, error) {
 	}
 	if err == io.EOF && b.trailer != nil {
 		for name := range *b.trailer {
-			if b.drop.Has(name) {
+			if b.route.drop.Has(name) || b.route.deciders.reserves(name) {
 				delete(*b.trailer, name)
 			}
 		}

@@ -26,7 +26,10 @@ type compiler struct {
 	limitsRevision uint64
 	stripped       []string       // client fields that are never forwarded
 	claims         []string       // that placeholders name
+	allClaims      bool           // a rule or an authorizer reads them
 	limited        map[string]int // number of routes with a limit, by name
+
+	reserved map[string][]string // headers that authorizers set, by the service that gets them
 }
 
 // Revision is a compiled configuration that has not been applied yet.
@@ -64,6 +67,7 @@ func (g *Gateway) Compile(doc *conf.Document) (*Revision, conf.Problems) {
 	c.listeners()
 	c.limits()
 	c.services()
+	c.authorizers()
 	c.routes()
 	c.auth()
 	c.compileErrorPages()
@@ -115,7 +119,8 @@ func (c *compiler) auth() {
 		previous = live.verifier
 	}
 	slices.Sort(c.claims)
-	v, err := auth.Compile(c.doc.Auth, c.g.deps.Keys, auth.Options{Previous: previous, Claims: slices.Compact(c.claims)})
+	v, err := auth.Compile(c.doc.Auth, c.g.deps.Keys,
+		auth.Options{Previous: previous, Claims: slices.Compact(c.claims), AllClaims: c.allClaims})
 	c.fault("auth", err)
 	c.out.verifier = v
 	c.out.keepExpired = c.doc.Auth.ExpiredStreams == "keep"
@@ -285,6 +290,7 @@ func (c *compiler) route(i int, r *conf.Route) *route {
 	}
 	names := slices.Sorted(maps.Keys(r.SetHeaders))
 	out.ownFields = upstream.NewNameSet(c.stripped...)
+	out.deciders = c.deciders(path, r)
 	out.request, out.response = c.requestChanges(path+".request", r.Request, out), c.responseChanges(path+".response", r.Response, out)
 	if out.response != nil && out.response.cookiePath != nil {
 		out.rewrites.cookies = false

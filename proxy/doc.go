@@ -13,6 +13,7 @@
 //	  capture   whether the payload is logged
 //	  size      declared size of the body, form of the head       413 414 415 431
 //	  waf       rules and structural limits; reads the body       403 413
+//	  decide    the route's authorizer, then its rule             401 403 503
 //	  transform path, query, host and body for the service        400 413 415
 //	  validate  the service's OpenAPI document                    404 405 422
 //	  concurrency: requests under way, of the caller and at the service  429 503

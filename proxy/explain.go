@@ -22,7 +22,7 @@ const maxTracedTries = 4
 const maxExplanation = 4 << 10
 
 // maxStages bounds the pipeline, so that the request state has room for the times of all stages.
-const maxStages = 20
+const maxStages = 22
 
 const _ = uint(maxStages - len(pipeline)) // the pipeline fits
 
@@ -62,6 +62,9 @@ func (req *request) trace() trace.Request {
 	j := trace.Request{Charges: req.chargeTraces[:0], Tries: req.tries[:req.numTries], ServiceReason: req.serviceReason, Queued: req.queued}
 	if id := req.identity; req.tier != nil && id.Tier != "" && id.Tier != req.tier.name && (req.override == nil || req.override.tier == nil) {
 		j.UnknownTier = id.Tier
+	}
+	if req.decided != nil {
+		j.Decision = req.decided.Decision
 	}
 	d := &req.decision
 	for i := range min(req.numCharges, d.N) {

@@ -30,6 +30,7 @@ var pipeline = [...]stage{
 	{"capture", (*Gateway).beginCapture},       // decides whether the payload is logged; refuses nothing
 	{"size", (*Gateway).checkSize},             // before the quota, which a body that is too large must not cost
 	{"waf", (*Gateway).inspect},                // the most expensive check, but a refused request must not cost quota
+	{"decide", (*Gateway).decide},              // the route's authorizer and rule, about the request as the client sent it
 	{"transform", (*Gateway).transform},        // what the service gets in place of what the client sent
 	{"validate", (*Gateway).validate},          // against the service's document; after the firewall, which finds attacks
 	{"concurrency", (*Gateway).limitUnderWay},  // may wait for the service; before the quotas, which a refusal must not cost

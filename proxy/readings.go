@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
+	"strings"
 
 	"sluice/conf"
 	"sluice/proxy/router"
@@ -56,6 +57,12 @@ func covers(a, b conf.Route, elsewhere bool) bool {
 	if !slices.ContainsFunc(b.Require, func(p string) bool { return !slices.Contains(a.Require, p) }) {
 		b.Require = a.Require
 	}
+	if b.Authorizer == "" {
+		b.Authorizer = a.Authorizer
+	}
+	if b.Allow == "" {
+		b.Allow = a.Allow
+	}
 	if b.Limit == nil {
 		b.Limit = a.Limit
 	}
@@ -90,7 +97,7 @@ func (req *request) checkOtherRoute() *refusal {
 // cover that, unless a service could read it as a path for which other rules hold. Then it is the normal form.
 func (req *request) forwardedPath() string {
 	written := req.writtenPath
-	if written == req.path || written == "" {
+	if written == req.path || written == "" || req.decided != nil { // an authorizer or a rule has judged the normal form
 		return req.path
 	}
 	switch req.snapshot.router.Compare(req.origin.host, written, req.route.index) {
@@ -103,4 +110,39 @@ func (req *request) forwardedPath() string {
 		}
 	}
 	return written
+}
+
+// reading is a method and a normalised path as which some services read a request.
+type reading struct{ method, path string }
+
+// maxReadings bounds the readings about which an authorizer is asked for one request.
+const maxReadings = 8
+
+// readings appends all readings of the request to list, its own first. ok is false if they are too many, or one of them
+// is no valid path.
+func (req *request) readings(list []reading) (_ []reading, ok bool) {
+	list = append(list, reading{req.r.Method, req.path})
+	add := func(r reading) {
+		if len(list) <= maxReadings && !slices.Contains(list, r) {
+			list = append(list, r)
+		}
+	}
+	if strings.ContainsAny(req.path, "%;") {
+		for i := 0; i < len(list); i++ { // also those that this loop adds
+			for _, read := range router.Readings(req.match.AsWritten) {
+				add(reading{req.r.Method, read(list[i].path)})
+			}
+			if slash := strings.ReplaceAll(list[i].path, "%2F", "/"); !req.match.AsWritten && slash != list[i].path {
+				slash, _ = router.Normalize(slash) // for services to which a backslash is none
+				add(reading{req.r.Method, slash})
+			}
+		}
+	}
+	paths := len(list)
+	for method := range req.snapshot.router.Overrides(req.r.Method, req.r.Header) {
+		for i := range paths {
+			add(reading{method, list[i].path})
+		}
+	}
+	return list, len(list) <= maxReadings && !slices.ContainsFunc(list, func(r reading) bool { return r.path == "" })
 }

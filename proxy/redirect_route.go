@@ -19,7 +19,7 @@ func (c *compiler) redirect(r *conf.Route) ownAnswer {
 		panic("BUG: conf has not checked the status of a redirect: " + err.Error())
 	}
 	local := !strings.Contains(text, "://")
-	keepsQuery := !strings.Contains(text, "?") && !strings.Contains(text, "{uri")
+	keepsQuery := !strings.Contains(text, "?") && !strings.Contains(text, "{uri") && !strings.Contains(text, "{url")
 	return func(g *Gateway, req *request) *refusal {
 		location, ok := to.text(req)
 		if !ok {

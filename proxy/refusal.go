@@ -24,6 +24,8 @@ const (
 	codeForbidden
 	codeTenantMismatch
 	codeSuspended
+	codeDenied
+	codeNoDecision
 	codeQuotaExceeded
 	codeQuotaUnknown
 	codeConcurrency
@@ -65,6 +67,8 @@ var refusals = [numCodes]struct {
 	codeForbidden:         {"forbidden", 403, "Permission missing", "The credential does not hold a permission that this route requires."},
 	codeTenantMismatch:    {"tenant-mismatch", 403, "Tenant contradicts the credential", "The tenant header names another tenant than the credential."},
 	codeSuspended:         {"tenant-suspended", 403, "Tenant suspended", "The tenant is suspended."},
+	codeDenied:            {"denied", 403, "Access denied", "The route's rule or its authorizer does not allow this request."},
+	codeNoDecision:        {"authorizer-unavailable", 503, "Access cannot be checked", "The service that decides about access gave no answer; try again."},
 	codeQuotaExceeded:     {"quota-exceeded", 429, "Request quota exceeded", "The quota is used up for now."},
 	codeQuotaUnknown:      {"quota-unknown", 429, "Quota cannot be checked", "The gateway cannot check this quota at the moment; try again."},
 	codeConcurrency:       {"too-many-at-once", 429, "Too many requests at once", "As many requests are under way as the limit allows at once; try again when one has ended."},

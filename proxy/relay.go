@@ -171,6 +171,9 @@ func (req *request) setResponseHeaders(h http.Header) {
 	req.snapshot.headers.apply(h, req.r.TLS != nil)
 	req.setSplitCookie(h)
 	req.setStickyCookie(h)
+	if req.decided != nil {
+		req.decided.setCookies(h)
+	}
 	req.explain(h, req.handler.gateway.deps.AccessLog)
 	if req.handler.closing.Load() && req.in.Status != http.StatusSwitchingProtocols {
 		h["Connection"] = closing

@@ -89,6 +89,8 @@ type request struct {
 	// waf
 	buffered bufferedBody // the part of the body that was read
 
+	decided *decided // decide; nil: the route has neither an authorizer nor a rule
+
 	sent sentRequest // transform
 
 	// rewrite, then forward

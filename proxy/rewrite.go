@@ -33,6 +33,9 @@ func (g *Gateway) prepareRequest(req *request) *refusal {
 	if req.listener.asksCertificate || req.origin.trusted {
 		req.setCertificate()
 	}
+	if req.decided != nil {
+		req.decided.setHeaders(req)
+	}
 	for _, f := range rt.setHeaders {
 		(*requestHeader)(req).set(f.Name, f.Value) // in place of what the gateway would say
 	}
@@ -64,7 +67,7 @@ func (g *Gateway) prepareRequest(req *request) *refusal {
 				return ref
 			}
 		}
-		req.body = countedBody{src: req.clientBody(), limit: rt.maxBody, trailer: &r.Trailer, drop: rt.drop}
+		req.body = countedBody{src: req.clientBody(), limit: rt.maxBody, trailer: &r.Trailer, route: rt}
 		if req.sent.mustBeCall {
 			req.body.src = &callBody{src: req.body.src}
 		}

@@ -28,6 +28,8 @@ type snapshot struct {
 	services  map[string]*service
 	verifier  *auth.Verifier
 
+	authorizers map[string]*authorizer
+
 	tenantHeader     string        // canonical
 	keyHeader        string        // canonical; "": no API keys
 	keyPrefix        string        // "": no API keys
@@ -98,6 +100,7 @@ type route struct {
 	tokenLocations auth.TokenLocations // where credentials may be, besides the header
 	require        []string
 	insufficient   *auth.Error // refuses a caller without require
+	deciders       *deciders   // nil: none
 	limit          *routeLimit // nil: none
 	cost           int64
 	maxBody        int64   // -1: no limit

@@ -225,6 +225,9 @@ func valueOf(source, name string) func(*request) string {
 			}
 			return req.path
 		}
+	case "url":
+		uri := valueOf("uri", "")
+		return func(req *request) string { return req.origin.scheme + "://" + req.origin.host + uri(req) }
 	case "query":
 		return func(req *request) string {
 			value, _ := firstParameter(req.r.URL.RawQuery, name)

@@ -222,7 +222,7 @@ func (c *compiler) fieldChanges(f *conf.FieldChanges, rt *route, isHeader bool) 
 		out.remove = append(out.remove, canonical(name))
 	}
 	for _, from := range slices.Sorted(maps.Keys(f.Rename)) {
-		own := isHeader && rt.ownFields.Has(canonical(from))
+		own := isHeader && (rt.ownFields.Has(canonical(from)) || rt.deciders.reserves(from))
 		out.rename = append(out.rename, renaming{canonical(from), canonical(f.Rename[from]), own})
 	}
 	return out

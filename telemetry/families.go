@@ -34,6 +34,8 @@ var families = []Family{
 	{"sluice_allowances", typeGauge, []string{"kind"}, "Entries of the allowlist, by kind: address, tenant, subject or key."},
 	{"sluice_auth_failures_total", typeCounter, []string{"method", "reason"}, "Credentials that were refused."},
 	{"sluice_auth_total", typeCounter, []string{"method"}, "Requests by how the caller was identified: jwt, key, certificate or anonymous."},
+	{"sluice_authorizer_answers_total", typeCounter, []string{"authorizer", "result", "source"}, "Answers of an authorizer: allowed, refused, or failed (none in time, or none that can be used); from the service or from the cache."},
+	{"sluice_authorizer_seconds_total", typeCounter, []string{"authorizer"}, "Total time of waiting for the authorizer; divide it by the answers from the service for the mean."},
 	{"sluice_bans", typeGauge, []string{"kind", "source"}, "Bans in force on this node, by kind of target and by source: operator or detector."},
 	{"sluice_budget_used_ratio", typeGauge, []string{"tenant", "limit"}, "Share of a tenant's budget that the cluster has spent, for limits whose cost comes from the answer. For the tenants with live series."},
 	{"sluice_build_info", typeGauge, []string{"version", "revision", "go"}, "Always 1; the labels say what this binary was built from."},
@@ -136,6 +138,8 @@ var families = []Family{
 var ownFamilies = []string{
 	"sluice_auth_failures_total",
 	"sluice_auth_total",
+	"sluice_authorizer_answers_total",
+	"sluice_authorizer_seconds_total",
 	"sluice_build_info",
 	"sluice_mirror_requests_total",
 	"sluice_retries_total",

@@ -54,6 +54,7 @@ var Sources = []Source{
 	{"host", Single, Checked},
 	{"path", Either, Checked},
 	{"uri", Single, Free}, // path and query
+	{"url", Single, Free}, // scheme, host, path and query
 	{"query", Always, Free},
 	{"header", Always, Free},
 	{"cookie", Always, Free},

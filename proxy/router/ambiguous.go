@@ -2,6 +2,7 @@ package router
 
 import (
 	"errors"
+	"iter"
 	"net/http"
 	"slices"
 	"strings"
@@ -27,6 +28,22 @@ func (r *Router) Method(method string) string {
 // methodOverrideFields are the fields in which a POST can name another method. Rails, Laravel, Symfony and Express
 // read them.
 var methodOverrideFields = [...]string{"X-Http-Method-Override", "X-Http-Method", "X-Method-Override"}
+
+// Overrides yields the methods that the header of a request names in place of its own.
+func (r *Router) Overrides(method string, h http.Header) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		if method != http.MethodPost {
+			return
+		}
+		for _, name := range &methodOverrideFields {
+			for _, other := range h[name] {
+				if other = r.Method(strings.TrimSpace(other)); h1.ValidMethod(other) && !yield(other) {
+					return
+				}
+			}
+		}
+	}
+}
 
 // ambiguous reports whether a service could read the request as one for other routes. Some services decode slashes
 // before they split the path, as WSGI and ASGI require. Servlet containers drop path parameters (RFC 3986 §3.3).
@@ -73,12 +90,10 @@ func (r *Router) ambiguous(host string, s *search) bool {
 		found.add(r, host, path, s.method, s)
 	}
 	onlyParameters = onlyParameters && found.route >= 0
-	for _, name := range methodOverrideFields {
-		for _, method := range s.header[name] {
-			if method = r.Method(strings.TrimSpace(method)); overridden && h1.ValidMethod(method) {
-				for _, path := range paths {
-					found.add(r, host, path, method, s)
-				}
+	if overridden {
+		for method := range r.Overrides(s.method, s.header) {
+			for _, path := range paths {
+				found.add(r, host, path, method, s)
 			}
 		}
 	}

@@ -40,6 +40,17 @@ type Charge struct {
 	Decimals       uint8  // Limit and Remaining are in so many decimal places of Unit
 }
 
+// Decision is what the authorizer and the rule of a route said. Its texts are not a part of the request's buffers.
+type Decision struct {
+	Authorizer string            // "": none was asked
+	Answer     telemetry.Verdict // of the authorizer
+	Status     int               // of its answer; 0: there was none
+	Kept       bool              // the answer came from the cache
+	Took       time.Duration
+	Rule       string // as the configuration has it; "": none was evaluated
+	RuleHolds  bool
+}
+
 // Try is one attempt at an upstream.
 type Try struct {
 	Upstream string
@@ -58,6 +69,7 @@ type Try struct {
 type Request struct {
 	Charges       []Charge
 	Tries         []Try
+	Decision      Decision
 	Scheme        string          // of the client's request; only for spans
 	SentPath      string          // that the service got, without the prefix of its URL; only for spans
 	Queued        time.Duration   // waiting for a place at the service, before the first try

@@ -74,6 +74,7 @@ func Explain(r *telemetry.Record, j *Request, red *redact.Redactor) *Explanation
 	if advice := r.Misfit.Advice(r.Client); advice != "" {
 		x.Notes = append(x.Notes, advice)
 	}
+	x.Notes = append(x.Notes, j.Decision.notes()...)
 	if j.Queued > 0 {
 		x.Notes = append(x.Notes, fmt.Sprintf("it waited %.1f ms for a place at the service %s, which was busy", millis(j.Queued), r.Service))
 	}
@@ -100,6 +101,28 @@ func Explain(r *telemetry.Record, j *Request, red *redact.Redactor) *Explanation
 	}
 	x.Firewall, x.Response = firewall(r.WAF, red), firewall(r.WAFResponse, red)
 	return x
+}
+
+// notes says in words what was decided.
+func (d *Decision) notes() (notes []string) {
+	switch who := "the authorizer " + d.Authorizer; {
+	case d.Authorizer == "":
+	case d.Kept:
+		notes = append(notes, fmt.Sprintf("%s %s it, by an answer from the cache", who, d.Answer))
+	case d.Status == 0:
+		notes = append(notes, fmt.Sprintf("%s gave no answer that can be used, after %.1f ms", who, millis(d.Took)))
+	case d.Answer == telemetry.Failed:
+		notes = append(notes, fmt.Sprintf("%s failed with %d, after %.1f ms", who, d.Status, millis(d.Took)))
+	default:
+		notes = append(notes, fmt.Sprintf("%s %s it with %d, after %.1f ms", who, d.Answer, d.Status, millis(d.Took)))
+	}
+	switch {
+	case d.RuleHolds:
+		notes = append(notes, "the route's rule allowed it: "+d.Rule)
+	case d.Rule != "":
+		notes = append(notes, "the route's rule refused it: "+d.Rule)
+	}
+	return notes
 }
 
 // firewall returns the findings of the firewall, nil when there are none.

@@ -49,6 +49,7 @@ type slot struct {
 	serviceReason string
 	unknownTier   string
 	queued        time.Duration
+	decision      Decision
 }
 
 // NewMemory returns an empty memory.
@@ -87,6 +88,7 @@ func (m *Memory) Add(r *telemetry.Record, j *Request) {
 	s.charges = append(s.charges[:0], j.Charges...)
 	s.tries = append(s.tries[:0], j.Tries...)
 	s.serviceReason, s.unknownTier, s.queued = j.ServiceReason, j.UnknownTier, j.Queued
+	s.decision = j.Decision
 	if oldest := sh.requests[sh.next]; oldest != nil {
 		sh.nextFree.Store(oldest.record.Time.Add(minRetention).UnixNano())
 	}
@@ -162,6 +164,6 @@ func (s *slot) read() (*telemetry.Record, *Request, bool) {
 	}
 	return &r, &Request{
 		Charges: slices.Clone(s.charges), Tries: slices.Clone(s.tries),
-		ServiceReason: s.serviceReason, UnknownTier: s.unknownTier, Queued: s.queued,
+		ServiceReason: s.serviceReason, UnknownTier: s.unknownTier, Queued: s.queued, Decision: s.decision,
 	}, true
 }

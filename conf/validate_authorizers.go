@@ -1,0 +1,93 @@
+package conf
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+)
+
+func (v *validator) authorizers() {
+	names, services := sortedKeys(v.doc.Authorizers), sortedKeys(v.doc.Services)
+	used, verified := map[string]bool{}, map[string]bool{}
+	for i, rt := range v.doc.Routes {
+		v.reference(indexPath("routes", i)+".authorizer", rt.Authorizer, "authorizer", "authorizers", names)
+		used[rt.Authorizer] = true
+		verified[rt.Authorizer] = verified[rt.Authorizer] || rt.Auth != "none"
+	}
+	for _, name := range names {
+		a, path := v.doc.Authorizers[name], keyPath("authorizers", name)
+		if v.broken(path) {
+			continue
+		}
+		v.reference(path+".service", a.Service, "service", "services", services)
+		v.question(path, &a)
+		v.namePatterns(path+".cookies", a.Cookies)
+		v.copiedHeaders(path+".copy_headers", a.CopyHeaders)
+		if a.SignIn != "" && a.SignIn != SignInAtLocation {
+			v.redirectTarget(path+".sign_in", a.SignIn, new(Route))
+		}
+		switch {
+		case !used[name] && v.dec.problems.Err() == nil:
+			v.warnf(path, "write authorizer: "+name+" in the routes that it shall protect", "no route asks it")
+		case a.Cache == nil:
+		case a.Cache.By == "caller" && a.Body > 0:
+			v.errorf(path+".cache.by", "write request, or remove body",
+				"the answer about one body would hold for every other")
+		case used[name] && !verified[name]:
+			v.warnf(path+".cache", "remove it, or let sluice verify a token or key on the routes",
+				"answers are kept for verified callers, but all routes of this authorizer have auth: none")
+		}
+	}
+}
+
+// question checks what an authorizer gets.
+func (v *validator) question(path string, a *Authorizer) {
+	at := path + ".path"
+	u, err := url.ParseRequestURI(a.Path)
+	switch {
+	case v.broken(at):
+	case !strings.HasPrefix(a.Path, "/") || err != nil ||
+		strings.ContainsFunc(a.Path, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune("#{}", r) }):
+		v.errorf(at, "write /path; scheme, host and port are in the service's upstreams", "%s is not a path",
+			v.quote(at, a.Path))
+	case a.Protocol == ExtAuthz && (u.RawQuery != "" || u.ForceQuery):
+		v.errorf(at, "remove the query", "with ext_authz, the client's path and query follow this path")
+	case a.Protocol == OPA && a.Path == "/":
+		v.errorf(at, "write the rule's path, such as /v1/data/envoy/authz/allow", "the path names no rule")
+	}
+	if a.KeepMethod && a.Protocol == OPA {
+		v.errorf(path+".keep_method", "remove it", "OPA is asked with POST, and has the method in its input")
+	}
+	v.namePatterns(path+".send_headers", a.SendHeaders)
+	v.setHeaders(path+".set_headers", a.SetHeaders, requestFraming)
+	for _, name := range sortedKeys(a.SetHeaders) {
+		v.template(keyPath(path+".set_headers", name), a.SetHeaders[name], new(Route), nil)
+	}
+}
+
+// namePatterns checks names of headers or cookies that may end with *.
+func (v *validator) namePatterns(path string, names []string) {
+	for i, name := range names {
+		at := indexPath(path, i)
+		if !v.broken(at) && (!token(name) || strings.Contains(strings.TrimSuffix(name, "*"), "*")) {
+			v.errorf(at, "write one name, or its beginning and *", "%s is not a name", v.quote(at, name))
+		}
+	}
+	v.unique(path, names, strings.ToLower)
+}
+
+// copiedHeaders checks that an authorizer sets no header that sluice writes itself.
+func (v *validator) copiedHeaders(path string, names []string) {
+	v.namePatterns(path, names)
+	own := slices.Concat(requestFraming, GatewayFields, []string{v.doc.Auth.TenantHeader.Name})
+	for i, name := range names {
+		switch at := indexPath(path, i); {
+		case name == "*":
+			v.errorf(at, "name the headers, or their beginning, such as X-Auth-Request-*",
+				"the service would get no header of the client")
+		case slices.ContainsFunc(own, func(own string) bool { return folded(own) == folded(name) }):
+			v.errorf(at, "remove it, or let the authorizer use another name", "sluice writes %s itself",
+				v.quote(at, name))
+		}
+	}
+}

@@ -1,0 +1,51 @@
+// Package fieldname compares names of header fields as the most careless service does. CGI, WSGI and PHP turn a name
+// into a variable, in which case does not count, and hyphens, underscores and dots are the same.
+package fieldname
+
+import "strings"
+
+func fold(c byte) byte {
+	switch {
+	case 'A' <= c && c <= 'Z':
+		return c | 0x20
+	case c == '_' || c == '.':
+		return '-'
+	}
+	return c
+}
+
+// Fold returns the spelling of a name in lower case and with hyphens.
+func Fold(name string) string {
+	b := []byte(name)
+	for i, c := range b {
+		b[i] = fold(c)
+	}
+	return string(b)
+}
+
+// Same reports whether some service takes two names for one.
+func Same(a, b string) bool {
+	if len(a) != len(b) {
+		return false
+	}
+	for i := range len(a) {
+		if fold(a[i]) != fold(b[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+// Patterns are names. One that ends with * stands for all names that begin like it.
+type Patterns []string
+
+// Has reports whether a pattern matches the name in any of its spellings.
+func (p Patterns) Has(name string) bool {
+	for _, pattern := range p {
+		if prefix, open := strings.CutSuffix(pattern, "*"); Same(pattern, name) ||
+			open && len(name) >= len(prefix) && Same(prefix, name[:len(prefix)]) {
+			return true
+		}
+	}
+	return false
+}

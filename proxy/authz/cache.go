@@ -1,0 +1,121 @@
+package authz
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"net/http"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"sluice/internal/fieldname"
+	"sluice/telemetry"
+)
+
+// Bounds of a cache.
+const (
+	cacheSets = 8 << 10
+	cacheWays = 4
+	maxKept   = 4 << 10 // bytes of the headers and the body of one answer
+)
+
+// Cache keeps the answers of one authorizer. It is safe for concurrent use and takes no lock. A key selects a set of
+// slots; a new answer replaces the one in its set that ends first.
+type Cache struct {
+	sets [cacheSets][cacheWays]atomic.Pointer[entry]
+}
+
+type entry struct {
+	key    Key
+	answer *Answer
+	until  time.Time
+}
+
+// Key identifies the requests for which an answer holds. It is a SHA-256, so no client can find another's.
+type Key [sha256.Size]byte
+
+// changing are fields that differ in each request, and say nothing about it.
+var changing = fieldname.Patterns{
+	"X-Request-Id", "Traceparent", "Tracestate", "Baggage", "Sentry-Trace", "B3", "X-B3-*", "X-Amzn-Trace-Id",
+	"X-Cloud-Trace-Context", "X-Datadog-*", "Cf-Ray",
+}
+
+// Key returns the key for a question about r with the header h. caller has the texts that identify the verified
+// caller and the route.
+func (p *Protocol) Key(r *Request, h http.Header, caller ...string) Key {
+	b := make([]byte, 0, 4<<10)
+	add := func(texts ...string) {
+		b = binary.AppendUvarint(b, uint64(len(texts)))
+		for _, text := range texts {
+			b = append(binary.AppendUvarint(b, uint64(len(text))), text...)
+		}
+	}
+	if add(caller...); p.Cache.By == "caller" {
+		return sha256.Sum256(b)
+	}
+	body := sha256.Sum256(r.Body)
+	add(r.Method, r.Scheme, r.Host, r.Path, r.Query, r.Client, string(body[:]))
+	names := make([]string, 0, 32)
+	for name := range h {
+		if !changing.Has(name) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	for _, name := range names {
+		add(name)
+		add(h[name]...)
+	}
+	return sha256.Sum256(b)
+}
+
+func (c *Cache) set(key *Key) *[cacheWays]atomic.Pointer[entry] {
+	return &c.sets[binary.LittleEndian.Uint32(key[:])%cacheSets]
+}
+
+// Get returns the answer that is kept for the key, or nil.
+func (c *Cache) Get(key Key, now time.Time) *Answer {
+	set := c.set(&key)
+	for i := range set {
+		if e := set[i].Load(); e != nil && e.key == key && now.Before(e.until) {
+			return e.answer
+		}
+	}
+	return nil
+}
+
+// Put keeps an answer, unless it is a failure, is large, sets a cookie or forbids it.
+func (c *Cache) Put(key Key, a *Answer, until time.Time) {
+	if a.Verdict == telemetry.Failed || a.private || a.size() > maxKept {
+		return
+	}
+	set := c.set(&key)
+	var slot *atomic.Pointer[entry]
+	var first time.Time
+	for i := range set {
+		e := set[i].Load()
+		if e == nil || e.key == key {
+			slot = &set[i]
+			break
+		}
+		if slot == nil || e.until.Before(first) {
+			slot, first = &set[i], e.until
+		}
+	}
+	slot.Store(&entry{key, a, until})
+}
+
+func (a *Answer) size() (n int) {
+	headers := []http.Header{a.Copied}
+	if r := a.Response; r != nil {
+		n, headers = len(r.Body), append(headers, r.Header)
+	}
+	for _, h := range headers {
+		for name, values := range h {
+			for _, v := range values {
+				n += len(name) + len(v)
+			}
+		}
+	}
+	return n
+}

@@ -1,0 +1,72 @@
+package rule
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+
+	"cel.dev/cel-go/checker"
+	"cel.dev/cel-go/common/containers"
+	"cel.dev/cel-go/common/decls"
+	"cel.dev/cel-go/common/stdlib"
+	"cel.dev/cel-go/common/types"
+	"cel.dev/cel-go/common/types/ref"
+	"cel.dev/cel-go/interpreter"
+	"cel.dev/cel-go/parser"
+)
+
+// language is standard CEL with the variables of an [Input], and split and lowerAscii of the extension for strings.
+type language struct {
+	parser       *parser.Parser
+	declarations *checker.Env
+	interpreter  interpreter.Interpreter
+}
+
+var theLanguage = sync.OnceValue(func() *language {
+	registry, names := must(types.NewRegistry()), containers.DefaultContainer
+	declarations := must(checker.NewEnv(names, registry, checker.CrossTypeNumericComparisons(true)))
+	functions := slices.Concat(stdlib.Functions(), stringFunctions())
+	err := errors.Join(declarations.AddIdents(stdlib.Types()...), declarations.AddFunctions(functions...))
+	for _, v := range variables {
+		err = errors.Join(err, declarations.AddIdents(decls.NewVariable(v.name, v.typ)))
+	}
+	dispatcher := interpreter.NewDispatcher()
+	for _, f := range functions {
+		err = errors.Join(err, dispatcher.Add(must(f.Bindings())...))
+	}
+	return must(&language{
+		parser:       must(parser.NewParser(parser.Macros(parser.AllMacros...))),
+		declarations: declarations,
+		interpreter: interpreter.NewInterpreter(dispatcher, names, registry, registry,
+			interpreter.NewAttributeFactory(names, registry, registry)),
+	}, err)
+})
+
+func stringFunctions() []*decls.FunctionDecl {
+	text := types.StringType
+	return []*decls.FunctionDecl{
+		must(decls.NewFunction("split", decls.MemberOverload("string_split_string", []*types.Type{text, text},
+			types.NewListType(text), decls.BinaryBinding(func(s, separator ref.Val) ref.Val {
+				parts := strings.Split(string(s.(types.String)), string(separator.(types.String)))
+				return types.NewStringList(types.DefaultTypeAdapter, parts)
+			})))),
+		must(decls.NewFunction("lowerAscii", decls.MemberOverload("string_lower_ascii", []*types.Type{text},
+			text, decls.UnaryBinding(func(s ref.Val) ref.Val {
+				lower := []byte(s.(types.String))
+				for i, c := range lower {
+					if 'A' <= c && c <= 'Z' {
+						lower[i] = c | 0x20
+					}
+				}
+				return types.String(lower)
+			})))),
+	}
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic("BUG: the language of rules: " + err.Error())
+	}
+	return v
+}

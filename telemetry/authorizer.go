@@ -1,0 +1,45 @@
+package telemetry
+
+import (
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+)
+
+// Verdict is what an authorizer or a rule said about a request.
+type Verdict string
+
+// The verdicts. Failed means that there was no answer, or none that can be used.
+const (
+	Allowed Verdict = "allowed"
+	Refused Verdict = "refused"
+	Failed  Verdict = "failed"
+)
+
+// AuthorizerMetrics counts the answers of one authorizer.
+type AuthorizerMetrics struct {
+	asked, kept map[Verdict]*metrics.Counter
+	seconds     *metrics.FloatCounter
+}
+
+// Authorizer returns the handle of an authorizer.
+func (m *Metrics) Authorizer(name string) *AuthorizerMetrics {
+	h := &AuthorizerMetrics{asked: map[Verdict]*metrics.Counter{}, kept: map[Verdict]*metrics.Counter{}}
+	for _, v := range []Verdict{Allowed, Refused, Failed} {
+		h.asked[v] = m.counter("sluice_authorizer_answers_total", name, string(v), "service")
+		if v != Failed {
+			h.kept[v] = m.counter("sluice_authorizer_answers_total", name, string(v), "cache")
+		}
+	}
+	h.seconds = m.set.GetOrCreateFloatCounter(seriesName("sluice_authorizer_seconds_total", name))
+	return h
+}
+
+// Asked counts a question to the authorizer.
+func (h *AuthorizerMetrics) Asked(v Verdict, took time.Duration) {
+	h.asked[v].Inc()
+	h.seconds.Add(took.Seconds())
+}
+
+// Kept counts an answer from the cache.
+func (h *AuthorizerMetrics) Kept(v Verdict) { h.kept[v].Inc() }
