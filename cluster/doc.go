@@ -27,15 +27,13 @@
 //  4. What the gossip library calls never waits for a subscriber, a disk or another node. Every queue
 //     has a limit, and what it drops is counted.
 //  5. Two processes never read one socket: [Node.Handover] returns when this process has stopped.
-//  6. Nodes that see the same members name the same owners of a key. When the cluster is partitioned
-//     in two, at most one side has a [Node.Majority].
-//  7. When [Node.Run] has returned, no goroutine of this package runs.
+//  6. When [Node.Run] has returned, no goroutine of this package runs.
 //
 // # Concurrency
 //
-// A [Node] is safe for concurrent use, except that topics, subscribers and event handlers are
-// registered before Run. Subscribers of one topic are called one at a time, and so are event handlers
-// and watchers of entries; different ones run at once. Locks are taken in this order, and none is held
+// A [Node] is safe for concurrent use, except that topics and subscribers are registered before Run.
+// Subscribers of one topic are called one at a time, and so are watchers of entries; different ones run at
+// once. Locks are taken in this order, and none is held
 // while calling out: the library's, memberList.mu, those of a peer, of broadcasts, of counters.
 //
 // # Failure
@@ -57,7 +55,6 @@
 // # Sources
 //
 // Das, Gupta and Motivala, SWIM (2002), and Dadgar and others, Lifeguard (2018), for the library's
-// protocol; Thaler and Ravishankar, Using Name-Based Mappings to Increase Hit Rates (1998), for owners;
-// RFC 6479 for replay windows; RFC 5905 §10 for the clock filter. The behaviour of the library was read
-// in the source of memberlist v0.7.0.
+// protocol; RFC 6479 for replay windows; RFC 5905 §10 for the clock filter. The behaviour of the
+// library was read in the source of memberlist v0.7.0.
 package cluster

@@ -294,21 +294,3 @@ func BenchmarkReceive(b *testing.B) {
 		tp.call(<-tp.queue)
 	}
 }
-
-func BenchmarkOwners(b *testing.B) {
-	n, err := New(Options{Name: "a", Config: conf.Cluster{Bind: "127.0.0.1:0", Secret: secretOf(1)}})
-	if err != nil {
-		b.Fatal(err)
-	}
-	defer n.Close()
-	v := &view{}
-	for i := range 10 {
-		v.owners = append(v.owners, makeNodeID(string(rune('a'+i)), 1))
-	}
-	n.members.view.Store(v)
-	dst := make([]NodeID, 0, 2)
-	b.ReportAllocs()
-	for i := uint64(0); b.Loop(); i++ {
-		dst = n.Owners(dst[:0], i*0x9e3779b97f4a7c15, 2)
-	}
-}

@@ -3,7 +3,9 @@ package cluster
 import (
 	"context"
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
+	"log/slog"
 	"runtime"
 	"testing"
 	"time"
@@ -14,7 +16,7 @@ import (
 	"sluice/conf"
 )
 
-// TestMain checks invariant 7.
+// TestMain checks invariant 6.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func secretOf(b byte) conf.Secret {
@@ -136,4 +138,19 @@ func (s *sim) converged(within time.Duration) time.Duration {
 func get(n *simNode, kind, key string) string {
 	f, _ := n.Replicated().Get(kind, key)
 	return string(f.Value)
+}
+
+// logLine has the fields of the log that tests look at.
+type logLine struct{ Msg, Node, State, Rival string }
+
+// logTo returns a log that calls f for each line.
+func logTo(f func(logLine)) *slog.Logger { return slog.New(slog.NewJSONHandler(lineWriter(f), nil)) }
+
+type lineWriter func(logLine)
+
+func (f lineWriter) Write(text []byte) (int, error) {
+	var l logLine
+	err := json.Unmarshal(text, &l)
+	f(l)
+	return len(text), err
 }

@@ -86,7 +86,7 @@ const (
 	Updated                     // its meta data or generation changed
 	Suspected                   // it has been silent for SuspectAfter
 	Cleared                     // it was heard from again
-	Conflicted                  // another address claims the name; Event.Rival is that address
+	Conflicted                  // another address claims the name
 )
 
 // String returns the kind as a word, such as joined.
@@ -112,5 +112,4 @@ func (k EventKind) String() string {
 type Event struct {
 	Kind   EventKind
 	Member Member
-	Rival  netip.AddrPort // set for Conflicted
 }

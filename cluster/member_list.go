@@ -13,9 +13,6 @@ import (
 )
 
 const (
-	// OwnerAge is how long an incarnation must have been a member before it owns keys.
-	OwnerAge = 3 * time.Second
-
 	// SuspectAfter is how long a member may be silent before it is suspect. In clusters of more than 17
 	// nodes it is longer, since each peer is probed less often.
 	SuspectAfter = 4 * time.Second
@@ -54,12 +51,10 @@ type record struct {
 
 // view is an immutable copy of the member list for readers. Each change replaces it.
 type view struct {
-	members   []Member // sorted by name, including those that left or failed
-	peers     map[NodeID]*peer
-	others    []*peer // alive, without this node
-	owners    []NodeID
-	byName    map[string]*peer
-	nextOwner time.Time // when the next member is old enough to own keys; zero: none
+	members []Member // sorted by name, including those that left or failed
+	peers   map[NodeID]*peer
+	others  []*peer // alive, without this node
+	byName  map[string]*peer
 }
 
 // inheritedPeer is what a predecessor knew about an incarnation.
@@ -238,7 +233,7 @@ func (r *memberList) conflict(existing, other *memberlist.Node) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if rec := r.records[existing.Name]; rec != nil {
-		r.n.events.emit(Event{Kind: Conflicted, Member: rec.member, Rival: rival})
+		r.n.events.emit(Event{Kind: Conflicted, Member: rec.member})
 	}
 }
 
@@ -267,11 +262,6 @@ func (r *memberList) rebuild() {
 		if !m.Self {
 			v.others = append(v.others, p)
 		}
-		if ripe := m.Since.Add(OwnerAge); !ripe.After(now) {
-			v.owners = append(v.owners, m.ID)
-		} else if v.nextOwner.IsZero() || ripe.Before(v.nextOwner) {
-			v.nextOwner = ripe
-		}
 	}
 	r.view.Store(v)
 }
@@ -293,8 +283,7 @@ func (r *memberList) evict(all []Member) []Member {
 	return slices.DeleteFunc(all, func(m Member) bool { return r.records[m.Name] == nil })
 }
 
-// checkSilence emits events for members that became silent or were heard from again. It also updates the
-// view when a member has become old enough to own keys.
+// checkSilence emits events for members that became silent or were heard from again.
 func (r *memberList) checkSilence() {
 	now, limit := time.Now(), r.suspectTimeout()
 	r.mu.Lock()
@@ -312,9 +301,6 @@ func (r *memberList) checkSilence() {
 			}
 			r.n.events.emit(Event{Kind: kind, Member: m})
 		}
-	}
-	if v := r.view.Load(); !v.nextOwner.IsZero() && !v.nextOwner.After(now) {
-		r.rebuild()
 	}
 }
 

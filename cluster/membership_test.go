@@ -7,11 +7,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"sluice/conf"
 )
 
 func TestHalvesOfASplitFindEachOtherAgain(t *testing.T) {
@@ -148,46 +147,23 @@ func TestTwoNodesOfOneNameAreReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSim(t, 1)
 		defer s.stop()
-		var mu sync.Mutex
-		var rival string
-		s.add(0)
-		s.nodes[0].kill()
-		s.nodes = nil
-		watched := s.watching(0, func(e Event) {
-			mu.Lock()
-			defer mu.Unlock()
-			if e.Kind == Conflicted {
-				rival = e.Rival.String()
-			}
+		var rival atomic.Value
+		watched := s.add(0, func(o *Options) {
+			o.Logger = logTo(func(l logLine) {
+				if l.Rival != "" {
+					rival.Store(l.Rival)
+				}
+			})
 		})
 		first := s.add(1)
 		eventually(t, 10*time.Second, "the first is in", func() bool { return s.alive(s.nodes, 2) })
 		second := s.add(2, func(o *Options) { o.Name = "gw-1" })
-		eventually(t, 10*time.Second, "the conflict is reported", func() bool {
-			mu.Lock()
-			defer mu.Unlock()
-			return rival == second.addr
-		})
+		eventually(t, 10*time.Second, "the conflict is reported", func() bool { return rival.Load() == second.addr })
 		eventually(t, 10*time.Second, "the second knows it, too", func() bool { return second.Stats().Conflicts > 0 })
 		if _, ok := watched.Member(first.ID()); !ok {
 			t.Error("the first owner lost its name")
 		}
 	})
-}
-
-// watching adds a node with an event subscriber.
-func (s *sim) watching(i int, f func(Event)) *simNode {
-	s.t.Helper()
-	o := Options{Name: fmt.Sprintf("gw-%d", i), Config: conf.Cluster{Secret: secretOf(1)}, Transport: s.net.Transport(simAddr(i))}
-	if i > 0 {
-		o.Config.Join = []string{simAddr(0)}
-	}
-	n, err := New(o)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	n.OnEvent(f)
-	return s.start(n, simAddr(i))
 }
 
 func TestEventsReportJoinsSilenceLeavesAndFailures(t *testing.T) {
@@ -203,21 +179,18 @@ func TestEventsReportJoinsSilenceLeavesAndFailures(t *testing.T) {
 				return slices.Contains(seen, want)
 			}
 		}
-		s.watching(0, func(e Event) {
-			mu.Lock()
-			defer mu.Unlock()
-			seen = append(seen, fmt.Sprint(e.Member.Name, " ", e.Kind, " ", e.Member.State))
+		s.add(0, func(o *Options) {
+			o.Logger = logTo(func(l logLine) {
+				mu.Lock()
+				defer mu.Unlock()
+				seen = append(seen, l.Node+" "+strings.TrimPrefix(l.Msg, "member ")+" "+l.State)
+			})
 		})
 		for i := 1; i < 4; i++ {
-			s.add(i)
+			s.add(i, func(o *Options) { o.Meta = []byte("hello") })
 		}
 		s.converged(20 * time.Second)
 		eventually(t, time.Second, "gw-1 joined", saw("gw-1 joined alive"))
-
-		if err := s.nodes[1].SetMeta([]byte("hello")); err != nil {
-			t.Fatal(err)
-		}
-		eventually(t, 5*time.Second, "gw-1 updated", saw("gw-1 updated alive"))
 		if m, _ := s.nodes[0].Member(s.nodes[1].ID()); string(m.Meta) != "hello" {
 			t.Errorf("meta data is %q", m.Meta)
 		}
@@ -239,110 +212,6 @@ func TestEventsReportJoinsSilenceLeavesAndFailures(t *testing.T) {
 		eventually(t, 10*time.Second, "gw-3 suspected", saw("gw-3 suspected suspect"))
 		s.net.Heal()
 		eventually(t, time.Minute, "gw-3 is a member", func() bool { return s.nodes[0].Stats().Members[Alive] == 2 })
-	})
-}
-
-// TestOwnersAgreeAndMoveLittle checks invariant 6.
-func TestOwnersAgreeAndMoveLittle(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSim(t, 1)
-		defer s.stop()
-		for i := range 5 {
-			s.add(i)
-		}
-		s.converged(20 * time.Second)
-		if got := s.nodes[4].Owners(nil, 1, 2); len(got) > 2 {
-			t.Fatalf("more owners than asked for: %v", got)
-		}
-		time.Sleep(OwnerAge + time.Second)
-		const keys = 2000
-		ownersOf := func(n *simNode, k int) []NodeID { return n.Owners(nil, uint64(k)*0x9e3779b97f4a7c15, 2) }
-		owned := map[NodeID]int{}
-		before := make([][]NodeID, keys)
-		for k := range keys {
-			before[k] = ownersOf(s.nodes[0], k)
-			owned[before[k][0]]++
-			for _, n := range s.nodes[1:] {
-				if got := ownersOf(n, k); !slices.Equal(got, before[k]) {
-					t.Fatalf("key %d: %s says %v, %s says %v", k, s.nodes[0].Name(), before[k], n.Name(), got)
-				}
-			}
-		}
-		for id, n := range owned {
-			if n < keys/5*7/10 || n > keys/5*13/10 {
-				t.Errorf("%v owns %d of %d keys", id, n, keys)
-			}
-		}
-		dead := s.nodes[4]
-		dead.kill()
-		eventually(t, time.Minute, "gw-4 is dead", func() bool { return s.nodes[0].Stats().Members[Dead] == 1 })
-		for k := range keys {
-			after := ownersOf(s.nodes[0], k)
-			switch {
-			case before[k][0] == dead.ID() && after[0] != before[k][1]:
-				t.Fatalf("key %d: the second owner did not take over", k)
-			case before[k][0] != dead.ID() && after[0] != before[k][0]:
-				t.Fatalf("key %d moved although its owner is alive", k)
-			}
-		}
-	})
-}
-
-func TestAMemberOwnsKeysWhenItIsOldEnough(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSim(t, 1)
-		defer s.stop()
-		n := s.add(0)
-		synctest.Wait()
-		time.Sleep(OwnerAge - time.Millisecond)
-		if got := n.Owners(nil, 1, 1); len(got) != 0 {
-			t.Errorf("an owner before OwnerAge: %v", got)
-		}
-		time.Sleep(time.Second)
-		if got := n.Owners(nil, 1, 1); len(got) != 1 || got[0] != n.ID() {
-			t.Errorf("the only node's key has the owners %v", got)
-		}
-	})
-}
-
-// TestMajorityNeverOnBothSides checks invariant 6.
-func TestMajorityNeverOnBothSides(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSim(t, 1)
-		defer s.stop()
-		names := []string{"gw-0", "gw-1", "gw-2", "gw-3"}
-		for i := range 4 {
-			s.add(i)
-		}
-		s.converged(20 * time.Second)
-		for _, n := range s.nodes {
-			if !n.Majority(names) {
-				t.Errorf("%s sees all nodes and has no majority", n.Name())
-			}
-		}
-		a, b := s.nodes[:2], s.nodes[2:]
-		s.net.Split([]string{a[0].addr, a[1].addr}, []string{b[0].addr, b[1].addr})
-		time.Sleep(SuspectAfter + 2*time.Second) // before any node is dead to the others
-		for _, n := range a {
-			if !n.Majority(names) {
-				t.Errorf("%s is on the side of the first name and has no majority", n.Name())
-			}
-		}
-		for _, n := range b {
-			if n.Majority(names) {
-				t.Errorf("%s has a majority on the other side", n.Name())
-			}
-		}
-		// A node outside the list does not count.
-		s.add(9, func(o *Options) { o.Config.Join = []string{b[0].addr} })
-		s.net.Split([]string{a[0].addr, a[1].addr}, []string{b[0].addr, b[1].addr, s.nodes[4].addr})
-		time.Sleep(10 * time.Second)
-		if b[0].Majority(names) {
-			t.Error("a node outside the list counted for the majority")
-		}
-		if b[0].Majority(nil) {
-			t.Error("a majority of an empty list")
-		}
 	})
 }
 

@@ -53,40 +53,13 @@ func parseMeta(b []byte) (m nodeMeta, err error) {
 	return m, nil
 }
 
-// SetMeta changes what other nodes see as [Member.Meta] of this node, within about a second. b has at most
-// MaxMeta bytes and is copied.
-func (n *Node) SetMeta(b []byte) error {
-	if len(b) > MaxMeta {
-		return ErrTooLarge
-	}
-	b = append([]byte(nil), b...)
-	n.meta.Store(&b)
-	select {
-	case n.metaChanged <- struct{}{}:
-	default: // a change is waiting already, and will read what was just stored
-	}
-	return nil
-}
-
-// publishMeta makes the library spread new meta data. Only one goroutine does so, because the library's
-// UpdateNode does not support concurrent calls.
-//
-// A successor publishes its meta data twice more. It continues the library's incarnation number from what
-// its peers tell it, and a message of the predecessor that is still on its way may have the same number.
-// Peers ignore the second message with one number.
+// publishMeta makes the library spread a successor's meta data twice more. The successor continues the library's
+// incarnation number from what its peers tell it, and a message of the predecessor that is still on its way may have
+// the same number. Peers ignore the second message with one number.
 func (n *Node) publishMeta() {
-	var again <-chan time.Time
-	left := 0
-	if n.successor {
-		again, left = time.After(500*time.Millisecond), 2
-	}
-	for {
+	for _, pause := range []time.Duration{500 * time.Millisecond, 2500 * time.Millisecond} {
 		select {
-		case <-n.metaChanged:
-		case <-again:
-			if left--; left > 0 {
-				again = time.After(2500 * time.Millisecond)
-			}
+		case <-time.After(pause):
 		case <-n.stop:
 			return
 		}
@@ -103,7 +76,7 @@ type delegate struct{ n *Node }
 
 func (d delegate) NodeMeta(limit int) []byte {
 	n := d.n
-	m := nodeMeta{nonce: n.id.nonce, api: APIVersion, generation: n.id.generation, version: n.o.Version, app: *n.meta.Load()}
+	m := nodeMeta{nonce: n.id.nonce, api: APIVersion, generation: n.id.generation, version: n.o.Version, app: n.o.Meta}
 	return m.append(make([]byte, 0, limit))
 }
 

@@ -41,8 +41,6 @@ type Node struct {
 	pending     pendingEntries
 	keyRequests keyRequests
 	lag         lag
-	meta        atomic.Pointer[[]byte] // the application's meta data
-	metaChanged chan struct{}
 	syncs       chan syncJob
 	failed      failedPeers
 	savedPeers  []savedPeer // of an earlier run; not changed after New
@@ -90,13 +88,12 @@ func New(o Options) (*Node, error) {
 	}
 	n := &Node{
 		o: o, id: id, startedAt: time.Now(), self: makeNodeID(id.name, id.nonce), log: o.Logger,
-		budget: datagramBudget(id.label), metaChanged: make(chan struct{}, 1), syncs: make(chan syncJob, 1024),
+		budget: datagramBudget(id.label), syncs: make(chan syncJob, 1024),
 		topics: map[uint32]*Topic{}, running: make(chan struct{}), done: make(chan struct{}),
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.stop = n.ctx.Done()
 	n.o.Config.Secret, n.o.Config.AcceptSecrets = "", nil
-	n.meta.Store(&o.Meta)
 	n.members = newMemberList(n)
 	n.events.queue = make(chan Event, eventQueue)
 	n.broadcasts.init(n)
@@ -198,7 +195,7 @@ func (n *Node) Run(ctx context.Context) error {
 		n.spawn(func() { t.run(n.stop) })
 	}
 	close(n.running)
-	n.spawn(n.deliverEvents)
+	n.spawn(n.logEvents)
 	n.spawn(n.joinLoop)
 	n.spawn(n.probeLoop)
 	n.spawn(n.gossipEntries)
@@ -206,7 +203,9 @@ func (n *Node) Run(ctx context.Context) error {
 	if n.ownsReplicated {
 		n.spawn(func() { n.replicated.Run(n.ctx) }) // Run's last attempt to save may fail: Save below tries again
 	}
-	n.spawn(n.publishMeta)
+	if n.successor {
+		n.spawn(n.publishMeta)
+	}
 	if n.o.PeersFile != "" {
 		n.spawn(n.savePeersLoop)
 	}

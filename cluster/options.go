@@ -40,8 +40,7 @@ type Options struct {
 	// Version is the version of the software, for people. At most 64 bytes.
 	Version string
 
-	// Meta is the first value of the bytes that every node sees beside this node's name; [Node.SetMeta]
-	// changes them later. At most MaxMeta bytes.
+	// Meta is what every node sees beside this node's name; at most MaxMeta bytes.
 	Meta []byte
 
 	// Generation counts the processes of one chain of upgrades, from 0. A node made from [Options.Handover]

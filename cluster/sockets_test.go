@@ -236,14 +236,13 @@ func duplicate(t *testing.T, s *Sockets) *Sockets {
 func TestAnUpgradeIsNotNoticed(t *testing.T) {
 	var mu sync.Mutex
 	var events []string
-	peer := onLoopback(t, Options{Name: "peer"})
-	peer.OnEvent(func(e Event) {
+	peer := onLoopback(t, Options{Name: "peer", Logger: logTo(func(l logLine) {
 		mu.Lock()
 		defer mu.Unlock()
-		if e.Member.Name == "gw" {
-			events = append(events, e.Kind.String())
+		if kind, ok := strings.CutPrefix(l.Msg, "member "); ok && l.Node == "gw" {
+			events = append(events, kind)
 		}
-	})
+	})})
 	topic := peer.Topic("rows")
 	run(t, peer)
 

@@ -50,15 +50,6 @@ func (l *Limiter) KeyAddr(r *Rule, a netip.Addr) Key {
 	return s.sum().asAddress()
 }
 
-// KeyAddrString is KeyAddr with one more value, such as a route.
-func (l *Limiter) KeyAddrString(r *Rule, a netip.Addr, b string) Key {
-	s := newSip(l.secret)
-	s.rule(r)
-	s.addr(a)
-	s.text(b)
-	return s.sum().asAddress()
-}
-
 // sip is SipHash-2-4 with 128 bits of output (Aumasson and Bernstein, "SipHash: a fast short-input PRF",
 // 2012, and its reference code) over a message of whole 64-bit words. Every value is written as its length
 // and its bytes, padded with zeros to a word, so that different values give different messages.

@@ -51,7 +51,6 @@ func TestKeysDifferByRuleAndByEveryValue(t *testing.T) {
 		"a 1234567 8":   l.KeyString2(a, "1234567", "8"),
 		"a address":     l.KeyAddr(a, v4),
 		"b address":     l.KeyAddr(b, v4),
-		"a address x":   l.KeyAddrString(a, v4, "x"),
 		"a address txt": l.KeyString(a, v4.String()),
 	} {
 		if other, ok := seen[k]; ok {

@@ -293,7 +293,7 @@ func TestDecisionsDoNotAllocate(t *testing.T) {
 	for name, do := range map[string]func(){
 		"admitted": func() { w.Decide(now, charges, &d) },
 		"refused": func() {
-			w.Decide(now, []Charge{{Rule: s, Key: w.KeyAddrString(s, addr, "x"), Cost: 1}, charges[0]}, &d)
+			w.Decide(now, []Charge{{Rule: s, Key: w.KeyAddr(s, addr), Cost: 1}, charges[0]}, &d)
 		},
 		"red": func() { w.Decide(now, []Charge{{Rule: s, Key: w.KeyString(s, "y"), Cost: 1}}, &d) },
 	} {
