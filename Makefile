@@ -150,7 +150,7 @@ unit-long:
 
 .PHONY: sim
 sim: ## Simulate a cluster with SEEDS random fault schedules, and check the limits after every admission.
-	$(GO) test -count 1 -timeout 0 -run 'Random' ./loadtest/sim -seeds $(SEEDS)
+	$(GO) test -count 1 -timeout 0 -run 'Random|NobodyBelowTheQuotaIsRefused' ./loadtest/sim -seeds $(SEEDS)
 
 .PHONY: integration
 integration: tested $(MODULES) ## Test the built binary with FastAPI on uvicorn and real clients.

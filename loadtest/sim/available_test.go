@@ -23,10 +23,14 @@ func TestNobodyBelowTheQuotaIsRefused(t *testing.T) {
 		"redis forgets": func(int) []Fault { return []Fault{{Kind: Forget, At: at(50)}} },
 		"cut off":       func(int) []Fault { return []Fault{{Kind: CutAll, Node: 1, At: at(50), Until: at(90)}} },
 	}
+	loads := []float64{.8}
+	if *seeds > 100 { // make sim
+		loads = append(loads, .3)
+	}
 	for name, of := range faults {
 		for _, nodes := range []int{2, 3, 5} {
 			for _, redis := range []bool{false, true} {
-				for _, load := range []float64{.3, .8} {
+				for _, load := range loads {
 					t.Run(fmt.Sprintf("%s, %d nodes, redis %v, %.0f %%", name, nodes, redis, 100*load), func(t *testing.T) {
 						o := Options{
 							Seed: 1, Nodes: nodes, Keys: 2, Limit: 4000, Window: 30 * time.Second, Redis: redis, For: 150 * time.Second,

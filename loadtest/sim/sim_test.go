@@ -6,12 +6,10 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
-
-	"sluice/internal/testkit/race"
 )
 
 var (
-	seeds = flag.Int("seeds", 50, "how many random fault schedules to run; make sim runs thousands")
+	seeds = flag.Int("seeds", 20, "how many random fault schedules to run; make sim runs thousands")
 	seed  = flag.Uint64("seed", 0, "the first one, to replay a run")
 )
 
@@ -175,9 +173,6 @@ func schedule(seed uint64) Options {
 }
 
 func TestRandomFaultsKeepTheLimit(t *testing.T) {
-	if race.Enabled {
-		*seeds = min(*seeds, 15) // there is only one goroutine
-	}
 	for s := *seed; s < *seed+uint64(*seeds); s++ {
 		o := schedule(s)
 		if r := Run(o); r.Err != nil {
@@ -188,9 +183,6 @@ func TestRandomFaultsKeepTheLimit(t *testing.T) {
 
 // In the available mode, the bound is twice the limit.
 func TestRandomFaultsKeepTheBoundOfTheAvailableMode(t *testing.T) {
-	if race.Enabled {
-		*seeds = min(*seeds, 15)
-	}
 	most := 0.0
 	for s := *seed; s < *seed+uint64(*seeds); s++ {
 		o := schedule(s)
@@ -207,7 +199,7 @@ func TestRandomFaultsKeepTheBoundOfTheAvailableMode(t *testing.T) {
 // Nodes whose wall clocks differ, and are stepped, go from one period to the next. No period admits more than
 // the limit, and each new one has the whole limit.
 func TestPeriodsOfTheCalendarKeepTheLimit(t *testing.T) {
-	for s := range uint64(min(*seeds, 25)) {
+	for s := range uint64(*seeds / 2) {
 		o := schedule(s)
 		o.Calendar = true
 		o.Faults = append(o.Faults, Fault{Kind: Step, Node: int(s % 3), At: 30 * time.Second, Until: 50 * time.Second})
@@ -233,7 +225,8 @@ func TestASeededBugIsFound(t *testing.T) {
 		"no fence": {NoFence: true}, "early stamp": {EarlyStamp: true}, "double return": {DoubleReturn: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for s := range uint64(*seeds) {
+			const runs = 50
+			for s := range uint64(runs) {
 				o := schedule(s)
 				o.Bugs = bugs
 				if bugs.NoFence {
@@ -246,7 +239,7 @@ func TestASeededBugIsFound(t *testing.T) {
 					return
 				}
 			}
-			t.Errorf("not found in %d runs", *seeds)
+			t.Errorf("not found in %d runs", runs)
 		})
 	}
 }
