@@ -10,6 +10,7 @@ import (
 
 	"sluice/conf"
 	"sluice/conf/draft"
+	"sluice/conf/draft/ingress"
 	"sluice/conf/draft/kong"
 	"sluice/conf/draft/nginx"
 	"sluice/conf/draft/traefik"
@@ -19,7 +20,7 @@ func newImport(compile func(*conf.Document) conf.Problems) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "import",
 		SuggestFor: []string{"migrate", "convert"},
-		Short:      "Write a configuration from that of nginx, Kong or Traefik",
+		Short:      "Write a configuration from that of nginx, ingress-nginx, Kong or Traefik",
 		Long: `import reads the configuration of another gateway and writes one for sluice, which passes
 sluice check. Comments in it say, with file and line, what could not be carried over.
 The exit code is 1 when that is a limit, a refusal or a credential. A route whose protection
@@ -29,13 +30,16 @@ is not understood requires a credential.`,
 		Args: noProduct,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	port := ""
+	port, classes := "", []string(nil)
 	for _, from := range []struct {
 		use, title, long string
 		read             func(file string) (*draft.Draft, error)
 	}{
 		{"nginx FILE", "nginx", "FILE is nginx.conf, or one of the files that it includes.",
 			func(file string) (*draft.Draft, error) { return nginx.Read(file, port) }},
+		{"ingress FILE", "ingress-nginx", "FILE, or a folder of files, has Ingress objects. It may also have their " +
+			"Services, and the ConfigMap of the controller.",
+			func(file string) (*draft.Draft, error) { return ingress.Read(file, classes) }},
 		{"kong FILE", "Kong", "FILE is a declarative configuration in YAML or JSON, such as decK writes.", kong.Read},
 		{"traefik FILE", "Traefik", "FILE has the dynamic configuration in YAML or TOML, the labels of a Compose " +
 			"file, or IngressRoutes of Kubernetes.\nIt may also be a folder with such files, and with the static " +
@@ -71,6 +75,10 @@ is not understood requires a credential.`,
 			one.Flags().StringVar(&port, "port", "",
 				"take the servers that listen on this port; default: 80 and 443, or that of the first server")
 		}
+		if from.title == "ingress-nginx" {
+			one.Flags().StringArrayVar(&classes, "class", nil,
+				`take the Ingresses of this class, or with "" those without one; may be repeated`)
+		}
 		cmd.AddCommand(one)
 	}
 	return cmd
@@ -79,6 +87,7 @@ is not understood requires a credential.`,
 // importable names what import reads.
 const importable = `sluice imports these:
   sluice import nginx FILE      nginx.conf, or one of the files that it includes
+  sluice import ingress PATH    Ingress objects for ingress-nginx, or their folder
   sluice import kong FILE       a declarative configuration, such as decK writes
   sluice import traefik PATH    the dynamic configuration, a Compose file with labels, IngressRoutes, or their folder`
 

@@ -350,10 +350,10 @@ func TestImportNamesWhatItReads(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	for name, c := range map[string]struct{ text, want string }{
-		"Caddyfile":    {"example.com {\n\treverse_proxy /api/* app:8000\n}\n", "is a Caddyfile, which cannot be imported"},
-		"haproxy.cfg":  {"defaults\n  mode http\nfrontend web\n  bind :80\nbackend app\n  server a app:8000\n", "is a HAProxy configuration"},
-		"ingress.yaml": {"apiVersion: networking.k8s.io/v1\nkind: Ingress\nmetadata: {name: a}\nspec: {rules: []}\n", "is a Kubernetes Ingress"},
-		"apisix.yaml":  {"routes:\n  - uri: /a/*\n    upstream: {nodes: {'app:80': 1}}\n#END\n", "is an APISIX configuration"},
+		"Caddyfile":      {"example.com {\n\treverse_proxy /api/* app:8000\n}\n", "is a Caddyfile, which cannot be imported"},
+		"haproxy.cfg":    {"defaults\n  mode http\nfrontend web\n  bind :80\nbackend app\n  server a app:8000\n", "is a HAProxy configuration"},
+		"httproute.yaml": {"kind: HTTPRoute\nmetadata: {name: a}\nspec: {rules: []}\n", "is an HTTPRoute"},
+		"apisix.yaml":    {"routes:\n  - uri: /a/*\n    upstream: {nodes: {'app:80': 1}}\n#END\n", "is an APISIX configuration"},
 	} {
 		file := filepath.Join(dir, name)
 		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {

@@ -2,7 +2,7 @@
 // gateway or from an OpenAPI document.
 //
 //	nginx.conf ──┐
-//	kong.yaml ───┼─ (packages nginx, kong, traefik, openapi) ─▶ Draft ─ Text ─▶ sluice.yaml
+//	kong.yaml ───┼─ (packages nginx, ingress, kong, traefik, openapi) ─▶ Draft ─ Text ─▶ sluice.yaml
 //	dynamic.yml ─┘
 //
 // # Invariants
@@ -32,6 +32,7 @@ import (
 type Draft struct {
 	Title     []string // comment at the top of the file
 	Folder    string   // of the source; remarks name its files without it
+	NotHere   string   // a folder that only the gateway's machine has; its files need not exist
 	Settings  conf.Document
 	Quotas    string // comment above the quotas
 	Listeners []*Element[conf.Listener]

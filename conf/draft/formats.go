@@ -16,6 +16,8 @@ const anew = "write its routes anew, beginning with: sluice init"
 
 // formats has those first whose marks could be taken for those of a later one.
 var formats = []Format{
+	format("a Kubernetes Ingress", "ingress", "", `ingress-nginx|k8s|kubernetes`,
+		`^\s*-?\s*"?kind"?:\s*["']?Ingress\b`),
 	format("an nginx configuration", "nginx", "", `openresty|angie|tengine`,
 		`^\s*(?:(?:http|server)\s*\{|location\s[^{]*\{|proxy_pass\s)`),
 	format("a Traefik configuration", "traefik", "", `compose|docker`,
@@ -23,8 +25,8 @@ var formats = []Format{
 	format("a Traefik 1 configuration", "", "convert it with traefik-migration-tool first", `traefik1`,
 		`traefik\.frontend\.|^\[frontends`),
 	format("a Kong configuration", "kong", "", `deck`, `_format_version`),
-	format("a Kubernetes Ingress or HTTPRoute", "", anew,
-		`ingress(?:-nginx)?|k8s|kubernetes|gateway-api|httproute`, `^\s*-?\s*"?kind"?:\s*["']?(?:Ingress|HTTPRoute)\b`),
+	format("an HTTPRoute", "", "sluice serves it as it is, with the chart's value gatewayAPI.enabled",
+		`gateway-api|httproute`, `^\s*-?\s*"?kind"?:\s*["']?HTTPRoute\b`),
 	format("an APISIX configuration", "", anew, `apisix`,
 		`^#END\s*$|^\s*-?\s*"?(?:uris?|upstream_id)"?:\s*["'\[/\d]|^apisix:|kind:\s*Apisix`),
 	format("an Envoy configuration", "", anew, `envoy|istio`, `^\s*"?static_resources"?:|kind:\s*VirtualService`),

@@ -28,6 +28,9 @@ func (d *Draft) Text(path string, check func(*conf.Document) conf.Problems) ([]b
 			doc.WAF.Mode = "off" // a draft has no rules of its own, and the others take long to compile
 			problems = check(doc)
 		}
+		problems = slices.DeleteFunc(problems, func(p conf.Problem) bool {
+			return d.NotHere != "" && strings.Contains(p.Message, d.NotHere)
+		})
 		if problems.Err() == nil {
 			return text, nil
 		}

@@ -125,6 +125,8 @@ func setting(name string) bool {
 func guard(d *crossplane.Directive) bool {
 	name := d.Directive
 	switch {
+	case name == "server", name == "location", strings.HasSuffix(name, "_zone") && strings.HasPrefix(name, "limit_"):
+		return false // there may be thousands, and each request passes them
 	case name == "include":
 		return !strings.Contains(d.Args[0], "*") || !serverFolders.MatchString(d.Args[0])
 	case credential(name), strings.Contains(name, "access_by_lua"), strings.Contains(name, "rewrite_by_lua"),

@@ -18,6 +18,7 @@ var placeholders = map[string]string{
 	"http_host": "host", "request_method": "method",
 	"request_id": "request_id", "request_uri": "uri", "proxy_add_x_forwarded_for": "client_ip",
 	"proxy_protocol_addr": "client_ip",
+	"req_id":              "request_id", // of ingress-nginx
 	wholePath:             "path",
 }
 
@@ -135,6 +136,7 @@ func (im *importer) responses(r *request, e *element) {
 			im.use(d)
 		}
 	}
+	im.moreHeaders(r, e)
 	im.expires(s, e)
 	if s.value(im, "gzip") != "on" {
 		return
@@ -153,6 +155,31 @@ func (im *importer) responses(r *request, e *element) {
 		c.MinSize = conf.Size(n)
 	}
 	e.Value.Compress = c
+}
+
+// moreHeaders carries over more_set_headers, unless it is for some statuses or types only. Unlike other directives, it
+// adds to those of the blocks around it.
+func (im *importer) moreHeaders(r *request, e *element) {
+	var all crossplane.Directives
+	for s := r.scope; s != nil; s = s.around {
+		all = append(s.own("more_set_headers"), all...)
+	}
+	for _, d := range all {
+		if slices.ContainsFunc(d.Args, func(arg string) bool { return strings.HasPrefix(arg, "-") }) {
+			continue
+		}
+		for _, header := range d.Args {
+			name, value, _ := strings.Cut(header, ":")
+			why := "sluice has no such variable"
+			if text, ok := im.template(r, strings.TrimSpace(value)); ok {
+				why = draft.SetResponse(&e.Value, strings.TrimSpace(name), text)
+			}
+			if why != "" {
+				e.Remark(im.lose(d, "%s", why)...)
+			}
+		}
+		im.use(d)
+	}
 }
 
 // cachedErrors says what is different where nginx adds a header to successful answers only.

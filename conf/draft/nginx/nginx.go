@@ -52,15 +52,31 @@ func Read(file, port string) (*draft.Draft, error) {
 	if err != nil {
 		return nil, err
 	}
+	d, err := Convert(directives, filepath.Dir(file), port)
+	if errors.Is(err, errNoServer) {
+		return nil, fmt.Errorf("%w in %s", err, file)
+	} else if err != nil {
+		return nil, err
+	}
+	d.Remarks = append(failed, d.Remarks...)
+	d.Finish()
+	return d, nil
+}
+
+var errNoServer = errors.New("there is no server")
+
+// Convert is [Read] for directives that another program would write, and leaves [draft.Draft.Finish] to its caller.
+// Remarks call a directive by its comment, if it has one.
+func Convert(directives crossplane.Directives, folder, port string) (*draft.Draft, error) {
 	im := &importer{
-		draft: &draft.Draft{Folder: filepath.Dir(file), Remarks: failed}, done: map[origin]bool{},
+		draft: &draft.Draft{Folder: folder}, done: map[origin]bool{},
 		shown: map[draft.Source]bool{}, active: map[*crossplane.Directive]int{},
 		upstreams: map[string]*crossplane.Directive{}, variables: map[string]*crossplane.Directive{},
 		zones: map[string]*crossplane.Directive{},
 	}
 	im.collect(&scope{block: directives})
 	if len(im.servers) == 0 {
-		return nil, errors.New("there is no server in " + file)
+		return nil, errNoServer
 	}
 	kept, err := im.together(port)
 	if err != nil {
@@ -72,7 +88,6 @@ func Read(file, port string) (*draft.Draft, error) {
 		im.useAll(d)
 	}
 	im.leftovers(directives)
-	im.draft.Finish()
 	return im.draft, nil
 }
 
@@ -142,7 +157,9 @@ func (im *importer) loseAll(d *crossplane.Directive, why string, args ...any) {
 
 func source(d *crossplane.Directive) draft.Source {
 	text := d.String()
-	if strings.HasSuffix(d.Directive, "_block") || d.Directive == "secure_link_secret" {
+	if d.Comment != nil {
+		text = *d.Comment
+	} else if strings.HasSuffix(d.Directive, "_block") || d.Directive == "secure_link_secret" {
 		text = d.Directive // code may have secrets
 	} else if len(d.Args) > 1 && draft.Secret(d.Args[0]) {
 		text = d.Directive + " " + d.Args[0] + " …"

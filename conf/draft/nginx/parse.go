@@ -56,6 +56,29 @@ func parse(file string) (crossplane.Directives, []draft.Remark, error) {
 	return all, variables.Remarks(file), nil
 }
 
+// Snippet returns the directives in a text that stands below a line of a file. It reads no included files.
+func Snippet(text, file string, line int) (directives crossplane.Directives, err error) {
+	if depth([]byte(text)) > maxDepth {
+		return nil, fmt.Errorf("there are more than %d blocks in each other", maxDepth)
+	}
+	payload, err := parseWith(file, crossplane.ParseOptions{SingleFile: true, StopParsingOnError: true,
+		Open: func(string) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(text)), nil }})
+	if err != nil {
+		return nil, err
+	}
+	var place func(crossplane.Directives)
+	place = func(block crossplane.Directives) {
+		for _, d := range block {
+			d.Line += line
+			place(d.Block)
+		}
+	}
+	directives = new(combiner).combine(payload.Config[0].Parsed, file)
+	place(directives)
+	unescape(directives)
+	return directives, nil
+}
+
 // combiner puts the directives of included files in the place of their include.
 type combiner struct {
 	files  []crossplane.Config
@@ -146,21 +169,26 @@ func unescape(block crossplane.Directives) {
 	}
 }
 
-// parseAll reads the files. It turns a panic of the parser, which has had some, into an error.
-func parseAll(file string, missing func(pattern string)) (payload *crossplane.Payload, err error) {
+// parseAll reads a file and those that it includes.
+func parseAll(file string, missing func(pattern string)) (*crossplane.Payload, error) {
+	folder := filepath.Dir(file)
+	return parseWith(file, crossplane.ParseOptions{
+		Open: func(path string) (io.ReadCloser, error) { return open(folder, path) },
+		Glob: func(pattern string) ([]string, error) { return glob(folder, pattern, missing) },
+	})
+}
+
+// parseWith runs the parser. It turns a panic of it, which has had some, into an error.
+func parseWith(file string, options crossplane.ParseOptions) (payload *crossplane.Payload, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%s cannot be parsed: %v", file, p)
 		}
 	}()
-	folder := filepath.Dir(file)
-	return crossplane.Parse(file, &crossplane.ParseOptions{
-		SkipDirectiveContextCheck: true, // the file may be a part that is included somewhere
-		SkipDirectiveArgsCheck:    true, // nginx checks them
-		LexOptions:                crossplane.LexOptions{Lexers: []crossplane.RegisterLexer{new(crossplane.Lua).RegisterLexer()}},
-		Open:                      func(path string) (io.ReadCloser, error) { return open(folder, path) },
-		Glob:                      func(pattern string) ([]string, error) { return glob(folder, pattern, missing) },
-	})
+	options.SkipDirectiveContextCheck = true // the file may be a part that is included somewhere
+	options.SkipDirectiveArgsCheck = true    // nginx checks them
+	options.LexOptions.Lexers = []crossplane.RegisterLexer{new(crossplane.Lua).RegisterLexer()}
+	return crossplane.Parse(file, &options)
 }
 
 // open opens an included file.
