@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"path/filepath"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -41,21 +43,74 @@ func checkGenerated(t *testing.T, file, mark, want string) {
 	}
 }
 
-// Every complete example in the manual must load.
+// Examples of the manual are parts of a file. Each must load, once it has the services and the route that it names, an
+// issuer, and values for its variables.
 func TestManualExamplesLoad(t *testing.T) {
-	text, err := os.ReadFile(referenceFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	examples := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllSubmatch(text, -1)
-	if len(examples) < 3 {
-		t.Fatalf("%d examples", len(examples))
-	}
-	for _, e := range examples {
-		if d, ps := Parse("example.yaml", e[1], goodEnv); d == nil {
-			t.Errorf("refused: %v\n%s", ps.Err(), e[1])
+	pages, _ := filepath.Glob("../docs/*.md") // the pattern is valid
+	loaded := 0
+	for _, page := range pages {
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, e := range regexp.MustCompile("(?sm)^```yaml\n(.*?)^```").FindAllSubmatch(text, -1) {
+			example := completeExample(string(e[1]))
+			if example == "" {
+				continue
+			}
+			if d, ps := Parse("example.yaml", []byte(example), exampleEnv); d == nil {
+				t.Errorf("%s: %v", page, ps.Err())
+			}
+			loaded++
 		}
 	}
+	if loaded < 50 {
+		t.Errorf("only %d examples were found", loaded)
+	}
+}
+
+// exampleEnv has a fitting value for every variable of the manual that has no default.
+func exampleEnv(name string) (string, bool) {
+	switch {
+	case name == "ORIGINS" || name == "PROXIES":
+		return "", false
+	case name == "POD_IP":
+		return "10.0.0.7", true
+	case name == "DATABASE_URL":
+		return "postgres://sluice@db/sluice", true
+	case strings.HasSuffix(name, "_WEBHOOK"):
+		return goodEnv("ALERT_WEBHOOK")
+	}
+	if value, ok := goodEnv(name); ok {
+		return value, true
+	}
+	return goodEnv("SLUICE_GOSSIP_KEY")
+}
+
+// completeExample adds the sections that an example takes for granted. It returns "" for other YAML than a configuration.
+func completeExample(text string) string {
+	has := func(key string) bool { return strings.Contains("\n"+text, "\n"+key+":") }
+	if has("apiVersion") || strings.HasPrefix(text, "# policies.yaml") ||
+		!slices.ContainsFunc(fieldsOf(reflect.TypeFor[Document]()), func(f field) bool { return has(f.key) }) {
+		return ""
+	}
+	if m := regexp.MustCompile(`route: (/[^,}]*)`).FindStringSubmatch(text); m != nil && !has("routes") {
+		text += "routes: [{path: " + m[1] + ", service: items}]\n"
+	}
+	if !has("services") {
+		names := map[string]bool{}
+		for _, m := range regexp.MustCompile(`service: +([\w-]+)`).FindAllStringSubmatch(text, -1) {
+			names[m[1]] = true
+		}
+		text += "services:\n  other: {upstreams: [\"http://127.0.0.1:1\"]}\n"
+		for name := range names {
+			text += "  " + name + ": {upstreams: [\"http://127.0.0.1:1\"]}\n"
+		}
+	}
+	if !has("auth") {
+		text += "auth: {issuers: [{issuer: \"https://issuer.example/\", audience: api}]}\n"
+	}
+	return text
 }
 
 // reference writes one table for each struct, in the order of the document.
