@@ -12,6 +12,9 @@ type ClusterStatus struct {
 	Replicated int               `json:"facts"`
 	Gossip     GossipTraffic     `json:"gossip"`
 	Limits     LimitsStatus      `json:"limits"`
+
+	// ReplicatedAlias is Replicated under its clear name. Like the other aliases, nodes of earlier versions lack it.
+	ReplicatedAlias int `json:"replicated_entries"`
 }
 
 // ClusterMember is a member of the cluster, as seen by the node that answers.
@@ -52,6 +55,9 @@ type LimitsStatus struct {
 	Recalls   uint64       `json:"recalls"`
 	Reclaims  uint64       `json:"reclaims"`
 	Redis     *RedisStatus `json:"redis,omitempty"`
+
+	EpochAlias  uint64 `json:"term"`
+	TablesAlias int    `json:"allocation_tables"`
 }
 
 // RedisStatus is the Redis that can be the authority of limits.
@@ -84,6 +90,9 @@ type QuotaStatus struct {
 	Leased    int64        `json:"held"` // by nodes, including what they have used and not reported
 	Free      int64        `json:"free"`
 	Nodes     []Allocation `json:"nodes"`
+
+	OwnerAlias   string `json:"owner,omitempty"`
+	ReplicaAlias string `json:"replica,omitempty"`
 }
 
 // Allocation is what one incarnation of a node holds. A node gets a new incarnation when it starts, and when it

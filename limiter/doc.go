@@ -10,7 +10,7 @@
 //	    source       source.go    where more tokens come from; localSource: a node that is alone
 //	                 durable.go   durableSource: the disk must record tokens before they are spent
 //	                 remote.go    remoteSource: an authority that other nodes ask, too, must grant them
-//	  word.go, rule.go, package core: the token word of a bucket, compiled limits, and the arithmetic
+//	  token_counter.go, rule.go, package core: the counter of a bucket, compiled limits, the arithmetic
 //
 // Each file calls only those below it. A decision with a local token calls no source, takes no lock and
 // allocates nothing. Client addresses have a table of their own (address.go).

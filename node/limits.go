@@ -193,6 +193,7 @@ func (a *app) collectLimits(emit telemetry.Emit) {
 	if !a.limits.Shared() {
 		return
 	}
+	emit("sluice_limit_term", float64(s.Epoch))
 	emit("sluice_limit_epoch", float64(s.Epoch))
 	emit("sluice_limit_fenced", number(s.Fenced))
 	emit("sluice_limit_overadmission_ratio", s.Overadmission)
@@ -201,8 +202,10 @@ func (a *app) collectLimits(emit telemetry.Emit) {
 	emit("sluice_limit_takes_total", float64(s.Reports), "report")
 	emit("sluice_limit_recalls_total", float64(s.Recalls))
 	emit("sluice_limit_reclaims_total", float64(s.Reclaimed))
-	emit("sluice_limit_rights_total", float64(s.Granted), "granted")
-	emit("sluice_limit_rights_total", float64(s.GivenBack), "returned")
+	for _, name := range [...]string{"sluice_limit_tokens_total", "sluice_limit_rights_total"} {
+		emit(name, float64(s.Granted), "granted")
+		emit(name, float64(s.GivenBack), "returned")
+	}
 	emit("sluice_limit_messages_dropped_total", float64(s.Garbled), "garbled")
 	emit("sluice_limit_messages_dropped_total", float64(s.Dropped), "full")
 	if a.startConfig.Redis != nil {

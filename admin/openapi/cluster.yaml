@@ -128,7 +128,8 @@ components:
             required: [name, skew_ms, rtt_ms]
             properties: {name: {type: string}, skew_ms: {type: number}, rtt_ms: {type: number}}
         dropped: {type: object, additionalProperties: {type: integer}}
-        facts: {type: integer}
+        replicated_entries: {type: integer, description: "Entries that all nodes share, such as bans."}
+        facts: {type: integer, deprecated: true, description: The old name of replicated_entries.}
         gossip:
           description: Traffic that this process has sent and received.
           type: object
@@ -142,12 +143,14 @@ components:
           type: object
           required: [authority, epoch, ready, fenced, keys, books, takes, reports, recalls, reclaims]
           properties:
-            authority: {enum: [redis, home, none, local]}
-            epoch: {type: integer}
+            authority: {enum: [redis, home, none, local], description: "home: the owner nodes."}
+            term: {type: integer, description: Rises when the authority changes.}
+            epoch: {type: integer, deprecated: true, description: The old name of term.}
             ready: {type: boolean, description: The authority grants tokens.}
             fenced: {type: boolean, description: This node may not spend any of its tokens.}
             keys: {type: integer, description: Keys with tokens or uses on this node.}
-            books: {type: integer, description: "Keys whose allocation table, or a copy of it, is on this node."}
+            allocation_tables: {type: integer, description: "Keys whose allocation table, or a copy of it, is on this node."}
+            books: {type: integer, deprecated: true, description: The old name of allocation_tables.}
             takes: {type: integer}
             reports: {type: integer}
             recalls: {type: integer}
@@ -169,8 +172,10 @@ components:
         policy: {type: string}
         known: {type: boolean, description: "Whether there is an allocation table, which exists from the first request on. Without one, the numbers are 0."}
         authority: {enum: [redis, home, none, local]}
-        home: {type: string, description: The owner of the allocation table while Redis does not have it.}
-        standby: {type: string}
+        owner: {type: string, description: The node that has the allocation table while Redis does not.}
+        replica: {type: string, description: The node that has its copy.}
+        home: {type: string, deprecated: true, description: The old name of owner.}
+        standby: {type: string, deprecated: true, description: The old name of replica.}
         limit: {type: integer}
         used: {type: integer, description: "Used in the window, as reported by the nodes."}
         held: {type: integer, description: "Leased to nodes, including what they have used and not yet reported."}

@@ -62,6 +62,7 @@ func (v *Cluster) Status() (admin.ClusterStatus, error) {
 func (v *Cluster) fill(s *admin.ClusterStatus, n *cluster.Node) {
 	stats := n.Stats()
 	s.Node, s.Address, s.Dropped, s.Replicated = n.Name(), n.Addr().String(), stats.Dropped, stats.Replicated.Live
+	s.ReplicatedAlias = s.Replicated
 	s.Gossip = admin.GossipTraffic{
 		BytesIn: stats.PacketBytesIn + stats.StreamBytesIn, BytesOut: stats.PacketBytesOut + stats.StreamBytesOut, LagMS: milliseconds(stats.Replicated.LagMax),
 	}
@@ -81,6 +82,7 @@ func (v *Cluster) limits() admin.LimitsStatus {
 	s := admin.LimitsStatus{
 		Authority: c.Authority, Epoch: c.Epoch, Ready: c.Ready, Fenced: c.Fenced, Keys: c.Keys, Tables: c.Tables,
 		Takes: c.Takes, Reports: c.Reports, Recalls: c.Recalls, Reclaims: c.Reclaimed,
+		EpochAlias: c.Epoch, TablesAlias: c.Tables,
 	}
 	if r := v.d.Config.Redis; r != nil {
 		s.Redis = &admin.RedisStatus{Up: c.RedisUp, Addresses: r.Addresses, LatencyMS: milliseconds(c.RedisLatency), Errors: c.RedisFails}

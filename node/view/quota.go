@@ -44,6 +44,7 @@ func (v *Cluster) Quota(ctx context.Context, tenant, tier, route string) (admin.
 	}
 	s.Authority, s.Known, s.Limit, s.Used, s.Leased = h.Authority, h.Known, h.Limit, h.Used, h.Held
 	s.Owner, s.Replica = v.nameOf(h.Owner), v.nameOf(h.Replica)
+	s.OwnerAlias, s.ReplicaAlias = s.Owner, s.Replica
 	s.Free = max(0, h.Limit-h.Used-h.Held)
 	for _, n := range h.Nodes {
 		s.Nodes = append(s.Nodes, v.allocationOf(n))

@@ -4995,6 +4995,10 @@ export interface components {
             dropped?: {
                 [key: string]: number;
             };
+            /**
+             * @deprecated
+             * @description The old name of replicated_entries.
+             */
             facts: number;
             /** @description Traffic that this process has sent and received. */
             gossip: {
@@ -5005,10 +5009,22 @@ export interface components {
             };
             /** @description Who has the allocation tables of limits, and the state of this node. */
             limits: {
-                /** @enum {unknown} */
-                authority: "redis" | "home" | "none" | "local";
                 /** @description Keys whose allocation table, or a copy of it, is on this node. */
+                allocation_tables?: number;
+                /**
+                 * @description home: the owner nodes.
+                 * @enum {unknown}
+                 */
+                authority: "redis" | "home" | "none" | "local";
+                /**
+                 * @deprecated
+                 * @description The old name of allocation_tables.
+                 */
                 books: number;
+                /**
+                 * @deprecated
+                 * @description The old name of term.
+                 */
                 epoch: number;
                 /** @description This node may not spend any of its tokens. */
                 fenced: boolean;
@@ -5029,6 +5045,8 @@ export interface components {
                 };
                 reports: number;
                 takes: number;
+                /** @description Rises when the authority changes. */
+                term?: number;
             };
             members: {
                 address: string;
@@ -5046,6 +5064,8 @@ export interface components {
                 rtt_ms: number;
                 skew_ms: number;
             }[];
+            /** @description Entries that all nodes share, such as bans. */
+            replicated_entries?: number;
         };
         ClusterQuota: {
             /** @enum {unknown} */
@@ -5053,7 +5073,10 @@ export interface components {
             free: number;
             /** @description Leased to nodes, including what they have used and not yet reported. */
             held: number;
-            /** @description The owner of the allocation table while Redis does not have it. */
+            /**
+             * @deprecated
+             * @description The old name of owner.
+             */
             home?: string;
             /** @description Whether there is an allocation table, which exists from the first request on. Without one, the numbers are 0. */
             known: boolean;
@@ -5068,7 +5091,15 @@ export interface components {
                 /** @description Used since this incarnation began. */
                 used: number;
             }[];
+            /** @description The node that has the allocation table while Redis does not. */
+            owner?: string;
             policy: string;
+            /** @description The node that has its copy. */
+            replica?: string;
+            /**
+             * @deprecated
+             * @description The old name of replica.
+             */
             standby?: string;
             tenant: string;
             /** @description Used in the window, as reported by the nodes. */
