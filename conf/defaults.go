@@ -51,6 +51,10 @@ var defaults = map[string]fallback{
 	"Cluster.bind":  {`0.0.0.0:7946`, "the usual port of the gossip library"},
 	"Cluster.label": {`sluice`, "keeps other users of the gossip library on the network apart"},
 
+	"Kubernetes.controller":                  {`sluice.dev/gateway-controller`, "the name in the chart's GatewayClass"},
+	"GatewayService.type":                    {`LoadBalancer`, "a Gateway is for clients outside the cluster"},
+	"GatewayService.external_traffic_policy": {`Cluster`, "it works with every load balancer"},
+
 	"Auth.cache_tokens":        {`100000`, "for most platforms, all callers of an hour"},
 	"Auth.expired_streams":     {`end`, "a token's permissions end with it; clients open the stream again with their next one"},
 	"Issuer.algorithms":        {`[RS256, ES256, EdDSA]`, "what identity providers sign with; add others only when you know why"},

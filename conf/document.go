@@ -39,6 +39,8 @@ type Document struct {
 	Usage     Usage             `yaml:"usage" doc:"Usage by tenant, key, route and endpoint for invoices, and its export to billing: on, off, or a mapping."`
 	Include   OneOrMore         `yaml:"include" doc:"Further files with settings: a file, a folder, a pattern such as conf.d/*.yaml, or a list of them."` // nil after loading
 
+	Kubernetes *Kubernetes `yaml:"kubernetes" doc:"Serve the Gateways and routes of a Kubernetes cluster, beside those of this file. Absent: no connection to Kubernetes."`
+
 	file      string
 	hash      string
 	positions map[string]Position
@@ -73,6 +75,8 @@ type Listener struct {
 	MaxHeader      Size                `yaml:"max_header" min:"1KiB" max:"16MiB" doc:"Largest size of request line and header together; larger ones get 431. Default: 64KiB"`
 	MinRate        Size                `yaml:"min_rate" min:"1B" max:"1MiB" doc:"Lowest rate of a request body in bytes a second, on average over the time that sluice waits for it; slower ones get 408. It also holds for a client that reads its response. Absent: 240B with timeout.body, else any rate."`
 	Connections    ListenerConnections `yaml:"connections" doc:"Limits on the number of connections."`
+
+	Gateway *GatewayPort `json:"-"` // nil: a listener of the file
 }
 
 // ListenerConnections limits the number of connections.

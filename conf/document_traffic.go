@@ -64,6 +64,8 @@ type Service struct {
 	MaxIdle   int             `yaml:"max_idle" min:"1" doc:"Most idle connections that are kept to each upstream. Default: 256"`
 	TLS       *UpstreamTLS    `yaml:"tls" doc:"How the certificates of https upstreams are verified."`
 	OpenAPI   *OpenAPI        `yaml:"openapi" doc:"The service's OpenAPI document, against which requests are checked: auto, or a URL, or a mapping."`
+
+	Discovered bool `json:"-"` // the upstreams are those of EndpointSlices, so there may be none
 }
 
 // Capacity is how much a service can do at once.
@@ -130,6 +132,8 @@ type UpstreamTLS struct {
 	ServerName         string `yaml:"server_name" doc:"Name to verify and to send as SNI. Default: the URL's host"`
 	Legacy             bool   `yaml:"legacy" doc:"Also accept old servers, as nginx does: a certificate that has its name in the common name alone, cipher suites with RSA key exchange or CBC when the server has no others, and renegotiation. With ca it is true unless you set it. Default: false"`
 	InsecureSkipVerify bool   `yaml:"insecure_skip_verify" doc:"Accept any certificate. For tests only."`
+
+	Backend BackendTLS `json:"-"` // zero for a service of the file
 }
 
 // OpenAPI is where a service's API description is.
@@ -178,6 +182,8 @@ type Route struct {
 	Accept     *Accept           `yaml:"accept" doc:"What a request may look like. Absent: the top-level accept."`
 	CORS       *CORS             `yaml:"cors" doc:"Cross-origin rules of this route, which replace the top-level ones completely. Absent: the top-level cors; origins: [] for none."`
 	Compress   *Compress         `yaml:"compress" doc:"Compression of this route's responses: on, off, or settings that replace the top-level ones completely. Absent: the top-level compress."`
+
+	Rule *Rule `json:"-"` // nil: a route of the file
 }
 
 // Compress says which responses are compressed.
@@ -222,6 +228,11 @@ func (r *Route) Services() []string {
 	for _, s := range r.Split {
 		names = append(names, s.Service)
 	}
+	if r.Rule != nil {
+		for i := range r.Rule.Backends {
+			names = append(names, r.Rule.Backends[i].Route.Services()...)
+		}
+	}
 	return names
 }
 
@@ -233,6 +244,8 @@ type CORS struct {
 	Expose      []string `yaml:"expose" doc:"Response headers that scripts may read. Default: [X-RateLimit-Limit, X-RateLimit-Remaining, X-RateLimit-Reset, RateLimit, RateLimit-Policy, Retry-After, X-Request-ID]"`
 	Credentials bool     `yaml:"credentials" doc:"Whether cookies and credentials may be sent."`
 	MaxAge      Duration `yaml:"max_age" doc:"How long a browser caches these answers. Default: 10m"`
+
+	Filter bool `json:"-"` // of an HTTPRoute: no headers means none, and preflights name the exposed headers, too
 }
 
 // Headers are the security headers on responses.

@@ -78,6 +78,11 @@ func (d *Document) withoutNode() *Document {
 	for i := range c.Listeners {
 		c.Listeners[i].Address = ""
 	}
+	if d.Kubernetes != nil {
+		k := *d.Kubernetes
+		k.Bind = ""
+		c.Kubernetes = &k
+	}
 	if d.Cluster != nil {
 		cluster := *d.Cluster
 		cluster.Bind, cluster.Advertise, cluster.Join = "", "", nil // each node names the others

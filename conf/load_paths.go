@@ -26,6 +26,10 @@ func findFiles(d *Document) {
 	for i := range d.TrustedCA {
 		find(&d.TrustedCA[i])
 	}
+	if k := d.Kubernetes; k != nil {
+		find(&k.CA)
+		find(&k.TokenFile)
+	}
 	for _, l := range d.Listeners {
 		if l.TLS == nil {
 			continue

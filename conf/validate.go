@@ -14,6 +14,7 @@ func validate(d *Document, dec *decoder) {
 	v.listeners()
 	v.admin()
 	v.dependencies()
+	v.kubernetes()
 	v.auth()
 	v.limits()
 	v.services()

@@ -69,3 +69,6 @@ func (v *validator) errorPages() {
 		}
 	}
 }
+
+// IsFraming reports whether only the gateway may write the header with this canonical name.
+func IsFraming(name string) bool { return slices.Contains(requestFraming, name) }

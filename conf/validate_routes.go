@@ -80,7 +80,7 @@ func (v *validator) split(path string, rt *Route, services []string) {
 // unreachable warns about a file that is correct but serves nothing. In a file with errors, the errors matter
 // more.
 func (v *validator) unreachable() {
-	if len(v.doc.Routes) == 0 && v.dec.problems.Err() == nil {
+	if len(v.doc.Routes) == 0 && v.doc.Kubernetes == nil && v.dec.problems.Err() == nil {
 		v.warnf("routes", "add one, such as {path: /*, service: NAME}", "there are no routes, so every request is answered with 404")
 	}
 }

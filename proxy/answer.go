@@ -26,6 +26,10 @@ func (g *Gateway) answerRoute(req *request) *refusal {
 // ownAnswer compiles the answer of a route. It returns nil if a service answers.
 func (c *compiler) ownAnswer(path string, r *conf.Route) ownAnswer {
 	switch {
+	case r.Rule != nil && r.Rule.Unusable != "":
+		return unusableRule(r.Rule)
+	case r.Rule != nil && r.Rule.Location != nil:
+		return c.ruleRedirect(path, r)
 	case r.Maintained != nil:
 		return c.maintenance(path+".maintenance", r.Maintained)
 	case r.Redirect != nil:

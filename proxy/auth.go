@@ -93,7 +93,7 @@ func (g *Gateway) identify(req *request) *refusal {
 func (req *request) selectRoute() bool {
 	i, ok := req.match.Select(req.tenant, req.tierName())
 	if ok {
-		req.route = req.snapshot.routes[i]
+		req.route = req.snapshot.routes[i].drawn()
 		req.record.Route = req.route.name // also for a refusal
 		req.cors = req.route.cors
 	}

@@ -103,6 +103,7 @@ func (c *compiler) listeners() {
 			servesHTTPS:  believesScheme(&l, c.doc.Listeners),
 			proxies:      compileProxyTrust(&l),
 			encodedSlash: l.EncodedSlash,
+			gateway:      compileGatewayPort(l.Gateway),
 			metrics:      c.g.deps.Metrics.Listener(l.Address),
 		}
 		if l.TLS != nil && l.TLS.Client != nil {
@@ -159,7 +160,7 @@ func (c *compiler) compileOptionalLimit(id, path string, l *conf.Limit) *rateLim
 // hostOf returns the host for a service's health checks, so that it answers them as it answers its clients: the
 // service's own host, or else that of the first route to it that has one.
 func (c *compiler) hostOf(name string, s conf.Service) string {
-	if s.Host != "" {
+	if s.Host != "" || s.Discovered {
 		return s.Host
 	}
 	for _, r := range c.doc.Routes {
@@ -207,6 +208,7 @@ func (c *compiler) routes() {
 	for i := range c.doc.Routes {
 		r := &c.doc.Routes[i]
 		specs[i] = router.Spec{Path: r.Path, Methods: r.Methods, Headers: r.Headers, Tenants: r.Tenants, Tiers: r.Tiers}
+		specs[i].Rule = r.Rule
 		if len(r.Hosts) > 0 {
 			specs[i].Host, specs[i].Aliases = r.Hosts[0], r.Hosts[1:]
 		}
@@ -309,6 +311,9 @@ func (c *compiler) route(i int, r *conf.Route) *route {
 	out.byTier = c.chosen(path+".service_for.tiers", r.ServiceFor.Tiers)
 	out.splits = c.splits(path, r.Split)
 	out.mirrors = c.mirrors(path, r.Mirror)
+	if r.Rule != nil {
+		c.rule(out, r)
+	}
 	out.metrics = make(map[*service]*telemetry.RouteMetrics)
 	if out.service == nil {
 		out.metrics[nil] = c.g.deps.Metrics.Route(out.name, "")

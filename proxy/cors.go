@@ -57,7 +57,7 @@ func (g *Gateway) matchPreflight(req *request) bool {
 func (req *request) corsOfOtherMethods() *cors {
 	snap := req.snapshot
 	for method := range strings.SplitSeq(req.match.Allow(), ", ") {
-		m := router.Match{AsWritten: req.match.AsWritten}
+		m := req.match.Fresh()
 		if method != "" && snap.router.Match(req.origin.host, req.path, method, req.r.Header, &m) == router.Found {
 			return snap.routes[m.Candidates()[0]].cors
 		}
@@ -102,7 +102,7 @@ func (g *Gateway) passPreflight(req *request) *refusal {
 	if !ok {
 		i = req.match.Candidates()[0]
 	}
-	req.route = req.snapshot.routes[i]
+	req.route = req.snapshot.routes[i].drawn()
 	req.service = req.route.service
 	req.stripCredentials()
 	g.recordIdentity(req)
@@ -116,10 +116,17 @@ func (p *cors) answerPreflight(h, asked http.Header) {
 	if !p.common(h, asked) {
 		return
 	}
-	h.Set("Access-Control-Allow-Methods", p.methods)
+	if p.methods == "*" { // with credentials, browsers take * for the name of a method
+		h.Set("Access-Control-Allow-Methods", asked["Access-Control-Request-Method"][0])
+	} else if p.methods != "" {
+		h.Set("Access-Control-Allow-Methods", p.methods)
+	}
+	if p.filter && p.expose != "" {
+		h.Set("Access-Control-Expose-Headers", p.expose)
+	}
 	if p.headers != "" {
 		h.Set("Access-Control-Allow-Headers", p.headers)
-	} else if want := asked["Access-Control-Request-Headers"]; len(want) > 0 {
+	} else if want := asked["Access-Control-Request-Headers"]; len(want) > 0 && !p.noHeaders {
 		h.Set("Access-Control-Allow-Headers", strings.Join(want, ", "))
 	}
 	h.Set("Access-Control-Max-Age", strconv.FormatInt(p.maxAge, 10))
@@ -151,13 +158,13 @@ var varyPreflight = []string{"Origin", "Access-Control-Request-Method", "Access-
 func (p *cors) allowsRequest(asked http.Header) bool {
 	method := asked["Access-Control-Request-Method"][0]
 	simple := method == http.MethodGet || method == http.MethodHead || method == http.MethodPost
-	if !p.allows(asked["Origin"][0]) || !simple && !inList(p.methods, method, false) {
+	if !p.allows(asked["Origin"][0]) || !simple && p.methods != "*" && !inList(p.methods, method, false) {
 		return false
 	}
 	for _, line := range asked["Access-Control-Request-Headers"] {
 		for name := range strings.SplitSeq(line, ",") {
 			name = strings.TrimSpace(name)
-			if p.headers != "" && !inList(p.headers, name, true) {
+			if p.noHeaders || p.headers != "" && !inList(p.headers, name, true) {
 				return false
 			}
 		}

@@ -18,6 +18,8 @@ type cors struct {
 	expose      string
 	credentials bool
 	maxAge      int64 // seconds
+	filter      bool  // of an HTTPRoute
+	noHeaders   bool  // it allows none, although headers is ""
 }
 
 // compileCORS returns nil if there is no policy. Then the service's own CORS headers stay.
@@ -31,6 +33,8 @@ func compileCORS(c *conf.CORS) *cors {
 		headers:     strings.Join(c.Headers, ", "),
 		expose:      strings.Join(c.Expose, ", "),
 		credentials: c.Credentials,
+		filter:      c.Filter,
+		noHeaders:   c.Filter && len(c.Headers) == 0,
 		maxAge:      int64(c.MaxAge.Std().Seconds()),
 	}
 	// For browsers * does not cover Authorization (Fetch standard, §4.8), so the answer names what they ask for.
@@ -43,7 +47,7 @@ func compileCORS(c *conf.CORS) *cors {
 		switch {
 		case o == "*":
 			p.any = true
-		case strings.HasPrefix(host, "*."):
+		case strings.HasPrefix(host, "*"):
 			p.suffixes = append(p.suffixes, scheme+"://\x00"+host[1:])
 		default:
 			p.exact[o] = true
@@ -76,7 +80,7 @@ func (p *cors) answer(h, asked http.Header) {
 	h.Del("Access-Control-Allow-Origin")
 	h.Del("Access-Control-Allow-Credentials")
 	h.Del("Access-Control-Expose-Headers")
-	if !p.any {
+	if !p.any || p.credentials {
 		h.Add("Vary", "Origin") // caches must keep the answers of different origins apart
 	}
 	if p.common(h, asked) && p.expose != "" {
@@ -91,7 +95,7 @@ func (p *cors) common(h, asked http.Header) bool {
 	if len(origins) != 1 || !p.allows(origins[0]) {
 		return false
 	}
-	if p.any {
+	if p.any && !p.credentials { // only an HTTPRoute can ask for both
 		h.Set("Access-Control-Allow-Origin", "*")
 		return true
 	}

@@ -38,8 +38,11 @@ func (g *Gateway) DryRunFirewall(r *crs.Request, tenant string) (DryRun, error) 
 	if err != nil && !errors.Is(err, router.ErrEncodedSlash) {
 		return DryRun{}, ErrBadTarget
 	}
-	var m router.Match
-	if snap == nil || snap.router.Match(r.Host, path, r.Method, r.Header, &m) != router.Found {
+	if snap == nil {
+		return DryRun{}, ErrNoRoute
+	}
+	m := router.Match{Scope: snap.scopeFor(r.Host, path, r.Method, r.Header, u.RawQuery), Query: u.RawQuery}
+	if snap.router.Match(r.Host, path, r.Method, r.Header, &m) != router.Found {
 		return DryRun{}, ErrNoRoute
 	}
 	i, ok := m.Select(tenant, "")

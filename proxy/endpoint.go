@@ -8,7 +8,7 @@ import (
 	"sluice/proxy/router"
 )
 
-// answerHealthCheck answers /healthz and /readyz on every listener, for load balancers that cannot reach the admin
+// answerHealthCheck answers /healthz and /readyz on the file's listeners, for load balancers that cannot reach the admin
 // listener. Only the admin listener gives reasons.
 func (g *Gateway) answerHealthCheck(req *request) *refusal {
 	var ok bool
@@ -23,6 +23,9 @@ func (g *Gateway) answerHealthCheck(req *request) *refusal {
 		ok, _ = g.deps.Health.Ready()
 	default:
 		return nil
+	}
+	if req.listener.gateway != nil {
+		return nil // on a Gateway, every path belongs to the routes
 	}
 	if req.snapshot.router.Match(req.r.Host, req.path, req.r.Method, req.r.Header, &req.match) == router.Found &&
 		req.snapshot.routes[req.match.Candidates()[0]].path == req.path {

@@ -3,6 +3,7 @@ package proxy
 import (
 	"cmp"
 	"net/http"
+	"slices"
 	"time"
 
 	"sluice/auth"
@@ -13,6 +14,7 @@ import (
 // RouteQuery describes a request that was not sent, and its caller.
 type RouteQuery struct {
 	Method, Host, Path string // the path escaped, without a query
+	Query              string
 	Header             http.Header
 	Tenant, Tier       string // the tier of the credential
 }
@@ -56,6 +58,7 @@ func (g *Gateway) FindRoute(q *RouteQuery) RouteResult {
 	}
 	out.Path = path
 	method := snap.router.Method(q.Method)
+	req.match.Scope, req.match.Query = snap.scopeFor(q.Host, path, method, q.Header, q.Query), q.Query
 	outcome := req.findRoutes(q.Host, path, method, q.Header)
 	if outcome == router.Found && q.Tenant != "" && g.anyWantsIdentity(req) {
 		req.identity = &auth.Identity{Tenant: q.Tenant, Tier: q.Tier, Method: auth.MethodJWT}
@@ -64,6 +67,11 @@ func (g *Gateway) FindRoute(q *RouteQuery) RouteResult {
 	}
 	for _, i := range snap.router.Order(q.Host, method) {
 		misses := snap.router.FailedConditions(i, q.Host, path, method, q.Header, req.tenant, out.Tier)
+		for _, more := range snap.router.FailedRule(i, path, q.Header, &req.match) {
+			if !slices.Contains(misses, more) {
+				misses = append(misses, more)
+			}
+		}
 		out.Verdicts = append(out.Verdicts, RouteCheck{i, misses})
 	}
 	switch outcome {

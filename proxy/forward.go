@@ -24,7 +24,11 @@ func (g *Gateway) forward(req *request) {
 			ep = req.pickEndpoint()
 		}
 		if ep == nil {
-			g.refuse(req, &refusal{code: codeNoUpstream, retry: svc.RetryAfter(), cause: errAllOpen})
+			ref := &refusal{code: codeNoUpstream, retry: svc.RetryAfter(), cause: errAllOpen}
+			if svc.Empty() {
+				ref.cause = errNoEndpoint
+			}
+			g.refuse(req, ref)
 			return
 		}
 		req.record.Upstream, req.record.Address, req.record.Attempts = ep.URL(), ep.Address(), attempt
@@ -52,6 +56,9 @@ func (g *Gateway) forward(req *request) {
 // errAllOpen is the private cause of a refusal by a service's breaker.
 var errAllOpen = errors.New("the circuits of all upstreams are open")
 
+// errNoEndpoint is the private cause of a refusal for a Service of Kubernetes without a pod.
+var errNoEndpoint = errors.New("the service has no ready endpoint")
+
 // setAnswerTimeout sets how long the service may take until the head of its answer, over all tries. The time in
 // which the client sent a body for inspection does not count, nor does the wait for a place at the service.
 func (req *request) setAnswerTimeout() {
@@ -59,6 +66,9 @@ func (req *request) setAnswerTimeout() {
 	req.out.Timeouts = req.service.timeouts
 	if h := &req.out.Timeouts.Header; *h == req.service.request || *h > most { // not configured, or longer than the whole
 		*h = most
+	}
+	if try := req.route.tryTimeout; try > 0 {
+		req.out.Timeouts.Header = min(try, most)
 	}
 	req.out.Deadline = req.start.Add(req.transferTime + req.queued + most)
 }

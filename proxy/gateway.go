@@ -242,5 +242,13 @@ func (g *Gateway) recoverFrom(req *request, cause any) {
 	req.record.Error = fmt.Sprintf("panic: %v", cause)
 }
 
+// Document returns the current configuration, or nil before the first Apply.
+func (g *Gateway) Document() *conf.Document {
+	if snap := g.current.Load(); snap != nil {
+		return snap.doc
+	}
+	return nil
+}
+
 // AuthStats returns the state of the current verifier.
 func (g *Gateway) AuthStats() auth.Stats { return g.current.Load().verifier.Stats() }

@@ -62,6 +62,8 @@ func NewListeners(g *Gateway, sockets Sockets, log *slog.Logger) *Listeners {
 
 // Prepared has the sockets that a revision needs and that do not accept yet.
 type Prepared struct {
+	Unopened map[string]string // why ports of Gateways could not be opened, by address
+
 	doc    *conf.Document
 	opened map[string]*listener
 	tls    map[string]*tls.Config
@@ -73,13 +75,16 @@ func (l *Listeners) Prepare(doc *conf.Document) (*Prepared, conf.Problems) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p := &Prepared{doc: doc, opened: make(map[string]*listener), tls: make(map[string]*tls.Config)}
+	p.Unopened = make(map[string]string)
 	var problems conf.Problems
 	fault := func(i int, field string, err error) {
 		path := fmt.Sprintf("listeners[%d].%s", i, field)
 		problems = append(problems, conf.Problem{Position: doc.Pos(path), Path: path, Message: err.Error()})
 	}
 	for i, c := range doc.Listeners {
-		if c.TLS != nil {
+		if c.Gateway != nil {
+			p.tls[c.Address] = c.Gateway.TLS
+		} else if c.TLS != nil {
 			config, err := l.sockets.TLS(*c.TLS)
 			if err != nil {
 				fault(i, "tls", err)
@@ -90,6 +95,10 @@ func (l *Listeners) Prepare(doc *conf.Document) (*Prepared, conf.Problems) {
 			continue
 		}
 		socket, err := l.sockets.Listen("tcp", c.Address)
+		if err != nil && c.Gateway != nil { // one Gateway must not stop the others
+			p.Unopened[c.Address] = err.Error()
+			continue
+		}
 		if err != nil {
 			fault(i, "address", err)
 			continue
@@ -117,6 +126,9 @@ func (l *Listeners) Commit(p *Prepared) {
 	defer l.mu.Unlock()
 	named := make(map[string]bool)
 	for _, c := range p.doc.Listeners {
+		if p.Unopened[c.Address] != "" {
+			continue
+		}
 		named[c.Address] = true
 		o, fresh := p.opened[c.Address]
 		if !fresh {

@@ -213,7 +213,7 @@ func (req *request) isSamePath(path string) bool {
 // hasOtherRoute reports whether another route serves a path as it is.
 func (req *request) hasOtherRoute(path string) bool {
 	normal, err := router.Normalize(pathAlone(path))
-	var m router.Match
+	m := req.match.Fresh()
 	return err == nil && req.snapshot.router.Match(req.origin.host, normal, http.MethodGet, nil, &m) == router.Found &&
 		m.Candidates()[0] != req.route.index
 }

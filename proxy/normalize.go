@@ -49,5 +49,8 @@ func (req *request) normalize() *refusal {
 		return &refusal{code: codeBadRequest, cause: err, detail: "The path of the request is malformed."}
 	}
 	rec.Path, req.writtenPath = req.path, raw
+	if p := req.listener.gateway; p != nil {
+		return req.enterScope(p)
+	}
 	return nil
 }

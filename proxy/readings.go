@@ -47,6 +47,7 @@ func covers(a, b conf.Route, elsewhere bool) bool {
 		return false
 	}
 	b.Name, b.Path, b.Hosts, b.Methods, b.Headers = a.Name, a.Path, a.Hosts, a.Methods, a.Headers
+	b.Rule = a.Rule // beside the conditions, it has nothing that does not show in other settings
 	b.Timeout, b.Retry, b.Compress, b.Rewrites = a.Timeout, a.Retry, a.Compress, a.Rewrites
 	if elsewhere && b.Service != "" {
 		b.Service, b.ServiceFor, b.Split, b.Strip = a.Service, a.ServiceFor, a.Split, a.Strip

@@ -56,7 +56,7 @@ func (req *request) sendToHTTPS() *refusal {
 // says that no client can have written it.
 func believesScheme(l *conf.Listener, all []conf.Listener) bool {
 	return len(l.TrustedHeaders) > 0 || !slices.ContainsFunc(all, func(other conf.Listener) bool {
-		return other.TLS != nil && other.TLS.Client != nil && other.TLS.Client.Mode != "optional"
+		return other.Gateway == nil && other.TLS != nil && other.TLS.Client != nil && other.TLS.Client.Mode != "optional"
 	})
 }
 
@@ -80,7 +80,7 @@ func claimsHTTPS(h http.Header) string {
 func tlsPort(listeners []conf.Listener) string {
 	var ports []string
 	for i := range listeners {
-		if listeners[i].TLS != nil {
+		if listeners[i].TLS != nil && listeners[i].Gateway == nil {
 			_, port, _ := net.SplitHostPort(listeners[i].Address)
 			ports = append(ports, port)
 		}

@@ -46,6 +46,8 @@ const (
 	codeWithheld
 	codeMaintenance
 	codeLoop
+	codeMisdirected
+	codeNoBackend
 	codeInternal
 	numCodes
 )
@@ -89,6 +91,8 @@ var refusals = [numCodes]struct {
 	codeWithheld:          {"response-withheld", 502, "Response withheld", "The service's answer was withheld by a security rule. Quote the request id to support."},
 	codeMaintenance:       {"maintenance", 503, "Down for maintenance", "This service is being worked on."},
 	codeLoop:              {"loop", 508, "Request in a loop", "The request has passed the gateway too often: a service sends it back there."},
+	codeMisdirected:       {"misdirected", 421, "Misdirected request", "This connection was made for another host; make a new one."},
+	codeNoBackend:         {"no-backend", 500, "Route cannot be used", "The route has no usable backend; its status in Kubernetes says why."},
 	codeInternal:          {"internal", 500, "Internal error", "The gateway failed on this request; it was logged."},
 }
 

@@ -3,6 +3,7 @@ package proxy
 import (
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"time"
 
@@ -14,9 +15,11 @@ import (
 type retryRules struct {
 	attempts int
 	kinds    uint32 // bit set of upstream.Kind, for idempotent requests
-	statuses [5]bool
+	statuses []int
 	budget   float64
 	backoff  time.Duration
+
+	unbudgeted bool // a rule of the Gateway API says how often
 }
 
 const (
@@ -40,15 +43,13 @@ func compileRetry(c *conf.Retry) retryRules {
 			rules.kinds |= 1 << k
 		}
 		if status, err := strconv.Atoi(on); err == nil {
-			rules.statuses[status-500] = true
+			rules.statuses = append(rules.statuses, status)
 		}
 	}
 	return rules
 }
 
-func (p *retryRules) onStatus(status int) bool {
-	return status >= 500 && status < 500+len(p.statuses) && p.statuses[status-500]
-}
+func (p *retryRules) onStatus(status int) bool { return slices.Contains(p.statuses, status) }
 
 // pause returns how long to wait before try attempt+1: twice as long as before the last, and shorter by chance, so
 // that requests that failed together do not come back together.
@@ -98,7 +99,7 @@ func (req *request) tryAgain(attempt int, err error) bool {
 			return false
 		}
 	}
-	if sent && !svc.Budget().Take(time.Now(), rules.budget) {
+	if sent && !rules.unbudgeted && !svc.Budget().Take(time.Now(), rules.budget) {
 		return false
 	}
 	if err == nil {

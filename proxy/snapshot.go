@@ -76,6 +76,7 @@ type listenerSettings struct {
 	misfits       misfitWatch // the only part that changes
 	encodedSlash  string      // same_route, refuse or keep
 	metrics       *telemetry.ListenerMetrics
+	gateway       *gatewayPort // nil: a listener of the file
 
 	asksCertificate bool                   // clients are asked for certificates
 	certificate     auth.CertificateFields // that name the caller; zero: certificates are no credentials
@@ -126,6 +127,9 @@ type route struct {
 	splits   []split // nil: none
 	mirrors  []*mirror
 	metrics  map[*service]*telemetry.RouteMetrics
+
+	backends   []backend     // of a rule with several; nil: none
+	tryTimeout time.Duration // of a rule, for each try; 0: none
 }
 
 // service is one compiled service: its upstreams and the settings for requests to them.

@@ -118,6 +118,9 @@ func (s *Store) Service(t conf.UpstreamTLS, host string) (*tls.Config, error) {
 	file := t.CA
 	t.CA = "" // tlsconfig would read the file only once
 	config, err := tlsconfig.Client(&t, host)
+	if err == nil {
+		err = useBackendTLS(config, t.Backend)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -113,7 +113,7 @@ type others struct {
 
 // add looks for the routes of a request with this path and method.
 func (o *others) add(r *Router, host, path, method string, s *search) {
-	var m Match
+	m := s.m.Fresh()
 	r.match(host, &search{path: path, method: method, header: s.header, m: &m})
 	switch {
 	case slices.Equal(m.candidates, s.m.candidates):

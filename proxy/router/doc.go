@@ -40,6 +40,13 @@
 //  6. the order of definition. It only decides between routes with different headers, because Compile refuses two
 //     routes that no request could tell apart.
 //
+// # Scopes
+//
+// A route that comes from a rule of the Gateway API is in the scopes of the listeners to which it is attached, and a
+// search sees one scope ([Match.Scope]). There that API's rules hold: after host and path come the method, the number
+// of headers and the number of parameters of the query; GET does not answer HEAD; another method is NotFound; and of
+// two equal routes the first applies.
+//
 // # Before and after identity
 //
 // Whether a caller must show credentials depends on the route, and the route may depend on the caller.
@@ -77,7 +84,7 @@
 //
 // # What it does not do
 //
-// It does not redirect (for example to add a slash), decode or split queries, or check that a Host is well formed.
+// It does not redirect (for example to add a slash), or check that a Host is well formed.
 // It does not answer requests either: 404, 405 and OPTIONS are up to the caller.
 //
 // # Sources

@@ -10,6 +10,10 @@ import (
 type Match struct {
 	// AsWritten makes an encoded slash or backslash match as a part of its segment, however services read it.
 	AsWritten bool
+	// Scope names the listener of a Gateway whose routes are searched; "": the routes without a scope.
+	Scope string
+	// Query is the query of the request, for routes in a scope.
+	Query string
 
 	router     *Router
 	candidates []int    // best first
@@ -54,6 +58,9 @@ func (m *Match) Allow() string {
 	slices.Sort(m.allow)
 	return strings.Join(m.allow, ", ")
 }
+
+// Fresh returns an empty Match for another search in the same scope.
+func (m *Match) Fresh() Match { return Match{AsWritten: m.AsWritten, Scope: m.Scope, Query: m.Query} }
 
 // Reset drops everything that the Match refers to, so that a pooled one keeps no retired Router alive. It
 // keeps its memory.

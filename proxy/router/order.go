@@ -13,7 +13,7 @@ func (r *Router) Order(host, method string) []int {
 	routes := slices.Clone(r.routes)
 	slices.SortFunc(routes, func(a, b *route) int {
 		return cmp.Or(
-			a.hostFor(host).compare(b.hostFor(host)), a.path.compare(b.path),
+			a.hostFor(host).compare(b.hostFor(host)), a.path.compare(b.path), compareRules(a, b),
 			cmp.Compare(len(b.headers), len(a.headers)),
 			cmp.Compare(b.named(method), a.named(method)),
 			cmp.Compare(b.audience(), a.audience()),
@@ -92,6 +92,26 @@ const (
 	ByTenants = "tenants"
 	ByTiers   = "tiers"
 )
+
+// FailedRule returns the further conditions that a request in the scope of m does not meet if route i is a rule of the
+// Gateway API, or if the scope is that of a Gateway's listener. Another listener counts as another host, and the query as
+// a part of the path.
+func (r *Router) FailedRule(i int, path string, h http.Header, m *Match) (conditions []string) {
+	rule := r.routes[i].rule
+	if m.Scope != "" && (rule == nil || !slices.Contains(rule.Scopes, m.Scope)) {
+		conditions = append(conditions, ByHost)
+	}
+	if rule == nil {
+		return conditions
+	}
+	if !pathMeets(rule, path) || !queryMeets(rule, m.Query) {
+		conditions = append(conditions, ByPath)
+	}
+	if !headersMeet(rule, h) {
+		conditions = append(conditions, ByHeaders)
+	}
+	return conditions
+}
 
 // FailedConditions returns the conditions of route i that the request of a caller does not meet. If there are
 // none, the route could answer. For the parameters, see [Router.Match] and [Match.Select].

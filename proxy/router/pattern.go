@@ -55,7 +55,7 @@ func parseRoute(index int, s *Spec) (_ *route, faults []error) {
 			faults = append(faults, &SpecError{Index: index, Field: field, Err: err})
 		}
 	}
-	rt := &route{index: index}
+	rt := &route{index: index, rule: s.Rule}
 	for _, name := range append([]string{s.Host}, s.Aliases...) {
 		host, err := parseHost(name)
 		fault("host", err)

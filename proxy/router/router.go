@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"sluice/conf"
 )
 
 // Spec is one route as it was configured. The zero value of any field but Path means any.
@@ -17,6 +19,7 @@ type Spec struct {
 	Headers map[string]string // field name to value; * for any value
 	Tenants []string
 	Tiers   []string
+	Rule    *conf.Rule // nil: the route is in no scope
 }
 
 // SpecError is a fault in one spec.
@@ -38,9 +41,8 @@ func (e *SpecError) Unwrap() error { return e.Err }
 // Router is a compiled set of routes.
 type Router struct {
 	routes           []*route
-	exact            map[string]*node // by name in lower case
-	wildcard         map[string]*node // by what follows "*."
-	any              *node
+	unscoped         *trees
+	scoped           map[string]*trees
 	anyMethods       bool     // some route names methods
 	lowerCaseMethods []string // methods that routes name with lower-case letters
 }
@@ -48,12 +50,7 @@ type Router struct {
 // Compile builds a Router. The indexes that matching returns are positions in specs. The error joins all faults,
 // each a [*SpecError].
 func Compile(specs []Spec) (*Router, error) {
-	r := &Router{
-		routes:   make([]*route, len(specs)),
-		exact:    make(map[string]*node),
-		wildcard: make(map[string]*node),
-		any:      new(node),
-	}
+	r := &Router{routes: make([]*route, len(specs)), unscoped: newTrees(), scoped: make(map[string]*trees)}
 	var faults []error
 	var leaves []*leaf
 	for i := range specs {
@@ -69,12 +66,14 @@ func Compile(specs []Spec) (*Router, error) {
 				r.lowerCaseMethods = append(r.lowerCaseMethods, method)
 			}
 		}
-		for _, host := range rt.hosts {
-			l := r.tree(host).leaf(rt.path)
-			if len(l.routes) == 0 {
-				leaves = append(leaves, l)
+		for _, t := range r.treesOf(rt) {
+			for _, host := range rt.hosts {
+				l := t.tree(host).leaf(rt.path)
+				if len(l.routes) == 0 {
+					leaves = append(leaves, l)
+				}
+				l.routes = append(l.routes, rt)
 			}
-			l.routes = append(l.routes, rt)
 		}
 	}
 	for _, l := range leaves {
@@ -87,18 +86,18 @@ func Compile(specs []Spec) (*Router, error) {
 }
 
 // tree returns the tree of a host pattern. It creates the tree if there is none.
-func (r *Router) tree(h hostPattern) *node {
+func (t *trees) tree(h hostPattern) *node {
 	if h.name == "" {
-		return r.any
+		return t.any
 	}
-	trees := r.exact
+	byName := t.exact
 	if h.wildcard {
-		trees = r.wildcard
+		byName = t.wildcard
 	}
-	n := trees[h.name]
+	n := byName[h.name]
 	if n == nil {
 		n = new(node)
-		trees[h.name] = n
+		byName[h.name] = n
 	}
 	return n
 }
@@ -143,11 +142,15 @@ func (r *Router) match(host string, s *search) Outcome {
 	m := s.m
 	m.router = r
 	m.candidates, m.allow, m.hasOther = m.candidates[:0], m.allow[:0], false
-	if s.path == "" || s.path[0] != '/' {
+	t := r.unscoped
+	if m.Scope != "" {
+		t = r.scoped[m.Scope]
+	}
+	if t == nil || s.path == "" || s.path[0] != '/' {
 		return NotFound
 	}
-	if !r.matchHost(host, s) {
-		s.walk(r.any, 1)
+	if !t.matchHost(host, s) {
+		s.walk(t.any, 1)
 	}
 	switch {
 	case len(m.candidates) > 0:
@@ -159,8 +162,8 @@ func (r *Router) match(host string, s *search) Outcome {
 }
 
 // matchHost searches the trees for this host, the most specific first. It reports whether the search is over.
-func (r *Router) matchHost(host string, s *search) (done bool) {
-	if len(r.exact)+len(r.wildcard) == 0 {
+func (t *trees) matchHost(host string, s *search) (done bool) {
+	if len(t.exact)+len(t.wildcard) == 0 {
 		return false
 	}
 	var buf [maxHost]byte
@@ -168,17 +171,17 @@ func (r *Router) matchHost(host string, s *search) (done bool) {
 	if len(name) == 0 {
 		return false
 	}
-	if n := r.exact[string(name)]; n != nil && s.walk(n, 1) {
+	if n := t.exact[string(name)]; n != nil && s.walk(n, 1) {
 		return true
 	}
-	if len(r.wildcard) == 0 {
+	if len(t.wildcard) == 0 {
 		return false
 	}
 	for i, c := range name {
 		if c != '.' || i == 0 {
 			continue
 		}
-		if n := r.wildcard[string(name[i+1:])]; n != nil && s.walk(n, 1) {
+		if n := t.wildcard[string(name[i+1:])]; n != nil && s.walk(n, 1) {
 			return true
 		}
 	}
@@ -194,6 +197,7 @@ type route struct {
 	headers Headers
 	tenants map[string]struct{}
 	tiers   map[string]struct{}
+	rule    *conf.Rule // nil: in no scope
 }
 
 // audience ranks how narrowly a route restricts its callers; 0 means that it is open to everybody.
@@ -231,7 +235,7 @@ func (rt *route) methodRank(method string) int {
 		return 1
 	case slices.Contains(rt.methods, method):
 		return 3
-	case method == http.MethodHead && slices.Contains(rt.methods, http.MethodGet):
+	case method == http.MethodHead && rt.rule == nil && slices.Contains(rt.methods, http.MethodGet):
 		return 2
 	}
 	return 0

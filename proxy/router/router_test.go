@@ -402,7 +402,7 @@ func TestInvariant2_ASearchVisitsEachNodeOnce(t *testing.T) {
 			visit(c)
 		}
 	}
-	visit(r.any)
+	visit(r.unscoped.any)
 	if want := 1<<(depth+1) - 1 + 1<<depth; len(seen) != want {
 		t.Errorf("%d nodes, want %d", len(seen), want)
 	}

@@ -114,6 +114,9 @@ func (l *leaf) compile() (faults []error) {
 		l.named = append(l.named, methodRoutes{method, l.serving(method)})
 	}
 	l.others = l.serving("")
+	if l.routes[0].rule != nil {
+		return nil // of two equal rules, the first applies
+	}
 	return l.conflicts()
 }
 
@@ -127,6 +130,7 @@ func (l *leaf) serving(method string) []*route {
 	}
 	slices.SortFunc(routes, func(a, b *route) int {
 		return cmp.Or(
+			compareRules(a, b),
 			cmp.Compare(len(b.headers), len(a.headers)),
 			cmp.Compare(b.methodRank(method), a.methodRank(method)),
 			cmp.Compare(b.audience(), a.audience()),
@@ -252,7 +256,7 @@ func (s *search) collect(l *leaf) (done bool) {
 	}
 	for _, rt := range routes {
 		certain := true
-		if len(rt.headers) > 0 {
+		if len(rt.headers) > 0 || rt.rule != nil {
 			var possible bool
 			if possible, certain = s.headers(rt); !possible {
 				continue
@@ -263,7 +267,7 @@ func (s *search) collect(l *leaf) (done bool) {
 			return true
 		}
 	}
-	if len(s.m.candidates) == 0 {
+	if len(s.m.candidates) == 0 && s.m.Scope == "" {
 		s.allow(l)
 	}
 	return false
@@ -272,6 +276,9 @@ func (s *search) collect(l *leaf) (done bool) {
 // headers reports whether the route's conditions on headers may hold, and
 // whether that is certain.
 func (s *search) headers(rt *route) (possible, certain bool) {
+	if rt.rule != nil {
+		return s.meetsRule(rt.rule)
+	}
 	if s.preflight != nil {
 		return s.preflight.mayMatch(rt, s.header)
 	}

@@ -59,7 +59,10 @@ func (r *Router) Compare(host, written string, index int) Spelling {
 	switch {
 	case !odd:
 		return OtherEscapes
-	case slices.ContainsFunc(r.routes, func(rt *route) bool { return rt.path.decidesBelow(fixed) && rt.hostFor(host).matches(host) }):
+	case slices.ContainsFunc(r.routes, func(rt *route) bool {
+		byRegexp := rt.rule != nil && rt.rule.PathRegexp != nil
+		return (byRegexp || rt.path.decidesBelow(fixed)) && rt.hostFor(host).matches(host)
+	}):
 		return OtherMeaning
 	}
 	return OtherSegments

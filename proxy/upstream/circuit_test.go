@@ -77,7 +77,7 @@ func (s *simulation) run(rate int, d time.Duration) (r result) {
 func (s *simulation) exchange(e *Endpoint) (status int) {
 	var in Response
 	in.open(e)
-	for i, m := range s.members {
+	for i, m := range s.listed() {
 		if m.Endpoint == e {
 			status = s.answer[i]()
 		}
@@ -226,7 +226,7 @@ func TestClientsThatGiveUpRevealAHangingEndpoint(t *testing.T) {
 		s.run(20, 3*time.Second)
 		for range 6 {
 			var in Response
-			in.open(s.members[0].Endpoint)
+			in.open(s.listed()[0].Endpoint)
 			s.run(20, time.Second)
 			in.e.noteFailure(in.number, &Error{Kind: Canceled, abandoned: true})
 			in.countDone()

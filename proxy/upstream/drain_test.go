@@ -42,7 +42,7 @@ func TestDrainedEndpointsGetNothingNew(t *testing.T) {
 		t.Errorf("%+v", st)
 	}
 	// Neither an unhealthy neighbour nor a new configuration ends the drain.
-	s.members[1].state.healthy = false
+	s.listed()[1].state.healthy = false
 	s.rebuild()
 	expect("the other one is unhealthy", s, false, true)
 	s = use(names[1].URL, names[0].URL)
@@ -50,7 +50,7 @@ func TestDrainedEndpointsGetNothingNew(t *testing.T) {
 	r.Drain(names)
 	expect("all drained", s, true, true)
 	r.Drain(nil)
-	s.members[0].state.healthy = true
+	s.listed()[0].state.healthy = true
 	s.rebuild()
 	expect("no longer drained", s, true, true)
 }

@@ -63,7 +63,7 @@ func FuzzResponse(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		e := s.members[0].Endpoint
+		e := s.listed()[0].Endpoint
 		out, in := get("/"), new(Response)
 		out.Method = method
 		body, err := exchange(e, out, in)

@@ -24,9 +24,9 @@ func TestSuccessorKnowsUnhealthyEndpoints(t *testing.T) {
 	}
 	old := NewRegistry(Options{})
 	was := service(old)
-	was.members[1].addFailure(0, "broken")
-	was.members[1].addFailure(0, "broken")
-	was.members[2].noteCheck(*c.Health, 500, nil)
+	was.listed()[1].addFailure(0, "broken")
+	was.listed()[1].addFailure(0, "broken")
+	was.listed()[2].noteCheck(*c.Health, 500, nil)
 
 	next := NewRegistry(Options{})
 	if err := next.Import(old.Export()); err != nil {

@@ -184,7 +184,7 @@ func TestUnusedServiceLeavesNoTrace(t *testing.T) {
 	if _, err := r.Service("s", conf.Service{Upstreams: []conf.Upstream{{URL: "http://a"}}, Balance: "fair"}); err == nil {
 		t.Error("an unknown balance was accepted")
 	}
-	if len(r.inUse)+len(r.groups)+len(r.active)+len(r.checks) != 0 {
+	if len(r.inUse)+len(r.byName)+len(r.active)+len(r.checks) != 0 {
 		t.Errorf("the registry remembers: %+v", r)
 	}
 }

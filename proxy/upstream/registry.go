@@ -48,7 +48,7 @@ type Registry struct {
 	mu       sync.Mutex      // guards the following
 	running  context.Context // nil unless Run is running
 	services []*Service
-	groups   map[string]*group
+	byName   map[string]*Service
 	inUse    map[identity]*Endpoint
 	checks   map[*Endpoint]*checker
 	names    map[*Endpoint]context.CancelFunc // endpoints whose DNS name is looked up regularly
@@ -69,7 +69,7 @@ type checker struct {
 func NewRegistry(o Options) *Registry {
 	r := &Registry{
 		opts: o, dial: o.Dial, log: o.Log,
-		groups: make(map[string]*group), inUse: make(map[identity]*Endpoint),
+		inUse:  make(map[identity]*Endpoint),
 		checks: make(map[*Endpoint]*checker), active: make(map[*Endpoint]struct{}),
 		names: make(map[*Endpoint]context.CancelFunc),
 	}
@@ -97,24 +97,23 @@ func NewRegistry(o Options) *Registry {
 func (r *Registry) Service(name string, c conf.Service) (*Service, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	g := r.groups[name]
-	if g == nil {
-		g = new(group)
+	g := new(group)
+	if before := r.byName[name]; before != nil {
+		g = before.group
 	}
-	s, err := newService(name, c, g, func(id identity) (*Endpoint, error) {
-		if e := r.inUse[id]; e != nil {
-			return e, nil
-		}
-		e, err := newEndpoint(r, id)
-		if err == nil {
-			r.restore(e)
-		}
-		return e, err
-	})
-	if err != nil {
-		return nil, err
+	return newService(name, c, g, r.endpoint)
+}
+
+// endpoint returns the endpoint in use that has this identity, or else a new one. r.mu is held.
+func (r *Registry) endpoint(id identity) (*Endpoint, error) {
+	if e := r.inUse[id]; e != nil {
+		return e, nil
 	}
-	return s, nil
+	e, err := newEndpoint(r, id)
+	if err == nil {
+		r.restore(e)
+	}
+	return e, err
 }
 
 // Use activates services and replaces the previous ones. It starts the health checks of new endpoints. It
@@ -125,31 +124,41 @@ func (r *Registry) Use(services []*Service) {
 	defer r.mu.Unlock()
 	old := r.inUse
 	r.services, r.imported = services, nil
-	r.inUse = make(map[identity]*Endpoint)
-	r.groups = make(map[string]*group)
+	r.inUse = make(map[identity]*Endpoint, len(old))
+	r.byName = make(map[string]*Service, len(services))
 	for _, s := range services {
-		r.groups[s.name] = s.group
-		for _, m := range s.members {
-			r.inUse[m.id] = m.Endpoint
-			for _, e := range m.addressEndpoints() {
-				r.startUsing(e, s)
-			}
-			m.state.setOwner(s)
-			r.startFollowing(m.Endpoint)
+		r.byName[s.name] = s
+		for _, m := range s.listed() {
+			r.add(m, s)
 		}
 		s.rebuild()
 	}
 	for id, e := range old {
 		if r.inUse[id] != e {
-			for _, x := range e.addressEndpoints() {
-				r.stopUsing(x)
-			}
-			if stop := r.names[e]; stop != nil {
-				stop()
-			}
-			delete(r.names, e)
+			r.remove(e)
 		}
 	}
+}
+
+// add puts a member of s into use. r.mu is held.
+func (r *Registry) add(m member, s *Service) {
+	r.inUse[m.id] = m.Endpoint
+	for _, e := range m.addressEndpoints() {
+		r.startUsing(e, s)
+	}
+	m.state.setOwner(s)
+	r.startFollowing(m.Endpoint)
+}
+
+// remove retires an endpoint that is no longer listed, with those of its addresses. r.mu is held.
+func (r *Registry) remove(e *Endpoint) {
+	for _, x := range e.addressEndpoints() {
+		r.stopUsing(x)
+	}
+	if stop := r.names[e]; stop != nil {
+		stop()
+	}
+	delete(r.names, e)
 }
 
 // startUsing activates e for s. r.mu is held.

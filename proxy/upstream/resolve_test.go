@@ -192,7 +192,7 @@ func TestCountersOfANameOutliveItsAddresses(t *testing.T) {
 		e.noteFailure(0, &Error{Kind: Reset})
 	}
 	dns.set("127.0.0.2")
-	s.members[0].lookupSoon()
+	s.listed()[0].lookupSoon()
 	testkit.Await(t, "the name has another address", func() bool { return addresses(s) == "127.0.0.2:1" })
 	got := r.Snapshot()[0].Endpoints[0]
 	if got.Exchanges != 3 || got.Failures != 3 || got.Ejections != 1 || got.State != Healthy {
@@ -301,7 +301,7 @@ func TestAnUnreachableEndpointGetsNoRequests(t *testing.T) {
 		mu.Lock()
 		clear(up)
 		mu.Unlock()
-		for _, m := range s.members {
+		for _, m := range s.listed() {
 			m.pool.closeIdle()
 			m.noteFailure(0, &Error{Kind: Connect, Cause: errors.New("connection refused")})
 		}
@@ -325,7 +325,7 @@ func TestAPassedCheckEndsAnEjection(t *testing.T) {
 	}
 	r := running(t, Options{})
 	s := use(t, r, c, url, "http://127.0.0.1:1")
-	e := s.members[0].Endpoint
+	e := s.listed()[0].Endpoint
 	for range 3 {
 		e.noteFailure(0, &Error{Kind: Reset})
 		if e.status(1).Ejections == 0 {

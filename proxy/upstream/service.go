@@ -12,13 +12,13 @@ import (
 	"sluice/conf"
 )
 
-// Service is a compiled group of endpoints. Its configuration is immutable. Services compiled under the same
+// Service is a compiled group of endpoints. Only its list of upstreams can change. Services compiled under the same
 // name before and after share its endpoints and its group.
 type Service struct {
 	name    string
 	balance balance
-	affine  bool // the requests of one caller go to one endpoint, by a hash or a cookie
-	members []member
+	affine  bool                     // the requests of one caller go to one endpoint, by a hash or a cookie
+	members atomic.Pointer[[]member] // see listed
 	group   *group
 	health  *conf.Health
 	circuit *circuitRules // nil: circuits never open
@@ -26,6 +26,8 @@ type Service struct {
 	idle    int
 	keep    time.Duration // 0: as the upstream announces, or the default
 	host    string        // Host field of health checks; "": the URL's host
+
+	identity identity // of its endpoints, without a URL
 
 	mu    sync.Mutex // held while a table is built
 	table atomic.Pointer[table]
@@ -51,13 +53,13 @@ type table struct {
 	backups        *table      // for requests that have tried all members; nil: none, or they are the members
 	trials         []*Endpoint // get a few requests, before any member does
 	panic          bool        // no endpoint was available
-	allOpen        bool        // with a breaker: no circuit is closed, so there are no members
+	allOpen        bool        // there are no members: no endpoint is listed, or a breaker has opened all circuits
 	retryAt        time.Time   // with allOpen: when the next trial begins
 	allUnreachable bool        // no endpoint answered its last health check
 }
 
 func newService(name string, c conf.Service, g *group, endpoint func(identity) (*Endpoint, error)) (*Service, error) {
-	if len(c.Upstreams) == 0 {
+	if len(c.Upstreams) == 0 && !c.Discovered {
 		return nil, fmt.Errorf("service %s has no upstreams", name)
 	}
 	b, err := parseBalance(c.Balance)
@@ -68,21 +70,12 @@ func newService(name string, c conf.Service, g *group, endpoint func(identity) (
 		name: name, balance: b, affine: b == hashed || c.Sticky != nil, group: g, health: c.Health, circuit: compileCircuit(&c),
 		conns: c.MaxConns, idle: c.MaxIdle, keep: c.Timeout.Keepalive.Std(), host: c.Host,
 	}
-	for _, u := range c.Upstreams {
-		id := identity{service: name, url: u.URL, protocol: c.Protocol}
-		if c.TLS != nil {
-			id.tls = *c.TLS
-		}
-		weight := max(1, u.Weight)
-		if i := slices.IndexFunc(s.members, func(m member) bool { return m.id == id }); i >= 0 {
-			s.members[i].weight += weight // a URL that is listed twice gets twice the share
-			continue
-		}
-		e, err := endpoint(id)
-		if err != nil {
-			return nil, fmt.Errorf("service %s: upstream %s: %w", name, u.URL, err)
-		}
-		s.members = append(s.members, member{e, weight, u.Backup})
+	s.identity = identity{service: name, protocol: c.Protocol}
+	if c.TLS != nil {
+		s.identity.tls = *c.TLS
+	}
+	if err := s.list(c.Upstreams, endpoint); err != nil {
+		return nil, err
 	}
 	s.rebuild()
 	return s, nil
@@ -100,12 +93,13 @@ const commonMultiple = 720720
 // endpoints returns the members. A member with a DNS name is replaced by the endpoints of its addresses, which
 // share its weight.
 func (s *Service) endpoints() []member {
-	if !slices.ContainsFunc(s.members, func(m member) bool { return m.addresses.Load() != nil }) {
-		return s.members
+	listed := s.listed()
+	if !slices.ContainsFunc(listed, func(m member) bool { return m.addresses.Load() != nil }) {
+		return listed
 	}
 	var all []member
 	divisor := 0
-	for _, m := range s.members {
+	for _, m := range listed {
 		list := m.addressEndpoints()
 		weight := max(1, m.weight*commonMultiple/len(list))
 		divisor = gcd(weight, divisor)
@@ -136,6 +130,10 @@ func (s *Service) rebuild() {
 	t := new(table)
 	listed := s.withoutDrained(s.endpoints())
 	all := listed
+	if len(all) == 0 {
+		s.table.Store(&table{allOpen: true})
+		return
+	}
 	if s.hasBreaker() {
 		if all = s.withClosedCircuit(all, t); len(all) == 0 {
 			s.table.Store(t)

@@ -42,7 +42,7 @@ func TestSharesFollowWeights(t *testing.T) {
 			count[e.URL()]++
 			e.load.Add(loadBegin) // exchanges that never end, so the number in flight is the number of choices
 		}
-		for i, m := range s.members {
+		for i, m := range s.listed() {
 			want := float64(picks) * float64(weights[i]) / 8
 			if got := float64(count[m.URL()]); math.Abs(got-want) > want/8 {
 				t.Errorf("%s: weight %d was chosen %v times, want about %v", balance, weights[i], got, want)
@@ -53,11 +53,11 @@ func TestSharesFollowWeights(t *testing.T) {
 
 func TestLeastRequestChoosesTheLeastLoaded(t *testing.T) {
 	s := compile(t, "least_request", 1, 1, 4)
-	s.members[0].load.Store(3)
-	s.members[1].load.Store(2)
-	s.members[2].load.Store(11) // 12/4 = 3 per unit of weight, the same as 3/1
+	s.listed()[0].load.Store(3)
+	s.listed()[1].load.Store(2)
+	s.listed()[2].load.Store(11) // 12/4 = 3 per unit of weight, the same as 3/1
 	for range 20 {
-		if e := s.Pick(0, nil); e == s.members[0].Endpoint {
+		if e := s.Pick(0, nil); e == s.listed()[0].Endpoint {
 			t.Fatal("the most loaded was chosen")
 		}
 	}
@@ -65,7 +65,7 @@ func TestLeastRequestChoosesTheLeastLoaded(t *testing.T) {
 
 func TestHashMovesOnlyWhatItMust(t *testing.T) {
 	s := compile(t, "hash", 1, 1, 1, 1)
-	gone := s.members[2].Endpoint
+	gone := s.listed()[2].Endpoint
 	before := make(map[uint64]*Endpoint)
 	for i := range uint64(2000) {
 		before[i] = s.Pick(mix(i), nil)
@@ -85,7 +85,7 @@ func TestTriedEndpointsAreAvoidedWhileThereAreOthers(t *testing.T) {
 		s := compile(t, balance, 1, 3, 1)
 		for range 50 {
 			var tried Tried
-			for range s.members {
+			for range s.listed() {
 				e := s.Pick(rand.Uint64(), &tried)
 				if tried.has(e) {
 					t.Fatalf("%s: %v again", balance, e.URL())
@@ -124,25 +124,25 @@ func TestRoundRobinIsSmooth(t *testing.T) {
 func TestSameUpstreamTwiceHasTwiceTheShare(t *testing.T) {
 	c := conf.Service{Upstreams: []conf.Upstream{{URL: "http://a"}, {URL: "http://b"}, {URL: "http://a", Weight: 2}}}
 	s, err := NewRegistry(Options{}).Service("test", c)
-	if err != nil || len(s.members) != 2 || s.members[0].weight != 3 {
-		t.Errorf("%v, %v", s.members, err)
+	if err != nil || len(s.listed()) != 2 || s.listed()[0].weight != 3 {
+		t.Errorf("%v, %v", s.listed(), err)
 	}
 }
 
 func TestNoneAvailable(t *testing.T) {
 	s := compile(t, "", 1, 1)
 	set := func(i int, healthy, answered bool) {
-		s.members[i].state.healthy, s.members[i].state.answered = healthy, answered
+		s.listed()[i].state.healthy, s.listed()[i].state.answered = healthy, answered
 		s.rebuild()
 	}
 	set(0, false, true)
 	for range 10 {
-		if e := s.Pick(0, nil); e != s.members[1].Endpoint {
+		if e := s.Pick(0, nil); e != s.listed()[1].Endpoint {
 			t.Fatal("an unhealthy one was chosen although there was another")
 		}
 	}
 	set(1, false, false)
-	if e := s.Pick(0, nil); e != s.members[0].Endpoint || !s.table.Load().panic {
+	if e := s.Pick(0, nil); e != s.listed()[0].Endpoint || !s.table.Load().panic {
 		t.Errorf("got %v: the endpoint that answers its checks should be tried", e.URL())
 	}
 	set(0, false, false)
@@ -167,22 +167,22 @@ func TestEjection(t *testing.T) {
 		state := func(i int) string { return r.Snapshot()[0].Endpoints[i].State }
 		fail := func(i, n int) {
 			for range n {
-				s.members[i].noteFailure(0, &Error{Kind: Reset})
+				s.listed()[i].noteFailure(0, &Error{Kind: Reset})
 			}
 		}
 		fail(0, 2)
-		s.members[0].noteStatus(0, 200) // ends the series of failures
+		s.listed()[0].noteStatus(0, 200) // ends the series of failures
 		fail(0, 2)
-		s.members[0].noteFailure(0, &Error{Kind: Canceled}) // not the upstream's fault
+		s.listed()[0].noteFailure(0, &Error{Kind: Canceled}) // not the upstream's fault
 		if state(0) != Healthy {
 			t.Error("ejected without enough failures in a row")
 		}
-		s.members[0].noteStatus(0, 503)
+		s.listed()[0].noteStatus(0, 503)
 		if state(0) != Ejected {
 			t.Error("not ejected after three failures")
 		}
 		for range 100 {
-			if e := s.Pick(0, nil); e == s.members[0].Endpoint {
+			if e := s.Pick(0, nil); e == s.listed()[0].Endpoint {
 				t.Fatal("an ejected endpoint was chosen")
 			}
 		}
@@ -218,7 +218,7 @@ func TestEjection(t *testing.T) {
 func TestTheLastEndpointIsNeverEjected(t *testing.T) {
 	r := NewRegistry(Options{})
 	s := use(t, r, conf.Service{Eject: &conf.Eject{Errors: 1}}, "http://a")
-	s.members[0].noteFailure(0, &Error{Kind: Connect})
+	s.listed()[0].noteFailure(0, &Error{Kind: Connect})
 	if e := s.Pick(0, nil); e == nil || r.Snapshot()[0].Endpoints[0].State == Ejected {
 		t.Errorf("%v", r.Snapshot())
 	}

@@ -60,7 +60,7 @@ func (r *Registry) Snapshot() []ServiceStatus {
 	list := make([]ServiceStatus, 0, len(r.services))
 	for _, s := range r.services {
 		status := ServiceStatus{Name: s.name, Balance: s.balance.String(), Panic: s.table.Load().panic}
-		for _, m := range s.members {
+		for _, m := range s.listed() {
 			e := m.withAddresses(m.weight)
 			e.Backup = m.backup
 			status.Endpoints = append(status.Endpoints, e)

@@ -1,0 +1,123 @@
+package conf
+
+import (
+	"net/netip"
+	"net/url"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// Kubernetes makes sluice a controller of the Gateway API.
+type Kubernetes struct {
+	Pods       map[string]string `yaml:"pods" need:"true" doc:"Labels of sluice's own pods, by which the Service of each Gateway selects them."`
+	Controller string            `yaml:"controller" doc:"The controllerName of the GatewayClasses that sluice serves. Each installation in a cluster needs its own. Default: sluice.dev/gateway-controller"`
+	Namespace  string            `yaml:"namespace" doc:"Namespace of sluice's pods, in which it keeps a Lease and a Service for each Gateway. Absent: that of the service account."`
+	URL        string            `yaml:"url" doc:"The API server. Absent: that of the cluster in which the pod runs."`
+	TokenFile  string            `yaml:"token_file" doc:"File with the token for the API server; read again for each request. Absent: that of the service account."`
+	CA         string            `yaml:"ca" doc:"PEM file with the authorities that verify the API server. Absent: that of the service account."`
+	Bind       string            `yaml:"bind" doc:"IP address on which the ports of Gateways are opened. Absent: every address."`
+	Service    GatewayService    `yaml:"service" doc:"The Service that sluice makes for each Gateway."`
+}
+
+// GatewayService says how Gateways are reached.
+type GatewayService struct {
+	Type                  string            `yaml:"type" enum:"LoadBalancer|NodePort|ClusterIP" doc:"Type of the Service. The Gateway's address is that of the load balancer, or else the cluster IP. Default: LoadBalancer"`
+	ExternalTrafficPolicy string            `yaml:"external_traffic_policy" enum:"Cluster|Local" doc:"Local keeps the addresses of clients, and sends connections only to machines with a pod of sluice. Default: Cluster"`
+	Annotations           map[string]string `yaml:"annotations" doc:"Annotations of the Service, such as those for a cloud's load balancer. A Gateway cannot replace them."`
+}
+
+var controllerName = regexp.MustCompile(`^[a-z0-9]([-a-z0-9.]*[a-z0-9])?/[-a-z0-9./]*[a-z0-9]$`)
+
+func (v *validator) kubernetes() {
+	k := v.doc.Kubernetes
+	if k == nil || v.broken("kubernetes") {
+		return
+	}
+	if len(k.Pods) == 0 && !v.broken("kubernetes.pods") {
+		v.errorf("kubernetes.pods", "write the labels, such as {app.kubernetes.io/name: sluice}", "there are no labels")
+	}
+	if at := "kubernetes.controller"; !controllerName.MatchString(k.Controller) && !v.broken(at) {
+		v.errorf(at, "write a domain and a path in lower case, such as example.com/sluice",
+			"%s is not the name of a controller", v.quote(at, k.Controller))
+	}
+	if u, err := url.Parse(k.URL); k.URL != "" && (err != nil || u.Scheme != "https" || u.Host == "") {
+		v.errorf("kubernetes.url", "write https://HOST:PORT", "%s is not an https URL", v.quote("kubernetes.url", k.URL))
+	}
+	if _, err := netip.ParseAddr(k.Bind); k.Bind != "" && err != nil {
+		v.errorf("kubernetes.bind", "write an address without a port, such as 10.0.0.7",
+			"%s is not an IP address", v.quote("kubernetes.bind", k.Bind))
+	}
+}
+
+// PolicyKeys are the settings of a route that a RoutePolicy may have. None of them names a file or a service, because
+// whoever may write a policy in one namespace must reach nothing outside it.
+var PolicyKeys = []string{
+	"auth", "token_from", "require", "tenants", "tiers", "limit", "cost", "timeout", "retry", "ip", "max_body", "waf",
+	"accept", "cors", "compress", "set_headers",
+}
+
+// PolicyRoute reads the settings of a RoutePolicy, a JSON object, and checks them as those of a route in d. Variables
+// are not expanded. Where the policy is silent, the route is as the Gateway API specifies it: it needs no credential,
+// uses no quota and does not change redirects.
+func (d *Document) PolicyRoute(settings []byte) (Route, Problems) {
+	const file, path = "policy", "routes[0]"
+	r := &report{file: file, failed: map[string]bool{}}
+	root := parseSyntax(r, file, settings, maxNodes)
+	if root == nil {
+		return Route{}, r.finish()
+	}
+	for i := 0; i < len(root.Content); i += 2 {
+		if key := root.Content[i].Value; !slices.Contains(PolicyKeys, key) {
+			return Route{}, Problems{{Path: key, Message: "unknown key", Hint: DidYouMean(key, "keys here", PolicyKeys)}}
+		}
+	}
+	asInFile(root, "")
+	for _, word := range []string{"path", "/*", "service", "backend"} {
+		root.Content = append(root.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: word})
+	}
+	one := *d
+	one.Routes, one.Services = make([]Route, 1), map[string]Service{"backend": Defaults[Service]()}
+	rt, dec := &one.Routes[0], newDecoder(r, newSources(file), nil)
+	dec.section(root, reflect.ValueOf(rt).Elem(), path)
+	one.positions, one.given = dec.positions, dec.given
+	if !dec.given[path+".auth"] && len(rt.Tenants)+len(rt.Tiers)+len(rt.Require)+len(rt.TokenFrom) == 0 {
+		rt.Auth = "none"
+	}
+	if !dec.given[path+".cost"] && rt.Auth == "none" && rt.Limit == nil {
+		rt.Cost = Cost{}
+	}
+	deriveDefaults(&Document{Routes: one.Routes, given: dec.given}) // not of one, which shares the rest with d
+	(&validator{doc: &one, dec: dec}).routes()
+	problems := r.finish()
+	for i := range problems {
+		problems[i].Path = strings.TrimPrefix(problems[i].Path, path+".")
+	}
+	rt.Path, rt.Service, rt.Rewrites = "", "", nil
+	return *rt, problems
+}
+
+// asInFile changes the value of a key so that the decoder reads what its author wrote. ${ is a plain text. And kubectl
+// reads YAML 1.1, in which the words on and off are true and false.
+func asInFile(n *yaml.Node, key string) {
+	n.Value = strings.ReplaceAll(n.Value, "${", "$${")
+	if n.ShortTag() == "!!bool" && (key == "mode" || key == "compress" || key == "responses") {
+		n.Tag, n.Value = "!!str", map[string]string{"true": "on", "false": "off"}[n.Value]
+	}
+	for i, child := range n.Content {
+		if n.Kind == yaml.MappingNode && i%2 == 1 {
+			key = n.Content[i-1].Value
+		}
+		asInFile(child, key)
+	}
+}
+
+// Defaults returns a section, such as [Service], with its defaults.
+func Defaults[T any]() T {
+	var section T
+	newDecoder(&report{failed: map[string]bool{}}, new(Sources), nil).fill(reflect.ValueOf(&section).Elem(), "", nil)
+	return section
+}

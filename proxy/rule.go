@@ -1,0 +1,158 @@
+package proxy
+
+import (
+	"cmp"
+	"errors"
+	"math/rand/v2"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"sluice/conf"
+	"sluice/proxy/router"
+)
+
+// This file has what only the listeners and rules of the Gateway API need.
+
+// gatewayPort is a compiled port of a Gateway.
+type gatewayPort struct {
+	port   string // to which clients connect
+	scopes router.Hosts[string]
+}
+
+// noScope is the scope of a host that no listener of a Gateway has. It has no routes.
+const noScope = "-"
+
+func compileGatewayPort(p *conf.GatewayPort) *gatewayPort {
+	if p == nil {
+		return nil
+	}
+	out := &gatewayPort{port: strconv.Itoa(p.Port)}
+	for host, scope := range p.Scopes {
+		out.scopes.Add(host, scope)
+	}
+	return out
+}
+
+// enterScope chooses the Gateway's listener by the request's host. A client of HTTP/2 may reuse a connection that it
+// has made to another listener; 421 tells it to make a new one (RFC 9110 §15.5.20).
+func (req *request) enterScope(p *gatewayPort) *refusal {
+	scope := p.scopes.Find(req.origin.host)
+	req.match.Scope, req.match.Query = cmp.Or(scope, noScope), req.r.URL.RawQuery
+	state := req.r.TLS
+	if state == nil || state.ServerName == "" || scope == "" || req.origin.trusted {
+		return nil
+	}
+	if p.scopes.Find(state.ServerName) != scope {
+		return refuse(codeMisdirected)
+	}
+	return nil
+}
+
+// scopeFor returns the scope in which a request that was not sent has a route: the file's, or else the first one of a
+// Gateway's port.
+func (s *snapshot) scopeFor(host, path, method string, h http.Header, query string) string {
+	m := router.Match{Query: query}
+	if s.router.Match(host, path, method, h, &m) != router.NotFound {
+		return ""
+	}
+	for _, l := range s.doc.Listeners {
+		if p := s.listeners[l.Address].gateway; p != nil {
+			m.Scope = cmp.Or(p.scopes.Find(host), noScope)
+			if s.router.Match(host, path, method, h, &m) != router.NotFound {
+				return m.Scope
+			}
+		}
+	}
+	return ""
+}
+
+// backend is the route for one backend of a rule.
+type backend struct {
+	upTo  int // the sum of its weight and those before it
+	route *route
+}
+
+// rule adds to a compiled route what it has as a rule.
+func (c *compiler) rule(out *route, r *conf.Route) {
+	out.tryTimeout = r.Rule.TryTimeout.Std()
+	if r.Rule.Retries {
+		out.retry.unbudgeted = true
+	}
+	sum := 0
+	for i := range r.Rule.Backends {
+		b := &r.Rule.Backends[i]
+		sum += b.Weight
+		out.backends = append(out.backends, backend{sum, c.route(out.index, &b.Route)})
+	}
+}
+
+// drawn returns the route for one request: r itself, or that of one of its backends, by their weights.
+func (r *route) drawn() *route {
+	if r.backends == nil {
+		return r
+	}
+	lot, i := rand.N(r.backends[len(r.backends)-1].upTo), 0
+	for r.backends[i].upTo <= lot {
+		i++
+	}
+	return r.backends[i].route
+}
+
+// unusableRule compiles the answer of a rule or a backend that cannot be used: 500, or UNAVAILABLE for gRPC.
+func unusableRule(r *conf.Rule) ownAnswer {
+	ref := refuseCause(codeNoBackend, errors.New(r.Unusable))
+	if r.GRPC {
+		ref.code, ref.retry = codeNoUpstream, time.Second
+	}
+	return func(*Gateway, *request) *refusal { return ref }
+}
+
+var schemePorts = map[string]string{"http": httpPort, "https": httpsPort}
+
+// ruleRedirect compiles a RequestRedirect filter.
+func (c *compiler) ruleRedirect(at string, r *conf.Route) ownAnswer {
+	to := r.Rule.Location
+	status, err := strconv.Atoi(r.Redirect.Status)
+	c.fault(at, err)
+	newPath := c.rewrite(at, to.Path, inPath, &route{path: r.Path})
+	return func(g *Gateway, req *request) *refusal {
+		scheme := cmp.Or(to.Scheme, req.origin.scheme)
+		host := cmp.Or(to.Host, withoutPort(req.origin.host))
+		if host == "" { // HTTP/1.0
+			return refusedRedirect
+		}
+		port := schemePorts[scheme]
+		switch {
+		case to.Port != 0:
+			port = strconv.Itoa(to.Port)
+		case to.Scheme == "" && (scheme == "https") == (req.r.TLS != nil): // otherwise a proxy has ended TLS
+			port = req.listener.gateway.port
+		}
+		if port != schemePorts[scheme] {
+			host += ":" + port
+		}
+		path := req.path
+		if newPath != nil {
+			path, _ = newPath.path(req) // its only placeholder may be empty
+		}
+		if query := req.snapshot.publicQuery(req.r.URL.RawQuery); query != "" {
+			path += "?" + query
+		}
+		req.in.Header = req.w.Header()
+		req.headerValues.set(req.in.Header, "Location", scheme+"://"+host+path)
+		if changes := req.route.response; changes != nil {
+			changes.headers.apply((*responseHeader)(req), req)
+		}
+		g.answer(req, status, nil)
+		return answered
+	}
+}
+
+func withoutPort(host string) string {
+	if i := strings.LastIndexByte(host, ':'); i > strings.LastIndexByte(host, ']') {
+		return host[:i]
+	}
+	return host
+}

@@ -1,0 +1,65 @@
+package upstream
+
+import (
+	"fmt"
+	"slices"
+
+	"sluice/conf"
+)
+
+// Update replaces the upstreams of a service in use, at a cost that does not depend on other services. Endpoints that
+// stay keep their connections. Those that go get no new request, and their exchanges finish. It does nothing if there
+// is no such service. It must not be called between [Registry.Service] and the [Registry.Use] of its result.
+func (r *Registry) Update(name string, upstreams []conf.Upstream) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := r.byName[name]
+	if s == nil {
+		return nil
+	}
+	old := s.listed()
+	if err := s.list(upstreams, r.endpoint); err != nil {
+		return err
+	}
+	stay := make(map[*Endpoint]bool, len(upstreams))
+	for _, m := range s.listed() {
+		if stay[m.Endpoint] = true; r.inUse[m.id] == nil {
+			r.add(m, s)
+		}
+	}
+	s.rebuild()
+	for _, m := range old {
+		if !stay[m.Endpoint] {
+			delete(r.inUse, m.id)
+			r.remove(m.Endpoint)
+		}
+	}
+	return nil
+}
+
+// listed returns the members as the configuration or the last update lists them.
+func (s *Service) listed() []member { return *s.members.Load() }
+
+// list replaces the members, but not the table.
+func (s *Service) list(upstreams []conf.Upstream, endpoint func(identity) (*Endpoint, error)) error {
+	members := make([]member, 0, len(upstreams))
+	id := s.identity
+	for _, u := range upstreams {
+		id.url = u.URL
+		weight := max(1, u.Weight)
+		if i := slices.IndexFunc(members, func(m member) bool { return m.url == u.URL }); i >= 0 {
+			members[i].weight += weight // a URL that is listed twice gets twice the share
+			continue
+		}
+		e, err := endpoint(id)
+		if err != nil {
+			return fmt.Errorf("service %s: upstream %s: %w", s.name, u.URL, err)
+		}
+		members = append(members, member{e, weight, u.Backup})
+	}
+	s.members.Store(&members)
+	return nil
+}
+
+// Empty reports whether the service has no endpoint at all.
+func (s *Service) Empty() bool { return len(s.listed()) == 0 }
