@@ -81,6 +81,7 @@ type RouteLimit struct {
 // RouteQuery describes a request for a test of routing.
 type RouteQuery struct {
 	Method, Host, Path string // the path is escaped and has no query
+	Query              string
 	Header             http.Header
 	Tenant, Tier       string // the tier in the credential
 }
@@ -139,7 +140,7 @@ func parseRouteQuery(given url.Values) (*RouteQuery, []Fault) {
 	case given.Get("url") == "" || err != nil:
 		fault("url", "is not a URL: write https://api.example.com/items/7, or the path alone")
 	default:
-		q.Host, q.Path = u.Host, cmp.Or(u.EscapedPath(), "/")
+		q.Host, q.Path, q.Query = u.Host, cmp.Or(u.EscapedPath(), "/"), u.RawQuery
 	}
 	if strings.ContainsAny(q.Method, " \t/") {
 		fault("method", "is not a method")

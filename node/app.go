@@ -57,6 +57,7 @@ type app struct {
 	gateway      *proxy.Gateway
 	listeners    *proxy.Listeners
 	certs        *tlsfiles.Store
+	served       *served
 	reloader     *reload.Reloader
 	gossip       *member.Membership
 	policies     *policies.Policies
@@ -139,12 +140,15 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	a.explainer.GeoIP = a.gateway.GeoIP
 	a.replays = view.NewReplays(a.gateway, a.gossip)
 	a.listeners = proxy.NewListeners(a.gateway, proxy.Sockets{Listen: chain.Listen, TLS: a.certs.Listener}, log)
+	if a.served, err = newServed(a, doc); err != nil {
+		return nil, err
+	}
 	a.reloader = reload.New(reload.Options{
 		File: doc.File(), InForce: doc, Log: log, Apply: a.apply,
 		Audit: func(ctx context.Context, e store.Entry) { a.policies.RecordFile(ctx, e) },
 	})
 	a.policies, err = policies.New(doc, policies.Options{
-		Config:  func() *conf.Document { d, _ := a.reloader.Document(); return d },
+		Config:  a.inForce,
 		Gateway: a.gateway, Replicated: a.replicated, Health: a.health, Metrics: a.metrics, Log: log,
 		Successor:  chain.HasPredecessor(),
 		AlertRules: func(rules map[string]string) { a.alerts.Use(rules) },
@@ -201,6 +205,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		a.background("tenants", a.tenancy.Run, time.Second),
 		a.background("readiness", a.logReady, time.Second),
 	}
+	a.components = a.served.around(a.components)
 	return a, nil
 }
 

@@ -8,24 +8,29 @@ import (
 )
 
 // use makes doc the configuration of requests, and returns the sockets that it needs. They accept nothing yet. With
-// errors in problems, nothing has changed.
+// errors in problems, nothing has changed. The caller holds a.served.mu.
 func (a *app) use(doc *conf.Document) (_ *proxy.Prepared, problems conf.Problems) {
-	compiled, problems := a.gateway.Compile(doc)
+	all := doc.With(a.served.objects)
+	compiled, problems := a.gateway.Compile(all)
 	if problems.Err() != nil {
 		return nil, problems
 	}
-	prepared, problems := a.listeners.Prepare(doc)
+	prepared, problems := a.listeners.Prepare(all)
 	if problems.Err() != nil {
 		return nil, problems
 	}
 	a.level.Set(logLevel(doc.Logs.Level))
 	a.gateway.Apply(compiled)
 	a.logs.apply(doc)
+	a.served.file = doc
+	a.served.refresh()
 	return prepared, nil
 }
 
 // apply applies doc, or returns the problems and changes nothing.
 func (a *app) apply(doc *conf.Document) conf.Problems {
+	a.served.mu.Lock()
+	defer a.served.mu.Unlock()
 	prepared, problems := a.use(doc)
 	if problems.Err() != nil {
 		return problems
@@ -55,6 +60,7 @@ func (a *app) restartWarnings(doc *conf.Document) (warnings conf.Problems) {
 		"logs.outputs":     reflect.DeepEqual(was.Logs.Outputs, doc.Logs.Outputs),
 		"traces":           sameCollector(was.Traces, doc.Traces),
 		"cluster":          reflect.DeepEqual(was.Cluster, doc.Cluster),
+		"kubernetes":       reflect.DeepEqual(was.Kubernetes, doc.Kubernetes),
 		"redis":            reflect.DeepEqual(was.Redis, doc.Redis),
 		"store":            reflect.DeepEqual(was.Store, doc.Store),
 		"limits.durable":   was.Limits.Durable == doc.Limits.Durable,

@@ -41,7 +41,7 @@ type durableBans struct {
 
 // Check implements admin.Bans. It refuses a ban that would stop no request.
 func (k durableBans) Check(e bans.Entry) (bans.Entry, error) {
-	doc, _ := k.app.reloader.Document()
+	doc := k.app.inForce()
 	if err := checkTarget(doc, e.Target); err != nil {
 		return e, err
 	}

@@ -27,6 +27,7 @@ func (a *app) watchTrouble(ctx context.Context) error {
 		a.health.Degrade("logs", lost.update(a.logs.collect, time.Now()))
 		a.health.Degrade("nodes", a.gossip.DeadMembers())
 		a.health.Degrade("certificates", a.certs.ACME.Trouble())
+		a.health.Degrade("kubernetes", a.served.trouble())
 		a.health.Degrade("memory", a.fullMemory())
 		a.health.Degrade("proxies", a.gateway.ProxyTrouble(time.Now()))
 		a.health.Degrade("authorizers", a.gateway.AuthorizerTrouble(time.Now()))

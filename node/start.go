@@ -35,7 +35,9 @@ func (a *app) finishKeys(ctx context.Context) error {
 // predecessor, if there is one, and starts to accept connections.
 func (a *app) startProxy(ctx context.Context) error {
 	doc, _ := a.reloader.Document()
+	a.served.mu.Lock()
 	prepared, problems := a.use(doc)
+	a.served.mu.Unlock()
 	if problems.Err() != nil {
 		return problems.Err()
 	}

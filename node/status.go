@@ -26,6 +26,7 @@ func (a *app) collect() {
 	a.metrics.Collect(a.certs.Collect)
 	a.metrics.Collect(a.certs.ACME.Collect)
 	a.metrics.Collect(a.gossip.Collect)
+	a.metrics.Collect(a.served.collect)
 	a.metrics.Collect(a.collectLimits)
 	a.metrics.Collect(a.policies.Collect)
 	a.metrics.Collect(func(emit telemetry.Emit) { collectBans(a.bans, emit) })

@@ -20,6 +20,7 @@ var layers = map[string]int{
 	"demo": 7, "node": 7,
 	"node/upgrade": 6,
 	"cli":          5,
+	"kube":         4,
 	"proxy":        4, "admin": 4,
 	"proxy/router": 3, "proxy/upstream": 3, "proxy/inflight": 3, "proxy/authz": 3, "proxy/rule": 3,
 	"wire": 2, "conf/draft": 2,

@@ -73,6 +73,14 @@ func configLocation(doc *conf.Document, path string) string {
 	return fmt.Sprintf("%s:%d", file, at.Line)
 }
 
+// routeLocation returns where a route is written: in a file, or in an object of Kubernetes.
+func routeLocation(doc *conf.Document, i int) string {
+	if rule := doc.Routes[i].Rule; rule != nil {
+		return rule.Source
+	}
+	return configLocation(doc, fmt.Sprintf("routes[%d]", i))
+}
+
 // Routes implements admin.Routing.
 func (r *Routing) Routes() []admin.Route {
 	doc, order := r.d.Gateway.RoutesInOrder()
@@ -86,7 +94,7 @@ func (r *Routing) Routes() []admin.Route {
 func routeOf(doc *conf.Document, i int) admin.Route {
 	c := &doc.Routes[i]
 	out := admin.Route{
-		Name: c.Name, Location: configLocation(doc, fmt.Sprintf("routes[%d]", i)),
+		Name: c.Name, Location: routeLocation(doc, i),
 		Host: c.Hosts.String(), Path: c.Path, Methods: c.Methods, Headers: c.Headers, Tenants: c.Tenants, Tiers: c.Tiers, Service: c.Service, Auth: cmp.Or(c.Auth, "required"),
 		Require: c.Require, Cost: c.Cost.Each, MaxBody: int64(c.MaxBody), Strip: c.Strip, Firewall: doc.WAF.Mode,
 		Deny: prefixTexts(c.IP.Deny), Allow: prefixTexts(c.IP.Allow),
@@ -164,7 +172,7 @@ func prefixTexts(list []conf.Prefix) (out []string) {
 // Which implements admin.Routing.
 func (r *Routing) Which(q *admin.RouteQuery) admin.RouteAnswer {
 	w := r.d.Gateway.FindRoute(&proxy.RouteQuery{
-		Method: q.Method, Host: q.Host, Path: q.Path, Header: q.Header, Tenant: q.Tenant, Tier: q.Tier,
+		Method: q.Method, Host: q.Host, Path: q.Path, Query: q.Query, Header: q.Header, Tenant: q.Tenant, Tier: q.Tier,
 	})
 	doc := w.Document
 	a := admin.RouteAnswer{
@@ -180,7 +188,7 @@ func (r *Routing) Which(q *admin.RouteQuery) admin.RouteAnswer {
 	for _, v := range w.Verdicts {
 		one := admin.RouteVerdict{
 			Route: doc.Routes[v.Index].Name, Misses: v.Misses,
-			Location: configLocation(doc, fmt.Sprintf("routes[%d]", v.Index)),
+			Location: routeLocation(doc, v.Index),
 		}
 		if one.Misses == nil {
 			one.Misses = []string{}
@@ -199,6 +207,14 @@ func (r *Routing) Services(ctx context.Context) (all []admin.Service, nodes, mis
 	for _, d := range r.Drains() {
 		drains[upstream.EndpointName{Service: d.Service, URL: d.Endpoint}] = &d
 	}
+	users := map[string][]string{}
+	for _, i := range order {
+		names := doc.Routes[i].Services()
+		slices.Sort(names)
+		for _, name := range slices.Compact(names) {
+			users[name] = append(users[name], doc.Routes[i].Name)
+		}
+	}
 	all = []admin.Service{}
 	for _, name := range slices.Sorted(maps.Keys(doc.Services)) {
 		s := doc.Services[name]
@@ -206,10 +222,8 @@ func (r *Routing) Services(ctx context.Context) (all []admin.Service, nodes, mis
 			Name: name, Location: configLocation(doc, "services."+name),
 			Balance: cmp.Or(s.Balance, "least_request"), Checked: s.Health != nil, Routes: []string{}, Endpoints: []admin.Endpoint{},
 		}
-		for _, i := range order {
-			if slices.Contains(doc.Routes[i].Services(), name) {
-				one.Routes = append(one.Routes, doc.Routes[i].Name)
-			}
+		if one.Routes = append(one.Routes, users[name]...); s.Discovered {
+			one.Location = "EndpointSlices"
 		}
 		for _, node := range nodes {
 			if c, ok := answers[node].Capacities[name]; ok {

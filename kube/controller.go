@@ -1,0 +1,350 @@
+// Package kube is sluice's controller of the Gateway API. It follows the objects of a cluster, has them translated,
+// gives the result to the node, and writes their status.
+//
+//	API server ─ a watch for each kind ─▶ store ─ translate ─▶ Node.Apply
+//	     ▲                                  │ └─ an EndpointSlice ─▶ Node.Update
+//	     └─ status, Services (the leader) ──┤
+//	                                        └─▶ the file with the last known objects
+//
+// # Invariants
+//
+//  1. One goroutine owns the store and all decisions.
+//  2. Nothing is served before every kind is known, from the API server or from the file: routes without their
+//     policies would be open.
+//  3. No failure of the API server changes what is served.
+//  4. Only the holder of the Lease writes, and only while it follows every kind.
+//  5. A changed EndpointSlice costs work for its own Service alone.
+package kube
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"reflect"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sluice/conf"
+	"sluice/kube/apiserver"
+	"sluice/kube/object"
+	"sluice/kube/translate"
+	"sluice/telemetry"
+)
+
+// Node is what serves the objects. Only the controller's goroutine calls it; its methods may block.
+type Node interface {
+	// File returns the configuration in the file.
+	File() *conf.Document
+	// Apply serves the objects, and takes them over. It returns why it could not open some of their addresses. After an
+	// error, the previous objects are served.
+	Apply(*conf.Objects) (unopened map[string]string, _ error)
+	// Update replaces the upstreams of one of their services.
+	Update(service string, upstreams []conf.Upstream)
+}
+
+const (
+	// retryPeriod is how often what has failed is tried again, and changed objects are saved.
+	retryPeriod = 5 * time.Second
+	// startWait is how long a start waits for the API server before it serves the last known objects.
+	startWait = 3 * time.Second
+	// forgetAfter is how long a kind must be unknown until its objects are dropped. An API server that starts may deny a
+	// kind for a moment.
+	forgetAfter = 30 * time.Second
+	// maxRest bounds the pause between two translations.
+	maxRest = 250 * time.Millisecond
+)
+
+// Controller serves the objects of one cluster.
+type Controller struct {
+	node       Node
+	name       string // of this node
+	lease      string
+	stateFile  string
+	client     *apiserver.Client
+	translator *translate.Translator
+	log        *slog.Logger
+
+	refresh chan struct{}
+	started chan struct{} // closed when there are objects to serve, or startWait is over
+	shown   atomic.Pointer[Status]
+	applies atomic.Int64
+
+	// The rest belongs to Run.
+	store    *object.Store
+	kinds    map[*object.Kind]*kindState
+	restored bool              // the store began with the objects of the file
+	result   *translate.Result // nil: there has been no translation
+	unopened map[string]string
+	stale    bool                // the result is older than the store
+	moved    map[object.Key]bool // Services whose endpoints have changed
+	unsaved  bool
+	applyErr error
+	saveErr  error
+	writer   writer
+}
+
+// kindState says how well one kind is known.
+type kindState struct {
+	listed  bool
+	unknown time.Time // since when the API server denies it; zero: it does not
+	err     error     // why changes do not arrive
+}
+
+// Status is the state of a controller.
+type Status struct {
+	Serving   bool  // there are objects, from the API server or from the file
+	Connected bool  // changes of all kinds arrive
+	Leading   bool  // this node writes status
+	Trouble   error // what an operator should know; nil: nothing
+	Routes    int
+}
+
+// New returns a controller for a document with a section kubernetes. It starts nothing.
+func New(doc *conf.Document, node Node, log *slog.Logger) (*Controller, error) {
+	client, err := apiserver.New(doc.Kubernetes)
+	if err != nil {
+		return nil, err
+	}
+	c := &Controller{
+		node: node, name: doc.Node.Name, lease: strings.NewReplacer("/", "-", ".", "-").Replace(doc.Kubernetes.Controller),
+		stateFile: stateFileOf(doc), client: client, translator: translate.New(doc.Kubernetes, client.Namespace), log: log,
+		refresh: make(chan struct{}, 1), started: make(chan struct{}),
+		store: object.NewStore(), kinds: map[*object.Kind]*kindState{}, moved: map[object.Key]bool{}, stale: true,
+		writer: newWriter(client, log),
+	}
+	for _, k := range object.Kinds {
+		c.kinds[k] = new(kindState)
+	}
+	c.shown.Store(new(Status))
+	return c, nil
+}
+
+// Started is closed when the node has got objects, or when a start should not wait for them any longer.
+func (c *Controller) Started() <-chan struct{} { return c.started }
+
+// Status returns the current state.
+func (c *Controller) Status() Status { return *c.shown.Load() }
+
+// Refresh makes the controller translate and apply the objects again, as after a change of the file.
+func (c *Controller) Refresh() {
+	select {
+	case c.refresh <- struct{}{}:
+	default:
+	}
+}
+
+// Collect emits the metrics.
+func (c *Controller) Collect(emit telemetry.Emit) {
+	s, number := c.Status(), map[bool]float64{true: 1}
+	emit("sluice_kubernetes_connected", number[s.Connected])
+	emit("sluice_kubernetes_leader", number[s.Leading])
+	emit("sluice_kubernetes_routes", float64(s.Routes))
+	emit("sluice_kubernetes_translations_total", float64(c.applies.Load()))
+}
+
+// Run follows the cluster until ctx ends. It must be called once.
+func (c *Controller) Run(ctx context.Context) error {
+	defer c.client.Close()
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	c.restore()
+	events, leases := make(chan apiserver.Event, 1024), make(chan leadership)
+	for _, k := range object.Kinds {
+		workers.Go(func() { c.client.Follow(ctx, k, func(e apiserver.Event) { send(ctx, events, e) }) })
+	}
+	workers.Go(func() {
+		c.client.Lead(ctx, c.lease, c.name, func(leading bool, err error) { send(ctx, leases, leadership{leading, err}) })
+	})
+	retry := time.NewTicker(retryPeriod)
+	defer retry.Stop()
+	start := sync.OnceFunc(func() { close(c.started) })
+	patience := time.After(startWait) // nil when it is over
+	var rest <-chan time.Time         // nil: a translation may begin
+	for {
+		select {
+		case <-ctx.Done():
+			c.save()
+			return nil
+		case e := <-events:
+			c.handle(e)
+			for range len(events) {
+				c.handle(<-events)
+			}
+		case l := <-leases:
+			c.writer.lead(l)
+		case outcomes := <-c.writer.done:
+			c.writer.finish(outcomes)
+		case <-c.refresh:
+			c.stale = true
+		case <-retry.C:
+			c.stale = c.stale || c.applyErr != nil || len(c.unopened) > 0
+			c.writer.retry()
+			c.save()
+		case <-patience:
+			patience = nil
+		case <-rest:
+			rest = nil
+		}
+		listed, connected := c.known()
+		if c.stale && rest == nil && (listed || c.restored && patience == nil) {
+			// Changes that come in quick succession share a translation, so that requests keep most of a processor.
+			began := time.Now()
+			c.apply()
+			rest = time.After(min(4*time.Since(began), maxRest))
+		}
+		c.updateEndpoints()
+		if connected && !c.stale && c.applyErr == nil {
+			c.writer.start(ctx, &workers, c.result)
+		}
+		c.show(connected)
+		if c.result != nil || patience == nil {
+			start()
+		}
+	}
+}
+
+func send[T any](ctx context.Context, to chan<- T, v T) {
+	select {
+	case to <- v:
+	case <-ctx.Done():
+	}
+}
+
+// known reports whether the API server has said what it has of every kind, and whether all changes arrive.
+func (c *Controller) known() (listed, connected bool) {
+	listed, connected = true, true
+	for _, k := range c.kinds {
+		listed, connected = listed && k.listed, connected && k.listed && k.err == nil
+	}
+	return listed, connected
+}
+
+func (c *Controller) handle(e apiserver.Event) {
+	k := c.kinds[e.Kind]
+	switch e.Type {
+	case apiserver.Listed:
+		k.listed, k.unknown = true, time.Time{}
+		c.replace(e.Kind, e.Objects)
+	case apiserver.Changed:
+		c.put(e.Objects[0].Metadata().Key(e.Kind), e.Objects[0])
+	case apiserver.Deleted:
+		c.put(e.Objects[0].Metadata().Key(e.Kind), nil)
+	case apiserver.Connected, apiserver.Failed:
+		k.err = e.Err
+	case apiserver.Skipped:
+		c.log.Warn("an object of Kubernetes cannot be read, and counts as absent", telemetry.KeyError, e.Err)
+	case apiserver.Unknown:
+		if k.listed, k.err = true, nil; k.unknown.IsZero() {
+			k.unknown = time.Now()
+			c.log.Warn("the cluster lacks a CustomResourceDefinition", "kind", e.Kind.Name)
+		} else if time.Since(k.unknown) > forgetAfter {
+			c.replace(e.Kind, nil)
+		}
+	}
+}
+
+// replace makes a list all objects of a kind.
+func (c *Controller) replace(kind *object.Kind, list []object.Object) {
+	present := make(map[object.Key]bool, len(list))
+	for _, o := range list {
+		key := o.Metadata().Key(kind)
+		present[key] = true
+		c.put(key, o)
+	}
+	for key := range c.store.All(kind) {
+		if !present[key] {
+			c.put(key, nil)
+		}
+	}
+}
+
+// put stores an object, or deletes it if o is nil, and notes what has to be done about it.
+func (c *Controller) put(key object.Key, o object.Object) {
+	old := c.store.Get(key)
+	if old == nil && o == nil || old != nil && o != nil && reflect.DeepEqual(old.Metadata(), o.Metadata()) {
+		return
+	}
+	c.store.Put(key, o)
+	if c.result == nil {
+		return
+	}
+	for _, version := range []object.Object{old, o} {
+		switch v := version.(type) {
+		case *object.EndpointSlice:
+			if c.result.Uses(v.Service()) {
+				c.moved[v.Service()], c.unsaved = true, true
+			}
+		case *object.Service:
+			c.stale = c.stale || c.translator.Owns(v)
+		}
+	}
+	if !c.result.Uses(key) {
+		return
+	}
+	c.writer.note(key)
+	onlyStatus := key.Kind.IsCustom() && old != nil && o != nil &&
+		old.Metadata().UID == o.Metadata().UID && old.Metadata().Generation == o.Metadata().Generation
+	c.stale = c.stale || !onlyStatus
+}
+
+// apply translates the store, and gives the result to the node.
+func (c *Controller) apply() {
+	if listed, _ := c.known(); !listed && c.result == nil {
+		c.log.Warn("the API server has not answered; serving the last known objects", telemetry.KeyFile, c.stateFile)
+	}
+	result := c.translator.Translate(c.store, c.node.File(), c.unopened)
+	c.applies.Add(1)
+	unopened, err := c.node.Apply(result.Objects)
+	c.stale, c.applyErr = false, err
+	if err != nil {
+		return // the endpoints of the previous result are still followed
+	}
+	c.result, c.unsaved, c.writer.due = result, true, true
+	clear(c.moved)
+	if !maps.Equal(unopened, c.unopened) {
+		c.unopened, c.stale = unopened, true // for the status
+	}
+}
+
+func (c *Controller) updateEndpoints() {
+	for service := range c.moved {
+		for name, upstreams := range c.result.Upstreams(service) {
+			c.node.Update(name, upstreams)
+		}
+	}
+	clear(c.moved)
+}
+
+// show publishes the state, and logs when trouble begins and ends.
+func (c *Controller) show(connected bool) {
+	s := Status{Serving: c.result != nil, Connected: connected, Leading: c.writer.leading}
+	if c.result != nil {
+		s.Routes = len(c.result.Objects.Routes)
+	}
+	s.Trouble = c.trouble()
+	switch was := c.shown.Swap(&s); {
+	case s.Trouble != nil && was.Trouble == nil:
+		c.log.Warn("trouble with Kubernetes", telemetry.KeyError, s.Trouble)
+	case s.Trouble == nil && was.Trouble != nil:
+		c.log.Info("trouble with Kubernetes is over")
+	}
+}
+
+func (c *Controller) trouble() error {
+	if c.applyErr != nil {
+		return fmt.Errorf("changed objects are not applied: %w", c.applyErr)
+	}
+	for _, kind := range object.Kinds {
+		if err := c.kinds[kind].err; err != nil {
+			return fmt.Errorf("changes of the kind %s do not arrive: %w", kind.Name, err)
+		}
+	}
+	for _, why := range c.unopened {
+		return errors.New("a port of a Gateway is not open: " + why)
+	}
+	return errors.Join(c.writer.leaseErr, c.writer.err, c.saveErr)
+}

@@ -1,0 +1,141 @@
+// Package object has the objects of Kubernetes that sluice reads, with only the fields that it reads, and a store for
+// them. The API server has validated them and filled in their defaults. Nothing changes an object after it was decoded.
+package object
+
+import (
+	"cmp"
+	"strings"
+)
+
+// The API groups.
+const (
+	GatewayGroup = "gateway.networking.k8s.io"
+	SluiceGroup  = "sluice.dev"
+)
+
+// Kind is a kind of object.
+type Kind struct {
+	Name     string
+	api      string // path of its group and version
+	resource string
+	Query    string // selects the objects that matter; "": all
+	New      func() Object
+}
+
+func kind[T any, P interface {
+	*T
+	Object
+}](name, api, resource, query string) *Kind {
+	return &Kind{name, api, resource, query, func() Object { return P(new(T)) }}
+}
+
+const coreAPI, gatewayAPI = "/api/v1", "/apis/" + GatewayGroup + "/v1"
+
+// The kinds that sluice watches.
+var (
+	Namespaces         = kind[Namespace]("Namespace", coreAPI, "namespaces", "")
+	Services           = kind[Service]("Service", coreAPI, "services", "")
+	Secrets            = kind[Secret]("Secret", coreAPI, "secrets", "fieldSelector=type%3Dkubernetes.io%2Ftls")
+	ConfigMaps         = kind[ConfigMap]("ConfigMap", coreAPI, "configmaps", "")
+	EndpointSlices     = kind[EndpointSlice]("EndpointSlice", "/apis/discovery.k8s.io/v1", "endpointslices", "")
+	GatewayClasses     = kind[GatewayClass]("GatewayClass", gatewayAPI, "gatewayclasses", "")
+	Gateways           = kind[Gateway]("Gateway", gatewayAPI, "gateways", "")
+	ListenerSets       = kind[ListenerSet]("ListenerSet", gatewayAPI, "listenersets", "")
+	HTTPRoutes         = kind[Route]("HTTPRoute", gatewayAPI, "httproutes", "")
+	GRPCRoutes         = kind[Route]("GRPCRoute", gatewayAPI, "grpcroutes", "")
+	ReferenceGrants    = kind[ReferenceGrant]("ReferenceGrant", gatewayAPI+"beta1", "referencegrants", "")
+	BackendTLSPolicies = kind[BackendTLSPolicy]("BackendTLSPolicy", gatewayAPI, "backendtlspolicies", "")
+	RoutePolicies      = kind[RoutePolicy]("RoutePolicy", "/apis/"+SluiceGroup+"/v1alpha1", "routepolicies", "")
+
+	Kinds = []*Kind{
+		Namespaces, Services, Secrets, ConfigMaps, EndpointSlices, GatewayClasses, Gateways, ListenerSets, HTTPRoutes,
+		GRPCRoutes, ReferenceGrants, BackendTLSPolicies, RoutePolicies,
+	}
+)
+
+// Path returns the path of the objects of all namespaces.
+func (k *Kind) Path() string { return k.api + "/" + k.resource }
+
+// IsCustom reports whether the kind comes from a CustomResourceDefinition. All of these can change the routes; an
+// object of another kind matters only while one of these refers to it.
+func (k *Kind) IsCustom() bool { return k.api != coreAPI && k != EndpointSlices }
+
+// Key identifies an object.
+type Key struct {
+	Kind            *Kind
+	Namespace, Name string
+}
+
+// Path returns the object's path in the API server.
+func (k Key) Path() string {
+	if k.Namespace == "" {
+		return k.Kind.Path() + "/" + k.Name
+	}
+	return k.Kind.api + "/namespaces/" + k.Namespace + "/" + k.Kind.resource + "/" + k.Name
+}
+
+func (k Key) String() string {
+	return k.Kind.Name + " " + strings.TrimPrefix(k.Namespace+"/"+k.Name, "/")
+}
+
+// Object is an object of one of the [Kinds].
+type Object interface{ Metadata() *Meta }
+
+// Meta is what all objects have.
+type Meta struct {
+	Name            string            `json:"name"`
+	Namespace       string            `json:"namespace,omitempty"`
+	UID             string            `json:"uid,omitempty"`
+	ResourceVersion string            `json:"resourceVersion,omitempty"`
+	Generation      int64             `json:"generation,omitempty"`
+	Created         string            `json:"creationTimestamp,omitempty"` // RFC 3339 in UTC, so texts compare as times
+	Labels          map[string]string `json:"labels,omitempty"`
+}
+
+// Metadata implements [Object].
+func (m *Meta) Metadata() *Meta { return m }
+
+// Key returns the key of the object, which is of kind k.
+func (m *Meta) Key(k *Kind) Key { return Key{k, m.Namespace, m.Name} }
+
+// ByAge orders objects as the Gateway API settles conflicts: the older one first, then by namespace and name.
+func ByAge[T Object](a, b T) int {
+	x, y := a.Metadata(), b.Metadata()
+	if c := strings.Compare(x.Created, y.Created); c != 0 {
+		return c
+	}
+	return cmp.Or(strings.Compare(x.Namespace, y.Namespace), strings.Compare(x.Name, y.Name))
+}
+
+// Condition is one aspect of an object's status.
+type Condition struct {
+	Type               string `json:"type"`
+	Status             string `json:"status"`
+	Reason             string `json:"reason"`
+	Message            string `json:"message"`
+	ObservedGeneration int64  `json:"observedGeneration,omitempty"`
+	LastTransitionTime string `json:"lastTransitionTime"`
+}
+
+// Ref refers to an object, or to a part of one. The API server fills in the defaults of group and kind. The group is a
+// pointer because "" is the core group, which must not be lost from the status that another controller wrote.
+type Ref struct {
+	Group       *string `json:"group,omitempty"`
+	Kind        string  `json:"kind,omitempty"`
+	Namespace   string  `json:"namespace,omitempty"`
+	Name        string  `json:"name"`
+	SectionName string  `json:"sectionName,omitempty"`
+	Port        int     `json:"port,omitempty"`
+}
+
+// Is reports whether r refers to an object of kind k.
+func (r *Ref) Is(k *Kind) bool {
+	group := ""
+	if k.IsCustom() {
+		group = GatewayGroup
+	}
+	return r.Kind == k.Name && (r.Group == nil || *r.Group == group)
+}
+
+// Key returns the key of the object of kind k to which r refers from a namespace.
+func (r *Ref) Key(k *Kind, from string) Key { return Key{k, cmp.Or(r.Namespace, from), r.Name} }

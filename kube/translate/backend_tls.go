@@ -1,0 +1,77 @@
+package translate
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"sluice/conf"
+	"sluice/kube/object"
+)
+
+// tlsPolicy is a BackendTLSPolicy at one of its targets.
+type tlsPolicy struct {
+	key        object.Key
+	port       string // by name; "": all
+	settings   conf.UpstreamTLS
+	refused    *fault
+	unresolved *fault
+}
+
+func (t *translation) readTLSPolicies() {
+	for _, o := range object.Sorted[*object.BackendTLSPolicy](t.store, object.BackendTLSPolicies) {
+		v := &o.Spec.Validation
+		p := tlsPolicy{key: o.Key(object.BackendTLSPolicies), settings: conf.UpstreamTLS{ServerName: v.Hostname}}
+		var names []string
+		for _, name := range v.SubjectAltNames {
+			names = append(names, cmp.Or(name.Hostname, name.URI))
+		}
+		p.settings.Backend.Names = strings.Join(names, "\n")
+		p.settings.Backend.Authorities, p.unresolved = t.authorities(p.key, v.CACertificateRefs, "InvalidKind")
+		switch {
+		case len(v.CACertificateRefs) > 0 && p.settings.Backend.Authorities == "":
+			p.refused = &fault{"NoValidCACertificate", p.unresolved.message}
+		case len(v.CACertificateRefs) == 0 && v.WellKnownCACertificates != "System":
+			p.refused = faultf("Invalid", "of wellKnownCACertificates, only System is supported")
+		case v.Hostname == "":
+			p.refused = faultf("Invalid", "validation.hostname is missing")
+		}
+		for _, ref := range o.Spec.TargetRefs {
+			if ref.Is(object.Services) {
+				service := object.Key{Kind: object.Services, Namespace: o.Namespace, Name: ref.Name}
+				p.port = ref.SectionName
+				t.tlsPolicies[service] = append(t.tlsPolicies[service], new(p))
+			}
+		}
+	}
+}
+
+// maxAncestors is how many entries the status of a policy may have.
+const maxAncestors = 16
+
+// tlsPolicyFor returns the policy for a port of a Service, or nil: the oldest that names the port, or else the oldest
+// for the whole Service. It reports the status of the Service's policies at the Gateway.
+func (t *translation) tlsPolicyFor(service object.Key, port string, g *gateway) (chosen *tlsPolicy) {
+	policies := t.tlsPolicies[service]
+	for _, p := range policies {
+		if p.port == "" && chosen == nil || p.port == port && (chosen == nil || chosen.port != port) {
+			chosen = p
+		}
+		statuses, _ := t.statuses[p.key].([]object.ParentStatus)
+		if slices.ContainsFunc(statuses, func(s object.ParentStatus) bool {
+			return s.AncestorRef.Namespace == g.Namespace && s.AncestorRef.Name == g.Name
+		}) {
+			continue
+		}
+		refused := p.refused
+		if first := policies[slices.IndexFunc(policies, func(o *tlsPolicy) bool { return o.port == p.port })]; first.key != p.key {
+			refused = faultf("Conflicted", "%s has the same target, and is older", first.key)
+		}
+		t.statuses[p.key] = append(statuses, object.ParentStatus{
+			AncestorRef:    &object.Ref{Group: new(object.GatewayGroup), Kind: object.Gateways.Name, Namespace: g.Namespace, Name: g.Name},
+			ControllerName: t.controller,
+			Conditions:     []object.Condition{condition("Accepted", refused), condition("ResolvedRefs", p.unresolved)},
+		})
+	}
+	return chosen
+}

@@ -1,0 +1,283 @@
+package translate
+
+import (
+	"cmp"
+	"crypto/tls"
+	"slices"
+
+	"sluice/kube/object"
+)
+
+// gateway is a Gateway of sluice's.
+type gateway struct {
+	*object.Gateway
+	own   *parent
+	sets  []*parent     // that it allows, the oldest first
+	ports map[int]*port // of its listeners that conflict with none
+
+	refused    *fault // why it is not served at all
+	clientCert *object.Secret
+	badCert    *fault // why it has no certificate for backends, although it names one
+
+	addresses   []object.Address
+	unreachable *fault // why it has no address
+}
+
+// parent is a Gateway or a ListenerSet: what routes attach to.
+type parent struct {
+	key       object.Key
+	gateway   *gateway
+	listeners []*listener
+}
+
+// port is one port of a Gateway.
+type port struct {
+	protocol  string
+	listeners map[string]*listener // by host
+	clients   clientValidation
+	closed    *fault // why it accepts no connections
+}
+
+// listener is a listener of a Gateway or of a ListenerSet.
+type listener struct {
+	*object.Listener
+	parent       *parent
+	scope        string // its name in the router
+	kinds        []object.GroupKind
+	certificates []*tls.Certificate
+	routes       int // that are attached
+
+	refused    *fault // why it is not accepted
+	conflict   *fault
+	unresolved *fault // the first of its references that is wrong
+	invalid    *fault // why it is not served
+}
+
+var routeKinds = []object.GroupKind{
+	{Group: object.GatewayGroup, Kind: object.HTTPRoutes.Name}, {Group: object.GatewayGroup, Kind: object.GRPCRoutes.Name},
+}
+
+// readGateways finds the Gateways of sluice's classes, with their listeners and those of their ListenerSets.
+func (t *translation) readGateways() {
+	accepted := map[string]*fault{}
+	for _, class := range object.Sorted[*object.GatewayClass](t.store, object.GatewayClasses) {
+		if class.Spec.ControllerName != t.controller {
+			continue
+		}
+		accepted[class.Name] = noParameters(class.Spec.ParametersRef)
+		status := object.ClassStatus{Conditions: []object.Condition{condition("Accepted", accepted[class.Name])}}
+		for _, name := range features {
+			status.SupportedFeatures = append(status.SupportedFeatures, object.Feature{Name: name})
+		}
+		t.statuses[class.Key(object.GatewayClasses)] = status
+	}
+	for _, o := range object.Sorted[*object.Gateway](t.store, object.Gateways) {
+		if wrongClass, ours := accepted[o.Spec.GatewayClassName]; ours {
+			t.readGateway(o, wrongClass)
+		}
+	}
+	for _, set := range object.Sorted[*object.ListenerSet](t.store, object.ListenerSets) {
+		t.readListenerSet(set)
+	}
+}
+
+func noParameters(ref *object.Ref) *fault {
+	if ref == nil {
+		return nil
+	}
+	return faultf("InvalidParameters", "sluice takes no parametersRef; its settings are in sluice.yaml and in RoutePolicies")
+}
+
+func (t *translation) readGateway(o *object.Gateway, wrongClass *fault) {
+	key := o.Key(object.Gateways)
+	g := &gateway{Gateway: o, ports: map[int]*port{}}
+	g.refused = cmp.Or(wrongClass, noParameters(o.Spec.Infrastructure.ParametersRef))
+	for _, a := range o.Spec.Addresses {
+		if a.Type != "IPAddress" {
+			g.refused = faultf("UnsupportedAddress", "an address of the type %s is not supported; use IPAddress", a.Type)
+		}
+	}
+	if ref := o.Spec.TLS.Backend.ClientCertificateRef; ref != nil {
+		var pair *keyPair
+		if pair, g.badCert = t.keyPair(key, ref, "InvalidClientCertificateRef"); pair != nil {
+			g.clientCert = pair.secret
+		}
+	}
+	g.own = t.addParent(g, key, o.Spec.Listeners)
+	t.gateways = append(t.gateways, g)
+}
+
+func (t *translation) readListenerSet(set *object.ListenerSet) {
+	key, ref := set.Key(object.ListenerSets), &set.Spec.ParentRef
+	of := t.parents[ref.Key(object.Gateways, set.Namespace)]
+	if of == nil || !ref.Is(object.Gateways) {
+		return
+	}
+	g := of.gateway
+	var refused *fault
+	switch {
+	case !t.admits(g.Spec.AllowedListeners.Namespaces, g.Namespace, set.Namespace):
+		refused = faultf("NotAllowed", "allowedListeners of %s does not admit the namespace %s", of.key, set.Namespace)
+	case g.refused != nil:
+		refused = faultf("ParentNotAccepted", "%s is not accepted", of.key)
+	default:
+		g.sets = append(g.sets, t.addParent(g, key, set.Spec.Listeners))
+		return
+	}
+	t.parents[key] = &parent{key: key, gateway: g}
+	t.statuses[key] = object.ListenersStatus{
+		Conditions: []object.Condition{condition("Accepted", refused), condition("Programmed", refused)},
+	}
+}
+
+func (t *translation) addParent(g *gateway, key object.Key, listeners []object.Listener) *parent {
+	p := &parent{key: key, gateway: g}
+	t.parents[key] = p
+	for i := range listeners {
+		l := &listener{Listener: &listeners[i], parent: p, scope: key.String() + "/" + listeners[i].Name}
+		p.listeners = append(p.listeners, l)
+		t.checkListener(l, listeners)
+	}
+	return p
+}
+
+func isSupported(protocol string) bool { return protocol == "HTTP" || protocol == "HTTPS" }
+
+// checkListener finds the faults of a listener, and gives it its place at a port.
+func (t *translation) checkListener(l *listener, siblings []object.Listener) {
+	g, supported := l.parent.gateway, isSupported(l.Protocol)
+	if supported && len(l.AllowedRoutes.Kinds) == 0 {
+		l.kinds = routeKinds
+	}
+	for _, k := range l.AllowedRoutes.Kinds {
+		if !supported || !slices.Contains(routeKinds, k) {
+			l.unresolved = faultf("InvalidRouteKinds", "sluice serves no %s on a listener of the protocol %s", k.Kind, l.Protocol)
+		} else if !slices.Contains(l.kinds, k) {
+			l.kinds = append(l.kinds, k)
+		}
+	}
+	l.conflict = g.conflictOf(l, siblings)
+	if l.refused = l.conflict; l.refused == nil && !supported {
+		l.refused = faultf("UnsupportedProtocol", "the protocol %s is not supported; use HTTP or HTTPS", l.Protocol)
+	}
+	if l.invalid = l.refused; l.invalid != nil {
+		return
+	}
+	p := g.ports[l.Port]
+	if p == nil {
+		p = &port{protocol: l.Protocol, listeners: map[string]*listener{}}
+		if g.ports[l.Port] = p; l.Protocol == "HTTPS" {
+			p.clients = t.clientValidation(g, l.Port)
+		}
+	}
+	p.listeners[l.Hostname] = l // even if it is invalid, so that a younger ListenerSet cannot take its host
+	if l.Protocol == "HTTPS" {
+		t.checkTLS(l, p)
+	}
+}
+
+// conflictOf returns why a listener cannot share its port. Listeners of one object conflict with each other; of those
+// of different objects, the earlier one stays.
+func (g *gateway) conflictOf(l *listener, siblings []object.Listener) *fault {
+	p := g.ports[l.Port]
+	switch {
+	case l.Protocol == "UDP":
+		return nil
+	case p != nil && p.protocol != l.Protocol:
+		return faultf("ProtocolConflict", "port %d has the protocol %s already", l.Port, p.protocol)
+	case p != nil && p.listeners[l.Hostname] != nil:
+		return faultf("HostnameConflict", "port %d has a listener with this hostname already", l.Port)
+	case p == nil && isSupported(l.Protocol) && slices.ContainsFunc(siblings, func(o object.Listener) bool {
+		return o.Port == l.Port && o.Protocol != l.Protocol && isSupported(o.Protocol)
+	}):
+		return faultf("ProtocolConflict", "port %d has listeners for both HTTP and HTTPS", l.Port)
+	}
+	return nil
+}
+
+// serves reports whether requests can come to the listener.
+func (l *listener) serves() bool { return l.invalid == nil && l.parent.gateway.refused == nil }
+
+// reportGateway sets the status of a Gateway and its ListenerSets.
+func (t *translation) reportGateway(g *gateway) {
+	status := object.GatewayStatus{Addresses: g.addresses}
+	served := slices.ContainsFunc(g.own.listeners, (*listener).serves)
+	for _, set := range g.sets {
+		var invalid *fault
+		if slices.ContainsFunc(set.listeners, (*listener).serves) {
+			served = true
+			status.AttachedListenerSets++
+		} else {
+			invalid = faultf("ListenersNotValid", "no listener is valid")
+		}
+		var pending *fault
+		if g.unreachable != nil {
+			pending = &fault{"Pending", g.unreachable.message}
+		}
+		t.statuses[set.key] = object.ListenersStatus{Listeners: set.report(), Conditions: []object.Condition{
+			condition("Accepted", invalid), condition("Programmed", cmp.Or(invalid, pending)),
+		}}
+	}
+	accepted := condition("Accepted", g.refused)
+	if i := slices.IndexFunc(g.own.listeners, func(l *listener) bool { return l.refused != nil }); i >= 0 && g.refused == nil {
+		l := g.own.listeners[i]
+		accepted = condition("Accepted", faultf("ListenersNotValid", "listener %s: %s", l.Name, l.refused.message))
+		if served || slices.ContainsFunc(g.own.listeners, func(l *listener) bool { return l.refused == nil }) {
+			accepted.Status = "True"
+		}
+	}
+	unprogrammed := g.unreachable
+	switch {
+	case g.refused != nil:
+		unprogrammed = &fault{"Invalid", g.refused.message}
+	case !served:
+		unprogrammed = faultf("Invalid", "no listener is valid")
+	}
+	for _, l := range g.own.listeners {
+		if l.serves() && unprogrammed == nil {
+			unprogrammed = g.ports[l.Port].closed
+		}
+	}
+	status.Listeners = g.own.report()
+	status.Conditions = []object.Condition{accepted, condition("Programmed", unprogrammed)}
+	if g.Spec.TLS.Backend.ClientCertificateRef != nil {
+		status.Conditions = append(status.Conditions, condition("ResolvedRefs", g.badCert))
+	}
+	for _, p := range g.ports {
+		if p.clients.insecure {
+			status.Conditions = append(status.Conditions, object.Condition{
+				Type: "InsecureFrontendValidationMode", Status: "True", Reason: "ConfigurationChanged",
+				Message: "clients without a valid certificate are admitted",
+			})
+			break
+		}
+	}
+	t.statuses[g.own.key] = status
+}
+
+// report returns the status of the listeners.
+func (p *parent) report() (list []object.ListenerStatus) {
+	for _, l := range p.listeners {
+		unprogrammed := l.invalid
+		switch refused := p.gateway.refused; {
+		case l.invalid != nil && l.conflict == nil:
+			unprogrammed = &fault{"Invalid", l.invalid.message}
+		case refused != nil:
+			unprogrammed = &fault{"Invalid", refused.message}
+		case l.invalid == nil:
+			unprogrammed = p.gateway.ports[l.Port].closed
+		}
+		conflicted := object.Condition{Type: "Conflicted", Status: "False", Reason: "NoConflicts"}
+		if c := l.conflict; c != nil {
+			conflicted.Status, conflicted.Reason, conflicted.Message = "True", c.reason, c.message
+		}
+		list = append(list, object.ListenerStatus{
+			Name: l.Name, SupportedKinds: append([]object.GroupKind{}, l.kinds...), AttachedRoutes: l.routes,
+			Conditions: []object.Condition{
+				condition("Accepted", l.refused), condition("Programmed", unprogrammed),
+				condition("ResolvedRefs", l.unresolved), conflicted,
+			},
+		})
+	}
+	return list
+}

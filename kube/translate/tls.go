@@ -1,0 +1,163 @@
+package translate
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"strings"
+
+	"sluice/conf"
+	"sluice/internal/pemtext"
+	"sluice/kube/object"
+	"sluice/proxy/router"
+	"sluice/tls/tlsconfig"
+)
+
+// keyPair is a Secret that was parsed.
+type keyPair struct {
+	secret *object.Secret
+	tls.Certificate
+}
+
+// keyPair returns the certificate to which an object refers. invalid is the reason if there is none.
+func (t *translation) keyPair(from object.Key, ref *object.Ref, invalid string) (*keyPair, *fault) {
+	if !ref.Is(object.Secrets) {
+		return nil, faultf(invalid, "%s is not a Secret of the core group", ref.Name)
+	}
+	key := ref.Key(object.Secrets, from.Namespace)
+	if denied := t.permitted(from, key); denied != nil {
+		return nil, denied
+	}
+	secret := find[*object.Secret](t, key)
+	if secret == nil {
+		return nil, faultf(invalid, "there is no %s of the type kubernetes.io/tls", key)
+	}
+	pair := t.certificates.get(secret, func() parsed[*keyPair] {
+		c, err := tls.X509KeyPair(secret.Data.Cert, secret.Data.Key)
+		return parsed[*keyPair]{&keyPair{secret, c}, err}
+	})
+	if pair.err != nil {
+		return nil, faultf(invalid, "%s: %v", key, pair.err)
+	}
+	return pair.value, nil
+}
+
+// authorities returns the text of the valid authorities among refs, and the first fault. wrongKind is the reason for
+// an object that is neither a ConfigMap nor a Secret.
+func (t *translation) authorities(from object.Key, refs []object.Ref, wrongKind string) (all string, first *fault) {
+	for i := range refs {
+		ref, kind := &refs[i], object.ConfigMaps
+		if ref.Is(object.Secrets) {
+			kind = object.Secrets
+		} else if !ref.Is(kind) {
+			first = cmp.Or(first, faultf(wrongKind, "%s %s is neither a ConfigMap nor a Secret", ref.Kind, ref.Name))
+			continue
+		}
+		key := ref.Key(kind, from.Namespace)
+		if denied := t.permitted(from, key); denied != nil {
+			first = cmp.Or(first, denied)
+			continue
+		}
+		var text string
+		switch o := find[object.Object](t, key).(type) {
+		case *object.ConfigMap:
+			text = o.Data.CA
+		case *object.Secret:
+			text = string(o.Data.CA)
+		}
+		if _, err := pemtext.Pool("ca.crt", []byte(text)); err != nil {
+			first = cmp.Or(first, faultf("InvalidCACertificateRef", "there is no %s with certificates in ca.crt", key))
+			continue
+		}
+		all += text + "\n"
+	}
+	return all, first
+}
+
+// clientValidation says which certificates the clients of a port need. The zero value asks for none.
+type clientValidation struct {
+	asked      bool
+	insecure   bool           // any client is admitted
+	pool       *x509.CertPool // nil: there is no valid authority
+	digest     string         // of the authorities
+	unresolved *fault
+}
+
+func (t *translation) clientValidation(g *gateway, port int) clientValidation {
+	frontend := &g.Spec.TLS.Frontend
+	v := frontend.Default.Validation
+	for _, p := range frontend.PerPort {
+		if p.Port == port {
+			v = p.TLS.Validation
+		}
+	}
+	if v == nil {
+		return clientValidation{}
+	}
+	text, unresolved := t.authorities(g.Key(object.Gateways), v.CACertificateRefs, "InvalidCACertificateKind")
+	c := clientValidation{
+		asked: true, insecure: v.Mode == "AllowInsecureFallback", unresolved: unresolved,
+		digest: fmt.Sprintf("%x", sha256.Sum256([]byte(text))),
+	}
+	if pool, err := pemtext.Pool("ca.crt", []byte(text)); err == nil {
+		c.pool = pool
+	}
+	return c
+}
+
+// checkTLS finds the certificates of a listener. It is served if one of them is valid.
+func (t *translation) checkTLS(l *listener, p *port) {
+	var wrong *fault
+	for i := range l.TLS.CertificateRefs {
+		pair, f := t.keyPair(l.parent.key, &l.TLS.CertificateRefs[i], "InvalidCertificateRef")
+		if wrong = cmp.Or(wrong, f); pair != nil {
+			l.certificates = append(l.certificates, &pair.Certificate)
+		}
+	}
+	if len(l.certificates) == 0 {
+		wrong = cmp.Or(wrong, faultf("InvalidCertificateRef", "a listener for HTTPS needs tls.certificateRefs"))
+		l.invalid = wrong
+	}
+	l.unresolved = cmp.Or(wrong, p.clients.unresolved, l.unresolved)
+	if p.clients.asked && p.clients.pool == nil {
+		l.refused = faultf("NoValidCACertificate", "no authority for the certificates of clients is valid")
+		l.invalid = l.refused
+	}
+}
+
+var errNoListener = errors.New("no listener of the Gateway has this server name")
+
+// serverTLS returns the TLS settings of a port, and its configuration. The server name chooses the listener.
+func (p *port) serverTLS() (*conf.TLS, *tls.Config) {
+	var byName router.Hosts[*listener]
+	for host, l := range p.listeners {
+		if l.serves() {
+			// A copy, because the configuration must not keep the whole translation alive.
+			byName.Add(host, &listener{certificates: l.certificates})
+		}
+	}
+	settings := new(conf.TLS)
+	config := tlsconfig.Server(*settings, func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+		l := byName.Find(strings.ToLower(hello.ServerName))
+		if l == nil {
+			return nil, errNoListener
+		}
+		for _, c := range l.certificates {
+			if hello.SupportsCertificate(c) == nil {
+				return c, nil
+			}
+		}
+		return l.certificates[0], nil
+	})
+	switch c := &p.clients; {
+	case c.insecure: // and services get no Client-Cert, which they would take for verified
+		config.ClientAuth = tls.RequestClientCert
+	case c.asked:
+		config.ClientAuth, config.ClientCAs = tls.RequireAndVerifyClientCert, c.pool
+		settings.Client = &conf.ClientTLS{CA: c.digest} // when it changes, open connections end
+	}
+	return settings, config
+}

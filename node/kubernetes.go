@@ -1,0 +1,171 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"sluice/conf"
+	"sluice/kube"
+	"sluice/telemetry"
+)
+
+// served is what the proxy serves: the file, and the objects of Kubernetes. It is the controller's [kube.Node].
+type served struct {
+	app        *app
+	controller *kube.Controller // nil: the file has no section kubernetes
+
+	mu      sync.Mutex // held while a configuration is applied; guards the fields below
+	file    *conf.Document
+	objects *conf.Objects // nil: none
+	phase   phase
+}
+
+// phase says how much of changed objects the proxy can take.
+type phase uint8
+
+const (
+	starting phase = iota // nothing: its start reads them
+	running
+	draining // routes and endpoints, for the requests that still come; its sockets are closed
+)
+
+func newServed(a *app, doc *conf.Document) (_ *served, err error) {
+	s := &served{app: a, file: doc}
+	if doc.Kubernetes != nil {
+		if s.controller, err = kube.New(doc, s, a.log); err != nil {
+			return nil, fmt.Errorf("kubernetes: %w", err)
+		}
+		a.health.Set("kubernetes", errors.New("waiting for the objects of the API server"))
+	}
+	return s, nil
+}
+
+// around returns the components with the controller's. It starts before the proxy, so that a successor takes over the
+// sockets of Gateways, and stops after the drain.
+func (s *served) around(components []component) []component {
+	if s.controller == nil {
+		return components
+	}
+	i := slices.IndexFunc(components, func(c component) bool { return c.name == "proxy" })
+	return slices.Replace(components, i, i+1,
+		s.app.background("Kubernetes", s.controller.Run, 3*time.Second),
+		component{"objects of Kubernetes", s.awaitObjects, nil, 0},
+		components[i],
+		component{"changes in Kubernetes", s.enter(running), s.enter(draining), 5 * time.Second},
+	)
+}
+
+func (s *served) awaitObjects(ctx context.Context) error {
+	s.app.chain.ReportWaiting("the objects of Kubernetes")
+	for {
+		select {
+		case <-s.controller.Started():
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		if !s.app.chain.HasPredecessor() || s.controller.Status().Serving {
+			return nil
+		}
+		select { // the predecessor serves meanwhile, and limits the wait
+		case <-time.After(readyPoll):
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (s *served) enter(p phase) func(context.Context) error {
+	return func(context.Context) error {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.phase = p
+		s.refresh()
+		return nil
+	}
+}
+
+// refresh lets the controller apply its objects again, if there is one.
+func (s *served) refresh() {
+	if s.controller != nil {
+		s.controller.Refresh()
+	}
+}
+
+// File implements [kube.Node].
+func (s *served) File() *conf.Document {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.file
+}
+
+// Apply implements [kube.Node].
+func (s *served) Apply(objects *conf.Objects) (unopened map[string]string, _ error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	a, doc := s.app, s.file.With(objects)
+	if s.phase == starting {
+		if s.objects = objects; a.gateway.Document() == nil { // otherwise the start has not seen them
+			a.health.Set("kubernetes", nil)
+		}
+		return nil, nil
+	}
+	compiled, problems := a.gateway.Compile(doc)
+	if err := problems.Err(); err != nil {
+		return nil, err
+	}
+	if s.phase == draining {
+		a.gateway.Apply(compiled)
+		s.objects = objects
+		return nil, nil
+	}
+	prepared, problems := a.listeners.Prepare(doc)
+	if err := problems.Err(); err != nil {
+		return nil, err
+	}
+	a.gateway.Apply(compiled)
+	a.listeners.Commit(prepared)
+	s.objects = objects
+	a.health.Set("kubernetes", nil)
+	return prepared.Unopened, nil
+}
+
+// Update implements [kube.Node].
+func (s *served) Update(name string, upstreams []conf.Upstream) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if _, own := s.file.Services[name]; own {
+		return
+	}
+	service := s.objects.Services[name]
+	service.Upstreams = upstreams
+	s.objects.Services[name] = service // for the next reload of the file
+	if err := s.app.upstreams.Update(name, upstreams); err != nil {
+		s.app.log.Error("endpoints not replaced", telemetry.KeyError, err)
+	}
+}
+
+// trouble returns what is wrong between this node and Kubernetes, or nil.
+func (s *served) trouble() error {
+	if s.controller == nil {
+		return nil
+	}
+	return s.controller.Status().Trouble
+}
+
+func (s *served) collect(emit telemetry.Emit) {
+	if s.controller != nil {
+		s.controller.Collect(emit)
+	}
+}
+
+// inForce returns the configuration by which requests are served, with the routes of Kubernetes.
+func (a *app) inForce() *conf.Document {
+	if doc := a.gateway.Document(); doc != nil && doc.Kubernetes != nil {
+		return doc
+	}
+	doc, _ := a.reloader.Document()
+	return doc
+}
