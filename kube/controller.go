@@ -151,6 +151,8 @@ func (c *Controller) Run(ctx context.Context) error {
 	defer c.client.Close()
 	var workers sync.WaitGroup
 	defer workers.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel() // or a panic would wait for the workers, and never show
 	c.restore()
 	events, leases := make(chan apiserver.Event, 1024), make(chan leadership)
 	for _, k := range object.Kinds {

@@ -126,6 +126,9 @@ func (c *compiler) compileSecurity(d *securityPolicies) {
 	if c.out.gate == nil {
 		c.out.gate = c.gate(&c.doc.WAF.Engine)
 	}
+	if w := &c.doc.WAF; c.doc.Kubernetes != nil && w.Mode != "off" {
+		c.ruleSet(requestProfile(w, w.Paranoia)) // also without routes, so that the next one need not wait for it
+	}
 	s := security{addressLists: addressListsOf(c.doc.WAF.IP, lists, nil), routes: make([]routeSecurity, len(c.out.routes))}
 	for i, r := range c.out.routes {
 		route := &c.doc.Routes[i]
