@@ -57,7 +57,7 @@ func (v *validator) kubernetes() {
 // whoever may write a policy in one namespace must reach nothing outside it.
 var PolicyKeys = []string{
 	"auth", "token_from", "require", "tenants", "tiers", "limit", "cost", "timeout", "retry", "ip", "max_body", "waf",
-	"accept", "cors", "compress", "set_headers",
+	"accept", "cors", "compress", "set_headers", "authorizer", "allow",
 }
 
 // PolicyRoute reads the settings of a RoutePolicy, a JSON object, and checks them as those of a route in d. Variables
@@ -91,7 +91,9 @@ func (d *Document) PolicyRoute(settings []byte) (Route, Problems) {
 		rt.Cost = Cost{}
 	}
 	deriveDefaults(&Document{Routes: one.Routes, given: dec.given}) // not of one, which shares the rest with d
-	(&validator{doc: &one, dec: dec}).routes()
+	v := &validator{doc: &one, dec: dec}
+	v.routes()
+	v.reference(path+".authorizer", rt.Authorizer, "authorizer", "authorizers", sortedKeys(d.Authorizers))
 	problems := r.finish()
 	for i := range problems {
 		problems[i].Path = strings.TrimPrefix(problems[i].Path, path+".")

@@ -312,7 +312,7 @@ func (c *compiler) route(i int, r *conf.Route) *route {
 	out.splits = c.splits(path, r.Split)
 	out.mirrors = c.mirrors(path, r.Mirror)
 	if r.Rule != nil {
-		c.rule(out, r)
+		c.asRule(out, r)
 	}
 	out.metrics = make(map[*service]*telemetry.RouteMetrics)
 	if out.service == nil {

@@ -97,7 +97,12 @@ func (g *Gateway) Apply(r *Revision) {
 	}
 	g.deps.Keys.Use(r.snapshot.verifier.KeySets()...)
 	g.policyMu.Lock()
-	g.compileOverrides(r.snapshot, g.current.Load())
+	if live := g.current.Load(); r.snapshot.differsOnlyInObjects(live) {
+		r.snapshot.overrides, r.snapshot.tiers, r.snapshot.defaultTier = live.overrides, live.tiers, live.defaultTier
+		g.compileSecurityPolicies(r.snapshot)
+	} else {
+		g.compileOverrides(r.snapshot, live)
+	}
 	old := g.current.Swap(r.snapshot)
 	g.policyMu.Unlock()
 	old.closeUnusedRuleSets(r.snapshot)

@@ -45,7 +45,7 @@ func (r *overrideCompiler) routeRaises(out *override, t *store.Tenant, atMS int6
 func onlyLimit(doc *conf.Document, name string) (limit *conf.RouteLimit) {
 	for i := range doc.Routes {
 		if rt := &doc.Routes[i]; rt.Name == name && rt.Limit != nil {
-			if limit != nil {
+			if limit != nil && limit != rt.Limit { // the matches of one rule share theirs
 				return nil
 			}
 			limit = rt.Limit

@@ -3,6 +3,7 @@ package proxy
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"strconv"
@@ -68,14 +69,24 @@ func (s *snapshot) scopeFor(host, path, method string, h http.Header, query stri
 	return ""
 }
 
+// differsOnlyInObjects reports whether s has the same file and limits as the snapshot before it, which may be nil. Then
+// tenants and keys, of which there may be 100,000, need not be compiled again.
+func (s *snapshot) differsOnlyInObjects(before *snapshot) bool {
+	return before != nil && s.doc.Kubernetes != nil && s.doc.Kubernetes == before.doc.Kubernetes &&
+		s.limitsRevision == before.limitsRevision
+}
+
 // backend is the route for one backend of a rule.
 type backend struct {
 	upTo  int // the sum of its weight and those before it
 	route *route
 }
 
-// rule adds to a compiled route what it has as a rule.
-func (c *compiler) rule(out *route, r *conf.Route) {
+// asRule adds to a compiled route what it has as a rule.
+func (c *compiler) asRule(out *route, r *conf.Route) {
+	if _, ok := c.doc.Authorizers[r.Authorizer]; !ok && r.Authorizer != "" { // a changed file has lost it
+		c.fault("authorizers", fmt.Errorf("a RoutePolicy of %s needs the authorizer %q", r.Rule.Source, r.Authorizer))
+	}
 	out.tryTimeout = r.Rule.TryTimeout.Std()
 	if r.Rule.Retries {
 		out.retry.unbudgeted = true

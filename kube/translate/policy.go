@@ -10,6 +10,7 @@ import (
 
 	"sluice/conf"
 	"sluice/kube/object"
+	"sluice/proxy/rule"
 )
 
 // target is an object, or one of its listeners or rules.
@@ -33,7 +34,7 @@ var (
 	// callerKeys are the settings that need to know the caller.
 	callerKeys = []string{"require", "tenants", "tiers", "token_from"}
 	// accessKeys are the settings that keep callers out. Without them, a route must not be served.
-	accessKeys = append([]string{"auth", "ip"}, callerKeys...)
+	accessKeys = append([]string{"auth", "ip", "authorizer", "allow"}, callerKeys...)
 
 	policyTargets = []*object.Kind{object.Gateways, object.ListenerSets, object.HTTPRoutes, object.GRPCRoutes}
 )
@@ -77,6 +78,14 @@ func (t *translation) check(settings map[string]json.RawMessage) checkedPolicy {
 		for _, p := range problems {
 			if p.Severity == conf.SeverityError {
 				wrong = append(wrong, strings.TrimSuffix(p.Path+": "+p.Message+"; "+p.Hint, "; "))
+			}
+		}
+		if route.Allow != "" {
+			switch compiled, problems := rule.Compile(route.Allow); {
+			case compiled == nil:
+				wrong = append(wrong, "allow: "+problems[0].Message)
+			case route.Auth == "none" && compiled.UsesCaller():
+				wrong = append(wrong, "allow: the caller is not known; write auth: required or auth: optional")
 			}
 		}
 		if wrong != nil {
@@ -149,7 +158,7 @@ func (t *translation) hasSection(at target) bool {
 		return true
 	}
 	if r, ok := t.store.Get(at.key).(*object.Route); ok {
-		return slices.ContainsFunc(r.Spec.Rules, func(rule object.Rule) bool { return rule.Name == at.section })
+		return slices.ContainsFunc(r.Spec.Rules, func(one object.Rule) bool { return one.Name == at.section })
 	}
 	return slices.ContainsFunc(t.parents[at.key].listeners, func(l *listener) bool { return l.Name == at.section })
 }
