@@ -25,7 +25,7 @@ type Authorizer struct {
 	Body        Size              `yaml:"body" min:"1B" max:"64MiB" doc:"The authorizer gets the body, which may be this large; larger ones get 413. Absent: it gets no body."`
 	CopyHeaders []string          `yaml:"copy_headers" doc:"Headers of an answer that allows, which the route's service gets. It never gets them from a client. A name may end with *."`
 	Cookies     []string          `yaml:"cookies" doc:"Cookies that the authorizer may set at the client when it allows. A name may end with *, and * alone means all."`
-	SignIn      string            `yaml:"sign_in" doc:"Where clients are sent with 302 when the authorizer answers 401: a path or URL with {placeholders}, such as /oauth2/start?rd={url}; or the word location, for the Location of the answer. Absent: they get the 401."`
+	SignIn      string            `yaml:"sign_in" doc:"Where clients are sent with 302 when the authorizer answers 401: a path or URL with {placeholders}, such as /oauth2/start?rd={uri}; or the word location, for the Location of the answer. Absent: they get the 401."`
 	Cache       *AuthorizerCache  `yaml:"cache" doc:"Keep answers for each verified caller, as in cache: 30s. Absent: the authorizer is asked about every request."`
 }
 

@@ -70,6 +70,7 @@ func (c *compiler) authorizers() {
 		}
 		if to := settings.SignIn; to != "" && to != conf.SignInAtLocation {
 			a.signIn = c.template(to, inURL, "", nil)
+			a.signIn.escapeQuery()
 		}
 		if settings.Cache != nil {
 			a.kept = new(authz.Cache)
@@ -135,8 +136,8 @@ func (g *Gateway) answerOf(req *request, a *authorizer, about *authz.Request) (a
 	var key authz.Key
 	keeps := a.kept != nil && about.Caller != nil
 	if keeps {
-		key = a.Key(about, x.header, req.route.name, req.credential.Text, req.tenant, about.Caller.Tier,
-			about.Caller.Subject, req.clientCertificate())
+		key = a.Key(about, x.header, req.route.name, req.credential.Text, single(req.r.Header["Authorization"]),
+			req.clientCertificate(), req.identity.Issuer, req.identity.Subject, req.tenant, about.Caller.Tier)
 		if answer = a.kept.Get(key, req.start); answer != nil {
 			d.Kept = true
 			a.metrics.Kept(answer.Verdict)

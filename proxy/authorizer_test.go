@@ -143,8 +143,8 @@ func TestEachProtocolRefusesInItsWay(t *testing.T) {
 		"protocol: ext_authz":    {200: "service", 202: "202 " + own, 302: "302 " + own, 500: "503 problem"},
 		"protocol: auth_request": {202: "service", 401: "401 problem  Basic", 403: "403 problem", 302: "503 problem"},
 		"protocol: auth_request, sign_in: location, cookies: ['*']": {401: "302  /login  c=1", 403: "403 problem   c=1"},
-		"sign_in: '/start?rd={url}'": {
-			401: "302  /start?rd=http%3A%2F%2Fapp.test%2Fx%3Fa%3D1%26b%3D2", 403: "403 " + own,
+		"sign_in: '/start?rd={scheme}://{host}{uri}'": {
+			401: "302  /start?rd=http://app.test%2Fx%3Fa%3D1%26b%3D2", 403: "403 " + own,
 		},
 	} {
 		g := newAsking(t, settings, "")

@@ -186,6 +186,18 @@ func (c *compiler) template(text string, keep *charset, rt string, groups groupF
 	return t
 }
 
+// escapeQuery makes {uri} and {path} in the query of a URL one value, which the client's own & does not end.
+func (t *template) escapeQuery() {
+	inQuery := false
+	for i := range t.parts {
+		if p := &t.parts[i]; p.value == nil {
+			inQuery = inQuery || strings.Contains(p.text, "?")
+		} else if inQuery {
+			p.keep = inURL
+		}
+	}
+}
+
 // groupFinder returns the number of a group by its name or number.
 type groupFinder func(name string) int
 

@@ -219,7 +219,7 @@ func TestAFolderOfTraefik(t *testing.T) {
 	for name, text := range map[string]string{
 		"traefik.yml":        "entryPoints: {public: {address: ':8000'}}",
 		"compose.yml":        strings.ReplaceAll(composeApp, "'", "`") + "    - traefik.http.routers.app.middlewares=sso@file\n    expose: [3000]",
-		"dynamic/sso.toml":   "[http.middlewares.sso.forwardAuth]\naddress = 'http://sso'",
+		"dynamic/sso.toml":   "[http.middlewares.sso.basicAuth]\nusersFile = 'users'",
 		"dynamic/routes.yml": "http:\n  routers: {b: {rule: 'Host(`b.test`)', service: app@docker}}",
 		"dynamic/second.yml": "http:\n  routers: {b: {rule: 'Host(`c.test`)'}}",
 		"prometheus.yml":     "scrape_configs: [ not YAML",
@@ -235,7 +235,7 @@ func TestAFolderOfTraefik(t *testing.T) {
 	d, err := traefik.Read(dir)
 	text := made(t, d, err)
 	if a, b := fate(t, text, "a.test/"), fate(t, text, "b.test/"); a != "401" || b != "http://app:3000" ||
-		!strings.Contains(text, "PROTECTION: dynamic/sso.toml:1: forwardAuth") || !strings.Contains(text, ":8000") ||
+		!strings.Contains(text, "PROTECTION: dynamic/sso.toml:1: basicAuth") || !strings.Contains(text, ":8000") ||
 		!strings.Contains(text, "dynamic/second.yml:2: rule: Host(`c.test`): an earlier file") {
 		t.Errorf("a.test: %s, b.test: %s, from\n%s", a, b, text)
 	}

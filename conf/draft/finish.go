@@ -14,7 +14,11 @@ func (d *Draft) Finish() {
 	d.shareLimits()
 	d.shareSettings()
 	d.withoutQuotas()
+	d.dropAuthorizers()
 	used := map[string]bool{}
+	for _, a := range d.Settings.Authorizers {
+		used[a.Service] = true
+	}
 	for _, e := range d.Routes {
 		for _, name := range e.Value.Services() {
 			used[name] = true

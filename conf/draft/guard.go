@@ -46,7 +46,7 @@ func (d *Draft) keepClosed() {
 // guarded reports whether a route refuses or authenticates callers.
 func guarded(e *Route) bool {
 	r := &e.Value
-	return r.Auth == "required" || len(r.IP.Deny) > 0 || refuses(e)
+	return r.Auth == "required" || r.Authorizer != "" || len(r.IP.Deny) > 0 || refuses(e)
 }
 
 func refuses(e *Route) bool {
@@ -64,6 +64,7 @@ func stricter(a, b *Route) bool {
 	default:
 		return x.Auth == "required" && (y.Auth != "required" ||
 			len(x.Require) > 0 && !slices.Equal(x.Require, y.Require)) ||
+			x.Authorizer != "" && x.Authorizer != y.Authorizer ||
 			len(x.IP.Deny) > 0 && !reflect.DeepEqual(x.IP, y.IP)
 	}
 }

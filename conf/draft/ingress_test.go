@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"sluice/conf"
+	"sluice/conf/conftest"
 	"sluice/conf/draft/ingress"
 )
 
@@ -63,6 +64,19 @@ func TestIngress(t *testing.T) {
 	)
 	if strings.Contains(text, "- {path: /*, service:") || strings.Contains(text, "- {path: /*, redirect:") {
 		t.Errorf("a host answers for all others:\n%s", text)
+	}
+}
+
+func TestIngressAsksItsAuthorizer(t *testing.T) {
+	text, routes := importIngress(t, anIngress("staff", "/", `N/auth-url: "http://sso.auth.svc/oauth2/auth", `+
+		`N/auth-signin: "https://login.example.com/start", N/auth-response-headers: "Remote-User,X-Email"`))
+	doc := conftest.Document(t, text)
+	a := doc.Authorizers[routes["/*"].Authorizer]
+	got := fmt.Sprint(doc.Services[a.Service].Upstreams[0].URL, a.Path, a.CopyHeaders, a.Cookies, a.SignIn)
+	want := "http://sso.auth.svc/oauth2/auth[Remote-User X-Email] [*]" +
+		"https://login.example.com/start?rd={scheme}://{host}{uri}"
+	if got != want || routes["/*"].Auth != "none" {
+		t.Errorf("got %s, want %s, from\n%s", got, want, text)
 	}
 }
 

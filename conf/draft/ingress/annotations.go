@@ -29,7 +29,6 @@ var lost = map[string]string{
 	"default-backend":          "add the Service to the upstreams, with backup: true",
 	"custom-headers":           "write the headers in response.headers",
 	"mirror-target":            "name the service that gets the copies in mirror",
-	"auth-signin":              "callers without a credential get 401, and no redirect",
 	"limit-whitelist":          "these addresses have the limit, too",
 	"limit-allowlist":          "these addresses have the limit, too",
 	"canary-by-cookie":         "split goes by weights and headers",
@@ -43,7 +42,7 @@ var known = regexp.MustCompile(`^(?:` + strings.Join([]string{
 	`(?:whitelist|allowlist|denylist)-source-range|limit-(?:rps|rpm|connections|burst-multiplier|rate-after)`,
 	`(?:permanent|temporal)-redirect(?:-code)?|app-root|from-to-www-redirect|server-alias`,
 	`(?:configuration|server)-snippet|proxy-redirect-(?:from|to)|enable-cors|cors-.*|canary.*|mirror-.*`,
-	`auth-(?:url|type|secret|secret-type|realm|response-headers|cache-.*|keepalive.*|signin-redirect-param)`,
+	`auth-(?:url|type|secret|secret-type|realm|response-headers|cache-.*|keepalive.*|signin(?:-redirect-param)?)`,
 	`auth-tls-.*|ssl-passthrough|enable-(?:modsecurity|owasp-core-rules|global-auth)|modsecurity-transaction-id`,
 	`affinity.*|session-cookie-.*|upstream-hash-by.*|load-balance|service-upstream|proxy-ssl-.*`,
 	`proxy-(?:send-timeout|next-upstream-timeout|http-version|.*buffer.*|max-temp-file-size)`,
@@ -158,7 +157,30 @@ func (im *importer) access(b *block) {
 	if in.is("enable-modsecurity", false) {
 		b.add("enable-modsecurity", "modsecurity", "on")
 	}
+	if in.text("auth-url") != "" {
+		b.authorizer()
+	}
+}
+
+// authorizer adds the service that decides about requests.
+func (b *block) authorizer() {
+	in := b.in
 	b.add("auth-url", "auth_request", in.text("auth-url"))
+	b.add("auth-url", "auth_request_set", "$auth_cookie", "$upstream_http_set_cookie")
+	b.add("auth-url", "add_header", "Set-Cookie", "$auth_cookie")
+	for i, name := range in.list("auth-response-headers") {
+		variable := "$auth_header_" + strconv.Itoa(i)
+		b.add("auth-response-headers", "auth_request_set", variable, "$upstream_http_"+strings.ReplaceAll(name, "-", "_"))
+		b.add("auth-response-headers", "proxy_set_header", name, variable)
+	}
+	to := strings.NewReplacer("$escaped_request_uri", "$request_uri", "$pass_access_scheme", "$scheme").
+		Replace(in.text("auth-signin"))
+	if back := cmp.Or(in.text("auth-signin-redirect-param"), "rd") + "="; !strings.Contains(to, "?") {
+		to += "?" + back + "$scheme://$host$request_uri"
+	} else if !strings.Contains(to, "?"+back) && !strings.Contains(to, "&"+back) {
+		to += "&" + back + "$scheme://$host$request_uri"
+	}
+	b.add("auth-signin", "error_page", "401", to)
 }
 
 // limits adds the limits, which count each address for all paths of an Ingress.

@@ -19,11 +19,13 @@ func (im *importer) access(r *request, e *element) {
 		rules := im.accessRules(s, e)
 		// With satisfy any, one of the checks is enough.
 		enough := s.value(im, "satisfy") == "any" && len(rules) > 0
-		everybody := enough && len(rules) >= len(draft.Everybody) && rules[0].Allow && rules[0].Network.Bits() == 0
+		everybody := enough && admitsEverybody(rules)
 		closed := false
 		for _, d := range guards(s) {
 			im.useAll(d)
-			if !isOff(d) && (len(d.Args) == 0 || im.resolve(r, d.Args[0]) != "off") &&
+			if d == r.authRequest {
+				closed = true
+			} else if !isOff(d) && (len(d.Args) == 0 || im.resolve(r, d.Args[0]) != "off") &&
 				!(everybody && credential(d.Directive)) {
 				draft.Close(e, source(d), guardReason(d))
 				closed = true
@@ -35,6 +37,10 @@ func (im *importer) access(r *request, e *element) {
 		}
 		draft.Restrict(&e.Value, rules)
 	}
+}
+
+func admitsEverybody(rules []draft.AccessRule) bool {
+	return len(rules) >= len(draft.Everybody) && rules[0].Allow && rules[0].Network.Bits() == 0
 }
 
 // accessRules returns what allow and deny say.

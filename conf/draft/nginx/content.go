@@ -124,6 +124,7 @@ func (im *importer) serve(r request, to *crossplane.Directive) *element {
 	if asks, _ := r.isUnsure(to.Args[0]); asks {
 		r = r.doubt(to, "the service depends on who calls, by a condition that sluice has not")
 	}
+	im.authRequest(&r, e)
 	im.forward(&r, to, e)
 	im.mirrors(&r, e)
 	im.access(&r, e)

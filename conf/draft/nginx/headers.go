@@ -71,9 +71,9 @@ func (im *importer) requestHeaders(r *request, e *element) {
 			continue
 		}
 		name := d.Args[0]
-		if d.Args[1] == "$http_"+strings.ToLower(strings.ReplaceAll(name, "-", "_")) &&
+		if im.resolve(r, d.Args[1]) == "$http_"+strings.ToLower(strings.ReplaceAll(name, "-", "_")) &&
 			!strings.EqualFold(name, "X-Forwarded-Port") {
-			im.use(d) // the client's own, which sluice forwards
+			im.use(d) // the client's own or the authorizer's, which sluice forwards
 			continue
 		}
 		text, ok := im.template(r, d.Args[1])
@@ -114,7 +114,9 @@ func (im *importer) responses(r *request, e *element) {
 		}
 		value, ok := im.template(r, d.Args[1])
 		why := "sluice has no such variable"
-		if ok {
+		if ok && value == "" { // nginx adds no empty header
+			why = ""
+		} else if ok {
 			why = draft.AddResponse(&e.Value, d.Args[0], value)
 		}
 		if strings.EqualFold(d.Args[0], "Cache-Control") && strings.Contains(value, "max-age") &&

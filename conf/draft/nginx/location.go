@@ -311,6 +311,7 @@ func (im *importer) enter(r request, l *location) []*element {
 	}
 	if internal := l.scope.one("internal"); internal != nil && outside {
 		im.use(internal)
+		r.fit.Narrower = r.fit.Narrower && !asked(r.server, l, r.server.block.Block) // no service has such paths
 		im.hidden = append(im.hidden, l.block)
 		return []*element{im.finish(r, &element{Value: conf.Route{Respond: notFound()}})}
 	}

@@ -40,6 +40,8 @@ type request struct {
 	remarks    []draft.Remark
 	doubts     []draft.Remark // about what may refuse these requests, and is not understood
 	credential bool           // callers without a certificate or a key are refused
+
+	authRequest *crossplane.Directive // that is carried over, or has closed the route
 }
 
 // variable matches a variable of nginx in a text.

@@ -40,7 +40,7 @@ func init() { // chain uses the others
 		"ratelimit": rateLimit, "inflightreq": inFlight, "buffering": buffering, "ipallowlist": ipAllowList,
 		"ipwhitelist": ipAllowList,
 		"retry":       retry, "circuitbreaker": circuitBreaker, "compress": compress,
-		"basicauth": credentials, "digestauth": credentials, "forwardauth": credentials, "jwt": credentials,
+		"basicauth": credentials, "digestauth": credentials, "forwardauth": forwardAuth, "jwt": credentials,
 		"oidc": credentials, "apikey": credentials, "ldap": credentials,
 		// sluice does these by itself.
 		"contenttype": handled, "grpcweb": handled, "passtlsclientcert": handled,

@@ -1,0 +1,57 @@
+package draft
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"sluice/conf"
+	"sluice/internal/fieldname"
+)
+
+// Ask makes a route ask an authorizer, and adds that unless there is the same one. why says why it cannot.
+func (d *Draft) Ask(r *conf.Route, a conf.Authorizer) (why string) {
+	for _, name := range a.CopyHeaders {
+		if Identity(name) || Framing(name) || fieldname.Patterns(conf.GatewayFields).Has(name) {
+			return "sluice writes " + name + " itself, and takes it from no authorizer"
+		}
+	}
+	for name := range a.SetHeaders {
+		if Identity(name) {
+			return FromCredential
+		}
+	}
+	if d.Settings.Authorizers == nil {
+		d.Settings.Authorizers = map[string]conf.Authorizer{}
+	}
+	name := a.Service
+	for n := 2; ; n++ {
+		if other, taken := d.Settings.Authorizers[name]; !taken || Same(other, a) {
+			break
+		}
+		name = fmt.Sprintf("%s-%d", a.Service, n)
+	}
+	if r.Authorizer != "" && r.Authorizer != name {
+		return "a route asks one authorizer, and this is a second one"
+	}
+	d.Settings.Authorizers[name], r.Authorizer = a, name
+	return ""
+}
+
+// CopyHeader lets the service get a header of an authorizer's answer.
+func CopyHeader(a *conf.Authorizer, name string) {
+	if !slices.ContainsFunc(a.CopyHeaders, func(other string) bool { return strings.EqualFold(other, name) }) {
+		a.CopyHeaders = append(a.CopyHeaders, name)
+	}
+}
+
+// dropAuthorizers removes those that no route asks.
+func (d *Draft) dropAuthorizers() {
+	maps.DeleteFunc(d.Settings.Authorizers, func(name string, _ conf.Authorizer) bool {
+		return !slices.ContainsFunc(d.Routes, func(e *Route) bool { return e.Value.Authorizer == name })
+	})
+	if len(d.Settings.Authorizers) == 0 {
+		d.Settings.Authorizers = nil
+	}
+}
