@@ -49,6 +49,9 @@ func (a *Alert) Page() string {
 		if route := q.Get("route"); route != "" {
 			page = "routes/" + url.PathEscape(route)
 		}
+	case DomainGivenUp:
+		page = "domains"
+		q.Set("status", "given_up")
 	case UpstreamDown:
 		page = "routes"
 	case NodeLost, RedisDown, StoreDown, LimitsAlone, Certificate, ACME, Disk, Memory, OpenFiles, ConfigRefused, LogsDropped:

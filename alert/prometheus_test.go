@@ -93,6 +93,8 @@ var prometheusRules = []prometheusRule{
 		"the certificate of {{ $labels.name }} expires in {{ $value | humanizeDuration }}", "", false},
 	{"acme", "SluiceCertificateNotIssued", signalOf("max by (about)", "acme"),
 		"no certificate for {{ $labels.about }} by ACME; failed orders: {{ $value }}", "", false},
+	{"domain_given_up", "SluiceDomainGivenUp", signalOf("max by (about)", "domain_given_up"),
+		"the domain {{ $labels.about }} was given up, because it does not lead to the gateway", "", false},
 	{"disk", "SluiceDiskFilling", "max by (instance, path) (sluice_disk_used_ratio) BOUND",
 		"the disk of {{ $labels.path }} on {{ $labels.instance }} is {{ $value | humanizePercentage }} full", "path", true},
 	{"attacks", "SluiceAttacks", signalOf("sum", "attacks"), "attackers are found or refused {{ $value }} times a minute", "", true},

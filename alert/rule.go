@@ -28,6 +28,7 @@ const (
 	StoreDown       = "store_down"       // number of nodes that the database does not answer
 	Certificate     = "certificate"      // seconds until the certificate expires
 	ACME            = "acme"             // how often in a row a certificate could not be obtained
+	DomainGivenUp   = "domain_given_up"  // 1 for a domain of a tenant that was given up within the last day
 	Disk            = "disk"             // share of a node's disk that is used
 
 	ErrorRise        = "error_rise"        // share of 5xx, as a multiple of that in the same series' past
@@ -84,7 +85,9 @@ type Signal struct {
 }
 
 // knownToAll has the kinds whose values are the same on all nodes.
-var knownToAll = map[string]bool{NodeLost: true, Bans: true, CredentialBanned: true, Bypass: true, ACME: true, Budget: true}
+var knownToAll = map[string]bool{
+	NodeLost: true, Bans: true, CredentialBanned: true, Bypass: true, ACME: true, Budget: true, DomainGivenUp: true,
+}
 
 // MergeSignals merges the signals of several nodes. Values are added, with two exceptions: for a certificate,
 // the one that expires first counts, and a value that all nodes know counts once.

@@ -53,6 +53,8 @@ func (a *Alert) Command() string {
 		return "sluice cluster status"
 	case StoreDown, ConfigRefused, LogsDropped, Memory, ACME:
 		return "sluice status"
+	case DomainGivenUp:
+		return "sluice tenant domain list --status given_up"
 	case Certificate:
 		return "sluice check"
 	case Attacks:

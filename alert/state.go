@@ -223,6 +223,8 @@ func (a *Alert) Summary() string {
 		return "the certificate of " + a.Labels["name"] + " expires in " + duration(a.Value)
 	case ACME:
 		return fmt.Sprintf("no certificate for %s by ACME; failed orders: %.0f", a.Labels["domain"], a.Value)
+	case DomainGivenUp:
+		return "the domain " + a.Labels["domain"] + " was given up, because it does not lead to the gateway"
 	case ClientErrors:
 		return fmt.Sprintf("the share of answers with 4xx rose by %.1f points against the day before", a.Value*100)
 	case AuthRise:

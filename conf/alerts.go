@@ -68,6 +68,7 @@ var alertKinds = map[string]alertKind{
 	"store_down":       {fallback: "> 0"},
 	"certificate":      {units: "d"},
 	"acme":             {fallback: "> 0"},
+	"domain_given_up":  {fallback: "> 0"},
 	"disk":             {units: "%"},
 
 	"error_rise":        {units: "%", scoped: true},
@@ -100,6 +101,7 @@ var DefaultAlertRules = map[string]string{
 	"store_down":       "> 0 for 1m severity ticket",
 	"certificate":      "< 7d for 10m severity ticket",
 	"acme":             "> 0 for 5m severity ticket",
+	"domain_given_up":  "> 0 severity ticket",
 	"disk":             "> 90% for 10m until < 85% for 10m severity page",
 
 	"tenant_errors":     "error_rate by tenant,route > 5% for 2m until < 2.5% severity ticket",

@@ -36,9 +36,12 @@ var defaults = map[string]fallback{
 	"ListenerTimeouts.write":  {`60s`, "a client that has lost its network comes back within that, or not at all"},
 	"ListenerTimeouts.idle":   {`75s`, "longer than the 60s of common load balancers, so that they close connections before sluice does"},
 
-	"ACME.url":        {`https://acme-v02.api.letsencrypt.org/directory`, "Let's Encrypt, whose certificates every browser accepts"},
-	"ClientTLS.mode":  {`required`, "whoever asks for certificates usually wants nobody without one"},
-	"TLS.min_version": {`"1.2"`, "RFC 8996 forbids older ones; 1.3 alone still shuts out some clients"},
+	"ACME.url":            {`https://acme-v02.api.letsencrypt.org/directory`, "Let's Encrypt, whose certificates every browser accepts"},
+	"ACME.give_up":        {`7d`, "a mistake is noticed within a week, also during holidays"},
+	"ACMEDNS.wait":        {`2m`, "most providers publish a record within a minute"},
+	"DNSUpdate.algorithm": {`hmac-sha256`, "what tsig-keygen and keymgr choose"},
+	"ClientTLS.mode":      {`required`, "whoever asks for certificates usually wants nobody without one"},
+	"TLS.min_version":     {`"1.2"`, "RFC 8996 forbids older ones; 1.3 alone still shuts out some clients"},
 
 	"Admin.address": {`127.0.0.1:9090`, "only this machine has control until you decide otherwise"},
 
@@ -258,6 +261,11 @@ func deriveDefaults(d *Document) {
 	for i := range d.Listeners {
 		if l := &d.Listeners[i]; l.MinRate > 0 || l.Timeout.Body > 0 { // either turns the rule on
 			l.MinRate, l.Timeout.Body = cmp.Or(l.MinRate, 240), cmp.Or(l.Timeout.Body, Duration(10*time.Second))
+		}
+	}
+	for _, l := range d.Listeners {
+		if l.TLS != nil && l.TLS.ACME != nil {
+			deriveACME(l.TLS.ACME)
 		}
 	}
 	deriveDetector(&d.WAF.Detector)

@@ -117,21 +117,6 @@ type Certificate struct {
 	Key  string `yaml:"key" need:"true" doc:"PEM file with the private key."`
 }
 
-// ACME is an account at an authority that issues certificates automatically.
-type ACME struct {
-	Email   string   `yaml:"email" doc:"Contact of the account. Absent: it has none."`
-	Domains []string `yaml:"domains" need:"true" doc:"Names to obtain certificates for, one for each; at most 500."`
-	URL     string   `yaml:"url" doc:"Directory of the authority. Default: https://acme-v02.api.letsencrypt.org/directory"`
-	CA      string   `yaml:"ca" doc:"PEM file with the authorities that verify the certificate of the directory. Absent: those of the system."`
-	EAB     ACMEEAB  `yaml:"eab" doc:"Credentials from the authority's web page or API, which some ask for, such as ZeroSSL and Google (external account binding). Absent: none."`
-}
-
-// ACMEEAB binds the account to one that the authority knows already (RFC 8555 §7.3.4).
-type ACMEEAB struct {
-	KeyID  string `yaml:"key_id" need:"true" doc:"Key identifier (EAB KID)."`
-	MACKey Secret `yaml:"mac_key" need:"true" doc:"HMAC key in base64url, as the authority shows it."`
-}
-
 // Admin is the private listener.
 type Admin struct {
 	Address string       `yaml:"address" doc:"host:port for metrics, health checks and control. Default: 127.0.0.1:9090"`

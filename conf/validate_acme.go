@@ -4,7 +4,6 @@ import (
 	"encoding/base64"
 	"net/mail"
 	"net/netip"
-	"slices"
 	"strings"
 )
 
@@ -30,43 +29,73 @@ func (v *validator) acme(path string, a *ACME) {
 			v.errorf(at, "copy the HMAC key that the authority shows with the key identifier", "the key is not base64url")
 		}
 	}
+	v.acmeNames(path, a)
+	if a.DNS != nil {
+		v.acmeDNS(path+".dns", a.DNS)
+	}
+}
+
+func (v *validator) acmeNames(path string, a *ACME) {
 	domains := path + ".domains"
 	switch {
-	case v.given(domains) && len(a.Domains) == 0 && !v.broken(domains):
-		v.errorf(domains, "add one, such as [api.example.com]", "there is no domain")
+	case len(a.Domains) == 0 && a.Target == "" && !v.broken(domains) && !v.broken(path+".target"):
+		v.errorf(domains, "add domains: [api.example.com], or a target for the domains of tenants", "there is no domain")
 	case len(a.Domains) > maxDomains:
-		v.errorf(domains, "use a wildcard certificate from files, or several clusters", "there are more than %d domains", maxDomains)
+		v.errorf(domains, "use a wildcard, or sluice tenant domain add", "there are more than %d domains", maxDomains)
 	}
 	for i, name := range a.Domains {
 		if at := indexPath(domains, i); name != "" && !v.broken(at) {
-			v.syntax(at, name, orderable(name, a.URL == defaults["ACME.url"].value))
+			v.syntax(at, name, a.orderable(name))
 		}
 	}
 	v.unique(domains, a.Domains, strings.ToLower)
-}
-
-// Key decodes the MAC key. Some authorities show it in plain base64, or with padding.
-func (e ACMEEAB) Key() ([]byte, error) {
-	text := strings.NewReplacer("+", "-", "/", "_", "=", "").Replace(e.MACKey.Reveal())
-	return base64.RawURLEncoding.DecodeString(text)
-}
-
-// privateSuffixes are the last labels of names that no public authority can check (RFC 6761, RFC 6762, RFC 7686,
-// and ICANN's resolution on .internal).
-var privateSuffixes = []string{"example", "internal", "invalid", "local", "localhost", "onion", "test"}
-
-// orderable returns why an authority issues no certificate for a name after an HTTP or TLS challenge.
-func orderable(name string, public bool) *valueError {
-	last := name[strings.LastIndexByte(name, '.')+1:]
-	switch _, notAddress := netip.ParseAddr(name); {
-	case notAddress == nil:
-		return &valueError{"is an IP address, for which sluice obtains no certificate", "write a host name, or give certificate files"}
-	case strings.HasPrefix(name, "*."):
-		return &valueError{"is a wildcard, which needs a DNS challenge, and sluice has none", "list each name, or give certificate files"}
-	case !validHost(name) || strings.HasSuffix(name, ".") || strings.Contains(name, "_"):
-		return &valueError{"is not a host name", "write it as api.example.com"}
-	case public && (last == name || slices.Contains(privateSuffixes, strings.ToLower(last))):
-		return &valueError{"is not a public name, so Let's Encrypt issues no certificate for it", "name the directory of your own authority in url, or give certificate files"}
+	if at := path + ".target"; v.given(at) && a.Target != "" && (!isHostName(a.Target) || !certifiable(a.Target)) {
+		v.errorf(at, "write it as edge.example.com; IP addresses go to addresses", "%s is not a host name",
+			v.quote(at, a.Target))
 	}
-	return nil
+	for i, address := range a.Addresses {
+		if at := indexPath(path+".addresses", i); !isAddress(address) && !v.broken(at) {
+			v.errorf(at, "write it as 192.0.2.1 or 2001:db8::1", "%s is not an IP address", v.quote(at, address))
+		}
+	}
+	for i, server := range a.Resolvers {
+		_, err := netip.ParseAddrPort(server)
+		if at := indexPath(path+".resolvers", i); err != nil && !isAddress(server) && !v.broken(at) {
+			v.errorf(at, "write it as 192.0.2.53 or 192.0.2.53:5353", "%s is not an IP address", v.quote(at, server))
+		}
+	}
+}
+
+func (v *validator) acmeDNS(path string, d *ACMEDNS) {
+	ways := 0
+	for _, way := range []string{".rfc2136", ".command", ".webhook"} {
+		if v.given(path + way) {
+			ways++
+		}
+	}
+	switch at := path + ".command"; {
+	case ways != 1:
+		v.errorf(path, "write one of rfc2136, command and webhook", "has %d ways to set records", ways)
+	case d.RFC2136 == nil && d.Webhook == nil && len(d.Command) == 0 && v.given(at) && !v.broken(at):
+		v.errorf(at, "write it as [/usr/local/bin/set-txt]", "there is no program")
+	}
+	if u := d.RFC2136; u != nil {
+		if _, err := base64.StdEncoding.DecodeString(u.Key.Reveal()); err != nil {
+			v.errorf(path+".rfc2136.key", "copy the secret that tsig-keygen or keymgr prints", "the key is not base64")
+		}
+		if at := path + ".rfc2136.server"; strings.ContainsAny(u.Server, "/ ") {
+			v.errorf(at, "write it as ns1.example.com or 192.0.2.53:53", "%s is not a host", v.quote(at, u.Server))
+		}
+	}
+	if at, w := path+".webhook.url", d.Webhook; w != nil && w.URL != "" && !v.broken(at) {
+		u, err := webURL(w.URL, "http", "https")
+		if err == nil && u.User != nil {
+			err = &valueError{"holds a user or a password", "use username and password"}
+		}
+		v.syntax(at, w.URL, err)
+	}
+	zone := strings.TrimSuffix(d.Delegation, ".")
+	if at := path + ".delegation"; zone != "" && (!isHostName(zone) || !validHost(zone)) {
+		v.errorf(at, "write it as acme.example.net", "%s is not the name of a zone", v.quote(at, d.Delegation))
+	}
 }

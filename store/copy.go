@@ -21,8 +21,10 @@ func (s *Store) Policies(ctx context.Context) (count int64, err error) {
 // copyBatch is how many rows one transaction of CopyTo writes.
 const copyBatch = 200
 
-// CopyTo copies the policies, the audit log and the last uses of keys to another database, which nodes may be
-// using. It returns the number of policies. It overwrites nothing: when the other database has changed or deleted
+// CopyTo copies the policies, the audit log, certificates and the last uses of keys to another database, which nodes
+// may be using.
+//
+// It returns the number of policies. It overwrites nothing: when the other database has changed or deleted
 // one of these policies, the result is ErrDiffers and nothing is copied. It can be repeated after a failure.
 func (s *Store) CopyTo(ctx context.Context, to *Store) (int, error) {
 	ours, _, _, err := s.changesSince(ctx, 0)
@@ -64,6 +66,9 @@ func (s *Store) CopyTo(ctx context.Context, to *Store) (int, error) {
 		if err != nil {
 			return 0, err
 		}
+	}
+	if err := s.copyCertificates(ctx, to); err != nil {
+		return 0, err
 	}
 	return len(ours), s.copyAudit(ctx, to)
 }

@@ -16,8 +16,8 @@
 //     nothing.
 //  2. A change and its entry in the audit log are in one transaction.
 //  3. A change for another revision than the current one changes nothing.
-//  4. Deleting a tenant deletes its API keys in the same transaction, each with an entry in
-//     the audit log.
+//  4. Deleting a tenant deletes its API keys and domains in the same transaction, each with an
+//     entry in the audit log.
 //  5. No request waits for the database. While it is down, changes fail with ErrDown and
 //     everything else continues.
 //

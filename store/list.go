@@ -23,7 +23,7 @@ type Query struct {
 	Limit         int
 	// Tenant and Words let the database leave out objects, so that a caller who looks for one does not read them
 	// all. It may return others, too.
-	Tenant string   // of a key
+	Tenant string   // of a key or domain
 	Words  []string // in lower case; each is in the id or in the body's text
 }
 
@@ -45,11 +45,11 @@ func (s *Store) List(ctx context.Context, q Query) (list []Object, err error) {
 		args = append(args, after)
 	}
 	from := "objects"
-	if q.Kind == KindKey && q.Tenant != "" {
+	if (q.Kind == KindKey || q.Kind == KindDomain) && q.Tenant != "" {
 		var tenant string
-		from, tenant = s.keysByTenant()
+		from, tenant = s.byTenant(q.Kind)
 		args = append(args, clean(q.Tenant))
-		where += fmt.Sprintf(" AND kind = 'key' AND %s = $%d", tenant, len(args))
+		where += fmt.Sprintf(" AND kind = '%s' AND %s = $%d", q.Kind, tenant, len(args))
 	}
 	like := "LIKE" // in SQLite, it ignores the case of ASCII letters
 	if s.postgres {

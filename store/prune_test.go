@@ -138,7 +138,7 @@ func TestTheKeysOfATenantAreFoundByTheirIndex(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		rows, err := conn.QueryContext(ctx, explain+s.keysQuery(), "acme")
+		rows, err := conn.QueryContext(ctx, explain+s.ownedQuery(KindKey), "acme")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,12 +5,12 @@ import (
 	"database/sql"
 )
 
-// DeleteTenant removes a tenant, if its revision is match, and its API keys. It also removes the keys of a
-// tenant without settings. It returns the new tenant and keys. Errors: ErrAbsent when there was neither,
+// DeleteTenant removes a tenant, if its revision is match, its API keys and its domains. It also removes those of a
+// tenant without settings. It returns the new tenant and the others. Errors: ErrAbsent when there was neither,
 // ErrChanged with the current tenant, ErrDown.
-func (s *Store) DeleteTenant(ctx context.Context, by Entry, match int64, id string) (now Object, keys []Object, err error) {
+func (s *Store) DeleteTenant(ctx context.Context, by Entry, match int64, id string) (now Object, gone []Object, err error) {
 	err = s.transact(ctx, func(ctx context.Context, tx *sql.Tx, n int64) (err error) {
-		if now, keys, err = s.deleteTenant(ctx, tx, n, by, match, id); err != nil {
+		if now, gone, err = s.deleteTenant(ctx, tx, n, by, match, id); err != nil {
 			return err
 		}
 		return s.announce(ctx, tx)
@@ -18,22 +18,26 @@ func (s *Store) DeleteTenant(ctx context.Context, by Entry, match int64, id stri
 	if err == nil {
 		s.Wake()
 	}
-	return now, keys, err
+	return now, gone, err
 }
 
 // deleteTenant is DeleteTenant within a transaction. The first object gets the number n.
 func (s *Store) deleteTenant(
 	ctx context.Context, tx *sql.Tx, n int64, by Entry, match int64, id string,
-) (now Object, keys []Object, err error) {
+) (now Object, gone []Object, err error) {
 	if now, err = read(ctx, tx, KindTenant, id); err != nil {
 		return now, nil, err
 	}
 	if match > 0 && (now.Body == nil || match != now.Revision) {
 		return now, nil, ErrChanged
 	}
-	owned, err := s.keysOf(ctx, tx, id)
-	if err != nil {
-		return now, nil, err
+	var owned []Object
+	for _, kind := range []string{KindKey, KindDomain} {
+		of, err := s.ownedBy(ctx, tx, kind, id)
+		if err != nil {
+			return now, nil, err
+		}
+		owned = append(owned, of...)
 	}
 	if now.Body == nil && len(owned) == 0 {
 		return now, nil, ErrAbsent
@@ -47,25 +51,25 @@ func (s *Store) deleteTenant(
 				return now, nil, err
 			}
 		}
-		gone, err := write(ctx, tx, n, by, o, nil)
+		deleted, err := write(ctx, tx, n, by, o, nil)
 		if err != nil {
 			return now, nil, err
 		}
 		if n = 0; o.Kind == KindTenant {
-			now = gone
+			now = deleted
 		} else {
-			keys = append(keys, gone)
+			gone = append(gone, deleted)
 		}
 	}
-	return now, keys, nil
+	return now, gone, nil
 }
 
-// keysOf returns the keys of a tenant.
-func (s *Store) keysOf(ctx context.Context, tx *sql.Tx, tenant string) (list []Object, err error) {
+// ownedBy returns the keys or the domains of a tenant.
+func (s *Store) ownedBy(ctx context.Context, tx *sql.Tx, kind, tenant string) (list []Object, err error) {
 	if clean(tenant) != tenant { // as in read
 		return nil, nil
 	}
-	rows, err := tx.QueryContext(ctx, s.keysQuery(), tenant)
+	rows, err := tx.QueryContext(ctx, s.ownedQuery(kind), tenant)
 	if err != nil {
 		return nil, err
 	}
@@ -80,16 +84,17 @@ func (s *Store) keysOf(ctx context.Context, tx *sql.Tx, tenant string) (list []O
 	return list, rows.Err()
 }
 
-// keysByTenant returns the table and the expression with which a query uses the index keys_by_tenant (migration 4).
-// Without the index, all keys would be read.
-func (s *Store) keysByTenant() (from, tenant string) {
+// byTenant returns the table and the expression with which a query uses the index keys_by_tenant or domains_by_tenant.
+// Without the index, all objects of the kind would be read.
+func (s *Store) byTenant(kind string) (from, tenant string) {
 	if s.postgres {
 		return "objects", "CAST(body AS JSONB) ->> 'tenant'"
 	}
-	return "objects INDEXED BY keys_by_tenant", "body ->> '$.tenant'" // otherwise SQLite uses the index by kind
+	return "objects INDEXED BY " + kind + "s_by_tenant", "body ->> '$.tenant'" // otherwise SQLite uses the index by kind
 }
 
-func (s *Store) keysQuery() string {
-	from, of := s.keysByTenant()
-	return "SELECT " + columns + " FROM " + from + " WHERE kind = 'key' AND body IS NOT NULL AND " + of + " = $1 ORDER BY id"
+func (s *Store) ownedQuery(kind string) string {
+	from, of := s.byTenant(kind)
+	return "SELECT " + columns + " FROM " + from + " WHERE kind = '" + kind + "' AND body IS NOT NULL AND " + of +
+		" = $1 ORDER BY id"
 }

@@ -42,7 +42,7 @@ type Record struct {
 	BytesOut int64         // response body
 
 	Tenant       string // optional
-	TenantSource string // optional: claim, key or header
+	TenantSource string // optional: claim, key, header, certificate or domain
 	Tier         string // optional
 	Subject      string // optional
 	Auth         string // optional: an Auth constant

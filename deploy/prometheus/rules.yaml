@@ -208,6 +208,14 @@ groups:
           summary: "no certificate for {{ $labels.about }} by ACME; failed orders: {{ $value }}"
           command: 'sluice status'
           runbook_url: 'docs/alerts.md#acme'
+      - alert: SluiceDomainGivenUp
+        expr: |
+          max by (about) (sluice_alert_signal{kind="domain_given_up"}) > 0
+        labels: {severity: ticket, rule: domain_given_up}
+        annotations:
+          summary: "the domain {{ $labels.about }} was given up, because it does not lead to the gateway"
+          command: 'sluice tenant domain list --status given_up'
+          runbook_url: 'docs/alerts.md#domain_given_up'
       - alert: SluiceDiskFilling
         expr: |
           max by (instance, path) (sluice_disk_used_ratio) > 0.9

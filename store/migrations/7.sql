@@ -15,3 +15,10 @@ CREATE TABLE usage_rows (span TEXT NOT NULL, start BIGINT NOT NULL, tenant TEXT 
 CREATE TABLE usage_exports (name TEXT PRIMARY KEY, owner TEXT NOT NULL, until BIGINT NOT NULL, sealed BIGINT NOT NULL);
 CREATE TABLE usage_events (id TEXT PRIMARY KEY, export TEXT NOT NULL, due BIGINT NOT NULL, body TEXT NOT NULL);
 CREATE INDEX usage_events_due ON usage_events (export, due);
+CREATE TABLE certificates (
+	name     TEXT   PRIMARY KEY,
+	revision BIGINT NOT NULL UNIQUE,
+	state    TEXT,
+	issued   TEXT,
+	pem      TEXT
+);

@@ -1,0 +1,124 @@
+package conf
+
+import (
+	"cmp"
+	"encoding/base64"
+	"errors"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+)
+
+// letsEncrypt reports whether the authority is the default one.
+func (a *ACME) letsEncrypt() bool { return a.URL == defaults["ACME.url"].value }
+
+// deriveACME fills in the target, and the limits that Let's Encrypt publishes.
+func deriveACME(a *ACME) {
+	const hour = Duration(time.Hour)
+	if i := slices.IndexFunc(a.Domains, isHostName); i >= 0 {
+		a.Target = cmp.Or(a.Target, a.Domains[i])
+	}
+	a.Target = strings.ToLower(strings.TrimSuffix(asciiHost(a.Target), "."))
+	a.Limits.Failures = cmp.Or(a.Limits.Failures, &ACMELimit{5, hour})
+	if a.letsEncrypt() {
+		a.Limits.Orders = cmp.Or(a.Limits.Orders, &ACMELimit{300, 3 * hour})
+		a.Limits.Certificates = cmp.Or(a.Limits.Certificates, &ACMELimit{50, 7 * 24 * hour})
+	}
+}
+
+func isAddress(name string) bool {
+	_, err := netip.ParseAddr(name)
+	return err == nil
+}
+
+func isHostName(name string) bool { return !isAddress(name) && !strings.HasPrefix(name, "*.") }
+
+// TenantsACME returns the settings for the domains of tenants, which are those of the first listener with acme, or nil.
+func TenantsACME(listeners []Listener) *ACME {
+	for _, l := range listeners {
+		if l.TLS != nil && l.TLS.ACME != nil {
+			return l.TLS.ACME
+		}
+	}
+	return nil
+}
+
+// Key decodes the MAC key. Some authorities show it in plain base64, or with padding.
+func (e ACMEEAB) Key() ([]byte, error) {
+	text := strings.NewReplacer("+", "-", "/", "_", "=", "").Replace(e.MACKey.Reveal())
+	return base64.RawURLEncoding.DecodeString(text)
+}
+
+// Interval returns the time in which the bucket gains one token.
+func (l *ACMELimit) Interval() time.Duration { return l.Per.Std() / time.Duration(l.Count) }
+
+// Takes returns how long it takes until a full bucket has given n tokens. l may be nil.
+func (l *ACMELimit) Takes(n int) time.Duration {
+	if l == nil || n <= l.Count {
+		return 0
+	}
+	const longest = 100 * 365 * 24 * time.Hour // a Duration ends at 292 years
+	return time.Duration(min(float64(n-l.Count)*float64(l.Interval()), float64(longest)))
+}
+
+// DomainName returns a name as clients send it: in lower case and ASCII, without a final dot. It may begin with *.
+// The error completes a sentence that begins with the name.
+func DomainName(text string) (string, error) {
+	name := strings.ToLower(strings.TrimSuffix(asciiHost(strings.TrimSpace(text)), "."))
+	switch {
+	case isAddress(name):
+		return "", errors.New("is an IP address; write a host name")
+	case strings.ContainsAny(name, "/:"):
+		return "", errors.New("is not a host name; write it as api.example.com, without https://, port and path")
+	case !certifiable(name) || !strings.Contains(name, "."):
+		return "", errors.New("is not a host name; write it as api.example.com or *.apps.example.com")
+	}
+	return name, nil
+}
+
+// certifiable reports whether a certificate can have the name: a host name by RFC 1123 §2.1, or a wildcard of one.
+func certifiable(name string) bool {
+	labels := strings.Split(strings.TrimPrefix(name, "*."), ".")
+	numeric := strings.Trim(labels[len(labels)-1], "0123456789") == ""
+	return len(name) <= 253 && !numeric && !slices.ContainsFunc(labels, func(l string) bool {
+		return l == "" || len(l) > 63 || l[0] == '-' || l[len(l)-1] == '-' ||
+			strings.Trim(strings.ToLower(l), "abcdefghijklmnopqrstuvwxyz0123456789-") != ""
+	})
+}
+
+// Orderable returns why the authority issues no certificate for a name or address, or nil. The error completes a
+// sentence that begins with the name.
+func (a *ACME) Orderable(name string) error {
+	if err := a.orderable(name); err != nil {
+		return err
+	}
+	return nil
+}
+
+// privateSuffixes are the last labels of names that no public authority can check (RFC 6761, RFC 6762, RFC 7686,
+// and ICANN's resolution on .internal).
+var privateSuffixes = []string{"example", "internal", "invalid", "local", "localhost", "onion", "test"}
+
+func (a *ACME) orderable(name string) *valueError {
+	const elsewhere = "name the directory of your own authority in url, or give certificate files"
+	last := name[strings.LastIndexByte(name, '.')+1:]
+	address, notAddress := netip.ParseAddr(name)
+	switch public := a.letsEncrypt(); {
+	case notAddress == nil && address.Zone() != "":
+		return &valueError{"is an IP address with a zone", "leave the zone out"}
+	case notAddress == nil && public && (address.IsPrivate() || !address.IsGlobalUnicast()):
+		return &valueError{"is not a public address, so Let's Encrypt issues no certificate for it", elsewhere}
+	case notAddress == nil && public && a.Profile != "shortlived":
+		return &valueError{"is an IP address, for which Let's Encrypt issues only certificates of six days",
+			"add profile: shortlived"}
+	case notAddress == nil:
+	case !certifiable(name):
+		return &valueError{"is not a host name", "write it as api.example.com"}
+	case strings.HasPrefix(name, "*.") && a.DNS == nil:
+		return &valueError{"is a wildcard, which needs the DNS challenge", "add dns to acme, or list each name"}
+	case public && (last == name || slices.Contains(privateSuffixes, strings.ToLower(last))):
+		return &valueError{"is not a public name, so Let's Encrypt issues no certificate for it", elsewhere}
+	}
+	return nil
+}

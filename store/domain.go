@@ -1,0 +1,69 @@
+package store
+
+import (
+	"encoding/json"
+	"time"
+)
+
+// KindDomain is the kind of the domains of tenants. The id is the name, so a domain has one tenant.
+const KindDomain = "domain"
+
+// Domain is a host name or wildcard whose requests are those of a tenant.
+type Domain struct {
+	Name      string    `json:"name,omitempty"` // in lower case and ASCII
+	Tenant    string    `json:"tenant"`
+	Proxied   bool      `json:"proxied,omitempty"` // it leads here through another proxy, so its addresses say nothing
+	Revision  int64     `json:"revision,omitempty"`
+	UpdatedAt time.Time `json:"updated_at,omitzero"`
+	UpdatedBy string    `json:"updated_by,omitempty"`
+}
+
+// ParseDomain reads a domain from its object.
+func ParseDomain(o Object) (Domain, error) {
+	var d Domain
+	if err := json.Unmarshal(o.Body, &d); err != nil {
+		return d, err
+	}
+	d.Name, d.Revision, d.UpdatedAt, d.UpdatedBy = o.ID, o.Revision, o.at(), o.UpdatedBy
+	return d, nil
+}
+
+// The statuses of a domain.
+const (
+	DomainWaiting = "waiting_for_dns"
+	DomainQueued  = "queued"
+	DomainFailed  = "failed"
+	DomainActive  = "active"
+	DomainGivenUp = "given_up"
+)
+
+// DomainReport is a domain with how far it has come.
+type DomainReport struct {
+	Domain
+	Unicode  string      `json:"unicode,omitempty"` // of an international name
+	Status   string      `json:"status"`
+	Message  string      `json:"message"`          // for the customer
+	Detail   string      `json:"detail,omitempty"` // for the operator
+	Records  []DNSRecord `json:"records"`
+	Expected time.Time   `json:"expected,omitzero"` // when the certificate is expected, while it is queued
+	NextTry  time.Time   `json:"next_try,omitzero"`
+	Expires  time.Time   `json:"expires,omitzero"`
+	Renews   time.Time   `json:"renews,omitzero"`
+}
+
+// DNSRecord is a record that a customer must set.
+type DNSRecord struct {
+	Name  string `json:"name"`
+	Type  string `json:"type"`
+	Value string `json:"value"`
+}
+
+// DomainQueue says how many certificates wait to be ordered, and how long that takes.
+type DomainQueue struct {
+	Domains  map[string]int `json:"domains"` // by status
+	Renewals int            `json:"renewals"`
+	New      int            `json:"new"`
+	Seconds  int64          `json:"seconds"`          // until all are issued, with those that the caller wants to add
+	Limit    string         `json:"limit,omitempty"`  // of orders, in words
+	Paused   string         `json:"paused,omitempty"` // why nothing is ordered now
+}
