@@ -171,7 +171,7 @@ upgrade-test: tested ## Test UPGRADES (50) upgrades at full load; make test make
 .PHONY: drills
 drills: tested ## Fault tests with a cluster of real processes in the mode PARTITION (available or strict; about 20 minutes; make test has some of them).
 	$(GO) test -tags drills -count=1 -v -run Bugs ./loadtest/limits
-	SLUICE_DRILL_PARTITION=$(PARTITION) SLUICE_TEST_BINARY=$(TESTED) $(GO) test -tags 'integration drills' -count=1 -v -timeout 40m -parallel 3 -run 'Drills|Strict|Available|TenNodes' ./test
+	SLUICE_DRILL_PARTITION=$(PARTITION) SLUICE_TEST_BINARY=$(TESTED) $(GO) test -tags 'integration drills' -count=1 -v -timeout 40m -parallel 3 -run 'Drills|Strict|Available|TenNodes|CustomerDomains' ./test
 
 .PHONY: drills-long
 drills-long: tested ## The fault tests with TENANTS (40) at three times their quota, until TAIL (1m) after each fault: about a million decisions in all.

@@ -27,7 +27,7 @@ type Policies interface {
 	List(context.Context, store.Query) ([]store.Object, error)
 	Put(ctx context.Context, by store.Entry, match int64, kind, id string, body json.RawMessage) (store.Object, error)
 	Delete(ctx context.Context, by store.Entry, match int64, kind, id string) (store.Object, error)
-	// DeleteTenant removes a tenant and its keys, which it returns.
+	// DeleteTenant removes a tenant, and its keys and domains, which it returns.
 	DeleteTenant(ctx context.Context, by store.Entry, match int64, id string) (now store.Object, keys []store.Object, err error)
 	ChangeTenants(ctx context.Context, by store.Entry, changes []store.TenantChange) ([]store.Object, error)
 	Entries(ctx context.Context, before int64, limit int, f store.Filter) ([]store.Entry, error)

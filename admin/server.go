@@ -42,6 +42,7 @@ type Deps struct {
 	Tenancy     Tenancy
 	Routing     Routing
 	Alerts      Alerts
+	Domains     Domains
 	LogFile     func(log string) string // the file of one of LogNames; "": none
 	LogNodes    func() []LogNode        // this node, and the others of its cluster
 	// Explain returns how a request came to its answer; nil: no node knows the request.
@@ -95,6 +96,7 @@ func New(deps Deps) *Server {
 	s.usageRoutes()
 	s.tierRoutes()
 	s.keyRoutes()
+	s.domainRoutes()
 	s.bypassRoutes()
 	s.securityRoutes()
 	s.firewallRoutes()

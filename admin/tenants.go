@@ -262,7 +262,7 @@ func (c *call) updateTenant(id string, match int64, change func(*store.Tenant) e
 	}
 }
 
-// deleteTenant deletes all settings of a tenant, and its API keys.
+// deleteTenant deletes all settings of a tenant, its API keys and its domains.
 func (s *Server) deleteTenant(c *call) error {
 	id := c.path("id")
 	c.setSubject(store.KindTenant, id)

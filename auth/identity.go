@@ -14,6 +14,8 @@ const (
 	// MethodProxy is for a caller without a credential, whose tenant comes from the tenant header of a trusted
 	// proxy.
 	MethodProxy = "proxy"
+	// MethodAnonymous is for a caller without a credential, whose tenant is that of the domain.
+	MethodAnonymous = "anonymous"
 )
 
 // Sources of an identity's tenant.
@@ -21,6 +23,7 @@ const (
 	TenantFromClaim  = "claim"
 	TenantFromKey    = "key"
 	TenantFromHeader = "header"
+	TenantFromDomain = "domain"
 
 	TenantFromCertificate = "certificate"
 )
@@ -76,10 +79,13 @@ func (id *Identity) Withdrawn() bool {
 }
 
 // Authenticated reports whether a credential proved the identity. It is false for a nil identity, and for one
-// that only a trusted proxy named.
+// that only a trusted proxy or a domain named.
 func (id *Identity) Authenticated() bool {
-	return id != nil && id.Method != MethodProxy
+	return !id.Anonymous() && id.Method != MethodProxy
 }
+
+// Anonymous reports whether nobody has vouched for the caller, who may have the tenant of a domain all the same.
+func (id *Identity) Anonymous() bool { return id == nil || id.Method == MethodAnonymous }
 
 // Has reports whether the identity holds the permission.
 func (id *Identity) Has(permission string) bool {

@@ -14,6 +14,7 @@ import (
 func newCheck(compile func(*conf.Document) conf.Problems) *cobra.Command {
 	var path string
 	var asJSON, schema bool
+	var domains int
 	cmd := &cobra.Command{
 		Use:        "check [FILE]",
 		Short:      "Show all problems of a configuration",
@@ -39,11 +40,12 @@ applied, even with warnings, and otherwise with 1.`,
 			if len(args) == 1 {
 				path = args[0]
 			}
-			return check(cmd.OutOrStdout(), FindConfig(path), asJSON, compile)
+			return check(cmd.OutOrStdout(), FindConfig(path), asJSON, domains, compile)
 		},
 	}
 	ConfigFlag(cmd, &path)
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the problems as JSON")
+	cmd.Flags().IntVar(&domains, "domains", 0, "say how long the certificates for so many domains of tenants take")
 	cmd.Flags().BoolVar(&schema, "schema", false, "print the JSON Schema of the configuration, for editors")
 	return cmd
 }
@@ -55,7 +57,7 @@ type checked struct {
 	Problems conf.Problems `json:"problems"`
 }
 
-func check(w io.Writer, path string, asJSON bool, compile func(*conf.Document) conf.Problems) error {
+func check(w io.Writer, path string, asJSON bool, domains int, compile func(*conf.Document) conf.Problems) error {
 	doc, sources, problems := conf.LoadSources(path, os.LookupEnv)
 	if problems.Err() == nil {
 		problems = append(problems, compile(doc)...)
@@ -88,6 +90,9 @@ func check(w io.Writer, path string, asJSON bool, compile func(*conf.Document) c
 		fmt.Fprintf(w, "%s: ok: %s, %s, %s%s\n", path,
 			plural(len(doc.Listeners), "listener"), plural(len(doc.Services), "service"), plural(len(doc.Routes),
 				"route"), files)
+		if domains > 0 {
+			fmt.Fprintln(w, ordersTake(conf.TenantsACME(doc.Listeners), domains))
+		}
 	}
 	return nil
 }

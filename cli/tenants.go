@@ -32,11 +32,11 @@ used.`,
 	target, out := AddTarget(cmd), addOutputFlag(cmd)
 	a := apiCall[store.Tenant]{target, out, printTenant}
 	cmd.AddCommand(tenantList(apiCall[store.Tenant]{target, out, printTenants}), tenantSet(a), tenantSuspend(a), tenantRaise(a), tenantUsage(target, out),
-		tenantGet(target, out),
+		tenantGet(target, out), tenantDomain(target, out),
 		&cobra.Command{Use: "resume TENANT", Short: "End a suspension", Args: exactlyOne("TENANT"), RunE: func(cmd *cobra.Command, args []string) error {
 			return a.send(cmd, http.MethodPost, resource("tenants", args[0], "/resume"), nil)
 		}},
-		deleteCommand(target, "delete TENANT", "Delete all settings of a tenant, and revoke its API keys", itemIn("tenants"),
+		deleteCommand(target, "delete TENANT", "Delete all settings and domains of a tenant, and revoke its API keys", itemIn("tenants"),
 			saying("%s has no settings any more; its API keys are revoked")))
 	return cmd
 }

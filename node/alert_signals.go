@@ -30,7 +30,11 @@ func (al *alerts) localSignals(now time.Time, add func(kind string, value float6
 			}
 		}
 	}
-	for _, f := range a.certs.ACME.Failures() {
+	failures, givenUp := a.certs.ACME.Signals()
+	for _, domain := range givenUp {
+		add(alert.DomainGivenUp, 1, map[string]string{"domain": domain})
+	}
+	for _, f := range failures {
 		add(alert.ACME, float64(f.Tries), map[string]string{"domain": f.Domain})
 	}
 	_, refused := a.reloader.Document()

@@ -136,6 +136,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		Limiter: a.limits, Keys: a.keys, Upstreams: a.upstreams, RuleSet: ruleSet,
 		Metrics: a.metrics, AccessLog: a.logs.access, Payloads: a.logs.captures.recorder, Health: a.health, LastSeen: a.lastSeen, Traces: a.explainer.Memory, Tracer: a.logs.tracer,
 		Bans: a.bans, GeoIP: a.geo, Detector: a.detector, SecurityLog: a.events, OpenAPI: a.apiDocuments, UpstreamTLS: a.certs.Service, Challenge: a.certs.ACME.AnswerHTTP, Log: log, LimitsRevision: revision.New(doc, a.replicated, log).Of,
+		Domains: &a.certs.ACME.Domains,
 	})
 	a.explainer.GeoIP = a.gateway.GeoIP
 	a.replays = view.NewReplays(a.gateway, a.gossip)
@@ -152,10 +153,12 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		Gateway: a.gateway, Replicated: a.replicated, Health: a.health, Metrics: a.metrics, Log: log,
 		Successor:  chain.HasPredecessor(),
 		AlertRules: func(rules map[string]string) { a.alerts.Use(rules) },
+		Domains:    a.certs.ACME.UseObjects,
 	})
 	if err != nil {
 		return nil, err
 	}
+	a.certs.ACME.UseDatabase(a.policies.Store())
 	shown := &view.Deps{
 		Config: doc, Member: a.gossip, Gateway: a.gateway, Limits: a.limits, Upstreams: a.upstreams, Replicated: a.replicated,
 		LastSeen: a.lastSeen, Traffic: a.traffic, Log: log,

@@ -8,7 +8,9 @@ import (
 	"sluice/auth"
 	"sluice/cluster/replicated"
 	"sluice/conf"
+	"sluice/internal/humanize"
 	"sluice/limiter"
+	"sluice/node/acme"
 	"sluice/node/policies"
 	"sluice/node/tlsfiles"
 	"sluice/proxy"
@@ -46,6 +48,9 @@ func Check(doc *conf.Document) conf.Problems {
 			problems = append(problems, conf.Problem{Position: doc.Pos(path), Path: path, Message: err.Error()})
 			continue
 		}
+		if a := l.TLS.ACME; a != nil {
+			problems = append(problems, checkOrders(doc, fmt.Sprintf("listeners[%d].tls.acme.domains", i), a)...)
+		}
 		path := fmt.Sprintf("listeners[%d].tls.certificates", i)
 		warn := func(hint, format string, args ...any) {
 			problems = append(problems, conf.Problem{
@@ -76,4 +81,18 @@ func Check(doc *conf.Document) conf.Problems {
 		problems = append(problems, conf.Problem{Position: doc.Pos("redis.tls"), Path: "redis.tls", Message: err.Error()})
 	}
 	return problems
+}
+
+// checkOrders warns when the authority's limits do not allow all first certificates at once.
+func checkOrders(doc *conf.Document, path string, a *conf.ACME) conf.Problems {
+	wait, limit := acme.Delay(a)
+	if wait == 0 {
+		return nil
+	}
+	return conf.Problems{{
+		Position: doc.Pos(path), Path: path, Severity: conf.SeverityWarning,
+		Message: fmt.Sprintf("the first certificates for these %d domains take %s, because of the authority's limit of %s",
+			len(a.Domains), humanize.About(wait), limit),
+		Hint: "use a wildcard; if the authority has raised the limit for you, write it in acme.limits." + limit,
+	}}
 }

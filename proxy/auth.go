@@ -51,6 +51,7 @@ func (g *Gateway) identify(req *request) *refusal {
 	if g.anyWantsIdentity(req) {
 		req.identity, wrong = g.authenticate(req)
 	}
+	visitor, wrong := g.admitAtDomain(req, req.origin.host, wrong)
 	req.setTenant()
 	ok := req.selectRoute()
 	switch {
@@ -63,8 +64,9 @@ func (g *Gateway) identify(req *request) *refusal {
 	req.stripCredentials()
 	switch {
 	case ok && req.route.auth == authNone: // the route ignores credentials
-		req.identity, req.tenant, req.tier, req.override, req.key = nil, "", nil, nil, nil
+		req.identity, req.tenant, req.tier, req.override, req.key = visitor, "", nil, nil, nil
 		req.record.KeyID = ""
+		req.setTenant()
 	case wrong != nil:
 		g.deps.Metrics.AuthFailed(req.credentialKind, auth.Reason(wrong))
 		return refuseAuth(wrong)
@@ -74,7 +76,7 @@ func (g *Gateway) identify(req *request) *refusal {
 	req.service, req.serviceReason = req.chooseService(req.r.Header, true)
 	g.recordIdentity(req)
 	if !req.identity.HasAll(req.route.require) {
-		if req.identity == nil {
+		if req.identity.Anonymous() {
 			return refuseAuth(nil)
 		}
 		return refuseAuth(req.route.insufficient.For(req.identity))

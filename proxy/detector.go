@@ -66,6 +66,9 @@ func (g *Gateway) detectorObservation(req *request) detector.Observation {
 		Time: req.start, Tenant: req.tenant, Route: req.record.Route, RequestID: req.record.RequestID, Path: req.path, Signals: req.detectorSignals(),
 		Good: req.record.Status > 0 && req.record.Status < http.StatusBadRequest, Failed: req.record.Status >= http.StatusInternalServerError,
 	}
+	if req.identity.Anonymous() { // visitors of a domain must not get its tenant banned
+		o.Tenant = ""
+	}
 	allowlisted := req.banCheck.allowlisted
 	if o.Signals&detector.Malformed != 0 && !allowlisted { // refused before the allowlists were checked
 		allowlisted = g.isAllowlisted(req.snapshot, req.origin.client, req.start)

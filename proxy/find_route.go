@@ -62,9 +62,10 @@ func (g *Gateway) FindRoute(q *RouteQuery) RouteResult {
 	outcome := req.findRoutes(q.Host, path, method, q.Header)
 	if outcome == router.Found && q.Tenant != "" && g.anyWantsIdentity(req) {
 		req.identity = &auth.Identity{Tenant: q.Tenant, Tier: q.Tier, Method: auth.MethodJWT}
-		req.setTenant()
-		out.Tier = req.tierName()
 	}
+	visitor, foreign := g.admitAtDomain(req, q.Host, nil)
+	req.setTenant()
+	out.Tier = req.tierName()
 	for _, i := range snap.router.Order(q.Host, method) {
 		misses := snap.router.FailedConditions(i, q.Host, path, method, q.Header, req.tenant, out.Tier)
 		for _, more := range snap.router.FailedRule(i, path, q.Header, &req.match) {
@@ -89,12 +90,15 @@ func (g *Gateway) FindRoute(q *RouteQuery) RouteResult {
 	}
 	rt := snap.routes[i]
 	if rt.auth == authNone {
-		req.identity, req.tenant, req.tier = nil, "", nil
+		req.identity, req.tenant, req.tier = visitor, "", nil
+		req.setTenant()
+	} else if foreign != nil {
+		return refuse(http.StatusForbidden, "The host is a domain of the tenant "+visitor.Tenant+".")
 	}
 	req.route, out.Index = rt, i
 	svc, why := req.chooseService(q.Header, false)
 	out.Service, out.Because = svc.Name(), why
-	if rt.auth == authRequired && req.tenant == "" {
+	if rt.auth == authRequired && req.identity.Anonymous() {
 		return refuse(http.StatusUnauthorized, "The route requires a credential; name a tenant to test with one.")
 	}
 	if m := snap.doc.Routes[i].Maintained; m != nil {

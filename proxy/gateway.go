@@ -48,6 +48,7 @@ type Deps struct {
 	UpstreamTLS func(c conf.UpstreamTLS, host string) (*tls.Config, error)
 	// Challenge returns the answer to an ACME authority that asks for this token, or false. nil: there are none.
 	Challenge func(token string) (string, bool)
+	Domains   *auth.Domains // of tenants; nil: none
 	Log       *slog.Logger
 	// LimitsRevision numbers the limits of a document. While nodes have different limits, the higher number is the
 	// later one. nil: all have the same.

@@ -3,6 +3,7 @@
 package test
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -33,10 +34,12 @@ import (
 // pebble is Let's Encrypt's ACME server for tests, with a DNS server of its own. Every configuration of a test with
 // acme must have its url, or that of nobody on this machine: the default is Let's Encrypt itself.
 type pebble struct {
-	url    string // of the directory
-	ca     string // file that verifies the certificate of url
-	root   string // file that verifies the issued certificates
-	pinned string // hash of the key of the intermediate authority, as Chromium takes it
+	url    string                                // of the directory
+	ca     string                                // file that verifies the certificate of url
+	root   string                                // file that verifies the issued certificates
+	pinned string                                // hash of the key of the intermediate authority, as Chromium takes it
+	dns    string                                // address of its DNS server
+	manage func(path string, body []byte) []byte // calls its management interface; without a body, by GET
 
 	mu    sync.Mutex
 	hosts []net.IP // guarded by mu; where every name leads, in turn
@@ -58,29 +61,41 @@ func startPebble(t *testing.T, seconds int, eab bool, httpPort, tlsPort string) 
 	names := &dns.Server{Listener: socket, Handler: dns.HandlerFunc(p.resolve)}
 	go names.ActivateAndServe() //nolint:errcheck // ends with Shutdown
 	t.Cleanup(func() { names.Shutdown() })
+	p.dns = socket.Addr().String()
+	p.start(t, seconds, eab, httpPort, tlsPort)
+	return p
+}
 
+// start starts the authority for the DNS server p.dns. Its profile is called short.
+func (p *pebble) start(t *testing.T, seconds int, eab bool, httpPort, tlsPort string) {
+	t.Helper()
 	dir := t.TempDir()
 	writeCert(t, dir, "pebble", 1, "localhost")
 	address, management := testkit.FreeAddr(t), testkit.FreeAddr(t)
 	config := filepath.Join(dir, "pebble.json")
 	testkit.WriteTemplate(t, config, `{"pebble": {
   "listenAddress": "{{.Address}}", "managementListenAddress": "{{.Management}}", "certificate": "{{.Dir}}/pebble.pem", "privateKey": "{{.Dir}}/pebble-key.pem",
-  "httpPort": {{.HTTP}}, "tlsPort": {{.TLS}}, "keyAlgorithm": "ecdsa",
+  "httpPort": {{.HTTP}}, "tlsPort": {{.TLS}}, "keyAlgorithm": "ecdsa", "caaIdentities": ["pebble.test"],
   "externalAccountBindingRequired": {{.EAB}}, "externalAccountMACKeys": {"{{.KeyID}}": "{{.Key}}"}, "profiles": {"short": {"validityPeriod": {{.Seconds}}}}}}`, map[string]any{
 		"Address": address, "Management": management, "Dir": dir, "HTTP": httpPort, "TLS": tlsPort, "Seconds": seconds,
 		"EAB": eab, "KeyID": eabKeyID, "Key": eabKey,
 	})
 	process := testkit.Start(t, testkit.Command{
-		Path: "go", Args: []string{"tool", "pebble", "-config", config, "-dnsserver", socket.Addr().String()},
+		Path: "go", Args: []string{"tool", "pebble", "-config", config, "-dnsserver", p.dns},
 		Env: []string{"PEBBLE_VA_NOSLEEP=1", "PEBBLE_AUTHZREUSE=0"}, // ask at once, and for each certificate
 	})
 	p.url, p.ca, p.root = "https://"+local(address)+"/dir", filepath.Join(dir, "pebble.pem"), filepath.Join(dir, "root.pem")
 	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: poolOf(t, p.ca)}}}
-	defer client.CloseIdleConnections()
-	get := func(path string) (text []byte) {
+	p.manage = func(path string, body []byte) (text []byte) {
 		t.Helper()
-		process.Eventually(testkit.Timeout, func() error { // it may have to be built
-			resp, err := client.Get("https://" + local(management) + path)
+		defer client.CloseIdleConnections()
+		process.Eventually(testkit.Timeout, func() (err error) { // it may have to be built
+			var resp *http.Response
+			if url := "https://" + local(management) + path; body == nil {
+				resp, err = client.Get(url)
+			} else {
+				resp, err = client.Post(url, "application/json", bytes.NewReader(body))
+			}
 			if err != nil {
 				return err
 			}
@@ -90,15 +105,14 @@ func startPebble(t *testing.T, seconds int, eab bool, httpPort, tlsPort string) 
 		})
 		return text
 	}
-	replace(t, p.root, get("/roots/0"))
-	block, _ := pem.Decode(get("/intermediates/0"))
+	replace(t, p.root, p.manage("/roots/0", nil))
+	block, _ := pem.Decode(p.manage("/intermediates/0", nil))
 	intermediate, err := x509.ParseCertificate(block.Bytes)
 	if err != nil {
 		t.Fatal(err)
 	}
 	key := sha256.Sum256(intermediate.RawSubjectPublicKeyInfo)
 	p.pinned = base64.StdEncoding.EncodeToString(key[:])
-	return p
 }
 
 func local(address string) string { return strings.Replace(address, "127.0.0.1", "localhost", 1) }
@@ -139,7 +153,7 @@ listeners:
   - {address: "{{.Host}}:{{.HTTP}}", redirect: https}
 {{- if not .Released}}
   - address: "{{.Host}}:{{.TLS}}"
-    tls: {acme: {email: ops@gateway.test, domains: [api.gateway.test, www.gateway.test], url: "{{.URL}}", ca: "{{.CA}}"{{.EAB}}}}
+    tls: {acme: {email: ops@gateway.test, domains: [api.gateway.test, www.gateway.test], url: "{{.URL}}", ca: "{{.CA}}", resolvers: ["{{.DNS}}"]{{.EAB}}}}
 {{- end}}
 admin: {address: "{{.Admin}}"}
 cluster: {bind: "{{.Host}}:{{.Gossip}}", join: ["{{.Join}}:{{.Gossip}}"], secret: "{{.Secret}}"}
@@ -161,21 +175,27 @@ type acmeCluster struct {
 
 var acmeClusters atomic.Int32
 
-// newACMECluster starts an authority whose certificates are valid for some seconds, and a service.
-func newACMECluster(t *testing.T, seconds int, eab bool) *acmeCluster {
+// newACMEHosts chooses the addresses and ports of a cluster.
+func newACMEHosts(t *testing.T, upstream string) *acmeCluster {
 	t.Helper()
-	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "hello") }))
-	t.Cleanup(up.Close)
 	port := func() string {
 		_, port, _ := strings.Cut(testkit.FreeAddr(t), ":")
 		return port
 	}
 	secret, subnet := make([]byte, 32), byte(acmeClusters.Add(1))
 	rand.Read(secret)
-	c := &acmeCluster{
+	return &acmeCluster{
 		hosts: []net.IP{net.IPv4(127, 88, subnet, 1), net.IPv4(127, 88, subnet, 2), net.IPv4(127, 88, subnet, 3)},
-		plain: port(), secure: port(), port: port(), secret: base64.StdEncoding.EncodeToString(secret), upstream: up.URL,
+		plain: port(), secure: port(), port: port(), secret: base64.StdEncoding.EncodeToString(secret), upstream: upstream,
 	}
+}
+
+// newACMECluster starts an authority whose certificates are valid for some seconds, and a service.
+func newACMECluster(t *testing.T, seconds int, eab bool) *acmeCluster {
+	t.Helper()
+	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "hello") }))
+	t.Cleanup(up.Close)
+	c := newACMEHosts(t, up.URL)
 	c.pebble = startPebble(t, seconds, eab, c.plain, c.secure)
 	if eab {
 		c.eab = ", eab: {key_id: " + eabKeyID + ", mac_key: " + eabKey + "}"
@@ -197,7 +217,7 @@ func (c *acmeCluster) start(t *testing.T, i int, released bool) (node *testkit.P
 	config := filepath.Join(dir, "sluice.yaml")
 	testkit.WriteTemplate(t, config, acmeNode, map[string]any{
 		"Name": fmt.Sprintf("gw-%d", i+1), "Dir": dir, "Host": c.hosts[i], "HTTP": c.plain, "TLS": c.secure, "Gossip": c.port, "Admin": admin,
-		"Join": c.hosts[0], "Secret": c.secret, "URL": c.url, "CA": c.ca, "Upstream": c.upstream, "Released": released, "EAB": c.eab,
+		"Join": c.hosts[0], "Secret": c.secret, "URL": c.url, "CA": c.ca, "DNS": c.dns, "Upstream": c.upstream, "Released": released, "EAB": c.eab,
 	})
 	node = testkit.Start(t, testkit.Command{Path: binary, Args: []string{"serve", "--config", config}, Dir: dir})
 	return node, func() { t.Helper(); node.WaitReady("http://" + admin + "/readyz") }

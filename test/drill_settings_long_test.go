@@ -32,3 +32,6 @@ func setting[T any](name string, otherwise T, parse func(string) (T, error)) T {
 	}
 	return v
 }
+
+// TestCustomerDomainsInACluster adds so many domains, four for each tenant, and allows so many orders in five seconds.
+const customerDomains, customerOrders = 2000, 40

@@ -13,3 +13,6 @@ const drillTail, drillTenants = 4 * time.Second, 1
 
 // drillPartition is the mode of drills that set none.
 const drillPartition = "strict"
+
+// TestCustomerDomainsInACluster adds so many domains, four for each tenant, and allows so many orders in five seconds.
+const customerDomains, customerOrders = 24, 10

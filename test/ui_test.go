@@ -83,6 +83,7 @@ var views = []struct{ name, path string }{
 	{"tenant", "/ui/tenants/acme"},
 	{"tiers", "/ui/tiers"},
 	{"keys", "/ui/keys"},
+	{"domains", "/ui/domains"},
 	{"routes", "/ui/routes"},
 	{"requests", "/ui/requests"},
 	{"security", "/ui/security"},

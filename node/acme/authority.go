@@ -2,162 +2,215 @@ package acme
 
 import (
 	"context"
-	"crypto"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
 	"crypto/x509"
-	"encoding/base64"
+	"encoding/json"
+	"encoding/pem"
 	"errors"
-	"log/slog"
+	"fmt"
+	"io"
+	"maps"
 	"net/http"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
 	"time"
 
-	"github.com/caddyserver/certmagic"
-	"github.com/mholt/acmez/v3"
 	"github.com/mholt/acmez/v3/acme"
-
-	"sluice/conf"
-	"sluice/tls/tlsconfig"
 )
 
-// authority orders certificates at an ACME server.
-type authority struct {
-	*Manager
-	order
+// authority issues certificates. The jobs of the leader call it, several at a time.
+type authority interface {
+	// issue places one order. The outcome counts with an error, too.
+	issue(context.Context, request) (outcome, error)
+	// window returns when a certificate should be replaced, or errors.ErrUnsupported.
+	window(ctx context.Context, id string) (window, error)
+	// issuers returns the authority's names in CAA records, if they are known.
+	issuers(context.Context) []string
+	// close ends idle connections.
+	close()
 }
 
-var _ certmagic.Issuer = authority{}
+type request struct {
+	domain, challenge string
+	delegate          string // where the record of a DNS challenge goes; "": where DNS says
+	replaces          string // the ID of the certificate before; "": none
+}
 
-// IssuerKey names the directory of the authority's files.
-func (a authority) IssuerKey() string { return issuerKey(a.settings) }
+// outcome says how far an order has come.
+type outcome struct {
+	ordered    bool      // the authority may have counted the order
+	refused    bool      // it has counted a failed challenge
+	finalized  bool      // it may have counted a certificate
+	down       bool      // it has not answered, or cannot serve the account
+	retryAfter time.Time // what its refusal says
+	pem        []byte    // the chain and its key
+}
 
-func issuerKey(settings conf.ACME) string { return hashOf(settings.URL) }
+type window struct {
+	Start, End  time.Time
+	explanation string
+	retryAfter  time.Time
+}
 
-// Issue orders a certificate. certmagic has locked its domain.
-func (a authority) Issue(ctx context.Context, csr *x509.CertificateRequest) (*certmagic.IssuedCertificate, error) {
-	client, err := a.client()
+// errNoReplacement says that the authority refuses an order as the replacement of a certificate. It may accept it as an
+// ordinary one.
+var errNoReplacement = errors.New("the order is not accepted as a replacement")
+
+// orderTimeout bounds an order, apart from the wait for a DNS record.
+const orderTimeout = 10 * time.Minute
+
+func (s *server) issue(ctx context.Context, r request) (out outcome, err error) {
+	timeout := orderTimeout
+	if s.DNS != nil {
+		timeout += s.DNS.Wait.Std()
+	}
+	ctx, cancel := context.WithTimeout(withRetryAfter(ctx, &out.retryAfter), timeout)
+	defer cancel()
+	client, account, err := s.open(ctx)
 	if err != nil {
-		return nil, err
+		out.down = true
+		return out, err
 	}
-	defer client.HTTPClient.CloseIdleConnections()
-	account := acme.Account{TermsOfServiceAgreed: true}
-	if a.settings.Email != "" {
-		account.Contact = []string{"mailto:" + a.settings.Email}
+	err = s.order(ctx, client, account, r, &out)
+	p, answered := errors.AsType[acme.Problem](err)
+	_, unreached := errors.AsType[*url.Error](err)
+	if !out.refused && (unreached || answered && (p.Status >= 500 || p.Type == acme.ProblemTypeAccountDoesNotExist)) {
+		out.down = true
+		s.forget()
 	}
-	if account.PrivateKey, err = a.accountKey(ctx); err != nil {
-		return nil, err
+	return out, err
+}
+
+func (s *server) order(ctx context.Context, c *acme.Client, account acme.Account, r request, out *outcome) error {
+	id, template := acme.Identifier{Type: "dns", Value: r.domain}, &x509.CertificateRequest{DNSNames: []string{r.domain}}
+	if address, err := netip.ParseAddr(r.domain); err == nil {
+		id.Type, template.DNSNames, template.IPAddresses = "ip", nil, append(template.IPAddresses, address.AsSlice())
 	}
-	if account, err = a.register(ctx, client.Client, account); err != nil {
-		return nil, err
+	if err := s.checkProfile(ctx, c); err != nil {
+		return err
 	}
-	order, err := acmez.OrderParametersFromCSR(account, csr)
+	out.ordered = true
+	order, err := c.NewOrder(ctx, account,
+		acme.Order{Identifiers: []acme.Identifier{id}, Profile: s.Profile, Replaces: r.replaces})
+	if p, ok := errors.AsType[acme.Problem](err); ok && r.replaces != "" && out.retryAfter.IsZero() &&
+		p.Type != acme.ProblemTypeRateLimited {
+		return errNoReplacement
+	}
 	if err != nil {
-		return nil, err
+		return err
 	}
-	chains, err := client.ObtainCertificate(ctx, order)
+	for _, location := range order.Authorizations {
+		if err := s.authorize(ctx, c, account, location, r, out); err != nil {
+			return err
+		}
+	}
+	key, keyPEM, err := newKey()
 	if err != nil {
-		return nil, err
+		return err
+	}
+	csr, err := x509.CreateCertificateRequest(rand.Reader, template, key)
+	if err != nil {
+		return err
+	}
+	out.finalized = true
+	if order, err = c.FinalizeOrder(ctx, account, order, csr); err != nil {
+		return err
+	}
+	chains, err := c.GetCertificateChain(ctx, account, order.Certificate)
+	if err != nil {
+		return err
 	}
 	if len(chains) == 0 {
-		return nil, errors.New("the authority has sent no certificate")
+		return errors.New("the authority has sent no certificate")
 	}
-	a.issued.Add(1)
-	a.o.Log.Info("certificate issued", "domain", a.domain, "authority", a.settings.URL)
-	return &certmagic.IssuedCertificate{Certificate: chains[0].ChainPEM}, nil
+	out.pem = slices.Concat(chains[0].ChainPEM, []byte("\n"), keyPEM)
+	return nil
 }
 
-// register returns the account of a key, and creates it if there is none.
-func (a authority) register(ctx context.Context, client *acme.Client, account acme.Account) (acme.Account, error) {
-	eab := a.settings.EAB
-	if eab.KeyID == "" {
-		return client.NewAccount(ctx, account) // returns the one that there is (RFC 8555 §7.3.1)
+// authorize proves control of the name, unless the authority remembers an earlier proof.
+func (s *server) authorize(
+	ctx context.Context, c *acme.Client, account acme.Account, location string, r request, out *outcome,
+) error {
+	authz, err := c.GetAuthorization(ctx, account, location)
+	if err != nil || authz.Status == acme.StatusValid {
+		return err
 	}
-	// Google accepts the credentials only once, so one order at a time looks whether there is an account.
-	lock := "accounts/" + a.IssuerKey()
-	if err := a.storage.Lock(ctx, lock); err != nil {
-		return account, err
+	i := slices.IndexFunc(authz.Challenges, func(c acme.Challenge) bool { return c.Type == r.challenge })
+	if i < 0 {
+		out.refused = true
+		return fmt.Errorf("the authority does not offer the challenge %s", r.challenge)
 	}
-	defer a.storage.Unlock(context.WithoutCancel(ctx), lock) //nolint:errcheck // the lock ends by itself
-	known, err := client.GetAccount(ctx, account)
-	if p, ok := errors.AsType[acme.Problem](err); !ok || p.Type != acme.ProblemTypeAccountDoesNotExist {
-		return known, err
-	}
-	key, err := eab.Key()
+	remove, err := s.m.present(ctx, s.setup, authz.Challenges[i], r)
+	defer remove()
 	if err != nil {
-		return account, err
+		return err
 	}
-	err = account.SetExternalAccountBinding(ctx, client, acme.EAB{KeyID: eab.KeyID, MACKey: base64.RawURLEncoding.EncodeToString(key)})
-	if err != nil {
-		return account, err
+	if _, err := c.InitiateChallenge(ctx, account, authz.Challenges[i]); err != nil {
+		return err
 	}
-	return client.NewAccount(ctx, account)
-}
-
-func (a authority) client() (*acmez.Client, error) {
-	transport, err := transportTo(a.settings)
-	if err != nil {
-		return nil, err
-	}
-	solvers := map[string]acmez.Solver{acme.ChallengeTypeTLSALPN01: solver{a.storage}}
-	if a.hasPlain.Load() {
-		solvers[acme.ChallengeTypeHTTP01] = solver{a.storage}
-	}
-	return &acmez.Client{
-		Client: &acme.Client{
-			Directory: a.settings.URL, UserAgent: "sluice", Logger: slog.New(quiet{a.o.Log.Handler()}),
-			HTTPClient: &http.Client{Transport: transport, Timeout: 30 * time.Second},
-		},
-		ChallengeSolvers: solvers,
-	}, nil
-}
-
-// Check returns an error if the files of the settings cannot be used.
-func Check(settings conf.ACME) error {
-	_, err := transportTo(settings)
+	authz, err = c.PollAuthorization(ctx, account, authz)
+	out.refused = authz.Status == acme.StatusInvalid
 	return err
 }
 
-func transportTo(settings conf.ACME) (*http.Transport, error) {
-	config, err := tlsconfig.Client(&conf.UpstreamTLS{CA: settings.CA}, "authority")
+func (s *server) checkProfile(ctx context.Context, c *acme.Client) error {
+	dir, err := c.GetDirectory(ctx)
+	if err != nil || s.Profile == "" {
+		return err
+	}
+	var offered []string
+	if dir.Meta != nil {
+		offered = slices.Sorted(maps.Keys(dir.Meta.Profiles))
+	}
+	if !slices.Contains(offered, s.Profile) {
+		return fmt.Errorf("the authority has no profile %q; it has %q", s.Profile, offered)
+	}
+	return nil
+}
+
+func newKey() (*ecdsa.PrivateKey, []byte, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	config.ServerName = "" // that of each URL, because the directory may name other hosts
-	return &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, ForceAttemptHTTP2: true}, nil
+	der, err := x509.MarshalECPrivateKey(key)
+	return key, pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der}), err
 }
 
-// accountKey returns the key of the account, which all nodes share. The first caller makes it.
-func (a authority) accountKey(ctx context.Context) (crypto.Signer, error) {
-	path := "accounts/" + a.IssuerKey() + "/" + hashOf(a.settings.Email+a.settings.EAB.KeyID) + ".key"
-	if text, err := a.storage.Load(ctx, path); err == nil {
-		return certmagic.PEMDecodePrivateKey(text)
-	}
-	if err := a.storage.Lock(ctx, path); err != nil {
-		return nil, err
-	}
-	defer a.storage.Unlock(context.WithoutCancel(ctx), path) //nolint:errcheck // the lock ends by itself
-	if text, err := a.storage.Load(ctx, path); err == nil {
-		return certmagic.PEMDecodePrivateKey(text)
-	}
-	key, err := certmagic.StandardKeyGenerator{KeyType: certmagic.P256}.GenerateKey()
+func (s *server) window(ctx context.Context, id string) (window, error) {
+	client, dir, err := s.directory(ctx)
 	if err != nil {
-		return nil, err
+		return window{}, err
 	}
-	text, err := certmagic.PEMEncodePrivateKey(key)
+	if dir.RenewalInfo == "" {
+		return window{}, errors.ErrUnsupported
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(dir.RenewalInfo, "/")+"/"+id, nil)
 	if err != nil {
-		return nil, err
+		return window{}, err
 	}
-	return key.(crypto.Signer), a.storage.Store(ctx, path, text)
+	req.Header.Set("User-Agent", userAgent)
+	resp, err := client.HTTPClient.Do(req)
+	if err != nil {
+		return window{}, err
+	}
+	defer resp.Body.Close()
+	var info acme.RenewalInfo
+	err = json.NewDecoder(io.LimitReader(resp.Body, 64<<10)).Decode(&info)
+	w := window{info.SuggestedWindow.Start.UTC(), info.SuggestedWindow.End.UTC(), info.ExplanationURL, retryAfter(resp)}
+	if resp.StatusCode != http.StatusOK || err != nil || !info.HasWindow() || !w.Start.Before(w.End) {
+		return window{}, fmt.Errorf("the answer %s has no window", resp.Status)
+	}
+	return w, nil
 }
 
-// quiet logs the steps of an order for debugging. When an order fails, the Manager logs why.
-type quiet struct{ slog.Handler }
-
-func (q quiet) Enabled(ctx context.Context, _ slog.Level) bool {
-	return q.Handler.Enabled(ctx, slog.LevelDebug)
+func (s *server) issuers(ctx context.Context) []string {
+	if _, dir, err := s.directory(ctx); err == nil && dir.Meta != nil {
+		return dir.Meta.CAAIdentities
+	}
+	return nil
 }
-
-func (q quiet) Handle(ctx context.Context, r slog.Record) error {
-	r.Level, r.Message = slog.LevelDebug, "acme: "+r.Message
-	return q.Handler.Handle(ctx, r)
-}
-
-func (q quiet) WithAttrs(attrs []slog.Attr) slog.Handler { return quiet{q.Handler.WithAttrs(attrs)} }

@@ -1,31 +1,37 @@
-// Package acme obtains certificates from an ACME authority and renews them.
+// Package acme obtains certificates from an ACME authority and renews them: for the names in the configuration, and
+// for the domains of tenants.
 //
-//	Manager ── due ──► certmagic ──► authority (Issuer) ──► ACME server
-//	   ▲                   │             │                       │
-//	   │               files, locks   challenges                 │
-//	   │                   ▼             ▼                       ▼
-//	   └── Changed ── replicated entries of all nodes ── AnswerHTTP, AnswerTLS
+//	configuration ─┐          ┌─ look:  DNS records, renewal information
+//	               ├─ names ──┤                                             on the leader
+//	database ──────┘    ▲     └─ queue ── ledger ── order ── authority
+//	                    │                             │
+//	                    ├── replicated entries ◄──────┤  own names, challenges, limits
+//	                    └── database ◄────────────────┘  domains of tenants
+//	                           └── copies on disk ── cache ── handshake     on every node
 //
-// certmagic makes keys, locks domains and stores the results. The rest is here, because certmagic's own ACME client
-// opens listeners, and its cache notices only after minutes that another node has renewed a certificate.
+// Both kinds of names pass the same queue. They differ in where their certificates are. A cluster may have no database,
+// so its own names are in the replicated entries. Those hold a few hundred, so the domains of tenants are in the
+// database.
 //
 // # Invariants
 //
-//  1. A certificate stays in use until its successor is complete.
-//  2. One node of a cluster orders a certificate at a time, as far as the nodes can reach each other. After a failure,
-//     all of them wait.
+//  1. A certificate stays in use until its successor is complete, or until its domain is removed.
+//  2. One node of a cluster, the leader, checks and orders, as far as the nodes can reach each other. What it has
+//     taken from the authority's limits is known to the others before it orders.
 //  3. Any node answers any challenge, and nothing but the gateway's own listeners does.
 //  4. Nothing is ordered before [Manager.Run], so a process that takes over from another one leaves that to it.
+//  5. No handshake causes an order, and none for a certificate that the node has copied waits for another machine.
 //
 // # Failure
 //
-// Without the authority, certificates stay in force, and the next try comes after two minutes to an hour. Nodes that
-// cannot reach each other may order a certificate twice, which is harmless. A node that is killed while it orders a
-// certificate holds up the others for [lockLife].
+// Without the authority, DNS or the database, certificates stay in force. A domain is given up only after an answer
+// of DNS. Nodes that cannot reach each other may order a certificate twice; if that exceeds a limit, they pause as long
+// as the authority asks. A leader that is killed holds up the others for [lockLife].
 //
 // # What it does not do
 //
-// It does not choose certificates for handshakes (see tls/certs), and solves no DNS challenges.
+// It does not choose between these certificates and those from files (see tls/certs).
 //
-// Sources: RFC 8555 (ACME), RFC 8737 (TLS-ALPN).
+// Sources: RFC 8555 (ACME), RFC 8737 (TLS-ALPN), RFC 8738 (IP addresses), RFC 9773 (renewal information),
+// draft-ietf-acme-profiles.
 package acme

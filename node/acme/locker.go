@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"sluice/cluster/replicated"
-	"sluice/internal/task"
 )
 
 const (
@@ -27,35 +26,48 @@ type locker struct {
 	settle  time.Duration // 0 for a single node
 
 	mu   sync.Mutex
-	held map[string]*task.Task // guarded by mu; what keeps the entry alive, nil while the lock is being taken
+	held map[string]bool // guarded by mu; also while the lock is being taken
 }
 
-// Lock waits until this caller holds the lock.
-func (l *locker) Lock(ctx context.Context, name string) (err error) {
+// lock waits until this caller holds the lock. held ends when another node has it, as after a partition.
+func (l *locker) lock(ctx context.Context, name string) (held context.Context, unlock func(), err error) {
 	for !l.reserve(name) {
 		if err := sleep(ctx, lockPoll); err != nil {
-			return err
+			return nil, nil, err
 		}
 	}
-	defer func() {
-		if err != nil {
-			l.release(name)
+	if l.settle == 0 {
+		return ctx, func() { l.release(name) }, nil
+	}
+	c := claim{l.entries, hashOf(name), l.node + " " + rand.Text()}
+	if err := l.take(ctx, c); err != nil {
+		l.release(name)
+		return nil, nil, err
+	}
+	held, cancel := context.WithCancel(ctx)
+	var keeper sync.WaitGroup
+	keeper.Go(func() {
+		defer cancel()
+		c.keep(held)
+	})
+	return held, func() {
+		cancel()
+		keeper.Wait()
+		if c.holder() == c.token {
+			_ = l.entries.Delete(lockKind, c.key) // otherwise it expires
 		}
-	}()
-	key, token := hashOf(name), l.node+" "+rand.Text()
-	hold := func() error { return l.entries.Set(lockKind, key, []byte(token), time.Now().Add(lockLife)) }
+		l.release(name)
+	}, nil
+}
+
+func (l *locker) take(ctx context.Context, c claim) error {
 	for {
-		e, locked := l.entries.Get(lockKind, key)
-		holder := string(e.Value)
 		wait := lockPoll
-		switch {
-		case locked && holder == token:
-			l.mu.Lock()
-			defer l.mu.Unlock()
-			l.held[name] = task.Start(func(ctx context.Context) error { return renew(ctx, hold) })
+		switch holder := c.holder(); {
+		case holder == c.token:
 			return nil
-		case !locked, holder[:strings.LastIndexByte(holder, ' ')+1] == l.node+" ": // the process before this one had it
-			if err := hold(); err != nil {
+		case holder == "", holder[:strings.LastIndexByte(holder, ' ')+1] == l.node+" ": // the process before this one had it
+			if err := c.write(); err != nil {
 				return err
 			}
 			wait = l.settle
@@ -70,39 +82,42 @@ func (l *locker) Lock(ctx context.Context, name string) (err error) {
 func (l *locker) reserve(name string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if _, busy := l.held[name]; busy {
-		return false
-	}
-	l.held[name] = nil
-	return true
+	busy := l.held[name]
+	l.held[name] = true
+	return !busy
 }
 
-func (l *locker) release(name string) (renewal *task.Task) {
+func (l *locker) release(name string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	renewal = l.held[name]
 	delete(l.held, name)
-	return renewal
 }
 
-// renew keeps the entry of a lock alive.
-func renew(ctx context.Context, hold func() error) error {
-	for sleep(ctx, lockLife/3) == nil {
-		if err := hold(); err != nil {
-			return err
-		}
-	}
-	return nil
+// claim is the entry by which one caller holds a lock.
+type claim struct {
+	entries    *replicated.Store
+	key, token string
 }
 
-// Unlock releases a lock.
-func (l *locker) Unlock(ctx context.Context, name string) error {
-	if renewal := l.release(name); renewal != nil {
-		if err := renewal.Stop(ctx); err != nil {
-			return err
+func (c claim) holder() string {
+	e, _ := c.entries.Get(lockKind, c.key)
+	return string(e.Value)
+}
+
+func (c claim) write() error {
+	return c.entries.Set(lockKind, c.key, []byte(c.token), time.Now().Add(lockLife))
+}
+
+// keep keeps the entry alive until ctx ends, or until the lock is lost.
+func (c claim) keep(ctx context.Context) {
+	for written := time.Now(); sleep(ctx, lockPoll) == nil && c.holder() == c.token; {
+		if time.Since(written) < lockLife/3 {
+			continue
+		}
+		if written = time.Now(); c.write() != nil {
+			return
 		}
 	}
-	return l.entries.Delete(lockKind, hashOf(name))
 }
 
 // sleep waits for d, or returns an error when ctx ends before.

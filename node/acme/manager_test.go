@@ -2,21 +2,12 @@ package acme
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
-	"log/slog"
-	"math/big"
-	"sync"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/caddyserver/certmagic"
 	"go.uber.org/goleak"
 
 	"sluice/cluster/replicated"
@@ -26,146 +17,24 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// office is an authority that issues at once. The tests of real challenges are in test/acme_test.go.
-type office struct {
-	life time.Duration
-	key  *ecdsa.PrivateKey
-
-	mu     sync.Mutex
-	closed error       // why it issues nothing now
-	orders []time.Time // also those that it refused
-}
-
-func newOffice(t *testing.T, life time.Duration) *office {
-	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return &office{life: life, key: key}
-}
-
-func (o *office) close(err error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.closed = err
-}
-
-// since returns when orders came, and forgets them.
-func (o *office) since(began time.Time) (after []time.Duration) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	for _, at := range o.orders {
-		after = append(after, at.Sub(began).Truncate(time.Minute))
-	}
-	o.orders = nil
-	return after
-}
-
-// desk is where the office takes orders under the name of the authority.
-type desk struct {
-	*office
-	order order
-}
-
-func (d desk) IssuerKey() string { return issuerKey(d.order.settings) }
-
-func (o *office) Issue(ctx context.Context, csr *x509.CertificateRequest) (*certmagic.IssuedCertificate, error) {
-	if err := sleep(ctx, 3*time.Second); err != nil { // an order takes a while
-		return nil, err
-	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	now := time.Now()
-	o.orders = append(o.orders, now)
-	if o.closed != nil {
-		return nil, o.closed
-	}
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(now.UnixNano()), Subject: pkix.Name{CommonName: "office"}, DNSNames: csr.DNSNames,
-		NotBefore: now, NotAfter: now.Add(o.life),
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, csr.PublicKey, o.key)
-	if err != nil {
-		return nil, err
-	}
-	return &certmagic.IssuedCertificate{Certificate: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})}, nil
-}
-
-var settings = conf.ACME{Domains: []string{"API.example.com"}, URL: "https://127.0.0.1:1/nobody"}
-
-type node struct {
-	*Manager
-	run *task.Task
-}
-
-// startNodes starts managers whose entries reach each other at once. It is called in a bubble of synctest.
-func startNodes(t *testing.T, o *office, names ...string) []*node {
-	t.Helper()
-	nodes := make([]*node, len(names))
-	for i, name := range names {
-		entries, err := replicated.Open(replicated.Options{Node: uint64(i + 1)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		m := New(Options{Entries: entries, Node: name, Clustered: len(names) > 1, Log: slog.New(slog.DiscardHandler), Changed: func() {}})
-		m.issuer = func(i order) certmagic.Issuer { return desk{o, i} }
-		m.Use([]conf.Listener{{TLS: &conf.TLS{ACME: &settings}}})
-		nodes[i] = &node{Manager: m}
-	}
-	for _, n := range nodes {
-		n.o.Entries.OnChange(func(list []*replicated.Version) {
-			for _, other := range nodes {
-				if other != n {
-					other.o.Entries.Merge(list)
-				}
-			}
-		})
-		n.run = task.Start(n.Run)
-	}
-	return nodes
-}
-
-func (n *node) end(t *testing.T) {
-	t.Helper()
-	if err := n.run.Stop(context.Background()); err != nil {
-		t.Error(err)
-	}
-}
-
-// serial returns which certificate a node has, or 0.
-func (n *node) serial() int64 {
-	if list := n.Certificates(settings); len(list) > 0 {
-		return list[0].Leaf.SerialNumber.Int64()
-	}
-	return 0
-}
-
-// holds reports whether a node has the lock of the domain.
-func (n *node) holds() bool {
-	n.storage.mu.Lock()
-	defer n.storage.mu.Unlock()
-	return n.storage.held["issue_cert_api.example.com"] != nil
-}
-
 const day = 24 * time.Hour
 
 func TestACertificateIsRenewedWhenAThirdOfItsLifeIsLeft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		began, o := time.Now(), newOffice(t, 90*day)
+		began, o := time.Now(), newOffice(t, 9*day)
 		n := startNodes(t, o, "a")[0]
 		time.Sleep(time.Minute)
 		first := n.serial()
 		if got := o.since(began); first == 0 || len(got) != 1 {
 			t.Fatalf("certificate %d after the orders %v, want one at once", first, got)
 		}
-		time.Sleep(59 * day)
+		time.Sleep(5 * day)
 		if got := o.since(began); n.serial() != first || len(got) > 0 {
 			t.Errorf("orders %v although a third of the life is left", got)
 		}
 		time.Sleep(2 * day)
-		if got := o.since(began); n.serial() == first || len(got) != 1 || got[0] != 60*day {
-			t.Errorf("orders at %v, want one after 60 days; renewed: %v", got, n.serial() != first)
+		if got := o.since(began); n.serial() == first || len(got) != 1 || got[0] != 6*day {
+			t.Errorf("orders at %v, want one after 6 days; renewed: %v", got, n.serial() != first)
 		}
 		n.end(t)
 	})
@@ -173,30 +42,30 @@ func TestACertificateIsRenewedWhenAThirdOfItsLifeIsLeft(t *testing.T) {
 
 func TestAFailureLeavesTheCertificateInForceAndIsTriedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := newOffice(t, 90*day)
+		o := newOffice(t, 9*day)
 		n := startNodes(t, o, "a")[0]
-		time.Sleep(59 * day)
+		time.Sleep(5 * day)
 		first := n.serial()
 		o.close(errors.New("<closed for the holidays>"))
 		o.since(time.Now())
 		time.Sleep(day)
 		failing := time.Now()
 		time.Sleep(4 * time.Hour)
-		minutes := []int{0, 2, 6, 14, 30, 62, 122, 182} // let's Encrypt allows five failures in an hour
+		minutes := []int{0, 2, 6, 14, 30, 62, 122, 182}
 		got := o.since(failing)
 		for i, at := range got {
 			if i < len(minutes) && at != time.Duration(minutes[i])*time.Minute {
 				t.Errorf("try %d after %s, want %d minutes", i+1, at, minutes[i])
 			}
 		}
-		f := n.Failures()
+		f, _ := n.Signals()
 		if n.serial() != first || len(got) < len(minutes) || len(f) != 1 || f[0].Domain != "api.example.com" || f[0].Tries != len(got) || n.Trouble() == nil {
 			t.Errorf("another certificate: %v, %d tries, %+v, %v", n.serial() != first, len(got), f, n.Trouble())
 		}
 		o.close(nil)
 		time.Sleep(longestWait + time.Minute)
-		if n.serial() == first || len(n.Failures()) > 0 || n.Trouble() != nil {
-			t.Errorf("renewed when the authority is back: %v; %+v", n.serial() != first, n.Failures())
+		if f, _ := n.Signals(); n.serial() == first || len(f) > 0 || n.Trouble() != nil {
+			t.Errorf("renewed when the authority is back: %v; %+v", n.serial() != first, f)
 		}
 		n.end(t)
 	})
@@ -225,12 +94,11 @@ func TestAFullStore(t *testing.T) {
 		if err := entries.Set("other", "x", nil, time.Time{}); err != nil {
 			t.Fatal(err)
 		}
-		m := New(Options{Entries: entries, Log: slog.New(slog.DiscardHandler), Changed: func() {}})
-		m.Use([]conf.Listener{{TLS: &conf.TLS{ACME: &settings}}})
+		m := newOffice(t, day).manager(Options{Entries: entries})
 		run := task.Start(m.Run)
-		time.Sleep(2*longestWait + time.Minute)
-		if n := m.failed.Load(); n != 3 {
-			t.Errorf("%d tries in two hours, want 3", n)
+		time.Sleep(time.Hour)
+		if n := m.failed.Load(); n != 5 {
+			t.Errorf("%d tries in an hour, want 5", n)
 		}
 		if err := run.Stop(context.Background()); err != nil {
 			t.Error(err)
@@ -268,7 +136,7 @@ func TestAnotherNodeTakesOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newOffice(t, 90*day)
 		nodes := startNodes(t, o, "a", "b")
-		time.Sleep(joinWait + 2*time.Second)
+		time.Sleep(joinWait + 3*time.Second)
 		killed, other := nodes[0], nodes[1]
 		if killed.holds() == other.holds() {
 			t.Fatal("not exactly one of the nodes orders the certificate")
@@ -294,25 +162,29 @@ func TestASuccessorTakesItsLocks(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		o := Options{Entries: entries, Node: "a", Log: slog.New(slog.DiscardHandler)}
+		o := Options{Entries: entries, Node: "a", Clustered: true}
 		before, after := New(o), New(o)
-		if err := before.storage.Lock(t.Context(), "x"); err != nil {
+		lost, unlock, err := before.locker.lock(t.Context(), "x")
+		if err != nil {
 			t.Fatal(err)
 		}
-		defer before.storage.Unlock(t.Context(), "x")
 		began := time.Now()
-		if err := after.storage.Lock(t.Context(), "x"); err != nil || time.Since(began) > time.Second {
-			t.Errorf("%v after %s", err, time.Since(began))
+		held, release, err := after.locker.lock(t.Context(), "x")
+		if err != nil || time.Since(began) > time.Second {
+			t.Fatalf("%v after %s", err, time.Since(began))
 		}
-		if err := after.storage.Unlock(t.Context(), "x"); err != nil {
-			t.Error(err)
+		defer release()
+		<-lost.Done()
+		unlock()
+		if time.Sleep(2 * lockLife); held.Err() != nil {
+			t.Error("the process before has ended the lock of its successor")
 		}
 	})
 }
 
 func TestACertificateStaysUntilAnotherAuthorityHasIssuedOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := newOffice(t, 90*day)
+		o := newOffice(t, 9*day)
 		n := startNodes(t, o, "a")[0]
 		time.Sleep(time.Minute)
 		first, next := n.serial(), settings
@@ -335,10 +207,10 @@ func TestACertificateStaysUntilAnotherAuthorityHasIssuedOne(t *testing.T) {
 
 func TestRemovedDomainsAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := startNodes(t, newOffice(t, 90*day), "a")[0]
+		n := startNodes(t, newOffice(t, 9*day), "a")[0]
 		time.Sleep(time.Minute)
 		n.Use(nil)
-		time.Sleep(90*day + keepExpired + 2*day)
+		time.Sleep(9*day + keepExpired + 2*day)
 		if got := n.storage.files(); len(got) > 0 {
 			t.Errorf("files %v are left", got)
 		}
@@ -347,5 +219,73 @@ func TestRemovedDomainsAreForgotten(t *testing.T) {
 			t.Errorf("%d parts are left", len(got))
 		}
 		n.end(t)
+	})
+}
+
+// TestPathsAreThoseOfEarlierVersions: nodes of two versions share certificates and the account.
+func TestPathsAreThoseOfEarlierVersions(t *testing.T) {
+	s := newSetup(&conf.ACME{URL: "https://acme-v02.api.letsencrypt.org/directory", Email: "ops@example.com"}, false)
+	const authority, account = "5e76d31517ecd6640e53c916ed3788eb", "af3c82544f648b38dc7d403473bb4b95"
+	if got, want := servedPath(s.authority, "API.example.com"), "certificates/"+authority+"/api.example.com/served.pem"; got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
+	if want := authority + "/" + account; s.account != want {
+		t.Errorf("%s, want %s", s.account, want)
+	}
+}
+
+// TestRefusedChallenges: each try fails twice, and Let's Encrypt allows five failures in an hour.
+func TestRefusedChallenges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOffice(t, 9*day)
+		o.refuse(true)
+		n, strict := startNodes(t, o, "a")[0], settings
+		defer n.end(t)
+		strict.Limits.Failures = &conf.ACMELimit{Count: 5, Per: conf.Duration(time.Hour)}
+		n.Use([]conf.Listener{{}, {TLS: &conf.TLS{ACME: &strict}}})
+		for _, step := range []struct {
+			sleep  time.Duration
+			orders int
+		}{{time.Minute, 2}, {2 * time.Minute, 4}, {20 * time.Minute, 4}, {2 * time.Minute, 6}} {
+			if time.Sleep(step.sleep); len(o.requests()) != step.orders {
+				t.Fatalf("%d orders, want %d", len(o.requests()), step.orders)
+			}
+		}
+		if err := n.Trouble(); err == nil || !strings.Contains(err.Error(), ": http-01 is refused; then: tls-alpn-01") {
+			t.Errorf("%v, want the first reason first", err)
+		}
+		time.Sleep(10 * day)
+		if got := len(o.requests()); got > 2*(manyTries+1+2*9) {
+			t.Errorf("%d failures in ten days, want two tries a day after the first %d", got, manyTries)
+		}
+		o.refuse(false)
+		if err := n.Recheck(t.Context(), "api.example.com"); err != nil {
+			t.Fatal(err)
+		}
+		if time.Sleep(10 * time.Second); n.serial() == 0 {
+			t.Error("no certificate right after the correction")
+		}
+	})
+}
+
+// TestRenewalInformation: the authority is asked twice a day, and a replacement passes a limit that is used up.
+func TestRenewalInformation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOffice(t, 90*day)
+		n, limited := startNodes(t, o, "a")[0], settings
+		defer n.end(t)
+		limited.Limits.Orders = &conf.ACMELimit{Count: 1, Per: conf.Duration(30 * day)}
+		n.Use([]conf.Listener{{TLS: &conf.TLS{ACME: &limited}}})
+		o.suggest(time.Now().Add(59*day), time.Now().Add(61*day))
+		time.Sleep(2*day + time.Minute)
+		first := n.serial()
+		if asked := o.asked.Load(); asked != 4 || len(o.requests()) != 1 {
+			t.Errorf("%d questions and %d orders in two days, want 4 and 1", asked, len(o.requests()))
+		}
+		o.suggest(time.Now().Add(-time.Hour), time.Now())
+		time.Sleep(12 * time.Hour)
+		if got := o.requests(); n.serial() == first || len(got) != 2 || got[1].replaces == "" {
+			t.Errorf("the orders are %+v, want one more that replaces the certificate", got)
+		}
 	})
 }

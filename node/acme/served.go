@@ -1,10 +1,9 @@
 package acme
 
 import (
-	"context"
 	"crypto/tls"
+	"encoding/json"
 	"errors"
-	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -13,8 +12,17 @@ import (
 
 	"sluice/cluster/replicated"
 	"sluice/conf"
-	"sluice/telemetry"
 )
+
+// servedName ends the path of a certificate that nodes serve: the chain and then its key, in one file, so that the two
+// always match.
+const servedName = "/served.pem"
+
+var pathSafe = strings.NewReplacer("*", "wildcard_", ":", "-")
+
+func servedPath(authority, domain string) string {
+	return "certificates/" + authority + "/" + pathSafe.Replace(canonical(domain)) + servedName
+}
 
 // loaded is a certificate that was read from the storage.
 type loaded struct {
@@ -26,10 +34,13 @@ type loaded struct {
 // one of an authority is there, that of another authority stays in use.
 func (m *Manager) Certificates(settings conf.ACME) (list []*tls.Certificate) {
 	byDomain := sync.OnceValue(m.storage.served)
-	for _, o := range ordersOf(settings) {
-		cert, _ := m.load(o)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, domain := range settings.Domains {
+		path := servedPath(authorityOf(&settings), domain)
+		cert := m.loadLocked(path)
 		if cert == nil {
-			cert = m.storage.latest(byDomain()[domainOf(o.path)])
+			cert = m.storage.latest(byDomain()[domainOf(path)])
 		}
 		if cert != nil {
 			list = append(list, cert)
@@ -61,7 +72,7 @@ func (s *storage) clean() error {
 			if cert == nil || time.Since(cert.Leaf.NotAfter) < keepExpired {
 				continue
 			}
-			if err := s.Delete(context.Background(), path.Dir(f.Path)); err != nil && !errors.Is(err, replicated.ErrFrozen) {
+			if err := s.remove(path.Dir(f.Path)); err != nil && !errors.Is(err, replicated.ErrFrozen) {
 				return err
 			}
 		}
@@ -87,51 +98,34 @@ func (s *storage) latest(files []file) (latest *tls.Certificate) {
 	return latest
 }
 
-// load reads a certificate if it has changed. While the new one is incomplete, it returns the one before and an error.
-func (m *Manager) load(o order) (*tls.Certificate, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	known := m.loaded[o.path]
-	f, ok := m.storage.file(o.path)
-	if !ok || slices.Equal(f.Contents, known.from) {
-		return known.cert, nil
-	}
-	text, err := m.storage.read(f)
-	if err != nil {
-		return known.cert, err
-	}
-	cert, err := tls.X509KeyPair(text, text)
-	if err != nil {
-		return known.cert, fmt.Errorf("the certificate of %s: %w", o.domain, err)
-	}
-	m.loaded[o.path] = loaded{f.Contents, &cert}
-	return &cert, nil
-}
-
-// certificate returns the certificate that was loaded last, or nil.
-func (m *Manager) certificate(o order) *tls.Certificate {
-	m.mu.Lock()
-	known := m.loaded[o.path]
-	m.mu.Unlock()
-	if known.cert == nil {
-		known.cert, _ = m.load(o)
-	}
-	return known.cert
-}
-
-// Renews reports whether the certificate for a name comes from an authority and its renewal is not overdue.
-func (m *Manager) Renews(name string) bool {
-	return slices.ContainsFunc(*m.orders.Load(), func(o order) bool {
-		if o.domain != name {
-			return false
+// loadLocked reads a certificate if it has changed. While the new one is incomplete, it returns the one before, or nil.
+func (m *Manager) loadLocked(path string) *tls.Certificate {
+	if f, ok := m.storage.file(path); ok && !slices.Equal(f.Contents, m.loaded[path].from) {
+		if cert := m.storage.latest([]file{f}); cert != nil {
+			m.loaded[path] = loaded{f.Contents, cert}
 		}
-		cert := m.certificate(o)
-		return cert != nil && time.Now().Before(renewal(cert.Leaf))
-	})
+	}
+	return m.loaded[path].cert
 }
 
-// Collect emits how many orders have succeeded and failed on this node.
-func (m *Manager) Collect(emit telemetry.Emit) {
-	emit("sluice_acme_orders_total", float64(m.issued.Load()), "issued")
-	emit("sluice_acme_orders_total", float64(m.failed.Load()), "failed")
+// readOwnLocked reads the certificate and the state of an own name from the entries.
+func (m *Manager) readOwnLocked(n *name) {
+	if cert := m.loadLocked(n.path); cert != nil {
+		n.cert = describe(cert.Leaf, n.setup.authority, cert.Leaf.NotBefore)
+	}
+	var read state
+	if e, ok := m.o.Entries.Get(stateKind, hashOf(n.path)); ok && json.Unmarshal(e.Value, &read) == nil {
+		n.state = read
+	}
+}
+
+// saveOwnState writes the state of an own name to the entries. It shortens reasons that do not fit.
+func (m *Manager) saveOwnState(n *name) error {
+	s := n.state
+	for most := replicated.MaxValueLen; s.Failure != nil && most > 0 && len(encode(s)) > replicated.MaxValueLen; most -= 16 {
+		f := *s.Failure
+		f.First, f.Last = shorten(f.First, most), shorten(f.Last, most/2)
+		s.Failure = &f
+	}
+	return m.o.Entries.Set(stateKind, hashOf(n.path), encode(s), latest(time.Now(), n.cert.NotAfter).Add(keepExpired))
 }

@@ -1,7 +1,6 @@
 package acme
 
 import (
-	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -10,8 +9,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/caddyserver/certmagic"
 
 	"sluice/cluster/replicated"
 )
@@ -22,17 +19,15 @@ const (
 	partKind      = "acme.part"      // content, number → part of the content
 	lockKind      = "acme.lock"      // name → holder
 	challengeKind = "acme.challenge" // token or domain → answer
-	failureKind   = "acme.failure"   // authority, domain → Failure
+	stateKind     = "acme.state"     // path of an own name → state
+	limitKind     = "acme.limit"     // bucket → when it is full; pause → its end and reason
+	checkKind     = "acme.check"     // domain → domain, until the leader has looked at it
+	changeKind    = "acme.change"    // set anew when a row in the database has changed
 )
 
-// storage keeps the files of certmagic in the replicated entries, so that all nodes have them. An entry is small, so
-// the content of a file is in several, under its hash. A file counts as missing until all of them have arrived.
-type storage struct {
-	*locker
-	entries *replicated.Store
-}
-
-var _ certmagic.Storage = (*storage)(nil)
+// storage keeps the account key and the certificates of own names as files in the replicated entries. An entry is small,
+// so the content of a file is in several, under its hash. A file counts as missing until all of them have arrived.
+type storage struct{ entries *replicated.Store }
 
 // file is what an entry says about a file.
 type file struct {
@@ -63,7 +58,7 @@ func (c content) keys() []string {
 	return keys
 }
 
-func (s *storage) Store(_ context.Context, path string, data []byte) error {
+func (s *storage) store(path string, data []byte) error {
 	c := content{hashOf(string(data)), len(data)}
 	for i, key := range c.keys() {
 		part := data[i*replicated.MaxValueLen:]
@@ -72,19 +67,6 @@ func (s *storage) Store(_ context.Context, path string, data []byte) error {
 		}
 	}
 	return s.replace(path, []content{c})
-}
-
-// join makes a file of others. It replaces the former file at once, however many there are.
-func (s *storage) join(path string, sources ...string) error {
-	var contents []content
-	for _, source := range sources {
-		f, ok := s.file(source)
-		if !ok {
-			return fmt.Errorf("%s: %w", source, fs.ErrNotExist)
-		}
-		contents = append(contents, f.Contents...)
-	}
-	return s.replace(path, contents)
 }
 
 func (s *storage) replace(path string, contents []content) error {
@@ -143,7 +125,7 @@ func (s *storage) file(path string) (f file, ok bool) {
 	return f, ok && json.Unmarshal(e.Value, &f) == nil
 }
 
-func (s *storage) Load(_ context.Context, path string) ([]byte, error) {
+func (s *storage) load(path string) ([]byte, error) {
 	f, ok := s.file(path)
 	if !ok {
 		return nil, fs.ErrNotExist
@@ -164,7 +146,8 @@ func (s *storage) read(f file) (data []byte, err error) {
 	return data, nil
 }
 
-func (s *storage) Delete(_ context.Context, path string) error {
+// remove removes a file, or a directory with its files.
+func (s *storage) remove(path string) error {
 	for _, f := range s.files() {
 		if f.Path != path && !strings.HasPrefix(f.Path, path+"/") {
 			continue
@@ -175,39 +158,4 @@ func (s *storage) Delete(_ context.Context, path string) error {
 		s.expire(f.Contents)
 	}
 	return nil
-}
-
-func (s *storage) Exists(ctx context.Context, path string) bool {
-	_, err := s.Stat(ctx, path)
-	return err == nil
-}
-
-func (s *storage) List(_ context.Context, path string, recursive bool) (paths []string, err error) {
-	prefix := ""
-	if path = strings.Trim(path, "/"); path != "" {
-		prefix = path + "/"
-	}
-	for _, f := range s.files() {
-		rest, below := strings.CutPrefix(f.Path, prefix)
-		if !below {
-			continue
-		}
-		if !recursive {
-			rest, _, _ = strings.Cut(rest, "/")
-		}
-		paths = append(paths, prefix+rest)
-	}
-	if paths == nil {
-		return nil, fs.ErrNotExist
-	}
-	return slices.Compact(paths), nil
-}
-
-func (s *storage) Stat(ctx context.Context, path string) (certmagic.KeyInfo, error) {
-	if data, err := s.Load(ctx, path); err == nil {
-		f, _ := s.file(path)
-		return certmagic.KeyInfo{Key: path, Modified: f.Time, Size: int64(len(data)), IsTerminal: true}, nil
-	}
-	_, err := s.List(ctx, path, true)
-	return certmagic.KeyInfo{Key: path}, err
 }

@@ -2,10 +2,6 @@ package acme
 
 import (
 	"bytes"
-	"errors"
-	"fmt"
-	"io/fs"
-	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -22,7 +18,7 @@ func newStorage(t *testing.T, onChange func([]*replicated.Version)) *storage {
 		t.Fatal(err)
 	}
 	entries.OnChange(onChange)
-	return New(Options{Entries: entries, Log: slog.New(slog.DiscardHandler)}).storage
+	return &storage{entries}
 }
 
 // TestFilesArriveWhole compares random changes with a map. Another node gets the entries in random order, and may miss
@@ -40,13 +36,13 @@ func TestFilesArriveWhole(t *testing.T) {
 	for step := range 400 {
 		path := paths[random.IntN(len(paths))]
 		if random.IntN(4) == 0 {
-			if err := here.Delete(t.Context(), path); err != nil {
+			if err := here.remove(path); err != nil {
 				t.Fatal(err)
 			}
 			delete(want, path)
 		} else {
 			data := bytes.Repeat([]byte{byte(random.IntN(3))}, random.IntN(3*replicated.MaxValueLen))
-			if err := here.Store(t.Context(), path, data); err != nil {
+			if err := here.store(path, data); err != nil {
 				t.Fatal(err)
 			}
 			want[path], ever[path+string(data)] = data, true
@@ -56,60 +52,20 @@ func TestFilesArriveWhole(t *testing.T) {
 		there.entries.Merge(under[:n])
 		under = under[n:]
 		for _, path := range paths {
-			if got, err := here.Load(t.Context(), path); !bytes.Equal(got, want[path]) || (err == nil) != (want[path] != nil) {
+			if got, err := here.load(path); !bytes.Equal(got, want[path]) || (err == nil) != (want[path] != nil) {
 				t.Fatalf("step %d, seed %d: %s has %d bytes, %v; want %d", step, seed, path, len(got), err, len(want[path]))
 			}
-			if got, err := there.Load(t.Context(), path); err == nil && !ever[path+string(got)] {
+			if got, err := there.load(path); err == nil && !ever[path+string(got)] {
 				t.Fatalf("step %d, seed %d: the other node has %d wrong bytes in %s", step, seed, len(got), path)
 			}
 		}
 	}
 	there.entries.Merge(under)
-	got, err := there.List(t.Context(), "", true)
-	if all := slices.Sorted(maps.Keys(want)); err != nil || !slices.Equal(got, all) {
-		t.Errorf("the other node lists %q, %v; want %q", got, err, all)
+	var got []string
+	for _, f := range there.files() {
+		got = append(got, f.Path)
 	}
-}
-
-// TestStorageIsLikeAFileSystem checks what certmagic.Storage documents.
-func TestStorageIsLikeAFileSystem(t *testing.T) {
-	s, ctx := newStorage(t, nil), t.Context()
-	for _, path := range []string{"a/b", "a/c/d", "a/c/e", "ab/c"} {
-		if err := s.Store(ctx, path, []byte(path)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for _, c := range []struct {
-		path      string
-		recursive bool
-		want      string
-	}{
-		{"", false, "[a ab]"}, {"a", false, "[a/b a/c]"}, {"a", true, "[a/b a/c/d a/c/e]"}, {"a/c", false, "[a/c/d a/c/e]"},
-	} {
-		if got, err := s.List(ctx, c.path, c.recursive); err != nil || fmt.Sprint(got) != c.want {
-			t.Errorf("List(%q, %v) = %v, %v; want %s", c.path, c.recursive, got, err, c.want)
-		}
-	}
-	if i, err := s.Stat(ctx, "a/b"); err != nil || !i.IsTerminal || i.Size != 3 || i.Modified.IsZero() {
-		t.Errorf("a file: %+v, %v", i, err)
-	}
-	if i, err := s.Stat(ctx, "a/c"); err != nil || i.IsTerminal {
-		t.Errorf("a directory: %+v, %v", i, err)
-	}
-	if err := errors.Join(s.Delete(ctx, "a"), s.Delete(ctx, "missing")); err != nil {
-		t.Error(err)
-	}
-	for _, path := range []string{"a", "a/b", "missing"} {
-		_, loading := s.Load(ctx, path)
-		_, listing := s.List(ctx, path, true)
-		_, stating := s.Stat(ctx, path)
-		for _, err := range []error{loading, listing, stating} {
-			if !errors.Is(err, fs.ErrNotExist) {
-				t.Errorf("%s after its end: %v", path, err)
-			}
-		}
-	}
-	if !s.Exists(ctx, "ab/c") {
-		t.Error("Delete(a) has removed ab/c")
+	if all := slices.Sorted(maps.Keys(want)); !slices.Equal(got, all) {
+		t.Errorf("the other node lists %q, want %q", got, all)
 	}
 }

@@ -31,6 +31,7 @@ type Policies struct {
 
 	alertRules alertRules
 	mirror     mirror
+	domains    func([]store.Object, bool) // nil: none
 
 	loaded     chan struct{} // closed when the policies are in force, or could not be loaded in time
 	loadedOnce sync.Once
@@ -68,12 +69,14 @@ type Options struct {
 	Successor bool
 	// AlertRules is called with all conditions in the database, by the name of their rule.
 	AlertRules func(map[string]string)
+	// Domains is called with the objects that have changed, or with all. It may be nil.
+	Domains func(objects []store.Object, all bool)
 }
 
 // New opens the database of doc, if there is one.
 func New(doc *conf.Document, o Options) (*Policies, error) {
 	p := &Policies{gateway: o.Gateway, config: o.Config, replicated: o.Replicated, log: o.Log, loaded: make(chan struct{}), onLoad: func() {}}
-	p.alertRules.onChange = o.AlertRules
+	p.alertRules.onChange, p.domains = o.AlertRules, o.Domains
 	p.followBypasses()
 	url := storeURL(doc)
 	if url == "" {
@@ -123,6 +126,9 @@ func (p *Policies) Run(ctx context.Context) error {
 	return p.store.Follow(ctx, func(objects []store.Object, all bool) {
 		p.gateway.UsePolicies(objects, all)
 		p.useAlertRules(objects, all)
+		if p.domains != nil {
+			p.domains(objects, all)
+		}
 		p.mirror.merge(objects, all)
 		p.onLoad()
 		p.markLoaded()
@@ -252,7 +258,7 @@ func (p *Policies) Delete(ctx context.Context, by store.Entry, match int64, kind
 	return o, err
 }
 
-// DeleteTenant removes a tenant and its keys.
+// DeleteTenant removes a tenant, its keys and its domains.
 func (p *Policies) DeleteTenant(ctx context.Context, by store.Entry, match int64, id string) (store.Object, []store.Object, error) {
 	if p.store == nil {
 		return store.Object{}, nil, admin.ErrNoStore
@@ -260,7 +266,7 @@ func (p *Policies) DeleteTenant(ctx context.Context, by store.Entry, match int64
 	o, keys, err := p.store.DeleteTenant(ctx, by, match, id)
 	p.announce(&by, store.KindTenant, id, err)
 	for _, k := range keys {
-		p.announce(&by, store.KindKey, k.ID, err)
+		p.announce(&by, k.Kind, k.ID, err)
 	}
 	return o, keys, err
 }

@@ -7,6 +7,8 @@ import (
 	"crypto/tls"
 	"fmt"
 	"log/slog"
+	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
@@ -44,6 +46,7 @@ func New(doc *conf.Document, entries *replicated.Store, log *slog.Logger) *Store
 	s := &Store{log: log, Tickets: tlsconfig.NewTickets(time.Now()), watched: make(map[string]*watchedFiles)}
 	s.ACME = acme.New(acme.Options{
 		Entries: entries, Node: doc.Node.Name, Clustered: doc.Cluster != nil, Log: log, Changed: s.refresh,
+		Dir: filepath.Join(doc.Node.DataDir, "certificates"), Served: s.served,
 	})
 	return s
 }
@@ -59,6 +62,21 @@ func (s *Store) refresh() {
 			}
 		}
 	}
+}
+
+// served returns the names that listeners have certificates for, and when those expire.
+func (s *Store) served() map[string]time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	names := make(map[string]time.Time)
+	for key, files := range s.watched {
+		if store, ok := files.reloader.(*certs.Store); ok && !strings.HasPrefix(key, "client ") {
+			for _, e := range store.NotAfter() {
+				names[e.Name] = e.NotAfter
+			}
+		}
+	}
+	return names
 }
 
 // openLocked returns what follows the files of key. The first call for a key loads them; they are watched from then
@@ -89,6 +107,7 @@ func (s *Store) Listener(t conf.TLS) (*tls.Config, error) {
 			return nil, fmt.Errorf("acme: %w", err)
 		}
 		o.Issued = func() []*tls.Certificate { return s.ACME.Certificates(*t.ACME) }
+		o.Others = s.ACME.Certificate
 	}
 	store, err := openLocked(s, certsKey(t), func() (*certs.Store, error) { return certs.Open(t.Certificates, o) })
 	if err != nil {
@@ -164,7 +183,8 @@ func certsKey(t conf.TLS) string {
 	if t.ACME == nil {
 		return fmt.Sprintf("%q", t.Certificates)
 	}
-	return fmt.Sprintf("%q %q", t.Certificates, *t.ACME)
+	a := t.ACME // its other settings do not change what is served
+	return fmt.Sprintf("%q {%q %q %q %q %q}", t.Certificates, a.Email, a.Domains, a.URL, a.CA, a.EAB)
 }
 
 func clientsKey(t conf.TLS) string { return fmt.Sprintf("%s %q", ticketScope(t), *t.Client) }

@@ -15,7 +15,7 @@
 //  3. The certificate for a name covers it exactly, or else by a wildcard of one label. Otherwise it is the
 //     default certificate, which the client may refuse. Among several, one is preferred that the client
 //     supports and that has not expired, and ECDSA before RSA, because signing costs a fraction. Those of an
-//     authority are used after those from files.
+//     authority are used after those from files, and [Options].Others after both.
 //
 //  4. A client's certificate is verified in each handshake by the authorities and revocation lists of that moment.
 //     Sessions are not resumed there.

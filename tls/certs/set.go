@@ -6,6 +6,7 @@ import (
 	"crypto/ed25519"
 	"crypto/tls"
 	"errors"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +16,8 @@ import (
 type certSet struct {
 	byName   map[string][]*tls.Certificate // by lower-case name; wildcards as *.example.com
 	issued   map[string][]*tls.Certificate // likewise, those of an authority, which are used after those from files
+	others   func(string) *tls.Certificate // used after those; nil: none
+	byIP     []*tls.Certificate            // those of an authority for IP addresses, to which clients send no name
 	fallback []*tls.Certificate            // for a client that names no host, or an unknown one
 	expiries []Expiry                      // by name
 }
@@ -40,6 +43,11 @@ func newCertSet(pairs []*pair, issued []*tls.Certificate) *certSet {
 	for name, certs := range s.issued {
 		if s.byName[name] == nil {
 			s.expiries = append(s.expiries, Expiry{name, firstExpiry(certs)})
+		}
+	}
+	for _, c := range issued {
+		if len(c.Leaf.IPAddresses) > 0 {
+			s.byIP, s.expiries = append(s.byIP, c), append(s.expiries, Expiry{c.Leaf.IPAddresses[0].String(), c.Leaf.NotAfter})
 		}
 	}
 	slices.SortFunc(s.expiries, func(a, b Expiry) int { return strings.Compare(a.Name, b.Name) })
@@ -104,17 +112,22 @@ func (s *certSet) choose(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	if valid {
 		return c, nil
 	}
-	var others [2]*tls.Certificate
-	if _, parent, ok := strings.Cut(name, "."); ok {
-		if others[0], valid = best(s.byName["*."+parent], hello); valid {
-			return others[0], nil
+	if name == "" && s.byIP != nil {
+		return s.forAddress(hello.Conn), nil
+	}
+	_, parent, _ := strings.Cut(name, ".")
+	for _, certs := range [...][]*tls.Certificate{s.byName["*."+parent], s.issued[name], s.issued["*."+parent]} {
+		next, valid := best(certs, hello)
+		if valid {
+			return next, nil
 		}
+		c = cmp.Or(c, next)
 	}
-	if others[1], valid = best(s.issued[name], hello); valid {
-		return others[1], nil
+	if s.others != nil {
+		c = cmp.Or(s.others(name), c)
 	}
-	if c = cmp.Or(c, others[0], others[1]); c != nil {
-		return c, nil // expired, but there is no other
+	if c != nil {
+		return c, nil // it may have expired, but there is no other
 	}
 	if len(s.fallback) == 0 {
 		return nil, errors.New("no certificates")
@@ -125,6 +138,19 @@ func (s *certSet) choose(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 		return c, nil
 	}
 	return s.fallback[0], nil // the handshake fails with an error that says why
+}
+
+// forAddress returns the certificate for the address to which a client has connected. Behind address translation that
+// is not known, so it is the first one.
+func (s *certSet) forAddress(conn net.Conn) *tls.Certificate {
+	if local, ok := conn.LocalAddr().(*net.TCPAddr); ok {
+		for _, c := range s.byIP {
+			if slices.ContainsFunc(c.Leaf.IPAddresses, local.IP.Equal) {
+				return c
+			}
+		}
+	}
+	return s.byIP[0]
 }
 
 // best returns the first certificate that the client supports and that has not expired, or else the first that

@@ -23,6 +23,9 @@ type Options struct {
 	// Issued returns the certificates that an authority has issued, which may be none yet. They serve the names that
 	// no file has. nil: all certificates are in files.
 	Issued func() []*tls.Certificate
+	// Others returns the certificate for a name that neither files nor Issued serve, or nil. It is called during
+	// handshakes, with the name in lower case, and may read a file or wait for a moment. nil: there are none.
+	Others func(name string) *tls.Certificate
 }
 
 func (o Options) withDefaults() Options {
@@ -41,7 +44,8 @@ type Store struct {
 	poll      time.Duration
 	log       *slog.Logger
 	forClient bool
-	issued    func() []*tls.Certificate // nil: none
+	issued    func() []*tls.Certificate     // nil: none
+	others    func(string) *tls.Certificate // nil: none
 	set       atomic.Pointer[certSet]
 
 	mu      sync.Mutex       // guards the fields below
@@ -54,7 +58,8 @@ type Store struct {
 // Open loads the certificates. Its error has all faults.
 func Open(list []conf.Certificate, o Options) (*Store, error) {
 	o = o.withDefaults()
-	s := &Store{poll: o.Poll, log: o.Logger, forClient: o.ForClient, issued: o.Issued, afterCheck: func() {}}
+	s := &Store{poll: o.Poll, log: o.Logger, forClient: o.ForClient, issued: o.Issued, others: o.Others}
+	s.afterCheck = func() {}
 	s.set.Store(&certSet{})
 	if err := s.Use(list); err != nil {
 		return nil, err
@@ -104,6 +109,7 @@ func (s *Store) replaceSetLocked() (err error) {
 		issued = s.issued()
 	}
 	next := newCertSet(s.pairs, issued)
+	next.others = s.others
 	if len(next.fallback) == 0 {
 		if s.standIn == nil {
 			if s.standIn, err = selfSigned(time.Now()); err != nil {

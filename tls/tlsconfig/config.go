@@ -42,7 +42,7 @@ func groups() []tls.CurveID {
 }
 
 // Server returns the TLS configuration of a listener, which offers HTTP/2 and HTTP/1.1 by ALPN. certificate
-// returns the certificate for each handshake, and must not block. conf has checked the values of t.
+// returns the certificate for each handshake. conf has checked the values of t.
 func Server(t conf.TLS, certificate func(*tls.ClientHelloInfo) (*tls.Certificate, error)) *tls.Config {
 	c := &tls.Config{
 		MinVersion:       tls.VersionTLS12,

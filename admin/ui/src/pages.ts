@@ -2,6 +2,7 @@ import type { ComponentType } from "preact";
 import { Alerts } from "./pages/alerts";
 import { Audit } from "./pages/audit";
 import { Cluster } from "./pages/cluster";
+import { Domains } from "./pages/domains";
 import { Keys } from "./pages/keys";
 import { Operators } from "./pages/operators";
 import { Overview } from "./pages/overview";
@@ -30,6 +31,7 @@ export const pages: readonly Page[] = [
   { path: "/tenants", title: "Tenants", view: Tenants },
   { path: "/tiers", title: "Tiers", view: Tiers },
   { path: "/keys", title: "API keys", view: Keys },
+  { path: "/domains", title: "Domains", view: Domains, words: "certificates acme dns cname hosts" },
   { path: "/routes", title: "Routes", view: Routes, words: "services upstreams endpoints configuration yaml" },
   { path: "/requests", title: "Requests", view: Requests },
   { path: "/security", title: "Security", view: Security, words: "bans block attacks firewall waf" },

@@ -3,6 +3,7 @@ import { useHref } from "../../address";
 import { api, ApiError, ok, tagged, type Schema } from "../../api/client";
 import { Action, Badge, exact, Failure, Icon, Loaded, Meter, Name, short, Stat, Time, toast, useLoad } from "../../kit";
 import { may } from "../../session";
+import { TenantDomains } from "../domains/of-tenant";
 import { TenantKeys } from "../keys/of-tenant";
 import { Latency } from "../routes/latency";
 import { windowWords } from "../tiers/limit";
@@ -89,6 +90,7 @@ export function OneTenant({ id }: { id: string }) {
         {t?.notes && <p class="tenant-quiet">{t.notes}</p>}
       </section>
       <TenantKeys tenant={id} />
+      <TenantDomains tenant={id} />
       <Requests tenant={id} />
       <Events tenant={id} />
       <Changes key={t?.revision} tenant={id} />

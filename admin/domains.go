@@ -1,0 +1,164 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"sluice/auth"
+	"sluice/conf"
+	"sluice/store"
+)
+
+// Domains knows how far the domains of tenants have come. All methods are safe for concurrent use.
+type Domains interface {
+	// Admit returns why a tenant cannot have a domain, as the rest of a sentence that begins with its name.
+	Admit(store.Domain) error
+	// Reports may ask DNS for the gateway's addresses. A domain without a tenant is a name of the configuration.
+	Reports(context.Context, []store.Domain) []store.DomainReport
+	Status(store.Domain) string
+	Owns(name string) bool // whether the name is in acme.domains
+	// Recheck asks DNS and the authority now, and waits some seconds for the result.
+	Recheck(ctx context.Context, name string) error
+	Queue(more int) store.DomainQueue
+}
+
+// domainRoutes adds the calls for the domains of tenants.
+func (s *Server) domainRoutes() {
+	s.viewer("GET /api/v1/domains", s.listDomains)
+	s.admin("POST /api/v1/domains", s.addDomain)
+	s.viewer("GET /api/v1/domains/{name}", s.getDomain)
+	s.admin("DELETE /api/v1/domains/{name}", s.removeDomain)
+	s.operator("POST /api/v1/domains/{name}/check", s.checkDomain)
+	s.viewer("GET /api/v1/domain-queue", s.domainQueue)
+}
+
+func (s *Server) listDomains(c *call) error {
+	tenant, status, q := c.query("tenant"), c.query("status"), strings.ToLower(c.query("q"))
+	if name, err := conf.DomainName(q); err == nil {
+		q = name
+	}
+	query := store.Query{Kind: store.KindDomain, Tenant: tenant}
+	page, err := objectsOf(c, query, func(o store.Object) (store.Domain, bool, error) {
+		d, err := store.ParseDomain(o)
+		wanted := err == nil && strings.Contains(d.Name, q) && (tenant == "" || d.Tenant == tenant)
+		return d, wanted && (status == "" || s.deps.Domains.Status(d) == status), err
+	})
+	if err != nil {
+		return err
+	}
+	return c.ok(list[store.DomainReport]{Items: s.deps.Domains.Reports(c.r.Context(), page.Items), Next: page.Next})
+}
+
+func (s *Server) addDomain(c *call) error {
+	var body struct {
+		Name, Tenant string
+		Proxied      *bool
+	}
+	if err := c.decode(&body); err != nil {
+		return err
+	}
+	name, err := conf.DomainName(body.Name)
+	c.setSubject(store.KindDomain, name)
+	d := store.Domain{Name: name, Tenant: body.Tenant, Proxied: body.Proxied != nil && *body.Proxied}
+	switch {
+	case !auth.ValidTenant(d.Tenant):
+		return invalid(Fault{Pointer: "#/tenant", Detail: "is not a name that a credential can give a tenant"})
+	case err != nil:
+		return invalid(Fault{Pointer: "#/name", Detail: err.Error()})
+	}
+	match, status := int64(store.NoRevision), http.StatusCreated
+	switch was, err := c.domain(name); {
+	case errors.Is(err, store.ErrAbsent):
+		if err := s.deps.Domains.Admit(d); err != nil {
+			return invalid(Fault{Pointer: "#/name", Detail: err.Error()})
+		}
+	case err != nil:
+		return storeError(store.KindDomain, store.Object{}, name, err)
+	case was.Tenant == d.Tenant && (body.Proxied == nil || was.Proxied == d.Proxied):
+		return c.answerDomain(http.StatusOK, was)
+	case was.Tenant != d.Tenant && s.deps.Domains.Status(was) != store.DomainGivenUp:
+		return conflict(fmt.Sprintf("%s belongs to the tenant %s. Remove it there first.", name, was.Tenant))
+	default:
+		match, status = was.Revision, http.StatusOK
+	}
+	o, err := c.put(store.KindDomain, name, match, status, store.Domain{Tenant: d.Tenant, Proxied: d.Proxied})
+	if failed, ok := errors.AsType[*APIError](err); ok && failed.Status == http.StatusPreconditionFailed {
+		return conflict(name + " was added or changed by another call at the same time.")
+	} else if err != nil {
+		return err
+	}
+	if d, err = store.ParseDomain(o); err != nil {
+		return err
+	}
+	return c.answerDomain(status, d)
+}
+
+// domain reads a domain. Its errors are those of the store.
+func (c *call) domain(name string) (store.Domain, error) {
+	o, err := c.s.deps.Policies.Get(c.r.Context(), store.KindDomain, name)
+	if err != nil {
+		return store.Domain{}, err
+	}
+	return store.ParseDomain(o)
+}
+
+// pathDomain returns the domain in the path, if it is that of the tenant in the query. With orOwn, it may also be a name
+// of the configuration.
+func (c *call) pathDomain(orOwn bool) (store.Domain, error) {
+	name, err := conf.DomainName(c.path("name"))
+	if err != nil {
+		name = strings.ToLower(c.path("name"))
+	}
+	c.setSubject(store.KindDomain, name)
+	d, err := c.domain(name)
+	if err != nil && orOwn && c.s.deps.Domains.Owns(name) {
+		d, err = store.Domain{Name: name}, nil
+	}
+	if tenant := c.query("tenant"); err == nil && tenant != "" && tenant != d.Tenant {
+		return d, notFound("domain of the tenant "+tenant+" called", name)
+	}
+	return d, storeError(store.KindDomain, store.Object{}, name, err)
+}
+
+func (c *call) answerDomain(status int, d store.Domain) error {
+	return c.answer(status, c.s.deps.Domains.Reports(c.r.Context(), []store.Domain{d})[0])
+}
+
+func (s *Server) getDomain(c *call) error {
+	d, err := c.pathDomain(true)
+	if err != nil {
+		return err
+	}
+	return c.answerDomain(http.StatusOK, d)
+}
+
+func (s *Server) removeDomain(c *call) error {
+	d, err := c.pathDomain(false)
+	if err == nil {
+		err = c.remove(store.KindDomain, d.Name, d.Revision)
+	}
+	if err != nil {
+		return err
+	}
+	return c.noContent()
+}
+
+func (s *Server) checkDomain(c *call) error {
+	d, err := c.pathDomain(true)
+	if err != nil {
+		return err
+	}
+	if err := s.deps.Domains.Recheck(c.r.Context(), d.Name); err != nil {
+		return unavailable(asSentence(err))
+	}
+	return c.answerDomain(http.StatusOK, d)
+}
+
+func (s *Server) domainQueue(c *call) error {
+	more, _ := strconv.Atoi(c.query("add")) // the document has checked it, or it is absent
+	return c.ok(s.deps.Domains.Queue(more))
+}

@@ -1,0 +1,87 @@
+import { useState } from "preact/hooks";
+import { useHref, useQuery } from "../../address";
+import { api, ok } from "../../api/client";
+import { Choice, Command, Empty, exact, Filters, Find, Icon, Stat, Table, useLoad, whole, type Column } from "../../kit";
+import { may } from "../../session";
+import { TenantName } from "../tenants/name";
+import { AddDomain, DomainName, DomainNext, DomainStatus, OneDomain, statuses, type Domain } from "./domain";
+import "../tenants/tenants.css";
+
+/** The domains of all tenants, and the queue of their certificates. */
+export function Domains() {
+  const [{ q, tenant, status: word }] = useQuery();
+  const status = word && word in statuses ? (word as Domain["status"]) : undefined;
+  const [adding, setAdding] = useState(false);
+  const [open, setOpen] = useState<string>();
+  const [turn, setTurn] = useState(0);
+  const href = useHref();
+  const close = () => {
+    setAdding(false);
+    setOpen(undefined);
+    setTurn(turn + 1);
+  };
+  const columns: Column<Domain>[] = [
+    { title: "Domain", cell: (d) => <DomainName of={d} open={setOpen} />, text: (d) => d.name, sort: "id" },
+    { title: "Tenant", cell: (d) => <a href={href("/tenants", d.tenant)}><TenantName id={d.tenant} /></a>, text: (d) => d.tenant, minor: true },
+    { title: "Status", cell: (d) => <DomainStatus of={d} />, text: (d) => d.status },
+    { title: "Next", cell: (d) => <DomainNext of={d} />, text: (d) => d.message, minor: true },
+  ];
+  return (
+    <>
+      <header class="tenants-head">
+        <h1>Domains</h1>
+        {may("admin") && <button type="button" class="main" onClick={() => setAdding(true)}><Icon name="plus" /> Add domain</button>}
+      </header>
+      <Queue turn={turn} />
+      <Filters>
+        <Find name="q" label="Name" />
+        <Find name="tenant" label="Tenant" />
+        <Choice name="status" label="Status" options={[["", "all"], ...Object.entries(statuses).map(([value, [words]]): [string, string] => [value, words])]} />
+      </Filters>
+      <Table
+        name="domains" columns={columns} id={(d) => d.name} deps={[q, tenant, status, turn]} every={10_000} order="id"
+        load={(page, signal) => ok(api.GET("/api/v1/domains", {
+          params: { query: { ...page, ...(q && { q }), ...(tenant && { tenant }), ...(status && { status }) } }, signal,
+        }))}
+        empty={q || tenant || status ? <Empty title="No matching domains"><p><a href={href("/domains")}>Show all</a></p></Empty> : (
+          <Empty title="No tenant has a domain yet">
+            <p>Customers can use domains of their own. sluice obtains the certificates.</p>
+            <Command text="sluice tenant domain add acme api.acme.com" />
+          </Empty>
+        )}
+      />
+      {adding && <AddDomain tenant={tenant} onClose={close} />}
+      {open && <OneDomain name={open} onClose={close} />}
+    </>
+  );
+}
+
+/** An estimate in words. */
+function about(seconds: number): string {
+  const minutes = Math.round(seconds / 60);
+  if (seconds < 90) return seconds < 60 ? "under a minute" : "about a minute";
+  if (minutes < 120) return `about ${minutes} minutes`;
+  return minutes < 2880 ? `about ${Math.round(minutes / 60)} hours` : `about ${exact(Math.round(minutes / 1440))} days`;
+}
+
+function Queue({ turn }: { turn: number }) {
+  const [add, setAdd] = useState(0);
+  const { data: queue } = useLoad((signal) => ok(api.GET("/api/v1/domain-queue", { params: { query: { add } }, signal })), [add, turn], { every: 5000 });
+  const count = (status: Domain["status"]) => exact(queue?.domains[status] ?? 0);
+  return (
+    <>
+      <div class="stats">
+        <Stat title="Active" value={queue ? count("active") : "–"} state={queue?.domains.failed ? "warn" : undefined}
+          more={queue && `${count("waiting_for_dns")} waiting for DNS, ${count("failed")} failed`} />
+        <Stat title="Certificates to order" value={queue ? exact(queue.renewals + queue.new) : "–"}
+          more={queue && (queue.limit ? `at ${queue.limit}, renewals first` : "no limit of orders is set")} />
+        <Stat title="Time to order them" value={queue?.seconds ? about(queue.seconds) : "–"} more={
+          <label class="domain-more">
+            with <input inputmode="numeric" aria-label="New domains" placeholder="0" onInput={(e) => setAdd(Math.min(whole(e.currentTarget.value) || 0, 1_000_000))} /> new domains
+          </label>
+        } />
+      </div>
+      {queue?.paused && <p class="tenant-preview bad below" role="status">The authority takes no orders {queue.paused}</p>}
+    </>
+  );
+}

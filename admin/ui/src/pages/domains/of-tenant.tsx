@@ -1,0 +1,45 @@
+import { useState } from "preact/hooks";
+import { useHref } from "../../address";
+import { api, ok } from "../../api/client";
+import { Icon, Loaded, useLoad } from "../../kit";
+import { may } from "../../session";
+import { AddDomain, DomainName, DomainNext, DomainStatus, OneDomain } from "./domain";
+
+/** The domains of one tenant. */
+export function TenantDomains({ tenant }: { tenant: string }) {
+  const [adding, setAdding] = useState(false);
+  const [open, setOpen] = useState<string>();
+  const href = useHref();
+  const domains = useLoad((signal) => ok(api.GET("/api/v1/domains", { params: { query: { tenant, limit: 20 } }, signal })), [tenant], { every: 10_000 });
+  const close = () => {
+    setAdding(false);
+    setOpen(undefined);
+    domains.reload();
+  };
+  return (
+    <section class="tenant-part">
+      <header>
+        <h2>Domains</h2>
+        {may("admin") && <button type="button" class="quiet" onClick={() => setAdding(true)}><Icon name="plus" /> Add domain</button>}
+      </header>
+      <Loaded of={domains} lines={2}>
+        {({ items, next }) => items.length === 0 ? <p class="tenant-quiet">None of its own.</p> : (
+          <table class="tenant-lines">
+            <tbody>
+              {items.map((d) => (
+                <tr key={d.name}>
+                  <td><DomainName of={d} open={setOpen} /></td>
+                  <td class="minor"><DomainNext of={d} /></td>
+                  <td><DomainStatus of={d} /></td>
+                </tr>
+              ))}
+              {next && <tr><td colSpan={3}><a href={href("/domains", undefined, { tenant })}>All domains of {tenant}</a></td></tr>}
+            </tbody>
+          </table>
+        )}
+      </Loaded>
+      {adding && <AddDomain tenant={tenant} onClose={close} />}
+      {open && <OneDomain name={open} onClose={close} />}
+    </section>
+  );
+}

@@ -1,0 +1,281 @@
+package acme
+
+import (
+	"cmp"
+	"crypto/x509"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mholt/acmez/v3/acme"
+
+	"sluice/store"
+	"sluice/tls/acmedns"
+)
+
+// name is a host name, wildcard or IP address that needs a certificate. Its methods only decide; they are called on
+// the copy that [name.view] returns.
+type name struct {
+	domain     string // in lower case
+	registered string // the domain for which the authority counts its certificates
+	setup      *setup // nil: no listener has acme
+	refused    error  // why it cannot be ordered with that setup
+
+	path string // of its certificate in the entries; "": it is the domain of a tenant
+
+	tenant   string // "": it is an own name, or the domain was removed
+	proxied  bool
+	covered  bool // a certificate of the configuration serves it
+	added    time.Time
+	revision int64 // of the domain's object
+
+	row   int64 // revision of cert and state in the database
+	cert  issued
+	state state
+
+	// Known only to this process.
+	busy    bool      // a job works on it
+	checked time.Time // when DNS was asked
+	askAt   time.Time // when the authority is asked for renewal information
+	copied  string    // the ID of the certificate on disk
+}
+
+// issued describes a certificate. The zero value is none.
+type issued struct {
+	ID        string    `json:"id"` // RFC 9773 §4.1
+	Authority string    `json:"authority"`
+	At        time.Time `json:"at"` // when it arrived
+	NotBefore time.Time `json:"not_before"`
+	NotAfter  time.Time `json:"not_after"`
+}
+
+func describe(leaf *x509.Certificate, authority string, at time.Time) issued {
+	id, err := acme.ARIUniqueIdentifier(leaf)
+	if err != nil {
+		id = hashOf(string(leaf.Raw))
+	}
+	return issued{id, authority, at.UTC().Truncate(time.Millisecond), leaf.NotBefore, leaf.NotAfter}
+}
+
+// life counts the last second, too (RFC 5280 §4.1.2.5).
+func (c *issued) life() time.Duration { return c.NotAfter.Add(time.Second).Sub(c.NotBefore) }
+
+// renewal returns when a third of the life is left.
+func (c *issued) renewal() time.Time { return c.NotBefore.Add(c.life() / 3 * 2) }
+
+// state is what the leader has found out about a name.
+type state struct {
+	Watch   watch    `json:"dns,omitzero"`
+	For     string   `json:"for,omitempty"` // the ID of the certificate that Failure and Advice are about
+	Failure *failure `json:"failure,omitempty"`
+	Advice  *advice  `json:"advice,omitempty"`
+}
+
+// watch is what DNS has said.
+type watch struct {
+	Of      int64           `json:"of,omitempty"` // the revision of the domain; one that is added again begins anew
+	Verdict acmedns.Verdict `json:"verdict,omitempty"`
+	Problem string          `json:"problem,omitempty"` // without a verdict, why there is none
+	Seen    string          `json:"seen,omitempty"`    // hash of the records, while orders fail
+	Since   time.Time       `json:"since,omitzero"`    // of the verdict
+	GivenUp time.Time       `json:"given_up,omitzero"`
+}
+
+// failure says that the last orders have failed. It is immutable.
+type failure struct {
+	Tries     int       `json:"tries"`             // complete ones; a try has an order for each challenge
+	Refused   []string  `json:"refused,omitempty"` // the challenges that have failed in the current try
+	First     string    `json:"first"`             // the reason of the first order
+	Last      string    `json:"last,omitempty"`    // that of the last one, if it is another
+	Challenge bool      `json:"challenge,omitempty"`
+	At        time.Time `json:"at"`
+	Next      time.Time `json:"next"`
+	Setup     string    `json:"setup"` // its hash; "": something was corrected since
+}
+
+func (f *failure) reason() string {
+	if f.Last == "" {
+		return f.First
+	}
+	return f.First + "; then: " + f.Last
+}
+
+// advice is the time in which the authority wants a certificate to be replaced. It is immutable.
+type advice struct {
+	Start  time.Time `json:"start"`
+	End    time.Time `json:"end"`
+	At     time.Time `json:"at"`               // chosen between them
+	Denied bool      `json:"denied,omitempty"` // the authority has refused an order as the replacement
+}
+
+// advise chooses a random time of the window (RFC 9773 §4.2). It is as early as the usual one if the window allows,
+// and always leaves a sixth of the life for failures.
+func (c *issued) advise(start, end time.Time) *advice {
+	at := earliest(start.Add(rand.N(end.Sub(start))), latest(start, c.renewal()))
+	return &advice{Start: start, End: end, At: earliest(at, c.NotAfter.Add(-c.life()/6))}
+}
+
+func latest(times ...time.Time) time.Time   { return slices.MaxFunc(times, time.Time.Compare) }
+func earliest(times ...time.Time) time.Time { return slices.MinFunc(times, time.Time.Compare) }
+
+// view returns a copy without the parts of the state that are about another certificate or an earlier owner.
+func (n *name) view() name {
+	v := *n
+	if v.state.For != v.cert.ID {
+		v.state.For, v.state.Failure, v.state.Advice = v.cert.ID, nil, nil
+	}
+	if v.state.Watch.Of != v.revision {
+		v.state.Watch = watch{Of: v.revision}
+	}
+	return v
+}
+
+func (n *name) own() bool      { return n.path != "" }
+func (n *name) wildcard() bool { return strings.HasPrefix(n.domain, "*.") }
+
+func (n *name) isAddress() bool {
+	_, err := netip.ParseAddr(n.domain)
+	return n.own() && err == nil
+}
+
+func (n *name) use(s *setup) {
+	n.setup, n.refused, n.registered = s, nil, n.domain
+	if !n.isAddress() {
+		n.registered = cmp.Or(acmedns.Registered(n.domain), n.domain)
+	}
+	if s != nil {
+		n.refused = s.Orderable(n.domain)
+	}
+}
+
+func (n *name) assign(d store.Domain) {
+	n.tenant, n.proxied, n.added, n.revision = d.Tenant, d.Proxied, d.UpdatedAt, d.Revision
+}
+
+// managed reports whether it is sluice's task to obtain the certificate.
+func (n *name) managed() bool { return n.setup != nil && n.refused == nil && !n.covered }
+
+func (n *name) valid(now time.Time) bool { return now.Before(n.cert.NotAfter) }
+
+// renews reports whether the next order is a renewal in the eyes of the authority.
+func (n *name) renews() bool { return n.cert.Authority == n.setup.authority }
+
+// replaces reports whether the authority has asked for the next order, which then counts for no limit.
+func (n *name) replaces(now time.Time) bool {
+	a := n.state.Advice
+	return a != nil && !a.Denied && !now.Before(a.Start) && n.renews() && n.valid(now)
+}
+
+// renewal returns when the certificate should be replaced.
+func (n *name) renewal() time.Time {
+	switch {
+	case !n.renews():
+		return time.Time{}
+	case n.state.Advice != nil:
+		return n.state.Advice.At
+	}
+	return n.cert.renewal()
+}
+
+// corrected reports whether the settings or the records have changed since the last failure, or an operator says so.
+func (n *name) corrected() bool { return n.state.Failure.Setup != n.setup.hash }
+
+// due returns when the name must be ordered, or false if it must not. A renewal is tried whatever DNS says here,
+// because the authority may see more.
+func (n *name) due(now time.Time) (at time.Time, ok bool) {
+	w := &n.state.Watch
+	if !n.managed() || !w.GivenUp.IsZero() || !n.own() && !n.valid(now) && w.Verdict != acmedns.Right {
+		return at, false
+	}
+	if at = n.renewal(); n.state.Failure != nil && !n.corrected() {
+		at = latest(at, n.state.Failure.Next)
+	}
+	return at, true
+}
+
+// challenges returns the kinds of challenges that are left in the current try.
+func (n *name) challenges() []string {
+	kinds := []string{acme.ChallengeTypeTLSALPN01}
+	switch d := n.setup.DNS; {
+	case n.wildcard(), d != nil && d.Always && n.own() && !n.isAddress():
+		kinds = []string{acme.ChallengeTypeDNS01}
+	case n.setup.plain && n.setup.preferTLS.Load():
+		kinds = append(kinds, acme.ChallengeTypeHTTP01)
+	case n.setup.plain:
+		kinds = []string{acme.ChallengeTypeHTTP01, acme.ChallengeTypeTLSALPN01}
+	}
+	if f := n.state.Failure; f != nil && !n.corrected() {
+		left := slices.DeleteFunc(slices.Clone(kinds), func(k string) bool { return slices.Contains(f.Refused, k) })
+		if len(left) > 0 {
+			return left
+		}
+	}
+	return kinds
+}
+
+// delegate returns the name to which the tenant must delegate the challenge of its wildcard, or "".
+func (n *name) delegate() string {
+	d := n.setup.DNS
+	if n.own() || !n.wildcard() || d == nil || d.Delegation == "" {
+		return ""
+	}
+	return hashOf(n.tenant + " " + n.domain)[:20] + "." + strings.ToLower(strings.TrimSuffix(d.Delegation, "."))
+}
+
+// After a failure the next try follows after firstWait, then after twice as long, up to longestWait. Let's Encrypt
+// pauses a name after about a thousand failed challenges in a row, so after manyTries of those it follows after rareWait.
+const (
+	firstWait   = 2 * time.Minute
+	longestWait = time.Hour
+	manyTries   = 30
+	rareWait    = 12 * time.Hour
+)
+
+// failed returns the failure after one more order. challenge is the kind that the authority has refused, or "" if the
+// order has failed otherwise. notBefore is when the authority allows the next one.
+func (n *name) failed(reason, challenge string, now, notBefore time.Time) *failure {
+	var f failure
+	if was := n.state.Failure; was != nil {
+		f = *was
+	}
+	if f.First == "" || n.corrected() {
+		f.First, f.Refused, f.Challenge = reason, nil, false
+	}
+	if f.Last = reason; reason == f.First {
+		f.Last = ""
+	}
+	f.At, f.Setup, f.Challenge = now.UTC().Truncate(time.Millisecond), n.setup.hash, f.Challenge || challenge != ""
+	if challenge != "" && len(n.challenges()) > 1 {
+		f.Refused, f.Next = append(slices.Clone(f.Refused), challenge), f.At
+		return &f
+	}
+	wait := min(firstWait<<min(f.Tries, 10), longestWait)
+	if challenge != "" && f.Tries >= manyTries {
+		wait = rareWait
+	}
+	f.Tries, f.Refused, f.Next = f.Tries+1, nil, latest(now.Add(wait), notBefore).UTC().Truncate(time.Second)
+	return &f
+}
+
+// failing reports whether a complete try has failed.
+func (n *name) failing() bool { return n.state.Failure != nil && n.state.Failure.Tries > 0 }
+
+func (n *name) status(now time.Time) string {
+	switch {
+	case n.setup == nil, n.covered:
+		return store.DomainActive
+	case !n.state.Watch.GivenUp.IsZero():
+		return store.DomainGivenUp
+	case n.valid(now):
+		return store.DomainActive
+	case n.refused != nil:
+		return store.DomainFailed
+	case !n.own() && n.state.Watch.Verdict != acmedns.Right:
+		return store.DomainWaiting
+	case n.failing() && !n.corrected():
+		return store.DomainFailed
+	}
+	return store.DomainQueued
+}

@@ -1,0 +1,184 @@
+package acme
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"log/slog"
+	"math/big"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"sluice/cluster/replicated"
+	"sluice/conf"
+	"sluice/internal/task"
+	"sluice/tls/acmedns"
+)
+
+// office is an authority and a DNS in simulated time. The tests with real ones are in test/.
+type office struct {
+	life  time.Duration
+	dir   func() string
+	asked atomic.Int64 // for renewal information
+
+	mu       sync.Mutex
+	closed   error     // why it issues nothing now
+	until    time.Time // what it says with that
+	refusing bool      // challenges fail
+	advice   window
+	verdict  acmedns.Verdict // of all names
+	orders   []time.Time     // also those that it refused
+	all      []request
+}
+
+func newOffice(t *testing.T, life time.Duration) *office {
+	return &office{life: life, dir: t.TempDir, verdict: acmedns.Right}
+}
+
+func (o *office) change(f func()) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	f()
+}
+
+func (o *office) close(err error) { o.change(func() { o.closed = err }) }
+func (o *office) refuse(all bool) { o.change(func() { o.refusing = all }) }
+func (o *office) suggest(start, end time.Time) {
+	o.change(func() { o.advice = window{Start: start, End: end} })
+}
+
+func (o *office) requests() (list []request) {
+	o.change(func() { list = slices.Clone(o.all) })
+	return list
+}
+
+// since returns when orders came, and forgets them.
+func (o *office) since(began time.Time) (after []time.Duration) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, at := range o.orders {
+		after = append(after, at.Sub(began).Truncate(time.Minute))
+	}
+	o.orders = nil
+	return after
+}
+
+// desk is the office as the manager sees it.
+type desk struct{ *office }
+
+func (desk) issuers(context.Context) []string { return nil }
+func (desk) close()                           {}
+
+func (o desk) window(context.Context, string) (w window, err error) {
+	o.asked.Add(1)
+	if o.change(func() { w = o.advice }); w.End.IsZero() {
+		err = errors.ErrUnsupported
+	}
+	return w, err
+}
+
+func (o desk) issue(ctx context.Context, r request) (outcome, error) {
+	if err := sleep(ctx, 3*time.Second); err != nil { // an order takes a while
+		return outcome{}, err
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	now := time.Now()
+	o.orders, o.all = append(o.orders, now), append(o.all, r)
+	switch {
+	case o.closed != nil:
+		return outcome{ordered: true, retryAfter: o.until}, o.closed
+	case o.refusing:
+		return outcome{ordered: true, refused: true}, errors.New(r.challenge + " is refused")
+	}
+	text, err := certificateFor(r.domain, int64(len(o.all)), now, o.life)
+	return outcome{ordered: true, finalized: true, pem: text}, err
+}
+
+func certificateFor(domain string, serial int64, from time.Time, life time.Duration) ([]byte, error) {
+	key, text, err := newKey()
+	if err != nil {
+		return nil, err
+	}
+	template := &x509.Certificate{
+		SerialNumber: big.NewInt(serial), DNSNames: []string{domain}, NotBefore: from, NotAfter: from.Add(life),
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	return append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), text...), err
+}
+
+var settings = conf.ACME{
+	Domains: []string{"API.example.com"}, URL: "https://127.0.0.1:1/nobody", GiveUp: conf.Duration(7 * day),
+}
+
+// manager returns a manager with the settings that asks nobody but the office.
+func (o *office) manager(options Options) *Manager {
+	options.Log, options.Changed, options.Dir = slog.New(slog.DiscardHandler), func() {}, o.dir()
+	options.Served = func() map[string]time.Time { return nil }
+	m := New(options)
+	m.connect = func(*setup) authority { return desk{o} }
+	m.inspect = func(context.Context, *name) (f acmedns.Finding, err error) {
+		if o.change(func() { f.Verdict = o.verdict }); f.Verdict == acmedns.Unknown {
+			err = errors.New("no answer")
+		}
+		return f, err
+	}
+	m.Use([]conf.Listener{{TLS: &conf.TLS{ACME: &settings}}})
+	return m
+}
+
+type node struct {
+	*Manager
+	run *task.Task
+}
+
+// startNodes starts managers whose entries reach each other at once. It is called in a bubble of synctest.
+func startNodes(t *testing.T, o *office, names ...string) []*node {
+	t.Helper()
+	nodes := make([]*node, len(names))
+	for i, name := range names {
+		entries, err := replicated.Open(replicated.Options{Node: uint64(i + 1)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		nodes[i] = &node{Manager: o.manager(Options{Entries: entries, Node: name, Clustered: len(names) > 1})}
+	}
+	for _, n := range nodes {
+		n.o.Entries.OnChange(func(list []*replicated.Version) {
+			for _, other := range nodes {
+				if other != n {
+					other.o.Entries.Merge(list)
+				}
+			}
+		})
+		n.run = task.Start(n.Run)
+	}
+	return nodes
+}
+
+func (n *node) end(t *testing.T) {
+	t.Helper()
+	if err := n.run.Stop(context.Background()); err != nil {
+		t.Error(err)
+	}
+}
+
+// serial returns which certificate a node has, or 0.
+func (n *node) serial() int64 {
+	if list := n.Certificates(settings); len(list) > 0 {
+		return list[0].Leaf.SerialNumber.Int64()
+	}
+	return 0
+}
+
+// holds reports whether a node has the lock of the domain.
+func (n *node) holds() bool {
+	n.locker.mu.Lock()
+	defer n.locker.mu.Unlock()
+	return n.locker.held["issue_cert_api.example.com"]
+}

@@ -1,0 +1,230 @@
+package acme
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/mholt/acmez/v3/acme"
+
+	"sluice/cluster/replicated"
+	"sluice/telemetry"
+)
+
+// downPause is how long all orders wait after one that the authority has not answered.
+const downPause = 20 * time.Second
+
+// order orders the certificate of n with one challenge, and records the result. v is the view of n, and c is held.
+func (l *leader) order(ctx context.Context, n, v *name, c cost) {
+	r := request{domain: v.domain, challenge: v.challenges()[0], delegate: v.delegate()}
+	if c.orders.of == "" {
+		r.replaces = v.cert.ID
+	}
+	var out outcome
+	defer func() {
+		l.ledger.release(c.orders, out.ordered)
+		l.ledger.release(c.certificates, out.finalized)
+	}()
+	ctx, end, err := l.begin(ctx, n, v)
+	if err == nil {
+		defer end()
+		began := time.Now()
+		if out, err = v.setup.ca.issue(ctx, r); err == nil {
+			v.setup.preferTLS.Store(r.challenge == acme.ChallengeTypeTLSALPN01)
+			err = l.accept(ctx, n, v, out.pem, began)
+		}
+	}
+	if out.refused {
+		_ = l.ledger.take(v.failures()) // the wait after the failure is the second guard
+	}
+	switch {
+	case err == nil:
+		l.cutOff.Store(false)
+	case ctx.Err() != nil, errors.Is(err, errNotDue), errors.Is(err, replicated.ErrFrozen):
+	case errors.Is(err, errNoReplacement):
+		denied := *v.state.Advice
+		denied.Denied, v.state.Advice = true, &denied
+		l.saveState(ctx, n, v)
+	default:
+		l.fail(ctx, n, v, r, out, err)
+	}
+}
+
+// errNotDue ends an order that had to wait for another node, which has renewed the certificate.
+var errNotDue = errors.New("the certificate is not due any more")
+
+// begin waits until the other nodes know of the held tokens. It locks an own name, because nodes of earlier versions
+// order those without a leader.
+func (l *leader) begin(ctx context.Context, n, v *name) (_ context.Context, end func(), err error) {
+	if !v.own() {
+		return ctx, func() {}, sleep(ctx, l.locker.settle)
+	}
+	held, unlock, err := l.locker.lock(ctx, "issue_cert_"+v.domain)
+	if err != nil {
+		return ctx, nil, err
+	}
+	l.mu.Lock()
+	l.readOwnLocked(n)
+	renewed := n.cert.ID != v.cert.ID
+	l.mu.Unlock()
+	if renewed {
+		unlock()
+		return ctx, nil, errNotDue
+	}
+	return held, unlock, nil
+}
+
+// accept keeps a new certificate, and makes v the view with it.
+func (l *leader) accept(ctx context.Context, n, v *name, pem []byte, began time.Time) error {
+	pair, err := tls.X509KeyPair(pem, pem)
+	if err != nil {
+		return fmt.Errorf("the authority's certificate: %w", err)
+	}
+	cert := describe(pair.Leaf, v.setup.authority, time.Now())
+	if err := l.saveCertificate(ctx, n, cert, pem); err != nil {
+		return err
+	}
+	l.issued.Add(1)
+	l.o.Log.Info("certificate issued", v.attrs()...)
+	l.mu.Lock()
+	n.askAt = time.Now().Add(cert.adviceEvery())
+	l.mu.Unlock()
+	v.cert, v.state.For, v.state.Advice = cert, cert.ID, nil
+	if cert.renewal().Before(began) {
+		return errors.New("the new certificate should have been renewed already: compare the clocks of this node and " +
+			"the authority")
+	}
+	return nil
+}
+
+// attrs returns the fields of a line in the log about a name.
+func (n *name) attrs(more ...any) []any {
+	attrs := []any{"domain", n.domain, "authority", n.setup.URL}
+	if !n.own() {
+		attrs = append(attrs, "tenant", n.tenant)
+	}
+	return append(attrs, more...)
+}
+
+// fail records that an order has failed, and pauses the other orders that would fail likewise.
+func (l *leader) fail(ctx context.Context, n, v *name, r request, out outcome, cause error) {
+	now, reason, challenge := time.Now(), shorten(reasonOf(cause), 1000), ""
+	p, answered := errors.AsType[acme.Problem](cause)
+	var scope string
+	until := out.retryAfter
+	switch {
+	case out.refused:
+		challenge = r.challenge
+	case answered && p.Type == acme.ProblemTypeRateLimited:
+		if scope = limited(v, p.Detail); until.IsZero() {
+			until = now.Add(longestWait)
+		}
+	case out.down:
+		scope, until = v.setup.hash, latest(until, now.Add(downPause))
+	}
+	l.cutOff.Store(out.down)
+	if scope != "" {
+		_ = l.ledger.pause(scope, until, reason) // otherwise each name finds it out by itself
+	}
+	before := v.state.Failure
+	f := v.failed(reason, challenge, now, until)
+	if v.state.Failure = f; out.refused && !v.isAddress() {
+		if found, err := l.inspect(ctx, v); err == nil { // so that a correction is noticed, however soon it comes
+			v.state.Watch.Seen = found.Seen
+		}
+	}
+	l.saveState(ctx, n, v)
+	if len(f.Refused) > 0 {
+		return // the try goes on with the next challenge
+	}
+	if reason = f.reason(); before == nil || len(before.Refused) == 0 {
+		reason = shorten(reasonOf(cause), 1000)
+	}
+	served := "none for this name"
+	if v.cert.ID != "" {
+		served = "the one before, which expires " + v.cert.NotAfter.Format(time.RFC3339)
+	}
+	l.failed.Add(1)
+	l.o.Log.Warn("no certificate from the authority",
+		v.attrs(telemetry.KeyError, reason, "next_try", f.Next, "served", served)...)
+}
+
+// limited returns the scope of the limit that the authority says is reached, or "" if it concerns only the name. The
+// protocol has no field for that, but authorities name what they count.
+func limited(n *name, detail string) (scope string) {
+	switch detail = strings.ToLower(detail); {
+	case strings.Contains(detail, "too many certificates") && strings.Contains(detail, `"`+n.registered+`"`):
+		return n.certificates().of
+	case strings.Contains(detail, strings.TrimPrefix(n.domain, "*.")), strings.Contains(detail, "exact set"):
+		return ""
+	}
+	return n.orders().of
+}
+
+// reasonOf returns the authority's own words, if it has answered.
+func reasonOf(err error) string {
+	p, ok := errors.AsType[acme.Problem](err)
+	if !ok || p.Detail == "" {
+		return err.Error()
+	}
+	text := p.Detail
+	for _, s := range p.Subproblems {
+		text += "; " + s.Detail
+	}
+	return text
+}
+
+// saveCertificate gives a certificate to all nodes. It waits for a database that is down, because another order would
+// count against the limits.
+func (m *Manager) saveCertificate(ctx context.Context, n *name, cert issued, pem []byte) error {
+	if n.own() {
+		err := m.storage.store(n.path, pem)
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.readOwnLocked(n)
+		return err
+	}
+	for {
+		// A node that stops or upgrades at this moment still keeps the certificate.
+		row, err := m.db.SetCertificate(context.WithoutCancel(ctx), n.domain, encode(cert), pem)
+		if err == nil {
+			m.mu.Lock()
+			n.cert, n.row = cert, row
+			m.mu.Unlock()
+			m.announce()
+			return nil
+		}
+		if sleep(ctx, followEvery/2) != nil {
+			return err
+		}
+	}
+}
+
+// saveState makes the state of v that of n. If it cannot be stored, this node still goes by it.
+func (m *Manager) saveState(ctx context.Context, n, v *name) {
+	var row int64
+	var err error
+	if v.own() {
+		err = m.saveOwnState(v)
+	} else if row, err = m.db.SetCertificateState(ctx, v.domain, encode(v.state)); err == nil {
+		defer m.announce()
+	}
+	m.mu.Lock()
+	n.state, n.row = v.state, max(row, n.row)
+	m.mu.Unlock()
+	if err != nil && ctx.Err() == nil && !errors.Is(err, replicated.ErrFrozen) {
+		m.o.Log.Warn("the state of a domain is not known to other nodes", "domain", v.domain, telemetry.KeyError, err)
+	}
+}
+
+func encode(v any) []byte {
+	text, err := json.Marshal(v)
+	if err != nil {
+		panic("BUG: " + err.Error())
+	}
+	return text
+}

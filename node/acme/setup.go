@@ -1,0 +1,77 @@
+package acme
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sluice/conf"
+	"sluice/tls/acmedns"
+)
+
+// setup is the acme section of a listener, and what is learned while it is in force.
+type setup struct {
+	conf.ACME
+	plain     bool   // a listener without TLS can answer HTTP challenges
+	hash      string // of all the above
+	authority string // names the authority in paths and keys
+	account   string // likewise
+	ca        authority
+
+	preferTLS atomic.Bool // the last challenge that has succeeded was TLS-ALPN
+
+	mu       sync.Mutex // guards the fields below, and is held while DNS is asked
+	located  time.Time
+	gateway  acmedns.Gateway
+	notFound error
+}
+
+func authorityOf(settings *conf.ACME) string { return hashOf(settings.URL) }
+
+func newSetup(settings *conf.ACME, plain bool) *setup {
+	s := &setup{ACME: *settings, plain: plain, authority: authorityOf(settings)}
+	s.account = s.authority + "/" + hashOf(s.Email+s.EAB.KeyID)
+	text, err := json.Marshal(settings)
+	if err != nil {
+		panic("BUG: " + err.Error())
+	}
+	secrets := s.EAB.MACKey.Reveal()
+	if d := s.DNS; d != nil && d.RFC2136 != nil {
+		secrets += d.RFC2136.Key.Reveal()
+	} else if d != nil && d.Webhook != nil {
+		secrets += d.Webhook.Token.Reveal() + d.Webhook.Password.Reveal()
+	}
+	s.hash = hashOf(fmt.Sprint(string(text), secrets, plain))[:16]
+	return s
+}
+
+// canonical returns an entry of domains as certificates have it.
+func canonical(domain string) string {
+	if address, err := netip.ParseAddr(domain); err == nil {
+		return address.Unmap().String()
+	}
+	return strings.ToLower(domain)
+}
+
+func (s *setup) resolver() acmedns.Resolver { return acmedns.Resolver{Servers: s.Resolvers} }
+
+// locateEvery is how long the addresses of the target are used before they are looked up again.
+const locateEvery = 5 * time.Second
+
+// locate returns where the domains of tenants must lead.
+func (s *setup) locate(ctx context.Context) (acmedns.Gateway, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.located) >= locateEvery {
+		ctx, cancel := context.WithTimeout(ctx, locateEvery)
+		defer cancel()
+		s.gateway, s.notFound = s.resolver().Locate(ctx, s.Target, s.Addresses)
+		s.located = time.Now()
+	}
+	return s.gateway, s.notFound
+}

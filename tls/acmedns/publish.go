@@ -1,0 +1,184 @@
+package acmedns
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"sluice/conf"
+)
+
+const (
+	changeTimeout = 2 * time.Minute // some providers answer only when all their servers have the record
+	pollInterval  = time.Second
+	maxOutput     = 300 // bytes of a program's or webhook's complaint that are shown
+)
+
+// What is done with a record. These are the words of lego's providers exec and httpreq, so that programs and services
+// for those work here.
+const (
+	present = "present"
+	cleanup = "cleanup"
+)
+
+// Publisher sets the TXT records of challenges.
+type Publisher struct {
+	Settings conf.ACMEDNS
+	Resolver Resolver
+}
+
+// Publish sets the TXT record for a name or wildcard, and waits until the name servers have it. The record is set at
+// delegate, or if that is "", where the aliases of the challenge's name lead. The caller calls remove after the
+// challenge, also after an error.
+func (p Publisher) Publish(ctx context.Context, name, delegate, value string) (remove func() error, err error) {
+	at := delegate
+	if at == "" {
+		at = ChallengeName(name)
+		aliases, _, err := p.Resolver.lookup(ctx, at, dns.TypeTXT)
+		if err != nil {
+			return func() error { return nil }, err
+		}
+		// The alias of a wildcard record covers this name, too, but only until the name has a record of its own.
+		if len(aliases) > 0 && !p.fromWildcard(ctx, name, aliases[0]) {
+			at = aliases[len(aliases)-1]
+		}
+	}
+	remove = func() error { return p.change(context.WithoutCancel(ctx), cleanup, at, value) }
+	if err := p.change(ctx, present, at, value); err != nil {
+		return remove, fmt.Errorf("set the TXT record %s: %w", at, err)
+	}
+	p.await(ctx, at, value)
+	return remove, ctx.Err()
+}
+
+// fromWildcard reports whether every name beside that of the challenge has this alias.
+func (p Publisher) fromWildcard(ctx context.Context, name, alias string) bool {
+	aliases, _, _ := p.Resolver.lookup(ctx, "sluice-check."+strings.TrimPrefix(name, "*."), dns.TypeTXT)
+	return len(aliases) > 0 && aliases[0] == alias
+}
+
+// await waits until the name servers have a record. When the time is up, the authority may see it all the same,
+// because a private network can have other answers than the internet.
+func (p Publisher) await(ctx context.Context, name, value string) {
+	ctx, cancel := context.WithTimeout(ctx, p.Settings.Wait.Std())
+	defer cancel()
+	tick := time.NewTicker(pollInterval)
+	defer tick.Stop()
+	for _, server := range p.Resolver.nameServers(ctx, name) {
+		for !server.hasText(ctx, name, value) {
+			select {
+			case <-tick.C:
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
+}
+
+func (r Resolver) hasText(ctx context.Context, name, value string) bool {
+	_, records, _ := r.lookup(ctx, name, dns.TypeTXT)
+	return slices.ContainsFunc(records, func(rr dns.RR) bool { return strings.Join(rr.(*dns.TXT).Txt, "") == value })
+}
+
+func (p Publisher) change(ctx context.Context, action, name, value string) error {
+	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	defer cancel()
+	// The name may come from a customer's alias, and goes to the operator's script.
+	if name == "" || name[0] == '-' || strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-_.") != "" {
+		return fmt.Errorf("%q is not a name for a TXT record", name)
+	}
+	switch s := p.Settings; {
+	case s.RFC2136 != nil:
+		return update(ctx, s.RFC2136, action, name, value)
+	case s.Webhook != nil:
+		return post(ctx, s.Webhook, action, name, value)
+	}
+	return run(ctx, p.Settings.Command, action, name, value)
+}
+
+// update adds or removes one record. Others of the same name stay, because a name and its wildcard share it.
+func update(ctx context.Context, u *conf.DNSUpdate, action, name, value string) (err error) {
+	zone := u.Zone
+	if zone == "" {
+		if zone, err = (Resolver{[]string{u.Server}}).zone(ctx, name); err != nil {
+			return err
+		}
+	}
+	header := dns.RR_Header{Name: dns.Fqdn(name), Rrtype: dns.TypeTXT, Class: dns.ClassINET, Ttl: 60}
+	record, m := []dns.RR{&dns.TXT{Hdr: header, Txt: []string{value}}}, new(dns.Msg).SetUpdate(dns.Fqdn(zone))
+	if action == present {
+		m.Insert(record)
+	} else {
+		m.Remove(record)
+	}
+	key := dns.CanonicalName(u.KeyName)
+	m.SetTsig(key, dns.Fqdn(u.Algorithm), 300, time.Now().Unix())
+	client := &dns.Client{Net: "tcp", Timeout: 10 * time.Second, TsigSecret: map[string]string{key: u.Key.Reveal()}}
+	answer, err := exchange(ctx, client, m, u.Server)
+	if answer != nil && answer.Rcode != dns.RcodeSuccess {
+		return fmt.Errorf("%s answers %s; compare key_name, key, algorithm and the clock, and let the key update TXT "+
+			"records in %s", u.Server, dns.RcodeToString[answer.Rcode], zone)
+	}
+	return err
+}
+
+func run(ctx context.Context, command []string, action, name, value string) error {
+	cmd := exec.CommandContext(ctx, command[0], slices.Concat(command[1:], []string{action, dns.Fqdn(name), value})...)
+	var output tail
+	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &output, &output, time.Second
+	if err := cmd.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
+		return fmt.Errorf("%s: %w: %s", command[0], err, bytes.TrimSpace(output))
+	}
+	return nil
+}
+
+// tail keeps the end of what is written to it.
+type tail []byte
+
+func (t *tail) Write(p []byte) (int, error) {
+	*t = append(*t, p...)
+	*t = (*t)[max(0, len(*t)-maxOutput):]
+	return len(p), nil
+}
+
+func post(ctx context.Context, w *conf.DNSWebhook, action, name, value string) error {
+	body, err := json.Marshal(map[string]string{"fqdn": dns.Fqdn(name), "value": value})
+	if err != nil {
+		return err
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, w.URL, bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	req.URL.Path, req.Close = strings.TrimSuffix(req.URL.Path, "/")+"/"+action, true
+	req.Header.Set("Content-Type", "application/json")
+	if w.Token != "" {
+		req.Header.Set("Authorization", "Bearer "+w.Token.Reveal())
+	} else if w.Username != "" {
+		req.SetBasicAuth(w.Username, w.Password.Reveal())
+	}
+	client := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	resp, err := client.Do(req)
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		return fmt.Errorf("the webhook: %w", failed.Err) // without the URL, which may hold a secret
+	} else if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode/100 != 2 {
+		text, _ := io.ReadAll(io.LimitReader(resp.Body, maxOutput))
+		return fmt.Errorf("the webhook answers %s: %s", resp.Status, bytes.TrimSpace(text))
+	}
+	return nil
+}

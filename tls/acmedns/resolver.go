@@ -1,0 +1,161 @@
+package acmedns
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/miekg/dns"
+)
+
+const (
+	queryTimeout = 3 * time.Second
+	maxAliases   = 10 // in a chain of CNAME records
+)
+
+// Resolver asks DNS servers. The zero value asks those of the system.
+type Resolver struct {
+	Servers []string // as host or host:port
+}
+
+func withPort(server string) string {
+	if _, _, err := net.SplitHostPort(server); err == nil {
+		return server
+	}
+	return net.JoinHostPort(strings.Trim(server, "[]"), "53")
+}
+
+// ask returns the first answer that says what there is, or that there is nothing.
+func (r Resolver) ask(ctx context.Context, name string, kind uint16) (answer *dns.Msg, err error) {
+	servers := r.Servers
+	if len(servers) == 0 {
+		system, err := dns.ClientConfigFromFile("/etc/resolv.conf")
+		if err != nil {
+			return nil, err
+		}
+		servers = system.Servers
+	}
+	err = errors.New("there is no DNS server")
+	for _, server := range servers {
+		question := new(dns.Msg).SetQuestion(dns.Fqdn(name), kind).SetEdns0(1232, false)
+		udp, tcp := dns.Client{Timeout: queryTimeout}, dns.Client{Timeout: queryTimeout, Net: "tcp"}
+		if answer, err = exchange(ctx, &udp, question, server); err != nil || answer.Truncated {
+			answer, err = exchange(ctx, &tcp, question, server)
+		}
+		switch {
+		case err != nil:
+		case answer.Rcode == dns.RcodeSuccess, answer.Rcode == dns.RcodeNameError:
+			return answer, nil
+		default:
+			err = fmt.Errorf("%s answers %s", server, dns.RcodeToString[answer.Rcode])
+		}
+	}
+	return nil, fmt.Errorf("look up %s of %s: %w", dns.TypeToString[kind], name, err)
+}
+
+// exchange sends one message. Unlike the client's own method, it ends with ctx.
+func exchange(ctx context.Context, c *dns.Client, m *dns.Msg, server string) (*dns.Msg, error) {
+	conn, err := c.DialContext(ctx, withPort(server))
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	answer, _, err := c.ExchangeWithConnContext(ctx, m, conn)
+	return answer, err
+}
+
+// plain returns a name in lower case without the final dot.
+func plain(name string) string { return strings.ToLower(strings.TrimSuffix(name, ".")) }
+
+// lookup returns the names to which CNAME records lead, in order, and the records at their end.
+func (r Resolver) lookup(ctx context.Context, name string, kind uint16) (aliases []string, found []dns.RR, err error) {
+	for {
+		answer, err := r.ask(ctx, name, kind)
+		if err != nil {
+			return nil, nil, err
+		}
+		asked := name
+		for len(aliases) <= maxAliases {
+			alias := recordsOf(answer, name, dns.TypeCNAME)
+			if len(alias) == 0 {
+				break
+			}
+			name = plain(alias[0].(*dns.CNAME).Target)
+			aliases = append(aliases, name)
+		}
+		// A server that does not recurse leaves the rest of the chain to us.
+		if found = recordsOf(answer, name, kind); len(found) > 0 || name == asked || len(aliases) > maxAliases {
+			return aliases, found, nil
+		}
+	}
+}
+
+func recordsOf(answer *dns.Msg, name string, kind uint16) (list []dns.RR) {
+	for _, rr := range answer.Answer {
+		if h := rr.Header(); h.Rrtype == kind && plain(h.Name) == name {
+			list = append(list, rr)
+		}
+	}
+	return list
+}
+
+// addresses returns the aliases of a name, and its addresses in order.
+func (r Resolver) addresses(ctx context.Context, name string) (aliases []string, list []netip.Addr, err error) {
+	aliases, v4, err := r.lookup(ctx, name, dns.TypeA)
+	if err != nil {
+		return nil, nil, err
+	}
+	_, v6, err := r.lookup(ctx, name, dns.TypeAAAA)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, rr := range append(v4, v6...) {
+		if address, err := netip.ParseAddr(dns.Field(rr, 1)); err == nil {
+			list = append(list, address)
+		}
+	}
+	slices.SortFunc(list, netip.Addr.Compare)
+	return aliases, list, nil
+}
+
+// zone returns the zone that has a name.
+func (r Resolver) zone(ctx context.Context, name string) (string, error) {
+	for at := name; at != ""; _, at, _ = strings.Cut(at, ".") {
+		answer, err := r.ask(ctx, at, dns.TypeSOA)
+		if err != nil {
+			return "", err
+		}
+		if len(recordsOf(answer, at, dns.TypeSOA)) > 0 {
+			return at, nil
+		}
+	}
+	return "", fmt.Errorf("%s is in no zone", name)
+}
+
+// nameServers returns a resolver for each name server of a name. Unlike a cache, they do not remember that a record was
+// missing. Servers that the operator has chosen are used as they are, because others may be out of reach.
+func (r Resolver) nameServers(ctx context.Context, name string) []Resolver {
+	var list []Resolver
+	for _, server := range r.Servers {
+		list = append(list, Resolver{[]string{server}})
+	}
+	if len(list) > 0 {
+		return list
+	}
+	if zone, err := r.zone(ctx, name); err == nil {
+		_, records, _ := r.lookup(ctx, zone, dns.TypeNS) // without them, the resolver itself is asked
+		for _, rr := range records {
+			list = append(list, Resolver{[]string{plain(rr.(*dns.NS).Ns)}})
+		}
+	}
+	if len(list) == 0 {
+		return []Resolver{r}
+	}
+	return list
+}
