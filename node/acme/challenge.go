@@ -26,7 +26,7 @@ const challengeLife = orderTimeout
 func (m *Manager) present(ctx context.Context, s *setup, c acme.Challenge, r request) (remove func(), err error) {
 	if c.Type == acme.ChallengeTypeDNS01 {
 		p := acmedns.Publisher{Settings: *s.DNS, Resolver: s.resolver()}
-		withdraw, err := p.Publish(ctx, r.domain, r.delegate, c.DNS01KeyAuthorization())
+		withdraw, err := p.Publish(ctx, c, r.delegate)
 		return func() {
 			if failed := withdraw(); failed != nil && err == nil {
 				m.o.Log.Warn("the TXT record of a challenge was not removed", "domain", r.domain, telemetry.KeyError, failed)

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mholt/acmez/v3/acme"
 	"github.com/miekg/dns"
 
 	"sluice/conf"
@@ -148,27 +149,35 @@ func TestRecords(t *testing.T) {
 	}
 }
 
+// proof is the SHA-256 of t.k in base64url.
+const proof = "dlB0GFFBjq1DwqiLNYRbUrjZLT6IqLn_wqx7amut1k0"
+
+func challengeFor(wildcard string) acme.Challenge {
+	id := acme.Identifier{Type: "dns", Value: strings.TrimPrefix(wildcard, "*.")}
+	return acme.Challenge{Identifier: id, Token: "t", KeyAuthorization: "t.k"}
+}
+
 func TestUpdates(t *testing.T) {
 	z := serve(t, "_acme-challenge.c.test CNAME c.acme.us.test.", "*.apps.us.test CNAME edge.us.test.", `c.acme.us.test TXT "other"`)
 	u := &conf.DNSUpdate{Server: z.Servers[0], KeyName: "Sluice", Key: key, Algorithm: "hmac-sha256"}
 	p := Publisher{conf.ACMEDNS{RFC2136: u, Wait: conf.Duration(time.Hour)}, z.Resolver}
 	for name, at := range map[string]string{"*.c.test": "c.acme.us.test", "*.apps.us.test": "_acme-challenge.apps.us.test"} {
-		remove, err := p.Publish(t.Context(), name, "", "proof")
-		if err != nil || !z.hasText(t.Context(), at, "proof") || z.hasText(t.Context(), "edge.us.test", "proof") {
+		remove, err := p.Publish(t.Context(), challengeFor(name), "")
+		if err != nil || !z.hasText(t.Context(), at, proof) || z.hasText(t.Context(), "edge.us.test", proof) {
 			t.Fatalf("%s: %v; want the record at %s", name, err, at)
 		}
-		if err := remove(); err != nil || z.hasText(t.Context(), at, "proof") || !z.hasText(t.Context(), "c.acme.us.test", "other") {
+		if err := remove(); err != nil || z.hasText(t.Context(), at, proof) || !z.hasText(t.Context(), "c.acme.us.test", "other") {
 			t.Errorf("%s: %v; want only this record removed", name, err)
 		}
 	}
 	u.Key = "d3Jvbmc="
-	if _, err := p.Publish(t.Context(), "*.c.test", "", "proof"); err == nil || !strings.Contains(err.Error(), "NOTAUTH") {
+	if _, err := p.Publish(t.Context(), challengeFor("*.c.test"), ""); err == nil || !strings.Contains(err.Error(), "NOTAUTH") {
 		t.Errorf("a wrong key: %v", err)
 	}
 }
 
 func TestCommandAndWebhook(t *testing.T) {
-	z := serve(t, `_acme-challenge.us.test TXT "proof"`, `_acme-challenge.odd.test CNAME -rf.test.`)
+	z := serve(t, "_acme-challenge.us.test TXT "+proof, `_acme-challenge.odd.test CNAME -rf.test.`)
 	calls := filepath.Join(t.TempDir(), "calls")
 	var posts []string
 	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -184,20 +193,21 @@ func TestCommandAndWebhook(t *testing.T) {
 	} {
 		s.Wait = conf.Duration(time.Hour)
 		p := Publisher{s, z.Resolver}
-		if remove, err := p.Publish(t.Context(), "*.us.test", "", "proof"); err != nil || remove() != nil {
+		if remove, err := p.Publish(t.Context(), challengeFor("*.us.test"), ""); err != nil || remove() != nil {
 			t.Fatal(err)
 		}
 		for name, want := range map[string]string{"*.us.test": "no such zone", "*.odd.test": "is not a name"} {
-			if _, err := p.Publish(t.Context(), name, "", "proof"); err == nil || !strings.Contains(err.Error(), want) {
+			if _, err := p.Publish(t.Context(), challengeFor(name), ""); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: %v, want %q", name, err, want)
 			}
 		}
 	}
-	const args = " _acme-challenge.us.test. proof\n"
+	const args = " _acme-challenge.us.test. " + proof + "\n"
 	if got, _ := os.ReadFile(calls); string(got) != "present"+args+"cleanup"+args+"present"+args {
 		t.Errorf("the command got\n%s", got)
 	}
-	const rest = ` Bearer t {"fqdn":"_acme-challenge.us.test.","value":"proof"}`
+	const rest = ` Bearer t {"fqdn":"_acme-challenge.us.test.","value":"` + proof +
+		`","domain":"us.test","token":"t","key_authorization":"t.k"}`
 	if want := []string{"/dns/present" + rest, "/dns/cleanup" + rest, "/dns/present" + rest}; !slices.Equal(posts, want) {
 		t.Errorf("the webhook got %q, want %q", posts, want)
 	}

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mholt/acmez/v3/acme"
 	"github.com/miekg/dns"
 
 	"sluice/conf"
@@ -38,11 +39,21 @@ type Publisher struct {
 	Resolver Resolver
 }
 
-// Publish sets the TXT record for a name or wildcard, and waits until the name servers have it. The record is set at
-// delegate, or if that is "", where the aliases of the challenge's name lead. The caller calls remove after the
-// challenge, also after an error.
-func (p Publisher) Publish(ctx context.Context, name, delegate, value string) (remove func() error, err error) {
-	at := delegate
+// record is the TXT record of a challenge, as a webhook gets it. The providers of lego compute the first two members
+// from the others.
+type record struct {
+	FQDN             string `json:"fqdn"`
+	Value            string `json:"value"`
+	Domain           string `json:"domain"`
+	Token            string `json:"token"`
+	KeyAuthorization string `json:"key_authorization"`
+}
+
+// Publish sets the TXT record of a challenge, and waits until the name servers have it. The record is set at delegate,
+// or if that is "", where the aliases of the challenge's name lead. The caller calls remove after the challenge, also
+// after an error.
+func (p Publisher) Publish(ctx context.Context, c acme.Challenge, delegate string) (remove func() error, err error) {
+	name, at := c.Identifier.Value, delegate
 	if at == "" {
 		at = ChallengeName(name)
 		aliases, _, err := p.Resolver.lookup(ctx, at, dns.TypeTXT)
@@ -54,17 +65,18 @@ func (p Publisher) Publish(ctx context.Context, name, delegate, value string) (r
 			at = aliases[len(aliases)-1]
 		}
 	}
-	remove = func() error { return p.change(context.WithoutCancel(ctx), cleanup, at, value) }
-	if err := p.change(ctx, present, at, value); err != nil {
+	r := record{at + ".", c.DNS01KeyAuthorization(), name, c.Token, c.KeyAuthorization}
+	remove = func() error { return p.change(context.WithoutCancel(ctx), cleanup, r) }
+	if err := p.change(ctx, present, r); err != nil {
 		return remove, fmt.Errorf("set the TXT record %s: %w", at, err)
 	}
-	p.await(ctx, at, value)
+	p.await(ctx, at, r.Value)
 	return remove, ctx.Err()
 }
 
 // fromWildcard reports whether every name beside that of the challenge has this alias.
 func (p Publisher) fromWildcard(ctx context.Context, name, alias string) bool {
-	aliases, _, _ := p.Resolver.lookup(ctx, "sluice-check."+strings.TrimPrefix(name, "*."), dns.TypeTXT)
+	aliases, _, _ := p.Resolver.lookup(ctx, "sluice-check."+name, dns.TypeTXT)
 	return len(aliases) > 0 && aliases[0] == alias
 }
 
@@ -91,7 +103,8 @@ func (r Resolver) hasText(ctx context.Context, name, value string) bool {
 	return slices.ContainsFunc(records, func(rr dns.RR) bool { return strings.Join(rr.(*dns.TXT).Txt, "") == value })
 }
 
-func (p Publisher) change(ctx context.Context, action, name, value string) error {
+func (p Publisher) change(ctx context.Context, action string, r record) error {
+	name, value := plain(r.FQDN), r.Value
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
 	// The name may come from a customer's alias, and goes to the operator's script.
@@ -102,7 +115,7 @@ func (p Publisher) change(ctx context.Context, action, name, value string) error
 	case s.RFC2136 != nil:
 		return update(ctx, s.RFC2136, action, name, value)
 	case s.Webhook != nil:
-		return post(ctx, s.Webhook, action, name, value)
+		return post(ctx, s.Webhook, action, r)
 	}
 	return run(ctx, p.Settings.Command, action, name, value)
 }
@@ -152,8 +165,8 @@ func (t *tail) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func post(ctx context.Context, w *conf.DNSWebhook, action, name, value string) error {
-	body, err := json.Marshal(map[string]string{"fqdn": dns.Fqdn(name), "value": value})
+func post(ctx context.Context, w *conf.DNSWebhook, action string, r record) error {
+	body, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}

@@ -54,7 +54,7 @@ export function AddDomain({ tenant, onClose }: { tenant?: string | undefined; on
 /** One domain with its records and the message for the customer. It follows the domain while it is open. */
 export function OneDomain({ name, onClose }: { name: string; onClose: () => void }) {
   const params = { path: { name } };
-  const domain = useLoad((signal) => ok(api.GET("/api/v1/domains/{name}", { params, signal })), [name], { every: 2000 });
+  const domain = useLoad((signal) => ok(api.GET("/api/v1/domains/{name}", { params: { path: { name } }, signal })), [name], { every: 2000 });
   const [removing, setRemoving] = useState(false);
   const check = async () => {
     await ok(api.POST("/api/v1/domains/{name}/check", { params }));

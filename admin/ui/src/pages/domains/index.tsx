@@ -32,7 +32,7 @@ export function Domains() {
         <h1>Domains</h1>
         {may("admin") && <button type="button" class="main" onClick={() => setAdding(true)}><Icon name="plus" /> Add domain</button>}
       </header>
-      <Queue turn={turn} />
+      <Queue />
       <Filters>
         <Find name="q" label="Name" />
         <Find name="tenant" label="Tenant" />
@@ -64,9 +64,9 @@ function about(seconds: number): string {
   return minutes < 2880 ? `about ${Math.round(minutes / 60)} hours` : `about ${exact(Math.round(minutes / 1440))} days`;
 }
 
-function Queue({ turn }: { turn: number }) {
+function Queue() {
   const [add, setAdd] = useState(0);
-  const { data: queue } = useLoad((signal) => ok(api.GET("/api/v1/domain-queue", { params: { query: { add } }, signal })), [add, turn], { every: 5000 });
+  const { data: queue } = useLoad((signal) => ok(api.GET("/api/v1/domain-queue", { params: { query: { add } }, signal })), [add], { every: 5000 });
   const count = (status: Domain["status"]) => exact(queue?.domains[status] ?? 0);
   return (
     <>
