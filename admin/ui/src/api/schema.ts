@@ -1709,6 +1709,258 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/domain-queue": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The certificates that wait to be ordered, and how long that takes */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description Count so many more new domains, each below another registered domain. */
+                    add?: number;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The queue. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["DomainQueue"];
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/domains": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The domains of tenants */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description Items on a page, 100 by default. */
+                    limit?: components["parameters"]["limit"];
+                    /** @description next of the previous page. */
+                    after?: components["parameters"]["after"];
+                    /** @description id or updated; - in front reverses the order. */
+                    sort?: string;
+                    /** @description Only domains of this tenant. */
+                    tenant?: string;
+                    /** @description Only domains with this status. */
+                    status?: "waiting_for_dns" | "queued" | "failed" | "active" | "given_up";
+                    /** @description Part of the name. */
+                    q?: string;
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The domains. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            items: components["schemas"]["Domain"][];
+                            next?: components["schemas"]["Next"];
+                        };
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        put?: never;
+        /**
+         * Give a tenant a domain
+         * @description The answer has the DNS records to set. The call can be repeated. A domain of another tenant is refused with 409, unless it was given up.
+         */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody: {
+                content: {
+                    "application/json": {
+                        /** @description A host name or wildcard, such as api.acme.com, bücher.example or *.apps.acme.com. */
+                        name: string;
+                        /** @description The domain leads to the gateway through a CDN or another proxy, so its addresses are not checked, and it is never given up. */
+                        proxied?: boolean;
+                        tenant: string;
+                    };
+                };
+            };
+            responses: {
+                /** @description The domain. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Domain"];
+                    };
+                };
+                /** @description The domain. */
+                201: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Domain"];
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/domains/{name}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * A domain, and what is still to do
+         * @description It also knows the names in acme.domains, whose tenant is empty.
+         */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description 404 unless the domain is this tenant's. */
+                    tenant?: string;
+                };
+                header?: never;
+                path: {
+                    name: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The domain. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Domain"];
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        put?: never;
+        post?: never;
+        /** Remove a domain */
+        delete: {
+            parameters: {
+                query?: {
+                    /** @description 404 unless the domain is this tenant's. */
+                    tenant?: string;
+                    /** @description Reason for the audit log. */
+                    reason?: components["parameters"]["reason"];
+                };
+                header?: never;
+                path: {
+                    name: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The domain is removed. */
+                204: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content?: never;
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/domains/{name}/check": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Check a domain now
+         * @description Asks DNS for its records and the authority whether to replace its certificate, and ends the wait after a failed order. The authority's limits still apply. Answers within ten seconds.
+         */
+        post: {
+            parameters: {
+                query?: {
+                    /** @description 404 unless the domain is this tenant's. */
+                    tenant?: string;
+                };
+                header?: never;
+                path: {
+                    name: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The domain. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["Domain"];
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/drains": {
         parameters: {
             query?: never;
@@ -5111,6 +5363,67 @@ export interface components {
             engine?: string;
             /** @description Number of nodes that get no answer from it. */
             nodes_without: number;
+        };
+        Domain: {
+            /** @description More for the operator. It may name internal systems. */
+            detail?: string;
+            /**
+             * Format: date-time
+             * @description When a queued domain will have its certificate.
+             */
+            expected?: string;
+            /**
+             * Format: date-time
+             * @description Of the certificate.
+             */
+            expires?: string;
+            /** @description What is wrong and what to do, in words for the customer. */
+            message: string;
+            /** @description In lower case and ASCII. */
+            name: string;
+            /**
+             * Format: date-time
+             * @description After a failed order.
+             */
+            next_try?: string;
+            proxied?: boolean;
+            /** @description The DNS records that the customer must set. */
+            records: {
+                name: string;
+                /** @enum {string} */
+                type: "CNAME" | "A" | "AAAA" | "ALIAS";
+                value: string;
+            }[];
+            /**
+             * Format: date-time
+             * @description When the certificate is replaced.
+             */
+            renews?: string;
+            revision?: number;
+            /** @enum {string} */
+            status: "waiting_for_dns" | "queued" | "failed" | "active" | "given_up";
+            tenant: string;
+            /** @description An international name as people write it. */
+            unicode?: string;
+            /** Format: date-time */
+            updated_at?: string;
+            updated_by?: string;
+        };
+        DomainQueue: {
+            /** @description The number of domains by status. */
+            domains: {
+                [key: string]: number;
+            };
+            /** @description The limit of orders. Absent if there is none. */
+            limit?: string;
+            /** @description First certificates that can be ordered. */
+            new: number;
+            /** @description Until when and why the authority takes no orders. */
+            paused?: string;
+            /** @description Renewals that are due. */
+            renewals: number;
+            /** @description Until all are issued, if no order fails. */
+            seconds: number;
         };
         Drain: {
             by: string;
