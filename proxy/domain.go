@@ -24,10 +24,10 @@ func (g *Gateway) admitAtDomain(req *request, host string, wrong error) (visitor
 	return d.Visitor, wrong
 }
 
-// isMisdirected reports whether the connection was made to a tenant's domain, and the request is for a host that is not
+// isForOtherDomain reports whether the connection was made to a tenant's domain, and the request is for a host that is not
 // that tenant's. The host alone names the tenant, so this only spares the client an answer that it would take for that
 // of the domain. Names with one parent pass, because browsers share a connection among the names of a wildcard.
-func (g *Gateway) isMisdirected(req *request) bool {
+func (g *Gateway) isForOtherDomain(req *request) bool {
 	state, host := req.r.TLS, req.origin.host
 	if g.deps.Domains.Empty() || state == nil || req.origin.trusted || state.ServerName == host {
 		return false
@@ -45,4 +45,4 @@ func (g *Gateway) isMisdirected(req *request) bool {
 	return !strings.Contains(parent, ".") || !strings.EqualFold(parent, connectedParent)
 }
 
-var refusedMisdirected = &refusal{code: codeMisdirected}
+var refusedOtherDomain = &refusal{code: codeOtherDomain}

@@ -6,8 +6,8 @@ import (
 
 // matchRoute finds the routes that could answer the request. Which of them does may depend on the caller.
 func (g *Gateway) matchRoute(req *request) *refusal {
-	if g.isMisdirected(req) {
-		return refusedMisdirected
+	if g.isForOtherDomain(req) {
+		return refusedOtherDomain
 	}
 	if isPreflight(req.r) && g.matchPreflight(req) {
 		return nil
