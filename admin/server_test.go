@@ -175,6 +175,11 @@ func TestHealthAndMetricsNeedNoToken(t *testing.T) {
 	if w := ask(t, s, "GET", "/readyz", ""); w.Code != 503 || !strings.Contains(w.Body.String(), "none yet") {
 		t.Errorf("not ready: %d %s", w.Code, w.Body)
 	}
+	for excluded, want := range map[string]int{"draining": 503, "keys": 200, "draining&exclude=keys": 200} {
+		if w := ask(t, s, "GET", "/readyz?exclude="+excluded, ""); w.Code != want {
+			t.Errorf("without %s: %d, want %d", excluded, w.Code, want)
+		}
+	}
 	health.Set("keys", nil)
 	if w := ask(t, s, "GET", "/readyz", ""); w.Code != 200 {
 		t.Errorf("ready: %d", w.Code)

@@ -31,6 +31,7 @@ func chartDefinitions(t *testing.T) string {
 	if err := json.Unmarshal([]byte(text), &root); err != nil {
 		t.Fatal(err)
 	}
+	splitEnums(root)
 	definitions := root["$defs"].(map[string]any)
 	delete(definitions["Cluster"].(map[string]any), "required") // the chart adds the secret
 	maps.DeleteFunc(root, func(key string, _ any) bool { return strings.HasPrefix(key, "$") })
@@ -44,6 +45,25 @@ func chartDefinitions(t *testing.T) string {
 		out.WriteString(",\n    \"" + name + "\": " + string(line))
 	}
 	return out.String() + "\n  }\n}\n"
+}
+
+// splitEnums gives the numbers of an enum one of their own. Helm 4.2 takes "503" and 503 for the same item, and then
+// refuses the whole schema.
+func splitEnums(schema any) {
+	switch s := schema.(type) {
+	case []any:
+		for _, inner := range s {
+			splitEnums(inner)
+		}
+	case object:
+		splitEnums(slices.Collect(maps.Values(s)))
+		values, _ := s["enum"].([]any)
+		isNumber := func(v any) bool { _, is := v.(float64); return is }
+		if first := slices.IndexFunc(values, isNumber); first > 0 { // the words come first
+			delete(s, "enum")
+			s["anyOf"] = []any{object{"enum": values[:first]}, object{"enum": values[first:]}}
+		}
+	}
 }
 
 // TestChartValues checks the files of values in this repository with the schema, as Helm does.

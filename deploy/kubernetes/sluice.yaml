@@ -1,5 +1,5 @@
 # Three gateways that share quotas and bans by gossip. docs/kubernetes.md explains them, and the Helm chart from which
-# make chart writes this file (chart 39fd8b7a936e8d19; its values are in values.yaml).
+# make chart writes this file (chart 4ead3ba979768ffc; its values are in values.yaml).
 #
 #   kubectl create secret generic sluice --from-literal=gossip="$(openssl rand -base64 32)" --from-literal=token="$(openssl rand -hex 24)"
 #   kubectl apply -f sluice.yaml
@@ -93,7 +93,6 @@ spec:
     - name: http
       port: 80
       targetPort: http
-
 ---
 # Source: sluice/templates/services.yaml
 # The pods find each other through this service, ready or not. Prometheus finds them, too.
@@ -177,7 +176,7 @@ spec:
           readinessProbe:
             failureThreshold: 3
             httpGet:
-              path: /readyz
+              path: /readyz?exclude=draining
               port: admin
             periodSeconds: 5
             timeoutSeconds: 5

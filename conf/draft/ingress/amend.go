@@ -59,7 +59,8 @@ func (im *importer) canary(d *draft.Draft, e *draft.Route, l *location) {
 	upstream.Host = address
 	main.Upstreams = []conf.Upstream{{URL: upstream.String()}}
 	total := cmp.Or(max(in.get("canary-weight-total").Int(), 0), 100)
-	split := conf.Split{Weight: conf.Percent(float64(min(max(in.get("canary-weight").Int(), 0), total)) / float64(total))}
+	weight := min(max(in.get("canary-weight").Int(), 0), total)
+	split := conf.Split{Weight: conf.Percent(float64(weight) / float64(total))}
 	for _, name := range []string{"canary-by-cookie", "canary-by-header-pattern"} {
 		if in.text(name) != "" {
 			im.remark(in.get(name), lost[name])

@@ -25,7 +25,7 @@ var plain = map[string]string{
 
 // lost says why annotations that refuse nobody are not carried over.
 var lost = map[string]string{
-	"custom-http-errors":       "services' errors are passed on; for errors of sluice, name an HTML file in error_pages",
+	"custom-http-errors":       "services' errors are passed on; for those of sluice, see error_pages",
 	"default-backend":          "add the Service to the upstreams, with backup: true",
 	"custom-headers":           "write the headers in response.headers",
 	"mirror-target":            "name the service that gets the copies in mirror",
@@ -272,8 +272,8 @@ func (im *importer) balance(l *location, address string) string {
 // guarding matches the settings of the controller that may refuse callers.
 var guarding = regexp.MustCompile(`auth-url|^block-|snippet|^plugins$`)
 
-// settings reads the controller's ConfigMap. What is an annotation, too, is the default of all Ingresses. It returns the
-// directives for all servers.
+// settings reads the controller's ConfigMap. What is an annotation, too, is the default of all Ingresses. It returns
+// the directives for all servers.
 func (im *importer) settings() (all crossplane.Directives) {
 	if !im.controller.Exists() {
 		im.remarks = append(im.remarks, draft.Remark{Why: "the ConfigMap ingress-nginx-controller is not here; it " +

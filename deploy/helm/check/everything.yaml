@@ -25,10 +25,11 @@ service:
   loadBalancerSourceRanges: [198.51.100.0/24]
 ingress:
   enabled: true
-  className: nginx
+  className: example
   annotations: {cert-manager.io/cluster-issuer: letsencrypt}
   hosts: [api.example.com, "*.example.org"]
   tls: [{hosts: [api.example.com], secretName: api}]
+gatewayAPI: {enabled: true, className: public, service: {annotations: {example.com/kind: network}}}
 persistence: {storageClass: fast, size: 10Gi}
 nodeSelector: {kubernetes.io/os: linux}
 tolerations: [{key: edge, operator: Exists, effect: NoSchedule}]

@@ -22,6 +22,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 	"k8s.io/pod-security-admission/api"
@@ -129,6 +130,12 @@ func (all *objects) decode(kind string, text []byte) error {
 		return yaml.UnmarshalStrict(text, new(corev1.Secret))
 	case "v1 ServiceAccount":
 		return yaml.UnmarshalStrict(text, new(corev1.ServiceAccount))
+	case "rbac.authorization.k8s.io/v1 Role", "rbac.authorization.k8s.io/v1 ClusterRole":
+		return yaml.UnmarshalStrict(text, new(rbacv1.Role))
+	case "rbac.authorization.k8s.io/v1 RoleBinding", "rbac.authorization.k8s.io/v1 ClusterRoleBinding":
+		return yaml.UnmarshalStrict(text, new(rbacv1.RoleBinding))
+	case "gateway.networking.k8s.io/v1 GatewayClass", "apiextensions.k8s.io/v1 CustomResourceDefinition":
+		return nil // make conformance gives them to an API server
 	}
 	return errors.New("the kind is not known here")
 }

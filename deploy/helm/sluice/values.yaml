@@ -16,6 +16,18 @@ config:
 #  routes:
 #    - {path: /items/*, service: items, auth: none}
 
+# Serve the Gateways of a class, with their HTTPRoutes and GRPCRoutes. Install the definitions of the Gateway API first.
+# templates/gatewayapi.yaml lists the rights that the pods get.
+gatewayAPI:
+  enabled: false
+  className: sluice # each release needs its own
+  policyCRD: true # the definition of RoutePolicy; only one release can own it
+  # Each Gateway gets a Service. With Local, clients keep their addresses.
+  service:
+    type: LoadBalancer
+    externalTrafficPolicy: Local
+    annotations: {}
+
 # A ConfigMap with the key sluice.yaml, in place of config. The chart changes nothing in it: start with the one that it
 # writes.
 existingConfigMap: ""
@@ -45,8 +57,8 @@ service:
   annotations: {}
   labels: {}
 
-# An Ingress that leads all paths of its hosts to the first port, for a controller such as ingress-nginx. Without hosts, it
-# takes the requests of every host.
+# An Ingress that leads all paths of its hosts to the first port, for a cluster that has an ingress controller already.
+# sluice needs none. Without hosts, it takes the requests of every host.
 ingress:
   enabled: false
   className: ""
@@ -72,9 +84,10 @@ persistence:
   storageClass: ""
   size: 1Gi
 
-# One slow answer changes nothing. A pod that stops is taken out at once, whatever its probe returns.
+# One slow answer changes nothing. A pod that stops is taken out at once, whatever its probe returns. Its probe must go on
+# passing: otherwise kube-proxy drops the connections that a load balancer still sends to its machine.
 readinessProbe:
-  httpGet: {path: /readyz, port: admin}
+  httpGet: {path: "/readyz?exclude=draining", port: admin}
   periodSeconds: 5
   timeoutSeconds: 5
   failureThreshold: 3
@@ -96,7 +109,7 @@ priorityClassName: ""
 podAnnotations: {}
 podLabels: {}
 
-# sluice does not use the API of Kubernetes, so its pods get no token.
+# Only with gatewayAPI do the pods get a token. Then the chart makes an account, unless you name one.
 serviceAccount:
   create: false
   name: ""

@@ -14,8 +14,24 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{ .Values.existingSecret | default (include "sluice.name" .) }}
 {{- end }}
 
+{{/* The rights of the Gateway API never go to the account "default", which other pods have, too. */}}
+{{- define "sluice.makesAccount" -}}
+{{ if or .Values.serviceAccount.create (and (.Values.gatewayAPI).enabled (not .Values.serviceAccount.name)) }}yes{{ end }}
+{{- end }}
+
 {{- define "sluice.serviceAccount" -}}
-{{ .Values.serviceAccount.name | default (ternary (include "sluice.name" .) "default" .Values.serviceAccount.create) }}
+{{ .Values.serviceAccount.name | default (ternary "default" (include "sluice.name" .) (empty (include "sluice.makesAccount" .))) }}
+{{- end }}
+
+{{/* Each class has a controller of its own, so that two releases do not serve the same Gateways. */}}
+{{- define "sluice.controller" -}}
+sluice.dev/{{ ternary "gateway-controller" .Values.gatewayAPI.className (eq .Values.gatewayAPI.className "sluice") }}
+{{- end }}
+
+{{/* Not empty when only an ingress and other pods can connect. Gateways take their settings from the first listener. */}}
+{{- define "sluice.internal" -}}
+{{- $gateways := and (.Values.gatewayAPI).enabled (ne .Values.gatewayAPI.service.type "ClusterIP") }}
+{{- if and (eq .Values.service.type "ClusterIP") (not $gateways) }}yes{{ end }}
 {{- end }}
 
 {{/* The configuration that was given, with what only the chart knows. */}}
@@ -27,8 +43,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 {{- $_ := unset ($given.node | default dict) "name" }}{{/* each pod has its own */}}
 {{- $listener := dict "address" ":8080" }}
-{{- if eq .Values.service.type "ClusterIP" }}
-  {{- /* Only an ingress and other pods can connect. */}}
+{{- if include "sluice.internal" . }}
   {{- $_ := set $listener "trusted_proxies" (list "10.0.0.0/8" "172.16.0.0/12" "192.168.0.0/16" "100.64.0.0/10" "fc00::/7") }}
   {{- $_ := set $listener "trusted_headers" (list "X-Forwarded-For" "X-Forwarded-Proto") }}
 {{- end }}
@@ -51,6 +66,16 @@ app.kubernetes.io/instance: {{ .Release.Name }}
     "secret" "${SLUICE_GOSSIP_KEY}"
     "nodes" $nodes) }}
 {{- end }}
+{{- if (.Values.gatewayAPI).enabled }}
+  {{- $service := pick .Values.gatewayAPI.service "type" "annotations" }}
+  {{- if ne $service.type "ClusterIP" }}
+    {{- $_ := set $service "external_traffic_policy" .Values.gatewayAPI.service.externalTrafficPolicy }}
+  {{- end }}
+  {{- $_ := set $own "kubernetes" (dict
+    "controller" (include "sluice.controller" .)
+    "pods" (dict "app" (include "sluice.name" .))
+    "service" $service) }}
+{{- end }}
 {{- toYaml (mergeOverwrite $defaults $given $own) }}
 {{- end }}
 
@@ -58,7 +83,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- define "sluice.atStart" -}}
 {{- $config := include "sluice.config" . | fromYaml }}
 {{- $parts := list
-  (pick $config "admin" "redis" "store" "traces")
+  (pick $config "admin" "kubernetes" "redis" "store" "traces")
   (omit ($config.cluster | default dict) "nodes")
   (omit ($config.logs | default dict) "level")
   (pick ($config.limits | default dict) "durable" "key" "partition") }}

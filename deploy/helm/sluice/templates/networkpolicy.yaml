@@ -14,6 +14,9 @@ spec:
         {{- range $port, $_ := .Values.ports }}
         - {port: {{ $port }}}
         {{- end }}
+        {{- if (.Values.gatewayAPI).enabled }}
+        - {port: 10000, endPort: 29999} # where the Services of Gateways lead
+        {{- end }}
       {{- with .Values.networkPolicy.from }}
       from: {{- toYaml . | nindent 8 }}
       {{- end }}

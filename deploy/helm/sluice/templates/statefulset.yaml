@@ -26,7 +26,7 @@ spec:
       # More than drain_delay and drain_timeout together.
       terminationGracePeriodSeconds: {{ add .Values.drain.delaySeconds .Values.drain.timeoutSeconds 10 }}
       serviceAccountName: {{ include "sluice.serviceAccount" . }}
-      automountServiceAccountToken: false
+      automountServiceAccountToken: {{ (.Values.gatewayAPI).enabled | default false }}
       securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
       {{- $spread := list }}
       {{- range .Values.topologySpreadConstraints }}
