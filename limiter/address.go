@@ -124,9 +124,12 @@ type receipt struct {
 	fullAfter  int64
 }
 
-// charge takes c from k under r, or nothing, and fills in q. When take is false, it only checks whether c
-// would fit. When the table is closed, it takes nothing and returns a zero Quota.
-func (t *addresses) charge(r *Rule, k Key, now Instant, c int64, take bool, q *Quota) (rc receipt, ok, evicted bool) {
+// charge takes c from the quota of k under r and burst from its burst, or nothing, and fills in q. When take is false,
+// it only checks whether they would fit.
+// When the table is closed, it takes nothing and returns a zero Quota.
+func (t *addresses) charge(
+	r *Rule, k Key, now Instant, c, burst int64, take bool, q *Quota,
+) (rc receipt, ok, evicted bool) {
 	s := t.set(k, take)
 	tick, offsetNS := r.at(now)
 	if s == nil {
@@ -153,7 +156,7 @@ func (t *addresses) charge(r *Rule, k Key, now Instant, c int64, take bool, q *Q
 	}
 	log := a.log(r, tick)
 	account := core.Account{Log: log}
-	wait := r.burstWait(a.burstFullNS, now, c, q)
+	wait := r.burstWait(a.burstFullNS, now, burst, q)
 	if lack := c - account.Pool(r.limit); lack > 0 {
 		q.Wait, q.BurstRefused = max(wait, r.quotaWait(&account, c, tick, offsetNS)), false
 	} else {
@@ -163,7 +166,7 @@ func (t *addresses) charge(r *Rule, k Key, now Instant, c int64, take bool, q *Q
 		rc.at, _ = account.Spend(r.limit, tick+1, c, addressRuns)
 		rc.fullBefore = a.burstFullNS
 		if r.intervalNS > 0 {
-			a.burstFullNS, _ = core.Burst(a.burstFullNS, now.MonoNS, r.intervalNS, r.toleranceNS, c)
+			a.burstFullNS, _ = core.Burst(a.burstFullNS, now.MonoNS, r.intervalNS, r.toleranceNS, burst)
 			q.BurstRemaining = core.BurstLeft(a.burstFullNS, now.MonoNS, r.intervalNS, r.toleranceNS)
 		}
 		rc.fullAfter = a.burstFullNS
@@ -193,6 +196,24 @@ func (t *addresses) refund(k Key, c int64, rc receipt) {
 	if a.burstFullNS == rc.fullAfter {
 		a.burstFullNS = rc.fullBefore
 	}
+}
+
+// settle replaces the tokens that were charged to k at the moment heldAt by cost, even beyond the limit.
+func (t *addresses) settle(r *Rule, k Key, now, heldAt Instant, held, cost int64) {
+	s := t.set(k, true)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	a := s.find(k)
+	if a == nil {
+		return // it was evicted in the meantime, and starts anew
+	}
+	tick, _ := r.at(now)
+	log := a.log(r, tick)
+	if at, _ := r.at(heldAt); tick.Before(at + 1 + r.limit.Span) {
+		log.Remove(at+1, uint32(held))
+	}
+	log.Add(tick+1, uint32(max(0, min(cost, MaxRequests-log.Used()))), addressRuns)
+	a.storeLog(&log)
 }
 
 // has reports whether k is in the table.

@@ -218,7 +218,8 @@ func (b *bucket) fetchStatus(r *Rule, now Instant, d *Decision) {
 
 // fillStatus fills q with the present state of a key, and with the wait of a request of cost c. tried says that
 // the request has just been refused for lack of tokens. It takes the mutex. b may be nil.
-func (b *bucket) fillStatus(r *Rule, now Instant, c int64, tried bool, q *Quota) {
+func (b *bucket) fillStatus(ch *Charge, now Instant, c int64, tried bool, q *Quota) {
+	r := ch.Rule
 	if b == nil {
 		r.fillUnused(q)
 		return
@@ -234,7 +235,7 @@ func (b *bucket) fillStatus(r *Rule, now Instant, c int64, tried bool, q *Quota)
 	b.publish(st.free, st.oldest)
 	*q = Quota{Limit: r.limit.Tokens, ResetAfter: st.reset}
 	q.Remaining = min(max(0, tokensIn(b.word.Load())+st.free), q.Limit)
-	burst := b.burstWait(r, now, c, q)
+	burst := b.burstWait(r, now, max(0, ch.Cost), q)
 	q.Wait, q.BurstRefused = max(burst, st.wait), burst > 0 && st.wait == 0
 	if st.wait > 0 { // otherwise Unanswered is what the burst has said
 		if q.Unanswered = st.unanswered; !q.Unanswered {

@@ -83,7 +83,7 @@ func (l *Limiter) addressRefuses(now Instant, charges []Charge) bool {
 	for i := range charges {
 		if ch := &charges[i]; ch.Key.ofAddress() && ch.Cost > 0 && !ch.Shadow {
 			var q Quota
-			if _, fits, _ := l.addresses.charge(ch.Rule, ch.Key, now, ch.Cost, false, &q); !fits {
+			if _, fits, _ := l.addresses.charge(ch.Rule, ch.Key, now, ch.least(), ch.Cost, false, &q); !fits {
 				return true
 			}
 		}
@@ -141,7 +141,9 @@ func (l *Limiter) decide(now Instant, charges []Charge, d *Decision, onlyRefuse 
 		l.fillRefused(now, charges, steps[:len(charges)], d)
 	}
 	for i := range charges {
-		d.Quotas[i].Zone = steps[i].zone
+		if d.Quotas[i].Zone, d.Quotas[i].Held = steps[i].zone, 0; charges[i].Hold.ID != 0 {
+			l.noteHold(now, &charges[i], &steps[i], &d.Quotas[i])
+		}
 	}
 	d.summarize(now, charges)
 
@@ -162,7 +164,7 @@ func (l *Limiter) precheck(now Instant, charges []Charge, steps []step, d *Decis
 	pass := true
 	for i := range charges {
 		ch, s, q := &charges[i], &steps[i], &d.Quotas[i]
-		s.cost, q.Unanswered = max(0, ch.Cost), false
+		s.cost, q.Unanswered = ch.least(), false
 		if ch.Key.ofAddress() {
 			continue
 		}
@@ -178,7 +180,7 @@ func (l *Limiter) precheck(now Instant, charges []Charge, steps []step, d *Decis
 			continue
 		}
 		tick, offsetNS := ch.Rule.at(now)
-		burst := s.bucket.burstExhaustedFor(ch.Rule, now, s.cost, q)
+		burst := s.bucket.burstExhaustedFor(ch.Rule, now, ch.Cost, q)
 		quota := s.bucket.exhaustedFor(ch.Rule, tick, offsetNS, s.cost)
 		if burst == 0 && quota == 0 {
 			continue
@@ -189,7 +191,7 @@ func (l *Limiter) precheck(now Instant, charges []Charge, steps []step, d *Decis
 		q.BurstRefused = quota == 0
 		q.Wait = max(burst, quota)
 		if quota == 0 && q.Remaining < s.cost {
-			s.bucket.fillStatus(ch.Rule, now, s.cost, s.didNotFit, q) // the quota may have the longer wait
+			s.bucket.fillStatus(ch, now, s.cost, s.didNotFit, q) // the quota may have the longer wait
 		}
 		if ch.Shadow {
 			d.WouldRefuse |= 1 << i
@@ -224,8 +226,9 @@ func (l *Limiter) acquire(now Instant, charges []Charge, steps []step, d *Decisi
 			continue
 		}
 		// A single quota is spent at once.
-		alone := len(charges) == 1 && ch.Rule.intervalNS == 0
-		if !l.reserve(s, ch, now, alone, d, count) {
+		alone := len(charges) == 1 && ch.Rule.intervalNS == 0 && ch.Hold.ID == 0
+		held := ch.Hold.Tokens > s.cost && l.reserveMore(s, ch, now, d, count)
+		if !held && (d.moved || !l.reserve(s, ch, now, alone, d, count)) {
 			s.zone = Amber
 			if d.moved || !fail(i, ch, s, d) {
 				d.Zone = Amber
@@ -241,7 +244,11 @@ func (l *Limiter) acquire(now Instant, charges []Charge, steps []step, d *Decisi
 			if !ch.Key.ofAddress() {
 				continue
 			}
-			rc, ok, evicted := l.addresses.charge(ch.Rule, ch.Key, now, s.cost, s.cost > 0, q)
+			if ch.Hold.Tokens > s.cost && s.cost > 0 {
+				l.addresses.charge(ch.Rule, ch.Key, now, 0, 0, false, q)
+				s.cost = max(s.cost, min(ch.Hold.Tokens, q.Remaining))
+			}
+			rc, ok, evicted := l.addresses.charge(ch.Rule, ch.Key, now, s.cost, max(0, ch.Cost), s.cost > 0, q)
 			if evicted {
 				count.evicted.Add(1)
 			}
@@ -268,7 +275,7 @@ func (l *Limiter) acquire(now Instant, charges []Charge, steps []step, d *Decisi
 			if s.state != reserved || ch.Rule.intervalNS == 0 {
 				continue
 			}
-			ok, asked := s.takeBurst(ch.Rule, now, d)
+			ok, asked := s.takeBurst(ch.Rule, now, ch.Cost, d)
 			if asked {
 				s.zone, d.Zone = Amber, Amber
 			}
@@ -332,11 +339,11 @@ func (l *Limiter) reserve(s *step, ch *Charge, now Instant, commit bool, d *Deci
 
 // takeBurst charges the burst of a reserved step. asked reports whether the authority was asked for more of
 // it.
-func (s *step) takeBurst(r *Rule, now Instant, d *Decision) (ok, asked bool) {
+func (s *step) takeBurst(r *Rule, now Instant, c int64, d *Decision) (ok, asked bool) {
 	if s.bucket.remote() != nil {
-		s.burstLeft, ok, asked = s.bucket.takeRemoteBurst(r, now, s.cost, d)
+		s.burstLeft, ok, asked = s.bucket.takeRemoteBurst(r, now, c, d)
 	} else {
-		s.fullBefore, s.fullAfter, s.burstLeft, ok = s.bucket.takeBurst(r, now, s.cost)
+		s.fullBefore, s.fullAfter, s.burstLeft, ok = s.bucket.takeBurst(r, now, c)
 	}
 	if ok {
 		s.state = burstTaken
@@ -344,18 +351,20 @@ func (s *step) takeBurst(r *Rule, now Instant, d *Decision) (ok, asked bool) {
 	return ok, asked
 }
 
-// commitAll spends what was reserved, and fills in the quotas of an admitted request.
+// commitAll spends what was reserved, except for holds, and fills in the quotas of an admitted request.
 func commitAll(now Instant, charges []Charge, steps []step, d *Decision) {
 	for i := range charges {
 		ch, s, q := &charges[i], &steps[i], &d.Quotas[i]
 		switch s.state {
 		case reserved, burstTaken:
-			s.bucket.commit(ch.Rule, now, s.cost)
+			if ch.Hold.ID == 0 {
+				s.bucket.commit(ch.Rule, now, s.cost)
+			}
 		case done:
 		case charged, answered:
 			continue // its Quota is complete
 		default:
-			s.bucket.fillStatus(ch.Rule, now, s.cost, s.didNotFit, q)
+			s.bucket.fillStatus(ch, now, s.cost, s.didNotFit, q)
 			continue
 		}
 		tick, offsetNS := ch.Rule.at(now)
@@ -398,10 +407,10 @@ func (l *Limiter) fillRefused(now Instant, charges []Charge, steps []step, d *De
 		switch {
 		case s.state == answered:
 		case ch.Key.ofAddress():
-			l.addresses.charge(ch.Rule, ch.Key, now, s.cost, false, q)
+			l.addresses.charge(ch.Rule, ch.Key, now, ch.least(), max(0, ch.Cost), false, q)
 		default:
 			s.bucket.fetchStatus(ch.Rule, now, d)
-			s.bucket.fillStatus(ch.Rule, now, s.cost, s.didNotFit, q)
+			s.bucket.fillStatus(ch, now, ch.least(), s.didNotFit, q)
 		}
 	}
 }

@@ -17,6 +17,17 @@ type Charge struct {
 	// neither empty nor above the limit. An emergency bypass is the same: every charge of the request is in
 	// shadow mode.
 	Shadow bool
+	// Hold, unless it is zero, sets tokens aside for a request whose cost is known only afterwards. Cost is then the
+	// least that must be free, and what the burst is charged.
+	Hold Hold
+}
+
+// least is the number of tokens without which the charge does not fit.
+func (ch *Charge) least() int64 {
+	if ch.Hold.Whole && ch.Cost > 0 {
+		return max(ch.Cost, ch.Hold.Tokens)
+	}
+	return max(0, ch.Cost)
 }
 
 // Zone is how a limit was decided.
@@ -62,6 +73,8 @@ type Quota struct {
 	// Unanswered says that the charge did not fit because no authority answered. Whether the quota is used up
 	// is not known.
 	Unanswered bool
+	// Held is the number of tokens that were set aside for the Hold of an admitted charge.
+	Held int64
 	// Zone is that of this charge; the Decision has the request's.
 	Zone Zone
 }

@@ -54,6 +54,12 @@
 // have if the limit were enforced, and the number of reports is the number of refusals that enforcing would
 // cause. When the limit is enforced later, the window is neither empty nor above the limit.
 //
+// # Costs that are known afterwards
+//
+// A charge with a [Hold] reserves tokens until [Limiter.Settle], which spends the real cost and puts back the rest. A
+// cost above the hold is an overdraft: it counts, although invariant 1 then no longer holds, and nothing is admitted
+// until the window has room again. hold.go has the details.
+//
 // # Full tables
 //
 // When the table of keys is full and a short search finds no idle bucket, keys without a bucket share one for

@@ -25,6 +25,9 @@ import (
 // and the successor, an incarnation of its own, takes new ones. The allocation tables that the node owns do
 // move: see lease.Node.ExportState. Addresses move as without a cluster.
 //
+// Holds go back before the buckets move, and the successor takes them again, whether they still fit or not. The
+// predecessor settles them there.
+//
 // Marks do not move. The first request that does not fit sets them again. Counters do not move, either.
 
 // Handover moves a limiter to another process. One goroutine calls its methods, in the order shown above.
@@ -58,14 +61,17 @@ func (l *Limiter) BeginHandover() (*Handover, error) {
 // exportWait is how long Export waits for requests that have reserved tokens. They take microseconds.
 const exportWait = time.Second
 
-// Export takes every bucket out of the tables, and calls send with parts of them. Import accepts the parts in
-// any order. After an error the caller must call Resume.
-func (h *Handover) Export(send func(chunk []byte) error) error {
+// Export takes every bucket out of the tables, and calls send with parts of them. Import needs the parts in
+// this order. After an error the caller must call Resume.
+func (h *Handover) Export(send func(chunk []byte) error) (err error) {
 	keys, addresses := h.l.keys, h.l.addresses
 	// Decisions check these under the lock of what they change. A decision that finds them unset has finished
 	// before Export gets that lock.
 	keys.closed.Store(true)
 	addresses.closed.Store(true)
+	holds := h.l.releaseHolds()
+	// They come last, and also after an error, because Resume needs them.
+	defer func() { err = errors.Join(err, h.exportHolds(holds, send, err == nil)) }()
 	if h.l.leases != nil {
 		h.clusterState = h.l.leases.returnAll()
 	}

@@ -3,6 +3,7 @@ package limiter
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -17,6 +18,7 @@ import (
 //	  rule     length, definition; rules are numbered in this order
 //	  bucket   rule, key (16), full, runs
 //	  address  unitNS, key (16), full, runs
+//	  hold     length and definition of the rule, key (16), id, tokens, monoNS, unixNS
 //	runs: count, then stamp (the first) or gap, and uses, of each
 //
 // Stamps and full are in the sender's time. Its present was monoNS when the machine's monotonic clock, which
@@ -28,6 +30,7 @@ const (
 	recordRule    = 'r'
 	recordBucket  = 'b'
 	recordAddress = 'a'
+	recordHold    = 'h'
 )
 
 // exporter makes chunks.
@@ -157,6 +160,10 @@ func (l *Limiter) Import(chunk []byte) error {
 				return errFormat
 			}
 			l.addresses.importAddress(key.asAddress(), unit, full, log)
+		case recordHold:
+			if err := l.importHold(&r, now, shift); err != nil {
+				return err
+			}
 		default:
 			return errFormat
 		}
@@ -198,9 +205,6 @@ func (t *table) importBucket(k Key, r *Rule, now Instant, full int64, runs []cor
 			return
 		}
 	}
-	if s.taken >= x.room() {
-		x = s.rebuild(x)
-	}
 	e := t.newBucket()
 	tick, _ := r.at(now)
 	e.init(k, r, tick)
@@ -211,10 +215,23 @@ func (t *table) importBucket(k Key, r *Rule, now Instant, full int64, runs []cor
 	e.burstFullNS.Store(full)
 	e.publishStatus(r, now)
 	t.live.Add(1)
-	if x.insert(e) {
-		s.taken++
+	s.insert(e)
+}
+
+// ensure returns the bucket of k, and adds it even if the table is full or closed.
+func (t *table) ensure(k Key, r *Rule, now Instant) *bucket {
+	s := t.shard(k)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e := s.index.Load().find(k)
+	if e == nil {
+		tick, _ := r.at(now)
+		e = t.newBucket()
+		e.init(k, r, tick)
+		t.live.Add(1)
+		s.insert(e)
 	}
-	s.alive++
+	return e
 }
 
 // importAddress adds an address of another process.
@@ -387,7 +404,9 @@ func monotonicNS() int64 {
 }
 
 // A question has the arguments of a Decide: the number of charges (1), and for each the length and definition
-// of its rule, key (16), cost and shadow (1).
+// of its rule, key (16), cost and shadow (1). If a charge has a hold, there follow questionHolds (1), and for each
+// charge id, tokens and whole (1). The arguments of a Settle are one charge of cost 0, questionSettle (1), id and cost.
+// Older processes do not read these.
 func appendQuestion(b []byte, charges []Charge) []byte {
 	b = append(b, byte(len(charges)))
 	for i := range charges {
@@ -403,8 +422,20 @@ func appendQuestion(b []byte, charges []Charge) []byte {
 		}
 		b = append(b, shadow)
 	}
+	if slices.ContainsFunc(charges, func(c Charge) bool { return c.Hold.ID != 0 }) {
+		b = append(b, questionHolds)
+		for i := range charges {
+			h := &charges[i].Hold
+			b = append(binary.AppendUvarint(binary.AppendUvarint(b, h.ID), uint64(h.Tokens)), flag(h.Whole))
+		}
+	}
 	return b
 }
+
+const (
+	questionHolds  = 'h'
+	questionSettle = 's'
+)
 
 // Answer takes a decision for a connection of the predecessor: it is the other side of [Handover.Forward].
 func (l *Limiter) Answer(question []byte) ([]byte, error) {
@@ -421,16 +452,33 @@ func (l *Limiter) Answer(question []byte) ([]byte, error) {
 		}
 		charges[i] = Charge{Rule: rule, Key: r.key(), Cost: int64(r.uvarint()), Shadow: r.byte() == 1}
 	}
+	var kind byte
+	if len(r.b) > 0 {
+		kind = r.byte()
+	}
+	var cost int64
+	switch kind {
+	case questionHolds:
+		for i := range charges[:n] {
+			charges[i].Hold = Hold{ID: r.uvarint(), Tokens: int64(r.uvarint()), Whole: r.byte() == 1, inherited: true}
+		}
+	case questionSettle:
+		charges[0].Hold.ID, cost = r.uvarint(), int64(r.uvarint())
+	}
 	if r.bad {
 		return nil, errFormat
 	}
 	var d Decision
-	l.Decide(l.clock(), charges[:n], &d)
+	if kind == questionSettle {
+		l.Settle(l.clock(), &charges[0], cost)
+	} else {
+		l.Decide(l.clock(), charges[:n], &d)
+	}
 	return d.append(nil), nil
 }
 
-// append appends the decision as an answer. Its last byte has bit i set when no authority has answered about
-// charge i. Older processes neither write nor read that byte.
+// append appends the decision as an answer. After the quotas, a byte has bit i set when no authority has answered about
+// charge i, and then comes what is held for each, if anything is. Older processes neither write nor read these.
 func (d *Decision) append(b []byte) []byte {
 	b = append(b, flag(d.Admitted), byte(d.Zone), byte(d.Tightest), d.WouldRefuse)
 	for _, n := range []int64{d.Limit, d.Remaining, d.ResetUnixSec, int64(d.RetryAfter)} {
@@ -447,7 +495,13 @@ func (d *Decision) append(b []byte) []byte {
 	for i := range d.Quotas[:d.N] {
 		unanswered |= flag(d.Quotas[i].Unanswered) << i
 	}
-	return append(b, unanswered)
+	b = append(b, unanswered)
+	if slices.ContainsFunc(d.Quotas[:d.N], func(q Quota) bool { return q.Held > 0 }) {
+		for i := range d.Quotas[:d.N] {
+			b = binary.AppendVarint(b, d.Quotas[i].Held)
+		}
+	}
+	return b
 }
 
 func flag(b bool) byte {
@@ -475,6 +529,9 @@ func parseAnswer(b []byte, charges int, d *Decision) error {
 		for i := range d.Quotas[:charges] {
 			d.Quotas[i].Unanswered = unanswered>>i&1 == 1
 		}
+	}
+	for i := 0; i < charges && len(r.b) > 0; i++ {
+		d.Quotas[i].Held = r.varint()
 	}
 	if r.bad || d.Tightest >= charges || d.Zone > Red {
 		return errFormat

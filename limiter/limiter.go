@@ -118,6 +118,7 @@ func (l *Limiter) Run(ctx context.Context) error {
 			now := l.clock()
 			now.MonoNS, now.UnixNS = now.MonoNS-sweepLag, now.UnixNS-sweepLag
 			l.keys.shards[i].sweep(l.keys, now)
+			l.settleAbandoned(&l.keys.shards[i].holds, now)
 		}
 	}
 }
@@ -128,7 +129,7 @@ func (l *Limiter) Usage(r *Rule, k Key) Usage {
 	var q Quota
 	known := true
 	if k.ofAddress() {
-		l.addresses.charge(r, k, now, 0, false, &q)
+		l.addresses.charge(r, k, now, 0, 0, false, &q)
 		known = l.addresses.has(k)
 		return Usage{
 			Limit: q.Limit, Used: q.Limit - q.Remaining, Remaining: q.Remaining,

@@ -332,7 +332,7 @@ func TestDecideSetsEveryField(t *testing.T) {
 	ch := Charge{Rule: r, Key: w.KeyString(r, "acme"), Cost: 1}
 	dirty := Decision{Admitted: true, Zone: Red, Tightest: 3, Limit: 9, Remaining: 9, ResetUnixSec: 9, RetryAfter: 9, WouldRefuse: 9, N: 4}
 	for i := range dirty.Quotas {
-		dirty.Quotas[i] = Quota{9, 9, 9, 9, 9, 9, true, true, 9}
+		dirty.Quotas[i] = Quota{9, 9, 9, 9, 9, 9, true, true, 9, 9}
 	}
 	for range 4 {
 		used := dirty

@@ -31,6 +31,9 @@ type remoteSource struct {
 	refillAt   int64 // with so few local tokens left, more are asked for
 	lastUsedNS int64 // when tokens were last spent or wanted
 	retryNS    int64 // before then, asking makes no sense
+	retryCost  int32 // except for costs below this one
+
+	overdraft *overdraft // nil: none
 
 	*waitQueue               // emptyQueue while no request waits
 	burst      *burstLimiter // this node's part of the burst limit; nil: not needed yet
@@ -77,7 +80,13 @@ func (s *remoteSource) refresh(b *bucket, r *Rule, now Instant, _ int64) core.St
 }
 
 func (s *remoteSource) get(b *bucket, r *Rule, now Instant, c int64, waited time.Duration) (answer, time.Duration) {
-	if c > r.limit.Tokens || now.MonoNS < s.retryNS || s.waiting >= maxWaiters {
+	if c > r.limit.Tokens || s.waiting >= maxWaiters {
+		return gotNone, waited
+	}
+	if s.waiting == 0 && s.spare+tokensIn(b.word.Load()) >= c && s.reserve(&s.spare, c) {
+		return gotReserved, waited // the cost is too large for the word
+	}
+	if s.refuses(now, c) {
 		return gotNone, waited
 	}
 	if s.waitQueue == &emptyQueue {
@@ -103,6 +112,58 @@ func (s *remoteSource) settle(b *bucket, at core.Stamp, n int64) {
 
 func (s *remoteSource) giveBack(_ *bucket, n int64) { s.returning += n }
 
+// refuses reports whether it makes no sense now to ask for a request of cost c.
+func (s *remoteSource) refuses(now Instant, c int64) bool {
+	return now.MonoNS < s.retryNS && c >= int64(s.retryCost)
+}
+
+// overdraft is tokens that a bucket has taken without a grant, and of which its lease does not know yet.
+type overdraft struct {
+	reserved int64 // part of account.Held
+	spent    int64 // not in account.Log
+}
+
+func (s *remoteSource) release(b *bucket, n int64) {
+	s.spare = b.deposit(s.spare + n)
+	s.retryNS = 0
+}
+
+func (s *remoteSource) overdraw(b *bucket, tick core.Stamp, n int64, spent bool) {
+	if spent {
+		local := min(n, s.spare)
+		s.spare -= local
+		local += b.withdraw(n - local)
+		s.settle(b, tick+1, local)
+		n -= local
+	}
+	if n == 0 {
+		return
+	}
+	if s.overdraft == nil {
+		s.overdraft = new(overdraft)
+	}
+	if spent {
+		s.overdraft.spent += n
+	} else {
+		s.overdraft.reserved += n
+		b.account.Held += n
+	}
+	s.pool = max(0, s.pool-n)
+	s.ask()
+}
+
+// forgive takes up to n reserved tokens out of the overdraft, as if they had never been reserved, and returns their
+// number. The lease must not hear of the use of tokens that it does not know.
+func (s *remoteSource) forgive(n int64) int64 {
+	if s == nil || s.overdraft == nil {
+		return 0
+	}
+	n = min(n, s.overdraft.reserved)
+	s.overdraft.reserved -= n
+	s.b.account.Return(n)
+	return n
+}
+
 func (s *remoteSource) status(b *bucket, r *Rule, now Instant, c int64, tried bool) (st status) {
 	tokens := tokensIn(b.word.Load())
 	if st.free = r.limit.Tokens - tokens; s.registered {
@@ -121,7 +182,7 @@ func (s *remoteSource) status(b *bucket, r *Rule, now Instant, c int64, tried bo
 	case tokens >= c:
 	case c > r.limit.Tokens:
 		st.wait = r.window // it never fits
-	case s.retryNS > now.MonoNS:
+	case s.refuses(now, c):
 		st.wait, st.unanswered = time.Duration(s.retryNS-now.MonoNS), s.unanswered
 	case tried:
 		st.wait, st.unanswered = retryAfter, s.unanswered // the authority did not answer in time
@@ -131,7 +192,7 @@ func (s *remoteSource) status(b *bucket, r *Rule, now Instant, c int64, tried bo
 
 func (s *remoteSource) idle(b *bucket, _ *Rule, _ Instant) bool {
 	return !s.registered && !s.asked && s.waiting == 0 && b.account.Held == 0 && b.account.Log.Used() == 0 &&
-		s.burst.idle()
+		s.burst.idle() && s.overdraft == nil
 }
 
 // voidExpired takes the local tokens out of the word if they may not be spent any more.

@@ -101,6 +101,23 @@ func (s *remoteSource) Withdraw(n int64) int64 {
 	return k
 }
 
+// Overdrawn implements lease.Overdrawer.
+func (s *remoteSource) Overdrawn() bool {
+	s.b.mu.Lock()
+	defer s.b.mu.Unlock()
+	return s.overdraft != nil
+}
+
+// TakeOverdraft implements lease.Overdrawer.
+func (s *remoteSource) TakeOverdraft() (reserved, spent int64) {
+	s.b.mu.Lock()
+	defer s.b.mu.Unlock()
+	if o := s.overdraft; o != nil {
+		reserved, spent, s.overdraft = o.reserved, o.spent, nil
+	}
+	return reserved, spent
+}
+
 // Standing implements lease.LocalBucket.
 func (s *remoteSource) Standing() bool { return false }
 
@@ -116,7 +133,7 @@ func (s *remoteSource) Release() bool {
 	b := s.b
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if s.asked || s.waiting > 0 || s.returning > 0 || b.account.Log.Used() != 0 ||
+	if s.asked || s.waiting > 0 || s.returning > 0 || b.account.Log.Used() != 0 || s.overdraft != nil ||
 		s.incarnation != s.client.incarnation.Load() {
 		return false
 	}
@@ -172,6 +189,9 @@ func (s *remoteSource) Answer(then lease.Instant, a lease.Answer) {
 	s.spare = b.deposit(tokens)
 	if refuses {
 		s.markExhausted(r, now, a, least)
+	} else if s.retryCost > 1 && a.Pool >= int64(s.retryCost) {
+		s.retryNS = 0 // a smaller request has asked, and there is enough for the larger ones again
+		b.refusedUntil.Store(0)
 	}
 	st := s.status(b, r, now, noCost, false)
 	b.publish(st.free, st.oldest)
@@ -217,7 +237,13 @@ func (s *remoteSource) markExhausted(r *Rule, now Instant, a lease.Answer, least
 	if a.Outcome > lease.Exhausted {
 		wait = retryDelay(a)
 	}
-	s.retryNS = now.MonoNS + int64(wait)
+	s.retryNS, s.retryCost = now.MonoNS+int64(wait), 0
+	if a.Outcome == lease.Exhausted {
+		s.retryCost = int32(least) // a refusal for a cost says nothing about smaller costs
+		if least == 0 {
+			s.retryNS = now.MonoNS + int64(min(wait, retryAfter))
+		}
+	}
 	if r.fixed || least == 0 || a.Outcome > lease.Exhausted {
 		return // nothing was refused, a fixed window is too coarse for a mark, or nothing is known
 	}

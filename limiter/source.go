@@ -26,6 +26,10 @@ type source interface {
 	settle(b *bucket, at core.Stamp, n int64)
 	// giveBack notes that n reserved tokens, for which the word has no room, were not spent.
 	giveBack(b *bucket, n int64)
+	// release notes that n reserved tokens of a hold were not needed.
+	release(b *bucket, n int64)
+	// overdraw reserves n tokens, whether there are so many or not. With spent, they are used at once.
+	overdraw(b *bucket, tick core.Stamp, n int64, spent bool)
 	// status returns what there is beside the local tokens, and how long a request of cost c has to wait; noCost:
 	// nobody asks for that. tried says that the request has just been refused for lack of tokens.
 	status(b *bucket, r *Rule, now Instant, c int64, tried bool) status
@@ -92,6 +96,15 @@ func (localSource) settle(b *bucket, at core.Stamp, n int64) {
 }
 
 func (localSource) giveBack(b *bucket, n int64) { b.account.Return(n) }
+
+func (localSource) release(b *bucket, n int64) { b.account.Return(n) }
+
+func (localSource) overdraw(b *bucket, tick core.Stamp, n int64, spent bool) {
+	n = max(0, min(n, MaxRequests-b.account.Log.Used())) // sums stay within 32 bits
+	if b.account.Held += n; spent {
+		b.source.settle(b, tick+1, n)
+	}
+}
 
 func (s localSource) status(b *bucket, r *Rule, now Instant, c int64, _ bool) status {
 	return s.statusWith(b, r, now, c, 0)

@@ -53,6 +53,7 @@ type shard struct {
 
 	_     [64]byte // every decision writes to count, while lookups only read the fields above
 	count counters
+	holds holds
 	_     [64]byte
 }
 
@@ -183,9 +184,6 @@ func (t *table) add(k Key, r *Rule, now Instant, force bool) *bucket {
 		t.live.Add(-1)
 		return nil
 	}
-	if s.taken >= x.room() {
-		x = s.rebuild(x)
-	}
 	e := t.newBucket()
 	tick, _ := r.at(now)
 	e.init(k, r, tick)
@@ -194,11 +192,20 @@ func (t *table) add(k Key, r *Rule, now Instant, force bool) *bucket {
 		e.account.Log.Add(tick+1, uint32(spent), core.MaxRuns)
 		e.publishStatus(r, now)
 	}
+	s.insert(e)
+	return e
+}
+
+// insert adds e, whose key is absent. mu is held.
+func (s *shard) insert(e *bucket) {
+	x := s.index.Load()
+	if s.taken >= x.room() {
+		x = s.rebuild(x)
+	}
 	if x.insert(e) {
 		s.taken++
 	}
 	s.alive++
-	return e
 }
 
 // newBucket returns a new bucket with the source of this table's tokens.

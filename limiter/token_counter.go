@@ -170,5 +170,5 @@ func (b *bucket) clearMark(tick core.Stamp) {
 // publish stores how many tokens are free beside the local ones, and the oldest stamp, for readers without the
 // mutex.
 func (b *bucket) publish(free int64, oldest core.Stamp) {
-	b.published.Store(uint64(uint32(int32(min(free, MaxRequests))))<<32 | uint64(oldest))
+	b.published.Store(uint64(uint32(int32(max(-MaxRequests, min(free, MaxRequests)))))<<32 | uint64(oldest))
 }

@@ -24,7 +24,7 @@ type Run struct {
 // s, the uses recorded at or after s are at least those that were added at or after s and not removed.
 //
 // The zero Log is empty. Stamps in one log are within 2³⁰ ticks of each other, and there are at most 2³²−1
-// uses.
+// uses: further ones, which only overdrafts can bring, are not recorded.
 //
 // There is one log for each key, and there are millions of keys. So it takes 16 bytes, half of what a slice
 // and a sum take.
@@ -76,7 +76,7 @@ func (l *Log) Clear() { l.len, l.used = 0, 0 }
 // or the newest stamp when that is later, because Add never inserts before other runs. It keeps at most
 // maxRuns runs (at least 2), and allocates only while there are fewer.
 func (l *Log) Add(at Stamp, n uint32, maxRuns int) Stamp {
-	if n == 0 {
+	if n = min(n, math.MaxUint32-l.used); n == 0 {
 		return at
 	}
 	l.used += n
@@ -110,7 +110,7 @@ func (l *Log) Add(at Stamp, n uint32, maxRuns int) Stamp {
 // reports of several nodes interleave. When there are more than maxRuns runs, it merges the pair that delays
 // the least.
 func (l *Log) Put(at Stamp, n uint32, maxRuns int) {
-	if n == 0 {
+	if n = min(n, math.MaxUint32-l.used); n == 0 {
 		return
 	}
 	l.used += n

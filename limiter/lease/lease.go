@@ -153,6 +153,7 @@ func (n *Node) nextTake(now Instant, h *lease) (core.Take, Instant) {
 		n.counts.Reports++
 		return p.FullTake(tick, core.ReportOnly), now
 	}
+	h.takeOverdraft(now)
 	take := h.holder.Take
 	if h.sendComplete {
 		take = h.holder.FullTake

@@ -205,7 +205,7 @@ func (n *Node) Ask(now Instant, k Key, p LocalBucket) {
 		n.leases.add(h)
 	}
 	h.bucket = p // the lease may have been idle
-	if h.sync(now); h.bucket.Wanted() == core.ReportOnly && !h.lowered {
+	if h.sync(now); h.bucket.Wanted() == core.ReportOnly && !h.lowered && !h.overdrawn() {
 		h.answer(now, Answer{Outcome: Enough}) // tokens have come in the meantime
 		return
 	}
@@ -482,7 +482,7 @@ func (n *Node) presented(h *lease) {
 func (n *Node) Leave(now Instant) {
 	for _, h := range n.leases.list {
 		h.sync(now)
-		if n.giveBack(h, 1<<62) > 0 || h.holder.Unreported() > 0 {
+		if n.giveBack(h, 1<<62) > 0 || h.holder.Unreported() > 0 || h.overdrawn() {
 			n.push(h, false)
 		}
 	}

@@ -65,6 +65,9 @@ func (n *Node) lend(now Instant, h *lease, want int64) int64 {
 	l := limit.core(now)
 	l.Tokens = n.ownShare(limit.Tokens)
 	s.Expire(limit.Stamp(now), l)
+	spent := h.takeOverdraft(now)
+	s.Log.Add(limit.Stamp(now)+1, uint32(spent), core.MaxRuns)
+	s.lent += spent
 	want = max(0, min(want, s.Pool(l), n.partOfFree(now, h)-s.lent))
 	s.Held, s.lent = s.Held+want, s.lent+want
 	h.holder.AddUngranted(want)

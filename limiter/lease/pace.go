@@ -70,6 +70,9 @@ func (n *Node) due(now Instant, h *lease) bool {
 	if h.share != nil && h.share.Held > 0 {
 		return true // they go back when the authority has answered
 	}
+	if h.overdrawn() {
+		return true
+	}
 	if surplus := h.surplus(now); surplus > 0 && n.giveBack(h, surplus) > 0 {
 		return true
 	}

@@ -97,6 +97,7 @@ func (n *Node) stateVersion() byte {
 // whether the authority does.
 func (n *Node) exportLease(now Instant, h *lease) (known bool) {
 	now = h.sync(now)
+	h.takeOverdraft(now)
 	tick := h.limit().Stamp(now)
 	known = !h.presenting && !h.inFlight && h.holder.Unreported() == 0 && h.holder.Tokens() == 0 && h.former.next() == nil
 	uncopied := n.uncopiedNS != 0 && time.Duration(now.MonoNS-n.uncopiedNS) < h.limit().Window

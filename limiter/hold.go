@@ -1,0 +1,292 @@
+package limiter
+
+import (
+	"encoding/binary"
+	"math/rand/v2"
+	"sync"
+	"time"
+)
+
+// A hold is tokens that stay reserved from Decide to Settle. To the account, the disk and the authority they are held
+// like any tokens of this node, so nobody else can spend them, and a crash does to them what it does to those.
+//
+//	free ──Decide──▶ reserved ──Settle──▶ used, as far as the cost goes
+//	  ▲                 │
+//	  └── the rest ─────┘        a cost beyond the hold: used, whether it is free or not
+//
+// Client addresses have no account. Their holds count as used, and Settle corrects the log.
+
+// Hold asks for tokens for a request whose cost is not known yet.
+type Hold struct {
+	ID     uint64 // see NewHold; 0: there is no hold
+	Tokens int64  // the estimate
+	// Whole says that the charge does not fit unless all of Tokens are free. Otherwise it holds those that are.
+	Whole bool
+
+	inherited bool // the request is in another process
+}
+
+// NewHold returns a hold for one charge of one request.
+func NewHold(tokens int64, whole bool) Hold {
+	return Hold{ID: rand.Uint64() | 1, Tokens: tokens, Whole: whole} // unique among processes, too
+}
+
+// holds are the open holds of the keys of one shard.
+type holds struct {
+	mu    sync.Mutex // guards the maps, and makes a settlement one step for a handover; taken before any other lock
+	open  map[uint64]openHold
+	byKey map[Key]int // how many are open
+}
+
+// openHold is a hold that has not been settled.
+type openHold struct {
+	rule      *Rule
+	key       Key
+	bucket    *bucket // nil for an address
+	tokens    int64
+	at        Instant
+	inherited bool
+}
+
+func (h *holds) add(id uint64, o openHold) {
+	if h.open == nil {
+		h.open, h.byKey = make(map[uint64]openHold), make(map[Key]int)
+	}
+	h.open[id] = o
+	h.byKey[o.key]++
+}
+
+func (h *holds) remove(id uint64) (o openHold, found bool) {
+	if o, found = h.open[id]; found {
+		delete(h.open, id)
+		if h.byKey[o.key]--; h.byKey[o.key] == 0 {
+			delete(h.byKey, o.key)
+		}
+	}
+	return o, found
+}
+
+// reserveMore reserves the estimate of a hold, or else what is left of the quota. It returns false when that is no
+// more than the charge needs anyway.
+func (l *Limiter) reserveMore(s *step, ch *Charge, now Instant, d *Decision, count *counters) bool {
+	least := s.cost
+	s.cost = min(ch.Hold.Tokens, ch.Rule.limit.Tokens)
+	for tries := 0; tries < 3 && s.cost > least; tries++ { // others may take the rest meanwhile
+		if l.reserve(s, ch, now, false, d, count) {
+			return true
+		}
+		if d.moved {
+			break
+		}
+		// In a cluster, a refused node has got the rest of the pool, so its own tokens are what is left.
+		s.cost = min(s.cost-1, s.bucket.atHand())
+	}
+	s.cost = least
+	return false
+}
+
+// atHand is how many tokens a request could reserve without asking an authority elsewhere.
+func (b *bucket) atHand() int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	r, tokens := b.rule.Load(), tokensIn(b.word.Load())
+	switch s := b.remote(); {
+	case r == nil:
+		return 0
+	case s != nil:
+		return tokens + s.spare
+	}
+	if s := b.durable(); s != nil {
+		tokens += s.reserved
+	}
+	return tokens + b.account.Pool(r.limit)
+}
+
+// heldWait is how long a request is told to wait when others hold tokens, since they may need fewer.
+const heldWait = time.Second
+
+// noteHold ends the decision about a charge with a hold.
+func (l *Limiter) noteHold(now Instant, ch *Charge, s *step, q *Quota) {
+	h := &l.keys.shard(ch.Key).holds
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	switch {
+	case s.state != reserved && s.state != burstTaken && s.state != charged:
+		if h.byKey[ch.Key] > 0 && q.Wait > 0 && !q.BurstRefused && s.cost <= q.Limit {
+			q.Wait = heldWait
+		}
+	case l.keys.closed.Load() && s.bucket != nil: // a handover has released the others
+		s.bucket.settleHold(now, s.cost, 0)
+	default:
+		q.Held = s.cost
+		h.add(ch.Hold.ID, openHold{ch.Rule, ch.Key, s.bucket, s.cost, now, ch.Hold.inherited})
+	}
+}
+
+// Settle ends the hold of an admitted charge: cost tokens are used now, whether more or fewer were held. Call it once
+// for each charge with a hold that did fit. It waits for no authority and no disk, but for a handover that is under
+// way.
+func (l *Limiter) Settle(now Instant, ch *Charge, cost int64) {
+	cost = max(0, min(cost, MaxRequests))
+	for {
+		if h := l.handover.Load(); h != nil && h.settle(ch, cost) || l.settle(now, ch, cost) {
+			return
+		}
+	}
+}
+
+// settle is Settle in this process. It returns false, and has done nothing, when the buckets have moved.
+func (l *Limiter) settle(now Instant, ch *Charge, cost int64) bool {
+	h := &l.keys.shard(ch.Key).holds
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if l.keys.closed.Load() {
+		return false
+	}
+	o, _ := h.remove(ch.Hold.ID) // a hold that was lost has no tokens
+	if ch.Key.ofAddress() {
+		l.addresses.settle(ch.Rule, ch.Key, now, o.at, o.tokens, cost)
+		return true
+	}
+	for o.bucket == nil || !o.bucket.settleHold(now, o.tokens, cost) {
+		if o.bucket, _ = l.keys.getOrAdd(ch.Key, ch.Rule, now); o.bucket == nil {
+			return false
+		}
+	}
+	return true
+}
+
+// settleHold spends cost tokens in place of so many reserved ones. It returns false when the bucket has been dropped,
+// which does not happen while tokens are reserved.
+func (b *bucket) settleHold(now Instant, held, cost int64) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	r := b.rule.Load()
+	if r == nil {
+		return false
+	}
+	tick := b.source.refresh(b, r, now, 0)
+	held -= b.remote().forgive(held)
+	b.source.settle(b, tick+1, min(held, cost))
+	if cost < held {
+		b.source.release(b, held-cost)
+		b.refusedUntil.Store(0)
+	} else {
+		b.source.overdraw(b, tick, cost-held, true)
+	}
+	if s := b.remote(); s != nil {
+		s.lastUsedNS = now.MonoNS
+	}
+	tick = b.source.refresh(b, r, now, 0) // takes away local tokens that may not be spent now
+	if s := b.durable(); s != nil {
+		s.record(b, r, tick)
+	}
+	b.publishStatus(r, now)
+	return true
+}
+
+// abandonedAfter is how long a hold of another process is kept. That process may have been killed.
+const abandonedAfter = time.Hour
+
+// settleAbandoned counts as used what other processes have held for too long.
+func (l *Limiter) settleAbandoned(h *holds, now Instant) {
+	abandoned := map[uint64]openHold{}
+	h.mu.Lock()
+	for id, o := range h.open {
+		if o.inherited && now.MonoNS-o.at.MonoNS > int64(abandonedAfter) {
+			abandoned[id] = o
+		}
+	}
+	h.mu.Unlock()
+	for id, o := range abandoned {
+		l.settle(now, &Charge{Rule: o.rule, Key: o.key, Hold: Hold{ID: id}}, o.tokens)
+	}
+}
+
+// releaseHolds puts back the tokens of all holds, and returns the holds. The table is closed.
+func (l *Limiter) releaseHolds() map[uint64]openHold {
+	all := map[uint64]openHold{}
+	for i := range l.keys.shards {
+		h := &l.keys.shards[i].holds
+		h.mu.Lock()
+		for id, o := range h.open {
+			if all[id] = o; o.bucket != nil {
+				o.bucket.settleHold(l.clock(), o.tokens, 0)
+			}
+		}
+		h.open, h.byKey = nil, nil
+		h.mu.Unlock()
+	}
+	return all
+}
+
+// holdsPerChunk keeps a chunk far below the largest message of a handover.
+const holdsPerChunk = 1024
+
+// exportHolds makes chunks of holds, and sends them while sending works.
+func (h *Handover) exportHolds(all map[uint64]openHold, send func([]byte) error, sending bool) (err error) {
+	x := exporter{h: h, now: h.l.clock()}
+	x.clockNS = monotonicNS() // after now: see Import
+	n := 0
+	for id, o := range all {
+		if n%holdsPerChunk == 0 {
+			x.begin()
+		}
+		definition := o.rule.appendDefinition(nil)
+		b := append(binary.AppendUvarint(append(x.b, recordHold), uint64(len(definition))), definition...)
+		b = binary.AppendUvarint(binary.AppendUvarint(appendKey(b, o.key), id), uint64(o.tokens))
+		x.b = binary.AppendVarint(binary.AppendVarint(b, o.at.MonoNS), o.at.UnixNS)
+		if n++; n%holdsPerChunk == 0 || n == len(all) {
+			_ = x.end(func(chunk []byte) error { // the error is in err
+				if sending && err == nil {
+					err = send(chunk)
+				}
+				return nil
+			})
+		}
+	}
+	return err
+}
+
+// importHold reads a hold of another process, whose moments are shift earlier, and reserves its tokens.
+func (l *Limiter) importHold(r *reader, now Instant, shift int64) error {
+	rule, err := l.importedRule(r.bytes(int(r.uvarint())))
+	if err != nil {
+		return err
+	}
+	key, id, tokens := r.key(), r.uvarint(), r.uvarint()
+	o := openHold{
+		rule: rule, key: key, tokens: int64(tokens), at: Instant{MonoNS: r.varint() + shift, UnixNS: r.varint()},
+		inherited: l.handover.Load() == nil, // else it has come back to its own process
+	}
+	h := &l.keys.shard(key).holds
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if _, twice := h.open[id]; r.bad || twice || tokens == 0 || tokens > MaxRequests {
+		return errFormat
+	}
+	if !key.ofAddress() {
+		b := l.keys.ensure(key, rule, now)
+		b.mu.Lock()
+		own, before := b.rule.Load(), b.account.Held
+		b.source.overdraw(b, 0, o.tokens, false)
+		o.bucket, o.tokens = b, b.account.Held-before
+		b.publishStatus(own, now)
+		b.mu.Unlock()
+	}
+	h.add(id, o)
+	return nil
+}
+
+// settle passes a settlement that came during or after the handover on to the successor. It returns false when this
+// limiter decides again.
+func (h *Handover) settle(ch *Charge, cost int64) bool {
+	<-h.done
+	if h.ask == nil {
+		return false
+	}
+	b := append(appendQuestion(nil, []Charge{{Rule: ch.Rule, Key: ch.Key}}), questionSettle)
+	// Without a successor, no process counts any more, and its holds are on disk or at the authority.
+	_, _ = h.ask(binary.AppendUvarint(binary.AppendUvarint(b, ch.Hold.ID), uint64(cost)))
+	return true
+}

@@ -1,0 +1,43 @@
+package lease
+
+import (
+	"math"
+
+	"sluice/limiter/core"
+)
+
+// A request may turn out to cost more tokens than its node has. The node then takes them without a grant, as it does
+// with its own share: its row says that they were granted. The authority treats them as tokens that it had forgotten,
+// and grants nothing before the sum fits the limit again. So overdrafts need no message of their own, and any version
+// of an owner, or Redis, counts them.
+
+// Overdrawer is a LocalBucket that may take tokens without a grant.
+type Overdrawer interface {
+	// Overdrawn reports whether TakeOverdraft has anything to return.
+	Overdrawn() bool
+	// TakeOverdraft returns the tokens that were taken without a grant since its last call. Those that are reserved
+	// are like granted ones from now on. TakeUses does not have those that are spent.
+	TakeOverdraft() (reserved, spent int64)
+}
+
+func (h *lease) overdrawn() bool {
+	b, ok := h.bucket.(Overdrawer)
+	return ok && b.Overdrawn()
+}
+
+// takeOverdraft adds the local bucket's overdraft to the row, and returns how much of it was spent. It is for moments
+// at which no reply is expected, because the tokens of a grant that is on its way would be taken for these.
+func (h *lease) takeOverdraft(now Instant) int64 {
+	b, ok := h.bucket.(Overdrawer)
+	if !ok {
+		return 0
+	}
+	reserved, spent := b.TakeOverdraft()
+	spent = max(0, min(spent, math.MaxInt32-h.holder.Used())) // no limit is higher, and sums stay within 32 bits
+	h.holder.AddUngranted(reserved + spent)
+	if spent > 0 {
+		h.holder.Use(h.limit().Stamp(now)+1, spent, core.MaxRuns)
+		h.pace.add(now, spent)
+	}
+	return spent
+}
