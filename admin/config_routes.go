@@ -38,6 +38,7 @@ type Route struct {
 	Require    []string          `json:"require,omitempty"` // permissions
 	Limit      *RouteLimit       `json:"limit,omitempty"`
 	Cost       int64             `json:"cost"`
+	CostFrom   string            `json:"cost_from,omitempty"`
 	TimeoutMS  float64           `json:"timeout_ms"`
 	MaxBody    int64             `json:"max_body_bytes,omitempty"`
 	Strip      string            `json:"strip,omitempty"`
@@ -75,7 +76,8 @@ type Split struct {
 // RouteLimit is a route's own limit.
 type RouteLimit struct {
 	store.Limit
-	By string `json:"by"`
+	By   string `json:"by"`
+	Unit string `json:"unit,omitempty"`
 }
 
 // RouteQuery describes a request for a test of routing.

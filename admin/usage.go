@@ -28,6 +28,9 @@ type Usage struct {
 	Nodes     []NodeUsage   `json:"nodes"`            // of the cluster; a node that was restarted is listed once for each incarnation
 	Silent    []string      `json:"silent,omitempty"` // nodes that did not report their latest use
 
+	Unit     string `json:"unit,omitempty"`     // what the limit counts; absent: requests
+	Decimals uint8  `json:"decimals,omitempty"` // the numbers are in so many decimal places of Unit
+
 	Concurrent int64 `json:"concurrent,omitempty"` // most requests under way at each node; absent: any number
 	UnderWay   int64 `json:"under_way,omitempty"`  // of these, at the answering node
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/admin"
+	"sluice/internal/decimal"
 	"sluice/store"
 )
 
@@ -128,9 +129,10 @@ func printUsage(w io.Writer, items []admin.Usage) {
 	}
 	fmt.Fprintln(w, "POLICY\tTIER\tLIMIT\tUSED\tREMAINING\tRESET\t"+underWay("UNDER WAY")+"VIEW\tUSED BY NODE")
 	for _, u := range items {
+		number := func(n int64) string { return amount(decimal.Float(n, u.Decimals), u.Unit) }
 		var parts []string
 		for _, n := range u.Nodes {
-			parts = append(parts, fmt.Sprintf("%s: %d", n.Node, n.Used))
+			parts = append(parts, n.Node+": "+number(n.Used))
 		}
 		for _, name := range u.Silent {
 			parts = append(parts, name+": did not answer")
@@ -139,8 +141,9 @@ func printUsage(w io.Writer, items []admin.Usage) {
 		if u.Concurrent > 0 {
 			now = fmt.Sprintf("%d of %d", u.UnderWay, u.Concurrent)
 		}
-		fmt.Fprintf(w, "%s\t%s\t%d/%s\t%d\t%d\t%s\t%s%s\t%s\n",
-			u.Policy, orDash(u.Tier), u.Limit, cmp.Or(u.Per, u.Window.String()), u.Used, u.Remaining, relativeTime(u.Reset), underWay(now), u.Scope, orDash(strings.Join(parts, ", ")))
+		fmt.Fprintf(w, "%s\t%s\t%s/%s\t%s\t%s\t%s\t%s%s\t%s\n",
+			u.Policy, orDash(u.Tier), number(u.Limit), cmp.Or(u.Per, u.Window.String()), number(u.Used), number(u.Remaining),
+			relativeTime(u.Reset), underWay(now), u.Scope, orDash(strings.Join(parts, ", ")))
 	}
 	if len(items) > 0 && len(items[0].Silent) > 0 && items[0].Limit > 0 {
 		u := items[0]

@@ -213,6 +213,9 @@ func (al *alerts) signals() (list []alert.Signal) {
 	})
 	al.localSignals(now, add)
 	al.outlierSignals(now, add)
+	for _, b := range a.tenancy.BudgetUse() {
+		add(alert.Budget, b.Share, map[string]string{"tenant": b.Tenant, "limit": b.Limit, "budget": b.Budget})
+	}
 	seen := map[uint64]bool{}
 	for _, dir := range *al.mounts.Load() {
 		if d, ok := diskUse(dir); ok && !seen[d.device] {
@@ -243,6 +246,9 @@ func diskUse(dir string) (d disk, ok bool) {
 // collect emits metrics of alerts and of disk space.
 func (al *alerts) collect(emit telemetry.Emit) {
 	al.Collect(emit)
+	for _, b := range al.app.tenancy.BudgetUse() {
+		emit("sluice_budget_used_ratio", b.Share, b.Tenant, b.Limit)
+	}
 	al.localSignals(time.Now(), func(kind string, value float64, labels map[string]string) {
 		if kind != alert.ConfigRefused && kind != alert.LogsDropped { // these have their own metrics
 			about := labels["target"] + labels["bypass"] + labels["domain"]

@@ -65,6 +65,7 @@ func (g *Gateway) Compile(doc *conf.Document) (*Revision, conf.Problems) {
 	c.compileBans()
 	c.compileGeoIP()
 	c.listeners()
+	c.compileUnits()
 	c.limits()
 	c.services()
 	c.authorizers()
@@ -143,7 +144,7 @@ func (c *compiler) limits() {
 	if c.out.defaultTier == nil {
 		c.fault("limits.default_tier", fmt.Errorf("there is no tier %q", c.doc.Limits.DefaultTier))
 	}
-	c.out.anonymous = c.compileOptionalLimit("anonymous", "limits.anonymous", c.doc.Limits.Anonymous)
+	c.out.anonymous = c.compileOptionalLimit(anonymousLimitName, "limits.anonymous", c.doc.Limits.Anonymous)
 	c.out.perAddress = c.compileOptionalLimit("address", "limits.address", c.doc.Limits.Address)
 	c.out.exempt = c.g.deps.Metrics.Limit(exemptName)
 }
@@ -247,7 +248,6 @@ func (c *compiler) route(i int, r *conf.Route) *route {
 		name:    r.Name,
 		path:    r.Path,
 		require: r.Require,
-		cost:    r.Cost.Each,
 		maxBody: -1,
 		strip:   strings.TrimSuffix(r.Strip, "/"),
 		timeout: r.Timeout.Std(),
@@ -263,8 +263,8 @@ func (c *compiler) route(i int, r *conf.Route) *route {
 	case "none":
 		out.auth = authNone
 	}
-	if r.RefusesEverybody() {
-		out.auth, out.require, out.cost = authNone, nil, 0
+	if c.compileCost(r, out); r.RefusesEverybody() {
+		out.auth, out.require, out.cost, out.limitCost, out.meter = authNone, nil, routeCost{}, routeCost{}, nil
 	}
 	out.tokenLocations = tokenLocations(r)
 	c.out.tokensInRequests = c.out.tokensInRequests || len(out.tokenLocations.Query)+len(out.tokenLocations.Cookies) > 0
@@ -286,9 +286,9 @@ func (c *compiler) route(i int, r *conf.Route) *route {
 		out.cors = compileCORS(r.CORS)
 	}
 	if r.Limit != nil {
-		p, err := c.compileRouteLimit(r)
+		var err error
+		out.limit, err = c.compileRouteLimit(r)
 		c.fault(path+".limit", err)
-		out.limit = &routeLimit{rateLimit: p, countBy: r.Limit.By}
 	}
 	names := slices.Sorted(maps.Keys(r.SetHeaders))
 	out.ownFields = upstream.NewNameSet(c.stripped...)

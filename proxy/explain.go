@@ -73,6 +73,7 @@ func (req *request) trace() trace.Request {
 			Name: req.limits[i].name, Limit: q.Limit, Remaining: q.Remaining, ResetAfter: q.ResetAfter, Wait: q.Wait,
 			BurstLimit: q.BurstLimit, BurstRemaining: q.BurstRemaining, BurstRefused: q.BurstRefused,
 			Shadow: req.charges[i].Shadow, InHeaders: i == d.Tightest && req.record.LimitResult != "", Zone: q.Zone.String(),
+			Unit: req.limits[i].unit.Name, Decimals: req.limits[i].unit.Decimals,
 		})
 	}
 	return j

@@ -177,7 +177,10 @@ func (g *Gateway) end(req *request) {
 	rec.Overhead = max(0, rec.Duration-req.upstreamWait-req.transferTime)
 	rec.BytesIn, rec.BytesOut = req.body.read, req.bytesOut
 	if req.limitsKnown && rec.LimitResult != "" {
-		rec.Cost = req.route.cost
+		rec.Cost = req.route.cost.tokens
+	}
+	if req.metering != nil {
+		g.settleCost(req)
 	}
 	req.listener.misfits.observe(req, g.deps.Log)
 	if !g.recordLater(req) {

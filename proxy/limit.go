@@ -12,6 +12,11 @@ func (g *Gateway) chargeLimits(req *request) *refusal {
 	if req.preflight {
 		return nil // a preflight costs nothing
 	}
+	if req.route.meter != nil {
+		if ref := req.beginMetering(); ref != nil {
+			return ref
+		}
+	}
 	if req.isExempt() {
 		req.record.Limit, req.record.LimitResult, req.record.Zone = exemptName, telemetry.LimitExempt, telemetry.ZoneGreen
 		req.snapshot.exempt.Decided(telemetry.LimitExempt, telemetry.ZoneGreen)
@@ -23,11 +28,17 @@ func (g *Gateway) chargeLimits(req *request) *refusal {
 	if !req.limitsKnown {
 		g.collectCharges(req)
 	}
-	req.record.Cost = req.route.cost
+	req.record.Cost = req.route.cost.tokens
 	if req.numCharges == 0 {
 		return nil
 	}
-	return g.askLimiter(req)
+	if req.metering == nil {
+		return g.askLimiter(req)
+	}
+	req.addHolds()
+	ref := g.askLimiter(req)
+	req.metering.admitted = ref == nil
+	return ref
 }
 
 // isExempt reports whether the caller is exempt from all limits.
@@ -35,7 +46,7 @@ func (req *request) isExempt() bool { return req.identity != nil && req.identity
 
 // collectCharges lists a charge for every limit that applies to the request.
 func (g *Gateway) collectCharges(req *request) {
-	snap, lim, cost := req.snapshot, g.deps.Limiter, req.route.cost
+	snap, lim, cost := req.snapshot, g.deps.Limiter, req.route.cost.tokens
 	req.limitsKnown = true
 	switch {
 	case cost == 0: // the route is free: no quota applies, and none is shown
@@ -49,7 +60,7 @@ func (g *Gateway) collectCharges(req *request) {
 	}
 	if l := req.limitOf(req.route); l != nil {
 		rule := l.rule.In(req.now)
-		req.charge(l.rateLimit, rule, req.routeKey(lim, rule, l.countBy), cost)
+		req.charge(l.rateLimit, rule, req.routeKey(lim, rule, l.countBy), req.route.limitCost.tokens)
 	}
 	if req.key != nil {
 		if l, limited := snap.overrides.keyLimits.Get(req.key.ID); limited && cost > 0 {
@@ -113,6 +124,7 @@ func (req *request) recordDecision() *refusal {
 	p := req.limits[d.Tightest]
 	rec := &req.record
 	rec.Limit, rec.Zone, rec.Remaining = p.name, d.Zone.String(), d.Remaining
+	rec.Decimals = p.shownUnit(d).Decimals
 	switch {
 	case !d.Admitted:
 		rec.LimitResult = telemetry.LimitRefuse

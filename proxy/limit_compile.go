@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/decimal"
 	"sluice/limiter"
 	"sluice/telemetry"
 )
@@ -25,6 +27,9 @@ type rateLimit struct {
 	burstFieldName  string   // the burst's: "tenant-burst"
 	windowText      string   // hour, minute, 90s, month
 	period          conf.Period
+	unit            conf.Unit // what it counts
+	unitHeader      []string  // X-RateLimit-Unit; nil: it counts requests
+	ofRoute         bool
 	concurrent      *concurrencyLimit // nil: any number of requests may be under way
 }
 
@@ -39,16 +44,38 @@ type tier struct {
 // routeLimit is a limit of one route.
 type routeLimit struct {
 	*rateLimit
-	countBy string // tenant, subject, address, route
+	countBy string                 // tenant, subject, address, route
+	byTier  map[string]*routeLimit // in its place for tenants of these tiers
 }
 
+// of returns the limit for tenants of the tier t. Both may be nil.
+func (l *routeLimit) of(t *tier) *routeLimit {
+	if l != nil && l.byTier != nil && t != nil {
+		return cmp.Or(l.byTier[t.name], l)
+	}
+	return l
+}
+
+// shownUnit returns the unit of a decision's numbers if p has made it. A burst counts requests.
+func (p *rateLimit) shownUnit(d *limiter.Decision) conf.Unit {
+	if p.unitHeader == nil || d.Quotas[d.Tightest].BurstRefused {
+		return conf.Unit{}
+	}
+	return p.unit
+}
+
+// compileLimit compiles a limit of whole units. One that is more than the limiter can count is cut.
 func (c *compiler) compileLimit(id string, l conf.Limit) (*rateLimit, error) {
-	return c.compileLimitCountedAs(id, id, l)
+	u := c.out.units[id]
+	if u.Decimals > 0 {
+		l.Requests = int64(min(decimal.Steps(float64(l.Requests), u.Decimals), limiter.MaxRequests))
+	}
+	return c.compileLimitCountedAs(id, id, l, u)
 }
 
 // compileRouteLimit compiles a route's limit. Routes that differ only in headers, tenants or tiers have the same
 // name by default, but each has its own count.
-func (c *compiler) compileRouteLimit(r *conf.Route) (*rateLimit, error) {
+func (c *compiler) compileRouteLimit(r *conf.Route) (*routeLimit, error) {
 	if c.limited == nil {
 		c.limited = make(map[string]int)
 		for i := range c.doc.Routes {
@@ -57,17 +84,40 @@ func (c *compiler) compileRouteLimit(r *conf.Route) (*rateLimit, error) {
 			}
 		}
 	}
-	id := "route:" + r.Name
+	id := routeLimitPrefix + r.Name
 	if c.limited[r.Name] == 1 || len(r.Headers)+len(r.Tenants)+len(r.Tiers) == 0 {
-		return c.compileLimit(id, r.Limit.Limit)
+		return c.compileRouteLimitCountedAs(r, id)
 	}
 	// Header values may be secret, so the name of the count has only their hash.
 	what := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", r.Headers, r.Tenants, r.Tiers))
-	return c.compileLimitCountedAs(id, id+"\x00"+hex.EncodeToString(what[:8]), r.Limit.Limit)
+	return c.compileRouteLimitCountedAs(r, id+"\x00"+hex.EncodeToString(what[:8]))
+}
+
+// compileRouteLimitCountedAs compiles a route's limit, and those of its tiers, with one count.
+func (c *compiler) compileRouteLimitCountedAs(r *conf.Route, count string) (*routeLimit, error) {
+	u := r.LimitCost().Counts()
+	compile := func(tier string) (*routeLimit, error) {
+		p, err := c.compileLimitCountedAs(routeLimitPrefix+r.Name, count, r.Limit.InSteps(tier, u), u)
+		return &routeLimit{rateLimit: p, countBy: r.Limit.By}, err
+	}
+	out, err := compile("")
+	for tier := range r.Limit.Tiers {
+		if out.byTier == nil {
+			out.byTier = make(map[string]*routeLimit)
+		}
+		if err == nil {
+			out.byTier[tier], err = compile(tier)
+		}
+	}
+	return out, err
 }
 
 // compileLimitCountedAs is compileLimit for a limit whose count has another name than the limit.
-func (c *compiler) compileLimitCountedAs(id, count string, l conf.Limit) (*rateLimit, error) {
+func (c *compiler) compileLimitCountedAs(id, count string, l conf.Limit, u conf.Unit) (*rateLimit, error) {
+	ofRoute := strings.HasPrefix(id, routeLimitPrefix)
+	if ofRoute && u.Name != "" { // tokens that were used must not become dollars
+		count += "\x00" + stepName(u)
+	}
 	rule, err := limiter.CompileRevision(count, l, c.limitsRevision)
 	if err != nil {
 		return nil, err
@@ -77,12 +127,18 @@ func (c *compiler) compileLimitCountedAs(id, count string, l conf.Limit) (*rateL
 		name:           id,
 		rule:           rule,
 		metrics:        c.g.deps.Metrics.Limit(id),
-		limitHeader:    []string{strconv.FormatInt(l.Requests, 10)},
+		limitHeader:    []string{decimal.String(l.Requests, u.Decimals)},
+		unit:           u,
+		ofRoute:        ofRoute,
 		fieldName:      name,
 		burstFieldName: burst,
 		windowText:     periodText(l.Per),
 		period:         l.Per,
 		policyField:    name + ";q=" + strconv.FormatInt(l.Requests, 10),
+	}
+	if u.Name != "" {
+		p.unitHeader = []string{u.Name}
+		p.policyField += ";qu=" + fieldString(stepName(u))
 	}
 	if size, interval := rule.Burst(); size > 0 {
 		p.policyFieldRest = ", " + burst + ";q=" + itoa(size) + ";w=" + itoa(ceilSeconds(time.Duration(size)*interval))
@@ -94,6 +150,14 @@ func (c *compiler) compileLimitCountedAs(id, count string, l conf.Limit) (*rateL
 		p.policyField, p.policyFieldRest = p.policyField+";w="+itoa(ceilSeconds(l.Per.Std()))+p.policyFieldRest, ""
 	}
 	return p, nil
+}
+
+// stepName names what the limiter counts of a unit: tokens, or 0.0001 USD.
+func stepName(u conf.Unit) string {
+	if u.Decimals == 0 {
+		return u.Name
+	}
+	return decimal.String(1, u.Decimals) + " " + u.Name
 }
 
 // burstSuffix is added to the name of a limit to name its burst.

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"sluice/internal/decimal"
 	"sluice/internal/problem"
 	"sluice/limiter"
 )
@@ -21,7 +22,8 @@ func (req *request) setRateLimit(h http.Header) {
 
 	// One string holds every number; the header values are parts of it.
 	b := req.scratch[:0]
-	b = strconv.AppendInt(b, d.Remaining, 10)
+	unit := p.shownUnit(d)
+	b = decimal.Append(b, d.Remaining, unit.Decimals)
 	remainingEnd := len(b)
 	b = strconv.AppendInt(b, d.ResetUnixSec, 10)
 	resetEnd := len(b)
@@ -45,6 +47,8 @@ func (req *request) setRateLimit(h http.Header) {
 	h["X-Ratelimit-Limit"] = p.limitHeader
 	if d.Quotas[d.Tightest].BurstRefused {
 		h["X-Ratelimit-Limit"] = []string{itoa(d.Limit)}
+	} else if unit.Name != "" {
+		h["X-Ratelimit-Unit"] = p.unitHeader
 	}
 	req.headerValues.set(h, "X-Ratelimit-Remaining", text[:remainingEnd])
 	req.headerValues.set(h, "X-Ratelimit-Reset", text[remainingEnd:resetEnd])
@@ -78,6 +82,7 @@ func (req *request) describeQuota(p *problem.Problem) {
 	p.Limit = &problem.Limit{
 		Name: id, Tenant: req.tenant, Tier: req.tierName(),
 		Limit: d.Limit, Remaining: d.Remaining, RetryAfter: ceilSeconds(d.RetryAfter),
+		Unit: used.shownUnit(d).Name, Decimals: used.shownUnit(d).Decimals,
 	}
 	p.Detail = req.quotaDetail(used, d)
 }
@@ -89,10 +94,22 @@ func (req *request) quotaDetail(used *rateLimit, d *limiter.Decision) string {
 		wait = "; the next " + used.windowText + " begins at " + time.Unix(d.ResetUnixSec, 0).UTC().Format(time.RFC3339) + "."
 	}
 	amount := used.limitHeader[0] + " requests per " + used.windowText
-	if used.rule.Limit() == 1 {
+	if used.unit.Name != "" {
+		amount = used.limitHeader[0] + " " + used.unit.Name + " per " + used.windowText
+	} else if used.rule.Limit() == 1 {
 		amount = "1 request per " + used.windowText
 	}
 	burst := d.Quotas[d.Tightest].BurstRefused
+	if hold := req.charges[d.Tightest].Hold; hold.ID != 0 && !burst {
+		if d.RetryAfter <= time.Second {
+			wait = ", or holds the rest for requests under way; try again in 1 s."
+		}
+		if hold.Whole && (d.Remaining > 0 || hold.Tokens > d.Limit) {
+			return "The request may cost " + decimal.String(hold.Tokens, used.unit.Decimals) + " " + used.unit.Name +
+				", and the limit " + used.name + " has " + decimal.String(d.Remaining, used.unit.Decimals) + " of its " +
+				amount + " left."
+		}
+	}
 	who := "This caller"
 	var l *routeLimit
 	if req.route != nil {

@@ -30,11 +30,15 @@ func (r *overrideCompiler) fault(o store.Object, err error) {
 // limit compiles a limit that was set at the given time, in Unix milliseconds. Nodes count by the newest limit
 // that any of them knows.
 func (r *overrideCompiler) limit(id string, l conf.Limit, atMS int64) (*rateLimit, error) {
-	c := compiler{g: r.g, doc: r.w.doc, out: r.w, limitsRevision: max(r.w.limitsRevision, uint64(atMS))}
 	if l.Per == 0 {
 		l.Per = conf.Period(time.Hour)
 	}
-	return c.compileLimit(id, l)
+	return r.asOf(atMS).compileLimit(id, l)
+}
+
+// asOf returns a compiler for limits that were set at the given time.
+func (r *overrideCompiler) asOf(atMS int64) *compiler {
+	return &compiler{g: r.g, doc: r.w.doc, out: r.w, limitsRevision: max(r.w.limitsRevision, uint64(atMS))}
 }
 
 // tiers compiles the tiers: those of the configuration, and the operators', which replace them.
@@ -230,6 +234,8 @@ func (r *overrideCompiler) key(o store.Object) (*auth.Key, *keyLimit, error) {
 
 // Names of limits, in headers and metrics.
 const (
-	tenantLimitName = "tenant"
-	keyLimitName    = "key"
+	tenantLimitName    = "tenant"
+	keyLimitName       = "key"
+	anonymousLimitName = "anonymous"
+	routeLimitPrefix   = "route:"
 )

@@ -171,10 +171,10 @@ func (req *request) limitOf(rt *route) *routeLimit {
 		case own != nil:
 			return own
 		case raise != nil && raise.after != nil:
-			return raise.after
+			return raise.after.of(req.tier)
 		}
 	}
-	return rt.limit
+	return rt.limit.of(req.tier)
 }
 
 // CountPolicies returns the numbers of tenants with overrides, of tiers and of API keys.

@@ -3,6 +3,7 @@ package proxy
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"sluice/auth"
@@ -15,6 +16,7 @@ type Bucket struct {
 	Name string // as in RateLimit-Policy: tenant, or route:NAME
 	Tier string // of a tenant's quota
 	Per  conf.Period
+	Unit conf.Unit
 	Rule *limiter.Rule // for a calendar period, the rule for the current day, week or month
 	Key  limiter.Key
 
@@ -37,7 +39,7 @@ func (g *Gateway) requestOf(tenant, tier string) *request {
 // newBucket returns the bucket of the limit p for a name.
 func (g *Gateway) newBucket(req *request, p *rateLimit, name string) Bucket {
 	rule := p.rule.In(limiter.Now())
-	b := Bucket{Name: p.name, Per: p.period, Rule: rule, Key: g.deps.Limiter.KeyString(rule, name)}
+	b := Bucket{Name: p.name, Per: p.period, Unit: p.unit, Rule: rule, Key: g.deps.Limiter.KeyString(rule, name)}
 	if l := req.concurrencyOf(p); l != nil {
 		b.Concurrent, b.UnderWay = l.most, g.underWay.UnderWay(b.Key[0])
 	}
@@ -59,6 +61,14 @@ func (g *Gateway) Buckets(tenant, tier string) []Bucket {
 		}
 	}
 	return list
+}
+
+// Budgets returns those of a tenant's Buckets that count a cost which comes from answers.
+func (g *Gateway) Budgets(tenant, tier string) []Bucket {
+	if snap := g.current.Load(); snap == nil || len(snap.units) == 0 {
+		return nil
+	}
+	return slices.DeleteFunc(g.Buckets(tenant, tier), func(b Bucket) bool { return b.Unit.Name == "" })
 }
 
 // Bucket returns the bucket of a tenant's quota or, if route is not empty, of its limit on that route. tier is the

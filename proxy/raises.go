@@ -26,9 +26,10 @@ func (r *overrideCompiler) routeRaises(out *override, t *store.Tenant, atMS int6
 		var err error
 		made.limit.rateLimit, err = r.limit("route:"+name, raise.Limit.Conf(), atMS)
 		_, own := t.Routes[name]
-		if l := onlyLimit(r.w.doc, name); err == nil && !own && l != nil && (l.By == "tenant" || l.By == "subject") {
-			made.limit.countBy, made.after = l.By, &routeLimit{countBy: l.By}
-			made.after.rateLimit, err = r.limit("route:"+name, l.Limit, max(atMS, raise.Until.UnixMilli()))
+		rt := onlyLimited(r.w.doc, name)
+		if err == nil && !own && rt != nil && (rt.Limit.By == "tenant" || rt.Limit.By == "subject") {
+			made.limit.countBy = rt.Limit.By
+			made.after, err = r.asOf(max(atMS, raise.Until.UnixMilli())).compileRouteLimitCountedAs(rt, "route:"+name)
 		}
 		if err != nil {
 			return fmt.Errorf("route_raises.%s: %w", name, err)
@@ -41,17 +42,17 @@ func (r *overrideCompiler) routeRaises(out *override, t *store.Tenant, atMS int6
 	return nil
 }
 
-// onlyLimit returns the limit of the routes with this name; nil when they have none, or several.
-func onlyLimit(doc *conf.Document, name string) (limit *conf.RouteLimit) {
+// onlyLimited returns the route with this name that has a limit; nil when there is none, or several.
+func onlyLimited(doc *conf.Document, name string) (found *conf.Route) {
 	for i := range doc.Routes {
 		if rt := &doc.Routes[i]; rt.Name == name && rt.Limit != nil {
-			if limit != nil && limit != rt.Limit { // the matches of one rule share theirs
+			if found != nil && found.Limit != rt.Limit { // the matches of one rule share theirs
 				return nil
 			}
-			limit = rt.Limit
+			found = rt
 		}
 	}
-	return limit
+	return found
 }
 
 // keyLimit is the limit of an API key.

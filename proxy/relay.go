@@ -14,6 +14,9 @@ import (
 // relay returns the upstream's answer to the client.
 func (g *Gateway) relay(req *request) {
 	in := &req.in
+	if req.metering != nil {
+		req.meterAnswer()
+	}
 	if in.Status == http.StatusSwitchingProtocols {
 		g.tunnel(req)
 		return

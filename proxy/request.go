@@ -82,6 +82,7 @@ type request struct {
 	numCharges  int
 	limitsKnown bool // the charges are known, even if there are none
 	decision    limiter.Decision
+	metering    *metering // nil: the cost does not come from the answer
 
 	// validate
 	operation *telemetry.OperationMetrics // nil: no document, or it does not mention the request
@@ -154,7 +155,7 @@ func (req *request) reset() {
 	req.out.Release()
 	req.buffered.release()
 	req.match.Reset()
-	req.in.Header, req.in.Trailer, req.in.Status, req.in.BodyLength = nil, nil, 0, 0
+	req.in.Header, req.in.Trailer, req.in.Status, req.in.BodyLength, req.in.Tap = nil, nil, 0, 0, nil
 	*req = request{storage: req.storage}
 }
 

@@ -18,6 +18,8 @@ import (
 // until its end, while the next one may already serve others. What lives longer (connections, key sets, buckets,
 // counters) is in registries that the snapshot refers to.
 type snapshot struct {
+	units map[string]conf.Unit // by the name of a limit; absent: it counts requests
+
 	doc       *conf.Document
 	listeners map[string]*listenerSettings // by address
 	bans      *bans.Set                    // of the configuration
@@ -103,10 +105,12 @@ type route struct {
 	insufficient   *auth.Error // refuses a caller without require
 	deciders       *deciders   // nil: none
 	limit          *routeLimit // nil: none
-	cost           int64
-	maxBody        int64   // -1: no limit
-	accept         *accept // nil: anything
-	cors           *cors   // nil: the service's own CORS headers stay
+	cost           routeCost   // under the quotas
+	limitCost      routeCost   // under the route's limit
+	meter          *routeMeter // nil: neither comes from the answer
+	maxBody        int64       // -1: no limit
+	accept         *accept     // nil: anything
+	cors           *cors       // nil: the service's own CORS headers stay
 	strip          string
 	rewrites       rewriting     // of answers
 	timeout        time.Duration // 0: the service's

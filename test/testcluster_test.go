@@ -73,7 +73,7 @@ redis: { {{- .Redis -}} }
 store: {url: "{{.Store}}"}
 {{- end}}
 services: {app: {upstreams: ["{{.Upstream}}"]}}
-routes: [{path: /*, service: app}]
+routes: [{path: /*, service: app}{{.Routes}}]
 logs: {access: {file: "off"}}
 `
 
@@ -92,8 +92,10 @@ type testClusterOptions struct {
 	redis         bool   // start a Redis, with a proxy
 	redisSettings string // members of the section redis, for one that runs already
 	partition     string
-	database      string // shared by the nodes; empty: none
-	binary        string // the program of the nodes; empty: this version
+	database      string       // shared by the nodes; empty: none
+	binary        string       // the program of the nodes; empty: this version
+	routes        string       // further ones, each after a comma
+	service       http.Handler // nil: it answers ok
 }
 
 // startTestCluster starts a cluster and waits until all nodes are ready.
@@ -104,7 +106,10 @@ func startTestCluster(t *testing.T, nodes int, withRedis bool, partition string)
 
 func startTestClusterWith(t *testing.T, o testClusterOptions) *testCluster {
 	t.Helper()
-	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok") }))
+	if o.service == nil {
+		o.service = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok") })
+	}
+	up := httptest.NewServer(o.service)
 	t.Cleanup(up.Close)
 	key := make([]byte, 32)
 	rand.Read(key)
@@ -137,7 +142,7 @@ func startTestClusterWith(t *testing.T, o testClusterOptions) *testCluster {
 		testkit.WriteTemplate(t, m.config, testClusterConfig, map[string]any{
 			"Name": m.name, "Dir": m.dir, "Listen": listen, "Admin": admin, "Issuer": f.issuer.URL(), "Bind": m.bind, "Gossip": m.gossip.Addr,
 			"Join": strings.Join(join, ", "), "Secret": f.secret, "Nodes": o.nodes, "Redis": o.redisSettings, "Upstream": up.URL, "Partition": o.partition, "Store": o.database,
-			"Hot": hotLimit, "Calm": calmLimit,
+			"Hot": hotLimit, "Calm": calmLimit, "Routes": o.routes,
 		})
 		f.launch(m)
 	}

@@ -185,7 +185,9 @@ components:
             burst: {$ref: "#/components/schemas/Burst"}
             concurrent: {type: integer, description: "Most requests under way at once, at each node."}
             by: {enum: [tenant, subject, address, route], description: What is counted separately.}
+            unit: {type: string, description: "What the limit counts, such as tokens or USD; absent: requests. A budget with a fraction is rounded up in requests."}
         cost: {type: integer, description: How much of the quota one request uses.}
+        cost_from: {type: string, description: "Where the answer says what a request costs, such as usage or header:X-Cost."}
         timeout_ms: {type: number}
         max_body_bytes: {type: integer, description: "Absent: any size."}
         strip: {type: string, description: Prefix that is removed from the path.}

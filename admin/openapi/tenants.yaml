@@ -209,6 +209,8 @@ components:
               limit: {type: integer}
               used: {type: integer, description: "In the window."}
               remaining: {type: integer}
+              unit: {type: string, description: "What the limit counts, such as tokens or USD; absent: requests."}
+              decimals: {type: integer, description: "Limit, used, remaining and held are in so many decimal places of the unit: with 4, 12500 is 1.25. Absent: 0."}
               window: {type: string}
               per: {enum: [day, week, month], description: Only for a calendar window.}
               reset: {type: string, format: date-time, description: "When some of it becomes free again; absent: nothing is used, or the answering node does not know the tenant."}

@@ -4,6 +4,8 @@ package problem
 import (
 	"net/http"
 	"strconv"
+
+	"sluice/internal/decimal"
 )
 
 // ContentType is the media type of RFC 9457 §3.
@@ -50,7 +52,9 @@ type Limit struct {
 	Tier       string // omitted when empty
 	Limit      int64
 	Remaining  int64
-	RetryAfter int64 // seconds
+	RetryAfter int64  // seconds
+	Unit       string // omitted when empty, which means requests
+	Decimals   uint8  // Limit and Remaining are in so many decimal places of Unit
 }
 
 // Append appends p as a JSON object to b.
@@ -72,9 +76,10 @@ func (p *Problem) Append(b []byte) []byte {
 		b = appendMember(b, "tenant", l.Tenant)
 		b = appendMember(b, "tier", l.Tier)
 		b = append(b, `,"limit":`...)
-		b = strconv.AppendInt(b, l.Limit, 10)
+		b = decimal.Append(b, l.Limit, l.Decimals)
 		b = append(b, `,"remaining":`...)
-		b = strconv.AppendInt(b, l.Remaining, 10)
+		b = decimal.Append(b, l.Remaining, l.Decimals)
+		b = appendMember(b, "unit", l.Unit)
 		b = append(b, `,"retry_after":`...)
 		b = strconv.AppendInt(b, l.RetryAfter, 10)
 	}

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -115,8 +116,11 @@ func routeOf(doc *conf.Document, i int) admin.Route {
 	for _, m := range c.Mirror {
 		out.Mirrors = append(out.Mirrors, m.Service)
 	}
+	out.CostFrom = cmp.Or(c.Cost.From, c.LimitCost().From)
 	if l := c.Limit; l != nil {
 		out.Limit = &admin.RouteLimit{Limit: admin.LimitOf(l.Limit), By: cmp.Or(l.By, "tenant")}
+		out.Limit.Requests = cmp.Or(l.Requests, int64(math.Ceil(float64(l.Budget))))
+		out.Limit.Unit = c.LimitCost().Counts().Name
 	}
 	if c.WAF != nil {
 		out.Firewall = cmp.Or(c.WAF.Mode, out.Firewall)

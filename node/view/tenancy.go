@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"sluice/admin"
@@ -29,6 +30,8 @@ type Tenancy struct {
 	seen    *lastseen.Tenants
 	series  *series.Store
 	topic   *query.Topic[tenancyQuestion, tenancyAnswer]
+
+	budgets atomic.Pointer[[]BudgetUse] // nil: not read yet
 
 	wanted chan struct{} // has room for one value: the list is requested
 

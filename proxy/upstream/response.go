@@ -24,6 +24,9 @@ type Response struct {
 	// Its slices are valid until Do is called again; its strings stay valid.
 	Header http.Header
 
+	// Tap, if not nil, is written each part of the body when it is read. Its errors are ignored.
+	Tap io.Writer
+
 	Status int
 	// BodyLength is the number of body bytes: 0 when there is no body (HEAD, 204, 304, 101), -1 when the length
 	// is not known before the end.
@@ -184,9 +187,12 @@ func (in *Response) Read(p []byte) (int, error) {
 		return 0, in.err
 	}
 	if in.h2 != nil {
-		return in.h2.read(in, p)
+		n, err := in.h2.read(in, p)
+		in.tap(p[:n])
+		return n, err
 	}
 	n, err := in.body.Read(p)
+	in.tap(p[:n])
 	if n > 0 && in.c != nil {
 		in.c.watchdog.progress()
 	}
@@ -194,6 +200,12 @@ func (in *Response) Read(p []byte) (int, error) {
 		err = in.endBody(err)
 	}
 	return n, err
+}
+
+func (in *Response) tap(p []byte) {
+	if in.Tap != nil && len(p) > 0 {
+		_, _ = in.Tap.Write(p)
+	}
 }
 
 // endBody handles err, which reading the body returned.
@@ -328,6 +340,7 @@ func (in *Response) writeArrived(w io.Writer) (int64, error) {
 	if !ok {
 		return 0, nil
 	}
+	in.tap(b)
 	n, err := w.Write(b)
 	return int64(n), err
 }
@@ -345,6 +358,7 @@ func (in *Response) readMore(b []byte, n int) (int, error) {
 	}
 	k, err := in.c.tryRead(room)
 	if k > 0 {
+		in.tap(room[:k])
 		in.body.Took(int64(k))
 		if in.body.Done() {
 			return n + k, in.endBody(io.EOF)

@@ -5498,6 +5498,8 @@ export interface components {
                 reset_seconds: number;
                 /** @description The limit only counts and never refuses. */
                 shadow?: boolean;
+                /** @description Of limit and remaining, such as tokens or USD; absent: requests. */
+                unit?: string;
                 /** @description Time until the request would have been admitted. */
                 wait_seconds?: number;
                 /**
@@ -5834,6 +5836,8 @@ export interface components {
             cors_origins?: string[];
             /** @description How much of the quota one request uses. */
             cost: number;
+            /** @description Where the answer says what a request costs, such as usage or header:X-Cost. */
+            cost_from?: string;
             /** @description Networks. */
             deny?: string[];
             /** @enum {unknown} */
@@ -5856,6 +5860,8 @@ export interface components {
                 per?: string;
                 requests: number;
                 time_zone?: string;
+                /** @description What the limit counts, such as tokens or USD; absent: requests. A budget with a fraction is rounded up in requests. */
+                unit?: string;
                 /** @enum {unknown} */
                 window?: "sliding" | "fixed";
             };
@@ -6169,6 +6175,8 @@ export interface components {
             items: {
                 /** @description Most requests under way at each node; absent: any number. */
                 concurrent?: number;
+                /** @description Limit, used, remaining and held are in so many decimal places of the unit: with 4, 12500 is 1.25. Absent: 0. */
+                decimals?: number;
                 limit: number;
                 /** @description The part of each node; empty when the node is alone. A node that was restarted is listed once for each incarnation. */
                 nodes: {
@@ -6201,6 +6209,8 @@ export interface components {
                 tier?: string;
                 /** @description Requests that count for concurrent and are under way at the answering node. */
                 under_way?: number;
+                /** @description What the limit counts, such as tokens or USD; absent: requests. */
+                unit?: string;
                 /** @description In the window. */
                 used: number;
                 window: string;

@@ -1,0 +1,17 @@
+// Package meter finds out what an answer costs while it passes, and estimates that before it comes.
+//
+//	Meter.Begin ──▶ Reading.Hold ──▶ Reading.Head ──▶ its writer … ─────▶ Reading.End
+//	the request     the estimate     status, header   parts of the body   the cost
+//
+// meter.go has the prices and the rules for answers that do not say their cost, usage.go the tokens of language
+// models, and recent.go what requests have cost of late. unpack.go, events.go and json.go read a body, in this order.
+//
+// # Invariants
+//
+//  1. A Reading keeps nothing of a body but a few numbers and names. Its memory does not depend on the length of the
+//     body, except for the window of a compressed one, which is at most 16 MiB.
+//  2. The cost does not depend on how a body is cut into parts.
+//  3. Only members at their place count. Text within a string, which a caller may have chosen, is never a number.
+//
+// It does not know limits, and changes neither request nor answer.
+package meter
