@@ -18,8 +18,8 @@ function digits(n: number): string {
 }
 
 /** Formats a number with all digits, in groups: 12 400. */
-export function exact(n: number): string {
-  return n.toLocaleString("en", { maximumFractionDigits: 3 }).replaceAll(",", space);
+export function exact(n: number, decimals = 3): string {
+  return n.toLocaleString("en", { maximumFractionDigits: decimals }).replaceAll(",", space);
 }
 
 /** Reads a whole number above zero, also with its digits in groups: 2.000, 2,000 or 2 000. NaN: it is none. */

@@ -74,7 +74,7 @@ function Facts({ of: r, at, count }: { of: Schema<"Route">; at: number; count: n
     ["Callers", <Callers key="callers" of={r} />],
     ["Credentials", r.auth === "none" && "not checked"],
     ["Limit", r.limit ? `${limitWords(r.limit)}, counted by ${r.limit.by}${r.cost > 0 ? `, in addition to ${quotas[r.auth]}` : ""}` : r.cost > 0 ? `only ${quotas[r.auth]}` : "none"],
-    ["Cost of a request", r.cost > 0 && `${exact(r.cost)} of the quota`],
+    ["Cost of a request", r.cost_from ? `from its answer: ${r.cost_from}` : r.cost > 0 && `${exact(r.cost)} of the quota`],
     ["Answer", r.answer && `${answerWords(r.answer)}${r.answer.retry_after_seconds ? `; clients should try again after ${duration(r.answer.retry_after_seconds * 1000)}` : ""}`],
     ["Service", r.service && <a href={href("/routes", undefined, { service: r.service })}>{r.service}</a>],
     ["Other services for", services.map(([who, s]) => `${who ?? ""}: ${s ?? ""}`).join(", ")],

@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { api, ok, type Schema } from "../../api/client";
-import { Dialog, exact, Field, Form, percent, Time, useLoad } from "../../kit";
+import { Dialog, duration, exact, Field, Form, percent, Time, useLoad } from "../../kit";
 import { LimitFields, limitOf, limitWords, windowSeconds, windowWords, type Limit } from "../tiers/limit";
 
 type Usage = Schema<"TenantUsage">["items"][number];
@@ -88,7 +88,8 @@ export function Preview({ id, quota, next }: { id: string; quota: Usage; next: P
   const history = useLoad((signal) => ok(api.GET("/api/v1/tenants/{id}/history", { params: { path: { id }, query: { window: "24h", by: "node" } }, signal })), [id]);
   const seconds = windowSeconds(next.per);
   const same = (quota.per ?? quota.window) === next.per || windowSeconds(quota.per ?? quota.window) === seconds;
-  const peak = history.data && seconds !== undefined && seconds >= history.data.step_seconds && seconds <= day ? busiest(history.data, seconds) : undefined;
+  const peak = !quota.unit && history.data && seconds !== undefined && seconds >= history.data.step_seconds && seconds <= day ? busiest(history.data, seconds) : undefined;
+  const partial = peak !== undefined && peak.knownMs < (seconds ?? 0) * 1000;
   const over = same && quota.used >= next.requests;
   return (
     <div class={`tenant-preview ${over ? "bad" : ""}`} role="status">
@@ -99,8 +100,10 @@ export function Preview({ id, quota, next }: { id: string; quota: Usage; next: P
       </p>
       {peak && peak.requests > 0 && (
         <p>
-          Its busiest {windowWords(next.per)} of the last 24 hours, from <Time at={peak.from} />, had {exact(peak.requests)}:{" "}
-          {peak.requests > next.requests ? <strong>{exact(peak.requests - next.requests)} too many.</strong> : "the new limit allows that."}
+          Its traffic is known for the last {duration(peak.knownMs)}.{" "}
+          {partial ? "In that time it had" : <>Its busiest {windowWords(next.per)}, from <Time at={peak.from} />, had</>} {exact(peak.requests)}:{" "}
+          {peak.requests > next.requests ? <strong>{exact(peak.requests - next.requests)} too many.</strong>
+            : partial ? `that is too short to tell whether the new limit is enough for a whole ${windowWords(next.per)}.` : "the new limit allows that."}
         </p>
       )}
     </div>
@@ -108,7 +111,7 @@ export function Preview({ id, quota, next }: { id: string; quota: Usage; next: P
 }
 
 /** The window with the most requests. Refused ones count too, since the tenant needed them. */
-function busiest(h: Schema<"TenantHistory">, seconds: number): { from: string; requests: number } {
+function busiest(h: Schema<"TenantHistory">, seconds: number): { from: string; requests: number; knownMs: number } {
   const step = h.step_seconds;
   const counts = new Map<number, number>();
   for (const item of h.items) for (const s of item.steps) {
@@ -121,5 +124,5 @@ function busiest(h: Schema<"TenantHistory">, seconds: number): { from: string; r
     for (let at = first; at < first + seconds; at += step) sum += counts.get(at) ?? 0;
     if (sum > best.requests) best = { at: first, requests: sum };
   }
-  return { from: new Date(best.at * 1000).toISOString(), requests: best.requests };
+  return { from: new Date(best.at * 1000).toISOString(), requests: best.requests, knownMs: Date.now() - Math.min(...counts.keys()) * 1000 };
 }

@@ -14,7 +14,7 @@ export interface Applied {
   id: string;
   title: string;
   /** With its raise, if it has one. */
-  limit: Limit;
+  limit: Limit & { unit?: string | undefined };
   raise: Schema<"Raise"> | undefined;
 }
 
@@ -35,14 +35,14 @@ export function useApplied(id: string, tenant: Schema<"Tenant"> | undefined, tie
       ok(api.GET("/api/v1/keys", { params: { query: { tenant: id, limit: 1000 } }, signal })).catch(() => ({ items: [] })), // there may be no database
     ]);
     const all: Applied[] = [];
-    const add = (name: string, title: string, limit: Limit | undefined, raise: Applied["raise"]) => {
+    const add = (name: string, title: string, limit: Limit | undefined, raise: Applied["raise"], unit?: string) => {
       if (!limit || all.some((a) => a.id === name)) return;
       const { requests, per, time_zone, window, burst, concurrent } = raise?.limit ?? limit;
-      all.push({ id: name, title, limit: { requests, per, time_zone, window, burst, concurrent }, raise });
+      all.push({ id: name, title, limit: { requests, per, time_zone, window, burst, concurrent, unit }, raise });
     };
     const ofTier = tiers.items.find((t) => t.name === tier);
     add("tenant", "its quota", tenant?.limit ? { concurrent: ofTier?.concurrent, ...tenant.limit } : ofTier, tenant?.raise);
-    for (const r of routes.items) add(`route:${r.name}`, `the limit of the route ${r.name}`, tenant?.routes?.[r.name] ?? r.limit, tenant?.route_raises?.[r.name]);
+    for (const r of routes.items) add(`route:${r.name}`, `the limit of the route ${r.name}`, tenant?.routes?.[r.name] ?? r.limit, tenant?.route_raises?.[r.name], r.limit?.unit);
     for (const k of keys.items) add(`key:${k.id}`, `the limit of the key ${k.name}`, k.limit, k.raise);
     return all;
   }, [id, tenant, tier]);
@@ -63,10 +63,10 @@ export function useRefusers(tenant: string): Load<{ items: Refuser[]; sample: bo
   }, [tenant, since, until], { every: 15_000 });
 }
 
-function partWords({ part }: Refuser, limit: Limit): string {
+function partWords({ part }: Refuser, limit: Applied["limit"]): string {
   if (part === "burst" && limit.burst) return `faster than its burst of ${limit.burst.rate}`;
   if (part === "concurrent" && limit.concurrent) return `more than ${exact(limit.concurrent)} at once`;
-  return limitWords({ requests: limit.requests, per: limit.per });
+  return limitWords({ requests: limit.requests, per: limit.per, unit: limit.unit });
 }
 
 /** Says which limits answer with 429, each with a button to raise it. */
@@ -112,9 +112,9 @@ export function endRaise(tenant: string, id: string): Promise<unknown> {
 export function Raises({ tenant, applied, onEnded }: { tenant: string; applied: readonly Applied[]; onEnded: () => void }) {
   return (
     <>
-      {applied.map(({ id, title, raise }) => raise && (
+      {applied.map(({ id, title, limit, raise }) => raise && (
         <span key={id}>
-          <Badge state="info">raised</Badge> {title}: {limitWords(raise.limit)} until <Time at={raise.until} />: {raise.reason}{" "}
+          <Badge state="info">raised</Badge> {title}: {limitWords(limit)} until <Time at={raise.until} />: {raise.reason}{" "}
           {may("operator") && <Action look="quiet" run={() => endRaise(tenant, id).then(onEnded)}>End it</Action>}
         </span>
       ))}
@@ -148,12 +148,13 @@ function RaiseForm({ tenant, all, refusers, first, usage, onClose, onDone }: Omi
   const [typed, setTyped] = useState<{ requests: number; per: string }>();
   const of = all.find((a) => a.id === id) ?? all[0];
   if (!of) return null;
-  const { limit } = of;
+  const used = usage.find((u) => u.policy === id);
+  // A route may have another limit for the tenant's tier.
+  const limit = used ? { ...of.limit, requests: Math.ceil(used.limit / 10 ** (used.decimals ?? 0)), unit: used.unit } : of.limit;
   const part = refusing.find((r) => r.id === id)?.part ?? "quota";
   const twice = (n: number, what: string) => (part === what ? 2 * n : n);
   const next = typed ?? { requests: twice(limit.requests, "quota"), per: limit.per ?? "1h" };
   const [rate = "", unit = "s"] = limit.burst?.rate.split("/") ?? [];
-  const used = usage.find((u) => u.policy === id);
   const raise = async (v: Record<string, string>) => {
     const asked = limitOf(v) ?? next;
     const burst = limit.burst && (v.burst ?? "").replace(",", ".").replace(/^[\d.]+$/, `$&/${unit}`);
@@ -179,7 +180,7 @@ function RaiseForm({ tenant, all, refusers, first, usage, onClose, onDone }: Omi
       <Field label="Limit" name="which" pointer="#/route" value={id} onInput={choose} help={`Now ${limitWords(limit)}.`}
         options={all.map((a) => [a.id, `${a.title.replace("the limit of the ", "")}${refusing.some((r) => r.id === a.id) ? " (refuses)" : ""}`] as const)} />
       <div key={id}>
-        <LimitFields pointer="#/limit" limit={next} required onInput={(l) => setTyped({ ...l })} />
+        <LimitFields pointer="#/limit" limit={next} unit={limit.unit} required onInput={(l) => setTyped({ ...l })} />
         {limit.burst && (
           <Field label={`Burst, in requests per ${{ s: "second", m: "minute", h: "hour" }[unit] ?? unit}`} name="burst" pointer="#/limit/burst" required value={twice(Number(rate), "burst")} />
         )}

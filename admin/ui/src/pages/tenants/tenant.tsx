@@ -110,10 +110,15 @@ export function OneTenant({ id }: { id: string }) {
   );
 }
 
+/** A number of a limit, with its unit unless that is requests. */
+function amount(n: number, u: Usage): string {
+  return u.unit ? `${exact(n / 10 ** (u.decimals ?? 0), u.decimals)} ${u.unit}` : exact(n);
+}
+
 function Quota({ usage: u }: { usage: Usage | undefined }) {
   if (!u) return <Stat title="Quota used" value="–" />;
   return (
-    <Stat title="Quota used" value={<>{exact(u.used)} <small>of {exact(u.limit)} per {windowWords(u.per ?? u.window)}</small></>}
+    <Stat title="Quota used" value={<>{exact(u.used)} <small>of {amount(u.limit, u)} per {windowWords(u.per ?? u.window)}</small></>}
       state={u.used >= u.limit ? "bad" : u.used >= 0.8 * u.limit ? "warn" : undefined}
       more={<><Meter value={u.used} of={u.limit} label="Quota used" />{u.reset && u.used > 0 && <div>more available <Time at={u.reset} as="ago" /></div>}</>} />
   );
@@ -138,13 +143,13 @@ function Limits({ items, tenant, change }: { items: readonly Usage[]; tenant: Te
                 <td>{route ? <a href={href("/routes", route)}>{route}</a> : "all routes together"}
                   {route && tenant?.routes?.[route] && <small class="below">its own limit {may("operator") && <button type="button" class="quiet" onClick={() => change(route)}>Change</button>}</small>}
                 </td>
-                <td class="number">{exact(u.used)}</td>
-                <td class="number">{exact(u.limit)} <small>/ {windowWords(u.per ?? u.window)}</small>
+                <td class="number">{amount(u.used, u)}</td>
+                <td class="number">{amount(u.limit, u)} <small>/ {windowWords(u.per ?? u.window)}</small>
                   {u.concurrent && <small class="below">{exact(u.under_way ?? 0)} of {exact(u.concurrent)} at once</small>}
                 </td>
                 <td><Meter value={u.used} of={u.limit} label={`Used on ${route || "all routes"}`} /></td>
                 <td class="minor">
-                  {u.nodes.length > 0 ? u.nodes.map((n) => `${n.node}: ${exact(n.used)}`).join(", ") : <small>only this node</small>}
+                  {u.nodes.length > 0 ? u.nodes.map((n) => `${n.node}: ${amount(n.used, u)}`).join(", ") : <small>only this node</small>}
                   {u.silent && <Badge state="warn">{u.silent.join(", ")} did not answer</Badge>}
                 </td>
               </tr>

@@ -14,8 +14,8 @@ export function windowWords(per = "1h"): string {
 }
 
 /** A limit as text: 1 000 per hour, 50/s at most, 20 at once. */
-export function limitWords(limit: Pick<Limit, "requests" | "per" | "burst" | "concurrent">): string {
-  const words = [`${exact(limit.requests)} per ${windowWords(limit.per)}`];
+export function limitWords(limit: Pick<Limit, "requests" | "per" | "burst" | "concurrent"> & { unit?: string | undefined }): string {
+  const words = [`${exact(limit.requests)}${limit.unit ? ` ${limit.unit}` : ""} per ${windowWords(limit.per)}`];
   if (limit.burst) words.push(`${limit.burst.rate} at most`);
   if (limit.concurrent) words.push(`${exact(limit.concurrent)} at once`);
   return words.join(", ");
@@ -35,18 +35,20 @@ interface LimitFieldsProps {
   limit?: Limit | undefined;
   required?: boolean;
   help?: string;
+  /** What the limit counts. undefined: requests. */
+  unit?: string | undefined;
   onInput?: (limit: { requests: number; per: string }) => void;
 }
 
 /** The fields requests and per of a form. limitOf reads their values. */
-export function LimitFields({ pointer, limit, required = false, help, onInput }: LimitFieldsProps) {
+export function LimitFields({ pointer, limit, required = false, help, unit, onInput }: LimitFieldsProps) {
   const now = { requests: limit?.requests ?? NaN, per: limit?.per ?? "1h" };
   const changed = (change: Partial<typeof now>) => onInput?.(Object.assign(now, change));
   const options: [string, string][] = Object.entries(windows).filter(([per]) => per !== "1d").map(([per, words]) => [per, `per ${words}`]);
   if (!(now.per in windows)) options.push([now.per, `per ${now.per}`]);
   return (
     <div class="limit-fields">
-      <Field label="Requests" name="requests" type="whole" pointer={`${pointer}/requests`} required={required}
+      <Field label={unit ? `Budget, in ${unit}` : "Requests"} name="requests" type="whole" pointer={`${pointer}/requests`} required={required}
         value={limit?.requests} help={help} onInput={(text) => changed({ requests: whole(text) })} />
       <Field label="Window" name="per" pointer={`${pointer}/per`} options={options} value={now.per === "1d" ? "24h" : now.per}
         onInput={(per) => changed({ per })} />
