@@ -1,8 +1,11 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
+	"net/http"
 	"net/netip"
 	"time"
 )
@@ -62,6 +65,26 @@ func (c *call) audit(now time.Time) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.r.Context()), auditGrace)
 	defer cancel()
 	c.s.deps.Audit.Record(ctx, &c.entry)
+}
+
+// auditRefusal records what was refused before an operator was known, if it looks like an attack on one: a change from
+// another page, or a sign-in with a link, token or code that is not valid. Anybody can cause these, so an address gets
+// as many entries as it gets wrong tokens.
+func (c *call) auditRefusal(now time.Time, err error) {
+	refused, ok := errors.AsType[*APIError](err)
+	signIn := c.pattern == "POST /api/v1/session" && c.status == http.StatusUnauthorized
+	if !ok || refused.Word != "cross-origin" && !signIn || c.s.refusals.wait(c.from) > 0 {
+		return
+	}
+	c.s.refusals.failed(c.from)
+	c.by, c.entry = Operator{Name: "unknown"}, Entry{Reason: "refused: " + refused.Detail}
+	if !signIn {
+		c.entry.Reason = "refused: it came from a page of " + shorten(cmp.Or(c.r.Header.Get("Origin"), "another site"))
+		if x := c.s.sessions.fromRequest(c.r); x != nil {
+			c.by = x.Operator
+		}
+	}
+	c.audit(now)
 }
 
 // fillEntry fills in who made the call, from where, and its result.

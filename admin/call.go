@@ -22,7 +22,7 @@ type call struct {
 	r       *http.Request
 	pattern string     // of the route
 	id      string     // of the request
-	from    netip.Addr // the address of the connection's other end
+	from    netip.Addr // of the caller, behind trusted proxies
 	by      Operator
 	session *session // nil: authenticated by a token
 	entry   Entry    // for the audit log
@@ -36,7 +36,7 @@ type call struct {
 func (s *Server) serve(pattern string, needed Role, h handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		now := time.Now()
-		c := &call{s: s, w: w, r: r, pattern: pattern, id: telemetry.NewRequestID(now), from: addressOf(r.RemoteAddr), status: http.StatusOK}
+		c := &call{s: s, w: w, r: r, pattern: pattern, id: telemetry.NewRequestID(now), from: s.addressOf(r), status: http.StatusOK}
 		if given := r.Header.Get("X-Request-Id"); telemetry.ValidRequestID(given) {
 			c.id = given
 		}
@@ -53,6 +53,8 @@ func (s *Server) serve(pattern string, needed Role, h handler) http.Handler {
 		}
 		if c.by.Role != RoleNone && mutates(r.Method) && !c.dry {
 			c.audit(now)
+		} else if mutates(r.Method) {
+			c.auditRefusal(now, err)
 		}
 	})
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/netip"
 	"strings"
 
 	"sluice/telemetry"
@@ -92,14 +91,4 @@ func forbidden(by Operator, needed Role) *APIError {
 		Status: http.StatusForbidden, Word: "forbidden", Title: "Role missing",
 		Detail: fmt.Sprintf("This needs the role %s; %s has the role %s.", needed, by.Name, by.Role),
 	}
-}
-
-// addressOf returns the address of the connection's other end. Forwarding headers are ignored, because any
-// client of this listener could send them.
-func addressOf(remote string) netip.Addr {
-	ap, err := netip.ParseAddrPort(remote)
-	if err != nil {
-		return netip.Addr{}
-	}
-	return ap.Addr().Unmap().WithZone("")
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"net/netip"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -21,9 +22,11 @@ import (
 // Operators.
 type Deps struct {
 	Token       conf.Secret
-	Hosts       func() []string // names that the listener answers to, in addition to addresses and private names
-	Operators   Operators       // nil: only the bootstrap token is accepted
-	Sessions    Sessions        // of the web page
+	Hosts       func() []string       // names that the listener answers to, in addition to addresses and private names
+	Proxies     func() []netip.Prefix // whose X-Forwarded-For counts; nil: none
+	TLS         bool                  // other machines must use it
+	Operators   Operators             // nil: only the bootstrap token is accepted
+	Sessions    Sessions              // of the web page
 	Audit       Audit
 	Metrics     io.WriterTo
 	Health      *telemetry.Health
@@ -60,6 +63,7 @@ type Server struct {
 	mux      *http.ServeMux
 	routes   []route
 	throttle *loginThrottle
+	refusals *loginThrottle // bounds the entries in the audit log about callers who are not signed in
 	sessions *sessions
 	live     liveFeed
 	failures atomic.Uint64
@@ -78,7 +82,7 @@ type route struct {
 func New(deps Deps) *Server {
 	s := &Server{
 		deps: deps, token: sha256.Sum256([]byte(deps.Token.Reveal())), mux: http.NewServeMux(),
-		throttle: newLoginThrottle(time.Now),
+		throttle: newLoginThrottle(time.Now), refusals: newLoginThrottle(time.Now),
 	}
 	s.sessions = newSessions(deps.Sessions, deps.Token, s.token[:])
 	s.streaming, s.endStreams = context.WithCancel(context.Background())
@@ -140,6 +144,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Referrer-Policy", "no-referrer")
 	if !isProbe(r.URL.Path) && !s.allowsHost(r.Host) {
 		misdirected(w, r)
+		return
+	}
+	if s.needsTLS(r) {
+		refusePlain(w, r)
 		return
 	}
 	s.mux.ServeHTTP(w, r)

@@ -87,6 +87,20 @@ func ContainsKey(text, prefix string) bool {
 	return findKey(text, prefix) >= 0 || keyOfBasic(text, prefix) != ""
 }
 
+// WithoutSecrets returns text with each API key cut to its public beginning: the prefix and the id.
+func WithoutSecrets(text, prefix string) string {
+	var public strings.Builder
+	for at := findKey(text, prefix); at >= 0; at = findKey(text, prefix) {
+		end := at + len(prefix) + len(keyEnvironment) + keyIDLen
+		public.WriteString(text[:end])
+		text = strings.TrimLeft(text[end:], keyAlphabet)
+	}
+	if public.Len() == 0 {
+		return text
+	}
+	return public.String() + text
+}
+
 // findKey returns the position of a key in text, or -1.
 func findKey(text, prefix string) int {
 	if len(text) <= len(prefix)+len(keyEnvironment)+keyIDLen {

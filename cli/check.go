@@ -21,7 +21,8 @@ func newCheck(compile func(*conf.Document) conf.Problems) *cobra.Command {
 		SuggestFor: []string{"validate", "test", "configtest", "lint", "verify"},
 		Long: `check loads FILE (by default the one that serve would use) as serve would, certificates included, and prints every
 problem with its line and column and a hint how to solve it. It exits with 0 when the file can be
-applied, even with warnings, and otherwise with 1.`,
+applied, even with warnings, and otherwise with 1. A token or key that lets others take over the gateway is an error
+here, although serve only warns of it.`,
 		Example: "  sluice check /etc/sluice/sluice.yaml\n  sluice check --json sluice.yaml\n  sluice check --schema > sluice.schema.json",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 1 || len(args) == 1 && path != "" {
@@ -63,6 +64,7 @@ func check(w io.Writer, path string, asJSON bool, domains int, compile func(*con
 		problems = append(problems, compile(doc)...)
 		problems.Sort()
 	}
+	problems.Strict()
 	failed := problems.Err() != nil
 	switch {
 	case asJSON:

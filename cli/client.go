@@ -31,15 +31,18 @@ import (
 type Target struct {
 	Config       string // path of the gateway's configuration file; Client fills in the default
 	admin, token string
+	ca           string
 }
 
-// AddTarget adds --config, --admin and --token to cmd and its subcommands.
+// AddTarget adds --config, --admin, --admin-ca and --token to cmd and its subcommands.
 func AddTarget(cmd *cobra.Command) *Target {
 	f := new(Target)
 	flags := cmd.PersistentFlags()
 	flags.StringVarP(&f.Config, "config", "c", "", "configuration file of the running gateway"+configUsage)
 	flags.StringVar(&f.admin, "admin", "",
 		"base URL or host:port of the admin listener; default: $SLUICE_ADMIN, then as configured")
+	flags.StringVar(&f.ca, "admin-ca", "",
+		"PEM file with the authority of the admin listener's certificate; default: $SLUICE_ADMIN_CA, then the system's")
 	flags.StringVar(&f.token, "token", "",
 		"operator's token, or @FILE with it; default: $SLUICE_ADMIN_TOKEN or its _FILE, then as configured")
 	if err := cmd.MarkPersistentFlagFilename("config", "yaml", "yml"); err != nil {
@@ -51,6 +54,14 @@ func AddTarget(cmd *cobra.Command) *Target {
 // Client returns a client for the gateway. It reads the configuration only for settings that the flags do
 // not give.
 func (f *Target) Client() (*Client, error) {
+	c, err := f.client()
+	if ca := cmp.Or(f.ca, os.Getenv("SLUICE_ADMIN_CA")); err == nil && ca != "" {
+		err = c.trust(ca)
+	}
+	return c, err
+}
+
+func (f *Target) client() (*Client, error) {
 	token, err := f.givenToken()
 	if err != nil {
 		return nil, err
@@ -89,7 +100,7 @@ func (f *Target) Client() (*Client, error) {
 			return nil, fmt.Errorf("no operator token: admin.token is not set, and the gateway has not made one in %s", TokenFile(doc))
 		}
 	}
-	return NewClient(cmp.Or(f.admin, dialAddress(doc.Admin.Address)), token)
+	return NewClient(cmp.Or(f.admin, adminURL(&doc.Admin)), token)
 }
 
 func (f *Target) givenToken() (conf.Secret, error) {
@@ -149,6 +160,7 @@ func dialAddress(address string) string {
 type Client struct {
 	base  string // without a trailing slash
 	token conf.Secret
+	http  *http.Client
 }
 
 // NewClient returns a client for the gateway whose admin listener has the address, a URL or host:port.
@@ -162,7 +174,7 @@ func NewClient(address string, token conf.Secret) (*Client, error) {
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return nil, usageError{fmt.Errorf("%q is not the address of an admin listener, such as 127.0.0.1:9090", address)}
 	}
-	return &Client{base, token}, nil
+	return &Client{base, token, http.DefaultClient}, nil
 }
 
 // apiError is a response that reports no success.
@@ -239,9 +251,9 @@ func (c *Client) Call(ctx context.Context, method, resource string, body, answer
 	for _, o := range options {
 		o(r)
 	}
-	resp, err := http.DefaultClient.Do(r)
+	resp, err := c.http.Do(r)
 	if unknown, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
-		return nil, fmt.Errorf("%s: %w; set SSL_CERT_FILE to a PEM file with its authority", c.base, unknown)
+		return nil, fmt.Errorf("%s: %w; name a PEM file with its authority in --admin-ca or $SLUICE_ADMIN_CA", c.base, unknown)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the gateway does not answer on %s; is it running with this configuration? (%w)", c.base, errors.Unwrap(err))

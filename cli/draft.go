@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/user"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -70,10 +72,39 @@ func (f *newFile) write(cmd *cobra.Command, text []byte) error {
 		_, err := cmd.OutOrStdout().Write(text)
 		return err
 	}
-	if f.force {
-		return atomicfile.Write(f.path, text, 0o644)
+	if err := f.create(text); err != nil || !f.forService() {
+		return err
 	}
-	file, err := os.OpenFile(f.path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	return f.shareWithService(cmd)
+}
+
+// serviceGroup is the group of the system's service.
+const serviceGroup = "sluice"
+
+// shareWithService lets the system's service read the file. While its group does not exist, as during an installation,
+// everybody must be able to.
+func (f *newFile) shareWithService(cmd *cobra.Command) error {
+	if group, err := user.LookupGroup(serviceGroup); err == nil && filepath.Clean(f.path) == systemConfig {
+		if id, err := strconv.Atoi(group.Gid); err == nil && os.Chown(f.path, -1, id) == nil {
+			return os.Chmod(f.path, 0o640)
+		}
+	}
+	cmd.PrintErrf("Everybody can read %s, because the service must. Put secrets into %s.\n", f.path,
+		filepath.Join(filepath.Dir(f.path), "environment"))
+	return os.Chmod(f.path, 0o644)
+}
+
+// create writes a file that only its owner can read, because it may have secrets, now or later. A file that is replaced
+// keeps its mode.
+func (f *newFile) create(text []byte) error {
+	mode := fs.FileMode(0o600)
+	if f.force {
+		if old, err := os.Stat(f.path); err == nil {
+			mode = old.Mode().Perm()
+		}
+		return atomicfile.Write(f.path, text, mode)
+	}
+	file, err := os.OpenFile(f.path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if errors.Is(err, fs.ErrExist) {
 		return f.free()
 	}

@@ -175,7 +175,7 @@ func (n gatewayLog) follow(ctx context.Context, q url.Values, emit func([]byte) 
 		return err
 	}
 	r.Header.Set("Authorization", "Bearer "+n.token.Reveal())
-	resp, err := http.DefaultClient.Do(r)
+	resp, err := n.http.Do(r)
 	if err != nil {
 		return fmt.Errorf("the gateway does not answer on %s (%w)", n.base, errors.Unwrap(err))
 	}

@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -179,7 +180,8 @@ func (e encoder) value(v reflect.Value, path string, f field) *yaml.Node {
 		for _, name := range sortedKeys(reflectKeys(v)) {
 			at := keyPath(path, name)
 			child := e.value(v.MapIndex(reflect.ValueOf(name)), at, f)
-			if (e.redact && f.setsHeaders() || e.public && f.key == "headers") && e.doc.SecretHeader(name, at) ||
+			if (e.redact && f.setsHeaders() || e.public && f.key == "headers" && child.Value != "*") &&
+				e.doc.secretHeader(name, at) ||
 				e.public && f.goesToService(path) && hasPlainText(child) {
 				child.SetString(redacted)
 			}
@@ -211,9 +213,20 @@ func reflectKeys(v reflect.Value) map[string]struct{} {
 	return keys
 }
 
-// SecretHeader reports whether the value of the header at path may be a credential: by its name, or because it came
+// PublicHeaders returns the conditions on headers at path without the values that may be credentials.
+func (d *Document) PublicHeaders(path string, headers map[string]string) map[string]string {
+	headers = maps.Clone(headers)
+	for name, value := range headers {
+		if value != "*" && d.secretHeader(name, keyPath(path, name)) {
+			headers[name] = redacted
+		}
+	}
+	return headers
+}
+
+// secretHeader reports whether the value of the header at path may be a credential: by its name, or because it came
 // from the environment.
-func (d *Document) SecretHeader(name, path string) bool {
+func (d *Document) secretHeader(name, path string) bool {
 	_, written := d.written[path]
 	return written || secretName.MatchString(name)
 }

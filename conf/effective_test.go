@@ -54,6 +54,33 @@ func TestEffectiveFormMarksDefaultsAndHidesCredentials(t *testing.T) {
 	}
 }
 
+func TestPublicFormHidesWhatGoesToServices(t *testing.T) {
+	d, problems := LoadText("sluice.yaml", []byte(`
+services: {app: {upstreams: [http://app]}}
+authorizers: {a: {service: app, set_headers: {X-A: hidden}}}
+routes:
+  - path: /*
+    service: app
+    authorizer: a
+    allow: request.headers["x"] == "${WORD}"
+    headers: {X-Token: hidden, X-Version: shown-1}
+    set_headers: {X-B: hidden}
+    request:
+      headers: {set: {X-C: hidden, X-D: "{tier:-hidden}", X-E: "{tenant}/{tier}"}, add: {X-F: hidden}, rename: {X-G: shown-2}}
+      query: {set: {k: hidden}}
+      body: {set: {k: hidden}}
+    response: {headers: {set: {X-H: shown-3}}}
+`), func(string) (string, bool) { return "hidden", true })
+	if err := problems.Err(); err != nil {
+		t.Fatal(err)
+	}
+	text, err := Public(d)
+	if s := string(text); err != nil || strings.Contains(s, "hidden") || strings.Count(s, "shown-") != 3 ||
+		!strings.Contains(s, "{tenant}/{tier}") {
+		t.Errorf("got %v and\n%s", err, text)
+	}
+}
+
 func TestHashFollowsTheMeaning(t *testing.T) {
 	const base = "admin: {token: 0123456789abcdef}\nnode: {name: a}\nlogs: {level: info}\n"
 	hashOf := func(text string) string { return parseText(t, text).Hash() }

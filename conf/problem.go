@@ -59,6 +59,7 @@ type Problem struct {
 	Severity Severity
 	Message  string // what is wrong
 	Hint     string // what would be right; may be empty
+	Unsafe   bool   // a warning that [Problems.Strict] makes an error
 }
 
 // Error returns "file:line:column: path: what is wrong; what would be right".

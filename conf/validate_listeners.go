@@ -117,10 +117,19 @@ func (b binding) overlaps(other binding) bool {
 
 func (v *validator) admin() {
 	a := &v.doc.Admin
-	if n := len(a.Token.Reveal()); n > 0 && n < 16 {
-		v.warnf("admin.token", "use at least 16 random characters, such as the output of: openssl rand -hex 32", "the token is short enough to be guessed")
+	host, _, err := hostPort(a.Address)
+	public := err == nil && publicHost(host)
+	const random = "use at least 16 random characters, such as the output of: openssl rand -hex 32"
+	switch token := a.Token.Reveal(); {
+	case token == "" || !guessable([]byte(token)):
+	case public || a.URL != "" || len(a.Hosts) > 0:
+		v.unsafef("admin.token", random, "the token can be guessed, and the admin listener is reachable from outside")
+	case len(token) < minToken:
+		v.warnf("admin.token", random, "the token is short enough to be guessed")
+	default:
+		v.warnf("admin.token", random, "the token follows a pattern, so it can be guessed")
 	}
-	if host, _, err := hostPort(a.Address); err == nil && publicHost(host) {
+	if public {
 		v.warnf("admin.address", "write 127.0.0.1:9090 or a private address", "%s is reachable from outside", v.quote("admin.address", a.Address))
 	}
 	for i, name := range a.Hosts {
@@ -237,5 +246,10 @@ func (v *validator) gossipSecret(path string, s Secret) {
 	key, err := base64.StdEncoding.DecodeString(s.Reveal())
 	if n := len(key); err != nil || n != 16 && n != 24 && n != 32 {
 		v.errorf(path, "use the output of: openssl rand -base64 32", "the key is not 16, 24 or 32 bytes in base64")
+	} else if guessable(key) && path == "cluster.secret" {
+		v.unsafef(path, "replace it by the output of: openssl rand -base64 32; see sluice cluster keyring",
+			"the key is not random, so whoever reaches the cluster's port can join it")
+	} else if guessable(key) { // it may be on its way out
+		v.warnf(path, "remove it when no node uses it any more", "the key is not random, and others can join with it")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"time"
 
@@ -16,6 +17,12 @@ func (a *app) startAdmin(context.Context) error {
 	a.health.Set("starting", errors.New("the node is starting"))
 	a.limitsPending()
 	doc := a.startConfig
+	if own := doc.Admin.TLS; own != nil {
+		var err error
+		if a.adminTLS, err = a.certs.Admin(*own); err != nil {
+			return fmt.Errorf("%s: %w", doc.Pos("admin.tls"), err)
+		}
+	}
 	socket, err := a.chain.Listen("tcp", doc.Admin.Address)
 	if err != nil {
 		return fmt.Errorf("%s: %w", doc.Pos("admin.address"), err)
@@ -41,8 +48,12 @@ func (a *app) serveAdmin() {
 		a.log.Warn("the admin listener refuses connections", telemetry.KeyClient, r.Client.String(), telemetry.KeyCount, r.Count, "limit", r.Limit, "reason", r.Reason.String())
 	})
 	bounds.Use(connlimit.Rules{Max: adminMaxConns, PerAddress: adminMaxPerAddress, Loopback: true})
+	socket := net.Listener(bounds.Listen(a.adminSocket))
+	if a.adminTLS != nil {
+		socket = newEitherListener(socket, a.adminTLS, a.adminServer.ReadHeaderTimeout)
+	}
 	go func() {
-		if err := a.adminServer.Serve(bounds.Listen(a.adminSocket)); !errors.Is(err, http.ErrServerClosed) {
+		if err := a.adminServer.Serve(socket); !errors.Is(err, http.ErrServerClosed) {
 			a.log.Error("admin listener failed", telemetry.KeyError, err)
 		}
 	}()

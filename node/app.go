@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"crypto/tls"
 	"log/slog"
 	"net"
 	"net/http"
@@ -72,6 +73,7 @@ type app struct {
 	cluster      *view.Cluster
 
 	adminSocket     net.Listener
+	adminTLS        *tls.Config // nil: none
 	adminServer     *http.Server
 	endAdminStreams func()
 

@@ -50,6 +50,7 @@ func (a *app) restartWarnings(doc *conf.Document) (warnings conf.Problems) {
 		"node.data_dir":    was.Node.DataDir == doc.Node.DataDir,
 		"admin.address":    was.Admin.Address == doc.Admin.Address,
 		"admin.token":      was.Admin.Token == doc.Admin.Token,
+		"admin.tls":        reflect.DeepEqual(was.Admin.TLS, doc.Admin.TLS),
 		"admin.oidc":       reflect.DeepEqual(was.Admin.OIDC, doc.Admin.OIDC),
 		"admin.session":    was.Admin.Session == doc.Admin.Session,
 		"trusted_ca":       reflect.DeepEqual(was.TrustedCA, doc.TrustedCA),

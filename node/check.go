@@ -69,6 +69,11 @@ func Check(doc *conf.Document) conf.Problems {
 				"%s lacks the certificate of its issuer, so clients other than browsers refuse the connection", file)
 		}
 	}
+	if own := doc.Admin.TLS; own != nil {
+		if _, err := certs.Admin(*own); err != nil {
+			problems = append(problems, conf.Problem{Position: doc.Pos("admin.tls"), Path: "admin.tls", Message: err.Error()})
+		}
+	}
 	problems = append(problems, policies.CheckOwnDatabase(doc)...)
 	if doc.Store != nil {
 		// Only a warning: serve starts without a database.

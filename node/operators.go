@@ -2,6 +2,7 @@ package node
 
 import (
 	"net"
+	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -20,11 +21,18 @@ func (a *app) newAdmin() *admin.Server {
 		Policies: a.policies, Bans: durableBans{a.bans, a}, FileBans: a.gateway.FileBans, Firewall: firewall{a.gateway}, Live: a.traffic, Nodes: a.traffic.Nodes, Alerts: a.alerts,
 		LogFile: a.logs.file, LogNodes: a.explainer.Logs.All, Explain: a.explainer.Explain, Replay: a.replays.Replay,
 		Tenancy: a.tenancy, Routing: a.routing, Domains: a.certs.ACME,
+		Proxies: a.adminProxies, TLS: a.startConfig.Admin.TLS != nil,
 		CheckLimit: func(l conf.Limit) error { _, err := limiter.Compile("limit", l); return err },
 	})
 	a.metrics.Collect(s.Collect)
 	a.endAdminStreams = s.EndStreams
 	return s
+}
+
+// adminProxies returns the networks of the proxies in front of the admin listener.
+func (a *app) adminProxies() []netip.Prefix {
+	doc, _ := a.reloader.Document()
+	return conf.NetPrefixes(doc.Admin.TrustedProxies)
 }
 
 // adminHosts returns the host names under which operators and monitoring reach the admin listener.

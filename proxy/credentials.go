@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -126,6 +127,7 @@ func (req *request) isForeignPage(p *cors) bool {
 func (req *request) stripCredentials() {
 	req.stripImportedKeys()
 	if prefix := req.snapshot.keyPrefix; prefix != "" {
+		req.stripKeysOfPath(prefix)
 		token := req.credential.Text
 		if req.credential.Key {
 			token = ""
@@ -165,6 +167,20 @@ func (req *request) stripCredentials() {
 	if len(p.Cookies) > 0 {
 		req.dropCookies(func(name, _ string) bool { return slices.Contains(p.Cookies, name) })
 	}
+}
+
+// stripKeysOfPath leaves only the public id of an API key in the path, whose segments must stay what they are.
+func (req *request) stripKeysOfPath(prefix string) {
+	path := auth.WithoutSecrets(req.path, prefix)
+	if path == req.path && (req.writtenPath == path || !auth.ContainsKey(req.writtenPath, prefix)) {
+		return
+	}
+	req.path, req.writtenPath, req.r.RequestURI = path, path, path
+	if u := req.r.URL; u.RawQuery != "" || u.ForceQuery {
+		req.r.RequestURI += "?" + u.RawQuery
+	}
+	req.r.URL.RawPath = path
+	req.r.URL.Path, _ = url.PathUnescape(path) // it is normalised
 }
 
 // stripKey removes an API key from a field: only the key if the field may have other content, else the whole

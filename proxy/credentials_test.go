@@ -119,6 +119,28 @@ func TestNoServiceGetsAnAPIKey(t *testing.T) {
 }
 
 // A token that the service would take for a verified one is passed on only if it is verified.
+func TestOnlyTheIDOfAKeyInAPathPasses(t *testing.T) {
+	g, key := withKeys(t, seen, credentialRoutes)
+	public := key[:len("slc_live_")+12]
+	for path, want := range map[string]string{
+		"/public/" + key + "/x?a=1":                      "/public/" + public + "/x?a=1",
+		"/public/bot" + key + ".json;k=" + key:           "/public/bot" + public + ".json;k=" + public,
+		"/public/" + strings.ReplaceAll(key, "_", "%5F"): "/public/" + public,
+		"/public/a/" + key + "/../x":                     "/public/a/x",
+		"/public/%61/" + public:                          "/public/%61/" + public,
+	} {
+		if got := g.get(path).seen(t).Get("Seen-Path"); got != want {
+			t.Errorf("%s: the service got %s, want %s", path, got, want)
+		}
+	}
+	g.get("/no-route/" + key)
+	for _, line := range g.lines() {
+		if strings.Contains(line["path"].(string), key[len(public):]) {
+			t.Errorf("the log has %s", line["path"])
+		}
+	}
+}
+
 func TestAKeyBesideATokenOfOursIsRefused(t *testing.T) {
 	g, key := withKeys(t, seen, credentialRoutes)
 	other := "Authorization: " + g.token(issuer.Claims{Tenant: "globex"})

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 
+	"sluice/auth"
 	"sluice/proxy/router"
 	"sluice/telemetry"
 	"sluice/wire/h1"
@@ -49,6 +50,9 @@ func (req *request) normalize() *refusal {
 		return &refusal{code: codeBadRequest, cause: err, detail: "The path of the request is malformed."}
 	}
 	rec.Path, req.writtenPath = req.path, raw
+	if prefix := req.snapshot.keyPrefix; prefix != "" {
+		rec.Path = auth.WithoutSecrets(rec.Path, prefix)
+	}
 	if p := req.listener.gateway; p != nil {
 		return req.enterScope(p)
 	}

@@ -132,6 +132,25 @@ func (s *Store) Listener(t conf.TLS) (*tls.Config, error) {
 	return config, nil
 }
 
+// adminKey is that of the admin listener's certificate, whose files are chosen at the start and stay.
+const adminKey = "admin"
+
+// Admin returns the TLS configuration of the admin listener. It offers HTTP/2, because browsers open only six
+// connections without it, and the web page has streams.
+func (s *Store) Admin(own conf.Certificate) (*tls.Config, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	store, err := openLocked(s, adminKey, func() (*certs.Store, error) {
+		return certs.Open([]conf.Certificate{own}, certs.Options{Logger: s.log})
+	})
+	if err != nil {
+		return nil, err
+	}
+	config := tlsconfig.Server(conf.TLS{}, store.GetCertificate)
+	config.NextProtos = []string{"h2", "http/1.1"}
+	return config, nil
+}
+
 // Service returns the TLS configuration for connections to host.
 func (s *Store) Service(t conf.UpstreamTLS, host string) (*tls.Config, error) {
 	file := t.CA
@@ -195,7 +214,7 @@ func authoritiesKey(file string) string { return "authorities " + file }
 
 // Retain removes the certificates that doc does not name.
 func (s *Store) Retain(doc *conf.Document) {
-	named, scopes := make(map[string]bool), make(map[string]bool)
+	named, scopes := map[string]bool{adminKey: true}, make(map[string]bool)
 	for _, l := range doc.Listeners {
 		if l.TLS != nil {
 			named[certsKey(*l.TLS)], scopes[ticketScope(*l.TLS)] = true, true

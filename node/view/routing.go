@@ -96,7 +96,8 @@ func routeOf(doc *conf.Document, i int) admin.Route {
 	c := &doc.Routes[i]
 	out := admin.Route{
 		Name: c.Name, Location: routeLocation(doc, i),
-		Host: c.Hosts.String(), Path: c.Path, Methods: c.Methods, Headers: c.Headers, Tenants: c.Tenants, Tiers: c.Tiers, Service: c.Service, Auth: cmp.Or(c.Auth, "required"),
+		Host: c.Hosts.String(), Path: c.Path, Methods: c.Methods, Headers: doc.PublicHeaders(fmt.Sprintf("routes[%d].headers", i), c.Headers),
+		Tenants: c.Tenants, Tiers: c.Tiers, Service: c.Service, Auth: cmp.Or(c.Auth, "required"),
 		Require: c.Require, Cost: c.Cost.Each, MaxBody: int64(c.MaxBody), Strip: c.Strip, Firewall: doc.WAF.Mode,
 		Deny: prefixTexts(c.IP.Deny), Allow: prefixTexts(c.IP.Allow),
 		TimeoutMS: milliseconds(cmp.Or(c.Timeout, doc.Services[c.Service].Timeout.Request).Std()),
@@ -110,8 +111,9 @@ func routeOf(doc *conf.Document, i int) admin.Route {
 	if len(c.ServiceFor.Tenants)+len(c.ServiceFor.Tiers) > 0 {
 		out.ServiceFor = &admin.ServiceFor{Tenants: c.ServiceFor.Tenants, Tiers: c.ServiceFor.Tiers}
 	}
-	for _, s := range c.Split {
-		out.Split = append(out.Split, admin.Split{Service: s.Service, Share: float64(s.Weight), Headers: s.Headers})
+	for j, s := range c.Split {
+		headers := doc.PublicHeaders(fmt.Sprintf("routes[%d].split[%d].headers", i, j), s.Headers)
+		out.Split = append(out.Split, admin.Split{Service: s.Service, Share: float64(s.Weight), Headers: headers})
 	}
 	for _, m := range c.Mirror {
 		out.Mirrors = append(out.Mirrors, m.Service)
