@@ -46,6 +46,7 @@ type Deps struct {
 	Routing     Routing
 	Alerts      Alerts
 	Domains     Domains
+	Usage       UsageReports            // nil: usage is off
 	LogFile     func(log string) string // the file of one of LogNames; "": none
 	LogNodes    func() []LogNode        // this node, and the others of its cluster
 	// Explain returns how a request came to its answer; nil: no node knows the request.

@@ -53,6 +53,7 @@ func (s *Server) usageRoutes() {
 	s.viewer("GET /api/v1/tenants/{id}/usage", s.tenantUsage)
 	s.viewer("GET /api/v1/tenants/{id}/history", s.tenantHistory)
 	s.viewer("GET /api/v1/usage", s.listTenantUsages)
+	s.viewer("GET /api/v1/usage/report", s.usageReport)
 }
 
 func (s *Server) tenantUsage(c *call) error {

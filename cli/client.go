@@ -158,9 +158,10 @@ func dialAddress(address string) string {
 
 // Client calls the admin API of one gateway.
 type Client struct {
-	base  string // without a trailing slash
-	token conf.Secret
-	http  *http.Client
+	base    string // without a trailing slash
+	token   conf.Secret
+	http    *http.Client
+	timeout time.Duration // of one call
 }
 
 // NewClient returns a client for the gateway whose admin listener has the address, a URL or host:port.
@@ -174,7 +175,7 @@ func NewClient(address string, token conf.Secret) (*Client, error) {
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return nil, usageError{fmt.Errorf("%q is not the address of an admin listener, such as 127.0.0.1:9090", address)}
 	}
-	return &Client{base, token, http.DefaultClient}, nil
+	return &Client{base, token, http.DefaultClient, time.Minute}, nil
 }
 
 // apiError is a response that reports no success.
@@ -238,7 +239,7 @@ func (c *Client) Call(ctx context.Context, method, resource string, body, answer
 		}
 		content = bytes.NewReader(text)
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, method, c.base+resource, content)
 	if err != nil {

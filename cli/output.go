@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"unicode"
@@ -14,19 +15,22 @@ import (
 )
 
 // outputFlag is the flag -o, the format of a command's output: table, json or yaml.
-type outputFlag struct{ format string }
+type outputFlag struct {
+	format string
+	more   []string // formats that the command prints itself
+}
 
 // addOutputFlag adds -o to cmd and its subcommands.
-func addOutputFlag(cmd *cobra.Command) *outputFlag {
-	o := &outputFlag{format: "table"}
-	cmd.PersistentFlags().VarP(o, "output", "o", "output format: table, json or yaml")
-	if err := cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(outputFormats, cobra.ShellCompDirectiveNoFileComp)); err != nil {
+func addOutputFlag(cmd *cobra.Command, more ...string) *outputFlag {
+	o := &outputFlag{format: "table", more: more}
+	cmd.PersistentFlags().VarP(o, "output", "o", "output format: "+strings.Join(slices.Concat([]string{"table"}, more), ", ")+", json or yaml")
+	if err := cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(o.formats(), cobra.ShellCompDirectiveNoFileComp)); err != nil {
 		panic("BUG: " + err.Error())
 	}
 	return o
 }
 
-var outputFormats = []string{"table", "json", "yaml"}
+func (o *outputFlag) formats() []string { return append([]string{"table", "json", "yaml"}, o.more...) }
 
 // String returns the format. It implements pflag.Value.
 func (o *outputFlag) String() string { return o.format }
@@ -36,13 +40,13 @@ func (o *outputFlag) Type() string { return "format" }
 
 // Set sets the format.
 func (o *outputFlag) Set(word string) error {
-	for _, f := range outputFormats {
+	for _, f := range o.formats() {
 		if f == word {
 			o.format = word
 			return nil
 		}
 	}
-	return fmt.Errorf("must be one of %s", strings.Join(outputFormats, ", "))
+	return fmt.Errorf("must be one of %s", strings.Join(o.formats(), ", "))
 }
 
 // print prints v in the chosen format. table writes rows with tabs between the columns.

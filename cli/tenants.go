@@ -60,7 +60,7 @@ func tenantList(a apiCall[store.Tenant]) *cobra.Command {
 
 func tenantSet(a apiCall[store.Tenant]) *cobra.Command {
 	var l limitFlags
-	var name, tier, notes, route string
+	var name, tier, notes, billingID, route string
 	var noLimit, noRaise, dry bool
 	cmd := &cobra.Command{
 		Use: "set TENANT", Short: "Set a tenant's tier, limit, name or notes; the rest stays", Args: exactlyOne("TENANT"),
@@ -71,6 +71,7 @@ func tenantSet(a apiCall[store.Tenant]) *cobra.Command {
 	f.StringVar(&name, "name", "", "display name")
 	f.StringVar(&tier, "tier", "", "tier; '' uses the tier in the credentials")
 	f.StringVar(&notes, "notes", "", "notes")
+	f.StringVar(&billingID, "billing-id", "", "its name in the billing system, such as a customer id of Stripe")
 	f.StringVar(&route, "route", "", "set only the limit of the route with this name")
 	f.BoolVar(&noLimit, "no-limit", false, "remove the tenant's own limit (with --route, that of the route)")
 	f.BoolVar(&noRaise, "no-raise", false, "end its raises")
@@ -81,11 +82,11 @@ func tenantSet(a apiCall[store.Tenant]) *cobra.Command {
 			return err
 		}
 		body := map[string]any{}
-		for flag, value := range map[string]string{"name": name, "tier": tier, "notes": notes} {
-			if f.Changed(flag) {
-				body[flag] = value
+		for member, value := range map[string]string{"name": name, "tier": tier, "notes": notes, "billing_id": billingID} {
+			if f.Changed(strings.ReplaceAll(member, "_", "-")) {
+				body[member] = value
 				if value == "" {
-					body[flag] = nil
+					body[member] = nil
 				}
 			}
 		}
@@ -216,6 +217,7 @@ func printTenant(w io.Writer, list []store.Tenant) {
 		printField(w, "limit of "+name, limitText(new(t.Routes[name])))
 	}
 	printField(w, "status", tenantStatus(&t))
+	printField(w, "billing id", t.BillingID)
 	printField(w, "notes", t.Notes)
 	if !t.UpdatedAt.IsZero() {
 		printField(w, "changed", relativeTimeBy(t.UpdatedAt, t.UpdatedBy))

@@ -22,7 +22,7 @@ type UsageExport struct {
 	Event string   `yaml:"event" doc:"What the receiver finds its meter by: the type of a CloudEvent, the code of Lago's billable metric, the event name of Stripe's meter. Default: api_usage"`
 	By    []string `yaml:"by" enum:"key|route|endpoint" doc:"A tenant gets one event for each value of these, and the event names it. Absent: one for all its requests."`
 	Value string   `yaml:"value" enum:"served|requests|cost|bytes_in|bytes_out" doc:"For stripe, whose events have one number: which one. served counts requests that were neither refused nor failed. Default: served"`
-	Unit  string   `yaml:"unit" doc:"Only requests whose cost has this unit, such as tokens. Absent: all; with value: cost, those whose cost has no unit."`
+	Unit  string   `yaml:"unit" doc:"Only requests whose cost has this unit, such as tokens. Absent: all; with value: cost, those of routes with a fixed cost."`
 	Every Duration `yaml:"every" min:"1s" max:"1h" doc:"How often events are made. Default: 1h"`
 }
 

@@ -14,6 +14,7 @@ import (
 	"sluice/internal/task"
 	"sluice/limiter"
 	"sluice/node/member"
+	"sluice/node/meter"
 	"sluice/node/policies"
 	"sluice/node/reload"
 	"sluice/node/revision"
@@ -62,6 +63,7 @@ type app struct {
 	reloader     *reload.Reloader
 	gossip       *member.Membership
 	policies     *policies.Policies
+	meter        *meter.Meter // nil: usage is off
 	oidc         *signin.Operators
 	traffic      *view.Traffic
 	tenancy      *view.Tenancy
@@ -134,7 +136,9 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	a.upstreams = upstream.NewRegistry(upstream.Options{TLS: a.certs.Service, Log: log})
 
 	// The request pipeline.
+	counter := a.newUsageCounter(doc)
 	a.gateway = proxy.New(proxy.Deps{
+		Usage:   counter,
 		Limiter: a.limits, Keys: a.keys, Upstreams: a.upstreams, RuleSet: ruleSet,
 		Metrics: a.metrics, AccessLog: a.logs.access, Payloads: a.logs.captures.recorder, Health: a.health, LastSeen: a.lastSeen, Traces: a.explainer.Memory, Tracer: a.logs.tracer,
 		Bans: a.bans, GeoIP: a.geo, Detector: a.detector, SecurityLog: a.events, OpenAPI: a.apiDocuments, UpstreamTLS: a.certs.Service, Challenge: a.certs.ACME.AnswerHTTP, Log: log, LimitsRevision: revision.New(doc, a.replicated, log).Of,
@@ -161,6 +165,9 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		return nil, err
 	}
 	a.certs.ACME.UseDatabase(a.policies.Store())
+	if err := a.newMeter(doc, counter); err != nil {
+		return nil, err
+	}
 	shown := &view.Deps{
 		Config: doc, Member: a.gossip, Gateway: a.gateway, Limits: a.limits, Upstreams: a.upstreams, Replicated: a.replicated,
 		LastSeen: a.lastSeen, Traffic: a.traffic, Log: log,
@@ -194,6 +201,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		a.background("detector", a.detector.Run, time.Second),
 		a.background("limiter", a.runLimits, 5*time.Second), // stops before gossip, which it needs to return tokens
 		{"limits on disk", a.recoverLimits, nil, 0},
+		a.background("usage", a.runMeter, 5*time.Second), // stops after the last request
 		{"admin", a.startAdmin, a.stopAdmin, 2 * time.Second},
 		a.background("predecessor", func(ctx context.Context) error { return chain.ServePredecessor(ctx, a.limits.Answer, a.parts(), log) }, time.Second),
 		{"proxy", a.startProxy, a.drain, 0},                   // it has its own limit, node.drain_timeout

@@ -64,6 +64,7 @@ func (a *app) restartWarnings(doc *conf.Document) (warnings conf.Problems) {
 		"kubernetes":       reflect.DeepEqual(was.Kubernetes, doc.Kubernetes),
 		"redis":            reflect.DeepEqual(was.Redis, doc.Redis),
 		"store":            reflect.DeepEqual(was.Store, doc.Store),
+		"usage.mode":       was.Usage.Mode == doc.Usage.Mode,
 		"limits.durable":   was.Limits.Durable == doc.Limits.Durable,
 		"limits.key":       was.Limits.Key == doc.Limits.Key,
 		"limits.partition": was.Limits.Partition == doc.Limits.Partition,

@@ -20,7 +20,7 @@ func (a *app) newAdmin() *admin.Server {
 		Status: a.status, Config: a.effective, Reload: a.reloader.Reload, Generations: a.chain, Cluster: a.cluster, Captures: a.logs.captures,
 		Policies: a.policies, Bans: durableBans{a.bans, a}, FileBans: a.gateway.FileBans, Firewall: firewall{a.gateway}, Live: a.traffic, Nodes: a.traffic.Nodes, Alerts: a.alerts,
 		LogFile: a.logs.file, LogNodes: a.explainer.Logs.All, Explain: a.explainer.Explain, Replay: a.replays.Replay,
-		Tenancy: a.tenancy, Routing: a.routing, Domains: a.certs.ACME,
+		Usage: a.usageReports(), Tenancy: a.tenancy, Routing: a.routing, Domains: a.certs.ACME,
 		Proxies: a.adminProxies, TLS: a.startConfig.Admin.TLS != nil,
 		CheckLimit: func(l conf.Limit) error { _, err := limiter.Compile("limit", l); return err },
 	})

@@ -95,7 +95,7 @@ func (g *Gateway) answer(req *request, status int, body []byte) {
 		h["Content-Length"] = []string{strconv.Itoa(len(body))}
 	}
 	g.compressAnswer(req, status, h, int64(len(body)))
-	req.respond(status, "answer")
+	req.respond(status, originAnswer)
 	if req.r.Method == http.MethodHead || len(body) == 0 {
 		return
 	}
@@ -106,3 +106,6 @@ func (g *Gateway) answer(req *request, status int, body []byte) {
 		req.bytesOut = p.sent
 	}
 }
+
+// originAnswer is the origin of a response that a route gives without a service.
+const originAnswer = "answer"

@@ -19,6 +19,7 @@ import (
 	"sluice/telemetry/lastseen"
 	"sluice/telemetry/payload"
 	"sluice/telemetry/trace"
+	"sluice/telemetry/usage"
 	"sluice/waf/bans"
 	"sluice/waf/detector"
 	"sluice/waf/event"
@@ -39,6 +40,7 @@ type Deps struct {
 	Tracer      *trace.Tracer // nil: no spans
 	Health      *telemetry.Health
 	LastSeen    *lastseen.Tenants  // nil: they are not remembered
+	Usage       *usage.Counter     // nil: usage is not counted
 	Bans        *bans.Registry     // nil: only the bans of the configuration apply
 	GeoIP       *geo.Files         // nil: waf.geo is refused
 	Detector    *detector.Detector // nil: clients are not watched
@@ -197,6 +199,9 @@ func (g *Gateway) end(req *request) {
 	g.deps.Metrics.Observe(&o)
 	if req.operation != nil {
 		req.operation.Observe(rec.Status, req.servedTime())
+	}
+	if g.deps.Usage != nil && req.route != nil {
+		g.countUsage(req)
 	}
 	abort := req.abort
 	req.reset()

@@ -174,6 +174,14 @@ func Explain(err error) string {
 	}
 }
 
+// Reason says why a read has failed with [ErrDown].
+func Reason(err error) string {
+	if text := publicText(err); text != noAnswer {
+		return "the database refuses: " + text
+	}
+	return "the database does not answer"
+}
+
 // classify turns errors that are not the caller's fault into ErrDown. When the caller has gone, the error says
 // nothing about the database.
 func (s *Store) classify(caller context.Context, err error) error {

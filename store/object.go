@@ -125,11 +125,11 @@ func (s *Store) announce(ctx context.Context, tx *sql.Tx) error {
 	return err
 }
 
-// call runs f, which has no effect when it fails, until it gets an answer or callTimeout has passed. Before, it
+// call runs f, which has no effect when it fails, until it gets an answer or the timeout has passed. Before, it
 // makes sure that the schema fits. When a change fails because of the database, call triggers a check of the
 // database.
 func (s *Store) call(caller context.Context, changes bool, f func(ctx context.Context) error) error {
-	ctx, cancel := context.WithTimeout(caller, callTimeout)
+	ctx, cancel := context.WithTimeout(caller, s.timeout)
 	defer cancel()
 	defer s.observe(time.Now())
 	err := s.classify(caller, retry(ctx, func() error {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"database/sql"
 	"log/slog"
 	"sync"
@@ -24,6 +25,7 @@ type Store struct {
 	schemaSeen atomic.Bool  // a schema was accepted before
 
 	compareInterval time.Duration
+	timeout         time.Duration // of one call
 
 	mu        sync.RWMutex
 	lastKnown map[[2]string]Object // by kind and id, as reported by Follow; nil: nothing is known. Guarded by mu
@@ -40,7 +42,9 @@ type Options struct {
 	State func(error)
 	// Took is called with the duration of each call. It must not block. It may be nil.
 	Took func(time.Duration)
-	Log  *slog.Logger
+	// Timeout limits one call. Default: 5 seconds
+	Timeout time.Duration
+	Log     *slog.Logger
 }
 
 // Open prepares a store. It does not connect yet, so that a node can start while the database is down. Close
@@ -48,7 +52,8 @@ type Options struct {
 func Open(o Options) (*Store, error) {
 	s := &Store{
 		log: o.Log, snapshot: o.Snapshot, took: o.Took, compareInterval: compareInterval,
-		wakeup: make(chan struct{}, 1), probeNow: make(chan struct{}, 1),
+		timeout: cmp.Or(o.Timeout, callTimeout),
+		wakeup:  make(chan struct{}, 1), probeNow: make(chan struct{}, 1),
 	}
 	if s.took == nil {
 		s.took = func(time.Duration) {}

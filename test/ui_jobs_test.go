@@ -67,7 +67,7 @@ func TestUIJobs(t *testing.T) {
 	d := &desk{jobsPlatform: j, Page: (&ui{Gateway: j.nodes[0], token: operator}).open(t, "/ui/")}
 	for _, job := range []func(*testing.T){
 		d.raiseWhatRefuses, d.rotateAKey, d.banFiveNetworks, d.readYesterday, d.changeARoute, d.addAnAdministrator,
-		d.findWhatIsSlow, d.findADeadNode,
+		d.downloadAMonth, d.findWhatIsSlow, d.findADeadNode,
 	} {
 		job(t)
 	}

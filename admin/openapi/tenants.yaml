@@ -260,6 +260,7 @@ components:
         route_raises: {type: object, description: Raises by the name of the route., additionalProperties: {$ref: "#/components/schemas/Raise"}}
         suspended: {type: string, maxLength: 300, description: "Why its requests are refused; absent: the tenant is not suspended."}
         notes: {type: string, maxLength: 4000}
+        billing_id: {type: string, maxLength: 255, description: "Its name in exported usage events, such as a customer id of Stripe. Default: its id"}
         updated_at: {type: string, format: date-time}
         updated_by: {type: string}
     Raise:

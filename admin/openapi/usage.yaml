@@ -34,6 +34,34 @@ paths:
                   total: {type: integer, description: Number on all pages.}
                   items: {type: array, items: {$ref: "#/components/schemas/TenantUse"}}
                   next: {$ref: "#/components/schemas/Next"}
+  /api/v1/usage/report:
+    get:
+      summary: Requests, bytes and cost of any period, for invoices
+      description: >-
+        Adds up what all nodes have counted, including requests that have just ended. The range is widened to whole hours.
+        A report has at most 500,000 rows. The answer is 409 when usage is off.
+      x-role: viewer
+      tags: [tenants]
+      parameters:
+        - {name: tenant, in: query, description: Only this tenant., schema: {type: string, minLength: 1}}
+        - {name: key, in: query, description: Only the API key with this id., schema: {type: string}}
+        - {name: route, in: query, description: Only the route with this name., schema: {type: string}}
+        - {name: endpoint, in: query, description: "Only this endpoint, such as GET /items/{id}.", schema: {type: string}}
+        - {name: from, in: query, description: "The start: 2026-11-01, 2026-11-01T13:00, or a time with its offset. Default: the start of the month", schema: {type: string}}
+        - {name: to, in: query, description: "The end, which is not included. Default: now", schema: {type: string}}
+        - {name: month, in: query, description: "A whole month, such as 2026-11, in place of from and to.", schema: {type: string}}
+        - {name: by, in: query, description: "One row for each tenant, key, route, endpoint, hour, day or month; or several, such as day,route.", schema: {type: string}}
+        - {name: time_zone, in: query, description: "Default: usage.time_zone of the configuration", schema: {type: string}}
+        - {name: as_closed, in: query, description: Leave out what nodes added after an hour was closed., schema: {type: boolean}}
+        - {name: format, in: query, description: "Default: json", schema: {type: string, enum: [json, csv]}}
+      responses:
+        "200":
+          description: The report. As CSV it has the totals in its last line, and the number of its notes in the header Sluice-Usage-Notes.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/UsageReport"}
+            text/csv:
+              schema: {type: string}
   /api/v1/tenants/{id}/history:
     get:
       summary: The traffic of a tenant over time, by route or by node
@@ -52,6 +80,43 @@ paths:
               schema: {$ref: "#/components/schemas/TenantHistory"}
 components:
   schemas:
+    UsageReport:
+      type: object
+      required: [from, to, time_zone, by, rows, total, late, notes]
+      additionalProperties: false
+      properties:
+        from: {type: string, format: date-time}
+        to: {type: string, format: date-time}
+        time_zone: {type: string}
+        by: {type: array, items: {type: string}}
+        rows: {type: array, description: In the order of their names and times. Periods without requests have none., items: {$ref: "#/components/schemas/UsageSums"}}
+        total: {$ref: "#/components/schemas/UsageSums"}
+        closed_until: {type: string, format: date-time, description: The end of the last closed hour.}
+        late: {type: integer, description: Requests that were added after their hours were closed.}
+        notes:
+          type: array
+          description: What may be missing, or counted at another time.
+          items:
+            type: object
+            required: [kind, text]
+            additionalProperties: false
+            properties:
+              kind: {enum: [killed, silent, lost, expired, coarse, separate]}
+              node: {type: string}
+              time: {type: string, format: date-time}
+              text: {type: string}
+    UsageSums:
+      type: object
+      required: [requests, refused, errors, bytes_in, bytes_out, cost]
+      additionalProperties: false
+      properties:
+        of: {type: array, items: {type: string}, description: "Of a row: its values in the order of by. Empty: the requests have none."}
+        requests: {type: integer, description: "All, including refused ones and errors."}
+        refused: {type: integer, description: "By the gateway, with 4xx."}
+        errors: {type: integer, description: Ended with 5xx.}
+        bytes_in: {type: integer, description: Of request bodies.}
+        bytes_out: {type: integer, description: Of response bodies.}
+        cost: {type: object, description: "By unit. The fixed cost of routes has the unit units.", additionalProperties: {type: number}}
     TenantHistory:
       type: object
       required: [tenant, by, step_seconds, nodes, missing, items]

@@ -1,6 +1,7 @@
 package policies
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -20,6 +22,9 @@ import (
 // ownDatabase is the file of the database that a node has by default, while it is in no cluster.
 func ownDatabase(doc *conf.Document) string { return filepath.Join(doc.Node.DataDir, "sluice.db") }
 
+// UsageURL returns the URL of the database that keeps doc's usage. Nodes without a common one each use their own.
+func UsageURL(doc *conf.Document) string { return cmp.Or(storeURL(doc), "sqlite://"+ownDatabase(doc)) }
+
 // openOwn opens the node's own database. It returns nil when there is none, or when doc uses it.
 func openOwn(doc *conf.Document) (*store.Store, error) {
 	own, err := os.Stat(ownDatabase(doc))
@@ -31,8 +36,11 @@ func openOwn(doc *conf.Document) (*store.Store, error) {
 			return nil, nil
 		}
 	}
-	return store.Open(store.Options{URL: "sqlite://" + ownDatabase(doc)})
+	return store.Open(store.Options{URL: "sqlite://" + ownDatabase(doc), Timeout: copyTimeout})
 }
+
+// copyTimeout limits one call to a database while it is copied. All usage is read in one.
+const copyTimeout = time.Hour
 
 // CheckOwnDatabase reports policies that the node has from its time alone, and would no longer apply. That is an
 // error when it is about to join its first cluster without a database. Otherwise it is a warning: they may have
@@ -44,10 +52,20 @@ func CheckOwnDatabase(doc *conf.Document) conf.Problems {
 	}
 	defer own.Close()
 	count, err := own.Policies(context.Background())
-	if count == 0 || err != nil {
+	if err != nil {
 		return nil
 	}
 	file := ownDatabase(doc)
+	if count == 0 {
+		if used, _ := own.HasUsage(context.Background()); !used || doc.Store == nil {
+			return nil
+		}
+		return conf.Problems{{
+			Position: doc.Pos("store.url"), Path: "store.url", Severity: conf.SeverityWarning,
+			Message: file + " has usage for invoices, and is not the database in use",
+			Hint:    "sluice database copy adds it to this one; afterwards, or if you do not need it, move the file away",
+		}}
+	}
 	if doc.Store != nil {
 		return conf.Problems{{
 			Position: doc.Pos("store.url"), Path: "store.url", Severity: conf.SeverityWarning,
@@ -72,7 +90,7 @@ func Command() *cobra.Command {
 	var path string
 	copyCmd := &cobra.Command{
 		Use: "copy", Short: "Copy this node's own database to the one in store.url", Args: cli.NoArgs,
-		Long: `copy adds the tenants, tiers, API keys, lists, rules and the audit log of DATA_DIR/sluice.db to the
+		Long: `copy adds the tenants, tiers, API keys, lists, rules, audit log and usage of DATA_DIR/sluice.db to the
 database that the configuration names in store.url. Run it on the first node before that node
 joins a cluster. It overwrites nothing, leaves the file as it is, and can be repeated.`,
 		Example: "  sluice database copy --config sluice.yaml",
@@ -105,7 +123,7 @@ func copyOwn(ctx context.Context, w io.Writer, doc *conf.Document) error {
 		return fmt.Errorf("nothing to copy: %s does not exist, or is the database in store.url", ownDatabase(doc))
 	}
 	defer own.Close()
-	common, err := store.Open(store.Options{URL: storeURL(doc)})
+	common, err := store.Open(store.Options{URL: storeURL(doc), Timeout: time.Minute})
 	if err != nil {
 		return err
 	}
@@ -114,6 +132,19 @@ func copyOwn(ctx context.Context, w io.Writer, doc *conf.Document) error {
 	if err != nil {
 		return fmt.Errorf("copy %s: %w", ownDatabase(doc), err)
 	}
-	_, err = fmt.Fprintf(w, "policies copied: %d\nRestart the node with this configuration, and then move %s away.\n", count, ownDatabase(doc))
+	zone, err := conf.TimeZone(doc.Usage.TimeZone)
+	if err != nil {
+		return err
+	}
+	all, err := own.CopyUsageTo(ctx, common, zone, time.Now())
+	if err != nil {
+		return fmt.Errorf("copy the usage in %s: %w", ownDatabase(doc), err)
+	}
+	again := ""
+	if !all {
+		again = " run this command again for the usage of the last hour,"
+	}
+	_, err = fmt.Fprintf(w, "policies copied: %d\nRestart the node with this configuration,%s and then move %s away.\n",
+		count, again, ownDatabase(doc))
 	return err
 }

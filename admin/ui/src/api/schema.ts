@@ -4798,6 +4798,70 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/usage/report": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Requests, bytes and cost of any period, for invoices
+         * @description Adds up what all nodes have counted, including requests that have just ended. The range is widened to whole hours. A report has at most 500,000 rows. The answer is 409 when usage is off.
+         */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description Only this tenant. */
+                    tenant?: string;
+                    /** @description Only the API key with this id. */
+                    key?: string;
+                    /** @description Only the route with this name. */
+                    route?: string;
+                    /** @description Only this endpoint, such as GET /items/{id}. */
+                    endpoint?: string;
+                    /** @description The start: 2026-11-01, 2026-11-01T13:00, or a time with its offset. Default: the start of the month */
+                    from?: string;
+                    /** @description The end, which is not included. Default: now */
+                    to?: string;
+                    /** @description A whole month, such as 2026-11, in place of from and to. */
+                    month?: string;
+                    /** @description One row for each tenant, key, route, endpoint, hour, day or month; or several, such as day,route. */
+                    by?: string;
+                    /** @description Default: usage.time_zone of the configuration */
+                    time_zone?: string;
+                    /** @description Leave out what nodes added after an hour was closed. */
+                    as_closed?: boolean;
+                    /** @description Default: json */
+                    format?: "json" | "csv";
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The report. As CSV it has the totals in its last line, and the number of its notes in the header Sluice-Usage-Notes. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["UsageReport"];
+                        "text/csv": string;
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/waf:test": {
         parameters: {
             query?: never;
@@ -6118,6 +6182,8 @@ export interface components {
             requests: number;
         };
         Tenant: {
+            /** @description Its name in exported usage events, such as a customer id of Stripe. Default: its id */
+            billing_id?: string;
             /** @description Only in answers. */
             id?: string;
             limit?: components["schemas"]["Limit"];
@@ -6317,6 +6383,51 @@ export interface components {
             };
             /** @description Answers with 401. */
             unauthenticated: number;
+        };
+        UsageReport: {
+            by: string[];
+            /**
+             * Format: date-time
+             * @description The end of the last closed hour.
+             */
+            closed_until?: string;
+            /** Format: date-time */
+            from: string;
+            /** @description Requests that were added after their hours were closed. */
+            late: number;
+            /** @description What may be missing, or counted at another time. */
+            notes: {
+                /** @enum {unknown} */
+                kind: "killed" | "silent" | "lost" | "expired" | "coarse" | "separate";
+                node?: string;
+                text: string;
+                /** Format: date-time */
+                time?: string;
+            }[];
+            /** @description In the order of their names and times. Periods without requests have none. */
+            rows: components["schemas"]["UsageSums"][];
+            time_zone: string;
+            /** Format: date-time */
+            to: string;
+            total: components["schemas"]["UsageSums"];
+        };
+        UsageSums: {
+            /** @description Of request bodies. */
+            bytes_in: number;
+            /** @description Of response bodies. */
+            bytes_out: number;
+            /** @description By unit. The fixed cost of routes has the unit units. */
+            cost: {
+                [key: string]: number;
+            };
+            /** @description Ended with 5xx. */
+            errors: number;
+            /** @description Of a row: its values in the order of by. Empty: the requests have none. */
+            of?: string[];
+            /** @description By the gateway, with 4xx. */
+            refused: number;
+            /** @description All, including refused ones and errors. */
+            requests: number;
         };
     };
     responses: {

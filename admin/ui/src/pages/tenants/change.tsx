@@ -27,7 +27,7 @@ export function ChangeLimits({ id, tenant, etag, quota, tokenTier, onClose, onDo
   const fromToken = all.find((t) => t.name === tokenTier) ?? all.find((t) => t.name === standard);
   const next = own.requests > 0 ? own : tier ? all.find((t) => t.name === tier) : fromToken;
   const save = async (values: Record<string, string>) => {
-    const body = { tier: values.tier || null, limit: limitOf(values) ?? null, name: values.name || null, notes: values.notes || null };
+    const body = { tier: values.tier || null, limit: limitOf(values) ?? null, name: values.name || null, billing_id: values.billing_id || null, notes: values.notes || null };
     await ok(api.PATCH("/api/v1/tenants/{id}", { params: { path: { id }, header: etag ? { "If-Match": etag } : {} }, body }));
     onDone();
   };
@@ -41,6 +41,7 @@ export function ChangeLimits({ id, tenant, etag, quota, tokenTier, onClose, onDo
         <LimitFields pointer="#/limit" limit={tenant.limit} help="For this tenant. Empty: the tier's limit." onInput={(l) => setOwn({ ...l })} />
         {next && quota && <Preview id={id} quota={quota} next={next} />}
         <Field label="Name" name="name" value={tenant.name} />
+        <Field label="Billing ID" name="billing_id" value={tenant.billing_id} help="In the billing system that gets its usage. Empty: its own id." />
         <Field label="Notes" name="notes" type="area" value={tenant.notes} help="For other operators." />
       </Form>
     </Dialog>

@@ -11,6 +11,7 @@ import { ChangeLimits, RouteLimit, Suspend } from "./change";
 import { Traffic } from "./history";
 import { Changes, Events, Requests } from "./lately";
 import { endRaise, RaiseLimit, Raises, Refusals, useApplied, useRefusers, type Refuser } from "./raise";
+import { UsageReport } from "./usage";
 
 type Tenant = Schema<"Tenant">;
 type Usage = Schema<"TenantUsage">["items"][number];
@@ -89,6 +90,7 @@ export function OneTenant({ id }: { id: string }) {
         <Loaded of={usage} lines={2}>{(u) => <Limits items={u.items} tenant={t} change={(route) => setDoing({ route })} />}</Loaded>
         {t?.notes && <p class="tenant-quiet">{t.notes}</p>}
       </section>
+      <UsageReport tenant={id} />
       <TenantKeys tenant={id} />
       <TenantDomains tenant={id} />
       <Requests tenant={id} />

@@ -1,0 +1,122 @@
+import { useId, useMemo } from "preact/hooks";
+import { useQuery } from "../../address";
+import { api, ok, type Schema } from "../../api/client";
+import { Action, bytes, Choice, download, exact, Icon, Loaded, Name, useLoad } from "../../kit";
+import { amount, Days } from "./usage-chart";
+
+type Report = Schema<"UsageReport">;
+type Sums = Schema<"UsageSums">;
+
+const dimensions = [["", "endpoint"], ["route", "route"], ["key", "API key"], ["day", "day"]] as const;
+
+/** The rows that the table shows. The file has all. */
+const most = 50;
+
+/** This month, those before it that are kept by default, and any other range. */
+function periods(now = new Date()): [string, string][] {
+  const months = Array.from({ length: 24 }, (_, i): [string, string] => {
+    const first = new Date(Date.UTC(now.getFullYear(), now.getMonth() - 1 - i));
+    return [first.toISOString().slice(0, 7), first.toLocaleDateString("en", { month: "long", year: "numeric", timeZone: "UTC" })];
+  });
+  return [["", "This month"], ["dates", "Other dates"], ...months];
+}
+
+/** The day after a date. People name the last day of a range, and the API the first one after it. */
+function dayAfter(date: string): string {
+  const next = new Date(Date.parse(date) + 86_400_000);
+  return Number.isNaN(next.getTime()) ? date : next.toISOString().slice(0, 10);
+}
+
+/** What a tenant has used in a month or between two dates, as invoices need it. */
+export function UsageReport({ tenant }: { tenant: string }) {
+  const [{ period, first, last, per = "endpoint" }] = useQuery();
+  const query = useMemo(() => ({
+    tenant,
+    by: per,
+    ...(period === "dates" ? { ...(first && { from: first }), ...(last && { to: dayAfter(last) }) } : period && { month: period }),
+  }), [tenant, period, first, last, per]);
+  const usage = useLoad(async (signal) => {
+    const get = async (by: string) => await ok(api.GET("/api/v1/usage/report", { params: { query: { ...query, by } }, signal })) as Report;
+    const days = await get("day");
+    return { query, days, table: query.by === "day" ? days : await get(query.by) };
+  }, [query], { every: 60_000 });
+  const save = async (of: typeof query, r: Report) => {
+    const text = await ok(api.GET("/api/v1/usage/report", { params: { query: { ...of, format: "csv" } }, parseAs: "text" }));
+    download(`${tenant}-usage-${r.from.slice(0, 10)}-${r.to.slice(0, 10)}.csv`, text);
+  };
+  const shown = usage.error ? undefined : usage.data; // figures of another period would mislead
+  return (
+    <section class="tenant-part usage" aria-busy={usage.busy}>
+      <header>
+        <h2>Usage <small>{shown && `days in ${shown.days.time_zone}, ${standing(shown.days)}`}</small></h2>
+        <Choice name="period" label="Period" options={periods()} />
+        {period === "dates" && <><Day name="first" label="First day" /><Day name="last" label="Last day" /></>}
+        <Choice name="per" label="One row per" options={dimensions} />
+        {shown && <Action disabled={shown.query !== query} run={() => save(shown.query, shown.table)}><Icon name="download" /> Download CSV</Action>}
+      </header>
+      <Loaded of={{ ...usage, data: shown }} lines={6}>
+        {({ days, table }) => (
+          <>
+            {table.total.requests > 0 ? <><Days report={days} /><Rows report={table} /></> : <p class="tenant-quiet">No requests in this period.</p>}
+            {table.late > 0 && <p class="tenant-preview">{exact(table.late)} of these requests were added after their hours were closed.</p>}
+            {table.notes.map((n) => <p key={n.text} class="tenant-preview usage-note">{n.text}</p>)}
+          </>
+        )}
+      </Loaded>
+    </section>
+  );
+}
+
+function standing(r: Report): string {
+  return r.closed_until && Date.parse(r.closed_until) >= Date.parse(r.to) ? "closed" : "still open";
+}
+
+function Day({ name, label }: { name: string; label: string }) {
+  const [query, setQuery] = useQuery();
+  const id = useId();
+  return (
+    <div class="filter">
+      <label for={id}>{label}</label>
+      <input id={id} type="date" min="1970-01-01" value={query[name] ?? ""} onChange={(e) => {
+        if (e.currentTarget.validity.valid) setQuery({ [name]: e.currentTarget.value }); // not while the year is being typed
+      }} />
+    </div>
+  );
+}
+
+function Rows({ report: r }: { report: Report }) {
+  const by = r.by[0] ?? "";
+  const units = Object.keys(r.total.cost);
+  const rows = by === "day" ? r.rows : r.rows.toSorted((a, b) => b.requests - a.requests);
+  const figures = (s: Sums) => (
+    <>
+      <td class="number">{exact(s.requests)}</td>
+      <td class="number minor">{exact(s.refused)}</td>
+      <td class="number minor">{exact(s.errors)}</td>
+      <td class="number minor">{bytes(s.bytes_in)}</td>
+      <td class="number minor">{bytes(s.bytes_out)}</td>
+      {units.map((unit) => <td key={unit} class="number">{amount(s.cost[unit] ?? 0)}</td>)}
+    </>
+  );
+  return (
+    <div class="tenant-scroll" tabIndex={0} role="region" aria-label={`Usage per ${by}`}>
+      <table class="tenant-lines">
+        <thead>
+          <tr>
+            <th scope="col" class="usage-of">{by === "key" ? "API key" : by}</th>
+            <th scope="col" class="number">Requests</th>
+            {["Refused", "Errors", "Received", "Sent"].map((title) => <th key={title} scope="col" class="number minor">{title}</th>)}
+            {units.map((unit) => <th key={unit} scope="col" class="number">{unit === "units" ? "Cost" : `Cost, ${unit}`}</th>)}
+          </tr>
+        </thead>
+        <tbody>
+          {rows.slice(0, most).map((row) => (
+            <tr key={row.of?.[0]}><td>{row.of?.[0] ? <Name>{row.of[0]}</Name> : <small>without a key</small>}</td>{figures(row)}</tr>
+          ))}
+          {rows.length > most && <tr><td colSpan={6 + units.length}><small>The file has {exact(rows.length - most)} more rows.</small></td></tr>}
+        </tbody>
+        <tfoot><tr><td>Total</td>{figures(r.total)}</tr></tfoot>
+      </table>
+    </div>
+  );
+}

@@ -1,0 +1,52 @@
+package admin
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"mime"
+	"net/url"
+	"strconv"
+	"time"
+
+	"sluice/store"
+	"sluice/telemetry/usage"
+)
+
+// UsageReports returns the usage of all nodes that the parameters of a call ask for. It may block.
+type UsageReports func(ctx context.Context, parameters url.Values) (*usage.Report, error)
+
+func (s *Server) usageReport(c *call) error {
+	if s.deps.Usage == nil {
+		return conflict("This node counts no usage: usage.mode is off in its configuration.")
+	}
+	report, err := s.deps.Usage(c.r.Context(), c.r.URL.Query())
+	if wrong, ok := errors.AsType[*usage.ParameterError](err); ok {
+		return invalid(Fault{Parameter: wrong.Parameter, Detail: wrong.Detail})
+	}
+	switch {
+	case errors.Is(err, usage.ErrTooLarge):
+		return invalid(Fault{Parameter: "by", Detail: fmt.Sprintf("gives more than %d rows, or more than nodes without "+
+			"a common database can send each other; name fewer things, a tenant, a route or a shorter range", usage.MaxRows)})
+	case errors.Is(err, store.ErrDown):
+		return unavailable("Usage cannot be read: " + store.Reason(err) + ". The nodes go on counting.")
+	case errors.Is(err, context.Canceled):
+		return nil // the caller has gone
+	case err != nil:
+		return err
+	case c.query("format") != "csv":
+		return c.ok(report)
+	}
+	var table bytes.Buffer
+	if err := report.WriteCSV(&table); err != nil {
+		return err
+	}
+	name := fmt.Sprintf("usage-%s-%s.csv", report.From.Format(time.DateOnly), report.To.Format(time.DateOnly))
+	if tenant := c.query("tenant"); tenant != "" {
+		name = tenant + "-" + name
+	}
+	c.w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
+	c.w.Header().Set("Sluice-Usage-Notes", strconv.Itoa(len(report.Notes)))
+	return c.text("text/csv; charset=utf-8; header=present", table.Bytes())
+}

@@ -1,0 +1,130 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"sluice/telemetry/usage"
+)
+
+// usageTimeout is how long a report may take. One on all tenants reads much.
+const usageTimeout = 6 * time.Minute
+
+func newUsage() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "usage", Short: "Report requests, bytes and cost of any period, for invoices", Args: NoArgs,
+		Long: `usage reports what was used on all nodes, from --from until just before --to. Without them it
+reports this month. Dates and times are those of usage.time_zone, and count by whole hours.
+
+What may be missing, such as the last seconds of a node that was killed, is said on
+standard error; in JSON and YAML it is under notes.`,
+		Example: `  sluice usage --tenant acme --from 2026-11-01 --to 2026-12-01 --by route -o csv
+  sluice usage --month 2026-11 --by tenant
+  sluice usage --tenant acme --by day,endpoint`,
+	}
+	target, out := AddTarget(cmd), addOutputFlag(cmd, "csv")
+	f := cmd.Flags()
+	texts := map[string]*string{}
+	for name, help := range map[string]string{
+		"tenant":    "only this tenant",
+		"key":       "only the API key with this id",
+		"route":     "only the route with this name",
+		"endpoint":  "only this endpoint, such as 'GET /items/{id}'",
+		"from":      "the start, such as 2026-11-01 or 2026-11-01T13:00; default: that of the month",
+		"to":        "the end, which is not included; default: now",
+		"month":     "a whole month, such as 2026-11, in place of --from and --to",
+		"time-zone": "another time zone than usage.time_zone, such as Asia/Kolkata",
+	} {
+		texts[strings.ReplaceAll(name, "-", "_")] = f.String(name, "", help)
+	}
+	by := f.StringSlice("by", nil, "one row for each "+strings.Join(usage.Dimensions, ", ")+"; or several, such as day,route")
+	asClosed := f.Bool("as-closed", false, "leave out what nodes added after an hour was closed")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if f.Changed("tenant") && *texts["tenant"] == "" { // a variable of a script is not set
+			return Usagef("--tenant is empty; leave it out for the usage of all tenants")
+		}
+		q := filters("by", strings.Join(*by, ","))
+		for name, value := range texts {
+			if *value != "" {
+				q.Set(name, *value)
+			}
+		}
+		if *asClosed {
+			q.Set("as_closed", "true")
+		}
+		report, err := fetchUsage(cmd.Context(), target, q)
+		if err != nil {
+			return err
+		}
+		if out.format == "csv" {
+			err = report.WriteCSV(cmd.OutOrStdout())
+		} else {
+			err = out.print(cmd.OutOrStdout(), report, func(w io.Writer) { printReport(w, report) })
+		}
+		if out.format == "csv" || out.format == "table" {
+			printReportNotes(printable{cmd.ErrOrStderr()}, report, *asClosed)
+		}
+		return err
+	}
+	return cmd
+}
+
+func fetchUsage(ctx context.Context, target *Target, q url.Values) (*usage.Report, error) {
+	client, err := target.Client()
+	if err != nil {
+		return nil, err
+	}
+	client.timeout = usageTimeout
+	report := new(usage.Report)
+	_, err = client.Call(ctx, http.MethodGet, "/api/v1/usage/report?"+q.Encode(), nil, report)
+	return report, err
+}
+
+// minuteLayout writes a time to the minute.
+const minuteLayout = "2006-01-02 15:04"
+
+func printReport(w io.Writer, r *usage.Report) {
+	line := func(fields ...[]string) { fmt.Fprintln(w, strings.Join(slices.Concat(fields...), "\t")) }
+	line([]string{strings.ToUpper(strings.ReplaceAll(strings.Join(r.Columns(), "\t"), "_", " "))})
+	names := make([]string, len(r.By))
+	if len(names) > 0 {
+		for i := range r.Rows {
+			for j, name := range r.Rows[i].Of {
+				names[j] = orDash(strings.NewReplacer("\t", " ", "\n", " ").Replace(name))
+			}
+			line(names, r.Figures(&r.Rows[i].Sums))
+		}
+		clear(names)
+		names[0] = "total"
+	}
+	line(names, r.Figures(&r.Total))
+	fmt.Fprintf(w, "\nfrom %s until %s, %s", r.From.Format(minuteLayout), r.To.Format(minuteLayout), r.TimeZone)
+	switch {
+	case !r.ClosedUntil.Before(r.To):
+		fmt.Fprintln(w, "; closed")
+	case r.ClosedUntil.After(r.From):
+		fmt.Fprintf(w, "; still open from %s\n", r.ClosedUntil.Format(minuteLayout))
+	default:
+		fmt.Fprintln(w, "; still open")
+	}
+}
+
+func printReportNotes(w io.Writer, r *usage.Report, asClosed bool) {
+	switch {
+	case r.Late > 0 && asClosed:
+		fmt.Fprintf(w, "note: %d requests were added after their hours were closed, and are left out.\n", r.Late)
+	case r.Late > 0:
+		fmt.Fprintf(w, "note: %d requests were added after their hours were closed; --as-closed leaves them out.\n", r.Late)
+	}
+	for _, n := range r.Notes {
+		fmt.Fprintln(w, "note:", n.Text)
+	}
+}

@@ -1,0 +1,100 @@
+package billing
+
+import (
+	"cmp"
+	"crypto/rand"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"sluice/conf"
+	"sluice/store"
+	"sluice/telemetry/usage"
+)
+
+// event has the usage of one tenant in one hour, or in a part of it.
+type event struct {
+	id       string
+	customer string // set before each try
+
+	Tenant string `json:"tenant"`
+	Time   int64  `json:"time"` // Unix seconds; in the hour, and not before its last request
+	Data   data   `json:"data"`
+}
+
+// data is what receivers get of an event.
+type data struct {
+	Key      string `json:"key,omitempty"`
+	Route    string `json:"route,omitempty"`
+	Endpoint string `json:"endpoint,omitempty"`
+	usage.Counts
+	Served int64        `json:"served"`
+	Cost   usage.Amount `json:"cost"`
+	Unit   string       `json:"unit"`
+}
+
+// value returns the number with a name of conf.UsageExport.Value.
+func (d *data) value(name string) usage.Amount {
+	if name == "cost" {
+		return d.Cost
+	}
+	return usage.Amount{Whole: map[string]int64{
+		"served": d.Served, "requests": d.Requests, "bytes_in": d.BytesIn, "bytes_out": d.BytesOut,
+	}[name]}
+}
+
+// seal returns the events for some cells.
+func seal(cells []usage.Cell, c *conf.UsageExport, zone *time.Location, now time.Time) []store.UsageEvent {
+	type group struct {
+		usage.Names
+		hour int64
+	}
+	latest := map[group]int64{} // the end of the last quarter of an hour with requests
+	var wanted []usage.Cell
+	for _, cell := range cells {
+		if cell.Names = namesFor(cell.Names, c); cell.Tenant == "" {
+			continue
+		}
+		g := group{cell.Names, usage.HourStart(cell.Start, zone)}
+		latest[g] = max(latest[g], cell.Start+usage.Quarter)
+		cell.Start, cell.Late = g.hour, false
+		wanted = append(wanted, cell)
+	}
+	var events []store.UsageEvent
+	for _, cell := range usage.Merge(wanted) {
+		e := event{Tenant: cell.Tenant, Time: min(latest[group{cell.Names, cell.Start}]-1, now.Unix()), Data: data{
+			Key: cell.Key, Route: cell.Route, Endpoint: cell.Endpoint,
+			Counts: cell.Counts, Served: cell.Served(), Cost: cell.Cost, Unit: cell.Unit,
+		}}
+		if c.Type == "stripe" && e.Data.value(c.Value) == (usage.Amount{}) {
+			continue
+		}
+		body, err := json.Marshal(e)
+		if err != nil {
+			panic("BUG: " + err.Error())
+		}
+		events = append(events, store.UsageEvent{ID: rand.Text(), Body: string(body), Due: now.Unix()})
+	}
+	return events
+}
+
+// namesFor returns the names by which an export divides its events. The tenant is empty for requests that it leaves
+// out.
+func namesFor(n usage.Names, c *conf.UsageExport) usage.Names {
+	unit, only := cmp.Or(n.Unit, usage.PlainUnit), c.Unit
+	if c.Value == "cost" { // one number cannot have two units
+		only = cmp.Or(only, usage.PlainUnit)
+	}
+	if only != "" && unit != only {
+		return usage.Names{}
+	}
+	n.Unit = unit
+	by := func(name, value string) string {
+		if slices.Contains(c.By, name) {
+			return value
+		}
+		return ""
+	}
+	n.Key, n.Route, n.Endpoint = by("key", n.Key), by("route", n.Route), by("endpoint", n.Endpoint)
+	return n
+}

@@ -1,0 +1,239 @@
+package billing
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"sluice/conf"
+	"sluice/internal/testkit/pgtest"
+	"sluice/store"
+	"sluice/telemetry"
+	"sluice/telemetry/usage"
+)
+
+func TestMain(m *testing.M) { os.Exit(pgtest.Main(m)) }
+
+const token = "sk_live_example"
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// platform is a database with one export, and a clock.
+type platform struct {
+	*testing.T
+	store   *store.Store
+	config  conf.UsageExport
+	now     time.Time
+	batches int64
+}
+
+func newPlatform(t *testing.T, database, kind, address string) *platform {
+	s, err := store.Open(store.Options{URL: cmp.Or(database, "sqlite://"+filepath.Join(t.TempDir(), "db")), Timeout: time.Minute})
+	must(t, err)
+	t.Cleanup(func() { s.Close() })
+	return &platform{T: t, store: s, now: time.Now().Add(-48 * time.Hour).Truncate(time.Hour), config: conf.UsageExport{
+		Type: kind, URL: address, Token: token, Event: "api_usage", Value: "served", Every: conf.Duration(time.Hour),
+	}}
+}
+
+// process returns the export of a new process.
+func (p *platform) process(owner string) *export {
+	e := newExport(&Options{
+		Store: p.store, Owner: owner, Zone: func() *time.Location { return time.UTC },
+		Health: new(telemetry.Health), Log: slog.New(slog.DiscardHandler),
+	}, "billing", p.config)
+	e.now = func() time.Time { return p.now }
+	p.Cleanup(e.to.client.CloseIdleConnections)
+	return e
+}
+
+// use adds five requests on a route for each tenant, of which three were served.
+func (p *platform) use(at time.Time, route string, tenants ...string) {
+	p.batches++
+	b := store.UsageBatch{Writer: "w", Number: p.batches}
+	for _, tenant := range tenants {
+		b.Cells = append(b.Cells, usage.Cell{
+			Names: usage.Names{Tenant: tenant, Route: route}, Start: at.Truncate(15 * time.Minute).Unix(),
+			Counts: usage.Counts{Requests: 5, Refused: 1, Errors: 1},
+		})
+	}
+	must(p.T, p.store.AddUsage(p.Context(), &b))
+}
+
+func (p *platform) pass(d time.Duration) { p.now = p.now.Add(d) }
+
+func wantServed(t *testing.T, f *fake, want map[string]int) {
+	t.Helper()
+	if got := f.served(); !maps.Equal(got, want) {
+		t.Errorf("the receiver has %v, want %v", got, want)
+	}
+}
+
+// Invariants 1 to 3. The receiver fails before and after it takes events, and each failure ends the process.
+func TestEachEventArrivesOnceThroughFailuresAndRestarts(t *testing.T) {
+	for kind, database := range map[string]string{"openmeter": "", "lago": "", "stripe": pgtest.Database(t)} {
+		t.Run(kind, func(t *testing.T) {
+			f := startFake(t)
+			p := newPlatform(t, database, kind, f.URL+"/"+kind)
+			p.config.By = []string{"route"}
+			must(t, p.process("first").step(t.Context()))
+			want, tenants := map[string]int{}, []string{""}
+			for i := range 60 {
+				tenants = append(tenants, fmt.Sprint("cus_", i))
+				want[fmt.Sprint("cus_", i, "/a")], want[fmt.Sprint("cus_", i, "/b")] = 6, 3
+			}
+			p.use(p.now, "/a", tenants...)
+			p.use(p.now.Add(30*time.Minute), "/a", tenants...)
+			p.use(p.now, "/b", tenants...)
+			p.pass(time.Hour + sealDelay)
+
+			faults := []int{-503, 429, 401, 302, 0, -500, 0, 0, -504, 500} // negative: after it has taken the events
+			f.setFault(func() (status int, after bool) {
+				if len(faults) > 0 {
+					status, faults = faults[0], faults[1:]
+				}
+				return max(status, -status), status < 0
+			})
+			for restarts := 0; p.process(fmt.Sprint(restarts)).step(t.Context()) != nil; restarts++ {
+				if p.pass(ownership); restarts > 10 {
+					t.Fatal("it fails more often than the receiver")
+				}
+			}
+			wantServed(t, f, want)
+			arrivals := f.arrivals
+			p.pass(2 * time.Hour)
+			last := p.process("last")
+			must(t, last.step(t.Context()))
+			if len(f.taken) != 120 || f.arrivals != arrivals || last.waiting.Load() != 0 {
+				t.Errorf("%d events, %d more arrivals and %d waiting; want 120 and none",
+					len(f.taken), f.arrivals-arrivals, last.waiting.Load())
+			}
+		})
+	}
+}
+
+func TestAnHourIsSentAfterItsEndAndLateCountsFollow(t *testing.T) {
+	f := startFake(t)
+	p := newPlatform(t, "", "openmeter", f.URL+"/openmeter/api/v1/")
+	e, other, began := p.process("a"), p.process("b"), p.now
+	must(t, e.step(t.Context()))
+	p.use(began, "/a", "acme")
+	p.use(began.Add(time.Hour), "/a", "acme")
+	p.pass(time.Hour + sealDelay - time.Second)
+	must(t, e.step(t.Context()))
+	p.pass(time.Second)
+	must(t, other.step(t.Context())) // it does not own the export
+	wantServed(t, f, map[string]int{})
+	must(t, e.step(t.Context()))
+	wantServed(t, f, map[string]int{"acme": 3})
+
+	p.use(began, "/a", "acme")
+	e.release()
+	p.pass(time.Hour)
+	must(t, other.step(t.Context()))
+	byHour := map[time.Duration]int{}
+	for _, event := range f.taken {
+		byHour[time.Unix(event.time, 0).Sub(began).Truncate(time.Hour)]++
+	}
+	if !maps.Equal(byHour, map[time.Duration]int{0: 2, time.Hour: 1}) {
+		t.Errorf("events by hour: %v, want the late one in the first", byHour)
+	}
+}
+
+// Invariant 4.
+func TestARefusedEventWaitsForTheBillingID(t *testing.T) {
+	for _, kind := range []string{"lago", "stripe"} {
+		f := startFake(t)
+		p := newPlatform(t, "", kind, f.URL+"/"+kind)
+		name := func(tenant, id string) {
+			body := json.RawMessage(fmt.Sprintf(`{"billing_id":%q}`, id))
+			_, err := p.store.Put(t.Context(), store.Entry{}, store.AnyRevision, store.KindTenant, tenant, body)
+			must(t, err)
+		}
+		name("acme", "cus_acme")
+		name("globex", unknownCustomer)
+		e := p.process("a")
+		must(t, e.step(t.Context()))
+		p.use(p.now, "/a", "acme", "globex", unknownCustomer, "free")
+		p.pass(time.Hour + sealDelay)
+		must(t, e.step(t.Context()))
+		want := map[string]int{"cus_acme": 3}
+		if kind == "lago" { // it can know tenants by their own ids
+			want["free"] = 3
+		}
+		wantServed(t, f, want)
+
+		name("globex", "cus_globex")
+		p.pass(time.Hour)
+		must(t, e.step(t.Context()))
+		want["cus_globex"] = 3
+		wantServed(t, f, want)
+		p.pass(keepRefused)
+		must(t, e.step(t.Context()))
+		if expired := e.results[resultExpired].Load(); e.waiting.Load() != 0 || int(expired) != 4-len(want) {
+			t.Errorf("%s: %d events wait, and %d have expired", kind, e.waiting.Load(), expired)
+		}
+	}
+}
+
+func TestAFailingReceiverIsAskedLessAndLess(t *testing.T) {
+	f := startFake(t)
+	p := newPlatform(t, "", "cloudevents", f.URL+"/openmeter/api/v1/events")
+	e := p.process("a")
+	f.setFault(func() (int, bool) { return http.StatusTooManyRequests, false })
+	err := e.to.post(t.Context(), []*event{{id: "1", customer: "acme"}})
+	if err == nil || strings.Contains(err.Error(), token) {
+		t.Fatalf("the error is %v, want one without the token", err)
+	}
+	for _, c := range []struct {
+		err        error
+		last, want time.Duration
+	}{
+		{err, 0, 30 * time.Second}, {err, time.Minute, 2 * time.Minute}, {errors.New("refused"), maxBackoff, maxBackoff},
+		{nil, time.Minute, 0},
+	} {
+		if got := e.backoffAfter(c.err, c.last); got != c.want {
+			t.Errorf("after %v and a wait of %v it waits %v, want %v", c.err, c.last, got, c.want)
+		}
+	}
+}
+
+func TestCostsOfDifferentUnitsAreNeverAdded(t *testing.T) {
+	var cells []usage.Cell
+	for unit, cost := range map[string]float64{"": 2, "tokens": 1500, "USD": 0.00000021} {
+		cells = append(cells, usage.Cell{Names: usage.Names{Tenant: "acme", Unit: unit}, Cost: usage.AmountOf(cost)})
+	}
+	for _, c := range []struct {
+		export conf.UsageExport
+		want   string
+	}{
+		{conf.UsageExport{Type: "lago"}, "0.00000021 USD, 1500 tokens, 2 units"},
+		{conf.UsageExport{Type: "stripe", Value: "cost"}, "2 units"},
+		{conf.UsageExport{Type: "stripe", Value: "cost", Unit: "tokens"}, "1500 tokens"},
+		{conf.UsageExport{Type: "stripe", Value: "served"}, ""},
+	} {
+		var got []string
+		for _, stored := range seal(cells, &c.export, time.UTC, time.Now()) {
+			var e event
+			must(t, json.Unmarshal([]byte(stored.Body), &e))
+			got = append(got, e.Data.Cost.String()+" "+e.Data.Unit)
+		}
+		if strings.Join(got, ", ") != c.want {
+			t.Errorf("%+v gets %q, want %s", c.export, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,90 @@
+package billing
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"hash/maphash"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+)
+
+// delivery sends some events to a receiver. It ends at the first failure that is no refusal.
+type delivery struct {
+	to *receiver
+
+	mu      sync.Mutex       // guards the fields below
+	results map[*event]error // nil for one that was taken, or its refusal; absent: not known
+	failure error
+	next    time.Time // when the next request may start
+}
+
+// deliver sends events until ctx ends. It returns the results of those that the receiver has taken or refused.
+func deliver(ctx context.Context, to *receiver, events []*event) (map[*event]error, error) {
+	d := &delivery{to: to, results: map[*event]error{}}
+	seed := maphash.MakeSeed()
+	lanes := make([][]*event, to.callers)
+	for _, e := range events {
+		lane := maphash.String(seed, e.customer) % uint64(len(lanes))
+		lanes[lane] = append(lanes[lane], e)
+	}
+	var callers sync.WaitGroup
+	for _, lane := range lanes {
+		callers.Go(func() {
+			for batch := range slices.Chunk(lane, to.batch) {
+				d.send(ctx, batch)
+			}
+		})
+	}
+	callers.Wait()
+	return d.results, d.failure
+}
+
+// send sends one batch. Receivers refuse a batch as a whole for one event, so it then sends each alone.
+func (d *delivery) send(ctx context.Context, batch []*event) {
+	if !d.awaitTurn(ctx) {
+		return
+	}
+	err := d.to.post(ctx, batch)
+	answer, answered := errors.AsType[*answerError](err)
+	// Some versions of Lago answer 500 to a batch with an event that they have.
+	if answered && len(batch) > 1 && (answer.isRefusal() || answer.status == http.StatusInternalServerError) {
+		for one := range slices.Chunk(batch, 1) {
+			d.send(ctx, one)
+		}
+		return
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if err != nil && (!answered || !answer.isRefusal()) {
+		d.failure = cmp.Or(d.failure, err)
+		return
+	}
+	for _, e := range batch {
+		d.results[e] = err
+	}
+}
+
+// awaitTurn waits until the receiver's rate allows a request. It returns false when the delivery has ended.
+func (d *delivery) awaitTurn(ctx context.Context) bool {
+	failed := func() bool {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		return d.failure != nil
+	}
+	if ctx.Err() != nil || failed() {
+		return false
+	}
+	d.mu.Lock()
+	wait := max(0, time.Until(d.next))
+	d.next = time.Now().Add(wait + d.to.pause)
+	d.mu.Unlock()
+	select {
+	case <-time.After(wait):
+		return !failed()
+	case <-ctx.Done():
+		return false
+	}
+}

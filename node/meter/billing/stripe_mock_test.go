@@ -1,0 +1,48 @@
+//go:build drills
+
+package billing
+
+import (
+	"errors"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"sluice/internal/testkit"
+)
+
+// Stripe's own mock checks requests against Stripe's OpenAPI document. It keeps no state.
+func TestStripeMockTakesTheEvents(t *testing.T) {
+	dir, addr := t.TempDir(), testkit.FreeAddr(t)
+	install := exec.CommandContext(t.Context(), "go", "install", "github.com/stripe/stripe-mock@v0.203.0")
+	install.Env = append(os.Environ(), "GOBIN="+dir)
+	if out, err := install.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	mock := testkit.Start(t, testkit.Command{
+		Path: filepath.Join(dir, "stripe-mock"), Args: []string{"-http-addr", addr, "-https-addr", testkit.FreeAddr(t)},
+	})
+	mock.WaitOutput("Listening for HTTPS", testkit.Timeout)
+
+	p := newPlatform(t, "", "stripe", "http://"+addr)
+	p.config.Token, p.config.By = "sk_test_123", []string{"route"}
+	e := p.process("a")
+	must(t, e.step(t.Context()))
+	p.use(p.now, "/items/*", "cus_1", "cus_2", "cus_3", "cus_4", "cus_5")
+	p.pass(time.Hour + sealDelay)
+	began := time.Now()
+	must(t, e.step(t.Context()))
+	if sent := e.results[resultSent].Load(); sent != 5 || time.Since(began) < 4*time.Second/25 {
+		t.Errorf("it took %d events in %v, want 5 at the rate of a sandbox: %v", sent, time.Since(began), e.refusal)
+	}
+
+	e.to.Event = strings.Repeat("x", 101)
+	err := e.to.post(t.Context(), []*event{{id: "1", customer: "cus_1"}})
+	if answer, ok := errors.AsType[*answerError](err); !ok || answer.status != http.StatusBadRequest {
+		t.Errorf("an event with too long a name: %v, want a refusal", err)
+	}
+}

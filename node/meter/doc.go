@@ -1,0 +1,17 @@
+// Package meter brings what this process counts into the database, and answers reports for the whole cluster.
+//
+//	usage.Counter ── every 5 s ──► spool, DATA_DIR/usage/WRITER/ ──► database ──► Report
+//	                                                                    └───────► package billing
+//
+// Each process is a writer with an id of its own, and numbers its batches. An upgrade therefore hands nothing over:
+// the old process writes until its last request has ended, beside the new one. A process holds a lock on its spool;
+// any process on the same data directory that gets the lock writes what is left there.
+//
+// # Invariants
+//
+//  1. A count is on the disk at most 5 seconds after its request ended, whatever the database does.
+//  2. A batch leaves the spool only after the database has confirmed it, and batches of one writer are written in
+//     their order. The database ignores one that it has. So a request counts once.
+//  3. Counts that cannot be kept are recorded as lost, with their times, and reports say so.
+//  4. No request waits for the disk or the database.
+package meter

@@ -1,0 +1,283 @@
+package meter
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"sluice/conf"
+	"sluice/node/meter/billing"
+	"sluice/store"
+	"sluice/telemetry"
+	"sluice/telemetry/usage"
+)
+
+const (
+	// intervalSec is how often counts are written. Reports promise twice that as the most that a kill loses.
+	intervalSec = 5
+	// writeTimeout limits the write of one batch, and lastWriteTimeout all writes at the end of the process.
+	writeTimeout     = 15 * time.Second
+	lastWriteTimeout = 1500 * time.Millisecond
+	// callTimeout limits a report, and each transaction of the upkeep.
+	callTimeout = 5 * time.Minute
+
+	// foldInterval is how often the queue is folded into rows. Reports read the queue, too, so it only trades their
+	// time for fewer writes.
+	foldInterval = 5 * time.Minute
+	// closeDelay is how long after its end an hour is closed, and after the database has come back. In that time the
+	// other nodes write what they have.
+	closeDelay = 2 * time.Minute
+	// keepExports is how long usage is queued for an export that no node has any more.
+	keepExports = 7 * 24 * time.Hour
+)
+
+// Options connect a meter with the other components.
+type Options struct {
+	Counter *usage.Counter
+	URL     string                // of the database
+	Config  func() *conf.Document // the configuration in force
+	Health  *telemetry.Health
+	Log     *slog.Logger
+}
+
+// Meter keeps the usage of this process. It is safe for concurrent use.
+type Meter struct {
+	o       Options
+	store   *store.Store // with connections of its own, so that long reports do not delay changes of policies
+	spool   *spool
+	exports *billing.Exports
+	peers   *Peers // nil: the node is in no cluster
+
+	collecting sync.Mutex    // held from the counter to the spool, so that batches are in the order of time
+	writing    chan struct{} // one place: batches are being written
+	reporting  chan struct{} // one place for each report under way
+	writesFrom atomic.Int64  // since when all writes have succeeded, in Unix seconds; 0: the last one failed
+}
+
+// New returns a meter. It does not connect to the database before Run.
+func New(o Options) (*Meter, error) {
+	s, err := store.Open(store.Options{URL: o.URL, Timeout: callTimeout})
+	if err != nil {
+		return nil, err
+	}
+	node := o.Config().Node
+	m := &Meter{
+		o: o, store: s, spool: newSpool(filepath.Join(node.DataDir, "usage"), node.Name),
+		writing: make(chan struct{}, 1), reporting: make(chan struct{}, maxReports),
+	}
+	m.exports = billing.New(billing.Options{Store: s, Owner: m.spool.writer(), Zone: m.zone, Health: o.Health, Log: o.Log})
+	return m, nil
+}
+
+// zone returns the time zone of invoices.
+func (m *Meter) zone() *time.Location {
+	zone, err := conf.TimeZone(m.o.Config().Usage.TimeZone)
+	if err != nil {
+		panic("BUG: the configuration was not checked: " + err.Error())
+	}
+	return zone
+}
+
+// Run writes usage from when serving is closed until ctx ends. That must be after the last request.
+func (m *Meter) Run(ctx context.Context, serving <-chan struct{}) error {
+	defer m.store.Close()
+	select {
+	case <-serving:
+	case <-ctx.Done():
+		select {
+		case <-serving:
+		default:
+			if _, state := m.spool.stats(); state.Through == 0 {
+				return nil // a process that never served leaves no trace
+			}
+		}
+	}
+	collected := make(chan struct{}, 1)
+	var background sync.WaitGroup
+	background.Go(func() { m.keepWriting(ctx, collected) })
+	background.Go(func() { m.keepUp(ctx) })
+	tick := time.NewTicker(intervalSec * time.Second)
+	defer tick.Stop()
+	for ctx.Err() == nil {
+		m.collect(time.Now(), store.WriterRunning)
+		select {
+		case collected <- struct{}{}:
+		default:
+		}
+		m.exports.Use(ctx, m.o.Config().Usage.Exports)
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+		}
+	}
+	m.collect(time.Now(), store.WriterEnded)
+	background.Go(m.exports.Wait)
+	m.finish()
+	background.Wait()
+	return nil
+}
+
+// collect moves the counts to the spool.
+func (m *Meter) collect(now time.Time, state string) {
+	m.collecting.Lock()
+	defer m.collecting.Unlock()
+	if _, was := m.spool.stats(); was.State == store.WriterEnded {
+		return // a report came after the end
+	}
+	err := m.spool.add(m.o.Counter.Collect(), now.Unix(), state)
+	if err != nil {
+		err = fmt.Errorf("usage is kept only in memory until the database has it: %w", rootCause(err))
+	}
+	m.o.Health.Degrade("usage", err)
+}
+
+// rootCause returns an error of the disk without the name of its file, which is another one each time.
+func rootCause(err error) error {
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
+		return errno
+	}
+	return err
+}
+
+// finish writes what is left. What the database does not take stays for the next process.
+func (m *Meter) finish() {
+	ctx, cancel := context.WithTimeout(context.Background(), lastWriteTimeout)
+	defer cancel()
+	err := m.write(ctx, time.Now())
+	if waiting, _ := m.spool.stats(); err != nil && waiting > 0 {
+		m.o.Log.Warn("usage stays on the disk until a process on this data directory reaches the database",
+			telemetry.KeyFile, m.spool.dir, telemetry.KeyError, err)
+	}
+	m.spool.close(err == nil)
+}
+
+// keepWriting writes the spool each time that counts were collected.
+func (m *Meter) keepWriting(ctx context.Context, collected <-chan struct{}) {
+	const patience = 60 / intervalSec // the store reports a database that is down; this is for longer outages
+	for failures := 0; ; {
+		select {
+		case <-collected:
+		case <-ctx.Done():
+			return
+		}
+		switch err := errors.Join(m.write(ctx, time.Now()), m.writeOrphans(ctx)); {
+		case err == nil && failures >= patience:
+			m.o.Log.Info("the database has all usage of this node again")
+			fallthrough
+		case err == nil:
+			failures = 0
+		default:
+			if failures++; failures == patience {
+				m.o.Log.Warn("usage waits on the disk until the database takes it", telemetry.KeyError, err)
+			}
+		}
+	}
+}
+
+// write writes this process's spool to the database.
+func (m *Meter) write(ctx context.Context, now time.Time) error {
+	select {
+	case m.writing <- struct{}{}:
+		defer func() { <-m.writing }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	err := m.writeSpool(ctx, m.spool)
+	if err == nil {
+		m.writesFrom.CompareAndSwap(0, now.Unix())
+	} else if ctx.Err() == nil {
+		m.writesFrom.Store(0)
+	}
+	return err
+}
+
+// writeOrphans writes the spools of processes that have ended.
+func (m *Meter) writeOrphans(ctx context.Context) error {
+	root := filepath.Dir(m.spool.dir)
+	folders, _ := os.ReadDir(root) // collect reports a disk that fails
+	for _, f := range folders {
+		if f.Name() == m.spool.writer() {
+			continue
+		}
+		if s := adopt(filepath.Join(root, f.Name()), m.o.Config().Node.Name); s != nil {
+			err := m.writeSpool(ctx, s)
+			if s.close(err == nil); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// writeSpool writes all batches of a spool, and its state.
+func (m *Meter) writeSpool(ctx context.Context, s *spool) error {
+	for {
+		b, err := s.next()
+		if err != nil {
+			return err
+		}
+		call, cancel := context.WithTimeout(ctx, writeTimeout)
+		err = m.store.AddUsage(call, b)
+		cancel()
+		if err != nil || b.Number == 0 {
+			return err
+		}
+		s.drop()
+		if waiting, state := s.stats(); s == m.spool && waiting == 0 && state.Through == b.Through && state.State == b.State {
+			return nil // the batch has told the state
+		}
+	}
+}
+
+// keepUp does the upkeep of the tables once a minute.
+func (m *Meter) keepUp(ctx context.Context) {
+	tick := time.NewTicker(time.Minute)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+		if err := m.upkeep(ctx, time.Now()); err != nil && ctx.Err() == nil {
+			m.o.Log.Warn("usage cannot be added up at the moment; reports stay right", telemetry.KeyError, err)
+		}
+	}
+}
+
+// upkeep closes hours. When it is this node's turn, it also folds the queue and deletes what is too old.
+func (m *Meter) upkeep(ctx context.Context, now time.Time) error {
+	since, zone := m.writesFrom.Load(), m.zone()
+	if since == 0 {
+		return nil
+	}
+	if settled := now.Add(-closeDelay).Unix(); since <= settled {
+		if err := m.store.CloseUsage(ctx, usage.HourStart(settled, zone)); err != nil {
+			return err
+		}
+	}
+	if turn, err := m.store.ClaimFold(ctx, now, foldInterval); !turn {
+		return err
+	}
+	if err := m.store.FoldUsage(ctx, zone); err != nil {
+		return err
+	}
+	keep := &m.o.Config().Usage
+	from := func(d conf.Duration) int64 { return usage.DayStart(now.Add(-d.Std()).Unix(), zone) }
+	return m.store.PruneUsage(ctx, from(keep.KeepHours), from(keep.KeepDays), now.Add(-keepExports).Unix())
+}
+
+// Collect emits the metrics of usage.
+func (m *Meter) Collect(emit telemetry.Emit) {
+	waiting, state := m.spool.stats()
+	emit("sluice_usage_spool_bytes", float64(waiting))
+	emit("sluice_usage_lost_requests_total", float64(state.Lost.Requests))
+	m.exports.Collect(emit)
+}

@@ -1,0 +1,187 @@
+package meter
+
+import (
+	"bytes"
+	"compress/flate"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/url"
+	"slices"
+	"time"
+
+	"sluice/cluster"
+	"sluice/cluster/query"
+	"sluice/store"
+	"sluice/telemetry/usage"
+)
+
+const (
+	// maxReports is the number of reports that are read at once. It leaves connections for writing.
+	maxReports = 2
+	// flushTimeout is how long a report waits for the last counts of a node.
+	flushTimeout = 2 * time.Second
+	// probeTimeout is how long a report waits for the first answer of the database.
+	probeTimeout = 5 * time.Second
+	// peerTimeout is how long a report waits for the database of another node.
+	peerTimeout = time.Minute
+)
+
+// Peers are the topics on which a meter asks the other nodes. [Meter.Topics] describes them.
+type Peers struct {
+	Flush  *query.Topic[struct{}, Flushed]
+	Report *query.Topic[usage.Query, Partial]
+}
+
+// Flushed is the answer of a node that was asked to write its counts now.
+type Flushed struct {
+	Database string `json:"database"` // its id; "": the node cannot write to it
+}
+
+// Partial is the report of one database.
+type Partial struct {
+	Deflated []byte `json:"deflated,omitempty"` // JSON of usage.Report
+	TooLarge bool   `json:"too_large,omitempty"`
+}
+
+// Topics returns the options of the topics in [Peers].
+func (m *Meter) Topics() (query.Options[struct{}, Flushed], query.Options[usage.Query, Partial]) {
+	return query.Options[struct{}, Flushed]{Name: "usage-flush", Local: m.answerFlush, Timeout: flushTimeout + time.Second},
+		query.Options[usage.Query, Partial]{Name: "usage-report", Local: m.answerReport, Timeout: peerTimeout}
+}
+
+// Join makes reports include the other nodes of a cluster. It must be called before the first report.
+func (m *Meter) Join(p Peers) { m.peers = &p }
+
+// flush writes the counts of this node now, so that a report has the requests that have just ended.
+func (m *Meter) flush(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
+	defer cancel()
+	m.collect(time.Now(), store.WriterRunning)
+	return errors.Join(m.write(ctx, time.Now()), m.writeOrphans(ctx))
+}
+
+func (m *Meter) answerFlush(ctx context.Context, _ *struct{}) *Flushed {
+	if m.flush(ctx) != nil {
+		return &Flushed{}
+	}
+	id, _ := m.store.UsageID(ctx) // "" after an error
+	return &Flushed{id}
+}
+
+func (m *Meter) answerReport(ctx context.Context, q *usage.Query) *Partial {
+	tally, err := m.read(ctx, q)
+	if err != nil {
+		return &Partial{TooLarge: errors.Is(err, usage.ErrTooLarge)}
+	}
+	var b bytes.Buffer
+	w, _ := flate.NewWriter(&b, flate.DefaultCompression) // the level is valid
+	if errors.Join(json.NewEncoder(w).Encode(tally.Report()), w.Close()) != nil {
+		return &Partial{}
+	}
+	if b.Len() > cluster.MaxMessage*3/4-1024 { // JSON has it in base64
+		return &Partial{TooLarge: true}
+	}
+	return &Partial{Deflated: b.Bytes()}
+}
+
+// read reads a report from this node's database.
+func (m *Meter) read(ctx context.Context, q *usage.Query) (*usage.Tally, error) {
+	select {
+	case m.reporting <- struct{}{}:
+		defer func() { <-m.reporting }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	return m.store.Usage(ctx, q, time.Now())
+}
+
+// Report returns the usage of all nodes that the parameters of the API ask for. Its errors include
+// *usage.ParameterError, usage.ErrTooLarge and store.ErrDown.
+func (m *Meter) Report(ctx context.Context, parameters url.Values) (*usage.Report, error) {
+	q, err := usage.ParseQuery(parameters, m.zone(), time.Now())
+	if err != nil {
+		return nil, err
+	}
+	probe, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	own, err := m.store.UsageID(probe)
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf("%w: %w", store.ErrDown, err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	var others map[string]*Flushed
+	var silent []string
+	if m.peers != nil {
+		others, silent = m.peers.Flush.AskOthers(ctx, &struct{}{})
+	}
+	if m.flush(ctx) != nil {
+		silent = append(silent, m.o.Config().Node.Name)
+	}
+	tally, err := m.read(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	separate := m.peers != nil && m.o.Config().Store == nil
+	read := map[string]bool{own: true}
+	for _, name := range slices.Sorted(maps.Keys(others)) {
+		switch id := others[name].Database; {
+		case id == "":
+			silent = append(silent, name)
+		case !read[id]:
+			separate = true
+			if read[id], err = m.addReportOf(ctx, name, q, tally); err != nil {
+				return nil, err
+			}
+			if !read[id] {
+				silent = append(silent, name)
+			}
+		}
+	}
+	noteAbsent(tally, silent, separate, q.To > time.Now().Add(-time.Minute).Unix())
+	return tally.Report(), nil
+}
+
+// addReportOf adds the report of another node's database, and reports whether that node has answered.
+func (m *Meter) addReportOf(ctx context.Context, node string, q *usage.Query, tally *usage.Tally) (bool, error) {
+	members := m.peers.Report.Others()
+	i := slices.IndexFunc(members, func(of cluster.Member) bool { return of.Name == node })
+	if i < 0 {
+		return false, nil
+	}
+	answer, err := m.peers.Report.AskOne(ctx, members[i], q)
+	if err != nil {
+		return false, nil //nolint:nilerr // the report names the node
+	}
+	if answer.TooLarge {
+		return false, usage.ErrTooLarge
+	}
+	const mostBytes = 256 << 20
+	var r usage.Report
+	if json.NewDecoder(io.LimitReader(flate.NewReader(bytes.NewReader(answer.Deflated)), mostBytes)).Decode(&r) != nil {
+		return false, nil
+	}
+	return true, tally.AddReport(&r)
+}
+
+// noteAbsent says what is missing of nodes that did not answer. With a common database, that can only be their recent
+// counts: the database itself tells of nodes that have been silent for longer.
+func noteAbsent(tally *usage.Tally, silent []string, separate, recent bool) {
+	missing := "its latest counts may be missing"
+	if separate {
+		missing = "all its usage may be missing"
+		tally.Note(usage.Note{Kind: usage.NoteSeparate, Text: "The nodes have no common database, so each keeps its " +
+			"own usage. That of nodes that are stopped or were replaced is missing."})
+	}
+	for _, node := range silent {
+		if separate || recent {
+			text := fmt.Sprintf("The node %s did not answer, or cannot write to its database: %s.", node, missing)
+			tally.Note(usage.Note{Kind: usage.NoteSilent, Node: node, Text: text})
+		}
+	}
+}

@@ -1,0 +1,200 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"sluice/telemetry/usage"
+)
+
+// Usage returns the usage that a query asks for. now decides which nodes count as silent.
+func (s *Store) Usage(ctx context.Context, q *usage.Query, now time.Time) (*usage.Tally, error) {
+	if _, err := usage.NewTally(q); err != nil {
+		return nil, err
+	}
+	var r usageReader
+	tooLarge := false
+	err := s.inSnapshot(ctx, func(ctx context.Context, tx *sql.Tx) error {
+		r = usageReader{tx: tx, q: q}
+		r.tally, _ = usage.NewTally(q)
+		err := r.read(ctx, now.Unix())
+		if tooLarge = errors.Is(err, usage.ErrTooLarge); tooLarge {
+			return nil // it is no fault of the database
+		}
+		return err
+	})
+	if tooLarge {
+		return nil, usage.ErrTooLarge
+	}
+	return r.tally, err
+}
+
+// usageReader reads one report.
+type usageReader struct {
+	tx    *sql.Tx
+	q     *usage.Query
+	tally *usage.Tally
+	cells []usage.Cell // reused for each row
+}
+
+func (r *usageReader) read(ctx context.Context, now int64) error {
+	var closed, hoursFrom, daysFrom int64
+	err := r.tx.QueryRowContext(ctx, "SELECT closed, hours_from, days_from FROM usage_state").
+		Scan(&closed, &hoursFrom, &daysFrom)
+	if err != nil {
+		return err
+	}
+	r.tally.Closed(closed)
+	if r.q.From < daysFrom {
+		r.note(usage.NoteExpired, "", daysFrom, "Usage before %s is no longer kept.")
+	}
+	plan, err := r.plan(ctx, hoursFrom, daysFrom)
+	if err != nil {
+		return err
+	}
+	for span, starts := range plan {
+		if err := r.readRows(ctx, span, starts); err != nil {
+			return err
+		}
+	}
+	if err := r.readQueue(ctx); err != nil {
+		return err
+	}
+	return r.readWriters(ctx, now)
+}
+
+// note adds a note about a time, which replaces the first verb of format.
+func (r *usageReader) note(kind, node string, at int64, format string, args ...any) {
+	t := r.tally.Time(at)
+	text := fmt.Sprintf(format, append([]any{t.Format(time.DateTime + " MST")}, args...)...)
+	r.tally.Note(usage.Note{Kind: kind, Node: node, Time: t, Text: text})
+}
+
+// plan returns the rows that have the range. It maps their span and start to the time at which they count. A day
+// stands for its hours when they all count alike, or are no longer kept.
+func (r *usageReader) plan(ctx context.Context, hoursFrom, daysFrom int64) (map[string]map[int64]int64, error) {
+	const longestDay = 26 * usage.Hour
+	days := map[int64][]int64{} // the hours with traffic, in order
+	var hour, day int64
+	err := eachRow(ctx, r.tx, "SELECT start, day FROM usage_hours WHERE day >= $1 AND day < $2 ORDER BY start",
+		[]any{max(daysFrom, r.q.From-longestDay), r.q.To}, []any{&hour, &day}, func() error {
+			days[day] = append(days[day], hour)
+			return nil
+		})
+	plan := map[string]map[int64]int64{spanHour: {}, spanDay: {}}
+	for day, hours := range days {
+		first, last := hours[0], hours[len(hours)-1]
+		switch {
+		case !r.tally.Divides(first, last+usage.Hour-1):
+			plan[spanDay][day] = first
+		case first < hoursFrom:
+			plan[spanDay][day] = hours[len(hours)/2]
+			r.note(usage.NoteCoarse, "", hoursFrom, "Before %s, usage is kept only by the day, in the time zone "+
+				"that was set then. Such a day counts as a whole, at the middle of its traffic.")
+		default:
+			for _, hour := range hours {
+				plan[spanHour][hour] = hour
+				if !r.tally.IsHour(hour) && r.tally.Divides(hour, hour+usage.Hour-1) {
+					r.tally.Note(usage.Note{Kind: usage.NoteCoarse, Text: "Some hours were counted in a time zone " +
+						"whose hours begin at other minutes. Such an hour counts as a whole, at its start."})
+				}
+			}
+		}
+	}
+	return plan, err
+}
+
+// readRows adds the rows of a span. countsAt has the time at which each counts, by its start.
+func (r *usageReader) readRows(ctx context.Context, span string, countsAt map[int64]int64) error {
+	var starts []string
+	for start, at := range countsAt {
+		if r.tally.Has(at) {
+			starts = append(starts, strconv.FormatInt(start, 10))
+		}
+	}
+	if len(starts) == 0 {
+		return nil
+	}
+	// With a list of starts, the primary key leads straight to the rows of one tenant.
+	text := "SELECT start, tenant, cells FROM usage_rows WHERE span = $1 AND start IN (" + strings.Join(starts, ",") + ")"
+	args := []any{span}
+	if r.q.Tenant != "" {
+		text, args = text+" AND tenant = $2", append(args, r.q.Tenant)
+	}
+	var start int64
+	var tenant string
+	var encoded []byte
+	return eachRow(ctx, r.tx, text, args, []any{&start, &tenant, &encoded}, func() (err error) {
+		if r.cells, err = decodeCells(r.cells[:0], encoded); err != nil {
+			return err
+		}
+		at := countsAt[start]
+		for i := range r.cells {
+			r.cells[i].Tenant, r.cells[i].Start = tenant, at
+		}
+		return r.tally.Add(r.cells)
+	})
+}
+
+// readQueue adds what is not folded yet.
+func (r *usageReader) readQueue(ctx context.Context) error {
+	text, args := "SELECT closed, cells FROM usage_queue WHERE export = $1", []any{toRows}
+	if r.q.Tenant != "" {
+		text, args = text+" AND part = $2", append(args, partOf(r.q.Tenant))
+	}
+	var closed int64
+	var encoded []byte
+	return eachRow(ctx, r.tx, text, args, []any{&closed, &encoded}, func() (err error) {
+		if r.cells, err = decodeQueued(r.cells[:0], encoded, closed); err != nil {
+			return err
+		}
+		return r.tally.Add(r.cells)
+	})
+}
+
+// Times in which writers are judged, in seconds.
+const (
+	// maxLoss is how much a killed node loses at most: twice the interval in which it writes.
+	maxLoss = 10
+	// silentAfter is when a writer counts as silent.
+	silentAfter = 20
+	// silentFor is how long after its last write a silent writer is expected back. Later ranges do not name it.
+	silentFor = 7 * 24 * usage.Hour
+)
+
+// readWriters adds a note for each process of which counts may be missing in the range.
+func (r *usageReader) readWriters(ctx context.Context, now int64) error {
+	var node, state string
+	var through int64
+	var lost UsageLoss
+	const text = `SELECT node, state, through, lost, lost_from, lost_to FROM usage_writers
+		WHERE through >= $1 AND (state <> $2 OR lost_to > 0) ORDER BY through`
+	columns := []any{&node, &state, &through, &lost.Requests, &lost.From, &lost.To}
+	return eachRow(ctx, r.tx, text, []any{r.q.From - silentFor, WriterEnded}, columns, func() error {
+		overlaps := func(from, to int64) bool { return from < r.q.To && to >= r.q.From }
+		switch {
+		case state == WriterKilled && overlaps(through, through+maxLoss):
+			r.note(usage.NoteKilled, node, through, "The node %[2]s was killed after %[1]s. "+
+				"At most %[3]d seconds of its counts are missing.", node, maxLoss)
+		case state == WriterRunning && through < now-silentAfter && overlaps(through, through+silentFor):
+			r.note(usage.NoteSilent, node, through, "The node %[2]s has written nothing since %[1]s. If it was killed "+
+				"then, at most %[3]d seconds of its counts are missing. If it could not reach the database, "+
+				"it adds what is on its disk when it can.", node, maxLoss)
+		}
+		if lost.To > 0 && overlaps(lost.From, lost.To) {
+			what := "some" // the size of a damaged file of another process is unknown
+			if lost.Requests > 0 {
+				what = strconv.FormatInt(lost.Requests, 10)
+			}
+			r.note(usage.NoteLost, node, lost.From, "The node %[2]s could not keep the counts of %[3]s requests "+
+				"between %[1]s and %[4]s: its spool was full or damaged.",
+				node, what, r.tally.Time(lost.To).Format(time.DateTime+" MST"))
+		}
+		return nil
+	})
+}

@@ -1,0 +1,203 @@
+package store
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"sluice/conf"
+	"sluice/telemetry/usage"
+)
+
+// november is the start of November 2026 in UTC.
+var november = time.Date(2026, 11, 1, 0, 0, 0, 0, time.UTC).Unix()
+
+const day = 24 * usage.Hour
+
+func used(tenant string, at, requests int64) usage.Cell {
+	return usage.Cell{
+		Names: usage.Names{Tenant: tenant, Route: "items"}, Start: at, Counts: usage.Counts{Requests: requests},
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func addUsage(t *testing.T, s *Store, number int64, cells ...usage.Cell) {
+	t.Helper()
+	must(t, s.AddUsage(t.Context(), &UsageBatch{Writer: "w", Number: number, Cells: cells, State: WriterEnded}))
+}
+
+// wantUsage compares the rows of a report, its late requests and the kinds of its notes with a text.
+func wantUsage(t *testing.T, s *Store, query, want string) {
+	t.Helper()
+	given, err := url.ParseQuery(query)
+	must(t, err)
+	now := time.Unix(november+40*day, 0)
+	q, err := usage.ParseQuery(given, time.UTC, now)
+	must(t, err)
+	tally, err := s.Usage(t.Context(), q, now)
+	must(t, err)
+	r := tally.Report()
+	var got []string
+	for _, row := range r.Rows {
+		got = append(got, fmt.Sprint(strings.Join(row.Of, ","), "=", row.Requests))
+	}
+	if r.Late > 0 {
+		got = append(got, fmt.Sprint("late=", r.Late))
+	}
+	for _, n := range r.Notes {
+		got = append(got, strings.TrimSuffix(n.Kind+":"+n.Node, ":"))
+	}
+	if strings.Join(got, " ") != want {
+		t.Errorf("%s: got %q, want %q", query, strings.Join(got, " "), want)
+	}
+}
+
+func zone(t *testing.T, name string) *time.Location {
+	t.Helper()
+	z, err := conf.TimeZone(name)
+	must(t, err)
+	return z
+}
+
+func TestARepeatedBatchCountsOnceAndAClosedHourStays(t *testing.T) {
+	onEachDatabase(t, func(t *testing.T, another func() *Store) {
+		s := another()
+		addUsage(t, s, 1, used("acme", november, 5), used("globex", november, 1))
+		addUsage(t, s, 1, used("acme", november, 5), used("globex", november, 1))
+		must(t, s.CloseUsage(t.Context(), november+usage.Hour))
+		addUsage(t, s, 2, used("acme", november+usage.Quarter, 2), used("acme", november+usage.Hour, 10))
+		addUsage(t, s, 1, used("acme", november, 5))
+		for range 2 { // from the queue, and from the rows
+			wantUsage(t, s, "month=2026-11&by=tenant", "acme=17 globex=1 late=2")
+			wantUsage(t, s, "month=2026-11&tenant=acme&by=hour&as_closed=true", "2026-11-01T00:00Z=5 2026-11-01T01:00Z=10 late=2")
+			wantUsage(t, s, "month=2026-10", "")
+			must(t, s.FoldUsage(t.Context(), time.UTC))
+		}
+	})
+}
+
+func TestReportsAreExactWhileNodesWriteAndFold(t *testing.T) {
+	onEachDatabase(t, func(t *testing.T, another func() *Store) {
+		const batches = 10
+		reader := another()
+		addUsage(t, reader, 1, used("steady", november, 7))
+		var nodes sync.WaitGroup
+		for node := range 3 {
+			s := another()
+			nodes.Go(func() {
+				for n := range int64(batches) {
+					b := UsageBatch{Writer: fmt.Sprint(node), Number: n + 1, State: WriterEnded}
+					b.Cells = []usage.Cell{used("acme", november+n*usage.Hour, 1)}
+					if err := cmp.Or(s.AddUsage(t.Context(), &b), s.FoldUsage(t.Context(), time.UTC)); err != nil {
+						t.Error(err)
+					}
+				}
+			})
+		}
+		for range 20 {
+			wantUsage(t, reader, "month=2026-11&tenant=steady", "=7")
+		}
+		nodes.Wait()
+		wantUsage(t, reader, "month=2026-11&tenant=acme", fmt.Sprint("=", 3*batches))
+	})
+}
+
+func TestDaysOutliveTheirHoursInAnyTimeZone(t *testing.T) {
+	onEachDatabase(t, func(t *testing.T, another func() *Store) {
+		s := another()
+		midnight := november + 18*usage.Hour + 2*usage.Quarter // of November 2 in India
+		addUsage(t, s, 1, used("acme", midnight-usage.Quarter, 1), used("acme", midnight, 10),
+			used("acme", midnight+12*usage.Hour, 100), used("acme", midnight+day, 1000))
+		must(t, s.FoldUsage(t.Context(), zone(t, "Asia/Kolkata")))
+		const india, days = "month=2026-11&by=day&time_zone=Asia/Kolkata", "2026-11-01=1 2026-11-02=110 2026-11-03=1000"
+		wantUsage(t, s, india, days)
+		wantUsage(t, s, "month=2026-11&by=day", "2026-11-01=11 2026-11-02=1100")
+		wantUsage(t, s, "from=2026-11-01T18:00&to=2026-11-01T19:00", "=10 coarse")
+
+		must(t, s.PruneUsage(t.Context(), midnight+day, 0, 0))
+		wantUsage(t, s, india, days)
+		wantUsage(t, s, "month=2026-11", "=1111")
+		wantUsage(t, s, "month=2026-11&by=day", "2026-11-01=1 2026-11-02=1110 coarse")
+
+		must(t, s.PruneUsage(t.Context(), midnight+day, midnight, 0))
+		wantUsage(t, s, india, "2026-11-02=110 2026-11-03=1000 expired")
+		var rows int
+		must(t, s.db.QueryRowContext(t.Context(), "SELECT COUNT(*) FROM usage_rows").Scan(&rows))
+		if rows != 3 {
+			t.Errorf("%d rows are left, want two days and one hour", rows)
+		}
+	})
+}
+
+func TestAChangeOfTheTimeZoneLosesNothing(t *testing.T) {
+	s := open(t, Options{URL: "sqlite://" + filepath.Join(t.TempDir(), "db")})
+	for i, name := range []string{"UTC", "America/New_York", "UTC", "Europe/Berlin"} { // as nodes are reloaded
+		addUsage(t, s, int64(i+1), used("acme", november+23*usage.Hour, 1), used("acme", november+int64(i)*usage.Hour, 10))
+		must(t, s.FoldUsage(t.Context(), zone(t, name)))
+	}
+	wantUsage(t, s, "month=2026-11&by=day", "2026-11-01=44")
+	wantUsage(t, s, "month=2026-11&by=day&time_zone=Europe/Berlin", "2026-11-01=40 2026-11-02=4")
+	wantUsage(t, s, "month=2026-10&time_zone=America/New_York", "=40")
+}
+
+func TestAReportNamesTheNodesOfWhichCountsMayBeMissing(t *testing.T) {
+	onEachDatabase(t, func(t *testing.T, another func() *Store) {
+		s := another()
+		for _, b := range []UsageBatch{
+			{Node: "stopped", Through: november + day, State: WriterEnded},
+			{Node: "crashed", Through: november + 2*day - 3, State: WriterKilled},
+			{Node: "replaced", Through: november + 3*day, State: WriterRunning},
+			{Node: "alive", Through: november + 40*day, State: WriterRunning, Lost: UsageLoss{9, november, november + 5}},
+		} {
+			b.Writer = b.Node
+			must(t, s.AddUsage(t.Context(), &b))
+		}
+		wantUsage(t, s, "month=2026-11", "killed:crashed silent:replaced lost:alive")
+		wantUsage(t, s, "from=2026-11-03&to=2026-11-04", "killed:crashed")
+		wantUsage(t, s, "month=2026-10", "")
+		wantUsage(t, s, "month=2026-12", "")
+	})
+}
+
+func TestUsageIsCopiedOnce(t *testing.T) {
+	onEachDatabase(t, func(t *testing.T, another func() *Store) {
+		own, common, ctx := open(t, Options{URL: "sqlite://" + filepath.Join(t.TempDir(), "db")}), another(), t.Context()
+		now := time.Unix(november+2*day+1800, 0)
+		addUsage(t, common, 1, used("acme", november+day, 1000))
+		addUsage(t, own, 1, used("acme", november, 1), used("acme", november+usage.Hour, 1), used("acme", november+day, 10))
+		must(t, own.FoldUsage(ctx, time.UTC))
+		must(t, own.PruneUsage(ctx, november+day, 0, 0))
+		_, _, err := own.ClaimExport(ctx, "billing", "w", now, now)
+		must(t, err)
+		last := UsageBatch{Writer: "x", Number: 1, Cells: []usage.Cell{used("acme", now.Unix(), 100)}, Through: now.Unix()}
+		for _, run := range []struct{ state, want string }{
+			{WriterRunning, ""}, {WriterEnded, " 2026-11-03=100"}, {WriterEnded, " 2026-11-03=100"},
+		} {
+			last.State = run.state
+			must(t, own.AddUsage(ctx, &last))
+			if all, err := own.CopyUsageTo(ctx, common, time.UTC, now); err != nil || all != (run.state == WriterEnded) {
+				t.Fatalf("while the node is %s: %v, %v", run.state, all, err)
+			}
+			wantUsage(t, common, "month=2026-11&by=day", "2026-11-01=2 2026-11-02=1010"+run.want)
+		}
+		var toExport []usage.Cell
+		must(t, common.SealEvents(ctx, "billing", 1, now.Unix()+1, func(cells []usage.Cell) []UsageEvent {
+			toExport = append(toExport, cells...)
+			return nil
+		}))
+		if len(toExport) != 1 || toExport[0].Requests != 100 {
+			t.Errorf("the export gets %+v, want only what the node had not exported", toExport)
+		}
+	})
+}

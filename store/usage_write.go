@@ -1,0 +1,175 @@
+package store
+
+import (
+	"context"
+	"crypto/rand"
+	"database/sql"
+	"fmt"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"sluice/telemetry/usage"
+)
+
+// Usage takes this way through the tables:
+//
+//	AddUsage ──► usage_queue ── FoldUsage ──► usage_rows, one for each tenant and hour, and each tenant and day
+//	                                └───────► usage_queue of each export ── SealEvents ──► usage_events
+//
+// Nodes write every few seconds, so that write only appends. Each step takes from the queue and adds to the next
+// table in one transaction, and reports read queue and rows in one. So every request counts once, at any time.
+
+// usageParts is the number of parts into which tenants are divided in the queue. A transaction folds one part, so
+// that it is short, and a report on one tenant reads one.
+const usageParts = 64
+
+func partOf(tenant string) int64 { return int64(xxhash.Sum64String(tenant) % usageParts) }
+
+// toRows is the export of those rows of the queue that are still to be folded.
+const toRows = ""
+
+// States of a writer.
+const (
+	WriterRunning = "running"
+	WriterEnded   = "ended"  // all its counts are written
+	WriterKilled  = "killed" // all that it had put on its disk is written
+)
+
+// UsageBatch is what one process has counted in a few seconds.
+type UsageBatch struct {
+	Writer  string // unique for the process
+	Node    string
+	Number  int64 // from 1, in the order of writing; 0: the batch only tells the state, and has no cells
+	Cells   []usage.Cell
+	Through int64 // the writer has no earlier counts left, in Unix seconds; 0: as before
+	State   string
+	Lost    UsageLoss // since the writer began
+}
+
+// UsageLoss has the counts that a writer could not keep.
+type UsageLoss struct {
+	Requests int64
+	From, To int64 // Unix seconds
+}
+
+// AddUsage adds a batch, unless the database has it or a later one of its writer. So a call can be repeated after
+// any error.
+func (s *Store) AddUsage(ctx context.Context, b *UsageBatch) error {
+	return s.inUsageTransaction(ctx, func(ctx context.Context, tx *sql.Tx) error {
+		isNew, err := advanceWriter(ctx, tx, b)
+		if err != nil || !isNew || len(b.Cells) == 0 {
+			return err
+		}
+		// The lock keeps the hour open until this transaction has ended.
+		var closed int64
+		err = tx.QueryRowContext(ctx, "SELECT closed FROM usage_state"+s.pick("", " FOR SHARE")).Scan(&closed)
+		if err != nil {
+			return err
+		}
+		var values []any
+		for part, cells := range byPart(b.Cells) {
+			if len(cells) > 0 {
+				values = append(values, toRows, part, closed, usage.Encode(cells))
+			}
+		}
+		return insertRows(ctx, tx, "INSERT INTO usage_queue (export, part, closed, cells)", 4, values, "")
+	})
+}
+
+// inUsageTransaction is inTransaction for one whose locks other nodes wait for. When this node is cut off in its
+// middle, PostgreSQL ends it after a minute, and not only when it gives up the connection, hours later.
+func (s *Store) inUsageTransaction(ctx context.Context, f func(context.Context, *sql.Tx) error) error {
+	return s.inTransaction(ctx, func(ctx context.Context, tx *sql.Tx) error {
+		if s.postgres {
+			if _, err := tx.ExecContext(ctx, "SET LOCAL idle_in_transaction_session_timeout = '1min'"); err != nil {
+				return err
+			}
+		}
+		return f(ctx, tx)
+	})
+}
+
+func byPart(cells []usage.Cell) (parts [usageParts][]usage.Cell) {
+	for i := range cells {
+		part := partOf(cells[i].Tenant)
+		parts[part] = append(parts[part], cells[i])
+	}
+	return parts
+}
+
+// advanceWriter stores the state of a batch's writer, and reports whether the batch is new.
+func advanceWriter(ctx context.Context, tx *sql.Tx, b *UsageBatch) (isNew bool, err error) {
+	var last int64
+	err = tx.QueryRowContext(ctx, `INSERT INTO usage_writers (id, node, batch, through, state, lost, lost_from, lost_to)
+		VALUES ($1, $2, 0, $3, $4, $5, $6, $7) ON CONFLICT (id) DO UPDATE SET
+		through = CASE WHEN excluded.through > usage_writers.through THEN excluded.through ELSE usage_writers.through END,
+		state = excluded.state, lost = excluded.lost, lost_from = excluded.lost_from, lost_to = excluded.lost_to
+		RETURNING batch`,
+		b.Writer, clean(b.Node), b.Through, b.State, b.Lost.Requests, b.Lost.From, b.Lost.To).Scan(&last)
+	if err != nil || b.Number <= last {
+		return false, err
+	}
+	_, err = tx.ExecContext(ctx, "UPDATE usage_writers SET batch = $1 WHERE id = $2", b.Number, b.Writer)
+	return true, err
+}
+
+// UsageID returns a name of the database, by which nodes tell whether they share it.
+func (s *Store) UsageID(ctx context.Context) (id string, err error) {
+	read := func() error {
+		return s.query(ctx, func(r *sql.Rows) error { return r.Scan(&id) }, func() {}, "SELECT id FROM usage_state")
+	}
+	if err = read(); err != nil || id != "" {
+		return id, err
+	}
+	if _, err = s.exec(ctx, "UPDATE usage_state SET id = $1 WHERE id = ''", rand.Text()); err != nil {
+		return "", err
+	}
+	err = read()
+	return id, err
+}
+
+// CloseUsage closes the hours before a time. What is added to them afterwards is kept apart, as late.
+func (s *Store) CloseUsage(ctx context.Context, until int64) error {
+	_, err := s.exec(ctx, "UPDATE usage_state SET closed = $1 WHERE closed < $1", until)
+	return err
+}
+
+// ClaimFold reports whether the caller is the first to ask since interval has passed. So nodes take turns.
+func (s *Store) ClaimFold(ctx context.Context, now time.Time, interval time.Duration) (bool, error) {
+	changed, err := s.exec(ctx, "UPDATE usage_state SET folded = $1 WHERE folded <= $2 OR folded > $3",
+		now.Unix(), now.Add(-interval).Unix(), now.Add(interval).Unix())
+	return changed > 0, err
+}
+
+// PruneUsage deletes the hours and the days that began before these times, and the queues of exports that no node
+// has had since exportsFrom.
+func (s *Store) PruneUsage(ctx context.Context, hoursFrom, daysFrom, exportsFrom int64) error {
+	// First, so that no report relies on hours of which some rows are gone.
+	for column, from := range map[string]int64{"hours_from": hoursFrom, "days_from": daysFrom} {
+		if _, err := s.exec(ctx, fmt.Sprintf("UPDATE usage_state SET %s = $1 WHERE %[1]s < $1", column), from); err != nil {
+			return err
+		}
+	}
+	const abandoned = "export IN (SELECT name FROM usage_exports WHERE until < $1)"
+	for _, of := range []struct {
+		table, where string
+		before       int64
+	}{
+		{"usage_rows", "span = 'h' AND start < $1", hoursFrom},
+		{"usage_rows", "span = 'd' AND start < $1", daysFrom},
+		{"usage_hours", "day < $1", daysFrom},
+		{"usage_writers", "through < $1", daysFrom},
+		{"usage_queue", abandoned, exportsFrom},
+		{"usage_events", abandoned, exportsFrom},
+		{"usage_exports", "until < $1", exportsFrom},
+	} {
+		for gone := int64(pruneBatch); gone == pruneBatch; {
+			var err error
+			if gone, err = s.exec(ctx, s.deleteSome(of.table, of.where, pruneBatch), of.before); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

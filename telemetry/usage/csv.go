@@ -1,0 +1,95 @@
+package usage
+
+import (
+	"bufio"
+	"io"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+)
+
+// Columns returns the titles of the report as a table: its dimensions, its counts, and the cost in each unit.
+func (r *Report) Columns() []string {
+	columns := slices.Concat(r.By, []string{"requests", "refused", "errors", "bytes_in", "bytes_out"})
+	for _, unit := range r.units() {
+		columns = append(columns, strings.TrimSuffix("cost_"+unit, "_"))
+	}
+	return columns
+}
+
+// units returns the units of cost in the report. One without any has the plain unit, so that it has that column.
+func (r *Report) units() []string {
+	units := make([]string, max(1, len(r.Total.Cost)))
+	for i, c := range r.Total.Cost {
+		units[i] = c.unit
+	}
+	return units
+}
+
+// Figures returns the numbers of a row or of the total, in the order of the columns.
+func (r *Report) Figures(s *Sums) []string {
+	var figures []string
+	for _, n := range []int64{s.Requests, s.Refused, s.Errors, s.BytesIn, s.BytesOut} {
+		figures = append(figures, strconv.FormatInt(n, 10))
+	}
+	for _, unit := range r.units() {
+		figures = append(figures, s.Cost.Of(unit).String())
+	}
+	return figures
+}
+
+// WriteCSV writes the report as RFC 4180 specifies. The last line has the totals.
+func (r *Report) WriteCSV(to io.Writer) error {
+	w := bufio.NewWriter(to) // it keeps the first error for Flush
+	line := func(fields ...[]string) { _, _ = w.WriteString(strings.Join(slices.Concat(fields...), ",") + "\r\n") }
+	_, _ = w.WriteString("\ufeff") // tells Excel that the file is UTF-8
+	columns := r.Columns()
+	for i := range columns {
+		columns[i] = csvText(columns[i])
+	}
+	line(columns)
+	names := make([]string, len(r.By))
+	if len(names) > 0 {
+		for i := range r.Rows {
+			for j, name := range r.Rows[i].Of {
+				if names[j] = name; !slices.Contains(periods, r.By[j]) {
+					names[j] = csvText(name)
+				}
+			}
+			line(names, r.Figures(&r.Rows[i].Sums))
+		}
+		clear(names)
+		names[0] = "total"
+	}
+	line(names, r.Figures(&r.Total))
+	return w.Flush()
+}
+
+// periods are the dimensions whose values no user has written.
+var periods = []string{"hour", "day", "month"}
+
+// spreadsheet has what spreadsheets do not take as text.
+var spreadsheet = sync.OnceValue(func() (s struct{ formula, number, unchanged *regexp.Regexp }) {
+	// They skip leading spaces, and some treat full-width signs like the usual ones. Where the decimal sign is a
+	// comma, they begin a cell at each semicolon.
+	s.formula = regexp.MustCompile(`(^|[;\t\r\n])([\s\pZ"]*[=+\-@＝＋－＠])`)
+	s.number = regexp.MustCompile(`^[\t\r\n]|^ *[0-9.][0-9.,:/%eE+\- ]*$`)
+	s.unchanged = regexp.MustCompile(`^[1-9][0-9]{0,10}$`) // longer numbers are shown with an exponent
+	return s
+})
+
+// csvText returns a field that spreadsheets show as it is. An apostrophe stands before what they would evaluate as a
+// formula, or change as they do with 007 and 1-2.
+func csvText(text string) string {
+	s := spreadsheet()
+	text = s.formula.ReplaceAllString(text, "$1'$2")
+	if s.number.MatchString(text) && !s.unchanged.MatchString(text) {
+		text = "'" + text
+	}
+	if strings.ContainsAny(text, "\",;\t\r\n ") {
+		return `"` + strings.ReplaceAll(text, `"`, `""`) + `"`
+	}
+	return text
+}

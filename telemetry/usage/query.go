@@ -1,0 +1,136 @@
+package usage
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Dimensions are what a report can be broken down by.
+var Dimensions = []string{"tenant", "key", "route", "endpoint", "hour", "day", "month"}
+
+// Query says what a report is about. Nodes send it to each other.
+type Query struct {
+	From int64    `json:"from"` // Unix seconds; the start of an hour
+	To   int64    `json:"to"`   // likewise; not included
+	Zone string   `json:"zone"`
+	By   []string `json:"by"` // of Dimensions
+
+	// Only requests with these names; "": any.
+	Tenant   string `json:"tenant,omitempty"`
+	Key      string `json:"key,omitempty"`
+	Route    string `json:"route,omitempty"`
+	Endpoint string `json:"endpoint,omitempty"`
+
+	// AsClosed leaves out what was added after its hour was closed.
+	AsClosed bool `json:"as_closed,omitempty"`
+}
+
+// ParameterError says what is wrong with a parameter of a query.
+type ParameterError struct{ Parameter, Detail string }
+
+func (e *ParameterError) Error() string { return e.Parameter + " " + e.Detail }
+
+// ParseQuery reads the parameters of the API. Times without an offset are in zone, unless the parameter time_zone
+// names another. Without from, the query is about the month of now, or about the one before to.
+func ParseQuery(given url.Values, zone *time.Location, now time.Time) (*Query, error) {
+	q := &Query{
+		Tenant: storable(given.Get("tenant")), Key: given.Get("key"), Route: given.Get("route"),
+		Endpoint: given.Get("endpoint"),
+	}
+	var err error
+	if name := given.Get("time_zone"); name != "" {
+		if zone, err = time.LoadLocation(name); err != nil || name == "Local" {
+			return nil, &ParameterError{"time_zone", "is not a name of the IANA database, such as Europe/Berlin"}
+		}
+	}
+	q.Zone = zone.String()
+	q.AsClosed, _ = strconv.ParseBool(given.Get("as_closed")) // the API has checked it
+	if q.By, err = parseBy(given.Get("by")); err != nil {
+		return nil, err
+	}
+	if q.From, q.To, err = parseRange(given, zone, now); err != nil {
+		return nil, err
+	}
+	return q, nil
+}
+
+func parseBy(text string) ([]string, error) {
+	by := []string{}
+	for name := range strings.SplitSeq(text, ",") {
+		switch name = strings.TrimSpace(name); {
+		case name == "" || slices.Contains(by, name):
+		case !slices.Contains(Dimensions, name):
+			return nil, &ParameterError{"by", fmt.Sprintf("%q is not one of %s", name, strings.Join(Dimensions, ", "))}
+		default:
+			by = append(by, name)
+		}
+	}
+	return by, nil
+}
+
+// parseRange returns the range of a query, widened to whole hours.
+func parseRange(given url.Values, zone *time.Location, now time.Time) (from, to int64, err error) {
+	month, first, last := given.Get("month"), given.Get("from"), given.Get("to")
+	switch {
+	case month != "" && first+last != "":
+		return 0, 0, &ParameterError{"month", "stands for from and to: leave them out, or month"}
+	case month != "":
+		t, err := time.Parse(monthLayout, month)
+		if err != nil || !isPlausible(t) {
+			return 0, 0, &ParameterError{"month", "is not a month, such as 2026-11"}
+		}
+		return dateStart(t.Date, zone), dateStart(t.AddDate(0, 1, 0).Date, zone), nil
+	case last == "":
+		to = hourEnd(now.Unix(), zone)
+	default:
+		if to, err = parseTime("to", last, zone); err != nil {
+			return 0, 0, err
+		}
+	}
+	if first == "" {
+		local := time.Unix(to-1, 0).In(zone)
+		from = dateStart(time.Date(local.Year(), local.Month(), 1, 0, 0, 0, 0, time.UTC).Date, zone)
+	} else if from, err = parseTime("from", first, zone); err != nil {
+		return 0, 0, err
+	}
+	switch {
+	case from >= to && last == "":
+		return 0, 0, &ParameterError{"from", "is in the future"}
+	case from >= to:
+		return 0, 0, &ParameterError{"to", "must be after from, and is not included: for one day, write the next one"}
+	}
+	return HourStart(from, zone), hourEnd(to-1, zone), nil
+}
+
+// Layouts of periods in queries and reports.
+const (
+	monthLayout = "2006-01"
+	hourLayout  = "2006-01-02T15:04Z07:00"
+)
+
+func parseTime(parameter, text string, zone *time.Location) (int64, error) {
+	for _, layout := range []string{time.DateOnly, monthLayout} {
+		if t, err := time.Parse(layout, text); err == nil && isPlausible(t) {
+			return dateStart(t.Date, zone), nil
+		}
+	}
+	for _, layout := range []string{time.RFC3339, hourLayout, "2006-01-02T15:04:05", "2006-01-02T15:04"} {
+		if t, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), zone); err == nil && isPlausible(t) {
+			return t.Unix(), nil
+		}
+	}
+	return 0, &ParameterError{parameter, "is not a date or time of the years 1970 to 2999, such as 2026-11-01, " +
+		"2026-11-01T13:00 or 2026-11-01T13:00:00Z"}
+}
+
+func isPlausible(t time.Time) bool { return t.Year() >= 1970 && t.Year() < 3000 }
+
+// matches reports whether the query asks for a cell, whatever its time.
+func (q *Query) matches(c *Cell) bool {
+	is := func(wanted, name string) bool { return wanted == "" || wanted == name }
+	return is(q.Tenant, c.Tenant) && is(q.Key, c.Key) && is(q.Route, c.Route) && is(q.Endpoint, c.Endpoint)
+}

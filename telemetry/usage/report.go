@@ -1,0 +1,61 @@
+package usage
+
+import "time"
+
+// Report is the answer to a [Query].
+type Report struct {
+	From     time.Time `json:"from"`
+	To       time.Time `json:"to"`
+	TimeZone string    `json:"time_zone"`
+	By       []string  `json:"by"`
+	Rows     []Row     `json:"rows"` // in the order of their names and times
+	Total    Sums      `json:"total"`
+
+	// ClosedUntil is the end of the last closed hour. Closed hours get only late additions.
+	ClosedUntil time.Time `json:"closed_until,omitzero"`
+	// Late is the number of requests that were added to closed hours. They are in Rows unless the query is AsClosed.
+	Late  int64  `json:"late"`
+	Notes []Note `json:"notes"` // empty: nothing is known to be missing
+}
+
+// Row has the requests with the same values of the report's dimensions.
+type Row struct {
+	Of []string `json:"of"` // in the order of By; "": the requests have none
+	Sums
+}
+
+// Sums are the counts of some requests, and what they cost.
+type Sums struct {
+	Counts
+	Cost Costs `json:"cost"`
+}
+
+func (s *Sums) addCell(c *Cell) {
+	s.add(&c.Counts)
+	s.Cost.add(c.Unit, c.Cost)
+}
+
+func (s *Sums) addSums(more *Sums) {
+	s.add(&more.Counts)
+	for _, c := range more.Cost {
+		s.Cost.add(c.unit, c.amount)
+	}
+}
+
+// Note says what may be missing in a report, or counted at another time.
+type Note struct {
+	Kind string    `json:"kind"`
+	Node string    `json:"node,omitempty"`
+	Time time.Time `json:"time,omitzero"`
+	Text string    `json:"text"`
+}
+
+// Kinds of notes.
+const (
+	NoteKilled   = "killed"   // a node ended without writing its last seconds
+	NoteSilent   = "silent"   // a node has stopped writing, or does not answer
+	NoteLost     = "lost"     // a node could not keep counts
+	NoteExpired  = "expired"  // the range begins before what is kept
+	NoteCoarse   = "coarse"   // what is kept does not begin and end where the report's periods do
+	NoteSeparate = "separate" // the nodes have no common database
+)

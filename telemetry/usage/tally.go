@@ -1,0 +1,189 @@
+package usage
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// MaxRows is the largest number of rows in a report.
+const MaxRows = 500_000
+
+// ErrTooLarge is the error for a report with more than [MaxRows] rows.
+var ErrTooLarge = errors.New("usage: the report has too many rows")
+
+// Tally adds up the cells that a query asks for.
+type Tally struct {
+	q    *Query
+	zone *time.Location
+
+	report Report
+	rows   map[rowKey]*Row
+	labels map[int64]*labels // by the start of a period
+}
+
+// rowKey has the values of a row's dimensions, in the order of the query.
+type rowKey [7]string
+
+// labels name the periods that contain one time.
+type labels struct{ hour, day, month string }
+
+// NewTally returns an empty tally.
+func NewTally(q *Query) (*Tally, error) {
+	zone, err := time.LoadLocation(q.Zone)
+	if err != nil {
+		return nil, fmt.Errorf("usage: %w", err)
+	}
+	if len(q.By) > len(rowKey{}) {
+		return nil, fmt.Errorf("usage: a query has %d dimensions", len(q.By))
+	}
+	t := &Tally{q: q, zone: zone, rows: map[rowKey]*Row{}, labels: map[int64]*labels{}}
+	t.report = Report{From: t.Time(q.From), To: t.Time(q.To), TimeZone: q.Zone, By: q.By, Notes: []Note{}}
+	return t, nil
+}
+
+// Time returns a time in Unix seconds in the zone of the query.
+func (t *Tally) Time(unix int64) time.Time { return time.Unix(unix, 0).In(t.zone) }
+
+// Has reports whether a time is in the range of the query.
+func (t *Tally) Has(unix int64) bool { return unix >= t.q.From && unix < t.q.To }
+
+// Divides reports whether two times differ in whether, or in which row, they count.
+func (t *Tally) Divides(a, b int64) bool {
+	if !t.Has(a) || !t.Has(b) {
+		return a < t.q.To && b >= t.q.From
+	}
+	return t.key(&Cell{Start: a}) != t.key(&Cell{Start: b})
+}
+
+// IsHour reports whether an hour of the query's zone begins at a time.
+func (t *Tally) IsHour(start int64) bool { return HourStart(start, t.zone) == start }
+
+func (t *Tally) labelsOf(start int64) *labels {
+	l := t.labels[start]
+	if l == nil {
+		at := t.Time(HourStart(start, t.zone))
+		l = &labels{at.Format(hourLayout), at.Format(time.DateOnly), at.Format(monthLayout)}
+		t.labels[start] = l
+	}
+	return l
+}
+
+func (t *Tally) key(c *Cell) (k rowKey) {
+	for i, name := range t.q.By {
+		switch name {
+		case "tenant":
+			k[i] = c.Tenant
+		case "key":
+			k[i] = c.Key
+		case "route":
+			k[i] = c.Route
+		case "endpoint":
+			k[i] = c.Endpoint
+		case "hour":
+			k[i] = t.labelsOf(c.Start).hour
+		case "day":
+			k[i] = t.labelsOf(c.Start).day
+		case "month":
+			k[i] = t.labelsOf(c.Start).month
+		}
+	}
+	return k
+}
+
+func (t *Tally) row(k rowKey) (*Row, error) {
+	row := t.rows[k]
+	if row == nil {
+		if len(t.rows) == MaxRows {
+			return nil, ErrTooLarge
+		}
+		row = &Row{Of: append([]string{}, k[:len(t.q.By)]...)}
+		t.rows[k] = row
+	}
+	return row, nil
+}
+
+// Add counts those of the cells that the query asks for. A cell counts at its start.
+func (t *Tally) Add(cells []Cell) error {
+	for i := range cells {
+		c := &cells[i]
+		if !t.Has(c.Start) || !t.q.matches(c) {
+			continue
+		}
+		if c.Late {
+			if t.report.Late = sum(t.report.Late, c.Requests); t.q.AsClosed {
+				continue
+			}
+		}
+		row, err := t.row(t.key(c))
+		if err != nil {
+			return err
+		}
+		row.addCell(c)
+	}
+	return nil
+}
+
+// AddReport adds the answer of another database to the same query.
+func (t *Tally) AddReport(r *Report) error {
+	for i := range r.Rows {
+		var k rowKey
+		copy(k[:], r.Rows[i].Of)
+		row, err := t.row(k)
+		if err != nil {
+			return err
+		}
+		row.addSums(&r.Rows[i].Sums)
+	}
+	t.report.Late = sum(t.report.Late, r.Late)
+	if !r.ClosedUntil.IsZero() {
+		t.Closed(r.ClosedUntil.Unix())
+	}
+	for _, n := range r.Notes {
+		t.Note(n)
+	}
+	return nil
+}
+
+// Closed says until when the hours of a database are closed. Of several databases, the earliest time counts.
+func (t *Tally) Closed(until int64) {
+	if was := t.report.ClosedUntil; until > 0 && (was.IsZero() || until < was.Unix()) {
+		t.report.ClosedUntil = t.Time(until)
+	}
+}
+
+// Note adds a note, unless the report has one with its text.
+func (t *Tally) Note(n Note) {
+	if !slices.ContainsFunc(t.report.Notes, func(had Note) bool { return had.Text == n.Text }) {
+		t.report.Notes = append(t.report.Notes, n)
+	}
+}
+
+// Report returns the result.
+func (t *Tally) Report() *Report {
+	r := t.report
+	r.Rows = make([]Row, 0, len(t.rows))
+	for _, row := range t.rows {
+		r.Rows = append(r.Rows, *row)
+		r.Total.addSums(&row.Sums)
+	}
+	// The names of hours do not sort by time where clocks go back.
+	hours := make(map[string]int64, len(t.labels))
+	at := slices.Index(r.By, "hour")
+	for i := 0; at >= 0 && i < len(r.Rows); i++ {
+		if name := r.Rows[i].Of[at]; hours[name] == 0 {
+			start, _ := time.Parse(hourLayout, name) // labelsOf wrote it
+			hours[name] = start.Unix()
+		}
+	}
+	slices.SortFunc(r.Rows, func(a, b Row) int {
+		if at < 0 {
+			return slices.Compare(a.Of, b.Of)
+		}
+		return cmp.Or(slices.Compare(a.Of[:at], b.Of[:at]), cmp.Compare(hours[a.Of[at]], hours[b.Of[at]]),
+			slices.Compare(a.Of[at:], b.Of[at:]))
+	})
+	return &r
+}
