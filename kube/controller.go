@@ -63,7 +63,6 @@ type Controller struct {
 	node       Node
 	name       string // of this node
 	lease      string
-	stateFile  string
 	client     *apiserver.Client
 	translator *translate.Translator
 	log        *slog.Logger
@@ -81,7 +80,7 @@ type Controller struct {
 	unopened map[string]string
 	stale    bool                // the result is older than the store
 	moved    map[object.Key]bool // Services whose endpoints have changed
-	unsaved  bool
+	state    stateFile
 	applyErr error
 	saveErr  error
 	writer   writer
@@ -111,7 +110,7 @@ func New(doc *conf.Document, node Node, log *slog.Logger) (*Controller, error) {
 	}
 	c := &Controller{
 		node: node, name: doc.Node.Name, lease: strings.NewReplacer("/", "-", ".", "-").Replace(doc.Kubernetes.Controller),
-		stateFile: stateFileOf(doc), client: client, translator: translate.New(doc.Kubernetes, client.Namespace), log: log,
+		state: newStateFile(doc), client: client, translator: translate.New(doc.Kubernetes, client.Namespace), log: log,
 		refresh: make(chan struct{}, 1), started: make(chan struct{}),
 		store: object.NewStore(), kinds: map[*object.Kind]*kindState{}, moved: map[object.Key]bool{}, stale: true,
 		writer: newWriter(client, log),
@@ -278,7 +277,7 @@ func (c *Controller) put(key object.Key, o object.Object) {
 		switch v := version.(type) {
 		case *object.EndpointSlice:
 			if c.result.Uses(v.Service()) {
-				c.moved[v.Service()], c.unsaved = true, true
+				c.moved[v.Service()], c.state.slices[key] = true, true
 			}
 		case *object.Service:
 			c.stale = c.stale || c.translator.Owns(v)
@@ -296,7 +295,7 @@ func (c *Controller) put(key object.Key, o object.Object) {
 // apply translates the store, and gives the result to the node.
 func (c *Controller) apply() {
 	if listed, _ := c.known(); !listed && c.result == nil {
-		c.log.Warn("the API server has not answered; serving the last known objects", telemetry.KeyFile, c.stateFile)
+		c.log.Warn("the API server has not answered; serving the last known objects", telemetry.KeyFile, c.state.path)
 	}
 	result := c.translator.Translate(c.store, c.node.File(), c.unopened)
 	c.applies.Add(1)
@@ -305,7 +304,7 @@ func (c *Controller) apply() {
 	if err != nil {
 		return // the endpoints of the previous result are still followed
 	}
-	c.result, c.unsaved, c.writer.due = result, true, true
+	c.result, c.state.outdated, c.writer.due = result, true, true
 	clear(c.moved)
 	if !maps.Equal(unopened, c.unopened) {
 		c.unopened, c.stale = unopened, true // for the status
@@ -319,6 +318,24 @@ func (c *Controller) updateEndpoints() {
 		}
 	}
 	clear(c.moved)
+}
+
+// restore fills the store from the state file.
+func (c *Controller) restore() {
+	store, err := c.state.read()
+	if err != nil {
+		c.log.Warn("the last known objects of Kubernetes cannot be read",
+			telemetry.KeyFile, c.state.path, telemetry.KeyError, err)
+	} else if store != nil {
+		c.store, c.restored = store, true
+	}
+}
+
+// save updates the state file, unless the store still has objects from it.
+func (c *Controller) save() {
+	if listed, _ := c.known(); listed && c.result != nil {
+		c.saveErr = c.state.save(c.store, c.result.Uses)
+	}
 }
 
 // show publishes the state, and logs when trouble begins and ends.

@@ -1,0 +1,174 @@
+//go:build integration
+
+package test
+
+import (
+	"encoding/json"
+	"encoding/pem"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// apiServerMock lists, watches and patches objects as Kubernetes' API server does, without validation and defaults. The
+// real one takes minutes to build, so only `make conformance` uses it.
+type apiServerMock struct {
+	*httptest.Server
+	t   *testing.T
+	dir string // with the files token and ca.crt
+
+	mu      sync.Mutex
+	objects map[string]map[string]any // by resource/name
+	events  []mockEvent               // the resourceVersion of each is its index plus one
+	changed chan struct{}             // closed and replaced at each change
+	away    bool
+}
+
+type mockEvent struct {
+	resource string
+	Type     string         `json:"type"`
+	Object   map[string]any `json:"object"`
+}
+
+func startAPIServerMock(t *testing.T) *apiServerMock {
+	m := &apiServerMock{t: t, dir: t.TempDir(), objects: map[string]map[string]any{}, changed: make(chan struct{})}
+	m.Server = httptest.NewUnstartedServer(m)
+	m.EnableHTTP2 = true
+	m.StartTLS()
+	t.Cleanup(m.Close)
+	for name, text := range map[string][]byte{
+		"token": []byte("secret\n"), "ca.crt": pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: m.Certificate().Raw}),
+	} {
+		if err := os.WriteFile(filepath.Join(m.dir, name), text, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return m
+}
+
+// apply stores objects, written in YAML by resource/name. All are in the namespace app.
+func (m *apiServerMock) apply(format string, args ...any) {
+	var objects map[string]map[string]any
+	if err := yaml.Unmarshal(fmt.Appendf(nil, format, args...), &objects); err != nil {
+		m.t.Fatal(err)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for name, o := range objects {
+		m.putLocked(name, o, len(m.events)+1)
+	}
+}
+
+func (m *apiServerMock) putLocked(name string, o map[string]any, generation any) {
+	resource := path.Dir(name)
+	meta := map[string]any{"name": path.Base(name)}
+	if given, ok := o["metadata"].(map[string]any); ok {
+		maps.Copy(meta, given)
+	}
+	if resource != "gatewayclasses" {
+		meta["namespace"] = "app"
+	}
+	meta["resourceVersion"], meta["generation"] = strconv.Itoa(len(m.events)+1), generation
+	o["metadata"], m.objects[name] = meta, o
+	m.events = append(m.events, mockEvent{resource, "MODIFIED", o})
+	m.wakeLocked()
+}
+
+func (m *apiServerMock) wakeLocked() {
+	close(m.changed)
+	m.changed = make(chan struct{})
+}
+
+// setAway ends all watches and refuses all requests, or stops that.
+func (m *apiServerMock) setAway(away bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.away = away
+	m.wakeLocked()
+}
+
+// text returns the first object whose resource/name has a prefix, as JSON.
+func (m *apiServerMock) text(prefix string) string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for name, o := range m.objects {
+		if strings.HasPrefix(name, prefix) {
+			text, _ := json.Marshal(o)
+			return string(text)
+		}
+	}
+	return ""
+}
+
+func (m *apiServerMock) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	body, _ := io.ReadAll(r.Body)
+	var sent map[string]any
+	json.Unmarshal(body, &sent)
+	target, isStatus := strings.CutSuffix(r.URL.Path, "/status")
+	last := path.Base(target)
+	name := path.Base(path.Dir(target)) + "/" + last
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch {
+	case m.away:
+		w.WriteHeader(http.StatusServiceUnavailable)
+	case r.Header.Get("Authorization") != "Bearer secret":
+		w.WriteHeader(http.StatusUnauthorized)
+	case last == "listenersets": // as without the CustomResourceDefinition
+		w.WriteHeader(http.StatusNotFound)
+	case strings.HasPrefix(name, "leases/"): // nobody holds it
+		io.WriteString(w, "{}")
+	case isStatus:
+		o := maps.Clone(m.objects[name])
+		meta := o["metadata"].(map[string]any)
+		if meta["resourceVersion"] != sent["metadata"].(map[string]any)["resourceVersion"] {
+			w.WriteHeader(http.StatusConflict)
+			return
+		}
+		o["status"] = sent["status"]
+		m.putLocked(name, o, meta["generation"])
+	case r.Method == http.MethodPatch:
+		sent["spec"].(map[string]any)["clusterIP"] = "192.0.2.1"
+		m.putLocked(name, sent, 0)
+	case r.FormValue("watch") == "true":
+		m.watchLocked(w, r, last)
+	default:
+		var items []any
+		for name, o := range m.objects {
+			if path.Dir(name) == last {
+				items = append(items, o)
+			}
+		}
+		json.NewEncoder(w).Encode(map[string]any{"metadata": map[string]string{"resourceVersion": strconv.Itoa(len(m.events))}, "items": items})
+	}
+}
+
+func (m *apiServerMock) watchLocked(w http.ResponseWriter, r *http.Request, resource string) {
+	next, _ := strconv.Atoi(r.FormValue("resourceVersion"))
+	for !m.away && r.Context().Err() == nil {
+		for ; next < len(m.events); next++ {
+			if m.events[next].resource == resource {
+				json.NewEncoder(w).Encode(m.events[next])
+			}
+		}
+		changed := m.changed
+		m.mu.Unlock()
+		http.NewResponseController(w).Flush()
+		select {
+		case <-changed:
+		case <-r.Context().Done():
+		}
+		m.mu.Lock()
+	}
+}
