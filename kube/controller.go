@@ -55,7 +55,7 @@ const (
 	// kind for a moment.
 	forgetAfter = 30 * time.Second
 	// maxRest bounds the pause between two translations.
-	maxRest = 250 * time.Millisecond
+	maxRest = 300 * time.Millisecond
 )
 
 // Controller serves the objects of one cluster.

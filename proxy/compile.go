@@ -24,7 +24,8 @@ type compiler struct {
 	problems conf.Problems
 
 	limitsRevision uint64
-	stripped       []string       // client fields that are never forwarded
+	stripped       []string // client fields that are never forwarded
+	strippedSet    *upstream.NameSet
 	claims         []string       // that placeholders name
 	allClaims      bool           // a rule or an authorizer reads them
 	limited        map[string]int // number of routes with a limit, by name
@@ -291,7 +292,7 @@ func (c *compiler) route(i int, r *conf.Route) *route {
 		c.fault(path+".limit", err)
 	}
 	names := slices.Sorted(maps.Keys(r.SetHeaders))
-	out.ownFields = upstream.NewNameSet(c.stripped...)
+	out.ownFields = c.nameSet(c.stripped)
 	out.deciders = c.deciders(path, r)
 	out.request, out.response = c.requestChanges(path+".request", r.Request, out), c.responseChanges(path+".response", r.Response, out)
 	if out.response != nil && out.response.cookiePath != nil {
@@ -301,8 +302,8 @@ func (c *compiler) route(i int, r *conf.Route) *route {
 	if out.request != nil && out.request.headers != nil {
 		dropped, written = append(dropped, out.request.headers.droppedFields()...), out.request.headers.writtenFields()
 	}
-	out.drop = upstream.NewNameSet(dropped...)
-	out.written = upstream.NewNameSet(append(dropped, written...)...)
+	out.drop = c.nameSet(dropped)
+	out.written = c.nameSet(append(dropped, written...))
 	out.setsTrace = out.written.Has("Traceparent")
 	for _, name := range names {
 		out.setHeaders = append(out.setHeaders, upstream.Field{Name: http.CanonicalHeaderKey(name), Value: r.SetHeaders[name]})
@@ -324,6 +325,17 @@ func (c *compiler) route(i int, r *conf.Route) *route {
 		}
 	}
 	return out
+}
+
+// nameSet returns the set of names, which begin with c.stripped. Most routes have no others, and share one set.
+func (c *compiler) nameSet(names []string) *upstream.NameSet {
+	if len(names) > len(c.stripped) {
+		return upstream.NewNameSet(names...)
+	}
+	if c.strippedSet == nil {
+		c.strippedSet = upstream.NewNameSet(names...)
+	}
+	return c.strippedSet
 }
 
 func (c *compiler) chosen(path string, names map[string]string) map[string]*service {

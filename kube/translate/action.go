@@ -35,7 +35,7 @@ func (r *routeTranslation) action(out *conf.Route, rule *object.Rule) error {
 	if err := r.filters(out, rule.Filters); err != nil || out.Redirect != nil {
 		return err
 	}
-	var backends []conf.Backend
+	backends := make([]conf.Backend, 0, len(rule.BackendRefs))
 	for i := range rule.BackendRefs {
 		ref := &rule.BackendRefs[i]
 		b, own := conf.Backend{Weight: 1, Route: *out}, *out.Rule

@@ -34,6 +34,8 @@ type Translator struct {
 	settings  *conf.Kubernetes
 	namespace string // of sluice's pods
 
+	lastRoutes, lastBackends int // sizes of the last result, which the next one will be near
+
 	file         *conf.Document // against which policies were checked
 	policies     memo[string, checkedPolicy]
 	expressions  memo[string, parsed[*regexp.Regexp]]
@@ -84,15 +86,18 @@ func (tr *Translator) Translate(store *object.Store, file *conf.Document, unopen
 	tr.policies.turn()
 	tr.expressions.turn()
 	tr.certificates.turn()
+	size := tr.lastBackends
 	t := &translation{
 		Translator: tr, unopened: unopened,
 		Result: &Result{
-			Objects: &conf.Objects{Services: map[string]conf.Service{}}, controller: tr.settings.Controller, store: store,
-			used: map[object.Key]bool{}, backends: map[object.Key][]*backend{}, statuses: map[object.Key]any{},
-			services: map[object.Key]*serviceApply{},
+			Objects:    &conf.Objects{Routes: make([]conf.Route, 0, tr.lastRoutes+tr.lastRoutes/8), Services: make(map[string]conf.Service, size)},
+			controller: tr.settings.Controller, store: store, services: map[object.Key]*serviceApply{},
+			used: make(map[object.Key]bool, size), backends: make(map[object.Key][]*backend, size),
+			statuses: make(map[object.Key]any, size),
 		},
 		grants: map[string][]*object.ReferenceGrant{}, parents: map[object.Key]*parent{},
-		tlsPolicies: map[object.Key][]*tlsPolicy{}, targets: map[target][]*routePolicy{}, known: map[backendKey]*backend{},
+		tlsPolicies: map[object.Key][]*tlsPolicy{}, targets: map[target][]*routePolicy{},
+		known: make(map[backendKey]*backend, size),
 	}
 	t.defaults.service, t.defaults.mirror = conf.Defaults[conf.Service](), conf.Defaults[conf.Mirror]()
 	for key, grant := range store.All(object.ReferenceGrants) {
@@ -113,6 +118,7 @@ func (tr *Translator) Translate(store *object.Store, file *conf.Document, unopen
 	for _, p := range policies {
 		t.reportRoutePolicy(p)
 	}
+	tr.lastRoutes, tr.lastBackends = len(t.Objects.Routes), len(t.known)
 	return t.Result
 }
 

@@ -40,6 +40,7 @@ type Endpoint struct {
 
 	pool      *pool
 	isActive  atomic.Bool // in Registry.active; written under Registry.mu
+	onDemand  bool        // active only while it is not quiet; guarded by Registry.mu
 	watchdogs watchdogs   // exchanges without a conn: HTTP/2, and bodies being buffered
 	h2        http2Client
 
@@ -223,6 +224,11 @@ func (e *Endpoint) ensureActive() {
 	if !e.isActive.Load() {
 		e.reg.activateNew(e)
 	}
+}
+
+// isQuiet reports whether e has no exchange, no connection of HTTP/1.1, and no state that time would change.
+func (e *Endpoint) isQuiet() bool {
+	return e.inflight() == 0 && e.pool.open.Load() == 0 && !e.state.unreachable.Load() && e.state.is(circuitClosed)
 }
 
 // retire closes idle connections now, and the others when their exchange ends.

@@ -163,7 +163,9 @@ func (r *Registry) remove(e *Endpoint) {
 
 // startUsing activates e for s. r.mu is held.
 func (r *Registry) startUsing(e *Endpoint, s *Service) {
-	r.activate(e)
+	if e.onDemand = s.discovered && s.health == nil && s.circuit == nil; !e.onDemand || !e.isQuiet() {
+		r.activate(e)
+	}
 	e.pool.limit(s.conns, s.idle, s.keep)
 	e.state.setOwner(s)
 	r.setHealthCheck(e, s.health, s.host)
@@ -275,15 +277,18 @@ func (r *Registry) Run(ctx context.Context) error {
 	}
 }
 
-// activeEndpoints appends the endpoints to check, and removes those that are done.
+// activeEndpoints appends the endpoints to check, and removes those that have nothing to check.
 func (r *Registry) activeEndpoints(list []*Endpoint) []*Endpoint {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for e := range r.active {
-		if e.isDone() {
-			e.isActive.Store(false)
-			delete(r.active, e)
-			continue
+		if e.isDone() || e.onDemand && e.isQuiet() {
+			// An exchange counts itself first, and then looks at isActive. So one of the two sees the other.
+			if e.isActive.Store(false); e.isDone() || e.isQuiet() {
+				delete(r.active, e)
+				continue
+			}
+			e.isActive.Store(true)
 		}
 		list = append(list, e)
 	}
@@ -306,6 +311,11 @@ func (r *Registry) shutdown() {
 		e.pool.abort()
 		e.watchdogs.each(func(w *watchdog) { w.fail(Canceled) })
 		e.h2.retire()
+	}
+	for _, e := range r.inUse {
+		if !e.isActive.Load() {
+			e.h2.retire()
+		}
 	}
 	r.mu.Unlock()
 	r.workers.Wait()

@@ -27,7 +27,8 @@ type Service struct {
 	keep    time.Duration // 0: as the upstream announces, or the default
 	host    string        // Host field of health checks; "": the URL's host
 
-	identity identity // of its endpoints, without a URL
+	discovered bool     // its endpoints are pods, of which there may be thousands
+	identity   identity // of its endpoints, without a URL
 
 	mu    sync.Mutex // held while a table is built
 	table atomic.Pointer[table]
@@ -70,6 +71,7 @@ func newService(name string, c conf.Service, g *group, endpoint func(identity) (
 		name: name, balance: b, affine: b == hashed || c.Sticky != nil, group: g, health: c.Health, circuit: compileCircuit(&c),
 		conns: c.MaxConns, idle: c.MaxIdle, keep: c.Timeout.Keepalive.Std(), host: c.Host,
 	}
+	s.discovered = c.Discovered
 	s.identity = identity{service: name, protocol: c.Protocol}
 	if c.TLS != nil {
 		s.identity.tls = *c.TLS

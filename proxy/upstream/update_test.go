@@ -41,6 +41,27 @@ func TestUpdateKeepsTheEndpointsThatStay(t *testing.T) {
 	}
 }
 
+func TestOnlyPodsWithWorkAreChecked(t *testing.T) {
+	r := NewRegistry(Options{})
+	s := discovered(t, r, 1)[0]
+	r.Update("s0", []conf.Upstream{{URL: "http://192.0.2.1"}, {URL: "http://192.0.2.2"}})
+	want := func(when string, count int) {
+		if got := len(r.activeEndpoints(nil)); got != count {
+			t.Errorf("%s, %d endpoints are checked, want %d", when, got, count)
+		}
+	}
+	want("without requests", 0)
+	e := s.Pick(0, nil)
+	e.load.Add(loadBegin)
+	e.ensureActive()
+	want("during an exchange", 1)
+	e.noteUnreachable()
+	e.load.Add(loadEnd)
+	want("while one accepts no connections", 1)
+	e.noteConnected()
+	want("afterwards", 0)
+}
+
 func BenchmarkUpdate(b *testing.B) {
 	for _, count := range []int{50, 5000} {
 		b.Run(fmt.Sprint(count), func(b *testing.B) {
@@ -48,7 +69,6 @@ func BenchmarkUpdate(b *testing.B) {
 			discovered(b, r, count)
 			for i := 0; b.Loop(); i++ {
 				r.Update("s7", []conf.Upstream{{URL: "http://192.0.2.1"}, {URL: fmt.Sprint("http://192.0.2.", 2+i%2)}})
-				r.activeEndpoints(nil)
 			}
 		})
 	}
