@@ -45,7 +45,8 @@ func (v *validator) kubernetes() {
 			"%s is not the name of a controller", v.quote(at, k.Controller))
 	}
 	if u, err := url.Parse(k.URL); k.URL != "" && (err != nil || u.Scheme != "https" || u.Host == "") {
-		v.errorf("kubernetes.url", "write https://HOST:PORT", "%s is not an https URL", v.quote("kubernetes.url", k.URL))
+		v.errorf("kubernetes.url", "write https://HOST:PORT",
+			"%s is not an https URL", v.quote("kubernetes.url", k.URL))
 	}
 	if _, err := netip.ParseAddr(k.Bind); k.Bind != "" && err != nil {
 		v.errorf("kubernetes.bind", "write an address without a port, such as 10.0.0.7",
@@ -72,7 +73,8 @@ func (d *Document) PolicyRoute(settings []byte) (Route, Problems) {
 	}
 	for i := 0; i < len(root.Content); i += 2 {
 		if key := root.Content[i].Value; !slices.Contains(PolicyKeys, key) {
-			return Route{}, Problems{{Path: key, Message: "unknown key", Hint: DidYouMean(key, "keys here", PolicyKeys)}}
+			hint := DidYouMean(key, "keys here", PolicyKeys)
+			return Route{}, Problems{{Path: key, Message: "unknown key", Hint: hint}}
 		}
 	}
 	asInFile(root, "")
@@ -94,6 +96,14 @@ func (d *Document) PolicyRoute(settings []byte) (Route, Problems) {
 	v := &validator{doc: &one, dec: dec}
 	v.routes()
 	v.reference(path+".authorizer", rt.Authorizer, "authorizer", "authorizers", sortedKeys(d.Authorizers))
+	if rt.Limit != nil {
+		v.period(path+".limit", &rt.Limit.Limit)
+	}
+	sameUnit := func(own Route) bool { return own.Cost.From != "" && own.Cost.Counts() == rt.Cost.Counts() }
+	if rt.Cost.From != "" && !slices.ContainsFunc(d.Routes, sameUnit) {
+		v.errorf(path+".cost", "write it as limit.cost, which counts for this rule alone",
+			"the tiers of all tenants would count in this unit, and no route of the file has it")
+	}
 	problems := r.finish()
 	for i := range problems {
 		problems[i].Path = strings.TrimPrefix(problems[i].Path, path+".")

@@ -51,8 +51,8 @@ const (
 	retryPeriod = 5 * time.Second
 	// startWait is how long a start waits for the API server before it serves the last known objects.
 	startWait = 3 * time.Second
-	// forgetAfter is how long a kind must be unknown until its objects are dropped. An API server that starts may deny a
-	// kind for a moment.
+	// forgetAfter is how long a kind must be unknown until its objects are dropped. An API server that starts may
+	// deny a kind for a moment.
 	forgetAfter = 30 * time.Second
 	// maxRest bounds the pause between two translations.
 	maxRest = 300 * time.Millisecond
@@ -109,7 +109,8 @@ func New(doc *conf.Document, node Node, log *slog.Logger) (*Controller, error) {
 		return nil, err
 	}
 	c := &Controller{
-		node: node, name: doc.Node.Name, lease: strings.NewReplacer("/", "-", ".", "-").Replace(doc.Kubernetes.Controller),
+		node: node, name: doc.Node.Name,
+		lease: strings.NewReplacer("/", "-", ".", "-").Replace(doc.Kubernetes.Controller),
 		state: newStateFile(doc), client: client, translator: translate.New(doc.Kubernetes, client.Namespace), log: log,
 		refresh: make(chan struct{}, 1), started: make(chan struct{}),
 		store: object.NewStore(), kinds: map[*object.Kind]*kindState{}, moved: map[object.Key]bool{}, stale: true,
@@ -158,7 +159,9 @@ func (c *Controller) Run(ctx context.Context) error {
 		workers.Go(func() { c.client.Follow(ctx, k, func(e apiserver.Event) { send(ctx, events, e) }) })
 	}
 	workers.Go(func() {
-		c.client.Lead(ctx, c.lease, c.name, func(leading bool, err error) { send(ctx, leases, leadership{leading, err}) })
+		c.client.Lead(ctx, c.lease, c.name, func(leading bool, err error) {
+			send(ctx, leases, leadership{leading, err})
+		})
 	})
 	retry := time.NewTicker(retryPeriod)
 	defer retry.Stop()

@@ -116,7 +116,8 @@ func (w *writer) finish(outcomes []outcome) {
 	w.busy = false
 	for _, o := range outcomes {
 		// After a conflict or a deletion, the newer object arrives by its watch.
-		if status := apiserver.Status(o.err); o.err != nil && status != http.StatusConflict && status != http.StatusNotFound {
+		status := apiserver.Status(o.err)
+		if o.err != nil && status != http.StatusConflict && status != http.StatusNotFound {
 			w.err, w.failed = fmt.Errorf("write %s: %w", o.key, o.err), true
 		}
 	}

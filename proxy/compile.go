@@ -214,7 +214,7 @@ func (c *compiler) routes() {
 		if len(r.Hosts) > 0 {
 			specs[i].Host, specs[i].Aliases = r.Hosts[0], r.Hosts[1:]
 		}
-		c.out.routes = append(c.out.routes, c.route(i, r))
+		c.out.routes = append(c.out.routes, c.routeOrClosed(i, r))
 	}
 	compiled, err := router.Compile(specs)
 	c.out.router = compiled

@@ -12,6 +12,7 @@ import (
 
 	"sluice/conf"
 	"sluice/proxy/router"
+	"sluice/telemetry"
 )
 
 // This file has what only the listeners and rules of the Gateway API need.
@@ -82,10 +83,26 @@ type backend struct {
 	route *route
 }
 
+// routeOrClosed compiles a route. A rule that has a fault answers 500, because one object must not stop the others.
+func (c *compiler) routeOrClosed(i int, r *conf.Route) *route {
+	before := len(c.problems)
+	out := c.route(i, r)
+	if r.Rule == nil {
+		return out
+	}
+	if faults := c.problems[before:]; faults.Err() != nil {
+		c.g.deps.Log.Error("a rule answers 500", "object", r.Rule.Source, telemetry.KeyError, faults[0].Message)
+		rule := &conf.Rule{Unusable: faults[0].Message, GRPC: r.Rule.GRPC}
+		out = c.route(i, &conf.Route{Name: r.Name, Path: r.Path, Auth: "none", Rule: rule})
+	}
+	c.problems = c.problems[:before]
+	return out
+}
+
 // asRule adds to a compiled route what it has as a rule.
 func (c *compiler) asRule(out *route, r *conf.Route) {
 	if _, ok := c.doc.Authorizers[r.Authorizer]; !ok && r.Authorizer != "" { // a changed file has lost it
-		c.fault("authorizers", fmt.Errorf("a RoutePolicy of %s needs the authorizer %q", r.Rule.Source, r.Authorizer))
+		c.fault("authorizers", fmt.Errorf("there is no authorizer %q", r.Authorizer))
 	}
 	out.tryTimeout = r.Rule.TryTimeout.Std()
 	if r.Rule.Retries {

@@ -44,7 +44,8 @@ type Client struct {
 // New returns a client for the settings, and for those of the pod where they are silent. It does not connect.
 func New(c *conf.Kubernetes) (*Client, error) {
 	client := &Client{
-		Namespace: c.Namespace, url: strings.TrimSuffix(c.URL, "/"), tokenFile: cmp.Or(c.TokenFile, serviceAccount+"token"),
+		Namespace: c.Namespace, url: strings.TrimSuffix(c.URL, "/"),
+		tokenFile: cmp.Or(c.TokenFile, serviceAccount+"token"),
 	}
 	if client.url == "" {
 		host := os.Getenv("KUBERNETES_SERVICE_HOST")

@@ -129,8 +129,9 @@ func (f *follower) watch(ctx context.Context) error {
 	limit := watchTime + rand.N(watchTime)
 	ctx, cancel := context.WithTimeout(ctx, limit+requestTimeout)
 	defer cancel()
-	body, err := f.client.open(ctx, f.get(fmt.Sprintf("watch=true&allowWatchBookmarks=true&timeoutSeconds=%d&resourceVersion=%s",
-		int(limit.Seconds()), url.QueryEscape(f.version))))
+	query := fmt.Sprintf("watch=true&allowWatchBookmarks=true&timeoutSeconds=%d&resourceVersion=%s",
+		int(limit.Seconds()), url.QueryEscape(f.version))
+	body, err := f.client.open(ctx, f.get(query))
 	if err != nil {
 		return err
 	}

@@ -58,7 +58,8 @@ func (c *Client) Lead(ctx context.Context, name, identity string, report func(le
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
 		me.last.Spec.Holder = ""
-		_ = c.Do(last, Request{Method: http.MethodPut, Path: me.path() + "/" + name, Body: me.last}, nil) // or it expires
+		release := Request{Method: http.MethodPut, Path: me.path() + "/" + name, Body: me.last}
+		_ = c.Do(last, release, nil) // or it expires
 	}
 }
 

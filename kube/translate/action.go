@@ -80,7 +80,8 @@ func (r *routeTranslation) timing(out *conf.Route, rule *object.Rule) (err error
 		if asked.Attempts != nil {
 			retry.Attempts = 1 + max(0, min(*asked.Attempts, maxRetries))
 		}
-		retry.Backoff, retry.On = cmp.Or(duration(asked.Backoff, 0), retry.Backoff), []string{"connect", "reset", "timeout"}
+		retry.Backoff = cmp.Or(duration(asked.Backoff, 0), retry.Backoff)
+		retry.On = []string{"connect", "reset", "timeout"}
 		for _, code := range asked.Codes {
 			retry.On = append(retry.On, strconv.Itoa(code))
 		}
@@ -208,7 +209,8 @@ func redirect(out *conf.Route, f *object.URLChange) error {
 		shown += ":" + strconv.Itoa(f.Port)
 	}
 	out.Redirect = &conf.Redirect{
-		To: shown + cmp.Or(path, &conf.Rewrite{To: "{path}"}).To, Status: strconv.Itoa(cmp.Or(f.StatusCode, http.StatusFound)),
+		To:     shown + cmp.Or(path, &conf.Rewrite{To: "{path}"}).To,
+		Status: strconv.Itoa(cmp.Or(f.StatusCode, http.StatusFound)),
 	}
 	return nil
 }

@@ -64,11 +64,14 @@ func (t *translation) tlsPolicyFor(service object.Key, port string, g *gateway) 
 			continue
 		}
 		refused := p.refused
-		if first := policies[slices.IndexFunc(policies, func(o *tlsPolicy) bool { return o.port == p.port })]; first.key != p.key {
+		first := policies[slices.IndexFunc(policies, func(o *tlsPolicy) bool { return o.port == p.port })]
+		if first.key != p.key {
 			refused = faultf("Conflicted", "%s has the same target, and is older", first.key)
 		}
 		t.statuses[p.key] = append(statuses, object.ParentStatus{
-			AncestorRef:    &object.Ref{Group: new(object.GatewayGroup), Kind: object.Gateways.Name, Namespace: g.Namespace, Name: g.Name},
+			AncestorRef: &object.Ref{
+				Group: new(object.GatewayGroup), Kind: object.Gateways.Name, Namespace: g.Namespace, Name: g.Name,
+			},
 			ControllerName: t.controller,
 			Conditions:     []object.Condition{condition("Accepted", refused), condition("ResolvedRefs", p.unresolved)},
 		})

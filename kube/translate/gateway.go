@@ -54,7 +54,8 @@ type listener struct {
 }
 
 var routeKinds = []object.GroupKind{
-	{Group: object.GatewayGroup, Kind: object.HTTPRoutes.Name}, {Group: object.GatewayGroup, Kind: object.GRPCRoutes.Name},
+	{Group: object.GatewayGroup, Kind: object.HTTPRoutes.Name},
+	{Group: object.GatewayGroup, Kind: object.GRPCRoutes.Name},
 }
 
 // readGateways finds the Gateways of sluice's classes, with their listeners and those of their ListenerSets.
@@ -85,7 +86,8 @@ func noParameters(ref *object.Ref) *fault {
 	if ref == nil {
 		return nil
 	}
-	return faultf("InvalidParameters", "sluice takes no parametersRef; its settings are in sluice.yaml and in RoutePolicies")
+	return faultf("InvalidParameters",
+		"sluice takes no parametersRef; its settings are in sluice.yaml and in RoutePolicies")
 }
 
 func (t *translation) readGateway(o *object.Gateway, wrongClass *fault) {
@@ -94,7 +96,8 @@ func (t *translation) readGateway(o *object.Gateway, wrongClass *fault) {
 	g.refused = cmp.Or(wrongClass, noParameters(o.Spec.Infrastructure.ParametersRef))
 	for _, a := range o.Spec.Addresses {
 		if a.Type != "IPAddress" {
-			g.refused = faultf("UnsupportedAddress", "an address of the type %s is not supported; use IPAddress", a.Type)
+			g.refused = faultf("UnsupportedAddress",
+				"an address of the type %s is not supported; use IPAddress", a.Type)
 		}
 	}
 	if ref := o.Spec.TLS.Backend.ClientCertificateRef; ref != nil {
@@ -151,7 +154,8 @@ func (t *translation) checkListener(l *listener, siblings []object.Listener) {
 	}
 	for _, k := range l.AllowedRoutes.Kinds {
 		if !supported || !slices.Contains(routeKinds, k) {
-			l.unresolved = faultf("InvalidRouteKinds", "sluice serves no %s on a listener of the protocol %s", k.Kind, l.Protocol)
+			l.unresolved = faultf("InvalidRouteKinds",
+				"sluice serves no %s on a listener of the protocol %s", k.Kind, l.Protocol)
 		} else if !slices.Contains(l.kinds, k) {
 			l.kinds = append(l.kinds, k)
 		}
@@ -219,7 +223,8 @@ func (t *translation) reportGateway(g *gateway) {
 		}}
 	}
 	accepted := condition("Accepted", g.refused)
-	if i := slices.IndexFunc(g.own.listeners, func(l *listener) bool { return l.refused != nil }); i >= 0 && g.refused == nil {
+	i := slices.IndexFunc(g.own.listeners, func(l *listener) bool { return l.refused != nil })
+	if i >= 0 && g.refused == nil {
 		l := g.own.listeners[i]
 		accepted = condition("Accepted", faultf("ListenersNotValid", "listener %s: %s", l.Name, l.refused.message))
 		if served || slices.ContainsFunc(g.own.listeners, func(l *listener) bool { return l.refused == nil }) {

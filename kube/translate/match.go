@@ -50,7 +50,9 @@ func (t *translation) match(out *conf.Route, m *object.Match) (err error) {
 	if out.Rule.Query, err = t.matchers(m.QueryParams, func(name string) string { return name }); err != nil {
 		return err
 	}
-	return router.Check(&router.Spec{Aliases: out.Hosts, Path: out.Path, Methods: out.Methods, Tenants: out.Tenants, Tiers: out.Tiers})
+	return router.Check(&router.Spec{
+		Aliases: out.Hosts, Path: out.Path, Methods: out.Methods, Tenants: out.Tenants, Tiers: out.Tiers,
+	})
 }
 
 // grpcPath returns the condition on the path /service/method.
@@ -60,7 +62,8 @@ func grpcPath(m object.Method) object.ValueMatch {
 	case m.Service == "" && m.Method == "":
 		return object.ValueMatch{}
 	case m.Type == regularExpression:
-		return object.ValueMatch{Type: m.Type, Value: "/(?:" + unanchored(cmp.Or(m.Service, anyName)) + ")/(?:" + unanchored(cmp.Or(m.Method, anyName)) + ")"}
+		service, method := unanchored(cmp.Or(m.Service, anyName)), unanchored(cmp.Or(m.Method, anyName))
+		return object.ValueMatch{Type: m.Type, Value: "/(?:" + service + ")/(?:" + method + ")"}
 	case m.Service == "":
 		return object.ValueMatch{Type: regularExpression, Value: "/" + anyName + "/" + regexp.QuoteMeta(m.Method)}
 	case m.Method == "":
@@ -102,7 +105,8 @@ func (t *translation) expression(text string) (*regexp.Regexp, error) {
 }
 
 // matchers compiles conditions on headers or parameters. Of several with one name, the first counts.
-func (t *translation) matchers(list []object.ValueMatch, canonical func(string) string) (out []conf.Matcher, err error) {
+func (t *translation) matchers(list []object.ValueMatch, canonical func(string) string) ([]conf.Matcher, error) {
+	var out []conf.Matcher
 	for _, v := range list {
 		m := conf.Matcher{Name: canonical(v.Name), Value: v.Value}
 		if slices.ContainsFunc(out, func(o conf.Matcher) bool { return o.Name == m.Name }) {
@@ -111,6 +115,7 @@ func (t *translation) matchers(list []object.ValueMatch, canonical func(string) 
 		switch v.Type {
 		case "", "Exact":
 		case regularExpression:
+			var err error
 			if m.Regexp, err = t.expression(v.Value); err != nil {
 				return nil, err
 			}

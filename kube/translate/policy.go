@@ -114,7 +114,8 @@ func (t *translation) settingsOf(policies []*routePolicy) (conf.Route, error) {
 				settings[key] = value
 			}
 		}
-		if settings["auth"] == nil && slices.ContainsFunc(callerKeys, func(key string) bool { return settings[key] != nil }) {
+		isSet := func(key string) bool { return settings[key] != nil }
+		if !isSet("auth") && slices.ContainsFunc(callerKeys, isSet) {
 			settings["auth"] = json.RawMessage(`"required"`) // as it means alone, whatever wider policies say
 		}
 	}
@@ -147,7 +148,8 @@ func (t *translation) reportRoutePolicy(p *routePolicy) {
 		}
 		ref.Namespace = p.key.Namespace
 		statuses = append(statuses, object.ParentStatus{
-			AncestorRef: &ref, ControllerName: t.controller, Conditions: []object.Condition{condition("Accepted", refused)},
+			AncestorRef: &ref, ControllerName: t.controller,
+			Conditions: []object.Condition{condition("Accepted", refused)},
 		})
 	}
 	t.statuses[p.key] = statuses
@@ -168,7 +170,8 @@ func (p *routePolicy) conflict(all []*routePolicy) *fault {
 	for _, older := range all[:slices.Index(all, p)] {
 		for _, key := range conf.PolicyKeys {
 			if older.invalid == nil && older.settings[key] != nil && p.settings[key] != nil {
-				return faultf("Conflicted", "%s is older and sets %s, too; keys that only this policy has apply", older.key, key)
+				return faultf("Conflicted",
+					"%s is older and sets %s, too; keys that only this policy has apply", older.key, key)
 			}
 		}
 	}

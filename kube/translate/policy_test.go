@@ -56,9 +56,11 @@ func TestAnInvalidPolicyClosesARouteOnlyIfItMayHaveProtectedIt(t *testing.T) {
 		"allow: '1 +'":                  true,
 		"allow: tenant == 'a'":          true,
 		"authorizer: missing":           true,
-		"tiers: [no-such-tier]":         true,
-		"ip: {deny: [nonsense]}":        true,
-		"respond: {file: sluice.yaml}":  true,
+		"limit: {requests: 1, per: day, time_zone: Nowhere}": false,
+		"cost: {from: bytes}":                                false,
+		"tiers: [no-such-tier]":                              true,
+		"ip: {deny: [nonsense]}":                             true,
+		"respond: {file: sluice.yaml}":                       true,
 	} {
 		c := newCluster(t, httpRoute("app/r", ""), policy("app/p", onRoute, settings))
 		c.wantStatus("RoutePolicy app/p", "Accepted=False/Invalid")

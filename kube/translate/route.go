@@ -51,7 +51,8 @@ func (t *translation) route(kind *object.Kind, o *object.Route) {
 			}
 		}
 		statuses = append(statuses, object.ParentStatus{
-			ParentRef: ref, ControllerName: t.controller, Conditions: []object.Condition{condition("Accepted", refused)},
+			ParentRef: ref, ControllerName: t.controller,
+			Conditions: []object.Condition{condition("Accepted", refused)},
 		})
 	}
 	if statuses == nil {
@@ -126,7 +127,9 @@ func (t *translation) place(listeners []*listener) (placements []*placement) {
 		if l.parent != g.own {
 			policies = append(policies, t.targets[target{g.own.key, ""}]...)
 		}
-		i := slices.IndexFunc(placements, func(p *placement) bool { return p.gateway == g && slices.Equal(p.policies, policies) })
+		i := slices.IndexFunc(placements, func(p *placement) bool {
+			return p.gateway == g && slices.Equal(p.policies, policies)
+		})
 		if i < 0 {
 			i, placements = len(placements), append(placements, &placement{gateway: g, policies: policies, first: l})
 		}
@@ -195,7 +198,8 @@ func (r *routeTranslation) report(statuses []object.ParentStatus) {
 		case r.invalid == nil || s.Conditions[0].Status != "True":
 		case r.valid:
 			s.Conditions = append(s.Conditions, object.Condition{
-				Type: "PartiallyInvalid", Status: "True", Reason: r.invalid.reason, Message: bounded("Dropped Rule: " + r.invalid.message),
+				Type: "PartiallyInvalid", Status: "True", Reason: r.invalid.reason,
+				Message: bounded("Dropped Rule: " + r.invalid.message),
 			})
 		default:
 			s.Conditions[0] = condition("Accepted", r.invalid)

@@ -50,7 +50,8 @@ func (tr *Translator) Owns(s *object.Service) bool {
 }
 
 func (t *translation) serviceOf(g *object.Gateway) object.Key {
-	name := "gateway-" + shorten(strings.ReplaceAll(g.Name, ".", "-"), 40) + "-" + shortHash(t.controller+" "+g.Namespace+"/"+g.Name)
+	name := "gateway-" + shorten(strings.ReplaceAll(g.Name, ".", "-"), 40) + "-" +
+		shortHash(t.controller+" "+g.Namespace+"/"+g.Name)
 	return object.Key{Kind: object.Services, Namespace: t.namespace, Name: name}
 }
 
@@ -74,7 +75,8 @@ func (t *translation) expose() {
 	slices.SortFunc(owned, object.ByAge)
 	for _, s := range owned {
 		for _, p := range s.Spec.Ports {
-			if _, taken := holders[p.TargetPort]; !taken && firstPort <= p.TargetPort && p.TargetPort < firstPort+portCount {
+			_, taken := holders[p.TargetPort]
+			if !taken && firstPort <= p.TargetPort && p.TargetPort < firstPort+portCount {
 				holders[p.TargetPort] = portHolder{s.Name, p.Port}
 			}
 		}
@@ -120,7 +122,8 @@ func (t *translation) exposeGateway(g *gateway, holders map[object.PortNumber]po
 	for _, number := range slices.Sorted(maps.Keys(g.ports)) {
 		p, me := g.ports[number], portHolder{key.Name, number}
 		var target object.PortNumber
-		if i := slices.IndexFunc(have.Spec.Ports, func(p object.ServicePort) bool { return holders[p.TargetPort] == me }); i >= 0 {
+		i := slices.IndexFunc(have.Spec.Ports, func(p object.ServicePort) bool { return holders[p.TargetPort] == me })
+		if i >= 0 {
 			target = have.Spec.Ports[i].TargetPort
 			t.listen(p, number, target)
 		} else if target = freePort(holders, me); target != 0 {
@@ -141,7 +144,8 @@ func (t *translation) exposeGateway(g *gateway, holders map[object.PortNumber]po
 			return o.Port == p.Port && o.TargetPort == p.TargetPort
 		})
 	}
-	if have.Labels[revisionLabel] != revision || have.Spec.Type != want.Spec.Type || slices.ContainsFunc(want.Spec.Ports, lacks) {
+	if have.Labels[revisionLabel] != revision || have.Spec.Type != want.Spec.Type ||
+		slices.ContainsFunc(want.Spec.Ports, lacks) {
 		t.services[key] = want
 	}
 	g.findAddresses(have, key)
@@ -165,7 +169,8 @@ func freePort(holders map[object.PortNumber]portHolder, me portHolder) object.Po
 // newService returns the Service of a Gateway, without ports.
 func (t *translation) newService(g *gateway, name string) *serviceApply {
 	settings, infrastructure := &t.settings.Service, &g.Spec.Infrastructure
-	s := &serviceApply{APIVersion: "v1", Kind: "Service", Spec: object.ServiceSpec{Type: settings.Type, Selector: t.settings.Pods}}
+	s := &serviceApply{APIVersion: "v1", Kind: "Service"}
+	s.Spec.Type, s.Spec.Selector = settings.Type, t.settings.Pods
 	s.Metadata.Name = name
 	s.Metadata.Annotations = merged(infrastructure.Annotations, settings.Annotations)
 	s.Metadata.Labels = merged(infrastructure.Labels, map[string]string{
@@ -215,7 +220,8 @@ func (g *gateway) findAddresses(s *object.Service, key object.Key) {
 	case len(asked) > 1:
 		g.unreachable = faultf("AddressNotUsable", "a Service can ask its load balancer for only one address")
 	case len(asked) == 1 && !slices.Contains(g.addresses, asked[0]):
-		g.unreachable = faultf("AddressNotUsable", "%s has not got the address %s from a load balancer", key, asked[0].Value)
+		g.unreachable = faultf("AddressNotUsable",
+			"%s has not got the address %s from a load balancer", key, asked[0].Value)
 	case len(g.addresses) == 0:
 		g.unreachable = faultf("AddressNotAssigned",
 			"%s has no address yet; in a cluster without load balancers, set kubernetes.service.type", key)

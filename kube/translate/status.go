@@ -64,9 +64,11 @@ func (r *Result) Writes(now time.Time) iter.Seq[Write] {
 					continue
 				}
 				// With the version, the patch fails if another controller has written its own part meanwhile.
-				patch := map[string]any{"metadata": map[string]string{"resourceVersion": meta.ResourceVersion}, "status": status}
+				version := map[string]string{"resourceVersion": meta.ResourceVersion}
+				patch := map[string]any{"metadata": version, "status": status}
 				if !yield(Write{key, meta.ResourceVersion, apiserver.Request{
-					Method: http.MethodPatch, Path: key.Path() + "/status", ContentType: "application/merge-patch+json", Body: patch,
+					Method: http.MethodPatch, Path: key.Path() + "/status",
+					ContentType: "application/merge-patch+json", Body: patch,
 				}}) {
 					return
 				}
@@ -142,7 +144,8 @@ func (s *stamper) listeners(want, have object.ListenersStatus) object.ListenersS
 	for i := range want.Listeners {
 		l := &want.Listeners[i]
 		var before []object.Condition
-		if j := slices.IndexFunc(have.Listeners, func(o object.ListenerStatus) bool { return o.Name == l.Name }); j >= 0 {
+		j := slices.IndexFunc(have.Listeners, func(o object.ListenerStatus) bool { return o.Name == l.Name })
+		if j >= 0 {
 			before = have.Listeners[j].Conditions
 		}
 		l.Conditions = s.conditions(l.Conditions, before)
@@ -159,7 +162,8 @@ func (s *stamper) parents(field string, wanted any, have []object.ParentStatus, 
 	for _, entry := range have {
 		if entry.ControllerName == s.controller {
 			i := slices.IndexFunc(want, func(w object.ParentStatus) bool {
-				return reflect.DeepEqual(w.ParentRef, entry.ParentRef) && reflect.DeepEqual(w.AncestorRef, entry.AncestorRef)
+				return reflect.DeepEqual(w.ParentRef, entry.ParentRef) &&
+					reflect.DeepEqual(w.AncestorRef, entry.AncestorRef)
 			})
 			if i < 0 {
 				continue

@@ -90,7 +90,10 @@ func (tr *Translator) Translate(store *object.Store, file *conf.Document, unopen
 	t := &translation{
 		Translator: tr, unopened: unopened,
 		Result: &Result{
-			Objects:    &conf.Objects{Routes: make([]conf.Route, 0, tr.lastRoutes+tr.lastRoutes/8), Services: make(map[string]conf.Service, size)},
+			Objects: &conf.Objects{
+				Routes:   make([]conf.Route, 0, tr.lastRoutes+tr.lastRoutes/8),
+				Services: make(map[string]conf.Service, size),
+			},
 			controller: tr.settings.Controller, store: store, services: map[object.Key]*serviceApply{},
 			used: make(map[object.Key]bool, size), backends: make(map[object.Key][]*backend, size),
 			statuses: make(map[object.Key]any, size),
@@ -140,7 +143,8 @@ func (t *translation) permitted(from, to object.Key) *fault {
 	for _, grant := range t.grants[to.Namespace] {
 		var fromNamed, toNamed bool
 		for _, f := range grant.Spec.From {
-			fromNamed = fromNamed || f.Group == object.GatewayGroup && f.Kind == from.Kind.Name && f.Namespace == from.Namespace
+			fromNamed = fromNamed ||
+				f.Group == object.GatewayGroup && f.Kind == from.Kind.Name && f.Namespace == from.Namespace
 		}
 		for _, g := range grant.Spec.To {
 			toNamed = toNamed || g.Group == "" && g.Kind == to.Kind.Name && cmp.Or(g.Name, to.Name) == to.Name

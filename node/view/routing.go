@@ -105,6 +105,12 @@ func routeOf(doc *conf.Document, i int) admin.Route {
 	if out.Answer = ownAnswer(c); c.RefusesEverybody() {
 		out.Auth, out.Require, out.Cost = "none", nil, 0
 	}
+	if c.Rule != nil && len(c.Rule.Headers) > 0 {
+		out.Headers = map[string]string{}
+		for _, m := range c.Rule.Headers {
+			out.Headers[m.Name] = m.Value
+		}
+	}
 	out.RequestChanges, out.ResponseChanges = changedParts(c)
 	compress := cmp.Or(c.Compress, doc.Compress)
 	out.Compress = compress != nil && compress.Mode != "off"
