@@ -11,6 +11,8 @@ const (
 	MethodKey = "key"
 	// MethodCertificate is for a caller that only a client certificate proves.
 	MethodCertificate = "certificate"
+	// MethodSession is for a browser that has logged in at the gateway.
+	MethodSession = "session"
 	// MethodProxy is for a caller without a credential, whose tenant comes from the tenant header of a trusted
 	// proxy.
 	MethodProxy = "proxy"
@@ -41,7 +43,7 @@ type Identity struct {
 	TenantSource string    // a TenantFrom constant; empty without a tenant
 	Tier         string    // empty: the default tier
 	Subject      string    // sub; empty when the issuer gives none
-	Issuer       string    // iss; empty unless Method is MethodJWT
+	Issuer       string    // iss; empty unless Method is MethodJWT or MethodSession
 	Method       string    // a Method constant
 	Permissions  []string  // in the credential's order
 	Expires      time.Time // of the credential, without leeway; zero: does not expire

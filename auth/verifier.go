@@ -105,20 +105,28 @@ func (v *Verifier) verify(token string, now time.Time) (result verification, err
 	if authErr := result.issuer.check(claims, now); authErr != nil {
 		return result, authErr
 	}
-	identity, authErr := result.issuer.identify(claims)
-	if authErr != nil {
+	if result.identity, authErr = v.identityOf(claims, result.issuer); authErr != nil {
 		return result, authErr
+	}
+	result.identity.signer = result.key
+	return result, nil
+}
+
+// identityOf returns the identity in the verified claims of an issuer's token.
+func (v *Verifier) identityOf(claims jwt.MapClaims, is *trustedIssuer) (*Identity, *Error) {
+	identity, authErr := is.identify(claims)
+	if authErr != nil {
+		return nil, authErr
 	}
 	if admin := v.settings.superAdmin; admin != "" {
 		// Each organization gives permissions to its own users.
-		identity.SuperAdmin = identity.Has(admin) && !result.issuer.ofAllOrganizations()
+		identity.SuperAdmin = identity.Has(admin) && !is.ofAllOrganizations()
 	}
-	identity.signer, identity.claims = result.key, claimTexts(claims, v.settings.claims)
+	identity.claims = claimTexts(claims, v.settings.claims)
 	if v.settings.allClaims {
 		identity.all = claims
 	}
-	result.identity = identity
-	return result, nil
+	return identity, nil
 }
 
 // choose finds the issuer of a token, and checks that the header fits it. With an error, the issuer may be nil.

@@ -171,12 +171,13 @@ type Cluster struct {
 
 // Auth says which credentials are accepted.
 type Auth struct {
-	Issuers              []Issuer     `yaml:"issuers" doc:"Token issuers."`
-	APIKeys              *APIKeys     `yaml:"api_keys" doc:"Keys for external integrations."`
-	TenantHeader         TenantHeader `yaml:"tenant_header" doc:"Whether a header may name the tenant."`
-	SuperAdminPermission string       `yaml:"super_admin_permission" doc:"Permission that exempts its holder from limits. Absent: nobody is exempt."`
-	CacheTokens          int          `yaml:"cache_tokens" min:"0" doc:"How many verified tokens are cached. Default: 100000"`
-	ExpiredStreams       string       `yaml:"expired_streams" enum:"end|keep" doc:"What happens to a WebSocket or an event stream when the token that it began with expires: end closes it; keep leaves it open until one side closes it. Default: end"`
+	Issuers              []Issuer         `yaml:"issuers" doc:"Token issuers."`
+	Logins               map[string]Login `yaml:"logins" json:",omitempty" doc:"Applications by name whose users log in at the gateway with their browsers."`
+	APIKeys              *APIKeys         `yaml:"api_keys" doc:"Keys for external integrations."`
+	TenantHeader         TenantHeader     `yaml:"tenant_header" doc:"Whether a header may name the tenant."`
+	SuperAdminPermission string           `yaml:"super_admin_permission" doc:"Permission that exempts its holder from limits. Absent: nobody is exempt."`
+	CacheTokens          int              `yaml:"cache_tokens" min:"0" doc:"How many verified tokens are cached. Default: 100000"`
+	ExpiredStreams       string           `yaml:"expired_streams" enum:"end|keep" doc:"What happens to a WebSocket or an event stream when the token that it began with expires: end closes it; keep leaves it open until one side closes it. Default: end"`
 }
 
 // Issuer is one OpenID Connect or OAuth 2.0 authority, such as an Auth0 tenant.

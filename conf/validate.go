@@ -20,6 +20,7 @@ func validate(d *Document, dec *decoder) {
 	v.services()
 	v.routes()
 	v.authorizers()
+	v.logins()
 	v.browser()
 	v.waf()
 	v.observability()

@@ -330,7 +330,7 @@ func (v *validator) noVerifier() {
 	}
 	first, count := "", 0
 	for i, rt := range v.doc.Routes {
-		if rt.Auth != "required" || rt.Maintained != nil {
+		if rt.Auth != "required" || rt.Maintained != nil || a.LoginOf(&rt) != "" {
 			continue
 		}
 		if count++; first == "" {

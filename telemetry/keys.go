@@ -68,6 +68,7 @@ const (
 	AuthAnonymous = "anonymous"
 
 	AuthCertificate = "certificate" // of the client, in TLS
+	AuthSession     = "session"     // of a browser that has logged in at the gateway
 )
 
 // BurstRefused is the field error of a request that the burst of a limit refused, and not its quota.

@@ -26,6 +26,7 @@ type Problem struct {
 	Status    int
 	Detail    string // what happened in this case, for a person
 	RequestID string // omitted when empty
+	LoginURL  string // where a browser logs in; omitted when empty
 
 	Limit  *Limit  // set only for 429
 	Faults []Fault // the invalid parts of the request; omitted when empty
@@ -103,6 +104,7 @@ func (p *Problem) Append(b []byte) []byte {
 			b = append(b, ']')
 		}
 	}
+	b = appendMember(b, "login_url", p.LoginURL)
 	b = appendMember(b, "request_id", p.RequestID)
 	return append(b, '}', '\n')
 }

@@ -1,0 +1,82 @@
+package auth
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Identify returns the identity in a token that a session holds. The token was verified when the issuer gave it, and
+// is not verified again: the session decides how long the identity lasts.
+func (v *Verifier) Identify(token string) (*Identity, error) {
+	var result verification
+	t, authErr := decodeToken(token)
+	if authErr == nil {
+		result.issuer, authErr = v.choose(t)
+	}
+	if authErr == nil {
+		result.identity, authErr = v.identityOf(t.claims, result.issuer)
+	}
+	if authErr != nil {
+		return nil, authErr
+	}
+	result.identity.Method, result.identity.Expires = MethodSession, time.Time{}
+	return result.identity, nil
+}
+
+// Logout names the sessions that an issuer has ended.
+type Logout struct {
+	Subject, Session string // sub and sid; one may be empty
+	Issued           time.Time
+}
+
+const (
+	logoutEvent = "http://schemas.openid.net/event/backchannel-logout"
+	// maxLogoutAge limits logout tokens without exp, which the first edition of the specification allowed.
+	maxLogoutAge = 5 * time.Minute
+)
+
+// VerifyLogout verifies a logout token (OpenID Connect Back-Channel Logout 1.0 §2.6).
+func (v *Verifier) VerifyLogout(token string, now time.Time) (Logout, error) {
+	t, authErr := decodeToken(token)
+	if authErr != nil {
+		return Logout{}, authErr
+	}
+	if typ, _ := t.header["typ"].(string); strings.HasSuffix(strings.ToLower(typ), "logout+jwt") {
+		delete(t.header, "typ")
+	}
+	issued, err := t.claims.GetIssuedAt()
+	if err != nil || issued == nil {
+		return Logout{}, malformed("The claim %q is not a date", "iat")
+	}
+	if t.claims["exp"] == nil {
+		t.claims["exp"] = float64(issued.Add(maxLogoutAge).Unix())
+	}
+	is, authErr := v.choose(t)
+	if authErr == nil {
+		_, authErr = v.signer(t, is, now)
+	}
+	if authErr == nil {
+		authErr = is.check(t.claims, now)
+	}
+	if authErr != nil {
+		return Logout{}, authErr
+	}
+	l := Logout{Issued: issued.Time}
+	l.Subject, _ = t.claims["sub"].(string)
+	l.Session, _ = t.claims["sid"].(string)
+	events, _ := t.claims["events"].(map[string]any)
+	if events[logoutEvent] == nil || t.claims["nonce"] != nil || l.Subject+l.Session == "" {
+		return Logout{}, invalidToken(ReasonTokenType, "The token is not a logout token",
+			fmt.Errorf("it needs the event %s, sub or sid, and no nonce", logoutEvent))
+	}
+	return l, nil
+}
+
+// UnverifiedClaims returns the claims of a token, or nil if it is no JSON Web Token.
+func UnverifiedClaims(token string) map[string]any {
+	if t, err := decodeToken(token); err == nil {
+		return t.claims
+	}
+	return nil
+}

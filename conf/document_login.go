@@ -1,0 +1,65 @@
+package conf
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// Login is an application whose users log in at the gateway with their browsers.
+type Login struct {
+	Issuer           string            `yaml:"issuer" need:"true" doc:"The OpenID Connect provider, as in auth.issuers. If it is listed there, its settings hold here, too."`
+	ClientID         string            `yaml:"client_id" need:"true" doc:"Id of the application at the provider, which must know https://HOST/oauth2/callback as a redirect (callback) URL."`
+	ClientSecret     Secret            `yaml:"client_secret" doc:"Secret of the application. Absent: it is a public client, which the provider verifies by PKCE alone."`
+	Routes           OneOrMore         `yaml:"routes" doc:"Names or paths of the routes that accept a session. Absent: all that no other application names."`
+	Audience         string            `yaml:"audience" doc:"The API that access tokens must be for; tenant, tier and permissions then come from the access token. Absent: the first audience of the issuer in auth.issuers. Without any, they come from the ID token."`
+	Scopes           OneOrMore         `yaml:"scopes" doc:"Scopes to ask for in addition to openid. Absent: profile and email, and offline_access where the provider needs it for refresh tokens."`
+	Parameters       map[string]string `yaml:"parameters" doc:"Further parameters of every log-in at the provider, such as organization, connection or prompt."`
+	TenantClaim      string            `yaml:"tenant_claim" doc:"Claim with the tenant. Absent: as in auth.issuers, or org_id."`
+	TierClaim        string            `yaml:"tier_claim" doc:"Claim with the tier. Absent: as in auth.issuers, or none."`
+	PermissionsClaim OneOrMore         `yaml:"permissions_claim" doc:"Claim with the permissions. Absent: as in auth.issuers, or permissions."`
+	SendToken        string            `yaml:"send_token" enum:"access|id|none" doc:"Which token services get in Authorization: the access token, the ID token, or none. Default: access"`
+	Path             string            `yaml:"path" doc:"Prefix of the paths that the gateway answers itself on the hosts of the routes: login, callback, logout, logged-out, session and backchannel-logout. Default: /oauth2"`
+	Logout           string            `yaml:"logout" enum:"issuer|local" doc:"issuer: a log-out ends the session at the provider, too; local: only at the gateway. Default: issuer"`
+	AfterLogout      string            `yaml:"after_logout" doc:"Path or URL that a browser goes to after the log-out. The provider must know it as a log-out URL. Absent: the provider's own page, or else /oauth2/logged-out."`
+	IdleTimeout      Duration          `yaml:"idle_timeout" min:"1s" max:"30d" doc:"How long a session lasts without a request or an open stream. Default: 2h"`
+	MaxAge           Duration          `yaml:"max_age" min:"1s" max:"30d" doc:"How long a session lasts at most. Default: 24h"`
+	DiscoveryURL     string            `yaml:"discovery_url" doc:"URL of the provider's metadata, if sluice reaches it by another address than browsers do. Absent: .well-known/openid-configuration below the issuer."`
+}
+
+// LoginOf returns the name of the application whose sessions a route accepts, or "".
+func (a *Auth) LoginOf(rt *Route) (name string) {
+	if rt.Auth == "none" {
+		return ""
+	}
+	for _, app := range sortedKeys(a.Logins) {
+		switch l := a.Logins[app]; {
+		case l.names(rt):
+			return app
+		case len(l.Routes) == 0:
+			name = app
+		}
+	}
+	return name
+}
+
+func (l *Login) names(rt *Route) bool {
+	return slices.Contains(l.Routes, rt.Name) || slices.Contains(l.Routes, rt.Path)
+}
+
+// IssuerOf returns how the tokens of a log-in are read: by its own settings, and otherwise by those of its issuer in
+// auth.issuers. Without an audience, access tokens are not read.
+func (a *Auth) IssuerOf(l *Login) Issuer {
+	is := Issuer{Leeway: Duration(30 * time.Second)}
+	for _, listed := range slices.Backward(a.Issuers) {
+		if listed.Names(l.Issuer) && (l.Audience == "" || is.Audience != l.Audience) {
+			is = listed
+		}
+	}
+	is.Issuer, is.Audience, is.JWKSURL = l.Issuer, cmp.Or(l.Audience, is.Audience), cmp.Or(is.JWKSURL, l.DiscoveryURL)
+	is.TenantClaim, is.TierClaim = cmp.Or(l.TenantClaim, is.TenantClaim), cmp.Or(l.TierClaim, is.TierClaim)
+	if len(l.PermissionsClaim) > 0 {
+		is.PermissionsClaim = l.PermissionsClaim
+	}
+	return is
+}

@@ -1,0 +1,92 @@
+package conf
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+)
+
+var (
+	loginName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z0-9_-]{1,32}$`) })
+	loginPath = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(/\.?[A-Za-z0-9_~-][\w.~-]*)+$`) })
+)
+
+// ownParameters are the parameters of a log-in that the gateway sets.
+var ownParameters = []string{
+	"client_id", "redirect_uri", "response_type", "response_mode", "state", "nonce", "scope", "audience",
+	"code_challenge", "code_challenge_method",
+}
+
+func (v *validator) logins() {
+	a := &v.doc.Auth
+	names := sortedKeys(a.Logins)
+	for i, name := range names {
+		l, path := a.Logins[name], keyPath("auth.logins", name)
+		if !loginName().MatchString(name) {
+			v.keyErrorf(path, "write up to 32 letters, digits, - and _", "%q cannot be part of a cookie's name", name)
+		}
+		v.login(path, &l)
+		hosts := v.loginHosts(name)
+		if len(hosts) == 0 {
+			v.warnf(path, "name a route with auth required or optional in routes", "no route accepts its sessions")
+		}
+		for _, before := range names[:i] {
+			other := a.Logins[before]
+			both := slices.IndexFunc(v.doc.Routes, func(rt Route) bool { return l.names(&rt) && other.names(&rt) })
+			shared := slices.ContainsFunc(v.loginHosts(before), func(h string) bool { return slices.Contains(hosts, h) })
+			switch {
+			case len(l.Routes)+len(other.Routes) == 0:
+				v.errorf(path, "say in routes which are whose", "it has all routes, and so has %s", before)
+			case both >= 0:
+				v.errorf(path+".routes", "give the routes names, and list those",
+					"%s belongs to %s, too", indexPath("routes", both), before)
+			case shared && l.Path == other.Path:
+				v.errorf(path, "give one of them another path, such as /"+name+"/oauth2",
+					"%s has the path %s on the same host", before, l.Path)
+			}
+		}
+	}
+}
+
+// loginHosts returns the hosts of an application's routes; "" stands for any.
+func (v *validator) loginHosts(name string) (hosts []string) {
+	for i := range v.doc.Routes {
+		if rt := &v.doc.Routes[i]; v.doc.Auth.LoginOf(rt) == name {
+			hosts = append(hosts, orAny(rt.Hosts)...)
+		}
+	}
+	return hosts
+}
+
+func (v *validator) login(path string, l *Login) {
+	v.issuerURL(path+".issuer", strings.Replace(l.Issuer, "/{tenantid}/", "/id/", 1))
+	for i, name := range l.Routes {
+		v.routeReference(indexPath(path+".routes", i), name)
+	}
+	if v.given(path+".routes") && len(l.Routes) == 0 {
+		v.errorf(path+".routes", "remove the key for all routes", "the list is empty")
+	}
+	if !v.broken(path+".path") && !loginPath().MatchString(l.Path) {
+		v.errorf(path+".path", "write it as /oauth2, without a slash at the end",
+			"%s is not a plain path", v.quote(path+".path", l.Path))
+	}
+	for _, name := range sortedKeys(l.Parameters) {
+		if slices.Contains(ownParameters, name) {
+			v.keyErrorf(keyPath(path+".parameters", name), "remove it; scopes and audience have keys of their own",
+				"sluice sets %s itself", name)
+		}
+	}
+	if to := l.AfterLogout; to != "" && (to[0] != '/' || strings.HasPrefix(to, "//")) {
+		_, err := webURL(to, "https", "http")
+		v.syntax(path+".after_logout", to, err)
+	}
+	if l.DiscoveryURL != "" {
+		_, err := webURL(l.DiscoveryURL, "https", "http")
+		v.syntax(path+".discovery_url", l.DiscoveryURL, err)
+	}
+	if strings.Contains(l.Issuer, ".auth0.com") && v.doc.Auth.IssuerOf(l).Audience == "" && l.SendToken == "access" {
+		v.warnf(path, "set audience to the identifier of your API, or send_token to id or none",
+			"without an audience, Auth0 gives access tokens that services cannot read")
+	}
+}

@@ -1,0 +1,79 @@
+package oidc
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"sluice/internal/weburl"
+)
+
+// maxHint is the longest ID token in a URL, in bytes. Servers refuse request lines of 8 KiB.
+const maxHint = 6000
+
+// LogoutURL returns the URL at which a browser ends its session at the provider, or "" if there is none. Without an ID
+// token, providers ask the person to confirm. Providers refuse a return address that they do not know, so back may be
+// empty. Cognito alone needs one, and then gets fallback.
+func (p *Provider) LogoutURL(ctx context.Context, idToken, back, fallback string) string {
+	m, err := p.discover(ctx)
+	if err != nil {
+		return ""
+	}
+	endpoint, backName := m.End, "post_logout_redirect_uri" // OpenID Connect RP-Initiated Logout 1.0 §2
+	switch {
+	case m.vendor == cognito:
+		endpoint = cmp.Or(endpoint, strings.TrimSuffix(m.Authorize, "/oauth2/authorize")+"/logout")
+		backName, back, idToken = "logout_uri", cmp.Or(back, fallback), ""
+	case m.vendor == auth0 && endpoint == "": // older tenants do not announce the standard one
+		endpoint, backName, idToken = strings.TrimSuffix(m.Authorize, "/authorize")+"/v2/logout", "returnTo", ""
+	}
+	u, err := url.Parse(endpoint)
+	if err != nil || endpoint == "" {
+		return ""
+	}
+	q := u.Query()
+	q.Set("client_id", p.o.ClientID)
+	if idToken != "" && len(idToken) <= maxHint {
+		q.Set("id_token_hint", idToken)
+	}
+	if back != "" {
+		q.Set(backName, back)
+	}
+	u.RawQuery = q.Encode()
+	return u.String()
+}
+
+// Revoke makes a refresh token worthless, if the provider offers that (RFC 7009).
+func (p *Provider) Revoke(ctx context.Context, token string) error {
+	m, err := p.discover(ctx)
+	if err != nil || m.Revoke == "" {
+		return err
+	}
+	form := url.Values{"token": {token}, "token_type_hint": {"refresh_token"}}
+	if !p.usesBasic(m) {
+		form.Set("client_id", p.o.ClientID)
+		if p.o.ClientSecret != "" {
+			form.Set("client_secret", p.o.ClientSecret.Reveal())
+		}
+	}
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, m.Revoke, strings.NewReader(form.Encode()))
+	if err != nil {
+		return weburl.Error(err)
+	}
+	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	if p.usesBasic(m) {
+		r.SetBasicAuth(url.QueryEscape(p.o.ClientID), url.QueryEscape(p.o.ClientSecret.Reveal())) // RFC 6749 §2.3.1
+	}
+	answer, err := p.client.Do(r)
+	if err != nil {
+		return weburl.Error(err)
+	}
+	answer.Body.Close()
+	if answer.StatusCode >= http.StatusBadRequest {
+		return fmt.Errorf("the identity provider answers %d", answer.StatusCode)
+	}
+	return nil
+}

@@ -1,0 +1,158 @@
+// Package oidc is the client of an OpenID Connect provider: the authorization code flow with PKCE, refresh tokens and
+// the log-out. It knows where common providers differ from the specifications, and keeps nothing about a person.
+//
+// Its errors contain no token and no secret.
+package oidc
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/singleflight"
+
+	"sluice/auth"
+	"sluice/conf"
+	"sluice/internal/weburl"
+)
+
+// Options describe a client of a provider.
+type Options struct {
+	Issuer       string
+	DiscoveryURL string // "": below the issuer
+	ClientID     string
+	ClientSecret conf.Secret // "": a public client
+	Audience     string      // of access tokens; "": none is asked for
+	Scopes       []string    // beside openid; nil: the usual ones
+	Refresh      bool        // refresh tokens are wanted
+	IDTokens     *auth.Verifier
+}
+
+// Provider is a client of one provider. It is safe for concurrent use, and connects only when it is used.
+type Provider struct {
+	o       Options
+	client  *http.Client
+	known   atomic.Pointer[metadata]
+	reading singleflight.Group
+}
+
+// metadata is what a client needs of the provider's document (OpenID Connect Discovery 1.0 §3).
+type metadata struct {
+	Issuer    string   `json:"issuer"`
+	Authorize string   `json:"authorization_endpoint"`
+	Token     string   `json:"token_endpoint"`
+	End       string   `json:"end_session_endpoint"`
+	Revoke    string   `json:"revocation_endpoint"`
+	Methods   []string `json:"token_endpoint_auth_methods_supported"`
+	Scopes    []string `json:"scopes_supported"`
+	SendsIss  bool     `json:"authorization_response_iss_parameter_supported"` // RFC 9207
+	Challenge string   `json:"mfa_challenge_endpoint"`                         // only Auth0 has it
+
+	vendor vendor
+	err    error // of the first reading; the other fields are empty then
+	until  time.Time
+}
+
+// vendor is a provider that needs something of its own.
+type vendor uint8
+
+const (
+	anyVendor vendor = iota
+	auth0
+	cognito
+	google
+	keycloak
+)
+
+const (
+	timeout       = 10 * time.Second
+	metadataTTL   = 10 * time.Minute
+	metadataRetry = 2 * time.Second // after a failure, so that visitors cannot flood a provider in trouble
+	maxAnswer     = 1 << 20         // bytes
+)
+
+// New returns a client.
+func New(o Options) *Provider { return &Provider{o: o, client: &http.Client{Timeout: timeout}} }
+
+// discover returns the provider's metadata. The last good one stays in use while the provider gives none.
+func (p *Provider) discover(ctx context.Context) (*metadata, error) {
+	m := p.known.Load()
+	if m == nil || time.Now().After(m.until) {
+		read, _, _ := p.reading.Do("", func() (any, error) {
+			next, err := p.readMetadata(context.WithoutCancel(ctx))
+			ttl := metadataTTL
+			if err != nil {
+				if next, ttl = (&metadata{err: err}), metadataRetry; m != nil && m.err == nil {
+					*next = *m
+				}
+			}
+			next.until = time.Now().Add(ttl)
+			p.known.Store(next)
+			return next, nil
+		})
+		m = read.(*metadata)
+	}
+	return m, m.err
+}
+
+func (p *Provider) readMetadata(ctx context.Context) (*metadata, error) {
+	// Entra ID describes the issuers of all organizations under common.
+	below := strings.TrimSuffix(strings.Replace(p.o.Issuer, "{tenantid}", "common", 1), "/")
+	address := cmp.Or(p.o.DiscoveryURL, below+"/.well-known/openid-configuration")
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	if err != nil {
+		return nil, weburl.Error(err)
+	}
+	answer, err := p.client.Do(r)
+	if err != nil {
+		return nil, fmt.Errorf("the identity provider does not answer: %w", weburl.Error(err))
+	}
+	defer answer.Body.Close()
+	fault := func(format string, args ...any) error {
+		return fmt.Errorf("the identity provider's %s %s", weburl.Public(address), fmt.Sprintf(format, args...))
+	}
+	if answer.StatusCode != http.StatusOK {
+		return nil, fault("answers %d; check the setting issuer", answer.StatusCode)
+	}
+	m := new(metadata)
+	if err := json.NewDecoder(io.LimitReader(answer.Body, maxAnswer)).Decode(m); err != nil {
+		return nil, fault("is not the metadata of an OpenID Connect provider: %v", err)
+	}
+	if m.Issuer != p.o.Issuer { // Discovery §4.3
+		return nil, fault("names the issuer %q, and the configuration %q", m.Issuer, p.o.Issuer)
+	}
+	for _, endpoint := range []*string{&m.Authorize, &m.Token, &m.End, &m.Revoke} {
+		u, err := url.Parse(*endpoint)
+		if err != nil || u.Host == "" || u.Scheme != "https" && (u.Scheme != "http" || r.URL.Scheme == "https") {
+			*endpoint = ""
+		}
+	}
+	if m.Authorize == "" || m.Token == "" {
+		return nil, fault("has no usable endpoints for log-ins")
+	}
+	m.vendor = vendorOf(m)
+	return m, nil
+}
+
+// vendorOf recognises a provider, also under a custom domain.
+func vendorOf(m *metadata) vendor {
+	switch {
+	case m.Challenge != "" || strings.HasSuffix(m.Issuer, ".auth0.com/"):
+		return auth0
+	case m.Issuer == "https://accounts.google.com":
+		return google
+	case strings.Contains(m.Authorize, "/protocol/openid-connect/"):
+		return keycloak
+	case regexp.MustCompile(`/[a-z]+(-[a-z]+)+-\d_\w+$`).MatchString(m.Issuer): // the id of a user pool
+		return cognito
+	}
+	return anyVendor
+}

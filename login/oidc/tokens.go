@@ -1,0 +1,186 @@
+package oidc
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/oauth2"
+
+	"sluice/auth"
+	"sluice/conf"
+	"sluice/internal/weburl"
+)
+
+// Request is one log-in at the provider.
+type Request struct {
+	State, Nonce string
+	Verifier     string     // of PKCE
+	Redirect     string     // where the provider sends the browser back to
+	Parameters   url.Values // further ones
+}
+
+// Tokens are what the provider gives for a code or a refresh token.
+type Tokens struct {
+	Access, Refresh string
+	ID              string    // may be empty after a refresh
+	Expires         time.Time // of the access token; zero: the provider does not say
+}
+
+// ErrGrantEnded marks the provider's word that a code or a refresh token is no longer valid.
+var ErrGrantEnded = errors.New("the grant has ended")
+
+// finalErrors are the codes after which only a new log-in helps: of RFC 6749, and of Entra ID and Auth0 when a policy
+// wants to see the person again.
+var finalErrors = []string{
+	"invalid_grant", "access_denied", "interaction_required", "login_required", "consent_required", "mfa_required",
+}
+
+func (p *Provider) oauth(m *metadata, redirect string) *oauth2.Config {
+	style := oauth2.AuthStyleInHeader // never both in turn, which would use a refresh token twice
+	if !p.usesBasic(m) {
+		style = oauth2.AuthStyleInParams
+	}
+	return &oauth2.Config{
+		ClientID: p.o.ClientID, ClientSecret: p.o.ClientSecret.Reveal(), RedirectURL: redirect,
+		Endpoint: oauth2.Endpoint{AuthURL: m.Authorize, TokenURL: m.Token, AuthStyle: style},
+	}
+}
+
+// usesBasic reports whether the client authenticates in the header, which is the default of OpenID Connect.
+func (p *Provider) usesBasic(m *metadata) bool {
+	return p.o.ClientSecret != "" && (len(m.Methods) == 0 || slices.Contains(m.Methods, "client_secret_basic"))
+}
+
+func (p *Provider) scopes(m *metadata) []string {
+	scopes := strings.Fields("openid " + strings.Join(p.o.Scopes, " "))
+	if len(p.o.Scopes) > 0 {
+		return slices.Compact(scopes)
+	}
+	scopes = append(scopes, "profile", "email")
+	// Cognito and Google refuse the scope, and do not list it. Keycloak gives refresh tokens without it, and with it
+	// ones that outlive its log-out.
+	if p.o.Refresh && m.vendor != keycloak && slices.Contains(m.Scopes, "offline_access") {
+		scopes = append(scopes, "offline_access")
+	}
+	return scopes
+}
+
+// Authorize returns the URL at which the person logs in.
+func (p *Provider) Authorize(ctx context.Context, r *Request) (string, error) {
+	m, err := p.discover(ctx)
+	if err != nil {
+		return "", err
+	}
+	c := p.oauth(m, r.Redirect)
+	c.Scopes = p.scopes(m)
+	options := []oauth2.AuthCodeOption{oauth2.S256ChallengeOption(r.Verifier), oauth2.SetAuthURLParam("nonce", r.Nonce)}
+	if p.o.Audience != "" && p.o.Audience != p.o.ClientID { // Auth0 chooses the API by it; others ignore it
+		options = append(options, oauth2.SetAuthURLParam("audience", p.o.Audience))
+	}
+	if p.o.Refresh && m.vendor == google {
+		options = append(options, oauth2.AccessTypeOffline)
+	}
+	for name := range r.Parameters {
+		if value := r.Parameters.Get(name); name != "organization" || m.vendor != keycloak {
+			options = append(options, oauth2.SetAuthURLParam(name, value))
+		} else if !strings.ContainsAny(value, " *") {
+			c.Scopes = append(slices.DeleteFunc(c.Scopes, func(s string) bool { return s == name }), name+":"+value)
+		}
+	}
+	return c.AuthCodeURL(r.State, options...), nil
+}
+
+// CheckIssuer checks the parameter iss of the provider's answer (RFC 9207 §2.4).
+func (p *Provider) CheckIssuer(ctx context.Context, iss string) error {
+	m, err := p.discover(ctx)
+	if err == nil && (iss != "" || m.SendsIss) && !(&conf.Issuer{Issuer: p.o.Issuer}).Names(iss) {
+		return fmt.Errorf("the answer names the issuer %q, not %q", iss, p.o.Issuer)
+	}
+	return err
+}
+
+// Redeem exchanges the code with which the provider has sent the browser back. It verifies the ID token.
+func (p *Provider) Redeem(ctx context.Context, r *Request, code string) (*Tokens, error) {
+	m, err := p.discover(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ctx = context.WithValue(ctx, oauth2.HTTPClient, p.client)
+	t, err := tokensOf(p.oauth(m, r.Redirect).Exchange(ctx, code, oauth2.VerifierOption(r.Verifier)))
+	if err != nil {
+		return nil, err
+	}
+	if t.ID == "" {
+		return nil, errors.New("the identity provider returns no ID token")
+	}
+	claims, err := p.VerifyID(t.ID)
+	if err != nil {
+		return nil, err
+	}
+	if claims["nonce"] != r.Nonce {
+		return nil, errors.New("the ID token belongs to another log-in")
+	}
+	// The browser can change the parameter on its way to Auth0.
+	if asked := r.Parameters.Get("organization"); asked != "" && m.vendor == auth0 &&
+		claims["org_id"] != asked && claims["org_name"] != strings.ToLower(asked) {
+		return nil, fmt.Errorf("the ID token is not for the organization %q", asked)
+	}
+	return t, nil
+}
+
+// VerifyID returns the claims of a valid ID token (OpenID Connect Core 1.0 §3.1.3.7).
+func (p *Provider) VerifyID(token string) (map[string]any, error) {
+	id, err := p.o.IDTokens.Verify(token, time.Now())
+	if err != nil {
+		return nil, fmt.Errorf("the ID token is not valid: %w", err)
+	}
+	claims := auth.UnverifiedClaims(token)
+	audiences, _ := claims["aud"].([]any)
+	if party, named := claims["azp"]; named && len(audiences) > 1 && party != p.o.ClientID || id.Subject == "" {
+		return nil, errors.New("the ID token is for another client, or has no subject")
+	}
+	return claims, nil
+}
+
+// Refresh exchanges a refresh token. It verifies nothing, because the caller must keep the new refresh token whatever
+// the other tokens are.
+func (p *Provider) Refresh(ctx context.Context, token string) (*Tokens, error) {
+	m, err := p.discover(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ctx = context.WithValue(ctx, oauth2.HTTPClient, p.client)
+	return tokensOf(p.oauth(m, "").TokenSource(ctx, &oauth2.Token{RefreshToken: token}).Token())
+}
+
+func tokensOf(t *oauth2.Token, err error) (*Tokens, error) {
+	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
+		err = fmt.Errorf("the identity provider refuses the token request (%d %s %.300s)",
+			refused.Response.StatusCode, cmp.Or(refused.ErrorCode, "without a reason"), refused.ErrorDescription)
+		if slices.Contains(finalErrors, refused.ErrorCode) {
+			err = fmt.Errorf("%w: %w", ErrGrantEnded, err)
+		}
+		return nil, err
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the identity provider returns no token: %w", weburl.Error(err))
+	}
+	id, _ := t.Extra("id_token").(string)
+	return &Tokens{Access: t.AccessToken, Refresh: t.RefreshToken, ID: id, Expires: t.Expiry}, nil
+}
+
+// DisplayName returns the name by which people know the owner of an ID token, or "".
+func DisplayName(claims map[string]any) string {
+	for _, name := range []string{"email", "preferred_username", "name"} {
+		if text, _ := claims[name].(string); text != "" {
+			return text
+		}
+	}
+	return ""
+}

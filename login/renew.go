@@ -1,0 +1,244 @@
+package login
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"sluice/auth"
+	"sluice/login/oidc"
+	"sluice/login/session"
+)
+
+// content is the sealed part of a session. Members can be added, but never changed or removed.
+type content struct {
+	Client  string `json:"client"`
+	Attempt string `json:"attempt"`
+	Access  string `json:"access"`
+	ID      string `json:"id"`
+	Refresh string `json:"refresh,omitempty"`
+	ByID    bool   `json:"by_id,omitempty"` // the identity is that of the ID token
+
+	// From RenewAt on, the tokens are renewed while requests go on with the old ones. From WaitAt on, requests wait for
+	// that, because a token must still be valid when it reaches the service.
+	RenewAt time.Time `json:"renew_at"`
+	WaitAt  time.Time `json:"wait_at"`
+	Expires time.Time `json:"expires"`
+}
+
+// Grant is what one version of a session gives a request. It is shared, so nothing may change it.
+type Grant struct {
+	Identity      *auth.Identity
+	Authorization []string // the field for the service; nil: none
+
+	content
+	app     *App
+	version uint64
+	renewal sync.Once
+	renewed chan struct{} // closed when this node has stopped trying
+}
+
+const (
+	maxRenewAhead = 5 * time.Minute
+	maxWaitAhead  = 10 * time.Second
+	// A request waits for new tokens this long if its own have expired, and otherwise for a short time.
+	longWait, shortWait = 12 * time.Second, time.Second
+	retryPause          = 2 * time.Second // after the provider has failed
+)
+
+// ErrNotRenewed is returned for a session whose tokens have expired while the provider gives no new ones.
+var ErrNotRenewed = errors.New("the session's tokens have expired, and the provider has not renewed them")
+
+// errOtherPerson ends a session (OpenID Connect Core 1.0 §12.2).
+var errOtherPerson = fmt.Errorf("%w: the new ID token is of another person", oidc.ErrGrantEnded)
+
+// Identify returns the session of a request and what it grants, with tokens that are still valid. Without a session,
+// all results are nil.
+func (a *App) Identify(r *Request, now time.Time) (*session.Session, *Grant, error) {
+	x, g := a.find(r, now)
+	if x == nil {
+		return nil, nil, nil
+	}
+	x.Touch(now)
+	for g.renewIfDue(x, now) && !now.Before(g.WaitAt) {
+		wait := longWait
+		if g.Expires.Sub(now) > 2*shortWait {
+			wait = shortWait
+		}
+		select {
+		case <-g.renewed:
+		case <-time.After(wait):
+		case <-r.Context().Done():
+		}
+		was := g.version
+		if g, now = a.grant(x), time.Now(); g == nil {
+			return nil, nil, nil
+		}
+		if g.version == was {
+			break
+		}
+	}
+	if g.Refresh != "" && !now.Before(g.Expires) {
+		return nil, nil, ErrNotRenewed
+	}
+	return x, g, nil
+}
+
+// Keep counts an open stream as use of its session, and renews the tokens, by which the provider can end the session.
+// It does not block. It returns what the session grants now, or nil after its end, and when to call it again.
+func (a *App) Keep(x *session.Session, now time.Time) (*Grant, time.Time) {
+	g, r := a.grant(x), x.Record()
+	if g == nil || !r.Live(now) {
+		return nil, now
+	}
+	x.Touch(now)
+	g.renewIfDue(x, now)
+	return g, now.Add(min(r.Idle/4, r.Until.Sub(now)))
+}
+
+// grant returns what the session grants now, or nil if it has ended or is of another client.
+func (a *App) grant(x *session.Session) *Grant {
+	r := x.Record()
+	if r.Ended {
+		return nil
+	}
+	if g, _ := x.Memo.Load().(*Grant); g != nil && g.version == r.Version && g.app == a {
+		return g
+	}
+	g := &Grant{app: a, version: r.Version, renewed: make(chan struct{})}
+	if !x.Read(r, &g.content) || g.Client != a.client {
+		return nil
+	}
+	var err error
+	if g.Identity, err = a.identity(&g.content); err != nil {
+		return nil // a reload has changed which claims count
+	}
+	if token := map[string]string{"access": g.Access, "id": g.ID}[a.conf.SendToken]; token != "" {
+		g.Authorization = []string{"Bearer " + token}
+	}
+	x.Memo.Store(g)
+	return g
+}
+
+func (a *App) identity(c *content) (*auth.Identity, error) {
+	if c.ByID {
+		return a.idTokens.Identify(c.ID)
+	}
+	return a.accessTokens.Identify(c.Access)
+}
+
+// accept puts new tokens into c, whose ID token has been verified, and returns whose they are.
+func (a *App) accept(c *content, t *oidc.Tokens) (*auth.Identity, error) {
+	now := time.Now()
+	c.Access, c.ByID = t.Access, a.accessTokens == nil || a.mayBeOpaque && !auth.LooksLikeToken(t.Access)
+	ends := []time.Time{t.Expires, expiryOf(t.Access)}
+	if !c.ByID {
+		if _, err := a.accessTokens.Verify(t.Access, now); err != nil {
+			return nil, fmt.Errorf("the access token is not valid; check audience and scopes: %w", err)
+		}
+	}
+	if a.conf.SendToken == "id" || cmp.Or(ends...).IsZero() {
+		ends = append(ends, expiryOf(c.ID))
+	}
+	var lifetime time.Duration
+	for _, end := range ends {
+		if left := max(end.Sub(now), time.Second); !end.IsZero() && (lifetime == 0 || left < lifetime) {
+			lifetime = left
+		}
+	}
+	c.Expires = now.Add(lifetime)
+	c.RenewAt, c.WaitAt = c.Expires.Add(-min(lifetime/3, maxRenewAhead)), c.Expires.Add(-min(lifetime/6, maxWaitAhead))
+	return a.identity(c)
+}
+
+// expiryOf returns when a token expires, or zero if it does not say.
+func expiryOf(token string) time.Time {
+	if seconds, ok := auth.UnverifiedClaims(token)["exp"].(float64); ok {
+		return time.Unix(int64(seconds), 0)
+	}
+	return time.Time{}
+}
+
+// renewIfDue reports whether the tokens are being renewed, and begins that if need be.
+func (g *Grant) renewIfDue(x *session.Session, now time.Time) bool {
+	if g.Refresh == "" || now.Before(g.RenewAt) {
+		return false
+	}
+	g.renewal.Do(func() {
+		started := g.app.service.Store.Go(func(ctx context.Context) {
+			defer close(g.renewed)
+			g.claimAndRenew(ctx, x)
+		})
+		if !started {
+			close(g.renewed)
+		}
+	})
+	return true
+}
+
+// claimAndRenew returns when this node or another one has written the next version. If the holder of the claim dies,
+// the claim expires.
+func (g *Grant) claimAndRenew(ctx context.Context, x *session.Session) {
+	holder := session.NewHolder()
+	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 250*time.Millisecond) {
+		if r := x.Record(); r.Version != g.version || !r.Live(time.Now()) {
+			return
+		}
+		if x.Claim(ctx, g.version, holder) {
+			g.app.renew(context.WithoutCancel(ctx), x, g)
+			return
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// renew uses the refresh token. It always writes the next version, which ends the claim.
+func (a *App) renew(ctx context.Context, x *session.Session, g *Grant) {
+	rec, c := *x.Record(), g.content
+	t, err := a.provider.Refresh(ctx, c.Refresh)
+	if err == nil {
+		c.Refresh = cmp.Or(t.Refresh, c.Refresh)
+		next := c
+		var id *auth.Identity
+		if id, err = a.acceptRenewed(&next, t, &rec); err == nil {
+			c, rec.Tenant = next, id.Tenant
+		}
+	}
+	switch {
+	case errors.Is(err, oidc.ErrGrantEnded):
+		a.warn("renewal_refused", "the provider has ended a browser's session", err)
+		x.End(ctx)
+		return
+	case err != nil:
+		a.warn("renewal_failed", "the tokens of a browser's session were not renewed", err)
+		c.RenewAt = time.Now().Add(retryPause)
+	default:
+		a.count("renewed")
+	}
+	rec.Version = g.version
+	x.Replace(ctx, rec, &c)
+}
+
+func (a *App) acceptRenewed(c *content, t *oidc.Tokens, rec *session.Record) (*auth.Identity, error) {
+	switch {
+	case t.ID != "":
+		claims, err := a.provider.VerifyID(t.ID)
+		if err != nil {
+			return nil, err
+		}
+		if claims["sub"] != rec.IssuerSubject {
+			return nil, errOtherPerson
+		}
+		c.ID = t.ID
+	case a.conf.SendToken == "id":
+		return nil, fmt.Errorf("%w: the provider renews no ID tokens, which send_token asks for", oidc.ErrGrantEnded)
+	}
+	return a.accept(c, t)
+}

@@ -1,0 +1,124 @@
+package session
+
+import (
+	"context"
+	"crypto/hkdf"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	cookiePurpose = "session of " // and the application
+	maxCookie     = 256           // bytes; longer texts are no cookies of a store
+	maxText       = 256           // bytes of a name or a user agent that are kept
+	// touchEvery is how often use is reported at most, unless a tenth of the idle time is less.
+	touchEvery = time.Minute
+)
+
+// ErrFull is returned when there are [MaxSessions] sessions of users.
+var ErrFull = errors.New("the gateway has as many sessions as it can keep")
+
+// Session is a session at this node. It is safe for concurrent use.
+type Session struct {
+	store  *Store
+	record atomic.Pointer[Record]
+	key    atomic.Pointer[[]byte] // of the content; nil until this process has seen the cookie
+	claim  claim                  // guarded by store.mu
+
+	// Memo is for the application, to keep what it has made of the content.
+	Memo atomic.Value
+}
+
+func idOf(cookie string) string {
+	sum := sha256.Sum256([]byte(cookie))
+	return hex.EncodeToString(sum[:12])
+}
+
+func keyOf(cookie string) []byte {
+	key, err := hkdf.Key(sha256.New, []byte(cookie), nil, "sluice session content", 32)
+	if err != nil {
+		panic("BUG: " + err.Error()) // only for lengths that FIPS mode refuses
+	}
+	return key
+}
+
+// wallNow returns the time as it is after a way through JSON, so that all nodes compare records alike.
+func wallNow() time.Time { return time.Now().UTC() }
+
+// Begin stores a new session with a content that only the cookie opens. r says whose it is and how long it lasts.
+func (s *Store) Begin(ctx context.Context, r Record, content any) (x *Session, cookie string, err error) {
+	if r.OfUser() && !s.makeRoom(ctx) {
+		return nil, "", ErrFull
+	}
+	cookie = s.Seal(ctx, cookiePurpose+r.App, rand.Text())
+	key := keyOf(cookie)
+	r.ID, r.Version, r.Secret, r.Sealed = idOf(cookie), 1, SecretOf(cookie), seal(key, r.App, content)
+	r.Name, r.Agent = shortened(r.Name), shortened(r.Agent)
+	r.Began, r.Until = wallNow(), r.Until.UTC()
+	r.Seen = r.Began
+	s.put(ctx, &r)
+	if x = s.session(r.ID); x == nil || x.Record().Ended {
+		return nil, "", errors.New("the session has ended before it began")
+	}
+	x.key.Store(&key)
+	return x, cookie, nil
+}
+
+// shortened returns a copy of the start of text, which may share memory with a request.
+func shortened(text string) string {
+	return strings.Clone(strings.ToValidUTF8(text[:min(len(text), maxText)], ""))
+}
+
+// Find returns the session of an application that a cookie stands for, or nil if there is none or it has ended.
+func (s *Store) Find(ctx context.Context, app, cookie string, now time.Time) *Session {
+	if len(cookie) > maxCookie {
+		return nil
+	}
+	id := idOf(cookie)
+	x := s.session(id)
+	if x == nil && s.Open(ctx, cookiePurpose+app, cookie, new(string)) || x != nil && !s.caughtUp.Load() {
+		_, _, _ = s.fetches.Do(id, func() (any, error) {
+			s.fetch(context.WithoutCancel(ctx), &Question{IDs: []string{id}})
+			return nil, nil
+		})
+		x = s.session(id)
+	}
+	if x == nil {
+		return nil
+	}
+	if r := x.Record(); r.App != app || !r.Live(now) {
+		return nil
+	}
+	if x.key.Load() == nil {
+		key := keyOf(cookie)
+		x.key.Store(&key)
+	}
+	return x
+}
+
+// Record returns the current record. The caller must not change it.
+func (x *Session) Record() *Record { return x.record.Load() }
+
+// Read opens the content of one of the session's records into v. An ended session has none.
+func (x *Session) Read(r *Record, v any) bool { return open(*x.key.Load(), r.App, r.Sealed, v) }
+
+// Touch notes that the session is in use. It does not wait for other nodes.
+func (x *Session) Touch(now time.Time) {
+	if r := x.Record(); r.Idle > 0 && now.Sub(r.Seen) > min(r.Idle/10, touchEvery) {
+		x.store.putLater(&Record{ID: r.ID, Seen: now.UTC()})
+	}
+}
+
+// Replace stores the version after r, with another content. The caller has claimed r's version.
+func (x *Session) Replace(ctx context.Context, r Record, content any) {
+	r.Version, r.Sealed = r.Version+1, seal(*x.key.Load(), r.App, content)
+	x.store.put(ctx, &r)
+}
+
+// End ends the session on all nodes.
+func (x *Session) End(ctx context.Context) { x.store.put(ctx, x.Record().ended()) }

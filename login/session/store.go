@@ -1,0 +1,304 @@
+package session
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+	"golang.org/x/sync/singleflight"
+)
+
+// Limits of a store.
+const (
+	// MaxSessions is how many sessions of users there can be. Operators can sign in whatever the number.
+	MaxSessions = 100_000
+	// MaxPerPerson is how many sessions of one subject in one application are kept, ended ones included. A further one
+	// replaces the oldest. All nodes keep the same ones, so a forgotten session does not come back.
+	MaxPerPerson = 200
+)
+
+// Options of [New]. The zero value is a store for one process.
+type Options struct {
+	Path  string // of the file; "": sessions end with the process
+	Node  string // this node's name
+	Peers Peers  // nil: the node is in no cluster
+	// Successor says that another process writes the file until [Store.TakeOver].
+	Successor bool
+	// Watch is called twice a second while there are sessions. It may be nil.
+	Watch func(context.Context)
+	Log   *slog.Logger
+}
+
+// Store has the sessions of a cluster. It is safe for concurrent use. Without sessions it keeps no goroutine.
+type Store struct {
+	o       Options
+	journal journal
+	started time.Time
+
+	byID            sync.Map     // of *Session; changed under mu
+	caughtUp        atomic.Bool  // the records of the file have been compared with the cluster's
+	askedForSecrets atomic.Int64 // when, in Unix milliseconds
+	ends            atomic.Uint64
+	fetches         singleflight.Group
+	relayed         sync.Map      // of *Answer, by holder: claims of the predecessor
+	wake            chan struct{} // there is something in unsent
+
+	life    context.Context
+	stop    context.CancelFunc
+	workers sync.WaitGroup // Add is called only under mu, while life lasts
+
+	mu      sync.Mutex            // guards the fields below
+	people  map[person][]*Session // oldest first
+	digest  digest
+	count   int // records
+	users   int // records of users' sessions that have not been ended
+	unsent  []*Record
+	working bool
+	route   *route
+}
+
+type person struct{ app, subject string }
+
+// New returns a store with the sessions in its file. [Store.Stop] ends it.
+func New(o Options) (*Store, error) {
+	if o.Log == nil {
+		o.Log = slog.New(slog.DiscardHandler)
+	}
+	s := &Store{
+		o: o, journal: journal{path: o.Path, log: o.Log, frozen: true}, started: time.Now(),
+		wake: make(chan struct{}, 1), people: map[person][]*Session{}, route: &route{peers: o.Peers},
+	}
+	s.life, s.stop = context.WithCancel(context.Background())
+	if err := s.journal.read(func(r *Record) { s.merge(r) }); err != nil {
+		return nil, err
+	}
+	s.caughtUp.Store(o.Peers == nil || s.count == 0)
+	if !o.Successor {
+		s.journal.thaw(false)
+	}
+	return s, nil
+}
+
+// Start lets the store work in the background.
+func (s *Store) Start(context.Context) error {
+	if s.o.Peers != nil {
+		s.Go(s.join)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.workLocked()
+	return nil
+}
+
+// Stop waits for the work in the background and closes the file.
+func (s *Store) Stop(ctx context.Context) error {
+	s.mu.Lock()
+	s.stop()
+	s.mu.Unlock()
+	done := make(chan struct{})
+	go func() { s.workers.Wait(); close(done) }()
+	select {
+	case <-done:
+		s.sendUnsent(ctx)
+		return s.journal.close()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// Go runs f in a goroutine for which [Store.Stop] waits after it has ended the context.
+// It reports false if the store has stopped.
+func (s *Store) Go(f func(context.Context)) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.life.Err() == nil {
+		s.workers.Go(func() { f(s.life) })
+	}
+	return s.life.Err() == nil
+}
+
+// workLocked starts the goroutines, once there is something for them to do.
+func (s *Store) workLocked() {
+	if s.working || s.count == 0 || s.life.Err() != nil {
+		return
+	}
+	s.working = true
+	turn := 0
+	s.every(time.Second, nil, func(ctx context.Context) { turn++; s.compare(ctx, turn) })
+	s.every(time.Second, s.wake, s.sendUnsent)
+	s.every(time.Second, nil, func(context.Context) { s.journal.sync() })
+	s.every(time.Minute, nil, func(context.Context) { s.sweep() })
+	if s.o.Watch != nil {
+		s.every(time.Second/2, nil, s.o.Watch)
+	}
+}
+
+func (s *Store) every(period time.Duration, sooner <-chan struct{}, f func(context.Context)) {
+	s.workers.Go(func() {
+		tick := time.NewTicker(period)
+		defer tick.Stop()
+		for {
+			select {
+			case <-tick.C:
+			case <-sooner:
+			case <-s.life.Done():
+				return
+			}
+			f(s.life)
+		}
+	})
+}
+
+func (s *Store) session(id string) *Session {
+	found, _ := s.byID.Load(id)
+	x, _ := found.(*Session)
+	return x
+}
+
+// records returns the records for which match is true. They may have ended.
+func (s *Store) records(match func(*Record) bool) (list []*Record) {
+	for _, x := range s.byID.Range {
+		if r := x.(*Session).Record(); match(r) {
+			list = append(list, r)
+		}
+	}
+	return list
+}
+
+// List returns the live sessions and links that match, as this node knows them. See [Store.CatchUp].
+func (s *Store) List(match func(*Record) bool) []*Record {
+	now := time.Now()
+	return s.records(func(r *Record) bool { return r.App != secrets && r.Live(now) && match(r) })
+}
+
+// End ends sessions on all nodes. It returns the members that did not confirm it; they follow when they are back.
+func (s *Store) End(ctx context.Context, list []*Record) (missing []string) {
+	ends := make([]*Record, len(list))
+	for i, r := range list {
+		ends[i] = r.ended()
+	}
+	return s.put(ctx, ends...)
+}
+
+// Ends returns a number that changes when a session is ended.
+func (s *Store) Ends() uint64 { return s.ends.Load() }
+
+// makeRoom reports whether a further user can have a session. If need be, it ends those that are idle.
+func (s *Store) makeRoom(ctx context.Context) bool {
+	room := func() bool {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return s.users < MaxSessions
+	}
+	if now := time.Now(); !room() {
+		s.End(ctx, s.records(func(r *Record) bool { return r.OfUser() && !r.Ended && !r.Live(now) }))
+	}
+	return room()
+}
+
+// store merges records and writes those that are news to the file.
+func (s *Store) store(list []*Record) {
+	list = slices.DeleteFunc(slices.Clone(list), func(r *Record) bool { return r == nil || !s.merge(r) })
+	if len(list) == 0 {
+		return
+	}
+	s.journal.append(list)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.workLocked()
+}
+
+// merge merges a record into the memory, and reports whether that has changed anything.
+func (s *Store) merge(r *Record) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	x := s.session(r.ID)
+	if x == nil {
+		if r.Version == 0 || !time.Now().Before(r.Until) || !s.addLocked(r) {
+			return false
+		}
+	} else if now := merged(x.Record(), r); now != x.Record() {
+		s.setLocked(x, now)
+	} else {
+		return false
+	}
+	if r.App == secrets && r.Ended {
+		for _, sealed := range s.records(func(other *Record) bool { return other.Secret == r.ID }) {
+			s.setLocked(s.session(sealed.ID), sealed.ended())
+		}
+	}
+	return true
+}
+
+func (s *Store) addLocked(r *Record) bool {
+	if secret := s.session(r.Secret); secret != nil && secret.Record().Ended {
+		r = r.ended()
+	}
+	who := person{r.App, r.Subject}
+	own := s.people[who]
+	at, _ := slices.BinarySearchFunc(own, r, func(x *Session, r *Record) int { return byAge(x.Record(), r) })
+	if len(own) >= MaxPerPerson && at == 0 {
+		return false
+	}
+	x := &Session{store: s}
+	s.setLocked(x, r)
+	s.byID.Store(r.ID, x)
+	s.count++
+	if s.people[who] = slices.Insert(own, at, x); len(own) >= MaxPerPerson {
+		s.forgetLocked(s.people[who][0])
+	}
+	return true
+}
+
+func (s *Store) setLocked(x *Session, r *Record) {
+	was := x.record.Swap(r)
+	if was != nil {
+		s.accountLocked(was, -1)
+	}
+	s.accountLocked(r, +1)
+	if r.Ended && was != nil && !was.Ended {
+		s.ends.Add(1)
+	}
+}
+
+// accountLocked adds a record to the digest and the number of users' sessions, or takes it out.
+func (s *Store) accountLocked(r *Record, sign int) {
+	s.digest[bucketOf(r.ID)] ^= r.hash()
+	if r.OfUser() && !r.Ended {
+		s.users += sign
+	}
+}
+
+func bucketOf(id string) uint8 { return uint8(xxhash.Sum64String(id)) }
+
+// forgetLocked removes a session. Whoever still has it sees that it has ended.
+func (s *Store) forgetLocked(x *Session) {
+	r := x.Record()
+	s.setLocked(x, r.ended())
+	s.accountLocked(x.Record(), -1)
+	s.byID.Delete(r.ID)
+	s.count--
+	who := person{r.App, r.Subject}
+	if s.people[who] = slices.DeleteFunc(s.people[who], func(y *Session) bool { return y == x }); len(s.people[who]) == 0 {
+		delete(s.people, who)
+	}
+}
+
+// sweep forgets the sessions whose latest end has passed, and keeps the file small.
+func (s *Store) sweep() {
+	now := time.Now()
+	over := s.records(func(r *Record) bool { return !now.Before(r.Until) })
+	s.mu.Lock()
+	for _, r := range over {
+		if x := s.session(r.ID); x != nil {
+			s.forgetLocked(x)
+		}
+	}
+	count := s.count
+	s.mu.Unlock()
+	s.journal.compact(count, func() []*Record { return s.records(func(*Record) bool { return true }) })
+}
