@@ -80,7 +80,7 @@ func (c *call) auditRefusal(now time.Time, err error) {
 	c.by, c.entry = Operator{Name: "unknown"}, Entry{Reason: "refused: " + refused.Detail}
 	if !signIn {
 		c.entry.Reason = "refused: it came from a page of " + shorten(cmp.Or(c.r.Header.Get("Origin"), "another site"))
-		if x := c.s.sessions.fromRequest(c.r); x != nil {
+		if x := c.s.sessionOf(c.r); x != nil {
 			c.by = x.Operator
 		}
 	}

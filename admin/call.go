@@ -24,10 +24,10 @@ type call struct {
 	id      string     // of the request
 	from    netip.Addr // of the caller, behind trusted proxies
 	by      Operator
-	session *session // nil: authenticated by a token
-	entry   Entry    // for the audit log
-	audited bool     // entry is already recorded
-	dry     bool     // answer what would be written, but write nothing
+	session *operatorSession // nil: authenticated by a token
+	entry   Entry            // for the audit log
+	audited bool             // entry is already recorded
+	dry     bool             // answer what would be written, but write nothing
 	status  int
 	tiers   map[string]Tier // read once for all tenants of the call; nil: not yet
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	"sluice/telemetry"
 )
@@ -67,7 +68,7 @@ func (s *Server) verifyToken(c *call, token string) (Operator, error) {
 // lasts.
 func (s *Server) operatorOf(c *call, token string) (Operator, error) {
 	if token == "" && c.session != nil {
-		if !s.sessions.isActive(c.session) {
+		if !c.session.Record().Live(time.Now()) {
 			return Operator{}, errors.New("the session has ended")
 		}
 		return c.session.Operator, nil

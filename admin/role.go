@@ -1,6 +1,9 @@
 package admin
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // Role says what an operator may do. Each role includes the lower ones.
 type Role uint8
@@ -32,7 +35,8 @@ type Operator struct {
 	Name    string // subject of the token; "bootstrap" for admin.token
 	Display string // name for people; "": Name
 	Role    Role
-	Method  string // MethodToken or MethodOIDC
+	Method  string    // MethodToken or MethodOIDC
+	Expires time.Time // of the bearer token; zero: it does not expire, or there is none
 }
 
 // Methods by which an operator was authenticated.

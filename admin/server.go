@@ -65,7 +65,6 @@ type Server struct {
 	routes   []route
 	throttle *loginThrottle
 	refusals *loginThrottle // bounds the entries in the audit log about callers who are not signed in
-	sessions *sessions
 	live     liveFeed
 	failures atomic.Uint64
 
@@ -85,11 +84,11 @@ func New(deps Deps) *Server {
 		deps: deps, token: sha256.Sum256([]byte(deps.Token.Reveal())), mux: http.NewServeMux(),
 		throttle: newLoginThrottle(time.Now), refusals: newLoginThrottle(time.Now),
 	}
-	s.sessions = newSessions(deps.Sessions, deps.Token, s.token[:])
 	s.streaming, s.endStreams = context.WithCancel(context.Background())
 	// One line for each resource. Each is in its own file.
 	s.probeRoutes()
 	s.sessionRoutes()
+	s.sessionListRoutes()
 	s.configRoutes()
 	s.routingRoutes()
 	s.generationRoutes()

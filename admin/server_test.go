@@ -34,7 +34,8 @@ func newServer(t *testing.T, refused *bool) (*Server, *telemetry.Health) {
 	t.Helper()
 	health := new(telemetry.Health)
 	return New(Deps{
-		Token: token, Hosts: func() []string { return []string{"example.com", "*.ops.example.org"} }, Metrics: textWriter("sluice_x 1\n"), Health: health, Log: slog.New(slog.DiscardHandler),
+		Sessions: Sessions{Store: newSessionStore(t)},
+		Token:    token, Hosts: func() []string { return []string{"example.com", "*.ops.example.org"} }, Metrics: textWriter("sluice_x 1\n"), Health: health, Log: slog.New(slog.DiscardHandler),
 		Audit: new(journal), Cluster: oneNode{}, Generations: oldGeneration{}, Operators: fakeOperators{}, Captures: &rules{}, Live: noTraffic{}, Nodes: threeNodes, Tenancy: fewTenants{}, Routing: new(oneRoute), Alerts: new(fakeAlerts), Bans: newFakeBans(), FileBans: fileBans, LogFile: logFile, LogNodes: logNodes, Explain: explain, Replay: replay, Policies: newFakePolicies(t), Firewall: oneRule{},
 		CheckLimit: func(l conf.Limit) error { _, err := limiter.Compile("limit", l); return err },
 		Status: func() any {

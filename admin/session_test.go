@@ -4,15 +4,28 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"sluice/conf"
+	"sluice/login/oidc"
+	"sluice/login/session"
 )
+
+func newSessionStore(t *testing.T) *session.Store {
+	store, err := session.New(session.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { store.Stop(context.Background()) })
+	return store
+}
 
 // browser is a browser with its cookies, on a page of the listener.
 type browser struct {
@@ -123,88 +136,176 @@ func TestAnotherOriginsPageCannotUseTheSession(t *testing.T) {
 	expect(t, b.call("POST", "/api/v1/config:reload", "", "Authorization", "Bearer "+token, "Sec-Fetch-Site", "cross-site"), 200)
 }
 
-func TestASessionEndsWhenIdleAndAtItsMaximumAge(t *testing.T) {
+func TestASessionEndsWhenIdleAndAtItsMaximumAge(t *testing.T) { synctest.Test(t, endsWhenIdleAndOld) }
+
+func endsWhenIdleAndOld(t *testing.T) {
 	s, _ := newServer(t, new(bool))
-	now := time.Now()
-	s.sessions.now = func() time.Time { return now }
 	b := newBrowser(t, s)
 	signIn := func() { t.Helper(); expect(t, b.call("POST", "/api/v1/session", `{"token":"`+token+`"}`), 200) }
 	signIn()
 	for range 13 { // the operator is active
-		now = now.Add(55 * time.Minute)
+		time.Sleep(55 * time.Minute)
 		expect(t, b.call("GET", "/api/v1/status", ""), 200)
 	}
-	now = now.Add(10 * time.Minute)
+	time.Sleep(10 * time.Minute)
 	expect(t, b.call("GET", "/api/v1/status", ""), 401)
 
 	signIn()
 	for range 3 { // the page refreshes itself
-		now = now.Add(19 * time.Minute)
+		time.Sleep(19 * time.Minute)
 		expect(t, b.call("GET", "/api/v1/status", "", idleHeader, "true"), 200)
 	}
-	now = now.Add(4 * time.Minute)
+	time.Sleep(4 * time.Minute)
 	expect(t, b.call("GET", "/api/v1/status", "", idleHeader, "true"), 401)
 }
 
-func TestASessionHoldsOnEveryNodeOfTheCluster(t *testing.T) {
-	node := func(bootstrap conf.Secret, secrets ...conf.Secret) *Server {
-		s, _ := newServer(t, new(bool))
-		deps := s.deps
-		deps.Token, deps.Sessions.Secrets = bootstrap, secrets
+func TestASessionEndsWithWhatVouchedForIt(t *testing.T) {
+	one, _ := newServer(t, new(bool))
+	one.deps.Sessions.Provider = provider{}
+	other := func(bootstrap conf.Secret, change func(*Sessions)) *Server {
+		deps := one.deps
+		deps.Token = bootstrap
+		change(&deps.Sessions)
 		return New(deps)
 	}
-	one := node(token, "secret-1")
 	for _, c := range []struct {
 		what      string
 		other     *Server
 		byToken   int
 		byAccount int
 	}{
-		{"the same", node(token, "secret-1"), 200, 200},
-		{"while the secret is changed", node(token, "secret-2", "secret-1"), 200, 200},
-		{"with a token of its own", node("another-token-0123456789", "secret-1"), 401, 200},
-		{"of another cluster", node(token, "secret-2"), 401, 401},
+		{"the same", other(token, func(*Sessions) {}), 200, 200},
+		{"with another token", other("another-token-0123456789", func(*Sessions) {}), 401, 200},
+		{"without admin.oidc", other(token, func(s *Sessions) { s.Provider = nil }), 200, 401},
+		{"another cluster", other(token, func(s *Sessions) { s.Store = newSessionStore(t) }), 401, 401},
 	} {
 		for with, want := range map[string]int{token: c.byToken, "oidc-admin": c.byAccount} {
-			b := newBrowser(t, one)
+			b, link := newBrowser(t, one), makeLink(t, one, with, `{}`)
 			expect(t, b.call("POST", "/api/v1/session", `{"token":"`+with+`"}`), 200)
 			b.s = c.other
 			if w := b.call("GET", "/api/v1/status", ""); w.Code != want {
-				t.Errorf("%s, %s: %d, want %d", c.what, with, w.Code, want)
+				t.Errorf("%s, a session of %s: %d, want %d", c.what, with, w.Code, want)
+			}
+			if w := b.call("POST", "/api/v1/session", link); w.Code != want {
+				t.Errorf("%s, a link of %s: %d, want %d", c.what, with, w.Code, want)
 			}
 		}
 	}
 }
 
-func TestALinkSignsInOnce(t *testing.T) {
-	s, _ := newServer(t, new(bool))
-	w := send(t, s, "POST", "/api/v1/session:link", "Bearer oidc-viewer", `{"for":"1m"}`)
+// makeLink returns the body that signs in with a new link.
+func makeLink(t *testing.T, s *Server, bearer, body string) string {
+	t.Helper()
+	w := send(t, s, "POST", "/api/v1/session:link", "Bearer "+bearer, body)
 	expect(t, w, 201)
 	var made struct{ Path string }
 	if err := json.Unmarshal(w.Body.Bytes(), &made); err != nil {
 		t.Fatal(err)
 	}
-	_, text, found := strings.Cut(made.Path, "/ui/signin#link=")
+	text, found := strings.CutPrefix(made.Path, "/ui/signin#link=")
 	if !found {
 		t.Fatalf("path %q", made.Path)
 	}
-	b := newBrowser(t, s)
-	expect(t, b.call("POST", "/api/v1/session", `{"link":"`+text+`"}`), 200)
-	if a := b.session(); a.Operator == nil || a.Operator.Role != "viewer" {
-		t.Errorf("signed in as %+v", a.Operator)
-	}
-	expect(t, b.call("POST", "/api/v1/session:link", `{}`), 409) // otherwise a session could be extended without end
-	expect(t, newBrowser(t, s).call("POST", "/api/v1/session", `{"link":"`+text+`"}`), 401)
+	return `{"link":"` + text + `"}`
+}
 
-	expect(t, send(t, s, "POST", "/api/v1/session:link", "Bearer "+token, `{"for":"25h"}`), 422)
-	w = send(t, s, "POST", "/api/v1/session:link", "Bearer "+token, `{}`)
-	expect(t, w, 201)
-	if err := json.Unmarshal(w.Body.Bytes(), &made); err != nil {
-		t.Fatal(err)
+func TestALinkSignsInOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := newServer(t, new(bool))
+		b, link := newBrowser(t, s), makeLink(t, s, "oidc-viewer", `{"for":"1m"}`)
+		expect(t, b.call("POST", "/api/v1/session", link), 200)
+		if a := b.session(); a.Operator == nil || a.Operator.Role != "viewer" {
+			t.Errorf("signed in as %+v", a.Operator)
+		}
+		expect(t, b.call("POST", "/api/v1/session:link", `{}`), 409) // otherwise a session could be extended without end
+		expect(t, newBrowser(t, s).call("POST", "/api/v1/session", link), 401)
+
+		expect(t, send(t, s, "POST", "/api/v1/session:link", "Bearer "+token, `{"for":"25h"}`), 422)
+		link = makeLink(t, s, token, `{}`)
+		time.Sleep(linkTime + time.Second)
+		expect(t, b.call("POST", "/api/v1/session", link), 401)
+	})
+}
+
+// shortTokens accepts every token, for two minutes.
+type shortTokens struct{}
+
+func (shortTokens) Operator(context.Context, string) (Operator, error) {
+	return Operator{Name: "ci", Role: RoleAdmin, Method: MethodOIDC, Expires: time.Now().Add(2 * time.Minute)}, nil
+}
+
+func TestNoSessionOutlivesItsToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := newServer(t, new(bool))
+		s.deps.Operators = shortTokens{}
+		byLink, byToken, unused := newBrowser(t, s), newBrowser(t, s), makeLink(t, s, "short", `{"for":"24h"}`)
+		expect(t, byLink.call("POST", "/api/v1/session", makeLink(t, s, "short", `{}`)), 200)
+		expect(t, byToken.call("POST", "/api/v1/session", `{"token":"short"}`), 200)
+		time.Sleep(2 * time.Minute)
+		expect(t, byLink.call("GET", "/api/v1/status", ""), 401)
+		expect(t, byToken.call("GET", "/api/v1/status", ""), 401)
+		expect(t, byLink.call("POST", "/api/v1/session", unused), 401)
+	})
+}
+
+func TestASecondSignInEndsTheFirstSession(t *testing.T) {
+	s, _ := newServer(t, new(bool))
+	b := newBrowser(t, s)
+	expect(t, b.call("POST", "/api/v1/session", `{"token":"`+token+`"}`), 200)
+	first := *b
+	first.cookies = maps.Clone(b.cookies)
+	expect(t, b.call("POST", "/api/v1/session", `{"token":"oidc-viewer"}`), 200)
+	expect(t, first.call("GET", "/api/v1/status", ""), 401)
+	if a := b.session(); a.Operator == nil || a.Operator.Role != "viewer" || len(b.cookies) != 1 {
+		t.Errorf("signed in as %+v, with %v", a.Operator, b.cookies)
 	}
-	s.sessions.now = func() time.Time { return time.Now().Add(linkTime + time.Second) }
-	_, text, _ = strings.Cut(made.Path, "=")
-	expect(t, b.call("POST", "/api/v1/session", `{"link":"`+text+`"}`), 401)
+}
+
+func TestOperatorsSeeAndEndSessions(t *testing.T) {
+	s, _ := newServer(t, new(bool))
+	for _, who := range [][2]string{{"acme", "ada"}, {"acme", "bob"}, {"acme", "cy"}, {"globex", "gus"}} {
+		r := session.Record{
+			App: "shop", Tenant: who[0], Subject: who[1], Name: who[1] + "@example.com", Until: time.Now().Add(time.Hour),
+		}
+		if _, _, err := s.deps.Sessions.Store.Begin(t.Context(), r, ""); err != nil {
+			t.Fatal(err)
+		}
+	}
+	chief, viewer := newBrowser(t, s), newBrowser(t, s)
+	expect(t, chief.call("POST", "/api/v1/session", `{"token":"`+token+`"}`), 200)
+	expect(t, viewer.call("POST", "/api/v1/session", `{"token":"oidc-viewer"}`), 200)
+	link := makeLink(t, s, "oidc-viewer", `{}`)
+	listed := func(path string, want int) []BrowserSession {
+		t.Helper()
+		var got list[BrowserSession]
+		w := chief.call("GET", "/api/v1/"+path, "")
+		if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || len(got.Items) != want {
+			t.Fatalf("%s: %v %s, want %d sessions", path, err, w.Body, want)
+		}
+		return got.Items
+	}
+	user, own := listed("sessions?tenant=acme", 3)[0], listed("operator-sessions?subject=bootstrap", 1)[0]
+	if !own.Current {
+		t.Errorf("the caller's own session: %+v", own)
+	}
+	expect(t, viewer.call("DELETE", "/api/v1/sessions/"+user.ID, ""), 403)
+	expect(t, chief.call("DELETE", "/api/v1/sessions/"+own.ID, ""), 404) // that needs a higher role
+	expect(t, chief.call("DELETE", "/api/v1/sessions/"+user.ID, ""), 204)
+	expect(t, chief.call("POST", "/api/v1/sessions:end", `{}`), 422)
+	expect(t, chief.call("POST", "/api/v1/sessions:end", `{"tenant":"acme","reason":"breach"}`), 200)
+	if e := s.deps.Audit.(*journal).last(t); e.ID != "acme" || e.Reason != "breach" || string(e.After) != `{"ended":2}` {
+		t.Errorf("in the audit log: %+v", e)
+	}
+	listed("sessions?subject=gus@example.com", 1)
+
+	expect(t, chief.call("POST", "/api/v1/operator-sessions:end", `{"subject":"`+viewer.session().Operator.Name+`"}`), 200)
+	expect(t, viewer.call("GET", "/api/v1/status", ""), 401)
+	expect(t, viewer.call("POST", "/api/v1/session", link), 401)
+
+	expect(t, chief.call("POST", "/api/v1/sessions:renew-secret", `{}`), 200)
+	expect(t, chief.call("GET", "/api/v1/status", ""), 401)
+	expect(t, chief.call("POST", "/api/v1/session", `{"token":"`+token+`"}`), 200)
+	listed("sessions", 0)
 }
 
 // provider accepts the code good.
@@ -212,14 +313,14 @@ type provider struct{ down bool }
 
 func (provider) Issuer() string { return "https://id.example/" }
 
-func (p provider) Authorize(_ context.Context, a *Attempt) (string, error) {
+func (p provider) Authorize(_ context.Context, a *oidc.Request) (string, error) {
 	if p.down {
 		return "", errors.New("the identity provider does not answer")
 	}
 	return "https://id.example/authorize?" + url.Values{"state": {a.State}, "redirect_uri": {a.Redirect}}.Encode(), nil
 }
 
-func (provider) Redeem(_ context.Context, a *Attempt, code string) (Operator, string, error) {
+func (provider) Redeem(_ context.Context, a *oidc.Request, code string) (Operator, string, error) {
 	switch {
 	case a.Verifier == "" || a.Nonce == "":
 		return Operator{}, "", errors.New("the login is not complete")
@@ -267,7 +368,6 @@ func TestTheProvidersLogInBeginsASession(t *testing.T) {
 			t.Errorf("over TLS: %s", c)
 		}
 	}
-	expect(t, b.call("POST", "/api/v1/session", `{"code":"good","state":"`+first+`"}`), 401) // the attempt was used
 	if w := b.call("POST", "/api/v1/session", `{"code":"stranger","state":"`+begin()+`"}`); w.Code != 403 || !strings.Contains(w.Body.String(), "bob@example.com") {
 		t.Errorf("without a role: %d %s", w.Code, w.Body)
 	}

@@ -104,7 +104,7 @@ func (s *Server) tierOf(c *call, tenant string) string {
 	ctx, cancel := context.WithTimeout(c.r.Context(), tierWait)
 	defer cancel()
 	q := LogQuery{Log: "access", Conditions: url.Values{
-		"tenant": {tenant}, "since": {tierSince}, "grep": {`"tier":".*"auth":"jwt"`}, "limit": {"1"},
+		"tenant": {tenant}, "since": {tierSince}, "grep": {`"tier":".*"auth":"(jwt|session)"`}, "limit": {"1"},
 	}}
 	page, _ := SearchNodes(ctx, s.deps.LogNodes(), q, 1, "") // a partial result is good enough
 	if page == nil || len(page.Items) == 0 {

@@ -102,7 +102,7 @@ type commandGroup struct {
 func (c *Commands) groups() []commandGroup {
 	return []commandGroup{
 		{"Run a gateway", []*cobra.Command{c.Demo, newInit(c.Compile), newImport(c.Compile), newCheck(c.Compile), newConfig(), c.Serve, newReload(), c.Upgrade, c.Drain, newRoute(), newService(), newCluster(), c.Database}},
-		{"Tenants and their limits", []*cobra.Command{newTenant(), newTier(), newKey(), newUsage(), newBypass(), newExport(), newApply(), newAudit()}},
+		{"Tenants and their limits", []*cobra.Command{newTenant(), newTier(), newKey(), newUsage(), newSession(), newBypass(), newExport(), newApply(), newAudit()}},
 		{"Stop attacks", []*cobra.Command{newBan(), newAllow(), newAddressList(), newFirewall(), newRule()}},
 		{"See what happens", []*cobra.Command{newStatus(), newUI(), newTop(), newLogs(), newExplain(), newCapture(), newAlertCommands(), newAlertRule()}},
 	}

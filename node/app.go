@@ -13,6 +13,7 @@ import (
 	"sluice/conf"
 	"sluice/internal/task"
 	"sluice/limiter"
+	"sluice/login"
 	"sluice/node/member"
 	"sluice/node/meter"
 	"sluice/node/policies"
@@ -64,6 +65,7 @@ type app struct {
 	gossip       *member.Membership
 	policies     *policies.Policies
 	meter        *meter.Meter // nil: usage is off
+	logins       *login.Service
 	oidc         *signin.Operators
 	traffic      *view.Traffic
 	tenancy      *view.Tenancy
@@ -135,11 +137,15 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	a.gossip.ShareLimits(a.limits.Fingerprint())
 	a.upstreams = upstream.NewRegistry(upstream.Options{TLS: a.certs.Service, Log: log})
 
+	if a.logins, err = a.newLogins(doc); err != nil {
+		return nil, err
+	}
+
 	// The request pipeline.
 	counter := a.newUsageCounter(doc)
 	a.gateway = proxy.New(proxy.Deps{
 		Usage:   counter,
-		Limiter: a.limits, Keys: a.keys, Upstreams: a.upstreams, RuleSet: ruleSet,
+		Limiter: a.limits, Keys: a.keys, Logins: a.logins, Upstreams: a.upstreams, RuleSet: ruleSet,
 		Metrics: a.metrics, AccessLog: a.logs.access, Payloads: a.logs.captures.recorder, Health: a.health, LastSeen: a.lastSeen, Traces: a.explainer.Memory, Tracer: a.logs.tracer,
 		Bans: a.bans, GeoIP: a.geo, Detector: a.detector, SecurityLog: a.events, OpenAPI: a.apiDocuments, UpstreamTLS: a.certs.Service, Challenge: a.certs.ACME.AnswerHTTP, Log: log, LimitsRevision: revision.New(doc, a.replicated, log).Of,
 		Domains: &a.certs.ACME.Domains,
@@ -196,6 +202,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		a.background("upstreams", a.upstreams.Run, time.Second),
 		a.background("certificates", a.certs.Run, time.Second),
 		{"cluster", func(context.Context) error { return a.gossip.Bind() }, a.gossip.Stop, 6 * time.Second},
+		{"sessions", a.logins.Store.Start, a.logins.Store.Stop, 5 * time.Second}, // a renewal under way tells the cluster
 		a.background("GeoIP", a.geo.Run, time.Second),
 		a.background("API descriptions", a.apiDocuments.Run, time.Second),
 		a.background("detector", a.detector.Run, time.Second),
@@ -203,7 +210,9 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		{"limits on disk", a.recoverLimits, nil, 0},
 		a.background("usage", a.runMeter, 5*time.Second), // stops after the last request
 		{"admin", a.startAdmin, a.stopAdmin, 2 * time.Second},
-		a.background("predecessor", func(ctx context.Context) error { return chain.ServePredecessor(ctx, a.limits.Answer, a.parts(), log) }, time.Second),
+		a.background("predecessor", func(ctx context.Context) error {
+			return chain.ServePredecessor(ctx, a.logins.Store.AnswerPredecessor(a.limits.Answer), a.parts(), log)
+		}, time.Second),
 		{"proxy", a.startProxy, a.drain, 0},                   // it has its own limit, node.drain_timeout
 		a.background("ACME", a.certs.ACME.Run, 2*time.Second), // the proxy answers challenges
 		a.background("keys of issuers", a.finishKeys, time.Second),

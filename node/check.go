@@ -10,6 +10,7 @@ import (
 	"sluice/conf"
 	"sluice/internal/humanize"
 	"sluice/limiter"
+	"sluice/login"
 	"sluice/node/acme"
 	"sluice/node/policies"
 	"sluice/node/tlsfiles"
@@ -35,6 +36,7 @@ func Check(doc *conf.Document) conf.Problems {
 	g := proxy.New(proxy.Deps{
 		Limiter: limiter.New(limiter.Options{}), Keys: auth.NewKeyStore(auth.KeyStoreOptions{}),
 		Upstreams: upstream.NewRegistry(upstream.Options{TLS: certs.Service}), OpenAPI: openapi.NewLibrary("", quiet), UpstreamTLS: certs.Service,
+		Logins:  new(login.Service),
 		Metrics: telemetry.NewMetrics(telemetry.MetricsOptions{}), Log: quiet,
 	})
 	_, problems := g.Compile(doc)

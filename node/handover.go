@@ -22,6 +22,7 @@ func (a *app) parts() []upgrade.Part {
 		a.limitsPart(), // before gossip, which is needed to return tokens
 		a.clusterLimitsPart(),
 		{Name: "limiters", Export: whole(a.gossip.Limiters), Restore: a.gossip.Inherit},
+		sessionsPart(a.logins.Store), // before gossip, so that no question of it is lost
 		a.gossip.Part(),
 		replicatedPart(a.replicated), // after gossip, which adds entries
 		seriesPart(a.metrics.Live()),

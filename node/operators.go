@@ -48,14 +48,10 @@ func (a *app) adminHosts() []string {
 	return hosts
 }
 
-// sessions returns how operators sign in to the web page. The nodes of a cluster accept each other's
-// sessions.
+// sessions returns how operators sign in to the web page.
 func (a *app) sessions(doc *conf.Document) admin.Sessions {
 	s := admin.Sessions{
-		Idle: doc.Admin.Session.IdleTimeout.Std(), MaxAge: doc.Admin.Session.MaxAge.Std(), Ended: signin.EndedSessions{Replicated: a.replicated},
-	}
-	if doc.Cluster != nil {
-		s.Secrets = append([]conf.Secret{doc.Cluster.Secret}, doc.Cluster.AcceptSecrets...)
+		Idle: doc.Admin.Session.IdleTimeout.Std(), MaxAge: doc.Admin.Session.MaxAge.Std(), Store: a.logins.Store,
 	}
 	if a.oidc != nil {
 		s.Provider = signin.NewProvider(doc.Admin.OIDC, a.oidc, a.clientAudiences)
@@ -69,6 +65,11 @@ func (a *app) clientAudiences() (list []string) {
 	for i := range doc.Auth.Issuers {
 		if is := &doc.Auth.Issuers[i]; doc.Admin.OIDC != nil && is.Names(doc.Admin.OIDC.Issuer) {
 			list = append(list, is.Audience)
+		}
+	}
+	for _, l := range doc.Auth.Logins {
+		if doc.Admin.OIDC != nil && l.Issuer == doc.Admin.OIDC.Issuer {
+			list = append(list, l.Audience)
 		}
 	}
 	return list

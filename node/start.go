@@ -41,7 +41,7 @@ func (a *app) startProxy(ctx context.Context) error {
 	if problems.Err() != nil {
 		return problems.Err()
 	}
-	if a.keysLater = !a.chain.HasPredecessor() && len(doc.Auth.Issuers) > 0; a.keysLater {
+	if a.keysLater = !a.chain.HasPredecessor() && len(doc.Auth.Issuers)+len(doc.Auth.Logins) > 0; a.keysLater {
 		a.health.Set("keys", errors.New("waiting for the keys of issuers"))
 	} else { // there are none, or the predecessor serves meanwhile
 		a.chain.ReportWaiting("the keys of issuers")
@@ -108,6 +108,7 @@ func (a *app) takeOver(ctx context.Context) (err error) {
 		return err
 	}
 	a.replicated.Thaw()
+	a.logins.Store.TakeOver()
 	a.persistLimits(ctx)
 	a.writePIDFile()
 	a.serveAdmin()

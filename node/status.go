@@ -20,6 +20,7 @@ func (a *app) collect() {
 	a.metrics.Collect(a.upgrader.Collect)
 	a.metrics.Collect(a.collectUpstreams)
 	a.metrics.Collect(a.collectAuth)
+	a.metrics.Collect(a.logins.Collect)
 	a.metrics.Collect(a.collectTraffic)
 	a.metrics.Collect(a.collectDurable)
 	a.metrics.Collect(a.gateway.CollectCapacities)

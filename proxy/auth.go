@@ -59,7 +59,9 @@ func (g *Gateway) identify(req *request) *refusal {
 	case !ok:
 		return refusedNoRoute
 	case req.route.auth != authNone:
-		wrong = req.checkTokenLocation()
+		if wrong = req.checkTokenLocation(); wrong == nil {
+			wrong = req.useSession()
+		}
 	}
 	req.stripCredentials()
 	switch {
@@ -77,7 +79,7 @@ func (g *Gateway) identify(req *request) *refusal {
 	g.recordIdentity(req)
 	if !req.identity.HasAll(req.route.require) {
 		if req.identity.Anonymous() {
-			return refuseAuth(nil)
+			return req.refuseAnonymous()
 		}
 		return refuseAuth(req.route.insufficient.For(req.identity))
 	}
@@ -130,6 +132,9 @@ func (g *Gateway) authenticate(req *request) (*auth.Identity, error) {
 		}
 	case c.Text != "":
 		id, err = snap.verifier.Verify(c.Text, req.start)
+	case snap.logins != nil:
+		req.credentialKind = telemetry.AuthSession
+		id, err = req.resumeSession()
 	}
 	if err == nil && req.listener.certificate != (auth.CertificateFields{}) {
 		id, err = req.joinCertificate(id)

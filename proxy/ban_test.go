@@ -210,7 +210,7 @@ func TestStagesAndReviewDecideAlike(t *testing.T) {
 			got = ref.code
 		}
 		snap := g.current.Load()
-		basis := reviewBasis{snap, bans.NewView(g.deps.Bans, snap.bans)}
+		basis := reviewBasis{snapshot: snap, bans: bans.NewView(g.deps.Bans, snap.bans)}
 		if ended := basis.isBanned(stream, time.Now()); got != c.want || ended != (c.want != codeNone) {
 			t.Errorf("%s: a request gets %q, want %q; its stream ends: %v",
 				c.name, refusals[got].word, refusals[c.want].word, ended)

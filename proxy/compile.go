@@ -122,8 +122,9 @@ func (c *compiler) auth() {
 		previous = live.verifier
 	}
 	slices.Sort(c.claims)
-	v, err := auth.Compile(c.doc.Auth, c.g.deps.Keys,
-		auth.Options{Previous: previous, Claims: slices.Compact(c.claims), AllClaims: c.allClaims})
+	options := auth.Options{Previous: previous, Claims: slices.Compact(c.claims), AllClaims: c.allClaims}
+	c.compileLogins(options)
+	v, err := auth.Compile(c.doc.Auth, c.g.deps.Keys, options)
 	c.fault("auth", err)
 	c.out.verifier = v
 	c.out.keepExpired = c.doc.Auth.ExpiredStreams == "keep"

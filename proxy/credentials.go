@@ -63,6 +63,9 @@ func (req *request) findCredential() (c auth.Credential, err error) {
 // refuseAnonymous refuses a request without a credential. The answer helps clients that sent one in a form or place
 // where it does not count.
 func (req *request) refuseAnonymous() *refusal {
+	if req.route.login != nil {
+		return req.demandLogin()
+	}
 	ref := refuseAuth(nil)
 	switch {
 	case len(req.r.Header["Authorization"]) > 0:
@@ -126,6 +129,9 @@ func (req *request) isForeignPage(p *cors) bool {
 // credentials in places for pages. The firewall, the logs and the service never see them.
 func (req *request) stripCredentials() {
 	req.stripImportedKeys()
+	if req.snapshot.logins != nil {
+		req.stripOwnCookies()
+	}
 	if prefix := req.snapshot.keyPrefix; prefix != "" {
 		req.stripKeysOfPath(prefix)
 		token := req.credential.Text
@@ -255,6 +261,7 @@ func (req *request) answerSubprotocol(h http.Header) {
 func (req *request) mayHaveCredential() bool {
 	h := req.r.Header
 	return req.hadCredential() || len(h["Sec-Websocket-Protocol"]) > 0 ||
+		req.snapshot.logins != nil && len(h["Cookie"]) > 0 ||
 		req.snapshot.tokensInRequests && (len(h["Cookie"]) > 0 || req.r.URL.RawQuery != "")
 }
 

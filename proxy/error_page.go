@@ -49,12 +49,16 @@ func parsePage(text []byte) (*htmltemplate.Template, error) {
 		return nil, err
 	}
 	p := problem.Problem{Title: "Title", Status: http.StatusServiceUnavailable, Detail: "Detail", RequestID: "id"}
-	return t, t.Execute(new(bytes.Buffer), pageValues(&p, time.Minute))
+	return t, t.Execute(new(bytes.Buffer), pageValues(&p, time.Minute, link{"/", "Text"}))
 }
 
-func pageValues(p *problem.Problem, retry time.Duration) map[string]any {
+// link is what a person can do next; zero: nothing.
+type link struct{ url, text string }
+
+func pageValues(p *problem.Problem, retry time.Duration, next link) map[string]any {
 	return map[string]any{
 		"status": p.Status, "title": p.Title, "detail": p.Detail, "request_id": p.RequestID, "wait": waitText(retry),
+		"link": next.url, "link_text": next.text,
 	}
 }
 
@@ -123,9 +127,9 @@ func prefersHTML(accepted []string) bool {
 }
 
 // write sends the page like [problem.Problem.Write].
-func (e *errorPage) write(w http.ResponseWriter, p *problem.Problem, retry time.Duration, head bool) int {
+func (e *errorPage) write(w http.ResponseWriter, p *problem.Problem, retry time.Duration, next link, head bool) int {
 	var body bytes.Buffer
-	if err := e.template().Execute(&body, pageValues(p, retry)); err != nil {
+	if err := e.template().Execute(&body, pageValues(p, retry, next)); err != nil {
 		return p.Write(w, head)
 	}
 	h := w.Header()

@@ -13,6 +13,7 @@ import (
 	"sluice/auth"
 	"sluice/conf"
 	"sluice/limiter"
+	"sluice/login"
 	"sluice/proxy/inflight"
 	"sluice/proxy/upstream"
 	"sluice/telemetry"
@@ -32,6 +33,7 @@ import (
 type Deps struct {
 	Limiter     *limiter.Limiter
 	Keys        *auth.KeyStore
+	Logins      *login.Service // may be nil without auth.logins
 	Upstreams   *upstream.Registry
 	Metrics     *telemetry.Metrics
 	AccessLog   *telemetry.AccessLog
@@ -67,6 +69,7 @@ type Gateway struct {
 	policies          policies   // guarded by policyMu
 	requests          sync.Pool  // of *request
 	streams           streams
+	sessionsReviewed  reviewBasis // by the last EndBarredSessions
 	mirrors           *mirrors
 	tarpits           atomic.Int64 // requests in a tarpit now
 	undeclaredProxies undeclaredProxies
@@ -98,7 +101,7 @@ func (g *Gateway) Apply(r *Revision) {
 	for _, s := range r.snapshot.services {
 		groups = append(groups, s.Service)
 	}
-	g.deps.Keys.Use(r.snapshot.verifier.KeySets()...)
+	g.deps.Keys.Use(r.snapshot.keySets()...)
 	g.policyMu.Lock()
 	if live := g.current.Load(); r.snapshot.differsOnlyInObjects(live) {
 		r.snapshot.overrides, r.snapshot.tiers, r.snapshot.defaultTier = live.overrides, live.tiers, live.defaultTier

@@ -26,6 +26,7 @@ var pipeline = [...]stage{
 	{"route", (*Gateway).matchRoute},           // finds the candidate routes, and so the policies that may apply
 	{"cors", (*Gateway).answerPreflight},       // a preflight has no credentials; without a policy the service answers it
 	{"shield", (*Gateway).limitAddress},        // before credentials are checked, to limit guessing
+	{"login", (*Gateway).answerLogin},          // the endpoints by which browsers log in and out
 	{"auth", (*Gateway).authorize},             // finds tenant, tier and the final route, and refuses banned identities
 	{"capture", (*Gateway).beginCapture},       // decides whether the payload is logged; refuses nothing
 	{"size", (*Gateway).checkSize},             // before the quota, which a body that is too large must not cost

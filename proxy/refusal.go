@@ -20,6 +20,7 @@ const (
 	codeNoRoute
 	codeMethodNotAllowed
 	codeUnauthenticated
+	codeLoginFailed
 	codeAuthUnavailable
 	codeForbidden
 	codeTenantMismatch
@@ -66,6 +67,7 @@ var refusals = [numCodes]struct {
 	codeNoRoute:           {"no-route", 404, "No such route", "No route matches this host, path, method and headers."},
 	codeMethodNotAllowed:  {"method-not-allowed", 405, "Method not allowed", "The path exists, but not for this method; see the Allow header."},
 	codeUnauthenticated:   {"unauthenticated", 401, "Authentication required", "A valid bearer token is required."},
+	codeLoginFailed:       {"login-failed", 400, "Log-in did not succeed", "The browser's log-in could not be completed; try again."},
 	codeAuthUnavailable:   {"auth-unavailable", 503, "Credentials cannot be verified", "The keys that verify this token are not available yet; try again."},
 	codeForbidden:         {"forbidden", 403, "Permission missing", "The credential does not hold a permission that this route requires."},
 	codeTenantMismatch:    {"tenant-mismatch", 403, "Tenant contradicts the credential", "The tenant header or the domain names another tenant than the credential."},
@@ -109,6 +111,7 @@ type refusal struct {
 	challenge string        // WWW-Authenticate
 	retry     time.Duration // Retry-After when > 0
 	page      *errorPage    // for browsers; nil: the one for the status
+	link      link          // where a browser logs in
 	faults    []problem.Fault
 	cause     error
 	notCall   bool // the body is no call of gRPC or Connect, whatever its media type says
@@ -143,6 +146,7 @@ func (g *Gateway) refuse(req *request, ref *refusal) {
 		h.Set("WWW-Authenticate", ref.challenge)
 	}
 	p := problem.Problem{Type: problem.DocsURL + row.word, Title: row.title, Status: row.status, Detail: ref.detail, RequestID: req.record.RequestID, Faults: ref.faults}
+	p.LoginURL = ref.link.url
 	if p.Detail == "" {
 		p.Detail = row.detail
 	}
@@ -176,7 +180,7 @@ func (g *Gateway) refuse(req *request, ref *refusal) {
 	case protocol != notRPC:
 		req.bytesOut += int64(protocol.refuse(req.w, media, row.status, req.rpcStatus(row.status), p.Detail))
 	case page != nil:
-		req.bytesOut += int64(page.write(req.w, &p, retry, head))
+		req.bytesOut += int64(page.write(req.w, &p, retry, ref.link, head))
 	default:
 		req.bytesOut += int64(p.Write(req.w, head))
 	}

@@ -155,6 +155,7 @@ func (req *request) respond(status int, origin string) {
 // setRelayedHeaders is setResponseHeaders for the answer of a service. If that has an id for the request, the client
 // gets it, and the record has both.
 func (req *request) setRelayedHeaders(h http.Header) {
+	req.keepPrivate(h)
 	ids := h["X-Request-Id"]
 	req.setResponseHeaders(h)
 	if len(ids) == 0 || ids[0] == "" {

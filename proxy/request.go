@@ -65,6 +65,8 @@ type request struct {
 	serviceReason    string // why it is this one, if the route has several
 	splitCookie      string // new, and not sent to the caller yet; "": none
 
+	visit *visit // nil: no route of the request accepts sessions
+
 	// capture
 	capture      *payload.Capture // nil: the payload is not logged
 	captureAsked bool
@@ -125,6 +127,8 @@ type storage struct {
 	in            upstream.Response
 	setFields     []upstream.Field // empty; used as out.Set
 	scratch       [512]byte
+	visitStorage  visit
+	clientCookies []string // the Cookie field with the gateway's own cookies; nil: it had none
 	interruptFunc func()
 	interimFunc   func(int, http.Header)
 
@@ -151,6 +155,9 @@ func (req *request) reset() {
 	}
 	if req.packer != nil {
 		req.releasePacker()
+	}
+	if req.snapshot != nil && req.snapshot.logins != nil {
+		req.visitStorage, req.clientCookies = visit{}, nil
 	}
 	req.out.Release()
 	req.buffered.release()

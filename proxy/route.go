@@ -12,6 +12,9 @@ func (g *Gateway) matchRoute(req *request) *refusal {
 	if isPreflight(req.r) && g.matchPreflight(req) {
 		return nil
 	}
+	if req.snapshot.logins != nil && req.matchLogin() {
+		return nil
+	}
 	switch req.findRoutes(req.origin.host, req.path, req.r.Method, req.r.Header) {
 	case router.Found:
 		req.cors = req.snapshot.routes[req.match.Candidates()[0]].cors

@@ -29,6 +29,7 @@ type snapshot struct {
 	routes    []*route // in the router's order
 	services  map[string]*service
 	verifier  *auth.Verifier
+	logins    []*loginApp // nil: browsers do not log in
 
 	authorizers map[string]*authorizer
 
@@ -101,6 +102,7 @@ type route struct {
 	httpsOnly      bool
 	auth           authMode
 	tokenLocations auth.TokenLocations // where credentials may be, besides the header
+	login          *loginApp           // whose sessions count; nil: none
 	require        []string
 	insufficient   *auth.Error // refuses a caller without require
 	deciders       *deciders   // nil: none

@@ -41,6 +41,7 @@ var (
 	endKey       = &streamEnd{"the API key is not valid any more", 1008, "16"}
 	endToken     = &streamEnd{"the token has expired", 1008, "16"}
 	endWithdrawn = &streamEnd{"the issuer withdrew the token's key", 1008, "16"}
+	endSession   = &streamEnd{"the session has ended", 1008, "16"}
 	endSuspended = &streamEnd{"the tenant is suspended", 1008, "7"}
 	endBanned    = &streamEnd{"the caller is banned", 1008, "7"}
 )
@@ -69,7 +70,7 @@ func (g *Gateway) addStream(one stream, req *request) bool {
 		s.open = make(map[stream]*request)
 	}
 	s.open[one] = req
-	if req.snapshot != s.lastReview.snapshot || req.banCheck.bans != s.lastReview.bans {
+	if req.snapshot != s.lastReview.snapshot || req.banCheck.bans != s.lastReview.bans || req.visit != nil {
 		s.nextReview = req.start // something was decided after it was admitted, or may have been
 	} else if at := req.expires(); at.Before(s.nextReview) {
 		s.nextReview = at

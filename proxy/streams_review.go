@@ -3,6 +3,7 @@ package proxy
 import (
 	"time"
 
+	"sluice/login"
 	"sluice/waf/bans"
 )
 
@@ -17,6 +18,7 @@ const (
 type reviewBasis struct {
 	snapshot *snapshot
 	bans     bans.View
+	ends     uint64 // of sessions
 }
 
 // reviewStreams ends the streams whose caller would be refused now. A timer calls it as long as streams are open.
@@ -31,7 +33,10 @@ func (g *Gateway) reviewStreams() {
 	}
 	s.timer.Reset(reviewEvery)
 	now, snap := time.Now(), g.current.Load()
-	is := reviewBasis{snap, bans.NewView(g.deps.Bans, snap.bans)}
+	is := reviewBasis{snapshot: snap, bans: bans.NewView(g.deps.Bans, snap.bans)}
+	if g.deps.Logins != nil {
+		is.ends = g.deps.Logins.Store.Ends()
+	}
 	if is == s.lastReview && now.Before(s.nextReview) {
 		return
 	}
@@ -70,6 +75,12 @@ func (n *reviewBasis) endReason(req *request, now time.Time) (why *streamEnd, un
 		}
 		if now.Before(k.PreviousUntil) && k.PreviousUntil.Before(until) {
 			until = k.PreviousUntil // the stream may use the key from before the rotation
+		}
+	}
+	if v := req.visit; v != nil && v.session != nil && req.identity != nil {
+		var grant *login.Grant
+		if grant, until = v.app.Keep(v.session, now); grant == nil || !grant.Identity.HasAll(req.route.require) {
+			return endSession, until
 		}
 	}
 	if req.identity.Withdrawn() {

@@ -4,6 +4,7 @@ package signin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -11,13 +12,15 @@ import (
 	"sluice/admin"
 	"sluice/auth"
 	"sluice/conf"
+	"sluice/login"
 )
 
 // Operators authenticates operators with an identity provider.
 type Operators struct {
 	conf     *conf.AdminOIDC
 	keys     *auth.KeyStore // separate from the clients' keys, which change with the configuration
-	verifier *auth.Verifier
+	verifier *auth.Verifier // of bearer tokens
+	idTokens *auth.Verifier
 }
 
 // New returns nil when the configuration has no provider.
@@ -27,7 +30,10 @@ func New(o *conf.AdminOIDC, options auth.KeyStoreOptions) (*Operators, error) {
 	}
 	s := &Operators{conf: o, keys: auth.NewKeyStore(options)}
 	var err error
-	if s.verifier, err = compileOIDCVerifier(o, cmp.Or(o.Audience, o.ClientID), s.keys); err != nil {
+	if s.verifier, err = compileOIDCVerifier(o, cmp.Or(o.Audience, o.ClientID), s.keys); err == nil {
+		s.idTokens, err = compileOIDCVerifier(o, o.ClientID, s.keys)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("admin.oidc: %w", err)
 	}
 	s.keys.Use(s.verifier.KeySets()...)
@@ -70,11 +76,13 @@ func (s *Operators) Operator(_ context.Context, token string) (admin.Operator, e
 	case err != nil:
 		return admin.Operator{}, err
 	}
-	var claims map[string]any
-	if s.conf.NameClaim != "" {
-		claims = claimsOf(token)
+	claims := auth.UnverifiedClaims(token)
+	if login.FromLogin(claims) {
+		return admin.Operator{}, errors.New("the ID token of a browser's log-in is no bearer token")
 	}
-	return s.operator(id, claims), nil
+	by := s.operator(id, claims)
+	by.Expires = id.Expires
+	return by, nil
 }
 
 // operator returns the operator to whom a verified token belongs.

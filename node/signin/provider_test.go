@@ -10,10 +10,15 @@ import (
 	"time"
 
 	"sluice/admin"
+	"sluice/auth"
 	"sluice/conf"
 	"sluice/internal/issuer"
 	"sluice/internal/issuer/issuertest"
+	"sluice/login"
+	"sluice/login/oidc"
 )
+
+var nonce = new(login.Attempt).Request("key", "").Nonce
 
 // logIn logs in at a provider as a browser does. tokens, unless nil, returns the response of the token
 // endpoint in place of the issuer's.
@@ -22,7 +27,7 @@ func logIn(t *testing.T, o conf.AdminOIDC, clients []string, tokens func(i *issu
 	server := httptest.NewUnstartedServer(nil)
 	o.Issuer = "http://" + server.Listener.Addr().String() + "/"
 	idp := issuertest.New(t, issuer.Options{URL: o.Issuer})
-	a := &admin.Attempt{State: "s", Nonce: "n", Verifier: strings.Repeat("v", 43), Redirect: "http://127.0.0.1:9090/ui/signin"}
+	a := &oidc.Request{State: "s", Nonce: nonce, Verifier: strings.Repeat("v", 43), Redirect: "http://127.0.0.1:9090/ui/signin"}
 	server.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/token" || tokens == nil {
 			idp.ServeHTTP(w, r)
@@ -60,8 +65,11 @@ func logIn(t *testing.T, o conf.AdminOIDC, clients []string, tokens func(i *issu
 	if err != nil {
 		t.Fatal(err)
 	}
-	if hint := claimsOf(u.Query().Get("id_token_hint")); !strings.HasPrefix(logout, o.Issuer+"logout?") || u.Query().Get("client_id") != o.ClientID || hint["nonce"] != a.Nonce {
+	if hint := auth.UnverifiedClaims(u.Query().Get("id_token_hint")); !strings.HasPrefix(logout, o.Issuer+"logout?") || u.Query().Get("client_id") != o.ClientID || hint["nonce"] != a.Nonce {
 		t.Errorf("the operator logs out at %s", logout)
+	}
+	if again, err := s.Operator(ctx, u.Query().Get("id_token_hint")); err == nil {
+		t.Errorf("the ID token in the URL of the log-out is a bearer token of %+v", again)
 	}
 	return by, nil
 }

@@ -137,12 +137,12 @@ func (c *Chain) TookOver() { close(c.tookOver) }
 // TakeOver makes this process the one that serves, instead of its predecessor. Before the call, the components must be
 // able to do everything except accept connections. After an error, nothing has been taken over.
 func (c *Chain) TakeOver(parts []Part, log *slog.Logger) (past *History, err error) {
-	if err := c.wire.sendJSON(msgReady, introduction{os.Getpid(), c.version}); err != nil {
-		return nil, fmt.Errorf("report to the predecessor: %w", err)
-	}
-	byName := make(map[string]Part)
+	byName, self := make(map[string]Part), introduction{PID: os.Getpid(), Version: c.version}
 	for _, p := range parts {
-		byName[p.Name] = p
+		byName[p.Name], self.Parts = p, append(self.Parts, p.Name)
+	}
+	if err := c.wire.sendJSON(msgReady, self); err != nil {
+		return nil, fmt.Errorf("report to the predecessor: %w", err)
 	}
 	err = c.wire.parts(func(name string, content []byte) error {
 		p, known := byName[name]

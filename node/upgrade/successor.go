@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -235,7 +236,11 @@ func (s *Successor) commit() error {
 	s.state = handoverDone
 	go s.listen() // until the wire is closed when this process ends
 	for _, p := range s.parts {
-		if p.HandedOver != nil {
+		switch {
+		case p.HandedOver == nil:
+		case p.Optional && !slices.Contains(s.intro.Parts, p.Name):
+			p.HandedOver(nil)
+		default:
 			p.HandedOver(s.ask)
 		}
 		if p.Follow != nil {

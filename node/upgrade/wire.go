@@ -46,8 +46,9 @@ type hello struct {
 
 // introduction is what the successor sends when it is ready.
 type introduction struct {
-	PID     int    `json:"pid"`
-	Version string `json:"version"`
+	PID     int      `json:"pid"`
+	Version string   `json:"version"`
+	Parts   []string `json:"parts,omitempty"` // that it knows
 }
 
 // errAborted is returned when the predecessor has decided to continue.

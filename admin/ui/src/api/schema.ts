@@ -2981,6 +2981,143 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/operator-sessions": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The sessions of operators, and their links that have not been used */
+        get: {
+            parameters: {
+                query?: {
+                    /** @description The subject, or the name for people. */
+                    subject?: string;
+                    sort?: "began" | "-began";
+                    /** @description Items on a page, 100 by default. */
+                    limit?: components["parameters"]["limit"];
+                    /** @description next of the previous page. */
+                    after?: components["parameters"]["after"];
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The sessions. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            items: components["schemas"]["BrowserSession"][];
+                            next?: components["schemas"]["Next"];
+                            /** @description On all pages. */
+                            total: number;
+                        };
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/operator-sessions/{id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post?: never;
+        /** End an operator's session or link on every node */
+        delete: {
+            parameters: {
+                query?: {
+                    /** @description Reason for the audit log. */
+                    reason?: components["parameters"]["reason"];
+                };
+                header?: never;
+                path: {
+                    id: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The session has ended. */
+                204: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content?: never;
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/operator-sessions:end": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** End the sessions and links of an operator */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody: {
+                content: {
+                    "application/json": {
+                        /** @description true: those of everybody. */
+                        all?: boolean;
+                        reason?: string;
+                        /** @description The subject, or the name for people. */
+                        subject?: string;
+                    };
+                };
+            };
+            responses: {
+                /** @description How many have ended. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["EndedSessions"];
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/operators": {
         parameters: {
             query?: never;
@@ -3785,6 +3922,197 @@ export interface paths {
                             /** Format: date-time */
                             until: string;
                         };
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/sessions": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** The sessions of users */
+        get: {
+            parameters: {
+                query?: {
+                    tenant?: string;
+                    /** @description The subject, or the name for people. */
+                    subject?: string;
+                    /** @description A name in auth.logins. */
+                    application?: string;
+                    sort?: "began" | "-began";
+                    /** @description Items on a page, 100 by default. */
+                    limit?: components["parameters"]["limit"];
+                    /** @description next of the previous page. */
+                    after?: components["parameters"]["after"];
+                };
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The sessions. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": {
+                            items: components["schemas"]["BrowserSession"][];
+                            next?: components["schemas"]["Next"];
+                            /** @description On all pages. */
+                            total: number;
+                        };
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/sessions/{id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post?: never;
+        /**
+         * End a user's session on every node
+         * @description Its WebSockets and event streams end, too. The person can log in again; a ban prevents that.
+         */
+        delete: {
+            parameters: {
+                query?: {
+                    /** @description Reason for the audit log. */
+                    reason?: components["parameters"]["reason"];
+                };
+                header?: never;
+                path: {
+                    id: string;
+                };
+                cookie?: never;
+            };
+            requestBody?: never;
+            responses: {
+                /** @description The session has ended. */
+                204: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content?: never;
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/sessions:end": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** End the sessions of a tenant, a user or an application */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody: {
+                content: {
+                    "application/json": {
+                        /** @description true: those of everybody. */
+                        all?: boolean;
+                        application?: string;
+                        reason?: string;
+                        /** @description The subject, or the name for people. */
+                        subject?: string;
+                        tenant?: string;
+                    };
+                };
+            };
+            responses: {
+                /** @description How many have ended. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["EndedSessions"];
+                    };
+                };
+                default: components["responses"]["Problem"];
+            };
+        };
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/sessions:renew-secret": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Replace the secret that seals the cookies of sessions
+         * @description This ends all sessions of users and operators, all links, and the log-ins that are under way.
+         */
+        post: {
+            parameters: {
+                query?: never;
+                header?: never;
+                path?: never;
+                cookie?: never;
+            };
+            requestBody: {
+                content: {
+                    "application/json": {
+                        reason?: string;
+                    };
+                };
+            };
+            responses: {
+                /** @description How many have ended. */
+                200: {
+                    headers: {
+                        [name: string]: unknown;
+                    };
+                    content: {
+                        "application/json": components["schemas"]["EndedSessions"];
                     };
                 };
                 default: components["responses"]["Problem"];
@@ -5265,6 +5593,35 @@ export interface components {
             /** Format: date-time */
             until: string;
         };
+        BrowserSession: {
+            /** @description From which it began. */
+            address: string;
+            application?: string;
+            /** Format: date-time */
+            began: string;
+            /** @description true: the session of this call. */
+            current?: boolean;
+            display_name?: string;
+            /** @description It is no credential. */
+            id: string;
+            /**
+             * Format: date-time
+             * @description Up to a minute before the last request.
+             */
+            last_seen: string;
+            /** @description true: a one-time link that has not been used. */
+            link?: boolean;
+            /** @enum {string} */
+            role?: "viewer" | "operator" | "admin";
+            subject: string;
+            tenant?: string;
+            /**
+             * Format: date-time
+             * @description Its latest end.
+             */
+            until: string;
+            user_agent?: string;
+        };
         Burst: {
             /**
              * Format: sluice-rate
@@ -5510,6 +5867,11 @@ export interface components {
             streams: {
                 [key: string]: number;
             } | null;
+        };
+        EndedSessions: {
+            ended: number;
+            /** @description Nodes that did not confirm it. They follow when they are back. */
+            missing?: string[];
         };
         EndpointTraffic: {
             operation?: string;

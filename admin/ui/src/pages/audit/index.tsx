@@ -7,7 +7,7 @@ import "./audit.css";
 
 type Entry = Schema<"AuditEntry">;
 
-const kinds = ["tenant", "tier", "key", "ban", "bypass", "address-list", "security-rule", "alert-rule", "silence", "configuration", "capture", "session", "gossip-key"];
+const kinds = ["tenant", "tier", "key", "ban", "bypass", "address-list", "security-rule", "alert-rule", "silence", "configuration", "capture", "session", "user-session", "operator-session", "session-secret", "gossip-key"];
 
 /** The pages of kinds in the audit log. */
 const places: Record<string, string> = { tenant: "/tenants", tier: "/tiers", key: "/keys" };
@@ -75,6 +75,8 @@ const verbs: Record<string, string> = { PUT: "set", PATCH: "change", DELETE: "de
 /** Describes an operation: suspend tenant, delete ban. */
 function deed({ action, kind = "", before, after }: Entry): string {
   const [method = "", path = ""] = action.split(" ");
+  if (kind === "session-secret") return "renew the secret of sessions";
+  if (kind.endsWith("-session")) return method === "DELETE" ? "end a session" : "end sessions";
   if (kind === "session") return method === "DELETE" ? "sign out" : path.endsWith(":link") ? "create a sign-in link" : "sign in";
   if (path.endsWith("tenants:change") && (before ?? after)) return `${after ? "set" : "delete"} ${kind}`;
   if (method === "DELETE" && path.endsWith("/raise")) return `end the raise of ${kind}`;

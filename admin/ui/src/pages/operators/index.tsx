@@ -2,6 +2,7 @@ import { useHref } from "../../address";
 import { api, ok } from "../../api/client";
 import { Loaded, Time, useLoad } from "../../kit";
 import { Piece, Yaml } from "../routes/configure";
+import { OperatorSessions } from "../tenants/sessions";
 import { Person } from "./person";
 
 const roles = [
@@ -35,6 +36,7 @@ export function Operators() {
         <header><h2>Add an administrator, or change a role</h2></header>
         <Loaded of={config} lines={6}>{(c) => <HowTo provider={(c as { admin?: { oidc?: Provider } }).admin?.oidc} />}</Loaded>
       </section>
+      <OperatorSessions />
       <section class="tenant-part">
         <header><h2>Who has signed in or changed something</h2></header>
         <Loaded of={seen} lines={3}>

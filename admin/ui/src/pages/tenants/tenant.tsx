@@ -11,6 +11,7 @@ import { ChangeLimits, RouteLimit, Suspend } from "./change";
 import { Traffic } from "./history";
 import { Changes, Events, Requests } from "./lately";
 import { endRaise, RaiseLimit, Raises, Refusals, useApplied, useRefusers, type Refuser } from "./raise";
+import { TenantSessions } from "./sessions";
 import { UsageReport } from "./usage";
 
 type Tenant = Schema<"Tenant">;
@@ -93,6 +94,7 @@ export function OneTenant({ id }: { id: string }) {
       <UsageReport tenant={id} />
       <TenantKeys tenant={id} />
       <TenantDomains tenant={id} />
+      <TenantSessions tenant={id} />
       <Requests tenant={id} />
       <Events tenant={id} />
       <Changes key={t?.revision} tenant={id} />

@@ -1,0 +1,142 @@
+package admin
+
+import (
+	"cmp"
+	"time"
+
+	"sluice/login/session"
+)
+
+// BrowserSession is a session of a user or an operator, or an operator's link that has not been used.
+type BrowserSession struct {
+	ID          string    `json:"id"`
+	Application string    `json:"application,omitempty"`
+	Tenant      string    `json:"tenant,omitempty"`
+	Subject     string    `json:"subject"`
+	Name        string    `json:"display_name,omitempty"`
+	Role        string    `json:"role,omitempty"`
+	Link        bool      `json:"link,omitempty"`
+	Current     bool      `json:"current,omitempty"` // the caller's own
+	Address     string    `json:"address"`
+	Agent       string    `json:"user_agent,omitempty"`
+	Began       time.Time `json:"began"`
+	LastSeen    time.Time `json:"last_seen"`
+	Until       time.Time `json:"until"`
+}
+
+// EndedSessions is the result of ending several sessions.
+type EndedSessions struct {
+	Ended   int      `json:"ended"`
+	Missing []string `json:"missing,omitempty"` // nodes that did not confirm it
+}
+
+// sessionFilter selects sessions. Empty members select all.
+type sessionFilter struct {
+	Tenant      string `json:"tenant,omitempty"`
+	Subject     string `json:"subject,omitempty"`
+	Application string `json:"application,omitempty"`
+	id          string
+}
+
+// sessionListRoutes adds the calls to see and end sessions. They do not need the database.
+func (s *Server) sessionListRoutes() {
+	users := sessionKind{"user-session", (*session.Record).OfUser}
+	s.viewer("GET /api/v1/sessions", users.list)
+	s.operator("DELETE /api/v1/sessions/{id}", users.endOne)
+	s.operator("POST /api/v1/sessions:end", users.endSome)
+	operators := sessionKind{"operator-session", func(r *session.Record) bool {
+		return !r.OfUser() && r.Role != RoleNone.String()
+	}}
+	s.viewer("GET /api/v1/operator-sessions", operators.list)
+	s.admin("DELETE /api/v1/operator-sessions/{id}", operators.endOne)
+	s.admin("POST /api/v1/operator-sessions:end", operators.endSome)
+	s.admin("POST /api/v1/sessions:renew-secret", s.renewSessionSecret)
+}
+
+// sessionKind is the sessions of users, or those of operators.
+type sessionKind struct {
+	name string // in the audit log
+	has  func(*session.Record) bool
+}
+
+// find returns the sessions of the whole cluster that a filter selects.
+func (k sessionKind) find(c *call, f sessionFilter) []*session.Record {
+	store := c.s.deps.Sessions.Store
+	store.CatchUp(c.r.Context())
+	return store.List(func(r *session.Record) bool {
+		return k.has(r) && cmp.Or(f.id, r.ID) == r.ID && cmp.Or(f.Tenant, r.Tenant) == r.Tenant &&
+			cmp.Or(f.Application, r.App) == r.App && (f.Subject == "" || f.Subject == r.Subject || f.Subject == r.Name)
+	})
+}
+
+func (c *call) browserSession(r *session.Record) BrowserSession {
+	b := BrowserSession{
+		ID: r.ID, Tenant: r.Tenant, Subject: r.Subject, Name: r.Name, Role: r.Role, Link: r.App == session.Links,
+		Current: c.session != nil && c.session.Record().ID == r.ID, Address: r.Address, Agent: r.Agent,
+		Began: r.Began.Truncate(time.Second), LastSeen: r.Seen.Truncate(time.Second), Until: r.Until.Truncate(time.Second),
+	}
+	if r.OfUser() {
+		b.Application = r.App
+	}
+	return b
+}
+
+func (k sessionKind) list(c *call) error {
+	p, err := c.page("began")
+	if err != nil {
+		return err
+	}
+	var items []BrowserSession
+	f := sessionFilter{Tenant: c.query("tenant"), Subject: c.query("subject"), Application: c.query("application")}
+	for _, r := range k.find(c, f) {
+		items = append(items, c.browserSession(r))
+	}
+	return c.ok(struct {
+		list[BrowserSession]
+		Total int `json:"total"`
+	}{paginate(items, p, func(b BrowserSession) []string { return []string{sortable(b.Began), b.ID} }), len(items)})
+}
+
+func (k sessionKind) endOne(c *call) error {
+	id := c.path("id")
+	c.setSubject(k.name, id)
+	found := k.find(c, sessionFilter{id: id})
+	if len(found) == 0 {
+		return notFound("session", id)
+	}
+	c.s.deps.Sessions.Store.End(c.r.Context(), found)
+	was := found[0]
+	c.recordChange(k.name, id, sessionFilter{Tenant: was.Tenant, Subject: was.Subject, Application: was.App}, nil)
+	return c.noContent()
+}
+
+func (k sessionKind) endSome(c *call) error {
+	var body struct {
+		sessionFilter
+		All    bool
+		Reason string
+	}
+	if err := c.decode(&body); err != nil {
+		return err
+	}
+	c.entry.Reason = body.Reason
+	if body.All == (body.sessionFilter != sessionFilter{}) {
+		return invalid(Fault{Pointer: "#/all", Detail: "Say whose sessions to end, or set all: true for everybody's."})
+	}
+	found := k.find(c, body.sessionFilter)
+	result := EndedSessions{len(found), c.s.deps.Sessions.Store.End(c.r.Context(), found)}
+	c.recordChange(k.name, cmp.Or(body.Subject, body.Tenant, body.Application), body.sessionFilter, result)
+	return c.ok(result)
+}
+
+func (s *Server) renewSessionSecret(c *call) error {
+	var body struct{ Reason string }
+	if err := c.decode(&body); err != nil {
+		return err
+	}
+	c.entry.Reason = body.Reason
+	all := sessionKind{has: func(*session.Record) bool { return true }}.find(c, sessionFilter{})
+	result := EndedSessions{len(all), s.deps.Sessions.Store.RenewSecret(c.r.Context())}
+	c.recordChange("session-secret", "", nil, result)
+	return c.ok(result)
+}

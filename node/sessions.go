@@ -1,0 +1,60 @@
+package node
+
+import (
+	"context"
+	"path/filepath"
+	"time"
+
+	"sluice/cluster/query"
+	"sluice/conf"
+	"sluice/login"
+	"sluice/login/session"
+	"sluice/node/member"
+	"sluice/node/upgrade"
+)
+
+// newLogins opens the sessions of browsers, those of users and of operators, and connects them with the cluster.
+func (a *app) newLogins(doc *conf.Document) (s *login.Service, err error) {
+	s = &login.Service{Log: a.log}
+	o := session.Options{
+		Path: filepath.Join(doc.Node.DataDir, "sessions.log"), Node: doc.Node.Name, Log: a.log,
+		Successor: a.chain.HasPredecessor(), Watch: func(ctx context.Context) { a.gateway.EndBarredSessions(ctx) },
+	}
+	if doc.Cluster != nil {
+		o.Peers = sessionPeers{member.AddTopic(a.gossip, query.Options[session.Question, session.Answer]{
+			Name: "sessions", Timeout: 2 * time.Second, // a busy member must not count as one that is gone
+			Local: func(ctx context.Context, q *session.Question) *session.Answer { return s.Store.Answer(ctx, q) },
+		})}
+	}
+	s.Store, err = session.New(o)
+	return s, err
+}
+
+// sessionPeers implements [session.Peers].
+type sessionPeers struct {
+	topic *query.Topic[session.Question, session.Answer]
+}
+
+func (p sessionPeers) Names() (names []string) {
+	for _, m := range p.topic.Others() {
+		names = append(names, m.Name)
+	}
+	return names
+}
+
+func (p sessionPeers) Ask(ctx context.Context, name string, q *session.Question) (a *session.Answer) {
+	for _, m := range p.topic.Others() {
+		if m.Name == name && a == nil {
+			a, _ = p.topic.AskOne(ctx, m, q) // its only error is that there is no answer
+		}
+	}
+	return a
+}
+
+func sessionsPart(s *session.Store) upgrade.Part {
+	return upgrade.Part{
+		Name: "sessions", Optional: true,
+		Export:  func(send func([]byte) error) error { return send(s.Pause()) },
+		Restore: s.Restore, Resume: s.Resume, HandedOver: s.HandedOver,
+	}
+}
