@@ -13,6 +13,7 @@ type Request struct {
 	*http.Request
 	Scheme, Host string
 	Client       netip.Addr
+	Tenant       string // whose domain the host is; "": nobody's
 	// Page says that the client would rather have HTML than JSON.
 	Page bool
 	// Foreign says that a page has sent the request which may not act for the person.

@@ -122,7 +122,7 @@ func (a *App) begin(r *Request, at *Attempt) *Reply {
 		}
 	}
 	request := at.Begin(r.Context(), a.service.Store, a.name, key, a.callbackURL(r))
-	request.Parameters = a.parameters(at)
+	request.Parameters = a.parameters(r, at)
 	address, err := a.provider.Authorize(r.Context(), request)
 	if err != nil {
 		a.warn("login_failed", "browsers cannot log in", err)
@@ -134,10 +134,13 @@ func (a *App) begin(r *Request, at *Attempt) *Reply {
 func (a *App) callbackURL(r *Request) string { return r.absolute(a.conf.Path + "/callback") }
 
 // parameters returns the further parameters of an attempt. The browser cannot replace those of the configuration.
-func (a *App) parameters(at *Attempt) url.Values {
+func (a *App) parameters(r *Request, at *Attempt) url.Values {
 	all := url.Values{}
 	for name := range at.Parameters {
 		all.Set(name, at.Parameters.Get(name))
+	}
+	if strings.HasPrefix(r.Tenant, "org_") { // a tenant's domain logs in to its organization of Auth0
+		all.Set("organization", r.Tenant)
 	}
 	for name, value := range a.conf.Parameters {
 		all.Set(name, value)
@@ -221,7 +224,7 @@ func (a *App) redeem(r *Request, at *Attempt, key string, q url.Values) (*conten
 		return nil, nil, err
 	}
 	request := at.Request(key, a.callbackURL(r))
-	request.Parameters = a.parameters(at)
+	request.Parameters = a.parameters(r, at)
 	tokens, err := a.provider.Redeem(r.Context(), request, q.Get("code"))
 	if err != nil {
 		return nil, nil, err
@@ -268,6 +271,6 @@ func (a *App) describe(r *Request) *Reply {
 		"permissions": append([]string{}, g.Identity.Permissions...),
 		"name":        claims["name"], "email": claims["email"], "picture": claims["picture"],
 		"idle_until": rec.IdleUntil().Truncate(time.Second), "until": rec.Until.Truncate(time.Second),
-		"logout_url": a.conf.Path + "/logout",
+		"logout_url": a.LogoutPath(),
 	}}
 }

@@ -253,6 +253,11 @@ func TestOrganizationsOfAuth0(t *testing.T) {
 	b.fails(b.open(b.atProvider(&changed)), "not for the organization")
 	b.arrives(b.open(b.atProvider(reply)), "/")
 
+	atDomain := b.request("GET", "/oauth2/login?organization=org_b", "")
+	atDomain.Tenant = "org_c"
+	if to := b.send(atDomain).URL; !strings.Contains(to, "organization=org_c") {
+		t.Errorf("a tenant's domain logs in at %s", to)
+	}
 	back := b.atProvider(b.open("/oauth2/login?organization=org_b"))
 	b.arrives(b.open(back), "/")
 	b.arrives(b.open(back), "/")

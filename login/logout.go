@@ -15,6 +15,9 @@ import (
 // revocationTime is how long a log-out waits for the provider.
 const revocationTime = 3 * time.Second
 
+// LogoutPath returns the path that logs out.
+func (a *App) LogoutPath() string { return a.conf.Path + "/logout" }
+
 // logout ends the session here, whether or not the provider answers.
 func (a *App) logout(r *Request) *Reply {
 	script := !r.Page && (r.Method == http.MethodPost || r.Header.Get("Sec-Fetch-Dest") == "empty")
@@ -24,7 +27,7 @@ func (a *App) logout(r *Request) *Reply {
 		}
 		return &Reply{
 			Kind: Notice, Title: "Do you want to log out?", Detail: "Another site has sent you here.",
-			URL: a.conf.Path + "/logout", LinkText: "Log out",
+			URL: a.LogoutPath(), LinkText: "Log out",
 		}
 	}
 	var hint string

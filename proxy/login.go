@@ -83,6 +83,11 @@ func (req *request) beginVisit(app *loginApp) *visit {
 	*req.visit = visit{app: app, request: login.Request{
 		Request: req.r, Scheme: req.origin.scheme, Host: req.origin.host, Client: req.origin.client,
 	}}
+	if domains := req.handler.gateway.deps.Domains; !domains.Empty() {
+		if d, ok := domains.Find(req.origin.host); ok {
+			req.visit.request.Tenant = d.Visitor.Tenant
+		}
+	}
 	return req.visit
 }
 
@@ -173,6 +178,19 @@ func (req *request) useSession() error {
 	return nil
 }
 
+// hasSession reports whether the request has a session that counts for its route.
+func (req *request) hasSession() bool {
+	return req.visit != nil && req.visit.session != nil && req.route != nil && req.route.login == req.visit.app
+}
+
+// nextStep returns the link on the page of a refusal. A person who is logged in with the wrong account needs a way out.
+func (req *request) nextStep(ref *refusal) link {
+	if (ref.code == codeForbidden || ref.code == codeTenantMismatch) && req.hasSession() {
+		return link{req.visit.app.LogoutPath(), "Log out"}
+	}
+	return ref.link
+}
+
 // demandLogin answers a request without a credential for a route that accepts sessions.
 func (req *request) demandLogin() *refusal {
 	v := req.beginVisit(req.route.login)
@@ -254,7 +272,7 @@ func (req *request) sendReply(reply *login.Reply) *refusal {
 // keepPrivate keeps shared caches from storing a service's answer to a session. They do not store answers to requests
 // with Authorization unless the service allows it (RFC 9111 §3.5), but have seen only a cookie.
 func (req *request) keepPrivate(h http.Header) {
-	if req.visit == nil || req.identity == nil || req.visit.session == nil {
+	if !req.hasSession() {
 		return
 	}
 	given := h["Cache-Control"]

@@ -180,7 +180,7 @@ func (g *Gateway) refuse(req *request, ref *refusal) {
 	case protocol != notRPC:
 		req.bytesOut += int64(protocol.refuse(req.w, media, row.status, req.rpcStatus(row.status), p.Detail))
 	case page != nil:
-		req.bytesOut += int64(page.write(req.w, &p, retry, ref.link, head))
+		req.bytesOut += int64(page.write(req.w, &p, retry, req.nextStep(ref), head))
 	default:
 		req.bytesOut += int64(p.Write(req.w, head))
 	}

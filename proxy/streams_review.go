@@ -77,7 +77,7 @@ func (n *reviewBasis) endReason(req *request, now time.Time) (why *streamEnd, un
 			until = k.PreviousUntil // the stream may use the key from before the rotation
 		}
 	}
-	if v := req.visit; v != nil && v.session != nil && req.identity != nil {
+	if v := req.visit; req.hasSession() {
 		var grant *login.Grant
 		if grant, until = v.app.Keep(v.session, now); grant == nil || !grant.Identity.HasAll(req.route.require) {
 			return endSession, until

@@ -87,7 +87,9 @@ func TestBrowserLoginOnRoutes(t *testing.T) {
 		}
 	}
 	c.Get("/maybe/public/headers", wantsPage).Want(200)
-	c.Get("/admin/x", wantsPage, session).Want(403) // another log-in would be a loop
+	if r := c.Get("/admin/x", wantsPage, session).Want(403); !strings.Contains(string(r.Body), `"/oauth2/logout"`) {
+		t.Errorf("without the permission, there is no way out: %s", r.Body)
+	}
 	c.Get("/api/me", session, with("Host", "staff.example")).Want(401)
 	c.Get("/api/me", with("Cookie", strings.Replace(cookie, "portal", "staff", 1)), with("Host", "staff.example")).Want(401)
 	c.Get("/api/me", session, testkit.Bearer("a.b.c")).Want(401)
