@@ -1,6 +1,8 @@
 package proxy
 
 import (
+	"bytes"
+	"compress/gzip"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -179,6 +181,35 @@ func TestAnAuthorizerDecidesAboutAllOfARequest(t *testing.T) {
 		if a := g.do("POST", "/x", body); a.StatusCode != 413 || g.asked() != nil {
 			t.Errorf("a longer body: %d", a.StatusCode)
 		}
+	}
+}
+
+func TestOPAGetsAPackedBodyUnpacked(t *testing.T) {
+	g := newAsking(t, `protocol: opa, path: /v1/data/p, body: 1KiB, set_headers: {X-Body: '{{"result": true}'}`, "")
+	for text, want := range map[string]int{`{"n":1}`: 200, strings.Repeat(" ", 2<<10) + "{}": 413} {
+		var packed bytes.Buffer
+		w := gzip.NewWriter(&packed)
+		io.WriteString(w, text)
+		w.Close()
+		a, asked := g.do("POST", "/", &packed, "Content-Encoding: gzip"), g.asked()
+		if a.StatusCode != want || want == 200 && !strings.Contains(asked[0].body, `"parsed_body":`+text) {
+			t.Errorf("%d bytes: got %d after %v, want %d", len(text), a.StatusCode, asked, want)
+		}
+	}
+}
+
+func TestAWebSocketGetsTheAuthorizersCookie(t *testing.T) {
+	decider, _ := counting(t, func(w http.ResponseWriter, r *http.Request) {
+		if w.Header().Set("Set-Cookie", "s=1"); r.Header["Upgrade"] != nil {
+			w.WriteHeader(http.StatusBadRequest)
+		}
+	})
+	g := newFixture(t, http.HandlerFunc(upgrading), fmt.Sprintf(`  decider: {upstreams: [%q]}
+authorizers: {sso: {service: decider, cookies: [s]}}
+routes: [{path: /*, service: app, auth: none, authorizer: sso}]
+`, decider))
+	if a := g.dial("/socket"); a.StatusCode != 101 || a.Header.Get("Set-Cookie") != "s=1" {
+		t.Errorf("got %d with %v", a.StatusCode, a.Header)
 	}
 }
 

@@ -137,11 +137,11 @@ func (c *clientFields) Hides(name string) bool {
 func (req *request) checkRule(readings []reading) *refusal {
 	d, in := req.route.deciders, &req.decided.input
 	*in = rule.Input{
-		Tenant: req.tenant, Tier: req.tierName(), Claims: req.identity.Claims(),
 		Host: bareHost(req.origin.host), Header: req.r.Header, Hidden: (*clientFields)(req),
 	}
-	if id := req.identity; id != nil {
-		in.Subject, in.Permissions = id.Subject, id.Permissions
+	if id := req.identity; !id.Anonymous() { // a visitor of a tenant's domain has a tenant, but has not proved it
+		in.Tenant, in.Tier, in.Subject = req.tenant, req.tierName(), id.Subject
+		in.Permissions, in.Claims = id.Permissions, id.Claims()
 	}
 	req.decided.Rule = d.ruleText
 	for i, r := range readings {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/auth"
 	"sluice/conf/conftest"
 	"sluice/internal/issuer"
 )
@@ -80,6 +81,16 @@ routes:
 	if p := a.problem(t); !strings.HasSuffix(p.Type, "denied") || strings.Contains(a.body, "org_id") ||
 		!strings.Contains(a.Header.Get(explainHeader), `rule refused it: claims.org_id`) {
 		t.Errorf("got %s, explained by %s", a.body, a.Header.Get(explainHeader))
+	}
+}
+
+func TestAVisitorOfATenantsDomainIsNoTenantForARule(t *testing.T) {
+	g := newFixture(t, http.HandlerFunc(seen), "routes: [{path: /*, service: app, auth: optional, allow: tenant == 'acme'}]")
+	g.deps.Domains = new(auth.Domains)
+	g.deps.Domains.Change(map[string]string{"shop.test": "acme"}, nil)
+	member := g.get("/", "Host: shop.test", "Authorization: "+g.token(issuer.Claims{Tenant: "acme"}))
+	if visitor := g.get("/", "Host: shop.test"); visitor.StatusCode != 403 || member.StatusCode != 200 {
+		t.Errorf("a visitor gets %d, a member %d", visitor.StatusCode, member.StatusCode)
 	}
 }
 
