@@ -36,6 +36,8 @@ type Route struct {
 	Answer     *OwnAnswer        `json:"answer,omitempty"`  // absent: a service answers
 	Auth       string            `json:"auth"`
 	Require    []string          `json:"require,omitempty"` // permissions
+	Authorizer string            `json:"authorizer,omitempty"`
+	Rule       string            `json:"rule,omitempty"` // allow, with the names of its variables
 	Limit      *RouteLimit       `json:"limit,omitempty"`
 	Cost       int64             `json:"cost"`
 	CostFrom   string            `json:"cost_from,omitempty"`

@@ -173,6 +173,8 @@ components:
         answer: {$ref: "#/components/schemas/OwnAnswer"}
         auth: {enum: [required, optional, none]}
         require: {type: array, items: {type: string}, description: Permissions that callers need.}
+        authorizer: {type: string, description: The authorizer that is asked about each request.}
+        rule: {type: string, description: The rule in CEL that must allow a request.}
         limit:
           type: object
           required: [requests, by]

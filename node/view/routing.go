@@ -99,6 +99,7 @@ func routeOf(doc *conf.Document, i int) admin.Route {
 		Host: c.Hosts.String(), Path: c.Path, Methods: c.Methods, Headers: doc.PublicHeaders(fmt.Sprintf("routes[%d].headers", i), c.Headers),
 		Tenants: c.Tenants, Tiers: c.Tiers, Service: c.Service, Auth: cmp.Or(c.Auth, "required"),
 		Require: c.Require, Cost: c.Cost.Each, MaxBody: int64(c.MaxBody), Strip: c.Strip, Firewall: doc.WAF.Mode,
+		Authorizer: c.Authorizer, Rule: doc.Written(fmt.Sprintf("routes[%d].allow", i), c.Allow),
 		Deny: prefixTexts(c.IP.Deny), Allow: prefixTexts(c.IP.Allow),
 		TimeoutMS: milliseconds(cmp.Or(c.Timeout, doc.Services[c.Service].Timeout.Request).Std()),
 	}

@@ -6257,6 +6257,8 @@ export interface components {
             answer?: components["schemas"]["OwnAnswer"];
             /** @enum {unknown} */
             auth: "required" | "optional" | "none";
+            /** @description The authorizer that is asked about each request. */
+            authorizer?: string;
             /** @description Whether responses are compressed. */
             compress?: boolean;
             cors_origins?: string[];
@@ -6308,6 +6310,8 @@ export interface components {
             require?: string[];
             /** @description What the route changes in responses of the service. */
             response_changes?: ("body" | "cookies" | "headers" | "location" | "status")[];
+            /** @description The rule in CEL that must allow a request. */
+            rule?: string;
             /** @description Empty: the gateway answers. */
             service: string;
             /** @description Other services for some callers. */

@@ -121,10 +121,13 @@ export const quotas: Record<Route["auth"], string> = {
 };
 
 export function Callers({ of: r }: { of: Route }) {
+  const deciders = [r.authorizer, r.rule && "a rule"].filter(Boolean).join(" and ");
+  const open = r.auth !== "required" && deciders !== "";
   const only = [...(r.tenants ?? []), ...(r.tiers ?? []).map((t) => `tier ${t}`)];
   return (
     <>
-      {only.length > 0 ? <Badge state="info">{only.length > 3 ? `${exact(only.length)} tenants and tiers` : only.join(", ")}</Badge> : callers[r.auth]}
+      {only.length > 0 ? <Badge state="info">{only.length > 3 ? `${exact(only.length)} tenants and tiers` : only.join(", ")}</Badge> : open ? `allowed by ${deciders}` : callers[r.auth]}
+      {deciders && (only.length > 0 || !open) && <small class="below">allowed by {deciders}</small>}
       {r.require && <small class="below">needs {r.require.join(", ")}</small>}
     </>
   );
