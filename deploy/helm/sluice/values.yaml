@@ -36,6 +36,14 @@ existingConfigMap: ""
 # keeps its content. Tools that only render the chart, such as Argo CD, need one of your own.
 existingSecret: ""
 
+# Whether other pods must call the admin API with TLS. The certificate is admin.crt, with admin.key, in the Secret above.
+# Absent: true for a new release without existingSecret.
+# adminTLS: true
+
+# Networks whose X-Forwarded-For the default listener trusts, such as that of an ingress controller's pods. Absent: none
+# for a new release without existingSecret and ingress; else all private networks, if the service is a ClusterIP.
+# trustedProxies: [10.244.0.0/16]
+
 # More variables for ${NAME} in the configuration, such as the URL of PostgreSQL or the password of Redis.
 extraEnv: [] # [{name: DATABASE_URL, valueFrom: {secretKeyRef: {name: postgres, key: url}}}]
 envFrom: [] # [{secretRef: {name: sluice-env}}]

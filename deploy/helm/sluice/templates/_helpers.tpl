@@ -43,8 +43,9 @@ sluice.dev/{{ ternary "gateway-controller" .Values.gatewayAPI.className (eq .Val
 {{- end }}
 {{- $_ := unset ($given.node | default dict) "name" }}{{/* each pod has its own */}}
 {{- $listener := dict "address" ":8080" }}
-{{- if include "sluice.internal" . }}
-  {{- $_ := set $listener "trusted_proxies" (list "10.0.0.0/8" "172.16.0.0/12" "192.168.0.0/16" "100.64.0.0/10" "fc00::/7") }}
+{{- $private := list "10.0.0.0/8" "172.16.0.0/12" "192.168.0.0/16" "100.64.0.0/10" "fc00::/7" }}
+{{- with ternary .Values.trustedProxies $private (empty (include "sluice.trustsPrivate" .)) }}
+  {{- $_ := set $listener "trusted_proxies" . }}
   {{- $_ := set $listener "trusted_headers" (list "X-Forwarded-For" "X-Forwarded-Proto") }}
 {{- end }}
 {{- range $given.listeners }}
@@ -54,6 +55,9 @@ sluice.dev/{{ ternary "gateway-controller" .Values.gatewayAPI.className (eq .Val
   {{- end }}
 {{- end }}
 {{- $defaults := dict "listeners" (list $listener) "admin" (dict "token" "${SLUICE_ADMIN_TOKEN}") }}
+{{- if include "sluice.adminTLS" . }}
+  {{- $_ := set $defaults.admin "tls" (dict "cert" "/etc/admin-tls/admin.crt" "key" "/etc/admin-tls/admin.key") }}
+{{- end }}
 {{- $own := dict "admin" (dict "address" "${POD_IP}:9090") "node" (dict
   "data_dir" "/data"
   "drain_delay" (printf "%ds" (int .Values.drain.delaySeconds))

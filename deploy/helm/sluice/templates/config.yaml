@@ -1,6 +1,6 @@
 {{- if not .Values.existingConfigMap }}
 # Changes reach the pods within about a minute, and apply without a restart.
-{{- if include "sluice.internal" . }}
+{{- if include "sluice.trustsPrivate" . }}
 # trusted_proxies are those that may set a client's address: the pods of the ingress controller. These are all private
 # networks; use the pods' own network if you know it or it is a public one.
 {{- end }}

@@ -65,6 +65,9 @@ spec:
             # The whole folder: with subPath, changes would not arrive.
             - {name: config, mountPath: /etc/sluice, readOnly: true}
             - {name: data, mountPath: /data}
+            {{- if include "sluice.adminTLS" . }}
+            - {name: admin-tls, mountPath: /etc/admin-tls, readOnly: true}
+            {{- end }}
             {{- range $i, $secret := .Values.tlsSecrets }}
             - {name: tls-{{ $i }}, mountPath: /etc/tls/{{ $secret }}, readOnly: true}
             {{- end }}
@@ -73,6 +76,12 @@ spec:
             {{- end }}
       volumes:
         - {name: config, configMap: {name: {{ .Values.existingConfigMap | default $name }}}}
+        {{- if include "sluice.adminTLS" . }}
+        - name: admin-tls
+          secret:
+            secretName: {{ include "sluice.secret" . }}
+            items: [{key: admin.crt, path: admin.crt}, {key: admin.key, path: admin.key}]
+        {{- end }}
         {{- if not .Values.persistence.enabled }}
         - {name: data, emptyDir: {}}
         {{- end }}

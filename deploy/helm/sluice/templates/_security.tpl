@@ -1,0 +1,23 @@
+{{/*
+Not empty for a release that gets the closed defaults: TLS for the admin API, and no trust in other pods. A release
+that was installed without them must go on working, and its Secret has no mark. With existingSecret nobody can tell,
+because tools that only render the chart take every upgrade for an installation.
+*/}}
+{{- define "sluice.closedDefaults" -}}
+{{- if not .Values.existingSecret }}
+  {{- $old := lookup "v1" "Secret" .Release.Namespace (include "sluice.name" .) }}
+  {{- if or (not $old) (dig "metadata" "annotations" "sluice/defaults" "" $old) }}yes{{ end }}
+{{- end }}
+{{- end }}
+
+{{- define "sluice.adminTLS" -}}
+{{- if kindIs "bool" .Values.adminTLS }}{{ if .Values.adminTLS }}yes{{ end }}
+{{- else }}{{ include "sluice.closedDefaults" . }}{{ end }}
+{{- end }}
+
+{{/* Not empty when all private networks may set a client's address, because nobody has said where the proxies are. */}}
+{{- define "sluice.trustsPrivate" -}}
+{{- if and (not (kindIs "slice" .Values.trustedProxies)) (include "sluice.internal" .) }}
+  {{- if or .Values.ingress.enabled (not (include "sluice.closedDefaults" .)) }}yes{{ end }}
+{{- end }}
+{{- end }}
