@@ -24,7 +24,7 @@ DECISIONS ?= 10000000
 
 .PHONY: help
 help: ## List these targets.
-	@awk 'BEGIN {FS = ":.*## "; print "sluice: make TARGET\n"} /^[a-z0-9-]+:.*## / {printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk 'BEGIN {FS = ":.*## "; print "sluice: make TARGET\n"} /^[a-z0-9-]+:.*## / {printf "  %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: build
 build: ## Build bin/sluice (static, with the recorded profile).
@@ -74,6 +74,20 @@ chart: $(HELM) ## Check the Helm chart, and write deploy/kubernetes/sluice.yaml 
 	  $(HELM) template sluice $(CHART) --values $(MANIFEST_VALUES); } >$(MANIFEST).new
 	$(BIN)/check-objects -over deploy/helm/check/released.yaml <$(MANIFEST).new
 	mv $(MANIFEST).new $(MANIFEST)
+
+# KUBE_BIN is a folder with the programs of Kubernetes, if they are not on PATH. The tests say which they need.
+conformance conformance-drills: export PATH := $(if $(KUBE_BIN),$(abspath $(KUBE_BIN)):)$(PATH):/usr/sbin:/sbin
+conformance conformance-drills: export SLUICE_TEST_BINARY = $(TESTED)
+IN_CLUSTER = $(GO) test -C test/conformance -count=1 -v -timeout 40m
+
+.PHONY: conformance
+conformance: tested ## Run the Gateway API's official suite in a Kubernetes cluster on this machine, and write conformance-report.yaml (needs root).
+	$(IN_CLUSTER) -run TestConformance . -report-output $(CURDIR)/conformance-report.yaml -version $(VERSION) \
+	  -organization sluice -project sluice -url https://sluice.example -contact CONTRIBUTING.md
+
+.PHONY: conformance-drills
+conformance-drills: tested ## In such a cluster: the chart's rights and policies, a pod that stops, and faults under load with 1,000 routes.
+	$(IN_CLUSTER) -skip TestConformance .
 
 # The node modules of the web UI, in the versions of its lock file.
 MODULES := admin/ui/node_modules/.package-lock.json
