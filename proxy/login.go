@@ -95,8 +95,8 @@ func (req *request) beginVisit(app *loginApp) *visit {
 func (req *request) matchLogin() bool {
 	for _, app := range req.snapshot.logins {
 		endpoint := app.Endpoint(req.path)
-		if endpoint != "" && app.hosts.Match(req.origin.host, "/", http.MethodGet, nil, &req.match) == router.Found {
-			req.match.Reset()
+		// Not with req.match, which may be in the scope of a Gateway's listener.
+		if endpoint != "" && app.hosts.Match(req.origin.host, "/", http.MethodGet, nil, new(router.Match)) == router.Found {
 			req.beginVisit(app).endpoint, req.record.Route = endpoint, strings.Clone(req.path)
 			return true
 		}

@@ -7,9 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"os"
 	"path"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -91,20 +89,4 @@ func (m *apiServerMock) allRoutesHaveStatus() error {
 		}
 	}
 	return nil
-}
-
-// processorTime returns the time that a process has run, from the scheduler's counts for its threads.
-func processorTime(t *testing.T, pid int) (sum time.Duration) {
-	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid))
-	for _, file := range files {
-		var ran time.Duration
-		if text, err := os.ReadFile(file); err == nil {
-			fmt.Sscan(string(text), &ran)
-		}
-		sum += ran
-	}
-	if sum == 0 {
-		t.Fatal("the kernel does not count the time of threads")
-	}
-	return sum
 }

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"sluice/internal/issuer"
 	"sluice/internal/testkit"
 )
 
@@ -22,7 +23,7 @@ const gatewayAPIConfig = `
 node: {data_dir: "{{.Data}}"}
 listeners: [{address: "{{.Listen}}"}]
 admin: {address: "{{.Admin}}", token: ` + operatorOfMock + `}
-auth: {api_keys: {}}
+auth: {logins: {portal: {issuer: "{{.Issuer}}", client_id: web}}}
 routes: [{path: /file, respond: "{{.Text}}"}]
 kubernetes:
   pods: {app: sluice}
@@ -63,7 +64,17 @@ const operatorOfMock = "operator-token-of-this-test"
 // mockSettings returns the variables of gatewayAPIConfig.
 func mockSettings(t *testing.T, api *apiServerMock) map[string]any {
 	bind := fmt.Sprintf("127.77.%d.%d", rand.N(256), 1+rand.N(254))
-	return map[string]any{"Data": t.TempDir(), "API": api.URL, "Account": api.dir, "Bind": bind, "Text": "one"}
+	provider := httptest.NewUnstartedServer(nil)
+	tokens, err := issuer.New(issuer.Options{URL: "http://" + provider.Listener.Addr().String() + "/"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	provider.Config.Handler = tokens
+	provider.Start()
+	t.Cleanup(provider.Close)
+	return map[string]any{
+		"Data": t.TempDir(), "API": api.URL, "Account": api.dir, "Bind": bind, "Text": "one", "Issuer": tokens.URL(),
+	}
 }
 
 // startOnMock starts a gateway, and returns a client of the port to which the Service of its Gateway leads.
@@ -110,6 +121,7 @@ func TestGatewayAPI(t *testing.T) {
 		client.Get(path).Want(status)
 	}
 	client.Get("/limited").Want(429)
+	client.Get("/oauth2/session").Want(401)
 	g.Client(t).Get("/shop").Want(404)
 	if got := string(client.Get("/healthz").Body); got != "first /v2 {text}" {
 		t.Errorf("/healthz: %q, want the pod's answer", got)
