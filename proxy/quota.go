@@ -3,7 +3,6 @@ package proxy
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"sluice/auth"
@@ -63,12 +62,10 @@ func (g *Gateway) Buckets(tenant, tier string) []Bucket {
 	return list
 }
 
-// Budgets returns those of a tenant's Buckets that count a cost which comes from answers.
-func (g *Gateway) Budgets(tenant, tier string) []Bucket {
-	if snap := g.current.Load(); snap == nil || len(snap.units) == 0 {
-		return nil
-	}
-	return slices.DeleteFunc(g.Buckets(tenant, tier), func(b Bucket) bool { return b.Unit.Name == "" })
+// HasBudgets reports whether any limit counts a cost that comes from answers.
+func (g *Gateway) HasBudgets() bool {
+	snap := g.current.Load()
+	return snap != nil && len(snap.units) > 0
 }
 
 // Bucket returns the bucket of a tenant's quota or, if route is not empty, of its limit on that route. tier is the

@@ -37,7 +37,7 @@ var families = []Family{
 	{"sluice_authorizer_answers_total", typeCounter, []string{"authorizer", "result", "source"}, "Answers of an authorizer: allowed, refused, or failed (none in time, or none that can be used); from the service or from the cache."},
 	{"sluice_authorizer_seconds_total", typeCounter, []string{"authorizer"}, "Total time of waiting for the authorizer; divide it by the answers from the service for the mean."},
 	{"sluice_bans", typeGauge, []string{"kind", "source"}, "Bans in force on this node, by kind of target and by source: operator or detector."},
-	{"sluice_budget_used_ratio", typeGauge, []string{"tenant", "limit"}, "Share of a tenant's budget that the cluster has spent, for limits whose cost comes from the answer. For the tenants with live series."},
+	{"sluice_budget_used_ratio", typeGauge, []string{"tenant", "limit"}, "Share of a tenant's budget that the cluster has spent, for limits whose cost comes from the answer. For the 200 fullest budgets of tenants that the node has seen."},
 	{"sluice_build_info", typeGauge, []string{"version", "revision", "go"}, "Always 1; the labels say what this binary was built from."},
 	{"sluice_capacity", typeGauge, []string{"service"}, "Requests that the service may get at once from this node; only for services with a capacity."},
 	{"sluice_capacity_refused_total", typeCounter, []string{"service", "reason"}, "Requests that got 503 because the service was busy: the queue was full (full), or no place became free in time (late)."},

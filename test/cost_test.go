@@ -282,6 +282,7 @@ alerts: {rules: {budget: "> 90%"}}
 			}
 			shows("amount 0.3, unit USD, held 0.5", "explain", resp.Header.Get("X-Request-Id"))
 			shows("remaining 0.2,", "explain", resp.Header.Get("X-Request-Id"))
+			g.Client(t).Get("/", testkit.Bearer(bearer)).Want(http.StatusOK) // by a new connection, so to the new process
 			shows("acme has spent 9.8 of 10 USD", "alerts", "list")
 			shows("", "tenant", "raise", "acme", "--route", "llm", "--requests", "25", "--for", "1h", "--reason", "launch")
 			awaitUsage(t, g.Config, "acme", `25 USD/1h +9.8 USD +15.2 USD`)

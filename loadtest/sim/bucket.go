@@ -15,6 +15,7 @@ type bucket struct {
 	incarnations uint32
 	tokens       int64
 	runs         []core.Run
+	overdraft    int64
 	waiting      []request
 	refillAt     int64
 	lastUsedNS   int64
@@ -57,6 +58,13 @@ func (p *bucket) Withdraw(n int64) int64 {
 	return k
 }
 
+func (p *bucket) Overdrawn() bool { return p.overdraft > 0 }
+
+func (p *bucket) TakeOverdraft() (reserved, spent int64) {
+	spent, p.overdraft = p.overdraft, 0
+	return 0, spent
+}
+
 func (p *bucket) Standing() bool { return false }
 
 func (p *bucket) IdleFor(now lease.Instant) time.Duration {
@@ -64,7 +72,7 @@ func (p *bucket) IdleFor(now lease.Instant) time.Duration {
 }
 
 func (p *bucket) Release() bool {
-	if len(p.waiting) > 0 || len(p.runs) > 0 {
+	if len(p.waiting) > 0 || len(p.runs) > 0 || p.overdraft > 0 {
 		return false
 	}
 	p.tokens, p.refillAt = 0, 0
@@ -125,15 +133,16 @@ func (p *bucket) spend(now lease.Instant) bool {
 	if p.tokens == 0 || now.MonoNS >= n.node.FenceNS() && !n.w.Bugs.NoFence {
 		return false
 	}
-	p.tokens--
+	local := min(p.tokens, 1+n.w.Overdraw)
+	p.tokens, p.overdraft = p.tokens-local, p.overdraft+1+n.w.Overdraw-local
 	at := p.limit.Stamp(now) + 1
 	if n.w.Bugs.EarlyStamp {
 		at -= core.Stamp(int64(p.limit.Window/5) / int64(p.limit.Tick()))
 	}
 	if k := len(p.runs) - 1; k >= 0 && !p.runs[k].At.Before(at) {
-		p.runs[k].N++
+		p.runs[k].N += uint32(local)
 	} else {
-		p.runs = append(p.runs, core.Run{At: at, N: 1})
+		p.runs = append(p.runs, core.Run{At: at, N: uint32(local)})
 	}
 	p.lastUsedNS = now.MonoNS
 	n.w.admitted(p.key)

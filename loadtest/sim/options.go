@@ -33,6 +33,8 @@ type Options struct {
 	Pause time.Duration // between a window and the next burst
 	// Steady replaces Rate: the requests of each key come at even intervals, for this share of its limit.
 	Steady []float64
+	// Overdraw is how many tokens each admitted request turns out to cost beyond its own.
+	Overdraw int64
 	// Plain are nodes that know no relays, witnesses and bounded leases, like earlier versions, until they are
 	// upgraded.
 	Plain []int

@@ -1,11 +1,14 @@
 package view
 
 import (
+	"cmp"
 	"context"
+	"slices"
+	"time"
 
 	"sluice/internal/decimal"
 	"sluice/limiter"
-	"sluice/telemetry"
+	"sluice/telemetry/lastseen"
 )
 
 // BudgetUse is how much a tenant has spent under a limit whose cost comes from answers.
@@ -13,9 +16,18 @@ type BudgetUse struct {
 	Tenant, Limit string
 	Budget        string // with its unit: 20 USD
 	Share         float64
+
+	tier string // of the tenant's credentials
 }
 
-// BudgetUse returns the budgets of which active tenants had spent something at the last update.
+const (
+	// fullestBudgets is how many budgets alerts and metrics have.
+	fullestBudgets = 200
+	// tenantsPerUpdate is about how many tenants one update looks at. With more, they take turns.
+	tenantsPerUpdate = 2000
+)
+
+// BudgetUse returns the budgets of which the largest shares are spent.
 func (t *Tenancy) BudgetUse() []BudgetUse {
 	if list := t.budgets.Load(); list != nil {
 		return *list
@@ -23,27 +35,51 @@ func (t *Tenancy) BudgetUse() []BudgetUse {
 	return nil
 }
 
-// updateBudgetUse reads the budgets once. When that fails, the last numbers stay.
-func (t *Tenancy) updateBudgetUse(ctx context.Context, live *telemetry.Live) {
+// updateBudgetUse reads the fullest budgets again, and those of the next tenants that this node has seen. When that
+// fails, the last numbers stay.
+func (t *Tenancy) updateBudgetUse(ctx context.Context) {
+	if !t.gateway.HasBudgets() {
+		t.budgets.Store(nil)
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, quotaUseInterval)
 	defer cancel()
-	var all, spent []BudgetUse
+	tiers := map[string]string{}
+	for _, b := range t.BudgetUse() {
+		tiers[b.Tenant] = b.tier
+	}
+	for n := 0; n < lastseen.Parts && len(tiers) < tenantsPerUpdate; n++ {
+		t.budgetPart = (t.budgetPart + 1) % lastseen.Parts
+		for _, seen := range t.seen.Part(t.budgetPart, time.Now()) {
+			tiers[seen.Name] = seen.Tier
+		}
+	}
+	var all []BudgetUse
 	var buckets []limiter.RuleKey
-	for _, c := range live.ActiveTenants() {
-		for _, b := range t.gateway.Budgets(c.Tenant, c.Tier) {
-			size := decimal.String(b.Rule.Limit(), b.Unit.Decimals) + " " + b.Unit.Name
-			all = append(all, BudgetUse{Tenant: c.Tenant, Limit: b.Name, Budget: size})
-			buckets = append(buckets, limiter.RuleKey{Rule: b.Rule, Key: b.Key})
+	for tenant, tier := range tiers {
+		for _, b := range t.gateway.Buckets(tenant, tier) {
+			if b.Unit.Name != "" {
+				size := decimal.String(b.Rule.Limit(), b.Unit.Decimals) + " " + b.Unit.Name
+				all = append(all, BudgetUse{Tenant: tenant, Limit: b.Name, Budget: size, tier: tier})
+				buckets = append(buckets, limiter.RuleKey{Rule: b.Rule, Key: b.Key})
+			}
 		}
 	}
 	used, _, _, err := t.used(ctx, buckets)
 	if err != nil {
 		return
 	}
-	for i, b := range all {
-		if b.Share = float64(used[i]) / float64(buckets[i].Rule.Limit()); b.Share > 0 {
-			spent = append(spent, b)
-		}
+	for i := range all {
+		all[i].Share = float64(used[i]) / float64(buckets[i].Rule.Limit())
 	}
-	t.budgets.Store(&spent)
+	slices.SortFunc(all, func(a, b BudgetUse) int { return cmp.Compare(b.Share, a.Share) })
+	// Routes may share a name, and a metric must not have the same labels twice.
+	listed := map[[2]string]bool{}
+	all = slices.DeleteFunc(all, func(b BudgetUse) bool {
+		id := [2]string{b.Tenant, b.Limit}
+		twice := listed[id]
+		listed[id] = true
+		return twice || b.Share == 0
+	})
+	t.budgets.Store(new(slices.Clone(all[:min(len(all), fullestBudgets)])))
 }

@@ -79,7 +79,7 @@ func (t *Tenancy) FollowQuotaUse(ctx context.Context, v *Cluster, live *telemetr
 			return nil
 		case <-tick.C:
 			t.updateQuotaUse(ctx, v, live)
-			t.updateBudgetUse(ctx, live)
+			t.updateBudgetUse(ctx)
 		}
 	}
 }

@@ -31,7 +31,8 @@ type Tenancy struct {
 	series  *series.Store
 	topic   *query.Topic[tenancyQuestion, tenancyAnswer]
 
-	budgets atomic.Pointer[[]BudgetUse] // nil: not read yet
+	budgets    atomic.Pointer[[]BudgetUse] // nil: there are none
+	budgetPart int                         // of seen, which updateBudgetUse has read last
 
 	wanted chan struct{} // has room for one value: the list is requested
 

@@ -1,0 +1,30 @@
+package sim
+
+import (
+	"testing"
+	"time"
+)
+
+// Each request costs ten tokens, of which it had one when it was admitted.
+func TestOverdraftsCount(t *testing.T) {
+	for _, redis := range []bool{true, false} {
+		o := Options{Seed: 1, Nodes: 3, Keys: 1, Limit: 2000, Window: 20 * time.Second, Redis: redis, Calm: true}
+		o.Rate, o.For, o.Overdraw = 30, time.Minute, 9
+		r := Run(o)
+		// One request at each node may be under way when the quota ends.
+		if spent := 10 * r.Peak; r.Err != nil || spent < o.Limit || spent > o.Limit+int64(o.Nodes)*(10+o.Limit/200) {
+			t.Errorf("redis %v: %d of %d spent in a window, %v", redis, spent, o.Limit, r.Err)
+		}
+	}
+}
+
+// Whatever fails, rows with overdrafts stay in balance, and no token is granted twice.
+func TestOverdraftsOutlastRandomFaults(t *testing.T) {
+	for s := *seed; s < *seed+uint64(*seeds)/4; s++ {
+		o := schedule(s)
+		o.Overdraw, o.Available = 3, s%2 == 1
+		if r := Run(o); r.Err != nil || r.Admitted == 0 {
+			t.Errorf("%v\n%+v", r.Err, o)
+		}
+	}
+}
