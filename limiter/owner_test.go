@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"strconv"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -338,5 +339,36 @@ func TestAFullTableInAClusterBecomesEmptyAgain(t *testing.T) {
 		if keys := n.Stats().Keys; keys != 0 {
 			t.Errorf("%d keys are left", keys)
 		}
+	})
+}
+
+// A node takes tokens of its own share while it waits for an owner. The owner's grant then adds nothing to its row,
+// which does not mean that the quota is used up.
+func TestALateGrantIsNoRefusal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		c, nodes := startMemoryClusterIn(t, ctx, 3, true)
+		time.Sleep(12 * time.Second)
+		c.mu.Lock()
+		c.slow = 200 * time.Millisecond
+		c.mu.Unlock()
+		r := compile(t, "tenant", perHour(10_000_000))
+		var tenants sync.WaitGroup
+		for i := range 30 {
+			tenants.Go(func() {
+				n := nodes[i%len(nodes)]
+				for range 10 {
+					var d Decision
+					n.Decide(n.clock(), []Charge{{Rule: r, Key: n.KeyString(r, strconv.Itoa(i)), Cost: 1}}, &d)
+					if !d.Admitted {
+						t.Errorf("tenant %d was refused for %v", i, d.RetryAfter)
+						return
+					}
+					time.Sleep(time.Duration(i+1) * 20 * time.Millisecond)
+				}
+			})
+		}
+		tenants.Wait()
 	})
 }

@@ -188,9 +188,12 @@ func (n *Node) apply(now Instant, h *lease, r core.Reply, wanted int64) {
 	h.holder.Apply(r)
 	granted := h.holder.Tokens() - before
 	n.counts.Granted += granted
+	// An authority that has tokens left has granted all that was wanted. It may look like less, because what the node
+	// has taken of its own share in the meantime counts as a part of the grant.
+	short := granted < wanted && r.Pool == 0
 	if r.Verdict == core.Served {
 		h.pool, h.heardNS, h.served = r.Pool, now.MonoNS, true
-		h.exhausted = granted < wanted || h.exhausted && wanted == core.ReportOnly
+		h.exhausted = short || h.exhausted && wanted == core.ReportOnly
 	}
 	fenced := n.onOwnShare || now.MonoNS >= n.FenceNS()
 	if fenced {
@@ -211,7 +214,7 @@ func (n *Node) apply(now Instant, h *lease, r core.Reply, wanted int64) {
 		a.Outcome, a.Wait = Closed, h.limit().duration(r.Wait)
 	case recalling:
 		a.Outcome = Recalling
-	case granted < wanted:
+	case short:
 		a.Outcome, a.Wait, a.Recall = Exhausted, h.limit().duration(r.Wait), h.recall.untilNext(now)
 	}
 	if a.Outcome >= Closed {
