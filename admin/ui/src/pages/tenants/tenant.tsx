@@ -144,7 +144,7 @@ function Limits({ items, tenant, change }: { items: readonly Usage[]; tenant: Te
             const route = u.policy.startsWith("route:") ? u.policy.slice(6) : "";
             return (
               <tr key={u.policy}>
-                <td>{route ? <a href={href("/routes", route)}>{route}</a> : "all routes together"}
+                <td>{route ? <a href={href("/routes", route)}>{route}</a> : "all routes"}
                   {route && tenant?.routes?.[route] && <small class="below">its own limit {may("operator") && <button type="button" class="quiet" onClick={() => change(route)}>Change</button>}</small>}
                 </td>
                 <td class="number">{amount(u.used, u)}</td>
