@@ -350,24 +350,27 @@ func TestALateGrantIsNoRefusal(t *testing.T) {
 		defer cancel()
 		c, nodes := startMemoryClusterIn(t, ctx, 3, true)
 		time.Sleep(12 * time.Second)
-		c.mu.Lock()
-		c.slow = 200 * time.Millisecond
-		c.mu.Unlock()
 		r := compile(t, "tenant", perHour(10_000_000))
 		var tenants sync.WaitGroup
-		for i := range 30 {
+		for i := range 90 {
 			tenants.Go(func() {
 				n := nodes[i%len(nodes)]
-				for range 10 {
+				for _, pause := range []time.Duration{10 * time.Second, time.Duration(i) * 2 * time.Millisecond, 0} {
 					var d Decision
 					n.Decide(n.clock(), []Charge{{Rule: r, Key: n.KeyString(r, strconv.Itoa(i)), Cost: 1}}, &d)
 					if !d.Admitted {
 						t.Errorf("tenant %d was refused for %v", i, d.RetryAfter)
-						return
 					}
-					time.Sleep(time.Duration(i+1) * 20 * time.Millisecond)
+					time.Sleep(pause)
 				}
 			})
+		}
+		// The second requests' takes are lost. The repeated ones are on their way when the nodes stop waiting.
+		for _, step := range [][2]time.Duration{{9900 * time.Millisecond, time.Hour}, {270 * time.Millisecond, 45 * time.Millisecond}} {
+			time.Sleep(step[0])
+			c.mu.Lock()
+			c.slow = step[1]
+			c.mu.Unlock()
 		}
 		tenants.Wait()
 	})
