@@ -20,8 +20,8 @@ type Sessions struct {
 
 const (
 	idleHeader = "X-Sluice-Idle"
-	// sessionCookie is followed by the id of the cluster's secret, because a browser may reach several clusters under one
-	// name.
+	// sessionCookie is followed by the id of the cluster's secret, because a browser may reach several clusters
+	// under one name.
 	sessionCookie = login.SessionCookie + "."
 )
 
@@ -83,7 +83,9 @@ func (s *Server) sessionOf(r *http.Request) *operatorSession {
 }
 
 // beginGrant stores a session or link that lasts at most as long as the operator's token.
-func (s *Server) beginGrant(c *call, kind string, g grant, idle, lasts time.Duration) (*operatorSession, string, error) {
+func (s *Server) beginGrant(
+	c *call, kind string, g grant, idle, lasts time.Duration,
+) (*operatorSession, string, error) {
 	by, until := g.Operator, time.Now().Add(lasts).Truncate(time.Second)
 	if !by.Expires.IsZero() && by.Expires.Before(until) {
 		until = by.Expires
@@ -150,7 +152,8 @@ func (s *Server) sameOrigin(r *http.Request) error {
 	if err := new(http.CrossOriginProtection).Check(r); err != nil {
 		return &APIError{
 			Status: http.StatusForbidden, Word: "cross-origin", Title: "Another site's page",
-			Detail: "A page of another origin made this call with the operator's session. A proxy in front of this listener must pass on the Host header.",
+			Detail: "A page of another origin made this call with the operator's session. " +
+				"A proxy in front of this listener must pass on the Host header.",
 		}
 	}
 	return nil

@@ -73,7 +73,8 @@ func (c *call) browserSession(r *session.Record) BrowserSession {
 	b := BrowserSession{
 		ID: r.ID, Tenant: r.Tenant, Subject: r.Subject, Name: r.Name, Role: r.Role, Link: r.App == session.Links,
 		Current: c.session != nil && c.session.Record().ID == r.ID, Address: r.Address, Agent: r.Agent,
-		Began: r.Began.Truncate(time.Second), LastSeen: r.Seen.Truncate(time.Second), Until: r.Until.Truncate(time.Second),
+		Began: r.Began.Truncate(time.Second), LastSeen: r.Seen.Truncate(time.Second),
+		Until: r.Until.Truncate(time.Second),
 	}
 	if r.OfUser() {
 		b.Application = r.App

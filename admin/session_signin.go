@@ -106,7 +106,9 @@ func (s *Server) signIn(c *call) error {
 	case body.Code != "" && body.State != "":
 		g, err = s.redeem(c, body.State, body.Code)
 	default:
-		return invalid(Fault{Pointer: "#", Detail: "Give a token, a link, or the code and state of the provider's log-in."})
+		return invalid(Fault{
+			Pointer: "#", Detail: "Give a token, a link, or the code and state of the provider's log-in.",
+		})
 	}
 	if err != nil {
 		return err
@@ -119,10 +121,12 @@ func (s *Server) signIn(c *call) error {
 		}
 	}
 	if by.Role == RoleNone {
-		s.deps.Log.Warn("an operator without a role signed in", telemetry.KeyClient, c.from.String(), telemetry.KeyName, by.Name)
+		s.deps.Log.Warn("an operator without a role signed in",
+			telemetry.KeyClient, c.from.String(), telemetry.KeyName, by.Name)
 		return &APIError{
 			Status: http.StatusForbidden, Word: "forbidden", Title: "Role missing",
-			Detail: fmt.Sprintf("%s is known to the provider, but has none of the roles viewer, operator and admin here; see admin.oidc.roles_claim.", displayName(by)),
+			Detail: fmt.Sprintf("%s is known to the provider, but has none of the roles viewer, operator and admin "+
+				"here; see admin.oidc.roles_claim.", displayName(by)),
 		}
 	}
 	c.by, c.session = by, x
@@ -157,10 +161,11 @@ func (s *Server) signOut(c *call) error {
 // origin returns the origin of the page in the operator's browser. Behind a proxy that terminates TLS, only the
 // browser knows it.
 func origin(r *http.Request) *url.URL {
-	if u, err := url.Parse(r.Header.Get("Origin")); err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http") {
+	u, err := url.Parse(r.Header.Get("Origin"))
+	if err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http") {
 		return &url.URL{Scheme: u.Scheme, Host: u.Host}
 	}
-	u := &url.URL{Scheme: "http", Host: r.Host}
+	u = &url.URL{Scheme: "http", Host: r.Host}
 	if r.TLS != nil {
 		u.Scheme = "https"
 	}
@@ -213,7 +218,8 @@ func (s *Server) redeem(c *call, state, code string) (g grant, err error) {
 	if err != nil {
 		return g, unauthenticated("This log-in was not begun in this browser, or too long ago. Sign in again.")
 	}
-	if g.Operator, g.Logout, err = o.Provider.Redeem(ctx, a.Request(key, origin(c.r).String()+signInPath), code); err != nil {
+	g.Operator, g.Logout, err = o.Provider.Redeem(ctx, a.Request(key, origin(c.r).String()+signInPath), code)
+	if err != nil {
 		s.failures.Add(1)
 		s.deps.Log.Warn("admin login failed", telemetry.KeyClient, c.from.String(), telemetry.KeyError, err.Error())
 		return g, unauthenticated("The provider's log-in did not succeed: " + asSentence(err))

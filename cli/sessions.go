@@ -74,7 +74,7 @@ func sessionEnd(a apiCall[admin.EndedSessions]) *cobra.Command {
 	endOne := cmd.RunE
 	cmd.Args = func(_ *cobra.Command, args []string) error {
 		if some := all || s.tenant+s.subject+s.application != ""; len(args) > 1 || some == (len(args) == 1) {
-			return usageError{errors.New("name one session, or say whose with --tenant, --subject, --application or --all")}
+			return usageError{errors.New("name one session, or select with --tenant, --subject, --application or --all")}
 		}
 		return nil
 	}

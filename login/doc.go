@@ -3,8 +3,8 @@
 //	page ──► [App.Begin] ──► provider ──► callback ──► session and cookie
 //	request with the cookie ──► [App.Identify] ──► identity, and a fresh token for the service
 //
-// Package session keeps the sessions on all nodes, and package oidc speaks to the provider. Operators' log-ins use both,
-// and [Attempt]. This package writes no response: it returns a [Reply], which the gateway sends.
+// Package session keeps the sessions on all nodes, and package oidc speaks to the provider. Operators' log-ins use
+// both, and [Attempt]. This package writes no response: it returns a [Reply], which the gateway sends.
 //
 // # Invariants
 //

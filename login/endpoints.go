@@ -191,7 +191,8 @@ func (a *App) callback(r *Request, admits func(*auth.Identity) bool) *Reply {
 			"and finish the log-in in the browser in which you begin it.", err)
 	case q.Has("error"):
 		said := fmt.Sprintf("%.300s", cmp.Or(q.Get("error_description"), q.Get("error")))
-		return fail("The log-in service says: "+said, fmt.Errorf("the provider answers %.64q: %q", q.Get("error"), said))
+		cause := fmt.Errorf("the provider answers %.64q: %q", q.Get("error"), said)
+		return fail("The log-in service says: "+said, cause)
 	}
 
 	c, id, err := a.redeem(r, at, key, q)

@@ -25,6 +25,7 @@ type browser struct {
 	t        testing.TB
 	app      *App
 	provider *providertest.Provider
+	keys     *auth.KeyStore
 	cookies  map[string]string
 }
 
@@ -54,7 +55,7 @@ func start(t testing.TB, change func(*conf.Login, *providertest.Settings)) *brow
 	if err := keys.AwaitKeys(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	return &browser{t, app, p, map[string]string{}}
+	return &browser{t, app, p, keys, map[string]string{}}
 }
 
 func (b *browser) request(method, target, body string) *Request {
@@ -409,11 +410,27 @@ func TestTLSIsNoticedBehindAnUndeclaredProxy(t *testing.T) {
 	}
 }
 
+// BenchmarkIdentify compares a session's cookie with its access token from the cache of verified tokens.
 func BenchmarkIdentify(b *testing.B) {
 	one := start(b, nil)
 	one.arrives(one.logIn("/"), "/")
 	r, now := one.request("GET", "/", ""), time.Now()
-	for b.Loop() {
-		one.app.Identify(r, now)
+	g, _ := one.grant(0)
+	issuers := []conf.Issuer{{Issuer: one.provider.URL(), Audience: "https://api"}}
+	tokens, err := auth.Compile(conf.Auth{Issuers: issuers, CacheTokens: 100}, one.keys, auth.Options{})
+	if err != nil {
+		b.Fatal(err)
+	}
+	for name, identify := range map[string]func() bool{
+		"session": func() bool { _, g, _ := one.app.Identify(r, now); return g != nil },
+		"token":   func() bool { id, _ := tokens.Verify(g.Access, now); return id != nil },
+	} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				if !identify() {
+					b.Fatal("refused")
+				}
+			}
+		})
 	}
 }

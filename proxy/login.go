@@ -130,8 +130,8 @@ func (g *Gateway) answerLogin(req *request) *refusal {
 	return req.sendReply(reply)
 }
 
-// isFromOtherSite reports whether a page has sent the request that may not act for the visitor. A form of the host's own
-// page has the origin null under Referrer-Policy: no-referrer.
+// isFromOtherSite reports whether a page has sent the request that may not act for the visitor. A form of the host's
+// own page has the origin null under Referrer-Policy: no-referrer.
 func (req *request) isFromOtherSite() bool {
 	return single(req.r.Header["Sec-Fetch-Site"]) != "same-origin" && req.isForeignPage(req.cors)
 }
@@ -165,7 +165,8 @@ func (req *request) useSession() error {
 	if v == nil || v.session == nil {
 		return nil
 	}
-	if other := req.otherRoute; req.route.login != v.app || other != nil && other.auth != authNone && other.login != v.app {
+	other := req.otherRoute
+	if req.route.login != v.app || other != nil && other.auth != authNone && other.login != v.app {
 		return errTokenLocation
 	}
 	reads := req.r.Method == http.MethodGet || req.r.Method == http.MethodHead || req.r.Method == http.MethodOptions

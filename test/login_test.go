@@ -249,6 +249,24 @@ func TestBrowserLoginOnThreeNodes(t *testing.T) {
 	c.awaitEnd(cookie, "operator")
 	p.Sees("events ended", "socket closed 1008")
 
+	// An operator's link, opened at all nodes at once.
+	link, _ := sluice(t, "ui", "-c", c.nodes[0].Config)
+	_, link, _ = strings.Cut(strings.TrimSpace(link), "#link=")
+	var all sync.WaitGroup
+	var signedIn atomic.Int32
+	for _, g := range c.nodes {
+		admin := testkit.NewClient(t, g.AdminURL)
+		all.Go(func() {
+			r, err := admin.Try("POST", "/api/v1/session", testkit.JSON(map[string]string{"link": link}))
+			if err == nil && r.Status == http.StatusOK {
+				signedIn.Add(1)
+			}
+		})
+	}
+	if all.Wait(); signedIn.Load() != 1 {
+		t.Errorf("one link has signed in %d times", signedIn.Load())
+	}
+
 	// A ban.
 	cookie = c.logIn(p, "/app/orders")
 	openStreams(p)

@@ -283,7 +283,8 @@ func (s *Store) forgetLocked(x *Session) {
 	s.byID.Delete(r.ID)
 	s.count--
 	who := person{r.App, r.Subject}
-	if s.people[who] = slices.DeleteFunc(s.people[who], func(y *Session) bool { return y == x }); len(s.people[who]) == 0 {
+	s.people[who] = slices.DeleteFunc(s.people[who], func(y *Session) bool { return y == x })
+	if len(s.people[who]) == 0 {
 		delete(s.people, who)
 	}
 }

@@ -126,7 +126,8 @@ func (p *Provider) authorize(w http.ResponseWriter, r *http.Request) {
 	if user == "" {
 		w.Header().Set("Content-Type", "text/html")
 		fmt.Fprintf(w, `<form method="POST" action="%s"><label>Username: <input name="username"></label>
-			<label>Password: <input type="password"></label><button>Login</button></form>`, html.EscapeString(r.RequestURI))
+			<label>Password: <input type="password"></label><button>Login</button></form>`,
+			html.EscapeString(r.RequestURI))
 		return
 	}
 	g := &grant{asked: q, user: user, sid: rand.Text(), valid: rand.Text()}
@@ -164,7 +165,8 @@ func (p *Provider) token(w http.ResponseWriter, r *http.Request) {
 		extra["azp"], extra["jti"] = ClientID, rand.Text()
 		maps.Copy(extra, s.Claims)
 		return issuertest.Token(p.t, p.Issuer, issuer.Claims{
-			Subject: g.user, Tenant: g.asked.Get("organization"), Audience: []string{audience}, TTL: s.TTL, Extra: extra,
+			Subject: g.user, Tenant: g.asked.Get("organization"), Audience: []string{audience},
+			TTL: s.TTL, Extra: extra,
 		})
 	}
 	about := map[string]any{"sid": g.sid, "email": g.user + "@acme.example"}
