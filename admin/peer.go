@@ -52,7 +52,7 @@ func (s *Server) needsTLS(r *http.Request) bool {
 func refusePlain(w http.ResponseWriter, r *http.Request) {
 	p := problem.Problem{
 		Type: problem.DocsURL + "misdirected", Title: "TLS required", Status: http.StatusMisdirectedRequest,
-		Detail: "From other machines, the admin listener takes calls only with TLS: use https://" + shorten(r.Host) + ".",
+		Detail: "Other machines must call the admin listener with TLS: use https://" + shorten(r.Host) + ".",
 	}
 	p.Write(w, r.Method == http.MethodHead)
 }

@@ -74,7 +74,9 @@ func (c *compiler) authorizers() {
 		names := slices.DeleteFunc(slices.Clone(c.doc.Authorizers[r.Authorizer].CopyHeaders),
 			fieldname.Patterns{"Authorization", "Cookie"}.Has)
 		for _, service := range r.Services() {
-			c.reserved[service] = append(c.reserved[service], names...)
+			all := append(c.reserved[service], names...)
+			slices.Sort(all)
+			c.reserved[service] = slices.Compact(all)
 		}
 	}
 }
@@ -87,7 +89,8 @@ func (g *Gateway) consult(req *request, a *authorizer, readings []reading) *refu
 	}
 	if id := req.identity; id.Authenticated() {
 		about.Caller = &authz.Caller{
-			Tenant: req.tenant, Tier: req.tierName(), Subject: id.Subject, Permissions: id.Permissions, Claims: id.Claims(),
+			Tenant: req.tenant, Tier: req.tierName(), Subject: id.Subject,
+			Permissions: id.Permissions, Claims: id.Claims(),
 		}
 	}
 	if a.Body > 0 && hasBody(req.r) {
@@ -124,14 +127,15 @@ func (req *request) bodyFor(a *authorizer) ([]byte, *refusal) {
 	if a.Authorizer.Protocol != conf.OPA {
 		return held.buf, nil
 	}
+	coding := req.r.Header["Content-Encoding"]
 	switch text, err := decodeBody(req.r.Header, held.buf, limit); {
 	case err != nil:
 		return nil, &refusal{code: codeBodyTooLarge, cause: err,
 			detail: "The request body cannot be unpacked within the size that this route accepts."}
 	case text != nil:
 		return text, nil
-	case req.r.Header["Content-Encoding"] != nil && !strings.EqualFold(single(req.r.Header["Content-Encoding"]), "identity"):
-		return nil, &refusal{code: codeMediaType, detail: "The request body has a Content-Encoding that cannot be read here."}
+	case coding != nil && !strings.EqualFold(single(coding), "identity"):
+		return nil, &refusal{code: codeMediaType, detail: "The Content-Encoding of the body cannot be read here."}
 	}
 	return held.buf, nil
 }

@@ -70,7 +70,8 @@ func (c *compiler) rule(path string, r *conf.Route, d *deciders) {
 			p.Message, p.Hint = "the rule is wrong with the values of its variables", "write texts in quotes"
 		}
 		c.problems = append(c.problems, conf.Problem{
-			Position: c.doc.PosIn(path, r.Allow, p.Offset), Path: path, Severity: severity, Message: p.Message, Hint: p.Hint,
+			Position: c.doc.PosIn(path, r.Allow, p.Offset), Path: path, Severity: severity,
+			Message: p.Message, Hint: p.Hint,
 		})
 	}
 }

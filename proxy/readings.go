@@ -98,7 +98,7 @@ func (req *request) checkOtherRoute() *refusal {
 // cover that, unless a service could read it as a path for which other rules hold. Then it is the normal form.
 func (req *request) forwardedPath() string {
 	written := req.writtenPath
-	if written == req.path || written == "" || req.decided != nil { // an authorizer or a rule has judged the normal form
+	if written == req.path || written == "" || req.decided != nil { // the deciders have judged the normal form
 		return req.path
 	}
 	switch req.snapshot.router.Compare(req.origin.host, written, req.route.index) {

@@ -18,6 +18,7 @@ var forTests = regexp.MustCompile(`/(testkit|issuer|simnet|loadtest/sim|testdata
 var calledByLibraries = regexp.MustCompile(`^(` + strings.Join([]string{
 	`(Un)?[mM]arshal\w+|AppendText|GoString|LogValue|Unwrap|Less|WithAttrs|WithGroup|ReadFrom|ReadByte|EnableFullDuplex`,
 	`Invalidates|Finished|UniqueBroadcast|NodeMeta|Notify\w+|LocalState|MergeRemoteState|AckPayload|PacketCh|StreamCh`, // memberlist
+	`ResolveName`, // cel-go
 }, "|") + `)$`)
 
 // deadcode takes every exported method for used whose type may be reached by reflection. This test looks at names

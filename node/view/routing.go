@@ -223,6 +223,9 @@ func (r *Routing) Services(ctx context.Context) (all []admin.Service, nodes, mis
 	users := map[string][]string{}
 	for _, i := range order {
 		names := doc.Routes[i].Services()
+		if a, asks := doc.Authorizers[doc.Routes[i].Authorizer]; asks {
+			names = append(names, a.Service)
+		}
 		slices.Sort(names)
 		for _, name := range slices.Compact(names) {
 			users[name] = append(users[name], doc.Routes[i].Name)

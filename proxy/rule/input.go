@@ -39,7 +39,8 @@ var variables = []struct {
 	{"request.method", types.StringType, func(in *Input) any { return types.String(in.Method) }},
 	{"request.host", types.StringType, func(in *Input) any { return types.String(in.Host) }},
 	{"request.path", types.StringType, func(in *Input) any { return types.String(in.Path) }},
-	{"request.headers", types.NewMapType(types.StringType, types.StringType), func(in *Input) any { return (*headers)(in) }},
+	{"request.headers", types.NewMapType(types.StringType, types.StringType),
+		func(in *Input) any { return (*headers)(in) }},
 }
 
 func ofCaller(name, value string) ref.Val {

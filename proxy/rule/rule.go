@@ -49,7 +49,8 @@ func Compile(text string) (*Rule, []Problem) {
 		return nil, []Problem{explain(all[0].Message, offsetOf(source, all[0].Location))}
 	}
 	if t := tree.GetType(tree.Expr().ID()); t.Kind() != types.BoolKind && t.Kind() != types.DynKind {
-		return nil, []Problem{{0, fmt.Sprintf("the rule is of type %s, not bool", t), `compare it, as in tier == "premium"`}}
+		return nil, []Problem{{0, fmt.Sprintf("the rule is of type %s, not bool", t),
+			`compare it, as in tier == "premium"`}}
 	}
 	program, err := l.interpreter.NewInterpretable(tree, interpreter.Optimize(),
 		interpreter.CompileRegexConstants(interpreter.MatchesRegexOptimization))

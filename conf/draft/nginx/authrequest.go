@@ -129,8 +129,9 @@ func (im *importer) questionHeaders(r *request, a *conf.Authorizer) (why string)
 		if len(d.Args) != 2 || strings.EqualFold(d.Args[0], "host") || draft.Framing(d.Args[0]) {
 			continue
 		}
+		own := ownQuestion[textproto.CanonicalMIMEHeaderKey(d.Args[0])]
 		switch text, ok := im.template(r, d.Args[1]); {
-		case !ok && draft.SentByGateway(d.Args[0]), text != "" && text == ownQuestion[textproto.CanonicalMIMEHeaderKey(d.Args[0])]:
+		case !ok && draft.SentByGateway(d.Args[0]), text != "" && text == own:
 		case !ok || strings.Contains(text, "{path."):
 			return "the authorizer gets " + d.Args[0] + " from a variable that sluice has not"
 		default:
@@ -171,7 +172,7 @@ func (im *importer) answerVariables(r *request, s *scope, a *conf.Authorizer) (w
 		case field == "location":
 			r.variables = with(r.variables, name, atLocation)
 		case slices.ContainsFunc(headers, func(d *crossplane.Directive) bool { return draft.Identity(d.Args[0]) }):
-			return "sluice writes the headers that name the tenant and the caller itself, and takes them from no authorizer"
+			return "sluice writes the headers that name the caller itself, and takes them from no authorizer"
 		case headers != nil:
 			draft.CopyHeader(a, textproto.CanonicalMIMEHeaderKey(strings.ReplaceAll(field, "_", "-")))
 			r.variables = with(r.variables, name, "${http_"+field+"}")
@@ -221,7 +222,8 @@ func (im *importer) signIn(r *request, s *scope, a *conf.Authorizer, e *element)
 			a.SignIn = conf.SignInAtLocation
 		case !ok || strings.Contains(to, "{path."):
 			return
-		case strings.HasPrefix(to, "https://"), strings.HasPrefix(to, "http://"), named != nil && strings.HasPrefix(to, "/"):
+		case strings.HasPrefix(to, "https://"), strings.HasPrefix(to, "http://"),
+			named != nil && strings.HasPrefix(to, "/"):
 			a.SignIn = to
 		case strings.HasPrefix(to, "/oauth2/") && !strings.Contains(to, "?"): // as the manual of oauth2-proxy has it
 			a.SignIn = to + "?rd={uri}"
