@@ -19,7 +19,7 @@ type UsageReports func(ctx context.Context, parameters url.Values) (*usage.Repor
 
 func (s *Server) usageReport(c *call) error {
 	if s.deps.Usage == nil {
-		return conflict("This node counts no usage: usage.mode is off in its configuration.")
+		return conflict("This node counts no usage: usage.mode is off, or its status says why.")
 	}
 	report, err := s.deps.Usage(c.r.Context(), c.r.URL.Query())
 	if wrong, ok := errors.AsType[*usage.ParameterError](err); ok {

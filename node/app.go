@@ -142,9 +142,8 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	}
 
 	// The request pipeline.
-	counter := a.newUsageCounter(doc)
 	a.gateway = proxy.New(proxy.Deps{
-		Usage:   counter,
+		Usage:   a.newMeter(doc),
 		Limiter: a.limits, Keys: a.keys, Logins: a.logins, Upstreams: a.upstreams, RuleSet: ruleSet,
 		Metrics: a.metrics, AccessLog: a.logs.access, Payloads: a.logs.captures.recorder, Health: a.health, LastSeen: a.lastSeen, Traces: a.explainer.Memory, Tracer: a.logs.tracer,
 		Bans: a.bans, GeoIP: a.geo, Detector: a.detector, SecurityLog: a.events, OpenAPI: a.apiDocuments, UpstreamTLS: a.certs.Service, Challenge: a.certs.ACME.AnswerHTTP, Log: log, LimitsRevision: revision.New(doc, a.replicated, log).Of,
@@ -171,9 +170,6 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		return nil, err
 	}
 	a.certs.ACME.UseDatabase(a.policies.Store())
-	if err := a.newMeter(doc, counter); err != nil {
-		return nil, err
-	}
 	shown := &view.Deps{
 		Config: doc, Member: a.gossip, Gateway: a.gateway, Limits: a.limits, Upstreams: a.upstreams, Replicated: a.replicated,
 		LastSeen: a.lastSeen, Traffic: a.traffic, Log: log,

@@ -2,41 +2,40 @@ package node
 
 import (
 	"context"
+	"fmt"
 
 	"sluice/admin"
 	"sluice/conf"
 	"sluice/node/member"
 	"sluice/node/meter"
 	"sluice/node/policies"
+	"sluice/telemetry"
 	"sluice/telemetry/usage"
 )
 
-// newUsageCounter returns the counter of usage, or nil when usage is off.
-func (a *app) newUsageCounter(doc *conf.Document) *usage.Counter {
+// newMeter builds what keeps usage, and returns the counter for requests. It returns nil when usage is off, or has no
+// place: that must not keep a node from serving.
+func (a *app) newMeter(doc *conf.Document) *usage.Counter {
 	if doc.Usage.Mode == "off" {
 		return nil
 	}
-	return usage.NewCounter(a.metrics.Stripes())
-}
-
-// newMeter connects the counter, if there is one, with the database and the other nodes.
-func (a *app) newMeter(doc *conf.Document, counter *usage.Counter) (err error) {
-	if counter == nil {
-		return nil
-	}
+	counter := usage.NewCounter(a.metrics.Stripes())
+	var err error
 	a.meter, err = meter.New(meter.Options{
-		Counter: counter, URL: policies.UsageURL(doc), Health: a.health, Log: a.log,
+		Counter: counter, Node: doc.Node, URL: policies.UsageURL(doc), Health: a.health, Log: a.log,
 		Config: func() *conf.Document { d, _ := a.reloader.Document(); return d },
 	})
 	if err != nil {
-		return err
+		a.log.Warn("usage is not counted", telemetry.KeyError, err)
+		a.health.Degrade("usage", fmt.Errorf("usage is not counted: %w", err))
+		return nil
 	}
 	if doc.Cluster != nil {
 		flush, report := a.meter.Topics()
 		a.meter.Join(meter.Peers{Flush: member.AddTopic(a.gossip, flush), Report: member.AddTopic(a.gossip, report)})
 	}
 	a.metrics.Collect(a.meter.Collect)
-	return nil
+	return counter
 }
 
 func (a *app) runMeter(ctx context.Context) error {

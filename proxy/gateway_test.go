@@ -26,6 +26,7 @@ import (
 	"sluice/telemetry/payload"
 	"sluice/telemetry/redact"
 	"sluice/telemetry/trace"
+	"sluice/telemetry/usage"
 	"sluice/waf/detector"
 	"sluice/waf/event"
 	"sluice/waf/geo"
@@ -113,6 +114,7 @@ func newFixtureWithout(t testing.TB, up *httptest.Server, sections string, liste
 		Bans: newBook(), GeoIP: geo.NewFiles(nil), SecurityLog: event.New(&g.events, redact.Default()),
 		Challenge: func(token string) (string, bool) { return token + ".thumbprint", token == "known" },
 	})
+	g.deps.Usage = usage.NewCounter(g.deps.Metrics.Stripes())
 	g.deps.Detector = detector.New(detector.Options{Bans: g.deps.Bans, Report: DetectorEvents(g.deps.SecurityLog)})
 	trust := "never"
 	if len(listener) > 0 {

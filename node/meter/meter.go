@@ -41,6 +41,7 @@ const (
 // Options connect a meter with the other components.
 type Options struct {
 	Counter *usage.Counter
+	Node    conf.Node
 	URL     string                // of the database
 	Config  func() *conf.Document // the configuration in force
 	Health  *telemetry.Health
@@ -67,9 +68,8 @@ func New(o Options) (*Meter, error) {
 	if err != nil {
 		return nil, err
 	}
-	node := o.Config().Node
 	m := &Meter{
-		o: o, store: s, spool: newSpool(filepath.Join(node.DataDir, "usage"), node.Name),
+		o: o, store: s, spool: newSpool(filepath.Join(o.Node.DataDir, "usage"), o.Node.Name),
 		writing: make(chan struct{}, 1), reporting: make(chan struct{}, maxReports),
 	}
 	m.exports = billing.New(billing.Options{Store: s, Owner: m.spool.writer(), Zone: m.zone, Health: o.Health, Log: o.Log})
@@ -206,7 +206,7 @@ func (m *Meter) writeOrphans(ctx context.Context) error {
 		if f.Name() == m.spool.writer() {
 			continue
 		}
-		if s := adopt(filepath.Join(root, f.Name()), m.o.Config().Node.Name); s != nil {
+		if s := adopt(filepath.Join(root, f.Name()), m.o.Node.Name); s != nil {
 			err := m.writeSpool(ctx, s)
 			if s.close(err == nil); err != nil {
 				return err

@@ -35,12 +35,11 @@ func newProcess(t *testing.T, database, name, dataDir string) *Meter {
 	t.Helper()
 	const day = conf.Duration(24 * time.Hour)
 	doc := &conf.Document{
-		Node:  conf.Node{Name: name, DataDir: dataDir},
 		Usage: conf.Usage{TimeZone: "Europe/Berlin", KeepHours: keepHoursDays * day, KeepDays: 762 * day},
 	}
 	m, err := New(Options{
 		Counter: usage.NewCounter(1, func() int { return 0 }), URL: database, Config: func() *conf.Document { return doc },
-		Health: new(telemetry.Health), Log: slog.New(slog.DiscardHandler),
+		Node: conf.Node{Name: name, DataDir: dataDir}, Health: new(telemetry.Health), Log: slog.New(slog.DiscardHandler),
 	})
 	must(t, err)
 	t.Cleanup(m.kill)

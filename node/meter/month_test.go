@@ -59,7 +59,7 @@ func (s *simulation) restart(i int, dataDir string) {
 	s.nodes[i].collect(s.now, store.WriterRunning)
 }
 
-func (m *Meter) dataDir() string { return m.o.Config().Node.DataDir }
+func (m *Meter) dataDir() string { return m.o.Node.DataDir }
 
 func (s *simulation) kill(i int, dataDir string) {
 	s.serve(s.nodes[i], 3, intervalSec*time.Second, true)

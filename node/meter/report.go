@@ -121,7 +121,7 @@ func (m *Meter) Report(ctx context.Context, parameters url.Values) (*usage.Repor
 		others, silent = m.peers.Flush.AskOthers(ctx, &struct{}{})
 	}
 	if m.flush(ctx) != nil {
-		silent = append(silent, m.o.Config().Node.Name)
+		silent = append(silent, m.o.Node.Name)
 	}
 	tally, err := m.read(ctx, q)
 	if err != nil {

@@ -41,6 +41,9 @@ func ParseQuery(given url.Values, zone *time.Location, now time.Time) (*Query, e
 		Tenant: storable(given.Get("tenant")), Key: given.Get("key"), Route: given.Get("route"),
 		Endpoint: given.Get("endpoint"),
 	}
+	if given.Has("tenant") && q.Tenant == "" { // a program that lacks a name must not get the usage of all tenants
+		return nil, &ParameterError{"tenant", "is empty; leave it out for the usage of all tenants"}
+	}
 	var err error
 	if name := given.Get("time_zone"); name != "" {
 		if zone, err = time.LoadLocation(name); err != nil || name == "Local" {

@@ -224,8 +224,11 @@ func (e *export) sendPage(ctx context.Context, page []store.UsageEvent, now time
 			events = append(events, ev)
 		}
 	}
-	results, err := deliver(ctx, e.to, events)
-	for ev, refusal := range results {
+	d := deliver(ctx, e.to, events)
+	for _, ev := range d.broke { // the event may be the cause, so the others come first next time
+		e.unsettled[ev.id] = now.Unix() + 1
+	}
+	for ev, refusal := range d.results {
 		if refusal == nil {
 			e.unsettled[ev.id] = 0
 			e.results[resultSent].Add(1)
@@ -238,10 +241,10 @@ func (e *export) sendPage(ctx context.Context, page []store.UsageEvent, now time
 		}
 		e.postpone(ev, resultRefused, keepRefused, now)
 	}
-	if len(results) > 0 && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	if len(d.results) > 0 && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return nil // the receiver is only slow
 	}
-	return err
+	return d.failure
 }
 
 // postpone sets when an event is tried again: the older it is, the later. After keep it is given up.

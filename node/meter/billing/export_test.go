@@ -237,3 +237,20 @@ func TestCostsOfDifferentUnitsAreNeverAdded(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEventThatBreaksTheReceiverHoldsNothingUp(t *testing.T) {
+	f := startFake(t)
+	p := newPlatform(t, "", "lago", f.URL+"/lago")
+	e := p.process("a")
+	must(t, e.step(t.Context()))
+	for _, tenant := range []string{breakingCustomer, "acme"} { // the first event is the older one
+		p.use(p.now, "/a", tenant)
+		p.pass(time.Hour + sealDelay)
+		if err := e.step(t.Context()); err == nil {
+			t.Fatal("no failure")
+		}
+	}
+	p.pass(time.Minute)
+	_ = e.step(t.Context()) // it fails for the first event again
+	wantServed(t, f, map[string]int{"acme": 3})
+}

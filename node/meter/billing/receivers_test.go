@@ -31,8 +31,11 @@ type taken struct {
 	time                        int64
 }
 
-// unknownCustomer is the customer whose events the fake refuses.
-const unknownCustomer = "cus_unknown"
+// Customers whose events the fake refuses, and answers with 500.
+const (
+	unknownCustomer  = "cus_unknown"
+	breakingCustomer = "cus_breaking"
+)
 
 func startFake(t *testing.T) *fake {
 	f := &fake{t: t, taken: map[string]taken{}, busy: map[string]bool{}, fault: func() (int, bool) { return 0, false }}
@@ -73,6 +76,9 @@ func (f *fake) take(w http.ResponseWriter, r *http.Request, media string, events
 			f.t.Errorf("%s got %+v, and has %+v", r.URL, e, had)
 		case e.customer == unknownCustomer:
 			http.Error(w, "no such customer", http.StatusBadRequest)
+			return
+		case e.customer == breakingCustomer:
+			w.WriteHeader(http.StatusInternalServerError)
 			return
 		case has && repeated != 0:
 			f.arrivals++

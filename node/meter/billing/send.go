@@ -18,11 +18,12 @@ type delivery struct {
 	mu      sync.Mutex       // guards the fields below
 	results map[*event]error // nil for one that was taken, or its refusal; absent: not known
 	failure error
+	broke   []*event  // those at which the receiver failed with 500
 	next    time.Time // when the next request may start
 }
 
-// deliver sends events until ctx ends. It returns the results of those that the receiver has taken or refused.
-func deliver(ctx context.Context, to *receiver, events []*event) (map[*event]error, error) {
+// deliver sends events until ctx ends. The result belongs to the caller.
+func deliver(ctx context.Context, to *receiver, events []*event) *delivery {
 	d := &delivery{to: to, results: map[*event]error{}}
 	seed := maphash.MakeSeed()
 	lanes := make([][]*event, to.callers)
@@ -39,7 +40,7 @@ func deliver(ctx context.Context, to *receiver, events []*event) (map[*event]err
 		})
 	}
 	callers.Wait()
-	return d.results, d.failure
+	return d
 }
 
 // send sends one batch. Receivers refuse a batch as a whole for one event, so it then sends each alone.
@@ -60,6 +61,9 @@ func (d *delivery) send(ctx context.Context, batch []*event) {
 	defer d.mu.Unlock()
 	if err != nil && (!answered || !answer.isRefusal()) {
 		d.failure = cmp.Or(d.failure, err)
+		if answered && answer.status == http.StatusInternalServerError {
+			d.broke = append(d.broke, batch...)
+		}
 		return
 	}
 	for _, e := range batch {
