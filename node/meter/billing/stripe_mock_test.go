@@ -3,12 +3,12 @@
 package billing
 
 import (
+	"bytes"
 	"errors"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -40,9 +40,12 @@ func TestStripeMockTakesTheEvents(t *testing.T) {
 		t.Errorf("it took %d events in %v, want 5 at the rate of a sandbox: %v", sent, time.Since(began), e.refusal)
 	}
 
-	e.to.Event = strings.Repeat("x", 101)
+	e.to.encode = func(events []*event) (string, string, []byte) { // shows that the mock checks what it gets
+		address, media, body := e.to.stripeEvent(events)
+		return address, media, bytes.Replace(body, []byte("identifier"), []byte("id"), 1)
+	}
 	err := e.to.post(t.Context(), []*event{{id: "1", customer: "cus_1"}})
 	if answer, ok := errors.AsType[*answerError](err); !ok || answer.status != http.StatusBadRequest {
-		t.Errorf("an event with too long a name: %v, want a refusal", err)
+		t.Errorf("an event with a wrong parameter: %v, want a refusal", err)
 	}
 }
