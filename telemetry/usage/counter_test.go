@@ -63,7 +63,12 @@ func TestCountingAllocatesNothing(t *testing.T) {
 		c.Collect()
 	}
 	i := 0
-	if n := testing.AllocsPerRun(len(requests)-1, func() { c.Add(&requests[i]); i++ }); n != 0 {
+	count := func() {
+		onStack := requests[i]
+		c.Add(&onStack)
+		i++
+	}
+	if n := testing.AllocsPerRun(len(requests)-1, count); n != 0 {
 		t.Errorf("the first request of a tenant after a collection allocates %v times", n)
 	}
 }
