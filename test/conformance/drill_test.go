@@ -28,7 +28,7 @@ var (
 )
 
 // TestDrill sends requests for many routes to the three pods of the chart, by way of kube-proxy. Meanwhile the routes
-// change, the API server is killed, and all pods are replaced. No request may fail.
+// change, all pods are replaced, and the API server is killed. No request may fail.
 func TestDrill(t *testing.T) {
 	c := install(t, "standard")
 	d := &drill{Cluster: c, t: t, url: openShop(c)}
@@ -48,11 +48,11 @@ func TestDrill(t *testing.T) {
 	stop := d.startChanges()
 	defer stop()
 	d.phase("routes change", func() { d.measure(30 * time.Second) })
-	d.phase("the API server is killed, and starts after 15 s", func() {
-		c.KillAPIServer()
-		time.Sleep(15 * time.Second)
-		c.StartAPIServer()
-		t.Logf("the first change afterwards took %v", d.delay())
+	d.phase("the gateway's pods are replaced", func() {
+		c.Run("helm", "upgrade", "sluice", *chart, "--namespace=sluice", "--reset-then-reuse-values",
+			"--set=image.tag=next")
+		awaitRollout(c)
+		d.delay()
 	})
 	d.phase("the service's pods are replaced", func() {
 		c.Run("kubectl", "rollout", "restart", "deployment/items")
@@ -65,11 +65,11 @@ func TestDrill(t *testing.T) {
 			return err
 		})
 	})
-	d.phase("the gateway's pods are replaced", func() {
-		c.Run("helm", "upgrade", "sluice", *chart, "--namespace=sluice", "--reset-then-reuse-values",
-			"--set=image.tag=next")
-		awaitRollout(c)
-		d.delay()
+	d.phase("the API server is killed, and starts after 15 s", func() {
+		c.KillAPIServer()
+		time.Sleep(15 * time.Second)
+		c.StartAPIServer()
+		t.Logf("the first change afterwards took %v", d.delay())
 	})
 	stop()
 
