@@ -154,6 +154,7 @@ func (l *Listeners) Commit(p *Prepared) {
 	for address, o := range l.open {
 		if !named[address] {
 			delete(l.open, address)
+			o.stopping.Store(true) // first, or the end of Serve would count as a failure and make the node unready
 			if s, ok := o.socket.(interface{ Unlisten() }); ok {
 				s.Unlisten()
 			}
