@@ -357,7 +357,7 @@ func TestMergingIsIndependentOfOrder(t *testing.T) {
 			}
 			return r.hash()
 		}
-		if all() != all() {
+		if first := all(); all() != first {
 			t.Fatalf("two orders of %+v differ", list)
 		}
 	}
