@@ -27,8 +27,9 @@ func (s *Server) usageReport(c *call) error {
 	}
 	switch {
 	case errors.Is(err, usage.ErrTooLarge):
-		return invalid(Fault{Parameter: "by", Detail: fmt.Sprintf("gives more than %d rows, or more than nodes without "+
-			"a common database can send each other; name fewer things, a tenant, a route or a shorter range", usage.MaxRows)})
+		return invalid(Fault{Parameter: "by", Detail: fmt.Sprintf("gives more than %d rows, or more than nodes "+
+			"without a common database can send each other; name fewer things, a tenant, a route or a shorter range",
+			usage.MaxRows)})
 	case errors.Is(err, store.ErrDown):
 		return unavailable("Usage cannot be read: " + store.Reason(err) + ". The nodes go on counting.")
 	case errors.Is(err, context.Canceled):

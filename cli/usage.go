@@ -45,7 +45,8 @@ standard error; in JSON and YAML it is under notes.`,
 	} {
 		texts[strings.ReplaceAll(name, "-", "_")] = f.String(name, "", help)
 	}
-	by := f.StringSlice("by", nil, "one row for each "+strings.Join(usage.Dimensions, ", ")+"; or several, such as day,route")
+	by := f.StringSlice("by", nil,
+		"one row for each "+strings.Join(usage.Dimensions, ", ")+"; or several, such as day,route")
 	asClosed := f.Bool("as-closed", false, "leave out what nodes added after an hour was closed")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if f.Changed("tenant") && *texts["tenant"] == "" { // a variable of a script is not set
@@ -122,7 +123,8 @@ func printReportNotes(w io.Writer, r *usage.Report, asClosed bool) {
 	case r.Late > 0 && asClosed:
 		fmt.Fprintf(w, "note: %d requests were added after their hours were closed, and are left out.\n", r.Late)
 	case r.Late > 0:
-		fmt.Fprintf(w, "note: %d requests were added after their hours were closed; --as-closed leaves them out.\n", r.Late)
+		fmt.Fprintf(w, "note: %d requests were added after their hours were closed; --as-closed leaves them out.\n",
+			r.Late)
 	}
 	for _, n := range r.Notes {
 		fmt.Fprintln(w, "note:", n.Text)

@@ -21,7 +21,8 @@ func (g *Gateway) countUsage(req *request) {
 	switch {
 	case rec.Status >= 500:
 		c.Errors = 1
-	case rec.Status >= 400 && rec.Status != statusClientClosed && rec.Origin != originUpstream && rec.Origin != originAnswer:
+	case rec.Status >= 400 && rec.Status != statusClientClosed &&
+		rec.Origin != originUpstream && rec.Origin != originAnswer:
 		c.Refused = 1
 	}
 	switch {

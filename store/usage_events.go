@@ -49,7 +49,8 @@ func (s *Store) SealEvents(
 			}
 		}
 		if len(later) > 0 {
-			_, err := tx.ExecContext(ctx, "INSERT INTO usage_queue (export, part, closed, cells) VALUES ($1, $2, 0, $3)",
+			_, err := tx.ExecContext(ctx,
+				"INSERT INTO usage_queue (export, part, closed, cells) VALUES ($1, $2, 0, $3)",
 				export, part, usage.Encode(later))
 			if err != nil {
 				return err
@@ -68,13 +69,16 @@ func (s *Store) SealEvents(
 }
 
 // DueEvents returns at most so many events of an export that are due, the earliest first.
-func (s *Store) DueEvents(ctx context.Context, export string, now time.Time, most int) (events []UsageEvent, err error) {
+func (s *Store) DueEvents(
+	ctx context.Context, export string, now time.Time, most int,
+) (events []UsageEvent, err error) {
 	err = s.query(ctx, func(r *sql.Rows) error {
 		var e UsageEvent
 		err := r.Scan(&e.ID, &e.Body, &e.Due)
 		events = append(events, e)
 		return err
-	}, func() { events = nil }, "SELECT id, body, due FROM usage_events WHERE export = $1 AND due <= $2 ORDER BY due LIMIT $3",
+	}, func() { events = nil },
+		"SELECT id, body, due FROM usage_events WHERE export = $1 AND due <= $2 ORDER BY due LIMIT $3",
 		export, now.Unix(), most)
 	return events, err
 }
@@ -99,7 +103,8 @@ func (s *Store) SettleEvents(ctx context.Context, due map[string]int64) error {
 				change = "UPDATE usage_events SET due = " + strconv.FormatInt(at, 10)
 			}
 			for some := range slices.Chunk(ids, statementRows) {
-				if _, err := tx.ExecContext(ctx, change+" WHERE id IN "+placeholders(1, len(some)), some...); err != nil {
+				_, err := tx.ExecContext(ctx, change+" WHERE id IN "+placeholders(1, len(some)), some...)
+				if err != nil {
 					return err
 				}
 			}

@@ -98,7 +98,8 @@ func (s *Store) take(ctx context.Context, tx *sql.Tx, export string, part int64)
 	}
 	var closed int64
 	var encoded []byte
-	err = eachRow(ctx, tx, s.deleteSome("usage_queue", "export = $1 AND part = $2", drainBatch)+" RETURNING closed, cells",
+	err = eachRow(ctx, tx,
+		s.deleteSome("usage_queue", "export = $1 AND part = $2", drainBatch)+" RETURNING closed, cells",
 		[]any{export, part}, []any{&closed, &encoded}, func() (err error) {
 			cells, err = decodeQueued(cells, encoded, closed)
 			return err
@@ -185,7 +186,8 @@ func addToPeriod(ctx context.Context, tx *sql.Tx, p period, tenants []string, ce
 	var tenant string
 	var encoded []byte
 	err := eachRow(ctx, tx,
-		"SELECT tenant, cells FROM usage_rows WHERE span = $1 AND start = $2 AND tenant IN "+placeholders(3, len(tenants)),
+		"SELECT tenant, cells FROM usage_rows WHERE span = $1 AND start = $2 AND tenant IN "+
+			placeholders(3, len(tenants)),
 		args, []any{&tenant, &encoded}, func() (err error) {
 			cells[tenant], err = decodeCells(cells[tenant], encoded)
 			return err

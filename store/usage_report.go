@@ -121,7 +121,8 @@ func (r *usageReader) readRows(ctx context.Context, span string, countsAt map[in
 		return nil
 	}
 	// With a list of starts, the primary key leads straight to the rows of one tenant.
-	text := "SELECT start, tenant, cells FROM usage_rows WHERE span = $1 AND start IN (" + strings.Join(starts, ",") + ")"
+	text := "SELECT start, tenant, cells FROM usage_rows WHERE span = $1 AND start IN (" +
+		strings.Join(starts, ",") + ")"
 	args := []any{span}
 	if r.q.Tenant != "" {
 		text, args = text+" AND tenant = $2", append(args, r.q.Tenant)

@@ -103,7 +103,8 @@ func advanceWriter(ctx context.Context, tx *sql.Tx, b *UsageBatch) (isNew bool, 
 	var last int64
 	err = tx.QueryRowContext(ctx, `INSERT INTO usage_writers (id, node, batch, through, state, lost, lost_from, lost_to)
 		VALUES ($1, $2, 0, $3, $4, $5, $6, $7) ON CONFLICT (id) DO UPDATE SET
-		through = CASE WHEN excluded.through > usage_writers.through THEN excluded.through ELSE usage_writers.through END,
+		through = CASE WHEN excluded.through > usage_writers.through THEN excluded.through
+			ELSE usage_writers.through END,
 		state = excluded.state, lost = excluded.lost, lost_from = excluded.lost_from, lost_to = excluded.lost_to
 		RETURNING batch`,
 		b.Writer, clean(b.Node), b.Through, b.State, b.Lost.Requests, b.Lost.From, b.Lost.To).Scan(&last)
@@ -147,7 +148,8 @@ func (s *Store) ClaimFold(ctx context.Context, now time.Time, interval time.Dura
 func (s *Store) PruneUsage(ctx context.Context, hoursFrom, daysFrom, exportsFrom int64) error {
 	// First, so that no report relies on hours of which some rows are gone.
 	for column, from := range map[string]int64{"hours_from": hoursFrom, "days_from": daysFrom} {
-		if _, err := s.exec(ctx, fmt.Sprintf("UPDATE usage_state SET %s = $1 WHERE %[1]s < $1", column), from); err != nil {
+		_, err := s.exec(ctx, fmt.Sprintf("UPDATE usage_state SET %s = $1 WHERE %[1]s < $1", column), from)
+		if err != nil {
 			return err
 		}
 	}

@@ -72,7 +72,9 @@ func New(o Options) (*Meter, error) {
 		o: o, store: s, spool: newSpool(filepath.Join(o.Node.DataDir, "usage"), o.Node.Name),
 		writing: make(chan struct{}, 1), reporting: make(chan struct{}, maxReports),
 	}
-	m.exports = billing.New(billing.Options{Store: s, Owner: m.spool.writer(), Zone: m.zone, Health: o.Health, Log: o.Log})
+	m.exports = billing.New(billing.Options{
+		Store: s, Owner: m.spool.writer(), Zone: m.zone, Health: o.Health, Log: o.Log,
+	})
 	return m, nil
 }
 
@@ -230,7 +232,8 @@ func (m *Meter) writeSpool(ctx context.Context, s *spool) error {
 			return err
 		}
 		s.drop()
-		if waiting, state := s.stats(); s == m.spool && waiting == 0 && state.Through == b.Through && state.State == b.State {
+		waiting, state := s.stats()
+		if s == m.spool && waiting == 0 && state.Through == b.Through && state.State == b.State {
 			return nil // the batch has told the state
 		}
 	}

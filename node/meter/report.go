@@ -49,7 +49,8 @@ type Partial struct {
 
 // Topics returns the options of the topics in [Peers].
 func (m *Meter) Topics() (query.Options[struct{}, Flushed], query.Options[usage.Query, Partial]) {
-	return query.Options[struct{}, Flushed]{Name: "usage-flush", Local: m.answerFlush, Timeout: flushTimeout + time.Second},
+	const timeout = flushTimeout + time.Second
+	return query.Options[struct{}, Flushed]{Name: "usage-flush", Local: m.answerFlush, Timeout: timeout},
 		query.Options[usage.Query, Partial]{Name: "usage-report", Local: m.answerReport, Timeout: peerTimeout}
 }
 

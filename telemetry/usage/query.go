@@ -122,7 +122,8 @@ func parseTime(parameter, text string, zone *time.Location) (int64, error) {
 		}
 	}
 	for _, layout := range []string{time.RFC3339, hourLayout, "2006-01-02T15:04:05", "2006-01-02T15:04"} {
-		if t, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), zone); err == nil && isPlausible(t) {
+		t, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), zone)
+		if err == nil && isPlausible(t) {
 			return t.Unix(), nil
 		}
 	}
