@@ -44,5 +44,3 @@ func (g *Gateway) isForOtherDomain(req *request) bool {
 	_, connectedParent, _ := strings.Cut(state.ServerName, ".")
 	return !strings.Contains(parent, ".") || !strings.EqualFold(parent, connectedParent)
 }
-
-var refusedOtherDomain = &refusal{code: codeOtherDomain}

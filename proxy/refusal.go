@@ -24,7 +24,6 @@ const (
 	codeAuthUnavailable
 	codeForbidden
 	codeTenantMismatch
-	codeOtherDomain
 	codeSuspended
 	codeDenied
 	codeNoDecision
@@ -71,7 +70,6 @@ var refusals = [numCodes]struct {
 	codeAuthUnavailable:   {"auth-unavailable", 503, "Credentials cannot be verified", "The keys that verify this token are not available yet; try again."},
 	codeForbidden:         {"forbidden", 403, "Permission missing", "The credential does not hold a permission that this route requires."},
 	codeTenantMismatch:    {"tenant-mismatch", 403, "Tenant contradicts the credential", "The tenant header or the domain names another tenant than the credential."},
-	codeOtherDomain:       {"other-domain", 421, "Connection to another domain", "This connection was made to the domain of another tenant; open one to the host of the request."},
 	codeSuspended:         {"tenant-suspended", 403, "Tenant suspended", "The tenant is suspended."},
 	codeDenied:            {"denied", 403, "Access denied", "The route's rule or its authorizer does not allow this request."},
 	codeNoDecision:        {"authorizer-unavailable", 503, "Access cannot be checked", "The service that decides about access gave no answer; try again."},

@@ -7,7 +7,7 @@ import (
 // matchRoute finds the routes that could answer the request. Which of them does may depend on the caller.
 func (g *Gateway) matchRoute(req *request) *refusal {
 	if g.isForOtherDomain(req) {
-		return refusedOtherDomain
+		return refuse(codeMisdirected)
 	}
 	if isPreflight(req.r) && g.matchPreflight(req) {
 		return nil

@@ -44,7 +44,7 @@ func TestCustomerDomainsInACluster(t *testing.T) {
 		database.Kill()
 		n.start()
 		for _, d := range v.finished {
-			n.serves("200 tenant "+d.Tenant, d.Name, "/")
+			n.serves("200 tenant "+d.Tenant, d.Name, "/free")
 		}
 	})
 }
@@ -65,7 +65,7 @@ func (v *visitors) run(ctx context.Context, t *testing.T) {
 			// Half of the requests go to the newest domain, of which some nodes may not have heard yet.
 			d := v.finished[min(rand.N(2*len(v.finished)), len(v.finished)-1)]
 			n := v.nodes[rand.N(len(v.nodes))]
-			got, leaf, err := n.visit(d.Name, "/")
+			got, leaf, err := n.visit(d.Name, "/free") // quotas during faults have drills of their own
 			v.requests.Add(1)
 			if err != nil || got != "200 tenant "+d.Tenant || !slices.Equal(leaf.DNSNames, []string{d.Name}) {
 				if v.failed.Add(1) <= 5 {
@@ -163,9 +163,10 @@ func addDomains(t *testing.T, database string) *visitors {
 	killed.Kill()
 	p.records.DeleteDNSARecord("edge.platform.test")
 	p.records.AddDNSARecord("edge.platform.test", []string{other})
-	add(customerDomains/2, customerDomains)
+	add(customerDomains/2, customerDomains*3/4)
 	upgraded := v.nodes[v.leader(t)]
 	upgraded.Signal(syscall.SIGHUP)
+	add(customerDomains*3/4, customerDomains)
 	v.await(t, customerDomains)
 	upgraded.WaitOutput(`"msg":"replaced: `, testkit.Timeout)
 	stop()

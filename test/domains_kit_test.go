@@ -52,6 +52,7 @@ alerts: {interval: 1s}
 services: {app: {upstreams: ["{{.Upstream}}"]}}
 routes:
   - {path: /api/*, service: app}
+  - {path: /free, service: app, auth: none, cost: 0}
   - {path: /*, service: app, auth: none}
 logs: {access: {file: "{{.Dir}}/access.log"}}
 `

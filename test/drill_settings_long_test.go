@@ -34,4 +34,4 @@ func setting[T any](name string, otherwise T, parse func(string) (T, error)) T {
 }
 
 // TestCustomerDomainsInACluster adds so many domains, four for each tenant, and allows so many orders in five seconds.
-const customerDomains, customerOrders = 2000, 40
+const customerDomains, customerOrders = 2000, 25

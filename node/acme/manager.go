@@ -54,6 +54,8 @@ type Manager struct {
 	wakeFollower chan struct{} // signals that settings, entries or the database have changed
 	wakeLeader   chan struct{} // signals that there may be work
 
+	writeMu sync.Mutex // held while a row is written, so that jobs leave the other connections to operators
+
 	syncMu sync.Mutex // held while rows are read from the database; taken before mu
 	cursor int64      // guarded by syncMu; the revision up to which they are read
 

@@ -190,7 +190,9 @@ func (m *Manager) saveCertificate(ctx context.Context, n *name, cert issued, pem
 	}
 	for {
 		// A node that stops or upgrades at this moment still keeps the certificate.
+		m.writeMu.Lock()
 		row, err := m.db.SetCertificate(context.WithoutCancel(ctx), n.domain, encode(cert), pem)
+		m.writeMu.Unlock()
 		if err == nil {
 			m.mu.Lock()
 			n.cert, n.row = cert, row
@@ -210,7 +212,10 @@ func (m *Manager) saveState(ctx context.Context, n, v *name) {
 	var err error
 	if v.own() {
 		err = m.saveOwnState(v)
-	} else if row, err = m.db.SetCertificateState(ctx, v.domain, encode(v.state)); err == nil {
+	} else {
+		m.writeMu.Lock()
+		row, err = m.db.SetCertificateState(ctx, v.domain, encode(v.state))
+		m.writeMu.Unlock()
 		defer m.announce()
 	}
 	m.mu.Lock()

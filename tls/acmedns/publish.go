@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/mholt/acmez/v3/acme"
@@ -32,6 +33,9 @@ const (
 	present = "present"
 	cleanup = "cleanup"
 )
+
+// commands is held while a command runs, because scripts for other ACME clients expect to be alone.
+var commands sync.Mutex
 
 // Publisher sets the TXT records of challenges.
 type Publisher struct {
@@ -105,6 +109,10 @@ func (r Resolver) hasText(ctx context.Context, name, value string) bool {
 
 func (p Publisher) change(ctx context.Context, action string, r record) error {
 	name, value := plain(r.FQDN), r.Value
+	if len(p.Settings.Command) > 0 {
+		commands.Lock()
+		defer commands.Unlock()
+	}
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
 	// The name may come from a customer's alias, and goes to the operator's script.

@@ -21,6 +21,7 @@ export function DomainStatus({ of: d }: { of: Domain }) {
 
 /** What happens next to a domain, in a few words. */
 export function DomainNext({ of: d }: { of: Domain }) {
+  if (d.status === "waiting_for_dns") return <>the customer sets a record</>;
   if (d.expected) return <>certificate <Time at={d.expected} as="ago" /></>;
   if (d.next_try) return <>next try <Time at={d.next_try} as="ago" /></>;
   return d.renews ? <>renewal <Time at={d.renews} as="ago" /></> : null;
