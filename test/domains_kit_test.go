@@ -248,12 +248,15 @@ func auditOrders(t *testing.T, p *pebble) *orderAudit {
 	t.Cleanup(transport.CloseIdleConnections)
 	proxy := httputil.NewSingleHostReverseProxy(target)
 	proxy.Transport, proxy.ErrorLog = transport, log.New(io.Discard, "", 0)
+	var turn sync.Mutex // pebble deadlocks when a new order meets a request for an authorization
 	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		answer := httptest.NewRecorder()
+		turn.Lock()
 		proxy.ServeHTTP(answer, r.WithContext(context.WithoutCancel(r.Context())))
 		a.note(r.URL.Path, body, answer)
+		turn.Unlock()
 		for name, values := range answer.Header() {
 			w.Header()[name] = values
 		}
