@@ -95,7 +95,7 @@ func (g *Gateway) identify(req *request) *refusal {
 
 // selectRoute selects the final route for the tenant. It returns false if no candidate is meant for the tenant.
 func (req *request) selectRoute() bool {
-	i, ok := req.match.Select(req.tenant, req.tierName())
+	i, ok := req.match.Select(req.provenTenant())
 	if ok {
 		req.route = req.snapshot.routes[i].drawn()
 		req.record.Route = req.route.name // also for a refusal

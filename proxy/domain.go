@@ -44,3 +44,20 @@ func (g *Gateway) isForOtherDomain(req *request) bool {
 	_, connectedParent, _ := strings.Cut(state.ServerName, ".")
 	return !strings.Contains(parent, ".") || !strings.EqualFold(parent, connectedParent)
 }
+
+// provenTenant returns tenant and tier, unless only the domain names them. Clients choose the host, so it opens no route.
+func (req *request) provenTenant() (tenant, tier string) {
+	if req.identity.Anonymous() {
+		return "", ""
+	}
+	return req.tenant, req.tierName()
+}
+
+// forwardedTenant returns tenant and tier as the service is told them. Where a route looks at credentials, the service
+// takes them as proof of one. So it gets those of a domain only on a route that ignores credentials.
+func (req *request) forwardedTenant() (tenant, tier string) {
+	if req.route != nil && req.route.auth == authNone {
+		return req.tenant, req.tierName()
+	}
+	return req.provenTenant()
+}

@@ -66,8 +66,9 @@ func (g *Gateway) FindRoute(q *RouteQuery) RouteResult {
 	visitor, foreign := g.admitAtDomain(req, q.Host, nil)
 	req.setTenant()
 	out.Tier = req.tierName()
+	tenant, tier := req.provenTenant()
 	for _, i := range snap.router.Order(q.Host, method) {
-		misses := snap.router.FailedConditions(i, q.Host, path, method, q.Header, req.tenant, out.Tier)
+		misses := snap.router.FailedConditions(i, q.Host, path, method, q.Header, tenant, tier)
 		for _, more := range snap.router.FailedRule(i, path, q.Header, &req.match) {
 			if !slices.Contains(misses, more) {
 				misses = append(misses, more)
@@ -84,7 +85,7 @@ func (g *Gateway) FindRoute(q *RouteQuery) RouteResult {
 	case router.NotFound:
 		return refuse(http.StatusNotFound, "No route has this host, path and header.")
 	}
-	i, ok := req.match.Select(req.tenant, out.Tier)
+	i, ok := req.match.Select(tenant, tier)
 	if !ok {
 		return refuse(http.StatusNotFound, "The routes for this request are for other tenants or tiers.")
 	}

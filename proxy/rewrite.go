@@ -166,9 +166,10 @@ func viaOf(r *http.Request) string {
 // also rely on its absence.
 func (req *request) setIdentity() {
 	req.setField("X-Request-Id", req.record.RequestID)
-	req.setField(req.snapshot.tenantHeader, req.tenant)
-	if req.tenant != "" {
-		req.setField("X-Tenant-Tier", req.tier.name)
+	tenant, tier := req.forwardedTenant()
+	req.setField(req.snapshot.tenantHeader, tenant)
+	if tenant != "" {
+		req.setField("X-Tenant-Tier", tier)
 	}
 	if req.identity != nil && req.identity.Subject != "" {
 		req.setField("X-Auth-Subject", req.identity.Subject)

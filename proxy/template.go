@@ -205,9 +205,15 @@ type groupFinder func(name string) int
 func valueOf(source, name string) func(*request) string {
 	switch source {
 	case "tenant":
-		return func(req *request) string { return req.tenant }
+		return func(req *request) string {
+			tenant, _ := req.forwardedTenant()
+			return tenant
+		}
 	case "tier":
-		return (*request).tierName
+		return func(req *request) string {
+			_, tier := req.forwardedTenant()
+			return tier
+		}
 	case "subject":
 		return func(req *request) string {
 			if req.identity == nil {

@@ -52,6 +52,8 @@ alerts: {interval: 1s}
 services: {app: {upstreams: ["{{.Upstream}}"]}}
 routes:
   - {path: /api/*, service: app}
+  - {path: /optional, service: app, auth: optional, request: {headers: {set: {X-Customer: "{tenant}"}}}}
+  - {path: /members, service: app, auth: optional, tenants: [acme], request: {headers: {set: {X-Customer: member}}}}
   - {path: /free, service: app, auth: none, cost: 0}
   - {path: /*, service: app, auth: none}
 logs: {access: {file: "{{.Dir}}/access.log"}}
@@ -72,7 +74,7 @@ type platform struct {
 func newPlatform(t *testing.T) *platform {
 	t.Helper()
 	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		io.WriteString(w, "tenant "+r.Header.Get("X-Tenant-ID"))
+		io.WriteString(w, "tenant "+r.Header.Get("X-Tenant-ID")+r.Header.Get("X-Customer"))
 	}))
 	t.Cleanup(up.Close)
 	p := &platform{acmeCluster: newACMEHosts(t, up.URL), t: t, issuer: newIssuer(t)}

@@ -65,8 +65,15 @@ func TestCustomerDomainsFromAddToRequest(t *testing.T) {
 	n.serves("200 tenant acme", "api.acme.test", "/", testkit.Header("Host", "API.acme.test.:443"))
 	n.serves("421", "api.acme.test", "/api/items", as("globex"), testkit.Header("Host", "api.globex.test"))
 	n.serves("421", "api.acme.test", "/api/items", as("globex"), testkit.Header("Host", "edge.platform.test"))
-	if got, _, err := n.visit("api.acme.test", "/api/items", as("")); got != "200 tenant " {
-		t.Errorf("a token without a tenant: %q, %v; want it to get none from the domain", got, err)
+	n.serves("200 tenant acmeacme", "api.acme.test", "/optional", as("acme"))
+	n.serves("200 tenant acmemember", "api.acme.test", "/members", as("acme"))
+	if got, _, err := n.visit("api.acme.test", "/members"); err != nil || strings.HasSuffix(got, "member") {
+		t.Errorf("%q, %v; want the domain to open no route for its tenant", got, err)
+	}
+	for path, options := range map[string][]testkit.Option{"/api/items": {as("")}, "/optional": nil} {
+		if got, _, err := n.visit("api.acme.test", path, options...); got != "200 tenant " {
+			t.Errorf("%s: %q, %v; want the service to get no tenant from the domain", path, got, err)
+		}
 	}
 	limit := map[string]any{"limit": map[string]any{"requests": 2, "per": "1h"}}
 	if err := n.api(http.MethodPatch, "/tenants/globex", limit, nil); err != nil {
