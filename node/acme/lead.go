@@ -152,10 +152,11 @@ func (l *leader) startLooksLocked(ctx context.Context, now time.Time, withTenant
 	} else {
 		for n := range l.namesLocked() {
 			v := n.view()
-			if at := earliest(v.checkAt(now), v.adviceAt(now)); at.After(now) {
-				next = earliest(next, at)
-			} else {
+			switch at := earliest(v.checkAt(now), v.adviceAt(now)); {
+			case !at.After(now):
 				due = append(due, n)
+			case at.Before(next) && (!v.valid(now.Add(time.Hour)) || v.checkEvery(now) <= idleRound):
+				next = at // finished names wait for the next round, because a round for each would keep a core busy
 			}
 		}
 		slices.SortFunc(due, func(a, b *name) int { return a.checked.Compare(b.checked) })
