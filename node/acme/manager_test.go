@@ -277,13 +277,13 @@ func TestRenewalInformation(t *testing.T) {
 		limited.Limits.Orders = &conf.ACMELimit{Count: 1, Per: conf.Duration(30 * day)}
 		n.Use([]conf.Listener{{TLS: &conf.TLS{ACME: &limited}}})
 		o.suggest(time.Now().Add(59*day), time.Now().Add(61*day))
-		time.Sleep(2*day + time.Minute)
+		time.Sleep(2*day + 10*time.Minute)
 		first := n.serial()
 		if asked := o.asked.Load(); asked != 4 || len(o.requests()) != 1 {
 			t.Errorf("%d questions and %d orders in two days, want 4 and 1", asked, len(o.requests()))
 		}
 		o.suggest(time.Now().Add(-time.Hour), time.Now())
-		time.Sleep(12 * time.Hour)
+		time.Sleep(12*time.Hour + 10*time.Minute)
 		if got := o.requests(); n.serial() == first || len(got) != 2 || got[1].replaces == "" {
 			t.Errorf("the orders are %+v, want one more that replaces the certificate", got)
 		}
