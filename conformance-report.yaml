@@ -1,5 +1,5 @@
 apiVersion: gateway.networking.k8s.io/v1
-date: "2026-12-25T22:27:03Z"
+date: "2026-12-25T23:02:54Z"
 gatewayAPIChannel: experimental
 gatewayAPIVersion: v1.6.3
 implementation:
@@ -8,7 +8,7 @@ implementation:
   organization: sluice
   project: sluice
   url: https://sluice.example
-  version: 3b93aed1
+  version: f3a96293
 kind: ConformanceReport
 mode: default
 profiles:
