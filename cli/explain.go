@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"sluice/internal/decimal"
 	"sluice/telemetry/trace"
 )
 
@@ -88,7 +89,8 @@ func printExplained(w io.Writer, x *explained) {
 		if l.ByBurst {
 			verdict += ", its burst"
 		}
-		fmt.Fprintf(w, "limit\t%s %s: %s of %s left", l.Policy, verdict, amount(l.Remaining, ""), amount(l.Limit, l.Unit))
+		fmt.Fprintf(w, "limit\t%s %s: %s of %s left", l.Policy, verdict,
+			amount(l.Remaining, l.Decimals, ""), amount(l.Limit, l.Decimals, l.Unit))
 		if l.BurstLimit > 0 {
 			fmt.Fprintf(w, ", burst %d of %d", l.BurstRemaining, l.BurstLimit)
 		}
@@ -135,7 +137,7 @@ func printExplained(w io.Writer, x *explained) {
 	}
 }
 
-// amount returns a number with its unit, which may be empty.
-func amount(n float64, unit string) string {
-	return strings.TrimSpace(strconv.FormatFloat(n, 'f', -1, 64) + " " + unit)
+// amount returns steps of so many decimal places with their unit, which may be empty.
+func amount(n int64, decimals uint8, unit string) string {
+	return strings.TrimSpace(decimal.String(n, decimals) + " " + unit)
 }

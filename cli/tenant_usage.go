@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/admin"
-	"sluice/internal/decimal"
 	"sluice/store"
 )
 
@@ -129,7 +128,7 @@ func printUsage(w io.Writer, items []admin.Usage) {
 	}
 	fmt.Fprintln(w, "POLICY\tTIER\tLIMIT\tUSED\tREMAINING\tRESET\t"+underWay("UNDER WAY")+"VIEW\tUSED BY NODE")
 	for _, u := range items {
-		number := func(n int64) string { return amount(decimal.Float(n, u.Decimals), u.Unit) }
+		number := func(n int64) string { return amount(n, u.Decimals, u.Unit) }
 		var parts []string
 		for _, n := range u.Nodes {
 			parts = append(parts, n.Node+": "+number(n.Used))

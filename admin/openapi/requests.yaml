@@ -73,8 +73,9 @@ components:
             properties:
               policy: {type: string}
               zone: {type: string, enum: [green, amber, red], description: "How the limit was decided: green with local tokens, amber after a question to the authority, red because the quota was known to be used up."}
-              limit: {type: number}
-              remaining: {type: number}
+              limit: {type: integer}
+              remaining: {type: integer}
+              decimals: {type: integer, description: "Limit and remaining are in so many decimal places of the unit: with 4, 12500 is 1.25. Absent: 0."}
               unit: {type: string, description: "Of limit and remaining, such as tokens or USD; absent: requests."}
               reset_seconds: {type: number, description: Time until some of the quota becomes free.}
               burst_limit: {type: integer}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"sluice/internal/decimal"
 	"sluice/telemetry"
 	"sluice/telemetry/redact"
 )
@@ -28,9 +27,10 @@ type Explanation struct {
 type Limit struct {
 	Policy         string  `json:"policy"`
 	Zone           string  `json:"zone,omitempty"`
-	Limit          float64 `json:"limit"`
-	Remaining      float64 `json:"remaining"`
-	Unit           string  `json:"unit,omitempty"` // absent: requests
+	Limit          int64   `json:"limit"`
+	Remaining      int64   `json:"remaining"`
+	Unit           string  `json:"unit,omitempty"`     // absent: requests
+	Decimals       uint8   `json:"decimals,omitempty"` // Limit and Remaining are in so many decimal places of Unit
 	Reset          float64 `json:"reset_seconds"`
 	BurstLimit     int64   `json:"burst_limit,omitempty"`
 	BurstRemaining int64   `json:"burst_remaining,omitempty"`
@@ -87,7 +87,7 @@ func Explain(r *telemetry.Record, j *Request, red *redact.Redactor) *Explanation
 	for _, c := range j.Charges {
 		x.Limits = append(x.Limits, Limit{
 			Policy: c.Name, Zone: c.Zone, Unit: c.Unit,
-			Limit: decimal.Float(c.Limit, c.Decimals), Remaining: decimal.Float(c.Remaining, c.Decimals),
+			Decimals: c.Decimals, Limit: c.Limit, Remaining: c.Remaining,
 			Reset: c.ResetAfter.Seconds(), BurstLimit: c.BurstLimit, BurstRemaining: c.BurstRemaining,
 			Wait: c.Wait.Seconds(), Refused: c.Wait > 0 && !c.Shadow, ByBurst: c.BurstRefused, Shadow: c.Shadow, InHeaders: c.InHeaders,
 		})

@@ -5916,6 +5916,8 @@ export interface components {
                 by_burst?: boolean;
                 /** @description The answer's headers have the numbers of this limit. */
                 decided: boolean;
+                /** @description Limit and remaining are in so many decimal places of the unit: with 4, 12500 is 1.25. Absent: 0. */
+                decimals?: number;
                 limit: number;
                 policy: string;
                 refused: boolean;
