@@ -14,8 +14,8 @@ import (
 	"sluice/internal/task"
 	"sluice/limiter"
 	"sluice/login"
+	"sluice/node/accounting"
 	"sluice/node/member"
-	"sluice/node/meter"
 	"sluice/node/policies"
 	"sluice/node/reload"
 	"sluice/node/revision"
@@ -64,7 +64,7 @@ type app struct {
 	reloader     *reload.Reloader
 	gossip       *member.Membership
 	policies     *policies.Policies
-	meter        *meter.Meter // nil: usage is off
+	meter        *accounting.Meter // nil: usage is off
 	logins       *login.Service
 	oidc         *signin.Operators
 	traffic      *view.Traffic

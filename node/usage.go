@@ -6,8 +6,8 @@ import (
 
 	"sluice/admin"
 	"sluice/conf"
+	"sluice/node/accounting"
 	"sluice/node/member"
-	"sluice/node/meter"
 	"sluice/node/policies"
 	"sluice/telemetry"
 	"sluice/telemetry/usage"
@@ -21,7 +21,7 @@ func (a *app) newMeter(doc *conf.Document) *usage.Counter {
 	}
 	counter := usage.NewCounter(a.metrics.Stripes())
 	var err error
-	a.meter, err = meter.New(meter.Options{
+	a.meter, err = accounting.New(accounting.Options{
 		Counter: counter, Node: doc.Node, URL: policies.UsageURL(doc), Health: a.health, Log: a.log,
 		Config: func() *conf.Document { d, _ := a.reloader.Document(); return d },
 	})
@@ -32,7 +32,7 @@ func (a *app) newMeter(doc *conf.Document) *usage.Counter {
 	}
 	if doc.Cluster != nil {
 		flush, report := a.meter.Topics()
-		a.meter.Join(meter.Peers{Flush: member.AddTopic(a.gossip, flush), Report: member.AddTopic(a.gossip, report)})
+		a.meter.Join(accounting.Peers{Flush: member.AddTopic(a.gossip, flush), Report: member.AddTopic(a.gossip, report)})
 	}
 	a.metrics.Collect(a.meter.Collect)
 	return counter

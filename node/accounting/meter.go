@@ -1,4 +1,4 @@
-package meter
+package accounting
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"sluice/conf"
-	"sluice/node/meter/billing"
+	"sluice/node/accounting/billing"
 	"sluice/store"
 	"sluice/telemetry"
 	"sluice/telemetry/usage"

@@ -1,6 +1,6 @@
 //go:build !drills
 
-package meter
+package accounting
 
 // The size of the simulation. October 25 has 25 hours.
 const (

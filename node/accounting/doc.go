@@ -1,4 +1,4 @@
-// Package meter brings what this process counts into the database, and answers reports for the whole cluster.
+// Package accounting brings what this process counts into the database, and answers reports for the whole cluster.
 //
 //	usage.Counter ── every 5 s ──► spool, DATA_DIR/usage/WRITER/ ──► database ──► Report
 //	                                                                    └───────► package billing
@@ -14,4 +14,4 @@
 //     their order. The database ignores one that it has. So a request counts once.
 //  3. Counts that cannot be kept are recorded as lost, with their times, and reports say so.
 //  4. No request waits for the disk or the database.
-package meter
+package accounting

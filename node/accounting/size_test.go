@@ -1,6 +1,6 @@
 //go:build drills
 
-package meter
+package accounting
 
 import (
 	"database/sql"

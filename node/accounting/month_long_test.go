@@ -1,6 +1,6 @@
 //go:build drills
 
-package meter
+package accounting
 
 // The size of the simulation: all of October, which has a day of 25 hours.
 const (
