@@ -24,20 +24,20 @@ func (*fakeAlerts) List() []alert.View {
 func (*fakeAlerts) Rules() []alert.Rule {
 	return []alert.Rule{{AlertRule: conf.AlertRule{Name: "disk", Kind: "disk", Text: "> 90% for 5s", Severity: "page"}, Source: "file"}}
 }
-func (b *fakeAlerts) Silences() []alert.Silence { return b.silences }
-func (b *fakeAlerts) Silence(s *alert.Silence) error {
+func (a *fakeAlerts) Silences() []alert.Silence { return a.silences }
+func (a *fakeAlerts) Silence(s *alert.Silence) error {
 	if s.Labels["node"] == "long" {
 		return alert.ErrTooLong
 	}
-	b.silences = append(b.silences, *s)
+	a.silences = append(a.silences, *s)
 	return nil
 }
 
-func (b *fakeAlerts) EndSilence(id string) (bool, error) {
-	if len(b.silences) == 0 || b.silences[0].ID != id {
+func (a *fakeAlerts) EndSilence(id string) (bool, error) {
+	if len(a.silences) == 0 || a.silences[0].ID != id {
 		return false, nil
 	}
-	b.silences = nil
+	a.silences = nil
 	return true, nil
 }
 func (*fakeAlerts) Test(context.Context) []alert.Delivery {

@@ -144,8 +144,8 @@ var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
 
 // nameOf returns the name of the security rule for an exclusion, such as 942100-notes-json-note-3f2a1c. The same
 // exclusion always has the same name.
-func (x *FalseAlarm) nameOf(e Exclusion) string {
-	text := fmt.Sprint(e.Rule, " ", x.Route, " ", x.Tenant, " ", e.Argument)
+func (a *FalseAlarm) nameOf(e Exclusion) string {
+	text := fmt.Sprint(e.Rule, " ", a.Route, " ", a.Tenant, " ", e.Argument)
 	words, sum := notInNames.ReplaceAllString(strings.ToLower(text), "-"), sha256.Sum256([]byte(text))
 	return fmt.Sprintf("%s-%x", strings.TrimRight(words[:min(len(words), 56)], "-"), sum[:3])
 }
@@ -221,12 +221,12 @@ func (s *Server) othersOf(ctx context.Context, x *FalseAlarm, id string) (Others
 }
 
 // covers reports whether the exclusions have all rules of a line, and the first one for its part.
-func (x *FalseAlarm) covers(line *firewallLine) bool {
+func (a *FalseAlarm) covers(line *firewallLine) bool {
 	if line.WAF == nil || len(line.WAF.Rules) == 0 {
 		return false
 	}
 	for i, rule := range line.WAF.Rules {
-		if !slices.ContainsFunc(x.Exclusions, func(e Exclusion) bool {
+		if !slices.ContainsFunc(a.Exclusions, func(e Exclusion) bool {
 			return e.Rule == rule && (i > 0 || strings.EqualFold(e.Argument, crs.ArgumentOf(line.WAF.Part)))
 		}) {
 			return false

@@ -35,43 +35,43 @@ func throttleKey(a netip.Addr) netip.Prefix {
 }
 
 // wait returns how long the address must wait before its next try, or 0.
-func (g *loginThrottle) wait(a netip.Addr) time.Duration {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	full, known := g.full[throttleKey(a)]
+func (t *loginThrottle) wait(a netip.Addr) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	full, known := t.full[throttleKey(a)]
 	if !known {
 		return 0
 	}
-	return max(0, full.Sub(g.now())-(loginBurst-1)*loginRefill)
+	return max(0, full.Sub(t.now())-(loginBurst-1)*loginRefill)
 }
 
 // failed counts one failure.
-func (g *loginThrottle) failed(a netip.Addr) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	who, now := throttleKey(a), g.now()
-	full, known := g.full[who]
-	if !known && len(g.full) >= maxThrottled {
-		g.forget(now)
+func (t *loginThrottle) failed(a netip.Addr) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	who, now := throttleKey(a), t.now()
+	full, known := t.full[who]
+	if !known && len(t.full) >= maxThrottled {
+		t.forget(now)
 	}
 	if full.Before(now) {
 		full = now
 	}
-	g.full[who] = full.Add(loginRefill)
+	t.full[who] = full.Add(loginRefill)
 }
 
 // forget makes room: it removes addresses with a full burst, or else the one with the shortest wait.
-func (g *loginThrottle) forget(now time.Time) {
+func (t *loginThrottle) forget(now time.Time) {
 	var soonest netip.Prefix
 	var when time.Time
-	for who, full := range g.full {
+	for who, full := range t.full {
 		if !full.After(now) {
-			delete(g.full, who)
+			delete(t.full, who)
 		} else if when.IsZero() || full.Before(when) {
 			soonest, when = who, full
 		}
 	}
-	if len(g.full) >= maxThrottled {
-		delete(g.full, soonest)
+	if len(t.full) >= maxThrottled {
+		delete(t.full, soonest)
 	}
 }

@@ -39,49 +39,49 @@ func newFakePoliciesOn(t testing.TB, url string) *fakePolicies {
 	return &fakePolicies{Store: s}
 }
 
-func (d *fakePolicies) Put(ctx context.Context, by store.Entry, match int64, kind, id string, body json.RawMessage) (store.Object, error) {
-	if d.down {
+func (p *fakePolicies) Put(ctx context.Context, by store.Entry, match int64, kind, id string, body json.RawMessage) (store.Object, error) {
+	if p.down {
 		return store.Object{}, store.ErrDown
 	}
-	return d.Store.Put(ctx, by, match, kind, id, body)
+	return p.Store.Put(ctx, by, match, kind, id, body)
 }
 
-func (d *fakePolicies) Entries(ctx context.Context, before int64, limit int, f store.Filter) ([]store.Entry, error) {
-	return d.Audit(ctx, before, limit, f)
+func (p *fakePolicies) Entries(ctx context.Context, before int64, limit int, f store.Filter) ([]store.Entry, error) {
+	return p.Audit(ctx, before, limit, f)
 }
 
-func (d *fakePolicies) Tiers() map[string]conf.Limit {
+func (p *fakePolicies) Tiers() map[string]conf.Limit {
 	return map[string]conf.Limit{"standard": {Requests: 1000, Per: conf.Period(time.Hour)}, "premium": {Requests: 5000, Per: conf.Period(time.Hour)}}
 }
-func (d *fakePolicies) Routes() map[string]string {
+func (p *fakePolicies) Routes() map[string]string {
 	return map[string]string{"export": "/export/*", "/api/*": "/api/*"}
 }
-func (d *fakePolicies) KeyPrefix() string { return "slc" }
-func (d *fakePolicies) CheckExclusion(rule int, tag string) error {
+func (p *fakePolicies) KeyPrefix() string { return "slc" }
+func (p *fakePolicies) CheckExclusion(rule int, tag string) error {
 	if rule == 4711 {
 		return errors.New("the firewall has no rule with this id")
 	}
 	return nil
 }
-func (d *fakePolicies) Bypasses() []Bypass {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return append([]Bypass{}, d.bypasses...)
+func (p *fakePolicies) Bypasses() []Bypass {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return append([]Bypass{}, p.bypasses...)
 }
 
-func (d *fakePolicies) StartBypass(b Bypass) error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.bypasses = append(d.bypasses, b)
+func (p *fakePolicies) StartBypass(b Bypass) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.bypasses = append(p.bypasses, b)
 	return nil
 }
 
-func (d *fakePolicies) EndBypass(id string) (bool, error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for i, b := range d.bypasses {
+func (p *fakePolicies) EndBypass(id string) (bool, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i, b := range p.bypasses {
 		if b.ID == id {
-			d.bypasses = append(d.bypasses[:i], d.bypasses[i+1:]...)
+			p.bypasses = append(p.bypasses[:i], p.bypasses[i+1:]...)
 			return true, nil
 		}
 	}

@@ -49,14 +49,14 @@ func (e *Evaluator) updateBaseline(ctx context.Context, now time.Time) float64 {
 	return 0
 }
 
-// withDay returns u with the traffic of another day added.
-func (u *baseline) withDay(rate float64, day string) *baseline {
-	if u == nil {
+// withDay returns b with the traffic of another day added.
+func (b *baseline) withDay(rate float64, day string) *baseline {
+	if b == nil {
 		return &baseline{rate, 1, day}
 	}
-	if u.Rate > 0 {
-		rate = min(max(rate, u.Rate/maxDayFactor), u.Rate*maxDayFactor)
+	if b.Rate > 0 {
+		rate = min(max(rate, b.Rate/maxDayFactor), b.Rate*maxDayFactor)
 	}
-	days := min(u.Days+1, baselineDays)
-	return &baseline{u.Rate + (rate-u.Rate)/float64(days), days, day}
+	days := min(b.Days+1, baselineDays)
+	return &baseline{b.Rate + (rate-b.Rate)/float64(days), days, day}
 }

@@ -138,26 +138,26 @@ const (
 	maxRetryDelay = time.Minute
 )
 
-func (t *retry) begin(now time.Time) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.busy || now.Before(t.next) {
+func (r *retry) begin(now time.Time) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.busy || now.Before(r.next) {
 		return false
 	}
-	t.busy = true
+	r.busy = true
 	return true
 }
 
-func (t *retry) end(now time.Time, err error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.busy = false
+func (r *retry) end(now time.Time, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.busy = false
 	if err == nil {
-		t.pause, t.next = 0, time.Time{}
+		r.pause, r.next = 0, time.Time{}
 		return
 	}
-	t.pause = min(max(2*t.pause, minRetryDelay), maxRetryDelay)
-	t.next = now.Add(t.pause)
+	r.pause = min(max(2*r.pause, minRetryDelay), maxRetryDelay)
+	r.next = now.Add(r.pause)
 }
 
 // How many alerts are kept, and for how long.

@@ -25,10 +25,10 @@ func newOutliers(signals []Signal) *outliers {
 }
 
 // worst names up to n of a kind by their label, without those that have less than a tenth of the first.
-func (c *outliers) worst(kind, label, format string, n int) string {
+func (o *outliers) worst(kind, label, format string, n int) string {
 	var names []string
-	for _, s := range (*c)[kind] {
-		if len(names) < n && s.Value >= (*c)[kind][0].Value/10 {
+	for _, s := range (*o)[kind] {
+		if len(names) < n && s.Value >= (*o)[kind][0].Value/10 {
 			names = append(names, fmt.Sprintf(format+" (%.0f)", s.Labels[label], s.Value))
 		}
 	}
@@ -36,31 +36,31 @@ func (c *outliers) worst(kind, label, format string, n int) string {
 }
 
 // of describes the outliers that belong to an alert; "" when there are none.
-func (c *outliers) of(a *Alert, services map[string]string) string {
-	if c == nil {
+func (o *outliers) of(a *Alert, services map[string]string) string {
+	if o == nil {
 		return ""
 	}
 	var parts []string
 	switch a.Kind {
 	case ErrorRate, ErrorRise:
 		service := serviceOf(a, services)
-		for _, s := range (*c)[UpstreamErrors] {
+		for _, s := range (*o)[UpstreamErrors] {
 			if service == "" || s.Labels["service"] == service {
 				parts = append(parts, fmt.Sprintf("upstream %s failed %.0f times within a minute", s.Labels["upstream"], s.Value))
 				break
 			}
 		}
-		if nodes := (*c)[NodeErrors]; len(nodes) > 0 {
+		if nodes := (*o)[NodeErrors]; len(nodes) > 0 {
 			parts = append(parts, fmt.Sprintf("most 5xx at node %s", nodes[0].Labels["node"]))
 		}
 	case AuthFailures, AuthRise, Attacks, Bans:
-		if who := c.worst(AddressAttacks, "address", "%s", 3); who != "" && (a.Kind == Attacks || a.Kind == Bans) {
+		if who := o.worst(AddressAttacks, "address", "%s", 3); who != "" && (a.Kind == Attacks || a.Kind == Bans) {
 			parts = append(parts, "attacks come from "+who)
 		}
-		if who := c.worst(NetworkGuesses, "network", "%s", 5); who != "" {
+		if who := o.worst(NetworkGuesses, "network", "%s", 5); who != "" {
 			parts = append(parts, "credentials are guessed from "+who)
 		}
-		if who := c.worst(AgentGuesses, "agent", "%q", 2); who != "" {
+		if who := o.worst(AgentGuesses, "agent", "%q", 2); who != "" {
 			parts = append(parts, "programs that guess: "+who)
 		}
 	}

@@ -31,25 +31,25 @@ const (
 const subprotocolField = "Sec-Websocket-Protocol"
 
 // Find returns the first credential in one of the allowed locations. It ignores empty ones.
-func (p *TokenLocations) Find(h http.Header, query string) (text string, at TokenLocation) {
-	if p.Subprotocol {
+func (l *TokenLocations) Find(h http.Header, query string) (text string, at TokenLocation) {
+	if l.Subprotocol {
 		if _, text = OfferedToken(h); text != "" {
 			return text, LocationSubprotocol
 		}
 	}
-	if len(p.Query) > 0 && query != "" {
+	if len(l.Query) > 0 && query != "" {
 		for pair := range strings.SplitSeq(query, "&") {
 			name, value, _ := strings.Cut(pair, "=")
-			if value != "" && slices.Contains(p.Query, unescaped(name)) {
+			if value != "" && slices.Contains(l.Query, unescaped(name)) {
 				return unescaped(value), LocationQuery
 			}
 		}
 	}
-	if len(p.Cookies) > 0 {
+	if len(l.Cookies) > 0 {
 		for _, line := range h["Cookie"] {
 			for pair := range strings.SplitSeq(line, ";") {
 				name, value, _ := strings.Cut(strings.TrimSpace(pair), "=")
-				if value = strings.Trim(value, `"`); value != "" && slices.Contains(p.Cookies, name) {
+				if value = strings.Trim(value, `"`); value != "" && slices.Contains(l.Cookies, name) {
 					return unescaped(value), LocationCookie
 				}
 			}

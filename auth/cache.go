@@ -261,13 +261,13 @@ type hitCounter struct {
 
 const counterStripes = 16
 
-func (t *hitCounter) hit(stripe uint32)  { t.stripes[stripe%counterStripes].hits.Add(1) }
-func (t *hitCounter) miss(stripe uint32) { t.stripes[stripe%counterStripes].misses.Add(1) }
+func (c *hitCounter) hit(stripe uint32)  { c.stripes[stripe%counterStripes].hits.Add(1) }
+func (c *hitCounter) miss(stripe uint32) { c.stripes[stripe%counterStripes].misses.Add(1) }
 
-func (t *hitCounter) sums() (hits, misses uint64) {
-	for i := range t.stripes {
-		hits += t.stripes[i].hits.Load()
-		misses += t.stripes[i].misses.Load()
+func (c *hitCounter) sums() (hits, misses uint64) {
+	for i := range c.stripes {
+		hits += c.stripes[i].hits.Load()
+		misses += c.stripes[i].misses.Load()
 	}
 	return hits, misses
 }

@@ -81,15 +81,15 @@ func await(t testing.TB, ks *KeyStore) {
 	}
 }
 
-func (w *fixture) token(t testing.TB, c issuer.Claims) string {
+func (f *fixture) token(t testing.TB, c issuer.Claims) string {
 	t.Helper()
-	return issuertest.Token(t, w.issuer, c)
+	return issuertest.Token(t, f.issuer, c)
 }
 
 // accept verifies a token and fails the test if it is refused.
-func (w *fixture) accept(t testing.TB, token string) *Identity {
+func (f *fixture) accept(t testing.TB, token string) *Identity {
 	t.Helper()
-	id, err := w.Verify(token, time.Now())
+	id, err := f.Verify(token, time.Now())
 	if err != nil {
 		t.Fatalf("Verify: %v", err)
 	}
@@ -118,7 +118,7 @@ func inProcess(h http.Handler) *http.Client {
 
 type roundTripper func(*http.Request) (*http.Response, error)
 
-func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+func (t roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return t(r) }
 
 // raw joins a header, claims and a signature to a token.
 func raw(t testing.TB, header, claims any, signature []byte) string {

@@ -82,13 +82,13 @@ func normalize[T any](body map[string]any, text []byte) {
 }
 
 // called returns an object's name for messages.
-func (g policyKind) called(id string) string {
-	return strings.ReplaceAll(g.collection, "-", "_") + "." + id
+func (k policyKind) called(id string) string {
+	return strings.ReplaceAll(k.collection, "-", "_") + "." + id
 }
 
 // strip removes the members that the API adds.
-func (g policyKind) strip(body map[string]any) {
-	for _, name := range []string{g.id, "revision", "source", "updated_at", "updated_by"} {
+func (k policyKind) strip(body map[string]any) {
+	for _, name := range []string{k.id, "revision", "source", "updated_at", "updated_by"} {
 		delete(body, name)
 	}
 }

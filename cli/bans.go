@@ -93,11 +93,11 @@ Bans made by operators stay.`}
 	return cmd
 }
 
-func (l banCommand) add(a apiCall[admin.Ban]) *cobra.Command {
+func (c banCommand) add(a apiCall[admin.Ban]) *cobra.Command {
 	var action, lasts, until, reason, ban string
 	var except []string
 	var dry bool
-	cmd := &cobra.Command{Use: "add TARGET...", Short: "Start to " + l.verb + " one or more targets"}
+	cmd := &cobra.Command{Use: "add TARGET...", Short: "Start to " + c.verb + " one or more targets"}
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if slices.Contains(args, "and") { // each condition would be a ban of its own
 			return usageError{fmt.Errorf("put conditions into quotes: %q", strings.Join(args, " "))}
@@ -109,7 +109,7 @@ func (l banCommand) add(a apiCall[admin.Ban]) *cobra.Command {
 	flags.StringVar(&until, "until", "", "end time instead of --for, such as 2026-12-31T18:00:00Z")
 	flags.BoolVar(&dry, "dry-run", false, "show what would be written, and write nothing")
 	reasonFlag(cmd, &reason)
-	if l.bans {
+	if c.bans {
 		flags.StringVar(&action, "action", "block", "block (403), challenge (429) or tarpit (delayed)")
 		flags.StringArrayVar(&except, "except", nil, "allow this target for as long as the ban lasts; may be repeated")
 	} else {
@@ -127,17 +127,17 @@ func (l banCommand) add(a apiCall[admin.Ban]) *cobra.Command {
 		if len(except) > 0 {
 			body["except"] = except
 		}
-		return l.addAll(cmd, a, args, body, dry)
+		return c.addAll(cmd, a, args, body, dry)
 	}
 	return cmd
 }
 
 // addAll adds an entry for each target. When one of them is not valid, it adds none.
-func (l banCommand) addAll(
+func (c banCommand) addAll(
 	cmd *cobra.Command, a apiCall[admin.Ban], targets []string, body map[string]any, dry bool,
 ) error {
 	const check = "?dry_run=true"
-	path := "/api/v1/" + l.collection
+	path := "/api/v1/" + c.collection
 	paths := []string{path + check, path}
 	if dry {
 		paths = paths[:1]
@@ -165,28 +165,28 @@ func (l banCommand) addAll(
 	return a.out.print(cmd.OutOrStdout(), entries, func(w io.Writer) { a.table(w, entries) })
 }
 
-func (l banCommand) list(a apiCall[admin.Ban]) *cobra.Command {
+func (c banCommand) list(a apiCall[admin.Ban]) *cobra.Command {
 	var kind, source string
 	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the entries in force", Args: NoArgs}
 	cmd.Flags().StringVar(&kind, "kind", "", "only this kind: address, country, asn, tenant, subject, key, route, path, agent, all")
-	if l.bans {
+	if c.bans {
 		cmd.Flags().StringVar(&source, "source", "", "only bans from this source: operator, detector, file")
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.list(cmd, "/api/v1/"+l.collection, filters("kind", kind, "source", source))
+		return a.list(cmd, "/api/v1/"+c.collection, filters("kind", kind, "source", source))
 	}
 	return cmd
 }
 
-func (l banCommand) table(w io.Writer, all []admin.Ban) {
-	if l.bans {
+func (c banCommand) table(w io.Writer, all []admin.Ban) {
+	if c.bans {
 		fmt.Fprintln(w, "TARGET\tACTION\tLEFT\tHITS\tBY\tREASON")
 	} else {
 		fmt.Fprintln(w, "TARGET\tLEFT\tBY\tREASON")
 	}
 	for _, b := range all {
 		left := time.Until(b.Until).Round(time.Second)
-		if l.bans {
+		if c.bans {
 			fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%s\t%s\n", b.Target, b.Action, left, b.Hits, cmp.Or(b.By, b.Source), b.Reason)
 		} else {
 			fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", b.Target, left, cmp.Or(b.By, b.Source), b.Reason)

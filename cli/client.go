@@ -53,39 +53,39 @@ func AddTarget(cmd *cobra.Command) *Target {
 
 // Client returns a client for the gateway. It reads the configuration only for settings that the flags do
 // not give.
-func (f *Target) Client() (*Client, error) {
-	c, err := f.client()
-	if ca := cmp.Or(f.ca, os.Getenv("SLUICE_ADMIN_CA")); err == nil && ca != "" {
+func (t *Target) Client() (*Client, error) {
+	c, err := t.client()
+	if ca := cmp.Or(t.ca, os.Getenv("SLUICE_ADMIN_CA")); err == nil && ca != "" {
 		err = c.trust(ca)
 	}
 	return c, err
 }
 
-func (f *Target) client() (*Client, error) {
-	token, err := f.givenToken()
+func (t *Target) client() (*Client, error) {
+	token, err := t.givenToken()
 	if err != nil {
 		return nil, err
 	}
-	if f.Config == "" { // who names a configuration means its gateway
-		f.admin = cmp.Or(f.admin, os.Getenv("SLUICE_ADMIN"))
+	if t.Config == "" { // who names a configuration means its gateway
+		t.admin = cmp.Or(t.admin, os.Getenv("SLUICE_ADMIN"))
 	}
-	if f.admin != "" && token != "" {
-		f.Config = FindConfigQuietly(f.Config) // not needed here; sluice reload quotes it
-		return NewClient(f.admin, token)
+	if t.admin != "" && token != "" {
+		t.Config = FindConfigQuietly(t.Config) // not needed here; sluice reload quotes it
+		return NewClient(t.admin, token)
 	}
-	f.Config = FindConfig(f.Config)
-	if !exists(f.Config) {
+	t.Config = FindConfig(t.Config)
+	if !exists(t.Config) {
 		return nil, fmt.Errorf("%s does not exist; use --config for the gateway's configuration file, or from another machine "+
-			"--admin and --token, or $SLUICE_ADMIN and $SLUICE_ADMIN_TOKEN", f.Config)
+			"--admin and --token, or $SLUICE_ADMIN and $SLUICE_ADMIN_TOKEN", t.Config)
 	}
 	var needed []string
-	if f.admin == "" {
+	if t.admin == "" {
 		needed = append(needed, "admin.address")
 	}
 	if token == "" {
 		needed = append(needed, "admin.token", "node.data_dir")
 	}
-	doc, err := LoadSettings(f.Config, needed...)
+	doc, err := LoadSettings(t.Config, needed...)
 	if err != nil {
 		if errors.Is(err, ErrReported) {
 			fmt.Fprintln(os.Stderr, "With --admin and --token the file is not needed.")
@@ -100,13 +100,13 @@ func (f *Target) client() (*Client, error) {
 			return nil, fmt.Errorf("no operator token: admin.token is not set, and the gateway has not made one in %s", TokenFile(doc))
 		}
 	}
-	return NewClient(cmp.Or(f.admin, adminURL(&doc.Admin)), token)
+	return NewClient(cmp.Or(t.admin, adminURL(&doc.Admin)), token)
 }
 
-func (f *Target) givenToken() (conf.Secret, error) {
-	path, inFile := strings.CutPrefix(f.token, "@")
+func (t *Target) givenToken() (conf.Secret, error) {
+	path, inFile := strings.CutPrefix(t.token, "@")
 	if !inFile {
-		token := cmp.Or(f.token, os.Getenv("SLUICE_ADMIN_TOKEN"))
+		token := cmp.Or(t.token, os.Getenv("SLUICE_ADMIN_TOKEN"))
 		if path = os.Getenv("SLUICE_ADMIN_TOKEN_FILE"); token != "" || path == "" {
 			return conf.Secret(strings.TrimRight(token, "\r\n")), nil
 		}

@@ -203,7 +203,7 @@ func parseKeyExport(data []byte, algorithm string) (keys []oldKey, err error) {
 }
 
 // owners returns the consumers of the file, in its order.
-func (f *keyExport) owners() (all []*keyOwner) {
+func (e *keyExport) owners() (all []*keyOwner) {
 	known := map[string]*keyOwner{}
 	owner := func(name string) *keyOwner {
 		if known[name] == nil {
@@ -212,11 +212,11 @@ func (f *keyExport) owners() (all []*keyOwner) {
 		}
 		return known[name]
 	}
-	for _, item := range f.List {
+	for _, item := range e.List {
 		item.Value.ID = strings.TrimPrefix(item.Key, "/apisix/consumers/")
-		f.Consumers = append(f.Consumers, item.Value)
+		e.Consumers = append(e.Consumers, item.Value)
 	}
-	for _, c := range f.Consumers {
+	for _, c := range e.Consumers {
 		id, _, _ := strings.Cut(c.ID, "/credentials/") // APISIX lists those like consumers
 		o := owner(cmp.Or(c.Username, c.CustomID, id))
 		if id != "" && known[id] == nil {
@@ -224,15 +224,15 @@ func (f *keyExport) owners() (all []*keyOwner) {
 		}
 		o.add(&c)
 	}
-	for _, k := range slices.Concat(f.KeyAuths, f.Data) {
+	for _, k := range slices.Concat(e.KeyAuths, e.Data) {
 		o := owner(string(k.Consumer))
 		o.keys = append(o.keys, k)
 	}
-	for _, acl := range f.ACLs {
+	for _, acl := range e.ACLs {
 		o := owner(string(acl.Consumer))
 		o.groups = append(o.groups, acl.Group)
 	}
-	for _, p := range f.Plugins {
+	for _, p := range e.Plugins {
 		if p.Consumer != "" {
 			o := owner(string(p.Consumer))
 			o.plugins = append(o.plugins, p.Name)

@@ -92,17 +92,17 @@ no gateway runs.`,
 }
 
 // query returns the conditions as parameters of the admin API.
-func (o *logsFlags) query() url.Values {
+func (f *logsFlags) query() url.Values {
 	q := url.Values{}
 	for i, c := range conditionNames {
-		if v := o.conditions[i]; v != "" {
+		if v := f.conditions[i]; v != "" {
 			q.Set(strings.ReplaceAll(c.name, "-", "_"), v)
 		}
 	}
-	if o.limit > 0 || !o.follow {
-		q.Set("limit", strconv.Itoa(o.limit))
+	if f.limit > 0 || !f.follow {
+		q.Set("limit", strconv.Itoa(f.limit))
 	}
-	if !o.node && o.file == "" {
+	if !f.node && f.file == "" {
 		q.Set("scope", "cluster")
 	}
 	return q
@@ -116,12 +116,12 @@ type logSource interface {
 	follow(context.Context, url.Values, func([]byte) error) error
 }
 
-func (o *logsFlags) source(target *Target, log string) (logSource, error) {
-	if o.file != "" {
-		if _, err := os.Stat(o.file); err != nil {
+func (f *logsFlags) source(target *Target, log string) (logSource, error) {
+	if f.file != "" {
+		if _, err := os.Stat(f.file); err != nil {
 			return nil, err
 		}
-		return fileLog(o.file), nil
+		return fileLog(f.file), nil
 	}
 	client, err := target.Client()
 	if err != nil {
@@ -130,18 +130,18 @@ func (o *logsFlags) source(target *Target, log string) (logSource, error) {
 	return gatewayLog{client, "/api/v1/logs/" + log}, nil
 }
 
-func (o *logsFlags) run(ctx context.Context, w io.Writer, source logSource, log string, raw bool) error {
-	print := newLogTable(w, log, raw, !o.follow)
-	if o.follow {
+func (f *logsFlags) run(ctx context.Context, w io.Writer, source logSource, log string, raw bool) error {
+	print := newLogTable(w, log, raw, !f.follow)
+	if f.follow {
 		ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 		defer stop()
-		err := source.follow(ctx, o.query(), print.line)
+		err := source.follow(ctx, f.query(), print.line)
 		if ctx.Err() != nil {
 			return nil // the user has ended it
 		}
 		return err
 	}
-	lines, err := source.search(ctx, o.query())
+	lines, err := source.search(ctx, f.query())
 	if err != nil {
 		return err
 	}
@@ -160,24 +160,24 @@ type gatewayLog struct {
 	resource string
 }
 
-func (n gatewayLog) search(ctx context.Context, q url.Values) ([]json.RawMessage, error) {
+func (l gatewayLog) search(ctx context.Context, q url.Values) ([]json.RawMessage, error) {
 	var page admin.LogPage
-	_, err := n.Call(ctx, http.MethodGet, n.resource+"?"+q.Encode(), nil, &page)
+	_, err := l.Call(ctx, http.MethodGet, l.resource+"?"+q.Encode(), nil, &page)
 	if len(page.Missing) > 0 {
 		fmt.Fprintf(os.Stderr, "no answer from %s: their lines are missing\n", strings.Join(page.Missing, ", "))
 	}
 	return page.Items, err
 }
 
-func (n gatewayLog) follow(ctx context.Context, q url.Values, emit func([]byte) error) error {
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, n.base+n.resource+"/follow?"+q.Encode(), nil)
+func (l gatewayLog) follow(ctx context.Context, q url.Values, emit func([]byte) error) error {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, l.base+l.resource+"/follow?"+q.Encode(), nil)
 	if err != nil {
 		return err
 	}
-	r.Header.Set("Authorization", "Bearer "+n.token.Reveal())
-	resp, err := n.http.Do(r)
+	r.Header.Set("Authorization", "Bearer "+l.token.Reveal())
+	resp, err := l.http.Do(r)
 	if err != nil {
-		return fmt.Errorf("the gateway does not answer on %s (%w)", n.base, errors.Unwrap(err))
+		return fmt.Errorf("the gateway does not answer on %s (%w)", l.base, errors.Unwrap(err))
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
@@ -285,72 +285,72 @@ func newLogTable(w io.Writer, log string, raw, aligned bool) *logTable {
 
 // hideEmptyColumns hides optional columns without a value in any of the lines. With no lines, it hides all
 // optional columns.
-func (p *logTable) hideEmptyColumns(lines []json.RawMessage) {
+func (l *logTable) hideEmptyColumns(lines []json.RawMessage) {
 	has := map[string]bool{}
 	for _, line := range lines {
 		var fields map[string]any
 		if json.Unmarshal(line, &fields) != nil {
 			continue
 		}
-		for _, c := range p.columns {
+		for _, c := range l.columns {
 			has[c.field] = has[c.field] || c.text(fields) != "-"
 		}
 	}
-	last := len(p.columns) - 1
+	last := len(l.columns) - 1
 	var chosen []logColumn
-	for i, c := range p.columns {
+	for i, c := range l.columns {
 		if c.width > 0 || i == last || has[c.field] {
 			chosen = append(chosen, c)
 		}
 	}
-	p.columns = chosen
+	l.columns = chosen
 }
 
-func (p *logTable) line(line []byte) error {
-	if p.raw {
+func (l *logTable) line(line []byte) error {
+	if l.raw {
 		var one bytes.Buffer // the admin API indents its JSON
 		if json.Compact(&one, line) != nil {
 			return nil // the line is being written
 		}
 		one.WriteByte('\n')
-		_, err := p.w.Write(one.Bytes())
+		_, err := l.w.Write(one.Bytes())
 		return err
 	}
 	var fields map[string]any
 	if json.Unmarshal(line, &fields) != nil {
 		return nil // the line is being written
 	}
-	if !p.hasHeader {
-		p.hasHeader = true
-		if err := p.row(func(c logColumn) string { return c.title }); err != nil {
+	if !l.hasHeader {
+		l.hasHeader = true
+		if err := l.row(func(c logColumn) string { return c.title }); err != nil {
 			return err
 		}
 	}
-	return p.row(func(c logColumn) string { return c.text(fields) })
+	return l.row(func(c logColumn) string { return c.text(fields) })
 }
 
-func (p *logTable) row(text func(logColumn) string) error {
+func (l *logTable) row(text func(logColumn) string) error {
 	var b strings.Builder
-	for i, c := range p.columns {
+	for i, c := range l.columns {
 		t := text(c)
 		switch {
-		case i == len(p.columns)-1:
+		case i == len(l.columns)-1:
 			b.WriteString(t)
-		case p.t != nil:
+		case l.t != nil:
 			b.WriteString(t + "\t")
 		default:
 			fmt.Fprintf(&b, "%-*s  ", c.width, t)
 		}
 	}
-	_, err := io.WriteString(p.w, strings.TrimRight(b.String(), " ")+"\n")
+	_, err := io.WriteString(l.w, strings.TrimRight(b.String(), " ")+"\n")
 	return err
 }
 
-func (p *logTable) end() error {
-	if p.t == nil {
+func (l *logTable) end() error {
+	if l.t == nil {
 		return nil
 	}
-	return p.t.Flush()
+	return l.t.Flush()
 }
 
 // text returns the text of a column for a line.

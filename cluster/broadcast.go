@@ -47,7 +47,7 @@ func (b *broadcasts) init(n *Node) {
 type unnamedBroadcast []byte
 
 func (unnamedBroadcast) Invalidates(memberlist.Broadcast) bool { return false }
-func (o unnamedBroadcast) Message() []byte                     { return o }
+func (b unnamedBroadcast) Message() []byte                     { return b }
 func (unnamedBroadcast) Finished()                             {}
 func (unnamedBroadcast) UniqueBroadcast()                      {}
 
@@ -59,20 +59,20 @@ type namedBroadcast struct {
 	msg  []byte
 }
 
-func (r *namedBroadcast) Invalidates(other memberlist.Broadcast) bool {
+func (b *namedBroadcast) Invalidates(other memberlist.Broadcast) bool {
 	o, ok := other.(*namedBroadcast)
-	return ok && r.name == o.name
+	return ok && b.name == o.name
 }
-func (r *namedBroadcast) Name() string    { return r.name }
-func (r *namedBroadcast) Message() []byte { return r.msg }
+func (b *namedBroadcast) Name() string    { return b.name }
+func (b *namedBroadcast) Message() []byte { return b.msg }
 
 // Finished is called with the queue's lock held, so mu is taken after that lock.
-func (r *namedBroadcast) Finished() {
-	r.b.mu.Lock()
-	if r.b.queued[r.name] == r {
-		delete(r.b.queued, r.name)
+func (b *namedBroadcast) Finished() {
+	b.b.mu.Lock()
+	if b.b.queued[b.name] == b {
+		delete(b.b.queued, b.name)
 	}
-	r.b.mu.Unlock()
+	b.b.mu.Unlock()
 }
 
 // enqueue puts a frame into the queue, in place of an older one with the same name.

@@ -148,9 +148,9 @@ func logTo(f func(logLine)) *slog.Logger { return slog.New(slog.NewJSONHandler(l
 
 type lineWriter func(logLine)
 
-func (f lineWriter) Write(text []byte) (int, error) {
+func (w lineWriter) Write(text []byte) (int, error) {
 	var l logLine
 	err := json.Unmarshal(text, &l)
-	f(l)
+	w(l)
 	return len(text), err
 }

@@ -147,28 +147,28 @@ type failedPeers struct {
 	addrs []netip.AddrPort
 }
 
-func (l *failedPeers) add(a netip.AddrPort) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if !slices.Contains(l.addrs, a) {
-		l.addrs = append(l.addrs, a)
-		l.addrs = l.addrs[max(0, len(l.addrs)-maxFailedPeers):]
+func (p *failedPeers) add(a netip.AddrPort) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !slices.Contains(p.addrs, a) {
+		p.addrs = append(p.addrs, a)
+		p.addrs = p.addrs[max(0, len(p.addrs)-maxFailedPeers):]
 	}
 }
 
-func (l *failedPeers) forget(a netip.AddrPort) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.addrs = slices.DeleteFunc(l.addrs, func(x netip.AddrPort) bool { return x == a })
+func (p *failedPeers) forget(a netip.AddrPort) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.addrs = slices.DeleteFunc(p.addrs, func(x netip.AddrPort) bool { return x == a })
 }
 
 // sample returns some of the addresses, at random.
-func (l *failedPeers) sample() []netip.AddrPort {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (p *failedPeers) sample() []netip.AddrPort {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	var few []netip.AddrPort
-	for _, i := range rand.Perm(len(l.addrs))[:min(failedPeersTried, len(l.addrs))] {
-		few = append(few, l.addrs[i])
+	for _, i := range rand.Perm(len(p.addrs))[:min(failedPeersTried, len(p.addrs))] {
+		few = append(few, p.addrs[i])
 	}
 	return few
 }

@@ -71,64 +71,64 @@ func newMemberList(n *Node) *memberList {
 	return r
 }
 
-func (r *memberList) restore(h *handover) {
+func (l *memberList) restore(h *handover) {
 	for id, i := range h.peers {
-		r.inherited[id] = i
-		if i.name == r.n.id.name || !i.addr.IsValid() {
+		l.inherited[id] = i
+		if i.name == l.n.id.name || !i.addr.IsValid() {
 			continue
 		}
-		r.n.failed.add(i.addr) // forgotten when it is a member again
+		l.n.failed.add(i.addr) // forgotten when it is a member again
 		// Packets that arrived during the handover are waiting to be read. They can be answered before the
 		// first exchange of members.
-		p := newPeer(r.n, id, i)
+		p := newPeer(l.n, id, i)
 		p.node.Store(&memberlist.Node{Name: i.name, Addr: i.addr.Addr().AsSlice(), Port: i.addr.Port(), PMax: memberlist.ProtocolVersionMax})
 		p.noteHeard()
-		r.inheritedPeers[id] = p
+		l.inheritedPeers[id] = p
 	}
 }
 
-func (r *memberList) byName(name string) *peer { return r.view.Load().byName[name] }
-func (r *memberList) others() []*peer          { return r.view.Load().others }
+func (l *memberList) byName(name string) *peer { return l.view.Load().byName[name] }
+func (l *memberList) others() []*peer          { return l.view.Load().others }
 
 // byID returns the peer with that id: a member, or a peer that the predecessor knew and that has not been
 // confirmed yet.
-func (r *memberList) byID(id NodeID) *peer {
-	if p := r.view.Load().peers[id]; p != nil {
+func (l *memberList) byID(id NodeID) *peer {
+	if p := l.view.Load().peers[id]; p != nil {
 		return p
 	}
-	p := r.inheritedPeers[id]
-	if p == nil || time.Since(r.n.startedAt) > inheritedPeersTTL {
+	p := l.inheritedPeers[id]
+	if p == nil || time.Since(l.n.startedAt) > inheritedPeersTTL {
 		return nil
 	}
-	if r.hasRecord(id) {
-		return r.view.Load().peers[id] // it may have become a member just now
+	if l.hasRecord(id) {
+		return l.view.Load().peers[id] // it may have become a member just now
 	}
 	return p
 }
 
 // hasRecord reports whether there is a record for the id's name. If so, the record counts and not what the
 // predecessor knew.
-func (r *memberList) hasRecord(id NodeID) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	_, ok := r.ids[id.Stable()]
+func (l *memberList) hasRecord(id NodeID) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, ok := l.ids[id.Stable()]
 	return ok
 }
 
-func (r *memberList) suspectTimeout() time.Duration {
-	rounds := (len(r.others()) + probesPerRound - 1) / probesPerRound
+func (l *memberList) suspectTimeout() time.Duration {
+	rounds := (len(l.others()) + probesPerRound - 1) / probesPerRound
 	return max(SuspectAfter, time.Duration(rounds)*3*probeInterval)
 }
 
 var errSameHash = errors.New("its name has the same hash as another node's: rename it")
 
-func (r *memberList) admit(name string) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if owner, ok := r.ids[nameHash(name)]; ok && owner != name {
+func (l *memberList) admit(name string) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if owner, ok := l.ids[nameHash(name)]; ok && owner != name {
 		return errSameHash
 	}
-	if name != r.n.id.name && nameHash(name) == r.n.self.Stable() {
+	if name != l.n.id.name && nameHash(name) == l.n.self.Stable() {
 		return errSameHash
 	}
 	return nil
@@ -136,7 +136,7 @@ func (r *memberList) admit(name string) error {
 
 // joined records a node that the library considers alive. It is called when an incarnation is new, is back,
 // or has changed.
-func (r *memberList) joined(node *memberlist.Node) {
+func (l *memberList) joined(node *memberlist.Node) {
 	meta, err := parseMeta(node.Meta)
 	if err != nil {
 		return // NotifyAlive has refused the node
@@ -145,31 +145,31 @@ func (r *memberList) joined(node *memberlist.Node) {
 	now := time.Now()
 	m := Member{
 		ID: makeNodeID(node.Name, meta.nonce), Name: node.Name, Address: netip.AddrPortFrom(addr.Unmap(), node.Port),
-		Self: node.Name == r.n.id.name, Since: now, Heard: now, API: meta.api, Generation: meta.generation,
+		Self: node.Name == l.n.id.name, Since: now, Heard: now, API: meta.api, Generation: meta.generation,
 		Version: meta.version, Meta: meta.app,
 	}
-	if i, ok := r.inherited[m.ID]; ok && i.since.Before(now) {
+	if i, ok := l.inherited[m.ID]; ok && i.since.Before(now) {
 		m.Since = i.since
 	}
 	to := memberlist.Node{Name: node.Name, Addr: slices.Clone(node.Addr), Port: node.Port, PMax: node.PMax}
 
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	rec := r.records[node.Name]
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	rec := l.records[node.Name]
 	if rec == nil {
 		rec = &record{}
-		r.records[node.Name] = rec
-		r.ids[m.ID.Stable()] = node.Name
+		l.records[node.Name] = rec
+		l.ids[m.ID.Stable()] = node.Name
 	}
 	before := rec.member
 	if rec.peer == nil || rec.peer.id != m.ID {
 		if rec.peer != nil && before.State == Alive {
 			// The node restarted before anybody noticed its end. It is a new incarnation all the same.
 			before.State = Dead
-			r.n.events.emit(Event{Kind: Gone, Member: before})
+			l.n.events.emit(Event{Kind: Gone, Member: before})
 		}
-		if rec.peer = r.inheritedPeers[m.ID]; rec.peer == nil {
-			rec.peer = newPeer(r.n, m.ID, inheritedPeer{})
+		if rec.peer = l.inheritedPeers[m.ID]; rec.peer == nil {
+			rec.peer = newPeer(l.n, m.ID, inheritedPeer{})
 		}
 		before = Member{State: Dead}
 	}
@@ -183,16 +183,16 @@ func (r *memberList) joined(node *memberlist.Node) {
 		kind = Joined
 	}
 	rec.member = m
-	r.rebuild()
-	r.n.events.emit(Event{Kind: kind, Member: m})
-	r.n.failed.forget(m.Address)
+	l.rebuild()
+	l.n.events.emit(Event{Kind: kind, Member: m})
+	l.n.failed.forget(m.Address)
 }
 
 // left records that the library considers a node dead, or that the node has left.
-func (r *memberList) left(name string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	rec := r.records[name]
+func (l *memberList) left(name string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	rec := l.records[name]
 	if rec == nil || rec.member.State != Alive {
 		return
 	}
@@ -200,95 +200,95 @@ func (r *memberList) left(name string) {
 	if rec.leaving || rec.member.Self {
 		rec.member.State = Left
 	} else {
-		r.n.failed.add(rec.member.Address)
+		l.n.failed.add(rec.member.Address)
 	}
 	rec.member.Since = time.Now()
-	r.rebuild()
-	r.n.events.emit(Event{Kind: Gone, Member: rec.member})
+	l.rebuild()
+	l.n.events.emit(Event{Kind: Gone, Member: rec.member})
 }
 
 // markLeaving records that an incarnation is about to leave.
-func (r *memberList) markLeaving(id NodeID) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, rec := range r.records {
+func (l *memberList) markLeaving(id NodeID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, rec := range l.records {
 		if rec.member.ID == id {
 			rec.leaving = true
 		}
 	}
 }
 
-func (r *memberList) conflict(existing, other *memberlist.Node) {
+func (l *memberList) conflict(existing, other *memberlist.Node) {
 	addr, _ := netip.AddrFromSlice(other.Addr)
 	rival := netip.AddrPortFrom(addr.Unmap(), other.Port)
-	r.n.counters.conflicts.Add(1)
-	mine := existing.Name == r.n.id.name
-	if suppressed, ok := r.n.counters.conflictLog.Allow(); ok {
+	l.n.counters.conflicts.Add(1)
+	mine := existing.Name == l.n.id.name
+	if suppressed, ok := l.n.counters.conflictLog.Allow(); ok {
 		msg := "a node claims the name of another; it is let in when the other is dead"
 		if mine {
 			msg = "another node has this node's name: give each its own node.name"
 		}
-		r.n.log.Error(msg, "node", existing.Name, "rival", rival.String(), "suppressed", suppressed)
+		l.n.log.Error(msg, "node", existing.Name, "rival", rival.String(), "suppressed", suppressed)
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if rec := r.records[existing.Name]; rec != nil {
-		r.n.events.emit(Event{Kind: Conflicted, Member: rec.member})
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if rec := l.records[existing.Name]; rec != nil {
+		l.n.events.emit(Event{Kind: Conflicted, Member: rec.member})
 	}
 }
 
 // rebuild replaces the view. The caller holds mu.
-func (r *memberList) rebuild() {
+func (l *memberList) rebuild() {
 	now := time.Now()
 	v := &view{peers: map[NodeID]*peer{}, byName: map[string]*peer{}}
-	for name, rec := range r.records {
+	for name, rec := range l.records {
 		if rec.member.State != Alive && now.Sub(rec.member.Since) > departedTTL {
-			r.drop(name, rec)
+			l.drop(name, rec)
 			continue
 		}
 		v.members = append(v.members, rec.member)
 	}
 	slices.SortFunc(v.members, func(a, b Member) int { return cmp.Compare(a.Name, b.Name) })
 	if len(v.members) > maxMembers {
-		v.members = r.evict(v.members)
+		v.members = l.evict(v.members)
 	}
 	for i := range v.members {
 		m := &v.members[i]
 		if m.State != Alive {
 			continue
 		}
-		p := r.records[m.Name].peer
+		p := l.records[m.Name].peer
 		v.peers[m.ID], v.byName[m.Name] = p, p
 		if !m.Self {
 			v.others = append(v.others, p)
 		}
 	}
-	r.view.Store(v)
+	l.view.Store(v)
 }
 
-func (r *memberList) drop(name string, rec *record) {
-	delete(r.records, name)
-	delete(r.ids, rec.member.ID.Stable())
+func (l *memberList) drop(name string, rec *record) {
+	delete(l.records, name)
+	delete(l.ids, rec.member.ID.Stable())
 }
 
 // evict removes members that left or failed, the longest gone first, until the list is within its limit. It
 // keeps those that are alive: the library bounds their number.
-func (r *memberList) evict(all []Member) []Member {
+func (l *memberList) evict(all []Member) []Member {
 	gone := slices.DeleteFunc(slices.Clone(all), func(m Member) bool { return m.State == Alive })
 	slices.SortFunc(gone, func(a, b Member) int { return a.Since.Compare(b.Since) })
 	gone = gone[:min(len(gone), len(all)-maxMembers)]
 	for _, m := range gone {
-		r.drop(m.Name, r.records[m.Name])
+		l.drop(m.Name, l.records[m.Name])
 	}
-	return slices.DeleteFunc(all, func(m Member) bool { return r.records[m.Name] == nil })
+	return slices.DeleteFunc(all, func(m Member) bool { return l.records[m.Name] == nil })
 }
 
 // checkSilence emits events for members that became silent or were heard from again.
-func (r *memberList) checkSilence() {
-	now, limit := time.Now(), r.suspectTimeout()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, rec := range r.records {
+func (l *memberList) checkSilence() {
+	now, limit := time.Now(), l.suspectTimeout()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, rec := range l.records {
 		if rec.member.State != Alive || rec.member.Self {
 			continue
 		}
@@ -299,7 +299,7 @@ func (r *memberList) checkSilence() {
 			if silent {
 				kind, m.State = Suspected, Suspect
 			}
-			r.n.events.emit(Event{Kind: kind, Member: m})
+			l.n.events.emit(Event{Kind: kind, Member: m})
 		}
 	}
 }

@@ -19,22 +19,22 @@ type inbox struct {
 	got [][]byte
 }
 
-func (b *inbox) take(_ NodeID, payload []byte) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.got = append(b.got, bytes.Clone(payload))
+func (i *inbox) take(_ NodeID, payload []byte) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.got = append(i.got, bytes.Clone(payload))
 }
 
-func (b *inbox) len() int {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return len(b.got)
+func (i *inbox) len() int {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return len(i.got)
 }
 
-func (b *inbox) has(payload []byte) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, g := range b.got {
+func (i *inbox) has(payload []byte) bool {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	for _, g := range i.got {
 		if bytes.Equal(g, payload) {
 			return true
 		}

@@ -24,12 +24,12 @@ func newRouteIndex(routes []Route) *routeIndex {
 }
 
 // add lets route i be found by the path that it has now.
-func (x *routeIndex) add(i int) {
-	shape := decodedShape(x.routes[i].Path)
-	x.byShape[shape] = append(x.byShape[shape], i)
+func (r *routeIndex) add(i int) {
+	shape := decodedShape(r.routes[i].Path)
+	r.byShape[shape] = append(r.byShape[shape], i)
 	for at := range len(shape) - 1 {
 		if shape[at] == '/' {
-			x.below[shape[:at]] = true
+			r.below[shape[:at]] = true
 		}
 	}
 }
@@ -43,29 +43,29 @@ func decodedShape(path string) string {
 }
 
 // matching appends the routes whose paths begin with shape and go on to match rest, the most specific first.
-func (x *routeIndex) matching(found []int, shape, rest string) []int {
+func (r *routeIndex) matching(found []int, shape, rest string) []int {
 	if rest == "" {
-		found = append(found, x.byShape[shape]...)
-	} else if x.below[shape] || x.byShape[shape+"/"] != nil {
+		found = append(found, r.byShape[shape]...)
+	} else if r.below[shape] || r.byShape[shape+"/"] != nil {
 		segment, _, _ := strings.Cut(rest[1:], "/")
 		rest = rest[1+len(segment):]
-		if found = x.matching(found, shape+"/"+segment, rest); segment != "" {
-			found = x.matching(found, shape+"/{}", rest)
+		if found = r.matching(found, shape+"/"+segment, rest); segment != "" {
+			found = r.matching(found, shape+"/{}", rest)
 		}
 	}
-	return append(found, x.byShape[shape+"/*"]...)
+	return append(found, r.byShape[shape+"/*"]...)
 }
 
 // moreOpen returns a route that answers requests for path in place of rt and protects them less, or -1.
-func (x *routeIndex) moreOpen(rt *Route, path string) int {
-	matching := slices.DeleteFunc(x.matching(nil, "", decodedShape(path)), func(i int) bool {
-		other := &x.routes[i]
+func (r *routeIndex) moreOpen(rt *Route, path string) int {
+	matching := slices.DeleteFunc(r.matching(nil, "", decodedShape(path)), func(i int) bool {
+		other := &r.routes[i]
 		return other == rt || !shareHost(other.Hosts, rt.Hosts) || !shareMethod(rt.Methods, other.Methods)
 	})
-	slices.SortStableFunc(matching, func(a, b int) int { return hostRank(&x.routes[a]) - hostRank(&x.routes[b]) })
+	slices.SortStableFunc(matching, func(a, b int) int { return hostRank(&r.routes[a]) - hostRank(&r.routes[b]) })
 	covering := "" // the host and path of a route that takes all of these requests
 	for _, i := range matching {
-		other := &x.routes[i]
+		other := &r.routes[i]
 		place := other.Hosts.First() + PathShape(other.Path)
 		switch {
 		case covering != "" && place != covering: // those of the same place may still come before it

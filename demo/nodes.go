@@ -83,29 +83,29 @@ func (d *demo) ports() []int {
 }
 
 // data returns the node's data directory.
-func (n demoPorts) data(d *demo) string {
+func (p demoPorts) data(d *demo) string {
 	if d.Cluster() {
-		return d.file(fmt.Sprintf("node-%d", n.Number))
+		return d.file(fmt.Sprintf("node-%d", p.Number))
 	}
 	return d.file("data")
 }
 
-func (n demoPorts) pidFile(d *demo) string { return filepath.Join(n.data(d), "sluice.pid") }
+func (p demoPorts) pidFile(d *demo) string { return filepath.Join(p.data(d), "sluice.pid") }
 
-func (n demoPorts) log(d *demo) string {
+func (p demoPorts) log(d *demo) string {
 	if d.Cluster() {
-		return filepath.Join(n.data(d), "gateway.log")
+		return filepath.Join(p.data(d), "gateway.log")
 	}
 	return d.file("gateway.log")
 }
 
 // env returns the node's variables for the configuration.
-func (n demoPorts) env(d *demo) map[string]string {
+func (p demoPorts) env(d *demo) map[string]string {
 	if !d.Cluster() {
 		return nil
 	}
 	return map[string]string{
-		"NODE": fmt.Sprint(n.Number), "GATEWAY_PORT": fmt.Sprint(n.Gateway), "ADMIN_PORT": fmt.Sprint(n.Admin), "GOSSIP_PORT": fmt.Sprint(n.Gossip),
+		"NODE": fmt.Sprint(p.Number), "GATEWAY_PORT": fmt.Sprint(p.Gateway), "ADMIN_PORT": fmt.Sprint(p.Admin), "GOSSIP_PORT": fmt.Sprint(p.Gossip),
 	}
 }
 
@@ -177,69 +177,69 @@ type demoNodes struct {
 const restartDelay = 5 * time.Second
 
 // start starts all nodes. In a cluster that has begun, a node that ends is started again. Otherwise it ends the demo.
-func (s *demoNodes) start() error {
-	for i, n := range s.d.Nodes {
-		c, err := s.d.startNode(n)
+func (d *demoNodes) start() error {
+	for i, n := range d.d.Nodes {
+		c, err := d.d.startNode(n)
 		if err != nil {
 			return err
 		}
-		s.mu.Lock()
-		s.children = append(s.children, c)
-		s.mu.Unlock()
-		s.supervisors.Go(func() { s.supervise(i, n, c) })
+		d.mu.Lock()
+		d.children = append(d.children, c)
+		d.mu.Unlock()
+		d.supervisors.Go(func() { d.supervise(i, n, c) })
 	}
 	return nil
 }
 
 // supervise waits for a node to end and starts it again.
-func (s *demoNodes) supervise(i int, n demoPorts, c *gatewayProcess) {
+func (d *demoNodes) supervise(i int, n demoPorts, c *gatewayProcess) {
 	for {
 		err := <-c.ended
-		s.mu.Lock()
-		stopping := s.stopping
-		s.mu.Unlock()
+		d.mu.Lock()
+		stopping := d.stopping
+		d.mu.Unlock()
 		if stopping {
 			return
 		}
-		what := fmt.Errorf("the gateway %s ended; its log is %s", n.Name, n.log(s.d))
+		what := fmt.Errorf("the gateway %s ended; its log is %s", n.Name, n.log(d.d))
 		if err != nil {
-			what = fmt.Errorf("the gateway %s ended (%w); its log is %s", n.Name, err, n.log(s.d))
+			what = fmt.Errorf("the gateway %s ended (%w); its log is %s", n.Name, err, n.log(d.d))
 		}
-		if !s.d.Cluster() || !s.begun.Load() {
-			s.failed <- what
+		if !d.d.Cluster() || !d.begun.Load() {
+			d.failed <- what
 			return
 		}
-		fmt.Fprintf(s.d.out, "%v; it is started again in %v\n", what, restartDelay)
+		fmt.Fprintf(d.d.out, "%v; it is started again in %v\n", what, restartDelay)
 		time.Sleep(restartDelay)
-		s.mu.Lock()
-		if s.stopping {
-			s.mu.Unlock()
+		d.mu.Lock()
+		if d.stopping {
+			d.mu.Unlock()
 			return
 		}
 		c.liveness.Close()
-		if c, err = s.d.startNode(n); err == nil {
-			s.children[i] = c
+		if c, err = d.d.startNode(n); err == nil {
+			d.children[i] = c
 		}
-		s.mu.Unlock()
+		d.mu.Unlock()
 		if err != nil {
-			s.failed <- err
+			d.failed <- err
 			return
 		}
 	}
 }
 
 // stop stops all nodes at the same time.
-func (s *demoNodes) stop() {
-	s.mu.Lock()
-	s.stopping = true
-	children := s.children
-	s.mu.Unlock()
+func (d *demoNodes) stop() {
+	d.mu.Lock()
+	d.stopping = true
+	children := d.children
+	d.mu.Unlock()
 	var all sync.WaitGroup
 	for _, c := range children {
 		all.Go(c.stop)
 	}
 	all.Wait()
-	s.supervisors.Wait()
+	d.supervisors.Wait()
 }
 
 // gatewayProcess is one gateway: a process and, after upgrades, its successors. They all have one end of a
@@ -252,16 +252,16 @@ type gatewayProcess struct {
 }
 
 // stop stops the gateway as an operator would, and kills it if it does not end.
-func (c *gatewayProcess) stop() {
-	c.liveness.CloseWrite() //nolint:errcheck // it may have ended
+func (p *gatewayProcess) stop() {
+	p.liveness.CloseWrite() //nolint:errcheck // it may have ended
 	select {
-	case <-c.ended:
+	case <-p.ended:
 	case <-time.After(10 * time.Second):
-		if pid, err := upgrade.ReadPID(c.pidFile); err == nil {
+		if pid, err := upgrade.ReadPID(p.pidFile); err == nil {
 			syscall.Kill(pid, syscall.SIGKILL) //nolint:errcheck // it may have ended
 		}
 	}
-	c.liveness.Close()
+	p.liveness.Close()
 }
 
 // startNode runs this binary as a gateway in its own process.

@@ -46,47 +46,47 @@ func (r *Rule) burstShare(c int64) (interval, tolerance int64) {
 }
 
 // usable is the size that this node may use now; 0 when it is fenced. mu is held.
-func (p *burstLimiter) usable(r *Rule, now Instant) int64 {
-	if p.client.fenced(now) {
+func (l *burstLimiter) usable(r *Rule, now Instant) int64 {
+	if l.client.fenced(now) {
 		return 0
 	}
-	return min(p.share, r.burst)
+	return min(l.share, r.burst)
 }
 
 // remaining is how many requests could come at once now. mu is held.
-func (p *burstLimiter) remaining(r *Rule, now Instant) int64 {
-	c := p.usable(r, now)
+func (l *burstLimiter) remaining(r *Rule, now Instant) int64 {
+	c := l.usable(r, now)
 	if c == 0 || r.intervalNS == 0 {
 		return 0
 	}
 	interval, tolerance := r.burstShare(c)
-	return core.BurstLeft(p.full, now.MonoNS, interval, tolerance)
+	return core.BurstLeft(l.full, now.MonoNS, interval, tolerance)
 }
 
 // spend takes n requests, and returns how long to wait when they do not fit; 0: they were taken. mu is held.
-func (p *burstLimiter) spend(r *Rule, now Instant, n int64) (wait int64) {
+func (l *burstLimiter) spend(r *Rule, now Instant, n int64) (wait int64) {
 	if n == 0 {
 		return 0 // nothing always fits
 	}
-	c := p.usable(r, now)
+	c := l.usable(r, now)
 	if c < n {
-		return max(int64(time.Millisecond), p.retryNS-now.MonoNS)
+		return max(int64(time.Millisecond), l.retryNS-now.MonoNS)
 	}
 	interval, tolerance := r.burstShare(c)
-	p.full, wait = core.Burst(p.full, now.MonoNS, interval, tolerance, n)
+	l.full, wait = core.Burst(l.full, now.MonoNS, interval, tolerance, n)
 	return wait
 }
 
 // resize makes c the size of the part. What it lacks stays the same, less paid. mu is held.
-func (p *burstLimiter) resize(r *Rule, now Instant, c, paid int64) {
-	lacks := max(0, p.full-now.MonoNS)
-	if p.share > 0 && r.intervalNS > 0 {
-		interval, _ := r.burstShare(p.share)
+func (l *burstLimiter) resize(r *Rule, now Instant, c, paid int64) {
+	lacks := max(0, l.full-now.MonoNS)
+	if l.share > 0 && r.intervalNS > 0 {
+		interval, _ := r.burstShare(l.share)
 		lacks = max(0, lacks-paid*interval)
 	}
-	was := p.share
-	if p.share = c; c == 0 {
-		p.full = 0
+	was := l.share
+	if l.share = c; c == 0 {
+		l.full = 0
 		return
 	}
 	if was > 0 && was != c {
@@ -98,7 +98,7 @@ func (p *burstLimiter) resize(r *Rule, now Instant, c, paid int64) {
 			lacks = int64(q)
 		}
 	}
-	p.full = now.MonoNS + lacks
+	l.full = now.MonoNS + lacks
 }
 
 // ensureBurst returns the node's part of the burst. It makes it if there is none, and asks for a size if it
@@ -113,21 +113,21 @@ func (s *remoteSource) ensureBurst(now Instant) *burstLimiter {
 	return s.burst
 }
 
-func (p *burstLimiter) ask() {
-	if !p.asked {
-		p.asked, p.registered = true, true
-		p.client.ask(burstKey(p.b.key), p)
+func (l *burstLimiter) ask() {
+	if !l.asked {
+		l.asked, l.registered = true, true
+		l.client.ask(burstKey(l.b.key), l)
 	}
 }
 
 // idle reports whether the part can be forgotten; a nil one can. mu is held.
-func (p *burstLimiter) idle() bool {
-	return p == nil || !p.registered && !p.asked && p.waiting == 0 && p.share == 0 && p.debt == 0
+func (l *burstLimiter) idle() bool {
+	return l == nil || !l.registered && !l.asked && l.waiting == 0 && l.share == 0 && l.debt == 0
 }
 
 // mayAsk reports whether asking for a larger part makes sense. mu is held.
-func (p *burstLimiter) mayAsk(r *Rule, now Instant, n int64) bool {
-	return n <= r.burst && p.share < r.burst && now.MonoNS >= p.retryNS && p.waiting < maxWaiters && !p.client.fenced(now)
+func (l *burstLimiter) mayAsk(r *Rule, now Instant, n int64) bool {
+	return n <= r.burst && l.share < r.burst && now.MonoNS >= l.retryNS && l.waiting < maxWaiters && !l.client.fenced(now)
 }
 
 // takeRemoteBurst charges the burst of a key in a cluster. When this node's part is too small, it waits for a
@@ -149,15 +149,15 @@ func (b *bucket) takeRemoteBurst(r *Rule, now Instant, n int64, d *Decision) (le
 }
 
 // wait is burstWait for a burst in a cluster. mu is held.
-func (p *burstLimiter) wait(r *Rule, now Instant, c int64, q *Quota) time.Duration {
-	q.BurstLimit, q.BurstRemaining = r.burst, p.remaining(r, now)
+func (l *burstLimiter) wait(r *Rule, now Instant, c int64, q *Quota) time.Duration {
+	q.BurstLimit, q.BurstRemaining = r.burst, l.remaining(r, now)
 	if c > r.burst {
 		return time.Duration(r.toleranceNS) // it never fits
 	}
-	full := p.full
-	wait := p.spend(r, now, c)
-	p.full = full
-	q.Unanswered = wait > 0 && p.unanswered
+	full := l.full
+	wait := l.spend(r, now, c)
+	l.full = full
+	q.Unanswered = wait > 0 && l.unanswered
 	return time.Duration(wait)
 }
 
@@ -165,131 +165,131 @@ func (p *burstLimiter) wait(r *Rule, now Instant, c int64, q *Quota) time.Durati
 // them.
 
 // rule returns the bucket's rule. mu is held.
-func (p *burstLimiter) rule() *Rule {
-	if r := p.b.rule.Load(); r != nil && r.intervalNS > 0 {
+func (l *burstLimiter) rule() *Rule {
+	if r := l.b.rule.Load(); r != nil && r.intervalNS > 0 {
 		return r
 	}
-	return p.client.noRule // the rule has no burst any more
+	return l.client.noRule // the rule has no burst any more
 }
 
 // evenShare is the size of a node's part when all nodes need more.
-func (p *burstLimiter) evenShare(r *Rule) int64 {
-	n := int64(max(1, len(p.client.members)))
+func (l *burstLimiter) evenShare(r *Rule) int64 {
+	n := int64(max(1, len(l.client.members)))
 	return (r.burst + n - 1) / n
 }
 
 // Limit implements lease.LocalBucket. Size that was given up while it was spent comes back after the window:
 // by then a burst has filled.
-func (p *burstLimiter) Limit() lease.Limit {
-	r := p.rule()
+func (l *burstLimiter) Limit() lease.Limit {
+	r := l.rule()
 	fills := time.Duration(r.toleranceNS+int64(time.Millisecond)-1) / time.Millisecond * time.Millisecond
 	return lease.Limit{Tokens: max(1, r.burst), Window: max(fills, MinWindow), Version: r.revision}
 }
 
 // TakeUses implements lease.LocalBucket.
-func (p *burstLimiter) TakeUses(now lease.Instant, use func(at core.Stamp, n int64)) lease.Instant {
-	p.b.mu.Lock()
-	defer p.b.mu.Unlock()
-	if p.debt == 0 {
+func (l *burstLimiter) TakeUses(now lease.Instant, use func(at core.Stamp, n int64)) lease.Instant {
+	l.b.mu.Lock()
+	defer l.b.mu.Unlock()
+	if l.debt == 0 {
 		return now
 	}
-	now = p.client.now()
-	use(p.Limit().Stamp(now)+1, p.debt)
-	p.debt = 0
+	now = l.client.now()
+	use(l.Limit().Stamp(now)+1, l.debt)
+	l.debt = 0
 	return now
 }
 
 // Wanted implements lease.LocalBucket.
-func (p *burstLimiter) Wanted() int64 {
-	p.b.mu.Lock()
-	defer p.b.mu.Unlock()
-	now, r := p.client.clock(), p.rule()
-	if r.intervalNS == 0 || p.wanted == 0 && (p.share > 0 || now.MonoNS-p.lastUsedNS > int64(time.Second)) {
+func (l *burstLimiter) Wanted() int64 {
+	l.b.mu.Lock()
+	defer l.b.mu.Unlock()
+	now, r := l.client.clock(), l.rule()
+	if r.intervalNS == 0 || l.wanted == 0 && (l.share > 0 || now.MonoNS-l.lastUsedNS > int64(time.Second)) {
 		return core.ReportOnly
 	}
-	if lack := p.wanted - p.remaining(r, now); lack > 0 || p.wanted == 0 {
-		return max(1, min(max(lack, p.evenShare(r)-p.share), r.burst-p.share))
+	if lack := l.wanted - l.remaining(r, now); lack > 0 || l.wanted == 0 {
+		return max(1, min(max(lack, l.evenShare(r)-l.share), r.burst-l.share))
 	}
 	return 0
 }
 
 // Tokens implements lease.LocalBucket. It is the unused size, if that is most of the part, or what is above
 // the even part.
-func (p *burstLimiter) Tokens() int64 {
-	p.b.mu.Lock()
-	defer p.b.mu.Unlock()
-	r := p.rule()
-	unspent := p.unspent(r)
-	if 2*unspent <= p.share {
+func (l *burstLimiter) Tokens() int64 {
+	l.b.mu.Lock()
+	defer l.b.mu.Unlock()
+	r := l.rule()
+	unspent := l.unspent(r)
+	if 2*unspent <= l.share {
 		unspent = 0
 	}
-	return max(unspent, p.share-p.evenShare(r))
+	return max(unspent, l.share-l.evenShare(r))
 }
 
 // unspent is the full portion of the part. mu is held.
-func (p *burstLimiter) unspent(r *Rule) int64 {
-	if p.share == 0 || r.intervalNS == 0 {
-		return p.share
+func (l *burstLimiter) unspent(r *Rule) int64 {
+	if l.share == 0 || r.intervalNS == 0 {
+		return l.share
 	}
-	interval, tolerance := r.burstShare(p.share)
-	return core.BurstLeft(p.full, p.client.clock().MonoNS, interval, tolerance)
+	interval, tolerance := r.burstShare(l.share)
+	return core.BurstLeft(l.full, l.client.clock().MonoNS, interval, tolerance)
 }
 
 // Withdraw implements lease.LocalBucket.
-func (p *burstLimiter) Withdraw(n int64) int64 {
-	p.b.mu.Lock()
-	defer p.b.mu.Unlock()
-	r := p.rule()
-	n = min(n, p.share)
-	free := min(n, p.unspent(r))
-	p.debt += n - free
-	p.resize(r, p.client.clock(), p.share-n, n-free)
+func (l *burstLimiter) Withdraw(n int64) int64 {
+	l.b.mu.Lock()
+	defer l.b.mu.Unlock()
+	r := l.rule()
+	n = min(n, l.share)
+	free := min(n, l.unspent(r))
+	l.debt += n - free
+	l.resize(r, l.client.clock(), l.share-n, n-free)
 	return free
 }
 
 // Standing implements lease.LocalBucket.
-func (p *burstLimiter) Standing() bool { return true }
+func (l *burstLimiter) Standing() bool { return true }
 
 // IdleFor implements lease.LocalBucket.
-func (p *burstLimiter) IdleFor(lease.Instant) time.Duration {
-	p.b.mu.Lock()
-	defer p.b.mu.Unlock()
-	return time.Duration(p.client.clock().MonoNS - p.lastUsedNS)
+func (l *burstLimiter) IdleFor(lease.Instant) time.Duration {
+	l.b.mu.Lock()
+	defer l.b.mu.Unlock()
+	return time.Duration(l.client.clock().MonoNS - l.lastUsedNS)
 }
 
 // Release implements lease.LocalBucket.
-func (p *burstLimiter) Release() bool {
-	p.b.mu.Lock()
-	defer p.b.mu.Unlock()
-	if p.asked || p.waiting > 0 || p.share != 0 || p.debt != 0 {
+func (l *burstLimiter) Release() bool {
+	l.b.mu.Lock()
+	defer l.b.mu.Unlock()
+	if l.asked || l.waiting > 0 || l.share != 0 || l.debt != 0 {
 		return false
 	}
-	p.registered = false
+	l.registered = false
 	return true
 }
 
 // Answer implements lease.LocalBucket.
-func (p *burstLimiter) Answer(_ lease.Instant, a lease.Answer) {
-	p.b.mu.Lock()
-	defer p.b.mu.Unlock()
-	if p.asked = a.Outcome == lease.Recalling; a.Outcome == lease.Enough {
+func (l *burstLimiter) Answer(_ lease.Instant, a lease.Answer) {
+	l.b.mu.Lock()
+	defer l.b.mu.Unlock()
+	if l.asked = a.Outcome == lease.Recalling; a.Outcome == lease.Enough {
 		return
 	}
-	p.unanswered = a.Outcome > lease.Recalling
-	now, r := p.client.clock(), p.rule()
+	l.unanswered = a.Outcome > lease.Recalling
+	now, r := l.client.clock(), l.rule()
 	if a.Granted > 0 {
-		p.resize(r, now, p.share+a.Granted, 0)
+		l.resize(r, now, l.share+a.Granted, 0)
 	}
 	refuses := a.Outcome != lease.Served && a.Outcome != lease.Recalling
-	p.serve(refuses, func(n int64) bool { return p.spend(r, now, n) == 0 })
+	l.serve(refuses, func(n int64) bool { return l.spend(r, now, n) == 0 })
 	if refuses {
 		wait := retryDelay(a)
 		if a.Outcome == lease.Exhausted {
 			wait = min(max(a.Recall, 250*time.Millisecond), 2*time.Second) // other nodes may need less at any time
 		}
-		p.retryNS = now.MonoNS + int64(wait)
+		l.retryNS = now.MonoNS + int64(wait)
 	}
-	if p.waiting > 0 {
-		p.ask() // they came while this answer was on its way
+	if l.waiting > 0 {
+		l.ask() // they came while this answer was on its way
 	}
 }

@@ -32,29 +32,29 @@ func startBurstTest(t *testing.T, ctx context.Context, rate float64, size int) *
 }
 
 // ask sends one request to a node.
-func (p *burstTest) ask(node int) bool {
-	n := p.nodes[node]
+func (t *burstTest) ask(node int) bool {
+	n := t.nodes[node]
 	var d Decision
-	n.Decide(n.clock(), []Charge{{Rule: p.rule, Key: n.KeyString(p.rule, "acme"), Cost: 1}}, &d)
+	n.Decide(n.clock(), []Charge{{Rule: t.rule, Key: n.KeyString(t.rule, "acme"), Cost: 1}}, &d)
 	if d.Admitted {
-		p.mu.Lock()
-		p.admitted = append(p.admitted, n.clock().MonoNS)
-		p.mu.Unlock()
+		t.mu.Lock()
+		t.admitted = append(t.admitted, n.clock().MonoNS)
+		t.mu.Unlock()
 	} else if d.RetryAfter <= 0 {
-		p.t.Errorf("%+v", d)
+		t.t.Errorf("%+v", d)
 	}
 	return d.Admitted
 }
 
 // send sends so many requests a second to each of the given nodes, and returns how many each admitted.
-func (p *burstTest) send(perSecond float64, d time.Duration, nodes ...int) (admitted []int) {
-	admitted = make([]int, len(p.nodes))
+func (t *burstTest) send(perSecond float64, d time.Duration, nodes ...int) (admitted []int) {
+	admitted = make([]int, len(t.nodes))
 	var all sync.WaitGroup
 	for _, i := range nodes {
 		all.Go(func() {
 			rnd := rand.New(rand.NewPCG(1, uint64(i)))
 			for end := time.Now().Add(d); time.Now().Before(end); {
-				if p.ask(i) {
+				if t.ask(i) {
 					admitted[i]++
 				}
 				time.Sleep(time.Duration(rnd.ExpFloat64() / perSecond * 1e9))
@@ -66,21 +66,21 @@ func (p *burstTest) send(perSecond float64, d time.Duration, nodes ...int) (admi
 }
 
 // takes is how often nodes have asked for more.
-func (p *burstTest) takes() (sum uint64) {
-	for _, n := range p.nodes {
+func (t *burstTest) takes() (sum uint64) {
+	for _, n := range t.nodes {
 		sum += n.Stats().Cluster.Takes
 	}
 	return sum
 }
 
 // check compares every interval between two admissions with the limit.
-func (p *burstTest) check() {
-	p.t.Helper()
-	for i, from := range p.admitted {
-		for j := i; j < len(p.admitted); j++ {
-			most := float64(p.size) + p.rate*time.Duration(p.admitted[j]-from).Seconds()
+func (t *burstTest) check() {
+	t.t.Helper()
+	for i, from := range t.admitted {
+		for j := i; j < len(t.admitted); j++ {
+			most := float64(t.size) + t.rate*time.Duration(t.admitted[j]-from).Seconds()
 			if n := j - i + 1; float64(n) > most+1e-6 {
-				p.t.Fatalf("%d were admitted in %v, want at most %.2f", n, time.Duration(p.admitted[j]-from), most)
+				t.t.Fatalf("%d were admitted in %v, want at most %.2f", n, time.Duration(t.admitted[j]-from), most)
 			}
 		}
 	}

@@ -26,10 +26,10 @@ func monthly(t testing.TB, n int64, zone string) *Rule {
 }
 
 // ask decides about one request for a key, under a rule by the calendar.
-func (w *testLimiter) ask(r *Rule, key string, now Instant) *Decision {
-	w.Helper()
+func (l *testLimiter) ask(r *Rule, key string, now Instant) *Decision {
+	l.Helper()
 	in := r.In(now)
-	return w.decide(now, Charge{Rule: in, Key: w.KeyString(in, key), Cost: 1})
+	return l.decide(now, Charge{Rule: in, Key: l.KeyString(in, key), Cost: 1})
 }
 
 func TestAQuotaByTheCalendarBeginsAnewOnTheFirst(t *testing.T) {

@@ -104,14 +104,14 @@ const frameSpan = 5 * journal.Patience
 
 // advance drops uses that had left the window at to. Stamps can be compared only when they are close to each
 // other, which those of an old file are not.
-func (b *recovered) advance(to Instant) {
-	if to.MonoNS-b.atNS > int64(b.rule.window+frameSpan) {
-		b.log.Clear()
-	} else if !b.rule.fixed {
-		tick, _ := b.rule.at(to)
-		b.log.Expire(tick, b.rule.limit.Span)
+func (r *recovered) advance(to Instant) {
+	if to.MonoNS-r.atNS > int64(r.rule.window+frameSpan) {
+		r.log.Clear()
+	} else if !r.rule.fixed {
+		tick, _ := r.rule.at(to)
+		r.log.Expire(tick, r.rule.limit.Span)
 	}
-	b.atNS = to.MonoNS
+	r.atNS = to.MonoNS
 }
 
 // recovery reads segments.

@@ -74,13 +74,13 @@ func (p *process) sweep() {
 // sharedTime is the time of the machine, which all processes share.
 type sharedTime struct{ ns atomic.Int64 }
 
-func (u *sharedTime) machine() machine { return machine{1e12 + u.ns.Load(), "this boot"} }
+func (t *sharedTime) machine() machine { return machine{1e12 + t.ns.Load(), "this boot"} }
 
 // clock returns the clock of a process that starts now.
-func (u *sharedTime) clock() func() Instant {
-	began := u.ns.Load()
+func (t *sharedTime) clock() func() Instant {
+	began := t.ns.Load()
 	return func() Instant {
-		now := u.ns.Load()
+		now := t.ns.Load()
 		return Instant{MonoNS: now - began, UnixNS: start.UnixNS + now}
 	}
 }

@@ -20,19 +20,19 @@ type exactLog struct {
 	first  int
 }
 
-func (o *exactLog) expire(now int64) {
-	for o.first < len(o.at) && o.at[o.first] <= now-o.window {
-		o.used -= o.cost[o.first]
-		o.first++
+func (l *exactLog) expire(now int64) {
+	for l.first < len(l.at) && l.at[l.first] <= now-l.window {
+		l.used -= l.cost[l.first]
+		l.first++
 	}
 }
 
-func (o *exactLog) fits(now, c int64) bool { o.expire(now); return o.used+c <= o.limit }
+func (l *exactLog) fits(now, c int64) bool { l.expire(now); return l.used+c <= l.limit }
 
-func (o *exactLog) admit(now, c int64) {
-	o.expire(now)
-	o.at, o.cost = append(o.at, now), append(o.cost, c)
-	o.used += c
+func (l *exactLog) admit(now, c int64) {
+	l.expire(now)
+	l.at, l.cost = append(l.at, now), append(l.cost, c)
+	l.used += c
 }
 
 // traffic returns the time until the next request.

@@ -44,31 +44,31 @@ func newTestLimiter(t testing.TB, o Options) *testLimiter {
 }
 
 // decide calls Decide, and checks what must be true of every decision.
-func (w *testLimiter) decide(now Instant, charges ...Charge) *Decision {
-	w.Helper()
-	w.Decide(now, charges, &w.d)
-	d := &w.d
+func (l *testLimiter) decide(now Instant, charges ...Charge) *Decision {
+	l.Helper()
+	l.Decide(now, charges, &l.d)
+	d := &l.d
 	if d.N != len(charges) {
-		w.Fatalf("N = %d, want %d", d.N, len(charges))
+		l.Fatalf("N = %d, want %d", d.N, len(charges))
 	}
 	if d.Admitted != (d.RetryAfter == 0) {
-		w.Fatalf("admitted %v with RetryAfter %v", d.Admitted, d.RetryAfter)
+		l.Fatalf("admitted %v with RetryAfter %v", d.Admitted, d.RetryAfter)
 	}
 	for i, q := range d.Quotas[:d.N] {
 		if q.Remaining < 0 || q.Remaining > q.Limit {
-			w.Fatalf("charge %d: remaining %d of %d", i, q.Remaining, q.Limit)
+			l.Fatalf("charge %d: remaining %d of %d", i, q.Remaining, q.Limit)
 		}
 		if q.ResetAfter < 0 || q.Wait < 0 || q.BurstRemaining < 0 || q.BurstRemaining > q.BurstLimit {
-			w.Fatalf("charge %d: %+v", i, q)
+			l.Fatalf("charge %d: %+v", i, q)
 		}
 	}
-	if w.calls++; w.calls > 100 && w.calls%64 != 0 {
+	if l.calls++; l.calls > 100 && l.calls%64 != 0 {
 		return d // the checks below read whole logs
 	}
 	for i := range charges {
-		if e := w.keys.find(charges[i].Key); e != nil {
+		if e := l.keys.find(charges[i].Key); e != nil {
 			if err := e.check(0); err != nil {
-				w.Fatal(err)
+				l.Fatal(err)
 			}
 		}
 	}
@@ -76,31 +76,31 @@ func (w *testLimiter) decide(now Instant, charges ...Charge) *Decision {
 }
 
 // check returns what is wrong with a bucket of which requests have reserved so many tokens.
-func (e *bucket) check(reserved int64) error {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	w := e.word.Load()
+func (b *bucket) check(reserved int64) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	w := b.word.Load()
 	coming := int64(0)
-	if s := e.durable(); s != nil {
+	if s := b.durable(); s != nil {
 		coming = s.reserved
 	}
-	if got, want := tokensIn(w)+pendingIn(w)+reserved+coming, e.account.Held; got != want {
+	if got, want := tokensIn(w)+pendingIn(w)+reserved+coming, b.account.Held; got != want {
 		return fmt.Errorf("tokens %d + pending %d + reserved %d = %d, but the account holds %d",
 			tokensIn(w), pendingIn(w), reserved, got, want)
 	}
 	var sum int64
-	runs := e.account.Log.Runs()
+	runs := b.account.Log.Runs()
 	for i, r := range runs {
 		sum += int64(r.N)
 		if r.N == 0 || i > 0 && !runs[i-1].At.Before(r.At) {
 			return fmt.Errorf("runs out of order or empty: %v", runs)
 		}
 	}
-	if sum != e.account.Log.Used() {
-		return fmt.Errorf("runs hold %d, Used is %d", sum, e.account.Log.Used())
+	if sum != b.account.Log.Used() {
+		return fmt.Errorf("runs hold %d, Used is %d", sum, b.account.Log.Used())
 	}
-	r := e.rule.Load()
-	if u, h, p := e.account.Log.Used(), e.account.Held, e.account.Pool(r.limit); u+h+p != r.Limit() {
+	r := b.rule.Load()
+	if u, h, p := b.account.Log.Used(), b.account.Held, b.account.Pool(r.limit); u+h+p != r.Limit() {
 		return fmt.Errorf("U %d + H %d + P %d is not L %d", u, h, p, r.Limit())
 	}
 	return nil

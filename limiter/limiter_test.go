@@ -46,18 +46,18 @@ func TestAQuotaAdmitsExactlyItsRequestsAndThenTurnsRed(t *testing.T) {
 }
 
 // sweep sweeps the whole table, as Run does in a minute.
-func (w *testLimiter) sweep(now Instant) {
-	for i := range w.keys.shards {
-		w.keys.shards[i].sweep(w.keys, now)
+func (l *testLimiter) sweep(now Instant) {
+	for i := range l.keys.shards {
+		l.keys.shards[i].sweep(l.keys, now)
 	}
 }
 
 // usageAt is Usage at a given moment.
-func (w *testLimiter) usageAt(now Instant, r *Rule, k Key) Usage {
-	clock := w.clock
-	w.clock = func() Instant { return now }
-	defer func() { w.clock = clock }()
-	return w.Usage(r, k)
+func (l *testLimiter) usageAt(now Instant, r *Rule, k Key) Usage {
+	clock := l.clock
+	l.clock = func() Instant { return now }
+	defer func() { l.clock = clock }()
+	return l.Usage(r, k)
 }
 
 func TestARefusedExpensiveRequestDoesNotRefuseACheapOne(t *testing.T) {

@@ -33,42 +33,42 @@ type delivery struct {
 	payload []byte
 }
 
-func (s *memoryPeer) Self() uint64 { return s.self }
-func (s *memoryPeer) Members(to []uint64) []uint64 {
-	s.cluster.mu.Lock()
-	defer s.cluster.mu.Unlock()
-	for _, m := range s.cluster.members {
+func (p *memoryPeer) Self() uint64 { return p.self }
+func (p *memoryPeer) Members(to []uint64) []uint64 {
+	p.cluster.mu.Lock()
+	defer p.cluster.mu.Unlock()
+	for _, m := range p.cluster.members {
 		if !m.gone {
 			to = append(to, m.self)
 		}
 	}
 	return to
 }
-func (s *memoryPeer) Send(to uint64, payload []byte) error {
-	s.cluster.mu.Lock()
-	defer s.cluster.mu.Unlock()
-	for _, m := range s.cluster.members {
-		if m.self == to && !m.gone && !s.gone {
-			d := delivery{s.self, slices.Clone(payload)}
+func (p *memoryPeer) Send(to uint64, payload []byte) error {
+	p.cluster.mu.Lock()
+	defer p.cluster.mu.Unlock()
+	for _, m := range p.cluster.members {
+		if m.self == to && !m.gone && !p.gone {
+			d := delivery{p.self, slices.Clone(payload)}
 			deliver := func() {
 				select {
 				case m.in <- d:
 				default:
 				}
 			}
-			if s.cluster.slow == 0 {
+			if p.cluster.slow == 0 {
 				deliver()
 			} else {
-				time.AfterFunc(s.cluster.slow, deliver)
+				time.AfterFunc(p.cluster.slow, deliver)
 			}
 		}
 	}
 	return nil
 }
-func (s *memoryPeer) SendReliable(to uint64, payload []byte) error { return s.Send(to, payload) }
-func (s *memoryPeer) Left(to []uint32) []uint32                    { return to }
+func (p *memoryPeer) SendReliable(to uint64, payload []byte) error { return p.Send(to, payload) }
+func (p *memoryPeer) Left(to []uint32) []uint32                    { return to }
 
-func (s *memoryPeer) Subscribe(f func(from uint64, payload []byte)) { s.f = f }
+func (p *memoryPeer) Subscribe(f func(from uint64, payload []byte)) { p.f = f }
 
 // startMemoryCluster runs n limiters without Redis, in the time of the synctest bubble. It uses one
 // processor, because the race detector crashes when two goroutines find timers due at once (golang/go#78156).

@@ -118,9 +118,9 @@ func (x *index) insert(e *bucket) bool {
 }
 
 // drop deletes slot s.
-func (b *slotGroup) drop(s int) {
-	b.tags.Store(b.tags.Load()&^(0xff<<(8*s)) | tagDeleted<<(8*s))
-	b.slots[s].Store(nil)
+func (g *slotGroup) drop(s int) {
+	g.tags.Store(g.tags.Load()&^(0xff<<(8*s)) | tagDeleted<<(8*s))
+	g.slots[s].Store(nil)
 }
 
 func newTable(limit int) *table {

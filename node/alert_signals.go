@@ -109,16 +109,16 @@ type counterSample struct {
 	n  float64
 }
 
-func (r *counterWindow) increase(name string, n float64, now time.Time) float64 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.samples == nil {
-		r.samples = map[string][]counterSample{}
+func (w *counterWindow) increase(name string, n float64, now time.Time) float64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.samples == nil {
+		w.samples = map[string][]counterSample{}
 	}
-	past := append(r.samples[name], counterSample{now, n})
+	past := append(w.samples[name], counterSample{now, n})
 	for len(past) > 2 && now.Sub(past[1].at) >= time.Minute {
 		past = past[1:]
 	}
-	r.samples[name] = past
+	w.samples[name] = past
 	return max(0, n-past[0].n)
 }

@@ -270,9 +270,9 @@ func (al *alerts) collect(emit telemetry.Emit) {
 type alertState struct{ *replicated.Store }
 
 // All returns the values of a kind by key.
-func (f alertState) All(kind string) map[string][]byte {
+func (s alertState) All(kind string) map[string][]byte {
 	all := map[string][]byte{}
-	for _, entry := range f.Snapshot(kind) {
+	for _, entry := range s.Snapshot(kind) {
 		all[entry.Key] = entry.Value
 	}
 	return all

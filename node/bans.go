@@ -40,12 +40,12 @@ type durableBans struct {
 }
 
 // Check implements admin.Bans. It refuses a ban that would stop no request.
-func (k durableBans) Check(e bans.Entry) (bans.Entry, error) {
-	doc := k.app.inForce()
+func (b durableBans) Check(e bans.Entry) (bans.Entry, error) {
+	doc := b.app.inForce()
 	if err := checkTarget(doc, e.Target); err != nil {
 		return e, err
 	}
-	return k.Registry.Check(e)
+	return b.Registry.Check(e)
 }
 
 // checkTarget returns why a ban of t would stop no request, or nil.
@@ -73,36 +73,36 @@ func checkTarget(doc *conf.Document, t bans.Target) error {
 	return nil
 }
 
-func (k durableBans) Add(e bans.Entry) (bans.Entry, error) {
-	e, err := k.Check(e)
+func (b durableBans) Add(e bans.Entry) (bans.Entry, error) {
+	e, err := b.Check(e)
 	if err != nil {
 		return e, err
 	}
-	e, err = k.Registry.Add(e)
+	e, err = b.Registry.Add(e)
 	if err == nil {
-		err = k.save()
+		err = b.save()
 	}
 	return e, err
 }
 
-func (k durableBans) Remove(l bans.List, t bans.Target) (bool, error) {
-	was, err := k.Registry.Remove(l, t)
+func (b durableBans) Remove(l bans.List, t bans.Target) (bool, error) {
+	was, err := b.Registry.Remove(l, t)
 	if err == nil && was {
-		err = k.save()
+		err = b.save()
 	}
 	return was, err
 }
 
-func (k durableBans) save() error {
-	if err := k.app.replicated.Save(); err != nil {
+func (b durableBans) save() error {
+	if err := b.app.replicated.Save(); err != nil {
 		return fmt.Errorf("the change is in force, but is not saved and would be lost by a restart: %w", err)
 	}
 	return nil
 }
 
 // Hits implements admin.Bans.
-func (k durableBans) Hits(ctx context.Context) map[string]uint64 {
-	answers, _, _ := k.app.traffic.Ask(ctx, &view.TrafficQuestion{Hits: true}, true)
+func (b durableBans) Hits(ctx context.Context) map[string]uint64 {
+	answers, _, _ := b.app.traffic.Ask(ctx, &view.TrafficQuestion{Hits: true}, true)
 	all := map[string]uint64{}
 	for _, a := range answers {
 		for target, n := range a.Hits {
@@ -113,16 +113,16 @@ func (k durableBans) Hits(ctx context.Context) map[string]uint64 {
 }
 
 // GeoIP implements admin.Bans.
-func (k durableBans) GeoIP(a netip.Addr) (country, asn string) { return k.app.gateway.GeoIP(a) }
+func (b durableBans) GeoIP(a netip.Addr) (country, asn string) { return b.app.gateway.GeoIP(a) }
 
 // Nodes implements admin.Bans.
-func (k durableBans) Nodes(ctx context.Context, l bans.List, t bans.Target) admin.BanNodes {
-	return k.app.banNodes.NodesWith(ctx, l, t)
+func (b durableBans) Nodes(ctx context.Context, l bans.List, t bans.Target) admin.BanNodes {
+	return b.app.banNodes.NodesWith(ctx, l, t)
 }
 
 // Suspects implements admin.Bans.
-func (k durableBans) Suspects(ctx context.Context) (items []admin.Suspect, missing []string) {
-	return k.app.banNodes.Suspects(ctx)
+func (b durableBans) Suspects(ctx context.Context) (items []admin.Suspect, missing []string) {
+	return b.app.banNodes.Suspects(ctx)
 }
 
 // maxTargets is how many targets one node reports to another, so that they fit a message: those with the

@@ -60,9 +60,9 @@ routes:
 }
 
 // asked returns the questions since the last call.
-func (g *asking) asked() (all []copied) {
-	for len(g.questions) > 0 {
-		all = append(all, <-g.questions)
+func (a *asking) asked() (all []copied) {
+	for len(a.questions) > 0 {
+		all = append(all, <-a.questions)
 	}
 	return all
 }

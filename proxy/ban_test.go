@@ -17,13 +17,13 @@ import (
 // oneNode is replicated state without other nodes.
 type oneNode struct{ registry *bans.Registry }
 
-func (s *oneNode) Set(kind, key string, value []byte, expires time.Time) error {
-	s.registry.Apply([]bans.StoredEntry{{Kind: kind, Key: key, Value: value, Expires: expires}})
+func (n *oneNode) Set(kind, key string, value []byte, expires time.Time) error {
+	n.registry.Apply([]bans.StoredEntry{{Kind: kind, Key: key, Value: value, Expires: expires}})
 	return nil
 }
 
-func (s *oneNode) Delete(kind, key string) error {
-	s.registry.Apply([]bans.StoredEntry{{Kind: kind, Key: key, Gone: true}})
+func (n *oneNode) Delete(kind, key string) error {
+	n.registry.Apply([]bans.StoredEntry{{Kind: kind, Key: key, Gone: true}})
 	return nil
 }
 
@@ -109,9 +109,9 @@ func TestEveryKindOfBanRefuses(t *testing.T) {
 }
 
 // recompile applies the fixture's first configuration, changed.
-func (g *fixture) recompile(t *testing.T, change func(string) string) {
+func (f *fixture) recompile(t *testing.T, change func(string) string) {
 	t.Helper()
-	g.apply(change(g.text))
+	f.apply(change(f.text))
 }
 
 func TestActionsOfABan(t *testing.T) {

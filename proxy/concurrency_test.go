@@ -39,9 +39,9 @@ func (s *slowService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // sendSlow sends a request to /slow and returns its status when it has ended.
-func (g *fixture) sendSlow(credential string) <-chan int {
+func (f *fixture) sendSlow(credential string) <-chan int {
 	status := make(chan int, 1)
-	go func() { status <- g.get("/api/slow", credential).StatusCode }()
+	go func() { status <- f.get("/api/slow", credential).StatusCode }()
 	return status
 }
 

@@ -111,25 +111,25 @@ func (g *Gateway) passPreflight(req *request) *refusal {
 
 // answerPreflight sets the headers of the answer to a preflight. An origin that is not allowed gets none, which
 // makes the browser refuse.
-func (p *cors) answerPreflight(h, asked http.Header) {
+func (c *cors) answerPreflight(h, asked http.Header) {
 	h["Vary"] = varyPreflight
-	if !p.common(h, asked) {
+	if !c.common(h, asked) {
 		return
 	}
-	if p.methods == "*" { // with credentials, browsers take * for the name of a method
+	if c.methods == "*" { // with credentials, browsers take * for the name of a method
 		h.Set("Access-Control-Allow-Methods", asked["Access-Control-Request-Method"][0])
-	} else if p.methods != "" {
-		h.Set("Access-Control-Allow-Methods", p.methods)
+	} else if c.methods != "" {
+		h.Set("Access-Control-Allow-Methods", c.methods)
 	}
-	if p.filter && p.expose != "" {
-		h.Set("Access-Control-Expose-Headers", p.expose)
+	if c.filter && c.expose != "" {
+		h.Set("Access-Control-Expose-Headers", c.expose)
 	}
-	if p.headers != "" {
-		h.Set("Access-Control-Allow-Headers", p.headers)
-	} else if want := asked["Access-Control-Request-Headers"]; len(want) > 0 && !p.noHeaders {
+	if c.headers != "" {
+		h.Set("Access-Control-Allow-Headers", c.headers)
+	} else if want := asked["Access-Control-Request-Headers"]; len(want) > 0 && !c.noHeaders {
 		h.Set("Access-Control-Allow-Headers", strings.Join(want, ", "))
 	}
-	h.Set("Access-Control-Max-Age", strconv.FormatInt(p.maxAge, 10))
+	h.Set("Access-Control-Max-Age", strconv.FormatInt(c.maxAge, 10))
 }
 
 // answerPreflight allows the announced request if each of several policies does. It allows nothing else, because
@@ -153,18 +153,18 @@ func answerPreflight(rules []*cors, h, asked http.Header) {
 // varyPreflight lists the fields on which the answer to a preflight depends, for caches.
 var varyPreflight = []string{"Origin", "Access-Control-Request-Method", "Access-Control-Request-Headers"}
 
-// allowsRequest reports whether a browser would send the announced request if p were the only policy (Fetch
+// allowsRequest reports whether a browser would send the announced request if c were the only policy (Fetch
 // standard, §4.8).
-func (p *cors) allowsRequest(asked http.Header) bool {
+func (c *cors) allowsRequest(asked http.Header) bool {
 	method := asked["Access-Control-Request-Method"][0]
 	simple := method == http.MethodGet || method == http.MethodHead || method == http.MethodPost
-	if !p.allows(asked["Origin"][0]) || !simple && p.methods != "*" && !inList(p.methods, method, false) {
+	if !c.allows(asked["Origin"][0]) || !simple && c.methods != "*" && !inList(c.methods, method, false) {
 		return false
 	}
 	for _, line := range asked["Access-Control-Request-Headers"] {
 		for name := range strings.SplitSeq(line, ",") {
 			name = strings.TrimSpace(name)
-			if p.noHeaders || p.headers != "" && !inList(p.headers, name, true) {
+			if c.noHeaders || c.headers != "" && !inList(c.headers, name, true) {
 				return false
 			}
 		}

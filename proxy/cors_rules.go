@@ -57,15 +57,15 @@ func compileCORS(c *conf.CORS) *cors {
 }
 
 // allows reports whether scripts of origin may read answers.
-func (p *cors) allows(origin string) bool {
-	if p.any {
+func (c *cors) allows(origin string) bool {
+	if c.any {
 		return true
 	}
 	origin = strings.ToLower(origin)
-	if p.exact[origin] {
+	if c.exact[origin] {
 		return true
 	}
-	for _, s := range p.suffixes {
+	for _, s := range c.suffixes {
 		scheme, suffix, _ := strings.Cut(s, "\x00")
 		if strings.HasPrefix(origin, scheme) && strings.HasSuffix(origin, suffix) && len(origin) > len(scheme)+len(suffix) {
 			return true
@@ -76,31 +76,31 @@ func (p *cors) allows(origin string) bool {
 
 // answer sets the CORS headers of an ordinary answer. They replace the upstream's, so that only one policy
 // decides.
-func (p *cors) answer(h, asked http.Header) {
+func (c *cors) answer(h, asked http.Header) {
 	h.Del("Access-Control-Allow-Origin")
 	h.Del("Access-Control-Allow-Credentials")
 	h.Del("Access-Control-Expose-Headers")
-	if !p.any || p.credentials {
+	if !c.any || c.credentials {
 		h.Add("Vary", "Origin") // caches must keep the answers of different origins apart
 	}
-	if p.common(h, asked) && p.expose != "" {
-		h.Set("Access-Control-Expose-Headers", p.expose)
+	if c.common(h, asked) && c.expose != "" {
+		h.Set("Access-Control-Expose-Headers", c.expose)
 	}
 }
 
 // common sets the headers that ordinary answers and answers to preflights share. It reports whether the origin is
 // allowed.
-func (p *cors) common(h, asked http.Header) bool {
+func (c *cors) common(h, asked http.Header) bool {
 	origins := asked["Origin"]
-	if len(origins) != 1 || !p.allows(origins[0]) {
+	if len(origins) != 1 || !c.allows(origins[0]) {
 		return false
 	}
-	if p.any && !p.credentials { // only an HTTPRoute can ask for both
+	if c.any && !c.credentials { // only an HTTPRoute can ask for both
 		h.Set("Access-Control-Allow-Origin", "*")
 		return true
 	}
 	h.Set("Access-Control-Allow-Origin", origins[0])
-	if p.credentials {
+	if c.credentials {
 		h.Set("Access-Control-Allow-Credentials", "true")
 	}
 	return true

@@ -39,15 +39,15 @@ func (c *compiler) learnedCORS(name string) *learnedCORS {
 
 // learn remembers what an answer of the service allows to the page's origin. preflight says that it answers a
 // preflight.
-func (p *learnedCORS) learn(origin string, h http.Header, preflight bool) {
+func (s *learnedCORS) learn(origin string, h http.Header, preflight bool) {
 	says := corsAnswer{single(h["Access-Control-Allow-Origin"]), single(h["Access-Control-Allow-Credentials"])}
-	before, known := p.byOrigin.Load().Get(origin)
+	before, known := s.byOrigin.Load().Get(origin)
 	if before == says || says.origin == "" && !(known && preflight) { // errors often come without the header
 		return
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	all := *p.byOrigin.Load()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := *s.byOrigin.Load()
 	if all.Len() >= maxLearnedOrigins {
 		all = shardmap.Map[corsAnswer]{}
 	}
@@ -57,12 +57,12 @@ func (p *learnedCORS) learn(origin string, h http.Header, preflight bool) {
 		// The strings are parts of messages whose memory is reused.
 		all = all.With(map[string]corsAnswer{strings.Clone(origin): {strings.Clone(says.origin), strings.Clone(says.credentials)}})
 	}
-	p.byOrigin.Store(&all)
+	s.byOrigin.Store(&all)
 }
 
 // setHeaders sets the headers by which the service would let the page read the answer, if they are known.
-func (p *learnedCORS) setHeaders(origin string, h http.Header) {
-	says, known := p.byOrigin.Load().Get(origin)
+func (s *learnedCORS) setHeaders(origin string, h http.Header) {
+	says, known := s.byOrigin.Load().Get(origin)
 	if !known {
 		return
 	}

@@ -15,12 +15,12 @@ import (
 )
 
 // spent waits until a tenant has used so many steps under its last limit.
-func (g *fixture) spent(tenant, tier string, want int64) {
-	g.t.Helper()
-	testkit.Eventually(g.t, testkit.Timeout, func() error {
-		all := g.Buckets(tenant, tier)
-		if b := all[len(all)-1]; g.deps.Limiter.Usage(b.Rule, b.Key).Used != want {
-			return fmt.Errorf("used %d, want %d", g.deps.Limiter.Usage(b.Rule, b.Key).Used, want)
+func (f *fixture) spent(tenant, tier string, want int64) {
+	f.t.Helper()
+	testkit.Eventually(f.t, testkit.Timeout, func() error {
+		all := f.Buckets(tenant, tier)
+		if b := all[len(all)-1]; f.deps.Limiter.Usage(b.Rule, b.Key).Used != want {
+			return fmt.Errorf("used %d, want %d", f.deps.Limiter.Usage(b.Rule, b.Key).Used, want)
 		}
 		return nil
 	})

@@ -150,9 +150,9 @@ func TestAKeyBesideATokenOfOursIsRefused(t *testing.T) {
 }
 
 // dial requests a WebSocket, as a page does if it has an origin, and returns the answer.
-func (g *fixture) dial(target string, headers ...string) answer {
-	g.t.Helper()
-	return g.get(target, append(headers, "Connection: Upgrade", "Upgrade: websocket",
+func (f *fixture) dial(target string, headers ...string) answer {
+	f.t.Helper()
+	return f.get(target, append(headers, "Connection: Upgrade", "Upgrade: websocket",
 		"Sec-WebSocket-Version: 13", "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==")...)
 }
 

@@ -25,11 +25,11 @@ const drainPoll = 20 * time.Millisecond
 var closing = []string{"close"}
 
 // stopAccepting closes the socket and waits until the server has taken over every connection that was accepted.
-func (o *listener) stopAccepting() {
-	o.handler.closing.Store(true)
-	o.stopping.Store(true)
-	o.socket.Close()
-	<-o.ended
+func (l *listener) stopAccepting() {
+	l.handler.closing.Store(true)
+	l.stopping.Store(true)
+	l.socket.Close()
+	<-l.ended
 }
 
 // ErrCut is the error of a drain that could not wait for every request.

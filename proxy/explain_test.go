@@ -14,11 +14,11 @@ import (
 )
 
 // takeSpans returns the spans of n requests. They are written when a request has ended.
-func (g *fixture) takeSpans(t *testing.T, n int) []string {
+func (f *fixture) takeSpans(t *testing.T, n int) []string {
 	t.Helper()
 	var all []string
 	testkit.Await(t, fmt.Sprintf("%d spans are written", n), func() bool {
-		all = strings.Split(strings.TrimSuffix(g.spans.text(), "\n"), "\n")
+		all = strings.Split(strings.TrimSuffix(f.spans.text(), "\n"), "\n")
 		return len(all) >= n && all[0] != ""
 	})
 	return all
@@ -31,10 +31,10 @@ routes:
   - {path: /api/*, service: app}
 `
 
-func (g *fixture) remembered(t *testing.T, id string) (r *telemetry.Record, j *trace.Request) {
+func (f *fixture) remembered(t *testing.T, id string) (r *telemetry.Record, j *trace.Request) {
 	t.Helper()
 	testkit.Await(t, id+" is remembered", func() (ok bool) {
-		r, j, ok = g.deps.Traces.Find(id)
+		r, j, ok = f.deps.Traces.Find(id)
 		return ok
 	})
 	return r, j

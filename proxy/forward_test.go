@@ -42,9 +42,9 @@ func forwardFixture(t *testing.T, service string) *fixture {
 }
 
 // earnRetries counts requests to the service, so that its budget allows retries from the first one on.
-func (g *fixture) earnRetries() {
+func (f *fixture) earnRetries() {
 	for range 1000 {
-		g.current.Load().services["other"].Budget().Count(time.Now())
+		f.current.Load().services["other"].Budget().Count(time.Now())
 	}
 }
 

@@ -178,24 +178,24 @@ func testKeys(t testing.TB) []issuer.Key {
 	return []issuer.Key{key}
 }
 
-func (g *fixture) apply(text string) {
-	g.t.Helper()
-	doc := conftest.Document(g.t, text)
-	if _, bench := g.t.(*testing.B); !bench && !doc.Given("waf.mode") {
+func (f *fixture) apply(text string) {
+	f.t.Helper()
+	doc := conftest.Document(f.t, text)
+	if _, bench := f.t.(*testing.B); !bench && !doc.Given("waf.mode") {
 		doc.WAF.Mode = "off" // compiling its rules for each fixture takes seconds with the race detector
 	}
-	revision, problems := g.Compile(doc)
+	revision, problems := f.Compile(doc)
 	if err := problems.Err(); err != nil {
-		g.t.Fatal(err)
+		f.t.Fatal(err)
 	}
-	g.Apply(revision)
+	f.Apply(revision)
 }
 
-func (g *fixture) token(c issuer.Claims) string {
-	g.t.Helper()
-	token, err := g.issuer.Token(c)
+func (f *fixture) token(c issuer.Claims) string {
+	f.t.Helper()
+	token, err := f.issuer.Token(c)
 	if err != nil {
-		g.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 	return "Bearer " + token
 }
@@ -228,11 +228,11 @@ func (a answer) problem(t *testing.T) (p struct {
 }
 
 // do sends a request; headers are "Name: value".
-func (g *fixture) do(method, path string, body io.Reader, headers ...string) answer {
-	g.t.Helper()
-	r, err := http.NewRequestWithContext(g.t.Context(), method, g.server.URL+path, body)
+func (f *fixture) do(method, path string, body io.Reader, headers ...string) answer {
+	f.t.Helper()
+	r, err := http.NewRequestWithContext(f.t.Context(), method, f.server.URL+path, body)
 	if err != nil {
-		g.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 	for _, h := range headers {
 		name, value, _ := strings.Cut(h, ": ")
@@ -244,41 +244,41 @@ func (g *fixture) do(method, path string, body io.Reader, headers ...string) ans
 	}
 	resp, err := http.DefaultTransport.RoundTrip(r)
 	if err != nil {
-		g.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
 	if err != nil {
-		g.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 	return answer{resp, string(text)}
 }
 
-func (g *fixture) get(path string, headers ...string) answer {
-	g.t.Helper()
-	return g.do(http.MethodGet, path, nil, headers...)
+func (f *fixture) get(path string, headers ...string) answer {
+	f.t.Helper()
+	return f.do(http.MethodGet, path, nil, headers...)
 }
 
 // lines stops the access log and returns what was written. A client may get its answer before the line is written;
 // an open tunnel has no line yet.
-func (g *fixture) lines() []map[string]any {
-	g.t.Helper()
-	for end := time.Now().Add(time.Second); g.serving.Load() > 0 && time.Now().Before(end); {
+func (f *fixture) lines() []map[string]any {
+	f.t.Helper()
+	for end := time.Now().Add(time.Second); f.serving.Load() > 0 && time.Now().Before(end); {
 		time.Sleep(time.Millisecond)
 	}
-	if g.serving.Load() == 0 {
-		g.AwaitInspections() // a line may wait for its verdict
+	if f.serving.Load() == 0 {
+		f.AwaitInspections() // a line may wait for its verdict
 	}
-	g.stopLog()
-	data, err := os.ReadFile(g.logFile)
+	f.stopLog()
+	data, err := os.ReadFile(f.logFile)
 	if err != nil {
-		g.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 	var out []map[string]any
 	for line := range strings.Lines(string(data)) {
 		var m map[string]any
 		if err := json.Unmarshal([]byte(line), &m); err != nil {
-			g.t.Fatalf("%v in %s", err, line)
+			f.t.Fatalf("%v in %s", err, line)
 		}
 		out = append(out, m)
 	}

@@ -25,17 +25,17 @@ var countryNotServed = bans.FromConfig(bans.Target{}, bans.Block, "the country i
 var endOfTime = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // banFor returns the entry by which the configuration refuses the caller's country or network, or nil.
-func (p *geoRules) banFor(c *bans.Caller) *bans.Entry {
-	if p == nil || !p.refusesAny {
+func (r *geoRules) banFor(c *bans.Caller) *bans.Entry {
+	if r == nil || !r.refusesAny {
 		return nil
 	}
-	if e := p.deny[c.Country]; e != nil {
+	if e := r.deny[c.Country]; e != nil {
 		return e
 	}
-	if e := p.denyASN[c.ASN]; e != nil {
+	if e := r.denyASN[c.ASN]; e != nil {
 		return e
 	}
-	if p.allow != nil && p.allow[c.Country] == nil {
+	if r.allow != nil && r.allow[c.Country] == nil {
 		return countryNotServed
 	}
 	return nil

@@ -55,17 +55,17 @@ func compileHeaders(c conf.Headers) responseHeaders {
 
 // apply changes h, the header of an answer. Fields that the upstream set itself stay, because the service knows
 // its own pages better than a preset.
-func (p *responseHeaders) apply(h http.Header, overTLS bool) {
-	for _, name := range p.remove {
+func (r *responseHeaders) apply(h http.Header, overTLS bool) {
+	for _, name := range r.remove {
 		delete(h, name)
 	}
-	for _, f := range p.set {
+	for _, f := range r.set {
 		if _, own := h[f.name]; !own {
 			h[f.name] = f.value
 		}
 	}
 	if overTLS {
-		for _, f := range p.tls {
+		for _, f := range r.tls {
 			if _, own := h[f.name]; !own {
 				h[f.name] = f.value
 			}

@@ -147,41 +147,41 @@ func refusalOf(v *crs.Verdict) *refusal {
 }
 
 // runBody passes a request to the engine with a whole body of any size.
-func (p *inspection) runBody(r *crs.Request, body []byte) crs.Verdict {
-	c := crs.NewCopy(r.Header, p.settings.Limits.Body)
+func (i *inspection) runBody(r *crs.Request, body []byte) crs.Verdict {
+	c := crs.NewCopy(r.Header, i.settings.Limits.Body)
 	_, _ = c.Write(body)
-	return p.runCopy(r, &c, len(body) > p.settings.Limits.Body, true)
+	return i.runCopy(r, &c, len(body) > i.settings.Limits.Body, true)
 }
 
 // runCopy passes a request to the engine with what was kept of its body. large: the body is above the limit. ended: it
 // has ended.
-func (p *inspection) runCopy(r *crs.Request, c *crs.Copy, large, ended bool) crs.Verdict {
+func (i *inspection) runCopy(r *crs.Request, c *crs.Copy, large, ended bool) crs.Verdict {
 	excess := ""
-	if c.Cut() || large && !p.forwardsLarge {
+	if c.Cut() || large && !i.forwardsLarge {
 		excess = "body"
 	}
 	r.Body = c.Text(ended)
-	plain, err := decodeBody(r.Header, r.Body, p.settings.Limits.Body)
+	plain, err := decodeBody(r.Header, r.Body, i.settings.Limits.Body)
 	if err != nil || excess != "" {
-		plain, excess = decodeBeginning(r.Header, r.Body, p.settings.Limits.Body), "body"
+		plain, excess = decodeBeginning(r.Header, r.Body, i.settings.Limits.Body), "body"
 	}
-	return p.run(r, plain, excess)
+	return i.run(r, plain, excess)
 }
 
 // run passes a request to the engine, with plain as its body unless that is nil. excess says why a part of the body is
 // missing. Such a request is refused, or forwarded after the inspection of the rest; either is always recorded. Where
 // the firewall only detects, the verdict is that of a firewall which blocks, so that operators see beforehand what that
 // would refuse.
-func (p *inspection) run(r *crs.Request, plain []byte, excess string) (v crs.Verdict) {
+func (i *inspection) run(r *crs.Request, plain []byte, excess string) (v crs.Verdict) {
 	codings := bodyCodingsOf(r.Header)
 	hidden := codings.compression != noCoding && plain == nil // a rule refuses such a body because of its header
 	if plain != nil {
 		r.Body, r.Packed = plain, len(r.Body)
 	}
-	if len(r.Body) > 0 && !p.reads(r.Header, r.Body, hidden) {
+	if len(r.Body) > 0 && !i.reads(r.Header, r.Body, hidden) {
 		r.Body, r.Packed, excess = nil, 0, ""
 	}
-	if excess != "" && !p.forwardsLarge && p.blocks {
+	if excess != "" && !i.forwardsLarge && i.blocks {
 		return crs.Verdict{Refused: true, Exceeded: excess}
 	}
 	unread := len(r.Body) == 0 && r.Header["Content-Type"] != nil && codings.compression.isReadable()
@@ -189,8 +189,8 @@ func (p *inspection) run(r *crs.Request, plain []byte, excess string) (v crs.Ver
 		r.Header = maps.Clone(r.Header)
 		delete(r.Header, "Content-Encoding")
 	}
-	if v = p.ruleSet.Inspect(r, &p.settings); excess != "" && !v.Refused {
-		if v.Exceeded = excess; !p.forwardsLarge {
+	if v = i.ruleSet.Inspect(r, &i.settings); excess != "" && !v.Refused {
+		if v.Exceeded = excess; !i.forwardsLarge {
 			v = crs.Verdict{Refused: true, Exceeded: excess}
 		}
 	}
@@ -201,8 +201,8 @@ func (p *inspection) run(r *crs.Request, plain []byte, excess string) (v crs.Ver
 }
 
 // refuses reports whether the verdict stops the request from being forwarded.
-func (p *inspection) refuses(v *crs.Verdict) bool {
-	return v.Refused && p.blocks && !(v.Overload && p.forwardsOnOverload)
+func (i *inspection) refuses(v *crs.Verdict) bool {
+	return v.Refused && i.blocks && !(v.Overload && i.forwardsOnOverload)
 }
 
 // inspectedTarget returns the request-target in origin form as it came, because rules look at what the client
@@ -215,35 +215,35 @@ func (req *request) inspectedTarget() string {
 }
 
 // alwaysReads reports whether a body with this header is inspected, whatever its content.
-func (p *inspection) alwaysReads(h http.Header) bool {
+func (i *inspection) alwaysReads(h http.Header) bool {
 	types := h["Content-Type"]
 	if len(types) != 1 {
 		return len(types) > 1
 	}
 	kind := crs.KindOf(types[0])
-	return kind == crs.KindForm || kind == crs.KindMultipart || p.ruleSet.ReadsAll(types[0]) && !bodyCodingsOf(h).foreign
+	return kind == crs.KindForm || kind == crs.KindMultipart || i.ruleSet.ReadsAll(types[0]) && !bodyCodingsOf(h).foreign
 }
 
 // reads reports whether a body that begins so is inspected. Its media type is only the sender's word, and some
 // services ignore it. hidden: it is still compressed.
-func (p *inspection) reads(h http.Header, begin []byte, hidden bool) bool {
+func (i *inspection) reads(h http.Header, begin []byte, hidden bool) bool {
 	media := single(h["Content-Type"])
 	switch {
-	case p.alwaysReads(h):
+	case i.alwaysReads(h):
 		return true
-	case media == "", p.ruleSet.ReadsAll(media): // or with a coding that says nothing
+	case media == "", i.ruleSet.ReadsAll(media): // or with a coding that says nothing
 		return hidden || !isFile(begin)
 	}
-	return p.ruleSet.Reads(media, begin)
+	return i.ruleSet.Reads(media, begin)
 }
 
 // mayRead is reads for the beginning of a body as it was sent.
-func (p *inspection) mayRead(h http.Header, begin []byte) bool {
+func (i *inspection) mayRead(h http.Header, begin []byte) bool {
 	c := inspectedCodings(h).compression
-	if p.reads(h, begin, bodyCodingsOf(h).compression != noCoding) {
+	if i.reads(h, begin, bodyCodingsOf(h).compression != noCoding) {
 		return true
 	}
-	return c != noCoding && p.reads(h, c.unpackBeginning(begin, sniffBytes), false)
+	return c != noCoding && i.reads(h, c.unpackBeginning(begin, sniffBytes), false)
 }
 
 // isFile reports whether a body begins like a picture, an archive or another file whose type is not inspected. Most

@@ -131,12 +131,12 @@ func (m *messages) dropOpen() {
 }
 
 // runCall inspects a request with what was kept of a call. The last message may be incomplete.
-func (p *inspection) runCall(r crs.Request, form callForm, kept []byte) crs.Verdict {
-	limit := p.settings.Limits.Body
+func (i *inspection) runCall(r crs.Request, form callForm, kept []byte) crs.Verdict {
+	limit := i.settings.Limits.Body
 	if form != formMessages {
 		plain := fromWebText(r.Header, kept)
 		if plain == nil {
-			return p.runBody(&r, kept)
+			return i.runBody(&r, kept)
 		}
 		kept = plain
 	}
@@ -156,7 +156,7 @@ func (p *inspection) runCall(r crs.Request, form callForm, kept []byte) crs.Verd
 	if r.Body = texts.sequence; texts.packed {
 		r.Packed = len(kept)
 	}
-	return p.run(&r, nil, texts.excess)
+	return i.run(&r, nil, texts.excess)
 }
 
 // callInspection is the body of a call where the firewall blocks. It passes a message on when that is known to have

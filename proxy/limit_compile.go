@@ -56,12 +56,12 @@ func (l *routeLimit) of(t *tier) *routeLimit {
 	return l
 }
 
-// shownUnit returns the unit of a decision's numbers if p has made it. A burst counts requests.
-func (p *rateLimit) shownUnit(d *limiter.Decision) conf.Unit {
-	if p.unitHeader == nil || d.Quotas[d.Tightest].BurstRefused {
+// shownUnit returns the unit of a decision's numbers if l has made it. A burst counts requests.
+func (l *rateLimit) shownUnit(d *limiter.Decision) conf.Unit {
+	if l.unitHeader == nil || d.Quotas[d.Tightest].BurstRefused {
 		return conf.Unit{}
 	}
-	return p.unit
+	return l.unit
 }
 
 // compileLimit compiles a limit of whole units. One that is more than the limiter can count is cut.

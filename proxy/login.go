@@ -289,14 +289,14 @@ func (req *request) keepPrivate(h http.Header) {
 }
 
 // barred returns the refusal for a person who may have no session: one who is blocked everywhere, or whose tenant is.
-func (n *reviewBasis) barred(tenant, subject string, from netip.Addr, now time.Time) *refusal {
-	if r, _ := n.snapshot.overrides.tenants.Get(tenant); r != nil && r.suspended != nil {
+func (b *reviewBasis) barred(tenant, subject string, from netip.Addr, now time.Time) *refusal {
+	if r, _ := b.snapshot.overrides.tenants.Get(tenant); r != nil && r.suspended != nil {
 		return r.suspended
 	}
 	id := bans.Identity{Tenant: tenant, Subject: subject}
-	ban := n.bans.AfterAuth(&id, now)
-	if ban == nil || ban.Action != bans.Block || n.bans.AllowsIdentity(&id, now) ||
-		n.snapshot.isAllowlisted(&n.bans, from, now) {
+	ban := b.bans.AfterAuth(&id, now)
+	if ban == nil || ban.Action != bans.Block || b.bans.AllowsIdentity(&id, now) ||
+		b.snapshot.isAllowlisted(&b.bans, from, now) {
 		return nil
 	}
 	return &refusal{code: codeBlocked, cause: banned{ban}}

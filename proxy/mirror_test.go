@@ -37,14 +37,14 @@ func recordingMirror(t *testing.T) (string, <-chan copied) {
 }
 
 // mirrorResults returns the counts that are not 0, after all requests and copies have ended.
-func (g *fixture) mirrorResults() string {
-	g.lines()
-	g.mirrors.senders.Wait()
-	if n := g.mirrors.bytes.Load(); n != 0 {
-		g.t.Errorf("%d bytes are still reserved for copies", n)
+func (f *fixture) mirrorResults() string {
+	f.lines()
+	f.mirrors.senders.Wait()
+	if n := f.mirrors.bytes.Load(); n != 0 {
+		f.t.Errorf("%d bytes are still reserved for copies", n)
 	}
 	var text strings.Builder
-	g.deps.Metrics.WriteTo(&text)
+	f.deps.Metrics.WriteTo(&text)
 	var results []string
 	for line := range strings.Lines(text.String()) {
 		rest, ok := strings.CutPrefix(strings.TrimSpace(line), `sluice_mirror_requests_total{service="shadow",result="`)

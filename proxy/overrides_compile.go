@@ -22,38 +22,38 @@ func (g *Gateway) newOverrideCompiler(snap *snapshot) *overrideCompiler {
 	return &overrideCompiler{g: g, w: snap}
 }
 
-func (r *overrideCompiler) fault(o store.Object, err error) {
-	r.g.deps.Log.Error("a policy cannot be used; the previous one stays",
+func (c *overrideCompiler) fault(o store.Object, err error) {
+	c.g.deps.Log.Error("a policy cannot be used; the previous one stays",
 		"kind", o.Kind, "object", o.ID, "revision", o.Revision, telemetry.KeyError, err.Error())
 }
 
 // limit compiles a limit that was set at the given time, in Unix milliseconds. Nodes count by the newest limit
 // that any of them knows.
-func (r *overrideCompiler) limit(id string, l conf.Limit, atMS int64) (*rateLimit, error) {
+func (c *overrideCompiler) limit(id string, l conf.Limit, atMS int64) (*rateLimit, error) {
 	if l.Per == 0 {
 		l.Per = conf.Period(time.Hour)
 	}
-	return r.asOf(atMS).compileLimit(id, l)
+	return c.asOf(atMS).compileLimit(id, l)
 }
 
 // asOf returns a compiler for limits that were set at the given time.
-func (r *overrideCompiler) asOf(atMS int64) *compiler {
-	return &compiler{g: r.g, doc: r.w.doc, out: r.w, limitsRevision: max(r.w.limitsRevision, uint64(atMS))}
+func (c *overrideCompiler) asOf(atMS int64) *compiler {
+	return &compiler{g: c.g, doc: c.w.doc, out: c.w, limitsRevision: max(c.w.limitsRevision, uint64(atMS))}
 }
 
 // tiers compiles the tiers: those of the configuration, and the operators', which replace them.
-func (r *overrideCompiler) tiers() {
-	r.w.tiers = maps.Clone(r.w.fileTiers)
-	for name, o := range r.g.policies.tiers {
-		r.tier(name, o)
+func (c *overrideCompiler) tiers() {
+	c.w.tiers = maps.Clone(c.w.fileTiers)
+	for name, o := range c.g.policies.tiers {
+		c.tier(name, o)
 	}
-	r.w.defaultTier = r.w.tiers[r.w.doc.Limits.DefaultTier]
+	c.w.defaultTier = c.w.tiers[c.w.doc.Limits.DefaultTier]
 }
 
-func (r *overrideCompiler) tier(name string, o store.Object) {
+func (c *overrideCompiler) tier(name string, o store.Object) {
 	var l conf.Limit
 	if o.Body == nil {
-		of, ok := r.w.doc.Tiers[name]
+		of, ok := c.w.doc.Tiers[name]
 		if !ok {
 			return
 		}
@@ -61,31 +61,31 @@ func (r *overrideCompiler) tier(name string, o store.Object) {
 	} else {
 		t, err := store.ParseTier(o)
 		if err != nil {
-			r.fault(o, err)
+			c.fault(o, err)
 			return
 		}
 		l = t.Limit.Conf()
 	}
-	p, err := r.limit(tenantLimitName, l, o.UpdatedMS)
+	p, err := c.limit(tenantLimitName, l, o.UpdatedMS)
 	if err != nil {
-		r.fault(o, err)
-		if r.before != nil && r.before.tiers[name] != nil {
-			r.w.tiers[name] = r.before.tiers[name]
+		c.fault(o, err)
+		if c.before != nil && c.before.tiers[name] != nil {
+			c.w.tiers[name] = c.before.tiers[name]
 		}
 		return
 	}
-	r.w.tiers[name] = &tier{name: name, limit: l, rateLimit: p, atMS: o.UpdatedMS}
+	c.w.tiers[name] = &tier{name: name, limit: l, rateLimit: p, atMS: o.UpdatedMS}
 }
 
-func (r *overrideCompiler) tenants(objects map[string]store.Object) {
+func (c *overrideCompiler) tenants(objects map[string]store.Object) {
 	set := make(map[string]*override, len(objects))
 	var gone []string
 	for id, o := range objects {
-		made, err := r.tenant(o)
+		made, err := c.tenant(o)
 		if err != nil {
-			r.fault(o, err)
-			if r.before != nil {
-				if was, ok := r.before.overrides.tenants.Get(id); ok {
+			c.fault(o, err)
+			if c.before != nil {
+				if was, ok := c.before.overrides.tenants.Get(id); ok {
 					set[id] = was
 				}
 			}
@@ -97,7 +97,7 @@ func (r *overrideCompiler) tenants(objects map[string]store.Object) {
 		}
 		set[id] = made
 	}
-	r.w.overrides.tenants = r.w.overrides.tenants.With(set, gone...)
+	c.w.overrides.tenants = c.w.overrides.tenants.With(set, gone...)
 }
 
 // recentChange is how long a changed limit must be marked as the newer one: longer than any window that still
@@ -105,7 +105,7 @@ func (r *overrideCompiler) tenants(objects map[string]store.Object) {
 const recentChange = 32 * 24 * time.Hour
 
 // tenant compiles a tenant's object. It returns nil if the object changes nothing.
-func (r *overrideCompiler) tenant(o store.Object) (*override, error) {
+func (c *overrideCompiler) tenant(o store.Object) (*override, error) {
 	var t store.Tenant
 	if o.Body != nil {
 		var err error
@@ -114,11 +114,11 @@ func (r *overrideCompiler) tenant(o store.Object) (*override, error) {
 		}
 	}
 	out := new(override)
-	if err := r.quotas(out, &t, o.UpdatedMS); err != nil {
+	if err := c.quotas(out, &t, o.UpdatedMS); err != nil {
 		return nil, err
 	}
 	for name, l := range t.Routes {
-		p, err := r.limit("route:"+name, l.Conf(), max(o.UpdatedMS, t.RouteRaises[name].Until.UnixMilli()))
+		p, err := c.limit("route:"+name, l.Conf(), max(o.UpdatedMS, t.RouteRaises[name].Until.UnixMilli()))
 		if err != nil {
 			return nil, fmt.Errorf("routes.%s: %w", name, err)
 		}
@@ -127,7 +127,7 @@ func (r *overrideCompiler) tenant(o store.Object) (*override, error) {
 		}
 		out.routes[name] = &routeLimit{rateLimit: p, countBy: "tenant"}
 	}
-	if err := r.routeRaises(out, &t, o.UpdatedMS); err != nil {
+	if err := c.routeRaises(out, &t, o.UpdatedMS); err != nil {
 		return nil, err
 	}
 	if t.Suspended != "" {
@@ -145,31 +145,31 @@ func (r *overrideCompiler) tenant(o store.Object) (*override, error) {
 //
 // Nodes count by the newest limit that any of them knows. So the limit that applies next must always be the newer
 // one: after a raise the limits from before, and after a change that removed a limit the quotas of the tiers.
-func (r *overrideCompiler) quotas(out *override, t *store.Tenant, at int64) (err error) {
+func (c *overrideCompiler) quotas(out *override, t *store.Tenant, at int64) (err error) {
 	base := at // the time of the limits that apply when no raise does
 	if t.Raise != nil {
 		base = max(at, t.Raise.Until.UnixMilli())
-		if out.temporary, err = r.limit(tenantLimitName, t.Raise.Limit.Conf(), at); err != nil {
+		if out.temporary, err = c.limit(tenantLimitName, t.Raise.Limit.Conf(), at); err != nil {
 			return fmt.Errorf("raise: %w", err)
 		}
 		out.temporaryUntil = t.Raise.Until
 	}
 	if t.Tier != "" {
-		out.tier = r.w.tierOf(t.Tier) // a tier that no longer exists means the default tier, as in a token
+		out.tier = c.w.tierOf(t.Tier) // a tier that no longer exists means the default tier, as in a token
 	}
 	switch {
 	case t.Limit != nil:
-		if out.quota, err = r.limit(tenantLimitName, t.Limit.Conf(), base); err != nil {
+		if out.quota, err = c.limit(tenantLimitName, t.Limit.Conf(), base); err != nil {
 			return fmt.Errorf("limit: %w", err)
 		}
 	case out.tier != nil:
-		if out.quota, err = r.limit(tenantLimitName, out.tier.limit, max(base, out.tier.atMS)); err != nil {
+		if out.quota, err = c.limit(tenantLimitName, out.tier.limit, max(base, out.tier.atMS)); err != nil {
 			return fmt.Errorf("tier: %w", err)
 		}
 	case t.Raise != nil || time.Since(time.UnixMilli(at)) < recentChange:
-		out.byTier = make(map[string]*rateLimit, len(r.w.tiers))
-		for name, of := range r.w.tiers {
-			if out.byTier[name], err = r.limit(tenantLimitName, of.limit, max(base, of.atMS)); err != nil {
+		out.byTier = make(map[string]*rateLimit, len(c.w.tiers))
+		for name, of := range c.w.tiers {
+			if out.byTier[name], err = c.limit(tenantLimitName, of.limit, max(base, of.atMS)); err != nil {
 				return fmt.Errorf("tier %s: %w", name, err)
 			}
 		}
@@ -177,7 +177,7 @@ func (r *overrideCompiler) quotas(out *override, t *store.Tenant, at int64) (err
 	return nil
 }
 
-func (r *overrideCompiler) keys(objects map[string]store.Object) {
+func (c *overrideCompiler) keys(objects map[string]store.Object) {
 	set, limits := make(map[string]*auth.Key, len(objects)), make(map[string]*keyLimit)
 	var gone, unlimited []string
 	for id, o := range objects {
@@ -185,10 +185,10 @@ func (r *overrideCompiler) keys(objects map[string]store.Object) {
 			gone, unlimited = append(gone, id), append(unlimited, id)
 			continue
 		}
-		key, p, err := r.key(o)
+		key, p, err := c.key(o)
 		switch {
 		case err != nil:
-			r.fault(o, err) // an invalid key gives no access
+			c.fault(o, err) // an invalid key gives no access
 			gone, unlimited = append(gone, id), append(unlimited, id)
 			continue
 		case p != nil:
@@ -198,11 +198,11 @@ func (r *overrideCompiler) keys(objects map[string]store.Object) {
 		}
 		set[id] = key
 	}
-	r.w.overrides.keys = r.w.overrides.keys.With(set, gone...)
-	r.w.overrides.keyLimits = r.w.overrides.keyLimits.With(limits, unlimited...)
+	c.w.overrides.keys = c.w.overrides.keys.With(set, gone...)
+	c.w.overrides.keyLimits = c.w.overrides.keyLimits.With(limits, unlimited...)
 }
 
-func (r *overrideCompiler) key(o store.Object) (*auth.Key, *keyLimit, error) {
+func (c *overrideCompiler) key(o store.Object) (*auth.Key, *keyLimit, error) {
 	k, err := store.ParseKey(o)
 	if err != nil {
 		return nil, nil, err
@@ -216,7 +216,7 @@ func (r *overrideCompiler) key(o store.Object) (*auth.Key, *keyLimit, error) {
 			Tenant: k.Tenant, TenantSource: auth.TenantFromKey, Subject: "key:" + k.ID, Method: auth.MethodKey, Permissions: k.Permissions, Expires: k.Expires,
 		},
 	}
-	if admin := r.w.doc.Auth.SuperAdminPermission; admin != "" {
+	if admin := c.w.doc.Auth.SuperAdminPermission; admin != "" {
 		out.Identity.SuperAdmin = out.Identity.Has(admin)
 	}
 	if p := k.Rotated; p != nil && len(p.Hash) == len(auth.KeyHash{}) {
@@ -225,7 +225,7 @@ func (r *overrideCompiler) key(o store.Object) (*auth.Key, *keyLimit, error) {
 	if k.Limit == nil {
 		return out, nil, nil
 	}
-	p, err := r.keyLimit(&k, o.UpdatedMS)
+	p, err := c.keyLimit(&k, o.UpdatedMS)
 	if err != nil {
 		return nil, nil, fmt.Errorf("limit: %w", err)
 	}

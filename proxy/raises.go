@@ -20,16 +20,16 @@ type routeRaise struct {
 
 // routeRaises compiles a tenant's raises on routes. A raise of a limit that counts by address, or all callers
 // together, gives the tenant a count of its own, because other callers must not get the higher limit.
-func (r *overrideCompiler) routeRaises(out *override, t *store.Tenant, atMS int64) error {
+func (c *overrideCompiler) routeRaises(out *override, t *store.Tenant, atMS int64) error {
 	for name, raise := range t.RouteRaises {
 		made := &routeRaise{limit: &routeLimit{countBy: "tenant"}, until: raise.Until}
 		var err error
-		made.limit.rateLimit, err = r.limit("route:"+name, raise.Limit.Conf(), atMS)
+		made.limit.rateLimit, err = c.limit("route:"+name, raise.Limit.Conf(), atMS)
 		_, own := t.Routes[name]
-		rt := onlyLimited(r.w.doc, name)
+		rt := onlyLimited(c.w.doc, name)
 		if err == nil && !own && rt != nil && (rt.Limit.By == "tenant" || rt.Limit.By == "subject") {
 			made.limit.countBy = rt.Limit.By
-			made.after, err = r.asOf(max(atMS, raise.Until.UnixMilli())).compileRouteLimitCountedAs(rt, "route:"+name)
+			made.after, err = c.asOf(max(atMS, raise.Until.UnixMilli())).compileRouteLimitCountedAs(rt, "route:"+name)
 		}
 		if err != nil {
 			return fmt.Errorf("route_raises.%s: %w", name, err)
@@ -68,14 +68,14 @@ func (l *keyLimit) at(now time.Time) *rateLimit {
 	return l.usual
 }
 
-func (r *overrideCompiler) keyLimit(k *store.Key, atMS int64) (l *keyLimit, err error) {
+func (c *overrideCompiler) keyLimit(k *store.Key, atMS int64) (l *keyLimit, err error) {
 	l = new(keyLimit)
 	if k.Raise != nil {
-		if l.raised, err = r.limit(keyLimitName, k.Raise.Limit.Conf(), atMS); err != nil {
+		if l.raised, err = c.limit(keyLimitName, k.Raise.Limit.Conf(), atMS); err != nil {
 			return nil, err
 		}
 		l.until = k.Raise.Until
 	}
-	l.usual, err = r.limit(keyLimitName, k.Limit.Conf(), max(atMS, l.until.UnixMilli()))
+	l.usual, err = c.limit(keyLimitName, k.Limit.Conf(), max(atMS, l.until.UnixMilli()))
 	return l, err
 }

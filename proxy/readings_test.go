@@ -9,18 +9,18 @@ import (
 )
 
 // sendPath sends a target as it is, and returns the status and the target that the service got.
-func (g *fixture) sendPath(target string, fields ...string) (status int, got string) {
-	g.t.Helper()
-	text := g.exchange("GET " + target + " HTTP/1.1\r\nHost: a\r\n" + strings.Join(append(fields, "Connection: close"), "\r\n") + "\r\n\r\n")
+func (f *fixture) sendPath(target string, fields ...string) (status int, got string) {
+	f.t.Helper()
+	text := f.exchange("GET " + target + " HTTP/1.1\r\nHost: a\r\n" + strings.Join(append(fields, "Connection: close"), "\r\n") + "\r\n\r\n")
 	resp, err := http.ReadResponse(bufio.NewReader(strings.NewReader(text)), nil)
 	if err != nil {
-		g.t.Fatalf("%s: %v in %q", target, err, text)
+		f.t.Fatalf("%s: %v in %q", target, err, text)
 	}
 	defer resp.Body.Close()
 	var h http.Header
 	if resp.StatusCode == http.StatusOK {
 		if err := json.NewDecoder(resp.Body).Decode(&h); err != nil {
-			g.t.Fatal(err)
+			f.t.Fatal(err)
 		}
 	}
 	return resp.StatusCode, h.Get("Seen-Path")

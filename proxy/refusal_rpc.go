@@ -66,13 +66,13 @@ func rpcStatusOf(status int) rpcStatus {
 
 // refuse writes a refusal in the form of the protocol, with the media type that the client expects. It returns the
 // length of the body.
-func (p rpc) refuse(w http.ResponseWriter, media string, status int, code rpcStatus, detail string) int {
+func (r rpc) refuse(w http.ResponseWriter, media string, status int, code rpcStatus, detail string) int {
 	h := w.Header()
 	h.Del("Content-Length")
 	h.Del("Content-Encoding")
 	h["Cache-Control"], h["Content-Type"] = []string{"no-store"}, []string{media}
-	if p == rpcGRPC || p == rpcGRPCWeb {
-		if p == rpcGRPCWeb && len(h["Access-Control-Allow-Origin"]) > 0 {
+	if r == rpcGRPC || r == rpcGRPCWeb {
+		if r == rpcGRPCWeb && len(h["Access-Control-Allow-Origin"]) > 0 {
 			h.Add("Access-Control-Expose-Headers", "Grpc-Status, Grpc-Message")
 		}
 		h["Grpc-Status"], h["Grpc-Message"] = []string{code.number}, []string{grpcMessage(detail)}
@@ -85,7 +85,7 @@ func (p rpc) refuse(w http.ResponseWriter, media string, status int, code rpcSta
 	}{code.word, detail}
 	var body []byte
 	var err error
-	if p == rpcConnect {
+	if r == rpcConnect {
 		h["Content-Type"] = []string{"application/json"}
 		body, err = json.Marshal(message)
 	} else {

@@ -48,18 +48,18 @@ func rawService(t *testing.T, answer string) (url string, n *atomic.Int64) {
 	return "http://" + l.Addr().String(), n
 }
 
-// servers are the ways in which a client reaches g.
-func (g *fixture) servers() map[string]*http.Client {
-	g.t.Helper()
+// servers are the ways in which a client reaches f.
+func (f *fixture) servers() map[string]*http.Client {
+	f.t.Helper()
 	h2c := new(http.Protocols)
 	h2c.SetUnencryptedHTTP2(true)
 	clients := map[string]*http.Client{
 		"HTTP/1.1": {Transport: &http.Transport{}}, "HTTP/2": {Transport: &http.Transport{Protocols: h2c}},
 	}
 	for _, c := range clients {
-		g.t.Cleanup(c.CloseIdleConnections)
+		f.t.Cleanup(c.CloseIdleConnections)
 		c.Timeout = testkit.Timeout
-		c.Transport = toHost{c.Transport, strings.TrimPrefix(g.server.URL, "http://")}
+		c.Transport = toHost{c.Transport, strings.TrimPrefix(f.server.URL, "http://")}
 	}
 	return clients
 }
@@ -254,9 +254,9 @@ routes:
 }
 
 // exchange sends a request whose answer ends the connection, and returns that answer.
-func (g *fixture) exchange(request string) string {
-	g.t.Helper()
-	return testkit.Raw(g.t, strings.TrimPrefix(g.server.URL, "http://"), request, testkit.Timeout)
+func (f *fixture) exchange(request string) string {
+	f.t.Helper()
+	return testkit.Raw(f.t, strings.TrimPrefix(f.server.URL, "http://"), request, testkit.Timeout)
 }
 
 // An answer that is still coming is never cut off: timeout.request and a route's timeout only limit the wait for

@@ -49,12 +49,12 @@ func compileRetry(c *conf.Retry) retryRules {
 	return rules
 }
 
-func (p *retryRules) onStatus(status int) bool { return slices.Contains(p.statuses, status) }
+func (r *retryRules) onStatus(status int) bool { return slices.Contains(r.statuses, status) }
 
 // pause returns how long to wait before try attempt+1: twice as long as before the last, and shorter by chance, so
 // that requests that failed together do not come back together.
-func (p *retryRules) pause(attempt int) time.Duration {
-	most := min(p.backoff<<min(attempt-1, 20), maxBackoff)
+func (r *retryRules) pause(attempt int) time.Duration {
+	most := min(r.backoff<<min(attempt-1, 20), maxBackoff)
 	return most/2 + rand.N(most/2+1)
 }
 

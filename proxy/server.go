@@ -53,11 +53,11 @@ func (l *Listeners) reportOldClients(address string) func(remote string, err err
 
 // tlsConfig returns a configuration that looks up the current one at every handshake, so that a reload needs no
 // new server.
-func (o *listener) tlsConfig() *tls.Config {
+func (l *listener) tlsConfig() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12,
 		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-			c := o.tls.Load()
+			c := l.tls.Load()
 			if c.GetConfigForClient != nil {
 				return c.GetConfigForClient(hello)
 			}

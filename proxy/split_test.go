@@ -35,10 +35,10 @@ func tenants(n int) (list []string) {
 }
 
 // chosen returns the service that the gateway names for each tenant.
-func (g *fixture) chosen(list []string) map[string]string {
+func (f *fixture) chosen(list []string) map[string]string {
 	out := map[string]string{}
 	for _, tenant := range list {
-		out[tenant] = g.FindRoute(&RouteQuery{Method: "GET", Host: "a", Path: "/x", Tenant: tenant}).Service
+		out[tenant] = f.FindRoute(&RouteQuery{Method: "GET", Host: "a", Path: "/x", Tenant: tenant}).Service
 	}
 	return out
 }

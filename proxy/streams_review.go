@@ -65,8 +65,8 @@ func (req *request) expires() time.Time {
 // endReason returns why the caller of an admitted request would be refused now, or nil, and when its credential
 // expires. Settings of routes do not count, because a reload ends no stream. It reads only fields of the request
 // that are constant once it is forwarded.
-func (n *reviewBasis) endReason(req *request, now time.Time) (why *streamEnd, until time.Time) {
-	snap := n.snapshot
+func (b *reviewBasis) endReason(req *request, now time.Time) (why *streamEnd, until time.Time) {
+	snap := b.snapshot
 	until = req.expires()
 	if req.key != nil {
 		k, err := snap.overrides.keys.Check(snap.keyPrefix, req.credential.Text, req.origin.client, now)
@@ -94,7 +94,7 @@ func (n *reviewBasis) endReason(req *request, now time.Time) (why *streamEnd, un
 			return endSuspended, until
 		}
 	}
-	if n.isBanned(req, now) {
+	if b.isBanned(req, now) {
 		return endBanned, until
 	}
 	return nil, until
@@ -102,17 +102,17 @@ func (n *reviewBasis) endReason(req *request, now time.Time) (why *streamEnd, un
 
 // isBanned reports whether a ban or an address list would refuse a new request of the same caller, as checkBans
 // and authorize do.
-func (n *reviewBasis) isBanned(req *request, now time.Time) bool {
-	snap, client := n.snapshot, req.origin.client
-	id := req.banIdentity(&n.bans)
+func (b *reviewBasis) isBanned(req *request, now time.Time) bool {
+	snap, client := b.snapshot, req.origin.client
+	id := req.banIdentity(&b.bans)
 	if rt := snap.sameRoute(req.route); rt != nil && snap.security.routes[rt.index].addressLists.Denied(client) {
 		return true
 	}
-	if snap.isAllowlisted(&n.bans, client, now) || n.bans.AllowsIdentity(&id, now) {
+	if snap.isAllowlisted(&b.bans, client, now) || b.bans.AllowsIdentity(&id, now) {
 		return false
 	}
-	return refuses(snap.addressBan(&n.bans, client, req.path, req.record.UserAgent, now)) ||
-		refuses(n.bans.AfterAuth(&id, now))
+	return refuses(snap.addressBan(&b.bans, client, req.path, req.record.UserAgent, now)) ||
+		refuses(b.bans.AfterAuth(&id, now))
 }
 
 // sameRoute returns the route with the same name as one of another snapshot, or nil.

@@ -41,13 +41,13 @@ func lasting(w http.ResponseWriter, r *http.Request) {
 }
 
 // open begins a stream, and returns a function that reads the rest of it.
-func (g *fixture) open(upgrade, accept, credential string) (rest func() (string, error)) {
-	g.t.Helper()
-	c, err := net.Dial("tcp", strings.TrimPrefix(g.server.URL, "http://"))
+func (f *fixture) open(upgrade, accept, credential string) (rest func() (string, error)) {
+	f.t.Helper()
+	c, err := net.Dial("tcp", strings.TrimPrefix(f.server.URL, "http://"))
 	if err != nil {
-		g.t.Fatal(err)
+		f.t.Fatal(err)
 	}
-	g.t.Cleanup(func() { c.Close() })
+	f.t.Cleanup(func() { c.Close() })
 	head := "GET /api/x HTTP/1.1\r\nHost: a\r\nUser-Agent: page\r\n" + credential + "\r\n"
 	if upgrade != "" {
 		head += "Connection: Upgrade\r\nUpgrade: " + upgrade + "\r\n"
@@ -57,15 +57,15 @@ func (g *fixture) open(upgrade, accept, credential string) (rest func() (string,
 	}
 	io.WriteString(c, head+"\r\n")
 	if err := c.SetDeadline(time.Now().Add(testkit.Timeout)); err != nil {
-		g.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 	r := bufio.NewReader(c)
 	resp, err := http.ReadResponse(r, nil)
 	if err != nil {
-		g.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 	if resp.StatusCode != 200 && resp.StatusCode != 101 {
-		g.t.Fatalf("%s", resp.Status)
+		f.t.Fatalf("%s", resp.Status)
 	}
 	from := io.Reader(resp.Body)
 	if resp.StatusCode == 101 {
@@ -73,7 +73,7 @@ func (g *fixture) open(upgrade, accept, credential string) (rest func() (string,
 	}
 	first := make([]byte, 7)
 	if _, err := io.ReadFull(from, first); err != nil {
-		g.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 	return func() (string, error) {
 		text, err := io.ReadAll(from)

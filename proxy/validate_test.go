@@ -60,23 +60,23 @@ func echoBody(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(text)
 }
 
-func (g *fixture) send(method, path, media, body string) answer {
-	g.t.Helper()
-	r, err := http.NewRequest(method, g.server.URL+path, strings.NewReader(body))
+func (f *fixture) send(method, path, media, body string) answer {
+	f.t.Helper()
+	r, err := http.NewRequest(method, f.server.URL+path, strings.NewReader(body))
 	if err != nil {
-		g.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 	if media != "" {
 		r.Header.Set("Content-Type", media)
 	}
 	a, err := http.DefaultClient.Do(r)
 	if err != nil {
-		g.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 	defer a.Body.Close()
 	text, err := io.ReadAll(a.Body)
 	if err != nil {
-		g.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 	return answer{a, string(text)}
 }

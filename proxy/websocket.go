@@ -99,43 +99,43 @@ type frameWriter struct {
 }
 
 // write forwards p, up to the end of the direction. closes reports whether a close frame ends in p.
-func (d *frameWriter) write(p []byte) (closes bool, err error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+func (w *frameWriter) write(p []byte) (closes bool, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	pass := 0
 	for rest := p; len(rest) > 0; {
-		n := d.frames.take(rest)
+		n := w.frames.take(rest)
 		rest = rest[n:]
-		if !d.ended {
+		if !w.ended {
 			pass += n
 		}
-		if !d.frames.boundary() {
+		if !w.frames.boundary() {
 			break
 		}
-		closes = closes || d.frames.opcode == opcodeClose
-		if closeFrame := d.closeFrame.Load(); closeFrame != nil && !d.ended {
-			d.ended = true
-			if _, err := d.dst.Write(p[:pass]); err != nil {
+		closes = closes || w.frames.opcode == opcodeClose
+		if closeFrame := w.closeFrame.Load(); closeFrame != nil && !w.ended {
+			w.ended = true
+			if _, err := w.dst.Write(p[:pass]); err != nil {
 				return closes, err
 			}
 			pass = 0
-			if _, err := d.dst.Write(*closeFrame); err != nil {
+			if _, err := w.dst.Write(*closeFrame); err != nil {
 				return closes, err
 			}
 		}
 	}
 	if pass > 0 {
-		_, err = d.dst.Write(p[:pass])
+		_, err = w.dst.Write(p[:pass])
 	}
 	return closes, err
 }
 
 // end sends the close frame, which must be set: now, or when the current frame is complete.
-func (d *frameWriter) end() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if !d.ended && d.frames.boundary() {
-		d.ended = true
-		_, _ = d.dst.Write(*d.closeFrame.Load()) // a side that does not accept it is cut off soon
+func (w *frameWriter) end() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.ended && w.frames.boundary() {
+		w.ended = true
+		_, _ = w.dst.Write(*w.closeFrame.Load()) // a side that does not accept it is cut off soon
 	}
 }

@@ -23,10 +23,10 @@ type lastState struct {
 	text string
 }
 
-func (w *lastState) take(err error) {
-	w.Lock()
-	defer w.Unlock()
-	w.text = fmt.Sprint(err)
+func (s *lastState) take(err error) {
+	s.Lock()
+	defer s.Unlock()
+	s.text = fmt.Sprint(err)
 }
 
 // node is a store with a follower and the last state that it reported.

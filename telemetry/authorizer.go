@@ -36,10 +36,10 @@ func (m *Metrics) Authorizer(name string) *AuthorizerMetrics {
 }
 
 // Asked counts a question to the authorizer.
-func (h *AuthorizerMetrics) Asked(v Verdict, took time.Duration) {
-	h.asked[v].Inc()
-	h.seconds.Add(took.Seconds())
+func (m *AuthorizerMetrics) Asked(v Verdict, took time.Duration) {
+	m.asked[v].Inc()
+	m.seconds.Add(took.Seconds())
 }
 
 // Kept counts an answer from the cache.
-func (h *AuthorizerMetrics) Kept(v Verdict) { h.kept[v].Inc() }
+func (m *AuthorizerMetrics) Kept(v Verdict) { m.kept[v].Inc() }

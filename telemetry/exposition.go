@@ -193,8 +193,8 @@ func (s scrape) writeTo(w io.Writer) {
 	_, _ = b.WriteTo(w) // w is WriteTo's buffer and cannot fail
 }
 
-func (x *sample) writeTo(b *bytes.Buffer, f Family) {
-	labels := appendLabels(nil, f.Labels, x.labels)
+func (s *sample) writeTo(b *bytes.Buffer, f Family) {
+	labels := appendLabels(nil, f.Labels, s.labels)
 	line := func(suffix, le, value string) {
 		b.WriteString(f.Name)
 		b.WriteString(suffix)
@@ -213,20 +213,20 @@ func (x *sample) writeTo(b *bytes.Buffer, f Family) {
 		b.WriteString(value)
 		b.WriteByte('\n')
 	}
-	if x.hist == nil {
-		line("", "", number(x.value))
+	if s.hist == nil {
+		line("", "", number(s.value))
 		return
 	}
 	total := uint64(0)
-	for i, n := range x.hist.counts {
+	for i, n := range s.hist.counts {
 		total += n
 		le := "+Inf"
-		if i < len(x.hist.le) {
-			le = x.hist.le[i]
+		if i < len(s.hist.le) {
+			le = s.hist.le[i]
 		}
 		line("_bucket", le, strconv.FormatUint(total, 10))
 	}
-	line("_sum", "", number(x.hist.sum))
+	line("_sum", "", number(s.hist.sum))
 	line("_count", "", strconv.FormatUint(total, 10))
 }
 

@@ -181,12 +181,12 @@ type LimitMetrics struct {
 
 // Decided counts a decision. The result is [LimitAdmit] or one of the constants beside it, the zone
 // [ZoneGreen] or one beside it. An unknown result counts as other, an unknown zone as none.
-func (p *LimitMetrics) Decided(result, zone string) {
+func (m *LimitMetrics) Decided(result, zone string) {
 	if !observing {
 		return
 	}
 	i := indexOf(limitResults, result)*len(zones) + indexOf(zones, zone)
-	p.cells.add(p.stripes.stripe(), i, 1)
+	m.cells.add(m.stripes.stripe(), i, 1)
 }
 
 // Route returns the handle of a route and the service that it forwards to. A route that chooses between

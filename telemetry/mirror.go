@@ -29,4 +29,4 @@ func (m *Metrics) Mirror(service string) *MirrorMetrics {
 }
 
 // Count counts a copy.
-func (h *MirrorMetrics) Count(r MirrorResult) { h.counters[r].Inc() }
+func (m *MirrorMetrics) Count(r MirrorResult) { m.counters[r].Inc() }

@@ -61,8 +61,8 @@ func (m *Metrics) Invalid(service, operation, action string) {
 }
 
 // collectLive adds the new counts to the series, as those of the second t.
-func (c *operationMetrics) collectLive(t int64, to *series.Store) {
-	c.operations.all(func(o *OperationMetrics) {
+func (m *operationMetrics) collectLive(t int64, to *series.Store) {
+	m.operations.all(func(o *OperationMetrics) {
 		var p series.Point
 		for i := range o.read {
 			now := o.requests[i].Load()

@@ -34,13 +34,13 @@ func openPipe(f *os.File, maxLine int) (*pipe, error) {
 	return s, nil
 }
 
-func (s *pipe) write(lines []byte) (int, error) {
-	return writeLines(s.w, lines, s.chunk, &s.torn)
+func (p *pipe) write(lines []byte) (int, error) {
+	return writeLines(p.w, lines, p.chunk, &p.torn)
 }
 
-func (s *pipe) idle() error           { return nil }
-func (s *pipe) sweep(context.Context) {}
-func (s *pipe) close() error          { return s.w.Close() }
+func (p *pipe) idle() error           { return nil }
+func (p *pipe) sweep(context.Context) {}
+func (p *pipe) close() error          { return p.w.Close() }
 
 // writeLines writes whole lines in pieces of at most chunk bytes, each of which ends with a line; chunk is at
 // least MaxLine. It returns the number of bytes written up to the end of a line. When an error cuts a line,

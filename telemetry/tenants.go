@@ -91,11 +91,11 @@ type tenantResponses struct {
 }
 
 // collect adds the new counts of a block's cells.
-func (a *tenantResponses) collect(c *cells) {
-	for i := range a.counts {
+func (r *tenantResponses) collect(c *cells) {
+	for i := range r.counts {
 		now := c.sum(liveSlots + i)
-		a.counts[i] += now - a.read[i]
-		a.read[i] = now
+		r.counts[i] += now - r.read[i]
+		r.read[i] = now
 	}
 }
 

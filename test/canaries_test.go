@@ -159,23 +159,23 @@ type leakCollector struct {
 	got bytes.Buffer
 }
 
-func (b *leakCollector) receive(w http.ResponseWriter, r *http.Request) {
+func (c *leakCollector) receive(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return
 	}
-	b.mu.Lock()
-	b.got.Write(body)
-	b.mu.Unlock()
+	c.mu.Lock()
+	c.got.Write(body)
+	c.mu.Unlock()
 	if strings.HasPrefix(r.URL.Path, "/es") {
 		io.WriteString(w, `{"errors":false,"items":[]}`)
 	}
 }
 
-func (b *leakCollector) all() []byte {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return bytes.Clone(b.got.Bytes())
+func (c *leakCollector) all() []byte {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return bytes.Clone(c.got.Bytes())
 }
 
 // echoSecrets is a service that leaks: it returns all that it receives.

@@ -79,10 +79,10 @@ type responseKey struct {
 }
 
 // counted returns the number of responses for which f returns true.
-func (w *monitored) counted(f func(responseKey) bool) (n float64) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for a, k := range w.answers {
+func (m *monitored) counted(f func(responseKey) bool) (n float64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for a, k := range m.answers {
 		if f(a) {
 			n += float64(k)
 		}
@@ -148,7 +148,7 @@ func startMonitored(t *testing.T) *monitored {
 type clientRequest struct{ method, path, authorization, body string }
 
 // send sends the requests repeatedly until stop is called or the test ends.
-func (w *monitored) send(g *testkit.Gateway, all []clientRequest) {
+func (m *monitored) send(g *testkit.Gateway, all []clientRequest) {
 	end := make(chan struct{})
 	var done sync.WaitGroup
 	done.Go(func() {
@@ -156,7 +156,7 @@ func (w *monitored) send(g *testkit.Gateway, all []clientRequest) {
 			for _, o := range all {
 				r, err := http.NewRequest(o.method, g.URL+o.path, strings.NewReader(o.body))
 				if err != nil {
-					w.t.Error(err)
+					m.t.Error(err)
 					return
 				}
 				if o.authorization != "" {
@@ -165,14 +165,14 @@ func (w *monitored) send(g *testkit.Gateway, all []clientRequest) {
 				r.Header.Set("Content-Type", "application/json")
 				resp, err := http.DefaultClient.Do(r)
 				if err != nil {
-					w.t.Error(err)
+					m.t.Error(err)
 					return
 				}
 				io.Copy(io.Discard, resp.Body)
 				resp.Body.Close()
-				w.mu.Lock()
-				w.answers[responseKey{g.AdminURL, o.authorization, o.path, resp.StatusCode}]++
-				w.mu.Unlock()
+				m.mu.Lock()
+				m.answers[responseKey{g.AdminURL, o.authorization, o.path, resp.StatusCode}]++
+				m.mu.Unlock()
 			}
 			select {
 			case <-end:
@@ -183,8 +183,8 @@ func (w *monitored) send(g *testkit.Gateway, all []clientRequest) {
 		}
 	})
 	stop := sync.OnceFunc(func() { close(end); done.Wait() })
-	w.stop = append(w.stop, stop)
-	w.t.Cleanup(stop)
+	m.stop = append(m.stop, stop)
+	m.t.Cleanup(stop)
 }
 
 // startPrometheus starts a real Prometheus with the shipped rules, which scrapes the nodes every second.
@@ -212,8 +212,8 @@ scrape_configs:
 }
 
 // ask sends a query to Prometheus. It has no time-out, because a busy machine may answer late.
-func (w *monitored) ask(path string, form url.Values, answer any) error {
-	resp, err := http.Get(w.prometheus + path + "?" + form.Encode())
+func (m *monitored) ask(path string, form url.Values, answer any) error {
+	resp, err := http.Get(m.prometheus + path + "?" + form.Encode())
 	if err != nil {
 		return err
 	}
@@ -222,13 +222,13 @@ func (w *monitored) ask(path string, form url.Values, answer any) error {
 }
 
 // value returns the sum of an expression's series, or 0 if there are none.
-func (w *monitored) value(expression string) (sum float64, err error) {
+func (m *monitored) value(expression string) (sum float64, err error) {
 	var answer struct {
 		Data struct {
 			Result []struct{ Value [2]any }
 		}
 	}
-	if err := w.ask("/api/v1/query", url.Values{"query": {expression}}, &answer); err != nil {
+	if err := m.ask("/api/v1/query", url.Values{"query": {expression}}, &answer); err != nil {
 		return 0, err
 	}
 	for _, r := range answer.Data.Result {
@@ -243,29 +243,29 @@ func (w *monitored) value(expression string) (sum float64, err error) {
 }
 
 // compareWithClients stops the clients and compares the metrics in Prometheus with their counts.
-func (w *monitored) compareWithClients() {
-	w.t.Helper()
-	for _, stop := range w.stop {
+func (m *monitored) compareWithClients() {
+	m.t.Helper()
+	for _, stop := range m.stop {
 		stop()
 	}
-	instance := strings.TrimPrefix(w.nodes[0].AdminURL, "http://")
-	inCluster := func(a responseKey) bool { return a.node == w.nodes[0].AdminURL || a.node == w.nodes[1].AdminURL }
+	instance := strings.TrimPrefix(m.nodes[0].AdminURL, "http://")
+	inCluster := func(a responseKey) bool { return a.node == m.nodes[0].AdminURL || a.node == m.nodes[1].AdminURL }
 	for expression, want := range map[string]float64{
-		`sum(sluice_requests_total)`:                                            w.counted(func(responseKey) bool { return true }),
-		`sum(sluice_requests_total{route="fails", class="5xx"})`:                w.counted(func(a responseKey) bool { return a.path == "/fails" }),
-		`sum(sluice_tenant_responses_total{tenant="small", status="429"})`:      w.counted(func(a responseKey) bool { return a.caller == w.small && a.status == 429 }),
-		`sum(sluice_tenant_responses_total{tenant="acme", status="500"})`:       w.counted(func(a responseKey) bool { return a.caller == w.acme && a.status == 500 }),
-		`sum(sluice_tenant_route_requests_total{tenant="acme", route="works"})`: w.counted(func(a responseKey) bool { return a.caller == w.acme && a.path != "/fails" }),
-		`sum(sluice_route_refusals_total{status="401"})`:                        w.counted(func(a responseKey) bool { return a.status == 401 }),
-		`round(100000 * sluice_tenant_quota_used_ratio{tenant="acme", instance="` + instance + `"})`: w.counted(func(a responseKey) bool {
-			return inCluster(a) && a.caller == w.acme && a.status != 403 && a.status != 429
+		`sum(sluice_requests_total)`:                                            m.counted(func(responseKey) bool { return true }),
+		`sum(sluice_requests_total{route="fails", class="5xx"})`:                m.counted(func(a responseKey) bool { return a.path == "/fails" }),
+		`sum(sluice_tenant_responses_total{tenant="small", status="429"})`:      m.counted(func(a responseKey) bool { return a.caller == m.small && a.status == 429 }),
+		`sum(sluice_tenant_responses_total{tenant="acme", status="500"})`:       m.counted(func(a responseKey) bool { return a.caller == m.acme && a.status == 500 }),
+		`sum(sluice_tenant_route_requests_total{tenant="acme", route="works"})`: m.counted(func(a responseKey) bool { return a.caller == m.acme && a.path != "/fails" }),
+		`sum(sluice_route_refusals_total{status="401"})`:                        m.counted(func(a responseKey) bool { return a.status == 401 }),
+		`round(100000 * sluice_tenant_quota_used_ratio{tenant="acme", instance="` + instance + `"})`: m.counted(func(a responseKey) bool {
+			return inCluster(a) && a.caller == m.acme && a.status != 403 && a.status != 429
 		}),
-		panelQuery(w.t, "tenants", "429 by tenant", "small"):           w.counted(func(a responseKey) bool { return a.caller == w.small && a.status == 429 }),
-		panelQuery(w.t, "tenants", "Busiest routes by tenant", "acme"): w.counted(func(a responseKey) bool { return a.caller == w.acme }),
-		panelQuery(w.t, "tenants", "5xx by tenant and route", "acme"):  w.counted(func(a responseKey) bool { return a.caller == w.acme && a.status >= 500 }),
+		panelQuery(m.t, "tenants", "429 by tenant", "small"):           m.counted(func(a responseKey) bool { return a.caller == m.small && a.status == 429 }),
+		panelQuery(m.t, "tenants", "Busiest routes by tenant", "acme"): m.counted(func(a responseKey) bool { return a.caller == m.acme }),
+		panelQuery(m.t, "tenants", "5xx by tenant and route", "acme"):  m.counted(func(a responseKey) bool { return a.caller == m.acme && a.status >= 500 }),
 	} {
-		testkit.Eventually(w.t, testkit.Timeout, func() error {
-			if got, err := w.value(expression); err != nil || got != want {
+		testkit.Eventually(m.t, testkit.Timeout, func() error {
+			if got, err := m.value(expression); err != nil || got != want {
 				return fmt.Errorf("%s is %v, but clients counted %v; %v", expression, got, want, err)
 			}
 			return nil
@@ -297,14 +297,14 @@ func panelQuery(t *testing.T, board, title, tenant string) string {
 }
 
 // query returns how many series of an expression have a number now.
-func (w *monitored) query(expression string) (n int, err error) {
+func (m *monitored) query(expression string) (n int, err error) {
 	var answer struct {
 		Status, Error string
 		Data          struct {
 			Result []struct{ Value [2]any }
 		}
 	}
-	if err := w.ask("/api/v1/query", url.Values{"query": {expression}}, &answer); err != nil {
+	if err := m.ask("/api/v1/query", url.Values{"query": {expression}}, &answer); err != nil {
 		return 0, err
 	}
 	if answer.Status != "success" {

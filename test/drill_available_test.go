@@ -104,18 +104,18 @@ func TestDrillsRefuseNobodyBelowTheQuota(t *testing.T) {
 }
 
 // sentFor returns an error if the clients have sent for less than d.
-func (l *clients) sentFor(d time.Duration) error {
-	if l.now() < d {
-		return fmt.Errorf("clients have sent for %v", l.now())
+func (c *clients) sentFor(d time.Duration) error {
+	if c.now() < d {
+		return fmt.Errorf("clients have sent for %v", c.now())
 	}
 	return nil
 }
 
 // running returns the cluster without the nodes that are down.
-func (f *testCluster) running() *testCluster {
-	up := *f
+func (c *testCluster) running() *testCluster {
+	up := *c
 	up.nodes = nil
-	for _, m := range f.nodes {
+	for _, m := range c.nodes {
 		if !m.down.Load() {
 			up.nodes = append(up.nodes, m)
 		}

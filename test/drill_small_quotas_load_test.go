@@ -128,10 +128,10 @@ func (l *quotaLoad) send(one *quotaTenant, node int) http.Header {
 }
 
 // counted returns the least and the most that the tenant can have used.
-func (one *quotaTenant) counted() (least, most int64) {
-	one.mu.Lock()
-	defer one.mu.Unlock()
-	return one.admitted, one.admitted + one.open
+func (q *quotaTenant) counted() (least, most int64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.admitted, q.admitted + q.open
 }
 
 // refusedSince counts the requests of tenants below their quota.
@@ -176,10 +176,10 @@ func (l *quotaLoad) hourly() []*quotaTenant {
 
 // agrees checks a number against what the client had counted before it was read, and has counted now, to 1 % of the
 // quota. That is a token for each of two killed nodes.
-func (one *quotaTenant) agrees(t *testing.T, where string, used, least int64) {
+func (q *quotaTenant) agrees(t *testing.T, where string, used, least int64) {
 	t.Helper()
-	if _, most := one.counted(); used < least-one.limit/100 || used > most+one.limit/100 {
-		t.Errorf("%s says that %s has used %d; the client has counted %d to %d", where, one.name, used, least, most)
+	if _, most := q.counted(); used < least-q.limit/100 || used > most+q.limit/100 {
+		t.Errorf("%s says that %s has used %d; the client has counted %d to %d", where, q.name, used, least, most)
 	}
 }
 

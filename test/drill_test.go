@@ -161,8 +161,8 @@ func upgradeAll(t *testing.T, f *testCluster) {
 }
 
 // others returns all nodes except one.
-func (f *testCluster) others(but *member) (list []*member) {
-	for _, m := range f.nodes {
+func (c *testCluster) others(but *member) (list []*member) {
+	for _, m := range c.nodes {
 		if m != but {
 			list = append(list, m)
 		}
@@ -226,10 +226,10 @@ func runDrills(t *testing.T, drills []drill) {
 // checkWaits checks how long requests waited for the authority, by the metrics of the nodes. An answer takes less than
 // 50 ms. A request that waited longer got none, which may happen at the start of a fault, but not as long as it lasts.
 // How long an answer takes depends on the machine and is only logged.
-func (f *testCluster) checkWaits(t *testing.T) {
+func (c *testCluster) checkWaits(t *testing.T) {
 	t.Helper()
-	within := func(bound string) float64 { return f.metric(`sluice_limit_wait_seconds_bucket{le="` + bound + `"}`) }
-	all, answered, soon := f.metric("sluice_limit_wait_seconds_count"), within("0.05"), within("1")
+	within := func(bound string) float64 { return c.metric(`sluice_limit_wait_seconds_bucket{le="` + bound + `"}`) }
+	all, answered, soon := c.metric("sluice_limit_wait_seconds_count"), within("0.05"), within("1")
 	t.Logf("%.0f requests waited for the authority, %.0f of them up to 5 ms, %.0f up to 10 ms, %.0f up to 50 ms", all, within("0.005"), within("0.01"), answered)
 	if answered < .75*all || soon < .98*all {
 		t.Errorf("of %.0f requests that waited for the authority only %.0f had an answer within 50 ms, and %.0f went on within a second", all, answered, soon)
@@ -237,31 +237,31 @@ func (f *testCluster) checkWaits(t *testing.T) {
 }
 
 // awaitSpent waits until a tenant has used up its quota.
-func (l *clients) awaitSpent(t *testing.T, tenant int) {
+func (c *clients) awaitSpent(t *testing.T, tenant int) {
 	t.Helper()
 	testkit.Eventually(t, takeover, func() error {
-		j := judge(l.since(0), tenant, tierWindow)
-		if want := l.flows[tenant].limit * 9 / 10; j.peak < want {
-			return fmt.Errorf("%s was admitted %d times in a window, want %d", l.flows[tenant].tier, j.peak, want)
+		j := judge(c.since(0), tenant, tierWindow)
+		if want := c.flows[tenant].limit * 9 / 10; j.peak < want {
+			return fmt.Errorf("%s was admitted %d times in a window, want %d", c.flows[tenant].tier, j.peak, want)
 		}
 		return nil
 	})
 }
 
 // awaitAdmissions waits until each tenant has had so many more requests admitted.
-func (l *clients) awaitAdmissions(t *testing.T, times int) {
+func (c *clients) awaitAdmissions(t *testing.T, times int) {
 	t.Helper()
-	from := l.now()
+	from := c.now()
 	testkit.Eventually(t, takeover, func() error {
-		counts := make([]int, len(l.flows))
-		for _, a := range l.since(from) {
+		counts := make([]int, len(c.flows))
+		for _, a := range c.since(from) {
 			if a.status == http.StatusOK {
 				counts[a.tenant]++
 			}
 		}
 		for i, n := range counts {
 			if n < times {
-				return fmt.Errorf("%s was admitted %d times", l.flows[i].tier, n)
+				return fmt.Errorf("%s was admitted %d times", c.flows[i].tier, n)
 			}
 		}
 		return nil

@@ -113,7 +113,7 @@ type sample struct {
 	fields                       []string
 }
 
-func (p sample) path() string { return strings.Split(p.target, "?")[0] }
+func (s sample) path() string { return strings.Split(s.target, "?")[0] }
 
 // reply is what became of a request.
 type reply struct {

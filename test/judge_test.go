@@ -82,7 +82,7 @@ func TestJudgeFindsOneTooMany(t *testing.T) {
 
 // verdict fails the test if a limit was exceeded by more than lost, if an answer is neither 200 nor 429, or if a
 // client waited too long.
-func (l *clients) verdict(t *testing.T, answers []answer, lost int) {
+func (c *clients) verdict(t *testing.T, answers []answer, lost int) {
 	t.Helper()
 	bad := map[string]int{}
 	for _, a := range answers {
@@ -97,7 +97,7 @@ func (l *clients) verdict(t *testing.T, answers []answer, lost int) {
 	for what, n := range bad {
 		t.Errorf("%d times: %s", n, what)
 	}
-	for i, w := range l.flows {
+	for i, w := range c.flows {
 		j := judge(answers, i, tierWindow)
 		t.Logf("%s: %d admitted, %d refused, at most %d of %d in a window; answers within %v (p99), %v (slowest)", w.tier, j.admitted, j.refused, j.peak, w.limit,
 			j.p99.Round(time.Millisecond/10), j.slowest.Round(time.Millisecond))

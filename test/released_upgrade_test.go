@@ -295,12 +295,12 @@ func TestUpgradeOfAClusterFromTheReleasedVersion(t *testing.T) {
 }
 
 // spreads runs a command on the first node and waits until the other nodes list the result.
-func (f *testCluster) spreads(t *testing.T, what string, command ...string) {
+func (c *testCluster) spreads(t *testing.T, what string, command ...string) {
 	t.Helper()
-	if out, code := sluice(t, append(command, "-c", f.nodes[0].config)...); code != 0 {
+	if out, code := sluice(t, append(command, "-c", c.nodes[0].config)...); code != 0 {
 		t.Fatalf("%q: exit %d: %s", command, code, out)
 	}
-	for _, other := range f.nodes[1:] {
+	for _, other := range c.nodes[1:] {
 		testkit.Await(t, other.name+" knows "+what, func() bool {
 			out, _ := sluice(t, command[0], "list", "-c", other.config)
 			return strings.Contains(out, what)

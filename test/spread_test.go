@@ -150,10 +150,10 @@ func TestPoliciesReachTenNodes(t *testing.T) {
 const spreadHops = 4
 
 // awaitAll asks every node until holds returns true for its answer. It returns the time of the slowest answer.
-func (f *testCluster) awaitAll(began time.Time, bearer string, holds func(response) bool) (slowest time.Duration, err error) {
-	errs, took := make([]error, len(f.nodes)), make([]time.Duration, len(f.nodes))
+func (c *testCluster) awaitAll(began time.Time, bearer string, holds func(response) bool) (slowest time.Duration, err error) {
+	errs, took := make([]error, len(c.nodes)), make([]time.Duration, len(c.nodes))
 	var all sync.WaitGroup
-	for i, m := range f.nodes {
+	for i, m := range c.nodes {
 		all.Go(func() {
 			for {
 				asked := time.Now()

@@ -153,34 +153,34 @@ func startTestClusterWith(t *testing.T, o testClusterOptions) *testCluster {
 }
 
 // launch starts the process of a node.
-func (f *testCluster) launch(m *member) {
-	f.t.Helper()
-	m.process = testkit.Start(f.t, testkit.Command{Path: f.binary, Args: []string{"serve", "--config", m.config}, Dir: m.dir})
+func (c *testCluster) launch(m *member) {
+	c.t.Helper()
+	m.process = testkit.Start(c.t, testkit.Command{Path: c.binary, Args: []string{"serve", "--config", m.config}, Dir: m.dir})
 }
 
 // kill ends a node as a crash would.
-func (f *testCluster) kill(m *member) {
-	f.t.Helper()
+func (c *testCluster) kill(m *member) {
+	c.t.Helper()
 	m.down.Store(true)
 	m.process.Kill()
 }
 
 // restart starts a node that was killed.
-func (f *testCluster) restart(m *member) {
-	f.t.Helper()
-	f.launch(m)
+func (c *testCluster) restart(m *member) {
+	c.t.Helper()
+	c.launch(m)
 	m.process.WaitReady(m.admin + "/readyz")
 	m.down.Store(false)
 }
 
 // freeze pauses the process of a node, and thaw continues it.
-func (f *testCluster) freeze(m *member) {
+func (c *testCluster) freeze(m *member) {
 	m.down.Store(true)
 	m.process.Signal(syscall.SIGSTOP)
-	f.t.Cleanup(func() { syscall.Kill(m.process.PID(), syscall.SIGCONT) })
+	c.t.Cleanup(func() { syscall.Kill(m.process.PID(), syscall.SIGCONT) })
 }
 
-func (f *testCluster) thaw(m *member) {
+func (c *testCluster) thaw(m *member) {
 	m.process.Signal(syscall.SIGCONT)
 	m.down.Store(false)
 }
@@ -235,9 +235,9 @@ func (m *member) authority() (v authorityView, err error) {
 }
 
 // awaitAuthority waits until these nodes have this authority and it grants tokens.
-func (f *testCluster) awaitAuthority(authority string, within time.Duration, nodes ...*member) {
-	f.t.Helper()
-	testkit.Eventually(f.t, within, func() error {
+func (c *testCluster) awaitAuthority(authority string, within time.Duration, nodes ...*member) {
+	c.t.Helper()
+	testkit.Eventually(c.t, within, func() error {
 		for _, m := range nodes {
 			if v, err := m.authority(); err != nil || v.Authority != authority || !v.Ready || v.Fenced {
 				return fmt.Errorf("%s: %+v, %v; want the authority %s, ready", m.name, v, err, authority)
@@ -248,15 +248,15 @@ func (f *testCluster) awaitAuthority(authority string, within time.Duration, nod
 }
 
 // metric sums the samples of a family over all nodes.
-func (f *testCluster) metric(name string) (sum float64) {
-	f.t.Helper()
-	for _, m := range f.nodes {
-		text := string(testkit.NewClient(f.t, m.admin).Get("/metrics").Want(200).Body)
+func (c *testCluster) metric(name string) (sum float64) {
+	c.t.Helper()
+	for _, m := range c.nodes {
+		text := string(testkit.NewClient(c.t, m.admin).Get("/metrics").Want(200).Body)
 		for line := range strings.Lines(text) {
 			if rest, ok := strings.CutPrefix(strings.TrimSpace(line), name); ok && strings.HasPrefix(rest, " ") {
 				v, err := strconv.ParseFloat(strings.TrimSpace(rest), 64)
 				if err != nil {
-					f.t.Fatal(err)
+					c.t.Fatal(err)
 				}
 				sum += v
 			}
@@ -298,20 +298,20 @@ type clients struct {
 const patience = 10 * time.Second
 
 // send starts clients for each flow and node. Each client sends one request after the other.
-func (f *testCluster) send(flows ...flow) *clients {
-	f.t.Helper()
-	l := &clients{f: f, flows: flows, began: time.Now(), stop: make(chan struct{})}
-	f.clients = l
+func (c *testCluster) send(flows ...flow) *clients {
+	c.t.Helper()
+	l := &clients{f: c, flows: flows, began: time.Now(), stop: make(chan struct{})}
+	c.clients = l
 	for i, w := range flows {
-		bearer := "Bearer " + token(f.t, f.issuer, issuer.Claims{Tenant: fmt.Sprintf("%s-%d", w.tier, i), Tier: w.tier, Subject: "s"})
-		for _, m := range f.nodes {
-			l.all.Go(func() { l.run(i, m, bearer, time.Duration(float64(len(f.nodes))/w.rate*float64(time.Second))) })
+		bearer := "Bearer " + token(c.t, c.issuer, issuer.Claims{Tenant: fmt.Sprintf("%s-%d", w.tier, i), Tier: w.tier, Subject: "s"})
+		for _, m := range c.nodes {
+			l.all.Go(func() { l.run(i, m, bearer, time.Duration(float64(len(c.nodes))/w.rate*float64(time.Second))) })
 		}
 	}
 	return l
 }
 
-func (l *clients) run(tenant int, m *member, bearer string, every time.Duration) {
+func (c *clients) run(tenant int, m *member, bearer string, every time.Duration) {
 	transport := &http.Transport{}
 	defer transport.CloseIdleConnections()
 	client := &http.Client{Transport: transport, Timeout: patience}
@@ -319,11 +319,11 @@ func (l *clients) run(tenant int, m *member, bearer string, every time.Duration)
 	defer tick.Stop()
 	for {
 		select {
-		case <-l.stop:
+		case <-c.stop:
 			return
 		case <-tick.C:
 		}
-		a := answer{tenant: tenant, node: m, down: m.down.Load(), from: time.Since(l.began)}
+		a := answer{tenant: tenant, node: m, down: m.down.Load(), from: time.Since(c.began)}
 		req, err := http.NewRequest(http.MethodGet, m.url+"/", nil)
 		if err != nil {
 			panic(err)
@@ -335,19 +335,19 @@ func (l *clients) run(tenant int, m *member, bearer string, every time.Duration)
 			resp.Body.Close()
 			a.status = resp.StatusCode
 		}
-		a.to, a.err = time.Since(l.began), err
+		a.to, a.err = time.Since(c.began), err
 		a.down = a.down || m.down.Load()
-		l.mu.Lock()
-		l.answers = append(l.answers, a)
-		l.mu.Unlock()
+		c.mu.Lock()
+		c.answers = append(c.answers, a)
+		c.mu.Unlock()
 	}
 }
 
 // since returns the answers to requests that were sent at or after a time.
-func (l *clients) since(at time.Duration) (list []answer) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, a := range l.answers {
+func (c *clients) since(at time.Duration) (list []answer) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, a := range c.answers {
 		if a.from >= at {
 			list = append(list, a)
 		}
@@ -356,11 +356,11 @@ func (l *clients) since(at time.Duration) (list []answer) {
 }
 
 // now returns the time since the clients started, as in answers.
-func (l *clients) now() time.Duration { return time.Since(l.began) }
+func (c *clients) now() time.Duration { return time.Since(c.began) }
 
 // end stops the clients and returns all answers.
-func (l *clients) end() []answer {
-	close(l.stop)
-	l.all.Wait()
-	return l.answers
+func (c *clients) end() []answer {
+	close(c.stop)
+	c.all.Wait()
+	return c.answers
 }

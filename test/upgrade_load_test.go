@@ -98,61 +98,61 @@ type strict struct {
 	r    *bufio.Reader
 }
 
-func (c *strict) do(method, path string, header string, body io.Reader, length int64) (*http.Response, []byte, error) {
-	if c.conn == nil {
-		conn, err := net.Dial("tcp", c.addr)
+func (s *strict) do(method, path string, header string, body io.Reader, length int64) (*http.Response, []byte, error) {
+	if s.conn == nil {
+		conn, err := net.Dial("tcp", s.addr)
 		if err != nil {
 			return nil, nil, err
 		}
-		if c.tls {
+		if s.tls {
 			conn = tls.Client(conn, &tls.Config{InsecureSkipVerify: true}) //nolint:gosec // a certificate made for this test
 		}
-		c.conn, c.r = conn, bufio.NewReader(conn)
+		s.conn, s.r = conn, bufio.NewReader(conn)
 	}
 	head := fmt.Sprintf("%s %s HTTP/1.1\r\nHost: gateway.example\r\n%s", method, path, header)
 	if body != nil {
 		head += fmt.Sprintf("Content-Length: %d\r\n", length)
 	}
-	if _, err := io.WriteString(c.conn, head+"\r\n"); err != nil {
+	if _, err := io.WriteString(s.conn, head+"\r\n"); err != nil {
 		return nil, nil, err
 	}
 	if body != nil {
-		if _, err := io.Copy(struct{ io.Writer }{c.conn}, body); err != nil {
+		if _, err := io.Copy(struct{ io.Writer }{s.conn}, body); err != nil {
 			return nil, nil, err
 		}
 	}
-	resp, err := http.ReadResponse(c.r, &http.Request{Method: method})
+	resp, err := http.ReadResponse(s.r, &http.Request{Method: method})
 	if err != nil {
 		return nil, nil, err
 	}
 	text, err := io.ReadAll(resp.Body)
 	if err == nil && resp.Close {
-		c.close()
+		s.close()
 	}
 	return resp, text, err
 }
 
-func (c *strict) close() {
-	if c.conn != nil {
-		c.conn.Close()
-		c.conn = nil
+func (s *strict) close() {
+	if s.conn != nil {
+		s.conn.Close()
+		s.conn = nil
 	}
 }
 
 // slowReader returns left bytes, at the speed of the download.
 type slowReader struct{ left, sincePause int }
 
-func (p *slowReader) Read(b []byte) (int, error) {
-	if p.left == 0 {
+func (r *slowReader) Read(b []byte) (int, error) {
+	if r.left == 0 {
 		return 0, io.EOF
 	}
-	if p.sincePause >= bigBytes/100 {
-		p.sincePause = 0
+	if r.sincePause >= bigBytes/100 {
+		r.sincePause = 0
 		time.Sleep(pieceDelay)
 	}
-	n := min(len(b), p.left)
-	p.left -= n
-	p.sincePause += n
+	n := min(len(b), r.left)
+	r.left -= n
+	r.sincePause += n
 	return n, nil
 }
 

@@ -85,8 +85,8 @@ type testRequest struct {
 	header                http.Header
 }
 
-func (a *testRequest) String() string {
-	return fmt.Sprintf("%s %s %v %s %.300q", a.method, a.target, a.header, a.media, a.body)
+func (r *testRequest) String() string {
+	return fmt.Sprintf("%s %s %v %s %.300q", r.method, r.target, r.header, r.media, r.body)
 }
 
 func (g generator) request() *testRequest {
@@ -128,25 +128,25 @@ func (g generator) request() *testRequest {
 	return a
 }
 
-func (a *testRequest) json(g generator, value any) {
-	a.body, _ = json.Marshal(value) // plain values can always be encoded
+func (r *testRequest) json(g generator, value any) {
+	r.body, _ = json.Marshal(value) // plain values can always be encoded
 	if g.IntN(30) == 0 {
-		a.body = append([]byte("\ufeff"), a.body...)
+		r.body = append([]byte("\ufeff"), r.body...)
 	}
 	const usual = "application/json"
 	types := []string{usual, usual, usual + "; charset=utf-8", "application/vnd.api+json", "text/plain"}
-	a.media = types[g.IntN(len(types))]
+	r.media = types[g.IntN(len(types))]
 }
 
-func (a *testRequest) form(g generator) {
+func (r *testRequest) form(g generator) {
 	form := url.Values{"n": {"1"}}
 	for _, name := range []string{"n", "o", "o", "s", "numbers", "numbers", "b", "raw", "unknown"} {
 		if g.IntN(4) == 0 {
 			form.Add(name, g.word())
 		}
 	}
-	if a.target != "/upload" && g.IntN(2) == 0 {
-		a.media, a.body = "application/x-www-form-urlencoded", []byte(form.Encode())
+	if r.target != "/upload" && g.IntN(2) == 0 {
+		r.media, r.body = "application/x-www-form-urlencoded", []byte(form.Encode())
 		return
 	}
 	var b bytes.Buffer
@@ -157,12 +157,12 @@ func (a *testRequest) form(g generator) {
 			_ = w.WriteField(name, value)
 		}
 	}
-	if a.target == "/upload" {
+	if r.target == "/upload" {
 		file, _ := w.CreateFormFile("f", "a.bin")
 		_, _ = file.Write([]byte{0, 255})
 	}
 	_ = w.Close()
-	a.media, a.body = w.FormDataContentType(), b.Bytes()
+	r.media, r.body = w.FormDataContentType(), b.Bytes()
 }
 
 // TestWhatTheServiceAcceptsIsNotRefused sends the same requests to a FastAPI service and to the gateway in front of

@@ -42,29 +42,29 @@ type Version struct {
 }
 
 // Expires returns when the entry ends, or the zero time when it does not.
-func (e *Version) Expires() time.Time {
-	if e.expires == never {
+func (v *Version) Expires() time.Time {
+	if v.expires == never {
 		return time.Time{}
 	}
-	return time.UnixMilli(e.expires)
+	return time.UnixMilli(v.expires)
 }
 
-func (e *Version) live(nowMS int64) bool { return !e.Deleted && e.expires > nowMS }
+func (v *Version) live(nowMS int64) bool { return !v.Deleted && v.expires > nowMS }
 
 // forgetAt returns when the version can be forgotten, in Unix milliseconds.
-func (e *Version) forgetAt() int64 {
-	ended := e.expires
-	if e.Deleted {
-		ended = e.Stamp.ms()
+func (v *Version) forgetAt() int64 {
+	ended := v.expires
+	if v.Deleted {
+		ended = v.Stamp.ms()
 	}
 	if ended == never {
 		return never
 	}
-	return max(ended, min(e.retainUntil, ended+retentionMS))
+	return max(ended, min(v.retainUntil, ended+retentionMS))
 }
 
 // Forgettable reports whether the version can be forgotten.
-func (e *Version) Forgettable(now time.Time) bool { return e.forgetAt() <= now.UnixMilli() }
+func (v *Version) Forgettable(now time.Time) bool { return v.forgetAt() <= now.UnixMilli() }
 
 // compare orders versions of one entry by their stamps. The other fields only make the order total, in case
 // two versions have the same stamp.
@@ -110,31 +110,31 @@ var errMalformed = errors.New("replicated: malformed version")
 
 // Append appends the encoded version: flags, kind, key, stamp, expires, retainUntil, value. Lengths and
 // times are varints.
-func (e *Version) Append(b []byte) []byte {
+func (v *Version) Append(b []byte) []byte {
 	var flags byte
-	if e.Deleted {
+	if v.Deleted {
 		flags |= flagDeleted
 	}
-	if e.expires == never {
+	if v.expires == never {
 		flags |= flagNoExpiry
 	}
-	if e.retainUntil == never {
+	if v.retainUntil == never {
 		flags |= flagRetainForever
 	}
-	b = append(b, flags, byte(len(e.Kind)))
-	b = append(b, e.Kind...)
-	b = append(b, byte(len(e.Key)))
-	b = append(b, e.Key...)
-	b = binary.LittleEndian.AppendUint64(b, e.Stamp.Time)
-	b = binary.LittleEndian.AppendUint64(b, e.Stamp.Node)
+	b = append(b, flags, byte(len(v.Kind)))
+	b = append(b, v.Kind...)
+	b = append(b, byte(len(v.Key)))
+	b = append(b, v.Key...)
+	b = binary.LittleEndian.AppendUint64(b, v.Stamp.Time)
+	b = binary.LittleEndian.AppendUint64(b, v.Stamp.Node)
 	if flags&flagNoExpiry == 0 {
-		b = binary.AppendUvarint(b, uint64(e.expires))
+		b = binary.AppendUvarint(b, uint64(v.expires))
 	}
 	if flags&flagRetainForever == 0 {
-		b = binary.AppendUvarint(b, uint64(e.retainUntil))
+		b = binary.AppendUvarint(b, uint64(v.retainUntil))
 	}
-	b = binary.AppendUvarint(b, uint64(len(e.Value)))
-	return append(b, e.Value...)
+	b = binary.AppendUvarint(b, uint64(len(v.Value)))
+	return append(b, v.Value...)
 }
 
 // ParseVersion reads what Append wrote, and returns the remaining bytes. The version shares no memory with
@@ -182,9 +182,9 @@ func ParseVersions(b []byte) ([]*Version, error) {
 }
 
 // hash returns the version's contribution to the digest of its range.
-func (e *Version) hash() uint64 {
+func (v *Version) hash() uint64 {
 	var buf [1280]byte
-	return xxhash.Sum64(e.Append(buf[:0]))
+	return xxhash.Sum64(v.Append(buf[:0]))
 }
 
 // rangeOf returns the digest range of an entry.

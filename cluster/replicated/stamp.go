@@ -38,14 +38,14 @@ type hlc uint64
 // next returns a time above all that were returned or observed, and at least the wall clock's time. When
 // the wall clock was far ahead and was corrected, the clock starts again from the wall clock, because other
 // nodes would refuse stamps from the future.
-func (c *hlc) next(nowMS int64) uint64 {
+func (h *hlc) next(nowMS int64) uint64 {
 	wall := uint64(nowMS) << logicalBits
-	if t := uint64(*c); t >= wall && int64(t>>logicalBits) <= nowMS+maxAheadMS {
+	if t := uint64(*h); t >= wall && int64(t>>logicalBits) <= nowMS+maxAheadMS {
 		wall = t + 1
 	}
-	*c = hlc(wall)
+	*h = hlc(wall)
 	return wall
 }
 
 // observe moves the clock up to another node's time. The caller has refused times that are too far ahead.
-func (c *hlc) observe(t uint64) { *c = max(*c, hlc(t)) }
+func (h *hlc) observe(t uint64) { *h = max(*h, hlc(t)) }

@@ -271,8 +271,8 @@ func (r *record) changesAt() int64 {
 	return r.forgetAt()
 }
 
-func (e *Version) entry() Entry {
-	return Entry{Kind: e.Kind, Key: e.Key, Value: e.Value, Expires: e.Expires(), Written: e.Stamp.Wall(), Node: e.Stamp.Node}
+func (v *Version) entry() Entry {
+	return Entry{Kind: v.Kind, Key: v.Key, Value: v.Value, Expires: v.Expires(), Written: v.Stamp.Wall(), Node: v.Stamp.Node}
 }
 
 // Get returns an entry that is neither deleted nor expired.

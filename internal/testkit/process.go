@@ -333,22 +333,22 @@ type tail struct {
 
 const tailBytes = 1 << 20
 
-func (w *tail) Write(p []byte) (int, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.text.Len()+len(p) > 2*tailBytes {
-		start := w.text.String()
+func (t *tail) Write(p []byte) (int, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.text.Len()+len(p) > 2*tailBytes {
+		start := t.text.String()
 		start = start[max(0, len(start)-tailBytes):]
-		w.text = strings.Builder{}
-		w.text.WriteString(start)
+		t.text = strings.Builder{}
+		t.text.WriteString(start)
 	}
-	w.text.Write(p)
+	t.text.Write(p)
 	return len(p), nil
 }
 
-func (w *tail) String() string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	text := w.text.String()
+func (t *tail) String() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	text := t.text.String()
 	return text[max(0, len(text)-tailBytes):]
 }

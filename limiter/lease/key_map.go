@@ -19,59 +19,59 @@ func (p *keyMapPart) start(k Key) int { return int(k[0]*0x9e3779b97f4a7c15>>32) 
 
 func (p *keyMapPart) next(i int) int { return (i + 1) & (len(p.slots) - 1) }
 
-func (s *keyMap[T]) part(k Key) *keyMapPart { return &s.parts[k[1]>>56] }
+func (m *keyMap[T]) part(k Key) *keyMapPart { return &m.parts[k[1]>>56] }
 
 // slot returns the slot of k, or the free one where it belongs. p must have a free slot.
-func (s *keyMap[T]) slot(p *keyMapPart, k Key) int {
+func (m *keyMap[T]) slot(p *keyMapPart, k Key) int {
 	i := p.start(k)
-	for p.slots[i] != 0 && s.list[p.slots[i]-1].name() != k {
+	for p.slots[i] != 0 && m.list[p.slots[i]-1].name() != k {
 		i = p.next(i)
 	}
 	return i
 }
 
 // get returns the entry of k, or the zero T.
-func (s *keyMap[T]) get(k Key) (x T) {
-	if p := s.part(k); p.taken > 0 {
-		if at := p.slots[s.slot(p, k)]; at != 0 {
-			return s.list[at-1]
+func (m *keyMap[T]) get(k Key) (x T) {
+	if p := m.part(k); p.taken > 0 {
+		if at := p.slots[m.slot(p, k)]; at != 0 {
+			return m.list[at-1]
 		}
 	}
 	return x
 }
 
 // add appends x, whose key must be new.
-func (s *keyMap[T]) add(x T) {
-	p := s.part(x.name())
+func (m *keyMap[T]) add(x T) {
+	p := m.part(x.name())
 	if 4*(p.taken+1) > 3*len(p.slots) {
 		old := p.slots
 		p.slots = make([]uint32, max(4, 2*len(old)))
 		for _, at := range old {
 			if at != 0 {
-				p.slots[s.slot(p, s.list[at-1].name())] = at
+				p.slots[m.slot(p, m.list[at-1].name())] = at
 			}
 		}
 	}
-	i := s.slot(p, x.name())
-	s.list = append(s.list, x)
-	p.slots[i] = uint32(len(s.list))
+	i := m.slot(p, x.name())
+	m.list = append(m.list, x)
+	p.slots[i] = uint32(len(m.list))
 	p.taken++
 }
 
 // drop removes the entry at a position in the list, and moves the last entry there.
-func (s *keyMap[T]) drop(at int) {
-	k, last := s.list[at].name(), len(s.list)-1
-	p := s.part(k)
-	hole := s.slot(p, k)
+func (m *keyMap[T]) drop(at int) {
+	k, last := m.list[at].name(), len(m.list)-1
+	p := m.part(k)
+	hole := m.slot(p, k)
 	if at != last {
-		k := s.list[last].name()
-		p := s.part(k)
-		p.slots[s.slot(p, k)] = uint32(at + 1)
-		s.list[at] = s.list[last]
+		k := m.list[last].name()
+		p := m.part(k)
+		p.slots[m.slot(p, k)] = uint32(at + 1)
+		m.list[at] = m.list[last]
 	}
 	// Close the gap: entries that were placed further on because their slot was taken move up.
 	for i := p.next(hole); p.slots[i] != 0; i = p.next(i) {
-		from := p.start(s.list[p.slots[i]-1].name())
+		from := p.start(m.list[p.slots[i]-1].name())
 		if (i-from)&(len(p.slots)-1) >= (i-hole)&(len(p.slots)-1) {
 			p.slots[hole], hole = p.slots[i], i
 		}
@@ -79,6 +79,6 @@ func (s *keyMap[T]) drop(at int) {
 	p.slots[hole] = 0
 	p.taken--
 	var none T
-	s.list[last] = none
-	s.list = s.list[:last]
+	m.list[last] = none
+	m.list = m.list[:last]
 }

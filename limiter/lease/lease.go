@@ -58,20 +58,20 @@ func (h *lease) ensureFormer() *formerHolders {
 }
 
 // next is the first holder that has yet to present itself, or nil.
-func (p *formerHolders) next() *core.Holder {
-	if p == nil || p.due == 0 {
+func (h *formerHolders) next() *core.Holder {
+	if h == nil || h.due == 0 {
 		return nil
 	}
-	return p.holders[len(p.holders)-p.due]
+	return h.holders[len(h.holders)-h.due]
 }
 
 // payDebt subtracts n tokens from the debt, and returns those that are left.
-func (p *formerHolders) payDebt(n int64) int64 {
-	if p == nil {
+func (h *formerHolders) payDebt(n int64) int64 {
+	if h == nil {
 		return n
 	}
-	paid := min(p.debt, n)
-	p.debt -= paid
+	paid := min(h.debt, n)
+	h.debt -= paid
 	return n - paid
 }
 

@@ -16,7 +16,7 @@ type keyTable struct {
 	countedFreeIn uint64 // the last epoch in which its free tokens were checked against losses
 }
 
-func (b *keyTable) name() Key { return b.key }
+func (t *keyTable) name() Key { return t.key }
 
 const (
 	askAgain  = 100 * time.Millisecond // a take without a reply is sent again

@@ -29,24 +29,24 @@ type recall struct {
 }
 
 // dueNS is when the next take is due; 0: none is.
-func (c *recall) dueNS() int64 {
-	if c == nil {
+func (r *recall) dueNS() int64 {
+	if r == nil {
 		return 0
 	}
-	return c.againNS
+	return r.againNS
 }
 
 // over reports whether the state is no longer needed.
-func (c *recall) over(now Instant) bool {
-	return c.tries == 0 && c.againNS == 0 && time.Duration(now.MonoNS-c.sentNS) > 2*recallGapMax
+func (r *recall) over(now Instant) bool {
+	return r.tries == 0 && r.againNS == 0 && time.Duration(now.MonoNS-r.sentNS) > 2*recallGapMax
 }
 
 // untilNext is the time until the next recall may be sent.
-func (c *recall) untilNext(now Instant) time.Duration {
-	if c == nil {
+func (r *recall) untilNext(now Instant) time.Duration {
+	if r == nil {
 		return time.Millisecond
 	}
-	return max(time.Millisecond, c.gap-time.Duration(now.MonoNS-c.sentNS))
+	return max(time.Millisecond, r.gap-time.Duration(now.MonoNS-r.sentNS))
 }
 
 // recall looks at the authority's reply to a lease that lacks tokens. It asks other nodes that hold some, and

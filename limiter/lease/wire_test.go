@@ -105,19 +105,19 @@ type fakeBucket struct {
 	idle               time.Duration
 }
 
-func (p *fakeBucket) Limit() Limit { return p.limit }
-func (p *fakeBucket) TakeUses(now Instant, use func(core.Stamp, int64)) Instant {
-	now = now.After(p.stall)
-	if p.used > 0 {
-		use(p.limit.Stamp(now)+1, p.used)
-		p.used = 0
+func (b *fakeBucket) Limit() Limit { return b.limit }
+func (b *fakeBucket) TakeUses(now Instant, use func(core.Stamp, int64)) Instant {
+	now = now.After(b.stall)
+	if b.used > 0 {
+		use(b.limit.Stamp(now)+1, b.used)
+		b.used = 0
 	}
 	return now
 }
-func (p *fakeBucket) Wanted() int64                         { return p.lack }
-func (p *fakeBucket) Tokens() int64                         { return p.tokens }
-func (p *fakeBucket) Withdraw(n int64) int64                { k := min(n, p.tokens); p.tokens -= k; return k }
-func (p *fakeBucket) Answer(_ Instant, a Answer)            { p.tokens += a.Granted }
-func (p *fakeBucket) Standing() bool                        { return false }
-func (p *fakeBucket) IdleFor(Instant) (quiet time.Duration) { return p.idle }
-func (p *fakeBucket) Release() bool                         { p.tokens = 0; return true }
+func (b *fakeBucket) Wanted() int64                         { return b.lack }
+func (b *fakeBucket) Tokens() int64                         { return b.tokens }
+func (b *fakeBucket) Withdraw(n int64) int64                { k := min(n, b.tokens); b.tokens -= k; return k }
+func (b *fakeBucket) Answer(_ Instant, a Answer)            { b.tokens += a.Granted }
+func (b *fakeBucket) Standing() bool                        { return false }
+func (b *fakeBucket) IdleFor(Instant) (quiet time.Duration) { return b.idle }
+func (b *fakeBucket) Release() bool                         { b.tokens = 0; return true }

@@ -90,26 +90,26 @@ type errorConn struct {
 	lastError atomic.Pointer[string]
 }
 
-func (f *errorConn) Read(b []byte) (int, error) {
-	n, err := f.TCPConn.Read(b)
+func (c *errorConn) Read(b []byte) (int, error) {
+	n, err := c.TCPConn.Read(b)
 	if n > 0 {
-		f.lastError.Store(nil)
+		c.lastError.Store(nil)
 		if b[0] == '-' {
 			line, _, _ := strings.Cut(string(b[1:n]), "\r\n")
 			line = noise.ReplaceAllString(line, "") // the client library writes it to its log
-			f.lastError.Store(&line)
+			c.lastError.Store(&line)
 		}
 	}
-	return n, f.explain(err)
+	return n, c.explain(err)
 }
 
-func (f *errorConn) Write(b []byte) (int, error) {
-	n, err := f.TCPConn.Write(b)
-	return n, f.explain(err)
+func (c *errorConn) Write(b []byte) (int, error) {
+	n, err := c.TCPConn.Write(b)
+	return n, c.explain(err)
 }
 
-func (f *errorConn) explain(err error) error {
-	if said := f.lastError.Load(); err != nil && said != nil && !isTimeout(err) {
+func (c *errorConn) explain(err error) error {
+	if said := c.lastError.Load(); err != nil && said != nil && !isTimeout(err) {
 		return fmt.Errorf("%s (%w)", *said, err)
 	}
 	return err

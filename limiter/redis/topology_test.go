@@ -49,12 +49,12 @@ func newTableTest(t *testing.T, c conf.Redis) *tableTest {
 }
 
 // open claims the epoch, and waits until it grants.
-func (b *tableTest) open() {
-	b.t.Helper()
-	b.eventually(func(ctx context.Context) error {
-		r, err := b.c.Execute(ctx, []lease.Call{
-			{Kind: lease.CallClaim, New: testEpoch, Expect: []core.Incarnation{b.nodes[0].self}},
-			b.beat(),
+func (t *tableTest) open() {
+	t.t.Helper()
+	t.eventually(func(ctx context.Context) error {
+		r, err := t.c.Execute(ctx, []lease.Call{
+			{Kind: lease.CallClaim, New: testEpoch, Expect: []core.Incarnation{t.nodes[0].self}},
+			t.beat(),
 		})
 		if err == nil && (r[1].Epoch != testEpoch || r[1].OpensMS > 0 || !r[1].Quorate) {
 			err = fmt.Errorf("not open yet: %+v", r[1])
@@ -64,24 +64,24 @@ func (b *tableTest) open() {
 }
 
 // beat is the sign of life of the only voter. Redis grants nothing for long without one.
-func (b *tableTest) beat() lease.Call {
-	b.beats++
-	return lease.Call{Kind: lease.CallBeat, Self: b.nodes[0].self, Beat: b.beats, Presented: testEpoch, VotersOf: testEpoch, Votes: true, Alone: true}
+func (t *tableTest) beat() lease.Call {
+	t.beats++
+	return lease.Call{Kind: lease.CallBeat, Self: t.nodes[0].self, Beat: t.beats, Presented: testEpoch, VotersOf: testEpoch, Votes: true, Alone: true}
 }
 
 func key(i int) lease.Key { return lease.Key{uint64(i) * 0x9e3779b97f4a7c15, uint64(i)} }
 
 // take asks for n tokens of every key in one pipeline.
-func (b *tableTest) take(ctx context.Context, by *testNode, n int64) error {
+func (t *tableTest) take(ctx context.Context, by *testNode, n int64) error {
 	by.seq++
-	calls := []lease.Call{b.beat()}
+	calls := []lease.Call{t.beat()}
 	for i := range testKeys {
 		calls = append(calls, lease.Call{
 			Kind: lease.CallTake, Key: key(i), Limit: lease.Limit{Tokens: testTokens, Window: time.Hour},
 			Take: core.Take{From: by.self, Epoch: testEpoch, Seq: by.seq, Row: by.rows[i], Want: n},
 		})
 	}
-	results, err := b.c.Execute(ctx, calls)
+	results, err := t.c.Execute(ctx, calls)
 	if err != nil {
 		return err
 	}
@@ -96,38 +96,38 @@ func (b *tableTest) take(ctx context.Context, by *testNode, n int64) error {
 }
 
 // spend has all nodes take tokens until none are left. Exactly the limit must be granted.
-func (b *tableTest) spend() {
-	b.t.Helper()
+func (t *tableTest) spend() {
+	t.t.Helper()
 	for range 12 {
-		for _, by := range b.nodes {
-			if err := b.take(b.t.Context(), by, 10); err != nil {
-				b.t.Fatal(err)
+		for _, by := range t.nodes {
+			if err := t.take(t.t.Context(), by, 10); err != nil {
+				t.t.Fatal(err)
 			}
 		}
 	}
-	b.check()
+	t.check()
 }
 
-func (b *tableTest) check() {
-	b.t.Helper()
+func (t *tableTest) check() {
+	t.t.Helper()
 	for i := range testKeys {
 		sum := int64(0)
-		for _, by := range b.nodes {
+		for _, by := range t.nodes {
 			sum += by.rows[i].Granted
 		}
 		if sum != testTokens {
-			b.t.Errorf("key %d: %d tokens granted, the limit is %d", i, sum, testTokens)
+			t.t.Errorf("key %d: %d tokens granted, the limit is %d", i, sum, testTokens)
 		}
-		if got, err := b.c.Inspect(b.t.Context(), key(i)); err != nil || got[0] == nil || got[0].Held != testTokens || len(got[0].Rows) != 2 {
-			b.t.Errorf("key %d: the allocation table is %+v, %v", i, got, err)
+		if got, err := t.c.Inspect(t.t.Context(), key(i)); err != nil || got[0] == nil || got[0].Held != testTokens || len(got[0].Rows) != 2 {
+			t.t.Errorf("key %d: the allocation table is %+v, %v", i, got, err)
 		}
 	}
 }
 
-func (b *tableTest) eventually(try func(context.Context) error) {
-	b.t.Helper()
-	testkit.Eventually(b.t, testkit.Timeout, func() error {
-		ctx, cancel := context.WithTimeout(b.t.Context(), time.Second)
+func (t *tableTest) eventually(try func(context.Context) error) {
+	t.t.Helper()
+	testkit.Eventually(t.t, testkit.Timeout, func() error {
+		ctx, cancel := context.WithTimeout(t.t.Context(), time.Second)
 		defer cancel()
 		return try(ctx)
 	})

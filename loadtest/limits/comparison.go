@@ -50,15 +50,15 @@ type spent struct {
 }
 
 // spent reads the counters. That fails while Redis is down.
-func (c *participant) spent() (s spent, err error) {
-	if c.redis != nil {
-		n, err := c.redis.Calls()
+func (p *participant) spent() (s spent, err error) {
+	if p.redis != nil {
+		n, err := p.redis.Calls()
 		if err != nil {
 			return s, err
 		}
 		s.calls = float64(n)
 	}
-	n, err := c.GossipBytes()
+	n, err := p.GossipBytes()
 	s.gossip = float64(n)
 	return s, err
 }

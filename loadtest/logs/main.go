@@ -198,21 +198,21 @@ var agents = [...]string{
 	"python-httpx/0.28.1", "okhttp/4.12.0", "curl/8.14.1", "Go-http-client/2.0", "axios/1.7.9", "PostmanRuntime/7.43.0",
 }
 
-func (r traffic) record(at time.Time) *telemetry.Record {
+func (t traffic) record(at time.Time) *telemetry.Record {
 	trace := telemetry.NewTrace(0)
-	route := r.IntN(routes)
+	route := t.IntN(routes)
 	rec := &telemetry.Record{
 		Time: at, RequestID: telemetry.NewRequestID(at), TraceID: trace.TraceID, SpanID: trace.SpanID,
-		Client: netip.AddrFrom4([4]byte{byte(1 + r.IntN(220)), byte(r.IntN(256)), byte(r.IntN(256)), byte(r.IntN(256))}), Protocol: "HTTP/1.1", TLS: "TLS 1.3",
-		Method: [...]string{"GET", "GET", "GET", "POST", "PUT"}[r.IntN(5)], Host: "api.acme.example",
-		Path: fmt.Sprintf("/api/things%d/%d", route, r.IntN(1_000_000)), Route: fmt.Sprintf("/api/things%d/*", route), Service: "things", Upstream: fmt.Sprintf("http://10.0.0.%d:8000", 1+r.IntN(8)), Attempts: 1,
-		Status: 200, Origin: "upstream", Duration: time.Duration(r.ExpFloat64() * 4e7), BytesIn: int64(r.IntN(2000)), BytesOut: int64(r.IntN(20000)),
-		Tenant: tenant(int(r.zipf.Uint64())), TenantSource: "claim", Tier: "standard", Subject: fmt.Sprintf("auth0|%08x", r.Uint32()>>8), Auth: "jwt",
-		Limit: "standard", LimitResult: telemetry.LimitAdmit, Zone: telemetry.ZoneGreen, Remaining: int64(r.IntN(10000)), UserAgent: agents[r.IntN(len(agents))],
+		Client: netip.AddrFrom4([4]byte{byte(1 + t.IntN(220)), byte(t.IntN(256)), byte(t.IntN(256)), byte(t.IntN(256))}), Protocol: "HTTP/1.1", TLS: "TLS 1.3",
+		Method: [...]string{"GET", "GET", "GET", "POST", "PUT"}[t.IntN(5)], Host: "api.acme.example",
+		Path: fmt.Sprintf("/api/things%d/%d", route, t.IntN(1_000_000)), Route: fmt.Sprintf("/api/things%d/*", route), Service: "things", Upstream: fmt.Sprintf("http://10.0.0.%d:8000", 1+t.IntN(8)), Attempts: 1,
+		Status: 200, Origin: "upstream", Duration: time.Duration(t.ExpFloat64() * 4e7), BytesIn: int64(t.IntN(2000)), BytesOut: int64(t.IntN(20000)),
+		Tenant: tenant(int(t.zipf.Uint64())), TenantSource: "claim", Tier: "standard", Subject: fmt.Sprintf("auth0|%08x", t.Uint32()>>8), Auth: "jwt",
+		Limit: "standard", LimitResult: telemetry.LimitAdmit, Zone: telemetry.ZoneGreen, Remaining: int64(t.IntN(10000)), UserAgent: agents[t.IntN(len(agents))],
 	}
 	rec.Wait = rec.Duration * 9 / 10
 	rec.Overhead = rec.Duration - rec.Wait
-	switch p := r.IntN(100); {
+	switch p := t.IntN(100); {
 	case p == 0:
 		rec.Status, rec.Error = 502, "upstream closed the connection before it answered"
 	case p < 4:

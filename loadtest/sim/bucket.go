@@ -26,90 +26,90 @@ type bucket struct {
 // request waits for a token until its deadline.
 type request struct{ deadline int64 }
 
-func (p *bucket) Limit() lease.Limit { return p.limit }
+func (b *bucket) Limit() lease.Limit { return b.limit }
 
-func (p *bucket) TakeUses(now lease.Instant, use func(core.Stamp, int64)) lease.Instant {
-	for _, r := range p.runs {
+func (b *bucket) TakeUses(now lease.Instant, use func(core.Stamp, int64)) lease.Instant {
+	for _, r := range b.runs {
 		use(r.At, int64(r.N))
 	}
-	p.runs = p.runs[:0]
+	b.runs = b.runs[:0]
 	return now
 }
 
-func (p *bucket) Wanted() int64 {
-	p.expire()
-	switch lack := int64(len(p.waiting)) - p.tokens; {
+func (b *bucket) Wanted() int64 {
+	b.expire()
+	switch lack := int64(len(b.waiting)) - b.tokens; {
 	case lack > 0:
 		return lack
-	case len(p.waiting) > 0 || p.refillAt > 0 && p.tokens <= p.refillAt:
+	case len(b.waiting) > 0 || b.refillAt > 0 && b.tokens <= b.refillAt:
 		return 0
 	}
 	return core.ReportOnly
 }
 
-func (p *bucket) Tokens() int64 { return p.tokens }
+func (b *bucket) Tokens() int64 { return b.tokens }
 
-func (p *bucket) Withdraw(n int64) int64 {
-	k := min(n, p.tokens)
-	if p.tokens -= k; p.n.w.Bugs.DoubleReturn {
-		p.tokens += k
+func (b *bucket) Withdraw(n int64) int64 {
+	k := min(n, b.tokens)
+	if b.tokens -= k; b.n.w.Bugs.DoubleReturn {
+		b.tokens += k
 	}
-	p.refillAt = 0
+	b.refillAt = 0
 	return k
 }
 
-func (p *bucket) Overdrawn() bool { return p.overdraft > 0 }
+func (b *bucket) Overdrawn() bool { return b.overdraft > 0 }
 
-func (p *bucket) TakeOverdraft() (reserved, spent int64) {
-	spent, p.overdraft = p.overdraft, 0
+func (b *bucket) TakeOverdraft() (reserved, spent int64) {
+	spent, b.overdraft = b.overdraft, 0
 	return 0, spent
 }
 
-func (p *bucket) Standing() bool { return false }
+func (b *bucket) Standing() bool { return false }
 
-func (p *bucket) IdleFor(now lease.Instant) time.Duration {
-	return time.Duration(now.MonoNS - p.lastUsedNS)
+func (b *bucket) IdleFor(now lease.Instant) time.Duration {
+	return time.Duration(now.MonoNS - b.lastUsedNS)
 }
 
-func (p *bucket) Release() bool {
-	if len(p.waiting) > 0 || len(p.runs) > 0 || p.overdraft > 0 {
+func (b *bucket) Release() bool {
+	if len(b.waiting) > 0 || len(b.runs) > 0 || b.overdraft > 0 {
 		return false
 	}
-	p.tokens, p.refillAt = 0, 0
+	b.tokens, b.refillAt = 0, 0
 	return true
 }
 
-func (p *bucket) Answer(now lease.Instant, a lease.Answer) {
-	if p.asked = a.Outcome == lease.Recalling; a.Outcome == lease.Enough {
+func (b *bucket) Answer(now lease.Instant, a lease.Answer) {
+	if b.asked = a.Outcome == lease.Recalling; a.Outcome == lease.Enough {
 		return
 	}
-	p.tokens += a.Granted
-	p.expire()
-	for len(p.waiting) > 0 && p.spend(now) {
-		p.waiting = p.waiting[1:]
+	b.tokens += a.Granted
+	b.expire()
+	for len(b.waiting) > 0 && b.spend(now) {
+		b.waiting = b.waiting[1:]
 	}
 	if a.Outcome == lease.Served && !a.Report || a.Granted > 0 {
-		p.refillAt = a.Granted / 4
+		b.refillAt = a.Granted / 4
 	}
 	if a.Outcome != lease.Served && a.Outcome != lease.Recalling {
-		p.refillAt = 0
-		p.n.w.refused(len(p.waiting))
-		p.waiting = p.waiting[:0]
+		b.refillAt = 0
+		b.n.w.refused(len(b.waiting))
+		b.waiting = b.waiting[:0]
 		wait := 50 * time.Millisecond
 		if a.Outcome == lease.Exhausted {
 			if wait = a.Reset; wait == 0 || a.HeldElsewhere && a.Recall < wait {
 				wait = min(max(a.Recall, 10*time.Millisecond), 500*time.Millisecond)
 			}
 		}
-		p.retryNS = now.MonoNS + int64(wait)
+		b.retryNS = now.MonoNS + int64(wait)
 	}
-	if len(p.waiting) > 0 && !p.asked {
+	if len(b.waiting) > 0 && !b.asked {
 		// They came while this answer was on its way.
-		node := p.n.node
-		p.asked = true
-		p.n.w.after(0, func() {
-			if n := p.n; n.node == node && n.alive && !n.paused {
-				node.Ask(n.clock(), key(p.key), p)
+		node := b.n.node
+		b.asked = true
+		b.n.w.after(0, func() {
+			if n := b.n; n.node == node && n.alive && !n.paused {
+				node.Ask(n.clock(), key(b.key), b)
 				n.flush()
 			}
 		})
@@ -117,54 +117,54 @@ func (p *bucket) Answer(now lease.Instant, a lease.Answer) {
 }
 
 // expire refuses requests that have waited too long.
-func (p *bucket) expire() {
-	for len(p.waiting) > 0 && p.waiting[0].deadline <= p.n.w.now {
-		p.waiting = p.waiting[1:]
-		p.n.w.refused(1)
+func (b *bucket) expire() {
+	for len(b.waiting) > 0 && b.waiting[0].deadline <= b.n.w.now {
+		b.waiting = b.waiting[1:]
+		b.n.w.refused(1)
 	}
 }
 
 // spend admits one request if there is a token for it, and the node may spend.
-func (p *bucket) spend(now lease.Instant) bool {
-	n := p.n
-	if p.incarnations != n.node.Incarnations() {
-		p.incarnations = n.node.Incarnations()
+func (b *bucket) spend(now lease.Instant) bool {
+	n := b.n
+	if b.incarnations != n.node.Incarnations() {
+		b.incarnations = n.node.Incarnations()
 	}
-	if p.tokens == 0 || now.MonoNS >= n.node.FenceNS() && !n.w.Bugs.NoFence {
+	if b.tokens == 0 || now.MonoNS >= n.node.FenceNS() && !n.w.Bugs.NoFence {
 		return false
 	}
-	local := min(p.tokens, 1+n.w.Overdraw)
-	p.tokens, p.overdraft = p.tokens-local, p.overdraft+1+n.w.Overdraw-local
-	at := p.limit.Stamp(now) + 1
+	local := min(b.tokens, 1+n.w.Overdraw)
+	b.tokens, b.overdraft = b.tokens-local, b.overdraft+1+n.w.Overdraw-local
+	at := b.limit.Stamp(now) + 1
 	if n.w.Bugs.EarlyStamp {
-		at -= core.Stamp(int64(p.limit.Window/5) / int64(p.limit.Tick()))
+		at -= core.Stamp(int64(b.limit.Window/5) / int64(b.limit.Tick()))
 	}
-	if k := len(p.runs) - 1; k >= 0 && !p.runs[k].At.Before(at) {
-		p.runs[k].N += uint32(local)
+	if k := len(b.runs) - 1; k >= 0 && !b.runs[k].At.Before(at) {
+		b.runs[k].N += uint32(local)
 	} else {
-		p.runs = append(p.runs, core.Run{At: at, N: uint32(local)})
+		b.runs = append(b.runs, core.Run{At: at, N: uint32(local)})
 	}
-	p.lastUsedNS = now.MonoNS
-	n.w.admitted(p.key)
+	b.lastUsedNS = now.MonoNS
+	n.w.admitted(b.key)
 	return true
 }
 
 // request sends one request for the key to this node.
-func (p *bucket) request() {
-	now := p.n.clock()
-	if len(p.waiting) == 0 && p.spend(now) {
-		if p.refillAt > 0 && p.tokens <= p.refillAt && !p.asked {
-			p.asked = true
-			p.n.node.Ask(now, key(p.key), p)
+func (b *bucket) request() {
+	now := b.n.clock()
+	if len(b.waiting) == 0 && b.spend(now) {
+		if b.refillAt > 0 && b.tokens <= b.refillAt && !b.asked {
+			b.asked = true
+			b.n.node.Ask(now, key(b.key), b)
 		}
 		return
 	}
-	if now.MonoNS < p.retryNS {
-		p.n.w.refused(1)
+	if now.MonoNS < b.retryNS {
+		b.n.w.refused(1)
 		return
 	}
-	p.lastUsedNS = now.MonoNS
-	p.waiting = append(p.waiting, request{p.n.w.now + int64(time.Second)})
-	p.asked = true
-	p.n.node.Ask(now, key(p.key), p)
+	b.lastUsedNS = now.MonoNS
+	b.waiting = append(b.waiting, request{b.n.w.now + int64(time.Second)})
+	b.asked = true
+	b.n.node.Ask(now, key(b.key), b)
 }

@@ -7,8 +7,8 @@ import (
 // stepAhead is how far a wall clock is set forward by Step.
 const stepAhead = 5 * time.Minute
 
-func (w *Simulation) fault(f Fault, on bool) {
-	n := w.nodes[f.Node%len(w.nodes)]
+func (s *Simulation) fault(f Fault, on bool) {
+	n := s.nodes[f.Node%len(s.nodes)]
 	switch f.Kind {
 	case Die:
 		if on {
@@ -18,9 +18,9 @@ func (w *Simulation) fault(f Fault, on bool) {
 		}
 	case Pause:
 		n.paused = on && n.alive
-		if !on && n.alive && w.Steady == nil {
+		if !on && n.alive && s.Steady == nil {
 			// It gets requests before its timers have run.
-			for _, k := range w.keysOf(n) {
+			for _, k := range s.keysOf(n) {
 				for range 20 {
 					n.buckets[k].request()
 				}
@@ -34,13 +34,13 @@ func (w *Simulation) fault(f Fault, on bool) {
 	case CutRedis:
 		n.noRedis = on
 	case OneWay:
-		n.oneWay[f.Other%len(w.nodes)] = on
+		n.oneWay[f.Other%len(s.nodes)] = on
 	case RedisOff:
-		w.redis.up = !on && w.Redis
+		s.redis.up = !on && s.Redis
 	case Forget:
-		if on && w.Redis {
-			w.redis.forget()
-			w.redis.up = true
+		if on && s.Redis {
+			s.redis.forget()
+			s.redis.up = true
 		}
 	case Upgrade:
 		if on {
@@ -54,11 +54,11 @@ func (w *Simulation) fault(f Fault, on bool) {
 		}
 	case Join:
 		if on {
-			w.join()
+			s.join()
 		}
 	case Roll:
 		if on {
-			w.roll(0, f.Other)
+			s.roll(0, f.Other)
 		}
 	case Step:
 		n.stepNS = 0
@@ -68,9 +68,9 @@ func (w *Simulation) fault(f Fault, on bool) {
 	}
 }
 
-func (w *Simulation) keysOf(n *node) (keys []int) {
-	for k := range w.admits {
-		if n.buckets[k] != nil && (!w.Calendar || k >= n.periodKey(0)) {
+func (s *Simulation) keysOf(n *node) (keys []int) {
+	for k := range s.admits {
+		if n.buckets[k] != nil && (!s.Calendar || k >= n.periodKey(0)) {
 			keys = append(keys, k)
 		}
 	}

@@ -65,36 +65,36 @@ const (
 )
 
 // roll replaces the nodes from i on. Each replacement begins when the one before is ready.
-func (w *Simulation) roll(i, how int) {
-	if i == w.Nodes {
+func (s *Simulation) roll(i, how int) {
+	if i == s.Nodes {
 		return
 	}
-	old := w.nodes[i]
+	old := s.nodes[i]
 	next := old
 	if how == NewFirst {
-		next = w.join()
-		w.when(func() bool { return next.ready }, func() {
+		next = s.join()
+		s.when(func() bool { return next.ready }, func() {
 			old.leave()
-			w.when(func() bool { return !old.alive }, func() { w.roll(i+1, how) })
+			s.when(func() bool { return !old.alive }, func() { s.roll(i+1, how) })
 		})
 		return
 	}
 	old.leave()
-	w.when(func() bool { return !old.alive }, func() {
+	s.when(func() bool { return !old.alive }, func() {
 		if how == SameNames {
 			next.boot()
 		} else {
-			next = w.join()
+			next = s.join()
 		}
-		w.when(func() bool { return next.ready }, func() { w.roll(i+1, how) })
+		s.when(func() bool { return next.ready }, func() { s.roll(i+1, how) })
 	})
 }
 
 // when calls do as soon as so returns true.
-func (w *Simulation) when(so func() bool, do func()) {
+func (s *Simulation) when(so func() bool, do func()) {
 	if so() {
 		do()
 		return
 	}
-	w.after(100*time.Millisecond, func() { w.when(so, do) })
+	s.after(100*time.Millisecond, func() { s.when(so, do) })
 }

@@ -8,56 +8,56 @@ import (
 )
 
 // arrive sends one request, and schedules the next one.
-func (w *Simulation) arrive() {
-	w.after(time.Duration(w.rnd.ExpFloat64()/w.Rate*1e9), w.arrive)
-	if w.Hot > 0 && w.rnd.IntN(2) == 0 {
-		w.send(w.rnd.IntN(w.Hot))
+func (s *Simulation) arrive() {
+	s.after(time.Duration(s.rnd.ExpFloat64()/s.Rate*1e9), s.arrive)
+	if s.Hot > 0 && s.rnd.IntN(2) == 0 {
+		s.send(s.rnd.IntN(s.Hot))
 		return
 	}
-	w.send(w.rnd.IntN(w.Keys))
+	s.send(s.rnd.IntN(s.Keys))
 }
 
 // steady sends one request for a key, and schedules the next one.
-func (w *Simulation) steady(k int, every time.Duration) {
-	w.after(every, func() { w.steady(k, every) })
-	w.send(k)
+func (s *Simulation) steady(k int, every time.Duration) {
+	s.after(every, func() { s.steady(k, every) })
+	s.send(k)
 }
 
 // counts reports whether Grace is over.
-func (w *Simulation) counts() bool { return w.now-int64(time.Hour) >= int64(w.Grace) }
+func (s *Simulation) counts() bool { return s.now-int64(time.Hour) >= int64(s.Grace) }
 
 // refused records n refusals.
-func (w *Simulation) refused(n int) {
-	if w.counts() {
-		w.Refused += int64(n)
+func (s *Simulation) refused(n int) {
+	if s.counts() {
+		s.Refused += int64(n)
 	}
 }
 
 // burst sends many requests for every key, and schedules the next burst a little more than a window later.
-func (w *Simulation) burst() {
-	w.after(w.Window+w.Options.Pause+50*time.Millisecond, w.burst)
-	for k := range w.Keys {
-		for range int(w.Burst * float64(w.Limit)) {
-			w.after(time.Duration(w.rnd.Int64N(int64(100*time.Millisecond))), func() { w.send(k) })
+func (s *Simulation) burst() {
+	s.after(s.Window+s.Options.Pause+50*time.Millisecond, s.burst)
+	for k := range s.Keys {
+		for range int(s.Burst * float64(s.Limit)) {
+			s.after(time.Duration(s.rnd.Int64N(int64(100*time.Millisecond))), func() { s.send(k) })
 		}
 	}
 }
 
 // spread chooses the node for a request.
-func (w *Simulation) spread() int {
-	switch w.Spread {
+func (s *Simulation) spread() int {
+	switch s.Spread {
 	case Zipf:
 		i := 0
-		for i < len(w.nodes)-1 && w.rnd.IntN(2) == 0 {
+		for i < len(s.nodes)-1 && s.rnd.IntN(2) == 0 {
 			i++
 		}
 		return i
 	case Moving:
-		return int(w.now/int64(w.Window/4)) % len(w.nodes)
+		return int(s.now/int64(s.Window/4)) % len(s.nodes)
 	}
-	if w.ReadyOnly {
+	if s.ReadyOnly {
 		var there []int
-		for i, n := range w.nodes {
+		for i, n := range s.nodes {
 			if n.alive && !n.paused && n.ready {
 				there = append(there, i)
 			}
@@ -65,30 +65,30 @@ func (w *Simulation) spread() int {
 		if len(there) == 0 {
 			return 0
 		}
-		return there[w.rnd.IntN(len(there))]
+		return there[s.rnd.IntN(len(there))]
 	}
-	return w.rnd.IntN(len(w.nodes))
+	return s.rnd.IntN(len(s.nodes))
 }
 
 // send sends one request for a key.
-func (w *Simulation) send(k int) {
-	n := w.nodes[w.spread()]
+func (s *Simulation) send(k int) {
+	n := s.nodes[s.spread()]
 	if n.held && n.alive && !n.paused {
-		w.after(10*time.Millisecond, func() { w.send(k) })
+		s.after(10*time.Millisecond, func() { s.send(k) })
 		return
 	}
 	if !n.alive || n.paused {
 		return
 	}
-	if w.counts() {
-		w.Requests++
+	if s.counts() {
+		s.Requests++
 	}
-	limit := lease.Limit{Tokens: w.Limit, Window: w.Window}
-	if w.Calendar {
+	limit := lease.Limit{Tokens: s.Limit, Window: s.Window}
+	if s.Calendar {
 		// Nodes whose clocks are slow still count in the last period.
-		k, limit.Window = n.periodKey(k), w.Window+time.Second
+		k, limit.Window = n.periodKey(k), s.Window+time.Second
 	}
-	w.expect(k)
+	s.expect(k)
 	p := n.buckets[k]
 	if p == nil {
 		p = &bucket{n: n, key: k, limit: limit}
@@ -106,39 +106,39 @@ func (n *node) periodKey(k int) int {
 }
 
 // expect counts what an exact log would admit.
-func (w *Simulation) expect(k int) {
-	list := w.exact[k]
-	for !w.Calendar && w.firstX[k] < len(list) && list[w.firstX[k]] <= w.now-int64(w.Window) {
-		w.firstX[k]++
+func (s *Simulation) expect(k int) {
+	list := s.exact[k]
+	for !s.Calendar && s.firstX[k] < len(list) && list[s.firstX[k]] <= s.now-int64(s.Window) {
+		s.firstX[k]++
 	}
-	if int64(len(list)-w.firstX[k]) < w.Limit {
-		w.exact[k] = append(list, w.now)
-		w.Exact++
+	if int64(len(list)-s.firstX[k]) < s.Limit {
+		s.exact[k] = append(list, s.now)
+		s.Exact++
 	}
 }
 
 // admitted records an admission and checks the limit.
-func (w *Simulation) admitted(k int) {
-	w.Admitted++
-	w.admits[k] = append(w.admits[k], w.now)
-	list := w.admits[k]
+func (s *Simulation) admitted(k int) {
+	s.Admitted++
+	s.admits[k] = append(s.admits[k], s.now)
+	list := s.admits[k]
 	// The authority's clock measures the window.
-	for !w.Calendar && list[w.first[k]] <= w.now-int64(float64(w.Window)*(1-w.Drift)) {
-		w.first[k]++
+	for !s.Calendar && list[s.first[k]] <= s.now-int64(float64(s.Window)*(1-s.Drift)) {
+		s.first[k]++
 	}
-	most := w.Limit
-	if w.Available {
+	most := s.Limit
+	if s.Available {
 		most *= 2
-		for _, at := range w.restartedNS {
-			if at > w.now-int64(w.Window) {
-				most += w.Limit / int64(w.Nodes)
+		for _, at := range s.restartedNS {
+			if at > s.now-int64(s.Window) {
+				most += s.Limit / int64(s.Nodes)
 			}
 		}
 	}
-	w.Peak = max(w.Peak, int64(len(list)-w.first[k]))
-	if over := int64(len(list)-w.first[k]) - most; over > 0 {
-		w.Worst = max(w.Worst, over)
-		w.Err = fmt.Errorf("seed %d, %v: key %d has %d admissions in a window of %v, the limit is %d",
-			w.Seed, time.Duration(w.now-int64(time.Hour)), k, int64(len(list)-w.first[k]), w.Window, w.Limit)
+	s.Peak = max(s.Peak, int64(len(list)-s.first[k]))
+	if over := int64(len(list)-s.first[k]) - most; over > 0 {
+		s.Worst = max(s.Worst, over)
+		s.Err = fmt.Errorf("seed %d, %v: key %d has %d admissions in a window of %v, the limit is %d",
+			s.Seed, time.Duration(s.now-int64(time.Hour)), k, int64(len(list)-s.first[k]), s.Window, s.Limit)
 	}
 }

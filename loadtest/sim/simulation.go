@@ -83,9 +83,9 @@ func (e *events) Pop() any {
 	return x
 }
 
-func (w *Simulation) after(d time.Duration, run func()) {
-	w.seq++
-	heap.Push(&w.events, event{w.now + int64(d), w.seq, run})
+func (s *Simulation) after(d time.Duration, run func()) {
+	s.seq++
+	heap.Push(&s.events, event{s.now + int64(d), s.seq, run})
 }
 
 // Run simulates a cluster until For is over, or until the first violation.
@@ -140,12 +140,12 @@ func Run(o Options) Result {
 }
 
 // join adds a node.
-func (w *Simulation) join() *node {
-	n := &node{w: w, id: len(w.nodes), nonce: uint32(len(w.nodes) + 1)}
-	n.plain = slices.Contains(w.Plain, n.id)
-	w.nodes = append(w.nodes, n)
+func (s *Simulation) join() *node {
+	n := &node{w: s, id: len(s.nodes), nonce: uint32(len(s.nodes) + 1)}
+	n.plain = slices.Contains(s.Plain, n.id)
+	s.nodes = append(s.nodes, n)
 	n.boot()
-	w.after(time.Duration(w.rnd.Int64N(int64(20*time.Millisecond))), n.tick)
+	s.after(time.Duration(s.rnd.Int64N(int64(20*time.Millisecond))), n.tick)
 	return n
 }
 

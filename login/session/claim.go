@@ -33,8 +33,8 @@ func NewHolder() string { return rand.Text() }
 
 // Claim reports whether the holder alone may replace or end this version of the session. After false, another one has
 // the claim, or the record has changed.
-func (x *Session) Claim(ctx context.Context, version uint64, holder string) bool {
-	return x.store.claimEverywhere(ctx, &claim{ID: x.Record().ID, Version: version, Holder: holder})
+func (s *Session) Claim(ctx context.Context, version uint64, holder string) bool {
+	return s.store.claimEverywhere(ctx, &claim{ID: s.Record().ID, Version: version, Holder: holder})
 }
 
 // claimEverywhere asks the arbiters one after the other. All claimants ask in the same order and stop at a refusal, so

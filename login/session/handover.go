@@ -112,10 +112,10 @@ type successor func([]byte) ([]byte, error)
 
 func (successor) Names() []string { return []string{"successor"} }
 
-func (ask successor) Ask(_ context.Context, _ string, q *Question) (a *Answer) {
+func (s successor) Ask(_ context.Context, _ string, q *Question) (a *Answer) {
 	text, err := json.Marshal(q)
 	if err == nil {
-		text, err = ask(append([]byte(questionMark), text...))
+		text, err = s(append([]byte(questionMark), text...))
 	}
 	if err != nil || json.Unmarshal(text, &a) != nil {
 		return nil

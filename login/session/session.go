@@ -102,23 +102,23 @@ func (s *Store) Find(ctx context.Context, app, cookie string, now time.Time) *Se
 }
 
 // Record returns the current record. The caller must not change it.
-func (x *Session) Record() *Record { return x.record.Load() }
+func (s *Session) Record() *Record { return s.record.Load() }
 
 // Read opens the content of one of the session's records into v. An ended session has none.
-func (x *Session) Read(r *Record, v any) bool { return open(*x.key.Load(), r.App, r.Sealed, v) }
+func (s *Session) Read(r *Record, v any) bool { return open(*s.key.Load(), r.App, r.Sealed, v) }
 
 // Touch notes that the session is in use. It does not wait for other nodes.
-func (x *Session) Touch(now time.Time) {
-	if r := x.Record(); r.Idle > 0 && now.Sub(r.Seen) > min(r.Idle/10, touchEvery) {
-		x.store.putLater(&Record{ID: r.ID, Seen: now.UTC()})
+func (s *Session) Touch(now time.Time) {
+	if r := s.Record(); r.Idle > 0 && now.Sub(r.Seen) > min(r.Idle/10, touchEvery) {
+		s.store.putLater(&Record{ID: r.ID, Seen: now.UTC()})
 	}
 }
 
 // Replace stores the version after r, with another content. The caller has claimed r's version.
-func (x *Session) Replace(ctx context.Context, r Record, content any) {
-	r.Version, r.Sealed = r.Version+1, seal(*x.key.Load(), r.App, content)
-	x.store.put(ctx, &r)
+func (s *Session) Replace(ctx context.Context, r Record, content any) {
+	r.Version, r.Sealed = r.Version+1, seal(*s.key.Load(), r.App, content)
+	s.store.put(ctx, &r)
 }
 
 // End ends the session on all nodes.
-func (x *Session) End(ctx context.Context) { x.store.put(ctx, x.Record().ended()) }
+func (s *Session) End(ctx context.Context) { s.store.put(ctx, s.Record().ended()) }

@@ -189,8 +189,8 @@ func withRetryAfter(ctx context.Context, at *time.Time) context.Context {
 }
 
 // RoundTrip implements http.RoundTripper.
-func (t noting) RoundTrip(req *http.Request) (*http.Response, error) {
-	resp, err := t.Transport.RoundTrip(req)
+func (n noting) RoundTrip(req *http.Request) (*http.Response, error) {
+	resp, err := n.Transport.RoundTrip(req)
 	if at, ok := req.Context().Value(retryAfterKey{}).(*time.Time); ok && err == nil {
 		if *at = (time.Time{}); resp.StatusCode >= http.StatusBadRequest {
 			*at = retryAfter(resp)

@@ -40,7 +40,7 @@ func (n *name) checkAt(now time.Time) time.Time {
 
 // adviceEvery returns how often the authority is asked when to replace the certificate, at least. A new one is not
 // asked about sooner, so an authority that wants each one replaced at once causes no flood of orders.
-func (c *issued) adviceEvery() time.Duration { return max(min(12*time.Hour, c.life()/6), time.Second) }
+func (i *issued) adviceEvery() time.Duration { return max(min(12*time.Hour, i.life()/6), time.Second) }
 
 // adviceAt returns when the authority is asked next.
 func (n *name) adviceAt(now time.Time) time.Time {

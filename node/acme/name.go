@@ -60,10 +60,10 @@ func describe(leaf *x509.Certificate, authority string, at time.Time) issued {
 }
 
 // life counts the last second, too (RFC 5280 §4.1.2.5).
-func (c *issued) life() time.Duration { return c.NotAfter.Add(time.Second).Sub(c.NotBefore) }
+func (i *issued) life() time.Duration { return i.NotAfter.Add(time.Second).Sub(i.NotBefore) }
 
 // renewal returns when a third of the life is left.
-func (c *issued) renewal() time.Time { return c.NotBefore.Add(c.life() / 3 * 2) }
+func (i *issued) renewal() time.Time { return i.NotBefore.Add(i.life() / 3 * 2) }
 
 // state is what the leader has found out about a name.
 type state struct {
@@ -112,9 +112,9 @@ type advice struct {
 
 // advise chooses a random time of the window (RFC 9773 §4.2). It is as early as the usual one if the window allows,
 // and always leaves a sixth of the life for failures.
-func (c *issued) advise(start, end time.Time) *advice {
-	at := earliest(start.Add(rand.N(end.Sub(start))), latest(start, c.renewal()))
-	return &advice{Start: start, End: end, At: earliest(at, c.NotAfter.Add(-c.life()/6))}
+func (i *issued) advise(start, end time.Time) *advice {
+	at := earliest(start.Add(rand.N(end.Sub(start))), latest(start, i.renewal()))
+	return &advice{Start: start, End: end, At: earliest(at, i.NotAfter.Add(-i.life()/6))}
 }
 
 func latest(times ...time.Time) time.Time   { return slices.MaxFunc(times, time.Time.Compare) }

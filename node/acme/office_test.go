@@ -74,29 +74,29 @@ type desk struct{ *office }
 func (desk) issuers(context.Context) []string { return nil }
 func (desk) close()                           {}
 
-func (o desk) window(context.Context, string) (w window, err error) {
-	o.asked.Add(1)
-	if o.change(func() { w = o.advice }); w.End.IsZero() {
+func (d desk) window(context.Context, string) (w window, err error) {
+	d.asked.Add(1)
+	if d.change(func() { w = d.advice }); w.End.IsZero() {
 		err = errors.ErrUnsupported
 	}
 	return w, err
 }
 
-func (o desk) issue(ctx context.Context, r request) (outcome, error) {
+func (d desk) issue(ctx context.Context, r request) (outcome, error) {
 	if err := sleep(ctx, 3*time.Second); err != nil { // an order takes a while
 		return outcome{}, err
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	now := time.Now()
-	o.orders, o.all = append(o.orders, now), append(o.all, r)
+	d.orders, d.all = append(d.orders, now), append(d.all, r)
 	switch {
-	case o.closed != nil:
-		return outcome{ordered: true, retryAfter: o.until}, o.closed
-	case o.refusing:
+	case d.closed != nil:
+		return outcome{ordered: true, retryAfter: d.until}, d.closed
+	case d.refusing:
 		return outcome{ordered: true, refused: true}, errors.New(r.challenge + " is refused")
 	}
-	text, err := certificateFor(r.domain, int64(len(o.all)), now, o.life)
+	text, err := certificateFor(r.domain, int64(len(d.all)), now, d.life)
 	return outcome{ordered: true, finalized: true, pem: text}, err
 }
 

@@ -18,21 +18,21 @@ type detectorCounts struct {
 }
 
 // attach uses n to send and receive counts. It must be called before n runs.
-func (s *detectorCounts) attach(n *cluster.Node) {
+func (c *detectorCounts) attach(n *cluster.Node) {
 	t := n.Topic(detectorCountsTopic)
 	t.Subscribe(func(_ cluster.NodeID, payload []byte) {
-		if d := s.detector.Load(); d != nil {
+		if d := c.detector.Load(); d != nil {
 			d.Receive(payload, time.Now())
 		}
 	})
-	s.topic.Store(t)
+	c.topic.Store(t)
 }
 
 // join makes d share its counts with the other nodes. It must be called before d runs.
-func (s *detectorCounts) join(d *detector.Detector) {
-	s.detector.Store(d)
+func (c *detectorCounts) join(d *detector.Detector) {
+	c.detector.Store(d)
 	d.SetSender(func(message []byte) {
-		if t := s.topic.Load(); t != nil {
+		if t := c.topic.Load(); t != nil {
 			_ = t.Broadcast("", message) // a lost message only delays a ban; the cluster counts it
 		}
 	})

@@ -49,25 +49,25 @@ func compileOIDCVerifier(o *conf.AdminOIDC, audience string, keys *auth.KeyStore
 	}}, CacheTokens: 1000}, keys, auth.Options{})
 }
 
-// OrNil returns s, or a nil interface when s is nil.
-func (s *Operators) OrNil() admin.Operators {
-	if s == nil {
+// OrNil returns o, or a nil interface when o is nil.
+func (o *Operators) OrNil() admin.Operators {
+	if o == nil {
 		return nil
 	}
-	return s
+	return o
 }
 
 // Run updates the provider's keys until ctx ends.
-func (s *Operators) Run(ctx context.Context) error {
-	if s == nil {
+func (o *Operators) Run(ctx context.Context) error {
+	if o == nil {
 		return nil
 	}
-	return s.keys.Run(ctx)
+	return o.keys.Run(ctx)
 }
 
 // Operator implements [admin.Operators].
-func (s *Operators) Operator(_ context.Context, token string) (admin.Operator, error) {
-	id, err := s.verifier.Verify(token, time.Now())
+func (o *Operators) Operator(_ context.Context, token string) (admin.Operator, error) {
+	id, err := o.verifier.Verify(token, time.Now())
 	switch {
 	case err != nil && auth.Reason(err) == auth.ReasonExpired:
 		return admin.Operator{}, fmt.Errorf("%w: %w", admin.ErrStaleToken, err)
@@ -80,15 +80,15 @@ func (s *Operators) Operator(_ context.Context, token string) (admin.Operator, e
 	if login.FromLogin(claims) {
 		return admin.Operator{}, errors.New("the ID token of a browser's log-in is no bearer token")
 	}
-	by := s.operator(id, claims)
+	by := o.operator(id, claims)
 	by.Expires = id.Expires
 	return by, nil
 }
 
 // operator returns the operator to whom a verified token belongs.
-func (s *Operators) operator(id *auth.Identity, claims map[string]any) admin.Operator {
+func (o *Operators) operator(id *auth.Identity, claims map[string]any) admin.Operator {
 	by := admin.Operator{Name: id.Subject, Method: admin.MethodOIDC}
-	if name, _ := claims[s.conf.NameClaim].(string); name != "" {
+	if name, _ := claims[o.conf.NameClaim].(string); name != "" {
 		by.Name = name
 	}
 	for _, word := range id.Permissions {

@@ -63,25 +63,25 @@ func newTestUpgrader(t *testing.T, generation int) *Upgrader {
 }
 
 // begin acts as the successor until it is ready.
-func (h *fakeSuccessor) begin() {
-	h.t.Helper()
-	kind, content, err := h.other.receive()
+func (s *fakeSuccessor) begin() {
+	s.t.Helper()
+	kind, content, err := s.other.receive()
 	var hi hello
 	if err != nil || kind != msgHello || json.Unmarshal(content, &hi) != nil || hi.Generation != 3 || hi.PID != os.Getpid() {
-		h.t.Fatalf("%q %s %v", kind, content, err)
+		s.t.Fatalf("%q %s %v", kind, content, err)
 	}
-	h.parts("early=keys ")
+	s.parts("early=keys ")
 }
 
-func (h *fakeSuccessor) parts(want string) {
-	h.t.Helper()
+func (s *fakeSuccessor) parts(want string) {
+	s.t.Helper()
 	got := ""
-	err := h.other.parts(func(name string, content []byte) error {
+	err := s.other.parts(func(name string, content []byte) error {
 		got += name + "=" + string(content) + " "
 		return nil
 	})
 	if err != nil || got != want {
-		h.t.Fatalf("parts %q, %v, want %q", got, err, want)
+		s.t.Fatalf("parts %q, %v, want %q", got, err, want)
 	}
 }
 

@@ -56,13 +56,13 @@ func newAllocationQueries(l *limiter.Limiter, g *member.Membership) *allocationQ
 
 // read asks the node that has the allocation table of k. owner is the id of its limiter, which may differ from
 // that of the member after an upgrade.
-func (b *allocationQueries) read(ctx context.Context, owner uint64, k limiter.Key) (limiter.Allocations, error) {
+func (a *allocationQueries) read(ctx context.Context, owner uint64, k limiter.Key) (limiter.Allocations, error) {
 	h := limiter.Allocations{Authority: "home", Owner: owner}
-	m, ok := memberOf(b.topic.Others(), owner)
+	m, ok := memberOf(a.topic.Others(), owner)
 	if !ok {
 		return h, query.ErrNoAnswer
 	}
-	err := b.ask(ctx, m, askAllocations, k, &h)
+	err := a.ask(ctx, m, askAllocations, k, &h)
 	return h, err
 }
 
@@ -77,15 +77,15 @@ func memberOf(members []cluster.Member, limiter uint64) (cluster.Member, bool) {
 }
 
 // readUsage asks a member for its own usage of k.
-func (b *allocationQueries) readUsage(ctx context.Context, m cluster.Member, k limiter.Key) (limiter.NodeUsage, error) {
+func (a *allocationQueries) readUsage(ctx context.Context, m cluster.Member, k limiter.Key) (limiter.NodeUsage, error) {
 	var own limiter.NodeUsage
-	err := b.ask(ctx, m, askOwnUsage, k, &own)
+	err := a.ask(ctx, m, askOwnUsage, k, &own)
 	return own, err
 }
 
 // ask decodes a member's answer into answer.
-func (b *allocationQueries) ask(ctx context.Context, m cluster.Member, kind byte, k limiter.Key, answer any) error {
-	text, err := b.topic.AskOne(ctx, m, &allocationQuestion{kind, k})
+func (a *allocationQueries) ask(ctx context.Context, m cluster.Member, kind byte, k limiter.Key, answer any) error {
+	text, err := a.topic.AskOne(ctx, m, &allocationQuestion{kind, k})
 	if err != nil {
 		return err
 	}
@@ -93,14 +93,14 @@ func (b *allocationQueries) ask(ctx context.Context, m cluster.Member, kind byte
 }
 
 // local answers another node's question.
-func (b *allocationQueries) local(ctx context.Context, q *allocationQuestion) *json.RawMessage {
+func (a *allocationQueries) local(ctx context.Context, q *allocationQuestion) *json.RawMessage {
 	var answer any
 	var err error
 	switch q.kind {
 	case askAllocations:
-		answer, err = b.limits.Allocations(ctx, q.key)
+		answer, err = a.limits.Allocations(ctx, q.key)
 	case askOwnUsage:
-		answer, err = b.limits.OwnUsage(ctx, q.key)
+		answer, err = a.limits.OwnUsage(ctx, q.key)
 	default:
 		return nil
 	}

@@ -68,14 +68,14 @@ func (l *Logs) All() []admin.LogNode {
 // localLog has the logs of this node. It implements [admin.LogTailer].
 type localLog struct{ nodes *Logs }
 
-func (o localLog) Name() string { return o.nodes.node }
+func (l localLog) Name() string { return l.nodes.node }
 
-func (o localLog) Search(ctx context.Context, q admin.LogQuery) (*admin.LogSlice, error) {
-	return admin.SearchSlice(ctx, o.nodes.source(q.Log), q)
+func (l localLog) Search(ctx context.Context, q admin.LogQuery) (*admin.LogSlice, error) {
+	return admin.SearchSlice(ctx, l.nodes.source(q.Log), q)
 }
 
-func (o localLog) Tail(_ context.Context, q admin.TailQuery) (*admin.TailSlice, error) {
-	return admin.ReadTail(o.nodes.source(q.Log).File, q)
+func (l localLog) Tail(_ context.Context, q admin.TailQuery) (*admin.TailSlice, error) {
+	return admin.ReadTail(l.nodes.source(q.Log).File, q)
 }
 
 // remoteLog has the logs of another node. It implements [admin.LogTailer].
@@ -84,12 +84,12 @@ type remoteLog struct {
 	member cluster.Member
 }
 
-func (o remoteLog) Name() string { return o.member.Name }
+func (l remoteLog) Name() string { return l.member.Name }
 
-func (o remoteLog) Search(ctx context.Context, q admin.LogQuery) (*admin.LogSlice, error) {
-	return o.nodes.search.AskOne(ctx, o.member, &q)
+func (l remoteLog) Search(ctx context.Context, q admin.LogQuery) (*admin.LogSlice, error) {
+	return l.nodes.search.AskOne(ctx, l.member, &q)
 }
 
-func (o remoteLog) Tail(ctx context.Context, q admin.TailQuery) (*admin.TailSlice, error) {
-	return o.nodes.tail.AskOne(ctx, o.member, &q)
+func (l remoteLog) Tail(ctx context.Context, q admin.TailQuery) (*admin.TailSlice, error) {
+	return l.nodes.tail.AskOne(ctx, l.member, &q)
 }

@@ -24,12 +24,12 @@ func (r *Router) MatchPreflight(host, path string, asked *PreflightRequest, h ht
 
 // mayMatch reports whether the route's conditions on headers may hold for the announced request, and whether they
 // certainly do.
-func (a *PreflightRequest) mayMatch(rt *route, h http.Header) (possible, certain bool) {
+func (r *PreflightRequest) mayMatch(rt *route, h http.Header) (possible, certain bool) {
 	certain = true
 	for i := range rt.headers {
 		hm := &rt.headers[i]
 		switch {
-		case a.names(hm.name):
+		case r.names(hm.name):
 			certain = certain && hm.present
 		case needsNoPreflight(hm.name) || len(h[hm.name]) > 0: // or a proxy before the gateway adds it
 			certain = false
@@ -40,8 +40,8 @@ func (a *PreflightRequest) mayMatch(rt *route, h http.Header) (possible, certain
 	return true, certain
 }
 
-func (a *PreflightRequest) names(field string) bool {
-	for _, line := range a.Fields {
+func (r *PreflightRequest) names(field string) bool {
+	for _, line := range r.Fields {
 		for name := range strings.SplitSeq(line, ",") {
 			if textproto.CanonicalMIMEHeaderKey(strings.TrimSpace(name)) == field {
 				return true

@@ -64,18 +64,18 @@ func newHeaderFilter(out *Request) headerFilter {
 	return p
 }
 
-func (p *headerFilter) passes(name string) bool {
-	if p.filter&nameBit(name) == 0 {
+func (f *headerFilter) passes(name string) bool {
+	if f.filter&nameBit(name) == 0 {
 		return true
 	}
-	if p.nominated != nil && h1.HasToken(p.nominated, name) {
+	if f.nominated != nil && h1.HasToken(f.nominated, name) {
 		return false
 	}
-	if name = hyphened(name); isHop(name) || p.out.Drop.Has(name) {
+	if name = hyphened(name); isHop(name) || f.out.Drop.Has(name) {
 		return false
 	}
-	for i := range p.out.Set {
-		if p.out.Set[i].Name == name {
+	for i := range f.out.Set {
+		if f.out.Set[i].Name == name {
 			return false
 		}
 	}

@@ -224,9 +224,9 @@ type response struct {
 	retryAfter time.Duration // Retry-After
 }
 
-func (a *response) err() error {
-	text := bytes.TrimSpace(a.body[:min(len(a.body), 200)])
-	return fmt.Errorf("the receiver answers %d: %s%s", a.status, text, a.hint)
+func (r *response) err() error {
+	text := bytes.TrimSpace(r.body[:min(len(r.body), 200)])
+	return fmt.Errorf("the receiver answers %d: %s%s", r.status, text, r.hint)
 }
 
 // maxAnswer bounds how much of an answer is read, in bytes. Elasticsearch's has some hundred bytes for each

@@ -22,9 +22,9 @@ func levelFor(d time.Duration) int {
 // rings is one series: a ring for each level.
 type rings [len(levels)]ring
 
-func (l *rings) add(t int64, p *Point) {
-	for i := range l {
-		l[i].add(i, t, p)
+func (r *rings) add(t int64, p *Point) {
+	for i := range r {
+		r[i].add(i, t, p)
 	}
 }
 

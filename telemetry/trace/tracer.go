@@ -115,16 +115,16 @@ func knownMethod(method string) (attribute, name string) {
 	return "_OTHER", "HTTP"
 }
 
-func (e *spans) method(method string) {
+func (s *spans) method(method string) {
 	known, _ := knownMethod(method)
-	e.text("http.request.method", known)
+	s.text("http.request.method", known)
 	if known != method {
-		e.text("http.request.method_original", method)
+		s.text("http.request.method_original", method)
 	}
 }
 
 // address writes the host and the port of a URL.
-func (e *spans) address(u *url.URL) {
+func (s *spans) address(u *url.URL) {
 	if u.Host == "" {
 		return
 	}
@@ -134,134 +134,134 @@ func (e *spans) address(u *url.URL) {
 			port = 443
 		}
 	}
-	e.text("server.address", redacted(e.red, u.Hostname()))
-	e.number("server.port", port)
+	s.text("server.address", redacted(s.red, u.Hostname()))
+	s.number("server.port", port)
 }
 
-func (e *spans) server(r *telemetry.Record, j *Request, parent telemetry.SpanID) {
+func (s *spans) server(r *telemetry.Record, j *Request, parent telemetry.SpanID) {
 	_, name := knownMethod(r.Method)
 	if r.Route != "" {
 		name += " " + r.Route
 	}
-	e.open(name, kindServer, r.SpanID, parent, r.Time, r.Time.Add(r.Duration))
-	e.method(r.Method)
-	e.text("url.scheme", j.Scheme)
-	e.text("url.path", e.path(r.Path))
-	e.text("http.route", r.Route)
-	e.address(&url.URL{Scheme: j.Scheme, Host: r.Host})
-	e.text("network.protocol.name", "http")
-	e.text("network.protocol.version", strings.Replace(strings.TrimPrefix(r.Protocol, "HTTP/"), "2.0", "2", 1))
+	s.open(name, kindServer, r.SpanID, parent, r.Time, r.Time.Add(r.Duration))
+	s.method(r.Method)
+	s.text("url.scheme", j.Scheme)
+	s.text("url.path", s.path(r.Path))
+	s.text("http.route", r.Route)
+	s.address(&url.URL{Scheme: j.Scheme, Host: r.Host})
+	s.text("network.protocol.name", "http")
+	s.text("network.protocol.version", strings.Replace(strings.TrimPrefix(r.Protocol, "HTTP/"), "2.0", "2", 1))
 	if r.Status >= 500 {
-		e.text("error.type", strconv.Itoa(r.Status))
+		s.text("error.type", strconv.Itoa(r.Status))
 	}
 	if r.Client.IsValid() {
-		e.text("client.address", r.Client.String())
+		s.text("client.address", r.Client.String())
 	}
-	e.text("user_agent.original", redacted(e.red, r.UserAgent))
-	e.number("http.response.status_code", int64(r.Status))
-	e.number("http.request.body.size", r.BytesIn)
-	e.number("http.response.body.size", r.BytesOut)
-	e.text("sluice.request_id", r.RequestID)
-	e.text("sluice.origin", r.Origin)
-	e.text("sluice.service", r.Service)
-	e.text("sluice.tenant", r.Tenant)
-	e.text("sluice.tier", r.Tier)
-	e.text("sluice.auth", r.Auth)
+	s.text("user_agent.original", redacted(s.red, r.UserAgent))
+	s.number("http.response.status_code", int64(r.Status))
+	s.number("http.request.body.size", r.BytesIn)
+	s.number("http.response.body.size", r.BytesOut)
+	s.text("sluice.request_id", r.RequestID)
+	s.text("sluice.origin", r.Origin)
+	s.text("sluice.service", r.Service)
+	s.text("sluice.tenant", r.Tenant)
+	s.text("sluice.tier", r.Tier)
+	s.text("sluice.auth", r.Auth)
 	if r.Limit != "" {
-		e.text("sluice.limit", r.Limit)
-		e.text("sluice.limit_result", r.LimitResult)
-		e.text("sluice.zone", r.Zone)
-		e.number("sluice.remaining", r.Remaining)
+		s.text("sluice.limit", r.Limit)
+		s.text("sluice.limit_result", r.LimitResult)
+		s.text("sluice.zone", r.Zone)
+		s.number("sluice.remaining", r.Remaining)
 	}
 	if r.WAF != nil {
-		e.text("sluice.waf", r.WAF.Action)
+		s.text("sluice.waf", r.WAF.Action)
 	}
 	if r.WAFResponse != nil {
-		e.text("sluice.waf_response", r.WAFResponse.Action)
+		s.text("sluice.waf_response", r.WAFResponse.Action)
 	}
-	e.close(r.Status >= 500, redacted(e.red, r.Error))
+	s.close(r.Status >= 500, redacted(s.red, r.Error))
 }
 
-func (e *spans) path(path string) string {
-	if e.red == nil {
+func (s *spans) path(path string) string {
+	if s.red == nil {
 		return path
 	}
-	return string(e.red.Path(nil, []byte(path)))
+	return string(s.red.Path(nil, []byte(path)))
 }
 
-func (e *spans) try(r *telemetry.Record, j *Request, before int) {
+func (s *spans) try(r *telemetry.Record, j *Request, before int) {
 	t := &j.Tries[before]
 	id := t.Span
 	if id.IsZero() { // the route writes the trace fields itself
 		id = newSpan()
 	}
-	e.open("upstream", kindClient, id, r.SpanID, r.Time.Add(t.Start), r.Time.Add(t.Start+t.Duration))
-	e.method(cmp.Or(t.Method, r.Method))
-	e.text("url.path", e.path(t.Path))
+	s.open("upstream", kindClient, id, r.SpanID, r.Time.Add(t.Start), r.Time.Add(t.Start+t.Duration))
+	s.method(cmp.Or(t.Method, r.Method))
+	s.text("url.path", s.path(t.Path))
 	if u, err := url.Parse(t.Upstream); err == nil {
-		e.text("url.full", strings.TrimRight(t.Upstream, "/")+e.path(j.SentPath))
-		e.address(u)
+		s.text("url.full", strings.TrimRight(t.Upstream, "/")+s.path(j.SentPath))
+		s.address(u)
 	}
 	if t.Error != "" {
-		e.text("error.type", cmp.Or(t.Kind, "_OTHER"))
+		s.text("error.type", cmp.Or(t.Kind, "_OTHER"))
 	} else if t.Status >= 400 {
-		e.text("error.type", strconv.Itoa(t.Status))
+		s.text("error.type", strconv.Itoa(t.Status))
 	}
-	e.text("sluice.service", r.Service)
+	s.text("sluice.service", r.Service)
 	if t.Status > 0 {
-		e.number("http.response.status_code", int64(t.Status))
+		s.number("http.response.status_code", int64(t.Status))
 	}
 	if before > 0 {
-		e.number("http.request.resend_count", int64(before))
+		s.number("http.request.resend_count", int64(before))
 	}
-	e.close(t.Error != "" || t.Status >= 400, redacted(e.red, t.Error))
+	s.close(t.Error != "" || t.Status >= 400, redacted(s.red, t.Error))
 }
 
-func (e *spans) open(name string, kind int64, id, parent telemetry.SpanID, begin, end time.Time) {
-	if len(e.b) > 0 {
-		e.b = append(e.b, ',')
+func (s *spans) open(name string, kind int64, id, parent telemetry.SpanID, begin, end time.Time) {
+	if len(s.b) > 0 {
+		s.b = append(s.b, ',')
 	}
-	e.b = hex.AppendEncode(append(e.b, `{"traceId":"`...), e.trace[:])
-	e.b = hex.AppendEncode(append(e.b, `","spanId":"`...), id[:])
+	s.b = hex.AppendEncode(append(s.b, `{"traceId":"`...), s.trace[:])
+	s.b = hex.AppendEncode(append(s.b, `","spanId":"`...), id[:])
 	if !parent.IsZero() {
-		e.b = hex.AppendEncode(append(e.b, `","parentSpanId":"`...), parent[:])
+		s.b = hex.AppendEncode(append(s.b, `","parentSpanId":"`...), parent[:])
 	}
-	e.b = telemetry.AppendText(append(e.b, `","name":"`...), name, 256)
-	e.b = strconv.AppendInt(append(e.b, `","kind":`...), kind, 10)
-	e.b = strconv.AppendInt(append(e.b, `,"startTimeUnixNano":"`...), begin.UnixNano(), 10)
-	e.b = strconv.AppendInt(append(e.b, `","endTimeUnixNano":"`...), end.UnixNano(), 10)
-	e.b = append(e.b, `","attributes":[`...)
-	e.first = true
+	s.b = telemetry.AppendText(append(s.b, `","name":"`...), name, 256)
+	s.b = strconv.AppendInt(append(s.b, `","kind":`...), kind, 10)
+	s.b = strconv.AppendInt(append(s.b, `,"startTimeUnixNano":"`...), begin.UnixNano(), 10)
+	s.b = strconv.AppendInt(append(s.b, `","endTimeUnixNano":"`...), end.UnixNano(), 10)
+	s.b = append(s.b, `","attributes":[`...)
+	s.first = true
 }
 
-func (e *spans) key(name string) {
-	if !e.first {
-		e.b = append(e.b, ',')
+func (s *spans) key(name string) {
+	if !s.first {
+		s.b = append(s.b, ',')
 	}
-	e.first = false
-	e.b = append(append(append(e.b, `{"key":"`...), name...), `","value":{`...)
+	s.first = false
+	s.b = append(append(append(s.b, `{"key":"`...), name...), `","value":{`...)
 }
 
-func (e *spans) text(name, value string) {
+func (s *spans) text(name, value string) {
 	if value != "" {
-		e.key(name)
-		e.b = append(telemetry.AppendText(append(e.b, `"stringValue":"`...), value, 1024), `"}}`...)
+		s.key(name)
+		s.b = append(telemetry.AppendText(append(s.b, `"stringValue":"`...), value, 1024), `"}}`...)
 	}
 }
 
-func (e *spans) number(name string, value int64) {
-	e.key(name)
-	e.b = append(strconv.AppendInt(append(e.b, `"intValue":"`...), value, 10), `"}}`...)
+func (s *spans) number(name string, value int64) {
+	s.key(name)
+	s.b = append(strconv.AppendInt(append(s.b, `"intValue":"`...), value, 10), `"}}`...)
 }
 
-func (e *spans) close(failed bool, why string) {
-	e.b = append(e.b, ']')
+func (s *spans) close(failed bool, why string) {
+	s.b = append(s.b, ']')
 	if failed {
-		e.b = strconv.AppendInt(append(e.b, `,"status":{"code":`...), statusError, 10)
+		s.b = strconv.AppendInt(append(s.b, `,"status":{"code":`...), statusError, 10)
 		if why != "" {
-			e.b = append(telemetry.AppendText(append(e.b, `,"message":"`...), why, 512), '"')
+			s.b = append(telemetry.AppendText(append(s.b, `,"message":"`...), why, 512), '"')
 		}
-		e.b = append(e.b, '}')
+		s.b = append(s.b, '}')
 	}
-	e.b = append(e.b, '}')
+	s.b = append(s.b, '}')
 }

@@ -20,8 +20,8 @@ type aspects map[string]string
 // maxBufferedBody is the size of the request bodies that sluice reads whole, as the manual says.
 const maxBufferedBody = 32 << 10
 
-func (x *exchange) hasSmallBody() bool {
-	return x.request.framing == sized && x.request.length() <= maxBufferedBody && !slices.Contains(x.interim, 100)
+func (e *exchange) hasSmallBody() bool {
+	return e.request.framing == sized && e.request.length() <= maxBufferedBody && !slices.Contains(e.interim, 100)
 }
 
 const timing = "time of the parts"

@@ -101,7 +101,7 @@ func (s step) String() string {
 	return fmt.Sprintf("%s of the %s", s.action, [...]string{"client", "service"}[s.by])
 }
 
-func (x *exchange) message(of side) *message { return [...]*message{&x.request, &x.answer}[of] }
+func (e *exchange) message(of side) *message { return [...]*message{&e.request, &e.answer}[of] }
 
 func (m *message) length() (n int) {
 	for _, p := range m.parts {
@@ -122,16 +122,16 @@ func valuesOf(fields []field, name string) (values []string) {
 }
 
 // hasBody reports whether body bytes of this side are on the wire.
-func (x *exchange) hasBody(of side) bool {
-	return x.message(of).framing != noBody && (of == client || x.method != "HEAD" && x.status != 304)
+func (e *exchange) hasBody(of side) bool {
+	return e.message(of).framing != noBody && (of == client || e.method != "HEAD" && e.status != 304)
 }
 
 // bodySteps returns the parts of a side's body, and its end.
-func (x *exchange) bodySteps(by side) (parts, end []step) {
-	if !x.hasBody(by) {
+func (e *exchange) bodySteps(by side) (parts, end []step) {
+	if !e.hasBody(by) {
 		return nil, nil
 	}
-	m, offset := x.message(by), 0
+	m, offset := e.message(by), 0
 	for _, p := range m.parts {
 		parts = append(parts, step{by, sendPart, p.pace, p.size, offset})
 		offset += p.size
@@ -140,11 +140,11 @@ func (x *exchange) bodySteps(by side) (parts, end []step) {
 }
 
 // steps returns the steps of both sides in their order.
-func (x *exchange) steps() []step {
-	up, upEnd := x.bodySteps(client)
-	down, downEnd := x.bodySteps(service)
+func (e *exchange) steps() []step {
+	up, upEnd := e.bodySteps(client)
+	down, downEnd := e.bodySteps(service)
 	ask, answer := []step{{by: client, action: sendHead, pace: apart}}, []step(nil)
-	for _, status := range x.interim {
+	for _, status := range e.interim {
 		s := step{by: service, action: sendInterim, pace: apart, n: status}
 		if status == 100 {
 			ask = append(ask, s)
@@ -157,7 +157,7 @@ func (x *exchange) steps() []step {
 	if len(answer) > 1 {
 		answer[len(answer)-1].pace = late
 	}
-	switch x.shape {
+	switch e.shape {
 	case bothWays, upgrade:
 		all := slices.Concat(ask, lateFirst(answer))
 		for i := range max(len(up), len(down)) {
@@ -188,29 +188,29 @@ func lateFirst(steps []step) []step {
 }
 
 // content returns the bytes of a part. In a WebSocket it is one frame, and in a call of gRPC one message.
-func (x *exchange) content(s step) []byte {
+func (e *exchange) content(s step) []byte {
 	b := make([]byte, s.n)
 	for i := range b {
 		b[i] = "some words, and "[(s.offset+i)%16] + byte((s.offset+i)/4099%2)
 	}
 	switch {
-	case x.shape == upgrade && s.by == client:
+	case e.shape == upgrade && s.by == client:
 		copy(b, []byte{0x82, 0x80 | byte(s.n-6)})
-	case x.shape == upgrade:
+	case e.shape == upgrade:
 		copy(b, []byte{0x82, byte(s.n - 2)})
-	case x.isCall():
+	case e.isCall():
 		copy(b, []byte{0, 0, byte((s.n - 5) >> 16), byte((s.n - 5) >> 8), byte(s.n - 5)})
 	}
 	return b
 }
 
-func (x *exchange) isCall() bool { return x.request.get("Content-Type") == "application/grpc" }
+func (e *exchange) isCall() bool { return e.request.get("Content-Type") == "application/grpc" }
 
-func (x *exchange) String() string {
+func (e *exchange) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "client of HTTP/%d, service of HTTP/%d, default settings: %v; %s\n", x.client, x.service, x.defaults, x.shape)
-	for of, start := range []string{fmt.Sprintf("%s %q", x.method, x.target), fmt.Sprintf("%v %d %q", x.interim, x.status, x.reason)} {
-		m := x.message(side(of))
+	fmt.Fprintf(&b, "client of HTTP/%d, service of HTTP/%d, default settings: %v; %s\n", e.client, e.service, e.defaults, e.shape)
+	for of, start := range []string{fmt.Sprintf("%s %q", e.method, e.target), fmt.Sprintf("%v %d %q", e.interim, e.status, e.reason)} {
+		m := e.message(side(of))
 		fmt.Fprintf(&b, "  %s\n", start)
 		for _, f := range m.fields {
 			fmt.Fprintf(&b, "    %s: %.80q\n", f.name, f.value)
@@ -220,20 +220,20 @@ func (x *exchange) String() string {
 		}
 		b.WriteString("\n")
 	}
-	if x.again {
+	if e.again {
 		b.WriteString("  then another request\n")
 	}
 	return b.String()
 }
 
-// simpler returns the exchanges that have one thing less than x.
-func (x *exchange) simpler() (list []*exchange) {
+// simpler returns the exchanges that have one thing less than e.
+func (e *exchange) simpler() (list []*exchange) {
 	try := func(change func(y *exchange)) {
-		y := *x
+		y := *e
 		for _, m := range []*message{&y.request, &y.answer} {
 			m.fields, m.parts = slices.Clone(m.fields), slices.Clone(m.parts)
 		}
-		if change(&y); y.String() != x.String() && (y.shape == inTurn || !y.hasSmallBody()) {
+		if change(&y); y.String() != e.String() && (y.shape == inTurn || !y.hasSmallBody()) {
 			list = append(list, &y)
 		}
 	}
@@ -244,22 +244,22 @@ func (x *exchange) simpler() (list []*exchange) {
 	try(func(y *exchange) {
 		y.interim = slices.DeleteFunc(slices.Clone(y.interim), func(s int) bool { return s != 100 })
 	})
-	if x.shape == bothWays {
+	if e.shape == bothWays {
 		try(func(y *exchange) { y.shape = inTurn })
 	}
 	for _, of := range []side{client, service} {
-		m := x.message(of)
+		m := e.message(of)
 		try(func(y *exchange) { y.message(of).fields = slices.DeleteFunc(y.message(of).fields, isOptional) })
 		for i, f := range m.fields {
 			if isOptional(f) {
 				try(func(y *exchange) { y.message(of).fields = slices.Delete(y.message(of).fields, i, i+1) })
 			}
 		}
-		if m.get("Trailer") == "" && !x.isCall() {
+		if m.get("Trailer") == "" && !e.isCall() {
 			try(func(y *exchange) { y.message(of).trailer = nil })
 		}
 		for i, p := range m.parts {
-			if len(m.parts) > 2 || len(m.parts) > 1 && x.shape == inTurn {
+			if len(m.parts) > 2 || len(m.parts) > 1 && e.shape == inTurn {
 				try(func(y *exchange) { y.message(of).parts = slices.Delete(y.message(of).parts, i, i+1) })
 			}
 			try(func(y *exchange) { y.message(of).parts[i].size = min(p.size, smallPart) })

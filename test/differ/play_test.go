@@ -199,11 +199,11 @@ func (r *run) perform(by side, to sender, id string) {
 const runField = "X-Run"
 
 // head returns the head that a side sends.
-func (x *exchange) head(by side, id string) head {
-	m := x.message(by)
-	h := head{status: x.status, reason: x.reason, fields: slices.Clone(m.fields), framing: m.framing}
+func (e *exchange) head(by side, id string) head {
+	m := e.message(by)
+	h := head{status: e.status, reason: e.reason, fields: slices.Clone(m.fields), framing: m.framing}
 	if by == client {
-		h = head{method: x.method, target: x.target, host: hostOf(x.service), fields: append(h.fields, field{runField, id}), framing: m.framing}
+		h = head{method: e.method, target: e.target, host: hostOf(e.service), fields: append(h.fields, field{runField, id}), framing: m.framing}
 	}
 	if m.framing == sized {
 		h.fields = append(h.fields, field{"Content-Length", strconv.Itoa(m.length())})

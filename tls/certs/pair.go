@@ -66,32 +66,32 @@ func readFile(what, path string, most int64) ([]byte, error) {
 	return b, nil
 }
 
-func (c *filePair) sum() (s [sha256.Size]byte) {
+func (p *filePair) sum() (s [sha256.Size]byte) {
 	h := sha256.New()
-	fmt.Fprintf(h, "%d\n", len(c.cert))
-	h.Write(c.cert)
-	h.Write(c.key)
+	fmt.Fprintf(h, "%d\n", len(p.cert))
+	h.Write(p.cert)
+	h.Write(p.key)
 	return [sha256.Size]byte(h.Sum(nil))
 }
 
 // parse returns the certificate in the two files, or an error that says which file is wrong and why. Errors
 // never contain any part of a key.
-func (c *filePair) parse() (*tls.Certificate, error) {
-	chain, err := parseChain(c.files.Cert, c.cert)
+func (p *filePair) parse() (*tls.Certificate, error) {
+	chain, err := parseChain(p.files.Cert, p.cert)
 	if err != nil {
 		return nil, err
 	}
-	key, err := parseKey(c.files.Key, c.key)
+	key, err := parseKey(p.files.Key, p.key)
 	if err != nil {
 		return nil, err
 	}
 	public, ok := key.Public().(interface{ Equal(crypto.PublicKey) bool })
 	if !ok {
-		return nil, fmt.Errorf("key: %s is of a kind that TLS has no use for: %T", c.files.Key, key)
+		return nil, fmt.Errorf("key: %s is of a kind that TLS has no use for: %T", p.files.Key, key)
 	}
 	own := slices.IndexFunc(chain, func(x *x509.Certificate) bool { return public.Equal(x.PublicKey) })
 	if own < 0 {
-		return nil, fmt.Errorf("key: %s does not match the certificate %s", c.files.Key, c.files.Cert)
+		return nil, fmt.Errorf("key: %s does not match the certificate %s", p.files.Key, p.files.Cert)
 	}
 	chain = sortChain(chain, own)
 	cert := &tls.Certificate{PrivateKey: key, Leaf: chain[0]}

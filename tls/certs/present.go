@@ -19,14 +19,14 @@ type ownSessions struct {
 	store *Store
 }
 
-func (c ownSessions) key(server string) string {
-	return string(c.store.set.Load().fallback[0].Leaf.Signature) + server
+func (s ownSessions) key(server string) string {
+	return string(s.store.set.Load().fallback[0].Leaf.Signature) + server
 }
 
-func (c ownSessions) Get(server string) (*tls.ClientSessionState, bool) {
-	return c.ClientSessionCache.Get(c.key(server))
+func (s ownSessions) Get(server string) (*tls.ClientSessionState, bool) {
+	return s.ClientSessionCache.Get(s.key(server))
 }
 
-func (c ownSessions) Put(server string, state *tls.ClientSessionState) {
-	c.ClientSessionCache.Put(c.key(server), state)
+func (s ownSessions) Put(server string, state *tls.ClientSessionState) {
+	s.ClientSessionCache.Put(s.key(server), state)
 }

@@ -18,21 +18,21 @@ type fakeStore struct {
 	full     bool
 }
 
-func (m *fakeStore) Set(kind, key string, value []byte, expires time.Time) error {
-	if m.full {
+func (s *fakeStore) Set(kind, key string, value []byte, expires time.Time) error {
+	if s.full {
 		return errors.New("full")
 	}
 	f := StoredEntry{Kind: kind, Key: key, Value: value, Expires: expires}
-	m.entries[[2]string{kind, key}] = f
-	m.registry.Apply([]StoredEntry{f})
+	s.entries[[2]string{kind, key}] = f
+	s.registry.Apply([]StoredEntry{f})
 	return nil
 }
 
-func (m *fakeStore) Delete(kind, key string) error {
-	f, ok := m.entries[[2]string{kind, key}]
+func (s *fakeStore) Delete(kind, key string) error {
+	f, ok := s.entries[[2]string{kind, key}]
 	if ok {
 		f.Gone = true
-		m.registry.Apply([]StoredEntry{f})
+		s.registry.Apply([]StoredEntry{f})
 	}
 	return nil
 }

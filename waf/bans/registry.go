@@ -49,13 +49,13 @@ func NewRegistry(store ReplicatedStore, log *slog.Logger) *Registry {
 // Subscribe registers f, which is called for every entry that is added or changed, and with gone for every
 // entry that ends, on this node or another. Calls come one at a time, in order, and f must not block.
 // Subscribe must be called before the first Apply.
-func (b *Registry) Subscribe(f func(e *Entry, gone bool)) {
+func (r *Registry) Subscribe(f func(e *Entry, gone bool)) {
 	var all []func(*Entry, bool)
-	if old := b.subscribers.Load(); old != nil {
+	if old := r.subscribers.Load(); old != nil {
 		all = append(all, *old...)
 	}
 	all = append(all, f)
-	b.subscribers.Store(&all)
+	r.subscribers.Store(&all)
 }
 
 func listOf(kind string) (List, bool) {
@@ -68,14 +68,14 @@ func listOf(kind string) (List, bool) {
 }
 
 // Apply takes stored entries that have changed. The store's watcher calls it.
-func (b *Registry) Apply(changes []StoredEntry) {
+func (r *Registry) Apply(changes []StoredEntry) {
 	type change struct {
 		e    *Entry
 		gone bool
 	}
 	var updates []change
-	b.mu.Lock()
-	next := *b.current.Load()
+	r.mu.Lock()
+	next := *r.current.Load()
 	for _, f := range changes {
 		l, ok := listOf(f.Kind)
 		if !ok {
@@ -91,7 +91,7 @@ func (b *Registry) Apply(changes []StoredEntry) {
 			if e = next[l].find(t); e != nil {
 				next[l] = next[l].without(t)
 				if next[Banned].find(t) == nil && next[Detected].find(t) == nil && next[Allowed].find(t) == nil && next[RecentlyBanned].find(t) == nil {
-					delete(b.hits, t)
+					delete(r.hits, t)
 				}
 				updates = append(updates, change{e, true})
 			}
@@ -101,19 +101,19 @@ func (b *Registry) Apply(changes []StoredEntry) {
 			err = fmt.Errorf("too many patterns")
 		}
 		if err != nil {
-			b.warn.Warn(b.log, "a ban from another node cannot be read and does not apply here", slog.String("key", f.Key), slog.Any(telemetry.KeyError, err))
+			r.warn.Warn(r.log, "a ban from another node cannot be read and does not apply here", slog.String("key", f.Key), slog.Any(telemetry.KeyError, err))
 			continue
 		}
-		if e.hits = b.hits[e.Target]; e.hits == nil {
+		if e.hits = r.hits[e.Target]; e.hits == nil {
 			e.hits = new(Hits)
-			b.hits[e.Target] = e.hits
+			r.hits[e.Target] = e.hits
 		}
 		next[l] = next[l].with(e)
 		updates = append(updates, change{e, false})
 	}
-	b.current.Store(&next)
-	b.mu.Unlock()
-	if fs := b.subscribers.Load(); fs != nil {
+	r.current.Store(&next)
+	r.mu.Unlock()
+	if fs := r.subscribers.Load(); fs != nil {
 		for _, c := range updates {
 			for _, f := range *fs {
 				f(c.e, c.gone)
@@ -137,12 +137,12 @@ func (s *Set) compared(k Kind) int {
 var ErrFull = errors.New("the list is full")
 
 // Check returns the entry that Add would write, or what is wrong with e.
-func (b *Registry) Check(e Entry) (Entry, error) {
-	now := b.now()
+func (r *Registry) Check(e Entry) (Entry, error) {
+	now := r.now()
 	if err := e.check(now); err != nil {
 		return e, err
 	}
-	if b.Find(e.List, e.Target) == nil && b.current.Load()[e.List].compared(e.Kind) >= maxPatterns {
+	if r.Find(e.List, e.Target) == nil && r.current.Load()[e.List].compared(e.Kind) >= maxPatterns {
 		return e, fmt.Errorf("%w: it holds %d patterns of kind %s, and every request is compared with each", ErrFull, maxPatterns, e.Kind)
 	}
 	e.Since = now.UTC().Truncate(time.Second)
@@ -153,39 +153,39 @@ func (b *Registry) Check(e Entry) (Entry, error) {
 
 // Add writes e. It replaces the entry that the list has for the same target. The errors are [BadEntry],
 // [ErrFull] and the store's.
-func (b *Registry) Add(e Entry) (Entry, error) {
-	e, err := b.Check(e)
+func (r *Registry) Add(e Entry) (Entry, error) {
+	e, err := r.Check(e)
 	if err != nil {
 		return e, err
 	}
-	if err := b.store.Set(e.List.StoreKind(), e.Target.key(), e.encode(), e.Until); err != nil {
+	if err := r.store.Set(e.List.StoreKind(), e.Target.key(), e.encode(), e.Until); err != nil {
 		return e, fmt.Errorf("keep %s: %w", e.Target, err)
 	}
 	return e, nil
 }
 
 // Remove removes t from the list l, and reports whether it was there.
-func (b *Registry) Remove(l List, t Target) (was bool, err error) {
-	was = b.Find(l, t) != nil
-	if err := b.store.Delete(l.StoreKind(), t.key()); err != nil {
+func (r *Registry) Remove(l List, t Target) (was bool, err error) {
+	was = r.Find(l, t) != nil
+	if err := r.store.Delete(l.StoreKind(), t.key()); err != nil {
 		return was, fmt.Errorf("remove %s: %w", t, err)
 	}
 	return was, nil
 }
 
 // Find returns the list's entry for exactly that target, or nil.
-func (b *Registry) Find(l List, t Target) *Entry {
-	e := b.current.Load()[l].find(t)
-	if e == nil || !e.live(b.now().UnixNano()) {
+func (r *Registry) Find(l List, t Target) *Entry {
+	e := r.current.Load()[l].find(t)
+	if e == nil || !e.live(r.now().UnixNano()) {
 		return nil
 	}
 	return e
 }
 
 // Entries returns the entries of a list, sorted by kind and value.
-func (b *Registry) Entries(l List) []*Entry {
-	now := b.now().UnixNano()
-	all := b.current.Load()[l].Entries()
+func (r *Registry) Entries(l List) []*Entry {
+	now := r.now().UnixNano()
+	all := r.current.Load()[l].Entries()
 	kept := all[:0]
 	for _, e := range all {
 		if e.live(now) {
@@ -197,11 +197,11 @@ func (b *Registry) Entries(l List) []*Entry {
 
 // Hits returns to how many requests on this node each target's entries applied, without the zeros. The
 // context is for implementations that ask other nodes, too.
-func (b *Registry) Hits(context.Context) map[string]uint64 {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (r *Registry) Hits(context.Context) map[string]uint64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	hits := map[string]uint64{}
-	for t, h := range b.hits {
+	for t, h := range r.hits {
 		if n := h.count.Load(); n > 0 {
 			hits[t.String()] = n
 		}

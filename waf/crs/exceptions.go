@@ -104,28 +104,28 @@ var arguments = []variables.RuleVariable{
 }
 
 // rule reports whether a rule, by index, is disabled everywhere.
-func (x *Exceptions) rule(index int) bool { return x != nil && x.everywhere[index] }
+func (e *Exceptions) rule(index int) bool { return e != nil && e.everywhere[index] }
 
 // narrows reports whether a rule is disabled for a part of the request other than an argument.
-func (x *Exceptions) narrows(index int) bool { return x != nil && x.somewhere[index] }
+func (e *Exceptions) narrows(index int) bool { return e != nil && e.somewhere[index] }
 
 // of returns the rules that are disabled for an argument.
-func (x *Exceptions) of(argument string) []bool {
-	if x == nil {
+func (e *Exceptions) of(argument string) []bool {
+	if e == nil {
 		return nil
 	}
-	if rules := x.byArgument[argument]; rules != nil || !x.wildcards {
+	if rules := e.byArgument[argument]; rules != nil || !e.wildcards {
 		return rules
 	}
-	return x.byArgument[withWildcards(argument)]
+	return e.byArgument[withWildcards(argument)]
 }
 
 // apply excludes the parts from the engine's rules, as ctl:ruleRemoveTargetById does.
-func (x *Exceptions) apply(tx state) {
-	if x == nil {
+func (e *Exceptions) apply(tx state) {
+	if e == nil {
 		return
 	}
-	for _, t := range x.targets {
+	for _, t := range e.targets {
 		for _, v := range t.in {
 			tx.RemoveRuleTargetByID(t.rule, v, t.key, t.keys)
 		}

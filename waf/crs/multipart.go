@@ -221,8 +221,8 @@ func (p *parsed) appendFileNames(out []pair) []pair {
 }
 
 // possibleFileNames returns what services may take for the file name of a doubtful part.
-func (t *part) possibleFileNames() (names []string) {
-	for _, line := range t.head {
+func (p *part) possibleFileNames() (names []string) {
+	for _, line := range p.head {
 		if value, is := strings.CutPrefix(line, "Content-Disposition: "); is {
 			for _, m := range fileNameParameter.FindAllStringSubmatch(value, 4) {
 				names = append(names, strings.ReplaceAll(m[1], `\"`, `"`)+unescapePath(m[2]))

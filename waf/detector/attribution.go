@@ -55,8 +55,8 @@ type outcomes struct {
 }
 
 // record stores the outcome of one request. It writes once a second, or when the outcome changes.
-func (s *outcomes) record(caller uint64, second uint32, fault bool) {
-	at, now := &s.last[caller%uint64(len(s.last))], second<<1
+func (o *outcomes) record(caller uint64, second uint32, fault bool) {
+	at, now := &o.last[caller%uint64(len(o.last))], second<<1
 	if fault {
 		now |= 1
 	}
@@ -66,10 +66,10 @@ func (s *outcomes) record(caller uint64, second uint32, fault bool) {
 }
 
 // others counts the other callers by their last answers, as far as these came after the given second.
-func (s *outcomes) others(caller uint64, after uint32) (well, failing int) {
-	for i := range s.last {
-		switch last := s.last[i].Load(); {
-		case last>>1 <= after || i == int(caller%uint64(len(s.last))):
+func (o *outcomes) others(caller uint64, after uint32) (well, failing int) {
+	for i := range o.last {
+		switch last := o.last[i].Load(); {
+		case last>>1 <= after || i == int(caller%uint64(len(o.last))):
 		case last&1 == 0:
 			well++
 		default:
@@ -134,8 +134,8 @@ func packCaller(address, credential uint64, minute uint32) uint64 {
 }
 
 // record stores a good answer. It writes once a minute for each caller.
-func (r *knownCallers) record(address, credential uint64, minute uint32) {
-	line, now := &r.slots[address%uint64(len(r.slots))], packCaller(address, credential, minute)
+func (c *knownCallers) record(address, credential uint64, minute uint32) {
+	line, now := &c.slots[address%uint64(len(c.slots))], packCaller(address, credential, minute)
 	oldest, age := 0, uint32(1<<32-1)
 	for i := range line {
 		was := line[i].Load()
@@ -154,8 +154,8 @@ func (r *knownCallers) record(address, credential uint64, minute uint32) {
 
 // lookup returns whether anybody at the address has got a good answer since the given minute, and how many
 // credentials other than the given one have.
-func (r *knownCallers) lookup(address, but uint64, since uint32) (known bool, others int) {
-	line := &r.slots[address%uint64(len(r.slots))]
+func (c *knownCallers) lookup(address, but uint64, since uint32) (known bool, others int) {
+	line := &c.slots[address%uint64(len(c.slots))]
 	except := packCaller(address, but, 0) >> 32
 	for i := range line {
 		was := line[i].Load()
@@ -179,8 +179,8 @@ type attribution struct {
 }
 
 // second returns the detector's time. It begins well above 0, which means never.
-func (b *attribution) second(nowNS int64) uint32 {
-	return uint32(max(nowNS/int64(time.Second)-b.began, 1))
+func (a *attribution) second(nowNS int64) uint32 {
+	return uint32(max(nowNS/int64(time.Second)-a.began, 1))
 }
 
 // minuteBefore returns the minute that was the given time before a second.
@@ -205,8 +205,8 @@ func (d *Detector) sourceOf(o *Observation, by *[len(surgeKinds)]uint64) faultSo
 
 // recordOutcome stores how a request ended, to judge other callers by. A failure counts only when its caller has
 // had a good answer before. Otherwise an attack from many addresses would look like a broken service.
-func (b *attribution) recordOutcome(o *Observation, s *faultSource) {
-	fault, second := o.Signals != 0 || o.Failed, b.second(o.Time.UnixNano())
+func (a *attribution) recordOutcome(o *Observation, s *faultSource) {
+	fault, second := o.Signals != 0 || o.Failed, a.second(o.Time.UnixNano())
 	who := s.credential
 	if who == 0 {
 		who = s.address
@@ -215,19 +215,19 @@ func (b *attribution) recordOutcome(o *Observation, s *faultSource) {
 	case who == 0 || !fault && !o.Good:
 		return
 	case !fault:
-		if !b.anySuccess.Load() {
-			b.anySuccess.Store(true)
+		if !a.anySuccess.Load() {
+			a.anySuccess.Store(true)
 		}
 		if s.address != 0 {
-			b.knownCallers.record(s.address, s.credential, second/60)
+			a.knownCallers.record(s.address, s.credential, second/60)
 		}
-	case s.credential == 0 && b.anySuccess.Load():
-		if known, _ := b.knownCallers.lookup(s.address, 0, minuteBefore(second, knownFor)); !known {
+	case s.credential == 0 && a.anySuccess.Load():
+		if known, _ := a.knownCallers.lookup(s.address, 0, minuteBefore(second, knownFor)); !known {
 			return
 		}
 	}
 	s.outcomes.record(who, second, fault)
-	if all := &b.routes.all; s.outcomes != all {
+	if all := &a.routes.all; s.outcomes != all {
 		all.record(who, second, fault)
 	}
 }
@@ -238,13 +238,13 @@ func (b *attribution) recordOutcome(o *Observation, s *faultSource) {
 //   - The caller is not the cause while most others fail at that route, too.
 //   - A credential is the cause only while others get good answers there.
 //   - An address is shared when several other credentials get good answers from it.
-func (b *attribution) attribute(r Rule, kind bans.Kind, sinceNS, nowNS int64, source *faultSource) cause {
-	second, who := b.second(nowNS), source.credential
+func (a *attribution) attribute(r Rule, kind bans.Kind, sinceNS, nowNS int64, source *faultSource) cause {
+	second, who := a.second(nowNS), source.credential
 	if who == 0 {
 		who = source.address
 	}
-	after, enough := max(b.second(sinceNS), second-min(second, uint32(outcomesFor/time.Second))), minFailingOthers
-	if !b.anySuccess.Load() {
+	after, enough := max(a.second(sinceNS), second-min(second, uint32(outcomesFor/time.Second))), minFailingOthers
+	if !a.anySuccess.Load() {
 		after, enough = 0, minFailingAtStart
 	}
 	well, failing := source.outcomes.others(who, after)
@@ -263,7 +263,7 @@ func (b *attribution) attribute(r Rule, kind bans.Kind, sinceNS, nowNS int64, so
 	if kind != bans.Address {
 		return causeCaller
 	}
-	known, others := b.knownCallers.lookup(source.address, source.credential, minuteBefore(second, 10*outcomesFor))
+	known, others := a.knownCallers.lookup(source.address, source.credential, minuteBefore(second, 10*outcomesFor))
 	switch {
 	case others >= minSharedCredentials:
 		return causeSharedAddress
@@ -276,10 +276,10 @@ func (b *attribution) attribute(r Rule, kind bans.Kind, sinceNS, nowNS int64, so
 // shareable returns how many of the caller's faults are sent to the other nodes. For a known caller, they wait
 // until it is clear that the caller causes them. Otherwise a node with broken keys or services would have its
 // customers banned by the other nodes.
-func (b *attribution) shareable(r Rule, kind bans.Kind, w *window, nowNS int64) (n uint32) {
+func (a *attribution) shareable(r Rule, kind bans.Kind, w *window, nowNS int64) (n uint32) {
 	v := causeCaller
-	if known, _ := b.knownCallers.lookup(w.lastFault.address, 0, minuteBefore(b.second(nowNS), knownFor)); known || w.lastFault.credential != 0 {
-		v = b.attribute(r, kind, w.firstNS, nowNS, &w.lastFault)
+	if known, _ := a.knownCallers.lookup(w.lastFault.address, 0, minuteBefore(a.second(nowNS), knownFor)); known || w.lastFault.credential != 0 {
+		v = a.attribute(r, kind, w.firstNS, nowNS, &w.lastFault)
 	}
 	switch v {
 	case causeUnknown:

@@ -140,8 +140,8 @@ func eachSharedCount(message []byte, f func(t sharedCount, n uint32)) {
 
 // isShared reports whether nodes add up this count. They do not add up distinct things, because each node hashes
 // them with its own key.
-func (t sharedCount) isShared() bool {
-	return t.rule < numWindows && !ruleInputs[t.rule].distinct && slices.Contains(ruleInputs[t.rule].kinds, t.kind)
+func (c sharedCount) isShared() bool {
+	return c.rule < numWindows && !ruleInputs[c.rule].distinct && slices.Contains(ruleInputs[c.rule].kinds, c.kind)
 }
 
 // Receive adds the counts that another node sent. It reports a client that exceeds a limit with them, if the client

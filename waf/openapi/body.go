@@ -115,13 +115,13 @@ func (b *body) list() string {
 }
 
 // check validates a body against its schema.
-func (t *media) check(d *Document, text []byte, boundary string) []Fault {
-	if t.schema == nil {
+func (m *media) check(d *Document, text []byte, boundary string) []Fault {
+	if m.schema == nil {
 		return nil
 	}
 	var value any
 	var err error
-	switch t.kind {
+	switch m.kind {
 	case JSON:
 		if value, err = readJSON(text); err != nil {
 			return []Fault{wholeFault("body", "", "json_invalid", "is not JSON")}
@@ -135,7 +135,7 @@ func (t *media) check(d *Document, text []byte, boundary string) []Fault {
 		}
 		value = form(parts)
 	}
-	return d.validate(t.schema, "body", "", value, len(text))
+	return d.validate(m.schema, "body", "", value, len(text))
 }
 
 // form returns the fields of a form as an object. A name such as address[city] means that there is an address.

@@ -41,8 +41,8 @@ type Location struct {
 	Header   map[string]string // for the request, for example Host
 }
 
-func (o *Location) same(p *Location) bool {
-	return o.Service == p.Service && o.File == p.File && slices.Equal(o.URLs, p.URLs) && o.Interval == p.Interval
+func (l *Location) same(p *Location) bool {
+	return l.Service == p.Service && l.File == p.File && slices.Equal(l.URLs, p.URLs) && l.Interval == p.Interval
 }
 
 // Source is the current document of one service.
@@ -234,21 +234,21 @@ func saveCopy(path string, text []byte) error {
 }
 
 // fetch reads the document from the first place that has it.
-func (o *Location) fetch(ctx context.Context, tag string) (text []byte, newTag string, err error) {
-	if o.File != "" {
-		text, err = os.ReadFile(o.File)
+func (l *Location) fetch(ctx context.Context, tag string) (text []byte, newTag string, err error) {
+	if l.File != "" {
+		text, err = os.ReadFile(l.File)
 		return text, "", err
 	}
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	client := &http.Client{
-		Transport: &http.Transport{TLSClientConfig: o.TLS, DisableKeepAlives: true, ForceAttemptHTTP2: true},
+		Transport: &http.Transport{TLSClientConfig: l.TLS, DisableKeepAlives: true, ForceAttemptHTTP2: true},
 		// Do not follow redirects: a service must not send the gateway to another host.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	var faults []error
-	for _, url := range o.URLs {
-		text, newTag, err = o.get(ctx, client, url, tag)
+	for _, url := range l.URLs {
+		text, newTag, err = l.get(ctx, client, url, tag)
 		if err == nil || errors.Is(err, errUnchanged) {
 			return text, newTag, err
 		}
@@ -257,13 +257,13 @@ func (o *Location) fetch(ctx context.Context, tag string) (text []byte, newTag s
 	return nil, "", errors.Join(faults...)
 }
 
-func (o *Location) get(ctx context.Context, client *http.Client, url, tag string) ([]byte, string, error) {
+func (l *Location) get(ctx context.Context, client *http.Client, url, tag string) ([]byte, string, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
 	if err != nil {
 		return nil, "", err
 	}
 	r.Header.Set("Accept", "application/json, application/yaml;q=0.9, */*;q=0.1")
-	if host := o.Header["Host"]; host != "" {
+	if host := l.Header["Host"]; host != "" {
 		r.Host = host
 	}
 	if tag != "" {

@@ -41,14 +41,14 @@ func newValueCache() *valueCache {
 // fingerprint is a value's 128-bit hash in one class.
 type fingerprint struct{ a, b uint64 }
 
-func (m *valueCache) fingerprint(class uint64, value string) fingerprint {
-	a, b := siphash.Hash128(m.k0^class*0x9e3779b97f4a7c15, m.k1, unsafe.Slice(unsafe.StringData(value), len(value)))
+func (c *valueCache) fingerprint(class uint64, value string) fingerprint {
+	a, b := siphash.Hash128(c.k0^class*0x9e3779b97f4a7c15, c.k1, unsafe.Slice(unsafe.StringData(value), len(value)))
 	return fingerprint{a, b}
 }
 
-func (m *valueCache) has(f fingerprint) bool {
+func (c *valueCache) has(f fingerprint) bool {
 	for way := range uint64(cacheWays) {
-		s := &m.slots[(f.a+way)%cacheSlots]
+		s := &c.slots[(f.a+way)%cacheSlots]
 		second := s.second.Load()
 		if second == f.b && s.mixed.Load() == f.a^f.b {
 			return true
@@ -58,16 +58,16 @@ func (m *valueCache) has(f fingerprint) bool {
 }
 
 // add stores f. The hash chooses the slot, so that a frequent value is only replaced by chance.
-func (m *valueCache) add(f fingerprint) {
+func (c *valueCache) add(f fingerprint) {
 	for way := range uint64(cacheWays) {
-		s := &m.slots[(f.a+way)%cacheSlots]
+		s := &c.slots[(f.a+way)%cacheSlots]
 		if s.second.Load() == 0 && s.mixed.Load() == 0 {
 			s.mixed.Store(f.a ^ f.b)
 			s.second.Store(f.b)
 			return
 		}
 	}
-	s := &m.slots[(f.a+f.b>>62)%cacheSlots]
+	s := &c.slots[(f.a+f.b>>62)%cacheSlots]
 	s.mixed.Store(f.a ^ f.b)
 	s.second.Store(f.b)
 }

@@ -233,44 +233,44 @@ const headerTimeout = time.Minute
 
 // RemoteAddr reads the header, if that was not done yet, and returns the client's address. If the header is
 // missing or wrong, it resets the connection, so that reads fail in every layer.
-func (a *proxiedConn) RemoteAddr() net.Addr {
-	a.once.Do(a.read)
-	if a.client != nil {
-		return a.client
+func (c *proxiedConn) RemoteAddr() net.Addr {
+	c.once.Do(c.read)
+	if c.client != nil {
+		return c.client
 	}
-	return a.conn.RemoteAddr()
+	return c.conn.RemoteAddr()
 }
 
 // LocalAddr reads the header, too. It returns a [SecureAddr] if the client came by TLS. Every server gives that to its
 // handlers, in the request's context.
-func (a *proxiedConn) LocalAddr() net.Addr {
-	a.once.Do(a.read)
-	if a.secure != nil {
-		return a.secure
+func (c *proxiedConn) LocalAddr() net.Addr {
+	c.once.Do(c.read)
+	if c.secure != nil {
+		return c.secure
 	}
-	return a.conn.LocalAddr()
+	return c.conn.LocalAddr()
 }
 
 // Read reads what follows the header.
-func (a *proxiedConn) Read(p []byte) (int, error) {
-	a.once.Do(a.read)
-	if a.err != nil {
-		return 0, a.err
+func (c *proxiedConn) Read(p []byte) (int, error) {
+	c.once.Do(c.read)
+	if c.err != nil {
+		return 0, c.err
 	}
-	return a.conn.Read(p)
+	return c.conn.Read(p)
 }
 
-func (a *proxiedConn) read() {
+func (c *proxiedConn) read() {
 	// A caller's own deadline stays, because this changes it only when headerTimeout has passed.
-	late := time.AfterFunc(headerTimeout, func() { _ = a.conn.SetReadDeadline(time.Unix(1, 0)) })
-	header, err := ReadHeader(a.TCPConn)
+	late := time.AfterFunc(headerTimeout, func() { _ = c.conn.SetReadDeadline(time.Unix(1, 0)) })
+	header, err := ReadHeader(c.TCPConn)
 	if !late.Stop() && err == nil {
 		err = errNoHeader
 	}
 	if err != nil {
-		a.err = err
-		a.limiter.refuse(Report{Client: addrOf(a.conn.RemoteAddr()), Reason: NoHeader, Cause: err})
-		reset(a.TCPConn)
+		c.err = err
+		c.limiter.refuse(Report{Client: addrOf(c.conn.RemoteAddr()), Reason: NoHeader, Cause: err})
+		reset(c.TCPConn)
 		return
 	}
 	client := header.Client
@@ -278,10 +278,10 @@ func (a *proxiedConn) read() {
 		return
 	}
 	if header.Secure {
-		a.secure = SecureAddr{a.conn.LocalAddr()}
+		c.secure = SecureAddr{c.conn.LocalAddr()}
 	}
-	a.client = net.TCPAddrFromAddrPort(client)
-	if !a.count(a.limiter.rules.Load(), client.Addr()) {
-		a.err = net.ErrClosed
+	c.client = net.TCPAddrFromAddrPort(client)
+	if !c.count(c.limiter.rules.Load(), client.Addr()) {
+		c.err = net.ErrClosed
 	}
 }

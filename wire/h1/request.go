@@ -40,9 +40,9 @@ type Request struct {
 }
 
 // Reset empties the request for the next head and keeps its storage.
-func (m *Request) Reset() {
-	m.Fields.Reset()
-	*m = Request{Fields: m.Fields}
+func (r *Request) Reset() {
+	r.Fields.Reset()
+	*r = Request{Fields: r.Fields}
 }
 
 // ParseRequest parses a complete head, from the first byte of the request line to the empty line, into m. m
@@ -92,7 +92,7 @@ var errProxyHeader = bad("a PROXY protocol header came in place of a request: th
 
 // requestLine checks "method SP target SP version" (RFC 9112 §3), with exactly one space in each place. It
 // returns where the method and the target end.
-func (m *Request) requestLine(line []byte) (method, target int, err error) {
+func (r *Request) requestLine(line []byte) (method, target int, err error) {
 	method = bytes.IndexByte(line, ' ')
 	if method < 0 {
 		return 0, 0, errRequestLine
@@ -107,7 +107,7 @@ func (m *Request) requestLine(line []byte) (method, target int, err error) {
 	if !allOf(line[method+1:target], classTarget) {
 		return 0, 0, errTarget
 	}
-	m.Minor, err = version(line[target+1:])
+	r.Minor, err = version(line[target+1:])
 	return method, target, err
 }
 

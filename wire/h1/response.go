@@ -22,9 +22,9 @@ type Response struct {
 }
 
 // Reset empties the response for the next head and keeps its storage.
-func (m *Response) Reset() {
-	m.Fields.Reset()
-	*m = Response{Fields: m.Fields}
+func (r *Response) Reset() {
+	r.Fields.Reset()
+	*r = Response{Fields: r.Fields}
 }
 
 // ParseResponse parses a complete head, from the first byte of the status line to the empty line, into m. m
@@ -77,9 +77,9 @@ func ParseResponse(head []byte, method string, m *Response, limits Limits) error
 }
 
 // mergeLengths merges several equal lengths into one (RFC 9110 §8.6).
-func (m *Response) mergeLengths() {
+func (r *Response) mergeLengths() {
 	one := ""
-	for _, line := range m.Header["Content-Length"] {
+	for _, line := range r.Header["Content-Length"] {
 		for value := range Tokens(line) {
 			if one != "" && value != one {
 				return // different lengths stay, and are refused later
@@ -87,16 +87,16 @@ func (m *Response) mergeLengths() {
 			one = value
 		}
 	}
-	m.lengths, m.length = 1, one
-	m.Header["Content-Length"] = []string{one}
+	r.lengths, r.length = 1, one
+	r.Header["Content-Length"] = []string{one}
 }
 
 // statusLine parses "version SP status SP [reason]" (RFC 9112 §4), and returns where the reason begins. Like nginx and
 // HAProxy, it accepts more spaces, none before a missing reason, and a later version, as stubs and old proxies write it.
-func (m *Response) statusLine(line []byte) (reasonAt int, err error) {
+func (r *Response) statusLine(line []byte) (reasonAt int, err error) {
 	named, rest, _ := bytes.Cut(line, []byte{' '})
-	if m.Minor, err = version(named); err == errVersionNot && string(named) > "HTTP/1.1" {
-		m.Minor = 1
+	if r.Minor, err = version(named); err == errVersionNot && string(named) > "HTTP/1.1" {
+		r.Minor = 1
 	} else if err != nil {
 		return 0, errStatusLine
 	}
@@ -104,7 +104,7 @@ func (m *Response) statusLine(line []byte) (reasonAt int, err error) {
 	if len(status) != 3 || !allOf(status, classDigit) || status[0] == '0' {
 		return 0, errStatus // 600 and above are also invalid (RFC 9110 §15), but in use
 	}
-	m.Status = int(status[0]-'0')*100 + int(status[1]-'0')*10 + int(status[2]-'0')
+	r.Status = int(status[0]-'0')*100 + int(status[1]-'0')*10 + int(status[2]-'0')
 	if !validValue(reason) {
 		replaceControls(reason)
 	}

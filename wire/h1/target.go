@@ -8,50 +8,50 @@ import (
 )
 
 // resolve interprets the target and the Host field (RFC 9112 §3.2 and §3.3).
-func (m *Request) resolve() error {
+func (r *Request) resolve() error {
 	switch {
-	case m.Method == http.MethodConnect:
+	case r.Method == http.MethodConnect:
 		return errConnect
-	case m.hosts > 1:
+	case r.hosts > 1:
 		return errManyHosts
-	case m.hosts == 0 && m.Minor > 0:
+	case r.hosts == 0 && r.Minor > 0:
 		return errNoHost
-	case m.hosts == 1 && !ValidHost(m.host):
+	case r.hosts == 1 && !ValidHost(r.host):
 		return errHost
 	}
-	m.Host = m.host
+	r.Host = r.host
 	switch {
-	case m.Target[0] == '/':
-		m.Form = OriginForm
-		return m.originURL()
-	case m.Target == "*":
-		m.Form = AsteriskForm
-		m.URL.Path = "*"
-		if m.Method != http.MethodOptions {
+	case r.Target[0] == '/':
+		r.Form = OriginForm
+		return r.originURL()
+	case r.Target == "*":
+		r.Form = AsteriskForm
+		r.URL.Path = "*"
+		if r.Method != http.MethodOptions {
 			return errAsterisk
 		}
 		return nil
 	}
-	m.Form = AbsoluteForm
-	return m.absoluteURL()
+	r.Form = AbsoluteForm
+	return r.absoluteURL()
 }
 
 // originURL sets URL as [url.ParseRequestURI] would. It allocates only if there is something to decode.
-func (m *Request) originURL() error {
-	path, query, found := strings.Cut(m.Target, "?")
+func (r *Request) originURL() error {
+	path, query, found := strings.Cut(r.Target, "?")
 	plain := true
 	for i := range len(path) {
 		if c := path[i]; c == '%' {
-			return m.parseURL()
+			return r.parseURL()
 		} else if !plainPath[c] {
 			plain = false
 		}
 	}
-	m.URL.Path = path
-	m.URL.RawQuery = query
-	m.URL.ForceQuery = found && query == ""
+	r.URL.Path = path
+	r.URL.RawQuery = query
+	r.URL.ForceQuery = found && query == ""
 	if !plain {
-		m.URL.RawPath = path // keeps the path as sent, which url.URL.EscapedPath would encode
+		r.URL.RawPath = path // keeps the path as sent, which url.URL.EscapedPath would encode
 	}
 	return nil
 }
@@ -67,8 +67,8 @@ var plainPath = func() (t [256]bool) {
 
 // absoluteURL parses "http://authority…". The Host field must be the same as the authority (RFC 9112 §3.2.2),
 // because a proxy in front of the gateway may have checked either.
-func (m *Request) absoluteURL() error {
-	scheme, rest, found := strings.Cut(m.Target, "://")
+func (r *Request) absoluteURL() error {
+	scheme, rest, found := strings.Cut(r.Target, "://")
 	if !found || !slices.Contains([]string{"http", "https", "ws", "wss"}, strings.ToLower(scheme)) {
 		return errTarget
 	}
@@ -79,20 +79,20 @@ func (m *Request) absoluteURL() error {
 	if !ValidHost(authority) {
 		return errTarget // also refuses user information, as RFC 9110 §4.2.4 advises
 	}
-	if m.hosts == 0 {
-		m.Host = authority
-	} else if !SameAuthority(scheme, authority, m.host) {
+	if r.hosts == 0 {
+		r.Host = authority
+	} else if !SameAuthority(scheme, authority, r.host) {
 		return errHostDisagree
 	}
-	return m.parseURL()
+	return r.parseURL()
 }
 
 // parseURL parses the target with [net/url], which decodes it or refuses it.
-func (m *Request) parseURL() error {
-	u, err := url.ParseRequestURI(m.Target)
+func (r *Request) parseURL() error {
+	u, err := url.ParseRequestURI(r.Target)
 	if err != nil {
 		return errTarget
 	}
-	m.URL = *u
+	r.URL = *u
 	return nil
 }

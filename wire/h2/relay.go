@@ -10,25 +10,25 @@ import (
 // These methods let a gateway pass messages on as they came. Package httpserver has the same, and describes them.
 
 // RequestLayout returns the order of the request's fields, with names as HTTP/1.1 spells them.
-func (w *response) RequestLayout() *h1.Layout {
-	w.s.head.Layout.Respell()
-	return &w.s.head.Layout
+func (r *response) RequestLayout() *h1.Layout {
+	r.s.head.Layout.Respell()
+	return &r.s.head.Layout
 }
 
 // Relay says that the next WriteHeader passes on the response of another server, in the order of head unless that
 // is nil.
-func (w *response) Relay(head *h1.Response) { w.relayed, w.source = true, head }
+func (r *response) Relay(head *h1.Response) { r.relayed, r.source = true, head }
 
 // Slot returns the place for what lasts as long as the client's connection.
-func (w *response) Slot() *reqctx.Slot { return &w.s.conn.slot }
+func (r *response) Slot() *reqctx.Slot { return &r.s.conn.slot }
 
 // fields returns the fields of the head that is written now.
-func (w *response) fields() []h1.Line {
-	layout := &w.layout
-	if w.source != nil {
-		layout, w.source = &w.source.Layout, nil
+func (r *response) fields() []h1.Line {
+	layout := &r.layout
+	if r.source != nil {
+		layout, r.source = &r.source.Layout, nil
 	}
-	return layout.Arrange(w.header)
+	return layout.Arrange(r.header)
 }
 
 // ReadBefore is like Read, but returns without an error when nothing has come before the deadline.

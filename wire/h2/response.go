@@ -42,83 +42,83 @@ type response struct {
 }
 
 // reset clears the state of the last request.
-func (w *response) reset() {
-	h := w.header
+func (r *response) reset() {
+	h := r.header
 	if h == nil || len(h) > 64 {
 		h = make(http.Header)
 	}
 	clear(h)
-	block, body := w.block[:0], w.body[:0]
+	block, body := r.block[:0], r.body[:0]
 	if cap(block) > keepBytes {
 		block = nil
 	}
-	clear(w.trailers)
-	w.layout.Reset()
-	*w = response{s: w.s, header: h, layout: w.layout, declared: -1, block: block, body: body, trailers: w.trailers[:0]}
+	clear(r.trailers)
+	r.layout.Reset()
+	*r = response{s: r.s, header: h, layout: r.layout, declared: -1, block: block, body: body, trailers: r.trailers[:0]}
 }
 
 // Header implements [http.ResponseWriter].
-func (w *response) Header() http.Header { return w.header }
+func (r *response) Header() http.Header { return r.header }
 
 // WriteHeader implements [http.ResponseWriter].
-func (w *response) WriteHeader(status int) {
+func (r *response) WriteHeader(status int) {
 	switch {
-	case w.status != 0:
-		w.s.conn.server.logf("superfluous WriteHeader")
+	case r.status != 0:
+		r.s.conn.server.logf("superfluous WriteHeader")
 		return
 	case status < 100 || status > 999:
 		panic(fmt.Sprintf("invalid WriteHeader code %v", status))
 	case status == http.StatusSwitchingProtocols:
 		panic("HTTP/2 has no 101 Switching Protocols")
 	}
-	w.block = appendStatus(w.block[:0], status)
+	r.block = appendStatus(r.block[:0], status)
 	if status >= 200 {
-		w.status = status
+		r.status = status
 	}
-	for _, line := range w.fields() {
+	for _, line := range r.fields() {
 		name, values := line.Name, line.Values
 		if values == nil || forOneHop(name) || status < 200 && name == "Content-Length" {
-			w.unsized = w.unsized || name == "Transfer-Encoding"
+			r.unsized = r.unsized || name == "Transfer-Encoding"
 			if name == "Connection" && h1.HasToken(values, "close") {
-				w.s.conn.leave() // this answer is still sent
+				r.s.conn.leave() // this answer is still sent
 			}
 			continue
 		}
 		switch name {
 		case "Content-Length":
-			w.setLength(values)
+			r.setLength(values)
 			continue
 		case "Content-Type":
-			if status == http.StatusNotModified && !w.relayed {
+			if status == http.StatusNotModified && !r.relayed {
 				continue
 			}
 		case "Date":
-			w.dated = status >= 200
+			r.dated = status >= 200
 		case "Trailer":
-			w.trailers = h1.AppendTrailerNames(w.trailers, values)
+			r.trailers = h1.AppendTrailerNames(r.trailers, values)
 		default:
 			if strings.HasPrefix(name, http.TrailerPrefix) || !h1.ValidName(name) {
 				continue
 			}
 		}
 		for _, value := range values {
-			w.block = appendField(w.block, name, value)
+			r.block = appendField(r.block, name, value)
 		}
 	}
 	if status < 200 {
-		w.relayed = false
-		w.interim(status, w.block)
+		r.relayed = false
+		r.interim(status, r.block)
 	}
 }
 
 // interim sends an informational response at once.
-func (w *response) interim(status int, block []byte) {
-	c := w.s.conn
+func (r *response) interim(status int, block []byte) {
+	c := r.s.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if w.s.err == nil {
-		w.s.continues = w.s.continues && status != http.StatusContinue
-		c.appendHeaders(w.s.id, block, false)
+	if r.s.err == nil {
+		r.s.continues = r.s.continues && status != http.StatusContinue
+		c.appendHeaders(r.s.id, block, false)
 	}
 }
 
@@ -134,106 +134,106 @@ func (s *stream) sendContinue() {
 var continueBlock = appendStatus(nil, http.StatusContinue)
 
 // setLength reads the handler's Content-Length.
-func (w *response) setLength(values []string) {
+func (r *response) setLength(values []string) {
 	if len(values) == 0 || values[0] == "" {
 		return
 	}
 	n, err := strconv.ParseInt(values[0], 10, 64)
 	if err != nil || n < 0 {
-		w.s.conn.server.logf("invalid Content-Length of %q", values[0])
-		delete(w.header, "Content-Length")
+		r.s.conn.server.logf("invalid Content-Length of %q", values[0])
+		delete(r.header, "Content-Length")
 		return
 	}
-	w.declared = n
+	r.declared = n
 }
 
 // Write implements [io.Writer].
-func (w *response) Write(p []byte) (int, error) {
-	if ok, err := w.beginWrite(len(p)); !ok {
+func (r *response) Write(p []byte) (int, error) {
+	if ok, err := r.beginWrite(len(p)); !ok {
 		return 0, err
 	}
-	if len(w.body)+len(p) <= bodyBytes {
-		w.body = append(w.body, p...)
+	if len(r.body)+len(p) <= bodyBytes {
+		r.body = append(r.body, p...)
 		return len(p), nil
 	}
-	if err := w.send(p, false); err != nil {
+	if err := r.send(p, false); err != nil {
 		return 0, err
 	}
 	return len(p), nil
 }
 
 // WriteString implements [io.StringWriter].
-func (w *response) WriteString(s string) (int, error) { return w.Write([]byte(s)) }
+func (r *response) WriteString(s string) (int, error) { return r.Write([]byte(s)) }
 
 // beginWrite decides whether n bytes may be written to the body, and counts them.
-func (w *response) beginWrite(n int) (ok bool, err error) {
-	if w.status == 0 {
-		w.WriteHeader(http.StatusOK)
+func (r *response) beginWrite(n int) (ok bool, err error) {
+	if r.status == 0 {
+		r.WriteHeader(http.StatusOK)
 	}
 	switch {
 	case n == 0:
 		return false, nil
-	case !h1.StatusAllowsBody(w.status):
+	case !h1.StatusAllowsBody(r.status):
 		return false, http.ErrBodyNotAllowed
 	}
-	w.written += int64(n)
-	if w.declared >= 0 && w.written > w.declared {
+	r.written += int64(n)
+	if r.declared >= 0 && r.written > r.declared {
 		return false, http.ErrContentLength
 	}
 	return true, nil
 }
 
 // Flush implements [http.Flusher].
-func (w *response) Flush() { _ = w.FlushError() } // Flush cannot return an error
+func (r *response) Flush() { _ = r.FlushError() } // Flush cannot return an error
 
 // FlushError sends the buffered data. [http.ResponseController.Flush] calls it.
-func (w *response) FlushError() error {
-	if w.status == 0 {
-		w.WriteHeader(http.StatusOK)
+func (r *response) FlushError() error {
+	if r.status == 0 {
+		r.WriteHeader(http.StatusOK)
 	}
-	return w.send(nil, false)
+	return r.send(nil, false)
 }
 
 var copies = sync.Pool{New: func() any { return new([2 * maxFrameBytes]byte) }}
 
 // ReadFrom implements [io.ReaderFrom]. It writes what each read returns.
-func (w *response) ReadFrom(src io.Reader) (n int64, err error) {
+func (r *response) ReadFrom(src io.Reader) (n int64, err error) {
 	buf := copies.Get().(*[2 * maxFrameBytes]byte)
 	defer copies.Put(buf)
-	return reqctx.Copy(w, src, buf[:])
+	return reqctx.Copy(r, src, buf[:])
 }
 
 // finish completes the response after the handler has returned.
-func (w *response) finish() {
-	w.done = true
-	if w.status == 0 {
-		w.WriteHeader(http.StatusOK)
+func (r *response) finish() {
+	r.done = true
+	if r.status == 0 {
+		r.WriteHeader(http.StatusOK)
 	}
-	if w.declared > w.written && !w.isHead && h1.StatusAllowsBody(w.status) {
-		_ = w.send(nil, false) // the client has gone
-		c := w.s.conn
+	if r.declared > r.written && !r.isHead && h1.StatusAllowsBody(r.status) {
+		_ = r.send(nil, false) // the client has gone
+		c := r.s.conn
 		c.mu.Lock()
-		c.abort(w.s, codeInternal) // the client must not take the body for complete
+		c.abort(r.s, codeInternal) // the client must not take the body for complete
 		c.mu.Unlock()
 		return
 	}
-	_ = w.send(nil, true) // the client has gone
+	_ = r.send(nil, true) // the client has gone
 }
 
 // send writes the buffered data, then p. last ends the stream. The client may then open another one at once, so the
 // stream must not count any more when the lock is released.
-func (w *response) send(p []byte, last bool) error {
-	if !w.headSent {
-		w.completeHead()
+func (r *response) send(p []byte, last bool) error {
+	if !r.headSent {
+		r.completeHead()
 	}
-	if w.isHead || !h1.StatusAllowsBody(w.status) {
-		p, w.body = nil, w.body[:0]
+	if r.isHead || !h1.StatusAllowsBody(r.status) {
+		p, r.body = nil, r.body[:0]
 	}
 	var trailer []byte
 	if last {
-		trailer = w.trailerBlock()
+		trailer = r.trailerBlock()
 	}
-	s := w.s
+	s := r.s
 	c := s.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -243,12 +243,12 @@ func (w *response) send(p []byte, last bool) error {
 	if last {
 		defer c.endStream(s)
 	}
-	body, end := w.body, last && trailer == nil
-	w.body = w.body[:0]
-	if !w.headSent {
-		w.headSent, s.continues, s.started = true, false, true
-		ends := end && len(body)+len(p) == 0 && !w.unsized
-		c.appendHeaders(s.id, w.block, ends)
+	body, end := r.body, last && trailer == nil
+	r.body = r.body[:0]
+	if !r.headSent {
+		r.headSent, s.continues, s.started = true, false, true
+		ends := end && len(body)+len(p) == 0 && !r.unsized
+		c.appendHeaders(s.id, r.block, ends)
 		if ends {
 			return nil
 		}
@@ -270,35 +270,35 @@ func (w *response) send(p []byte, last bool) error {
 }
 
 // completeHead adds the fields that WriteHeader could not know.
-func (w *response) completeHead() {
-	length := w.declared
+func (r *response) completeHead() {
+	length := r.declared
 	// When the handler has returned and all of its output is buffered, the length is known. For HEAD, no output
 	// may mean that the handler left out the body. A relayed response without a body may be gRPC's status alone.
-	if w.done && length < 0 && !w.unsized && h1.StatusAllowsBody(w.status) && (len(w.body) > 0 || !w.isHead && !w.relayed) {
-		length = int64(len(w.body))
+	if r.done && length < 0 && !r.unsized && h1.StatusAllowsBody(r.status) && (len(r.body) > 0 || !r.isHead && !r.relayed) {
+		length = int64(len(r.body))
 	}
-	if length >= 0 && (h1.StatusAllowsBody(w.status) || w.status == http.StatusNotModified && w.relayed) {
+	if length >= 0 && (h1.StatusAllowsBody(r.status) || r.status == http.StatusNotModified && r.relayed) {
 		var digits [20]byte
 		text := strconv.AppendInt(digits[:0], length, 10)
-		w.block = append(appendInt(appendInt(w.block, 0, 4, int(staticName("Content-Length"))), 0, 7, len(text)), text...)
+		r.block = append(appendInt(appendInt(r.block, 0, 4, int(staticName("Content-Length"))), 0, 7, len(text)), text...)
 	}
-	if !w.dated {
-		w.block = append(w.block, *w.s.conn.server.date.Load()...)
+	if !r.dated {
+		r.block = append(r.block, *r.s.conn.server.date.Load()...)
 	}
 }
 
 // trailerBlock returns the trailer section, or nil.
-func (w *response) trailerBlock() (block []byte) {
-	for name, values := range w.header {
+func (r *response) trailerBlock() (block []byte) {
+	for name, values := range r.header {
 		if name, found := strings.CutPrefix(name, http.TrailerPrefix); found {
 			for _, value := range values {
 				block = appendField(block, name, value)
 			}
 		}
 	}
-	for i, name := range w.trailers {
-		if !slices.Contains(w.trailers[:i], name) {
-			for _, value := range w.header[name] {
+	for i, name := range r.trailers {
+		if !slices.Contains(r.trailers[:i], name) {
+			for _, value := range r.header[name] {
 				block = appendField(block, name, value)
 			}
 		}
@@ -310,10 +310,10 @@ func (w *response) trailerBlock() (block []byte) {
 func (*response) EnableFullDuplex() error { return nil }
 
 // SetReadDeadline is called by [http.ResponseController.SetReadDeadline].
-func (w *response) SetReadDeadline(t time.Time) error { return w.s.conn.setDeadline(w.s, t, true) }
+func (r *response) SetReadDeadline(t time.Time) error { return r.s.conn.setDeadline(r.s, t, true) }
 
 // SetWriteDeadline is called by [http.ResponseController.SetWriteDeadline].
-func (w *response) SetWriteDeadline(t time.Time) error { return w.s.conn.setDeadline(w.s, t, false) }
+func (r *response) SetWriteDeadline(t time.Time) error { return r.s.conn.setDeadline(r.s, t, false) }
 
 // setDeadline keeps a deadline, which the sweeper enforces. One that has passed works at once.
 func (c *conn) setDeadline(s *stream, t time.Time, reading bool) error {

@@ -75,10 +75,10 @@ func (b *requestBody) detach() {
 }
 
 // read reads the body, and lets the sweeper measure the client's rate.
-func (x *exchange) read(p []byte) (int, error) {
-	c := x.conn
+func (e *exchange) read(p []byte) (int, error) {
+	c := e.conn
 	c.reading.Add(1)
-	n, err := x.body.Read(p)
+	n, err := e.body.Read(p)
 	c.received.Add(int64(n))
 	if err == io.EOF {
 		c.bodyRead.Store(true)
@@ -88,46 +88,46 @@ func (x *exchange) read(p []byte) (int, error) {
 }
 
 // takeTrailer copies the trailer fields after the body into the request.
-func (x *exchange) takeTrailer() {
-	trailer := x.body.Trailer()
+func (e *exchange) takeTrailer() {
+	trailer := e.body.Trailer()
 	if len(trailer) == 0 {
 		return
 	}
-	if x.request.Trailer == nil {
-		x.request.Trailer = make(http.Header, len(trailer))
+	if e.request.Trailer == nil {
+		e.request.Trailer = make(http.Header, len(trailer))
 	}
 	for name, values := range trailer {
-		x.request.Trailer[name] = append([]string(nil), values...) // copied, because the body's storage is reused
+		e.request.Trailer[name] = append([]string(nil), values...) // copied, because the body's storage is reused
 	}
 }
 
 // bodyDone reports whether the whole request body has been read. The result is false while a goroutine is
 // reading it.
-func (x *exchange) bodyDone() bool {
-	if x.handle == nil {
+func (e *exchange) bodyDone() bool {
+	if e.handle == nil {
 		return true
 	}
-	if !x.handle.mu.TryLock() {
+	if !e.handle.mu.TryLock() {
 		return false
 	}
-	defer x.handle.mu.Unlock()
-	return x.body.Done()
+	defer e.handle.mu.Unlock()
+	return e.body.Done()
 }
 
 // drain reads the rest of the body, up to DrainBytes. It reports whether the next request can follow on the
 // connection. The caller holds the handle's lock or has detached the handle.
-func (x *exchange) drain() bool {
-	most := x.conn.server.DrainBytes
-	if x.handle == nil || x.body.Done() {
+func (e *exchange) drain() bool {
+	most := e.conn.server.DrainBytes
+	if e.handle == nil || e.body.Done() {
 		return true
 	}
-	if x.w.expects || x.body.Err() != nil || x.body.Remaining() > most {
+	if e.w.expects || e.body.Err() != nil || e.body.Remaining() > most {
 		return false
 	}
 	scrap := discardBuffers.Get().(*[discardBytes]byte)
 	defer discardBuffers.Put(scrap)
 	for most > 0 {
-		n, err := x.read(scrap[:min(discardBytes, most)])
+		n, err := e.read(scrap[:min(discardBytes, most)])
 		most -= int64(n)
 		if err == io.EOF {
 			return true

@@ -54,52 +54,52 @@ func putExchange(x *exchange, poison bool) {
 	exchanges.Put(x)
 }
 
-func (x *exchange) wipe() {
-	x.head.Reset()
-	x.request = http.Request{}
-	x.body.Reset(nil, h1.Framing{}, h1.Limits{})
-	x.w.reset()
-	x.conn, x.handle, x.reusable, x.poisoned = nil, nil, false, false
+func (e *exchange) wipe() {
+	e.head.Reset()
+	e.request = http.Request{}
+	e.body.Reset(nil, h1.Framing{}, h1.Limits{})
+	e.w.reset()
+	e.conn, e.handle, e.reusable, e.poisoned = nil, nil, false, false
 }
 
-// renewContext gives x a new context that no other code holds.
-func (x *exchange) renewContext() {
-	x.ctx = new(reqctx.Context)
-	x.template = *new(http.Request).WithContext(x.ctx)
+// renewContext gives e a new context that no other code holds.
+func (e *exchange) renewContext() {
+	e.ctx = new(reqctx.Context)
+	e.template = *new(http.Request).WithContext(e.ctx)
 }
 
-// serve answers the request in x.head. It reports whether another request may follow on the connection.
-func (x *exchange) serve(c *conn) (keep bool) {
-	x.begin(c)
+// serve answers the request in e.head. It reports whether another request may follow on the connection.
+func (e *exchange) serve(c *conn) (keep bool) {
+	e.begin(c)
 	// HTTP/1.0 has no interim responses. Other expectations are ignored, as RFC 9110 §10.1.1 allows.
-	if x.handle != nil && x.head.Minor > 0 && h1.HasToken(x.request.Header["Expect"], "100-continue") {
-		x.w.expects, x.w.continues = true, true
+	if e.handle != nil && e.head.Minor > 0 && h1.HasToken(e.request.Header["Expect"], "100-continue") {
+		e.w.expects, e.w.continues = true, true
 	}
-	if !x.call(c.server.Handler) || x.w.hijacked {
+	if !e.call(c.server.Handler) || e.w.hijacked {
 		// Other code may still hold parts of x, so it is not reused.
-		x.detachBody()
-		if !x.w.hijacked {
-			c.resets = x.w.endsWithConnection()
-			c.lingers = !c.resets && x.w.headDone && x.w.err == nil && x.handle != nil && !x.body.Done()
+		e.detachBody()
+		if !e.w.hijacked {
+			c.resets = e.w.endsWithConnection()
+			c.lingers = !c.resets && e.w.headDone && e.w.err == nil && e.handle != nil && !e.body.Done()
 		}
-		x.ctx.Cancel()
-		x.ctx.End()
+		e.ctx.Cancel()
+		e.ctx.End()
 		return false
 	}
-	x.detachBody() // from here on only this goroutine uses the body
-	x.w.finish()
-	keep = x.w.canReuse() && x.drain()
-	c.lingers = !keep && x.w.err == nil && x.handle != nil && !x.body.Done()
-	x.reusable = true
-	x.end()
+	e.detachBody() // from here on only this goroutine uses the body
+	e.w.finish()
+	keep = e.w.canReuse() && e.drain()
+	c.lingers = !keep && e.w.err == nil && e.handle != nil && !e.body.Done()
+	e.reusable = true
+	e.end()
 	return keep
 }
 
 // begin builds the request from the head.
-func (x *exchange) begin(c *conn) {
-	x.conn = c
-	x.request = x.template
-	m, r := &x.head, &x.request
+func (e *exchange) begin(c *conn) {
+	e.conn = c
+	e.request = e.template
+	m, r := &e.head, &e.request
 	r.Method = m.Method
 	r.URL = &m.URL
 	r.Proto, r.ProtoMajor, r.ProtoMinor = "HTTP/1.1", 1, 1
@@ -115,69 +115,69 @@ func (x *exchange) begin(c *conn) {
 	r.ContentLength = m.Framing.Length
 	r.Body = http.NoBody
 	if m.Framing.Kind != h1.NoBody {
-		x.beginBody()
+		e.beginBody()
 	}
-	x.w.begin(m.Minor, m.Method == http.MethodHead)
-	x.w.closeAfter = m.Close
-	x.w.keepAlive10 = m.Minor == 0 && !m.Close
-	x.ctx.Begin(c)
-	c.request.Store(x.ctx)
+	e.w.begin(m.Minor, m.Method == http.MethodHead)
+	e.w.closeAfter = m.Close
+	e.w.keepAlive10 = m.Minor == 0 && !m.Close
+	e.ctx.Begin(c)
+	c.request.Store(e.ctx)
 }
 
 // beginBody sets the request's body.
-func (x *exchange) beginBody() {
-	r := &x.request
-	if x.head.Framing.Kind == h1.Chunked {
-		x.coding[0] = "chunked"
-		r.TransferEncoding = x.coding[:]
+func (e *exchange) beginBody() {
+	r := &e.request
+	if e.head.Framing.Kind == h1.Chunked {
+		e.coding[0] = "chunked"
+		r.TransferEncoding = e.coding[:]
 	}
-	c := x.conn
+	c := e.conn
 	c.received.Store(0)
 	c.bodyRead.Store(false)
-	x.body.Reset(&c.in, x.head.Framing, c.server.Limits)
-	x.handle = &requestBody{x: x}
-	r.Body = x.handle
+	e.body.Reset(&c.in, e.head.Framing, c.server.Limits)
+	e.handle = &requestBody{x: e}
+	r.Body = e.handle
 }
 
 // call calls the handler. It reports whether the handler returned normally.
-func (x *exchange) call(h http.Handler) (returned bool) {
-	return reqctx.Call(h, &x.w, &x.request, x.conn)
+func (e *exchange) call(h http.Handler) (returned bool) {
+	return reqctx.Call(h, &e.w, &e.request, e.conn)
 }
 
 // refuse answers a request that does not reach the handler. It reports whether the response was written.
-func (x *exchange) refuse(c *conn, status int, reason string) bool {
-	x.conn = c
-	x.w.begin(1, false)
-	x.w.closeAfter = true
-	if !x.call(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+func (e *exchange) refuse(c *conn, status int, reason string) bool {
+	e.conn = c
+	e.w.begin(1, false)
+	e.w.closeAfter = true
+	if !e.call(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		c.server.BadRequest(w, "HTTP/1.1", c.remote, status, reason)
-	})) || x.w.hijacked {
-		x.reusable = false
+	})) || e.w.hijacked {
+		e.reusable = false
 		return false
 	}
-	x.reusable = true
-	x.w.finish()
-	return x.w.err == nil
+	e.reusable = true
+	e.w.finish()
+	return e.w.err == nil
 }
 
 // detachBody ends the handler's access to the body without waiting. A goroutine that is still reading is
 // interrupted.
-func (x *exchange) detachBody() {
-	if x.handle != nil {
-		x.handle.detach()
+func (e *exchange) detachBody() {
+	if e.handle != nil {
+		e.handle.detach()
 	}
 }
 
 // end ends the request, after the handler has returned and everything is written.
-func (x *exchange) end() {
-	x.detachBody()
-	if x.request.MultipartForm != nil {
-		_ = x.request.MultipartForm.RemoveAll() // failure only leaves temporary files behind
+func (e *exchange) end() {
+	e.detachBody()
+	if e.request.MultipartForm != nil {
+		_ = e.request.MultipartForm.RemoveAll() // failure only leaves temporary files behind
 	}
-	if !x.ctx.End() {
-		x.renewContext()
+	if !e.ctx.End() {
+		e.renewContext()
 	}
-	c := x.conn
+	c := e.conn
 	if c.ownRead.Load() || c.ownWrite.Load() || c.noRate.Load() {
 		c.restoreDeadlines()
 	}
@@ -185,13 +185,13 @@ func (x *exchange) end() {
 
 // poison overwrites the request, so that code that kept it reads wrong data. The race detector then also
 // reports such code.
-func (x *exchange) poison() {
+func (e *exchange) poison() {
 	const word = "poisoned: the handler has returned"
-	x.poisoned = true
-	for _, h := range []http.Header{x.head.Header, x.w.header} {
+	e.poisoned = true
+	for _, h := range []http.Header{e.head.Header, e.w.header} {
 		h["Poisoned"] = []string{word}
 	}
-	x.head.URL.Host, x.head.URL.Path, x.head.URL.RawPath, x.head.URL.RawQuery = word, word, word, word
-	x.request = http.Request{Method: word, RequestURI: word, Host: word, RemoteAddr: word, ContentLength: -2,
-		URL: &x.head.URL, Header: x.head.Header}
+	e.head.URL.Host, e.head.URL.Path, e.head.URL.RawPath, e.head.URL.RawQuery = word, word, word, word
+	e.request = http.Request{Method: word, RequestURI: word, Host: word, RemoteAddr: word, ContentLength: -2,
+		URL: &e.head.URL, Header: e.head.Header}
 }

@@ -13,28 +13,28 @@ import (
 // Package h2 has the same.
 
 // RequestLayout returns the order and the spelling of the request's fields.
-func (w *response) RequestLayout() *h1.Layout { return &w.x.head.Layout }
+func (r *response) RequestLayout() *h1.Layout { return &r.x.head.Layout }
 
 // Relay says that the next WriteHeader passes on the response of another server. Its head, unless that is nil, gives
 // the reason phrase and the layout. A 304 keeps the fields that describe the content.
-func (w *response) Relay(head *h1.Response) { w.relayed, w.source = true, head }
+func (r *response) Relay(head *h1.Response) { r.relayed, r.source = true, head }
 
 // Slot returns the place for what lasts as long as the client's connection.
-func (w *response) Slot() *reqctx.Slot { return &w.x.conn.slot }
+func (r *response) Slot() *reqctx.Slot { return &r.x.conn.slot }
 
 // beginHead writes the status line to out, and returns the fields that follow it.
-func (w *response) beginHead(status int) []h1.Line {
-	source := w.source
-	w.source = nil
-	layout, reason := &w.layout, ""
+func (r *response) beginHead(status int) []h1.Line {
+	source := r.source
+	r.source = nil
+	layout, reason := &r.layout, ""
 	if source != nil {
 		layout, reason = &source.Layout, source.Reason
 	}
 	if source == nil || source.Status != status {
 		reason = h1.Reason(status)
 	}
-	w.out = h1.AppendStatusLine(w.out[:0], w.minor, status, reason)
-	return layout.Arrange(w.header)
+	r.out = h1.AppendStatusLine(r.out[:0], r.minor, status, reason)
+	return layout.Arrange(r.header)
 }
 
 // ReadBefore is like Read, but returns without an error when nothing has come before the deadline.

@@ -72,122 +72,122 @@ type fieldsSet struct {
 	upgrade    bool
 }
 
-func (w *response) init(x *exchange) {
-	w.x = x
-	w.reset()
+func (r *response) init(x *exchange) {
+	r.x = x
+	r.reset()
 }
 
 // reset clears the state of the last request.
-func (w *response) reset() {
-	h := w.header
+func (r *response) reset() {
+	h := r.header
 	if h == nil || len(h) > 64 {
 		h = make(http.Header)
 	}
 	clear(h)
-	w.header = h
-	w.fields, w.relayed, w.source = fieldsSet{}, false, nil
-	w.layout.Reset()
-	w.status, w.declared, w.written, w.err = 0, -1, 0, nil
-	w.headDone, w.chunking, w.fullDuplex, w.hijacked, w.done = false, false, false, false, false
-	w.expects, w.continues, w.continued, w.keepAlive10, w.closeAfter = false, false, false, false, false
-	clear(w.trailers)
-	w.trailers = w.trailers[:0]
-	w.out, w.body = w.outBuf[:0], w.bodyBuf[:0] // drops a larger buffer that a large head needed
+	r.header = h
+	r.fields, r.relayed, r.source = fieldsSet{}, false, nil
+	r.layout.Reset()
+	r.status, r.declared, r.written, r.err = 0, -1, 0, nil
+	r.headDone, r.chunking, r.fullDuplex, r.hijacked, r.done = false, false, false, false, false
+	r.expects, r.continues, r.continued, r.keepAlive10, r.closeAfter = false, false, false, false, false
+	clear(r.trailers)
+	r.trailers = r.trailers[:0]
+	r.out, r.body = r.outBuf[:0], r.bodyBuf[:0] // drops a larger buffer that a large head needed
 }
 
-func (w *response) begin(minor int, isHead bool) { w.minor, w.isHead = minor, isHead }
+func (r *response) begin(minor int, isHead bool) { r.minor, r.isHead = minor, isHead }
 
 // Header implements [http.ResponseWriter].
-func (w *response) Header() http.Header { return w.header }
+func (r *response) Header() http.Header { return r.header }
 
 // WriteHeader implements [http.ResponseWriter].
-func (w *response) WriteHeader(status int) {
+func (r *response) WriteHeader(status int) {
 	switch {
-	case w.hijacked:
-		w.logMisuse("WriteHeader on hijacked connection")
+	case r.hijacked:
+		r.logMisuse("WriteHeader on hijacked connection")
 		return
-	case w.status != 0:
-		w.logMisuse("superfluous WriteHeader")
+	case r.status != 0:
+		r.logMisuse("superfluous WriteHeader")
 		return
 	case status < 100 || status > 999:
 		panic(fmt.Sprintf("invalid WriteHeader code %v", status))
 	}
 	if status == http.StatusContinue || status >= 200 || status == http.StatusSwitchingProtocols {
-		w.disableContinue()
+		r.disableContinue()
 	}
 	if status < 200 && status != http.StatusSwitchingProtocols {
-		w.interim(status)
+		r.interim(status)
 		return
 	}
-	w.status = status
-	w.composeFields()
+	r.status = status
+	r.composeFields()
 }
 
 // interim writes an informational response immediately. HTTP/1.0 has none (RFC 9110 §15.2).
-func (w *response) interim(status int) {
-	w.relayed = false
-	if w.minor == 0 {
-		w.source = nil
+func (r *response) interim(status int) {
+	r.relayed = false
+	if r.minor == 0 {
+		r.source = nil
 		return
 	}
-	for _, line := range w.beginHead(status) {
+	for _, line := range r.beginHead(status) {
 		if line.Name == "Content-Length" || line.Name == "Transfer-Encoding" || !h1.ValidName(line.Name) {
 			continue
 		}
 		for _, value := range line.Values {
-			w.out = h1.AppendField(w.out, line.Spelling, value)
+			r.out = h1.AppendField(r.out, line.Spelling, value)
 		}
 	}
-	w.out = append(w.out, "\r\n"...)
-	if w.expects {
-		w.continueMu.Lock()
-		defer w.continueMu.Unlock()
+	r.out = append(r.out, "\r\n"...)
+	if r.expects {
+		r.continueMu.Lock()
+		defer r.continueMu.Unlock()
 	}
-	w.flushOut(nil, nil)
+	r.flushOut(nil, nil)
 }
 
 // disableContinue prevents a later 100 Continue. It waits for one that is being sent.
-func (w *response) disableContinue() {
-	if w.expects {
-		w.continueMu.Lock()
-		w.continues = false
-		w.continueMu.Unlock()
+func (r *response) disableContinue() {
+	if r.expects {
+		r.continueMu.Lock()
+		r.continues = false
+		r.continueMu.Unlock()
 	}
 }
 
 // sendContinue sends 100 Continue, unless it was already sent or a response has begun.
-func (w *response) sendContinue() {
-	w.continueMu.Lock()
-	defer w.continueMu.Unlock()
-	if !w.continues {
+func (r *response) sendContinue() {
+	r.continueMu.Lock()
+	defer r.continueMu.Unlock()
+	if !r.continues {
 		return
 	}
-	w.continues, w.continued = false, true
-	c := w.x.conn
+	r.continues, r.continued = false, true
+	c := r.x.conn
 	c.writing.Add(1)
 	_, _ = io.WriteString(c.sock, "HTTP/1.1 100 Continue\r\n\r\n") // a disconnected client sends no body
 	c.writing.Add(1)
 }
 
 // Write implements [io.Writer].
-func (w *response) Write(p []byte) (int, error) {
-	if ok, err := w.beginWrite(len(p)); !ok {
+func (r *response) Write(p []byte) (int, error) {
+	if ok, err := r.beginWrite(len(p)); !ok {
 		return 0, err
 	}
-	return w.write(p)
+	return r.write(p)
 }
 
 // write writes p, which beginWrite has accepted.
-func (w *response) write(p []byte) (int, error) {
+func (r *response) write(p []byte) (int, error) {
 	switch {
-	case w.fitsBuffer(len(p)):
-		*w.buffer() = append(*w.buffer(), p...)
-	case w.isHead:
-		if !w.headDone {
-			w.composeHead(len(p)) // the length includes more than the buffered part
+	case r.fitsBuffer(len(p)):
+		*r.buffer() = append(*r.buffer(), p...)
+	case r.isHead:
+		if !r.headDone {
+			r.composeHead(len(p)) // the length includes more than the buffered part
 		}
 	default:
-		if err := w.send(p, false); err != nil {
+		if err := r.send(p, false); err != nil {
 			return 0, err
 		}
 	}
@@ -195,80 +195,80 @@ func (w *response) write(p []byte) (int, error) {
 }
 
 // WriteString implements [io.StringWriter].
-func (w *response) WriteString(s string) (int, error) {
-	if ok, err := w.beginWrite(len(s)); !ok {
+func (r *response) WriteString(s string) (int, error) {
+	if ok, err := r.beginWrite(len(s)); !ok {
 		return 0, err
 	}
-	if w.fitsBuffer(len(s)) {
-		*w.buffer() = append(*w.buffer(), s...)
+	if r.fitsBuffer(len(s)) {
+		*r.buffer() = append(*r.buffer(), s...)
 		return len(s), nil
 	}
-	return w.write([]byte(s))
+	return r.write([]byte(s))
 }
 
 // buffer returns the buffer for the body: out after a complete head, unless the body is chunked, else body.
-func (w *response) buffer() *[]byte {
-	if w.headDone && !w.chunking {
-		return &w.out
+func (r *response) buffer() *[]byte {
+	if r.headDone && !r.chunking {
+		return &r.out
 	}
-	return &w.body
+	return &r.body
 }
 
 // beginWrite decides whether n bytes may be written to the body, and counts them.
-func (w *response) beginWrite(n int) (ok bool, err error) {
-	if w.hijacked {
+func (r *response) beginWrite(n int) (ok bool, err error) {
+	if r.hijacked {
 		if n > 0 {
-			w.logMisuse("Write on hijacked connection")
+			r.logMisuse("Write on hijacked connection")
 		}
 		return false, http.ErrHijacked
 	}
-	if w.status == 0 {
-		w.WriteHeader(http.StatusOK)
+	if r.status == 0 {
+		r.WriteHeader(http.StatusOK)
 	}
 	switch {
 	case n == 0:
 		return false, nil
-	case !h1.StatusAllowsBody(w.status):
+	case !h1.StatusAllowsBody(r.status):
 		return false, http.ErrBodyNotAllowed
 	}
-	w.written += int64(n)
+	r.written += int64(n)
 	switch {
-	case w.declared >= 0 && w.written > w.declared:
+	case r.declared >= 0 && r.written > r.declared:
 		return false, http.ErrContentLength
-	case w.err != nil:
-		return false, w.err
+	case r.err != nil:
+		return false, r.err
 	}
 	return true, nil
 }
 
 // fitsBuffer reports whether n more bytes can be buffered. It completes the head first if that is already
 // possible.
-func (w *response) fitsBuffer(n int) bool {
+func (r *response) fitsBuffer(n int) bool {
 	// If a part of the request body is still unread, composeHead would read it, and the head could differ.
-	if !w.headDone && w.declared >= 0 && !w.isHead && w.x.bodyDone() {
-		w.composeHead(0)
+	if !r.headDone && r.declared >= 0 && !r.isHead && r.x.bodyDone() {
+		r.composeHead(0)
 	}
-	if w.headDone && !w.chunking {
-		return !w.isHead && len(w.out)+n <= outBytes
+	if r.headDone && !r.chunking {
+		return !r.isHead && len(r.out)+n <= outBytes
 	}
-	return len(w.body)+n <= bodyBytes
+	return len(r.body)+n <= bodyBytes
 }
 
 // Flush implements [http.Flusher].
-func (w *response) Flush() { _ = w.FlushError() } // Flush cannot return an error
+func (r *response) Flush() { _ = r.FlushError() } // Flush cannot return an error
 
 // FlushError sends the buffered data. [http.ResponseController.Flush] calls it.
-func (w *response) FlushError() error {
-	if w.hijacked {
+func (r *response) FlushError() error {
+	if r.hijacked {
 		return http.ErrHijacked
 	}
-	if w.status == 0 {
-		w.WriteHeader(http.StatusOK)
+	if r.status == 0 {
+		r.WriteHeader(http.StatusOK)
 	}
-	if w.headDone && len(w.out) == 0 && len(w.body) == 0 {
-		return w.err
+	if r.headDone && len(r.out) == 0 && len(r.body) == 0 {
+		return r.err
 	}
-	return w.send(nil, false)
+	return r.send(nil, false)
 }
 
 // copyBytes is the size of the buffer for copying large bodies.
@@ -278,55 +278,55 @@ var copies = sync.Pool{New: func() any { return new([copyBytes]byte) }}
 
 // ReadFrom implements [io.ReaderFrom]. It copies src through one large buffer, and writes what each read
 // returns.
-func (w *response) ReadFrom(src io.Reader) (n int64, err error) {
+func (r *response) ReadFrom(src io.Reader) (n int64, err error) {
 	buf := copies.Get().(*[copyBytes]byte)
 	defer copies.Put(buf)
-	return reqctx.Copy(w, src, buf[:])
+	return reqctx.Copy(r, src, buf[:])
 }
 
 // SetReadDeadline is called by [http.ResponseController.SetReadDeadline].
-func (w *response) SetReadDeadline(t time.Time) error {
-	w.x.conn.ownRead.Store(true)
-	return w.x.conn.sock.SetReadDeadline(t)
+func (r *response) SetReadDeadline(t time.Time) error {
+	r.x.conn.ownRead.Store(true)
+	return r.x.conn.sock.SetReadDeadline(t)
 }
 
 // SetWriteDeadline is called by [http.ResponseController.SetWriteDeadline].
-func (w *response) SetWriteDeadline(t time.Time) error {
-	w.x.conn.ownWrite.Store(true)
-	return w.x.conn.sock.SetWriteDeadline(t)
+func (r *response) SetWriteDeadline(t time.Time) error {
+	r.x.conn.ownWrite.Store(true)
+	return r.x.conn.sock.SetWriteDeadline(t)
 }
 
 // EnableFullDuplex is called by [http.ResponseController.EnableFullDuplex].
-func (w *response) EnableFullDuplex() error {
-	w.fullDuplex = true
-	w.x.conn.noRate.Store(true)
+func (r *response) EnableFullDuplex() error {
+	r.fullDuplex = true
+	r.x.conn.noRate.Store(true)
 	return nil
 }
 
 // Hijack implements [http.Hijacker].
-func (w *response) Hijack() (net.Conn, *bufio.ReadWriter, error) {
-	if w.done {
+func (r *response) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	if r.done {
 		panic("httpserver: Hijack after the handler has returned")
 	}
-	if w.hijacked {
+	if r.hijacked {
 		return nil, nil, http.ErrHijacked
 	}
-	w.disableContinue()
-	if w.status != 0 && !w.headDone {
-		if err := w.send(nil, false); err != nil {
+	r.disableContinue()
+	if r.status != 0 && !r.headDone {
+		if err := r.send(nil, false); err != nil {
 			return nil, nil, err
 		}
 	}
-	if len(w.out) > 0 {
-		w.flushOut(nil, nil)
+	if len(r.out) > 0 {
+		r.flushOut(nil, nil)
 	}
-	w.x.detachBody() // later data on the connection does not belong to the body
-	return w.x.conn.hijack(w)
+	r.x.detachBody() // later data on the connection does not belong to the body
+	return r.x.conn.hijack(r)
 }
 
 // logMisuse logs a mistake of the handler, with its location in the code.
-func (w *response) logMisuse(what string) {
-	if w.x.conn.server.ErrorLog == nil {
+func (r *response) logMisuse(what string) {
+	if r.x.conn.server.ErrorLog == nil {
 		return
 	}
 	var pcs [16]uintptr
@@ -334,7 +334,7 @@ func (w *response) logMisuse(what string) {
 	for {
 		frame, more := frames.Next()
 		if !strings.HasPrefix(frame.Function, "sluice/wire/httpserver.(*response)") || !more {
-			w.x.conn.server.logf("%s, from %s (%s:%d)", what, frame.Function, frame.File, frame.Line)
+			r.x.conn.server.logf("%s, from %s (%s:%d)", what, frame.Function, frame.File, frame.Line)
 			return
 		}
 	}

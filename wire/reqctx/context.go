@@ -37,108 +37,108 @@ var _ context.Context = (*Context)(nil)
 func (*Context) Deadline() (time.Time, bool) { return time.Time{}, false }
 
 // Err implements [context.Context].
-func (x *Context) Err() error {
-	if x.ended.Load() {
+func (c *Context) Err() error {
+	if c.ended.Load() {
 		return context.Canceled
 	}
 	return nil
 }
 
 // Done implements [context.Context].
-func (x *Context) Done() <-chan struct{} {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if x.done == nil {
-		x.done = make(chan struct{})
-		if x.ended.Load() {
-			close(x.done)
+func (c *Context) Done() <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.done == nil {
+		c.done = make(chan struct{})
+		if c.ended.Load() {
+			close(c.done)
 		}
 	}
-	return x.done
+	return c.done
 }
 
 // Value implements [context.Context]. It knows http.LocalAddrContextKey.
-func (x *Context) Value(key any) any {
+func (c *Context) Value(key any) any {
 	if key != http.LocalAddrContextKey {
 		return nil
 	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if x.owner == nil {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.owner == nil {
 		return nil
 	}
-	return x.owner.LocalAddr()
+	return c.owner.LocalAddr()
 }
 
 // AfterFunc calls f in its own goroutine after the context has ended. Derived contexts use it instead of a
 // goroutine each that waits for Done.
-func (x *Context) AfterFunc(f func()) (stop func() bool) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if x.ended.Load() {
+func (c *Context) AfterFunc(f func()) (stop func() bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.ended.Load() {
 		go f()
 		return func() bool { return false }
 	}
 	a := &afterFunc{f}
-	if x.after == nil {
-		x.after = make(map[*afterFunc]struct{})
+	if c.after == nil {
+		c.after = make(map[*afterFunc]struct{})
 	}
-	x.after[a] = struct{}{}
+	c.after[a] = struct{}{}
 	return func() bool {
-		x.mu.Lock()
-		defer x.mu.Unlock()
-		_, pending := x.after[a]
-		delete(x.after, a)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		_, pending := c.after[a]
+		delete(c.after, a)
 		return pending
 	}
 }
 
-// Begin makes x the context of a request of o.
-func (x *Context) Begin(o Owner) {
-	x.mu.Lock()
-	x.owner = o
-	x.mu.Unlock()
+// Begin makes c the context of a request of o.
+func (c *Context) Begin(o Owner) {
+	c.mu.Lock()
+	c.owner = o
+	c.mu.Unlock()
 }
 
-// End ends the request. It reports whether x can serve another one.
-func (x *Context) End() (reusable bool) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.owner = nil
-	if x.done == nil && len(x.after) == 0 {
-		x.ended.Store(false)
+// End ends the request. It reports whether c can serve another one.
+func (c *Context) End() (reusable bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.owner = nil
+	if c.done == nil && len(c.after) == 0 {
+		c.ended.Store(false)
 		return true
 	}
-	x.cancelLocked()
+	c.cancelLocked()
 	return false
 }
 
 // Cancel ends the context early, because the client has disconnected.
-func (x *Context) Cancel() {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.cancelLocked()
+func (c *Context) Cancel() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.cancelLocked()
 }
 
-// CancelIf cancels x if it still belongs to a request of o and the request is the one that is meant. The request
+// CancelIf cancels c if it still belongs to a request of o and the request is the one that is meant. The request
 // cannot end while same runs.
-func (x *Context) CancelIf(o Owner, same func() bool) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if x.owner == o && same() {
-		x.cancelLocked()
+func (c *Context) CancelIf(o Owner, same func() bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.owner == o && same() {
+		c.cancelLocked()
 	}
 }
 
-func (x *Context) cancelLocked() {
-	if x.ended.Swap(true) {
+func (c *Context) cancelLocked() {
+	if c.ended.Swap(true) {
 		return
 	}
-	if x.done != nil {
-		close(x.done)
+	if c.done != nil {
+		close(c.done)
 	}
-	for a := range x.after {
+	for a := range c.after {
 		go a.f()
 	}
-	x.after = nil
+	c.after = nil
 }

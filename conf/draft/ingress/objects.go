@@ -73,7 +73,7 @@ var (
 	template  = regexp.MustCompile(`(?m)^\s*\{\{|\{\{-?\s*(?:\.Values|\.Release|include)\b`)
 )
 
-func (all *objects) readFile(file string) error {
+func (o *objects) readFile(file string) error {
 	text, err := draft.ReadText(file)
 	if err != nil {
 		return err
@@ -89,7 +89,7 @@ func (all *objects) readFile(file string) error {
 				return problems[0]
 			} else if node != nil {
 				moveDown(node, before)
-				all.add(draft.NewValue(file, node))
+				o.add(draft.NewValue(file, node))
 			}
 		}
 		before += strings.Count(document, "\n")
@@ -105,18 +105,18 @@ func moveDown(n *yaml.Node, lines int) {
 }
 
 // add adds an object, or those of a list such as kubectl writes.
-func (all *objects) add(v draft.Value) {
+func (o *objects) add(v draft.Value) {
 	for _, item := range v.Get("items").List() {
-		all.add(item)
+		o.add(item)
 	}
 	meta := v.Get("metadata")
 	name, namespace := meta.Get("name").Text(), meta.Get("namespace").Text()
 	switch v.Get("kind").Text() {
 	case "Service":
-		all.services[name+"."+namespace] = v
+		o.services[name+"."+namespace] = v
 	case "ConfigMap":
 		if strings.HasSuffix(name, "ingress-nginx-controller") || name == "nginx-configuration" {
-			all.controller = v
+			o.controller = v
 		}
 	case "Ingress":
 		in := &ingress{Value: v, name: name, namespace: namespace, annotations: map[string]draft.Value{},
@@ -130,14 +130,14 @@ func (all *objects) add(v draft.Value) {
 				in.foreign = append(in.foreign, a)
 			}
 		}
-		all.ingresses = append(all.ingresses, in)
+		o.ingresses = append(o.ingresses, in)
 	}
 }
 
 // choose keeps the Ingresses of some classes, the oldest first: that one counts where two have the same path.
-func (all *objects) choose(classes []string) error {
+func (o *objects) choose(classes []string) error {
 	found := map[string]bool{}
-	for _, in := range all.ingresses {
+	for _, in := range o.ingresses {
 		found[in.class] = true
 	}
 	names := slices.Sorted(maps.Keys(found))
@@ -150,22 +150,22 @@ func (all *objects) choose(classes []string) error {
 			return fmt.Errorf("no Ingress has the class %q; there are %q", class, names)
 		}
 	}
-	all.ingresses = slices.DeleteFunc(all.ingresses, func(in *ingress) bool {
+	o.ingresses = slices.DeleteFunc(o.ingresses, func(in *ingress) bool {
 		return len(classes) > 0 && !slices.Contains(classes, in.class)
 	})
 	made := func(in *ingress) string { return cmp.Or(in.Get("metadata").Get("creationTimestamp").Text(), "not yet") }
-	slices.SortStableFunc(all.ingresses, func(a, b *ingress) int { return cmp.Compare(made(a), made(b)) })
+	slices.SortStableFunc(o.ingresses, func(a, b *ingress) int { return cmp.Compare(made(a), made(b)) })
 	return nil
 }
 
 // address returns the host and port by which the cluster finds a backend. ok is false when the port has a name, and the
 // Service is not here.
-func (all *objects) address(in *ingress, backend draft.Value) (address string, ok bool) {
+func (o *objects) address(in *ingress, backend draft.Value) (address string, ok bool) {
 	service := backend.Get("service")
 	name := cmp.Or(service.Get("name").Text(), backend.Get("serviceName").Text()) // the second is v1beta1
 	port := cmp.Or(service.Get("port").Get("number").Text(), service.Get("port").Get("name").Text(),
 		backend.Get("servicePort").Text())
-	for _, p := range all.services[name+"."+in.namespace].Get("spec").Get("ports").List() {
+	for _, p := range o.services[name+"."+in.namespace].Get("spec").Get("ports").List() {
 		if p.Get("name").Text() == port {
 			port = p.Get("port").Text()
 		}

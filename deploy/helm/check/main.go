@@ -101,22 +101,22 @@ func read(r io.Reader) (*objects, error) {
 	}
 }
 
-func (all *objects) decode(kind string, text []byte) error {
+func (o *objects) decode(kind string, text []byte) error {
 	switch kind {
 	case "apps/v1 StatefulSet":
-		return yaml.UnmarshalStrict(text, &all.pods)
+		return yaml.UnmarshalStrict(text, &o.pods)
 	case "v1 Service":
-		return add(text, &all.services)
+		return add(text, &o.services)
 	case "networking.k8s.io/v1 NetworkPolicy":
-		return add(text, &all.policies)
+		return add(text, &o.policies)
 	case "networking.k8s.io/v1 Ingress":
-		return add(text, &all.ingress)
+		return add(text, &o.ingress)
 	case "policy/v1 PodDisruptionBudget":
-		return add(text, &all.budgets)
+		return add(text, &o.budgets)
 	case "autoscaling/v2 HorizontalPodAutoscaler":
-		return add(text, &all.scalers)
+		return add(text, &o.scalers)
 	case "monitoring.coreos.com/v1 ServiceMonitor":
-		return add(text, &all.monitors)
+		return add(text, &o.monitors)
 	case "monitoring.coreos.com/v1 PrometheusRule":
 		return yaml.UnmarshalStrict(text, new(monitoringv1.PrometheusRule))
 	case "v1 ConfigMap":
@@ -147,14 +147,14 @@ func add[T any](text []byte, list *[]*T) error {
 }
 
 // links checks the names by which objects refer to each other.
-func (all *objects) links() error {
+func (o *objects) links() error {
 	var errs []error
 	need := func(ok bool, format string, args ...any) {
 		if !ok {
 			errs = append(errs, fmt.Errorf(format, args...))
 		}
 	}
-	pod := all.pods.Spec.Template
+	pod := o.pods.Spec.Template
 	selects := func(selector map[string]string, labels map[string]string) bool {
 		for k, v := range selector {
 			if labels[k] != v {
@@ -163,13 +163,13 @@ func (all *objects) links() error {
 		}
 		return len(selector) > 0
 	}
-	need(selects(all.pods.Spec.Selector.MatchLabels, pod.Labels), "the StatefulSet does not select its pods")
+	need(selects(o.pods.Spec.Selector.MatchLabels, pod.Labels), "the StatefulSet does not select its pods")
 
 	volumes, ports := map[string]bool{}, map[string]bool{}
 	for _, v := range pod.Spec.Volumes {
 		volumes[v.Name] = true
 	}
-	for _, v := range all.pods.Spec.VolumeClaimTemplates {
+	for _, v := range o.pods.Spec.VolumeClaimTemplates {
 		volumes[v.Name] = true
 	}
 	for _, c := range pod.Spec.Containers {
@@ -186,21 +186,21 @@ func (all *objects) links() error {
 	}
 
 	governs := false
-	for _, s := range all.services {
-		governs = governs || s.Name == all.pods.Spec.ServiceName
+	for _, s := range o.services {
+		governs = governs || s.Name == o.pods.Spec.ServiceName
 		need(selects(s.Spec.Selector, pod.Labels), "the Service %s selects no pods", s.Name)
 		for _, p := range s.Spec.Ports {
 			need(p.TargetPort.StrVal == "" || ports[p.TargetPort.StrVal], "the Service %s leads to the port %s", s.Name, p.TargetPort.StrVal)
 		}
 	}
-	need(governs, "there is no Service %s for the pods' names", all.pods.Spec.ServiceName)
-	for _, b := range all.budgets {
+	need(governs, "there is no Service %s for the pods' names", o.pods.Spec.ServiceName)
+	for _, b := range o.budgets {
 		need(selects(b.Spec.Selector.MatchLabels, pod.Labels), "the PodDisruptionBudget selects no pods")
 	}
-	for _, s := range all.scalers {
-		need(s.Spec.ScaleTargetRef.Name == all.pods.Name, "the autoscaler is for %s", s.Spec.ScaleTargetRef.Name)
+	for _, s := range o.scalers {
+		need(s.Spec.ScaleTargetRef.Name == o.pods.Name, "the autoscaler is for %s", s.Spec.ScaleTargetRef.Name)
 	}
-	for _, p := range all.policies {
+	for _, p := range o.policies {
 		need(selects(p.Spec.PodSelector.MatchLabels, pod.Labels), "the NetworkPolicy selects no pods")
 		for _, rule := range p.Spec.Ingress {
 			for _, p := range rule.Ports {
@@ -208,18 +208,18 @@ func (all *objects) links() error {
 			}
 		}
 	}
-	for _, i := range all.ingress {
+	for _, i := range o.ingress {
 		for _, r := range i.Spec.Rules {
 			to := r.HTTP.Paths[0].Backend.Service
-			found := slices.ContainsFunc(all.services, func(s *corev1.Service) bool {
+			found := slices.ContainsFunc(o.services, func(s *corev1.Service) bool {
 				return s.Name == to.Name && slices.ContainsFunc(s.Spec.Ports, func(p corev1.ServicePort) bool { return p.Name == to.Port.Name })
 			})
 			need(found, "the Ingress leads to the Service %s with the port %s", to.Name, to.Port.Name)
 		}
 	}
-	for _, m := range all.monitors {
+	for _, m := range o.monitors {
 		found := false
-		for _, s := range all.services {
+		for _, s := range o.services {
 			for _, p := range s.Spec.Ports {
 				found = found || selects(m.Spec.Selector.MatchLabels, s.Labels) && p.Name == m.Spec.Endpoints[0].Port
 			}
@@ -230,12 +230,12 @@ func (all *objects) links() error {
 }
 
 // restricted checks the pods with the rules of the Pod Security Standard.
-func (all *objects) restricted() error {
+func (o *objects) restricted() error {
 	evaluator, err := policy.NewEvaluator(policy.DefaultChecks(), nil)
 	if err != nil {
 		return err
 	}
-	pod := all.pods.Spec.Template
+	pod := o.pods.Spec.Template
 	level := api.LevelVersion{Level: api.LevelRestricted, Version: api.LatestVersion()}
 	result := policy.AggregateCheckResults(evaluator.EvaluatePod(level, &pod.ObjectMeta, &pod.Spec))
 	if !result.Allowed {
@@ -246,10 +246,10 @@ func (all *objects) restricted() error {
 }
 
 // replace checks the fields of a StatefulSet that Kubernetes does not allow to change.
-func (all *objects) replace(old *objects) error {
-	now, was := all.pods.Spec, old.pods.Spec
+func (o *objects) replace(old *objects) error {
+	now, was := o.pods.Spec, old.pods.Spec
 	for name, same := range map[string]bool{
-		"name":                 all.pods.Name == old.pods.Name,
+		"name":                 o.pods.Name == old.pods.Name,
 		"selector":             reflect.DeepEqual(now.Selector, was.Selector),
 		"serviceName":          now.ServiceName == was.ServiceName,
 		"podManagementPolicy":  now.PodManagementPolicy == was.PodManagementPolicy,

@@ -129,15 +129,15 @@ func holdOut(shapes []template) {
 }
 
 // request generates the nth request of the shape.
-func (s *template) request(lists map[string][]string, n int) (*Request, error) {
-	f := &filler{Rand: rand.New(rand.NewPCG(hash(s.group+"/"+s.name), uint64(n))), lists: lists, unseen: s.unseen}
+func (t *template) request(lists map[string][]string, n int) (*Request, error) {
+	f := &filler{Rand: rand.New(rand.NewPCG(hash(t.group+"/"+t.name), uint64(n))), lists: lists, unseen: t.unseen}
 	r := &Request{
-		Group: s.group, Name: s.name, Unseen: s.unseen,
+		Group: t.group, Name: t.name, Unseen: t.unseen,
 		Host: "api.example.com", Header: make(map[string][]string),
 	}
-	f.head(r, s.head)
-	if s.body != "" {
-		f.write(r, s.body)
+	f.head(r, t.head)
+	if t.body != "" {
+		f.write(r, t.body)
 	}
 	return r, f.err
 }

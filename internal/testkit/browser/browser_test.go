@@ -36,8 +36,8 @@ type recorder struct {
 	cleanups []func()
 }
 
-func (c *recorder) Errorf(format string, args ...any) { c.errors = append(c.errors, format) }
-func (c *recorder) Cleanup(f func())                  { c.cleanups = append(c.cleanups, f) }
+func (r *recorder) Errorf(format string, args ...any) { r.errors = append(r.errors, format) }
+func (r *recorder) Cleanup(f func())                  { r.cleanups = append(r.cleanups, f) }
 
 func TestErrorsOfThePageFailTheTest(t *testing.T) {
 	other := httptest.NewServer(http.NotFoundHandler())

@@ -125,7 +125,7 @@ func StartSharded(t testing.TB, n int) *Sharded {
 }
 
 // Addresses returns the addresses of all servers.
-func (c *Sharded) Addresses() []string { return addresses(c.Servers) }
+func (s *Sharded) Addresses() []string { return addresses(s.Servers) }
 
 func addresses(servers []*Server) (list []string) {
 	for _, s := range servers {

@@ -41,54 +41,54 @@ func newCluster(label string, nodes int, window time.Duration, d decider) *Clust
 }
 
 // Name returns the name of the alternative.
-func (w *Cluster) Name() string { return w.Label }
+func (c *Cluster) Name() string { return c.Label }
 
 // Begin prepares for the tenants of a plan that begins at start.
-func (w *Cluster) Begin(p *traffic.Plan, start time.Time) error {
-	w.plan.Store(p)
-	if b, ok := w.decider.(*asking); ok {
+func (c *Cluster) Begin(p *traffic.Plan, start time.Time) error {
+	c.plan.Store(p)
+	if b, ok := c.decider.(*asking); ok {
 		b.start.Store(start.UnixNano())
 	}
 	return nil
 }
 
 // Ask decides a request at its node, or at the next one when that is down.
-func (w *Cluster) Ask(r traffic.Request) {
-	p := w.plan.Load()
+func (c *Cluster) Ask(r traffic.Request) {
+	p := c.plan.Load()
 	node := r.Node
-	for range w.down {
-		if !w.down[node].Load() {
+	for range c.down {
+		if !c.down[node].Load() {
 			break
 		}
-		node = (node + 1) % len(w.down)
+		node = (node + 1) % len(c.down)
 	}
 	t := &p.Tenants[r.Tenant]
-	d := oracle.Decision{BeforeNS: decisionlog.NowNS(), Cost: 1, Key: hash(t.Name), Limit: uint32(t.Limit), WindowMS: uint32(w.window / time.Millisecond)}
+	d := oracle.Decision{BeforeNS: decisionlog.NowNS(), Cost: 1, Key: hash(t.Name), Limit: uint32(t.Limit), WindowMS: uint32(c.window / time.Millisecond)}
 	asked := false
-	d.Admitted, asked = w.decide(node, d.Key, t.Limit)
+	d.Admitted, asked = c.decide(node, d.Key, t.Limit)
 	d.TookNS = uint32(min(decisionlog.NowNS()-d.BeforeNS, 1<<32-1))
 	d.WaitNS = d.TookNS
 	if asked {
 		d.Zone = uint8(limiter.Amber)
 	}
-	w.mu.Lock()
-	w.decisions = append(w.decisions, d)
-	w.mu.Unlock()
+	c.mu.Lock()
+	c.decisions = append(c.decisions, d)
+	c.mu.Unlock()
 }
 
 // Decisions returns the decisions since its last call.
-func (w *Cluster) Decisions() ([]oracle.Decision, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	list := w.decisions
-	w.decisions = nil
+func (c *Cluster) Decisions() ([]oracle.Decision, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	list := c.decisions
+	c.decisions = nil
 	return list, nil
 }
 
 // Unanswered returns how many calls of Redis had no answer since it was last called, and the reason of the
 // last one. Each of these requests was admitted.
-func (w *Cluster) Unanswered() (int64, error) {
-	a, ok := w.decider.(*asking)
+func (c *Cluster) Unanswered() (int64, error) {
+	a, ok := c.decider.(*asking)
 	if !ok {
 		return 0, nil
 	}
@@ -100,26 +100,26 @@ func (w *Cluster) Unanswered() (int64, error) {
 }
 
 // GossipBytes is the number of bytes that nodes have sent each other.
-func (w *Cluster) GossipBytes() (int64, error) { return w.bytes(), nil }
+func (c *Cluster) GossipBytes() (int64, error) { return c.bytes(), nil }
 
 // KillNode stops a node and deletes its state.
-func (w *Cluster) KillNode(node int) error {
-	w.down[node].Store(true)
-	w.forget(node)
+func (c *Cluster) KillNode(node int) error {
+	c.down[node].Store(true)
+	c.forget(node)
 	return nil
 }
 
 // StartNode starts a node that was killed.
-func (w *Cluster) StartNode(node int) error { w.down[node].Store(false); return nil }
+func (c *Cluster) StartNode(node int) error { c.down[node].Store(false); return nil }
 
 // CutGossip separates a node from the others. All still reach Redis.
-func (w *Cluster) CutGossip(node int) error { w.cut(node + 1); return nil }
+func (c *Cluster) CutGossip(node int) error { c.cut(node + 1); return nil }
 
 // HealGossip ends CutGossip.
-func (w *Cluster) HealGossip() error { w.cut(0); return nil }
+func (c *Cluster) HealGossip() error { c.cut(0); return nil }
 
 // Stop stops the cluster.
-func (w *Cluster) Stop() { w.close() }
+func (c *Cluster) Stop() { c.close() }
 
 // hash returns the key of a tenant: FNV-1a.
 func hash(s string) uint64 {

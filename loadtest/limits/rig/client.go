@@ -104,27 +104,27 @@ func (c *client) close() {
 var errClosed = errors.New("connection closed")
 
 // ask sends a request and reads its answer.
-func (k *conn) ask(request []byte) (status int, keep bool, err error) {
-	if err := k.send(request); err != nil {
+func (c *conn) ask(request []byte) (status int, keep bool, err error) {
+	if err := c.send(request); err != nil {
 		return 0, false, err
 	}
-	return k.answer()
+	return c.answer()
 }
 
 // send sends one or more requests. Their answers must come within answerWithin.
-func (k *conn) send(requests []byte) error {
-	if err := k.SetDeadline(time.Now().Add(answerWithin)); err != nil {
+func (c *conn) send(requests []byte) error {
+	if err := c.SetDeadline(time.Now().Add(answerWithin)); err != nil {
 		return err
 	}
-	if _, err := k.Write(requests); err != nil {
+	if _, err := c.Write(requests); err != nil {
 		return errors.Join(errClosed, err)
 	}
 	return nil
 }
 
 // answer reads the answer to the next request.
-func (k *conn) answer() (status int, keep bool, err error) {
-	if _, err := k.r.Peek(1); err != nil {
+func (c *conn) answer() (status int, keep bool, err error) {
+	if _, err := c.r.Peek(1); err != nil {
 		var late net.Error
 		if errors.As(err, &late) && late.Timeout() {
 			return 0, false, fmt.Errorf("no answer: %w", err)
@@ -134,7 +134,7 @@ func (k *conn) answer() (status int, keep bool, err error) {
 	keep = true
 	length := int64(0)
 	for first := true; ; first = false {
-		line, err := k.r.ReadSlice('\n')
+		line, err := c.r.ReadSlice('\n')
 		if err != nil {
 			return 0, false, fmt.Errorf("head of the answer: %w", err)
 		}
@@ -162,7 +162,7 @@ func (k *conn) answer() (status int, keep bool, err error) {
 			keep = false
 		}
 	}
-	_, err = io.CopyN(io.Discard, k.r, length)
+	_, err = io.CopyN(io.Discard, c.r, length)
 	return status, keep && err == nil, err
 }
 
