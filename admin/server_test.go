@@ -17,6 +17,7 @@ import (
 
 	"sluice/conf"
 	"sluice/limiter"
+	"sluice/store"
 	"sluice/telemetry"
 )
 
@@ -34,8 +35,8 @@ func newServer(t *testing.T, refused *bool) (*Server, *telemetry.Health) {
 	t.Helper()
 	health := new(telemetry.Health)
 	return New(Deps{
-		Sessions: Sessions{Store: newSessionStore(t)},
-		Token:    token, Hosts: func() []string { return []string{"example.com", "*.ops.example.org"} }, Metrics: textWriter("sluice_x 1\n"), Health: health, Log: slog.New(slog.DiscardHandler),
+		Sessions: Sessions{Store: newSessionStore(t)}, Domains: waitingDomains{},
+		Token: token, Hosts: func() []string { return []string{"example.com", "*.ops.example.org"} }, Metrics: textWriter("sluice_x 1\n"), Health: health, Log: slog.New(slog.DiscardHandler),
 		Audit: new(journal), Cluster: oneNode{}, Generations: oldGeneration{}, Operators: fakeOperators{}, Captures: &rules{}, Live: noTraffic{}, Nodes: threeNodes, Tenancy: fewTenants{}, Routing: new(oneRoute), Alerts: new(fakeAlerts), Bans: newFakeBans(), FileBans: fileBans, LogFile: logFile, LogNodes: logNodes, Explain: explain, Replay: replay, Policies: newFakePolicies(t), Firewall: oneRule{},
 		CheckLimit: func(l conf.Limit) error { _, err := limiter.Compile("limit", l); return err },
 		Status: func() any {
@@ -52,6 +53,25 @@ func newServer(t *testing.T, refused *bool) (*Server, *telemetry.Health) {
 			return Reloaded{Hash: "new", Changed: true}, true
 		},
 	}), health
+}
+
+// waitingDomains admits every domain, and none of them gets its record.
+type waitingDomains struct{}
+
+func (waitingDomains) Admit(store.Domain) error              { return nil }
+func (waitingDomains) Status(store.Domain) string            { return "waiting_for_dns" }
+func (waitingDomains) Owns(string) bool                      { return false }
+func (waitingDomains) Recheck(context.Context, string) error { return nil }
+func (waitingDomains) Queue(int) store.DomainQueue {
+	return store.DomainQueue{Domains: map[string]int{}}
+}
+
+func (w waitingDomains) Reports(_ context.Context, domains []store.Domain) []store.DomainReport {
+	reports := []store.DomainReport{}
+	for _, d := range domains {
+		reports = append(reports, store.DomainReport{Domain: d, Status: w.Status(d), Records: []store.DNSRecord{}})
+	}
+	return reports
 }
 
 // journal is the audit log of a test.
