@@ -2,6 +2,7 @@ package limiter
 
 import (
 	"math/bits"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -209,8 +210,14 @@ func (t *addresses) settle(r *Rule, k Key, now, heldAt Instant, held, cost int64
 	}
 	tick, _ := r.at(now)
 	log := a.log(r, tick)
-	if at, _ := r.at(heldAt); tick.Before(at + 1 + r.limit.Span) {
-		log.Remove(at+1, uint32(held))
+	if at, _ := r.at(heldAt); tick.Before(at+1+r.limit.Span) && !log.Remove(at+1, uint32(held)) {
+		// A handover moves the log and the hold to this process's clock separately, so the hold may seem later.
+		for _, run := range slices.Backward(log.Runs()) {
+			if run.At.Before(at + 1) {
+				log.Remove(run.At, uint32(held))
+				break
+			}
+		}
 	}
 	log.Add(tick+1, uint32(max(0, min(cost, MaxRequests-log.Used()))), addressRuns)
 	a.storeLog(&log)

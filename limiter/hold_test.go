@@ -152,6 +152,16 @@ func TestHoldsMoveWithAHandover(t *testing.T) {
 	wantUsed(t, last, r, k, 0)
 }
 
+func TestAnAddressGetsItsHoldBackWhenAHandoverHasMovedIt(t *testing.T) {
+	now := start
+	l, r := New(Options{Clock: frozen(&now)}), compile(t, "budget", perHour(1000))
+	k := l.KeyAddr(r, netip.MustParseAddr("192.0.2.1"))
+	mustHold(t, l, r, k, 300, 300)
+	now = now.after(time.Minute)
+	l.addresses.settle(r, k, now, start.after(5*time.Second), 300, 7)
+	wantUsed(t, l, r, k, 7)
+}
+
 func TestHoldsAndOverdraftsSurviveACrash(t *testing.T) {
 	var u sharedTime
 	p, r := startProcess(t, t.TempDir(), u.clock(), u.machine), compile(t, "budget", perHour(100_000))
