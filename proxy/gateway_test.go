@@ -112,6 +112,7 @@ func newFixtureWithout(t testing.TB, up *httptest.Server, sections string, liste
 		Log:      slog.New(slog.NewTextHandler(lineWriter{&g.log}, nil)),
 		Traces:   trace.NewMemory(), Tracer: trace.NewTracer(&g.spans, redact.Default()),
 		Bans: newBook(), GeoIP: geo.NewFiles(nil), SecurityLog: event.New(&g.events, redact.Default()),
+		Domains:   new(auth.Domains),
 		Challenge: func(token string) (string, bool) { return token + ".thumbprint", token == "known" },
 	})
 	g.deps.Usage = usage.NewCounter(g.deps.Metrics.Stripes())
