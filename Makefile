@@ -206,7 +206,7 @@ vet:
 lint-go: vet
 	staticcheck=$$($(GO) tool -n staticcheck); CGO_ENABLED=1 GOFLAGS="$$GOFLAGS -race $(RACE_GCFLAGS)" $$staticcheck -tags '$(TAGS)' ./...
 	@dead=$$($(GO) tool deadcode -tags drill ./...); \
-	  dead=$$(grep -vE '^(internal/testkit|cluster/simnet|loadtest/sim)/|/(issuer|journal|redis|conf)test/' <<<"$$dead" || true); \
+	  dead=$$(grep -vE '^(internal/testkit|cluster/simnet|loadtest/sim)/|/(issuer|provider|journal|redis|conf)test/' <<<"$$dead" || true); \
 	  test -z "$$dead" || { echo "only tests call:"; echo "$$dead"; exit 1; }
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$unformatted" || { echo "gofmt would change: $$unformatted"; exit 1; }
 	CGO_ENABLED=1 $(GO) test -vet=off -race $(RACE_GCFLAGS) -count=1 ./internal/archtest
