@@ -82,7 +82,13 @@ func startOnMock(t *testing.T, api *apiServerMock, vars map[string]any) (*testki
 	g := testkit.StartGateway(t, gatewayAPIConfig, vars)
 	testkit.Await(t, "the address", func() bool { return strings.Contains(api.text("gateways/"), `"value":"192.0.2.1"`) })
 	port := regexp.MustCompile(`"targetPort":(\d+)`).FindStringSubmatch(api.text("services/gateway-edge"))[1]
-	return g, testkit.NewClient(t, "http://"+net.JoinHostPort(vars["Bind"].(string), port))
+	address := net.JoinHostPort(vars["Bind"].(string), port)
+	// The Service may be made while the node starts. Its port is then opened a moment after the start.
+	testkit.Await(t, "the port", func() bool {
+		conn, err := net.Dial("tcp", address)
+		return err == nil && conn.Close() == nil
+	})
+	return g, testkit.NewClient(t, "http://"+address)
 }
 
 // TestGatewayAPI follows one Gateway through changes of its pods and of the file, an upgrade, and a start without the
