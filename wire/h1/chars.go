@@ -59,20 +59,27 @@ const (
 // validValue reports whether b may be a field value (RFC 9110 §5.5): visible
 // characters, SP, HTAB and obs-text; no other control character, no DEL.
 //
-// It checks eight bytes at once. A bearer token has about 600 bytes, and checking them one by one would cost as
-// much as the rest of the head.
+// It passes over visible ASCII 32 bytes at a time. A bearer token has about 800 bytes, and checking them one by one
+// would cost more than the rest of the head.
 func validValue(b []byte) bool {
-	for len(b) >= 8 {
-		x := binary.LittleEndian.Uint64(b)
-		del := x ^ 0x7f*ones
-		// A high bit is set for each byte that is below 0x20 or equal to 0x7f. A borrow can set one for the
-		// byte above such a byte as well, but never alone, so zero is reliable.
-		if ((x-0x20*ones)&^x|(del-ones)&^del)&highs != 0 && !validBytes(b[:8]) {
+	for ; len(b) >= 32; b = b[32:] {
+		if unusual(b)|unusual(b[8:])|unusual(b[16:])|unusual(b[24:]) != 0 && !validBytes(b[:32]) {
 			return false
 		}
-		b = b[8:]
+	}
+	for ; len(b) >= 8; b = b[8:] {
+		if unusual(b) != 0 && !validBytes(b[:8]) {
+			return false
+		}
 	}
 	return validBytes(b)
+}
+
+// unusual returns 0 if the first eight bytes of b are all from 0x20 to 0x7e. The lowest byte that is not sets its high
+// bit in one of the two terms, because no borrow or carry reaches it.
+func unusual(b []byte) uint64 {
+	x := binary.LittleEndian.Uint64(b)
+	return ((x - 0x20*ones) | (x + ones)) & highs
 }
 
 func validBytes(b []byte) bool {

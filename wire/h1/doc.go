@@ -24,8 +24,9 @@
 //
 // # Memory
 //
-// A head allocates one string. Maps, slices and buffers are reused. A released [Reader] holds no buffer, so an
-// idle connection costs only its struct. Header maps of up to 64 fields are kept, larger ones dropped.
+// A head allocates one string, and one for each long value that is not among the recent ones. Maps, slices and buffers
+// are reused. A released [Reader] holds no buffer, so an idle connection costs only its struct. Header maps of up to
+// 64 fields are kept, larger ones dropped.
 //
 // # Concurrency
 //

@@ -210,18 +210,43 @@ func replaceControls(value []byte) {
 	}
 }
 
-// fill puts the scanned fields into the map. It returns the copy of head of which their texts are parts.
-func (f *Fields) fill(scanned []byte) (head string) {
+// keep returns one string with all of a scanned head but its repeated values, followed by the respelt names.
+func (f *Fields) keep(scanned []byte) (head, respelt string) {
+	size := len(scanned)
+	for _, s := range f.spans {
+		if s.mayRepeat() {
+			size -= int(s.valueEnd - s.value)
+		}
+	}
 	var text strings.Builder
-	text.Grow(len(scanned) + len(f.respelt))
-	text.Write(scanned)
+	text.Grow(size + len(f.respelt))
+	from := int32(0)
+	for _, s := range f.spans {
+		if s.mayRepeat() {
+			text.Write(scanned[from:s.value])
+			from = s.valueEnd
+		}
+	}
+	text.Write(scanned[from:])
 	text.Write(f.respelt)
-	head, respelt := text.String()[:len(scanned)], text.String()[len(scanned):]
+	return text.String()[:size], text.String()[size:]
+}
+
+// fill puts the scanned fields into the map. It returns a string that begins with the start line.
+func (f *Fields) fill(scanned []byte) (head string) {
+	head, respelt := f.keep(scanned)
 	if cap(f.values) < len(f.spans) {
 		f.values = make([]string, 0, max(len(f.spans), 24))
 	}
+	left := int32(0) // bytes of repeated values so far, which head leaves out
 	for _, s := range f.spans {
-		spelling, value := head[s.name:s.nameEnd], head[s.value:s.valueEnd]
+		spelling, value := head[s.name-left:s.nameEnd-left], ""
+		if s.mayRepeat() {
+			value = repeated(scanned[s.value:s.valueEnd])
+			left += s.valueEnd - s.value
+		} else {
+			value = head[s.value-left : s.valueEnd-left]
+		}
 		if s.known < 0 {
 			name := spelling
 			if s.respelt {

@@ -48,7 +48,7 @@ func (r *Request) Reset() {
 // ParseRequest parses a complete head, from the first byte of the request line to the empty line, into m. m
 // must be new or Reset. The error is an *[Error]; m must then be Reset.
 //
-// head stays unchanged. Nothing in m points into it, and one string is allocated.
+// head stays unchanged. Nothing in m points into it.
 func ParseRequest(head []byte, m *Request, limits Limits) error {
 	if m.Header == nil {
 		m.Header = make(http.Header)

@@ -36,7 +36,7 @@ func (r *Response) Reset() {
 // The parser is as lenient as other clients, and repairs what RFC 9112 allows. Unlike a client, a service gains
 // nothing from an ambiguous message. If the end of the response is in doubt, Close is set.
 //
-// Repairs are made in head itself. Nothing in m points into it, and one string is allocated.
+// Repairs are made in head itself. Nothing in m points into it.
 func ParseResponse(head []byte, method string, m *Response, limits Limits) error {
 	if m.Header == nil {
 		m.Header = make(http.Header)

@@ -49,8 +49,8 @@ func TestValid(t *testing.T) {
 // Every byte at each position of the eight that are checked together.
 func TestValidValueAgreesByteByByte(t *testing.T) {
 	for c := range 256 {
-		for at := range 20 {
-			b := []byte("abcdefgh ~\tmnopqrst!")
+		for at := range 84 {
+			b := []byte(strings.Repeat("abc ~!gh", 8) + "abcdefgh ~\tmnopqrst!")
 			b[at] = byte(c)
 			if got, want := validValue(b), validBytes(b); got != want {
 				t.Fatalf("byte %#x at %d: %v, want %v", c, at, got, want)
