@@ -5,8 +5,9 @@ import "sync"
 // buffer is a pooled byte slice of one of a few sizes. The pools hold pointers to buffers, so that returning
 // one does not allocate.
 type buffer struct {
-	b    []byte
-	pool *sync.Pool
+	b      []byte
+	filled []byte // a message: the beginning of b, or a larger slice
+	pool   *sync.Pool
 }
 
 func newBufferPool(size int) *sync.Pool {
@@ -48,6 +49,7 @@ func newBuffer(n int) *buffer {
 }
 
 func (b *buffer) release() {
+	b.filled = nil
 	if b.pool != nil {
 		b.pool.Put(b)
 	}

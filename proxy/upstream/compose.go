@@ -93,6 +93,13 @@ func (e *Endpoint) targetOf(out *Request) (prefix, rest string) {
 	return e.prefix, out.Target
 }
 
+// message returns what compose makes, in a pooled buffer.
+func (e *Endpoint) message(out *Request) (_ *buffer, err error) {
+	buf := newBuffer(size4K/2 + out.bufferedSize)
+	buf.filled, err = e.compose(buf.b[:0], out)
+	return buf, err
+}
+
 // compose appends the head of the HTTP/1.1 request, and the body when it is buffered.
 func (e *Endpoint) compose(b []byte, out *Request) ([]byte, error) {
 	if !h1.ValidMethod(out.Method) || out.Method == http.MethodConnect {

@@ -1,6 +1,7 @@
 package upstream
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"net"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"sluice/internal/rawsock"
+	"sluice/wire/h1"
 )
 
 // errIdleClosed says that an idle connection was closed, or had received unexpected bytes.
@@ -33,14 +35,17 @@ type conn struct {
 	total         uint64
 
 	// State of the current exchange, written only by its goroutine.
-	out      []byte // sent by the next Read
-	wrote    int    // bytes of the request that this Read sent
+	wrote    int    // bytes of the request that were sent
 	before   uint64 // total when the exchange began
 	received bool   // a byte of the response has come
-	stage    stage
-	in       []byte // where doStep reads to
-	n        int
-	err      error
+
+	// Arguments and results of doStep.
+	stage   stage
+	message *buffer    // to be sent
+	reader  *h1.Reader // gets the first bytes of the response
+	in      []byte     // where to read to
+	n       int
+	err     error
 }
 
 // stage is what doStep does next.
@@ -64,50 +69,50 @@ func newConn(p *pool, nc, sock net.Conn) *conn {
 	return c
 }
 
-// begin prepares c for an exchange. The first Read of the response sends out.
-func (c *conn) begin(out []byte) {
-	c.out, c.wrote, c.before, c.received = out, 0, c.total, false
-}
+// begin prepares c for an exchange.
+func (c *conn) begin() { c.wrote, c.before, c.received = 0, c.total, false }
 
-// Read reads from the upstream. The first Read of an exchange sends the request.
-func (c *conn) Read(p []byte) (n int, err error) {
-	if c.out != nil {
-		n, err = c.sendAndRead(p)
-	} else {
-		n, err = c.nc.Read(p)
-	}
+// Read reads from the upstream.
+func (c *conn) Read(p []byte) (int, error) {
+	n, err := c.nc.Read(p)
 	if n > 0 {
 		c.received = true
 	}
 	return n, err
 }
 
-// sendAndRead checks an idle connection, writes the request, waits for the response and reads it. On a plain
-// socket this takes one visit to the poller and three system calls: a read that finds nothing, a write and a
-// read. The first read is the check and also arms the poller.
-func (c *conn) sendAndRead(p []byte) (int, error) {
-	out := c.out
-	c.out = nil
-	if !c.plain {
-		if err := c.probe(); err != nil {
-			return 0, err
-		}
-		if err := c.write(out); err != nil {
-			return 0, err
-		}
-		return c.nc.Read(p)
+// send checks an idle connection, writes the message and releases it.
+func (c *conn) send(message *buffer) error {
+	defer message.release()
+	if err := c.probe(); err != nil {
+		return err
 	}
-	c.out, c.in, c.n, c.err = out, p, 0, nil
-	c.stage = stageWrite
+	return c.write(message.filled)
+}
+
+// sendAndRead is send. On a plain socket it also waits for the response and reads what has arrived into r, all in one
+// visit to the poller and three system calls: a read that finds nothing, a write and a read. The first read is the
+// check and also arms the poller. No buffer is held while the upstream works, so the few that are in use stay in the
+// processor's cache.
+func (c *conn) sendAndRead(message *buffer, r *h1.Reader) error {
+	if !c.plain {
+		return c.send(message)
+	}
+	c.message, c.reader, c.stage = message, r, stageWrite
 	if c.reused {
 		c.stage = stageProbe
 	}
+	n, err := c.step()
+	r.Filled(n)
+	c.received = n > 0
+	return err
+}
+
+// step runs doStep until it is done.
+func (c *conn) step() (int, error) {
 	err := c.raw.Read(c.stepFunc)
-	n := c.n
-	if c.err != nil {
-		err = c.err
-	}
-	c.out, c.in, c.err = nil, nil, nil
+	n, err := c.n, cmp.Or(c.err, err)
+	c.message, c.reader, c.in, c.n, c.err = nil, nil, nil, 0, nil
 	return n, err
 }
 
@@ -116,36 +121,36 @@ func (c *conn) sendAndRead(p []byte) (int, error) {
 func (c *conn) doStep(fd uintptr) (done bool) {
 	switch c.stage {
 	case stageProbe:
-		if _, err := rawsock.Recv(fd, c.in); err != syscall.EAGAIN {
+		var stray [1]byte
+		if _, err := rawsock.Recv(fd, stray[:]); err != syscall.EAGAIN {
 			c.err = errIdleClosed // closed, an error, or unexpected bytes
 			return true
 		}
 		fallthrough
 	case stageWrite:
-		n, err := rawsock.Send(fd, c.out)
+		out := c.message.filled
+		n, err := rawsock.Send(fd, out)
 		c.wrote += n
-		if err == syscall.EAGAIN || err == nil && n < len(c.out) {
-			err = c.writeRest(c.out[n:])
+		if err == syscall.EAGAIN || err == nil && n < len(out) {
+			err = c.writeRest(out[n:])
 		}
+		c.message.release()
 		c.total += uint64(c.wrote)
-		if err != nil {
-			c.err = err
-			return true
-		}
-		c.stage = stageRead
-		return false
-	case stageRead, stageTry:
-		n, err := rawsock.Recv(fd, c.in)
-		switch {
-		case err == syscall.EAGAIN:
-			return c.stage == stageTry
-		case err != nil:
-			c.err = err
-		case n == 0 && len(c.in) > 0:
-			c.err = io.EOF
-		}
-		c.n = n
+		c.stage, c.err = stageRead, err
+		return err != nil
+	case stageRead:
+		c.in = c.reader.Room()
 	}
+	n, err := rawsock.Recv(fd, c.in)
+	switch {
+	case err == syscall.EAGAIN:
+		return c.stage == stageTry
+	case err != nil:
+		c.err = err
+	case n == 0 && len(c.in) > 0:
+		c.err = io.EOF
+	}
+	c.n = n
 	return true
 }
 
@@ -187,13 +192,8 @@ func (c *conn) tryRead(p []byte) (int, error) {
 	if !c.plain {
 		return 0, nil
 	}
-	c.in, c.n, c.err, c.stage = p, 0, nil, stageTry
-	err := c.raw.Read(c.stepFunc)
-	n := c.n
-	if c.err != nil {
-		err = c.err
-	}
-	c.in, c.err = nil, nil
+	c.in, c.stage = p, stageTry
+	n, err := c.step()
 	if n > 0 {
 		c.watchdog.progress()
 	}

@@ -35,13 +35,11 @@ func (in *Response) doHTTP1(ctx context.Context, out *Request) *Error {
 	if out.isStreamed() {
 		out.Upgrade = "" // after a 101, the rest of the body would be read as the new protocol
 	}
-	buf := newBuffer(size4K/2 + out.bufferedSize)
-	defer buf.release()
-	message, err := in.e.compose(buf.b[:0], out)
-	if err != nil {
-		return &Error{Kind: Invalid, Cause: err}
-	}
 	for sent := 0; ; {
+		message, err := in.e.message(out)
+		if err != nil {
+			return &Error{Kind: Invalid, Cause: err}
+		}
 		c, err := in.e.acquire(ctx, out, sent > 0)
 		if err == errIsHTTP2 {
 			return in.doHTTP2(ctx, out)
@@ -65,9 +63,9 @@ func (in *Response) doHTTP1(ctx context.Context, out *Request) *Error {
 	}
 }
 
-// try sends the message on c and reads the head of the response. again says that another connection may be
-// tried, provided that the body can be sent again.
-func (in *Response) try(ctx context.Context, c *conn, out *Request, message []byte) (f *Error, again bool) {
+// try sends the message on c, releases it, and reads the head of the response. again says that another connection
+// may be tried, provided that the body can be sent again.
+func (in *Response) try(ctx context.Context, c *conn, out *Request, message *buffer) (f *Error, again bool) {
 	in.c = c
 	in.r.Reset(c)
 	err := in.send(ctx, c, out, message)
@@ -116,19 +114,16 @@ func connectionLost(err error) bool {
 	return err == errIdleClosed || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
-// send starts the watchdog and sends the request, or leaves sending to the first read.
-func (in *Response) send(ctx context.Context, c *conn, out *Request, message []byte) error {
+// send starts the watchdog and sends the request. Unless the body is streamed, it may wait for the response's first
+// bytes.
+func (in *Response) send(ctx context.Context, c *conn, out *Request, message *buffer) error {
+	c.begin()
 	if !out.isStreamed() {
-		c.begin(message)
 		c.watchdog.begin(ctx, out, awaiting)
-		return nil
+		return c.sendAndRead(message, &in.r)
 	}
-	c.begin(nil)
 	c.watchdog.begin(ctx, out, sending)
-	if err := c.probe(); err != nil {
-		return err
-	}
-	if err := c.write(message); err != nil {
+	if err := c.send(message); err != nil {
 		return err
 	}
 	in.up = startUpload(c, out)

@@ -75,7 +75,7 @@ func (in *Response) doProbe(ctx context.Context, out *Request) *Error {
 	if e.speaksHTTP2() {
 		return in.doHTTP2(ctx, out)
 	}
-	message, err := e.compose(nil, out)
+	message, err := e.message(out)
 	if err != nil {
 		return &Error{Kind: Invalid, Cause: err}
 	}

@@ -1,8 +1,9 @@
 package h2
 
 import (
-	"crypto/subtle"
+	"bytes"
 	"errors"
+	"hash/maphash"
 
 	"golang.org/x/net/http2/hpack"
 )
@@ -20,7 +21,12 @@ type decoder struct {
 }
 
 // decoded is a long string with its Huffman code. A client repeats its token in each request and never indexes it.
-type decoded struct{ code, text []byte }
+type decoded struct {
+	hash       uint64 // of code
+	code, text []byte
+}
+
+var codeSeed = maphash.MakeSeed()
 
 // longCode is the length from which a code is compared with the last one, in bytes. Only tokens and cookies are longer.
 const longCode = 128
@@ -162,8 +168,10 @@ func (d *decoder) readValue(b []byte) (value, rest []byte, ok bool) {
 		return readString(b, &d.value)
 	}
 	code, l := rest[:n], &d.last
-	if subtle.ConstantTimeCompare(code, l.code) == 0 { // a proxy in front may send requests of several users here
-		l.code = l.code[:0]
+	// A proxy in front may send requests of several users here. The hash comes first, so the time does not tell how much
+	// the code has in common with another one's.
+	if hash := maphash.Bytes(codeSeed, code); hash != l.hash || !bytes.Equal(code, l.code) {
+		l.hash, l.code = hash, l.code[:0]
 		if l.text, ok = appendHuffman(l.text[:0], code); ok {
 			l.code = append(l.code, code...)
 		}

@@ -37,9 +37,19 @@ type response struct {
 	headSent bool
 	trailers []string // announced in Trailer
 
-	block []byte // the header block
-	body  []byte // written by the handler and buffered
+	block   []byte   // the header block
+	body    []byte   // written by the handler and buffered
+	buffers *buffers // back the two; nil until the head is written
 }
+
+// buffers are taken only when there is something to write. A request that waits for its service holds none, and the
+// few that are in use stay in the processor's cache.
+type buffers struct {
+	block [2 << 10]byte
+	body  [bodyBytes]byte
+}
+
+var bufferPool = sync.Pool{New: func() any { return new(buffers) }}
 
 // reset clears the state of the last request.
 func (r *response) reset() {
@@ -48,13 +58,12 @@ func (r *response) reset() {
 		h = make(http.Header)
 	}
 	clear(h)
-	block, body := r.block[:0], r.body[:0]
-	if cap(block) > keepBytes {
-		block = nil
+	if r.buffers != nil {
+		bufferPool.Put(r.buffers)
 	}
 	clear(r.trailers)
 	r.layout.Reset()
-	*r = response{s: r.s, header: h, layout: r.layout, declared: -1, block: block, body: body, trailers: r.trailers[:0]}
+	*r = response{s: r.s, header: h, layout: r.layout, declared: -1, trailers: r.trailers[:0]}
 }
 
 // Header implements [http.ResponseWriter].
@@ -71,7 +80,10 @@ func (r *response) WriteHeader(status int) {
 	case status == http.StatusSwitchingProtocols:
 		panic("HTTP/2 has no 101 Switching Protocols")
 	}
-	r.block = appendStatus(r.block[:0], status)
+	if r.buffers == nil {
+		r.buffers = bufferPool.Get().(*buffers)
+	}
+	r.block, r.body = appendStatus(r.buffers.block[:0], status), r.buffers.body[:0]
 	if status >= 200 {
 		r.status = status
 	}

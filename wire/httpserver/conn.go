@@ -286,6 +286,7 @@ func (c *conn) receive(x *exchange) (keep bool) {
 		c.refuse(x, err)
 		return false
 	}
+	c.in.Release() // unless more than the head has come
 	return x.serve(c)
 }
 

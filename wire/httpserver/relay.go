@@ -33,7 +33,10 @@ func (r *response) beginHead(status int) []h1.Line {
 	if source == nil || source.Status != status {
 		reason = h1.Reason(status)
 	}
-	r.out = h1.AppendStatusLine(r.out[:0], r.minor, status, reason)
+	if r.buffers == nil {
+		r.buffers = bufferPool.Get().(*buffers)
+	}
+	r.out, r.body = h1.AppendStatusLine(r.buffers.out[:0], r.minor, status, reason), r.buffers.body[:0]
 	return layout.Arrange(r.header)
 }
 

@@ -50,10 +50,9 @@ type response struct {
 	trailers []string // announced in Trailer
 	err      error    // the first failed write
 
-	out     []byte // the head, or other data to send next
-	body    []byte // written by the handler and buffered
-	outBuf  [outBytes]byte
-	bodyBuf [bodyBytes]byte
+	out     []byte    // the head, or other data to send next
+	body    []byte    // written by the handler and buffered
+	buffers *buffers  // back the two; nil until the head is written
 	pieces  [3][]byte // backs vector
 	vector  net.Buffers
 
@@ -61,6 +60,15 @@ type response struct {
 	continues  bool       // 100 Continue may still be sent
 	continued  bool       // it was sent
 }
+
+// buffers are taken only when there is something to write. A request that waits for its service holds none, and the
+// few that are in use stay in the processor's cache.
+type buffers struct {
+	out  [outBytes]byte
+	body [bodyBytes]byte
+}
+
+var bufferPool = sync.Pool{New: func() any { return new(buffers) }}
 
 // fieldsSet is what composeFields has found in the handler's header.
 type fieldsSet struct {
@@ -92,7 +100,10 @@ func (r *response) reset() {
 	r.expects, r.continues, r.continued, r.keepAlive10, r.closeAfter = false, false, false, false, false
 	clear(r.trailers)
 	r.trailers = r.trailers[:0]
-	r.out, r.body = r.outBuf[:0], r.bodyBuf[:0] // drops a larger buffer that a large head needed
+	if r.buffers != nil {
+		bufferPool.Put(r.buffers)
+	}
+	r.out, r.body, r.buffers = nil, nil, nil
 }
 
 func (r *response) begin(minor int, isHead bool) { r.minor, r.isHead = minor, isHead }
