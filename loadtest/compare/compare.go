@@ -278,13 +278,13 @@ func (c *comparison) measure(ctx context.Context, e *entry, slice func() (load.R
 	elapsed := after.at.Sub(before.at).Seconds()
 	s := report.Sample{
 		PerSecond: res.PerSecond(), Busy: used.Seconds() / res.Elapsed.Seconds(),
-		RSS: after.RSS, Requests: res.Requests, Errors: res.Errors,
+		RSS: after.RSS, Own: after.Own, Requests: res.Requests, Errors: res.Errors,
 	}
 	if res.Requests > 0 {
 		s.CPU = micros(used) / float64(res.Requests)
 		s.Kernel = micros(after.Kernel-before.Kernel) / float64(res.Requests)
 	}
-	if len(c.rig.proxyCPUs) > 0 {
+	if len(c.rig.proxyCPUs) > 0 && !e.twoCPUs {
 		s.Foreign = max(0, (after.busy-before.busy-used).Seconds()/elapsed)
 	}
 	return s, nil

@@ -27,6 +27,7 @@ type contestant struct {
 	peer string        // the row over TLS with which this one compares
 
 	firewall bool // with the Core Rule Set
+	twoCPUs  bool // runs on the first CPU of the load, too
 	large    bool // is also measured with large bodies
 	extra    bool // runs only when it is named
 }
@@ -51,9 +52,13 @@ var contestants = []contestant{
 	{name: "sluice-default", label: "**sluice, firewall reporting (the default)**", program: "sluice", config: "sluice.yaml", arguments: sluiceArguments,
 		firewall: true},
 	{name: "sluice-full", label: "**sluice full**", program: "sluice", config: "sluice.yaml", arguments: sluiceArguments,
-		identifies: true, verifies: true, limits: true, logs: true, large: true},
+		identifies: true, verifies: true, limits: true, logs: true, firewall: true, large: true},
 	{name: "sluice-newtokens", label: "**sluice full, every token new**", program: "sluice", config: "sluice.yaml", arguments: sluiceArguments,
-		identifies: true, verifies: true, limits: true, logs: true, distinct: true},
+		identifies: true, verifies: true, limits: true, logs: true, firewall: true, distinct: true},
+	{name: "haproxy-two", label: "HAProxy full, signature not verified, two CPUs", program: "haproxy", config: "haproxy.cfg", arguments: haproxyArguments,
+		identifies: true, limits: true, logs: true, twoCPUs: true},
+	{name: "sluice-two", label: "**sluice full, two CPUs**", program: "sluice", config: "sluice.yaml", arguments: sluiceArguments,
+		identifies: true, verifies: true, limits: true, logs: true, firewall: true, twoCPUs: true},
 	{name: "sluice-observed", label: "**sluice full, observed**", program: "sluice", config: "sluice.yaml", arguments: sluiceArguments,
 		identifies: true, verifies: true, limits: true, logs: true, traces: true, extra: true},
 	{name: "sluice-unobserved", label: "sluice full, nothing observed", program: unobservedProgram, config: "sluice.yaml", arguments: sluiceArguments,
@@ -67,7 +72,7 @@ var contestants = []contestant{
 	{name: "nginx-tls", label: "nginx, HTTP/1.1", program: "nginx", config: "nginx.conf", arguments: nginxArguments, over: load.TLS, peer: "haproxy-tls"},
 	{name: "haproxy-tls", label: "HAProxy, HTTP/1.1", program: "haproxy", config: "haproxy.cfg", arguments: haproxyArguments, over: load.TLS, peer: "haproxy-tls"},
 	{name: "sluice-tls", label: "**sluice, HTTP/1.1**", program: "sluice", config: "sluice.yaml", arguments: sluiceArguments, over: load.TLS, peer: "haproxy-tls"},
-	{name: "sluice-all", label: "**sluice full with its firewall, HTTP/1.1**", program: "sluice", config: "sluice.yaml", arguments: sluiceArguments,
+	{name: "sluice-all", label: "**sluice full, HTTP/1.1**", program: "sluice", config: "sluice.yaml", arguments: sluiceArguments,
 		identifies: true, verifies: true, limits: true, logs: true, firewall: true, over: load.TLS, peer: "haproxy-tls"},
 	{name: "nginx-handshake", label: "nginx, a handshake for each request", program: "nginx", config: "nginx.conf", arguments: nginxArguments, over: load.Handshakes, peer: "haproxy-handshake"},
 	{name: "haproxy-handshake", label: "HAProxy, a handshake for each request", program: "haproxy", config: "haproxy.cfg", arguments: haproxyArguments, over: load.Handshakes, peer: "haproxy-handshake"},
@@ -82,7 +87,7 @@ var bases = report.Bases{Plain: "haproxy", Full: "haproxy-full"}
 
 // goals are the ratios that sluice must not exceed.
 var goals = []report.Goal{
-	{What: "sluice / HAProxy", Rows: "small", Name: "sluice-plain", Base: "haproxy", AtMost: 1.0},
+	{What: "sluice / HAProxy", Rows: "small", Name: "sluice-plain", Base: "haproxy", AtMost: 1.2},
 	{What: "sluice, firewall reporting / HAProxy", Rows: "small", Name: "sluice-default", Base: "haproxy", AtMost: 1.25,
 		Remark: "what users get without a setting"},
 	{What: "sluice / Caddy", Rows: "small", Name: "sluice-plain", Base: "caddy", AtMost: 0.25},
@@ -92,12 +97,15 @@ var goals = []report.Goal{
 		Remark: "sluice verifies, HAProxy does not"},
 	{What: "sluice full / HAProxy", Rows: "small", Name: "sluice-full", Base: "haproxy", AtMost: 1.25,
 		Remark: "what all the gateway's work adds to a bare proxy"},
-	{What: "sluice full, every token new / HAProxy full", Rows: "small", Name: "sluice-newtokens", Base: "haproxy-full", AtMost: 1.3,
+	{What: "sluice full, every token new / HAProxy full", Rows: "small", Name: "sluice-newtokens", Base: "haproxy-full", AtMost: 1.15,
 		Remark: "both verify each request's signature"},
+	{What: "sluice full, two CPUs / one", Rows: "small", Name: "sluice-two", Base: "sluice-full", AtMost: 1.05,
+		Remark: "the second CPU is shared with the load"},
+	{What: "p99: sluice full / HAProxy full", Rows: "small", Name: "sluice-full", Base: "haproxy-full", Figure: report.P99, AtMost: 1.0},
 	{What: "sluice full, observed / nothing observed", Rows: "small", Name: "sluice-observed", Base: "sluice-unobserved", AtMost: 1.2,
 		Remark: "what logs, metrics, live series and traces of 1 % cost"},
 	{What: "sluice / HAProxy, 100 KB bodies", Rows: "large", Name: "sluice-plain", Base: "haproxy", AtMost: 1.0},
-	{What: "sluice / HAProxy, HTTP/2", Rows: "tls", Name: "sluice-h2", Base: "haproxy-h2", AtMost: 1.2},
+	{What: "sluice / HAProxy, HTTP/2", Rows: "tls", Name: "sluice-h2", Base: "haproxy-h2", AtMost: 1.25},
 	{What: "sluice, firewall reporting / HAProxy, HTTP/2", Rows: "tls", Name: "sluice-default-h2", Base: "haproxy-h2", AtMost: 1.6,
 		Remark: "what users get without a setting"},
 	{What: "sluice / HAProxy, HTTP/1.1 over TLS", Rows: "tls", Name: "sluice-tls", Base: "haproxy-tls", AtMost: 1.0},

@@ -48,6 +48,7 @@ type site struct {
 	MaxConns    int
 	Certificate string // file with a certificate and its key; empty: no TLS
 	Firewall    bool
+	TwoCPUs     bool
 
 	config string // the rendered file
 }
@@ -212,6 +213,9 @@ func (r *rig) start(ctx context.Context, c contestant) (*running, error) {
 		Dir:  r.dir, CPUs: r.proxyCPUs,
 		Env: []string{"HOME=" + r.dir, "XDG_DATA_HOME=" + r.dir, "XDG_CONFIG_HOME=" + r.dir},
 	}
+	if c.twoCPUs && len(r.proxyCPUs) > 0 {
+		spec.CPUs = []int{r.proxyCPUs[0], r.loadCPUs[0]}
+	}
 	if c.program == "haproxy" && c.logs { // HAProxy logs to its standard output
 		file, err := os.OpenFile(run.site.Log, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600) // append, because the file is truncated between rounds
 		if err != nil {
@@ -250,7 +254,7 @@ func (r *rig) site(c contestant) (site, error) {
 	if c.logs {
 		s.Log = filepath.Join(r.dir, c.name+".log")
 	}
-	s.Traces, s.Firewall = c.traces, c.firewall
+	s.Traces, s.Firewall, s.TwoCPUs = c.traces, c.firewall, c.twoCPUs
 	if c.over != load.Plain {
 		s.Certificate = r.certificate
 	}

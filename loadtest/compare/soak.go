@@ -51,7 +51,7 @@ func soak(ctx context.Context, args []string) error {
 		return err
 	}
 
-	fmt.Println("| after | requests/s | CPU µs per request | RSS MiB | heap goal MiB | bytes allocated per request | goroutines |\n| --- | --- | --- | --- | --- | --- | --- |")
+	fmt.Println("| after | requests/s | CPU µs per request | RSS MiB | own MiB | heap goal MiB | bytes allocated per request | goroutines |\n| --- | --- | --- | --- | --- | --- | --- | --- |")
 	var rss, heap, goroutines []float64
 	var failed int64
 	allocated := 0.0
@@ -85,8 +85,9 @@ func soak(ctx context.Context, args []string) error {
 		last := len(rss) - 1
 		fresh := metrics[heapAllocated] - allocated
 		allocated += fresh
-		fmt.Printf("| %v | %.0f | %.1f | %.1f | %.1f | %.0f | %.0f |\n", time.Since(begin).Round(time.Second), res.PerSecond(),
-			micros(after.CPU-before.CPU)/float64(res.Requests), rss[last], heap[last], fresh/float64(res.Requests), goroutines[last])
+		fmt.Printf("| %v | %.0f | %.1f | %.1f | %.1f | %.1f | %.0f | %.0f |\n", time.Since(begin).Round(time.Second), res.PerSecond(),
+			micros(after.CPU-before.CPU)/float64(res.Requests), rss[last], float64(after.Own)/mib, heap[last],
+			fresh/float64(res.Requests), goroutines[last])
 	}
 	if failed > 0 {
 		err = fmt.Errorf("%d requests failed", failed)

@@ -7,7 +7,7 @@ listeners:
 {{- end}}
 admin: {address: {{.Admin}}, token: {{.AdminToken}}}
 {{- if not .Firewall}}
-# The other proxies have no firewall in this comparison.
+# The other proxies have no firewall in this comparison. The other rows have the default: it reports.
 waf: {mode: "off"}
 {{- end}}
 services:

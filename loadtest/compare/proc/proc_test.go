@@ -85,7 +85,7 @@ func TestStartedProcessIsPinnedMeasuredAndStopped(t *testing.T) {
 		if u, err = p.Usage(); err != nil {
 			t.Fatal(err)
 		}
-		return u.CPU >= time.Millisecond && u.RSS > 0
+		return u.CPU >= time.Millisecond && u.RSS > u.Own && u.Own > 0
 	})
 	p.Stop(5 * time.Second)
 	<-p.Ended()

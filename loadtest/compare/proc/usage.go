@@ -23,6 +23,7 @@ type Usage struct {
 	CPU    time.Duration // user and system time since the start
 	Kernel time.Duration // the system time in it, to 10 ms
 	RSS    int64         // current resident bytes; pages that the tree shares count for each process
+	Own    int64         // those of them that are not pages of files, such as the program, which the kernel can drop
 }
 
 // UsageOf returns what the process pid and its descendants have used.
@@ -50,8 +51,17 @@ func UsageOf(pid int) (Usage, error) {
 		u.CPU += time.Duration(t.Nano())
 		u.Kernel += time.Duration(s.Kernel) * tick
 		u.RSS += s.RSSPages * int64(os.Getpagesize())
+		u.Own += ownPages(s.PID) * int64(os.Getpagesize())
 	}
 	return u, nil
+}
+
+// ownPages returns the anonymous pages of a process, or 0 if it has ended (proc_pid_statm(5)).
+func ownPages(pid int) int64 {
+	var size, resident, shared int64
+	statm, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/statm")
+	_, _ = fmt.Sscan(string(statm), &size, &resident, &shared)
+	return resident - shared
 }
 
 // processes lists all processes, without those that end meanwhile.

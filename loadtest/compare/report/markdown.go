@@ -9,14 +9,15 @@ import (
 	"time"
 )
 
-// Goal is a ratio of CPU time per request that sluice must not exceed.
+// Goal is a ratio that sluice must not exceed.
 type Goal struct {
-	What   string  // the description in the table
-	Rows   string  // "small", "large" or "tls"
-	Name   string  // the row of the numerator
-	Base   string  // the row of the denominator
-	AtMost float64 // the goal
-	Remark string  // what a reader should know
+	What   string               // the description in the table
+	Rows   string               // "small", "large" or "tls"
+	Name   string               // the row of the numerator
+	Base   string               // the row of the denominator
+	Figure func(Sample) float64 // nil: CPU
+	AtMost float64              // the goal
+	Remark string               // what a reader should know
 }
 
 // Bases are the rows with which the tables compare.
@@ -63,7 +64,7 @@ func (r Report) writeFacts(b *strings.Builder) {
 func writeSmall(b *strings.Builder, r Report, bases Bases) {
 	plain, hasPlain := Find(r.Small, bases.Plain)
 	full, hasFull := Find(r.Small, bases.Full)
-	fmt.Fprintf(b, "| proxy | CPU µs per request | in the kernel | × %s | × %s | requests/s | p50 µs at %.0f/s | p99 µs | MiB |\n", label(plain, bases.Plain), label(full, bases.Full), r.Settings.Rate)
+	fmt.Fprintf(b, "| proxy | CPU µs per request | in the kernel | × %s | × %s | requests/s | p50 µs at %.0f/s | p99 µs | MiB (own) |\n", label(plain, bases.Plain), label(full, bases.Full), r.Settings.Rate)
 	b.WriteString("| --- | --- | --- | --- | --- | --- | --- | --- | --- |\n")
 	for _, row := range r.Small {
 		cells := []string{row.Label}
@@ -75,7 +76,7 @@ func writeSmall(b *strings.Builder, r Report, bases Bases) {
 				cpuCell(row), kernelCell(row), ratioCell(row, plain, hasPlain), ratioCell(row, full, hasFull),
 				throughputCell(row),
 				spread(row.Of(func(s Sample) float64 { return s.P50 }), "%.0f"),
-				spread(row.Of(func(s Sample) float64 { return s.P99 }), "%.0f"),
+				spread(row.Of(P99), "%.0f"),
 				memoryCell(row))
 		}
 		writeCells(b, cells)
@@ -122,7 +123,10 @@ func (r Report) writeGoals(b *strings.Builder, goals []Goal) {
 		if !ok || !okBase {
 			continue
 		}
-		ratio, ok := Ratio(row, base)
+		if g.Figure == nil {
+			g.Figure = CPU
+		}
+		ratio, ok := Ratio(row, base, g.Figure)
 		if !ok {
 			continue
 		}
@@ -135,7 +139,7 @@ func (r Report) writeGoals(b *strings.Builder, goals []Goal) {
 	if len(lines) == 0 {
 		return
 	}
-	b.WriteString("\n**Ratios of CPU time, and the goals**\n\n| ratio | median of the rounds | at most | | |\n| --- | --- | --- | --- | --- |\n")
+	b.WriteString("\n**Ratios and their goals** (CPU time, unless another figure is named)\n\n| ratio | median of the rounds | at most | | |\n| --- | --- | --- | --- | --- |\n")
 	for _, line := range lines {
 		b.WriteString(line)
 	}
@@ -198,11 +202,12 @@ func memoryCell(row Row) string {
 	if !row.Proxy {
 		return "–"
 	}
-	return fmt.Sprintf("%.0f", SpreadOf(row.Of(func(s Sample) float64 { return float64(s.RSS) / (1 << 20) })).Median)
+	last := row.Samples[len(row.Samples)-1] // memory grows with the first rounds
+	return fmt.Sprintf("%.0f (%.0f)", float64(last.RSS)/(1<<20), float64(last.Own)/(1<<20))
 }
 
 func ratioCell(row, base Row, ok bool) string {
-	ratio, has := Ratio(row, base)
+	ratio, has := Ratio(row, base, CPU)
 	if !ok || !has || !row.Proxy {
 		return "–"
 	}

@@ -58,6 +58,7 @@ type Sample struct {
 	Busy      float64 `json:"busy"`             // share of the slice that the tree was on a CPU; may exceed 1 unpinned
 	Foreign   float64 `json:"foreign"`          // share of the slice that something else was on the proxy's CPU
 	RSS       int64   `json:"rss_bytes"`        // after the saturated slice
+	Own       int64   `json:"own_bytes"`        // the part of RSS that is not pages of files
 	RateCPU   float64 `json:"rate_cpu_us"`      // per request at the constant rate
 	P50       float64 `json:"p50_us"`           // at the constant rate
 	P99       float64 `json:"p99_us"`           // at the constant rate
@@ -102,6 +103,9 @@ func (r Row) Of(value func(Sample) float64) []float64 {
 // CPU selects CPU time per request.
 func CPU(s Sample) float64 { return s.CPU }
 
+// P99 selects the 99th percentile of latency.
+func P99(s Sample) float64 { return s.P99 }
+
 // Find returns the valid row of that name.
 func Find(rows []Row, name string) (Row, bool) {
 	i := slices.IndexFunc(rows, func(r Row) bool { return r.Name == name })
@@ -129,17 +133,17 @@ func SpreadOf(values []float64) Spread {
 	return Spread{Median: median, Min: s[0], Max: s[len(s)-1]}
 }
 
-// Ratio returns the spread of the ratio of a's CPU time to b's over their common rounds, or false if there are
+// Ratio returns the spread of the ratio of a's figure to b's over their common rounds, or false if there are
 // none.
-func Ratio(a, b Row) (Spread, bool) {
+func Ratio(a, b Row, figure func(Sample) float64) (Spread, bool) {
 	base := make(map[int]float64, len(b.Samples))
 	for _, s := range b.Samples {
-		base[s.Round] = s.CPU
+		base[s.Round] = figure(s)
 	}
 	var ratios []float64
 	for _, s := range a.Samples {
 		if base[s.Round] > 0 {
-			ratios = append(ratios, s.CPU/base[s.Round])
+			ratios = append(ratios, figure(s)/base[s.Round])
 		}
 	}
 	return SpreadOf(ratios), len(ratios) > 0

@@ -36,7 +36,7 @@ func TestSpreadOf(t *testing.T) {
 func row(name string, cpu ...float64) Row {
 	r := Row{Name: name, Label: strings.ToUpper(name), Proxy: true}
 	for i, v := range cpu {
-		r.Samples = append(r.Samples, Sample{Round: i, CPU: v, Kernel: v / 2, PerSecond: 1e6 / v, Busy: 1, RSS: 20 << 20, P50: 100, P99: 900 + v, Requests: 1000})
+		r.Samples = append(r.Samples, Sample{Round: i, CPU: v, Kernel: v / 2, PerSecond: 1e6 / v, Busy: 1, RSS: 20 << 20, Own: 7 << 20, P50: 100, P99: 900 + v, Requests: 1000})
 	}
 	return r
 }
@@ -45,16 +45,16 @@ func row(name string, cpu ...float64) Row {
 // would not be.
 func TestRatioIsTakenWithinRounds(t *testing.T) {
 	a, b := row("a", 10, 40, 12), row("b", 5, 20, 6)
-	got, ok := Ratio(a, b)
+	got, ok := Ratio(a, b, CPU)
 	if !ok || got != (Spread{2, 2, 2}) {
 		t.Errorf("got %v, %v; want 2 throughout", got, ok)
 	}
 	b.Samples = b.Samples[1:2] // only the round that both have
-	if got, ok := Ratio(a, b); !ok || got != (Spread{2, 2, 2}) {
+	if got, ok := Ratio(a, b, CPU); !ok || got != (Spread{2, 2, 2}) {
 		t.Errorf("one common round: got %v, %v", got, ok)
 	}
 	b.Samples = nil
-	if got, ok := Ratio(a, b); ok {
+	if got, ok := Ratio(a, b, CPU); ok {
 		t.Errorf("no common round: got %v", got)
 	}
 }
