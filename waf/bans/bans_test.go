@@ -307,14 +307,14 @@ func TestSetsAreImmutable(t *testing.T) {
 			t.Fatal(err)
 		}
 		targets = append(targets, at)
-		s = s.with(FromConfig(at, Block, "r", time.Now().Add(time.Hour)))
+		s = s.changed(at, FromConfig(at, Block, "r", time.Now().Add(time.Hour)))
 		sets = append(sets, s)
 	}
 	for i, at := range targets[:100] {
-		s = s.without(at)
+		s = s.changed(at, nil)
 		sets = append(sets, s)
-		if s.size != 199-i || len(s.Entries()) != s.size {
-			t.Fatalf("%d entries, listed %d, want %d", s.size, len(s.Entries()), 199-i)
+		if len(s.Entries()) != 199-i {
+			t.Fatalf("%d entries, want %d", len(s.Entries()), 199-i)
 		}
 	}
 	for i, old := range sets[:200] {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 )
@@ -70,62 +69,4 @@ func (t Target) Parts() (parts []Target) {
 		parts = append(parts, part)
 	}
 	return parts
-}
-
-// combination is an entry of the kind All, prepared for requests.
-type combination struct {
-	entry       *Entry
-	network     netip.Prefix     // not valid: any address
-	names       [numKinds]string // "": any; for Path and Agent, see the patterns
-	path, agent glob
-}
-
-func newCombination(e *Entry) combination {
-	c := combination{entry: e}
-	for _, t := range e.Parts() {
-		switch c.names[t.Kind] = t.Value; t.Kind {
-		case Address:
-			c.network, _ = parseNetwork(t.Value) // it is in its normal form
-		case Path:
-			c.path = newGlob(Path, t.Value)
-		case Agent:
-			c.agent = newGlob(Agent, t.Value)
-		}
-	}
-	return c
-}
-
-// afterAuth reports whether a condition needs the identity or the route.
-func (c *combination) afterAuth() bool {
-	return c.names[Tenant] != "" || c.names[Subject] != "" || c.names[Key] != "" || c.names[Route] != ""
-}
-
-func (c *combination) needsGeoIP() bool { return c.names[Country] != "" || c.names[ASN] != "" }
-
-func (c *combination) match(id *Identity) bool {
-	is := func(k Kind, value string) bool { return c.names[k] == "" || c.names[k] == value }
-	var buffer [512]byte
-	return (!c.network.IsValid() || c.network.Contains(id.Address.Unmap())) &&
-		is(Country, id.Country) && is(ASN, id.ASN) &&
-		is(Tenant, id.Tenant) && is(Subject, id.Subject) && is(Key, id.Key) && is(Route, id.Route) &&
-		(c.names[Path] == "" || c.path.match(append(buffer[:0], id.Path...))) &&
-		(c.names[Agent] == "" || c.agent.match(appendLower(buffer[:0], id.Agent)))
-}
-
-// combined returns the first entry of the kind All that matches, a tarpit only if no other does. Each entry is judged
-// at one stage, so that a tarpit delays once.
-func (s *Set) combined(id *Identity, afterAuth bool, nowNS int64) *Entry {
-	var tarpit *Entry
-	for i := range s.combinations {
-		c := &s.combinations[i]
-		if c.afterAuth() == afterAuth && c.match(id) && c.entry.live(nowNS) && refuses(c.entry, &tarpit) {
-			return c.entry
-		}
-	}
-	return tarpit
-}
-
-// withoutCombination returns a copy of list without the entry for the text.
-func withoutCombination(list []combination, text string) []combination {
-	return slices.DeleteFunc(slices.Clone(list), func(c combination) bool { return c.entry.Value == text })
 }

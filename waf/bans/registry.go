@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,7 +33,7 @@ type Registry struct {
 	mu          sync.Mutex
 	hits        map[Target]*Hits // of entries in force; guarded by mu
 	current     atomic.Pointer[lists]
-	subscribers atomic.Pointer[[]func(*Entry, bool)]
+	subscribers []func(*Entry, bool)
 	warn        telemetry.Throttle
 }
 
@@ -50,21 +51,7 @@ func NewRegistry(store ReplicatedStore, log *slog.Logger) *Registry {
 // entry that ends, on this node or another. Calls come one at a time, in order, and f must not block.
 // Subscribe must be called before the first Apply.
 func (r *Registry) Subscribe(f func(e *Entry, gone bool)) {
-	var all []func(*Entry, bool)
-	if old := r.subscribers.Load(); old != nil {
-		all = append(all, *old...)
-	}
-	all = append(all, f)
-	r.subscribers.Store(&all)
-}
-
-func listOf(kind string) (List, bool) {
-	for l := range numLists {
-		if l.StoreKind() == kind {
-			return l, true
-		}
-	}
-	return 0, false
+	r.subscribers = append(r.subscribers, f)
 }
 
 // Apply takes stored entries that have changed. The store's watcher calls it.
@@ -77,8 +64,8 @@ func (r *Registry) Apply(changes []StoredEntry) {
 	r.mu.Lock()
 	next := *r.current.Load()
 	for _, f := range changes {
-		l, ok := listOf(f.Kind)
-		if !ok {
+		l := List(slices.Index(StoreKinds(), f.Kind))
+		if l >= numLists {
 			continue
 		}
 		e, err := decode(l, f)
@@ -89,8 +76,8 @@ func (r *Registry) Apply(changes []StoredEntry) {
 				continue
 			}
 			if e = next[l].find(t); e != nil {
-				next[l] = next[l].without(t)
-				if next[Banned].find(t) == nil && next[Detected].find(t) == nil && next[Allowed].find(t) == nil && next[RecentlyBanned].find(t) == nil {
+				next[l] = next[l].changed(t, nil)
+				if !slices.ContainsFunc(next[:], func(s *Set) bool { return s.find(t) != nil }) {
 					delete(r.hits, t)
 				}
 				updates = append(updates, change{e, true})
@@ -108,29 +95,24 @@ func (r *Registry) Apply(changes []StoredEntry) {
 			e.hits = new(Hits)
 			r.hits[e.Target] = e.hits
 		}
-		next[l] = next[l].with(e)
+		next[l] = next[l].changed(e.Target, e)
 		updates = append(updates, change{e, false})
 	}
 	r.current.Store(&next)
 	r.mu.Unlock()
-	if fs := r.subscribers.Load(); fs != nil {
-		for _, c := range updates {
-			for _, f := range *fs {
-				f(c.e, c.gone)
-			}
+	for _, c := range updates {
+		for _, f := range r.subscribers {
+			f(c.e, c.gone)
 		}
 	}
 }
 
 // compared returns the number of entries of a kind with which every request is compared.
 func (s *Set) compared(k Kind) int {
-	switch {
-	case s == nil:
+	if s == nil || !k.isCompared() {
 		return 0
-	case k == All:
-		return len(s.combinations)
 	}
-	return len(s.patterns[k])
+	return len(s.names[k])
 }
 
 // ErrFull is returned for a pattern when the list has no room for more.
@@ -185,14 +167,7 @@ func (r *Registry) Find(l List, t Target) *Entry {
 // Entries returns the entries of a list, sorted by kind and value.
 func (r *Registry) Entries(l List) []*Entry {
 	now := r.now().UnixNano()
-	all := r.current.Load()[l].Entries()
-	kept := all[:0]
-	for _, e := range all {
-		if e.live(now) {
-			kept = append(kept, e)
-		}
-	}
-	return kept
+	return slices.DeleteFunc(r.current.Load()[l].Entries(), func(e *Entry) bool { return !e.live(now) })
 }
 
 // Hits returns to how many requests on this node each target's entries applied, without the zeros. The

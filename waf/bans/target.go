@@ -39,6 +39,9 @@ func (k Kind) String() string {
 	return "unknown"
 }
 
+// isCompared reports whether every request is compared with each entry of the kind.
+func (k Kind) isCompared() bool { return k == Path || k == Agent || k == All }
+
 // ParseKind reads a kind's name.
 func ParseKind(word string) (Kind, error) {
 	if i := slices.Index(kindWords[:], word); i >= 0 {

@@ -41,7 +41,7 @@ func (v *View) AllowsAddress(a netip.Addr, now time.Time) bool {
 // NeedsGeoIP reports whether a ban names a country or an autonomous system, so that they must be looked up.
 func (v *View) NeedsGeoIP() bool {
 	for _, s := range v.banning() {
-		if s.has(Country) || s.has(ASN) || s != nil && s.combinesGeoIP {
+		if s.has(Country) || s.has(ASN) || s != nil && s.comparesGeoIP {
 			return true
 		}
 	}
@@ -66,7 +66,7 @@ func (v *View) banning() [3]*Set {
 // skips reports whether a set need not be searched: it is empty, or it is the detector's and an operator has
 // decided on a tarpit instead.
 func (v *View) skips(s *Set, tarpit *Entry) bool {
-	return s == nil || s.size == 0 || tarpit != nil && s == v.lists[Detected]
+	return s == nil || tarpit != nil && s == v.lists[Detected]
 }
 
 // refuses reports whether e is a ban that refuses requests. A tarpit does not, so the search goes on after it; the
@@ -85,8 +85,6 @@ func refuses(e *Entry, tarpit **Entry) bool {
 // look at the allowlist.
 func (v *View) BeforeAuth(c *Caller, now time.Time) *Entry {
 	ns := now.UnixNano()
-	var buffer [1024]byte
-	var agent, path []byte // filled when there is a pattern to compare with
 	var tarpit *Entry
 	for _, s := range v.banning() {
 		if v.skips(s, tarpit) {
@@ -101,24 +99,8 @@ func (v *View) BeforeAuth(c *Caller, now time.Time) *Entry {
 		if e := s.name(ASN, c.ASN, ns); refuses(e, &tarpit) {
 			return e
 		}
-		if s.has(Path) {
-			if path == nil {
-				path = append(buffer[len(buffer)/2:len(buffer)/2], c.Path...)
-			}
-			if e := s.match(Path, path, ns); refuses(e, &tarpit) {
-				return e
-			}
-		}
-		if s.has(Agent) {
-			if agent == nil {
-				agent = appendLower(buffer[:0:len(buffer)/2], c.Agent)
-			}
-			if e := s.match(Agent, agent, ns); refuses(e, &tarpit) {
-				return e
-			}
-		}
-		if s.has(All) {
-			if e := s.combined(&Identity{Caller: *c}, false, ns); refuses(e, &tarpit) {
+		if len(s.comparisons) > 0 {
+			if e := s.compare(&Identity{Caller: *c}, false, ns); refuses(e, &tarpit) {
 				return e
 			}
 		}
@@ -159,8 +141,10 @@ func (v *View) AfterAuth(id *Identity, now time.Time) *Entry {
 		if e := s.name(Route, id.Route, ns); refuses(e, &tarpit) {
 			return e
 		}
-		if e := s.combined(id, true, ns); refuses(e, &tarpit) {
-			return e
+		if s.has(All) {
+			if e := s.compare(id, true, ns); refuses(e, &tarpit) {
+				return e
+			}
 		}
 	}
 	return tarpit
