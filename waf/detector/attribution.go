@@ -1,8 +1,7 @@
 package detector
 
 import (
-	"maps"
-	"sync"
+	"cmp"
 	"sync/atomic"
 	"time"
 
@@ -82,41 +81,6 @@ func (o *outcomes) others(caller uint64, after uint32) (well, failing int) {
 // maxRoutes bounds the routes that have outcomes of their own.
 const maxRoutes = 512
 
-// routes has the outcomes by route. Reading takes no lock.
-type routes struct {
-	all  outcomes // of every request; used when no route matches, and for routes above maxRoutes
-	mu   sync.Mutex
-	byID atomic.Pointer[map[string]*outcomes] // replaced under mu
-}
-
-func (r *routes) of(route string) *outcomes {
-	if route == "" {
-		return &r.all
-	}
-	known := r.byID.Load()
-	if known != nil {
-		if s := (*known)[route]; s != nil {
-			return s
-		}
-		if len(*known) >= maxRoutes {
-			return &r.all
-		}
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	next := make(map[string]*outcomes)
-	if known = r.byID.Load(); known != nil {
-		if s := (*known)[route]; s != nil {
-			return s
-		}
-		maps.Copy(next, *known)
-	}
-	s := new(outcomes)
-	next[route] = s
-	r.byID.Store(&next)
-	return s
-}
-
 // knownCallers are the callers that got good answers recently. For each address there are up to eight entries, one
 // for each credential and one for requests without a credential.
 type knownCallers struct {
@@ -173,7 +137,8 @@ func (c *knownCallers) lookup(address, but uint64, since uint32) (known bool, ot
 // attribution finds out who caused the faults of a caller.
 type attribution struct {
 	began        int64 // the detector's time 0, in Unix seconds
-	routes       routes
+	routes       byName[outcomes]
+	all          outcomes // of every request; used when no route matches, and for routes above maxRoutes
 	knownCallers knownCallers
 	anySuccess   atomic.Bool // there has been a good answer since the start
 }
@@ -196,9 +161,9 @@ type faultSource struct {
 
 // sourceOf returns the source of a request whose sender has the given hashes.
 func (d *Detector) sourceOf(o *Observation, by *[len(surgeKinds)]uint64) faultSource {
-	s := faultSource{outcomes: d.blame.routes.of(o.Route), address: by[0], credential: by[2]}
-	if s.credential == 0 {
-		s.credential = by[1]
+	s := faultSource{outcomes: &d.blame.all, address: by[0], credential: cmp.Or(by[2], by[1])}
+	if o.Route != "" {
+		s.outcomes = cmp.Or(d.blame.routes.get(o.Route, maxRoutes), s.outcomes)
 	}
 	return s
 }
@@ -207,10 +172,7 @@ func (d *Detector) sourceOf(o *Observation, by *[len(surgeKinds)]uint64) faultSo
 // had a good answer before. Otherwise an attack from many addresses would look like a broken service.
 func (a *attribution) recordOutcome(o *Observation, s *faultSource) {
 	fault, second := o.Signals != 0 || o.Failed, a.second(o.Time.UnixNano())
-	who := s.credential
-	if who == 0 {
-		who = s.address
-	}
+	who := cmp.Or(s.credential, s.address)
 	switch {
 	case who == 0 || !fault && !o.Good:
 		return
@@ -227,7 +189,7 @@ func (a *attribution) recordOutcome(o *Observation, s *faultSource) {
 		}
 	}
 	s.outcomes.record(who, second, fault)
-	if all := &a.routes.all; s.outcomes != all {
+	if all := &a.all; s.outcomes != all {
 		all.record(who, second, fault)
 	}
 }
@@ -239,10 +201,7 @@ func (a *attribution) recordOutcome(o *Observation, s *faultSource) {
 //   - A credential is the cause only while others get good answers there.
 //   - An address is shared when several other credentials get good answers from it.
 func (a *attribution) attribute(r Rule, kind bans.Kind, sinceNS, nowNS int64, source *faultSource) cause {
-	second, who := a.second(nowNS), source.credential
-	if who == 0 {
-		who = source.address
-	}
+	second, who := a.second(nowNS), cmp.Or(source.credential, source.address)
 	after, enough := max(a.second(sinceNS), second-min(second, uint32(outcomesFor/time.Second))), minFailingOthers
 	if !a.anySuccess.Load() {
 		after, enough = 0, minFailingAtStart

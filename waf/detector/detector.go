@@ -3,7 +3,6 @@ package detector
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"hash/maphash"
 	"log/slog"
 	"net/netip"
@@ -47,25 +46,6 @@ type Observation struct {
 	Failed     bool // the service or the gateway failed (5xx)
 }
 
-// Finding is a client that broke a rule.
-type Finding struct {
-	Time      time.Time
-	Rule      Rule
-	Target    bans.Target
-	Count     float64 // what was counted
-	Limit     float64 // the rule's limit
-	Reason    string
-	Action    string // observe, block, challenge or tarpit; in the mode observe with the prefix would_
-	Strikes   int
-	Until     time.Time // of the ban
-	Tenant    string    // the tenant of the request that led to the finding
-	Route     string
-	RequestID string
-	Address   netip.Addr
-
-	notBanned bool // Reason tells why
-}
-
 // Bans is where the detector adds its bans; *bans.Registry is one.
 type Bans interface {
 	Find(bans.List, bans.Target) *bans.Entry
@@ -95,7 +75,7 @@ type Detector struct {
 
 	counts      atomic.Pointer[sketch] // requests of this tick, by client
 	spareCounts *sketch                // belongs to Run
-	tenants     tenants
+	tenants     byName[tenant]
 	blame       attribution
 	offenders   offenders
 
@@ -130,6 +110,7 @@ func New(o Options) *Detector {
 		o.Report = func(*Finding) {}
 	}
 	d := &Detector{bans: o.Bans, reportFunc: o.Report, log: o.Log, spareCounts: new(sketch), tracked: make(map[uint64]*tracked)}
+	d.waiting, d.sharing.waiting = make(map[waiting]Observation), make(map[sharedCount]uint32)
 	d.windows.seed = maphash.MakeSeed()
 	d.blame.began = time.Now().Add(-2 * knownFor).Unix()
 	d.windows.limit = max(1, cmp.Or(o.Clients, 1<<16)/shards)
@@ -174,8 +155,6 @@ func (o *Observation) value(kind bans.Kind) string {
 		return o.Subject
 	case bans.Key:
 		return o.Key
-	case bans.Tenant:
-		return o.Tenant
 	}
 	return ""
 }
@@ -249,9 +228,6 @@ func (d *Detector) judgeLater(r Rule, kind bans.Kind, o *Observation) {
 	if _, known := d.waiting[w]; known || len(d.waiting) >= maxWaiting {
 		return
 	}
-	if d.waiting == nil {
-		d.waiting = make(map[waiting]Observation)
-	}
 	w.target.Value = strings.Clone(w.target.Value) // it may be part of the request's buffers
 	d.waiting[w] = o.detached()
 }
@@ -267,18 +243,17 @@ func (o *Observation) detached() Observation {
 // judgeWaiting judges the callers for whom it was too early.
 func (d *Detector) judgeWaiting(now time.Time) {
 	s := d.settings.Load()
-	var due []waiting
-	var of []Observation
+	due := make(map[waiting]Observation)
 	d.mu.Lock()
 	for w, o := range d.waiting {
 		if now.Sub(o.Time) >= judgeDelay {
-			due, of = append(due, w), append(of, o)
+			due[w] = o
 			delete(d.waiting, w)
 		}
 	}
 	d.mu.Unlock()
-	for i, w := range due {
-		o, l, verdict, n := &of[i], &s.rules[w.rule], causeUnknown, 0.0
+	for w, last := range due {
+		o, l, verdict, n := &last, &s.rules[w.rule], causeUnknown, 0.0
 		o.Time = now
 		hash, ok := d.hashOf(w.target.Kind, o)
 		if s.off || !ok || l.count == 0 {
@@ -330,76 +305,6 @@ func (c *client) window(r Rule, nowNS int64) *window {
 		c.windows[r] = w
 	}
 	return w
-}
-
-// reportCount reports that a rule counted n faults.
-func (d *Detector) reportCount(s *Settings, l *limits, r Rule, kind bans.Kind, n float64, o *Observation, v cause) {
-	f := &Finding{
-		Rule: r, Target: o.target(kind), Count: n, Limit: l.count,
-		Reason: fmt.Sprintf("%s: %.0f %s within %s", r, n, countedThings[r], l.per),
-	}
-	if v != causeCaller {
-		f.Reason += "; " + notBannedReason[v]
-		f.notBanned = true
-	}
-	d.report(s, l, f, o)
-}
-
-// report completes a finding, bans its target when the settings say so, and reports it.
-func (d *Detector) report(s *Settings, l *limits, f *Finding, o *Observation) {
-	f.Time, f.Tenant, f.Route, f.RequestID, f.Address = o.Time, o.Tenant, o.Route, o.RequestID, o.Address
-	banned := 0
-	switch {
-	case !l.ban || f.notBanned || f.Target.Kind == bans.Tenant:
-		f.Action = "observe"
-	default:
-		f.Action = l.action.String()
-		d.setBanDuration(s, l, f)
-		if !s.enforce {
-			f.Action = "would_" + f.Action
-		} else if d.ban(l, f) {
-			banned = 1
-		}
-	}
-	d.findings[f.Rule][banned].Add(1)
-	d.reportFunc(f)
-}
-
-// setBanDuration sets the strikes and the end of a ban.
-func (d *Detector) setBanDuration(s *Settings, l *limits, f *Finding) {
-	f.Strikes = 1
-	if before := d.bans.Find(bans.RecentlyBanned, f.Target); before != nil {
-		f.Strikes = before.Strikes + 1
-	}
-	lasts := l.duration
-	for range f.Strikes - 1 {
-		if lasts *= 2; lasts >= s.maxFor {
-			break
-		}
-	}
-	f.Until = f.Time.Add(min(lasts, max(s.maxFor, l.duration)))
-}
-
-// strikeMemory is how long a strike counts after the end of its ban.
-const strikeMemory = 24 * time.Hour
-
-// ban bans the target of f, unless it is banned already.
-func (d *Detector) ban(l *limits, f *Finding) bool {
-	if d.bans.Find(bans.Detected, f.Target) != nil {
-		return false // banned by another node, or by a request that ended at the same time
-	}
-	e := bans.Entry{
-		Target: f.Target, List: bans.Detected, Action: l.action, Reason: f.Reason, By: "detector", Until: f.Until, Strikes: f.Strikes,
-	}
-	if _, err := d.bans.Add(e); err != nil {
-		d.log.Warn("a ban of the detector cannot be added", "target", f.Target.String(), telemetry.KeyError, err)
-		return false
-	}
-	e.List, e.Until = bans.RecentlyBanned, e.Until.Add(strikeMemory)
-	if _, err := d.bans.Add(e); err != nil {
-		d.log.Warn("a strike cannot be stored", "target", f.Target.String(), telemetry.KeyError, err)
-	}
-	return true
 }
 
 // Run makes the ticks, sends counts to the other nodes and judges waiting callers, until ctx is done.

@@ -308,7 +308,7 @@ func TestMemoryIsBounded(t *testing.T) {
 	if n := r.windows.size.Load(); n > 16*shards || n < 8*shards {
 		t.Errorf("%d clients are tracked, of at most %d", n, 16*shards)
 	}
-	if n := r.tenants.known.Load(); n > maxTenants {
+	if n := r.tenants.current.Load().Len(); n > maxTenants {
 		t.Errorf("%d tenants", n)
 	}
 	if len(r.tracked) > maxTracked {
@@ -331,7 +331,7 @@ func TestMemoryIsBounded(t *testing.T) {
 			return true
 		})
 	}
-	if n := r.tenants.known.Load(); n != 0 || len(r.tracked) != 0 {
+	if n := r.tenants.current.Load().Len(); n != 0 || len(r.tracked) != 0 {
 		t.Errorf("%d tenants and %d clients are still tracked", n, len(r.tracked))
 	}
 }

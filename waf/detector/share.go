@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"sluice/internal/fields"
 	"sluice/waf/bans"
 )
 
@@ -53,9 +54,6 @@ func (s *sharer) add(t sharedCount, n uint32) {
 		if len(s.waiting) >= shareWaiting {
 			s.dropped += uint64(n)
 			return
-		}
-		if s.waiting == nil {
-			s.waiting = make(map[sharedCount]uint32)
 		}
 		t.value = strings.Clone(t.value) // it may be part of the request's buffers
 	}
@@ -118,20 +116,11 @@ func eachSharedCount(message []byte, f func(t sharedCount, n uint32)) {
 	if len(message) == 0 || message[0] != shareVersion {
 		return
 	}
-	for b := message[1:]; len(b) >= 2; {
-		t := sharedCount{rule: Rule(b[0]), kind: bans.Kind(b[1])}
-		b = b[2:]
-		n, size := binary.Uvarint(b)
-		if size <= 0 {
+	for r := fields.Of(message[1:]); len(r.Rest()) > 0; {
+		t, n := sharedCount{rule: Rule(r.Byte()), kind: bans.Kind(r.Byte())}, r.Uvarint()
+		if t.value = string(r.Bytes(int(min(r.Uvarint(), shareMessage)))); r.Bad() {
 			return
 		}
-		b = b[size:]
-		length, size := binary.Uvarint(b)
-		if size <= 0 || length > uint64(len(b)-size) {
-			return
-		}
-		t.value = string(b[size : size+int(length)])
-		b = b[size+int(length):]
 		if n > 0 && n <= 1<<20 && t.isShared() {
 			f(t, uint32(n))
 		}

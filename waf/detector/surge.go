@@ -3,6 +3,7 @@ package detector
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"sluice/waf/bans"
@@ -10,6 +11,18 @@ import (
 
 // surgeKinds are the kinds of clients whose requests are counted, besides tenants.
 var surgeKinds = [...]bans.Kind{bans.Address, bans.Subject, bans.Key}
+
+// maxTenants bounds how many tenants are compared with their past.
+const maxTenants = 10000
+
+// tenant counts one tenant's requests and signals within a tick.
+type tenant struct {
+	requests atomic.Uint32
+	signals  [numSignals]atomic.Uint32
+
+	usual     [1 + numSignals]baseline // belongs to Run
+	idleTicks int
+}
 
 // countRequest counts a request, with or without a fault. It returns the hashes of its sender in the order of
 // surgeKinds, 0 for a missing one.
@@ -27,7 +40,7 @@ func (d *Detector) countRequest(s *Settings, o *Observation) (by [len(surgeKinds
 		}
 	}
 	if o.Tenant != "" {
-		if t := d.tenants.get(d.windows.hash(bans.Tenant, o.Tenant), o.Tenant); t != nil {
+		if t := d.tenants.get(o.Tenant, maxTenants); t != nil {
 			t.requests.Add(1)
 			for i := range numSignals {
 				if o.Signals&(1<<i) != 0 {
@@ -53,7 +66,7 @@ func (d *Detector) track(hash uint64, o *Observation, kind bans.Kind) {
 		t.usual.ticks = warmUp // earlier ticks were below the minimum, which is enough to know
 		d.tracked[hash] = t
 	}
-	t.last = Observation{Address: o.Address, Tenant: strings.Clone(o.Tenant), Route: o.Route, RequestID: strings.Clone(o.RequestID)}
+	t.last = o.detached()
 }
 
 // forgetAfterTicks is after how many ticks without a request a tenant or a client is removed: one hour.
@@ -85,8 +98,7 @@ func (s *Settings) longest() time.Duration {
 }
 
 func (d *Detector) tickClients(s *Settings, past *sketch, now time.Time) {
-	var found []*tracked
-	var counts, usuals []float64
+	found := make(map[*Finding]Observation)
 	d.mu.Lock()
 	for hash, t := range d.tracked {
 		x := float64(past.count(hash))
@@ -99,14 +111,13 @@ func (d *Detector) tickClients(s *Settings, past *sketch, now time.Time) {
 		// The first rise is compared with the minimum, because there is no past yet.
 		usual, alarm := t.usual.observe(x, s.surge.count*s.factor, s.factor)
 		if alarm {
-			found, counts, usuals = append(found, t), append(counts, x), append(usuals, usual)
+			found[surge(t.target, x, usual)] = t.last
 		}
 	}
 	d.mu.Unlock()
-	for i, t := range found {
-		o := t.last
+	for f, o := range found {
 		o.Time = now
-		d.report(s, &s.surge, surge(t.target, counts[i], usuals[i]), &o)
+		d.report(s, &s.surge, f, &o)
 	}
 }
 

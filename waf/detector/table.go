@@ -104,11 +104,7 @@ func targetOf(a netip.Addr) bans.Target {
 	if a.Is4() {
 		return bans.Target{Kind: bans.Address, Value: a.String()}
 	}
-	p, err := a.Prefix(64)
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
-	return bans.Target{Kind: bans.Address, Value: p.String()}
+	return bans.Target{Kind: bans.Address, Value: netip.PrefixFrom(a, 64).Masked().String()}
 }
 
 // sketch counts requests by hash in memory of fixed size. A count is never too low, except for requests that end

@@ -1,6 +1,10 @@
 package detector
 
-import "time"
+import (
+	"cmp"
+	"math"
+	"time"
+)
 
 // window counts over a sliding time with two buckets. The weight of the earlier bucket decreases linearly. The
 // clock is an argument.
@@ -47,15 +51,9 @@ func (w *window) count(nowNS int64, per time.Duration) float64 {
 }
 
 func (w *window) roll(nowNS, perNS int64) {
-	defer func() {
-		if w.firstNS == 0 {
-			w.firstNS = nowNS
-		}
-	}()
 	passed := nowNS - w.startNS
 	switch {
 	case passed < perNS: // also when the clock was set back
-		return
 	case passed < 2*perNS:
 		w.startNS += perNS
 		w.prev, w.cur = w.cur, 0
@@ -69,6 +67,7 @@ func (w *window) roll(nowNS, perNS int64) {
 			*w.distinct = distinct{}
 		}
 	}
+	w.firstNS = cmp.Or(w.firstNS, nowNS)
 }
 
 // clear resets the count, but not the bitmaps of distinct things.
@@ -122,10 +121,8 @@ func (b *baseline) observe(x, minCount, factor float64) (usual float64, alarm bo
 		learn = limit
 	}
 	rate := max(fade, 1/float64(b.ticks+1)) // the first ticks have equal weight
-	b.dev += rate * (abs(learn-b.mean) - b.dev)
+	b.dev += rate * (math.Abs(learn-b.mean) - b.dev)
 	b.mean += rate * (learn - b.mean)
 	b.ticks++
 	return usual, alarm
 }
-
-func abs(x float64) float64 { return max(x, -x) }

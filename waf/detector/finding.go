@@ -1,0 +1,99 @@
+package detector
+
+import (
+	"fmt"
+	"net/netip"
+	"time"
+
+	"sluice/telemetry"
+	"sluice/waf/bans"
+)
+
+// Finding is a client that broke a rule.
+type Finding struct {
+	Time      time.Time
+	Rule      Rule
+	Target    bans.Target
+	Count     float64 // what was counted
+	Limit     float64 // the rule's limit
+	Reason    string
+	Action    string // observe, block, challenge or tarpit; in the mode observe with the prefix would_
+	Strikes   int
+	Until     time.Time // of the ban
+	Tenant    string    // the tenant of the request that led to the finding
+	Route     string
+	RequestID string
+	Address   netip.Addr
+
+	notBanned bool // Reason tells why
+}
+
+// reportCount reports that a rule counted n faults.
+func (d *Detector) reportCount(s *Settings, l *limits, r Rule, kind bans.Kind, n float64, o *Observation, v cause) {
+	f := &Finding{
+		Rule: r, Target: o.target(kind), Count: n, Limit: l.count,
+		Reason: fmt.Sprintf("%s: %.0f %s within %s", r, n, countedThings[r], l.per),
+	}
+	if v != causeCaller {
+		f.Reason += "; " + notBannedReason[v]
+		f.notBanned = true
+	}
+	d.report(s, l, f, o)
+}
+
+// report completes a finding, bans its target when the settings say so, and reports it.
+func (d *Detector) report(s *Settings, l *limits, f *Finding, o *Observation) {
+	f.Time, f.Tenant, f.Route, f.RequestID, f.Address = o.Time, o.Tenant, o.Route, o.RequestID, o.Address
+	banned := 0
+	switch {
+	case !l.ban || f.notBanned || f.Target.Kind == bans.Tenant:
+		f.Action = "observe"
+	default:
+		f.Action = l.action.String()
+		d.setBanDuration(s, l, f)
+		if !s.enforce {
+			f.Action = "would_" + f.Action
+		} else if d.ban(l, f) {
+			banned = 1
+		}
+	}
+	d.findings[f.Rule][banned].Add(1)
+	d.reportFunc(f)
+}
+
+// setBanDuration sets the strikes and the end of a ban.
+func (d *Detector) setBanDuration(s *Settings, l *limits, f *Finding) {
+	f.Strikes = 1
+	if before := d.bans.Find(bans.RecentlyBanned, f.Target); before != nil {
+		f.Strikes = before.Strikes + 1
+	}
+	lasts := l.duration
+	for range f.Strikes - 1 {
+		if lasts *= 2; lasts >= s.maxFor {
+			break
+		}
+	}
+	f.Until = f.Time.Add(min(lasts, max(s.maxFor, l.duration)))
+}
+
+// strikeMemory is how long a strike counts after the end of its ban.
+const strikeMemory = 24 * time.Hour
+
+// ban bans the target of f, unless it is banned already.
+func (d *Detector) ban(l *limits, f *Finding) bool {
+	if d.bans.Find(bans.Detected, f.Target) != nil {
+		return false // banned by another node, or by a request that ended at the same time
+	}
+	e := bans.Entry{
+		Target: f.Target, List: bans.Detected, Action: l.action, Reason: f.Reason, By: "detector", Until: f.Until, Strikes: f.Strikes,
+	}
+	if _, err := d.bans.Add(e); err != nil {
+		d.log.Warn("a ban of the detector cannot be added", "target", f.Target.String(), telemetry.KeyError, err)
+		return false
+	}
+	e.List, e.Until = bans.RecentlyBanned, e.Until.Add(strikeMemory)
+	if _, err := d.bans.Add(e); err != nil {
+		d.log.Warn("a strike cannot be stored", "target", f.Target.String(), telemetry.KeyError, err)
+	}
+	return true
+}
