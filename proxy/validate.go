@@ -194,9 +194,7 @@ func (c *compiler) compileOpenAPI(name string, s *conf.Service) *openAPIRules {
 		for _, u := range s.Upstreams {
 			from.URLs = append(from.URLs, strings.TrimSuffix(u.URL, "/")+"/openapi.json")
 		}
-		if s.Host != "" {
-			from.Header = map[string]string{"Host": s.Host}
-		}
+		from.Host = s.Host
 		if len(s.Upstreams) > 0 {
 			address = s.Upstreams[0].URL
 		}

@@ -156,7 +156,7 @@ func number(text string) (float64, bool) {
 		text = strings.ReplaceAll(text, "_", "")
 	}
 	n, err := strconv.ParseFloat(text, 64)
-	return n, err == nil || math.IsInf(n, 0) && text != ""
+	return n, err == nil || math.IsInf(n, 0)
 }
 
 // boolean parses the words that frameworks accept as a boolean.
@@ -168,4 +168,42 @@ func boolean(text string) (value, ok bool) {
 		return false, true
 	}
 	return false, false
+}
+
+// equal compares a value with an option of an enum. Unless exact, "1" equals 1, as for services.
+func equal(option, value any, exact bool) bool {
+	switch o := option.(type) {
+	case map[string]any, []any:
+		a, err := json.Marshal(option)
+		b, err2 := json.Marshal(value)
+		return err == nil && err2 == nil && string(a) == string(b)
+	case nil:
+		return value == nil
+	case bool:
+		if b, ok := value.(bool); ok || exact {
+			return ok && b == o
+		}
+		b, ok := boolean(scalar(value))
+		return ok && b == o
+	case string:
+		if v, ok := value.(string); ok || exact {
+			return ok && (v == o || !exact && strings.TrimSpace(v) == o)
+		}
+		return scalar(value) == o
+	case json.Number:
+		if _, ok := value.(json.Number); !ok && exact {
+			return false
+		}
+		text := scalar(value)
+		if text == string(o) {
+			return true
+		}
+		if b, ok := value.(bool); ok { // Python's True equals 1
+			text = map[bool]string{true: "1", false: "0"}[b]
+		}
+		a, ok := number(string(o))
+		b, ok2 := number(text)
+		return ok && ok2 && a == b
+	}
+	return false
 }

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 )
@@ -245,8 +246,8 @@ func (c *compiler) lookup(at string) any {
 		case map[string]any:
 			value = v[token]
 		case []any:
-			i, ok := index(token)
-			if !ok || i >= len(v) {
+			i, err := strconv.ParseUint(token, 10, 31)
+			if err != nil || int(i) >= len(v) {
 				return nil
 			}
 			value = v[i]

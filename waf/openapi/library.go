@@ -1,7 +1,6 @@
 package openapi
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -34,11 +33,11 @@ const (
 // Location is where the document of a service comes from.
 type Location struct {
 	Service  string
-	File     string            // either File
-	URLs     []string          // or URLs, tried in order
-	Interval time.Duration     // how often to check for changes
-	TLS      *tls.Config       // for https; nil: the default
-	Header   map[string]string // for the request, for example Host
+	File     string        // either File
+	URLs     []string      // or URLs, tried in order
+	Interval time.Duration // how often to check for changes
+	TLS      *tls.Config   // for https; nil: the default
+	Host     string        // for the request; "": that of the URL
 }
 
 func (l *Location) same(p *Location) bool {
@@ -263,9 +262,7 @@ func (l *Location) get(ctx context.Context, client *http.Client, url, tag string
 		return nil, "", err
 	}
 	r.Header.Set("Accept", "application/json, application/yaml;q=0.9, */*;q=0.1")
-	if host := l.Header["Host"]; host != "" {
-		r.Host = host
-	}
+	r.Host = cmp.Or(l.Host, r.Host)
 	if tag != "" {
 		r.Header.Set("If-None-Match", tag)
 	}
@@ -304,6 +301,6 @@ func (l *Library) States() []State {
 		}
 		out = append(out, state)
 	}
-	slices.SortFunc(out, func(a, b State) int { return bytes.Compare([]byte(a.Service), []byte(b.Service)) })
+	slices.SortFunc(out, func(a, b State) int { return cmp.Compare(a.Service, b.Service) })
 	return out
 }

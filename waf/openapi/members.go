@@ -3,7 +3,6 @@ package openapi
 import (
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -131,28 +130,14 @@ func (r *validation) given(s *schema, chain int) bool {
 
 // similarNames reports whether two names differ only in case, underscores and hyphens.
 func similarNames(a, b string) bool {
-	i, j := 0, 0
 	for {
-		for i < len(a) && (a[i] == '_' || a[i] == '-') {
-			i++
+		if a, b = strings.TrimLeft(a, "_-"), strings.TrimLeft(b, "_-"); a == "" || b == "" {
+			return a == b
 		}
-		for j < len(b) && (b[j] == '_' || b[j] == '-') {
-			j++
-		}
-		if i == len(a) || j == len(b) {
-			return i == len(a) && j == len(b)
-		}
-		x, y := a[i], b[j]
-		if 'A' <= x && x <= 'Z' {
-			x |= 0x20
-		}
-		if 'A' <= y && y <= 'Z' {
-			y |= 0x20
-		}
-		if x != y {
+		if a[0] != b[0] && (a[0]^b[0] != 0x20 || a[0]|0x20 < 'a' || a[0]|0x20 > 'z') {
 			return false
 		}
-		i, j = i+1, j+1
+		a, b = a[1:], b[1:]
 	}
 }
 
@@ -214,10 +199,4 @@ func (r *validation) knows(s *schema, name string, chain int) bool {
 	return part(s.ref) || slices.ContainsFunc(s.all, part) ||
 		slices.ContainsFunc(s.oneOf, func(branches []*schema) bool { return slices.ContainsFunc(branches, part) }) ||
 		s.cond != nil && (part(s.cond.condition) || part(s.cond.yes) || part(s.cond.no))
-}
-
-// index parses a token of a JSON pointer as an index of a list.
-func index(token string) (n int, ok bool) {
-	n, err := strconv.Atoi(token)
-	return n, err == nil && n >= 0 && token[0] != '+'
 }

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -101,7 +103,7 @@ func read(text []byte) (map[string]any, error) {
 		if value, err = fromYAML(&root, make(map[*yaml.Node]any), maxDepth); err != nil {
 			return nil, err
 		}
-	} else if isDeeperThan(value, maxDepth) {
+	} else if !fits(value, maxDepth, new(math.MaxInt)) {
 		return nil, errDeep
 	}
 	tree, ok := value.(map[string]any)
@@ -113,25 +115,17 @@ func read(text []byte) (map[string]any, error) {
 
 var errDeep = fmt.Errorf("the document is nested deeper than %d", maxDepth)
 
-func isDeeperThan(value any, left int) bool {
-	if left == 0 {
-		return true
+// fits reports whether a value is nested at most so deep and has at most so many parts. A short YAML document can have
+// a huge value, because each alias stands for a whole value.
+func fits(value any, depth int, parts *int) bool {
+	if *parts--; depth == 0 || *parts < 0 {
+		return false
 	}
-	switch v := value.(type) {
-	case map[string]any:
-		for _, x := range v {
-			if isDeeperThan(x, left-1) {
-				return true
-			}
-		}
-	case []any:
-		for _, x := range v {
-			if isDeeperThan(x, left-1) {
-				return true
-			}
-		}
+	list, _ := value.([]any)
+	if object, ok := value.(map[string]any); ok {
+		list = slices.Collect(maps.Values(object))
 	}
-	return false
+	return !slices.ContainsFunc(list, func(part any) bool { return !fits(part, depth-1, parts) })
 }
 
 // fromYAML returns a YAML value as JSON would have it. Keys such as 200, and dates, stay strings. An alias is the

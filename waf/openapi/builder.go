@@ -1,0 +1,180 @@
+package openapi
+
+import (
+	"fmt"
+	"math"
+	"regexp"
+	"regexp/syntax"
+	"strings"
+)
+
+// schema compiles a schema and all schemas to which it leads, each once.
+func (c *compiler) schema(value any, at string) *schema {
+	var queue []builder
+	s := c.enqueue(&queue, value, at)
+	for len(queue) > 0 {
+		b := queue[len(queue)-1]
+		queue = queue[:len(queue)-1]
+		b.build(b.s)
+		b.s.format = formatOf(b.object)
+		c.doc.hasFormats = c.doc.hasFormats || b.s.format != ""
+	}
+	return s
+}
+
+func (c *compiler) enqueue(queue *[]builder, value any, at string) *schema {
+	switch v := value.(type) {
+	case map[string]any:
+		if len(v) == 0 {
+			return nil
+		}
+		id := identity(v)
+		s := c.schemas[id]
+		if s == nil && len(c.schemas) <= maxSchemas {
+			s = new(schema)
+			c.schemas[id] = s
+			*queue = append(*queue, builder{c, queue, s, v, at})
+		}
+		return s
+	case bool:
+		if !v {
+			return &schema{never: true}
+		}
+	case nil:
+	default:
+		c.warnf(at, "a schema was expected, and everything is valid there")
+	}
+	return nil
+}
+
+// builder compiles the keywords of one schema. It reports and ignores a keyword with an invalid value.
+type builder struct {
+	c      *compiler
+	queue  *[]builder // of the schemas that are not compiled yet
+	s      *schema
+	object map[string]any
+	at     string
+}
+
+func (b *builder) warnValue(word string) {
+	b.c.warnf(b.at+"/"+word, "%s has a value that is not understood; it is not checked", word)
+}
+
+func (b *builder) sub(word string) *schema {
+	return b.c.enqueue(b.queue, b.object[word], b.at+"/"+word)
+}
+
+func (b *builder) list(word string) []*schema {
+	list, ok := b.object[word].([]any)
+	if !ok {
+		if b.object[word] != nil {
+			b.warnValue(word)
+		}
+		return nil
+	}
+	out := make([]*schema, len(list))
+	for i, value := range list {
+		out[i] = b.c.enqueue(b.queue, value, fmt.Sprintf("%s/%s/%d", b.at, word, i))
+	}
+	return out
+}
+
+func (b *builder) members(word string) map[string]*schema {
+	object, ok := b.object[word].(map[string]any)
+	if !ok {
+		if b.object[word] != nil {
+			b.warnValue(word)
+		}
+		return nil
+	}
+	out := make(map[string]*schema, len(object))
+	for name, value := range object {
+		out[name] = b.c.enqueue(b.queue, value, b.at+"/"+word+"/"+escape(name))
+	}
+	return out
+}
+
+// float reads a number, also in quotes; NaN means none.
+func (b *builder) float(word string) float64 {
+	value := b.object[word]
+	if value == nil {
+		return math.NaN()
+	}
+	n, ok := number(scalar(value))
+	if !ok || math.IsNaN(n) {
+		b.warnValue(word)
+		return math.NaN()
+	}
+	return n
+}
+
+// count reads a number that is not negative; -1 means none.
+func (b *builder) count(word string) int {
+	n := b.float(word)
+	switch {
+	case math.IsNaN(n):
+		return -1
+	case n < 0:
+		b.warnValue(word)
+		return -1
+	}
+	return int(min(n, math.MaxInt32))
+}
+
+func (b *builder) texts(word string, value any) []string {
+	list, ok := value.([]any)
+	if !ok && value != nil {
+		b.warnValue(word)
+	}
+	var out []string
+	for _, item := range list {
+		if text := scalar(item); text != "" {
+			out = append(out, text)
+		}
+	}
+	return out
+}
+
+// classes matches the character classes that have different contents in different languages.
+var classes = regexp.MustCompile(`\\[bBdDsSwW]`)
+
+// pattern compiles a regular expression; each text only once.
+func (b *builder) pattern(text, word string) *pattern {
+	if p, ok := b.c.patterns[text]; ok {
+		return p
+	}
+	b.c.patterns[text] = nil
+	expression := strings.ReplaceAll(text, "{,", "{0,")
+	parsed, err := syntax.Parse(expression, syntax.Perl)
+	if err == nil {
+		n := states(parsed)
+		if b.c.states+n > maxStates {
+			b.c.warnf(b.at+"/"+word, "the patterns of the document are too large together; this one is not checked")
+			return nil
+		}
+		b.c.states += n
+	}
+	re, err := regexp.Compile(expression)
+	if err != nil {
+		b.c.warnf(b.at+"/"+word, "the pattern %.200q is not supported; it is not checked", text)
+		return nil
+	}
+	p := &pattern{text, re, classes.MatchString(text)}
+	b.c.patterns[text] = p
+	return p
+}
+
+// states estimates how many states a compiled regular expression has: x{1000} has a thousand.
+func states(e *syntax.Regexp) int {
+	n := 1
+	for _, sub := range e.Sub {
+		n = min(n+states(sub), maxStates)
+	}
+	if e.Op == syntax.OpLiteral {
+		n = len(e.Rune)
+	}
+	if e.Op == syntax.OpRepeat {
+		n = min(n*max(e.Min, e.Max, 1), maxStates)
+	}
+	return n
+}
