@@ -66,9 +66,9 @@ func (req *request) declaredFormats() crs.Formats {
 
 // inspectHead inspects a request without its body.
 func (g *Gateway) inspectHead(req *request, p *inspection, r *crs.Request) *refusal {
-	begin, head := time.Now(), *r
+	begin, head := time.Since(req.start), *r // reads one clock where time.Now reads two
 	v := p.run(&head, nil, "")
-	g.deps.Metrics.Inspected(time.Since(begin))
+	g.deps.Metrics.Inspected(time.Since(req.start) - begin)
 	return g.actOnVerdict(req, p, &v)
 }
 
@@ -173,7 +173,11 @@ func (i *inspection) runCopy(r *crs.Request, c *crs.Copy, large, ended bool) crs
 // the firewall only detects, the verdict is that of a firewall which blocks, so that operators see beforehand what that
 // would refuse.
 func (i *inspection) run(r *crs.Request, plain []byte, excess string) (v crs.Verdict) {
-	codings := bodyCodingsOf(r.Header)
+	var codings bodyCodings
+	coded := r.Header["Content-Encoding"] != nil
+	if coded {
+		codings = bodyCodingsOf(r.Header)
+	}
 	hidden := codings.compression != noCoding && plain == nil // a rule refuses such a body because of its header
 	if plain != nil {
 		r.Body, r.Packed = plain, len(r.Body)
@@ -184,8 +188,7 @@ func (i *inspection) run(r *crs.Request, plain []byte, excess string) (v crs.Ver
 	if excess != "" && !i.forwardsLarge && i.blocks {
 		return crs.Verdict{Refused: true, Exceeded: excess}
 	}
-	unread := len(r.Body) == 0 && r.Header["Content-Type"] != nil && codings.compression.isReadable()
-	if r.Header["Content-Encoding"] != nil && (!hidden || unread) {
+	if coded && (!hidden || len(r.Body) == 0 && r.Header["Content-Type"] != nil && codings.compression.isReadable()) {
 		r.Header = maps.Clone(r.Header)
 		delete(r.Header, "Content-Encoding")
 	}

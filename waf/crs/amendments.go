@@ -14,8 +14,10 @@ import (
 // operator's files come before the rules that they change. So it is removed from the file and repeated after all
 // rules.
 func amends(d seclang.Directive) bool {
-	return strings.HasPrefix(d.Name, "secruleremoveby") || d.Name == "secruleupdatetargetbyid"
+	return amending[d.Name]
 }
+
+var amending = set("secruleremovebyid secruleremovebytag secruleremovebymsg secruleupdatetargetbyid")
 
 // amendment is such a directive, parsed.
 type amendment struct {
@@ -64,40 +66,36 @@ func parseAmendment(d seclang.Directive) (a amendment, err error) {
 
 // names reports whether the amendment applies to a rule.
 func (a *amendment) names(r *seclang.Rule) bool {
-	message, _ := r.Value("msg")
-	return a.tag != "" && slices.Contains(r.Values("tag"), a.tag) || a.message != "" && message == a.message ||
+	return a.tag != "" && slices.Contains(r.Values("tag"), a.tag) ||
+		a.message != "" && slices.Contains(r.Values("msg"), a.message) ||
 		slices.ContainsFunc(a.ids, func(n [2]int) bool { return n[0] <= r.ID && r.ID <= n[1] })
 }
 
-// amend returns the directives that come after all rules.
-func amend(rules []*seclang.Rule, list []amendment) string {
+// amend excludes the targets of the amendments from the rules, and adds the rules that they remove to removed. It
+// returns the directives that do the first for the engine.
+func amend(rules []*seclang.Rule, list []amendment, removed map[int]bool) string {
 	var out strings.Builder
-	var removed []int
 	for _, r := range rules {
-		excluded := make(map[string]int) // by variable: how many entries the rule excludes
-		note := func(targets []seclang.Target) {
-			for _, t := range targets {
-				if t.Exclude {
-					excluded[t.Name]++
-				}
-			}
-		}
-		note(r.Targets)
 		for i := range list {
 			a := &list[i]
 			switch {
 			case !a.names(r):
 			case a.targets == "":
-				removed = append(removed, r.ID)
+				removed[r.ID] = true
 			default:
-				fmt.Fprintf(&out, "SecRuleUpdateTargetById %d %q\n", r.ID, a.targets)
+				fmt.Fprintf(&out, "SecRuleUpdateTargetById %d \"%s\"\n", r.ID, a.targets)
 				targets, _ := seclang.ParseTargets(a.targets) // parsed without an error before
 				r.Targets = append(r.Targets, targets...)
-				note(targets)
 			}
 		}
 		// For each request, the engine appends exclusions to the rule's own list. If the list has spare capacity,
 		// two requests write to the same memory. So the list is filled up with copies.
+		excluded := make(map[string]int) // by variable: how many entries the rule excludes
+		for _, t := range r.Targets {
+			if t.Exclude {
+				excluded[t.Name]++
+			}
+		}
 		for _, t := range r.Targets {
 			n := excluded[t.Name]
 			if !t.Exclude || n < 3 || strings.Contains(t.Key, " ") {
@@ -109,23 +107,18 @@ func amend(rules []*seclang.Rule, list []amendment) string {
 			excluded[t.Name] = 0
 		}
 	}
-	for _, id := range removed {
-		fmt.Fprintf(&out, "SecRuleRemoveById %d\n", id)
-	}
 	return out.String()
 }
 
-// unamended returns the text of a file without its amendments. All other lines keep their numbers.
-func unamended(ds []seclang.Directive) string {
+// textOf returns the text of directives in which all keep the numbers of their lines.
+func textOf(ds []seclang.Directive) string {
 	var b strings.Builder
 	line := 1
 	for _, d := range ds {
 		for ; line < d.Line; line++ {
 			b.WriteByte('\n')
 		}
-		if !amends(d) {
-			b.WriteString(d.Raw)
-		}
+		b.WriteString(d.Raw)
 	}
 	return b.String() + "\n"
 }

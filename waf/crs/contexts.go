@@ -148,7 +148,7 @@ var runsCode = regexp.MustCompile(`(?i)\$(?:where|expr|function|accumulator|json
 
 // rootOf returns the first part of a name such as filter[price][$lt] or json.filter.price.$lt.
 func rootOf(name string) string {
-	name = strings.TrimPrefix(lower(name), "json.")
+	name = strings.TrimPrefix(strings.ToLower(name), "json.")
 	if i := strings.IndexAny(name, ".["); i >= 0 {
 		return name[:i]
 	}
@@ -178,7 +178,7 @@ func lastName(name string) string {
 			name = last
 		}
 	}
-	return lower(name)
+	return strings.ToLower(name)
 }
 
 func set(words string) map[string]bool {

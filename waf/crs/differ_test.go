@@ -71,7 +71,7 @@ func TestHeldBackCorpus(t *testing.T) {
 // FuzzInspect compares verdicts with and without the prefilter (invariant 2).
 func FuzzInspect(f *testing.F) {
 	add := func(r *Request) {
-		f.Add(r.Method, r.Target, first(r.Header["Content-Type"]), first(r.Header["Cookie"]), first(r.Header["Referer"]), r.Body)
+		f.Add(r.Method, r.Target, r.Header.Get("Content-Type"), r.Header.Get("Cookie"), r.Header.Get("Referer"), r.Body)
 	}
 	cases, err := crssuite.Load()
 	if err != nil {

@@ -15,8 +15,7 @@
 //  1. Only the engine (Coraza) has findings, so only the engine or a structural limit refuses. The prefilter only
 //     excludes rules.
 //  2. With the prefilter, the engine reports the same rules for each request as without it. This is tested with the
-//     rule set's own regression tests and a corpus that was not used in development; verdicts are fuzzed here,
-//     transformations in waf/prefilter.
+//     rule set's own regression tests and a corpus that was not used in development, and fuzzed.
 //  3. No content is cut off during inspection. What exceeds a limit is refused. Only the caller may pass the first part
 //     of a larger body (Copy), and then says so.
 //  4. A rule set is built once for all routes with the same rules, and only when one of them needs it. What does

@@ -57,9 +57,9 @@ func (e *RuleSet) Except(list []Exception) *Exceptions {
 				key, x.wildcards = withWildcards(key), true
 				keys = regexp.MustCompile(`(?i)^` + strings.ReplaceAll(regexp.QuoteMeta(key), `\.\*`, `\.(?:[0-9]+|\*)`) + `$`)
 			}
-			if rules = x.byArgument[lower(key)]; rules == nil {
+			if rules = x.byArgument[strings.ToLower(key)]; rules == nil {
 				rules = none()
-				x.byArgument[lower(key)] = rules
+				x.byArgument[strings.ToLower(key)] = rules
 			}
 		}
 		for _, id := range e.Rules(l.Rule, l.Tag) {

@@ -33,18 +33,8 @@ const maxFindings = 32
 
 // findings returns the findings of the rules that matched.
 func (e *RuleSet) findings(tx state, what found) []Finding {
-	matched := tx.MatchedRules()
-	n := 0
-	for _, m := range matched {
-		if e.rules[m.Rule().ID()].finds {
-			n++
-		}
-	}
-	if n == 0 {
-		return nil
-	}
-	out := make([]Finding, 0, min(n, maxFindings))
-	for _, m := range matched {
+	var out []Finding
+	for _, m := range tx.MatchedRules() {
 		id := m.Rule().ID()
 		if !e.rules[id].finds || len(out) == maxFindings {
 			continue
@@ -53,17 +43,13 @@ func (e *RuleSet) findings(tx state, what found) []Finding {
 		if len(data) == 0 {
 			continue
 		}
-		f := Finding{Rule: id, Message: shortMessage(m.Message()), Severity: m.Rule().Severity().String()}
-		if len(data) > 0 {
-			d := data[0]
-			if f.Part = d.Variable().Name(); d.Variable() == variables.RequestXML {
-				f.Part = "XML" // the name in rules and exclusions
-			}
-			f.Argument, f.Text = strings.Clone(argumentOf(f.Part, d)), excerpt(d)
-			if d.Key() != "" {
-				f.Part += ":" + nameOf(d.Key()) // a new string
-			}
-			f.Match = Mask(matchedText(d))
+		f, d := Finding{Rule: id, Message: shortMessage(m.Message()), Severity: m.Rule().Severity().String()}, data[0]
+		if f.Part = d.Variable().Name(); d.Variable() == variables.RequestXML {
+			f.Part = "XML" // the name in rules and exclusions
+		}
+		f.Argument, f.Text, f.Match = strings.Clone(argumentOf(f.Part, d)), excerpt(d), Mask(matchedText(d))
+		if d.Key() != "" {
+			f.Part += ":" + nameOf(d.Key()) // a new string
 		}
 		out = append(out, f)
 	}

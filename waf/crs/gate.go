@@ -69,8 +69,28 @@ func (g *Gate) enter(deadline time.Time, w Waiter) bool {
 	}
 }
 
-func (g *Gate) leave() {
-	if g != nil && g.slots != nil {
-		<-g.slots
+// enter takes a slot if necessary, and reports whether the inspection may go on.
+func (in *inspection) enter(w Waiter) bool {
+	if !in.hasSlot && !in.timedOut {
+		in.hasSlot = in.gate.enter(in.deadline, w)
+		in.timedOut = !in.hasSlot
+	}
+	return !in.isLate()
+}
+
+func (in *inspection) leave() {
+	if in.hasSlot && in.gate != nil && in.gate.slots != nil {
+		<-in.gate.slots
 	}
 }
+
+// isLate reports whether the inspection is given up, and gives it up after the deadline.
+func (in *inspection) isLate() bool {
+	if !in.timedOut && !in.deadline.IsZero() {
+		in.timedOut = time.Now().After(in.deadline)
+	}
+	return in.timedOut
+}
+
+// givenUp is the verdict when there was no slot or no time.
+var givenUp = Verdict{Refused: true, Overload: true}

@@ -59,7 +59,7 @@ func TestNoSlotAtTheGate(t *testing.T) {
 		}
 
 		// The slot becomes free.
-		time.AfterFunc(50*time.Millisecond, gate.leave)
+		time.AfterFunc(50*time.Millisecond, func() { <-gate.slots })
 		begin = time.Now()
 		if v := e.Inspect(attack, set); v.Overload || !v.Refused || !v.Engine || time.Since(begin) != 50*time.Millisecond {
 			t.Errorf("with a slot after 50ms: %+v after %v", v, time.Since(begin))

@@ -2,15 +2,8 @@ package crs
 
 import (
 	"cmp"
-	"iter"
 	"maps"
-	"math"
-	"strconv"
-	"strings"
 	"time"
-	"unicode/utf8"
-
-	"github.com/tidwall/gjson"
 
 	"sluice/waf/prefilter"
 )
@@ -55,10 +48,6 @@ type inspection struct {
 	entries  [prefilter.NumVars]amount // of a body, without arguments that we read ourselves
 }
 
-func newInspection(e *RuleSet) *inspection {
-	return &inspection{e: e, scan: e.prefilter.NewScan()}
-}
-
 // mostPairs is the longest list that is kept for the next request, which must clear it.
 const mostPairs = 2000
 
@@ -74,8 +63,8 @@ func (in *inspection) reset() {
 	clear(p.parts)
 	p.texts.reset()
 	*p = parsed{get: p.get, post: p.post, header: p.header, cookies: p.cookies, parts: p.parts[:0], data: p.data[:0], texts: p.texts}
-	in.keep, in.work, in.entries, in.timedOut = in.keep[:0], 0, [prefilter.NumVars]amount{}, false
-	in.setting = setting{}
+	in.keep, in.work, in.entries, in.setting = in.keep[:0], 0, [prefilter.NumVars]amount{}, setting{}
+	in.gate, in.deadline, in.hasSlot, in.timedOut = nil, time.Time{}, false, false
 	in.scan.Reset()
 }
 
@@ -84,79 +73,45 @@ func (e *RuleSet) Inspect(r *Request, set *Settings) Verdict {
 	var head prefilter.Fingerprint
 	isHead := len(r.Body) == 0 && !set.Whole
 	if isHead {
-		if head = e.fingerprintOf(r, &set.Limits); e.cleanHeads.Has(head) {
+		if head = e.fingerprintOf(r, &set.Limits); e.prefilter.Cache.Has(head) {
 			return Verdict{}
 		}
 	}
+	v := e.guarded(set, func(in *inspection) Verdict {
+		v := in.inspect(r, set)
+		if odd := in.parsed.ambiguity; odd != "" && len(v.Findings) == 0 {
+			v.Refused, v.Exceeded = true, string(odd)
+		}
+		return v
+	})
+	if isHead && !v.Engine && !v.Refused && set.Exceptions == nil && set.Expects == "" && r.Formats == nil {
+		e.prefilter.Cache.Put(head) // it is clean for every route
+	}
+	return v
+}
+
+// guarded runs an inspection within the time of the gate, and releases its slot even if the engine panics.
+func (e *RuleSet) guarded(set *Settings, inspect func(*inspection) Verdict) Verdict {
 	in := e.scans.Get().(*inspection)
-	v := in.inspectWithSlot(r, set)
+	in.gate, in.deadline = set.Gate, set.Gate.deadline()
+	v := func() Verdict {
+		defer in.leave()
+		return inspect(in)
+	}()
+	if in.timedOut {
+		v = givenUp
+	}
 	in.reset()
 	e.scans.Put(in) // not after a panic, because the state is unknown then
-	if isHead && !v.Engine && !v.Refused && set.Exceptions == nil && set.Expects == "" && r.Formats == nil {
-		e.cleanHeads.Put(head) // it is clean for every route
-	}
 	return v
 }
-
-// fingerprintOf hashes all that the prefilter reads of a request without a body, and the limits for it.
-func (e *RuleSet) fingerprintOf(r *Request, l *Limits) (f prefilter.Fingerprint) {
-	f = e.cleanHeads.Add(f, -1-l.Work, r.Method, r.Target)
-	f = e.cleanHeads.Add(f, math.MinInt+l.Arguments+l.NameLength<<20, r.Proto, r.Host)
-	for name, values := range r.Header {
-		for i, v := range values {
-			f = e.cleanHeads.Add(f, i, name, v)
-		}
-	}
-	return f
-}
-
-// inspectWithSlot inspects a request, and releases the slot of the gate even if the engine panics.
-func (in *inspection) inspectWithSlot(r *Request, set *Settings) Verdict {
-	in.gate, in.deadline = set.Gate, set.Gate.deadline()
-	defer in.leave()
-	v := in.inspect(r, set)
-	if in.timedOut {
-		return givenUp
-	}
-	if odd := in.parsed.ambiguity; odd != "" && len(v.Findings) == 0 {
-		v.Refused, v.Exceeded = true, string(odd)
-	}
-	return v
-}
-
-// enter takes a slot if necessary, and reports whether the inspection may go on.
-func (in *inspection) enter(w Waiter) bool {
-	if !in.hasSlot && !in.timedOut {
-		in.hasSlot = in.gate.enter(in.deadline, w)
-		in.timedOut = !in.hasSlot
-	}
-	return !in.isLate()
-}
-
-func (in *inspection) leave() {
-	if in.hasSlot {
-		in.gate.leave()
-		in.hasSlot = false
-	}
-}
-
-// isLate reports whether the inspection is given up, and gives it up after the deadline.
-func (in *inspection) isLate() bool {
-	if !in.timedOut && !in.deadline.IsZero() {
-		in.timedOut = time.Now().After(in.deadline)
-	}
-	return in.timedOut
-}
-
-// givenUp is the verdict when there was no slot or no time.
-var givenUp = Verdict{Refused: true, Overload: true}
 
 func (in *inspection) inspect(r *Request, set *Settings) Verdict {
 	p, s := &in.parsed, in.scan
 	in.budget = set.Limits.WorkFor(cmp.Or(r.Packed, len(r.Body)), len(r.Body))
 	s.Limit = in.budget
-	if len(r.Body) > 0 {
-		p.kind = KindOf(first(r.Header["Content-Type"]))
+	if p.contentType = r.Header.Get("Content-Type"); len(r.Body) > 0 {
+		p.kind = KindOf(p.contentType)
 	}
 	if p.kind == KindNone && r.Header["Content-Encoding"] != nil && !in.e.profile.Web { // there is no inspected body to decode
 		plain := *r
@@ -204,71 +159,10 @@ func (in *inspection) inspect(r *Request, set *Settings) Verdict {
 		return Verdict{Refused: true, Exceeded: "work"}
 	}
 	in.work = s.Work
-	candidates, any := s.Candidates()
-	if !any {
-		return Verdict{}
+	if candidates, any := s.Candidates(); any && in.dropKnown(candidates, set) {
+		return in.run(r, set, candidates)
 	}
-	if any = in.dropKnown(candidates, set); !any {
-		return Verdict{}
-	}
-	return in.run(r, set, candidates)
-}
-
-// read reads the head, the parts of a body, and the alternative parsings.
-func (in *inspection) read(r *Request, limits *Limits) limitName {
-	p := &in.parsed
-	if in.scan.Work += UnpackPrice*r.Packed + readPrice(r.Body, p.kind); in.scan.Exceeded() {
-		return "work"
-	}
-	p.readHead(r)
-	if len(r.Body) > 0 && len(r.Header["Content-Type"]) > 1 {
-		p.ambiguity = "content_type" // some services use the first, others the last
-	}
-	switch p.kind {
-	case KindMultipart:
-		p.parts, p.form = readForm(p.parts, text(r.Body), first(r.Header["Content-Type"]), limits.Parts)
-		if p.form == formBroken {
-			p.ambiguity = "multipart"
-		}
-		if len(p.parts) > limits.Parts {
-			return "parts"
-		}
-		for i := range p.parts {
-			if len(p.parts[i].name) > limits.NameLength {
-				return "name_length"
-			}
-		}
-	case KindXML:
-		if p.xml = readXML(text(r.Body), true); p.xml.broken && !in.e.profile.Web {
-			if doc := readXML(olderXML(text(r.Body)), false); !doc.broken {
-				p.xml, p.ownParsing = doc, true
-			}
-		}
-	}
-	if !in.e.profile.Web {
-		p.post = p.appendFileNames(p.post)
-		p.numAlternatives = len(p.post)
-	}
-	if !in.e.secondOpinion {
-		return ""
-	}
-	var x limitName
-	p.post, x = p.alternativeParsings(p.post, r, limits, in.e.textsOnly)
-	if in.e.whole && (p.kind == KindForm || p.kind == KindText) {
-		p.post = p.texts.appendRivals(p.post, text(r.Body))
-	}
-	p.numAlternatives = len(p.post)
-	if x == "" && len(p.get)+len(p.post) > limits.Arguments {
-		return "arguments"
-	}
-	return x
-}
-
-func first(values []string) string {
-	if len(values) == 0 {
-		return ""
-	}
-	return values[0]
+	return Verdict{}
 }
 
 // prefilterArgs checks arguments with the prefilter. keep records which may match; it is nil for arguments of the
@@ -286,17 +180,19 @@ func (in *inspection) prefilterArgs(v prefilter.Var, args []pair, set *Settings,
 		}
 		entry, clearly, hashed := in.scan.Known(v, kind, a.name, a.value)
 		if !clearly {
-			key := lower(a.name)
+			key := in.parsed.texts.lower(a.name)
 			value, name := in.contextsOf(a, data)
 			except := set.Exceptions.of(key)
 			text := a.value
 			if in.e.byContext {
 				text = withoutTail(text)
 			}
-			clearly = in.prefilterOne(v, value, key, text, except)
-			clearly = in.prefilterOne(v+1, name, key, a.name, except) && clearly
+			in.scan.View(value)
+			clearly = in.scan.ValueExcept(v, key, text, except)
+			in.scan.View(name)
+			clearly = in.scan.ValueExcept(v+1, key, a.name, except) && clearly
 			if clearly && hashed && except == nil && !in.scan.Exceeded() {
-				in.e.prefilter.Remember(entry)
+				in.e.prefilter.Cache.Put(entry)
 			}
 		}
 		if keep != nil {
@@ -305,248 +201,31 @@ func (in *inspection) prefilterArgs(v prefilter.Var, args []pair, set *Settings,
 	}
 }
 
-func (in *inspection) prefilterOne(v prefilter.Var, context int, key, text string, except []bool) (clearly bool) {
-	in.scan.View(context)
-	if except != nil {
-		return in.scan.ValueExcept(v, key, text, except)
+// prefilterHead checks the values of the head with the prefilter.
+func (p *parsed) prefilterHead(s *prefilter.Scan, r *Request, byContext bool) {
+	s.Value(prefilter.Method, "", r.Method)
+	s.Value(prefilter.Protocol, "", r.Proto)
+	s.Value(prefilter.Line, "", p.line)
+	s.Value(prefilter.URI, "", p.uri)
+	s.Value(prefilter.URIRaw, "", p.raw)
+	s.Value(prefilter.Filename, "", p.filename)
+	s.Value(prefilter.Basename, "", p.basename)
+	s.Value(prefilter.Query, "", p.query)
+	for _, h := range p.header {
+		key := p.texts.lower(h.name)
+		s.Value(prefilter.Header, key, h.value)
+		s.Value(prefilter.HeaderName, key, h.name)
 	}
-	return in.scan.Value(v, key, text)
-}
-
-// contextsOf returns the contexts of an argument's value and name. data: it is from JSON.
-func (in *inspection) contextsOf(a *pair, data bool) (value, name int) {
-	if !in.e.byContext {
-		return inFull, inFull
+	if k := KindOf(p.contentType); p.kind == KindNone && (k == KindForm || k == KindMultipart) {
+		s.Value(prefilter.BodyProcessor, "", processors[k]) // the engine selects the processor by the type only
 	}
-	return in.setting.contextOf(a, data), contextOfName(a, data)
-}
-
-// contextOfText returns the context of a text in XML, by its index.
-func (in *inspection) contextOfText(i int) int {
-	if !in.e.byContext {
-		return inFull
-	}
-	doc := &in.parsed.xml
-	if in.setting.meaningOf(lower(doc.elements[i]), doc.texts[i]) == meansSecret {
-		return inSecret
-	}
-	return contextOfMember("", doc.texts[i])
-}
-
-// lower is strings.ToLower without a cost for texts in lower case.
-func lower(s string) string {
-	for i := 0; i < len(s); i++ {
-		if c := s[i]; 'A' <= c && c <= 'Z' || c >= 0x80 {
-			return strings.ToLower(s)
+	for _, c := range p.cookies {
+		key := p.texts.lower(c.name)
+		if byContext && isToken(c.value) {
+			s.View(inToken)
 		}
-	}
-	return s
-}
-
-// readBody reads a body and checks its values with the prefilter. complete is false when the engine must read the
-// whole body.
-func (in *inspection) readBody(r *Request, set *Settings) (x limitName, complete bool) {
-	p, s := &in.parsed, in.scan
-	body := text(r.Body)
-	s.Value(prefilter.BodyProcessor, "", processors[p.kind])
-	switch p.kind {
-	case KindJSON:
-		return in.readJSON(body, &set.Limits)
-	case KindForm, KindText:
-		p.body = body
-		if p.kind == KindText && in.e.byContext && !mayBeForm(first(r.Header["Content-Type"]), body) {
-			p.ownParsing = true
-			return in.readText(body, MediaOf(first(r.Header["Content-Type"])), &set.Limits)
-		}
-		p.post = p.texts.appendQuery(p.post, body)
-		s.Value(prefilter.Body, "", body)
-		s.Value(prefilter.BodyLength, "", strconv.Itoa(len(body)))
-	case KindXML:
-		if p.xml.broken {
-			return "", false
-		}
-		for i, text := range p.xml.texts {
-			s.View(in.contextOfText(i))
-			in.value(prefilter.XMLText, "", text)
-		}
+		s.Value(prefilter.Cookie, key, c.value)
 		s.View(inFull)
-		for _, text := range p.xml.attributes {
-			in.value(prefilter.XMLAttribute, "", text)
-		}
-	case KindMultipart:
-		if p.form == formClear {
-			in.prefilterParts()
-			break
-		}
-		if !in.enter(r.Waiter) {
-			return "", false // the caller sees that it was given up
-		}
-		return "", in.readByEngine(r)
+		s.Value(prefilter.CookieName, key, c.name)
 	}
-	return "", true
-}
-
-// readJSON lists the values of a document, or of a sequence of them. complete is false when the engine must read the
-// whole body.
-func (in *inspection) readJSON(body string, limits *Limits) (x limitName, complete bool) {
-	p := &in.parsed
-	switch {
-	case strings.HasPrefix(body, recordSeparator):
-		p.ownParsing = true
-		x = in.readDocuments(strings.SplitSeq(body, recordSeparator), limits)
-	case gjson.Valid(body):
-		if p.post, p.numbers, x = p.texts.flattenJSON(p.post, body, limits, in.e.textsOnly); x == "arguments" {
-			return "", false // the engine reports it
-		}
-	case in.e.profile.Web:
-		return "", false
-	default: // the service reports the error
-		p.ownParsing = true
-		p.post = appendBroken(p.post, body)
-	}
-	p.data = append(p.data, span{p.numAlternatives, len(p.post)})
-	return x, true
-}
-
-// readDocuments lists the values of several texts of JSON.
-func (in *inspection) readDocuments(documents iter.Seq[string], limits *Limits) (x limitName) {
-	p := &in.parsed
-	for one := range documents {
-		if one = strings.TrimSpace(one); !gjson.Valid(one) {
-			p.post = appendBroken(p.post, one)
-			continue
-		}
-		if _, deep := measureJSON(bytesOf(one), limits.Depth, true); deep != nil {
-			return "depth"
-		}
-		var n int
-		p.post, n, x = p.texts.flattenJSON(p.post, one, limits, in.e.textsOnly)
-		if p.numbers += n; x != "" || len(p.post)-p.numbers > limits.Arguments {
-			return cmp.Or(x, "arguments")
-		}
-	}
-	return ""
-}
-
-// readText lists the values of a body that is not a form: lines of JSON, or a text.
-func (in *inspection) readText(body, media string, limits *Limits) (x limitName, complete bool) {
-	p, s := &in.parsed, in.scan
-	s.View(inCode)
-	s.Value(prefilter.Body, "", body)
-	s.View(inFull)
-	s.Value(prefilter.BodyLength, "", strconv.Itoa(len(body)))
-	switch {
-	case !isTextType(media) && (strings.IndexByte(body, 0) >= 0 || !utf8.ValidString(body)): // not a text
-		return "", true
-	case isJSON(strings.TrimSpace(body)): // alternativeParsings lists it
-	case strings.Contains(media, "json"):
-		if x := in.readDocuments(strings.Lines(strings.ReplaceAll(body, recordSeparator, " ")), limits); x != "" {
-			return x, true
-		}
-	case strings.HasSuffix(media, "graphql"):
-		p.post = append(p.post, pair{"query", body})
-	default:
-		p.post = append(p.post, pair{"body", body})
-	}
-	if media != "text/plain" {
-		p.data = append(p.data, span{p.numAlternatives, len(p.post)})
-	}
-	return "", true
-}
-
-// mayBeForm reports whether a service may read a body of another type as a form: it begins with a name and a value.
-// A text type with a format of its own is never a form.
-func mayBeForm(contentType, body string) bool {
-	media := MediaOf(contentType)
-	if media != "text/plain" && isTextType(media) || media != "" && !utf8.ValidString(body) {
-		return false
-	}
-	name, _, found := strings.Cut(body, "=")
-	return found && !strings.ContainsAny(name, " \r\n\t<{\x00")
-}
-
-func isTextType(media string) bool {
-	major, minor, _ := strings.Cut(media, "/")
-	return major == "text" || textTypes[minor]
-}
-
-// value checks what the engine reads of a body itself.
-func (in *inspection) value(v prefilter.Var, key, text string) {
-	in.entries[v].add(text)
-	in.scan.Value(v, key, text)
-}
-
-// prefilterParts checks the parts of a form as the engine would read them. Its fields become arguments.
-func (in *inspection) prefilterParts() {
-	p := &in.parsed
-	for i := range p.parts {
-		t := &p.parts[i]
-		key := lower(t.name)
-		for _, line := range t.head {
-			in.value(prefilter.PartHeader, key, line)
-		}
-		in.value(prefilter.MultipartName, key, t.name)
-		if t.filename == "" {
-			p.post = append(p.post, pair{t.name, t.value})
-			continue
-		}
-		in.value(prefilter.MultipartFilename, key, t.filename)
-		in.value(prefilter.File, "", t.filename)
-		in.value(prefilter.FileName, "", t.name)
-	}
-}
-
-// dropKnown removes candidates that are excepted, and those for which the engine found before that they do not
-// match the same inputs. It reports whether any are left.
-func (in *inspection) dropKnown(candidates []bool, set *Settings) (any bool) {
-	for i, c := range candidates {
-		if !c || in.e.remove[i] == 0 {
-			continue
-		}
-		if set.Exceptions.rule(i) {
-			candidates[i] = false
-			continue
-		}
-		if f, ok := in.fingerprint(i); ok && in.e.prefilter.Known(f) {
-			candidates[i] = false
-			continue
-		}
-		any = true
-	}
-	return any
-}
-
-// fingerprint hashes all inputs of a rule. It returns false if they are unknown or not in the head.
-func (in *inspection) fingerprint(rule int) (f prefilter.Fingerprint, ok bool) {
-	inputs := in.e.prefilter.Inputs(rule)
-	if inputs == nil {
-		return f, false
-	}
-	p := &in.parsed
-	// Begin with the rule itself. Otherwise all rules without inputs would have the same hash.
-	f = in.e.prefilter.Add(f, rule, len(inputs), "", "")
-	for n, input := range inputs {
-		add := func(name, value string) { f = in.e.prefilter.Add(f, rule, n, name, value) }
-		switch input.Name {
-		case "REQUEST_HEADERS", "REQUEST_HEADERS_NAMES":
-			for _, h := range p.header {
-				if key := lowerName(h.name); input.Key == "" || input.Key == key {
-					if input.Name == "REQUEST_HEADERS_NAMES" {
-						add(key, h.name)
-					} else {
-						add(key, h.value)
-					}
-				}
-			}
-		case "REQUEST_LINE":
-			add("", p.line)
-		case "REQUEST_URI", "REQUEST_URI_RAW", "REQUEST_FILENAME", "REQUEST_BASENAME", "QUERY_STRING":
-			add("", p.raw)
-		case "REQUEST_METHOD", "REQUEST_PROTOCOL":
-			add(p.method, p.proto)
-		default:
-			return f, false
-		}
-	}
-	return f, true
 }

@@ -170,16 +170,22 @@ func repairSurrogates(b []byte) []byte {
 	return b
 }
 
+// endOfString returns the index of the quote that ends the string which begins at i, or one behind b.
+func endOfString(b []byte, i int) int {
+	for i++; i < len(b) && b[i] != '"'; i++ {
+		if b[i] == '\\' {
+			i++
+		}
+	}
+	return i
+}
+
 func repairNumbers(b []byte) []byte {
 	b = bytes.Clone(b)
 	for i := 0; i < len(b); i++ {
 		switch b[i] {
 		case '"':
-			for i++; i < len(b) && b[i] != '"'; i++ {
-				if b[i] == '\\' {
-					i++
-				}
-			}
+			i = endOfString(b, i)
 		case 'N', 'I':
 			for _, word := range []string{"NaN", "Infinity"} {
 				if bytes.HasPrefix(b[i:], []byte(word)) {

@@ -16,7 +16,7 @@ func isStatement(s string) bool {
 		s = strings.TrimLeft(s, " \t\r\n")
 	}
 	end := strings.IndexAny(s[:min(len(s), 10)], " \t\r\n")
-	return end > 0 && statements[lower(s[:end])]
+	return end > 0 && statements[strings.ToLower(s[:end])]
 }
 
 var statements = set("select insert update delete create alter drop with merge explain show describe grant revoke truncate")

@@ -6,11 +6,11 @@ import (
 	"os"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"sluice/internal/testkit/crssuite"
 	"sluice/waf/prefilter"
-	"sluice/waf/seclang"
 )
 
 var update = flag.Bool("update", false, "write rules/patterns.gob")
@@ -52,11 +52,9 @@ func TestLazyOperatorsDoWhatTheEnginesDo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range text.files {
-		text.root[name] = ""
-		for _, d := range slices.DeleteFunc(slices.Clone(text.directives), func(d seclang.Directive) bool { return d.File != name }) {
-			text.root[name] += d.Raw + "\n"
-		}
+	engines := strings.NewReplacer("@lazyRx ", "@rx ", "@lazyPmFromFile ", "@pmFromFile ")
+	for name, lazy := range text.root {
+		text.root[name] = engines.Replace(lazy)
 	}
 	own, err := p.build(text)
 	if err != nil {

@@ -51,11 +51,7 @@ func measureJSON(b []byte, limit int, textsOnly bool) (values int, deep []byte) 
 	for i := 0; i < len(b); i++ {
 		switch c := b[i]; c {
 		case '"':
-			for i++; i < len(b) && b[i] != '"'; i++ {
-				if b[i] == '\\' {
-					i++
-				}
-			}
+			i = endOfString(b, i)
 		case '{', '[':
 			if len(open) == limit {
 				deep = append(slices.Clone(b[:i]), '0')
@@ -97,7 +93,8 @@ func (l *Limits) structure(r *Request, kind Kind, textsOnly bool) limitName {
 			return "arguments"
 		}
 	}
-	args := countSeparators(queryOf(r.Target))
+	query := queryOf(r.Target)
+	args := strings.Count(query, "&") + min(1, len(query))
 	switch kind {
 	case KindJSON:
 		values, deep := measureJSON(r.Body, l.Depth, textsOnly)
@@ -157,24 +154,4 @@ func hasDocumentType(b []byte) bool {
 	}
 }
 
-func queryOf(target string) string {
-	for i := range len(target) {
-		if target[i] == '?' {
-			return target[i+1:]
-		}
-	}
-	return ""
-}
-
-func countSeparators(query string) int {
-	if query == "" {
-		return 0
-	}
-	n := 1
-	for i := range len(query) {
-		if query[i] == '&' {
-			n++
-		}
-	}
-	return n
-}
+func queryOf(target string) string { _, query, _ := strings.Cut(target, "?"); return query }

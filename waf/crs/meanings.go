@@ -34,7 +34,7 @@ func settingOf(r *Request, set *Settings, path string) setting {
 	for range 2 { // /login, /password/reset
 		i := strings.LastIndexByte(path, '/')
 		if last := path[i+1:]; len(last) <= longestPathWord {
-			last = lower(last)
+			last = strings.ToLower(last)
 			s.logIn, s.queries = s.logIn || logInPaths[last], s.queries || queryPaths[last]
 		}
 		path = path[:max(i, 0)]

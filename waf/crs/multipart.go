@@ -4,7 +4,10 @@ import (
 	"net/textproto"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
+
+	"golang.org/x/net/http/httpguts"
 )
 
 // part is one part of a multipart form.
@@ -102,15 +105,8 @@ func parameters(s string, f func(key, value string)) (sure bool) {
 		if !ok || n == len(seen) {
 			return false
 		}
-		for i := range len(key) {
-			if c := key[i]; (c < 'a' || c > 'z') && c != '-' {
-				return false
-			}
-		}
-		for _, k := range seen[:n] {
-			if k == key {
-				return false
-			}
+		if strings.Trim(key, "abcdefghijklmnopqrstuvwxyz-") != "" || slices.Contains(seen[:n], key) {
+			return false
 		}
 		seen[n] = key
 		var value string
@@ -124,7 +120,7 @@ func parameters(s string, f func(key, value string)) (sure bool) {
 			rest = strings.TrimPrefix(rest, ";")
 		} else {
 			value, rest, _ = strings.Cut(rest, ";")
-			if value = strings.TrimRight(value, " \t"); !token(value) {
+			if value = strings.TrimRight(value, " \t"); !httpguts.ValidHeaderFieldName(value) {
 				return false
 			}
 		}
@@ -155,7 +151,7 @@ func readPart(text string) (p part, state formState) {
 			break
 		}
 		name, value, ok := strings.Cut(line, ":")
-		if !ok || !token(name) {
+		if !ok || !httpguts.ValidHeaderFieldName(name) {
 			return p, formBroken
 		}
 		name, value = textproto.CanonicalMIMEHeaderKey(name), strings.Trim(value, " \t")
@@ -185,16 +181,6 @@ func readPart(text string) (p part, state formState) {
 	}
 	p.value = value
 	return p, state
-}
-
-// token reports whether s is a valid name of a header field (RFC 9110, section 5.6.2).
-func token(s string) bool {
-	for i := range len(s) {
-		if c := s[i]; (c|0x20 < 'a' || c|0x20 > 'z') && (c < '0' || c > '9') && strings.IndexByte("!#$%&'*+-.^_`|~", c) < 0 {
-			return false
-		}
-	}
-	return s != ""
 }
 
 // appendFileNames appends the names of a form's files as strings of data, under file. and the name of the field.

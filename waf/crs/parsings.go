@@ -185,14 +185,14 @@ func (t *texts) appendRivals(out []pair, body string) []pair {
 	args := t.appendQuery(nil, body)
 	names, rivals := make(map[string]string, len(args)), make(map[string]bool)
 	for _, a := range args {
-		key := lower(a.name)
+		key := strings.ToLower(a.name)
 		if name, ok := names[key]; ok && name != a.name {
 			rivals[key] = true
 		}
 		names[key] = a.name
 	}
 	for _, a := range args {
-		if len(rivals) > 0 && rivals[lower(a.name)] {
+		if len(rivals) > 0 && rivals[strings.ToLower(a.name)] {
 			out = append(out, a)
 		}
 	}

@@ -83,6 +83,17 @@ func extensions() string {
 // Thresholds are set for each request and response, because they differ between routes.
 const thresholdVariable, responseThreshold = "inbound_anomaly_score_threshold", "outbound_anomaly_score_threshold"
 
+// requestSettings are the engine's. Its limits cut off, so they are far above ours, which refuse.
+const requestSettings = `SecRuleEngine On
+SecRequestBodyAccess On
+SecRequestBodyLimit 1073741824
+SecRequestBodyInMemoryLimit 1073741824
+SecRequestBodyLimitAction Reject
+SecRequestBodyJsonDepthLimit 1024
+SecArgumentsLimit 1000000
+SecAuditEngine Off
+`
+
 // setup returns the directives that come before all rules.
 func (p Profile) setup() string {
 	if p.Responses {
@@ -95,14 +106,7 @@ func (p Profile) setup() string {
 	if p.Web {
 		headers, more = webHeaders, ""
 	}
-	return "SecRuleEngine On\n" +
-		"SecRequestBodyAccess On\n" +
-		"SecRequestBodyLimit 1073741824\n" + // our limit is smaller, and refuses
-		"SecRequestBodyInMemoryLimit 1073741824\n" +
-		"SecRequestBodyLimitAction Reject\n" +
-		"SecRequestBodyJsonDepthLimit 1024\n" +
-		"SecArgumentsLimit 1000000\n" + // the engine cuts off; our limit refuses
-		"SecAuditEngine Off\n" +
+	return requestSettings +
 		fmt.Sprintf(`SecAction "id:900990,phase:1,pass,t:none,nolog,setvar:tx.crs_setup_version=4250,`+
 			`setvar:tx.blocking_paranoia_level=%d,setvar:'tx.allowed_methods=%s',setvar:'tx.allowed_request_content_type=%s',`+
 			`setvar:'tx.restricted_headers_basic=%s',setvar:'tx.restricted_extensions=%s'%s"`+"\n", p.Paranoia, methods, mediaTypes, headers, extensions(), more)
@@ -112,9 +116,9 @@ func (p Profile) setup() string {
 type loaded struct {
 	files      []string // names for the engine, in order
 	root       rootFS
-	directives []seclang.Directive
-	rules      []*seclang.Rule // among the directives
-	amendments []amendment     // from the operator's files
+	rules      []*seclang.Rule
+	removed    map[int]bool // rules, by id, that are known and do not run
+	amendments []amendment
 }
 
 const setupFile, lastFile = "sluice/setup.conf", "sluice/last.conf"
@@ -151,7 +155,7 @@ func (p Profile) names(root rootFS) ([]string, error) {
 
 // load reads all files of the profile.
 func (p Profile) load() (*loaded, error) {
-	l := &loaded{root: rootFS{setupFile: p.setup()}}
+	l := &loaded{root: rootFS{setupFile: p.setup()}, removed: make(map[int]bool)}
 	if !p.Web && !p.Responses {
 		l.root.keepProjects()
 		if p.Paranoia <= 2 {
@@ -162,88 +166,74 @@ func (p Profile) load() (*loaded, error) {
 	if l.files, err = p.names(l.root); err != nil {
 		return nil, err
 	}
-	var remove strings.Builder
-	for level := p.Paranoia + 1; level <= 4; level++ {
-		fmt.Fprintf(&remove, "SecRuleRemoveByTag paranoia-level/%d\n", level)
-	}
 	var own []seclang.Directive
-	builtIn := make(map[string][]seclang.Directive)
+	byFile := make(map[string][]seclang.Directive)
 	for _, name := range l.files {
-		text, err := fs.ReadFile(l.root, name)
-		if err != nil {
-			return nil, fmt.Errorf("read rules: %w", err)
-		}
-		ds, err := seclang.Split(name, string(text))
-		if err != nil {
+		isOwn := slices.Contains(p.Rules, name)
+		if byFile[name], err = l.read(name, isOwn); err != nil {
 			return nil, err
 		}
-		if slices.Contains(p.Rules, name) {
-			if ds, err = l.own(name, ds); err != nil {
-				return nil, err
-			}
-			own = append(own, ds...)
-			if p.Responses {
-				if err := removeRequests(&remove, ds); err != nil {
-					return nil, err
-				}
-			}
-		} else {
-			builtIn[name] = ds
-		}
-		l.directives = append(l.directives, ds...)
-	}
-	if !p.Responses {
-		for _, id := range p.unsuitable(own) {
-			fmt.Fprintf(&remove, "SecRuleRemoveById %d\n", id)
+		if isOwn {
+			own = append(own, byFile[name]...)
 		}
 	}
-	rules, err := seclang.Rules(l.directives)
-	if err != nil {
+	if err := p.unique(l.rules); err != nil {
 		return nil, err
 	}
-	if err := p.unique(rules); err != nil {
-		return nil, err
-	}
-	l.rules = rules
-	places := make(map[place]*seclang.Rule, len(rules))
-	for _, r := range rules {
+	places := make(map[place]*seclang.Rule, len(l.rules))
+	unsuitable := p.unsuitable(own)
+	for _, r := range l.rules {
 		places[place{r.File, r.Line}] = r
+		// The operator's rules for requests would refuse before those for responses run.
+		l.removed[r.ID] = prefilter.Level(r) > p.Paranoia || slices.Contains(unsuitable, r.ID) ||
+			p.Responses && slices.Contains(p.Rules, r.File) && prefilter.Phase(r) < 3
 	}
-	for name, ds := range builtIn {
-		l.root[name] = p.forEngine(ds, places)
-	}
-	if last := amend(rules, l.amendments) + remove.String(); last != "" {
-		l.root[lastFile] = last
-		l.files = append(l.files, lastFile)
-		ds, err := seclang.Split(lastFile, last)
-		if err != nil {
-			return nil, err
+	last := []byte(amend(l.rules, l.amendments, l.removed))
+	for _, r := range l.rules {
+		if l.removed[r.ID] {
+			last = fmt.Appendf(last, "SecRuleRemoveById %d\n", r.ID)
 		}
-		l.directives = append(l.directives, ds...)
 	}
+	for name, ds := range byFile {
+		if slices.Contains(p.Rules, name) {
+			l.root[name] = textOf(ds)
+		} else {
+			l.root[name] = p.forEngine(ds, places)
+		}
+	}
+	l.root[lastFile], l.files = string(last), append(l.files, lastFile)
 	return l, nil
 }
 
-// own checks a file of the operator and removes the amendments, which come after all rules.
-func (l *loaded) own(name string, ds []seclang.Directive) ([]seclang.Directive, error) {
-	if err := permitted(ds); err != nil {
-		return nil, err
+// read reads the rules and the amendments of a file. It returns its directives without the amendments, which come
+// after all rules.
+func (l *loaded) read(name string, isOwn bool) ([]seclang.Directive, error) {
+	text, err := l.root.ReadFile(name)
+	if err != nil {
+		return nil, fmt.Errorf("read rules: %w", err)
 	}
-	if _, err := seclang.Rules(ds); err != nil { // an unfinished chain would continue in the next file
+	ds, err := seclang.Split(name, string(text))
+	if err != nil {
 		return nil, err
 	}
 	for _, d := range ds {
-		if !amends(d) {
-			continue
+		switch {
+		case amends(d):
+			a, err := parseAmendment(d)
+			if err != nil {
+				return nil, err
+			}
+			l.amendments = append(l.amendments, a)
+		case isOwn && d.Name != "secrule" && d.Name != "secaction" && d.Name != "secmarker":
+			// It would change the engine's settings, or change rules unknown to the prefilter.
+			return nil, fmt.Errorf("%s:%d: %s is not allowed here: write SecRule, SecAction, SecMarker, "+
+				"SecRuleRemoveById, SecRuleRemoveByTag, SecRuleRemoveByMsg or SecRuleUpdateTargetById; "+
+				"limits and modes are settings of the configuration", d.File, d.Line, d.Name)
 		}
-		a, err := parseAmendment(d)
-		if err != nil {
-			return nil, err
-		}
-		l.amendments = append(l.amendments, a)
 	}
-	l.root[name] = unamended(ds)
-	return slices.DeleteFunc(ds, amends), nil
+	rules, err := seclang.Rules(ds)
+	l.rules = append(l.rules, rules...)
+	return slices.DeleteFunc(ds, amends), err
 }
 
 // unique checks that no other rule has the id of an operator's rule.
@@ -264,50 +254,20 @@ func (p Profile) unique(rules []*seclang.Rule) error {
 // findBadRule returns an error with the operator's rule that the engine refuses, because the engine does not tell
 // which one it is.
 func (p Profile) findBadRule(l *loaded, err error) error {
-	for _, name := range p.Rules {
-		ds := slices.DeleteFunc(slices.Clone(l.directives), func(d seclang.Directive) bool { return d.File != name })
-		rules, _ := seclang.Rules(ds) // parsed without an error before
-		for _, r := range rules {
-			text := ""
-			for _, link := range r.Links() {
-				text += link.Raw + "\n"
-			}
-			root := rootFS{name: text} // under the file's name, because lists are relative to it
-			if _, err := coraza.NewWAF(coraza.NewWAFConfig().WithRootFS(root).WithDirectivesFromFile(name)); err != nil {
-				_, why, _ := strings.Cut(err.Error(), `the directive "secrule": `)
-				return fmt.Errorf("%s:%d: rule %d: %s", name, r.Line, r.ID, cmp.Or(why, err.Error()))
-			}
+	for _, r := range l.rules {
+		if !slices.Contains(p.Rules, r.File) {
+			continue
+		}
+		root := rootFS{} // under the file's name, because lists are relative to it
+		for _, link := range r.Links() {
+			root[r.File] += link.Raw + "\n"
+		}
+		if _, err := coraza.NewWAF(coraza.NewWAFConfig().WithRootFS(root).WithDirectivesFromFile(r.File)); err != nil {
+			_, why, _ := strings.Cut(err.Error(), `the directive "secrule": `)
+			return fmt.Errorf("%s:%d: rule %d: %s", r.File, r.Line, r.ID, cmp.Or(why, err.Error()))
 		}
 	}
 	return fmt.Errorf("build the rules: %w", err)
-}
-
-// removeRequests removes the rules for requests from the engine for responses. Otherwise they would refuse before
-// the rules for responses run.
-func removeRequests(out *strings.Builder, ds []seclang.Directive) error {
-	rules, err := seclang.Rules(ds)
-	if err != nil {
-		return err
-	}
-	for _, r := range rules {
-		if prefilter.Phase(r) < 3 {
-			fmt.Fprintf(out, "SecRuleRemoveById %d\n", r.ID)
-		}
-	}
-	return nil
-}
-
-// permitted refuses directives in an operator's file that would change the engine's settings, or change rules
-// unknown to the prefilter.
-func permitted(ds []seclang.Directive) error {
-	for _, d := range ds {
-		switch d.Name {
-		case "secrule", "secaction", "secmarker", "secruleremovebyid", "secruleremovebytag", "secruleremovebymsg", "secruleupdatetargetbyid":
-			continue
-		}
-		return fmt.Errorf("%s:%d: %s is not allowed here: write SecRule, SecAction, SecMarker, SecRuleRemoveById, SecRuleRemoveByTag, SecRuleRemoveByMsg or SecRuleUpdateTargetById; limits and modes are settings of the configuration", d.File, d.Line, d.Name)
-	}
-	return nil
 }
 
 // isSetupOrScoring reports whether a rule only initialises variables or adds up the scores of others.

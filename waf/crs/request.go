@@ -55,7 +55,7 @@ func KindOf(contentType string) Kind {
 		return KindXML
 	case media == "", major == "text", textTypes[minor]:
 		return KindText
-	case major == "image", major == "audio", major == "video", major == "font", binaryTypes[media],
+	case major == "image", major == "audio", major == "video", major == "font", major == "application" && binaryTypes[minor],
 		strings.HasPrefix(minor, "grpc"), strings.HasPrefix(minor, "connect+"), binarySuffixes[minor[strings.LastIndexByte(minor, '+')+1:]]:
 		return KindNone
 	}
@@ -68,7 +68,7 @@ func MediaOf(contentType string) string {
 	if i := strings.IndexAny(media, ";, \t"); i >= 0 {
 		media = media[:i]
 	}
-	return lower(media)
+	return strings.ToLower(media)
 }
 
 // ReadsAll reports whether every body of this content type is inspected. For other types, see [RuleSet.Reads].
@@ -96,13 +96,8 @@ var mayBeMarkupOrForm = regexp.MustCompile(`^(?:\x{feff}?\s*<|[\w.%&\[\]$+-]*(?:
 // textTypes are the subtypes of text formats that do not begin with text/.
 var textTypes = set("graphql x-ndjson ndjson jsonl x-jsonl json-seq javascript yaml x-yaml sql toml")
 
-// binaryTypes are the types whose bodies contain no text for the rules.
-var binaryTypes = map[string]bool{
-	"application/octet-stream": true, "application/protobuf": true, "application/x-protobuf": true, "application/msgpack": true,
-	"application/x-msgpack": true, "application/cbor": true, "application/pdf": true, "application/zip": true, "application/gzip": true,
-	"application/x-gzip": true, "application/zstd": true, "application/x-tar": true, "application/wasm": true, "application/avro": true,
-	"application/vnd.google.protobuf": true, "application/vnd.apache.parquet": true,
-}
+// binaryTypes are the subtypes of application whose bodies contain no text for the rules.
+var binaryTypes = set("x-protobuf msgpack x-msgpack pdf x-gzip x-tar wasm avro vnd.google.protobuf vnd.apache.parquet")
 
 // binarySuffixes are the subtypes, or their ends behind a plus sign, of further such types.
 var binarySuffixes = set("octet-stream proto protobuf cbor zip gzip zstd der")

@@ -2,9 +2,9 @@ package crs
 
 import (
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
-	"unsafe"
 
 	"sluice/waf/prefilter"
 )
@@ -20,24 +20,11 @@ type Response struct {
 // ReadsResponse reports whether bodies of these types are inspected: texts that may reveal internals of a service.
 // A body without a type is inspected, because browsers guess its type.
 func ReadsResponse(contentTypes []string) bool {
-	if len(contentTypes) == 0 {
-		return true
-	}
-	for _, t := range contentTypes {
-		if responseType(t) {
-			return true
-		}
-	}
-	return false
+	return len(contentTypes) == 0 || slices.ContainsFunc(contentTypes, responseType)
 }
 
 func responseType(contentType string) bool {
-	media, _, _ := strings.Cut(contentType, ";")
-	switch media = strings.TrimSpace(media); media {
-	case "application/json", "text/html", "text/plain", "application/problem+json": // the usual spelling
-		return true
-	}
-	major, minor, _ := strings.Cut(strings.ToLower(media), "/")
+	major, minor, _ := strings.Cut(MediaOf(contentType), "/")
 	switch {
 	case major == "":
 		return true
@@ -56,70 +43,41 @@ func ResponseWork(body int) int { return DefaultWork + (50+rulePrice)*body }
 // InspectResponse inspects a response. The rule set must be one for responses. Of the limits, only the work
 // applies.
 func (e *RuleSet) InspectResponse(a *Response, set *Settings) Verdict {
-	in := e.scans.Get().(*inspection)
-	v := in.inspectResponseWithSlot(a, set)
-	in.reset()
-	e.scans.Put(in) // not after a panic, as in Inspect
-	return v
-}
-
-func (in *inspection) inspectResponseWithSlot(a *Response, set *Settings) Verdict {
-	in.gate, in.deadline = set.Gate, set.Gate.deadline()
-	defer in.leave()
-	v := in.inspectResponse(a, set)
-	if in.timedOut {
-		return givenUp
-	}
-	return v
+	return e.guarded(set, func(in *inspection) Verdict { return in.inspectResponse(a, set) })
 }
 
 func (in *inspection) inspectResponse(a *Response, set *Settings) Verdict {
 	if len(a.Body) > heavyBody && !in.enter(a.Request.Waiter) {
 		return givenUp
 	}
-	body := unsafe.String(unsafe.SliceData(a.Body), len(a.Body))
+	body := text(a.Body)
 	if set.Whole {
 		return in.runResponse(a, body, set, nil)
 	}
 	s := in.scan
 	s.Limit = set.Limits.Work
-	s.Value(prefilter.ResponseStatus, "", statusText(a.Status))
+	s.Value(prefilter.ResponseStatus, "", in.parsed.texts.number(a.Status))
 	s.Value(prefilter.ResponseProtocol, "", a.Request.Proto)
 	for name, values := range a.Header {
 		if name == "Content-Encoding" {
 			continue
 		}
-		key := lowerName(name)
+		key := in.parsed.texts.lower(name)
 		for _, v := range values {
 			s.Value(prefilter.ResponseHeader, key, v)
 			s.Value(prefilter.ResponseHeaderName, key, name)
 		}
 	}
 	s.Value(prefilter.ResponseType, "", mediaType(a.Header))
-	s.Value(prefilter.ResponseLength, "", strconv.Itoa(len(body)))
+	s.Value(prefilter.ResponseLength, "", in.parsed.texts.number(len(body)))
 	s.Value(prefilter.ResponseBody, "", body)
 	if s.Exceeded() {
 		return Verdict{Exceeded: "work"}
 	}
-	candidates, any := s.Candidates()
-	if !any {
-		return Verdict{}
+	if candidates, any := s.Candidates(); any && in.dropKnown(candidates, set) {
+		return in.runResponse(a, body, set, candidates)
 	}
-	if any = in.withoutExcepted(candidates, set); !any {
-		return Verdict{}
-	}
-	return in.runResponse(a, body, set, candidates)
-}
-
-// withoutExcepted removes the excepted rules from the candidates. It reports whether any are left.
-func (in *inspection) withoutExcepted(candidates []bool, set *Settings) (any bool) {
-	for i, c := range candidates {
-		if c && set.Exceptions.rule(i) {
-			candidates[i] = false
-		}
-		any = any || candidates[i] && in.e.remove[i] != 0
-	}
-	return any
+	return Verdict{}
 }
 
 // affordable keeps as many candidates as the budget allows, in order, but at least one, for which the budget is
@@ -152,19 +110,9 @@ func (in *inspection) runResponse(a *Response, body string, set *Settings, candi
 	if candidates != nil && !in.affordable(candidates, len(body), set) {
 		v.Exceeded = "work" // unless the remaining rules find enough
 	}
-	tx := e.waf.NewTransaction().(state)
+	tx := e.begin(r, set, candidates)
 	defer func() { _ = tx.Close() }()
-	for i, id := range e.remove {
-		if id != 0 && (candidates != nil && !candidates[i] || set.Exceptions.rule(i)) {
-			tx.RemoveRuleByID(id)
-		}
-	}
 	vars := tx.Variables()
-	vars.TX().Set(responseThreshold, []string{strconv.Itoa(set.Threshold)})
-	tx.ProcessConnection(r.Client.String(), 0, "", 0)
-	tx.ProcessURI(r.Target, r.Method, r.Proto)
-	tx.AddRequestHeader("Host", r.Host)
-	addHeaders(tx, r.Header)
 	tx.ProcessRequestHeaders() // prepares the scores
 	for name, values := range a.Header {
 		if name == "Content-Encoding" {
@@ -184,10 +132,7 @@ func (in *inspection) runResponse(a *Response, body string, set *Settings, candi
 	if v.Refused = it != nil; v.Refused {
 		v.Exceeded = ""
 	}
-	if score := vars.TX().Get("blocking_outbound_anomaly_score"); len(score) > 0 {
-		v.Score, _ = strconv.Atoi(score[0])
-	}
-	v.Findings = e.findings(tx, everything)
+	v.Score, v.Findings = number(tx, "blocking_outbound_anomaly_score"), e.findings(tx, everything)
 	return v
 }
 
@@ -199,17 +144,4 @@ func mediaType(h http.Header) string {
 	}
 	name, _, _ := strings.Cut(values[len(values)-1], ";")
 	return name
-}
-
-// statusText avoids an allocation for the most common statuses.
-func statusText(status int) string {
-	switch status {
-	case http.StatusOK:
-		return "200"
-	case http.StatusCreated:
-		return "201"
-	case http.StatusNotFound:
-		return "404"
-	}
-	return strconv.Itoa(status)
 }

@@ -264,7 +264,7 @@ func FuzzInspectResponse(f *testing.F) {
 		f.Fatal(err)
 	}
 	for i := range cases {
-		f.Add(cases[i].Status, first(cases[i].Header["Content-Type"]), cases[i].Body)
+		f.Add(cases[i].Status, cases[i].Header.Get("Content-Type"), cases[i].Body)
 	}
 	for _, l := range leaks {
 		f.Add(500, l.contentType, []byte(l.body))

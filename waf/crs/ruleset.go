@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"unique"
 
 	"github.com/corazawaf/coraza/v3"
 	"github.com/corazawaf/coraza/v3/experimental"
@@ -27,8 +28,7 @@ type RuleSet struct {
 	waf           coraza.WAF
 	parser        coraza.WAF // without rules, to read doubtful forms; nil for responses
 	prefilter     *prefilter.Program
-	cleanHeads    prefilter.Memo // requests without a body that no rule can match: polls and probes come again and again
-	remove        []int          // by index in the program: the id of a rule with findings, or 0 if it has none or is removed
+	remove        []int // by index in the program: the id of a rule with findings, or 0 if it has none or is removed
 	rules         map[int]Rule
 	influencing   []int // rules, by index, whose first conditions alone may keep others from matching
 	tags          map[string][]int
@@ -64,8 +64,7 @@ func NewRuleSet(p Profile) (*RuleSet, error) {
 
 func (p Profile) build(text *loaded) (_ *RuleSet, err error) {
 	e := &RuleSet{rules: make(map[int]Rule), tags: make(map[string][]int), secondOpinion: p.Second, profile: p, byContext: p.views() != nil, textsOnly: !p.Web && len(p.Rules) == 0}
-	e.cleanHeads = prefilter.NewMemo()
-	e.scans.New = func() any { return newInspection(e) }
+	e.scans.New = func() any { return &inspection{e: e, scan: e.prefilter.NewScan()} }
 	var ids []int
 	var failed error
 	var building sync.WaitGroup
@@ -103,9 +102,7 @@ func (e *RuleSet) buildEngine(text *loaded) (ids []int, err error) {
 	if e.profile.Responses {
 		return ids, nil
 	}
-	e.parser, err = coraza.NewWAF(coraza.NewWAFConfig().WithDirectives("SecRuleEngine On\nSecRequestBodyAccess On\n" +
-		"SecRequestBodyLimit 1073741824\nSecRequestBodyInMemoryLimit 1073741824\nSecArgumentsLimit 1000000\nSecAuditEngine Off\n"))
-	if err != nil {
+	if e.parser, err = coraza.NewWAF(coraza.NewWAFConfig().WithDirectives(requestSettings)); err != nil {
 		return nil, fmt.Errorf("build the parser: %w", err)
 	}
 	return ids, nil
@@ -114,7 +111,7 @@ func (e *RuleSet) buildEngine(text *loaded) (ids []int, err error) {
 // source returns what the prefilter is compiled from.
 func (p Profile) source(text *loaded, patterns prefilter.Patterns) prefilter.Source {
 	return prefilter.Source{
-		Directives: text.directives, Files: text.root, Paranoia: p.Paranoia, Patterns: patterns,
+		Rules: text.rules, Files: text.root, Paranoia: p.Paranoia, Patterns: patterns,
 		Overridden: []string{thresholdVariable, responseThreshold},
 		Responses:  p.Responses, IsSetupOrScoring: isSetupOrScoring, Views: p.views(),
 		Detectors: map[string]func(string) bool{sqlOperator: hasSQLInjection},
@@ -202,9 +199,12 @@ func (e *RuleSet) index(p Profile, text *loaded, ids []int) error {
 		at, inProgram := e.prefilter.Index(r.ID)
 		inProgram = inProgram && e.prefilter.Possible(at)
 		info := Rule{ID: r.ID, Tags: r.Values("tag"), influences: p.influences(r)}
+		for i, tag := range info.Tags {
+			info.Tags[i] = unique.Make(tag).Value() // without the text of the rule
+		}
 		info.Message, _ = r.Value("msg")
 		info.Severity, _ = r.Value("severity")
-		info.Message, info.Severity = strings.Clone(info.Message), strings.ToLower(info.Severity)
+		info.Message, info.Severity = strings.Clone(info.Message), strings.Clone(strings.ToLower(info.Severity))
 		e.rules[r.ID] = info
 		if info.influences && inProgram && len(r.Chain) > 0 {
 			e.influencing = append(e.influencing, at)
@@ -213,25 +213,18 @@ func (e *RuleSet) index(p Profile, text *loaded, ids []int) error {
 			e.tags[t] = append(e.tags[t], r.ID)
 		}
 		for _, l := range r.Links() {
-			if inProgram && strings.EqualFold(l.Op.Name, "validateSchema") || inProgram && slices.ContainsFunc(l.Targets, func(t seclang.Target) bool {
-				return prefilter.VarsOf(t.Name) == nil && readByEngine[t.Name]
-			}) {
-				e.whole = true
-			}
+			e.whole = e.whole || inProgram && (strings.EqualFold(l.Op.Name, "validateSchema") ||
+				slices.ContainsFunc(l.Targets, func(t seclang.Target) bool { return readByEngine[t.Name] }))
 		}
 	}
 	if !slices.Equal(read, ids) {
 		return fmt.Errorf("BUG: the rules were read as %d, the engine has %d", len(read), len(ids))
 	}
-	removed := make(map[string]bool)
-	for _, d := range text.directives {
-		removed[d.Args] = removed[d.Args] || d.Name == "secruleremovebyid"
-	}
 	e.prefilter.Rules(func(_, id int, finds bool) {
 		r := e.rules[id]
 		r.finds = finds
 		e.rules[id] = r
-		if !finds || removed[strconv.Itoa(id)] {
+		if !finds || text.removed[id] {
 			id = 0
 		}
 		e.remove = append(e.remove, id)
@@ -240,10 +233,8 @@ func (e *RuleSet) index(p Profile, text *loaded, ids []int) error {
 }
 
 // readByEngine are variables that only the engine can fill. If a rule uses them, the engine gets whole bodies.
-var readByEngine = map[string]bool{
-	"ARGS_COMBINED_SIZE": true, "FILES_COMBINED_SIZE": true, "FILES_SIZES": true, "FILES_TMP_CONTENT": true, "FILES_TMPNAMES": true,
-	"FULL_REQUEST_LENGTH": true, "JSON": true, "REQUEST_XML": true, "ARGS_PATH": true,
-}
+var readByEngine = set("ARGS_COMBINED_SIZE FILES_COMBINED_SIZE FILES_SIZES FILES_TMP_CONTENT FILES_TMPNAMES " +
+	"FULL_REQUEST_LENGTH JSON REQUEST_XML ARGS_PATH")
 
 // Unfiltered returns the rules for which the engine inspects every request.
 func (e *RuleSet) Unfiltered() []prefilter.Unfiltered { return e.prefilter.Unfiltered() }

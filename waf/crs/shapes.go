@@ -70,7 +70,7 @@ func isXML(s string) bool {
 		s = strings.TrimSpace(rest)
 	}
 	m := element.FindStringSubmatch(s)
-	return m != nil && !ofHTML[lower(m[1])] && strings.HasSuffix(s, "</"+m[1]+">")
+	return m != nil && !ofHTML[strings.ToLower(m[1])] && strings.HasSuffix(s, "</"+m[1]+">")
 }
 
 var element = regexp.MustCompile(`^<([A-Za-z][\w.-]*(?::[\w.-]+)?)[\s>]`)
@@ -217,7 +217,7 @@ func reads(s string, enough int) bool {
 // isRemark reports whether s begins with a word or a number in parentheses.
 func isRemark(s string) bool {
 	inner, _, closed := strings.Cut(s[1:min(len(s), 40)], ")")
-	return closed && inner != "" && strings.Trim(lower(inner), "abcdefghijklmnopqrstuvwxyz0123456789.:+~-") == ""
+	return closed && inner != "" && strings.Trim(strings.ToLower(inner), "abcdefghijklmnopqrstuvwxyz0123456789.:+~-") == ""
 }
 
 // ofSQL are the words that SQL injections use.

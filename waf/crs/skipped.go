@@ -146,18 +146,17 @@ var formOnly = []int{
 
 // unsuitable returns the rules that are disabled for APIs, given the operator's own directives.
 func (p Profile) unsuitable(own []seclang.Directive) []int {
-	if p.Web {
+	if p.Web || p.Responses {
 		return nil
 	}
 	out := slices.Clone(formOnly)
 	for name, rules := range allowlistRules {
 		set := func(d seclang.Directive) bool {
-			return strings.Contains(lower(d.Raw), name+"=")
+			return strings.Contains(strings.ToLower(d.Raw), name+"=")
 		}
 		if !slices.ContainsFunc(own, set) {
 			out = append(out, rules...)
 		}
 	}
-	slices.Sort(out)
 	return out
 }

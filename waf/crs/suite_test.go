@@ -52,7 +52,7 @@ func ids(v Verdict) []int {
 // differ only in case, because the engine sees only one of them.
 func same(t *testing.T, e *RuleSet, name string, r *Request) (whole, proved Verdict) {
 	t.Helper()
-	if k := KindOf(first(r.Header["Content-Type"])); (k == KindForm || k == KindText) && len(new(texts).appendRivals(nil, text(r.Body))) > 0 {
+	if k := KindOf(r.Header.Get("Content-Type")); (k == KindForm || k == KindText) && len(new(texts).appendRivals(nil, text(r.Body))) > 0 {
 		proved = e.Inspect(r, &Settings{Threshold: 5, Limits: wideLimits})
 		return proved, proved
 	}

@@ -1,6 +1,12 @@
 package crs
 
-import "strings"
+import (
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"sluice/internal/hexdigit"
+)
 
 // texts stores texts that are made while a request is read: member names with their paths, and decoded values. They
 // are valid until the inspection ends.
@@ -33,6 +39,24 @@ func (t *texts) keep(b []byte) string {
 	return text(t.made[begin:])
 }
 
+// number returns the digits of n.
+func (t *texts) number(n int) string {
+	return t.keep(strconv.AppendInt(make([]byte, 0, 20), int64(n), 10))
+}
+
+// lower returns a name in lower case.
+func (t *texts) lower(name string) string {
+	low := t.keep(bytesOf(name))
+	for i, c := range bytesOf(low) {
+		if c >= utf8.RuneSelf {
+			return strings.ToLower(name)
+		} else if 'A' <= c && c <= 'Z' {
+			bytesOf(low)[i] |= 0x20
+		}
+	}
+	return low
+}
+
 // join returns the parts as one text.
 func (t *texts) join(parts ...string) string {
 	n := 0
@@ -62,7 +86,7 @@ func (t *texts) unescape(s string) string {
 			c = ' '
 		case '%':
 			if i+2 < len(s) {
-				if high, low := digits[s[i+1]], digits[s[i+2]]; high|low < 16 {
+				if high, low := hexdigit.Value(s[i+1]), hexdigit.Value(s[i+2]); high|low < 16 {
 					c = high<<4 | low
 					i += 2
 				}
@@ -73,14 +97,3 @@ func (t *texts) unescape(s string) string {
 	t.made = b
 	return text(b[begin:])
 }
-
-// digits has the values of hexadecimal digits, and 255 for other bytes.
-var digits = func() (out [256]byte) {
-	for i := range out {
-		out[i] = 255
-	}
-	for i := range byte(16) {
-		out["0123456789abcdef"[i]], out["0123456789ABCDEF"[i]] = i, i
-	}
-	return out
-}()

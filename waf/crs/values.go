@@ -1,7 +1,6 @@
 package crs
 
 import (
-	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -9,8 +8,6 @@ import (
 	"unsafe"
 
 	"github.com/tidwall/gjson"
-
-	"sluice/waf/prefilter"
 )
 
 // pair is a named value.
@@ -19,7 +16,7 @@ type pair struct{ name, value string }
 // parsed is a request as the rules see it. It is read with copies of the engine's simple parsers and the same
 // libraries for the rest. Tests compare every variable.
 type parsed struct {
-	method, proto                             string
+	method, proto, contentType                string
 	line, uri, raw, filename, basename, query string
 	get, post                                 []pair
 	header, cookies                           []pair
@@ -240,55 +237,4 @@ func (f *flattener) add(value string) {
 	default:
 		f.out = append(f.out, pair{f.texts.keep(f.path), value})
 	}
-}
-
-// prefilterHead checks the values of the head with the prefilter.
-func (p *parsed) prefilterHead(s *prefilter.Scan, r *Request, byContext bool) {
-	s.Value(prefilter.Method, "", r.Method)
-	s.Value(prefilter.Protocol, "", r.Proto)
-	s.Value(prefilter.Line, "", p.line)
-	s.Value(prefilter.URI, "", p.uri)
-	s.Value(prefilter.URIRaw, "", p.raw)
-	s.Value(prefilter.Filename, "", p.filename)
-	s.Value(prefilter.Basename, "", p.basename)
-	s.Value(prefilter.Query, "", p.query)
-	for _, h := range p.header {
-		key := lowerName(h.name)
-		s.Value(prefilter.Header, key, h.value)
-		s.Value(prefilter.HeaderName, key, h.name)
-	}
-	if p.kind == KindNone && len(r.Header["Content-Type"]) > 0 { // the engine selects the processor by the type only
-		if k := KindOf(r.Header["Content-Type"][0]); k == KindForm || k == KindMultipart {
-			s.Value(prefilter.BodyProcessor, "", processors[k])
-		}
-	}
-	for _, c := range p.cookies {
-		key := strings.ToLower(c.name)
-		if byContext && isToken(c.value) {
-			s.View(inToken)
-		}
-		s.Value(prefilter.Cookie, key, c.value)
-		s.View(inFull)
-		s.Value(prefilter.CookieName, key, c.name)
-	}
-}
-
-// lowerNames avoids allocations for common header names.
-var lowerNames = func() map[string]string {
-	m := make(map[string]string)
-	for _, n := range []string{
-		"Accept", "Accept-Encoding", "Accept-Language", "Authorization", "Cache-Control", "Connection", "Content-Length", "Content-Type",
-		"Cookie", "Host", "If-None-Match", "If-Modified-Since", "Origin", "Pragma", "Referer", "User-Agent", "X-Request-Id", "X-Api-Key",
-		"Sec-Fetch-Dest", "Sec-Fetch-Mode", "Sec-Fetch-Site", "Traceparent", "X-Forwarded-For", "Expect",
-	} {
-		m[http.CanonicalHeaderKey(n)] = strings.ToLower(n)
-	}
-	return m
-}()
-
-func lowerName(name string) string {
-	if l, ok := lowerNames[name]; ok {
-		return l
-	}
-	return strings.ToLower(name)
 }

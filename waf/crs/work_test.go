@@ -85,7 +85,7 @@ func BenchmarkExpensive(b *testing.B) {
 			e.Inspect(c.r, set)
 			for b.Loop() {
 				in := e.scans.Get().(*inspection)
-				if in.inspectWithSlot(c.r, set).Engine {
+				if in.inspect(c.r, set).Engine {
 					ran++
 				}
 				work += max(in.work, in.scan.Work)
@@ -108,7 +108,7 @@ func TestWorkIsBounded(t *testing.T) {
 	refused := 0
 	for _, c := range expensiveRequests() {
 		in := e.scans.Get().(*inspection)
-		v := in.inspectWithSlot(c.r, set)
+		v := in.inspect(c.r, set)
 		switch {
 		case v.Exceeded != "":
 			refused++

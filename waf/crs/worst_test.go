@@ -202,7 +202,7 @@ func try(t *testing.T, e *RuleSet, m mixture) measuredRequest {
 	r := m.request()
 	in := e.scans.Get().(*inspection)
 	begin := processTime(t)
-	v := in.inspectWithSlot(r, &Settings{Threshold: 5, Limits: DefaultLimits})
+	v := in.inspect(r, &Settings{Threshold: 5, Limits: DefaultLimits})
 	x := measuredRequest{m, processTime(t) - begin, time.Duration(max(in.work, in.scan.Work)), time.Duration(in.budget), v}
 	in.reset()
 	e.scans.Put(in)

@@ -69,16 +69,11 @@ func New(t *Table) *Machine {
 
 // classOf returns the class of a rune outside ASCII.
 func (m *Machine) classOf(r rune) int {
-	lo, hi := m.wide, len(m.Bounds)
-	for hi-lo > 1 {
-		mid := int(uint(lo+hi) >> 1)
-		if m.Bounds[mid] <= r {
-			lo = mid
-		} else {
-			hi = mid
-		}
+	at, isFirst := slices.BinarySearch(m.Bounds[m.wide:], r)
+	if !isFirst {
+		at--
 	}
-	return int(m.Classes[lo])
+	return int(m.Classes[m.wide+at])
 }
 
 // Match reports whether s contains a match. cost is the extra cost in nanoseconds, beyond one step for each byte:

@@ -23,15 +23,31 @@ type cache struct {
 	start *state
 	again bool // replaces an earlier cache
 
-	mu      sync.Mutex // guards the fields below; held while a state is built
-	states  map[string]*state
-	bytes   int
-	now     set // buffers of step
-	then    set
-	stack   []uint32
-	key     []byte
-	matched *state
-	failed  *state
+	mu     sync.Mutex // guards the fields below; held while a state is built
+	states map[string]*state
+	bytes  int
+}
+
+// The final states.
+var matched, failed = &state{final: true, matches: true}, &state{final: true}
+
+// builder has the buffers with which a state is built. Machines share them, because most build few states.
+type builder struct {
+	now, then set
+	stack     []uint32
+	key       []byte
+}
+
+var builders = sync.Pool{New: func() any { return new(builder) }}
+
+// builder returns empty buffers that are large enough for the machine.
+func (m *Machine) builder() *builder {
+	b := builders.Get().(*builder)
+	if n := m.Size(); len(b.now.sparse) < n {
+		b.now.sparse, b.then.sparse = make([]uint32, n), make([]uint32, n)
+	}
+	b.now.dense, b.then.dense = b.now.dense[:0], b.then.dense[:0]
+	return b
 }
 
 // set is a set of positions (Briggs and Torczon, An efficient representation for sparse sets, 1993).
@@ -39,8 +55,6 @@ type set struct {
 	dense  []uint32
 	sparse []uint32
 }
-
-func newSet(n int) set { return set{make([]uint32, 0, n), make([]uint32, n)} }
 
 func (s *set) add(pc uint32) bool {
 	if at := s.sparse[pc]; int(at) < len(s.dense) && s.dense[at] == pc {
@@ -52,44 +66,39 @@ func (s *set) add(pc uint32) bool {
 }
 
 func (m *Machine) newCache(again bool) *cache {
-	n := m.Size()
-	c := &cache{
-		again:  again,
-		states: make(map[string]*state), now: newSet(n), then: newSet(n),
-		matched: &state{final: true, matches: true}, failed: &state{final: true},
-	}
-	c.start = c.follow(m, &c.then, m.Start, 0, false)
-	if c.start == nil {
-		c.start = c.intern(m, &c.then, beginning)
+	c, b := &cache{again: again, states: make(map[string]*state)}, m.builder()
+	defer builders.Put(b)
+	if c.start = matched; !b.follow(m, &b.then, m.Start, 0, false) {
+		c.start = c.intern(m, b, beginning)
 	}
 	return c
 }
 
 // follow adds the positions that can be reached from pc without reading a rune. With asked, it passes the
-// conditions that given fulfils. Without it, conditions stay in the set until the next rune is known. It returns
-// the state of a match if one is reached.
-func (c *cache) follow(m *Machine, into *set, pc uint32, given syntax.EmptyOp, asked bool) *state {
-	c.stack = append(c.stack[:0], pc)
-	for len(c.stack) > 0 {
-		pc = c.stack[len(c.stack)-1]
-		c.stack = c.stack[:len(c.stack)-1]
+// conditions that given fulfils. Without it, conditions stay in the set until the next rune is known. It reports
+// whether a match is reached.
+func (b *builder) follow(m *Machine, into *set, pc uint32, given syntax.EmptyOp, asked bool) bool {
+	b.stack = append(b.stack[:0], pc)
+	for len(b.stack) > 0 {
+		pc = b.stack[len(b.stack)-1]
+		b.stack = b.stack[:len(b.stack)-1]
 		if !into.add(pc) {
 			continue
 		}
 		switch m.op(pc) {
 		case syntax.InstAlt, syntax.InstAltMatch:
-			c.stack = append(c.stack, m.Out[pc], m.Arg[pc])
+			b.stack = append(b.stack, m.Out[pc], m.Arg[pc])
 		case syntax.InstCapture, syntax.InstNop:
-			c.stack = append(c.stack, m.Out[pc])
+			b.stack = append(b.stack, m.Out[pc])
 		case syntax.InstEmptyWidth:
 			if asked && syntax.EmptyOp(m.Arg[pc])&^given == 0 {
-				c.stack = append(c.stack, m.Out[pc])
+				b.stack = append(b.stack, m.Out[pc])
 			}
 		case syntax.InstMatch:
-			return c.matched
+			return true
 		}
 	}
-	return nil
+	return false
 }
 
 // room returns how many bytes the states of a machine may take.
@@ -124,35 +133,35 @@ func (c *cache) build(m *Machine, from *state, class int) *state {
 		r = m.Samples[class]
 	}
 	given := syntax.EmptyOpContext(contextRune[from.before], r)
-	c.now.dense = c.now.dense[:0]
+	b := m.builder()
+	defer builders.Put(b)
 	for _, pc := range from.positions {
-		if c.follow(m, &c.now, pc, given, true) != nil {
-			return c.matched
+		if b.follow(m, &b.now, pc, given, true) {
+			return matched
 		}
 	}
 	if end {
-		return c.failed
+		return failed
 	}
-	c.then.dense = c.then.dense[:0]
-	for _, pc := range c.now.dense {
+	for _, pc := range b.now.dense {
 		if !m.takes(pc, class) {
 			continue
 		}
-		if c.follow(m, &c.then, m.Out[pc], 0, false) != nil {
-			return c.matched
+		if b.follow(m, &b.then, m.Out[pc], 0, false) {
+			return matched
 		}
 	}
-	if !m.Anchored && c.follow(m, &c.then, m.Start, 0, false) != nil {
-		return c.matched
+	if !m.Anchored && b.follow(m, &b.then, m.Start, 0, false) {
+		return matched
 	}
-	return c.intern(m, &c.then, contextOf(r))
+	return c.intern(m, b, contextOf(r))
 }
 
-// intern returns the state for a set of positions.
-func (c *cache) intern(m *Machine, positions *set, before uint8) *state {
-	kept := make([]uint32, 0, len(positions.dense))
+// intern returns the state for the positions in b.then.
+func (c *cache) intern(m *Machine, b *builder, before uint8) *state {
+	kept := b.stack[:0]
 	conditions := false
-	for _, pc := range positions.dense {
+	for _, pc := range b.then.dense {
 		switch m.op(pc) {
 		case syntax.InstEmptyWidth:
 			conditions = true
@@ -161,22 +170,22 @@ func (c *cache) intern(m *Machine, positions *set, before uint8) *state {
 			kept = append(kept, pc)
 		}
 	}
-	if len(kept) == 0 {
-		return c.failed
+	if b.stack = kept; len(kept) == 0 {
+		return failed
 	}
 	if !conditions {
 		before = otherRune // no condition needs it
 	}
 	slices.Sort(kept)
-	c.key = append(c.key[:0], before)
+	b.key = append(b.key[:0], before)
 	for _, pc := range kept {
-		c.key = binary.LittleEndian.AppendUint32(c.key, pc)
+		b.key = binary.LittleEndian.AppendUint32(b.key, pc)
 	}
-	if st := c.states[string(c.key)]; st != nil {
+	if st := c.states[string(b.key)]; st != nil {
 		return st
 	}
-	st := &state{positions: kept, before: before, next: make([]atomic.Pointer[state], len(m.Samples)+1)}
-	c.states[string(c.key)] = st
+	st := &state{positions: slices.Clone(kept), before: before, next: make([]atomic.Pointer[state], len(m.Samples)+1)}
+	c.states[string(b.key)] = st
 	c.bytes += 8*len(st.next) + 8*len(kept) + 128
 	return st
 }

@@ -11,7 +11,7 @@ import (
 // loaded reports whether the program needs a rule: it checks requests, or responses, its paranoia level is loaded,
 // and it does more than prepare.
 func (c *compiler) loaded(r *seclang.Rule) bool {
-	if p := phase(r); p > 4 || (p > 2) != c.src.Responses || c.frame(r) || skipsLevel(r) {
+	if p := Phase(r); p > 4 || (p > 2) != c.src.Responses || c.frame(r) || skipsLevel(r) {
 		return false
 	}
 	return Level(r) <= c.src.Paranoia
@@ -36,10 +36,7 @@ func skipsLevel(r *seclang.Rule) bool {
 
 // Influences reports whether a rule decides, for some requests, which other rules run or what they check.
 func Influences(r *seclang.Rule) bool {
-	conditional := false
-	for _, l := range r.Links() {
-		conditional = conditional || len(l.Targets) > 0
-	}
+	conditional := slices.ContainsFunc(r.Links(), func(l *seclang.Rule) bool { return len(l.Targets) > 0 })
 	return conditional && !skipsLevel(r) && slices.ContainsFunc(r.Links(), influences)
 }
 
@@ -52,26 +49,16 @@ func influences(link *seclang.Rule) bool {
 // idle reports whether r has no effect: it finds nothing, does not control other rules, and no rule reads what it
 // sets.
 func (c *compiler) idle(r *seclang.Rule) bool {
-	if finds(r) {
-		return false
-	}
-	for _, l := range r.Links() {
-		for _, steering := range []string{"ctl", "skip", "skipafter", "allow"} {
-			if l.Has(steering) {
-				return false
-			}
-		}
-	}
-	return !c.informs(r, r)
+	steers := func(l *seclang.Rule) bool { return l.Has("ctl") || influences(l) }
+	return !finds(r) && !slices.ContainsFunc(r.Links(), steers) && !c.informs(r, r)
 }
 
 // acts reports whether a link before the last of r has an effect on other rules when it matches, even if the whole
 // chain does not match.
 func (c *compiler) acts(r, link *seclang.Rule) bool {
-	scores := func(v string) bool { return strings.Contains(strings.ToLower(v), "score") }
 	alone := *link
 	alone.Chain = nil
-	return link.Has("ctl") || slices.ContainsFunc(link.Values("setvar"), scores) || c.informs(r, &alone)
+	return link.Has("ctl") || scores(link) || c.informs(r, &alone)
 }
 
 // informs reports whether other rules read what a part of r sets.
@@ -117,9 +104,7 @@ func (c *compiler) frame(r *seclang.Rule) bool {
 }
 
 // Phase returns when a rule runs: 1 and 2 with a request, 3 and 4 with a response, 5 after both.
-func Phase(r *seclang.Rule) int { return phase(r) }
-
-func phase(r *seclang.Rule) int {
+func Phase(r *seclang.Rule) int {
 	switch v, _ := r.Value("phase"); v {
 	case "1", "3", "4", "5":
 		return int(v[0] - '0')
@@ -133,40 +118,12 @@ func phase(r *seclang.Rule) int {
 
 // finds reports whether a match of r is a finding: it is reported, refused or scored.
 func finds(r *seclang.Rule) bool {
-	if !r.Has("nolog") || !r.Has("pass") {
-		return true
-	}
-	for _, l := range r.Links() {
-		for _, v := range l.Values("setvar") {
-			if strings.Contains(strings.ToLower(v), "score") {
-				return true
-			}
-		}
-	}
-	return false
+	return !r.Has("nolog") || !r.Has("pass") || slices.ContainsFunc(r.Links(), scores)
 }
 
-// narrow applies SecRuleUpdateTargetById as far as it excludes targets. Package crs refuses directives that add
-// targets.
-func narrow(rules []*seclang.Rule, ds []seclang.Directive) {
-	byID := make(map[string]*seclang.Rule, len(rules))
-	for _, r := range rules {
-		byID[strconv.Itoa(r.ID)] = r
-	}
-	for _, d := range ds {
-		if d.Name != "secruleupdatetargetbyid" {
-			continue
-		}
-		id, targets, _ := strings.Cut(d.Args, " ")
-		r := byID[strings.Trim(id, `"`)]
-		parsed, err := seclang.ParseTargets(strings.Trim(strings.TrimSpace(targets), `"`))
-		if r == nil || err != nil {
-			continue
-		}
-		for _, t := range parsed {
-			if t.Exclude {
-				r.Targets = append(r.Targets, t)
-			}
-		}
-	}
+// scores reports whether a link changes a score.
+func scores(link *seclang.Rule) bool {
+	return slices.ContainsFunc(link.Values("setvar"), func(v string) bool {
+		return strings.Contains(strings.ToLower(v), "score")
+	})
 }

@@ -18,6 +18,8 @@ type compiler struct {
 	settersOf []setter
 	literals  map[string]uint16 // joined literals → need
 	bytes     map[byteSet]uint16
+	classes   map[string]*class // by the set of links
+	keyTests  map[string]test
 	list      []literal
 	targets   []linkTarget
 	phase     int // of the current rule
@@ -27,32 +29,28 @@ type compiler struct {
 type setter struct {
 	name   string // in lower case, up to the first macro
 	prefix bool   // a macro follows the name
-	rule   *seclang.Rule
-	index  int // in the program; -1: a rule for setup or scoring
+	index  int    // in the program; -1: a rule for setup or scoring
 }
 
 // linkTarget is a link with one of its targets.
 type linkTarget struct {
 	link   uint16
 	target seclang.Target
-	except []seclang.Target
-	vars   Vars // of the target
+	except []seclang.Target // of the same variable
+	vars   Vars             // of the target
 }
 
 // Compile returns the program of the rules.
 func Compile(src Source) (*Program, error) {
-	rules, err := seclang.Rules(src.Directives)
-	if err != nil {
-		return nil, err
-	}
+	rules := src.Rules
 	if src.Patterns == nil {
 		src.Patterns = Patterns{}
 	}
 	c := &compiler{
 		src: src, constants: constants(rules, src), literals: make(map[string]uint16), bytes: make(map[byteSet]uint16),
-		p: &Program{ids: make(map[int]int), classes: make(map[string]*class)},
+		classes: make(map[string]*class), keyTests: make(map[string]test),
+		p: &Program{ids: make(map[int]int), Cache: newCache()},
 	}
-	narrow(rules, src.Directives)
 	c.rules = slices.DeleteFunc(slices.Clone(rules), func(r *seclang.Rule) bool { return !c.loaded(r) })
 	loaded := slices.DeleteFunc(slices.Clone(c.rules), c.idle)
 	for _, r := range rules {
@@ -73,8 +71,8 @@ func Compile(src Source) (*Program, error) {
 
 // rule compiles one chain.
 func (c *compiler) rule(index int, r *seclang.Rule) error {
-	c.phase = phase(r)
-	out := rule{id: r.ID, finds: finds(r), phase: c.phase}
+	c.phase = Phase(r)
+	out := rule{id: r.ID, finds: finds(r)}
 	impossible := false
 	why := ""
 	inputs, known := []Input{}, true
@@ -196,12 +194,19 @@ func (c *compiler) link(index int, l *seclang.Rule) (n uint16, setters []int, v 
 	if len(c.p.links) >= 1<<15 {
 		return 0, nil, unknown, "there are too many rules"
 	}
-	c.p.links = append(c.p.links, link{rule: index, test: op.test, size: op.size, exact: op.test == nil, chain: chain, each: l.Has("multimatch")})
+	c.p.links = append(c.p.links, link{rule: index, test: op.test, size: op.size, chain: chain, each: l.Has("multimatch")})
 	c.needs(n, op.alternatives)
 	for _, t := range include {
-		target := linkTarget{link: n, target: t, except: except}
+		target := linkTarget{link: n, target: t}
 		for _, v := range variables[t.Name] {
-			target.vars |= 1 << v
+			if t.Name != "XML" || (t.Key == "/*") == (v == XMLText) {
+				target.vars |= 1 << v
+			}
+		}
+		if t.Name == "XML" { // its key has selected the part
+			target.target.Key = ""
+		} else {
+			target.except = slices.DeleteFunc(slices.Clone(except), func(e seclang.Target) bool { return e.Name != t.Name })
 		}
 		c.targets = append(c.targets, target)
 	}
@@ -217,7 +222,7 @@ func (c *compiler) transactionLink(include []seclang.Target, l *seclang.Rule) (n
 		if t.Name != "TX" {
 			return 0, nil, unknown, "it looks at transaction variables and others"
 		}
-		if digits.MatchString(t.Key) {
+		if isCapture(t.Key) {
 			return 0, nil, unknown, "it looks at what another rule captured" // from its own chain
 		}
 		key := strings.ToLower(t.Key)
@@ -246,8 +251,10 @@ func (c *compiler) transactionLink(include []seclang.Target, l *seclang.Rule) (n
 		if !known || err != nil || op.test == nil {
 			return 0, nil, unknown, "it looks at the transaction variable " + t.Key
 		}
-		for _, f := range chain {
-			value = f.apply(nil, value)
+		for _, step := range chain {
+			if out, _, err := step.apply(value); err == nil {
+				value = out
+			}
 		}
 		if matched, _ := op.test(value, math.MaxInt); matched {
 			return 0, nil, unknown, "it looks at the transaction variable " + t.Key + ", which is " + value
@@ -334,12 +341,8 @@ func (c *compiler) finish() error {
 	if p.auto, err = newAutomaton(c.list); err != nil {
 		return fmt.Errorf("the rules' literals: %w", err)
 	}
-	p.cleanValues, p.knownMatches = newValueCache(), new(matchCache)
-	if err := c.assignLinks(); err != nil {
-		return err
-	}
+	c.assignLinks()
 	s := p.NewScan()
-	s.reset()
 	for v, value := range initial {
 		s.Value(v, "", value)
 	}

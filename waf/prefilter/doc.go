@@ -18,10 +18,8 @@
 //
 //  1. When the engine reports a rule, that rule was a candidate. A rule with an unknown operator, transformation or
 //     variable always is one.
-//  2. The transformations give the same bytes as the engine's (fuzzed against it). So do the operators, which use
-//     the same library.
-//  3. The cache has only values for which all rules of a class are excluded, under a keyed 128-bit hash. Each
-//     program has its own cache.
+//  2. The transformations are the engine's own, and the operators use the same libraries.
+//  3. The cache knows a value only under a keyed 128-bit hash. Each program has its own cache.
 //  4. A program is immutable. A [Scan] belongs to one goroutine.
 //
 // Sources: Aho and Corasick, Efficient string matching, CACM 18(6), 1975. Cox, Regular expression matching with a

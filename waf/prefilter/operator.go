@@ -7,12 +7,14 @@ import (
 	"io/fs"
 	"path"
 	"regexp/syntax"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/corazawaf/libinjection-go"
 
+	"sluice/internal/hexdigit"
 	"sluice/waf/seclang"
 )
 
@@ -92,10 +94,9 @@ func (c *compiler) operator(l *seclang.Rule) (operator, bool) {
 	case "pm":
 		o, ok = compilePhrases(strings.Split(strings.ToLower(arg), " "))
 	case "pmfromfile", "pmf":
-		var phrases []string
-		if phrases, ok = phraseFile(c.src.Files, path.Join(path.Dir(l.File), arg)); ok {
-			o, ok = compilePhrases(phrases)
-		}
+		data, err := fs.ReadFile(c.src.Files, path.Join(path.Dir(l.File), arg))
+		o, ok = compilePhrases(Phrases(data))
+		ok = ok && err == nil
 	case "detectsqli":
 		o.test = slow(func(s string) bool { found, _ := libinjection.IsSQLi(s); return found }, tokenByToken)
 	case "detectxss":
@@ -184,23 +185,10 @@ func compare(name, arg string) (func(string) bool, bool) {
 
 // compilePhrases returns the operator that looks for one of the phrases, ignoring the case of ASCII letters.
 func compilePhrases(phrases []string) (operator, bool) {
-	for _, p := range phrases {
-		if p == "" {
-			return operator{}, false
-		}
-	}
-	if len(phrases) == 0 {
+	if len(phrases) == 0 || slices.Contains(phrases, "") {
 		return operator{}, false
 	}
 	return operator{alternatives: [][]need{{{Literals: unique(phrases)}}}}, true
-}
-
-func phraseFile(files fs.FS, name string) ([]string, bool) {
-	if files == nil {
-		return nil, false
-	}
-	data, err := fs.ReadFile(files, name)
-	return Phrases(data), err == nil
 }
 
 // Phrases returns the phrases in a file for @pmFromFile, in lower case.
@@ -245,7 +233,7 @@ func badURLEncoding(s string) bool {
 		if s[i] != '%' {
 			continue
 		}
-		if _, ok := hexPair(s, i+1); !ok {
+		if i+2 >= len(s) || hexdigit.Value(s[i+1])|hexdigit.Value(s[i+2]) > 15 {
 			return true
 		}
 		i += 2

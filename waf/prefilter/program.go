@@ -9,7 +9,7 @@ import (
 
 // Source is the input of a program: the rules in the order of the engine.
 type Source struct {
-	Directives       []seclang.Directive
+	Rules            []*seclang.Rule
 	Files            fs.FS                    // where @pmFromFile finds its lists, relative to the directory of the rule's file
 	Paranoia         int                      // rules of higher levels are not loaded
 	Overridden       []string                 // transaction variables that are set for each request, in lower case
@@ -24,8 +24,10 @@ type Source struct {
 	Patterns Patterns
 }
 
-// Program is the compiled prefilter for one set of rules. It is immutable.
+// Program is the compiled prefilter for one set of rules. It is immutable, but for its cache.
 type Program struct {
+	Cache Cache
+
 	rules    []rule
 	unlinked []int // rules without links, by index
 	links    []link
@@ -39,17 +41,14 @@ type Program struct {
 	byBytes  []alternative
 	byteOf   []byteSet
 
-	vars    [][NumVars]variable // one for each view
-	counts  []countTarget
-	classes map[string]*class // by the set of links
-	ids     map[int]int       // rule id → index
+	vars   [][NumVars]variable // one for each view
+	counts []countTarget
+	ids    map[int]int // rule id → index
 
 	waiting bool // a rule depends on others
 	// argumentsMatter: some rule checks arguments that match no condition here. Then each argument must be checked,
 	// even if it is cached.
 	argumentsMatter bool
-	cleanValues     *valueCache
-	knownMatches    *matchCache
 	opaque          []Unfiltered
 }
 
@@ -66,9 +65,8 @@ func (p *Program) Unfiltered() []Unfiltered { return p.opaque }
 // link is one condition of a rule. At least one value must fulfil it.
 type link struct {
 	rule  int
-	test  test
+	test  test // nil: a value with the needs matches
 	size  int  // instructions of the pattern
-	exact bool // a value with the needs matches
 	chain []*transformation
 	each  bool // multiMatch: tests the value before and after each transformation
 }
@@ -90,14 +88,12 @@ type rule struct {
 	inputs  []Input  // everything on which the rule depends, if known
 	looks   Vars     // parts of a request that it may check
 	size    int      // instructions of the largest pattern
-	phase   int
 }
 
 // Input is a variable, or part of one, on which a rule depends.
 type Input struct {
-	Name  string
-	Key   string // in lower case; "": all
-	Count bool
+	Name string
+	Key  string // in lower case; "": all
 }
 
 // Rules calls f with each rule: its index and id, and whether a match is a finding.
@@ -122,28 +118,8 @@ func (p *Program) PatternSize(index int) int { return p.rules[index].size }
 // Inputs returns everything on which a rule depends, or nil if that is unknown.
 func (p *Program) Inputs(index int) []Input { return p.rules[index].inputs }
 
-// ID returns the id of a rule.
-func (p *Program) ID(index int) int { return p.rules[index].id }
-
 // Index returns the index of the rule with this id.
 func (p *Program) Index(id int) (int, bool) { i, ok := p.ids[id]; return i, ok }
-
-// Known reports whether it is cached that a rule does not match inputs with this fingerprint.
-func (p *Program) Known(f Fingerprint) bool { return p.cleanValues.has(fingerprint(f)) }
-
-// Remember caches that a rule does not match its inputs.
-func (p *Program) Remember(f Fingerprint) { p.cleanValues.add(fingerprint(f)) }
-
-// Fingerprint is the keyed hash of a rule with all its inputs. The order of the entries does not matter.
-type Fingerprint fingerprint
-
-// Add returns the fingerprint with one more entry of an input.
-func (p *Program) Add(f Fingerprint, rule, input int, name, value string) Fingerprint {
-	k := uint64(1)<<63 | uint64(rule)<<24 | uint64(input)<<8
-	n := p.cleanValues.fingerprint(k, name)
-	v := p.cleanValues.fingerprint(k^n.a, value)
-	return Fingerprint{f.a + v.a, f.b + v.b}
-}
 
 // ArgumentsMatter reports whether some rule depends on arguments that match no condition here, because it counts
 // them or is not understood. Then the engine must get all arguments.

@@ -99,11 +99,7 @@ func oneOf(literals []string) (need, bool) {
 	if len(literals) == 0 || slices.Contains(literals, "") {
 		return need{}, false
 	}
-	single := true
-	for _, l := range literals {
-		single = single && len(l) == 1
-	}
-	if !single {
+	if longest(literals) > 1 {
 		return need{Literals: literals}, true
 	}
 	var n need
@@ -170,11 +166,7 @@ func (a analysis) of(re *syntax.Regexp) patternFacts {
 		}
 		f := a.of(re.Sub[0])
 		if f.isExact && re.Min == re.Max && re.Min <= 8 {
-			subs := make([]*syntax.Regexp, re.Min)
-			for i := range subs {
-				subs[i] = re.Sub[0]
-			}
-			return a.concat(subs)
+			return a.concat(slices.Repeat(re.Sub, re.Min))
 		}
 		return patternFacts{demands: f.needs()}
 	}
@@ -278,7 +270,7 @@ func (a analysis) alternate(subs []*syntax.Regexp) patternFacts {
 		for _, f := range all {
 			needs := slices.Clone(f.needs())
 			slices.SortStableFunc(needs, func(a, b need) int { return cmp.Compare(b.strength(), a.strength()) })
-			if len(needs) == 0 || round > 0 && len(needs) <= round && len(all) == 1 {
+			if len(needs) == 0 {
 				return patternFacts{demands: demands}
 			}
 			union = union.or(needs[min(round, len(needs)-1)])

@@ -3,8 +3,8 @@ package prefilter
 import (
 	"math"
 	"math/bits"
+	"slices"
 	"strconv"
-	"unicode/utf8"
 )
 
 // Scan checks the values of one request. It belongs to one goroutine. After Reset it can be used for the next
@@ -21,13 +21,8 @@ type Scan struct {
 	at      []int // node → text
 	seen    []uint64
 	found   []uint16
-	arena   []byte
 	matches []uint16 // links that the value matched, may have duplicates
 	entry   []byte   // an argument's name and value
-
-	// ambiguous are multiMatch links for which the engine may have missed a change by a transformation, and then
-	// continued with another text.
-	ambiguous []uint16
 
 	// Work is the cost so far, in nanoseconds of one reference core. Each step has a fixed price, so Work is the
 	// same on every machine.
@@ -45,46 +40,25 @@ func (s *Scan) spend(n int) bool {
 	return s.Work <= s.Limit
 }
 
-// textState is one text that transformations make of a value.
-type textState struct {
-	s       string
-	traits  trait
-	present byteSet
-	links   []uint64
-	weight  int // priced length; invalid UTF-8 counts twice
-	became  []outcome
-}
-
-// outcome is the text that a transformation has made of another.
-type outcome struct {
-	by *transformation
-	to int
-}
-
 // NewScan returns a scan for the program.
 func (p *Program) NewScan() *Scan {
 	s := &Scan{
 		p: p, hit: make([]uint64, p.words), counts: make([]int, len(p.counts)+1), cand: make([]bool, len(p.rules)),
-		seen: make([]uint64, (p.terms+63)/64), arena: make([]byte, 0, 4<<10),
+		seen: make([]uint64, (p.terms+63)/64),
 	}
-	s.reset()
+	s.Reset()
 	return s
 }
 
-// Reset prepares the scan for the next request.
+// Reset prepares the scan for the next request. It keeps the buffers, and no reference to the request's texts.
 func (s *Scan) Reset() {
-	s.reset()
-	if cap(s.arena) > 512<<10 {
-		s.arena = make([]byte, 0, 4<<10)
-	}
-	s.forget()
-}
-
-func (s *Scan) reset() {
 	clear(s.hit)
 	copy(s.hit, s.p.standing)
 	clear(s.counts)
 	s.Work, s.Limit, s.view = 0, math.MaxInt, 0
+	for i := range s.texts[:cap(s.texts)] {
+		s.texts[:cap(s.texts)][i].s = ""
+	}
 }
 
 // View selects the rules for the following values: 0 for all, n for those that [Source].Views[n-1] keeps.
@@ -98,11 +72,9 @@ func (s *Scan) Value(v Var, key, value string) (clear bool) {
 	}
 	clear = true
 	x := &s.p.vars[s.view][v]
-	c := x.any
-	if key != "" {
-		if k, named := x.byKey[key]; named {
-			c = k
-		}
+	c, named := x.byKey[key]
+	if !named {
+		c = x.any
 	}
 	if c != nil {
 		clear = s.remembered(c, value)
@@ -110,18 +82,16 @@ func (s *Scan) Value(v Var, key, value string) (clear bool) {
 	for _, n := range x.count {
 		s.counts[n]++
 	}
-	if x.keys != nil {
-		for _, n := range x.keys[key] {
-			s.counts[n]++
-		}
+	for _, n := range x.keys[key] {
+		s.counts[n]++
 	}
-	for i := range x.regex {
-		if r := &x.regex[i]; r.re.MatchString(key) {
-			if r.isCount {
-				s.counts[r.count]++
-			} else {
-				clear = s.remembered(r.class, value) && clear
-			}
+	for _, r := range x.regex {
+		matched, cost := r.key(key, s.Limit-s.Work)
+		switch s.Work += cost; {
+		case matched && r.class == nil:
+			s.counts[r.count]++
+		case matched:
+			clear = s.remembered(r.class, value) && clear
 		}
 	}
 	return clear
@@ -129,6 +99,9 @@ func (s *Scan) Value(v Var, key, value string) (clear bool) {
 
 // ValueExcept is Value without the rules in except, by index.
 func (s *Scan) ValueExcept(v Var, key, value string, except []bool) (clear bool) {
+	if except == nil {
+		return s.Value(v, key, value)
+	}
 	before := append([]uint64(nil), s.hit...)
 	if s.Value(v, key, value) {
 		return true
@@ -159,12 +132,11 @@ func (s *Scan) Known(v Var, kind uint8, name, value string) (f Fingerprint, know
 		return f, false, false
 	}
 	s.entry = append(append(s.entry[:0], name...), value...)
-	f = Fingerprint(s.p.cleanValues.fingerprint(1<<62|uint64(len(name))<<16|uint64(v)<<8|uint64(kind), text(s.entry)))
-	if s.p.cleanValues.has(fingerprint(f)) {
+	f = s.p.Cache.hash(1<<62|uint64(len(name))<<16|uint64(v)<<8|uint64(kind), s.entry)
+	if known = s.p.Cache.Has(f); known {
 		s.Work += knownPrice + len(s.entry)
-		return f, true, true
 	}
-	return f, false, true
+	return f, known, true
 }
 
 // remembered checks a value unless the result is cached.
@@ -172,22 +144,16 @@ func (s *Scan) remembered(c *class, value string) (clear bool) {
 	if len(value) > rememberBytes || len(value) == 0 {
 		return s.matchLinks(c, value)
 	}
-	f := s.p.cleanValues.fingerprint(c.id, value)
-	if s.p.cleanValues.has(f) {
+	f := s.p.Cache.hash(c.id, bytesOf(value))
+	if links, known := s.p.Cache.get(f); known {
 		s.Work += knownPrice + len(value)
-		return true
-	}
-	if s.p.knownMatches.recall(f, s.hit) {
-		s.Work += knownPrice + len(value)
-		return false
+		links.addTo(s.hit)
+		return links == linkList{}
 	}
 	s.matches = s.matches[:0]
-	switch clear = s.matchLinks(c, value); {
-	case s.Exceeded():
-	case clear:
-		s.p.cleanValues.add(f)
-	default:
-		s.p.knownMatches.add(f, s.matches)
+	clear = s.matchLinks(c, value)
+	if links, few := listOf(s.matches); few && !s.Exceeded() {
+		s.p.Cache.put(f, links)
 	}
 	return clear
 }
@@ -204,30 +170,19 @@ func (s *Scan) matchLinks(c *class, value string) (clear bool) {
 		s.matches = append(s.matches, n)
 		clear = false
 	}
-	for _, n := range s.ambiguous {
-		match(n)
-	}
 	for i := range s.texts {
 		t := &s.texts[i]
 		if !s.spend(textPrice.of(t)) {
 			return false
 		}
+		hazard := t.traits&hasHigh != 0 && foldHazard(t.s) // needs do not apply then: test every operator
 		for w, set := range t.links {
-			for rest := set & p.always[w]; rest != 0; rest &= rest - 1 {
-				n := uint16(w<<6 + bits.TrailingZeros64(rest))
-				if s.test(n, t) {
-					match(n)
-				}
+			if !hazard {
+				set &= p.always[w]
 			}
-		}
-		if t.traits&hasHigh != 0 && foldHazard(t.s) {
-			// Needs do not apply here: test every operator.
-			for w, set := range t.links {
-				for rest := set &^ p.always[w]; rest != 0; rest &= rest - 1 {
-					n := uint16(w<<6 + bits.TrailingZeros64(rest))
-					if !p.links[n].exact && s.test(n, t) {
-						match(n)
-					}
+			for ; set != 0; set &= set - 1 {
+				if n := uint16(w<<6 + bits.TrailingZeros64(set)); p.links[n].test != nil && s.test(n, t) {
+					match(n)
 				}
 			}
 		}
@@ -235,21 +190,13 @@ func (s *Scan) matchLinks(c *class, value string) (clear bool) {
 		s.Work += foundPrice * len(s.found)
 		for _, f := range s.found {
 			for j := range p.byNeed[f] {
-				a := &p.byNeed[f][j]
-				if t.links[a.link>>6]&(1<<(a.link&63)) == 0 || !s.fulfilled(a, t) {
-					continue
-				}
-				if p.links[a.link].exact || s.test(a.link, t) {
+				if a := &p.byNeed[f][j]; s.fulfilled(a, t) && (p.links[a.link].test == nil || s.test(a.link, t)) {
 					match(a.link)
 				}
 			}
 		}
-		for j := range c.byBytes {
-			a := &c.byBytes[j]
-			if !p.byteOf[a.trigger].meets(&t.present) || t.links[a.link>>6]&(1<<(a.link&63)) == 0 || !s.fulfilled(a, t) {
-				continue
-			}
-			if s.test(a.link, t) {
+		for _, a := range c.byBytes {
+			if p.byteOf[a.trigger].meets(&t.present) && s.fulfilled(a, t) && s.test(a.link, t) {
 				match(a.link)
 			}
 		}
@@ -293,8 +240,11 @@ var (
 	patternPrice        = price{160, 4}
 )
 
-// fulfilled reports whether a text fulfils all needs of an alternative.
+// fulfilled reports whether the link of an alternative checks a text, and the text fulfils all its needs.
 func (s *Scan) fulfilled(a *alternative, t *textState) bool {
+	if t.links[a.link>>6]&(1<<(a.link&63)) == 0 {
+		return false
+	}
 	for _, n := range a.literals {
 		if s.seen[n>>6]&(1<<(n&63)) == 0 {
 			return false
@@ -306,132 +256,6 @@ func (s *Scan) fulfilled(a *alternative, t *textState) bool {
 		}
 	}
 	return true
-}
-
-// addVariants adds the texts that the transformation chains of c make of value. Most transformations change
-// nothing, and many chains lead to the same text, which is then checked once. It returns false when the limit is
-// exceeded.
-func (s *Scan) addVariants(c *class, value string) bool {
-	s.texts = s.texts[:0]
-	s.at = s.at[:0]
-	s.arena = s.arena[:0]
-	s.ambiguous = s.ambiguous[:0]
-	for i := range c.nodes {
-		n := &c.nodes[i]
-		at := 0
-		switch {
-		case n.parent < 0:
-			s.addText(value)
-		default:
-			at = s.at[n.parent]
-			if from := at; n.apply.touches(s.texts[from].traits) {
-				if at = s.textOf(n.apply, from); at < 0 {
-					return false
-				}
-				if n.after != nil && hidesChange(n.apply, s.texts[from].s, s.texts[at].s) {
-					s.ambiguous = append(s.ambiguous, n.after...)
-				}
-			}
-		}
-		s.at = append(s.at, at)
-		if n.links != nil {
-			set := s.texts[at].links
-			for w := range set {
-				set[w] |= n.links[w]
-			}
-		}
-	}
-	return true
-}
-
-// hidesChange reports whether the engine may miss a change, because it only compares the length or looks for white
-// space.
-func hidesChange(t *transformation, in, out string) bool {
-	switch t.name {
-	case "htmlentitydecode":
-		return len(out) == len(in) && out != in
-	case "removewhitespace":
-		return !utf8.ValidString(in)
-	}
-	return false
-}
-
-// textOf returns the index of the text that a transformation makes of another, or -1 if that would exceed the
-// limit. Many chains begin with the same effective steps, so results are reused.
-func (s *Scan) textOf(t *transformation, from int) int {
-	for _, o := range s.texts[from].became {
-		if o.by == t {
-			return o.to
-		}
-	}
-	if !s.spend(transformationPrice.of(&s.texts[from])) {
-		return -1
-	}
-	to := s.transform(t, from)
-	s.texts[from].became = append(s.texts[from].became, outcome{t, to})
-	return to
-}
-
-// transform applies a transformation and returns the index of the result, which may be an existing text.
-func (s *Scan) transform(t *transformation, from int) int {
-	in := s.texts[from].s
-	room := len(in) + 16
-	if t.grows {
-		room = 3*len(in) + 16
-	}
-	if cap(s.arena)-len(s.arena) < room {
-		s.arena = make([]byte, 0, max(2*cap(s.arena), room)) // existing texts keep the old arena
-	}
-	begin := len(s.arena)
-	out := t.apply(s.arena[begin:begin:begin+room], in)
-	s.arena = s.arena[:begin+min(len(out), room)]
-	if out == in {
-		return from
-	}
-	for i := range s.texts {
-		if s.texts[i].s == out {
-			return i
-		}
-	}
-	return s.addText(out)
-}
-
-func (s *Scan) addText(text string) int {
-	n := len(s.texts)
-	if n < cap(s.texts) {
-		s.texts = s.texts[:n+1]
-	} else {
-		s.texts = append(s.texts, textState{})
-	}
-	t := &s.texts[n]
-	if len(t.links) != s.p.words {
-		t.links = make([]uint64, s.p.words)
-	} else {
-		clear(t.links)
-	}
-	t.s, t.traits, t.present, t.became = text, 0, byteSet{}, t.became[:0]
-	if len(text) >= longText { // adding to a set for each byte is slow
-		var seen [256]bool
-		for i := range len(text) {
-			seen[text[i]] = true
-		}
-		for b, yes := range seen {
-			if yes {
-				t.traits |= traitOf[b]
-				t.present.add(byte(b))
-			}
-		}
-	} else {
-		for i := range len(text) {
-			t.traits |= traitOf[text[i]]
-			t.present.add(text[i])
-		}
-	}
-	t.weight = len(text)
-	if t.traits&hasHigh != 0 && !utf8.ValidString(text) {
-		t.weight *= 2
-	}
-	return n
 }
 
 // Candidates returns, by index, the rules that may match the request whose values have been checked, and whether a
@@ -480,20 +304,9 @@ func (s *Scan) candidate(r *rule) bool {
 		}
 	}
 	for _, setters := range r.setters {
-		one := false
-		for _, i := range setters {
-			one = one || s.cand[i]
-		}
-		if !one {
+		if !slices.ContainsFunc(setters, func(i int) bool { return s.cand[i] }) {
 			return false
 		}
 	}
 	return true
-}
-
-// forget drops references to the request's texts and keeps the buffers.
-func (s *Scan) forget() {
-	for i := range s.texts[:cap(s.texts)] {
-		s.texts[:cap(s.texts)][i].s = ""
-	}
 }

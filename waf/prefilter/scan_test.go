@@ -12,7 +12,11 @@ func TestANewScanKnowsWhatEveryRequestHas(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := Compile(Source{Directives: rules})
+	parsed, err := seclang.Rules(rules)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := Compile(Source{Rules: parsed})
 	if err != nil {
 		t.Fatal(err)
 	}

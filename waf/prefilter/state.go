@@ -2,7 +2,6 @@ package prefilter
 
 import (
 	"iter"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -58,7 +57,7 @@ func (c *compiler) collectSetters(r *seclang.Rule, index int) {
 				continue
 			}
 			static, _, macro := strings.Cut(name, "%{")
-			c.settersOf = append(c.settersOf, setter{name: static, prefix: macro, rule: r, index: index})
+			c.settersOf = append(c.settersOf, setter{name: static, prefix: macro, index: index})
 		}
 	}
 }
@@ -82,7 +81,8 @@ func (c *compiler) settersFor(t seclang.Target) []int {
 	return out
 }
 
-var digits = regexp.MustCompile(`^[0-9]+$`)
+// isCapture reports whether a transaction variable has a group that a pattern has matched.
+func isCapture(name string) bool { return name != "" && strings.Trim(name, "0123456789") == "" }
 
 // inputs returns the variables of the request on which a link depends, and the transaction variables that it reads.
 func (c *compiler) inputs(l *seclang.Rule) (out []Input, reads []string, ok bool) {
@@ -99,7 +99,7 @@ func (c *compiler) inputs(l *seclang.Rule) (out []Input, reads []string, ok bool
 		case c.varsOf(t.Name) == nil || t.Regex:
 			return nil, nil, false
 		default:
-			out = append(out, Input{t.Name, strings.ToLower(t.Key), t.Count})
+			out = append(out, Input{t.Name, strings.ToLower(t.Key)})
 		}
 	}
 	for macro := range macrosOf(l.Op.Arg) {
@@ -129,7 +129,7 @@ func macrosOf(s string) iter.Seq[string] {
 // its own captures, or set only by itself.
 func (c *compiler) closed(index int, reads []string) bool {
 	for _, name := range reads {
-		if digits.MatchString(name) {
+		if isCapture(name) {
 			continue
 		}
 		t := seclang.Target{Name: "TX", Key: name}

@@ -1,12 +1,11 @@
 package prefilter
 
 import (
-	"strconv"
 	"strings"
-	"unicode/utf8"
-	"unsafe"
+	_ "unsafe" // for go:linkname
 
-	"golang.org/x/net/html"
+	_ "github.com/corazawaf/coraza/v3/experimental/plugins" // links the transformations
+	"github.com/corazawaf/coraza/v3/experimental/plugins/plugintypes"
 )
 
 // trait is a property of a text that decides whether a transformation can change it.
@@ -21,16 +20,15 @@ const (
 	hasBackslash
 	hasQuote // ' " ^
 	hasSlash
-	hasParen
 	hasComma // , ;
 	hasStar
 	hasHash
 	hasDash
-	hasLess
 	hasNUL
 	hasHigh // a byte outside ASCII
 	hasDot
 	hasColon
+	isText // every text has it
 )
 
 // traitOf has the traits of each byte; 0 if no transformation changes it.
@@ -43,7 +41,7 @@ var traitOf = func() (t [256]trait) {
 	}
 	for set, f := range map[string]trait{
 		"\t\n\v\f\r ": hasSpace, "%": hasPercent, "+": hasPlus, "&": hasAmp, `\`: hasBackslash, `'"^`: hasQuote,
-		"/": hasSlash, "(": hasParen, ",;": hasComma, "*": hasStar, "#": hasHash, "-": hasDash, "<": hasLess,
+		"/": hasSlash, ",;": hasComma, "*": hasStar, "#": hasHash, "-": hasDash,
 		"\x00": hasNUL, ".": hasDot, ":": hasColon,
 	} {
 		for i := range len(set) {
@@ -53,78 +51,49 @@ var traitOf = func() (t [256]trait) {
 	return t
 }()
 
-// transformation is a copy of one of the engine's, so that the prefilter need not run the engine. It returns the
-// same bytes as the engine's; a fuzz test compares both.
+// engineTransformation returns one of the engine's transformations. The engine has an interface to add one, but none
+// to get one, and copies could come to differ from them.
+//
+//go:linkname engineTransformation github.com/corazawaf/coraza/v3/internal/transformations.GetTransformation
+func engineTransformation(name string) (plugintypes.Transformation, error)
+
+// transformation is one of the engine's.
 type transformation struct {
-	name string
-	// minds are the traits without which the text stays the same; 0: the transformation must always run.
-	minds trait
-	// all: every trait in minds is needed, not just one.
-	all bool
-	// grows: the result may be up to three times as long as the text.
-	grows bool
-	// apply returns the new text. Its bytes are in b or in s.
-	apply func(b []byte, s string) string
+	apply plugintypes.Transformation
+	minds trait // the traits without which the text stays the same
 }
 
-// transformations by their name in lower case. A rule with any other transformation is never excluded.
+// minds has the traits of the transformations whose cost is known, by their name in lower case. A rule with any other
+// is never excluded.
+var minds = map[trait]string{
+	hasUpper | hasHigh:   "lowercase",
+	hasPercent | hasPlus: "urldecodeuni urldecode",
+	hasAmp:               "htmlentitydecode",
+	hasBackslash:         "jsdecode cssdecode",
+	hasHigh:              "utf8tounicode",
+	hasNUL:               "removenulls",
+	hasSlash | hasDot:    "normalizepath normalisepath",
+	hasSpace | hasHigh:   "removewhitespace compresswhitespace",
+	hasStar:              "replacecomments",
+	hasSpace:             "trim trimleft trimright",
+	isText:               "base64decode length",
+
+	hasUpper | hasQuote | hasBackslash | hasSpace | hasComma: "cmdline",
+	hasSlash | hasBackslash | hasDot | hasColon | hasSpace:   "normalizepathwin normalisepathwin",
+	hasStar | hasDash | hasHash:                              "removecommentschar",
+}
+
+// transformations has these by name.
 var transformations = func() map[string]*transformation {
 	m := make(map[string]*transformation)
-	for _, t := range []*transformation{
-		{name: "lowercase", minds: hasUpper | hasHigh, apply: lowerCase},
-		{name: "urldecodeuni", minds: hasPercent | hasPlus, apply: urlDecodeUni},
-		{name: "urldecode", minds: hasPercent | hasPlus, apply: urlDecode},
-		{name: "htmlentitydecode", minds: hasAmp, apply: func(_ []byte, s string) string { return html.UnescapeString(s) }},
-		{name: "jsdecode", minds: hasBackslash, apply: jsDecode},
-		{name: "cssdecode", minds: hasBackslash, apply: cssDecode},
-		{name: "utf8tounicode", minds: hasHigh, grows: true, apply: utf8ToUnicode},
-		{name: "removenulls", minds: hasNUL, apply: func(_ []byte, s string) string { return strings.ReplaceAll(s, "\x00", "") }},
-		{name: "cmdline", minds: hasUpper | hasQuote | hasBackslash | hasSpace | hasComma | hasSlash | hasParen, apply: cmdLine},
-		{name: "normalizepath", minds: hasSlash | hasDot, apply: normalizePath},
-		{name: "normalisepath", minds: hasSlash | hasDot, apply: normalizePath},
-		{name: "normalizepathwin", minds: hasSlash | hasBackslash | hasDot | hasColon | hasSpace, apply: normalizePathWin},
-		{name: "normalisepathwin", minds: hasSlash | hasBackslash | hasDot | hasColon | hasSpace, apply: normalizePathWin},
-		{name: "removewhitespace", minds: hasSpace | hasHigh, apply: removeWhitespace},
-		{name: "compresswhitespace", minds: hasSpace | hasHigh, apply: compressWhitespace},
-		{name: "replacecomments", minds: hasSlash | hasStar, all: true, apply: replaceComments},
-		{name: "removecommentschar", minds: hasSlash | hasStar | hasLess | hasDash | hasHash, apply: removeCommentsChar},
-		{name: "base64decode", apply: base64Decode},
-		{name: "length", apply: func(_ []byte, s string) string { return strconv.Itoa(len(s)) }},
-		{name: "trim", minds: hasSpace, apply: func(_ []byte, s string) string { return strings.Trim(s, asciiSpace) }},
-		{name: "trimleft", minds: hasSpace, apply: func(_ []byte, s string) string { return strings.TrimLeft(s, asciiSpace) }},
-		{name: "trimright", minds: hasSpace, apply: func(_ []byte, s string) string { return strings.TrimRight(s, asciiSpace) }},
-	} {
-		m[t.name] = t
+	for traits, names := range minds {
+		for name := range strings.FieldsSeq(names) {
+			apply, err := engineTransformation(name)
+			if err != nil {
+				panic("BUG: " + err.Error())
+			}
+			m[name] = &transformation{apply, traits}
+		}
 	}
 	return m
 }()
-
-const asciiSpace = " \t\n\r\f\v"
-
-// touches reports whether the transformation can change a text of these traits.
-func (t *transformation) touches(f trait) bool {
-	switch {
-	case t.minds == 0:
-		return true
-	case t.all:
-		return f&t.minds == t.minds
-	}
-	return f&t.minds != 0
-}
-
-// text returns b as a string without a copy. b must not be written to afterwards.
-func text(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
-
-func lowerCase(b []byte, s string) string {
-	for i := 0; i < len(s); i++ {
-		c := s[i]
-		if c >= utf8.RuneSelf {
-			return strings.ToLower(s)
-		}
-		if 'A' <= c && c <= 'Z' {
-			c += 'a' - 'A'
-		}
-		b = append(b, c)
-	}
-	return text(b)
-}

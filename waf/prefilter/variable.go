@@ -1,7 +1,6 @@
 package prefilter
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
@@ -115,10 +114,9 @@ type variable struct {
 }
 
 type keyed struct {
-	re      *regexp.Regexp
-	class   *class
-	count   uint16
-	isCount bool
+	key   test
+	class *class // nil: the entries are counted
+	count uint16
 }
 
 // countTarget is a number of entries that rules check.
@@ -131,122 +129,109 @@ type countTarget struct {
 type class struct {
 	id      uint64
 	nodes   []node
-	byBytes []alternative // of these links
+	byBytes []*alternative // of these links
 }
 
-// node is one step in the tree of transformations that the links of a class use.
+// node is one step in the tree of transformations that the links of a class use. The first is the value itself.
 type node struct {
 	parent int
-	apply  *transformation // nil: the value itself
-	links  []uint64        // links that check this text
-	after  []uint16        // links that check this text and the results of further steps
+	step   *transformation
+	each   bool     // of multiMatch, with which the engine goes on with the old text unless the step reports a change
+	links  []uint64 // links that check this text
 }
 
 // assignLinks adds every link to the parts that its targets name, in each view.
-func (c *compiler) assignLinks() error {
+func (c *compiler) assignLinks() {
 	p := c.p
 	p.vars = make([][NumVars]variable, 1+len(c.src.Views))
-	all := c.targets
+	var targets []*linkTarget
 	for v := range NumVars {
-		of := slices.DeleteFunc(slices.Clone(all), func(t linkTarget) bool { return !t.vars.Has(v) })
 		for view := range p.vars {
 			if view > 0 && !inViews.Has(v) {
 				p.vars[view][v] = p.vars[0][v]
 				p.vars[view][v].regex = slices.Clip(p.vars[0][v].regex) // counts are appended
 				continue
 			}
-			c.targets = slices.DeleteFunc(slices.Clone(of), func(t linkTarget) bool {
-				return view > 0 && !t.target.Count && c.src.Views[view-1](p.rules[p.links[t.link].rule].id)
-			})
-			c.assignTo(&p.vars[view][v], v)
+			targets = targets[:0]
+			for i := range c.targets {
+				t := &c.targets[i]
+				if t.vars.Has(v) && !t.target.Count && (view == 0 || !c.src.Views[view-1](p.rules[p.links[t.link].rule].id)) {
+					targets = append(targets, t)
+				}
+			}
+			p.vars[view][v] = c.variableOf(targets)
 		}
 	}
-	c.targets = all
 	for _, t := range c.targets {
 		if t.target.Count {
 			c.assignCount(t)
 		}
 	}
-	return nil
 }
 
-// assignTo adds the links of c.targets to one part of a request, which they all name.
-func (c *compiler) assignTo(x *variable, v Var) {
-	keys := make(map[string]bool)
-	for _, t := range c.targets {
-		if t.target.Key != "" && !t.target.Regex && !t.target.Count {
-			keys[strings.ToLower(t.target.Key)] = true
+// variableOf returns the part of a request that these targets name.
+func (c *compiler) variableOf(targets []*linkTarget) variable {
+	x := variable{any: c.classFor(targets, ""), byKey: make(map[string]*class)}
+	byPattern := make(map[string][]uint16)
+	named := func(t seclang.Target) {
+		if _, has := x.byKey[strings.ToLower(t.Key)]; !has && t.Key != "" && !t.Regex {
+			x.byKey[strings.ToLower(t.Key)] = c.classFor(targets, t.Key)
 		}
+	}
+	for _, t := range targets {
+		named(t.target)
 		for _, e := range t.except {
-			if e.Name == t.target.Name && !e.Regex {
-				keys[strings.ToLower(e.Key)] = true
-			}
+			named(e)
+		}
+		if t.target.Regex {
+			byPattern[t.target.Key] = append(byPattern[t.target.Key], t.link)
 		}
 	}
-	x.any = c.classFor(v, "")
-	x.byKey = make(map[string]*class, len(keys))
-	for k := range keys {
-		if k != "" {
-			x.byKey[k] = c.classFor(v, k)
-		}
+	for text, links := range byPattern {
+		x.regex = append(x.regex, keyed{key: c.keyTest(text), class: c.class(slices.Compact(links))})
 	}
-	for _, t := range c.targets {
-		if !t.target.Regex || t.target.Count {
-			continue
-		}
-		re, err := regexp.Compile("(?i)" + t.target.Key)
-		if err != nil {
-			re = everyKey
-		}
-		x.regex = append(x.regex, keyed{re: re, class: c.class([]uint16{t.link})})
-	}
+	return x
 }
 
-var everyKey = regexp.MustCompile("")
-
-// classFor returns the links that check the entries of v under key; "" is a key that no rule names.
-func (c *compiler) classFor(v Var, key string) *class {
-	var links []uint16
-	for _, t := range c.targets {
-		if t.target.Count || t.target.Regex || len(links) > 0 && links[len(links)-1] == t.link {
-			continue
+// keyTest returns the test for an expression of keys, or one for all keys if it is not understood.
+func (c *compiler) keyTest(text string) test {
+	if c.keyTests[text] == nil {
+		c.keyTests[text] = plain(func(string) bool { return true })
+		if o, ok := c.src.Patterns.operator("(?i-sm)" + text); ok {
+			c.keyTests[text] = o.test
 		}
-		if t.target.Name == "XML" { // the key selects the part
-			if (t.target.Key == "/*") == (v == XMLText) {
-				links = append(links, t.link)
-			}
-			continue
-		}
-		switch k := strings.ToLower(t.target.Key); {
-		case k != "" && k != key:
-			continue
-		case key != "" && slices.ContainsFunc(t.except, func(e seclang.Target) bool {
-			return e.Name == t.target.Name && !e.Regex && strings.EqualFold(e.Key, key)
-		}):
-			continue
-		}
-		links = append(links, t.link)
 	}
-	return c.class(links)
+	return c.keyTests[text]
 }
 
-// class returns the class of these links, nil for none.
+// classFor returns the links that check the entries under key; "" is a key that no rule names.
+func (c *compiler) classFor(targets []*linkTarget, key string) *class {
+	isKey := func(t seclang.Target) bool {
+		return key != "" && !t.Regex && strings.ToLower(t.Key) == strings.ToLower(key)
+	}
+	links := make([]uint16, 0, len(targets))
+	for _, t := range targets {
+		if (t.target.Key == "" || isKey(t.target)) && !slices.ContainsFunc(t.except, isKey) {
+			links = append(links, t.link)
+		}
+	}
+	return c.class(slices.Compact(links))
+}
+
+// class returns the class of these ascending links, nil for none.
 func (c *compiler) class(links []uint16) *class {
 	if len(links) == 0 {
 		return nil
 	}
 	p := c.p
-	set := make([]uint64, p.words)
 	key := make([]byte, 0, 2*len(links))
-	slices.Sort(links)
 	for _, l := range links {
-		set[l>>6] |= 1 << (l & 63)
 		key = append(key, byte(l), byte(l>>8))
 	}
-	if k := p.classes[string(key)]; k != nil {
+	if k := c.classes[string(key)]; k != nil {
 		return k
 	}
-	k := &class{id: uint64(len(p.classes)), nodes: []node{{parent: -1}}}
+	k := &class{id: uint64(len(c.classes)), nodes: []node{{parent: -1}}}
 	for _, l := range links {
 		at := 0
 		look := func(at int) {
@@ -255,28 +240,26 @@ func (c *compiler) class(links []uint16) *class {
 			}
 			k.nodes[at].links[l>>6] |= 1 << (l & 63)
 		}
-		for i, t := range p.links[l].chain {
-			if p.links[l].each {
+		each := p.links[l].each
+		for _, t := range p.links[l].chain {
+			if each {
 				look(at)
 			}
-			next := slices.IndexFunc(k.nodes, func(n node) bool { return n.parent == at && n.apply == t })
+			next := slices.IndexFunc(k.nodes, func(n node) bool { return n.parent == at && n.step == t && n.each == each })
 			if next < 0 {
 				next = len(k.nodes)
-				k.nodes = append(k.nodes, node{parent: at, apply: t})
+				k.nodes = append(k.nodes, node{parent: at, step: t, each: each})
 			}
 			at = next
-			if p.links[l].each && i+1 < len(p.links[l].chain) {
-				k.nodes[at].after = append(k.nodes[at].after, l)
-			}
 		}
 		look(at)
 	}
-	for _, a := range p.byBytes {
-		if set[a.link>>6]&(1<<(a.link&63)) != 0 {
-			k.byBytes = append(k.byBytes, a)
+	for i := range p.byBytes {
+		if _, has := slices.BinarySearch(links, p.byBytes[i].link); has {
+			k.byBytes = append(k.byBytes, &p.byBytes[i])
 		}
 	}
-	p.classes[string(key)] = k
+	c.classes[string(key)] = k
 	return k
 }
 
@@ -286,7 +269,7 @@ func (c *compiler) assignCount(t linkTarget) {
 	target := countTarget{class: c.class([]uint16{t.link})}
 	s := c.p.NewScan()
 	for i := range target.small {
-		s.reset()
+		s.Reset()
 		s.matchLinks(target.class, string(rune('0'+i)))
 		if s.hit[t.link>>6]&(1<<(t.link&63)) != 0 {
 			target.small[i] = []uint16{t.link}
@@ -294,31 +277,18 @@ func (c *compiler) assignCount(t linkTarget) {
 	}
 	c.p.counts = append(c.p.counts, target)
 	for view := range c.p.vars {
-		for _, v := range variables[t.target.Name] {
-			c.p.vars[view][v].assignCount(t, v, n)
+		for v := range NumVars {
+			switch x, key := &c.p.vars[view][v], strings.ToLower(t.target.Key); {
+			case !t.vars.Has(v):
+			case t.target.Regex:
+				x.regex = append(x.regex, keyed{key: c.keyTest(t.target.Key), count: n})
+			case key == "":
+				x.count = append(x.count, n)
+			case x.keys == nil:
+				x.keys = map[string][]uint16{key: {n}}
+			default:
+				x.keys[key] = append(x.keys[key], n)
+			}
 		}
-	}
-}
-
-// assignCount records that the nth count includes these entries.
-func (x *variable) assignCount(t linkTarget, v Var, n uint16) {
-	switch key := strings.ToLower(t.target.Key); {
-	case t.target.Name == "XML": // the key selects the part
-		if (key == "/*") == (v == XMLText) {
-			x.count = append(x.count, n)
-		}
-	case t.target.Regex:
-		re, err := regexp.Compile("(?i)" + t.target.Key)
-		if err != nil {
-			re = everyKey
-		}
-		x.regex = append(x.regex, keyed{re: re, count: n, isCount: true})
-	case key != "":
-		if x.keys == nil {
-			x.keys = make(map[string][]uint16)
-		}
-		x.keys[key] = append(x.keys[key], n)
-	default:
-		x.count = append(x.count, n)
 	}
 }

@@ -163,32 +163,21 @@ func parseRule(d Directive) (*Rule, error) {
 	return r, nil
 }
 
-// quoted splits off the string in double quotes at the beginning of s. A quote after an odd number of backslashes
-// does not end it.
+// quoted splits off the string in double quotes at the beginning of s.
 func quoted(s string) (inner, rest string, err error) {
 	if s == "" || s[0] != '"' {
 		return "", "", fmt.Errorf("an operator in double quotes is missing")
 	}
-	slashes := 0
-	for i := 1; i < len(s); i++ {
-		switch {
-		case s[i] == '\\':
-			slashes++
-			continue
-		case s[i] == '"' && slashes%2 == 0:
-			return s[1:i], s[i+1:], nil
-		}
-		slashes = 0
+	end := closing(s)
+	if end < 0 {
+		return "", "", fmt.Errorf("the operator has no closing quote")
 	}
-	return "", "", fmt.Errorf("the operator has no closing quote")
+	return s[1:end], s[end+1:], nil
 }
 
 func parseOperator(s string) Operator {
 	var op Operator
-	if strings.HasPrefix(s, "!") {
-		op.Negated = true
-		s = s[1:]
-	}
+	s, op.Negated = strings.CutPrefix(s, "!")
 	if !strings.HasPrefix(s, "@") {
 		op.Name, op.Arg = "rx", strings.TrimSpace(s)
 		return op
@@ -208,31 +197,22 @@ func ParseTargets(s string) ([]Target, error) {
 			t.Count = t.Count || s[0] == '&'
 			s = s[1:]
 		}
-		end := strings.IndexAny(s, ":|")
-		if end < 0 {
-			end = len(s)
-		}
+		end := strings.IndexAny(s+"|", ":|")
 		t.Name, s = strings.ToUpper(s[:end]), s[end:]
 		if t.Name == "" {
 			return nil, fmt.Errorf("a variable without a name")
 		}
 		if strings.HasPrefix(s, ":") {
-			s = s[1:]
-			quote := strings.HasPrefix(s, "'")
-			if quote {
-				s = s[1:]
-			}
+			var quote bool
+			s, quote = strings.CutPrefix(s[1:], "'")
 			if strings.HasPrefix(s, "/") && t.Name != "XML" && t.Name != "JSON" {
-				end := closingSlash(s)
+				end := closing(s)
 				if end < 0 {
 					return nil, fmt.Errorf("the key of %s has no closing slash", t.Name)
 				}
 				t.Key, t.Regex, s = s[1:end], true, s[end+1:]
 			} else {
-				end := strings.IndexByte(s, '|')
-				if end < 0 {
-					end = len(s)
-				}
+				end := strings.IndexByte(s+"|", '|')
 				t.Key, s = s[:end], s[end:]
 				if quote {
 					t.Key = strings.TrimSuffix(t.Key, "'")
@@ -257,13 +237,13 @@ func ParseTargets(s string) ([]Target, error) {
 	return out, nil
 }
 
-// closingSlash returns the end of the regular expression at the beginning of s, or -1.
-func closingSlash(s string) int {
+// closing returns the index of the quote or slash that ends what s begins with, or -1. A backslash escapes one.
+func closing(s string) int {
 	for i := 1; i < len(s); i++ {
 		switch s[i] {
 		case '\\':
 			i++
-		case '/':
+		case s[0]:
 			return i
 		}
 	}

@@ -1,0 +1,99 @@
+package crs
+
+import (
+	"math"
+	"slices"
+
+	"github.com/corazawaf/coraza/v3/types"
+
+	"sluice/waf/prefilter"
+)
+
+// The cache of the prefilter also spares whole heads the prefilter, and single rules the engine.
+
+// fingerprintOf hashes all that the prefilter reads of a request without a body, and the limits for it.
+func (e *RuleSet) fingerprintOf(r *Request, l *Limits) (f prefilter.Fingerprint) {
+	f = e.prefilter.Cache.Add(f, -1-l.Work, r.Method, r.Target)
+	f = e.prefilter.Cache.Add(f, math.MinInt+l.Arguments+l.NameLength<<20, r.Proto, r.Host)
+	for name, values := range r.Header {
+		for i, v := range values {
+			f = e.prefilter.Cache.Add(f, i, name, v)
+		}
+	}
+	return f
+}
+
+// dropKnown removes candidates that are excepted, and those for which the engine found before that they do not
+// match the same inputs. It reports whether any are left.
+func (in *inspection) dropKnown(candidates []bool, set *Settings) (any bool) {
+	for i, c := range candidates {
+		if !c || in.e.remove[i] == 0 {
+			continue
+		}
+		if set.Exceptions.rule(i) {
+			candidates[i] = false
+			continue
+		}
+		if f, ok := in.fingerprint(i); ok && in.e.prefilter.Cache.Has(f) {
+			candidates[i] = false
+			continue
+		}
+		any = true
+	}
+	return any
+}
+
+// fingerprint hashes all inputs of a rule. It returns false if they are unknown or not in the head.
+func (in *inspection) fingerprint(rule int) (f prefilter.Fingerprint, ok bool) {
+	inputs := in.e.prefilter.Inputs(rule)
+	if inputs == nil {
+		return f, false
+	}
+	p := &in.parsed
+	// Begin with the rule itself. Otherwise all rules without inputs would have the same hash.
+	f = in.e.prefilter.Cache.Add(f, (rule+1)<<32, "", "")
+	for n, input := range inputs {
+		add := func(name, value string) { f = in.e.prefilter.Cache.Add(f, (rule+1)<<32+n+1, name, value) }
+		switch input.Name {
+		case "REQUEST_HEADERS", "REQUEST_HEADERS_NAMES":
+			for _, h := range p.header {
+				if key := p.texts.lower(h.name); input.Key == "" || input.Key == key {
+					if input.Name == "REQUEST_HEADERS_NAMES" {
+						add(key, h.name)
+					} else {
+						add(key, h.value)
+					}
+				}
+			}
+		case "REQUEST_LINE":
+			add("", p.line)
+		case "REQUEST_URI", "REQUEST_URI_RAW", "REQUEST_FILENAME", "REQUEST_BASENAME", "QUERY_STRING":
+			add("", p.raw)
+		case "REQUEST_METHOD", "REQUEST_PROTOCOL":
+			add(p.method, p.proto)
+		default:
+			return f, false
+		}
+	}
+	return f, true
+}
+
+// wasInfluenced reports whether a rule may have kept others from matching. Then the missing matches prove nothing.
+func (in *inspection) wasInfluenced(tx state, candidates []bool) bool {
+	e := in.e
+	return slices.ContainsFunc(tx.MatchedRules(), func(m types.MatchedRule) bool { return e.rules[m.Rule().ID()].influences }) ||
+		slices.ContainsFunc(e.influencing, func(i int) bool { return candidates[i] })
+}
+
+// rememberMisses keeps for dropKnown which candidates the engine has not matched.
+func (in *inspection) rememberMisses(candidates []bool, set *Settings, findings []Finding) {
+	for i, id := range in.e.remove {
+		found := func(f Finding) bool { return f.Rule == id }
+		if !candidates[i] || id == 0 || set.Exceptions.narrows(i) || slices.ContainsFunc(findings, found) {
+			continue
+		}
+		if f, ok := in.fingerprint(i); ok {
+			in.e.prefilter.Cache.Put(f)
+		}
+	}
+}
