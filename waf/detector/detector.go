@@ -110,7 +110,7 @@ func New(o Options) *Detector {
 		o.Report = func(*Finding) {}
 	}
 	d := &Detector{bans: o.Bans, reportFunc: o.Report, log: o.Log, spareCounts: new(sketch), tracked: make(map[uint64]*tracked)}
-	d.waiting, d.sharing.waiting = make(map[waiting]Observation), make(map[sharedCount]uint32)
+	d.waiting = make(map[waiting]Observation)
 	d.windows.seed = maphash.MakeSeed()
 	d.blame.began = time.Now().Add(-2 * knownFor).Unix()
 	d.windows.limit = max(1, cmp.Or(o.Clients, 1<<16)/shards)

@@ -55,6 +55,9 @@ func (s *sharer) add(t sharedCount, n uint32) {
 			s.dropped += uint64(n)
 			return
 		}
+		if s.waiting == nil {
+			s.waiting = make(map[sharedCount]uint32)
+		}
 		t.value = strings.Clone(t.value) // it may be part of the request's buffers
 	}
 	s.waiting[t] += n

@@ -143,7 +143,7 @@ func TestRunSharesTenTimesASecond(t *testing.T) {
 }
 
 func FuzzHear(f *testing.F) {
-	s := sharer{waiting: map[sharedCount]uint32{}}
+	s := sharer{}
 	s.add(sharedCount{BruteForce, bans.Address, "203.0.113.7"}, 3)
 	s.add(sharedCount{Attacks, bans.Subject, "auth0|ann"}, 300)
 	f.Add(s.nextMessage())
