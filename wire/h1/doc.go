@@ -31,7 +31,7 @@
 // # Concurrency
 //
 // A Reader, a Body, a Request and a Response each belong to one goroutine at a time. Functions are safe for
-// concurrent use; shared tables are constant.
+// concurrent use. Shared tables are constant, but for that of recent long values, which needs no lock.
 //
 // # Failure
 //

@@ -2,25 +2,32 @@ package h1
 
 import (
 	"hash/maphash"
-	"sync"
+	"math/rand/v2"
+	"sync/atomic"
+	"time"
 )
 
 // Tokens and cookies are most of a head, and a client repeats them in each request. A value of minRepeat to maxRepeat
 // bytes that was seen a moment ago therefore gets the same string again, which spares the garbage collector.
 const (
 	minRepeat = 256
-	maxRepeat = 4 << 10
+	maxRepeat = 2 << 10
 )
 
-// repeats has the latest long values by their hash. It holds at most 512 KiB.
-type repeats [128]struct {
+// repeats has the latest long values, in two places for each hash. It holds at most 8 MiB. A value that is found
+// writes nothing, so processors share the table without waiting for each other.
+type repeats [2048][2]atomic.Pointer[repeat]
+
+type repeat struct {
 	hash  uint64
 	value string
 }
 
-// recent has one table for each processor. The garbage collector drops those that are not used.
+// repeatsLast is how long a table is used. Then its secrets and its memory go.
+const repeatsLast = 30 * time.Second
+
 var (
-	recent     = sync.Pool{New: func() any { return new(repeats) }}
+	recent     atomic.Pointer[repeats] // nil: no long value has come since the last table ended
 	repeatSeed = maphash.MakeSeed()
 )
 
@@ -31,13 +38,26 @@ func (s span) mayRepeat() bool {
 
 // repeated returns b as a string, and allocates only if b is not among the recent values.
 func repeated(b []byte) string {
-	table := recent.Get().(*repeats)
-	defer recent.Put(table)
-	hash := maphash.Bytes(repeatSeed, b)
-	// The hash comes first, so the time does not tell how much b has in common with another client's secret.
-	last := &table[hash%uint64(len(table))]
-	if last.hash != hash || last.value != string(b) {
-		last.hash, last.value = hash, string(b)
+	table := recent.Load()
+	if table == nil {
+		if table = new(repeats); recent.CompareAndSwap(nil, table) {
+			time.AfterFunc(repeatsLast, func() { recent.Store(nil) })
+		}
 	}
-	return last.value
+	hash := maphash.Bytes(repeatSeed, b)
+	places, free := &table[hash%uint64(len(table))], -1
+	for i := range places {
+		// The hash comes first, so the time does not tell how much b has in common with another client's secret.
+		if r := places[i].Load(); r == nil {
+			free = i
+		} else if r.hash == hash && r.value == string(b) {
+			return r.value
+		}
+	}
+	if free < 0 {
+		free = rand.IntN(len(places))
+	}
+	r := &repeat{hash, string(b)}
+	places[free].Store(r)
+	return r.value
 }
