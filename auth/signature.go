@@ -3,10 +3,13 @@ package auth
 import (
 	"cmp"
 	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -21,24 +24,74 @@ type signedToken struct {
 	signature []byte
 }
 
-// parser only decodes tokens. Their keys, audience and leeway are known after that.
-var parser = jwt.NewParser(jwt.WithStrictDecoding())
-
+// decodeToken decodes a token in compact form (RFC 7515 §7.1). Its keys, audience and leeway are known after that.
 func decodeToken(text string) (*signedToken, *Error) {
-	t := &signedToken{claims: jwt.MapClaims{}}
-	token, _, err := parser.ParseUnverified(text, t.claims)
-	if err == nil && !slices.Contains(acceptable, token.Method.Alg()) { // never none, never HS*: RFC 8725 §3.1
-		err = fmt.Errorf("%w: alg is %s", jwt.ErrTokenUnverifiable, token.Method.Alg())
+	header, rest, _ := strings.Cut(text, ".")
+	claims, signature, whole := strings.Cut(rest, ".")
+	if !whole {
+		return nil, unreadable(errors.New("it does not have three parts"))
 	}
-	switch {
-	case errors.Is(err, jwt.ErrTokenUnverifiable):
-		return nil, invalidToken(ReasonAlgorithm, "The token's signature algorithm is not accepted", err)
-	case err != nil:
-		return nil, invalidToken(ReasonMalformed, "The token cannot be read", err)
+	t := &signedToken{signed: text[:len(header)+1+len(claims)]}
+	var err error
+	if t.header, err = decodeHeader(header); err != nil {
+		return nil, unreadable(fmt.Errorf("header: %w", err))
 	}
-	t.header, t.method = token.Header, token.Method
-	t.signed, t.signature = text[:strings.LastIndexByte(text, '.')], token.Signature
+	if t.claims, err = decodeObject(claims); err != nil {
+		return nil, unreadable(fmt.Errorf("claims: %w", err))
+	}
+	if t.signature, err = segments.DecodeString(signature); err != nil {
+		return nil, unreadable(fmt.Errorf("signature: %w", err))
+	}
+	algorithm, _ := t.header["alg"].(string)
+	if !slices.Contains(acceptable, algorithm) { // never none, never HS*: RFC 8725 §3.1
+		return nil, invalidToken(ReasonAlgorithm, "The token's signature algorithm is not accepted",
+			fmt.Errorf("alg is %s", shown(t.header["alg"])))
+	}
+	t.method = jwt.GetSigningMethod(algorithm)
 	return t, nil
+}
+
+func unreadable(cause error) *Error {
+	return invalidToken(ReasonMalformed, "The token cannot be read", cause)
+}
+
+// segments is the encoding of a token's parts. It is strict, so a token has one spelling.
+var segments = base64.RawURLEncoding.Strict()
+
+// lastHeader is the header of the last token. All tokens of one key have the same.
+var lastHeader atomic.Pointer[decodedHeader]
+
+type decodedHeader struct {
+	segment string
+	members map[string]any // never changed
+}
+
+func decodeHeader(segment string) (map[string]any, error) {
+	if last := lastHeader.Load(); last != nil && last.segment == segment {
+		return last.members, nil
+	}
+	members, err := decodeObject(segment)
+	if err == nil {
+		lastHeader.Store(&decodedHeader{strings.Clone(segment), members})
+	}
+	return members, err
+}
+
+// decodeObject decodes a part that holds a JSON object. null is one without members.
+func decodeObject(segment string) (map[string]any, error) {
+	text, err := segments.DecodeString(segment)
+	if err != nil {
+		return nil, err
+	}
+	var value any // unlike a map, it is filled without reflection
+	if err := json.Unmarshal(text, &value); err != nil {
+		return nil, err
+	}
+	members, ok := value.(map[string]any)
+	if !ok && value != nil {
+		return nil, errors.New("it is not a JSON object")
+	}
+	return members, nil
 }
 
 // signer returns the key of the issuer that has signed t. From the header it uses only alg and kid. It ignores keys and
