@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
@@ -12,25 +13,23 @@ import (
 	"sluice/telemetry"
 )
 
-// The garbage collector runs when the heap has grown by a percentage of the live heap. A gateway's live
-// heap is small (tens of MiB) and its garbage short-lived, so the default of 100 would run the collector
-// many times a second. With 400, the process uses more memory, which nodes usually have. With the policies
-// of 100,000 tenants, the live heap is a quarter of a GiB, and 400 would add a whole GiB. So the percentage
-// decreases, down to the default, when the garbage would exceed gcHeadroom. Near the memory limit, the
-// collector runs as often as necessary in any case.
+// The garbage collector runs when the heap has grown by a percentage of the live heap. Garbage comes at a rate that
+// grows with the processors, so each processor gets gcHeadroom for it: the collector then runs about as often on a large
+// machine as on a small one. The percentage is never below Go's default, so a large live heap is not collected more
+// often than elsewhere. Near the memory limit, the collector runs as often as necessary in any case.
 const (
 	maxGCPercent = 400
 	minGCPercent = 100
-	gcHeadroom   = 256 << 20 // bytes of garbage between two collections, while the percentage is between its limits
+	gcHeadroom   = 16 << 20 // bytes of garbage between two collections, while the percentage is between its limits
 	memoryShare  = 0.8
 )
 
 // heapInterval is how often the percentage is adjusted.
-const heapInterval = 5 * time.Second
+const heapInterval = time.Second
 
 // gcPercent returns the percentage for a live heap of that many bytes.
-func gcPercent(live uint64) int {
-	return int(min(maxGCPercent, max(minGCPercent, gcHeadroom*100/max(live, 1))))
+func gcPercent(live uint64, processors int) int {
+	return int(min(maxGCPercent, max(minGCPercent, gcHeadroom*uint64(processors)*100/max(live, 1))))
 }
 
 // followHeap adjusts the garbage collector to the live heap until ctx ends. It does nothing when the
@@ -50,7 +49,7 @@ func followHeap(ctx context.Context) error {
 		}
 		metrics.Read(live)
 		// Each change stops the world, so ignore small differences.
-		if want := gcPercent(live[0].Value.Uint64()); want < set-set/10 || want > set+set/10 {
+		if want := gcPercent(live[0].Value.Uint64(), runtime.GOMAXPROCS(0)); want < set-set/10 || want > set+set/10 {
 			debug.SetGCPercent(want)
 			set = want
 		}
@@ -61,7 +60,7 @@ func followHeap(ctx context.Context) error {
 // set GOGC and GOMEMLIMIT.
 func tuneMemory(log *slog.Logger) {
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(maxGCPercent)
+		debug.SetGCPercent(maxGCPercent) // for a quick start; followHeap lowers it
 	}
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return

@@ -2,10 +2,13 @@ package node
 
 import "testing"
 
-func TestTheCollectorWorksMoreWhereMoreIsLive(t *testing.T) {
-	for live, want := range map[uint64]int{0: 400, 10 << 20: 400, 64 << 20: 400, 128 << 20: 200, 250 << 20: 102, 1 << 30: 100, 1 << 40: 100} {
-		if got := gcPercent(live); got != want {
-			t.Errorf("%d bytes live: %d %%, want %d", live, got, want)
+func TestTheCollectorsRoomFollowsTheProcessors(t *testing.T) {
+	for _, c := range []struct {
+		liveMiB          uint64
+		processors, want int
+	}{{0, 1, 400}, {8, 1, 200}, {32, 1, 100}, {32, 4, 200}, {32, 64, 400}, {128, 16, 200}, {1 << 20, 16, 100}} {
+		if got := gcPercent(c.liveMiB<<20, c.processors); got != c.want {
+			t.Errorf("%d MiB live on %d processors: %d %%, want %d", c.liveMiB, c.processors, got, c.want)
 		}
 	}
 }
