@@ -52,6 +52,7 @@ func rawUpstream(b *testing.B) *httptest.Server {
 // BenchmarkPipeline sends one request over loopback through the HTTP server, the pipeline and an upstream
 // connection, and back. full verifies a token (from the cache), charges a quota, sets the headers, counts and
 // logs; plain does only what no configuration can leave out. changed is plain with a new path and two new headers.
+// Each processor has one connection, so -cpu 1,2,4,8 shows what they share.
 func BenchmarkPipeline(b *testing.B) {
 	for _, c := range []struct {
 		name, path string
@@ -72,39 +73,40 @@ limits: {anonymous: {requests: 2000000000, per: 1h}}
 				request += "Authorization: " + g.token(issuer.Claims{Tenant: "acme", Subject: "auth0|ann"}) + "\r\n"
 			}
 			request += "\r\n"
-			conn, err := net.Dial("tcp", g.server.URL[len("http://"):])
-			if err != nil {
-				b.Fatal(err)
-			}
-			defer conn.Close()
-			r := bufio.NewReaderSize(conn, 8192)
-			bytesOut := []byte(request)
-			once := func() {
-				if _, err := conn.Write(bytesOut); err != nil {
-					b.Fatal(err)
-				}
-				line, err := r.ReadSlice('\n')
-				if err != nil || !bytes.HasPrefix(line, []byte("HTTP/1.1 200")) {
-					b.Fatalf("%q, %v", line, err)
-				}
-				for len(line) > 2 {
-					if line, err = r.ReadSlice('\n'); err != nil {
-						b.Fatal(err)
-					}
-				}
-				if _, err := r.Discard(1024); err != nil {
-					b.Fatal(err)
-				}
-			}
+			address := g.server.URL[len("http://"):]
 			// Request traces are kept for the last 4,096 requests, and allocate until there are so many. That is
 			// not the cost of a request.
-			for range 6000 {
-				once()
-			}
+			left := 6000
+			sendWhile(b, address, request, func() bool { left--; return left >= 0 })
 			b.ReportAllocs()
-			for b.Loop() {
-				once()
-			}
+			b.ResetTimer()
+			b.RunParallel(func(pb *testing.PB) { sendWhile(b, address, request, pb.Next) })
 		})
+	}
+}
+
+// sendWhile sends a request on one connection again and again, and reads the answers of rawUpstream.
+func sendWhile(b *testing.B, address, request string, more func() bool) {
+	conn, err := net.Dial("tcp", address)
+	if err != nil {
+		b.Error(err)
+		return
+	}
+	defer conn.Close()
+	r, out := bufio.NewReaderSize(conn, 8192), []byte(request)
+	for more() {
+		_, _ = conn.Write(out) // if it fails, so does the read
+		line, err := r.ReadSlice('\n')
+		ok := bytes.HasPrefix(line, []byte("HTTP/1.1 200"))
+		for ok && err == nil && len(line) > 2 {
+			line, err = r.ReadSlice('\n')
+		}
+		if ok && err == nil {
+			_, err = r.Discard(1024)
+		}
+		if !ok || err != nil {
+			b.Errorf("%q, %v", line, err)
+			return
+		}
 	}
 }
