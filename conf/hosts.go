@@ -29,6 +29,20 @@ func (h Hosts) String() string { return strings.Join(h, ",") }
 // First returns the first name, or "" for any host.
 func (h Hosts) First() string { return orAny(h)[0] }
 
+// HostCovers reports whether a pattern matches every name that host does. "" stands for any.
+func HostCovers(pattern, host string) bool {
+	below, wildcard := strings.CutPrefix(pattern, "*")
+	return pattern == "" || pattern == host || wildcard && strings.HasSuffix(host, below)
+}
+
+// HostPrecision is greater for the pattern that the router prefers: a name, then the longer wildcard, then any.
+func HostPrecision(pattern string) int {
+	if pattern != "" && pattern[0] != '*' {
+		return 1 << 20
+	}
+	return len(pattern)
+}
+
 // browserNames converts names as browsers do (WHATWG URL, "domain to ASCII"): ß stays a letter of its own, and _ is
 // allowed.
 var browserNames = idna.New(idna.MapForLookup(), idna.BidiRule(), idna.StrictDomainName(false),

@@ -62,7 +62,9 @@ func (r *routeIndex) moreOpen(rt *Route, path string) int {
 		other := &r.routes[i]
 		return other == rt || !shareHost(other.Hosts, rt.Hosts) || !shareMethod(rt.Methods, other.Methods)
 	})
-	slices.SortStableFunc(matching, func(a, b int) int { return hostRank(&r.routes[a]) - hostRank(&r.routes[b]) })
+	slices.SortStableFunc(matching, func(a, b int) int {
+		return HostPrecision(r.routes[b].Hosts.First()) - HostPrecision(r.routes[a].Hosts.First())
+	})
 	covering := "" // the host and path of a route that takes all of these requests
 	for _, i := range matching {
 		other := &r.routes[i]
@@ -80,21 +82,11 @@ func (r *routeIndex) moreOpen(rt *Route, path string) int {
 	return -1
 }
 
-// hostRank is smaller for the route that the router prefers by its host.
-func hostRank(rt *Route) int {
-	if host := rt.Hosts.First(); host == "" || host[0] == '*' {
-		return 1000 - len(host)
-	}
-	return 0
-}
-
 func shareHost(a, b Hosts) bool {
-	covers := func(pattern, host string) bool {
-		below, wildcard := strings.CutPrefix(pattern, "*")
-		return pattern == "" || pattern == host || wildcard && strings.HasSuffix(host, below)
-	}
 	return slices.ContainsFunc(orAny(a), func(one string) bool {
-		return slices.ContainsFunc(orAny(b), func(two string) bool { return covers(one, two) || covers(two, one) })
+		return slices.ContainsFunc(orAny(b), func(two string) bool {
+			return HostCovers(one, two) || HostCovers(two, one)
+		})
 	})
 }
 

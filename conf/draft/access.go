@@ -21,6 +21,18 @@ var Everybody = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustPar
 // Nobody refuses everybody whom no earlier rule admits.
 var Nobody = []AccessRule{{Network: Everybody[0]}, {Network: Everybody[1]}}
 
+// AccessRules returns a rule for each of the texts that is a network, and the others.
+func AccessRules(allow bool, networks []string) (rules []AccessRule, wrong []string) {
+	for _, text := range networks {
+		if p, err := conf.ParsePrefix(text); err == nil {
+			rules = append(rules, AccessRule{allow, p.Prefix})
+		} else {
+			wrong = append(wrong, text)
+		}
+	}
+	return rules, wrong
+}
+
 // ipLists returns the lists that admit the same addresses as rules. An address that no rule has is admitted. It names
 // the admitted networks or the refused ones, whichever are fewer.
 func ipLists(rules []AccessRule) conf.IPLists {

@@ -22,9 +22,6 @@ func (d *Draft) Ask(r *conf.Route, a conf.Authorizer) (why string) {
 			return FromCredential
 		}
 	}
-	if d.Settings.Authorizers == nil {
-		d.Settings.Authorizers = map[string]conf.Authorizer{}
-	}
 	name := a.Service
 	for n := 2; ; n++ {
 		if other, taken := d.Settings.Authorizers[name]; !taken || Same(other, a) {
@@ -35,7 +32,8 @@ func (d *Draft) Ask(r *conf.Route, a conf.Authorizer) (why string) {
 	if r.Authorizer != "" && r.Authorizer != name {
 		return "a route asks one authorizer, and this is a second one"
 	}
-	d.Settings.Authorizers[name], r.Authorizer = a, name
+	Put(&d.Settings.Authorizers, name, a)
+	r.Authorizer = name
 	return ""
 }
 

@@ -22,10 +22,7 @@ func (c Change) To(r *conf.Route) {
 	if c.Path == nil {
 		return
 	}
-	request := conf.RequestChanges{}
-	if r.Request != nil {
-		request = *r.Request
-	}
+	request := *Ensure(&r.Request) // other routes may share it
 	request.Path = c.Path
 	r.Request = &request
 }

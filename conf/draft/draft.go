@@ -41,10 +41,11 @@ type Draft struct {
 	Remarks   []Remark // about no element
 	Unneeded  []Source // what sluice does by itself, or has no use for
 
-	named    map[string]*Element[conf.Service] // services by their text
-	prefix   string                            // of a route whose source matched longer segments, too
-	settings []span                            // where the settings are in the text
-	without  map[string]string                 // settings with an error, which are only comments, and the error
+	byText, byName map[string]*Element[conf.Service]
+
+	prefix   string            // of a route whose source matched longer segments, too
+	settings []span            // where the settings are in the text
+	without  map[string]string // settings with an error, which are only comments, and the error
 }
 
 // Element is a listener, a service or a route with the remarks about what it was made from.
@@ -94,6 +95,15 @@ func (e *Element[T]) Remark(remarks ...Remark) {
 		}
 	}
 }
+
+// Note adds a remark about a part of the source.
+func (e *Element[T]) Note(from Source, why string) { e.Remark(Remark{Source: from, Why: why}) }
+
+// Warn is Note for a part that limits, refuses or authenticates callers.
+func (e *Element[T]) Warn(from Source, why string) { e.Remark(Remark{from, why, true}) }
+
+// Remark adds remarks about no element.
+func (d *Draft) Remark(remarks ...Remark) { d.Remarks = append(d.Remarks, remarks...) }
 
 // Source is a part of the files that a draft is made from.
 type Source struct {
@@ -153,25 +163,28 @@ func (d *Draft) Service(wanted string, s conf.Service, remarks ...Remark) string
 		s.Timeout.Request = 0 // the default, as in nginx and Kong
 	}
 	text := oneLine(conf.Part(s))
-	if e := d.named[text]; e != nil {
+	if e := d.byText[text]; e != nil {
 		e.Remark(remarks...)
 		return e.Name
 	}
-	base := name(wanted)
-	taken := map[string]bool{}
-	for _, e := range d.Services {
-		taken[e.Name] = true
+	if d.byText == nil {
+		d.byText, d.byName = map[string]*Element[conf.Service]{}, map[string]*Element[conf.Service]{}
 	}
-	free := base
-	for n := 2; taken[free]; n++ {
-		free = fmt.Sprintf("%s-%d", base, n)
+	e := &Element[conf.Service]{Name: name(wanted), Value: s, Remarks: remarks}
+	for n := 2; d.byName[e.Name] != nil; n++ {
+		e.Name = fmt.Sprintf("%s-%d", name(wanted), n)
 	}
-	if d.named == nil {
-		d.named = map[string]*Element[conf.Service]{}
+	d.Services, d.byText[text], d.byName[e.Name] = append(d.Services, e), e, e
+	return e.Name
+}
+
+// ServiceOf returns a copy of a route's service, whose upstreams can be changed. ok is false when it has none.
+func (d *Draft) ServiceOf(e *Route) (s conf.Service, ok bool) {
+	if found := d.byName[e.Value.Service]; found != nil {
+		s = found.Value
+		s.Upstreams = slices.Clone(s.Upstreams)
 	}
-	d.named[text] = &Element[conf.Service]{Name: free, Value: s, Remarks: remarks}
-	d.Services = append(d.Services, d.named[text])
-	return free
+	return s, len(s.Upstreams) > 0
 }
 
 // separators are what a service's name has no use for.

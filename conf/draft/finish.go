@@ -31,7 +31,7 @@ func (d *Draft) Finish() {
 		return !used[s.Name] && len(s.Remarks) == 0
 	})
 	if d.prefix != "" {
-		d.Remarks = append(d.Remarks, Remark{Why: "routes match whole segments: " + d.prefix + "/* does not match " +
+		d.Remark(Remark{Why: "routes match whole segments: " + d.prefix + "/* does not match " +
 			"longer names such as " + d.prefix + "-docs, which the source did; add a route for each such path that " +
 			"clients use"})
 	}

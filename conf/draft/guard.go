@@ -18,7 +18,7 @@ const NotKnown = "this is not known to sluice, and may refuse callers"
 // Close makes a route require a credential, because a part of the source that is not carried over may protect it.
 func Close(e *Route, from Source, why string) {
 	e.Value.Auth, e.Closed = "required", true
-	e.Remark(Remark{Source: from, Why: why + ", so the route requires a token or an API key; see auth", Protects: true})
+	e.Warn(from, why+", so the route requires a token or an API key; see auth")
 }
 
 // reviewed is a permission that nobody has.
@@ -125,26 +125,28 @@ func (d *Draft) narrower(e *Route, later []*Route) {
 		d.prefix = strings.TrimSuffix(e.Value.Path, "/*")
 	}
 	for _, other := range behind(&longer, later) {
-		if stricter(e, other) && (e.Value.Service == "" || d.sameUpstream(e.Value.Service, other.Value.Service)) {
+		if stricter(e, other) && (e.Value.Service == "" || d.sameUpstream(e, other)) {
 			why := "sluice protects " + e.Value.Path + "; paths that only resemble it, such as " + longer.Path +
 				", go to " + other.Value.Path
-			e.Remark(Remark{Source: e.From, Why: why, Protects: true})
+			e.Warn(e.From, why)
 			return
 		}
 	}
 }
 
-// sameUpstream reports whether two services have an address in common.
-func (d *Draft) sameUpstream(a, b string) bool {
-	hosts := map[string][]string{}
-	for _, s := range d.Services {
-		for _, up := range s.Value.Upstreams {
-			if u, err := url.Parse(up.URL); err == nil && (s.Name == a || s.Name == b) {
-				hosts[s.Name] = append(hosts[s.Name], u.Host)
+// sameUpstream reports whether the services of two routes have an address in common.
+func (d *Draft) sameUpstream(a, b *Route) bool {
+	hosts := func(e *Route) (all []string) {
+		s, _ := d.ServiceOf(e)
+		for _, up := range s.Upstreams {
+			if u, err := url.Parse(up.URL); err == nil {
+				all = append(all, u.Host)
 			}
 		}
+		return all
 	}
-	return slices.ContainsFunc(hosts[a], func(host string) bool { return slices.Contains(hosts[b], host) })
+	theirs := hosts(b)
+	return slices.ContainsFunc(hosts(a), func(host string) bool { return slices.Contains(theirs, host) })
 }
 
 // closeAround closes the routes that would get the requests of one whose conditions cannot be written.

@@ -13,19 +13,21 @@ import (
 var framing = []string{"Connection", "Content-Length", "Keep-Alive", "Proxy-Connection", "Te", "Trailer",
 	"Transfer-Encoding", "Upgrade"}
 
+func canonical(name string) string { return textproto.CanonicalMIMEHeaderKey(strings.TrimSpace(name)) }
+
 // Plain returns text for a value with placeholders that has none.
 func Plain(text string) string { return strings.ReplaceAll(text, "{", "{{") }
 
 // Framing reports whether a header of a request belongs to its connection, so that each side writes its own.
 func Framing(name string) bool {
-	canonical := textproto.CanonicalMIMEHeaderKey(strings.TrimSpace(name))
-	return slices.Contains(framing, canonical) || strings.HasPrefix(canonical, "Sec-Websocket-")
+	name = canonical(name)
+	return slices.Contains(framing, name) || strings.HasPrefix(name, "Sec-Websocket-")
 }
 
 // Identity reports whether a header tells services who calls. sluice sets these from the credential alone.
 func Identity(name string) bool {
 	return slices.Contains([]string{"X-Tenant-Id", "X-Tenant-Tier", "X-Auth-Subject", "X-Auth-Permissions"},
-		textproto.CanonicalMIMEHeaderKey(strings.TrimSpace(name)))
+		canonical(name))
 }
 
 // gatewayValues has what sluice sends to services by itself.
@@ -36,15 +38,15 @@ var gatewayValues = map[string]string{
 
 // SentByGateway reports whether sluice sends a header to services by itself.
 func SentByGateway(name string) bool {
-	canonical := textproto.CanonicalMIMEHeaderKey(strings.TrimSpace(name))
-	return gatewayValues[canonical] != "" || canonical == "Forwarded" || canonical == "Traceparent" || Framing(name)
+	name = canonical(name)
+	return gatewayValues[name] != "" || name == "Forwarded" || name == "Traceparent" || Framing(name)
 }
 
 // Forgeable reports whether clients would decide about a header that services trust to come from the gateway. value may
 // have placeholders.
 func Forgeable(name, value string) bool {
 	parts, _ := placeholder.Parse(value)
-	return slices.Contains(conf.GatewayFields, textproto.CanonicalMIMEHeaderKey(strings.TrimSpace(name))) &&
+	return slices.Contains(conf.GatewayFields, canonical(name)) &&
 		slices.ContainsFunc(parts, func(p placeholder.Part) bool { return p.Trust == placeholder.Free })
 }
 
@@ -53,25 +55,18 @@ func Forgeable(name, value string) bool {
 func SetRequest(r *conf.Route, name, value string) (why string) {
 	switch {
 	case strings.EqualFold(name, "Host"):
-		requestOf(r).Host = value
+		Ensure(&r.Request).Host = value
 		return ""
 	case Identity(name) && value != "":
 		return FromCredential
 	case Identity(name), Framing(name), value != "" && gatewayValues[textproto.CanonicalMIMEHeaderKey(name)] == value:
 		return ""
 	}
-	if !strings.Contains(value, "{") {
-		if r.SetHeaders == nil {
-			r.SetHeaders = map[string]string{}
-		}
-		r.SetHeaders[name] = value
-		return ""
+	if strings.Contains(value, "{") {
+		set(Ensure(&Ensure(&r.Request).Headers), name, value)
+	} else {
+		Put(&r.SetHeaders, name, value)
 	}
-	changes := requestOf(r)
-	if changes.Headers == nil {
-		changes.Headers = new(conf.FieldChanges)
-	}
-	set(changes.Headers, name, value)
 	return ""
 }
 
@@ -80,78 +75,67 @@ const FromCredential = "sluice sets this header from the credential alone; see a
 
 // SetParameter makes a route set a parameter in the query for its service. value may have placeholders.
 func SetParameter(r *conf.Route, name, value string) {
-	changes := requestOf(r)
-	if changes.Query == nil {
-		changes.Query = new(conf.FieldChanges)
-	}
-	set(changes.Query, name, value)
+	set(Ensure(&Ensure(&r.Request).Query), name, value)
 }
 
-func requestOf(r *conf.Route) *conf.RequestChanges {
-	if r.Request == nil {
-		r.Request = new(conf.RequestChanges)
+// Ensure returns the section that p points to, and makes it if there is none.
+func Ensure[T any](p **T) *T {
+	if *p == nil {
+		*p = new(T)
 	}
-	return r.Request
+	return *p
+}
+
+// Put sets a member of a table, and makes that if there is none.
+func Put[V any](table *map[string]V, name string, value V) {
+	if *table == nil {
+		*table = map[string]V{}
+	}
+	(*table)[name] = value
 }
 
 // SetResponse makes a route set a header of the answers of its service, or remove it if value is empty. value may have
 // placeholders. why is what is different.
 func SetResponse(r *conf.Route, name, value string) (why string) {
 	changes, why := responseOf(r, name)
-	if changes == nil {
-		return why
+	if changes != nil {
+		set(changes, name, value)
 	}
-	set(changes, name, value)
-	return ""
+	return why
 }
 
 // AddResponse is SetResponse for a header that is added to those of the service.
 func AddResponse(r *conf.Route, name, value string) (why string) {
 	changes, why := responseOf(r, name)
-	if changes == nil {
-		return why
+	if changes != nil {
+		Put(&changes.Append, name, value)
 	}
-	if changes.Append == nil {
-		changes.Append = map[string]string{}
-	}
-	changes.Append[name] = value
-	return ""
+	return why
 }
 
 func responseOf(r *conf.Route, name string) (_ *conf.FieldChanges, why string) {
-	canonical := textproto.CanonicalMIMEHeaderKey(strings.TrimSpace(name))
+	name = canonical(name)
 	switch {
-	case strings.HasPrefix(canonical, "Access-Control-"):
+	case strings.HasPrefix(name, "Access-Control-"):
 		return nil, "see cors"
-	case slices.Contains(framing, canonical), canonical == "X-Request-Id":
+	case slices.Contains(framing, name), name == "X-Request-Id":
 		return nil, ""
-	case strings.HasPrefix(canonical, "X-Ratelimit-"), strings.HasPrefix(canonical, "Ratelimit"):
+	case strings.HasPrefix(name, "X-Ratelimit-"), strings.HasPrefix(name, "Ratelimit"):
 		return nil, "sluice writes this header itself"
 	}
-	if r.Response == nil {
-		r.Response = new(conf.ResponseChanges)
-	}
-	if r.Response.Headers == nil {
-		r.Response.Headers = new(conf.FieldChanges)
-	}
-	return r.Response.Headers, ""
+	return Ensure(&Ensure(&r.Response).Headers), ""
 }
 
 func set(changes *conf.FieldChanges, name, value string) {
-	if value == "" {
-		if !slices.Contains(changes.Remove, name) {
-			changes.Remove = append(changes.Remove, name)
-		}
-		return
+	if value != "" {
+		Put(&changes.Set, name, value)
+	} else if !slices.Contains(changes.Remove, name) {
+		changes.Remove = append(changes.Remove, name)
 	}
-	if changes.Set == nil {
-		changes.Set = map[string]string{}
-	}
-	changes.Set[name] = value
 }
 
-// CORS returns rules for browsers that sluice accepts. remarks say what is different.
-func CORS(c conf.CORS) (_ *conf.CORS, remarks []string) {
+// CORS returns rules for browsers that sluice accepts, or nil. e gets remarks about what is different.
+func CORS(e *Route, from Source, c conf.CORS) *conf.CORS {
 	var origins []string
 	for _, origin := range c.Origins {
 		origin = strings.TrimSuffix(strings.TrimSpace(origin), "/")
@@ -162,7 +146,7 @@ func CORS(c conf.CORS) (_ *conf.CORS, remarks []string) {
 		case strings.ContainsAny(origin, `^$()\[|+?`):
 			var ok bool
 			if found, ok = Origins(origin); !ok {
-				remarks = append(remarks, "write the origins of "+origin+" one by one, or as https://*.example.com")
+				e.Note(from, "write the origins of "+origin+" one by one, or as https://*.example.com")
 			}
 		case origin != "*" && !strings.Contains(origin, "://"):
 			found = []string{"https://" + origin}
@@ -173,7 +157,7 @@ func CORS(c conf.CORS) (_ *conf.CORS, remarks []string) {
 		origins = []string{"*"}
 		if c.Credentials {
 			c.Credentials = false
-			remarks = append(remarks, "with every origin and credentials, any page could act for its visitor; name "+
+			e.Note(from, "with every origin and credentials, any page could act for its visitor; name "+
 				"your origins to allow credentials")
 		}
 	}
@@ -183,9 +167,9 @@ func CORS(c conf.CORS) (_ *conf.CORS, remarks []string) {
 	c.Headers = names(c.Headers, strings.TrimSpace)
 	c.Expose = names(c.Expose, strings.TrimSpace)
 	if len(c.Origins) == 0 {
-		return nil, remarks
+		return nil
 	}
-	return &c, remarks
+	return &c
 }
 
 // names returns each name once. None stands for all.
@@ -209,27 +193,25 @@ func names(list []string, convert func(string) string) (out []string) {
 // shareSettings says once at the top what all routes with a service say: how answers are compressed, and the rules for
 // browsers.
 func (d *Draft) shareSettings() {
-	var first *conf.Route
-	compress, cors := true, true
-	for _, e := range d.Routes {
-		if e.Off || e.Value.Service == "" {
-			continue
-		}
-		if first == nil {
-			first = &conf.Route{Compress: e.Value.Compress, CORS: e.Value.CORS}
-		}
-		compress = compress && Same(conf.Route{Compress: e.Value.Compress}, conf.Route{Compress: first.Compress})
-		cors = cors && Same(conf.Route{CORS: e.Value.CORS}, conf.Route{CORS: first.CORS})
-	}
-	if first == nil {
-		return
-	}
-	for _, e := range d.Routes {
-		if compress && first.Compress != nil {
-			d.Settings.Compress, e.Value.Compress = first.Compress, nil
-		}
-		if cors && first.CORS != nil {
-			d.Settings.CORS, e.Value.CORS = first.CORS, nil
+	d.Settings.Compress = share(d.Routes, func(r *conf.Route) **conf.Compress { return &r.Compress })
+	d.Settings.CORS = share(d.Routes, func(r *conf.Route) **conf.CORS { return &r.CORS })
+}
+
+// share removes a section from the routes and returns it, if all with a service have the same.
+func share[T any](routes []*Route, section func(*conf.Route) **T) (same *T) {
+	for _, e := range routes {
+		switch own := *section(&e.Value); {
+		case e.Off || e.Value.Service == "":
+		case own == nil || same != nil && !Same(own, same):
+			return nil
+		default:
+			same = own
 		}
 	}
+	for _, e := range routes {
+		if same != nil {
+			*section(&e.Value) = nil
+		}
+	}
+	return same
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -180,5 +181,29 @@ func TestIngressSaysWhatIsWrongWithAFile(t *testing.T) {
 		if err == nil || slices.ContainsFunc(want, func(w string) bool { return !strings.Contains(err.Error(), w) }) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}
+	}
+}
+
+// The time for each Ingress must not depend on their number.
+func BenchmarkIngresses(b *testing.B) {
+	for _, n := range []int{300, 4800} {
+		var objects strings.Builder
+		for i := range n {
+			name := "app-" + strconv.Itoa(i)
+			fmt.Fprintf(&objects, "---\nkind: Ingress\nmetadata: {name: %s}\nspec: {rules: [{host: %[1]s.example.com, "+
+				"http: {paths: [{path: /, backend: {service: {name: %[1]s, port: {number: 80}}}}]}}]}\n", name)
+		}
+		file := filepath.Join(b.TempDir(), "ingresses.yaml")
+		if err := os.WriteFile(file, []byte(objects.String()), 0o600); err != nil {
+			b.Fatal(err)
+		}
+		b.Run(strconv.Itoa(n), func(b *testing.B) {
+			for b.Loop() {
+				if d, err := ingress.Read(file, nil); err != nil || len(d.Services) != n {
+					b.Fatalf("the import has the error %v, or not %d services", err, n)
+				}
+			}
+			b.ReportMetric(float64(b.Elapsed().Microseconds())/float64(b.N*n), "µs/ingress")
+		})
 	}
 }

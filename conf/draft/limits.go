@@ -21,12 +21,17 @@ func (d *Draft) withoutQuotas() {
 	}
 }
 
-// Burst returns a limit that only bounds the rate: its window admits whatever the rate does.
-func Burst(rate conf.Rate, size int64, by string) *conf.RouteLimit {
-	return &conf.RouteLimit{By: by, Limit: conf.Limit{
+// Burst returns a limit that only bounds the rate: its window admits whatever the rate does. It keeps the bound of
+// requests at once of the limit before, which may be nil. ok is false when that has more, or counts other callers.
+func Burst(before *conf.RouteLimit, rate conf.Rate, size int64, by string) (l *conf.RouteLimit, ok bool) {
+	l = &conf.RouteLimit{By: by, Limit: conf.Limit{
 		Requests: int64(math.Ceil(rate.PerSecond()*3600)) + size,
 		Burst:    &conf.Burst{Rate: rate, Size: size},
 	}}
+	if ok = before == nil || before.Burst == nil && before.By == by; ok && before != nil {
+		l.Concurrent = before.Concurrent
+	}
+	return l, ok
 }
 
 // Concurrent adds a bound of requests at once to a limit, which may be nil. ok is false when the limit counts other

@@ -86,7 +86,7 @@ func Arrange(elements []*Route) (arranged []*Route, remarks []Remark) {
 			continue
 		case tooMany(r):
 			const why = "in the source, this comes before the routes with longer paths; here, these answer first"
-			r.Remark(Remark{Source: r.From, Why: why})
+			r.Note(r.From, why)
 		}
 		if withOwnMethods(r.Route, arranged) {
 			arranged = append(arranged, r.Route)
@@ -271,14 +271,10 @@ func Renamed(template, from, to string) string {
 
 // MeetHosts returns the pattern for the hosts that both patterns match.
 func MeetHosts(a, b string) (string, bool) {
-	within := func(host, pattern string) bool {
-		below, wildcard := strings.CutPrefix(pattern, "*")
-		return pattern == "" || host == pattern || wildcard && strings.HasSuffix(host, below)
-	}
 	switch {
-	case within(a, b):
+	case conf.HostCovers(b, a):
 		return a, true
-	case within(b, a):
+	case conf.HostCovers(a, b):
 		return b, true
 	}
 	return "", false
@@ -310,14 +306,8 @@ func MeetPaths(a, b string) (string, bool) {
 
 // specific compares two routes that match the same requests: it is negative when sluice takes a.
 func specific(a, b *conf.Route) int {
-	host := func(h string) int { // the longer, the more specific; exact names most
-		if h != "" && !strings.HasPrefix(h, "*") {
-			return 1 << 20
-		}
-		return len(h)
-	}
 	return cmp.Or(
-		cmp.Compare(host(b.Hosts.First()), host(a.Hosts.First())),
+		cmp.Compare(conf.HostPrecision(b.Hosts.First()), conf.HostPrecision(a.Hosts.First())),
 		specificPath(a.Path, b.Path),
 		cmp.Compare(len(b.Headers), len(a.Headers)),
 		cmp.Compare(min(len(b.Methods), 1), min(len(a.Methods), 1)),

@@ -29,8 +29,8 @@ func (d *Draft) Schemes(secure, plain []*Route) (all []*Route) {
 				}
 			case !declines(p) && covers(&e.Value, &p.Value):
 				place[p] = &e
-				e.Remark(Remark{Source: p.From, Why: "HTTP and HTTPS have one route for " + p.Value.Path +
-					"; this is that of HTTPS, to which plain requests are redirected"})
+				e.Note(p.From, "HTTP and HTTPS have one route for "+p.Value.Path+
+					"; this is that of HTTPS, to which plain requests are redirected")
 			}
 		}
 		all = append(all, &e)
@@ -40,7 +40,7 @@ func (d *Draft) Schemes(secure, plain []*Route) (all []*Route) {
 			continue
 		}
 		if declines(p) && len(behind(&p.Value, secure)) > 0 && (!p.Absent || covered(p, secure)) {
-			d.Remarks = append(d.Remarks, p.Remarks...)
+			d.Remark(p.Remarks...)
 			continue
 		}
 		own := *p
@@ -65,8 +65,8 @@ func (d *Draft) Schemes(secure, plain []*Route) (all []*Route) {
 		if at += after; at < after {
 			at = len(all)
 		} else if all[at].Value.HTTPSOnly && covers(&all[at].Value, &p.Value) && !p.Off {
-			own.Remark(Remark{Source: p.From, Why: "this was for plain requests only; here it answers those with " +
-				"TLS, too"})
+			own.Note(p.From, "this was for plain requests only; here it answers those with "+
+				"TLS, too")
 		}
 		all, place[p] = slices.Insert(all, at, &own), &own
 	}

@@ -69,10 +69,7 @@ type span struct {
 func (d *Draft) turnOffSetting(line int, why string) bool {
 	for _, s := range d.settings {
 		if _, off := d.without[s.key]; s.from <= line && line <= s.to && !off {
-			if d.without == nil {
-				d.without = map[string]string{}
-			}
-			d.without[s.key] = why
+			Put(&d.without, s.key, why)
 			return true
 		}
 	}
@@ -93,7 +90,7 @@ func turnOff[T any](elements []*Element[T], line int, why string) bool {
 	e := at(elements, line)
 	if e != nil {
 		e.Off = true
-		e.Remark(Remark{Source: e.From, Why: "left out: " + why})
+		e.Note(e.From, "left out: "+why)
 	}
 	return e != nil
 }

@@ -20,16 +20,18 @@ func parseTOML(text []byte) (*yaml.Node, error) {
 		}
 		return nil, err
 	}
-	root := &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: 1}
+	root := Mapping(1)
 	table := root
 	var p unstable.Parser
 	p.Reset(text)
 	for p.NextExpression() {
 		switch e := p.Expression(); e.Kind {
 		case unstable.Table:
-			table = descend(&p, root, e.Key(), false)
+			table, _ = descend(&p, root, e.Key())
 		case unstable.ArrayTable:
-			table = descend(&p, root, e.Key(), true)
+			list, line := descend(&p, root, e.Key())
+			table = Mapping(line)
+			*list = *Sequence(list.Line, append(list.Content, table)...)
 		case unstable.KeyValue:
 			addTOML(&p, table, e)
 		}
@@ -37,81 +39,46 @@ func parseTOML(text []byte) (*yaml.Node, error) {
 	return root, p.Error()
 }
 
-// descend returns the table that a key names, below from, and makes it when there is none. The last part of the key of
-// an array begins a new element.
-func descend(p *unstable.Parser, from *yaml.Node, key unstable.Iterator, array bool) *yaml.Node {
+// descend returns the node that a key names below n, and the line of the key. What is missing becomes a table. Of an
+// array on the way, the last element is meant.
+func descend(p *unstable.Parser, n *yaml.Node, key unstable.Iterator) (_ *yaml.Node, line int) {
 	for key.Next() {
-		part := key.Node()
-		next := member(from, string(part.Data))
-		if next == nil {
-			next = &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: lineOf(p, part)}
-			if array && key.IsLast() {
-				next.Kind, next.Tag = yaml.SequenceNode, "!!seq"
-			}
-			name := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: string(part.Data), Line: next.Line}
-			from.Content = append(from.Content, name, next)
+		name := string(key.Node().Data)
+		if line = p.Shape(key.Node().Raw).Start.Line; n.Kind == yaml.SequenceNode {
+			n = n.Content[len(n.Content)-1]
 		}
-		if next.Kind == yaml.SequenceNode {
-			if array && key.IsLast() {
-				next.Content = append(next.Content, &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: lineOf(p, part)})
-			}
-			next = next.Content[len(next.Content)-1]
+		at := 0
+		for at < len(n.Content) && n.Content[at].Value != name {
+			at += 2
 		}
-		from = next
+		if at == len(n.Content) {
+			n.Content = append(n.Content, Scalar(line, name), Mapping(line))
+		}
+		n = n.Content[at+1]
 	}
-	return from
+	return n, line
 }
-
-func member(table *yaml.Node, name string) *yaml.Node {
-	for i := 0; i+1 < len(table.Content); i += 2 {
-		if table.Content[i].Value == name {
-			return table.Content[i+1]
-		}
-	}
-	return nil
-}
-
-func lineOf(p *unstable.Parser, n *unstable.Node) int { return p.Shape(n.Raw).Start.Line }
 
 // addTOML adds a key with its value to a table. A dotted key names tables on the way.
 func addTOML(p *unstable.Parser, table *yaml.Node, e *unstable.Node) {
-	var parts []*unstable.Node
-	for key := e.Key(); key.Next(); {
-		parts = append(parts, key.Node())
-	}
-	for i, part := range parts {
-		line := lineOf(p, part)
-		value := member(table, string(part.Data))
-		if value == nil {
-			value = &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: line}
-			if i == len(parts)-1 {
-				value = valueTOML(p, e.Value(), line)
-			}
-			table.Content = append(table.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: string(part.Data), Line: line}, value)
-		}
-		table = value
-	}
+	value, line := descend(p, table, e.Key())
+	*value = *valueTOML(p, e.Value(), line)
 }
 
 func valueTOML(p *unstable.Parser, n *unstable.Node, line int) *yaml.Node {
 	switch n.Kind {
 	case unstable.Array:
-		list := &yaml.Node{Kind: yaml.SequenceNode, Tag: "!!seq", Line: line}
+		list := Sequence(line)
 		for children := n.Children(); children.Next(); {
 			list.Content = append(list.Content, valueTOML(p, children.Node(), line))
 		}
 		return list
 	case unstable.InlineTable:
-		table := &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: line}
+		table := Mapping(line)
 		for children := n.Children(); children.Next(); {
 			addTOML(p, table, children.Node())
 		}
 		return table
 	}
-	tags := map[unstable.Kind]string{unstable.Bool: "!!bool", unstable.Integer: "!!int", unstable.Float: "!!float"}
-	tag, ok := tags[n.Kind]
-	if !ok {
-		tag = "!!str"
-	}
-	return &yaml.Node{Kind: yaml.ScalarNode, Tag: tag, Value: string(n.Data), Line: line}
+	return Scalar(line, string(n.Data)) // a [Value] reads numbers and truth from their text
 }

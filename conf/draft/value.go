@@ -3,9 +3,11 @@ package draft
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -56,10 +58,25 @@ func NewValue(file string, node *yaml.Node) Value {
 	return Value{node: node, tree: &tree{read: map[*yaml.Node]bool{}}, file: file, line: node.Line}
 }
 
+// Mapping returns an empty mapping, for a tree that is made from another kind of file.
+func Mapping(line int) *yaml.Node {
+	return &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: line}
+}
+
+// Sequence is [Mapping] for a list.
+func Sequence(line int, items ...*yaml.Node) *yaml.Node {
+	return &yaml.Node{Kind: yaml.SequenceNode, Tag: "!!seq", Line: line, Content: items}
+}
+
+// Scalar is [Mapping] for a text.
+func Scalar(line int, text string) *yaml.Node {
+	return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Line: line, Value: text}
+}
+
 // Merge returns one tree with the members of several. Of two values at the same place, the first one counts,
 // but for lists of certificates, which are joined. ignored has the second ones that differ.
 func Merge(parts []Value) (all Value, ignored []Value) {
-	all = NewValue("", &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map"})
+	all = NewValue("", Mapping(0))
 	all.tree.files = map[*yaml.Node]string{}
 	var merge func(to *yaml.Node, from Value)
 	merge = func(to *yaml.Node, from Value) {
@@ -69,8 +86,7 @@ func Merge(parts []Value) (all Value, ignored []Value) {
 				return strings.EqualFold(other.key, m.key)
 			}); {
 			case i < 0:
-				to.Content = append(to.Content,
-					&yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: m.key, Line: m.line}, m.node)
+				to.Content = append(to.Content, Scalar(m.line, m.key), m.node)
 				all.tree.files[m.node] = m.file
 			case others[i].node.Kind == yaml.MappingNode:
 				merge(others[i].node, m)
@@ -192,6 +208,11 @@ func (v Value) Int() int64 {
 	return int64(f)
 }
 
+// Duration returns so many units of time, or 0.
+func (v Value) Duration(unit time.Duration) conf.Duration {
+	return conf.Duration(time.Duration(min(max(v.Int(), 0), 1<<31)) * unit)
+}
+
 // Bool returns whether the value is true, or otherwise when there is none.
 func (v Value) Bool(otherwise bool) bool {
 	switch strings.ToLower(v.Text()) {
@@ -240,16 +261,9 @@ func (v Value) Source() Source {
 }
 
 // Secret reports whether a setting of this name holds a credential, which must not be in a comment.
-func Secret(name string) bool {
-	name = strings.ToLower(name)
-	for _, word := range []string{"secret", "password", "key", "token", "users", "credential", "authorization",
-		"cookie_"} {
-		if strings.Contains(name, word) {
-			return true
-		}
-	}
-	return false
-}
+func Secret(name string) bool { return secretName.MatchString(name) }
+
+var secretName = regexp.MustCompile(`(?i)secret|password|key|token|users|credential|authorization|cookie_`)
 
 // Lost returns a remark about the value, which counts as read.
 func (v Value) Lost(why string) []Remark {
@@ -263,9 +277,6 @@ func (v Value) Lost(why string) []Remark {
 // Unread returns a remark for every member below v that was not read. reasons says why, by the name of the member;
 // an empty reason means that nothing is lost. The names are in lower case.
 func (v Value) Unread(reasons map[string]string) (remarks []Remark) {
-	if v.node == nil {
-		return nil
-	}
 	for _, m := range v.members() {
 		if v.tree.read[m.node] {
 			remarks = append(remarks, m.Unread(reasons)...)

@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -53,10 +54,8 @@ func (v *Variables) Expand(text string) string {
 		if name == "" {
 			return found[:1]
 		}
-		for _, value := range []string{os.Getenv(name), v.file[name], otherwise} {
-			if value != "" {
-				return value
-			}
+		if value := cmp.Or(os.Getenv(name), v.file[name], otherwise); value != "" {
+			return value
 		}
 		if !slices.Contains(v.Unset, name) {
 			v.Unset = append(v.Unset, name)

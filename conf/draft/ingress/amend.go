@@ -29,28 +29,22 @@ func cors(e *draft.Route, in *ingress) {
 		return otherwise
 	}
 	origins := value("allow-origin", "*")
-	rules, remarks := draft.CORS(conf.CORS{
+	e.Value.CORS = draft.CORS(e, in.get("enable-cors").Source(), conf.CORS{
 		Origins: origins, Expose: value("expose-headers"),
 		Methods: value("allow-methods", "GET", "PUT", "POST", "DELETE", "PATCH", "OPTIONS"),
 		Headers: value("allow-headers", "DNT", "Keep-Alive", "User-Agent", "X-Requested-With", "If-Modified-Since",
 			"Cache-Control", "Content-Type", "Range", "Authorization"),
 		// Browsers ignore the permission together with *.
 		Credentials: in.is("cors-allow-credentials", true) && !slices.Contains(origins, "*"),
-		MaxAge:      conf.Duration(time.Duration(min(max(in.get("cors-max-age").Int(), 0), 1<<31)) * time.Second),
+		MaxAge:      in.get("cors-max-age").Duration(time.Second),
 	})
-	e.Value.CORS = rules
-	for _, why := range remarks {
-		e.Remark(draft.Remark{Source: in.get("enable-cors").Source(), Why: why})
-	}
 }
 
 // canary sends some of a route's requests to the backend of another Ingress, with the route's own settings.
 func (im *importer) canary(d *draft.Draft, e *draft.Route, l *location) {
 	in := l.in
 	address, ok := im.address(in, l.backend)
-	main := d.Services[slices.IndexFunc(d.Services, func(s *draft.Element[conf.Service]) bool {
-		return s.Name == e.Value.Service
-	})].Value
+	main, _ := d.ServiceOf(e)
 	upstream, err := url.Parse(main.Upstreams[0].URL)
 	if !ok || err != nil {
 		im.remark(l.backend, "import the Service of the canary, too, so that the number of its port is known")

@@ -98,7 +98,7 @@ func Read(file string, classes []string) (*draft.Draft, error) {
 	im.withoutTLS(d)
 	d.Remarks, d.NotHere = append(d.Remarks, im.remarks...), secretsFolder
 	if len(im.secrets) > 0 {
-		d.Remarks = append(d.Remarks, draft.Remark{Why: "copy these Secrets into sluice's namespace, and name them " +
+		d.Remark(draft.Remark{Why: "copy these Secrets into sluice's namespace, and name them " +
 			"in the chart's value tlsSecrets; sluice check finds their files only in a pod: " +
 			strings.Join(slices.Sorted(maps.Keys(im.secrets)), ", ")})
 	}

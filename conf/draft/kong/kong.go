@@ -97,16 +97,16 @@ func Read(file string) (*draft.Draft, error) {
 	}
 	for _, u := range root.Get("upstreams").List() {
 		if !im.used[u.Source()] {
-			im.draft.Remarks = append(im.draft.Remarks, u.Get("name").Lost(reasons["upstreams"])...)
+			im.draft.Remark(u.Get("name").Lost(reasons["upstreams"])...)
 			u.Done()
 		}
 	}
 	root.Get("acls").Done() // sluice key import reads them
 	if auth := im.draft.Settings.Auth; auth.APIKeys != nil && len(auth.Issuers) > 0 || len(auth.Issuers) > 1 {
-		im.draft.Remarks = append(im.draft.Remarks, draft.Remark{Protects: true,
+		im.draft.Remark(draft.Remark{Protects: true,
 			Why: "routes of sluice admit API keys and the tokens of all issuers alike; tell them apart by require"})
 	}
-	im.draft.Remarks = append(im.draft.Remarks, root.Unread(reasons)...)
+	im.draft.Remark(root.Unread(reasons)...)
 	im.draft.Finish()
 	return im.draft, nil
 }
@@ -125,7 +125,7 @@ func (im *importer) consumer(c draft.Value) {
 	}
 	name := c.Get("username", "custom_id", "name")
 	if name.Exists() && protects {
-		im.draft.Remarks = append(im.draft.Remarks, draft.Remark{Source: name.Source(), Why: why, Protects: true})
+		im.draft.Remark(draft.Remark{Source: name.Source(), Why: why, Protects: true})
 	}
 	c.Done()
 }
@@ -185,7 +185,7 @@ var reasons = map[string]string{
 func (im *importer) service(v draft.Value, routes []draft.Value) {
 	name := v.Get("name").Text()
 	if !v.Get("enabled").Bool(true) {
-		im.draft.Remarks = append(im.draft.Remarks, v.Get("name").Lost("the service is not enabled")...)
+		im.draft.Remark(v.Get("name").Lost("the service is not enabled")...)
 		v.Done()
 		return
 	}
@@ -202,34 +202,27 @@ func (im *importer) service(v draft.Value, routes []draft.Value) {
 	case "", "ws":
 		scheme = "http"
 	case "tcp", "tls", "udp", "tls_passthrough":
-		im.draft.Remarks = append(im.draft.Remarks, v.Get("protocol", "url").Lost("sluice forwards HTTP only")...)
+		im.draft.Remark(v.Get("protocol", "url").Lost("sluice forwards HTTP only")...)
 		v.Done()
 		return
 	}
-	var remarks []draft.Remark
-	base := strings.TrimRight(path, "/")
-	s.Upstreams, remarks = im.targets(scheme, host, port, base, &s)
-	s.Timeout.Request = milliseconds(v.Get("read_timeout"), time.Minute)
-	if c := milliseconds(v.Get("connect_timeout"), 0); c > 0 {
-		s.Timeout.Connect = min(c, s.Timeout.Request)
-	}
+	remarks := im.targets(scheme, host, port, strings.TrimRight(path, "/"), &s)
+	s.Timeout.Request = cmp.Or(v.Get("read_timeout").Duration(time.Millisecond), conf.Duration(time.Minute))
+	s.Timeout.Connect = min(v.Get("connect_timeout").Duration(time.Millisecond), s.Timeout.Request)
 	if tries := v.Get("retries"); tries.Exists() {
 		s.Retry.Attempts = int(min(max(tries.Int(), 0)+1, 10))
 	}
 	if scheme == "https" && !v.Get("tls_verify").Bool(false) {
 		s.TLS = &conf.UpstreamTLS{InsecureSkipVerify: true}
 	}
-	public := s // for routes that keep the client's Host
 	s.Host = im.host(host, s.Upstreams, v, &remarks)
-	for i, r := range routes {
+	for _, r := range routes {
 		chosen := s
 		if r.Get("preserve_host").Bool(false) {
-			chosen = public
-		}
-		if i > 0 {
-			remarks = nil
+			chosen.Host = ""
 		}
 		im.route(r, v, im.draft.Service(cmp.Or(name, host), chosen, remarks...))
+		remarks = nil // with the first one
 	}
 	if len(routes) == 0 {
 		v.Get("plugins").Done()
@@ -259,16 +252,11 @@ func (im *importer) host(name string, upstreams []conf.Upstream, service draft.V
 	return host
 }
 
-func milliseconds(v draft.Value, otherwise time.Duration) conf.Duration {
-	if n := v.Int(); n > 0 {
-		return conf.Duration(time.Duration(min(n, 1<<31)) * time.Millisecond)
-	}
-	return conf.Duration(otherwise)
-}
+// usualWeight is Kong's default for targets.
+const usualWeight = 100
 
-// targets returns the upstreams of a service, whose host may be the name of an upstream with targets.
-func (im *importer) targets(scheme, host, port, base string, s *conf.Service) (list []conf.Upstream,
-	remarks []draft.Remark) {
+// targets sets the upstreams of a service, whose host may be the name of an upstream with targets.
+func (im *importer) targets(scheme, host, port, base string, s *conf.Service) (remarks []draft.Remark) {
 	standard := map[string]string{"http": "80", "https": "443"}[scheme]
 	address := func(host, port string) string {
 		if port = cmp.Or(port, standard); port != standard {
@@ -281,7 +269,8 @@ func (im *importer) targets(scheme, host, port, base string, s *conf.Service) (l
 	}
 	u, ok := im.upstreams[host]
 	if !ok {
-		return []conf.Upstream{{URL: address(host, port)}}, nil
+		s.Upstreams = []conf.Upstream{{URL: address(host, port)}}
+		return nil
 	}
 	im.used[u.Source()] = true
 	affinity(u, s)
@@ -291,6 +280,7 @@ func (im *importer) targets(scheme, host, port, base string, s *conf.Service) (l
 			targets = append(targets, t)
 		}
 	}
+	s.Upstreams = nil
 	for _, t := range targets {
 		host, port, err := net.SplitHostPort(t.Get("target").Text())
 		if err != nil {
@@ -301,21 +291,16 @@ func (im *importer) targets(scheme, host, port, base string, s *conf.Service) (l
 			remarks = append(remarks, t.Get("target").Lost("its weight is 0, so it gets no requests")...)
 			continue
 		}
-		up := conf.Upstream{URL: address(host, port), Weight: int(weight.Int()), Backup: t.Get("failover").Bool(false)}
-		if up.Weight == 100 { // Kong's default
-			up.Weight = 0
-		}
-		list = append(list, up)
+		s.Upstreams = append(s.Upstreams, conf.Upstream{URL: address(host, port),
+			Weight: cmp.Or(int(weight.Int()), usualWeight), Backup: t.Get("failover").Bool(false)})
 	}
-	if slices.ContainsFunc(list, func(u conf.Upstream) bool { return u.Weight != 0 }) {
-		for i := range list {
-			if list[i].Weight == 0 {
-				list[i].Weight = 100
-			}
+	if !slices.ContainsFunc(s.Upstreams, func(u conf.Upstream) bool { return u.Weight != usualWeight }) {
+		for i := range s.Upstreams {
+			s.Upstreams[i].Weight = 0
 		}
 	}
 	im.health(u, s)
-	return list, remarks
+	return remarks
 }
 
 // affinity carries over what keeps a client at one target.
@@ -351,11 +336,11 @@ func (im *importer) health(u draft.Value, s *conf.Service) {
 	checks := u.Get("healthchecks")
 	active, passive := checks.Get("active"), checks.Get("passive").Get("unhealthy")
 	healthy, unhealthy := active.Get("healthy"), active.Get("unhealthy")
-	interval := max(healthy.Get("interval").Int(), unhealthy.Get("interval").Int())
+	interval := max(healthy.Get("interval").Duration(time.Second), unhealthy.Get("interval").Duration(time.Second))
 	if kind := cmp.Or(active.Get("type").Text(), "http"); interval > 0 && strings.HasPrefix(kind, "http") {
 		s.Health = &conf.Health{
-			Path: cmp.Or(active.Get("http_path").Text(), "/"), Interval: conf.Duration(time.Duration(min(interval,
-				1<<31)) * time.Second), Timeout: seconds(active.Get("timeout")),
+			Path: cmp.Or(active.Get("http_path").Text(), "/"), Interval: interval,
+			Timeout:   active.Get("timeout").Duration(time.Second),
 			Healthy:   int(min(healthy.Get("successes").Int(), 255)),
 			Unhealthy: int(min(unhealthy.Get("http_failures").Int(), 255)),
 		}
@@ -366,8 +351,4 @@ func (im *importer) health(u draft.Value, s *conf.Service) {
 		}
 	}
 	checks.Done()
-}
-
-func seconds(v draft.Value) conf.Duration {
-	return conf.Duration(time.Duration(min(v.Int(), 1<<31)) * time.Second)
 }

@@ -32,8 +32,7 @@ func rateLimiting(im *importer, config draft.Value, e *element) {
 		}
 	}
 	if len(windows) == 0 {
-		e.Remark(draft.Remark{Source: im.source, Why: "write the limit: there is no number of requests here", Protects: true})
-		config.Done()
+		e.Warn(im.source, "write the limit: there is no number of requests here")
 		return
 	}
 	slices.SortFunc(windows, func(a, b window) int { return cmp.Compare(a.seconds, b.seconds) })
@@ -43,7 +42,8 @@ func rateLimiting(im *importer, config draft.Value, e *element) {
 		l.Burst = &conf.Burst{Rate: conf.Rate(float64(short.requests) / float64(short.seconds)), Size: short.requests}
 	}
 	if len(windows) > 2 {
-		e.Remark(draft.Remark{Source: im.source, Why: "a limit has one window and a burst; the windows between the longest and the shortest are missing", Protects: true})
+		e.Warn(im.source,
+			"a limit has one window and a burst; the windows between the longest and the shortest are missing")
 	}
 	switch by := cmp.Or(config.Get("limit_by").Text(), config.Get("identifier").Text(), "consumer"); by {
 	case "ip":
@@ -52,24 +52,13 @@ func rateLimiting(im *importer, config draft.Value, e *element) {
 		l.By = "route"
 	case "path", "header":
 		l.By = "address"
-		e.Remark(draft.Remark{Source: im.source, Why: "callers are counted by address, and not by " + by, Protects: true})
+		e.Warn(im.source, "callers are counted by address, and not by "+by)
 	}
 	e.Value.Limit = l // callers without a tenant count by address, as in Kong
-	config.Done()
 }
 
 func requestSize(_ *importer, config draft.Value, e *element) {
-	n := config.Get("allowed_payload_size").Int()
-	if n == 0 {
-		n = 128 // Kong's default
-	}
-	unit := conf.Size(1 << 20)
-	switch config.Get("size_unit").Text() {
-	case "kilobytes":
-		unit = 1 << 10
-	case "bytes":
-		unit = 1
-	}
-	e.Value.MaxBody = conf.Size(min(n, 1<<30)) * unit
-	config.Done()
+	n := cmp.Or(config.Get("allowed_payload_size").Int(), 128) // Kong's default
+	unit := map[string]conf.Size{"kilobytes": 1 << 10, "bytes": 1}[config.Get("size_unit").Text()]
+	e.Value.MaxBody = conf.Size(min(n, 1<<30)) * cmp.Or(unit, 1<<20)
 }

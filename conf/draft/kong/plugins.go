@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"sluice/conf"
 	"sluice/conf/draft"
@@ -106,6 +107,7 @@ func forCallers(p draft.Value) bool {
 }
 
 func (im *importer) plugin(name string, p draft.Value, e *element) {
+	defer p.Done()
 	carry, known := plugins[name]
 	switch {
 	case !known:
@@ -117,10 +119,7 @@ func (im *importer) plugin(name string, p draft.Value, e *element) {
 		default:
 			draft.Close(e, source(p), draft.NotKnown)
 		}
-		p.Done()
-	case carry == nil:
-		p.Done()
-	default:
+	case carry != nil:
 		im.source = source(p)
 		config := p.Get("config")
 		if !config.Exists() { // the file may name a common one
@@ -130,10 +129,7 @@ func (im *importer) plugin(name string, p draft.Value, e *element) {
 			config = p
 		}
 		carry(im, config, e)
-		if config != p {
-			e.Remark(config.Unread(usual)...)
-		}
-		p.Done()
+		config.Done()
 	}
 }
 
@@ -144,10 +140,6 @@ func source(p draft.Value) draft.Source {
 	return s
 }
 
-// usual are settings of plugins without which nothing is lost.
-var usual = map[string]string{"policy": "", "fault_tolerant": "", "anonymous": "", "hide_credentials": "",
-	"run_on_preflight": "", "realm": ""}
-
 // lostPlugins says which plugins of no route and no service are lost.
 func (im *importer) lostPlugins() {
 	for _, p := range im.root.Get("plugins").List() {
@@ -157,7 +149,7 @@ func (im *importer) lostPlugins() {
 		} else if im.used[remark.Source] {
 			continue
 		}
-		im.draft.Remarks = append(im.draft.Remarks, remark)
+		im.draft.Remark(remark)
 		p.Done()
 	}
 }
@@ -172,10 +164,7 @@ func protects(name string) bool {
 }
 
 // closed requires a credential where Kong did, although sluice checks another one.
-func closed(im *importer, config draft.Value, e *element) {
-	draft.Close(e, im.source, draft.NotChecked)
-	config.Done()
-}
+func closed(im *importer, _ draft.Value, e *element) { draft.Close(e, im.source, draft.NotChecked) }
 
 // acl carries over a group that callers must be in. sluice key import gives keys the groups of their consumer as
 // permissions. A route can require several of them, but not one of several.
@@ -184,17 +173,15 @@ func acl(im *importer, config draft.Value, e *element) {
 	switch {
 	case len(allow) == 1:
 		e.Value.Auth, e.Value.Require = "required", append(e.Value.Require, allow[0])
-		e.Remark(draft.Remark{Source: im.source,
-			Why: "callers need this permission; imported keys have those of their groups"})
+		e.Note(im.source, "callers need this permission; imported keys have those of their groups")
 	case len(allow) > 1 && im.allIn(allow):
 		e.Value.Auth = "required"
-		e.Remark(draft.Remark{Source: im.source, Protects: true,
-			Why: "every consumer of this file is in one of these groups, so the route admits every credential, " +
-				"also later ones"})
+		e.Warn(im.source,
+			"every consumer of this file is in one of these groups, so the route admits every credential, "+
+				"also later ones")
 	default:
 		draft.Close(e, im.source, draft.NotChecked+" (see require)")
 	}
-	config.Done()
 }
 
 // allIn reports whether the file has consumers with keys, and each of them is in one of the groups.
@@ -227,8 +214,7 @@ func keyAuth(im *importer, config draft.Value, e *element) {
 	}
 	if header := im.draft.Settings.Auth.APIKeys.Header; !strings.EqualFold(header, name) ||
 		len(config.Get("key_names").Texts()) > 1 {
-		e.Remark(draft.Remark{Source: im.source,
-			Why: "sluice looks for keys in the headers " + header + " and Authorization only"})
+		e.Note(im.source, "sluice looks for keys in the headers "+header+" and Authorization only")
 	}
 	if config.Get("key_in_query").Bool(true) {
 		e.Value.TokenFrom = []string{"query:" + name}
@@ -236,15 +222,13 @@ func keyAuth(im *importer, config draft.Value, e *element) {
 	if anonymous := config.Get("anonymous"); anonymous.Text() != "" {
 		e.Remark(anonymous.Lost("callers without a key are refused; write auth: optional to admit them")...)
 	}
-	config.Done()
 }
 
-func tokens(im *importer, config draft.Value, e *element) {
+func tokens(im *importer, _ draft.Value, e *element) {
 	e.Value.Auth, e.Closed = "required", true
 	issuer := cmp.Or(im.issuer(), "the issuer of the tokens")
-	e.Remark(draft.Remark{Source: im.source, Why: "name " + issuer + " and the audience in auth.issuers; without " +
-		"it, everybody gets 401", Protects: true})
-	config.Done()
+	e.Warn(im.source, "name "+issuer+" and the audience in auth.issuers; without "+
+		"it, everybody gets 401")
 }
 
 // issuer returns the identity provider whose tokens consumers have, or "". Kong finds a consumer by the token's iss.
@@ -287,29 +271,21 @@ func openID(im *importer, config draft.Value, e *element) {
 	if !known {
 		im.draft.Settings.Auth.Issuers = append(im.draft.Settings.Auth.Issuers, is)
 	}
-	config.Done()
 }
 
 func ipRestriction(_ *importer, config draft.Value, e *element) {
-	var rules []draft.AccessRule
-	for _, list := range []struct {
-		allow bool
-		from  draft.Value
-	}{{false, config.Get("deny", "blacklist")}, {true, config.Get("allow", "whitelist")}} {
-		for _, text := range list.from.Texts() {
-			p, err := conf.ParsePrefix(text)
-			if err != nil {
-				draft.Close(e, list.from.Source(), text+" is not a network")
-				continue
-			}
-			rules = append(rules, draft.AccessRule{Allow: list.allow, Network: p.Prefix})
+	rulesOf := func(list draft.Value, allow bool) []draft.AccessRule {
+		rules, wrong := draft.AccessRules(allow, list.Texts())
+		for _, text := range wrong {
+			draft.Close(e, list.Source(), text+" is not a network")
 		}
+		return rules
 	}
-	if len(config.Get("allow", "whitelist").Texts()) > 0 {
-		rules = append(rules, draft.Nobody...)
+	rules := rulesOf(config.Get("deny", "blacklist"), false)
+	if allow := config.Get("allow", "whitelist"); len(allow.Texts()) > 0 {
+		rules = slices.Concat(rules, rulesOf(allow, true), draft.Nobody)
 	}
 	draft.Restrict(&e.Value, rules)
-	config.Done()
 }
 
 // correlation carries over the id of a request, which sluice sends as X-Request-ID.
@@ -321,7 +297,6 @@ func correlation(_ *importer, config draft.Value, e *element) {
 			draft.SetResponse(&e.Value, name, "{request_id}")
 		}
 	}
-	config.Done()
 }
 
 func cors(_ *importer, config draft.Value, e *element) {
@@ -329,15 +304,10 @@ func cors(_ *importer, config draft.Value, e *element) {
 		Origins: config.Get("origins").Texts(), Methods: config.Get("methods").Texts(),
 		Headers: config.Get("headers").Texts(),
 		Expose:  config.Get("exposed_headers").Texts(), Credentials: config.Get("credentials").Bool(false),
-		MaxAge: seconds(config.Get("max_age")),
+		MaxAge: config.Get("max_age").Duration(time.Second),
 	}
 	if len(c.Origins) == 0 {
 		c.Origins = []string{"*"}
 	}
-	rules, remarks := draft.CORS(c)
-	e.Value.CORS = rules
-	for _, why := range remarks {
-		e.Remark(draft.Remark{Source: config.Get("origins").Source(), Why: why})
-	}
-	config.Done()
+	e.Value.CORS = draft.CORS(e, config.Get("origins").Source(), c)
 }

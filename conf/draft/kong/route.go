@@ -49,8 +49,8 @@ func (im *importer) route(r, service draft.Value, name string) {
 	}
 	if protocols := r.Get("protocols").Texts(); len(protocols) > 0 && !slices.ContainsFunc(protocols, withoutTLS) {
 		e.Value.HTTPSOnly = true
-		e.Remark(draft.Remark{Source: r.Get("protocols").Source(),
-			Why: "add a listener with tls, or name the proxies that end TLS in trusted_proxies"})
+		e.Note(r.Get("protocols").Source(),
+			"add a listener with tls, or name the proxies that end TLS in trusted_proxies")
 	}
 	for _, condition := range []string{"expression", "sources", "destinations"} {
 		if x := r.Get(condition); x.Exists() && (condition != "expression" || !simple) {
@@ -61,7 +61,7 @@ func (im *importer) route(r, service draft.Value, name string) {
 	im.plugins(r, service, &e)
 	if e.Value.Service == "" && e.Value.Respond == nil && e.Value.Redirect == nil {
 		e.Value.Service, e.Incomplete = "name-the-service", true
-		e.Remark(draft.Remark{Source: r.Source(), Why: "the route has no service in this file"})
+		e.Note(r.Source(), "the route has no service in this file")
 	}
 	hosts, paths := c.hosts, c.paths
 	// Kong compares how many kinds of conditions a route has, whether its hosts are whole names, whether its path is an
@@ -129,7 +129,7 @@ func (im *importer) add(e element, r draft.Value, host, path string, priority []
 			why = "write the path " + plain + " without a regular expression, such as /files/*"
 		}
 		if why != "" {
-			e.Remark(draft.Remark{Source: r.Get("paths").Source(), Why: why})
+			e.Note(r.Get("paths").Source(), why)
 		}
 		if compiled, err := regexp.Compile(plain); err == nil {
 			match = draft.Loosened(compiled)
@@ -153,8 +153,7 @@ func (im *importer) add(e element, r draft.Value, host, path string, priority []
 			}
 			if !ok && !one.Off {
 				one.Incomplete = true
-				one.Remark(draft.Remark{Source: r.Get("paths").Source(),
-					Why: "sluice cannot remove this (strip_path); see request.path"})
+				one.Note(r.Get("paths").Source(), "sluice cannot remove this (strip_path); see request.path")
 			}
 			c.To(&one.Value)
 		}

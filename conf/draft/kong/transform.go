@@ -3,7 +3,6 @@ package kong
 import (
 	"cmp"
 	"encoding/json"
-	"maps"
 	"net/url"
 	"regexp"
 	"slices"
@@ -52,13 +51,13 @@ func changes(im *importer, config draft.Value, e *element, kind string) *conf.Fi
 				text, ok = value, true
 			}
 			if !ok || kind == "headers" && draft.Forgeable(name, text) {
-				e.Remark(draft.Remark{Source: list.Source(),
-					Why: "sluice has no such value; " + name + " is removed, so that no client can forge it"})
+				e.Note(list.Source(),
+					"sluice has no such value; "+name+" is removed, so that no client can forge it")
 				c.Remove = append(c.Remove, name)
 				continue
 			}
 			if kind == "headers" && (draft.Identity(name) || action.name == "rename" && draft.Identity(text)) {
-				e.Remark(draft.Remark{Source: list.Source(), Why: name + ": " + draft.FromCredential})
+				e.Note(list.Source(), name+": "+draft.FromCredential)
 				continue
 			}
 			if kind == "headers" && draft.Framing(name) || name == "" {
@@ -69,10 +68,7 @@ func changes(im *importer, config draft.Value, e *element, kind string) *conf.Fi
 				(draft.SentByGateway(name) || strings.HasPrefix(strings.ToLower(name), "x-forwarded-")) {
 				to = &c.Set // in place of what sluice sends
 			}
-			if *to == nil {
-				*to = map[string]string{}
-			}
-			(*to)[name] = text
+			draft.Put(to, name, text)
 		}
 	}
 	c.Remove = slices.DeleteFunc(c.Remove, func(name string) bool {
@@ -94,21 +90,18 @@ func body(im *importer, config draft.Value, e *element, kind string) *conf.BodyC
 	out := &conf.BodyChanges{Remove: c.Remove, Rename: c.Rename}
 	for _, set := range []map[string]string{c.Add, c.Append, c.Set} {
 		for name, text := range set {
-			if out.Set == nil {
-				out.Set = map[string]conf.JSONValue{}
-			}
 			value, err := json.Marshal(text)
 			if _, number := strconv.ParseFloat(text, 64); number == nil && json.Valid([]byte(text)) &&
 				slices.Contains(config.Get("add").Get("json_types").Texts(), "number") {
 				value = []byte(text)
 			}
 			if err == nil {
-				out.Set[name] = conf.JSONValue(value)
+				draft.Put(&out.Set, name, conf.JSONValue(value))
 			}
 		}
 	}
 	if len(c.Add)+len(c.Append) > 0 {
-		e.Remark(draft.Remark{Source: im.source, Why: "members of the body are set, also where they are there already"})
+		e.Note(im.source, "members of the body are set, also where they are there already")
 	}
 	return out
 }
@@ -140,25 +133,16 @@ func requestTransformer(im *importer, config draft.Value, e *element) {
 		}
 	}
 	if len(config.Get("replace").Get("headers").Texts()) > 0 {
-		e.Remark(draft.Remark{Source: im.source,
-			Why: "replaced headers are set, also when the client does not send them"})
+		e.Note(im.source, "replaced headers are set, also when the client does not send them")
 	}
-	if e.Value.Request != nil && e.Value.Request.Headers != nil && r.Headers != nil { // of correlation-id
-		r.Headers.Set = joined(r.Headers.Set, e.Value.Request.Headers.Set)
-	} else if e.Value.Request != nil && r.Headers == nil {
-		r.Headers = e.Value.Request.Headers
+	if before := e.Value.Request; before != nil && before.Headers != nil { // of correlation-id
+		for name, value := range before.Headers.Set {
+			draft.Put(&draft.Ensure(&r.Headers).Set, name, value)
+		}
 	}
 	if !draft.Same(*r, conf.RequestChanges{}) {
 		e.Value.Request = r
 	}
-	config.Done()
-}
-
-func joined(a, b map[string]string) map[string]string {
-	all := map[string]string{}
-	maps.Copy(all, a)
-	maps.Copy(all, b)
-	return all
 }
 
 func responseTransformer(im *importer, config draft.Value, e *element) {
@@ -168,7 +152,7 @@ func responseTransformer(im *importer, config draft.Value, e *element) {
 			for name := range set {
 				if strings.HasPrefix(strings.ToLower(name), "access-control-") {
 					delete(set, name)
-					e.Remark(draft.Remark{Source: im.source, Why: "see cors for " + name})
+					e.Note(im.source, "see cors for "+name)
 				}
 			}
 		}
@@ -176,22 +160,16 @@ func responseTransformer(im *importer, config draft.Value, e *element) {
 	if !draft.Same(*r, conf.ResponseChanges{}) {
 		e.Value.Response = r
 	}
-	config.Done()
 }
 
 // termination carries over an answer that needs no service.
 func termination(im *importer, config draft.Value, e *element) {
 	if trigger := config.Get("trigger"); trigger.Text() != "" {
-		e.Remark(draft.Remark{Source: trigger.Source(), Why: "write a route with this header that responds",
-			Protects: true})
-		config.Done()
+		e.Warn(trigger.Source(), "write a route with this header that responds")
 		return
 	}
-	a := &conf.Respond{Status: int(config.Get("status_code").Int()), Text: config.Get("body").Text(),
-		Type: config.Get("content_type").Text()}
-	if a.Status == 0 {
-		a.Status = 503 // Kong's default
-	}
+	a := &conf.Respond{Text: config.Get("body").Text(), Type: config.Get("content_type").Text()}
+	a.Status = cmp.Or(int(config.Get("status_code").Int()), 503) // Kong's default
 	if message := config.Get("message").Text(); a.Text == "" && message != "" {
 		text, _ := json.Marshal(map[string]string{"message": message}) // a map of texts has a JSON form
 		a.Text, a.Type = string(text), "application/json"
@@ -200,7 +178,6 @@ func termination(im *importer, config draft.Value, e *element) {
 		a.Type = ""
 	}
 	e.Value.Respond = a
-	config.Done()
 }
 
 func redirect(_ *importer, config draft.Value, e *element) {
@@ -209,25 +186,11 @@ func redirect(_ *importer, config draft.Value, e *element) {
 	if config.Get("keep_incoming_path").Bool(false) {
 		e.Value.Redirect.To = strings.TrimRight(e.Value.Redirect.To, "/") + "{path}"
 	}
-	config.Done()
-}
-
-// serviceOf returns the service of a route, with upstreams that can be changed.
-func (im *importer) serviceOf(e *element) (s conf.Service, ok bool) {
-	i := slices.IndexFunc(im.draft.Services, func(s *draft.Element[conf.Service]) bool {
-		return s.Name == e.Value.Service
-	})
-	if i < 0 || len(im.draft.Services[i].Value.Upstreams) == 0 {
-		return s, false
-	}
-	s = im.draft.Services[i].Value
-	s.Upstreams = slices.Clone(s.Upstreams)
-	return s, true
 }
 
 // withoutPath sends the requests of a route to the same service without the path in its URL.
 func (im *importer) withoutPath(e *element) {
-	s, ok := im.serviceOf(e)
+	s, ok := im.draft.ServiceOf(e)
 	if !ok {
 		return
 	}
@@ -243,11 +206,10 @@ func (im *importer) withoutPath(e *element) {
 // canary sends a part of the callers to another host.
 func canary(im *importer, config draft.Value, e *element) {
 	share := config.Get("percentage").Int()
-	next, ok := im.serviceOf(e)
+	next, ok := im.draft.ServiceOf(e)
 	host, port := config.Get("upstream_host").Text(), config.Get("upstream_port").Text()
 	if share <= 0 || !ok || host == "" && port == "" {
-		e.Remark(draft.Remark{Source: im.source, Why: "see split"})
-		config.Done()
+		e.Note(im.source, "see split")
 		return
 	}
 	scheme, rest, _ := strings.Cut(next.Upstreams[0].URL, "://")
@@ -256,13 +218,11 @@ func canary(im *importer, config draft.Value, e *element) {
 	if path != "" {
 		path = "/" + path
 	}
-	var remarks []draft.Remark
-	next.Upstreams, remarks = im.targets(scheme, cmp.Or(host, name), cmp.Or(port, standard),
+	remarks := im.targets(scheme, cmp.Or(host, name), cmp.Or(port, standard),
 		cmp.Or(config.Get("upstream_uri").Text(), path), &next)
 	if next.Host != "" {
 		next.Host = cmp.Or(host, name)
 	}
 	e.Value.Split = append(e.Value.Split, conf.Split{Service: im.draft.Service(e.Value.Service+"-canary", next,
 		remarks...), Weight: conf.Percent(float64(min(share, 100)) / 100)})
-	config.Done()
 }

@@ -2,7 +2,6 @@ package nginx
 
 import (
 	"net/netip"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -15,7 +14,7 @@ import (
 // access carries over who may use a location, and those that the request has passed.
 func (im *importer) access(r *request, e *element) {
 	e.Value.IP = r.route.IP
-	for _, s := range append(slices.Clip(r.passed), r.scope) {
+	for _, s := range r.scopes() {
 		rules := im.accessRules(s, e)
 		// With satisfy any, one of the checks is enough.
 		enough := s.value(im, "satisfy") == "any" && len(rules) > 0
@@ -32,7 +31,7 @@ func (im *importer) access(r *request, e *element) {
 			}
 		}
 		if enough && closed {
-			e.Remark(im.lose(s.one("satisfy"), "the credential is required from every address")...)
+			im.lose(e, s.one("satisfy"), "the credential is required from every address")
 			continue
 		}
 		draft.Restrict(&e.Value, rules)
@@ -57,7 +56,7 @@ func (im *importer) accessRules(s *scope, e *element) (rules []draft.AccessRule)
 				draft.Close(e, source(d), "this is not a network")
 				continue
 			case err != nil:
-				e.Remark(im.lose(d, "this is not a network")...)
+				im.lose(e, d, "this is not a network")
 				continue
 			}
 			networks = []netip.Prefix{p.Prefix}
@@ -91,7 +90,7 @@ func guards(s *scope) (found crossplane.Directives) {
 func (im *importer) limits(r *request, e *element) {
 	var all crossplane.Directives
 	for _, name := range []string{"limit_req", "limit_conn"} {
-		for _, s := range append(slices.Clip(r.passed), r.scope) {
+		for _, s := range r.scopes() {
 			if found := s.all(name); len(found) > 0 {
 				if all = append(all, found...); s.value(im, name+"_dry_run") == "on" {
 					all = all[:len(all)-len(found)]
@@ -108,7 +107,7 @@ func (im *importer) limits(r *request, e *element) {
 		}
 		zone := im.zones[name]
 		if zone == nil || len(zone.Args) == 0 {
-			e.Remark(im.lose(d, "there is no zone of this name")...)
+			im.lose(e, d, "there is no zone of this name")
 			continue
 		}
 		by, exact := im.counted(zone.Args[0])
@@ -121,23 +120,19 @@ func (im *importer) limits(r *request, e *element) {
 			}
 		} else if ok {
 			rate, err := conf.ParseRate(strings.ReplaceAll(option(zone.Args, "rate"), "r/", "/"))
-			before := e.Value.Limit // of limit_conn
-			if ok = err == nil && (before == nil || before.Burst == nil && before.By == by); ok {
-				size, _ := strconv.ParseInt(option(d.Args, "burst"), 10, 32) // 0: none
-				e.Value.Limit = draft.Burst(rate, size+1, by)
-				if before != nil {
-					e.Value.Limit.Concurrent = before.Concurrent
-				}
+			size, _ := strconv.ParseInt(option(d.Args, "burst"), 10, 32) // 0: none
+			l, fits := draft.Burst(e.Value.Limit, rate, size+1, by)
+			if ok = fits && err == nil; ok {
+				e.Value.Limit = l
 			}
 		}
 		if !ok {
-			e.Remark(im.lose(d, "a route has one limit, by address, tenant, subject or for all callers; this is "+
-				"another one")...)
+			im.lose(e, d, "a route has one limit, by address, tenant, subject or for all callers; this is "+
+				"another one")
 			continue
 		}
 		if !exact {
-			e.Remark(draft.Remark{Source: source(d),
-				Why: "all callers have this limit, also those that " + zone.Args[0] + " exempts", Protects: true})
+			e.Warn(source(d), "all callers have this limit, also those that "+zone.Args[0]+" exempts")
 		}
 		im.use(d, zone)
 		e.Counter = strings.TrimPrefix(e.Counter+" and "+name, " and ")

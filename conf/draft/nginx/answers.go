@@ -15,8 +15,11 @@ import (
 	"sluice/conf/draft"
 )
 
-// notFound is the answer where nginx looked for a file. Without it, another route could match the requests.
-func notFound() *conf.Respond { return &conf.Respond{Status: 404} }
+// respond returns the route of a request that gets a status and nothing else. Without one for 404, another route could
+// match the requests.
+func (im *importer) respond(r request, status int) []*element {
+	return []*element{im.finish(r, &element{Value: conf.Route{Respond: &conf.Respond{Status: status}}})}
+}
 
 // statusOf returns the status of a return, or 0 for another directive.
 func statusOf(d *crossplane.Directive) int {
@@ -89,10 +92,7 @@ func (im *importer) errorPages(s *server) {
 		}
 		for _, code := range d.Args[:len(d.Args)-1] {
 			if n, err := strconv.Atoi(code); err == nil && n >= 400 && n <= 599 {
-				if im.draft.Settings.ErrorPage == nil {
-					im.draft.Settings.ErrorPage = map[string]string{}
-				}
-				im.draft.Settings.ErrorPage[code] = cmp.Or(im.draft.Settings.ErrorPage[code], file)
+				draft.Put(&im.draft.Settings.ErrorPage, code, cmp.Or(im.draft.Settings.ErrorPage[code], file))
 			}
 		}
 		im.use(d)
@@ -116,10 +116,7 @@ func (im *importer) answerHeaders(s *scope, r *conf.Respond) {
 			r.Type = d.Args[1]
 		case name == "content-type" || name == "content-length":
 		default:
-			if r.Headers == nil {
-				r.Headers = map[string]string{}
-			}
-			r.Headers[d.Args[0]] = d.Args[1]
+			draft.Put(&r.Headers, d.Args[0], d.Args[1])
 		}
 	}
 }
@@ -148,7 +145,7 @@ func (im *importer) redirect(r request, d *crossplane.Directive, status int, tar
 	e := &element{Value: conf.Route{Redirect: &conf.Redirect{To: to, Status: strconv.Itoa(status)}}}
 	if !ok {
 		e.Incomplete = true
-		e.Remark(draft.Remark{Source: source(d), Why: "sluice has no such variable; see redirect"})
+		e.Note(source(d), "sluice has no such variable; see redirect")
 	}
 	same := to
 	if constant(r.original()) {

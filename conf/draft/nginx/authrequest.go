@@ -16,7 +16,7 @@ import (
 // authRequest carries over the service that decides about a request. What it cannot carry over stays a guard, which
 // closes the route.
 func (im *importer) authRequest(r *request, e *element) {
-	for _, s := range slices.Backward(append(slices.Clip(r.passed), r.scope)) {
+	for _, s := range slices.Backward(r.scopes()) {
 		d := s.one("auth_request")
 		if d == nil || len(d.Args) != 1 || im.resolve(r, d.Args[0]) == "off" {
 			continue
@@ -174,7 +174,7 @@ func (im *importer) answerVariables(r *request, s *scope, a *conf.Authorizer) (w
 		case slices.ContainsFunc(headers, func(d *crossplane.Directive) bool { return draft.Identity(d.Args[0]) }):
 			return "sluice writes the headers that name the caller itself, and takes them from no authorizer"
 		case headers != nil:
-			draft.CopyHeader(a, textproto.CanonicalMIMEHeaderKey(strings.ReplaceAll(field, "_", "-")))
+			draft.CopyHeader(a, headerName(field))
 			r.variables = with(r.variables, name, "${http_"+field+"}")
 		}
 	}
@@ -227,7 +227,7 @@ func (im *importer) signIn(r *request, s *scope, a *conf.Authorizer, e *element)
 			a.SignIn = to
 		case strings.HasPrefix(to, "/oauth2/") && !strings.Contains(to, "?"): // as the manual of oauth2-proxy has it
 			a.SignIn = to + "?rd={uri}"
-			e.Remark(draft.Remark{Source: source(d), Why: "clients are redirected to this page"})
+			e.Note(source(d), "clients are redirected to this page")
 		default:
 			return
 		}

@@ -3,7 +3,6 @@ package nginx
 import (
 	"cmp"
 	"net/netip"
-	"net/textproto"
 	"regexp"
 	"slices"
 	"strings"
@@ -95,7 +94,7 @@ func (im *importer) test(r request, c condition) (v division, ok bool) {
 	case text == "$request_method":
 		return c.byMethod(r)
 	case isHeader && variable.FindString(text) == text:
-		return c.byHeader(r, textproto.CanonicalMIMEHeaderKey(strings.ReplaceAll(name, "_", "-")))
+		return c.byHeader(r, headerName(name))
 	case text != r.path && (text != "$request_uri" || r.path != r.original()):
 	case c.operator == "=" && !strings.Contains(c.value, "?"):
 		return r.matching("^" + regexp.QuoteMeta(c.value) + "$")
@@ -364,7 +363,7 @@ func (im *importer) byKey(r request, c condition) (_ request, ok bool) {
 // which every operator can read.
 func keyHeader(d *crossplane.Directive) string {
 	if name, ok := strings.CutPrefix(d.Args[0], "$http_"); ok && draft.Secret(name) {
-		return textproto.CanonicalMIMEHeaderKey(strings.ReplaceAll(name, "_", "-"))
+		return headerName(name)
 	}
 	return ""
 }

@@ -20,7 +20,7 @@ func (im *importer) content(r request) []*element {
 		if r.scope == r.at.scope && r.at.block != r.server.block {
 			im.hidden = append(im.hidden, r.at.block)
 		}
-		return []*element{im.finish(r, &element{Value: conf.Route{Respond: &conf.Respond{Status: 403}}})}
+		return im.respond(r, 403)
 	}
 	to := pass(r.scope)
 	if routes := im.withoutFile(r, to != nil); routes != nil {
@@ -29,7 +29,7 @@ func (im *importer) content(r request) []*element {
 	if to == nil {
 		return []*element{im.unserved(r)}
 	}
-	if im.splits(&r, to.Args[0]) {
+	if len(im.targets(&r, to.Args[0])) > 1 { // a split
 		return []*element{im.serve(r, to)}
 	}
 	return im.eachCase(r, to.Args[0], func(r request) []*element { return []*element{im.serve(r, to)} })
@@ -64,7 +64,7 @@ func (im *importer) withoutFile(r request, proxies bool) []*element {
 	}
 	im.active[d]++
 	defer func() { im.active[d]-- }()
-	r.passed = append(slices.Clip(r.passed), r.scope)
+	r.passed = r.scopes()
 	routes := im.jump(r.note(d, "sluice serves no files, so the requests for them take this way, too"), d, target)
 	if !slices.ContainsFunc(routes, func(e *element) bool { return e.Value.Service != "" || e.Value.Redirect != nil }) {
 		return nil
@@ -97,7 +97,7 @@ func handler(s *scope) *crossplane.Directive {
 
 // unserved returns the answer for a location without a service. Without this route, another one could answer.
 func (im *importer) unserved(r request) *element {
-	e := &element{Value: conf.Route{Respond: notFound()}, Absent: true}
+	e := &element{Value: conf.Route{Respond: &conf.Respond{Status: 404}}, Absent: true}
 	if r.at.block == r.server.block {
 		return im.finish(r, e)
 	}
@@ -131,9 +131,7 @@ func (im *importer) serve(r request, to *crossplane.Directive) *element {
 	im.limits(&r, e)
 	im.responses(&r, e)
 	for s := r.scope; s.kind != "server" && s.around != nil; s = s.around {
-		e.Remark(im.left(s.block, func(name string) bool {
-			return unneeded(name) || scripted(name) || name == to.Directive
-		})...)
+		im.left(e, s.block, func(name string) bool { return unneeded(name) || scripted(name) || name == to.Directive })
 	}
 	return im.finish(r, e)
 }

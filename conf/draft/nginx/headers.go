@@ -81,7 +81,7 @@ func (im *importer) requestHeaders(r *request, e *element) {
 			text = ""
 			if draft.SentByGateway(name) {
 				if im.use(d); !draft.Framing(name) && !strings.EqualFold(name, "X-Request-ID") {
-					e.Remark(im.lose(d, "the service gets what sluice finds; see listeners[].trusted_proxies")...)
+					im.lose(e, d, "the service gets what sluice finds; see listeners[].trusted_proxies")
 				}
 				continue
 			}
@@ -89,18 +89,12 @@ func (im *importer) requestHeaders(r *request, e *element) {
 			if strings.Contains(d.Args[1], "$ssl_client") {
 				why = "the service gets the certificate in Client-Cert"
 			}
-			e.Remark(im.lose(d, "%s", why)...)
+			im.lose(e, d, why)
 		}
-		im.use(d)
-		if why := draft.SetRequest(&e.Value, name, text); why != "" {
-			e.Remark(im.lose(d, "%s", why)...)
-		}
+		im.carry(e, d, draft.SetRequest(&e.Value, name, text))
 	}
 	if method := within.value(im, "proxy_method"); method != "" && !strings.Contains(method, "$") {
-		if e.Value.Request == nil {
-			e.Value.Request = new(conf.RequestChanges)
-		}
-		e.Value.Request.Method = strings.ToUpper(method)
+		draft.Ensure(&e.Value.Request).Method = strings.ToUpper(method)
 	}
 }
 
@@ -123,17 +117,12 @@ func (im *importer) responses(r *request, e *element) {
 			!slices.Contains(d.Args, "always") {
 			why = cmp.Or(why, cachedErrors)
 		}
-		if why != "" {
-			e.Remark(im.lose(d, "%s", why)...)
-		}
-		im.use(d)
+		im.carry(e, d, why)
 	}
 	for _, name := range []string{"proxy_hide_header", "grpc_hide_header", "more_clear_headers"} {
 		for _, d := range s.all(name) {
 			for _, header := range d.Args {
-				if why := draft.SetResponse(&e.Value, header, ""); why != "" {
-					e.Remark(im.lose(d, "%s", why)...)
-				}
+				im.carry(e, d, draft.SetResponse(&e.Value, header, ""))
 			}
 			im.use(d)
 		}
@@ -176,9 +165,7 @@ func (im *importer) moreHeaders(r *request, e *element) {
 			if text, ok := im.template(r, strings.TrimSpace(value)); ok {
 				why = draft.SetResponse(&e.Value, strings.TrimSpace(name), text)
 			}
-			if why != "" {
-				e.Remark(im.lose(d, "%s", why)...)
-			}
+			im.carry(e, d, why)
 		}
 		im.use(d)
 	}
@@ -203,10 +190,10 @@ func (im *importer) expires(s *scope, e *element) {
 	case ok || d.Args[0] == "0":
 		value = "max-age=" + strconv.Itoa(int(wait.Std().Seconds()))
 		if wait > 0 {
-			e.Remark(im.lose(d, cachedErrors)...)
+			im.lose(e, d, cachedErrors)
 		}
 	default:
-		e.Remark(im.lose(d, "write response.headers: {set: {Cache-Control: …}}")...)
+		im.lose(e, d, "write response.headers: {set: {Cache-Control: …}}")
 	}
 	if im.use(d); value != "" {
 		draft.SetResponse(&e.Value, "Cache-Control", value)
@@ -245,19 +232,12 @@ func (im *importer) cors(r *request, e *element) {
 		Methods: strings.Split(value("allow-methods"), ","), Headers: strings.Split(value("allow-headers"), ","),
 		Expose: strings.Split(value("expose-headers"), ","), Credentials: value("allow-credentials") == "true",
 	}
-	if seconds, ok := duration(value("max-age")); ok {
-		c.MaxAge = seconds
-	}
+	c.MaxAge, _ = duration(value("max-age"))
 	c.Origins = im.origins(value("allow-origin"))
-	cors, remarks := draft.CORS(c)
-	origin := found["allow-origin"]
-	if cors == nil {
-		remarks = append(remarks, "name the origins in cors")
+	origin := source(found["allow-origin"])
+	if e.Value.CORS = draft.CORS(e, origin, c); e.Value.CORS == nil {
+		e.Note(origin, "name the origins in cors")
 	}
-	for _, why := range remarks {
-		e.Remark(draft.Remark{Source: source(origin), Why: why})
-	}
-	e.Value.CORS = cors
 	for _, d := range found {
 		im.use(d)
 	}

@@ -26,44 +26,42 @@ func (im *importer) routes(servers []*server, config crossplane.Directives) {
 		im.prepare(s)
 		hosts = append(hosts, s.hosts...)
 	}
+	secure, plain := newTable(servers, true), newTable(servers, false)
 	for _, s := range servers {
-		inherit(servers, s)
+		inherit(s, plain, secure)
 	}
 	hosts = append(hosts, mentionedHosts(config)...)
-	slices.SortStableFunc(hosts, func(a, b string) int { return cmp.Compare(precision(a), precision(b)) })
+	slices.SortStableFunc(hosts, func(a, b string) int { return conf.HostPrecision(a) - conf.HostPrecision(b) })
 	var sites []site
+	routes := map[string][]*element{} // of the sites
 	seen := map[string]bool{}
 	for _, host := range hosts {
 		if seen[host] {
 			continue
 		}
 		seen[host] = true
-		own := im.site(servers, host)
-		if !slices.ContainsFunc(around(sites, host), func(s site) bool {
-			return draft.SameRoutes(s.routes, own.routes)
-		}) {
-			sites = append(sites, own)
+		own := im.site(secure, plain, host)
+		if around, ok := lookUp(routes, host); !ok || !draft.SameRoutes(around, own.routes) {
+			sites, routes[host] = append(sites, own), own.routes
 		}
 	}
-	slices.SortStableFunc(sites, func(a, b site) int {
-		return slices.Index(servers, a.server) - slices.Index(servers, b.server)
-	})
+	slices.SortStableFunc(sites, func(a, b site) int { return a.server.index - b.server.index })
 	for _, s := range sites {
 		im.add(s)
 	}
 	for _, s := range servers {
-		im.draft.Remarks = append(im.draft.Remarks, s.remarks...)
+		im.draft.Remark(s.remarks...)
 	}
 }
 
 // inherit closes the default server where it gets the requests of s, whose names sluice cannot write, and passes them
 // to a service that s protects.
-func inherit(servers []*server, s *server) {
+func inherit(s *server, tables ...table) {
 	if !s.unnamed || !protects(s.block) {
 		return
 	}
-	for _, secure := range []bool{false, true} {
-		other, _ := serverFor(servers, "", secure)
+	for _, t := range tables {
+		other, _ := t.find("")
 		if other != nil && other != s && slices.ContainsFunc(services(s.block), func(to string) bool {
 			return slices.Contains(services(other.block), to)
 		}) {
@@ -84,62 +82,63 @@ func services(d *crossplane.Directive) (all []string) {
 	return all
 }
 
-// precision orders hosts as nginx and sluice do: the greater one counts.
-func precision(host string) int {
-	if host != "" && host[0] != '*' {
-		return 1 << 20
+// lookUp returns the value of the most precise pattern that has a host.
+func lookUp[T any](byPattern map[string]T, host string) (value T, ok bool) {
+	value, ok = byPattern[host]
+	for i := 0; i < len(host) && !ok; i++ {
+		value, ok = byPattern["*"+host[i:]]
 	}
-	return len(host)
-}
-
-// around returns the site that has a host if that has none of its own, or nothing. sites are in the order of precision.
-func around(sites []site, host string) []site {
-	for i, s := range slices.Backward(sites) {
-		if s.host == "" || s.host[0] == '*' && strings.HasSuffix(host, s.host[1:]) {
-			return sites[i : i+1]
-		}
+	if !ok {
+		value, ok = byPattern[""]
 	}
-	return nil
+	return value, ok
 }
 
 // site returns the routes of a host, from the server that has it with TLS and the one that has it without.
-func (im *importer) site(servers []*server, host string) site {
-	secure, secureNamed := serverFor(servers, host, true)
-	plain, plainNamed := serverFor(servers, host, false)
-	withTLS, without := im.routesOf(secure, host, "https"), im.routesOf(plain, host, "http")
-	upgrades := slices.ContainsFunc(without, func(e *element) bool { return e.Value.HTTPSOnly })
-	serves := slices.ContainsFunc(without, func(e *element) bool { return e.Value.Service != "" })
+func (im *importer) site(withTLS, without table, host string) site {
+	secure, secureNamed := withTLS.find(host)
+	plain, plainNamed := without.find(host)
+	https, http := im.routesOf(secure, host, "https"), im.routesOf(plain, host, "http")
+	upgrades := slices.ContainsFunc(http, func(e *element) bool { return e.Value.HTTPSOnly })
+	serves := slices.ContainsFunc(http, func(e *element) bool { return e.Value.Service != "" })
 	switch {
 	case secure == nil, !secureNamed && !upgrades && (plainNamed || serves && len(secure.hosts) > 0 && secure != plain):
-		return site{host, plain, im.draft.Schemes(nil, without)}
+		return site{host, plain, im.draft.Schemes(nil, http)}
 	case secureNamed && !plainNamed && secure != plain && !upgrades:
-		without = nil // another site answers them
+		http = nil // another site answers them
 	}
-	return site{host, secure, im.draft.Schemes(withTLS, without)}
+	return site{host, secure, im.draft.Schemes(https, http)}
 }
 
-// serverFor returns the server that nginx takes for a host, with or without TLS, or nil. named is false when that is
-// the default one.
-func serverFor(servers []*server, host string, secure bool) (found *server, named bool) {
-	var first, marked *server
-	best := 0
+// table has the servers that listen with TLS, or those that listen without.
+type table struct {
+	named     map[string]*server // the first one with each pattern
+	otherwise *server
+}
+
+func newTable(servers []*server, secure bool) table {
+	t := table{named: map[string]*server{}}
+	var first *server
 	for _, s := range servers {
 		if s.port(secure) == "" {
 			continue
 		}
 		first = cmp.Or(first, s)
 		if slices.ContainsFunc(s.sockets, func(sock socket) bool { return sock.tls == secure && sock.first }) {
-			marked = cmp.Or(marked, s)
+			t.otherwise = cmp.Or(t.otherwise, s)
 		}
 		for _, name := range s.hosts {
-			below, wildcard := strings.CutPrefix(name, "*")
-			has := name == host || name == "" || wildcard && strings.HasSuffix(host, below)
-			if has && precision(name)+1 > best {
-				found, best = s, precision(name)+1
-			}
+			t.named[name] = cmp.Or(t.named[name], s)
 		}
 	}
-	return cmp.Or(found, marked, first), found != nil
+	t.otherwise = cmp.Or(t.otherwise, first)
+	return t
+}
+
+// find returns the server that nginx takes for a host, or nil. named is false when that is the default one.
+func (t table) find(host string) (s *server, named bool) {
+	s, named = lookUp(t.named, host)
+	return cmp.Or(s, t.otherwise), named
 }
 
 // routesOf returns the routes of a server, which may be nil, for a host and a scheme.
@@ -179,12 +178,12 @@ func (im *importer) add(s site) {
 		own = append(own, &one)
 	}
 	own, remarks := draft.Arrange(own)
-	im.draft.Remarks = append(im.draft.Remarks, remarks...)
+	im.draft.Remark(remarks...)
 	own = slices.DeleteFunc(own, func(e *element) bool {
 		nothing := s.host == "" && e.Absent && e.Value.Path == "/*" && len(e.Remarks) == 0 &&
 			len(e.Value.Methods)+len(e.Value.Headers) == 0
 		if e.Vague && e.Value.Service == "" || e.Vague && im.shown[e.From] {
-			im.draft.Remarks = append(im.draft.Remarks, e.Remarks...)
+			im.draft.Remark(e.Remarks...)
 			return true
 		}
 		im.shown[e.From] = true
@@ -242,7 +241,7 @@ func (im *importer) prepare(s *server) {
 
 // mentionedHosts returns the hosts that ifs and maps tell from others.
 func mentionedHosts(block crossplane.Directives) (hosts []string) {
-	for _, d := range block {
+	for _, d := range flat(block) {
 		var conditions []condition
 		switch {
 		case d.Directive == "if":
@@ -260,7 +259,6 @@ func mentionedHosts(block crossplane.Directives) (hosts []string) {
 				hosts = append(hosts, c.value)
 			}
 		}
-		hosts = append(hosts, mentionedHosts(d.Block)...)
 	}
 	return hosts
 }

@@ -12,8 +12,8 @@ import (
 	"sluice/conf/draft"
 )
 
-// listeners makes the listeners of the servers.
-func (im *importer) listeners(servers []*server) {
+// listeners makes the listeners of the servers. scheme is a directive that reads X-Forwarded-Proto, or nil.
+func (im *importer) listeners(servers []*server, scheme *crossplane.Directive) {
 	type listener struct {
 		hosts []string
 		conf.Listener
@@ -43,7 +43,7 @@ func (im *importer) listeners(servers []*server) {
 		trusting := max(slices.IndexFunc(l.servers, func(s *server) bool {
 			return s.scope.one("set_real_ip_from") != nil
 		}), 0)
-		remarks := im.trusted(l.servers[trusting].scope, &l.Listener)
+		remarks := im.trusted(l.servers[trusting].scope, scheme, &l.Listener)
 		if l.TLS != nil && slices.ContainsFunc(l.TLS.Certificates, func(c conf.Certificate) bool {
 			return strings.Contains(c.Cert, "letsencrypt/")
 		}) {
@@ -98,7 +98,7 @@ func (im *importer) certificates(srv *server, t *conf.TLS) *conf.TLS {
 }
 
 // trusted carries over from which load balancers the address of the client is taken.
-func (im *importer) trusted(s *scope, l *conf.Listener) []draft.Remark {
+func (im *importer) trusted(s *scope, scheme *crossplane.Directive, l *conf.Listener) []draft.Remark {
 	for _, d := range s.all("set_real_ip_from") {
 		if len(d.Args) == 1 {
 			if p, err := conf.ParsePrefix(d.Args[0]); err == nil {
@@ -107,11 +107,6 @@ func (im *importer) trusted(s *scope, l *conf.Listener) []draft.Remark {
 			}
 		}
 	}
-	top := s
-	for top.around != nil {
-		top = top.around
-	}
-	scheme := mention(top.block, "$http_x_forwarded_proto")
 	if len(l.TrustedProxies) == 0 {
 		if scheme == nil {
 			return nil
@@ -141,12 +136,9 @@ var addressHeaders = []string{"X-Forwarded-For", "X-Real-IP", "X-Client-IP", "Tr
 
 // mention returns the first directive that has a variable in its arguments, or nil.
 func mention(block crossplane.Directives, variable string) *crossplane.Directive {
-	for _, d := range block {
+	for _, d := range flat(block) {
 		if slices.ContainsFunc(d.Args, func(arg string) bool { return strings.Contains(arg, variable) }) {
 			return d
-		}
-		if inner := mention(d.Block, variable); inner != nil {
-			return inner
 		}
 	}
 	return nil

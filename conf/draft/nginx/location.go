@@ -8,7 +8,6 @@ import (
 
 	crossplane "github.com/nginxinc/nginx-go-crossplane"
 
-	"sluice/conf"
 	"sluice/conf/draft"
 )
 
@@ -181,7 +180,7 @@ func (l *location) protects() bool { return slices.ContainsFunc(l.block.Block, p
 // locate returns the routes of a request for which nginx looks for a location.
 func (im *importer) locate(r request) (routes []*element) {
 	if r.jumps++; r.jumps > maxJumps {
-		return []*element{im.finish(r, &element{Value: conf.Route{Respond: &conf.Respond{Status: 500}}})}
+		return im.respond(r, 500)
 	}
 	if constant(r.path) {
 		return im.enter(r, find(r.server.locations, r.path))
@@ -245,7 +244,7 @@ func (im *importer) vaguely(r request, l *location) []*element {
 	if l.hidesFiles() {
 		im.useAll(l.block)
 		remark := draft.Remark{Source: source(l.block), Why: why + "; let the services refuse them", Protects: true}
-		im.draft.Remarks = append(im.draft.Remarks, remark)
+		im.draft.Remark(remark)
 		return nil
 	}
 	routes := slices.DeleteFunc(im.enter(r, l), func(e *element) bool { return e.Absent })
@@ -254,7 +253,7 @@ func (im *importer) vaguely(r request, l *location) []*element {
 		e.Remarks = []draft.Remark{{Source: e.From, Why: why + "; write a path such as /files/*"}}
 	}
 	if len(routes) == 0 {
-		im.loseAll(l.block, why)
+		im.lose(im.draft, l.block, why)
 	}
 	return routes
 }
@@ -313,7 +312,7 @@ func (im *importer) enter(r request, l *location) []*element {
 		im.use(internal)
 		r.fit.Narrower = r.fit.Narrower && !asked(r.server, l, r.server.block.Block) // no service has such paths
 		im.hidden = append(im.hidden, l.block)
-		return []*element{im.finish(r, &element{Value: conf.Route{Respond: notFound()}})}
+		return im.respond(r, 404)
 	}
 	defer im.passOver(l.block.Block)
 	except := l.scope.own("limit_except")
@@ -342,6 +341,5 @@ func (im *importer) jump(r request, d *crossplane.Directive, target string) []*e
 			return im.enter(r, &location{block: block, scope: r.server.scope.inner(block)})
 		}
 	}
-	return []*element{im.finish(r.note(d, "there is no such location"),
-		&element{Value: conf.Route{Respond: notFound()}})}
+	return im.respond(r.note(d, "there is no such location"), 404)
 }

@@ -82,7 +82,7 @@ func Convert(directives crossplane.Directives, folder, port string) (*draft.Draf
 	if err != nil {
 		return nil, err
 	}
-	im.listeners(kept)
+	im.listeners(kept, mention(directives, "$http_x_forwarded_proto"))
 	im.routes(kept, directives)
 	for _, d := range im.hidden {
 		im.useAll(d)
@@ -95,11 +95,15 @@ func Convert(directives crossplane.Directives, folder, port string) (*draft.Draf
 // included.
 func (im *importer) collect(s *scope) {
 	var loose crossplane.Directives // locations without a server
+	// Each setting of each route is looked up in this scope, so it is without what there may be thousands of.
+	around := &scope{s.around, slices.DeleteFunc(slices.Clone(s.block), func(d *crossplane.Directive) bool {
+		return slices.Contains([]string{"server", "upstream", "limit_req_zone", "limit_conn_zone"}, d.Directive)
+	}), s.kind}
 	for _, d := range s.block {
 		switch d.Directive {
 		case "http":
 			im.use(d)
-			im.collect(s.inner(d))
+			im.collect(around.inner(d))
 		case "upstream":
 			if len(d.Args) == 1 {
 				im.upstreams[d.Args[0]] = d
@@ -114,11 +118,11 @@ func (im *importer) collect(s *scope) {
 				im.zones[name] = d
 			}
 		case "server":
-			im.servers = append(im.servers, newServer(im, d, s.inner(d)))
+			im.servers = append(im.servers, newServer(im, d, around.inner(d)))
 		case "location":
 			loose = append(loose, d)
 		case "stream", "mail":
-			im.loseAll(d, "sluice forwards HTTP only")
+			im.lose(im.draft, d, "sluice forwards HTTP only")
 		}
 	}
 	if len(loose) > 0 {
@@ -138,21 +142,23 @@ func (im *importer) use(directives ...*crossplane.Directive) {
 
 // useAll marks a directive and everything in it.
 func (im *importer) useAll(d *crossplane.Directive) {
-	im.use(d)
-	for _, inner := range d.Block {
-		im.useAll(inner)
-	}
+	im.use(append(flat(d.Block), d)...)
 }
 
-// lose returns the remark that d is not carried over.
-func (im *importer) lose(d *crossplane.Directive, why string, args ...any) []draft.Remark {
+// remarker is a route, or the draft for what belongs to none.
+type remarker interface{ Remark(...draft.Remark) }
+
+// lose says that d is not carried over.
+func (im *importer) lose(to remarker, d *crossplane.Directive, why string) {
 	im.useAll(d)
-	return []draft.Remark{{Source: source(d), Why: fmt.Sprintf(why, args...), Protects: limits(d)}}
+	to.Remark(draft.Remark{Source: source(d), Why: why, Protects: limits(d)})
 }
 
-// loseAll is lose for a directive that belongs to no element.
-func (im *importer) loseAll(d *crossplane.Directive, why string, args ...any) {
-	im.draft.Remarks = append(im.draft.Remarks, im.lose(d, why, args...)...)
+// carry marks d as carried over, unless why says what is lost.
+func (im *importer) carry(e *element, d *crossplane.Directive, why string) {
+	if im.use(d); why != "" {
+		im.lose(e, d, why)
+	}
 }
 
 func source(d *crossplane.Directive) draft.Source {
@@ -167,15 +173,14 @@ func source(d *crossplane.Directive) draft.Source {
 	return draft.Source{File: d.File, Line: d.Line, Text: text}
 }
 
-// left returns remarks about the directives of a block that are not carried over. Those in other blocks, and those that
+// left says which directives of a block are not carried over. Those in other blocks, and those that
 // are not needed, are left for later.
-func (im *importer) left(block crossplane.Directives, unneeded func(name string) bool) (remarks []draft.Remark) {
+func (im *importer) left(to remarker, block crossplane.Directives, unneeded func(name string) bool) {
 	for _, d := range block {
 		if d.Directive != "location" && !im.done[originOf(d)] && !unneeded(d.Directive) && !guard(d) {
-			remarks = append(remarks, im.lose(d, "%s", cmp.Or(reasons[d.Directive], "sluice has nothing like it"))...)
+			im.lose(to, d, cmp.Or(reasons[d.Directive], "sluice has nothing like it"))
 		}
 	}
-	return remarks
 }
 
 // leftovers lists every directive that is neither carried over nor in a remark.
@@ -185,69 +190,17 @@ func (im *importer) leftovers(block crossplane.Directives) {
 		case im.done[originOf(d)]:
 			im.leftovers(d.Block)
 		case d.Directive == "include":
-			im.draft.Remarks = append(im.draft.Remarks, draft.Remark{Source: source(d), Why: missing, Protects: true})
+			im.draft.Remark(draft.Remark{Source: source(d), Why: missing, Protects: true})
 		case d.Directive == "location":
-			im.loseAll(d, "no request comes here")
+			im.lose(im.draft, d, "no request comes here")
 		case guard(d) || d.Directive == "allow" || d.Directive == "deny" || limits(d): // no route with a service has it
 		case unused(d.Directive):
 			im.useAll(d)
 			im.draft.Unneeded = append(im.draft.Unneeded, draft.Source{File: d.File, Line: d.Line, Text: d.Directive})
 		default:
-			im.draft.Remarks = append(im.draft.Remarks, im.left(crossplane.Directives{d}, unused)...)
+			im.left(im.draft, crossplane.Directives{d}, unused)
 		}
 	}
-}
-
-// scope is a block with the blocks around it.
-type scope struct {
-	around *scope
-	block  crossplane.Directives
-	kind   string // the directive that has the block
-}
-
-func (s *scope) inner(d *crossplane.Directive) *scope { return &scope{s, d.Block, d.Directive} }
-
-// all returns the directives of a name that hold in s. As in nginx, a block that has some does not inherit others.
-func (s *scope) all(names ...string) (found crossplane.Directives) {
-	for ; s != nil; s = s.around {
-		for _, d := range s.block {
-			if slices.Contains(names, d.Directive) {
-				found = append(found, d)
-			}
-		}
-		if len(found) > 0 {
-			return found
-		}
-	}
-	return nil
-}
-
-// one returns the directive of a name that holds in s, or nil.
-func (s *scope) one(name string) *crossplane.Directive {
-	if all := s.all(name); len(all) > 0 {
-		return all[len(all)-1]
-	}
-	return nil
-}
-
-// own returns the directives of a name in the block itself.
-func (s *scope) own(name string) (found crossplane.Directives) {
-	for _, d := range s.block {
-		if d.Directive == name {
-			found = append(found, d)
-		}
-	}
-	return found
-}
-
-// value returns the first argument of a directive that holds in s, or "".
-func (s *scope) value(im *importer, name string) string {
-	d := s.one(name)
-	if d == nil || len(d.Args) == 0 {
-		return ""
-	}
-	im.use(d)
-	return d.Args[0]
 }
 
 // file returns the name of a file for the new configuration, which may be in another folder than that of nginx.
@@ -303,11 +256,9 @@ func duration(text string) (conf.Duration, bool) {
 func size(text string) (conf.Size, bool) {
 	number := strings.TrimRight(text, "kKmMgG")
 	unit := strings.ToUpper(text[len(number):])
-	if unit == "" {
-		unit = "B"
-	} else {
-		unit += "iB"
+	if unit != "" {
+		unit += "i"
 	}
-	s, err := conf.ParseSize(number + unit)
+	s, err := conf.ParseSize(number + unit + "B")
 	return s, err == nil
 }

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"sort"
 	"strings"
 
 	crossplane "github.com/nginxinc/nginx-go-crossplane"
@@ -30,8 +29,11 @@ const maxDirectives = 1_000_000
 // parse returns the directives of the file and of those that it includes, and remarks about variables without a value.
 // An include remains where its file cannot be read.
 func parse(file string) (crossplane.Directives, []draft.Remark, error) {
-	absent := map[string]bool{} // patterns without a folder
-	payload, err := parseAll(file, func(pattern string) { absent[pattern] = true })
+	folder, absent := filepath.Dir(file), map[string]bool{} // patterns without a folder
+	payload, err := parseWith(file, crossplane.ParseOptions{
+		Open: func(path string) (io.ReadCloser, error) { return open(folder, path) },
+		Glob: func(pattern string) ([]string, error) { return glob(folder, pattern, absent) },
+	})
 	if err != nil {
 		return nil, nil, fmt.Errorf("read the configuration of nginx: %w", err)
 	}
@@ -44,7 +46,7 @@ func parse(file string) (crossplane.Directives, []draft.Remark, error) {
 	if len(payload.Config) == 0 {
 		return nil, nil, errors.New("there is nothing in " + file)
 	}
-	c := combiner{files: payload.Config, folder: filepath.Dir(file), absent: absent}
+	c := combiner{files: payload.Config, folder: folder, absent: absent}
 	all := c.combine(payload.Config[0].Parsed, file)
 	if c.count > maxDirectives {
 		return nil, nil, fmt.Errorf("%s has more than %d directives with the files that it includes", file,
@@ -52,7 +54,7 @@ func parse(file string) (crossplane.Directives, []draft.Remark, error) {
 	}
 	unescape(all)
 	variables := draft.NewVariables(file, environment)
-	substitute(all, all, variables)
+	substitute(flat(all), variables)
 	return all, variables.Remarks(file), nil
 }
 
@@ -66,15 +68,10 @@ func Snippet(text, file string, line int) (directives crossplane.Directives, err
 	if err != nil {
 		return nil, err
 	}
-	var place func(crossplane.Directives)
-	place = func(block crossplane.Directives) {
-		for _, d := range block {
-			d.Line += line
-			place(d.Block)
-		}
-	}
 	directives = new(combiner).combine(payload.Config[0].Parsed, file)
-	place(directives)
+	for _, d := range flat(directives) {
+		d.Line += line
+	}
 	unescape(directives)
 	return directives, nil
 }
@@ -127,55 +124,37 @@ var harmlessFiles = regexp.MustCompile(`(?:mime\.types|(?:fastcgi|uwsgi|scgi)_pa
 // environment matches a variable that envsubst replaces before nginx reads a template, as its image for Docker does.
 var environment = regexp.MustCompile(`\$\{(?<name>[A-Z][A-Z0-9_]+)\}|\$(?<name2>[A-Z][A-Z0-9_]+)\b`)
 
-// substitute replaces the variables of the environment in a block, but for those that the configuration sets.
-func substitute(block, config crossplane.Directives, variables *draft.Variables) {
-	for _, d := range block {
+// substitute replaces the variables of the environment in directives, but for those that one of them sets.
+func substitute(all crossplane.Directives, variables *draft.Variables) {
+	for _, d := range all {
 		for i, arg := range d.Args {
 			if v := environment.FindString(arg); v != "" && !strings.HasSuffix(d.Directive, "_block") &&
-				!defines(config, nameOf(v)) {
+				!slices.ContainsFunc(all, func(d *crossplane.Directive) bool { return defines(d, nameOf(v)) }) {
 				d.Args[i] = variables.Expand(arg)
 			}
 		}
-		substitute(d.Block, config, variables)
 	}
 }
 
-// defines reports whether a block gives a variable its value.
-func defines(block crossplane.Directives, name string) bool {
-	return slices.ContainsFunc(block, func(d *crossplane.Directive) bool {
-		switch {
-		case len(d.Args) == 0:
-		case strings.Contains(d.Directive, "set") && d.Args[0] == "$"+name, d.Block != nil && d.Directive != "if" &&
-			d.Args[len(d.Args)-1] == "$"+name,
-			strings.Contains(strings.Join(d.Args, " "), "<"+name+">"):
-			return true
-		}
-		return defines(d.Block, name)
-	})
+// defines reports whether a directive gives a variable its value.
+func defines(d *crossplane.Directive, name string) bool {
+	return len(d.Args) > 0 && (strings.Contains(d.Directive, "set") && d.Args[0] == "$"+name ||
+		d.Block != nil && d.Directive != "if" && d.Args[len(d.Args)-1] == "$"+name ||
+		strings.Contains(strings.Join(d.Args, " "), "<"+name+">"))
 }
 
 // escapes are those of nginx in arguments. The parser leaves them as they are, but for quotes.
 var escapes = strings.NewReplacer(`\\`, `\`, `\n`, "\n", `\r`, "\r", `\t`, "\t", `\"`, `"`, `\'`, "'")
 
 func unescape(block crossplane.Directives) {
-	for _, d := range block {
+	for _, d := range flat(block) {
 		if strings.HasSuffix(d.Directive, "_by_lua_block") {
 			continue // its argument is code
 		}
 		for i, arg := range d.Args {
 			d.Args[i] = escapes.Replace(arg)
 		}
-		unescape(d.Block)
 	}
-}
-
-// parseAll reads a file and those that it includes.
-func parseAll(file string, missing func(pattern string)) (*crossplane.Payload, error) {
-	folder := filepath.Dir(file)
-	return parseWith(file, crossplane.ParseOptions{
-		Open: func(path string) (io.ReadCloser, error) { return open(folder, path) },
-		Glob: func(pattern string) ([]string, error) { return glob(folder, pattern, missing) },
-	})
 }
 
 // parseWith runs the parser. It turns a panic of it, which has had some, into an error.
@@ -224,34 +203,27 @@ func depth(text []byte) (greatest int) {
 	return greatest
 }
 
-// glob returns the files that a pattern matches. missing is called when there is not even a folder for them.
-func glob(folder, pattern string, missing func(pattern string)) ([]string, error) {
+// glob returns the files that a pattern matches. absent gets it when there is not even a folder for them.
+func glob(folder, pattern string, absent map[string]bool) ([]string, error) {
 	found := false
 	for _, place := range places(folder, pattern) {
 		names, err := filepath.Glob(place)
 		if err != nil {
 			return nil, err
 		}
-		if names = regularFiles(names); len(names) > 0 {
-			sort.Strings(names)
+		names = slices.DeleteFunc(names, func(name string) bool {
+			info, err := os.Stat(name)
+			return err != nil || !info.Mode().IsRegular()
+		})
+		if len(names) > 0 {
+			slices.Sort(names)
 			return names, nil
 		}
 		above, _ := filepath.Glob(filepath.Dir(place)) // the pattern is valid
 		found = found || len(above) > 0
 	}
-	if !found {
-		missing(pattern)
-	}
+	absent[pattern] = !found
 	return nil, nil
-}
-
-func regularFiles(names []string) (files []string) {
-	for _, name := range names {
-		if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() {
-			files = append(files, name)
-		}
-	}
-	return files
 }
 
 // places returns where an included file may be. Names without a folder count from that of nginx.conf, which is above

@@ -2,6 +2,7 @@ package nginx
 
 import (
 	"maps"
+	"net/textproto"
 	"regexp"
 	"slices"
 	"strconv"
@@ -49,6 +50,11 @@ var variable = regexp.MustCompile(`\$(?:\{\w+\}|[0-9]|\w+)`)
 
 func nameOf(v string) string { return strings.Trim(v, "${}") }
 
+// headerName returns the name of the header that $http_NAME stands for.
+func headerName(name string) string {
+	return textproto.CanonicalMIMEHeaderKey(strings.ReplaceAll(name, "_", "-"))
+}
+
 // constant reports whether a resolved text is the same for all requests.
 func constant(text string) bool {
 	return !variable.MatchString(text) && !draft.PathPart.MatchString(text)
@@ -73,6 +79,9 @@ func (r request) doubt(d *crossplane.Directive, why string) request {
 	r.doubts = append(slices.Clip(r.doubts), draft.Remark{Source: source(d), Why: why})
 	return r
 }
+
+// scopes returns the scopes whose checks a request passes, in their order.
+func (r *request) scopes() []*scope { return append(slices.Clip(r.passed), r.scope) }
 
 // original returns the path that the client sent.
 func (r *request) original() string { return draft.PathTemplate(r.route.Path) }
@@ -233,7 +242,7 @@ var bare = regexp.MustCompile(`\$\{(\w+)\}([^\w$]|$)`)
 func (im *importer) finish(r request, e *element) *element {
 	e.Value.Path, e.Value.Methods, e.Value.Headers = r.route.Path, r.route.Methods, r.route.Headers
 	e.From, e.Fit, e.Matches = source(r.from), r.fit, r.matches
-	e.Remarks, e.Order = slices.Concat(r.remarks, e.Remarks), r.server.order(r.from)
+	e.Remarks, e.Order = slices.Concat(r.remarks, e.Remarks), r.server.order[r.from]
 	if e.Value.HTTPSOnly || e.Value.Respond != nil && e.Value.Respond.Status >= 400 {
 		if !e.Absent && !e.Value.HTTPSOnly && r.at != nil {
 			e.Remark(r.doubts...)

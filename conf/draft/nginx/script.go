@@ -73,11 +73,11 @@ func (im *importer) branch(r request, d *crossplane.Directive, rest crossplane.D
 	im.use(d)
 	c := parseCondition(d.Args)
 	if refusal(d.Block) != nil {
-		if guarded, ok := im.byCaller(r, c); ok {
-			im.useAll(d)
-			return im.run(guarded, rest)
+		guarded, ok := im.byCaller(r, c)
+		if !ok {
+			guarded, ok = im.byKey(r, c)
 		}
-		if guarded, ok := im.byKey(r, c); ok {
+		if ok {
 			im.useAll(d)
 			return im.run(guarded, rest)
 		}
@@ -177,9 +177,7 @@ func (im *importer) rewrite(r request, d *crossplane.Directive, rest crossplane.
 	v, ok := r.matching(d.Args[0])
 	flag := strings.Join(d.Args[2:], " ")
 	status := map[string]int{"permanent": 301, "redirect": 302}[flag]
-	if slices.ContainsFunc([]string{"http://", "https://", "$scheme"}, func(s string) bool {
-		return strings.HasPrefix(d.Args[1], s)
-	}) {
+	if begins(d.Args[1], "http://", "https://", "$scheme") {
 		status = cmp.Or(status, 302)
 	}
 	if !ok {

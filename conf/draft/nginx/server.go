@@ -16,6 +16,7 @@ import (
 type server struct {
 	block   *crossplane.Directive
 	scope   *scope
+	index   int // among all servers
 	names   []string
 	sockets []socket
 	hosts   []string // patterns for the names
@@ -23,27 +24,10 @@ type server struct {
 
 	locations []*location
 	entries   []entry
-	routes    map[string][]*element // by scheme, where they are the same for all hosts
-	ordered   map[*crossplane.Directive]int
-	doubts    []draft.Remark // about what may refuse any request
+	routes    map[string][]*element         // by scheme, where they are the same for all hosts
+	order     map[*crossplane.Directive]int // the place of a directive's routes: that in the files
+	doubts    []draft.Remark                // about what may refuse any request
 	remarks   []draft.Remark
-}
-
-// order returns the place of a directive's routes among those of the server: that of the files.
-func (s *server) order(from *crossplane.Directive) int {
-	if s.ordered == nil {
-		s.ordered = map[*crossplane.Directive]int{}
-		var number func(block crossplane.Directives)
-		number = func(block crossplane.Directives) {
-			for _, d := range block {
-				s.ordered[d] = len(s.ordered)
-				number(d.Block)
-			}
-		}
-		number(s.block.Block)
-		s.ordered[s.block] = len(s.ordered)
-	}
-	return s.ordered[from]
 }
 
 // port returns the first port on which the server listens with TLS, or without, or "".
@@ -62,7 +46,10 @@ type socket struct {
 }
 
 func newServer(im *importer, d *crossplane.Directive, s *scope) *server {
-	srv := &server{block: d, scope: s}
+	srv := &server{block: d, scope: s, index: len(im.servers), order: map[*crossplane.Directive]int{}}
+	for i, inner := range append(flat(d.Block), d) {
+		srv.order[inner] = i
+	}
 	for _, n := range s.own("server_name") {
 		im.use(n)
 		srv.names = append(srv.names, n.Args...)
@@ -76,12 +63,10 @@ func newServer(im *importer, d *crossplane.Directive, s *scope) *server {
 		} else if slices.Contains(l.Args, "quic") {
 			im.use(l) // clients fall back to the TCP port beside it
 		} else {
-			im.loseAll(l, "sluice listens on TCP ports only")
+			im.lose(im.draft, l, "sluice listens on TCP ports only")
 		}
 	}
-	if legacy != nil {
-		im.use(legacy)
-	}
+	im.use(legacy)
 	if len(srv.sockets) == 0 {
 		srv.sockets = []socket{{port: "80"}}
 		if l := s.one("listen"); l != nil && strings.HasPrefix(strings.Join(l.Args, ""), "unix:") {
@@ -162,7 +147,7 @@ func (im *importer) together(port string) (kept []*server, err error) {
 		}
 		why := fmt.Sprintf("it listens on port %s only, but routes of sluice answer on every listener; "+
 			"make a configuration of its own with: sluice import nginx --port %[1]s", s.sockets[0].port)
-		im.draft.Remarks = append(im.draft.Remarks, draft.Remark{Source: source(s.block), Why: why})
+		im.draft.Remark(draft.Remark{Source: source(s.block), Why: why})
 		im.useAll(s.block)
 	}
 	im.confine(kept, groups)
@@ -171,9 +156,12 @@ func (im *importer) together(port string) (kept []*server, err error) {
 
 // confine sees to it that no server can be reached from further away than before.
 func (im *importer) confine(servers []*server, groups map[string]bool) {
-	var all []socket
+	secure, public := map[string]bool{}, false
+	isPublic := func(sock socket) bool { return !net.ParseIP(sock.host).IsPrivate() }
 	for _, s := range servers {
-		all = append(all, s.sockets...)
+		for _, sock := range s.sockets {
+			secure[sock.port], public = secure[sock.port] || sock.tls, public || isPublic(sock)
+		}
 	}
 	for _, s := range servers {
 		s.sockets = slices.DeleteFunc(slices.Clone(s.sockets), func(sock socket) bool {
@@ -184,20 +172,16 @@ func (im *importer) confine(servers []*server, groups map[string]bool) {
 			if !shared {
 				why := "other servers do not listen on port " + sock.port + ", and routes answer on every " +
 					"listener; import it with --port"
-				im.draft.Remarks = append(im.draft.Remarks, draft.Remark{Source: source(s.block), Why: why})
+				im.draft.Remark(draft.Remark{Source: source(s.block), Why: why})
 			}
 			return !shared
 		})
 	}
 	for _, s := range servers {
 		for i := range s.sockets { // one ssl is enough for a port
-			own := &s.sockets[i]
-			own.tls = slices.ContainsFunc(all, func(sock socket) bool { return sock.port == own.port && sock.tls })
+			s.sockets[i].tls = secure[s.sockets[i].port]
 		}
-		private := !slices.ContainsFunc(s.sockets, func(sock socket) bool {
-			return !net.ParseIP(sock.host).IsPrivate()
-		})
-		if private && slices.ContainsFunc(all, func(sock socket) bool { return !net.ParseIP(sock.host).IsPrivate() }) {
+		if public && !slices.ContainsFunc(s.sockets, isPublic) {
 			why := "this is for a private network, but routes of sluice answer on every listener"
 			s.doubts = append(s.doubts, draft.Remark{Source: source(s.scope.one("listen")), Why: why})
 		}

@@ -3,7 +3,6 @@ package nginx
 import (
 	"cmp"
 	"net"
-	"net/textproto"
 	"regexp"
 	"slices"
 	"strconv"
@@ -22,7 +21,7 @@ func (im *importer) forward(r *request, pass *crossplane.Directive, e *element) 
 		name, incomplete := im.service(r, pass, t.address, e)
 		if incomplete != "" {
 			e.Incomplete = true
-			e.Remark(draft.Remark{Source: source(pass), Why: incomplete})
+			e.Note(source(pass), incomplete)
 		}
 		if i == 0 {
 			e.Value.Service = name
@@ -31,7 +30,7 @@ func (im *importer) forward(r *request, pass *crossplane.Directive, e *element) 
 		}
 	}
 	im.requestHeaders(r, e)
-	for _, s := range append(slices.Clip(r.passed), r.scope) {
+	for _, s := range r.scopes() {
 		if limit := s.value(im, "client_max_body_size"); limit != "0" {
 			n, ok := size(limit)
 			if !ok || n <= 0 {
@@ -41,9 +40,6 @@ func (im *importer) forward(r *request, pass *crossplane.Directive, e *element) 
 		}
 	}
 }
-
-// splits reports whether an argument of proxy_pass becomes a split.
-func (im *importer) splits(r *request, address string) bool { return len(im.targets(r, address)) > 1 }
 
 // target is an address to which some of the requests go.
 type target struct {
@@ -73,8 +69,7 @@ func (im *importer) targets(r *request, address string) []target {
 			}
 			t := target{address: im.resolve(r, replaceVariable(address, name, choice.Args[0]))}
 			if d.Directive == "map" {
-				t.headers = map[string]string{textproto.CanonicalMIMEHeaderKey(strings.ReplaceAll(header, "_",
-					"-")): choice.Directive}
+				t.headers = map[string]string{headerName(header): choice.Directive}
 			}
 			switch weight, err := conf.ParsePercent(choice.Directive); {
 			case choice.Directive == "*" || choice.Directive == "default":
@@ -157,7 +152,7 @@ func (im *importer) change(r *request, pass *crossplane.Directive, uri string, e
 	default:
 		path = uri + "/" + rest
 		why := "nginx puts no slash between " + uri + " and what follows " + r.at.path + "; sluice does"
-		e.Remark(draft.Remark{Source: source(pass), Why: why})
+		e.Note(source(pass), why)
 	}
 	if r.partial != nil {
 		return draft.Change{Path: r.partial}, path == r.original()
@@ -171,8 +166,7 @@ func (im *importer) parameters(r *request, pass *crossplane.Directive, e *elemen
 	for name, value := range r.query {
 		text, ok := im.template(r, value)
 		if !ok {
-			e.Remark(draft.Remark{Source: source(pass),
-				Why: "the service does not get the parameter " + name + "; see request.query"})
+			e.Note(source(pass), "the service does not get the parameter "+name+"; see request.query")
 			continue
 		}
 		draft.SetParameter(&e.Value, name, text)
@@ -209,11 +203,16 @@ func (im *importer) host(r *request, host string, service *conf.Service, e *elem
 			}
 		case strings.Contains(value, "$"):
 			service.Host = ""
-			e.Remark(draft.Remark{Source: source(d), Why: "the service gets the client's Host"})
+			e.Note(source(d), "the service gets the client's Host")
 		default:
 			service.Host = value
 		}
 	}
+}
+
+// upstreamSetting returns the value of proxy_NAME or grpc_NAME.
+func (im *importer) upstreamSetting(s *scope, name string) string {
+	return cmp.Or(s.value(im, "proxy_"+name), s.value(im, "grpc_"+name))
 }
 
 // defaultWait is how long nginx waits for a service.
@@ -221,13 +220,13 @@ const defaultWait = 60 * 1e9
 
 func (im *importer) timeouts(s *scope, service *conf.Service, e *element) {
 	service.Timeout.Request = defaultWait
-	if d, ok := duration(cmp.Or(s.value(im, "proxy_read_timeout"), s.value(im, "grpc_read_timeout"))); ok {
+	if d, ok := duration(im.upstreamSetting(s, "read_timeout")); ok {
 		service.Timeout.Request = d
 		if d != defaultWait {
 			service.Timeout.Idle = d
 		}
 	}
-	if d, ok := duration(cmp.Or(s.value(im, "proxy_connect_timeout"), s.value(im, "grpc_connect_timeout"))); ok {
+	if d, ok := duration(im.upstreamSetting(s, "connect_timeout")); ok {
 		service.Timeout.Connect = min(d, service.Timeout.Request)
 	}
 	for _, name := range []string{"proxy_next_upstream", "grpc_next_upstream"} {
@@ -243,7 +242,7 @@ func (im *importer) timeouts(s *scope, service *conf.Service, e *element) {
 		for _, word := range d.Args {
 			on, known := words[word]
 			if !known {
-				e.Remark(im.lose(d, "sluice does not retry for %s", word)...)
+				im.lose(e, d, "sluice does not retry for "+word)
 			}
 			service.Retry.On = append(service.Retry.On, on...)
 		}
@@ -252,8 +251,7 @@ func (im *importer) timeouts(s *scope, service *conf.Service, e *element) {
 		}
 		im.use(d)
 	}
-	if n, err := strconv.Atoi(cmp.Or(s.value(im, "proxy_next_upstream_tries"),
-		s.value(im, "grpc_next_upstream_tries"))); err == nil && n > 0 {
+	if n, err := strconv.Atoi(im.upstreamSetting(s, "next_upstream_tries")); err == nil && n > 0 {
 		service.Retry.Attempts = min(n, 10)
 	}
 }
@@ -261,9 +259,7 @@ func (im *importer) timeouts(s *scope, service *conf.Service, e *element) {
 // upstreamTLS carries over how certificates of services are checked, and which one they get. Without a word, nginx
 // checks nothing.
 func (im *importer) upstreamTLS(s *scope, service *conf.Service) {
-	value := func(name string) string {
-		return cmp.Or(s.value(im, "proxy_ssl_"+name), s.value(im, "grpc_ssl_"+name))
-	}
+	value := func(name string) string { return im.upstreamSetting(s, "ssl_"+name) }
 	t := conf.UpstreamTLS{Cert: im.file(value("certificate")), Key: im.file(value("certificate_key"))}
 	if name := value("name"); !strings.Contains(name, "$") {
 		t.ServerName = name
@@ -281,40 +277,35 @@ func (im *importer) upstreamTLS(s *scope, service *conf.Service) {
 
 // addresses carries over how the service's own addresses in its answers are changed.
 func (im *importer) addresses(s *scope, e *element) {
-	response := func() *conf.ResponseChanges {
-		if e.Value.Response == nil {
-			e.Value.Response = new(conf.ResponseChanges)
-		}
-		return e.Value.Response
-	}
+	response := draft.Ensure(&e.Value.Response)
 	for _, d := range s.all("proxy_redirect") {
 		switch {
 		case slices.Equal(d.Args, []string{"off"}):
 			e.Value.Rewrites = []string{}
 		case slices.Equal(d.Args, []string{"default"}):
-		case len(d.Args) == 2 && response().Location == nil && im.prefix(d, &response().Location):
+		case len(d.Args) == 2 && response.Location == nil && im.prefix(d, &response.Location):
 		default:
-			e.Remark(im.lose(d, "%s", reasons["proxy_redirect"])...)
+			im.lose(e, d, reasons["proxy_redirect"])
 		}
 		im.use(d)
 	}
 	for _, d := range s.all("proxy_cookie_path") {
-		if len(d.Args) != 2 || strings.Contains(d.Args[1], ";") || response().Cookies.Path != nil ||
-			!im.prefix(d, &response().Cookies.Path) {
-			e.Remark(im.lose(d, "see response.cookies; sluice does not add attributes")...)
+		if len(d.Args) != 2 || strings.Contains(d.Args[1], ";") || response.Cookies.Path != nil ||
+			!im.prefix(d, &response.Cookies.Path) {
+			im.lose(e, d, "see response.cookies; sluice does not add attributes")
 		}
 		im.use(d)
 	}
 	for _, d := range s.all("proxy_cookie_domain") {
 		if len(d.Args) != 2 || variable.MatchString(d.Args[1]) || strings.HasPrefix(d.Args[0], "~") ||
-			response().Cookies.Domain != nil {
-			e.Remark(im.lose(d, "see response.cookies")...)
+			response.Cookies.Domain != nil {
+			im.lose(e, d, "see response.cookies")
 		} else {
-			response().Cookies.Domain = &conf.Rewrite{Match: regexp.QuoteMeta(d.Args[0]), To: draft.Plain(d.Args[1])}
+			response.Cookies.Domain = &conf.Rewrite{Match: regexp.QuoteMeta(d.Args[0]), To: draft.Plain(d.Args[1])}
 		}
 		im.use(d)
 	}
-	if e.Value.Response != nil && draft.Same(*e.Value.Response, conf.ResponseChanges{}) {
+	if draft.Same(*response, conf.ResponseChanges{}) {
 		e.Value.Response = nil
 	}
 }
@@ -333,7 +324,7 @@ func (im *importer) prefix(d *crossplane.Directive, to **conf.Rewrite) bool {
 		if _, err := regexp.Compile(match); err != nil {
 			return false
 		}
-		replacement = replaceGroups(replacement)
+		replacement = groups.ReplaceAllString(replacement, "{match.$1}")
 	case variable.MatchString(from):
 		return false
 	default:
@@ -347,5 +338,3 @@ func (im *importer) prefix(d *crossplane.Directive, to **conf.Rewrite) bool {
 }
 
 var groups = regexp.MustCompile(`\$(\d)`)
-
-func replaceGroups(text string) string { return groups.ReplaceAllString(text, "{match.$1}") }

@@ -2,7 +2,6 @@ package nginx
 
 import (
 	"cmp"
-	"net/textproto"
 	"net/url"
 	"slices"
 	"strconv"
@@ -36,10 +35,10 @@ func (im *importer) upstreamsOf(scheme, host, base string, s *conf.Service, e *e
 			case len(d.Args) == 0:
 				continue
 			case strings.HasPrefix(d.Args[0], "unix:"):
-				e.Remark(im.lose(d, "sluice has no connections to Unix sockets")...)
+				im.lose(e, d, "sluice has no connections to Unix sockets")
 				continue
 			case slices.Contains(d.Args, "down"):
-				e.Remark(im.lose(d, "it is down")...)
+				im.lose(e, d, "it is down")
 				continue
 			}
 			im.use(d)
@@ -85,7 +84,7 @@ func (im *importer) hash(d *crossplane.Directive, s *conf.Service, e *element) {
 		}
 	}
 	if len(found) != 1 || len(s.HashOn) != 1 {
-		e.Remark(im.lose(d, "sluice takes the first value of hash_on that a request has, or else its address")...)
+		im.lose(e, d, "sluice takes the first value of hash_on that a request has, or else its address")
 	}
 }
 
@@ -100,7 +99,7 @@ func hashKey(name string) string {
 	case whole[name] != "":
 		return whole[name]
 	case kind == "http":
-		return "header:" + textproto.CanonicalMIMEHeaderKey(strings.ReplaceAll(rest, "_", "-"))
+		return "header:" + headerName(rest)
 	case kind == "cookie":
 		return "cookie:" + rest
 	case kind == "arg":
@@ -122,7 +121,7 @@ func (im *importer) sticky(d *crossplane.Directive, s *conf.Service, e *element)
 		s.Sticky.Cookie = d.Args[1]
 	case len(d.Args) > 0 && (d.Args[0] == "learn" || d.Args[0] == "route"):
 		s.Sticky = new(conf.Sticky)
-		e.Remark(im.lose(d, "sluice sets a cookie of its own")...)
+		im.lose(e, d, "sluice sets a cookie of its own")
 	}
 }
 
@@ -135,7 +134,7 @@ func (im *importer) mirrors(r *request, e *element) {
 		}
 		// A location with conditions copies some requests only.
 		if l == nil || pass(l.scope) == nil || len(l.scope.own("if")) > 0 {
-			e.Remark(im.lose(d, "%s", reasons["mirror"])...)
+			im.lose(e, d, reasons["mirror"])
 			continue
 		}
 		copied, to := *r, &element{Value: conf.Route{Path: r.route.Path}}
@@ -145,12 +144,12 @@ func (im *importer) mirrors(r *request, e *element) {
 		}
 		name, incomplete := im.service(&copied, pass(l.scope), im.resolve(&copied, pass(l.scope).Args[0]), to)
 		if incomplete != "" || to.Incomplete || slices.Contains(e.Value.Services(), name) {
-			e.Remark(im.lose(d, "%s", reasons["mirror"])...)
+			im.lose(e, d, reasons["mirror"])
 			continue
 		}
 		if to.Value.Strip != e.Value.Strip || to.Value.Request != nil ||
 			e.Value.Request != nil && e.Value.Request.Path != nil {
-			e.Remark(im.lose(d, "the copy has the path that the service gets")...)
+			im.lose(e, d, "the copy has the path that the service gets")
 		}
 		e.Value.Mirror = append(e.Value.Mirror, conf.Mirror{Service: name})
 	}
@@ -166,9 +165,7 @@ func (im *importer) ejection(d *crossplane.Directive, s *conf.Service) {
 		return
 	}
 	s.Eject = &conf.Eject{Errors: errors}
-	if t, ok := duration(option(d.Args, "fail_timeout")); ok {
-		s.Eject.For = t
-	}
+	s.Eject.For, _ = duration(option(d.Args, "fail_timeout"))
 }
 
 // health carries over the active checks of nginx Plus.

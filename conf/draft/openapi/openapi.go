@@ -2,6 +2,7 @@
 package openapi
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"slices"
@@ -33,7 +34,7 @@ func Read(from string, text []byte) (*draft.Draft, error) {
 	}
 	d.Settings.Limits.Anonymous = &conf.Limit{Requests: 100, Per: conf.Period(time.Hour)}
 	service, base := upstream(from, root)
-	name := d.Service(firstOf(root.Get("info").Get("title").Text(), "service"), service)
+	name := d.Service(cmp.Or(root.Get("info").Get("title").Text(), "service"), service)
 	protected := needs(root.Get("security"), "none")
 	for _, path := range root.Get("paths").Members() {
 		auths := map[string][]string{}
@@ -61,13 +62,6 @@ func Read(from string, text []byte) (*draft.Draft, error) {
 		}
 	}
 	return d, nil
-}
-
-func firstOf(text, otherwise string) string {
-	if text != "" {
-		return text
-	}
-	return otherwise
 }
 
 // needs returns a route's auth for what an operation requires. Sluice's default, required, is "".

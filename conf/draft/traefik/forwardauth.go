@@ -55,7 +55,7 @@ func (c *chain) ask(v draft.Value) (why string) {
 	}
 	route := &c.element.Value
 	for name, value := range route.SetHeaders { // of earlier middlewares
-		a.SetHeaders = with(a.SetHeaders, name, value)
+		draft.Put(&a.SetHeaders, name, value)
 		if fieldname.Patterns(a.CopyHeaders).Has(name) {
 			delete(route.SetHeaders, name) // it would replace the authorizer's
 		}
@@ -84,11 +84,3 @@ func (c *chain) ask(v draft.Value) (why string) {
 
 // headerPrefix matches an expression for all names with one beginning.
 var headerPrefix = regexp.MustCompile(`^(?:\(\?i\))?\^([\w-]+)(?:\.[*+]\$?)?$`)
-
-func with(m map[string]string, name, value string) map[string]string {
-	if m == nil {
-		m = map[string]string{}
-	}
-	m[name] = value
-	return m
-}

@@ -15,7 +15,7 @@ import (
 // fromLabels returns the configuration that a Compose file makes: the dynamic one in the labels of containers, and the
 // static one in the arguments and the environment of Traefik.
 func fromLabels(file string, root draft.Value) (draft.Value, []draft.Remark) {
-	c := compose{tree: &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: 1},
+	c := compose{tree: draft.Mapping(1),
 		values: draft.NewVariables(file, reference), exposed: true}
 	containers := root.Get("services").Members()
 	for _, container := range containers {
@@ -94,7 +94,7 @@ func (c *compose) labels(container draft.Value) {
 		}
 	}
 	var routers, services []string
-	server := map[string]string{} // port and scheme, by service
+	settings := map[string]string{} // port and scheme, by service
 	for _, l := range all {
 		if !strings.HasPrefix(strings.ToLower(l.name), "traefik.") {
 			continue
@@ -117,7 +117,7 @@ func (c *compose) labels(container draft.Value) {
 			services = append(services, path[3])
 		}
 		if len(path) == 7 && strings.EqualFold(path[1]+path[2]+path[5], "httpservicesserver") {
-			server[path[3]+" "+strings.ToLower(path[6])] = c.values.Expand(l.value)
+			settings[path[3]+" "+strings.ToLower(path[6])] = c.values.Expand(l.value)
 			continue
 		}
 		set(c.tree, path[1:], c.values.Expand(l.value), l.from.Source().Line)
@@ -131,22 +131,23 @@ func (c *compose) labels(container draft.Value) {
 		services = []string{container.Key()}
 	}
 	for _, router := range routers {
-		if at := find(c.tree, "http", "routers", router); at != nil && find(at, "service") == nil {
+		if at := find(c.tree, "http", "routers", router); at != nil {
 			set(at, []string{"service"}, services[0], at.Line)
 		}
 	}
 	for _, service := range services {
-		address := server[service+" url"]
+		address := settings[service+" url"]
 		if address == "" {
-			port := server[service+" port"]
+			port := settings[service+" port"]
 			if port == "" {
 				port = c.port(container, slices.ContainsFunc(routers, func(router string) bool {
-					return text(find(c.tree, "http", "routers", router, "service")) == service
+					return text(c.tree, "http", "routers", router, "service") == service
 				}))
 			}
-			address = c.values.Expand(cmp.Or(server[service+" scheme"], "http") + "://" + container.Key() + ":" + port)
+			scheme := cmp.Or(settings[service+" scheme"], "http")
+			address = c.values.Expand(scheme + "://" + container.Key() + ":" + port)
 		}
-		c.server(service, address, container.Source().Line)
+		c.addServer(service, address, container.Source().Line)
 	}
 }
 
@@ -171,50 +172,11 @@ func (c *compose) port(container draft.Value, used bool) string {
 	return "80"
 }
 
-// server adds an address to a service, which several containers may have.
-func (c *compose) server(service, address string, line int) {
+// addServer adds an address to a service, which several containers may have.
+func (c *compose) addServer(service, address string, line int) {
 	servers := set(c.tree, []string{"http", "services", service, "loadBalancer", "servers"}, "", line)
-	server := &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: line}
-	set(server, []string{"url"}, address, line)
-	servers.Kind, servers.Tag, servers.Content = yaml.SequenceNode, "!!seq", append(servers.Content, server)
+	*servers = *draft.Sequence(servers.Line, append(servers.Content, server(address, line))...)
 }
 
 // reference matches $NAME, ${NAME}, ${NAME:-otherwise}, and $$ for a plain dollar sign.
 var reference = regexp.MustCompile(`\$\$|\$(?<name>\w+)|\$\{(?<name2>\w+)(?::?-(?<otherwise>[^}]*)|:?[?+][^}]*)?\}`)
-
-// find returns the value at a path, or nil.
-func find(n *yaml.Node, path ...string) *yaml.Node {
-	for _, name := range path {
-		var next *yaml.Node
-		for i := 0; i+1 < len(n.Content) && n.Kind == yaml.MappingNode; i += 2 {
-			if strings.EqualFold(n.Content[i].Value, name) {
-				next = n.Content[i+1]
-			}
-		}
-		if next == nil {
-			return nil
-		}
-		n = next
-	}
-	return n
-}
-
-// set puts a text at a path and returns its node, or the node that is there already.
-func set(n *yaml.Node, path []string, text string, line int) *yaml.Node {
-	for i, name := range path {
-		next := find(n, name)
-		if next == nil {
-			next = &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: line}
-			if i == len(path)-1 {
-				next.Kind, next.Tag, next.Value = yaml.ScalarNode, draft.ListTag, text
-			}
-			if n.Kind != yaml.MappingNode { // a=x after a.b=y
-				n.Kind, n.Tag, n.Content = yaml.MappingNode, "!!map", nil
-			}
-			n.Content = append(n.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: name, Line: line},
-				next)
-		}
-		n = next
-	}
-	return n
-}

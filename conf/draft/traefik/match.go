@@ -2,7 +2,9 @@ package traefik
 
 import (
 	"cmp"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 
 	"sluice/conf"
@@ -63,7 +65,7 @@ func (m *match) apply(c matcher, rt *conf.Route) (why string) {
 		m.paths = both(m.paths, found, draft.MeetPaths)
 	case "method":
 		for _, method := range c.args {
-			rt.Methods = append(rt.Methods[:len(rt.Methods):len(rt.Methods)], strings.ToUpper(method))
+			rt.Methods = append(slices.Clip(rt.Methods), strings.ToUpper(method))
 		}
 	case "header", "headers":
 		if len(c.args) != 2 {
@@ -71,17 +73,10 @@ func (m *match) apply(c matcher, rt *conf.Route) (why string) {
 			return "a header needs a name and a value"
 		}
 		headers := map[string]string{c.args[0]: c.args[1]}
-		for name, value := range rt.Headers {
-			headers[name] = value
-		}
+		maps.Copy(headers, rt.Headers)
 		rt.Headers = headers
 	case "clientip":
-		var rules []draft.AccessRule
-		for _, text := range c.args {
-			if p, err := conf.ParsePrefix(text); err == nil {
-				rules = append(rules, draft.AccessRule{Allow: true, Network: p.Prefix})
-			}
-		}
+		rules, _ := draft.AccessRules(true, c.args)
 		draft.Restrict(rt, append(rules, draft.Nobody...))
 		return "others get 403, and not another route"
 	default:

@@ -1,11 +1,13 @@
 package traefik
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"sluice/conf"
 	"sluice/conf/draft"
@@ -86,7 +88,7 @@ func (c *chain) lose(v draft.Value, why string) { c.element.Remark(v.Lost(why)..
 
 // protection adds a remark about a limit, a refusal or a credential.
 func (c *chain) protection(v draft.Value, why string) {
-	c.element.Remark(draft.Remark{Source: v.Source(), Why: why, Protects: true})
+	c.element.Warn(v.Source(), why)
 	v.Done()
 }
 
@@ -104,8 +106,7 @@ func retry(c *chain, v draft.Value) {
 // circuitBreaker carries over when a service gets no requests for a while.
 func circuitBreaker(c *chain, v draft.Value) {
 	b := &conf.Breaker{Window: duration(v.Get("checkPeriod")), For: duration(v.Get("fallbackDuration"))}
-	b.Window = max(b.Window, 0)
-	if b.Window > 0 && b.Window < conf.Duration(1e9) {
+	if b.Window.Std() < time.Second {
 		b.Window = 0 // sluice judges at least a second
 	}
 	expression := v.Get("expression")
@@ -157,20 +158,11 @@ func (c *chain) counted(v draft.Value, otherwise string) string {
 }
 
 func rateLimit(c *chain, v draft.Value) {
-	average, period := v.Get("average").Int(), duration(v.Get("period"))
-	if period == 0 {
-		period = conf.Duration(1e9)
-	}
-	by := c.counted(v, "address")
-	if average > 0 {
-		before := c.element.Value.Limit // of inFlightReq
-		c.element.Value.Limit = draft.Burst(conf.Rate(float64(average)/period.Std().Seconds()),
-			max(v.Get("burst").Int(), 1), by)
-		switch {
-		case before == nil:
-		case before.By == by && before.Burst == nil:
-			c.element.Value.Limit.Concurrent = before.Concurrent
-		default:
+	period, by := cmp.Or(duration(v.Get("period")).Std(), time.Second), c.counted(v, "address")
+	if average := v.Get("average").Int(); average > 0 {
+		rate := conf.Rate(float64(average) / period.Seconds())
+		l, ok := draft.Burst(c.element.Value.Limit, rate, max(v.Get("burst").Int(), 1), by)
+		if c.element.Value.Limit = l; !ok {
 			c.protection(v, "a route has one limit; this replaces an earlier one")
 		}
 	}
@@ -186,14 +178,9 @@ func inFlight(c *chain, v draft.Value) {
 }
 
 func ipAllowList(c *chain, v draft.Value) {
-	var rules []draft.AccessRule
-	for _, text := range v.Get("sourceRange").Texts() {
-		p, err := conf.ParsePrefix(text)
-		if err != nil {
-			c.protection(v.Get("sourceRange"), text+" is not a network")
-			continue
-		}
-		rules = append(rules, draft.AccessRule{Allow: true, Network: p.Prefix})
+	rules, wrong := draft.AccessRules(true, v.Get("sourceRange").Texts())
+	for _, text := range wrong {
+		c.protection(v.Get("sourceRange"), text+" is not a network")
 	}
 	draft.Restrict(&c.element.Value, append(rules, draft.Nobody...))
 	if s := v.Get("ipStrategy"); s.Get("depth").Int() > 0 || len(s.Get("excludedIPs").Texts()) > 0 {
@@ -211,12 +198,12 @@ func ipAllowList(c *chain, v draft.Value) {
 
 // securityHeaders are settings of headers that stand for a header of the answer, with its value for true.
 var securityHeaders = []struct{ setting, header, value string }{
-	{"frameDeny", "X-Frame-Options", "DENY"}, {"customFrameOptionsValue", "X-Frame-Options", ""}, {"contentTypeNosniff",
-		"X-Content-Type-Options", "nosniff"},
-	{"browserXssFilter", "X-XSS-Protection", "1; mode=block"}, {"customBrowserXSSValue", "X-XSS-Protection",
-		""}, {"contentSecurityPolicy", "Content-Security-Policy", ""},
-	{"contentSecurityPolicyReportOnly", "Content-Security-Policy-Report-Only", ""}, {"referrerPolicy",
-		"Referrer-Policy", ""}, {"permissionsPolicy", "Permissions-Policy", ""},
+	{"frameDeny", "X-Frame-Options", "DENY"}, {"customFrameOptionsValue", "X-Frame-Options", ""},
+	{"contentTypeNosniff", "X-Content-Type-Options", "nosniff"},
+	{"browserXssFilter", "X-XSS-Protection", "1; mode=block"}, {"customBrowserXSSValue", "X-XSS-Protection", ""},
+	{"contentSecurityPolicy", "Content-Security-Policy", ""},
+	{"contentSecurityPolicyReportOnly", "Content-Security-Policy-Report-Only", ""},
+	{"referrerPolicy", "Referrer-Policy", ""}, {"permissionsPolicy", "Permissions-Policy", ""},
 	{"featurePolicy", "Feature-Policy", ""}, {"publicKey", "Public-Key-Pins", ""},
 }
 
@@ -256,18 +243,13 @@ func headers(c *chain, v draft.Value) {
 		c.allowedHosts = hosts
 	}
 	c.upgrades = c.upgrades || v.Get("sslRedirect").Bool(false) || v.Get("sslTemporaryRedirect").Bool(false)
-	rules, remarks := draft.CORS(conf.CORS{
+	rules := draft.CORS(c.element, v.Source(), conf.CORS{
 		Origins: append(v.Get("accessControlAllowOriginList").Texts(),
 			v.Get("accessControlAllowOriginListRegex").Texts()...),
 		Methods: v.Get("accessControlAllowMethods").Texts(), Headers: v.Get("accessControlAllowHeaders").Texts(),
 		Expose:      v.Get("accessControlExposeHeaders").Texts(),
 		Credentials: v.Get("accessControlAllowCredentials").Bool(false), MaxAge: duration(v.Get("accessControlMaxAge")),
 	})
-	for _, why := range remarks {
-		c.element.Remark(draft.Remark{Source: v.Source(), Why: why})
-	}
-	if rules != nil {
-		route.CORS = rules
-	}
+	route.CORS = cmp.Or(rules, route.CORS)
 	v.Done()
 }

@@ -2,6 +2,7 @@ package traefik
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -15,7 +16,7 @@ import (
 
 // fromObjects returns the dynamic configuration that the Kubernetes objects in a file make.
 func fromObjects(file string, content []byte) (draft.Value, error) {
-	tree := &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: 1}
+	tree := draft.Mapping(1)
 	documents := yaml.NewDecoder(bytes.NewReader(content))
 	for {
 		var document yaml.Node
@@ -29,7 +30,7 @@ func fromObjects(file string, content []byte) (draft.Value, error) {
 		if name == nil || spec == nil || spec.Kind != yaml.MappingNode {
 			continue
 		}
-		switch text(find(object, "kind")) {
+		switch text(object, "kind") {
 		case "IngressRoute":
 			ingress(tree, name.Value, spec)
 		case "Middleware":
@@ -50,36 +51,27 @@ func fromObjects(file string, content []byte) (draft.Value, error) {
 
 // ingress adds a router for each route of an IngressRoute.
 func ingress(tree *yaml.Node, name string, spec *yaml.Node) {
-	routes := find(spec, "routes")
-	if routes == nil {
-		return
-	}
-	for i, route := range routes.Content {
+	routes := items(spec, "routes")
+	for i, route := range routes {
 		router := name
-		if len(routes.Content) > 1 {
+		if len(routes) > 1 {
 			router += "-" + strconv.Itoa(i+1)
 		}
-		at := &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: route.Line}
-		set(at, []string{"rule"}, text(find(route, "match")), route.Line)
-		if priority := find(route, "priority"); priority != nil {
-			put(at, priority, "priority")
-		}
+		at := draft.Mapping(route.Line)
+		set(at, []string{"rule"}, text(route, "match"), route.Line)
+		put(at, find(route, "priority"), "priority")
 		if members := find(route, "middlewares"); members != nil {
 			put(at, names(members), "middlewares")
 		}
-		for _, key := range []string{"entryPoints", "tls"} {
-			if value := find(spec, key); value != nil {
-				if options := find(value, "options"); options != nil && options.Kind == yaml.MappingNode {
-					*options = yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text(find(options, "name")),
-						Line: options.Line}
-				}
-				put(at, value, key)
-			}
+		if options := find(spec, "tls", "options"); options != nil && options.Kind == yaml.MappingNode {
+			*options = *draft.Scalar(options.Line, text(options, "name"))
 		}
+		put(at, find(spec, "entryPoints"), "entryPoints")
+		put(at, find(spec, "tls"), "tls")
 		if services := find(route, "services"); services != nil && len(services.Content) == 1 {
 			set(at, []string{"service"}, serviceName(tree, services.Content[0]), services.Line)
 		} else if services != nil {
-			weighted := &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: services.Line}
+			weighted := draft.Mapping(services.Line)
 			put(weighted, services, "weighted", "services")
 			put(tree, service(tree, weighted), "http", "services", router)
 			set(at, []string{"service"}, router, services.Line)
@@ -90,25 +82,17 @@ func ingress(tree *yaml.Node, name string, spec *yaml.Node) {
 
 // service returns a service that consists of others, whose references become names.
 func service(tree, spec *yaml.Node) *yaml.Node {
-	if parts := find(spec, "weighted", "services"); parts != nil {
-		for _, part := range parts.Content {
-			name := serviceName(tree, part)
-			weight := find(part, "weight")
-			*part = yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: part.Line}
-			set(part, []string{"name"}, name, part.Line)
-			if weight != nil {
-				put(part, weight, "weight")
-			}
-		}
+	for _, part := range items(spec, "weighted", "services") {
+		name, weight := serviceName(tree, part), find(part, "weight")
+		*part = *draft.Mapping(part.Line)
+		set(part, []string{"name"}, name, part.Line)
+		put(part, weight, "weight")
 	}
 	if mirroring := find(spec, "mirroring"); mirroring != nil {
 		set(mirroring, []string{"service"}, serviceName(tree, mirroring), mirroring.Line)
-		if mirrors := find(mirroring, "mirrors"); mirrors != nil {
-			for _, m := range mirrors.Content {
-				put(m, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: serviceName(tree, m), Line: m.Line},
-					"name")
-			}
-		}
+	}
+	for _, m := range items(spec, "mirroring", "mirrors") {
+		put(m, draft.Scalar(m.Line, serviceName(tree, m)), "name")
 	}
 	return spec
 }
@@ -116,31 +100,21 @@ func service(tree, spec *yaml.Node) *yaml.Node {
 // serviceName returns the name of the service that an object refers to. A service of Kubernetes is added, with the name
 // by which the cluster finds it.
 func serviceName(tree, to *yaml.Node) string {
-	name, port := text(find(to, "name")), text(find(to, "port"))
-	if text(find(to, "kind")) == "TraefikService" {
+	name, port := text(to, "name"), text(to, "port")
+	if text(to, "kind") == "TraefikService" {
 		return name
 	}
 	host := name
-	if namespace := text(find(to, "namespace")); namespace != "" {
+	if namespace := text(to, "namespace"); namespace != "" {
 		host += "." + namespace + ".svc"
 	}
-	scheme := text(find(to, "scheme"))
-	if scheme == "" {
-		scheme = map[string]string{"443": "https"}[port]
-	}
-	if scheme == "" {
-		scheme = "http"
-	}
+	scheme := cmp.Or(text(to, "scheme"), map[string]string{"443": "https"}[port], "http")
 	key := strings.TrimSuffix(name+"-"+port, "-")
-	balancer := &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: to.Line}
-	server := &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Line: to.Line}
-	set(server, []string{"url"}, strings.TrimSuffix(scheme+"://"+host+":"+port, ":"), to.Line)
-	put(balancer, &yaml.Node{Kind: yaml.SequenceNode, Tag: "!!seq", Line: to.Line, Content: []*yaml.Node{server}},
-		"servers")
+	balancer := draft.Mapping(to.Line)
+	url := strings.TrimSuffix(scheme+"://"+host+":"+port, ":")
+	put(balancer, draft.Sequence(to.Line, server(url, to.Line)), "servers")
 	for _, setting := range []string{"passHostHeader", "healthCheck", "sticky", "serversTransport"} {
-		if value := find(to, setting); value != nil {
-			put(balancer, value, setting)
-		}
+		put(balancer, find(to, setting), setting)
 	}
 	put(tree, balancer, "http", "services", key, "loadBalancer")
 	return key
@@ -148,23 +122,9 @@ func serviceName(tree, to *yaml.Node) string {
 
 // names returns a list of references as one of names.
 func names(references *yaml.Node) *yaml.Node {
-	list := &yaml.Node{Kind: yaml.SequenceNode, Tag: "!!seq", Line: references.Line}
+	list := draft.Sequence(references.Line)
 	for _, r := range references.Content {
-		list.Content = append(list.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str",
-			Value: text(find(r, "name")), Line: r.Line})
+		list.Content = append(list.Content, draft.Scalar(r.Line, text(r, "name")))
 	}
 	return list
-}
-
-func text(n *yaml.Node) string {
-	if n == nil || n.Kind != yaml.ScalarNode {
-		return ""
-	}
-	return n.Value
-}
-
-// put puts a value at a path, in place of one that is there.
-func put(n, value *yaml.Node, path ...string) {
-	at := set(n, path, "", value.Line)
-	*at = *value
 }

@@ -37,9 +37,7 @@ func (im *importer) entryPoints(routers []draft.Value) {
 		}
 		v := static.Get(name)
 		p := &point{name: name, address: strings.TrimSuffix(v.Get("address").Text(), "/tcp"), source: v}
-		if p.address == "" {
-			p.address = usual[name]
-		}
+		p.address = cmp.Or(p.address, usual[name])
 		tls := v.Get("http").Get("tls")
 		p.tls = tls.Exists() && tls.Text() != "false" || strings.HasSuffix(p.address, ":443")
 		p.middlewares, p.options = v.Get("http").Get("middlewares"), tls.Get("options")
@@ -98,9 +96,9 @@ func (im *importer) reach(r draft.Value, e *element) (secure, plain []*point) {
 	}
 	if !slices.ContainsFunc(points, func(p *point) bool { return slices.Contains(im.main, p) }) {
 		e.Off = true
-		e.Remark(draft.Remark{Source: r.Get("entryPoints").Source(),
-			Why: "routes of sluice answer on every listener; put this one into a configuration of its own if " +
-				"others must not reach it"})
+		e.Note(r.Get("entryPoints").Source(),
+			"routes of sluice answer on every listener; put this one into a configuration of its own if "+
+				"others must not reach it")
 	}
 	tls := r.Get("tls").Exists() && r.Get("tls").Text() != "false"
 	for _, p := range points {
@@ -121,13 +119,8 @@ func (im *importer) reach(r draft.Value, e *element) (secure, plain []*point) {
 
 // listeners makes the listeners for the entry points that are used.
 func (im *importer) listeners() {
-	var names []string
-	for name := range im.points {
-		names = append(names, name)
-	}
-	slices.Sort(names)
 	certificates := im.certificates()
-	for _, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(im.points)) {
 		p := im.points[name]
 		if !p.used && !p.redirects {
 			continue

@@ -70,11 +70,11 @@ func (im *importer) mirroring(v draft.Value, share float64, depth int) ([]part, 
 		case ok && len(copies) > 0:
 			parts[0].mirrors = append(parts[0].mirrors, copies...)
 		default:
-			im.draft.Remarks = append(im.draft.Remarks, m.Get("name").Lost("the service is not here"+elsewhere)...)
+			im.draft.Remark(m.Get("name").Lost("the service is not here" + elsewhere)...)
 		}
 	}
 	if body := v.Get("mirrorBody"); !body.Bool(true) {
-		im.draft.Remarks = append(im.draft.Remarks, body.Lost("write body: false in mirror")...)
+		im.draft.Remark(body.Lost("write body: false in mirror")...)
 	}
 	v.Done()
 	return parts, ok
@@ -85,7 +85,7 @@ func (im *importer) failover(v draft.Value, share float64, depth int) ([]part, b
 	parts, ok := im.service(v.Get("service").Text(), share, depth+1)
 	others, found := im.service(v.Get("fallback").Text(), 1, depth+1)
 	if !found {
-		im.draft.Remarks = append(im.draft.Remarks, v.Get("fallback").Lost("the service is not here"+elsewhere)...)
+		im.draft.Remark(v.Get("fallback").Lost("the service is not here" + elsewhere)...)
 	}
 	for i := range parts {
 		for _, other := range others {
@@ -109,7 +109,7 @@ func sticky(v draft.Value) *conf.Sticky {
 	return &conf.Sticky{
 		Cookie: c.Get("name").Text(), Path: c.Get("path").Text(), Domain: c.Get("domain").Text(),
 		SameSite: strings.ToLower(c.Get("sameSite").Text()), Secure: c.Get("secure").Bool(false),
-		For: max(duration(c.Get("maxAge")), 0),
+		For: duration(c.Get("maxAge")),
 	}
 }
 
@@ -117,12 +117,11 @@ func sticky(v draft.Value) *conf.Sticky {
 const noLimit = conf.Duration(time.Hour)
 
 func (im *importer) balancer(v draft.Value, s *conf.Service) (list []conf.Upstream) {
-	s.Timeout.Request = noLimit
 	for _, server := range v.Get("servers").List() {
 		address := server.Get("url").Text()
 		u, err := url.Parse(address)
 		if err != nil || u.Host == "" {
-			im.draft.Remarks = append(im.draft.Remarks, server.Get("url").Lost("this is not a URL")...)
+			im.draft.Remark(server.Get("url").Lost("this is not a URL")...)
 			continue
 		}
 		if u.Scheme == "h2c" {
@@ -155,12 +154,8 @@ func (im *importer) balancer(v draft.Value, s *conf.Service) (list []conf.Upstre
 		s.TLS = &tls
 	}
 	s.MaxIdle = int(max(t.Get("maxIdleConnsPerHost").Int(), 0))
-	if d := duration(t.Get("forwardingTimeouts").Get("responseHeaderTimeout")); d > 0 {
-		s.Timeout.Request = d
-	}
-	if d := duration(t.Get("forwardingTimeouts").Get("dialTimeout")); d > 0 {
-		s.Timeout.Connect = d
-	}
+	s.Timeout.Request = cmp.Or(duration(t.Get("forwardingTimeouts").Get("responseHeaderTimeout")), noLimit)
+	s.Timeout.Connect = duration(t.Get("forwardingTimeouts").Get("dialTimeout"))
 	return list
 }
 
@@ -170,9 +165,6 @@ func duration(v draft.Value) conf.Duration {
 	if strings.Trim(text, "0123456789") == "" && text != "" {
 		text += "s"
 	}
-	d, err := conf.ParseDuration(text)
-	if err != nil {
-		return 0
-	}
+	d, _ := conf.ParseDuration(text) // 0 is the default
 	return d
 }

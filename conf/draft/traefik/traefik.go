@@ -52,12 +52,12 @@ func Read(path string) (*draft.Draft, error) {
 		im.router(r)
 	}
 	im.draft.Routes, remarks = draft.Arrange(im.draft.Schemes(im.draft.Guard(im.secure), im.draft.Guard(im.plain)))
-	im.draft.Remarks = append(im.draft.Remarks, remarks...)
+	im.draft.Remark(remarks...)
 	im.listeners()
 	for _, name := range []string{"services", "middlewares", "serversTransports"} {
-		im.draft.Remarks = append(im.draft.Remarks, im.http.Get(name).Unused("no router uses it")...)
+		im.draft.Remark(im.http.Get(name).Unused("no router uses it")...)
 	}
-	im.draft.Remarks = append(im.draft.Remarks, root.Unread(reasons)...)
+	im.draft.Remark(root.Unread(reasons)...)
 	im.draft.Finish()
 	return im.draft, nil
 }
@@ -111,14 +111,12 @@ func (im *importer) router(r draft.Value) {
 	upgrades := c.upgrades || !slices.ContainsFunc(plain, func(p *point) bool { return !p.redirects })
 	missing := !ok && !strings.HasPrefix(name+"@", "noop@") && len(c.redirects) == 0 && (len(secure) > 0 || !upgrades)
 	if missing && strings.HasSuffix(name, "@internal") {
-		im.draft.Remarks = append(im.draft.Remarks,
-			r.Get("service").Lost("see the web page and the metrics on the admin address")...)
+		im.draft.Remark(r.Get("service").Lost("see the web page and the metrics on the admin address")...)
 		return
 	}
 	if missing {
 		e.Value.Service, e.Incomplete = cmp.Or(name, "name-the-service"), true
-		e.Remark(draft.Remark{Source: cmp.Or(r.Get("service").Source(), r.Source()),
-			Why: "the service is not here" + elsewhere})
+		e.Note(cmp.Or(r.Get("service").Source(), r.Source()), "the service is not here"+elsewhere)
 	}
 	if len(secure) > 0 {
 		im.certificate(r, secure, &e)
@@ -131,7 +129,7 @@ func (im *importer) router(r draft.Value) {
 	alternatives, err := parseRule(rule.Text())
 	if err != nil {
 		e.Off, e.Vague, alternatives = true, !e.Off, [][]matcher{nil}
-		e.Remark(draft.Remark{Source: cmp.Or(rule.Source(), r.Source()), Why: err.Error()})
+		e.Note(cmp.Or(rule.Source(), r.Source()), err.Error())
 	}
 	for _, conditions := range alternatives {
 		for _, route := range im.add(e, conditions, rule, services, &c) {
@@ -162,7 +160,7 @@ func (im *importer) add(e element, conditions []matcher, rule draft.Value, servi
 				!strings.HasPrefix(condition.name, "Query") {
 				at.Text += "(`" + strings.Join(condition.args, "`, `") + "`)" // those may be credentials
 			}
-			e.Remark(draft.Remark{Source: at, Why: why})
+			e.Note(at, why)
 		}
 	}
 	e.Vague = e.Vague || m.vague && !e.Off
@@ -189,8 +187,8 @@ func (im *importer) answer(e *element, services []part, c *chain) {
 	to, ok := c.redirect(e.Value.Hosts.First(), e.Value.Path)
 	if !ok {
 		e.Incomplete = true
-		e.Remark(draft.Remark{Source: e.From, Why: "sluice has no redirect like that of its redirectRegex; see " +
-			"redirect"})
+		e.Note(e.From, "sluice has no redirect like that of its redirectRegex; see "+
+			"redirect")
 	}
 	if to != nil || len(services) == 0 && e.Value.Service == "" {
 		draft.AnswerAlone(&e.Value)
@@ -202,7 +200,7 @@ func (im *importer) answer(e *element, services []part, c *chain) {
 	change, ok := c.change(e.Value.Path)
 	if !ok {
 		e.Incomplete = true
-		e.Remark(draft.Remark{Source: e.From, Why: "sluice cannot change the path in this way; see request.path"})
+		e.Note(e.From, "sluice cannot change the path in this way; see request.path")
 	}
 	change.To(&e.Value)
 	add := func(p part) string {
