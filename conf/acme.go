@@ -32,6 +32,12 @@ func isAddress(name string) bool {
 	return err == nil
 }
 
+// isSocket reports whether text is an IP address, with or without a port.
+func isSocket(text string) bool {
+	_, err := netip.ParseAddrPort(text)
+	return err == nil || isAddress(text)
+}
+
 func isHostName(name string) bool { return !isAddress(name) && !strings.HasPrefix(name, "*.") }
 
 // TenantsACME returns the settings for the domains of tenants, which are those of the first listener with acme, or nil.
@@ -79,12 +85,9 @@ func DomainName(text string) (string, error) {
 
 // certifiable reports whether a certificate can have the name: a host name by RFC 1123 §2.1, or a wildcard of one.
 func certifiable(name string) bool {
-	labels := strings.Split(strings.TrimPrefix(name, "*."), ".")
-	numeric := strings.Trim(labels[len(labels)-1], "0123456789") == ""
-	return len(name) <= 253 && !numeric && !slices.ContainsFunc(labels, func(l string) bool {
-		return l == "" || len(l) > 63 || l[0] == '-' || l[len(l)-1] == '-' ||
-			strings.Trim(strings.ToLower(l), "abcdefghijklmnopqrstuvwxyz0123456789-") != ""
-	})
+	host := strings.TrimPrefix(name, "*.")
+	last := host[strings.LastIndexByte(host, '.')+1:]
+	return len(name) <= 253 && validHost(host) && !strings.ContainsAny(host, "_:") && strings.Trim(last, digits) != ""
 }
 
 // Orderable returns why the authority issues no certificate for a name or address, or nil. The error completes a

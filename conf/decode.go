@@ -14,7 +14,8 @@ type decoder struct {
 	*report
 	sources   *Sources
 	env       func(string) (string, bool)
-	origin    map[*yaml.Node]string // the files of the nodes that are not from the main file
+	findFile  func(name string) string // see [fileFinder]
+	origin    map[*yaml.Node]string    // the files of the nodes that are not from the main file
 	parts     map[*yaml.Node]listPart
 	positions map[string]Position
 	names     map[string]Position // of the names in tables
@@ -125,7 +126,10 @@ func (d *decoder) section(n *yaml.Node, v reflect.Value, path string) {
 		given[key] = d.value(e.value, v.FieldByIndex(f.index), at, f)
 		if given[key] && !d.defaults {
 			d.given[at] = true
-			d.warnSoon(e.key, v.FieldByIndex(f.index), at, f)
+			if f.soon != "" && !v.FieldByIndex(f.index).IsZero() {
+				d.warnAt(d.pos(e.key), at, "accepted, but in this version "+f.soon,
+					"remove it, or leave it for a later version")
+			}
 		}
 	}
 	for _, f := range fieldsOf(t) {
@@ -180,23 +184,6 @@ func (d *decoder) unknownKey(key *yaml.Node, path string, t reflect.Type) {
 	d.at(d.pos(key), keyPath(path, key.Value), "unknown key", hint)
 }
 
-// warnSoon warns when a setting is used that has no effect in this version.
-func (d *decoder) warnSoon(key *yaml.Node, v reflect.Value, path string, f field) {
-	if f.soon == "" || d.failed[path] {
-		return
-	}
-	absent := reflect.New(f.typ).Elem()
-	if n := defaultNode(f); n != nil {
-		scratch := newDecoder(&report{failed: map[string]bool{}}, new(Sources), nil)
-		scratch.defaults = true
-		scratch.value(n, absent, path, f)
-	}
-	if reflect.DeepEqual(v.Interface(), absent.Interface()) {
-		return
-	}
-	d.warnAt(d.pos(key), path, "accepted, but in this version "+f.soon, "remove it, or leave it for a later version")
-}
-
 // table decodes a mapping into a map with names as keys.
 func (d *decoder) table(n *yaml.Node, v reflect.Value, path string, f field) {
 	if n.Kind != yaml.MappingNode {
@@ -204,7 +191,6 @@ func (d *decoder) table(n *yaml.Node, v reflect.Value, path string, f field) {
 		return
 	}
 	v.Set(reflect.MakeMap(v.Type()))
-	element := field{owner: f.owner, key: f.key, enum: f.enum, typ: f.typ.Elem()}
 	for _, e := range d.entries(n, path) {
 		name := e.key.Value
 		at := keyPath(path, name)
@@ -229,7 +215,7 @@ func (d *decoder) table(n *yaml.Node, v reflect.Value, path string, f field) {
 			d.record(at, value)
 			d.at(d.pos(e.key), at, "has no value", "give it a value, or remove the name")
 		} else {
-			d.value(value, item, at, element)
+			d.value(value, item, at, f.element())
 		}
 		// The name exists even when its value is wrong, so a reference to it is not another problem.
 		v.SetMapIndex(reflect.ValueOf(name), item)
@@ -268,24 +254,19 @@ func (d *decoder) entries(n *yaml.Node, path string) []entry {
 }
 
 // merged returns the pairs that <<: n adds.
-func (d *decoder) merged(n *yaml.Node, path string) []entry {
-	n = resolved(n)
-	switch n.Kind {
-	case yaml.MappingNode:
-		return d.entries(n, path)
-	case yaml.SequenceNode:
-		var all []entry
-		for _, item := range n.Content {
-			if item = resolved(item); item.Kind == yaml.MappingNode {
-				all = append(all, d.entries(item, path)...)
-				continue
-			}
+func (d *decoder) merged(n *yaml.Node, path string) (all []entry) {
+	items := []*yaml.Node{n}
+	if n = resolved(n); n.Kind == yaml.SequenceNode {
+		items = n.Content
+	}
+	for _, item := range items {
+		if item = resolved(item); item.Kind == yaml.MappingNode {
+			all = append(all, d.entries(item, path)...)
+		} else {
 			d.at(d.pos(item), "", "<< can only merge groups of settings", "write <<: *name, or <<: [*one, *two]")
 		}
-		return all
 	}
-	d.at(d.pos(n), "", "<< can only merge groups of settings", "write <<: *name, or <<: [*one, *two]")
-	return nil
+	return all
 }
 
 // wrongKind reports that n is not of the kind that path needs.
@@ -294,14 +275,6 @@ func (d *decoder) wrongKind(n *yaml.Node, path, want, hint string) {
 		hint = includeHint
 	}
 	d.at(d.pos(n), path, "must be "+want+", not "+kindName(n), hint)
-}
-
-// offsetPos returns the position of the byte offset in the value at pos.
-func (d *decoder) offsetPos(pos Position, value string, offset int) Position {
-	if d.defaults {
-		return pos
-	}
-	return d.sources.offsetPos(pos, value, offset)
 }
 
 func lowerFirst(s string) string {

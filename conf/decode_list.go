@@ -27,7 +27,7 @@ func (d *decoder) list(n *yaml.Node, v reflect.Value, path string, f field) bool
 		d.wrongKind(n, path, "a list", "write [a, b], or lines that begin with a dash")
 		return true
 	}
-	element := field{owner: f.owner, key: f.key, enum: f.enum, typ: t.Elem()}
+	element := f.element()
 	v.Set(reflect.MakeSlice(t, 0, len(items)))
 	add := func(item *yaml.Node) {
 		at := indexPath(path, v.Len())

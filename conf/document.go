@@ -10,7 +10,8 @@ package conf
 // marks a required key, unless the key in `or` is given.
 // `soon` marks a setting that is accepted and checked but has no effect yet; the
 // description says so, and check and serve warn when it is used. `min` and `max` bound a number, a duration or
-// a size. `lines:"true"` lets a text have several lines. `short:"true"` is the key that a plain text stands for, in place of a mapping.
+// a size. `lines:"true"` lets a text have several lines. `file:"true"` marks names of files: see [fileFinder].
+// `short:"true"` is the key that a plain text stands for, in place of a mapping.
 type Document struct {
 	Node      Node               `yaml:"node" doc:"This process: its name, its data, and how it stops."`
 	Listeners []Listener         `yaml:"listeners" doc:"The addresses that accept client traffic. Absent: one plain listener on :8080."`
@@ -19,7 +20,7 @@ type Document struct {
 	Redis     *Redis             `yaml:"redis" doc:"The authority that makes quotas exact across nodes."`
 	Cluster   *Cluster           `yaml:"cluster" doc:"Membership and gossip between nodes, which share quotas and bans."`
 	Auth      Auth               `yaml:"auth" doc:"Who may call: token issuers, API keys, the tenant header."`
-	TrustedCA OneOrMore          `yaml:"trusted_ca" doc:"Files with your own certificate authorities. All connections that sluice makes trust them beside those of the system, unless they have a ca of their own: to issuers, ACME authorities, services, webhooks, mail servers, receivers of logs, Redis and the database. Read at the start. Absent: only those of the system."`
+	TrustedCA OneOrMore          `yaml:"trusted_ca" file:"true" doc:"Files with your own certificate authorities. All connections that sluice makes trust them beside those of the system, unless they have a ca of their own: to issuers, ACME authorities, services, webhooks, mail servers, receivers of logs, Redis and the database. Read at the start. Absent: only those of the system."`
 	Tiers     map[string]Limit   `yaml:"tiers" doc:"Quotas by tier name. Absent: standard, premium and enterprise at 1,000, 5,000 and 10,000 requests an hour."`
 	Limits    Limits             `yaml:"limits" doc:"Which limits apply to whom."`
 	Services  map[string]Service `yaml:"services" doc:"Upstream services by name."`
@@ -31,7 +32,7 @@ type Document struct {
 	CORS      *CORS             `yaml:"cors" doc:"Cross-origin rules for browsers, on routes without their own cors. Absent: the CORS headers of services are not changed."`
 	Compress  *Compress         `yaml:"compress" doc:"Compression of responses, on routes without their own compress: on, off, or a mapping. Absent: responses are not changed."`
 	Headers   Headers           `yaml:"headers" doc:"Security headers on responses."`
-	ErrorPage map[string]string `yaml:"error_pages" doc:"HTML files for sluice's own errors, by status or class: {404: missing.html, 5xx: trouble.html}. Browsers get them when a person opens a page; other clients get problem+json. Absent: a built-in page."`
+	ErrorPage map[string]string `yaml:"error_pages" file:"true" doc:"HTML files for sluice's own errors, by status or class: {404: missing.html, 5xx: trouble.html}. Browsers get them when a person opens a page; other clients get problem+json. Absent: a built-in page."`
 	WAF       WAF               `yaml:"waf" doc:"The web application firewall and the address lists."`
 	Logs      Logs              `yaml:"logs" doc:"Access and payload logs."`
 	Traces    *Traces           `yaml:"traces" doc:"Where the spans of requests are exported to."`
@@ -104,8 +105,8 @@ type TLS struct {
 
 // ClientTLS says which certificates of clients a listener accepts, and whom they name.
 type ClientTLS struct {
-	CA      string `yaml:"ca" need:"true" doc:"PEM file with the authorities that issue the certificates; reloaded when it changes."`
-	CRL     string `yaml:"crl" doc:"File with their revocation lists, in PEM, or with one in DER; reloaded when it changes."`
+	CA      string `yaml:"ca" file:"true" need:"true" doc:"PEM file with the authorities that issue the certificates; reloaded when it changes."`
+	CRL     string `yaml:"crl" file:"true" doc:"File with their revocation lists, in PEM, or with one in DER; reloaded when it changes."`
 	Mode    string `yaml:"mode" enum:"required|optional" doc:"required: clients without a certificate cannot connect; optional: they can. A wrong certificate is always refused. Default: required"`
 	Tenant  string `yaml:"tenant" enum:"common_name|organization|organizational_unit|dns|email|uri" doc:"Field of the certificate that names the tenant. Absent: the certificate names none."`
 	Subject string `yaml:"subject" enum:"common_name|organization|organizational_unit|dns|email|uri" doc:"Field of the certificate that names the caller. With tenant or subject, the certificate is a credential like a token; without both, it only admits the connection."`
@@ -113,8 +114,8 @@ type ClientTLS struct {
 
 // Certificate is a PEM certificate chain and its key, reloaded when the files change.
 type Certificate struct {
-	Cert string `yaml:"cert" need:"true" doc:"PEM file with the certificate and its chain."`
-	Key  string `yaml:"key" need:"true" doc:"PEM file with the private key."`
+	Cert string `yaml:"cert" file:"true" need:"true" doc:"PEM file with the certificate and its chain."`
+	Key  string `yaml:"key" file:"true" need:"true" doc:"PEM file with the private key."`
 }
 
 // Admin is the private listener.

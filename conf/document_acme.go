@@ -5,7 +5,7 @@ type ACME struct {
 	Email     string     `yaml:"email" doc:"Contact of the account. Absent: it has none."`
 	Domains   []string   `yaml:"domains" doc:"Your own names, wildcards and IP addresses, each with a certificate of its own; at most 500. Domains of tenants are in the database."`
 	URL       string     `yaml:"url" doc:"Directory of the authority. Default: https://acme-v02.api.letsencrypt.org/directory"`
-	CA        string     `yaml:"ca" doc:"PEM file with the authorities that verify the certificate of the directory. Absent: those of the system."`
+	CA        string     `yaml:"ca" file:"true" doc:"PEM file with the authorities that verify the certificate of the directory. Absent: those of the system."`
 	EAB       ACMEEAB    `yaml:"eab" doc:"Credentials from the authority's web page or API, which some ask for, such as ZeroSSL and Google (external account binding). Absent: none."`
 	Profile   string     `yaml:"profile" doc:"Kind of certificates, as the authority names it, such as tlsserver or shortlived. Absent: the authority chooses."`
 	Target    string     `yaml:"target" doc:"Name of the gateway, to which the domains of tenants must lead (CNAME). Absent: the first host name in domains."`

@@ -13,7 +13,7 @@ type Respond struct {
 	Status  int               `yaml:"status" min:"200" max:"599" doc:"Status of the response. Default: 200"`
 	Headers map[string]string `yaml:"headers" doc:"Headers of the response."`
 	Text    string            `yaml:"text" short:"true" lines:"true" doc:"Body of the response."`
-	File    string            `yaml:"file" doc:"File with the body, in place of text; at most 8 MiB, and read again when it changes."`
+	File    string            `yaml:"file" file:"true" doc:"File with the body, in place of text; at most 8 MiB, and read again when it changes."`
 	Type    string            `yaml:"type" doc:"Media type of the body. Absent: by the name of the file; text/plain for text."`
 }
 
@@ -21,7 +21,7 @@ type Respond struct {
 type Maintenance struct {
 	RetryAfter Duration `yaml:"retry_after" need:"true" short:"true" min:"1s" max:"366d" doc:"When clients should try again, such as 30m; they get it as Retry-After."`
 	Message    string   `yaml:"message" doc:"What clients are told. Absent: a sentence that says so."`
-	Page       string   `yaml:"page" doc:"HTML file for browsers. Absent: the page in error_pages, or the built-in one."`
+	Page       string   `yaml:"page" file:"true" doc:"HTML file for browsers. Absent: the page in error_pages, or the built-in one."`
 }
 
 // RefusesEverybody reports whether all callers, with or without a credential, are told about maintenance.

@@ -15,9 +15,9 @@ type Redis struct {
 
 // RedisTLS says how Redis is verified, and which client certificate it gets.
 type RedisTLS struct {
-	CA                 string `yaml:"ca" doc:"PEM file with the authorities to trust; reloaded when it changes. Default: the system's"`
+	CA                 string `yaml:"ca" file:"true" doc:"PEM file with the authorities to trust; reloaded when it changes. Default: the system's"`
 	ServerName         string `yaml:"server_name" doc:"Name to verify and to send as SNI, when the certificates do not contain the addresses. Default: the address's host"`
-	Cert               string `yaml:"cert" doc:"PEM file with the client certificate, for servers that ask for one. redis-server does, unless tls-auth-clients is no."`
-	Key                string `yaml:"key" doc:"PEM file with its private key."`
+	Cert               string `yaml:"cert" file:"true" doc:"PEM file with the client certificate, for servers that ask for one. redis-server does, unless tls-auth-clients is no."`
+	Key                string `yaml:"key" file:"true" doc:"PEM file with its private key."`
 	InsecureSkipVerify bool   `yaml:"insecure_skip_verify" doc:"Accept any certificate. For tests only."`
 }

@@ -126,9 +126,9 @@ type Breaker struct {
 
 // UpstreamTLS says how an https upstream is verified.
 type UpstreamTLS struct {
-	CA                 string `yaml:"ca" doc:"PEM file with the authorities to trust; reloaded when it changes. Default: the system's"`
-	Cert               string `yaml:"cert" doc:"PEM file with the certificate that sluice presents to the service, and its chain; reloaded when it changes."`
-	Key                string `yaml:"key" doc:"PEM file with the private key of cert."`
+	CA                 string `yaml:"ca" file:"true" doc:"PEM file with the authorities to trust; reloaded when it changes. Default: the system's"`
+	Cert               string `yaml:"cert" file:"true" doc:"PEM file with the certificate that sluice presents to the service, and its chain; reloaded when it changes."`
+	Key                string `yaml:"key" file:"true" doc:"PEM file with the private key of cert."`
 	ServerName         string `yaml:"server_name" doc:"Name to verify and to send as SNI. Default: the URL's host"`
 	Legacy             bool   `yaml:"legacy" doc:"Also accept old servers, as nginx does: a certificate that has its name in the common name alone, cipher suites with RSA key exchange or CBC when the server has no others, and renegotiation. With ca it is true unless you set it. Default: false"`
 	InsecureSkipVerify bool   `yaml:"insecure_skip_verify" doc:"Accept any certificate. For tests only."`
@@ -139,7 +139,7 @@ type UpstreamTLS struct {
 // OpenAPI is where a service's API description is.
 type OpenAPI struct {
 	URL          string   `yaml:"url" short:"true" doc:"URL of the document; auto: /openapi.json of the service's upstreams, as FastAPI serves it."`
-	File         string   `yaml:"file" doc:"File with the document, in place of a URL, as JSON or YAML; read again when it is replaced."`
+	File         string   `yaml:"file" file:"true" doc:"File with the document, in place of a URL, as JSON or YAML; read again when it is replaced."`
 	Validate     string   `yaml:"validate" enum:"off|report|enforce|requests" doc:"What happens to a request that does not match the document: report writes it to the security log and forwards it; enforce, or requests, also refuses it; off uses only the names of operations. Default: report"`
 	Undocumented string   `yaml:"undocumented" enum:"refuse|pass" doc:"What enforce does with a path or method that is not in the document: refuse answers 404 or 405; pass forwards it. Default: refuse"`
 	Refresh      Duration `yaml:"refresh" min:"1s" max:"24h" doc:"How often sluice checks whether the document has changed. Default: 30s"`

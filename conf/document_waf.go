@@ -9,7 +9,7 @@ type WAF struct {
 	Paranoia  int                  `yaml:"paranoia" min:"1" max:"4" doc:"Core Rule Set paranoia level, 1 to 4. Default: 1"`
 	Threshold int                  `yaml:"threshold" min:"1" max:"10000" doc:"Anomaly score from which a request is refused; a critical rule scores 5. Default: 5"`
 	Second    bool                 `yaml:"second_opinion" doc:"Rules of sluice in addition to the Core Rule Set, for what paranoia 1 misses: NoSQL, LDAP, mail, templates, XML, GraphQL and more. Default: true"`
-	Rules     []string             `yaml:"rules" doc:"Files with rules of your own in SecLang, in order."`
+	Rules     []string             `yaml:"rules" file:"true" doc:"Files with rules of your own in SecLang, in order."`
 	Limits    WAFLimits            `yaml:"limits" doc:"What an inspected request may contain. A request above a limit is refused, except for limits.body: see over."`
 	Engine    WAFEngine            `yaml:"engine" doc:"How much of the machine inspections may use at once."`
 	Exclude   []WAFExclusion       `yaml:"exclude" doc:"Rules that do not apply to some routes, tenants or arguments."`
@@ -131,8 +131,8 @@ type IPLists struct {
 
 // Geo filters by country and autonomous system.
 type Geo struct {
-	Database string   `yaml:"database" need:"true" doc:"MMDB file with countries, such as GeoLite2 Country, DB-IP or IPinfo. It is held in memory and read again when it is replaced."`
-	ASN      string   `yaml:"asn" doc:"MMDB file with autonomous systems. Absent: database, if it has them."`
+	Database string   `yaml:"database" file:"true" need:"true" doc:"MMDB file with countries, such as GeoLite2 Country, DB-IP or IPinfo. It is held in memory and read again when it is replaced."`
+	ASN      string   `yaml:"asn" file:"true" doc:"MMDB file with autonomous systems. Absent: database, if it has them."`
 	Deny     []string `yaml:"deny" doc:"ISO 3166 country codes to refuse."`
 	Allow    []string `yaml:"allow" doc:"If given, only these countries are served. An address whose country is unknown, such as a private one, is then refused unless waf.ip.allow has it."`
 	DenyASN  []int    `yaml:"deny_asn" doc:"Numbers of autonomous systems to refuse."`

@@ -2,6 +2,7 @@ package conf
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/pbkdf2"
 	"crypto/sha256"
 	"encoding"
@@ -36,14 +37,18 @@ func Public(d *Document) ([]byte, error) {
 	return marshal(e.section(reflect.ValueOf(d).Elem(), ""))
 }
 
+// Part returns v, a [Document] or a part of one such as a [Route], as YAML. It has only the values that are not zero,
+// so a value that v does not have gets its default when the YAML is read. Secrets are written as they are.
+func Part(v any) *yaml.Node {
+	e := encoder{sparse: true}
+	return e.value(reflect.ValueOf(v), "", field{})
+}
+
 func marshal(n *yaml.Node) ([]byte, error) {
 	var b bytes.Buffer
 	enc := yaml.NewEncoder(&b)
 	enc.SetIndent(2)
-	if err := enc.Encode(n); err != nil {
-		return nil, fmt.Errorf("encode configuration: %w", err)
-	}
-	if err := enc.Close(); err != nil {
+	if err := cmp.Or(enc.Encode(n), enc.Close()); err != nil {
 		return nil, fmt.Errorf("encode configuration: %w", err)
 	}
 	return b.Bytes(), nil
@@ -177,9 +182,11 @@ func (e encoder) value(v reflect.Value, path string, f field) *yaml.Node {
 		return n
 	case t.Kind() == reflect.Map:
 		n := &yaml.Node{Kind: yaml.MappingNode}
-		for _, name := range sortedKeys(reflectKeys(v)) {
-			at := keyPath(path, name)
-			child := e.value(v.MapIndex(reflect.ValueOf(name)), at, f)
+		keys := v.MapKeys()
+		slices.SortFunc(keys, func(a, b reflect.Value) int { return cmp.Compare(a.String(), b.String()) })
+		for _, k := range keys {
+			name, at := k.String(), keyPath(path, k.String())
+			child := e.value(v.MapIndex(k), at, f)
 			if (e.redact && f.setsHeaders() || e.public && f.key == "headers" && child.Value != "*") &&
 				e.doc.secretHeader(name, at) ||
 				e.public && f.goesToService(path) && hasPlainText(child) {
@@ -203,14 +210,6 @@ func (e encoder) origin(path string) string {
 		return ""
 	}
 	return "from " + strings.Map(visible, e.doc.Pos(path).File)
-}
-
-func reflectKeys(v reflect.Value) map[string]struct{} {
-	keys := make(map[string]struct{}, v.Len())
-	for _, k := range v.MapKeys() {
-		keys[k.String()] = struct{}{}
-	}
-	return keys
 }
 
 // PublicHeaders returns the conditions on headers at path without the values that may be credentials.

@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -114,11 +115,7 @@ func (e *expansion) expression(inner string, depth int) (string, *valueError) {
 		value, _, err = e.expand(operand, depth+1)
 		return value, err
 	case operator == ":?":
-		message := source + " is missing or empty"
-		if operand == "" {
-			operand = "give it a value"
-		}
-		return "", &valueError{message, operand}
+		return "", &valueError{source + " is missing or empty", cmp.Or(operand, "give it a value")}
 	case depth > 0 && !e.secret && variableName(source):
 		// Files with such a default are in use. Only a secret is dangerous when everybody can guess it.
 		e.warnings = append(e.warnings,
@@ -261,15 +258,7 @@ func appendValue(b []byte, value, text string, next int) ([]byte, int) {
 // the password in a URL.
 var bareVariable = regexp.MustCompile(`^(?:[a-z][a-z0-9+.-]*://[^/@]*:)?\$([A-Za-z_][A-Za-z0-9_]*)(?:@.*)?$`)
 
-func variableName(name string) bool {
-	for i, c := range []byte(name) {
-		letter := c == '_' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
-		if !letter && (i == 0 || c < '0' || c > '9') {
-			return false
-		}
-	}
-	return name != ""
-}
+func variableName(name string) bool { return consistsOf(name, letters+digits+"_") && !consistsOf(name[:1], digits) }
 
 // escapeVariables is the inverse of expand for a text without variables.
 func escapeVariables(text string) string { return strings.ReplaceAll(text, "${", "$${") }

@@ -17,11 +17,17 @@ type field struct {
 	or    string // a key that may stand in place of a needed one
 	short bool
 	lines bool // a text that may have several lines
+	file  bool // the name of a file
 	soon  string
 	min   string
 	max   string
 	index []int
 	typ   reflect.Type
+}
+
+// element returns the field for an item of a list or a table.
+func (f field) element() field {
+	return field{owner: f.owner, key: f.key, enum: f.enum, file: f.file, typ: f.typ.Elem()}
 }
 
 var fieldCache sync.Map // reflect.Type → []field
@@ -48,7 +54,7 @@ func fieldsOf(t reflect.Type) []field {
 			owner: t.Name(), key: key, doc: sf.Tag.Get("doc"),
 			need: sf.Tag.Get("need") == "true", short: sf.Tag.Get("short") == "true", lines: sf.Tag.Get("lines") == "true",
 			or: sf.Tag.Get("or"), soon: sf.Tag.Get("soon"), min: sf.Tag.Get("min"), max: sf.Tag.Get("max"),
-			index: sf.Index, typ: sf.Type,
+			file: sf.Tag.Get("file") == "true", index: sf.Index, typ: sf.Type,
 		}
 		if words := sf.Tag.Get("enum"); words != "" {
 			f.enum = strings.Split(words, "|")

@@ -17,8 +17,8 @@ type Kubernetes struct {
 	Controller string            `yaml:"controller" doc:"The controllerName of the GatewayClasses that sluice serves. Each installation in a cluster needs its own. Default: sluice.dev/gateway-controller"`
 	Namespace  string            `yaml:"namespace" doc:"Namespace of sluice's pods, in which it keeps a Lease and a Service for each Gateway. Absent: that of the service account."`
 	URL        string            `yaml:"url" doc:"The API server. Absent: that of the cluster in which the pod runs."`
-	TokenFile  string            `yaml:"token_file" doc:"File with the token for the API server; read again for each request. Absent: that of the service account."`
-	CA         string            `yaml:"ca" doc:"PEM file with the authorities that verify the API server. Absent: that of the service account."`
+	TokenFile  string            `yaml:"token_file" file:"true" doc:"File with the token for the API server; read again for each request. Absent: that of the service account."`
+	CA         string            `yaml:"ca" file:"true" doc:"PEM file with the authorities that verify the API server. Absent: that of the service account."`
 	Bind       string            `yaml:"bind" doc:"IP address on which the ports of Gateways are opened. Absent: every address."`
 	Service    GatewayService    `yaml:"service" doc:"The Service that sluice makes for each Gateway."`
 }
@@ -37,20 +37,19 @@ func (v *validator) kubernetes() {
 	if k == nil || v.broken("kubernetes") {
 		return
 	}
-	if len(k.Pods) == 0 && !v.broken("kubernetes.pods") {
+	if len(k.Pods) == 0 {
 		v.errorf("kubernetes.pods", "write the labels, such as {app.kubernetes.io/name: sluice}", "there are no labels")
 	}
-	if at := "kubernetes.controller"; !controllerName.MatchString(k.Controller) && !v.broken(at) {
-		v.errorf(at, "write a domain and a path in lower case, such as example.com/sluice",
-			"%s is not the name of a controller", v.quote(at, k.Controller))
+	if at := "kubernetes.controller"; !controllerName.MatchString(k.Controller) {
+		v.invalid(at, k.Controller, "is not the name of a controller",
+			"write a domain and a path in lower case, such as example.com/sluice")
 	}
 	if u, err := url.Parse(k.URL); k.URL != "" && (err != nil || u.Scheme != "https" || u.Host == "") {
-		v.errorf("kubernetes.url", "write https://HOST:PORT",
-			"%s is not an https URL", v.quote("kubernetes.url", k.URL))
+		v.invalid("kubernetes.url", k.URL, "is not an https URL", "write https://HOST:PORT")
 	}
 	if _, err := netip.ParseAddr(k.Bind); k.Bind != "" && err != nil {
-		v.errorf("kubernetes.bind", "write an address without a port, such as 10.0.0.7",
-			"%s is not an IP address", v.quote("kubernetes.bind", k.Bind))
+		v.invalid("kubernetes.bind", k.Bind, "is not an IP address",
+			"write an address without a port, such as 10.0.0.7")
 	}
 }
 
@@ -66,7 +65,7 @@ var PolicyKeys = []string{
 // uses no quota and does not change redirects.
 func (d *Document) PolicyRoute(settings []byte) (Route, Problems) {
 	const file, path = "policy", "routes[0]"
-	r := &report{file: file, failed: map[string]bool{}}
+	r := newReport(file)
 	root := parseSyntax(r, file, settings, maxNodes)
 	if root == nil {
 		return Route{}, r.finish()
@@ -130,6 +129,6 @@ func asInFile(n *yaml.Node, key string) {
 // Defaults returns a section, such as [Service], with its defaults.
 func Defaults[T any]() T {
 	var section T
-	newDecoder(&report{failed: map[string]bool{}}, new(Sources), nil).fill(reflect.ValueOf(&section).Elem(), "", nil)
+	newDecoder(newReport(""), new(Sources), nil).fill(reflect.ValueOf(&section).Elem(), "", nil)
 	return section
 }

@@ -33,13 +33,13 @@ func LoadSources(path string, env func(string) (string, bool)) (*Document, *Sour
 	if problems != nil {
 		return nil, sources, problems
 	}
-	d, problems := whole(parse(sources, data, env, findFiles))
+	d, problems := whole(parse(sources, data, env, fileFinder(path)))
 	return d, sources, problems
 }
 
 // LoadText is [LoadWith] for the content that the file at path has or is about to get.
 func LoadText(path string, content []byte, env func(string) (string, bool)) (*Document, Problems) {
-	return whole(parse(newSources(path), content, env, findFiles))
+	return whole(parse(newSources(path), content, env, fileFinder(path)))
 }
 
 // LoadSettings loads the file at path for a caller that needs only a few of its settings, such as
@@ -51,7 +51,7 @@ func LoadSettings(path string, settings ...string) (*Document, Problems) {
 	if problems != nil {
 		return nil, problems
 	}
-	d, problems := parse(sources, data, os.LookupEnv, findFiles)
+	d, problems := parse(sources, data, os.LookupEnv, fileFinder(path))
 	if d != nil {
 		problems = slices.DeleteFunc(problems, func(p Problem) bool {
 			return !slices.ContainsFunc(settings, func(s string) bool {
@@ -106,10 +106,12 @@ func whole(d *Document, ps Problems) (*Document, Problems) {
 }
 
 // parse returns what could be read, even when there are errors, or nil when data, the content of the main file, is not
-// YAML. Before the check, find resolves the names of the files in the document.
-func parse(sources *Sources, data []byte, env func(string) (string, bool), find func(*Document)) (d *Document, _ Problems) {
+// YAML. find resolves the names of the files in the document.
+func parse(sources *Sources, data []byte, env func(string) (string, bool), find func(string) string) (
+	d *Document, _ Problems,
+) {
 	file := sources.main
-	r := &report{file: file, failed: map[string]bool{}}
+	r := newReport(file)
 	if len(data) > maxBytes {
 		r.at(Position{File: file}, "", fmt.Sprintf("the file is larger than %v", Size(maxBytes)), "name a configuration file")
 		return nil, r.problems
@@ -119,11 +121,14 @@ func parse(sources *Sources, data []byte, env func(string) (string, bool), find 
 	if root := parseSyntax(r, file, data, maxNodes); root != nil {
 		d = &Document{file: file, sources: sources}
 		dec := newDecoder(r, sources, env)
+		dec.findFile = find
 		root, whole := dec.withIncluded(root)
 		dec.document(root, d)
 		d.positions, d.given, d.written, d.fromFile = dec.positions, dec.given, dec.written, dec.fromFile
 		deriveDefaults(d)
-		find(d)
+		if d.Store != nil {
+			d.Store.URL = findInURL(d.Store.URL, find)
+		}
 		if whole { // otherwise every name that the missing file defines would be another error
 			validate(d, dec)
 		}

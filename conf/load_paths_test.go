@@ -12,7 +12,8 @@ func TestFilesAreFoundBesideTheConfigurationToo(t *testing.T) {
 	t.Chdir(work)
 	config := filepath.Join(folder, "sluice.yaml")
 	for path, text := range map[string]string{
-		config: "listeners: [{address: ':8443', tls: {certificates: [{cert: here.pem, key: beside.pem}, {cert: /whole.pem, key: none.pem}]}}]\n" +
+		config: "listeners: [{address: ':8443', tls: {certificates: [{cert: here.pem, key: beside.pem}, {cert: /whole.pem, key: none.pem}],\n" +
+			"  acme: {domains: [api.example.com], ca: beside.pem}}}]\n" +
 			"services: {a: {upstreams: ['https://127.0.0.1:1'], tls: {ca: beside.pem}, openapi: {file: beside.pem}}}\n" +
 			"routes: [{path: /*, service: a, auth: none}]\n" +
 			"limits: {key: 0123456789abcdef}\nredis: {addresses: ['127.0.0.1:1'], tls: {ca: beside.pem, cert: here.pem, key: beside.pem}}\n" +
@@ -34,6 +35,7 @@ func TestFilesAreFoundBesideTheConfigurationToo(t *testing.T) {
 		{"a file beside the configuration", certs[0].Key, beside},
 		{"a whole name", certs[1].Cert, "/whole.pem"},
 		{"a file that is nowhere", certs[1].Key, filepath.Join(folder, "none.pem")},
+		{"acme.ca", d.Listeners[0].TLS.ACME.CA, beside},
 		{"ca", d.Services["a"].TLS.CA, beside},
 		{"redis.tls.ca", d.Redis.TLS.CA, beside},
 		{"redis.tls.cert", d.Redis.TLS.Cert, "here.pem"},

@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -19,8 +20,7 @@ func joinSurrogates(data []byte) (joined []byte, typed map[string]string) {
 	joined = surrogates.ReplaceAllFunc(data, func(pair []byte) []byte {
 		high, _ := strconv.ParseUint(string(pair[2:6]), 16, 16) // the expression admits digits only
 		low, _ := strconv.ParseUint(string(pair[8:]), 16, 16)
-		code := "000" + strconv.FormatInt(int64(utf16.DecodeRune(rune(high), rune(low))), 16)
-		escape := `\U` + code[len(code)-8:]
+		escape := fmt.Sprintf(`\U%08x`, utf16.DecodeRune(rune(high), rune(low)))
 		typed[escape] = string(pair)
 		return []byte(escape)
 	})

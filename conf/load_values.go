@@ -13,7 +13,7 @@ import (
 // ParseTree reads data with the syntax of a configuration: one YAML or JSON document whose top is a mapping,
 // possibly an empty one. Its size is not limited, except for the expansion of aliases.
 func ParseTree(file string, data []byte) (*yaml.Node, Problems) {
-	r := &report{file: file, failed: map[string]bool{}}
+	r := newReport(file)
 	data = textfile.Decode(data)
 	root := parseSyntax(r, file, data, max(maxNodes, len(data)))
 	sources := newSources(file)
@@ -26,7 +26,7 @@ func ParseTree(file string, data []byte) (*yaml.Node, Problems) {
 // result is the text as typed: a date stays a date, and 0500 keeps its four digits. Members that t does not
 // have are kept, so that the reader can refuse them.
 func Plain(file string, n *yaml.Node, t reflect.Type) (any, Problems) {
-	d := newDecoder(&report{file: file, failed: map[string]bool{}}, new(Sources), nil)
+	d := newDecoder(newReport(file), new(Sources), nil)
 	v := d.plain(n, t, "")
 	return v, d.finish()
 }

@@ -93,10 +93,7 @@ func (m *masker) typed(n *yaml.Node, t reflect.Type, depth int) {
 	if depth > maxDepth {
 		return
 	}
-	if n.Kind == yaml.AliasNode {
-		n = n.Alias
-	}
-	if !m.first(n, t) {
+	if n = resolved(n); !m.first(n, t) {
 		return
 	}
 	for t.Kind() == reflect.Pointer || (t.Kind() == reflect.Slice || t.Kind() == reflect.Map) && n.Kind == yaml.ScalarNode {
@@ -149,10 +146,7 @@ func holdsSecret(t reflect.Type) bool {
 
 // hide masks n and everything in it.
 func (m *masker) hide(n *yaml.Node, depth int) {
-	if n.Kind == yaml.AliasNode {
-		n = n.Alias
-	}
-	if !m.first(n, nil) {
+	if n = resolved(n); !m.first(n, nil) {
 		return
 	}
 	if n.Kind != yaml.ScalarNode {

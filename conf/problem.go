@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 )
 
 // Position is a place in a configuration file. Line and Column count from 1, Column in characters. A Line of 0
@@ -64,15 +63,11 @@ type Problem struct {
 
 // Error returns "file:line:column: path: what is wrong; what would be right".
 func (p Problem) Error() string {
-	var b strings.Builder
-	b.WriteString(p.Position.String())
-	b.WriteString(": ")
-	b.WriteString(p.headline())
+	text := p.Position.String() + ": " + p.headline()
 	if p.Hint != "" {
-		b.WriteString("; ")
-		b.WriteString(p.Hint)
+		text += "; " + p.Hint
 	}
-	return b.String()
+	return text
 }
 
 func (p Problem) headline() string {

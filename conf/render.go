@@ -26,7 +26,6 @@ func (ps Problems) Render(w io.Writer, source func(file string) []byte, color bo
 			text := textfile.Decode(source(p.Position.File))
 			masks, lines = secretSpans(text), strings.Split(string(text), "\n")
 		}
-		b.Reset()
 		word := paint(ansiRed, p.Severity.String())
 		if p.Severity == SeverityWarning {
 			word = paint(ansiYellow, p.Severity.String())
@@ -46,16 +45,12 @@ func (ps Problems) Render(w io.Writer, source func(file string) []byte, color bo
 			caret := strings.TrimRight(strings.Repeat("^", e.length)+" "+p.Hint, " ")
 			fmt.Fprintf(&b, "  %s %s%s\n", paint(ansiDim, strings.Repeat(" ", len(number))+" |"), strings.Repeat(" ", e.start), paint(ansiGreen, caret))
 		}
-		if _, err := io.WriteString(w, b.String()); err != nil {
-			return err
-		}
 	}
 	if s := ps.Summary(); s != "" {
-		if _, err := fmt.Fprintln(w, s); err != nil {
-			return err
-		}
+		b.WriteString(s + "\n")
 	}
-	return nil
+	_, err := io.WriteString(w, b.String())
+	return err
 }
 
 const (

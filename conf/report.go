@@ -14,6 +14,8 @@ type report struct {
 	count    [2]int          // of all problems, by severity
 }
 
+func newReport(file string) *report { return &report{file: file, failed: map[string]bool{}} }
+
 // maxProblems limits how many errors are reported for one file, and separately how many warnings.
 const maxProblems = 200
 
@@ -52,22 +54,13 @@ func (r *report) finish() Problems {
 
 // keyPath returns the path of key in the mapping at base.
 func keyPath(base, key string) string {
-	if !plainKey(key) {
+	if !consistsOf(key, letters+digits+"_-") {
 		return base + "[" + strconv.Quote(key) + "]"
 	}
 	if base == "" {
 		return key
 	}
 	return base + "." + key
-}
-
-func plainKey(key string) bool {
-	for _, c := range key {
-		if c != '_' && c != '-' && (c < '0' || c > '9') && (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') {
-			return false
-		}
-	}
-	return key != ""
 }
 
 // indexPath returns the path of element i of the list at base.

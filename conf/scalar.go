@@ -22,7 +22,8 @@ import (
 func (d *decoder) scalar(n *yaml.Node, v reflect.Value, path string, f field) bool {
 	t := v.Type()
 	if n.Kind != yaml.ScalarNode {
-		d.wrongKind(n, path, scalarName(t), scalarHint(t, f))
+		noun, hint := scalarForm(t, f)
+		d.wrongKind(n, path, noun, hint)
 		return true
 	}
 	part, used := d.parts[n]
@@ -106,7 +107,7 @@ func (d *decoder) expansion(f field) *expansion {
 func (d *decoder) expanded(e *expansion, n *yaml.Node, path string) (text string, ok bool) {
 	text, offset, fault := e.expand(n.Value, 0)
 	if fault != nil {
-		d.at(d.offsetPos(d.pos(n), n.Value, offset), path, fault.Message, fault.Hint)
+		d.at(d.sources.offsetPos(d.pos(n), n.Value, offset), path, fault.Message, fault.Hint)
 		return "", false
 	}
 	for _, w := range e.warnings {
@@ -171,6 +172,9 @@ func (d *decoder) text(s scalarText, v reflect.Value, path string, f field) bool
 		d.at(d.pos(s.n), path, "unknown value "+s.shown(), hint)
 		return true
 	}
+	if f.file {
+		s.text = d.findFile(s.text)
+	}
 	v.SetString(asciiNames(f.key, s.text))
 	return true
 }
@@ -195,18 +199,18 @@ func (d *decoder) boolean(s scalarText, v reflect.Value, path string) {
 }
 
 func (d *decoder) integer(s scalarText, v reflect.Value, path string, f field) {
-	digits := strings.ReplaceAll(s.text, "_", "")
-	value, err := strconv.ParseInt(digits, 0, 64)
-	if f, fault := strconv.ParseFloat(digits, 64); s.tag == "!!float" && fault == nil && f == math.Trunc(f) && math.Abs(f) <= 1<<53 {
+	number := strings.ReplaceAll(s.text, "_", "")
+	value, err := strconv.ParseInt(number, 0, 64)
+	if f, fault := strconv.ParseFloat(number, 64); s.tag == "!!float" && fault == nil && f == math.Trunc(f) && math.Abs(f) <= 1<<53 {
 		value, err, s.tag = int64(f), nil, "!!int" // templates write 1000.0 and 1e+06
 	}
-	plainDigits := strings.Trim(digits, "0123456789") == ""
+	plainDigits := strings.Trim(number, digits) == ""
 	switch {
 	case s.tag == "!!str" && plainDigits && s.text != "":
 		d.wrong(s, path, "a whole number", "remove the quotes")
 	case s.tag == "!!str" && strings.Trim(s.text, "0123456789,") == "":
 		d.wrong(s, path, "a whole number", "write it without commas; 1_000 is fine")
-	case plainDigits && len(digits) > 1 && digits[0] == '0':
+	case plainDigits && len(number) > 1 && number[0] == '0':
 		d.at(d.pos(s.n), path, s.shown()+" begins with a zero", "remove the zero: YAML takes such a number as octal")
 	case errors.Is(err, strconv.ErrRange), err == nil && v.OverflowInt(value):
 		d.at(d.pos(s.n), path, s.shown()+" is too large", "write a smaller number")
@@ -253,28 +257,21 @@ func (d *decoder) bounds(s scalarText, v reflect.Value, path string, f field) {
 	if p, ok := v.Interface().(Period); !v.CanInt() || ok && p.Calendar() {
 		return
 	}
-	for _, b := range []struct {
-		tag, word, hint string
-		sign            int64
-	}{{f.min, "little", "at least", 1}, {f.max, "much", "at most", -1}} {
-		if b.tag == "" {
-			continue
+	bound := func(tag string) int64 {
+		n, err := strconv.ParseInt(tag, 10, 64)
+		if unit := reflect.New(v.Type()); isUnit(v.Type()) {
+			err = unit.Interface().(encoding.TextUnmarshaler).UnmarshalText([]byte(tag))
+			n = unit.Elem().Int()
 		}
-		limit := reflect.New(v.Type()).Elem()
-		if isUnit(v.Type()) {
-			if err := limit.Addr().Interface().(encoding.TextUnmarshaler).UnmarshalText([]byte(b.tag)); err != nil {
-				panic("BUG: bad bound " + b.tag + " of " + path)
-			}
-		} else {
-			n, err := strconv.ParseInt(b.tag, 10, 64)
-			if err != nil {
-				panic("BUG: bad bound " + b.tag + " of " + path)
-			}
-			limit.SetInt(n)
+		if err != nil {
+			panic("BUG: bad bound " + tag + " of " + path)
 		}
-		if (v.Int() < limit.Int()) == (b.sign > 0) && v.Int() != limit.Int() {
-			d.at(d.pos(s.n), path, s.shown()+" is too "+b.word, "write "+b.hint+" "+b.tag)
-		}
+		return n
+	}
+	if f.min != "" && v.Int() < bound(f.min) {
+		d.at(d.pos(s.n), path, s.shown()+" is too little", "write at least "+f.min)
+	} else if f.max != "" && v.Int() > bound(f.max) {
+		d.at(d.pos(s.n), path, s.shown()+" is too much", "write at most "+f.max)
 	}
 }
 
@@ -289,31 +286,17 @@ func (d *decoder) wrong(s scalarText, path, want, hint string) {
 	d.at(d.pos(s.n), path, "must be "+want+", not "+got, hint)
 }
 
-// scalarName returns a noun for a value of type t.
-func scalarName(t reflect.Type) string {
-	if form, ok := unitForms[t]; ok {
-		return form.noun
-	}
-	switch t.Kind() {
-	case reflect.Bool:
-		return "true or false"
-	case reflect.String:
-		return "text"
-	}
-	return "a whole number"
-}
-
-func scalarHint(t reflect.Type, f field) string {
-	if form, ok := unitForms[t]; ok {
-		return "write it as " + form.example
-	}
-	switch {
+// scalarForm returns a noun for a value of type t, and how it is written.
+func scalarForm(t reflect.Type, f field) (noun, hint string) {
+	switch form, unit := unitForms[t]; {
+	case unit:
+		return form.noun, "write it as " + form.example
 	case len(f.enum) > 0:
-		return "write one of " + strings.Join(f.enum, ", ")
+		return "text", "write one of " + strings.Join(f.enum, ", ")
 	case t.Kind() == reflect.Bool:
-		return "write true or false"
+		return "true or false", "write true or false"
 	case t.Kind() == reflect.String:
-		return "write a single value after the key"
+		return "text", "write a single value after the key"
 	}
-	return "write digits only, such as 1000"
+	return "a whole number", "write digits only, such as 1000"
 }

@@ -99,7 +99,7 @@ func (s *Sources) line(pos Position) string {
 	return ""
 }
 
-// value returns the text of the file that a value names. A relative name counts as in [findFiles].
+// value returns the text of the file that a value names. A relative name counts as in [fileFinder].
 func (s *Sources) value(name string) (string, error) {
 	if _, err := os.Stat(name); err != nil && !filepath.IsAbs(name) {
 		name = filepath.Join(filepath.Dir(s.main), name)

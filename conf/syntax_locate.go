@@ -120,9 +120,7 @@ func (l *locator) prefix(n, runes int) []byte {
 
 func (l *locator) text(line int) string { return strings.TrimRight(string(l.lines[line]), "\r\n") }
 
-func (l *locator) good(text []byte) bool {
-	return l.parse(text) == nil
-}
+func (l *locator) good(text []byte) bool { return l.parse(text) == nil }
 
 func (l *locator) same(text []byte) bool {
 	err := l.parse(text)
@@ -187,15 +185,8 @@ func blankLine(line string) bool {
 
 // tabInIndent returns the column of a tab before the first word of line, or 0.
 func tabInIndent(line string) int {
-	for i, c := range []byte(line) {
-		if c == '\t' {
-			return i + 1
-		}
-		if c != ' ' && c != '-' {
-			break
-		}
-	}
-	return 0
+	indent := len(line) - len(strings.TrimLeft(line, " -\t"))
+	return strings.IndexByte(line[:indent], '\t') + 1
 }
 
 func syntaxHint(message string) string {

@@ -5,12 +5,23 @@ import (
 	"net/netip"
 	"net/url"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
+
+	"golang.org/x/net/http/httpguts"
 )
 
 // Each of these checks returns nil, or what is wrong and what would be right. It does not quote the text; the
 // caller does, if the text may be shown.
+
+const (
+	digits  = "0123456789"
+	letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+)
+
+// consistsOf reports whether text has characters, and all of them are in set.
+func consistsOf(text, set string) bool { return text != "" && strings.Trim(text, set) == "" }
 
 // hostPort splits a host:port address. The host of a listener may be empty.
 func hostPort(address string) (host string, port int, err *valueError) {
@@ -24,7 +35,7 @@ func hostPort(address string) (host string, port int, err *valueError) {
 	if colon < 0 {
 		return wrong("has no port")
 	}
-	host, digits := address[:colon], address[colon+1:]
+	host, number := address[:colon], address[colon+1:]
 	if strings.HasPrefix(host, "[") && strings.HasSuffix(host, "]") {
 		host = host[1 : len(host)-1]
 		if a, err := netip.ParseAddr(host); err != nil || !a.Is6() {
@@ -35,7 +46,7 @@ func hostPort(address string) (host string, port int, err *valueError) {
 	} else if host != "" && !validHost(host) {
 		return wrong("has no host name or address before the port")
 	}
-	n, convErr := strconv.ParseUint(digits, 10, 16)
+	n, convErr := strconv.ParseUint(number, 10, 16)
 	if convErr != nil {
 		return wrong("has no port number from 0 to 65535")
 	}
@@ -45,26 +56,12 @@ func hostPort(address string) (host string, port int, err *valueError) {
 // validHost reports whether host is an IPv4 or IPv6 address or a host name (RFC 1123 §2.1, also with
 // underscores, which service names in clusters have).
 func validHost(host string) bool {
-	if _, err := netip.ParseAddr(host); err == nil {
-		return true
+	wrong := func(label string) bool {
+		return !consistsOf(label, letters+digits+"-_") || len(label) > 63 || strings.Trim(label, "-") != label
 	}
-	if len(host) > 253 {
-		return false
-	}
-	numeric := true
-	for label := range strings.SplitSeq(strings.TrimSuffix(host, "."), ".") {
-		if label == "" || len(label) > 63 || label[0] == '-' || label[len(label)-1] == '-' {
-			return false
-		}
-		for _, c := range []byte(label) {
-			letter := c|0x20 >= 'a' && c|0x20 <= 'z' || c == '-' || c == '_'
-			if !letter && (c < '0' || c > '9') {
-				return false
-			}
-			numeric = numeric && !letter
-		}
-	}
-	return !numeric // 10.0.0.300 is a mistyped address, not a name
+	// 10.0.0.300 is a mistyped address, not a name.
+	return isAddress(host) || len(host) <= 253 && !consistsOf(host, digits+".") &&
+		!slices.ContainsFunc(strings.Split(strings.TrimSuffix(host, "."), "."), wrong)
 }
 
 // webURL parses an absolute URL with one of the schemes. A file URL has no host; every other URL has one.
@@ -74,14 +71,10 @@ func webURL(text string, schemes ...string) (*url.URL, *valueError) {
 	if err != nil || strings.ContainsAny(text, " \t") {
 		return nil, &valueError{"is not a URL", example}
 	}
-	known := false
-	for _, s := range schemes {
-		known = known || u.Scheme == s
-	}
 	switch {
 	case u.Scheme == "" || u.Opaque != "":
 		return nil, &valueError{"is not an absolute URL", example}
-	case !known:
+	case !slices.Contains(schemes, u.Scheme):
 		return nil, &valueError{"has a scheme other than " + strings.Join(schemes, ", "), example}
 	case u.Scheme == "file" && (u.Host != "" || u.Path == ""):
 		return nil, &valueError{"is not a URL of a local file", "write file:///path, with three slashes"}
@@ -100,24 +93,11 @@ func webURL(text string, schemes ...string) (*url.URL, *valueError) {
 }
 
 // token reports whether s is a token of RFC 9110 §5.6.2, such as a field name or a method.
-func token(s string) bool {
-	for _, c := range []byte(s) {
-		letter := c|0x20 >= 'a' && c|0x20 <= 'z' || '0' <= c && c <= '9'
-		if !letter && !strings.ContainsRune("!#$%&'*+-.^_`|~", rune(c)) {
-			return false
-		}
-	}
-	return s != ""
-}
+func token(s string) bool { return httpguts.ValidHeaderFieldName(s) }
 
 // fieldValue reports whether s may be the value of a header (RFC 9110 §5.5).
 func fieldValue(s string) bool {
-	for _, c := range []byte(s) {
-		if c < ' ' && c != '\t' || c == 0x7f {
-			return false
-		}
-	}
-	return strings.Trim(s, " \t") == s
+	return httpguts.ValidHeaderFieldValue(s) && strings.Trim(s, " \t") == s
 }
 
 // The limits of a path pattern are those of the router.
@@ -132,23 +112,17 @@ var regexpClass = regexp.MustCompile(`\\[dws.]`)
 // pathPattern checks the path of a route: /exact, /prefix/* or with {segments}.
 func pathPattern(path string) *valueError {
 	const patterns = "write /exact, /prefix/* for everything below, or {name} for one segment"
-	if strings.HasPrefix(path, "~") || strings.HasPrefix(path, "^") || strings.Contains(path, "(?") ||
-		regexpClass.MatchString(path) {
+	switch {
+	case strings.IndexAny(path, "~^") == 0 || strings.Contains(path, "(?") || regexpClass.MatchString(path):
 		return &valueError{"is a regular expression, which no route has", patterns}
-	}
-	if strings.HasPrefix(path, "=") || strings.HasPrefix(path, "Path") {
+	case strings.HasPrefix(path, "=") || strings.HasPrefix(path, "Path"):
 		return &valueError{"has the syntax of another gateway", patterns}
-	}
-	if !strings.HasPrefix(path, "/") {
+	case !strings.HasPrefix(path, "/"):
 		return &valueError{"does not begin with a slash", "write /path from the root"}
-	}
-	if strings.ContainsAny(path, "?#") {
+	case strings.ContainsAny(path, "?#"):
 		return &valueError{"holds a query or a fragment", "write the path alone; neither belongs to it"}
-	}
-	for _, c := range []byte(path) {
-		if c <= ' ' || c == 0x7f || c == '\\' {
-			return &valueError{"holds a character that no path has", "write it as it stands in a URL"}
-		}
+	case strings.ContainsFunc(path, func(c rune) bool { return c <= ' ' || c == 0x7f || c == '\\' }):
+		return &valueError{"holds a character that no path has", "write it as it stands in a URL"}
 	}
 	names := map[string]bool{}
 	segments := strings.Split(path[1:], "/")
@@ -160,8 +134,6 @@ func pathPattern(path string) *valueError {
 		switch {
 		case s == "" && !last:
 			return &valueError{"has an empty segment", "write one slash instead of two"}
-		case s == "." || s == "..":
-			return &valueError{"has a dot segment", "write the path that it leads to"}
 		case s == "*" && last:
 		case strings.Contains(s, "*"):
 			return &valueError{"has a * that is not its last segment", "write /prefix/* for everything below, or {name} for one segment"}

@@ -105,17 +105,8 @@ func durationUnit(name string) (time.Duration, bool) {
 
 // leadingNumber returns the decimal number at the start of text.
 func leadingNumber(text string) (string, bool) {
-	end, digits, dots := 0, 0, 0
-	for ; end < len(text); end++ {
-		if text[end] == '.' {
-			dots++
-		} else if '0' <= text[end] && text[end] <= '9' {
-			digits++
-		} else {
-			break
-		}
-	}
-	return text[:end], digits > 0 && dots <= 1
+	number := text[:len(text)-len(strings.TrimLeft(text, digits+"."))]
+	return number, strings.ContainsAny(number, digits) && strings.Count(number, ".") <= 1
 }
 
 // Std returns d as a time.Duration.
@@ -250,8 +241,8 @@ const (
 // ParseRate reads a number of events per s, m, h or d.
 func ParseRate(text string) (Rate, error) {
 	number, unit, found := strings.Cut(text, "/")
-	digits, ok := leadingNumber(number)
-	if !ok || digits != number || found && unit == "" {
+	leading, ok := leadingNumber(number)
+	if !ok || leading != number || found && unit == "" {
 		return 0, &valueError{fmt.Sprintf("%q is not a rate", text), "write a number per unit of time, such as 50/s, 600/m or 1000/h"}
 	}
 	if !found {
@@ -301,9 +292,9 @@ type Percent float64
 // ParsePercent reads a number from 0% to 100%, or from 0 to 1.
 func ParsePercent(text string) (Percent, error) {
 	number, percent := strings.CutSuffix(text, "%")
-	digits, ok := leadingNumber(number)
+	leading, ok := leadingNumber(number)
 	value, err := strconv.ParseFloat(number, 64)
-	if !ok || digits != number || err != nil {
+	if !ok || leading != number || err != nil {
 		return 0, &valueError{fmt.Sprintf("%q is not a share", text), "write it from 0% to 100%, or from 0 to 1"}
 	}
 	if percent {
@@ -371,6 +362,15 @@ func parseUnmasked(text string) (netip.Prefix, error) {
 func (p *Prefix) UnmarshalText(text []byte) (err error) {
 	*p, err = ParsePrefix(string(text))
 	return err
+}
+
+// NetPrefixes returns the networks of list as the standard library's type.
+func NetPrefixes(list []Prefix) []netip.Prefix {
+	out := make([]netip.Prefix, len(list))
+	for i, p := range list {
+		out[i] = p.Prefix
+	}
+	return out
 }
 
 // Time is a point in time written as 2026-11-26T12:00:00Z (RFC 3339).

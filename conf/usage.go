@@ -33,29 +33,20 @@ const maxEventName = 100
 func (v *validator) usage() {
 	u := &v.doc.Usage
 	v.timeZone("usage.time_zone", u.TimeZone)
-	if u.KeepDays < u.KeepHours && !v.broken("usage.keep_days") && !v.broken("usage.keep_hours") {
+	if u.KeepDays < u.KeepHours && !v.broken("usage.keep_hours") {
 		v.errorf("usage.keep_days", "keep days at least as long as hours",
 			"%v is less than keep_hours, %v", u.KeepDays, u.KeepHours)
 	}
 	if u.Mode == "off" && len(u.Exports) > 0 {
 		v.warnf("usage.exports", "write mode: on, or remove them", "nothing is exported while the mode is off")
 	}
-	for _, name := range sortedKeys(u.Exports) {
-		v.usageExport(keyPath("usage.exports", name), u.Exports[name])
-		if name == "" {
-			v.keyErrorf(keyPath("usage.exports", name), "write one, such as billing", "an export needs a name")
-		}
+	for at, name := range members("usage.exports", u.Exports) {
+		v.usageExport(at, u.Exports[name])
 	}
 }
 
 func (v *validator) usageExport(at string, e UsageExport) {
-	if e.URL != "" && !v.broken(at+".url") {
-		u, err := webURL(e.URL, "https", "http")
-		v.syntax(at+".url", e.URL, err)
-		if err == nil && u.User != nil {
-			v.errorf(at+".url", "use token", "the URL holds a user or a password")
-		}
-	}
+	v.withoutUser(at+".url", v.url(at+".url", e.URL, "https", "http"), "use token")
 	needsToken := e.Type == "lago" || e.Type == "stripe" || e.Type == "openmeter" && e.URL == ""
 	switch {
 	case v.broken(at+".url") || v.broken(at+".token"):
@@ -68,7 +59,7 @@ func (v *validator) usageExport(at string, e UsageExport) {
 		v.errorf(at+".value", "remove it, and choose the number in the receiver's meter",
 			"events for %s have all numbers", e.Type)
 	}
-	if (e.Event == "" || len(e.Event) > maxEventName) && !v.broken(at+".event") {
+	if e.Event == "" || len(e.Event) > maxEventName {
 		v.errorf(at+".event", "write the name that the receiver's meter has", "must have 1 to %d bytes", maxEventName)
 	}
 	for i, name := range e.By {

@@ -2,7 +2,9 @@ package conf
 
 import (
 	"fmt"
+	"iter"
 	"maps"
+	"net/url"
 	"slices"
 	"strconv"
 )
@@ -23,7 +25,10 @@ func validate(d *Document, dec *decoder) {
 	v.logins()
 	v.browser()
 	v.waf()
-	v.observability()
+	v.logs()
+	v.traces()
+	v.alerts()
+	v.usage()
 	v.misreadRoutes()
 	v.unreachable()
 }
@@ -33,13 +38,14 @@ type validator struct {
 	dec *decoder
 }
 
+// errorf reports an error, unless path has one already. So a check need not ask [validator.broken] about its own path.
 func (v *validator) errorf(path, hint, format string, args ...any) {
-	v.dec.at(v.pos(path), path, fmt.Sprintf(format, args...), hint)
+	v.dec.at(v.doc.Pos(path), path, fmt.Sprintf(format, args...), hint)
 }
 
 func (v *validator) warnf(path, hint, format string, args ...any) {
 	if !v.broken(path) {
-		v.dec.warnAt(v.pos(path), path, fmt.Sprintf(format, args...), hint)
+		v.dec.warnAt(v.doc.Pos(path), path, fmt.Sprintf(format, args...), hint)
 	}
 }
 
@@ -47,18 +53,24 @@ func (v *validator) warnf(path, hint, format string, args ...any) {
 func (v *validator) keyErrorf(path, hint, format string, args ...any) {
 	pos, ok := v.dec.names[path]
 	if !ok {
-		pos = v.pos(path)
+		pos = v.doc.Pos(path)
 	}
 	v.dec.at(pos, path, fmt.Sprintf(format, args...), hint)
 }
-
-func (v *validator) pos(path string) Position { return v.doc.Pos(path) }
 
 // broken reports whether path already has an error. Its value in the document is then not the one in the file.
 func (v *validator) broken(path string) bool { return v.dec.failed[path] }
 
 // given reports whether the file has a value at path.
 func (v *validator) given(path string) bool { return v.dec.given[path] }
+
+// eitherGiven returns the first of two paths that the file has.
+func (v *validator) eitherGiven(one, two string) string {
+	if v.given(one) {
+		return one
+	}
+	return two
+}
 
 // quote quotes the value at path as a message may show it: see scalarText.shown.
 func (v *validator) quote(path, value string) string {
@@ -68,10 +80,54 @@ func (v *validator) quote(path, value string) string {
 	return strconv.Quote(userInfo.ReplaceAllString(value, "://"+redacted+"@"))
 }
 
-// syntax reports err about the value at path.
+// invalid reports an error whose message begins with the value at path.
+func (v *validator) invalid(path, value, what, hint string) {
+	v.errorf(path, hint, "%s %s", v.quote(path, value), what)
+}
+
+// syntax reports err, which may be nil, about the value at path.
 func (v *validator) syntax(path, value string, err *valueError) {
 	if err != nil {
-		v.errorf(path, err.Hint, "%s %s", v.quote(path, value), err.Message)
+		v.invalid(path, value, err.Message, err.Hint)
+	}
+}
+
+// url checks the URL at path. It returns nil when there is none, or it is wrong.
+func (v *validator) url(path, text string, schemes ...string) *url.URL {
+	if text == "" {
+		return nil
+	}
+	u, err := webURL(text, schemes...)
+	v.syntax(path, text, err)
+	return u
+}
+
+// withoutUser refuses a URL, which may be nil, that has a user or a password.
+func (v *validator) withoutUser(path string, u *url.URL, hint string) {
+	if u != nil && u.User != nil {
+		v.errorf(path, hint, "the URL holds a user or a password")
+	}
+}
+
+// texts yields the path and the text of each item of a list that could be read.
+func (v *validator) texts(path string, list []string) iter.Seq2[string, string] {
+	return func(yield func(at, text string) bool) {
+		for i, text := range list {
+			if at := indexPath(path, i); text != "" && !v.broken(at) && !yield(at, text) {
+				return
+			}
+		}
+	}
+}
+
+// members yields the path and the name of each member of a table, in the order of the names.
+func members[V any](path string, table map[string]V) iter.Seq2[string, string] {
+	return func(yield func(at, name string) bool) {
+		for _, name := range sortedKeys(table) {
+			if !yield(keyPath(path, name), name) {
+				return
+			}
+		}
 	}
 }
 
@@ -103,17 +159,13 @@ func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys
 
 // unique reports the second of two equal elements of a list, compared by fold.
 func (v *validator) unique(path string, list []string, fold func(string) string) {
-	seen := map[string]int{}
-	for i, s := range list {
-		at := indexPath(path, i)
-		if v.broken(at) || s == "" {
-			continue
+	first := map[string]string{}
+	for at, text := range v.texts(path, list) {
+		if first[fold(text)] == "" {
+			first[fold(text)] = at
+		} else {
+			v.invalid(at, text, "stands here twice, first as "+first[fold(text)], "remove one of them")
 		}
-		if first, ok := seen[fold(s)]; ok {
-			v.errorf(at, "remove one of them", "%s stands here twice, first as %s", v.quote(at, s), indexPath(path, first))
-			continue
-		}
-		seen[fold(s)] = i
 	}
 }
 

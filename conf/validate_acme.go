@@ -3,7 +3,6 @@ package conf
 import (
 	"encoding/base64"
 	"net/mail"
-	"net/netip"
 	"strings"
 )
 
@@ -12,22 +11,15 @@ import (
 const maxDomains = 500
 
 func (v *validator) acme(path string, a *ACME) {
-	if at := path + ".email"; a.Email != "" {
-		if parsed, err := mail.ParseAddress(a.Email); err != nil || parsed.Address != a.Email {
-			v.errorf(at, "write it as ops@example.com", "%s is not an e-mail address", v.quote(at, a.Email))
-		}
+	if parsed, err := mail.ParseAddress(a.Email); a.Email != "" && (err != nil || parsed.Address != a.Email) {
+		v.invalid(path+".email", a.Email, "is not an e-mail address", "write it as ops@example.com")
 	}
-	if at := path + ".url"; a.URL != "" && !v.broken(at) {
-		u, err := webURL(a.URL, "https")
-		if err == nil && u.User != nil {
-			err = &valueError{"holds a user or a password", "leave them out"}
-		}
-		v.syntax(at, a.URL, err)
+	if u := v.url(path+".url", a.URL, "https"); u != nil && u.User != nil {
+		v.invalid(path+".url", a.URL, "holds a user or a password", "leave them out")
 	}
-	if at := path + ".eab.mac_key"; a.EAB.MACKey != "" {
-		if key, err := a.EAB.Key(); err != nil || len(key) == 0 {
-			v.errorf(at, "copy the HMAC key that the authority shows with the key identifier", "the key is not base64url")
-		}
+	if key, err := a.EAB.Key(); a.EAB.MACKey != "" && (err != nil || len(key) == 0) {
+		v.errorf(path+".eab.mac_key", "copy the HMAC key that the authority shows with the key identifier",
+			"the key is not base64url")
 	}
 	v.acmeNames(path, a)
 	if a.DNS != nil {
@@ -43,25 +35,21 @@ func (v *validator) acmeNames(path string, a *ACME) {
 	case len(a.Domains) > maxDomains:
 		v.errorf(domains, "use a wildcard, or sluice tenant domain add", "there are more than %d domains", maxDomains)
 	}
-	for i, name := range a.Domains {
-		if at := indexPath(domains, i); name != "" && !v.broken(at) {
-			v.syntax(at, name, a.orderable(name))
-		}
+	for at, name := range v.texts(domains, a.Domains) {
+		v.syntax(at, name, a.orderable(name))
 	}
 	v.unique(domains, a.Domains, strings.ToLower)
 	if at := path + ".target"; v.given(at) && a.Target != "" && (!isHostName(a.Target) || !certifiable(a.Target)) {
-		v.errorf(at, "write it as edge.example.com; IP addresses go to addresses", "%s is not a host name",
-			v.quote(at, a.Target))
+		v.invalid(at, a.Target, "is not a host name", "write it as edge.example.com; IP addresses go to addresses")
 	}
-	for i, address := range a.Addresses {
-		if at := indexPath(path+".addresses", i); !isAddress(address) && !v.broken(at) {
-			v.errorf(at, "write it as 192.0.2.1 or 2001:db8::1", "%s is not an IP address", v.quote(at, address))
+	for at, address := range v.texts(path+".addresses", a.Addresses) {
+		if !isAddress(address) {
+			v.invalid(at, address, "is not an IP address", "write it as 192.0.2.1 or 2001:db8::1")
 		}
 	}
-	for i, server := range a.Resolvers {
-		_, err := netip.ParseAddrPort(server)
-		if at := indexPath(path+".resolvers", i); err != nil && !isAddress(server) && !v.broken(at) {
-			v.errorf(at, "write it as 192.0.2.53 or 192.0.2.53:5353", "%s is not an IP address", v.quote(at, server))
+	for at, server := range v.texts(path+".resolvers", a.Resolvers) {
+		if !isSocket(server) {
+			v.invalid(at, server, "is not an IP address", "write it as 192.0.2.53 or 192.0.2.53:5353")
 		}
 	}
 }
@@ -84,18 +72,16 @@ func (v *validator) acmeDNS(path string, d *ACMEDNS) {
 			v.errorf(path+".rfc2136.key", "copy the secret that tsig-keygen or keymgr prints", "the key is not base64")
 		}
 		if at := path + ".rfc2136.server"; strings.ContainsAny(u.Server, "/ ") {
-			v.errorf(at, "write it as ns1.example.com or 192.0.2.53:53", "%s is not a host", v.quote(at, u.Server))
+			v.invalid(at, u.Server, "is not a host", "write it as ns1.example.com or 192.0.2.53:53")
 		}
 	}
-	if at, w := path+".webhook.url", d.Webhook; w != nil && w.URL != "" && !v.broken(at) {
-		u, err := webURL(w.URL, "http", "https")
-		if err == nil && u.User != nil {
-			err = &valueError{"holds a user or a password", "use username and password"}
+	if at, w := path+".webhook.url", d.Webhook; w != nil {
+		if u := v.url(at, w.URL, "http", "https"); u != nil && u.User != nil {
+			v.invalid(at, w.URL, "holds a user or a password", "use username and password")
 		}
-		v.syntax(at, w.URL, err)
 	}
 	zone := strings.TrimSuffix(d.Delegation, ".")
 	if at := path + ".delegation"; zone != "" && (!isHostName(zone) || !validHost(zone)) {
-		v.errorf(at, "write it as acme.example.net", "%s is not the name of a zone", v.quote(at, d.Delegation))
+		v.invalid(at, d.Delegation, "is not the name of a zone", "write it as acme.example.net")
 	}
 }

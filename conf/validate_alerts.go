@@ -14,8 +14,7 @@ import (
 // alerts checks the alert rules and their receivers.
 func (v *validator) alerts() {
 	a := &v.doc.Alerts
-	for _, name := range sortedKeys(a.Rules) {
-		at := keyPath("alerts.rules", name)
+	for at, name := range members("alerts.rules", a.Rules) {
 		text := a.Rules[name]
 		if text == AlertOff || v.broken(at) {
 			if _, known := DefaultAlertRules[name]; !known && text == AlertOff {
@@ -45,27 +44,14 @@ func (v *validator) alerts() {
 	for i, w := range a.Webhooks {
 		at := indexPath("alerts.webhooks", i)
 		receiver(at, w.Name, "webhook", i)
-		if w.URL != "" {
-			// The URL is secret, so no message quotes it.
-			if _, err := webURL(w.URL.Reveal(), "https", "http"); err != nil {
-				v.errorf(at+".url", err.Hint, "the address %s", err.Message)
-			}
-		}
+		v.secretURL(at+".url", w.URL, "https", "http")
 		v.webhookKey(at, &w)
-		if _, err := SigningKey(w.Secret); err != nil {
-			v.errorf(at+".secret", "write at least 16 characters, or whsec_ and base64 of 16 bytes or more", "is not a signing key: %v", err)
-		}
+		v.signingKey(at+".secret", w.Secret)
 	}
 	for i := range a.Alertmanagers {
 		m, at := &a.Alertmanagers[i], indexPath("alerts.alertmanagers", i)
 		receiver(at, m.Name, "alertmanager", i)
-		if m.URL != "" && !v.broken(at+".url") {
-			u, err := webURL(m.URL, "http", "https")
-			v.syntax(at+".url", m.URL, err)
-			if err == nil && u.User != nil {
-				v.errorf(at+".url", "use username and password", "the URL holds a user or a password")
-			}
-		}
+		v.withoutUser(at+".url", v.url(at+".url", m.URL, "http", "https"), "use username and password")
 		if m.Token != "" && m.Username != "" {
 			v.errorf(at+".token", "leave one of them out", "token and username are both given")
 		}
@@ -103,19 +89,16 @@ func (v *validator) email(at string, m *Email) {
 		u, err := url.Parse(m.SMTP)
 		switch {
 		case err != nil || u.Scheme != "smtp" && u.Scheme != "smtps" || u.Hostname() == "":
-			v.errorf(at+".smtp", hint, "%s is not a mail server", v.quote(at+".smtp", m.SMTP))
+			v.invalid(at+".smtp", m.SMTP, "is not a mail server", hint)
 		case u.User != nil:
-			v.errorf(at+".smtp", "use username and password", "the URL holds a user or a password")
+			v.withoutUser(at+".smtp", u, "use username and password")
 		case strings.Trim(u.Path, "/") != "" || u.RawQuery != "":
-			v.errorf(at+".smtp", hint, "%s has more than a host and a port", v.quote(at+".smtp", m.SMTP))
+			v.invalid(at+".smtp", m.SMTP, "has more than a host and a port", hint)
 		}
 	}
 	address := func(at, text string) {
-		if text == "" || v.broken(at) {
-			return
-		}
-		if _, err := mail.ParseAddress(text); err != nil {
-			v.errorf(at, "write it as ops@example.com", "%s is not an address", v.quote(at, text))
+		if _, err := mail.ParseAddress(text); err != nil && text != "" {
+			v.invalid(at, text, "is not an address", "write it as ops@example.com")
 		}
 	}
 	address(at+".from", m.From)
@@ -137,13 +120,25 @@ func (v *validator) mailOAuth(at string, m *Email) {
 		v.errorf(at+".password", "leave one of them out", "password and oauth are both given")
 	}
 	at += ".oauth.token_url"
-	if m.OAuth.TokenURL == "" || v.broken(at) {
-		return
-	}
-	u, err := webURL(m.OAuth.TokenURL, "https", "http")
-	v.syntax(at, m.OAuth.TokenURL, err)
-	if err == nil && u.Scheme == "http" && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback() {
+	u := v.url(at, m.OAuth.TokenURL, "https", "http")
+	if u != nil && u.Scheme == "http" && !loopback(u.Hostname()) {
 		v.errorf(at, "write https://", "the client secret would cross the network without TLS")
+	}
+}
+
+// secretURL is [validator.url] for a URL that no message may quote.
+func (v *validator) secretURL(path string, address Secret, schemes ...string) *url.URL {
+	u, err := webURL(address.Reveal(), schemes...)
+	if err != nil && address != "" {
+		v.errorf(path, err.Hint, "the address %s", err.Message)
+	}
+	return u
+}
+
+func (v *validator) signingKey(path string, s Secret) {
+	if _, err := SigningKey(s); err != nil {
+		v.errorf(path, "write at least 16 characters, or whsec_ and base64 of 16 bytes or more",
+			"is not a signing key: %v", err)
 	}
 }
 
@@ -172,14 +167,6 @@ func MailServer(smtp string) (address string, implicitTLS bool) {
 	if err != nil {
 		panic("BUG: a mail server that was not validated")
 	}
-	implicitTLS = u.Scheme == "smtps"
-	port := u.Port()
-	switch {
-	case port != "":
-	case implicitTLS:
-		port = "465"
-	default:
-		port = "587"
-	}
-	return net.JoinHostPort(u.Hostname(), port), implicitTLS
+	port := cmp.Or(u.Port(), map[string]string{"smtp": "587", "smtps": "465"}[u.Scheme])
+	return net.JoinHostPort(u.Hostname(), port), u.Scheme == "smtps"
 }

@@ -59,7 +59,7 @@ func (v *validator) respond(path string, a *Respond) {
 		v.errorf(path+".type", "add text or file, or remove it", "there is no body")
 	case a.Type != "" && !v.broken(path+".type"):
 		if media, _, err := mime.ParseMediaType(a.Type); err != nil || !strings.Contains(media, "/") {
-			v.errorf(path+".type", "write application/json or text/html", "%s is not a media type", v.quote(path+".type", a.Type))
+			v.invalid(path+".type", a.Type, "is not a media type", "write application/json or text/html")
 		}
 	}
 	v.setHeaders(path+".headers", a.Headers, append([]string{"Content-Type"}, responseFraming...))

@@ -25,8 +25,9 @@ func (v *validator) auth() {
 	}
 	if k := a.APIKeys; k != nil {
 		v.headerName("auth.api_keys.header", k.Header)
-		if strings.Trim(k.Prefix, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789") != "" || len(k.Prefix) > 16 {
-			v.errorf("auth.api_keys.prefix", "write up to 16 letters and digits, such as slc", "%s is not a key prefix", v.quote("auth.api_keys.prefix", k.Prefix))
+		if strings.Trim(k.Prefix, letters+digits) != "" || len(k.Prefix) > 16 {
+			v.invalid("auth.api_keys.prefix", k.Prefix, "is not a key prefix",
+				"write up to 16 letters and digits, such as slc")
 		}
 		if strings.EqualFold(k.Header, "Authorization") {
 			v.errorf("auth.api_keys.header", "remove the key: Authorization: Bearer carries API keys, too", "every token would be a second credential")
@@ -53,34 +54,29 @@ func (v *validator) issuer(path string, is *Issuer) {
 	if strings.HasPrefix(is.Issuer, "https://login.microsoftonline.com/common/") || strings.HasPrefix(is.Issuer, "https://login.microsoftonline.com/organizations/") {
 		v.warnf(path+".issuer", "write https://login.microsoftonline.com/{tenantid}/v2.0 for all organizations", "Entra ID's iss claim has the id of an organization; no token will match")
 	}
-	if v.given(path+".jwks_url") && !v.broken(path+".jwks_url") {
-		u, err := webURL(is.JWKSURL, "https", "http", "file")
-		v.syntax(path+".jwks_url", is.JWKSURL, err)
-		if err == nil && u.User != nil {
-			v.errorf(path+".jwks_url", "leave user and password out; keys are public", "the URL holds a user or a password")
-		} else if err == nil && u.Scheme == "http" && !loopback(u.Hostname()) {
-			v.warnf(path+".jwks_url", "use https", "keys fetched without TLS can be replaced on the way")
-		}
+	keys := v.url(path+".jwks_url", is.JWKSURL, "https", "http", "file")
+	v.withoutUser(path+".jwks_url", keys, "leave user and password out; keys are public")
+	if keys != nil && keys.Scheme == "http" && !loopback(keys.Hostname()) {
+		v.warnf(path+".jwks_url", "use https", "keys fetched without TLS can be replaced on the way")
 	}
 	if v.given(path+".algorithms") && len(is.Algorithms) == 0 {
 		v.errorf(path+".algorithms", "remove the key for RS256, ES256 and EdDSA", "no algorithm is accepted")
 	}
-	for i, name := range is.Algorithms {
-		v.algorithm(indexPath(path+".algorithms", i), name)
+	for at, name := range v.texts(path+".algorithms", is.Algorithms) {
+		v.algorithm(at, name)
 	}
 	v.unique(path+".algorithms", is.Algorithms, same)
 }
 
 func (v *validator) algorithm(path, name string) {
-	if name == "" || slices.Contains(signatureAlgorithms, name) {
-		return
-	}
 	hint := "write one of " + strings.Join(signatureAlgorithms, ", ")
 	switch upper := strings.ToUpper(name); {
+	case slices.Contains(signatureAlgorithms, name):
 	case strings.HasPrefix(upper, "HS"):
-		v.errorf(path, hint, "%s is refused: its key would let sluice, and whoever reads its configuration, issue tokens", v.quote(path, name))
+		v.invalid(path, name, "is refused: its key would let sluice, and whoever reads its configuration, issue tokens",
+			hint)
 	case upper == "NONE":
-		v.errorf(path, hint, "%s is refused: anybody could write a token without a signature", v.quote(path, name))
+		v.invalid(path, name, "is refused: anybody could write a token without a signature", hint)
 	default:
 		if _, written := v.dec.written[path]; !written {
 			hint = DidYouMean(name, "algorithms", signatureAlgorithms)
@@ -97,19 +93,15 @@ func (i *Issuer) Names(iss string) bool {
 
 // issuerURL checks an OpenID Connect issuer (OpenID Connect Discovery 1.0 §3).
 func (v *validator) issuerURL(path, issuer string) {
-	if v.broken(path) || issuer == "" {
-		return
-	}
-	u, err := webURL(issuer, "https", "http")
+	u := v.url(path, issuer, "https", "http")
 	switch {
-	case err != nil:
-		v.syntax(path, issuer, err)
+	case u == nil:
 	case u.User != nil:
-		v.errorf(path, "leave user and password out", "the URL holds a user or a password")
+		v.withoutUser(path, u, "leave user and password out")
 	case u.RawQuery != "" || u.Fragment != "":
-		v.errorf(path, "write the value of the tokens' iss claim", "%s has a query or a fragment", v.quote(path, issuer))
+		v.invalid(path, issuer, "has a query or a fragment", "write the value of the tokens' iss claim")
 	case strings.ContainsAny(u.Path, "{}"):
-		v.errorf(path, "write the value of the tokens' iss claim", "%s has a placeholder", v.quote(path, issuer))
+		v.invalid(path, issuer, "has a placeholder", "write the value of the tokens' iss claim")
 	case u.Scheme == "http" && !loopback(u.Hostname()):
 		v.warnf(path, "use https", "an issuer without TLS can be impersonated")
 	case strings.HasSuffix(u.Hostname(), ".auth0.com") && u.Path == "":

@@ -45,11 +45,9 @@ func (v *validator) question(path string, a *Authorizer) {
 	at := path + ".path"
 	u, err := url.ParseRequestURI(a.Path)
 	switch {
-	case v.broken(at):
 	case !strings.HasPrefix(a.Path, "/") || err != nil ||
 		strings.ContainsFunc(a.Path, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune("#{}", r) }):
-		v.errorf(at, "write /path; scheme, host and port are in the service's upstreams", "%s is not a path",
-			v.quote(at, a.Path))
+		v.invalid(at, a.Path, "is not a path", "write /path; scheme, host and port are in the service's upstreams")
 	case a.Protocol == ExtAuthz && (u.RawQuery != "" || u.ForceQuery):
 		v.errorf(at, "remove the query", "with ext_authz, the client's path and query follow this path")
 	case a.Protocol == OPA && a.Path == "/":
@@ -60,17 +58,16 @@ func (v *validator) question(path string, a *Authorizer) {
 	}
 	v.namePatterns(path+".send_headers", a.SendHeaders)
 	v.setHeaders(path+".set_headers", a.SetHeaders, requestFraming)
-	for _, name := range sortedKeys(a.SetHeaders) {
-		v.template(keyPath(path+".set_headers", name), a.SetHeaders[name], new(Route), nil)
+	for at, name := range members(path+".set_headers", a.SetHeaders) {
+		v.template(at, a.SetHeaders[name], new(Route), nil)
 	}
 }
 
 // namePatterns checks names of headers or cookies that may end with *.
 func (v *validator) namePatterns(path string, names []string) {
-	for i, name := range names {
-		at := indexPath(path, i)
-		if !v.broken(at) && (!token(name) || strings.Contains(strings.TrimSuffix(name, "*"), "*")) {
-			v.errorf(at, "write one name, or its beginning and *", "%s is not a name", v.quote(at, name))
+	for at, name := range v.texts(path, names) {
+		if !token(name) || strings.Contains(strings.TrimSuffix(name, "*"), "*") {
+			v.invalid(at, name, "is not a name", "write one name, or its beginning and *")
 		}
 	}
 	v.unique(path, names, strings.ToLower)
@@ -80,8 +77,8 @@ func (v *validator) namePatterns(path string, names []string) {
 func (v *validator) copiedHeaders(path string, names []string) {
 	v.namePatterns(path, names)
 	own := slices.Concat(requestFraming, GatewayFields, []string{v.doc.Auth.TenantHeader.Name})
-	for i, name := range names {
-		switch at := indexPath(path, i); {
+	for at, name := range v.texts(path, names) {
+		switch {
 		case name == "*":
 			v.errorf(at, "name the headers, or their beginning, such as X-Auth-Request-*",
 				"the service would get no header of the client")

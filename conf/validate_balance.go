@@ -15,8 +15,8 @@ func (v *validator) balance(path string, s *Service) {
 		v.errorf(path+".hash_on", "add balance: hash, or remove hash_on",
 			"balance is %s, which uses no hash", s.Balance)
 	}
-	for i, key := range s.HashOn {
-		v.hashKey(indexPath(path+".hash_on", i), key)
+	for at, key := range v.texts(path+".hash_on", s.HashOn) {
+		v.hashKey(at, key)
 	}
 	if s.Sticky != nil {
 		v.sticky(path+".sticky", s.Sticky)
@@ -26,31 +26,29 @@ func (v *validator) balance(path string, s *Service) {
 func (v *validator) hashKey(path, key string) {
 	kind, name, named := strings.Cut(key, ":")
 	switch {
-	case key == "" || v.broken(path):
 	case !named && slices.Contains([]string{"tenant", "subject", "address", "host", "path", "uri"}, kind):
 	case (kind == "header" || kind == "cookie") && token(name):
 	case kind == "query" && name != "" && !strings.ContainsAny(name, "&=# "):
 	default:
-		v.errorf(path, "write tenant, subject, address, host, path, uri, header:NAME, cookie:NAME or query:NAME",
-			"%s is no part of a request", v.quote(path, key))
+		v.invalid(path, key, "is no part of a request",
+			"write tenant, subject, address, host, path, uri, header:NAME, cookie:NAME or query:NAME")
 	}
 }
 
 func (v *validator) sticky(path string, s *Sticky) {
 	switch at := path + ".cookie"; {
 	case slices.Contains([]string{"true", "false", "on", "off", "yes", "no", "cookie"}, strings.ToLower(s.Cookie)):
-		v.errorf(at, "write sticky: {} or the name of a cookie; without sticky, there is none",
-			"%s would be the name of the cookie", v.quote(at, s.Cookie))
+		v.invalid(at, s.Cookie, "would be the name of the cookie",
+			"write sticky: {} or the name of a cookie; without sticky, there is none")
 	case s.Cookie != "" && !token(s.Cookie):
-		v.errorf(at, "write letters, digits and dashes", "%s is not the name of a cookie", v.quote(at, s.Cookie))
+		v.invalid(at, s.Cookie, "is not the name of a cookie", "write letters, digits and dashes")
 	}
 	unfit := func(r rune) bool { return r <= ' ' || r > '~' || r == ';' }
-	if at := path + ".path"; !v.broken(at) && (!strings.HasPrefix(s.Path, "/") || strings.ContainsFunc(s.Path, unfit)) {
-		v.errorf(at, "write it as it stands in a URL, such as /shop",
-			"%s is not the path of a cookie", v.quote(at, s.Path))
+	if at := path + ".path"; !strings.HasPrefix(s.Path, "/") || strings.ContainsFunc(s.Path, unfit) {
+		v.invalid(at, s.Path, "is not the path of a cookie", "write it as it stands in a URL, such as /shop")
 	}
 	if at := path + ".domain"; s.Domain != "" && !validHost(strings.TrimPrefix(s.Domain, ".")) {
-		v.errorf(at, "write a name such as example.com", "%s is not a domain", v.quote(at, s.Domain))
+		v.invalid(at, s.Domain, "is not a domain", "write a name such as example.com")
 	}
 }
 
@@ -64,7 +62,7 @@ func (v *validator) mirrors(path string, rt *Route, services []string) {
 		at := indexPath(path, i) + ".service"
 		v.reference(at, m.Service, "service", "services", services)
 		if m.Service != "" && slices.Contains(taken, m.Service) {
-			v.errorf(at, "name another service", "%s would get requests of this route twice", v.quote(at, m.Service))
+			v.invalid(at, m.Service, "would get requests of this route twice", "name another service")
 		}
 		taken = append(taken, m.Service)
 	}

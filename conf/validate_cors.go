@@ -14,10 +14,8 @@ func (v *validator) cors(path string, c *CORS) {
 	if c == nil || v.broken(path) {
 		return
 	}
-	for i, origin := range c.Origins {
-		at := indexPath(path+".origins", i)
+	for at, origin := range v.texts(path+".origins", c.Origins) {
 		switch {
-		case origin == "" || v.broken(at):
 		case origin != "*":
 			if fault := originPattern(origin); fault != nil {
 				v.syntax(at, origin, fault)
@@ -37,8 +35,7 @@ func (v *validator) cors(path string, c *CORS) {
 	}
 	v.methods(path+".methods", c.Methods)
 	for key, names := range map[string][]string{path + ".headers": c.Headers, path + ".expose": c.Expose} {
-		for i, name := range names {
-			at := indexPath(key, i)
+		for at, name := range v.texts(key, names) {
 			if name == "*" && c.Credentials && key == path+".expose" {
 				v.errorf(at, "name the headers", "with credentials browsers take * as a header of that name")
 			}

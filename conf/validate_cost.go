@@ -35,8 +35,7 @@ func (v *validator) costs(path string, rt *Route, tiers []string) {
 	case l.Cost != nil:
 		v.budget(path+".requests", Amount(l.Requests), c)
 	}
-	for _, tier := range sortedKeys(l.Tiers) {
-		at := keyPath(path+".tiers", tier)
+	for at, tier := range members(path+".tiers", l.Tiers) {
 		v.reference(at, tier, "tier", "tiers", tiers)
 		v.budget(at, l.Tiers[tier], c)
 	}
@@ -63,8 +62,8 @@ func (v *validator) cost(path string, c *Cost, rt *Route) (fromAnswer bool) {
 	case kind == FromJSON && !slices.Contains(strings.Split(name, "."), "") && !strings.ContainsAny(name, "[]$*") &&
 		strings.Count(name, ".") < 8:
 	case kind == FromJSON:
-		v.errorf(path+".from", "write up to 8 names or indexes with dots between them, such as json:meta.rows or json:items.0.cost",
-			"%s is not the path of a member", v.quote(path+".from", name))
+		v.invalid(path+".from", name, "is not the path of a member",
+			"write up to 8 names or indexes with dots between them, such as json:meta.rows or json:items.0.cost")
 	case c.From != FromUsage && c.From != FromBytes:
 		v.errorf(path+".from", "write usage, header:NAME, json:PATH or bytes", "unknown value %s", v.quote(path+".from", c.From))
 	}
@@ -72,15 +71,15 @@ func (v *validator) cost(path string, c *Cost, rt *Route) (fromAnswer bool) {
 		v.errorf(path+".from", "write a number as the cost", "the route has no service whose answer could say it")
 	}
 	if c.Unit != "" && !unitName.MatchString(c.Unit) {
-		v.errorf(path+".unit", "write a word of up to 24 ASCII letters and digits, such as credits or USD",
-			"%s cannot stand in a header", v.quote(path+".unit", c.Unit))
+		v.invalid(path+".unit", c.Unit, "cannot stand in a header",
+			"write a word of up to 24 ASCII letters and digits, such as credits or USD")
 	}
 	if len(c.Prices) > 0 && kind != FromUsage {
 		v.errorf(path+".prices", "write price, or from: usage", "only language models have prices by model")
 	}
-	for _, model := range sortedKeys(c.Prices) {
+	for at, model := range members(path+".prices", c.Prices) {
 		if strings.Contains(strings.TrimSuffix(model, "*"), "*") {
-			v.keyErrorf(keyPath(path+".prices", model), "write it as gpt-4o*", "a * may stand only at the end of the name")
+			v.keyErrorf(at, "write it as gpt-4o*", "a * may stand only at the end of the name")
 		}
 	}
 	var fixed Amount
@@ -116,9 +115,6 @@ func (v *validator) quotaUnit(path string, rt *Route) {
 
 // budget checks that the limiter can count an amount in the unit of c, and that a request fits it.
 func (v *validator) budget(path string, a Amount, c *Cost) {
-	if v.broken(path) {
-		return
-	}
 	u := c.Counts()
 	var fixed Amount
 	_ = fixed.UnmarshalText([]byte(c.Hold)) // a word leaves it at 0

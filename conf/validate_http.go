@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"mime"
 	"net/textproto"
 	"slices"
 	"strconv"
@@ -17,8 +18,7 @@ var (
 // setHeaders checks headers that are set on a message; an empty value removes one.
 func (v *validator) setHeaders(path string, headers map[string]string, framing []string) {
 	seen := map[string]string{}
-	for _, name := range sortedKeys(headers) {
-		at := keyPath(path, name)
+	for at, name := range members(path, headers) {
 		canonical := textproto.CanonicalMIMEHeaderKey(name)
 		value := headers[name]
 		switch {
@@ -41,9 +41,9 @@ func (v *validator) setHeaders(path string, headers map[string]string, framing [
 // browser checks the settings for browsers: CORS and security headers.
 func (v *validator) browser() {
 	v.setHeaders("headers.set", v.doc.Headers.Set, responseFraming)
-	for _, name := range sortedKeys(v.doc.Headers.Set) {
+	for at, name := range members("headers.set", v.doc.Headers.Set) {
 		if v.doc.Headers.Set[name] != "" && strings.HasPrefix(textproto.CanonicalMIMEHeaderKey(name), "Access-Control-") {
-			v.keyErrorf(keyPath("headers.set", name), "write cors, at the top or in a route", "the header would be told to every origin, whatever cors says")
+			v.keyErrorf(at, "write cors, at the top or in a route", "the header would be told to every origin, whatever cors says")
 		}
 	}
 	v.errorPages()
@@ -55,20 +55,42 @@ func (v *validator) browser() {
 }
 
 func (v *validator) compress(path string, c *Compress) {
-	if c != nil && !v.broken(path) {
+	if c != nil {
 		v.mediaTypes(path+".types", c.Types)
 	}
 }
 
 // errorPages checks for which errors there are pages.
 func (v *validator) errorPages() {
-	for _, status := range sortedKeys(v.doc.ErrorPage) {
+	for at, status := range members("error_pages", v.doc.ErrorPage) {
 		class := status == "4xx" || status == "5xx"
 		if n, err := strconv.Atoi(status); !class && (err != nil || n < 400 || n > 599) {
-			v.keyErrorf(keyPath("error_pages", status), "write a status such as 404, or 4xx or 5xx", "%q is not the status of an error", status)
+			v.keyErrorf(at, "write a status such as 404, or 4xx or 5xx", "%q is not the status of an error", status)
 		}
 	}
 }
 
 // IsFraming reports whether only the gateway may write the header with this canonical name.
 func IsFraming(name string) bool { return slices.Contains(requestFraming, name) }
+
+// accept checks the rules for what requests may look like.
+func (v *validator) accept(path string, a *Accept) {
+	if a != nil {
+		v.mediaTypes(path+".content_types", a.ContentTypes)
+	}
+}
+
+// mediaTypes checks a list of media types, each exact or for all types below it.
+func (v *validator) mediaTypes(path string, list []string) {
+	for at, name := range v.texts(path, list) {
+		parsed, parameters, err := mime.ParseMediaType(name)
+		kind, subtype, slash := strings.Cut(parsed, "/")
+		switch {
+		case err != nil || !slash || kind == "" || subtype == "" || strings.Contains(kind, "*") || strings.Contains(subtype, "*") && subtype != "*":
+			v.invalid(at, name, "is not a media type", "write application/json, or image/* for all below it")
+		case len(parameters) > 0:
+			v.errorf(at, "write "+parsed, "%s has a parameter; they are not looked at", v.quote(at, name))
+		}
+	}
+	v.unique(path, list, strings.ToLower)
+}

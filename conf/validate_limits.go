@@ -7,9 +7,8 @@ import (
 
 func (v *validator) limits() {
 	tiers := sortedKeys(v.doc.Tiers)
-	for _, name := range tiers {
-		limit := v.doc.Tiers[name]
-		v.limit(keyPath("tiers", name), &limit)
+	for at, name := range members("tiers", v.doc.Tiers) {
+		v.limit(at, new(v.doc.Tiers[name]))
 	}
 	l := &v.doc.Limits
 	switch {
@@ -33,7 +32,7 @@ func (v *validator) limits() {
 			if len(tiers) > 0 {
 				hint = "add limits: {default_tier: " + tiers[0] + "}, or another of the tiers"
 			}
-			v.dec.at(v.pos("tiers"), "limits.default_tier", fmt.Sprintf("the default tier is %q, which is not among the tiers", l.DefaultTier), hint)
+			v.dec.at(v.doc.Pos("tiers"), "limits.default_tier", fmt.Sprintf("the default tier is %q, which is not among the tiers", l.DefaultTier), hint)
 		}
 		return
 	}

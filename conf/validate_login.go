@@ -67,24 +67,19 @@ func (v *validator) login(path string, l *Login) {
 	if v.given(path+".routes") && len(l.Routes) == 0 {
 		v.errorf(path+".routes", "remove the key for all routes", "the list is empty")
 	}
-	if !v.broken(path+".path") && !loginPath().MatchString(l.Path) {
-		v.errorf(path+".path", "write it as /oauth2, without a slash at the end",
-			"%s is not a plain path", v.quote(path+".path", l.Path))
+	if !loginPath().MatchString(l.Path) {
+		v.invalid(path+".path", l.Path, "is not a plain path", "write it as /oauth2, without a slash at the end")
 	}
-	for _, name := range sortedKeys(l.Parameters) {
+	for at, name := range members(path+".parameters", l.Parameters) {
 		if slices.Contains(ownParameters, name) {
-			v.keyErrorf(keyPath(path+".parameters", name), "remove it; scopes and audience have keys of their own",
+			v.keyErrorf(at, "remove it; scopes and audience have keys of their own",
 				"sluice sets %s itself", name)
 		}
 	}
 	if to := l.AfterLogout; to != "" && (to[0] != '/' || strings.HasPrefix(to, "//")) {
-		_, err := webURL(to, "https", "http")
-		v.syntax(path+".after_logout", to, err)
+		v.url(path+".after_logout", to, "https", "http")
 	}
-	if l.DiscoveryURL != "" {
-		_, err := webURL(l.DiscoveryURL, "https", "http")
-		v.syntax(path+".discovery_url", l.DiscoveryURL, err)
-	}
+	v.url(path+".discovery_url", l.DiscoveryURL, "https", "http")
 	if strings.Contains(l.Issuer, ".auth0.com") && v.doc.Auth.IssuerOf(l).Audience == "" && l.SendToken == "access" {
 		v.warnf(path, "set audience to the identifier of your API, or send_token to id or none",
 			"without an audience, Auth0 gives access tokens that services cannot read")

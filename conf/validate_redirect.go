@@ -32,13 +32,13 @@ func (v *validator) redirectTarget(at, to string, rt *Route) {
 			v.errorf(at, "write the host yourself, and a slash before the placeholder", "with %s clients could choose the host to which others are sent", p)
 			return
 		default:
-			v.errorf(at, hint, "%s does not begin with a path or a host", v.quote(at, to))
+			v.invalid(at, to, "does not begin with a path or a host", hint)
 			return
 		}
 	}
 	switch {
 	case strings.HasPrefix(begin, "//"), strings.HasPrefix(begin, `/\`):
-		v.errorf(at, "write https:// before it, or one slash", "%s begins with two slashes, which is a host", v.quote(at, to))
+		v.invalid(at, to, "begins with two slashes, which is a host", "write https:// before it, or one slash")
 	case strings.HasPrefix(begin, "/"):
 	default:
 		_, err := webURL(begin, "https", "http")

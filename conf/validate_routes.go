@@ -13,24 +13,23 @@ func (v *validator) routes() {
 		rt := &v.doc.Routes[i]
 		path := indexPath("routes", i)
 		v.reference(path+".service", rt.Service, "service", "services", services)
-		for _, tenant := range sortedKeys(rt.ServiceFor.Tenants) {
-			v.reference(keyPath(path+".service_for.tenants", tenant), rt.ServiceFor.Tenants[tenant], "service", "services", services)
+		for at, tenant := range members(path+".service_for.tenants", rt.ServiceFor.Tenants) {
+			v.reference(at, rt.ServiceFor.Tenants[tenant], "service", "services", services)
 		}
-		for _, tier := range sortedKeys(rt.ServiceFor.Tiers) {
-			at := keyPath(path+".service_for.tiers", tier)
+		for at, tier := range members(path+".service_for.tiers", rt.ServiceFor.Tiers) {
 			if _, ok := v.doc.Tiers[tier]; !ok && !v.broken("tiers") {
 				v.keyErrorf(at, DidYouMean(tier, "tiers", tiers), "there is no tier %q", tier)
 			}
 			v.reference(at, rt.ServiceFor.Tiers[tier], "service", "services", services)
 		}
-		for j, tier := range rt.Tiers {
-			v.reference(indexPath(path+".tiers", j), tier, "tier", "tiers", tiers)
+		for at, tier := range v.texts(path+".tiers", rt.Tiers) {
+			v.reference(at, tier, "tier", "tiers", tiers)
 		}
 		v.unique(path+".tiers", rt.Tiers, same)
 		v.unique(path+".tenants", rt.Tenants, same)
 		v.unique(path+".require", rt.Require, same)
-		for j, permission := range rt.Require {
-			if at := indexPath(path+".require", j); strings.ContainsAny(permission, ", ") {
+		for at, permission := range v.texts(path+".require", rt.Require) {
+			if strings.ContainsAny(permission, ", ") {
 				v.warnf(at, "write a list for several: [a, b]", "%s is one permission", v.quote(at, permission))
 			}
 		}
@@ -68,7 +67,7 @@ func (v *validator) split(path string, rt *Route, services []string) {
 		}
 		seen[s.Service] = "already in " + indexPath("split", i)
 		v.headerConditions(at+".headers", s.Headers)
-		if len(s.Headers) == 0 && !v.given(at+".weight") && !v.broken(at) {
+		if len(s.Headers) == 0 && !v.given(at+".weight") {
 			v.errorf(at, "add weight: 10%, or headers", "no request goes to this service")
 		}
 		if total += s.Weight; total > 1+1e-9 {
@@ -87,13 +86,11 @@ func (v *validator) unreachable() {
 
 // match checks the conditions of a route.
 func (v *validator) match(path string, rt *Route) {
-	if rt.Path != "" && !v.broken(path+".path") {
+	if rt.Path != "" {
 		v.syntax(path+".path", rt.Path, pathPattern(rt.Path))
 	}
-	for i, host := range rt.Hosts {
-		if at := indexPath(path+".host", i); host != "" && !v.broken(at) {
-			v.syntax(at, host, hostPattern(host))
-		}
+	for at, host := range v.texts(path+".host", rt.Hosts) {
+		v.syntax(at, host, hostPattern(host))
 	}
 	v.unique(path+".host", rt.Hosts, same)
 	v.methods(path+".methods", rt.Methods)
@@ -103,8 +100,7 @@ func (v *validator) match(path string, rt *Route) {
 // headerConditions checks conditions on the header of a request.
 func (v *validator) headerConditions(path string, headers map[string]string) {
 	seen := map[string]string{}
-	for _, name := range sortedKeys(headers) {
-		at := keyPath(path, name)
+	for at, name := range members(path, headers) {
 		canonical := textproto.CanonicalMIMEHeaderKey(name)
 		switch value := headers[name]; {
 		case !v.headerName(at, name):
@@ -115,7 +111,7 @@ func (v *validator) headerConditions(path string, headers map[string]string) {
 		case value == "" && !v.broken(at):
 			v.errorf(at, "write the value, or * for any", "there is no value")
 		case !fieldValue(value):
-			v.errorf(at, "write it without control characters and outer spaces", "%s is not a header value", v.quote(at, value))
+			v.invalid(at, value, "is not a header value", "write it without control characters and outer spaces")
 		}
 		seen[canonical] = name
 	}
@@ -128,8 +124,8 @@ var standardMethods = []string{
 
 // methods checks a list of methods.
 func (v *validator) methods(path string, methods []string) {
-	for i, m := range methods {
-		v.method(indexPath(path, i), m)
+	for at, m := range v.texts(path, methods) {
+		v.method(at, m)
 	}
 	v.unique(path, methods, same)
 }
@@ -137,9 +133,8 @@ func (v *validator) methods(path string, methods []string) {
 // method checks a method. Its case matters (RFC 9110 §9.1).
 func (v *validator) method(at, m string) {
 	switch upper := strings.ToUpper(m); {
-	case m == "" || v.broken(at):
 	case !token(m):
-		v.errorf(at, "write a method, such as GET", "%s is not a method", v.quote(at, m))
+		v.invalid(at, m, "is not a method", "write a method, such as GET")
 	case m == "*":
 		v.errorf(at, "remove methods: without it every method matches", "* is not a method")
 	case upper != m && slices.Contains(standardMethods, upper):
@@ -157,21 +152,35 @@ func (v *validator) access(path string, rt *Route) {
 		return
 	}
 	const hint = "write auth: required or auth: optional, or remove this"
-	for _, c := range []struct {
-		key  string
-		used bool
-	}{
-		{"tenants", len(rt.Tenants) > 0},
-		{"tiers", len(rt.Tiers) > 0},
-		{"require", len(rt.Require) > 0},
-		{"service_for.tenants", len(rt.ServiceFor.Tenants) > 0},
-		{"service_for.tiers", len(rt.ServiceFor.Tiers) > 0},
-		{"limit.by", rt.Limit != nil && rt.Limit.By == "subject"},
+	for key, used := range map[string]bool{
+		"tenants": len(rt.Tenants) > 0, "tiers": len(rt.Tiers) > 0, "require": len(rt.Require) > 0,
+		"service_for.tenants": len(rt.ServiceFor.Tenants) > 0, "service_for.tiers": len(rt.ServiceFor.Tiers) > 0,
+		"limit.by": rt.Limit != nil && rt.Limit.By == "subject",
 	} {
-		if c.used {
-			v.errorf(path+"."+c.key, hint, "with auth: none the caller is not known")
+		if used {
+			v.errorf(path+"."+key, hint, "with auth: none the caller is not known")
 		}
 	}
+}
+
+// tokenFrom checks the places besides the header from which a route takes credentials.
+func (v *validator) tokenFrom(path string, rt *Route) {
+	if len(rt.TokenFrom) > 0 && rt.Auth == "none" {
+		v.errorf(path, "write auth: required or auth: optional, or remove this", "with auth: none credentials are not looked at")
+	}
+	for at, place := range v.texts(path, rt.TokenFrom) {
+		kind, name, named := strings.Cut(place, ":")
+		switch {
+		case kind == "subprotocol" && named:
+			v.errorf(at, "write subprotocol", "the token stands behind the subprotocol bearer, which cannot be called otherwise")
+		case kind != "subprotocol" && kind != "query" && kind != "cookie":
+			v.invalid(at, place, "is not a place for a token",
+				"write subprotocol, query, cookie, query:NAME or cookie:NAME")
+		case named && !token(name):
+			v.errorf(at, "write letters, digits, dashes and underscores, such as "+kind+":token", "%s has no valid name", v.quote(at, place))
+		}
+	}
+	v.unique(path, rt.TokenFrom, same)
 }
 
 func (v *validator) strip(path string, rt *Route) {
@@ -182,139 +191,12 @@ func (v *validator) strip(path string, rt *Route) {
 	prefix := strings.TrimSuffix(rt.Path, "*")
 	switch {
 	case rt.Strip == "/" || strings.HasSuffix(rt.Strip, "/"):
-		v.errorf(at, "write it without the closing slash, or remove it", "%s ends with a slash", v.quote(at, rt.Strip))
+		v.invalid(at, rt.Strip, "ends with a slash", "write it without the closing slash, or remove it")
 	case strings.ContainsAny(rt.Strip, "{}*"):
-		v.errorf(at, "write the plain beginning of the path", "%s is a pattern", v.quote(at, rt.Strip))
+		v.invalid(at, rt.Strip, "is a pattern", "write the plain beginning of the path")
 	case rt.Strip != rt.Path && !strings.HasPrefix(prefix, rt.Strip+"/"):
 		v.errorf(at, "write whole segments from the beginning of path", "%s is not a prefix of %s", v.quote(at, rt.Strip), v.quote(path+".path", rt.Path))
 	}
-}
-
-// routeNames reports names that two routes share, because logs, metrics and exclusions could not tell them
-// apart. Routes that differ only in headers, tenants or tiers share their default name. That gives a warning
-// only when both have limits, or when another route was explicitly given the name.
-func (v *validator) routeNames() {
-	first := map[string]int{}
-	named := func(i int) bool {
-		rt := &v.doc.Routes[i]
-		return v.given(indexPath("routes", i)+".name") && rt.Name != routeName(rt)
-	}
-	for i, rt := range v.doc.Routes {
-		at := indexPath("routes", i)
-		if rt.Path == "" || v.broken(at) || v.broken(at+".path") || v.broken(at+".name") {
-			continue
-		}
-		j, taken := first[rt.Name]
-		switch {
-		case !taken:
-			first[rt.Name] = i
-		case named(i) && named(j):
-			v.errorf(at+".name", "give each route its own name",
-				"%s is already the name of %s", v.quote(at+".name", rt.Name), indexPath("routes", j))
-		case named(i) || named(j) || rt.Limit != nil && v.doc.Routes[j].Limit != nil:
-			v.warnf(at+".name", "give each of them a name",
-				"logs and metrics cannot tell this route, and its limit, from %s: both are called %s",
-				v.routeAt(j, at), v.quote(at+".name", rt.Name))
-		case rt.Limit != nil:
-			first[rt.Name] = i
-		}
-	}
-}
-
-// sameRequests reports routes that match the same requests. It also reports routes that differ only in tenant
-// or tier but not in auth: whether a credential is required must be known before the tenant is.
-func (v *validator) sameRequests() {
-	type request struct{ host, path, headers, method string }
-	type audience struct {
-		request
-		tenant, tier string
-	}
-	taken := map[audience]int{}
-	wants := map[request]int{}
-	for i := range v.doc.Routes {
-		rt := &v.doc.Routes[i]
-		at := indexPath("routes", i)
-		if rt.Path == "" || v.broken(at+".path") || v.broken(at+".host") || v.broken(at+".host[0]") || v.broken(at) {
-			continue
-		}
-		rival, dissent := -1, -1
-		var requests []request
-		for _, host := range orAny(rt.Hosts) {
-			for _, method := range orAny(rt.Methods) {
-				requests = append(requests,
-					request{routeHost(host), PathShape(rt.Path), headerShape(rt.Headers), method})
-			}
-		}
-		for _, r := range requests {
-			if j, ok := wants[r]; !ok {
-				wants[r] = i
-			} else if v.doc.Routes[j].Auth != rt.Auth && dissent < 0 {
-				dissent = j
-			}
-			for _, tenant := range orAny(rt.Tenants) {
-				for _, tier := range orAny(rt.Tiers) {
-					a := audience{r, tenant, tier}
-					if j, ok := taken[a]; !ok {
-						taken[a] = i
-					} else if j != i && (rival < 0 || j < rival) {
-						rival = j
-					}
-				}
-			}
-		}
-		switch {
-		case rival >= 0:
-			v.errorf(at+".path", "give them different hosts, paths, methods, headers, tenants or tiers",
-				"matches the same requests as %s", v.routeAt(rival, at))
-		case dissent >= 0 && !v.broken(at+".auth") && !v.broken(indexPath("routes", dissent)+".auth"):
-			where := at + ".auth"
-			if !v.given(where) {
-				where = at + ".path"
-			}
-			v.errorf(where, "write the same auth in both",
-				"auth is %s here but %s in %s, which only tenant or tier tells apart", rt.Auth, v.doc.Routes[dissent].Auth, v.routeAt(dissent, at))
-		}
-	}
-}
-
-// routeAt returns the path of route i with its line, for a message about the setting at from.
-func (v *validator) routeAt(i int, from string) string {
-	path := indexPath("routes", i)
-	return path + " in " + v.pos(path+".path").from(v.pos(from))
-}
-
-func orAny(words []string) []string {
-	if len(words) == 0 {
-		return []string{""}
-	}
-	return words
-}
-
-func routeHost(host string) string {
-	if host == "*" {
-		return ""
-	}
-	return strings.ToLower(host)
-}
-
-// PathShape returns path without the names of its parameters, so that equal results match the same paths.
-func PathShape(path string) string {
-	segments := strings.Split(path, "/")
-	for i, s := range segments {
-		if strings.HasPrefix(s, "{") {
-			segments[i] = "{}"
-		}
-	}
-	return strings.Join(segments, "/")
-}
-
-func headerShape(headers map[string]string) string {
-	var lines []string
-	for name, value := range headers {
-		lines = append(lines, textproto.CanonicalMIMEHeaderKey(name)+"\x00"+value)
-	}
-	slices.Sort(lines)
-	return strings.Join(lines, "\x01")
 }
 
 // identifies reports whether certificates of a listener's clients are credentials.
@@ -333,11 +215,10 @@ func (v *validator) noVerifier() {
 		if rt.Auth != "required" || rt.Maintained != nil || a.LoginOf(&rt) != "" {
 			continue
 		}
-		if count++; first == "" {
-			if first = indexPath("routes", i) + ".auth"; !v.given(first) {
-				first = indexPath("routes", i)
-			}
+		if at := indexPath("routes", i); first == "" {
+			first = v.eitherGiven(at+".auth", at)
 		}
+		count++
 	}
 	if count > 0 {
 		v.warnf(first, "add auth.issuers, or write auth: none", "no credential can be valid, so everybody gets 401 from %s", counted(count, "route"))

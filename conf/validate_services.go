@@ -1,7 +1,6 @@
 package conf
 
 import (
-	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -9,9 +8,8 @@ import (
 
 func (v *validator) services() {
 	used := v.usedServices()
-	for _, name := range sortedKeys(v.doc.Services) {
+	for path, name := range members("services", v.doc.Services) {
 		s := v.doc.Services[name]
-		path := keyPath("services", name)
 		v.upstreams(path, &s)
 		v.balance(path, &s)
 		v.timeouts(path, &s)
@@ -19,7 +17,8 @@ func (v *validator) services() {
 		if s.Host != "" {
 			bare, _, _ := strings.Cut(s.Host, ":")
 			if _, _, err := hostPort(s.Host); err != nil && !validHost(s.Host) || !validHost(bare) && !strings.HasPrefix(s.Host, "[") {
-				v.errorf(path+".host", "write a host name, with a port if need be, such as api.internal", "%s is not a host", v.quote(path+".host", s.Host))
+				v.invalid(path+".host", s.Host, "is not a host",
+					"write a host name, with a port if need be, such as api.internal")
 			}
 		}
 		v.retry(path+".retry", &s.Retry)
@@ -27,7 +26,7 @@ func (v *validator) services() {
 			v.warnf(path+".max_idle", "write at most max_connections", "there are never more than %d connections, so never %d idle ones", s.MaxConns, s.MaxIdle)
 		}
 		v.openAPI(path+".openapi", s.OpenAPI)
-		if used != nil && !used[name] && !v.broken(path) && !v.broken("routes") {
+		if used != nil && !used[name] && !v.broken("routes") {
 			v.warnf(path, "name it in a route, or remove it", "no route uses this service")
 		}
 	}
@@ -70,9 +69,8 @@ func (v *validator) upstreams(path string, s *Service) {
 			anyTLS = true // unknown, so do not warn about it below
 			continue
 		}
-		u, err := webURL(up.URL, "http", "https")
-		if err != nil {
-			v.syntax(at, up.URL, err)
+		u := v.url(at, up.URL, "http", "https")
+		if u == nil {
 			continue
 		}
 		v.upstreamURL(at, up.URL, u)
@@ -102,15 +100,16 @@ func (v *validator) upstreams(path string, s *Service) {
 func (v *validator) upstreamURL(path, text string, u *url.URL) {
 	switch {
 	case u.User != nil:
-		v.errorf(path, "set the header in the route: set_headers: {Authorization: ${…}}", "the URL holds a user or a password")
+		v.withoutUser(path, u, "set the header in the route: set_headers: {Authorization: ${…}}")
 	case u.RawQuery != "" || u.ForceQuery:
-		v.errorf(path, "write scheme, host, port and path alone", "%s has a query", v.quote(path, text))
+		v.invalid(path, text, "has a query", "write scheme, host, port and path alone")
 	case u.Fragment != "" || strings.HasSuffix(text, "#"):
-		v.errorf(path, "write scheme, host, port and path alone", "%s has a fragment", v.quote(path, text))
+		v.invalid(path, text, "has a fragment", "write scheme, host, port and path alone")
 	case strings.Contains(u.Path, "*") || strings.Contains(u.Path, "{"):
-		v.errorf(path, "write the plain prefix; the rest of the request's path is added", "%s has a pattern in its path", v.quote(path, text))
+		v.invalid(path, text, "has a pattern in its path",
+			"write the plain prefix; the rest of the request's path is added")
 	case strings.Contains(u.Path+"/", "/../") || strings.Contains(u.Path+"/", "/./"):
-		v.errorf(path, "write the path that it leads to", "%s has a dot segment", v.quote(path, text))
+		v.invalid(path, text, "has a dot segment", "write the path that it leads to")
 	}
 }
 
@@ -138,27 +137,19 @@ func (v *validator) retry(path string, r *Retry) {
 // maxRetryBudget is the largest budget that has an effect.
 const maxRetryBudget = 0.2
 
-// eitherGiven returns the first of two paths that the file has.
-func (v *validator) eitherGiven(one, two string) string {
-	if v.given(one) {
-		return one
-	}
-	return two
-}
-
 func (v *validator) checks(path string, s *Service) {
 	if h := s.Health; h != nil {
 		at := path + ".health"
 		if h.Path != "" && !strings.HasPrefix(h.Path, "/") {
-			v.errorf(at+".path", "write /health", "%s does not begin with a slash", v.quote(at+".path", h.Path))
+			v.invalid(at+".path", h.Path, "does not begin with a slash", "write /health")
 		} else if strings.ContainsAny(h.Path, " #") {
-			v.errorf(at+".path", "write it as it stands in a URL", "%s is not a path", v.quote(at+".path", h.Path))
+			v.invalid(at+".path", h.Path, "is not a path", "write it as it stands in a URL")
 		}
 		if h.Timeout > h.Interval && h.Interval > 0 {
 			v.warnf(v.eitherGiven(at+".timeout", at+".interval"), "write a shorter timeout or a longer interval", "a check may take %v, but the next begins after %v", h.Timeout, h.Interval)
 		}
 	}
-	if s.Eject != nil && s.Breaker != nil && !v.broken(path+".eject") && !v.broken(path+".breaker") {
+	if s.Eject != nil && s.Breaker != nil && !v.broken(path+".breaker") {
 		v.errorf(path+".eject", "remove eject", "breaker does the same, and more")
 	}
 	if e := s.Eject; e != nil && len(s.Upstreams) > 0 && !v.broken(path+".eject") && !slices.ContainsFunc(s.Upstreams, func(u Upstream) bool { return named(u) || u.Backup }) {
@@ -171,11 +162,7 @@ func (v *validator) checks(path string, s *Service) {
 // named reports whether the host of the upstream is a name. A name may have any number of addresses.
 func named(u Upstream) bool {
 	parsed, err := url.Parse(u.URL)
-	if err != nil {
-		return false
-	}
-	_, err = netip.ParseAddr(parsed.Hostname())
-	return err != nil
+	return err == nil && !isAddress(parsed.Hostname())
 }
 
 func (v *validator) openAPI(path string, o *OpenAPI) {
@@ -187,11 +174,7 @@ func (v *validator) openAPI(path string, o *OpenAPI) {
 		v.errorf(path+".file", "keep one of them", "url and file are both given")
 	case o.URL == "" && o.File == "" && !v.broken(path+".url") && !v.broken(path+".file"):
 		v.errorf(path, "add url or file", "the document is neither at a url nor in a file")
-	case o.URL != "" && o.URL != "auto":
-		u, err := webURL(o.URL, "http", "https")
-		v.syntax(path+".url", o.URL, err)
-		if err == nil && u.User != nil {
-			v.errorf(path+".url", "leave user and password out", "the URL holds a user or a password")
-		}
+	case o.URL != "auto":
+		v.withoutUser(path+".url", v.url(path+".url", o.URL, "http", "https"), "leave user and password out")
 	}
 }

@@ -17,16 +17,12 @@ func (v *validator) template(path, text string, rt *Route, groups *regexp.Regexp
 		return nil
 	}
 	parts, wrong := placeholder.Parse(text)
-	if wrong == nil {
-		for i := range parts {
-			if p := &parts[i]; p.Source != "" {
-				if wrong = v.placeholder(p, rt, groups); wrong != nil {
-					wrong.Offset = p.Offset
-					break
-				}
-			}
+	for i := 0; i < len(parts) && wrong == nil; i++ {
+		if wrong = v.placeholder(&parts[i], rt, groups); wrong != nil {
+			wrong.Offset = parts[i].Offset
 		}
-	} else if wrong.Unknown != "" {
+	}
+	if wrong != nil && wrong.Unknown != "" {
 		wrong.Hint = "write {path." + wrong.Unknown + "}"
 		if !slices.Contains(parameters(rt.Path), wrong.Unknown) {
 			wrong.Hint = DidYouMean(wrong.Unknown, "placeholders", sources())
@@ -39,7 +35,7 @@ func (v *validator) template(path, text string, rt *Route, groups *regexp.Regexp
 		v.errorf(path, "correct the variable, or write {{ for a plain brace", "the text has a wrong placeholder")
 		return nil
 	}
-	v.dec.at(v.dec.offsetPos(v.pos(path), text, wrong.Offset), path, wrong.Message, wrong.Hint)
+	v.dec.at(v.dec.sources.offsetPos(v.doc.Pos(path), text, wrong.Offset), path, wrong.Message, wrong.Hint)
 	return nil
 }
 
@@ -132,23 +128,12 @@ func (v *validator) sample(path, text string, rt *Route, groups *regexp.Regexp) 
 	return b.String(), parts != nil
 }
 
-// partsOf returns the parts of a text that was checked, nil if it is wrong.
-func partsOf(text string) []placeholder.Part {
-	parts, err := placeholder.Parse(text)
-	if err != nil {
-		return nil
-	}
-	return parts
-}
-
-func firstOf(parts []placeholder.Part, is func(*placeholder.Part) bool) *placeholder.Part {
-	for i := range parts {
-		if parts[i].Source != "" && is(&parts[i]) {
+// firstOf returns the first placeholder with this trust, or nil.
+func firstOf(parts []placeholder.Part, trust placeholder.Trust) *placeholder.Part {
+	for i, p := range parts {
+		if p.Source != "" && p.Trust == trust {
 			return &parts[i]
 		}
 	}
 	return nil
 }
-
-func isCaller(p *placeholder.Part) bool { return p.Trust == placeholder.Caller }
-func isFree(p *placeholder.Part) bool   { return p.Trust == placeholder.Free }

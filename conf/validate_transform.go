@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"sluice/internal/jsonedit"
+	"sluice/internal/placeholder"
 )
 
 // GatewayFields are the request headers by which a service learns from sluice alone who calls, from where, and for
@@ -33,7 +34,9 @@ func (v *validator) changes(path string, rt *Route) {
 		v.newMethod(at+".method", c.Method)
 		v.newHost(at+".host", c.Host, rt)
 		v.requestHeaders(at+".headers", c.Headers, rt)
-		v.query(at+".query", c.Query, rt)
+		if c.Query != nil { // a name may be any text
+			v.values(at+".query", c.Query, rt)
+		}
 		v.body(at+".body", c.Body, rt)
 	}
 	if c, at := rt.Response, path+".response"; c != nil && !v.broken(at) {
@@ -50,21 +53,17 @@ func (v *validator) changes(path string, rt *Route) {
 func (v *validator) newMethod(path, method string) {
 	switch method {
 	case "":
-		return
 	case http.MethodHead, http.MethodConnect, http.MethodTrace:
 		v.errorf(path, "write another method", "an answer to %s has no content for the client", method)
-		return
+	default:
+		v.method(path, method)
 	}
-	v.method(path, method)
 }
 
 func (v *validator) newHost(path, host string, rt *Route) {
-	if host == "" || v.broken(path) {
-		return
-	}
 	if sample, ok := v.sample(path, host, rt, nil); ok && !validHost(sample) {
 		if _, _, err := hostPort(sample); err != nil {
-			v.errorf(path, "write a host name, with a port if need be, such as api.internal", "%s is not a host", v.quote(path, host))
+			v.invalid(path, host, "is not a host", "write a host name, with a port if need be, such as api.internal")
 		}
 	}
 }
@@ -78,7 +77,8 @@ func (v *validator) rewrite(path string, r *Rewrite, rt *Route) (sample string, 
 	if r.Match != "" && !v.broken(path+".match") {
 		var err error
 		if groups, err = regexp.Compile(r.Match); err != nil {
-			v.errorf(path+".match", "write it as RE2 does: https://github.com/google/re2/wiki/Syntax", "%s is not a regular expression", v.quote(path+".match", r.Match))
+			v.invalid(path+".match", r.Match, "is not a regular expression",
+				"write it as RE2 does: https://github.com/google/re2/wiki/Syntax")
 			return "", false
 		}
 		if old := groupReference.FindString(r.To); old != "" {
@@ -110,7 +110,7 @@ func (v *validator) newPath(path string, r *Rewrite, rt *Route) {
 	rest := strings.Index(r.To, "{path.*")
 	switch {
 	case strings.ContainsAny(sample, "?#"):
-		v.errorf(at, "write query: {set: …} for parameters", "%s holds a query or a fragment", v.quote(at, r.To))
+		v.invalid(at, r.To, "holds a query or a fragment", "write query: {set: …} for parameters")
 	case rest >= 0 && (!strings.HasSuffix(r.To[:rest], "/") || strings.IndexByte(r.To[rest:], '}') != len(r.To[rest:])-1):
 		v.errorf(at, "write it as /new/{path.*}", "{path.*} is not the last segment")
 	default:
@@ -118,28 +118,18 @@ func (v *validator) newPath(path string, r *Rewrite, rt *Route) {
 	}
 }
 
-// query checks changes to parameters. A name may be any text.
-func (v *validator) query(path string, c *FieldChanges, rt *Route) {
-	if c != nil && !v.broken(path) {
-		v.values(path, c, rt)
-	}
-}
-
 // values checks the texts in changes to headers or parameters.
 func (v *validator) values(path string, c *FieldChanges, rt *Route) {
-	for _, name := range sortedKeys(c.Set) {
-		at := keyPath(path+".set", name)
+	for at, name := range members(path+".set", c.Set) {
 		v.template(at, c.Set[name], rt, nil)
 	}
-	for _, name := range sortedKeys(c.Add) {
-		at := keyPath(path+".add", name)
-		if p := firstOf(v.template(at, c.Add[name], rt, nil), isCaller); p != nil {
+	for at, name := range members(path+".add", c.Add) {
+		if p := firstOf(v.template(at, c.Add[name], rt, nil), placeholder.Caller); p != nil {
 			v.errorf(at, "write it under set", "a client could send its own %s, and %s would not be added", name, p)
 		}
 	}
-	for _, name := range sortedKeys(c.Append) {
-		at := keyPath(path+".append", name)
-		if p := firstOf(v.template(at, c.Append[name], rt, nil), isCaller); p != nil {
+	for at, name := range members(path+".append", c.Append) {
+		if p := firstOf(v.template(at, c.Append[name], rt, nil), placeholder.Caller); p != nil {
 			v.warnf(at, "write it under set, unless the service expects a list", "a client can send other values of %s beside %s", name, p)
 		}
 	}
@@ -158,20 +148,16 @@ func (v *validator) requestHeaders(path string, c *FieldChanges, rt *Route) {
 		}
 		return canonical
 	}
-	for _, name := range sortedKeys(c.Rename) {
-		if to := written(keyPath(path+".rename", name), c.Rename[name]); slices.Contains(GatewayFields, to) {
-			v.errorf(keyPath(path+".rename", name), "use another name", "%s is a header that sluice sets itself", to)
+	for at, name := range members(path+".rename", c.Rename) {
+		if to := written(at, c.Rename[name]); slices.Contains(GatewayFields, to) {
+			v.errorf(at, "use another name", "%s is a header that sluice sets itself", to)
 		}
 	}
 	for key, texts := range map[string]map[string]string{".set": c.Set, ".add": c.Add, ".append": c.Append} {
-		for _, name := range sortedKeys(texts) {
-			at := keyPath(path+key, name)
+		for at, name := range members(path+key, texts) {
 			canonical := written(at, name)
-			if v.broken(at) {
-				continue
-			}
-			p := firstOf(partsOf(texts[name]), isFree)
-			switch {
+			parts, _ := placeholder.Parse(texts[name]) // an error is reported
+			switch p := firstOf(parts, placeholder.Free); {
 			case p == nil:
 			case slices.Contains(GatewayFields, canonical):
 				v.errorf(at, "use another name, or what sluice knows, such as {client_ip}", "services trust %s to come from sluice, but the client decides about %s", name, p)
@@ -197,15 +183,15 @@ func (v *validator) responseHeaders(path string, c *FieldChanges, rt *Route) {
 	for i, name := range c.Remove {
 		own(indexPath(path+".remove", i), name)
 	}
-	for _, name := range sortedKeys(c.Rename) {
-		own(keyPath(path+".rename", name), name)
-		own(keyPath(path+".rename", name), c.Rename[name])
+	for at, name := range members(path+".rename", c.Rename) {
+		own(at, name)
+		own(at, c.Rename[name])
 	}
 	for key, texts := range map[string]map[string]string{".set": c.Set, ".add": c.Add, ".append": c.Append} {
-		for _, name := range sortedKeys(texts) {
-			own(keyPath(path+key, name), name)
+		for at, name := range members(path+key, texts) {
+			own(at, name)
 			if strings.HasPrefix(textproto.CanonicalMIMEHeaderKey(name), "Access-Control-") {
-				v.keyErrorf(keyPath(path+key, name), "write cors, at the top or in the route", "the header would be told to every origin, whatever cors says")
+				v.keyErrorf(at, "write cors, at the top or in the route", "the header would be told to every origin, whatever cors says")
 			}
 		}
 	}
@@ -216,8 +202,7 @@ func (v *validator) headerNames(path string, c *FieldChanges, framing []string) 
 	for i, name := range c.Remove {
 		v.changeable(indexPath(path+".remove", i), name, framing)
 	}
-	for _, name := range sortedKeys(c.Rename) {
-		at := keyPath(path+".rename", name)
+	for at, name := range members(path+".rename", c.Rename) {
 		if v.changeable(at, name, framing) {
 			v.changeable(at, c.Rename[name], framing)
 		}
@@ -283,10 +268,8 @@ var statusPattern = regexp.MustCompile(`^[2-5]([0-9][0-9]|xx)$`)
 
 // newStatus checks that no new status changes whether an answer has content: then its end would be elsewhere.
 func (v *validator) newStatus(path string, table map[string]int) {
-	for _, from := range sortedKeys(table) {
-		at, to := keyPath(path, from), table[from]
-		switch {
-		case v.broken(at):
+	for at, from := range members(path, table) {
+		switch to := table[from]; {
 		case !statusPattern.MatchString(from):
 			v.keyErrorf(at, "write a number from 200 to 599, or 2xx to 5xx", "%s is not a status", strconv.Quote(from))
 		case from == "206" || from == "304":

@@ -1,0 +1,130 @@
+package conf
+
+import (
+	"net/textproto"
+	"slices"
+	"strings"
+)
+
+// routeNames reports names that two routes share, because logs, metrics and exclusions could not tell them
+// apart. Routes that differ only in headers, tenants or tiers share their default name. That gives a warning
+// only when both have limits, or when another route was explicitly given the name.
+func (v *validator) routeNames() {
+	first := map[string]int{}
+	named := func(i int) bool {
+		rt := &v.doc.Routes[i]
+		return v.given(indexPath("routes", i)+".name") && rt.Name != routeName(rt)
+	}
+	for i, rt := range v.doc.Routes {
+		at := indexPath("routes", i)
+		if rt.Path == "" || v.broken(at) || v.broken(at+".path") || v.broken(at+".name") {
+			continue
+		}
+		j, taken := first[rt.Name]
+		switch {
+		case !taken:
+			first[rt.Name] = i
+		case named(i) && named(j):
+			v.errorf(at+".name", "give each route its own name",
+				"%s is already the name of %s", v.quote(at+".name", rt.Name), indexPath("routes", j))
+		case named(i) || named(j) || rt.Limit != nil && v.doc.Routes[j].Limit != nil:
+			v.warnf(at+".name", "give each of them a name",
+				"logs and metrics cannot tell this route, and its limit, from %s: both are called %s",
+				v.routeAt(j, at), v.quote(at+".name", rt.Name))
+		case rt.Limit != nil:
+			first[rt.Name] = i
+		}
+	}
+}
+
+// sameRequests reports routes that match the same requests. It also reports routes that differ only in tenant
+// or tier but not in auth: whether a credential is required must be known before the tenant is.
+func (v *validator) sameRequests() {
+	type request struct{ host, path, headers, method string }
+	type audience struct {
+		request
+		tenant, tier string
+	}
+	taken := map[audience]int{}
+	wants := map[request]int{}
+	for i := range v.doc.Routes {
+		rt := &v.doc.Routes[i]
+		at := indexPath("routes", i)
+		if rt.Path == "" || v.broken(at+".path") || v.broken(at+".host") || v.broken(at+".host[0]") || v.broken(at) {
+			continue
+		}
+		rival, dissent := -1, -1
+		var requests []request
+		for _, host := range orAny(rt.Hosts) {
+			for _, method := range orAny(rt.Methods) {
+				requests = append(requests,
+					request{routeHost(host), PathShape(rt.Path), headerShape(rt.Headers), method})
+			}
+		}
+		for _, r := range requests {
+			if j, ok := wants[r]; !ok {
+				wants[r] = i
+			} else if v.doc.Routes[j].Auth != rt.Auth && dissent < 0 {
+				dissent = j
+			}
+			for _, tenant := range orAny(rt.Tenants) {
+				for _, tier := range orAny(rt.Tiers) {
+					a := audience{r, tenant, tier}
+					if j, ok := taken[a]; !ok {
+						taken[a] = i
+					} else if j != i && (rival < 0 || j < rival) {
+						rival = j
+					}
+				}
+			}
+		}
+		switch {
+		case rival >= 0:
+			v.errorf(at+".path", "give them different hosts, paths, methods, headers, tenants or tiers",
+				"matches the same requests as %s", v.routeAt(rival, at))
+		case dissent >= 0 && !v.broken(at+".auth") && !v.broken(indexPath("routes", dissent)+".auth"):
+			v.errorf(v.eitherGiven(at+".auth", at+".path"), "write the same auth in both",
+				"auth is %s here but %s in %s, which only tenant or tier tells apart", rt.Auth, v.doc.Routes[dissent].Auth, v.routeAt(dissent, at))
+		}
+	}
+}
+
+// routeAt returns the path of route i with its line, for a message about the setting at from.
+func (v *validator) routeAt(i int, from string) string {
+	path := indexPath("routes", i)
+	return path + " in " + v.doc.Pos(path+".path").from(v.doc.Pos(from))
+}
+
+func orAny(words []string) []string {
+	if len(words) == 0 {
+		return []string{""}
+	}
+	return words
+}
+
+func routeHost(host string) string {
+	if host == "*" {
+		return ""
+	}
+	return strings.ToLower(host)
+}
+
+// PathShape returns path without the names of its parameters, so that equal results match the same paths.
+func PathShape(path string) string {
+	segments := strings.Split(path, "/")
+	for i, s := range segments {
+		if strings.HasPrefix(s, "{") {
+			segments[i] = "{}"
+		}
+	}
+	return strings.Join(segments, "/")
+}
+
+func headerShape(headers map[string]string) string {
+	var lines []string
+	for name, value := range headers {
+		lines = append(lines, textproto.CanonicalMIMEHeaderKey(name)+"\x00"+value)
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, "\x01")
+}
