@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"sluice/internal/must"
+
 	"go.yaml.in/yaml/v3"
 )
 
@@ -221,11 +223,7 @@ var defaults = map[string]fallback{
 var defaultNodes = sync.OnceValue(func() map[string]*yaml.Node {
 	nodes := make(map[string]*yaml.Node, len(defaults))
 	for name, f := range defaults {
-		docs, err := parseYAML([]byte(f.value))
-		if err != nil {
-			panic("BUG: the default of " + name + " is not YAML: " + err.Error())
-		}
-		nodes[name] = docs[0].Content[0]
+		nodes[name] = must.Get(parseYAML([]byte(f.value)))[0].Content[0]
 	}
 	return nodes
 })
@@ -320,10 +318,5 @@ func (d *Document) deriveLimit(path string, l *Limit) {
 // routeName returns the name of a route without one, such as "GET,POST api.example.com/items/*". It has only
 // the first host, so that a further one does not rename the route in metrics and policies.
 func routeName(rt *Route) string {
-	var b strings.Builder
-	if len(rt.Methods) > 0 {
-		b.WriteString(strings.Join(rt.Methods, ",") + " ")
-	}
-	b.WriteString(rt.Hosts.First() + rt.Path)
-	return b.String()
+	return strings.TrimPrefix(strings.Join(rt.Methods, ",")+" "+rt.Hosts.First()+rt.Path, " ")
 }

@@ -16,6 +16,8 @@ import (
 	"strings"
 	"unicode"
 
+	"sluice/internal/must"
+
 	"go.yaml.in/yaml/v3"
 
 	"sluice/internal/placeholder"
@@ -60,11 +62,8 @@ const hashRounds = 4096
 
 func hash(d *Document) string {
 	sum := d.withoutNode().digest()
-	key, err := pbkdf2.Key(sha256.New, string(sum[:]), []byte("sluice configuration hash 1"), hashRounds, 6)
-	if err != nil {
-		panic("BUG: " + err.Error()) // only for lengths that FIPS mode refuses
-	}
-	return hex.EncodeToString(key)
+	const salt = "sluice configuration hash 1"
+	return hex.EncodeToString(must.Get(pbkdf2.Key(sha256.New, string(sum[:]), []byte(salt), hashRounds, 6)))
 }
 
 // digest is a hash of everything that d means. Unlike the hash, it must not be shown.
@@ -269,11 +268,7 @@ func (e encoder) scalar(v reflect.Value) *yaml.Node {
 		}
 		n.SetString(escapeVariables(text))
 	case encoding.TextMarshaler:
-		text, err := x.MarshalText()
-		if err != nil {
-			panic("BUG: " + err.Error()) // units always have a text form
-		}
-		n.Value = string(text)
+		n.Value = string(must.Get(x.MarshalText()))
 	case bool:
 		n.Value = strconv.FormatBool(x)
 	case JSONValue:

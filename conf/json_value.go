@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"reflect"
 	"strings"
+
+	"sluice/internal/must"
 )
 
 // JSONValue is the JSON text of a number, of true or false, or of a text. So a value keeps the type that it has in
@@ -17,9 +19,7 @@ func (j JSONValue) Text() (text string, ok bool) {
 	if !strings.HasPrefix(string(j), `"`) {
 		return "", false
 	}
-	if err := json.Unmarshal([]byte(j), &text); err != nil {
-		panic("BUG: " + err.Error()) // the decoder has written it
-	}
+	must.Do(json.Unmarshal([]byte(j), &text)) // the decoder has written it
 	return text, true
 }
 
@@ -33,10 +33,6 @@ func (d *decoder) jsonValue(s scalarText, v reflect.Value, path string) {
 		}
 		v.SetString(text)
 	default:
-		text, err := json.Marshal(s.text)
-		if err != nil {
-			panic("BUG: " + err.Error()) // a text always has a JSON form
-		}
-		v.SetString(string(text))
+		v.SetString(string(must.JSON(s.text)))
 	}
 }

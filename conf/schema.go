@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"sluice/internal/must"
 )
 
 // schemaID identifies the schema; nothing is loaded from there.
@@ -27,11 +27,7 @@ func Schema() []byte {
 	root["title"] = "sluice configuration"
 	root["patternProperties"] = object{"^x-": object{"description": "A place for anchors; not read."}}
 	root["$defs"] = s.defs
-	text, err := json.MarshalIndent(root, "", "  ")
-	if err != nil {
-		panic("BUG: " + err.Error()) // only maps, lists and texts
-	}
-	return append(text, '\n')
+	return append(must.Get(json.MarshalIndent(root, "", "  ")), '\n')
 }
 
 type object = map[string]any
@@ -48,7 +44,9 @@ func (s *schemaWriter) section(t reflect.Type) object {
 			p["description"] = f.doc + " Accepted, but in this version " + f.soon + "."
 		}
 		if n := defaultNode(f); n != nil {
-			p["default"] = plainValue(n)
+			var value any
+			must.Do(n.Decode(&value))
+			p["default"] = value
 		}
 		properties[f.key] = p
 		if _, other := fieldOf(t, f.or); f.need && !other {
@@ -154,13 +152,4 @@ func enumValues(words []string) []any {
 		}
 	}
 	return values
-}
-
-// plainValue returns a default as a JSON value.
-func plainValue(n *yaml.Node) any {
-	var v any
-	if err := n.Decode(&v); err != nil {
-		panic("BUG: " + err.Error()) // every default was parsed before
-	}
-	return v
 }

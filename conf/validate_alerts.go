@@ -9,6 +9,8 @@ import (
 	"net/mail"
 	"net/url"
 	"strings"
+
+	"sluice/internal/must"
 )
 
 // alerts checks the alert rules and their receivers.
@@ -163,10 +165,7 @@ func SigningKey(s Secret) ([]byte, error) {
 
 // MailServer returns the address to connect to, and whether the server speaks TLS from the start.
 func MailServer(smtp string) (address string, implicitTLS bool) {
-	u, err := url.Parse(smtp)
-	if err != nil {
-		panic("BUG: a mail server that was not validated")
-	}
+	u := must.Get(url.Parse(smtp)) // it was validated
 	port := cmp.Or(u.Port(), map[string]string{"smtp": "587", "smtps": "465"}[u.Scheme])
 	return net.JoinHostPort(u.Hostname(), port), u.Scheme == "smtps"
 }

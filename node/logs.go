@@ -37,13 +37,14 @@ func openLogs(doc *conf.Document, version string, generation int, log *slog.Logg
 	if err != nil {
 		return nil, err
 	}
-	l.access, err = telemetry.OpenAccessLog(telemetry.AccessLogOptions{
-		File: access.File, Keep: access.Keep.Std(), MaxSize: int64(access.MaxSize),
-		Node: doc.Node.Name, Generation: generation, Redact: l.redactor, Sinks: sinks, Logger: log,
+	requests, err := telemetry.OpenStream(telemetry.StreamOptions{
+		Name: "access", File: access.File, Keep: access.Keep.Std(), MaxSize: int64(access.MaxSize),
+		Sinks: sinks, Logger: log,
 	})
 	if err != nil {
 		return nil, err
 	}
+	l.access = telemetry.NewAccessLog(requests, doc.Node.Name, generation, l.redactor)
 	if sinks, err = openOutputs(doc, version, "security", log); err != nil {
 		return nil, err
 	}

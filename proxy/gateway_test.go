@@ -99,10 +99,11 @@ func newFixtureWithout(t testing.TB, up *httptest.Server, sections string, liste
 	if err := os.WriteFile(keyFile, tokens.JWKS(), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	access, err := telemetry.OpenAccessLog(telemetry.AccessLogOptions{File: g.logFile, Node: "gw-1"})
+	stream, err := telemetry.OpenStream(telemetry.StreamOptions{Name: "access", File: g.logFile})
 	if err != nil {
 		t.Fatal(err)
 	}
+	access := telemetry.NewAccessLog(stream, "gw-1", 0, nil)
 	keys := auth.NewKeyStore(auth.KeyStoreOptions{})
 	upstreams := upstream.NewRegistry(upstream.Options{})
 	g.Gateway = New(Deps{

@@ -2,33 +2,18 @@ package telemetry
 
 import (
 	"bytes"
-	"log/slog"
-	"time"
 
 	"sluice/telemetry/redact"
 )
-
-// AccessLogOptions configures where the access log is written. The zero value writes to standard output.
-type AccessLogOptions struct {
-	// File, Keep, MaxSize, Buffer, Sinks and Logger are those of [StreamOptions].
-	File    string
-	Keep    time.Duration
-	MaxSize int64
-	Buffer  int
-	Sinks   []Sink
-	Logger  *slog.Logger
-	// Node and Generation are written on every line; empty and 0 leave them out.
-	Node       string
-	Generation int
-	// Redact removes secrets from paths, user agents and other texts. Default: nothing is removed
-	Redact *redact.Redactor
-}
 
 // AccessLog writes one JSON line for each request.
 type AccessLog struct {
 	*Stream
 	encoders []paddedEncoder // one per shard, guarded by that shard's lock
-	o        AccessLogOptions
+
+	node       string
+	generation int
+	redact     *redact.Redactor
 }
 
 type paddedEncoder struct {
@@ -36,27 +21,12 @@ type paddedEncoder struct {
 	_ [64]byte // keeps the next encoder on another cache line
 }
 
-// OpenAccessLog opens the file now, so that a wrong path or permission fails at startup. Nothing is written
-// before Run.
-func OpenAccessLog(o AccessLogOptions) (*AccessLog, error) {
-	out, err := openOutput(o.stream())
-	if err != nil {
-		return nil, err
-	}
-	return newAccessLog(o, out), nil
-}
-
-func (o AccessLogOptions) stream() StreamOptions {
-	return StreamOptions{
-		Name: "access", File: o.File, Keep: o.Keep, MaxSize: o.MaxSize, Buffer: o.Buffer, Sinks: o.Sinks, Logger: o.Logger,
-	}.withDefaults()
-}
-
-func newAccessLog(o AccessLogOptions, out output) *AccessLog {
-	a := &AccessLog{Stream: newStream(o.stream(), out), o: o}
-	a.encoders = make([]paddedEncoder, len(a.shards))
+// NewAccessLog returns an access log that writes to s. node and generation are on every line, unless they are zero.
+// r removes secrets from paths, user agents and other texts; nil removes nothing.
+func NewAccessLog(s *Stream, node string, generation int, r *redact.Redactor) *AccessLog {
+	a := &AccessLog{s, make([]paddedEncoder, len(s.shards)), node, generation, r}
 	for i := range a.encoders {
-		a.encoders[i].encoder = newEncoder(o.Node, o.Generation, o.Redact)
+		a.encoders[i].encoder = newEncoder(node, generation, r)
 	}
 	return a
 }
@@ -76,12 +46,12 @@ func (a *AccessLog) Write(r *Record) {
 
 // Line returns the line of r without writing it, for answers about a single request.
 func (a *AccessLog) Line(r *Record) []byte {
-	e := newEncoder(a.o.Node, a.o.Generation, a.o.Redact)
+	e := newEncoder(a.node, a.generation, a.redact)
 	return bytes.TrimSuffix(e.append(nil, r), []byte{'\n'})
 }
 
 // Node returns the name of the node that is written on every line.
-func (a *AccessLog) Node() string { return a.o.Node }
+func (a *AccessLog) Node() string { return a.node }
 
 // Redactor returns what removes secrets from the lines; nil when nothing does.
-func (a *AccessLog) Redactor() *redact.Redactor { return a.o.Redact }
+func (a *AccessLog) Redactor() *redact.Redactor { return a.redact }

@@ -70,7 +70,7 @@ func run(t *testing.T, a *AccessLog) (stop func()) {
 func TestLinesAreWrittenWithinAFlush(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &memory{}
-		a := newAccessLog(AccessLogOptions{}, out)
+		a := newAccessLog(StreamOptions{}, out)
 		run(t, a)
 		a.Write(fullRecord())
 		synctest.Wait()
@@ -88,7 +88,7 @@ func TestLinesAreWrittenWithinAFlush(t *testing.T) {
 // Invariant 3: accepted lines are written whole when Run returns.
 func TestStopLosesNothing(t *testing.T) {
 	out := &memory{}
-	a := newAccessLog(AccessLogOptions{}, out)
+	a := newAccessLog(StreamOptions{}, out)
 	stop := run(t, a)
 	const writers, each = 8, 2000
 	var wg sync.WaitGroup
@@ -130,7 +130,7 @@ func TestStopLosesNothing(t *testing.T) {
 // either written or counted.
 func TestSlowDiskDropsAndCounts(t *testing.T) {
 	out := &memory{gate: make(chan struct{})}
-	a := newAccessLog(AccessLogOptions{Buffer: 4 * batchSize}, out)
+	a := newAccessLog(StreamOptions{Buffer: 4 * batchSize}, out)
 	stop := run(t, a)
 	const total = 5000 // some 3 MB into 256 KiB of buffers
 	for range total {
@@ -152,7 +152,7 @@ func TestSlowDiskDropsAndCounts(t *testing.T) {
 func TestBatchesComeBackAfterAStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &memory{}
-		a := newAccessLog(AccessLogOptions{Buffer: 2 * batchSize}, out)
+		a := newAccessLog(StreamOptions{Buffer: 2 * batchSize}, out)
 		run(t, a)
 		for range 20 { // far more than the buffers hold at once
 			for range 50 {
@@ -171,7 +171,7 @@ func TestBrokenDiskCountsAndWarnsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var warnings bytes.Buffer
 		out := &memory{err: errors.New("no space left on device")}
-		a := newAccessLog(AccessLogOptions{Logger: NewLogger(LogOptions{}, &warnings)}, out)
+		a := newAccessLog(StreamOptions{Logger: NewLogger(LogOptions{}, &warnings)}, out)
 		stop := run(t, a)
 		for range 5 {
 			a.Write(fullRecord())
@@ -189,7 +189,7 @@ func TestBrokenDiskCountsAndWarnsOnce(t *testing.T) {
 }
 
 func TestOffWritesAndCountsNothing(t *testing.T) {
-	a, err := OpenAccessLog(AccessLogOptions{File: "off"})
+	a, err := openAccessLog(StreamOptions{File: "off"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -202,7 +202,7 @@ func TestOffWritesAndCountsNothing(t *testing.T) {
 
 func TestOpenNamesTheFileThatCannotBeWritten(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "missing", "access.log")
-	_, err := OpenAccessLog(AccessLogOptions{File: path})
+	_, err := openAccessLog(StreamOptions{File: path})
 	if !errors.Is(err, os.ErrNotExist) || !strings.Contains(err.Error(), path) {
 		t.Errorf("got %v, want an error that names %s", err, path)
 	}
@@ -213,7 +213,7 @@ func TestWriteAllocatesNothing(t *testing.T) {
 		return // sync.Pool drops items at random under the race detector
 	}
 	out := &memory{}
-	a := newAccessLog(AccessLogOptions{Redact: redact.Default()}, out)
+	a := NewAccessLog(newStream(StreamOptions{}.withDefaults(), out), "", 0, redact.Default())
 	r := fullRecord()
 	for range 50 { // until every shard has cached the texts
 		a.Write(r)
@@ -294,7 +294,7 @@ const survived = 42
 
 func TestABrokenStdoutCostsLinesAndNotTheProcess(t *testing.T) {
 	if os.Getenv(brokenStdout) != "" {
-		a, err := OpenAccessLog(AccessLogOptions{})
+		a, err := openAccessLog(StreamOptions{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -319,4 +319,18 @@ func TestABrokenStdoutCostsLinesAndNotTheProcess(t *testing.T) {
 	if err := cmd.Run(); !errors.As(err, &exit) || exit.ExitCode() != survived {
 		t.Errorf("the process ended by %v, want exit status %d", err, survived)
 	}
+}
+
+func newAccessLog(o StreamOptions, out output) *AccessLog {
+	o.Name = "access"
+	return NewAccessLog(newStream(o.withDefaults(), out), "", 0, nil)
+}
+
+func openAccessLog(o StreamOptions) (*AccessLog, error) {
+	o.Name = "access"
+	s, err := OpenStream(o)
+	if err != nil {
+		return nil, err
+	}
+	return NewAccessLog(s, "", 0, nil), nil
 }

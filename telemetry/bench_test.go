@@ -24,7 +24,7 @@ func benchmarkLine(b *testing.B, red *redact.Redactor) {
 // BenchmarkAccessLogWrite measures the cost per request while the disk keeps up.
 func BenchmarkAccessLogWrite(b *testing.B) {
 	out := &discard{}
-	a := newAccessLog(AccessLogOptions{Redact: redact.Default()}, out)
+	a := NewAccessLog(newStream(StreamOptions{}.withDefaults(), out), "", 0, redact.Default())
 	b.ReportAllocs()
 	b.RunParallel(func(pb *testing.PB) {
 		r := fullRecord()

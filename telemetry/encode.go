@@ -2,6 +2,7 @@ package telemetry
 
 import (
 	"bytes"
+	"encoding/hex"
 	"net/netip"
 	"strconv"
 	"strings"
@@ -71,14 +72,14 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 	b = append(b, `{"time":"`...)
 	b = e.appendTime(b, r.Time)
 	b = append(b, `","request_id":"`...)
-	b = appendText(b, r.RequestID, maxName)
+	b = AppendText(b, r.RequestID, maxName)
 	b = append(b, '"')
 	b = appendOptional(b, `,"upstream_request_id":"`, r.ServiceID, maxName)
 	if !r.TraceID.IsZero() {
 		b = append(b, `,"trace_id":"`...)
-		b = appendHex(b, r.TraceID[:])
+		b = hex.AppendEncode(b, r.TraceID[:])
 		b = append(b, `","span_id":"`...)
-		b = appendHex(b, r.SpanID[:])
+		b = hex.AppendEncode(b, r.SpanID[:])
 		b = append(b, '"')
 	}
 	b = append(b, `,"client_ip":"`...)
@@ -88,11 +89,11 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 		b = appendAddr(b, r.Peer)
 	}
 	b = append(b, `","protocol":"`...)
-	b = appendText(b, r.Protocol, maxWord)
+	b = AppendText(b, r.Protocol, maxWord)
 	b = append(b, '"')
 	b = appendOptional(b, `,"tls":"`, r.TLS, maxWord)
 	b = append(b, `,"method":"`...)
-	b = appendText(b, r.Method, maxWord)
+	b = AppendText(b, r.Method, maxWord)
 	b = append(b, `","host":"`...)
 	b = e.appendCached(b, r.Host, maxHost)
 	b = append(b, `","path":"`...)
@@ -125,7 +126,7 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 
 	b = strconv.AppendInt(append(b, `,"status":`...), int64(r.Status), 10)
 	b = append(b, `,"origin":"`...)
-	b = appendText(b, r.Origin, maxWord)
+	b = AppendText(b, r.Origin, maxWord)
 	b = append(b, `","duration_ms":`...)
 	b = appendMillis(b, r.Duration)
 	if r.Wait != 0 {
@@ -145,7 +146,7 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 	b = appendOptional(b, `,"key_id":"`, r.KeyID, maxWord)
 	if r.Limit != "" {
 		b = append(b, `,"limit":"`...)
-		b = appendText(b, r.Limit, maxName)
+		b = AppendText(b, r.Limit, maxName)
 		b = append(b, `","remaining":`...)
 		b = decimal.Append(b, r.Remaining, r.Decimals)
 		if r.Cost != 0 {
@@ -176,19 +177,19 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 // appendPath appends a redacted path.
 func (e *encoder) appendPath(b []byte, path string, longest int) []byte {
 	if e.redact == nil {
-		return appendText(b, path, longest)
+		return AppendText(b, path, longest)
 	}
 	e.plain = append(e.plain[:0], path...)
 	if e.redact.CleanPath(e.plain) {
-		return appendText(b, path, longest)
+		return AppendText(b, path, longest)
 	}
-	return appendText(b, string(e.redact.Path(nil, e.plain)), longest)
+	return AppendText(b, string(e.redact.Path(nil, e.plain)), longest)
 }
 
 // appendRedacted appends a text without the secrets in it.
 func (e *encoder) appendRedacted(b []byte, text string, limit int) []byte {
 	if e.redact == nil {
-		return appendText(b, text, limit)
+		return AppendText(b, text, limit)
 	}
 	// Redaction sees twice what is written, so that a secret at the cut is found. The text is cut between
 	// words, because half a secret is not recognised.
@@ -198,15 +199,15 @@ func (e *encoder) appendRedacted(b []byte, text string, limit int) []byte {
 	}
 	e.plain = append(e.plain[:0], text...)
 	if e.clean = e.redact.Secrets(e.clean[:0], e.plain); bytes.Equal(e.clean, e.plain) {
-		return appendText(b, text, limit)
+		return AppendText(b, text, limit)
 	}
-	return appendText(b, string(e.clean), limit)
+	return AppendText(b, string(e.clean), limit)
 }
 
 // appendCached is appendRedacted with a cache, for texts that many requests share.
 func (e *encoder) appendCached(b []byte, text string, limit int) []byte {
 	if e.redact == nil || text == "" {
-		return appendText(b, text, limit)
+		return AppendText(b, text, limit)
 	}
 	n := len(text)
 	if n > maxCachedText {
@@ -251,18 +252,6 @@ func appendAddr(b []byte, a netip.Addr) []byte {
 	return a.Unmap().AppendTo(b)
 }
 
-func appendHex(b, src []byte) []byte {
-	for _, c := range src {
-		b = append(b, hexDigits[c>>4], hexDigits[c&15])
-	}
-	return b
-}
-
-// AppendText appends s as the inside of a JSON string, at most limit bytes, for the lines of a [Stream]. A
-// client's text can neither end the string nor send commands to a terminal that shows it. A text that is cut
-// ends in "…".
-func AppendText(b []byte, s string, limit int) []byte { return appendText(b, s, limit) }
-
 // AppendTime appends t in the format of the lines of a [Stream]: UTC, RFC 3339, to the millisecond.
 func AppendTime(b []byte, t time.Time) []byte {
 	return t.UTC().AppendFormat(b, "2006-01-02T15:04:05.000Z")
@@ -273,7 +262,7 @@ func appendOptional(b []byte, key, s string, limit int) []byte {
 	if s == "" {
 		return b
 	}
-	return append(appendText(append(b, key...), s, limit), '"')
+	return append(AppendText(append(b, key...), s, limit), '"')
 }
 
 // plain has the bytes that need no escape in a JSON string.
@@ -284,8 +273,9 @@ var plain = func() (t [256]bool) {
 	return t
 }()
 
-// appendText appends s as the inside of a JSON string, at most limit bytes.
-func appendText(b []byte, s string, limit int) []byte {
+// AppendText appends s as the inside of a JSON string, at most limit bytes. A client's text can neither end the
+// string nor send commands to a terminal that shows it. A text that is cut ends in "…".
+func AppendText(b []byte, s string, limit int) []byte {
 	if len(s) <= limit {
 		i := 0
 		for i < len(s) && plain[s[i]] {

@@ -153,8 +153,8 @@ func TestTextIsEscaped(t *testing.T) {
 		strings.Repeat("世", 21):            strings.Repeat("世", 19) + "…",
 		strings.Repeat("x", 55) + "\x01yz": strings.Repeat("x", 55) + "…",
 	} {
-		if got := string(appendText(nil, in, 60)); got != want {
-			t.Errorf("appendText(%q) = %s, want %s", in, got, want)
+		if got := string(AppendText(nil, in, 60)); got != want {
+			t.Errorf("AppendText(%q) = %s, want %s", in, got, want)
 		}
 	}
 }
@@ -165,7 +165,7 @@ func FuzzText(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, s string, limit int) {
 		limit = max(3, min(limit, 1000))
-		got := appendText(nil, s, limit)
+		got := AppendText(nil, s, limit)
 		if len(got) > limit {
 			t.Fatalf("%d bytes of %q, want at most %d", len(got), s, limit)
 		}

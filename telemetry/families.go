@@ -1,6 +1,7 @@
 package telemetry
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
@@ -176,13 +177,7 @@ func familyOfSample(name string) (Family, bool) {
 
 func family(name string) (Family, bool) {
 	i, ok := slices.BinarySearchFunc(families, name, func(f Family, name string) int {
-		switch {
-		case f.Name < name:
-			return -1
-		case f.Name > name:
-			return 1
-		}
-		return 0
+		return cmp.Compare(f.Name, name)
 	})
 	if !ok {
 		return Family{}, false

@@ -1,11 +1,12 @@
 package telemetry
 
 import (
-	"encoding/json"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"sluice/internal/must"
 )
 
 // Health is the set of conditions that must hold before this process gets traffic. Other packages do not know
@@ -131,14 +132,11 @@ func (h *Health) Readyz() (status int, body []byte) {
 	if !ready {
 		status = 503
 	}
-	body, err := json.Marshal(struct {
+	body = must.JSON(struct {
 		Ready    bool     `json:"ready"`
 		Reasons  []Reason `json:"reasons,omitempty"`
 		Degraded []Reason `json:"degraded,omitempty"`
 	}{ready, reasons, h.Degraded()})
-	if err != nil {
-		panic("BUG: readiness does not marshal: " + err.Error())
-	}
 	return status, append(body, '\n')
 }
 

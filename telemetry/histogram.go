@@ -2,6 +2,7 @@ package telemetry
 
 import (
 	"math/bits"
+	"slices"
 	"strconv"
 )
 
@@ -29,10 +30,7 @@ func newBuckets(unit float64, bounds ...float64) *buckets {
 		if n > 0 {
 			lowest = 1 << (n - 1)
 		}
-		i := 0
-		for i < len(b.bounds) && b.bounds[i] < lowest {
-			i++
-		}
+		i, _ := slices.BinarySearch(b.bounds, lowest)
 		b.first[n] = uint8(i)
 	}
 	return b

@@ -331,7 +331,7 @@ func (m *Metrics) collectLive(t int64) {
 	if l.pairsFull.Load() {
 		l.dropIdlePairsLocked()
 	}
-	m.operations.collectLive(t, l.store)
+	m.collectOperations(t, l.store)
 	crowded := add(l.otherTenants)
 	if total.Requests() > 0 {
 		l.store.Add(t, series.Key{Kind: series.Total}, &total)

@@ -52,28 +52,23 @@ type Metrics struct {
 	listeners *bounded[string, ListenerMetrics]
 	tenants   *bounded[string, TenantMetrics]
 	limits    *bounded[string, LimitMetrics]
-	failures  *bounded[authFailure, metrics.Counter]
+	failures  *counters
 
 	waf        wafMetrics
-	operations operationMetrics
+	operations *bounded[operationKey, OperationMetrics]
+	invalid    *counters
 	unrouted   *RouteMetrics
 	auth       []*metrics.Counter // one for each of authMethods
 
 	mu         sync.Mutex
-	collectors []func(Emit)                            // guarded by mu
-	timings    map[string]*metrics.PrometheusHistogram // guarded by mu
+	collectors []func(Emit) // guarded by mu
 }
 
 // NewMetrics returns metrics that have counted nothing.
 func NewMetrics(o MetricsOptions) *Metrics { return newMetrics(o, defaultStriper()) }
 
 func newMetrics(o MetricsOptions, stripes *striper) *Metrics {
-	if o.MaxTenants <= 0 {
-		o.MaxTenants = 1000
-	}
-	if o.MaxNames <= 0 {
-		o.MaxNames = 5000
-	}
+	o.MaxTenants, o.MaxNames = cmp.Or(o.MaxTenants, 1000), cmp.Or(o.MaxNames, 5000)
 	m := &Metrics{set: metrics.NewSet(), stripes: stripes, live: newLive(stripes.stripes)}
 	n := m.stripes.stripes
 	m.perRoute = newBounded(o.MaxNames, other, m.capped("sluice_request_seconds"), func(route string) *routeCells {
@@ -96,9 +91,7 @@ func newMetrics(o MetricsOptions, stripes *striper) *Metrics {
 	m.limits = newBounded(o.MaxNames, other, m.capped("sluice_limit_decisions_total"), func(name string) *LimitMetrics {
 		return &LimitMetrics{m.stripes, name, newCells(n, len(limitResults)*len(zones))}
 	})
-	m.failures = newBounded(maxAuthFailures, authFailure{other, other}, m.capped("sluice_auth_failures_total"), func(k authFailure) *metrics.Counter {
-		return m.counter("sluice_auth_failures_total", k.method, k.reason)
-	})
+	m.failures = m.counters("sluice_auth_failures_total", maxAuthFailures)
 	m.newWAF(n)
 	m.newOperations(o.MaxNames)
 	m.unrouted = m.Route(none, none)
@@ -117,6 +110,20 @@ func newMetrics(o MetricsOptions, stripes *striper) *Metrics {
 // counter returns the Set's counter of that family and label values.
 func (m *Metrics) counter(family string, values ...string) *metrics.Counter {
 	return m.set.GetOrCreateCounter(seriesName(family, values...))
+}
+
+// counters are those of a family whose label values are not known before.
+type counters = bounded[labels, metrics.Counter]
+
+// labels are the values of a family's labels, in their order.
+type labels [3]string
+
+// counters returns the counters of a family, of which there are at most limit.
+func (m *Metrics) counters(name string, limit int) *counters {
+	f, _ := family(name)
+	return newBounded(limit, labels{other, other, other}, m.capped(name), func(values labels) *metrics.Counter {
+		return m.counter(name, values[:len(f.Labels)]...)
+	})
 }
 
 // capped returns the counter of lookups over the cap of family. The series exists from the start, because an
@@ -207,6 +214,8 @@ func (m *Metrics) Limit(id string) *LimitMetrics { return m.limits.get(labelText
 // labelText returns s as it is written as a label value, so that one series has one handle.
 func labelText(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
 
+func isLabel(tenant string) bool { return len(tenant) <= maxTenantName && utf8.ValidString(tenant) }
+
 // Tenant returns the handle of a tenant. Tenants over the cap share one, as do names that are too long or not
 // UTF-8. It takes no lock for a known tenant and may be called for each request. Pass it only tenants of
 // verified credentials.
@@ -214,7 +223,7 @@ func (m *Metrics) Tenant(name string) *TenantMetrics {
 	if !observing {
 		return m.tenants.overflow
 	}
-	if len(name) > maxTenantName || !utf8.ValidString(name) {
+	if !isLabel(name) {
 		m.tenants.capped.Inc()
 		return m.tenants.overflow
 	}
@@ -234,12 +243,10 @@ func (m *Metrics) Authenticated(method string) {
 // maxAuthFailures bounds the pairs of method and reason.
 const maxAuthFailures = 64
 
-type authFailure struct{ method, reason string }
-
 // AuthFailed counts a refused credential. The reason comes from a closed set of words and never contains a
 // part of the credential.
 func (m *Metrics) AuthFailed(method, reason string) {
-	m.failures.get(authFailure{labelText(method), labelText(reason)}).Inc()
+	m.failures.get(labels{labelText(method), labelText(reason)}).Inc()
 }
 
 // Observation is what the metrics need of one finished request.

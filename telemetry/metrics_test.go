@@ -224,7 +224,7 @@ func TestCollectorsAreMerged(t *testing.T) {
 	})
 	var h Health
 	m.Collect(h.Collect)
-	a := newAccessLog(AccessLogOptions{}, &memory{})
+	a := newAccessLog(StreamOptions{}, &memory{})
 	a.dropped.Add(2)
 	m.Collect(a.Collect)
 	expect(t, scrapeText(t, m), map[string]float64{

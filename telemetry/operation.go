@@ -4,8 +4,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/VictoriaMetrics/metrics"
-
 	"sluice/telemetry/series"
 )
 
@@ -13,9 +11,6 @@ import (
 const maxInvalid = 5000
 
 type operationKey struct{ service, operation string }
-
-// invalidKey has the labels of sluice_validation_requests_total.
-type invalidKey struct{ service, operation, action string }
 
 // OperationMetrics counts the requests of one operation of a service's OpenAPI document. An operation has
 // fewer requests than a route, and a request costs three additions, so the counters have no stripes.
@@ -34,34 +29,25 @@ func (o *OperationMetrics) Observe(status int, d time.Duration) {
 	o.nanos.Add(uint64(max(0, d)))
 }
 
-// operationMetrics are the metrics of all operations.
-type operationMetrics struct {
-	operations *bounded[operationKey, OperationMetrics]
-	invalid    *bounded[invalidKey, metrics.Counter]
-}
-
 func (m *Metrics) newOperations(limit int) {
-	m.operations.operations = newBounded(limit, operationKey{other, other}, m.capped("sluice_operation_requests_total"), func(k operationKey) *OperationMetrics {
-		return &OperationMetrics{key: k}
-	})
-	m.operations.invalid = newBounded(maxInvalid, invalidKey{other, other, other}, m.capped("sluice_validation_requests_total"), func(k invalidKey) *metrics.Counter {
-		return m.counter("sluice_validation_requests_total", k.service, k.operation, k.action)
-	})
+	m.operations = newBounded(limit, operationKey{other, other}, m.capped("sluice_operation_requests_total"),
+		func(k operationKey) *OperationMetrics { return &OperationMetrics{key: k} })
+	m.invalid = m.counters("sluice_validation_requests_total", maxInvalid)
 }
 
 // Operation returns the handle of an operation. Its name comes from the service's document, never from a
 // client's path.
 func (m *Metrics) Operation(service, operation string) *OperationMetrics {
-	return m.operations.operations.get(operationKey{labelText(service), labelText(operation)})
+	return m.operations.get(operationKey{labelText(service), labelText(operation)})
 }
 
 // Invalid counts a request that does not match its service's document.
 func (m *Metrics) Invalid(service, operation, action string) {
-	m.operations.invalid.get(invalidKey{labelText(service), labelText(operation), action}).Inc()
+	m.invalid.get(labels{labelText(service), labelText(operation), action}).Inc()
 }
 
-// collectLive adds the new counts to the series, as those of the second t.
-func (m *operationMetrics) collectLive(t int64, to *series.Store) {
+// collectOperations adds the new counts to the series, as those of the second t.
+func (m *Metrics) collectOperations(t int64, to *series.Store) {
 	m.operations.all(func(o *OperationMetrics) {
 		var p series.Point
 		for i := range o.read {
@@ -78,7 +64,7 @@ func (m *operationMetrics) collectLive(t int64, to *series.Store) {
 }
 
 func (m *Metrics) gatherOperations(s scrape) {
-	m.operations.operations.all(func(o *OperationMetrics) {
+	m.operations.all(func(o *OperationMetrics) {
 		count := func(class int) uint64 { return o.requests[class].Load() }
 		if s.byClass("sluice_operation_requests_total", count, o.key.service, o.key.operation) > 0 {
 			s.emit("sluice_operation_seconds_total", float64(o.nanos.Load())/1e9, o.key.service, o.key.operation)

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"sluice/internal/wait"
+
 	"golang.org/x/sys/unix"
 
 	"sluice/telemetry/segment"
@@ -33,7 +35,7 @@ type logFile struct {
 	segment int64
 	maxLine int
 	log     *slog.Logger
-	rotated chan struct{} // wakes sweep
+	rotated wait.Signal // wakes sweep
 
 	f            *os.File
 	mode         os.FileMode // of the next file
@@ -55,7 +57,7 @@ func openLogFile(o StreamOptions) (*logFile, error) {
 		// second or two.
 		segment: min(max(o.MaxSize/10, 1<<20), 256<<20),
 		log:     o.Logger,
-		rotated: make(chan struct{}, 1),
+		rotated: wait.NewSignal(),
 	}
 	if err := l.open(); err != nil {
 		return nil, err
@@ -77,7 +79,7 @@ func (l *logFile) open() error {
 			return fmt.Errorf("open %s log: %w", l.name, err)
 		}
 		regular := info.Mode().IsRegular()
-		if regular && (isLocked(flock(f, unix.LOCK_SH)) || !l.isCurrent(info)) {
+		if regular && (isLocked(flock(f, unix.LOCK_SH)) || !isAt(info, l.path)) {
 			_ = f.Close()
 			continue
 		}
@@ -94,9 +96,10 @@ func (l *logFile) open() error {
 	return fmt.Errorf("open %s log: %s is being renamed all the time", l.name, l.path)
 }
 
-func (l *logFile) isCurrent(info os.FileInfo) bool {
-	now, err := os.Stat(l.path)
-	return err == nil && os.SameFile(info, now)
+// isAt reports whether path still leads to a file.
+func isAt(file os.FileInfo, path string) bool {
+	now, err := os.Stat(path)
+	return err == nil && os.SameFile(file, now)
 }
 
 func (l *logFile) write(lines []byte) (int, error) {
@@ -119,7 +122,7 @@ func (l *logFile) prepare(more int64) error {
 	if err != nil {
 		return fmt.Errorf("%s log: %w", l.name, err)
 	}
-	if !l.isCurrent(info) {
+	if !isAt(info, l.path) {
 		return l.reopen()
 	}
 	now := time.Now()
@@ -132,17 +135,12 @@ func (l *logFile) prepare(more int64) error {
 		l.renameFailed.Warn(l.log, l.name+" log cannot be rotated", slog.String(KeyError, err.Error()))
 		return nil
 	}
-	select {
-	case l.rotated <- struct{}{}:
-	default:
-	}
+	l.rotated.Send()
 	return l.reopen()
 }
 
 func sameDay(a, b time.Time) bool {
-	ay, am, ad := a.UTC().Date()
-	by, bm, bd := b.UTC().Date()
-	return ay == by && am == bm && ad == bd
+	return a.Truncate(24 * time.Hour).Equal(b.Truncate(24 * time.Hour))
 }
 
 // rename gives the file its name as a rotated one, unless another process is doing so or has done so.
@@ -152,7 +150,7 @@ func (l *logFile) rename(info os.FileInfo, now time.Time) error {
 		return err
 	}
 	defer func() { _ = dir.Close() }() // also unlocks it
-	if isLocked(flock(dir, unix.LOCK_EX)) || !l.isCurrent(info) {
+	if isLocked(flock(dir, unix.LOCK_EX)) || !isAt(info, l.path) {
 		return nil
 	}
 	for {

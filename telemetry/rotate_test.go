@@ -361,7 +361,7 @@ func TestProcessesShareAFile(t *testing.T) {
 
 func TestRunWritesWhatIsLeftWhenItEnds(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "access.log")
-	a, err := OpenAccessLog(AccessLogOptions{File: path})
+	a, err := openAccessLog(StreamOptions{File: path})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,6 +2,7 @@ package telemetry
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -36,30 +37,10 @@ type StreamOptions struct {
 }
 
 func (o StreamOptions) withDefaults() StreamOptions {
-	if o.Name == "" {
-		o.Name = "log"
-	}
-	if o.File == "" {
-		o.File = "stdout"
-	}
-	if o.Keep <= 0 {
-		o.Keep = 14 * 24 * time.Hour
-	}
-	if o.MaxSize <= 0 {
-		o.MaxSize = 10 << 30
-	}
-	if o.MaxLine <= 0 {
-		o.MaxLine = MaxLine
-	}
-	if o.Mode == 0 {
-		o.Mode = 0o640
-	}
-	if o.Buffer <= 0 {
-		o.Buffer = 32 << 20
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Name, o.File, o.Mode = cmp.Or(o.Name, "log"), cmp.Or(o.File, "stdout"), cmp.Or(o.Mode, 0o640)
+	o.Keep, o.MaxSize = cmp.Or(o.Keep, 14*24*time.Hour), cmp.Or(o.MaxSize, 10<<30)
+	o.MaxLine, o.Buffer = cmp.Or(o.MaxLine, MaxLine), cmp.Or(o.Buffer, 32<<20)
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return o
 }
 
@@ -137,23 +118,19 @@ type shard struct {
 
 // OpenStream opens the file now, so that a wrong path or permission fails at startup. Nothing is written
 // before Run.
-func OpenStream(o StreamOptions) (*Stream, error) {
-	o = o.withDefaults()
-	out, err := openOutput(o)
+func OpenStream(o StreamOptions) (_ *Stream, err error) {
+	var out output
+	switch o = o.withDefaults(); o.File {
+	case "off":
+	case "stdout":
+		out, err = openPipe(os.Stdout, o.MaxLine)
+	default:
+		out, err = openLogFile(o)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return newStream(o, out), nil
-}
-
-func openOutput(o StreamOptions) (output, error) {
-	switch o.File {
-	case "off":
-		return nil, nil //nolint:nilnil // nil means no file
-	case "stdout":
-		return openPipe(os.Stdout, o.MaxLine)
-	}
-	return openLogFile(o)
 }
 
 func newStream(o StreamOptions, out output) *Stream {
@@ -269,7 +246,9 @@ func (s *Stream) Run(ctx context.Context) error {
 	for i, sink := range s.sinks {
 		running.Go(func() { errs[i] = sink.Run(sinking) })
 	}
-	running.Go(func() { errs[len(s.sinks)] = s.runDisk(ctx) })
+	if s.out != nil {
+		running.Go(func() { errs[len(s.sinks)] = s.runDisk(ctx) })
+	}
 
 	tick := time.NewTicker(flushEvery)
 	defer tick.Stop()
@@ -339,11 +318,6 @@ var errDiskSlow = errors.New("the disk does not keep up")
 
 // runDisk writes the batches from the channel disk until it is closed.
 func (s *Stream) runDisk(ctx context.Context) error {
-	if s.out == nil {
-		for range s.disk { // without an output, no batch is ever sent
-		}
-		return nil
-	}
 	var sweeping sync.WaitGroup
 	sweeping.Go(func() { s.out.sweep(ctx) })
 	defer sweeping.Wait()
@@ -365,8 +339,7 @@ func (s *Stream) runDisk(ctx context.Context) error {
 }
 
 func (s *Stream) write(batch []byte) {
-	n, err := s.out.write(batch)
-	if err != nil {
+	if n, err := s.out.write(batch); err != nil {
 		s.drop(batch[n:], err)
 	}
 	s.free <- batch[:0] // never waits, see Stream

@@ -60,10 +60,7 @@ func (l *logFile) sweepOnce(ctx context.Context, now time.Time) error {
 			errs = append(errs, err)
 		}
 	}
-	total := int64(0)
-	if info, err := os.Stat(l.path); err == nil {
-		total = info.Size()
-	}
+	total := sizeOf(l.path)
 	for _, s := range slices.Backward(segments) { // newest first, because they are kept
 		total += s.size
 		if now.Sub(s.at) <= l.keep && total <= l.maxSize {
@@ -100,11 +97,8 @@ func (l *logFile) segments() ([]rotated, error) {
 		if !ok || !e.Type().IsRegular() {
 			continue
 		}
-		info, err := e.Info()
-		if err != nil {
-			continue // removed meanwhile
-		}
-		found = append(found, rotated{filepath.Join(dir, e.Name()), t, info.Size() + sizeOf(filepath.Join(dir, e.Name()+segment.IndexExt)), compressed})
+		path := filepath.Join(dir, e.Name())
+		found = append(found, rotated{path, t, sizeOf(path) + sizeOf(path+segment.IndexExt), compressed})
 	}
 	slices.SortFunc(found, func(a, b rotated) int { return a.at.Compare(b.at) })
 	return found, nil
@@ -125,16 +119,13 @@ func compress(ctx context.Context, s *rotated) (err error) {
 	} else if err != nil {
 		return fmt.Errorf("lock %s: %w", s.path, err)
 	}
-	if same, err := isFileAt(src, s.path); err != nil || !same {
+	was, err := src.Stat()
+	if err != nil || !isAt(was, s.path) {
 		return err // another process has compressed it before this one got the lock
 	}
 
 	to := s.path + segment.Compressed
 	part := to + ".part" // belongs to the process with the lock; a file left by a crash is overwritten
-	was, err := src.Stat()
-	if err != nil {
-		return err
-	}
 	dst, err := os.OpenFile(part, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, was.Mode().Perm())
 	if err != nil {
 		return err
@@ -153,10 +144,6 @@ func compress(ctx context.Context, s *rotated) (err error) {
 	if err = dst.Sync(); err != nil {
 		return fmt.Errorf("compress %s: %w", s.path, err)
 	}
-	info, err := dst.Stat()
-	if err != nil {
-		return err
-	}
 	// Write the index before its file, so that it exists when the file is found. Without an index, a search
 	// only takes longer.
 	if err = os.WriteFile(part+segment.IndexExt, index, was.Mode().Perm()); err != nil {
@@ -168,21 +155,8 @@ func compress(ctx context.Context, s *rotated) (err error) {
 	if err := os.Remove(s.path); err != nil {
 		return err // the next sweep compresses it again
 	}
-	s.path, s.size, s.compressed = to, info.Size()+int64(len(index)), true
+	s.path, s.size, s.compressed = to, sizeOf(to)+int64(len(index)), true
 	return nil
-}
-
-// isFileAt reports whether path still leads to f.
-func isFileAt(f *os.File, path string) (bool, error) {
-	opened, err := f.Stat()
-	if err != nil {
-		return false, err
-	}
-	now, err := os.Stat(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	return err == nil && os.SameFile(opened, now), err
 }
 
 // contextReader reads from r until ctx is done.

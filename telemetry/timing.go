@@ -2,8 +2,6 @@ package telemetry
 
 import (
 	"time"
-
-	"github.com/VictoriaMetrics/metrics"
 )
 
 // timingBounds are the bounds for waits within one network, in seconds.
@@ -17,15 +15,6 @@ func (m *Metrics) Timing(name string) func(time.Duration) {
 	if !ok || f.Type != typeHistogram || len(f.Labels) > 0 {
 		panic("BUG: telemetry: " + name + " is not a histogram without labels")
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	h := m.timings[name]
-	if h == nil {
-		if m.timings == nil {
-			m.timings = make(map[string]*metrics.PrometheusHistogram)
-		}
-		h = m.set.NewPrometheusHistogramExt(name, timingBounds)
-		m.timings[name] = h
-	}
+	h := m.set.GetOrCreatePrometheusHistogramExt(name, timingBounds)
 	return func(d time.Duration) { h.Update(d.Seconds()) }
 }

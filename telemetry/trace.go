@@ -1,6 +1,7 @@
 package telemetry
 
 import (
+	"encoding/binary"
 	"encoding/hex"
 	"math/rand/v2"
 )
@@ -106,8 +107,8 @@ func unhex(b byte) byte {
 func NewTrace(flags byte) TraceContext {
 	c := TraceContext{Flags: flags&flagsKnown | FlagRandom}
 	for c.TraceID.IsZero() {
-		putUint64(c.TraceID[0:8], rand.Uint64())
-		putUint64(c.TraceID[8:16], rand.Uint64())
+		binary.BigEndian.PutUint64(c.TraceID[0:8], rand.Uint64())
+		binary.BigEndian.PutUint64(c.TraceID[8:16], rand.Uint64())
 	}
 	c.SpanID = newSpanID()
 	return c
@@ -121,16 +122,9 @@ func (c TraceContext) Child() TraceContext {
 
 func newSpanID() (s SpanID) {
 	for s.IsZero() {
-		putUint64(s[:], rand.Uint64())
+		binary.BigEndian.PutUint64(s[:], rand.Uint64())
 	}
 	return s
-}
-
-func putUint64(b []byte, v uint64) {
-	_ = b[7]
-	for i := range 8 {
-		b[i] = byte(v >> (56 - 8*i))
-	}
 }
 
 // Append appends c as the value of a traceparent header, in version 00.

@@ -3,7 +3,6 @@ package telemetry
 import (
 	"strconv"
 	"time"
-	"unicode/utf8"
 
 	"github.com/VictoriaMetrics/metrics"
 )
@@ -33,7 +32,7 @@ const (
 
 func (w *WAFRecord) append(b []byte) []byte {
 	b = append(b, `{"action":"`...)
-	b = appendText(b, w.Action, maxWord)
+	b = AppendText(b, w.Action, maxWord)
 	b = strconv.AppendInt(append(b, `","score":`...), int64(w.Score), 10)
 	b = appendOptional(b, `,"limit":"`, w.Limit, maxWord)
 	b = append(b, `,"rules":[`...)
@@ -62,33 +61,24 @@ const maxRuleNames = 400
 // maxWAFFindings bounds the series by family, tenant and action.
 const maxWAFFindings = 500
 
-// wafFinding has the labels by which findings are counted.
-type wafFinding struct{ family, tenant, action string }
-
 // wafMetrics counts what the firewall does.
 type wafMetrics struct {
 	seconds    cells
-	rules      *bounded[string, metrics.Counter]
-	findings   *bounded[wafFinding, metrics.Counter]
+	rules      *counters
+	findings   *counters
 	overloaded *metrics.Counter
 
 	responseSeconds cells
-	responses       *bounded[wafFinding, metrics.Counter]
+	responses       *counters
 }
 
 func (m *Metrics) newWAF(stripes int) {
 	m.waf.seconds = newCells(stripes, wafSeconds.slots())
-	m.waf.rules = newBounded(maxRuleNames, other, m.capped("sluice_waf_rule_hits_total"), func(rule string) *metrics.Counter {
-		return m.counter("sluice_waf_rule_hits_total", rule)
-	})
-	m.waf.findings = newBounded(maxWAFFindings, wafFinding{other, other, other}, m.capped("sluice_waf_requests_total"), func(f wafFinding) *metrics.Counter {
-		return m.counter("sluice_waf_requests_total", f.family, f.tenant, f.action)
-	})
+	m.waf.rules = m.counters("sluice_waf_rule_hits_total", maxRuleNames)
+	m.waf.findings = m.counters("sluice_waf_requests_total", maxWAFFindings)
 	m.waf.overloaded = m.counter("sluice_waf_overload_total")
 	m.waf.responseSeconds = newCells(stripes, wafSeconds.slots())
-	m.waf.responses = newBounded(maxWAFFindings, wafFinding{other, other, other}, m.capped("sluice_waf_responses_total"), func(f wafFinding) *metrics.Counter {
-		return m.counter("sluice_waf_responses_total", f.family, f.tenant, f.action)
-	})
+	m.waf.responses = m.counters("sluice_waf_responses_total", maxWAFFindings)
 }
 
 // Inspected records the duration of an inspection by the firewall.
@@ -97,17 +87,17 @@ func (m *Metrics) Inspected(d time.Duration) {
 }
 
 // RuleHit counts a rule of the firewall that matched.
-func (m *Metrics) RuleHit(rule int) { m.waf.rules.get(strconv.Itoa(rule)).Inc() }
+func (m *Metrics) RuleHit(rule int) { m.waf.rules.get(labels{strconv.Itoa(rule)}).Inc() }
 
 // Found counts a request in which the firewall found something, by the family of the first rule ("limit" or
 // "overload" without one), the tenant (empty for none) and the action. Pass it only tenants of verified
 // credentials.
 func (m *Metrics) Found(family, tenant, action string) {
-	m.waf.findings.get(wafFinding{family, boundedTenant(tenant), action}).Inc()
+	m.waf.findings.get(labels{family, boundedTenant(tenant), action}).Inc()
 }
 
 func boundedTenant(tenant string) string {
-	if len(tenant) > maxTenantName || !utf8.ValidString(tenant) {
+	if !isLabel(tenant) {
 		return other
 	}
 	return tenant
@@ -121,7 +111,7 @@ func (m *Metrics) InspectedResponse(d time.Duration) {
 // FoundInResponse counts a response in which the firewall found something, with the labels of Found. The
 // family is "limit" for a response that could not be inspected whole.
 func (m *Metrics) FoundInResponse(family, tenant, action string) {
-	m.waf.responses.get(wafFinding{family, boundedTenant(tenant), action}).Inc()
+	m.waf.responses.get(labels{family, boundedTenant(tenant), action}).Inc()
 }
 
 // WAFOverloaded counts a request that could not be inspected because the firewall was busy.

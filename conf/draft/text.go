@@ -9,6 +9,8 @@ import (
 	"strings"
 	"unicode"
 
+	"sluice/internal/must"
+
 	"go.yaml.in/yaml/v3"
 
 	"sluice/conf"
@@ -335,9 +337,7 @@ func oneLine(n *yaml.Node) string {
 		flat.Style = yaml.DoubleQuotedStyle
 	}
 	// Within brackets more characters need quotes than outside.
-	text, err := yaml.Marshal(&yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle, Content: []*yaml.Node{&flat}})
-	if err != nil {
-		panic("BUG: " + err.Error()) // a node of plain values
-	}
+	list := &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle, Content: []*yaml.Node{&flat}}
+	text := must.Get(yaml.Marshal(list))
 	return strings.TrimSuffix(strings.TrimPrefix(strings.TrimSuffix(string(text), "\n"), "["), "]")
 }

@@ -78,5 +78,11 @@ func (r *Reader) Uvarint() uint64 {
 	return v
 }
 
+// Varint is [Reader.Uvarint] for a number with a sign.
+func (r *Reader) Varint() int64 {
+	n := r.Uvarint()
+	return int64(n>>1) ^ -int64(n&1)
+}
+
 // Text reads a length of one byte, and a string of that length.
 func (r *Reader) Text() string { return string(r.Bytes(int(r.Byte()))) }

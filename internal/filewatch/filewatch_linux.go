@@ -11,6 +11,8 @@ import (
 	"sync"
 	"syscall"
 
+	"sluice/internal/wait"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -26,7 +28,7 @@ const (
 type Watcher struct {
 	queue *os.File // the inotify queue
 	conn  syscall.RawConn
-	saved chan struct{}
+	saved wait.Signal
 	done  chan struct{} // closed when the reading goroutine has ended
 
 	mu      sync.Mutex // guards the fields below, and reading the queue
@@ -53,7 +55,7 @@ func Open(paths Paths) (*Watcher, error) {
 	if w.conn, err = w.queue.SyscallConn(); err == nil {
 		_, err = w.follow(fd)
 	}
-	w.saved = make(chan struct{}, 1)
+	w.saved = wait.NewSignal()
 	if err != nil {
 		w.queue.Close()
 		return nil, fmt.Errorf("watch files: %w", err)
@@ -180,10 +182,7 @@ func (w *Watcher) event(watch int, mask uint32, name string) (moved bool) {
 
 func (w *Watcher) changed() {
 	w.changes++
-	select {
-	case w.saved <- struct{}{}:
-	default:
-	}
+	w.saved.Send()
 }
 
 // follow watches the files to which the paths lead now, and reports whether these are other files than before. A file

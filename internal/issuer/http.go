@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"sluice/internal/wait"
 )
 
 // Requests counts the requests to an issuer, including those that failed.
@@ -35,14 +37,8 @@ func (i *Issuer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	if d := time.Duration(i.delay.Load()); d > 0 {
-		timer := time.NewTimer(d)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-		case <-r.Context().Done():
-			return
-		}
+	if d := time.Duration(i.delay.Load()); d > 0 && wait.Sleep(r.Context(), d) != nil {
+		return
 	}
 	if i.down.Load() {
 		http.Error(w, "the issuer is down", http.StatusServiceUnavailable)

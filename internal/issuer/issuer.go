@@ -1,14 +1,16 @@
 package issuer
 
 import (
+	"cmp"
 	"crypto"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"sluice/internal/must"
 
 	"github.com/golang-jwt/jwt/v5"
 )
@@ -67,20 +69,10 @@ type Issuer struct {
 
 // New returns an issuer. It does not listen: serve it with an http.Server.
 func New(o Options) (*Issuer, error) {
-	if o.URL == "" {
-		o.URL = DefaultURL
-	}
-	if !strings.HasSuffix(o.URL, "/") {
-		o.URL += "/"
-	}
-	if o.Audience == "" {
-		o.Audience = DefaultAudience
-	}
+	o.URL = strings.TrimSuffix(cmp.Or(o.URL, DefaultURL), "/") + "/"
+	o.Audience, o.MaxAge = cmp.Or(o.Audience, DefaultAudience), cmp.Or(o.MaxAge, 15*time.Second)
 	if o.Generate == nil {
 		o.Generate = Generate
-	}
-	if o.MaxAge == 0 {
-		o.MaxAge = 15 * time.Second
 	}
 	if o.Now == nil {
 		o.Now = time.Now
@@ -128,11 +120,8 @@ func (i *Issuer) Keys() []Key {
 // Rotate replaces every signing key with a new one of the same algorithm. The former keys stay in the key
 // set until Retire, as Auth0 keeps the previous key.
 func (i *Issuer) Rotate() error {
-	i.mu.RLock()
-	current := i.keys
-	i.mu.RUnlock()
-	next := make([]Key, 0, len(current))
-	for _, key := range current {
+	var next []Key
+	for _, key := range i.Keys() {
 		made, err := i.generate(key.Algorithm)
 		if err != nil {
 			return err
@@ -157,20 +146,11 @@ func (i *Issuer) Retire() {
 func (i *Issuer) JWKS() []byte {
 	i.mu.RLock()
 	defer i.mu.RUnlock()
-	set := struct {
-		Keys []jwk `json:"keys"`
-	}{}
-	for _, key := range i.keys {
-		set.Keys = append(set.Keys, key.jwk)
+	var keys []jwk
+	for _, key := range slices.Concat(i.keys, i.formerKeys) {
+		keys = append(keys, key.jwk)
 	}
-	for _, key := range i.formerKeys {
-		set.Keys = append(set.Keys, key.jwk)
-	}
-	text, err := json.Marshal(set)
-	if err != nil {
-		panic("BUG: strings do not marshal: " + err.Error())
-	}
-	return text
+	return must.JSON(map[string][]jwk{"keys": keys})
 }
 
 // Claims are the content of a token. The zero value is a token without a tenant.
@@ -198,15 +178,12 @@ func (i *Issuer) Token(c Claims) (string, error) {
 	now := i.opts.Now()
 	claims := jwt.MapClaims{
 		"iss":         i.opts.URL,
-		"sub":         c.Subject,
+		"sub":         cmp.Or(c.Subject, "auth0|demo"),
 		"aud":         c.Audience,
 		"azp":         "sluice-demo",
 		"iat":         now.Unix(),
 		"exp":         now.Add(c.ttl()).Unix(),
 		"permissions": append([]string{}, c.Permissions...),
-	}
-	if c.Subject == "" {
-		claims["sub"] = "auth0|demo"
 	}
 	if len(c.Audience) == 0 {
 		claims["aud"] = []string{i.opts.Audience, i.opts.URL + "userinfo"}
@@ -240,12 +217,7 @@ func (i *Issuer) signingKey(algorithm string) (Key, error) {
 	return Key{}, fmt.Errorf("issuer: no key signs with %q", algorithm)
 }
 
-func (c Claims) ttl() time.Duration {
-	if c.TTL == 0 {
-		return DefaultTTL
-	}
-	return c.TTL
-}
+func (c Claims) ttl() time.Duration { return cmp.Or(c.TTL, DefaultTTL) }
 
 func overlay(onto, over map[string]any) {
 	for name, value := range over {

@@ -9,9 +9,11 @@ import (
 	"crypto/rsa"
 	"crypto/sha256"
 	"encoding/base64"
-	"encoding/json"
 	"fmt"
+	"maps"
 	"math/big"
+
+	"sluice/internal/must"
 )
 
 // Algorithms that an issuer signs with, in the order in which keys are made.
@@ -88,33 +90,9 @@ func NewKey(private crypto.Signer) (Key, error) {
 
 // thumbprint hashes the required members in lexicographic order (RFC 7638 §3.2).
 func thumbprint(k jwk) string {
-	var members any
-	switch k.KeyType {
-	case "RSA":
-		members = struct {
-			E       string `json:"e"`
-			KeyType string `json:"kty"`
-			N       string `json:"n"`
-		}{k.E, k.KeyType, k.N}
-	case "EC":
-		members = struct {
-			Curve   string `json:"crv"`
-			KeyType string `json:"kty"`
-			X       string `json:"x"`
-			Y       string `json:"y"`
-		}{k.Curve, k.KeyType, k.X, k.Y}
-	default:
-		members = struct {
-			Curve   string `json:"crv"`
-			KeyType string `json:"kty"`
-			X       string `json:"x"`
-		}{k.Curve, k.KeyType, k.X}
-	}
-	text, err := json.Marshal(members)
-	if err != nil {
-		panic("BUG: strings do not marshal: " + err.Error())
-	}
-	sum := sha256.Sum256(text)
+	members := map[string]string{"kty": k.KeyType, "crv": k.Curve, "e": k.E, "n": k.N, "x": k.X, "y": k.Y}
+	maps.DeleteFunc(members, func(_, value string) bool { return value == "" })
+	sum := sha256.Sum256(must.JSON(members))
 	return encode(sum[:])
 }
 

@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"html/template"
 	"io"
+	"maps"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -94,11 +95,7 @@ func (i *Issuer) serveAuthorize(w http.ResponseWriter, r *http.Request) {
 	code := rand.Text()
 	i.mu.Lock()
 	now := i.opts.Now()
-	for old, g := range i.codes {
-		if now.After(g.until) {
-			delete(i.codes, old)
-		}
-	}
+	maps.DeleteFunc(i.codes, func(_ string, g authCode) bool { return now.After(g.until) })
 	i.codes[code] = authCode{
 		person: i.opts.People[at], client: q.Get("client_id"), redirect: q.Get("redirect_uri"), challenge: q.Get("code_challenge"),
 		nonce: q.Get("nonce"), audience: q.Get("audience"), until: now.Add(codeTTL),

@@ -312,18 +312,25 @@ func (e *editor) skip() error {
 
 // skipString reads over a string. It returns false if that does not end.
 func (e *editor) skipString() bool {
-	for i := e.pos + 1; ; i++ {
-		n := bytes.IndexByte(e.text[i:], '"')
+	end := StringEnd(e.text, e.pos)
+	e.pos = max(e.pos, end)
+	return end >= 0
+}
+
+// StringEnd returns the index after the closing quote of the string whose opening quote is at begin, or -1.
+func StringEnd(text []byte, begin int) int {
+	for at := begin + 1; ; at++ {
+		n := bytes.IndexByte(text[at:], '"')
 		if n < 0 {
-			return false
+			return -1
 		}
+		at += n
 		escapes := 0
-		for j := i + n - 1; j >= i && e.text[j] == '\\'; j-- {
+		for text[at-1-escapes] == '\\' {
 			escapes++
 		}
-		if i += n; escapes%2 == 0 {
-			e.pos = i + 1
-			return true
+		if escapes%2 == 0 {
+			return at + 1
 		}
 	}
 }

@@ -2,10 +2,11 @@ package jsonedit
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
+
+	"sluice/internal/must"
 )
 
 // Kind is what a change does to a member.
@@ -149,13 +150,7 @@ func split(path string) (steps []string, err error) {
 	return steps, nil
 }
 
-func quoted(name string) string {
-	text, err := json.Marshal(name)
-	if err != nil {
-		panic("BUG: " + err.Error()) // a text always has a JSON form
-	}
-	return string(text)
-}
+func quoted(name string) string { return string(must.JSON(name)) }
 
 // spread adds the changes for every member to those of the named ones, so that one node has all changes to a member.
 // A named change wins.

@@ -113,10 +113,11 @@ type written struct {
 
 // write writes the lines and waits until all rotated files are compressed.
 func write(file string, lines int) (w written, err error) {
-	log, err := telemetry.OpenAccessLog(telemetry.AccessLogOptions{File: file, MaxSize: 100 << 30, Node: "gw-1", Generation: 1, Redact: redact.Default()})
+	stream, err := telemetry.OpenStream(telemetry.StreamOptions{Name: "access", File: file, MaxSize: 100 << 30})
 	if err != nil {
 		return w, err
 	}
+	log := telemetry.NewAccessLog(stream, "gw-1", 1, redact.Default())
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	ended := make(chan error, 1)

@@ -56,7 +56,7 @@ func (r *recent) of(caller uint64) average {
 
 // learn notes what a request of the caller has cost.
 func (r *recent) learn(caller uint64, amount float64) {
-	if r.route.mu.TryLock() { // a busy route can spare some samples
+	if r.route.mu.TryLock() { // a busy route can do without some samples
 		r.route.add(amount)
 		r.route.mu.Unlock()
 	}

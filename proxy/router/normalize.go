@@ -1,6 +1,7 @@
 package router
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"strings"
@@ -149,7 +150,7 @@ func rewrite(raw string) (string, error) {
 		switch {
 		case string(segment) == ".." || string(segment) == "." || len(segment) == 0:
 			if len(segment) == 2 {
-				start = parent(out[:start])
+				start = max(0, bytes.LastIndexByte(out[:start], '/'))
 			}
 			out = out[:start]
 			if last {
@@ -164,16 +165,6 @@ func rewrite(raw string) (string, error) {
 		return string(out), ErrEncodedSlash
 	}
 	return string(out), nil
-}
-
-// parent returns the length of the path without its last segment.
-func parent(path []byte) int {
-	for i := len(path) - 1; i > 0; i-- {
-		if path[i] == '/' {
-			return i
-		}
-	}
-	return 0
 }
 
 // appendSegment appends a raw segment in its normalised form, and reports whether it has an encoded slash or a

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 
+	"sluice/internal/must"
+
 	"cel.dev/cel-go/checker"
 	"cel.dev/cel-go/common/containers"
 	"cel.dev/cel-go/common/decls"
@@ -24,8 +26,8 @@ type language struct {
 }
 
 var theLanguage = sync.OnceValue(func() *language {
-	registry, names := must(types.NewRegistry()), containers.DefaultContainer
-	declarations := must(checker.NewEnv(names, registry, checker.CrossTypeNumericComparisons(true)))
+	registry, names := must.Get(types.NewRegistry()), containers.DefaultContainer
+	declarations := must.Get(checker.NewEnv(names, registry, checker.CrossTypeNumericComparisons(true)))
 	functions := slices.Concat(stdlib.Functions(), stringFunctions())
 	err := errors.Join(declarations.AddIdents(stdlib.Types()...), declarations.AddFunctions(functions...))
 	for _, v := range variables {
@@ -33,10 +35,10 @@ var theLanguage = sync.OnceValue(func() *language {
 	}
 	dispatcher := interpreter.NewDispatcher()
 	for _, f := range functions {
-		err = errors.Join(err, dispatcher.Add(must(f.Bindings())...))
+		err = errors.Join(err, dispatcher.Add(must.Get(f.Bindings())...))
 	}
-	return must(&language{
-		parser:       must(parser.NewParser(parser.Macros(parser.AllMacros...))),
+	return must.Get(&language{
+		parser:       must.Get(parser.NewParser(parser.Macros(parser.AllMacros...))),
 		declarations: declarations,
 		interpreter: interpreter.NewInterpreter(dispatcher, names, registry, registry,
 			interpreter.NewAttributeFactory(names, registry, registry)),
@@ -46,12 +48,12 @@ var theLanguage = sync.OnceValue(func() *language {
 func stringFunctions() []*decls.FunctionDecl {
 	text := types.StringType
 	return []*decls.FunctionDecl{
-		must(decls.NewFunction("split", decls.MemberOverload("string_split_string", []*types.Type{text, text},
+		must.Get(decls.NewFunction("split", decls.MemberOverload("string_split_string", []*types.Type{text, text},
 			types.NewListType(text), decls.BinaryBinding(func(s, separator ref.Val) ref.Val {
 				parts := strings.Split(string(s.(types.String)), string(separator.(types.String)))
 				return types.NewStringList(types.DefaultTypeAdapter, parts)
 			})))),
-		must(decls.NewFunction("lowerAscii", decls.MemberOverload("string_lower_ascii", []*types.Type{text},
+		must.Get(decls.NewFunction("lowerAscii", decls.MemberOverload("string_lower_ascii", []*types.Type{text},
 			text, decls.UnaryBinding(func(s ref.Val) ref.Val {
 				lower := []byte(s.(types.String))
 				for i, c := range lower {
@@ -62,11 +64,4 @@ func stringFunctions() []*decls.FunctionDecl {
 				return types.String(lower)
 			})))),
 	}
-}
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic("BUG: the language of rules: " + err.Error())
-	}
-	return v
 }

@@ -10,16 +10,15 @@ import (
 	"path"
 	"regexp"
 	"strings"
+
+	"sluice/internal/must"
 )
 
 // NewElasticsearch pushes to the bulk API of Elasticsearch or OpenSearch. Each line becomes a document with an
 // @timestamp, created in INDEX-STREAM, which may be a data stream.
 func NewElasticsearch(o HTTPOptions) Protocol {
 	index := o.Index + "-" + o.Stream
-	action, err := json.Marshal(map[string]any{"create": map[string]string{"_index": index}})
-	if err != nil {
-		panic("BUG: an index does not marshal: " + err.Error())
-	}
+	action := must.JSON(map[string]any{"create": map[string]string{"_index": index}})
 	b := &bulk{action: append(action, '\n'), objects: map[string]bool{}}
 	// Such a stream may accept a document that does not fit, for its failure store, without saying why.
 	b.objects["host"], _ = path.Match("logs-*-*", index) // the pattern is valid
@@ -44,15 +43,11 @@ func (b *bulk) encode(dst, lines []byte) []byte {
 		dst = append(append(dst, b.action...), `{"@timestamp":"`...)
 		dst = append(lineTime(line).UTC().AppendFormat(dst, "2006-01-02T15:04:05.000Z"), '"')
 		for name, v := range fields(line) {
-			if b.objects[string(name)] {
-				name = []byte(cmp.Or(ecsNames[string(name)], "sluice."+string(name)))
+			key := name.Raw
+			if b.objects[name.Str] {
+				key = `"` + cmp.Or(ecsNames[name.Str], "sluice."+name.Str) + `"`
 			}
-			dst = append(append(append(dst, `,"`...), name...), `":`...)
-			if v.quoted {
-				dst = append(append(append(dst, '"'), v.text...), '"')
-			} else {
-				dst = append(dst, v.text...)
-			}
+			dst = append(append(append(append(dst, ','), key...), ':'), v.Raw...)
 		}
 		dst = append(dst, "}\n"...)
 	}

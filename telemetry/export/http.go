@@ -4,13 +4,11 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strconv"
 	"time"
 
@@ -63,6 +61,9 @@ type httpPush struct {
 }
 
 func newHTTPPush(o HTTPOptions, form encoding) *httpPush {
+	if form.isRefusal == nil {
+		form.isRefusal = refusesLines
+	}
 	return &httpPush{o: o, encoding: form, client: &http.Client{
 		Transport: &http.Transport{
 			Proxy:               http.ProxyFromEnvironment,
@@ -84,49 +85,6 @@ func NewJSON(o HTTPOptions) Protocol {
 		contentType: "application/x-ndjson",
 		encode:      func(dst, lines []byte) []byte { return append(dst, lines...) },
 	})
-}
-
-// NewLoki pushes to Loki's /loki/api/v1/push.
-func NewLoki(o HTTPOptions) Protocol {
-	labels := map[string]string{"job": "sluice", "node": o.Node, "stream": o.Stream}
-	for name, value := range o.Labels {
-		labels[name] = value
-	}
-	head, err := json.Marshal(labels)
-	if err != nil {
-		panic("BUG: labels do not marshal: " + err.Error())
-	}
-	return newHTTPPush(o, encoding{
-		contentType: "application/json",
-		encode: func(dst, lines []byte) []byte {
-			dst = append(append(append(dst, `{"streams":[{"stream":`...), head...), `,"values":[`...)
-			for i, line := range each(lines) {
-				if i > 0 {
-					dst = append(dst, ',')
-				}
-				dst = append(dst, `["`...)
-				dst = fmt.Appendf(dst, "%d", lineTime(line).UnixNano())
-				dst = append(dst, `","`...)
-				dst = appendEscaped(dst, line)
-				dst = append(dst, `"]`...)
-			}
-			return append(dst, "]}]}"...)
-		},
-		countIgnored: ignoredByLoki,
-	})
-}
-
-var lokiIgnored = regexp.MustCompile(`total ignored: (\d+) out of \d+`)
-
-// ignoredByLoki returns how many lines Loki's ingester ignored. It answers 400 although it has kept the
-// others. Loki's distributor keeps them as well, but does not report a number.
-func ignoredByLoki(body []byte) (lines int, ok bool) {
-	m := lokiIgnored.FindSubmatch(body)
-	if m == nil {
-		return 0, false
-	}
-	lines, err := strconv.Atoi(string(m[1]))
-	return lines, err == nil
 }
 
 // refusesLines reports whether a status means that the lines are invalid. 401, 403 and 404 are errors of
@@ -186,7 +144,7 @@ func (p *httpPush) send(ctx context.Context, lines []byte, d *delivery) {
 		case a.status == http.StatusRequestEntityTooLarge && len(half) < len(piece):
 			p.maxBytes = len(piece) / 2
 			p.send(ctx, piece, d)
-		case !p.encoding.refused(a.status):
+		case !p.encoding.isRefusal(a.status):
 			d.Retry, d.Err, d.RetryAfter, d.stopped = append(d.Retry, piece...), a.err(), a.retryAfter, true
 		default:
 			d.Err = a.err()
@@ -207,13 +165,6 @@ func (p *httpPush) send(ctx context.Context, lines []byte, d *delivery) {
 		}
 	}
 	d.Retry = append(d.Retry, lines...)
-}
-
-func (e *encoding) refused(status int) bool {
-	if e.isRefusal != nil {
-		return e.isRefusal(status)
-	}
-	return refusesLines(status)
 }
 
 // response is the answer of a receiver.

@@ -12,6 +12,10 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/tidwall/gjson"
+
+	"sluice/internal/must"
+
 	common "go.opentelemetry.io/proto/otlp/common/v1"
 	logs "go.opentelemetry.io/proto/otlp/logs/v1"
 	resource "go.opentelemetry.io/proto/otlp/resource/v1"
@@ -50,10 +54,7 @@ func newOTLP(o HTTPOptions, path, method string, request func(lines []byte) prot
 	form := encoding{
 		contentType: "application/x-protobuf", inspect: inspectOTLP, isRefusal: refusesOTLP,
 		encode: func(dst, lines []byte) []byte {
-			message, err := proto.Marshal(request(lines))
-			if err != nil {
-				panic("BUG: a request of OTLP does not marshal: " + err.Error())
-			}
+			message := must.Get(proto.Marshal(request(lines)))
 			if !o.Gzip {
 				return append(dst, message...)
 			}
@@ -136,31 +137,35 @@ func record(line []byte) *logs.LogRecord {
 		r.SeverityNumber, r.SeverityText = logs.SeverityNumber_SEVERITY_NUMBER_INFO, "INFO"
 	}
 	for name, v := range fields(line) {
-		key := unquote(name)
-		switch key {
+		switch name.Str {
 		case "time":
 			continue
 		case "trace_id":
-			r.TraceId, _ = hex.DecodeString(string(v.text))
+			r.TraceId, _ = hex.DecodeString(v.Str)
 		case "span_id":
-			r.SpanId, _ = hex.DecodeString(string(v.text))
+			r.SpanId, _ = hex.DecodeString(v.Str)
 		}
-		r.Attributes = append(r.Attributes, attribute(key, v))
+		r.Attributes = append(r.Attributes, attribute(name.Str, v))
 	}
 	return r
 }
 
-func attribute(key string, v value) *common.KeyValue {
-	if !v.quoted {
-		if n, err := strconv.ParseInt(string(v.text), 10, 64); err == nil {
-			return &common.KeyValue{Key: key, Value: &common.AnyValue{Value: &common.AnyValue_IntValue{IntValue: n}}}
-		}
-		if f, err := strconv.ParseFloat(string(v.text), 64); err == nil {
-			return &common.KeyValue{Key: key, Value: &common.AnyValue{Value: &common.AnyValue_DoubleValue{DoubleValue: f}}}
-		}
-		return text(key, string(v.text))
+func attribute(key string, v gjson.Result) *common.KeyValue {
+	if n, err := strconv.ParseInt(v.Raw, 10, 64); err == nil {
+		return integer(key, n)
 	}
-	return text(key, unquote(v.text))
+	switch v.Type {
+	case gjson.Number:
+		fraction := &common.AnyValue_DoubleValue{DoubleValue: v.Num}
+		return &common.KeyValue{Key: key, Value: &common.AnyValue{Value: fraction}}
+	case gjson.String:
+		return text(key, v.Str)
+	}
+	return text(key, v.Raw)
+}
+
+func integer(key string, n int64) *common.KeyValue {
+	return &common.KeyValue{Key: key, Value: &common.AnyValue{Value: &common.AnyValue_IntValue{IntValue: n}}}
 }
 
 func text(key, s string) *common.KeyValue {

@@ -1,6 +1,7 @@
 package export
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"sluice/internal/wait"
 
 	"sluice/telemetry"
 )
@@ -80,24 +83,14 @@ type Output struct {
 // batch is the lines that are being delivered.
 type batch struct {
 	lines []byte
-	done  func()            // removes the lines from memory or disk
-	keep  func(rest []byte) // keeps only these lines in memory; nil: all lines stay until done
+	done  func() // removes them from disk; nil: they are from memory
 }
 
 // Open returns an output, which opens no connection before Run. An error is about the spill directory.
 func Open(o Options) (*Output, error) {
-	if o.Timeout <= 0 {
-		o.Timeout = 10 * time.Second
-	}
-	if o.Buffer <= 0 {
-		o.Buffer = 8 << 20
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	out := &Output{o: o}
-	out.queue.limit = o.Buffer
-	out.queue.wake = make(chan struct{}, 1)
+	o.Timeout, o.Buffer = cmp.Or(o.Timeout, 10*time.Second), cmp.Or(o.Buffer, 8<<20)
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	out := &Output{o: o, queue: queue{limit: o.Buffer, wake: wait.NewSignal()}}
 	if o.Spill > 0 && o.SpillDir != "" {
 		disk, err := openSpill(o.SpillDir, o.Spill)
 		if err != nil {
@@ -134,10 +127,7 @@ func (o *Output) Run(ctx context.Context) error {
 // send delivers until ctx is done.
 func (o *Output) send(ctx context.Context) {
 	pause := minRetryDelay
-	for {
-		if !o.waitForLines(ctx) {
-			return
-		}
+	for o.waitForLines(ctx) {
 		err := o.sendOne(ctx)
 		switch {
 		case err == nil || errors.Is(err, errNothing):
@@ -148,10 +138,8 @@ func (o *Output) send(ctx context.Context) {
 		}
 		o.failing.Warn(o.o.Logger, "log output does not accept lines; they are kept and will be sent again",
 			slog.String(telemetry.KeyName, o.o.Name), slog.String(telemetry.KeyError, err.Error()))
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, max(pause/2+rand.N(pause), time.Until(o.notBefore))) != nil {
 			return
-		case <-time.After(max(pause/2+rand.N(pause), time.Until(o.notBefore))):
 		}
 		pause = min(2*pause, maxRetryDelay)
 	}
@@ -165,12 +153,7 @@ func (o *Output) waitForLines(ctx context.Context) bool {
 			return ctx.Err() == nil
 		}
 		if o.queue.size() > 0 {
-			select {
-			case <-ctx.Done():
-				return false
-			case <-time.After(batchDelay):
-				return true
-			}
+			return wait.Sleep(ctx, batchDelay) == nil
 		}
 		select {
 		case <-ctx.Done():
@@ -214,15 +197,12 @@ func (o *Output) sendOne(ctx context.Context) error {
 			o.sent.Add(n)
 			o.down.Store(true)
 			o.notBefore = time.Now().Add(part.RetryAfter)
-			if o.current.lines = part.Retry; o.current.keep != nil {
-				o.current.keep(part.Retry)
-			}
+			o.keep(part.Retry)
 			return err
 		}
 	}
 	o.sent.Add(n)
-	o.current.done()
-	o.current = batch{}
+	o.keep(nil)
 	// A receiver that refuses every line counts as down, although no lines wait for it.
 	if down := n == 0; o.down.Swap(down) && !down {
 		o.o.Logger.Info("log output accepts lines again", telemetry.KeyName, o.o.Name)
@@ -230,70 +210,60 @@ func (o *Output) sendOne(ctx context.Context) error {
 	return nil
 }
 
+// keep removes the lines of the current batch but for the rest. On disk, all stay until there is no rest.
+func (o *Output) keep(rest []byte) {
+	if o.current.done == nil {
+		o.queue.release(len(o.current.lines) - len(rest))
+	} else if len(rest) == 0 {
+		o.current.done()
+	}
+	o.current.lines = rest
+}
+
 // next makes the oldest lines the current batch. It returns false when there are none.
 func (o *Output) next() bool {
 	if o.disk != nil {
 		lines, done, err := o.disk.head(maxDelivery)
-		if err != nil {
-			o.report(err)
-		}
-		if len(lines) > 0 {
+		if o.report(err); len(lines) > 0 {
 			o.current = batch{lines: lines, done: done}
 			return true
 		}
 	}
-	o.current = batch{lines: o.queue.take(maxDelivery), done: o.queue.delivered, keep: o.queue.keepInFlight}
+	o.current = batch{lines: o.queue.take(maxDelivery)}
 	return len(o.current.lines) > 0
 }
 
 // spillLoop moves lines to disk while memory is more than half full.
 func (o *Output) spillLoop(ctx context.Context) {
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for range wait.Ticks(ctx, 100*time.Millisecond) {
 		// The sender delivers the lines on disk before those in memory. Newer lines go to disk only while
 		// memory is more than half full.
-		for o.queue.size() > o.o.Buffer/2 && o.spillOne() {
+		for o.queue.size() > o.o.Buffer/2 && !o.disk.full() && o.spill(o.queue.take(maxDelivery)) {
 		}
 	}
 }
 
-// spillOne moves the oldest lines in memory to disk, except those that are being sent.
-func (o *Output) spillOne() bool {
-	if o.disk.full() {
-		return false
+// spill moves lines from memory to disk, or counts them as dropped. It reports whether there were any, and they are on
+// disk.
+func (o *Output) spill(lines []byte) bool {
+	o.queue.release(len(lines))
+	if len(lines) > 0 && o.disk != nil && !o.disk.full() {
+		err := o.disk.append(lines)
+		if o.report(err); err == nil {
+			return true
+		}
 	}
-	lines := o.queue.pop(maxDelivery)
-	if len(lines) == 0 {
-		return false
-	}
-	if err := o.disk.append(lines); err != nil {
-		o.dropped.Add(countLines(lines))
-		o.report(err)
-		return false
-	}
-	return true
+	o.dropped.Add(countLines(lines))
+	return false
 }
 
 // spillRemaining writes the remaining lines in memory to disk, or counts them as dropped.
 func (o *Output) spillRemaining() error {
-	o.queue.requeue()
-	for {
-		lines := o.queue.pop(maxDelivery)
-		if len(lines) == 0 {
-			break
-		}
-		if o.disk == nil || o.disk.full() {
-			o.dropped.Add(countLines(lines))
-		} else if err := o.disk.append(lines); err != nil {
-			o.dropped.Add(countLines(lines))
-			o.report(err)
-		}
+	if o.current.done == nil {
+		o.spill(o.current.lines)
+	}
+	for lines := o.queue.take(maxDelivery); len(lines) > 0; lines = o.queue.take(maxDelivery) {
+		o.spill(lines)
 	}
 	if o.disk == nil {
 		return nil

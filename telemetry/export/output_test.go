@@ -284,10 +284,10 @@ func FuzzFields(f *testing.F) {
 	f.Fuzz(func(t *testing.T, s string) {
 		got := map[string]string{}
 		for name, v := range fields([]byte(s)) {
-			got[unquote(name)] = unquote(v.text)
+			got[name.Str] = v.Str
 		}
 		lineTime([]byte(s))
-		lineStatus([]byte(s))
+		severity([]byte(s))
 		var flat map[string]string
 		if json.Unmarshal([]byte(s), &flat) == nil && !strings.ContainsAny(s, "\n\t\r\\") && strings.HasPrefix(s, "{") && json.Valid([]byte(s)) {
 			for name, want := range flat {

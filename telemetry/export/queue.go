@@ -3,27 +3,27 @@ package export
 import (
 	"bytes"
 	"sync"
+
+	"sluice/internal/wait"
 )
 
 // queue holds lines in memory, in chunks that end with a line.
 //
-// The lines that take returned stay in the queue as in flight until delivered is called, so that a failed
-// delivery need not put them back. pop returns the lines behind them.
+// The lines that take has returned still count against the limit, until they are released.
 type queue struct {
 	limit int
-	wake  chan struct{} // wakes the sender
+	wake  wait.Signal // wakes the sender
 
-	mu       sync.Mutex
-	chunks   [][]byte // oldest first
-	bytes    int
-	inFlight []byte // what take returned; no longer in chunks
+	mu     sync.Mutex
+	chunks [][]byte // oldest first
+	bytes  int
 }
 
 // push appends a copy of lines. It returns false when there is no room.
 func (q *queue) push(lines []byte) bool {
 	q.mu.Lock()
+	defer q.mu.Unlock()
 	if q.bytes+len(lines) > q.limit {
-		q.mu.Unlock()
 		return false
 	}
 	q.bytes += len(lines)
@@ -32,11 +32,7 @@ func (q *queue) push(lines []byte) bool {
 	} else {
 		q.chunks = append(q.chunks, append(make([]byte, 0, max(len(lines), 128<<10)), lines...))
 	}
-	q.mu.Unlock()
-	select {
-	case q.wake <- struct{}{}:
-	default:
-	}
+	q.wake.Send()
 	return true
 }
 
@@ -46,53 +42,17 @@ func (q *queue) size() int {
 	return q.bytes
 }
 
-// take returns the oldest lines: at most n bytes, or one chunk. It returns the same lines until delivered is
-// called.
+// release makes room for so many bytes of the lines that take has returned.
+func (q *queue) release(n int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.bytes -= n
+}
+
+// take removes and returns the oldest lines: at most n bytes, or one chunk.
 func (q *queue) take(n int) []byte {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.inFlight == nil {
-		q.inFlight = q.cutLocked(n)
-	}
-	return q.inFlight
-}
-
-// keepInFlight removes the lines that take returned, except rest.
-func (q *queue) keepInFlight(rest []byte) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.bytes -= len(q.inFlight) - len(rest)
-	q.inFlight = rest
-}
-
-// delivered removes the lines that take returned.
-func (q *queue) delivered() {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.bytes -= len(q.inFlight)
-	q.inFlight = nil
-}
-
-// requeue puts the lines in flight back as the oldest ones.
-func (q *queue) requeue() {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if q.inFlight != nil {
-		q.chunks = append([][]byte{q.inFlight}, q.chunks...)
-		q.inFlight = nil
-	}
-}
-
-// pop removes and returns the oldest lines that are not in flight.
-func (q *queue) pop(n int) []byte {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	lines := q.cutLocked(n)
-	q.bytes -= len(lines)
-	return lines
-}
-
-func (q *queue) cutLocked(n int) []byte {
 	if len(q.chunks) == 0 {
 		return nil
 	}

@@ -1,10 +1,12 @@
 package export
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/url"
 	"os"
@@ -13,6 +15,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"sluice/telemetry/segment"
 )
 
 // SyslogOptions configures a syslog receiver.
@@ -59,9 +63,7 @@ func NewSyslog(o SyslogOptions) (Protocol, error) {
 		s.address = u.Path
 	case "tls":
 		s.network = "tcp"
-		if s.o.TLS == nil {
-			s.o.TLS = &tls.Config{MinVersion: tls.VersionTLS12, ServerName: u.Hostname()}
-		}
+		s.o.TLS = cmp.Or(o.TLS, &tls.Config{MinVersion: tls.VersionTLS12, ServerName: u.Hostname()})
 	case "tcp":
 	default:
 		return nil, fmt.Errorf("%q is not a scheme of syslog", u.Scheme)
@@ -96,16 +98,8 @@ func isSystemLog(path string) bool {
 
 // printable returns s as a header field: printable ASCII without blanks.
 func printable(s string) string {
-	b := make([]byte, 0, len(s))
-	for i := range len(s) {
-		if s[i] > ' ' && s[i] < 0x7f {
-			b = append(b, s[i])
-		}
-	}
-	if len(b) == 0 {
-		return "-"
-	}
-	return string(b[:min(len(b), 255)])
+	s = strings.Join(strings.FieldsFunc(s, func(c rune) bool { return c <= ' ' || c >= 0x7f }), "")
+	return cmp.Or(s[:min(len(s), 255)], "-")
 }
 
 const (
@@ -117,7 +111,7 @@ const (
 )
 
 func severity(line []byte) int {
-	switch s := lineStatus(line); {
+	switch s := segment.Status(line); {
 	case s >= 500:
 		return severityError
 	case s >= 400:
@@ -223,13 +217,8 @@ func (s *syslog) dial(ctx context.Context) error {
 		// notice that only one batch too late.
 		gone := s.closed
 		go func() { // ends with the connection
-			var b [256]byte
-			for {
-				if _, err := conn.Read(b[:]); err != nil {
-					gone.Store(true)
-					return
-				}
-			}
+			_, _ = io.Copy(io.Discard, conn) // an error ends it, too
+			gone.Store(true)
 		}()
 	}
 	return nil

@@ -2,8 +2,8 @@ package export
 
 import (
 	"encoding/hex"
-	"encoding/json"
-	"strconv"
+
+	"github.com/tidwall/gjson"
 
 	common "go.opentelemetry.io/proto/otlp/common/v1"
 	trace "go.opentelemetry.io/proto/otlp/trace/v1"
@@ -26,62 +26,34 @@ func NewOTLPTraces(o HTTPOptions) Protocol {
 	})
 }
 
-// span is a span in a line (OTLP 1.x, JSON Protobuf Encoding: ids in hexadecimal, 64-bit integers as
-// strings).
-type span struct {
-	TraceID    string              `json:"traceId"`
-	SpanID     string              `json:"spanId"`
-	ParentID   string              `json:"parentSpanId"`
-	Name       string              `json:"name"`
-	Kind       trace.Span_SpanKind `json:"kind"`
-	Begin      uint64              `json:"startTimeUnixNano,string"`
-	End        uint64              `json:"endTimeUnixNano,string"`
-	Attributes []struct {
-		Key   string `json:"key"`
-		Value struct {
-			Text   *string `json:"stringValue"`
-			Number string  `json:"intValue"`
-		} `json:"value"`
-	} `json:"attributes"`
-	Status struct {
-		Code    trace.Status_StatusCode `json:"code"`
-		Message string                  `json:"message"`
-	} `json:"status"`
-}
-
-func spans(line []byte) []*trace.Span {
-	var read []span
-	list := append(append([]byte{'['}, line...), ']')
-	if json.Unmarshal(list, &read) != nil {
+// spans reads the spans in a line (OTLP 1.x, JSON Protobuf Encoding: ids in hexadecimal, 64-bit integers as strings).
+func spans(line []byte) (all []*trace.Span) {
+	list := "[" + string(line) + "]"
+	if !gjson.Valid(list) {
 		return nil
 	}
-	all := make([]*trace.Span, 0, len(read))
-	for i := range read {
-		s := &read[i]
+	for _, s := range gjson.Parse(list).Array() {
+		id := func(name string) []byte {
+			b, _ := hex.DecodeString(s.Get(name).Str) // the tracer has written it
+			return b
+		}
 		p := &trace.Span{
-			TraceId: idOf(s.TraceID), SpanId: idOf(s.SpanID), ParentSpanId: idOf(s.ParentID),
-			Name: s.Name, Kind: s.Kind, StartTimeUnixNano: s.Begin, EndTimeUnixNano: s.End,
+			TraceId: id("traceId"), SpanId: id("spanId"), ParentSpanId: id("parentSpanId"),
+			Name: s.Get("name").Str, Kind: trace.Span_SpanKind(s.Get("kind").Int()),
+			StartTimeUnixNano: s.Get("startTimeUnixNano").Uint(), EndTimeUnixNano: s.Get("endTimeUnixNano").Uint(),
 		}
-		if s.Status.Code != 0 {
-			p.Status = &trace.Status{Code: s.Status.Code, Message: s.Status.Message}
+		if status := s.Get("status"); status.Exists() {
+			code := trace.Status_StatusCode(status.Get("code").Int())
+			p.Status = &trace.Status{Code: code, Message: status.Get("message").Str}
 		}
-		for _, a := range s.Attributes {
-			if a.Value.Text != nil {
-				p.Attributes = append(p.Attributes, text(a.Key, *a.Value.Text))
-				continue
+		for _, a := range s.Get("attributes").Array() {
+			if value := a.Get("value.stringValue"); value.Exists() {
+				p.Attributes = append(p.Attributes, text(a.Get("key").Str, value.Str))
+			} else {
+				p.Attributes = append(p.Attributes, integer(a.Get("key").Str, a.Get("value.intValue").Int()))
 			}
-			n, _ := strconv.ParseInt(a.Value.Number, 10, 64)
-			p.Attributes = append(p.Attributes, &common.KeyValue{Key: a.Key, Value: &common.AnyValue{Value: &common.AnyValue_IntValue{IntValue: n}}})
 		}
 		all = append(all, p)
 	}
 	return all
-}
-
-func idOf(s string) []byte {
-	b, err := hex.DecodeString(s)
-	if err != nil {
-		return nil
-	}
-	return b
 }

@@ -1,11 +1,14 @@
 package export
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
+	"fmt"
 	"net/http"
 	"time"
+
+	"sluice/internal/must"
 
 	"sluice/internal/webhook"
 )
@@ -17,25 +20,12 @@ import (
 // With a key, the requests are signed. Their id is a digest of the events, so that a receiver recognises a
 // delivery that is repeated after an interruption.
 func NewWebhook(o HTTPOptions) Protocol {
-	head, err := json.Marshal(struct {
-		Type string `json:"type"`
-		Node string `json:"node"`
-	}{o.Stream, o.Node})
-	if err != nil {
-		panic("BUG: two texts do not marshal: " + err.Error())
-	}
-	head = append(head[:len(head)-1], `,"events":[`...)
+	head := fmt.Appendf(nil, `{"type":%s,"node":%s,"events":[`, must.JSON(o.Stream), must.JSON(o.Node))
 	form := encoding{
 		contentType: "application/json",
 		encode: func(dst, lines []byte) []byte {
-			dst = append(dst, head...)
-			for i, line := range each(lines) {
-				if i > 0 {
-					dst = append(dst, ',')
-				}
-				dst = append(dst, line...)
-			}
-			return append(dst, "]}"...)
+			events := bytes.ReplaceAll(bytes.TrimSuffix(lines, []byte("\n")), []byte("\n"), []byte(","))
+			return append(append(append(dst, head...), events...), "]}"...)
 		},
 	}
 	if len(o.Key) > 0 {

@@ -25,6 +25,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"sluice/internal/must"
 )
 
 // Parts is the number of parts into which the tenants are divided.
@@ -200,11 +202,7 @@ func (t *Tenants) Encode() []byte {
 	for i := range Parts {
 		all = append(all, t.Part(i, time.Now())...)
 	}
-	text, err := json.Marshal(all)
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
-	return text
+	return must.JSON(all)
 }
 
 // Restore adds the encoded tenants of the previous process. Requests that were refused in the last hour count

@@ -15,6 +15,8 @@
 package payload
 
 import (
+	"cmp"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -23,6 +25,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"sluice/telemetry/segment"
 
 	"sluice/telemetry"
 	"sluice/telemetry/redact"
@@ -44,33 +48,6 @@ type Rule struct {
 func (r *Rule) wants(route, tenant string, now time.Time) bool {
 	return now.Before(r.Until) && (r.Tenant == "" || r.Tenant == tenant) &&
 		(r.Routes == nil || slices.Contains(r.Routes, route)) && (r.Sample >= 1 || rand.Float64() < r.Sample)
-}
-
-// MatchStatus reports whether a status matches a filter such as 503, 5xx or >=400. The empty filter matches
-// every status.
-func MatchStatus(filter string, status int) bool {
-	number := func(s string) int {
-		n, err := strconv.Atoi(s)
-		if err != nil {
-			return -1
-		}
-		return n
-	}
-	switch {
-	case filter == "":
-		return true
-	case len(filter) == 3 && strings.HasSuffix(filter, "xx"):
-		return status/100 == int(filter[0]-'0')
-	case strings.HasPrefix(filter, ">="):
-		return status >= number(filter[2:])
-	case strings.HasPrefix(filter, "<="):
-		return status <= number(filter[2:])
-	case strings.HasPrefix(filter, ">"):
-		return status > number(filter[1:])
-	case strings.HasPrefix(filter, "<"):
-		return status < number(filter[1:])
-	}
-	return status == number(filter)
 }
 
 // Writer accepts lines. [telemetry.Stream] implements it.
@@ -100,9 +77,7 @@ type Recorder struct {
 
 // New returns a recorder without rules.
 func New(o Options) *Recorder {
-	if o.MaxBody <= 0 {
-		o.MaxBody = 16 << 10
-	}
+	o.MaxBody = cmp.Or(o.MaxBody, 16<<10)
 	return &Recorder{o: o}
 }
 
@@ -184,17 +159,6 @@ type body struct {
 	whole   bool
 }
 
-func (c *Capture) open(b *body, h http.Header) {
-	if b.s != nil {
-		return
-	}
-	kind := h.Get("Content-Type")
-	if e := h.Get("Content-Encoding"); e != "" && !strings.EqualFold(e, "identity") {
-		b.encoded, kind = e, "application/octet-stream"
-	}
-	b.s = c.r.o.Redact.Stream(kind, c.r.o.MaxBody)
-}
-
 // Request adds a piece of the request's body; h is the request's header.
 func (c *Capture) Request(h http.Header, p []byte) { c.feed(&c.request, h, p) }
 
@@ -211,14 +175,20 @@ func (c *Capture) feed(b *body, h http.Header, p []byte) {
 	if len(p) == 0 {
 		return
 	}
-	c.open(b, h)
+	if b.s == nil {
+		kind := h.Get("Content-Type")
+		if e := h.Get("Content-Encoding"); e != "" && !strings.EqualFold(e, "identity") {
+			b.encoded, kind = e, "application/octet-stream"
+		}
+		b.s = c.r.o.Redact.Stream(kind, c.r.o.MaxBody)
+	}
 	b.s.Write(p) //nolint:errcheck // it never fails
 }
 
 // End writes the line if a rule matches the status. The capture must not be used afterwards.
 func (c *Capture) End(rec *telemetry.Record, query string, request, response http.Header) {
 	for _, rule := range c.rules {
-		if MatchStatus(rule.Status, rec.Status) {
+		if segment.MatchStatus(rule.Status, rec.Status) {
 			c.r.o.Writer.Write(c.line(rule.Name, rec, query, request, response))
 			break
 		}
@@ -264,12 +234,7 @@ func (c *Capture) line(rule string, rec *telemetry.Record, query string, request
 func (c *Capture) appendSide(b []byte, what string, h http.Header, body *body) []byte {
 	b = append(append(append(b, `,"`...), what...), `_headers":{`...)
 	start := len(b)
-	names := make([]string, 0, len(h))
-	for name := range h {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	for _, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(h)) {
 		if len(b)-start > maxHeaders-2048 {
 			break // further headers are left out
 		}

@@ -1,5 +1,7 @@
 package redact
 
+import "strings"
+
 // luhn reports whether the digits, each 0 to 9, have the check digit of ISO/IEC 7812-1.
 func luhn(d []byte) bool {
 	sum := 0
@@ -260,15 +262,7 @@ func isNINO(w []byte) bool {
 			return false
 		}
 	}
-	bad := func(c byte, s string) bool {
-		for i := range len(s) {
-			if s[i] == c {
-				return true
-			}
-		}
-		return false
-	}
-	return !bad(w[0], "DFIQUV") && !bad(w[1], "DFIOQUV") && w[8] <= 'D'
+	return strings.IndexByte("DFIQUV", w[0]) < 0 && strings.IndexByte("DFIOQUV", w[1]) < 0 && w[8] <= 'D'
 }
 
 // isHETU checks Finland's personal identity code, such as 131052-308T.

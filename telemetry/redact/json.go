@@ -1,6 +1,10 @@
 package redact
 
-import "bytes"
+import (
+	"bytes"
+
+	"sluice/internal/jsonedit"
+)
 
 // maxNested is the depth to which JSON within JSON strings is redacted as JSON.
 const maxNested = 3
@@ -49,9 +53,7 @@ func (s *Stream) stepJSON(dst, src []byte, final bool) ([]byte, int) {
 			}
 			if len(j.stack) == j.dropping {
 				j.dropping = 0
-				dst = append(dst, '"')
-				dst = s.r.mark(dst, Field, nil)
-				dst = append(dst, '"')
+				dst = s.r.quotedMark(dst, Field)
 			} else {
 				dst = s.keep(dst, src[i:i+1])
 			}
@@ -69,7 +71,7 @@ func (s *Stream) stepJSON(dst, src []byte, final bool) ([]byte, int) {
 			dst = s.keep(dst, src[i:i+1])
 			i++
 		case '"':
-			end := stringEnd(src, i)
+			end := jsonedit.StringEnd(src, i)
 			if end < 0 {
 				if !final {
 					return dst, i
@@ -99,6 +101,11 @@ func (s *Stream) stepJSON(dst, src []byte, final bool) ([]byte, int) {
 	return dst, i
 }
 
+// quotedMark appends the JSON string that stands for a whole value which is removed.
+func (r *Redactor) quotedMark(dst []byte, k Kind) []byte {
+	return append(r.mark(append(dst, '"'), k, nil), '"')
+}
+
 // keep appends b, unless it is within a container that is being removed.
 func (s *Stream) keep(dst, b []byte) []byte {
 	if s.json.dropping > 0 {
@@ -119,9 +126,7 @@ func (s *Stream) broken(dst, src []byte, i int, final bool) ([]byte, int) {
 		i = end
 	}
 	if s.json.dropping > 0 {
-		dst = append(dst, '"')
-		dst = s.r.mark(dst, Field, nil)
-		dst = append(dst, '"')
+		dst = s.r.quotedMark(dst, Field)
 		s.json.dropping = 0
 	}
 	s.form = formText
@@ -141,25 +146,6 @@ func (s *Stream) unterminated(dst, src []byte, i int) ([]byte, int) {
 	defer decoders.Put(d)
 	d.out = s.r.text(d.out[:0], d.unquote(src[i+1:]), s.r.on)
 	return appendQuoted(dst, d.out), len(src)
-}
-
-// stringEnd returns the index after the closing quote of the string that begins at i, or -1.
-func stringEnd(src []byte, i int) int {
-	for at := i + 1; ; {
-		n := bytes.IndexByte(src[at:], '"')
-		if n < 0 {
-			return -1
-		}
-		at += n
-		slashes := 0
-		for k := at - 1; k > i && src[k] == '\\'; k-- {
-			slashes++
-		}
-		at++
-		if slashes%2 == 0 {
-			return at
-		}
-	}
 }
 
 // jsonString appends a string with its quotes; it is a key or a value.

@@ -56,17 +56,12 @@ var identifierNames = []string{"id", "uid", "uuid", "guid", "revision", "version
 
 func compileNames(fields, safeNames []string) names {
 	n := names{exact: make(map[string]verdict)}
-	for _, s := range opaqueNames {
-		n.exact[s] = opaque
-	}
-	for _, s := range identifierNames {
-		n.exact[s] = identifier
-	}
-	for _, s := range doubtfulNames {
-		n.exact[s] = doubtful
-	}
-	for _, s := range secretNames {
-		n.exact[s] = secret
+	for v, list := range map[verdict][]string{
+		opaque: opaqueNames, identifier: identifierNames, doubtful: doubtfulNames, secret: secretNames,
+	} {
+		for _, s := range list {
+			n.exact[s] = v
+		}
 	}
 	for _, s := range secretParts {
 		n.parts[s[0]] = append(n.parts[s[0]], s)

@@ -1,5 +1,7 @@
 package redact
 
+import "slices"
+
 // number is a sequence of digits in groups, as in cards, phone numbers and ids.
 type number struct {
 	digits [24]byte // 0 to 9
@@ -103,15 +105,7 @@ func (d *number) uniform(g int) (sep byte, ok bool) {
 
 // shape reports whether the first groups have these numbers of digits.
 func (d *number) shape(sizes ...int) bool {
-	if len(sizes) > d.groups {
-		return false
-	}
-	for i, n := range sizes {
-		if d.sizes[i] != n {
-			return false
-		}
-	}
-	return true
+	return len(sizes) <= d.groups && slices.Equal(d.sizes[:len(sizes)], sizes)
 }
 
 // number finds a card, phone number, id or IP address that begins at src[i], which is a digit, + or (.

@@ -349,3 +349,16 @@ func TestPhonesInPathsAndQueries(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+// Body appends the redacted form of a body of this media type.
+func (r *Redactor) Body(dst []byte, contentType string, body []byte) []byte {
+	s := r.Stream(contentType, 1<<62)
+	s.Write(body) //nolint:errcheck // it never fails
+	out, _, _ := s.Finish(true)
+	dst = append(dst, out...)
+	s.Release()
+	return dst
+}
+
+// JSON appends the redacted form of a JSON document.
+func (r *Redactor) JSON(dst, body []byte) []byte { return r.Body(dst, "application/json", body) }

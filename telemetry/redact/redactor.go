@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"sluice/internal/must"
 )
 
 // Mode is how a redacted value is replaced.
@@ -50,9 +52,6 @@ const (
 
 var kindNames = [numKinds]string{"field", "email", "phone", "card", "iban", "id", "ip", "jwt", "key", "password", "entropy", "pattern", "long"}
 
-// KindNames returns the names that Options.Off accepts.
-func KindNames() []string { return slices.Clone(kindNames[:Custom]) }
-
 type kinds uint16
 
 func (s kinds) has(k Kind) bool { return s&(1<<k) != 0 }
@@ -79,7 +78,7 @@ type Options struct {
 	Safe []string
 	// Patterns are regular expressions by name. What they match is redacted.
 	Patterns map[string]string
-	// Off are the names of disabled detectors, as KindNames returns them.
+	// Off are the names of disabled detectors: those of the kinds before Custom.
 	Off []string
 }
 
@@ -107,7 +106,8 @@ func New(o Options) (*Redactor, error) {
 	for _, word := range o.Off {
 		i := slices.Index(kindNames[:Custom], word)
 		if i < 0 {
-			return nil, fmt.Errorf("there is no detector %q; there are %s", word, strings.Join(KindNames(), ", "))
+			return nil, fmt.Errorf("there is no detector %q; there are %s", word,
+				strings.Join(kindNames[:Custom], ", "))
 		}
 		r.on &^= 1 << i
 	}
@@ -134,13 +134,7 @@ func New(o Options) (*Redactor, error) {
 }
 
 // Default returns a redactor with the zero options.
-var Default = sync.OnceValue(func() *Redactor {
-	r, err := New(Options{})
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
-	return r
-})
+var Default = sync.OnceValue(func() *Redactor { return must.Get(New(Options{})) })
 
 type mac struct {
 	h   hash.Hash

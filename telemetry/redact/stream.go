@@ -190,10 +190,8 @@ func (s *Stream) tooLong(dst []byte) []byte {
 		if s.json.dropping > 0 {
 			return dst
 		}
-		dst = append(dst, '"')
-		dst = s.r.mark(dst, Long, nil)
 		s.json.key = false
-		return append(dst, '"')
+		return s.r.quotedMark(dst, Long)
 	}
 	return s.r.mark(dst, Long, nil)
 }
@@ -270,9 +268,7 @@ func (s *Stream) Finish(whole bool) (body []byte, size int64, all bool) {
 		}
 		s.pending = s.pending[:0]
 		if s.form == formJSON && s.json.dropping > 0 {
-			s.out = append(s.out, '"')
-			s.out = s.r.mark(s.out, Field, nil)
-			s.out = append(s.out, '"')
+			s.out = s.r.quotedMark(s.out, Field)
 		}
 		s.enforceLimit()
 	}
@@ -292,16 +288,3 @@ func (s *Stream) Release() {
 	s.parts.reset()
 	s.r.streams.Put(s)
 }
-
-// Body appends the redacted form of a body of this media type.
-func (r *Redactor) Body(dst []byte, contentType string, body []byte) []byte {
-	s := r.Stream(contentType, 1<<62)
-	s.Write(body) //nolint:errcheck // it never fails
-	out, _, _ := s.Finish(true)
-	dst = append(dst, out...)
-	s.Release()
-	return dst
-}
-
-// JSON appends the redacted form of a JSON document.
-func (r *Redactor) JSON(dst, body []byte) []byte { return r.Body(dst, "application/json", body) }

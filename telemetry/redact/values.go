@@ -145,10 +145,7 @@ func (r *Redactor) Path(dst, src []byte) []byte {
 			segment = src[:end]
 		}
 		of := v
-		if of == secret && !mixed(segment) {
-			of = unknown
-		}
-		if of == doubtful {
+		if of == secret && !mixed(segment) || of == doubtful {
 			of = unknown
 		}
 		if bytes.HasSuffix(segment, []byte(":")) && end >= 0 && len(src) > end+1 && src[end+1] == '/' {

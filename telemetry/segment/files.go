@@ -1,13 +1,19 @@
 package segment
 
 import (
+	"bufio"
+	"bytes"
+	"cmp"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/klauspost/compress/zstd"
 )
 
 // nameTime is the format of the time of rotation in a file's name, in UTC. Names sort by time.
@@ -89,9 +95,60 @@ func (f file) open() (*opened, error) {
 	}
 	o := &opened{File: z, compressed: true}
 	if b, err := os.ReadFile(f.path + Compressed + IndexExt); err == nil {
-		if o.index, err = decodeIndex(b); err != nil {
-			o.index = nil
-		}
+		o.index = decodeIndex(b)
 	}
 	return o, nil
+}
+
+// maxLine bounds the memory for a line of a file that is no log.
+const maxLine = 1 << 30
+
+// scan passes the lines of the text from an offset on to each, until that returns false. A line has its line feed,
+// unless the text ends without one, and is valid only during the call.
+func (o *opened) scan(offset int64, each func(line []byte) bool) error {
+	r := io.Reader(io.NewSectionReader(o, offset, 1<<62-offset))
+	if o.compressed {
+		z, err := zstd.NewReader(io.NewSectionReader(o, 0, 1<<62), zstd.WithDecoderConcurrency(1))
+		if err != nil {
+			return err
+		}
+		defer z.Close()
+		if _, err := io.CopyN(io.Discard, z, offset); err != nil {
+			return err
+		}
+		r = z
+	}
+	lines := newScanner(r, 0)
+	for lines.Scan() && each(lines.Bytes()) {
+	}
+	return lines.Err()
+}
+
+// newScanner returns a scanner whose tokens are as many whole lines as fit into size bytes, but at least one.
+func newScanner(r io.Reader, size int) *bufio.Scanner {
+	s := bufio.NewScanner(r)
+	s.Buffer(make([]byte, size+64<<10), maxLine)
+	s.Split(func(text []byte, last bool) (int, []byte, error) {
+		end := 0
+		if len(text) > size {
+			end = cmp.Or(bytes.LastIndexByte(text[:size], '\n')+1, bytes.IndexByte(text, '\n')+1)
+		}
+		if end == 0 && last {
+			end = len(text)
+		}
+		if end == 0 {
+			return 0, nil, nil
+		}
+		return end, text[:end], nil
+	})
+	return s
+}
+
+// key returns the key of the file's text.
+func (o *opened) key() (key uint64, err error) {
+	if o.index != nil {
+		return o.index.key, nil
+	}
+	err = o.scan(0, func(first []byte) bool { key = textKey(first); return false })
+	return key, err
 }

@@ -3,12 +3,12 @@ package segment
 import (
 	"bytes"
 	"context"
-	"errors"
 	"io"
-	"io/fs"
 	"os"
 	"slices"
 	"time"
+
+	"sluice/internal/wait"
 )
 
 // followEvery is the interval at which a file is checked for new lines.
@@ -21,114 +21,60 @@ func Follow(ctx context.Context, path string, q Query, quote func(string) string
 	if err != nil {
 		return err
 	}
-	f := follower{path: path, matcher: m, emit: emit, buf: make([]byte, 64<<10)}
-	defer f.close()
-	if err := f.open(); err != nil {
-		return err
-	}
-	if f.file != nil { // later files are followed from their beginning
-		if err := f.emitLast(ctx, q, quote); err != nil || f.done {
-			return err
+	current := file{path: path}
+	f, err := current.open() // it stays open, because other programs may move it to any name
+	defer func() {
+		if f != nil {
+			f.Close()
 		}
+	}()
+	offset, goOn := int64(0), true
+	if f != nil { // later files are followed from their beginning
+		offset, goOn, err = emitLast(ctx, f, q, quote, emit)
 	}
-	tick := time.NewTicker(followEvery)
-	defer tick.Stop()
-	for {
-		moved := f.file == nil || isMoved(f.file, path) // checked before the last read, so that no line is missed
-		if err := f.read(); err != nil || f.done {
-			return err
+	for err == nil && goOn {
+		moved := f == nil || isMoved(f.File, path) // checked before the last read, so that no line is missed
+		if f != nil {
+			err = f.scan(offset, func(line []byte) bool {
+				if text, complete := bytes.CutSuffix(line, []byte("\n")); complete {
+					offset, goOn = offset+int64(len(line)), !m.matches(text) || emit(text)
+				}
+				return goOn
+			})
 		}
-		if moved {
-			f.close()
-			if err := f.open(); err != nil {
-				return err
+		if moved && err == nil {
+			if f != nil {
+				f.Close()
 			}
-			if f.file != nil {
+			if f, err = current.open(); f != nil {
+				offset = 0
 				continue
 			}
 		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-	}
-}
-
-type follower struct {
-	*matcher
-	path    string
-	emit    func([]byte) bool
-	file    *os.File // nil: there is none
-	buf     []byte
-	partial []byte // the beginning of a line
-	done    bool
-}
-
-// open opens the current file, if there is one.
-func (f *follower) open() (err error) {
-	f.file, err = os.Open(f.path)
-	if errors.Is(err, fs.ErrNotExist) {
-		f.file, err = nil, nil
+		goOn = goOn && wait.Sleep(ctx, followEvery) == nil
 	}
 	return err
 }
 
-func (f *follower) close() {
-	if f.file != nil {
-		f.file.Close()
+// emitLast emits the last lines of the log up to the end of its current file, and returns that end.
+func emitLast(
+	ctx context.Context, f *opened, q Query, quote func(string) string, emit func(line []byte) bool,
+) (end int64, goOn bool, err error) {
+	if end, err = f.Seek(0, io.SeekEnd); err != nil || q.Limit == 0 || end == 0 {
+		return end, true, err
 	}
-	f.file, f.partial = nil, nil
-}
-
-// emitLast emits the last lines up to the end of the current file, and moves there.
-func (f *follower) emitLast(ctx context.Context, q Query, quote func(string) string) error {
-	end, err := f.file.Seek(0, io.SeekEnd)
-	if err != nil || q.Limit == 0 || end == 0 {
-		return err
-	}
-	key, err := (&opened{File: f.file}).key()
+	key, err := f.key()
 	if err != nil {
-		return err
+		return end, false, err
 	}
 	q.After = cursor(key, end)
 	var last [][]byte
-	if _, err := Search(ctx, f.path, q, quote, func(line []byte) bool { last = append(last, bytes.Clone(line)); return true }); err != nil {
-		return err
-	}
-	for _, line := range slices.Backward(last) {
-		if !f.emit(line) {
-			f.done = true
-			return nil
-		}
-	}
-	return nil
-}
-
-// read emits the new lines.
-func (f *follower) read() error {
-	for f.file != nil {
-		n, err := f.file.Read(f.buf)
-		f.partial = append(f.partial, f.buf[:n]...)
-		for {
-			end := bytes.IndexByte(f.partial, '\n')
-			if end < 0 {
-				break
-			}
-			if line := f.partial[:end]; f.matches(line) && !f.emit(line) {
-				f.done = true
-				return nil
-			}
-			f.partial = f.partial[end+1:]
-		}
-		switch {
-		case errors.Is(err, io.EOF):
-			return nil
-		case err != nil:
-			return err
-		}
-	}
-	return nil
+	_, err = Search(ctx, f.Name(), q, quote, func(line []byte) bool {
+		last = append(last, bytes.Clone(line))
+		return true
+	})
+	slices.Reverse(last)
+	return end, err == nil && !slices.ContainsFunc(last, func(line []byte) bool { return !emit(line) }), err
 }
 
 func isMoved(f *os.File, path string) bool {

@@ -19,8 +19,8 @@ func FuzzIndex(f *testing.F) {
 	f.Add(x)
 	f.Add([]byte(indexMagic))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		x, err := decodeIndex(b)
-		if err != nil {
+		x := decodeIndex(b)
+		if x == nil {
 			return
 		}
 		if !bytes.Equal(x.encode(), b) {

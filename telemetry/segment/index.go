@@ -3,12 +3,11 @@ package segment
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
-	"fmt"
 	"hash/crc32"
 	"math"
 	"strconv"
-	"time"
+
+	"sluice/internal/fields"
 
 	"github.com/cespare/xxhash/v2"
 )
@@ -29,6 +28,11 @@ type block struct {
 	rawSize          int64
 	minTime, maxTime int64 // Unix milliseconds
 	filter           filter
+}
+
+// numbers returns the numbers in the order in which they are encoded.
+func (b *block) numbers() [6]*int64 {
+	return [...]*int64{&b.offset, &b.size, &b.rawOffset, &b.rawSize, &b.minTime, &b.maxTime}
 }
 
 // index is the table of a segment's blocks, oldest first.
@@ -153,108 +157,6 @@ func orNested(found, line []byte, field string) []byte {
 	return Text(line, field)
 }
 
-// Text returns the JSON string in a field of the line, without quotes and with its escapes; nil when there is
-// none.
-func Text(line []byte, field string) []byte {
-	at := find(line, field)
-	if at < 0 || at >= len(line) || line[at] != '"' {
-		return nil
-	}
-	rest := line[at+1:]
-	for i := 0; i < len(rest); i++ {
-		switch rest[i] {
-		case '\\':
-			i++
-		case '"':
-			return rest[:i]
-		}
-	}
-	return nil
-}
-
-// find returns where the value of a field begins, or -1. Quotes within texts are escaped, so only fields of
-// the line itself are found.
-func find(line []byte, field string) int {
-	var buf [40]byte
-	needle := append(append(append(buf[:0], '"'), field...), '"', ':')
-	for at := 0; ; {
-		i := bytes.Index(line[at:], needle)
-		if i < 0 {
-			return -1
-		}
-		i += at
-		if i > 0 && (line[i-1] == ',' || line[i-1] == '{') {
-			return i + len(needle)
-		}
-		at = i + 1
-	}
-}
-
-// Number returns the number in a field of the line; ok is false when there is none.
-func Number(line []byte, field string) (n float64, ok bool) {
-	at := find(line, field)
-	if at < 0 {
-		return 0, false
-	}
-	end := at
-	for end < len(line) && line[end] != ',' && line[end] != '}' {
-		end++
-	}
-	n, err := strconv.ParseFloat(string(line[at:end]), 64)
-	return n, err == nil
-}
-
-// Status returns a line's HTTP status, or 0.
-func Status(line []byte) int {
-	at := find(line, "status")
-	if at < 0 {
-		return 0
-	}
-	return statusOf(line[at:])
-}
-
-// statusOf returns the number of three digits at the beginning of text, or 0.
-func statusOf(text []byte) int {
-	if len(text) < 3 {
-		return 0
-	}
-	n := 0
-	for _, c := range text[:3] {
-		if c < '0' || c > '9' {
-			return 0
-		}
-		n = n*10 + int(c-'0')
-	}
-	return n
-}
-
-// Time returns a line's time in Unix milliseconds; ok is false when the line does not begin with a time.
-func Time(line []byte) (ms int64, ok bool) {
-	const head = `{"time":"`
-	const form = "2006-01-02T15:04:05.000Z"
-	if len(line) < len(head)+len(form) || string(line[:len(head)]) != head {
-		return 0, false
-	}
-	t := line[len(head) : len(head)+len(form)]
-	var d [17]int // the digits of t
-	n := 0
-	for i := range form {
-		switch c := form[i]; {
-		case c >= '0' && c <= '9':
-			if t[i] < '0' || t[i] > '9' {
-				return 0, false
-			}
-			d[n] = int(t[i] - '0')
-			n++
-		case c != t[i]:
-			return 0, false
-		}
-	}
-	year, month, day := d[0]*1000+d[1]*100+d[2]*10+d[3], d[4]*10+d[5], d[6]*10+d[7]
-	at := time.Date(year, time.Month(month), day, d[8]*10+d[9], d[10]*10+d[11], d[12]*10+d[13], 0, time.UTC)
-	return at.Unix()*1000 + int64(d[14]*100+d[15]*10+d[16]), true
-}
-
 // An index file has a magic number, the key and the size of the text, the number of blocks, the blocks, and a
 // checksum of everything before it. Numbers are little-endian.
 const indexMagic = "SLIX0001"
@@ -266,8 +168,8 @@ func (x *index) encode() []byte {
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(x.blocks)))
 	for i := range x.blocks {
 		k := &x.blocks[i]
-		for _, n := range [...]int64{k.offset, k.size, k.rawOffset, k.rawSize, k.minTime, k.maxTime} {
-			b = binary.LittleEndian.AppendUint64(b, uint64(n))
+		for _, n := range k.numbers() {
+			b = binary.LittleEndian.AppendUint64(b, uint64(*n))
 		}
 		b = binary.LittleEndian.AppendUint32(b, uint32(len(k.filter)))
 		b = append(b, k.filter...)
@@ -275,41 +177,30 @@ func (x *index) encode() []byte {
 	return binary.LittleEndian.AppendUint32(b, crc32.ChecksumIEEE(b))
 }
 
-var errIndex = errors.New("the index is damaged")
-
-func decodeIndex(b []byte) (*index, error) {
-	const head = len(indexMagic) + 8 + 8 + 4
-	if len(b) < head+4 || string(b[:len(indexMagic)]) != indexMagic {
-		return nil, errIndex
+// decodeIndex returns nil for an index that is damaged.
+func decodeIndex(b []byte) *index {
+	end := len(b) - 4
+	if end < 0 || crc32.ChecksumIEEE(b[:end]) != binary.LittleEndian.Uint32(b[end:]) {
+		return nil
 	}
-	body, sum := b[:len(b)-4], binary.LittleEndian.Uint32(b[len(b)-4:])
-	if crc32.ChecksumIEEE(body) != sum {
-		return nil, errIndex
+	r := fields.Of(b[:end])
+	if string(r.Bytes(len(indexMagic))) != indexMagic {
+		return nil
 	}
-	x := &index{
-		key: binary.LittleEndian.Uint64(body[len(indexMagic):]),
-		raw: int64(binary.LittleEndian.Uint64(body[len(indexMagic)+8:])),
-	}
-	count := binary.LittleEndian.Uint32(body[head-4:])
-	body = body[head:]
-	const least = 6*8 + 4
-	if int64(count)*least > int64(len(body)) {
-		return nil, errIndex
-	}
-	x.blocks = make([]block, 0, count)
-	for range count {
-		if len(body) < least {
-			return nil, errIndex
+	x := &index{key: r.Uint64(), raw: int64(r.Uint64())}
+	for count := r.Uint32(); count > 0 && !r.Bad(); count-- {
+		var k block
+		for _, n := range k.numbers() {
+			*n = int64(r.Uint64())
 		}
-		n := func(i int) int64 { return int64(binary.LittleEndian.Uint64(body[8*i:])) }
-		k := block{offset: n(0), size: n(1), rawOffset: n(2), rawSize: n(3), minTime: n(4), maxTime: n(5)}
-		size := int(binary.LittleEndian.Uint32(body[48:]))
-		if k.offset < 0 || k.size < 0 || k.size > math.MaxInt32 || k.rawSize < 0 || k.rawSize > 1<<30 || size < 0 || size > len(body)-least {
-			return nil, fmt.Errorf("%w: block %d", errIndex, len(x.blocks))
+		if k.offset < 0 || k.size < 0 || k.size > math.MaxInt32 || k.rawSize < 0 || k.rawSize > 1<<30 {
+			return nil
 		}
-		k.filter = filter(body[least : least+size])
+		k.filter = r.Bytes(int(r.Uint32()))
 		x.blocks = append(x.blocks, k)
-		body = body[least+size:]
 	}
-	return x, nil
+	if r.Bad() {
+		return nil
+	}
+	return x
 }

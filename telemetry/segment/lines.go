@@ -25,7 +25,6 @@ func SearchLines(
 			return r, err
 		}
 	}
-	limit := cmp.Or(q.Limit, 100)
 	slices.SortFunc(lines, func(a, b Line) int { return cmp.Compare(b.At, a.At) })
 	for _, l := range lines {
 		r.Bytes += int64(len(l.Text))
@@ -33,7 +32,7 @@ func SearchLines(
 			continue
 		}
 		r.Lines++
-		if next := (Cursor{0, l.At}); !emit(l.Text, next) || r.Lines >= limit {
+		if next := (Cursor{0, l.At}); !emit(l.Text, next) || r.Lines >= q.limit() {
 			r.Next = next.String()
 			break
 		}

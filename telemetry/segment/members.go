@@ -3,6 +3,10 @@ package segment
 import (
 	"bytes"
 	"iter"
+	"strconv"
+	"time"
+
+	"sluice/internal/jsonedit"
 )
 
 // Members yields the names and values of a line in their order, as written: texts without their quotes,
@@ -21,9 +25,10 @@ func Members(line []byte) iter.Seq2[[]byte, []byte] {
 			begin, value := at, []byte(nil)
 			switch line[at] {
 			case '"':
-				at = endOfText(line, at+1)
-				value = line[begin+1 : at]
-				at++
+				if at = jsonedit.StringEnd(line, at); at < 0 {
+					return
+				}
+				value = line[begin+1 : at-1]
 			case '{', '[':
 				at = endOfNested(line, at)
 				value = line[begin:at]
@@ -40,32 +45,14 @@ func Members(line []byte) iter.Seq2[[]byte, []byte] {
 	}
 }
 
-// endOfText returns the index of a text's closing quote.
-func endOfText(line []byte, at int) int {
-	for at < len(line) {
-		quote := bytes.IndexByte(line[at:], '"')
-		if quote < 0 {
-			break
-		}
-		at += quote
-		escapes := 0
-		for line[at-1-escapes] == '\\' {
-			escapes++
-		}
-		if escapes%2 == 0 {
-			return at
-		}
-		at++
-	}
-	return len(line)
-}
-
 // endOfNested returns the index after the end of an object or array.
 func endOfNested(line []byte, at int) int {
 	for depth := 0; at < len(line); at++ {
 		switch line[at] {
 		case '"':
-			at = endOfText(line, at+1)
+			if at = jsonedit.StringEnd(line, at) - 1; at < 0 {
+				return len(line)
+			}
 		case '{', '[':
 			depth++
 		case '}', ']':
@@ -75,4 +62,100 @@ func endOfNested(line []byte, at int) int {
 		}
 	}
 	return len(line)
+}
+
+// Text returns the JSON string in a field of the line, without quotes and with its escapes; nil when there is
+// none.
+func Text(line []byte, field string) []byte {
+	at := find(line, field)
+	if at < 0 || at >= len(line) || line[at] != '"' {
+		return nil
+	}
+	if end := jsonedit.StringEnd(line, at); end >= 0 {
+		return line[at+1 : end-1]
+	}
+	return nil
+}
+
+// find returns where the value of a field begins, or -1. Quotes within texts are escaped, so only fields of
+// the line itself are found.
+func find(line []byte, field string) int {
+	var buf [40]byte
+	needle := append(append(append(buf[:0], '"'), field...), '"', ':')
+	for at := 0; ; {
+		i := bytes.Index(line[at:], needle)
+		if i < 0 {
+			return -1
+		}
+		i += at
+		if i > 0 && (line[i-1] == ',' || line[i-1] == '{') {
+			return i + len(needle)
+		}
+		at = i + 1
+	}
+}
+
+// Number returns the number in a field of the line; ok is false when there is none.
+func Number(line []byte, field string) (n float64, ok bool) {
+	at := find(line, field)
+	if at < 0 {
+		return 0, false
+	}
+	end := at
+	for end < len(line) && line[end] != ',' && line[end] != '}' {
+		end++
+	}
+	n, err := strconv.ParseFloat(string(line[at:end]), 64)
+	return n, err == nil
+}
+
+// Status returns a line's HTTP status, or 0.
+func Status(line []byte) int {
+	at := find(line, "status")
+	if at < 0 {
+		return 0
+	}
+	return statusOf(line[at:])
+}
+
+// statusOf returns the number of three digits at the beginning of text, or 0.
+func statusOf(text []byte) int {
+	if len(text) < 3 {
+		return 0
+	}
+	n := 0
+	for _, c := range text[:3] {
+		if c < '0' || c > '9' {
+			return 0
+		}
+		n = n*10 + int(c-'0')
+	}
+	return n
+}
+
+// Time returns a line's time in Unix milliseconds; ok is false when the line does not begin with a time.
+func Time(line []byte) (ms int64, ok bool) {
+	const head = `{"time":"`
+	const form = "2006-01-02T15:04:05.000Z"
+	if len(line) < len(head)+len(form) || string(line[:len(head)]) != head {
+		return 0, false
+	}
+	t := line[len(head) : len(head)+len(form)]
+	var d [17]int // the digits of t
+	n := 0
+	for i := range form {
+		switch c := form[i]; {
+		case c >= '0' && c <= '9':
+			if t[i] < '0' || t[i] > '9' {
+				return 0, false
+			}
+			d[n] = int(t[i] - '0')
+			n++
+		case c != t[i]:
+			return 0, false
+		}
+	}
+	year, month, day := d[0]*1000+d[1]*100+d[2]*10+d[3], d[4]*10+d[5], d[6]*10+d[7]
+	at := time.Date(year, time.Month(month), day, d[8]*10+d[9], d[10]*10+d[11], d[12]*10+d[13], 0, time.UTC)
+	return at.Unix()*1000 + int64(d[14]*100+d[15]*10+d[16]), true
 }

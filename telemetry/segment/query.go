@@ -2,6 +2,7 @@ package segment
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -26,6 +27,8 @@ type Query struct {
 	After        string // cursor of an earlier search
 }
 
+func (q *Query) limit() int { return cmp.Or(max(q.Limit, 0), 100) }
+
 // matcher is a compiled Query.
 type matcher struct {
 	since, until int64 // Unix milliseconds; until is exclusive
@@ -38,6 +41,13 @@ type matcher struct {
 }
 
 type statusRange struct{ min, max int }
+
+// MatchStatus reports whether a status matches a filter such as 503, 5xx or >=400. The empty filter matches every
+// status, and one that cannot be read none.
+func MatchStatus(filter string, status int) bool {
+	r, err := parseStatus(filter)
+	return filter == "" || err == nil && r.min <= status && status <= r.max
+}
 
 func parseStatus(s string) (statusRange, error) {
 	number := func(s string) (int, error) {

@@ -45,10 +45,7 @@ func SearchFor(
 	if err != nil {
 		return Result{}, err
 	}
-	s := search{matcher: m, ctx: ctx, began: time.Now(), most: most, emit: emit, limit: q.Limit, before: 1 << 62}
-	if s.limit <= 0 {
-		s.limit = 100
-	}
+	s := search{matcher: m, ctx: ctx, began: time.Now(), most: most, emit: emit, limit: q.limit(), before: 1 << 62}
 	if q.After != "" {
 		if s.key, s.before, err = parseCursor(q.After); err != nil {
 			return Result{}, err
@@ -153,34 +150,6 @@ func (s *search) file(o *opened, size int64) error {
 	}
 	s.before = 1 << 62
 	return err
-}
-
-// key returns the key of the file's text.
-func (o *opened) key() (uint64, error) {
-	if o.index != nil {
-		return o.index.key, nil
-	}
-	r := io.Reader(io.NewSectionReader(o, 0, 1<<62))
-	if o.compressed {
-		z, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1))
-		if err != nil {
-			return 0, err
-		}
-		defer z.Close()
-		r = z
-	}
-	var head []byte
-	for len(head) < 1<<20 && bytes.IndexByte(head, '\n') < 0 {
-		piece := make([]byte, 8<<10)
-		n, err := r.Read(piece)
-		head = append(head, piece[:n]...)
-		if errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			return 0, err
-		}
-	}
-	return textKey(head), nil
 }
 
 // pieceSize is how much of an uncompressed file is read at once, in bytes.
@@ -302,52 +271,23 @@ func (s *search) decoder() (err error) {
 // whole searches a compressed text without an index. It reads from the beginning and keeps the last matching
 // lines.
 func (s *search) whole(o *opened) error {
-	z, err := zstd.NewReader(io.NewSectionReader(o, 0, 1<<62), zstd.WithDecoderConcurrency(1))
+	var last []Line
+	offset := int64(0)
+	err := o.scan(0, func(line []byte) bool {
+		if text := bytes.TrimSuffix(line, []byte("\n")); len(text) > 0 && offset < s.before && s.matches(text) {
+			last = append(last[max(0, len(last)-s.limit):], Line{offset, bytes.Clone(text)})
+		}
+		offset += int64(len(line))
+		return s.ctx.Err() == nil
+	})
 	if err != nil {
-		return err
+		return fmt.Errorf("decompress %s: %w", o.Name(), err)
 	}
-	defer z.Close()
-	type kept struct {
-		line []byte
-		at   int64
+	s.Blocks, s.Bytes = s.Blocks+1, s.Bytes+offset
+	for i := len(last) - 1; i >= 0 && !s.done && s.ctx.Err() == nil; i-- {
+		s.emitLine(last[i].Text, last[i].At)
 	}
-	var last []kept
-	buf, offset := make([]byte, 0, 2*pieceSize), int64(0)
-	for final := false; !final; {
-		if err := s.ctx.Err(); err != nil {
-			return err
-		}
-		if len(buf) == cap(buf) {
-			buf = slices.Grow(buf, cap(buf))
-		}
-		n, err := io.ReadFull(z, buf[len(buf):cap(buf)])
-		buf = buf[:len(buf)+n]
-		if final = errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF); err != nil && !final {
-			return fmt.Errorf("decompress %s: %w", o.Name(), err)
-		}
-		end := bytes.LastIndexByte(buf, '\n') + 1
-		if final {
-			end = len(buf)
-		}
-		s.Blocks++
-		s.Bytes += int64(end)
-		for _, h := range s.find(buf[:end]) {
-			if at := offset + int64(h.from); at < s.before {
-				last = append(last, kept{bytes.Clone(buf[h.from:h.to]), at})
-			}
-		}
-		if more := len(last) - 2*s.limit; more > 0 {
-			last = slices.Delete(last, 0, len(last)-s.limit)
-		}
-		offset += int64(end)
-		buf = buf[:copy(buf, buf[end:])]
-	}
-	for _, k := range slices.Backward(last) {
-		if s.emitLine(k.line, k.at); s.done {
-			break
-		}
-	}
-	return nil
+	return s.ctx.Err()
 }
 
 // lines emits the matching lines of a piece of text, last line first.

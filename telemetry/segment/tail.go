@@ -1,13 +1,9 @@
 package segment
 
 import (
-	"bufio"
-	"errors"
-	"io"
+	"bytes"
 	"os"
 	"time"
-
-	"github.com/klauspost/compress/zstd"
 )
 
 // Tail returns the matching lines that were written after a position, oldest first, and the next position.
@@ -55,11 +51,15 @@ func Tail(path string, q Query, quote func(string) string, position string, most
 	}
 	next = position
 	for ; at >= 0 && at < len(files) && most > 0; at, offset = at-1, 0 {
-		f := files[at]
-		read, err := f.readLines(offset, most, func(line []byte) {
-			if m.matches(line) {
-				lines = append(lines, line)
+		f, read := files[at], int64(0)
+		err := f.scan(offset, func(line []byte) bool {
+			text, complete := bytes.CutSuffix(line, []byte("\n"))
+			if complete {
+				if read += int64(len(line)); m.matches(text) {
+					lines = append(lines, bytes.Clone(text))
+				}
 			}
+			return read < most
 		})
 		if err != nil {
 			return lines, next, err
@@ -108,34 +108,4 @@ func openAll(path string) (all []keyedFile, err error) {
 		all = append(all, keyedFile{o, key, f.rotated})
 	}
 	return all, nil
-}
-
-// readLines emits the complete lines from offset on, and returns their length in bytes.
-func (o *opened) readLines(offset, most int64, emit func([]byte)) (read int64, err error) {
-	r := io.Reader(io.NewSectionReader(o, 0, 1<<62))
-	if o.compressed {
-		z, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1))
-		if err != nil {
-			return 0, err
-		}
-		defer z.Close()
-		if _, err := io.CopyN(io.Discard, z, offset); err != nil {
-			return 0, err
-		}
-		r = z
-	} else {
-		r = io.NewSectionReader(o, offset, 1<<62-offset)
-	}
-	for lines := bufio.NewReaderSize(r, 64<<10); read < most; {
-		line, err := lines.ReadBytes('\n')
-		if errors.Is(err, io.EOF) {
-			return read, nil // the last line is incomplete
-		}
-		if err != nil {
-			return read, err
-		}
-		read += int64(len(line))
-		emit(line[:len(line)-1])
-	}
-	return read, nil
 }

@@ -2,7 +2,6 @@ package segment
 
 import (
 	"bytes"
-	"errors"
 	"io"
 	"math"
 	"slices"
@@ -20,39 +19,13 @@ func Write(dst io.Writer, src io.Reader) (encodedIndex []byte, err error) {
 	}
 	defer z.Close()
 	w := writer{dst: dst, z: z}
-	buf := make([]byte, 0, BlockSize+64<<10)
-	for {
-		n, err := io.ReadFull(src, buf[len(buf):cap(buf)])
-		buf = buf[:len(buf)+n]
-		last := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
-		if err != nil && !last {
+	blocks := newScanner(src, BlockSize)
+	for blocks.Scan() {
+		if err := w.block(blocks.Bytes()); err != nil {
 			return nil, err
 		}
-		for len(buf) >= BlockSize || last && len(buf) > 0 {
-			end := len(buf)
-			if end > BlockSize || !last {
-				end = bytes.LastIndexByte(buf[:min(end, BlockSize)], '\n') + 1
-			}
-			if end == 0 { // a line longer than a block
-				if end = bytes.IndexByte(buf, '\n') + 1; end == 0 {
-					if !last {
-						break
-					}
-					end = len(buf)
-				}
-			}
-			if err := w.block(buf[:end]); err != nil {
-				return nil, err
-			}
-			buf = buf[:copy(buf, buf[end:])]
-		}
-		if last {
-			return w.x.encode(), nil
-		}
-		if len(buf) == cap(buf) {
-			buf = append(make([]byte, 0, 2*cap(buf)), buf...)
-		}
 	}
+	return w.x.encode(), blocks.Err()
 }
 
 type writer struct {

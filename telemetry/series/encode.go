@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"sluice/internal/fields"
 )
 
 // version is the first byte of an encoded store.
@@ -58,16 +60,11 @@ func (s *Store) encodeLocked() []byte {
 		b = append(b, byte(k.Kind))
 		b = appendBytes(b, []byte(k.Name))
 		for i := range l {
-			n := 0
-			l[i].each(i, 0, func(int64, []byte, *Point) { n++ })
-			b = binary.AppendUvarint(b, uint64(n))
-			l[i].each(i, 0, func(start int64, short []byte, open *Point) {
-				if open != nil {
-					short = open.Append(nil)
-				}
-				b = binary.AppendVarint(b, start)
-				b = appendBytes(b, short)
-			})
+			steps := l[i].steps(i, 0)
+			b = binary.AppendUvarint(b, uint64(len(steps)))
+			for _, step := range steps {
+				b = appendBytes(binary.AppendVarint(b, step.Start), step.Point)
+			}
 		}
 	}
 	return b
@@ -80,23 +77,23 @@ func appendBytes(b, text []byte) []byte {
 // Restore adds the encoded store of the previous process to this one. After an error, a part may have been
 // added.
 func (s *Store) Restore(encoded []byte) error {
-	r := reader{b: encoded}
-	if v := r.byte(); v != version {
+	r := fields.Of(encoded)
+	if v := r.Byte(); v != version {
 		return fmt.Errorf("series: version %d of a store, want %d", v, version)
 	}
-	since := r.varint()
+	since := r.Varint()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for len(r.b) > 0 && !r.bad {
-		k := Key{Kind: Kind(r.byte()), Name: string(r.bytes())}
-		if !slices.Contains(kinds[:], k.Kind) || r.bad {
+	for len(r.Rest()) > 0 && !r.Bad() {
+		k := Key{Kind: Kind(r.Byte()), Name: string(r.Bytes(int(r.Uvarint())))}
+		if !slices.Contains(kinds[:], k.Kind) || r.Bad() {
 			return errStore
 		}
 		l := s.ringsLocked(k)
 		for i := range l {
-			for n := r.uvarint(); n > 0 && !r.bad; n-- {
-				start, short := r.varint(), r.bytes()
-				if r.bad || start <= 0 {
+			for n := r.Uvarint(); n > 0 && !r.Bad(); n-- {
+				start, short := r.Varint(), r.Bytes(int(r.Uvarint()))
+				if r.Bad() || start <= 0 {
 					return errStore
 				}
 				if err := l[i].restore(i, start, short); err != nil {
@@ -105,7 +102,7 @@ func (s *Store) Restore(encoded []byte) error {
 			}
 		}
 	}
-	if r.bad {
+	if r.Bad() {
 		return errStore
 	}
 	if since > 0 {
@@ -140,51 +137,4 @@ func (r *ring) restore(level int, start int64, short []byte) error {
 	}
 	*at = slot{start, p.Append(nil)}
 	return nil
-}
-
-// reader decodes a store. After the first error, bad is set and all methods return zero values.
-type reader struct {
-	b   []byte
-	bad bool
-}
-
-func (r *reader) byte() byte {
-	if len(r.b) == 0 {
-		r.bad = true
-		return 0
-	}
-	c := r.b[0]
-	r.b = r.b[1:]
-	return c
-}
-
-func (r *reader) uvarint() uint64 {
-	n, size := binary.Uvarint(r.b)
-	if size <= 0 {
-		r.bad = true
-		return 0
-	}
-	r.b = r.b[size:]
-	return n
-}
-
-func (r *reader) varint() int64 {
-	n, size := binary.Varint(r.b)
-	if size <= 0 {
-		r.bad = true
-		return 0
-	}
-	r.b = r.b[size:]
-	return n
-}
-
-func (r *reader) bytes() []byte {
-	n := r.uvarint()
-	if n > uint64(len(r.b)) {
-		r.bad = true
-		return nil
-	}
-	text := r.b[:n]
-	r.b = r.b[n:]
-	return text
 }

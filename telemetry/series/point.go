@@ -3,6 +3,8 @@ package series
 import (
 	"encoding/binary"
 	"errors"
+
+	"sluice/internal/fields"
 )
 
 // Status classes: indexes in [Point.Classes].
@@ -87,27 +89,19 @@ var errMalformed = errors.New("series: malformed point")
 
 // Add merges a point in its short form. After an error, a part may have been added.
 func (p *Point) Add(short []byte) error {
+	r := fields.Of(short)
 	for _, c := range p.counters() {
-		n, size := binary.Uvarint(short)
-		if size <= 0 {
-			return errMalformed
-		}
-		*c += n
-		short = short[size:]
+		*c += r.Uvarint()
 	}
-	at := -1
-	for len(short) > 0 {
-		gap, size := binary.Uvarint(short)
-		if size <= 0 || gap == 0 || gap > Buckets {
+	for at := -1; len(r.Rest()) > 0 && !r.Bad(); {
+		gap := r.Uvarint()
+		if at += int(min(gap, Buckets+1)); gap == 0 || at >= Buckets {
 			return errMalformed
 		}
-		n, more := binary.Uvarint(short[size:])
-		at += int(gap)
-		if more <= 0 || at >= Buckets {
-			return errMalformed
-		}
-		p.Latency[at] += n
-		short = short[size+more:]
+		p.Latency[at] += r.Uvarint()
+	}
+	if r.Bad() {
+		return errMalformed
 	}
 	return nil
 }

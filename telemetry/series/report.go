@@ -3,6 +3,7 @@ package series
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 )
@@ -17,10 +18,7 @@ type Report struct {
 func (s *Store) Past(now time.Time, d, skip time.Duration) *Report {
 	r := &Report{Series: map[Key]*Point{}}
 	s.mu.Lock()
-	keys := make([]Key, 0, len(s.series))
-	for k := range s.series {
-		keys = append(keys, k)
-	}
+	keys := slices.Collect(maps.Keys(s.series))
 	r.Covered = max(0, s.coveredLocked(now, d)-skip)
 	s.mu.Unlock()
 	for _, k := range keys {

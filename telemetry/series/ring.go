@@ -81,3 +81,14 @@ func (r *ring) each(level int, from int64, f func(start int64, short []byte, ope
 		f(r.start, nil, &r.open)
 	}
 }
+
+// steps returns the slots that end after from, in no order. Their points are never modified, so they can be shared.
+func (r *ring) steps(level int, from int64) (steps []Step) {
+	r.each(level, from, func(start int64, short []byte, open *Point) {
+		if open != nil {
+			short = open.Append(nil)
+		}
+		steps = append(steps, Step{start, short})
+	})
+	return steps
+}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"sluice/internal/must"
 )
 
 // Kind is the kind of a series.
@@ -171,8 +173,8 @@ func (s *Store) window(p *Point, k Key, now time.Time, d, skip time.Duration) ti
 			}
 			if open != nil {
 				p.Merge(open)
-			} else if err := p.Add(short); err != nil {
-				panic("BUG: a point of the store: " + err.Error())
+			} else {
+				must.Do(p.Add(short))
 			}
 		})
 	}
@@ -206,15 +208,7 @@ func (s *Store) History(k Key, now time.Time, d time.Duration) []Step {
 	if l == nil {
 		return nil
 	}
-	var steps []Step
-	level := levelFor(d)
-	from := now.Add(-d).Unix()
-	l[level].each(level, from, func(start int64, short []byte, open *Point) {
-		if open != nil {
-			short = open.Append(nil)
-		}
-		steps = append(steps, Step{start, short}) // short is never modified, so it can be shared
-	})
+	steps := l[levelFor(d)].steps(levelFor(d), now.Add(-d).Unix())
 	slices.SortFunc(steps, func(a, b Step) int { return cmp.Compare(a.Start, b.Start) })
 	return steps
 }

@@ -14,7 +14,7 @@ type Counter struct {
 	stripe  func() int
 
 	mu    sync.Mutex
-	spare *table // empty, and replaces the next table that is collected; guarded by mu
+	empty *table // replaces the next table that is collected; guarded by mu
 }
 
 // stripe has the counts of one processor.
@@ -40,7 +40,7 @@ func newTable() *table { return &table{index: map[string]int32{}} }
 
 // NewCounter returns a counter with that many stripes. current returns the stripe of the calling processor.
 func NewCounter(stripes int, current func() int) *Counter {
-	c := &Counter{stripes: make([]stripe, stripes), stripe: current, spare: newTable()}
+	c := &Counter{stripes: make([]stripe, stripes), stripe: current, empty: newTable()}
 	for i := range c.stripes {
 		c.stripes[i].table = newTable()
 	}
@@ -81,10 +81,10 @@ func (c *Counter) Collect() []Cell {
 		s := &c.stripes[i]
 		s.mu.Lock()
 		full := s.table
-		s.table = c.spare
+		s.table = c.empty
 		s.mu.Unlock()
 		cells = full.appendCells(cells)
-		c.spare = full.emptied()
+		c.empty = full.emptied()
 	}
 	return Merge(cells)
 }

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+
+	"sluice/internal/fields"
 )
 
 // The format of cells, which databases keep for years. After the byte format, each cell is written as its
@@ -81,68 +83,44 @@ func appendCell(b []byte, c, last *Cell) []byte {
 
 // Decode appends the cells in b to cells.
 func Decode(cells []Cell, b []byte) ([]Cell, error) {
-	r := reader{rest: b}
-	if r.byte() != format {
+	r := fields.Of(b)
+	number := func(most int64) int64 {
+		n := r.Uvarint()
+		if n > uint64(most) {
+			r.Fail()
+			return 0
+		}
+		return int64(n)
+	}
+	if r.Byte() != format {
 		return nil, ErrFormat
 	}
 	var c Cell
-	for len(r.rest) > 0 {
-		flags := r.byte()
+	for len(r.Rest()) > 0 {
+		flags := r.Byte()
 		for i, name := range c.fields() {
 			if flags&(1<<i) != 0 {
-				common := r.number(int64(len(*name)))
-				*name = (*name)[:common] + string(r.bytes(r.number(maxName-common)))
+				common := number(int64(len(*name)))
+				*name = (*name)[:common] + string(r.Bytes(int(number(maxName-common))))
 			}
 		}
 		if flags&flagAsRoute != 0 {
 			c.Endpoint = c.Route
 		}
 		if flags&flagStart != 0 {
-			c.Start = r.number(math.MaxInt64)
+			c.Start = number(math.MaxInt64)
 		}
 		c.Late = flags&flagLate != 0
-		present := r.byte()
+		present := r.Byte()
 		for i, n := range c.numbers() {
 			if *n = 0; present&(1<<i) != 0 {
-				*n = r.number(math.MaxInt64)
+				*n = number(math.MaxInt64)
 			}
 		}
-		if r.failed || c.Cost.Nanos >= billion {
+		if r.Bad() || c.Cost.Nanos >= billion {
 			return nil, ErrFormat
 		}
 		cells = append(cells, c)
 	}
 	return cells, nil
-}
-
-// reader reads the parts of cells. What cannot be read is zero, and sets failed.
-type reader struct {
-	rest   []byte
-	failed bool
-}
-
-func (r *reader) bytes(n int64) (b []byte) {
-	if n > int64(len(r.rest)) {
-		r.failed = true
-		return nil
-	}
-	b, r.rest = r.rest[:n], r.rest[n:]
-	return b
-}
-
-func (r *reader) byte() byte {
-	if b := r.bytes(1); b != nil {
-		return b[0]
-	}
-	return 0
-}
-
-func (r *reader) number(most int64) int64 {
-	n, size := binary.Uvarint(r.rest)
-	if size <= 0 || n > uint64(most) {
-		r.failed = true
-		return 0
-	}
-	r.rest = r.rest[size:]
-	return int64(n)
 }

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"sluice/internal/must"
+
 	"sluice/conf"
 	"sluice/conf/draft"
 )
@@ -90,14 +92,12 @@ func body(im *importer, config draft.Value, e *element, kind string) *conf.BodyC
 	out := &conf.BodyChanges{Remove: c.Remove, Rename: c.Rename}
 	for _, set := range []map[string]string{c.Add, c.Append, c.Set} {
 		for name, text := range set {
-			value, err := json.Marshal(text)
+			value := must.JSON(text)
 			if _, number := strconv.ParseFloat(text, 64); number == nil && json.Valid([]byte(text)) &&
 				slices.Contains(config.Get("add").Get("json_types").Texts(), "number") {
 				value = []byte(text)
 			}
-			if err == nil {
-				draft.Put(&out.Set, name, conf.JSONValue(value))
-			}
+			draft.Put(&out.Set, name, conf.JSONValue(value))
 		}
 	}
 	if len(c.Add)+len(c.Append) > 0 {
@@ -171,8 +171,7 @@ func termination(im *importer, config draft.Value, e *element) {
 	a := &conf.Respond{Text: config.Get("body").Text(), Type: config.Get("content_type").Text()}
 	a.Status = cmp.Or(int(config.Get("status_code").Int()), 503) // Kong's default
 	if message := config.Get("message").Text(); a.Text == "" && message != "" {
-		text, _ := json.Marshal(map[string]string{"message": message}) // a map of texts has a JSON form
-		a.Text, a.Type = string(text), "application/json"
+		a.Text, a.Type = string(must.JSON(map[string]string{"message": message})), "application/json"
 	}
 	if a.Text == "" {
 		a.Type = ""
