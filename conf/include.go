@@ -38,12 +38,12 @@ func (d *decoder) withIncluded(root *yaml.Node) (merged *yaml.Node, whole bool) 
 }
 
 // add adds the tree of a file, and then the files that it includes.
-func (in *includer) add(root *yaml.Node, file string) {
-	own := in.like(root)
+func (i *includer) add(root *yaml.Node, file string) {
+	own := i.like(root)
 	own.Content = nil
-	in.roots = append(in.roots, own)
+	i.roots = append(i.roots, own)
 	var names *yaml.Node
-	for _, e := range in.entries(root, "") {
+	for _, e := range i.entries(root, "") {
 		if e.key.Value == "include" {
 			names = resolved(e.value)
 		} else {
@@ -58,29 +58,29 @@ func (in *includer) add(root *yaml.Node, file string) {
 		items = names.Content
 	}
 	for _, item := range items {
-		for _, included := range in.filesOf(resolved(item), filepath.Dir(file)) {
-			in.read(resolved(item), included)
+		for _, included := range i.filesOf(resolved(item), filepath.Dir(file)) {
+			i.read(resolved(item), included)
 		}
 	}
 }
 
 // fail reports that the files of item are missing.
-func (in *includer) fail(item *yaml.Node, message, hint string) {
-	in.whole = false
-	in.report.add(Problem{Position: in.pos(item), Path: "include", Message: message, Hint: hint})
+func (i *includer) fail(item *yaml.Node, message, hint string) {
+	i.whole = false
+	i.report.add(Problem{Position: i.pos(item), Path: "include", Message: message, Hint: hint})
 }
 
 // filesOf returns the files that one item of include names. A relative name counts from folder.
-func (in *includer) filesOf(item *yaml.Node, folder string) []string {
+func (i *includer) filesOf(item *yaml.Node, folder string) []string {
 	var name string
-	delete(in.failed, "include") // each item has its own errors
-	in.scalar(item, reflect.ValueOf(&name).Elem(), "include", field{key: "include", typ: reflect.TypeFor[string]()})
-	if in.whole = in.whole && !in.failed["include"]; name == "" {
+	delete(i.failed, "include") // each item has its own errors
+	i.scalar(item, reflect.ValueOf(&name).Elem(), "include", field{key: "include", typ: reflect.TypeFor[string]()})
+	if i.whole = i.whole && !i.failed["include"]; name == "" {
 		return nil
 	}
 	dir, base := filepath.Split(name)
 	if _, err := filepath.Match(base, ""); err != nil || strings.ContainsAny(dir, "*?") || strings.Contains(base, "{") {
-		in.fail(item, "this is no pattern for the files of one folder",
+		i.fail(item, "this is no pattern for the files of one folder",
 			"write conf.d/*.yaml, or a list of such patterns")
 		return nil
 	}
@@ -93,43 +93,43 @@ func (in *includer) filesOf(item *yaml.Node, folder string) []string {
 	} else if !strings.ContainsAny(base, "*?[") {
 		return []string{name}
 	}
-	in.sources.patterns = append(in.sources.patterns, pattern)
+	i.sources.patterns = append(i.sources.patterns, pattern)
 	files, err := pattern.files()
 	if err != nil {
-		in.fail(item, "the folder cannot be read: "+pathless(err).Error(),
+		i.fail(item, "the folder cannot be read: "+pathless(err).Error(),
 			"create it; a relative name counts from the folder of this file")
 	}
 	return files
 }
 
 // read adds a file, unless it was added before.
-func (in *includer) read(item *yaml.Node, file string) {
-	if in.bytes > maxAllBytes || in.nodes > maxNodes || len(in.seen) > maxFiles {
+func (i *includer) read(item *yaml.Node, file string) {
+	if i.bytes > maxAllBytes || i.nodes > maxNodes || len(i.seen) > maxFiles {
 		return // it was reported
 	}
-	text, err := in.sources.read(file)
+	text, err := i.sources.read(file)
 	real := realPath(file)
-	if in.seen[real] {
+	if i.seen[real] {
 		return
 	}
-	in.seen[real] = true
-	switch in.bytes += len(text); {
+	i.seen[real] = true
+	switch i.bytes += len(text); {
 	case os.IsNotExist(err):
-		in.fail(item, "there is no file "+file, "create it; a relative name counts from the folder of this file")
+		i.fail(item, "there is no file "+file, "create it; a relative name counts from the folder of this file")
 	case err != nil:
-		in.fail(item, file+" cannot be read: "+pathless(err).Error(), "name files that the gateway's user may read")
-	case in.bytes > maxAllBytes || len(in.seen) > maxFiles:
-		in.fail(item, fmt.Sprintf("there are more than %d files, or more than %v in them", maxFiles, Size(maxAllBytes)),
+		i.fail(item, file+" cannot be read: "+pathless(err).Error(), "name files that the gateway's user may read")
+	case i.bytes > maxAllBytes || len(i.seen) > maxFiles:
+		i.fail(item, fmt.Sprintf("there are more than %d files, or more than %v in them", maxFiles, Size(maxAllBytes)),
 			"include fewer")
 	default:
-		in.sources.addSettings(file, text)
-		root := parseSyntax(in.report, file, text, maxNodes)
+		i.sources.addSettings(file, text)
+		root := parseSyntax(i.report, file, text, maxNodes)
 		if root == nil {
-			in.whole = false
+			i.whole = false
 			return
 		}
-		in.mark(root, file)
-		in.add(root, file)
+		i.mark(root, file)
+		i.add(root, file)
 	}
 }
 

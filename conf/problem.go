@@ -110,23 +110,23 @@ func (p *Problem) UnmarshalJSON(data []byte) error {
 type Problems []Problem
 
 // MarshalJSON returns a list even when there are no problems.
-func (ps Problems) MarshalJSON() ([]byte, error) { return json.Marshal(append([]Problem{}, ps...)) }
+func (p Problems) MarshalJSON() ([]byte, error) { return json.Marshal(append([]Problem{}, p...)) }
 
-// Err returns the errors in ps joined into one, or nil when there are only warnings.
-func (ps Problems) Err() error {
+// Err returns the errors in p joined into one, or nil when there are only warnings.
+func (p Problems) Err() error {
 	var errs []error
-	for _, p := range ps {
-		if p.Severity == SeverityError {
-			errs = append(errs, p)
+	for _, problem := range p {
+		if problem.Severity == SeverityError {
+			errs = append(errs, problem)
 		}
 	}
 	return errors.Join(errs...)
 }
 
 // Count returns the numbers of errors and warnings.
-func (ps Problems) Count() (errors, warnings int) {
-	for _, p := range ps {
-		if p.Severity == SeverityError {
+func (p Problems) Count() (errors, warnings int) {
+	for _, problem := range p {
+		if problem.Severity == SeverityError {
 			errors++
 		} else {
 			warnings++
@@ -135,9 +135,9 @@ func (ps Problems) Count() (errors, warnings int) {
 	return errors, warnings
 }
 
-// Sort orders ps by position. At the same place, errors come before warnings.
-func (ps Problems) Sort() {
-	slices.SortStableFunc(ps, func(a, b Problem) int {
+// Sort orders p by position. At the same place, errors come before warnings.
+func (p Problems) Sort() {
+	slices.SortStableFunc(p, func(a, b Problem) int {
 		return cmp.Or(
 			cmp.Compare(a.Position.File, b.Position.File),
 			cmp.Compare(a.Position.Line, b.Position.Line),
@@ -150,8 +150,8 @@ func (ps Problems) Sort() {
 
 // Summary returns the last line of a report, such as "2 errors, 1 warning. Nothing was applied.", or an empty
 // text when there are no problems.
-func (ps Problems) Summary() string {
-	errors, warnings := ps.Count()
+func (p Problems) Summary() string {
+	errors, warnings := p.Count()
 	switch {
 	case errors > 0 && warnings > 0:
 		return counted(errors, "error") + ", " + counted(warnings, "warning") + ". Nothing was applied."

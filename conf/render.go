@@ -13,40 +13,40 @@ import (
 // excerptWidth is the most that an excerpt shows of a long line.
 const excerptWidth = 100
 
-// Render writes ps like the messages of a compiler: each with its line of source and, below it, what to write
+// Render writes p like the messages of a compiler: each with its line of source and, below it, what to write
 // instead. A last line counts them. source returns the text of a file, or nil. Secrets in it are masked. With color it
 // uses ANSI escapes.
-func (ps Problems) Render(w io.Writer, source func(file string) []byte, color bool) error {
+func (p Problems) Render(w io.Writer, source func(file string) []byte, color bool) error {
 	var masks map[int][]span
 	var lines []string
 	paint := painter(color)
 	var b strings.Builder
-	for i, p := range ps {
-		if i == 0 || p.Position.File != ps[i-1].Position.File {
-			text := textfile.Decode(source(p.Position.File))
+	for i, problem := range p {
+		if i == 0 || problem.Position.File != p[i-1].Position.File {
+			text := textfile.Decode(source(problem.Position.File))
 			masks, lines = secretSpans(text), strings.Split(string(text), "\n")
 		}
-		word := paint(ansiRed, p.Severity.String())
-		if p.Severity == SeverityWarning {
-			word = paint(ansiYellow, p.Severity.String())
+		word := paint(ansiRed, problem.Severity.String())
+		if problem.Severity == SeverityWarning {
+			word = paint(ansiYellow, problem.Severity.String())
 		}
-		line := p.Position.Line
+		line := problem.Position.Line
 		if line < 1 || line > len(lines) || strings.TrimSpace(lines[line-1]) == "" {
-			fmt.Fprintf(&b, "%s: %s: %s", paint(ansiBold, p.Position.String()), word, p.headline())
-			if p.Hint != "" {
-				b.WriteString("; " + p.Hint)
+			fmt.Fprintf(&b, "%s: %s: %s", paint(ansiBold, problem.Position.String()), word, problem.headline())
+			if problem.Hint != "" {
+				b.WriteString("; " + problem.Hint)
 			}
 			b.WriteByte('\n')
 		} else {
-			e := newExcerpt(strings.TrimSuffix(lines[line-1], "\r"), p.Position.Column, masks[line])
+			e := newExcerpt(strings.TrimSuffix(lines[line-1], "\r"), problem.Position.Column, masks[line])
 			number := fmt.Sprint(line)
-			fmt.Fprintf(&b, "%s: %s: %s\n", paint(ansiBold, p.Position.String()), word, p.headline())
+			fmt.Fprintf(&b, "%s: %s: %s\n", paint(ansiBold, problem.Position.String()), word, problem.headline())
 			fmt.Fprintf(&b, "  %s %s\n", paint(ansiDim, number+" |"), e.text)
-			caret := strings.TrimRight(strings.Repeat("^", e.length)+" "+p.Hint, " ")
+			caret := strings.TrimRight(strings.Repeat("^", e.length)+" "+problem.Hint, " ")
 			fmt.Fprintf(&b, "  %s %s%s\n", paint(ansiDim, strings.Repeat(" ", len(number))+" |"), strings.Repeat(" ", e.start), paint(ansiGreen, caret))
 		}
 	}
-	if s := ps.Summary(); s != "" {
+	if s := p.Summary(); s != "" {
 		b.WriteString(s + "\n")
 	}
 	_, err := io.WriteString(w, b.String())

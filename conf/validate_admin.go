@@ -79,10 +79,10 @@ func (v *validator) unsafef(path, hint, format string, args ...any) {
 }
 
 // Strict makes errors of the warnings about unsafe settings.
-func (ps Problems) Strict() {
-	for i := range ps {
-		if ps[i].Unsafe {
-			ps[i].Severity = SeverityError
+func (p Problems) Strict() {
+	for i := range p {
+		if p[i].Unsafe {
+			p[i].Severity = SeverityError
 		}
 	}
 }

@@ -16,28 +16,28 @@ var ErrSyntax = errors.New("the text is not JSON")
 var byteOrderMark = []byte("\ufeff")
 
 // Append appends the changed text to b. A text may have several values, one after the other.
-func (x *Edit) Append(b, text []byte, values Values) ([]byte, error) {
-	e := editor{text: text, out: b, values: values}
+func (e *Edit) Append(b, text []byte, values Values) ([]byte, error) {
+	run := editor{text: text, out: b, values: values}
 	if bytes.HasPrefix(text, byteOrderMark) {
-		e.pos = len(byteOrderMark)
+		run.pos = len(byteOrderMark)
 	}
 	copied := 0
 	for {
-		if e.space(); e.pos == len(text) {
+		if run.space(); run.pos == len(text) {
 			break
 		}
-		length := len(e.out)
-		e.out = append(e.out, text[copied:e.pos]...)
-		if err := e.value(x.root); err != nil {
+		length := len(run.out)
+		run.out = append(run.out, text[copied:run.pos]...)
+		if err := run.value(e.root); err != nil {
 			if copied == 0 {
 				return b, err
 			}
-			e.out = e.out[:length] // decoders that read one value ignore what follows it
+			run.out = run.out[:length] // decoders that read one value ignore what follows it
 			break
 		}
-		copied = e.pos
+		copied = run.pos
 	}
-	return append(e.out, text[copied:]...), nil
+	return append(run.out, text[copied:]...), nil
 }
 
 // editor reads a text and writes the changed one.

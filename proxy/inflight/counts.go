@@ -41,18 +41,18 @@ type Count struct {
 const forgotten = -1
 
 // Take counts one more request of the caller. It returns nil if the caller has most requests already.
-func (t *Counts) Take(key uint64, most int64) *Count { return t.add(key, 1, most) }
+func (c *Counts) Take(key uint64, most int64) *Count { return c.add(key, 1, most) }
 
 // add adds to the count of a caller, unless that is at least most.
-func (t *Counts) add(key uint64, more, most int64) *Count {
+func (c *Counts) add(key uint64, more, most int64) *Count {
 	for {
-		c := t.find(key)
-		for n := c.n.Load(); n != forgotten; n = c.n.Load() {
+		count := c.find(key)
+		for n := count.n.Load(); n != forgotten; n = count.n.Load() {
 			if n >= most {
 				return nil
 			}
-			if c.n.CompareAndSwap(n, n+more) {
-				return c
+			if count.n.CompareAndSwap(n, n+more) {
+				return count
 			}
 		}
 	}
@@ -62,24 +62,24 @@ func (t *Counts) add(key uint64, more, most int64) *Count {
 func (c *Count) Release() { c.n.Add(-1) }
 
 // UnderWay returns the number of requests of the caller.
-func (t *Counts) UnderWay(key uint64) int64 {
-	if c := t.buckets[key%numBuckets].first.Load().find(key); c != nil {
-		return max(0, c.n.Load())
+func (c *Counts) UnderWay(key uint64) int64 {
+	if count := c.buckets[key%numBuckets].first.Load().find(key); count != nil {
+		return max(0, count.n.Load())
 	}
 	return 0
 }
 
 // find returns the count of a caller, and adds it to the table if necessary.
-func (t *Counts) find(key uint64) *Count {
-	b := &t.buckets[key%numBuckets]
-	if c := b.first.Load().find(key); c != nil && c.n.Load() != forgotten {
-		return c
+func (c *Counts) find(key uint64) *Count {
+	b := &c.buckets[key%numBuckets]
+	if count := b.first.Load().find(key); count != nil && count.n.Load() != forgotten {
+		return count
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	first := b.first.Load()
-	if c := first.find(key); c != nil {
-		return c
+	if count := first.find(key); count != nil {
+		return count
 	}
 	added := &entry{key: key, count: new(Count)}
 	for e := first; e != nil; e = e.next {

@@ -28,16 +28,16 @@ func (r *Router) Order(host, method string) []int {
 }
 
 // hostFor returns the most specific of the route's hosts that matches host, or else its most specific one.
-func (rt *route) hostFor(host string) hostPattern {
-	return rt.hosts[max(0, slices.IndexFunc(rt.hosts, func(h hostPattern) bool { return h.matches(host) }))]
+func (r *route) hostFor(host string) hostPattern {
+	return r.hosts[max(0, slices.IndexFunc(r.hosts, func(h hostPattern) bool { return h.matches(host) }))]
 }
 
 // named is methodRank. Without a method, it ranks routes that name methods above the others.
-func (rt *route) named(method string) int {
+func (r *route) named(method string) int {
 	if method == "" {
-		return min(len(rt.methods), 1)
+		return min(len(r.methods), 1)
 	}
-	return rt.methodRank(method)
+	return r.methodRank(method)
 }
 
 func (h hostPattern) compare(o hostPattern) int {

@@ -201,26 +201,26 @@ type route struct {
 }
 
 // audience ranks how narrowly a route restricts its callers; 0 means that it is open to everybody.
-func (rt *route) audience() int {
+func (r *route) audience() int {
 	rank := 0
-	if rt.tenants != nil {
+	if r.tenants != nil {
 		rank += 2
 	}
-	if rt.tiers != nil {
+	if r.tiers != nil {
 		rank++
 	}
 	return rank
 }
 
 // serves reports whether the route is meant for callers of this tenant and tier.
-func (rt *route) serves(tenant, tier string) bool {
-	if rt.tenants != nil {
-		if _, ok := rt.tenants[tenant]; !ok {
+func (r *route) serves(tenant, tier string) bool {
+	if r.tenants != nil {
+		if _, ok := r.tenants[tenant]; !ok {
 			return false
 		}
 	}
-	if rt.tiers != nil {
-		if _, ok := rt.tiers[tier]; !ok {
+	if r.tiers != nil {
+		if _, ok := r.tiers[tier]; !ok {
 			return false
 		}
 	}
@@ -229,13 +229,13 @@ func (rt *route) serves(tenant, tier string) bool {
 
 // methodRank ranks how closely the route names a method: 0 not at all, 1 any method, 2 GET in place of HEAD, 3 by
 // name.
-func (rt *route) methodRank(method string) int {
+func (r *route) methodRank(method string) int {
 	switch {
-	case rt.methods == nil:
+	case r.methods == nil:
 		return 1
-	case slices.Contains(rt.methods, method):
+	case slices.Contains(r.methods, method):
 		return 3
-	case method == http.MethodHead && rt.rule == nil && slices.Contains(rt.methods, http.MethodGet):
+	case method == http.MethodHead && r.rule == nil && slices.Contains(r.methods, http.MethodGet):
 		return 2
 	}
 	return 0
@@ -251,11 +251,11 @@ type headerMatcher struct {
 // Headers are conditions on the fields of a request.
 type Headers []headerMatcher
 
-// Match reports whether h meets all conditions.
-func (c Headers) Match(h http.Header) bool {
-	for i := range c {
-		hm := &c[i]
-		values := h[hm.name]
+// Match reports whether a header meets all conditions.
+func (h Headers) Match(header http.Header) bool {
+	for i := range h {
+		hm := &h[i]
+		values := header[hm.name]
 		if hm.present {
 			if len(values) == 0 {
 				return false

@@ -181,9 +181,9 @@ func (l *leaf) conflicts() (faults []error) {
 }
 
 // headerKey returns a text that is equal for equal conditions on headers.
-func (rt *route) headerKey() string {
+func (r *route) headerKey() string {
 	var b strings.Builder
-	for _, hm := range rt.headers {
+	for _, hm := range r.headers {
 		fmt.Fprintf(&b, "%q:%t:%q,", hm.name, hm.present, hm.value)
 	}
 	return b.String()

@@ -31,20 +31,20 @@ type Collector struct {
 
 // Collector returns the collector of a signal, TRACES or LOGS; nil when there is none. Traces need only an
 // endpoint. Logs also need OTEL_LOGS_EXPORTER=otlp, because they have personal data.
-func (env Environment) Collector(signal string) (*Collector, error) {
+func (e Environment) Collector(signal string) (*Collector, error) {
 	const prefix = "OTEL_EXPORTER_OTLP_"
 	get := func(name string) (value, variable string) {
-		if variable = prefix + signal + "_" + name; env(variable) == "" {
+		if variable = prefix + signal + "_" + name; e(variable) == "" {
 			variable = prefix + name
 		}
-		return strings.TrimSpace(env(variable)), variable
+		return strings.TrimSpace(e(variable)), variable
 	}
-	exporters := strings.FieldsFunc(strings.ToLower(env("OTEL_"+signal+"_EXPORTER")), func(c rune) bool {
+	exporters := strings.FieldsFunc(strings.ToLower(e("OTEL_"+signal+"_EXPORTER")), func(c rune) bool {
 		return c == ',' || c == ' '
 	})
 	endpoint, endpointVariable := get("ENDPOINT")
 	implied := signal == "TRACES" && len(exporters) == 0 && endpoint != ""
-	if strings.EqualFold(env("OTEL_SDK_DISABLED"), "true") || !implied && !slices.Contains(exporters, "otlp") {
+	if strings.EqualFold(e("OTEL_SDK_DISABLED"), "true") || !implied && !slices.Contains(exporters, "otlp") {
 		return nil, nil
 	}
 	c := &Collector{HTTPOptions: HTTPOptions{ExactURL: endpointVariable != prefix+"ENDPOINT"}}
@@ -123,10 +123,10 @@ func collectorTLS(get func(name string) (value, variable string)) (*tls.Config, 
 
 // Resource returns the attributes that describe this process, replaced by those of labels. After an error, it
 // leaves out OTEL_RESOURCE_ATTRIBUTES, as the specification says.
-func (env Environment) Resource(labels map[string]string) (map[string]string, error) {
+func (e Environment) Resource(labels map[string]string) (map[string]string, error) {
 	const variable = "OTEL_RESOURCE_ATTRIBUTES"
-	all, err := pairs(variable, env(variable))
-	if name := env("OTEL_SERVICE_NAME"); name != "" {
+	all, err := pairs(variable, e(variable))
+	if name := e("OTEL_SERVICE_NAME"); name != "" {
 		all["service.name"] = name
 	}
 	maps.Copy(all, labels)
@@ -134,8 +134,8 @@ func (env Environment) Resource(labels map[string]string) (map[string]string, er
 }
 
 // Sample returns the share of new traces that are sampled: fallback without a sampler, and after an error.
-func (env Environment) Sample(fallback float64) (float64, error) {
-	sampler := env("OTEL_TRACES_SAMPLER")
+func (e Environment) Sample(fallback float64) (float64, error) {
+	sampler := e("OTEL_TRACES_SAMPLER")
 	switch strings.TrimPrefix(strings.ToLower(sampler), "parentbased_") {
 	case "":
 		return fallback, nil
@@ -144,7 +144,7 @@ func (env Environment) Sample(fallback float64) (float64, error) {
 	case "always_off":
 		return 0, nil
 	case "traceidratio":
-		text := cmp.Or(env("OTEL_TRACES_SAMPLER_ARG"), "1")
+		text := cmp.Or(e("OTEL_TRACES_SAMPLER_ARG"), "1")
 		if share, err := strconv.ParseFloat(text, 64); err == nil && share >= 0 && share <= 1 {
 			return share, nil
 		}

@@ -13,35 +13,35 @@ type number struct {
 }
 
 // parse reads the digits and groups from src[i] on, which is a digit, + or (.
-func (d *number) parse(src []byte, i int) {
+func (n *number) parse(src []byte, i int) {
 	if src[i] == '+' {
 		i++
 	}
 	sep := byte(0)
-	for d.groups < len(d.sizes) && d.n < len(d.digits) {
+	for n.groups < len(n.sizes) && n.n < len(n.digits) {
 		if i < len(src) && src[i] == '(' {
 			sep = '('
 			i++
 		}
-		start := d.n
-		for i < len(src) && class[src[i]]&cDigit != 0 && d.n < len(d.digits) {
-			d.digits[d.n] = src[i] - '0'
-			d.n++
+		start := n.n
+		for i < len(src) && class[src[i]]&cDigit != 0 && n.n < len(n.digits) {
+			n.digits[n.n] = src[i] - '0'
+			n.n++
 			i++
 		}
-		if d.n == start || i < len(src) && class[src[i]]&cDigit != 0 { // no digits, or more than any number has
-			d.n = start
+		if n.n == start || i < len(src) && class[src[i]]&cDigit != 0 { // no digits, or more than any number has
+			n.n = start
 			return
 		}
-		g := d.groups
-		d.sizes[g], d.ends[g], d.seps[g] = d.n-start, i, sep
-		d.groups++
+		g := n.groups
+		n.sizes[g], n.ends[g], n.seps[g] = n.n-start, i, sep
+		n.groups++
 		if i+1 >= len(src) {
 			return
 		}
-		if n := wideBlank(src[i:]); n > 0 && i+n < len(src) && class[src[i+n]]&cDigit != 0 {
+		if count := wideBlank(src[i:]); count > 0 && i+count < len(src) && class[src[i+count]]&cDigit != 0 {
 			sep = ' '
-			i += n
+			i += count
 			continue
 		}
 		switch c := src[i]; {
@@ -93,19 +93,19 @@ func cardWithin(src []byte, i, word int) (from, end int) {
 }
 
 // uniform reports whether the first g groups have the same separator.
-func (d *number) uniform(g int) (sep byte, ok bool) {
+func (n *number) uniform(g int) (sep byte, ok bool) {
 	for i := 1; i < g; i++ {
-		if i > 1 && d.seps[i] != sep {
+		if i > 1 && n.seps[i] != sep {
 			return 0, false
 		}
-		sep = d.seps[i]
+		sep = n.seps[i]
 	}
 	return sep, true
 }
 
 // shape reports whether the first groups have these numbers of digits.
-func (d *number) shape(sizes ...int) bool {
-	return len(sizes) <= d.groups && slices.Equal(d.sizes[:len(sizes)], sizes)
+func (n *number) shape(sizes ...int) bool {
+	return len(sizes) <= n.groups && slices.Equal(n.sizes[:len(sizes)], sizes)
 }
 
 // number finds a card, phone number, id or IP address that begins at src[i], which is a digit, + or (.
@@ -138,44 +138,47 @@ func (r *Redactor) number(src []byte, i int, on kinds) (k Kind, end int, ok bool
 }
 
 // kind returns the kind of the first g groups.
-func (d *number) kind(g int, digits []byte, first, follows byte, on kinds) (Kind, bool) {
-	n := len(digits)
-	sep, same := d.uniform(g)
+func (n *number) kind(g int, digits []byte, first, follows byte, on kinds) (Kind, bool) {
+	count := len(digits)
+	sep, same := n.uniform(g)
 	plain := g == 1 && first != '+' && first != '('
 	blanks := same && (sep == ' ' || sep == '-')
 	switch {
-	case n < 4:
+	case count < 4:
 		return 0, false
-	case on.has(Card) && first != '+' && (plain || same && d.shape(4, 4, 4) || blanks && d.shape(4, 6)) && isCard(digits):
+	case on.has(Card) && first != '+' && (plain || same && n.shape(4, 4, 4) || blanks && n.shape(4, 6)) &&
+		isCard(digits):
 		return Card, true
-	case on.has(IP) && g == 4 && sep == '.' && same && first != '+' && d.isIPv4() && (g == d.groups || d.seps[g] != '.'):
+	case on.has(IP) && g == 4 && sep == '.' && same && first != '+' && n.isIPv4() &&
+		(g == n.groups || n.seps[g] != '.'):
 		return IP, true
-	case on.has(ID) && first != '+' && first != '(' && d.isID(g, digits, sep, same, follows):
+	case on.has(ID) && first != '+' && first != '(' && n.isID(g, digits, sep, same, follows):
 		return ID, true
-	case on.has(Phone) && d.isPhone(g, n, first, sep, same), on.has(intl) && first == '+' && d.isPhone(g, n, first, sep, same):
+	case on.has(Phone) && n.isPhone(g, count, first, sep, same),
+		on.has(intl) && first == '+' && n.isPhone(g, count, first, sep, same):
 		return Phone, true
 	}
 	return 0, false
 }
 
-func (d *number) isIPv4() bool {
+func (n *number) isIPv4() bool {
 	at := 0
 	for g := range 4 {
-		n := 0
-		for _, c := range d.digits[at : at+d.sizes[g]] {
-			n = n*10 + int(c)
+		octet := 0
+		for _, c := range n.digits[at : at+n.sizes[g]] {
+			octet = octet*10 + int(c)
 		}
-		if d.sizes[g] > 3 || n > 255 {
+		if n.sizes[g] > 3 || octet > 255 {
 			return false
 		}
-		at += d.sizes[g]
+		at += n.sizes[g]
 	}
 	return true
 }
 
 // isID recognises national ids by their check digits or their form.
-func (d *number) isID(g int, digits []byte, sep byte, same bool, follows byte) bool {
-	exactly := func(sizes ...int) bool { return g == len(sizes) && d.shape(sizes...) }
+func (n *number) isID(g int, digits []byte, sep byte, same bool, follows byte) bool {
+	exactly := func(sizes ...int) bool { return g == len(sizes) && n.shape(sizes...) }
 	switch {
 	case g == 1:
 		return isPESEL(digits) || isSteuerID(digits) || isNIR(digits) || isAHV(digits) ||
@@ -191,7 +194,7 @@ func (d *number) isID(g int, digits []byte, sep byte, same bool, follows byte) b
 	case exactly(3, 3, 3):
 		return same && (sep == ' ' || sep == '-') && digits[0] != 0 && digits[0] != 8 && luhn(digits)
 	case exactly(2, 2, 2, 3, 2):
-		return d.seps[1] == '.' && isBelgian(digits)
+		return n.seps[1] == '.' && isBelgian(digits)
 	case exactly(2, 3, 3, 3): // Germany's tax id in groups
 		return same && sep == ' ' && isSteuerID(digits)
 	case exactly(1, 2, 2, 2, 3, 3, 2):
@@ -200,29 +203,29 @@ func (d *number) isID(g int, digits []byte, sep byte, same bool, follows byte) b
 		s := digits[len(digits)-10:]
 		sweden := isDate(two(s[2:]), two(s[4:])) || isDate(two(s[2:]), two(s[4:])-60)
 		denmark := isDate(two(s[2:]), two(s))
-		return (sep == '-' || sep == '+') && sweden && luhn(s) || sep == '-' && denmark && g == 2 && d.sizes[0] == 6
+		return (sep == '-' || sep == '+') && sweden && luhn(s) || sep == '-' && denmark && g == 2 && n.sizes[0] == 6
 	}
 	return false
 }
 
 // isPhone recognises international numbers (E.164), and national ones by their grouping. Ten digits without
 // separators are not enough, as they may be an order number.
-func (d *number) isPhone(g, n int, first, sep byte, same bool) bool {
+func (n *number) isPhone(g, count int, first, sep byte, same bool) bool {
 	switch {
 	case first == '+':
-		return n >= 8 && n <= 15
+		return count >= 8 && count <= 15
 	case first == '(':
-		return n >= 9 && n <= 12 && g >= 2
-	case d.seps[1] == '(' && g >= 3:
-		return n >= 9 && n <= 15
-	case g == 3 && d.shape(3, 3, 4):
+		return count >= 9 && count <= 12 && g >= 2
+	case n.seps[1] == '(' && g >= 3:
+		return count >= 9 && count <= 15
+	case g == 3 && n.shape(3, 3, 4):
 		return same && (sep == '-' || sep == '.')
-	case g == 4 && d.shape(1, 3, 3, 4):
-		return d.digits[0] == 1 && same && sep != '/'
-	case d.digits[0] == 0 && d.digits[1] == 0 && g >= 2: // 0049 30 …
-		return n >= 11 && n <= 16 && sep != '.'
-	case d.digits[0] == 0 && g >= 2 && d.sizes[0] >= 2 && d.sizes[0] <= 5:
-		return n >= 9 && n <= 12 && d.seps[1] != '.' && !d.shape(2, 2, 4)
+	case g == 4 && n.shape(1, 3, 3, 4):
+		return n.digits[0] == 1 && same && sep != '/'
+	case n.digits[0] == 0 && n.digits[1] == 0 && g >= 2: // 0049 30 …
+		return count >= 11 && count <= 16 && sep != '.'
+	case n.digits[0] == 0 && g >= 2 && n.sizes[0] >= 2 && n.sizes[0] <= 5:
+		return count >= 9 && count <= 12 && n.seps[1] != '.' && !n.shape(2, 2, 4)
 	}
 	return false
 }

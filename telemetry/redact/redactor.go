@@ -54,7 +54,7 @@ var kindNames = [numKinds]string{"field", "email", "phone", "card", "iban", "id"
 
 type kinds uint16
 
-func (s kinds) has(k Kind) bool { return s&(1<<k) != 0 }
+func (k kinds) has(one Kind) bool { return k&(1<<one) != 0 }
 
 const allKinds = kinds(1<<numKinds - 1)
 

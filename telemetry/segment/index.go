@@ -161,13 +161,13 @@ func orNested(found, line []byte, field string) []byte {
 // checksum of everything before it. Numbers are little-endian.
 const indexMagic = "SLIX0001"
 
-func (x *index) encode() []byte {
+func (i *index) encode() []byte {
 	b := []byte(indexMagic)
-	b = binary.LittleEndian.AppendUint64(b, x.key)
-	b = binary.LittleEndian.AppendUint64(b, uint64(x.raw))
-	b = binary.LittleEndian.AppendUint32(b, uint32(len(x.blocks)))
-	for i := range x.blocks {
-		k := &x.blocks[i]
+	b = binary.LittleEndian.AppendUint64(b, i.key)
+	b = binary.LittleEndian.AppendUint64(b, uint64(i.raw))
+	b = binary.LittleEndian.AppendUint32(b, uint32(len(i.blocks)))
+	for at := range i.blocks {
+		k := &i.blocks[at]
 		for _, n := range k.numbers() {
 			b = binary.LittleEndian.AppendUint64(b, uint64(*n))
 		}

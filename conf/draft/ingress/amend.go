@@ -11,12 +11,12 @@ import (
 )
 
 // amend adds to a route what ingress-nginx does with code, and not with directives.
-func (im *importer) amend(d *draft.Draft, e *draft.Route, l *location) {
+func (m *migration) amend(d *draft.Draft, e *draft.Route, l *location) {
 	if l.in.is("enable-cors", false) {
 		cors(e, l.in)
 	}
 	if l.canary != nil {
-		im.canary(d, e, l.canary)
+		m.canary(d, e, l.canary)
 	}
 }
 
@@ -41,13 +41,13 @@ func cors(e *draft.Route, in *ingress) {
 }
 
 // canary sends some of a route's requests to the backend of another Ingress, with the route's own settings.
-func (im *importer) canary(d *draft.Draft, e *draft.Route, l *location) {
+func (m *migration) canary(d *draft.Draft, e *draft.Route, l *location) {
 	in := l.in
-	address, ok := im.address(in, l.backend)
+	address, ok := m.address(in, l.backend)
 	main, _ := d.ServiceOf(e)
 	upstream, err := url.Parse(main.Upstreams[0].URL)
 	if !ok || err != nil {
-		im.remark(l.backend, "import the Service of the canary, too, so that the number of its port is known")
+		m.remark(l.backend, "import the Service of the canary, too, so that the number of its port is known")
 		return
 	}
 	upstream.Host = address
@@ -57,14 +57,14 @@ func (im *importer) canary(d *draft.Draft, e *draft.Route, l *location) {
 	split := conf.Split{Weight: conf.Percent(float64(weight) / float64(total))}
 	for _, name := range []string{"canary-by-cookie", "canary-by-header-pattern"} {
 		if in.text(name) != "" {
-			im.remark(in.get(name), lost[name])
+			m.remark(in.get(name), lost[name])
 		}
 	}
 	header, value := in.text("canary-by-header"), in.text("canary-by-header-value")
 	if header != "" && (value != "" || in.text("canary-by-header-pattern") == "") {
 		split.Headers = map[string]string{header: cmp.Or(value, "always")}
 		if value == "" && split.Weight > 0 {
-			im.remark(in.get("canary-by-header"), "the value never does not keep a caller from the canary")
+			m.remark(in.get("canary-by-header"), "the value never does not keep a caller from the canary")
 		}
 	}
 	if split.Weight == 0 && split.Headers == nil {

@@ -86,14 +86,14 @@ func (b *block) snippet(annotation string) {
 }
 
 // forServer returns the directives for annotations that hold for the whole host.
-func (im *importer) forServer(in *ingress) crossplane.Directives {
+func (m *migration) forServer(in *ingress) crossplane.Directives {
 	b := block{in: in}
 	b.add("server-alias", "server_name", in.list("server-alias")...)
 	if root := in.text("app-root"); root != "" {
 		b.when(in.get("app-root"), "$uri = /", "return", "302", root)
 	}
 	if name := in.text("auth-tls-secret"); name != "" {
-		b.add("auth-tls-secret", "ssl_client_certificate", im.secret(in, name)+"ca.crt")
+		b.add("auth-tls-secret", "ssl_client_certificate", m.secret(in, name)+"ca.crt")
 		b.add("auth-tls-secret", "ssl_verify_client", cmp.Or(in.text("auth-tls-verify-client"), "on"))
 	}
 	b.add("auth-tls-match-cn", unknown)
@@ -105,7 +105,7 @@ func (im *importer) forServer(in *ingress) crossplane.Directives {
 }
 
 // forLocation returns the directives of a location.
-func (im *importer) forLocation(h *host, l *location) crossplane.Directives {
+func (m *migration) forLocation(h *host, l *location) crossplane.Directives {
 	in, b := l.in, block{in: l.in}
 	if in.is("force-ssl-redirect", false) || h.certificate != "" && in.is("ssl-redirect", true) {
 		b.when(l.from, "$scheme = http", "return", "308", "https://$host$request_uri")
@@ -115,7 +115,7 @@ func (im *importer) forLocation(h *host, l *location) crossplane.Directives {
 		case plain[name] != "":
 			b.add(name, plain[name], strings.Fields(in.text(name))...)
 		case lost[name] != "":
-			im.remark(in.get(name), lost[name])
+			m.remark(in.get(name), lost[name])
 		case !known.MatchString(name):
 			b.add(name, unknown)
 		}
@@ -123,8 +123,8 @@ func (im *importer) forLocation(h *host, l *location) crossplane.Directives {
 	for _, a := range in.foreign {
 		b.list = append(b.list, directive(a, unknown))
 	}
-	im.access(&b)
-	im.limits(&b)
+	m.access(&b)
+	m.limits(&b)
 	b.snippet("configuration-snippet")
 	b.add("temporal-redirect", "return", cmp.Or(in.text("temporal-redirect-code"), "302"), in.text("temporal-redirect"))
 	b.add("permanent-redirect", "return", cmp.Or(in.text("permanent-redirect-code"), "301"),
@@ -135,12 +135,12 @@ func (im *importer) forLocation(h *host, l *location) crossplane.Directives {
 	if l.rewrites() {
 		b.add("rewrite-target", "rewrite", "(?i)"+l.path, in.text("rewrite-target"), "break")
 	}
-	im.forward(&b, l)
+	m.forward(&b, l)
 	return b.list
 }
 
 // access adds who may call.
-func (im *importer) access(b *block) {
+func (m *migration) access(b *block) {
 	in := b.in
 	for _, network := range in.list("denylist-source-range") {
 		b.add("denylist-source-range", "deny", network)
@@ -184,7 +184,7 @@ func (b *block) authorizer() {
 }
 
 // limits adds the limits, which count each address for all paths of an Ingress.
-func (im *importer) limits(b *block) {
+func (m *migration) limits(b *block) {
 	in := b.in
 	for _, annotation := range []string{"limit-connections", "limit-rps", "limit-rpm"} {
 		most, err := strconv.Atoi(in.text(annotation))
@@ -193,23 +193,23 @@ func (im *importer) limits(b *block) {
 		}
 		zone, from := strings.TrimPrefix(in.namespace+"/"+in.name, "/")+"/"+annotation, in.get(annotation)
 		if annotation == "limit-connections" {
-			im.http = append(im.http, directive(from, "limit_conn_zone", "$binary_remote_addr", "zone="+zone))
+			m.http = append(m.http, directive(from, "limit_conn_zone", "$binary_remote_addr", "zone="+zone))
 			b.add(annotation, "limit_conn", zone, strconv.Itoa(most))
 			continue
 		}
 		rate := "rate=" + strconv.Itoa(most) + "r/" + annotation[len(annotation)-1:]
-		im.http = append(im.http, directive(from, "limit_req_zone", "$binary_remote_addr", "zone="+zone, rate))
+		m.http = append(m.http, directive(from, "limit_req_zone", "$binary_remote_addr", "zone="+zone, rate))
 		times := cmp.Or(max(in.get("limit-burst-multiplier").Int(), 0), 5)
 		b.add(annotation, "limit_req", "zone="+zone, "burst="+strconv.FormatInt(int64(most)*times, 10))
 	}
 }
 
 // forward adds where requests go, and how.
-func (im *importer) forward(b *block, l *location) {
+func (m *migration) forward(b *block, l *location) {
 	in := b.in
-	address, ok := im.address(in, l.backend)
+	address, ok := m.address(in, l.backend)
 	if !ok {
-		im.remark(l.backend, "import the Service, too, so that the number of its port is known")
+		m.remark(l.backend, "import the Service, too, so that the number of its port is known")
 		address = "$unknown"
 	}
 	if in.text("upstream-vhost") == "" {
@@ -221,12 +221,12 @@ func (im *importer) forward(b *block, l *location) {
 		b.add("proxy-redirect-from", "proxy_redirect", strings.Fields(from+" "+in.text("proxy-redirect-to"))...)
 	}
 	if name := in.text("proxy-ssl-secret"); name != "" {
-		folder := im.secret(in, name)
+		folder := m.secret(in, name)
 		b.add("proxy-ssl-secret", "proxy_ssl_trusted_certificate", folder+"ca.crt")
 		b.add("proxy-ssl-secret", "proxy_ssl_certificate", folder+"tls.crt")
 		b.add("proxy-ssl-secret", "proxy_ssl_certificate_key", folder+"tls.key")
 	}
-	address = im.balance(l, address)
+	address = m.balance(l, address)
 	switch protocol := strings.ToLower(in.text("backend-protocol")); protocol {
 	case "fcgi":
 		b.add("backend-protocol", "fastcgi_pass", address)
@@ -238,7 +238,7 @@ func (im *importer) forward(b *block, l *location) {
 }
 
 // balance writes an upstream block where clients stay at one pod. It returns its name, or else the address.
-func (im *importer) balance(l *location, address string) string {
+func (m *migration) balance(l *location, address string) string {
 	in, b := l.in, block{in: l.in}
 	cookie := []string{"cookie", cmp.Or(in.text("session-cookie-name"), "INGRESSCOOKIE"),
 		"path=" + in.text("session-cookie-path"), "domain=" + in.text("session-cookie-domain"),
@@ -257,15 +257,15 @@ func (im *importer) balance(l *location, address string) string {
 	if len(b.list) == 0 || strings.HasPrefix(address, "$") {
 		return address
 	}
-	im.remark(in.get(annotation), "clients stay at one pod only if the upstream is a headless Service, with the "+
+	m.remark(in.get(annotation), "clients stay at one pod only if the upstream is a headless Service, with the "+
 		"port of its pods")
 	name, _, _ := strings.Cut(address, ":")
-	if im.upstreams[name]++; im.upstreams[name] > 1 {
-		name += "-" + strconv.Itoa(im.upstreams[name])
+	if m.upstreams[name]++; m.upstreams[name] > 1 {
+		name += "-" + strconv.Itoa(m.upstreams[name])
 	}
 	upstream := directive(in.get(annotation), "upstream", name)
 	upstream.Block = append(b.list, directive(l.backend, "server", address))
-	im.http = append(im.http, upstream)
+	m.http = append(m.http, upstream)
 	return name
 }
 
@@ -274,12 +274,12 @@ var guarding = regexp.MustCompile(`auth-url|^block-|snippet|^plugins$`)
 
 // settings reads the controller's ConfigMap. What is an annotation, too, is the default of all Ingresses. It returns
 // the directives for all servers.
-func (im *importer) settings() (all crossplane.Directives) {
-	if !im.controller.Exists() {
-		im.remarks = append(im.remarks, draft.Remark{Why: "the ConfigMap ingress-nginx-controller is not here; it " +
+func (m *migration) settings() (all crossplane.Directives) {
+	if !m.controller.Exists() {
+		m.remarks = append(m.remarks, draft.Remark{Why: "the ConfigMap ingress-nginx-controller is not here; it " +
 			"may have lists of addresses and authentication for all Ingresses"})
 	}
-	for _, v := range im.controller.Get("data").Members() {
+	for _, v := range m.controller.Get("data").Members() {
 		switch name := v.Key(); {
 		case v.Text() == "" || name == "allow-snippet-annotations":
 		case guarding.MatchString(name):
@@ -287,13 +287,13 @@ func (im *importer) settings() (all crossplane.Directives) {
 			d.Comment = &name
 			all = append(all, d)
 		case plain[name] != "" || known.MatchString(name):
-			for _, in := range im.ingresses {
+			for _, in := range m.ingresses {
 				if !in.get(name).Exists() {
 					in.annotations[name] = v
 				}
 			}
 		default:
-			im.remark(v, "settings of the controller are not carried over")
+			m.remark(v, "settings of the controller are not carried over")
 		}
 	}
 	return all

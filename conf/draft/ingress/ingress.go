@@ -25,8 +25,8 @@ import (
 // secretsFolder is where the chart mounts the Secrets of its value tlsSecrets.
 const secretsFolder = "/etc/tls/"
 
-// importer has the state of one import.
-type importer struct {
+// migration has the state of one import.
+type migration struct {
 	*objects
 	hosts      map[string]*host
 	http       crossplane.Directives // beside the servers
@@ -68,46 +68,46 @@ func Read(file string, classes []string) (*draft.Draft, error) {
 	if err := all.choose(classes); err != nil {
 		return nil, err
 	}
-	im := &importer{objects: all, hosts: map[string]*host{}, locations: map[string]*location{},
+	m := &migration{objects: all, hosts: map[string]*host{}, locations: map[string]*location{},
 		upstreams: map[string]int{}, secrets: map[string]bool{}, namespaces: map[string]string{}}
-	everywhere := im.settings()
-	im.host("", all.ingresses[0].Value)
+	everywhere := m.settings()
+	m.host("", all.ingresses[0].Value)
 	for _, canaries := range []bool{false, true} {
 		for _, in := range all.ingresses {
 			if in.is("canary", false) == canaries {
-				im.collect(in)
+				m.collect(in)
 			}
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(im.hosts)) {
-		im.server(im.hosts[name])
+	for _, name := range slices.Sorted(maps.Keys(m.hosts)) {
+		m.server(m.hosts[name])
 	}
 	folder := file
 	if !isFolder(file) {
 		folder = filepath.Dir(file)
 	}
-	d, err := nginx.Convert(append(everywhere, im.http...), folder, "")
+	d, err := nginx.Convert(append(everywhere, m.http...), folder, "")
 	if err != nil {
 		return nil, err
 	}
 	for _, e := range d.Routes {
-		if l := im.locations[e.From.Text]; l != nil && e.Value.Service != "" {
-			im.amend(d, e, l)
+		if l := m.locations[e.From.Text]; l != nil && e.Value.Service != "" {
+			m.amend(d, e, l)
 		}
 	}
-	im.withoutTLS(d)
-	d.Remarks, d.NotHere = append(d.Remarks, im.remarks...), secretsFolder
-	if len(im.secrets) > 0 {
+	m.withoutTLS(d)
+	d.Remarks, d.NotHere = append(d.Remarks, m.remarks...), secretsFolder
+	if len(m.secrets) > 0 {
 		d.Remark(draft.Remark{Why: "copy these Secrets into sluice's namespace, and name them " +
 			"in the chart's value tlsSecrets; sluice check finds their files only in a pod: " +
-			strings.Join(slices.Sorted(maps.Keys(im.secrets)), ", ")})
+			strings.Join(slices.Sorted(maps.Keys(m.secrets)), ", ")})
 	}
 	d.Finish()
 	return d, nil
 }
 
 // withoutTLS removes the listener for TLS when no Ingress has a certificate.
-func (im *importer) withoutTLS(d *draft.Draft) {
+func (m *migration) withoutTLS(d *draft.Draft) {
 	d.Listeners = slices.DeleteFunc(d.Listeners, func(l *draft.Element[conf.Listener]) bool {
 		return l.Value.TLS != nil && len(l.Value.TLS.Certificates) == 0
 	})
@@ -117,37 +117,37 @@ func (im *importer) withoutTLS(d *draft.Draft) {
 	}
 }
 
-func (im *importer) host(name string, from draft.Value) *host {
-	if name = strings.ToLower(name); im.hosts[name] == nil {
-		im.hosts[name] = &host{name: name, from: from}
+func (m *migration) host(name string, from draft.Value) *host {
+	if name = strings.ToLower(name); m.hosts[name] == nil {
+		m.hosts[name] = &host{name: name, from: from}
 	}
-	return im.hosts[name]
+	return m.hosts[name]
 }
 
 // collect adds the paths and certificates of an Ingress to their hosts.
-func (im *importer) collect(in *ingress) {
+func (m *migration) collect(in *ingress) {
 	spec := in.Get("spec")
 	fallback := spec.Get("defaultBackend", "backend")
 	if fallback.Exists() && len(spec.Get("rules").List()) == 0 {
-		im.place(im.hosts[""], &location{in: in, from: fallback, backend: fallback, path: "/", kind: fallbackKind})
+		m.place(m.hosts[""], &location{in: in, from: fallback, backend: fallback, path: "/", kind: fallbackKind})
 	}
 	for _, rule := range spec.Get("rules").List() {
-		h := im.host(rule.Get("host").Text(), rule)
+		h := m.host(rule.Get("host").Text(), rule)
 		for _, p := range rule.Get("http").Get("paths").List() {
-			im.place(h, &location{in: in, from: p, backend: p.Get("backend"),
+			m.place(h, &location{in: in, from: p, backend: p.Get("backend"),
 				path: cmp.Or(p.Get("path").Text(), "/"), kind: p.Get("pathType").Text()})
 		}
 		if in.is("canary", false) {
 			continue
 		}
 		if fallback.Exists() {
-			im.place(h, &location{in: in, from: fallback, backend: fallback, path: "/", kind: fallbackKind})
+			m.place(h, &location{in: in, from: fallback, backend: fallback, path: "/", kind: fallbackKind})
 		}
 		if !slices.Contains(h.ingresses, in) {
 			h.ingresses = append(h.ingresses, in)
 		}
 		if h.certificate == "" {
-			h.certificate = im.certificate(in, h)
+			h.certificate = m.certificate(in, h)
 		}
 	}
 }
@@ -156,7 +156,7 @@ func (im *importer) collect(in *ingress) {
 const fallbackKind = "default"
 
 // place adds a location to a host, unless an older Ingress has its path. A canary goes to the location that it shares.
-func (im *importer) place(h *host, l *location) {
+func (m *migration) place(h *host, l *location) {
 	i := slices.IndexFunc(h.locations, func(other *location) bool {
 		same := other.path == l.path || l.kind == "Prefix" && path.Clean(other.path) == path.Clean(l.path)
 		return same && (other.kind == "Exact") == (l.kind == "Exact") &&
@@ -166,20 +166,20 @@ func (im *importer) place(h *host, l *location) {
 	case canary && i >= 0 && h.locations[i].canary == nil:
 		h.locations[i].canary = l
 	case canary:
-		im.remark(l.from, "a canary needs an Ingress with the same host and path, and no other canary")
+		m.remark(l.from, "a canary needs an Ingress with the same host and path, and no other canary")
 	case i < 0:
 		h.locations = append(h.locations, l)
 	case l.kind == fallbackKind:
 	case h.locations[i].kind == fallbackKind:
 		h.locations[i] = l
 	default:
-		im.remarks = append(im.remarks, draft.Remark{Source: l.from.Source(), Protects: true, Why: "the Ingress " +
+		m.remarks = append(m.remarks, draft.Remark{Source: l.from.Source(), Protects: true, Why: "the Ingress " +
 			h.locations[i].in.name + " has the same path; it is older or comes first, so only its annotations count"})
 	}
 }
 
 // certificate returns the folder of the Secret that an Ingress has for a host, or "".
-func (im *importer) certificate(in *ingress, h *host) string {
+func (m *migration) certificate(in *ingress, h *host) string {
 	entries := in.Get("spec").Get("tls").List()
 	if len(entries) == 0 {
 		return ""
@@ -188,34 +188,34 @@ func (im *importer) certificate(in *ingress, h *host) string {
 	for _, name := range []string{h.name, "*." + parent} {
 		for _, entry := range entries {
 			if slices.Contains(entry.Get("hosts").Texts(), name) {
-				return im.secret(in, entry.Get("secretName").Text())
+				return m.secret(in, entry.Get("secretName").Text())
 			}
 		}
 	}
 	// ingress-nginx looks into the certificates then.
-	return im.secret(in, entries[0].Get("secretName").Text())
+	return m.secret(in, entries[0].Get("secretName").Text())
 }
 
 // secret returns the folder of a Secret. Where several namespaces have one of its name, the later ones get another.
-func (im *importer) secret(in *ingress, name string) string {
+func (m *migration) secret(in *ingress, name string) string {
 	if name == "" { // the Secret that the controller's flag of this name has
-		im.secrets["default-ssl-certificate"] = true
+		m.secrets["default-ssl-certificate"] = true
 		return secretsFolder + "default-ssl-certificate/"
 	}
 	namespace, name := path.Split(name)
 	namespace = cmp.Or(strings.TrimSuffix(namespace, "/"), in.namespace, "default")
-	if first := im.namespaces[name]; first == "" {
-		im.namespaces[name] = namespace
+	if first := m.namespaces[name]; first == "" {
+		m.namespaces[name] = namespace
 	} else if first != namespace {
-		im.secrets[namespace+"/"+name+" as "+namespace+"-"+name] = true
+		m.secrets[namespace+"/"+name+" as "+namespace+"-"+name] = true
 		return secretsFolder + namespace + "-" + name + "/"
 	}
-	im.secrets[namespace+"/"+name] = true
+	m.secrets[namespace+"/"+name] = true
 	return secretsFolder + name + "/"
 }
 
 // server writes the server of a host.
-func (im *importer) server(h *host) {
+func (m *migration) server(h *host) {
 	s := directive(h.from, "server")
 	add := func(from draft.Value, name string, args ...string) {
 		s.Block = append(s.Block, directive(from, name, args...))
@@ -233,9 +233,9 @@ func (im *importer) server(h *host) {
 	}
 	sockets := slices.Clone(s.Block)
 	for _, in := range h.ingresses {
-		s.Block = append(s.Block, im.forServer(in)...)
+		s.Block = append(s.Block, m.forServer(in)...)
 		if to := in.get("from-to-www-redirect"); in.is("from-to-www-redirect", false) {
-			im.www(h, to, sockets)
+			m.www(h, to, sockets)
 		}
 	}
 	h.expressions = slices.ContainsFunc(h.locations, func(l *location) bool {
@@ -244,31 +244,31 @@ func (im *importer) server(h *host) {
 	slices.SortStableFunc(h.locations, func(a, b *location) int { return len(b.path) - len(a.path) })
 	for _, l := range h.locations {
 		title := fmt.Sprintf("Ingress %s, %s%s", strings.TrimPrefix(l.in.namespace+"/"+l.in.name, "/"), h.name, l.path)
-		for im.locations[title] != nil {
+		for m.locations[title] != nil {
 			title += " " + l.kind
 		}
-		im.locations[title] = l
+		m.locations[title] = l
 		d := directive(l.from, "location", l.pattern(h)...)
-		d.Comment, d.Block = &title, im.forLocation(h, l)
+		d.Comment, d.Block = &title, m.forLocation(h, l)
 		s.Block = append(s.Block, d)
 	}
-	im.http = append(im.http, s)
+	m.http = append(m.http, s)
 }
 
 // www writes a server that redirects from www.HOST to the host, or the other way.
-func (im *importer) www(h *host, from draft.Value, sockets crossplane.Directives) {
+func (m *migration) www(h *host, from draft.Value, sockets crossplane.Directives) {
 	other, found := strings.CutPrefix(h.name, "www.")
 	if !found {
 		other = "www." + h.name
 	}
-	if im.hosts[other] == nil && h.name != "" {
+	if m.hosts[other] == nil && h.name != "" {
 		s, scheme := directive(from, "server"), "https://"
 		if h.certificate == "" {
 			scheme = "http://"
 		}
 		s.Block = append(slices.Clone(sockets), directive(from, "return", "308", scheme+h.name+"$request_uri"))
 		s.Block[0] = directive(from, "server_name", other)
-		im.http = append(im.http, s)
+		m.http = append(m.http, s)
 	}
 }
 
@@ -301,10 +301,10 @@ func directive(from draft.Value, name string, args ...string) *crossplane.Direct
 }
 
 // remark says what is different about a value.
-func (im *importer) remark(from draft.Value, why string) {
+func (m *migration) remark(from draft.Value, why string) {
 	s := from.Source()
 	s.Text = strings.TrimPrefix(s.Text, prefix)
-	if r := (draft.Remark{Source: s, Why: why}); !slices.Contains(im.remarks, r) {
-		im.remarks = append(im.remarks, r)
+	if r := (draft.Remark{Source: s, Why: why}); !slices.Contains(m.remarks, r) {
+		m.remarks = append(m.remarks, r)
 	}
 }

@@ -178,22 +178,22 @@ func (o *objects) address(in *ingress, backend draft.Value) (address string, ok 
 }
 
 // get returns an annotation.
-func (in *ingress) get(name string) draft.Value { return in.annotations[name] }
+func (i *ingress) get(name string) draft.Value { return i.annotations[name] }
 
 // text returns the value of an annotation, or "".
-func (in *ingress) text(name string) string { return strings.TrimSpace(in.get(name).Text()) }
+func (i *ingress) text(name string) string { return strings.TrimSpace(i.get(name).Text()) }
 
 // is returns the value of an annotation that is true or false.
-func (in *ingress) is(name string, otherwise bool) bool {
-	if value, err := strconv.ParseBool(in.text(name)); err == nil {
+func (i *ingress) is(name string, otherwise bool) bool {
+	if value, err := strconv.ParseBool(i.text(name)); err == nil {
 		return value
 	}
 	return otherwise
 }
 
 // list returns the values of an annotation with commas.
-func (in *ingress) list(name string) []string {
-	return strings.FieldsFunc(in.text(name), func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
+func (i *ingress) list(name string) []string {
+	return strings.FieldsFunc(i.text(name), func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 }
 
 func isFolder(path string) bool {

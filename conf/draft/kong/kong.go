@@ -18,8 +18,8 @@ import (
 	"sluice/conf/draft"
 )
 
-// importer has the state of one import.
-type importer struct {
+// migration has the state of one import.
+type migration struct {
 	draft     *draft.Draft
 	root      draft.Value
 	regexes   bool // a path is an expression when it looks like one, as before version 3.0
@@ -52,14 +52,14 @@ func Read(file string) (*draft.Draft, error) {
 		return nil, errors.New(file + " is not a declarative configuration of Kong: it has neither _format_version " +
 			"nor services")
 	}
-	im := &importer{draft: &draft.Draft{Folder: filepath.Dir(file), Remarks: variables.Remarks(file)}, root: root,
+	m := &migration{draft: &draft.Draft{Folder: filepath.Dir(file), Remarks: variables.Remarks(file)}, root: root,
 		upstreams: map[string]draft.Value{}, used: map[draft.Source]bool{}}
 	version, _ := strconv.ParseFloat(root.Get("_format_version").Text(), 64) // 0 without one
-	im.regexes = version < 3
+	m.regexes = version < 3
 	for _, u := range root.Get("upstreams").List() {
-		im.upstreams[u.Get("name").Text()] = u
+		m.upstreams[u.Get("name").Text()] = u
 	}
-	im.draft.Listeners = []*draft.Element[conf.Listener]{{Value: conf.Listener{Address: ":8000"},
+	m.draft.Listeners = []*draft.Element[conf.Listener]{{Value: conf.Listener{Address: ":8000"},
 		Heading: "Kong's default port for clients"}}
 	loose := root.Get("routes").List()
 	for _, s := range root.Get("services").List() {
@@ -69,63 +69,63 @@ func Read(file string) (*draft.Draft, error) {
 				routes = append(routes, r)
 			}
 		}
-		im.service(s, routes)
+		m.service(s, routes)
 	}
 	for _, r := range loose {
 		if !slices.ContainsFunc(root.Get("services").List(), func(s draft.Value) bool {
 			return refers(r.Get("service"), s)
 		}) {
-			im.route(r, draft.Value{}, "")
+			m.route(r, draft.Value{}, "")
 		}
 	}
-	slices.SortStableFunc(im.routes, func(a, b candidate) int { return slices.Compare(b.priority, a.priority) })
-	ordered := make([]*element, len(im.routes))
-	for i, r := range im.routes {
+	slices.SortStableFunc(m.routes, func(a, b candidate) int { return slices.Compare(b.priority, a.priority) })
+	ordered := make([]*element, len(m.routes))
+	for i, r := range m.routes {
 		ordered[i] = r.element
 	}
-	ordered = im.draft.Guard(ordered)
+	ordered = m.draft.Guard(ordered)
 	for _, e := range ordered { // only now, because Guard asks which service a refusal protects
 		if e.Value.Respond != nil || e.Value.Redirect != nil {
 			draft.AnswerAlone(&e.Value)
 		}
 	}
 	routes, remarks := draft.Arrange(ordered)
-	im.draft.Routes, im.draft.Remarks = routes, append(im.draft.Remarks, remarks...)
-	im.lostPlugins()
+	m.draft.Routes, m.draft.Remarks = routes, append(m.draft.Remarks, remarks...)
+	m.lostPlugins()
 	for _, c := range append(root.Get("consumers").List(), root.Get("consumer_groups").List()...) {
-		im.consumer(c)
+		m.consumer(c)
 	}
 	for _, u := range root.Get("upstreams").List() {
-		if !im.used[u.Source()] {
-			im.draft.Remark(u.Get("name").Lost(reasons["upstreams"])...)
+		if !m.used[u.Source()] {
+			m.draft.Remark(u.Get("name").Lost(reasons["upstreams"])...)
 			u.Done()
 		}
 	}
 	root.Get("acls").Done() // sluice key import reads them
-	if auth := im.draft.Settings.Auth; auth.APIKeys != nil && len(auth.Issuers) > 0 || len(auth.Issuers) > 1 {
-		im.draft.Remark(draft.Remark{Protects: true,
+	if auth := m.draft.Settings.Auth; auth.APIKeys != nil && len(auth.Issuers) > 0 || len(auth.Issuers) > 1 {
+		m.draft.Remark(draft.Remark{Protects: true,
 			Why: "routes of sluice admit API keys and the tokens of all issuers alike; tell them apart by require"})
 	}
-	im.draft.Remark(root.Unread(reasons)...)
-	im.draft.Finish()
-	return im.draft, nil
+	m.draft.Remark(root.Unread(reasons)...)
+	m.draft.Finish()
+	return m.draft, nil
 }
 
 // consumer says what is lost with a consumer: its credentials, and plugins that hold for it alone.
-func (im *importer) consumer(c draft.Value) {
+func (m *migration) consumer(c draft.Value) {
 	why, protects := "callers of this name are not known to sluice", false
-	for _, m := range c.Members() {
-		if name := m.Key(); strings.HasSuffix(name, "credentials") || strings.HasSuffix(name, "secrets") ||
+	for _, member := range c.Members() {
+		if name := member.Key(); strings.HasSuffix(name, "credentials") || strings.HasSuffix(name, "secrets") ||
 			name == "plugins" {
-			protects = protects || len(m.List()) > 0
-			if len(m.List()) > 0 && why != keys {
+			protects = protects || len(member.List()) > 0
+			if len(member.List()) > 0 && why != keys {
 				why = cmp.Or(map[string]string{"keyauth_credentials": keys}[name], newKeys)
 			}
 		}
 	}
 	name := c.Get("username", "custom_id", "name")
 	if name.Exists() && protects {
-		im.draft.Remark(draft.Remark{Source: name.Source(), Why: why, Protects: true})
+		m.draft.Remark(draft.Remark{Source: name.Source(), Why: why, Protects: true})
 	}
 	c.Done()
 }
@@ -182,10 +182,10 @@ var reasons = map[string]string{
 }
 
 // service carries over a service with its routes.
-func (im *importer) service(v draft.Value, routes []draft.Value) {
+func (m *migration) service(v draft.Value, routes []draft.Value) {
 	name := v.Get("name").Text()
 	if !v.Get("enabled").Bool(true) {
-		im.draft.Remark(v.Get("name").Lost("the service is not enabled")...)
+		m.draft.Remark(v.Get("name").Lost("the service is not enabled")...)
 		v.Done()
 		return
 	}
@@ -202,11 +202,11 @@ func (im *importer) service(v draft.Value, routes []draft.Value) {
 	case "", "ws":
 		scheme = "http"
 	case "tcp", "tls", "udp", "tls_passthrough":
-		im.draft.Remark(v.Get("protocol", "url").Lost("sluice forwards HTTP only")...)
+		m.draft.Remark(v.Get("protocol", "url").Lost("sluice forwards HTTP only")...)
 		v.Done()
 		return
 	}
-	remarks := im.targets(scheme, host, port, strings.TrimRight(path, "/"), &s)
+	remarks := m.targets(scheme, host, port, strings.TrimRight(path, "/"), &s)
 	s.Timeout.Request = cmp.Or(v.Get("read_timeout").Duration(time.Millisecond), conf.Duration(time.Minute))
 	s.Timeout.Connect = min(v.Get("connect_timeout").Duration(time.Millisecond), s.Timeout.Request)
 	if tries := v.Get("retries"); tries.Exists() {
@@ -215,26 +215,26 @@ func (im *importer) service(v draft.Value, routes []draft.Value) {
 	if scheme == "https" && !v.Get("tls_verify").Bool(false) {
 		s.TLS = &conf.UpstreamTLS{InsecureSkipVerify: true}
 	}
-	s.Host = im.host(host, s.Upstreams, v, &remarks)
+	s.Host = m.host(host, s.Upstreams, v, &remarks)
 	for _, r := range routes {
 		chosen := s
 		if r.Get("preserve_host").Bool(false) {
 			chosen.Host = ""
 		}
-		im.route(r, v, im.draft.Service(cmp.Or(name, host), chosen, remarks...))
+		m.route(r, v, m.draft.Service(cmp.Or(name, host), chosen, remarks...))
 		remarks = nil // with the first one
 	}
 	if len(routes) == 0 {
 		v.Get("plugins").Done()
-		im.draft.Service(cmp.Or(name, host), s,
+		m.draft.Service(cmp.Or(name, host), s,
 			append(remarks, draft.Remark{Source: v.Get("name").Source(), Why: "no route uses this service"})...)
 	}
 }
 
 // host returns the Host that Kong sends to a service: the one in the settings of its upstream, or the address of the
 // target that gets the request.
-func (im *importer) host(name string, upstreams []conf.Upstream, service draft.Value, remarks *[]draft.Remark) string {
-	if u, ok := im.upstreams[name]; ok && u.Get("host_header").Text() != "" {
+func (m *migration) host(name string, upstreams []conf.Upstream, service draft.Value, remarks *[]draft.Remark) string {
+	if u, ok := m.upstreams[name]; ok && u.Get("host_header").Text() != "" {
 		return u.Get("host_header").Text()
 	}
 	host := ""
@@ -256,7 +256,7 @@ func (im *importer) host(name string, upstreams []conf.Upstream, service draft.V
 const usualWeight = 100
 
 // targets sets the upstreams of a service, whose host may be the name of an upstream with targets.
-func (im *importer) targets(scheme, host, port, base string, s *conf.Service) (remarks []draft.Remark) {
+func (m *migration) targets(scheme, host, port, base string, s *conf.Service) (remarks []draft.Remark) {
 	standard := map[string]string{"http": "80", "https": "443"}[scheme]
 	address := func(host, port string) string {
 		if port = cmp.Or(port, standard); port != standard {
@@ -267,15 +267,15 @@ func (im *importer) targets(scheme, host, port, base string, s *conf.Service) (r
 		}
 		return scheme + "://" + host + base
 	}
-	u, ok := im.upstreams[host]
+	u, ok := m.upstreams[host]
 	if !ok {
 		s.Upstreams = []conf.Upstream{{URL: address(host, port)}}
 		return nil
 	}
-	im.used[u.Source()] = true
+	m.used[u.Source()] = true
 	affinity(u, s)
 	targets := u.Get("targets").List()
-	for _, t := range im.root.Get("targets").List() {
+	for _, t := range m.root.Get("targets").List() {
 		if refers(t.Get("upstream"), u) {
 			targets = append(targets, t)
 		}
@@ -299,7 +299,7 @@ func (im *importer) targets(scheme, host, port, base string, s *conf.Service) (r
 			s.Upstreams[i].Weight = 0
 		}
 	}
-	im.health(u, s)
+	m.health(u, s)
 	return remarks
 }
 
@@ -332,7 +332,7 @@ func affinity(u draft.Value, s *conf.Service) {
 }
 
 // health carries over checks over HTTP, and after how many errors of clients an upstream is left out.
-func (im *importer) health(u draft.Value, s *conf.Service) {
+func (m *migration) health(u draft.Value, s *conf.Service) {
 	checks := u.Get("healthchecks")
 	active, passive := checks.Get("active"), checks.Get("passive").Get("unhealthy")
 	healthy, unhealthy := active.Get("healthy"), active.Get("unhealthy")

@@ -18,7 +18,7 @@ var periods = map[string]int64{"second": 1, "minute": 60, "hour": 3600, "day": 8
 
 // rateLimiting carries over the limits of both plugins. The longest window is the quota; the shortest one bounds how
 // fast it is used.
-func rateLimiting(im *importer, config draft.Value, e *element) {
+func rateLimiting(m *migration, config draft.Value, e *element) {
 	var windows []window
 	for name, seconds := range periods {
 		if n := config.Get(name).Int(); n > 0 {
@@ -32,7 +32,7 @@ func rateLimiting(im *importer, config draft.Value, e *element) {
 		}
 	}
 	if len(windows) == 0 {
-		e.Warn(im.source, "write the limit: there is no number of requests here")
+		e.Warn(m.source, "write the limit: there is no number of requests here")
 		return
 	}
 	slices.SortFunc(windows, func(a, b window) int { return cmp.Compare(a.seconds, b.seconds) })
@@ -42,7 +42,7 @@ func rateLimiting(im *importer, config draft.Value, e *element) {
 		l.Burst = &conf.Burst{Rate: conf.Rate(float64(short.requests) / float64(short.seconds)), Size: short.requests}
 	}
 	if len(windows) > 2 {
-		e.Warn(im.source,
+		e.Warn(m.source,
 			"a limit has one window and a burst; the windows between the longest and the shortest are missing")
 	}
 	switch by := cmp.Or(config.Get("limit_by").Text(), config.Get("identifier").Text(), "consumer"); by {
@@ -52,12 +52,12 @@ func rateLimiting(im *importer, config draft.Value, e *element) {
 		l.By = "route"
 	case "path", "header":
 		l.By = "address"
-		e.Warn(im.source, "callers are counted by address, and not by "+by)
+		e.Warn(m.source, "callers are counted by address, and not by "+by)
 	}
 	e.Value.Limit = l // callers without a tenant count by address, as in Kong
 }
 
-func requestSize(_ *importer, config draft.Value, e *element) {
+func requestSize(_ *migration, config draft.Value, e *element) {
 	n := cmp.Or(config.Get("allowed_payload_size").Int(), 128) // Kong's default
 	unit := map[string]conf.Size{"kilobytes": 1 << 10, "bytes": 1}[config.Get("size_unit").Text()]
 	e.Value.MaxBody = conf.Size(min(n, 1<<30)) * cmp.Or(unit, 1<<20)

@@ -11,7 +11,7 @@ import (
 )
 
 // plugin carries over the settings of a plugin to a route.
-type plugin func(im *importer, config draft.Value, e *element)
+type plugin func(im *migration, config draft.Value, e *element)
 
 // plugins says what becomes of each plugin. Others are not carried over.
 var plugins = map[string]plugin{
@@ -60,8 +60,8 @@ func limiting(name string) bool {
 }
 
 // plugins carries over the plugins that apply to a route: its own, or else those of its service, or else global ones.
-func (im *importer) plugins(route, service draft.Value, e *element) {
-	loose := im.root.Get("plugins").List()
+func (m *migration) plugins(route, service draft.Value, e *element) {
+	loose := m.root.Get("plugins").List()
 	of := func(kind string, object draft.Value) []draft.Value {
 		return slices.DeleteFunc(slices.Clone(loose), func(p draft.Value) bool {
 			return !object.Exists() || !refers(p.Get(kind), object)
@@ -87,13 +87,13 @@ func (im *importer) plugins(route, service draft.Value, e *element) {
 			if seen[name] || forCallers(p) {
 				continue
 			}
-			if im.used[source(p)] = true; !p.Get("enabled").Bool(true) {
+			if m.used[source(p)] = true; !p.Get("enabled").Bool(true) {
 				p.Done() // then that of the service counts, or the global one
 				continue
 			}
 			seen[name] = true
 			limit := e.Value.Limit
-			im.plugin(name, p, e)
+			m.plugin(name, p, e)
 			if e.Value.Limit != limit && scope.name != "" {
 				e.Counter = scope.name
 			}
@@ -106,7 +106,7 @@ func forCallers(p draft.Value) bool {
 	return p.Get("consumer").Exists() || p.Get("consumer_group").Exists()
 }
 
-func (im *importer) plugin(name string, p draft.Value, e *element) {
+func (m *migration) plugin(name string, p draft.Value, e *element) {
 	defer p.Done()
 	carry, known := plugins[name]
 	switch {
@@ -120,15 +120,15 @@ func (im *importer) plugin(name string, p draft.Value, e *element) {
 			draft.Close(e, source(p), draft.NotKnown)
 		}
 	case carry != nil:
-		im.source = source(p)
+		m.source = source(p)
 		config := p.Get("config")
 		if !config.Exists() { // the file may name a common one
-			config = im.root.Get("_plugin_configs").Get(p.Get("_config").Text())
+			config = m.root.Get("_plugin_configs").Get(p.Get("_config").Text())
 		}
 		if !config.Exists() {
 			config = p
 		}
-		carry(im, config, e)
+		carry(m, config, e)
 		config.Done()
 	}
 }
@@ -141,15 +141,15 @@ func source(p draft.Value) draft.Source {
 }
 
 // lostPlugins says which plugins of no route and no service are lost.
-func (im *importer) lostPlugins() {
-	for _, p := range im.root.Get("plugins").List() {
+func (m *migration) lostPlugins() {
+	for _, p := range m.root.Get("plugins").List() {
 		remark := draft.Remark{Source: source(p), Why: "no route uses it"}
 		if forCallers(p) {
 			remark.Why, remark.Protects = "it is for single callers; see sluice tenant set", protects(p.Get("name").Text())
-		} else if im.used[remark.Source] {
+		} else if m.used[remark.Source] {
 			continue
 		}
-		im.draft.Remark(remark)
+		m.draft.Remark(remark)
 		p.Done()
 	}
 }
@@ -164,33 +164,33 @@ func protects(name string) bool {
 }
 
 // closed requires a credential where Kong did, although sluice checks another one.
-func closed(im *importer, _ draft.Value, e *element) { draft.Close(e, im.source, draft.NotChecked) }
+func closed(m *migration, _ draft.Value, e *element) { draft.Close(e, m.source, draft.NotChecked) }
 
 // acl carries over a group that callers must be in. sluice key import gives keys the groups of their consumer as
 // permissions. A route can require several of them, but not one of several.
-func acl(im *importer, config draft.Value, e *element) {
+func acl(m *migration, config draft.Value, e *element) {
 	allow := config.Get("allow", "whitelist").Texts()
 	switch {
 	case len(allow) == 1:
 		e.Value.Auth, e.Value.Require = "required", append(e.Value.Require, allow[0])
-		e.Note(im.source, "callers need this permission; imported keys have those of their groups")
-	case len(allow) > 1 && im.allIn(allow):
+		e.Note(m.source, "callers need this permission; imported keys have those of their groups")
+	case len(allow) > 1 && m.allIn(allow):
 		e.Value.Auth = "required"
-		e.Warn(im.source,
+		e.Warn(m.source,
 			"every consumer of this file is in one of these groups, so the route admits every credential, "+
 				"also later ones")
 	default:
-		draft.Close(e, im.source, draft.NotChecked+" (see require)")
+		draft.Close(e, m.source, draft.NotChecked+" (see require)")
 	}
 }
 
 // allIn reports whether the file has consumers with keys, and each of them is in one of the groups.
-func (im *importer) allIn(groups []string) (yes bool) {
-	for _, c := range im.root.Get("consumers").List() {
+func (m *migration) allIn(groups []string) (yes bool) {
+	for _, c := range m.root.Get("consumers").List() {
 		if len(c.Get("keyauth_credentials").List()) == 0 {
 			continue
 		}
-		own := slices.DeleteFunc(im.root.Get("acls").List(), func(a draft.Value) bool {
+		own := slices.DeleteFunc(m.root.Get("acls").List(), func(a draft.Value) bool {
 			return !refers(a.Get("consumer"), c) && a.Get("consumer").Text() != c.Get("username").Text()
 		})
 		if yes = slices.ContainsFunc(append(own, c.Get("acls").List()...), func(a draft.Value) bool {
@@ -199,22 +199,22 @@ func (im *importer) allIn(groups []string) (yes bool) {
 			return false
 		}
 	}
-	return yes && !im.root.Get("keyauth_credentials").Exists()
+	return yes && !m.root.Get("keyauth_credentials").Exists()
 }
 
 // keyAuth requires a key where Kong looks for it: in a header and, unless the settings say otherwise, in the query.
-func keyAuth(im *importer, config draft.Value, e *element) {
+func keyAuth(m *migration, config draft.Value, e *element) {
 	e.Value.Auth = "required"
 	name := "apikey"
 	if names := config.Get("key_names").Texts(); len(names) > 0 {
 		name = names[0]
 	}
-	if im.draft.Settings.Auth.APIKeys == nil {
-		im.draft.Settings.Auth.APIKeys = &conf.APIKeys{Header: name}
+	if m.draft.Settings.Auth.APIKeys == nil {
+		m.draft.Settings.Auth.APIKeys = &conf.APIKeys{Header: name}
 	}
-	if header := im.draft.Settings.Auth.APIKeys.Header; !strings.EqualFold(header, name) ||
+	if header := m.draft.Settings.Auth.APIKeys.Header; !strings.EqualFold(header, name) ||
 		len(config.Get("key_names").Texts()) > 1 {
-		e.Note(im.source, "sluice looks for keys in the headers "+header+" and Authorization only")
+		e.Note(m.source, "sluice looks for keys in the headers "+header+" and Authorization only")
 	}
 	if config.Get("key_in_query").Bool(true) {
 		e.Value.TokenFrom = []string{"query:" + name}
@@ -224,17 +224,17 @@ func keyAuth(im *importer, config draft.Value, e *element) {
 	}
 }
 
-func tokens(im *importer, _ draft.Value, e *element) {
+func tokens(m *migration, _ draft.Value, e *element) {
 	e.Value.Auth, e.Closed = "required", true
-	issuer := cmp.Or(im.issuer(), "the issuer of the tokens")
-	e.Warn(im.source, "name "+issuer+" and the audience in auth.issuers; without "+
+	issuer := cmp.Or(m.issuer(), "the issuer of the tokens")
+	e.Warn(m.source, "name "+issuer+" and the audience in auth.issuers; without "+
 		"it, everybody gets 401")
 }
 
 // issuer returns the identity provider whose tokens consumers have, or "". Kong finds a consumer by the token's iss.
-func (im *importer) issuer() string {
-	secrets := im.root.Get("jwt_secrets").List()
-	for _, c := range im.root.Get("consumers").List() {
+func (m *migration) issuer() string {
+	secrets := m.root.Get("jwt_secrets").List()
+	for _, c := range m.root.Get("consumers").List() {
 		secrets = append(secrets, c.Get("jwt_secrets").List()...)
 	}
 	for _, s := range secrets {
@@ -245,35 +245,36 @@ func (im *importer) issuer() string {
 	return ""
 }
 
-func openID(im *importer, config draft.Value, e *element) {
+func openID(m *migration, config draft.Value, e *element) {
 	issuer, audience := config.Get("issuer").Text(), append(config.Get("audience_required").Texts(),
 		config.Get("client_id").Texts()...)
 	issuer = strings.TrimSuffix(issuer, ".well-known/openid-configuration")
 	if issuer == "" || len(audience) == 0 || strings.Contains(issuer+audience[0], "{vault://") {
-		tokens(im, config, e)
+		tokens(m, config, e)
 		return
 	}
 	e.Value.Auth = "required"
 	if scopes := config.Get("scopes_required").Texts(); len(scopes) == 1 { // several are alternatives
 		e.Value.Require = append(e.Value.Require, strings.Fields(scopes[0])...)
 	}
-	for _, m := range config.Members() {
-		asks := strings.HasSuffix(m.Key(), "_required") || m.Key() == "domains" || m.Key() == "consumer_claim"
-		if n := len(m.Texts()); asks && n > 0 && (n > 1 || m.Key() != "scopes_required") &&
-			m.Key() != "audience_required" {
-			draft.Close(e, m.Source(), draft.NotChecked+" (see require)")
+	for _, setting := range config.Members() {
+		key := setting.Key()
+		asks := strings.HasSuffix(key, "_required") || key == "domains" || key == "consumer_claim"
+		if n := len(setting.Texts()); asks && n > 0 && (n > 1 || key != "scopes_required") &&
+			key != "audience_required" {
+			draft.Close(e, setting.Source(), draft.NotChecked+" (see require)")
 		}
 	}
 	is := conf.Issuer{Issuer: issuer, Audience: audience[0]}
-	known := slices.ContainsFunc(im.draft.Settings.Auth.Issuers, func(i conf.Issuer) bool {
+	known := slices.ContainsFunc(m.draft.Settings.Auth.Issuers, func(i conf.Issuer) bool {
 		return i.Issuer == is.Issuer && i.Audience == is.Audience
 	})
 	if !known {
-		im.draft.Settings.Auth.Issuers = append(im.draft.Settings.Auth.Issuers, is)
+		m.draft.Settings.Auth.Issuers = append(m.draft.Settings.Auth.Issuers, is)
 	}
 }
 
-func ipRestriction(_ *importer, config draft.Value, e *element) {
+func ipRestriction(_ *migration, config draft.Value, e *element) {
 	rulesOf := func(list draft.Value, allow bool) []draft.AccessRule {
 		rules, wrong := draft.AccessRules(allow, list.Texts())
 		for _, text := range wrong {
@@ -289,7 +290,7 @@ func ipRestriction(_ *importer, config draft.Value, e *element) {
 }
 
 // correlation carries over the id of a request, which sluice sends as X-Request-ID.
-func correlation(_ *importer, config draft.Value, e *element) {
+func correlation(_ *migration, config draft.Value, e *element) {
 	name := cmp.Or(config.Get("header_name").Text(), "Kong-Request-ID")
 	if !strings.EqualFold(name, "X-Request-ID") {
 		draft.SetRequest(&e.Value, name, "{request_id}")
@@ -299,7 +300,7 @@ func correlation(_ *importer, config draft.Value, e *element) {
 	}
 }
 
-func cors(_ *importer, config draft.Value, e *element) {
+func cors(_ *migration, config draft.Value, e *element) {
 	c := conf.CORS{
 		Origins: config.Get("origins").Texts(), Methods: config.Get("methods").Texts(),
 		Headers: config.Get("headers").Texts(),

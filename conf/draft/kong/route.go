@@ -19,15 +19,15 @@ var expression = regexp.MustCompile(`[^a-zA-Z0-9._~/%-]`)
 const maxHeaders = 256
 
 // route carries over a route as one for each of its hosts and paths.
-func (im *importer) route(r, service draft.Value, name string) {
+func (m *migration) route(r, service draft.Value, name string) {
 	e := element{From: r.Source(), Heading: "route " + cmp.Or(r.Get("name").Text(),
 		"without a name") + ", " + r.Source().String(), Value: conf.Route{Service: name, Auth: "none"}}
 	c, simple := parseExpression(r.Get("expression").Text())
 	if !simple {
 		c = conditions{r.Get("hosts").Texts(), r.Get("paths").Texts(), r.Get("methods").Texts()}
 	}
-	for _, m := range c.methods {
-		e.Value.Methods = append(e.Value.Methods, strings.ToUpper(m))
+	for _, method := range c.methods {
+		e.Value.Methods = append(e.Value.Methods, strings.ToUpper(method))
 	}
 	headers := []map[string]string{nil} // one of them must match
 	for _, h := range r.Get("headers").Members() {
@@ -58,7 +58,7 @@ func (im *importer) route(r, service draft.Value, name string) {
 			e.Remark(x.Lost(reasons[condition])...)
 		}
 	}
-	im.plugins(r, service, &e)
+	m.plugins(r, service, &e)
 	if e.Value.Service == "" && e.Value.Respond == nil && e.Value.Redirect == nil {
 		e.Value.Service, e.Incomplete = "name-the-service", true
 		e.Note(r.Source(), "the route has no service in this file")
@@ -92,7 +92,7 @@ func (im *importer) route(r, service draft.Value, name string) {
 	for _, host := range hosts {
 		for _, path := range paths {
 			for _, e.Value.Headers = range headers {
-				im.add(e, r, host, path, slices.Clone(priority))
+				m.add(e, r, host, path, slices.Clone(priority))
 				e.Heading = "" // with the first one
 			}
 		}
@@ -104,7 +104,7 @@ func withoutTLS(protocol string) bool {
 }
 
 // add adds the routes for one host and one path.
-func (im *importer) add(e element, r draft.Value, host, path string, priority []int64) {
+func (m *migration) add(e element, r draft.Value, host, path string, priority []int64) {
 	e.Value.Hosts = conf.OneHost(strings.ToLower(strings.Split(host, ":")[0]))
 	if strings.HasSuffix(host, "*") {
 		e.Off, e.Vague, e.Value.Hosts = true, true, nil
@@ -116,7 +116,7 @@ func (im *importer) add(e element, r draft.Value, host, path string, priority []
 	match := regexp.MustCompile("^" + regexp.QuoteMeta(strings.TrimRight(path, "/")))
 	priority[5] = int64(len(path))
 	plain, isExpression := strings.CutPrefix(path, "~")
-	if isExpression || im.regexes && expression.MatchString(path) {
+	if isExpression || m.regexes && expression.MatchString(path) {
 		if plain = "^" + strings.TrimPrefix(plain, "^"); strings.HasPrefix(plain, "^(?i)") {
 			plain = "(?i)^" + strings.TrimPrefix(plain[len("^(?i)"):], "^")
 		}
@@ -142,7 +142,7 @@ func (im *importer) add(e element, r draft.Value, host, path string, priority []
 		(e.Value.Request == nil || e.Value.Request.Path == nil)
 	for _, pattern := range patterns {
 		one := e
-		one.Value.Path, one.Order = pattern, len(im.routes)
+		one.Value.Path, one.Order = pattern, len(m.routes)
 		if strip {
 			c, ok := draft.ChangeOf(pattern, func(path string) (string, bool) {
 				found := match.FindString(path)
@@ -157,7 +157,7 @@ func (im *importer) add(e element, r draft.Value, host, path string, priority []
 			}
 			c.To(&one.Value)
 		}
-		im.routes = append(im.routes, candidate{&one, priority})
+		m.routes = append(m.routes, candidate{&one, priority})
 		e.Heading = ""
 	}
 }

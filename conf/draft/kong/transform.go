@@ -37,7 +37,7 @@ func template(text string) (_ string, ok bool) {
 
 // changes returns what a transformer says about headers, parameters or members of a body. Kong's order is that of
 // sluice: remove, rename, replace, add, append.
-func changes(im *importer, config draft.Value, e *element, kind string) *conf.FieldChanges {
+func changes(m *migration, config draft.Value, e *element, kind string) *conf.FieldChanges {
 	c := new(conf.FieldChanges)
 	c.Remove = config.Get("remove").Get(kind).Texts()
 	for _, action := range []struct {
@@ -84,8 +84,8 @@ func changes(im *importer, config draft.Value, e *element, kind string) *conf.Fi
 }
 
 // body returns what a transformer says about the members of a JSON body.
-func body(im *importer, config draft.Value, e *element, kind string) *conf.BodyChanges {
-	c := changes(im, config, e, kind)
+func body(m *migration, config draft.Value, e *element, kind string) *conf.BodyChanges {
+	c := changes(m, config, e, kind)
 	if c == nil {
 		return nil
 	}
@@ -101,22 +101,22 @@ func body(im *importer, config draft.Value, e *element, kind string) *conf.BodyC
 		}
 	}
 	if len(c.Add)+len(c.Append) > 0 {
-		e.Note(im.source, "members of the body are set, also where they are there already")
+		e.Note(m.source, "members of the body are set, also where they are there already")
 	}
 	return out
 }
 
-func requestTransformer(im *importer, config draft.Value, e *element) {
+func requestTransformer(m *migration, config draft.Value, e *element) {
 	r := &conf.RequestChanges{
-		Method: strings.ToUpper(config.Get("http_method").Text()), Headers: changes(im, config, e, "headers"),
-		Query: changes(im, config, e, "querystring"),
-		Body:  body(im, config, e, "body"),
+		Method: strings.ToUpper(config.Get("http_method").Text()), Headers: changes(m, config, e, "headers"),
+		Query: changes(m, config, e, "querystring"),
+		Body:  body(m, config, e, "body"),
 	}
 	if uri := config.Get("replace").Get("uri"); uri.Text() != "" {
 		to, ok := template(uri.Text())
 		if ok {
 			r.Path = &conf.Rewrite{To: to}
-			im.withoutPath(e) // Kong replaces that of the service, too
+			m.withoutPath(e) // Kong replaces that of the service, too
 		} else {
 			e.Incomplete = true
 			e.Remark(uri.Lost("see request.path")...)
@@ -133,7 +133,7 @@ func requestTransformer(im *importer, config draft.Value, e *element) {
 		}
 	}
 	if len(config.Get("replace").Get("headers").Texts()) > 0 {
-		e.Note(im.source, "replaced headers are set, also when the client does not send them")
+		e.Note(m.source, "replaced headers are set, also when the client does not send them")
 	}
 	if before := e.Value.Request; before != nil && before.Headers != nil { // of correlation-id
 		for name, value := range before.Headers.Set {
@@ -145,14 +145,14 @@ func requestTransformer(im *importer, config draft.Value, e *element) {
 	}
 }
 
-func responseTransformer(im *importer, config draft.Value, e *element) {
-	r := &conf.ResponseChanges{Headers: changes(im, config, e, "headers"), Body: body(im, config, e, "json")}
+func responseTransformer(m *migration, config draft.Value, e *element) {
+	r := &conf.ResponseChanges{Headers: changes(m, config, e, "headers"), Body: body(m, config, e, "json")}
 	if r.Headers != nil {
 		for _, set := range []map[string]string{r.Headers.Set, r.Headers.Add, r.Headers.Append} {
 			for name := range set {
 				if strings.HasPrefix(strings.ToLower(name), "access-control-") {
 					delete(set, name)
-					e.Note(im.source, "see cors for "+name)
+					e.Note(m.source, "see cors for "+name)
 				}
 			}
 		}
@@ -163,7 +163,7 @@ func responseTransformer(im *importer, config draft.Value, e *element) {
 }
 
 // termination carries over an answer that needs no service.
-func termination(im *importer, config draft.Value, e *element) {
+func termination(m *migration, config draft.Value, e *element) {
 	if trigger := config.Get("trigger"); trigger.Text() != "" {
 		e.Warn(trigger.Source(), "write a route with this header that responds")
 		return
@@ -179,7 +179,7 @@ func termination(im *importer, config draft.Value, e *element) {
 	e.Value.Respond = a
 }
 
-func redirect(_ *importer, config draft.Value, e *element) {
+func redirect(_ *migration, config draft.Value, e *element) {
 	e.Value.Redirect = &conf.Redirect{To: draft.Plain(config.Get("location").Text()),
 		Status: cmp.Or(config.Get("status_code").Text(), "301")}
 	if config.Get("keep_incoming_path").Bool(false) {
@@ -188,8 +188,8 @@ func redirect(_ *importer, config draft.Value, e *element) {
 }
 
 // withoutPath sends the requests of a route to the same service without the path in its URL.
-func (im *importer) withoutPath(e *element) {
-	s, ok := im.draft.ServiceOf(e)
+func (m *migration) withoutPath(e *element) {
+	s, ok := m.draft.ServiceOf(e)
 	if !ok {
 		return
 	}
@@ -199,16 +199,16 @@ func (im *importer) withoutPath(e *element) {
 			s.Upstreams[i].URL = u.String()
 		}
 	}
-	e.Value.Service = im.draft.Service(e.Value.Service, s)
+	e.Value.Service = m.draft.Service(e.Value.Service, s)
 }
 
 // canary sends a part of the callers to another host.
-func canary(im *importer, config draft.Value, e *element) {
+func canary(m *migration, config draft.Value, e *element) {
 	share := config.Get("percentage").Int()
-	next, ok := im.draft.ServiceOf(e)
+	next, ok := m.draft.ServiceOf(e)
 	host, port := config.Get("upstream_host").Text(), config.Get("upstream_port").Text()
 	if share <= 0 || !ok || host == "" && port == "" {
-		e.Note(im.source, "see split")
+		e.Note(m.source, "see split")
 		return
 	}
 	scheme, rest, _ := strings.Cut(next.Upstreams[0].URL, "://")
@@ -217,11 +217,11 @@ func canary(im *importer, config draft.Value, e *element) {
 	if path != "" {
 		path = "/" + path
 	}
-	remarks := im.targets(scheme, cmp.Or(host, name), cmp.Or(port, standard),
+	remarks := m.targets(scheme, cmp.Or(host, name), cmp.Or(port, standard),
 		cmp.Or(config.Get("upstream_uri").Text(), path), &next)
 	if next.Host != "" {
 		next.Host = cmp.Or(host, name)
 	}
-	e.Value.Split = append(e.Value.Split, conf.Split{Service: im.draft.Service(e.Value.Service+"-canary", next,
+	e.Value.Split = append(e.Value.Split, conf.Split{Service: m.draft.Service(e.Value.Service+"-canary", next,
 		remarks...), Weight: conf.Percent(float64(min(share, 100)) / 100)})
 }

@@ -12,26 +12,26 @@ import (
 )
 
 // access carries over who may use a location, and those that the request has passed.
-func (im *importer) access(r *request, e *element) {
+func (m *migration) access(r *request, e *element) {
 	e.Value.IP = r.route.IP
 	for _, s := range r.scopes() {
-		rules := im.accessRules(s, e)
+		rules := m.accessRules(s, e)
 		// With satisfy any, one of the checks is enough.
-		enough := s.value(im, "satisfy") == "any" && len(rules) > 0
+		enough := s.value(m, "satisfy") == "any" && len(rules) > 0
 		everybody := enough && admitsEverybody(rules)
 		closed := false
 		for _, d := range guards(s) {
-			im.useAll(d)
+			m.useAll(d)
 			if d == r.authRequest {
 				closed = true
-			} else if !isOff(d) && (len(d.Args) == 0 || im.resolve(r, d.Args[0]) != "off") &&
+			} else if !isOff(d) && (len(d.Args) == 0 || m.resolve(r, d.Args[0]) != "off") &&
 				!(everybody && credential(d.Directive)) {
 				draft.Close(e, source(d), guardReason(d))
 				closed = true
 			}
 		}
 		if enough && closed {
-			im.lose(e, s.one("satisfy"), "the credential is required from every address")
+			m.lose(e, s.one("satisfy"), "the credential is required from every address")
 			continue
 		}
 		draft.Restrict(&e.Value, rules)
@@ -43,9 +43,9 @@ func admitsEverybody(rules []draft.AccessRule) bool {
 }
 
 // accessRules returns what allow and deny say.
-func (im *importer) accessRules(s *scope, e *element) (rules []draft.AccessRule) {
+func (m *migration) accessRules(s *scope, e *element) (rules []draft.AccessRule) {
 	for _, d := range s.all("allow", "deny") {
-		im.use(d)
+		m.use(d)
 		networks := draft.Everybody
 		if text := strings.Join(d.Args, " "); text != "all" {
 			p, err := conf.ParsePrefix(text)
@@ -56,7 +56,7 @@ func (im *importer) accessRules(s *scope, e *element) (rules []draft.AccessRule)
 				draft.Close(e, source(d), "this is not a network")
 				continue
 			case err != nil:
-				im.lose(e, d, "this is not a network")
+				m.lose(e, d, "this is not a network")
 				continue
 			}
 			networks = []netip.Prefix{p.Prefix}
@@ -87,14 +87,14 @@ func guards(s *scope) (found crossplane.Directives) {
 
 // limits carries over limits of requests, at once and in a time. nginx counts a request in the first location that has
 // some.
-func (im *importer) limits(r *request, e *element) {
+func (m *migration) limits(r *request, e *element) {
 	var all crossplane.Directives
 	for _, name := range []string{"limit_req", "limit_conn"} {
 		for _, s := range r.scopes() {
 			if found := s.all(name); len(found) > 0 {
-				if all = append(all, found...); s.value(im, name+"_dry_run") == "on" {
+				if all = append(all, found...); s.value(m, name+"_dry_run") == "on" {
 					all = all[:len(all)-len(found)]
-					im.use(found...)
+					m.use(found...)
 				}
 				break
 			}
@@ -105,12 +105,12 @@ func (im *importer) limits(r *request, e *element) {
 		if d.Directive == "limit_conn" && len(d.Args) == 2 {
 			name = d.Args[0]
 		}
-		zone := im.zones[name]
+		zone := m.zones[name]
 		if zone == nil || len(zone.Args) == 0 {
-			im.lose(e, d, "there is no zone of this name")
+			m.lose(e, d, "there is no zone of this name")
 			continue
 		}
-		by, exact := im.counted(zone.Args[0])
+		by, exact := m.counted(zone.Args[0])
 		ok := by != ""
 		if d.Directive == "limit_conn" && len(d.Args) == 2 && ok {
 			most, err := strconv.ParseInt(d.Args[1], 10, 32)
@@ -127,21 +127,21 @@ func (im *importer) limits(r *request, e *element) {
 			}
 		}
 		if !ok {
-			im.lose(e, d, "a route has one limit, by address, tenant, subject or for all callers; this is "+
+			m.lose(e, d, "a route has one limit, by address, tenant, subject or for all callers; this is "+
 				"another one")
 			continue
 		}
 		if !exact {
 			e.Warn(source(d), "all callers have this limit, also those that "+zone.Args[0]+" exempts")
 		}
-		im.use(d, zone)
+		m.use(d, zone)
 		e.Counter = strings.TrimPrefix(e.Counter+" and "+name, " and ")
 	}
 }
 
 // counted returns by what a zone with this key counts callers, or "". exact is false when the key is empty for some.
-func (im *importer) counted(key string) (by string, exact bool) {
-	d := im.variables[strings.Trim(key, "${}")]
+func (m *migration) counted(key string) (by string, exact bool) {
+	d := m.variables[strings.Trim(key, "${}")]
 	if d != nil && (d.Directive == "map" || d.Directive == "geo") {
 		for _, choice := range d.Block {
 			if len(choice.Args) == 1 && strings.Contains(choice.Args[0], "remote_addr") {

@@ -17,8 +17,8 @@ import (
 
 // respond returns the route of a request that gets a status and nothing else. Without one for 404, another route could
 // match the requests.
-func (im *importer) respond(r request, status int) []*element {
-	return []*element{im.finish(r, &element{Value: conf.Route{Respond: &conf.Respond{Status: status}}})}
+func (m *migration) respond(r request, status int) []*element {
+	return []*element{m.finish(r, &element{Value: conf.Route{Respond: &conf.Respond{Status: status}}})}
 }
 
 // statusOf returns the status of a return, or 0 for another directive.
@@ -34,27 +34,27 @@ func statusOf(d *crossplane.Directive) int {
 }
 
 // answer returns the routes of a request at a return. nginx answers before it checks allow, deny, passwords and limits.
-func (im *importer) answer(r request, d *crossplane.Directive) []*element {
-	im.use(d)
+func (m *migration) answer(r request, d *crossplane.Directive) []*element {
+	m.use(d)
 	status, text := statusOf(d), d.Args[len(d.Args)-1]
 	if text == strconv.Itoa(status) {
 		text = ""
 	}
 	if r.at != nil && r.scope == r.at.scope {
-		im.hidden = append(im.hidden, r.at.block)
+		m.hidden = append(m.hidden, r.at.block)
 	}
-	if page, target := errorHandler(r.scope, status); page != nil && text == "" && im.active[page] == 0 {
-		im.active[page]++
-		defer func() { im.active[page]-- }()
-		return im.jump(r, page, target)
+	if page, target := errorHandler(r.scope, status); page != nil && text == "" && m.active[page] == 0 {
+		m.active[page]++
+		defer func() { m.active[page]-- }()
+		return m.jump(r, page, target)
 	}
 	if slices.Contains([]int{301, 302, 303, 307, 308}, status) {
-		return im.redirect(r, d, status, text)
+		return m.redirect(r, d, status, text)
 	}
 	if status == 444 { // nginx closes the connection
 		status = 403
 	}
-	if text = im.resolve(&r, text); !constant(text) {
+	if text = m.resolve(&r, text); !constant(text) {
 		r = r.note(d, "the text is the same for all requests: sluice has no variables in it")
 	}
 	if status == 204 || status == 304 {
@@ -63,13 +63,13 @@ func (im *importer) answer(r request, d *crossplane.Directive) []*element {
 	e := &element{Value: conf.Route{Respond: &conf.Respond{Status: status, Text: text}}}
 	e.Absent = status == 404 && r.route.Path == "/*" && len(r.route.Headers) == 0 && (r.at == nil || r.at.path == "/")
 	if status < 400 || text != "" {
-		im.answerHeaders(r.scope, e.Value.Respond)
+		m.answerHeaders(r.scope, e.Value.Respond)
 	}
-	return []*element{im.finish(r, e)}
+	return []*element{m.finish(r, e)}
 }
 
 // errorPages carries over the pages of a server for errors of its own, when their files are here.
-func (im *importer) errorPages(s *server) {
+func (m *migration) errorPages(s *server) {
 	for _, d := range s.scope.all("error_page") {
 		if len(d.Args) < 2 || !strings.HasPrefix(d.Args[len(d.Args)-1], "/") {
 			continue
@@ -79,12 +79,12 @@ func (im *importer) errorPages(s *server) {
 		for _, l := range s.scope.own("location") {
 			if len(l.Args) > 0 && l.Args[len(l.Args)-1] == page && handler(s.scope.inner(l)) == nil {
 				within = s.scope.inner(l)
-				im.useAll(l) // the page itself
+				m.useAll(l) // the page itself
 			}
 		}
-		folder := cmp.Or(within.value(im, "root"), "html")
+		folder := cmp.Or(within.value(m, "root"), "html")
 		if !filepath.IsAbs(folder) {
-			folder = filepath.Join(im.draft.Folder, folder)
+			folder = filepath.Join(m.draft.Folder, folder)
 		}
 		file := filepath.Join(folder, page)
 		if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
@@ -92,17 +92,17 @@ func (im *importer) errorPages(s *server) {
 		}
 		for _, code := range d.Args[:len(d.Args)-1] {
 			if n, err := strconv.Atoi(code); err == nil && n >= 400 && n <= 599 {
-				draft.Put(&im.draft.Settings.ErrorPage, code, cmp.Or(im.draft.Settings.ErrorPage[code], file))
+				draft.Put(&m.draft.Settings.ErrorPage, code, cmp.Or(m.draft.Settings.ErrorPage[code], file))
 			}
 		}
-		im.use(d)
+		m.use(d)
 	}
 }
 
 // answerHeaders carries over the header of a fixed answer.
-func (im *importer) answerHeaders(s *scope, r *conf.Respond) {
+func (m *migration) answerHeaders(s *scope, r *conf.Respond) {
 	if kind := s.one("default_type"); kind != nil && len(kind.Args) == 1 && r.Text != "" {
-		im.use(kind)
+		m.use(kind)
 		r.Type = kind.Args[0]
 	}
 	for _, d := range s.all("add_header") {
@@ -110,7 +110,7 @@ func (im *importer) answerHeaders(s *scope, r *conf.Respond) {
 			strings.HasPrefix(strings.ToLower(d.Args[0]), "access-control-") {
 			continue
 		}
-		im.use(d)
+		m.use(d)
 		switch name := strings.ToLower(d.Args[0]); {
 		case name == "content-type" && r.Text != "":
 			r.Type = d.Args[1]
@@ -125,8 +125,8 @@ func (im *importer) answerHeaders(s *scope, r *conf.Respond) {
 var upgrade = regexp.MustCompile(`^https://([^/:]+?)(?::\d+)?\{path\}$`)
 
 // redirect returns the route of a request that is sent to a target.
-func (im *importer) redirect(r request, d *crossplane.Directive, status int, target string) []*element {
-	to := withoutArguments(replaceVariable(im.resolve(&r, target), "scheme", r.scheme))
+func (m *migration) redirect(r request, d *crossplane.Directive, status int, target string) []*element {
+	to := withoutArguments(replaceVariable(m.resolve(&r, target), "scheme", r.scheme))
 	address, query, hasQuery := strings.Cut(to, "?")
 	if hasQuery {
 		query = "?" + query // there $request_uri has the client's query
@@ -137,7 +137,7 @@ func (im *importer) redirect(r request, d *crossplane.Directive, status int, tar
 	if found && !constant(r.original()) && strings.Count(before, "/") <= 2 && !strings.HasPrefix(before, "/") {
 		to = before + "${" + wholePath + "}" + after
 	}
-	to, ok := im.template(&r, to)
+	to, ok := m.template(&r, to)
 	if path, local := strings.CutPrefix(to, r.scheme+"://{host}"); local &&
 		(strings.HasPrefix(path, "/") || strings.HasPrefix(path, "{path}")) {
 		to = path
@@ -152,9 +152,9 @@ func (im *importer) redirect(r request, d *crossplane.Directive, status int, tar
 		same = strings.TrimSuffix(to, r.original()) + "{path}"
 	}
 	if found := upgrade.FindStringSubmatch(same); found != nil && r.scheme == "http" {
-		im.askedHost = im.askedHost || found[1] != "{host}"
+		m.askedHost = m.askedHost || found[1] != "{host}"
 		e.Value.HTTPSOnly = found[1] == "{host}" || found[1] == r.host ||
 			r.host == "" && slices.Contains(r.server.hosts, found[1])
 	}
-	return []*element{im.finish(r, e)}
+	return []*element{m.finish(r, e)}
 }

@@ -15,27 +15,27 @@ import (
 
 // authRequest carries over the service that decides about a request. What it cannot carry over stays a guard, which
 // closes the route.
-func (im *importer) authRequest(r *request, e *element) {
+func (m *migration) authRequest(r *request, e *element) {
 	for _, s := range slices.Backward(r.scopes()) {
 		d := s.one("auth_request")
-		if d == nil || len(d.Args) != 1 || im.resolve(r, d.Args[0]) == "off" {
+		if d == nil || len(d.Args) != 1 || m.resolve(r, d.Args[0]) == "off" {
 			continue
 		}
-		if rules := im.accessRules(s, new(element)); s.value(im, "satisfy") == "any" && admitsEverybody(rules) {
+		if rules := m.accessRules(s, new(element)); s.value(m, "satisfy") == "any" && admitsEverybody(rules) {
 			return
 		}
 		asking := *r
-		a, why := im.authorizer(asking, d.Args[0])
+		a, why := m.authorizer(asking, d.Args[0])
 		if why == "" {
-			why = im.answerVariables(&asking, s, &a)
+			why = m.answerVariables(&asking, s, &a)
 		}
 		if why == "" {
-			im.signIn(&asking, s, &a, e)
-			why = im.draft.Ask(&e.Value, a)
+			m.signIn(&asking, s, &a, e)
+			why = m.draft.Ask(&e.Value, a)
 		}
 		if why == "" {
 			*r = asking
-			im.renamedAnswers(r, &a, e)
+			m.renamedAnswers(r, &a, e)
 		} else {
 			draft.Close(e, source(d), why)
 		}
@@ -61,7 +61,7 @@ var ownQuestion = map[string]string{
 }
 
 // authorizer returns the authorizer for the location of a subrequest, or why there is none.
-func (im *importer) authorizer(r request, target string) (a conf.Authorizer, why string) {
+func (m *migration) authorizer(r request, target string) (a conf.Authorizer, why string) {
 	l := find(r.server.locations, target)
 	if strings.Contains(target, "://") {
 		l, target = externalLocation(r.server, target), externalPath
@@ -73,13 +73,13 @@ func (im *importer) authorizer(r request, target string) (a conf.Authorizer, why
 	for _, d := range l.block.Block {
 		switch {
 		case d.Directive == "set":
-			r = im.set(r, d)
+			r = m.set(r, d)
 		case scripted(d.Directive), guard(d) && !isOff(d), d.Directive == "proxy_set_body", d.Directive == "error_page":
 			return a, "sluice has nothing like " + d.Directive + " in the location of the question"
 		}
 	}
 	to := pass(l.scope)
-	scheme, address, _ := strings.Cut(im.resolve(&r, to.Args[0]), "://")
+	scheme, address, _ := strings.Cut(m.resolve(&r, to.Args[0]), "://")
 	host, path, hasPath := strings.Cut(address, "/")
 	switch a.Path = "/" + path; {
 	case !hasPath:
@@ -90,22 +90,22 @@ func (im *importer) authorizer(r request, target string) (a conf.Authorizer, why
 	if !constant(a.Path) || to.Directive != "proxy_pass" {
 		return a, "the path of the question has a variable"
 	}
-	if a.Service, why = im.service(&r, to, scheme+"://"+host, new(element)); why != "" {
+	if a.Service, why = m.service(&r, to, scheme+"://"+host, new(element)); why != "" {
 		return a, why
 	}
-	wait, _ := duration(l.scope.value(im, "proxy_read_timeout"))
+	wait, _ := duration(l.scope.value(m, "proxy_read_timeout"))
 	a.Protocol, a.Timeout = conf.AuthRequest, min(cmp.Or(wait, defaultWait), conf.Duration(10*time.Minute))
-	switch l.scope.value(im, "proxy_method") {
+	switch l.scope.value(m, "proxy_method") {
 	case "", "GET":
 	case "$request_method":
 		a.KeepMethod = true
 	default:
 		return a, "an authorizer is asked with GET or with the client's method"
 	}
-	if l.scope.value(im, "proxy_pass_request_headers") == "off" {
+	if l.scope.value(m, "proxy_pass_request_headers") == "off" {
 		a.SendHeaders = []string{"X-Request-ID"} // which it gets anyway; an empty list would mean all
 	}
-	return a, im.questionHeaders(&r, &a)
+	return a, m.questionHeaders(&r, &a)
 }
 
 // externalPath is that of an externalLocation.
@@ -124,13 +124,13 @@ func externalLocation(s *server, url string) *location {
 }
 
 // questionHeaders carries over what the location of a subrequest sets.
-func (im *importer) questionHeaders(r *request, a *conf.Authorizer) (why string) {
+func (m *migration) questionHeaders(r *request, a *conf.Authorizer) (why string) {
 	for _, d := range r.scope.all("proxy_set_header") {
 		if len(d.Args) != 2 || strings.EqualFold(d.Args[0], "host") || draft.Framing(d.Args[0]) {
 			continue
 		}
 		own := ownQuestion[textproto.CanonicalMIMEHeaderKey(d.Args[0])]
-		switch text, ok := im.template(r, d.Args[1]); {
+		switch text, ok := m.template(r, d.Args[1]); {
 		case !ok && draft.SentByGateway(d.Args[0]), text != "" && text == own:
 		case !ok || strings.Contains(text, "{path."):
 			return "the authorizer gets " + d.Args[0] + " from a variable that sluice has not"
@@ -146,7 +146,7 @@ const atLocation = "${upstream_http_location}"
 
 // answerVariables carries over what auth_request_set takes from the answer. In sluice a header of the answer replaces
 // the client's, so its variable becomes that of the client's header.
-func (im *importer) answerVariables(r *request, s *scope, a *conf.Authorizer) (why string) {
+func (m *migration) answerVariables(r *request, s *scope, a *conf.Authorizer) (why string) {
 	using := func(directive, name string) (found crossplane.Directives) {
 		for _, d := range r.scope.all(directive) {
 			if len(d.Args) > 1 && replaceVariable(d.Args[1], name, "") != d.Args[1] {
@@ -156,13 +156,13 @@ func (im *importer) answerVariables(r *request, s *scope, a *conf.Authorizer) (w
 		return found
 	}
 	for _, d := range s.all("auth_request_set") {
-		if im.use(d); len(d.Args) != 2 {
+		if m.use(d); len(d.Args) != 2 {
 			continue
 		}
 		name := nameOf(d.Args[0])
 		field, ofAnswer := strings.CutPrefix(nameOf(d.Args[1]), "upstream_http_")
 		if !ofAnswer || variable.FindString(d.Args[1]) != d.Args[1] {
-			*r = im.set(*r, d)
+			*r = m.set(*r, d)
 			continue
 		}
 		field = strings.ToLower(field)
@@ -182,7 +182,7 @@ func (im *importer) answerVariables(r *request, s *scope, a *conf.Authorizer) (w
 }
 
 // renamedAnswers keeps from the service those headers of the answer that nginx gives it under other names only.
-func (im *importer) renamedAnswers(r *request, a *conf.Authorizer, e *element) {
+func (m *migration) renamedAnswers(r *request, a *conf.Authorizer, e *element) {
 	for _, name := range a.CopyHeaders {
 		if !slices.ContainsFunc(r.scope.all("proxy_set_header"), func(d *crossplane.Directive) bool {
 			return len(d.Args) > 0 && strings.EqualFold(d.Args[0], name)
@@ -193,7 +193,7 @@ func (im *importer) renamedAnswers(r *request, a *conf.Authorizer, e *element) {
 }
 
 // signIn carries over where error_page sends callers whom the authorizer does not know.
-func (im *importer) signIn(r *request, s *scope, a *conf.Authorizer, e *element) {
+func (m *migration) signIn(r *request, s *scope, a *conf.Authorizer, e *element) {
 	for _, d := range s.all("error_page") {
 		last := len(d.Args) - 1
 		if last < 1 || !slices.Contains(d.Args[:last], "401") {
@@ -211,14 +211,14 @@ func (im *importer) signIn(r *request, s *scope, a *conf.Authorizer, e *element)
 				target, named = script[0].Args[len(script[0].Args)-1], l
 			}
 		}
-		to, ok := im.template(r, target)
+		to, ok := m.template(r, target)
 		if rest, relative := strings.CutPrefix(to, "{scheme}://{host}/"); relative {
 			to, named = "/"+rest, cmp.Or(named, d)
 		} else if rest, absolute := strings.CutPrefix(to, "{scheme}://"); absolute {
 			to = r.scheme + "://" + rest
 		}
 		switch {
-		case nameOf(im.resolve(r, target)) == nameOf(atLocation):
+		case nameOf(m.resolve(r, target)) == nameOf(atLocation):
 			a.SignIn = conf.SignInAtLocation
 		case !ok || strings.Contains(to, "{path."):
 			return
@@ -231,8 +231,8 @@ func (im *importer) signIn(r *request, s *scope, a *conf.Authorizer, e *element)
 		default:
 			return
 		}
-		if im.use(d); named != nil {
-			im.useAll(named)
+		if m.use(d); named != nil {
+			m.useAll(named)
 		}
 		return
 	}

@@ -62,32 +62,32 @@ var methods = []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS
 	"PROPPATCH", "MKCOL", "COPY", "MOVE", "LOCK", "UNLOCK", "REPORT", "PURGE", "TRACK"}
 
 // test divides requests by a condition, without its not. ok is false when sluice has no condition like it.
-func (im *importer) test(r request, c condition) (v division, ok bool) {
+func (m *migration) test(r request, c condition) (v division, ok bool) {
 	if _, unsure := r.isUnsure(c.subject + " " + c.value); unsure {
 		return v, false
 	}
 	if strings.HasPrefix(c.operator, "-") {
-		return v, !im.asksWhoCalls(&r, c.subject, 0)
+		return v, !m.asksWhoCalls(&r, c.subject, 0)
 	}
-	text := im.resolve(&r, c.subject)
+	text := m.resolve(&r, c.subject)
 	if c.operator == "=" {
-		if c.value = im.facts(&r, im.resolve(&r, c.value)); !constant(c.value) {
+		if c.value = m.facts(&r, m.resolve(&r, c.value)); !constant(c.value) {
 			return v, false
 		}
 	}
 	if isHost(text) && c.operator == "~" && (r.host == "" || r.host[0] == '*') {
 		if _, exact, _ := draft.Hosts(c.value); !exact { // then the hosts that it matches have no routes of their own
-			im.askedHost = true
+			m.askedHost = true
 			return v, false
 		}
 	}
-	if text = im.facts(&r, text); constant(text) {
+	if text = m.facts(&r, text); constant(text) {
 		return c.holds(r, text)
 	}
 	if (c.operator == "" || c.operator == "=" && c.value == "") && strings.Contains(text, "/") {
 		return c.holds(r, text) // it is not empty, whatever its variables are
 	}
-	if im.divisions++; im.divisions > maxDivisions {
+	if m.divisions++; m.divisions > maxDivisions {
 		return v, false
 	}
 	switch name, isHeader := strings.CutPrefix(text, "$http_"); {
@@ -109,12 +109,12 @@ func isHost(text string) bool {
 }
 
 // facts replaces the variables that say at which server, and how, a request has arrived.
-func (im *importer) facts(r *request, text string) string {
+func (m *migration) facts(r *request, text string) string {
 	secure := r.scheme == "https"
 	return variable.ReplaceAllStringFunc(text, func(v string) string {
 		switch name := nameOf(v); {
 		case isHost("$" + name):
-			im.askedHost = true
+			m.askedHost = true
 			return strings.Replace(cmp.Or(r.host, "unknown.invalid"), "*", "unknown", 1)
 		case name == "server_name" && len(r.server.names) > 0:
 			return r.server.names[0]
@@ -182,19 +182,19 @@ func (c condition) byHeader(r request, name string) (v division, ok bool) {
 
 // cases divides requests by the entries of the map that sets a variable. The last case has all others. ok is false when
 // there is no such map, or sluice has no conditions like its entries.
-func (im *importer) cases(r request, name string) (all []request, ok bool) {
-	d := im.variables[name]
+func (m *migration) cases(r request, name string) (all []request, ok bool) {
+	d := m.variables[name]
 	if _, set := r.variables[name]; set || d == nil || d.Directive != "map" || len(d.Args) != 2 || keyHeader(d) != "" {
 		return nil, false
 	}
 	set := func(r request, value string) request {
 		r.variables = with(r.variables, name, "") // for a map that refers to itself
-		r.variables[name] = im.resolve(&r, value)
+		r.variables[name] = m.resolve(&r, value)
 		return r
 	}
 	conditions, values, otherwise := entriesOf(d)
 	for i, c := range conditions {
-		v, ok := im.test(r, c)
+		v, ok := m.test(r, c)
 		if !ok || len(all) > maxCases || v.fit.Anywhere {
 			return nil, false
 		}
@@ -243,14 +243,14 @@ func entriesOf(d *crossplane.Directive) (conditions []condition, values []string
 }
 
 // eachCase returns the routes that then makes of requests, after it has divided them by the maps in a text.
-func (im *importer) eachCase(r request, text string, then func(request) []*element) []*element {
-	for _, v := range variable.FindAllString(im.resolve(&r, text), -1) {
-		cases, ok := im.cases(r, nameOf(v))
+func (m *migration) eachCase(r request, text string, then func(request) []*element) []*element {
+	for _, v := range variable.FindAllString(m.resolve(&r, text), -1) {
+		cases, ok := m.cases(r, nameOf(v))
 		if !ok || len(cases) < 2 {
 			continue
 		}
-		im.useAll(im.variables[nameOf(v)])
-		next := func(r request) []*element { return im.eachCase(r, text, then) }
+		m.useAll(m.variables[nameOf(v)])
+		next := func(r request) []*element { return m.eachCase(r, text, then) }
 		last := len(cases) - 1
 		return divide(division{meet: cases[:last]}, next, func() []*element { return next(cases[last]) })
 	}
@@ -272,29 +272,29 @@ var aboutCaller = regexp.MustCompile(`(?i)auth|token|key|secret|sess|jwt|sid$|us
 	`remote_addr|forwarded_for|_ip$|ssl_client|secure_link|geoip|referer`)
 
 // asksWhoCalls reports whether a text may depend on a credential or on the address of the caller.
-func (im *importer) asksWhoCalls(r *request, text string, depth int) bool {
+func (m *migration) asksWhoCalls(r *request, text string, depth int) bool {
 	asks, _ := r.isUnsure(text)
-	return asks || slices.ContainsFunc(variable.FindAllString(text+" "+im.resolve(r, text), -1), func(v string) bool {
-		d := im.variables[nameOf(v)]
+	return asks || slices.ContainsFunc(variable.FindAllString(text+" "+m.resolve(r, text), -1), func(v string) bool {
+		d := m.variables[nameOf(v)]
 		return aboutCaller.MatchString(nameOf(v)) ||
 			d != nil && (d.Directive == "geo" ||
-				d.Directive == "map" && depth < 8 && im.asksWhoCalls(r, d.Args[0], depth+1))
+				d.Directive == "map" && depth < 8 && m.asksWhoCalls(r, d.Args[0], depth+1))
 	})
 }
 
 // byCaller returns r without the callers that meet a condition about their address or their certificate. ok is false
 // when the condition is another one.
-func (im *importer) byCaller(r request, c condition) (_ request, ok bool) {
+func (m *migration) byCaller(r request, c condition) (_ request, ok bool) {
 	if _, unsure := r.isUnsure(c.subject); unsure {
 		return r, false
 	}
-	subject := im.resolve(&r, c.subject)
+	subject := m.resolve(&r, c.subject)
 	if subject == "$ssl_client_verify" && c.not && c.operator == "=" && c.value == "SUCCESS" && r.scheme == "https" {
 		r.credential = true
 		return r, true
 	}
 	networks := map[netip.Prefix]string{draft.Everybody[0]: "", draft.Everybody[1]: ""} // with the value of the subject
-	switch d := im.variables[nameOf(subject)]; {
+	switch d := m.variables[nameOf(subject)]; {
 	case subject == "$remote_addr" && c.operator == "=":
 		p, err := conf.ParsePrefix(c.value)
 		if err != nil {
@@ -314,7 +314,7 @@ func (im *importer) byCaller(r request, c condition) (_ request, ok bool) {
 				networks[p.Prefix] = entry.Args[0]
 			}
 		}
-		im.useAll(d)
+		m.useAll(d)
 	default:
 		return r, false
 	}
@@ -333,10 +333,10 @@ func (im *importer) byCaller(r request, c condition) (_ request, ok bool) {
 
 // byKey returns r for the callers with an API key, where a condition is met by those whose key a map does not have. ok
 // is false when the condition is another one, or about a second list of keys.
-func (im *importer) byKey(r request, c condition) (_ request, ok bool) {
-	d := im.variables[nameOf(im.resolve(&r, c.subject))]
+func (m *migration) byKey(r request, c condition) (_ request, ok bool) {
+	d := m.variables[nameOf(m.resolve(&r, c.subject))]
 	if _, unsure := r.isUnsure(c.subject); unsure || d == nil || d.Directive != "map" || keyHeader(d) == "" ||
-		im.keys != nil && im.keys != d {
+		m.keys != nil && m.keys != d {
 		return r, false
 	}
 	refused := func(value string) bool {
@@ -348,10 +348,10 @@ func (im *importer) byKey(r request, c condition) (_ request, ok bool) {
 		slices.ContainsFunc(keys, func(key condition) bool { return key.operator == "~" }) {
 		return r, false
 	}
-	im.useAll(d)
-	im.keys, r.credential = d, true
-	if im.draft.Settings.Auth.APIKeys = new(conf.APIKeys); keyHeader(d) != "Authorization" {
-		im.draft.Settings.Auth.APIKeys.Header = keyHeader(d)
+	m.useAll(d)
+	m.keys, r.credential = d, true
+	if m.draft.Settings.Auth.APIKeys = new(conf.APIKeys); keyHeader(d) != "Authorization" {
+		m.draft.Settings.Auth.APIKeys.Header = keyHeader(d)
 	}
 	r.remarks = append(slices.Clip(r.remarks), draft.Remark{Source: source(d), Protects: true,
 		Why: "everybody gets 401 until these keys are in a CSV file with the columns tenant and key, and you run: " +

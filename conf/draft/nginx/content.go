@@ -14,25 +14,25 @@ import (
 
 // content returns the routes of a request that has found its location: nginx checks the caller, looks for files, and
 // then asks the service.
-func (im *importer) content(r request) []*element {
+func (m *migration) content(r request) []*element {
 	checked := new(element)
-	if im.access(&r, checked); draft.RefusesAll(checked.Value.IP) {
+	if m.access(&r, checked); draft.RefusesAll(checked.Value.IP) {
 		if r.scope == r.at.scope && r.at.block != r.server.block {
-			im.hidden = append(im.hidden, r.at.block)
+			m.hidden = append(m.hidden, r.at.block)
 		}
-		return im.respond(r, 403)
+		return m.respond(r, 403)
 	}
 	to := pass(r.scope)
-	if routes := im.withoutFile(r, to != nil); routes != nil {
+	if routes := m.withoutFile(r, to != nil); routes != nil {
 		return routes
 	}
 	if to == nil {
-		return []*element{im.unserved(r)}
+		return []*element{m.unserved(r)}
 	}
-	if len(im.targets(&r, to.Args[0])) > 1 { // a split
-		return []*element{im.serve(r, to)}
+	if len(m.targets(&r, to.Args[0])) > 1 { // a split
+		return []*element{m.serve(r, to)}
 	}
-	return im.eachCase(r, to.Args[0], func(r request) []*element { return []*element{im.serve(r, to)} })
+	return m.eachCase(r, to.Args[0], func(r request) []*element { return []*element{m.serve(r, to)} })
 }
 
 // pass returns the directive that sends the requests of a location to a service, or nil. An if and a limit_except have
@@ -51,7 +51,7 @@ func pass(s *scope) *crossplane.Directive {
 
 // withoutFile returns the routes to which a request goes when nginx finds no file for it, or nil if none of them has a
 // service or redirects.
-func (im *importer) withoutFile(r request, proxies bool) []*element {
+func (m *migration) withoutFile(r request, proxies bool) []*element {
 	d, target := (*crossplane.Directive)(nil), ""
 	if files := r.at.scope.own("try_files"); len(files) > 0 && len(files[0].Args) > 1 {
 		d, target = files[0], files[0].Args[len(files[0].Args)-1]
@@ -59,13 +59,13 @@ func (im *importer) withoutFile(r request, proxies bool) []*element {
 	if !proxies && handler(r.at.scope) == nil && (d == nil || target == "=404") {
 		d, target = errorHandler(r.scope, 404)
 	}
-	if d == nil || strings.HasPrefix(target, "=") || im.active[d] > 0 || proxies && !strings.HasPrefix(target, "@") {
+	if d == nil || strings.HasPrefix(target, "=") || m.active[d] > 0 || proxies && !strings.HasPrefix(target, "@") {
 		return nil
 	}
-	im.active[d]++
-	defer func() { im.active[d]-- }()
+	m.active[d]++
+	defer func() { m.active[d]-- }()
 	r.passed = r.scopes()
-	routes := im.jump(r.note(d, "sluice serves no files, so the requests for them take this way, too"), d, target)
+	routes := m.jump(r.note(d, "sluice serves no files, so the requests for them take this way, too"), d, target)
 	if !slices.ContainsFunc(routes, func(e *element) bool { return e.Value.Service != "" || e.Value.Redirect != nil }) {
 		return nil
 	}
@@ -96,10 +96,10 @@ func handler(s *scope) *crossplane.Directive {
 }
 
 // unserved returns the answer for a location without a service. Without this route, another one could answer.
-func (im *importer) unserved(r request) *element {
+func (m *migration) unserved(r request) *element {
 	e := &element{Value: conf.Route{Respond: &conf.Respond{Status: 404}}, Absent: true}
 	if r.at.block == r.server.block {
-		return im.finish(r, e)
+		return m.finish(r, e)
 	}
 	remark := draft.Remark{Source: source(r.at.block), Why: "sluice serves no files"}
 	if d := handler(r.at.scope); d != nil {
@@ -108,9 +108,9 @@ func (im *importer) unserved(r request) *element {
 		strings.HasSuffix(strings.TrimRight(r.at.path, "/"), ".well-known") {
 		remark.Why += ", so " + renewal
 	}
-	im.hidden = append(im.hidden, r.at.block)
+	m.hidden = append(m.hidden, r.at.block)
 	e.Remark(remark)
-	return im.finish(r, e)
+	return m.finish(r, e)
 }
 
 // renewal says what becomes of certificates that a program has renewed through nginx.
@@ -119,19 +119,19 @@ const renewal = "certbot cannot renew certificates through it, and they will exp
 	"in the listener in place of certificates, and sluice obtains and renews them"
 
 // serve returns the route of a request that goes to a service.
-func (im *importer) serve(r request, to *crossplane.Directive) *element {
+func (m *migration) serve(r request, to *crossplane.Directive) *element {
 	e := &element{Value: conf.Route{Path: r.route.Path, Auth: "none"}}
 	if asks, _ := r.isUnsure(to.Args[0]); asks {
 		r = r.doubt(to, "the service depends on who calls, by a condition that sluice has not")
 	}
-	im.authRequest(&r, e)
-	im.forward(&r, to, e)
-	im.mirrors(&r, e)
-	im.access(&r, e)
-	im.limits(&r, e)
-	im.responses(&r, e)
+	m.authRequest(&r, e)
+	m.forward(&r, to, e)
+	m.mirrors(&r, e)
+	m.access(&r, e)
+	m.limits(&r, e)
+	m.responses(&r, e)
 	for s := r.scope; s.kind != "server" && s.around != nil; s = s.around {
-		im.left(e, s.block, func(name string) bool { return unneeded(name) || scripted(name) || name == to.Directive })
+		m.left(e, s.block, func(name string) bool { return unneeded(name) || scripted(name) || name == to.Directive })
 	}
-	return im.finish(r, e)
+	return m.finish(r, e)
 }

@@ -26,8 +26,8 @@ var placeholders = map[string]string{
 const wholePath = "whole_path"
 
 // template replaces the variables of nginx that sluice has, too. ok is false when there are others.
-func (im *importer) template(r *request, text string) (_ string, ok bool) {
-	text = strings.NewReplacer("${{", "${", "{{path.", "{path.").Replace(draft.Plain(im.resolve(r, text)))
+func (m *migration) template(r *request, text string) (_ string, ok bool) {
+	text = strings.NewReplacer("${{", "${", "{{path.", "{path.").Replace(draft.Plain(m.resolve(r, text)))
 	s := r.server
 	ok = true
 	alone := variable.FindString(text) == text
@@ -64,24 +64,24 @@ func (im *importer) template(r *request, text string) (_ string, ok bool) {
 }
 
 // requestHeaders carries over what is set on requests to the service.
-func (im *importer) requestHeaders(r *request, e *element) {
+func (m *migration) requestHeaders(r *request, e *element) {
 	within := r.scope
 	for _, d := range within.all("proxy_set_header", "grpc_set_header") {
 		if len(d.Args) != 2 || strings.EqualFold(d.Args[0], "host") {
 			continue
 		}
 		name := d.Args[0]
-		if im.resolve(r, d.Args[1]) == "$http_"+strings.ToLower(strings.ReplaceAll(name, "-", "_")) &&
+		if m.resolve(r, d.Args[1]) == "$http_"+strings.ToLower(strings.ReplaceAll(name, "-", "_")) &&
 			!strings.EqualFold(name, "X-Forwarded-Port") {
-			im.use(d) // the client's own or the authorizer's, which sluice forwards
+			m.use(d) // the client's own or the authorizer's, which sluice forwards
 			continue
 		}
-		text, ok := im.template(r, d.Args[1])
+		text, ok := m.template(r, d.Args[1])
 		if !ok || draft.Forgeable(name, text) {
 			text = ""
 			if draft.SentByGateway(name) {
-				if im.use(d); !draft.Framing(name) && !strings.EqualFold(name, "X-Request-ID") {
-					im.lose(e, d, "the service gets what sluice finds; see listeners[].trusted_proxies")
+				if m.use(d); !draft.Framing(name) && !strings.EqualFold(name, "X-Request-ID") {
+					m.lose(e, d, "the service gets what sluice finds; see listeners[].trusted_proxies")
 				}
 				continue
 			}
@@ -89,24 +89,24 @@ func (im *importer) requestHeaders(r *request, e *element) {
 			if strings.Contains(d.Args[1], "$ssl_client") {
 				why = "the service gets the certificate in Client-Cert"
 			}
-			im.lose(e, d, why)
+			m.lose(e, d, why)
 		}
-		im.carry(e, d, draft.SetRequest(&e.Value, name, text))
+		m.carry(e, d, draft.SetRequest(&e.Value, name, text))
 	}
-	if method := within.value(im, "proxy_method"); method != "" && !strings.Contains(method, "$") {
+	if method := within.value(m, "proxy_method"); method != "" && !strings.Contains(method, "$") {
 		draft.Ensure(&e.Value.Request).Method = strings.ToUpper(method)
 	}
 }
 
 // responses carries over changes to the headers of responses, and their compression.
-func (im *importer) responses(r *request, e *element) {
+func (m *migration) responses(r *request, e *element) {
 	s := r.scope
-	im.cors(r, e)
+	m.cors(r, e)
 	for _, d := range s.all("add_header") {
-		if len(d.Args) < 2 || im.done[originOf(d)] && strings.HasPrefix(strings.ToLower(d.Args[0]), "access-control-") {
+		if len(d.Args) < 2 || m.done[originOf(d)] && strings.HasPrefix(strings.ToLower(d.Args[0]), "access-control-") {
 			continue
 		}
-		value, ok := im.template(r, d.Args[1])
+		value, ok := m.template(r, d.Args[1])
 		why := "sluice has no such variable"
 		if ok && value == "" { // nginx adds no empty header
 			why = ""
@@ -117,24 +117,24 @@ func (im *importer) responses(r *request, e *element) {
 			!slices.Contains(d.Args, "always") {
 			why = cmp.Or(why, cachedErrors)
 		}
-		im.carry(e, d, why)
+		m.carry(e, d, why)
 	}
 	for _, name := range []string{"proxy_hide_header", "grpc_hide_header", "more_clear_headers"} {
 		for _, d := range s.all(name) {
 			for _, header := range d.Args {
-				im.carry(e, d, draft.SetResponse(&e.Value, header, ""))
+				m.carry(e, d, draft.SetResponse(&e.Value, header, ""))
 			}
-			im.use(d)
+			m.use(d)
 		}
 	}
-	im.moreHeaders(r, e)
-	im.expires(s, e)
-	if s.value(im, "gzip") != "on" {
+	m.moreHeaders(r, e)
+	m.expires(s, e)
+	if s.value(m, "gzip") != "on" {
 		return
 	}
 	c := &conf.Compress{Mode: "on", Types: []string{"text/html"}}
 	if types := s.one("gzip_types"); types != nil {
-		im.use(types)
+		m.use(types)
 		if slices.Contains(types.Args, "*") {
 			types = &crossplane.Directive{Args: []string{"*/*"}}
 		}
@@ -142,7 +142,7 @@ func (im *importer) responses(r *request, e *element) {
 		slices.Sort(c.Types)
 		c.Types = slices.Compact(c.Types)
 	}
-	if n, err := strconv.Atoi(s.value(im, "gzip_min_length")); err == nil && n > 0 {
+	if n, err := strconv.Atoi(s.value(m, "gzip_min_length")); err == nil && n > 0 {
 		c.MinSize = conf.Size(n)
 	}
 	e.Value.Compress = c
@@ -150,7 +150,7 @@ func (im *importer) responses(r *request, e *element) {
 
 // moreHeaders carries over more_set_headers, unless it is for some statuses or types only. Unlike other directives, it
 // adds to those of the blocks around it.
-func (im *importer) moreHeaders(r *request, e *element) {
+func (m *migration) moreHeaders(r *request, e *element) {
 	var all crossplane.Directives
 	for s := r.scope; s != nil; s = s.around {
 		all = append(s.own("more_set_headers"), all...)
@@ -162,12 +162,12 @@ func (im *importer) moreHeaders(r *request, e *element) {
 		for _, header := range d.Args {
 			name, value, _ := strings.Cut(header, ":")
 			why := "sluice has no such variable"
-			if text, ok := im.template(r, strings.TrimSpace(value)); ok {
+			if text, ok := m.template(r, strings.TrimSpace(value)); ok {
 				why = draft.SetResponse(&e.Value, strings.TrimSpace(name), text)
 			}
-			im.carry(e, d, why)
+			m.carry(e, d, why)
 		}
-		im.use(d)
+		m.use(d)
 	}
 }
 
@@ -175,7 +175,7 @@ func (im *importer) moreHeaders(r *request, e *element) {
 const cachedErrors = "errors of the service get this, too, so clients may keep them"
 
 // expires carries over how long clients may keep answers.
-func (im *importer) expires(s *scope, e *element) {
+func (m *migration) expires(s *scope, e *element) {
 	d := s.one("expires")
 	if d == nil || len(d.Args) == 0 {
 		return
@@ -190,19 +190,19 @@ func (im *importer) expires(s *scope, e *element) {
 	case ok || d.Args[0] == "0":
 		value = "max-age=" + strconv.Itoa(int(wait.Std().Seconds()))
 		if wait > 0 {
-			im.lose(e, d, cachedErrors)
+			m.lose(e, d, cachedErrors)
 		}
 	default:
-		im.lose(e, d, "write response.headers: {set: {Cache-Control: …}}")
+		m.lose(e, d, "write response.headers: {set: {Cache-Control: …}}")
 	}
-	if im.use(d); value != "" {
+	if m.use(d); value != "" {
 		draft.SetResponse(&e.Value, "Cache-Control", value)
 	}
 }
 
 // cors carries over the headers that tell browsers which pages may read an answer. They may also stand in an if for
 // preflights.
-func (im *importer) cors(r *request, e *element) {
+func (m *migration) cors(r *request, e *element) {
 	s := r.scope
 	found := map[string]*crossplane.Directive{}
 	collect := func(all crossplane.Directives) {
@@ -226,35 +226,35 @@ func (im *importer) cors(r *request, e *element) {
 		if found[name] == nil {
 			return ""
 		}
-		return im.resolve(r, found[name].Args[1])
+		return m.resolve(r, found[name].Args[1])
 	}
 	c := conf.CORS{
 		Methods: strings.Split(value("allow-methods"), ","), Headers: strings.Split(value("allow-headers"), ","),
 		Expose: strings.Split(value("expose-headers"), ","), Credentials: value("allow-credentials") == "true",
 	}
 	c.MaxAge, _ = duration(value("max-age"))
-	c.Origins = im.origins(value("allow-origin"))
+	c.Origins = m.origins(value("allow-origin"))
 	origin := source(found["allow-origin"])
 	if e.Value.CORS = draft.CORS(e, origin, c); e.Value.CORS == nil {
 		e.Note(origin, "name the origins in cors")
 	}
 	for _, d := range found {
-		im.use(d)
+		m.use(d)
 	}
 	for _, d := range s.all("add_header") { // the same as in the if for preflights
 		if len(d.Args) > 1 && found[strings.TrimPrefix(strings.ToLower(d.Args[0]), "access-control-")] != nil {
-			im.use(d)
+			m.use(d)
 		}
 	}
 }
 
 // origins returns the origins that a value stands for: a text, the client's own, or those in a map.
-func (im *importer) origins(value string) (list []string) {
-	switch d := im.variables[strings.Trim(value, "${}")]; {
+func (m *migration) origins(value string) (list []string) {
+	switch d := m.variables[strings.Trim(value, "${}")]; {
 	case value == "$http_origin":
 		return []string{"*"}
 	case d != nil && d.Directive == "map" && d.Args[0] == "$http_origin":
-		im.useAll(d)
+		m.useAll(d)
 		for _, choice := range d.Block {
 			switch {
 			case len(choice.Args) != 1 || choice.Args[0] == "" || choice.Args[0] == "0":

@@ -20,10 +20,10 @@ type site struct {
 }
 
 // routes makes the routes of the servers. A host gets its own where nginx treats it differently from those around it.
-func (im *importer) routes(servers []*server, config crossplane.Directives) {
+func (m *migration) routes(servers []*server, config crossplane.Directives) {
 	hosts := []string{""}
 	for _, s := range servers {
-		im.prepare(s)
+		m.prepare(s)
 		hosts = append(hosts, s.hosts...)
 	}
 	secure, plain := newTable(servers, true), newTable(servers, false)
@@ -40,17 +40,17 @@ func (im *importer) routes(servers []*server, config crossplane.Directives) {
 			continue
 		}
 		seen[host] = true
-		own := im.site(secure, plain, host)
+		own := m.site(secure, plain, host)
 		if around, ok := lookUp(routes, host); !ok || !draft.SameRoutes(around, own.routes) {
 			sites, routes[host] = append(sites, own), own.routes
 		}
 	}
 	slices.SortStableFunc(sites, func(a, b site) int { return a.server.index - b.server.index })
 	for _, s := range sites {
-		im.add(s)
+		m.add(s)
 	}
 	for _, s := range servers {
-		im.draft.Remark(s.remarks...)
+		m.draft.Remark(s.remarks...)
 	}
 }
 
@@ -95,19 +95,19 @@ func lookUp[T any](byPattern map[string]T, host string) (value T, ok bool) {
 }
 
 // site returns the routes of a host, from the server that has it with TLS and the one that has it without.
-func (im *importer) site(withTLS, without table, host string) site {
+func (m *migration) site(withTLS, without table, host string) site {
 	secure, secureNamed := withTLS.find(host)
 	plain, plainNamed := without.find(host)
-	https, http := im.routesOf(secure, host, "https"), im.routesOf(plain, host, "http")
+	https, http := m.routesOf(secure, host, "https"), m.routesOf(plain, host, "http")
 	upgrades := slices.ContainsFunc(http, func(e *element) bool { return e.Value.HTTPSOnly })
 	serves := slices.ContainsFunc(http, func(e *element) bool { return e.Value.Service != "" })
 	switch {
 	case secure == nil, !secureNamed && !upgrades && (plainNamed || serves && len(secure.hosts) > 0 && secure != plain):
-		return site{host, plain, im.draft.Schemes(nil, http)}
+		return site{host, plain, m.draft.Schemes(nil, http)}
 	case secureNamed && !plainNamed && secure != plain && !upgrades:
 		http = nil // another site answers them
 	}
-	return site{host, secure, im.draft.Schemes(https, http)}
+	return site{host, secure, m.draft.Schemes(https, http)}
 }
 
 // table has the servers that listen with TLS, or those that listen without.
@@ -142,29 +142,29 @@ func (t table) find(host string) (s *server, named bool) {
 }
 
 // routesOf returns the routes of a server, which may be nil, for a host and a scheme.
-func (im *importer) routesOf(s *server, host, scheme string) []*element {
+func (m *migration) routesOf(s *server, host, scheme string) []*element {
 	if s == nil {
 		return nil
 	}
 	if routes, ok := s.routes[scheme]; ok {
 		return routes
 	}
-	im.askedHost, im.divisions = false, 0
+	m.askedHost, m.divisions = false, 0
 	r := request{
 		server: s, host: host, scheme: scheme, route: conf.Route{Path: "/*"}, path: "/{path.*}",
 		scope: s.scope, from: s.block, doubts: s.doubts,
 	}
-	r.credential = s.scope.value(im, "ssl_verify_client") == "on"
-	routes := im.draft.Guard(im.run(r, s.block.Block))
-	im.passOver(s.block.Block)
-	if !im.askedHost {
+	r.credential = s.scope.value(m, "ssl_verify_client") == "on"
+	routes := m.draft.Guard(m.run(r, s.block.Block))
+	m.passOver(s.block.Block)
+	if !m.askedHost {
 		s.routes[scheme] = routes
 	}
 	return routes
 }
 
 // add adds the routes of a site to the draft.
-func (im *importer) add(s site) {
+func (m *migration) add(s site) {
 	var own []*element
 	for _, e := range s.routes {
 		one := *e
@@ -178,28 +178,28 @@ func (im *importer) add(s site) {
 		own = append(own, &one)
 	}
 	own, remarks := draft.Arrange(own)
-	im.draft.Remark(remarks...)
+	m.draft.Remark(remarks...)
 	own = slices.DeleteFunc(own, func(e *element) bool {
 		nothing := s.host == "" && e.Absent && e.Value.Path == "/*" && len(e.Remarks) == 0 &&
 			len(e.Value.Methods)+len(e.Value.Headers) == 0
-		if e.Vague && e.Value.Service == "" || e.Vague && im.shown[e.From] {
-			im.draft.Remark(e.Remarks...)
+		if e.Vague && e.Value.Service == "" || e.Vague && m.shown[e.From] {
+			m.draft.Remark(e.Remarks...)
 			return true
 		}
-		im.shown[e.From] = true
+		m.shown[e.From] = true
 		return nothing
 	})
 	if len(own) > 0 {
 		title := strings.TrimSpace("server " + strings.Join(s.server.names, " "))
 		own[0].Heading = title + ", " + source(s.server.block).String()
 	}
-	im.draft.Routes = append(im.draft.Routes, own...)
+	m.draft.Routes = append(m.draft.Routes, own...)
 }
 
 // prepare finds the locations and the hosts of a server.
-func (im *importer) prepare(s *server) {
-	im.use(s.block)
-	im.errorPages(s)
+func (m *migration) prepare(s *server) {
+	m.use(s.block)
+	m.errorPages(s)
 	s.locations = locationsOf(s.scope)
 	s.entries = entries(s.locations, "/*", nil, false)
 	s.routes = map[string][]*element{}

@@ -13,7 +13,7 @@ import (
 )
 
 // listeners makes the listeners of the servers. scheme is a directive that reads X-Forwarded-Proto, or nil.
-func (im *importer) listeners(servers []*server, scheme *crossplane.Directive) {
+func (m *migration) listeners(servers []*server, scheme *crossplane.Directive) {
 	type listener struct {
 		hosts []string
 		conf.Listener
@@ -33,7 +33,7 @@ func (im *importer) listeners(servers []*server, scheme *crossplane.Directive) {
 			}
 			l.ProxyProtocol = l.ProxyProtocol || sock.proxy
 			if sock.tls {
-				l.TLS = im.certificates(s, l.TLS)
+				l.TLS = m.certificates(s, l.TLS)
 			}
 			l.servers = append(l.servers, s)
 		}
@@ -43,7 +43,7 @@ func (im *importer) listeners(servers []*server, scheme *crossplane.Directive) {
 		trusting := max(slices.IndexFunc(l.servers, func(s *server) bool {
 			return s.scope.one("set_real_ip_from") != nil
 		}), 0)
-		remarks := im.trusted(l.servers[trusting].scope, scheme, &l.Listener)
+		remarks := m.trusted(l.servers[trusting].scope, scheme, &l.Listener)
 		if l.TLS != nil && slices.ContainsFunc(l.TLS.Certificates, func(c conf.Certificate) bool {
 			return strings.Contains(c.Cert, "letsencrypt/")
 		}) {
@@ -55,33 +55,33 @@ func (im *importer) listeners(servers []*server, scheme *crossplane.Directive) {
 		for _, host := range l.hosts {
 			one := l.Listener
 			one.Address = net.JoinHostPort(host, port)
-			im.draft.Listeners = append(im.draft.Listeners, &draft.Element[conf.Listener]{Value: one, Remarks: remarks})
+			m.draft.Listeners = append(m.draft.Listeners, &draft.Element[conf.Listener]{Value: one, Remarks: remarks})
 		}
 	}
 }
 
 // certificates adds the certificates of a server to those of its listener.
-func (im *importer) certificates(srv *server, t *conf.TLS) *conf.TLS {
+func (m *migration) certificates(srv *server, t *conf.TLS) *conf.TLS {
 	s := srv.scope
 	if t == nil {
 		t = new(conf.TLS)
 	}
 	certs, keys := s.all("ssl_certificate"), s.all("ssl_certificate_key")
-	im.use(certs...)
-	im.use(keys...)
+	m.use(certs...)
+	m.use(keys...)
 	for i := range min(len(certs), len(keys)) {
 		if len(certs[i].Args) == 0 || len(keys[i].Args) == 0 {
 			continue
 		}
-		c := conf.Certificate{Cert: im.file(certs[i].Args[0]), Key: im.file(keys[i].Args[0])}
+		c := conf.Certificate{Cert: m.file(certs[i].Args[0]), Key: m.file(keys[i].Args[0])}
 		if !slices.Contains(t.Certificates, c) {
 			t.Certificates = append(t.Certificates, c)
 		}
 	}
-	if verify := s.value(im, "ssl_verify_client"); verify == "on" || verify == "optional" {
+	if verify := s.value(m, "ssl_verify_client"); verify == "on" || verify == "optional" {
 		// Other servers on the port may need no certificate, so it is the routes that require one.
-		if ca := im.file(s.value(im, "ssl_client_certificate")); ca != "" && t.Client == nil {
-			t.Client = &conf.ClientTLS{CA: ca, CRL: im.file(s.value(im, "ssl_crl")), Mode: "optional",
+		if ca := m.file(s.value(m, "ssl_client_certificate")); ca != "" && t.Client == nil {
+			t.Client = &conf.ClientTLS{CA: ca, CRL: m.file(s.value(m, "ssl_crl")), Mode: "optional",
 				Subject: "common_name"}
 		} else if ca != "" && t.Client.CA != ca {
 			why := "a listener has one file with authorities, which is " + t.Client.CA
@@ -89,7 +89,7 @@ func (im *importer) certificates(srv *server, t *conf.TLS) *conf.TLS {
 		}
 	}
 	if p := s.one("ssl_protocols"); p != nil {
-		im.use(p)
+		m.use(p)
 		if slices.Equal(p.Args, []string{"TLSv1.3"}) {
 			t.MinVersion = "1.3"
 		}
@@ -98,12 +98,12 @@ func (im *importer) certificates(srv *server, t *conf.TLS) *conf.TLS {
 }
 
 // trusted carries over from which load balancers the address of the client is taken.
-func (im *importer) trusted(s *scope, scheme *crossplane.Directive, l *conf.Listener) []draft.Remark {
+func (m *migration) trusted(s *scope, scheme *crossplane.Directive, l *conf.Listener) []draft.Remark {
 	for _, d := range s.all("set_real_ip_from") {
 		if len(d.Args) == 1 {
 			if p, err := conf.ParsePrefix(d.Args[0]); err == nil {
 				l.TrustedProxies = append(l.TrustedProxies, p)
-				im.use(d)
+				m.use(d)
 			}
 		}
 	}
@@ -115,8 +115,8 @@ func (im *importer) trusted(s *scope, scheme *crossplane.Directive, l *conf.List
 			Why: "write the networks of your load balancer in trusted_proxies; from others, sluice ignores " +
 				"its headers"}}
 	}
-	s.value(im, "real_ip_recursive")
-	header := cmp.Or(s.value(im, "real_ip_header"), "X-Real-IP")
+	s.value(m, "real_ip_recursive")
+	header := cmp.Or(s.value(m, "real_ip_header"), "X-Real-IP")
 	i := slices.IndexFunc(addressHeaders, func(name string) bool { return strings.EqualFold(name, header) })
 	if l.TrustedHeaders = []string{addressHeaders[max(i, 0)]}; scheme != nil {
 		l.TrustedHeaders = append(l.TrustedHeaders, "X-Forwarded-Proto")

@@ -178,12 +178,12 @@ func (l *location) hidesFiles() bool {
 func (l *location) protects() bool { return slices.ContainsFunc(l.block.Block, protects) }
 
 // locate returns the routes of a request for which nginx looks for a location.
-func (im *importer) locate(r request) (routes []*element) {
+func (m *migration) locate(r request) (routes []*element) {
 	if r.jumps++; r.jumps > maxJumps {
-		return im.respond(r, 500)
+		return m.respond(r, 500)
 	}
 	if constant(r.path) {
-		return im.enter(r, find(r.server.locations, r.path))
+		return m.enter(r, find(r.server.locations, r.path))
 	}
 	own, whole := r.pattern()
 	seen := map[entry]bool{}
@@ -203,23 +203,23 @@ func (im *importer) locate(r request) (routes []*element) {
 		if !ok {
 			continue
 		}
-		found := im.within(part, e.location)
+		found := m.within(part, e.location)
 		routes = append(routes, found...)
 		if both == own && len(found) > 0 && !e.vague && !e.fit.Wider {
 			return routes
 		}
 	}
-	return append(routes, im.enter(r, nil)...)
+	return append(routes, m.enter(r, nil)...)
 }
 
 // within returns the routes of those requests that have a pattern of a location, and for which nginx takes it.
-func (im *importer) within(r request, l *location) (routes []*element) {
-	im.use(l.block)
+func (m *migration) within(r request, l *location) (routes []*element) {
+	m.use(l.block)
 	switch {
 	case constant(r.path) && !l.vague:
-		return im.enter(r, find(r.server.locations, r.path))
+		return m.enter(r, find(r.server.locations, r.path))
 	case l.vague:
-		return im.vaguely(r, l)
+		return m.vaguely(r, l)
 	case l.expression == nil:
 		r.fit = r.fit.And(l.fit)
 	default:
@@ -233,34 +233,34 @@ func (im *importer) within(r request, l *location) (routes []*element) {
 			r = r.note(l.block, why)
 		}
 	}
-	routes = im.enter(r, l)
-	return draft.Before(im.withoutSlash(r, l, routes), routes)
+	routes = m.enter(r, l)
+	return draft.Before(m.withoutSlash(r, l, routes), routes)
 }
 
 // vaguely returns the routes of a location for whose paths sluice has no pattern. They are comments, which close other
 // routes if they protect something.
-func (im *importer) vaguely(r request, l *location) []*element {
+func (m *migration) vaguely(r request, l *location) []*element {
 	const why = "sluice has no pattern for these paths, so the other routes get their requests"
 	if l.hidesFiles() {
-		im.useAll(l.block)
+		m.useAll(l.block)
 		remark := draft.Remark{Source: source(l.block), Why: why + "; let the services refuse them", Protects: true}
-		im.draft.Remark(remark)
+		m.draft.Remark(remark)
 		return nil
 	}
-	routes := slices.DeleteFunc(im.enter(r, l), func(e *element) bool { return e.Absent })
+	routes := slices.DeleteFunc(m.enter(r, l), func(e *element) bool { return e.Absent })
 	for _, e := range routes {
 		e.Off, e.Vague, e.From = true, true, source(l.block)
 		e.Remarks = []draft.Remark{{Source: e.From, Why: why + "; write a path such as /files/*"}}
 	}
 	if len(routes) == 0 {
-		im.lose(im.draft, l.block, why)
+		m.lose(m.draft, l.block, why)
 	}
 	return routes
 }
 
 // withoutSlash returns routes for /a, where the location is for /a/ only and the difference matters: the pattern /a/*
 // has that path, too.
-func (im *importer) withoutSlash(r request, l *location, own []*element) []*element {
+func (m *migration) withoutSlash(r request, l *location, own []*element) []*element {
 	path, below := strings.CutSuffix(r.route.Path, "/*")
 	if !below || path == "" || len(own) == 0 || r.path != r.original() || !constant(draft.PathTemplate(path)) ||
 		l.matches(path) {
@@ -278,7 +278,7 @@ func (im *importer) withoutSlash(r request, l *location, own []*element) []*elem
 		return nil
 	}
 	r.route.Path, r.path, r.fit = path, path, draft.Fit{}
-	routes := im.enter(r, other)
+	routes := m.enter(r, other)
 	absent, bare := own[len(own)-1].Absent, routes[len(routes)-1]
 	refuses := last.Respond != nil && !absent && last.Respond.Status >= 400
 	// A further route with a limit would count by itself.
@@ -294,14 +294,14 @@ func (im *importer) withoutSlash(r request, l *location, own []*element) []*elem
 }
 
 // enter returns the routes of a request in a location. Without one, the settings of the server hold.
-func (im *importer) enter(r request, l *location) []*element {
+func (m *migration) enter(r request, l *location) []*element {
 	outside := r.at == nil && !r.rewritten && !r.stopped
 	r.rewritten, r.stopped = false, false
 	if l == nil {
 		r.at, r.scope = &location{block: r.server.block, scope: r.server.scope}, r.server.scope
-		return im.content(r)
+		return m.content(r)
 	}
-	im.use(l.block)
+	m.use(l.block)
 	if outside {
 		r.from = l.block
 	}
@@ -309,37 +309,37 @@ func (im *importer) enter(r request, l *location) []*element {
 		r, _ = r.capture(l.expression, r.path)
 	}
 	if internal := l.scope.one("internal"); internal != nil && outside {
-		im.use(internal)
+		m.use(internal)
 		r.fit.Narrower = r.fit.Narrower && !asked(r.server, l, r.server.block.Block) // no service has such paths
-		im.hidden = append(im.hidden, l.block)
-		return im.respond(r, 404)
+		m.hidden = append(m.hidden, l.block)
+		return m.respond(r, 404)
 	}
-	defer im.passOver(l.block.Block)
+	defer m.passOver(l.block.Block)
 	except := l.scope.own("limit_except")
 	if len(except) == 0 {
-		return im.run(r, l.block.Block)
+		return m.run(r, l.block.Block)
 	}
-	im.use(except[0])
+	m.use(except[0])
 	v, _ := condition{operator: "~", value: "(?i)^(?:" + strings.Join(except[0].Args, "|") + ")$"}.byMethod(r)
-	return divide(v, func(r request) []*element { return im.run(r, l.block.Block) }, func() []*element {
+	return divide(v, func(r request) []*element { return m.run(r, l.block.Block) }, func() []*element {
 		r.scope = l.scope.inner(except[0]) // which has no script
-		return im.content(r)
+		return m.content(r)
 	})
 }
 
 // jump returns the routes of a request that try_files or error_page send to a named location or to a path.
-func (im *importer) jump(r request, d *crossplane.Directive, target string) []*element {
-	im.use(d)
+func (m *migration) jump(r request, d *crossplane.Directive, target string) []*element {
+	m.use(d)
 	if !strings.HasPrefix(target, "@") {
-		return im.locate(im.moved(r, d, target))
+		return m.locate(m.moved(r, d, target))
 	}
 	for _, block := range r.server.scope.own("location") {
-		if slices.Equal(block.Args, []string{target}) && im.active[block] == 0 {
-			im.active[block]++
-			defer func() { im.active[block]-- }()
+		if slices.Equal(block.Args, []string{target}) && m.active[block] == 0 {
+			m.active[block]++
+			defer func() { m.active[block]-- }()
 			r.stopped = true
-			return im.enter(r, &location{block: block, scope: r.server.scope.inner(block)})
+			return m.enter(r, &location{block: block, scope: r.server.scope.inner(block)})
 		}
 	}
-	return im.respond(r.note(d, "there is no such location"), 404)
+	return m.respond(r.note(d, "there is no such location"), 404)
 }

@@ -17,8 +17,8 @@ import (
 	"sluice/conf/draft"
 )
 
-// importer has the state of one import.
-type importer struct {
+// migration has the state of one import.
+type migration struct {
 	draft     *draft.Draft
 	upstreams map[string]*crossplane.Directive
 	variables map[string]*crossplane.Directive // map, geo and split_clients, by the variable that they set
@@ -68,32 +68,32 @@ var errNoServer = errors.New("there is no server")
 // Convert is [Read] for directives that another program would write, and leaves [draft.Draft.Finish] to its caller.
 // Remarks call a directive by its comment, if it has one.
 func Convert(directives crossplane.Directives, folder, port string) (*draft.Draft, error) {
-	im := &importer{
+	m := &migration{
 		draft: &draft.Draft{Folder: folder}, done: map[origin]bool{},
 		shown: map[draft.Source]bool{}, active: map[*crossplane.Directive]int{},
 		upstreams: map[string]*crossplane.Directive{}, variables: map[string]*crossplane.Directive{},
 		zones: map[string]*crossplane.Directive{},
 	}
-	im.collect(&scope{block: directives})
-	if len(im.servers) == 0 {
+	m.collect(&scope{block: directives})
+	if len(m.servers) == 0 {
 		return nil, errNoServer
 	}
-	kept, err := im.together(port)
+	kept, err := m.together(port)
 	if err != nil {
 		return nil, err
 	}
-	im.listeners(kept, mention(directives, "$http_x_forwarded_proto"))
-	im.routes(kept, directives)
-	for _, d := range im.hidden {
-		im.useAll(d)
+	m.listeners(kept, mention(directives, "$http_x_forwarded_proto"))
+	m.routes(kept, directives)
+	for _, d := range m.hidden {
+		m.useAll(d)
 	}
-	im.leftovers(directives)
-	return im.draft, nil
+	m.leftovers(directives)
+	return m.draft, nil
 }
 
 // collect finds the upstreams, zones and servers in a file. A file may be a part of a configuration, made to be
 // included.
-func (im *importer) collect(s *scope) {
+func (m *migration) collect(s *scope) {
 	var loose crossplane.Directives // locations without a server
 	// Each setting of each route is looked up in this scope, so it is without what there may be thousands of.
 	around := &scope{s.around, slices.DeleteFunc(slices.Clone(s.block), func(d *crossplane.Directive) bool {
@@ -102,62 +102,62 @@ func (im *importer) collect(s *scope) {
 	for _, d := range s.block {
 		switch d.Directive {
 		case "http":
-			im.use(d)
-			im.collect(around.inner(d))
+			m.use(d)
+			m.collect(around.inner(d))
 		case "upstream":
 			if len(d.Args) == 1 {
-				im.upstreams[d.Args[0]] = d
+				m.upstreams[d.Args[0]] = d
 			}
 		case "map", "geo", "split_clients":
 			if len(d.Args) > 0 {
-				im.variables[strings.TrimPrefix(d.Args[len(d.Args)-1], "$")] = d
+				m.variables[strings.TrimPrefix(d.Args[len(d.Args)-1], "$")] = d
 			}
 		case "limit_req_zone", "limit_conn_zone":
 			if name := option(d.Args, "zone"); name != "" {
 				name, _, _ = strings.Cut(name, ":")
-				im.zones[name] = d
+				m.zones[name] = d
 			}
 		case "server":
-			im.servers = append(im.servers, newServer(im, d, around.inner(d)))
+			m.servers = append(m.servers, newServer(m, d, around.inner(d)))
 		case "location":
 			loose = append(loose, d)
 		case "stream", "mail":
-			im.lose(im.draft, d, "sluice forwards HTTP only")
+			m.lose(m.draft, d, "sluice forwards HTTP only")
 		}
 	}
 	if len(loose) > 0 {
 		d := &crossplane.Directive{Directive: "server", File: loose[0].File, Line: loose[0].Line, Block: s.block}
-		im.servers = append(im.servers, newServer(im, d, &scope{s.around, s.block, "server"}))
+		m.servers = append(m.servers, newServer(m, d, &scope{s.around, s.block, "server"}))
 	}
 }
 
 // use marks directives as carried over.
-func (im *importer) use(directives ...*crossplane.Directive) {
+func (m *migration) use(directives ...*crossplane.Directive) {
 	for _, d := range directives {
 		if d != nil {
-			im.done[originOf(d)] = true
+			m.done[originOf(d)] = true
 		}
 	}
 }
 
 // useAll marks a directive and everything in it.
-func (im *importer) useAll(d *crossplane.Directive) {
-	im.use(append(flat(d.Block), d)...)
+func (m *migration) useAll(d *crossplane.Directive) {
+	m.use(append(flat(d.Block), d)...)
 }
 
 // remarker is a route, or the draft for what belongs to none.
 type remarker interface{ Remark(...draft.Remark) }
 
 // lose says that d is not carried over.
-func (im *importer) lose(to remarker, d *crossplane.Directive, why string) {
-	im.useAll(d)
+func (m *migration) lose(to remarker, d *crossplane.Directive, why string) {
+	m.useAll(d)
 	to.Remark(draft.Remark{Source: source(d), Why: why, Protects: limits(d)})
 }
 
 // carry marks d as carried over, unless why says what is lost.
-func (im *importer) carry(e *element, d *crossplane.Directive, why string) {
-	if im.use(d); why != "" {
-		im.lose(e, d, why)
+func (m *migration) carry(e *element, d *crossplane.Directive, why string) {
+	if m.use(d); why != "" {
+		m.lose(e, d, why)
 	}
 }
 
@@ -175,40 +175,40 @@ func source(d *crossplane.Directive) draft.Source {
 
 // left says which directives of a block are not carried over. Those in other blocks, and those that
 // are not needed, are left for later.
-func (im *importer) left(to remarker, block crossplane.Directives, unneeded func(name string) bool) {
+func (m *migration) left(to remarker, block crossplane.Directives, unneeded func(name string) bool) {
 	for _, d := range block {
-		if d.Directive != "location" && !im.done[originOf(d)] && !unneeded(d.Directive) && !guard(d) {
-			im.lose(to, d, cmp.Or(reasons[d.Directive], "sluice has nothing like it"))
+		if d.Directive != "location" && !m.done[originOf(d)] && !unneeded(d.Directive) && !guard(d) {
+			m.lose(to, d, cmp.Or(reasons[d.Directive], "sluice has nothing like it"))
 		}
 	}
 }
 
 // leftovers lists every directive that is neither carried over nor in a remark.
-func (im *importer) leftovers(block crossplane.Directives) {
+func (m *migration) leftovers(block crossplane.Directives) {
 	for _, d := range block {
 		switch {
-		case im.done[originOf(d)]:
-			im.leftovers(d.Block)
+		case m.done[originOf(d)]:
+			m.leftovers(d.Block)
 		case d.Directive == "include":
-			im.draft.Remark(draft.Remark{Source: source(d), Why: missing, Protects: true})
+			m.draft.Remark(draft.Remark{Source: source(d), Why: missing, Protects: true})
 		case d.Directive == "location":
-			im.lose(im.draft, d, "no request comes here")
+			m.lose(m.draft, d, "no request comes here")
 		case guard(d) || d.Directive == "allow" || d.Directive == "deny" || limits(d): // no route with a service has it
 		case unused(d.Directive):
-			im.useAll(d)
-			im.draft.Unneeded = append(im.draft.Unneeded, draft.Source{File: d.File, Line: d.Line, Text: d.Directive})
+			m.useAll(d)
+			m.draft.Unneeded = append(m.draft.Unneeded, draft.Source{File: d.File, Line: d.Line, Text: d.Directive})
 		default:
-			im.left(im.draft, crossplane.Directives{d}, unused)
+			m.left(m.draft, crossplane.Directives{d}, unused)
 		}
 	}
 }
 
 // file returns the name of a file for the new configuration, which may be in another folder than that of nginx.
-func (im *importer) file(name string) string {
+func (m *migration) file(name string) string {
 	if name == "" || filepath.IsAbs(name) {
 		return name
 	}
-	path, err := filepath.Abs(filepath.Join(im.draft.Folder, name))
+	path, err := filepath.Abs(filepath.Join(m.draft.Folder, name))
 	if err != nil {
 		return name
 	}

@@ -213,12 +213,12 @@ func meet(a, b string) bool {
 }
 
 // resolve replaces the variables in text whose values are the same for all of r.
-func (im *importer) resolve(r *request, text string) string {
-	if !strings.Contains(text, "$") || im.depth > 8 { // maps may refer to each other
+func (m *migration) resolve(r *request, text string) string {
+	if !strings.Contains(text, "$") || m.depth > 8 { // maps may refer to each other
 		return text
 	}
-	im.depth++
-	defer func() { im.depth-- }()
+	m.depth++
+	defer func() { m.depth-- }()
 	text = variable.ReplaceAllStringFunc(text, func(v string) string {
 		name := nameOf(v)
 		if value, ok := r.variables[name]; ok {
@@ -227,7 +227,7 @@ func (im *importer) resolve(r *request, text string) string {
 		if name == "uri" || name == "document_uri" {
 			return r.path
 		}
-		if cases, _ := im.cases(*r, name); len(cases) == 1 {
+		if cases, _ := m.cases(*r, name); len(cases) == 1 {
 			return cases[0].variables[name]
 		}
 		return "${" + name + "}" // so that what follows a value cannot become a part of the name
@@ -239,7 +239,7 @@ func (im *importer) resolve(r *request, text string) string {
 var bare = regexp.MustCompile(`\$\{(\w+)\}([^\w$]|$)`)
 
 // finish returns the route of a request with what is known about its callers.
-func (im *importer) finish(r request, e *element) *element {
+func (m *migration) finish(r request, e *element) *element {
 	e.Value.Path, e.Value.Methods, e.Value.Headers = r.route.Path, r.route.Methods, r.route.Headers
 	e.From, e.Fit, e.Matches = source(r.from), r.fit, r.matches
 	e.Remarks, e.Order = slices.Concat(r.remarks, e.Remarks), r.server.order[r.from]

@@ -42,12 +42,12 @@ func (s *scope) own(names ...string) (found crossplane.Directives) {
 }
 
 // value returns the first argument of a directive that holds in s, or "".
-func (s *scope) value(im *importer, name string) string {
+func (s *scope) value(m *migration, name string) string {
 	d := s.one(name)
 	if d == nil || len(d.Args) == 0 {
 		return ""
 	}
-	im.use(d)
+	m.use(d)
 	return d.Args[0]
 }
 

@@ -14,34 +14,34 @@ import (
 
 // run returns the routes of a request that has the directives of a script before it: set, if, rewrite, break and
 // return, which nginx obeys in their order. The first route that matches a request answers, and one always does.
-func (im *importer) run(r request, script crossplane.Directives) []*element {
+func (m *migration) run(r request, script crossplane.Directives) []*element {
 	for i, d := range script {
 		switch {
 		case d.Directive == "set":
-			r = im.set(r, d)
+			r = m.set(r, d)
 		case d.Directive == "if":
-			return im.branch(r, d, script[i+1:])
+			return m.branch(r, d, script[i+1:])
 		case d.Directive == "rewrite" && len(d.Args) > 1:
-			return im.rewrite(r, d, script[i+1:])
+			return m.rewrite(r, d, script[i+1:])
 		case d.Directive == "return" && len(d.Args) > 0:
-			return im.eachCase(r, d.Args[len(d.Args)-1], func(r request) []*element { return im.answer(r, d) })
+			return m.eachCase(r, d.Args[len(d.Args)-1], func(r request) []*element { return m.answer(r, d) })
 		case d.Directive == "break":
-			im.use(d)
+			m.use(d)
 			r.rewritten, r.stopped = false, r.rewritten
-			return im.proceed(r)
+			return m.proceed(r)
 		}
 	}
-	return im.proceed(r)
+	return m.proceed(r)
 }
 
 // set returns r after a set.
-func (im *importer) set(r request, d *crossplane.Directive) request {
+func (m *migration) set(r request, d *crossplane.Directive) request {
 	if len(d.Args) != 2 {
 		return r
 	}
-	im.use(d)
+	m.use(d)
 	name := nameOf(d.Args[0])
-	r.variables = with(r.variables, name, im.resolve(&r, d.Args[1]))
+	r.variables = with(r.variables, name, m.resolve(&r, d.Args[1]))
 	if asks, unsure := r.isUnsure(d.Args[1]); unsure {
 		r.unsure = with(r.unsure, name, asks)
 	}
@@ -49,11 +49,11 @@ func (im *importer) set(r request, d *crossplane.Directive) request {
 }
 
 // proceed returns the routes of a request at the end of a script.
-func (im *importer) proceed(r request) []*element {
+func (m *migration) proceed(r request) []*element {
 	if r.at == nil || r.rewritten {
-		return im.locate(r)
+		return m.locate(r)
 	}
-	return im.content(r)
+	return m.content(r)
 }
 
 // divide returns the routes of the requests that meet a condition, and then those of all others.
@@ -69,39 +69,39 @@ func divide(v division, meeting func(request) []*element, others func() []*eleme
 }
 
 // branch returns the routes of a request at an if.
-func (im *importer) branch(r request, d *crossplane.Directive, rest crossplane.Directives) []*element {
-	im.use(d)
+func (m *migration) branch(r request, d *crossplane.Directive, rest crossplane.Directives) []*element {
+	m.use(d)
 	c := parseCondition(d.Args)
 	if refusal(d.Block) != nil {
-		guarded, ok := im.byCaller(r, c)
+		guarded, ok := m.byCaller(r, c)
 		if !ok {
-			guarded, ok = im.byKey(r, c)
+			guarded, ok = m.byKey(r, c)
 		}
 		if ok {
-			im.useAll(d)
-			return im.run(guarded, rest)
+			m.useAll(d)
+			return m.run(guarded, rest)
 		}
 	}
-	return im.eachCase(r, c.subject, func(r request) []*element {
+	return m.eachCase(r, c.subject, func(r request) []*element {
 		c := c
-		if c.operator == "=" && c.value == "" && strings.HasPrefix(im.resolve(&r, c.subject), "$http_") {
+		if c.operator == "=" && c.value == "" && strings.HasPrefix(m.resolve(&r, c.subject), "$http_") {
 			c.operator, c.not = "", !c.not // routes can ask for a header, but not for its absence
 		}
-		v, ok := im.test(r, c)
+		v, ok := m.test(r, c)
 		if !ok || v.fit.Anywhere && !c.not && refusal(d.Block) != nil {
-			return im.run(im.unknown(r, d, c), rest)
+			return m.run(m.unknown(r, d, c), rest)
 		}
 		if strings.HasPrefix(c.operator, "-") {
 			r = r.note(d, "sluice serves no files, so the route is that for when there is none")
 			v = either(r, false)
 		}
-		skip := func(r request) []*element { return im.run(r, rest) }
+		skip := func(r request) []*element { return m.run(r, rest) }
 		enter := func(r request) []*element {
 			if r.at != nil {
 				r.scope = r.at.scope.inner(d)
 			}
-			routes := im.run(r, slices.Concat(d.Block, rest))
-			im.passOver(d.Block)
+			routes := m.run(r, slices.Concat(d.Block, rest))
+			m.passOver(d.Block)
 			return routes
 		}
 		if c.not {
@@ -112,10 +112,10 @@ func (im *importer) branch(r request, d *crossplane.Directive, rest crossplane.D
 }
 
 // passOver marks the directives of a script as carried over, because no request comes to those that are not.
-func (im *importer) passOver(script crossplane.Directives) {
+func (m *migration) passOver(script crossplane.Directives) {
 	for _, d := range script {
 		if scripted(d.Directive) {
-			im.useAll(d)
+			m.useAll(d)
 		}
 	}
 }
@@ -136,9 +136,9 @@ func refusal(script crossplane.Directives) *crossplane.Directive {
 }
 
 // unknown returns r after an if whose condition sluice has not. It goes on as if the block were not there.
-func (im *importer) unknown(r request, d *crossplane.Directive, c condition) request {
-	im.useAll(d)
-	asks := im.asksWhoCalls(&r, c.subject, 0)
+func (m *migration) unknown(r request, d *crossplane.Directive, c condition) request {
+	m.useAll(d)
+	asks := m.asksWhoCalls(&r, c.subject, 0)
 	refuses := false
 	for _, inner := range d.Block {
 		switch {
@@ -172,8 +172,8 @@ func turnsAway(s *server, d *crossplane.Directive) bool {
 }
 
 // rewrite returns the routes of a request at a rewrite.
-func (im *importer) rewrite(r request, d *crossplane.Directive, rest crossplane.Directives) []*element {
-	im.use(d)
+func (m *migration) rewrite(r request, d *crossplane.Directive, rest crossplane.Directives) []*element {
+	m.use(d)
 	v, ok := r.matching(d.Args[0])
 	flag := strings.Join(d.Args[2:], " ")
 	status := map[string]int{"permanent": 301, "redirect": 302}[flag]
@@ -181,7 +181,7 @@ func (im *importer) rewrite(r request, d *crossplane.Directive, rest crossplane.
 		status = cmp.Or(status, 302)
 	}
 	if !ok {
-		return im.run(im.unknownRewrite(r, d, flag == "break" && status == 0), rest)
+		return m.run(m.unknownRewrite(r, d, flag == "break" && status == 0), rest)
 	}
 	return divide(v, func(part request) []*element {
 		if why := v.fit.Difference([]string{part.route.Path}); why != "" {
@@ -191,23 +191,23 @@ func (im *importer) rewrite(r request, d *crossplane.Directive, rest crossplane.
 			part.from = d
 		}
 		if status != 0 {
-			return im.redirect(part, d, status, d.Args[1])
+			return m.redirect(part, d, status, d.Args[1])
 		}
-		part = im.moved(part, d, d.Args[1])
+		part = m.moved(part, d, d.Args[1])
 		switch flag {
 		case "last":
-			return im.locate(part)
+			return m.locate(part)
 		case "break":
 			part.rewritten, part.stopped = false, true
-			return im.proceed(part)
+			return m.proceed(part)
 		}
-		return im.run(part, rest)
-	}, func() []*element { return im.run(r, rest) })
+		return m.run(part, rest)
+	}, func() []*element { return m.run(r, rest) })
 }
 
 // unknownRewrite returns r after a rewrite for paths that sluice has no pattern for. last says whether it only changes
 // the path for the service.
-func (im *importer) unknownRewrite(r request, d *crossplane.Directive, last bool) request {
+func (m *migration) unknownRewrite(r request, d *crossplane.Directive, last bool) request {
 	if last && r.at != nil && r.partial == nil && r.path == r.original() {
 		if rule, ok := draft.Rewrite(d.Args[0], withoutArguments(d.Args[1])); ok {
 			r.partial = rule
@@ -232,8 +232,8 @@ func withoutArguments(target string) string {
 }
 
 // moved returns r with the path and the parameters of a target.
-func (im *importer) moved(r request, d *crossplane.Directive, target string) request {
-	target = replaceVariable(withoutArguments(im.resolve(&r, target)), "request_uri", r.original())
+func (m *migration) moved(r request, d *crossplane.Directive, target string) request {
+	target = replaceVariable(withoutArguments(m.resolve(&r, target)), "request_uri", r.original())
 	path, query, _ := strings.Cut(target, "?")
 	for parameter := range strings.SplitSeq(query, "&") {
 		name, value, _ := strings.Cut(parameter, "=")

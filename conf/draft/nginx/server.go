@@ -45,28 +45,28 @@ type socket struct {
 	first      bool // default_server
 }
 
-func newServer(im *importer, d *crossplane.Directive, s *scope) *server {
-	srv := &server{block: d, scope: s, index: len(im.servers), order: map[*crossplane.Directive]int{}}
+func newServer(m *migration, d *crossplane.Directive, s *scope) *server {
+	srv := &server{block: d, scope: s, index: len(m.servers), order: map[*crossplane.Directive]int{}}
 	for i, inner := range append(flat(d.Block), d) {
 		srv.order[inner] = i
 	}
 	for _, n := range s.own("server_name") {
-		im.use(n)
+		m.use(n)
 		srv.names = append(srv.names, n.Args...)
 	}
 	legacy := s.one("ssl") // ssl on; of old versions
 	for _, l := range s.own("listen") {
 		if sock, ok := parseListen(l.Args); ok {
-			im.use(l)
+			m.use(l)
 			sock.tls = sock.tls || legacy != nil && slices.Contains(legacy.Args, "on")
 			srv.sockets = append(srv.sockets, sock)
 		} else if slices.Contains(l.Args, "quic") {
-			im.use(l) // clients fall back to the TCP port beside it
+			m.use(l) // clients fall back to the TCP port beside it
 		} else {
-			im.lose(im.draft, l, "sluice listens on TCP ports only")
+			m.lose(m.draft, l, "sluice listens on TCP ports only")
 		}
 	}
-	im.use(legacy)
+	m.use(legacy)
 	if len(srv.sockets) == 0 {
 		srv.sockets = []socket{{port: "80"}}
 		if l := s.one("listen"); l != nil && strings.HasPrefix(strings.Join(l.Args, ""), "unix:") {
@@ -121,11 +121,11 @@ func (s socket) group() string {
 
 // together returns the servers that can be reached together with the port, and says of each other one why it is not
 // there.
-func (im *importer) together(port string) (kept []*server, err error) {
+func (m *migration) together(port string) (kept []*server, err error) {
 	groups := map[string]bool{}
 	switch {
 	case port != "":
-		for _, s := range im.servers {
+		for _, s := range m.servers {
 			for _, sock := range s.sockets {
 				if sock.port == port {
 					groups[sock.group()] = true
@@ -135,27 +135,27 @@ func (im *importer) together(port string) (kept []*server, err error) {
 		if len(groups) == 0 {
 			return nil, fmt.Errorf("no server listens on port %s", port)
 		}
-	case slices.ContainsFunc(im.servers, func(s *server) bool { return s.in(map[string]bool{web: true}) }):
+	case slices.ContainsFunc(m.servers, func(s *server) bool { return s.in(map[string]bool{web: true}) }):
 		groups[web] = true
 	default:
-		groups[im.servers[0].sockets[0].group()] = true
+		groups[m.servers[0].sockets[0].group()] = true
 	}
-	for _, s := range im.servers {
+	for _, s := range m.servers {
 		if s.in(groups) {
 			kept = append(kept, s)
 			continue
 		}
 		why := fmt.Sprintf("it listens on port %s only, but routes of sluice answer on every listener; "+
 			"make a configuration of its own with: sluice import nginx --port %[1]s", s.sockets[0].port)
-		im.draft.Remark(draft.Remark{Source: source(s.block), Why: why})
-		im.useAll(s.block)
+		m.draft.Remark(draft.Remark{Source: source(s.block), Why: why})
+		m.useAll(s.block)
 	}
-	im.confine(kept, groups)
+	m.confine(kept, groups)
 	return kept, nil
 }
 
 // confine sees to it that no server can be reached from further away than before.
-func (im *importer) confine(servers []*server, groups map[string]bool) {
+func (m *migration) confine(servers []*server, groups map[string]bool) {
 	secure, public := map[string]bool{}, false
 	isPublic := func(sock socket) bool { return !net.ParseIP(sock.host).IsPrivate() }
 	for _, s := range servers {
@@ -172,7 +172,7 @@ func (im *importer) confine(servers []*server, groups map[string]bool) {
 			if !shared {
 				why := "other servers do not listen on port " + sock.port + ", and routes answer on every " +
 					"listener; import it with --port"
-				im.draft.Remark(draft.Remark{Source: source(s.block), Why: why})
+				m.draft.Remark(draft.Remark{Source: source(s.block), Why: why})
 			}
 			return !shared
 		})

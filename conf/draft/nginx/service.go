@@ -15,10 +15,10 @@ import (
 )
 
 // forward carries over where a request goes, and how.
-func (im *importer) forward(r *request, pass *crossplane.Directive, e *element) {
-	im.use(pass)
-	for i, t := range im.targets(r, pass.Args[0]) {
-		name, incomplete := im.service(r, pass, t.address, e)
+func (m *migration) forward(r *request, pass *crossplane.Directive, e *element) {
+	m.use(pass)
+	for i, t := range m.targets(r, pass.Args[0]) {
+		name, incomplete := m.service(r, pass, t.address, e)
 		if incomplete != "" {
 			e.Incomplete = true
 			e.Note(source(pass), incomplete)
@@ -29,9 +29,9 @@ func (im *importer) forward(r *request, pass *crossplane.Directive, e *element) 
 			e.Value.Split = append(e.Value.Split, conf.Split{Service: name, Weight: t.weight, Headers: t.headers})
 		}
 	}
-	im.requestHeaders(r, e)
+	m.requestHeaders(r, e)
 	for _, s := range r.scopes() {
-		if limit := s.value(im, "client_max_body_size"); limit != "0" {
+		if limit := s.value(m, "client_max_body_size"); limit != "0" {
 			n, ok := size(limit)
 			if !ok || n <= 0 {
 				n = 1 << 20 // nginx's default
@@ -50,11 +50,11 @@ type target struct {
 
 // targets returns the addresses that an argument of proxy_pass stands for, that for all other requests first. It may
 // have a variable of split_clients, or a map of a header.
-func (im *importer) targets(r *request, address string) []target {
-	address = im.resolve(r, address)
+func (m *migration) targets(r *request, address string) []target {
+	address = m.resolve(r, address)
 	for _, v := range variable.FindAllString(address, -1) {
 		name := nameOf(v)
-		d := im.variables[name]
+		d := m.variables[name]
 		if d == nil {
 			continue
 		}
@@ -67,7 +67,7 @@ func (im *importer) targets(r *request, address string) []target {
 			if len(choice.Args) != 1 {
 				continue
 			}
-			t := target{address: im.resolve(r, replaceVariable(address, name, choice.Args[0]))}
+			t := target{address: m.resolve(r, replaceVariable(address, name, choice.Args[0]))}
 			if d.Directive == "map" {
 				t.headers = map[string]string{headerName(header): choice.Directive}
 			}
@@ -83,7 +83,7 @@ func (im *importer) targets(r *request, address string) []target {
 			targets = append(targets, t)
 		}
 		if targets[0].address != "" {
-			im.useAll(d)
+			m.useAll(d)
 			return targets
 		}
 	}
@@ -91,7 +91,7 @@ func (im *importer) targets(r *request, address string) []target {
 }
 
 // service returns the name of the service for an address in proxy_pass, and why it cannot be used.
-func (im *importer) service(r *request, pass *crossplane.Directive, address string, e *element) (name, off string) {
+func (m *migration) service(r *request, pass *crossplane.Directive, address string, e *element) (name, off string) {
 	scheme, rest, found := strings.Cut(address, "://")
 	if !found { // grpc_pass needs no scheme
 		scheme, rest = "grpc", address
@@ -115,34 +115,34 @@ func (im *importer) service(r *request, pass *crossplane.Directive, address stri
 		off = "let the service listen on a port: sluice has no connections to Unix sockets"
 		host, uri = "127.0.0.1", ""
 	}
-	c, ok := im.change(r, pass, uri, e)
+	c, ok := m.change(r, pass, uri, e)
 	if !ok {
 		off = "sluice cannot change the path in this way; see request.path"
 	}
 	c.To(&e.Value)
-	im.parameters(r, pass, e)
+	m.parameters(r, pass, e)
 	scope := r.scope
-	s.Upstreams = im.upstreamsOf(scheme, host, c.Base, &s, e)
-	im.host(r, host, &s, e)
-	im.timeouts(scope, &s, e)
+	s.Upstreams = m.upstreamsOf(scheme, host, c.Base, &s, e)
+	m.host(r, host, &s, e)
+	m.timeouts(scope, &s, e)
 	if scheme == "https" {
-		im.upstreamTLS(scope, &s)
+		m.upstreamTLS(scope, &s)
 	}
-	im.health(scope, &s)
-	im.addresses(scope, e)
+	m.health(scope, &s)
+	m.addresses(scope, e)
 	if bare, _, err := net.SplitHostPort(host); err == nil && bare != "localhost" && net.ParseIP(bare) == nil {
 		host = bare // an address is told apart by its port
 	}
-	return im.draft.Service(host, s), off
+	return m.draft.Service(host, s), off
 }
 
 // change returns how the path changes on the way to the service: by rewrites, and by uri, the path in proxy_pass.
-func (im *importer) change(r *request, pass *crossplane.Directive, uri string, e *element) (draft.Change, bool) {
+func (m *migration) change(r *request, pass *crossplane.Directive, uri string, e *element) (draft.Change, bool) {
 	path := r.path
 	switch rest, below := strings.CutPrefix(r.path, r.at.path); {
 	case uri == "":
 	case strings.Contains(pass.Args[0], "$"): // then it is the whole path
-		*r = im.moved(*r, pass, uri)
+		*r = m.moved(*r, pass, uri)
 		path, r.partial = r.path, nil
 	case r.stopped:
 	case r.at.kind == "~" || !below:
@@ -157,14 +157,14 @@ func (im *importer) change(r *request, pass *crossplane.Directive, uri string, e
 	if r.partial != nil {
 		return draft.Change{Path: r.partial}, path == r.original()
 	}
-	path, ok := im.template(r, path)
+	path, ok := m.template(r, path)
 	return draft.ChangeTo(r.route.Path, path), ok
 }
 
 // parameters carries over those that rewrites have added to the query.
-func (im *importer) parameters(r *request, pass *crossplane.Directive, e *element) {
+func (m *migration) parameters(r *request, pass *crossplane.Directive, e *element) {
 	for name, value := range r.query {
-		text, ok := im.template(r, value)
+		text, ok := m.template(r, value)
 		if !ok {
 			e.Note(source(pass), "the service does not get the parameter "+name+"; see request.query")
 			continue
@@ -177,7 +177,7 @@ func (im *importer) parameters(r *request, pass *crossplane.Directive, e *elemen
 var beginsPath = regexp.MustCompile(`/|\$\{?(?:request_uri|[0-9])`)
 
 // host carries over the Host of requests to the service. Without a word about it, nginx sends the name in proxy_pass.
-func (im *importer) host(r *request, host string, service *conf.Service, e *element) {
+func (m *migration) host(r *request, host string, service *conf.Service, e *element) {
 	if service.Host = host; len(service.Upstreams) == 0 {
 		return
 	}
@@ -191,8 +191,8 @@ func (im *importer) host(r *request, host string, service *conf.Service, e *elem
 		if len(d.Args) != 2 || !strings.EqualFold(d.Args[0], "host") {
 			continue
 		}
-		im.use(d)
-		switch value := im.resolve(r, d.Args[1]); {
+		m.use(d)
+		switch value := m.resolve(r, d.Args[1]); {
 		case slices.Contains([]string{"$proxy_host", "$proxy_host:$proxy_port"}, value):
 		case slices.Contains([]string{"$host", "$http_host", "$host:$server_port", "$host:$http_port"}, value):
 			service.Host = ""
@@ -211,22 +211,22 @@ func (im *importer) host(r *request, host string, service *conf.Service, e *elem
 }
 
 // upstreamSetting returns the value of proxy_NAME or grpc_NAME.
-func (im *importer) upstreamSetting(s *scope, name string) string {
-	return cmp.Or(s.value(im, "proxy_"+name), s.value(im, "grpc_"+name))
+func (m *migration) upstreamSetting(s *scope, name string) string {
+	return cmp.Or(s.value(m, "proxy_"+name), s.value(m, "grpc_"+name))
 }
 
 // defaultWait is how long nginx waits for a service.
 const defaultWait = 60 * 1e9
 
-func (im *importer) timeouts(s *scope, service *conf.Service, e *element) {
+func (m *migration) timeouts(s *scope, service *conf.Service, e *element) {
 	service.Timeout.Request = defaultWait
-	if d, ok := duration(im.upstreamSetting(s, "read_timeout")); ok {
+	if d, ok := duration(m.upstreamSetting(s, "read_timeout")); ok {
 		service.Timeout.Request = d
 		if d != defaultWait {
 			service.Timeout.Idle = d
 		}
 	}
-	if d, ok := duration(im.upstreamSetting(s, "connect_timeout")); ok {
+	if d, ok := duration(m.upstreamSetting(s, "connect_timeout")); ok {
 		service.Timeout.Connect = min(d, service.Timeout.Request)
 	}
 	for _, name := range []string{"proxy_next_upstream", "grpc_next_upstream"} {
@@ -242,29 +242,29 @@ func (im *importer) timeouts(s *scope, service *conf.Service, e *element) {
 		for _, word := range d.Args {
 			on, known := words[word]
 			if !known {
-				im.lose(e, d, "sluice does not retry for "+word)
+				m.lose(e, d, "sluice does not retry for "+word)
 			}
 			service.Retry.On = append(service.Retry.On, on...)
 		}
 		if slices.Contains(d.Args, "off") {
 			service.Retry = conf.Retry{Attempts: 1}
 		}
-		im.use(d)
+		m.use(d)
 	}
-	if n, err := strconv.Atoi(im.upstreamSetting(s, "next_upstream_tries")); err == nil && n > 0 {
+	if n, err := strconv.Atoi(m.upstreamSetting(s, "next_upstream_tries")); err == nil && n > 0 {
 		service.Retry.Attempts = min(n, 10)
 	}
 }
 
 // upstreamTLS carries over how certificates of services are checked, and which one they get. Without a word, nginx
 // checks nothing.
-func (im *importer) upstreamTLS(s *scope, service *conf.Service) {
-	value := func(name string) string { return im.upstreamSetting(s, "ssl_"+name) }
-	t := conf.UpstreamTLS{Cert: im.file(value("certificate")), Key: im.file(value("certificate_key"))}
+func (m *migration) upstreamTLS(s *scope, service *conf.Service) {
+	value := func(name string) string { return m.upstreamSetting(s, "ssl_"+name) }
+	t := conf.UpstreamTLS{Cert: m.file(value("certificate")), Key: m.file(value("certificate_key"))}
 	if name := value("name"); !strings.Contains(name, "$") {
 		t.ServerName = name
 	}
-	ca := im.file(value("trusted_certificate"))
+	ca := m.file(value("trusted_certificate"))
 	if value("verify") == "on" {
 		t.CA = ca
 	} else {
@@ -276,34 +276,34 @@ func (im *importer) upstreamTLS(s *scope, service *conf.Service) {
 }
 
 // addresses carries over how the service's own addresses in its answers are changed.
-func (im *importer) addresses(s *scope, e *element) {
+func (m *migration) addresses(s *scope, e *element) {
 	response := draft.Ensure(&e.Value.Response)
 	for _, d := range s.all("proxy_redirect") {
 		switch {
 		case slices.Equal(d.Args, []string{"off"}):
 			e.Value.Rewrites = []string{}
 		case slices.Equal(d.Args, []string{"default"}):
-		case len(d.Args) == 2 && response.Location == nil && im.prefix(d, &response.Location):
+		case len(d.Args) == 2 && response.Location == nil && m.prefix(d, &response.Location):
 		default:
-			im.lose(e, d, reasons["proxy_redirect"])
+			m.lose(e, d, reasons["proxy_redirect"])
 		}
-		im.use(d)
+		m.use(d)
 	}
 	for _, d := range s.all("proxy_cookie_path") {
 		if len(d.Args) != 2 || strings.Contains(d.Args[1], ";") || response.Cookies.Path != nil ||
-			!im.prefix(d, &response.Cookies.Path) {
-			im.lose(e, d, "see response.cookies; sluice does not add attributes")
+			!m.prefix(d, &response.Cookies.Path) {
+			m.lose(e, d, "see response.cookies; sluice does not add attributes")
 		}
-		im.use(d)
+		m.use(d)
 	}
 	for _, d := range s.all("proxy_cookie_domain") {
 		if len(d.Args) != 2 || variable.MatchString(d.Args[1]) || strings.HasPrefix(d.Args[0], "~") ||
 			response.Cookies.Domain != nil {
-			im.lose(e, d, "see response.cookies")
+			m.lose(e, d, "see response.cookies")
 		} else {
 			response.Cookies.Domain = &conf.Rewrite{Match: regexp.QuoteMeta(d.Args[0]), To: draft.Plain(d.Args[1])}
 		}
-		im.use(d)
+		m.use(d)
 	}
 	if draft.Same(*response, conf.ResponseChanges{}) {
 		e.Value.Response = nil
@@ -311,7 +311,7 @@ func (im *importer) addresses(s *scope, e *element) {
 }
 
 // prefix carries over a rule that replaces the beginning of an address, or what an expression matches.
-func (im *importer) prefix(d *crossplane.Directive, to **conf.Rewrite) bool {
+func (m *migration) prefix(d *crossplane.Directive, to **conf.Rewrite) bool {
 	from, replacement := d.Args[0], d.Args[1]
 	for _, name := range []string{"scheme", "http_host", "host"} {
 		word := map[string]string{"http_host": "host"}[name]

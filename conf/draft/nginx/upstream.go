@@ -13,7 +13,7 @@ import (
 )
 
 // upstreamsOf returns the upstreams of a host, which may be the name of an upstream block.
-func (im *importer) upstreamsOf(scheme, host, base string, s *conf.Service, e *element) (list []conf.Upstream) {
+func (m *migration) upstreamsOf(scheme, host, base string, s *conf.Service, e *element) (list []conf.Upstream) {
 	add := func(address string, weight int) {
 		address = scheme + "://" + address + base
 		if i := slices.IndexFunc(list, func(u conf.Upstream) bool { return u.URL == address }); i >= 0 {
@@ -22,12 +22,12 @@ func (im *importer) upstreamsOf(scheme, host, base string, s *conf.Service, e *e
 		}
 		list = append(list, conf.Upstream{URL: address, Weight: weight})
 	}
-	block := im.upstreams[host]
+	block := m.upstreams[host]
 	if block == nil {
 		add(host, 0)
 		return list
 	}
-	im.use(block)
+	m.use(block)
 	for _, d := range block.Block {
 		switch d.Directive {
 		case "server":
@@ -35,13 +35,13 @@ func (im *importer) upstreamsOf(scheme, host, base string, s *conf.Service, e *e
 			case len(d.Args) == 0:
 				continue
 			case strings.HasPrefix(d.Args[0], "unix:"):
-				im.lose(e, d, "sluice has no connections to Unix sockets")
+				m.lose(e, d, "sluice has no connections to Unix sockets")
 				continue
 			case slices.Contains(d.Args, "down"):
-				im.lose(e, d, "it is down")
+				m.lose(e, d, "it is down")
 				continue
 			}
-			im.use(d)
+			m.use(d)
 			weight, _ := strconv.Atoi(option(d.Args, "weight")) // 0: the default
 			address := d.Args[0]
 			if u, err := url.Parse(scheme + "://" + address); err == nil && u.Port() == "" {
@@ -51,19 +51,19 @@ func (im *importer) upstreamsOf(scheme, host, base string, s *conf.Service, e *e
 			if slices.Contains(d.Args, "backup") {
 				list[len(list)-1].Backup = true
 			}
-			im.ejection(d, s)
+			m.ejection(d, s)
 			if most, err := strconv.Atoi(option(d.Args, "max_conns")); err == nil && most > 0 {
 				s.MaxConns = most
 			}
 		case "ip_hash":
-			im.use(d)
+			m.use(d)
 			s.Balance, s.HashOn = "hash", conf.OneOrMore{"address"}
 		case "hash":
-			im.hash(d, s, e)
+			m.hash(d, s, e)
 		case "sticky":
-			im.sticky(d, s, e)
+			m.sticky(d, s, e)
 		case "least_conn", "random", "least_time":
-			im.use(d) // sluice's default does the same
+			m.use(d) // sluice's default does the same
 		}
 	}
 	if len(list) == 0 {
@@ -74,8 +74,8 @@ func (im *importer) upstreamsOf(scheme, host, base string, s *conf.Service, e *e
 }
 
 // hash carries over by what requests stay at one upstream.
-func (im *importer) hash(d *crossplane.Directive, s *conf.Service, e *element) {
-	im.use(d)
+func (m *migration) hash(d *crossplane.Directive, s *conf.Service, e *element) {
+	m.use(d)
 	s.Balance = "hash"
 	found := variable.FindAllString(strings.Join(d.Args, " "), -1)
 	for _, v := range found {
@@ -84,7 +84,7 @@ func (im *importer) hash(d *crossplane.Directive, s *conf.Service, e *element) {
 		}
 	}
 	if len(found) != 1 || len(s.HashOn) != 1 {
-		im.lose(e, d, "sluice takes the first value of hash_on that a request has, or else its address")
+		m.lose(e, d, "sluice takes the first value of hash_on that a request has, or else its address")
 	}
 }
 
@@ -109,8 +109,8 @@ func hashKey(name string) string {
 }
 
 // sticky carries over the cookie of nginx, or of the module of this name, that keeps a client at one upstream.
-func (im *importer) sticky(d *crossplane.Directive, s *conf.Service, e *element) {
-	im.use(d)
+func (m *migration) sticky(d *crossplane.Directive, s *conf.Service, e *element) {
+	m.use(d)
 	s.Sticky = &conf.Sticky{
 		Cookie: cmp.Or(option(d.Args, "name"), "route"), Path: option(d.Args, "path"), Domain: option(d.Args, "domain"),
 		SameSite: strings.ToLower(option(d.Args, "samesite")), Secure: slices.Contains(d.Args, "secure"),
@@ -121,45 +121,45 @@ func (im *importer) sticky(d *crossplane.Directive, s *conf.Service, e *element)
 		s.Sticky.Cookie = d.Args[1]
 	case len(d.Args) > 0 && (d.Args[0] == "learn" || d.Args[0] == "route"):
 		s.Sticky = new(conf.Sticky)
-		im.lose(e, d, "sluice sets a cookie of its own")
+		m.lose(e, d, "sluice sets a cookie of its own")
 	}
 }
 
 // mirrors carries over the services that get copies of a request.
-func (im *importer) mirrors(r *request, e *element) {
+func (m *migration) mirrors(r *request, e *element) {
 	for _, d := range r.scope.all("mirror") {
 		l := find(r.server.locations, strings.Join(d.Args, ""))
-		if im.use(d); isOff(d) {
+		if m.use(d); isOff(d) {
 			continue
 		}
 		// A location with conditions copies some requests only.
 		if l == nil || pass(l.scope) == nil || len(l.scope.own("if")) > 0 {
-			im.lose(e, d, reasons["mirror"])
+			m.lose(e, d, reasons["mirror"])
 			continue
 		}
 		copied, to := *r, &element{Value: conf.Route{Path: r.route.Path}}
 		copied.at, copied.scope, copied.path, copied.query, copied.partial = l, l.scope, d.Args[0], nil, nil
 		for _, set := range l.scope.own("set") {
-			copied = im.set(copied, set)
+			copied = m.set(copied, set)
 		}
-		name, incomplete := im.service(&copied, pass(l.scope), im.resolve(&copied, pass(l.scope).Args[0]), to)
+		name, incomplete := m.service(&copied, pass(l.scope), m.resolve(&copied, pass(l.scope).Args[0]), to)
 		if incomplete != "" || to.Incomplete || slices.Contains(e.Value.Services(), name) {
-			im.lose(e, d, reasons["mirror"])
+			m.lose(e, d, reasons["mirror"])
 			continue
 		}
 		if to.Value.Strip != e.Value.Strip || to.Value.Request != nil ||
 			e.Value.Request != nil && e.Value.Request.Path != nil {
-			im.lose(e, d, "the copy has the path that the service gets")
+			m.lose(e, d, "the copy has the path that the service gets")
 		}
 		e.Value.Mirror = append(e.Value.Mirror, conf.Mirror{Service: name})
 	}
 	if d := r.scope.one("mirror_request_body"); d != nil && !isOff(d) {
-		im.use(d)
+		m.use(d)
 	}
 }
 
 // ejection carries over after how many errors an upstream is left out.
-func (im *importer) ejection(d *crossplane.Directive, s *conf.Service) {
+func (m *migration) ejection(d *crossplane.Directive, s *conf.Service) {
 	errors, _ := strconv.Atoi(option(d.Args, "max_fails"))
 	if errors == 0 {
 		return
@@ -169,9 +169,9 @@ func (im *importer) ejection(d *crossplane.Directive, s *conf.Service) {
 }
 
 // health carries over the active checks of nginx Plus.
-func (im *importer) health(s *scope, service *conf.Service) {
+func (m *migration) health(s *scope, service *conf.Service) {
 	for _, d := range s.own("health_check") {
-		im.use(d)
+		m.use(d)
 		h := &conf.Health{Path: cmp.Or(option(d.Args, "uri"), "/")}
 		h.Interval, _ = duration(option(d.Args, "interval"))
 		h.Unhealthy, _ = strconv.Atoi(option(d.Args, "fails"))

@@ -15,7 +15,7 @@ import (
 
 // chain carries over the middlewares of a router to its routes and their service.
 type chain struct {
-	*importer
+	*migration
 	element   *element
 	upgrades  bool // redirects to HTTPS
 	changes   []conversion

@@ -28,11 +28,11 @@ type point struct {
 var usual = map[string]string{"web": ":80", "http": ":80", "websecure": ":443", "https": ":443", "web-secure": ":443"}
 
 // entryPoints finds the entry points that routers use. Those of the web are one site; otherwise it is the first.
-func (im *importer) entryPoints(routers []draft.Value) {
-	im.points = map[string]*point{}
-	static := im.root.Get("entryPoints")
+func (m *migration) entryPoints(routers []draft.Value) {
+	m.points = map[string]*point{}
+	static := m.root.Get("entryPoints")
 	add := func(name string) {
-		if name = strings.ToLower(name); im.points[name] != nil {
+		if name = strings.ToLower(name); m.points[name] != nil {
 			return
 		}
 		v := static.Get(name)
@@ -43,26 +43,26 @@ func (im *importer) entryPoints(routers []draft.Value) {
 		p.middlewares, p.options = v.Get("http").Get("middlewares"), tls.Get("options")
 		p.redirects = v.Get("http").Get("redirections").Get("entryPoint").Exists()
 		p.usual = v.Get("asDefault").Bool(false)
-		im.resolver = cmp.Or(im.resolver, v.Get("http").Get("tls").Get("certResolver").Text())
+		m.resolver = cmp.Or(m.resolver, v.Get("http").Get("tls").Get("certResolver").Text())
 		v.Get("http").Done()
-		im.points[name] = p
+		m.points[name] = p
 	}
-	for _, m := range static.Members() {
-		add(m.Key())
+	for _, entry := range static.Members() {
+		add(entry.Key())
 	}
 	for _, r := range routers {
 		for _, name := range r.Get("entryPoints").Texts() {
 			add(name)
 		}
 	}
-	if len(im.points) == 0 {
+	if len(m.points) == 0 {
 		add("web")
 	}
 }
 
 // trusts reports whether an entry point names the proxies in front of it.
-func (im *importer) trusts() bool {
-	for _, p := range im.points {
+func (m *migration) trusts() bool {
+	for _, p := range m.points {
 		if len(p.source.Get("forwardedHeaders").Get("trustedIPs").Texts()) > 0 {
 			return true
 		}
@@ -77,24 +77,24 @@ func (p *point) site() bool {
 
 // reach returns the entry points on which a router answers with TLS and without. The routes of sluice answer on every
 // listener, so a router that only answers on another port than those of the web is a comment.
-func (im *importer) reach(r draft.Value, e *element) (secure, plain []*point) {
+func (m *migration) reach(r draft.Value, e *element) (secure, plain []*point) {
 	var points []*point
 	for _, name := range r.Get("entryPoints").Texts() {
-		points = append(points, im.points[strings.ToLower(name)])
+		points = append(points, m.points[strings.ToLower(name)])
 	}
-	all := slices.SortedFunc(maps.Values(im.points), func(a, b *point) int { return cmp.Compare(a.name, b.name) })
+	all := slices.SortedFunc(maps.Values(m.points), func(a, b *point) int { return cmp.Compare(a.name, b.name) })
 	if len(points) == 0 { // on the usual ones, or else on all
 		chosen := slices.ContainsFunc(all, func(p *point) bool { return p.usual })
 		points = slices.DeleteFunc(slices.Clone(all), func(p *point) bool {
 			return chosen && !p.usual || !chosen && p.name == "traefik"
 		})
 	}
-	if im.main == nil { // the entry points of the web, or else those of the first router
-		if im.main = slices.DeleteFunc(all, func(p *point) bool { return !p.site() }); len(im.main) == 0 {
-			im.main = points
+	if m.main == nil { // the entry points of the web, or else those of the first router
+		if m.main = slices.DeleteFunc(all, func(p *point) bool { return !p.site() }); len(m.main) == 0 {
+			m.main = points
 		}
 	}
-	if !slices.ContainsFunc(points, func(p *point) bool { return slices.Contains(im.main, p) }) {
+	if !slices.ContainsFunc(points, func(p *point) bool { return slices.Contains(m.main, p) }) {
 		e.Off = true
 		e.Note(r.Get("entryPoints").Source(),
 			"routes of sluice answer on every listener; put this one into a configuration of its own if "+
@@ -118,10 +118,10 @@ func (im *importer) reach(r draft.Value, e *element) (secure, plain []*point) {
 }
 
 // listeners makes the listeners for the entry points that are used.
-func (im *importer) listeners() {
-	certificates := im.certificates()
-	for _, name := range slices.Sorted(maps.Keys(im.points)) {
-		p := im.points[name]
+func (m *migration) listeners() {
+	certificates := m.certificates()
+	for _, name := range slices.Sorted(maps.Keys(m.points)) {
+		p := m.points[name]
 		if !p.used && !p.redirects {
 			continue
 		}
@@ -133,7 +133,7 @@ func (im *importer) listeners() {
 		}
 		switch {
 		case p.tls:
-			e.Value.TLS = &conf.TLS{Certificates: certificates, Client: im.client, ACME: im.acme()}
+			e.Value.TLS = &conf.TLS{Certificates: certificates, Client: m.client, ACME: m.acme()}
 		case p.redirects:
 			e.Value.Redirect = "https"
 		}
@@ -142,21 +142,21 @@ func (im *importer) listeners() {
 				e.Value.TrustedProxies = append(e.Value.TrustedProxies, prefix)
 			}
 		}
-		im.draft.Listeners = append(im.draft.Listeners, e)
+		m.draft.Listeners = append(m.draft.Listeners, e)
 	}
 }
 
 // acme returns how certificates are obtained when a router or an entry point names a resolver for that.
-func (im *importer) acme() *conf.ACME {
-	if im.resolver == "" {
+func (m *migration) acme() *conf.ACME {
+	if m.resolver == "" {
 		return nil
 	}
-	from := im.root.Get("certificatesResolvers").Get(im.resolver).Get("acme")
+	from := m.root.Get("certificatesResolvers").Get(m.resolver).Get("acme")
 	a := &conf.ACME{Email: from.Get("email").Text(), URL: from.Get("caServer").Text()}
 	if !strings.Contains(a.Email, "@") { // a variable without a value
 		a.Email = ""
 	}
-	for _, e := range im.draft.Routes {
+	for _, e := range m.draft.Routes {
 		host := e.Value.Hosts.First()
 		if !e.Off && strings.Contains(host, ".") && !strings.HasPrefix(host, "*") &&
 			!strings.HasSuffix(host, ".invalid") &&
@@ -164,15 +164,15 @@ func (im *importer) acme() *conf.ACME {
 			a.Domains = append(a.Domains, host)
 		}
 	}
-	im.root.Get("certificatesResolvers").Done()
+	m.root.Get("certificatesResolvers").Done()
 	if len(a.Domains) == 0 {
 		return nil
 	}
 	return a
 }
 
-func (im *importer) certificates() (list []conf.Certificate) {
-	tls := im.root.Get("tls")
+func (m *migration) certificates() (list []conf.Certificate) {
+	tls := m.root.Get("tls")
 	all := tls.Get("certificates").List()
 	for _, store := range tls.Get("stores").Members() {
 		all = append(all, store.Get("defaultCertificate"))
@@ -188,7 +188,7 @@ func (im *importer) certificates() (list []conf.Certificate) {
 
 // certificate carries over that a router asks clients for certificates. The listener makes a credential of them, which
 // its routes require.
-func (im *importer) certificate(r draft.Value, points []*point, e *element) {
+func (m *migration) certificate(r draft.Value, points []*point, e *element) {
 	named := r.Get("tls").Get("options")
 	for _, p := range points {
 		if !named.Exists() {
@@ -196,7 +196,7 @@ func (im *importer) certificate(r draft.Value, points []*point, e *element) {
 		}
 	}
 	name, _, _ := strings.Cut(cmp.Or(named.Text(), "default"), "@")
-	options := im.root.Get("tls").Get("options").Get(name)
+	options := m.root.Get("tls").Get("options").Get(name)
 	if !options.Exists() && name != "default" {
 		draft.Close(e, named.Source(), "these options are not here"+elsewhere+", and may ask for certificates")
 	}
@@ -207,8 +207,8 @@ func (im *importer) certificate(r draft.Value, points []*point, e *element) {
 	}
 	e.Value.Auth = "required"
 	if ca := auth.Get("caFiles").Texts(); len(ca) > 0 && kind == "RequireAndVerifyClientCert" &&
-		(im.client == nil || im.client.CA == ca[0]) {
-		im.client = &conf.ClientTLS{CA: ca[0], Mode: "optional", Subject: "common_name"}
+		(m.client == nil || m.client.CA == ca[0]) {
+		m.client = &conf.ClientTLS{CA: ca[0], Mode: "optional", Subject: "common_name"}
 		return
 	}
 	draft.Close(e, auth.Source(), "sluice checks certificates of clients by one file with authorities")

@@ -20,22 +20,22 @@ type part struct {
 }
 
 // service carries over a service. Others may consist of it. That with the largest share comes first.
-func (im *importer) service(name string, share float64, depth int) (parts []part, ok bool) {
+func (m *migration) service(name string, share float64, depth int) (parts []part, ok bool) {
 	name, _, _ = strings.Cut(name, "@")
-	v := im.http.Get("services").Get(name)
+	v := m.http.Get("services").Get(name)
 	if !v.Exists() || depth > 10 {
 		return nil, false
 	}
-	if m := v.Get("mirroring"); m.Exists() {
-		return im.mirroring(m, share, depth)
+	if mirroring := v.Get("mirroring"); mirroring.Exists() {
+		return m.mirroring(mirroring, share, depth)
 	}
 	if f := v.Get("failover"); f.Exists() {
-		return im.failover(f, share, depth)
+		return m.failover(f, share, depth)
 	}
 	weighted := v.Get("weighted")
 	if !weighted.Exists() {
 		p := part{name: name, share: share}
-		p.service.Upstreams = im.balancer(v.Get("loadBalancer"), &p.service)
+		p.service.Upstreams = m.balancer(v.Get("loadBalancer"), &p.service)
 		return []part{p}, true
 	}
 	list, total := weighted.Get("services").List(), 0.0
@@ -50,7 +50,7 @@ func (im *importer) service(name string, share float64, depth int) (parts []part
 	}
 	for _, w := range list {
 		if n := weight(w); n > 0 {
-			inner, _ := im.service(w.Get("name").Text(), share*n/total, depth+1)
+			inner, _ := m.service(w.Get("name").Text(), share*n/total, depth+1)
 			parts = append(parts, inner...)
 		}
 	}
@@ -60,32 +60,32 @@ func (im *importer) service(name string, share float64, depth int) (parts []part
 }
 
 // mirroring carries over a service whose requests others get, too.
-func (im *importer) mirroring(v draft.Value, share float64, depth int) ([]part, bool) {
-	parts, ok := im.service(v.Get("service").Text(), share, depth+1)
-	for _, m := range v.Get("mirrors").List() {
-		m.Done()
-		percent := min(m.Get("percent").Int(), 100)
-		switch copies, _ := im.service(m.Get("name").Text(), float64(percent)/100, depth+1); {
+func (m *migration) mirroring(v draft.Value, share float64, depth int) ([]part, bool) {
+	parts, ok := m.service(v.Get("service").Text(), share, depth+1)
+	for _, mirror := range v.Get("mirrors").List() {
+		mirror.Done()
+		percent := min(mirror.Get("percent").Int(), 100)
+		switch copies, _ := m.service(mirror.Get("name").Text(), float64(percent)/100, depth+1); {
 		case percent <= 0: // Traefik's default
 		case ok && len(copies) > 0:
 			parts[0].mirrors = append(parts[0].mirrors, copies...)
 		default:
-			im.draft.Remark(m.Get("name").Lost("the service is not here" + elsewhere)...)
+			m.draft.Remark(mirror.Get("name").Lost("the service is not here" + elsewhere)...)
 		}
 	}
 	if body := v.Get("mirrorBody"); !body.Bool(true) {
-		im.draft.Remark(body.Lost("write body: false in mirror")...)
+		m.draft.Remark(body.Lost("write body: false in mirror")...)
 	}
 	v.Done()
 	return parts, ok
 }
 
 // failover carries over a service for when another one fails: its servers become the backups of that.
-func (im *importer) failover(v draft.Value, share float64, depth int) ([]part, bool) {
-	parts, ok := im.service(v.Get("service").Text(), share, depth+1)
-	others, found := im.service(v.Get("fallback").Text(), 1, depth+1)
+func (m *migration) failover(v draft.Value, share float64, depth int) ([]part, bool) {
+	parts, ok := m.service(v.Get("service").Text(), share, depth+1)
+	others, found := m.service(v.Get("fallback").Text(), 1, depth+1)
 	if !found {
-		im.draft.Remark(v.Get("fallback").Lost("the service is not here" + elsewhere)...)
+		m.draft.Remark(v.Get("fallback").Lost("the service is not here" + elsewhere)...)
 	}
 	for i := range parts {
 		for _, other := range others {
@@ -116,12 +116,12 @@ func sticky(v draft.Value) *conf.Sticky {
 // noLimit stands for a time that Traefik does not limit.
 const noLimit = conf.Duration(time.Hour)
 
-func (im *importer) balancer(v draft.Value, s *conf.Service) (list []conf.Upstream) {
+func (m *migration) balancer(v draft.Value, s *conf.Service) (list []conf.Upstream) {
 	for _, server := range v.Get("servers").List() {
 		address := server.Get("url").Text()
 		u, err := url.Parse(address)
 		if err != nil || u.Host == "" {
-			im.draft.Remark(server.Get("url").Lost("this is not a URL")...)
+			m.draft.Remark(server.Get("url").Lost("this is not a URL")...)
 			continue
 		}
 		if u.Scheme == "h2c" {
@@ -141,7 +141,7 @@ func (im *importer) balancer(v draft.Value, s *conf.Service) (list []conf.Upstre
 	}
 	s.Sticky = sticky(v.Get("sticky"))
 	transport, _, _ := strings.Cut(v.Get("serversTransport").Text(), "@")
-	t := im.http.Get("serversTransports").Get(transport)
+	t := m.http.Get("serversTransports").Get(transport)
 	tls := conf.UpstreamTLS{ServerName: t.Get("serverName").Text(),
 		InsecureSkipVerify: t.Get("insecureSkipVerify").Bool(false)}
 	if ca := t.Get("rootCAs").Texts(); len(ca) > 0 {

@@ -12,8 +12,8 @@ import (
 	"sluice/conf/draft"
 )
 
-// importer has the state of one import.
-type importer struct {
+// migration has the state of one import.
+type migration struct {
 	draft  *draft.Draft
 	root   draft.Value
 	http   draft.Value
@@ -36,30 +36,30 @@ func Read(path string) (*draft.Draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	im := &importer{draft: &draft.Draft{Folder: folder, Remarks: remarks}, root: root, http: root.Get("http")}
-	routers := im.http.Get("routers").Members()
+	m := &migration{draft: &draft.Draft{Folder: folder, Remarks: remarks}, root: root, http: root.Get("http")}
+	routers := m.http.Get("routers").Members()
 	if len(routers) == 0 {
 		return nil, errors.New(path + " has no http.routers; name the dynamic configuration, a Compose file with " +
 			"labels, a file with IngressRoutes, or their folder")
 	}
-	im.order = map[draft.Source]int{}
+	m.order = map[draft.Source]int{}
 	for i, r := range routers {
-		im.order[r.Source()] = i
+		m.order[r.Source()] = i
 	}
 	slices.SortStableFunc(routers, func(a, b draft.Value) int { return cmp.Compare(priority(b), priority(a)) })
-	im.entryPoints(routers)
+	m.entryPoints(routers)
 	for _, r := range routers {
-		im.router(r)
+		m.router(r)
 	}
-	im.draft.Routes, remarks = draft.Arrange(im.draft.Schemes(im.draft.Guard(im.secure), im.draft.Guard(im.plain)))
-	im.draft.Remark(remarks...)
-	im.listeners()
+	m.draft.Routes, remarks = draft.Arrange(m.draft.Schemes(m.draft.Guard(m.secure), m.draft.Guard(m.plain)))
+	m.draft.Remark(remarks...)
+	m.listeners()
 	for _, name := range []string{"services", "middlewares", "serversTransports"} {
-		im.draft.Remark(im.http.Get(name).Unused("no router uses it")...)
+		m.draft.Remark(m.http.Get(name).Unused("no router uses it")...)
 	}
-	im.draft.Remark(root.Unread(reasons)...)
-	im.draft.Finish()
-	return im.draft, nil
+	m.draft.Remark(root.Unread(reasons)...)
+	m.draft.Finish()
+	return m.draft, nil
 }
 
 // priority returns that of a router: its own, or the length of its rule.
@@ -85,13 +85,13 @@ var reasons = map[string]string{
 }
 
 // router carries over a router as one or more routes.
-func (im *importer) router(r draft.Value) {
+func (m *migration) router(r draft.Value) {
 	defer r.Done()
-	e := element{From: r.Source(), Order: im.order[r.Source()],
+	e := element{From: r.Source(), Order: m.order[r.Source()],
 		Heading: "router " + r.Key() + ", " + r.Source().String(), Value: conf.Route{Auth: "none"}}
 	name := r.Get("service").Text()
-	secure, plain := im.reach(r, &e)
-	c := chain{importer: im, element: &e}
+	secure, plain := m.reach(r, &e)
+	c := chain{migration: m, element: &e}
 	seen := map[string]bool{}
 	for _, p := range slices.Concat(secure, plain) {
 		for _, name := range p.middlewares.Texts() {
@@ -107,11 +107,11 @@ func (im *importer) router(r draft.Value) {
 	if parents := r.Get("parentRefs"); parents.Exists() {
 		draft.Close(&e, parents.Source(), "the rules and middlewares of other routers are not carried over to this one")
 	}
-	services, ok := im.service(name, 1, 0)
+	services, ok := m.service(name, 1, 0)
 	upgrades := c.upgrades || !slices.ContainsFunc(plain, func(p *point) bool { return !p.redirects })
 	missing := !ok && !strings.HasPrefix(name+"@", "noop@") && len(c.redirects) == 0 && (len(secure) > 0 || !upgrades)
 	if missing && strings.HasSuffix(name, "@internal") {
-		im.draft.Remark(r.Get("service").Lost("see the web page and the metrics on the admin address")...)
+		m.draft.Remark(r.Get("service").Lost("see the web page and the metrics on the admin address")...)
 		return
 	}
 	if missing {
@@ -119,9 +119,9 @@ func (im *importer) router(r draft.Value) {
 		e.Note(cmp.Or(r.Get("service").Source(), r.Source()), "the service is not here"+elsewhere)
 	}
 	if len(secure) > 0 {
-		im.certificate(r, secure, &e)
+		m.certificate(r, secure, &e)
 	}
-	im.resolver = cmp.Or(im.resolver, r.Get("tls").Get("certResolver").Text())
+	m.resolver = cmp.Or(m.resolver, r.Get("tls").Get("certResolver").Text())
 	if e.Value.Limit != nil {
 		e.Counter = "router " + r.Key()
 	}
@@ -132,14 +132,14 @@ func (im *importer) router(r draft.Value) {
 		e.Note(cmp.Or(rule.Source(), r.Source()), err.Error())
 	}
 	for _, conditions := range alternatives {
-		for _, route := range im.add(e, conditions, rule, services, &c) {
+		for _, route := range m.add(e, conditions, rule, services, &c) {
 			if len(secure) > 0 {
-				im.secure = append(im.secure, route)
+				m.secure = append(m.secure, route)
 			}
 			if len(plain) > 0 {
 				without := *route
 				without.Value.HTTPSOnly = upgrades
-				im.plain = append(im.plain, &without)
+				m.plain = append(m.plain, &without)
 			}
 		}
 		e.Heading = "" // with the first one
@@ -150,11 +150,11 @@ func (im *importer) router(r draft.Value) {
 const elsewhere = " (import the folder with all files of Traefik)"
 
 // add returns the routes for conditions that hold together.
-func (im *importer) add(e element, conditions []matcher, rule draft.Value, services []part,
+func (m *migration) add(e element, conditions []matcher, rule draft.Value, services []part,
 	c *chain) (routes []*element) {
-	m := match{hosts: []string{""}, paths: []string{"/*"}}
+	where := match{hosts: []string{""}, paths: []string{"/*"}}
 	for _, condition := range conditions {
-		if why := m.apply(condition, &e.Value); why != "" {
+		if why := where.apply(condition, &e.Value); why != "" {
 			at := rule.Source()
 			if at.Text = condition.name; !strings.HasPrefix(condition.name, "Header") &&
 				!strings.HasPrefix(condition.name, "Query") {
@@ -163,17 +163,17 @@ func (im *importer) add(e element, conditions []matcher, rule draft.Value, servi
 			e.Note(at, why)
 		}
 	}
-	e.Vague = e.Vague || m.vague && !e.Off
-	e.Off, e.Except, e.Fit, e.Matches = e.Off || m.vague, m.except, m.fit, m.matches
-	for _, host := range m.hosts {
+	e.Vague = e.Vague || where.vague && !e.Off
+	e.Off, e.Except, e.Fit, e.Matches = e.Off || where.vague, where.except, where.fit, where.matches
+	for _, host := range where.hosts {
 		if c.allowedHosts.Exists() && !slices.Contains(c.allowedHosts.Texts(), host) {
 			draft.Close(&e, c.allowedHosts.Source(), "the route is for other hosts, too")
 		}
-		for _, path := range m.paths {
+		for _, path := range where.paths {
 			for _, path := range c.split(path) {
 				one := e
 				one.Value.Hosts, one.Value.Path = conf.OneHost(host), path
-				im.answer(&one, services, c)
+				m.answer(&one, services, c)
 				routes = append(routes, &one)
 				e.Heading = ""
 			}
@@ -183,7 +183,7 @@ func (im *importer) add(e element, conditions []matcher, rule draft.Value, servi
 }
 
 // answer says where the requests of a route go.
-func (im *importer) answer(e *element, services []part, c *chain) {
+func (m *migration) answer(e *element, services []part, c *chain) {
 	to, ok := c.redirect(e.Value.Hosts.First(), e.Value.Path)
 	if !ok {
 		e.Incomplete = true
@@ -210,7 +210,7 @@ func (im *importer) answer(e *element, services []part, c *chain) {
 		for i := range s.Upstreams {
 			s.Upstreams[i].URL = strings.TrimRight(s.Upstreams[i].URL, "/") + change.Base
 		}
-		return im.draft.Service(p.name, s)
+		return m.draft.Service(p.name, s)
 	}
 	for i, p := range services {
 		if name := add(p); i == 0 {
@@ -218,8 +218,8 @@ func (im *importer) answer(e *element, services []part, c *chain) {
 		} else if name != e.Value.Service {
 			e.Value.Split = append(e.Value.Split, conf.Split{Service: name, Weight: conf.Percent(p.share)})
 		}
-		for _, m := range p.mirrors {
-			e.Value.Mirror = append(e.Value.Mirror, conf.Mirror{Service: add(m), Sample: conf.Percent(m.share)})
+		for _, to := range p.mirrors {
+			e.Value.Mirror = append(e.Value.Mirror, conf.Mirror{Service: add(to), Sample: conf.Percent(to.share)})
 		}
 	}
 }
