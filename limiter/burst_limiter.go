@@ -247,8 +247,8 @@ func (l *burstLimiter) Withdraw(n int64) int64 {
 	return free
 }
 
-// Standing implements lease.LocalBucket.
-func (l *burstLimiter) Standing() bool { return true }
+// Reusable implements lease.LocalBucket.
+func (l *burstLimiter) Reusable() bool { return true }
 
 // IdleFor implements lease.LocalBucket.
 func (l *burstLimiter) IdleFor(lease.Instant) time.Duration {

@@ -277,7 +277,7 @@ func (c *leaseClient) run(ctx context.Context) {
 		}
 		if calls := c.node.Calls(c.now(), pipelineKeys); calls != nil {
 			out <- &pipeline{calls: calls}
-		} else if stopping == nil && c.node.Settled() {
+		} else if stopping == nil && c.node.Flushed() {
 			return
 		}
 	}

@@ -32,7 +32,7 @@ func (c *leaseClient) returnAll() (state [][]byte) {
 		}
 		time.Sleep(giveBackPoll)
 		look = func(n *lease.Node) {
-			done := n.Settled() || time.Now().After(end)
+			done := n.Flushed() || time.Now().After(end)
 			if done {
 				c.paused.Store(true)
 				n.ExportState(c.now(), bootIsShared, func(part []byte) { state = append(state, part) })

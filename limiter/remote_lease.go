@@ -118,8 +118,8 @@ func (s *remoteSource) TakeOverdraft() (reserved, spent int64) {
 	return reserved, spent
 }
 
-// Standing implements lease.LocalBucket.
-func (s *remoteSource) Standing() bool { return false }
+// Reusable implements lease.LocalBucket.
+func (s *remoteSource) Reusable() bool { return false }
 
 // IdleFor implements lease.LocalBucket.
 func (s *remoteSource) IdleFor(lease.Instant) time.Duration {

@@ -97,6 +97,7 @@ func TestDrillsWithSmallQuotas(t *testing.T) {
 			load := startQuotaLoad(t, c, d.nodes, lasts)
 			time.Sleep(before)
 			broken := time.Now()
+			t.Log("the fault begins at", broken.UTC().Format(time.RFC3339Nano))
 			if err := d.fault(t, c, network); err != nil {
 				t.Fatal(err)
 			}
@@ -153,5 +154,10 @@ func (d *smallQuotaDrill) start(t *testing.T) (*rig.Cluster, *rig.Network) {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.Stop)
+	t.Cleanup(func() {
+		for i := 0; i < d.nodes && t.Failed(); i++ {
+			t.Logf("log of node %d:\n%s", i, c.Log(i))
+		}
+	})
 	return c, network
 }

@@ -37,7 +37,7 @@ type Call struct {
 	New    uint64
 	Expect []core.Incarnation
 
-	lease *lease // nil: the take is of an orphan row
+	lease *lease // nil: the take is one of transfer.orphans
 }
 
 // Result answers a Call.

@@ -7,6 +7,32 @@ import (
 	"sluice/limiter/core"
 )
 
+// Counts are events since the Node was made.
+type Counts struct {
+	Takes, Reports       uint64 // takes that wanted tokens, and others
+	Lives                uint64 // how often the node fenced itself
+	Epochs, Claims       uint64
+	Reclaimed, Recalls   uint64
+	RedisFails, RedisOKs uint64
+	Granted, GivenBack   int64 // tokens that authorities granted, and those of them that went back unused
+	Lent                 int64 // tokens spent of the node's own share
+}
+
+// Counts returns the counters.
+func (n *Node) Counts() Counts { return n.counts }
+
+// Leases is the number of keys that the node has a lease of.
+func (n *Node) Leases() int { return len(n.leases.list) }
+
+// Tables is the number of keys whose allocation table, or a copy of it, is at this node.
+func (n *Node) Tables() int { return len(n.tables.list) }
+
+// Overadmission is the greatest excess of used and held tokens over the limit, as a share of the limit, of
+// all keys whose allocation tables are here; 0: no limit is exceeded. It is computed every few seconds. In
+// the strict mode it is above 0 only after a limit was lowered, for a window at most. In the available mode
+// it shows how much more was admitted.
+func (n *Node) Overadmission() float64 { return slices.Max(n.tables.overadmission[:]) }
+
 // KeyStatus is what this node knows of a key's allocation table, for operators.
 type KeyStatus struct {
 	Owner, Replica Member       // 0 while Redis keeps the allocation tables
@@ -26,18 +52,19 @@ func (n *Node) Describe(now Instant, k Key) (d KeyStatus) {
 		return d
 	}
 	d.Owner, d.Replica = place(n.term.Owners, k)
-	if b := n.tables.get(k); b != nil && n.keeps(k) {
-		l := b.limit().core(now)
-		s := b.table.Snapshot(b.limit().Stamp(now), l, nil)
-		d.Allocations = &Allocations{Limit: l.Tokens, Used: b.table.Log.Used(), Held: b.table.Held, Rows: s.Rows}
+	if t := n.currentTable(k); t != nil {
+		rows := t.snapshot(now, nil).Rows
+		d.Allocations = &Allocations{Limit: t.limit().Tokens, Used: t.Log.Used(), Held: t.Held, Rows: rows}
 	}
 	return d
 }
 
-// keeps reports whether this node's table of a key is up to date. One from an earlier epoch may be far behind.
-func (n *Node) keeps(k Key) bool {
-	keepers := n.keepers(k)
-	return n.ownersRule() && slices.Contains(keepers[:], n.o.Self)
+// currentTable returns this node's table of a key, or nil. One from an earlier epoch may be far behind.
+func (n *Node) currentTable(k Key) *keyTable {
+	if !n.ownersRule() || !slices.Contains(n.keepers(k), n.o.Self) {
+		return nil
+	}
+	return n.tables.get(k)
 }
 
 // Count is what one node knows of the uses of a key inside its window.
@@ -49,16 +76,16 @@ type Count struct {
 
 // Count returns what this node knows of the uses of a key.
 func (n *Node) Count(now Instant, k Key) (c Count) {
-	if h := n.leases.get(k); h != nil {
-		h.sync(now)
-		c.Own = h.holder.Used()
-		if c.Unreported = min(c.Own, h.holder.Unreported()); h.presenting {
+	if l := n.leases.get(k); l != nil {
+		l.sync(now)
+		c.Own = l.account.Used()
+		if c.Unreported = min(c.Own, l.account.Unreported()); l.presenting {
 			c.Unreported = 0 // most of them are in the tables of the last epoch
 		}
 	}
-	if b := n.tables.get(k); b != nil && n.keeps(k) {
-		b.table.Expire(b.limit().Stamp(now), b.limit().core(now))
-		c.Table = b.table.Log.Used()
+	if t := n.currentTable(k); t != nil {
+		t.Expire(t.at(now))
+		c.Table = t.Log.Used()
 	}
 	return c
 }
@@ -66,10 +93,10 @@ func (n *Node) Count(now Instant, k Key) (c Count) {
 // Own returns how many tokens of a key this node has spent in its present incarnation, reported or not, how
 // many of these uses are still inside the window, and how long the oldest of them stays there.
 func (n *Node) Own(now Instant, k Key) (spent, window int64, reset time.Duration) {
-	h := n.leases.get(k)
-	if h == nil {
+	l := n.leases.get(k)
+	if l == nil {
 		return 0, 0, 0
 	}
-	h.sync(now)
-	return h.holder.Row().Settled, h.holder.Used(), h.resetAfter(now)
+	l.sync(now)
+	return l.account.Row().Settled, l.account.Used(), l.resetAfter(now)
 }

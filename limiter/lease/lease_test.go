@@ -123,7 +123,7 @@ func TestAGrantReceivedAfterTheFenceIsNotSpent(t *testing.T) {
 	n.Receive(now.After(FenceAfter), 2<<32|1, &Message{Kind: MsgGrant, Epoch: 1 << 16, Items: []Item{{
 		Key: k, Reply: core.Reply{To: n.Self(), Epoch: 1 << 16, Seq: 1, Granted: 50},
 	}}})
-	if held := n.leases.get(k).holder.Row().Held(); p.tokens != 0 || held != 0 {
+	if held := n.leases.get(k).account.Row().Held(); p.tokens != 0 || held != 0 {
 		t.Errorf("%d local tokens, and %d held", p.tokens, held)
 	}
 }

@@ -22,6 +22,9 @@ func (i Instant) After(d time.Duration) Instant {
 	return Instant{i.MonoNS + int64(d), i.UnixNS + int64(d)}
 }
 
+// since is the time since a moment on the clock of MonoNS.
+func (i Instant) since(monoNS int64) time.Duration { return time.Duration(i.MonoNS - monoNS) }
+
 // Limit is a bucket's limit, in the form that nodes exchange.
 type Limit struct {
 	Tokens  int64
@@ -29,6 +32,9 @@ type Limit struct {
 	Fixed   bool   // the count starts anew at wall-clock multiples of Window
 	Version uint64 // of two limits the one with the higher version applies; with equal versions, each node uses its own
 }
+
+// longestWindow is the longest window that a message may have.
+const longestWindow = 400 * 24 * time.Hour
 
 // limitHandle stores a limit. Most keys have one of a few limits, so each different limit is in memory once.
 type limitHandle struct{ handle unique.Handle[Limit] }
@@ -41,6 +47,12 @@ func (l *limitHandle) limit() Limit {
 		return Limit{}
 	}
 	return l.handle.Value()
+}
+
+// at returns the present and the limit in the form of package core.
+func (l *limitHandle) at(now Instant) (core.Stamp, core.Limit) {
+	limit := l.limit()
+	return limit.Stamp(now), limit.core(now)
 }
 
 // Tick is the length of a tick of the limit's stamps. It is short enough that a client whose burst comes back
@@ -86,3 +98,10 @@ func floorDiv(a, b int64) int64 {
 
 // duration is n ticks.
 func (l Limit) duration(n core.Stamp) time.Duration { return time.Duration(n) * l.Tick() }
+
+// rescale converts a log from the ticks of l to those of another limit.
+func (l Limit) rescale(now Instant, to Limit, log interface {
+	Rescale(now, then core.Stamp, from, to int64)
+}) {
+	log.Rescale(l.Stamp(now), to.Stamp(now), int64(l.Tick()), int64(to.Tick()))
+}

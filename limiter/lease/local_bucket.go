@@ -7,13 +7,13 @@ import (
 )
 
 // LocalBucket has the tokens of one key at this node, and requests take them from there. The Node keeps the
-// holder of the key. It calls every method from the goroutine that drives it, and no method may wait.
+// lease of the key. It calls every method from the goroutine that drives it, and no method may wait.
 type LocalBucket interface {
 	// Limit is the key's limit now.
 	Limit() Limit
-	// Standing says that requests do not use the tokens up, as with a node's part of a burst. The node then keeps
+	// Reusable says that requests do not use the tokens up, as with a node's part of a burst. The node then keeps
 	// them for as long as the key has requests.
-	Standing() bool
+	Reusable() bool
 	// TakeUses calls use for the tokens that were spent since its last call, oldest first: n tokens, none of
 	// them spent after the stamp at, in the limit's ticks. It returns the moment at which it looked. That is
 	// later than now when the machine has stood still since now was read. No authority may record the uses as

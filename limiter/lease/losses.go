@@ -9,12 +9,22 @@ import (
 	"sluice/limiter/core"
 )
 
-// loss is a loss of allocation tables. Either too many owners ended before other nodes had what they knew,
-// or an incarnation was alive only to Redis, and Redis was lost (partitioned.go). In the strict mode, an
-// owner then counts all free tokens of a key that may be concerned as used at that moment. It does so when it
-// is first asked for the key. That may be in a later epoch, in which another node owns the key. So losses are
-// remembered for the longest window, and each epoch begins with sending them to all owners, since one may
-// have joined after the loss.
+// losses remembers when the allocation tables may have missed uses. In the strict mode, an owner then counts all free
+// tokens of a key that may be concerned as used at that moment. It does so when it is first asked for the key. That
+// may be in a later epoch, in which another node owns the key. So losses are remembered for the longest window, and
+// each epoch begins with sending them to all owners, since one may have joined after the loss.
+//
+// There are two causes. Too many owners may have ended before other nodes had what they knew. Or an incarnation has
+// reached Redis but no other node, and has gone on spending without a copy. When Redis fails, too, the owners know of
+// that, because Redis had told them that the incarnation was alive while they did not hear it. They grant nothing
+// before it has fenced itself. The loss lasts until the incarnation is back and has presented its rows.
+type losses struct {
+	*view
+	list          []loss
+	partitionedNS map[core.Incarnation]int64 // when an incarnation last gave a sign of life to Redis only
+}
+
+// loss is a loss of owners.
 type loss struct {
 	owners []Member // Term.CompleteOwners at that time
 	lost   []Member // those of them that ended
@@ -24,88 +34,129 @@ type loss struct {
 // lossesKey stands for the losses in a transfer. No key has this hash.
 var lossesKey = Key{}
 
-// noteLoss remembers which owners are missing when an epoch begins to grant.
-func (n *Node) noteLoss(now Instant) {
-	n.losses = slices.DeleteFunc(n.losses, func(l loss) bool { return now.MonoNS-l.atNS > int64(longestWindow) })
-	if n.tablesLost() {
-		n.addLoss(loss{n.term.CompleteOwners, n.missingOwners(), now.MonoNS})
+// partitionedAfter is how long the other nodes must not have heard of an incarnation that is alive.
+const partitionedAfter = 3 * pingEvery
+
+// missing reports whether a member has not sent all that it knows in this epoch.
+func (l *losses) missing(m Member) bool {
+	p := l.peer(m)
+	return p == nil || p.transferred != l.epoch
+}
+
+// missingOwners returns the missing ones of Term.CompleteOwners. Each may have known something that nobody
+// else knows.
+func (l *losses) missingOwners() []Member {
+	here := func(m Member) bool { return m == l.o.Self || !l.missing(m) }
+	return slices.DeleteFunc(slices.Clone(l.term.CompleteOwners), here)
+}
+
+// tablesLost reports whether so many owners are missing that all copies of a table may be gone.
+func (l *losses) tablesLost() bool {
+	return len(l.missingOwners()) >= 2+int(bit(l.term.CompleteWitnessed))
+}
+
+// note remembers which owners are missing when an epoch begins to grant.
+func (l *losses) note(now Instant) {
+	l.list = slices.DeleteFunc(l.list, func(old loss) bool { return now.since(old.atNS) > longestWindow })
+	if l.tablesLost() {
+		l.add(loss{l.term.CompleteOwners, l.missingOwners(), now.MonoNS})
 	}
 }
 
-// addLoss adds a loss unless it is known. Of two moments of the same loss it keeps the earlier one, since
+// add adds a loss unless it is known. Of two moments of the same loss it keeps the earlier one, since
 // both are late enough.
-func (n *Node) addLoss(l loss) {
-	for i := range n.losses {
-		if k := &n.losses[i]; slices.Equal(k.owners, l.owners) && slices.Equal(k.lost, l.lost) {
-			k.atNS = min(k.atNS, l.atNS)
+func (l *losses) add(one loss) {
+	for i := range l.list {
+		if known := &l.list[i]; slices.Equal(known.owners, one.owners) && slices.Equal(known.lost, one.lost) {
+			known.atNS = min(known.atNS, one.atNS)
 			return
 		}
 	}
-	n.losses = append(n.losses, l)
+	l.list = append(l.list, one)
+}
+
+// notePartitioned notes which incarnations are alive only to Redis.
+func (l *losses) notePartitioned(now Instant) {
+	for _, s := range l.redis.alive {
+		if l.o.Alone || nodeOf(s.Incarnation) == nodeOf(l.o.Self) {
+			continue
+		}
+		at := now.MonoNS - s.AgeMS*1e6
+		if heard, met := l.heard[s.Incarnation]; !met {
+			l.heard[s.Incarnation] = at // a new incarnation reports to Redis first
+		} else if at-heard > int64(partitionedAfter) {
+			l.partitionedNS[s.Incarnation] = max(l.partitionedNS[s.Incarnation], at)
+		}
+	}
+	maps.DeleteFunc(l.partitionedNS, func(_ core.Incarnation, at int64) bool { return now.since(at) > longestWindow })
+}
+
+// wasPartitioned reports whether an incarnation was alive only to Redis within the last window, and has not
+// presented its rows in this epoch.
+func (l *losses) wasPartitioned(now Instant, window time.Duration) bool {
+	for r, at := range l.partitionedNS {
+		if now.since(at) < window && l.unpresented(r) {
+			return true
+		}
+	}
+	return false
 }
 
 // forgottenNS is the moment before which tokens of a key may have been used without anybody knowing; 0: no
 // such use is inside the window.
-func (n *Node) forgottenNS(now Instant, k Key, window time.Duration) (atNS int64) {
-	for _, l := range n.losses {
-		owner, replica := place(l.owners, k)
-		gone := func(m Member) bool {
-			p := n.peers[m]
-			return slices.Contains(l.lost, m) && (p == nil || p.transferred != n.epoch)
-		}
-		if time.Duration(now.MonoNS-l.atNS) < window && gone(owner) && gone(replica) {
-			atNS = max(atNS, l.atNS)
-		}
+func (l *losses) forgottenNS(now Instant, k Key, window time.Duration) (atNS int64) {
+	if l.wasPartitioned(now, window) {
+		return now.MonoNS
+	}
+	for _, one := range l.list {
+		owner, replica := place(one.owners, k)
+		gone := func(m Member) bool { return slices.Contains(one.lost, m) && l.missing(m) }
+		raise(&atNS, one.atNS, now.since(one.atNS) < window && gone(owner) && gone(replica))
 	}
 	return atNS
 }
 
-// mustSendLosses reports whether the other owners have yet to get the losses.
-func (n *Node) mustSendLosses() bool {
-	return n.lossesSent != n.epoch && n.ownersRule() && !n.o.Available && len(n.losses)+len(n.partitionedNS) > 0
-}
-
-// lossesSnapshot has a row for each owner of each loss. Its Seq is the number of the loss, and Reclaimed says
+// snapshot has a row for each owner of each loss. Its Seq is the number of the loss, and Reclaimed says
 // that the owner was lost. Rows with Seq 0 are incarnations that were alive only to Redis. Each row has zero
 // uses, whose age is that of the loss in seconds.
-func (n *Node) lossesSnapshot(now Instant) (s core.Snapshot) {
+func (l *losses) snapshot(now Instant) (s core.Snapshot) {
 	row := func(seq int, r core.Incarnation, gone bool, atNS int64) {
-		age := core.Stamp(max(0, now.MonoNS-atNS) / 1e9)
-		s.Rows = append(s.Rows, core.SnapshotRow{Incarnation: r, Seq: uint64(seq), Reclaimed: gone, Uses: []core.Uses{{Age: age}}})
+		uses := []core.Uses{{Age: core.Stamp(max(0, now.since(atNS)/time.Second))}}
+		s.Rows = append(s.Rows, core.SnapshotRow{Incarnation: r, Seq: uint64(seq), Reclaimed: gone, Uses: uses})
 	}
-	for i, l := range n.losses {
-		for _, m := range l.owners {
-			row(i+1, m, slices.Contains(l.lost, m), l.atNS)
+	for i, one := range l.list {
+		for _, m := range one.owners {
+			row(i+1, m, slices.Contains(one.lost, m), one.atNS)
 		}
 	}
 	newest := func(a, b core.Incarnation) int {
-		return cmp.Or(cmp.Compare(n.partitionedNS[b], n.partitionedNS[a]), cmp.Compare(a, b))
+		return cmp.Or(cmp.Compare(l.partitionedNS[b], l.partitionedNS[a]), cmp.Compare(a, b))
 	}
-	for _, r := range slices.SortedFunc(maps.Keys(n.partitionedNS), newest) {
-		row(0, r, false, n.partitionedNS[r])
+	for _, r := range slices.SortedFunc(maps.Keys(l.partitionedNS), newest) {
+		row(0, r, false, l.partitionedNS[r])
 	}
 	s.Rows = s.Rows[:min(len(s.Rows), maxNames)] // receivers read no more
 	return s
 }
 
-func (n *Node) learnLosses(now Instant, s core.Snapshot) {
-	var l loss
+// learn adds the losses in the snapshot of another node.
+func (l *losses) learn(now Instant, s core.Snapshot) {
+	var one loss
 	for i, r := range s.Rows {
 		if len(r.Uses) != 1 {
 			continue
 		}
 		atNS := now.MonoNS - int64(r.Uses[0].Age)*1e9
 		if r.Seq == 0 {
-			n.partitionedNS[r.Incarnation] = max(n.partitionedNS[r.Incarnation], atNS)
+			l.partitionedNS[r.Incarnation] = max(l.partitionedNS[r.Incarnation], atNS)
 			continue
 		}
-		l.owners, l.atNS = append(l.owners, r.Incarnation), atNS
-		if r.Reclaimed {
-			l.lost = append(l.lost, r.Incarnation)
+		if one.owners, one.atNS = append(one.owners, r.Incarnation), atNS; r.Reclaimed {
+			one.lost = append(one.lost, r.Incarnation)
 		}
 		if i+1 == len(s.Rows) || s.Rows[i+1].Seq != r.Seq {
-			n.addLoss(l)
-			l = loss{}
+			l.add(one)
+			one = loss{}
 		}
 	}
 }

@@ -55,6 +55,19 @@ type Item struct {
 	Snap  core.Snapshot // of snaps
 }
 
+// itemsEach is the number of items in a message, so that it fits into a datagram.
+const itemsEach = 24
+
+// batches are items by their receiver.
+type batches map[Member][]Item
+
+func (b *batches) add(to Member, it Item) {
+	if *b == nil {
+		*b = batches{}
+	}
+	(*b)[to] = append((*b)[to], it)
+}
+
 // Envelope is a message with its receiver.
 type Envelope struct {
 	To Member
@@ -89,7 +102,7 @@ type Term struct {
 	// CompleteOwners are the owners of the last term in which all nodes had sent all that they knew. The
 	// owner and the replica of a key among them each know everything about it. There are none after Redis.
 	CompleteOwners []Member
-	// Witnessed says that each key has a witness, and CompleteWitnessed that it had one among CompleteOwners:
-	// see witness.go.
+	// Witnessed says that each key has a witness, a third node with a copy of its allocation table.
+	// CompleteWitnessed says that it had one among CompleteOwners.
 	Witnessed, CompleteWitnessed bool
 }

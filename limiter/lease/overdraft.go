@@ -20,24 +20,24 @@ type Overdrawer interface {
 	TakeOverdraft() (reserved, spent int64)
 }
 
-func (h *lease) overdrawn() bool {
-	b, ok := h.bucket.(Overdrawer)
+func (l *lease) overdrawn() bool {
+	b, ok := l.bucket.(Overdrawer)
 	return ok && b.Overdrawn()
 }
 
 // takeOverdraft adds the local bucket's overdraft to the row, and returns how much of it was spent. It is for moments
 // at which no reply is expected, because the tokens of a grant that is on its way would be taken for these.
-func (h *lease) takeOverdraft(now Instant) int64 {
-	b, ok := h.bucket.(Overdrawer)
+func (l *lease) takeOverdraft(now Instant) int64 {
+	b, ok := l.bucket.(Overdrawer)
 	if !ok {
 		return 0
 	}
 	reserved, spent := b.TakeOverdraft()
-	spent = max(0, min(spent, math.MaxInt32-h.holder.Used())) // no limit is higher, and sums stay within 32 bits
-	h.holder.AddUngranted(reserved + spent)
+	spent = max(0, min(spent, math.MaxInt32-l.account.Used())) // no limit is higher, and sums stay within 32 bits
+	l.account.AddUngranted(reserved + spent)
 	if spent > 0 {
-		h.holder.Use(h.limit().Stamp(now)+1, spent, core.MaxRuns)
-		h.pace.add(now, spent)
+		l.account.Use(l.limit().Stamp(now)+1, spent, core.MaxRuns)
+		l.pace.add(now, spent)
 	}
 	return spent
 }

@@ -31,107 +31,113 @@ type share struct {
 // marginPart is the part of a limit that all nodes together may spend beyond what can be free.
 const marginPart = 6
 
-// OnOwnShare reports whether the node has had no authority for so long that it may spend only its own share.
-func (n *Node) OnOwnShare() bool { return n.onOwnShare }
-
-// fallBack switches to the own share at the fence, in the available mode.
-func (n *Node) fallBack(now Instant) {
-	if n.o.Available && now.MonoNS >= n.FenceNS() {
-		n.newIncarnation(now) // from now on, others may get what it held
-		n.onOwnShare = true
-	}
-}
-
 // unanswered answers a local bucket in place of an authority: from the node's own share, or with a when that
 // has nothing left.
-func (n *Node) unanswered(now Instant, h *lease, a Answer) {
-	if lack := h.bucket.Wanted(); n.o.Available {
+func (h *holder) unanswered(now Instant, l *lease, a Answer) {
+	if lack := l.bucket.Wanted(); h.o.Available {
 		if lack > 0 {
-			a.Granted += n.lend(now, h, max(lack, h.stock()))
+			a.Granted += h.lend(now, l, max(lack, l.stock()))
 		}
 		if a.Granted >= lack {
-			a.Outcome, a.Pool, a.Reset = Served, h.pool, h.resetAfter(now)
+			a.Outcome, a.Pool, a.Reset = Served, l.pool, l.resetAfter(now)
 		}
 	}
-	h.answer(now, a)
+	l.answer(now, a)
 }
 
 // lend takes up to want tokens of the node's own share.
-func (n *Node) lend(now Instant, h *lease, want int64) int64 {
-	if h.share == nil {
-		h.share = &share{spent: &n.counts.Lent}
+func (h *holder) lend(now Instant, l *lease, want int64) int64 {
+	if l.share == nil {
+		l.share = &share{spent: &h.counts.Lent}
 	}
-	s, limit := h.share, h.limit()
-	l := limit.core(now)
-	l.Tokens = n.ownShare(limit.Tokens)
-	s.Expire(limit.Stamp(now), l)
-	spent := h.takeOverdraft(now)
-	s.Log.Add(limit.Stamp(now)+1, uint32(spent), core.MaxRuns)
+	s := l.share
+	tick, limit := l.at(now)
+	limit.Tokens = h.ownShare(limit.Tokens)
+	s.Expire(tick, limit)
+	spent := l.takeOverdraft(now)
+	s.Log.Add(tick+1, uint32(spent), core.MaxRuns)
 	s.lent += spent
-	want = max(0, min(want, s.Pool(l), n.partOfFree(now, h)-s.lent))
+	want = max(0, min(want, s.Pool(limit), h.partOfFree(now, l)-s.lent))
 	s.Held, s.lent = s.Held+want, s.lent+want
-	h.holder.AddUngranted(want)
+	l.account.AddUngranted(want)
 	return want
 }
 
 // partOfFree is this node's part of the tokens of a key that can have been free since an authority last answered.
-func (n *Node) partOfFree(now Instant, h *lease) int64 {
-	limit, since := h.limit(), time.Duration(now.MonoNS-h.heardNS)
-	if since >= limit.duration(limit.core(now).Span) || !h.served && now.MonoNS-max(n.contactNS, n.startNS) > int64(FenceAfter) {
+func (h *holder) partOfFree(now Instant, l *lease) int64 {
+	limit, since := l.limit(), now.since(l.heardNS)
+	if since >= limit.duration(limit.core(now).Span) || !l.served && now.since(max(h.contactNS, h.startNS)) > FenceAfter {
 		return limit.Tokens // nothing is known of this window, and no authority is about to say it
 	}
-	free := h.pool + int64(float64(limit.Tokens)*float64(since)/float64(limit.Window))
-	if !h.exhausted {
+	free := l.pool + int64(float64(limit.Tokens)*float64(since)/float64(limit.Window))
+	if !l.exhausted {
 		free += limit.Tokens / marginPart
 	}
-	nodes := int64(max(len(n.knownNodes()), n.o.Nodes))
-	if !n.o.Alone {
-		nodes = max(nodes/2+1, int64(len(n.nodesInTouch(now)))) // these get the requests of those that have died
+	nodes := int64(max(len(h.knownNodes()), h.o.Nodes))
+	if !h.o.Alone {
+		nodes = max(nodes/2+1, int64(len(h.nodesInTouch(now)))) // these get the requests of those that have died
 	}
 	return (free + nodes - 1) / nodes
 }
 
 // ownShare is this node's share of a limit. When a limit has fewer tokens than the cluster has nodes, the
 // first nodes have one token each.
-func (n *Node) ownShare(tokens int64) int64 {
-	names := n.knownNodes()
-	if size := int64(max(len(names), n.o.Nodes)); tokens >= size {
+func (h *holder) ownShare(tokens int64) int64 {
+	names := h.knownNodes()
+	if size := int64(max(len(names), h.o.Nodes)); tokens >= size {
 		return tokens / size
 	}
-	if int64(slices.Index(names, nodeOf(n.o.Self))) < tokens {
+	if int64(slices.Index(names, nodeOf(h.o.Self))) < tokens {
 		return 1
 	}
 	return 0
 }
 
 // knownNodes returns the nodes that exist, or existed recently.
-func (n *Node) knownNodes() []uint32 {
-	names := append(n.memberNodes(), n.remainingVoters(n.term.Voters)...)
-	for _, s := range n.redis.alive {
-		if n.o.Alone && s.AgeMS < time.Minute.Milliseconds() {
+func (h *holder) knownNodes() []uint32 {
+	names := append(h.memberNodes(), h.remainingVoters(h.term.Voters)...)
+	for _, s := range h.redis.alive {
+		if h.o.Alone && s.AgeMS < time.Minute.Milliseconds() {
 			names = append(names, nodeOf(s.Incarnation))
 		}
 	}
-	names = append(names, nodeOf(n.o.Self))
+	names = append(names, nodeOf(h.o.Self))
 	slices.Sort(names)
 	return slices.Compact(names)
 }
 
-// spend records uses of the key, first as uses of the share's tokens. s may be nil.
-func (s *share) spend(at core.Stamp, n int64) {
-	if s == nil || s.Held == 0 || n == 0 {
+// endShare gives back the tokens of the share, because an authority has answered.
+func (h *holder) endShare(now Instant, l *lease) {
+	if l.share == nil {
 		return
 	}
-	own := min(n, s.Held)
-	s.Settle(at, own, core.MaxRuns)
-	*s.spent += own
+	if l.share.lent = 0; l.share.Held > 0 {
+		l.repay(now, h.giveBack(l, l.share.Held))
+		h.push(l, false)
+	}
+}
+
+// held is the number of local tokens that are from the share. s may be nil.
+func (s *share) held() int64 {
+	if s == nil {
+		return 0
+	}
+	return s.Held
+}
+
+// spend records uses of the key, first as uses of the share's tokens. s may be nil.
+func (s *share) spend(at core.Stamp, n int64) {
+	if own := min(n, s.held()); own > 0 {
+		s.Settle(at, own, core.MaxRuns)
+		*s.spent += own
+	}
 }
 
 // repay records that tokens of a key go back to its authority, which answers again: first those of the share.
 // The share's tokens that are not among them are reserved by requests, and count as used.
-func (h *lease) repay(now Instant, back int64) {
-	if s := h.share; s != nil {
+func (l *lease) repay(now Instant, back int64) {
+	if s := l.share; s != nil {
 		s.Return(min(back, s.Held))
-		s.spend(h.limit().Stamp(now)+1, s.Held)
+		s.spend(l.limit().Stamp(now)+1, s.Held)
 	}
 }

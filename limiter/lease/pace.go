@@ -21,7 +21,7 @@ const (
 	reportAfter = time.Second      // how long uses stay unreported
 	reportLate  = time.Minute      // the same while they are less than one in leasePart of all uses
 	renewAfter  = 30 * time.Minute // how long a node that holds tokens stays silent; Redis forgets it much later
-	unusedAfter = 10 * time.Second // how long a standing lease is kept without requests
+	unusedAfter = 10 * time.Second // how long a lease of reusable tokens is kept without requests
 	forgetAfter = 3 * time.Minute  // beyond the window: when a lease without tokens and uses is dropped
 )
 
@@ -43,58 +43,81 @@ func (p *pace) add(now Instant, n int64) {
 }
 
 // stock is how many tokens the node should have in advance, as of the last sync.
-func (h *lease) stock() int64 {
-	l := h.limit()
-	if h.bucket.Standing() {
-		return l.Tokens
+func (l *lease) stock() int64 {
+	limit := l.limit()
+	if l.bucket.Reusable() {
+		return limit.Tokens
 	}
-	most := max(1, l.Tokens/leasePart, l.Tokens*int64(min(leaseLasts, l.Window))/int64(l.Window))
-	return min(int64(h.pace.present)+int64(h.pace.before), most)
+	most := max(1, limit.Tokens/leasePart, limit.Tokens*int64(min(leaseLasts, limit.Window))/int64(limit.Window))
+	return min(int64(l.pace.present)+int64(l.pace.before), most)
 }
 
 // surplus is how many local tokens should go back. The pace varies, so only a large excess counts. An owner that
 // ignores core.Take.Most grants one with every reply.
-func (h *lease) surplus(now Instant) int64 {
-	tokens, keep := h.bucket.Tokens(), h.stock()
-	if h.bucket.Standing() && h.bucket.IdleFor(now) > unusedAfter {
+func (l *lease) surplus(now Instant) int64 {
+	tokens, keep := l.bucket.Tokens(), l.stock()
+	if l.bucket.Reusable() && l.bucket.IdleFor(now) > unusedAfter {
 		keep = 0
 	}
-	if tokens <= 4*keep || h.askedMS != 0 {
+	if tokens <= 4*keep || l.askedMS != 0 {
 		return 0
 	}
 	return tokens - keep
 }
 
+// sweep looks at a few leases. It drops those that are finished, frees the local buckets of idle ones, and queues those
+// that have something to tell.
+func (h *holder) sweep(now Instant) {
+	ready := h.Ready(now)
+	for range min(len(h.leases.list), 64+len(h.leases.list)/128) {
+		if h.sweptTo++; h.sweptTo >= len(h.leases.list) {
+			h.sweptTo = 0
+		}
+		l := h.leases.list[h.sweptTo]
+		if l.queued || l.inFlight {
+			continue
+		}
+		if l.sync(now); l.recall != nil && l.recall.over(now) {
+			l.recall = nil
+		}
+		switch {
+		case l.finished(now) && l.bucket.Release():
+			h.leases.drop(h.sweptTo)
+		case l.mayIdle(now) && l.bucket.Release():
+			l.bucket = (*idleBucket)(l)
+		case ready && h.due(now, l):
+			h.push(l, false)
+		}
+	}
+}
+
 // due gives back the surplus, and reports whether the lease has something to tell the authority unasked.
-func (n *Node) due(now Instant, h *lease) bool {
-	if h.share != nil && h.share.Held > 0 {
-		return true // they go back when the authority has answered
+func (h *holder) due(now Instant, l *lease) bool {
+	if l.share.held() > 0 || l.overdrawn() {
+		return true // tokens of the share go back when the authority has answered
 	}
-	if h.overdrawn() {
+	if surplus := l.surplus(now); surplus > 0 && h.giveBack(l, surplus) > 0 {
 		return true
 	}
-	if surplus := h.surplus(now); surplus > 0 && n.giveBack(h, surplus) > 0 {
-		return true
-	}
-	silent, unreported := time.Duration(now.MonoNS-h.heardNS), h.holder.Unreported()
+	silent, unreported := now.since(l.heardNS), l.account.Unreported()
 	switch {
 	case unreported == 0:
-		return silent > renewAfter && h.holder.Tokens() > 0
-	case unreported*leasePart < h.limit().Tokens-h.pool:
-		return silent > min(reportLate, max(reportAfter, h.limit().Window/leasePart))
+		return silent > renewAfter && l.account.Tokens() > 0
+	case unreported*leasePart < l.limit().Tokens-l.pool:
+		return silent > min(reportLate, max(reportAfter, l.limit().Window/leasePart))
 	}
 	return silent > reportAfter
 }
 
 // finished reports whether neither the node nor the authority needs the lease any more.
-func (h *lease) finished(now Instant) bool {
-	window := h.limit().Window
-	if h.limit().Fixed {
+func (l *lease) finished(now Instant) bool {
+	window := l.limit().Window
+	if l.limit().Fixed {
 		window *= 2
 	}
-	return h.share == nil && (h.former == nil || len(h.former.holders) == 0) &&
-		h.holder.Tokens() == 0 && h.holder.Unreported() == 0 && h.holder.Used() == 0 &&
-		time.Duration(now.MonoNS-h.heardNS) > window+forgetAfter
+	return l.share == nil && len(l.former.all()) == 0 &&
+		l.account.Tokens() == 0 && l.account.Unreported() == 0 && l.account.Used() == 0 &&
+		now.since(l.heardNS) > window+forgetAfter
 }
 
 // Of millions of keys, few are in use at any time. The lease of an idle key has no tokens, and keeps only the
@@ -108,21 +131,21 @@ const (
 
 // mayIdle reports whether the lease may become idle. Without a local bucket, this node cannot say how much of
 // the quota is left until a request asks for tokens. So much of it must be left.
-func (h *lease) mayIdle(now Instant) bool {
-	_, already := h.bucket.(*idleBucket)
-	if already || h.lowered || h.presenting || h.former != nil || h.holder.Tokens() > 0 {
+func (l *lease) mayIdle(now Instant) bool {
+	_, already := l.bucket.(*idleBucket)
+	if already || l.lowered || l.presenting || l.former != nil || l.account.Tokens() > 0 {
 		return false
 	}
-	l := h.limit()
-	return h.bucket.IdleFor(now) > min(max(l.Window/4, idleMin), idleMax) &&
-		h.holder.Used() <= l.Tokens/16 && h.pool >= l.Tokens/4
+	limit := l.limit()
+	return l.bucket.IdleFor(now) > min(max(limit.Window/4, idleMin), idleMax) &&
+		l.account.Used() <= limit.Tokens/16 && l.pool >= limit.Tokens/4
 }
 
 // idleBucket is the LocalBucket of an idle lease: it has no tokens and no requests.
 type idleBucket lease
 
 func (b *idleBucket) Limit() Limit                                            { return b.limit() }
-func (b *idleBucket) Standing() bool                                          { return false }
+func (b *idleBucket) Reusable() bool                                          { return false }
 func (b *idleBucket) TakeUses(now Instant, _ func(core.Stamp, int64)) Instant { return now }
 func (b *idleBucket) Wanted() int64                                           { return core.ReportOnly }
 func (b *idleBucket) Tokens() int64                                           { return 0 }

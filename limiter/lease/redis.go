@@ -7,30 +7,223 @@ import (
 	"sluice/limiter/core"
 )
 
-// redisLink is the state of the connection to Redis.
-type redisLink struct {
+// redisState is what this node knows of Redis.
+type redisState struct {
+	down     bool  // the last pipeline failed, or Redis has not passed its probation since
+	downNS   int64 // since when
+	retryNS  int64 // no pipeline is sent before this moment
+	beat     uint64
+	epoch    uint64 // Redis's epoch
+	maxEpoch uint64 // the greatest epoch that Redis had; if Redis loses it, it is not used again
+	claim    bool   // Redis has no epoch or an old one, so a new one must be claimed
+	alive    []Heartbeat
+	aliveNS  int64
+}
+
+// RedisUp reports whether Redis may keep the allocation tables: it has answered the last pipeline, and has
+// passed its probation.
+func (v *view) RedisUp() bool { return v.redis.beat > 0 && !v.redis.down }
+
+// redisClient makes the pipelines for Redis, one at a time, and processes their results. It changes view.redis.
+type redisClient struct {
+	*view
+	holder   *holder
+	copier   *copier
+	transfer *transfer
+	losses   *losses
+
 	inFlight     bool
-	down         bool  // the last pipeline failed
-	downNS       int64 // since when
-	retryNS      int64 // no pipeline is sent before this moment
 	backoff      time.Duration
-	beatNS       int64 // when the last beat was sent
-	beat         uint64
+	beatNS       int64  // when the last beat was sent
 	answeredBeat uint64 // the last beat that Redis has answered
-	epoch        uint64 // Redis's epoch
-	maxEpoch     uint64 // the greatest epoch that Redis had; if Redis loses it, it is not used again
-	claim        bool   // Redis has no epoch or an old one, so a new one must be claimed
-	presented    uint64 // the epoch in which Redis was told that this node has presented everything
-	quorate      bool
-	alive        []Heartbeat
-	aliveNS      int64
-	probation
+	presentedIn  uint64 // the epoch in which Redis was told that this node has presented everything
+	probation    probation
 }
 
 const (
+	beatEvery  = 500 * time.Millisecond
 	backoffMin = 100 * time.Millisecond
 	backoffMax = 2 * time.Second
 )
+
+// Calls returns the next pipeline for Redis, with at most most calls. It returns nil while a pipeline is in
+// flight, and when there is nothing to send. Done must follow.
+func (r *redisClient) Calls(now Instant, most int) (calls []Call) {
+	if !r.o.Redis || r.inFlight || now.MonoNS < r.redis.retryNS {
+		return nil
+	}
+	r.probation.moved(now, r.ownersRule())
+	probe, beatDue := Call{Kind: CallProbe, Self: r.incarnation}, now.since(r.beatNS) >= beatEvery
+	if r.ownersRule() || !r.o.Alone && !r.mayVote && r.epoch == 0 && len(r.peers) > 0 {
+		if !beatDue {
+			return nil
+		}
+		r.redis.beat, r.beatNS, r.inFlight = r.redis.beat+1, now.MonoNS, true
+		return []Call{probe}
+	}
+	if !r.RedisUp() { // without an epoch, a beat writes nothing and so would not test writes
+		calls = append(calls, probe)
+	}
+	if r.redis.claim {
+		calls = append(calls, r.claim(now))
+	}
+	if beatDue || len(calls) > 0 || r.presentedIn != r.epoch && r.transfer.done() {
+		calls = append(calls, r.beat(now))
+	}
+	if !r.redis.down && !r.redis.claim && r.epoch != 0 && r.redis.epoch == r.epoch {
+		calls = r.appendTakes(now, calls, most)
+	}
+	r.inFlight = len(calls) > 0
+	return calls
+}
+
+func (r *redisClient) appendTakes(now Instant, calls []Call, most int) []Call {
+	for t := r.transfer; len(calls) < most && len(t.orphans) > 0; t.orphans = t.orphans[1:] {
+		it := t.orphans[0]
+		calls = append(calls, Call{Kind: CallTake, Key: it.Key, Limit: it.Limit, Take: it.Take, Lenient: r.o.Available})
+		t.orphansInFlight++
+	}
+	for len(calls) < most {
+		l := r.holder.pop()
+		if l == nil {
+			break
+		}
+		t, _ := r.holder.nextTake(now, l)
+		calls = append(calls, Call{Kind: CallTake, Key: l.key, Limit: l.limit(), Take: t, Lenient: r.o.Available, lease: l})
+	}
+	return calls
+}
+
+// beat is the next sign of life.
+func (r *redisClient) beat(now Instant) Call {
+	if r.transfer.done() {
+		r.presentedIn = r.epoch
+	}
+	r.redis.beat, r.beatNS = r.redis.beat+1, now.MonoNS
+	beat := Call{
+		Kind: CallBeat, Self: r.incarnation, Beat: r.redis.beat, Presented: r.presentedIn, VotersOf: r.epoch,
+		Votes: r.o.Alone || r.mayVote, Alone: r.o.Alone,
+	}
+	if r.knowsTerm() {
+		beat.Voters = r.electorate(now, r.term.Voters)
+	}
+	return beat
+}
+
+// claim asks Redis to begin an epoch: that of the term that made Redis the authority, or one above all known ones.
+func (r *redisClient) claim(now Instant) Call {
+	r.holder.counts.Claims++
+	claim := Call{Kind: CallClaim, New: r.epochAfter(r.epoch), Expect: []core.Incarnation{r.incarnation}}
+	if r.term.By == ByRedis && r.knowsTerm() && r.epoch > r.redis.maxEpoch {
+		claim.New = r.epoch
+	}
+	for _, p := range r.peers {
+		if p.incarnation != r.incarnation {
+			claim.Expect = append(claim.Expect, p.incarnation)
+		}
+	}
+	for _, s := range r.redis.alive {
+		ageMS := s.AgeMS + now.since(r.redis.aliveNS).Milliseconds()
+		if !slices.Contains(claim.Expect, s.Incarnation) && ageMS < FenceDown.Milliseconds() {
+			claim.Expect = append(claim.Expect, s.Incarnation)
+		}
+	}
+	return claim
+}
+
+// Done processes the results of calls, which were sent at sentNS, or the error.
+func (r *redisClient) Done(now Instant, sentNS int64, calls []Call, results []Result, err error) {
+	if r.inFlight = false; err != nil {
+		r.failed(now, calls)
+		return
+	}
+	r.holder.counts.RedisOKs++
+	r.backoff, r.redis.retryNS = 0, 0
+	if r.redis.down && r.probation.over(now) {
+		r.redis.down, r.pingNS = false, 0 // tell the other nodes at once
+	}
+	for i := range calls {
+		switch call, got := &calls[i], &results[i]; call.Kind {
+		case CallClaim:
+			r.redis.claim, r.redis.epoch = false, got.Epoch
+		case CallProbe:
+			r.redis.epoch = got.Epoch
+		case CallBeat:
+			r.beatDone(now, sentNS, call, got)
+		case CallTake:
+			r.takeDone(now, call, got)
+		}
+	}
+}
+
+func (r *redisClient) takeDone(now Instant, call *Call, got *Result) {
+	switch l := call.lease; {
+	case l == nil:
+		r.transfer.orphansInFlight-- // a new epoch collects its orphans anew
+	case r.ownersRule(): // the lease has asked the owner in the meantime
+	case got.Old:
+		l.inFlight = false
+		r.holder.push(l, true) // the next take is newer
+	default:
+		if got.Reply.Verdict == core.OtherEpoch {
+			r.redis.epoch, r.redis.claim = got.Reply.Epoch, r.redis.claim || got.Reply.Epoch < r.epoch
+		}
+		if got.Reply.Epoch == r.epoch && got.Reply.Verdict <= core.Closed && !r.o.Alone {
+			r.copier.update(now, l, call.Take, got.Reply)
+		}
+		r.holder.answered(now, l, got.Reply, call.Take.Want)
+	}
+}
+
+// beatDone processes the register.
+func (r *redisClient) beatDone(now Instant, sentNS int64, call *Call, got *Result) {
+	r.redis.epoch, r.redis.maxEpoch = got.Epoch, max(r.redis.maxEpoch, got.Epoch)
+	if r.ownersRule() {
+		return // the beat was sent before owners kept the allocation tables
+	}
+	if got.Epoch < r.epoch || got.Epoch == 0 {
+		r.redis.claim = true // Redis has lost its memory
+		return
+	}
+	// Without a majority that reaches Redis, this node must fence itself: the others may have another
+	// authority by now.
+	if got.Quorate || r.o.Alone {
+		r.holder.contact(now, sentNS)
+	}
+	r.redis.alive, r.redis.aliveNS = got.Alive, now.MonoNS
+	r.losses.notePartitioned(now)
+	// A Redis that has lost its latest changes must hear of everything again, too.
+	if got.Epoch > r.epoch || got.Before < r.answeredBeat && call.Self == r.incarnation {
+		r.holder.enter(now, got.Epoch)
+	}
+	r.answeredBeat, r.holder.closedNS = call.Beat, now.MonoNS+got.OpensMS*1e6
+}
+
+// failed processes a pipeline without an answer. Redis may have executed it or not. That does not matter,
+// because every take reports numbers since the beginning of the incarnation.
+func (r *redisClient) failed(now Instant, calls []Call) {
+	r.holder.counts.RedisFails++
+	if !r.redis.down {
+		r.pingNS, r.redis.downNS = 0, now.MonoNS
+	}
+	r.backoff = min(max(backoffMin, 2*r.backoff), backoffMax)
+	r.redis.down, r.redis.retryNS, r.probation.sinceNS = true, now.MonoNS+int64(r.backoff), 0
+	for _, call := range calls {
+		if l := call.lease; l != nil && !r.ownersRule() {
+			l.inFlight = false
+			r.holder.push(l, l.askedMS != 0)
+		} else if l == nil && call.Kind == CallTake {
+			if r.transfer.orphansInFlight--; call.Take.Epoch == r.epoch {
+				r.transfer.orphans = append(r.transfer.orphans, Item{Key: call.Key, Limit: call.Limit, Take: call.Take})
+			}
+		}
+	}
+	if !r.ownersRule() && !r.holder.answersSoon(now) {
+		for _, l := range r.holder.urgent {
+			r.holder.unanswered(now, l, Answer{Outcome: Unavailable})
+		}
+	}
+}
 
 // probation is how long Redis must work before it may keep the allocation tables again. A Redis whose memory
 // is full works until it gets the allocation tables, fails, and works again. Each time that it fails within
@@ -70,205 +263,3 @@ func (p *probation) over(now Instant) bool {
 	}
 	return !p.byOwners || now.MonoNS-p.sinceNS >= int64(p.lasts)
 }
-
-// Calls returns the next pipeline for Redis, with at most most calls. It returns nil while a pipeline is in
-// flight, and when there is nothing to send. Done must follow.
-func (n *Node) Calls(now Instant, most int) []Call {
-	l := &n.redis
-	if !n.o.Redis || l.inFlight || now.MonoNS < l.retryNS {
-		return nil
-	}
-	l.moved(now, n.ownersRule())
-	var calls []Call
-	if n.ownersRule() || !n.o.Alone && !n.mayVote && n.epoch == 0 && len(n.members) > 1 {
-		if now.MonoNS-l.beatNS < int64(beatEvery) {
-			return nil
-		}
-		l.beatNS = now.MonoNS
-		l.beat++
-		l.inFlight = true
-		return []Call{{Kind: CallProbe, Self: n.self}}
-	}
-	if l.down || l.beat == 0 { // without an epoch, a beat writes nothing and so would not test writes
-		calls = append(calls, Call{Kind: CallProbe, Self: n.self})
-	}
-	if l.claim {
-		calls = append(calls, n.claim(now))
-	}
-	if now.MonoNS-l.beatNS >= int64(beatEvery) || l.down || l.claim || l.beat == 0 || n.transferred() && l.presented != n.epoch {
-		if n.transferred() {
-			l.presented = n.epoch
-		}
-		l.beat++
-		l.beatNS = now.MonoNS
-		c := Call{Kind: CallBeat, Self: n.self, Beat: l.beat, Presented: l.presented, VotersOf: n.epoch, Votes: n.o.Alone || n.mayVote, Alone: n.o.Alone}
-		if n.term.Epoch == n.epoch {
-			c.Voters = n.electorate(now, n.term.Voters)
-		}
-		calls = append(calls, c)
-	}
-	if !l.down && !l.claim && n.epoch != 0 && l.epoch == n.epoch {
-		for len(calls) < most && len(n.orphanRows) > 0 {
-			e := n.orphanRows[0]
-			n.orphanRows = n.orphanRows[1:]
-			n.orphanRowsInFlight++
-			calls = append(calls, Call{Kind: CallTake, Key: e.key, Limit: e.limit, Take: e.take, Lenient: n.o.Available})
-		}
-		for len(calls) < most {
-			h := n.pop()
-			if h == nil {
-				break
-			}
-			t, _ := n.nextTake(now, h)
-			h.inFlight = true
-			calls = append(calls, Call{Kind: CallTake, Key: h.key, Limit: h.limit(), Take: t, Lenient: n.o.Available, lease: h})
-		}
-	}
-	l.inFlight = len(calls) > 0
-	return calls
-}
-
-// claim asks Redis to begin a new epoch, above all known ones.
-func (n *Node) claim(now Instant) Call {
-	n.counts.Claims++
-	c := Call{
-		Kind:   CallClaim,
-		New:    n.epochToClaim(),
-		Expect: []core.Incarnation{n.self},
-	}
-	for _, p := range n.sortedPeers() {
-		if p.incarnation != n.self {
-			c.Expect = append(c.Expect, p.incarnation)
-		}
-	}
-	for _, s := range n.redis.alive {
-		age := s.AgeMS + (now.MonoNS-n.redis.aliveNS)/1e6
-		if !slices.Contains(c.Expect, s.Incarnation) && age < int64(FenceDown/time.Millisecond) {
-			c.Expect = append(c.Expect, s.Incarnation)
-		}
-	}
-	return c
-}
-
-// epochToClaim is the epoch of the term that made Redis the authority, or a new one.
-func (n *Node) epochToClaim() uint64 {
-	if n.term.By == ByRedis && n.term.Epoch == n.epoch && n.epoch > n.redis.maxEpoch {
-		return n.epoch
-	}
-	return (max(n.epoch, n.redis.epoch)>>16+1)<<16 | uint64(n.self>>32)&0xffff
-}
-
-// Done processes the results of calls, which were sent at sentNS, or the error.
-func (n *Node) Done(now Instant, sentNS int64, calls []Call, results []Result, err error) {
-	l := &n.redis
-	l.inFlight = false
-	if err != nil {
-		n.counts.RedisFails++
-		n.failed(now, calls)
-		return
-	}
-	n.counts.RedisOKs++
-	l.backoff, l.retryNS = 0, 0
-	if l.down && l.over(now) {
-		l.down, n.pingNS = false, 0 // tell the other nodes at once
-	}
-	for i := range calls {
-		c, r := &calls[i], &results[i]
-		switch c.Kind {
-		case CallClaim:
-			l.claim, l.epoch = false, r.Epoch
-		case CallProbe:
-			l.epoch = r.Epoch
-		case CallBeat:
-			n.receiveBeat(now, sentNS, c, r)
-		case CallTake:
-			if c.lease == nil {
-				n.orphanRowsInFlight--
-				continue // a new epoch collects its orphan rows anew
-			}
-			if n.ownersRule() {
-				continue // the lease has asked the owner in the meantime
-			}
-			if r.Old {
-				c.lease.inFlight = false
-				n.push(c.lease, true) // the next take is newer
-				continue
-			}
-			if r.Reply.Verdict == core.OtherEpoch {
-				l.epoch = r.Reply.Epoch
-				l.claim = l.claim || r.Reply.Epoch < n.epoch
-			}
-			if r.Reply.Epoch == n.epoch && !n.o.Alone {
-				n.updateCopies(now, c.lease, c.Take, r.Reply)
-			}
-			n.answered(now, c.lease, r.Reply, c.Take.Want)
-		}
-	}
-}
-
-// receiveBeat processes the register.
-func (n *Node) receiveBeat(now Instant, sentNS int64, c *Call, r *Result) {
-	l := &n.redis
-	l.epoch, l.quorate = r.Epoch, r.Quorate
-	l.maxEpoch = max(l.maxEpoch, r.Epoch)
-	if n.ownersRule() {
-		return // the beat was sent before owners kept the allocation tables
-	}
-	if r.Epoch < n.epoch || r.Epoch == 0 {
-		l.claim = true // Redis has lost its memory
-		return
-	}
-	// Without a majority that reaches Redis, this node must fence itself: the others may have another
-	// authority by now.
-	if r.Quorate || n.o.Alone {
-		n.contact(now, sentNS)
-	}
-	l.alive, l.aliveNS = r.Alive, now.MonoNS
-	n.notePartitioned(now)
-	defer func() { n.closedNS = now.MonoNS + r.OpensMS*1e6 }()
-	if r.Epoch > n.epoch {
-		n.enter(now, r.Epoch)
-		l.answeredBeat = c.Beat
-		return
-	}
-	if r.Before < l.answeredBeat && c.Self == n.self {
-		n.enter(now, r.Epoch) // Redis has lost its latest changes, so present everything again
-	}
-	l.answeredBeat = c.Beat
-}
-
-// failed processes a pipeline without an answer. Redis may have executed it or not. That does not matter,
-// because every take reports numbers since the beginning of the incarnation.
-func (n *Node) failed(now Instant, calls []Call) {
-	l := &n.redis
-	if !l.down {
-		n.pingNS, l.downNS = 0, now.MonoNS
-	}
-	l.down, l.sinceNS = true, 0
-	l.backoff = min(max(backoffMin, 2*l.backoff), backoffMax)
-	l.retryNS = now.MonoNS + int64(l.backoff)
-	for i := range calls {
-		c := &calls[i]
-		if c.Kind == CallTake && c.lease == nil {
-			if n.orphanRowsInFlight--; c.Take.Epoch == n.epoch {
-				n.orphanRows = append(n.orphanRows, orphanRow{c.Key, c.Limit, c.Take})
-			}
-		}
-		if h := c.lease; h != nil && !n.ownersRule() {
-			h.inFlight = false
-			n.push(h, h.askedMS != 0)
-		}
-	}
-	if n.ownersRule() || n.answersSoon(now) {
-		return
-	}
-	for _, h := range n.urgent.items {
-		if h != nil {
-			n.unanswered(now, h, Answer{Outcome: Unavailable})
-		}
-	}
-}
-
-// RedisUp reports whether Redis may keep the allocation tables: it has answered the last pipeline, and has
-// passed its probation.
-func (n *Node) RedisUp() bool { return n.redis.beat > 0 && !n.redis.down }

@@ -3,9 +3,8 @@ package lease
 import (
 	"encoding/binary"
 	"errors"
-	"slices"
-	"time"
 
+	"sluice/internal/fields"
 	"sluice/limiter/core"
 )
 
@@ -48,9 +47,6 @@ const (
 // chunkSize is about the length of one part of the exported state, in bytes.
 const chunkSize = 256 << 10
 
-// expectPeersFor is how long members that a successor has not met yet count as members.
-const expectPeersFor = 5 * time.Second
-
 var errState = errors.New("limiter: what the predecessor left cannot be read")
 
 // ExportState calls leave with the state for the successor's ImportState, in parts and in order. sameClock
@@ -59,18 +55,17 @@ var errState = errors.New("limiter: what the predecessor left cannot be read")
 // The node must not be used afterwards, unless the successor has failed. The successor would not know what it
 // does.
 func (n *Node) ExportState(now Instant, sameClock bool, leave func(part []byte)) {
-	if !n.mayVote || n.epoch == 0 || n.term.Epoch != n.epoch {
+	if !n.mayVote || n.epoch == 0 || !n.knowsTerm() {
 		return
 	}
-	d := n.term
-	term := (&Message{Kind: MsgTerm, Term: &d}).Append(nil)
+	term := (&Message{Kind: MsgTerm, Term: &n.term}).Append(nil)
 	if !sameClock {
 		leave(term)
 		return
 	}
-	transferred := n.transferred()
-	for _, h := range n.leases.list {
-		transferred = n.exportLease(now, h) && transferred
+	transferred := n.transfer.done()
+	for _, l := range n.leases.list {
+		transferred = n.exportLease(now, l) && transferred
 	}
 	leave(n.appendHead(nil, term, transferred))
 	var b []byte
@@ -95,22 +90,20 @@ func (n *Node) stateVersion() byte {
 
 // exportLease adds the lease's rows to the allocation tables, if the authority may not know them. It reports
 // whether the authority does.
-func (n *Node) exportLease(now Instant, h *lease) (known bool) {
-	now = h.sync(now)
-	h.takeOverdraft(now)
-	tick := h.limit().Stamp(now)
-	known = !h.presenting && !h.inFlight && h.holder.Unreported() == 0 && h.holder.Tokens() == 0 && h.former.next() == nil
-	uncopied := n.uncopiedNS != 0 && time.Duration(now.MonoNS-n.uncopiedNS) < h.limit().Window
-	if known && !uncopied && (h.uncopied == nil || h.uncopied.to == [2]Member{}) {
+func (n *Node) exportLease(now Instant, l *lease) (known bool) {
+	now = l.sync(now)
+	l.takeOverdraft(now)
+	tick := l.limit().Stamp(now)
+	known = !l.presenting && !l.inFlight && l.account.Unreported() == 0 && l.account.Tokens() == 0 && l.former.next() == nil
+	uncopied := n.copier.uncopiedNS != 0 && now.since(n.copier.uncopiedNS) < l.limit().Window
+	if known && !uncopied && !l.copiesLack() {
 		return true
 	}
-	if h.former != nil {
-		for _, p := range h.former.holders {
-			n.storeCopy(now, h.key, h.limit(), p.FullTake(tick, core.ReportOnly))
-		}
+	for _, former := range l.former.all() {
+		n.tables.learn(now, copyItem(l.key, l.limit(), former.FullTake(tick, core.ReportOnly)))
 	}
-	if h.holder.Row() != (core.Row{}) {
-		n.storeCopy(now, h.key, h.limit(), h.holder.FullTake(tick, core.ReportOnly))
+	if l.account.Row() != (core.Row{}) {
+		n.tables.learn(now, copyItem(l.key, l.limit(), l.account.FullTake(tick, core.ReportOnly)))
 	}
 	return known
 }
@@ -122,23 +115,24 @@ func (n *Node) appendHead(b, term []byte, transferred bool) []byte {
 	b = binary.AppendUvarint(b, uint64(len(term)))
 	b = append(b, term...)
 	b = append(b, bit(transferred))
-	b = binary.AppendUvarint(b, n.completeEpoch)
+	b = binary.AppendUvarint(b, n.takeover.completeEpoch)
 	b = binary.AppendUvarint(b, n.redis.maxEpoch)
 	contactNS := n.contactNS
 	if !n.reached {
 		contactNS = 0
 	}
-	for _, at := range []int64{n.quorateNS, n.epochNS, n.startNS, contactNS} {
+	for _, at := range []int64{n.takeover.quorateNS, n.epochNS, n.startNS, contactNS} {
 		b = binary.AppendVarint(b, at)
 	}
 	b = binary.AppendUvarint(b, uint64(len(n.members)))
 	for _, m := range n.members {
 		b = le.AppendUint64(b, uint64(m))
-		b = binary.AppendVarint(b, n.joinedNS[m])
-		if m == n.o.Self {
+		p := n.peer(m)
+		if p == nil {
+			b = binary.AppendVarint(b, 0)
 			continue
 		}
-		p := n.peers[m]
+		b = binary.AppendVarint(b, p.joinedNS)
 		b = le.AppendUint64(b, uint64(p.incarnation))
 		b = binary.AppendUvarint(b, p.epoch)
 		for _, at := range []int64{p.echoNS, p.anyNS, p.heardNS} {
@@ -147,27 +141,25 @@ func (n *Node) appendHead(b, term []byte, transferred bool) []byte {
 		b = binary.AppendUvarint(b, p.transferred)
 		b = append(b, bit(p.redisUp)*flagRedisUp|bit(p.mayVote)*flagMayVote|bit(!p.plain)*flagExtended)
 	}
-	for _, moments := range []map[core.Incarnation]int64{n.heard, n.partitionedNS} {
+	for _, moments := range []map[core.Incarnation]int64{n.heard, n.takeover.losses.partitionedNS} {
 		b = binary.AppendUvarint(b, uint64(len(moments)))
 		for r, at := range moments {
 			b = le.AppendUint64(b, uint64(r))
 			b = binary.AppendVarint(b, at)
 		}
 	}
-	b = binary.AppendVarint(b, n.uncopiedNS)
+	b = binary.AppendVarint(b, n.copier.uncopiedNS)
 	if n.term.Witnessed {
-		b = binary.AppendUvarint(b, n.witnessedEpoch)
+		b = binary.AppendUvarint(b, n.takeover.witnessedEpoch)
 	}
 	return b
 }
 
 func appendTable(b []byte, k *keyTable) []byte {
 	le := binary.LittleEndian
-	b = le.AppendUint64(b, k.key[0])
-	b = le.AppendUint64(b, k.key[1])
-	b = appendLimit(b, k.limit())
+	b = appendLimit(appendKey(b, k.key), k.limit())
 	b = binary.AppendUvarint(b, k.countedFreeIn)
-	s := k.table.State()
+	s := k.State()
 	b = appendRuns(b, s.Log)
 	b = binary.AppendUvarint(b, uint64(len(s.Rows)))
 	for i := range s.Rows {
@@ -197,21 +189,21 @@ func appendRuns(b []byte, runs []core.Run) []byte {
 // the state. After any other error the node has loaded a part, and cannot be used.
 func (n *Node) ImportState(part []byte) error {
 	if len(part) > 1 && (part[0] == stateVersion || part[0] == stateWitnessed) {
-		r := wireReader{b: part[2:]}
+		r := wireReader{fields.Of(part[2:])}
 		switch part[1] {
 		case stateHead:
 			n.readHead(&r)
 		case stateTables:
-			for !r.bad && len(r.b) > 0 {
+			for !r.Bad() && len(r.Rest()) > 0 {
 				n.readTable(&r)
 			}
-			if n.importedState {
-				n.transferAt = len(n.tables.list)
+			if n.inherited {
+				n.tables.transferredTo = len(n.tables.list)
 			}
 		default:
 			return ErrMessage
 		}
-		if r.bad || len(r.b) > 0 {
+		if r.Bad() || len(r.Rest()) > 0 {
 			return errState
 		}
 		return nil
@@ -227,52 +219,48 @@ func (n *Node) ImportState(part []byte) error {
 	return nil
 }
 
-// Member is the name by which the other nodes know this one.
-func (n *Node) Member() Member { return n.o.Self }
-
 func (n *Node) readHead(r *wireReader) {
-	self := Member(r.u64())
-	m, err := Parse(r.bytes(r.count(1<<20, 1)))
+	self := Member(r.Uint64())
+	m, err := Parse(r.Bytes(r.count(1<<20, 1)))
 	if err != nil || m.Term == nil || nodeOf(self) != nodeOf(n.o.Self) {
-		r.fail()
+		r.Fail()
 		return
 	}
 	n.o.Self = self
-	n.self = self&^0xffffffff | core.Incarnation(n.o.Nonce())
+	n.nextIncarnation()
 	n.term, n.epoch, n.mayVote = *m.Term, m.Term.Epoch, true
-	n.importedState = r.bool()
-	n.completeEpoch, n.redis.maxEpoch = r.uvarint(1<<62), r.uvarint(1<<62)
-	for _, at := range []*int64{&n.quorateNS, &n.epochNS, &n.startNS, &n.contactNS} {
-		*at = r.varint()
+	n.inherited = r.bool()
+	n.takeover.completeEpoch, n.redis.maxEpoch = r.uvarint(1<<62), r.uvarint(1<<62)
+	for _, at := range []*int64{&n.takeover.quorateNS, &n.epochNS, &n.startNS, &n.contactNS} {
+		*at = r.Varint()
 	}
 	n.reached = n.contactNS != 0
 	for range r.count(maxNames, 9) {
-		m := Member(r.u64())
+		m := Member(r.Uint64())
 		n.members = append(n.members, m)
-		n.joinedNS[m] = r.varint()
+		joinedNS := r.Varint()
 		if m == self {
 			continue
 		}
-		p := &peer{incarnation: core.Incarnation(r.u64()), epoch: r.uvarint(1 << 62)}
+		p := &peer{name: m, joinedNS: joinedNS, incarnation: core.Incarnation(r.Uint64()), epoch: r.uvarint(1 << 62)}
 		for _, at := range []*int64{&p.echoNS, &p.anyNS, &p.heardNS} {
-			*at = r.varint()
+			*at = r.Varint()
 		}
 		p.transferred = r.uvarint(1 << 62)
-		flags := r.byte()
+		flags := r.Byte()
 		p.redisUp, p.mayVote = flags&flagRedisUp != 0, flags&flagMayVote != 0
 		p.plain, p.directNS = flags&flagExtended == 0, p.anyNS
-		n.peers[m] = p
-		n.expected = append(n.expected, m)
+		n.peers, n.expected = append(n.peers, p), append(n.expected, m)
 	}
-	for _, moments := range []map[core.Incarnation]int64{n.heard, n.partitionedNS} {
+	for _, moments := range []map[core.Incarnation]int64{n.heard, n.takeover.losses.partitionedNS} {
 		for range r.count(1<<20, 9) {
-			replica := core.Incarnation(r.u64())
-			moments[replica] = r.varint()
+			replica := core.Incarnation(r.Uint64())
+			moments[replica] = r.Varint()
 		}
 	}
-	n.uncopiedNS = r.varint()
+	n.copier.uncopiedNS = r.Varint()
 	if n.term.Witnessed {
-		n.witnessedEpoch = r.uvarint(1 << 62)
+		n.takeover.witnessedEpoch = r.uvarint(1 << 62)
 	}
 }
 
@@ -283,15 +271,15 @@ func (n *Node) readTable(r *wireReader) {
 	s := core.State{Log: r.runs()}
 	for range r.count(maxNames, 16) {
 		s.Rows = append(s.Rows, core.RowState{
-			Incarnation: core.Incarnation(r.u64()), Row: r.row(), Seq: r.uvarint(1 << 62), Reply: r.reply(0, &core.Take{}),
+			Incarnation: core.Incarnation(r.Uint64()), Row: r.row(), Seq: r.uvarint(1 << 62), Reply: r.reply(0, &core.Take{}),
 			Seen: core.Stamp(r.uvarint(1<<32 - 1)), Reclaimed: r.bool(), Log: r.runs(),
 		})
-		if r.bad {
+		if r.Bad() {
 			return
 		}
 	}
-	if r.bad || n.tables.get(b.key) != nil || b.table.Restore(s) != nil {
-		r.fail()
+	if r.Bad() || n.tables.get(b.key) != nil || b.Restore(s) != nil {
+		r.Fail()
 		return
 	}
 	n.tables.add(b)
@@ -307,20 +295,4 @@ func (r *wireReader) runs() (runs []core.Run) {
 		runs = append(runs, core.Run{At: core.Stamp(r.uvarint(1<<32 - 1)), N: uint32(r.uvarint(1<<32 - 1))})
 	}
 	return runs
-}
-
-// withExpected adds members that the predecessor knew and the gossip has not found yet. Without them, the
-// node would lose its majority for a moment.
-func (n *Node) withExpected(now Instant, members []Member) []Member {
-	if len(n.expected) == 0 {
-		return members
-	}
-	if n.expectNS == 0 {
-		n.expectNS = now.MonoNS + int64(expectPeersFor)
-	}
-	n.expected = slices.DeleteFunc(n.expected, func(m Member) bool {
-		again := func(x Member) bool { return nodeOf(x) == nodeOf(m) } // in any of its incarnations
-		return now.MonoNS > n.expectNS || slices.ContainsFunc(members, again)
-	})
-	return append(members, n.expected...)
 }

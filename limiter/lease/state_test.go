@@ -8,30 +8,30 @@ import (
 	"sluice/limiter/core"
 )
 
-// owner returns a node that has been an owner of allocation tables for some time.
-func owner() *Node {
+// owningNode returns a node that has been an owner of allocation tables for some time.
+func owningNode() *Node {
 	n := NewNode(Options{Self: 1<<32 | 7, Nodes: 3, Nonce: func() uint32 { return 99 }})
 	now := Instant{MonoNS: int64(time.Hour), UnixNS: int64(time.Hour)}
 	n.SetMembers(now, []Member{1<<32 | 7, 2<<32 | 1, 3<<32 | 1})
 	n.term = Term{Epoch: 5 << 16, By: ByOwners, Voters: []uint32{1, 2, 3}, Owners: []Member{1<<32 | 7, 2<<32 | 1, 3<<32 | 1}}
-	n.epoch, n.completeEpoch, n.mayVote, n.reached = 5<<16, 5<<16, true, true
-	n.quorateNS, n.epochNS, n.startNS, n.contactNS = now.MonoNS-int64(HoldDown), now.MonoNS-2, now.MonoNS-3, now.MonoNS-4
-	for m, p := range n.peers {
-		p.incarnation, p.epoch, p.transferred, p.mayVote = m, n.epoch, n.epoch, true
+	n.epoch, n.takeover.completeEpoch, n.mayVote, n.reached = 5<<16, 5<<16, true, true
+	n.takeover.quorateNS, n.epochNS, n.startNS, n.contactNS = now.MonoNS-int64(HoldDown), now.MonoNS-2, now.MonoNS-3, now.MonoNS-4
+	for _, p := range n.peers {
+		p.incarnation, p.epoch, p.transferred, p.mayVote = p.name, n.epoch, n.epoch, true
 		p.echoNS, p.anyNS, p.heardNS = now.MonoNS-5, now.MonoNS-6, now.MonoNS-7
-		n.heard[m] = now.MonoNS - 7
+		n.heard[p.name] = now.MonoNS - 7
 	}
 	limit := Limit{Tokens: 100, Window: time.Minute, Version: 3}
 	for i := range uint64(50) {
-		b := n.tableOf(now, Key{i, i * i}, limit)
+		b := n.tables.of(now, Key{i, i * i}, limit)
 		for seq := range uint64(4) {
-			b.table.Serve(limit.Stamp(now), limit.core(now), core.Take{
+			b.Serve(limit.Stamp(now), limit.core(now), core.Take{
 				From: 2<<32 | 1, Epoch: n.epoch, Seq: seq + 1, Want: 3, Row: core.Row{Granted: 3 * int64(seq), Settled: 2 * int64(seq)},
 				Uses: []core.Uses{{Age: 10, N: 2}},
 			}, core.MaxRuns)
 		}
 	}
-	n.transferAt = len(n.tables.list)
+	n.tables.transferredTo = len(n.tables.list)
 	return n
 }
 
@@ -42,7 +42,7 @@ func exported(n *Node) (parts [][]byte) {
 
 // A successor exports the same state as it has imported.
 func TestExportedStateIsComplete(t *testing.T) {
-	first := exported(owner())
+	first := exported(owningNode())
 	successor := NewNode(Options{Self: 1<<32 | 8, Nodes: 3, Nonce: func() uint32 { return 99 }})
 	for _, p := range first {
 		if err := successor.ImportState(p); err != nil {
@@ -53,7 +53,7 @@ func TestExportedStateIsComplete(t *testing.T) {
 		t.Errorf("member %x, incarnation %x, %d allocation tables, %d parts", successor.Member(), successor.Self(), successor.Tables(), len(first))
 	}
 	now := Instant{MonoNS: int64(time.Hour), UnixNS: int64(time.Hour)}
-	if !successor.quorate(now) || successor.grantsFromNS(now) > now.MonoNS {
+	if !successor.quorate(now) || successor.takeover.grantsIn(now) > 0 {
 		t.Error("the successor does not grant yet")
 	}
 	second := exported(successor)
@@ -70,7 +70,7 @@ func TestExportedStateIsComplete(t *testing.T) {
 // the upgrade, it can still grant.
 func TestASuccessorGrantsBeforeItHasMetAnybody(t *testing.T) {
 	successor := NewNode(Options{Self: 1<<32 | 8, Nodes: 3, Nonce: func() uint32 { return 99 }})
-	for _, p := range exported(owner()) {
+	for _, p := range exported(owningNode()) {
 		if err := successor.ImportState(p); err != nil {
 			t.Fatal(err)
 		}
@@ -85,7 +85,7 @@ func TestASuccessorGrantsBeforeItHasMetAnybody(t *testing.T) {
 
 // The state of another version gives ErrMessage, and broken state another error.
 func TestStateThatCannotBeReadIsRefused(t *testing.T) {
-	parts := exported(owner())
+	parts := exported(owningNode())
 	newSuccessor := func() *Node { return NewNode(Options{Self: 1<<32 | 8, Nonce: func() uint32 { return 99 }}) }
 	for _, p := range [][]byte{nil, {9}, {stateVersion}, {stateVersion, 'x'}, {stateWitnessed + 1, stateHead}} {
 		if err := newSuccessor().ImportState(p); err != ErrMessage {
@@ -111,7 +111,7 @@ func TestStateThatCannotBeReadIsRefused(t *testing.T) {
 }
 
 func FuzzImportState(f *testing.F) {
-	for _, p := range exported(owner()) {
+	for _, p := range exported(owningNode()) {
 		f.Add(p)
 	}
 	f.Fuzz(func(t *testing.T, part []byte) {

@@ -7,9 +7,10 @@ import (
 	"sluice/limiter/core"
 )
 
-// When an epoch begins, its authority knows nothing for certain. It learns the rows from two sides.
+// transfer brings the authority of a new epoch up to date. That knows nothing for certain, and learns the rows from
+// two sides.
 //
-// Every node presents its own rows and uses: see Node.enter. An incarnation that has died or is cut off
+// Every node presents its own rows and uses: see holder.enter. An incarnation that has died or is cut off
 // cannot. Its rows are in the allocation tables of earlier owners, in the copies of their replicas, and in
 // the copies of what Redis was told. Every node that has such a row sends it to the key's owner and replica,
 // and repeats it until they confirm. Then it says in its pings that it has sent all that it knows. Owners
@@ -19,200 +20,155 @@ import (
 // Whether an incarnation presents its rows itself is certain only when it has done so: one that follows the
 // epoch may die before. So the other nodes wait until it says so (Message.Presented) or is silent. Only then
 // do they send what they know of it.
-
-// transfer has the keys whose rows a member is to get and has not confirmed.
 type transfer struct {
+	*view
+	tables *tables
+	losses *losses
+
+	presenting      int // leases of this node that have yet to be presented
+	unconfirmed     map[Member]*unconfirmedKeys
+	lossesSent      uint64 // the epoch whose owners get the losses, or have them
+	orphans         []Item // takes to be presented to Redis for incarnations that cannot present them
+	orphansInFlight int
+}
+
+// unconfirmedKeys are the keys whose rows a member is to get and has not confirmed.
+type unconfirmedKeys struct {
 	keys   []Key
 	sentNS int64
 }
 
-// orphanRow is a row to be presented to Redis for an incarnation that cannot present it.
-type orphanRow struct {
-	key   Key
-	limit Limit
-	take  core.Take
-}
+// progress is how far a node is with the transfer of an epoch.
+type progress struct{ presented, transferred bool }
 
-// transferEvery is how often unconfirmed rows are sent again.
-const transferEvery = 250 * time.Millisecond
+const (
+	transferEvery = 250 * time.Millisecond // how often unconfirmed rows are sent again
+	// presentMax is how long nodes in touch have to present their rows before others do it for them. A node that
+	// does not reach the authority cannot present them.
+	presentMax = 4 * time.Second
+)
 
-// presentMax is how long nodes in touch have to present their rows before others do it for them. A node that does
-// not reach the authority cannot present them.
-const presentMax = 4 * time.Second
+func (t *transfer) progress() progress { return progress{t.presenting == 0, t.done()} }
 
-// hasPresented reports whether an incarnation has presented its rows in this epoch.
-func (n *Node) hasPresented(r core.Incarnation) bool {
-	if r == n.self {
-		return true
-	}
-	for _, p := range n.peers {
-		if p.incarnation == r {
-			return p.presented == n.epoch
-		}
-	}
-	return false
-}
-
-// awaitsPresenters reports whether a node in touch may yet present its rows itself.
-func (n *Node) awaitsPresenters(now Instant) bool {
-	since := now.MonoNS - n.epochNS
-	for _, p := range n.peers {
-		if p.presented != n.epoch && now.MonoNS-p.heardNS < int64(QuorumFor) && since < int64(presentMax) {
-			return true
-		}
-	}
-	return false
-}
-
-// rowsNotPresented returns the rows of a table that their incarnations have not presented.
-func (n *Node) rowsNotPresented(now Instant, b *keyTable) core.Snapshot {
-	return b.table.Snapshot(b.limit().Stamp(now), b.limit().core(now), func(r core.Incarnation) bool { return !n.hasPresented(r) })
-}
-
-// restartTransfer begins again with the first allocation table, because of a new epoch.
-func (n *Node) restartTransfer() {
-	n.transferAt = 0
-	n.transfers = nil
-	n.orphanRows = nil
-}
-
-// sendTransfers continues the transfer: it looks at some more tables, and sends rows that are due.
-func (n *Node) sendTransfers(now Instant) {
-	if n.mustSendLosses() && !n.awaitsPresenters(now) {
-		n.lossesSent = n.epoch
-		for _, m := range n.term.Owners {
-			if m != n.o.Self {
-				n.queueTransfer(m, lossesKey)
-			}
-		}
-	}
-	if n.transferAt < len(n.tables.list) && !n.awaitsPresenters(now) {
-		for range 256 + len(n.tables.list)/64 {
-			if n.transferAt >= len(n.tables.list) {
-				break
-			}
-			n.transferTable(now, n.tables.list[n.transferAt])
-			n.transferAt++
-		}
-	}
-	for m, s := range n.sortedTransfers() {
-		if len(s.keys) == 0 || now.MonoNS-s.sentNS < int64(transferEvery) {
-			continue
-		}
-		s.sentNS = now.MonoNS
-		for keys := range slices.Chunk(s.keys[:min(len(s.keys), 64*itemsEach)], itemsEach) {
-			var items []Item
-			for _, k := range keys {
-				if k == lossesKey {
-					items = append(items, Item{Key: k, Limit: Limit{Tokens: 1, Window: time.Second}, Snap: n.lossesSnapshot(now)})
-				} else if b := n.tables.get(k); b != nil {
-					items = append(items, Item{Key: k, Limit: b.limit(), Snap: n.rowsNotPresented(now, b)})
-				}
-			}
-			n.post(Envelope{To: m, Reliable: true, Message: Message{Kind: MsgSnap, Epoch: n.epoch, Items: items}})
-		}
-	}
-}
-
-// transferTable queues the rows of one key that other nodes need.
-func (n *Node) transferTable(now Instant, b *keyTable) {
-	snap := n.rowsNotPresented(now, b)
-	if len(snap.Rows) == 0 {
-		return
-	}
-	if !n.ownersRule() {
-		// Other nodes may have the same rows, but this one cannot rely on them.
-		for i := range snap.Rows {
-			r := &snap.Rows[i]
-			if r.Row.Held() > 0 || len(r.Uses) > 0 {
-				n.orphanRows = append(n.orphanRows, orphanRow{b.key, b.limit(), r.Take(n.epoch)})
-			}
-		}
-		return
-	}
-	for _, to := range n.keepers(b.key) {
-		if to != 0 && to != n.o.Self {
-			n.queueTransfer(to, b.key)
-		}
-	}
-}
-
-func (n *Node) queueTransfer(m Member, k Key) {
-	if n.transfers == nil {
-		n.transfers = map[Member]*transfer{}
-	}
-	s := n.transfers[m]
-	if s == nil {
-		s = &transfer{}
-		n.transfers[m] = s
-	}
-	s.keys = append(s.keys, k)
-}
-
-// transferred reports whether this node has sent all that it knows in this epoch.
-func (n *Node) transferred() bool {
-	if n.presenting > 0 || n.transferAt < len(n.tables.list) || len(n.orphanRows) > 0 || n.orphanRowsInFlight > 0 || n.mustSendLosses() {
-		return false
-	}
-	for _, s := range n.transfers {
-		if len(s.keys) > 0 {
+// done reports whether this node has sent all that it knows in this epoch.
+func (t *transfer) done() bool {
+	for _, u := range t.unconfirmed {
+		if len(u.keys) > 0 {
 			return false
 		}
 	}
-	return true
+	return t.presenting+len(t.orphans)+t.orphansInFlight == 0 && t.tables.transferredTo >= len(t.tables.list) &&
+		!t.owesLosses()
 }
 
-// transferConfirmed removes the keys that a member has confirmed.
-func (n *Node) transferConfirmed(from Member, m *Message) {
-	s := n.transfers[from]
-	if m.Epoch != n.epoch || s == nil {
-		return
-	}
-	had := make(map[Key]bool, len(m.Items))
-	for i := range m.Items {
-		had[m.Items[i].Key] = true
-	}
-	s.keys = slices.DeleteFunc(s.keys, func(k Key) bool { return had[k] })
-	s.sentNS = 0 // send the rest at once
+// owesLosses reports whether the other owners have yet to get the losses.
+func (t *transfer) owesLosses() bool {
+	return t.lossesSent != t.epoch && t.ownersRule() && !t.o.Available && len(t.losses.list)+len(t.losses.partitionedNS) > 0
 }
 
-// receiveTransfer merges the rows that another node knows.
-func (n *Node) receiveTransfer(now Instant, from Member, m *Message) {
-	if m.Epoch != n.epoch || !n.ownersRule() {
-		return
-	}
-	back := make([]Item, 0, len(m.Items))
-	for i := range m.Items {
-		it := &m.Items[i]
-		if it.Key == lossesKey {
-			n.learnLosses(now, it.Snap)
-		} else if top := rank(n.term.Owners, it.Key); slices.Contains(top[:], n.o.Self) {
-			b := n.tableOf(now, it.Key, it.Limit)
-			b.table.MergeSnapshot(b.limit().Stamp(now), b.limit().core(now), it.Snap, core.MaxRuns)
+// restart begins again with the first allocation table, because of a new epoch.
+func (t *transfer) restart() {
+	t.tables.transferredTo, t.unconfirmed, t.orphans = 0, nil, nil
+}
+
+// unpresented reports whether an incarnation has not presented its rows in this epoch.
+func (v *view) unpresented(r core.Incarnation) bool {
+	i := slices.IndexFunc(v.peers, func(p *peer) bool { return p.incarnation == r })
+	return r != v.incarnation && (i < 0 || v.peers[i].presented != v.epoch)
+}
+
+// advance continues the transfer: it looks at some more tables, and sends rows that are due.
+func (t *transfer) advance(now Instant) {
+	mayPresent := func(p *peer) bool { return p.presented != t.epoch && now.since(p.heardNS) < QuorumFor }
+	if now.since(t.epochNS) >= presentMax || !slices.ContainsFunc(t.peers, mayPresent) {
+		if t.owesLosses() {
+			t.lossesSent = t.epoch
+			t.queue(lossesKey, t.term.Owners)
 		}
-		back = append(back, Item{Key: it.Key})
-	}
-	n.send(from, Message{Kind: MsgSnapped, Items: back})
-}
-
-// missingOwners returns the absent ones of Term.CompleteOwners. Each may have known something that nobody
-// else knows.
-func (n *Node) missingOwners() (owners []Member) {
-	for _, m := range n.term.CompleteOwners {
-		if p := n.peers[m]; m != n.o.Self && (p == nil || p.transferred != n.epoch) {
-			owners = append(owners, m)
+		rest := t.tables.list[t.tables.transferredTo:]
+		for _, k := range rest[:min(len(rest), 256+len(t.tables.list)/64)] {
+			t.queueTable(now, k)
+			t.tables.transferredTo++
 		}
 	}
-	return owners
+	for _, p := range t.peers {
+		if u := t.unconfirmed[p.name]; u != nil && len(u.keys) > 0 && now.since(u.sentNS) >= transferEvery {
+			u.sentNS = now.MonoNS
+			t.sendRows(now, p.name, u.keys[:min(len(u.keys), 64*itemsEach)])
+		}
+	}
 }
 
-// sortedTransfers yields the transfers in the order of the members' names.
-func (n *Node) sortedTransfers() func(yield func(Member, *transfer) bool) {
-	return func(yield func(Member, *transfer) bool) {
-		for _, m := range n.members {
-			if s := n.transfers[m]; s != nil && !yield(m, s) {
-				return
+// queueTable queues the rows of one key that their incarnations have not presented.
+func (t *transfer) queueTable(now Instant, k *keyTable) {
+	rows := k.snapshot(now, t.unpresented).Rows
+	if len(rows) > 0 && t.ownersRule() {
+		t.queue(k.key, t.keepers(k.key))
+		return
+	}
+	// Other nodes may have the same rows, but this one cannot rely on them.
+	for _, r := range rows {
+		if r.Row.Held() > 0 || len(r.Uses) > 0 {
+			t.orphans = append(t.orphans, Item{Key: k.key, Limit: k.limit(), Take: r.Take(t.epoch)})
+		}
+	}
+}
+
+// queue notes that the others of these members are to get the rows of a key.
+func (t *transfer) queue(k Key, members []Member) {
+	if t.unconfirmed == nil {
+		t.unconfirmed = map[Member]*unconfirmedKeys{}
+	}
+	for _, m := range members {
+		if m == 0 || m == t.o.Self {
+			continue
+		}
+		if t.unconfirmed[m] == nil {
+			t.unconfirmed[m] = &unconfirmedKeys{}
+		}
+		t.unconfirmed[m].keys = append(t.unconfirmed[m].keys, k)
+	}
+}
+
+func (t *transfer) sendRows(now Instant, to Member, all []Key) {
+	for keys := range slices.Chunk(all, itemsEach) {
+		var items []Item
+		for _, key := range keys {
+			if key == lossesKey {
+				items = append(items, Item{Key: key, Limit: Limit{Tokens: 1, Window: time.Second}, Snap: t.losses.snapshot(now)})
+			} else if k := t.tables.get(key); k != nil {
+				items = append(items, Item{Key: key, Limit: k.limit(), Snap: k.snapshot(now, t.unpresented)})
 			}
 		}
+		t.send(to, Message{Kind: MsgSnap, Items: items})
 	}
+}
+
+// merge merges the rows that another node knows, and confirms them.
+func (t *transfer) merge(now Instant, from Member, items []Item) {
+	merged := make([]Item, len(items))
+	for i, it := range items {
+		if merged[i].Key = it.Key; it.Key == lossesKey {
+			t.losses.learn(now, it.Snap)
+		} else if top := rank(t.term.Owners, it.Key); slices.Contains(top[:], t.o.Self) {
+			k := t.tables.of(now, it.Key, it.Limit)
+			tick, limit := k.at(now)
+			k.MergeSnapshot(tick, limit, it.Snap, core.MaxRuns)
+		}
+	}
+	t.send(from, Message{Kind: MsgSnapped, Items: merged})
+}
+
+// confirmed removes the keys that a member has confirmed.
+func (t *transfer) confirmed(from Member, items []Item) {
+	u := t.unconfirmed[from]
+	if u == nil {
+		return
+	}
+	had := make(map[Key]bool, len(items))
+	for i := range items {
+		had[items[i].Key] = true
+	}
+	u.keys = slices.DeleteFunc(u.keys, func(k Key) bool { return had[k] })
+	u.sentNS = 0 // send the rest at once
 }

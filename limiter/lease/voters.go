@@ -1,7 +1,6 @@
 package lease
 
 import (
-	"cmp"
 	"slices"
 	"time"
 )
@@ -13,162 +12,96 @@ import (
 // mode any half of the cluster goes on at once. There are at most two halves, so authorities grant at most
 // twice the limit.
 
-// goneAfter is how long a voter must have been silent before the others go on without it.
-const goneAfter = 10 * time.Minute
+const (
+	countsAfter = 3 * time.Second  // a node that has started, or a member that has joined, counts after so long
+	goneAfter   = 10 * time.Minute // how long a voter must have been silent before the others go on without it
 
-// SetLeft says which nodes have left, by the halves of their names that stay the same over restarts. Those
-// that are members again do not count as left.
-func (n *Node) SetLeft(names []uint32) { n.left = slices.Clone(names) }
+	never = -1 << 62 // a moment before all others
+)
+
+// gainVote gives this node its vote when more than half of the expected nodes are in touch. It may have followed a
+// term in its earlier incarnation, and now knows what a majority decided before it started. In the available mode,
+// half of them are enough when no others have come for a while.
+func (v *view) gainVote(now Instant) {
+	if v.startNS == 0 {
+		v.startNS = now.MonoNS
+	}
+	if up := now.since(v.startNS); !v.mayVote && up > countsAfter {
+		there, size := len(v.nodesWith(func(p *peer) bool { return p.inTouch(now) })), max(v.o.Nodes, len(v.memberNodes()))
+		v.mayVote = 2*there > size || v.o.Available && 2*there == size && up > FenceDown
+	}
+}
 
 // remainingVoters returns the voters that have not left; all members when none remain.
-func (n *Node) remainingVoters(voters []uint32) []uint32 {
-	members := n.memberNodes()
-	voters = slices.DeleteFunc(slices.Clone(voters), func(v uint32) bool {
-		return slices.Contains(n.left, v) && !slices.Contains(members, v)
-	})
-	if len(voters) == 0 {
-		return members
+func (v *view) remainingVoters(voters []uint32) []uint32 {
+	if voters = slices.DeleteFunc(slices.Clone(voters), v.hasLeft); len(voters) == 0 {
+		return v.memberNodes()
 	}
 	return voters
 }
 
 // electorate returns the nodes whose majority decides in a term with these voters.
-func (n *Node) electorate(now Instant, voters []uint32) []uint32 {
-	voters = n.remainingVoters(voters)
-	here, missing := n.nodesInTouch(now), false
-	for _, v := range voters {
-		if slices.Contains(here, v) {
+func (v *view) electorate(now Instant, voters []uint32) []uint32 {
+	voters = v.remainingVoters(voters)
+	here, missing := v.nodesInTouch(now), false
+	for _, node := range voters {
+		if slices.Contains(here, node) {
 			continue
 		}
-		if missing = true; !n.o.Available && now.MonoNS-n.lastSeen(v) < int64(goneAfter) {
+		if missing = true; !v.o.Available && v.silence(now, node) < goneAfter {
 			return voters
 		}
 	}
-	if missing && (2*len(here) > len(voters) || n.o.Available && 2*len(here) == len(voters)) {
+	if missing && (2*len(here) > len(voters) || v.o.Available && 2*len(here) == len(voters)) {
 		return here
 	}
 	return voters
 }
 
 // nodesInTouch returns the nodes in touch that would know of a newer epoch, this one included.
-func (n *Node) nodesInTouch(now Instant) []uint32 {
-	list := []uint32{nodeOf(n.o.Self)}
-	for m, p := range n.peers {
-		if p.mayVote && now.MonoNS-p.anyNS < int64(QuorumFor) && !slices.Contains(list, nodeOf(m)) {
-			list = append(list, nodeOf(m))
-		}
-	}
-	slices.Sort(list)
-	return list
+func (v *view) nodesInTouch(now Instant) []uint32 {
+	return v.nodesWith(func(p *peer) bool { return p.mayVote && p.inTouch(now) })
 }
 
 // majorityNS is the latest moment at which a majority of the electorate was in touch. at gives the moment for
 // each peer.
-func (n *Node) majorityNS(now Instant, voters []uint32, at func(*peer) int64) int64 {
+func (v *view) majorityNS(now Instant, voters []uint32, at func(*peer) int64) int64 {
 	if len(voters) == 0 {
 		return now.MonoNS
 	}
-	voters = n.electorate(now, voters)
-	seen := make([]int64, 0, len(voters))
-	for _, v := range voters {
-		latest := int64(-1 << 62)
-		if v == nodeOf(n.o.Self) && n.mayVote {
-			latest = now.MonoNS
+	voters = v.electorate(now, voters)
+	seen := make([]int64, len(voters))
+	for i, node := range voters {
+		if seen[i] = never; node == nodeOf(v.o.Self) && v.mayVote {
+			seen[i] = now.MonoNS
 		}
-		for m, p := range n.peers {
-			if nodeOf(m) == v {
-				latest = max(latest, at(p))
+		for _, p := range v.peers {
+			if nodeOf(p.name) == node {
+				seen[i] = max(seen[i], at(p))
 			}
 		}
-		seen = append(seen, latest)
 	}
-	slices.SortFunc(seen, func(a, b int64) int { return cmp.Compare(b, a) })
-	return seen[len(voters)/2]
+	slices.Sort(seen)
+	return seen[(len(seen)-1)/2]
 }
 
 // followedNS is when a majority last followed our term.
-func (n *Node) followedNS(now Instant) int64 {
-	if !n.mayVote && !n.o.Available {
-		return -1 << 62
+func (v *view) followedNS(now Instant) int64 {
+	if !v.mayVote && !v.o.Available {
+		return never
 	}
 	echo := func(p *peer) int64 { return p.echoNS }
-	return min(n.majorityNS(now, n.term.Voters, echo), n.majorityNS(now, n.term.PreviousVoters, echo))
+	return min(v.majorityNS(now, v.term.Voters, echo), v.majorityNS(now, v.term.PreviousVoters, echo))
 }
 
 // quorate reports whether a majority follows our term.
-func (n *Node) quorate(now Instant) bool { return now.MonoNS-n.followedNS(now) < int64(QuorumFor) }
+func (v *view) quorate(now Instant) bool { return now.since(v.followedNS(now)) < QuorumFor }
 
-// seesMajority reports whether more than half of the expected nodes are in touch. This node then knows what a
-// majority decided before it started. In the available mode, half of them are enough when no others have come
-// for a while.
-func (n *Node) seesMajority(now Instant) bool {
-	there := map[uint32]bool{nodeOf(n.o.Self): true}
-	for m, p := range n.peers {
-		if now.MonoNS-p.anyNS < int64(QuorumFor) {
-			there[nodeOf(m)] = true
-		}
+// silence is the time since a node was last heard of, or since this one started.
+func (v *view) silence(now Instant, node uint32) time.Duration {
+	latest := v.startNS
+	for r, at := range v.heard {
+		raise(&latest, at, nodeOf(r) == node)
 	}
-	size := max(n.o.Nodes, len(n.memberNodes()))
-	return 2*len(there) > size || n.o.Available && 2*len(there) == size && now.MonoNS-n.startNS > int64(FenceDown)
-}
-
-// memberNodes returns the nodes of all members, see nodeOf.
-func (n *Node) memberNodes() (list []uint32) {
-	for _, m := range n.members {
-		if !slices.Contains(list, nodeOf(m)) {
-			list = append(list, nodeOf(m))
-		}
-	}
-	slices.Sort(list)
-	return list
-}
-
-// leader returns the first node of the electorate that is in touch, or 0.
-func (n *Node) leader(now Instant, voters []uint32) uint32 {
-	voters = n.electorate(now, voters)
-	for _, m := range n.nodesInTouch(now) {
-		if slices.Contains(voters, m) {
-			return m
-		}
-	}
-	return 0
-}
-
-// nextVoters removes nodes that have lost their vote, and adds an established member: one at a time, and only
-// while a majority follows.
-func (n *Node) nextVoters(now Instant, voters []uint32) []uint32 {
-	if n.term.Epoch == 0 || n.term.Epoch != n.epoch {
-		return voters
-	}
-	if !n.quorate(now) && n.term.By == ByOwners {
-		return voters
-	}
-	next := n.remainingVoters(voters)
-	next = slices.DeleteFunc(next, func(v uint32) bool {
-		return !slices.Contains(n.memberNodes(), v) && now.MonoNS-n.lastSeen(v) > int64(goneAfter)
-	})
-	for _, m := range n.members {
-		if p := n.peers[m]; p != nil && !slices.Contains(next, nodeOf(m)) && n.established(now, m, p) {
-			next = append(next, nodeOf(m))
-			break
-		}
-	}
-	slices.Sort(next)
-	return next
-}
-
-// established reports whether a member has been in touch for long enough to count on it.
-func (n *Node) established(now Instant, m Member, p *peer) bool {
-	return p.mayVote && now.MonoNS-p.anyNS < int64(QuorumFor) && now.MonoNS-n.joinedNS[m] > int64(settleTime)
-}
-
-// lastSeen is when a voter was last heard of.
-func (n *Node) lastSeen(v uint32) int64 {
-	latest := n.startNS
-	for r, at := range n.heard {
-		if uint32(r>>32) == v {
-			latest = max(latest, at)
-		}
-	}
-	return latest
+	return now.since(latest)
 }

@@ -1,6 +1,10 @@
 package lease
 
-import "time"
+import (
+	"time"
+
+	"sluice/limiter/core"
+)
 
 // How long a local bucket waits for an authority. One that works answers within a millisecond, but processors may
 // be busy, the owner may be in an upgrade, or an epoch may have just begun. The strict mode waits longer, because
@@ -10,60 +14,133 @@ const (
 	patienceStrict    = 750 * time.Millisecond
 )
 
+const (
+	resendWait = 10 * time.Millisecond  // an owner that has not replied by then gets the same take again
+	resendFor  = 25 * time.Millisecond  // until so long after the first time
+	lostAfter  = 100 * time.Millisecond // a take without a reply is replaced by a new one
+)
+
 // waitingLease is a lease whose local bucket waits for an answer, and since when.
 type waitingLease struct {
-	lease *lease
-	atMS  uint32
+	*lease
+	atMS uint32
 }
 
 // await notes that a local bucket waits for an answer.
-func (n *Node) await(now Instant, h *lease) {
-	if h.askedMS == 0 {
-		h.askedMS = max(1, uint32(now.MonoNS/1e6))
-		n.waiting = append(n.waiting, waitingLease{h, h.askedMS})
+func (h *holder) await(now Instant, l *lease) {
+	if l.askedMS == 0 {
+		l.askedMS = max(1, uint32(now.MonoNS/1e6))
+		h.waiting = append(h.waiting, waitingLease{l, l.askedMS})
 	}
 }
 
 // answer answers a local bucket.
-func (h *lease) answer(now Instant, a Answer) {
+func (l *lease) answer(now Instant, a Answer) {
 	if a.Outcome != Recalling {
-		h.askedMS = 0
+		l.askedMS = 0
 	}
-	h.bucket.Answer(now, a)
+	l.bucket.Answer(now, a)
 }
 
 // answerOverdue answers local buckets that have waited for too long.
-func (n *Node) answerOverdue(now Instant) {
-	for len(n.waiting) > 0 {
-		p := n.waiting[0]
-		if p.lease.askedMS == p.atMS {
-			if time.Duration(uint32(now.MonoNS/1e6)-p.atMS)*time.Millisecond < n.Patience {
+func (h *holder) answerOverdue(now Instant) {
+	for ; len(h.waiting) > 0; h.waiting = h.waiting[1:] {
+		if w := h.waiting[0]; w.askedMS == w.atMS {
+			if time.Duration(uint32(now.MonoNS/1e6)-w.atMS)*time.Millisecond < h.Patience {
 				return
 			}
-			p.lease.unanswered = true
-			n.unanswered(now, p.lease, Answer{Outcome: Unavailable})
+			w.unanswered = true
+			h.unanswered(now, w.lease, Answer{Outcome: Unavailable})
 		}
-		n.waiting = n.waiting[1:]
 	}
 }
 
 // answersSoon reports whether it is worth waiting for an authority that grants nothing now. When no node is
 // missing, owners begin a moment after their epoch. Redis may have been late only once.
-func (n *Node) answersSoon(now Instant) bool {
-	if n.ownersRule() {
-		return now.MonoNS-n.epochNS < int64(n.Patience)
+func (h *holder) answersSoon(now Instant) bool {
+	if h.ownersRule() {
+		return now.since(h.epochNS) < h.Patience
 	}
-	return n.redis.down && now.MonoNS-n.redis.downNS < int64(n.Patience)
+	return h.redis.down && now.since(h.redis.downNS) < h.Patience
 }
 
 // askWaiting asks again for local buckets that wait for owners to begin.
-func (n *Node) askWaiting(now Instant) {
-	if !n.ownersRule() || now.MonoNS-n.epochNS > int64(2*n.Patience) {
+func (h *holder) askWaiting(now Instant) {
+	if !h.ownersRule() || now.since(h.epochNS) > 2*h.Patience {
 		return
 	}
-	for _, p := range n.waiting {
-		if h := p.lease; h.askedMS == p.atMS && !h.inFlight && h.recall.dueNS() == 0 {
-			n.push(h, true)
+	for _, w := range h.waiting {
+		if w.askedMS == w.atMS && !w.inFlight && w.retakeNS() == 0 {
+			h.push(w.lease, true)
+		}
+	}
+}
+
+// openTake is a take that is in flight to an owner.
+type openTake struct {
+	core.Take
+	sentNS  int64
+	againNS int64 // when it is sent again, if requests wait for the reply; 0: not soon
+}
+
+func (h *holder) resendSoon(now Instant, l *lease) {
+	l.take.againNS, h.resends = now.MonoNS+int64(resendWait), append(h.resends, l)
+}
+
+// resendNS is when the take in flight is sent again; 0: there is none, or not soon.
+func (l *lease) resendNS() int64 {
+	if l.take == nil {
+		return 0
+	}
+	return l.take.againNS
+}
+
+// AgainNS is when Dispatch has a take to repeat, on the clock of Instant.MonoNS; 0: never.
+func (h *holder) AgainNS() int64 {
+	retake, resend := h.recalling.first((*lease).retakeNS), h.resends.first((*lease).resendNS)
+	if retake == 0 || resend == 0 {
+		return retake + resend
+	}
+	return min(retake, resend)
+}
+
+// first removes leases without a moment from the head of the queue, and returns the moment of the first one
+// that has one, or 0.
+func (q *queue) first(at func(*lease) int64) int64 {
+	for ; len(*q) > 0; q.pop() {
+		if t := at((*q)[0]); t != 0 {
+			return t
+		}
+	}
+	return 0
+}
+
+// askAgain repeats the takes that are due.
+func (h *holder) askAgain(now Instant) {
+	due := func(atNS int64) bool { return atNS != 0 && atNS <= now.MonoNS }
+	for due(h.resends.first((*lease).resendNS)) {
+		l := h.resends.pop()
+		if l.take.againNS = 0; !l.inFlight || !h.ownersRule() {
+			continue
+		}
+		// The same take: the owner serves it only once, however often it arrives.
+		owner, _ := place(h.term.Owners, l.key)
+		h.send(owner, Message{Kind: MsgTake, Items: []Item{{Key: l.key, Limit: l.limit(), Take: l.take.Take}}})
+		if now.since(l.take.sentNS) < resendFor {
+			h.resendSoon(now, l)
+		}
+	}
+	for due(h.recalling.first((*lease).retakeNS)) {
+		h.retake(now, h.recalling.pop())
+	}
+}
+
+// replaceLostTakes queues new takes for those that got no reply.
+func (h *holder) replaceLostTakes(now Instant) {
+	for len(h.sent) > 0 && (h.sent[0].take == nil || now.since(h.sent[0].take.sentNS) >= lostAfter) {
+		if l := h.sent.pop(); l.take != nil {
+			l.inFlight, l.take = false, nil
+			h.push(l, l.askedMS != 0)
 		}
 	}
 }

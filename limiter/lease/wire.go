@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"sluice/internal/fields"
 	"sluice/limiter/core"
 )
 
@@ -93,8 +94,7 @@ func (m *Message) Append(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(len(m.Items)))
 	for i := range m.Items {
 		it := &m.Items[i]
-		b = binary.LittleEndian.AppendUint64(b, it.Key[0])
-		b = binary.LittleEndian.AppendUint64(b, it.Key[1])
+		b = appendKey(b, it.Key)
 		switch m.Kind {
 		case MsgTake:
 			b = appendTake(appendLimit(b, it.Limit), &it.Take, m.Epoch)
@@ -119,6 +119,10 @@ func (m *Message) Append(b []byte) []byte {
 		}
 	}
 	return b
+}
+
+func appendKey(b []byte, k Key) []byte {
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, k[0]), k[1])
 }
 
 func bit(v bool) byte {
@@ -200,19 +204,19 @@ func appendReply(b []byte, r *core.Reply, epoch uint64, t *core.Take) []byte {
 
 // Parse reads a message. It keeps nothing of b.
 func Parse(b []byte) (m Message, err error) {
-	r := wireReader{b: b}
-	if r.byte() != wireVersion {
+	r := wireReader{fields.Of(b)}
+	if r.Byte() != wireVersion {
 		return m, ErrMessage
 	}
-	m.Kind = MessageKind(r.byte())
-	flags := r.byte()
+	m.Kind = MessageKind(r.Byte())
+	flags := r.Byte()
 	m.RedisUp, m.MayVote = flags&flagRedisUp != 0, flags&flagMayVote != 0
 	m.Presented, m.Transferred = flags&flagPresented != 0, flags&flagTransferred != 0
 	m.Epoch = r.uvarint(1 << 62)
 	switch {
 	case m.Kind == MsgPing || m.Kind == MsgPong:
 		m.Extended, m.Witnessed = flags&flagExtended != 0, flags&flagWitnessed != 0
-		m.SentNS, m.Incarnation = r.varint(), core.Incarnation(r.u64())
+		m.SentNS, m.Incarnation = r.Varint(), core.Incarnation(r.Uint64())
 	case m.Kind == MsgTerm:
 		m.Term = r.term()
 		m.Term.Witnessed, m.Term.CompleteWitnessed = flags&flagWitnessed != 0, flags&flagCompleteWitnessed != 0
@@ -223,87 +227,58 @@ func Parse(b []byte) (m Message, err error) {
 	default:
 		for range r.count(maxItems, 16) {
 			m.Items = append(m.Items, r.item(m.Kind, m.Epoch))
-			if r.bad {
+			if r.Bad() {
 				break
 			}
 		}
 	}
-	if r.bad || len(r.b) > 0 {
+	if r.Bad() || len(r.Rest()) > 0 {
 		return Message{}, ErrMessage
 	}
 	return m, nil
 }
 
-// wireReader reads a message. After an error it returns zeros, and bad is true.
-type wireReader struct {
-	b   []byte
-	bad bool
-}
+// wireReader reads the fields of a message.
+type wireReader struct{ fields.Reader }
 
-func (r *wireReader) fail() { r.b, r.bad = nil, true }
+func (r *wireReader) bool() bool { return r.Byte() == 1 }
+func (r *wireReader) key() Key   { return Key{r.Uint64(), r.Uint64()} }
 
-func (r *wireReader) bytes(n int) []byte {
-	if n > len(r.b) {
-		r.fail()
-		return make([]byte, n)
-	}
-	out := r.b[:n]
-	r.b = r.b[n:]
-	return out
-}
+// uvarint reads a number, and fails above most.
+func (r *wireReader) uvarint(most uint64) uint64 { return r.atMost(r.Uvarint(), most) }
 
-func (r *wireReader) byte() byte   { return r.bytes(1)[0] }
-func (r *wireReader) u64() uint64  { return binary.LittleEndian.Uint64(r.bytes(8)) }
-func (r *wireReader) u32() uint32  { return binary.LittleEndian.Uint32(r.bytes(4)) }
-func (r *wireReader) bool() bool   { return r.byte() == 1 }
-func (r *wireReader) key() (k Key) { k[0], k[1] = r.u64(), r.u64(); return k }
+// above reads a number that is written as its difference from base, and fails above most.
+func (r *wireReader) above(base, most uint64) uint64 { return r.atMost(base+uint64(r.Varint()), most) }
 
-func (r *wireReader) uvarint(most uint64) uint64 {
-	v, n := binary.Uvarint(r.b)
-	if n <= 0 || v > most {
-		r.fail()
+func (r *wireReader) atMost(n, most uint64) uint64 {
+	if n > most {
+		r.Fail()
 		return 0
 	}
-	r.b = r.b[n:]
-	return v
-}
-
-func (r *wireReader) varint() int64 {
-	v, n := binary.Varint(r.b)
-	if n <= 0 {
-		r.fail()
-		return 0
-	}
-	r.b = r.b[n:]
-	return v
+	return n
 }
 
 // count reads the number of items that follow, each of at least so many bytes.
 func (r *wireReader) count(most, bytes int) int {
-	n := int(r.uvarint(uint64(most)))
-	if n*bytes > len(r.b) {
-		r.fail()
-		return 0
-	}
-	return n
+	return int(r.atMost(r.uvarint(uint64(most)), uint64(len(r.Rest())/bytes)))
 }
 
 func (r *wireReader) tokens() int64     { return int64(r.uvarint(maxTokens)) }
 func (r *wireReader) stamp() core.Stamp { return core.Stamp(r.uvarint(1<<31 - 1)) }
 
 func (r *wireReader) term() *Term {
-	d := &Term{Epoch: r.uvarint(1 << 62), By: Authority(r.byte())}
+	d := &Term{Epoch: r.uvarint(1 << 62), By: Authority(r.Byte())}
 	if d.By > ByOwners {
-		r.fail()
+		r.Fail()
 	}
 	for _, list := range []*[]uint32{&d.Voters, &d.PreviousVoters} {
 		for range r.count(maxNames, 4) {
-			*list = append(*list, r.u32())
+			*list = append(*list, r.Uint32())
 		}
 	}
 	for _, list := range []*[]Member{&d.Owners, &d.CompleteOwners} {
 		for range r.count(maxNames, 8) {
-			*list = append(*list, Member(r.u64()))
+			*list = append(*list, Member(r.Uint64()))
 		}
 	}
 	return d
@@ -311,15 +286,15 @@ func (r *wireReader) term() *Term {
 
 // relay reads the rest of the message.
 func (r *wireReader) relay() *Relay {
-	relay := &Relay{From: Member(r.u64()), To: Member(r.u64())}
-	inner := r.bytes(len(r.b))
+	relay := &Relay{From: Member(r.Uint64()), To: Member(r.Uint64())}
+	inner := r.Bytes(len(r.Rest()))
 	if len(inner) < 2 || MessageKind(inner[1]) == MsgRelay {
-		r.fail()
+		r.Fail()
 		return nil
 	}
 	var err error
 	if relay.Message, err = Parse(inner); err != nil {
-		r.fail()
+		r.Fail()
 	}
 	return relay
 }
@@ -335,11 +310,13 @@ func (r *wireReader) item(kind MessageKind, epoch uint64) (it Item) {
 	case MsgGrant:
 		it.Reply = r.reply(epoch, &core.Take{})
 	case MsgCopied:
-		it.Reply.To, it.Reply.Seq = core.Incarnation(r.u64()), r.uvarint(1<<62)
+		it.Reply.To, it.Reply.Seq = core.Incarnation(r.Uint64()), r.uvarint(1<<62)
 	case MsgSnap:
 		it.Limit = r.limit()
 		for range r.count(maxNames, 8) {
-			it.Snap.Rows = append(it.Snap.Rows, core.SnapshotRow{Incarnation: core.Incarnation(r.u64()), Row: r.row(), Seq: r.uvarint(1 << 62), Reclaimed: r.bool(), Uses: r.uses()})
+			it.Snap.Rows = append(it.Snap.Rows, core.SnapshotRow{
+				Incarnation: Member(r.Uint64()), Row: r.row(), Seq: r.uvarint(1 << 62), Reclaimed: r.bool(), Uses: r.uses(),
+			})
 		}
 	}
 	return it
@@ -351,12 +328,12 @@ func (r *wireReader) limit() (l Limit) {
 	l.Fixed, l.Window = window&windowFixed != 0, time.Duration(window>>windowShift)
 	if window&windowFine == 0 {
 		if l.Window > longestWindow/time.Millisecond {
-			r.fail()
+			r.Fail()
 		}
 		l.Window *= time.Millisecond
 	}
 	if l.Tokens < 1 || l.Window < time.Millisecond {
-		r.fail()
+		r.Fail()
 	}
 	return l
 }
@@ -365,7 +342,7 @@ func (r *wireReader) limit() (l Limit) {
 func (r *wireReader) row() core.Row {
 	row := core.Row{Granted: r.tokens(), Settled: r.tokens(), Returned: r.tokens()}
 	if row.Held() < 0 {
-		r.fail()
+		r.Fail()
 	}
 	return row
 }
@@ -373,8 +350,8 @@ func (r *wireReader) row() core.Row {
 func (r *wireReader) uses() (uses []core.Uses) {
 	before := int64(0)
 	for range r.count(maxUses, 2) {
-		if before -= r.varint(); before < 0 || before >= 1<<31 {
-			r.fail()
+		if before -= r.Varint(); before < 0 || before >= 1<<31 {
+			r.Fail()
 			break
 		}
 		uses = append(uses, core.Uses{Age: core.Stamp(before), N: int64(r.uvarint(1<<32 - 1))})
@@ -382,18 +359,8 @@ func (r *wireReader) uses() (uses []core.Uses) {
 	return uses
 }
 
-// above reads a number that is written as its difference from base. It fails above most.
-func (r *wireReader) above(base, most uint64) uint64 {
-	n := base + uint64(r.varint())
-	if n > most {
-		r.fail()
-		return 0
-	}
-	return n
-}
-
 func (r *wireReader) take(epoch uint64) (t core.Take) {
-	t.From, t.Epoch, t.Seq, t.Row = core.Incarnation(r.u64()), r.above(epoch, 1<<62), r.uvarint(1<<62), r.row()
+	t.From, t.Epoch, t.Seq, t.Row = core.Incarnation(r.Uint64()), r.above(epoch, 1<<62), r.uvarint(1<<62), r.row()
 	want := r.uvarint(maxTokens << 1)
 	t.Complete, t.Want = want&1 != 0, int64(want>>1)+core.ReportOnly
 	t.Uses = r.uses()
@@ -404,17 +371,17 @@ func (r *wireReader) take(epoch uint64) (t core.Take) {
 }
 
 func (r *wireReader) reply(epoch uint64, t *core.Take) (p core.Reply) {
-	verdict := r.byte()
+	verdict := r.Byte()
 	if p.To = t.From; verdict&replyToTake == 0 {
-		p.To = core.Incarnation(r.u64())
+		p.To = core.Incarnation(r.Uint64())
 	}
 	if p.Verdict = core.Verdict(verdict &^ replyToTake); p.Verdict > core.Reclaimed {
-		r.fail()
+		r.Fail()
 	}
 	p.Epoch, p.Seq, p.Granted = r.above(epoch, 1<<62), r.above(t.Seq, 1<<62), int64(r.above(uint64(t.Row.Granted), maxTokens))
 	p.Pool, p.Wait, p.Reset = r.tokens(), r.stamp(), r.stamp()
 	for range r.count(maxNames, 8) {
-		p.Holders = append(p.Holders, core.Incarnation(r.u64()))
+		p.Holders = append(p.Holders, core.Incarnation(r.Uint64()))
 	}
 	slices.Sort(p.Holders)
 	return p

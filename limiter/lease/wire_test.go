@@ -118,6 +118,6 @@ func (b *fakeBucket) Wanted() int64                         { return b.lack }
 func (b *fakeBucket) Tokens() int64                         { return b.tokens }
 func (b *fakeBucket) Withdraw(n int64) int64                { k := min(n, b.tokens); b.tokens -= k; return k }
 func (b *fakeBucket) Answer(_ Instant, a Answer)            { b.tokens += a.Granted }
-func (b *fakeBucket) Standing() bool                        { return false }
+func (b *fakeBucket) Reusable() bool                        { return false }
 func (b *fakeBucket) IdleFor(Instant) (quiet time.Duration) { return b.idle }
 func (b *fakeBucket) Release() bool                         { b.tokens = 0; return true }

@@ -65,7 +65,7 @@ func (b *bucket) TakeOverdraft() (reserved, spent int64) {
 	return 0, spent
 }
 
-func (b *bucket) Standing() bool { return false }
+func (b *bucket) Reusable() bool { return false }
 
 func (b *bucket) IdleFor(now lease.Instant) time.Duration {
 	return time.Duration(now.MonoNS - b.lastUsedNS)

@@ -26,7 +26,7 @@ func (n *node) settle(name lease.Member, deadline int64) {
 		switch {
 		case n.name != name || !n.alive || n.paused:
 			return
-		case !n.node.Settled() && n.w.now < deadline:
+		case !n.node.Flushed() && n.w.now < deadline:
 			n.settle(name, deadline)
 			return
 		}

@@ -274,8 +274,11 @@ func (n *node) tail() string {
 	if err != nil {
 		return err.Error()
 	}
-	return string(text[max(0, len(text)-4000):])
+	return string(text[max(0, len(text)-16000):])
 }
+
+// Log returns the end of a node's log.
+func (c *Cluster) Log(i int) string { return c.nodes[i].tail() }
 
 // Name returns the cluster's name.
 func (c *Cluster) Name() string { return c.o.Label }

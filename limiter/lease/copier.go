@@ -1,0 +1,140 @@
+package lease
+
+import (
+	"slices"
+	"time"
+
+	"sluice/limiter/core"
+)
+
+// copier gives a key's owner and replica copies of what this node has told Redis, while Redis keeps the allocation
+// tables. So what a dead node had told is known when Redis fails as well. A copy is sent after Redis has
+// answered, and repeated until both nodes confirm it. When a node and Redis end together, only what that node
+// was told in its last moments is forgotten.
+type copier struct {
+	*view
+	tables *tables
+	leases *keyMap[*lease]
+
+	queue      queue // leases whose copies may be behind
+	uncopiedNS int64 // when Redis was last told something that no copy has
+	toHandOn   int   // allocation tables that a leaving node has yet to copy to others: see Node.Depart
+}
+
+// copyUpdate is the last take of a lease that Redis has answered and the copies may lack.
+type copyUpdate struct {
+	take   core.Take
+	to     [2]Member // those that have not confirmed it; 0 for the others
+	sentNS int64
+}
+
+const (
+	copyEvery     = 200 * time.Millisecond // how often an unconfirmed copy is repeated
+	copiesPerTick = 64                     // how many are repeated in one tick
+)
+
+// copiesLack reports whether a copy has not confirmed the last take.
+func (l *lease) copiesLack() bool { return l.uncopied != nil && l.uncopied.to != [2]Member{} }
+
+func copyItem(k Key, limit Limit, t core.Take) Item {
+	return Item{Key: k, Limit: limit, Take: t, Reply: core.Reply{To: t.From, Seq: t.Seq, Granted: t.Row.Granted}}
+}
+
+// update sends a take that Redis has answered to the key's copies.
+func (c *copier) update(now Instant, l *lease, t core.Take, r core.Reply) {
+	if len(c.peers) == 0 {
+		c.uncopiedNS = now.MonoNS
+		return
+	}
+	t = l.account.CompleteTake(l.limit().Stamp(now), t) // the copy may be new, and an earlier update may be lost
+	t.Row.Granted = max(t.Row.Granted, r.Granted)
+	if l.uncopied == nil {
+		l.uncopied, c.queue = &copyUpdate{}, append(c.queue, l)
+	}
+	owner, replica := place(c.members, l.key)
+	l.uncopied.take, l.uncopied.to = t, [2]Member{owner, replica}
+	if i := slices.Index(l.uncopied.to[:], c.o.Self); i >= 0 {
+		l.uncopied.to[i] = 0
+		c.tables.learn(now, copyItem(l.key, l.limit(), t))
+	}
+	c.sendUpdate(now, l)
+}
+
+func (c *copier) sendUpdate(now Instant, l *lease) {
+	l.uncopied.sentNS = now.MonoNS
+	for _, m := range l.uncopied.to {
+		if m != 0 {
+			c.send(m, Message{Kind: MsgCopy, Items: []Item{copyItem(l.key, l.limit(), l.uncopied.take)}})
+		}
+	}
+}
+
+// store stores copies of what another node has told Redis, and confirms them.
+func (c *copier) store(now Instant, from Member, copies []Item) {
+	var stored []Item
+	for _, it := range copies {
+		c.tables.learn(now, it)
+		stored = append(stored, Item{Key: it.Key, Reply: core.Reply{To: it.Take.From, Seq: it.Take.Seq}})
+	}
+	c.send(from, Message{Kind: MsgCopied, Items: stored})
+}
+
+// confirmed notes which copies are up to date.
+func (c *copier) confirmed(from Member, stored []Item) {
+	for _, it := range stored {
+		l := c.leases.get(it.Key)
+		if l == nil || l.uncopied == nil || l.uncopied.take.Seq != it.Reply.Seq || l.uncopied.take.From != it.Reply.To {
+			continue
+		}
+		if i := slices.Index(l.uncopied.to[:], from); i >= 0 {
+			l.uncopied.to[i] = 0
+		}
+	}
+}
+
+// resend repeats unconfirmed copies.
+func (c *copier) resend(now Instant) {
+	for range min(copiesPerTick, len(c.queue)) {
+		if l := c.queue[0]; l.copiesLack() && now.since(l.uncopied.sentNS) < copyEvery {
+			return // the rest of the queue is about as young
+		}
+		l := c.queue.pop()
+		owner, replica := place(c.members, l.key)
+		for i, m := range l.uncopied.to {
+			if m != 0 && m != owner && m != replica {
+				c.uncopiedNS, l.uncopied.to[i] = now.MonoNS, 0 // the member is gone
+			}
+		}
+		if !l.copiesLack() || c.ownersRule() || c.leases.get(l.key) != l {
+			l.uncopied = nil
+			continue
+		}
+		c.queue = append(c.queue, l)
+		c.sendUpdate(now, l)
+	}
+}
+
+// handOn sends some copies of a leaving node to the members that will keep them when it has left.
+func (c *copier) handOn(now Instant) {
+	if c.toHandOn = min(c.toHandOn, len(c.tables.list)); c.toHandOn == 0 || len(c.peers) == 0 || c.ownersRule() {
+		c.toHandOn = 0
+		return
+	}
+	others := slices.DeleteFunc(slices.Clone(c.members), func(m Member) bool { return m == c.o.Self })
+	var copies batches
+	for range min(c.toHandOn, 256+len(c.tables.list)/16) {
+		c.toHandOn--
+		k := c.tables.list[c.toHandOn]
+		owner, replica := place(others, k.key)
+		for _, r := range k.snapshot(now, nil).Rows {
+			it := copyItem(k.key, k.limit(), r.Take(c.epoch))
+			copies.add(owner, it)
+			copies.add(replica, it)
+		}
+	}
+	for _, m := range others {
+		for part := range slices.Chunk(copies[m], itemsEach) {
+			c.post(Envelope{To: m, Reliable: true, Message: Message{Kind: MsgCopy, Epoch: c.epoch, Items: part}})
+		}
+	}
+}

@@ -1,0 +1,129 @@
+package lease
+
+import (
+	"math"
+
+	"sluice/limiter/core"
+)
+
+// fence says until when the node may spend what authorities have granted.
+//
+//	no contact yet ──contact──▶ in contact ──FenceAfter without contact──▶ fenced; in the available mode,
+//	                                ▲                                      on its own share
+//	                                └───── contact, as a new incarnation ─────┘
+type fence struct {
+	contactNS    int64 // start of the last successful contact
+	reached      bool
+	onOwnShare   bool // the local tokens are from the node's own share, without a fence: see own_share.go
+	incarnations uint32
+}
+
+// Incarnations rises when the node must no longer spend what it held. Tokens that were put into a local
+// bucket before that are void, and go back by Withdraw.
+func (f *fence) Incarnations() uint32 { return f.incarnations }
+
+// OnOwnShare reports whether the node has had no authority for so long that it may spend only its own share.
+func (f *fence) OnOwnShare() bool { return f.onOwnShare }
+
+// FenceNS is the moment, on the clock of Instant.MonoNS, from which the node may not spend.
+func (f *fence) FenceNS() int64 {
+	switch {
+	case f.onOwnShare:
+		return math.MaxInt64
+	case !f.reached:
+		return 0
+	}
+	return f.contactNS + int64(FenceAfter)
+}
+
+// Ready reports whether there is an authority that grants.
+func (h *holder) Ready(now Instant) bool {
+	_, refuses := h.refusal(now)
+	return h.reached && !h.onOwnShare && now.MonoNS < h.FenceNS() && !refuses
+}
+
+// fallBack switches to the own share at the fence, in the available mode.
+func (h *holder) fallBack(now Instant) {
+	if h.o.Available && now.MonoNS >= h.FenceNS() {
+		h.newIncarnation(now) // from now on, others may get what it held
+		h.onOwnShare = true
+	}
+}
+
+// touchOwners notes when the owners, and a majority, were last in touch. What an owner has granted may be spent
+// only while the owner hears of this node.
+func (h *holder) touchOwners(now Instant) {
+	at := h.followedNS(now)
+	for _, m := range h.term.Owners {
+		if p := h.peer(m); p != nil {
+			at = min(at, p.echoNS)
+		} else if m != h.o.Self {
+			return
+		}
+	}
+	if at > h.contactNS && at > 0 {
+		h.contact(now, at)
+	}
+}
+
+// contact notes that the authority has answered something that was sent at sentNS.
+func (h *holder) contact(now Instant, sentNS int64) {
+	if h.reached && now.MonoNS >= h.FenceNS() {
+		h.newIncarnation(now)
+	}
+	h.contactNS, h.reached, h.onOwnShare = max(h.contactNS, sentNS), true, false
+}
+
+// newIncarnation makes the node another incarnation, because what it held may have been reclaimed. The last
+// takes of the old incarnation give everything back, in case it was not. What requests have reserved counts as used.
+func (h *holder) newIncarnation(now Instant) {
+	h.incarnations++
+	h.counts.Lives++
+	h.nextIncarnation()
+	for _, l := range h.leases.list {
+		if l.account.Row() != (core.Row{}) {
+			now := l.sync(now)
+			l.repay(now, h.giveBack(l, allTokens))
+			l.endAccount(now)
+			h.push(l, false)
+		}
+		l.account, l.sendComplete = core.Holder{Self: h.incarnation, Epoch: h.epoch}, false
+	}
+}
+
+// enter begins a new epoch, whose authority must hear of every lease.
+func (h *holder) enter(now Instant, epoch uint64) {
+	h.epoch, h.epochNS, h.closedNS, h.transfer.presenting = epoch, now.MonoNS, 0, 0
+	h.counts.Epochs++
+	h.transfer.restart()
+	for _, l := range h.leases.list {
+		if l.retakeNS() != 0 {
+			h.push(l, true)
+		}
+		l.recall, l.recallPending, l.unanswered = nil, false, false
+		l.account.EnterEpoch(epoch)
+		if h.term.By == ByOwners {
+			l.inFlight, l.take = false, nil // a reply would be of an older epoch
+		}
+		if l.askedMS != 0 {
+			h.push(l, true)
+		}
+		for _, former := range l.former.all() {
+			former.EnterEpoch(epoch)
+			l.former.due = len(l.former.accounts)
+		}
+		if l.presenting = l.account.Row() != (core.Row{}) || l.former.next() != nil; l.presenting {
+			h.transfer.presenting++
+			l.sendComplete = true
+			h.push(l, false)
+		}
+	}
+}
+
+// presented notes that the authority of this epoch knows the lease.
+func (h *holder) presented(l *lease) {
+	if l.presenting {
+		l.presenting = false
+		h.transfer.presenting--
+	}
+}

@@ -1,0 +1,288 @@
+package lease
+
+import (
+	"slices"
+	"time"
+
+	"sluice/limiter/core"
+)
+
+// holder gets tokens for the local buckets of this node. A take of a lease goes through these states:
+//
+//	idle ──Ask──▶ queued ──nextTake──▶ in flight ──answered──▶ idle, and the bucket has its Answer
+//	                ▲                      │
+//	                └──────────────────────┘ the take was lost, or its reply asks for another one
+type holder struct {
+	*view
+	takeover *takeover
+	transfer *transfer
+
+	// Patience is how long a local bucket waits for an authority. It may be changed before the node is used.
+	Patience time.Duration
+
+	fence
+	leases   keyMap[*lease]
+	sweptTo  int   // position in leases
+	closedNS int64 // until when Redis is known to grant nothing
+	counts   Counts
+
+	urgent    queue          // with a take to send that requests wait for
+	later     queue          // with another take to send
+	sent      queue          // with a take in flight to an owner, oldest first
+	resends   queue          // whose take may have to be sent to its owner again
+	recalling queue          // that have recalled tokens, and will send another take
+	waiting   []waitingLease // whose local buckets wait for an answer, oldest first
+}
+
+func newHolder(v *view, takeover *takeover, transfer *transfer) *holder {
+	h := &holder{view: v, takeover: takeover, transfer: transfer, Patience: patienceStrict}
+	if v.o.Available {
+		h.Patience, h.onOwnShare = patienceAvailable, true
+	}
+	return h
+}
+
+// Ask says that a local bucket lacks tokens, or soon will. b stays the key's local bucket until its Release
+// has returned true.
+func (h *holder) Ask(now Instant, k Key, b LocalBucket) {
+	h.fallBack(now) // after a pause, requests come before the next tick
+	l := h.leases.get(k)
+	if l == nil {
+		l = &lease{key: k, account: core.Holder{Self: h.incarnation, Epoch: h.epoch}, heardNS: now.MonoNS}
+		h.leases.add(l)
+	}
+	l.bucket = b // the lease may have been idle
+	if l.sync(now); b.Wanted() == core.ReportOnly && !l.lowered && !l.overdrawn() {
+		l.answer(now, Answer{Outcome: Enough}) // tokens have come in the meantime
+		return
+	}
+	// In the strict mode, a bucket that does not lack tokens yet gets no refusal, because it would then
+	// refuse requests.
+	a, refuses := h.refusal(now)
+	if refuses && !h.answersSoon(now) && (b.Wanted() > 0 || h.o.Available && b.Wanted() == 0) {
+		h.unanswered(now, l, a)
+		return
+	}
+	if l.retakeNS() == 0 {
+		h.push(l, true)
+	}
+	if h.await(now, l); l.unanswered {
+		h.unanswered(now, l, Answer{Outcome: Unavailable}) // earlier requests have waited without an answer
+	}
+}
+
+// refusal returns the answer that says why asking makes no sense now, if that is so.
+func (h *holder) refusal(now Instant) (_ Answer, refuses bool) {
+	switch {
+	case now.MonoNS < h.closedNS:
+		return Answer{Outcome: Closed, Wait: -now.since(h.closedNS)}, true
+	case h.ownersRule():
+		wait := h.takeover.grantsIn(now)
+		return Answer{Outcome: Closed, Wait: wait}, wait > 0
+	case h.epoch == 0 && h.o.Redis && !h.redis.down && (h.o.Alone || h.counts.RedisOKs == 0):
+		return Answer{}, false // Redis has not answered yet; a process that has just started waits for it
+	}
+	wait := max(time.Second, -now.since(h.redis.retryNS))
+	return Answer{Outcome: Unavailable, Wait: wait}, h.epoch == 0 || h.o.Redis && h.redis.down
+}
+
+// push queues a lease once. Urgent ones are taken first.
+func (h *holder) push(l *lease, urgent bool) {
+	switch {
+	case l.inFlight || l.queued && (l.urgent || !urgent):
+		l.urgent = l.urgent || urgent
+	case urgent:
+		l.queued, l.urgent, h.urgent = true, true, append(h.urgent, l)
+	default:
+		l.queued, l.urgent, h.later = true, false, append(h.later, l)
+	}
+}
+
+// pop returns the next lease that has a take to send, or nil. The take counts as in flight.
+func (h *holder) pop() *lease {
+	for _, q := range [...]*queue{&h.urgent, &h.later} {
+		for len(*q) > 0 {
+			if l := q.pop(); l.queued && !l.inFlight { // it may have been in both queues
+				l.queued, l.urgent, l.inFlight = false, false, true
+				return l
+			}
+		}
+	}
+	return nil
+}
+
+// takesForOwners returns some queued takes by their owners, and the moment that they describe.
+func (h *holder) takesForOwners(now Instant) (takes batches, _ Instant) {
+	for range 4 * itemsEach {
+		l := h.pop()
+		if l == nil {
+			break
+		}
+		var t core.Take
+		t, now = h.nextTake(now, l)
+		l.take, h.sent = &openTake{Take: t, sentNS: now.MonoNS}, append(h.sent, l)
+		owner, _ := place(h.term.Owners, l.key)
+		if t.Want != core.ReportOnly && owner != h.o.Self {
+			h.resendSoon(now, l)
+		}
+		takes.add(owner, Item{Key: l.key, Limit: l.limit(), Take: t})
+	}
+	return takes, now
+}
+
+// nextTake makes the next take, and returns the moment that it describes: see sync.
+func (h *holder) nextTake(now Instant, l *lease) (core.Take, Instant) {
+	now = l.sync(now)
+	tick, limit := l.at(now)
+	if l.lowered {
+		l.lowered = false
+		h.giveBack(l, allTokens)
+	}
+	if former := l.former.next(); former != nil {
+		former.Expire(tick, limit)
+		h.counts.Reports++
+		return former.FullTake(tick, core.ReportOnly), now
+	}
+	l.takeOverdraft(now)
+	take := l.account.Take
+	if l.sendComplete {
+		take = l.account.FullTake
+	}
+	t := take(tick, l.bucket.Wanted())
+	if t.Want == core.ReportOnly {
+		h.counts.Reports++
+	} else {
+		h.counts.Takes++
+		t.Most = max(1, l.stock())
+	}
+	return t, now
+}
+
+// receiveReplies processes replies that a keeper of their keys has sent. It ignores those that are late or
+// repeated: the next reply contains what they grant.
+func (h *holder) receiveReplies(now Instant, from Member, replies []Item) {
+	for i := range replies {
+		l, r := h.leases.get(replies[i].Key), replies[i].Reply
+		if l == nil || !l.inFlight || l.take == nil || r.Seq != l.take.Seq || r.To != l.take.From {
+			continue
+		}
+		if top := rank(h.term.Owners, l.key); slices.Contains(top[:], from) {
+			h.answered(now, l, r, l.take.Want)
+		}
+	}
+}
+
+// answered processes the reply to the take of a lease, and queues another take unless the reply is final.
+func (h *holder) answered(now Instant, l *lease, r core.Reply, wanted int64) {
+	l.inFlight, l.unanswered, l.take = false, false, nil
+	switch former := l.former.next(); {
+	case former != nil && r.Epoch == h.epoch && r.To == former.Self:
+		if former.ApplyEnded(r) {
+			l.former.due--
+		}
+	case r.To != l.account.Self || r.Verdict != core.OtherEpoch && r.Epoch != h.epoch:
+		// The reply is to an earlier incarnation or epoch.
+	case r.Verdict == core.OtherEpoch:
+		if r.Epoch > h.epoch {
+			h.enter(now, r.Epoch)
+		}
+	case r.Verdict == core.Unknown:
+		l.sendComplete = true
+	case r.Verdict == core.Reclaimed:
+		h.counts.Reclaimed++
+		h.newIncarnation(now)
+		h.presented(l)
+	case r.Verdict == core.Closed && r.Wait == 0, // see core.Closed; waiting requests go on waiting
+		r.Verdict == core.Served && r.Granted < l.account.Row().Granted: // it did not know of the own share yet
+		l.sendComplete = false
+		h.presented(l)
+		l.account.Apply(r)
+	default:
+		l.sendComplete = false
+		h.presented(l)
+		if h.apply(now, l, r, wanted); l.recallPending {
+			h.answerRecall(now, l)
+		}
+		if r.Verdict != core.Served || l.bucket.Wanted() <= 0 || !l.urgent {
+			return // no further requests wait
+		}
+	}
+	h.push(l, true)
+}
+
+// apply passes on what a reply grants, unless the node is fenced. The reply may then have been on its way for
+// long.
+func (h *holder) apply(now Instant, l *lease, r core.Reply, wanted int64) {
+	recalling := h.recall(now, l, r, wanted) // if so, the take is repeated without another Ask
+	before := l.account.Tokens()
+	l.account.Apply(r)
+	granted := l.account.Tokens() - before
+	h.counts.Granted += granted
+	// An authority that has tokens left has granted all that was wanted. It may look like less, because what the node
+	// has taken of its own share in the meantime counts as a part of the grant.
+	short := granted < wanted && r.Pool == 0
+	if r.Verdict == core.Served {
+		l.pool, l.heardNS, l.served = r.Pool, now.MonoNS, true
+		l.exhausted = short || l.exhausted && wanted == core.ReportOnly
+	}
+	a := Answer{
+		Granted: granted, Pool: r.Pool, Reset: l.limit().duration(r.Reset),
+		HeldElsewhere: len(r.Holders) > 0, Report: wanted == core.ReportOnly,
+	}
+	switch {
+	case h.onOwnShare || now.MonoNS >= h.FenceNS():
+		l.account.Return(granted) // nobody may spend them
+		h.counts.GivenBack += granted
+		a.Outcome, a.Granted = Unavailable, 0
+	case r.Verdict == core.Closed && l.askedMS != 0 && h.ownersRule() && h.answersSoon(now):
+		return // see askWaiting
+	case r.Verdict == core.Closed:
+		a.Outcome, a.Wait = Closed, l.limit().duration(r.Wait)
+	case recalling:
+		a.Outcome = Recalling
+	case short:
+		a.Outcome, a.Wait, a.Recall = Exhausted, l.limit().duration(r.Wait), l.recall.untilNext(now)
+	}
+	if a.Outcome >= Closed {
+		h.unanswered(now, l, a)
+		return
+	}
+	l.answer(now, a)
+	h.endShare(now, l)
+}
+
+// allTokens is more than any bucket has.
+const allTokens = 1 << 62
+
+// giveBack returns up to most unspent tokens to the authority, with the next take, and returns their number.
+func (h *holder) giveBack(l *lease, most int64) int64 {
+	back := l.former.payDebt(l.bucket.Withdraw(most))
+	l.account.Return(back)
+	h.counts.GivenBack += back - min(back, l.share.held()) // no authority has granted those of the share
+	return back
+}
+
+// Leave gives back everything that is not reserved, because the node is about to stop.
+func (h *holder) Leave(now Instant) {
+	for _, l := range h.leases.list {
+		l.sync(now)
+		if h.giveBack(l, allTokens) > 0 || l.account.Unreported() > 0 || l.overdrawn() {
+			h.push(l, false)
+		}
+	}
+}
+
+// quiet reports whether no take is queued, or in flight to an owner.
+func (h *holder) quiet() bool {
+	return len(h.urgent)+len(h.later) == 0 && !slices.ContainsFunc(h.sent, func(l *lease) bool { return l.inFlight })
+}
+
+// queue is a first-in, first-out list of leases.
+type queue []*lease
+
+// pop removes the first lease. The queue must not be empty.
+func (q *queue) pop() *lease {
+	l := (*q)[0]
+	(*q)[0], *q = nil, (*q)[1:]
+	return l
+}

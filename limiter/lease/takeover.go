@@ -1,0 +1,96 @@
+package lease
+
+import (
+	"slices"
+	"time"
+)
+
+// takeover decides when this node, as an owner in a new epoch, begins to grant.
+//
+//	no majority ──▶ hold-down ──▶ waits until all nodes in touch have sent all that they know ──▶ grants
+//
+// The hold-down lasts HoldDown, or FenceDown when a node is away whose tokens nobody may know. It ends early when no
+// node is missing.
+type takeover struct {
+	*view
+	transfer *transfer
+	losses   *losses
+
+	quorateNS     int64  // since when a majority follows the term; 0: it does not
+	completeEpoch uint64 // the epoch in which all nodes have sent all that they know
+	// witnessedEpoch is the same, if all of them have said that they use witnesses in it. A node keeps that promise
+	// for the whole epoch, also through an upgrade: see stateWitnessed.
+	witnessedEpoch uint64
+
+	// The last result of opensNS, and of when it is.
+	opens, asOfNS int64
+	asOfEpoch     uint64
+}
+
+// grantsIn is the time until this node grants; not above 0: it does. It is computed once in 50 ms: what changes in
+// between is far less than HoldDown − QuorumFor.
+func (t *takeover) grantsIn(now Instant) time.Duration {
+	if t.asOfEpoch != t.epoch || now.since(t.asOfNS) > 50*time.Millisecond {
+		t.asOfEpoch, t.asOfNS, t.opens = t.epoch, now.MonoNS, t.opensNS(now)
+	}
+	return -now.since(t.opens)
+}
+
+func (t *takeover) opensNS(now Instant) int64 {
+	notYet := now.MonoNS + int64(100*time.Millisecond)
+	if !t.quorate(now) {
+		t.quorateNS = 0
+		return notYet
+	}
+	if t.quorateNS == 0 {
+		t.quorateNS = now.MonoNS
+	}
+	away, waits := t.absent(now)
+	if !away && !waits {
+		// Every node follows this term and has sent all that it knows. The hold-down is over, whoever joins now.
+		t.quorateNS = min(t.quorateNS, now.MonoNS-int64(HoldDown))
+	}
+	opens := t.quorateNS + int64(HoldDown)
+	// Nodes that are absent have fenced themselves by then. While a copy of each table is left, it says what
+	// every node holds.
+	if away && (len(t.term.CompleteOwners) == 0 || t.losses.tablesLost()) {
+		opens = t.quorateNS + int64(FenceDown)
+	}
+	switch {
+	case t.completeEpoch == t.epoch:
+		// Once this node grants, it goes on: a node that comes back later has been fenced in the meantime, and
+		// what it held is in the allocation tables.
+	case waits:
+		return max(opens, notYet)
+	case opens <= now.MonoNS:
+		t.completeEpoch = t.epoch
+		raise(&t.witnessedEpoch, t.epoch, t.allUseWitnesses())
+		t.losses.note(now)
+	}
+	return opens
+}
+
+// absent reports whether a node is away that may hold tokens, and whether a node in touch, or this one, has not yet
+// sent all that it knows.
+func (t *takeover) absent(now Instant) (away, waits bool) {
+	for _, p := range t.peers {
+		if p.epoch != t.epoch || p.transferred != t.epoch {
+			away, waits = away || !p.inTouch(now), waits || p.inTouch(now)
+		}
+	}
+	for _, node := range t.remainingVoters(t.term.Voters) {
+		away = away || !t.isMember(node) && t.silence(now, node) < time.Minute
+	}
+	return away || t.losses.wasPartitioned(now, time.Minute), waits || !t.transfer.done()
+}
+
+// allUseWitnesses reports whether all owners use witnesses in this epoch, and all other nodes that have sent rows.
+func (t *takeover) allUseWitnesses() bool {
+	for _, m := range t.term.Owners {
+		if p := t.peer(m); m != t.o.Self && (p == nil || p.witnessed != t.epoch) {
+			return false
+		}
+	}
+	return t.term.Witnessed &&
+		!slices.ContainsFunc(t.peers, func(p *peer) bool { return p.transferred == t.epoch && p.witnessed != t.epoch })
+}

@@ -1,0 +1,130 @@
+package lease
+
+import (
+	"slices"
+	"time"
+)
+
+// view is what this node knows of the cluster: its members, and the term that it follows. All other state
+// machines read it.
+//
+// A term needs no election. Any node may propose one, with an epoch above all that it knows of. Nodes follow
+// the newest term that they hear of, and say so in their pongs. An authority acts only while a majority of
+// the voters has said within the last QuorumFor that it follows the term, counted from the moment at which
+// the ping was sent. It begins HoldDown after that was so for the first time. Two majorities have a voter in
+// common, and a voter follows one term at a time. So when the newer authority begins, the older one has
+// ended. It need not wait when every node has said that it follows: then none is left to act for the older one.
+type view struct {
+	membership
+	redis redisState
+
+	term    Term
+	epoch   uint64 // that of the term, or a newer one that Redis has named
+	epochNS int64  // when this node entered it
+	startNS int64
+	mayVote bool
+	told    progress // in the last pings
+}
+
+const pingEvery = 500 * time.Millisecond
+
+// Epoch is the epoch of the authority; 0 while none is known.
+func (v *view) Epoch() uint64 { return v.epoch }
+
+// Authority names who keeps the allocation tables: redis, home (their owners), or none.
+func (v *view) Authority() string {
+	switch {
+	case v.ownersRule():
+		return "home"
+	case v.epoch != 0 && v.o.Redis:
+		return "redis"
+	}
+	return "none"
+}
+
+// Joined reports whether the cluster counts on the node, so that another node may leave: it has a vote, and
+// it is an owner if owners keep the allocation tables.
+func (v *view) Joined() bool {
+	return v.o.Alone || v.mayVote && slices.Contains(v.term.Voters, nodeOf(v.o.Self)) &&
+		(!v.ownersRule() || slices.Contains(v.term.Owners, v.o.Self))
+}
+
+// knowsTerm reports whether the term is that of the present epoch.
+func (v *view) knowsTerm() bool { return v.term.Epoch == v.epoch }
+
+// ownersRule reports whether owners keep the allocation tables now.
+func (v *view) ownersRule() bool { return v.term.By == ByOwners && v.knowsTerm() && v.epoch != 0 }
+
+// adopt makes t the term. No member follows it before it has answered another ping.
+func (v *view) adopt(t Term) {
+	v.term, v.pingNS = t, 0
+	for _, p := range v.peers {
+		if p.echoNS = never; p.epoch == t.Epoch {
+			p.echoNS = 0
+		}
+	}
+}
+
+// send sends a message of this epoch. Rows need a stream, because there may be many.
+func (v *view) send(to Member, m Message) {
+	m.Epoch = v.epoch
+	v.post(Envelope{To: to, Reliable: m.Kind == MsgSnap, Message: m})
+}
+
+func (v *view) sendTerm(to Member) {
+	t := v.term
+	v.send(to, Message{Kind: MsgTerm, Term: &t})
+}
+
+func (v *view) announceTerm() {
+	for _, p := range v.peers {
+		v.sendTerm(p.name)
+	}
+}
+
+// ping sends a sign of life to every other node, twice a second. Owners wait for progress, so it is sent at once.
+func (v *view) ping(now Instant, own progress) {
+	if now.since(v.pingNS) < pingEvery && own == v.told {
+		return
+	}
+	v.pingNS, v.told = now.MonoNS, own
+	for _, p := range v.peers {
+		v.chooseRoute(now, p)
+		v.send(p.name, v.pingMessage(MsgPing, now.MonoNS, own))
+	}
+}
+
+func (v *view) pingMessage(kind MessageKind, sentNS int64, own progress) Message {
+	return Message{
+		Kind: kind, Epoch: v.epoch, SentNS: sentNS, Incarnation: v.incarnation, RedisUp: v.RedisUp(),
+		MayVote: v.mayVote, Presented: own.presented, Transferred: own.transferred,
+		Extended: true, Witnessed: v.ownersRule() && v.term.Witnessed,
+	}
+}
+
+// receivePing processes a ping or a pong of p. via is the member that has relayed it, or 0.
+func (v *view) receivePing(now Instant, p *peer, via Member, m *Message, own progress) {
+	p.heardNS, p.incarnation, p.epoch, p.redisUp, p.mayVote = now.MonoNS, m.Incarnation, m.Epoch, m.RedisUp, m.MayVote
+	v.heard[m.Incarnation], p.plain = now.MonoNS, !m.Extended
+	raise(&p.witnessed, m.Epoch, m.Witnessed)
+	raise(&p.presented, m.Epoch, m.Presented)
+	raise(&p.transferred, m.Epoch, m.Transferred)
+	if m.Kind == MsgPing {
+		v.postVia(via, Envelope{To: p.name, Message: v.pingMessage(MsgPong, m.SentNS, own)})
+	} else {
+		p.anyNS = max(p.anyNS, m.SentNS)
+		raise(&p.echoNS, m.SentNS, m.Epoch == v.epoch && m.MayVote)
+		raise(&p.directNS, m.SentNS, via == 0)
+		raise(&p.viaNS, m.SentNS, via != 0 && via == p.via)
+	}
+	if m.Epoch < v.epoch && v.knowsTerm() {
+		v.sendTerm(p.name)
+	}
+}
+
+// raise raises a number if so is true. Messages may be overtaken, so it is never lowered.
+func raise[T int64 | uint64](n *T, to T, so bool) {
+	if so {
+		*n = max(*n, to)
+	}
+}
