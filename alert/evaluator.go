@@ -96,7 +96,7 @@ func (e *Evaluator) Run(ctx context.Context) error {
 			paused = now
 		}
 		last = now
-		if now.Sub(paused) < settleTime {
+		if now.Sub(paused) < catchUpTime {
 			timer.Reset(c.Interval)
 			continue
 		}
@@ -118,10 +118,10 @@ func (e *Evaluator) Run(ctx context.Context) error {
 }
 
 // After a pause, such as one of a virtual machine, a process has old state and regards the other nodes as
-// lost. It waits for settleTime before it evaluates rules, so that gossip can catch up.
+// lost. It waits for catchUpTime before it evaluates rules, so that gossip can catch up.
 const (
-	minPause   = 3 * time.Second
-	settleTime = 5 * time.Second
+	minPause    = 3 * time.Second
+	catchUpTime = 5 * time.Second
 )
 
 // retry delays further tries of a receiver that fails.

@@ -45,27 +45,20 @@ func (l *Limiter) Allocations(ctx context.Context, k Key) (Allocations, error) {
 		return Allocations{Authority: "local"}, nil
 	}
 	c := l.leases
-	answer := make(chan Allocations, 1)
-	ask := func(n *lease.Node) {
+	var h Allocations
+	err := c.withNode(ctx, func(n *lease.Node) {
 		d := n.Describe(c.now(), lease.Key(k))
-		h := Allocations{Authority: n.Authority(), Owner: uint64(d.Owner), Replica: uint64(d.Replica)}
+		h = Allocations{Authority: n.Authority(), Owner: uint64(d.Owner), Replica: uint64(d.Replica)}
 		h.fill(d.Allocations)
-		answer <- h
+	})
+	if h.Authority != "redis" {
+		return h, err
 	}
-	select {
-	case c.inspect <- ask:
-	case <-ctx.Done():
-		return Allocations{}, errors.Join(ErrNotRunning, ctx.Err())
-	}
-	h := <-answer
-	if h.Authority == "redis" {
-		tables, err := c.redis.Inspect(ctx, lease.Key(k))
-		if err != nil {
-			return h, err
-		}
+	tables, err := c.redis.Inspect(ctx, lease.Key(k))
+	if err == nil {
 		h.fill(tables[0])
 	}
-	return h, nil
+	return h, err
 }
 
 // fill copies an allocation table; b may be nil.
@@ -76,7 +69,7 @@ func (h *Allocations) fill(b *lease.Allocations) {
 	}
 	h.Known, h.Limit, h.Used, h.Held = true, b.Limit, b.Used, b.Held
 	for _, r := range b.Rows {
-		h.Nodes = append(h.Nodes, Allocation{Incarnation: uint64(r.Incarnation), Held: r.Row.Held(), Used: r.Row.Settled, Reclaimed: r.Reclaimed})
+		h.Nodes = append(h.Nodes, Allocation{Incarnation: uint64(r.Incarnation), Held: r.Row.Held(), Used: r.Row.Used, Reclaimed: r.Reclaimed})
 	}
 	slices.SortFunc(h.Nodes, func(a, b Allocation) int { return cmp.Compare(a.Incarnation, b.Incarnation) })
 }
@@ -92,23 +85,14 @@ type NodeUsage struct {
 }
 
 // OwnUsage returns what this node itself has used of k. ctx bounds the wait.
-func (l *Limiter) OwnUsage(ctx context.Context, k Key) (NodeUsage, error) {
-	if l.leases == nil {
-		return NodeUsage{}, nil
+func (l *Limiter) OwnUsage(ctx context.Context, k Key) (own NodeUsage, err error) {
+	if l.leases != nil {
+		err = l.leases.withNode(ctx, func(n *lease.Node) {
+			own.Incarnation = uint64(n.Self())
+			own.Used, own.Window, own.Reset = n.Own(l.leases.now(), lease.Key(k))
+		})
 	}
-	c := l.leases
-	answer := make(chan NodeUsage, 1)
-	ask := func(n *lease.Node) {
-		o := NodeUsage{Incarnation: uint64(n.Self())}
-		o.Used, o.Window, o.Reset = n.Own(c.now(), lease.Key(k))
-		answer <- o
-	}
-	select {
-	case c.inspect <- ask:
-		return <-answer, nil
-	case <-ctx.Done():
-		return NodeUsage{}, errors.Join(ErrNotRunning, ctx.Err())
-	}
+	return own, err
 }
 
 // AddUnreported adds the uses that an incarnation has and the allocation table lacks, because nodes with

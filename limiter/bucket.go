@@ -94,7 +94,7 @@ func (b *bucket) take(r *Rule, now Instant, c int64, commit bool, d *Decision) (
 		v = refused
 		if got == gotReserved {
 			if v = taken; commit {
-				b.settle(now, c)
+				b.use(now, c)
 			}
 		}
 		if b.rule.Load() == r { // while this request waited, another one may have brought a new rule
@@ -105,11 +105,11 @@ func (b *bucket) take(r *Rule, now Instant, c int64, commit bool, d *Decision) (
 	return 0, asked, dropped
 }
 
-// settle notes that c reserved tokens were spent. mu is held.
-func (b *bucket) settle(now Instant, c int64) {
+// use notes that c reserved tokens were spent. mu is held.
+func (b *bucket) use(now Instant, c int64) {
 	// Reserved tokens keep a bucket in the table, so its rule is not nil.
 	tick := b.source.refresh(b, b.rule.Load(), now, 0)
-	b.source.settle(b, tick+1, c)
+	b.source.use(b, tick+1, c)
 }
 
 // commit spends c reserved tokens.
@@ -126,7 +126,7 @@ func (b *bucket) commit(r *Rule, now Instant, c int64) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.settle(now, c)
+	b.use(now, c)
 	b.publishStatus(b.rule.Load(), now)
 }
 

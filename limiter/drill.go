@@ -100,7 +100,7 @@ func (s *remoteSource) drillWithdraw(n int64) int64 {
 // that use is not reported. mu is held.
 func (s *remoteSource) drillWithdrawn(k int64) {
 	if drillBug == "double-return" {
-		s.spare += k
+		s.extra += k
 		s.doubled += k
 		s.b.account.Held += k // Withdraw subtracts it
 	}

@@ -214,8 +214,8 @@ func (s *durableSource) getLarge(b *bucket, r *Rule, tick core.Stamp, c int64) a
 	return gotReserved
 }
 
-func (s *durableSource) settle(b *bucket, at core.Stamp, n int64) {
-	s.localSource.settle(b, at, n)
+func (s *durableSource) use(b *bucket, at core.Stamp, n int64) {
+	s.localSource.use(b, at, n)
 	s.unrecorded += n
 }
 

@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 
+	"sluice/internal/fields"
 	"sluice/limiter/core"
 	"sluice/limiter/journal"
 )
@@ -66,10 +67,7 @@ func (s *durableSource) record(b *bucket, r *Rule, tick core.Stamp) *journal.Bat
 		if !known {
 			n = uint64(len(rules))
 			rules[r] = n
-			definition := r.appendDefinition(nil)
-			to = append(to, recordRule)
-			to = binary.AppendUvarint(to, uint64(len(definition)))
-			to = append(to, definition...)
+			to = appendRule(append(to, recordRule), r)
 		}
 		kind := byte(recordUse)
 		if s.epoch != epoch {
@@ -169,25 +167,25 @@ func (r *recovery) head(b []byte) error {
 }
 
 func (r *recovery) records(b []byte) error {
-	in := reader{b: b}
-	begun := Instant{MonoNS: in.varint() + r.shift}
+	in := reader{fields.Of(b)}
+	begun := Instant{MonoNS: in.Varint() + r.shift}
 	var rules []*Rule
-	for len(in.b) > 0 {
-		kind := in.byte()
+	for !in.Bad() && len(in.Rest()) > 0 {
+		kind := in.Byte()
 		if kind == recordRule {
-			rule, err := r.l.importedRule(in.bytes(int(in.uvarint())))
+			rule, err := r.l.readRule(&in)
 			if err != nil {
 				return err
 			}
 			rules = append(rules, rule)
 			continue
 		}
-		n := in.uvarint()
-		if in.bad || n >= uint64(len(rules)) || kind != recordWhole && kind != recordUse {
+		n := in.Uvarint()
+		if in.Bad() || n >= uint64(len(rules)) || kind != recordWhole && kind != recordUse {
 			return errFormat
 		}
 		rule := rules[n]
-		key, full, held := in.key().asText(), in.varint()+r.shift, in.uvarint()
+		key, full, held := in.key().asText(), in.Varint()+r.shift, in.Uvarint()
 		if held > MaxRequests {
 			return errFormat
 		}
@@ -201,8 +199,8 @@ func (r *recovery) records(b []byte) error {
 			r.buckets[key] = &recovered{rule, core.LoadLog(runs), full, int64(held), begun.MonoNS}
 			continue
 		}
-		stamp, uses := in.uvarint(), in.uvarint()
-		if in.bad || stamp > 1<<32-1 || uses > MaxRequests || known == nil || !known.rule.sameTicks(rule) {
+		stamp, uses := in.Uvarint(), in.Uvarint()
+		if in.Bad() || stamp > 1<<32-1 || uses > MaxRequests || known == nil || !known.rule.sameTicks(rule) {
 			return errFormat
 		}
 		known.advance(begun)
@@ -212,7 +210,7 @@ func (r *recovery) records(b []byte) error {
 		known.rule, known.full, known.held = rule, full, int64(held)
 		known.log.Add(core.Stamp(stamp)+ticks, uint32(uses), core.MaxRuns)
 	}
-	if in.bad {
+	if in.Bad() {
 		return errFormat
 	}
 	return nil

@@ -3,11 +3,11 @@ package limiter
 import (
 	"encoding/binary"
 	"fmt"
-	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"sluice/internal/fields"
 	"sluice/limiter/core"
 )
 
@@ -50,11 +50,7 @@ func (e *exporter) begin() {
 	b = binary.LittleEndian.AppendUint64(b, l.secret[1])
 	b = binary.LittleEndian.AppendUint64(b, uint64(e.now.MonoNS))
 	b = binary.LittleEndian.AppendUint64(b, uint64(e.clockNS))
-	wasFull := byte(0)
-	if l.keys.wasFull.Load() {
-		wasFull = 1
-	}
-	e.b = append(b, wasFull)
+	e.b = append(b, flag(l.keys.wasFull.Load()))
 }
 
 func (e *exporter) end(send func([]byte) error) error {
@@ -72,10 +68,7 @@ func (e *exporter) bucket(k Key, r *Rule, full int64, runs []core.Run) {
 	if !known {
 		n = uint64(len(e.rules))
 		e.rules[r] = n
-		definition := r.appendDefinition(nil)
-		e.b = append(e.b, recordRule)
-		e.b = binary.AppendUvarint(e.b, uint64(len(definition)))
-		e.b = append(e.b, definition...)
+		e.b = appendRule(append(e.b, recordRule), r)
 	}
 	e.b = append(e.b, recordBucket)
 	e.b = binary.AppendUvarint(e.b, n)
@@ -123,34 +116,34 @@ func (l *Limiter) Import(chunk []byte) error {
 	// shift converts times of the sender. It may be too great by the time between two readings of clocks, so
 	// a use never becomes older.
 	shift := now.MonoNS - max(0, clock-thenClock) - then
-	r := reader{b: chunk[chunkHead:]}
+	r := reader{fields.Of(chunk[chunkHead:])}
 	var rules []*Rule
-	for !r.bad && len(r.b) > 0 {
-		switch r.byte() {
+	for !r.Bad() && len(r.Rest()) > 0 {
+		switch r.Byte() {
 		case recordRule:
-			rule, err := l.importedRule(r.bytes(int(r.uvarint())))
+			rule, err := l.readRule(&r)
 			if err != nil {
 				return err
 			}
 			rules = append(rules, rule)
 		case recordBucket:
-			n := r.uvarint()
+			n := r.Uvarint()
 			if n >= uint64(len(rules)) {
 				return errFormat
 			}
 			rule := rules[n]
-			key, full := r.key(), r.varint()+shift
+			key, full := r.key(), r.Varint()+shift
 			log, ok := r.log(core.MaxRuns, rule.stampShift(shift))
 			if !ok {
 				return errFormat
 			}
 			l.keys.importBucket(key.asText(), rule, now, full, log)
 		case recordAddress:
-			unit := r.varint()
+			unit := r.Varint()
 			if unit == 0 {
 				unit = 1 // an address that was added and never charged
 			}
-			key, full := r.key(), r.varint()+shift
+			key, full := r.key(), r.Varint()+shift
 			ticks := core.Stamp(0)
 			if unit > 0 {
 				ticks = core.Stamp(ceilDiv(shift, unit))
@@ -168,7 +161,7 @@ func (l *Limiter) Import(chunk []byte) error {
 			return errFormat
 		}
 	}
-	if r.bad {
+	if r.Bad() {
 		return errFormat
 	}
 	return nil
@@ -250,8 +243,9 @@ func (t *addresses) importAddress(k Key, unitNS, full int64, runs []core.Run) {
 	a.n = uint8(copy(a.runs[:], runs))
 }
 
-// importedRule returns the rule for a definition. Equal definitions give the same rule.
-func (l *Limiter) importedRule(definition []byte) (*Rule, error) {
+// readRule reads what appendRule has written. Equal definitions give the same rule.
+func (l *Limiter) readRule(from *reader) (*Rule, error) {
+	definition := from.Bytes(int(from.Uvarint()))
 	l.importedMu.Lock()
 	defer l.importedMu.Unlock()
 	if r := l.importedRules[string(definition)]; r != nil {
@@ -268,16 +262,18 @@ func (l *Limiter) importedRule(definition []byte) (*Rule, error) {
 	return r, nil
 }
 
+// appendRule appends the length and the definition of a rule.
+func appendRule(b []byte, r *Rule) []byte {
+	definition := r.appendDefinition(nil)
+	return append(binary.AppendUvarint(b, uint64(len(definition))), definition...)
+}
+
 // appendDefinition appends what defines r: id, window, limit and burst, and for a period of the calendar its
 // end, which readers may ignore.
 func (r *Rule) appendDefinition(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(len(r.id)))
 	b = append(b, r.id...)
-	fixed := byte(0)
-	if r.fixed {
-		fixed = 1
-	}
-	b = append(b, fixed)
+	b = append(b, flag(r.fixed))
 	for _, n := range []int64{int64(r.window), r.limit.Tokens, r.intervalNS, r.burst} {
 		b = binary.AppendUvarint(b, uint64(n))
 	}
@@ -288,16 +284,16 @@ func (r *Rule) appendDefinition(b []byte) []byte {
 }
 
 func parseDefinition(b []byte) (*Rule, error) {
-	p := reader{b: b}
-	r := &Rule{id: string(p.bytes(int(p.uvarint()))), fixed: p.byte() == 1}
-	r.window = time.Duration(p.uvarint())
-	r.limit.Tokens = int64(p.uvarint())
-	r.intervalNS, r.burst = int64(p.uvarint()), int64(p.uvarint())
-	if len(p.b) > 0 {
-		r.endsNS = p.varint()
+	p := reader{fields.Of(b)}
+	r := &Rule{id: string(p.Bytes(int(p.Uvarint()))), fixed: p.Byte() == 1}
+	r.window = time.Duration(p.Uvarint())
+	r.limit.Tokens = int64(p.Uvarint())
+	r.intervalNS, r.burst = int64(p.Uvarint()), int64(p.Uvarint())
+	if len(p.Rest()) > 0 {
+		r.endsNS = p.Varint()
 	}
 	switch {
-	case p.bad || r.id == "",
+	case p.Bad() || r.id == "",
 		r.window < MinWindow || r.window > MaxWindow,
 		r.limit.Tokens < 1 || r.limit.Tokens > MaxRequests,
 		r.intervalNS < 0 || r.burst < 0 || r.burst > MaxRequests,
@@ -309,56 +305,10 @@ func parseDefinition(b []byte) (*Rule, error) {
 	return r, nil
 }
 
-// reader reads chunks. After an error it returns zeros, and bad is true.
-type reader struct {
-	b   []byte
-	bad bool
-}
+// reader reads the fields of chunks, questions and records on disk.
+type reader struct{ fields.Reader }
 
-func (r *reader) bytes(n int) []byte {
-	if n < 0 || n > len(r.b) {
-		r.bad, r.b = true, nil
-		return nil
-	}
-	out := r.b[:n]
-	r.b = r.b[n:]
-	return out
-}
-
-func (r *reader) byte() byte {
-	if b := r.bytes(1); b != nil {
-		return b[0]
-	}
-	return 0
-}
-
-func (r *reader) uvarint() uint64 {
-	v, n := binary.Uvarint(r.b)
-	if n <= 0 {
-		r.bad, r.b = true, nil
-		return 0
-	}
-	r.b = r.b[n:]
-	return v
-}
-
-func (r *reader) varint() int64 {
-	v, n := binary.Varint(r.b)
-	if n <= 0 {
-		r.bad, r.b = true, nil
-		return 0
-	}
-	r.b = r.b[n:]
-	return v
-}
-
-func (r *reader) key() Key {
-	b := r.bytes(16)
-	if b == nil {
-		return Key{}
-	}
-	return Key{binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:])}
-}
+func (r *reader) key() Key { return Key{r.Uint64(), r.Uint64()} }
 
 func appendKey(b []byte, k Key) []byte {
 	b = binary.LittleEndian.AppendUint64(b, k[0])
@@ -367,15 +317,15 @@ func appendKey(b []byte, k Key) []byte {
 
 // log reads runs, and moves them by ticks.
 func (r *reader) log(maxRuns int, ticks core.Stamp) (runs []core.Run, ok bool) {
-	count := r.uvarint()
-	if r.bad || count > uint64(maxRuns) {
+	count := r.Uvarint()
+	if r.Bad() || count > uint64(maxRuns) {
 		return nil, false
 	}
 	runs = make([]core.Run, 0, count)
 	at, sum := core.Stamp(0), uint64(0)
 	for i := range count {
-		gap, n := r.uvarint(), r.uvarint()
-		if sum += n; r.bad || n == 0 || sum > 1<<32-1 || gap > 1<<32-1 || i > 0 && (gap == 0 || gap >= 1<<30) {
+		gap, n := r.Uvarint(), r.Uvarint()
+		if sum += n; r.Bad() || n == 0 || sum > 1<<32-1 || gap > 1<<32-1 || i > 0 && (gap == 0 || gap >= 1<<30) {
 			return nil, false
 		}
 		at += core.Stamp(gap)
@@ -403,138 +353,9 @@ func monotonicNS() int64 {
 	return t.Nano()
 }
 
-// A question has the arguments of a Decide: the number of charges (1), and for each the length and definition
-// of its rule, key (16), cost and shadow (1). If a charge has a hold, there follow questionHolds (1), and for each
-// charge id, tokens and whole (1). The arguments of a Settle are one charge of cost 0, questionSettle (1), id and cost.
-// Older processes do not read these.
-func appendQuestion(b []byte, charges []Charge) []byte {
-	b = append(b, byte(len(charges)))
-	for i := range charges {
-		c := &charges[i]
-		definition := c.Rule.appendDefinition(nil)
-		b = binary.AppendUvarint(b, uint64(len(definition)))
-		b = append(b, definition...)
-		b = appendKey(b, c.Key)
-		b = binary.AppendUvarint(b, uint64(max(0, c.Cost)))
-		shadow := byte(0)
-		if c.Shadow {
-			shadow = 1
-		}
-		b = append(b, shadow)
-	}
-	if slices.ContainsFunc(charges, func(c Charge) bool { return c.Hold.ID != 0 }) {
-		b = append(b, questionHolds)
-		for i := range charges {
-			h := &charges[i].Hold
-			b = append(binary.AppendUvarint(binary.AppendUvarint(b, h.ID), uint64(h.Tokens)), flag(h.Whole))
-		}
-	}
-	return b
-}
-
-const (
-	questionHolds  = 'h'
-	questionSettle = 's'
-)
-
-// Answer takes a decision for a connection of the predecessor: it is the other side of [Handover.Forward].
-func (l *Limiter) Answer(question []byte) ([]byte, error) {
-	r := reader{b: question}
-	var charges [MaxCharges]Charge
-	n := int(r.byte())
-	if n == 0 || n > MaxCharges {
-		return nil, errFormat
-	}
-	for i := range charges[:n] {
-		rule, err := l.importedRule(r.bytes(int(r.uvarint())))
-		if err != nil {
-			return nil, err
-		}
-		charges[i] = Charge{Rule: rule, Key: r.key(), Cost: int64(r.uvarint()), Shadow: r.byte() == 1}
-	}
-	var kind byte
-	if len(r.b) > 0 {
-		kind = r.byte()
-	}
-	var cost int64
-	switch kind {
-	case questionHolds:
-		for i := range charges[:n] {
-			charges[i].Hold = Hold{ID: r.uvarint(), Tokens: int64(r.uvarint()), Whole: r.byte() == 1, inherited: true}
-		}
-	case questionSettle:
-		charges[0].Hold.ID, cost = r.uvarint(), int64(r.uvarint())
-	}
-	if r.bad {
-		return nil, errFormat
-	}
-	var d Decision
-	if kind == questionSettle {
-		l.Settle(l.clock(), &charges[0], cost)
-	} else {
-		l.Decide(l.clock(), charges[:n], &d)
-	}
-	return d.append(nil), nil
-}
-
-// append appends the decision as an answer. After the quotas, a byte has bit i set when no authority has answered about
-// charge i, and then comes what is held for each, if anything is. Older processes neither write nor read these.
-func (d *Decision) append(b []byte) []byte {
-	b = append(b, flag(d.Admitted), byte(d.Zone), byte(d.Tightest), d.WouldRefuse)
-	for _, n := range []int64{d.Limit, d.Remaining, d.ResetUnixSec, int64(d.RetryAfter)} {
-		b = binary.AppendVarint(b, n)
-	}
-	for i := range d.Quotas[:d.N] {
-		q := &d.Quotas[i]
-		for _, n := range []int64{q.Limit, q.Remaining, int64(q.ResetAfter), int64(q.Wait), q.BurstLimit, q.BurstRemaining} {
-			b = binary.AppendVarint(b, n)
-		}
-		b = append(b, flag(q.BurstRefused)|byte(q.Zone)<<1)
-	}
-	unanswered := byte(0)
-	for i := range d.Quotas[:d.N] {
-		unanswered |= flag(d.Quotas[i].Unanswered) << i
-	}
-	b = append(b, unanswered)
-	if slices.ContainsFunc(d.Quotas[:d.N], func(q Quota) bool { return q.Held > 0 }) {
-		for i := range d.Quotas[:d.N] {
-			b = binary.AppendVarint(b, d.Quotas[i].Held)
-		}
-	}
-	return b
-}
-
 func flag(b bool) byte {
 	if b {
 		return 1
 	}
 	return 0
-}
-
-func parseAnswer(b []byte, charges int, d *Decision) error {
-	r := reader{b: b}
-	*d = Decision{N: charges, Admitted: r.byte() == 1, Zone: Zone(r.byte()), Tightest: int(r.byte()), WouldRefuse: r.byte()}
-	d.Limit, d.Remaining, d.ResetUnixSec, d.RetryAfter = r.varint(), r.varint(), r.varint(), time.Duration(r.varint())
-	for i := range d.Quotas[:charges] {
-		d.Quotas[i] = Quota{
-			Limit: r.varint(), Remaining: r.varint(), ResetAfter: time.Duration(r.varint()), Wait: time.Duration(r.varint()),
-			BurstLimit: r.varint(), BurstRemaining: r.varint(),
-		}
-		flags := r.byte()
-		d.Quotas[i].BurstRefused, d.Quotas[i].Zone = flags&1 == 1, Zone(flags>>1)
-		r.bad = r.bad || d.Quotas[i].Zone > Red
-	}
-	if len(r.b) > 0 {
-		unanswered := r.byte()
-		for i := range d.Quotas[:charges] {
-			d.Quotas[i].Unanswered = unanswered>>i&1 == 1
-		}
-	}
-	for i := 0; i < charges && len(r.b) > 0; i++ {
-		d.Quotas[i].Held = r.varint()
-	}
-	if r.bad || d.Tightest >= charges || d.Zone > Red {
-		return errFormat
-	}
-	return nil
 }

@@ -94,7 +94,7 @@ func (b *bucket) atHand() int64 {
 	case r == nil:
 		return 0
 	case s != nil:
-		return tokens + s.spare
+		return tokens + s.extra
 	}
 	if s := b.durable(); s != nil {
 		tokens += s.reserved
@@ -167,7 +167,7 @@ func (b *bucket) settleHold(now Instant, held, cost int64) bool {
 	}
 	tick := b.source.refresh(b, r, now, 0)
 	held -= b.remote().forgive(held)
-	b.source.settle(b, tick+1, min(held, cost))
+	b.source.use(b, tick+1, min(held, cost))
 	if cost < held {
 		b.source.release(b, held-cost)
 		b.refusedUntil.Store(0)
@@ -232,8 +232,7 @@ func (h *Handover) exportHolds(all map[uint64]openHold, send func([]byte) error,
 		if n%holdsPerChunk == 0 {
 			x.begin()
 		}
-		definition := o.rule.appendDefinition(nil)
-		b := append(binary.AppendUvarint(append(x.b, recordHold), uint64(len(definition))), definition...)
+		b := appendRule(append(x.b, recordHold), o.rule)
 		b = binary.AppendUvarint(binary.AppendUvarint(appendKey(b, o.key), id), uint64(o.tokens))
 		x.b = binary.AppendVarint(binary.AppendVarint(b, o.at.MonoNS), o.at.UnixNS)
 		if n++; n%holdsPerChunk == 0 || n == len(all) {
@@ -250,19 +249,19 @@ func (h *Handover) exportHolds(all map[uint64]openHold, send func([]byte) error,
 
 // importHold reads a hold of another process, whose moments are shift earlier, and reserves its tokens.
 func (l *Limiter) importHold(r *reader, now Instant, shift int64) error {
-	rule, err := l.importedRule(r.bytes(int(r.uvarint())))
+	rule, err := l.readRule(r)
 	if err != nil {
 		return err
 	}
-	key, id, tokens := r.key(), r.uvarint(), r.uvarint()
+	key, id, tokens := r.key(), r.Uvarint(), r.Uvarint()
 	o := openHold{
-		rule: rule, key: key, tokens: int64(tokens), at: Instant{MonoNS: r.varint() + shift, UnixNS: r.varint()},
+		rule: rule, key: key, tokens: int64(tokens), at: Instant{MonoNS: r.Varint() + shift, UnixNS: r.Varint()},
 		inherited: l.handover.Load() == nil, // else it has come back to its own process
 	}
 	h := &l.keys.shard(key).holds
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if _, twice := h.open[id]; r.bad || twice || tokens == 0 || tokens > MaxRequests {
+	if _, twice := h.open[id]; r.Bad() || twice || tokens == 0 || tokens > MaxRequests {
 		return errFormat
 	}
 	if !key.ofAddress() {

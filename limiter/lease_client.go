@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/binary"
+	"errors"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -36,7 +37,7 @@ type leaseClient struct {
 	redis *redis.Client
 	redisLog
 	inbox   chan incoming
-	inspect chan func(*lease.Node) // functions to call with the node, for queries of operators
+	inspect chan func(*lease.Node) // see withNode
 
 	members   []uint64 // reused
 	leftNodes []uint32 // reused
@@ -169,13 +170,22 @@ func random64() uint64 {
 	return binary.LittleEndian.Uint64(b[:])
 }
 
+// withNode calls f in the goroutine that owns the node, and waits for it.
+func (c *leaseClient) withNode(ctx context.Context, f func(*lease.Node)) error {
+	done := make(chan struct{})
+	select {
+	case c.inspect <- func(n *lease.Node) { f(n); close(done) }:
+		<-done
+		return nil
+	case <-ctx.Done():
+		return errors.Join(ErrNotRunning, ctx.Err())
+	}
+}
+
 // handOver has the node give back everything, because this process takes no more decisions.
 func (c *leaseClient) handOver() {
 	c.handedOver.Store(true)
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
+	c.wakeUp()
 }
 
 // pipeline is one round trip to Redis.

@@ -1,6 +1,7 @@
 package limiter
 
 import (
+	"context"
 	"time"
 
 	"sluice/limiter/lease"
@@ -18,26 +19,20 @@ const (
 // does not answer in time. Nothing may be spent in the meantime. It returns the state for the successor, in
 // parts. From then on, this node ignores messages and sends none of its own.
 func (c *leaseClient) returnAll() (state [][]byte) {
-	end := time.Now().Add(giveBackWithin)
-	settled := make(chan bool)
-	look := func(n *lease.Node) { n.Leave(c.now()); settled <- false } // this only queues the takes
+	end, done := time.Now().Add(giveBackWithin), false
+	step := func(n *lease.Node) { n.Leave(c.now()) } // this only queues the takes
 	for {
-		select {
-		case c.inspect <- look:
-		case <-time.After(4 * giveBackWithin): // Run has ended
-			return nil
-		}
-		if <-settled {
+		ctx, cancel := context.WithTimeout(context.Background(), 4*giveBackWithin)
+		err := c.withNode(ctx, step)
+		if cancel(); done || err != nil { // Run may have ended
 			return state
 		}
 		time.Sleep(giveBackPoll)
-		look = func(n *lease.Node) {
-			done := n.Flushed() || time.Now().After(end)
-			if done {
+		step = func(n *lease.Node) {
+			if done = n.Flushed() || time.Now().After(end); done {
 				c.paused.Store(true)
 				n.ExportState(c.now(), bootIsShared, func(part []byte) { state = append(state, part) })
 			}
-			settled <- done
 		}
 	}
 }

@@ -25,7 +25,7 @@ type remoteSource struct {
 	unanswered  bool   // no authority that grants has answered the last time
 
 	returning  int64 // tokens that may not be spent, and go back
-	spare      int64 // local tokens that are not in the word
+	extra      int64 // local tokens that are not in the word
 	pool       int64 // of the authority, as last heard
 	resetNS    int64 // when the next used token comes back, MonoNS; 0: none is used
 	refillAt   int64 // with so few local tokens left, more are asked for
@@ -71,9 +71,9 @@ func (s *remoteSource) refresh(b *bucket, r *Rule, now Instant, _ int64) core.St
 		s.lastUsedNS = now.MonoNS
 	}
 	if tokensIn(b.word.Load()) <= maxTokens/2 {
-		s.spare = b.deposit(s.spare)
+		s.extra = b.deposit(s.extra)
 	}
-	if !s.asked && s.refillAt > 0 && s.spare == 0 && tokensIn(b.word.Load()) <= s.refillAt && now.MonoNS >= s.retryNS {
+	if !s.asked && s.refillAt > 0 && s.extra == 0 && tokensIn(b.word.Load()) <= s.refillAt && now.MonoNS >= s.retryNS {
 		s.ask()
 	}
 	return tick
@@ -83,7 +83,7 @@ func (s *remoteSource) get(b *bucket, r *Rule, now Instant, c int64, waited time
 	if c > r.limit.Tokens || s.waiting >= maxWaiters {
 		return gotNone, waited
 	}
-	if s.waiting == 0 && s.spare+tokensIn(b.word.Load()) >= c && s.reserve(&s.spare, c) {
+	if s.waiting == 0 && s.extra+tokensIn(b.word.Load()) >= c && s.reserve(&s.extra, c) {
 		return gotReserved, waited // the cost is too large for the word
 	}
 	if s.refuses(now, c) {
@@ -106,8 +106,8 @@ func (s *remoteSource) get(b *bucket, r *Rule, now Instant, c int64, waited time
 	return gotReserved, waited
 }
 
-func (s *remoteSource) settle(b *bucket, at core.Stamp, n int64) {
-	b.account.Settle(at, n, core.MaxRuns)
+func (s *remoteSource) use(b *bucket, at core.Stamp, n int64) {
+	b.account.Use(at, n, core.MaxRuns)
 }
 
 func (s *remoteSource) giveBack(_ *bucket, n int64) { s.returning += n }
@@ -124,16 +124,16 @@ type overdraft struct {
 }
 
 func (s *remoteSource) release(b *bucket, n int64) {
-	s.spare = b.deposit(s.spare + n)
+	s.extra = b.deposit(s.extra + n)
 	s.retryNS = 0
 }
 
 func (s *remoteSource) overdraw(b *bucket, tick core.Stamp, n int64, spent bool) {
 	if spent {
-		local := min(n, s.spare)
-		s.spare -= local
+		local := min(n, s.extra)
+		s.extra -= local
 		local += b.withdraw(n - local)
-		s.settle(b, tick+1, local)
+		s.use(b, tick+1, local)
 		n -= local
 	}
 	if n == 0 {
@@ -167,7 +167,7 @@ func (s *remoteSource) forgive(n int64) int64 {
 func (s *remoteSource) status(b *bucket, r *Rule, now Instant, c int64, tried bool) (st status) {
 	tokens := tokensIn(b.word.Load())
 	if st.free = r.limit.Tokens - tokens; s.registered {
-		st.free = s.pool + s.spare
+		st.free = s.pool + s.extra
 	}
 	if s.resetNS != 0 {
 		st.reset = time.Duration(max(0, s.resetNS-now.MonoNS))
@@ -206,8 +206,8 @@ func (s *remoteSource) voidExpired(now Instant) {
 
 // voidTokens takes the local tokens out of the word, to return them to the authority.
 func (s *remoteSource) voidTokens() {
-	s.returning += s.b.withdraw(maxTokens) + s.spare
-	s.refillAt, s.spare = 0, 0
+	s.returning += s.b.withdraw(maxTokens) + s.extra
+	s.refillAt, s.extra = 0, 0
 }
 
 // ask tells the lease client that the bucket lacks tokens, or soon will.
@@ -245,6 +245,10 @@ func (a *authority) ask(k Key, b lease.LocalBucket) {
 	a.mu.Lock()
 	a.requests = append(a.requests, tokenRequest{k, b})
 	a.mu.Unlock()
+	a.wakeUp()
+}
+
+func (a *authority) wakeUp() {
 	select {
 	case a.wake <- struct{}{}:
 	default:

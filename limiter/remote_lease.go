@@ -60,7 +60,7 @@ func (s *remoteSource) Wanted() int64 {
 	b := s.b
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	tokens := tokensIn(b.word.Load()) + s.spare
+	tokens := tokensIn(b.word.Load()) + s.extra
 	switch {
 	case s.wanted > tokens:
 		return s.wanted - tokens
@@ -75,7 +75,7 @@ func (s *remoteSource) Tokens() int64 {
 	b := s.b
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return min(b.account.Held, tokensIn(b.word.Load())+s.returning+s.spare)
+	return min(b.account.Held, tokensIn(b.word.Load())+s.returning+s.extra)
 }
 
 // Withdraw implements lease.LocalBucket.
@@ -89,9 +89,9 @@ func (s *remoteSource) Withdraw(n int64) int64 {
 	n = min(n, b.account.Held) // only tokens that the authority has granted
 	k := min(n, s.returning)
 	s.returning -= k
-	spare := min(n-k, s.spare)
-	s.spare -= spare
-	k += spare
+	extra := min(n-k, s.extra)
+	s.extra -= extra
+	k += extra
 	k += b.withdraw(n - k)
 	if drill {
 		s.drillWithdrawn(k)
@@ -137,12 +137,12 @@ func (s *remoteSource) Release() bool {
 		s.incarnation != s.client.incarnation.Load() {
 		return false
 	}
-	s.spare += b.withdraw(maxTokens)
-	if s.spare != b.account.Held {
-		s.spare = b.deposit(s.spare) // requests have reserved the others
+	s.extra += b.withdraw(maxTokens)
+	if s.extra != b.account.Held {
+		s.extra = b.deposit(s.extra) // requests have reserved the others
 		return false
 	}
-	s.registered, s.spare, b.account.Held, s.refillAt = false, 0, 0, 0
+	s.registered, s.extra, b.account.Held, s.refillAt = false, 0, 0, 0
 	return true
 }
 
@@ -182,11 +182,11 @@ func (s *remoteSource) Answer(then lease.Instant, a lease.Answer) {
 			s.refillAt = 0
 		}
 	}
-	tokens := a.Granted + s.spare
-	s.spare = 0
+	tokens := a.Granted + s.extra
+	s.extra = 0
 	refuses := a.Outcome != lease.Served && a.Outcome != lease.Recalling
 	least := s.serve(refuses, func(cost int64) bool { return s.reserve(&tokens, cost) })
-	s.spare = b.deposit(tokens)
+	s.extra = b.deposit(tokens)
 	if refuses {
 		s.markExhausted(r, now, a, least)
 	} else if s.retryCost > 1 && a.Pool >= int64(s.retryCost) {

@@ -22,8 +22,8 @@ type source interface {
 	// get gets tokens for a request of cost c. waited is how long the request has waited for authorities, and is
 	// returned with what this call adds. The bucket has just been refreshed.
 	get(b *bucket, r *Rule, now Instant, c int64, waited time.Duration) (answer, time.Duration)
-	// settle notes that n reserved tokens were spent at or before at.
-	settle(b *bucket, at core.Stamp, n int64)
+	// use notes that n reserved tokens were spent at or before at.
+	use(b *bucket, at core.Stamp, n int64)
 	// giveBack notes that n reserved tokens, for which the word has no room, were not spent.
 	giveBack(b *bucket, n int64)
 	// release notes that n reserved tokens of a hold were not needed.
@@ -91,8 +91,8 @@ func (s localSource) get(b *bucket, r *Rule, now Instant, c int64, waited time.D
 	return gotMore, waited
 }
 
-func (localSource) settle(b *bucket, at core.Stamp, n int64) {
-	b.account.Settle(at, n, b.maxRuns(false))
+func (localSource) use(b *bucket, at core.Stamp, n int64) {
+	b.account.Use(at, n, b.maxRuns(false))
 }
 
 func (localSource) giveBack(b *bucket, n int64) { b.account.Return(n) }
@@ -102,7 +102,7 @@ func (localSource) release(b *bucket, n int64) { b.account.Return(n) }
 func (localSource) overdraw(b *bucket, tick core.Stamp, n int64, spent bool) {
 	n = max(0, min(n, MaxRequests-b.account.Log.Used())) // sums stay within 32 bits
 	if b.account.Held += n; spent {
-		b.source.settle(b, tick+1, n)
+		b.source.use(b, tick+1, n)
 	}
 }
 

@@ -132,7 +132,7 @@ func (b *bucket) roll(r *Rule, present core.Stamp, reports bool) (tick core.Stam
 		}
 		if used = pendingIn(w); used > 0 {
 			// A use during a tick happened before the tick ended.
-			b.account.Settle(spent+1, used, b.maxRuns(reports))
+			b.account.Use(spent+1, used, b.maxRuns(reports))
 		}
 		return tick, used, restamped
 	}

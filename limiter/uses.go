@@ -2,7 +2,6 @@ package limiter
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"sluice/limiter/lease"
@@ -45,18 +44,13 @@ func (l *Limiter) Counts(ctx context.Context, keys []Key) ([]Count, error) {
 	}
 	counts := make([]Count, 0, len(keys))
 	for part := range slices.Chunk(keys, usesPerTurn) {
-		done := make(chan struct{})
-		ask := func(n *lease.Node) {
-			defer close(done)
+		err := c.withNode(ctx, func(n *lease.Node) {
 			for _, k := range part {
 				counts = append(counts, n.Count(c.now(), lease.Key(k)))
 			}
-		}
-		select {
-		case c.inspect <- ask:
-			<-done
-		case <-ctx.Done():
-			return nil, errors.Join(ErrNotRunning, ctx.Err())
+		})
+		if err != nil {
+			return nil, err
 		}
 	}
 	return counts, nil

@@ -44,12 +44,12 @@ func Share(pool, want int64, incarnations int) int64 {
 	return max(0, min(g, pool))
 }
 
-// Settle moves n held tokens that were spent at or before at into the log (H→U), and returns the stamp under
+// Use moves n held tokens that were spent at or before at into the log (H→U), and returns the stamp under
 // which they were recorded. n must not exceed Held.
-func (a *Account) Settle(at Stamp, n int64, maxRuns int) Stamp {
+func (a *Account) Use(at Stamp, n int64, maxRuns int) Stamp {
 	a.Held -= n
 	if a.Held < 0 {
-		panic("BUG: more tokens settled than held")
+		panic("BUG: more tokens used than held")
 	}
 	return a.Log.Add(at, uint32(n), maxRuns)
 }
@@ -62,7 +62,7 @@ func (a *Account) Return(n int64) {
 	}
 }
 
-// Spend moves n tokens from the pool into the log (P→U): a grant and its settling in one step. It returns the
+// Spend moves n tokens from the pool into the log (P→U): a grant and its use in one step. It returns the
 // stamp under which they were recorded. When the pool has fewer than n, it does nothing and returns false.
 func (a *Account) Spend(l Limit, at Stamp, n int64, maxRuns int) (Stamp, bool) {
 	if n > a.Pool(l) {

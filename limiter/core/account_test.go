@@ -33,7 +33,7 @@ func TestSpendingAFreshWindowTakesFewGrants(t *testing.T) {
 		var calls int64
 		for a.Pool(l) > 0 {
 			n := a.Grant(l, 1, 0, int(c.incarnations))
-			a.Settle(1, n, MaxRuns)
+			a.Use(1, n, MaxRuns)
 			calls++
 		}
 		if calls > c.most {
@@ -59,7 +59,7 @@ func TestAnAccountAlwaysAddsUp(t *testing.T) {
 			case 1:
 				n := rnd.Int64N(a.Held + 1)
 				at := now + 1 - Stamp(rnd.IntN(5))
-				a.Settle(at, n, 16)
+				a.Use(at, n, 16)
 				all = append(all, Run{at, uint32(n)})
 			case 2:
 				a.Return(rnd.Int64N(a.Held + 1))

@@ -12,7 +12,7 @@ func TestOneCompleteTakeTellsWhenUsesWere(t *testing.T) {
 	h.Apply(r)
 	var last Take
 	for now := Stamp(100); now <= 800; now += 100 {
-		h.Spend(now, 10, MaxRuns)
+		h.spend(now, 10, MaxRuns)
 		last = h.Take(now, ReportOnly)
 		r, _ = owner.Serve(now, l, last, MaxRuns)
 		h.Apply(r)
@@ -36,11 +36,11 @@ func TestACompleteTakeLeavesOutWhatWasNotReported(t *testing.T) {
 	h := Holder{Self: 7, Epoch: 1}
 	r, _ := owner.Serve(0, l, h.Take(0, 50), MaxRuns)
 	h.Apply(r)
-	h.Spend(10, 20, MaxRuns)
+	h.spend(10, 20, MaxRuns)
 	take := h.Take(10, ReportOnly)
-	h.Spend(20, 5, MaxRuns)
+	h.spend(20, 5, MaxRuns)
 	complete := h.CompleteTake(20, take)
-	if n := total(complete.Uses); n != 20 || complete.Row.Settled != 20 || !complete.Complete {
+	if n := total(complete.Uses); n != 20 || complete.Row.Used != 20 || !complete.Complete {
 		t.Errorf("%d uses reported, and %+v; want 20", n, complete.Row)
 	}
 }

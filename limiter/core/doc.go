@@ -2,7 +2,7 @@
 // only integers: no clock, no lock, no network, no goroutine. The caller says what time it is, and uses a
 // value from one goroutine at a time.
 //
-//	           Grant                Spend                 Settle
+//	           Grant                Spend                  Use
 //	pool P ────────────▶ held H ─ ─ ─ ─ ─ ─ ─▶ (unreported) ────▶ used U
 //	  ▲  ▲     Return      │                                        │
 //	  │  └─────────────────┘                 Expire                 │

@@ -35,32 +35,15 @@ func (h *Holder) Tokens() int64 {
 
 // Row is the holder's side of the authority's row.
 func (h *Holder) Row() Row {
-	return Row{Granted: h.granted, Settled: h.spent, Returned: h.returned}
-}
-
-// Reclaimed reports whether the authority has reclaimed what the incarnation held.
-func (h *Holder) Reclaimed() bool { return h.reclaimed }
-
-// Spend uses n tokens during the tick now. When there are fewer, it does nothing and returns false.
-func (h *Holder) Spend(now Stamp, n int64, maxRuns int) bool {
-	if n > h.Tokens() {
-		return false
-	}
-	h.spend(n)
-	h.log.Add(now+1, uint32(n), maxRuns)
-	return true
-}
-
-func (h *Holder) spend(n int64) {
-	h.spent += n
-	h.unconfirmed += uint32(n) // both are at most what the authority grants without hearing of uses
-	h.unsent += uint32(n)
+	return Row{Granted: h.granted, Used: h.spent, Returned: h.returned}
 }
 
 // Use records n tokens that were spent at or before at, for a caller that keeps the tokens itself. n is at
 // most Tokens.
 func (h *Holder) Use(at Stamp, n int64, maxRuns int) {
-	h.spend(n)
+	h.spent += n
+	h.unconfirmed += uint32(n) // both are at most what the authority grants without hearing of uses
+	h.unsent += uint32(n)
 	h.log.Put(at, uint32(n), maxRuns)
 	if h.Tokens() < 0 && !h.reclaimed {
 		panic("BUG: more tokens spent than granted")
@@ -100,17 +83,6 @@ func (h *Holder) Expire(now Stamp, l Limit) {
 // AddUngranted adds n tokens that no authority has granted. The next Take reports them, and the authority
 // counts them as tokens that it had forgotten.
 func (h *Holder) AddUngranted(n int64) { h.granted += n }
-
-// Recall gives back all tokens when the holder is idle, otherwise half, rounded up, and returns their number.
-// The next Take reports it.
-func (h *Holder) Recall(idle bool) int64 {
-	n := h.Tokens()
-	if !idle {
-		n = (n + 1) / 2
-	}
-	h.returned += n
-	return n
-}
 
 // Take makes the next message to the authority. It reports every use that no reply has confirmed. It may be
 // sent again, or be replaced by the next one.
@@ -170,17 +142,20 @@ func (h *Holder) uses(now Stamp, runs []Run, parts Stamp) (uses []Uses) {
 		if sum += int64(r.N); i+1 < len(runs) && runs[i+1].At-since <= same {
 			continue
 		}
-		age := now - r.At
-		if now.Before(r.At) {
-			age = 0 // the use is in the present tick
-		}
-		age -= (age + maxDriftShare - 1) / maxDriftShare
-		uses = append(uses, Uses{Age: age, N: sum})
+		uses = append(uses, Uses{Age: age(now, r.At), N: sum})
 		if sum = 0; i+1 < len(runs) {
 			since = runs[i+1].At
 		}
 	}
 	return uses
+}
+
+// age is the least age that a stamp has on the clock of another node.
+func age(now, at Stamp) Stamp {
+	if now.Before(at) {
+		return 0 // the use is in the present tick
+	}
+	return now - at - (now-at+maxDriftShare-1)/maxDriftShare
 }
 
 // maxDriftShare is the reciprocal of how much faster than the authority's clock that of an incarnation may

@@ -105,7 +105,7 @@ func (m *model) id() string {
 		num(h.granted, h.spent, h.returned, int64(h.unconfirmed), int64(h.seq), int64(h.unsent))
 		log(&h.log)
 		if row := m.table.find(h.Self); row != nil {
-			num(row.Granted, row.Settled, row.Returned, int64(row.seq), int64(row.seen))
+			num(row.Granted, row.Used, row.Returned, int64(row.seq), int64(row.seen))
 			if row.reply != nil {
 				reply(*row.reply)
 			}
@@ -118,7 +118,7 @@ func (m *model) id() string {
 	tail := len(b)
 	for _, t := range m.takes {
 		b = b[:tail]
-		num(1, int64(t.From), int64(t.Seq), t.Row.Granted, t.Row.Settled, t.Row.Returned, t.Want)
+		num(1, int64(t.From), int64(t.Seq), t.Row.Granted, t.Row.Used, t.Row.Returned, t.Want)
 		for _, u := range t.Uses {
 			num(int64(u.Age), u.N)
 		}
@@ -169,7 +169,7 @@ func (m *model) check() string {
 			return "tokens are negative"
 		}
 		// What a crashed incarnation held may have been counted as used.
-		if unreported := h.spent - row.Settled; !m.crashed[i] && h.Tokens()+unreported > row.Held() {
+		if unreported := h.spent - row.Used; !m.crashed[i] && h.Tokens()+unreported > row.Held() {
 			return "an incarnation can spend what the authority does not hold for it"
 		}
 	}
@@ -208,7 +208,7 @@ func (m *model) next(yield func(string, *model)) {
 			continue
 		}
 		c := m.clone()
-		if c.holders[i].Spend(c.now, 1, 4) {
+		if c.holders[i].spend(c.now, 1, 4) {
 			c.admitted[c.now]++
 			yield("spend", c)
 		}
@@ -222,7 +222,7 @@ func (m *model) next(yield func(string, *model)) {
 		if m.holders[i].Tokens() > 0 && m.recalls < m.recalled {
 			c := m.clone()
 			c.recalls++
-			c.holders[i].Recall(m.recalls == 0)
+			c.holders[i].recall(m.recalls == 0)
 			yield("recall", c)
 		}
 		if i == 0 {

@@ -37,12 +37,7 @@ func (g *Table) Snapshot(now Stamp, l Limit, of func(Incarnation) bool) (s Snaps
 // ages returns the runs of a log with ages instead of stamps, for a node with another clock.
 func ages(now Stamp, log *Log) (uses []Uses) {
 	for _, r := range log.Runs() {
-		age := now - r.At
-		if now.Before(r.At) {
-			age = 0
-		}
-		age -= (age + maxDriftShare - 1) / maxDriftShare
-		uses = append(uses, Uses{Age: age, N: int64(r.N)})
+		uses = append(uses, Uses{Age: age(now, r.At), N: int64(r.N)})
 	}
 	return uses
 }
@@ -68,25 +63,20 @@ func (g *Table) MergeSnapshot(now Stamp, l Limit, s Snapshot, maxRuns int) {
 }
 
 // mergeSnapshotRow merges the row of an incarnation that both know. In a row that was reclaimed, the held
-// tokens were counted as settled or as returned, which the incarnation itself never reported. So two such
+// tokens were counted as used or as returned, which the incarnation itself never reported. So two such
 // rows, or one and the incarnation's last report, may add up to more than was granted. Granted is then
 // raised: too much may count as used, never too little.
 func (g *Table) mergeSnapshotRow(now Stamp, l Limit, row *tableRow, r *SnapshotRow, maxRuns int) {
 	next := row.Merge(r.Row)
 	if next.Held() < 0 {
-		next.Granted = next.Settled + next.Returned
+		next.Granted = next.Used + next.Returned
 	}
-	if row.reclaimed || r.Reclaimed {
+	if row.reclaimed = row.reclaimed || r.Reclaimed; row.reclaimed {
 		// A dead incarnation holds nothing, so the rest counts as used.
-		next.Settled = next.Granted - next.Returned
+		next.Used = next.Granted - next.Returned
 	}
-	if row.reclaimed || r.Reclaimed {
-		g.merge(now, l, row, Take{Row: next, Uses: r.Uses}, maxRuns)
-	} else {
-		g.merge(now, l, row, Take{Row: next, Uses: r.Uses, Complete: true}, maxRuns)
-	}
+	g.merge(now, l, row, Take{Row: next, Uses: r.Uses, Complete: !row.reclaimed}, maxRuns)
 	row.seq = max(row.seq, r.Seq)
-	row.reclaimed = row.reclaimed || r.Reclaimed
 }
 
 // Take is the report that the incarnation itself would send, asking for nothing. It is for an authority that

@@ -16,7 +16,7 @@ func TestASnapshotDelaysLittle(t *testing.T) {
 				r, _ := was.Serve(now, l, h.Take(now, 10), MaxRuns)
 				h.Apply(r)
 			}
-			if !h.Spend(now, 1, MaxRuns) {
+			if !h.spend(now, 1, MaxRuns) {
 				t.Fatal("no token")
 			}
 			now++

@@ -79,7 +79,7 @@ func TestInvalidStateIsRefused(t *testing.T) {
 		"runs that fall":       {Log: []Run{{At: 5, N: 1}, {At: 4, N: 1}}},
 		"an empty run":         {Log: []Run{{At: 5}}},
 		"too many runs":        {Log: func() (r []Run) { return append(r, make([]Run, MaxRuns+1)...) }()},
-		"more used than held":  {Rows: []RowState{{Incarnation: 1, Row: Row{Granted: 1, Settled: 2}}}},
+		"more used than held":  {Rows: []RowState{{Incarnation: 1, Row: Row{Granted: 1, Used: 2}}}},
 		"an incarnation twice": {Rows: []RowState{{Incarnation: 1}, {Incarnation: 1}}},
 		"a row's runs":         {Rows: []RowState{{Incarnation: 1, Log: []Run{{At: 5}}}}},
 	} {

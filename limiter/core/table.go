@@ -11,19 +11,19 @@ type Incarnation uint64
 // repeated or overtaken.
 type Row struct {
 	Granted  int64 // tokens granted
-	Settled  int64 // of those, used and reported
+	Used     int64 // of those, used and reported
 	Returned int64 // of those, given back
 }
 
 // Held is H: the tokens that the incarnation may still spend, as far as the row knows.
-func (r Row) Held() int64 { return r.Granted - r.Settled - r.Returned }
+func (r Row) Held() int64 { return r.Granted - r.Used - r.Returned }
 
 // Merge is the newer of two copies of a row. It is commutative, associative and
 // idempotent.
 func (r Row) Merge(o Row) Row {
 	return Row{
 		Granted:  max(r.Granted, o.Granted),
-		Settled:  max(r.Settled, o.Settled),
+		Used:     max(r.Used, o.Used),
 		Returned: max(r.Returned, o.Returned),
 	}
 }
@@ -44,7 +44,7 @@ type Take struct {
 	// same Reply.
 	Seq  uint64
 	Row  Row
-	Uses []Uses // the newest uses of Row.Settled, oldest first; may reach back further than needed
+	Uses []Uses // the newest uses of Row.Used, oldest first; may reach back further than needed
 	// Complete says that Uses are all that are still inside the window.
 	Complete bool
 	// Want is how many tokens the incarnation lacks. 0 asks for its share, for later use. ReportOnly asks for
@@ -144,7 +144,7 @@ func (g *Table) Serve(now Stamp, l Limit, t Take, maxRuns int) (r Reply, ok bool
 	}
 	row := g.currentRow(now, l, t.From)
 	switch {
-	case row == nil && !t.Complete && t.Row.Settled > total(t.Uses):
+	case row == nil && !t.Complete && t.Row.Used > total(t.Uses):
 		r.Verdict = Unknown
 		return r, true
 	case row == nil:
@@ -266,29 +266,29 @@ func (g *Table) merge(now Stamp, l Limit, row *tableRow, t Take, maxRuns int) {
 	next := row.Merge(t.Row)
 	// Tokens that the authority had forgotten, and that the incarnation has.
 	g.Held += next.Granted - row.Granted
-	fresh := next.Settled - row.Settled
+	fresh := next.Used - row.Used
 	old := total(t.Uses) - fresh // the uses in t that were known already
 	for _, u := range t.Uses {
 		n := u.N - min(u.N, max(0, old))
 		old -= u.N
 		fresh -= n
 		// These uses are not younger than the end of the present tick.
-		g.settle(row, now+1-u.Age, n, maxRuns)
+		g.use(row, now+1-u.Age, n, maxRuns)
 	}
 	if t.Complete {
 		g.Return(fresh) // they have left the window
 	} else {
-		g.settle(row, now+1, fresh, maxRuns) // of unknown age, so they count as the youngest possible
+		g.use(row, now+1, fresh, maxRuns) // of unknown age, so they count as the youngest possible
 	}
 	g.Return(next.Returned - row.Returned)
 	row.Row = next
 }
 
-// settle is Account.Settle for stamps in any order.
-func (g *Table) settle(row *tableRow, at Stamp, n int64, maxRuns int) {
+// use is Account.Use for stamps in any order.
+func (g *Table) use(row *tableRow, at Stamp, n int64, maxRuns int) {
 	g.Held -= n
 	if g.Held < 0 {
-		panic("BUG: more tokens settled than held")
+		panic("BUG: more tokens used than held")
 	}
 	g.put(row, at, n, maxRuns)
 }
@@ -310,8 +310,8 @@ func (g *Table) Reclaim(now Stamp, l Limit, from Incarnation, strict bool, maxRu
 	}
 	held := row.Held()
 	if strict {
-		g.settle(row, now+1, held, maxRuns)
-		row.Settled += held
+		g.use(row, now+1, held, maxRuns)
+		row.Used += held
 	} else {
 		g.Return(held)
 		row.Returned += held
@@ -351,18 +351,10 @@ func (g *Table) activeHolders(now Stamp, l Limit) int {
 func (g *Table) otherHolders(from Incarnation) []Incarnation {
 	var list []Incarnation
 	for _, row := range g.rows {
-		id := row.incarnation
-		if id == from || row.reclaimed || row.Held() == 0 {
-			continue
+		if row.incarnation != from && !row.reclaimed && row.Held() != 0 {
+			list = append(list, row.incarnation)
 		}
-		i := 0
-		for i < len(list) && list[i] < id {
-			i++
-		}
-		list = append(list, 0)
-		copy(list[i+1:], list[i:])
-		list[i] = id
-		list = list[:min(len(list), maxHolders)]
 	}
-	return list
+	slices.Sort(list)
+	return list[:min(len(list), maxHolders)]
 }

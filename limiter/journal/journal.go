@@ -52,7 +52,7 @@ type Journal struct {
 	wanted  bool
 	retry   *time.Timer
 	pause   time.Duration // until the next try
-	spare   []byte
+	nextBuf []byte
 
 	mu     sync.Mutex // guards the fields below
 	active bool

@@ -182,14 +182,14 @@ func (j *Journal) commit() {
 		return
 	}
 	j.open, j.flight = nil, batch
-	j.buf = j.spare
+	j.buf = j.nextBuf
 	j.mu.Unlock()
 
 	seal(frame)
 	err := errors.Join(writeAll(j.file, frame), j.file.Sync())
 	j.written += int64(len(frame))
-	if j.spare = frame[:0]; cap(frame) > slackBytes {
-		j.spare = nil
+	if j.nextBuf = frame[:0]; cap(frame) > slackBytes {
+		j.nextBuf = nil
 	}
 	if err != nil {
 		j.fail(fmt.Errorf("write to %s: %w", segmentPath(j.o.Dir, j.number), err))

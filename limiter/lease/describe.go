@@ -98,5 +98,5 @@ func (n *Node) Own(now Instant, k Key) (spent, window int64, reset time.Duration
 		return 0, 0, 0
 	}
 	l.sync(now)
-	return l.account.Row().Settled, l.account.Used(), l.resetAfter(now)
+	return l.account.Row().Used, l.account.Used(), l.resetAfter(now)
 }

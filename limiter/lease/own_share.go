@@ -128,7 +128,7 @@ func (s *share) held() int64 {
 // spend records uses of the key, first as uses of the share's tokens. s may be nil.
 func (s *share) spend(at core.Stamp, n int64) {
 	if own := min(n, s.held()); own > 0 {
-		s.Settle(at, own, core.MaxRuns)
+		s.Use(at, own, core.MaxRuns)
 		*s.spent += own
 	}
 }

@@ -26,7 +26,7 @@ func owningNode() *Node {
 		b := n.tables.of(now, Key{i, i * i}, limit)
 		for seq := range uint64(4) {
 			b.Serve(limit.Stamp(now), limit.core(now), core.Take{
-				From: 2<<32 | 1, Epoch: n.epoch, Seq: seq + 1, Want: 3, Row: core.Row{Granted: 3 * int64(seq), Settled: 2 * int64(seq)},
+				From: 2<<32 | 1, Epoch: n.epoch, Seq: seq + 1, Want: 3, Row: core.Row{Granted: 3 * int64(seq), Used: 2 * int64(seq)},
 				Uses: []core.Uses{{Age: 10, N: 2}},
 			}, core.MaxRuns)
 		}

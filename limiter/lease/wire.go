@@ -154,7 +154,7 @@ func appendLimit(b []byte, l Limit) []byte {
 
 func appendRow(b []byte, r core.Row) []byte {
 	b = binary.AppendUvarint(b, uint64(r.Granted))
-	b = binary.AppendUvarint(b, uint64(r.Settled))
+	b = binary.AppendUvarint(b, uint64(r.Used))
 	return binary.AppendUvarint(b, uint64(r.Returned))
 }
 
@@ -340,7 +340,7 @@ func (r *wireReader) limit() (l Limit) {
 
 // row reads a row, and fails if more was used or returned than granted.
 func (r *wireReader) row() core.Row {
-	row := core.Row{Granted: r.tokens(), Settled: r.tokens(), Returned: r.tokens()}
+	row := core.Row{Granted: r.tokens(), Used: r.tokens(), Returned: r.tokens()}
 	if row.Held() < 0 {
 		r.Fail()
 	}

@@ -11,10 +11,10 @@ import (
 )
 
 func messages() []Message {
-	take := core.Take{From: 7<<32 | 1, Epoch: 3 << 16, Seq: 9, Row: core.Row{Granted: 100, Settled: 40, Returned: 5}, Uses: []core.Uses{{Age: 300, N: 4}, {Age: 0, N: 1}}, Complete: true, Want: core.ReportOnly}
+	take := core.Take{From: 7<<32 | 1, Epoch: 3 << 16, Seq: 9, Row: core.Row{Granted: 100, Used: 40, Returned: 5}, Uses: []core.Uses{{Age: 300, N: 4}, {Age: 0, N: 1}}, Complete: true, Want: core.ReportOnly}
 	reply := core.Reply{To: 7<<32 | 1, Epoch: 3 << 16, Seq: 9, Verdict: core.Closed, Granted: 120, Pool: 3, Holders: []core.Incarnation{1 << 32, 2 << 32}, Wait: 5, Reset: 100}
 	limit := Limit{Tokens: 1000, Window: time.Hour, Fixed: true, Version: 4}
-	snap := core.Snapshot{Rows: []core.SnapshotRow{{Incarnation: 1 << 32, Row: core.Row{Granted: 3, Settled: 1}, Seq: 2, Reclaimed: true, Uses: []core.Uses{{Age: 1, N: 2}}}}}
+	snap := core.Snapshot{Rows: []core.SnapshotRow{{Incarnation: 1 << 32, Row: core.Row{Granted: 3, Used: 1}, Seq: 2, Reclaimed: true, Uses: []core.Uses{{Age: 1, N: 2}}}}}
 	k := Key{1, 1 << 63}
 	bounded := take
 	bounded.Want, bounded.Most = 1, 50

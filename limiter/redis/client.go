@@ -309,7 +309,7 @@ func (c *Client) commands(to []command, i int, call *lease.Call) []command {
 func takeArgs(call *lease.Call) []any {
 	t, l := &call.Take, &call.Limit
 	args := make([]any, 0, 17+2*len(t.Uses))
-	args = append(args, t.Epoch, incarnation(t.From), t.Seq, t.Row.Granted, t.Row.Settled, t.Row.Returned, t.Want,
+	args = append(args, t.Epoch, incarnation(t.From), t.Seq, t.Row.Granted, t.Row.Used, t.Row.Returned, t.Want,
 		flag(t.Complete), l.Version, l.Tokens, l.Window.Microseconds(), l.Tick().Microseconds(),
 		flag(l.Fixed), flag(call.Lenient), core.MaxRuns, t.Most, len(t.Uses))
 	for _, u := range t.Uses {
@@ -425,7 +425,7 @@ func parseInspect(cmd *goredis.Cmd) (*lease.Allocations, error) {
 	for i := 3; i+4 < len(list); i += 5 {
 		b.Rows = append(b.Rows, core.SnapshotRow{
 			Incarnation: parseIncarnation(list[i]), Reclaimed: list[i+4] == "1",
-			Row: core.Row{Granted: int64(number(list[i+1])), Settled: int64(number(list[i+2])),
+			Row: core.Row{Granted: int64(number(list[i+1])), Used: int64(number(list[i+2])),
 				Returned: int64(number(list[i+3]))},
 		})
 	}

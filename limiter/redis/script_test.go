@@ -236,7 +236,7 @@ func (h *history) compare(stamp core.Stamp, l core.Limit) {
 	}
 	for _, n := range h.nodes {
 		r := h.table.Row(n.Self)
-		if row := fmt.Sprintf("%s %d %d %d", incarnation(n.Self), r.Granted, r.Settled, r.Returned); r != (core.Row{}) && !strings.Contains(got.Rows, row) {
+		if row := fmt.Sprintf("%s %d %d %d", incarnation(n.Self), r.Granted, r.Used, r.Returned); r != (core.Row{}) && !strings.Contains(got.Rows, row) {
 			h.t.Fatalf("seed %d: row %s, but the script has %s", h.seed, row, got.Rows)
 		}
 	}

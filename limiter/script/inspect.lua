@@ -1,7 +1,7 @@
 -- Returns the content of a bucket, for operators. It changes nothing.
 --
 -- KEYS  1 bucket
--- Answer: held, used, tokens, then incarnation, granted, settled, returned and reclaimed of each
+-- Answer: held, used, tokens, then incarnation, granted, used, returned and reclaimed of each
 local answer = {'0', '0', '0'}
 local t = redis.call('TIME')
 local us = tonumber(t[1]) * 1000000 + tonumber(t[2])

@@ -3,14 +3,14 @@
 -- on the version of Lua.
 --
 -- KEYS  1 bucket  2 register of the cluster (epoch, when it grants, who is alive)
--- ARGV  1 epoch  2 incarnation  3 seq  4 granted  5 settled  6 returned  7 want (-1: report only)
+-- ARGV  1 epoch  2 incarnation  3 seq  4 granted  5 used  6 returned  7 want (-1: report only)
 --       8 complete  9 version  10 tokens  11 window in microseconds  12 tick in microseconds
 --       13 fixed  14 lenient  15 most runs  16 largest share (0: any)
 --       17 number of uses, then age and count of each
 -- Answer: verdict granted pool wait reset version tokens holders
 --
 -- Fields of the bucket: "0" is {tick, version, tokens, window, fixed, held, log};
--- an incarnation's is {granted, settled, returned, seq, seen, reclaimed, reply}.
+-- an incarnation's is {granted, used, returned, seq, seen, reclaimed, reply}.
 local arg = {}
 for i = 3, #ARGV do arg[i] = tonumber(ARGV[i]) end
 local epoch, me = ARGV[1], ARGV[2]

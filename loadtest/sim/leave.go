@@ -14,20 +14,20 @@ func (n *node) leave() {
 	n.ready, n.leaving = false, true
 	n.node.Depart(n.clock())
 	n.flush()
-	n.settle(n.name, n.w.now+int64(settleWithin))
+	n.awaitFlush(n.name, n.w.now+int64(flushWithin))
 }
 
-// settleWithin is how long limiter lets a leaving node wait for the others.
-const settleWithin = time.Second
+// flushWithin is how long limiter lets a leaving node wait for the others.
+const flushWithin = time.Second
 
-// settle ends a leaving node as soon as the others know what it knew.
-func (n *node) settle(name lease.Member, deadline int64) {
+// awaitFlush ends a leaving node as soon as the others know what it knew.
+func (n *node) awaitFlush(name lease.Member, deadline int64) {
 	n.w.after(20*time.Millisecond, func() {
 		switch {
 		case n.name != name || !n.alive || n.paused:
 			return
 		case !n.node.Flushed() && n.w.now < deadline:
-			n.settle(name, deadline)
+			n.awaitFlush(name, deadline)
 			return
 		}
 		n.end()

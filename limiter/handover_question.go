@@ -1,0 +1,132 @@
+package limiter
+
+import (
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"sluice/internal/fields"
+)
+
+// A question has the arguments of a Decide: the number of charges (1), and for each the length and definition
+// of its rule, key (16), cost and shadow (1). If a charge has a hold, there follow questionHolds (1), and for each
+// charge id, tokens and whole (1). The arguments of a Settle are one charge of cost 0, questionSettle (1), id and cost.
+// Older processes do not read these.
+func appendQuestion(b []byte, charges []Charge) []byte {
+	b = append(b, byte(len(charges)))
+	for i := range charges {
+		c := &charges[i]
+		b = appendKey(appendRule(b, c.Rule), c.Key)
+		b = append(binary.AppendUvarint(b, uint64(max(0, c.Cost))), flag(c.Shadow))
+	}
+	if slices.ContainsFunc(charges, func(c Charge) bool { return c.Hold.ID != 0 }) {
+		b = append(b, questionHolds)
+		for i := range charges {
+			h := &charges[i].Hold
+			b = append(binary.AppendUvarint(binary.AppendUvarint(b, h.ID), uint64(h.Tokens)), flag(h.Whole))
+		}
+	}
+	return b
+}
+
+const (
+	questionHolds  = 'h'
+	questionSettle = 's'
+)
+
+// Answer takes a decision for a connection of the predecessor: it is the other side of [Handover.Forward].
+func (l *Limiter) Answer(question []byte) ([]byte, error) {
+	r := reader{fields.Of(question)}
+	var charges [MaxCharges]Charge
+	n := int(r.Byte())
+	if n == 0 || n > MaxCharges {
+		return nil, errFormat
+	}
+	for i := range charges[:n] {
+		rule, err := l.readRule(&r)
+		if err != nil {
+			return nil, err
+		}
+		charges[i] = Charge{Rule: rule, Key: r.key(), Cost: int64(r.Uvarint()), Shadow: r.Byte() == 1}
+	}
+	var kind byte
+	if len(r.Rest()) > 0 {
+		kind = r.Byte()
+	}
+	var cost int64
+	switch kind {
+	case questionHolds:
+		for i := range charges[:n] {
+			charges[i].Hold = Hold{ID: r.Uvarint(), Tokens: int64(r.Uvarint()), Whole: r.Byte() == 1, inherited: true}
+		}
+	case questionSettle:
+		charges[0].Hold.ID, cost = r.Uvarint(), int64(r.Uvarint())
+	}
+	if r.Bad() {
+		return nil, errFormat
+	}
+	var d Decision
+	if kind == questionSettle {
+		l.Settle(l.clock(), &charges[0], cost)
+	} else {
+		l.Decide(l.clock(), charges[:n], &d)
+	}
+	return d.append(nil), nil
+}
+
+// append appends the decision as an answer. After the quotas, a byte has bit i set when no authority has answered about
+// charge i, and then comes what is held for each, if anything is. Older processes neither write nor read these.
+func (d *Decision) append(b []byte) []byte {
+	b = append(b, flag(d.Admitted), byte(d.Zone), byte(d.Tightest), d.WouldRefuse)
+	for _, n := range []int64{d.Limit, d.Remaining, d.ResetUnixSec, int64(d.RetryAfter)} {
+		b = binary.AppendVarint(b, n)
+	}
+	for i := range d.Quotas[:d.N] {
+		q := &d.Quotas[i]
+		for _, n := range []int64{q.Limit, q.Remaining, int64(q.ResetAfter), int64(q.Wait), q.BurstLimit, q.BurstRemaining} {
+			b = binary.AppendVarint(b, n)
+		}
+		b = append(b, flag(q.BurstRefused)|byte(q.Zone)<<1)
+	}
+	unanswered := byte(0)
+	for i := range d.Quotas[:d.N] {
+		unanswered |= flag(d.Quotas[i].Unanswered) << i
+	}
+	b = append(b, unanswered)
+	if slices.ContainsFunc(d.Quotas[:d.N], func(q Quota) bool { return q.Held > 0 }) {
+		for i := range d.Quotas[:d.N] {
+			b = binary.AppendVarint(b, d.Quotas[i].Held)
+		}
+	}
+	return b
+}
+
+func parseAnswer(b []byte, charges int, d *Decision) error {
+	r := reader{fields.Of(b)}
+	*d = Decision{N: charges, Admitted: r.Byte() == 1, Zone: Zone(r.Byte()), Tightest: int(r.Byte()), WouldRefuse: r.Byte()}
+	d.Limit, d.Remaining, d.ResetUnixSec, d.RetryAfter = r.Varint(), r.Varint(), r.Varint(), time.Duration(r.Varint())
+	for i := range d.Quotas[:charges] {
+		d.Quotas[i] = Quota{
+			Limit: r.Varint(), Remaining: r.Varint(), ResetAfter: time.Duration(r.Varint()), Wait: time.Duration(r.Varint()),
+			BurstLimit: r.Varint(), BurstRemaining: r.Varint(),
+		}
+		flags := r.Byte()
+		d.Quotas[i].BurstRefused, d.Quotas[i].Zone = flags&1 == 1, Zone(flags>>1)
+		if d.Quotas[i].Zone > Red {
+			return errFormat
+		}
+	}
+	if len(r.Rest()) > 0 {
+		unanswered := r.Byte()
+		for i := range d.Quotas[:charges] {
+			d.Quotas[i].Unanswered = unanswered>>i&1 == 1
+		}
+	}
+	for i := 0; i < charges && len(r.Rest()) > 0; i++ {
+		d.Quotas[i].Held = r.Varint()
+	}
+	if r.Bad() || d.Tightest >= charges || d.Zone > Red {
+		return errFormat
+	}
+	return nil
+}
