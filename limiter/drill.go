@@ -26,7 +26,10 @@ import (
 //	SLUICE_DRILL_LOG=DIR      one file for each process, PID.decisions
 //	SLUICE_DRILL_BUG=NAME     double-return, early-stamp
 //	SLUICE_DRILL_FLOOD="PER_SECOND TENANTS LIMIT WINDOW"   see drillFlood
+//	SLUICE_DRILL_AHEAD=7m     how far the limiter's wall clock is ahead
 const drill = true
+
+var drillAhead, _ = time.ParseDuration(os.Getenv("SLUICE_DRILL_AHEAD"))
 
 // drillCapacity is the greatest number of decisions of one process. Each takes 40 bytes until it has been
 // read.

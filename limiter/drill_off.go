@@ -11,6 +11,8 @@ import (
 // drill says whether the process takes part in drills, see drill.go. The released binary does not.
 const drill = false
 
+const drillAhead = 0
+
 type drillRemote struct{}
 
 func drillNow() int64 { return 0 }

@@ -19,5 +19,5 @@ func Now() Instant { return At(time.Now()) }
 // At is the instant of t, which must come from time.Now to have a monotonic reading. Without one, steps of
 // the wall clock change MonoNS.
 func At(t time.Time) Instant {
-	return Instant{MonoNS: int64(t.Sub(origin)), UnixNS: t.UnixNano()}
+	return Instant{MonoNS: int64(t.Sub(origin)), UnixNS: t.UnixNano() + int64(drillAhead)}
 }

@@ -5,6 +5,7 @@ package test
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -20,8 +21,8 @@ type smallQuotaDrill struct {
 	partition string
 	nodes     int
 	redis     bool
-	released  bool          // the nodes begin with the released version
-	within    time.Duration // from the fault; later requests count
+	begin     func(*testing.T) string // the binary with which the nodes begin
+	within    time.Duration           // from the fault; later requests count
 	fault     func(t *testing.T, c *rig.Cluster, network *rig.Network) error
 }
 
@@ -64,22 +65,50 @@ func replaceBy(nodes int, binary func(*testing.T) string) func(*testing.T, *rig.
 
 func thisSluice(t *testing.T) string { return testkit.Sluice(t) }
 
-// smallQuotaDrills have the goals of docs/failures.md. Released nodes refuse for seconds at each change of
-// a strict cluster.
-var smallQuotaDrills = []smallQuotaDrill{
-	{"one-way link", "strict", 3, false, false, 5 * time.Second, oneWayLink},
-	{"two of five killed", "strict", 5, false, false, 10 * time.Second, killTwo},
-	{"all killed, Redis alive", "strict", 3, true, false, 10 * time.Second, killAllAndStart},
-	{"restarts", "strict", 3, false, false, 0, replaceBy(3, thisSluice)},
-	{"from the released version", "strict", 5, false, true, afterwards, replaceBy(5, thisSluice)},
-	{"to the released version", "strict", 5, false, false, afterwards, replaceBy(5, releasedSluice)},
-	{"one-way link", "available", 3, false, false, 0, oneWayLink},
-	{"two of five killed", "available", 5, false, false, 0, killTwo},
-	{"all killed, Redis alive", "available", 3, true, false, 0, killAllAndStart},
-	{"paused for 40 s", "available", 3, false, false, 0, pauseOne},
-	{"from the released version", "available", 3, false, true, 0, replaceBy(3, thisSluice)},
-	{"from the released version, Redis", "available", 3, true, true, 0, replaceBy(3, thisSluice)},
+// lastSluice is the last released version. releasedSluice is the one before, whose nodes have no own share.
+func lastSluice(t *testing.T) string { return sluiceOf(t, "ac9e0d1") }
+
+// restartWithClocksApart kills a node of a cluster whose clocks are apart, and starts it again.
+func restartWithClocksApart(_ *testing.T, c *rig.Cluster, _ *rig.Network) error {
+	return errors.Join(c.KillNode(1), c.StartNode(1))
 }
+
+// drillSluice is this version with the tag drill, whose wall clock can be set.
+func drillSluice(t *testing.T) string {
+	binary, err := rig.Build(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return binary
+}
+
+// smallQuotaDrills have the goals of docs/failures.md. Nodes of released versions refuse for seconds at each change of
+// a cluster, in the strict mode and when they have no own share. No other node can prevent that.
+var smallQuotaDrills = []smallQuotaDrill{
+	{"one-way link", "strict", 3, false, thisSluice, 5 * time.Second, oneWayLink},
+	{"two of five killed", "strict", 5, false, thisSluice, 10 * time.Second, killTwo},
+	{"all killed, Redis alive", "strict", 3, true, thisSluice, 10 * time.Second, killAllAndStart},
+	{"restarts", "strict", 3, false, thisSluice, 0, replaceBy(3, thisSluice)},
+	{clocksApart, "strict", 3, false, drillSluice, 10 * time.Second, restartWithClocksApart},
+	{clocksApart + ", Redis", "strict", 3, true, drillSluice, 10 * time.Second, restartWithClocksApart},
+	{"from the released version", "strict", 5, false, lastSluice, afterwards, replaceBy(5, thisSluice)},
+	{backwards, "strict", 5, false, thisSluice, afterwards, replaceBy(5, lastSluice)},
+	{"one-way link", "available", 3, false, thisSluice, 0, oneWayLink},
+	{"two of five killed", "available", 5, false, thisSluice, 0, killTwo},
+	{"all killed, Redis alive", "available", 3, true, thisSluice, 0, killAllAndStart},
+	{"paused for 40 s", "available", 3, false, thisSluice, 0, pauseOne},
+	{clocksApart, "available", 3, false, drillSluice, 0, restartWithClocksApart},
+	{clocksApart + ", Redis", "available", 3, true, drillSluice, 0, restartWithClocksApart},
+	{"from the released version", "available", 3, false, lastSluice, 0, replaceBy(3, thisSluice)},
+	{"from the released version, Redis", "available", 3, true, lastSluice, 0, replaceBy(3, thisSluice)},
+	{backwards, "available", 3, false, thisSluice, afterwards, replaceBy(3, lastSluice)},
+	{"from a version without own shares", "available", 3, false, releasedSluice, afterwards, replaceBy(3, thisSluice)},
+}
+
+const (
+	clocksApart = "clocks apart"
+	backwards   = "to the released version"
+)
 
 // TestDrillsWithSmallQuotas has tenants use 60 to 95 % of 60 requests a minute and of 200 an hour, beside some that
 // send much more. It needs root, for the network namespaces in which links are cut.
@@ -92,7 +121,7 @@ func TestDrillsWithSmallQuotas(t *testing.T) {
 		}
 		t.Run(d.name, func(t *testing.T) {
 			t.Parallel()
-			releasedSluice(t) // it may take minutes to build
+			lastSluice(t) // it may take minutes to build
 			c, network := d.start(t)
 			load := startQuotaLoad(t, c, d.nodes, lasts)
 			time.Sleep(before)
@@ -106,9 +135,10 @@ func TestDrillsWithSmallQuotas(t *testing.T) {
 			}
 			time.Sleep(10 * time.Second)
 			// Released nodes count by themselves, and forget what nodes have used that they replace.
-			exact := d.name != "to the released version"
-			if exact {
+			exact := d.name != backwards
+			if began := time.Now(); exact {
 				load.compareNumbers(t)
+				t.Logf("reading all numbers took %v", time.Since(began).Round(time.Millisecond))
 			}
 			load.all.Wait()
 			sent, refused := load.refusedSince(t, broken.Add(d.within))
@@ -133,11 +163,11 @@ func (d *smallQuotaDrill) start(t *testing.T) (*rig.Cluster, *rig.Network) {
 	}
 	t.Cleanup(network.Close)
 	o := rig.Options{
-		Binary: thisSluice(t), Dir: t.TempDir(), Network: network, Nodes: d.nodes, Partition: d.partition,
+		Binary: d.begin(t), Dir: t.TempDir(), Network: network, Nodes: d.nodes, Partition: d.partition,
 		Window: time.Minute, Limits: []int64{perMinute}, Hourly: []int64{perHour},
 	}
-	if d.released {
-		o.Binary = releasedSluice(t)
+	if strings.HasPrefix(d.name, clocksApart) {
+		o.ClocksApart = 7*time.Minute + 13*time.Second
 	}
 	if d.redis {
 		address, err := network.RedisAddress()

@@ -23,15 +23,20 @@ import (
 // released is the commit of the released version from which upgrades must work.
 const released = "056493c"
 
-var buildReleased sync.Once
+// builds has a *sync.Once for each commit.
+var builds sync.Map
 
-// releasedSluice returns the binary of the released version. The first call builds it from the repository's history,
-// and bin/released keeps it.
-func releasedSluice(t *testing.T) string {
+// releasedSluice returns the binary of the released version.
+func releasedSluice(t *testing.T) string { return sluiceOf(t, released) }
+
+// sluiceOf returns the binary of a released commit. The first call builds it from the repository's history, and
+// bin/released keeps it.
+func sluiceOf(t *testing.T, released string) string {
 	t.Helper()
 	root := testkit.Root(t)
 	binary := filepath.Join(root, "bin/released", released)
-	buildReleased.Do(func() {
+	once, _ := builds.LoadOrStore(released, new(sync.Once))
+	once.(*sync.Once).Do(func() {
 		if _, err := os.Stat(binary); err == nil {
 			return
 		}

@@ -63,6 +63,7 @@ tiers:
   hot:  {requests: {{.Hot}}, per: 10s}
   calm: {requests: {{.Calm}}, per: 10s, burst: {rate: 200/s, size: 200}}
   one:  {requests: 1, per: 1h}
+{{- .More}}
 limits: {default_tier: hot, partition: {{.Partition}}}
 cluster:
   {bind: "{{.Bind}}", advertise: "{{.Gossip}}", join: [{{.Join}}], secret: "{{.Secret}}", nodes: {{.Nodes}}}
@@ -95,6 +96,7 @@ type testClusterOptions struct {
 	database      string       // shared by the nodes; empty: none
 	binary        string       // the program of the nodes; empty: this version
 	routes        string       // further ones, each after a comma
+	more          string       // further lines of the section tiers, and further sections
 	service       http.Handler // nil: it answers ok
 }
 
@@ -142,7 +144,7 @@ func startTestClusterWith(t *testing.T, o testClusterOptions) *testCluster {
 		testkit.WriteTemplate(t, m.config, testClusterConfig, map[string]any{
 			"Name": m.name, "Dir": m.dir, "Listen": listen, "Admin": admin, "Issuer": f.issuer.URL(), "Bind": m.bind, "Gossip": m.gossip.Addr,
 			"Join": strings.Join(join, ", "), "Secret": f.secret, "Nodes": o.nodes, "Redis": o.redisSettings, "Upstream": up.URL, "Partition": o.partition, "Store": o.database,
-			"Hot": hotLimit, "Calm": calmLimit, "Routes": o.routes,
+			"Hot": hotLimit, "Calm": calmLimit, "Routes": o.routes, "More": o.more,
 		})
 		f.launch(m)
 	}

@@ -46,6 +46,9 @@ type Options struct {
 	Bug string
 	// Flood makes the nodes call their own limiters, see limiter/drill.go; empty: they do not.
 	Flood string
+	// ClocksApart is how far the clocks of each node are ahead of those of the node before: the monotonic ones by a
+	// time namespace, which needs root, and the wall clock of the limiter by limiter/drill.go.
+	ClocksApart time.Duration
 	// Log is the nodes' log level. Default: info
 	Log string
 }
@@ -225,9 +228,16 @@ func (c *Cluster) launch(i int) error {
 		return err
 	}
 	defer log.Close()
+	args, ahead := []string{n.binary, "serve", "--config", path}, time.Duration(i)*c.o.ClocksApart
+	if seconds := fmt.Sprint(int64(ahead.Seconds())); ahead > 0 {
+		args = append([]string{"unshare", "--time", "--monotonic", seconds, "--boottime", seconds}, args...)
+	}
 	n.process, err = proc.Start(proc.Spec{
-		Args: c.o.Network.command(i, n.binary, "serve", "--config", path), Dir: n.dir, Output: log,
-		Env: []string{"SLUICE_DRILL_LOG=" + c.decisions(), "SLUICE_DRILL_BUG=" + c.o.Bug, "SLUICE_DRILL_FLOOD=" + c.o.Flood},
+		Args: c.o.Network.command(i, args...), Dir: n.dir, Output: log,
+		Env: []string{
+			"SLUICE_DRILL_LOG=" + c.decisions(), "SLUICE_DRILL_BUG=" + c.o.Bug, "SLUICE_DRILL_FLOOD=" + c.o.Flood,
+			"SLUICE_DRILL_AHEAD=" + ahead.String(),
+		},
 	})
 	return err
 }

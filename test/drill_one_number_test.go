@@ -1,0 +1,190 @@
+//go:build integration && drills
+
+package test
+
+import (
+	"fmt"
+	"io"
+	"math"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"sluice/internal/issuer"
+	"sluice/internal/testkit"
+)
+
+// Each request takes one token of the tenant's quota, which the headers show, and one of a budget, which has an alert.
+const (
+	oneNumberQuota  = 1000
+	oneNumberBudget = 2000
+	oneNumberRoute  = ", {name: paid, path: /paid, service: app, limit: {budget: 2000, per: 1h, cost: {from: header:X-Cost}}}"
+	oneNumberMore   = `
+  hourly: {requests: 1000, per: 1h}
+alerts: {interval: 1s, rules: {budget: "> 1% for 0s until < 0.5%"}}`
+)
+
+// oneNumber is the client of TestDrillsShowOneNumber.
+type oneNumber struct {
+	*testCluster
+	bearer   testkit.Option
+	admitted int64
+}
+
+// TestDrillsShowOneNumber reads what a tenant has used in every place and on every node, ten seconds after each fault.
+// The faults come right after requests, so that nodes have uses that they have not reported.
+func TestDrillsShowOneNumber(t *testing.T) {
+	for _, redis := range []bool{false, true} {
+		t.Run(fmt.Sprint("redis ", redis), func(t *testing.T) {
+			t.Parallel()
+			f := startTestClusterWith(t, testClusterOptions{
+				nodes: 3, redis: redis, partition: drillPartition, routes: oneNumberRoute, more: oneNumberMore,
+				service: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+					w.Header().Set("X-Cost", "1")
+					io.WriteString(w, "ok")
+				}),
+			})
+			claims := issuer.Claims{Tenant: "acme", Tier: "hourly", Subject: "s"}
+			o := &oneNumber{testCluster: f, bearer: testkit.Bearer(token(t, f.issuer, claims))}
+			for _, fault := range []struct {
+				name  string
+				cause func()
+			}{
+				{"no fault", func() {}},
+				{"killed", func() { f.kill(f.nodes[0]) }},
+				{"started again", func() { f.restart(f.nodes[0]) }},
+				{"upgraded", func() { upgradeAll(t, f) }},
+				{"replaced", func() { replaceAll(t, f) }},
+			} {
+				for i, up := 0, f.running().nodes; i < 150; i++ {
+					o.request(up[i%len(up)])
+				}
+				fault.cause()
+				due := time.Now().Add(10 * time.Second)
+				for _, m := range f.running().nodes { // a node has metrics of the tenants that it has seen
+					testkit.Eventually(t, takeover, func() error {
+						if status := o.request(m).Status; status != http.StatusOK {
+							return fmt.Errorf("status %d", status)
+						}
+						return nil
+					})
+				}
+				time.Sleep(time.Until(due))
+				o.compare(fault.name)
+			}
+			f.freeze(f.nodes[2])
+			o.wantMissing(f.nodes[0], f.nodes[2].name)
+			time.Sleep(10 * time.Second) // now the others regard it as dead
+			o.wantMissing(f.nodes[0], f.nodes[2].name)
+			f.thaw(f.nodes[2])
+		})
+	}
+}
+
+func (o *oneNumber) request(m *member) *testkit.Response {
+	r := testkit.NewClient(o.t, m.url).Get("/paid", o.bearer)
+	if r.Status == http.StatusOK {
+		o.admitted++
+	}
+	return r
+}
+
+// read decodes an answer of a node's admin API.
+func (o *oneNumber) read(m *member, path string, answer any) {
+	secret, err := os.ReadFile(filepath.Join(m.dir, "data/admin.token"))
+	if err != nil {
+		o.t.Fatal(err)
+	}
+	bearer := testkit.Bearer(strings.TrimSpace(string(secret)))
+	testkit.NewClient(o.t, m.admin).Get("/api/v1"+path, bearer).Want(http.StatusOK).JSON(answer)
+}
+
+// usageAnswer is the list of all tenants, or what the page of a tenant and `sluice tenant usage` show.
+type usageAnswer struct {
+	Missing []string
+	Items   []struct {
+		Used, Limit int64
+		Silent      []string
+	}
+}
+
+const usageOfAcme = "/tenants/acme/usage?tier=hourly"
+
+// compare compares each number with the client's count, to 1 % of its limit. A node that is killed takes the uses of
+// its last lease with it, and that is a 200th of the limit at most.
+func (o *oneNumber) compare(after string) {
+	var furthest int64
+	agrees := func(m *member, where string, used, limit int64) {
+		off := max(used-o.admitted, o.admitted-used)
+		if furthest = max(furthest, off); 100*off > limit || limit != oneNumberQuota && where != "the alert" {
+			o.t.Errorf("%s: %s of %s says %d of %d; the client has counted %d", after, where, m.name, used, limit, o.admitted)
+		}
+	}
+	number := func(text string) float64 {
+		n, err := strconv.ParseFloat(text, 64)
+		if err != nil {
+			o.t.Errorf("%s: %v", after, err)
+		}
+		return n
+	}
+	for _, m := range o.running().nodes {
+		for where, path := range map[string]string{"the list": "/usage", "the usage": usageOfAcme} {
+			var u usageAnswer
+			if o.read(m, path, &u); len(u.Items) == 0 {
+				o.t.Fatalf("%s: %s of %s is empty", after, where, m.name)
+			}
+			agrees(m, where, u.Items[0].Used, u.Items[0].Limit)
+		}
+		metrics := string(testkit.NewClient(o.t, m.admin).Get("/metrics").Want(http.StatusOK).Body)
+		_, sample, _ := strings.Cut(metrics, `sluice_tenant_quota_used_ratio{tenant="acme"} `)
+		sample, _, _ = strings.Cut(sample, "\n")
+		agrees(m, "the metric", int64(math.Round(number(sample)*oneNumberQuota)), oneNumberQuota)
+
+		var alerts struct {
+			Items []struct {
+				Kind  string
+				Value float64
+			}
+		}
+		o.read(m, "/alerts", &alerts)
+		var spent int64
+		for _, a := range alerts.Items {
+			if a.Kind == "budget" {
+				spent = int64(math.Round(a.Value * oneNumberBudget))
+			}
+		}
+		agrees(m, "the alert", spent, oneNumberBudget)
+	}
+	for _, m := range o.running().nodes { // last, because these requests count
+		h := o.request(m).Want(http.StatusOK).Header
+		limit, left := int64(number(h.Get("X-RateLimit-Limit"))), int64(number(h.Get("X-RateLimit-Remaining")))
+		agrees(m, "the header", limit-left, limit)
+		var explained struct {
+			Limits []struct{ Limit, Remaining int64 }
+		}
+		o.read(o.nodes[1], "/requests/"+h.Get("X-Request-ID"), &explained)
+		if !slices.Contains(explained.Limits, struct{ Limit, Remaining int64 }{limit, left}) {
+			o.t.Errorf("%s: explain says %+v, the header of %s %d of %d left", after, explained.Limits, m.name, left, limit)
+		}
+	}
+	o.t.Logf("%s: no number is further than %d from the %d that the client has counted", after, furthest, o.admitted)
+}
+
+// wantMissing checks that the numbers name a node that does not answer.
+func (o *oneNumber) wantMissing(at *member, name string) {
+	var list, usage usageAnswer
+	if o.read(at, usageOfAcme, &usage); !slices.Contains(usage.Items[0].Silent, name) {
+		o.t.Errorf("the usage does not say that %s is silent: %+v", name, usage)
+	}
+	testkit.Eventually(o.t, 10*time.Second, func() error { // the list is made every few seconds
+		if o.read(at, "/usage", &list); !slices.Contains(list.Missing, name) {
+			return fmt.Errorf("the list does not say that %s is missing: %+v", name, list)
+		}
+		return nil
+	})
+}
