@@ -81,7 +81,7 @@
 //
 // With [Options].Cluster, the authority of a key is elsewhere: Redis or an owner node. A decision with a
 // local token costs the same. Without one, the request waits in the bucket's queue for the authority, for at
-// most 50 ms, or a second in the available mode. The lease client, one goroutine, asks for all keys that lack
+// most a second. The lease client, one goroutine, asks for all keys that lack
 // tokens in one pipeline; keys that come in the meantime are in the next. It asks early when a quarter of the
 // last grant is left. A refusal marks the key until used quota comes back, or for half a second when other
 // nodes hold tokens. Package lease has the state machine for this, and package redis the client.

@@ -7,15 +7,30 @@
 //	                             ▼  │ Receive
 //	                            Outbox ──▶ other nodes
 //
-// A [Node] is a deterministic state machine. It has no clock, no goroutine and no network: every input
-// carries the time, and messages to be sent are in its outbox. In production one goroutine drives it. In
-// loadtest/sim an event queue drives a hundred nodes.
+// A [Node] is deterministic. It has no clock, no goroutine and no network: every input carries the time, and
+// messages to be sent are in its outbox. In production one goroutine drives it. In loadtest/sim an event queue
+// drives a hundred nodes.
 //
-// # Files
+// # State machines
 //
-// A take goes through node.go (Ask and the reply), lease.go (one key at this node) and owner.go or redis.go (the
-// authority). pace.go says how many tokens a node holds, waiting.go how long requests wait, and own_share.go what
-// they get then. term.go and voters.go choose the authority, and transfer.go brings it up to date.
+// A Node (node.go) only passes each input on. Each machine is in the file of its name, and calls only those
+// below it:
+//
+//	redisClient  pipelines to Redis and their results (redis.go)
+//	copier       copies of what Redis was told
+//	holder       gets tokens for local buckets, one lease for each key (lease.go). It spends until its fence
+//	             (fence.go), leases what it uses (pace.go), lets requests wait (waiting.go), asks others for
+//	             their tokens (recall.go), and goes on without an authority (own_share.go)
+//	owner        serves takes, and stores copies as a replica or witness
+//	leader       proposes the next term
+//	takeover     says when the owners of a new term begin to grant
+//	transfer     sends a new authority the rows that it lacks
+//	losses       remembers when rows may have been lost for good
+//	tables       the allocation tables at this node
+//	view         the term that this node follows, and its majority (voters.go)
+//	membership   the other members, and the ways to them
+//
+// To follow one decision, read holder.go and owner.go.
 //
 // # Invariants
 //
@@ -45,7 +60,7 @@
 // them, so nothing is missing. One that is not in touch has spent nothing since its fence (2): a term begins
 // after a majority has left the older one, and Redis keeps only those in touch that are quorate. What it used
 // and held before is in the allocation tables of the last term in which all nodes had sent all that they knew
-// ([Term].CompleteOwners). The owner has them, and so have the replica and the witness (witness.go), because no
+// ([Term].CompleteOwners). The owner has them, and so have the replica and the witness, because no
 // take is answered before they have it. If one is there, it has sent the row (5). If none is, nobody knows what is
 // free. In the strict mode, all tokens that seem free then count as used at that moment
 // ([core.Table.CountFreeAsUsed]), for a whole window and in each later epoch (losses.go). By induction over
@@ -54,7 +69,7 @@
 // Redis may serve an incarnation that no other node hears, and nobody copies what that one uses. But the
 // others read in Redis's register that it is alive. From then on, owners know that their allocation tables
 // are incomplete, as above, until the incarnation is back and has presented its rows, or a window has passed
-// (partitioned.go).
+// (losses.go).
 //
 // In the available mode, a node also spends its own share of each limit, which has an account of its own. No
 // window has more uses of it than the share, and all shares together are the limit. So at most the limit is
