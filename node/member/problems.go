@@ -11,26 +11,30 @@ import (
 	"sluice/cluster"
 )
 
+// Dead returns since when each member has failed that has not come back, also not as another incarnation.
+func (g *Membership) Dead() map[string]time.Time {
+	dead := map[string]time.Time{}
+	if n := g.Current(); n != nil {
+		members := n.Members()
+		for _, m := range members {
+			if m.State == cluster.Dead && m.Since.After(dead[m.Name]) {
+				dead[m.Name] = m.Since
+			}
+		}
+		for _, m := range members {
+			if m.State == cluster.Alive || m.State == cluster.Suspect {
+				delete(dead, m.Name)
+			}
+		}
+	}
+	return dead
+}
+
 // DeadMembers names the members that have failed and not come back, or returns nil.
 func (g *Membership) DeadMembers() error {
-	n := g.Current()
-	if n == nil {
-		return nil
-	}
-	alive, dead := map[string]bool{}, map[string]time.Time{}
-	for _, m := range n.Members() {
-		switch m.State {
-		case cluster.Dead:
-			dead[m.Name] = m.Since
-		case cluster.Alive, cluster.Suspect:
-			alive[m.Name] = true
-		}
-	}
 	var lost []string
-	for name, since := range dead {
-		if !alive[name] { // it may have come back as another incarnation
-			lost = append(lost, name+" since "+since.UTC().Format(time.RFC3339))
-		}
+	for name, since := range g.Dead() {
+		lost = append(lost, name+" since "+since.UTC().Format(time.RFC3339))
 	}
 	if len(lost) == 0 {
 		return nil

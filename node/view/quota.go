@@ -168,6 +168,7 @@ func (v *Cluster) addUnreported(ctx context.Context, k limiter.Key, h *limiter.A
 			reset = own.Reset
 		}
 	}
+	silent = recentlyDead(v.Membership)
 	if own, err := v.d.Limits.OwnUsage(ctx, k); err != nil {
 		silent = append(silent, v.d.Config.Node.Name)
 	} else {

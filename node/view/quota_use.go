@@ -2,11 +2,11 @@ package view
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"time"
 
 	"sluice/limiter"
+	"sluice/node/member"
 	"sluice/telemetry"
 )
 
@@ -25,7 +25,7 @@ func (t *Tenancy) used(ctx context.Context, buckets []limiter.RuleKey) (used []i
 		used, err = t.limits.Uses(ctx, buckets)
 		return used, nil, false, err
 	}
-	silent := map[string]bool{}
+	missing = recentlyDead(t.members)
 	for part := range slices.Chunk(buckets, countsEach) {
 		keys := make([]limiter.Key, len(part))
 		for i, b := range part {
@@ -37,16 +37,27 @@ func (t *Tenancy) used(ctx context.Context, buckets []limiter.RuleKey) (used []i
 			return nil, nil, false, err
 		}
 		answers, names := t.topic.Ask(ctx, &tenancyQuestion{Counts: keys})
-		for _, name := range names {
-			silent[name] = true
-		}
+		missing = append(missing, names...)
 		all := [][]limiter.Count{inRedis}
 		for _, a := range answers {
 			all, older = append(all, a.Counts), older || len(a.Counts) != len(keys)
 		}
 		used = append(used, sumCounts(len(keys), all)...)
 	}
-	return used, slices.Sorted(maps.Keys(silent)), older, ctx.Err()
+	slices.Sort(missing)
+	return used, slices.Compact(missing), older, ctx.Err()
+}
+
+// deadMissingFor is how long the numbers name a dead member as missing. It may only be cut off, and spend its own share.
+const deadMissingFor = 10 * time.Minute
+
+func recentlyDead(g *member.Membership) (names []string) {
+	for name, since := range g.Dead() {
+		if time.Since(since) < deadMissingFor {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // sumCounts adds up what nodes know of so many keys. Lists of another length do not count.

@@ -25,6 +25,7 @@ import (
 // Tenancy lists all tenants with their usage in the cluster, when they were last seen, and their settings.
 // It updates the list only while somebody requests it.
 type Tenancy struct {
+	members *member.Membership
 	gateway *proxy.Gateway
 	limits  *limiter.Limiter
 	seen    *lastseen.Tenants
@@ -78,7 +79,7 @@ const maxUsesBytes = 600 << 10
 // NewTenancy returns the list of this node.
 func NewTenancy(d *Deps) *Tenancy {
 	t := &Tenancy{
-		gateway: d.Gateway, limits: d.Limits, seen: d.LastSeen, series: d.Traffic.Store,
+		members: d.Member, gateway: d.Gateway, limits: d.Limits, seen: d.LastSeen, series: d.Traffic.Store,
 		wanted: make(chan struct{}, 1), built: make(chan struct{}),
 	}
 	t.topic = member.AddTopic(d.Member, query.Options[tenancyQuestion, tenancyAnswer]{Name: "tenancy", Local: t.local})
@@ -88,9 +89,9 @@ func NewTenancy(d *Deps) *Tenancy {
 func (t *Tenancy) local(ctx context.Context, q *tenancyQuestion) *tenancyAnswer {
 	a := new(tenancyAnswer)
 	if q.Uses != nil {
-		standing, size := t.gateway.TenantQuotas(), 0
+		quotaOf, size := t.gateway.TenantQuotas(), 0
 		for i := max(0, *q.Uses); i < lastseen.Parts && size < maxUsesBytes; i++ {
-			part := t.localUses(ctx, i, standing)
+			part := t.localUses(ctx, i, quotaOf)
 			for j := range part {
 				size += 60 + len(part[j].Name) + len(part[j].Tier)
 			}
@@ -104,14 +105,15 @@ func (t *Tenancy) local(ctx context.Context, q *tenancyQuestion) *tenancyAnswer 
 	return a
 }
 
-type standings = func(tenant, tier string) (proxy.TenantQuota, bool)
+// tenantQuotas returns the quota of a tenant whose credentials name this tier.
+type tenantQuotas = func(tenant, tier string) (proxy.TenantQuota, bool)
 
-func (t *Tenancy) localUses(ctx context.Context, part int, standing standings) []localTenantUse {
+func (t *Tenancy) localUses(ctx context.Context, part int, quotaOf tenantQuotas) []localTenantUse {
 	tenants := t.seen.Part(part, time.Now())
 	list, buckets := make([]localTenantUse, len(tenants)), make([]limiter.RuleKey, 0, len(tenants))
 	for i, one := range tenants {
 		list[i].Tenant = one
-		if s, ok := standing(one.Name, one.Tier); ok {
+		if s, ok := quotaOf(one.Name, one.Tier); ok {
 			buckets = append(buckets, s.RuleKey)
 		}
 	}
@@ -279,7 +281,7 @@ func (t *Tenancy) readOverrides(objects shardmap.Map[store.Object]) {
 }
 
 func (t *Tenancy) fill(ctx context.Context, u *admin.TenantUsages, all map[string]*localTenantUse) {
-	standing, now := t.gateway.TenantQuotas(), time.Now()
+	quotaOf, now := t.gateway.TenantQuotas(), time.Now()
 	u.Tenants = make([]admin.TenantUsage, 0, len(all)+len(t.overrides))
 	var counted []int // indices of the tenants in buckets
 	var buckets []limiter.RuleKey
@@ -293,7 +295,7 @@ func (t *Tenancy) fill(ctx context.Context, u *admin.TenantUsages, all map[strin
 			one.Used, one.Refused, one.TokenTier = here.Used, here.Limited, here.Tier
 			one.LastSeen = time.Unix(here.LastSec, 0).UTC()
 		}
-		if s, ok := standing(id, one.TokenTier); ok {
+		if s, ok := quotaOf(id, one.TokenTier); ok {
 			one.Tier, one.Limit, one.Per = s.Tier, s.Limit, s.Per
 			if here == nil || t.limits.Shared() {
 				counted, buckets = append(counted, len(u.Tenants)), append(buckets, s.RuleKey)
