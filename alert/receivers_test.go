@@ -32,7 +32,7 @@ func example() *Notification {
 	fired := time.Date(2026, 11, 26, 3, 1, 10, 0, time.UTC)
 	a := Alert{
 		ID: "5f0d6c1d5e6a7b80", Rule: "error_rate", Kind: ErrorRate, Severity: "page", Share: true, Labels: map[string]string{"route": "/api/*"},
-		State: Firing, Value: .184, Since: fired, Fired: fired, Seen: fired.Add(10 * time.Second),
+		State: Firing, Value: .184, Seconds: 60, Since: fired, Fired: fired, Seen: fired.Add(10 * time.Second),
 	}
 	n := &Notification{
 		Version: 1, Status: "firing", Rule: a.Rule, Severity: a.Severity, Condition: "by route > 5% for 2m until < 2.5% for 2m severity page",

@@ -91,7 +91,7 @@ func (r *Rule) rises(m *Measurements, known map[string]*Alert, now time.Time) (s
 		return nil
 	}
 	tenants := map[string]int{} // that have a sample, by route
-	for k, p := range long.Series {
+	for k := range long.Series {
 		if !r.covers(k) {
 			continue
 		}
@@ -100,7 +100,7 @@ func (r *Rule) rises(m *Measurements, known map[string]*Alert, now time.Time) (s
 		if !was.isOpen() || now.Sub(was.Began) > pastSpan {
 			was = nil
 		}
-		if s, ok := r.rise(pointOf(short, k), p, pointOf(before, k), was); ok {
+		if s, ok := r.rise(k, short, long, pointOf(before, k), was); ok {
 			s.Labels = labels
 			if samples = append(samples, s); k.Kind == series.TenantRoute {
 				tenants[labels["route"]]++
@@ -129,7 +129,8 @@ func (r *Rule) covers(k series.Key) bool {
 
 // rise compares the requests of the rule's period, or else those of its long period, with the past. was is the open
 // alert of the series, or nil.
-func (r *Rule) rise(short, long, before *series.Point, was *Alert) (s Sample, ok bool) {
+func (r *Rule) rise(key series.Key, period, longPeriod *series.Report, before *series.Point, was *Alert) (s Sample, ok bool) {
+	short, long := pointOf(period, key), pointOf(longPeriod, key)
 	switch {
 	case was != nil:
 		s.Usual = was.Usual
@@ -151,18 +152,18 @@ func (r *Rule) rise(short, long, before *series.Point, was *Alert) (s Sample, ok
 	n, k := float64(short.Requests()), bad(short)
 	// The long period may have a fault that is over. The rule's period tells which of the two rates holds now.
 	lasts := evidence(k, n*bad(long)/float64(max(long.Requests(), 1)), n*expected)
-	from := long
+	from := longPeriod
 	switch {
 	case unlikely(k, n, expected):
-		from = short
+		from = period
 	case was != nil && was.isFiring():
 		if lasts < -3 || was.State == Recovering && lasts < 0 {
-			from = short
+			from = period
 		}
 	case k == 0 || lasts < 0 || !unlikely(bad(long), float64(long.Requests()), expected):
 		return s, false
 	}
-	s.Value = level(r.Kind, from) / usual
+	s.Value, s.Covered = level(r.Kind, pointOf(from, key))/usual, from.Covered
 	return s, true
 }
 

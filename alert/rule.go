@@ -124,9 +124,10 @@ type Measurements struct {
 
 // Sample is one value that a rule is compared with.
 type Sample struct {
-	Labels map[string]string
-	Value  float64
-	Usual  float64 // of a rise: see [Alert.Usual]
+	Labels  map[string]string
+	Value   float64
+	Usual   float64       // of a rise: see [Alert.Usual]
+	Covered time.Duration // by the requests that the value is of; 0: it is not of requests
 }
 
 // samples returns the rule's values. baselineRate is the usual number of requests per second at this hour, or
@@ -151,7 +152,7 @@ func (r *Rule) samples(l *Measurements, baselineRate float64) (samples []Sample)
 			p = new(series.Point)
 		}
 		if v, ok := r.value(p, report.Covered, baselineRate); ok {
-			samples = append(samples, Sample{Value: v})
+			samples = append(samples, Sample{Value: v, Covered: report.Covered})
 		}
 		return samples
 	}
@@ -160,7 +161,7 @@ func (r *Rule) samples(l *Measurements, baselineRate float64) (samples []Sample)
 			continue
 		}
 		if v, ok := r.value(p, report.Covered, baselineRate); ok {
-			samples = append(samples, Sample{Labels: clipped(labelsOf(k)), Value: v})
+			samples = append(samples, Sample{Labels: clipped(labelsOf(k)), Value: v, Covered: report.Covered})
 		}
 	}
 	return samples

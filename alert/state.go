@@ -38,6 +38,10 @@ type Alert struct {
 	Ended    time.Time         `json:"ended,omitzero"`
 	Seen     time.Time         `json:"seen"` // when it was last evaluated
 
+	// Seconds is how much time the requests cover that Value is of: the rule's period, or less while all nodes are
+	// younger. 0: Value is not of requests.
+	Seconds int64 `json:"seconds,omitempty"`
+
 	// Of a rise: when it was first seen, and the share of 5xx or the 95th percentile in seconds before that.
 	Began time.Time `json:"began,omitzero"`
 	Usual float64   `json:"usual,omitempty"`
@@ -60,7 +64,7 @@ func (r *Rule) next(was *Alert, labels map[string]string, s *Sample, now time.Ti
 	beyond := s != nil && r.Fire.Matches(s.Value)
 	clear := s == nil || r.Clear.Matches(s.Value)
 	if s != nil && (beyond || next.isFiring() && !clear) { // a resolved alert keeps its last value
-		next.Value = s.Value
+		next.Value, next.Seconds = s.Value, int64(math.Ceil(s.Covered.Seconds()))
 	}
 	if next.State != Resolved {
 		next.Seen = now
@@ -168,16 +172,27 @@ func (a *Alert) end(now time.Time) *Alert {
 }
 
 // changed reports whether next must be written, because its state or cause is new or because it was last
-// written too long ago.
+// written too long ago. Operators compare a budget with the tenant's usage, so it follows in steps of budgetStep.
 func changed(was, next *Alert) bool {
-	return was == nil || was.State != next.State || was.Cause != next.Cause || next.Seen.Sub(was.Seen) >= refresh
+	return was == nil || was.State != next.State || was.Cause != next.Cause || next.Seen.Sub(was.Seen) >= refresh ||
+		next.Kind == Budget && math.Abs(next.Value-was.Value) >= budgetStep
 }
+
+const budgetStep = 0.002
 
 // refresh is how often an alert is written whose state stays the same.
 const refresh = 30 * time.Second
 
-// Summary describes the alert in one sentence.
+// Summary describes the alert in one sentence. What it concludes from requests, it says with the time that they cover.
 func (a *Alert) Summary() string {
+	if a.Seconds == 0 {
+		return a.finding()
+	}
+	covered := (time.Duration(a.Seconds) * time.Second).String()
+	return a.finding() + ", in " + strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(covered) + " of traffic"
+}
+
+func (a *Alert) finding() string {
 	of := ""
 	for _, label := range []string{"operation", "service", "route", "tenant"} {
 		if v := a.Labels[label]; v != "" {

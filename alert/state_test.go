@@ -183,6 +183,22 @@ func TestTheBaselineFollowsDaysButNotAttacks(t *testing.T) {
 	}
 }
 
+// Nodes that have run for nine minutes know nothing of the hour that a rule asks for.
+func TestAnAlertSaysHowMuchTimeItCovers(t *testing.T) {
+	rule := Rule{AlertRule: conf.AlertRule{Name: "refused", Kind: LimitViolations, Share: true, Over: time.Hour}}
+	total := &series.Point{Limited: 30}
+	total.Classes[series.Class4xx] = 100
+	measured := &Measurements{Reports: map[time.Duration]*series.Report{
+		time.Hour: {Covered: 9 * time.Minute, Series: map[series.Key]*series.Point{{Kind: series.Total}: total}},
+	}}
+	next := map[string]*Alert{}
+	rule.evaluate(measured, 0, nil, next, time.Now())
+	got, want := next[identify(rule.Name, nil)].Summary(), "30.0% of the requests are over a limit (429), in 9m of traffic"
+	if got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestSummariesSayWhatIsWrong(t *testing.T) {
 	for want, a := range map[string]Alert{
 		"12.5% of the answers of route /a are 5xx":                      {Kind: ErrorRate, Value: .125, Labels: map[string]string{"route": "/a"}},
@@ -191,6 +207,9 @@ func TestSummariesSayWhatIsWrong(t *testing.T) {
 		"3.0/s of the requests have credentials that are refused (401)": {Kind: AuthFailures, Value: 3},
 		"30.0% of the requests of tenant t are over a limit (429)":      {Kind: LimitViolations, Value: .3, Share: true, Labels: map[string]string{"tenant": "t"}},
 		"http://a:1 of items is down, as seen by 2 nodes":               {Kind: UpstreamDown, Value: 2, Labels: map[string]string{"service": "items", "upstream": "http://a:1"}},
+		"p99 is 2s, in 40s of traffic":                                  {Kind: P99, Value: 2, Seconds: 40},
+		"p99 is 2s, in 10m of traffic":                                  {Kind: P99, Value: 2, Seconds: 600},
+		"p99 is 2s, in 1h of traffic":                                   {Kind: P99, Value: 2, Seconds: 3600},
 		"node gw-2 is lost":                                             {Kind: NodeLost, Value: 1, Labels: map[string]string{"node": "gw-2"}},
 		"Redis does not answer 1 node":                                  {Kind: RedisDown, Value: 1},
 		"the database (postgres) does not answer 3 nodes":               {Kind: StoreDown, Value: 3, Labels: map[string]string{"engine": "postgres"}},

@@ -162,6 +162,7 @@ components:
         state: {enum: [pending, firing, recovering, resolved], description: "pending: beyond the bound, but not long enough; recovering: back to normal, but not long enough."}
         value: {type: number, description: "The last value that did not end the alert. Shares are written as 0.05, times in seconds, and other values as counted."}
         share: {type: boolean, description: "true: value is a share of requests, not a rate."}
+        seconds: {type: integer, description: "How much time the requests cover that the value is of: the rule's period, or less while all nodes are younger."}
         since: {type: string, format: date-time, description: When this state began.}
         fired: {type: string, format: date-time}
         began: {type: string, format: date-time, description: "Of error_rise and latency_rise: when the rise was first seen."}
