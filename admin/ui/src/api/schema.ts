@@ -5413,6 +5413,8 @@ export interface components {
             rule: string;
             /** @description The section of the manual about this alert. */
             runbook?: string;
+            /** @description How much time the requests cover that the value is of: the rule's period, or less while all nodes are younger. */
+            seconds?: number;
             /**
              * Format: date-time
              * @description When the rule was last evaluated for this alert.
