@@ -5,6 +5,7 @@ package test
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -107,6 +108,7 @@ var smallQuotaDrills = []smallQuotaDrill{
 
 const (
 	clocksApart = "clocks apart"
+	clockStep   = 37*time.Minute + 13*time.Second // from each node to the next; two steps are longer than any window
 	backwards   = "to the released version"
 )
 
@@ -152,6 +154,12 @@ func TestDrillsWithSmallQuotas(t *testing.T) {
 			if exact {
 				load.compareHeaders(t)
 			}
+			if strings.HasPrefix(d.name, clocksApart) {
+				reset, _ := strconv.ParseInt(load.send(load.tenants[0], 2).Get("X-RateLimit-Reset"), 10, 64)
+				if ahead := time.Until(time.Unix(reset, 0)); ahead < 2*clockStep {
+					t.Errorf("the clock of the last node is not ahead: a quota resets in %v", ahead)
+				}
+			}
 		})
 	}
 }
@@ -167,7 +175,7 @@ func (d *smallQuotaDrill) start(t *testing.T) (*rig.Cluster, *rig.Network) {
 		Window: time.Minute, Limits: []int64{perMinute}, Hourly: []int64{perHour},
 	}
 	if strings.HasPrefix(d.name, clocksApart) {
-		o.ClocksApart = 7*time.Minute + 13*time.Second
+		o.ClocksApart = clockStep
 	}
 	if d.redis {
 		address, err := network.RedisAddress()
