@@ -20,6 +20,6 @@ func (g *Gateway) answerChallenge(req *request) *refusal {
 		return nil
 	}
 	req.record.Route = challengePath + "*"
-	req.answerText(http.StatusOK, "application/octet-stream", answer)
+	req.answerText(http.StatusOK, "application/octet-stream", []byte(answer))
 	return answered
 }

@@ -1,8 +1,6 @@
 package proxy
 
 import (
-	"encoding/json"
-	"io"
 	"net/http"
 
 	"sluice/proxy/router"
@@ -32,32 +30,25 @@ func (g *Gateway) answerHealthCheck(req *request) *refusal {
 		return nil // a route names exactly this path, so the service answers it
 	}
 	req.record.Route = req.path
-	g.answerStatus(req, ok)
+	if ok {
+		req.answerText(http.StatusOK, "application/json", statusOK)
+	} else {
+		req.answerText(http.StatusServiceUnavailable, "application/json", statusNotReady)
+	}
 	return answered
 }
 
-// answerStatus answers a health check.
-func (g *Gateway) answerStatus(req *request, ok bool) {
-	status, text := http.StatusOK, "ok"
-	if !ok {
-		status, text = http.StatusServiceUnavailable, "not ready"
-	}
-	body, err := json.Marshal(map[string]string{"status": text})
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
-	req.answerText(status, "application/json", string(body)+"\n")
-}
+var statusOK, statusNotReady = []byte(`{"status":"ok"}` + "\n"), []byte(`{"status":"not ready"}` + "\n")
 
 // answerText answers a request for an endpoint of the gateway itself.
-func (req *request) answerText(status int, contentType, body string) {
+func (req *request) answerText(status int, contentType string, body []byte) {
 	h := req.w.Header()
 	h["Content-Type"] = []string{contentType}
 	h["Cache-Control"] = []string{"no-store"}
 	req.setResponseHeaders(h)
 	req.respond(status, "endpoint")
 	if req.r.Method != http.MethodHead {
-		n, _ := io.WriteString(req.w, body) // the server notices when a client has gone
+		n, _ := req.w.Write(body) // the server notices when a client has gone
 		req.bytesOut += int64(n)
 	}
 }

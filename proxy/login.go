@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
 	"net/http"
 	"net/netip"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"sluice/auth"
+	"sluice/internal/must"
 	"sluice/internal/problem"
 	"sluice/login"
 	"sluice/login/session"
@@ -240,11 +240,7 @@ func (req *request) sendReply(reply *login.Reply) *refusal {
 		req.respond(status, "login")
 		return answered
 	case login.Data:
-		body, err := json.Marshal(reply.JSON)
-		if err != nil {
-			panic("BUG: " + err.Error())
-		}
-		req.answerText(http.StatusOK, "application/json", string(body)+"\n")
+		req.answerText(http.StatusOK, "application/json", append(must.JSON(reply.JSON), '\n'))
 		return answered
 	case login.Notice:
 		h["Content-Security-Policy"] = builtinPage.policy

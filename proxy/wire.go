@@ -5,7 +5,7 @@ import (
 
 	"sluice/proxy/upstream"
 	"sluice/wire/h1"
-	"sluice/wire/reqctx"
+	"sluice/wire/serving"
 )
 
 // wire is what the servers of HTTP/1.1 and HTTP/2 offer beyond [http.ResponseWriter], so that messages pass as they
@@ -13,7 +13,7 @@ import (
 type wire interface {
 	RequestLayout() *h1.Layout
 	Relay(head *h1.Response)
-	Slot() *reqctx.Slot
+	Slot() *serving.Slot
 }
 
 // relayHead says that the next head for the client is the service's.

@@ -5,5 +5,5 @@
 //	httpserver  the server: accepts connections, speaks TLS and HTTP/1.1
 //	h2          the server's side of HTTP/2
 //	h1          the format of HTTP/1.1, for requests and responses
-//	reqctx      what both servers share about a request
+//	serving     what both versions share: settings, the request, the head of the response, the pace of a client
 package wire

@@ -37,7 +37,7 @@ func (r *Router) Overrides(method string, h http.Header) iter.Seq[string] {
 		}
 		for _, name := range &methodOverrideFields {
 			for _, other := range h[name] {
-				if other = r.Method(strings.TrimSpace(other)); h1.ValidMethod(other) && !yield(other) {
+				if other = r.Method(strings.TrimSpace(other)); h1.IsToken(other) && !yield(other) {
 					return
 				}
 			}

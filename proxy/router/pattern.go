@@ -223,7 +223,7 @@ func parseMethods(methods []string) ([]string, error) {
 		return nil, nil
 	}
 	for _, m := range methods {
-		if !h1.ValidMethod(m) {
+		if !h1.IsToken(m) {
 			return nil, fmt.Errorf("%q is not a method", m)
 		}
 		if upper := strings.ToUpper(m); upper != m && slices.Contains(standardMethods, upper) {
@@ -247,7 +247,7 @@ func ParseHeaders(headers map[string]string) (Headers, error) {
 	for name, value := range headers {
 		canonical := textproto.CanonicalMIMEHeaderKey(name)
 		switch {
-		case !h1.ValidName(name):
+		case !h1.IsToken(name):
 			return nil, fmt.Errorf("%q is not a field name", name)
 		case canonical == "Host":
 			return nil, errors.New("the Host field is matched by host")

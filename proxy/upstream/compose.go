@@ -102,7 +102,7 @@ func (e *Endpoint) message(out *Request) (_ *buffer, err error) {
 
 // compose appends the head of the HTTP/1.1 request, and the body when it is buffered.
 func (e *Endpoint) compose(b []byte, out *Request) ([]byte, error) {
-	if !h1.ValidMethod(out.Method) || out.Method == http.MethodConnect {
+	if !h1.IsToken(out.Method) || out.Method == http.MethodConnect {
 		return nil, errMethod
 	}
 	if !h1.ValidTarget(out.Target) {

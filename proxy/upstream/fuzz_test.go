@@ -152,7 +152,7 @@ func FuzzCompose(f *testing.F) {
 	f.Add("POST", "/a?b", "host:80", "Connection", "X-Set, Keep-Alive", "X-Set", "a\r\nb: c")
 	f.Add("PUT", "*", "h", "Te", "trailers", "Transfer-Encoding", "chunked")
 	f.Fuzz(func(t *testing.T, method, target, host, name, value, setName, setValue string) {
-		if !h1.ValidName(name) || !h1.ValidName(setName) {
+		if !h1.IsToken(name) || !h1.IsToken(setName) {
 			return // the parser and the configuration ensure valid names
 		}
 		name = http.CanonicalHeaderKey(name)

@@ -336,7 +336,7 @@ func (in *Response) activeWatchdog() *watchdog {
 // writeArrived writes the rest of a body that is completely in the read buffer.
 func (in *Response) writeArrived(w io.Writer) (int64, error) {
 	in.err = io.EOF
-	b, _, _, ok := in.body.Direct()
+	b, _, ok := in.body.Direct()
 	if !ok {
 		return 0, nil
 	}
@@ -348,7 +348,7 @@ func (in *Response) writeArrived(w io.Writer) (int64, error) {
 // readMore fills the rest of b, whose first n bytes came with the head, with what has arrived since. It does
 // not wait, so that nothing is delayed.
 func (in *Response) readMore(b []byte, n int) (int, error) {
-	buffered, _, left, ok := in.body.Direct()
+	buffered, left, ok := in.body.Direct()
 	if !ok || len(buffered) > 0 || left == 0 || in.c == nil {
 		return n, nil
 	}

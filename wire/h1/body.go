@@ -78,10 +78,7 @@ func transient(err error) bool {
 
 // readPart reads the rest of a Sized body or of a chunk.
 func (b *Body) readPart(p []byte) (int, error) {
-	if int64(len(p)) > b.remaining {
-		p = p[:b.remaining]
-	}
-	n, err := b.r.Read(p)
+	n, err := b.r.Read(p[:min(int64(len(p)), b.remaining)])
 	b.remaining -= int64(n)
 	if err == io.EOF && b.remaining > 0 {
 		err = io.ErrUnexpectedEOF
@@ -114,18 +111,14 @@ func (b *Body) Remaining() int64 {
 // have been dropped ([TrailerAllowed]). The map belongs to b: Reset clears it.
 func (b *Body) Trailer() http.Header { return b.trailer }
 
-// Direct returns the rest of a Sized body in a form that the operating system can copy: first the buffered
-// bytes, then n bytes of src. The caller consumes them and reports the number with Took. ok is false when there
-// is no such rest.
-func (b *Body) Direct() (buffered []byte, src io.Reader, n int64, ok bool) {
+// Direct returns the rest of a Sized body, for a caller that reads the connection itself: the buffered bytes, and how
+// many are missing. The caller consumes them and reports the number with Took. ok is false when there is no such rest.
+func (b *Body) Direct() (buffered []byte, missing int64, ok bool) {
 	if b.err != nil || b.kind != Sized {
-		return nil, nil, 0, false
+		return nil, 0, false
 	}
-	buffered = b.r.Buffered()
-	if int64(len(buffered)) > b.remaining {
-		buffered = buffered[:b.remaining]
-	}
-	return buffered, b.r.src, b.remaining - int64(len(buffered)), true
+	n := min(int64(len(b.r.Buffered())), b.remaining)
+	return b.r.Buffered()[:n], b.remaining - n, true
 }
 
 // Took consumes n bytes that the caller took after Direct, buffered ones first.

@@ -185,12 +185,13 @@ func TestBodyGoesOnAfterATimeout(t *testing.T) {
 }
 
 func TestDirectHandsOutTheRest(t *testing.T) {
-	b, r := newBody(strings.NewReader("hello worldnext"), Framing{Sized, 11})
+	src := strings.NewReader("hello worldnext")
+	b, r := newBody(src, Framing{Sized, 11})
 	r.buf = make([]byte, 8)
 	if err := r.Fill(); err != nil {
 		t.Fatal(err)
 	}
-	buffered, src, n, ok := b.Direct()
+	buffered, n, ok := b.Direct()
 	if string(buffered) != "hello wo" || n != 3 || !ok {
 		t.Fatalf("got %q and %d more, %v", buffered, n, ok)
 	}

@@ -48,20 +48,21 @@ func allOf[S string | []byte](s S, class uint8) bool {
 	return true
 }
 
-// isToken reports whether s is a token (RFC 9110 §5.6.2): not empty, and only tchars.
-func isToken[S string | []byte](s S) bool { return len(s) > 0 && allOf(s, classToken) }
+// IsToken reports whether s is a token (RFC 9110 §5.6.2): not empty, and only tchars. Methods and field names are
+// tokens.
+func IsToken[S string | []byte](s S) bool { return len(s) > 0 && allOf(s, classToken) }
 
 const (
 	ones  = 0x0101010101010101
 	highs = 0x8080808080808080
 )
 
-// validValue reports whether b may be a field value (RFC 9110 §5.5): visible
+// ValidValue reports whether b may be a field value (RFC 9110 §5.5): visible
 // characters, SP, HTAB and obs-text; no other control character, no DEL.
 //
 // It passes over visible ASCII 32 bytes at a time. A bearer token has about 800 bytes, and checking them one by one
 // would cost more than the rest of the head.
-func validValue(b []byte) bool {
+func ValidValue(b []byte) bool {
 	for ; len(b) >= 32; b = b[32:] {
 		if unusual(b)|unusual(b[8:])|unusual(b[16:])|unusual(b[24:]) != 0 && !validBytes(b[:32]) {
 			return false
@@ -91,8 +92,8 @@ func validBytes(b []byte) bool {
 	return true
 }
 
-// trimOWS removes optional whitespace (RFC 9110 §5.6.3) from both ends.
-func trimOWS[S string | []byte](s S) S {
+// TrimValue removes optional whitespace (RFC 9110 §5.6.3) from both ends.
+func TrimValue[S string | []byte](s S) S {
 	for len(s) > 0 && (s[0] == ' ' || s[0] == '\t') {
 		s = s[1:]
 	}

@@ -34,7 +34,7 @@ const (
 type chunkState struct {
 	stage    chunkStage
 	overhead int64 // framing bytes beyond the allowance
-	scanned  int   // how much of the current line or section has been scanned
+	scanned  int   // how much of the current line has been scanned
 	section  headScan
 }
 
@@ -42,10 +42,7 @@ type chunkState struct {
 func (b *Body) readChunks(p []byte) (n int, err error) {
 	for {
 		if b.chunks.stage == stageData {
-			if n == len(p) {
-				return n, nil
-			}
-			if n > 0 && len(b.r.Buffered()) == 0 {
+			if n == len(p) || n > 0 && len(b.r.Buffered()) == 0 {
 				return n, nil
 			}
 			k, err := b.readPart(p[n:])
@@ -94,9 +91,7 @@ func (b *Body) framing() (done bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		if b.chunks.overhead += int64(n) + 2 - freeChunkOverhead - 2*size; b.chunks.overhead < 0 {
-			b.chunks.overhead = 0
-		}
+		b.chunks.overhead = max(0, b.chunks.overhead+int64(n)+2-freeChunkOverhead-2*size)
 		if b.chunks.overhead > maxChunkOverhead {
 			return false, errChunkOverhead
 		}
@@ -170,14 +165,14 @@ func chunkSize(line []byte) (int64, error) {
 	if digits == 0 {
 		return 0, errChunkSize
 	}
-	extension := trimOWS(line[digits:])
+	extension := TrimValue(line[digits:])
 	if len(extension) == 0 {
 		return size, nil
 	}
 	if extension[0] != ';' {
 		return 0, errChunkSize
 	}
-	if !validValue(extension) {
+	if !ValidValue(extension) {
 		return 0, errChunkExtension
 	}
 	return size, nil

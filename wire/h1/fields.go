@@ -21,7 +21,9 @@ const (
 	DefaultTrailerBytes = 8 << 10
 )
 
-func (l Limits) headBytes() int    { return cmp.Or(l.HeadBytes, DefaultHeadBytes) }
+// MaxHead returns HeadBytes, or its default.
+func (l Limits) MaxHead() int { return cmp.Or(l.HeadBytes, DefaultHeadBytes) }
+
 func (l Limits) fields() int       { return cmp.Or(l.Fields, DefaultFields) }
 func (l Limits) trailerBytes() int { return cmp.Or(l.TrailerBytes, DefaultTrailerBytes) }
 
@@ -103,6 +105,20 @@ func (f *Fields) Reset() {
 // Has reports whether any field of the set was present.
 func (f *Fields) Has(k Known) bool { return f.Known&k != 0 }
 
+// begin prepares f for a head, and returns where the LF of its start line is.
+func (f *Fields) begin(head []byte, limits Limits) (lf int, err error) {
+	if f.Header == nil {
+		f.Header = make(http.Header)
+	}
+	if len(head) > limits.MaxHead() {
+		return 0, errHeadTooLarge
+	}
+	if lf = bytes.IndexByte(head, '\n'); lf < 0 {
+		return 0, errIncomplete
+	}
+	return lf, nil
+}
+
 // scan parses the field lines of head from at to the empty line that ends it. It records their positions and
 // the canonical forms of their names. head must end with the empty line.
 //
@@ -168,7 +184,7 @@ func (f *Fields) scan(head []byte, at, most int, of messagePart) error {
 			}
 		}
 		value, valueEnd := colon+1, len(line)
-		if !validValue(line[value:]) {
+		if !ValidValue(line[value:]) {
 			if of != responseHead {
 				return errFieldValue
 			}
@@ -193,7 +209,7 @@ func (f *Fields) scan(head []byte, at, most int, of messagePart) error {
 func (f *Fields) unfold(head, line []byte) {
 	replaceControls(line)
 	last := &f.spans[len(f.spans)-1]
-	more := trimOWS(line)
+	more := TrimValue(line)
 	if len(more) > 0 && last.valueEnd > last.value {
 		head[last.valueEnd] = ' '
 		last.valueEnd++
@@ -268,11 +284,10 @@ func (f *Fields) fill(scanned []byte) (head string) {
 		case KnownContentLength:
 			f.lengths++
 			f.length = value
-			f.add(names[s.known], spelling, value, first)
 		case KnownConnection:
 			f.Connection |= connOptions(value)
-			f.add(names[s.known], spelling, value, first)
-		default:
+		}
+		if bit&(KnownHost|KnownTransferEncoding) == 0 {
 			f.add(names[s.known], spelling, value, first)
 		}
 	}

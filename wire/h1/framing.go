@@ -102,7 +102,7 @@ func checkCoding(value string) error {
 	}
 	final, chunks, n := "", 0, 0
 	for token := range Tokens(value) {
-		if !isToken(token) {
+		if !IsToken(token) {
 			return errCoding // a parameter, which chunked does not have (§7.1), or another fault
 		}
 		final = token

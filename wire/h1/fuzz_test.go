@@ -53,7 +53,7 @@ func FuzzRequestAgainstNetHTTP(f *testing.F) {
 			m.Framing.Length != std.ContentLength || (m.Framing.Kind == Chunked) != (len(std.TransferEncoding) > 0) {
 			t.Errorf("%q\nours %+v\nnet/http %+v", in, m, std)
 		}
-		if m.Host != std.Host && (m.Form != AbsoluteForm || !SameAuthority(m.URL.Scheme, m.Host, std.Host)) {
+		if m.Host != std.Host && (!m.URL.IsAbs() || !SameAuthority(m.URL.Scheme, m.Host, std.Host)) {
 			t.Errorf("%q: Host %q, net/http %q", in, m.Host, std.Host)
 		}
 		if diff := cmp.Diff(*std.URL, m.URL); diff != "" {
@@ -201,7 +201,7 @@ func FuzzAppendField(f *testing.F) {
 	f.Add("X-Own", "b\r\nC: d\r\n\r\n")
 	f.Add("Host", "\x00\t ")
 	f.Fuzz(func(t *testing.T, name, value string) {
-		if !ValidName(name) {
+		if !IsToken(name) {
 			return
 		}
 		wire := AppendField([]byte("HTTP/1.1 204 No Content\r\n"), name, value)
@@ -217,7 +217,7 @@ func FuzzAppendField(f *testing.F) {
 		}
 		s := fields.spans[0]
 		got := string(wire[s.value:s.valueEnd])
-		if valid := validBytes([]byte(value)) && trimOWS(value) == value; valid != (got == value) {
+		if valid := validBytes([]byte(value)) && TrimValue(value) == value; valid != (got == value) {
 			t.Errorf("wrote %q, read %q", value, got)
 		}
 	})

@@ -15,7 +15,7 @@ func Tokens(value string) iter.Seq[string] {
 		for value != "" {
 			var element string
 			element, value, _ = strings.Cut(value, ",")
-			if element = trimOWS(element); element != "" && !yield(element) {
+			if element = TrimValue(element); element != "" && !yield(element) {
 				return
 			}
 		}

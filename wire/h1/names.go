@@ -1,5 +1,7 @@
 package h1
 
+import "strings"
+
 // Known is a set of field names that have a meaning in HTTP/1.1 itself.
 type Known uint64
 
@@ -46,9 +48,12 @@ const _ = uint(64 - len(names))
 
 const nameSlots = 512 // at most an eighth is in use, so that most lookups need one comparison
 
-// nameTable finds a name by its hash. If a slot is taken, the next one is used. An entry is the index in names
-// plus one; 0 is an empty slot.
-var nameTable = func() (t [nameSlots]uint8) {
+// nameTable finds an interned name by its hash.
+var nameTable = hashTable(names[:])
+
+// hashTable puts each name into the slot of its hash, or if that is taken into the next free one. An entry is the index
+// in names plus one; 0 is an empty slot.
+func hashTable(names []string) (t [nameSlots]uint8) {
 	for i, name := range names {
 		slot := nameHash(name)
 		for t[slot] != 0 {
@@ -57,16 +62,12 @@ var nameTable = func() (t [nameSlots]uint8) {
 		t[slot] = uint8(i + 1)
 	}
 	return t
-}()
+}
 
 // lowerNames has the names in lower case, as HTTP/2 gateways and many libraries send them.
 var lowerNames = func() (l [len(names)]string) {
 	for i, name := range names {
-		b := []byte(name)
-		for j := range b {
-			b[j] = lowerASCII(b[j])
-		}
-		l[i] = string(b)
+		l[i] = strings.ToLower(name)
 	}
 	return l
 }()

@@ -132,12 +132,12 @@ func (r *Reader) Read(p []byte) (int, error) {
 // head. An *[Error] refuses a head, perhaps before its end has arrived. Any other error is that of the source.
 // After an error of the source, such as a timeout, the call can be repeated.
 func (r *Reader) ReadRequestHead(limits Limits) ([]byte, error) {
-	return r.readHead(limits.headBytes(), requestHead)
+	return r.readHead(limits.MaxHead(), requestHead)
 }
 
 // ReadResponseHead is like ReadRequestHead, for [ParseResponse].
 func (r *Reader) ReadResponseHead(limits Limits) ([]byte, error) {
-	return r.readHead(limits.headBytes(), responseHead)
+	return r.readHead(limits.MaxHead(), responseHead)
 }
 
 // InHead reports whether a head has arrived in part. A timeout then interrupts a head, and not the wait for

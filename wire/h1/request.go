@@ -6,23 +6,12 @@ import (
 	"net/url"
 )
 
-// TargetForm is the form of a request target (RFC 9112 §3.2).
-type TargetForm uint8
-
-// The accepted forms. Authority-form is only for CONNECT, which is not supported.
-const (
-	OriginForm   TargetForm = iota // /path?query
-	AbsoluteForm                   // http://host/path?query
-	AsteriskForm                   // *, with OPTIONS only
-)
-
 // Request is the head of one request. The zero value is ready to use, and Reset makes it reusable. It is not
 // safe for concurrent use.
 type Request struct {
 	Method string
 	Target string // as it was received
-	Form   TargetForm
-	Minor  int // minor version: 0 or 1
+	Minor  int    // minor version: 0 or 1
 
 	// URL is Target as net/http parses it: Path, RawPath, RawQuery and ForceQuery, and in absolute-form also
 	// Scheme and Host.
@@ -50,15 +39,9 @@ func (r *Request) Reset() {
 //
 // head stays unchanged. Nothing in m points into it.
 func ParseRequest(head []byte, m *Request, limits Limits) error {
-	if m.Header == nil {
-		m.Header = make(http.Header)
-	}
-	if len(head) > limits.headBytes() {
-		return errHeadTooLarge
-	}
-	lf := bytes.IndexByte(head, '\n')
-	if lf < 0 {
-		return errIncomplete
+	lf, err := m.begin(head, limits)
+	if err != nil {
+		return err
 	}
 	if lf == 0 || head[lf-1] != '\r' {
 		return errBareLF
@@ -97,7 +80,7 @@ func (r *Request) requestLine(line []byte) (method, target int, err error) {
 	if method < 0 {
 		return 0, 0, errRequestLine
 	}
-	if !isToken(line[:method]) {
+	if !IsToken(line[:method]) {
 		return 0, 0, errMethod
 	}
 	target = bytes.LastIndexByte(line, ' ')

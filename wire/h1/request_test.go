@@ -127,29 +127,28 @@ func TestParseRequestRefuses(t *testing.T) {
 func TestParseRequestAccepts(t *testing.T) {
 	tests := []struct {
 		name, head, host, path string
-		form                   TargetForm
 		close                  bool
 	}{
-		{"HTTP/1.0 without Host", "GET /a HTTP/1.0\r\n\r\n", "", "/a", OriginForm, true},
-		{"HTTP/1.0 kept alive", "GET /a HTTP/1.0\r\nConnection: Keep-Alive\r\n\r\n", "", "/a", OriginForm, false},
-		{"absolute-form", "GET http://A.example:80/x?y HTTP/1.1\r\nHost: a.example:80\r\n\r\n", "a.example:80", "/x", AbsoluteForm, false},
-		{"default port in the target", "GET http://a:80/x HTTP/1.1\r\nHost: a\r\n\r\n", "a", "/x", AbsoluteForm, false},
-		{"default port in Host", "GET https://a/x HTTP/1.1\r\nHost: a:443\r\n\r\n", "a:443", "/x", AbsoluteForm, false},
-		{"an empty port", "GET /x HTTP/1.1\r\nHost: a:\r\n\r\n", "a:", "/x", OriginForm, false},
-		{"the URL of a WebSocket", "GET wss://a:443/x HTTP/1.1\r\nHost: a\r\n\r\n", "a", "/x", AbsoluteForm, false},
-		{"letters beyond ASCII", "GET /\xc3\xa9 HTTP/1.1\r\nHost: a\r\n\r\n", "a", "/\xc3\xa9", OriginForm, false},
-		{"absolute-form without a path", "GET http://a?y HTTP/1.1\r\nHost: a\r\n\r\n", "a", "", AbsoluteForm, false},
-		{"asterisk-form", "OPTIONS * HTTP/1.1\r\nHost: a\r\n\r\n", "a", "*", AsteriskForm, false},
-		{"IPv6", "GET / HTTP/1.1\r\nHost: [::1]:80\r\n\r\n", "[::1]:80", "/", OriginForm, false},
-		{"two slashes", "GET //a/b HTTP/1.1\r\nHost: a\r\n\r\n", "a", "//a/b", OriginForm, false},
-		{"method of its own", "PURGE / HTTP/1.1\r\nHost: a\r\n\r\n", "a", "/", OriginForm, false},
+		{"HTTP/1.0 without Host", "GET /a HTTP/1.0\r\n\r\n", "", "/a", true},
+		{"HTTP/1.0 kept alive", "GET /a HTTP/1.0\r\nConnection: Keep-Alive\r\n\r\n", "", "/a", false},
+		{"absolute-form", "GET http://A.example:80/x?y HTTP/1.1\r\nHost: a.example:80\r\n\r\n", "a.example:80", "/x", false},
+		{"default port in the target", "GET http://a:80/x HTTP/1.1\r\nHost: a\r\n\r\n", "a", "/x", false},
+		{"default port in Host", "GET https://a/x HTTP/1.1\r\nHost: a:443\r\n\r\n", "a:443", "/x", false},
+		{"an empty port", "GET /x HTTP/1.1\r\nHost: a:\r\n\r\n", "a:", "/x", false},
+		{"the URL of a WebSocket", "GET wss://a:443/x HTTP/1.1\r\nHost: a\r\n\r\n", "a", "/x", false},
+		{"letters beyond ASCII", "GET /\xc3\xa9 HTTP/1.1\r\nHost: a\r\n\r\n", "a", "/\xc3\xa9", false},
+		{"absolute-form without a path", "GET http://a?y HTTP/1.1\r\nHost: a\r\n\r\n", "a", "", false},
+		{"asterisk-form", "OPTIONS * HTTP/1.1\r\nHost: a\r\n\r\n", "a", "*", false},
+		{"IPv6", "GET / HTTP/1.1\r\nHost: [::1]:80\r\n\r\n", "[::1]:80", "/", false},
+		{"two slashes", "GET //a/b HTTP/1.1\r\nHost: a\r\n\r\n", "a", "//a/b", false},
+		{"method of its own", "PURGE / HTTP/1.1\r\nHost: a\r\n\r\n", "a", "/", false},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			m := parseRequest(t, tt.head)
-			if m.Host != tt.host || m.URL.Path != tt.path || m.Form != tt.form || m.Close != tt.close {
-				t.Errorf("host %q path %q form %d close %v, want %q %q %d %v",
-					m.Host, m.URL.Path, m.Form, m.Close, tt.host, tt.path, tt.form, tt.close)
+			if m.Host != tt.host || m.URL.Path != tt.path || m.Close != tt.close {
+				t.Errorf("host %q path %q close %v, want %q %q %v",
+					m.Host, m.URL.Path, m.Close, tt.host, tt.path, tt.close)
 			}
 		})
 	}

@@ -2,7 +2,6 @@ package h1
 
 import (
 	"bytes"
-	"net/http"
 	"strings"
 )
 
@@ -38,15 +37,9 @@ func (r *Response) Reset() {
 //
 // Repairs are made in head itself. Nothing in m points into it.
 func ParseResponse(head []byte, method string, m *Response, limits Limits) error {
-	if m.Header == nil {
-		m.Header = make(http.Header)
-	}
-	if len(head) > limits.headBytes() {
-		return errHeadTooLarge
-	}
-	lf := bytes.IndexByte(head, '\n')
-	if lf < 0 {
-		return errIncomplete
+	lf, err := m.begin(head, limits)
+	if err != nil {
+		return err
 	}
 	end := lf
 	if lf > 0 && head[lf-1] == '\r' {
@@ -60,7 +53,7 @@ func ParseResponse(head []byte, method string, m *Response, limits Limits) error
 		return err
 	}
 	s := m.fill(head)
-	m.Reason = reason(m.Status, s[reasonAt:end])
+	m.Reason = s[reasonAt:end]
 	doubtful := m.codings > 0 && (m.lengths > 0 || m.Minor == 0)
 	switch {
 	case doubtful:
@@ -105,16 +98,8 @@ func (r *Response) statusLine(line []byte) (reasonAt int, err error) {
 		return 0, errStatus // 600 and above are also invalid (RFC 9110 §15), but in use
 	}
 	r.Status = int(status[0]-'0')*100 + int(status[1]-'0')*10 + int(status[2]-'0')
-	if !validValue(reason) {
+	if !ValidValue(reason) {
 		replaceControls(reason)
 	}
 	return len(line) - len(reason), nil
-}
-
-// reason returns the constant standard phrase if that is what was sent.
-func reason(status int, sent string) string {
-	if standard := http.StatusText(status); sent == standard {
-		return standard
-	}
-	return sent
 }

@@ -23,10 +23,7 @@ type headScan struct {
 // incomplete. b must start with the bytes of the previous call. Lines end in CRLF. RFC 9112 §2.2 lets
 // recipients accept a bare LF, but not all of them do, so only responses may have one.
 func (s *headScan) scan(b []byte, limit int, of messagePart) (int, error) {
-	for {
-		if len(b) == s.at {
-			break
-		}
+	for s.at < len(b) {
 		i := bytes.IndexByte(b[s.at:], '\n')
 		if i < 0 {
 			s.at = len(b)

@@ -33,17 +33,8 @@ var canonicalSpellings = func() (c [len(spellings)]string) {
 	return c
 }()
 
-// spellingTable finds a spelling by the hash of its canonical name. It works like nameTable.
-var spellingTable = func() (t [nameSlots]uint8) {
-	for i, name := range canonicalSpellings {
-		slot := nameHash(name)
-		for t[slot] != 0 {
-			slot = (slot + 1) % nameSlots
-		}
-		t[slot] = uint8(i + 1)
-	}
-	return t
-}()
+// spellingTable finds a spelling by the hash of its canonical name.
+var spellingTable = hashTable(canonicalSpellings[:])
 
 // hasSpelling has, for each length, a set of the first letters of the names in spellings. It excludes most
 // other names with one lookup.

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// resolve interprets the target and the Host field (RFC 9112 §3.2 and §3.3).
+// resolve interprets the target and the Host field (RFC 9112 §3.2 and §3.3). Authority-form is only for CONNECT,
+// which is not supported.
 func (r *Request) resolve() error {
 	switch {
 	case r.Method == http.MethodConnect:
@@ -22,17 +23,14 @@ func (r *Request) resolve() error {
 	r.Host = r.host
 	switch {
 	case r.Target[0] == '/':
-		r.Form = OriginForm
 		return r.originURL()
 	case r.Target == "*":
-		r.Form = AsteriskForm
 		r.URL.Path = "*"
 		if r.Method != http.MethodOptions {
 			return errAsterisk
 		}
 		return nil
 	}
-	r.Form = AbsoluteForm
 	return r.absoluteURL()
 }
 

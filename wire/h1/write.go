@@ -39,14 +39,11 @@ func AppendField(dst []byte, name, value string) []byte {
 	return append(dst, crlf...)
 }
 
-// TrimValue removes the whitespace that surrounds a field value (RFC 9110 §5.5).
-func TrimValue(value string) string { return trimOWS(value) }
-
 // AppendValue appends a trimmed field value. Characters that are not allowed in it are written as spaces.
 func AppendValue(dst []byte, value string) []byte {
 	start := len(dst)
 	dst = append(dst, value...)
-	if !validValue(dst[start:]) {
+	if !ValidValue(dst[start:]) {
 		for i, c := range dst[start:] {
 			if c < ' ' && c != '\t' || c == 0x7f {
 				dst[start+i] = ' '
@@ -55,9 +52,6 @@ func AppendValue(dst []byte, value string) []byte {
 	}
 	return dst
 }
-
-// ValidValue reports whether b may be a field value (RFC 9110 §5.5).
-func ValidValue(b []byte) bool { return validValue(b) }
 
 // AppendLength appends a Content-Length line.
 func AppendLength(dst []byte, n int64) []byte {
@@ -72,25 +66,24 @@ func AppendChunkSize(dst []byte, n int) []byte {
 	return append(dst, crlf...)
 }
 
-// AppendTrailer ends a chunked body with a trailer section. It omits names that are not allowed there.
+// AppendTrailer ends a chunked body with a trailer section.
 func AppendTrailer(dst []byte, trailer http.Header) []byte {
 	dst = append(dst, "0\r\n"...)
 	for name, values := range trailer {
-		if !isToken(name) || !TrailerAllowed(name) {
-			continue
-		}
-		for _, value := range values {
-			dst = AppendField(dst, Spelling(name), value)
-		}
+		dst = AppendTrailerField(dst, name, values)
 	}
 	return append(dst, crlf...)
 }
 
-// ValidMethod reports whether s is a valid method: a token (RFC 9110 §9.1).
-func ValidMethod(s string) bool { return isToken(s) }
+// AppendTrailerField appends the lines of one field of a trailer section, unless its name is not allowed there.
+func AppendTrailerField(dst []byte, name string, values []string) []byte {
+	if IsToken(name) && TrailerAllowed(name) {
+		for _, value := range values {
+			dst = AppendField(dst, Spelling(name), value)
+		}
+	}
+	return dst
+}
 
 // ValidTarget reports whether s can be sent as a request target: not empty, and without spaces, control characters and #.
 func ValidTarget(s string) bool { return len(s) > 0 && allOf(s, classTarget) }
-
-// ValidName reports whether s is a valid field name: a token (RFC 9110 §5.1).
-func ValidName[S string | []byte](s S) bool { return isToken(s) }

@@ -32,8 +32,8 @@ func TestAppend(t *testing.T) {
 
 func TestValid(t *testing.T) {
 	for s, want := range map[string]bool{"": true, "a b": true, "a\tb": true, "a\n": false, "\x7f": false, "\xff": true} {
-		if got := validValue([]byte(s)); got != want {
-			t.Errorf("validValue(%q) = %v, want %v", s, got, want)
+		if got := ValidValue([]byte(s)); got != want {
+			t.Errorf("ValidValue(%q) = %v, want %v", s, got, want)
 		}
 	}
 	for s, want := range map[string]bool{"": false, "/": true, "/a b": false, "/#": false, "/\xff": true, "/\x7f": false, "/|": true} {
@@ -41,7 +41,7 @@ func TestValid(t *testing.T) {
 			t.Errorf("ValidTarget(%q) = %v, want %v", s, got, want)
 		}
 	}
-	if ValidName("") || ValidName("a:") || !ValidName("X-a") || ValidMethod("G T") || !ValidMethod("GET") {
+	if IsToken("") || IsToken("a:") || !IsToken("X-a") || IsToken("G T") || !IsToken("GET") {
 		t.Error("ValidName or ValidMethod")
 	}
 }
@@ -52,7 +52,7 @@ func TestValidValueAgreesByteByByte(t *testing.T) {
 		for at := range 84 {
 			b := []byte(strings.Repeat("abc ~!gh", 8) + "abcdefgh ~\tmnopqrst!")
 			b[at] = byte(c)
-			if got, want := validValue(b), validBytes(b); got != want {
+			if got, want := ValidValue(b), validBytes(b); got != want {
 				t.Fatalf("byte %#x at %d: %v, want %v", c, at, got, want)
 			}
 		}

@@ -40,7 +40,7 @@ func (q *queue) read(p []byte) int {
 
 // returnWindow counts n bytes of a body that were read or dropped. When enough have come together, it lets the
 // client send as many again. s is nil when the stream needs no window any more.
-func (c *conn) returnWindow(s *stream, n int) {
+func (c *Conn) returnWindow(s *stream, n int) {
 	if c.returned += n; c.returned >= connSlack {
 		c.appendWindowUpdate(0, c.returned)
 		c.unread -= c.returned
@@ -89,7 +89,7 @@ func (b *requestBody) read(p []byte, deadline time.Time) (int, error) {
 			return 0, s.readErr
 		case s.complete:
 			if s.trailer != nil {
-				s.request.Trailer = s.trailer
+				s.HTTP.Trailer = s.trailer
 			}
 			return 0, io.EOF
 		case !s.awaitBody(deadline):

@@ -1,17 +1,15 @@
 package h2
 
 import (
-	"crypto/tls"
+	"cmp"
 	"errors"
 	"io"
-	"net"
 	"runtime"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
-	"sluice/wire/reqctx"
+	"sluice/wire/serving"
 )
 
 const (
@@ -37,14 +35,10 @@ const (
 
 var inBuffers = sync.Pool{New: func() any { return new([inBytes]byte) }}
 
-// conn is one connection. The goroutine that calls ServeConn reads the frames. Handlers run in goroutines of their
-// own, and another one writes.
-type conn struct {
-	server *Server
-	sock   net.Conn
-	socket syscall.RawConn // below TLS, too; nil if there is none
-	remote string
-	tls    *tls.ConnectionState
+// Conn is one connection. The goroutine that calls Serve reads the frames. Handlers run in goroutines of their own,
+// and another one writes.
+type Conn struct {
+	*serving.Conn
 
 	// The reader owns the following.
 	in       *[inBytes]byte // nil while the connection is idle
@@ -59,7 +53,6 @@ type conn struct {
 
 	reads      atomic.Uint32  // changes when the client sends something
 	goroutines sync.WaitGroup // handlers and the writer
-	slot       reqctx.Slot    // the handlers'
 
 	mu      sync.Mutex // guards the following, and what stream.go says
 	streams map[uint32]*stream
@@ -111,9 +104,17 @@ type closedStream struct {
 
 const closedStreams = 64
 
-func newConn(s *Server, sock net.Conn, seen []byte) *conn {
-	c := &conn{
-		server: s, sock: sock, streams: make(map[uint32]*stream),
+// NewConn takes over a connection and greets the client. seen is what was already read from it, at most 32 KiB. The
+// caller must call Serve, and Check several times a second until that has returned.
+func NewConn(base *serving.Conn, seen []byte) *Conn {
+	c := newConn(base, seen)
+	c.greet()
+	return c
+}
+
+func newConn(base *serving.Conn, seen []byte) *Conn {
+	c := &Conn{
+		Conn: base, streams: make(map[uint32]*stream),
 		sendWindow: 1<<16 - 1, initialWindow: 1<<16 - 1, frameSize: maxFrameBytes,
 	}
 	if len(seen) > 0 {
@@ -122,27 +123,12 @@ func newConn(s *Server, sock net.Conn, seen []byte) *conn {
 	}
 	c.work.L, c.flush.L, c.written.L = &c.mu, &c.mu, &c.mu
 	c.decoder.maxSize, c.addField = tableBytes, c.head.add
-	if addr := sock.RemoteAddr(); addr != nil {
-		c.remote = addr.String()
-	}
-	below := sock
-	if secured, ok := sock.(interface {
-		ConnectionState() tls.ConnectionState
-		NetConn() net.Conn
-	}); ok {
-		state := secured.ConnectionState()
-		c.tls, below = &state, secured.NetConn()
-	}
-	if sc, ok := below.(syscall.Conn); ok {
-		if raw, err := sc.SyscallConn(); err == nil {
-			c.socket = raw
-		}
-	}
+	c.LogPrefix = "http2: "
 	return c
 }
 
-// serve serves the connection to its end.
-func (c *conn) serve() {
+// Serve serves the connection to its end, and closes it. Afterwards no goroutine of the connection is left.
+func (c *Conn) Serve() {
 	err := c.readPreface()
 	for err == nil {
 		var h frameHeader
@@ -155,11 +141,11 @@ func (c *conn) serve() {
 }
 
 // greet sends the server's settings, and a larger window for the connection.
-func (c *conn) greet() {
+func (c *Conn) greet() {
 	var settings []byte
 	settings = appendSetting(settings, settingMaxStreams, maxStreams)
 	settings = appendSetting(settings, settingInitialWindow, streamWindow)
-	settings = appendSetting(settings, settingMaxHeaderListSize, uint32(c.server.headBytes()))
+	settings = appendSetting(settings, settingMaxHeaderListSize, uint32(c.Limits.MaxHead()))
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.out = append(appendFrameHeader(c.outBuffer(), len(settings), frameSettings, 0, 0), settings...)
@@ -170,7 +156,7 @@ func (c *conn) greet() {
 // preface begins every connection (RFC 9113 §3.4).
 const preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 
-func (c *conn) readPreface() error {
+func (c *Conn) readPreface() error {
 	if err := c.need(len(preface)); err != nil {
 		return err
 	}
@@ -189,7 +175,7 @@ func (c *conn) readPreface() error {
 }
 
 // readFrame reads the next frame. Its payload is valid until the next call.
-func (c *conn) readFrame() (h frameHeader, payload []byte, err error) {
+func (c *Conn) readFrame() (h frameHeader, payload []byte, err error) {
 	if err := c.need(headerBytes); err != nil {
 		return h, nil, err
 	}
@@ -207,7 +193,7 @@ func (c *conn) readFrame() (h frameHeader, payload []byte, err error) {
 }
 
 // need reads until n unread bytes are in the buffer.
-func (c *conn) need(n int) error {
+func (c *Conn) need(n int) error {
 	if c.from == c.to && c.to > 0 {
 		// Under load, more has arrived after other goroutines have run. The read then succeeds at once.
 		c.from, c.to = 0, 0
@@ -224,31 +210,25 @@ func (c *conn) need(n int) error {
 			c.to = copy(c.in[:], c.in[c.from:c.to])
 			c.from = 0
 		}
-		k, err := c.sock.Read(c.in[c.to:])
+		k, err := c.Sock.Read(c.in[c.to:])
 		c.to += k
 		c.reads.Add(1)
 		if k == 0 {
-			if err == nil {
-				err = io.ErrNoProgress
-			}
-			return err
+			return cmp.Or(err, io.ErrNoProgress)
 		}
 	}
 	return nil
 }
 
 // awaitByte waits for the next byte without a buffer.
-func (c *conn) awaitByte() error {
+func (c *Conn) awaitByte() error {
 	if c.in != nil {
 		inBuffers.Put(c.in)
 		c.in = nil
 	}
-	n, err := c.sock.Read(c.first[:])
+	n, err := c.Sock.Read(c.first[:])
 	if n == 0 {
-		if err == nil {
-			err = io.ErrNoProgress
-		}
-		return err
+		return cmp.Or(err, io.ErrNoProgress)
 	}
 	c.in = inBuffers.Get().(*[inBytes]byte)
 	c.in[0] = c.first[0]
@@ -256,19 +236,18 @@ func (c *conn) awaitByte() error {
 	return nil
 }
 
-func (c *conn) isIdle() bool {
+func (c *Conn) isIdle() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.streams) == 0
 }
 
 // end closes the connection. cause is why reading has ended. What was not answered is cancelled.
-func (c *conn) end(cause error) {
-	var wrong *connError
+func (c *Conn) end(cause error) {
 	c.mu.Lock()
-	if errors.As(cause, &wrong) {
+	if wrong, ok := errors.AsType[*connError](cause); ok {
 		c.appendGoAway(c.opened, wrong.code, wrong.reason)
-		c.server.logf("%s: %v", c.remote, wrong)
+		c.Logf("%s: %v", c.Remote, wrong)
 	}
 	c.leaving = terminated
 	for _, s := range c.streams {
@@ -280,9 +259,8 @@ func (c *conn) end(cause error) {
 	if alive {
 		c.linger()
 	}
-	_ = c.sock.Close() // an error concerns nobody any more
+	_ = c.Sock.Close() // an error concerns nobody any more
 	c.goroutines.Wait()
-	c.slot.Close()
 	if c.in != nil {
 		inBuffers.Put(c.in)
 		c.in = nil
@@ -298,25 +276,17 @@ const (
 
 // linger lets the writer finish, closes the sending side, and reads for a while. The kernel answers unread input
 // with a reset, which can overtake the last frames.
-func (c *conn) linger() {
+func (c *Conn) linger() {
 	deadline := time.Now().Add(lingerTime)
-	_ = c.sock.SetWriteDeadline(deadline) // if it cannot be set, the connection is closed already
+	_ = c.Sock.SetWriteDeadline(deadline) // if it cannot be set, the connection is closed already
 	c.mu.Lock()
 	for c.writing {
 		c.written.Wait()
 	}
 	c.mu.Unlock()
-	half, ok := c.sock.(interface{ CloseWrite() error })
-	if !ok || half.CloseWrite() != nil || c.sock.SetReadDeadline(deadline) != nil {
+	half, ok := c.Sock.(interface{ CloseWrite() error })
+	if !ok || half.CloseWrite() != nil || c.Sock.SetReadDeadline(deadline) != nil {
 		return
 	}
-	_, _ = io.CopyN(io.Discard, c.sock, lingerBytes) // the result does not matter
-}
-
-// LocalAddr implements [reqctx.Owner].
-func (c *conn) LocalAddr() net.Addr { return c.sock.LocalAddr() }
-
-// Panicked implements [reqctx.Reporter].
-func (c *conn) Panicked(cause any, stack []byte) {
-	c.server.logf("panic serving %s: %v\n%s", c.remote, cause, stack)
+	_, _ = io.CopyN(io.Discard, c.Sock, lingerBytes) // the result does not matter
 }

@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"errors"
 	"hash/maphash"
+	"slices"
+
+	"sluice/internal/must"
 
 	"golang.org/x/net/http2/hpack"
 )
@@ -42,12 +45,8 @@ const tableBytes = 4096
 // staticTable has index 1 at position 0.
 var staticTable = func() (t []entry) {
 	for i := 1; i <= 61; i++ {
-		d := hpack.NewDecoder(0, nil)
-		fields, err := d.DecodeFull([]byte{0x80 | byte(i)})
-		if err != nil {
-			panic(err)
-		}
-		t = append(t, entry{[]byte(fields[0].Name), []byte(fields[0].Value)})
+		field := must.Get(hpack.NewDecoder(0, nil).DecodeFull([]byte{0x80 | byte(i)}))[0]
+		t = append(t, entry{[]byte(field.Name), []byte(field.Value)})
 	}
 	return t
 }()
@@ -135,11 +134,7 @@ func (d *decoder) evict(more int) {
 	for ; n < len(d.entries) && d.size+more > d.maxSize; n++ {
 		d.size -= d.entries[n].size()
 	}
-	if n > 0 {
-		kept := copy(d.entries, d.entries[n:])
-		clear(d.entries[kept:])
-		d.entries = d.entries[:kept]
-	}
+	d.entries = slices.Delete(d.entries, 0, n)
 }
 
 // readInt reads an integer with a prefix of bits bits (RFC 7541 §5.1).

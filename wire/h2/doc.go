@@ -2,7 +2,7 @@
 // Handlers see the same requests and write the same answers as with [sluice/wire/httpserver], which accepts the
 // connections.
 //
-//	ServeConn ── reader: frames ─▶ HPACK ─▶ head in HTTP/1.1 form ─▶ stream ─▶ queue
+//	Serve ────── reader: frames ─▶ HPACK ─▶ head in HTTP/1.1 form ─▶ stream ─▶ queue
 //	                │ DATA, WINDOW_UPDATE, RST_STREAM, …                        │
 //	                ▼                                                          ▼
 //	             streams ◀──────── handlers: h1 parses the head, Handler answers
@@ -10,7 +10,7 @@
 //	                                          ▼
 //	             writer ◀─────────────────── out: frames of all streams, one write
 //
-//	sweeper: checks every connection four times a second: timeouts, clients that are gone, the Date field
+//	Check, called by the sweeper of httpserver: timeouts, clients that are gone
 //
 // # Invariants
 //
@@ -19,12 +19,12 @@
 //  2. At most maxStreams handlers run for a connection, with those of reset streams.
 //  3. What a client can make the server store has a limit: heads, unread bodies (connWindow), answers to control
 //     frames, output (outBytes), queued streams.
-//  4. A stream is reused only when its handler has returned normally, and no longer stands in conn.streams.
-//  5. When ServeConn has returned, every goroutine of the connection has ended.
+//  4. A stream is reused only when its handler has returned normally, and no longer stands in Conn.streams.
+//  5. When Serve has returned, every goroutine of the connection has ended.
 //
 // # Concurrency
 //
-// One goroutine reads, one writes, and each running handler has one. conn.mu guards what they share, and is never
+// One goroutine reads, one writes, and each running handler has one. Conn.mu guards what they share, and is never
 // held during a read, a write or a handler. A handler encodes its head without it, because the encoder has no state.
 // Reader and writer let other goroutines run first, so that under load one system call serves many streams.
 //

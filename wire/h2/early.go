@@ -19,7 +19,7 @@ type earlyAnswer struct {
 // The caller of the following holds c.mu.
 
 // answerEarly lets the client go on with the body of s.
-func (c *conn) answerEarly(s *stream) {
+func (c *Conn) answerEarly(s *stream) {
 	if len(c.early) == maxStreams {
 		c.stopBody(0)
 	}
@@ -32,7 +32,7 @@ func (c *conn) answerEarly(s *stream) {
 }
 
 // dropBody counts n bytes for a stream that has ended. It does nothing if that was not answered early.
-func (c *conn) dropBody(stream uint32, n int, last bool) (early bool) {
+func (c *Conn) dropBody(stream uint32, n int, last bool) (early bool) {
 	i := slices.IndexFunc(c.early, func(e earlyAnswer) bool { return e.stream == stream })
 	if i < 0 {
 		return false
@@ -52,13 +52,13 @@ func (c *conn) dropBody(stream uint32, n int, last bool) (early bool) {
 }
 
 // stopBody resets a stream that was answered early.
-func (c *conn) stopBody(i int) {
+func (c *Conn) stopBody(i int) {
 	c.appendReset(c.early[i].stream, c.early[i].code)
 	c.early = slices.Delete(c.early, i, i+1)
 }
 
 // stopBodies stops those that have lasted too long.
-func (c *conn) stopBodies(now time.Duration) {
+func (c *Conn) stopBodies(now time.Duration) {
 	for i := 0; i < len(c.early); {
 		switch e := &c.early[i]; {
 		case e.since == 0:

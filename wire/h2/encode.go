@@ -1,7 +1,7 @@
 package h2
 
 import (
-	"net/http"
+	"slices"
 	"strconv"
 
 	"sluice/wire/h1"
@@ -80,24 +80,14 @@ func appendInt(b []byte, first byte, bits uint, n int) []byte {
 
 // appendStatus appends the :status field.
 func appendStatus(b []byte, status int) []byte {
-	switch status {
-	case http.StatusOK:
-		return append(b, 0x80|8)
-	case http.StatusNoContent:
-		return append(b, 0x80|9)
-	case http.StatusPartialContent:
-		return append(b, 0x80|10)
-	case http.StatusNotModified:
-		return append(b, 0x80|11)
-	case http.StatusBadRequest:
-		return append(b, 0x80|12)
-	case http.StatusNotFound:
-		return append(b, 0x80|13)
-	case http.StatusInternalServerError:
-		return append(b, 0x80|14)
+	if i := slices.Index(staticStatuses[:], status); i >= 0 {
+		return append(b, 0x80|byte(8+i))
 	}
 	return strconv.AppendInt(append(b, 8, 3), int64(status), 10)
 }
+
+// staticStatuses are those in HPACK's static table, from index 8 on.
+var staticStatuses = [...]int{200, 204, 206, 304, 400, 404, 500}
 
 // appendField appends a field as a literal without indexing (RFC 7541 §6.2.2). name must be a token. As in HTTP/1.1,
 // characters that are not allowed in a value become spaces.

@@ -7,7 +7,7 @@ import (
 )
 
 // handle takes a frame from the client. An error ends the connection.
-func (c *conn) handle(h frameHeader, p []byte) error {
+func (c *Conn) handle(h frameHeader, p []byte) error {
 	if c.blockOf.stream != 0 && (h.kind != frameContinuation || h.stream != c.blockOf.stream) {
 		return violation("a header block is interrupted")
 	}
@@ -42,7 +42,7 @@ func (c *conn) handle(h frameHeader, p []byte) error {
 }
 
 // stream returns an open stream. If it has ended, it returns nil, and an error when the client should have known.
-func (c *conn) stream(h frameHeader) (*stream, error) {
+func (c *Conn) stream(h frameHeader) (*stream, error) {
 	s := c.streams[h.stream]
 	switch {
 	case s != nil:
@@ -58,7 +58,7 @@ func (c *conn) stream(h frameHeader) (*stream, error) {
 	return nil, nil
 }
 
-func (c *conn) onData(h frameHeader, p []byte) error {
+func (c *Conn) onData(h frameHeader, p []byte) error {
 	data, err := payloadOf(h, p)
 	if err != nil {
 		return err
@@ -108,14 +108,14 @@ func (c *conn) onData(h frameHeader, p []byte) error {
 }
 
 // completeBody notes that the client has sent everything.
-func (c *conn) completeBody(s *stream) {
+func (c *Conn) completeBody(s *stream) {
 	s.complete = true
 	if s.length >= 0 && s.received != s.length && s.readErr == nil {
 		c.abort(s, codeProtocol) // RFC 9113 §8.1.1
 	}
 }
 
-func (c *conn) onHeaders(h frameHeader, p []byte) error {
+func (c *Conn) onHeaders(h frameHeader, p []byte) error {
 	p, err := payloadOf(h, p)
 	if err != nil {
 		return err
@@ -137,11 +137,11 @@ func (c *conn) onHeaders(h frameHeader, p []byte) error {
 	return nil
 }
 
-func (c *conn) onContinuation(h frameHeader, p []byte) error {
+func (c *Conn) onContinuation(h frameHeader, p []byte) error {
 	if c.blockOf.stream == 0 {
 		return violation("a CONTINUATION frame continues nothing")
 	}
-	if len(c.block)+len(p) > 2*c.server.headBytes() || len(p) == 0 && !h.has(flagEndHeaders) {
+	if len(c.block)+len(p) > 2*c.Limits.MaxHead() || len(p) == 0 && !h.has(flagEndHeaders) {
 		return &connError{codeEnhanceYourCalm, "a header block is too large"}
 	}
 	c.block = append(c.block, p...)
@@ -154,7 +154,7 @@ func (c *conn) onContinuation(h frameHeader, p []byte) error {
 }
 
 // onBlock takes a complete header block: a request, or the end of its body. h is its first frame.
-func (c *conn) onBlock(h frameHeader, block []byte) error {
+func (c *Conn) onBlock(h frameHeader, block []byte) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.streams[h.stream]
@@ -168,7 +168,7 @@ func (c *conn) onBlock(h frameHeader, block []byte) error {
 		return violation("a client's streams have odd numbers")
 	}
 	c.opened = h.stream
-	c.head.begin(c.server.headBytes(), nil)
+	c.head.begin(c.Limits.MaxHead(), nil)
 	if err := c.decode(block); err != nil {
 		return err
 	}
@@ -197,7 +197,7 @@ func (c *conn) onBlock(h frameHeader, block []byte) error {
 
 // lateBlock takes a header block for a stream that has ended. It must be decoded, because it changes the dynamic
 // table.
-func (c *conn) lateBlock(h frameHeader, block []byte) error {
+func (c *Conn) lateBlock(h frameHeader, block []byte) error {
 	c.head.begin(0, nil)
 	if err := c.decode(block); err != nil {
 		return err
@@ -216,9 +216,9 @@ func (c *conn) lateBlock(h frameHeader, block []byte) error {
 }
 
 // onTrailer takes the trailer section of a body.
-func (c *conn) onTrailer(s *stream, h frameHeader, block []byte) error {
+func (c *Conn) onTrailer(s *stream, h frameHeader, block []byte) error {
 	trailer := make(map[string][]string)
-	c.head.begin(c.server.headBytes(), trailer)
+	c.head.begin(c.Limits.MaxHead(), trailer)
 	if err := c.decode(block); err != nil {
 		return err
 	}
@@ -237,14 +237,14 @@ func (c *conn) onTrailer(s *stream, h frameHeader, block []byte) error {
 	return nil
 }
 
-func (c *conn) decode(block []byte) error {
+func (c *Conn) decode(block []byte) error {
 	if c.decoder.decode(block, c.addField) != nil {
 		return &connError{codeCompression, "a header block cannot be decoded"}
 	}
 	return nil
 }
 
-func (c *conn) onPriority(h frameHeader, p []byte) error {
+func (c *Conn) onPriority(h frameHeader, p []byte) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	code := codeNone
@@ -266,7 +266,7 @@ func (c *conn) onPriority(h frameHeader, p []byte) error {
 
 var errReset = errors.New("http/2: the client has cancelled the request")
 
-func (c *conn) onReset(h frameHeader, p []byte) error {
+func (c *Conn) onReset(h frameHeader, p []byte) error {
 	if len(p) != 4 {
 		return wrongSize("a RST_STREAM frame has a wrong size")
 	}
@@ -281,7 +281,7 @@ func (c *conn) onReset(h frameHeader, p []byte) error {
 	return nil
 }
 
-func (c *conn) onSettings(h frameHeader, p []byte) error {
+func (c *Conn) onSettings(h frameHeader, p []byte) error {
 	switch {
 	case h.has(flagAck) && len(p) > 0:
 		return wrongSize("an acknowledgement of settings has content")
@@ -303,7 +303,7 @@ func (c *conn) onSettings(h frameHeader, p []byte) error {
 }
 
 // set applies a setting of the client.
-func (c *conn) set(id uint16, value uint32) error {
+func (c *Conn) set(id uint16, value uint32) error {
 	switch id {
 	case settingHeaderTableSize:
 		c.clearTable = c.clearTable || value < 4096
@@ -331,7 +331,7 @@ func (c *conn) set(id uint16, value uint32) error {
 }
 
 // answered counts an answer to a control frame, and makes the writer send it.
-func (c *conn) answered() error {
+func (c *Conn) answered() error {
 	c.wakeWriter()
 	if c.pending++; c.pending > maxPending {
 		return &connError{codeEnhanceYourCalm, "too many control frames"}
@@ -339,7 +339,7 @@ func (c *conn) answered() error {
 	return nil
 }
 
-func (c *conn) onPing(h frameHeader, p []byte) error {
+func (c *Conn) onPing(h frameHeader, p []byte) error {
 	if len(p) != 8 {
 		return wrongSize("a PING frame has a wrong size")
 	}
@@ -352,7 +352,7 @@ func (c *conn) onPing(h frameHeader, p []byte) error {
 	return c.answered()
 }
 
-func (c *conn) onWindowUpdate(h frameHeader, p []byte) error {
+func (c *Conn) onWindowUpdate(h frameHeader, p []byte) error {
 	if len(p) != 4 {
 		return wrongSize("a WINDOW_UPDATE frame has a wrong size")
 	}

@@ -98,7 +98,7 @@ var hostName = []byte("host")
 
 // field writes a field line. A value that could end its line is malformed.
 func (b *headBuilder) field(name, value []byte) {
-	if !h1.ValidName(name) {
+	if !h1.IsToken(name) {
 		b.malformed("a field name is malformed")
 		return
 	}
@@ -143,7 +143,7 @@ func (b *headBuilder) addPseudo(name, value []byte) {
 }
 
 func (b *headBuilder) addTrailer(name, value string) {
-	if name = http.CanonicalHeaderKey(name); h1.TrailerAllowed(name) && h1.ValidName(name) && h1.ValidValue([]byte(value)) {
+	if name = http.CanonicalHeaderKey(name); h1.TrailerAllowed(name) && h1.IsToken(name) && h1.ValidValue([]byte(value)) {
 		b.trailer[name] = append(b.trailer[name], h1.TrimValue(value))
 	}
 }

@@ -4,32 +4,19 @@ import (
 	"time"
 
 	"sluice/wire/h1"
-	"sluice/wire/reqctx"
+	"sluice/wire/serving"
 )
 
 // These methods let a gateway pass messages on as they came. Package httpserver has the same, and describes them.
 
 // RequestLayout returns the order of the request's fields, with names as HTTP/1.1 spells them.
 func (r *response) RequestLayout() *h1.Layout {
-	r.s.head.Layout.Respell()
-	return &r.s.head.Layout
+	r.s.Head.Layout.Respell()
+	return &r.s.Head.Layout
 }
-
-// Relay says that the next WriteHeader passes on the response of another server, in the order of head unless that
-// is nil.
-func (r *response) Relay(head *h1.Response) { r.relayed, r.source = true, head }
 
 // Slot returns the place for what lasts as long as the client's connection.
-func (r *response) Slot() *reqctx.Slot { return &r.s.conn.slot }
-
-// fields returns the fields of the head that is written now.
-func (r *response) fields() []h1.Line {
-	layout := &r.layout
-	if r.source != nil {
-		layout, r.source = &r.source.Layout, nil
-	}
-	return layout.Arrange(r.header)
-}
+func (r *response) Slot() *serving.Slot { return &r.s.conn.Slot }
 
 // ReadBefore is like Read, but returns without an error when nothing has come before the deadline.
 func (b *requestBody) ReadBefore(p []byte, deadline time.Time) (int, error) {

@@ -2,16 +2,13 @@ package h2
 
 import (
 	"fmt"
-	"io"
 	"net/http"
-	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
 	"sluice/wire/h1"
-	"sluice/wire/reqctx"
+	"sluice/wire/serving"
 )
 
 // bodyBytes is how much of a response is buffered until its length is known or the handler flushes.
@@ -20,22 +17,9 @@ const bodyBytes = 4 << 10
 // response is the [http.ResponseWriter] of a request. Only one goroutine may use it at a time, while another may
 // read the body.
 type response struct {
-	s      *stream
-	header http.Header // set by the handler
-	isHead bool        // the request is a HEAD
-	done   bool        // the handler has returned
-
-	relayed bool         // the response is that of another server
-	source  *h1.Response // its head, until it is written; may be nil
-	layout  h1.Layout    // storage, for a response without a source
-
-	status   int   // 0 until WriteHeader
-	declared int64 // Content-Length; -1: none
-	written  int64 // body bytes that the handler has written
-	dated    bool  // the handler has set Date
-	unsized  bool  // the handler has set Transfer-Encoding, so no length is added
+	serving.Response
+	s        *stream
 	headSent bool
-	trailers []string // announced in Trailer
 
 	block   []byte   // the header block
 	body    []byte   // written by the handler and buffered
@@ -53,27 +37,17 @@ var bufferPool = sync.Pool{New: func() any { return new(buffers) }}
 
 // reset clears the state of the last request.
 func (r *response) reset() {
-	h := r.header
-	if h == nil || len(h) > 64 {
-		h = make(http.Header)
-	}
-	clear(h)
 	if r.buffers != nil {
 		bufferPool.Put(r.buffers)
 	}
-	clear(r.trailers)
-	r.layout.Reset()
-	*r = response{s: r.s, header: h, layout: r.layout, declared: -1, trailers: r.trailers[:0]}
+	*r = response{Response: r.Emptied(), s: r.s}
 }
-
-// Header implements [http.ResponseWriter].
-func (r *response) Header() http.Header { return r.header }
 
 // WriteHeader implements [http.ResponseWriter].
 func (r *response) WriteHeader(status int) {
 	switch {
-	case r.status != 0:
-		r.s.conn.server.logf("superfluous WriteHeader")
+	case r.Status != 0:
+		r.s.conn.Logf("superfluous WriteHeader")
 		return
 	case status < 100 || status > 999:
 		panic(fmt.Sprintf("invalid WriteHeader code %v", status))
@@ -85,41 +59,19 @@ func (r *response) WriteHeader(status int) {
 	}
 	r.block, r.body = appendStatus(r.buffers.block[:0], status), r.buffers.body[:0]
 	if status >= 200 {
-		r.status = status
+		r.Status = status
 	}
-	for _, line := range r.fields() {
-		name, values := line.Name, line.Values
-		if values == nil || forOneHop(name) || status < 200 && name == "Content-Length" {
-			r.unsized = r.unsized || name == "Transfer-Encoding"
-			if name == "Connection" && h1.HasToken(values, "close") {
-				r.s.conn.leave() // this answer is still sent
+	for _, line := range r.Fields(r.s.conn.Conn) {
+		if !forOneHop(line.Name) {
+			for _, value := range line.Values {
+				r.block = appendField(r.block, line.Name, value)
 			}
-			continue
-		}
-		switch name {
-		case "Content-Length":
-			r.setLength(values)
-			continue
-		case "Content-Type":
-			if status == http.StatusNotModified && !r.relayed {
-				continue
-			}
-		case "Date":
-			r.dated = status >= 200
-		case "Trailer":
-			r.trailers = h1.AppendTrailerNames(r.trailers, values)
-		default:
-			if strings.HasPrefix(name, http.TrailerPrefix) || !h1.ValidName(name) {
-				continue
-			}
-		}
-		for _, value := range values {
-			r.block = appendField(r.block, name, value)
 		}
 	}
 	if status < 200 {
-		r.relayed = false
 		r.interim(status, r.block)
+	} else if h1.HasToken(r.Connection, "close") {
+		r.s.conn.Leave() // this answer is still sent
 	}
 }
 
@@ -145,23 +97,15 @@ func (s *stream) sendContinue() {
 
 var continueBlock = appendStatus(nil, http.StatusContinue)
 
-// setLength reads the handler's Content-Length.
-func (r *response) setLength(values []string) {
-	if len(values) == 0 || values[0] == "" {
-		return
-	}
-	n, err := strconv.ParseInt(values[0], 10, 64)
-	if err != nil || n < 0 {
-		r.s.conn.server.logf("invalid Content-Length of %q", values[0])
-		delete(r.header, "Content-Length")
-		return
-	}
-	r.declared = n
-}
-
 // Write implements [io.Writer].
 func (r *response) Write(p []byte) (int, error) {
-	if ok, err := r.beginWrite(len(p)); !ok {
+	if r.Status == 0 {
+		r.WriteHeader(http.StatusOK)
+	}
+	if len(p) == 0 {
+		return 0, nil
+	}
+	if err := r.Count(len(p)); err != nil {
 		return 0, err
 	}
 	if len(r.body)+len(p) <= bodyBytes {
@@ -174,54 +118,24 @@ func (r *response) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// WriteString implements [io.StringWriter].
-func (r *response) WriteString(s string) (int, error) { return r.Write([]byte(s)) }
-
-// beginWrite decides whether n bytes may be written to the body, and counts them.
-func (r *response) beginWrite(n int) (ok bool, err error) {
-	if r.status == 0 {
-		r.WriteHeader(http.StatusOK)
-	}
-	switch {
-	case n == 0:
-		return false, nil
-	case !h1.StatusAllowsBody(r.status):
-		return false, http.ErrBodyNotAllowed
-	}
-	r.written += int64(n)
-	if r.declared >= 0 && r.written > r.declared {
-		return false, http.ErrContentLength
-	}
-	return true, nil
-}
-
 // Flush implements [http.Flusher].
 func (r *response) Flush() { _ = r.FlushError() } // Flush cannot return an error
 
 // FlushError sends the buffered data. [http.ResponseController.Flush] calls it.
 func (r *response) FlushError() error {
-	if r.status == 0 {
+	if r.Status == 0 {
 		r.WriteHeader(http.StatusOK)
 	}
 	return r.send(nil, false)
 }
 
-var copies = sync.Pool{New: func() any { return new([2 * maxFrameBytes]byte) }}
-
-// ReadFrom implements [io.ReaderFrom]. It writes what each read returns.
-func (r *response) ReadFrom(src io.Reader) (n int64, err error) {
-	buf := copies.Get().(*[2 * maxFrameBytes]byte)
-	defer copies.Put(buf)
-	return reqctx.Copy(r, src, buf[:])
-}
-
 // finish completes the response after the handler has returned.
 func (r *response) finish() {
-	r.done = true
-	if r.status == 0 {
+	r.Done = true
+	if r.Status == 0 {
 		r.WriteHeader(http.StatusOK)
 	}
-	if r.declared > r.written && !r.isHead && h1.StatusAllowsBody(r.status) {
+	if r.Declared > r.Written && r.SendsBody() {
 		_ = r.send(nil, false) // the client has gone
 		c := r.s.conn
 		c.mu.Lock()
@@ -238,12 +152,16 @@ func (r *response) send(p []byte, last bool) error {
 	if !r.headSent {
 		r.completeHead()
 	}
-	if r.isHead || !h1.StatusAllowsBody(r.status) {
+	if !r.SendsBody() {
 		p, r.body = nil, r.body[:0]
 	}
 	var trailer []byte
 	if last {
-		trailer = r.trailerBlock()
+		for name, values := range r.Trailer {
+			for _, value := range values {
+				trailer = appendField(trailer, name, value)
+			}
+		}
 	}
 	s := r.s
 	c := s.conn
@@ -259,7 +177,7 @@ func (r *response) send(p []byte, last bool) error {
 	r.body = r.body[:0]
 	if !r.headSent {
 		r.headSent, s.continues, s.started = true, false, true
-		ends := end && len(body)+len(p) == 0 && !r.unsized
+		ends := end && len(body)+len(p) == 0 && r.Coding == ""
 		c.appendHeaders(s.id, r.block, ends)
 		if ends {
 			return nil
@@ -283,39 +201,22 @@ func (r *response) send(p []byte, last bool) error {
 
 // completeHead adds the fields that WriteHeader could not know.
 func (r *response) completeHead() {
-	length := r.declared
+	length := r.Declared
 	// When the handler has returned and all of its output is buffered, the length is known. For HEAD, no output
 	// may mean that the handler left out the body. A relayed response without a body may be gRPC's status alone.
-	if r.done && length < 0 && !r.unsized && h1.StatusAllowsBody(r.status) && (len(r.body) > 0 || !r.isHead && !r.relayed) {
+	if r.Done && length < 0 && r.Coding == "" && h1.StatusAllowsBody(r.Status) &&
+		(len(r.body) > 0 || !r.IsHead && !r.Relayed) {
 		length = int64(len(r.body))
 	}
-	if length >= 0 && (h1.StatusAllowsBody(r.status) || r.status == http.StatusNotModified && r.relayed) {
+	if length >= 0 && (h1.StatusAllowsBody(r.Status) || r.Status == http.StatusNotModified && r.Relayed) {
 		var digits [20]byte
 		text := strconv.AppendInt(digits[:0], length, 10)
 		r.block = append(appendInt(appendInt(r.block, 0, 4, int(staticName("Content-Length"))), 0, 7, len(text)), text...)
 	}
-	if !r.dated {
-		r.block = append(r.block, *r.s.conn.server.date.Load()...)
+	if !r.Dated {
+		date := r.s.conn.Date()
+		r.block = append(append(r.block, 0x0f, 33-0x0f, byte(len(date))), date...) // a literal with name 33 of the table
 	}
-}
-
-// trailerBlock returns the trailer section, or nil.
-func (r *response) trailerBlock() (block []byte) {
-	for name, values := range r.header {
-		if name, found := strings.CutPrefix(name, http.TrailerPrefix); found {
-			for _, value := range values {
-				block = appendField(block, name, value)
-			}
-		}
-	}
-	for i, name := range r.trailers {
-		if !slices.Contains(r.trailers[:i], name) {
-			for _, value := range r.header[name] {
-				block = appendField(block, name, value)
-			}
-		}
-	}
-	return block
 }
 
 // EnableFullDuplex is called by [http.ResponseController.EnableFullDuplex]. HTTP/2 always is.
@@ -328,7 +229,7 @@ func (r *response) SetReadDeadline(t time.Time) error { return r.s.conn.setDeadl
 func (r *response) SetWriteDeadline(t time.Time) error { return r.s.conn.setDeadline(r.s, t, false) }
 
 // setDeadline keeps a deadline, which the sweeper enforces. One that has passed works at once.
-func (c *conn) setDeadline(s *stream, t time.Time, reading bool) error {
+func (c *Conn) setDeadline(s *stream, t time.Time, reading bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {

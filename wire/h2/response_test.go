@@ -1,9 +1,12 @@
 package h2
 
 import (
+	"io"
 	"net"
 	"testing"
 	"time"
+
+	"sluice/wire/serving"
 )
 
 // TestAnAnsweredStreamMakesRoom: clients with as many requests as they may have open another one as soon as they have
@@ -12,14 +15,14 @@ func TestAnAnsweredStreamMakesRoom(t *testing.T) {
 	client, sock := net.Pipe()
 	defer client.Close()
 	defer sock.Close()
-	server := new(Server)
-	server.setDate(time.Now())
+	settings := new(serving.Settings)
+	settings.SetDate(time.Now())
 	for name, answer := range map[string]func(w *response){
 		"no body": func(*response) {},
-		"body":    func(w *response) { _, _ = w.WriteString("hello") },
+		"body":    func(w *response) { _, _ = io.WriteString(w, "hello") },
 		"trailer": func(w *response) { w.Header().Set("Trailer:Grpc-Status", "0") },
 	} {
-		c := newConn(server, sock, nil)
+		c := newConn(&serving.Conn{Settings: settings, Sock: sock}, nil)
 		c.writer, c.writing = true, true // nobody writes in this test
 		s := getStream(c, 1)
 		s.complete = true

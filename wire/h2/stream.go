@@ -5,29 +5,29 @@ import (
 	"errors"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 
 	"sluice/wire/h1"
-	"sluice/wire/reqctx"
+	"sluice/wire/serving"
 )
 
 // stream is one request and its response. Streams are reused after a handler that has returned normally.
 type stream struct {
-	conn *conn
+	conn *Conn
 	id   uint32
 
-	// conn.mu guards the following.
+	// Conn.mu guards the following.
 	sendWindow int64 // what the client accepts
 	sent       int64 // of the response's body
 	err        error // why nothing more can be written
 	blocked    bool  // a goroutine waits until it may write
 	writable   sync.Cond
 
-	window    int   // what the client may still send
-	wide      bool  // its window is wideWindow, and counts in conn.wide
-	returned  int   // read bytes for which the client has no new window yet
-	unread    queue // of the request's body
+	window    int  // what the client may still send
+	wide      bool // its window is wideWindow, and counts in Conn.wide
+	returned  int  // read bytes for which the client has no new window yet
 	received  int64
 	length    int64 // Content-Length; -1: none
 	complete  bool  // the client has sent everything
@@ -42,30 +42,32 @@ type stream struct {
 	progress  streamProgress
 
 	// The handler's goroutine owns the following.
-	raw       []byte // the head, as h1 reads it
-	tooLarge  bool   // the head is larger than the limit
-	malformed string // why the head is, "" if it is not; also read by endStream
-	head      h1.Request
-	// request is what the handler gets. template is an empty request with ctx in it.
-	request  http.Request
-	template http.Request
-	ctx      *reqctx.Context
-	handle   *requestBody // the handler's access to the body; nil without a body
-	w        response
+	tooLarge  bool         // the head is larger than the limit
+	malformed string       // why the head is, "" if it is not; also read by endStream
+	handle    *requestBody // the handler's access to the body; nil without a body
+
+	*storage
+}
+
+// storage is all that a pooled stream keeps for the next request.
+type storage struct {
+	serving.Request
+	raw    []byte // the head, as h1 reads it
+	unread queue  // of the request's body; guarded by Conn.mu
+	w      response
 }
 
 var streams = sync.Pool{New: func() any {
-	s := new(stream)
+	s := &stream{storage: new(storage)}
 	s.w.s = s
-	s.w.reset()
-	s.renewContext()
+	s.reset()
 	return s
 }}
 
 // keepBytes is the size up to which buffers are kept for the next request.
 const keepBytes = 16 << 10
 
-func getStream(c *conn, id uint32) *stream {
+func getStream(c *Conn, id uint32) *stream {
 	s := streams.Get().(*stream)
 	s.conn, s.id = c, id
 	s.sendWindow, s.window, s.length = c.initialWindow, streamWindow, -1
@@ -73,34 +75,22 @@ func getStream(c *conn, id uint32) *stream {
 	return s
 }
 
-// putStream clears s and returns it to the pool. Nobody else may hold a part of it.
-func putStream(s *stream) {
-	s.head.Reset()
+// reset overwrites everything but the storage, so that no field can carry one request's data into another. Nobody
+// else may hold a part of s.
+func (s *stream) reset() {
+	s.Request.Reset()
 	s.w.reset()
-	raw := s.raw[:0]
-	if cap(raw) > keepBytes {
-		raw = nil
-	}
-	s.conn, s.id = nil, 0
-	s.sent, s.err, s.blocked = 0, nil, false
-	s.returned, s.received, s.complete, s.trailer, s.readErr, s.reading = 0, 0, false, nil, nil, false
-	s.continues, s.started, s.grpc = false, false, false
 	s.unread.reset()
-	s.progress = streamProgress{}
-	s.raw, s.tooLarge, s.malformed, s.request, s.handle = raw, false, "", http.Request{}, nil
-	streams.Put(s)
-}
-
-// renewContext gives s a new context that no other code holds.
-func (s *stream) renewContext() {
-	s.ctx = new(reqctx.Context)
-	s.template = *new(http.Request).WithContext(s.ctx)
+	if s.raw = s.raw[:0]; cap(s.raw) > keepBytes {
+		s.raw = nil
+	}
+	*s = stream{storage: s.storage}
 }
 
 // start gives s to a handler's goroutine. The caller holds c.mu.
-func (c *conn) start(s *stream) error {
+func (c *Conn) start(s *stream) error {
 	c.idle = false
-	s.ctx.Begin(c)
+	s.Ctx.Begin(c.Conn)
 	c.queue = append(c.queue, s)
 	switch {
 	case c.parked > 0:
@@ -117,7 +107,7 @@ func (c *conn) start(s *stream) error {
 
 // serveStreams serves one stream after another. Goroutines are kept while the connection is busy, because the
 // handler needs a stack that a new one would have to grow first.
-func (c *conn) serveStreams() {
+func (c *Conn) serveStreams() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for {
@@ -130,23 +120,20 @@ func (c *conn) serveStreams() {
 			c.work.Wait()
 		}
 		s := c.queue[0]
-		n := copy(c.queue, c.queue[1:])
-		c.queue[n] = nil
-		c.queue = c.queue[:n]
-		if s.err != nil { // cancelled before it began
-			c.mu.Unlock()
-			s.finish()
-			c.mu.Lock()
-			continue
-		}
+		c.queue = slices.Delete(c.queue, 0, 1)
+		cancelled := s.err != nil // before it began
 		c.mu.Unlock()
-		s.serve()
+		if cancelled {
+			s.finish()
+		} else {
+			s.serve()
+		}
 		c.mu.Lock()
 	}
 }
 
 // retire ends the goroutines that have nothing to do. The caller holds c.mu.
-func (c *conn) retire() {
+func (c *Conn) retire() {
 	c.idle = true
 	c.parked = 0
 	c.work.Broadcast()
@@ -160,12 +147,10 @@ func (s *stream) serve() {
 		// Other code may still hold parts of s, so it is not reused.
 		s.detachBody()
 		c.mu.Lock()
-		if s.err == nil {
-			c.abort(s, codeInternal)
-		}
+		c.abort(s, codeInternal)
 		c.mu.Unlock()
-		s.ctx.Cancel()
-		s.ctx.End()
+		s.Ctx.Cancel()
+		s.Ctx.End()
 		return
 	}
 	s.detachBody() // from here on only this goroutine uses the body
@@ -175,13 +160,9 @@ func (s *stream) serve() {
 
 // finish ends the request, after the handler has returned and everything is written.
 func (s *stream) finish() {
-	if s.request.MultipartForm != nil {
-		_ = s.request.MultipartForm.RemoveAll() // failure only leaves temporary files behind
-	}
-	if !s.ctx.End() {
-		s.renewContext()
-	}
-	putStream(s)
+	s.End()
+	s.reset()
+	streams.Put(s)
 }
 
 // answer parses the head and calls the handler. It reports whether that has returned normally.
@@ -193,40 +174,28 @@ func (s *stream) answer() (returned bool) {
 	case s.tooLarge:
 		return s.refuse(errHeadTooLarge)
 	}
-	if err := h1.ParseRequest(s.raw, &s.head, c.server.Limits); err != nil {
+	if err := h1.ParseRequest(s.raw, &s.Head, c.Limits); err != nil {
 		return s.refuse(err)
 	}
 	s.begin()
-	return s.call(c.server.Handler)
+	return c.Call(c.Handler, &s.w, &s.HTTP)
 }
 
 var errHeadTooLarge = &h1.Error{Status: http.StatusRequestHeaderFieldsTooLarge, Reason: "the header section is too large"}
 
 // refuse answers a request whose head is refused.
 func (s *stream) refuse(err error) (returned bool) {
-	c := s.conn
 	wrong := &h1.Error{Status: http.StatusBadRequest, Reason: "the request is malformed"}
 	errors.As(err, &wrong)
-	s.w.isHead = bytes.HasPrefix(s.raw, []byte("HEAD "))
-	return s.call(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		c.server.BadRequest(w, "HTTP/2.0", c.remote, wrong.Status, wrong.Reason)
-	}))
+	s.w.IsHead = bytes.HasPrefix(s.raw, []byte("HEAD "))
+	return s.conn.Refuse(&s.w, "HTTP/2.0", wrong)
 }
 
 // begin builds the request from the head.
 func (s *stream) begin() {
-	s.request = s.template
-	m, r := &s.head, &s.request
-	r.Method = m.Method
-	r.URL = &m.URL
+	m, r := &s.Head, s.Build(s.conn.Conn)
 	r.Proto, r.ProtoMajor = "HTTP/2.0", 2
-	r.Header = m.Header
-	r.Host = m.Host
-	r.RequestURI = m.Target
-	r.RemoteAddr = s.conn.remote
-	r.TLS = s.conn.tls
-	r.Body = http.NoBody
-	s.w.isHead = m.Method == http.MethodHead
+	s.w.IsHead = m.Method == http.MethodHead
 	s.conn.mu.Lock()
 	defer s.conn.mu.Unlock()
 	if s.headOnly {
@@ -241,11 +210,6 @@ func (s *stream) begin() {
 	s.handle = &requestBody{s: s}
 	r.Body = s.handle
 	s.continues = m.Has(h1.KnownExpect) && h1.HasToken(r.Header["Expect"], "100-continue")
-}
-
-// call calls the handler. It reports whether the handler returned normally.
-func (s *stream) call(h http.Handler) (returned bool) {
-	return reqctx.Call(h, &s.w, &s.request, s.conn)
 }
 
 // detachBody ends the handler's access to the body. A goroutine that is still reading is interrupted.
@@ -265,7 +229,7 @@ func (s *stream) detachBody() {
 // The caller of the following holds c.mu.
 
 // stopReading makes reads of the body fail, and gives the client the window of what is not read.
-func (c *conn) stopReading(s *stream, err error) {
+func (c *Conn) stopReading(s *stream, err error) {
 	if s.readErr == nil {
 		s.readErr = err
 		c.returnWindow(nil, s.unread.len())
@@ -275,7 +239,7 @@ func (c *conn) stopReading(s *stream, err error) {
 }
 
 // cancel ends s, because the client does not want its answer or has gone.
-func (c *conn) cancel(s *stream, err error) {
+func (c *Conn) cancel(s *stream, err error) {
 	if s.err != nil {
 		return
 	}
@@ -283,12 +247,12 @@ func (c *conn) cancel(s *stream, err error) {
 	c.forget(s)
 	c.stopReading(s, err)
 	s.writable.Broadcast()
-	s.ctx.Cancel()
+	s.Ctx.Cancel()
 	c.leaveIfDone()
 }
 
 // abort resets s.
-func (c *conn) abort(s *stream, code errorCode) {
+func (c *Conn) abort(s *stream, code errorCode) {
 	if s.err == nil {
 		c.appendReset(s.id, code)
 		c.noteClosed(s.id, true)
@@ -297,7 +261,7 @@ func (c *conn) abort(s *stream, code errorCode) {
 }
 
 // endStream ends s after its response, unless that has failed.
-func (c *conn) endStream(s *stream) {
+func (c *Conn) endStream(s *stream) {
 	if s.err != nil {
 		return
 	}
@@ -315,7 +279,7 @@ func (c *conn) endStream(s *stream) {
 }
 
 // forget removes s from the open streams.
-func (c *conn) forget(s *stream) {
+func (c *Conn) forget(s *stream) {
 	delete(c.streams, s.id)
 	if s.wide {
 		s.wide = false
@@ -323,7 +287,7 @@ func (c *conn) forget(s *stream) {
 	}
 }
 
-func (c *conn) noteClosed(id uint32, reset bool) {
+func (c *Conn) noteClosed(id uint32, reset bool) {
 	c.closed[c.closes%closedStreams] = closedStream{id, reset}
 	c.closes++
 }
@@ -334,7 +298,7 @@ var (
 )
 
 // timeOut makes reads or writes of s fail like those of a connection whose deadline has passed.
-func (c *conn) timeOut(s *stream, reading bool) {
+func (c *Conn) timeOut(s *stream, reading bool) {
 	if reading {
 		c.stopReading(s, os.ErrDeadlineExceeded)
 		return

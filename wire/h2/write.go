@@ -21,7 +21,7 @@ var outBuffers = sync.Pool{New: func() any { return new([outCap]byte) }}
 const outCap = outBytes + 2*maxFrameBytes
 
 // outBuffer returns c.out, or a new buffer. The caller holds c.mu, as for all of the following.
-func (c *conn) outBuffer() []byte {
+func (c *Conn) outBuffer() []byte {
 	if c.out == nil {
 		c.out = outBuffers.Get().(*[outCap]byte)[:0]
 	}
@@ -35,7 +35,7 @@ func releaseOut(b []byte) {
 }
 
 // wakeWriter makes the writer write what is in c.out.
-func (c *conn) wakeWriter() {
+func (c *Conn) wakeWriter() {
 	switch {
 	case c.writing || c.err != nil:
 	case c.writer:
@@ -48,7 +48,7 @@ func (c *conn) wakeWriter() {
 }
 
 // write writes c.out whenever it has frames.
-func (c *conn) write() {
+func (c *Conn) write() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for {
@@ -69,7 +69,7 @@ func (c *conn) write() {
 		out := c.out
 		c.out, c.pending = nil, 0
 		c.mu.Unlock()
-		_, err := c.sock.Write(out)
+		_, err := c.Sock.Write(out)
 		releaseOut(out)
 		c.mu.Lock()
 		c.progress.writes++
@@ -82,7 +82,7 @@ func (c *conn) write() {
 }
 
 // fail ends the connection after a failed write.
-func (c *conn) fail(err error) {
+func (c *Conn) fail(err error) {
 	c.err = err
 	for _, s := range c.streams {
 		c.cancel(s, errClientGone)
@@ -91,7 +91,7 @@ func (c *conn) fail(err error) {
 }
 
 // wakeBlocked wakes the streams that wait until they may write.
-func (c *conn) wakeBlocked() {
+func (c *Conn) wakeBlocked() {
 	if c.blocked == 0 {
 		return
 	}
@@ -102,16 +102,16 @@ func (c *conn) wakeBlocked() {
 	}
 }
 
-func (c *conn) appendWindowUpdate(stream uint32, n int) {
+func (c *Conn) appendWindowUpdate(stream uint32, n int) {
 	c.out = binary.BigEndian.AppendUint32(appendFrameHeader(c.outBuffer(), 4, frameWindowUpdate, 0, stream), uint32(n))
 }
 
-func (c *conn) appendReset(stream uint32, code errorCode) {
+func (c *Conn) appendReset(stream uint32, code errorCode) {
 	c.out = binary.BigEndian.AppendUint32(appendFrameHeader(c.outBuffer(), 4, frameReset, 0, stream), uint32(code))
 	c.wakeWriter()
 }
 
-func (c *conn) appendGoAway(last uint32, code errorCode, reason string) {
+func (c *Conn) appendGoAway(last uint32, code errorCode, reason string) {
 	b := appendFrameHeader(c.outBuffer(), 8+len(reason), frameGoAway, 0, 0)
 	b = binary.BigEndian.AppendUint32(b, last)
 	c.out = append(binary.BigEndian.AppendUint32(b, uint32(code)), reason...)
@@ -119,7 +119,7 @@ func (c *conn) appendGoAway(last uint32, code errorCode, reason string) {
 }
 
 // appendHeaders appends a header block, in several frames if it is large.
-func (c *conn) appendHeaders(stream uint32, block []byte, end bool) {
+func (c *Conn) appendHeaders(stream uint32, block []byte, end bool) {
 	var resize []byte
 	if c.clearTable {
 		c.clearTable = false
@@ -151,7 +151,7 @@ func (c *conn) appendHeaders(stream uint32, block []byte, end bool) {
 var tableSizeZero = []byte{0x20}
 
 // appendData appends p in DATA frames. It waits until the client accepts it, and the writer has room.
-func (c *conn) appendData(s *stream, p []byte, end bool) error {
+func (c *Conn) appendData(s *stream, p []byte, end bool) error {
 	for {
 		if s.err != nil {
 			return s.err
@@ -180,7 +180,7 @@ func (c *conn) appendData(s *stream, p []byte, end bool) error {
 }
 
 // awaitRoom waits until s may write more.
-func (c *conn) awaitRoom(s *stream) {
+func (c *Conn) awaitRoom(s *stream) {
 	s.blocked = true
 	c.blocked++
 	s.writable.Wait()

@@ -15,17 +15,16 @@ func TestAllocationBudget(t *testing.T) {
 	if race.Enabled {
 		return
 	}
-	kind, length := []string{"text/plain"}, []string{"5"}
+	kind, length, hello := []string{"text/plain"}, []string{"5"}, []byte("hello")
 	s := &Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Body != http.NoBody {
 			_, _ = io.ReadFull(r.Body, make([]byte, 5))
 		}
 		h := w.Header()
 		h["Content-Type"], h["Content-Length"] = kind, length
-		_, _ = io.WriteString(w, "hello")
+		_, _ = w.Write(hello)
 	})}
 	s.init()
-	s.date.Store(&dateLine{line: []byte("Date: x\r\n")})
 	for name, tt := range map[string]struct {
 		request string
 		budget  float64

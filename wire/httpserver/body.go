@@ -3,6 +3,7 @@ package httpserver
 import (
 	"io"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 )
@@ -44,7 +45,7 @@ func (b *requestBody) Arrived() bool {
 	if b.x == nil {
 		return true
 	}
-	_, _, missing, sized := b.x.body.Direct()
+	_, missing, sized := b.x.body.Direct()
 	return b.x.body.Done() || sized && missing == 0
 }
 
@@ -66,7 +67,7 @@ func (b *requestBody) detach() {
 	if !b.mu.TryLock() {
 		// Only Read holds the lock for longer than an instant.
 		x := b.x
-		_ = x.conn.sock.SetReadDeadline(time.Unix(1, 0)) // if it cannot be set, the connection is closed already
+		_ = x.conn.Sock.SetReadDeadline(time.Unix(1, 0)) // if it cannot be set, the connection is closed already
 		x.w.closeAfter = true
 		b.mu.Lock()
 	}
@@ -93,11 +94,11 @@ func (e *exchange) takeTrailer() {
 	if len(trailer) == 0 {
 		return
 	}
-	if e.request.Trailer == nil {
-		e.request.Trailer = make(http.Header, len(trailer))
+	if e.HTTP.Trailer == nil {
+		e.HTTP.Trailer = make(http.Header, len(trailer))
 	}
 	for name, values := range trailer {
-		e.request.Trailer[name] = append([]string(nil), values...) // copied, because the body's storage is reused
+		e.HTTP.Trailer[name] = slices.Clone(values) // copied, because the body's storage is reused
 	}
 }
 
@@ -114,10 +115,10 @@ func (e *exchange) bodyDone() bool {
 	return e.body.Done()
 }
 
-// drain reads the rest of the body, up to DrainBytes. It reports whether the next request can follow on the
+// drain reads the rest of the body, up to drainBytes. It reports whether the next request can follow on the
 // connection. The caller holds the handle's lock or has detached the handle.
 func (e *exchange) drain() bool {
-	most := e.conn.server.DrainBytes
+	most := int64(drainBytes)
 	if e.handle == nil || e.body.Done() {
 		return true
 	}
@@ -139,7 +140,10 @@ func (e *exchange) drain() bool {
 	return false
 }
 
-const discardBytes = 8 << 10
+const (
+	drainBytes   = 256 << 10 // how much of an unread body is read in order to keep the connection
+	discardBytes = 8 << 10
+)
 
 // discardBuffers hold data that is read only to be discarded.
 var discardBuffers = sync.Pool{New: func() any { return new([discardBytes]byte) }}

@@ -2,105 +2,61 @@ package httpserver
 
 import (
 	"net/http"
-	"slices"
-	"strconv"
-	"strings"
 
 	"sluice/wire/h1"
 )
 
 // composeFields writes the status line and the handler's fields to out. This happens in WriteHeader, so later
 // changes by the handler are not sent. composeHead adds the fields that frame the message.
-func (r *response) composeFields() {
-	f := &r.fields
-	for _, line := range r.beginHead(r.status) {
-		name, values := line.Name, line.Values
-		if values == nil {
-			continue
-		}
-		switch name {
-		case "Content-Length":
-			r.setLength(values)
-			continue
-		case "Transfer-Encoding":
-			if len(values) > 0 && values[0] != "" {
-				f.coding, f.identity = true, values[0] == "identity"
-			}
-			continue
-		case "Connection":
-			f.connection = values
-			continue
-		case "Content-Type":
-			if r.status == http.StatusNotModified && !r.relayed {
-				continue
-			}
-		case "Date":
-			f.date = true
-		case "Upgrade":
-			f.upgrade = true
-		case "Trailer":
-			f.trailer = true
-			r.trailers = h1.AppendTrailerNames(r.trailers, values)
-		default:
-			if strings.HasPrefix(name, http.TrailerPrefix) {
-				f.trailer = true
-				continue
-			}
-			if !h1.ValidName(name) {
-				continue
-			}
-		}
-		for _, value := range values {
+func (r *response) composeFields(status int) {
+	var reason string
+	if r.Source != nil && r.Source.Status == status {
+		reason = r.Source.Reason
+	} else {
+		reason = h1.Reason(status)
+	}
+	if r.buffers == nil {
+		r.buffers = bufferPool.Get().(*buffers)
+	}
+	r.out, r.body = h1.AppendStatusLine(r.buffers.out[:0], r.minor, status, reason), r.buffers.body[:0]
+	for _, line := range r.Fields(&r.x.conn.Conn) {
+		for _, value := range line.Values {
 			r.out = h1.AppendField(r.out, line.Spelling, value)
 		}
 	}
 }
 
-// setLength reads the handler's Content-Length.
-func (r *response) setLength(values []string) {
-	if len(values) == 0 || values[0] == "" {
-		return
-	}
-	n, err := strconv.ParseInt(values[0], 10, 64)
-	if err != nil || n < 0 {
-		r.x.conn.server.logf("invalid Content-Length of %q", values[0])
-		delete(r.header, "Content-Length")
-		return
-	}
-	r.declared = n
-}
-
 // composeHead completes the head. more is the number of body bytes that are not in r.body.
 func (r *response) composeHead(more int) {
 	r.headDone = true
-	f := &r.fields
+	coding, identity := r.Coding != "", r.Coding == "identity"
 	closing := r.x.conn.server.closing.Load()
-	allowed := h1.StatusAllowsBody(r.status)
-	length := r.declared
+	allowed := h1.StatusAllowsBody(r.Status)
+	length := r.Declared
 
 	// When the handler has returned and all of its output is buffered, the length is known. For HEAD, no output
 	// may mean that the handler left out the body.
-	if r.done && length < 0 && !f.coding && !f.trailer && allowed && (!r.isHead || len(r.body) > 0) {
+	if r.Done && length < 0 && !coding && !r.HasTrailer && allowed && (!r.IsHead || len(r.body) > 0) {
 		length = int64(len(r.body) + more)
 	}
 
-	keep10 := r.keepAlive10 && (r.isHead || length >= 0 || !allowed)
+	keep10 := r.keepAlive10 && (r.IsHead || length >= 0 || !allowed)
 	switch {
-	case r.minor == 0 && !keep10, closing, r.handlerCloses():
+	case r.minor == 0 && !keep10, closing, len(r.Connection) > 0 && r.Connection[0] == "close":
 		r.closeAfter = true
 	}
 	tooLarge := !r.finishRequestBody()
 
-	if r.declared >= 0 && f.coding && !f.identity {
-		r.x.conn.server.logf("both Transfer-Encoding and a Content-Length of %d are set", r.declared)
-		length, r.declared = -1, -1
+	if r.Declared >= 0 && coding && !identity {
+		r.x.conn.Logf("both Transfer-Encoding and a Content-Length of %d are set", r.Declared)
+		length, r.Declared = -1, -1
 	}
 	switch {
-	case r.status == http.StatusNotModified && r.relayed:
+	case r.Status == http.StatusNotModified && r.Relayed:
 	case !allowed:
 		length = -1
-	case r.isHead || length >= 0:
-	case r.minor == 0 || f.identity:
+	case r.IsHead || length >= 0:
+	case r.minor == 0 || identity:
 		r.closeAfter = true
 	default:
 		r.chunking = true
@@ -109,23 +65,18 @@ func (r *response) composeHead(more int) {
 	if length >= 0 {
 		r.out = h1.AppendLength(r.out, length)
 	}
-	if !f.date {
-		r.out = append(r.out, r.x.conn.server.date.Load().line...)
+	if !r.Dated {
+		r.out = append(append(append(r.out, "Date: "...), r.x.conn.Date()...), "\r\n"...)
 	}
 	r.composeConnection(keep10, closing || tooLarge)
 	r.out = append(r.out, "\r\n"...)
 }
 
-// handlerCloses reports whether the handler has set Connection: close.
-func (r *response) handlerCloses() bool {
-	return len(r.fields.connection) > 0 && r.fields.connection[0] == "close"
-}
-
 // composeConnection writes the Connection field. It is the handler's, unless the connection closes and the
 // handler's field does not say so. A protocol switch keeps the handler's.
 func (r *response) composeConnection(keep10, override bool) {
-	own := r.fields.connection
-	switching := r.status == http.StatusSwitchingProtocols && r.fields.upgrade && h1.HasToken(own, "upgrade")
+	own := r.Connection
+	switching := r.Status == http.StatusSwitchingProtocols && r.Upgrade && h1.HasToken(own, "upgrade")
 	if r.closeAfter && !switching && (override || len(own) == 0 || !h1.HasToken(own[:1], "close")) {
 		if r.minor > 0 {
 			r.out = append(r.out, "Connection: close\r\n"...)
@@ -172,27 +123,4 @@ func (r *response) finishRequestBody() bool {
 	}
 	r.closeAfter = true
 	return false
-}
-
-// finalTrailers returns the trailer fields of a chunked body, or nil.
-func (r *response) finalTrailers() http.Header {
-	var trailer http.Header
-	add := func(name string, values []string) {
-		if trailer == nil {
-			trailer = make(http.Header)
-		}
-		trailer[name] = append(trailer[name], values...)
-	}
-	for name, values := range r.header {
-		if name, found := strings.CutPrefix(name, http.TrailerPrefix); found {
-			add(name, values)
-		}
-	}
-	slices.Sort(r.trailers)
-	for _, name := range slices.Compact(r.trailers) {
-		if values := r.header[name]; len(values) > 0 {
-			add(name, values)
-		}
-	}
-	return trailer
 }

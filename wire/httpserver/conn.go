@@ -1,6 +1,7 @@
 package httpserver
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"io"
@@ -14,7 +15,8 @@ import (
 
 	"sluice/internal/rawsock"
 	"sluice/wire/h1"
-	"sluice/wire/reqctx"
+	"sluice/wire/h2"
+	"sluice/wire/serving"
 )
 
 // connState is what a connection is doing.
@@ -25,6 +27,7 @@ const (
 	stateIdle                     // between two requests
 	stateHead                     // a head is being received
 	stateServing                  // a request is being answered
+	stateHTTP2                    // package h2 serves it
 	stateClosed                   // the connection is to be closed
 	stateMask    connState = 7
 )
@@ -36,16 +39,14 @@ const stateStep = uint64(stateMask) + 1
 // conn is one connection. Its goroutine owns it; the fields that the sweeper and Shutdown read are atomic.
 // While the connection is idle it holds no buffer and no exchange.
 type conn struct {
+	serving.Conn
 	server *Server
-	sock   net.Conn        // the TCP connection, or TLS over it
 	below  net.Conn        // the TCP connection; closing it never blocks, while closing TLS notifies the client first
 	raw    syscall.RawConn // of a plain connection; nil for TLS and for other types than sockets
-	socket syscall.RawConn // the same, also for TLS
 	in     h1.Reader
 	index  int // in the registry, which guards it; -1: not in it
 
-	tls    *tls.ConnectionState // nil for plain connections
-	remote string
+	h2 *h2.Conn // set before stateHTTP2
 
 	// stateWord has the state in its low bits and a count of changes above. Only the connection's goroutine
 	// changes it, except for the change to stateClosed.
@@ -56,18 +57,17 @@ type conn struct {
 	received         atomic.Int64 // bytes of the current body
 	bodyRead         atomic.Bool  // the current body was read to its end, or there is none
 	// request is the context of the current or an earlier request.
-	request atomic.Pointer[reqctx.Context]
+	request atomic.Pointer[serving.Context]
 	// timedOut says that the sweeper has made reads fail.
 	timedOut atomic.Bool
 	// ownRead and ownWrite say that the handler has set a deadline; noRate says that BodyRate does not apply.
 	ownRead, ownWrite, noRate atomic.Bool
 
-	progress progress    // used only by the sweeper
-	slot     reqctx.Slot // the handler's
+	progress progress // used only by the sweeper
 
-	handedOver bool // hijacked, or handed over to HTTP/2; must not be closed here
-	lingers    bool // the client may still be sending: see linger
-	resets     bool // the client must not mistake the end for a regular one
+	hijacked bool // must not be closed here
+	lingers  bool // the client may still be sending: see linger
+	resets   bool // the client must not mistake the end for a regular one
 
 	fd        atomic.Int64          // file descriptor plus one; 0: unknown
 	try       func(fd uintptr) bool // tryRead, stored once to avoid allocation
@@ -79,11 +79,12 @@ type conn struct {
 }
 
 func newConn(s *Server, sock net.Conn) *conn {
-	c := &conn{server: s, sock: sock, below: sock, index: -1}
+	c := &conn{server: s, below: sock, index: -1}
+	c.Settings, c.Sock, c.LogPrefix = &s.settings, sock, logPrefix
 	c.bodyRead.Store(true)
 	if sc, ok := sock.(syscall.Conn); ok {
 		if raw, err := sc.SyscallConn(); err == nil {
-			c.socket = raw
+			c.Socket = raw
 			_ = raw.Control(func(fd uintptr) { c.fd.Store(int64(fd) + 1) }) // fails when it is closed already
 			if s.tls == nil && rawsock.Supported {
 				c.raw, c.try, c.send = raw, c.tryRead, c.trySend
@@ -91,18 +92,15 @@ func newConn(s *Server, sock net.Conn) *conn {
 		}
 	}
 	if s.tls != nil {
-		c.sock = tls.Server(rawsock.Wrap(sock), s.tls)
+		c.Sock = tls.Server(rawsock.Wrap(sock), s.tls)
 	}
-	c.in.Reset(c.sock)
+	c.in.Reset(c.Sock)
 	return c
 }
 
-// LocalAddr implements [reqctx.Owner].
-func (c *conn) LocalAddr() net.Addr { return c.sock.LocalAddr() }
-
 // cancelIf cancels x, if it is still the context of the request that c served when its state word was word.
-func (c *conn) cancelIf(x *reqctx.Context, word uint64) {
-	x.CancelIf(c, func() bool { return c.stateWord.Load() == word })
+func (c *conn) cancelIf(x *serving.Context, word uint64) {
+	x.CancelIf(&c.Conn, func() bool { return c.stateWord.Load() == word })
 }
 
 func (c *conn) state() connState { return connState(c.stateWord.Load()) & stateMask }
@@ -127,7 +125,7 @@ func (c *conn) closeIf(p connState) bool {
 	if connState(old)&stateMask != p || !c.stateWord.CompareAndSwap(old, old&^uint64(stateMask)+stateStep|uint64(stateClosed)) {
 		return false
 	}
-	_ = c.sock.SetDeadline(time.Unix(1, 0)) // if it cannot be set, the connection is closed already
+	_ = c.Sock.SetDeadline(time.Unix(1, 0)) // if it cannot be set, the connection is closed already
 	return true
 }
 
@@ -138,8 +136,8 @@ func (c *conn) serve() {
 		for c.await() && c.exchange() {
 		}
 	}
-	c.slot.Close()
-	if c.handedOver {
+	c.Slot.Close()
+	if c.hijacked {
 		return
 	}
 	if c.lingers {
@@ -150,10 +148,10 @@ func (c *conn) serve() {
 
 // open prepares the connection for the first request. It reports whether one can follow.
 func (c *conn) open() bool {
-	if addr := c.sock.RemoteAddr(); addr != nil {
-		c.remote = addr.String()
+	if addr := c.Sock.RemoteAddr(); addr != nil {
+		c.Remote = addr.String()
 	}
-	if secured, ok := c.sock.(*tls.Conn); ok {
+	if secured, ok := c.Sock.(*tls.Conn); ok {
 		return c.handshake(secured)
 	}
 	return true
@@ -167,7 +165,7 @@ func (c *conn) close() {
 		_ = tcp.SetLinger(0)
 		_ = c.below.Close() // without the close_notify of TLS, which would signal a regular end
 	}
-	_ = c.sock.Close() // an error concerns nobody any more
+	_ = c.Sock.Close() // an error concerns nobody any more
 	c.in.Reset(nil)
 }
 
@@ -199,16 +197,13 @@ func (c *conn) wait() error {
 	}
 	// TLS keeps its own buffers. One byte is read into a field of the connection, and the rest of the record
 	// after a buffer has been obtained.
-	n, err := c.sock.Read(c.firstByte[:])
+	n, err := c.Sock.Read(c.firstByte[:])
 	if n > 0 {
 		c.in.Room()[0] = c.firstByte[0]
 		c.in.Filled(1)
 		return nil
 	}
-	if err == nil {
-		err = io.ErrNoProgress
-	}
-	return err
+	return cmp.Or(err, io.ErrNoProgress)
 }
 
 // tryRead reads what has arrived into a buffer. If there is nothing, it releases the buffer and makes the
@@ -243,7 +238,7 @@ func (c *conn) write(p []byte) error {
 			return err
 		}
 	}
-	_, err := c.sock.Write(p)
+	_, err := c.Sock.Write(p)
 	return err
 }
 
@@ -260,8 +255,7 @@ func (c *conn) trySend(fd uintptr) {
 func (c *conn) exchange() bool {
 	x := getExchange()
 	keep := c.receive(x)
-	// After a panic or a hijack, other code may still use parts of x.
-	if x.reusable {
+	if !x.held {
 		putExchange(x, c.server.Poison)
 	}
 	return keep
@@ -269,17 +263,15 @@ func (c *conn) exchange() bool {
 
 // receive reads a head and serves the request.
 func (c *conn) receive(x *exchange) (keep bool) {
-	head, err := c.in.ReadRequestHead(c.server.Limits)
-	if err == nil && c.server.H2C && c.tls == nil && string(head) == prefaceHead {
-		x.reusable = true
+	head, err := c.in.ReadRequestHead(c.Limits)
+	if err == nil && c.server.H2C && c.TLS == nil && string(head) == prefaceHead {
 		c.serveHTTP2(prefaceHead)
 		return false
 	}
 	if err == nil {
-		err = h1.ParseRequest(head, &x.head, c.server.Limits)
+		err = h1.ParseRequest(head, &x.Head, c.Limits)
 	}
 	if !c.enter(stateServing) {
-		x.reusable = true
 		return false // the connection was closed meanwhile
 	}
 	if err != nil {
@@ -292,22 +284,24 @@ func (c *conn) receive(x *exchange) (keep bool) {
 
 // refuse answers a head that cannot be served, if the client is still connected.
 func (c *conn) refuse(x *exchange, err error) {
-	status, reason := 0, ""
-	var wrong *h1.Error
-	switch {
-	case errors.As(err, &wrong):
-		status, reason = wrong.Status, wrong.Reason
-	case errors.Is(err, os.ErrDeadlineExceeded) && c.timedOut.Load():
-		status, reason = http.StatusRequestTimeout, "the request header did not arrive in time"
-	default:
-		x.reusable = true
+	if errors.Is(err, os.ErrDeadlineExceeded) && c.timedOut.Load() {
+		err = errLate
+	}
+	wrong, ok := errors.AsType[*h1.Error](err)
+	if !ok {
 		return
 	}
-	c.lingers = x.refuse(c, status, reason)
-	if x.reusable {
-		x.end()
+	x.conn, x.w.minor, x.w.closeAfter = c, 1, true
+	if !c.Refuse(&x.w, "HTTP/1.1", wrong) || c.hijacked {
+		x.held = true
+		return
 	}
+	x.w.finish()
+	c.lingers = x.w.err == nil
+	x.end()
 }
+
+var errLate = &h1.Error{Status: http.StatusRequestTimeout, Reason: "the request header did not arrive in time"}
 
 // A client whose input was not read to its end has time to finish and to read its response: lingerTime while it goes
 // on sending, and lingerSilence when it does not. These are nginx's defaults. A server that shuts down waits one
@@ -321,8 +315,8 @@ const (
 // linger closes the sending side of the connection and reads for a while. The kernel answers unread input with
 // a reset, which can overtake the response (RFC 9112 §9.6), or the alert that says why a TLS handshake has failed.
 func (c *conn) linger() {
-	sock := c.sock
-	if c.tls == nil {
+	sock := c.Sock
+	if c.TLS == nil {
 		sock = c.below // TLS can neither close one side nor read before its handshake has succeeded
 	}
 	half, ok := sock.(interface{ CloseWrite() error })
@@ -341,9 +335,4 @@ func (c *conn) linger() {
 			heard = time.Now()
 		}
 	}
-}
-
-// Panicked implements [reqctx.Reporter].
-func (c *conn) Panicked(cause any, stack []byte) {
-	c.server.logf("panic serving %s: %v\n%s", c.remote, cause, stack)
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"sluice/internal/testkit"
-	"sluice/wire/reqctx"
+	"sluice/wire/serving"
 )
 
 func TestContextEndsWithItsRequest(t *testing.T) {
@@ -67,18 +67,18 @@ func TestContextEndsWithItsRequest(t *testing.T) {
 
 func TestContextIsUsedAgainOnlyWhenNobodyCanHoldIt(t *testing.T) {
 	for name, tt := range map[string]struct {
-		use   func(*reqctx.Context)
+		use   func(*serving.Context)
 		again bool
 	}{
-		"untouched":         {func(*reqctx.Context) {}, true},
-		"Err":               {func(x *reqctx.Context) { _ = x.Err() }, true},
-		"AfterFunc stopped": {func(x *reqctx.Context) { x.AfterFunc(func() {})() }, true},
-		"AfterFunc pending": {func(x *reqctx.Context) { x.AfterFunc(func() {}) }, false},
-		"Done":              {func(x *reqctx.Context) { x.Done() }, false},
-		"derived":           {func(x *reqctx.Context) { _, cancel := context.WithCancel(x); cancel() }, false},
+		"untouched":         {func(*serving.Context) {}, true},
+		"Err":               {func(x *serving.Context) { _ = x.Err() }, true},
+		"AfterFunc stopped": {func(x *serving.Context) { x.AfterFunc(func() {})() }, true},
+		"AfterFunc pending": {func(x *serving.Context) { x.AfterFunc(func() {}) }, false},
+		"Done":              {func(x *serving.Context) { x.Done() }, false},
+		"derived":           {func(x *serving.Context) { _, cancel := context.WithCancel(x); cancel() }, false},
 	} {
-		x := new(reqctx.Context)
-		x.Begin(new(conn))
+		x := new(serving.Context)
+		x.Begin(new(serving.Conn))
 		tt.use(x)
 		if got := x.End(); got != tt.again {
 			t.Errorf("%s: reused %v, want %v", name, got, tt.again)
@@ -90,8 +90,8 @@ func TestContextIsUsedAgainOnlyWhenNobodyCanHoldIt(t *testing.T) {
 }
 
 func TestAfterFuncOfAnEndedContext(t *testing.T) {
-	x := new(reqctx.Context)
-	x.Begin(new(conn))
+	x := new(serving.Context)
+	x.Begin(new(serving.Conn))
 	x.Cancel()
 	x.Cancel()
 	called := make(chan struct{})
@@ -108,14 +108,14 @@ func TestAfterFuncOfAnEndedContext(t *testing.T) {
 
 // A request is not cancelled on behalf of the previous one on its connection.
 func TestCancelIfMeansOneRequest(t *testing.T) {
-	c, x := new(conn), new(reqctx.Context)
+	c, x := new(conn), new(serving.Context)
 	c.enter(stateServing)
 	word := c.stateWord.Load()
-	x.Begin(c)
+	x.Begin(&c.Conn)
 	x.End()
 	c.enter(stateIdle)
 	c.enter(stateServing)
-	x.Begin(c)
+	x.Begin(&c.Conn)
 	c.cancelIf(x, word)
 	if x.Err() != nil {
 		t.Error("the next request is cancelled")

@@ -13,7 +13,7 @@
 //	        │           ▼                                                   ▼
 //	        └── one write: head and body                      hijacked: the handler's
 //
-//	sweeper: checks every connection every 200 ms: timeouts, disconnected clients, the Date line
+//	sweeper: checks every connection, of HTTP/2 too, every 200 ms: timeouts, disconnected clients, the Date line
 //
 // # Invariants
 //
@@ -60,8 +60,9 @@
 //   - OPTIONS * goes to the handler (as with DisableGeneralOptionsHandler).
 //   - After the handler has returned, Request and ResponseWriter belong to another request. net/http tolerates
 //     handlers that keep them.
-//   - There is no CloseNotifier. http.MaxBytesReader limits the body but cannot tell the server to close.
-//     Unread input beyond DrainBytes closes the connection anyway.
+//   - There is no CloseNotifier, ReaderFrom or StringWriter.
+//   - http.MaxBytesReader limits the body but cannot tell the server to close.
+//     Unread input beyond 256 KiB closes the connection anyway.
 //   - Up to 4 KiB of a body, not 2, are buffered to find its Content-Length. The fields of a response have no
 //     fixed order, unless the handler relays another server's (relay.go).
 //   - A request's header is as it came: Pragma adds no Cache-Control, and Trailer stays in it.
@@ -72,8 +73,6 @@
 //     the handler returns. net/http waits for it, for as long as the client likes.
 //   - A half-closed connection is also noticed when pipelined requests are still unread.
 //   - Deadlines that a handler sets are reset after its request.
-//   - ReadFrom copies through a buffer of 64 KiB and does not use sendfile or splice: the gateway's bodies come
-//     from its own connections, which copy more efficiently.
 //
 // # What it does not do
 //

@@ -16,15 +16,15 @@ func (c *conn) handshake(secured *tls.Conn) bool {
 				"HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n") // it may be gone
 			err = errors.New("client sent an HTTP request to an HTTPS server")
 		}
-		c.server.logf("TLS handshake with %s: %v", c.remote, err)
+		c.Logf("TLS handshake with %s: %v", c.Remote, err)
 		if report := c.server.HandshakeFailed; report != nil {
-			report(c.remote, err)
+			report(c.Remote, err)
 		}
 		c.lingers = c.state() == stateNew // otherwise the server is closing the connection
 		return false
 	}
 	state := secured.ConnectionState()
-	c.tls = &state
+	c.TLS = &state
 	if state.NegotiatedProtocol == "h2" {
 		c.serveHTTP2("")
 		return false

@@ -336,3 +336,31 @@ func TestBodyEndsWithHijack(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+// Connections leave the registry while Close goes through it, which moves others to their places.
+func TestCloseReachesEveryConnection(t *testing.T) {
+	s := &Server{Handler: http.NotFoundHandler()}
+	s.init()
+	s.registry.sweeper = true // prevents add from starting a sweeper
+	for range 3 * batchConns {
+		sock := new(leavingConn)
+		c := newConn(s, sock)
+		sock.leave = func() { s.registry.remove(c) }
+		s.registry.add(c)
+	}
+	_ = s.Close()
+	if open := s.Stats().Connections; open != 0 {
+		t.Errorf("%d connections were not closed", open)
+	}
+}
+
+// leavingConn is a connection whose goroutine ends as soon as it is closed.
+type leavingConn struct {
+	memConn
+	leave func()
+}
+
+func (c *leavingConn) Close() error {
+	c.leave()
+	return nil
+}

@@ -3,6 +3,7 @@ package httpserver
 import (
 	"crypto/tls"
 	"net"
+	"sync"
 
 	"sluice/wire/h1"
 )
@@ -16,7 +17,7 @@ func (r *response) send(p []byte, last bool) error {
 	if !r.headDone {
 		r.composeHead(len(p))
 	}
-	if r.isHead || !h1.StatusAllowsBody(r.status) {
+	if !r.SendsBody() {
 		p = nil
 		r.body = r.body[:0]
 	}
@@ -40,11 +41,11 @@ func (r *response) send(p []byte, last bool) error {
 			r.flushOut(p, tail)
 			p, tail = nil, nil
 		}
-		if trailer := r.finalTrailers(); trailer != nil {
-			r.out = h1.AppendTrailer(r.out, trailer)
-		} else {
-			r.out = append(r.out, h1.LastChunk...)
+		r.out = append(r.out, "0\r\n"...)
+		for name, values := range r.Trailer {
+			r.out = h1.AppendTrailerField(r.out, name, values)
 		}
+		r.out = append(r.out, lineEnd...)
 	}
 	r.flushOut(p, tail)
 	return r.err
@@ -67,12 +68,12 @@ func (r *response) flushOut(p, tail []byte) {
 	case len(p) > 0 && len(out)+len(tail) == 0:
 		r.err = c.write(p)
 	case len(p) > 0:
-		r.err = r.writev(c.sock, out, p, tail)
+		r.err = r.writev(c.Sock, out, p, tail)
 	}
 	c.writing.Add(1)
 	if r.err != nil {
 		r.closeAfter = true
-		r.x.ctx.Cancel() // the client has disconnected or does not read
+		r.x.Ctx.Cancel() // the client has disconnected or does not read
 	}
 }
 
@@ -100,8 +101,8 @@ func (r *response) writev(sock net.Conn, out, p, tail []byte) (err error) {
 
 // finish completes the response after the handler has returned.
 func (r *response) finish() {
-	r.done = true
-	if r.status == 0 {
+	r.Done = true
+	if r.Status == 0 {
 		r.WriteHeader(200)
 	}
 	if !r.headDone || len(r.out) > 0 || len(r.body) > 0 || r.chunking {
@@ -115,11 +116,16 @@ func (r *response) canReuse() bool {
 		return false
 	}
 	// If fewer bytes than declared were written, the client still waits for the rest.
-	return r.isHead || r.declared < 0 || !h1.StatusAllowsBody(r.status) || r.declared == r.written
+	return !r.SendsBody() || r.Declared < 0 || r.Declared == r.Written
 }
 
 // endsWithConnection reports whether only the end of the connection marks the end of the body. A truncated body
 // would then look complete.
 func (r *response) endsWithConnection() bool {
-	return r.headDone && !r.chunking && r.declared < 0 && !r.isHead && h1.StatusAllowsBody(r.status)
+	return r.headDone && !r.chunking && r.Declared < 0 && r.SendsBody()
 }
+
+// copyBytes is the size of the buffer in which writev joins its parts for TLS.
+const copyBytes = 64 << 10
+
+var copies = sync.Pool{New: func() any { return new([copyBytes]byte) }}

@@ -2,14 +2,17 @@ package httpserver
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
+
+	"sluice/internal/wait"
 )
 
 // registry has the connections of a server. It is used when a connection begins or ends, never by a request.
 type registry struct {
 	server *Server
-	wake   chan struct{} // tells the sweeper that something has changed during shutdown
+	wake   wait.Signal // tells the sweeper that something has changed during shutdown
 
 	mu      sync.Mutex    // guards the following
 	conns   []entry       // each connection knows its index
@@ -38,7 +41,7 @@ func (r *registry) add(c *conn) bool {
 	r.conns = append(r.conns, entry{conn: c, word: noState})
 	if !r.sweeper {
 		r.sweeper = true
-		r.server.setDate(time.Now())
+		r.server.settings.SetDate(time.Now())
 		r.server.background.Go(r.server.sweep)
 	}
 	return true
@@ -59,18 +62,11 @@ func (r *registry) remove(c *conn) {
 	r.conns = r.conns[:last]
 	c.index = -1
 	if last == 0 && r.server.closing.Load() {
-		r.wakeSweeper()
+		r.wake.Send()
 		if r.empty != nil {
 			close(r.empty)
 			r.empty = nil
 		}
-	}
-}
-
-func (r *registry) wakeSweeper() {
-	select {
-	case r.wake <- struct{}{}:
-	default: // already signalled
 	}
 }
 
@@ -111,49 +107,26 @@ func (r *registry) overdue(into []overdueConn, from int, now time.Duration) (fou
 	return into, to < len(r.conns)
 }
 
-// each calls f for every connection.
-func (r *registry) each(f func(*conn)) {
-	var buf []*conn
-	for from := 0; ; from += batchConns {
-		r.mu.Lock()
-		for _, e := range r.conns[min(from, len(r.conns)):min(from+batchConns, len(r.conns))] {
-			buf = append(buf, e.conn)
-		}
-		more := from+batchConns < len(r.conns)
-		r.mu.Unlock()
-		for _, c := range buf {
-			f(c)
-		}
-		if !more {
-			return
-		}
-		clear(buf)
-		buf = buf[:0]
-	}
+// all returns the connections of this moment.
+func (r *registry) all() []entry {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.conns)
 }
 
 // drain makes the sweeper close the idle connections, and waits for the others.
 func (r *registry) drain(ctx context.Context) error {
 	r.mu.Lock()
-	var empty chan struct{}
-	if len(r.conns) > 0 {
-		if r.empty == nil {
-			r.empty = make(chan struct{})
-		}
-		empty = r.empty
+	if len(r.conns) > 0 && r.empty == nil {
+		r.empty = make(chan struct{})
 	}
+	empty := r.empty
 	r.mu.Unlock()
+	r.wake.Send() // the sweeper closes those that have been idle for a while
 	if empty == nil {
-		r.wakeSweeper()
 		return nil
 	}
-	r.wakeSweeper() // the sweeper closes those that have been idle for a while
-	select {
-	case <-empty:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return wait.For(ctx, empty)
 }
 
 // closeAll closes every connection. Their goroutines then remove them.
@@ -161,27 +134,13 @@ func (r *registry) closeAll() {
 	r.mu.Lock()
 	r.closed = true
 	r.mu.Unlock()
-	r.wakeSweeper()
-	r.each(func(c *conn) {
+	r.wake.Send()
+	for _, e := range r.all() {
+		c := e.conn
 		word := c.stateWord.Load()
 		_ = c.below.Close() // readers and writers get an error
 		if x := c.request.Load(); x != nil {
 			c.cancelIf(x, word) // other handlers see it by their context
 		}
-	})
-}
-
-func (r *registry) stats() Stats {
-	var s Stats
-	r.each(func(c *conn) {
-		s.Connections++
-		switch c.state() {
-		case stateNew, stateIdle:
-			s.Idle++
-		case stateHead, stateServing:
-			s.Active++
-		case stateClosed:
-		}
-	})
-	return s
+	}
 }

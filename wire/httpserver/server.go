@@ -13,15 +13,16 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/internal/wait"
 	"sluice/wire/h1"
-	"sluice/wire/h2"
+	"sluice/wire/serving"
 )
 
 // Server serves HTTP/1.1 and HTTP/2 to an [http.Handler]. Its fields must not
-// change after the first Serve. The zero value of each is a safe default. One Server may serve several
+// change after the first Serve. Only Handler is required. One Server may serve several
 // listeners. It cannot be used again after Shutdown or Close.
 type Server struct {
-	// Handler answers the requests; nil means http.DefaultServeMux.
+	// Handler answers the requests.
 	//
 	// After it has returned, it must not use the request, its header, its URL or the writer, because they then
 	// serve another request. It may keep strings from them. It may also keep the body, whose Read then returns
@@ -56,9 +57,6 @@ type Server struct {
 	// when the handler has set a write deadline.
 	WriteTimeout time.Duration
 
-	// DrainBytes is how much of an unread body is read in order to keep the connection. Default 256 KiB.
-	DrainBytes int64
-
 	// BadRequest, if not nil, answers a request that never reaches the handler: a head that is refused (400,
 	// 414, 431, 501, 505) or late (408). The connection then
 	// closes. reason is a sentence without any part of the request; remote is the client's address and port.
@@ -78,13 +76,13 @@ type Server struct {
 	// that keep one.
 	Poison bool
 
-	closing atomic.Bool
-	start   sync.Once
-	ended   chan struct{} // closed by Shutdown and Close
-	tls     *tls.Config
-	h2      *h2.Server
+	closing  atomic.Bool
+	leaving  atomic.Bool // HTTP/2 clients are told to use other connections
+	start    sync.Once
+	ended    chan struct{} // closed by Shutdown and Close
+	tls      *tls.Config
+	settings serving.Settings // the fields above, with their defaults
 
-	date       atomic.Pointer[dateLine]
 	registry   registry
 	background sync.WaitGroup // the sweeper
 
@@ -92,16 +90,6 @@ type Server struct {
 	listeners []net.Listener
 	serving   sync.WaitGroup // calls of Serve
 }
-
-// Defaults of the fields of Server.
-const (
-	DefaultHeaderTimeout = 10 * time.Second
-	DefaultIdleTimeout   = 75 * time.Second
-	DefaultWriteTimeout  = 60 * time.Second
-	DefaultBodyGrace     = 10 * time.Second
-	DefaultBodyRate      = 240
-	DefaultDrainBytes    = 256 << 10
-)
 
 // Stats counts the current connections of a Server, without hijacked ones.
 type Stats struct {
@@ -115,18 +103,17 @@ func (s *Server) init() {
 	s.start.Do(func() {
 		s.ended = make(chan struct{})
 		s.registry.server = s
-		s.registry.wake = make(chan struct{}, 1)
-		if s.Handler == nil {
-			s.Handler = http.DefaultServeMux
+		s.registry.wake = wait.NewSignal()
+		s.settings = serving.Settings{
+			Handler: s.Handler, BadRequest: s.BadRequest, Limits: s.Limits, ErrorLog: s.ErrorLog,
+			HeaderTimeout: cmp.Or(s.HeaderTimeout, 10*time.Second),
+			IdleTimeout:   cmp.Or(s.IdleTimeout, 75*time.Second),
+			WriteTimeout:  cmp.Or(s.WriteTimeout, time.Minute),
+			BodyGrace:     cmp.Or(s.BodyGrace, 10*time.Second),
+			BodyRate:      cmp.Or(s.BodyRate, 240),
 		}
-		s.HeaderTimeout = cmp.Or(s.HeaderTimeout, DefaultHeaderTimeout)
-		s.IdleTimeout = cmp.Or(s.IdleTimeout, DefaultIdleTimeout)
-		s.WriteTimeout = cmp.Or(s.WriteTimeout, DefaultWriteTimeout)
-		s.BodyGrace = cmp.Or(s.BodyGrace, DefaultBodyGrace)
-		s.BodyRate = cmp.Or(s.BodyRate, DefaultBodyRate)
-		s.DrainBytes = cmp.Or(s.DrainBytes, DefaultDrainBytes)
 		if s.BadRequest == nil {
-			s.BadRequest = plainBadRequest
+			s.settings.BadRequest = plainBadRequest
 		}
 		if s.TLSConfig != nil {
 			s.tls = s.TLSConfig.Clone()
@@ -134,8 +121,7 @@ func (s *Server) init() {
 				s.tls.NextProtos = []string{"h2", "http/1.1"}
 			}
 		}
-		s.h2 = newHTTP2(s)
-		s.setDate(time.Now())
+		s.settings.SetDate(time.Now())
 	})
 }
 
@@ -168,7 +154,9 @@ func (s *Server) Serve(l net.Listener) error {
 				return err
 			}
 			pause = min(max(5*time.Millisecond, 2*pause), time.Second)
-			s.logf("accept: %v; again in %v", err, pause)
+			if s.ErrorLog != nil {
+				s.ErrorLog.Printf(logPrefix+"accept: %v; again in %v", err, pause)
+			}
 			select {
 			case <-time.After(pause):
 			case <-s.ended:
@@ -205,26 +193,29 @@ func (s *Server) closeListener(l net.Listener) {
 	}
 }
 
-// end stops accepting. It reports whether this was the first call.
-func (s *Server) end() (first bool) {
+// end stops accepting.
+func (s *Server) end() {
 	s.init()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closing.Swap(true) {
-		return false
+		return
 	}
 	close(s.ended)
 	for _, l := range s.listeners {
 		_ = l.Close() // Serve sees the reason in closing
 	}
 	s.listeners = nil
-	return true
 }
 
 // Leave tells HTTP/2 clients to use other connections. HTTP/1.1 clients learn it from their next response.
 func (s *Server) Leave() {
-	s.init()
-	s.h2.Leave()
+	s.leaving.Store(true) // for connections that begin later
+	for _, e := range s.registry.all() {
+		if e.conn.state() == stateHTTP2 {
+			e.conn.h2.Leave()
+		}
+	}
 }
 
 // Shutdown stops accepting and closes idle connections. It waits until the others have answered their request
@@ -234,11 +225,8 @@ func (s *Server) Leave() {
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.end()
 	s.serving.Wait() // connections accepted by then are served
-	s.h2.Leave()
+	s.Leave()
 	if err := s.registry.drain(ctx); err != nil {
-		return err
-	}
-	if err := s.h2.Wait(ctx); err != nil {
 		return err
 	}
 	s.background.Wait()
@@ -249,21 +237,26 @@ func (s *Server) Shutdown(ctx context.Context) error {
 // for handlers.
 func (s *Server) Close() error {
 	s.end()
-	s.h2.Close()
 	s.registry.closeAll()
 	return nil
 }
 
 // Stats returns the number of connections by state.
-func (s *Server) Stats() Stats {
-	s.init()
-	stats := s.registry.stats()
-	stats.HTTP2 = s.h2.Conns()
-	return stats
+func (s *Server) Stats() (n Stats) {
+	for _, e := range s.registry.all() {
+		switch e.conn.state() {
+		case stateNew, stateIdle:
+			n.Idle++
+		case stateHead, stateServing:
+			n.Active++
+		case stateHTTP2:
+			n.HTTP2++
+			continue
+		case stateClosed:
+		}
+		n.Connections++
+	}
+	return n
 }
 
-func (s *Server) logf(format string, args ...any) {
-	if s.ErrorLog != nil {
-		s.ErrorLog.Printf("httpserver: "+format, args...)
-	}
-}
+const logPrefix = "httpserver: "

@@ -1,10 +1,7 @@
-// Package reqctx has what the servers of HTTP/1.1 and HTTP/2 share about a request: its context, which unlike those of
-// package context can serve one request after another, and the call of its handler.
-package reqctx
+package serving
 
 import (
 	"context"
-	"net"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -18,15 +15,9 @@ type Context struct {
 	ended atomic.Bool // makes Err work without a lock
 
 	mu    sync.Mutex    // guards the following
-	owner Owner         // that of the current request; nil between requests
+	owner *Conn         // that of the current request; nil between requests
 	done  chan struct{} // made when first needed
 	after map[*afterFunc]struct{}
-}
-
-// Owner is the connection or stream that has the request.
-type Owner interface {
-	// LocalAddr returns the server's address. It may be called by any goroutine.
-	LocalAddr() net.Addr
 }
 
 type afterFunc struct{ f func() }
@@ -67,7 +58,7 @@ func (c *Context) Value(key any) any {
 	if c.owner == nil {
 		return nil
 	}
-	return c.owner.LocalAddr()
+	return c.owner.Sock.LocalAddr()
 }
 
 // AfterFunc calls f in its own goroutine after the context has ended. Derived contexts use it instead of a
@@ -94,7 +85,7 @@ func (c *Context) AfterFunc(f func()) (stop func() bool) {
 }
 
 // Begin makes c the context of a request of o.
-func (c *Context) Begin(o Owner) {
+func (c *Context) Begin(o *Conn) {
 	c.mu.Lock()
 	c.owner = o
 	c.mu.Unlock()
@@ -122,7 +113,7 @@ func (c *Context) Cancel() {
 
 // CancelIf cancels c if it still belongs to a request of o and the request is the one that is meant. The request
 // cannot end while same runs.
-func (c *Context) CancelIf(o Owner, same func() bool) {
+func (c *Context) CancelIf(o *Conn, same func() bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.owner == o && same() {
