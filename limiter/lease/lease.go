@@ -17,7 +17,7 @@ type lease struct {
 	queued        bool
 	urgent        bool   // in the queue of leases that requests wait for
 	inFlight      bool   // a take is under way
-	unanswered    bool   // the owner did not answer the last take
+	unanswered    bool   // a request has waited in vain for the take that is queued or in flight
 	sendComplete  bool   // the next take carries the whole log
 	presenting    bool   // counted in transfer.presenting
 	lowered       bool   // the limit is lower now: tokens of the former limit go back with the next take

@@ -127,3 +127,28 @@ func TestAGrantReceivedAfterTheFenceIsNotSpent(t *testing.T) {
 		t.Errorf("%d local tokens, and %d held", p.tokens, held)
 	}
 }
+
+// A request that has waited in vain for new owners to begin says nothing about one that comes when they have.
+func TestARequestIsNotRefusedForAnEarlierOneThatWaitedInVain(t *testing.T) {
+	n, now := loneNode(t)
+	const other = 2<<32 | 1 // it is silent, so the owner waits for it
+	n.SetMembers(now, []Member{n.Member(), other})
+	term := n.term
+	term.Epoch, term.CompleteOwners = term.Epoch+1<<16, term.Owners
+	n.receiveTerm(now, term)
+	k, p := Key{1, 2}, &fakeBucket{limit: Limit{Tokens: 100, Window: time.Hour}, lack: 1}
+	n.Ask(now, k, p)
+	for range 250 {
+		n.Dispatch(now)
+		now = now.After(20 * time.Millisecond)
+		n.Tick(now)
+	}
+	if !n.Ready(now) || !slices.Equal(p.outcomes, []Outcome{Unavailable}) {
+		t.Fatalf("ready %v, answers %v; want an owner that has begun too late for the request", n.Ready(now), p.outcomes)
+	}
+	n.Ask(now, k, p)
+	n.Dispatch(now)
+	if !slices.Equal(p.outcomes[1:], []Outcome{Served}) {
+		t.Errorf("the next request got the answers %v, want only %v", p.outcomes[1:], Served)
+	}
+}

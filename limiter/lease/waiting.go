@@ -49,7 +49,7 @@ func (h *holder) answerOverdue(now Instant) {
 			if time.Duration(uint32(now.MonoNS/1e6)-w.atMS)*time.Millisecond < h.Patience {
 				return
 			}
-			w.unanswered = true
+			w.unanswered = w.inFlight || w.queued // only the reply to that take ends this state
 			h.unanswered(now, w.lease, Answer{Outcome: Unavailable})
 		}
 	}

@@ -103,6 +103,7 @@ type fakeBucket struct {
 	lack, tokens, used int64
 	stall              time.Duration // by which TakeUses is late
 	idle               time.Duration
+	outcomes           []Outcome
 }
 
 func (b *fakeBucket) Limit() Limit { return b.limit }
@@ -114,10 +115,12 @@ func (b *fakeBucket) TakeUses(now Instant, use func(core.Stamp, int64)) Instant 
 	}
 	return now
 }
-func (b *fakeBucket) Wanted() int64                         { return b.lack }
-func (b *fakeBucket) Tokens() int64                         { return b.tokens }
-func (b *fakeBucket) Withdraw(n int64) int64                { k := min(n, b.tokens); b.tokens -= k; return k }
-func (b *fakeBucket) Answer(_ Instant, a Answer)            { b.tokens += a.Granted }
+func (b *fakeBucket) Wanted() int64          { return b.lack }
+func (b *fakeBucket) Tokens() int64          { return b.tokens }
+func (b *fakeBucket) Withdraw(n int64) int64 { k := min(n, b.tokens); b.tokens -= k; return k }
+func (b *fakeBucket) Answer(_ Instant, a Answer) {
+	b.tokens, b.outcomes = b.tokens+a.Granted, append(b.outcomes, a.Outcome)
+}
 func (b *fakeBucket) Reusable() bool                        { return false }
 func (b *fakeBucket) IdleFor(Instant) (quiet time.Duration) { return b.idle }
 func (b *fakeBucket) Release() bool                         { b.tokens = 0; return true }
