@@ -234,12 +234,13 @@ func (h *holder) apply(now Instant, l *lease, r core.Reply, wanted int64) {
 		l.account.Return(granted) // nobody may spend them
 		h.counts.GivenBack += granted
 		a.Outcome, a.Granted = Unavailable, 0
-	case r.Verdict == core.Closed && l.askedMS != 0 && h.ownersRule() && h.answersSoon(now):
-		return // see askWaiting
+	case r.Verdict == core.Closed && h.ownersRule() && h.answersSoon(now):
+		return // requests wait, also those that come in the meantime: see askWaiting
 	case r.Verdict == core.Closed:
 		a.Outcome, a.Wait = Closed, l.limit().duration(r.Wait)
 	case recalling:
 		a.Outcome = Recalling
+		h.await(now, l) // the bucket expects another answer, even if it had stopped waiting
 	case short:
 		a.Outcome, a.Wait, a.Recall = Exhausted, l.limit().duration(r.Wait), l.recall.untilNext(now)
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Tenants with small quotas use 60 to 95 % of them while something fails. In the strict mode, hardly any request
+// Tenants with small quotas use 60 to 95 % of them while something fails. In the strict mode, no request
 // is refused once the cluster has had some seconds. In the available mode none is, and tenants that send much more
 // than their quota get little more.
 func TestSmallQuotasOutlastFaults(t *testing.T) {
@@ -66,7 +66,7 @@ func TestSmallQuotasOutlastFaults(t *testing.T) {
 			}
 			result := fmt.Sprintf("%s: %d of %d good requests refused, at most %.2f times the quota admitted",
 				c.name, refused, sent, most)
-			if t.Log(result); sent == 0 || 100*refused >= sent || o.Available && refused > 0 || most > 1.2 {
+			if t.Log(result); sent == 0 || refused > 0 || most > 1.2 {
 				t.Error(result)
 			}
 		})
