@@ -102,7 +102,6 @@ func (b *broadcasts) frame(f frame) (msg []byte, seq uint64) {
 	f.flags |= flagBroadcast
 	f.seq = b.seq.Add(1)
 	f.sent = b.n.o.Now().UnixMilli()
-	b.n.counters.framesOut[f.kind].Add(1)
 	return f.append(make([]byte, 0, maxHeader+len(f.name)+len(f.payload))), f.seq
 }
 

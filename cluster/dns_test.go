@@ -69,7 +69,7 @@ func TestANameStandsForManyAddresses(t *testing.T) {
 		if name == "c" {
 			o.Config.Join = []string{fmt.Sprintf("gateways.example:%d", port)}
 		}
-		n, err := New(o)
+		n, err := newNode(o)
 		if err != nil {
 			t.Fatal(err)
 		}

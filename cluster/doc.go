@@ -25,7 +25,7 @@
 //     a member. A recorded frame is useless later, on another node, and after a restart.
 //  3. No packet is longer than 1,400 bytes.
 //  4. What the gossip library calls never waits for a subscriber, a disk or another node. Every queue
-//     has a limit, and what it drops is counted.
+//     has a limit, and the messages that it drops are counted.
 //  5. Two processes never read one socket: [Node.Handover] returns when this process has stopped.
 //  6. When [Node.Run] has returned, no goroutine of this package runs.
 //

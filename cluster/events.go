@@ -1,33 +1,28 @@
 package cluster
 
-import "sync/atomic"
-
-// eventQueue is how many events wait to be logged. More are dropped and counted; Members still
-// returns the current state.
-const eventQueue = 1024
-
-type events struct {
-	queue   chan Event
-	emitted atomic.Uint64
-	dropped atomic.Uint64
+// event is a change of a member that waits to be logged. The library's lock may be held when it happens.
+type event struct {
+	what   string // joined, gone, updated, suspected, cleared or conflicted
+	member Member
 }
 
-// emit never blocks, because the library's lock may be held.
-func (e *events) emit(ev Event) {
-	e.emitted.Add(1)
+// eventQueue is how many events wait. More are not logged; Members still returns the current state.
+const eventQueue = 1024
+
+func (n *Node) emit(what string, m Member) {
 	select {
-	case e.queue <- ev:
+	case n.events <- event{what, m}:
 	default:
-		e.dropped.Add(1)
 	}
 }
 
 func (n *Node) logEvents() {
 	for {
 		select {
-		case ev := <-n.events.queue:
-			n.log.Info("member "+ev.Kind.String(), "node", ev.Member.Name, "address", ev.Member.Address.String(),
-				"replica", ev.Member.ID.String(), "state", ev.Member.State.String())
+		case e := <-n.events:
+			m := &e.member
+			n.log.Info("member "+e.what, "node", m.Name, "address", m.Address.String(), "replica", m.ID.String(),
+				"state", m.State.String())
 		case <-n.stop:
 			return
 		}

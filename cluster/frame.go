@@ -42,8 +42,6 @@ const (
 	kindEnd
 )
 
-var kindNames = [kindEnd]string{"", "message", "facts", "digest", "want", "probe", "echo", "key_ask", "key_answer", "leaving"}
-
 const (
 	flagS2        = 1 << iota // the whole payload is compressed
 	flagPart                  // the payload is a part

@@ -83,7 +83,7 @@ func FuzzFrame(f *testing.F) {
 
 // FuzzReceive passes decrypted frames to a node that has a peer.
 func FuzzReceive(f *testing.F) {
-	n, err := New(Options{Name: "a", Config: conf.Cluster{Bind: "127.0.0.1:0", Secret: secretOf(1)}})
+	n, err := newNode(Options{Name: "a", Config: conf.Cluster{Bind: "127.0.0.1:0", Secret: secretOf(1)}})
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -140,7 +140,7 @@ func FuzzMeta(f *testing.F) {
 
 func FuzzHandover(f *testing.F) {
 	h := handover{
-		name: "gw-1", nonce: 5, generation: 2, seq: 900, configured: "ab", keys: [][]byte{make([]byte, 32), make([]byte, 16)}, replicated: []byte("facts"),
+		name: "gw-1", nonce: 5, generation: 2, seq: 900, configured: "ab", keys: [][]byte{make([]byte, 32), make([]byte, 16)},
 		peers: map[NodeID]inheritedPeer{9: {since: time.Unix(1, 2), name: "gw-2", addr: netip.MustParseAddrPort("[2001:db8::1]:7946"), seen: [numSpaces]uint64{1, 2, 3}}},
 	}
 	f.Add(h.append(nil))
@@ -276,7 +276,7 @@ func BenchmarkFrameParse(b *testing.B) {
 }
 
 func BenchmarkReceive(b *testing.B) {
-	n, err := New(Options{Name: "a", Config: conf.Cluster{Bind: "127.0.0.1:0", Secret: secretOf(1)}})
+	n, err := newNode(Options{Name: "a", Config: conf.Cluster{Bind: "127.0.0.1:0", Secret: secretOf(1)}})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -15,7 +15,6 @@ import (
 //	version  name  nonce (4)  generation (4)  seq (8)  configured keys' fingerprint
 //	count of keys  keys
 //	count of peers (2)  peers: id (8), since (8), name, address, seen (8 each)
-//	replicated entries: the rest, as in the snapshot file; empty when the store is not the node's own
 type handover struct {
 	name       string
 	nonce      uint32
@@ -24,7 +23,6 @@ type handover struct {
 	configured string
 	keys       [][]byte
 	peers      map[NodeID]inheritedPeer
-	replicated []byte
 }
 
 const handoverVersion = 1
@@ -55,7 +53,7 @@ func (h *handover) append(b []byte) []byte {
 			b = le.AppendUint64(b, s)
 		}
 	}
-	return append(b, h.replicated...)
+	return b
 }
 
 var errHandover = errors.New("the predecessor's handover cannot be read")
@@ -82,7 +80,6 @@ func parseHandover(b []byte) (*handover, error) {
 		}
 		h.peers[id] = p
 	}
-	h.replicated = r.Rest()
 	if r.Bad() || h.nonce == 0 || h.name == "" || len(h.keys) == 0 {
 		return nil, errHandover
 	}
@@ -101,20 +98,11 @@ func (n *Node) Handover() ([]byte, error) {
 	}
 	n.sockets.StopReading()
 	n.awaitQuiet()
-	n.end()
-	n.topicsMu.Lock()
-	started := n.started
-	n.topicsMu.Unlock()
-	if started {
-		<-n.done
-	}
+	n.Close()
 	h := handover{
 		name: n.id.name, nonce: n.id.nonce, generation: n.id.generation, configured: n.id.configured,
 		keys: n.keyring.ring.GetKeys(), peers: map[NodeID]inheritedPeer{},
 		seq: n.broadcasts.seq.Load(),
-	}
-	if n.ownsReplicated {
-		h.replicated = n.replicated.Encode()
 	}
 	v := n.members.view.Load()
 	for _, m := range v.members {
@@ -141,9 +129,7 @@ func (n *Node) Handover() ([]byte, error) {
 func (n *Node) awaitQuiet() {
 	const pause, timeout = 2 * time.Millisecond, 100 * time.Millisecond
 	handled := func() (sum uint64) {
-		for i := range n.counters.framesIn {
-			sum += n.counters.framesIn[i].Load()
-		}
+		sum = n.counters.accepted.Load()
 		for i := range n.counters.dropped {
 			sum += n.counters.dropped[i].Load()
 		}

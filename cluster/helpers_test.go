@@ -6,12 +6,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"runtime"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
 
+	"sluice/cluster/replicated"
 	"sluice/cluster/simnet"
 	"sluice/conf"
 )
@@ -25,6 +27,19 @@ func secretOf(b byte) conf.Secret {
 		key[i] = b
 	}
 	return conf.Secret(base64.StdEncoding.EncodeToString(key))
+}
+
+// newNode is New with a store, which runs until the node ends.
+func newNode(o Options) (n *Node, err error) {
+	if o.Store == nil {
+		if o.Store, err = replicated.Open(replicated.Options{Node: rand.Uint64(), Now: o.Now}); err != nil {
+			return nil, err
+		}
+	}
+	if n, err = New(o); err == nil {
+		n.spawn(func() { o.Store.Run(n.ctx) })
+	}
+	return n, err
 }
 
 // sim is a cluster on a simulated network.
@@ -69,7 +84,7 @@ func (s *sim) add(i int, change ...func(*Options)) *simNode {
 		f(&o)
 	}
 	o.Transport = s.net.Transport(addr)
-	n, err := New(o)
+	n, err := newNode(o)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -136,7 +151,7 @@ func (s *sim) converged(within time.Duration) time.Duration {
 }
 
 func get(n *simNode, kind, key string) string {
-	f, _ := n.Replicated().Get(kind, key)
+	f, _ := n.replicated.Get(kind, key)
 	return string(f.Value)
 }
 

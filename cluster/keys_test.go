@@ -164,11 +164,11 @@ func TestASuccessorKeepsChangedKeysUnlessItsConfigurationChanged(t *testing.T) {
 
 func TestSecretsAreNeverInErrorsOrStatus(t *testing.T) {
 	bad := conf.Secret("c2VjcmV0LXNlY3JldC1zZWNyZXQ")
-	_, err := New(Options{Name: "a", Config: conf.Cluster{Bind: "127.0.0.1:0", Secret: bad}})
+	_, err := newNode(Options{Name: "a", Config: conf.Cluster{Bind: "127.0.0.1:0", Secret: bad}})
 	if err == nil || strings.Contains(err.Error(), bad.Reveal()) {
 		t.Errorf("New with a bad secret: %v", err)
 	}
-	if _, err := New(Options{Name: "a", Config: conf.Cluster{Bind: "127.0.0.1:0"}}); err == nil {
+	if _, err := newNode(Options{Name: "a", Config: conf.Cluster{Bind: "127.0.0.1:0"}}); err == nil {
 		t.Error("New without a secret succeeded")
 	}
 }

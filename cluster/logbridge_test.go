@@ -12,7 +12,7 @@ import (
 
 func TestTheLibrarysLogIsForwardedAndThrottled(t *testing.T) {
 	var out bytes.Buffer
-	n, err := New(Options{
+	n, err := newNode(Options{
 		Name: "a", Config: conf.Cluster{Bind: "127.0.0.1:0", Secret: secretOf(1)},
 		Logger: slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelInfo})),
 	})

@@ -166,7 +166,7 @@ func (l *memberList) joined(node *memberlist.Node) {
 		if rec.peer != nil && before.State == Alive {
 			// The node restarted before anybody noticed its end. It is a new incarnation all the same.
 			before.State = Dead
-			l.n.events.emit(Event{Kind: Gone, Member: before})
+			l.n.emit("gone", before)
 		}
 		if rec.peer = l.inheritedPeers[m.ID]; rec.peer == nil {
 			rec.peer = newPeer(l.n, m.ID, inheritedPeer{})
@@ -176,15 +176,15 @@ func (l *memberList) joined(node *memberlist.Node) {
 	rec.peer.node.Store(&to)
 	rec.peer.noteHeard()
 	rec.leaving, rec.suspect = false, false
-	kind := Updated
+	kind := "updated"
 	if before.State == Alive {
 		m.Since = before.Since
 	} else {
-		kind = Joined
+		kind = "joined"
 	}
 	rec.member = m
 	l.rebuild()
-	l.n.events.emit(Event{Kind: kind, Member: m})
+	l.n.emit(kind, m)
 	l.n.failed.forget(m.Address)
 }
 
@@ -204,7 +204,7 @@ func (l *memberList) left(name string) {
 	}
 	rec.member.Since = time.Now()
 	l.rebuild()
-	l.n.events.emit(Event{Kind: Gone, Member: rec.member})
+	l.n.emit("gone", rec.member)
 }
 
 // markLeaving records that an incarnation is about to leave.
@@ -233,7 +233,7 @@ func (l *memberList) conflict(existing, other *memberlist.Node) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if rec := l.records[existing.Name]; rec != nil {
-		l.n.events.emit(Event{Kind: Conflicted, Member: rec.member})
+		l.n.emit("conflicted", rec.member)
 	}
 }
 
@@ -295,11 +295,11 @@ func (l *memberList) checkSilence() {
 		if silent := rec.peer.silence(now) > limit; silent != rec.suspect {
 			rec.suspect = silent
 			m := rec.member
-			kind := Cleared
+			kind := "cleared"
 			if silent {
-				kind, m.State = Suspected, Suspect
+				kind, m.State = "suspected", Suspect
 			}
-			l.n.events.emit(Event{Kind: kind, Member: m})
+			l.n.emit(kind, m)
 		}
 	}
 }

@@ -35,7 +35,7 @@ func TestHalvesOfASplitFindEachOtherAgain(t *testing.T) {
 		time.Sleep(5 * time.Minute)
 		set := func(n *simNode, key, value string) {
 			t.Helper()
-			if err := n.Replicated().Set("ban", key, []byte(value), time.Time{}); err != nil {
+			if err := n.replicated.Set("ban", key, []byte(value), time.Time{}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -68,7 +68,7 @@ func TestAJoinAddressThatIsGoneIsNoWarning(t *testing.T) {
 		})
 		time.Sleep(3 * time.Minute)
 		synctest.Wait()
-		if failed := s.nodes[1].Stats().JoinFailures; failed < 5 || strings.Contains(said.String(), "no member reached") {
+		if failed := s.nodes[1].counters.joinFailures.Load(); failed < 5 || strings.Contains(said.String(), "no member reached") {
 			t.Errorf("%d attempts have failed, and the log says:\n%s", failed, said.String())
 		}
 	})
@@ -86,8 +86,8 @@ func TestANodeThatStartsAloneKeepsTrying(t *testing.T) {
 		if log := said.String(); !strings.Contains(log, "no member reached") || strings.Contains(log, `\n`) {
 			t.Errorf("the log does not say in one line why the node is alone:\n%s", log)
 		}
-		if st := s.nodes[0].Stats(); st.Joins < 10 || st.JoinFailures != st.Joins {
-			t.Errorf("after 3m alone: %d attempts, %d failed", st.Joins, st.JoinFailures)
+		if c := &s.nodes[0].counters; c.joins.Load() < 10 || c.joinFailures.Load() != c.joins.Load() {
+			t.Errorf("after 3m alone: %d attempts, %d failed", c.joins.Load(), c.joinFailures.Load())
 		}
 		s.add(0)
 		t.Logf("joined %v after the other one started", s.converged(30*time.Second))
@@ -159,7 +159,7 @@ func TestTwoNodesOfOneNameAreReported(t *testing.T) {
 		eventually(t, 10*time.Second, "the first is in", func() bool { return s.alive(s.nodes, 2) })
 		second := s.add(2, func(o *Options) { o.Name = "gw-1" })
 		eventually(t, 10*time.Second, "the conflict is reported", func() bool { return rival.Load() == second.addr })
-		eventually(t, 10*time.Second, "the second knows it, too", func() bool { return second.Stats().Conflicts > 0 })
+		eventually(t, 10*time.Second, "the second knows it, too", func() bool { return second.counters.conflicts.Load() > 0 })
 		if _, ok := watched.Member(first.ID()); !ok {
 			t.Error("the first owner lost its name")
 		}
@@ -239,7 +239,7 @@ func TestAnotherLabelOrKeyIsRefused(t *testing.T) {
 				if d := inside.Stats().Dropped; d["wrong_"+name] == 0 {
 					t.Errorf("dropped: %v, want wrong_%s", d, name)
 				}
-				if outside.Stats().JoinFailures == 0 {
+				if outside.counters.joinFailures.Load() == 0 {
 					t.Error("no failed join was counted")
 				}
 			})
@@ -262,12 +262,12 @@ func TestClockSkewIsMeasuredAndBounded(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		for _, p := range s.nodes[0].Stats().Peers {
 			want := map[string]time.Duration{"gw-1": 5 * time.Second, "gw-2": 10 * time.Minute}[p.Name]
-			if d := p.Skew - want; d.Abs() > 5*time.Millisecond || p.Measured.IsZero() {
+			if d := p.Skew - want; d.Abs() > 5*time.Millisecond || p.RTT == 0 {
 				t.Errorf("%s: skew %v, want %v", p.Name, p.Skew, want)
 			}
 		}
 		for i, n := range s.nodes {
-			n.Replicated().Set("ban", fmt.Sprint(i), []byte("x"), time.Time{})
+			n.replicated.Set("ban", fmt.Sprint(i), []byte("x"), time.Time{})
 		}
 		time.Sleep(10 * time.Second)
 		if get(s.nodes[0], "ban", "1") == "" {
@@ -280,8 +280,8 @@ func TestClockSkewIsMeasuredAndBounded(t *testing.T) {
 			t.Error("an entry from a clock behind was refused")
 		}
 		// The clock that is ahead has not moved the other nodes' stamps.
-		s.nodes[0].Replicated().Set("ban", "now", nil, time.Time{})
-		if f, _ := s.nodes[0].Replicated().Get("ban", "now"); time.Until(f.Written) > 6*time.Second {
+		s.nodes[0].replicated.Set("ban", "now", nil, time.Time{})
+		if f, _ := s.nodes[0].replicated.Get("ban", "now"); time.Until(f.Written) > 6*time.Second {
 			t.Errorf("this node's stamps are %v ahead", time.Until(f.Written))
 		}
 	})

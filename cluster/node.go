@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,13 +18,12 @@ import (
 
 // Node is this process in the cluster.
 type Node struct {
-	o              Options
-	id             identity
-	self           NodeID
-	log            *slog.Logger
-	replicated     *replicated.Store
-	ownsReplicated bool // replicated belongs to this node
-	startedAt      time.Time
+	o          Options
+	id         identity
+	self       NodeID
+	log        *slog.Logger
+	replicated *replicated.Store
+	startedAt  time.Time
 
 	successor bool // continues a process that handed over
 
@@ -35,7 +33,7 @@ type Node struct {
 	budget    int // largest frame that fits a datagram, in bytes
 
 	members     *memberList
-	events      events
+	events      chan event
 	counters    counters
 	broadcasts  broadcasts
 	pending     pendingEntries
@@ -64,7 +62,7 @@ type Node struct {
 	loops    sync.WaitGroup
 }
 
-// New checks the options, binds the sockets unless they are given, and loads the entries. It starts
+// New checks the options, and binds the sockets unless they are given. It starts
 // nothing; [Node.Run] does. Without Run, [Node.Close] closes the sockets. The error wraps ErrAddressTaken
 // when another process has the port.
 func New(o Options) (*Node, error) {
@@ -88,6 +86,7 @@ func New(o Options) (*Node, error) {
 	}
 	n := &Node{
 		o: o, id: id, startedAt: time.Now(), self: makeNodeID(id.name, id.nonce), log: o.Logger,
+		replicated: o.Store, events: make(chan event, eventQueue),
 		budget: datagramBudget(id.label), syncs: make(chan syncJob, 1024),
 		topics: map[uint32]*Topic{}, running: make(chan struct{}), done: make(chan struct{}),
 	}
@@ -95,28 +94,13 @@ func New(o Options) (*Node, error) {
 	n.stop = n.ctx.Done()
 	n.o.Config.Secret, n.o.Config.AcceptSecrets = "", nil
 	n.members = newMemberList(n)
-	n.events.queue = make(chan Event, eventQueue)
 	n.broadcasts.init(n)
 	n.pending.wake = make(chan struct{}, 1)
 	if n.keyring, err = newKeyring(id.keys); err != nil {
 		return nil, fmt.Errorf("cluster: %w", err)
 	}
-
-	if n.replicated = o.Store; n.replicated == nil {
-		n.ownsReplicated = true
-		o.Replicated.Node, o.Replicated.Now = uint64(n.self), o.Now
-		o.Replicated.Logger = cmp.Or(o.Replicated.Logger, o.Logger)
-		if n.replicated, err = replicated.Open(o.Replicated); err != nil {
-			return nil, fmt.Errorf("cluster: %w", err)
-		}
-	}
 	if h != nil {
 		n.successor = true
-		if len(h.replicated) > 0 {
-			if err := n.replicated.Restore(h.replicated); err != nil {
-				return nil, fmt.Errorf("cluster: handover: %w", err)
-			}
-		}
 		n.broadcasts.seq.Store(h.seq) // before peers are made, which start from this number
 		n.members.restore(h)
 	}
@@ -146,9 +130,6 @@ func (n *Node) ID() NodeID { return n.self }
 
 // Name is this node's name.
 func (n *Node) Name() string { return n.id.name }
-
-// Replicated returns the store of the entries that all nodes share.
-func (n *Node) Replicated() *replicated.Store { return n.replicated }
 
 // Addr returns the address on which the sockets listen, or the zero AddrPort with another transport.
 func (n *Node) Addr() netip.AddrPort {
@@ -200,9 +181,6 @@ func (n *Node) Run(ctx context.Context) error {
 	n.spawn(n.probeLoop)
 	n.spawn(n.gossipEntries)
 	n.spawn(n.syncLoop)
-	if n.ownsReplicated {
-		n.spawn(func() { n.replicated.Run(n.ctx) }) // Run's last attempt to save may fail: Save below tries again
-	}
 	if n.successor {
 		n.spawn(n.publishMeta)
 	}
@@ -216,10 +194,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	n.end()
 	n.loops.Wait()
-	if !n.ownsReplicated {
-		return nil
-	}
-	return n.replicated.Save()
+	return nil
 }
 
 // spawn starts a goroutine that Run waits for. It returns false when the node is ending. f must return soon

@@ -24,7 +24,7 @@ import (
 // other programs that use the same gossip library.
 const DefaultLabel = "sluice"
 
-// Options describe a node. Name and Config.Secret are required; everything else has a safe default.
+// Options describe a node. Store and Config.Secret are required; everything else has a safe default.
 type Options struct {
 	// Name identifies this node among all others and survives restarts: 1 to 128 bytes. Default: the host
 	// name.
@@ -59,12 +59,8 @@ type Options struct {
 	// only over a private descriptor.
 	Handover []byte
 
-	// Store holds the replicated entries when the caller runs the store and keeps it longer than the node.
-	// Then a handover does not include the entries. Default: a store of the node's own.
+	// Store holds the replicated entries. The caller runs it, and hands it over to a successor.
 	Store *replicated.Store
-
-	// Replicated has the options of the node's own store. Node and Now are filled in.
-	Replicated replicated.Options
 
 	// PeersFile is where the node saves the addresses of the other nodes. It tries them in addition to
 	// Config.Join when it starts again. Default: nothing is saved.

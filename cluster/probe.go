@@ -90,7 +90,6 @@ type clockFilter struct {
 	mu      sync.Mutex
 	samples [8]clockSample
 	next    int
-	at      time.Time
 }
 
 type clockSample struct{ rtt, skew time.Duration }
@@ -100,11 +99,10 @@ func (c *clockFilter) add(rtt, skew time.Duration) {
 	defer c.mu.Unlock()
 	c.samples[c.next%len(c.samples)] = clockSample{max(rtt, 1), skew}
 	c.next++
-	c.at = time.Now()
 }
 
-// best returns the best measurement, and when the clock was last measured.
-func (c *clockFilter) best() (s clockSample, at time.Time) {
+// best returns the best measurement.
+func (c *clockFilter) best() (s clockSample) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, x := range c.samples {
@@ -112,5 +110,5 @@ func (c *clockFilter) best() (s clockSample, at time.Time) {
 			s = x
 		}
 	}
-	return s, c.at
+	return s
 }

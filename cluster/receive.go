@@ -22,7 +22,7 @@ const (
 	dropKind
 	dropLabel // counted from the library's log, as are the next two: such packets never become frames
 	dropKey
-	dropOverflow
+	dropOverflow // a queue was full: the library's, or that of a topic
 	dropReasons
 )
 
@@ -65,7 +65,7 @@ func (n *Node) receive(b []byte) {
 			return
 		}
 	}
-	n.counters.framesIn[f.kind].Add(1)
+	n.counters.accepted.Add(1)
 	payload := f.payload
 	p.mu.Lock()
 	fresh := p.windows[f.space()].accept(f.seq)

@@ -3,7 +3,6 @@ package cluster
 import (
 	"encoding/binary"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"sluice/cluster/replicated"
@@ -159,7 +158,6 @@ func (n *Node) compare(with NodeID, digest *replicated.Digest) {
 	if differ == 0 {
 		return
 	}
-	n.counters.syncs.Add(1)
 	n.send(with, frame{kind: kindWant}, set[:], true) // the next comparison repeats it after a failure
 	n.pushEntries(with, &set)
 }
@@ -238,9 +236,6 @@ func (n *Node) mergeState(b []byte) {
 
 // lag measures how old entries are when they arrive by gossip.
 type lag struct {
-	sum   atomic.Int64
-	count atomic.Uint64
-
 	mu        sync.Mutex
 	max, last time.Duration // of this period and of the one before it
 	rotatedAt time.Time
@@ -249,9 +244,6 @@ type lag struct {
 const lagPeriod = time.Minute
 
 func (l *lag) add(d time.Duration) {
-	d = max(d, 0) // the writer's clock may be ahead
-	l.sum.Add(int64(d))
-	l.count.Add(1)
 	l.mu.Lock()
 	l.rotate()
 	l.max = max(l.max, d)

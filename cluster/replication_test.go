@@ -22,22 +22,22 @@ func TestEntriesThatGossipMissedAreFoundByTheirDigests(t *testing.T) {
 		s.net.Split([]string{separated.addr}, []string{s.nodes[0].addr, s.nodes[1].addr})
 		const count = 1000
 		for i := range count {
-			separated.Replicated().Set("ban", fmt.Sprint(i), []byte("x"), time.Now().Add(time.Hour))
-			s.nodes[0].Replicated().Set("event", fmt.Sprint(i), []byte("y"), time.Now().Add(time.Hour))
+			separated.replicated.Set("ban", fmt.Sprint(i), []byte("x"), time.Now().Add(time.Hour))
+			s.nodes[0].replicated.Set("event", fmt.Sprint(i), []byte("y"), time.Now().Add(time.Hour))
 		}
 		time.Sleep(3 * time.Second)
-		separated.Replicated().Delete("event", "0") // an entry that it does not have
+		separated.replicated.Delete("event", "0") // an entry that it does not have
 		separated.broadcasts.queue.Reset()
 		s.nodes[0].broadcasts.queue.Reset()
 		s.net.Heal()
 		took := eventually(t, 20*time.Second, "all nodes have all entries", func() bool {
 			return !slices.ContainsFunc(s.nodes, func(n *simNode) bool {
-				return len(n.Replicated().Snapshot("ban")) != count || len(n.Replicated().Snapshot("event")) != count-1
+				return len(n.replicated.Snapshot("ban")) != count || len(n.replicated.Snapshot("event")) != count-1
 			})
 		})
 		t.Logf("repaired after %v", took)
 		eventually(t, 20*time.Second, "digests agree", func() bool {
-			return s.nodes[0].Replicated().Root() == s.nodes[1].Replicated().Root() && s.nodes[1].Replicated().Root() == s.nodes[2].Replicated().Root()
+			return s.nodes[0].replicated.Root() == s.nodes[1].replicated.Root() && s.nodes[1].replicated.Root() == s.nodes[2].replicated.Root()
 		})
 	})
 }
@@ -48,14 +48,14 @@ func TestPushPullAloneRepairsEntries(t *testing.T) {
 		defer s.stop()
 		a := s.add(0)
 		for i := range 500 {
-			a.Replicated().Set("ban", fmt.Sprint(i), []byte("x"), time.Now().Add(time.Hour))
+			a.replicated.Set("ban", fmt.Sprint(i), []byte("x"), time.Now().Add(time.Hour))
 		}
 		time.Sleep(10 * time.Second)
 		a.broadcasts.queue.Reset() // the gossip has nothing left to repeat
 		b := s.add(1)
 		s.converged(20 * time.Second)
 		took := eventually(t, time.Second, "the new node has all entries before the first probe", func() bool {
-			return len(b.Replicated().Snapshot("ban")) == 500
+			return len(b.replicated.Snapshot("ban")) == 500
 		})
 		t.Logf("after %v", took)
 	})
@@ -74,10 +74,10 @@ func TestDeletionsAndExpiriesReachEveryone(t *testing.T) {
 				return !slices.ContainsFunc(s.nodes, func(n *simNode) bool { return get(n, "bypass", key) != want })
 			}
 		}
-		s.nodes[0].Replicated().Set("bypass", "a", []byte("on"), time.Now().Add(5*time.Second))
-		s.nodes[1].Replicated().Set("bypass", "b", []byte("on"), time.Time{})
+		s.nodes[0].replicated.Set("bypass", "a", []byte("on"), time.Now().Add(5*time.Second))
+		s.nodes[1].replicated.Set("bypass", "b", []byte("on"), time.Time{})
 		eventually(t, time.Second, "both are everywhere", func() bool { return all("a", "on")() && all("b", "on")() })
-		s.nodes[2].Replicated().Delete("bypass", "b")
+		s.nodes[2].replicated.Delete("bypass", "b")
 		eventually(t, time.Second, "b is gone everywhere", all("b", ""))
 		eventually(t, 6*time.Second, "a has expired everywhere", all("a", ""))
 		eventually(t, 3*time.Second, "a tombstone is left", func() bool {
@@ -96,15 +96,14 @@ func TestTheLagOfEntriesIsMeasured(t *testing.T) {
 		s.net.Shape(l)
 		a, b := s.add(0), s.add(1)
 		s.converged(20 * time.Second)
-		a.Replicated().Set("ban", "x", nil, time.Time{})
+		a.replicated.Set("ban", "x", nil, time.Time{})
 		time.Sleep(time.Second)
-		f := b.Stats().Replicated
-		if f.LagCount != 1 || f.LagMax < 20*time.Millisecond || f.LagMax > 25*time.Millisecond || f.LagSum != f.LagMax {
-			t.Errorf("lag: count %d, sum %v, max %v; the network takes 20ms", f.LagCount, f.LagSum, f.LagMax)
+		if lag := b.Stats().Lag; lag < 20*time.Millisecond || lag > 25*time.Millisecond {
+			t.Errorf("the lag is %v; the network takes 20ms", lag)
 		}
 		time.Sleep(3 * time.Minute)
-		if f := b.Stats().Replicated; f.LagMax != 0 {
-			t.Errorf("after three quiet minutes the largest lag is %v", f.LagMax)
+		if lag := b.Stats().Lag; lag != 0 {
+			t.Errorf("after three quiet minutes the largest lag is %v", lag)
 		}
 	})
 }

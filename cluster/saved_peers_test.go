@@ -50,7 +50,7 @@ func TestPeersOfEarlierAreCheckedBeforeUse(t *testing.T) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		n, err := New(Options{Name: "gw-0", Config: simConfig(), PeersFile: file, Transport: newSim(t, 1).net.Transport(simAddr(0))})
+		n, err := newNode(Options{Name: "gw-0", Config: simConfig(), PeersFile: file, Transport: newSim(t, 1).net.Transport(simAddr(0))})
 		if err != nil {
 			t.Fatal(err)
 		}

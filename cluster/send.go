@@ -70,7 +70,6 @@ func (n *Node) send(to NodeID, f frame, payload []byte, reliable bool) error {
 		f.payload = body
 		return p.stream(f.append(make([]byte, 0, maxHeader+len(body))))
 	}
-	n.counters.framesOut[f.kind].Add(1)
 	buf := getBuffer(n.budget)
 	defer func() { putBuffer(buf) }()
 	if count <= 1 {
@@ -120,8 +119,6 @@ func (p *peer) stream(b []byte) error {
 	}
 	r.queue = append(r.queue, b)
 	r.bytes += len(b)
-	p.n.counters.framesOut[b[2]].Add(1)
-	p.n.counters.pending.Add(1)
 	return nil
 }
 
@@ -139,7 +136,6 @@ func (p *peer) sendStreams() {
 		r.queue = slices.Delete(r.queue, 0, 1)
 		r.bytes -= len(b)
 		r.mu.Unlock()
-		p.n.counters.pending.Add(-1)
 		if err := p.sendStream(b); err != nil {
 			p.n.counters.reliableFailed.Add(1)
 			p.n.counters.reliableLog.Warn(p.n.log, "message not delivered", attrNode(p), attrError(err))

@@ -52,7 +52,7 @@ func TestEntriesReachTenNodesWithinASecond(t *testing.T) {
 				for i := range 200 {
 					key := fmt.Sprint("k", i)
 					from := s.nodes[i%len(s.nodes)]
-					if err := from.Replicated().Set("ban", key, []byte("x"), time.Now().Add(time.Hour)); err != nil {
+					if err := from.replicated.Set("ban", key, []byte("x"), time.Now().Add(time.Hour)); err != nil {
 						t.Fatal(err)
 					}
 					began := time.Now()

@@ -15,7 +15,6 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/internal/testkit"
 )
@@ -28,7 +27,7 @@ func onLoopback(t *testing.T, o Options) *Node {
 		o.Config.Secret = secretOf(1)
 	}
 	o.Profile = func(c *memberlist.Config) { c.GossipInterval = 20 * time.Millisecond }
-	n, err := New(o)
+	n, err := newNode(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -96,7 +95,7 @@ func TestNodesOnRealSocketsJoinTalkAndLeave(t *testing.T) {
 	}
 	stopB()
 	testkit.Await(t, "b has left", func() bool { return a.Stats().Members[Left] == 1 })
-	if s := a.Stats(); s.PacketBytesIn == 0 || s.PacketBytesOut == 0 || s.StreamBytesIn == 0 || s.StreamBytesOut == 0 {
+	if s := a.Stats(); s.BytesIn == 0 || s.BytesOut == 0 {
 		t.Errorf("traffic was not counted: %+v", s)
 	}
 }
@@ -118,11 +117,11 @@ func TestEntriesReachTenNodesOnRealSockets(t *testing.T) {
 	for i := range 100 {
 		key := fmt.Sprint(i)
 		began := time.Now()
-		if err := nodes[i%10].Replicated().Set("ban", key, nil, began.Add(time.Hour)); err != nil {
+		if err := nodes[i%10].replicated.Set("ban", key, nil, began.Add(time.Hour)); err != nil {
 			t.Fatal(err)
 		}
 		for _, n := range nodes {
-			for ok := false; !ok; _, ok = n.Replicated().Get("ban", key) {
+			for ok := false; !ok; _, ok = n.replicated.Get("ban", key) {
 				if time.Since(began) > testkit.Timeout {
 					t.Fatalf("%s does not have entry %d", n.Name(), i)
 				}
@@ -146,7 +145,7 @@ func TestATakenPortIsAnErrorThatSaysSo(t *testing.T) {
 		if network == "udp" {
 			other.TCP.Close()
 		}
-		_, err = New(Options{Name: "a", Config: conf.Cluster{Bind: addr, Secret: secretOf(1)}})
+		_, err = newNode(Options{Name: "a", Config: conf.Cluster{Bind: addr, Secret: secretOf(1)}})
 		if !errors.Is(err, ErrAddressTaken) || !strings.Contains(err.Error(), addr+"/"+network) {
 			t.Errorf("%s: %v", network, err)
 		}
@@ -193,7 +192,7 @@ func TestTheAdvertisedAddressIsWhatOthersSee(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		n, err := New(Options{Name: "a", Sockets: s, Config: conf.Cluster{Bind: "0.0.0.0:7946", Advertise: text, Secret: secretOf(1)}})
+		n, err := newNode(Options{Name: "a", Sockets: s, Config: conf.Cluster{Bind: "0.0.0.0:7946", Advertise: text, Secret: secretOf(1)}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -202,7 +201,7 @@ func TestTheAdvertisedAddressIsWhatOthersSee(t *testing.T) {
 		}
 		n.Close()
 	}
-	if _, err := New(Options{Name: "a", Config: conf.Cluster{Advertise: "gw-1.example", Secret: secretOf(1)}}); err == nil {
+	if _, err := newNode(Options{Name: "a", Config: conf.Cluster{Advertise: "gw-1.example", Secret: secretOf(1)}}); err == nil {
 		t.Error("a name was accepted as an address")
 	}
 }
@@ -259,12 +258,12 @@ func TestAnUpgradeIsNotNoticed(t *testing.T) {
 		t.Fatal(err)
 	}
 	sockets := []*Sockets{first}
-	o := Options{Name: "gw", Config: conf.Cluster{Join: []string{peer.Addr().String()}}, Sockets: first, Replicated: replicated.Options{}}
+	o := Options{Name: "gw", Config: conf.Cluster{Join: []string{peer.Addr().String()}}, Sockets: first}
 	gw := onLoopback(t, o)
 	gw.Topic("rows").Subscribe(receive)
 	run(t, gw)
 	together(t, peer, gw)
-	gw.Replicated().Set("ban", "x", []byte("1"), time.Time{})
+	gw.replicated.Set("ban", "x", []byte("1"), time.Time{})
 
 	stop, sent := make(chan struct{}), make(chan uint64)
 	id := gw.ID()
@@ -290,7 +289,7 @@ func TestAnUpgradeIsNotNoticed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		gw = onLoopback(t, Options{Name: "gw", Sockets: next, Handover: state})
+		gw = onLoopback(t, Options{Name: "gw", Sockets: next, Handover: state, Store: gw.replicated})
 		gw.Topic("rows").Subscribe(receive)
 		run(t, gw)
 		together(t, peer, gw)
@@ -301,7 +300,7 @@ func TestAnUpgradeIsNotNoticed(t *testing.T) {
 			m, _ := peer.Member(id)
 			return m.Generation == generation
 		})
-		if f, _ := gw.Replicated().Get("ban", "x"); string(f.Value) != "1" {
+		if f, _ := gw.replicated.Get("ban", "x"); string(f.Value) != "1" {
 			t.Error("an entry was lost")
 		}
 	}
@@ -330,10 +329,10 @@ func TestASuccessorMustHaveTheName(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := New(Options{Name: "b", Config: conf.Cluster{Bind: "127.0.0.1:0"}, Handover: state}); err == nil {
+	if _, err := newNode(Options{Name: "b", Config: conf.Cluster{Bind: "127.0.0.1:0"}, Handover: state}); err == nil {
 		t.Error("another name was accepted")
 	}
-	if _, err := New(Options{Name: "a", Config: conf.Cluster{Bind: "127.0.0.1:0"}, Handover: state[:10]}); err == nil {
+	if _, err := newNode(Options{Name: "a", Config: conf.Cluster{Bind: "127.0.0.1:0"}, Handover: state[:10]}); err == nil {
 		t.Error("half a handover was accepted")
 	}
 }

@@ -1,54 +1,65 @@
 package cluster
 
-import "time"
+import (
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"sluice/cluster/replicated"
+	"sluice/telemetry"
+)
 
 // Stats are a node's statistics, for metrics. Counters start at zero with the process.
 type Stats struct {
-	Members map[State]int // this node included
-
-	PacketBytesIn, PacketBytesOut uint64 // UDP payload, encrypted
-	StreamBytesIn, StreamBytesOut uint64 // TCP payload, encrypted
-	PacketsIn, PacketsOut         uint64
-
-	FramesIn, FramesOut map[string]uint64 // by type
-	Dropped             map[string]uint64 // frames and packets that were not accepted, by reason
-
-	Topics         map[string]TopicStats
-	BroadcastQueue int // broadcasts still to be repeated
-	ReliableQueue  int // messages that wait for a stream
-
-	Events, EventsDropped uint64
-	Conflicts             uint64 // two addresses claimed one name
-	Joins, JoinFailures   uint64 // attempts to reach an address of the join list
-
-	Replicated ReplicatedStats
-	Peers      []PeerStats
-}
-
-// TopicStats are the statistics of one topic.
-type TopicStats struct {
-	Received, Dropped uint64 // dropped because the queue was full
-	Queued            int
-}
-
-// ReplicatedStats are the statistics of the replicated entries.
-type ReplicatedStats struct {
-	Live, Tombstones int
-	Refused          map[string]uint64 // by reason
-	Syncs            uint64            // differences found and repaired with a peer
-	// Lag is how old entries were when they arrived by gossip, by the clocks of both nodes: sum, count, and
-	// the largest of the last one to two minutes.
-	LagSum   time.Duration
-	LagCount uint64
-	LagMax   time.Duration
+	Members           map[State]int     // this node included
+	BytesIn, BytesOut uint64            // payload of packets and streams, encrypted
+	Dropped           map[string]uint64 // frames and packets that were not accepted, by reason
+	Peers             []PeerStats
+	Replicated        replicated.Stats
+	// Lag is the greatest age at which an entry has arrived by gossip in the last one to two minutes, by the clocks
+	// of both nodes.
+	Lag time.Duration
 }
 
 // PeerStats are the measurements of one peer.
 type PeerStats struct {
 	Name string
-	ID   NodeID
 	// Skew is how far the peer's wall clock is ahead of ours. RTT is the round trip of that measurement;
-	// the error is at most half of it. Both are zero while Measured is zero.
+	// the error is at most half of it. Both are zero before the first one.
 	Skew, RTT time.Duration
-	Measured  time.Time
+}
+
+type counters struct {
+	accepted            atomic.Uint64 // frames
+	dropped             [dropReasons]atomic.Uint64
+	conflicts           atomic.Uint64 // two addresses claimed one name
+	joins, joinFailures atomic.Uint64
+	reliableFailed      atomic.Uint64
+
+	conflictLog, reliableLog, joinLog, skewLog telemetry.Throttle
+}
+
+func attrNode(p *peer) slog.Attr    { return slog.String("node", p.node.Load().Name) }
+func attrError(err error) slog.Attr { return slog.String("error", err.Error()) }
+
+// Stats returns the node's statistics.
+func (n *Node) Stats() Stats {
+	s := Stats{Members: map[State]int{}, Replicated: n.replicated.Stats(), Lag: n.lag.maxRecent()}
+	for _, m := range n.Members() {
+		s.Members[m.State]++
+	}
+	s.Dropped = map[string]uint64{
+		"undelivered": n.counters.reliableFailed.Load(), "broadcast_pruned": n.broadcasts.pruned.Load(),
+	}
+	for i, name := range dropNames {
+		s.Dropped[name] = n.counters.dropped[i].Load()
+	}
+	if t := n.sockets; t != nil {
+		s.BytesIn, s.BytesOut, s.Dropped["stream_refused"] = t.bytesIn.Load(), t.bytesOut.Load(), t.refused.Load()
+	}
+	for _, p := range n.members.others() {
+		best := p.clockOffset.best()
+		s.Peers = append(s.Peers, PeerStats{Name: p.node.Load().Name, Skew: best.skew, RTT: best.rtt})
+	}
+	return s
 }

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"sync"
-	"sync/atomic"
 
 	"github.com/cespare/xxhash/v2"
 )
@@ -17,8 +16,6 @@ type Topic struct {
 
 	subscribers []func(from NodeID, payload []byte)
 	queue       chan delivery
-	received    atomic.Uint64
-	dropped     atomic.Uint64
 }
 
 type delivery struct {
@@ -124,15 +121,10 @@ func (t *Topic) deliver(from NodeID, payload []byte) {
 	b := append(getBuffer(len(payload)), payload...)
 	select {
 	case t.queue <- delivery{from, b}:
-		t.received.Add(1)
 	default:
-		t.dropped.Add(1)
+		t.n.drop(dropOverflow)
 		putBuffer(b)
 	}
-}
-
-func (t *Topic) stats() TopicStats {
-	return TopicStats{Received: t.received.Load(), Dropped: t.dropped.Load(), Queued: len(t.queue)}
 }
 
 // buffers are reused for queued payloads. Buffers larger than a datagram are left to the garbage collector.

@@ -49,7 +49,7 @@ func (s *sim) topical(i int, topic string) (*simNode, *Topic, *inbox) {
 	if i > 0 {
 		o.Config.Join = []string{simAddr(0)}
 	}
-	n, err := New(o)
+	n, err := newNode(o)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -173,7 +173,7 @@ func TestASlowSubscriberLosesItsOwnMessagesOnly(t *testing.T) {
 		defer s.stop()
 		_, ta, _ := s.topical(0, "rows")
 		o := Options{Name: "gw-1", Config: conf.Cluster{Secret: secretOf(1), Join: []string{simAddr(0)}}, Transport: s.net.Transport(simAddr(1))}
-		n, err := New(o)
+		n, err := newNode(o)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -191,8 +191,8 @@ func TestASlowSubscriberLosesItsOwnMessagesOnly(t *testing.T) {
 		}
 		time.Sleep(5 * time.Second)
 		st := n.Stats()
-		if got := st.Topics["rows"]; got.Dropped == 0 || got.Received+got.Dropped != sent {
-			t.Errorf("received %d, dropped %d of %d", got.Received, got.Dropped, sent)
+		if dropped := st.Dropped["overflow"]; dropped != sent-TopicQueue-1 { // the subscriber has one
+			t.Errorf("%d of %d dropped, with a queue of %d", dropped, sent, TopicQueue)
 		}
 		if st.Members[Alive] != 2 || s.nodes[0].Stats().Members[Alive] != 2 {
 			t.Error("membership was affected")

@@ -76,10 +76,10 @@ type socketTransport struct {
 	advertise netip.AddrPort
 	log       *slog.Logger
 
-	packets chan *memberlist.Packet
-	streams chan net.Conn
-	traffic traffic
-	refused atomic.Uint64 // streams beyond the limits
+	packets           chan *memberlist.Packet
+	streams           chan net.Conn
+	bytesIn, bytesOut atomic.Uint64
+	refused           atomic.Uint64 // streams beyond the limits
 
 	ctx    context.Context // ends with Shutdown
 	cancel context.CancelFunc
@@ -92,9 +92,6 @@ type socketTransport struct {
 	in, out int
 	sources map[netip.Addr]int
 }
-
-// traffic counts what was sent and received.
-type traffic struct{ packetsIn, packetsOut, packetBytesIn, packetBytesOut, streamBytesIn, streamBytesOut atomic.Uint64 }
 
 func newSocketTransport(s *Sockets, bind string, advertise netip.AddrPort, log *slog.Logger) *socketTransport {
 	t := &socketTransport{
@@ -143,8 +140,7 @@ func (t *socketTransport) readPackets() {
 			t.pause()
 			continue
 		}
-		t.traffic.packetsIn.Add(1)
-		t.traffic.packetBytesIn.Add(uint64(n))
+		t.bytesIn.Add(uint64(n))
 		if n == 0 {
 			continue
 		}
@@ -260,8 +256,7 @@ func (t *socketTransport) WriteToAddress(b []byte, a memberlist.Address) (time.T
 		_, err = t.sockets.UDP.WriteTo(b, net.UDPAddrFromAddrPort(to))
 	}
 	if err == nil {
-		t.traffic.packetsOut.Add(1)
-		t.traffic.packetBytesOut.Add(uint64(len(b)))
+		t.bytesOut.Add(uint64(len(b)))
 	}
 	return time.Now(), err
 }
@@ -358,13 +353,13 @@ type stream struct {
 
 func (s *stream) Read(b []byte) (int, error) {
 	n, err := s.Conn.Read(b)
-	s.t.traffic.streamBytesIn.Add(uint64(n))
+	s.t.bytesIn.Add(uint64(n))
 	return n, err
 }
 
 func (s *stream) Write(b []byte) (int, error) {
 	n, err := s.Conn.Write(b)
-	s.t.traffic.streamBytesOut.Add(uint64(n))
+	s.t.bytesOut.Add(uint64(n))
 	return n, err
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sluice/cluster"
+	"sluice/cluster/replicated"
 	"sluice/cluster/simnet"
 	"sluice/conf"
 )
@@ -31,6 +32,10 @@ func start(t *testing.T, net *simnet.Network, i int) member {
 	}
 	if i > 0 {
 		o.Config.Join = []string{"10.0.0.1:7946"}
+	}
+	var err error
+	if o.Store, err = replicated.Open(replicated.Options{}); err != nil {
+		t.Fatal(err)
 	}
 	n, err := cluster.New(o)
 	if err != nil {

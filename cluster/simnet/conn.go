@@ -60,7 +60,6 @@ func (c *conn) Read(b []byte) (int, error) {
 	}
 	n := copy(b, c.unread)
 	c.unread = c.unread[n:]
-	c.t.streamBytesIn.Add(uint64(n))
 	return n, nil
 }
 
@@ -133,7 +132,6 @@ func (c *conn) Write(b []byte) (int, error) {
 	}
 	select {
 	case c.out.chunks <- ch:
-		c.t.streamBytesOut.Add(uint64(len(b)))
 		return len(b), nil
 	case <-c.closed:
 		return 0, net.ErrClosed

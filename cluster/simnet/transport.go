@@ -4,7 +4,6 @@ import (
 	"net"
 	"net/netip"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -23,8 +22,6 @@ type Transport struct {
 	streams chan net.Conn
 	done    chan struct{}
 	close   sync.Once
-
-	packetsIn, packetsOut, packetBytesIn, packetBytesOut, streamBytesIn, streamBytesOut atomic.Uint64
 
 	mu    sync.Mutex
 	conns map[*conn]struct{}
@@ -66,8 +63,6 @@ func (t *Transport) WriteToAddress(b []byte, a memberlist.Address) (time.Time, e
 		return now, net.ErrClosed
 	}
 	t.net.tapped(t.name, a.Addr, b)
-	t.packetsOut.Add(1)
-	t.packetBytesOut.Add(uint64(len(b)))
 	for _, d := range t.net.copies(t.name, a.Addr) {
 		t.Inject(a.Addr, b, d)
 	}
@@ -97,8 +92,6 @@ func (t *Transport) deliver(p *memberlist.Packet) {
 	p.Timestamp = time.Now()
 	select {
 	case t.packets <- p:
-		t.packetsIn.Add(1)
-		t.packetBytesIn.Add(uint64(len(p.Buf)))
 	default:
 	}
 }
@@ -205,9 +198,4 @@ func (t *Transport) Shutdown() error {
 		}
 	})
 	return nil
-}
-
-// Traffic returns what was sent and received: packets, their bytes, and the bytes of streams.
-func (t *Transport) Traffic() (packetsIn, packetsOut, packetBytesIn, packetBytesOut, streamBytesIn, streamBytesOut uint64) {
-	return t.packetsIn.Load(), t.packetsOut.Load(), t.packetBytesIn.Load(), t.packetBytesOut.Load(), t.streamBytesIn.Load(), t.streamBytesOut.Load()
 }

@@ -295,12 +295,12 @@ func (g *Membership) Collect(emit telemetry.Emit) {
 	for _, state := range []cluster.State{cluster.Alive, cluster.Suspect, cluster.Dead, cluster.Left} {
 		emit("sluice_cluster_members", float64(s.Members[state]), state.String())
 	}
-	emit("sluice_gossip_bytes_total", float64(s.PacketBytesIn+s.StreamBytesIn), "in")
-	emit("sluice_gossip_bytes_total", float64(s.PacketBytesOut+s.StreamBytesOut), "out")
+	emit("sluice_gossip_bytes_total", float64(s.BytesIn), "in")
+	emit("sluice_gossip_bytes_total", float64(s.BytesOut), "out")
 	for reason, count := range s.Dropped {
 		emit("sluice_gossip_dropped_total", float64(count), reason)
 	}
-	emit("sluice_gossip_lag_seconds", s.Replicated.LagMax.Seconds())
+	emit("sluice_gossip_lag_seconds", s.Lag.Seconds())
 	for _, p := range s.Peers {
 		emit("sluice_cluster_clock_skew_seconds", p.Skew.Seconds(), p.Name)
 	}

@@ -55,7 +55,11 @@ func TestHandoverWhileAnotherNodeAsks(t *testing.T) {
 	}
 	other := *settings
 	other.Join = []string{g.Current().Addr().String()}
-	peer, err := cluster.New(cluster.Options{Name: "gw-2", ID: cluster.NewID("gw-2"), Config: other, Sockets: sockets, Logger: log})
+	entries, err := replicated.Open(replicated.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	peer, err := cluster.New(cluster.Options{Name: "gw-2", Config: other, Sockets: sockets, Store: entries, Logger: log})
 	if err != nil {
 		t.Fatal(err)
 	}

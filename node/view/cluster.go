@@ -63,9 +63,7 @@ func (v *Cluster) fill(s *admin.ClusterStatus, n *cluster.Node) {
 	stats := n.Stats()
 	s.Node, s.Address, s.Dropped, s.Replicated = n.Name(), n.Addr().String(), stats.Dropped, stats.Replicated.Live
 	s.ReplicatedAlias = s.Replicated
-	s.Gossip = admin.GossipTraffic{
-		BytesIn: stats.PacketBytesIn + stats.StreamBytesIn, BytesOut: stats.PacketBytesOut + stats.StreamBytesOut, LagMS: milliseconds(stats.Replicated.LagMax),
-	}
+	s.Gossip = admin.GossipTraffic{BytesIn: stats.BytesIn, BytesOut: stats.BytesOut, LagMS: milliseconds(stats.Lag)}
 	for _, m := range n.Members() {
 		s.Members = append(s.Members, admin.ClusterMember{
 			Name: m.Name, Address: m.Address.String(), State: m.State.String(), Self: m.Self, Since: m.Since,
