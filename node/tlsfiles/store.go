@@ -15,6 +15,7 @@ import (
 	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/internal/task"
+	"sluice/internal/wait"
 	"sluice/node/acme"
 	"sluice/telemetry"
 	"sluice/tls/certs"
@@ -57,9 +58,7 @@ func (s *Store) refresh() {
 	defer s.mu.Unlock()
 	for _, files := range s.watched {
 		if store, ok := files.reloader.(*certs.Store); ok {
-			if err := store.Refresh(); err != nil {
-				s.log.Warn("certificates not replaced", telemetry.KeyError, err)
-			}
+			store.Refresh()
 		}
 	}
 }
@@ -254,16 +253,9 @@ func (s *Store) Run(ctx context.Context) error {
 	}
 	s.mu.Unlock()
 
-	hourly := time.NewTicker(time.Hour)
-	defer hourly.Stop()
-	for ctx.Err() == nil {
-		select {
-		case now := <-hourly.C:
-			s.Tickets.Rotate(now)
-		case <-ctx.Done():
-		}
+	for range wait.Ticks(ctx, time.Hour) {
+		s.Tickets.Rotate(time.Now())
 	}
-
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.running = false

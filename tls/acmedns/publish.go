@@ -3,7 +3,6 @@ package acmedns
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -19,6 +18,8 @@ import (
 	"github.com/miekg/dns"
 
 	"sluice/conf"
+	"sluice/internal/must"
+	"sluice/internal/wait"
 )
 
 const (
@@ -89,13 +90,9 @@ func (p Publisher) fromWildcard(ctx context.Context, name, alias string) bool {
 func (p Publisher) await(ctx context.Context, name, value string) {
 	ctx, cancel := context.WithTimeout(ctx, p.Settings.Wait.Std())
 	defer cancel()
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
 	for _, server := range p.Resolver.nameServers(ctx, name) {
 		for !server.hasText(ctx, name, value) {
-			select {
-			case <-tick.C:
-			case <-ctx.Done():
+			if wait.Sleep(ctx, pollInterval) != nil {
 				return
 			}
 		}
@@ -174,11 +171,7 @@ func (t *tail) Write(p []byte) (int, error) {
 }
 
 func post(ctx context.Context, w *conf.DNSWebhook, action string, r record) error {
-	body, err := json.Marshal(r)
-	if err != nil {
-		return err
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, w.URL, bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, w.URL, bytes.NewReader(must.JSON(r)))
 	if err != nil {
 		return err
 	}

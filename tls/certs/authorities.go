@@ -29,10 +29,7 @@ func OpenAuthorities(path string, o Options) (*Authorities, error) {
 }
 
 // Run reloads the file when it changes, until ctx is done.
-func (a *Authorities) Run(ctx context.Context) error {
-	follow(ctx, a.poll, a.paths, a.Check)
-	return nil
-}
+func (a *Authorities) Run(ctx context.Context) error { return a.follow(ctx, a.Check) }
 
 // Pool returns the authorities of this moment.
 func (a *Authorities) Pool() *x509.CertPool { return a.pool.Load() }

@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"context"
 	"crypto/sha256"
 	"fmt"
 	"log/slog"
@@ -33,11 +34,14 @@ func newBundle(o Options, use func(contents [][]byte) error, files ...bundleFile
 	return &bundle{files: files, use: use, poll: o.Poll, log: o.Logger}
 }
 
-func (b *bundle) paths() (paths []string) {
+// follow calls check when the files change, until ctx is done.
+func (b *bundle) follow(ctx context.Context, check func()) error {
+	var paths []string
 	for _, f := range b.files {
 		paths = append(paths, f.path)
 	}
-	return paths
+	follow(ctx, b.poll, paths, check)
+	return nil
 }
 
 // Check reads the files now. Files that cannot be used change nothing, and cause one warning for each fault.

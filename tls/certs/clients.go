@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,7 +11,6 @@ import (
 	"time"
 
 	"sluice/conf"
-	"sluice/internal/pemtext"
 	"sluice/telemetry"
 )
 
@@ -54,10 +52,7 @@ func OpenClients(settings conf.ClientTLS, base *tls.Config, o Options) (*Clients
 func (c *Clients) Config(*tls.ClientHelloInfo) (*tls.Config, error) { return c.current.Load(), nil }
 
 // Run reloads the files when they change, until ctx is done.
-func (c *Clients) Run(ctx context.Context) error {
-	follow(ctx, c.poll, c.paths, c.Check)
-	return nil
-}
+func (c *Clients) Run(ctx context.Context) error { return c.follow(ctx, c.Check) }
 
 // Check reads the files now. Files that cannot be used change nothing.
 func (c *Clients) Check() {
@@ -126,11 +121,7 @@ type revocations map[revocation]struct{}
 // parseLists reads revocation lists in PEM, or one in DER, which is how authorities publish them.
 func (c *Clients) parseLists(data []byte, authorities []*x509.Certificate) (lists []*x509.RevocationList, err error) {
 	var all [][]byte
-	for rest := pemtext.Clean(data); ; {
-		var block *pem.Block
-		if block, rest = pem.Decode(rest); block == nil {
-			break
-		}
+	for block := range pemBlocks(data) {
 		if block.Type == "X509 CRL" {
 			all = append(all, block.Bytes)
 		}
@@ -143,21 +134,13 @@ func (c *Clients) parseLists(data []byte, authorities []*x509.Certificate) (list
 		if err != nil {
 			return nil, fmt.Errorf("revocation lists: %s: list %d is neither PEM (X509 CRL) nor DER: %w", c.settings.CRL, i+1, err)
 		}
-		if !signedByAny(list, authorities) {
+		signed := func(by *x509.Certificate) bool { return list.CheckSignatureFrom(by) == nil }
+		if !slices.ContainsFunc(authorities, signed) {
 			return nil, fmt.Errorf("revocation lists: %s: list %d of %s is signed by no authority in %s", c.settings.CRL, i+1, list.Issuer, c.settings.CA)
 		}
 		lists = append(lists, list)
 	}
 	return lists, nil
-}
-
-func signedByAny(list *x509.RevocationList, authorities []*x509.Certificate) bool {
-	for _, a := range authorities {
-		if list.CheckSignatureFrom(a) == nil {
-			return true
-		}
-	}
-	return false
 }
 
 var errRevoked = errors.New("the client's certificate has been revoked")
@@ -169,18 +152,14 @@ func (r revocations) check(state tls.ConnectionState) error {
 		return nil
 	}
 	for _, chain := range state.VerifiedChains {
-		if !r.revokesAny(chain) {
+		if !slices.ContainsFunc(chain, r.has) {
 			return nil
 		}
 	}
 	return errRevoked
 }
 
-func (r revocations) revokesAny(chain []*x509.Certificate) bool {
-	for _, x := range chain {
-		if _, revoked := r[revocation{string(x.RawIssuer), string(x.SerialNumber.Bytes())}]; revoked {
-			return true
-		}
-	}
-	return false
+func (r revocations) has(x *x509.Certificate) bool {
+	_, revoked := r[revocation{string(x.RawIssuer), string(x.SerialNumber.Bytes())}]
+	return revoked
 }

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/must"
 )
 
 // authority issues certificates.
@@ -45,9 +46,9 @@ func sign(template *x509.Certificate, parent *authority) *authority {
 	if parent != nil {
 		by, signer = parent.cert, parent.pair.PrivateKey.(crypto.Signer)
 	}
-	der := must(x509.CreateCertificate(rand.Reader, template, by, key.Public(), signer))
+	der := must.Get(x509.CreateCertificate(rand.Reader, template, by, key.Public(), signer))
 	return &authority{
-		cert: must(x509.ParseCertificate(der)), pair: tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key},
+		cert: must.Get(x509.ParseCertificate(der)), pair: tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key},
 		pem: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),
 	}
 }
@@ -66,7 +67,7 @@ func (a *authority) revoke(revoked ...*authority) []byte {
 		template.RevokedCertificateEntries = append(template.RevokedCertificateEntries,
 			x509.RevocationListEntry{SerialNumber: r.cert.SerialNumber, RevocationTime: time.Now()})
 	}
-	return must(x509.CreateRevocationList(rand.Reader, template, a.cert, a.pair.PrivateKey.(crypto.Signer)))
+	return must.Get(x509.CreateRevocationList(rand.Reader, template, a.cert, a.pair.PrivateKey.(crypto.Signer)))
 }
 
 // connect makes a TLS connection, and returns the server's error.
@@ -190,7 +191,7 @@ func TestAChainInAnyOrder(t *testing.T) {
 	upper := newAuthority(t, "upper", root)
 	lower := newAuthority(t, "lower", upper)
 	leaf := lower.issueTo("a.example")
-	key := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(leaf.pair.PrivateKey))})
+	key := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must.Get(x509.MarshalPKCS8PrivateKey(leaf.pair.PrivateKey))})
 	roots := x509.NewCertPool()
 	roots.AddCert(root.cert)
 	for _, order := range [][][]byte{

@@ -37,7 +37,8 @@ func TestFilesComeBeforeIssuedCertificates(t *testing.T) {
 	if got := serialOf(t, s, hello("unknown.example")); got != list[0].Leaf.SerialNumber.Int64() {
 		t.Errorf("without files, an unknown name gets %d, want the first that was issued", got)
 	}
-	if err := s.Use([]conf.Certificate{put(t, dir, "both", both), put(t, dir, "wildcard", wildcard), put(t, dir, "late", late)}); err != nil {
+	files := []conf.Certificate{put(t, dir, "both", both), put(t, dir, "wildcard", wildcard), put(t, dir, "late", late)}
+	if s, err = Open(files, Options{Issued: func() []*tls.Certificate { return list }}); err != nil {
 		t.Fatal(err)
 	}
 	for name, want := range serials {
@@ -64,9 +65,7 @@ func TestThereIsACertificateBeforeTheFirstIsIssued(t *testing.T) {
 	}
 	i := issue("ecdsa", time.Hour, "api.example")
 	list = append(list, pairOf(t, i))
-	if err := s.Refresh(); err != nil {
-		t.Fatal(err)
-	}
+	s.Refresh()
 	if got := serialOf(t, s, hello("api.example")); got != i.serial {
 		t.Errorf("got certificate %d after the first was issued, want %d", got, i.serial)
 	}

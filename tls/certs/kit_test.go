@@ -22,6 +22,7 @@ import (
 	"go.uber.org/goleak"
 
 	"sluice/conf"
+	"sluice/internal/must"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -35,14 +36,7 @@ type issued struct {
 var serial atomic.Int64
 
 // rsaKey returns a key that is generated only once, because that is slow.
-var rsaKey = sync.OnceValue(func() crypto.Signer { return must(rsa.GenerateKey(rand.Reader, 2048)) })
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
+var rsaKey = sync.OnceValue(func() crypto.Signer { return must.Get(rsa.GenerateKey(rand.Reader, 2048)) })
 
 func newKey(kind string) crypto.Signer {
 	switch kind {
@@ -50,9 +44,9 @@ func newKey(kind string) crypto.Signer {
 		return rsaKey()
 	case "ed25519":
 		_, key, err := ed25519.GenerateKey(rand.Reader)
-		return must(key, err)
+		return must.Get(key, err)
 	}
-	return must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+	return must.Get(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
 }
 
 // issue returns a self-signed certificate that expires after valid.
@@ -72,8 +66,8 @@ func issueFrom(begin time.Time, kind string, valid time.Duration, names ...strin
 		ExtKeyUsage:  []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}
 	key := newKey(kind)
-	der := must(x509.CreateCertificate(rand.Reader, template, template, key.Public(), key))
-	pkcs8 := must(x509.MarshalPKCS8PrivateKey(key))
+	der := must.Get(x509.CreateCertificate(rand.Reader, template, template, key.Public(), key))
+	pkcs8 := must.Get(x509.MarshalPKCS8PrivateKey(key))
 	return issued{
 		cert:   pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),
 		key:    pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: pkcs8}),

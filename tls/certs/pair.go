@@ -10,6 +10,7 @@ import (
 	"encoding/asn1"
 	"encoding/pem"
 	"fmt"
+	"iter"
 	"os"
 	"slices"
 	"strings"
@@ -132,16 +133,21 @@ func lacksIssuer(cert *tls.Certificate) bool {
 	return err == nil && !bytes.Equal(next.RawSubject, cert.Leaf.RawIssuer)
 }
 
+// pemBlocks yields the blocks of a file as people save it.
+func pemBlocks(data []byte) iter.Seq[*pem.Block] {
+	return func(yield func(*pem.Block) bool) {
+		for block, rest := pem.Decode(pemtext.Clean(data)); block != nil && yield(block); {
+			block, rest = pem.Decode(rest)
+		}
+	}
+}
+
 func parseChain(path string, data []byte) ([]*x509.Certificate, error) {
 	var (
 		chain []*x509.Certificate
 		other string // a block that is not a certificate
 	)
-	for rest := pemtext.Clean(data); ; {
-		var block *pem.Block
-		if block, rest = pem.Decode(rest); block == nil {
-			break
-		}
+	for block := range pemBlocks(data) {
 		if block.Type != "CERTIFICATE" {
 			other = block.Type
 			continue
@@ -176,11 +182,7 @@ func insteadOf(kind string) string {
 
 func parseKey(path string, data []byte) (crypto.Signer, error) {
 	other := ""
-	for rest := pemtext.Clean(data); ; {
-		var block *pem.Block
-		if block, rest = pem.Decode(rest); block == nil {
-			break
-		}
+	for block := range pemBlocks(data) {
 		if block.Type == "ENCRYPTED PRIVATE KEY" || strings.Contains(block.Headers["Proc-Type"], "ENCRYPTED") {
 			return nil, fmt.Errorf("key: %s is encrypted; store it without a passphrase (openssl pkey -in FILE -out FILE.plain)", path)
 		}

@@ -82,13 +82,8 @@ func byName(all []*tls.Certificate) map[string][]*tls.Certificate {
 }
 
 func firstExpiry(certs []*tls.Certificate) time.Time {
-	first := certs[0].Leaf.NotAfter
-	for _, c := range certs[1:] {
-		if c.Leaf.NotAfter.Before(first) {
-			first = c.Leaf.NotAfter
-		}
-	}
-	return first
+	byExpiry := func(a, b *tls.Certificate) int { return a.Leaf.NotAfter.Compare(b.Leaf.NotAfter) }
+	return slices.MinFunc(certs, byExpiry).Leaf.NotAfter
 }
 
 // cost orders certificates by the cost of a signature.

@@ -9,15 +9,14 @@ import (
 	"crypto/x509/pkix"
 	"math/big"
 	"time"
+
+	"sluice/internal/must"
 )
 
 // selfSigned returns a certificate for clients that verify none, such as the health checks of a load balancer, until
 // an authority has issued one. It names no host, and its subject says why it is there.
-func selfSigned(now time.Time) (*tls.Certificate, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return nil, err
-	}
+func selfSigned(now time.Time) *tls.Certificate {
+	key := must.Get(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(now.UnixNano()),
 		Subject:      pkix.Name{CommonName: "sluice is waiting for a certificate"},
@@ -26,10 +25,6 @@ func selfSigned(now time.Time) (*tls.Certificate, error) {
 		KeyUsage:     x509.KeyUsageDigitalSignature,
 		ExtKeyUsage:  []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
-		return nil, err
-	}
-	leaf, err := x509.ParseCertificate(der)
-	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}, err
+	der := must.Get(x509.CreateCertificate(rand.Reader, template, template, key.Public(), key))
+	return &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: must.Get(x509.ParseCertificate(der))}
 }

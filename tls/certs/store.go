@@ -46,6 +46,7 @@ type Store struct {
 	forClient bool
 	issued    func() []*tls.Certificate     // nil: none
 	others    func(string) *tls.Certificate // nil: none
+	files     []string                      // the paths of all pairs
 	set       atomic.Pointer[certSet]
 
 	mu      sync.Mutex       // guards the fields below
@@ -60,50 +61,23 @@ func Open(list []conf.Certificate, o Options) (*Store, error) {
 	o = o.withDefaults()
 	s := &Store{poll: o.Poll, log: o.Logger, forClient: o.ForClient, issued: o.Issued, others: o.Others}
 	s.afterCheck = func() {}
-	s.set.Store(&certSet{})
-	if err := s.Use(list); err != nil {
+	if len(list) == 0 && s.issued == nil {
+		return nil, errors.New("no certificates")
+	}
+	var errs []error
+	for _, files := range list {
+		p, err := s.openPair(files)
+		s.pairs, s.files, errs = append(s.pairs, p), append(s.files, files.Cert, files.Key), append(errs, err)
+	}
+	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
+	s.replaceSetLocked()
 	return s, nil
 }
 
-// Use replaces the list of files when the configuration is reloaded. If a new pair cannot be loaded, it fails
-// and changes nothing. A pair that was already in use is still served, whatever has happened to its files.
-func (s *Store) Use(list []conf.Certificate) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(list) == 0 && s.issued == nil {
-		return errors.New("no certificates")
-	}
-	known := make(map[conf.Certificate]*pair, len(s.pairs))
-	for _, p := range s.pairs {
-		known[p.files] = p
-	}
-	var (
-		next []*pair
-		errs []error
-	)
-	for _, files := range list {
-		p := known[files]
-		if p == nil {
-			var err error
-			if p, err = s.openPair(files); err != nil {
-				errs = append(errs, err)
-				continue
-			}
-		}
-		next = append(next, p)
-	}
-	if err := errors.Join(errs...); err != nil {
-		return err
-	}
-	s.pairs = next
-	s.checkLocked()
-	return s.replaceSetLocked()
-}
-
 // replaceSetLocked makes the set for the next handshakes.
-func (s *Store) replaceSetLocked() (err error) {
+func (s *Store) replaceSetLocked() {
 	var issued []*tls.Certificate
 	if s.issued != nil {
 		issued = s.issued()
@@ -112,22 +86,19 @@ func (s *Store) replaceSetLocked() (err error) {
 	next.others = s.others
 	if len(next.fallback) == 0 {
 		if s.standIn == nil {
-			if s.standIn, err = selfSigned(time.Now()); err != nil {
-				return err
-			}
+			s.standIn = selfSigned(time.Now())
 			s.log.Warn("there is no certificate yet: until the authority has issued one, clients get one that sluice has signed itself")
 		}
 		next.fallback = []*tls.Certificate{s.standIn}
 	}
 	s.set.Store(next)
-	return nil
 }
 
 // Refresh is called when Options.Issued returns other certificates than before.
-func (s *Store) Refresh() error {
+func (s *Store) Refresh() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.replaceSetLocked()
+	s.replaceSetLocked()
 }
 
 // openPair loads a pair that replaces no other.
@@ -170,21 +141,11 @@ func (s *Store) Incomplete() (files []string) {
 	return files
 }
 
-// Check reads the files now, and reports whether anything changed.
+// Check loads changed files if they are valid, and reports whether there were any. Handshakes do not notice changes
+// of a pair, because they read a set of their own.
 func (s *Store) Check() (changed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if changed = s.checkLocked(); changed {
-		if err := s.replaceSetLocked(); err != nil {
-			s.log.Warn("certificates not replaced", telemetry.KeyError, err)
-		}
-	}
-	return changed
-}
-
-// checkLocked loads changed files if they are valid. Handshakes do not notice changes of a pair, because they
-// read a set of their own.
-func (s *Store) checkLocked() (changed bool) {
 	for _, p := range s.pairs {
 		content, err := read(p.files)
 		if err != nil {
@@ -207,6 +168,9 @@ func (s *Store) checkLocked() (changed bool) {
 		changed = true
 		s.log.Info("certificate reloaded", telemetry.KeyFile, p.files.Cert, telemetry.KeyNotAfter, cert.Leaf.NotAfter)
 		s.warnOfChain(p.files, cert)
+	}
+	if changed {
+		s.replaceSetLocked()
 	}
 	return changed
 }

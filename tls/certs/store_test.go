@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/must"
 	"sluice/telemetry"
 )
 
@@ -111,7 +112,7 @@ func TestAMissingIssuerIsReported(t *testing.T) {
 		"alone": {public, nil, true}, "with another": {public, root.pem, true}, "complete": {public, lower.pem, false},
 		"complete, in another order": {public, slices.Concat(root.pem, lower.pem), false}, "of a private authority": {private, nil, false},
 	} {
-		key := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(c.leaf.pair.PrivateKey))})
+		key := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must.Get(x509.MarshalPKCS8PrivateKey(c.leaf.pair.PrivateKey))})
 		files := put(t, t.TempDir(), "a", issued{cert: slices.Concat(c.leaf.pem, c.rest), key: key})
 		if got := open(t, files).Incomplete(); (len(got) > 0) != c.want {
 			t.Errorf("%s: incomplete %v, want %v", name, got, c.want)
@@ -185,7 +186,7 @@ func TestKeysOfEveryForm(t *testing.T) {
 	for kind, reencode := range map[string]func(key any) []byte{
 		"ecdsa": func(key any) []byte {
 			params := pem.EncodeToMemory(&pem.Block{Type: "EC PARAMETERS", Bytes: []byte{6, 0}})
-			der := must(x509.MarshalECPrivateKey(key.(*ecdsa.PrivateKey)))
+			der := must.Get(x509.MarshalECPrivateKey(key.(*ecdsa.PrivateKey)))
 			return append(params, pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der})...)
 		},
 		"rsa": func(key any) []byte {
@@ -194,7 +195,7 @@ func TestKeysOfEveryForm(t *testing.T) {
 	} {
 		i := issue(kind, time.Hour, "a.example")
 		block, _ := pem.Decode(i.key)
-		i.key = reencode(must(x509.ParsePKCS8PrivateKey(block.Bytes)))
+		i.key = reencode(must.Get(x509.ParsePKCS8PrivateKey(block.Bytes)))
 		if got := serialOf(t, open(t, put(t, dir, kind, i)), hello("a.example")); got != i.serial {
 			t.Errorf("%s in OpenSSL's form: %d", kind, got)
 		}
@@ -232,10 +233,6 @@ func TestAPairThatIsNoGoodDoesNotReplaceOneThatServes(t *testing.T) {
 			t.Errorf("%s: want one warning that names the file, got %s", name, log.String())
 		}
 	}
-	// A reload of the configuration keeps it, too.
-	if err := s.Use([]conf.Certificate{files}); err != nil {
-		t.Errorf("Use: %v", err)
-	}
 	put(t, dir, "a", next)
 	if !s.Check() || serialOf(t, s, hello("a.example")) != next.serial {
 		t.Error("the valid pair was not loaded afterwards")
@@ -269,22 +266,12 @@ func TestAnExpiredCertificateGivesWayToAValidOne(t *testing.T) {
 	}
 }
 
-func TestANewListIsTakenWholeOrNotAtAll(t *testing.T) {
+func TestAListIsTakenWholeOrNotAtAll(t *testing.T) {
 	dir := t.TempDir()
-	a, b := issue("ecdsa", time.Hour, "a.example"), issue("ecdsa", time.Hour, "b.example")
-	filesA, filesB := put(t, dir, "a", a), put(t, dir, "b", b)
-	s := open(t, filesA)
-	if err := s.Use([]conf.Certificate{filesB, {Cert: filepath.Join(dir, "none"), Key: filesB.Key}}); err == nil {
+	files := put(t, dir, "b", issue("ecdsa", time.Hour, "b.example"))
+	list := []conf.Certificate{files, {Cert: filepath.Join(dir, "none"), Key: files.Key}}
+	if s, err := Open(list, Options{}); s != nil || err == nil {
 		t.Error("a missing file was accepted")
-	}
-	if got := serialOf(t, s, hello("b.example")); got != a.serial {
-		t.Error("half of a refused list is served")
-	}
-	if err := s.Use([]conf.Certificate{filesB}); err != nil {
-		t.Fatal(err)
-	}
-	if got := serialOf(t, s, hello("a.example")); got != b.serial {
-		t.Error("a certificate that is no longer configured is served")
 	}
 }
 

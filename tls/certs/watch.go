@@ -5,6 +5,8 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"sluice/internal/wait"
 )
 
 // recheckAfter is how often all files are read although none has changed: a certificate may have become valid
@@ -13,21 +15,11 @@ const recheckAfter = time.Minute
 
 // Run reloads the files when they change, until ctx is done.
 func (s *Store) Run(ctx context.Context) error {
-	follow(ctx, s.poll, s.paths, func() {
+	follow(ctx, s.poll, s.files, func() {
 		s.Check()
 		s.afterCheck()
 	})
 	return nil
-}
-
-// paths returns the names of all files.
-func (s *Store) paths() (paths []string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, p := range s.pairs {
-		paths = append(paths, p.files.Cert, p.files.Key)
-	}
-	return paths
 }
 
 // follow calls check at once, when files have changed and every recheckAfter, until ctx is done.
@@ -35,24 +27,17 @@ func (s *Store) paths() (paths []string) {
 // It polls, because file systems report too little: nothing over a network, and nothing here when a link further
 // up in the path changes. A certificate and its key are written one after the other, and do not match in between.
 // So they are checked when they have stayed the same from one look to the next.
-func follow(ctx context.Context, poll time.Duration, paths func() []string, check func()) {
-	ticks := time.NewTicker(poll)
-	defer ticks.Stop()
+func follow(ctx context.Context, poll time.Duration, paths []string, check func()) {
 	var last []os.FileInfo
 	var checked time.Time // zero: check at once, because the files may have changed since they were opened
 	changed := false
-	for {
-		now := states(paths())
-		settled := slices.EqualFunc(now, last, sameState)
-		last, changed = now, changed || !settled
-		if changed && settled || time.Since(checked) >= recheckAfter {
+	for range wait.Poll(ctx, poll) {
+		now := states(paths)
+		steady := slices.EqualFunc(now, last, sameState)
+		last, changed = now, changed || !steady
+		if changed && steady || time.Since(checked) >= recheckAfter {
 			check()
-			checked, changed = time.Now(), !settled
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticks.C:
+			checked, changed = time.Now(), !steady
 		}
 	}
 }
@@ -61,9 +46,7 @@ func follow(ctx context.Context, poll time.Duration, paths func() []string, chec
 func states(paths []string) []os.FileInfo {
 	states := make([]os.FileInfo, len(paths))
 	for i, path := range paths {
-		if info, err := os.Stat(path); err == nil {
-			states[i] = info
-		}
+		states[i], _ = os.Stat(path)
 	}
 	return states
 }

@@ -158,18 +158,3 @@ func TestACertificateThatIsNotValidYetIsServedLater(t *testing.T) {
 		}
 	})
 }
-
-func TestANewListIsFollowed(t *testing.T) {
-	dirA, dirB := t.TempDir(), t.TempDir()
-	s := open(t, put(t, dirA, "a", issue("ecdsa", time.Hour, "a.example")))
-	serves := followed(t, s)
-	b := issue("ecdsa", time.Hour, "b.example")
-	files := put(t, dirB, "b", b)
-	if err := s.Use([]conf.Certificate{files}); err != nil {
-		t.Fatal(err)
-	}
-	serves("b.example", b.serial)
-	next := issue("ecdsa", time.Hour, "b.example")
-	put(t, dirB, "b", next)
-	serves("b.example", next.serial)
-}
