@@ -18,7 +18,6 @@ import (
 	"strings"
 	"sync"
 	"syscall"
-	"text/template"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -26,6 +25,7 @@ import (
 	"sluice/cli"
 	"sluice/conf"
 	"sluice/internal/issuer"
+	"sluice/internal/must"
 )
 
 // demo has the settings and state of the demo.
@@ -37,6 +37,7 @@ type demo struct {
 	Secret           string  // the gossip key
 	Key              string  // last part of the address that signs in to the web page
 	Rate             float64 // generated requests per second
+	token            string  // of the operator, for all nodes
 	out              io.Writer
 	color            bool
 }
@@ -201,19 +202,17 @@ func (d *demo) stopped() error {
 // openUI signs the visitor in to the web page of the first node. The address contains a random key, so that
 // other users of this machine do not know it.
 func (d *demo) openUI(w http.ResponseWriter, r *http.Request) {
-	token, err := os.ReadFile(filepath.Join(d.First().data(d), "admin.token"))
+	var address string
+	client, err := cli.NewClient(d.url(d.First().Admin), conf.Secret(d.token))
 	if err == nil {
-		var client *cli.Client
-		if client, err = cli.NewClient(d.url(d.First().Admin), conf.Secret(strings.TrimSpace(string(token)))); err == nil {
-			var address string
-			if address, err = client.SignInLink(r.Context(), time.Minute); err == nil {
-				w.Header().Set("Cache-Control", "no-store")
-				http.Redirect(w, r, address, http.StatusFound)
-				return
-			}
-		}
+		address, err = client.SignInLink(r.Context(), time.Minute)
 	}
-	http.Error(w, err.Error(), http.StatusBadGateway)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadGateway)
+		return
+	}
+	w.Header().Set("Cache-Control", "no-store")
+	http.Redirect(w, r, address, http.StatusFound)
 }
 
 func (d *demo) url(port int) string { return "http://127.0.0.1:" + strconv.Itoa(port) }
@@ -252,61 +251,6 @@ func (d *demo) serve(port int, handler http.Handler, failed chan<- error) (stop 
 	return func() { s.Close(); <-done }, nil
 }
 
-// demoConfig is the configuration that the demo writes and its gateways use. Users can start their own from
-// it.
-var demoConfig = template.Must(template.New("sluice.yaml").Parse(`# The configuration of sluice demo. Change it while the demo runs: it is applied at once.
-{{- if .Cluster}}
-# One file for all nodes: variables distinguish them. The defaults are the first node's;
-# node-2.env and so on have the other nodes' values.
-node: {name: "demo-${NODE:-1}", data_dir: "{{.Dir}}/node-${NODE:-1}"}
-listeners:
-  - address: "127.0.0.1:${GATEWAY_PORT:-{{.First.Gateway}}}"
-admin:
-  address: "127.0.0.1:${ADMIN_PORT:-{{.First.Admin}}}"        # the web page, the API, /metrics, /healthz, /readyz
-  oidc: {issuer: "http://127.0.0.1:{{.Issuer}}/", client_id: sluice-ui, audience: https://sluice.example/admin}
-cluster:
-  bind: "127.0.0.1:${GOSSIP_PORT:-{{.First.Gossip}}}"
-  join: [{{range $i, $n := .Nodes}}{{if $i}}, {{end}}"127.0.0.1:{{$n.Gossip}}"{{end}}]
-  secret: "{{.Secret}}"
-  label: demo
-  nodes: {{len .Nodes}}
-{{- if .Redis}}
-redis: {addresses: ["{{.Redis}}"]}          # has the allocation tables of quotas; the nodes have them when it fails
-{{- end}}
-{{- else}}
-node: {name: demo, data_dir: "{{.Dir}}/data"}
-listeners:
-  - address: "127.0.0.1:{{.First.Gateway}}"
-admin:
-  address: "127.0.0.1:{{.First.Admin}}"        # the web page, the API, /metrics, /healthz, /readyz
-  oidc: {issuer: "http://127.0.0.1:{{.Issuer}}/", client_id: sluice-ui, audience: https://sluice.example/admin}
-{{- end}}
-store: {url: "sqlite://{{.Dir}}/sluice.db"}    # what sluice tenant, tier and key set; nodes on several machines share a PostgreSQL
-auth:
-  api_keys: {}                              # sluice key create --tenant acme --name try
-  issuers:
-    - issuer: "http://127.0.0.1:{{.Issuer}}/"
-      audience: https://api.sluice.example
-      tenant_claim: org_id
-      tier_claim: https://sluice.example/tier
-  super_admin_permission: platform:admin    # its holders are exempt from limits
-tiers:
-  standard:   {requests: 1000,  per: 1h}
-  premium:    {requests: 5000,  per: 1h}
-  enterprise: {requests: 10000, per: 1h}
-limits:
-  default_tier: standard
-  anonymous: {requests: 1000, per: 1h}      # callers without a tenant, by address
-services:
-  echo:
-    upstreams: ["http://127.0.0.1:{{.Upstream}}"]
-routes:
-  - {path: /api/*, service: echo}
-  - {path: /api/admin/*, service: echo, require: [platform:admin]}
-  - {path: /public/*, service: echo, auth: none}
-logs: {access: {file: "{{if .Cluster}}{{.Dir}}/node-${NODE:-1}/access.log{{else}}{{.Dir}}/access.log{{end}}"}}
-`))
-
 func (d *demo) file(name string) string { return filepath.Join(d.Dir, name) }
 
 // write creates the tokens and writes demo.json and tokens.env.
@@ -336,10 +280,7 @@ func (d *demo) write(tokens *issuer.Issuer) (*demoFile, error) {
 		f.Tokens[name] = token
 	}
 	f.Steps = d.steps(f)
-	body, err := json.MarshalIndent(f, "", "  ")
-	if err != nil {
-		return nil, err
-	}
+	body := must.Get(json.MarshalIndent(f, "", "  "))
 	var env strings.Builder
 	for _, v := range demoVariables {
 		fmt.Fprintf(&env, "%s=%s\n", v.name, f.Tokens[v.token])

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"sluice/internal/wait"
+
 	"github.com/coder/websocket"
 )
 
@@ -34,12 +36,9 @@ func echo(w http.ResponseWriter, r *http.Request) {
 	if _, secret := headers["Authorization"]; secret {
 		headers["Authorization"] = "(present)" // do not show a token on the screen
 	}
-	if d, err := time.ParseDuration(r.URL.Query().Get("delay")); err == nil {
-		select {
-		case <-time.After(min(d, 10*time.Second)):
-		case <-r.Context().Done():
-			return
-		}
+	delay, _ := time.ParseDuration(r.URL.Query().Get("delay")) // 0 when it is absent
+	if wait.Sleep(r.Context(), min(delay, 10*time.Second)) != nil {
+		return
 	}
 	w.Header().Set("Content-Type", "application/json")
 	if status, err := strconv.Atoi(r.URL.Query().Get("status")); err == nil && status >= 200 && status < 600 && status != http.StatusNoContent && status != http.StatusNotModified {

@@ -3,8 +3,6 @@ package demo
 import (
 	"bufio"
 	"context"
-	"crypto/rand"
-	"encoding/base64"
 	"fmt"
 	"io"
 	"net"
@@ -107,58 +105,6 @@ func (p demoPorts) env(d *demo) map[string]string {
 	return map[string]string{
 		"NODE": fmt.Sprint(p.Number), "GATEWAY_PORT": fmt.Sprint(p.Gateway), "ADMIN_PORT": fmt.Sprint(p.Admin), "GOSSIP_PORT": fmt.Sprint(p.Gossip),
 	}
-}
-
-// prepare writes what the nodes need to start: the configuration, and one operator token for all.
-func (d *demo) prepare() error {
-	abs, err := filepath.Abs(d.Dir)
-	if err != nil {
-		return err
-	}
-	d.Dir = abs
-	if err := os.MkdirAll(d.Dir, 0o755); err != nil {
-		return fmt.Errorf("make the demo's directory: %w", err)
-	}
-	token := rand.Text() + rand.Text()
-	if text, err := os.ReadFile(filepath.Join(d.First().data(d), "admin.token")); err == nil {
-		token = strings.TrimSpace(string(text))
-	}
-	for _, end := range []string{"", "-wal", "-shm"} { // remove the policies of an earlier demo
-		if err := os.Remove(d.file("sluice.db" + end)); err != nil && !os.IsNotExist(err) {
-			return err
-		}
-	}
-	for _, n := range d.Nodes {
-		if err := os.MkdirAll(n.data(d), 0o700); err != nil {
-			return err
-		}
-		if err := os.WriteFile(filepath.Join(n.data(d), "admin.token"), []byte(token+"\n"), 0o600); err != nil {
-			return err
-		}
-		// Each start uses a new key for limits, so that quotas are unused even if Redis still has the old
-		// counts.
-		if err := os.Remove(filepath.Join(n.data(d), "limits.key")); err != nil && !os.IsNotExist(err) {
-			return err
-		}
-		if !d.Cluster() || n.Number == 1 {
-			continue
-		}
-		var env strings.Builder
-		for _, name := range []string{"NODE", "GATEWAY_PORT", "ADMIN_PORT", "GOSSIP_PORT"} {
-			fmt.Fprintf(&env, "%s=%s\n", name, n.env(d)[name])
-		}
-		if err := os.WriteFile(d.file(fmt.Sprintf("node-%d.env", n.Number)), []byte(env.String()), 0o644); err != nil {
-			return err
-		}
-	}
-	secret := make([]byte, 32)
-	rand.Read(secret) // it never fails: the process would end instead
-	d.Secret = base64.StdEncoding.EncodeToString(secret)
-	var text strings.Builder
-	if err := demoConfig.Execute(&text, d); err != nil {
-		return err
-	}
-	return os.WriteFile(d.file("sluice.yaml"), []byte(text.String()), 0o600)
 }
 
 // demoNodes are the gateway processes of a demo.
@@ -282,7 +228,8 @@ func (d *demo) startNode(n demoPorts) (*gatewayProcess, error) {
 	defer childEnd.Close()
 	cmd := exec.Command(self, "serve", "--config", d.file("sluice.yaml"), "--stop-with-stdin")
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = childEnd, log, log
-	cmd.SysProcAttr = ownProcessGroup()
+	// In its own process group, Ctrl-C in the terminal does not reach it before the demo has told it to drain.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Env = os.Environ()
 	for name, value := range n.env(d) {
 		cmd.Env = append(cmd.Env, name+"="+value)
@@ -292,19 +239,14 @@ func (d *demo) startNode(n demoPorts) (*gatewayProcess, error) {
 		return nil, fmt.Errorf("start the gateway %s: %w", n.Name, err)
 	}
 	c := &gatewayProcess{liveness: liveness.(*net.UnixConn), ended: make(chan error, 1), pidFile: n.pidFile(d)}
-	first := make(chan error, 1)
-	go func() { first <- cmd.Wait() }()
 	go func() {
+		err := cmd.Wait()
 		_, _ = io.Copy(io.Discard, c.liveness) // until no process has the other end
-		c.ended <- <-first
+		c.ended <- err
 		close(c.ended)
 	}()
 	return c, nil
 }
-
-// ownProcessGroup starts a child in its own process group, so that Ctrl-C in the terminal does not reach it
-// before its parent has told it to drain.
-func ownProcessGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
 // findRedis returns the address of a Redis that answers, or "".
 func findRedis(ctx context.Context, wanted string) (string, error) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sluice/internal/issuer"
+	"sluice/internal/wait"
 )
 
 // demoTenant is a tenant for which the demo generates requests.
@@ -64,14 +65,7 @@ func (d *demo) traffic(ctx context.Context, f *demoFile, tokens *issuer.Issuer, 
 			}
 		})
 	}
-	tick := time.NewTicker(time.Duration(float64(time.Second) / rate))
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return nil
-		}
+	for range wait.Ticks(ctx, time.Duration(float64(time.Second)/rate)) {
 		who, left := demoTenants[0], rand.Float64()
 		for _, v := range demoTenants {
 			if who = v; left < v.share {
@@ -81,4 +75,5 @@ func (d *demo) traffic(ctx context.Context, f *demoFile, tokens *issuer.Issuer, 
 		}
 		sending.Go(func() { send(who, demoPaths[min(int(rand.ExpFloat64()*1.3), len(demoPaths)-1)]) })
 	}
+	return nil
 }

@@ -29,6 +29,7 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/wait"
 	"sluice/kube/apiserver"
 	"sluice/kube/object"
 	"sluice/kube/translate"
@@ -67,7 +68,7 @@ type Controller struct {
 	translator *translate.Translator
 	log        *slog.Logger
 
-	refresh chan struct{}
+	refresh wait.Signal
 	started chan struct{} // closed when there are objects to serve, or startWait is over
 	shown   atomic.Pointer[Status]
 	applies atomic.Int64
@@ -112,7 +113,7 @@ func New(doc *conf.Document, node Node, log *slog.Logger) (*Controller, error) {
 		node: node, name: doc.Node.Name,
 		lease: strings.NewReplacer("/", "-", ".", "-").Replace(doc.Kubernetes.Controller),
 		state: newStateFile(doc), client: client, translator: translate.New(doc.Kubernetes, client.Namespace), log: log,
-		refresh: make(chan struct{}, 1), started: make(chan struct{}),
+		refresh: wait.NewSignal(), started: make(chan struct{}),
 		store: object.NewStore(), kinds: map[*object.Kind]*kindState{}, moved: map[object.Key]bool{}, stale: true,
 		writer: newWriter(client, log),
 	}
@@ -130,12 +131,7 @@ func (c *Controller) Started() <-chan struct{} { return c.started }
 func (c *Controller) Status() Status { return *c.shown.Load() }
 
 // Refresh makes the controller translate and apply the objects again, as after a change of the file.
-func (c *Controller) Refresh() {
-	select {
-	case c.refresh <- struct{}{}:
-	default:
-	}
-}
+func (c *Controller) Refresh() { c.refresh.Send() }
 
 // Collect emits the metrics.
 func (c *Controller) Collect(emit telemetry.Emit) {

@@ -145,14 +145,20 @@ const (
 
 // loginURL returns the address that begins a log-in and leads to a path.
 func (a *App) loginURL(to string, with url.Values) string {
-	q := url.Values{}
-	for name := range with {
-		q.Set(name, with.Get(name))
-	}
+	q := firstValues(with)
 	if cmp.Or(to, "/") != "/" {
 		q.Set("return_to", to)
 	}
 	return strings.TrimSuffix(a.conf.Path+"/login?"+q.Encode(), "?")
+}
+
+// firstValues returns a copy with only the first value of each parameter.
+func firstValues(v url.Values) url.Values {
+	first := url.Values{}
+	for name := range v {
+		first.Set(name, v.Get(name))
+	}
+	return first
 }
 
 // Demand answers a request that needs a session and has none. A person goes to the provider; others learn where to

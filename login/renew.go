@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sluice/auth"
+	"sluice/internal/wait"
 	"sluice/login/oidc"
 	"sluice/login/session"
 )
@@ -64,13 +65,13 @@ func (a *App) Identify(r *Request, now time.Time) (*session.Session, *Grant, err
 	}
 	x.Touch(now)
 	for g.renewIfDue(x, now) && !now.Before(g.WaitAt) {
-		wait := longWait
+		patience := longWait
 		if g.Expires.Sub(now) > 2*shortWait {
-			wait = shortWait
+			patience = shortWait
 		}
 		select {
 		case <-g.renewed:
-		case <-time.After(wait):
+		case <-time.After(patience):
 		case <-r.Context().Done():
 		}
 		was := g.version
@@ -191,9 +192,7 @@ func (g *Grant) claimAndRenew(ctx context.Context, x *session.Session) {
 			g.app.renew(context.WithoutCancel(ctx), x, g)
 			return
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if wait.Sleep(ctx, pause) != nil {
 			return
 		}
 	}

@@ -158,15 +158,3 @@ func (c *Client) Do(ctx context.Context, r Request, result any) error {
 	}
 	return json.NewDecoder(body).Decode(result)
 }
-
-// pause waits for d, and reports whether ctx goes on.
-func pause(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}

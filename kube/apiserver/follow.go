@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"time"
 
+	"sluice/internal/wait"
 	"sluice/kube/object"
 )
 
@@ -49,7 +50,7 @@ const (
 // or lists again if the API server has forgotten that point. report may block.
 func (c *Client) Follow(ctx context.Context, k *object.Kind, report func(Event)) {
 	f := follower{c, k, report, ""}
-	for wait := minPause; ; wait = min(2*wait, maxPause) {
+	for pause := minPause; ; pause = min(2*pause, maxPause) {
 		began := time.Now()
 		var err error
 		if f.version == "" {
@@ -59,7 +60,7 @@ func (c *Client) Follow(ctx context.Context, k *object.Kind, report func(Event))
 			err = f.watch(ctx)
 		}
 		if time.Since(began) > maxPause {
-			wait = minPause
+			pause = minPause
 		}
 		switch status := Status(err); {
 		case ctx.Err() != nil:
@@ -68,12 +69,12 @@ func (c *Client) Follow(ctx context.Context, k *object.Kind, report func(Event))
 		case status == http.StatusGone, status == http.StatusGatewayTimeout: // the version is too old, or too new
 			f.version = ""
 		case status == http.StatusNotFound:
-			f.version, wait = "", unknownPause
+			f.version, pause = "", unknownPause
 			report(Event{Kind: k, Type: Unknown})
 		default:
 			report(Event{Kind: k, Type: Failed, Err: err})
 		}
-		if !pause(ctx, wait/2+rand.N(wait/2)) {
+		if wait.Sleep(ctx, pause/2+rand.N(pause/2)) != nil {
 			return
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 	"time"
+
+	"sluice/internal/wait"
 )
 
 // The times of Kubernetes' own controllers.
@@ -50,7 +52,7 @@ func (c *Client) Lead(ctx context.Context, name, identity string, report func(le
 		if ctx.Err() == nil {
 			report(time.Now().Before(until), err)
 		}
-		if !pause(ctx, leasePeriod) {
+		if wait.Sleep(ctx, leasePeriod) != nil {
 			break
 		}
 	}

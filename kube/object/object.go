@@ -98,13 +98,10 @@ func (m *Meta) Metadata() *Meta { return m }
 // Key returns the key of the object, which is of kind k.
 func (m *Meta) Key(k *Kind) Key { return Key{k, m.Namespace, m.Name} }
 
-// ByAge orders objects as the Gateway API settles conflicts: the older one first, then by namespace and name.
+// ByAge orders objects as the Gateway API resolves conflicts: the older one first, then by namespace and name.
 func ByAge[T Object](a, b T) int {
 	x, y := a.Metadata(), b.Metadata()
-	if c := strings.Compare(x.Created, y.Created); c != 0 {
-		return c
-	}
-	return cmp.Or(strings.Compare(x.Namespace, y.Namespace), strings.Compare(x.Name, y.Name))
+	return cmp.Or(cmp.Compare(x.Created, y.Created), cmp.Compare(x.Namespace, y.Namespace), cmp.Compare(x.Name, y.Name))
 }
 
 // Condition is one aspect of an object's status.

@@ -24,10 +24,9 @@ func NewStore() *Store {
 // Get returns an object, or nil.
 func (s *Store) Get(key Key) Object { return s.byKind[key.Kind][key] }
 
-// Put stores an object; nil deletes it. It returns the previous one, or nil.
-func (s *Store) Put(key Key, o Object) (previous Object) {
-	previous = s.Get(key)
-	if was, ok := previous.(*EndpointSlice); ok {
+// Put stores an object; nil deletes it.
+func (s *Store) Put(key Key, o Object) {
+	if was, ok := s.Get(key).(*EndpointSlice); ok {
 		service := was.Service()
 		if delete(s.slices[service], key.Name); len(s.slices[service]) == 0 {
 			delete(s.slices, service)
@@ -35,7 +34,7 @@ func (s *Store) Put(key Key, o Object) (previous Object) {
 	}
 	if o == nil {
 		delete(s.byKind[key.Kind], key)
-		return previous
+		return
 	}
 	s.byKind[key.Kind][key] = o
 	if slice, ok := o.(*EndpointSlice); ok {
@@ -45,7 +44,6 @@ func (s *Store) Put(key Key, o Object) (previous Object) {
 		}
 		s.slices[service][key.Name] = slice
 	}
-	return previous
 }
 
 // All yields the objects of a kind, in any order. They may be deleted meanwhile.

@@ -45,8 +45,8 @@ func shortHash(text string) string { return fmt.Sprintf("%x", sha256.Sum256([]by
 func shorten(name string, n int) string { return strings.TrimRight(name[:min(n, len(name))], "-.") }
 
 // Owns reports whether a Service is that of a Gateway.
-func (tr *Translator) Owns(s *object.Service) bool {
-	return s.Namespace == tr.namespace && s.Labels[controllerLabel] == shortHash(tr.settings.Controller)
+func (t *Translator) Owns(s *object.Service) bool {
+	return s.Namespace == t.namespace && s.Labels[controllerLabel] == shortHash(t.settings.Controller)
 }
 
 func (t *translation) serviceOf(g *object.Gateway) object.Key {

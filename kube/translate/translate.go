@@ -79,22 +79,22 @@ type translation struct {
 
 // Translate translates the objects in the store for the configuration in a file. unopened says why this node could
 // not open addresses of earlier results. The result refers to the store.
-func (tr *Translator) Translate(store *object.Store, file *conf.Document, unopened map[string]string) *Result {
-	if tr.file != file {
-		tr.file, tr.policies = file, memo[string, checkedPolicy]{}
+func (t *Translator) Translate(store *object.Store, file *conf.Document, unopened map[string]string) *Result {
+	if t.file != file {
+		t.file, t.policies = file, memo[string, checkedPolicy]{}
 	}
-	tr.policies.turn()
-	tr.expressions.turn()
-	tr.certificates.turn()
-	size := tr.lastBackends
-	t := &translation{
-		Translator: tr, unopened: unopened,
+	t.policies.turn()
+	t.expressions.turn()
+	t.certificates.turn()
+	size := t.lastBackends
+	run := &translation{
+		Translator: t, unopened: unopened,
 		Result: &Result{
 			Objects: &conf.Objects{
-				Routes:   make([]conf.Route, 0, tr.lastRoutes+tr.lastRoutes/8),
+				Routes:   make([]conf.Route, 0, t.lastRoutes+t.lastRoutes/8),
 				Services: make(map[string]conf.Service, size),
 			},
-			controller: tr.settings.Controller, store: store, services: map[object.Key]*serviceApply{},
+			controller: t.settings.Controller, store: store, services: map[object.Key]*serviceApply{},
 			used: make(map[object.Key]bool, size), backends: make(map[object.Key][]*backend, size),
 			statuses: make(map[object.Key]any, size),
 		},
@@ -102,27 +102,27 @@ func (tr *Translator) Translate(store *object.Store, file *conf.Document, unopen
 		tlsPolicies: map[object.Key][]*tlsPolicy{}, targets: map[target][]*routePolicy{},
 		known: make(map[backendKey]*backend, size),
 	}
-	t.defaults.service, t.defaults.mirror = conf.Defaults[conf.Service](), conf.Defaults[conf.Mirror]()
+	run.defaults.service, run.defaults.mirror = conf.Defaults[conf.Service](), conf.Defaults[conf.Mirror]()
 	for key, grant := range store.All(object.ReferenceGrants) {
-		t.grants[key.Namespace] = append(t.grants[key.Namespace], grant.(*object.ReferenceGrant))
+		run.grants[key.Namespace] = append(run.grants[key.Namespace], grant.(*object.ReferenceGrant))
 	}
-	t.readGateways()
-	t.expose()
-	t.readTLSPolicies()
-	policies := t.readRoutePolicies()
+	run.readGateways()
+	run.expose()
+	run.readTLSPolicies()
+	policies := run.readRoutePolicies()
 	for _, kind := range []*object.Kind{object.GRPCRoutes, object.HTTPRoutes} {
 		for _, r := range object.Sorted[*object.Route](store, kind) {
-			t.route(kind, r)
+			run.route(kind, r)
 		}
 	}
-	for _, g := range t.gateways {
-		t.reportGateway(g)
+	for _, g := range run.gateways {
+		run.reportGateway(g)
 	}
 	for _, p := range policies {
-		t.reportRoutePolicy(p)
+		run.reportRoutePolicy(p)
 	}
-	tr.lastRoutes, tr.lastBackends = len(t.Objects.Routes), len(t.known)
-	return t.Result
+	t.lastRoutes, t.lastBackends = len(run.Objects.Routes), len(run.known)
+	return run.Result
 }
 
 // Uses reports whether the result depends on an object, or on its absence. For an EndpointSlice, ask for its Service.

@@ -5,6 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"time"
+
+	"sluice/internal/must"
+	"sluice/internal/wait"
 )
 
 // route says whom this process asks. It is replaced as a whole.
@@ -20,12 +23,7 @@ func (s *Store) currentRoute(ctx context.Context) *route {
 		s.mu.Lock()
 		r := s.route
 		s.mu.Unlock()
-		if r.decided == nil {
-			return r
-		}
-		select {
-		case <-r.decided:
-		case <-ctx.Done():
+		if r.decided == nil || wait.For(ctx, r.decided) != nil {
 			return r
 		}
 	}
@@ -56,11 +54,7 @@ func (s *Store) Pause() []byte {
 			}
 		}
 	}
-	text, err := json.Marshal(claims)
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
-	return text
+	return must.JSON(claims)
 }
 
 // Resume continues after a handover that has failed.
@@ -113,10 +107,7 @@ type successor func([]byte) ([]byte, error)
 func (successor) Names() []string { return []string{"successor"} }
 
 func (s successor) Ask(_ context.Context, _ string, q *Question) (a *Answer) {
-	text, err := json.Marshal(q)
-	if err == nil {
-		text, err = s(append([]byte(questionMark), text...))
-	}
+	text, err := s(append([]byte(questionMark), must.JSON(q)...))
 	if err != nil || json.Unmarshal(text, &a) != nil {
 		return nil
 	}
@@ -133,9 +124,7 @@ func (s *Store) claimAtSuccessor(ctx context.Context, peers Peers, c *claim) boo
 		if s.store(a.Records); !a.Pending {
 			return a.Granted
 		}
-		select {
-		case <-time.After(5 * time.Millisecond):
-		case <-ctx.Done():
+		if wait.Sleep(ctx, 5*time.Millisecond) != nil {
 			return false
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"sluice/internal/wait"
 )
 
 // Peers are the other members of the cluster. Both methods are called concurrently.
@@ -149,10 +151,7 @@ func (s *Store) putLater(list ...*Record) {
 	s.mu.Lock()
 	s.unsent = append(s.unsent, list...)
 	s.mu.Unlock()
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	s.wake.Send()
 }
 
 func (s *Store) sendUnsent(ctx context.Context) {
@@ -163,16 +162,20 @@ func (s *Store) sendUnsent(ctx context.Context) {
 	s.send(ctx, list)
 }
 
-// fetch stores the records with which the members answer a question.
-func (s *Store) fetch(ctx context.Context, q *Question) {
-	s.eachPeer(ctx, func(peers Peers, name string) bool {
-		soon, cancel := context.WithTimeout(ctx, fetchTime)
-		defer cancel()
-		a := peers.Ask(soon, name, q)
-		if a != nil {
-			s.store(a.Records)
-		}
-		return a != nil
+// fetch stores the records with which the members answer a question. Callers with the same key share one question,
+// which goes on when they have gone.
+func (s *Store) fetch(ctx context.Context, key string, q *Question) {
+	ctx = context.WithoutCancel(ctx)
+	_, _, _ = s.fetches.Do(key, func() (any, error) {
+		return s.eachPeer(ctx, func(peers Peers, name string) bool {
+			soon, cancel := context.WithTimeout(ctx, fetchTime)
+			defer cancel()
+			a := peers.Ask(soon, name, q)
+			if a != nil {
+				s.store(a.Records)
+			}
+			return a != nil
+		}), nil
 	})
 }
 
@@ -201,12 +204,8 @@ func (s *Store) join(ctx context.Context) {
 		if waited > joinTime {
 			s.caughtUp.Store(true)
 		}
-		select {
-		case <-time.After(100*time.Millisecond + waited/10):
-		case <-ctx.Done():
-			return
-		}
-		if waited > 5*time.Minute { // the next change of a session tells this node
+		// After five minutes, the next change of a session tells this node.
+		if wait.Sleep(ctx, 100*time.Millisecond+waited/10) != nil || waited > 5*time.Minute {
 			return
 		}
 	}

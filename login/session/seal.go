@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"sluice/internal/must"
 )
 
 const (
@@ -29,15 +31,8 @@ func newAEAD(key []byte) (cipher.AEAD, error) {
 
 // seal encrypts and authenticates v as JSON. What is sealed for one purpose cannot be opened for another.
 func seal(key []byte, purpose string, v any) []byte {
-	text, err := json.Marshal(v)
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
-	aead, err := newAEAD(key)
-	if err != nil {
-		panic("BUG: " + err.Error()) // only for keys of a wrong length
-	}
-	return aead.Seal(nil, nil, text, []byte(purpose))
+	aead := must.Get(newAEAD(key)) // it fails only for keys of a wrong length
+	return aead.Seal(nil, nil, must.JSON(v), []byte(purpose))
 }
 
 func open(key []byte, purpose string, sealed []byte, v any) bool {
@@ -75,12 +70,7 @@ func (s *Store) Open(ctx context.Context, purpose, text string, v any) bool {
 }
 
 // fetchSecrets asks the other members for their secrets.
-func (s *Store) fetchSecrets(ctx context.Context) {
-	_, _, _ = s.fetches.Do(secrets, func() (any, error) {
-		s.fetch(context.WithoutCancel(ctx), &Question{Secrets: true})
-		return nil, nil
-	})
-}
+func (s *Store) fetchSecrets(ctx context.Context) { s.fetch(ctx, secrets, &Question{Secrets: true}) }
 
 // newestSecret returns the secret that seals. The first node that needs one makes it.
 func (s *Store) newestSecret(ctx context.Context) *Record {
@@ -126,9 +116,5 @@ func (s *Store) secretRecords() (list []*Record) {
 // It returns the members that did not confirm it; they follow when they are back.
 func (s *Store) RenewSecret(ctx context.Context) (missing []string) {
 	s.fetchSecrets(ctx)
-	var ends []*Record
-	for _, r := range s.secretRecords() {
-		ends = append(ends, r.ended())
-	}
-	return s.put(ctx, ends...)
+	return s.End(ctx, s.secretRecords())
 }

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"sluice/internal/must"
 )
 
 const (
@@ -40,11 +42,7 @@ func idOf(cookie string) string {
 }
 
 func keyOf(cookie string) []byte {
-	key, err := hkdf.Key(sha256.New, []byte(cookie), nil, "sluice session content", 32)
-	if err != nil {
-		panic("BUG: " + err.Error()) // only for lengths that FIPS mode refuses
-	}
-	return key
+	return must.Get(hkdf.Key(sha256.New, []byte(cookie), nil, "sluice session content", 32))
 }
 
 // wallNow returns the time as it is after a way through JSON, so that all nodes compare records alike.
@@ -82,10 +80,7 @@ func (s *Store) Find(ctx context.Context, app, cookie string, now time.Time) *Se
 	id := idOf(cookie)
 	x := s.session(id)
 	if x == nil && s.Open(ctx, cookiePurpose+app, cookie, new(string)) || x != nil && !s.caughtUp.Load() {
-		_, _, _ = s.fetches.Do(id, func() (any, error) {
-			s.fetch(context.WithoutCancel(ctx), &Question{IDs: []string{id}})
-			return nil, nil
-		})
+		s.fetch(ctx, id, &Question{IDs: []string{id}})
 		x = s.session(id)
 	}
 	if x == nil {
@@ -95,8 +90,7 @@ func (s *Store) Find(ctx context.Context, app, cookie string, now time.Time) *Se
 		return nil
 	}
 	if x.key.Load() == nil {
-		key := keyOf(cookie)
-		x.key.Store(&key)
+		x.key.Store(new(keyOf(cookie)))
 	}
 	return x
 }

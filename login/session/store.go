@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/internal/wait"
+
 	"github.com/cespare/xxhash/v2"
 	"golang.org/x/sync/singleflight"
 )
@@ -44,8 +46,8 @@ type Store struct {
 	askedForSecrets atomic.Int64 // when, in Unix milliseconds
 	ends            atomic.Uint64
 	fetches         singleflight.Group
-	relayed         sync.Map      // of *Answer, by holder: claims of the predecessor
-	wake            chan struct{} // there is something in unsent
+	relayed         sync.Map    // of *Answer, by holder: claims of the predecessor
+	wake            wait.Signal // there is something in unsent
 
 	life    context.Context
 	stop    context.CancelFunc
@@ -70,7 +72,7 @@ func New(o Options) (*Store, error) {
 	}
 	s := &Store{
 		o: o, journal: journal{path: o.Path, log: o.Log, frozen: true}, started: time.Now(),
-		wake: make(chan struct{}, 1), people: map[person][]*Session{}, route: &route{peers: o.Peers},
+		wake: wait.NewSignal(), people: map[person][]*Session{}, route: &route{peers: o.Peers},
 	}
 	s.life, s.stop = context.WithCancel(context.Background())
 	if err := s.journal.read(func(r *Record) { s.merge(r) }); err != nil {
@@ -101,13 +103,11 @@ func (s *Store) Stop(ctx context.Context) error {
 	s.mu.Unlock()
 	done := make(chan struct{})
 	go func() { s.workers.Wait(); close(done) }()
-	select {
-	case <-done:
-		s.sendUnsent(ctx)
-		return s.journal.close()
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := wait.For(ctx, done); err != nil {
+		return err
 	}
+	s.sendUnsent(ctx)
+	return s.journal.close()
 }
 
 // Go runs f in a goroutine for which [Store.Stop] waits after it has ended the context.
@@ -128,26 +128,22 @@ func (s *Store) workLocked() {
 	}
 	s.working = true
 	turn := 0
-	s.every(time.Second, nil, func(ctx context.Context) { turn++; s.compare(ctx, turn) })
-	s.every(time.Second, s.wake, s.sendUnsent)
-	s.every(time.Second, nil, func(context.Context) { s.journal.sync() })
-	s.every(time.Minute, nil, func(context.Context) { s.sweep() })
+	s.every(time.Second, func(ctx context.Context) { turn++; s.compare(ctx, turn) })
+	s.workers.Go(func() {
+		for wait.For(s.life, s.wake) == nil {
+			s.sendUnsent(s.life)
+		}
+	})
+	s.every(time.Second, func(context.Context) { s.journal.sync() })
+	s.every(time.Minute, func(context.Context) { s.sweep() })
 	if s.o.Watch != nil {
-		s.every(time.Second/2, nil, s.o.Watch)
+		s.every(time.Second/2, s.o.Watch)
 	}
 }
 
-func (s *Store) every(period time.Duration, sooner <-chan struct{}, f func(context.Context)) {
+func (s *Store) every(period time.Duration, f func(context.Context)) {
 	s.workers.Go(func() {
-		tick := time.NewTicker(period)
-		defer tick.Stop()
-		for {
-			select {
-			case <-tick.C:
-			case <-sooner:
-			case <-s.life.Done():
-				return
-			}
+		for range wait.Ticks(s.life, period) {
 			f(s.life)
 		}
 	})
