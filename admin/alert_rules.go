@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"sluice/alert"
 	"sluice/conf"
@@ -15,18 +14,6 @@ import (
 // maxAlertRules limits the rules in the database, because each is evaluated for all routes or tenants every few
 // seconds.
 const maxAlertRules = 200
-
-// alertRuleRoutes adds the calls for alert rules in the database.
-func (s *Server) alertRuleRoutes() {
-	namedRoutes(s, named[store.AlertRule]{
-		kind: store.KindAlertRule, path: "alert-rules", max: maxAlertRules, parse: store.ParseAlertRule,
-		body: func(r store.AlertRule) store.AlertRule {
-			r.Name, r.Revision, r.UpdatedAt, r.UpdatedBy = "", 0, time.Time{}, ""
-			return r
-		},
-		check: s.checkAlertRule,
-	})
-}
 
 func (s *Server) checkAlertRule(c *call, name string, r *store.AlertRule) []Fault {
 	fault := func(detail string) []Fault { return []Fault{{Pointer: "#/condition", Detail: detail}} }
@@ -43,7 +30,7 @@ func (s *Server) checkAlertRule(c *call, name string, r *store.AlertRule) []Faul
 	if slices.ContainsFunc(s.deps.Alerts.Rules(), func(r alert.Rule) bool { return r.Name == name }) {
 		return nil
 	}
-	if _, err := s.deps.Policies.Get(c.r.Context(), store.KindAlertRule, name); err == nil {
+	if _, err := s.deps.Store.Get(c.r.Context(), store.KindAlertRule, name); err == nil {
 		return nil // this rule already disables another one
 	}
 	return fault(fmt.Sprintf("There is no rule %q to disable; there are %s and those of the configuration.", name, strings.Join(slices.Sorted(maps.Keys(conf.DefaultAlertRules)), ", ")))

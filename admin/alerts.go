@@ -12,7 +12,8 @@ import (
 	"sluice/alert"
 )
 
-// Alerts gives access to the alerts of the whole cluster. All methods are safe for concurrent use.
+// Alerts gives access to the alerts of the whole cluster. They and their silences are replicated state and not in the
+// database, because an alert may report that the database is down. All methods are safe for concurrent use.
 type Alerts interface {
 	List() []alert.View
 	Rules() []alert.Rule
@@ -42,18 +43,6 @@ type AlertRule struct {
 // maxSilence is how long a silence can last. A rule that must be silenced for longer is wrong.
 const maxSilence = 30 * 24 * time.Hour
 
-// alertRoutes adds the calls for alerts, their rules and silences. They are replicated state of the cluster and
-// not in the database, because an alert may report that the database is down.
-func (s *Server) alertRoutes() {
-	s.viewer("GET /api/v1/alerts", s.listAlerts)
-	s.viewer("GET /api/v1/alerts/rules", s.listAlertRules)
-	s.viewer("GET /api/v1/alerts/receivers", s.listReceivers)
-	s.operator("POST /api/v1/alerts:test", s.testAlerts)
-	s.viewer("GET /api/v1/silences", s.listSilences)
-	s.operator("POST /api/v1/silences", s.startSilence)
-	s.operator("DELETE /api/v1/silences/{id}", s.endSilence)
-}
-
 func (s *Server) listAlerts(c *call) error {
 	p, err := c.page("rule", "since")
 	if err != nil {
@@ -76,15 +65,11 @@ func (s *Server) listAlerts(c *call) error {
 }
 
 func (s *Server) listAlertRules(c *call) error {
-	p, err := c.page("name")
-	if err != nil {
-		return err
-	}
 	items := []AlertRule{}
 	for _, r := range s.deps.Alerts.Rules() {
 		items = append(items, AlertRule{Name: r.Name, Kind: r.Kind, Condition: r.Text, Severity: r.Severity, Source: r.Source})
 	}
-	return c.ok(paginate(items, p, func(r AlertRule) []string { return []string{r.Name} }))
+	return answerPage(c, items, "name", func(r AlertRule) []string { return []string{r.Name} })
 }
 
 func (s *Server) listReceivers(c *call) error {
@@ -96,11 +81,8 @@ func (s *Server) testAlerts(c *call) error {
 }
 
 func (s *Server) listSilences(c *call) error {
-	p, err := c.page("until")
-	if err != nil {
-		return err
-	}
-	return c.ok(paginate(s.deps.Alerts.Silences(), p, func(x alert.Silence) []string { return []string{sortable(x.Until), x.ID} }))
+	key := func(x alert.Silence) []string { return []string{sortable(x.Until), x.ID} }
+	return answerPage(c, s.deps.Alerts.Silences(), "until", key)
 }
 
 func (s *Server) startSilence(c *call) error {
@@ -114,16 +96,15 @@ func (s *Server) startSilence(c *call) error {
 	}
 	c.entry.Reason = body.Reason
 	until, faults := parseEnd(body.For, body.Until, maxSilence)
-	rules := s.deps.Alerts.Rules()
+	var names []string
+	for _, r := range s.deps.Alerts.Rules() {
+		names = append(names, r.Name)
+	}
 	switch {
 	case body.Rule == "" && len(body.Labels) == 0:
-		faults = append(faults, Fault{Pointer: "#/rule", Detail: "Name a rule, labels or both: silencing everything would hide unexpected alerts."})
-	case body.Rule != "" && !slices.ContainsFunc(rules, func(r alert.Rule) bool { return r.Name == body.Rule }):
-		names := make([]string, len(rules))
-		for i, r := range rules {
-			names[i] = r.Name
-		}
-		faults = append(faults, Fault{Pointer: "#/rule", Detail: "There is no such rule; there are " + strings.Join(names, ", ") + "."})
+		faults.member("#/rule", "Name a rule, labels or both: silencing everything would hide unexpected alerts.")
+	case body.Rule != "" && !slices.Contains(names, body.Rule):
+		faults.member("#/rule", "There is no such rule; there are "+strings.Join(names, ", ")+".")
 	}
 	if len(faults) > 0 {
 		return invalid(faults...)
@@ -138,7 +119,7 @@ func (s *Server) startSilence(c *call) error {
 	}
 	switch err := s.deps.Alerts.Silence(&x); {
 	case errors.Is(err, alert.ErrTooLong):
-		return invalid(Fault{Pointer: "#/labels", Detail: asSentence(err)})
+		return badMember("#/labels", asSentence(err))
 	case err != nil:
 		return unavailable(asSentence(err))
 	}

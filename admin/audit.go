@@ -6,30 +6,16 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
-	"net/netip"
 	"time"
-)
 
-// Entry is the audit log's entry for one call that changes something or was refused.
-type Entry struct {
-	Time      time.Time
-	Operator  string
-	Role      Role
-	Method    string // by which the operator logged in
-	Address   netip.Addr
-	RequestID string
-	Action    string // the route: POST /api/v1/bans
-	Kind, ID  string // what was changed: ban, 203.0.113.7; empty when nothing is named
-	Status    int
-	Reason    string          // given by the operator
-	Before    json.RawMessage // nil: there was nothing, or it is not known
-	After     json.RawMessage // nil: nothing is left, or it is not known
-}
+	"sluice/internal/must"
+	"sluice/store"
+)
 
 // Audit is the audit log of operators' actions. Record is called once for every call that may have changed
 // something, after its answer. It must be safe for concurrent use and return within ctx.
 type Audit interface {
-	Record(ctx context.Context, e *Entry)
+	Record(ctx context.Context, e store.Entry)
 }
 
 // setSubject names the subject of the call for the audit log.
@@ -46,11 +32,7 @@ func asJSON(v any) json.RawMessage {
 	if v == nil {
 		return nil
 	}
-	text, err := json.Marshal(v)
-	if err != nil {
-		panic("BUG: the audit cannot render it: " + err.Error())
-	}
-	return text
+	return must.JSON(v)
 }
 
 // auditGrace is how long Audit may take to store an entry after the caller has gone.
@@ -61,10 +43,9 @@ func (c *call) audit(now time.Time) {
 	if c.audited {
 		return
 	}
-	c.fillEntry(now, c.status)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.r.Context()), auditGrace)
 	defer cancel()
-	c.s.deps.Audit.Record(ctx, &c.entry)
+	c.s.deps.Audit.Record(ctx, c.entryAt(now, c.status))
 }
 
 // auditRefusal records what was refused before an operator was known, if it looks like an attack on one: a change from
@@ -77,7 +58,7 @@ func (c *call) auditRefusal(now time.Time, err error) {
 		return
 	}
 	c.s.refusals.failed(c.from)
-	c.by, c.entry = Operator{Name: "unknown"}, Entry{Reason: "refused: " + refused.Detail}
+	c.by, c.entry = Operator{Name: "unknown"}, store.Entry{Reason: "refused: " + refused.Detail}
 	if !signIn {
 		c.entry.Reason = "refused: it came from a page of " + shorten(cmp.Or(c.r.Header.Get("Origin"), "another site"))
 		if x := c.s.sessionOf(c.r); x != nil {
@@ -87,9 +68,10 @@ func (c *call) auditRefusal(now time.Time, err error) {
 	c.audit(now)
 }
 
-// fillEntry fills in who made the call, from where, and its result.
-func (c *call) fillEntry(now time.Time, status int) {
-	e := &c.entry
-	e.Time, e.Operator, e.Role, e.Method = now, c.by.Name, c.by.Role, c.by.Method
-	e.Address, e.RequestID, e.Action, e.Status = c.from, c.id, c.pattern, status
+// entryAt returns the call's entry with who made it, from where, and its result.
+func (c *call) entryAt(now time.Time, status int) store.Entry {
+	e := c.entry
+	e.Time, e.Operator, e.Role, e.Method = now, c.by.Name, c.by.Role.String(), c.by.Method
+	e.Address, e.RequestID, e.Action, e.Status = c.from.String(), c.id, c.pattern, status
+	return e
 }

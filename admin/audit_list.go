@@ -8,12 +8,6 @@ import (
 	"sluice/store"
 )
 
-// auditRoutes adds the calls for the audit log.
-func (s *Server) auditRoutes() {
-	s.viewer("GET /api/v1/audit", s.listAudit)
-	s.viewer("GET /api/v1/operators", s.listOperators)
-}
-
 // listAudit lists the audit log, the newest entry first.
 func (s *Server) listAudit(c *call) error {
 	p, err := c.page("-n")
@@ -23,29 +17,26 @@ func (s *Server) listAudit(c *call) error {
 	before := int64(0)
 	if p.after != nil {
 		if before, err = strconv.ParseInt(p.after[0], 10, 64); err != nil || before < 1 {
-			return invalid(Fault{Parameter: "after", Detail: "is not the next of a page with this order"})
+			return badParameter("after", notNext)
 		}
 	}
 	f := store.Filter{Kind: c.query("kind"), ID: c.query("id"), Operator: c.query("operator")}
-	var faults []Fault
+	var faults faultList
 	for name, at := range map[string]*time.Time{"since": &f.Since, "until": &f.Until} {
 		if text := c.query(name); text != "" {
 			if *at, err = time.Parse(time.RFC3339, text); err != nil {
-				faults = append(faults, Fault{Parameter: name, Detail: "is not a time as 2026-12-31T18:00:00Z (RFC 3339)"})
+				faults.parameter(name, "is not a time as 2026-12-31T18:00:00Z (RFC 3339)")
 			}
 		}
 	}
 	if len(faults) > 0 {
 		return invalid(faults...)
 	}
-	entries, err := s.deps.Policies.Entries(c.r.Context(), before, p.limit+1, f)
+	entries, err := s.deps.Store.Audit(c.r.Context(), before, p.limit+1, f)
 	if err != nil {
 		return storeError("audit", store.Object{}, "", err)
 	}
-	out := list[store.Entry]{Items: entries[:min(len(entries), p.limit)]}
-	if out.Items == nil {
-		out.Items = []store.Entry{}
-	}
+	out := list[store.Entry]{Items: NotNil(entries[:min(len(entries), p.limit)])}
 	for i := range out.Items {
 		if e := &out.Items[i]; e.Kind == store.KindKey {
 			e.Before, e.After = withoutHash(e.Before), withoutHash(e.After)

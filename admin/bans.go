@@ -8,7 +8,6 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"sluice/conf"
@@ -55,24 +54,9 @@ func banOf(e *bans.Entry) Ban {
 	return b
 }
 
-// banRoutes adds the calls for bans and the allowlist.
-func (s *Server) banRoutes() {
-	s.viewer("GET /api/v1/bans", s.listBans)
-	s.operator("POST /api/v1/bans", s.add("ban", bans.Banned))
-	s.viewer("GET /api/v1/bans/{target}", s.showBan("ban", bans.Banned, bans.Detected))
-	s.viewer("GET /api/v1/bans:preview", s.previewBan)
-	s.viewer("GET /api/v1/suspects", s.listSuspects)
-	s.operator("POST /api/v1/bans:lift", s.liftBans)
-	s.operator("DELETE /api/v1/bans/{target}", s.remove("ban", bans.Banned, bans.Detected, bans.RecentlyBanned)) // also resets its strikes
-	s.viewer("GET /api/v1/allowances", s.listAllowances)
-	s.viewer("GET /api/v1/allowances/{target}", s.showBan("allowance", bans.Allowed))
-	s.operator("POST /api/v1/allowances", s.add("allowance", bans.Allowed))
-	s.operator("DELETE /api/v1/allowances/{target}", s.remove("allowance", bans.Allowed))
-}
-
 func (s *Server) listBans(c *call) error {
-	entries := slices.Concat(s.deps.Bans.Entries(bans.Banned), s.deps.Bans.Entries(bans.Detected), s.deps.FileBans())
-	return s.listEntries(c, entries)
+	b := s.deps.Bans
+	return s.listEntries(c, slices.Concat(b.Entries(bans.Banned), b.Entries(bans.Detected), s.deps.FileBans()))
 }
 
 func (s *Server) listAllowances(c *call) error {
@@ -86,7 +70,7 @@ func (s *Server) listEntries(c *call, entries []*bans.Entry) error {
 	}
 	kind, source := c.query("kind"), c.query("source")
 	if _, err := bans.ParseKind(kind); kind != "" && err != nil {
-		return invalid(Fault{Parameter: "kind", Detail: err.Error() + "."})
+		return badParameter("kind", err.Error()+".")
 	}
 	items := make([]Ban, 0, len(entries))
 	now, hits := time.Now(), s.deps.Bans.Hits(c.r.Context())
@@ -115,9 +99,6 @@ func (s *Server) listEntries(c *call, entries []*bans.Entry) error {
 	}))
 }
 
-// sortable formats a time as text that sorts by time.
-func sortable(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
-
 // add writes an entry to a list on every node, and replaces an existing entry of the target.
 func (s *Server) add(kind string, l bans.List) handler {
 	return func(c *call) error {
@@ -131,22 +112,22 @@ func (s *Server) add(kind string, l bans.List) handler {
 		}
 		c.entry.Reason = body.Reason
 		e := bans.Entry{Reason: body.Reason, By: c.by.Name, List: l}
-		var faults []Fault
+		var faults faultList
 		var ban *bans.Entry
 		if body.Ban == "" {
 			e.Until, faults = parseEnd(body.For, body.Until, bans.MaxFor)
 		} else if ban = s.findBan(body.Ban); ban == nil || body.For != "" || body.Until != nil {
-			faults = []Fault{{Pointer: "#/ban", Detail: "Name a ban that is in force, and give neither for nor until."}}
+			faults.member("#/ban", "Name a ban that is in force, and give neither for nor until.")
 		}
 		var err error
 		if e.Target, err = bans.ParseTarget(body.Target); err == nil {
 			err = e.Target.Misread()
 		}
 		if err != nil {
-			faults = append(faults, Fault{Pointer: "#/target", Detail: asSentence(err)})
+			faults.member("#/target", asSentence(err))
 		}
 		if e.Action, err = bans.ParseAction(body.Action); err != nil {
-			faults = append(faults, Fault{Pointer: "#/action", Detail: asSentence(err)})
+			faults.member("#/action", asSentence(err))
 		}
 		if ban != nil {
 			e = s.exception(e, ban)
@@ -176,7 +157,7 @@ func (s *Server) add(kind string, l bans.List) handler {
 		}
 		switch _, bad := errors.AsType[*bans.BadEntry](err); {
 		case bad:
-			return invalid(Fault{Pointer: "#/target", Detail: asSentence(err)})
+			return badMember("#/target", asSentence(err))
 		case errors.Is(err, bans.ErrFull):
 			return conflict(asSentence(err))
 		case err != nil:
@@ -193,12 +174,12 @@ func (s *Server) add(kind string, l bans.List) handler {
 	}
 }
 
-// remove removes a target from lists on every node.
+// remove removes a target from lists on every node. Removing it from those recently banned resets its strikes.
 func (s *Server) remove(kind string, lists ...bans.List) handler {
 	return func(c *call) error {
 		t, err := bans.ParseTarget(c.path("target"))
 		if err != nil {
-			return invalid(Fault{Parameter: "target", Detail: asSentence(err)})
+			return badParameter("target", asSentence(err))
 		}
 		c.setSubject(kind, t.String())
 		var before any
@@ -211,10 +192,9 @@ func (s *Server) remove(kind string, lists ...bans.List) handler {
 			}
 		}
 		if before == nil {
-			for _, e := range s.deps.FileBans() {
-				if e.Target == t && kind == "ban" {
-					return conflict("This ban is in the configuration file. Remove it there and reload.")
-				}
+			same := func(e *bans.Entry) bool { return e.Target == t }
+			if kind == "ban" && slices.ContainsFunc(s.deps.FileBans(), same) {
+				return conflict("This ban is in the configuration file. Remove it there and reload.")
 			}
 			return notFound(kind, t.String())
 		}
@@ -238,7 +218,7 @@ func (s *Server) liftBans(c *call) error {
 	c.entry.Reason = body.Reason
 	last, err := conf.ParseDuration(body.Last)
 	if err != nil || last <= 0 {
-		return invalid(Fault{Pointer: "#/last", Detail: "Say how far back, such as 15m or 2h."})
+		return badMember("#/last", "Say how far back, such as 15m or 2h.")
 	}
 	since := time.Now().Add(-last.Std())
 	lifted := []Ban{}
@@ -264,9 +244,3 @@ func (s *Server) liftBans(c *call) error {
 
 // maxLiftedAudited limits the bans that one entry of the audit log contains.
 const maxLiftedAudited = 100
-
-// asSentence returns an error's text as a sentence.
-func asSentence(err error) string {
-	text := err.Error()
-	return strings.ToUpper(text[:1]) + text[1:] + "."
-}

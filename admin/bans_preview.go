@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -51,13 +52,13 @@ type banPreview struct {
 func (s *Server) previewBan(c *call) error {
 	t, err := bans.ParseTarget(c.query("target"))
 	if err != nil {
-		return invalid(Fault{Parameter: "target", Detail: asSentence(err)})
+		return badParameter("target", asSentence(err))
 	}
 	window := previewSpan
 	if text := c.query("window"); text != "" {
 		d, err := conf.ParseDuration(text)
 		if window = d.Std(); err != nil || window <= 0 || window > maxPreview {
-			return invalid(Fault{Parameter: "window", Detail: "is not how long, from 1s to 24h, such as 15m"})
+			return badParameter("window", "is not how long, from 1s to 24h, such as 15m")
 		}
 	}
 	now := time.Now()
@@ -68,10 +69,7 @@ func (s *Server) previewBan(c *call) error {
 	}
 	p := banPreview{Target: t.String(), Self: t.Contains(c.from), Hit: map[string][]TalliedItem{}}
 	nodes, since := s.deps.LogNodes(), now.Add(-window)
-	p.LogSummary, err = countNodes(c.r.Context(), nodes, conditions, q, since, now, 2*sliceValues, countTime)
-	if err != nil {
-		return err
-	}
+	p.LogSummary = countNodes(c.r.Context(), nodes, conditions, q, since, now, 2*sliceValues, countTime)
 	for name, items := range p.By {
 		items = slices.DeleteFunc(items, func(i TalliedItem) bool { return i.Good == 0 })
 		slices.SortFunc(items, func(a, b TalliedItem) int {
@@ -88,7 +86,7 @@ func (s *Server) showBan(kind string, lists ...bans.List) handler {
 	return func(c *call) error {
 		t, err := bans.ParseTarget(c.path("target"))
 		if err != nil {
-			return invalid(Fault{Parameter: "target", Detail: asSentence(err)})
+			return badParameter("target", asSentence(err))
 		}
 		for _, l := range lists {
 			e := s.deps.Bans.Find(l, t)
@@ -113,7 +111,7 @@ func (s *Server) listSuspects(c *call) error {
 	return c.ok(struct {
 		Items   []Suspect `json:"items"`
 		Missing []string  `json:"missing"`
-	}{MergeSuspects(items), notNil(missing)})
+	}{MergeSuspects(items), NotNil(missing)})
 }
 
 // maxSuspects limits the list.
@@ -134,10 +132,7 @@ func MergeSuspects(lists ...[]Suspect) []Suspect {
 		}
 		all[key] = x
 	}
-	out := make([]Suspect, 0, len(all))
-	for _, x := range all {
-		out = append(out, x)
-	}
+	out := NotNil(slices.Collect(maps.Values(all)))
 	slices.SortFunc(out, func(a, b Suspect) int {
 		return cmp.Or(
 			cmp.Compare(b.Count/b.Limit, a.Count/a.Limit), strings.Compare(a.Target, b.Target), strings.Compare(a.Rule, b.Rule),

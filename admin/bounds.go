@@ -20,70 +20,43 @@ const (
 // than maxDepth.
 func readable(body []byte) ([]byte, error) {
 	body = bytes.TrimPrefix(body, []byte("\uFEFF"))
-	if at := firstNotUTF8(body); at >= 0 {
-		return nil, fmt.Errorf("byte %d, 0x%X, is not UTF-8; send the text in this encoding", at, body[at])
+	for at, r := range string(body) {
+		if r == utf8.RuneError && !bytes.HasPrefix(body[at:], []byte("\uFFFD")) {
+			return nil, fmt.Errorf("byte %d, 0x%X, is not UTF-8; send the text in this encoding", at, body[at])
+		}
 	}
-	depth, quoted, escaped := 0, false, false
-	for _, c := range body {
-		switch {
-		case escaped:
-			escaped = false
-		case quoted:
-			escaped, quoted = c == '\\', c != '"'
-		case c == '"':
-			quoted = true
-		case c == '[' || c == '{':
+	for depth, rest := 0, body; len(rest) > 0; rest = rest[tokenLength(rest):] {
+		switch rest[0] {
+		case '[', '{':
 			if depth++; depth > maxDepth {
 				return nil, fmt.Errorf("it is nested more than %d levels deep", maxDepth)
 			}
-		case c == ']' || c == '}':
+		case ']', '}':
 			depth--
 		}
 	}
 	return body, nil
 }
 
-// firstNotUTF8 returns the first position in text that is not UTF-8, or -1.
-func firstNotUTF8(text []byte) int {
-	for at := 0; at < len(text); {
-		if text[at] < utf8.RuneSelf {
-			at++
-			continue
-		}
-		r, size := utf8.DecodeRune(text[at:])
-		if r == utf8.RuneError && size == 1 {
-			return at
-		}
-		at += size
-	}
-	return -1
-}
-
 // unprintable returns the first character that no name or reason needs and that files, terminals or databases
 // cannot handle: a control character that is neither a tab nor the end of a line, or a noncharacter.
 func unprintable(text string) (r rune, found bool) {
-	i := strings.IndexFunc(text, func(r rune) bool {
-		return r < ' ' && r != '\t' && r != '\n' && r != '\r' || r >= 0x7f && r < 0xa0 || r&0xfffe == 0xfffe
-	})
-	if i < 0 {
-		return 0, false
+	for _, r := range text {
+		if r < ' ' && r != '\t' && r != '\n' && r != '\r' || r >= 0x7f && r < 0xa0 || r&0xfffe == 0xfffe {
+			return r, true
+		}
 	}
-	r, _ = utf8.DecodeRuneInString(text[i:])
-	return r, true
+	return 0, false
 }
 
 // boundedFaults returns the first faults, each with a limited length.
 func boundedFaults(faults []Fault) []Fault {
-	more := len(faults) - maxFaults
-	if more > 0 {
-		faults = faults[:maxFaults:maxFaults]
-	}
-	shown := make([]Fault, 0, len(faults)+1)
-	for _, f := range faults {
+	var shown []Fault
+	for _, f := range faults[:min(len(faults), maxFaults)] {
 		f.Pointer, f.Parameter, f.Detail = shorten(f.Pointer), shorten(f.Parameter), shorten(f.Detail)
 		shown = append(shown, f)
 	}
-	if more > 0 {
+	if tooManyFaults(faults) {
 		shown = append(shown, Fault{Pointer: "#", Detail: "There are more faults; these are the first ones."})
 	}
 	return shown

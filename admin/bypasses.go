@@ -7,7 +7,8 @@ import (
 	"sluice/auth"
 )
 
-// Bypass is an emergency exemption from limits: for a tenant, a route, a tenant on a route, or everybody.
+// Bypass is an emergency exemption from limits: for a tenant, a route, a tenant on a route, or everybody. It is
+// replicated state of the cluster and not in the database, because the database may be down in an emergency.
 type Bypass struct {
 	ID     string    `json:"id"`
 	Tenant string    `json:"tenant,omitempty"`
@@ -21,20 +22,9 @@ type Bypass struct {
 // maxBypass is how long a bypass can last. An emergency that lasts longer means that a limit is wrong.
 const maxBypass = 24 * time.Hour
 
-// bypassRoutes adds the calls for emergency exemptions. They are replicated state of the cluster and not in the
-// database, because the database may be down in an emergency.
-func (s *Server) bypassRoutes() {
-	s.viewer("GET /api/v1/bypasses", s.listBypasses)
-	s.operator("POST /api/v1/bypasses", s.startBypass)
-	s.operator("DELETE /api/v1/bypasses/{id}", s.endBypass)
-}
-
 func (s *Server) listBypasses(c *call) error {
-	p, err := c.page("until")
-	if err != nil {
-		return err
-	}
-	return c.ok(paginate(s.deps.Policies.Bypasses(), p, func(b Bypass) []string { return []string{sortable(b.Until), b.ID} }))
+	key := func(b Bypass) []string { return []string{sortable(b.Until), b.ID} }
+	return answerPage(c, s.deps.Policies.Bypasses(), "until", key)
 }
 
 func (s *Server) startBypass(c *call) error {
@@ -50,13 +40,11 @@ func (s *Server) startBypass(c *call) error {
 	until, faults := parseEnd(body.For, body.Until, maxBypass)
 	switch {
 	case body.All == (body.Tenant+body.Route != ""):
-		faults = append(faults, Fault{Pointer: "#/all", Detail: "Name a tenant, a route or both, or set all: true for everybody."})
+		faults.member("#/all", "Name a tenant, a route or both, or set all: true for everybody.")
 	case body.Tenant != "" && !auth.ValidTenant(body.Tenant):
-		faults = append(faults, Fault{Pointer: "#/tenant", Detail: "No credential can name such a tenant."})
+		faults.member("#/tenant", "No credential can name such a tenant.")
 	case body.Route != "":
-		if wrong := s.noRoute(body.Route, false); wrong != "" {
-			faults = append(faults, Fault{Pointer: "#/route", Detail: wrong})
-		}
+		s.checkRoute(&faults, "#/route", body.Route, false)
 	}
 	if len(faults) > 0 {
 		return invalid(faults...)

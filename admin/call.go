@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"bytes"
+	"context"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -9,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"sluice/store"
 	"sluice/telemetry"
 )
 
@@ -25,7 +28,7 @@ type call struct {
 	from    netip.Addr // of the caller, behind trusted proxies
 	by      Operator
 	session *operatorSession // nil: authenticated by a token
-	entry   Entry            // for the audit log
+	entry   store.Entry      // for the audit log
 	audited bool             // entry is already recorded
 	dry     bool             // answer what would be written, but write nothing
 	status  int
@@ -74,10 +77,7 @@ func (s *Server) admit(c *call, needed Role) error {
 	}
 	given := c.r.URL.Query()
 	c.dry = mutates(c.r.Method) && isTrue(given.Get("dry_run"))
-	if faults := c.s.document().checkQuery(c.pattern, given); len(faults) > 0 {
-		return invalid(faults...)
-	}
-	return nil
+	return openAPI().checkQuery(c.pattern, given).err()
 }
 
 // isTrue reports whether a valid boolean parameter is true.
@@ -97,17 +97,21 @@ func (c *call) query(name string) string { return c.r.URL.Query().Get(name) }
 // ok answers 200 with value as JSON.
 func (c *call) ok(value any) error { return c.answer(http.StatusOK, value) }
 
+// result answers 200 with value, unless there is an error.
+func (c *call) result(value any, err error) error {
+	if err != nil {
+		return err
+	}
+	return c.ok(value)
+}
+
 // answer answers with value as JSON.
 func (c *call) answer(status int, value any) error {
 	body, err := json.MarshalIndent(value, "", "  ")
 	if err != nil {
 		return err
 	}
-	c.status = status
-	c.w.Header().Set("Content-Type", "application/json")
-	c.w.WriteHeader(status)
-	c.send(append(body, '\n'))
-	return nil
+	return c.send(status, "application/json", append(body, '\n'))
 }
 
 // noContent answers 204.
@@ -119,18 +123,30 @@ func (c *call) noContent() error {
 
 // text answers 200 with a document that is not JSON.
 func (c *call) text(contentType string, body []byte) error {
-	c.w.Header().Set("Content-Type", contentType)
-	c.send(body)
-	return nil
+	return c.send(http.StatusOK, contentType, body)
 }
 
-func (c *call) send(body []byte) {
+func (c *call) send(status int, contentType string, body []byte) error {
+	c.status = status
+	c.w.Header().Set("Content-Type", contentType)
+	c.w.WriteHeader(status)
 	if c.r.Method == http.MethodHead {
-		return
+		return nil
 	}
 	if _, err := c.w.Write(body); err != nil {
 		c.s.deps.Log.Debug("answer not sent", telemetry.KeyError, err)
 	}
+	return nil
+}
+
+// stream begins an answer without an end of its own. Its context ends when the caller has gone, or with
+// [Server.EndStreams].
+func (c *call) stream(contentType string) (context.Context, context.CancelFunc) {
+	c.w.Header().Set("Content-Type", contentType)
+	c.w.WriteHeader(http.StatusOK)
+	ctx, cancel := context.WithCancel(c.r.Context())
+	stop := context.AfterFunc(c.s.streaming, cancel)
+	return ctx, func() { stop(); cancel() }
 }
 
 // decode reads the body into v, which is a pointer. The body must match its schema in the document; every
@@ -150,14 +166,14 @@ func (c *call) decodeAs(pattern string, body []byte, v any) error {
 		return malformedError(err)
 	}
 	body = wholeNumbers(body)
-	faults, err := c.s.document().check(pattern, body)
+	faults, err := openAPI().check(pattern, body)
 	if err != nil {
 		return malformedError(err)
 	}
 	if len(faults) > 0 {
 		return invalid(faults...)
 	}
-	dec := json.NewDecoder(strings.NewReader(string(body)))
+	dec := json.NewDecoder(bytes.NewReader(body))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(v); err != nil {
 		return malformedError(err)

@@ -30,40 +30,27 @@ type Captures interface {
 	StopCapture(name string) (bool, error)
 }
 
-// captureRoutes adds the calls for the rules of the payload log.
-func (s *Server) captureRoutes() {
-	s.viewer("GET /api/v1/captures", s.listCaptures)
-	s.operator("POST /api/v1/captures", s.startCapture)
-	s.operator("DELETE /api/v1/captures/{name}", s.stopCapture)
-}
-
 func (s *Server) listCaptures(c *call) error {
-	p, err := c.page("name")
-	if err != nil {
-		return err
-	}
-	return c.ok(paginate(s.deps.Captures.Captures(), p, func(r Capture) []string { return []string{r.Name, r.Source} }))
+	key := func(r Capture) []string { return []string{r.Name, r.Source} }
+	return answerPage(c, s.deps.Captures.Captures(), "name", key)
 }
 
 func (s *Server) startCapture(c *call) error {
 	body := struct {
 		Name, Route, Tenant, Status, For, Reason string
-		Sample                                   *float64
-	}{}
+		Sample                                   float64
+	}{Sample: 1}
 	if err := c.decode(&body); err != nil {
 		return err
 	}
 	c.entry.Reason = body.Reason
 	until, faults := parseEnd(body.For, nil, conf.MaxCapture)
-	if faults = s.routeFault(faults, body.Route); len(faults) > 0 {
+	if s.checkOptionalRoute(&faults, body.Route); len(faults) > 0 {
 		return invalid(faults...)
 	}
 	rule := Capture{
-		Name: body.Name, Route: body.Route, Tenant: body.Tenant, Status: body.Status, Sample: 1,
+		Name: body.Name, Route: body.Route, Tenant: body.Tenant, Status: body.Status, Sample: body.Sample,
 		Until: until, Source: "api", By: c.by.Name, Reason: body.Reason,
-	}
-	if body.Sample != nil {
-		rule.Sample = *body.Sample
 	}
 	if err := s.deps.Captures.StartCapture(rule); err != nil {
 		return unavailable(err.Error())

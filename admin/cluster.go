@@ -28,41 +28,37 @@ type Cluster interface {
 	Dependencies(ctx context.Context) Dependencies
 }
 
-// clusterRoutes adds the calls for the members and their gossip keys.
-func (s *Server) clusterRoutes() {
-	s.viewer("GET /api/v1/cluster", func(c *call) error { return c.okOrConflict(s.deps.Cluster.Status()) })
-	s.viewer("GET /api/v1/cluster/dependencies", func(c *call) error { return c.ok(s.deps.Cluster.Dependencies(c.r.Context())) })
-	s.viewer("GET /api/v1/cluster/quotas/{tenant}", func(c *call) error {
-		tenant := c.path("tenant")
-		return c.okOrConflict(s.deps.Cluster.Quota(c.r.Context(), tenant, s.tierOf(c, tenant), c.query("route")))
-	})
-	s.viewer("GET /api/v1/cluster/keys", func(c *call) error { return c.okOrConflict(s.deps.Cluster.Keys(c.r.Context(), KeyChange{})) })
-	s.admin("POST /api/v1/cluster/keys:install", s.installKey)
-	s.admin("POST /api/v1/cluster/keys:use", s.changeKey("use"))
-	s.admin("POST /api/v1/cluster/keys:remove", s.changeKey("remove"))
+func (s *Server) showQuota(c *call) error {
+	tenant := c.path("tenant")
+	return c.okOrConflict(s.deps.Cluster.Quota(c.r.Context(), tenant, s.tierOf(c, tenant), c.query("route")))
+}
+
+func (s *Server) showDependencies(c *call) error {
+	return c.ok(s.deps.Cluster.Dependencies(c.r.Context()))
+}
+
+// gossipKeys makes a change, and answers with the keys of all members.
+func (c *call) gossipKeys(change KeyChange) error {
+	return c.okOrConflict(c.s.deps.Cluster.Keys(c.r.Context(), change))
 }
 
 func (s *Server) installKey(c *call) error {
-	var body struct {
-		Secret conf.Secret `json:"secret"`
-	}
+	var body struct{ Secret conf.Secret }
 	c.setSubject("gossip-key", "")
 	if err := c.decode(&body); err != nil {
 		return err
 	}
-	return c.okOrConflict(s.deps.Cluster.Keys(c.r.Context(), KeyChange{Action: "install", Secret: body.Secret}))
+	return c.gossipKeys(KeyChange{Action: "install", Secret: body.Secret})
 }
 
 func (s *Server) changeKey(action string) handler {
 	return func(c *call) error {
-		var body struct {
-			Fingerprint string `json:"fingerprint"`
-		}
+		var body struct{ Fingerprint string }
 		if err := c.decode(&body); err != nil {
 			return err
 		}
 		c.setSubject("gossip-key", body.Fingerprint)
-		return c.okOrConflict(s.deps.Cluster.Keys(c.r.Context(), KeyChange{Action: action, Fingerprint: body.Fingerprint}))
+		return c.gossipKeys(KeyChange{Action: action, Fingerprint: body.Fingerprint})
 	}
 }
 

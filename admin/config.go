@@ -17,13 +17,6 @@ type Reloaded struct {
 	Replaced bool `json:"-"`
 }
 
-// configRoutes adds the calls for the node itself and its configuration.
-func (s *Server) configRoutes() {
-	s.viewer("GET /api/v1/status", func(c *call) error { return c.ok(s.deps.Status()) })
-	s.viewer("GET /api/v1/config", s.config)
-	s.operator("POST /api/v1/config:reload", s.reload)
-}
-
 // config answers with the configuration in the form of a file, or as JSON.
 func (s *Server) config(c *call) error {
 	text := s.deps.Config()
@@ -43,7 +36,7 @@ func (s *Server) config(c *call) error {
 		}
 		return c.ok(tree)
 	}
-	return invalid(Fault{Parameter: "format", Detail: "is not yaml or json"})
+	return badParameter("format", "is not yaml or json")
 }
 
 func (s *Server) reload(c *call) error {

@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"net/http"
-	"net/textproto"
 	"net/url"
 	"strings"
 
@@ -110,27 +109,9 @@ type RouteVerdict struct {
 	Misses   []string `json:"misses"` // the conditions that the request does not meet; none: the route matches
 }
 
-// routingRoutes adds the calls for routes and services.
-func (s *Server) routingRoutes() {
-	s.viewer("GET /api/v1/routes", func(c *call) error { return c.ok(list[Route]{Items: s.deps.Routing.Routes()}) })
-	s.viewer("GET /api/v1/routes/match", s.matchRoute)
-	s.serviceRoutes()
-}
-
 func (s *Server) matchRoute(c *call) error {
-	q, faults := parseRouteQuery(c.r.URL.Query())
-	if len(faults) > 0 {
-		return invalid(faults...)
-	}
-	return c.ok(s.deps.Routing.Which(q))
-}
-
-// parseRouteQuery reads a request from the parameters that describe it.
-func parseRouteQuery(given url.Values) (*RouteQuery, []Fault) {
-	var faults []Fault
-	fault := func(parameter, detail string) {
-		faults = append(faults, Fault{Parameter: parameter, Detail: detail})
-	}
+	var faults faultList
+	given := c.r.URL.Query()
 	q := &RouteQuery{
 		Method: cmp.Or(strings.TrimSpace(given.Get("method")), http.MethodGet),
 		Header: http.Header{}, Tenant: given.Get("tenant"), Tier: given.Get("tier"),
@@ -142,24 +123,26 @@ func parseRouteQuery(given url.Values) (*RouteQuery, []Fault) {
 	}
 	switch u, err := url.Parse(text); {
 	case given.Get("url") == "" || err != nil:
-		fault("url", "is not a URL: write https://api.example.com/items/7, or the path alone")
+		faults.parameter("url", "is not a URL: write https://api.example.com/items/7, or the path alone")
 	default:
 		q.Host, q.Path, q.Query = u.Host, cmp.Or(u.EscapedPath(), "/"), u.RawQuery
 	}
 	if strings.ContainsAny(q.Method, " \t/") {
-		fault("method", "is not a method")
+		faults.parameter("method", "is not a method")
 	}
 	if q.Tenant != "" && !auth.ValidTenant(q.Tenant) {
-		fault("tenant", "is nothing that a credential can name")
+		faults.parameter("tenant", "is nothing that a credential can name")
 	}
 	for _, line := range given["header"] {
 		name, value, ok := strings.Cut(line, ":")
 		if !ok || strings.TrimSpace(name) == "" {
-			fault("header", "is not a header: write Name: value")
+			faults.parameter("header", "is not a header: write Name: value")
 			continue
 		}
-		key := textproto.CanonicalMIMEHeaderKey(strings.TrimSpace(name))
-		q.Header[key] = append(q.Header[key], strings.TrimSpace(value))
+		q.Header.Add(strings.TrimSpace(name), strings.TrimSpace(value))
 	}
-	return q, faults
+	if len(faults) > 0 {
+		return invalid(faults...)
+	}
+	return c.ok(s.deps.Routing.Which(q))
 }

@@ -66,7 +66,8 @@ type EndpointSeen struct {
 	Addresses    []string  `json:"addresses,omitempty"` // healthy addresses of its host name
 }
 
-// Drain stops new requests to an endpoint on every node.
+// Drain stops new requests to an endpoint on every node. It is replicated state of the cluster and not in the
+// database, because the database may be down when a machine must be taken out.
 type Drain struct {
 	ID       string    `json:"id"`
 	Service  string    `json:"service"`
@@ -77,30 +78,18 @@ type Drain struct {
 	Until    time.Time `json:"until,omitzero"` // absent: until an operator ends it
 }
 
-// serviceRoutes adds the calls for services and for draining their endpoints. Drains are replicated state of
-// the cluster and not in the database, because the database may be down when a machine must be taken out.
-func (s *Server) serviceRoutes() {
-	s.viewer("GET /api/v1/services", s.listServices)
-	s.viewer("GET /api/v1/drains", s.listDrains)
-	s.operator("POST /api/v1/drains", s.startDrain)
-	s.operator("DELETE /api/v1/drains/{id}", s.endDrain)
-}
-
 func (s *Server) listServices(c *call) error {
 	all, nodes, missing := s.deps.Routing.Services(c.r.Context())
 	return c.ok(struct {
 		Nodes   []string  `json:"nodes"`
 		Missing []string  `json:"missing"`
 		Items   []Service `json:"items"`
-	}{nodes, notNil(missing), all})
+	}{nodes, NotNil(missing), all})
 }
 
 func (s *Server) listDrains(c *call) error {
-	p, err := c.page("since")
-	if err != nil {
-		return err
-	}
-	return c.ok(paginate(s.deps.Routing.Drains(), p, func(d Drain) []string { return []string{sortable(d.Since), d.ID} }))
+	key := func(d Drain) []string { return []string{sortable(d.Since), d.ID} }
+	return answerPage(c, s.deps.Routing.Drains(), "since", key)
 }
 
 // maxDrain is how long a drain with an end can last.
@@ -164,17 +153,12 @@ func undrained(all []Service, d *Drain) (left int, faults []Fault) {
 		return 0, []Fault{{Pointer: "#/service", Detail: detail}}
 	}
 	var urls []string
-	there := false
 	for _, e := range all[i].Endpoints {
-		urls = append(urls, e.URL)
-		switch {
-		case e.URL == d.Endpoint:
-			there = true
-		case e.Drain == nil:
+		if urls = append(urls, e.URL); e.URL != d.Endpoint && e.Drain == nil {
 			left++
 		}
 	}
-	if !there {
+	if !slices.Contains(urls, d.Endpoint) {
 		instead := conf.DidYouMean(d.Endpoint, "endpoints", urls)
 		detail := fmt.Sprintf("%s has no endpoint %q; %s.", d.Service, d.Endpoint, instead)
 		return 0, []Fault{{Pointer: "#/endpoint", Detail: detail}}
@@ -189,13 +173,6 @@ func (s *Server) endDrain(c *call) error {
 	if d, ok := was.(Drain); ok {
 		about = d.Service + " " + d.Endpoint
 	}
-	c.setSubject("drain", about)
-	switch there, err := s.deps.Routing.EndDrain(id); {
-	case err != nil:
-		return unavailable(asSentence(err))
-	case !there:
-		return notFound("drain", id)
-	}
-	c.recordChange("drain", about, was, nil)
-	return c.noContent()
+	defer c.setSubject("drain", about) // in place of its id, which says nothing later
+	return c.endTemporary("drain", id, was, s.deps.Routing.EndDrain)
 }

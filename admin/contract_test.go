@@ -110,7 +110,7 @@ func TestEveryOperationIsDescribed(t *testing.T) {
 func (d *document) hasParameter(o operation, name string) bool {
 	list, _ := o.tree["parameters"].([]any)
 	for _, p := range list {
-		if m, ok := d.resolve(p).(map[string]any); ok && m["in"] == "path" && m["name"] == name {
+		if m := d.resolve(p); m["in"] == "path" && m["name"] == name {
 			return true
 		}
 	}

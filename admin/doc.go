@@ -11,9 +11,8 @@
 //
 // # To add a resource
 //
-// Put its routes into a method of Server in a file of its own, and call the method in New. Put its part of the
-// document into a file in openapi/. The contract tests fail when the two differ, or when an answer does not
-// match the document.
+// Put its handlers into a file of their own, its routes into routes.go, and its part of the document into a file in
+// openapi/. The contract tests fail when routes and document differ, or when an answer does not match the document.
 //
 // # Invariants
 //

@@ -3,7 +3,7 @@ package admin
 import (
 	"bytes"
 	"embed"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -18,6 +18,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"sluice/conf"
+	"sluice/internal/must"
 )
 
 // fragments are the parts of the OpenAPI document: base.yaml and one file for each resource, with its paths and
@@ -29,44 +30,45 @@ var fragments embed.FS
 // document is the OpenAPI 3.1 document of the API. It is served as openapi.json, validates bodies, and is the
 // source of the reference page.
 type document struct {
-	tree   map[string]any // in the types of encoding/json
+	tree   object
 	json   []byte
 	bodies map[string]*jsonschema.Schema // of request bodies, by the route's pattern
 	// parameters has the types of query parameters, by the route's pattern and the parameter's name.
 	parameters map[string]map[string]string
 }
 
-// document returns the document, which is built at the first call, so that a node that never needs it does not
-// pay for it.
-func (s *Server) document() *document { return openAPI() }
+// object is a part of the document, in the types of encoding/json. Its methods return the zero value for what it lacks.
+type object map[string]any
 
-var openAPI = sync.OnceValue(func() *document {
-	d, err := newDocument(fragments)
-	if err != nil {
-		panic("BUG: the OpenAPI document: " + err.Error())
+// object returns the object to which the names lead.
+func (o object) object(names ...string) object {
+	for _, name := range names {
+		o, _ = o[name].(map[string]any)
 	}
-	return d
-})
+	return o
+}
+
+func (o object) list(name string) []any  { list, _ := o[name].([]any); return list }
+func (o object) text(name string) string { text, _ := o[name].(string); return text }
+func (o object) names() []string         { return slices.Sorted(maps.Keys(o)) }
+
+// openAPI returns the document, which is built at the first call, so that a node that never needs it does not pay
+// for it.
+var openAPI = sync.OnceValue(newDocument)
 
 // Document returns the OpenAPI 3.1 document of the API, as JSON.
 func Document() []byte { return slices.Clone(openAPI().json) }
 
-func newDocument(files fs.FS) (*document, error) {
-	tree, err := mergeFragments(files)
-	if err != nil {
-		return nil, err
+func newDocument() *document {
+	d := &document{tree: object{}, bodies: map[string]*jsonschema.Schema{}, parameters: map[string]map[string]string{}}
+	for _, name := range must.Get(fs.Glob(fragments, "openapi/*.yaml")) {
+		var part map[string]any
+		must.Do(yaml.Unmarshal(must.Get(fragments.ReadFile(name)), &part))
+		must.Do(mergeInto(d.tree, part, 0))
 	}
-	d := &document{tree: tree, bodies: map[string]*jsonschema.Schema{}}
 	d.addImplied()
-	d.parameters = d.queries()
-	if d.json, err = json.Marshal(tree); err != nil {
-		return nil, err
-	}
-	// The compiler needs values that were decoded by jsonschema itself.
-	decoded, err := jsonschema.UnmarshalJSON(bytes.NewReader(d.json))
-	if err != nil {
-		return nil, err
-	}
+	d.json = must.JSON(d.tree)
+
 	c := jsonschema.NewCompiler()
 	c.AssertFormat()
 	// Texts with units, in the syntax of the configuration.
@@ -74,21 +76,22 @@ func newDocument(files fs.FS) (*document, error) {
 	c.RegisterFormat(&jsonschema.Format{Name: "sluice-period", Validate: formatOf(conf.ParsePeriod)})
 	c.RegisterFormat(&jsonschema.Format{Name: "sluice-rate", Validate: formatOf(conf.ParseRate)})
 	c.RegisterFormat(&jsonschema.Format{Name: "sluice-network", Validate: formatOf(parseNetwork)})
-	if err := c.AddResource("openapi.json", decoded); err != nil {
-		return nil, err
-	}
+	// The compiler needs values that were decoded by jsonschema itself.
+	must.Do(c.AddResource("openapi.json", must.Get(jsonschema.UnmarshalJSON(bytes.NewReader(d.json)))))
 	for o := range d.operations {
-		if _, has := lookup(o.tree, "requestBody", "content", "application/json", "schema"); !has {
-			continue
+		if o.body() != nil {
+			at := pointer("paths", o.path, o.method, "requestBody", "content", "application/json", "schema")
+			d.bodies[o.pattern()] = must.Get(c.Compile("openapi.json" + at))
 		}
-		at := "openapi.json#/paths/" + escape(o.path) + "/" + o.method + "/requestBody/content/application~1json/schema"
-		schema, err := c.Compile(at)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", o.pattern(), err)
+		types := map[string]string{}
+		for _, p := range o.tree.list("parameters") {
+			if p := d.resolve(p); p.text("in") == "query" {
+				types[p.text("name")] = p.object("schema").text("type")
+			}
 		}
-		d.bodies[o.pattern()] = schema
+		d.parameters[o.pattern()] = types
 	}
-	return d, nil
+	return d
 }
 
 // formatOf returns a format that checks texts with parse.
@@ -111,53 +114,25 @@ func parseNetwork(text string) (netip.Prefix, error) {
 	return p, err
 }
 
-// mergeFragments reads and merges the fragments. It is an error when two define the same thing.
-func mergeFragments(files fs.FS) (map[string]any, error) {
-	names, err := fs.Glob(files, "openapi/*.yaml")
-	if err != nil {
-		return nil, err
-	}
-	tree := map[string]any{}
-	for _, name := range names {
-		text, err := fs.ReadFile(files, name)
-		if err != nil {
-			return nil, err
-		}
-		var part map[string]any
-		if err := yaml.Unmarshal(text, &part); err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
-		if err := mergeInto(tree, part, 0); err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
-	}
-	return tree, nil
-}
-
 // mergeInto adds part to tree. Maps are merged down to the level of names: paths, and schemas and other
-// components by their kind.
+// components by their kind. It is an error when both define the same thing.
 func mergeInto(tree, part map[string]any, depth int) error {
 	for key, value := range part {
-		had, taken := tree[key]
-		if !taken {
+		a, isMap := tree[key].(map[string]any)
+		b, getsMap := value.(map[string]any)
+		list, isList := tree[key].([]any)
+		more, getsList := value.([]any)
+		switch {
+		case tree[key] == nil:
 			tree[key] = value
-			continue
-		}
-		a, ok1 := had.(map[string]any)
-		b, ok2 := value.(map[string]any)
-		if list, ok := had.([]any); ok {
-			more, ok := value.([]any)
-			if !ok {
-				return fmt.Errorf("%s is a list elsewhere", key)
-			}
+		case isList && getsList:
 			tree[key] = append(list, more...)
-			continue
-		}
-		if !ok1 || !ok2 || depth > 2 {
+		case !isMap || !getsMap || depth > 2:
 			return fmt.Errorf("%s is there twice", key)
-		}
-		if err := mergeInto(a, b, depth+1); err != nil {
-			return fmt.Errorf("%s: %w", key, err)
+		default:
+			if err := mergeInto(a, b, depth+1); err != nil {
+				return fmt.Errorf("%s: %w", key, err)
+			}
 		}
 	}
 	return nil
@@ -166,56 +141,43 @@ func mergeInto(tree, part map[string]any, depth int) error {
 // operation is one method of one path.
 type operation struct {
 	path, method string // as in the document: /api/v1/x/{id}, get
-	tree         map[string]any
+	tree         object
 }
 
 // pattern returns the operation's route in the form of http.ServeMux.
 func (o operation) pattern() string { return strings.ToUpper(o.method) + " " + o.path }
 
+// body returns the schema of the request's body, or nil.
+func (o operation) body() object {
+	return o.tree.object("requestBody", "content", "application/json", "schema")
+}
+
 var methods = []string{"get", "put", "post", "delete", "patch"}
 
 // operations yields all operations, by path and then method.
 func (d *document) operations(yield func(operation) bool) {
-	paths, _ := d.tree["paths"].(map[string]any)
-	for _, path := range slices.Sorted(maps.Keys(paths)) {
-		item, _ := paths[path].(map[string]any)
+	for _, path := range d.tree.object("paths").names() {
 		for _, m := range methods {
-			if tree, ok := item[m].(map[string]any); ok && !yield(operation{path, m, tree}) {
+			if tree := d.tree.object("paths", path, m); tree != nil && !yield(operation{path, m, tree}) {
 				return
 			}
 		}
 	}
 }
 
-// queries returns the types of the query parameters of each operation, by its pattern and the parameter's name.
-func (d *document) queries() map[string]map[string]string {
-	all := map[string]map[string]string{}
-	for o := range d.operations {
-		types := map[string]string{}
-		parameters, _ := o.tree["parameters"].([]any)
-		for _, p := range parameters {
-			if m, _ := d.resolve(p).(map[string]any); m["in"] == "query" {
-				kind, _ := lookup(m, "schema", "type")
-				types[fmt.Sprint(m["name"])], _ = kind.(string)
-			}
-		}
-		all[o.pattern()] = types
-	}
-	return all
-}
-
 // checkQuery finds parameters that the operation with this pattern does not have. If they were ignored, a
 // misspelt filter would return everything, and a misspelt dry_run would make the change.
-func (d *document) checkQuery(pattern string, given url.Values) (faults []Fault) {
+func (d *document) checkQuery(pattern string, given url.Values) (faults faultList) {
 	types := d.parameters[pattern]
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		kind, known := types[name]
 		text := given.Get(name)
 		switch _, err := strconv.ParseBool(text); {
 		case !known:
-			faults = append(faults, Fault{Parameter: name, Detail: "is not a parameter of this call; " + conf.DidYouMean(name, "parameters", slices.Sorted(maps.Keys(types)))})
+			instead := conf.DidYouMean(name, "parameters", slices.Sorted(maps.Keys(types)))
+			faults.parameter(name, "is not a parameter of this call; "+instead)
 		case kind == "boolean" && text != "" && err != nil:
-			faults = append(faults, Fault{Parameter: name, Detail: "is neither true nor false"})
+			faults.parameter(name, "is neither true nor false")
 		}
 	}
 	return faults
@@ -225,21 +187,15 @@ func (d *document) checkQuery(pattern string, given url.Values) (faults []Fault)
 // takes a reason.
 func (d *document) addImplied() {
 	for o := range d.operations {
-		responses, _ := o.tree["responses"].(map[string]any)
-		if responses == nil {
-			responses = map[string]any{}
-			o.tree["responses"] = responses
-		}
-		if _, has := responses["default"]; !has {
+		if responses := o.tree.object("responses"); responses["default"] == nil {
 			responses["default"] = map[string]any{"$ref": "#/components/responses/Problem"}
 		}
-		role, _ := o.tree["x-role"].(string)
-		if role == "" {
+		if o.tree.text("x-role") == "" {
 			o.tree["security"] = []any{}
 		}
 		if o.method == "delete" {
-			given, _ := o.tree["parameters"].([]any)
-			o.tree["parameters"] = append(slices.Clip(given), map[string]any{"$ref": "#/components/parameters/reason"})
+			reason := map[string]any{"$ref": "#/components/parameters/reason"}
+			o.tree["parameters"] = append(slices.Clip(o.tree.list("parameters")), reason)
 		}
 	}
 }
@@ -258,26 +214,17 @@ func (d *document) check(pattern string, body []byte) ([]Fault, error) {
 		return faults, nil
 	}
 	err = schema.Validate(value)
-	if err == nil {
-		return nil, nil
+	if v, ok := errors.AsType[*jsonschema.ValidationError](err); ok {
+		return d.leafFaults(nil, v), nil
 	}
-	v, ok := err.(*jsonschema.ValidationError) //nolint:errorlint // Validate returns this type
-	if !ok {
-		return nil, err
-	}
-	return d.leafFaults(nil, v), nil
+	return nil, err
 }
 
-func lookup(tree map[string]any, names ...string) (any, bool) {
-	var at any = tree
-	for _, n := range names {
-		m, ok := at.(map[string]any)
-		if !ok {
-			return nil, false
-		}
-		if at, ok = m[n]; !ok {
-			return nil, false
-		}
+// resolve returns v as an object. It follows a reference inside the document.
+func (d *document) resolve(v any) object {
+	m, _ := v.(map[string]any)
+	if ref := object(m).text("$ref"); ref != "" {
+		return d.schema(ref)
 	}
-	return at, true
+	return m
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strconv"
 	"strings"
 
 	"sluice/auth"
@@ -26,16 +25,6 @@ type Domains interface {
 	Queue(more int) store.DomainQueue
 }
 
-// domainRoutes adds the calls for the domains of tenants.
-func (s *Server) domainRoutes() {
-	s.viewer("GET /api/v1/domains", s.listDomains)
-	s.admin("POST /api/v1/domains", s.addDomain)
-	s.viewer("GET /api/v1/domains/{name}", s.getDomain)
-	s.admin("DELETE /api/v1/domains/{name}", s.removeDomain)
-	s.operator("POST /api/v1/domains/{name}/check", s.checkDomain)
-	s.viewer("GET /api/v1/domain-queue", s.domainQueue)
-}
-
 func (s *Server) listDomains(c *call) error {
 	tenant, status, q := c.query("tenant"), c.query("status"), strings.ToLower(c.query("q"))
 	if name, err := conf.DomainName(q); err == nil {
@@ -43,7 +32,7 @@ func (s *Server) listDomains(c *call) error {
 	}
 	query := store.Query{Kind: store.KindDomain, Tenant: tenant}
 	page, err := objectsOf(c, query, func(o store.Object) (store.Domain, bool, error) {
-		d, err := store.ParseDomain(o)
+		d, err := store.Parse[store.Domain](o)
 		wanted := err == nil && strings.Contains(d.Name, q) && (tenant == "" || d.Tenant == tenant)
 		return d, wanted && (status == "" || s.deps.Domains.Status(d) == status), err
 	})
@@ -66,15 +55,15 @@ func (s *Server) addDomain(c *call) error {
 	d := store.Domain{Name: name, Tenant: body.Tenant, Proxied: body.Proxied != nil && *body.Proxied}
 	switch {
 	case !auth.ValidTenant(d.Tenant):
-		return invalid(Fault{Pointer: "#/tenant", Detail: "is not a name that a credential can give a tenant"})
+		return badMember("#/tenant", "is not a name that a credential can give a tenant")
 	case err != nil:
-		return invalid(Fault{Pointer: "#/name", Detail: err.Error()})
+		return badMember("#/name", err.Error())
 	}
 	match, status := int64(store.NoRevision), http.StatusCreated
 	switch was, err := c.domain(name); {
 	case errors.Is(err, store.ErrAbsent):
 		if err := s.deps.Domains.Admit(d); err != nil {
-			return invalid(Fault{Pointer: "#/name", Detail: err.Error()})
+			return badMember("#/name", err.Error())
 		}
 	case err != nil:
 		return storeError(store.KindDomain, store.Object{}, name, err)
@@ -86,12 +75,12 @@ func (s *Server) addDomain(c *call) error {
 		match, status = was.Revision, http.StatusOK
 	}
 	o, err := c.put(store.KindDomain, name, match, status, store.Domain{Tenant: d.Tenant, Proxied: d.Proxied})
-	if failed, ok := errors.AsType[*APIError](err); ok && failed.Status == http.StatusPreconditionFailed {
+	if hasStatus(err, http.StatusPreconditionFailed) {
 		return conflict(name + " was added or changed by another call at the same time.")
 	} else if err != nil {
 		return err
 	}
-	if d, err = store.ParseDomain(o); err != nil {
+	if d, err = store.Parse[store.Domain](o); err != nil {
 		return err
 	}
 	return c.answerDomain(status, d)
@@ -99,11 +88,11 @@ func (s *Server) addDomain(c *call) error {
 
 // domain reads a domain. Its errors are those of the store.
 func (c *call) domain(name string) (store.Domain, error) {
-	o, err := c.s.deps.Policies.Get(c.r.Context(), store.KindDomain, name)
+	o, err := c.s.deps.Store.Get(c.r.Context(), store.KindDomain, name)
 	if err != nil {
 		return store.Domain{}, err
 	}
-	return store.ParseDomain(o)
+	return store.Parse[store.Domain](o)
 }
 
 // pathDomain returns the domain in the path, if it is that of the tenant in the query. With orOwn, it may also be a name
@@ -138,13 +127,10 @@ func (s *Server) getDomain(c *call) error {
 
 func (s *Server) removeDomain(c *call) error {
 	d, err := c.pathDomain(false)
-	if err == nil {
-		err = c.remove(store.KindDomain, d.Name, d.Revision)
-	}
 	if err != nil {
 		return err
 	}
-	return c.noContent()
+	return c.remove(store.KindDomain, d.Name, d.Revision)
 }
 
 func (s *Server) checkDomain(c *call) error {
@@ -159,6 +145,10 @@ func (s *Server) checkDomain(c *call) error {
 }
 
 func (s *Server) domainQueue(c *call) error {
-	more, _ := strconv.Atoi(c.query("add")) // the document has checked it, or it is absent
+	var faults faultList
+	more := faults.wholeNumber(c.r.URL.Query(), "add", 0, 0, 1_000_000)
+	if len(faults) > 0 {
+		return invalid(faults...)
+	}
 	return c.ok(s.deps.Domains.Queue(more))
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"sluice/internal/problem"
@@ -55,9 +56,29 @@ func invalid(faults ...Fault) *APIError {
 	}
 }
 
+// badParameter and badMember are invalid for one fault: in a parameter, or in the body.
+func badParameter(name, detail string) *APIError {
+	return invalid(Fault{Parameter: name, Detail: detail})
+}
+func badMember(pointer, detail string) *APIError {
+	return invalid(Fault{Pointer: pointer, Detail: detail})
+}
+
 // unavailable is the error for a dependency that is down.
 func unavailable(detail string) *APIError {
 	return &APIError{Status: http.StatusServiceUnavailable, Word: "unavailable", Title: "Not available now", Detail: detail, RetryAfter: 5 * time.Second}
+}
+
+// hasStatus reports whether err is an *APIError with this status.
+func hasStatus(err error, status int) bool {
+	refused, ok := errors.AsType[*APIError](err)
+	return ok && refused.Status == status
+}
+
+// refuse answers a request that has not become a call.
+func refuse(w http.ResponseWriter, r *http.Request, status int, word, title, detail string) {
+	p := problem.Problem{Type: problem.DocsURL + word, Title: title, Status: status, Detail: detail}
+	p.Write(w, r.Method == http.MethodHead)
 }
 
 // writeError answers with the error, and returns the status.
@@ -80,4 +101,10 @@ func (c *call) writeError(err error) int {
 	}
 	p.Write(c.w, c.r.Method == http.MethodHead)
 	return apiErr.Status
+}
+
+// asSentence returns an error's text as a sentence.
+func asSentence(err error) string {
+	text := err.Error()
+	return strings.ToUpper(text[:1]) + text[1:] + "."
 }

@@ -5,11 +5,6 @@ import (
 	"sluice/telemetry/trace"
 )
 
-func (s *Server) explainRoutes() {
-	s.viewer("GET /api/v1/requests/{id}", s.explainRequest)
-	s.admin("POST /api/v1/requests/{id}/allow", s.allowRequest)
-}
-
 func (s *Server) explainRequest(c *call) error {
 	id := c.path("id")
 	x, missing, err := s.explanationOf(c, id)
@@ -20,7 +15,7 @@ func (s *Server) explainRequest(c *call) error {
 	return c.ok(struct {
 		*trace.Explanation
 		Missing []string `json:"missing"`
-	}{x, notNil(missing)})
+	}{x, NotNil(missing)})
 }
 
 // explanationOf returns the explanation of a request, and the nodes that did not answer.

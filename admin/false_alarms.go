@@ -92,7 +92,7 @@ func (s *Server) allowRequest(c *call) error {
 		return err
 	}
 	if given.Reason == "" && !c.dry {
-		return invalid(Fault{Pointer: "#/reason", Detail: "Say why this request is no attack."})
+		return badMember("#/reason", "Say why this request is no attack.")
 	}
 	x, err := s.falseAlarm(c, id)
 	switch {
@@ -101,7 +101,7 @@ func (s *Server) allowRequest(c *call) error {
 	case !given.TenantOnly:
 		x.Tenant = ""
 	case x.Tenant == "":
-		return invalid(Fault{Pointer: "#/tenant_only", Detail: "The request has no tenant."})
+		return badMember("#/tenant_only", "The request has no tenant.")
 	}
 	for i := range x.Exclusions {
 		x.Exclusions[i].Name = x.nameOf(x.Exclusions[i])
@@ -158,7 +158,7 @@ func (s *Server) writeExclusions(c *call, x *FalseAlarm, reason string) error {
 	case x.Tried && !x.Passes, !x.Tried && len(x.Exclusions) == 0:
 		return conflict("Exclusions for single parts do not let this request pass. Exclude its rules for the whole route.")
 	}
-	all, err := s.deps.Policies.List(c.r.Context(), store.Query{Kind: store.KindSecurityRule, Limit: maxSecurityRules})
+	all, err := s.deps.Store.List(c.r.Context(), store.Query{Kind: store.KindSecurityRule, Limit: maxSecurityRules})
 	if err == nil && len(all)+len(x.Exclusions) > maxSecurityRules {
 		return conflict(fmt.Sprintf("There may be %d security rules. There are %d, and this needs %d.", maxSecurityRules, len(all), len(x.Exclusions)))
 	}
@@ -170,7 +170,7 @@ func (s *Server) writeExclusions(c *call, x *FalseAlarm, reason string) error {
 		}
 	}
 	for i, e := range x.Exclusions {
-		if _, err := s.deps.Policies.Get(c.r.Context(), store.KindSecurityRule, e.Name); err == nil {
+		if _, err := s.deps.Store.Get(c.r.Context(), store.KindSecurityRule, e.Name); err == nil {
 			continue
 		}
 		if _, err := c.put(store.KindSecurityRule, e.Name, store.NoRevision, http.StatusOK, rules[i]); err != nil {

@@ -61,18 +61,8 @@ type FirewallFinding struct {
 	Match    string `json:"match"` // with letters and digits replaced
 }
 
-// firewallRoutes adds the calls for the firewall's rules and for the dry run of a request.
-func (s *Server) firewallRoutes() {
-	s.viewer("GET /api/v1/firewall-rules", s.listFirewallRules)
-	s.operator("POST /api/v1/waf:test", s.dryRunFirewall)
-}
-
 // listFirewallRules lists the rules that apply to at least one route.
 func (s *Server) listFirewallRules(c *call) error {
-	p, err := c.page("id")
-	if err != nil {
-		return err
-	}
 	q, family := strings.ToLower(c.query("q")), c.query("family")
 	rules := s.deps.Firewall.Rules()
 	found := make([]FirewallRule, 0, len(rules))
@@ -82,7 +72,7 @@ func (s *Server) listFirewallRules(c *call) error {
 			found = append(found, r)
 		}
 	}
-	return c.ok(paginate(found, p, func(r FirewallRule) []string { return []string{fmt.Sprintf("%010d", r.ID), ""} }))
+	return answerPage(c, found, "id", func(r FirewallRule) []string { return []string{fmt.Sprintf("%010d", r.ID), ""} })
 }
 
 func (s *Server) dryRunFirewall(c *call) error {
@@ -93,12 +83,12 @@ func (s *Server) dryRunFirewall(c *call) error {
 	if t.Base64 {
 		body, err := base64.StdEncoding.DecodeString(t.Body)
 		if err != nil {
-			return invalid(Fault{Pointer: "#/body", Detail: "It is not base64."})
+			return badMember("#/body", "It is not base64.")
 		}
 		t.Body = string(body)
 	}
 	if t.Tenant != "" && !auth.ValidTenant(t.Tenant) {
-		return invalid(Fault{Pointer: "#/tenant", Detail: "No credential can name such a tenant."})
+		return badMember("#/tenant", "No credential can name such a tenant.")
 	}
 	if t.Method == "" {
 		if t.Method = http.MethodGet; t.Body != "" {
@@ -107,14 +97,10 @@ func (s *Server) dryRunFirewall(c *call) error {
 	}
 	path, _, _ := strings.Cut(t.URL, "?")
 	c.setSubject("firewall trial", t.Method+" "+path)
-	v, err := s.deps.Firewall.DryRun(t)
-	if err != nil {
-		return err
-	}
-	return c.ok(v)
+	return c.result(s.deps.Firewall.DryRun(t))
 }
 
 // InvalidFirewallRequest is the error for a request that the dry run cannot use.
 func InvalidFirewallRequest(cause error) error {
-	return invalid(Fault{Pointer: "#/url", Detail: asSentence(cause)})
+	return badMember("#/url", asSentence(cause))
 }

@@ -19,11 +19,6 @@ type Generations interface {
 	EndStreams(generation int) (Drained, bool, error)
 }
 
-// generationRoutes adds the calls for the processes of the node.
-func (s *Server) generationRoutes() {
-	s.operator("POST /api/v1/generations/{generation}/drain", s.drainGeneration)
-}
-
 func (s *Server) drainGeneration(c *call) error {
 	text := c.path("generation")
 	n, err := strconv.Atoi(text)

@@ -2,12 +2,9 @@ package admin
 
 import (
 	"net"
-	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
-
-	"sluice/internal/problem"
 )
 
 // Private names, which nobody outside can point at this machine: those of the special-use registry (RFC 6761,
@@ -34,15 +31,6 @@ func (s *Server) allowsHost(host string) bool {
 		below, wild := strings.CutPrefix(name, "*")
 		return name == host || wild && strings.HasSuffix(host, below)
 	})
-}
-
-// misdirected answers a request for an unknown name.
-func misdirected(w http.ResponseWriter, r *http.Request) {
-	p := problem.Problem{
-		Type: problem.DocsURL + "misdirected", Title: "Unknown host", Status: http.StatusMisdirectedRequest,
-		Detail: "The admin listener does not answer to the name " + shorten(r.Host) + ": use the machine's address, or add the name to admin.hosts of the configuration.",
-	}
-	p.Write(w, r.Method == http.MethodHead)
 }
 
 // isProbe reports whether the path is for load balancers, which may use any name.

@@ -65,7 +65,7 @@ func TestTenantsChangeTogetherOrNotAtAll(t *testing.T) {
 		expect(t, send(t, s, "POST", "/api/v1/tenants:change", as, `{"items":[`+items+`]}`), status)
 	}
 	change(asOperator, `{"id":"a","tenant":{"name":"A"}},{"id":"b","tenant":{"tier":"premium"}}`, 204)
-	a, err := s.deps.Policies.Get(t.Context(), store.KindTenant, "a")
+	a, err := s.deps.Store.Get(t.Context(), store.KindTenant, "a")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +78,7 @@ func TestTenantsChangeTogetherOrNotAtAll(t *testing.T) {
 	expect(t, ask(t, s, "GET", "/api/v1/tenants/c", asAdmin), 404)
 	change(asAdmin, deleteA+`,{"id":"c","tenant":{}}`, 204)
 	expect(t, ask(t, s, "GET", "/api/v1/tenants/a", asAdmin), 404)
-	entries, err := s.deps.Policies.Entries(t.Context(), 0, 10, store.Filter{Kind: store.KindTenant})
+	entries, err := s.deps.Store.Audit(t.Context(), 0, 10, store.Filter{Kind: store.KindTenant})
 	if err != nil || len(entries) != 4 || entries[1].ID != "a" || !strings.Contains(string(entries[1].Before), `"A"`) {
 		t.Errorf("the audit log has %+v, %v; want an entry for each of four changes", entries, err)
 	}
@@ -100,8 +100,8 @@ func TestARaiseOnARouteKeepsTheRestOfItsLimit(t *testing.T) {
 		t.Errorf("an unknown route: faults at %s", at)
 	}
 	w := send(t, s, "PATCH", path, asOperator, `{"route_raises":{"export":null}}`)
-	stored, _ := s.deps.Policies.Get(t.Context(), store.KindTenant, "acme")
-	kept, err := store.ParseTenant(stored)
+	stored, _ := s.deps.Store.Get(t.Context(), store.KindTenant, "acme")
+	kept, err := store.Parse[store.Tenant](stored)
 	if until := kept.RouteRaises["export"].Until; strings.Contains(w.Body.String(), "route_raises") || until.IsZero() || until.After(time.Now()) {
 		t.Errorf("after its end, the answer is %s and the store has %s, %v", w.Body, stored.Body, err)
 	}

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"net/http"
@@ -22,7 +23,7 @@ type Key struct {
 }
 
 func keyOf(o store.Object) (Key, error) {
-	k, err := store.ParseKey(o)
+	k, err := store.Parse[store.Key](o)
 	k.Hash = nil
 	if k.Raise != nil && !k.Raise.Until.After(time.Now()) {
 		k.Raise = nil
@@ -35,27 +36,12 @@ func keyOf(o store.Object) (Key, error) {
 	return Key{Key: k}, err
 }
 
-// keyRoutes adds the calls for API keys.
-func (s *Server) keyRoutes() {
-	s.viewer("GET /api/v1/keys", s.listKeys)
-	s.admin("POST /api/v1/keys", s.createKey)
-	s.viewer("GET /api/v1/keys/{id}", s.getKey)
-	s.admin("PATCH /api/v1/keys/{id}", s.patchKey)
-	s.admin("POST /api/v1/keys/{id}/rotate", s.rotateKey)
-	s.operator("POST /api/v1/keys/{id}/raise", s.raiseKey)
-	s.operator("DELETE /api/v1/keys/{id}/raise", s.endKeyRaise)
-	s.admin("DELETE /api/v1/keys/{id}", s.revokeKey)
-}
-
 func (s *Server) listKeys(c *call) error {
 	tenant, q := c.query("tenant"), strings.ToLower(c.query("q"))
 	query := store.Query{Kind: store.KindKey, Tenant: tenant, Words: plainWords(q)}
 	page, err := objectsOf(c, query, func(o store.Object) (Key, bool, error) {
 		k, err := keyOf(o)
-		if err != nil || tenant != "" && k.Tenant != tenant || q != "" && !strings.Contains(strings.ToLower(k.ID+"\n"+k.Name), q) {
-			return k, false, err
-		}
-		return k, true, nil
+		return k, (tenant == "" || k.Tenant == tenant) && strings.Contains(strings.ToLower(k.ID+"\n"+k.Name), q), err
 	})
 	if err != nil {
 		return err
@@ -64,34 +50,20 @@ func (s *Server) listKeys(c *call) error {
 	for i := range page.Items {
 		ids[i] = page.Items[i].ID
 	}
-	if used, err := s.deps.Policies.Used(c.r.Context(), ids); err == nil { // otherwise they are listed without their last use
-		for i := range page.Items {
-			page.Items[i].LastUsed = used[page.Items[i].ID]
-		}
+	used := s.deps.Policies.Used(c.r.Context(), ids)
+	for i, id := range ids {
+		page.Items[i].LastUsed = used[id]
 	}
 	return c.ok(page)
 }
 
-func (s *Server) getKey(c *call) error {
-	o, err := c.get(store.KindKey, c.path("id"))
-	if err != nil {
-		return err
-	}
-	return c.key(http.StatusOK, o, "")
-}
-
-// key answers with a key.
-func (c *call) key(status int, o store.Object, text string) error {
-	k, err := keyOf(o)
-	if err != nil {
-		return err
-	}
-	if used, err := c.s.deps.Policies.Used(c.r.Context(), []string{k.ID}); err == nil {
-		k.LastUsed = used[k.ID]
-	}
-	k.Text = text
-	c.etag(o.Revision)
-	return c.answer(status, k)
+// keyShowing shows a key with its last use, and with its text unless that is empty.
+func keyShowing(text string) stored[Key] {
+	return stored[Key]{store.KindKey, func(c *call, o store.Object) (Key, error) {
+		k, err := keyOf(o)
+		k.LastUsed, k.Text = c.s.deps.Policies.Used(c.r.Context(), []string{k.ID})[k.ID], text
+		return k, err
+	}}
 }
 
 // keyBody has the properties of a key that people set.
@@ -119,22 +91,19 @@ func keyBodyOf(k *store.Key) keyBody {
 const maxKeyLifetime = 10 * 366 * 24 * time.Hour
 
 // applyKeyBody sets the properties of k from the body, and returns what is wrong with them.
-func (s *Server) applyKeyBody(k *store.Key, b *keyBody) []Fault {
-	faults := s.limitFault(nil, "#/limit", b.Limit)
-	fault := func(pointer, detail string) { faults = append(faults, Fault{Pointer: pointer, Detail: detail}) }
+func (s *Server) applyKeyBody(k *store.Key, b *keyBody) faultList {
+	var faults faultList
+	s.checkLimit(&faults, "#/limit", b.Limit)
 	if !auth.ValidTenant(b.Tenant) {
-		fault("#/tenant", "Is not 1 to 128 visible ASCII characters without quotes, commas, semicolons and brackets.")
+		faults.member("#/tenant",
+			"Is not 1 to 128 visible ASCII characters without quotes, commas, semicolons and brackets.")
 	}
 	for i, name := range b.Routes {
-		if wrong := s.noRoute(name, true); wrong != "" && !slices.Contains(k.Routes, name) { // a route that was removed since is not a fault of this change
-			fault(fmt.Sprintf("#/routes/%d", i), wrong)
+		if !slices.Contains(k.Routes, name) { // a route that was removed since is not a fault of this change
+			s.checkRoute(&faults, fmt.Sprintf("#/routes/%d", i), name, true)
 		}
 	}
-	for i, p := range b.Addresses {
-		if p != p.Masked() {
-			fault(fmt.Sprintf("#/addresses/%d", i), fmt.Sprintf("Write %s: the address has bits beyond its prefix length.", p.Masked()))
-		}
-	}
+	checkNetworks(&faults, "#/addresses", b.Addresses)
 	switch same := b.Expires != nil && b.Expires.Equal(k.Expires); {
 	case b.Expires == nil && b.For == "":
 		k.Expires = time.Time{}
@@ -142,7 +111,7 @@ func (s *Server) applyKeyBody(k *store.Key, b *keyBody) []Fault {
 		until, wrong := parseEnd(b.For, b.Expires, maxKeyLifetime)
 		k.Expires = until
 		for _, f := range wrong {
-			fault(strings.Replace(f.Pointer, "until", "expires", 1), f.Detail)
+			faults.member(strings.Replace(f.Pointer, "until", "expires", 1), f.Detail)
 		}
 	}
 	k.Name, k.Tenant, k.Permissions, k.Routes, k.Addresses, k.Limit, k.Notes = b.Name, b.Tenant, b.Permissions, b.Routes, b.Addresses, b.Limit, b.Notes
@@ -185,14 +154,11 @@ func (s *Server) createKey(c *call) error {
 	text := auth.NewKey(prefix, id)
 	hash := auth.HashKey(text)
 	k.Hash = hash[:]
-	o, err := c.put(store.KindKey, id, store.NoRevision, http.StatusCreated, &k)
-	if refused, ok := err.(*APIError); ok && refused.Status == http.StatusPreconditionFailed { //nolint:errorlint // it is made by put
+	err = keyShowing(text).write(c, id, store.NoRevision, http.StatusCreated, &k)
+	if hasStatus(err, http.StatusPreconditionFailed) {
 		return conflict(fmt.Sprintf("A call with this Idempotency-Key has already created the key %s. Its text was shown only then; rotate the key to get a new one.", id))
 	}
-	if err != nil {
-		return err
-	}
-	return c.key(http.StatusCreated, o, text)
+	return err
 }
 
 // updateKey reads a key, calls change and writes the key.
@@ -207,7 +173,7 @@ func (c *call) updateKey(change func(*store.Key) error) (store.Object, error) {
 	if err != nil {
 		return o, err
 	}
-	k, err := store.ParseKey(o)
+	k, err := store.Parse[store.Key](o)
 	if err != nil {
 		return o, err
 	}
@@ -217,8 +183,7 @@ func (c *call) updateKey(change func(*store.Key) error) (store.Object, error) {
 	if err := change(&k); err != nil {
 		return o, err
 	}
-	k.ID, k.Revision, k.UpdatedAt, k.UpdatedBy = "", 0, time.Time{}, ""
-	return c.put(store.KindKey, id, match, http.StatusOK, &k)
+	return c.put(store.KindKey, id, match, http.StatusOK, store.Body(k))
 }
 
 // patchKey changes the members that the body names, as a merge patch (RFC 7396). null removes one.
@@ -231,7 +196,7 @@ func (s *Server) patchKey(c *call) error {
 	}
 	for _, name := range []string{"key", "hash"} {
 		if _, given := patch[name]; given {
-			return invalid(Fault{Pointer: "#/" + name, Detail: "Only a rotation changes the text of a key."})
+			return badMember("#/"+name, "Only a rotation changes the text of a key.")
 		}
 	}
 	o, err := c.updateKey(func(k *store.Key) error {
@@ -243,17 +208,14 @@ func (s *Server) patchKey(c *call) error {
 			return err
 		}
 		if body.Tenant != k.Tenant {
-			return invalid(Fault{Pointer: "#/tenant", Detail: "A key cannot change its tenant. Create a new key for the other tenant."})
+			return badMember("#/tenant", "A key cannot change its tenant. Create a new key for the other tenant.")
 		}
-		if faults := s.applyKeyBody(k, &body); len(faults) > 0 {
-			return invalid(faults...)
-		}
-		return nil
+		return s.applyKeyBody(k, &body).err()
 	})
 	if err != nil {
 		return err
 	}
-	return c.key(http.StatusOK, o, "")
+	return keyShowing("").answer(c, http.StatusOK, o)
 }
 
 // maxOverlap is how long the old text of a rotated key can stay valid.
@@ -265,12 +227,9 @@ func (s *Server) rotateKey(c *call) error {
 		return err
 	}
 	c.entry.Reason = body.Reason
-	overlap, err := conf.ParseDuration(body.Overlap)
-	if body.Overlap == "" {
-		overlap, err = 0, nil
-	}
+	overlap, err := conf.ParseDuration(cmp.Or(body.Overlap, "0s"))
 	if err != nil || overlap < 0 || overlap.Std() > maxOverlap {
-		return invalid(Fault{Pointer: "#/overlap", Detail: "Write a duration of at most 30d, such as 24h; 0s ends the old text at once."})
+		return badMember("#/overlap", "Write a duration of at most 30d, such as 24h; 0s ends the old text at once.")
 	}
 	prefix, err := s.keyPrefix()
 	if err != nil {
@@ -290,16 +249,5 @@ func (s *Server) rotateKey(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.key(http.StatusOK, o, text)
-}
-
-func (s *Server) revokeKey(c *call) error {
-	match, err := c.ifMatchOrAny()
-	if err != nil {
-		return err
-	}
-	if err := c.remove(store.KindKey, c.path("id"), match); err != nil {
-		return err
-	}
-	return c.noContent()
+	return keyShowing(text).answer(c, http.StatusOK, o)
 }

@@ -3,7 +3,6 @@ package admin
 import (
 	"errors"
 	"net/http"
-	"strings"
 
 	"sluice/auth"
 	"sluice/store"
@@ -37,16 +36,12 @@ func (c *call) importKey(k *store.Key, prefix string, body *newKeyBody) error {
 		err = errors.New("give either key or hash")
 	}
 	if err != nil {
-		text := err.Error()
-		return invalid(Fault{Pointer: pointer, Detail: strings.ToUpper(text[:1]) + text[1:] + "."})
+		return badMember(pointer, asSentence(err))
 	}
 	k.Hash = hash[:]
-	o, err := c.put(store.KindKey, id, store.NoRevision, http.StatusCreated, k)
-	if refused, ok := errors.AsType[*APIError](err); ok && refused.Status == http.StatusPreconditionFailed {
+	err = keyShowing("").write(c, id, store.NoRevision, http.StatusCreated, k)
+	if hasStatus(err, http.StatusPreconditionFailed) {
 		return conflict(KeyExists + id + ".")
 	}
-	if err != nil {
-		return err
-	}
-	return c.key(http.StatusCreated, o, "")
+	return err
 }

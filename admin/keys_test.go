@@ -11,7 +11,7 @@ import (
 )
 
 func aKeysTextIsShownOnce(t *testing.T, s *Server) {
-	desk := s.deps.Policies.(*fakePolicies)
+	desk := s.deps.Store
 	key := func(w *httptest.ResponseRecorder, status int) (k Key) {
 		t.Helper()
 		if err := json.Unmarshal([]byte(expect(t, w, status)), &k); err != nil {
@@ -30,7 +30,7 @@ func aKeysTextIsShownOnce(t *testing.T, s *Server) {
 	if err != nil || strings.Contains(string(o.Body), made.Text[len("slc_live_")+12:]) {
 		t.Errorf("kept: %s %v", o.Body, err)
 	}
-	kept, err := store.ParseKey(o)
+	kept, err := store.Parse[store.Key](o)
 	if hash := auth.HashKey(made.Text); err != nil || auth.KeyHash(kept.Hash) != hash {
 		t.Errorf("the hash is not the text's: %v", err)
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"math"
 	"slices"
-	"strconv"
 	"time"
 
 	"sluice/telemetry/series"
@@ -31,14 +30,6 @@ type LiveHistory struct {
 	Starts         []int64 // Unix seconds
 	Points         []*series.Point
 	Nodes, Missing []string
-}
-
-// liveRoutes adds the calls for the traffic of the last day.
-func (s *Server) liveRoutes() {
-	s.viewer("GET /api/v1/live", s.liveWindow)
-	s.viewer("GET /api/v1/live/history", s.liveHistory)
-	s.viewer("GET /api/v1/live/endpoints", s.liveEndpoints)
-	s.viewer("GET /api/v1/live/stream", s.liveStream)
 }
 
 // Traffic is the traffic of one series in /api/v1/live.
@@ -96,25 +87,20 @@ const (
 
 // window returns the parameters window and scope.
 func (c *call) window(byDefault time.Duration) (d time.Duration, cluster bool, err error) {
-	var faults []Fault
+	var faults faultList
 	d = byDefault
 	if text := c.query("window"); text != "" {
 		d, err = time.ParseDuration(text)
 		if err != nil || d < minLive || d > maxLive {
-			faults = append(faults, Fault{Parameter: "window", Detail: "is not a duration from 1s to 24h, such as 30s or 5m"})
+			faults.parameter("window", "is not a duration from 1s to 24h, such as 30s or 5m")
 		}
 	}
-	scope := cmp.Or(c.query("scope"), "cluster")
-	if scope != "cluster" && scope != "node" {
-		faults = append(faults, Fault{Parameter: "scope", Detail: "is not cluster or node"})
-	}
-	if len(faults) > 0 {
-		return 0, false, invalid(faults...)
-	}
-	return d, scope == "cluster", nil
+	cluster = faults.scope(c.r.URL.Query()) != "node"
+	return d, cluster, faults.err()
 }
 
-type liveAnswer struct {
+// LiveTraffic is the answer to GET /api/v1/live.
+type LiveTraffic struct {
 	Time    time.Time `json:"time"`
 	Seconds float64   `json:"seconds"` // that the numbers cover
 	Nodes   []string  `json:"nodes"`
@@ -134,7 +120,7 @@ func (c *call) liveReport() (LiveWindow, error) {
 	if text := c.query("until"); text != "" {
 		until, err := time.Parse(time.RFC3339, text)
 		if err != nil {
-			return LiveWindow{}, invalid(Fault{Parameter: "until", Detail: "is not a time as 2026-12-31T18:00:00Z"})
+			return LiveWindow{}, badParameter("until", "is not a time as 2026-12-31T18:00:00Z")
 		}
 		skip = max(0, time.Since(until))
 	}
@@ -146,19 +132,18 @@ func (s *Server) liveWindow(c *call) error {
 	if err != nil {
 		return err
 	}
-	top := 20
-	if text := c.query("top"); text != "" {
-		if top, err = strconv.Atoi(text); err != nil || top < 1 || top > maxTop {
-			return invalid(Fault{Parameter: "top", Detail: "is not a number from 1 to 1000"})
-		}
+	var faults faultList
+	top := faults.wholeNumber(c.r.URL.Query(), "top", liveTop, 1, maxTop)
+	if len(faults) > 0 {
+		return invalid(faults...)
 	}
 	return c.ok(liveOf(w, top))
 }
 
 // liveOf returns the totals, and the top busiest routes and tenants.
-func liveOf(w LiveWindow, top int) liveAnswer {
-	a := liveAnswer{
-		Time: time.Now().UTC(), Seconds: w.Report.Covered.Seconds(), Nodes: w.Nodes, Missing: notNil(w.Missing),
+func liveOf(w LiveWindow, top int) LiveTraffic {
+	a := LiveTraffic{
+		Time: time.Now().UTC(), Seconds: w.Report.Covered.Seconds(), Nodes: w.Nodes, Missing: NotNil(w.Missing),
 		Routes: []Traffic{}, Tenants: []Traffic{},
 	}
 	total := new(series.Point)
@@ -180,13 +165,6 @@ func liveOf(w LiveWindow, top int) liveAnswer {
 		*list = (*list)[:min(top, len(*list))]
 	}
 	return a
-}
-
-func notNil(names []string) []string {
-	if names == nil {
-		return []string{}
-	}
-	return names
 }
 
 var liveKinds = map[string]series.Kind{
@@ -212,17 +190,17 @@ func (s *Server) liveHistory(c *call) error {
 	}
 	kind, ok := liveKinds[cmp.Or(c.query("kind"), "total")]
 	if !ok {
-		return invalid(Fault{Parameter: "kind", Detail: "is not total, route, tenant or operation"})
+		return badParameter("kind", "is not total, route, tenant or operation")
 	}
 	name := c.query("name")
 	if (kind == series.Total) != (name == "") {
-		return invalid(Fault{Parameter: "name", Detail: "names the route or the tenant; total has none"})
+		return badParameter("name", "names the route or the tenant; total has none")
 	}
 	switch tenant, service := c.query("tenant"), c.query("service"); {
 	case (kind == series.Operation) != (service != ""):
-		return invalid(Fault{Parameter: "service", Detail: "names the service of an operation; other kinds have none"})
+		return badParameter("service", "names the service of an operation; other kinds have none")
 	case tenant != "" && kind != series.Route:
-		return invalid(Fault{Parameter: "tenant", Detail: "is only for the kind route"})
+		return badParameter("tenant", "is only for the kind route")
 	case tenant != "":
 		kind, name = series.TenantRoute, series.Joined(tenant, name)
 	case service != "":
@@ -230,7 +208,8 @@ func (s *Server) liveHistory(c *call) error {
 	}
 	h := s.deps.Live.History(c.r.Context(), series.Key{Kind: kind, Name: name}, d, cluster)
 	step := series.StepFor(d)
-	return c.ok(historyAnswer{Seconds: step.Seconds(), Nodes: h.Nodes, Missing: notNil(h.Missing), Steps: stepsOf(h, step)})
+	return c.ok(historyAnswer{Seconds: step.Seconds(), Nodes: h.Nodes, Missing: NotNil(h.Missing),
+		Steps: stepsOf(h, step)})
 }
 
 func stepsOf(h LiveHistory, step time.Duration) []historyStep {

@@ -70,5 +70,5 @@ func (s *Server) liveEndpoints(c *call) error {
 		Seconds float64           `json:"seconds"`
 		Missing []string          `json:"missing"`
 		Items   []endpointTraffic `json:"items"`
-	}{w.Report.Covered.Seconds(), notNil(w.Missing), items})
+	}{w.Report.Covered.Seconds(), NotNil(w.Missing), items})
 }

@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -11,21 +10,22 @@ import (
 	"time"
 
 	"sluice/alert"
-	"sluice/telemetry"
+	"sluice/internal/must"
+	"sluice/internal/wait"
 	"sluice/telemetry/series"
 )
 
 // Constants of the stream of live figures.
 const (
-	liveSpan       = time.Minute // that each event covers, and that a caller may have missed
-	liveTop        = 20
-	liveSettleTime = 2 * time.Second // after which every node has counted a complete second
-	liveStall      = 10 * time.Second
+	liveSpan  = time.Minute // that each event covers, and that a caller may have missed
+	liveTop   = 20
+	liveDelay = 2 * time.Second // after which every node has counted a complete second
+	liveStall = 10 * time.Second
 )
 
 // liveEvent is the event that a page gets each second.
 type liveEvent struct {
-	liveAnswer
+	LiveTraffic
 	Steps  []historyStep `json:"steps"`
 	Alerts int           `json:"alerts_firing"`
 }
@@ -47,7 +47,7 @@ func (f *liveFeed) at(ctx context.Context, second int64, deps *Deps) liveEvent {
 	var asked sync.WaitGroup
 	var h LiveHistory
 	asked.Go(func() { h = deps.Live.History(ctx, series.Key{Kind: series.Total}, liveSpan, true) })
-	f.now = liveEvent{liveAnswer: liveOf(deps.Live.Window(ctx, liveSpan, true), liveTop)}
+	f.now = liveEvent{LiveTraffic: liveOf(deps.Live.Window(ctx, liveSpan, true), liveTop)}
 	asked.Wait()
 	f.now.Steps = stepsOf(h, series.StepFor(liveSpan))
 	for _, a := range deps.Alerts.List() {
@@ -63,23 +63,20 @@ func (f *liveFeed) at(ctx context.Context, second int64, deps *Deps) liveEvent {
 func (e *liveEvent) since(last int64, now time.Time) int64 {
 	steps := []historyStep{}
 	for _, s := range e.Steps {
-		if at := s.Time.Unix(); at > last && at <= now.Add(-liveSettleTime).Unix() {
+		if at := s.Time.Unix(); at > last && at <= now.Add(-liveDelay).Unix() {
 			steps = append(steps, s)
 		}
 	}
 	e.Steps = steps
-	return max(last, now.Add(-liveSettleTime).Unix())
+	return max(last, now.Add(-liveDelay).Unix())
 }
 
 func (s *Server) liveStream(c *call) error {
 	last, _ := strconv.ParseInt(cmp.Or(c.r.Header.Get("Last-Event-ID"), c.query("after")), 10, 64) // 0 when the id is not from this stream
-	ctx, cancel := context.WithCancel(c.r.Context())
-	defer cancel()
-	defer context.AfterFunc(s.streaming, cancel)()
 
-	c.w.Header().Set("Content-Type", "text/event-stream")
 	c.w.Header().Set("X-Accel-Buffering", "no") // otherwise nginx would buffer the stream
-	c.w.WriteHeader(http.StatusOK)
+	ctx, cancel := c.stream("text/event-stream")
+	defer cancel()
 	out := http.NewResponseController(c.w)
 	if _, err := fmt.Fprint(c.w, "retry: 1000\n\n"); err != nil {
 		return nil //nolint:nilerr // the caller has gone
@@ -90,21 +87,12 @@ func (s *Server) liveStream(c *call) error {
 		now := time.Now()
 		e := s.live.at(s.streaming, now.Unix(), &s.deps)
 		last = e.since(last, now)
-		text, err := json.Marshal(e)
-		if err != nil {
-			return err
-		}
+		text := must.JSON(e)
 		_ = out.SetWriteDeadline(now.Add(liveStall)) // a test's recorder has no deadline
 		if _, err := fmt.Fprintf(c.w, "id: %d\nevent: traffic\ndata: %s\n\n", last, text); err != nil || out.Flush() != nil {
 			return nil //nolint:nilerr // the caller has gone
 		}
-		select {
-		case <-tick.C:
-			if err := s.loginAgain(c); err != nil {
-				s.deps.Log.Info("the stream of live figures has ended", "operator", c.by.Name, telemetry.KeyError, err.Error())
-				return nil
-			}
-		case <-ctx.Done():
+		if wait.For(ctx, tick.C) != nil || !s.mayGoOn(c, "the stream of live figures has ended") {
 			return nil
 		}
 	}

@@ -93,3 +93,18 @@ func forbidden(by Operator, needed Role) *APIError {
 		Detail: fmt.Sprintf("This needs the role %s; %s has the role %s.", needed, by.Name, by.Role),
 	}
 }
+
+// mayGoOn reports whether the operator who began a stream could begin it now, and otherwise logs why not. A token
+// that cannot be verified because keys are missing was valid before, so it is accepted.
+func (s *Server) mayGoOn(c *call, message string) bool {
+	_, token, _ := strings.Cut(c.r.Header.Get("Authorization"), " ")
+	by, err := s.operatorOf(c, token)
+	if err == nil && by.Role < c.by.Role {
+		err = fmt.Errorf("%s has the role %s now, and not %s", by.Name, by.Role, c.by.Role)
+	}
+	if err == nil || errors.Is(err, ErrNoKeys) {
+		return true
+	}
+	s.deps.Log.Info(message, "operator", c.by.Name, telemetry.KeyError, err.Error())
+	return false
+}

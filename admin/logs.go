@@ -8,8 +8,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"sluice/conf"
@@ -19,12 +17,6 @@ import (
 
 // LogNames are the logs that can be searched. Payloads need the role that may also start captures.
 var LogNames = []string{"access", "security", "payload"}
-
-func (s *Server) logRoutes() {
-	s.viewer("GET /api/v1/logs/{log}", s.searchLog)
-	s.viewer("GET /api/v1/logs/{log}/follow", s.followLog)
-	s.viewer("GET /api/v1/requests:count", s.countRequests)
-}
 
 // Limits of a search.
 const (
@@ -38,13 +30,12 @@ func ParseLogQuery(v url.Values, now time.Time) (segment.Query, []Fault) {
 	return parseLogQuery(v, now, nil)
 }
 
-func parseLogQuery(v url.Values, now time.Time, geoIP GeoIP) (segment.Query, []Fault) {
+func parseLogQuery(v url.Values, now time.Time, geoIP GeoIP) (segment.Query, faultList) {
 	q := segment.Query{
 		RequestID: v.Get("request_id"), Tenant: v.Get("tenant"), Route: v.Get("route"), Status: v.Get("status"),
-		Grep: v.Get("grep"), After: v.Get("after"), Limit: defaultLines,
+		Grep: v.Get("grep"), After: v.Get("after"),
 	}
-	var faults []Fault
-	fault := func(parameter, detail string) { faults = append(faults, Fault{Parameter: parameter, Detail: detail}) }
+	var faults faultList
 	for _, t := range []struct {
 		name string
 		at   *time.Time
@@ -56,26 +47,21 @@ func parseLogQuery(v url.Values, now time.Time, geoIP GeoIP) (segment.Query, []F
 		if ago, err := conf.ParseDuration(text); err == nil {
 			*t.at = now.Add(-ago.Std())
 		} else if *t.at, err = time.Parse(time.RFC3339, text); err != nil {
-			fault(t.name, "is neither a time, such as 2026-11-25T20:15:00Z, nor how long ago, such as 1h or 7d")
+			faults.parameter(t.name,
+				"is neither a time, such as 2026-11-25T20:15:00Z, nor how long ago, such as 1h or 7d")
 		}
 	}
 	if text := v.Get("slower_than"); text != "" {
 		d, err := conf.ParseDuration(text)
 		if err != nil || d <= 0 {
-			fault("slower_than", "is not a duration, such as 500ms")
+			faults.parameter("slower_than", "is not a duration, such as 500ms")
 		}
 		q.SlowerThan = d.Std()
 	}
-	if text := v.Get("limit"); text != "" {
-		n, err := strconv.Atoi(text)
-		if err != nil || n < 1 || n > maxLines {
-			fault("limit", fmt.Sprintf("is not a number from 1 to %d", maxLines))
-		}
-		q.Limit = n
-	}
-	filterLines(&q, v, geoIP, fault)
+	q.Limit = faults.wholeNumber(v, "limit", defaultLines, 1, maxLines)
+	filterLines(&q, v, geoIP, faults.parameter)
 	if err := q.Check(); err != nil {
-		fault(segment.Part(err), err.Error())
+		faults.parameter(segment.Part(err), err.Error())
 	}
 	return q, faults
 }
@@ -93,21 +79,18 @@ func (c *call) logQuery(conditions url.Values) (name string, q segment.Query, er
 		return "", q, forbidden(c.by, RoleOperator)
 	}
 	q, faults := parseLogQuery(conditions, time.Now(), c.s.deps.Bans.GeoIP)
-	if scope := c.query("scope"); scope != "" && scope != "node" && scope != "cluster" {
-		faults = append(faults, Fault{Parameter: "scope", Detail: "is not cluster or node"})
-	}
-	if len(faults) > 0 {
-		return "", q, invalid(faults...)
-	}
-	return name, q, nil
+	faults.scope(conditions)
+	return name, q, faults.err()
 }
 
-// logFile returns the file of a log.
-func (s *Server) logFile(name string) (path string, err error) {
-	if path = s.deps.LogFile(name); path == "" {
-		return "", notInFile(name)
+// fileQuery is logQuery for the log of this node, whose file it also returns.
+func (c *call) fileQuery() (name, path string, q segment.Query, err error) {
+	if name, q, err = c.logQuery(c.r.URL.Query()); err == nil {
+		if path = c.s.deps.LogFile(name); path == "" {
+			err = notInFile(name)
+		}
 	}
-	return path, nil
+	return name, path, q, err
 }
 
 func notInFile(name string) error {
@@ -120,11 +103,7 @@ func (s *Server) searchLog(c *call) error {
 	if c.query("scope") == "cluster" {
 		return s.searchLogs(ctx, c)
 	}
-	name, q, err := c.logQuery(c.r.URL.Query())
-	if err != nil {
-		return err
-	}
-	path, err := s.logFile(name)
+	_, path, q, err := c.fileQuery()
 	if err != nil {
 		return err
 	}
@@ -181,10 +160,7 @@ func (s *Server) searchLogs(ctx context.Context, c *call) error {
 		}
 	}
 	page, err := SearchNodes(ctx, s.deps.LogNodes(), query, q.Limit, after)
-	if err != nil {
-		return searchError(err)
-	}
-	return c.ok(page)
+	return c.result(page, searchError(err))
 }
 
 // heartbeat is how often a stream sends an empty line. loginEvery is how often the operator's login is checked
@@ -197,23 +173,15 @@ const (
 // followLog streams lines as they are written, as application/x-ndjson (one JSON object a line). The parameter
 // limit is the number of past lines that come first; the default is none.
 func (s *Server) followLog(c *call) error {
-	name, q, err := c.logQuery(c.r.URL.Query())
-	if err != nil {
-		return err
-	}
-	path, err := s.logFile(name)
+	name, path, q, err := c.fileQuery()
 	if err != nil {
 		return err
 	}
 	if c.query("limit") == "" {
 		q.Limit = 0
 	}
-	ctx, cancel := context.WithCancel(c.r.Context())
+	ctx, cancel := c.stream("application/x-ndjson")
 	defer cancel()
-	defer context.AfterFunc(s.streaming, cancel)()
-
-	c.w.Header().Set("Content-Type", "application/x-ndjson")
-	c.w.WriteHeader(http.StatusOK)
 	out := http.NewResponseController(c.w)
 	// The lines come from one goroutine and the heartbeats from another.
 	lines := make(chan []byte)
@@ -245,8 +213,7 @@ func (s *Server) followLog(c *call) error {
 		case <-beat.C:
 			send([]byte{'\n'})
 		case <-login.C:
-			if err := s.loginAgain(c); err != nil {
-				s.deps.Log.Info("the stream of a log has ended", "operator", c.by.Name, telemetry.KeyError, err.Error())
+			if !s.mayGoOn(c, "the stream of a log has ended") {
 				cancel()
 			}
 		case err := <-followed:
@@ -257,21 +224,3 @@ func (s *Server) followLog(c *call) error {
 		}
 	}
 }
-
-// loginAgain reports why the operator who began a stream could not begin it now. A token that cannot be
-// verified because keys are missing was valid before, so it is accepted.
-func (s *Server) loginAgain(c *call) error {
-	_, token, _ := strings.Cut(c.r.Header.Get("Authorization"), " ")
-	by, err := s.operatorOf(c, token)
-	switch {
-	case errors.Is(err, ErrNoKeys):
-		return nil
-	case err == nil && by.Role < c.by.Role:
-		return fmt.Errorf("%s has the role %s now, and not %s", by.Name, by.Role, c.by.Role)
-	}
-	return err
-}
-
-// EndStreams ends streams that have no end of their own, such as a log that is followed. Pass it to
-// [http.Server.RegisterOnShutdown].
-func (s *Server) EndStreams() { s.endStreams() }

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"sluice/internal/must"
 	"sluice/telemetry/segment"
 )
 
@@ -56,22 +57,22 @@ type LogSlice struct {
 	Sample bool       `json:"sample,omitempty"` // the lines are those in memory, which are not all
 }
 
-// loggedRequest has some fields of a line in the access log.
-type loggedRequest struct {
-	Node    string `json:"node"`
-	Client  string `json:"client_ip"`
-	Route   string `json:"route"`
-	Tier    string `json:"tier"`
-	Subject string `json:"subject"`
-	Key     string `json:"key_id"`
-	Agent   string `json:"user_agent"`
-	Result  string `json:"limit_result"`
-	Cost    int64  `json:"cost"`
+// askNodes calls ask for all nodes at once, and returns the answers in their order.
+func askNodes[T any](nodes []LogNode, ask func(LogNode) T) []T {
+	var asking sync.WaitGroup
+	answers := make([]T, len(nodes))
+	for i, n := range nodes {
+		asking.Go(func() { answers[i] = ask(n) })
+	}
+	asking.Wait()
+	return answers
 }
 
-func lineOf(text []byte) (line loggedRequest) {
-	_ = json.Unmarshal(text, &line) // the line is valid JSON; a field of a wrong type stays empty
-	return line
+// from returns the query that continues after a position. It does not change the conditions, which nodes share.
+func (q LogQuery) from(after string) LogQuery {
+	q.Conditions = maps.Clone(q.Conditions)
+	q.Conditions.Set("after", after)
+	return q
 }
 
 // LogLine is a line and the cursor after it.
@@ -170,9 +171,7 @@ type source struct {
 func (s *source) fill(ctx context.Context, scanned *segment.Result, mu *sync.Mutex) {
 	after := s.next
 	for len(s.lines) == 0 && !s.exhausted && s.err == nil {
-		s.query.Conditions = maps.Clone(s.query.Conditions)
-		s.query.Conditions.Set("after", after)
-		slice, err := s.Search(ctx, s.query)
+		slice, err := s.Search(ctx, s.query.from(after))
 		if err != nil {
 			s.err = err
 			return
@@ -250,11 +249,7 @@ func SearchNodes(ctx context.Context, nodes []LogNode, q LogQuery, limit int, af
 	slices.Sort(page.Nodes)
 	slices.Sort(page.Missing)
 	if len(left) > 0 {
-		text, err := json.Marshal(left)
-		if err != nil {
-			return nil, err
-		}
-		page.Next = base64.RawURLEncoding.EncodeToString(text)
+		page.Next = base64.RawURLEncoding.EncodeToString(must.JSON(left))
 	}
 	return page, ctx.Err()
 }
@@ -269,7 +264,7 @@ func parsePositions(after string) (positions map[string]string, err error) {
 		err = json.Unmarshal(text, &positions)
 	}
 	if err != nil {
-		return nil, invalid(Fault{Parameter: "after", Detail: "is not the next of a page with this scope"})
+		return nil, badParameter("after", "is not the next of a page with this scope")
 	}
 	return positions, nil
 }

@@ -219,9 +219,9 @@ func (n *slowNode) Search(ctx context.Context, _ LogQuery) (*LogSlice, error) {
 
 func TestACountSaysHowFarItCame(t *testing.T) {
 	now := time.Now()
-	got, err := countNodes(t.Context(), []LogNode{new(slowNode)}, url.Values{}, CountQuery{StepMS: 15000}, now.Add(-15*time.Minute), now, 1, 50*time.Millisecond)
-	if err != nil || got.Complete || got.Total.Good != 2 || now.Sub(got.Since) > 3*time.Minute {
-		t.Errorf("%+v, %v", got, err)
+	got := countNodes(t.Context(), []LogNode{new(slowNode)}, url.Values{}, CountQuery{StepMS: 15000}, now.Add(-15*time.Minute), now, 1, 50*time.Millisecond)
+	if got.Complete || got.Total.Good != 2 || now.Sub(got.Since) > 3*time.Minute {
+		t.Errorf("%+v", got)
 	}
 }
 

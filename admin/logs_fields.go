@@ -16,49 +16,74 @@ import (
 type logFields struct {
 	status                                                 int
 	client, path, agent, tenant, route, subject, key, node []byte
-	origin, rule, waf, limit, cause                        []byte
+	origin, rule, waf, limit, cause, tier, result, cost    []byte
 }
 
 func readFields(line []byte) (f logFields) {
 	for name, value := range segment.Members(line) {
-		if string(name) == "status" {
+		switch string(name) {
+		case "status":
 			f.status, _ = strconv.Atoi(string(value))
-		} else {
-			f.take(name, value)
+		case "client_ip":
+			f.client = value
+		case "path":
+			f.path = value
+		case "user_agent":
+			f.agent = value
+		case "tenant":
+			f.tenant = value
+		case "route":
+			f.route = value
+		case "subject":
+			f.subject = value
+		case "key_id":
+			f.key = value
+		case "node":
+			f.node = value
+		case "origin":
+			f.origin = value
+		case "rule":
+			f.rule = value
+		case "waf":
+			f.waf = value
+		case "limit":
+			f.limit = value
+		case "error":
+			f.cause = value
+		case "tier":
+			f.tier = value
+		case "limit_result":
+			f.result = value
+		case "cost":
+			f.cost = value
 		}
 	}
 	return f
 }
 
-func (f *logFields) take(name, value []byte) {
-	switch string(name) {
-	case "client_ip":
-		f.client = value
+// value returns the value of a dimension that is a field of the line.
+func (f *logFields) value(dimension string) []byte {
+	switch dimension {
+	case "address":
+		return f.client
 	case "path":
-		f.path = value
-	case "user_agent":
-		f.agent = value
+		return f.path
+	case "agent":
+		return f.agent
 	case "tenant":
-		f.tenant = value
+		return f.tenant
 	case "route":
-		f.route = value
+		return f.route
 	case "subject":
-		f.subject = value
-	case "key_id":
-		f.key = value
+		return f.subject
+	case "key":
+		return f.key
 	case "node":
-		f.node = value
-	case "origin":
-		f.origin = value
-	case "rule":
-		f.rule = value
-	case "waf":
-		f.waf = value
+		return f.node
 	case "limit":
-		f.limit = value
-	case "error":
-		f.cause = value
+		return f.refuser()
 	}
+	return nil
 }
 
 // unquoted decodes a text of the log.

@@ -5,9 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
-	"sync"
 	"time"
 
+	"sluice/internal/wait"
 	"sluice/telemetry/segment"
 )
 
@@ -62,40 +62,33 @@ type tailedNode struct {
 	notBefore time.Time // time of the next query
 }
 
+// next returns the lines that the node has written since the last call.
+func (t *tailedNode) next(ctx context.Context, n LogNode, q LogQuery) []json.RawMessage {
+	node, ok := n.(LogTailer)
+	if !ok || time.Now().Before(t.notBefore) {
+		return nil
+	}
+	slice, err := node.Tail(ctx, TailQuery{q, t.position})
+	if err != nil {
+		t.notBefore = time.Now().Add(tailRetry)
+		return nil
+	}
+	t.position = slice.Position
+	return slice.Lines
+}
+
 // followNodes calls emit with every line that a node writes to a log from now on, until emit returns false or
 // ctx ends. A node that did not answer for a while continues at its last position. A new node begins with its
 // first query.
 func (s *Server) followNodes(ctx context.Context, q LogQuery, emit func(line []byte) bool) error {
 	nodes := map[string]*tailedNode{}
-	tick := time.NewTicker(tailInterval)
-	defer tick.Stop()
-	for {
-		var mu sync.Mutex // guards lines
-		var lines []json.RawMessage
-		var asking sync.WaitGroup
-		for _, n := range s.deps.LogNodes() {
-			node, ok := n.(LogTailer)
-			at := nodes[n.Name()]
-			if at == nil {
-				at = new(tailedNode)
-				nodes[n.Name()] = at
-			}
-			if !ok || time.Now().Before(at.notBefore) {
-				continue
-			}
-			asking.Go(func() {
-				slice, err := node.Tail(ctx, TailQuery{q, at.position})
-				if err != nil {
-					at.notBefore = time.Now().Add(tailRetry)
-					return
-				}
-				at.position = slice.Position
-				mu.Lock()
-				defer mu.Unlock()
-				lines = append(lines, slice.Lines...)
-			})
+	for range wait.Poll(ctx, tailInterval) {
+		all := s.deps.LogNodes()
+		for _, n := range all {
+			nodes[n.Name()] = cmp.Or(nodes[n.Name()], new(tailedNode))
 		}
-		asking.Wait()
+		next := func(n LogNode) []json.RawMessage { return nodes[n.Name()].next(ctx, n, q) }
+		lines := slices.Concat(askNodes(all, next)...)
 		slices.SortStableFunc(lines, func(a, b json.RawMessage) int {
 			x, _ := segment.Time(a)
 			y, _ := segment.Time(b)
@@ -106,12 +99,8 @@ func (s *Server) followNodes(ctx context.Context, q LogQuery, emit func(line []b
 				return nil
 			}
 		}
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
 	}
+	return nil
 }
 
 // follow passes on the new lines of a log: those of this node or, with scope=cluster, of all nodes. Past lines

@@ -41,11 +41,3 @@ type NodeConfig struct {
 	Since   time.Time `json:"since,omitzero"`
 	Error   string    `json:"error,omitempty"` // why it was refused
 }
-
-func (s *Server) nodeRoutes() {
-	s.viewer("GET /api/v1/cluster/nodes", func(c *call) error {
-		return c.ok(struct {
-			Nodes []Node `json:"nodes"`
-		}{s.deps.Nodes(c.r.Context())})
-	})
-}

@@ -34,7 +34,7 @@ const maxOperatorEntries = 2000
 func (s *Server) listOperators(c *call) error {
 	var entries []store.Entry
 	for _, f := range []store.Filter{{}, {Kind: "session"}} {
-		more, err := s.deps.Policies.Entries(c.r.Context(), 0, maxOperatorEntries, f)
+		more, err := s.deps.Store.Audit(c.r.Context(), 0, maxOperatorEntries, f)
 		if err != nil {
 			return storeError("audit", store.Object{}, "", err)
 		}

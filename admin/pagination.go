@@ -3,10 +3,11 @@ package admin
 import (
 	"encoding/base64"
 	"encoding/json"
-	"fmt"
 	"slices"
-	"strconv"
 	"strings"
+	"time"
+
+	"sluice/internal/must"
 )
 
 // Limits of a page.
@@ -25,35 +26,25 @@ type page struct {
 
 // page reads the parameters of a list. sorts are its sort keys, with the default first.
 func (c *call) page(sorts ...string) (page, error) {
-	p := page{limit: defaultPage, sort: sorts[0]}
-	var faults []Fault
-	fault := func(parameter, format string, args ...any) {
-		faults = append(faults, Fault{Parameter: parameter, Detail: fmt.Sprintf(format, args...)})
-	}
-	if text := c.query("limit"); text != "" {
-		n, err := strconv.Atoi(text)
-		if err != nil || n < 1 || n > maxPage {
-			fault("limit", "is not a number from 1 to %d", maxPage)
-		}
-		p.limit = n
-	}
+	var faults faultList
+	p := page{limit: faults.wholeNumber(c.r.URL.Query(), "limit", defaultPage, 1, maxPage), sort: sorts[0]}
 	if text := c.query("sort"); text != "" {
 		p.sort, p.descending = strings.CutPrefix(text, "-")
 		if !slices.Contains(sorts, p.sort) {
-			fault("sort", "is not one of %s, with or without a - in front", strings.Join(sorts, ", "))
+			faults.parameter("sort", "is not one of "+strings.Join(sorts, ", ")+", with or without a - in front")
 		}
 	}
 	if text := c.query("after"); text != "" {
 		var ok bool
 		if p.after, ok = parseCursor(text, p.order()); !ok {
-			fault("after", "is not the next of a page with this order")
+			faults.parameter("after", notNext)
 		}
 	}
-	if len(faults) > 0 {
-		return p, invalid(faults...)
-	}
-	return p, nil
+	return p, faults.err()
 }
+
+// notNext is the fault of a cursor that no page has given.
+const notNext = "is not the next of a page with this order"
 
 func (p *page) order() string {
 	if p.descending {
@@ -64,11 +55,7 @@ func (p *page) order() string {
 
 // next returns the cursor after an item with these values.
 func (p *page) next(values ...string) string {
-	text, err := json.Marshal(append([]string{p.order()}, values...))
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
-	return base64.RawURLEncoding.EncodeToString(text)
+	return base64.RawURLEncoding.EncodeToString(must.JSON(append([]string{p.order()}, values...)))
 }
 
 func parseCursor(text, order string) (values []string, ok bool) {
@@ -106,3 +93,23 @@ func paginate[T any](items []T, p page, key func(T) []string) list[T] {
 	}
 	return out
 }
+
+// answerPage answers with the page that the call asks for, of a list with one sort key. key is that of [paginate].
+func answerPage[T any](c *call, items []T, sort string, key func(T) []string) error {
+	p, err := c.page(sort)
+	if err != nil {
+		return err
+	}
+	return c.ok(paginate(items, p, key))
+}
+
+// NotNil returns an empty list for nil, so that JSON has [] instead of null.
+func NotNil[T any](list []T) []T {
+	if list == nil {
+		return []T{}
+	}
+	return list
+}
+
+// sortable formats a time as text that sorts by time.
+func sortable(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }

@@ -6,8 +6,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-
-	"sluice/internal/problem"
 )
 
 // addressOf returns the address of the caller: that of the connection's other end, or behind trusted proxies the last
@@ -47,12 +45,4 @@ func (s *Server) needsTLS(r *http.Request) bool {
 	peer := parseAddress(r.RemoteAddr)
 	local, known := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
 	return !peer.IsLoopback() && !(known && parseAddress(local.String()) == peer)
-}
-
-func refusePlain(w http.ResponseWriter, r *http.Request) {
-	p := problem.Problem{
-		Type: problem.DocsURL + "misdirected", Title: "TLS required", Status: http.StatusMisdirectedRequest,
-		Detail: "Other machines must call the admin listener with TLS: use https://" + shorten(r.Host) + ".",
-	}
-	p.Write(w, r.Method == http.MethodHead)
 }

@@ -1,11 +1,10 @@
 package admin
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"maps"
+	"iter"
 	"net/http"
 	"slices"
 	"strconv"
@@ -15,24 +14,11 @@ import (
 	"sluice/store"
 )
 
-// ErrNoStore is the error of Policies when there is no database.
-var ErrNoStore = errors.New("no database is configured")
-
-// Policies gives access to what operators set for tenants, tiers, keys and bypasses. All methods are safe for
-// concurrent use.
+// Policies has what is known about policies beside the database, and the bypasses. All methods are safe for concurrent
+// use.
 type Policies interface {
-	// Get, List, Put, Delete, DeleteTenant, ChangeTenants and Entries are those of store.Store. Without a database
-	// they fail with ErrNoStore.
-	Get(ctx context.Context, kind, id string) (store.Object, error)
-	List(context.Context, store.Query) ([]store.Object, error)
-	Put(ctx context.Context, by store.Entry, match int64, kind, id string, body json.RawMessage) (store.Object, error)
-	Delete(ctx context.Context, by store.Entry, match int64, kind, id string) (store.Object, error)
-	// DeleteTenant removes a tenant, and its keys and domains, which it returns.
-	DeleteTenant(ctx context.Context, by store.Entry, match int64, id string) (now store.Object, keys []store.Object, err error)
-	ChangeTenants(ctx context.Context, by store.Entry, changes []store.TenantChange) ([]store.Object, error)
-	Entries(ctx context.Context, before int64, limit int, f store.Filter) ([]store.Entry, error)
 	// Used returns when keys were last used. Keys that were never used are left out.
-	Used(ctx context.Context, ids []string) (map[string]time.Time, error)
+	Used(ctx context.Context, ids []string) map[string]time.Time
 
 	Tiers() map[string]conf.Limit // of the configuration, by name
 	Routes() map[string]string    // the current ones: names with their paths
@@ -45,45 +31,48 @@ type Policies interface {
 	EndBypass(id string) (bool, error) // false: there is no such bypass
 }
 
-// Stored returns the entry in the form of the store.
-func (e *Entry) Stored() store.Entry {
-	return store.Entry{
-		Time: e.Time, Operator: e.Operator, Role: e.Role.String(), Method: e.Method, Address: e.Address.String(), RequestID: e.RequestID,
-		Action: e.Action, Kind: e.Kind, ID: e.ID, Status: e.Status, Reason: e.Reason, Before: e.Before, After: e.After,
-	}
-}
-
 // put writes an object and the call's entry in the audit log in one transaction. status is the status of the
-// answer.
+// answer. A nil body deletes the object.
 func (c *call) put(kind, id string, match int64, status int, body any) (store.Object, error) {
-	text, err := json.Marshal(body)
-	if err != nil {
-		return store.Object{}, err
-	}
 	c.setSubject(kind, id)
-	o, err := c.s.deps.Policies.Put(c.r.Context(), c.storedEntry(status), match, kind, id, text)
+	o, err := c.s.deps.Store.Put(c.r.Context(), c.entryAt(time.Now(), status), match, kind, id, asJSON(body))
 	c.audited = err == nil
 	return o, storeError(kind, o, id, err)
 }
 
-// remove deletes an object, and writes the call's entry in the audit log.
+// remove deletes an object, and answers.
 func (c *call) remove(kind, id string, match int64) error {
-	c.setSubject(kind, id)
-	o, err := c.s.deps.Policies.Delete(c.r.Context(), c.storedEntry(http.StatusNoContent), match, kind, id)
-	c.audited = err == nil
-	return storeError(kind, o, id, err)
+	if _, err := c.put(kind, id, match, http.StatusNoContent, nil); err != nil {
+		return err
+	}
+	return c.noContent()
+}
+
+// objects yields the objects of a query from all its pages. After an error it ends.
+func (c *call) objects(q store.Query) iter.Seq2[store.Object, error] {
+	return func(yield func(store.Object, error) bool) {
+		for q.Limit = cmp.Or(q.Limit, maxPage); ; q.Limit = maxPage {
+			batch, err := c.s.deps.Store.List(c.r.Context(), q)
+			if err != nil {
+				yield(store.Object{}, storeError(q.Kind, store.Object{}, "", err))
+				return
+			}
+			for _, o := range batch {
+				if q.AfterID, q.AfterRevision = o.ID, o.Revision; !yield(o, nil) {
+					return
+				}
+			}
+			if len(batch) < q.Limit {
+				return
+			}
+		}
+	}
 }
 
 // get reads an object.
 func (c *call) get(kind, id string) (store.Object, error) {
-	o, err := c.s.deps.Policies.Get(c.r.Context(), kind, id)
+	o, err := c.s.deps.Store.Get(c.r.Context(), kind, id)
 	return o, storeError(kind, o, id, err)
-}
-
-// storedEntry returns the call's entry before the call has ended.
-func (c *call) storedEntry(status int) store.Entry {
-	c.fillEntry(time.Now(), status)
-	return c.entry.Stored()
 }
 
 // storeError turns an error of the store into one of the API.
@@ -97,45 +86,10 @@ func storeError(kind string, now store.Object, id string, err error) error {
 		return stale(kind, id, now.Revision)
 	case errors.Is(err, store.ErrDown):
 		return unavailable(store.Explain(err))
-	case errors.Is(err, ErrNoStore):
+	case errors.Is(err, store.ErrNoDatabase):
 		return unavailable("This node has no database. Set store.url to one that all nodes of the cluster share, such as PostgreSQL.")
 	}
 	return err
-}
-
-// limitFault adds what is wrong with a limit.
-func (s *Server) limitFault(faults []Fault, pointer string, l *store.Limit) []Fault {
-	if l == nil {
-		return faults
-	}
-	if err := s.deps.CheckLimit(l.Conf()); err != nil {
-		for _, e := range unjoin(errors.Unwrap(err)) {
-			faults = append(faults, Fault{Pointer: pointer, Detail: asSentence(e)})
-		}
-	}
-	return faults
-}
-
-// noRoute returns an error text when there is no route with that name or, if orPath is set, with that path.
-// Otherwise it returns "".
-func (s *Server) noRoute(name string, orPath bool) string {
-	routes := s.deps.Policies.Routes()
-	if _, ok := routes[name]; ok {
-		return ""
-	}
-	for _, path := range routes {
-		if orPath && path == name {
-			return ""
-		}
-	}
-	return fmt.Sprintf("There is no route %q; %s.", name, conf.DidYouMean(name, "routes", slices.Sorted(maps.Keys(routes))))
-}
-
-func unjoin(err error) []error {
-	if joined, ok := err.(interface{ Unwrap() []error }); ok { //nolint:errorlint // the joined error itself is wanted
-		return joined.Unwrap()
-	}
-	return []error{err}
 }
 
 // first returns the first item for which is returns true, or nil.
@@ -159,83 +113,75 @@ func (c *call) endTemporary(kind, id string, was any, stop func(id string) (bool
 	return c.noContent()
 }
 
-// parseEnd returns the end that a body sets with for or until.
-func parseEnd(lasts string, until *time.Time, most time.Duration) (time.Time, []Fault) {
-	now := time.Now()
-	fault := func(pointer, detail string) (time.Time, []Fault) {
-		return time.Time{}, []Fault{{Pointer: pointer, Detail: detail}}
-	}
-	at := time.Time{}
-	switch d, err := conf.ParseDuration(lasts); {
-	case until != nil && lasts != "":
-		return fault("#/until", "Give either for or until, not both.")
-	case until != nil:
-		at = *until
-	case lasts == "":
-		return fault("#/for", "An end is required: give for, such as 30m, 12h or 7d, or until.")
-	case err != nil:
-		return fault("#/for", asSentence(err))
-	default:
-		at = now.Add(d.Std())
-	}
-	pointer := "#/for"
-	if until != nil {
-		pointer = "#/until"
-	}
-	if !at.After(now) || at.After(now.Add(most)) {
-		return fault(pointer, "It has to end later than now, and within "+conf.Duration(most).String()+".")
-	}
-	return at.UTC().Truncate(time.Second), nil
+// stored describes how the API shows the objects of one kind.
+type stored[T any] struct {
+	kind string
+	read func(*call, store.Object) (T, error)
 }
 
-// objects returns a page of a list in the store, with the objects that keep accepts.
-func objects[T any](c *call, kind string, keep func(store.Object) (T, bool, error)) (*list[T], error) {
-	return objectsOf(c, store.Query{Kind: kind}, keep)
+// answer answers with an object and its revision.
+func (s stored[T]) answer(c *call, status int, o store.Object) error {
+	v, err := s.read(c, o)
+	if err != nil {
+		return err
+	}
+	c.etag(o.Revision)
+	return c.answer(status, v)
 }
 
-// objectsOf is objects for a query by which the store leaves out most of what keep would refuse.
+// get returns the handler that shows the object which a wildcard of the path names.
+func (s stored[T]) get(wildcard string) handler {
+	return func(c *call) error {
+		o, err := c.get(s.kind, c.path(wildcard))
+		if err != nil {
+			return err
+		}
+		return s.answer(c, http.StatusOK, o)
+	}
+}
+
+// write is [call.put] that answers with the new object.
+func (s stored[T]) write(c *call, id string, match int64, status int, body any) error {
+	o, err := c.put(s.kind, id, match, status, body)
+	if err != nil {
+		return err
+	}
+	return s.answer(c, status, o)
+}
+
+// objectsOf returns a page of a list in the store, with the objects that keep accepts. By q, the store leaves out most
+// of what keep would refuse.
 func objectsOf[T any](c *call, q store.Query, keep func(store.Object) (T, bool, error)) (*list[T], error) {
 	p, err := c.page("id", "updated")
 	if err != nil {
 		return nil, err
 	}
-	q.ByRevision, q.Descending = p.sort == "updated", p.descending
-	if p.after != nil {
-		if q.ByRevision {
-			if q.AfterRevision, err = strconv.ParseInt(p.after[0], 10, 64); err != nil {
-				return nil, invalid(Fault{Parameter: "after", Detail: "is not the next of a page with this order"})
-			}
-		} else {
-			q.AfterID = p.after[0]
+	q.ByRevision, q.Descending, q.Limit = p.sort == "updated", p.descending, p.limit+1
+	if p.after != nil && !q.ByRevision {
+		q.AfterID = p.after[0]
+	} else if p.after != nil {
+		if q.AfterRevision, err = strconv.ParseInt(p.after[0], 10, 64); err != nil {
+			return nil, badParameter("after", notNext)
 		}
 	}
 	out := &list[T]{Items: []T{}}
-	var last store.Object
-	for q.Limit = p.limit + 1; ; q.Limit = maxPage { // further pages are needed only when some objects are left out
-		batch, err := c.s.deps.Policies.List(c.r.Context(), q)
+	var last []string // the cursor of the last item
+	for o, err := range c.objects(q) {
 		if err != nil {
-			return nil, storeError(q.Kind, store.Object{}, "", err)
+			return nil, err
 		}
-		for _, o := range batch {
-			item, wanted, err := keep(o)
-			if err != nil {
-				return nil, err
-			}
-			if wanted {
-				if len(out.Items) == p.limit {
-					if q.ByRevision {
-						out.Next = p.next(strconv.FormatInt(last.Revision, 10), last.ID)
-					} else {
-						out.Next = p.next(last.ID)
-					}
-					return out, nil
-				}
-				out.Items, last = append(out.Items, item), o
-			}
-			q.AfterID, q.AfterRevision = o.ID, o.Revision
-		}
-		if len(batch) < q.Limit {
+		switch item, wanted, err := keep(o); {
+		case err != nil:
+			return nil, err
+		case !wanted:
+		case len(out.Items) == p.limit:
+			out.Next = p.next(last...)
 			return out, nil
+		default:
+			if out.Items, last = append(out.Items, item), []string{o.ID}; q.ByRevision {
+				last = []string{strconv.FormatInt(o.Revision, 10), o.ID}
+			}
 		}
 	}
+	return out, nil
 }

@@ -7,48 +7,33 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/must"
 	"sluice/internal/testkit/pgtest"
 	"sluice/store"
 )
 
-// fakePolicies are the policies of a test: a real store, and fixed answers of the gateway.
+// fakePolicies are the policies of a test: fixed answers of the gateway, and bypasses.
 type fakePolicies struct {
-	*store.Store
 	mu       sync.Mutex
 	bypasses []Bypass
-	down     bool
 }
 
-func newFakePolicies(t testing.TB) *fakePolicies {
-	return newFakePoliciesOn(t, "sqlite://"+filepath.Join(t.TempDir(), "s.db"))
-}
-
-func newFakePoliciesOn(t testing.TB, url string) *fakePolicies {
+func openStore(t testing.TB, url string) *store.Store {
 	s, err := store.Open(store.Options{URL: url})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { s.Close() })
-	return &fakePolicies{Store: s}
+	return s
 }
 
-func (p *fakePolicies) Put(ctx context.Context, by store.Entry, match int64, kind, id string, body json.RawMessage) (store.Object, error) {
-	if p.down {
-		return store.Object{}, store.ErrDown
-	}
-	return p.Store.Put(ctx, by, match, kind, id, body)
-}
-
-func (p *fakePolicies) Entries(ctx context.Context, before int64, limit int, f store.Filter) ([]store.Entry, error) {
-	return p.Audit(ctx, before, limit, f)
-}
+func (p *fakePolicies) Used(context.Context, []string) map[string]time.Time { return nil }
 
 func (p *fakePolicies) Tiers() map[string]conf.Limit {
 	return map[string]conf.Limit{"standard": {Requests: 1000, Per: conf.Period(time.Hour)}, "premium": {Requests: 5000, Per: conf.Period(time.Hour)}}
@@ -153,7 +138,7 @@ func TestPoliciesHoldOnBothDatabases(t *testing.T) {
 		})
 		t.Run("postgres/"+c.name, func(t *testing.T) {
 			s, _ := newServer(t, new(bool))
-			s.deps.Policies = newFakePoliciesOn(t, pgtest.Database(t))
+			s.deps.Store = openStore(t, pgtest.Database(t))
 			c.test(t, s)
 		})
 	}
@@ -265,12 +250,12 @@ func sameWords(a, b string) bool {
 
 func TestChangesAreRefusedWhileTheDatabaseIsDown(t *testing.T) {
 	s, _ := newServer(t, new(bool))
-	s.deps.Policies.(*fakePolicies).down = true
+	s.deps.Store.Close()
 	w := send(t, s, "PUT", "/api/v1/tenants/acme", asOperator, `{}`)
 	if expect(t, w, 503); w.Header().Get("Retry-After") == "" {
 		t.Errorf("%v", w.Header())
 	}
-	if err := storeError("tenant", store.Object{}, "x", ErrNoStore); !strings.Contains(err.Error(), "store.url") || errors.Is(err, ErrNoStore) {
+	if err := storeError("tenant", store.Object{}, "x", store.ErrNoDatabase); !strings.Contains(err.Error(), "store.url") || errors.Is(err, store.ErrNoDatabase) {
 		t.Error(err)
 	}
 }
@@ -290,4 +275,28 @@ func FuzzMergePatch(f *testing.F) {
 			t.Errorf("applied twice it gives %s, once %s", again, once)
 		}
 	})
+}
+
+func TestANodeWithoutADatabaseSaysSoAndHasTheTiersOfItsFile(t *testing.T) {
+	s, _ := newServer(t, new(bool))
+	s.deps.Store = must.Get(store.Open(store.Options{}))
+	for _, call := range []string{"GET tenants", "GET audit", "PUT tenants/acme", "DELETE tenants/acme", "DELETE keys/k"} {
+		method, path, _ := strings.Cut(call, " ")
+		if got := expect(t, send(t, s, method, "/api/v1/"+path, asAdmin, `{}`), 503); !strings.Contains(got, "store.url") {
+			t.Errorf("%s: %s", call, got)
+		}
+	}
+	if got := expect(t, send(t, s, "GET", "/api/v1/tiers", asViewer, ""), 200); !strings.Contains(got, "premium") {
+		t.Error(got)
+	}
+}
+
+func TestTheQueueOfDomainsIsNotEstimatedForAWrongNumber(t *testing.T) {
+	s, _ := newServer(t, new(bool))
+	for _, number := range []string{"5k", "-1", "1.5", "1000001", "9223372036854775807"} {
+		if got := faults(t, send(t, s, "GET", "/api/v1/domain-queue?add="+number, asViewer, "")); got != "add" {
+			t.Errorf("%s: faults at %q", number, got)
+		}
+	}
+	expect(t, send(t, s, "GET", "/api/v1/domain-queue?add=1000000", asViewer, ""), 200)
 }

@@ -29,44 +29,35 @@ func (s *Server) raise(b *raiseBody, usual *store.Limit) (*store.Raise, error) {
 		l.Burst, l.Concurrent = cmp.Or(l.Burst, usual.Burst), cmp.Or(l.Concurrent, usual.Concurrent)
 	}
 	until, faults := parseEnd(b.For, b.Until, maxRaise)
-	if faults = s.limitFault(faults, "#/limit", &l); len(faults) > 0 {
+	if s.checkLimit(&faults, "#/limit", &l); len(faults) > 0 {
 		return nil, invalid(faults...)
 	}
 	return &store.Raise{Limit: l, Until: until, Reason: b.Reason}, nil
 }
 
-func (s *Server) raiseTenant(c *call) error {
-	id, err := c.tenantID()
-	if err != nil {
-		return err
-	}
+func (s *Server) raiseTenant(c *call, id string) error {
 	var body raiseBody
 	if err := c.decode(&body); err != nil {
 		return err
 	}
 	c.entry.Reason = body.Reason
-	match, err := c.ifMatchOrAny()
-	if err != nil {
-		return err
-	}
-	return c.updateTenant(id, match, func(t *store.Tenant) (err error) {
+	return c.updateTenant(id, func(t *store.Tenant) (err error) {
 		if body.Route == "" {
 			t.Raise, err = s.raise(&body, nil)
 			return err
 		}
 		usual := s.limitOnRoute(t, body.Route)
 		if usual == nil {
+			var faults faultList
+			s.checkRoute(&faults, "#/route", body.Route, false)
 			const unlimited = "This route has no limit of its own; raise the tenant's quota instead."
-			return invalid(Fault{Pointer: "#/route", Detail: cmp.Or(s.noRoute(body.Route, false), unlimited)})
+			return cmp.Or[error](faults.err(), badMember("#/route", unlimited))
 		}
 		raise, err := s.raise(&body, usual)
 		if err != nil {
 			return err
 		}
-		if t.RouteRaises == nil {
-			t.RouteRaises = map[string]store.Raise{}
-		}
-		t.RouteRaises[body.Route] = *raise
+		t.SetRouteRaise(body.Route, *raise)
 		return nil
 	})
 }
@@ -90,7 +81,7 @@ const endedRaiseTTL = 32 * 24 * time.Hour
 // keepEndedRaises keeps the raises on routes that the stored tenant has and t lacks, as ended ones. By these, nodes
 // know that the route's own limit is newer than the raise.
 func keepEndedRaises(t *store.Tenant, stored store.Object) {
-	was, _ := store.ParseTenant(stored) // it has been read before, or there is none
+	was, _ := store.Parse[store.Tenant](stored) // it has been read before, or there is none
 	now := time.Now().UTC().Truncate(time.Second)
 	for name, r := range was.RouteRaises {
 		if _, stays := t.RouteRaises[name]; stays || now.Sub(r.Until) > endedRaiseTTL {
@@ -99,10 +90,7 @@ func keepEndedRaises(t *store.Tenant, stored store.Object) {
 		if r.Until.After(now) {
 			r.Until = now
 		}
-		if t.RouteRaises == nil {
-			t.RouteRaises = map[string]store.Raise{}
-		}
-		t.RouteRaises[name] = r
+		t.SetRouteRaise(name, r)
 	}
 }
 
@@ -122,7 +110,7 @@ func (s *Server) raiseKey(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.key(http.StatusOK, o, "")
+	return keyShowing("").answer(c, http.StatusOK, o)
 }
 
 func (s *Server) endKeyRaise(c *call) error {

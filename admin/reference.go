@@ -2,42 +2,32 @@ package admin
 
 import (
 	"bytes"
-	"embed"
+	"cmp"
+	_ "embed"
 	"fmt"
 	"html/template"
-	"maps"
+	"path"
 	"slices"
 	"strings"
 	"sync"
+
+	"sluice/internal/must"
 )
 
-//go:embed reference/page.html reference/page.css
-var referenceFiles embed.FS
+//go:embed reference/page.html
+var referenceTemplate string
 
-// referenceRoutes adds the OpenAPI document, and a page made from it that needs no script.
-func (s *Server) referenceRoutes() {
-	s.pageRoutes()
-	s.public("GET /api/v1/openapi.json", func(c *call) error { return c.text("application/json", s.document().json) })
-	s.public("GET /api/v1/reference", func(c *call) error {
-		c.w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
-		return c.text("text/html; charset=utf-8", referencePage())
-	})
-	s.public("GET /api/v1/reference.css", func(c *call) error {
-		sheet, err := referenceFiles.ReadFile("reference/page.css")
-		if err != nil {
-			return err
-		}
-		return c.text("text/css; charset=utf-8", sheet)
-	})
+//go:embed reference/page.css
+var referenceCSS []byte
+
+// serveReference answers with a page that is made from the OpenAPI document, and needs no script.
+func serveReference(c *call) error {
+	c.w.Header().Set("Content-Security-Policy",
+		"default-src 'none'; style-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
+	return c.text("text/html; charset=utf-8", referencePage())
 }
 
-var referencePage = sync.OnceValue(func() []byte {
-	page, err := renderReference(openAPI())
-	if err != nil {
-		panic("BUG: the reference page: " + err.Error())
-	}
-	return page
-})
+func serveReferenceCSS(c *call) error { return c.text("text/css; charset=utf-8", referenceCSS) }
 
 // shown is an operation in the form in which the page shows it.
 type shown struct {
@@ -68,117 +58,80 @@ type member struct {
 	Value                 value
 }
 
-func renderReference(d *document) ([]byte, error) {
-	text, err := referenceFiles.ReadFile("reference/page.html")
-	if err != nil {
-		return nil, err
-	}
-	tmpl, err := template.New("page").Parse(string(text))
-	if err != nil {
-		return nil, err
-	}
-	byTag := map[string][]shown{}
+var referencePage = sync.OnceValue(func() []byte {
+	d, byTag := openAPI(), map[string][]shown{}
 	for o := range d.operations {
-		tag := "other"
-		if tags, ok := o.tree["tags"].([]any); ok && len(tags) > 0 {
-			tag, _ = tags[0].(string)
-		}
+		tag := fmt.Sprint(o.tree.list("tags")[0])
 		byTag[tag] = append(byTag[tag], d.show(o))
 	}
-	type schema struct {
-		Name  string
-		Value value
-	}
-	var schemas []schema
-	if all, ok := lookup(d.tree, "components", "schemas"); ok {
-		named, _ := all.(map[string]any)
-		for _, name := range slices.Sorted(maps.Keys(named)) {
-			schemas = append(schemas, schema{name, d.value(named[name])})
-		}
+	var schemas []member
+	all := d.tree.object("components", "schemas")
+	for _, name := range all.names() {
+		schemas = append(schemas, member{Name: name, Value: valueOf(all.object(name))})
 	}
 	var page bytes.Buffer
-	err = tmpl.Execute(&page, map[string]any{
+	must.Do(template.Must(template.New("page").Parse(referenceTemplate)).Execute(&page, map[string]any{
 		"Info": d.tree["info"], "Tags": d.tree["tags"], "Operations": byTag, "Schemas": schemas,
-	})
-	return page.Bytes(), err
-}
-
-func textAt(tree map[string]any, name string) string { text, _ := tree[name].(string); return text }
+	}))
+	return page.Bytes()
+})
 
 func (d *document) show(o operation) shown {
 	v := shown{
 		Anchor: strings.Trim(strings.NewReplacer("/", "-", "{", "", "}", "", ":", "-", ".", "-").Replace(o.method+o.path), "-"),
-		Method: strings.ToUpper(o.method), Path: o.path, Summary: textAt(o.tree, "summary"), Description: textAt(o.tree, "description"), Role: textAt(o.tree, "x-role"),
+		Method: strings.ToUpper(o.method), Path: o.path, Summary: o.tree.text("summary"),
+		Description: o.tree.text("description"), Role: o.tree.text("x-role"), Body: valueOf(o.body()),
 	}
-	parameters, _ := o.tree["parameters"].([]any)
-	for _, p := range parameters {
-		if p, ok := d.resolve(p).(map[string]any); ok {
-			required, _ := p["required"].(bool)
-			v.Parameters = append(v.Parameters, member{Name: textAt(p, "name"), In: textAt(p, "in"), Description: textAt(p, "description"), Required: required, Value: d.value(p["schema"])})
-		}
+	for _, p := range o.tree.list("parameters") {
+		p := d.resolve(p)
+		v.Parameters = append(v.Parameters,
+			member{p.text("name"), p.text("in"), p.text("description"), p["required"] == true,
+				valueOf(p.object("schema"))})
 	}
-	if schema, ok := lookup(o.tree, "requestBody", "content", "application/json", "schema"); ok {
-		v.Body = d.value(schema)
-	}
-	responses, _ := o.tree["responses"].(map[string]any)
-	for _, status := range slices.Sorted(maps.Keys(responses)) {
+	responses := o.tree.object("responses")
+	for _, status := range responses.names() {
 		if status == "default" { // the problem that every operation can return; the page describes it once
 			continue
 		}
-		r, _ := d.resolve(responses[status]).(map[string]any)
-		a := answer{Status: status, Description: textAt(r, "description")}
-		content, _ := r["content"].(map[string]any)
-		for _, media := range slices.Sorted(maps.Keys(content)) {
-			schema, _ := lookup(content, media, "schema")
-			a.Body = d.value(schema)
+		r := d.resolve(responses[status])
+		a := answer{Status: status, Description: r.text("description")}
+		for _, media := range r.object("content").names() {
+			a.Body = valueOf(r.object("content", media, "schema"))
 		}
 		v.Answers = append(v.Answers, a)
 	}
 	return v
 }
 
-// resolve follows a reference inside the document.
-func (d *document) resolve(v any) any {
-	m, ok := v.(map[string]any)
-	if !ok {
-		return v
-	}
-	ref, ok := m["$ref"].(string)
-	if !ok {
-		return v
-	}
-	target, _ := lookup(d.tree, strings.Split(strings.TrimPrefix(ref, "#/"), "/")...)
-	return target
+// formatWords name the formats of texts.
+var formatWords = map[string]string{
+	"date-time": "time", "sluice-duration": "duration", "sluice-period": "period", "sluice-rate": "rate",
+	"sluice-network": "network",
 }
 
-// value describes which values a schema allows.
-func (d *document) value(schema any) value {
-	m, _ := schema.(map[string]any)
-	if ref := textAt(m, "$ref"); ref != "" {
-		return value{Schema: ref[strings.LastIndex(ref, "/")+1:]}
+// valueOf describes which values a schema allows.
+func valueOf(schema object) value {
+	if ref := schema.text("$ref"); ref != "" {
+		return value{Schema: path.Base(ref)}
 	}
-	if words, ok := m["enum"].([]any); ok {
-		texts := make([]string, len(words))
-		for i, w := range words {
-			texts[i] = fmt.Sprint(w)
-		}
-		return value{Type: strings.Join(texts, ", ")}
+	if words := schema.list("enum"); words != nil {
+		return value{Type: joinValues(words, ", ")}
 	}
-	switch kind := textAt(m, "type"); kind {
+	switch schema.text("type") {
 	case "object":
-		if items, ok := m["additionalProperties"].(map[string]any); ok {
-			of := d.value(items)
+		if items := schema.object("additionalProperties"); items != nil {
+			of := valueOf(items)
 			of.Type = strings.TrimSpace("by name: " + of.Type)
 			return of
 		}
-		if properties, _ := m["properties"].(map[string]any); len(properties) == 2 && properties["next"] != nil {
-			of := d.value(properties["items"])
+		if properties := schema.object("properties"); len(properties) == 2 && properties["next"] != nil {
+			of := valueOf(properties.object("items"))
 			of.Type = strings.Replace(of.Type, "list of", "page of", 1)
 			return of
 		}
-		return value{Type: "object", Members: d.members(m)}
+		return value{Type: "object", Members: membersOf(schema)}
 	case "array":
-		of := d.value(m["items"])
+		of := valueOf(schema.object("items"))
 		for i := range of.Members {
 			of.Members[i].Name = "[]." + of.Members[i].Name
 		}
@@ -186,59 +139,33 @@ func (d *document) value(schema any) value {
 		return of
 	case "integer", "number":
 		text := "number"
-		if low, ok := m["minimum"]; ok {
+		if low, ok := schema["minimum"]; ok {
 			text += fmt.Sprint(" from ", low)
 		}
-		if high, ok := m["maximum"]; ok && high != 1<<31-1 {
+		if high, ok := schema["maximum"]; ok && high != 1<<31-1 {
 			text += fmt.Sprint(" to ", high)
 		}
 		return value{Type: text}
 	case "boolean":
 		return value{Type: "true or false"}
 	case "string":
-		switch textAt(m, "format") {
-		case "date-time":
-			return value{Type: "time"}
-		case "sluice-duration":
-			return value{Type: "duration"}
-		case "sluice-period":
-			return value{Type: "period"}
-		case "sluice-rate":
-			return value{Type: "rate"}
-		case "sluice-network":
-			return value{Type: "network"}
-		}
-		return value{Type: "text"}
+		return value{Type: cmp.Or(formatWords[schema.text("format")], "text")}
 	}
 	return value{}
 }
 
-// members returns the members of an object, and those of the unnamed objects in it. Required members come
-// first.
-func (d *document) members(object map[string]any) (list []member) {
-	properties, _ := object["properties"].(map[string]any)
-	needed, _ := object["required"].([]any)
-	required := func(name string) bool { return slices.Contains(needed, any(name)) }
-	names := slices.Sorted(maps.Keys(properties))
-	slices.SortStableFunc(names, func(a, b string) int {
-		switch {
-		case required(a) == required(b):
-			return 0
-		case required(a):
-			return -1
-		}
-		return 1
-	})
-	for _, name := range names {
-		m, _ := properties[name].(map[string]any)
-		v := d.value(m)
-		inner := v.Members
-		v.Members = nil
-		list = append(list, member{Name: name, Description: textAt(m, "description"), Required: required(name), Value: v})
-		for _, i := range inner {
-			i.Name = name + strings.Replace("."+i.Name, ".[]", "[]", 1)
-			list = append(list, i)
+// membersOf returns the members of an object, and those of the unnamed objects in it. Required members come first.
+func membersOf(schema object) []member {
+	lists := map[bool][]member{} // by whether they are required
+	for _, name := range schema.object("properties").names() {
+		m, required := schema.object("properties", name), slices.Contains(schema.list("required"), any(name))
+		v := valueOf(m)
+		own := member{name, "", m.text("description"), required, value{Type: v.Type, Schema: v.Schema}}
+		lists[required] = append(lists[required], own)
+		for _, inner := range v.Members {
+			inner.Name = name + strings.Replace("."+inner.Name, ".[]", "[]", 1)
+			lists[required] = append(lists[required], inner)
 		}
 	}
-	return list
+	return append(lists[true], lists[false]...)
 }

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"sluice/conf"
-	"sluice/internal/problem"
+	"sluice/store"
 	"sluice/telemetry"
 	"sluice/telemetry/trace"
 	"sluice/waf/bans"
@@ -37,6 +37,7 @@ type Deps struct {
 	Generations Generations
 	Captures    Captures
 	Bans        Bans
+	Store       *store.Store
 	Policies    Policies
 	CheckLimit  func(conf.Limit) error // joins all faults of a limit
 	FileBans    func() []*bans.Entry   // those of the current configuration
@@ -85,32 +86,11 @@ func New(deps Deps) *Server {
 		throttle: newLoginThrottle(time.Now), refusals: newLoginThrottle(time.Now),
 	}
 	s.streaming, s.endStreams = context.WithCancel(context.Background())
-	// One line for each resource. Each is in its own file.
-	s.probeRoutes()
-	s.sessionRoutes()
-	s.sessionListRoutes()
-	s.configRoutes()
-	s.routingRoutes()
-	s.generationRoutes()
-	s.clusterRoutes()
 	s.nodeRoutes()
-	s.captureRoutes()
-	s.banRoutes()
+	s.operatorRoutes()
 	s.tenantRoutes()
-	s.usageRoutes()
-	s.tierRoutes()
-	s.keyRoutes()
-	s.domainRoutes()
-	s.bypassRoutes()
 	s.securityRoutes()
-	s.firewallRoutes()
-	s.auditRoutes()
-	s.liveRoutes()
-	s.alertRoutes()
-	s.alertRuleRoutes()
-	s.logRoutes()
-	s.explainRoutes()
-	s.referenceRoutes()
+	s.trafficRoutes()
 	s.mux.HandleFunc("/", s.unrouted)
 	return s
 }
@@ -142,15 +122,17 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Cache-Control", "no-store")
 	h.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
 	h.Set("Referrer-Policy", "no-referrer")
-	if !isProbe(r.URL.Path) && !s.allowsHost(r.Host) {
-		misdirected(w, r)
-		return
+	switch {
+	case !isProbe(r.URL.Path) && !s.allowsHost(r.Host):
+		refuse(w, r, http.StatusMisdirectedRequest, "misdirected", "Unknown host",
+			"The admin listener does not answer to the name "+shorten(r.Host)+
+				": use the machine's address, or add the name to admin.hosts of the configuration.")
+	case s.needsTLS(r):
+		refuse(w, r, http.StatusMisdirectedRequest, "misdirected", "TLS required",
+			"Other machines must call the admin listener with TLS: use https://"+shorten(r.Host)+".")
+	default:
+		s.mux.ServeHTTP(w, r)
 	}
-	if s.needsTLS(r) {
-		refusePlain(w, r)
-		return
-	}
-	s.mux.ServeHTTP(w, r)
 }
 
 // Collect emits the server's metrics. Pass it to [telemetry.Metrics.Collect].
@@ -160,10 +142,6 @@ func (s *Server) Collect(emit telemetry.Emit) {
 
 // unrouted answers requests without a route.
 func (s *Server) unrouted(w http.ResponseWriter, r *http.Request) {
-	p := problem.Problem{
-		Type: problem.DocsURL + "not-found", Title: "Not found", Status: http.StatusNotFound,
-		Detail: "The admin listener has no such path.",
-	}
 	var allowed []string
 	for _, method := range methods {
 		other := &http.Request{Method: strings.ToUpper(method), URL: r.URL, Host: r.Host}
@@ -171,12 +149,25 @@ func (s *Server) unrouted(w http.ResponseWriter, r *http.Request) {
 			allowed = append(allowed, other.Method)
 		}
 	}
-	if len(allowed) > 0 {
-		w.Header().Set("Allow", strings.Join(allowed, ", "))
-		p = problem.Problem{
-			Type: problem.DocsURL + "method-not-allowed", Title: "Method not allowed", Status: http.StatusMethodNotAllowed,
-			Detail: "The path exists, but not for this method; see the Allow header.",
-		}
+	if len(allowed) == 0 {
+		refuse(w, r, http.StatusNotFound, "not-found", "Not found", "The admin listener has no such path.")
+		return
 	}
-	p.Write(w, r.Method == http.MethodHead)
+	w.Header().Set("Allow", strings.Join(allowed, ", "))
+	refuse(w, r, http.StatusMethodNotAllowed, "method-not-allowed", "Method not allowed",
+		"The path exists, but not for this method; see the Allow header.")
 }
+
+// toPage sends a browser to the web page. A script gets an error that it can read.
+func toPage(w http.ResponseWriter, r *http.Request) {
+	if strings.Contains(r.Header.Get("Accept"), "text/html") {
+		http.Redirect(w, r, "/ui/", http.StatusFound)
+		return
+	}
+	refuse(w, r, http.StatusNotFound, "not-found", "Not found",
+		"The web page is at /ui/, the API's reference at /api/v1/reference.")
+}
+
+// EndStreams ends streams that have no end of their own, such as a log that is followed. Pass it to
+// [http.Server.RegisterOnShutdown].
+func (s *Server) EndStreams() { s.endStreams() }

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -37,7 +38,7 @@ func newServer(t *testing.T, refused *bool) (*Server, *telemetry.Health) {
 	return New(Deps{
 		Sessions: Sessions{Store: newSessionStore(t)}, Domains: waitingDomains{},
 		Token: token, Hosts: func() []string { return []string{"example.com", "*.ops.example.org"} }, Metrics: textWriter("sluice_x 1\n"), Health: health, Log: slog.New(slog.DiscardHandler),
-		Audit: new(journal), Cluster: oneNode{}, Generations: oldGeneration{}, Operators: fakeOperators{}, Captures: &rules{}, Live: noTraffic{}, Nodes: threeNodes, Tenancy: fewTenants{}, Routing: new(oneRoute), Alerts: new(fakeAlerts), Bans: newFakeBans(), FileBans: fileBans, LogFile: logFile, LogNodes: logNodes, Explain: explain, Replay: replay, Policies: newFakePolicies(t), Firewall: oneRule{},
+		Audit: new(journal), Cluster: oneNode{}, Generations: oldGeneration{}, Operators: fakeOperators{}, Captures: &rules{}, Live: noTraffic{}, Nodes: threeNodes, Tenancy: fewTenants{}, Routing: new(oneRoute), Alerts: new(fakeAlerts), Bans: newFakeBans(), FileBans: fileBans, LogFile: logFile, LogNodes: logNodes, Explain: explain, Replay: replay, Policies: new(fakePolicies), Store: openStore(t, "sqlite://"+filepath.Join(t.TempDir(), "s.db")), Firewall: oneRule{},
 		CheckLimit: func(l conf.Limit) error { _, err := limiter.Compile("limit", l); return err },
 		Status: func() any {
 			return map[string]any{
@@ -77,16 +78,16 @@ func (w waitingDomains) Reports(_ context.Context, domains []store.Domain) []sto
 // journal is the audit log of a test.
 type journal struct {
 	sync.Mutex
-	entries []Entry
+	entries []store.Entry
 }
 
-func (j *journal) Record(_ context.Context, e *Entry) {
+func (j *journal) Record(_ context.Context, e store.Entry) {
 	j.Lock()
 	defer j.Unlock()
-	j.entries = append(j.entries, *e)
+	j.entries = append(j.entries, e)
 }
 
-func (j *journal) last(t *testing.T) Entry {
+func (j *journal) last(t *testing.T) store.Entry {
 	t.Helper()
 	j.Lock()
 	defer j.Unlock()
@@ -320,7 +321,7 @@ func TestEveryMutatingCallIsAudited(t *testing.T) {
 	r.Header.Set("X-Request-ID", "0123456789abcdef")
 	w := do(t, s, r)
 	e := j.last(t)
-	if e.Operator != "the operator" || e.Role != RoleOperator || e.Method != MethodOIDC || e.Address.String() != "192.0.2.7" ||
+	if e.Operator != "the operator" || e.Role != "operator" || e.Method != MethodOIDC || e.Address != "192.0.2.7" ||
 		e.Action != "POST /api/v1/config:reload" || e.Kind != "config" || e.ID != "new" || e.Status != 200 || !strings.Contains(string(e.After), `"changed":true`) {
 		t.Errorf("%+v", e)
 	}

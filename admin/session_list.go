@@ -38,26 +38,18 @@ type sessionFilter struct {
 	id          string
 }
 
-// sessionListRoutes adds the calls to see and end sessions. They do not need the database.
-func (s *Server) sessionListRoutes() {
-	users := sessionKind{"user-session", (*session.Record).OfUser}
-	s.viewer("GET /api/v1/sessions", users.list)
-	s.operator("DELETE /api/v1/sessions/{id}", users.endOne)
-	s.operator("POST /api/v1/sessions:end", users.endSome)
-	operators := sessionKind{"operator-session", func(r *session.Record) bool {
-		return !r.OfUser() && r.Role != RoleNone.String()
-	}}
-	s.viewer("GET /api/v1/operator-sessions", operators.list)
-	s.admin("DELETE /api/v1/operator-sessions/{id}", operators.endOne)
-	s.admin("POST /api/v1/operator-sessions:end", operators.endSome)
-	s.admin("POST /api/v1/sessions:renew-secret", s.renewSessionSecret)
-}
-
-// sessionKind is the sessions of users, or those of operators.
+// sessionKind is the sessions of users, or those of operators. The calls for them do not need the database.
 type sessionKind struct {
 	name string // in the audit log
 	has  func(*session.Record) bool
 }
+
+var (
+	userSessions     = sessionKind{"user-session", (*session.Record).OfUser}
+	operatorSessions = sessionKind{"operator-session", func(r *session.Record) bool {
+		return !r.OfUser() && r.Role != RoleNone.String()
+	}}
+)
 
 // find returns the sessions of the whole cluster that a filter selects.
 func (k sessionKind) find(c *call, f sessionFilter) []*session.Record {
@@ -122,7 +114,7 @@ func (k sessionKind) endSome(c *call) error {
 	}
 	c.entry.Reason = body.Reason
 	if body.All == (body.sessionFilter != sessionFilter{}) {
-		return invalid(Fault{Pointer: "#/all", Detail: "Say whose sessions to end, or set all: true for everybody's."})
+		return badMember("#/all", "Say whose sessions to end, or set all: true for everybody's.")
 	}
 	found := k.find(c, body.sessionFilter)
 	result := EndedSessions{len(found), c.s.deps.Sessions.Store.End(c.r.Context(), found)}

@@ -31,15 +31,6 @@ const (
 	maxLinkTime = 24 * time.Hour
 )
 
-// sessionRoutes adds the calls to sign in and out, and to see who is signed in.
-func (s *Server) sessionRoutes() {
-	s.public("GET /api/v1/session", s.whoAmI)
-	s.public("POST /api/v1/session", s.signIn)
-	s.public("DELETE /api/v1/session", s.signOut)
-	s.public("POST /api/v1/session:authorize", s.authorize)
-	s.viewer("POST /api/v1/session:link", s.makeLink)
-}
-
 // sessionAnswer says who is signed in, and how operators can sign in.
 type sessionAnswer struct {
 	Operator  *operatorAnswer `json:"operator,omitempty"`
@@ -106,9 +97,7 @@ func (s *Server) signIn(c *call) error {
 	case body.Code != "" && body.State != "":
 		g, err = s.redeem(c, body.State, body.Code)
 	default:
-		return invalid(Fault{
-			Pointer: "#", Detail: "Give a token, a link, or the code and state of the provider's log-in.",
-		})
+		return badMember("#", "Give a token, a link, or the code and state of the provider's log-in.")
 	}
 	if err != nil {
 		return err
@@ -241,7 +230,7 @@ func (s *Server) makeLink(c *call) error {
 	if body.For != "" {
 		d, err := conf.ParseDuration(body.For)
 		if err != nil || d.Std() <= 0 || d.Std() > maxLinkTime {
-			return invalid(Fault{Pointer: "#/for", Detail: "Is not a duration up to 24h."})
+			return badMember("#/for", "Is not a duration up to 24h.")
 		}
 		lasts = d.Std()
 	}

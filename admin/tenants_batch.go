@@ -2,12 +2,12 @@ package admin
 
 import (
 	"cmp"
-	"encoding/json"
 	"net/http"
 	"strconv"
 	"time"
 
 	"sluice/auth"
+	"sluice/internal/must"
 	"sluice/store"
 )
 
@@ -30,7 +30,7 @@ func (s *Server) changeTenants(c *call) error {
 	if err := c.decode(&body); err != nil {
 		return err
 	}
-	var faults []Fault
+	var faults faultList
 	changes := make([]store.TenantChange, len(body.Items))
 	for i, item := range body.Items {
 		at := "#/items/" + strconv.Itoa(i)
@@ -39,21 +39,18 @@ func (s *Server) changeTenants(c *call) error {
 		case item.Delete && c.by.Role < RoleAdmin:
 			return forbidden(c.by, RoleAdmin)
 		case item.Delete == (t != nil), item.Delete && item.Revision == 0:
-			faults = append(faults, Fault{Pointer: at, Detail: "Give either tenant, or delete and revision."})
+			faults.member(at, "Give either tenant, or delete and revision.")
 		case !auth.ValidTenant(item.ID):
-			faults = append(faults, Fault{Pointer: at + "/id", Detail: "No credential can name such a tenant."})
+			faults.member(at+"/id", "No credential can name such a tenant.")
 		case t != nil:
 			wrong, err := c.tenantFaults(t)
 			if err != nil {
 				return err
 			}
 			for _, f := range wrong {
-				faults = append(faults, Fault{Pointer: at + "/tenant" + f.Pointer[1:], Detail: f.Detail})
+				faults.member(at+"/tenant"+f.Pointer[1:], f.Detail)
 			}
-			t.ID, t.Revision, t.UpdatedAt, t.UpdatedBy = "", 0, time.Time{}, "" // not part of the object's body
-			if changes[i].Body, err = json.Marshal(t); err != nil {
-				return err
-			}
+			changes[i].Body = must.JSON(store.Body(*t))
 		}
 	}
 	if len(faults) > 0 {
@@ -62,7 +59,12 @@ func (s *Server) changeTenants(c *call) error {
 	if c.dry {
 		return c.noContent()
 	}
-	changed, err := s.deps.Policies.ChangeTenants(c.r.Context(), c.storedEntry(http.StatusNoContent), changes)
+	return c.changeTenants(changes)
+}
+
+// changeTenants makes changes in one transaction with the call's entries in the audit log, and answers.
+func (c *call) changeTenants(changes []store.TenantChange) error {
+	changed, err := c.s.deps.Store.ChangeTenants(c.r.Context(), c.entryAt(time.Now(), http.StatusNoContent), changes)
 	if err != nil {
 		var at store.Object
 		if len(changed) > 0 {

@@ -244,7 +244,7 @@ func deletionsAreMadeOnce(t *testing.T, s *Server) {
 
 func pagesAreAsLargeAsAskedFor(t *testing.T, s *Server) {
 	const many = maxPage + 3
-	desk := s.deps.Policies.(*fakePolicies)
+	desk := s.deps.Store
 	for i := range many {
 		if _, err := desk.Put(t.Context(), store.Entry{Time: time.Now()}, store.NoRevision, store.KindTenant, fmt.Sprintf("t-%04d", i), json.RawMessage(`{"name":"Zoë"}`)); err != nil {
 			t.Fatal(err)

@@ -3,7 +3,8 @@ package admin
 import (
 	"cmp"
 	"errors"
-	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"sluice/conf"
@@ -16,13 +17,10 @@ type Tier struct {
 	Source string `json:"source"` // file or api
 }
 
-// tierRoutes adds the calls for tiers.
-func (s *Server) tierRoutes() {
-	s.viewer("GET /api/v1/tiers", s.listTiers)
-	s.viewer("GET /api/v1/tiers/{name}", s.getTier)
-	s.admin("PUT /api/v1/tiers/{name}", s.putTier)
-	s.admin("DELETE /api/v1/tiers/{name}", s.deleteTier)
-}
+var tiers = stored[Tier]{store.KindTier, func(_ *call, o store.Object) (Tier, error) {
+	t, err := store.Parse[store.Tier](o)
+	return Tier{t, "api"}, err
+}}
 
 // tiersNow returns the tiers in the database, and those of the configuration that they do not replace.
 func (c *call) tiersNow() (map[string]Tier, error) {
@@ -32,26 +30,18 @@ func (c *call) tiersNow() (map[string]Tier, error) {
 		t.Name, t.Limit = name, LimitOf(l)
 		out[name] = t
 	}
-	for q := (store.Query{Kind: store.KindTier, Limit: maxPage}); ; {
-		batch, err := c.s.deps.Policies.List(c.r.Context(), q)
-		if errors.Is(err, ErrNoStore) {
-			return out, nil
-		}
+	if !c.s.deps.Store.Configured() {
+		return out, nil
+	}
+	for o, err := range c.objects(store.Query{Kind: store.KindTier}) {
 		if err != nil {
-			return nil, storeError(store.KindTier, store.Object{}, "", err)
+			return nil, err
 		}
-		for _, o := range batch {
-			t, err := store.ParseTier(o)
-			if err != nil {
-				return nil, err
-			}
-			out[o.ID] = Tier{t, "api"}
-			q.AfterID = o.ID
-		}
-		if len(batch) < q.Limit {
-			return out, nil
+		if out[o.ID], err = tiers.read(c, o); err != nil {
+			return nil, err
 		}
 	}
+	return out, nil
 }
 
 // LimitOf returns a limit of the configuration in the form of the API.
@@ -64,25 +54,17 @@ func LimitOf(l conf.Limit) store.Limit {
 }
 
 func (s *Server) listTiers(c *call) error {
-	p, err := c.page("name")
+	all, err := c.tiersNow()
 	if err != nil {
 		return err
 	}
-	all, err := c.tiersNow()
-	if err != nil {
-		return storeError(store.KindTier, store.Object{}, "", err)
-	}
-	items := make([]Tier, 0, len(all))
-	for _, t := range all {
-		items = append(items, t)
-	}
-	return c.ok(paginate(items, p, func(t Tier) []string { return []string{t.Name} }))
+	return answerPage(c, slices.Collect(maps.Values(all)), "name", func(t Tier) []string { return []string{t.Name} })
 }
 
 func (s *Server) getTier(c *call) error {
 	all, err := c.tiersNow()
 	if err != nil {
-		return storeError(store.KindTier, store.Object{}, "", err)
+		return err
 	}
 	t, ok := all[c.path("name")]
 	if !ok {
@@ -103,7 +85,8 @@ func (s *Server) putTier(c *call) error {
 	if err := c.decode(&body); err != nil {
 		return err
 	}
-	if faults := s.limitFault(nil, "#", &body.Limit); len(faults) > 0 {
+	var faults faultList
+	if s.checkLimit(&faults, "#", &body.Limit); len(faults) > 0 {
 		return invalid(faults...)
 	}
 	match, status, err := c.putRevision(store.KindTier, name)
@@ -115,16 +98,7 @@ func (s *Server) putTier(c *call) error {
 		body.Name, body.Source = name, "api"
 		return c.ok(body)
 	}
-	o, err := c.put(store.KindTier, name, match, status, store.Tier{Limit: body.Limit, Notes: body.Notes})
-	if err != nil {
-		return err
-	}
-	t, err := store.ParseTier(o)
-	if err != nil {
-		return err
-	}
-	c.etag(o.Revision)
-	return c.answer(status, Tier{t, "api"})
+	return tiers.write(c, name, match, status, store.Tier{Limit: body.Limit, Notes: body.Notes})
 }
 
 // deleteTier deletes a tier in the database, so that the one in the configuration applies again. If there is
@@ -137,42 +111,22 @@ func (s *Server) deleteTier(c *call) error {
 	}
 	c.setSubject(store.KindTier, name)
 	_, inFile := s.deps.Policies.Tiers()[name]
-	switch o, err := s.deps.Policies.Get(c.r.Context(), store.KindTier, name); {
+	switch o, err := s.deps.Store.Get(c.r.Context(), store.KindTier, name); {
 	case errors.Is(err, store.ErrAbsent) && inFile:
 		return conflict("This tier is in the configuration file. Remove it there and reload.")
 	case err != nil:
 		return storeError(store.KindTier, o, name, err)
 	}
 	if !inFile {
-		user, err := c.tenantOf(name)
-		if err != nil {
-			return err
-		}
-		if user != "" {
-			return conflict(fmt.Sprintf("The tenant %s has this tier. First change the tier of all tenants that have it.", user))
-		}
-	}
-	if err := c.remove(store.KindTier, name, match); err != nil {
-		return err
-	}
-	return c.noContent()
-}
-
-// tenantOf returns the first tenant with that tier, or "".
-func (c *call) tenantOf(tier string) (string, error) {
-	for q := (store.Query{Kind: store.KindTenant, Limit: maxPage}); ; {
-		batch, err := c.s.deps.Policies.List(c.r.Context(), q)
-		if err != nil {
-			return "", storeError(store.KindTenant, store.Object{}, "", err)
-		}
-		for _, o := range batch {
-			if t, err := store.ParseTenant(o); err == nil && t.Tier == tier {
-				return t.ID, nil
+		for o, err := range c.objects(store.Query{Kind: store.KindTenant}) {
+			if err != nil {
+				return err
 			}
-			q.AfterID = o.ID
-		}
-		if len(batch) < q.Limit {
-			return "", nil
+			if t, err := store.Parse[store.Tenant](o); err == nil && t.Tier == name {
+				return conflict("The tenant " + t.ID + " has this tier. " +
+					"First change the tier of all tenants that have it.")
+			}
 		}
 	}
+	return c.remove(store.KindTier, name, match)
 }

@@ -3,10 +3,9 @@ package admin
 import (
 	"cmp"
 	"context"
-	"errors"
-	"maps"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -48,36 +47,26 @@ type NodeUsage struct {
 	Held int64  `json:"held"` // tokens that it may spend without asking
 }
 
-// usageRoutes adds the calls for what tenants have used of their limits.
-func (s *Server) usageRoutes() {
-	s.viewer("GET /api/v1/tenants/{id}/usage", s.tenantUsage)
-	s.viewer("GET /api/v1/tenants/{id}/history", s.tenantHistory)
-	s.viewer("GET /api/v1/usage", s.listTenantUsages)
-	s.viewer("GET /api/v1/usage/report", s.usageReport)
+// TenantLimits is the answer to GET /api/v1/tenants/{id}/usage.
+type TenantLimits struct {
+	Tenant string  `json:"tenant"`
+	Items  []Usage `json:"items"`
+	*UsageParts
 }
 
-func (s *Server) tenantUsage(c *call) error {
-	id, err := c.tenantID()
-	if err != nil {
-		return err
+func (s *Server) tenantUsage(c *call, id string) (err error) {
+	var faults faultList
+	by := faults.words(c.r.URL.Query(), "by", partNames)
+	if len(faults) > 0 {
+		return invalid(faults...)
 	}
-	by, err := c.parts()
-	if err != nil {
-		return err
-	}
-	answer := struct {
-		Tenant string  `json:"tenant"`
-		Items  []Usage `json:"items"`
-		*UsageParts
-	}{Tenant: id, Items: s.deps.Cluster.Usage(c.r.Context(), id, s.tierOf(c, id))}
+	answer := TenantLimits{Tenant: id, Items: s.deps.Cluster.Usage(c.r.Context(), id, s.tierOf(c, id))}
 	if len(by) > 0 && len(answer.Items) > 0 {
 		ctx, cancel := context.WithTimeout(c.r.Context(), maxSearch)
 		defer cancel()
-		if answer.UsageParts, err = s.usageParts(ctx, id, by, answer.Items[0].since(time.Now())); err != nil {
-			return searchError(err)
-		}
+		answer.UsageParts, err = s.usageParts(ctx, id, by, answer.Items[0].since(time.Now()))
 	}
-	return c.ok(answer)
+	return c.result(answer, searchError(err))
 }
 
 // since returns when the window began.
@@ -110,7 +99,7 @@ func (s *Server) tierOf(c *call, tenant string) string {
 	if page == nil || len(page.Items) == 0 {
 		return ""
 	}
-	return lineOf(page.Items[0]).Tier
+	return unquoted(readFields(page.Items[0]).tier)
 }
 
 // UsageParts has a tenant's requests in the window, from the access logs.
@@ -135,45 +124,15 @@ var partNames = []string{"key", "route", "subject", "address", "agent", "node"}
 // maxParts is how many parts are returned.
 const maxParts = 200
 
-// parts reads the parameter by.
-func (c *call) parts() ([]string, error) {
-	if c.query("by") == "" {
-		return nil, nil
-	}
-	by := strings.Split(c.query("by"), ",")
-	for _, name := range by {
-		if !slices.Contains(partNames, name) {
-			detail := "names other things than " + strings.Join(partNames, ", ")
-			return nil, invalid(Fault{Parameter: "by", Detail: detail})
-		}
-	}
-	return by, nil
-}
-
 // usageParts counts the tenant's lines in the access logs of all nodes.
 func (s *Server) usageParts(ctx context.Context, tenant string, by []string, since time.Time) (*UsageParts, error) {
 	u := &UsageParts{Since: since.UTC().Truncate(time.Second), By: by, Parts: []UsagePart{}, Missing: []string{}}
-	conditions := url.Values{"tenant": {tenant}, "since": {u.Since.Format(time.RFC3339)}}
-	slicesOf := make(chan []UsagePart)
-	missing := make(chan string)
-	nodes := s.deps.LogNodes()
-	for _, n := range nodes {
-		go func() { // ends at the latest with ctx
-			parts, err := countNode(ctx, n, LogQuery{Log: "access", Conditions: conditions, By: by})
-			if err != nil {
-				missing <- n.Name()
-				return
-			}
-			slicesOf <- parts
-		}()
-	}
-	all := tally{}
-	for range nodes {
-		select {
-		case parts := <-slicesOf:
-			all.add(parts)
-		case name := <-missing:
-			u.Missing = append(u.Missing, name)
+	q := LogQuery{Log: "access", By: by,
+		Conditions: url.Values{"tenant": {tenant}, "since": {u.Since.Format(time.RFC3339)}}}
+	all, nodes := tally{}, s.deps.LogNodes()
+	for i, parts := range askNodes(nodes, func(n LogNode) []UsagePart { return countNode(ctx, n, q) }) {
+		if all.add(parts); parts == nil {
+			u.Missing = append(u.Missing, nodes[i].Name())
 		}
 	}
 	slices.Sort(u.Missing)
@@ -181,23 +140,18 @@ func (s *Server) usageParts(ctx context.Context, tenant string, by []string, sin
 	return u, ctx.Err()
 }
 
-// countNode queries a node until it has counted everything.
-func countNode(ctx context.Context, n LogNode, q LogQuery) ([]UsagePart, error) {
-	all := tally{}
-	for {
+// countNode queries a node until it has counted everything. It returns nil if the node does not answer, or writes no
+// access log to a file.
+func countNode(ctx context.Context, n LogNode, q LogQuery) []UsagePart {
+	for all := (tally{}); ; {
 		slice, err := n.Search(ctx, q)
-		switch {
-		case err != nil:
-			return nil, err
-		case slice.NotInFile:
-			return nil, errors.New("the access log is not written to a file")
+		if err != nil || slice.NotInFile {
+			return nil
 		}
-		all.add(slice.Parts)
-		if slice.Scanned.Next == "" {
-			return all.largest(1 << 30), nil
+		if all.add(slice.Parts); slice.Scanned.Next == "" {
+			return all.largest(len(all))
 		}
-		q.Conditions = maps.Clone(q.Conditions) // the other nodes share this map
-		q.Conditions.Set("after", slice.Scanned.Next)
+		q = q.from(slice.Scanned.Next)
 	}
 }
 
@@ -234,19 +188,17 @@ func (t tally) largest(most int) []UsagePart {
 
 // count adds a line of the access log.
 func (t tally) count(text []byte, by []string) {
-	line := lineOf(text)
+	line := readFields(text)
 	of := make([]string, len(by))
 	for i, name := range by {
-		of[i] = map[string]string{
-			"key": line.Key, "route": line.Route, "subject": line.Subject,
-			"address": line.Client, "agent": line.Agent, "node": line.Node,
-		}[name]
+		of[i] = unquoted(line.value(name))
 	}
 	p := t.part(of)
 	p.Requests++
-	switch line.Result {
+	switch string(line.result) {
 	case "admit", "shadow":
-		p.Used += max(line.Cost, 1) // earlier versions did not log the cost
+		cost, _ := strconv.ParseInt(string(line.cost), 10, 64)
+		p.Used += max(cost, 1) // earlier versions did not log the cost
 	case "refuse":
 		p.Refused++
 	}

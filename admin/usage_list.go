@@ -132,15 +132,14 @@ func (c *call) usageFilter() (f usageFilter, err error) {
 	f = usageFilter{q: strings.ToLower(c.query("q")), tier: c.query("tier"), tenant: c.query("tenant"), above: -1}
 	if text := c.query("above"); text != "" {
 		if f.above, err = strconv.ParseFloat(text, 64); err != nil || f.above < 0 || f.above > 1000 {
-			return f, invalid(Fault{Parameter: "above", Detail: "is not a share of the quota, such as 0.8"})
+			return f, badParameter("above", "is not a share of the quota, such as 0.8")
 		}
 	}
 	for name, wanted := range map[string]**bool{
 		"configured": &f.configured, "suspended": &f.suspended, "raised": &f.raised,
 	} {
 		if text := c.query(name); text != "" {
-			yes := isTrue(text)
-			*wanted = &yes
+			*wanted = new(isTrue(text))
 		}
 	}
 	return f, nil
@@ -170,7 +169,7 @@ func (s *Server) listTenantUsages(c *call) error {
 		Missing []string  `json:"missing"`
 		Total   int       `json:"total"`
 		list[TenantUsage]
-	}{Time: all.At.UTC(), Nodes: all.Nodes, Missing: notNil(all.Missing), list: list[TenantUsage]{Items: []TenantUsage{}}}
+	}{all.At.UTC(), all.Nodes, NotNil(all.Missing), 0, list[TenantUsage]{Items: []TenantUsage{}}}
 	for _, i := range all.order(&p) {
 		t := &all.Tenants[i]
 		if !f.takes(t) {
@@ -204,7 +203,7 @@ func (p *page) usageCursor() (*usageCursor, error) {
 			return &usageCursor{key, p.after[1]}, nil
 		}
 	}
-	return nil, invalid(Fault{Parameter: "after", Detail: "is not the next of a page with this order"})
+	return nil, badParameter("after", notNext)
 }
 
 // before reports whether the cursor is before t.
@@ -235,18 +234,14 @@ type Steps struct {
 	Points []*series.Point
 }
 
-func (s *Server) tenantHistory(c *call) error {
-	id, err := c.tenantID()
-	if err != nil {
-		return err
-	}
+func (s *Server) tenantHistory(c *call, id string) error {
 	d, _, err := c.window(24 * time.Hour)
 	if err != nil {
 		return err
 	}
 	by := cmp.Or(c.query("by"), "route")
 	if by != "route" && by != "node" {
-		return invalid(Fault{Parameter: "by", Detail: "is not route or node"})
+		return badParameter("by", "is not route or node")
 	}
 	h := s.deps.Tenancy.History(c.r.Context(), id, d, by == "node")
 	type step struct {
@@ -268,7 +263,7 @@ func (s *Server) tenantHistory(c *call) error {
 		Nodes   []string `json:"nodes"`
 		Missing []string `json:"missing"`
 		Items   []part   `json:"items"`
-	}{id, by, series.StepFor(d).Seconds(), h.Nodes, notNil(h.Missing), []part{}}
+	}{id, by, series.StepFor(d).Seconds(), h.Nodes, NotNil(h.Missing), []part{}}
 	for name, steps := range h.Series {
 		of := part{Name: name, Steps: []step{}}
 		for i, p := range steps.Points {

@@ -23,7 +23,7 @@ func (s *Server) usageReport(c *call) error {
 	}
 	report, err := s.deps.Usage(c.r.Context(), c.r.URL.Query())
 	if wrong, ok := errors.AsType[*usage.ParameterError](err); ok {
-		return invalid(Fault{Parameter: wrong.Parameter, Detail: wrong.Detail})
+		return badParameter(wrong.Parameter, wrong.Detail)
 	}
 	switch {
 	case errors.Is(err, usage.ErrTooLarge):

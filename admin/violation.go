@@ -67,8 +67,7 @@ func (d *document) leafFaults(faults []Fault, v *jsonschema.ValidationError) []F
 		}
 		return faults
 	case *kind.AdditionalProperties:
-		properties, _ := d.schema(v.SchemaURL)["properties"].(map[string]any)
-		known := slices.Sorted(maps.Keys(properties))
+		known := d.schema(v.SchemaURL).object("properties").names()
 		for _, name := range k.Properties {
 			if tooManyFaults(faults) {
 				break
@@ -88,15 +87,13 @@ func (d *document) leafFaults(faults []Fault, v *jsonschema.ValidationError) []F
 }
 
 // schema returns the part of the document with this URL.
-func (d *document) schema(url string) map[string]any {
+func (d *document) schema(url string) object {
 	_, at, _ := strings.Cut(url, "#/")
 	names := strings.Split(at, "/")
 	for i := range names {
-		names[i] = strings.NewReplacer("~1", "/", "~0", "~").Replace(names[i])
+		names[i] = Unescape(names[i])
 	}
-	found, _ := lookup(d.tree, names...)
-	schema, _ := found.(map[string]any)
-	return schema
+	return d.tree.object(names...)
 }
 
 var english = message.NewPrinter(language.English)
@@ -109,11 +106,7 @@ func (d *document) violationDetail(v *jsonschema.ValidationError) string {
 	case *kind.Type:
 		return fmt.Sprintf("Is %s; it has to be %s.", article(k.Got), article(strings.Join(k.Want, " or ")))
 	case *kind.Enum:
-		words := make([]string, len(k.Want))
-		for i, w := range k.Want {
-			words[i] = fmt.Sprint(w)
-		}
-		return fmt.Sprintf("Is %v; it has to be %s.", k.Got, strings.Join(words, " or "))
+		return fmt.Sprintf("Is %v; it has to be %s.", k.Got, joinValues(k.Want, " or "))
 	case *kind.Minimum:
 		return fmt.Sprintf("Is %s; it has to be %s at least.", number(k.Got), number(k.Want))
 	case *kind.Maximum:
@@ -152,10 +145,18 @@ func article(noun string) string {
 	switch {
 	case noun == "null":
 		return noun
-	case strings.HasPrefix(noun, "a") || strings.HasPrefix(noun, "o") || strings.HasPrefix(noun, "i"): // array, object, integer
+	case strings.IndexAny(noun, "aoi") == 0: // array, object, integer
 		return "an " + noun
 	}
 	return "a " + noun
+}
+
+func joinValues(values []any, between string) string {
+	texts := make([]string, len(values))
+	for i, v := range values {
+		texts[i] = fmt.Sprint(v)
+	}
+	return strings.Join(texts, between)
 }
 
 func number(r *big.Rat) string {
@@ -164,13 +165,14 @@ func number(r *big.Rat) string {
 
 // pointer returns a JSON pointer as a URI fragment.
 func pointer(names ...string) string {
-	var b strings.Builder
-	b.WriteByte('#')
+	text := "#"
 	for _, n := range names {
-		b.WriteByte('/')
-		b.WriteString(escape(n))
+		text += "/" + escape(n)
 	}
-	return b.String()
+	return text
 }
 
 var escape = strings.NewReplacer("~", "~0", "/", "~1").Replace
+
+// Unescape returns the name that a part of a JSON pointer stands for.
+var Unescape = strings.NewReplacer("~1", "/", "~0", "~").Replace

@@ -76,11 +76,9 @@ your services. It is configured in one YAML file:
   sluice upgrade                    replace the running binary with a new one`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
-		Args:          NoArgs,
 		Version:       c.Build.String(),
-		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	root.SetVersionTemplate("{{.Version}}\n")
+	Group(root).SetVersionTemplate("{{.Version}}\n")
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
 	for _, g := range c.groups() {
 		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title + ":"})
@@ -108,6 +106,12 @@ func (c *Commands) groups() []commandGroup {
 	}
 }
 
+// Group makes cmd a command that only has subcommands, and returns it.
+func Group(cmd *cobra.Command) *cobra.Command {
+	cmd.Args, cmd.RunE = NoArgs, func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
+	return cmd
+}
+
 // NoArgs refuses positional arguments. The error names the first one, and a similar command if there is
 // one.
 func NoArgs(cmd *cobra.Command, args []string) error {
@@ -119,5 +123,5 @@ func NoArgs(cmd *cobra.Command, args []string) error {
 	if meant := cmd.SuggestionsFor(args[0]); len(meant) > 0 {
 		hint = fmt.Sprintf("; did you mean %q?", cmd.CommandPath()+" "+meant[0])
 	}
-	return usageError{fmt.Errorf("%s does not know what %q means%s", cmd.CommandPath(), args[0], hint)}
+	return Usagef("%s does not know what %q means%s", cmd.CommandPath(), args[0], hint)
 }

@@ -1,9 +1,9 @@
 package node
 
 import (
-	"container/list"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 )
 
@@ -12,9 +12,8 @@ import (
 type idleConns struct {
 	limit int
 
-	mu       sync.Mutex // guards the fields below
-	waiting  list.List  // of net.Conn, the longest idle first
-	elements map[net.Conn]*list.Element
+	mu      sync.Mutex
+	waiting []net.Conn // guarded by mu; the longest idle first
 }
 
 // observe is used as [http.Server.ConnState].
@@ -28,21 +27,14 @@ func (i *idleConns) observe(c net.Conn, state http.ConnState) {
 func (i *idleConns) update(c net.Conn, state http.ConnState) net.Conn {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if e, ok := i.elements[c]; ok {
-		i.waiting.Remove(e)
-		delete(i.elements, c)
+	i.waiting = slices.DeleteFunc(i.waiting, func(idle net.Conn) bool { return idle == c })
+	if state == http.StateIdle {
+		i.waiting = append(i.waiting, c)
 	}
-	if state != http.StateIdle {
+	if len(i.waiting) <= i.limit {
 		return nil
 	}
-	if i.elements == nil {
-		i.elements = map[net.Conn]*list.Element{}
-	}
-	i.elements[c] = i.waiting.PushBack(c)
-	if i.waiting.Len() <= i.limit {
-		return nil
-	}
-	longest := i.waiting.Remove(i.waiting.Front()).(net.Conn)
-	delete(i.elements, longest)
+	longest := i.waiting[0]
+	i.waiting = slices.Delete(i.waiting, 0, 1)
 	return longest
 }

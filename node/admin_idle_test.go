@@ -25,7 +25,7 @@ func TestIdleConnectionsMakeRoom(t *testing.T) {
 	}
 	idle.mu.Lock()
 	defer idle.mu.Unlock()
-	if n := idle.waiting.Len(); n > idle.limit || n != len(idle.elements) {
-		t.Errorf("%d connections are idle, %d are known; want at most %d", n, len(idle.elements), idle.limit)
+	if n := len(idle.waiting); n > idle.limit {
+		t.Errorf("%d connections are idle; want at most %d", n, idle.limit)
 	}
 }

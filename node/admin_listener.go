@@ -13,6 +13,15 @@ import (
 	"sluice/wire/connlimit"
 )
 
+// Limits of the admin listener. Its connections use file descriptors that the clients' listeners leave
+// free.
+const (
+	adminMaxConns      = 256
+	adminMaxPerAddress = 128 // so that one address, even this machine's own, does not block the others
+	adminMaxIdle       = 64  // idle connections; beyond this number, those that have been idle longest are closed
+	adminIdleTimeout   = 2 * time.Minute
+)
+
 func (a *app) startAdmin(context.Context) error {
 	a.health.Set("starting", errors.New("the node is starting"))
 	a.limitsPending()

@@ -4,6 +4,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"sluice/alert"
 	"sluice/cluster"
 	"sluice/internal/resources"
@@ -12,9 +14,9 @@ import (
 )
 
 // localSignals adds this node's state, bypasses set by operators, and actions of the detector.
-func (al *alerts) localSignals(now time.Time, add func(kind string, value float64, labels map[string]string)) {
-	a := al.app
-	node := map[string]string{"node": a.startConfig.Node.Name}
+func (a *alerts) localSignals(now time.Time, add func(kind string, value float64, labels map[string]string)) {
+	app := a.app
+	node := map[string]string{"node": app.startConfig.Node.Name}
 	if used, ok := resources.MemoryUsed(); ok {
 		if available, _ := resources.MemoryLimit(); available > 0 {
 			add(alert.Memory, float64(used)/float64(available), node)
@@ -23,26 +25,21 @@ func (al *alerts) localSignals(now time.Time, add func(kind string, value float6
 	if open, ok := resources.OpenFiles(); ok && resources.MaxOpenFiles() > 0 {
 		add(alert.OpenFiles, float64(open)/float64(resources.MaxOpenFiles()), node)
 	}
-	if n := a.gossip.Current(); n != nil {
-		for _, m := range n.Members() {
-			if m.State == cluster.Dead {
-				add(alert.NodeLost, 1, map[string]string{"node": m.Name})
-			}
-		}
+	for _, name := range a.members(cluster.Dead) {
+		add(alert.NodeLost, 1, map[string]string{"node": name})
 	}
-	failures, givenUp := a.certs.ACME.Signals()
+	failures, givenUp := app.certs.ACME.Signals()
 	for _, domain := range givenUp {
 		add(alert.DomainGivenUp, 1, map[string]string{"domain": domain})
 	}
 	for _, f := range failures {
 		add(alert.ACME, float64(f.Tries), map[string]string{"domain": f.Domain})
 	}
-	_, refused := a.reloader.Document()
-	add(alert.ConfigRefused, number(refused), nil)
-	if a.limits.Shared() {
-		add(alert.LimitsAlone, number(a.limits.Stats().Cluster.Authority == "none"), nil)
+	add(alert.ConfigRefused, number(app.reloader.Refused()), nil)
+	if app.limits.Shared() {
+		add(alert.LimitsAlone, number(app.limits.Stats().Cluster.Authority == "none"), nil)
 	}
-	for _, b := range a.policies.Bypasses() {
+	for _, b := range app.policies.Bypasses() {
 		of := "of " + b.ID
 		if b.Tenant != "" {
 			of += ", tenant " + b.Tenant
@@ -53,7 +50,7 @@ func (al *alerts) localSignals(now time.Time, add func(kind string, value float6
 		add(alert.Bypass, now.Sub(b.Since).Seconds(), map[string]string{"bypass": of})
 	}
 	banned := 0
-	for _, e := range a.bans.Entries(bans.Detected) {
+	for _, e := range app.bans.Entries(bans.Detected) {
 		switch {
 		case e.Kind != bans.Address:
 			add(alert.CredentialBanned, 1, map[string]string{"target": e.Target.String()})
@@ -62,28 +59,29 @@ func (al *alerts) localSignals(now time.Time, add func(kind string, value float6
 		}
 	}
 	add(alert.Bans, float64(banned), nil)
-	add(alert.Attacks, al.counters.increase("attacks", float64(a.events.Attacks()), now), nil)
-	a.logs.collect(func(name string, n float64, labels ...string) {
+	add(alert.Attacks, a.counters.increase("attacks", float64(app.events.Attacks()), now), nil)
+	app.logs.collect(func(name string, n float64, labels ...string) {
 		if name == "sluice_log_dropped_total" {
-			dropped := al.counters.increase("log "+labels[0], n, now)
+			dropped := a.counters.increase("log "+labels[0], n, now)
 			add(alert.LogsDropped, dropped, map[string]string{"node": node["node"], "log": labels[0]})
 		}
 	})
 }
 
 // outlierSignals adds details that help to find the cause of an alert.
-func (al *alerts) outlierSignals(now time.Time, add func(kind string, value float64, labels map[string]string)) {
-	a := al.app
+func (a *alerts) outlierSignals(now time.Time, add func(kind string, value float64, labels map[string]string)) {
+	app := a.app
 	var minute series.Point
-	a.traffic.Store.Window(&minute, series.Key{Kind: series.Total}, now, time.Minute)
-	add(alert.NodeErrors, float64(minute.Classes[series.Class5xx]), map[string]string{"node": a.startConfig.Node.Name})
-	for _, s := range a.upstreams.Snapshot() {
+	app.traffic.Store.Window(&minute, series.Key{Kind: series.Total}, now, time.Minute)
+	add(alert.NodeErrors, float64(minute.Classes[series.Class5xx]),
+		map[string]string{"node": app.startConfig.Node.Name})
+	for _, s := range app.upstreams.Snapshot() {
 		for _, e := range s.Endpoints {
-			failed := al.counters.increase("upstream "+s.Name+" "+e.URL, float64(e.Failures), now)
+			failed := a.counters.increase("upstream "+s.Name+" "+e.URL, float64(e.Failures), now)
 			add(alert.UpstreamErrors, failed, map[string]string{"service": s.Name, "upstream": e.URL})
 		}
 	}
-	worst := a.detector.Offenders(10)
+	worst := app.detector.Offenders(10)
 	for _, o := range worst.Attackers {
 		add(alert.AddressAttacks, o.Faults, map[string]string{"address": o.Name})
 	}
@@ -121,4 +119,62 @@ func (w *counterWindow) increase(name string, n float64, now time.Time) float64 
 	}
 	w.samples[name] = past
 	return max(0, n-past[0].n)
+}
+
+// signals returns this node's state, except its requests. A healthy component has a signal with the value
+// 0.
+func (a *alerts) signals() (list []alert.Signal) {
+	add := func(kind string, value float64, labels map[string]string) {
+		list = append(list, alert.Signal{Kind: kind, Value: value, Labels: labels})
+	}
+	app := a.app
+	for _, s := range app.upstreams.Snapshot() {
+		for _, e := range s.Endpoints {
+			add(alert.UpstreamDown, number(e.State != "healthy"),
+				map[string]string{"service": s.Name, "upstream": e.URL})
+		}
+	}
+	if app.startConfig.Redis != nil {
+		add(alert.RedisDown, number(!app.limits.Stats().Cluster.RedisUp), nil)
+	}
+	if s := app.policies.Store; s.Configured() {
+		add(alert.StoreDown, number(!s.Up()), map[string]string{"engine": s.Dialect()})
+	}
+	now := time.Now()
+	app.certs.Collect(func(_ string, notAfter float64, labels ...string) {
+		if !app.certs.ACME.Renews(labels[0]) { // some authorities issue certificates for a day
+			add(alert.Certificate, notAfter-float64(now.Unix()), map[string]string{"name": labels[0]})
+		}
+	})
+	a.localSignals(now, add)
+	a.outlierSignals(now, add)
+	for _, b := range app.tenancy.BudgetUse() {
+		add(alert.Budget, b.Share, map[string]string{"tenant": b.Tenant, "limit": b.Limit, "budget": b.Budget})
+	}
+	seen := map[uint64]bool{}
+	for _, dir := range *a.mounts.Load() {
+		if d, ok := diskUse(dir); ok && !seen[d.device] {
+			seen[d.device] = true
+			add(alert.Disk, d.used, map[string]string{"node": app.startConfig.Node.Name, "path": dir})
+		}
+	}
+	return list
+}
+
+// disk is the state of a directory's disk.
+type disk struct {
+	device uint64  // identifies the disk
+	used   float64 // share without the blocks reserved for root, as df shows it
+	free   float64 // bytes
+}
+
+func diskUse(dir string) (d disk, ok bool) {
+	var stat unix.Stat_t
+	var fs unix.Statfs_t
+	if unix.Stat(dir, &stat) != nil || unix.Statfs(dir, &fs) != nil || fs.Blocks == 0 {
+		return d, false
+	}
+	taken := fs.Blocks - fs.Bfree
+	return disk{uint64(stat.Dev), float64(taken) / float64(max(taken+fs.Bavail, 1)),
+		float64(fs.Bavail) * float64(fs.Bsize)}, true
 }

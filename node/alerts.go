@@ -9,8 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"sluice/admin"
 	"sluice/alert"
 	"sluice/cluster"
@@ -47,79 +45,74 @@ func newAlerts(a *app, doc *conf.Document) *alerts {
 }
 
 // apply uses the rules and receivers of doc.
-func (al *alerts) apply(doc *conf.Document) {
-	al.mu.Lock()
-	defer al.mu.Unlock()
+func (a *alerts) apply(doc *conf.Document) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	dirs := []string{doc.Node.DataDir}
 	for _, log := range admin.LogNames {
-		if file := al.app.logs.file(log); file != "" {
+		if file := a.app.logs.file(log); file != "" {
 			dirs = append(dirs, filepath.Dir(file))
 		}
 	}
-	al.mounts.Store(&dirs)
-	al.doc = doc
-	al.compileLocked()
+	a.mounts.Store(&dirs)
+	a.doc = doc
+	a.compileLocked()
 }
 
 // Use applies the rules of the database, which replace those of the file with the same names.
-func (al *alerts) Use(rules map[string]string) {
-	al.mu.Lock()
-	defer al.mu.Unlock()
-	al.databaseRules = maps.Clone(rules)
-	al.compileLocked()
+func (a *alerts) Use(rules map[string]string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.databaseRules = maps.Clone(rules)
+	a.compileLocked()
 }
 
-func (al *alerts) compileLocked() {
-	c, invalid := alert.Compile(al.doc, al.databaseRules)
+func (a *alerts) compileLocked() {
+	c, invalid := alert.Compile(a.doc, a.databaseRules)
 	for name, err := range invalid {
-		al.app.log.Warn("an alert rule cannot be read, and is not in force", telemetry.KeyName, name, telemetry.KeyError, err)
+		a.app.log.Warn("an alert rule cannot be read, and is not in force", telemetry.KeyName, name, telemetry.KeyError,
+			err)
 	}
-	al.SetConfig(c)
+	a.SetConfig(c)
 }
 
 // isLeader reports whether this node evaluates the rules for the cluster. The leader is the alive member
 // whose name sorts first.
-func (al *alerts) isLeader() bool {
-	if al.app.replicated.Frozen() {
+func (a *alerts) isLeader() bool {
+	if a.app.replicated.Frozen() {
 		return false // another process of this node evaluates them
 	}
-	if !al.app.gossip.Configured() {
+	if !a.app.gossip.Configured() {
 		return true
 	}
-	n := al.app.gossip.Current()
-	if n == nil {
-		return false
-	}
-	for _, m := range n.Members() {
-		if m.State == cluster.Alive && m.Name < n.Name() {
-			return false
-		}
-	}
-	return true
+	n := a.app.gossip.Current()
+	before := func(name string) bool { return name < n.Name() }
+	return n != nil && !slices.ContainsFunc(a.members(cluster.Alive), before)
 }
 
 // measure collects measurements from all nodes. It asks for each time span separately, so that an answer
 // fits a message.
-func (al *alerts) measure(ctx context.Context, over []time.Duration) *alert.Measurements {
+func (a *alerts) measure(ctx context.Context, over []time.Duration) *alert.Measurements {
 	l := &alert.Measurements{Reports: map[time.Duration]*series.Report{}}
-	answers, _, missing := al.app.traffic.Ask(ctx, &view.TrafficQuestion{Signals: true, Totals: comparedWindows[:]}, true)
+	answers, _, missing := a.app.traffic.Ask(ctx, &view.TrafficQuestion{Signals: true, Totals: comparedWindows[:]},
+		true)
 	l.Partial = len(missing) > 0
 	lists := make([][]alert.Signal, len(answers))
 	var totals [len(comparedWindows)]series.Point
-	for i, a := range answers {
-		lists[i] = a.Signals
-		for k, short := range a.Totals[:min(len(a.Totals), len(totals))] {
+	for i, answer := range answers {
+		lists[i] = answer.Signals
+		for k, short := range answer.Totals[:min(len(answer.Totals), len(totals))] {
 			if err := totals[k].Add(short); err != nil {
-				al.app.log.Debug("a node's total cannot be read", telemetry.KeyError, err)
+				a.app.log.Debug("a node's total cannot be read", telemetry.KeyError, err)
 			}
 		}
 	}
-	l.Signals = dropAlive(alert.MergeSignals(lists...), al.aliveNames())
+	l.Signals = dropAlive(alert.MergeSignals(lists...), a.members(cluster.Alive))
 	if errors, refused, known := compareWithDay(&totals[0], &totals[1]); known {
 		l.Signals = append(l.Signals, alert.Signal{Kind: alert.ClientErrors, Value: errors}, alert.Signal{Kind: alert.AuthRise, Value: refused})
 	}
 	for _, d := range over {
-		l.Reports[d] = al.app.traffic.Window(ctx, d, true).Report
+		l.Reports[d] = a.app.traffic.Window(ctx, d, true).Report
 	}
 	return l
 }
@@ -150,13 +143,13 @@ func compareWithDay(minute, day *series.Point) (errors, refused float64, known b
 
 // hourRate returns the cluster's requests per second in the hour that starts at began. It returns false
 // when this node has not seen the whole hour.
-func (al *alerts) hourRate(ctx context.Context, began time.Time) (float64, bool) {
+func (a *alerts) hourRate(ctx context.Context, began time.Time) (float64, bool) {
 	now := time.Now()
 	back := now.Sub(began)
-	if back > 24*time.Hour || al.app.traffic.Store.Window(new(series.Point), series.Key{Kind: series.Total}, now, back) < back {
+	if back > 24*time.Hour || a.app.traffic.Store.Window(new(series.Point), series.Key{Kind: series.Total}, now, back) < back {
 		return 0, false
 	}
-	h := al.app.traffic.History(ctx, series.Key{Kind: series.Total}, 24*time.Hour, true)
+	h := a.app.traffic.History(ctx, series.Key{Kind: series.Total}, 24*time.Hour, true)
 	var n uint64
 	for i, start := range h.Starts {
 		if start >= began.Unix() && start < began.Add(time.Hour).Unix() {
@@ -166,13 +159,12 @@ func (al *alerts) hourRate(ctx context.Context, began time.Time) (float64, bool)
 	return float64(n) / time.Hour.Seconds(), true
 }
 
-// aliveNames returns the names of the members that are alive.
-func (al *alerts) aliveNames() map[string]bool {
-	names := map[string]bool{}
-	if n := al.app.gossip.Current(); n != nil {
+// members returns the names of the members in a state.
+func (a *alerts) members(state cluster.State) (names []string) {
+	if n := a.app.gossip.Current(); n != nil {
 		for _, m := range n.Members() {
-			if m.State == cluster.Alive {
-				names[m.Name] = true
+			if m.State == state {
+				names = append(names, m.Name)
 			}
 		}
 	}
@@ -181,75 +173,19 @@ func (al *alerts) aliveNames() map[string]bool {
 
 // dropAlive removes signals that report a member as lost which this node sees alive. The signals come from
 // all nodes, because a node that started later does not know members that died before.
-func dropAlive(signals []alert.Signal, alive map[string]bool) []alert.Signal {
+func dropAlive(signals []alert.Signal, alive []string) []alert.Signal {
 	return slices.DeleteFunc(signals, func(s alert.Signal) bool {
-		return s.Kind == alert.NodeLost && alive[s.Labels["node"]]
+		return s.Kind == alert.NodeLost && slices.Contains(alive, s.Labels["node"])
 	})
-}
-
-// signals returns this node's state, except its requests. A healthy component has a signal with the value
-// 0.
-func (al *alerts) signals() (list []alert.Signal) {
-	add := func(kind string, value float64, labels map[string]string) {
-		list = append(list, alert.Signal{Kind: kind, Value: value, Labels: labels})
-	}
-	a := al.app
-	for _, s := range a.upstreams.Snapshot() {
-		for _, e := range s.Endpoints {
-			add(alert.UpstreamDown, number(e.State != "healthy"), map[string]string{"service": s.Name, "upstream": e.URL})
-		}
-	}
-	if a.startConfig.Redis != nil {
-		add(alert.RedisDown, number(!a.limits.Stats().Cluster.RedisUp), nil)
-	}
-	if s := a.policies.Store(); s != nil {
-		add(alert.StoreDown, number(!s.Up()), map[string]string{"engine": s.Dialect()})
-	}
-	now := time.Now()
-	a.certs.Collect(func(_ string, notAfter float64, labels ...string) {
-		if !a.certs.ACME.Renews(labels[0]) { // some authorities issue certificates for a day
-			add(alert.Certificate, notAfter-float64(now.Unix()), map[string]string{"name": labels[0]})
-		}
-	})
-	al.localSignals(now, add)
-	al.outlierSignals(now, add)
-	for _, b := range a.tenancy.BudgetUse() {
-		add(alert.Budget, b.Share, map[string]string{"tenant": b.Tenant, "limit": b.Limit, "budget": b.Budget})
-	}
-	seen := map[uint64]bool{}
-	for _, dir := range *al.mounts.Load() {
-		if d, ok := diskUse(dir); ok && !seen[d.device] {
-			seen[d.device] = true
-			add(alert.Disk, d.used, map[string]string{"node": a.startConfig.Node.Name, "path": dir})
-		}
-	}
-	return list
-}
-
-// disk is the state of a directory's disk.
-type disk struct {
-	device uint64  // identifies the disk
-	used   float64 // share without the blocks reserved for root, as df shows it
-	free   float64 // bytes
-}
-
-func diskUse(dir string) (d disk, ok bool) {
-	var stat unix.Stat_t
-	var fs unix.Statfs_t
-	if unix.Stat(dir, &stat) != nil || unix.Statfs(dir, &fs) != nil || fs.Blocks == 0 {
-		return d, false
-	}
-	taken := fs.Blocks - fs.Bfree
-	return disk{uint64(stat.Dev), float64(taken) / float64(max(taken+fs.Bavail, 1)), float64(fs.Bavail) * float64(fs.Bsize)}, true
 }
 
 // collect emits metrics of alerts and of disk space.
-func (al *alerts) collect(emit telemetry.Emit) {
-	al.Collect(emit)
-	for _, b := range al.app.tenancy.BudgetUse() {
+func (a *alerts) collect(emit telemetry.Emit) {
+	a.Collect(emit)
+	for _, b := range a.app.tenancy.BudgetUse() {
 		emit("sluice_budget_used_ratio", b.Share, b.Tenant, b.Limit)
 	}
-	al.localSignals(time.Now(), func(kind string, value float64, labels map[string]string) {
+	a.localSignals(time.Now(), func(kind string, value float64, labels map[string]string) {
 		if kind != alert.ConfigRefused && kind != alert.LogsDropped { // these have their own metrics
 			about := labels["target"] + labels["bypass"] + labels["domain"]
 			if kind == alert.NodeLost {
@@ -258,7 +194,7 @@ func (al *alerts) collect(emit telemetry.Emit) {
 			emit("sluice_alert_signal", value, kind, about)
 		}
 	})
-	for _, dir := range *al.mounts.Load() {
+	for _, dir := range *a.mounts.Load() {
 		if d, ok := diskUse(dir); ok {
 			emit("sluice_disk_used_ratio", d.used, dir)
 			emit("sluice_disk_free_bytes", d.free, dir)

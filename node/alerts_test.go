@@ -43,7 +43,7 @@ func TestAliveNodesAreNotLost(t *testing.T) {
 		return alert.Signal{Kind: alert.NodeLost, Value: 1, Labels: map[string]string{"node": node}}
 	}
 	full := alert.Signal{Kind: alert.Disk, Value: .9, Labels: map[string]string{"node": "gw-2"}}
-	got := dropAlive([]alert.Signal{lost("gw-2"), full, lost("gw-3")}, map[string]bool{"gw-1": true, "gw-2": true})
+	got := dropAlive([]alert.Signal{lost("gw-2"), full, lost("gw-3")}, []string{"gw-1", "gw-2"})
 	if len(got) != 2 || got[0].Kind != alert.Disk || got[1].Labels["node"] != "gw-3" {
 		t.Errorf("%+v, want the disk of gw-2 and the loss of gw-3", got)
 	}

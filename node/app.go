@@ -169,7 +169,9 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	if err != nil {
 		return nil, err
 	}
-	a.certs.ACME.UseDatabase(a.policies.Store())
+	if a.policies.Store.Configured() {
+		a.certs.ACME.UseDatabase(a.policies.Store)
+	}
 	shown := &view.Deps{
 		Config: doc, Member: a.gossip, Gateway: a.gateway, Limits: a.limits, Upstreams: a.upstreams, Replicated: a.replicated,
 		LastSeen: a.lastSeen, Traffic: a.traffic, Log: log,
@@ -250,8 +252,7 @@ const (
 
 // drain stops accepting requests and lets those in progress finish.
 func (a *app) drain(ctx context.Context) error {
-	doc, _ := a.reloader.Document()
-	limit := doc.Node.DrainTimeout.Std()
+	limit := a.reloader.InForce().Node.DrainTimeout.Std()
 	end := time.AfterFunc(limit, a.gateway.EndStreams)
 	defer end.Stop()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit+drainMargin)
@@ -263,22 +264,4 @@ func (a *app) drain(ctx context.Context) error {
 		a.gateway.EndMirrors()
 	}
 	return err
-}
-
-// Limits of the admin listener. Its connections use file descriptors that the clients' listeners leave
-// free.
-const (
-	adminMaxConns      = 256
-	adminMaxPerAddress = 128 // so that one address, even this machine's own, does not block the others
-	adminMaxIdle       = 64  // idle connections; beyond this number, those that have been idle longest are closed
-	adminIdleTimeout   = 2 * time.Minute
-)
-
-func (a *app) effective() []byte {
-	doc, _ := a.reloader.Document()
-	text, err := conf.Public(doc)
-	if err != nil {
-		panic("BUG: the configuration in force cannot be rendered: " + err.Error())
-	}
-	return text
 }

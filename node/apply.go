@@ -70,8 +70,7 @@ func (a *app) restartWarnings(doc *conf.Document) (warnings conf.Problems) {
 		"limits.partition": was.Limits.Partition == doc.Limits.Partition,
 	} {
 		if !same {
-			warnings = append(warnings, conf.Problem{Position: doc.Pos(path), Path: path, Severity: conf.SeverityWarning,
-				Message: "changed, which takes effect with the next start"})
+			warnings = append(warnings, warning(doc, path, "changed, which takes effect with the next start", ""))
 		}
 	}
 	warnings.Sort()

@@ -41,8 +41,7 @@ type durableBans struct {
 
 // Check implements admin.Bans. It refuses a ban that would stop no request.
 func (b durableBans) Check(e bans.Entry) (bans.Entry, error) {
-	doc := b.app.inForce()
-	if err := checkTarget(doc, e.Target); err != nil {
+	if err := checkTarget(b.app.inForce(), e.Target); err != nil {
 		return e, err
 	}
 	return b.Registry.Check(e)

@@ -13,6 +13,7 @@ import (
 	"sluice/admin"
 	"sluice/cluster/replicated"
 	"sluice/conf"
+	"sluice/internal/must"
 	"sluice/telemetry"
 	"sluice/telemetry/payload"
 )
@@ -123,11 +124,7 @@ func (c *captures) Captures() []admin.Capture {
 
 // StartCapture creates a rule on every node.
 func (c *captures) StartCapture(m admin.Capture) error {
-	value, err := json.Marshal(m)
-	if err != nil {
-		return err
-	}
-	if err := c.replicated.Set(captureKind, m.Name, value, m.Until); err != nil {
+	if err := c.replicated.Set(captureKind, m.Name, must.JSON(m), m.Until); err != nil {
 		return fmt.Errorf("save the capture: %w", err)
 	}
 	return nil

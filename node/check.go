@@ -9,6 +9,7 @@ import (
 	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/internal/humanize"
+	"sluice/internal/must"
 	"sluice/limiter"
 	"sluice/login"
 	"sluice/node/acme"
@@ -28,78 +29,84 @@ const expirySoon = 7 * 24 * time.Hour
 func Check(doc *conf.Document) conf.Problems {
 	findTempDir(doc.Node.DataDir)
 	quiet := slog.New(slog.DiscardHandler)
-	entries, err := replicated.Open(replicated.Options{})
-	if err != nil {
-		panic("BUG: " + err.Error()) // only for a file
-	}
-	certs := tlsfiles.New(doc, entries, quiet)
+	certs := tlsfiles.New(doc, must.Get(replicated.Open(replicated.Options{})), quiet) // only a file can fail
 	g := proxy.New(proxy.Deps{
 		Limiter: limiter.New(limiter.Options{}), Keys: auth.NewKeyStore(auth.KeyStoreOptions{}),
-		Upstreams: upstream.NewRegistry(upstream.Options{TLS: certs.Service}), OpenAPI: openapi.NewLibrary("", quiet), UpstreamTLS: certs.Service,
-		Logins:  new(login.Service),
+		Upstreams: upstream.NewRegistry(upstream.Options{TLS: certs.Service}), UpstreamTLS: certs.Service,
+		Logins: new(login.Service), OpenAPI: openapi.NewLibrary("", quiet),
 		Metrics: telemetry.NewMetrics(telemetry.MetricsOptions{}), Log: quiet,
 	})
 	_, problems := g.Compile(doc)
-	problems = append(problems, checkTrustedCA(doc)...)
+	refuse := func(path string, err error) {
+		if err != nil {
+			problems = append(problems, conf.Problem{Position: doc.Pos(path), Path: path, Message: err.Error()})
+		}
+	}
+
+	_, err := trustedRoots(doc.TrustedCA)
+	refuse("trusted_ca", err)
 	for i, l := range doc.Listeners {
 		if l.TLS == nil {
 			continue
 		}
-		if _, err := certs.Listener(*l.TLS); err != nil {
-			path := fmt.Sprintf("listeners[%d].tls", i)
-			problems = append(problems, conf.Problem{Position: doc.Pos(path), Path: path, Message: err.Error()})
-			continue
-		}
-		if a := l.TLS.ACME; a != nil {
-			problems = append(problems, checkOrders(doc, fmt.Sprintf("listeners[%d].tls.acme.domains", i), a)...)
-		}
-		path := fmt.Sprintf("listeners[%d].tls.certificates", i)
-		warn := func(hint, format string, args ...any) {
-			problems = append(problems, conf.Problem{
-				Position: doc.Pos(path), Path: path, Severity: conf.SeverityWarning, Message: fmt.Sprintf(format, args...), Hint: hint,
-			})
-		}
-		store := certs.Certificates(*l.TLS)
-		for _, e := range store.NotAfter() {
-			if e.NotAfter.Before(time.Now().Add(expirySoon)) {
-				warn("replace the file; the new certificate is loaded automatically",
-					"the certificate of %s expires %s", e.Name, e.NotAfter.UTC().Format(time.RFC3339))
-			}
-		}
-		for _, file := range store.Incomplete() {
-			warn("append it to the file, or use the authority's fullchain.pem",
-				"%s lacks the certificate of its issuer, so clients other than browsers refuse the connection", file)
+		path := fmt.Sprintf("listeners[%d].tls", i)
+		_, err := certs.Listener(*l.TLS)
+		if refuse(path, err); err == nil {
+			problems = append(problems, checkCertificates(doc, path, l.TLS, certs)...)
 		}
 	}
 	if own := doc.Admin.TLS; own != nil {
-		if _, err := certs.Admin(*own); err != nil {
-			problems = append(problems, conf.Problem{Position: doc.Pos("admin.tls"), Path: "admin.tls", Message: err.Error()})
-		}
+		_, err := certs.Admin(*own)
+		refuse("admin.tls", err)
 	}
 	problems = append(problems, policies.CheckOwnDatabase(doc)...)
 	if doc.Store != nil {
 		// Only a warning: serve starts without a database.
 		if err := store.CheckURL(doc.Store.URL.Reveal()); err != nil {
-			problems = append(problems, conf.Problem{Position: doc.Pos("store.url"), Path: "store.url", Severity: conf.SeverityWarning,
-				Message: "the database cannot be used: " + err.Error()})
+			problems = append(problems, warning(doc, "store.url", "the database cannot be used: "+err.Error(), ""))
 		}
 	}
-	if err := checkRedis(doc, certs); err != nil {
-		problems = append(problems, conf.Problem{Position: doc.Pos("redis.tls"), Path: "redis.tls", Message: err.Error()})
-	}
+	refuse("redis.tls", checkRedis(doc, certs))
 	return problems
 }
 
-// checkOrders warns when the authority's limits do not allow all first certificates at once.
-func checkOrders(doc *conf.Document, path string, a *conf.ACME) conf.Problems {
-	wait, limit := acme.Delay(a)
-	if wait == 0 {
+func warning(doc *conf.Document, path, text, hint string) conf.Problem {
+	return conf.Problem{Position: doc.Pos(path), Path: path, Severity: conf.SeverityWarning, Message: text, Hint: hint}
+}
+
+// checkCertificates warns when the authority's limits do not allow all first certificates of a listener at once, and
+// about its files.
+func checkCertificates(doc *conf.Document, path string, t *conf.TLS, certs *tlsfiles.Store) (warnings conf.Problems) {
+	if t.ACME != nil {
+		if wait, limit := acme.Delay(t.ACME); wait > 0 {
+			warnings = append(warnings, warning(doc, path+".acme.domains",
+				fmt.Sprintf("the first certificates for these %d domains take %s, because of the authority's "+
+					"limit of %s", len(t.ACME.Domains), humanize.About(wait), limit),
+				"use a wildcard; if the authority has raised the limit for you, write it in acme.limits."+limit))
+		}
+	}
+	store := certs.Certificates(*t)
+	for _, e := range store.NotAfter() {
+		if e.NotAfter.Before(time.Now().Add(expirySoon)) {
+			warnings = append(warnings, warning(doc, path+".certificates",
+				"the certificate of "+e.Name+" expires "+e.NotAfter.UTC().Format(time.RFC3339),
+				"replace the file; the new certificate is loaded automatically"))
+		}
+	}
+	for _, file := range store.Incomplete() {
+		warnings = append(warnings, warning(doc, path+".certificates",
+			file+" lacks the certificate of its issuer, so clients other than browsers refuse the connection",
+			"append it to the file, or use the authority's fullchain.pem"))
+	}
+	return warnings
+}
+
+// checkRedis loads the TLS files for Redis. A running process does that for the first connection, and treats an
+// error like a Redis that does not answer.
+func checkRedis(doc *conf.Document, certs *tlsfiles.Store) error {
+	if doc.Redis == nil || doc.Redis.TLS == nil {
 		return nil
 	}
-	return conf.Problems{{
-		Position: doc.Pos(path), Path: path, Severity: conf.SeverityWarning,
-		Message: fmt.Sprintf("the first certificates for these %d domains take %s, because of the authority's limit of %s",
-			len(a.Domains), humanize.About(wait), limit),
-		Hint: "use a wildcard; if the authority has raised the limit for you, write it in acme.limits." + limit,
-	}}
+	_, err := certs.Redis(*doc.Redis.TLS, "redis")
+	return err
 }

@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"sluice/internal/must"
 )
 
 // dataFormat is the newest format of files in the data folder that this version can read. A JSON file has
@@ -30,11 +32,7 @@ var formatMarks = []*regexp.Regexp{
 func checkDataFormats(dir string) error {
 	var newer []string
 	for _, pattern := range []string{"*.json", "*.snap", "limits/*.lease"} {
-		names, err := fs.Glob(os.DirFS(dir), pattern)
-		if err != nil {
-			panic("BUG: " + err.Error())
-		}
-		for _, name := range names {
+		for _, name := range must.Get(fs.Glob(os.DirFS(dir), pattern)) {
 			if n := dataFormatOf(filepath.Join(dir, name)); n > dataFormat {
 				newer = append(newer, fmt.Sprintf("%s (format %d)", filepath.Join(dir, name), n))
 			}
@@ -58,11 +56,7 @@ func dataFormatOf(path string) int {
 	head, _ := r.Peek(64) // returns fewer bytes when the file is shorter
 	for _, mark := range formatMarks {
 		if m := mark.FindSubmatch(head); m != nil {
-			n, err := strconv.Atoi(string(m[1]))
-			if err != nil {
-				panic("BUG: " + err.Error())
-			}
-			return n
+			return must.Get(strconv.Atoi(string(m[1])))
 		}
 	}
 	var first struct{ Format int }

@@ -10,6 +10,7 @@ import (
 
 	"sluice/internal/humanize"
 	"sluice/internal/resources"
+	"sluice/internal/wait"
 	"sluice/telemetry"
 )
 
@@ -19,10 +20,8 @@ const troubleInterval = time.Second
 // watchTrouble reports problems with the configuration file, logs, memory, certificates, proxies, authorizers and
 // other nodes to /readyz, the metrics and sluice top. None of them makes this node unready.
 func (a *app) watchTrouble(ctx context.Context) error {
-	tick := time.NewTicker(troubleInterval)
-	defer tick.Stop()
 	var lost droppedLines
-	for {
+	for range wait.Poll(ctx, troubleInterval) {
 		a.health.Degrade("configuration", a.reloader.Trouble())
 		a.health.Degrade("logs", lost.update(a.logs.collect, time.Now()))
 		a.health.Degrade("nodes", a.gossip.DeadMembers())
@@ -31,12 +30,8 @@ func (a *app) watchTrouble(ctx context.Context) error {
 		a.health.Degrade("memory", a.fullMemory())
 		a.health.Degrade("proxies", a.gateway.ProxyTrouble(time.Now()))
 		a.health.Degrade("authorizers", a.gateway.AuthorizerTrouble(time.Now()))
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
 	}
+	return nil
 }
 
 // memoryFull is the share of memory above which operators get details of its use. The memory alert ends at

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/wait"
 	"sluice/kube"
 	"sluice/telemetry"
 )
@@ -21,14 +22,14 @@ type served struct {
 	mu      sync.Mutex // held while a configuration is applied; guards the fields below
 	file    *conf.Document
 	objects *conf.Objects // nil: none
-	phase   phase
+	proxy   proxyState
 }
 
-// phase says how much of changed objects the proxy can take.
-type phase uint8
+// proxyState says how much of changed objects the proxy can take.
+type proxyState uint8
 
 const (
-	starting phase = iota // nothing: its start reads them
+	starting proxyState = iota // nothing: its start reads them
 	running
 	draining // routes and endpoints, for the requests that still come; its sockets are closed
 )
@@ -61,27 +62,22 @@ func (s *served) around(components []component) []component {
 
 func (s *served) awaitObjects(ctx context.Context) error {
 	s.app.chain.ReportWaiting("the objects of Kubernetes")
-	for {
-		select {
-		case <-s.controller.Started():
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-		if !s.app.chain.HasPredecessor() || s.controller.Status().Serving {
+	if err := wait.For(ctx, s.controller.Started()); err != nil || !s.app.chain.HasPredecessor() {
+		return err
+	}
+	for range wait.Poll(ctx, readyPoll) { // the predecessor serves meanwhile, and limits the wait
+		if s.controller.Status().Serving {
 			return nil
 		}
-		select { // the predecessor serves meanwhile, and limits the wait
-		case <-time.After(readyPoll):
-		case <-ctx.Done():
-		}
 	}
+	return ctx.Err()
 }
 
-func (s *served) enter(p phase) func(context.Context) error {
+func (s *served) enter(p proxyState) func(context.Context) error {
 	return func(context.Context) error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.phase = p
+		s.proxy = p
 		s.refresh()
 		return nil
 	}
@@ -106,7 +102,7 @@ func (s *served) Apply(objects *conf.Objects) (unopened map[string]string, _ err
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	a, doc := s.app, s.file.With(objects)
-	if s.phase == starting {
+	if s.proxy == starting {
 		if s.objects = objects; a.gateway.Document() == nil { // otherwise the start has not seen them
 			a.health.Set("kubernetes", nil)
 		}
@@ -116,7 +112,7 @@ func (s *served) Apply(objects *conf.Objects) (unopened map[string]string, _ err
 	if err := problems.Err(); err != nil {
 		return nil, err
 	}
-	if s.phase == draining {
+	if s.proxy == draining {
 		a.gateway.Apply(compiled)
 		s.objects = objects
 		return nil, nil
@@ -166,6 +162,5 @@ func (a *app) inForce() *conf.Document {
 	if doc := a.gateway.Document(); doc != nil && doc.Kubernetes != nil {
 		return doc
 	}
-	doc, _ := a.reloader.Document()
-	return doc
+	return a.reloader.InForce()
 }

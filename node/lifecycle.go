@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"sluice/proxy"
@@ -36,8 +37,7 @@ func startAll(ctx context.Context, components []component) error {
 // fails.
 func stopAll(components []component, log *slog.Logger) error {
 	var errs []error
-	for i := len(components) - 1; i >= 0; i-- {
-		p := components[i]
+	for _, p := range slices.Backward(components) {
 		if p.stop == nil {
 			continue
 		}

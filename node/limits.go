@@ -16,6 +16,8 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/atomicfile"
+	"sluice/internal/must"
+	"sluice/internal/wait"
 	"sluice/limiter"
 	"sluice/node/view"
 	"sluice/telemetry"
@@ -61,10 +63,7 @@ func limitsSecret(doc *conf.Document) (secret [16]byte, err error) {
 		case err != nil && !errors.Is(err, fs.ErrNotExist):
 			return secret, fmt.Errorf("read the key of limits: %w", err)
 		case len(text) < 16:
-			raw, err := hkdf.Key(sha256.New, []byte(doc.Cluster.Secret.Reveal()), nil, "sluice limits key", 24)
-			if err != nil {
-				return secret, fmt.Errorf("make the key of limits: %w", err)
-			}
+			raw := must.Get(hkdf.Key(sha256.New, []byte(doc.Cluster.Secret.Reveal()), nil, "sluice limits key", 24))
 			text = base64.StdEncoding.EncodeToString(raw)
 			if err := atomicfile.WriteSynced(path, []byte(text+"\n"), 0o600); err != nil {
 				return secret, fmt.Errorf("save the key of limits: %w", err)
@@ -104,10 +103,8 @@ func (a *app) watchLimits(ctx context.Context) error {
 	}
 	began := time.Now()
 	started := a.chain.HasPredecessor() // see limitsPending
-	tick := time.NewTicker(limitsPoll)
-	defer tick.Stop()
 	var shares shareWatch
-	for {
+	for range wait.Poll(ctx, limitsPoll) {
 		s := a.limits.Stats().Cluster
 		a.health.Degrade("limits shares", shares.update(time.Now(), s, a.log))
 		strangers := a.gossip.OtherLimitKeys(a.limits.Fingerprint())
@@ -133,12 +130,8 @@ func (a *app) watchLimits(ctx context.Context) error {
 				a.log.Warn("no authority grants quotas yet; until one does, limits.partition decides about requests that need one", telemetry.KeyReason, fmt.Sprint(limitsTrouble(s)))
 			}
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
 	}
+	return nil
 }
 
 // limitsTrouble returns why the authority does not grant tokens, or nil.
@@ -184,45 +177,11 @@ func (w *shareWatch) update(now time.Time, s limiter.ClusterStats, log *slog.Log
 	return errors.New("no authority answers about some quotas: each node spends its own share of them, so that up to twice a quota may be admitted")
 }
 
-// collectLimits emits metrics of the limiter in the cluster.
-func (a *app) collectLimits(emit telemetry.Emit) {
-	s := a.limits.Stats().Cluster
-	for _, state := range []string{"local", "redis", "home", "none"} {
-		emit("sluice_limit_authority", number(s.Authority == state), state)
-	}
-	if !a.limits.Shared() {
-		return
-	}
-	emit("sluice_limit_term", float64(s.Epoch))
-	emit("sluice_limit_epoch", float64(s.Epoch))
-	emit("sluice_limit_fenced", number(s.Fenced))
-	emit("sluice_limit_overadmission_ratio", s.Overadmission)
-	emit("sluice_limit_share_total", float64(s.Lent))
-	emit("sluice_limit_takes_total", float64(s.Takes), "take")
-	emit("sluice_limit_takes_total", float64(s.Reports), "report")
-	emit("sluice_limit_recalls_total", float64(s.Recalls))
-	emit("sluice_limit_reclaims_total", float64(s.Reclaimed))
-	for _, name := range [...]string{"sluice_limit_tokens_total", "sluice_limit_rights_total"} {
-		emit(name, float64(s.Granted), "granted")
-		emit(name, float64(s.GivenBack), "returned")
-	}
-	emit("sluice_limit_messages_dropped_total", float64(s.Garbled), "garbled")
-	emit("sluice_limit_messages_dropped_total", float64(s.Dropped), "full")
-	if a.startConfig.Redis != nil {
-		a.collectRedis(emit, &s)
-	}
-}
-
 // runLimits runs the limiter after this process has joined the cluster and taken over: before that, the
 // limiter does not know its peers. On a single node it starts at once, because it writes the usage to disk.
 func (a *app) runLimits(ctx context.Context) error {
-	if isStandalone(a.startConfig) {
-		return a.limits.Run(ctx)
-	}
-	select {
-	case <-a.joined:
-		return a.limits.Run(ctx)
-	case <-ctx.Done():
+	if !isStandalone(a.startConfig) && wait.For(ctx, a.joined) != nil {
 		return nil
 	}
+	return a.limits.Run(ctx)
 }

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"sync"
 
+	"sluice/admin"
 	"sluice/conf"
 	"sluice/telemetry"
 	"sluice/telemetry/payload"
@@ -32,36 +33,31 @@ func openLogs(doc *conf.Document, version string, generation int, log *slog.Logg
 	if l.redactor, err = newRedactor(&doc.Logs.Redact); err != nil {
 		return nil, fmt.Errorf("%s: logs.redact: %w", doc.Pos("logs.redact"), err)
 	}
-	access, security := &doc.Logs.Access, &doc.Logs.Security
-	sinks, err := openOutputs(doc, version, "access", log)
-	if err != nil {
-		return nil, err
+	sinks := map[string][]telemetry.Sink{}
+	for _, stream := range admin.LogNames {
+		if sinks[stream], err = openOutputs(doc, version, stream, log); err != nil {
+			return nil, err
+		}
 	}
+	access, security, bodies := &doc.Logs.Access, &doc.Logs.Security, &doc.Logs.Payload
 	requests, err := telemetry.OpenStream(telemetry.StreamOptions{
 		Name: "access", File: access.File, Keep: access.Keep.Std(), MaxSize: int64(access.MaxSize),
-		Sinks: sinks, Logger: log,
+		Sinks: sinks["access"], Logger: log,
 	})
 	if err != nil {
 		return nil, err
 	}
 	l.access = telemetry.NewAccessLog(requests, doc.Node.Name, generation, l.redactor)
-	if sinks, err = openOutputs(doc, version, "security", log); err != nil {
-		return nil, err
-	}
 	l.security, err = telemetry.OpenStream(telemetry.StreamOptions{
 		Name: "security", File: security.File, Keep: security.Keep.Std(), MaxSize: int64(security.MaxSize),
-		Buffer: 4 << 20, Sinks: sinks, Logger: log,
+		Buffer: 4 << 20, Sinks: sinks["security"], Logger: log,
 	})
 	if err != nil {
 		return nil, err
 	}
-	if sinks, err = openOutputs(doc, version, "payload", log); err != nil {
-		return nil, err
-	}
-	bodies := &doc.Logs.Payload
 	l.payload, err = telemetry.OpenStream(telemetry.StreamOptions{
-		Name: "payload", Mode: 0o600, File: bodies.File, Keep: bodies.Keep.Std(), MaxSize: int64(bodies.MaxSize), MaxLine: payload.MaxLine(int(bodies.MaxBody)),
-		Buffer: 16 << 20, Sinks: sinks, Logger: log,
+		Name: "payload", Mode: 0o600, File: bodies.File, Keep: bodies.Keep.Std(), MaxSize: int64(bodies.MaxSize),
+		MaxLine: payload.MaxLine(int(bodies.MaxBody)), Buffer: 16 << 20, Sinks: sinks["payload"], Logger: log,
 	})
 	if err != nil {
 		return nil, err
@@ -117,4 +113,12 @@ type redisLog struct{ *slog.Logger }
 // Printf implements the client's logger.
 func (l redisLog) Printf(_ context.Context, format string, v ...any) {
 	l.Debug("message of the redis client", telemetry.KeyReason, fmt.Sprintf(format, v...))
+}
+
+// apply applies the settings of doc that need no restart.
+func (l *logs) apply(doc *conf.Document) {
+	l.captures.apply(doc)
+	if doc.Traces != nil {
+		l.tracer.Sample(float64(doc.Traces.Sample))
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sluice/internal/resources"
+	"sluice/internal/wait"
 	"sluice/telemetry"
 )
 
@@ -38,15 +39,8 @@ func followHeap(ctx context.Context) error {
 	if os.Getenv("GOGC") != "" {
 		return nil
 	}
-	tick := time.NewTicker(heapInterval)
-	defer tick.Stop()
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	for set := maxGCPercent; ; {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	live, set := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}, maxGCPercent
+	for range wait.Ticks(ctx, heapInterval) {
 		metrics.Read(live)
 		// Each change stops the world, so ignore small differences.
 		if want := gcPercent(live[0].Value.Uint64(), runtime.GOMAXPROCS(0)); want < set-set/10 || want > set+set/10 {
@@ -54,6 +48,7 @@ func followHeap(ctx context.Context) error {
 			set = want
 		}
 	}
+	return nil
 }
 
 // tuneMemory sets the garbage collector's parameters for the machine or container, unless the operator has

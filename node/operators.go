@@ -9,6 +9,7 @@ import (
 
 	"sluice/admin"
 	"sluice/conf"
+	"sluice/internal/must"
 	"sluice/limiter"
 	"sluice/node/signin"
 )
@@ -17,11 +18,15 @@ import (
 func (a *app) newAdmin() *admin.Server {
 	s := admin.New(admin.Deps{
 		Token: a.token, Hosts: a.adminHosts, Operators: a.oidc.OrNil(), Sessions: a.sessions(a.startConfig), Metrics: a.metrics, Health: a.health, Log: a.log, Audit: a.policies,
-		Status: a.status, Config: a.effective, Reload: a.reloader.Reload, Generations: a.chain, Cluster: a.cluster, Captures: a.logs.captures,
-		Policies: a.policies, Bans: durableBans{a.bans, a}, FileBans: a.gateway.FileBans, Firewall: firewall{a.gateway}, Live: a.traffic, Nodes: a.traffic.Nodes, Alerts: a.alerts,
+		Status: a.status, Reload: a.reloader.Reload, Generations: a.chain, Cluster: a.cluster,
+		Captures: a.logs.captures,
+		Store:    a.policies.Store, Policies: a.policies, Bans: durableBans{a.bans, a}, FileBans: a.gateway.FileBans,
+		Firewall: firewall{a.gateway}, Live: a.traffic, Nodes: a.traffic.Nodes, Alerts: a.alerts,
 		LogFile: a.logs.file, LogNodes: a.explainer.Logs.All, Explain: a.explainer.Explain, Replay: a.replays.Replay,
 		Usage: a.usageReports(), Tenancy: a.tenancy, Routing: a.routing, Domains: a.certs.ACME,
-		Proxies: a.adminProxies, TLS: a.startConfig.Admin.TLS != nil,
+		TLS:        a.startConfig.Admin.TLS != nil,
+		Proxies:    func() []netip.Prefix { return conf.NetPrefixes(a.reloader.InForce().Admin.TrustedProxies) },
+		Config:     func() []byte { return must.Get(conf.Public(a.reloader.InForce())) },
 		CheckLimit: func(l conf.Limit) error { _, err := limiter.Compile("limit", l); return err },
 	})
 	a.metrics.Collect(s.Collect)
@@ -29,15 +34,9 @@ func (a *app) newAdmin() *admin.Server {
 	return s
 }
 
-// adminProxies returns the networks of the proxies in front of the admin listener.
-func (a *app) adminProxies() []netip.Prefix {
-	doc, _ := a.reloader.Document()
-	return conf.NetPrefixes(doc.Admin.TrustedProxies)
-}
-
 // adminHosts returns the host names under which operators and monitoring reach the admin listener.
 func (a *app) adminHosts() []string {
-	doc, _ := a.reloader.Document()
+	doc := a.reloader.InForce()
 	hosts := slices.Clip(doc.Admin.Hosts)
 	if page, err := url.Parse(doc.Admin.URL); err == nil && page.Host != "" {
 		hosts = append(hosts, strings.ToLower(page.Hostname()))
@@ -61,7 +60,7 @@ func (a *app) sessions(doc *conf.Document) admin.Sessions {
 
 // clientAudiences returns the audiences of clients' tokens that come from the operators' provider.
 func (a *app) clientAudiences() (list []string) {
-	doc, _ := a.reloader.Document()
+	doc := a.reloader.InForce()
 	for i := range doc.Auth.Issuers {
 		if is := &doc.Auth.Issuers[i]; doc.Admin.OIDC != nil && is.Names(doc.Admin.OIDC.Issuer) {
 			list = append(list, is.Audience)

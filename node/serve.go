@@ -17,6 +17,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/task"
+	"sluice/internal/wait"
 	"sluice/node/upgrade"
 	"sluice/telemetry"
 )
@@ -80,26 +81,22 @@ const readyPoll = 50 * time.Millisecond
 
 // logReady logs when the node is ready for the first time and, if it is not ready at once, why.
 func (a *app) logReady(ctx context.Context) error {
-	tick := time.NewTicker(readyPoll)
-	defer tick.Stop()
-	doc, _ := a.reloader.Document()
+	doc := a.reloader.InForce()
 	about := []any{telemetry.KeyNode, doc.Node.Name, telemetry.KeyVersion, a.version, telemetry.KeyHash, doc.Hash(),
 		telemetry.KeyGeneration, a.chain.Generation, "admin", a.adminSocket.Addr().String(), "config", doc.File()}
-	for reported := false; ; reported = true {
+	explain := true
+	for range wait.Poll(ctx, readyPoll) {
 		ready, reasons := a.health.Ready()
 		if ready {
 			a.log.Info("ready", about...)
 			return nil
 		}
-		if !reported {
+		if explain {
 			a.log.Info("started; not ready yet", append(about, telemetry.KeyReason, joinReasons(reasons))...)
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+		explain = false
 	}
+	return nil
 }
 
 // joinReasons returns in one line why a node is not ready.
@@ -156,8 +153,7 @@ func (a *app) stop(signals <-chan os.Signal) error {
 	upgrade.NotifyStopping(a.log)
 	a.health.Set("draining", errors.New("this node is stopping"))
 	a.chain.Stop() // ends a successor that is starting
-	doc, _ := a.reloader.Document()
-	delay := doc.Node.DrainDelay.Std()
+	delay := a.reloader.InForce().Node.DrainDelay.Std()
 	if delay > 0 {
 		a.log.Info("not ready any more; connections are still accepted", "for", delay.String())
 	}
@@ -215,8 +211,6 @@ func (a *app) handleLateSignal(s os.Signal) {
 // logLevel returns the level for a value of logs.level.
 func logLevel(word string) slog.Level {
 	var l slog.Level
-	if err := l.UnmarshalText([]byte(word)); err != nil {
-		return slog.LevelInfo // conf accepts no other value
-	}
+	_ = l.UnmarshalText([]byte(word)) // conf accepts no other value, and the zero level is info
 	return l
 }

@@ -42,12 +42,8 @@ func (p sessionPeers) Names() (names []string) {
 	return names
 }
 
-func (p sessionPeers) Ask(ctx context.Context, name string, q *session.Question) (a *session.Answer) {
-	for _, m := range p.topic.Others() {
-		if m.Name == name && a == nil {
-			a, _ = p.topic.AskOne(ctx, m, q) // its only error is that there is no answer
-		}
-	}
+func (p sessionPeers) Ask(ctx context.Context, name string, q *session.Question) *session.Answer {
+	a, _ := p.topic.AskByName(ctx, name, q) // its only error is that there is no answer
 	return a
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"sluice/internal/wait"
 	"sluice/node/upgrade"
 	"sluice/telemetry"
 )
@@ -14,9 +15,9 @@ import (
 const keyWait = 5 * time.Second
 
 func (a *app) awaitKeys(ctx context.Context) {
-	wait, cancel := context.WithTimeout(ctx, keyWait)
+	bounded, cancel := context.WithTimeout(ctx, keyWait)
 	defer cancel()
-	if err := a.keys.AwaitKeys(wait); err != nil && ctx.Err() == nil {
+	if err := a.keys.AwaitKeys(bounded); err != nil && ctx.Err() == nil {
 		a.log.Warn("not every issuer's keys are there yet; their tokens are refused until then", telemetry.KeyError, err)
 	}
 }
@@ -33,14 +34,19 @@ func (a *app) finishKeys(ctx context.Context) error {
 
 // startProxy makes this process serve requests. When everything else works, it takes over from the
 // predecessor, if there is one, and starts to accept connections.
-func (a *app) startProxy(ctx context.Context) error {
-	doc, _ := a.reloader.Document()
+func (a *app) startProxy(ctx context.Context) (err error) {
+	doc := a.reloader.InForce()
 	a.served.mu.Lock()
 	prepared, problems := a.use(doc)
 	a.served.mu.Unlock()
 	if problems.Err() != nil {
 		return problems.Err()
 	}
+	defer func() {
+		if err != nil {
+			prepared.Close()
+		}
+	}()
 	if a.keysLater = !a.chain.HasPredecessor() && len(doc.Auth.Issuers)+len(doc.Auth.Logins) > 0; a.keysLater {
 		a.health.Set("keys", errors.New("waiting for the keys of issuers"))
 	} else { // there are none, or the predecessor serves meanwhile
@@ -49,19 +55,16 @@ func (a *app) startProxy(ctx context.Context) error {
 	}
 	a.chain.ReportWaiting("tenants and rules from the database")
 	if err := a.policies.AwaitLoaded(ctx); err != nil {
-		prepared.Close()
 		return err
 	}
 	if a.chain.HasPredecessor() { // health must be ready for the takeover, which replaces this reason
 		a.health.Set("starting", nil)
 	}
 	if err := a.takeOver(ctx); err != nil {
-		prepared.Close()
 		return err
 	}
 	switch err := a.gossip.Join(nil); {
 	case err != nil && !a.chain.HasPredecessor():
-		prepared.Close()
 		return err
 	case err != nil: // the predecessor has ended: serving alone is better than not serving
 		a.log.Error("this node is in no cluster", telemetry.KeyError, err)
@@ -69,7 +72,6 @@ func (a *app) startProxy(ctx context.Context) error {
 	}
 	close(a.joined)
 	if err := a.limits.AwaitRun(ctx); err != nil {
-		prepared.Close()
 		return err
 	}
 	a.chain.TookOver()
@@ -86,8 +88,6 @@ func (a *app) takeOver(ctx context.Context) (err error) {
 		a.writePIDFile()
 		return a.chain.Ready()
 	}
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
 	for reported := ""; ; { // the predecessor limits the wait with node.upgrade_timeout
 		ready, reasons := a.health.Ready()
 		if ready {
@@ -98,10 +98,8 @@ func (a *app) takeOver(ctx context.Context) (err error) {
 			a.log.Info("taking over has to wait for health", telemetry.KeyReason, reason)
 			a.chain.ReportWaiting(reason)
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := wait.Sleep(ctx, 20*time.Millisecond); err != nil {
+			return err
 		}
 	}
 	if a.history, err = a.chain.TakeOver(a.parts(), a.log); err != nil {

@@ -57,14 +57,6 @@ func traceCollector(doc *conf.Document, log *slog.Logger) *export.Collector {
 	return &export.Collector{HTTPOptions: o}
 }
 
-// apply applies the settings of doc that need no restart.
-func (l *logs) apply(doc *conf.Document) {
-	l.captures.apply(doc)
-	if doc.Traces != nil {
-		l.tracer.Sample(float64(doc.Traces.Sample))
-	}
-}
-
 // sameCollector reports whether a and b send spans to the same collector, or both to none.
 func sameCollector(a, b *conf.Traces) bool {
 	if a == nil || b == nil {

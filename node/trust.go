@@ -13,19 +13,21 @@ import (
 // too, whichever library makes it. It replaces the roots of crypto/x509, which the directive go:debug in main.go
 // permits. That works only once, so a change needs an upgrade or a restart.
 func useTrustedCA(doc *conf.Document) error {
-	if len(doc.TrustedCA) == 0 {
-		return nil
-	}
 	roots, err := trustedRoots(doc.TrustedCA)
 	if err != nil {
 		return fmt.Errorf("trusted_ca: %w", err)
 	}
-	x509.SetFallbackRoots(roots)
+	if roots != nil {
+		x509.SetFallbackRoots(roots)
+	}
 	return nil
 }
 
-// trustedRoots returns the authorities of the system together with those in the files.
+// trustedRoots returns the authorities of the system together with those in the files, or nil without files.
 func trustedRoots(files []string) (*x509.CertPool, error) {
+	if len(files) == 0 {
+		return nil, nil
+	}
 	roots, err := x509.SystemCertPool()
 	if err != nil {
 		roots = x509.NewCertPool() // a container may have none
@@ -40,15 +42,4 @@ func trustedRoots(files []string) (*x509.CertPool, error) {
 		}
 	}
 	return roots, nil
-}
-
-// checkTrustedCA returns the problem of trusted_ca, if it has one.
-func checkTrustedCA(doc *conf.Document) conf.Problems {
-	if len(doc.TrustedCA) == 0 {
-		return nil
-	}
-	if _, err := trustedRoots(doc.TrustedCA); err != nil {
-		return conf.Problems{{Position: doc.Pos("trusted_ca"), Path: "trusted_ca", Message: err.Error()}}
-	}
-	return nil
 }

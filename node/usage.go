@@ -23,7 +23,7 @@ func (a *app) newMeter(doc *conf.Document) *usage.Counter {
 	var err error
 	a.meter, err = accounting.New(accounting.Options{
 		Counter: counter, Node: doc.Node, URL: policies.UsageURL(doc), Health: a.health, Log: a.log,
-		Config: func() *conf.Document { d, _ := a.reloader.Document(); return d },
+		Config: func() *conf.Document { return a.reloader.InForce() }, // the reloader is made later
 	})
 	if err != nil {
 		a.log.Warn("usage is not counted", telemetry.KeyError, err)

@@ -59,7 +59,7 @@ func (c *overrideCompiler) tier(name string, o store.Object) {
 		}
 		l = of // the configuration's limit again, as newer than the deleted one
 	} else {
-		t, err := store.ParseTier(o)
+		t, err := store.Parse[store.Tier](o)
 		if err != nil {
 			c.fault(o, err)
 			return
@@ -109,7 +109,7 @@ func (c *overrideCompiler) tenant(o store.Object) (*override, error) {
 	var t store.Tenant
 	if o.Body != nil {
 		var err error
-		if t, err = store.ParseTenant(o); err != nil {
+		if t, err = store.Parse[store.Tenant](o); err != nil {
 			return nil, err
 		}
 	}
@@ -203,7 +203,7 @@ func (c *overrideCompiler) keys(objects map[string]store.Object) {
 }
 
 func (c *overrideCompiler) key(o store.Object) (*auth.Key, *keyLimit, error) {
-	k, err := store.ParseKey(o)
+	k, err := store.Parse[store.Key](o)
 	if err != nil {
 		return nil, nil, err
 	}

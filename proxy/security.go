@@ -69,9 +69,9 @@ func (g *Gateway) updateSecurityPolicies(d *securityPolicies, objects []store.Ob
 		var err error
 		switch o.Kind {
 		case store.KindAddressList:
-			err = updatePolicy(lists, before.lists, o, store.ParseAddressList)
+			err = updatePolicy(lists, before.lists, o, store.Parse[store.AddressList])
 		case store.KindSecurityRule:
-			err = updatePolicy(rules, before.rules, o, store.ParseSecurityRule)
+			err = updatePolicy(rules, before.rules, o, store.Parse[store.SecurityRule])
 		default:
 			continue
 		}

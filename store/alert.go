@@ -1,7 +1,6 @@
 package store
 
 import (
-	"encoding/json"
 	"time"
 )
 
@@ -19,12 +18,6 @@ type AlertRule struct {
 	UpdatedBy string    `json:"updated_by,omitempty"`
 }
 
-// ParseAlertRule reads a rule from its object. It does not parse the condition.
-func ParseAlertRule(o Object) (AlertRule, error) {
-	var r AlertRule
-	if err := json.Unmarshal(o.Body, &r); err != nil {
-		return r, err
-	}
-	r.Name, r.Revision, r.UpdatedAt, r.UpdatedBy = o.ID, o.Revision, o.at(), o.UpdatedBy
-	return r, nil
+func (r *AlertRule) setHead(h head) {
+	r.Name, r.Revision, r.UpdatedAt, r.UpdatedBy = h.id, h.revision, h.at, h.by
 }

@@ -29,16 +29,34 @@ type Entry struct {
 
 // Record adds an entry to the audit log for a call that changed no object.
 func (s *Store) Record(ctx context.Context, e Entry) error {
-	return s.transact(ctx, func(ctx context.Context, tx *sql.Tx, n int64) error {
-		e.N = n
-		return insert(ctx, tx, &e)
+	return s.record(ctx, []Entry{e})
+}
+
+// record gives entries the next numbers, and adds them in one transaction.
+func (s *Store) record(ctx context.Context, entries []Entry) error {
+	return s.inTransaction(ctx, func(ctx context.Context, tx *sql.Tx) (err error) {
+		for i := 0; i < len(entries) && err == nil; i++ {
+			if entries[i].N, err = next(ctx, tx); err == nil {
+				err = insert(ctx, tx, &entries[i])
+			}
+		}
+		return err
 	})
 }
 
+// auditColumns are those of an entry, in the order of its fields.
+const auditColumns = `n, time_ms, operator, role, method, address, request_id, action, kind, id, status, reason,
+	before, after`
+
+func (e *Entry) fields() []any {
+	return []any{&e.N, (*millis)(&e.Time), &e.Operator, &e.Role, &e.Method, &e.Address, &e.RequestID, &e.Action,
+		&e.Kind, &e.ID, &e.Status, &e.Reason, (*[]byte)(&e.Before), (*[]byte)(&e.After)}
+}
+
 func insert(ctx context.Context, tx *sql.Tx, e *Entry) error {
-	_, err := tx.ExecContext(ctx, `INSERT INTO audit (n, time_ms, operator, role, method, address, request_id, action, kind, id, status, reason, before, after)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)`,
-		e.N, e.Time.UnixMilli(), clean(e.Operator), e.Role, e.Method, e.Address, e.RequestID, e.Action, e.Kind, clean(e.ID), e.Status, clean(e.Reason), text(e.Before), text(e.After))
+	_, err := tx.ExecContext(ctx, "INSERT INTO audit ("+auditColumns+") VALUES "+placeholders(1, 14),
+		e.N, e.Time.UnixMilli(), clean(e.Operator), e.Role, e.Method, e.Address, e.RequestID, e.Action,
+		e.Kind, clean(e.ID), e.Status, clean(e.Reason), text(e.Before), text(e.After))
 	return err
 }
 
@@ -49,7 +67,7 @@ type Filter struct {
 }
 
 // Audit returns up to limit entries that are older than the entry before (0: all), the newest first.
-func (s *Store) Audit(ctx context.Context, before int64, limit int, f Filter) (list []Entry, err error) {
+func (s *Store) Audit(ctx context.Context, before int64, limit int, f Filter) ([]Entry, error) {
 	where, args := "TRUE", []any(nil)
 	narrow := func(condition string, wanted bool, arg any) {
 		if wanted { // unused conditions are left out, so that the planner finds the index
@@ -63,19 +81,8 @@ func (s *Store) Audit(ctx context.Context, before int64, limit int, f Filter) (l
 	narrow("operator =", f.Operator != "", clean(f.Operator))
 	narrow("time_ms >=", !f.Since.IsZero(), f.Since.UnixMilli())
 	narrow("time_ms <", !f.Until.IsZero(), f.Until.UnixMilli())
-	err = s.query(ctx, func(rows *sql.Rows) error {
-		var e Entry
-		var ms int64
-		var was, is sql.NullString
-		if err := rows.Scan(&e.N, &ms, &e.Operator, &e.Role, &e.Method, &e.Address, &e.RequestID, &e.Action, &e.Kind, &e.ID, &e.Status, &e.Reason, &was, &is); err != nil {
-			return err
-		}
-		e.Time, e.Before, e.After = time.UnixMilli(ms).UTC(), raw(was), raw(is)
-		list = append(list, e)
-		return nil
-	}, func() { list = nil }, fmt.Sprintf(`SELECT n, time_ms, operator, role, method, address, request_id, action, kind, id, status, reason, before, after
-		FROM audit WHERE %s ORDER BY n DESC LIMIT %d`, where, limit), args...)
-	return list, err
+	return query(ctx, s, (*Entry).fields,
+		fmt.Sprintf("SELECT %s FROM audit WHERE %s ORDER BY n DESC LIMIT %d", auditColumns, where, limit), args...)
 }
 
 // clean returns s as a text that every database accepts. PostgreSQL refuses NUL and text that is not UTF-8.

@@ -31,38 +31,32 @@ func (s *Store) SetCertificate(ctx context.Context, name string, issued json.Raw
 
 // upsert runs a statement whose first argument is the next number of the sequence.
 func (s *Store) upsert(ctx context.Context, statement string, args ...any) (revision int64, err error) {
-	err = s.transact(ctx, func(ctx context.Context, tx *sql.Tx, n int64) error {
-		revision = n
-		_, err := tx.ExecContext(ctx, statement, append([]any{n}, args...)...)
+	err = s.inTransaction(ctx, func(ctx context.Context, tx *sql.Tx) (err error) {
+		if revision, err = next(ctx, tx); err == nil {
+			_, err = tx.ExecContext(ctx, statement, append([]any{revision}, args...)...)
+		}
 		return err
 	})
 	return revision, err
 }
 
 // CertificatesAfter returns the next rows after a revision, in their order. When it returns none, there are no more.
-func (s *Store) CertificatesAfter(ctx context.Context, revision int64) (list []Certificate, err error) {
-	err = s.query(ctx, func(rows *sql.Rows) error {
-		var c Certificate
-		var state, issued sql.NullString
-		err := rows.Scan(&c.Name, &c.Revision, &state, &issued)
-		c.State, c.Issued = raw(state), raw(issued)
-		list = append(list, c)
-		return err
-	}, func() { list = nil },
+func (s *Store) CertificatesAfter(ctx context.Context, revision int64) ([]Certificate, error) {
+	fields := func(c *Certificate) []any {
+		return []any{&c.Name, &c.Revision, (*[]byte)(&c.State), (*[]byte)(&c.Issued)}
+	}
+	return query(ctx, s, fields,
 		"SELECT name, revision, state, issued FROM certificates WHERE revision > $1 ORDER BY revision LIMIT $2",
 		revision, copyBatch)
-	return list, err
 }
 
 // CertificatePEM returns the chain and key of a domain. Errors: ErrAbsent, ErrDown.
-func (s *Store) CertificatePEM(ctx context.Context, name string) ([]byte, error) {
-	var pem sql.NullString
-	err := s.query(ctx, func(rows *sql.Rows) error { return rows.Scan(&pem) }, func() {},
-		"SELECT pem FROM certificates WHERE name = $1", name)
-	if err == nil && !pem.Valid {
+func (s *Store) CertificatePEM(ctx context.Context, name string) (pem []byte, err error) {
+	err = s.queryRow(ctx, "SELECT pem FROM certificates WHERE name = $1", []any{name}, &pem)
+	if err == nil && pem == nil {
 		err = ErrAbsent
 	}
-	return raw(pem), err
+	return pem, err
 }
 
 // copyCertificates adds the certificates that the other database does not have.

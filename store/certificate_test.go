@@ -33,8 +33,8 @@ func TestTheLifeOfACertificate(t *testing.T) {
 			t.Errorf("the copy has %q, %v", pem, err)
 		}
 
-		must(s.Delete(ctx, atTime(time.Now().Add(-keepCertificate-time.Hour)), AnyRevision, KindDomain, "old.acme.test"))
-		if _, gone, err := s.DeleteTenant(ctx, atTime(time.Now()), AnyRevision, "acme"); err != nil || len(gone) != 1 {
+		must(s.Put(ctx, atTime(time.Now().Add(-keepCertificate-time.Hour)), AnyRevision, KindDomain, "old.acme.test", nil))
+		if _, gone, err := removeTenant(ctx, s, atTime(time.Now()), AnyRevision, "acme"); err != nil || len(gone) != 1 {
 			t.Fatalf("deleted with the tenant: %+v, %v; want its domain", gone, err)
 		}
 		must(s.Prune(ctx, time.Hour))

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,8 +12,7 @@ var ErrDiffers = errors.New("the other database has another policy of this name"
 
 // Policies returns how many objects operators have set. Bans and bypasses do not count: nodes replicate them.
 func (s *Store) Policies(ctx context.Context) (count int64, err error) {
-	err = s.query(ctx, func(rows *sql.Rows) error { return rows.Scan(&count) }, func() {},
-		"SELECT COUNT(*) FROM objects WHERE body IS NOT NULL AND expires_ms = 0")
+	err = s.queryRow(ctx, "SELECT COUNT(*) FROM objects WHERE body IS NOT NULL AND expires_ms = 0", nil, &count)
 	return count, err
 }
 
@@ -95,15 +93,7 @@ func (s *Store) copyAudit(ctx context.Context, to *Store) error {
 	ours = slices.DeleteFunc(ours, func(e Entry) bool { return there[of(&e)] })
 	slices.Reverse(ours)
 	for part := range slices.Chunk(ours, copyBatch) {
-		err := to.inTransaction(ctx, func(ctx context.Context, tx *sql.Tx) (err error) {
-			for i := 0; i < len(part) && err == nil; i++ {
-				if part[i].N, err = next(ctx, tx); err == nil {
-					err = insert(ctx, tx, &part[i])
-				}
-			}
-			return err
-		})
-		if err != nil {
+		if err := to.record(ctx, part); err != nil {
 			return err
 		}
 	}

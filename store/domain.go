@@ -1,7 +1,6 @@
 package store
 
 import (
-	"encoding/json"
 	"time"
 )
 
@@ -18,14 +17,8 @@ type Domain struct {
 	UpdatedBy string    `json:"updated_by,omitempty"`
 }
 
-// ParseDomain reads a domain from its object.
-func ParseDomain(o Object) (Domain, error) {
-	var d Domain
-	if err := json.Unmarshal(o.Body, &d); err != nil {
-		return d, err
-	}
-	d.Name, d.Revision, d.UpdatedAt, d.UpdatedBy = o.ID, o.Revision, o.at(), o.UpdatedBy
-	return d, nil
+func (d *Domain) setHead(h head) {
+	d.Name, d.Revision, d.UpdatedAt, d.UpdatedBy = h.id, h.revision, h.at, h.by
 }
 
 // The statuses of a domain.

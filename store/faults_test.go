@@ -42,13 +42,13 @@ func nodeOf(t *testing.T, url string, had ...Object) *node {
 	n := new(node)
 	file := filepath.Join(t.TempDir(), "policies.json")
 	if len(had) > 0 {
-		before := &Store{snapshot: file}
+		before := &Store{file: file}
 		before.updateLastKnown(had, true)
 		if err := before.save(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	n.Store = open(t, Options{URL: url, Snapshot: file, State: n.take})
+	n.Store = open(t, Options{URL: url, File: file, State: n.take})
 	n.follower = follow(t, n.Store)
 	return n
 }
@@ -60,7 +60,7 @@ func (n *node) says(t *testing.T, text, objects string) {
 	t.Helper()
 	testkit.Eventually(t, testkit.Timeout, func() error {
 		n.Wake() // the test does not wait as long as a node would
-		wake(n.probeNow)
+		n.probeNow.Send()
 		n.lastState.Lock()
 		got := n.text
 		n.lastState.Unlock()
@@ -221,7 +221,7 @@ func TestAnErrorNeverReplacesKnownPolicies(t *testing.T) {
 				t.Error(err)
 			}
 			starting.says(t, "<nil>", "map[acme:3 globex:2]")
-			if _, err := owner.Delete(t.Context(), by, AnyRevision, KindTenant, "globex"); err != nil {
+			if _, err := owner.Put(t.Context(), by, AnyRevision, KindTenant, "globex", nil); err != nil {
 				t.Fatal(err)
 			}
 		})

@@ -4,10 +4,10 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"maps"
-	"slices"
 	"sync"
 	"time"
+
+	"sluice/internal/wait"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -26,8 +26,8 @@ const maxRetryInterval = 4 * time.Second
 
 // Follow calls f with all objects, and then with those that change, until ctx ends; it then returns nil.
 // Deleted objects have a nil body. The calls do not overlap. While the database cannot be read, f is not
-// called, and its objects stay valid. Only when no objects are known yet, f gets those of the last snapshot, if
-// there is one.
+// called, and its objects stay valid. Only when no objects are known yet, f gets those in the file of last known
+// objects, if there is one.
 func (s *Store) Follow(ctx context.Context, f func(objects []Object, all bool)) error {
 	var helpers sync.WaitGroup
 	defer helpers.Wait()
@@ -35,8 +35,8 @@ func (s *Store) Follow(ctx context.Context, f func(objects []Object, all bool)) 
 		helpers.Go(func() { s.listen(ctx) })
 	}
 	helpers.Go(func() { s.probeWrites(ctx) })
-	changed := make(chan struct{}, 1)
-	helpers.Go(func() { s.snapshotLoop(ctx, changed) })
+	changed := wait.NewSignal()
+	helpers.Go(func() { s.keepSaving(ctx, changed) })
 	defer close(changed)
 	deliver := func(objects []Object, all bool) (isNew bool) {
 		if !all && len(objects) == 0 {
@@ -45,8 +45,6 @@ func (s *Store) Follow(ctx context.Context, f func(objects []Object, all bool)) 
 		f(objects, all)
 		return s.updateLastKnown(objects, all)
 	}
-	pause := time.NewTimer(0)
-	defer pause.Stop()
 	var n int64            // read up to this number; 0: nothing yet
 	var compared time.Time // zero: not since the database last failed
 	at := time.Now()       // time of the last answer
@@ -59,7 +57,7 @@ func (s *Store) Follow(ctx context.Context, f func(objects []Object, all bool)) 
 			return nil
 		}
 		if s.health.update(&s.health.reads, err) && err == nil {
-			wake(s.probeNow)
+			s.probeNow.Send()
 		}
 		if err != nil {
 			if failed++; failed == 1 && !s.hasLastKnown() {
@@ -77,7 +75,7 @@ func (s *Store) Follow(ctx context.Context, f func(objects []Object, all bool)) 
 			}
 			n, at, failed = now, time.Now(), 0
 			if deliver(fresh, all) {
-				wake(changed) // if the previous snapshot is not written yet, the next one includes this change
+				changed.Send() // a file that is still to be written includes this change
 			}
 			if all {
 				compared = time.Now()
@@ -88,10 +86,9 @@ func (s *Store) Follow(ctx context.Context, f func(objects []Object, all bool)) 
 				}
 			}
 		}
-		pause.Reset(min(pollInterval<<min(failed, 10), maxRetryInterval))
 		select {
 		case <-ctx.Done():
-		case <-pause.C:
+		case <-time.After(min(pollInterval<<min(failed, 10), maxRetryInterval)):
 		case <-s.wakeup:
 		}
 	}
@@ -102,15 +99,6 @@ func (s *Store) Follow(ctx context.Context, f func(objects []Object, all bool)) 
 func (s *Store) closeIdleConns() {
 	s.db.SetMaxIdleConns(0)
 	s.db.SetMaxIdleConns(maxConns)
-}
-
-// warnIfEmptied warns of a database without policies when the last snapshot has some, because the URL may be
-// that of another database.
-func (s *Store) warnIfEmptied() {
-	if had, _ := s.load(); len(had) > 0 {
-		s.log.Warn("the database has no policies, and the last snapshot has some; is store.url correct?",
-			"count", len(had))
-	}
 }
 
 const (
@@ -135,16 +123,14 @@ var writeProbe = [...]string{
 
 // probeWrites checks whether the database accepts changes, until ctx ends.
 func (s *Store) probeWrites(ctx context.Context) {
-	pause := time.NewTimer(writeProbeInterval)
-	defer pause.Stop()
-	for {
+	for next := writeProbeInterval; ; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-pause.C:
+		case <-time.After(next):
 		case <-s.probeNow:
 		}
-		next := writeProbeInterval
+		next = writeProbeInterval
 		if s.health.isReadable() { // otherwise the fault is already known
 			err := s.inTransaction(ctx, func(ctx context.Context, tx *sql.Tx) (err error) {
 				for i := 0; i < len(writeProbe) && err == nil; i++ {
@@ -164,16 +150,14 @@ func (s *Store) probeWrites(ctx context.Context) {
 			default:
 			}
 		}
-		pause.Reset(next)
 	}
 }
 
 // matchesDatabase reports whether the known objects are those that the database has at number n.
 func (s *Store) matchesDatabase(ctx context.Context, n int64) bool {
 	var now, count, sum int64
-	err := s.query(ctx, func(rows *sql.Rows) error { return rows.Scan(&now, &count, &sum) }, func() {},
-		`SELECT (SELECT n FROM sequence), COUNT(*), CAST(COALESCE(SUM(revision), 0) AS BIGINT)
-		FROM objects WHERE body IS NOT NULL AND expires_ms = 0`)
+	err := s.queryRow(ctx, `SELECT (SELECT n FROM sequence), COUNT(*), CAST(COALESCE(SUM(revision), 0) AS BIGINT)
+		FROM objects WHERE body IS NOT NULL AND expires_ms = 0`, nil, &now, &count, &sum)
 	if err != nil || now != n {
 		return true // the next comparison checks again
 	}
@@ -186,33 +170,6 @@ func (s *Store) matchesDatabase(ctx context.Context, n int64) bool {
 	return count == 0 && sum == 0
 }
 
-// updateLastKnown stores objects for the time when the database is down, and reports whether anything changed.
-func (s *Store) updateLastKnown(fresh []Object, all bool) (changed bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if changed = all; all || s.lastKnown == nil {
-		s.lastKnown = make(map[[2]string]Object, len(fresh))
-	}
-	for _, o := range fresh {
-		if o.ExpiresMS > 0 {
-			continue // its owner keeps mirrored objects
-		}
-		if key := [2]string{o.Kind, o.ID}; o.Body == nil {
-			delete(s.lastKnown, key)
-		} else {
-			s.lastKnown[key] = o
-		}
-		changed = true
-	}
-	return changed
-}
-
-func (s *Store) allLastKnown() []Object {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return slices.Collect(maps.Values(s.lastKnown))
-}
-
 // channel is the PostgreSQL channel on which changes are announced.
 const channel = "sluice_changes"
 
@@ -223,14 +180,8 @@ var errPooled = errors.New("the connection is one of a pooler")
 // listen wakes Follow when a node announces a change, until ctx ends. Where notifications are not available, as
 // on a standby or behind a pooler, only the poll finds changes.
 func (s *Store) listen(ctx context.Context) {
-	for ctx.Err() == nil {
-		if errors.Is(s.listenOnce(ctx), errPooled) { // the poll reports a database that is down
-			return
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(maxRetryInterval):
-		}
+	// The poll reports a database that is down.
+	for !errors.Is(s.listenOnce(ctx), errPooled) && wait.Sleep(ctx, maxRetryInterval) == nil {
 	}
 }
 
@@ -259,15 +210,7 @@ func (s *Store) listenOnce(ctx context.Context) error {
 }
 
 // Wake makes Follow check the database at once, after a report that something has changed.
-func (s *Store) Wake() { wake(s.wakeup) }
-
-// wake puts a value into a channel with one place, unless it is full.
-func wake(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
+func (s *Store) Wake() { s.wakeup.Send() }
 
 // pageSize is how many objects one query returns. A slow network or the server's statement_timeout then limits
 // only one part, not the whole.
@@ -285,12 +228,7 @@ func (s *Store) changesSince(ctx context.Context, n int64) (list []Object, all b
 		n = 0
 	}
 	for until := time.Now().UnixMilli(); ; {
-		var part []Object
-		err = s.query(ctx, func(rows *sql.Rows) error {
-			o, err := scan(rows)
-			part = append(part, o)
-			return err
-		}, func() { part = nil }, "SELECT "+columns+` FROM objects
+		part, err := query(ctx, s, (*Object).fields, "SELECT "+columns+` FROM objects
 			WHERE revision > $1 AND (body IS NOT NULL OR updated_ms > $2) AND (expires_ms = 0 OR expires_ms > $3)
 			ORDER BY revision LIMIT $4`, n, until-deletedTTL.Milliseconds(), until, pageSize)
 		if err != nil {
@@ -306,8 +244,8 @@ func (s *Store) changesSince(ctx context.Context, n int64) (list []Object, all b
 // lastNumber returns the last number of the sequence, and checks whether the schema is still the accepted one.
 func (s *Store) lastNumber(ctx context.Context) (now int64, err error) {
 	version := int64(0)
-	err = s.query(ctx, func(rows *sql.Rows) error { return rows.Scan(&now, &version) }, func() { now = 0 },
-		"SELECT n, (SELECT COALESCE(MAX(version), 0) FROM sluice_schema) FROM sequence")
+	err = s.queryRow(ctx, "SELECT n, (SELECT COALESCE(MAX(version), 0) FROM sluice_schema) FROM sequence", nil,
+		&now, &version)
 	switch {
 	case err != nil:
 		return 0, err

@@ -12,7 +12,7 @@ func FuzzReadSnapshot(f *testing.F) {
 	f.Add([]byte(`{"revision":3,"objects":2}` + "\n" + `{"kind":"tenant","id":"acme","revision":3,"body":{}}`))
 	f.Add([]byte(`{"objects":1}{"kind":"key","id":"x","body":null}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		objects, err := readSnapshot(bytes.NewReader(data))
+		objects, err := readObjects(bytes.NewReader(data))
 		if err != nil {
 			if objects != nil {
 				t.Error("a damaged snapshot gives objects")
@@ -35,19 +35,19 @@ func FuzzParse(f *testing.F) {
 	f.Add([]byte(`{"rule":942100,"argument":"json.note","tenant":"acme","reason":"x"}`))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		o := Object{ID: "x", Body: body, Revision: 7}
-		if v, err := ParseTenant(o); err == nil && (v.ID != "x" || v.Revision != 7) {
+		if v, err := Parse[Tenant](o); err == nil && (v.ID != "x" || v.Revision != 7) {
 			t.Errorf("%+v", v)
 		}
-		if v, err := ParseTier(o); err == nil && (v.Name != "x" || v.Revision != 7) {
+		if v, err := Parse[Tier](o); err == nil && (v.Name != "x" || v.Revision != 7) {
 			t.Errorf("%+v", v)
 		}
-		if v, err := ParseKey(o); err == nil && (v.ID != "x" || v.Revision != 7) {
+		if v, err := Parse[Key](o); err == nil && (v.ID != "x" || v.Revision != 7) {
 			t.Errorf("%+v", v)
 		}
-		if v, err := ParseAddressList(o); err == nil && (v.Name != "x" || v.Revision != 7) {
+		if v, err := Parse[AddressList](o); err == nil && (v.Name != "x" || v.Revision != 7) {
 			t.Errorf("%+v", v)
 		}
-		if v, err := ParseSecurityRule(o); err == nil && (v.Name != "x" || v.Revision != 7) {
+		if v, err := Parse[SecurityRule](o); err == nil && (v.Name != "x" || v.Revision != 7) {
 			t.Errorf("%+v", v)
 		}
 	})

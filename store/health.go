@@ -21,6 +21,8 @@ var (
 	ErrDown    = errors.New("store: the database cannot be reached, or refuses")
 	ErrChanged = errors.New("store: it has another revision by now")
 	ErrAbsent  = errors.New("store: there is no such object")
+	// ErrNoDatabase is the error of a store without a URL.
+	ErrNoDatabase = errors.New("no database is configured")
 )
 
 const (
@@ -233,19 +235,14 @@ var errUncertain = errors.New("the commit was not confirmed")
 
 // isFinal reports whether trying again at once would not help.
 func isFinal(err error) bool {
-	for _, is := range []error{ErrChanged, ErrAbsent, errUncertain} {
-		if errors.Is(err, is) {
-			return true
-		}
-	}
-	if _, ok := errors.AsType[*databaseError](err); ok {
+	if errors.Is(err, ErrChanged) || errors.Is(err, ErrAbsent) || errors.Is(err, errUncertain) {
 		return true
 	}
-	if _, ok := errors.AsType[*sqlite.Error](err); ok {
-		return true // SQLite has already waited for busyTimeout
-	}
-	if _, ok := errors.AsType[*pgconn.ConnectError](err); ok {
-		return true // a new connection was refused, so dead connections were not the cause
+	_, own := errors.AsType[*databaseError](err)
+	_, lite := errors.AsType[*sqlite.Error](err)           // SQLite has already waited for busyTimeout
+	_, refused := errors.AsType[*pgconn.ConnectError](err) // so dead connections were not the cause
+	if own || lite || refused {
+		return true
 	}
 	pg, ok := errors.AsType[*pgconn.PgError](err)
 	// Classes of SQLSTATE: 40 is a transaction that lost against another one. 57P is the end of the server's

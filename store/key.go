@@ -1,8 +1,12 @@
 package store
 
 import (
-	"encoding/json"
+	"context"
+	"database/sql"
+	"fmt"
+	"maps"
 	"net/netip"
+	"slices"
 	"time"
 )
 
@@ -37,12 +41,43 @@ type Rotated struct {
 	Until time.Time `json:"until"`
 }
 
-// ParseKey reads a key from its object.
-func ParseKey(o Object) (Key, error) {
-	var k Key
-	if err := json.Unmarshal(o.Body, &k); err != nil {
-		return k, err
+func (k *Key) setHead(h head) {
+	k.ID, k.Revision, k.UpdatedAt, k.UpdatedBy = h.id, h.revision, h.at, h.by
+}
+
+// Touch stores when keys were last used, unless a later time is stored.
+func (s *Store) Touch(ctx context.Context, used map[string]time.Time) error {
+	if len(used) == 0 {
+		return nil
 	}
-	k.ID, k.Revision, k.UpdatedAt, k.UpdatedBy = o.ID, o.Revision, o.at(), o.UpdatedBy
-	return k, nil
+	ids := slices.Sorted(maps.Keys(used)) // all nodes lock the rows in the same order
+	return s.inTransaction(ctx, func(ctx context.Context, tx *sql.Tx) error {
+		for _, id := range ids {
+			_, err := tx.ExecContext(ctx, `INSERT INTO key_use (id, used_ms) VALUES ($1, $2)
+				ON CONFLICT (id) DO UPDATE SET used_ms = excluded.used_ms WHERE key_use.used_ms < excluded.used_ms`,
+				id, used[id].UnixMilli())
+			if err != nil {
+				return fmt.Errorf("keep the last use of a key: %w", err)
+			}
+		}
+		return nil
+	})
+}
+
+// Used returns when keys were last used on any node. Keys that were never used are left out.
+func (s *Store) Used(ctx context.Context, ids []string) (map[string]time.Time, error) {
+	used := make(map[string]time.Time, len(ids))
+	if len(ids) == 0 {
+		return used, nil
+	}
+	args := make([]any, len(ids))
+	for i, id := range ids {
+		args[i] = id
+	}
+	var id string
+	var at time.Time
+	return used, s.call(ctx, false, func(ctx context.Context) error {
+		return eachRow(ctx, s.db, "SELECT id, used_ms FROM key_use WHERE id IN "+placeholders(1, len(ids)), args,
+			[]any{&id, (*millis)(&at)}, func() error { used[id] = at; return nil })
+	})
 }

@@ -62,10 +62,8 @@ func (s *Store) ensureSchema(ctx context.Context, changes bool) error {
 
 // version returns the version of the schema; 0: there is none yet.
 func (s *Store) version(ctx context.Context) (have int64, err error) {
-	there := "SELECT COUNT(*) FROM sqlite_master WHERE name = 'sluice_schema'"
-	if s.postgres {
-		there = "SELECT COUNT(to_regclass('sluice_schema'))"
-	}
+	there := s.pick("SELECT COUNT(*) FROM sqlite_master WHERE name = 'sluice_schema'",
+		"SELECT COUNT(to_regclass('sluice_schema'))")
 	if err = s.db.QueryRowContext(ctx, there).Scan(&have); err != nil || have == 0 {
 		return 0, err
 	}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"time"
 )
 
@@ -20,8 +18,40 @@ type Object struct {
 	ExpiresMS int64           `json:"expires_ms,omitempty"` // Unix milliseconds; 0: never. Afterwards the object is no longer reported
 }
 
-// columns are those of an object, in the order in which scan reads them.
+// columns are those of an object, in the order of its fields.
 const columns = "kind, id, revision, body, updated_ms, updated_by, expires_ms"
+
+func (o *Object) fields() []any {
+	return []any{&o.Kind, &o.ID, &o.Revision, (*[]byte)(&o.Body), &o.UpdatedMS, &o.UpdatedBy, &o.ExpiresMS}
+}
+
+// Policy is a pointer to one of the kinds of objects that operators write, such as [Tenant].
+type Policy[T any] interface {
+	*T
+	setHead(head)
+}
+
+// head has the properties of a policy that its object keeps outside the body.
+type head struct {
+	id       string
+	revision int64
+	at       time.Time
+	by       string
+}
+
+// Parse reads a policy from its object.
+func Parse[T any, P Policy[T]](o Object) (policy T, err error) {
+	if err = json.Unmarshal(o.Body, &policy); err == nil {
+		P(&policy).setHead(head{o.ID, o.Revision, time.UnixMilli(o.UpdatedMS).UTC(), o.UpdatedBy})
+	}
+	return policy, err
+}
+
+// Body returns a policy without the properties that its object keeps outside the body.
+func Body[T any, P Policy[T]](policy T) T {
+	P(&policy).setHead(head{})
+	return policy
+}
 
 // Special values for the revision that a change expects.
 const (
@@ -29,39 +59,42 @@ const (
 	NoRevision  = -1 // there must be no object
 )
 
-// Put sets the body of an object if its revision is match, and returns the new object. by is the entry for the
-// audit log, with who, when and from where; Put fills in the object before and after. Errors: ErrChanged with
-// the current object, ErrDown.
-func (s *Store) Put(ctx context.Context, by Entry, match int64, kind, id string, body json.RawMessage) (Object, error) {
-	return s.change(ctx, by, match, kind, id, body)
-}
-
-// Delete removes the object if its revision is match. Errors: ErrAbsent, ErrChanged with the current object,
-// ErrDown.
-func (s *Store) Delete(ctx context.Context, by Entry, match int64, kind, id string) (Object, error) {
-	return s.change(ctx, by, match, kind, id, nil)
-}
-
-func (s *Store) change(ctx context.Context, by Entry, match int64, kind, id string, body json.RawMessage) (Object, error) {
-	var now Object
-	err := s.transact(ctx, func(ctx context.Context, tx *sql.Tx, n int64) error {
-		var err error
-		if now, err = set(ctx, tx, n, by, match, kind, id, body); err != nil {
-			return err
-		}
-		return s.announce(ctx, tx)
+// Put sets the body of an object if its revision is match, and returns the new object. A nil body deletes it. by is
+// the entry for the audit log, with who, when and from where; Put fills in the object before and after. Errors:
+// ErrAbsent when there is none to delete, ErrChanged with the current object, ErrDown.
+func (s *Store) Put(
+	ctx context.Context, by Entry, match int64, kind, id string, body json.RawMessage,
+) (now Object, err error) {
+	err = s.change(ctx, func(ctx context.Context, tx *sql.Tx) (err error) {
+		now, err = set(ctx, tx, by, match, kind, id, body)
+		return err
 	})
 	if err == nil {
-		s.Wake()
+		s.changed(by, []Object{now})
 	}
 	return now, err
 }
 
-// set writes an object under number n if its revision is match. With an error, it returns the current object.
+// change calls f in a transaction that changes objects, and tells Follow on all nodes when it commits.
+func (s *Store) change(ctx context.Context, f func(context.Context, *sql.Tx) error) error {
+	err := s.inTransaction(ctx, func(ctx context.Context, tx *sql.Tx) error {
+		err := f(ctx, tx)
+		if err == nil && s.postgres {
+			_, err = tx.ExecContext(ctx, "SELECT pg_notify($1, '')", channel)
+		}
+		return err
+	})
+	if err == nil {
+		s.Wake()
+	}
+	return err
+}
+
+// set writes an object if its revision is match. With an error, it returns the current object.
 func set(
-	ctx context.Context, tx *sql.Tx, n int64, by Entry, match int64, kind, id string, body json.RawMessage,
+	ctx context.Context, tx *sql.Tx, by Entry, match int64, kind, id string, body json.RawMessage,
 ) (Object, error) {
-	now, err := read(ctx, tx, kind, id)
+	n, now, err := readNext(ctx, tx, kind, id)
 	switch there := now.Body != nil; {
 	case err != nil:
 		return now, err
@@ -95,136 +128,37 @@ func replace(ctx context.Context, tx *sql.Tx, o *Object) error {
 // Mirror writes objects whose owner is another store and that are already in the audit log. It sets their
 // revisions.
 func (s *Store) Mirror(ctx context.Context, objects []Object) error {
-	err := s.transact(ctx, func(ctx context.Context, tx *sql.Tx, n int64) error {
-		for i, o := range objects {
-			if i > 0 { // the first has the number of the transaction
-				var err error
-				if n, err = next(ctx, tx); err != nil {
-					return err
-				}
+	return s.change(ctx, func(ctx context.Context, tx *sql.Tx) (err error) {
+		for _, o := range objects {
+			if o.Revision, err = next(ctx, tx); err != nil {
+				return err
 			}
-			o.Revision = n
 			if err := replace(ctx, tx, &o); err != nil {
 				return err
 			}
 		}
-		return s.announce(ctx, tx)
-	})
-	if err == nil {
-		s.Wake()
-	}
-	return err
-}
-
-// announce notifies the other nodes of a change when the transaction commits.
-func (s *Store) announce(ctx context.Context, tx *sql.Tx) error {
-	if !s.postgres {
 		return nil
-	}
-	_, err := tx.ExecContext(ctx, "SELECT pg_notify($1, '')", channel)
-	return err
-}
-
-// call runs f, which has no effect when it fails, until it gets an answer or the timeout has passed. Before, it
-// makes sure that the schema fits. When a change fails because of the database, call triggers a check of the
-// database.
-func (s *Store) call(caller context.Context, changes bool, f func(ctx context.Context) error) error {
-	ctx, cancel := context.WithTimeout(caller, s.timeout)
-	defer cancel()
-	defer s.observe(time.Now())
-	err := s.classify(caller, retry(ctx, func() error {
-		if err := s.ensureSchema(ctx, changes); err != nil {
-			return err
-		}
-		err := f(ctx)
-		if isReadOnly(err) {
-			s.closeIdleConns()
-		}
-		return err
-	}))
-	if changes && errors.Is(err, ErrDown) {
-		wake(s.probeNow)
-	}
-	return err
-}
-
-// transact calls f in a transaction with the next number. Taking the number makes writers queue, so that they
-// commit in the order of their numbers.
-func (s *Store) transact(caller context.Context, f func(ctx context.Context, tx *sql.Tx, n int64) error) error {
-	return s.inTransaction(caller, func(ctx context.Context, tx *sql.Tx) error {
-		n, err := next(ctx, tx)
-		if err != nil {
-			return err
-		}
-		return f(ctx, tx, n)
 	})
 }
 
-// inTransaction calls f in a transaction, which is committed when f succeeds.
-func (s *Store) inTransaction(caller context.Context, f func(context.Context, *sql.Tx) error) error {
-	return s.call(caller, true, func(ctx context.Context) error {
-		tx, err := s.db.BeginTx(ctx, nil)
-		if err != nil {
-			return err
-		}
-		defer tx.Rollback() //nolint:errcheck // after Commit it does nothing
-		if err := f(ctx, tx); err != nil {
-			return err
-		}
-		if err = tx.Commit(); err != nil && publicText(err) == noAnswer {
-			return fmt.Errorf("%w: %w", errUncertain, err)
-		}
-		return err
-	})
-}
-
-// next takes the next number of the sequence.
+// next takes the next number of the sequence. That makes writers queue, so that they commit in the order of their
+// numbers.
 func next(ctx context.Context, tx *sql.Tx) (n int64, err error) {
 	err = tx.QueryRowContext(ctx, "UPDATE sequence SET n = n + 1 RETURNING n").Scan(&n)
 	return n, err
 }
 
-// query calls each for every row of the result. It calls begin before each try, because a query may be
-// repeated.
-func (s *Store) query(caller context.Context, each func(*sql.Rows) error, begin func(), text string, args ...any) error {
-	return s.call(caller, false, func(ctx context.Context) error {
-		begin()
-		rows, err := s.db.QueryContext(ctx, text, args...)
-		if err != nil {
-			return err
-		}
-		defer rows.Close()
-		for rows.Next() {
-			if err := each(rows); err != nil {
-				return err
-			}
-		}
-		return rows.Err()
-	})
+// readNext takes the next number, and then reads an object, which no other writer can change from then on.
+func readNext(ctx context.Context, tx *sql.Tx, kind, id string) (n int64, o Object, err error) {
+	o = Object{Kind: kind, ID: id}
+	if n, err = next(ctx, tx); err == nil && clean(id) == id { // PostgreSQL would refuse an id that none can have
+		err = eachRow(ctx, tx, objectQuery, []any{kind, id}, o.fields(), nil)
+	}
+	return n, o, err
 }
 
-func read(ctx context.Context, tx *sql.Tx, kind, id string) (Object, error) {
-	o := Object{Kind: kind, ID: id}
-	if clean(id) != id { // no object can have such an id, and PostgreSQL would refuse the query
-		return o, nil
-	}
-	var body sql.NullString
-	err := tx.QueryRowContext(ctx, "SELECT revision, body, updated_ms, updated_by FROM objects WHERE kind = $1 AND id = $2", kind, id).
-		Scan(&o.Revision, &body, &o.UpdatedMS, &o.UpdatedBy)
-	if errors.Is(err, sql.ErrNoRows) {
-		return o, nil
-	}
-	o.Body = raw(body)
-	return o, err
-}
+const objectQuery = "SELECT " + columns + " FROM objects WHERE kind = $1 AND id = $2"
 
 func text(body json.RawMessage) sql.NullString {
 	return sql.NullString{String: string(body), Valid: body != nil}
-}
-
-func raw(s sql.NullString) json.RawMessage {
-	if !s.Valid {
-		return nil
-	}
-	return json.RawMessage(s.String)
 }

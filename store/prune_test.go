@@ -37,7 +37,7 @@ func TestOldRowsArePruned(t *testing.T) {
 			if id == "there" {
 				continue
 			}
-			if _, err := s.Delete(ctx, atTime(at), AnyRevision, KindTenant, id); err != nil {
+			if _, err := s.Put(ctx, atTime(at), AnyRevision, KindTenant, id, nil); err != nil {
 				t.Fatal(err)
 			}
 		}

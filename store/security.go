@@ -1,7 +1,6 @@
 package store
 
 import (
-	"encoding/json"
 	"net/netip"
 	"time"
 )
@@ -44,22 +43,10 @@ type SecurityRule struct {
 // Excludes reports whether r disables rules of the firewall. Otherwise it sets how the firewall works.
 func (r *SecurityRule) Excludes() bool { return r.Rule != 0 || r.Tag != "" }
 
-// ParseAddressList reads a list from its object.
-func ParseAddressList(o Object) (AddressList, error) {
-	var l AddressList
-	if err := json.Unmarshal(o.Body, &l); err != nil {
-		return l, err
-	}
-	l.Name, l.Revision, l.UpdatedAt, l.UpdatedBy = o.ID, o.Revision, o.at(), o.UpdatedBy
-	return l, nil
+func (l *AddressList) setHead(h head) {
+	l.Name, l.Revision, l.UpdatedAt, l.UpdatedBy = h.id, h.revision, h.at, h.by
 }
 
-// ParseSecurityRule reads a rule from its object.
-func ParseSecurityRule(o Object) (SecurityRule, error) {
-	var r SecurityRule
-	if err := json.Unmarshal(o.Body, &r); err != nil {
-		return r, err
-	}
-	r.Name, r.Revision, r.UpdatedAt, r.UpdatedBy = o.ID, o.Revision, o.at(), o.UpdatedBy
-	return r, nil
+func (r *SecurityRule) setHead(h head) {
+	r.Name, r.Revision, r.UpdatedAt, r.UpdatedBy = h.id, h.revision, h.at, h.by
 }

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"sluice/internal/wait"
 )
 
 // Store is a database of objects. It is safe for concurrent use.
@@ -14,10 +16,11 @@ type Store struct {
 	db         *sql.DB
 	postgres   bool
 	log        *slog.Logger
-	url        string        // of PostgreSQL, for notifications
-	snapshot   string        // name of the file; "": none
-	wakeup     chan struct{} // one place: this process has written something
-	probeNow   chan struct{} // one place: a change has failed
+	url        string      // of PostgreSQL, for notifications
+	file       string      // with the last known objects; "": none
+	wakeup     wait.Signal // something has changed
+	probeNow   wait.Signal // a change has failed
+	changed    func(Entry, []Object)
 	took       func(time.Duration)
 	errors     atomic.Uint64
 	health     health
@@ -33,10 +36,12 @@ type Store struct {
 
 // Options of [Open].
 type Options struct {
-	// URL is sqlite://FILE or postgres://….
+	// URL is sqlite://FILE or postgres://…. Without one, every call fails with [ErrNoDatabase].
 	URL string
-	// Snapshot is the file with the objects for a start without the database. Empty: none.
-	Snapshot string
+	// File keeps the last known objects, for a start without the database. Empty: none.
+	File string
+	// Changed is called after an operator's change, with its objects. It may be nil.
+	Changed func(by Entry, objects []Object)
 	// State is called while Follow runs: with nil when the database works, otherwise with what is wrong. It
 	// must not block. It may be nil.
 	State func(error)
@@ -51,15 +56,18 @@ type Options struct {
 // ends the store.
 func Open(o Options) (*Store, error) {
 	s := &Store{
-		log: o.Log, snapshot: o.Snapshot, took: o.Took, compareInterval: compareInterval,
-		timeout: cmp.Or(o.Timeout, callTimeout),
-		wakeup:  make(chan struct{}, 1), probeNow: make(chan struct{}, 1),
+		log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)), file: o.File, took: o.Took, changed: o.Changed,
+		timeout: cmp.Or(o.Timeout, callTimeout), compareInterval: compareInterval,
+		wakeup: wait.NewSignal(), probeNow: wait.NewSignal(),
 	}
 	if s.took == nil {
 		s.took = func(time.Duration) {}
 	}
-	if s.log == nil {
-		s.log = slog.New(slog.DiscardHandler)
+	if s.changed == nil {
+		s.changed = func(Entry, []Object) {}
+	}
+	if o.URL == "" {
+		return s, nil
 	}
 	var err error
 	if s.db, s.url, err = connector(o.URL); err != nil {
@@ -73,19 +81,14 @@ func Open(o Options) (*Store, error) {
 // Close ends the connections.
 func (s *Store) Close() error { return s.db.Close() }
 
+// Configured reports whether there is a database.
+func (s *Store) Configured() bool { return s.db != nil }
+
 // Up reports whether policies could be read and changed at the last try.
 func (s *Store) Up() bool { return s.health.isGood() }
 
 // Errors returns how many calls the database refused or did not answer.
 func (s *Store) Errors() uint64 { return s.errors.Load() }
 
-// observe reports the duration of a call that began at began.
-func (s *Store) observe(began time.Time) { s.took(time.Since(began)) }
-
 // Dialect returns sqlite or postgres.
-func (s *Store) Dialect() string {
-	if s.postgres {
-		return "postgres"
-	}
-	return "sqlite"
-}
+func (s *Store) Dialect() string { return s.pick("sqlite", "postgres") }

@@ -67,13 +67,13 @@ func TestChangesApplyOnlyToTheirRevision(t *testing.T) {
 		if !errors.Is(err, ErrChanged) || now.Revision != b.Revision || string(now.Body) != `{"tier":"standard"}` {
 			t.Errorf("a stale change: %+v %v", now, err)
 		}
-		if _, err := s.Delete(ctx, by, a.Revision, KindTenant, "acme"); !errors.Is(err, ErrChanged) {
+		if _, err := s.Put(ctx, by, a.Revision, KindTenant, "acme", nil); !errors.Is(err, ErrChanged) {
 			t.Errorf("a stale deletion: %v", err)
 		}
-		if _, err := s.Delete(ctx, by, b.Revision, KindTenant, "acme"); err != nil {
+		if _, err := s.Put(ctx, by, b.Revision, KindTenant, "acme", nil); err != nil {
 			t.Error(err)
 		}
-		if _, err := s.Delete(ctx, by, b.Revision, KindTenant, "acme"); !errors.Is(err, ErrAbsent) {
+		if _, err := s.Put(ctx, by, b.Revision, KindTenant, "acme", nil); !errors.Is(err, ErrAbsent) {
 			t.Errorf("a replayed deletion: %v", err)
 		}
 		if _, err := s.Put(ctx, by, b.Revision, KindTenant, "acme", json.RawMessage(`{}`)); !errors.Is(err, ErrChanged) {
@@ -116,7 +116,7 @@ func TestNamesAreDataWhateverTheyLookLike(t *testing.T) {
 		s := another()
 		for _, id := range []string{"'; DROP TABLE objects; --", `"x"`, "%_", "Zoë 🚀", "$1", "a/b", ".."} {
 			put(t, s, id, `{"name":"'; DELETE FROM audit; --"}`)
-			if _, err := s.Delete(t.Context(), by, AnyRevision, KindTenant, id); err != nil {
+			if _, err := s.Put(t.Context(), by, AnyRevision, KindTenant, id, nil); err != nil {
 				t.Errorf("%q: %v", id, err)
 			}
 		}
@@ -124,10 +124,10 @@ func TestNamesAreDataWhateverTheyLookLike(t *testing.T) {
 			if _, err := s.Get(t.Context(), KindTenant, id); !errors.Is(err, ErrAbsent) {
 				t.Errorf("%q is there: %v", id, err)
 			}
-			if _, err := s.Delete(t.Context(), by, AnyRevision, KindKey, id); !errors.Is(err, ErrAbsent) {
+			if _, err := s.Put(t.Context(), by, AnyRevision, KindKey, id, nil); !errors.Is(err, ErrAbsent) {
 				t.Errorf("%q is deleted: %v", id, err)
 			}
-			if _, _, err := s.DeleteTenant(t.Context(), by, AnyRevision, id); !errors.Is(err, ErrAbsent) {
+			if _, _, err := removeTenant(t.Context(), s, by, AnyRevision, id); !errors.Is(err, ErrAbsent) {
 				t.Errorf("the tenant %q is deleted: %v", id, err)
 			}
 		}
@@ -207,7 +207,7 @@ func everyNodeSeesEveryChange(t *testing.T, another func() *Store) {
 	want := "map[0-0:18 0-1:19 0-2:17 1-0:18 1-1:19 1-2:17 one:1]"
 	fa.await(t, want)
 	fb.await(t, want)
-	if _, err := a.Delete(t.Context(), by, AnyRevision, KindTenant, "one"); err != nil {
+	if _, err := a.Put(t.Context(), by, AnyRevision, KindTenant, "one", nil); err != nil {
 		t.Fatal(err)
 	}
 	fb.await(t, "map[0-0:18 0-1:19 0-2:17 1-0:18 1-1:19 1-2:17]")
@@ -217,7 +217,7 @@ func everyNodeSeesEveryChange(t *testing.T, another func() *Store) {
 func TestADatabaseThatIsDownRefusesChangesAndTheSnapshotServes(t *testing.T) {
 	server := pgtest.Start(t)
 	file := filepath.Join(t.TempDir(), "policies.json")
-	first := open(t, Options{URL: server.URL, Snapshot: file})
+	first := open(t, Options{URL: server.URL, File: file})
 	ctx, cancel := context.WithCancel(context.Background())
 	f, done := new(follower), make(chan error, 1)
 	go func() { done <- first.Follow(ctx, f.take) }()
@@ -231,7 +231,7 @@ func TestADatabaseThatIsDownRefusesChangesAndTheSnapshotServes(t *testing.T) {
 	if _, err := first.Put(t.Context(), by, AnyRevision, KindTenant, "acme", json.RawMessage(`{}`)); !errors.Is(err, ErrDown) {
 		t.Errorf("a change without the database: %v", err)
 	}
-	second := open(t, Options{URL: server.URL, Snapshot: file})
+	second := open(t, Options{URL: server.URL, File: file})
 	g := follow(t, second)
 	g.await(t, `map[acme:{"tier":"premium"}]`)
 	server.Run()
@@ -261,7 +261,7 @@ func TestKeysOfEarlierVersionsAreMigrated(t *testing.T) {
 			`INSERT INTO objects VALUES ('tenant', 'acme', 999, '{}', 1, 'ann')`,
 			`INSERT INTO objects VALUES ('key', 'k1', 1000, '{"name":"a\u0000b","tenant":"acme"}', 1, 'ann')`,
 			"UPDATE sequence SET n = 1000")
-		if _, keys, err := another().DeleteTenant(ctx, by, AnyRevision, "acme"); err != nil || len(keys) != 1 || keys[0].ID != "k1" {
+		if _, keys, err := removeTenant(ctx, another(), by, AnyRevision, "acme"); err != nil || len(keys) != 1 || keys[0].ID != "k1" {
 			t.Errorf("%+v %v", keys, err)
 		}
 	})
@@ -298,7 +298,7 @@ func TestListsComeInPages(t *testing.T) {
 			put(t, s, id, `{}`)
 		}
 		put(t, s, "gone", `{}`)
-		if _, err := s.Delete(ctx, by, AnyRevision, KindTenant, "gone"); err != nil {
+		if _, err := s.Put(ctx, by, AnyRevision, KindTenant, "gone", nil); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := s.Put(ctx, by, AnyRevision, KindTier, "b2", json.RawMessage(`{}`)); err != nil {

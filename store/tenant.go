@@ -1,7 +1,6 @@
 package store
 
 import (
-	"encoding/json"
 	"time"
 
 	"sluice/conf"
@@ -26,6 +25,14 @@ type Tenant struct {
 	BillingID   string           `json:"billing_id,omitempty"` // its name in the billing system; empty: ID
 	UpdatedAt   time.Time        `json:"updated_at,omitzero"`
 	UpdatedBy   string           `json:"updated_by,omitempty"`
+}
+
+// SetRouteRaise sets the raise on a route.
+func (t *Tenant) SetRouteRaise(route string, r Raise) {
+	if t.RouteRaises == nil {
+		t.RouteRaises = map[string]Raise{}
+	}
+	t.RouteRaises[route] = r
 }
 
 // Limit is a conf.Limit in JSON.
@@ -61,12 +68,6 @@ func (l *Limit) Conf() conf.Limit {
 	return out
 }
 
-// ParseTenant reads a tenant from its object.
-func ParseTenant(o Object) (Tenant, error) {
-	var t Tenant
-	if err := json.Unmarshal(o.Body, &t); err != nil {
-		return t, err
-	}
-	t.ID, t.Revision, t.UpdatedAt, t.UpdatedBy = o.ID, o.Revision, o.at(), o.UpdatedBy
-	return t, nil
+func (t *Tenant) setHead(h head) {
+	t.ID, t.Revision, t.UpdatedAt, t.UpdatedBy = h.id, h.revision, h.at, h.by
 }

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"encoding/json"
 	"time"
 )
 
@@ -18,14 +17,6 @@ type Tier struct {
 	UpdatedBy string    `json:"updated_by,omitempty"`
 }
 
-// ParseTier reads a tier from its object.
-func ParseTier(o Object) (Tier, error) {
-	var t Tier
-	if err := json.Unmarshal(o.Body, &t); err != nil {
-		return t, err
-	}
-	t.Name, t.Revision, t.UpdatedAt, t.UpdatedBy = o.ID, o.Revision, o.at(), o.UpdatedBy
-	return t, nil
+func (t *Tier) setHead(h head) {
+	t.Name, t.Revision, t.UpdatedAt, t.UpdatedBy = h.id, h.revision, h.at, h.by
 }
-
-func (o *Object) at() time.Time { return time.UnixMilli(o.UpdatedMS).UTC() }

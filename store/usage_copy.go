@@ -14,8 +14,7 @@ import (
 
 // HasUsage reports whether any request was counted in the database.
 func (s *Store) HasUsage(ctx context.Context) (has bool, err error) {
-	err = s.query(ctx, func(r *sql.Rows) error { return r.Scan(&has) }, func() {},
-		"SELECT EXISTS (SELECT 1 FROM usage_hours) OR EXISTS (SELECT 1 FROM usage_queue)")
+	err = s.queryRow(ctx, "SELECT EXISTS (SELECT 1 FROM usage_hours) OR EXISTS (SELECT 1 FROM usage_queue)", nil, &has)
 	return has, err
 }
 
@@ -27,7 +26,7 @@ func (s *Store) CopyUsageTo(ctx context.Context, to *Store, zone *time.Location,
 	if err != nil {
 		return false, err
 	}
-	err = s.inSnapshot(ctx, func(ctx context.Context, tx *sql.Tx) error {
+	err = s.inReadTransaction(ctx, func(ctx context.Context, tx *sql.Tx) error {
 		var running bool
 		err := tx.QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM usage_writers WHERE state = $1 AND through >= $2)",
 			WriterRunning, now.Unix()-silentAfter).Scan(&running)

@@ -69,29 +69,20 @@ func (s *Store) SealEvents(
 }
 
 // DueEvents returns at most so many events of an export that are due, the earliest first.
-func (s *Store) DueEvents(
-	ctx context.Context, export string, now time.Time, most int,
-) (events []UsageEvent, err error) {
-	err = s.query(ctx, func(r *sql.Rows) error {
-		var e UsageEvent
-		err := r.Scan(&e.ID, &e.Body, &e.Due)
-		events = append(events, e)
-		return err
-	}, func() { events = nil },
+func (s *Store) DueEvents(ctx context.Context, export string, now time.Time, most int) ([]UsageEvent, error) {
+	return query(ctx, s, func(e *UsageEvent) []any { return []any{&e.ID, &e.Body, &e.Due} },
 		"SELECT id, body, due FROM usage_events WHERE export = $1 AND due <= $2 ORDER BY due LIMIT $3",
 		export, now.Unix(), most)
-	return events, err
 }
 
-// CountEvents returns the number of events that an export has not settled.
+// CountEvents returns the number of events that an export has not sent yet.
 func (s *Store) CountEvents(ctx context.Context, export string) (n int64, err error) {
-	err = s.query(ctx, func(r *sql.Rows) error { return r.Scan(&n) }, func() {},
-		"SELECT COUNT(*) FROM usage_events WHERE export = $1", export)
+	err = s.queryRow(ctx, "SELECT COUNT(*) FROM usage_events WHERE export = $1", []any{export}, &n)
 	return n, err
 }
 
-// SettleEvents sets when events are due next, by their id. It deletes those with the time 0.
-func (s *Store) SettleEvents(ctx context.Context, due map[string]int64) error {
+// RescheduleEvents sets when events are due next, by their id. It deletes those with the time 0.
+func (s *Store) RescheduleEvents(ctx context.Context, due map[string]int64) error {
 	byTime := map[int64][]any{}
 	for id, at := range due {
 		byTime[at] = append(byTime[at], id)

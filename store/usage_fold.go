@@ -4,9 +4,11 @@ import (
 	"context"
 	"database/sql"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"time"
 
+	"sluice/internal/wait"
 	"sluice/telemetry/usage"
 )
 
@@ -41,26 +43,23 @@ func (s *Store) FoldUsage(ctx context.Context, zone *time.Location) error {
 func (s *Store) drain(
 	ctx context.Context, export string, f func(ctx context.Context, tx *sql.Tx, part int64, cells []usage.Cell) error,
 ) error {
-	waiting := map[int64]int{} // rows by part; those that are added meanwhile wait for the next call
-	err := s.query(ctx, func(r *sql.Rows) error {
-		var part int64
-		var rows int
-		err := r.Scan(&part, &rows)
-		waiting[part] = rows
-		return err
-	}, func() { clear(waiting) }, "SELECT part, COUNT(*) FROM usage_queue WHERE export = $1 GROUP BY part", export)
+	type part struct{ number, rows int64 } // rows that are added meanwhile wait for the next call
+	waiting, err := query(ctx, s, func(p *part) []any { return []any{&p.number, &p.rows} },
+		"SELECT part, COUNT(*) FROM usage_queue WHERE export = $1 GROUP BY part", export)
 	if err != nil {
 		return err
 	}
-	for part, rows := range waiting {
-		for ; rows > 0; rows -= drainBatch {
+	// Nodes that drain at the same time begin with different parts, and seldom wait for each other.
+	rand.Shuffle(len(waiting), func(i, j int) { waiting[i], waiting[j] = waiting[j], waiting[i] })
+	for _, p := range waiting {
+		for ; p.rows > 0; p.rows -= drainBatch {
 			began := time.Now()
 			err := s.inUsageTransaction(ctx, func(ctx context.Context, tx *sql.Tx) error {
-				cells, err := s.take(ctx, tx, export, part)
+				cells, err := s.take(ctx, tx, export, p.number)
 				if err != nil || len(cells) == 0 {
 					return err
 				}
-				return f(ctx, tx, part, cells)
+				return f(ctx, tx, p.number, cells)
 			})
 			if err != nil {
 				return err
@@ -74,12 +73,8 @@ func (s *Store) drain(
 // yield lets other writers of SQLite in after a transaction that took so long. They poll for the lock, at most
 // every 100 ms, and would not get it between transactions that follow each other at once.
 func (s *Store) yield(ctx context.Context, took time.Duration) {
-	if s.postgres || took < 10*time.Millisecond {
-		return
-	}
-	select {
-	case <-time.After(min(took, 110*time.Millisecond)):
-	case <-ctx.Done():
+	if !s.postgres && took >= 10*time.Millisecond {
+		_ = wait.Sleep(ctx, min(took, 110*time.Millisecond)) // the next transaction reports that ctx has ended
 	}
 }
 

@@ -19,7 +19,7 @@ func (s *Store) Usage(ctx context.Context, q *usage.Query, now time.Time) (*usag
 	}
 	var r usageReader
 	tooLarge := false
-	err := s.inSnapshot(ctx, func(ctx context.Context, tx *sql.Tx) error {
+	err := s.inReadTransaction(ctx, func(ctx context.Context, tx *sql.Tx) error {
 		r = usageReader{tx: tx, q: q}
 		r.tally, _ = usage.NewTally(q)
 		err := r.read(ctx, now.Unix())

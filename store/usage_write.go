@@ -117,9 +117,7 @@ func advanceWriter(ctx context.Context, tx *sql.Tx, b *UsageBatch) (isNew bool, 
 
 // UsageID returns a name of the database, by which nodes tell whether they share it.
 func (s *Store) UsageID(ctx context.Context) (id string, err error) {
-	read := func() error {
-		return s.query(ctx, func(r *sql.Rows) error { return r.Scan(&id) }, func() {}, "SELECT id FROM usage_state")
-	}
+	read := func() error { return s.queryRow(ctx, "SELECT id FROM usage_state", nil, &id) }
 	if err = read(); err != nil || id != "" {
 		return id, err
 	}
@@ -154,24 +152,15 @@ func (s *Store) PruneUsage(ctx context.Context, hoursFrom, daysFrom, exportsFrom
 		}
 	}
 	const abandoned = "export IN (SELECT name FROM usage_exports WHERE until < $1)"
-	for _, of := range []struct {
-		table, where string
-		before       int64
-	}{
-		{"usage_rows", "span = 'h' AND start < $1", hoursFrom},
-		{"usage_rows", "span = 'd' AND start < $1", daysFrom},
-		{"usage_hours", "day < $1", daysFrom},
-		{"usage_writers", "through < $1", daysFrom},
-		{"usage_queue", abandoned, exportsFrom},
-		{"usage_events", abandoned, exportsFrom},
-		{"usage_exports", "until < $1", exportsFrom},
-	} {
-		for gone := int64(pruneBatch); gone == pruneBatch; {
-			var err error
-			if gone, err = s.exec(ctx, s.deleteSome(of.table, of.where, pruneBatch), of.before); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	hours, days, exports := []any{hoursFrom}, []any{daysFrom}, []any{exportsFrom}
+	_, err := s.prune(ctx, []expired{
+		{"usage_rows", "span = 'h' AND start < $1", hours},
+		{"usage_rows", "span = 'd' AND start < $1", days},
+		{"usage_hours", "day < $1", days},
+		{"usage_writers", "through < $1", days},
+		{"usage_queue", abandoned, exports},
+		{"usage_events", abandoned, exports},
+		{"usage_exports", "until < $1", exports},
+	})
+	return err
 }

@@ -10,7 +10,6 @@ import (
 	"crypto/sha256"
 	"embed"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"io/fs"
 	"net/http"
@@ -18,6 +17,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"sluice/internal/must"
 )
 
 //go:embed dist
@@ -48,16 +49,12 @@ type file struct {
 // embedded are compressed at the first request, so that a node that serves no page does not pay for it.
 var embedded = sync.OnceValue(func() map[string]file {
 	plain := map[string][]byte{}
-	err := fs.WalkDir(dist, "dist", func(name string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
+	must.Do(fs.WalkDir(dist, "dist", func(name string, d fs.DirEntry, err error) error {
+		if err == nil && !d.IsDir() {
+			plain[strings.TrimPrefix(name, "dist/")], err = dist.ReadFile(name)
 		}
-		plain[strings.TrimPrefix(name, "dist/")], err = dist.ReadFile(name)
 		return err
-	})
-	if err != nil {
-		panic("BUG: the files of the web UI: " + err.Error())
-	}
+	}))
 	return compress(plain)
 })
 
@@ -65,13 +62,9 @@ func compress(plain map[string][]byte) map[string]file {
 	all := map[string]file{}
 	for name, content := range plain {
 		var zipped bytes.Buffer
-		w, err := gzip.NewWriterLevel(&zipped, gzip.BestCompression)
-		if err == nil {
-			_, err = w.Write(content)
-		}
-		if err = errors.Join(err, w.Close()); err != nil {
-			panic("BUG: compress into memory: " + err.Error())
-		}
+		w := must.Get(gzip.NewWriterLevel(&zipped, gzip.BestCompression))
+		must.Get(w.Write(content))
+		must.Do(w.Close())
 		all[name] = file{contentType: types[path.Ext(name)], plain: content, zipped: zipped.Bytes()}
 	}
 	page := all["index.html"]

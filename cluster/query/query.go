@@ -147,6 +147,18 @@ func (t *Topic[Q, A]) AskOne(ctx context.Context, m cluster.Member, q *Q) (*A, e
 	return nil, ErrNoAnswer
 }
 
+// AskByName is AskOne for the member with this name, if it is one of [Topic.Others].
+func (t *Topic[Q, A]) AskByName(ctx context.Context, name string, q *Q) (*A, error) {
+	for _, m := range t.Others() {
+		if m.Name == name {
+			if a, err := t.AskOne(ctx, m, q); err == nil {
+				return a, nil
+			}
+		}
+	}
+	return nil, ErrNoAnswer
+}
+
 // ask sends a question and waits until all members have answered, or the time is over.
 func (t *Topic[Q, A]) ask(ctx context.Context, members []cluster.Member, q *Q) (map[string]*A, []string) {
 	answers, missing := map[string]*A{}, []string(nil)

@@ -12,7 +12,11 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"sluice/conf"
+	"sluice/internal/must"
+	"sluice/internal/wait"
 	"sluice/node/accounting/billing"
 	"sluice/store"
 	"sluice/telemetry"
@@ -56,10 +60,10 @@ type Meter struct {
 	exports *billing.Exports
 	peers   *Peers // nil: the node is in no cluster
 
-	collecting sync.Mutex    // held from the counter to the spool, so that batches are in the order of time
-	writing    chan struct{} // one place: batches are being written
-	reporting  chan struct{} // one place for each report under way
-	writesFrom atomic.Int64  // since when all writes have succeeded, in Unix seconds; 0: the last one failed
+	collecting sync.Mutex          // held from the counter to the spool, so that batches are in the order of time
+	writing    *semaphore.Weighted // held while batches are written
+	reporting  *semaphore.Weighted // a place for each report under way
+	writesFrom atomic.Int64        // since when all writes have succeeded, in Unix seconds; 0: the last one failed
 }
 
 // New returns a meter. It does not connect to the database before Run.
@@ -70,7 +74,7 @@ func New(o Options) (*Meter, error) {
 	}
 	m := &Meter{
 		o: o, store: s, spool: newSpool(filepath.Join(o.Node.DataDir, "usage"), o.Node.Name),
-		writing: make(chan struct{}, 1), reporting: make(chan struct{}, maxReports),
+		writing: semaphore.NewWeighted(1), reporting: semaphore.NewWeighted(maxReports),
 	}
 	m.exports = billing.New(billing.Options{
 		Store: s, Owner: m.spool.writer(), Zone: m.zone, Health: o.Health, Log: o.Log,
@@ -80,11 +84,7 @@ func New(o Options) (*Meter, error) {
 
 // zone returns the time zone of invoices.
 func (m *Meter) zone() *time.Location {
-	zone, err := conf.TimeZone(m.o.Config().Usage.TimeZone)
-	if err != nil {
-		panic("BUG: the configuration was not checked: " + err.Error())
-	}
-	return zone
+	return must.Get(conf.TimeZone(m.o.Config().Usage.TimeZone)) // the configuration was checked
 }
 
 // Run writes usage from when serving is closed until ctx ends. That must be after the last request.
@@ -101,23 +101,14 @@ func (m *Meter) Run(ctx context.Context, serving <-chan struct{}) error {
 			}
 		}
 	}
-	collected := make(chan struct{}, 1)
+	collected := wait.NewSignal()
 	var background sync.WaitGroup
 	background.Go(func() { m.keepWriting(ctx, collected) })
 	background.Go(func() { m.keepUp(ctx) })
-	tick := time.NewTicker(intervalSec * time.Second)
-	defer tick.Stop()
-	for ctx.Err() == nil {
+	for range wait.Poll(ctx, intervalSec*time.Second) {
 		m.collect(time.Now(), store.WriterRunning)
-		select {
-		case collected <- struct{}{}:
-		default:
-		}
+		collected.Send()
 		m.exports.Use(ctx, m.o.Config().Usage.Exports)
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-		}
 	}
 	m.collect(time.Now(), store.WriterEnded)
 	background.Go(m.exports.Wait)
@@ -163,12 +154,7 @@ func (m *Meter) finish() {
 // keepWriting writes the spool each time that counts were collected.
 func (m *Meter) keepWriting(ctx context.Context, collected <-chan struct{}) {
 	const patience = 60 / intervalSec // the store reports a database that is down; this is for longer outages
-	for failures := 0; ; {
-		select {
-		case <-collected:
-		case <-ctx.Done():
-			return
-		}
+	for failures := 0; wait.For(ctx, collected) == nil; {
 		switch err := errors.Join(m.write(ctx, time.Now()), m.writeOrphans(ctx)); {
 		case err == nil && failures >= patience:
 			m.o.Log.Info("the database has all usage of this node again")
@@ -185,12 +171,10 @@ func (m *Meter) keepWriting(ctx context.Context, collected <-chan struct{}) {
 
 // write writes this process's spool to the database.
 func (m *Meter) write(ctx context.Context, now time.Time) error {
-	select {
-	case m.writing <- struct{}{}:
-		defer func() { <-m.writing }()
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := m.writing.Acquire(ctx, 1); err != nil {
+		return err
 	}
+	defer m.writing.Release(1)
 	err := m.writeSpool(ctx, m.spool)
 	if err == nil {
 		m.writesFrom.CompareAndSwap(0, now.Unix())
@@ -241,14 +225,7 @@ func (m *Meter) writeSpool(ctx context.Context, s *spool) error {
 
 // keepUp does the upkeep of the tables once a minute.
 func (m *Meter) keepUp(ctx context.Context) {
-	tick := time.NewTicker(time.Minute)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	for range wait.Ticks(ctx, time.Minute) {
 		if err := m.upkeep(ctx, time.Now()); err != nil && ctx.Err() == nil {
 			m.o.Log.Warn("usage cannot be added up at the moment; reports stay right", telemetry.KeyError, err)
 		}
@@ -261,8 +238,8 @@ func (m *Meter) upkeep(ctx context.Context, now time.Time) error {
 	if since == 0 {
 		return nil
 	}
-	if settled := now.Add(-closeDelay).Unix(); since <= settled {
-		if err := m.store.CloseUsage(ctx, usage.HourStart(settled, zone)); err != nil {
+	if written := now.Add(-closeDelay).Unix(); since <= written {
+		if err := m.store.CloseUsage(ctx, usage.HourStart(written, zone)); err != nil {
 			return err
 		}
 	}

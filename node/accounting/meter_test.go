@@ -21,7 +21,7 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(pgtest.Main(m)) }
 
-func must(t *testing.T, err error) {
+func check(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -41,7 +41,7 @@ func newProcess(t *testing.T, database, name, dataDir string) *Meter {
 		Counter: usage.NewCounter(1, func() int { return 0 }), URL: database, Config: func() *conf.Document { return doc },
 		Node: conf.Node{Name: name, DataDir: dataDir}, Health: new(telemetry.Health), Log: slog.New(slog.DiscardHandler),
 	})
-	must(t, err)
+	check(t, err)
 	t.Cleanup(m.kill)
 	return m
 }
@@ -59,9 +59,9 @@ func (m *Meter) request(at time.Time) {
 // wantReport checks the requests of the last hours, and that the notes have these texts.
 func wantReport(t *testing.T, m *Meter, requests int64, notes ...string) *usage.Report {
 	t.Helper()
-	must(t, m.writeOrphans(t.Context()))
+	check(t, m.writeOrphans(t.Context()))
 	r, err := m.Report(t.Context(), url.Values{"from": {time.Now().Add(-3 * time.Hour).Format(time.RFC3339)}})
-	must(t, err)
+	check(t, err)
 	ok := r.Total.Requests == requests && len(r.Notes) == len(notes)
 	for i := 0; ok && i < len(notes); i++ {
 		ok = strings.Contains(r.Notes[i].Text, notes[i])
@@ -78,14 +78,14 @@ func run(t *testing.T, m *Meter) (stop func()) {
 	serving, ended := make(chan struct{}), make(chan error)
 	close(serving)
 	go func() { ended <- m.Run(ctx, serving) }()
-	return func() { cancel(); must(t, <-ended) }
+	return func() { cancel(); check(t, <-ended) }
 }
 
 // Invariant 1: the disk is copied at each second, as a kill would leave it, while the database is a damaged file.
 func TestAKillLosesAtMostFiveSeconds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir, broken := t.TempDir(), sqliteURL(t)
-		must(t, os.WriteFile(strings.TrimPrefix(broken, "sqlite://"), []byte(strings.Repeat("no database", 99)), 0o600))
+		check(t, os.WriteFile(strings.TrimPrefix(broken, "sqlite://"), []byte(strings.Repeat("no database", 99)), 0o600))
 		m := newProcess(t, broken, "gw-1", dir)
 		defer run(t, m)()
 		time.Sleep(time.Second / 2)
@@ -96,7 +96,7 @@ func TestAKillLosesAtMostFiveSeconds(t *testing.T) {
 				continue // only the seconds before and after a write
 			}
 			left := t.TempDir()
-			must(t, os.CopyFS(left, os.DirFS(dir)))
+			check(t, os.CopyFS(left, os.DirFS(dir)))
 			next := newProcess(t, sqliteURL(t), "gw-1", left)
 			wantReport(t, next, sent-sent%5, "The node gw-1 was killed after")
 			next.kill()
@@ -145,20 +145,20 @@ func TestADamagedBatchIsReportedAndHoldsNothingUp(t *testing.T) {
 	}
 	m.collect(time.Now(), store.WriterEnded)
 	m.kill()
-	must(t, os.Truncate(m.spool.path(2), batchHead+1))
+	check(t, os.Truncate(m.spool.path(2), batchHead+1))
 	wantReport(t, newProcess(t, database, "gw-1", dir), 2, "could not keep the counts of some requests")
 }
 
 func TestWithoutADiskCountsWaitInMemory(t *testing.T) {
 	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "usage"), nil, 0o600)) // no folder can be made
+	check(t, os.WriteFile(filepath.Join(dir, "usage"), nil, 0o600)) // no folder can be made
 	m := newProcess(t, sqliteURL(t), "gw-1", dir)
 	m.request(time.Now())
 	wantReport(t, m, 1)
 	if reasons := m.o.Health.Degraded(); len(reasons) != 1 {
 		t.Errorf("degraded: %+v, want the spool", reasons)
 	}
-	must(t, os.Remove(filepath.Join(dir, "usage")))
+	check(t, os.Remove(filepath.Join(dir, "usage")))
 	wantReport(t, m, 1)
 	if reasons := m.o.Health.Degraded(); len(reasons) != 0 {
 		t.Errorf("degraded after the disk is back: %+v", reasons)

@@ -81,8 +81,8 @@ func (s *simulation) upgradeNode(i int) {
 // loseCommit makes a node write a batch again, as it does when the database's answer is lost.
 func (s *simulation) loseCommit(m *Meter) {
 	b, err := m.spool.next()
-	must(s.T, err)
-	must(s.T, m.store.AddUsage(s.Context(), b))
+	check(s.T, err)
+	check(s.T, m.store.AddUsage(s.Context(), b))
 }
 
 func (s *simulation) step(number int, reachable bool) {
@@ -100,29 +100,29 @@ func (s *simulation) step(number int, reachable bool) {
 			s.Fatalf("at %v the database is reachable: %v, and a write gives %v", s.now, reachable, err)
 		}
 		if reachable {
-			must(s.T, m.writeOrphans(s.Context()))
+			check(s.T, m.writeOrphans(s.Context()))
 		}
 	}
 	if reachable && number%4 == 0 {
-		must(s.T, s.nodes[number%3].upkeep(s.Context(), s.now))
+		check(s.T, s.nodes[number%3].upkeep(s.Context(), s.now))
 	}
 }
 
 func (s *simulation) report(query string) *usage.Report {
 	given, err := url.ParseQuery(query)
-	must(s.T, err)
+	check(s.T, err)
 	q, err := usage.ParseQuery(given, s.zone, s.now)
-	must(s.T, err)
+	check(s.T, err)
 	tally, err := s.nodes[0].store.Usage(s.Context(), q, s.now)
-	must(s.T, err)
+	check(s.T, err)
 	return tally.Report()
 }
 
 func newSimulation(t *testing.T) *simulation {
 	zone, err := conf.TimeZone("Europe/Berlin")
-	must(t, err)
+	check(t, err)
 	server, err := url.Parse(pgtest.Database(t))
-	must(t, err)
+	check(t, err)
 	s := &simulation{
 		T: t, random: rand.New(rand.NewPCG(7, 7)), zone: zone, network: testkit.StartFaultProxy(t, server.Host),
 		now: time.Date(2026, 10, firstDay, 0, 0, 0, 0, zone), counted: map[[3]string]usage.Counts{},
@@ -156,7 +156,7 @@ func TestAMonthWithFaultsIsReportedAsClientsCountedIt(t *testing.T) {
 		case n == comesBack:
 			closedHours = "as_closed=true&from=2026-10-01&to=" + s.report("").ClosedUntil.UTC().Format(time.RFC3339)
 			asClosed = s.report(closedHours).Total
-			must(t, os.CopyFS(filepath.Join(s.nodes[2].dataDir(), "usage"), os.DirFS(filepath.Join(away, "usage"))))
+			check(t, os.CopyFS(filepath.Join(s.nodes[2].dataDir(), "usage"), os.DirFS(filepath.Join(away, "usage"))))
 		case n%47 == 46:
 			s.kill(node, s.nodes[node].dataDir())
 		case n%101 == 100:

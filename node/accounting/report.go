@@ -91,12 +91,10 @@ func (m *Meter) answerReport(ctx context.Context, q *usage.Query) *Partial {
 
 // read reads a report from this node's database.
 func (m *Meter) read(ctx context.Context, q *usage.Query) (*usage.Tally, error) {
-	select {
-	case m.reporting <- struct{}{}:
-		defer func() { <-m.reporting }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := m.reporting.Acquire(ctx, 1); err != nil {
+		return nil, err
 	}
+	defer m.reporting.Release(1)
 	return m.store.Usage(ctx, q, time.Now())
 }
 
@@ -150,12 +148,7 @@ func (m *Meter) Report(ctx context.Context, parameters url.Values) (*usage.Repor
 
 // addReportOf adds the report of another node's database, and reports whether that node has answered.
 func (m *Meter) addReportOf(ctx context.Context, node string, q *usage.Query, tally *usage.Tally) (bool, error) {
-	members := m.peers.Report.Others()
-	i := slices.IndexFunc(members, func(of cluster.Member) bool { return of.Name == node })
-	if i < 0 {
-		return false, nil
-	}
-	answer, err := m.peers.Report.AskOne(ctx, members[i], q)
+	answer, err := m.peers.Report.AskByName(ctx, node, q)
 	if err != nil {
 		return false, nil //nolint:nilerr // the report names the node
 	}

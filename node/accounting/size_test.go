@@ -29,7 +29,7 @@ const (
 func cpu(t *testing.T, f func()) time.Duration {
 	used := func() time.Duration {
 		var u syscall.Rusage
-		must(t, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
+		check(t, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
 		return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 	}
 	before := used()
@@ -51,10 +51,10 @@ func rowsMB(t *testing.T, database string) float64 {
 		driver, database, text = "sqlite", file, "SELECT SUM(pgsize) FROM dbstat WHERE name LIKE '%usage_rows%'"
 	}
 	db, err := sql.Open(driver, database)
-	must(t, err)
+	check(t, err)
 	defer db.Close()
 	var size float64
-	must(t, db.QueryRowContext(t.Context(), text).Scan(&size))
+	check(t, db.QueryRowContext(t.Context(), text).Scan(&size))
 	return size / 1e6
 }
 
@@ -77,9 +77,9 @@ func TestHundredThousandTenantsOnTwentyRoutes(t *testing.T) {
 		m, before := newProcess(t, database, "gw-1", t.TempDir()), liveMiB()
 		write := func() {
 			m.collect(now, store.WriterRunning)
-			must(t, m.write(t.Context(), now))
+			check(t, m.write(t.Context(), now))
 		}
-		fold := func() { must(t, m.store.FoldUsage(t.Context(), time.UTC)) }
+		fold := func() { check(t, m.store.FoldUsage(t.Context(), time.UTC)) }
 		for tenant := range tenants { // most of an hour, in which each tenant has used each route
 			for route := range routes {
 				count(m, tenant, route, 16)
@@ -104,11 +104,11 @@ func TestHundredThousandTenantsOnTwentyRoutes(t *testing.T) {
 
 		for _, given := range []url.Values{{"tenant": {tenants[0]}, "by": {"route"}}, {"by": {"tenant"}}} {
 			q, err := usage.ParseQuery(given, time.UTC, now)
-			must(t, err)
+			check(t, err)
 			var r *usage.Report
 			took := cpu(t, func() {
 				tally, err := m.store.Usage(t.Context(), q, now)
-				must(t, err)
+				check(t, err)
 				r = tally.Report()
 			})
 			t.Logf("%s: a day by %s takes %v for %d rows", name, q.By[0], took, len(r.Rows))

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"sluice/internal/atomicfile"
+	"sluice/internal/must"
 	"sluice/store"
 	"sluice/telemetry/usage"
 )
@@ -168,10 +169,7 @@ func (s *spool) saveLocked() error {
 			state.Lost = joinLosses(state.Lost, s.waiting[i].counts)
 		}
 	}
-	text, err := json.Marshal(state)
-	if err == nil {
-		_, err = s.file.WriteAt(text, 0) // readers ignore what is left of a longer one
-	}
+	_, err := s.file.WriteAt(must.JSON(state), 0) // readers ignore what is left of a longer one
 	return err
 }
 

@@ -147,10 +147,7 @@ func (s *server) accountKey(ctx context.Context) (crypto.Signer, error) {
 		}
 		defer unlock()
 		if text, err = s.m.storage.load(path); err != nil {
-			key, text, err := newKey()
-			if err != nil {
-				return nil, err
-			}
+			key, text := newKey()
 			return key, s.m.storage.store(path, text)
 		}
 	}

@@ -19,6 +19,8 @@ import (
 	"strings"
 	"time"
 
+	"sluice/internal/must"
+
 	"github.com/mholt/acmez/v3/acme"
 )
 
@@ -108,10 +110,7 @@ func (s *server) order(ctx context.Context, c *acme.Client, account acme.Account
 			return err
 		}
 	}
-	key, keyPEM, err := newKey()
-	if err != nil {
-		return err
-	}
+	key, keyPEM := newKey()
 	csr, err := x509.CreateCertificateRequest(rand.Reader, template, key)
 	if err != nil {
 		return err
@@ -172,13 +171,10 @@ func (s *server) checkProfile(ctx context.Context, c *acme.Client) error {
 	return nil
 }
 
-func newKey() (*ecdsa.PrivateKey, []byte, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return nil, nil, err
-	}
-	der, err := x509.MarshalECPrivateKey(key)
-	return key, pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der}), err
+// newKey returns a key, and the same in PEM.
+func newKey() (*ecdsa.PrivateKey, []byte) {
+	key := must.Get(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+	return key, pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: must.Get(x509.MarshalECPrivateKey(key))})
 }
 
 func (s *server) window(ctx context.Context, id string) (window, error) {

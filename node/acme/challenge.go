@@ -11,6 +11,7 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 	"github.com/miekg/dns"
 
+	"sluice/internal/wait"
 	"sluice/telemetry"
 	"sluice/tls/acmedns"
 )
@@ -38,7 +39,7 @@ func (m *Manager) present(ctx context.Context, s *setup, c acme.Challenge, r req
 	if err := m.o.Entries.Set(challengeKind, key, []byte(c.KeyAuthorization), time.Now().Add(challengeLife)); err != nil {
 		return remove, err
 	}
-	return remove, sleep(ctx, m.locker.settle)
+	return remove, wait.Sleep(ctx, m.locker.arrival)
 }
 
 func answerKey(c acme.Challenge) string {

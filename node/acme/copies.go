@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"sluice/store"
 )
 
@@ -26,7 +28,7 @@ const (
 type copies struct {
 	dir     string
 	db      *store.Store
-	reading chan struct{} // a place for each handshake that reads the database
+	reading *semaphore.Weighted // a place for each handshake that reads the database
 
 	outdated sync.Map      // the domains whose file is missing, or older than the certificate in the database
 	cache    sync.Map      // domain → *cached
@@ -79,13 +81,11 @@ func (c *copies) fromDisk(domain string) *tls.Certificate { return parse(os.Read
 func (c *copies) fromDatabase(domain string) *tls.Certificate {
 	ctx, cancel := context.WithTimeout(context.Background(), handshakeWait)
 	defer cancel()
-	select {
-	case c.reading <- struct{}{}:
-		defer func() { <-c.reading }()
-		return parse(c.db.CertificatePEM(ctx, domain))
-	case <-ctx.Done():
+	if c.reading.Acquire(ctx, 1) != nil {
 		return nil
 	}
+	defer c.reading.Release(1)
+	return parse(c.db.CertificatePEM(ctx, domain))
 }
 
 func parse(pem []byte, err error) *tls.Certificate {
@@ -99,7 +99,7 @@ func parse(pem []byte, err error) *tls.Certificate {
 	return &cert
 }
 
-// evict makes room for a tenth more. It spares what was used since the last time, while there is anything else.
+// evict makes room for a tenth more. It keeps what was used since the last time, while there is anything else.
 func (c *copies) evict() {
 	if !c.evicting.TryLock() {
 		return

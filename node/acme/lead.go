@@ -10,12 +10,13 @@ import (
 	"time"
 
 	"sluice/cluster/replicated"
+	"sluice/internal/wait"
 	"sluice/telemetry"
 )
 
 const (
 	ordersAtOnce = 16
-	spareOrders  = 4 // for own names, while the other orders wait for the database
+	extraOrders  = 4 // for own names, while the other orders wait for the database
 	looksAtOnce  = 32
 	idleRound    = time.Minute // how often all names are looked at, at least
 
@@ -43,7 +44,7 @@ func (m *Manager) lead(ctx context.Context) {
 	defer l.disconnect()
 	defer l.jobs.Wait()
 	defer cancel()
-	signal(m.wakeFollower)
+	m.wakeFollower.Send()
 	for spread := false; m.tenants() != nil && !m.o.Entries.Frozen(); {
 		if m.o.Clustered && l.cutOff.Load() && l.orders.Load() == 0 {
 			return // another node may reach the authority
@@ -59,14 +60,12 @@ func (m *Manager) lead(ctx context.Context) {
 		next := earliest(l.startLooksLocked(ctx, now, withTenants, true), l.startOrdersLocked(ctx, now, withTenants),
 			l.startLooksLocked(ctx, now, withTenants, false))
 		m.mu.Unlock()
-		timer := time.NewTimer(time.Until(next))
 		select {
-		case <-timer.C:
+		case <-time.After(time.Until(next)):
 		case <-m.wakeLeader:
-			timer.Stop()
 		case <-ctx.Done():
 		}
-		if sleep(ctx, breath) != nil {
+		if wait.Sleep(ctx, breath) != nil {
 			return
 		}
 	}
@@ -85,8 +84,8 @@ func (l *leader) disconnect() {
 func (l *leader) spreadLooksLocked(now time.Time) {
 	for _, n := range l.domains {
 		if v := n.view(); v.managed() && v.valid(now) && v.checked.IsZero() {
-			wait := rand.N(time.Duration(len(l.domains)) * lookSpacing)
-			n.askAt, n.checked = now.Add(wait), now.Add(min(wait-v.checkEvery(now), 0))
+			delay := rand.N(time.Duration(len(l.domains)) * lookSpacing)
+			n.askAt, n.checked = now.Add(delay), now.Add(min(delay-v.checkEvery(now), 0))
 		}
 	}
 }
@@ -101,7 +100,7 @@ func (l *leader) startLocked(n *name, running *atomic.Int32, job func()) {
 		n.busy = false
 		l.mu.Unlock()
 		running.Add(-1)
-		signal(l.wakeLeader)
+		l.wakeLeader.Send()
 	})
 }
 
@@ -114,7 +113,7 @@ func (l *leader) startOrdersLocked(ctx context.Context, now time.Time, withTenan
 	for _, w := range queue {
 		most := int32(ordersAtOnce)
 		if w.own() {
-			most += spareOrders
+			most += extraOrders
 		}
 		if l.orders.Load() >= most || w.busy || !w.own() && !withTenants {
 			continue // the end of a job wakes the leader

@@ -8,14 +8,15 @@ import (
 	"time"
 
 	"sluice/cluster/replicated"
+	"sluice/internal/wait"
 )
 
 const (
 	lockLife = 15 * time.Second       // of a node that has ended without unlocking
 	lockPoll = 500 * time.Millisecond // how often a lock is tried that somebody else has
 
-	// settle is how long it takes until the other nodes of a cluster have an entry, with a wide margin.
-	settle = 500 * time.Millisecond
+	// arrival is how long it takes until the other nodes of a cluster have an entry, with a wide margin.
+	arrival = 500 * time.Millisecond
 )
 
 // locker locks names for the whole cluster as well as entries can. When two nodes take a lock at the same time, one
@@ -23,7 +24,7 @@ const (
 type locker struct {
 	entries *replicated.Store
 	node    string        // the name of this node
-	settle  time.Duration // 0 for a single node
+	arrival time.Duration // 0 for a single node
 
 	mu   sync.Mutex
 	held map[string]bool // guarded by mu; also while the lock is being taken
@@ -32,11 +33,11 @@ type locker struct {
 // lock waits until this caller holds the lock. held ends when another node has it, as after a partition.
 func (l *locker) lock(ctx context.Context, name string) (held context.Context, unlock func(), err error) {
 	for !l.reserve(name) {
-		if err := sleep(ctx, lockPoll); err != nil {
+		if err := wait.Sleep(ctx, lockPoll); err != nil {
 			return nil, nil, err
 		}
 	}
-	if l.settle == 0 {
+	if l.arrival == 0 {
 		return ctx, func() { l.release(name) }, nil
 	}
 	c := claim{l.entries, hashOf(name), l.node + " " + rand.Text()}
@@ -62,7 +63,7 @@ func (l *locker) lock(ctx context.Context, name string) (held context.Context, u
 
 func (l *locker) take(ctx context.Context, c claim) error {
 	for {
-		wait := lockPoll
+		pause := lockPoll
 		switch holder := c.holder(); {
 		case holder == c.token:
 			return nil
@@ -70,9 +71,9 @@ func (l *locker) take(ctx context.Context, c claim) error {
 			if err := c.write(); err != nil {
 				return err
 			}
-			wait = l.settle
+			pause = l.arrival
 		}
-		if err := sleep(ctx, wait); err != nil {
+		if err := wait.Sleep(ctx, pause); err != nil {
 			return err
 		}
 	}
@@ -110,24 +111,12 @@ func (c claim) write() error {
 
 // keep keeps the entry alive until ctx ends, or until the lock is lost.
 func (c claim) keep(ctx context.Context) {
-	for written := time.Now(); sleep(ctx, lockPoll) == nil && c.holder() == c.token; {
+	for written := time.Now(); wait.Sleep(ctx, lockPoll) == nil && c.holder() == c.token; {
 		if time.Since(written) < lockLife/3 {
 			continue
 		}
 		if written = time.Now(); c.write() != nil {
 			return
 		}
-	}
-}
-
-// sleep waits for d, or returns an error when ctx ends before.
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }

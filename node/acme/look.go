@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"sluice/internal/must"
 	"sluice/telemetry"
 	"sluice/tls/acmedns"
 )
@@ -52,7 +53,7 @@ func (n *name) adviceAt(now time.Time) time.Time {
 
 // look asks DNS and the authority about n, as far as that is due or an operator has asked for it. v is the view of n.
 func (l *leader) look(ctx context.Context, n, v *name, asked bool) {
-	now, before := time.Now(), encode(v.state)
+	now, before := time.Now(), must.JSON(v.state)
 	if at := v.checkAt(now); at != never && (asked || !at.After(now)) {
 		l.check(ctx, v, now)
 		v.checked = time.Now()
@@ -66,7 +67,7 @@ func (l *leader) look(ctx context.Context, n, v *name, asked bool) {
 	if asked {
 		v.correct()
 	}
-	if !bytes.Equal(before, encode(v.state)) {
+	if !bytes.Equal(before, must.JSON(v.state)) {
 		l.saveState(ctx, n, v)
 	}
 	l.mu.Lock()

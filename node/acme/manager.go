@@ -10,9 +10,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"sluice/auth"
 	"sluice/cluster/replicated"
 	"sluice/conf"
+	"sluice/internal/wait"
 	"sluice/store"
 	"sluice/telemetry"
 	"sluice/tls/acmedns"
@@ -51,8 +54,8 @@ type Manager struct {
 	issued  atomic.Uint64
 	failed  atomic.Uint64
 
-	wakeFollower chan struct{} // signals that settings, entries or the database have changed
-	wakeLeader   chan struct{} // signals that there may be work
+	wakeFollower wait.Signal // signals that settings, entries or the database have changed
+	wakeLeader   wait.Signal // signals that there may be work
 
 	writeMu sync.Mutex // held while a row is written, so that jobs leave the other connections to operators
 
@@ -74,12 +77,12 @@ func New(o Options) *Manager {
 	m := &Manager{
 		o: o, storage: &storage{o.Entries}, ledger: &ledger{entries: o.Entries, open: make(map[string]tab)},
 		locker:       &locker{entries: o.Entries, node: o.Node, held: make(map[string]bool)},
-		copies:       &copies{dir: o.Dir, reading: make(chan struct{}, 2)},
-		wakeFollower: make(chan struct{}, 1), wakeLeader: make(chan struct{}, 1),
+		copies:       &copies{dir: o.Dir, reading: semaphore.NewWeighted(2)},
+		wakeFollower: wait.NewSignal(), wakeLeader: wait.NewSignal(),
 		domains: make(map[string]*name), loaded: make(map[string]loaded),
 	}
 	if o.Clustered {
-		m.locker.settle = settle
+		m.locker.arrival = arrival
 	}
 	m.inspect = inspect
 	m.connect = func(s *setup) authority { return &server{m: m, setup: s} }
@@ -88,8 +91,8 @@ func New(o Options) *Manager {
 
 // Use replaces the settings by those of the listeners.
 func (m *Manager) Use(listeners []conf.Listener) {
-	defer signal(m.wakeFollower)
-	defer signal(m.wakeLeader)
+	defer m.wakeFollower.Send()
+	defer m.wakeLeader.Send()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	plain := slices.ContainsFunc(listeners, func(l conf.Listener) bool { return l.TLS == nil })
@@ -163,14 +166,6 @@ func (m *Manager) namesLocked() iter.Seq[*name] {
 	}
 }
 
-// signal wakes the receiver, unless a signal is waiting already.
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 const (
 	// followEvery is how often the database is read when no other node has announced a change.
 	followEvery = 10 * time.Second
@@ -187,10 +182,10 @@ func (m *Manager) Run(ctx context.Context) error {
 	defer all.Wait()
 	all.Go(func() { m.followEntries(ctx) })
 	all.Go(func() { m.followDatabase(ctx) })
-	if m.o.Clustered && sleep(ctx, joinWait) != nil {
+	if m.o.Clustered && wait.Sleep(ctx, joinWait) != nil {
 		return ctx.Err()
 	}
-	defer m.o.Entries.Watch(checkKind, func([]replicated.Change) { signal(m.wakeLeader) })()
+	defer m.o.Entries.Watch(checkKind, func([]replicated.Change) { m.wakeLeader.Send() })()
 	for m.awaitSettings(ctx) {
 		if !m.o.Entries.Frozen() { // frozen: another process of this node takes over
 			if held, unlock, err := m.locker.lock(ctx, "orders"); err == nil {
@@ -198,17 +193,16 @@ func (m *Manager) Run(ctx context.Context) error {
 				unlock()
 			}
 		}
-		_ = sleep(ctx, 4*lockPoll) // so that another node can become the leader; the loop checks ctx
+		_ = wait.Sleep(ctx, 4*lockPoll) // so that another node can become the leader; the loop checks ctx
 	}
 	return ctx.Err()
 }
 
 // awaitSettings waits until a listener has acme. It returns false when ctx has ended.
 func (m *Manager) awaitSettings(ctx context.Context) bool {
-	for m.tenants() == nil && ctx.Err() == nil {
-		select {
-		case <-m.wakeLeader:
-		case <-ctx.Done():
+	for m.tenants() == nil {
+		if wait.For(ctx, m.wakeLeader) != nil {
+			break
 		}
 	}
 	return ctx.Err() == nil
@@ -216,11 +210,11 @@ func (m *Manager) awaitSettings(ctx context.Context) bool {
 
 // followEntries reads the certificates and states of own names when they change, until ctx ends.
 func (m *Manager) followEntries(ctx context.Context) {
-	arrived := make(chan struct{}, 1)
+	arrived := wait.NewSignal()
 	for _, kind := range []string{fileKind, partKind, stateKind} {
-		defer m.o.Entries.Watch(kind, func([]replicated.Change) { signal(arrived) })()
+		defer m.o.Entries.Watch(kind, func([]replicated.Change) { arrived.Send() })()
 	}
-	signal(arrived)
+	arrived.Send()
 	clean := time.NewTicker(24 * time.Hour)
 	defer clean.Stop()
 	for {
@@ -232,8 +226,8 @@ func (m *Manager) followEntries(ctx context.Context) {
 			}
 			m.mu.Unlock()
 			m.o.Changed()
-			signal(m.wakeFollower) // a new wildcard may cover domains of tenants
-			signal(m.wakeLeader)
+			m.wakeFollower.Send() // a new wildcard may cover domains of tenants
+			m.wakeLeader.Send()
 		case <-clean.C:
 			if err := m.storage.clean(); err != nil {
 				m.o.Log.Warn("expired certificates not removed", telemetry.KeyError, err)

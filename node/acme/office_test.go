@@ -17,6 +17,7 @@ import (
 	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/internal/task"
+	"sluice/internal/wait"
 	"sluice/tls/acmedns"
 )
 
@@ -83,7 +84,7 @@ func (d desk) window(context.Context, string) (w window, err error) {
 }
 
 func (d desk) issue(ctx context.Context, r request) (outcome, error) {
-	if err := sleep(ctx, 3*time.Second); err != nil { // an order takes a while
+	if err := wait.Sleep(ctx, 3*time.Second); err != nil { // an order takes a while
 		return outcome{}, err
 	}
 	d.mu.Lock()
@@ -101,10 +102,7 @@ func (d desk) issue(ctx context.Context, r request) (outcome, error) {
 }
 
 func certificateFor(domain string, serial int64, from time.Time, life time.Duration) ([]byte, error) {
-	key, text, err := newKey()
-	if err != nil {
-		return nil, err
-	}
+	key, text := newKey()
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(serial), DNSNames: []string{domain}, NotBefore: from, NotAfter: from.Add(life),
 	}

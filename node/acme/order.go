@@ -3,7 +3,6 @@ package acme
 import (
 	"context"
 	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -12,6 +11,8 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 
 	"sluice/cluster/replicated"
+	"sluice/internal/must"
+	"sluice/internal/wait"
 	"sluice/telemetry"
 )
 
@@ -61,7 +62,7 @@ var errNotDue = errors.New("the certificate is not due any more")
 // order those without a leader.
 func (l *leader) begin(ctx context.Context, n, v *name) (_ context.Context, end func(), err error) {
 	if !v.own() {
-		return ctx, func() {}, sleep(ctx, l.locker.settle)
+		return ctx, func() {}, wait.Sleep(ctx, l.locker.arrival)
 	}
 	held, unlock, err := l.locker.lock(ctx, "issue_cert_"+v.domain)
 	if err != nil {
@@ -191,7 +192,7 @@ func (m *Manager) saveCertificate(ctx context.Context, n *name, cert issued, pem
 	for {
 		// A node that stops or upgrades at this moment still keeps the certificate.
 		m.writeMu.Lock()
-		row, err := m.db.SetCertificate(context.WithoutCancel(ctx), n.domain, encode(cert), pem)
+		row, err := m.db.SetCertificate(context.WithoutCancel(ctx), n.domain, must.JSON(cert), pem)
 		m.writeMu.Unlock()
 		if err == nil {
 			m.mu.Lock()
@@ -200,7 +201,7 @@ func (m *Manager) saveCertificate(ctx context.Context, n *name, cert issued, pem
 			m.announce()
 			return nil
 		}
-		if sleep(ctx, followEvery/2) != nil {
+		if wait.Sleep(ctx, followEvery/2) != nil {
 			return err
 		}
 	}
@@ -214,7 +215,7 @@ func (m *Manager) saveState(ctx context.Context, n, v *name) {
 		err = m.saveOwnState(v)
 	} else {
 		m.writeMu.Lock()
-		row, err = m.db.SetCertificateState(ctx, v.domain, encode(v.state))
+		row, err = m.db.SetCertificateState(ctx, v.domain, must.JSON(v.state))
 		m.writeMu.Unlock()
 		defer m.announce()
 	}
@@ -224,12 +225,4 @@ func (m *Manager) saveState(ctx context.Context, n, v *name) {
 	if err != nil && ctx.Err() == nil && !errors.Is(err, replicated.ErrFrozen) {
 		m.o.Log.Warn("the state of a domain is not known to other nodes", "domain", v.domain, telemetry.KeyError, err)
 	}
-}
-
-func encode(v any) []byte {
-	text, err := json.Marshal(v)
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
-	return text
 }

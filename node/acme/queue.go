@@ -111,7 +111,7 @@ func (l *ledger) notBefore(n *name, now time.Time) time.Time {
 func (l *ledger) allowedAt(n *name, now time.Time) time.Time {
 	c := n.cost(now)
 	if at := l.freeAt(c.orders, 1, now); at.After(now) {
-		return at // spares the rest for a long queue
+		return at // in a long queue, the other limits need not be read
 	}
 	return latest(l.notBefore(n, now), l.freeAt(c.certificates, 1, now))
 }

@@ -1,6 +1,7 @@
 package acme
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/humanize"
+	"sluice/internal/wait"
 	"sluice/store"
 	"sluice/tls/acmedns"
 )
@@ -71,7 +73,7 @@ func (m *Manager) Recheck(ctx context.Context, domain string) error {
 	if err := m.o.Entries.Set(checkKind, key, []byte(domain), time.Now().Add(idleRound)); err != nil {
 		return err
 	}
-	for began := time.Now(); time.Since(began) < recheckWait && sleep(ctx, breath) == nil; {
+	for began := time.Now(); time.Since(began) < recheckWait && wait.Sleep(ctx, breath) == nil; {
 		if _, waits := m.o.Entries.Get(checkKind, key); !waits {
 			break
 		}
@@ -163,10 +165,7 @@ func (n *name) explain(r *store.DomainReport, now time.Time) {
 	if n.managed() && n.failing() && r.Status != store.DomainGivenUp {
 		r.Detail, r.NextTry = "The last order has failed: "+f.reason(), f.Next
 	}
-	shown := n.domain
-	if r.Unicode != "" {
-		shown = r.Unicode
-	}
+	shown := cmp.Or(r.Unicode, n.domain)
 	const day = "2 January 2006, 15:04 UTC"
 	switch {
 	case n.setup == nil:

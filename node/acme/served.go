@@ -12,6 +12,7 @@ import (
 
 	"sluice/cluster/replicated"
 	"sluice/conf"
+	"sluice/internal/must"
 )
 
 // servedName ends the path of a certificate that nodes serve: the chain and then its key, in one file, so that the two
@@ -86,13 +87,8 @@ func domainOf(served string) string { return path.Base(path.Dir(served)) }
 // latest returns the certificate that expires last, or nil.
 func (s *storage) latest(files []file) (latest *tls.Certificate) {
 	for _, f := range files {
-		text, err := s.read(f)
-		if err != nil {
-			continue
-		}
-		cert, err := tls.X509KeyPair(text, text)
-		if err == nil && (latest == nil || latest.Leaf.NotAfter.Before(cert.Leaf.NotAfter)) {
-			latest = &cert
+		if cert := parse(s.read(f)); cert != nil && (latest == nil || latest.Leaf.NotAfter.Before(cert.Leaf.NotAfter)) {
+			latest = cert
 		}
 	}
 	return latest
@@ -121,11 +117,13 @@ func (m *Manager) readOwnLocked(n *name) {
 
 // saveOwnState writes the state of an own name to the entries. It shortens reasons that do not fit.
 func (m *Manager) saveOwnState(n *name) error {
+	const room = replicated.MaxValueLen
 	s := n.state
-	for most := replicated.MaxValueLen; s.Failure != nil && most > 0 && len(encode(s)) > replicated.MaxValueLen; most -= 16 {
+	for most := room; s.Failure != nil && most > 0 && len(must.JSON(s)) > room; most -= 16 {
 		f := *s.Failure
 		f.First, f.Last = shorten(f.First, most), shorten(f.Last, most/2)
 		s.Failure = &f
 	}
-	return m.o.Entries.Set(stateKind, hashOf(n.path), encode(s), latest(time.Now(), n.cert.NotAfter).Add(keepExpired))
+	return m.o.Entries.Set(stateKind, hashOf(n.path), must.JSON(s),
+		latest(time.Now(), n.cert.NotAfter).Add(keepExpired))
 }

@@ -2,7 +2,6 @@ package acme
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/netip"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/must"
 	"sluice/tls/acmedns"
 )
 
@@ -36,17 +36,13 @@ func authorityOf(settings *conf.ACME) string { return hashOf(settings.URL) }
 func newSetup(settings *conf.ACME, plain bool) *setup {
 	s := &setup{ACME: *settings, plain: plain, authority: authorityOf(settings)}
 	s.account = s.authority + "/" + hashOf(s.Email+s.EAB.KeyID)
-	text, err := json.Marshal(settings)
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
 	secrets := s.EAB.MACKey.Reveal()
 	if d := s.DNS; d != nil && d.RFC2136 != nil {
 		secrets += d.RFC2136.Key.Reveal()
 	} else if d != nil && d.Webhook != nil {
 		secrets += d.Webhook.Token.Reveal() + d.Webhook.Password.Reveal()
 	}
-	s.hash = hashOf(fmt.Sprint(string(text), secrets, plain))[:16]
+	s.hash = hashOf(fmt.Sprint(string(must.JSON(settings)), secrets, plain))[:16]
 	return s
 }
 

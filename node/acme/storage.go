@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sluice/cluster/replicated"
+	"sluice/internal/must"
 )
 
 // Kinds of entries. Their keys are hashes, because a path can be longer than a key.
@@ -66,18 +67,12 @@ func (s *storage) store(path string, data []byte) error {
 			return err
 		}
 	}
-	return s.replace(path, []content{c})
-}
-
-func (s *storage) replace(path string, contents []content) error {
 	old, _ := s.file(path)
+	contents := []content{c}
 	if slices.Equal(old.Contents, contents) {
 		return nil
 	}
-	entry, err := json.Marshal(file{path, contents, time.Now().UTC().Truncate(time.Second)})
-	if err != nil {
-		return err
-	}
+	entry := must.JSON(file{path, contents, time.Now().UTC().Truncate(time.Second)})
 	if err := s.entries.Set(fileKind, hashOf(path), entry, time.Time{}); err != nil {
 		return err
 	}

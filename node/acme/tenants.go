@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sluice/cluster/replicated"
+	"sluice/internal/wait"
 	"sluice/store"
 	"sluice/telemetry"
 )
@@ -40,7 +41,7 @@ func (m *Manager) UseObjects(objects []store.Object, all bool) {
 			continue
 		}
 		delete(gone, o.ID)
-		d, err := store.ParseDomain(o)
+		d, err := store.Parse[store.Domain](o)
 		if err != nil {
 			m.o.Log.Error("a policy cannot be used; the previous one stays", "domain", o.ID, telemetry.KeyError, err)
 			continue
@@ -60,7 +61,7 @@ func (m *Manager) UseObjects(objects []store.Object, all bool) {
 	}
 	m.untidy = m.untidy || all || len(removed) > 0
 	m.Domains.Change(tenants, removed)
-	signal(m.wakeFollower)
+	m.wakeFollower.Send()
 }
 
 // domainLocked returns the name for a domain, and makes it if there is none.
@@ -88,7 +89,7 @@ func (m *Manager) findLocked(domain string) *name {
 // announce tells all nodes that a row has changed.
 func (m *Manager) announce() {
 	_ = m.o.Entries.Set(changeKind, "rows", nil, time.Now().Add(time.Minute)) // otherwise they see it a little later
-	signal(m.wakeFollower)
+	m.wakeFollower.Send()
 }
 
 // followDatabase keeps the rows in memory and the copies on disk up to date, until ctx ends.
@@ -96,15 +97,15 @@ func (m *Manager) followDatabase(ctx context.Context) {
 	if m.db == nil {
 		return
 	}
-	defer m.o.Entries.Watch(changeKind, func([]replicated.Change) { signal(m.wakeFollower) })()
-	for warned := false; sleep(ctx, breath) == nil; {
+	defer m.o.Entries.Watch(changeKind, func([]replicated.Change) { m.wakeFollower.Send() })()
+	for warned := false; wait.Sleep(ctx, breath) == nil; {
 		var again <-chan time.Time
 		m.tidy()
 		if !m.Domains.Empty() {
 			again = time.After(followEvery)
 			m.cover()
 			err := m.sync(ctx)
-			signal(m.wakeLeader)
+			m.wakeLeader.Send()
 			if err == nil {
 				err = m.copyAll(ctx)
 			}

@@ -15,6 +15,7 @@ import (
 
 	"sluice/cluster/replicated"
 	"sluice/conf"
+	"sluice/internal/must"
 	"sluice/internal/task"
 	"sluice/store"
 	"sluice/tls/acmedns"
@@ -61,9 +62,9 @@ func (p *platform) add(tenant string, names ...string) (list []store.Domain) {
 		p.revision++
 		o := store.Object{
 			Kind: store.KindDomain, ID: name, Revision: p.revision, UpdatedMS: time.Now().UnixMilli(),
-			Body: encode(store.Domain{Tenant: tenant}),
+			Body: must.JSON(store.Domain{Tenant: tenant}),
 		}
-		d, _ := store.ParseDomain(o)
+		d, _ := store.Parse[store.Domain](o)
 		objects, list = append(objects, o), append(list, d)
 	}
 	p.UseObjects(objects, false)

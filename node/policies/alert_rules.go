@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 
 	"sluice/store"
-	"sluice/telemetry"
 )
 
 // alertRules passes the alert rules of the database to the alert evaluator.
@@ -32,7 +31,7 @@ func (r *alertRules) update(objects []store.Object, all bool) []error {
 			delete(next, o.ID)
 			continue
 		}
-		rule, err := store.ParseAlertRule(o)
+		rule, err := store.Parse[store.AlertRule](o)
 		if err != nil {
 			if was, ok := r.rules[o.ID]; ok {
 				next[o.ID] = was
@@ -48,11 +47,4 @@ func (r *alertRules) update(objects []store.Object, all bool) []error {
 		r.onChange(next)
 	}
 	return faults
-}
-
-// useAlertRules passes changes on to the alert evaluator.
-func (p *Policies) useAlertRules(objects []store.Object, all bool) {
-	for _, err := range p.alertRules.update(objects, all) {
-		p.log.Error("a policy cannot be used; the previous one stays", telemetry.KeyError, err)
-	}
 }

@@ -6,20 +6,15 @@ import (
 	"log/slog"
 	"time"
 
-	"sluice/admin"
 	"sluice/store"
 	"sluice/telemetry"
 )
 
 // Record writes an operator's action to the log and, if there is a database, to the audit log there. It implements
 // [admin.Audit].
-func (p *Policies) Record(ctx context.Context, e *admin.Entry) {
-	entry := e.Stored()
-	logCall(p.log, &entry)
-	if p.store == nil {
-		return
-	}
-	if err := p.store.Record(ctx, entry); err != nil && !errors.Is(err, store.ErrDown) {
+func (p *Policies) Record(ctx context.Context, e store.Entry) {
+	logCall(p.log, &e)
+	if err := p.Store.Record(ctx, e); isUnexpected(err) {
 		p.log.Error("an operator's call is only in this log, not in the audit", telemetry.KeyError, err, telemetry.KeyRequestID, e.RequestID)
 	}
 }
@@ -35,12 +30,15 @@ const auditTimeout = 5 * time.Second
 
 // RecordFile writes an entry about the configuration file to the audit log.
 func (p *Policies) RecordFile(ctx context.Context, e store.Entry) {
-	if p.store == nil {
-		return // the change is in the log
-	}
 	ctx, cancel := context.WithTimeout(ctx, auditTimeout)
 	defer cancel()
-	if err := p.store.Record(ctx, e); err != nil && !errors.Is(err, store.ErrDown) {
+	if err := p.Store.Record(ctx, e); isUnexpected(err) {
 		p.log.Error("a change of the configuration file is only in this log, not in the audit", telemetry.KeyError, err)
 	}
+}
+
+// isUnexpected reports whether an entry was lost for another reason than a database that is down or missing, which
+// operators know of.
+func isUnexpected(err error) bool {
+	return err != nil && !errors.Is(err, store.ErrDown) && !errors.Is(err, store.ErrNoDatabase)
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"sluice/cluster/replicated"
+	"sluice/internal/must"
+	"sluice/internal/wait"
 	"sluice/store"
 	"sluice/telemetry"
 	"sluice/waf/bans"
@@ -79,14 +81,7 @@ const mirrorInterval = time.Second
 
 // Run writes entries that the database does not have, until ctx ends.
 func (m *mirror) Run(ctx context.Context) {
-	tick := time.NewTicker(mirrorInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	for range wait.Ticks(ctx, mirrorInterval) {
 		if !m.store.Up() {
 			continue
 		}
@@ -131,9 +126,8 @@ func objectOf(e *replicated.Version) store.Object {
 	case json.Valid(e.Value):
 		f.Value = e.Value
 	}
-	body, err := json.Marshal(f)
-	if err != nil {
-		panic("BUG: " + err.Error())
+	return store.Object{
+		Kind: e.Kind, ID: e.Key, Body: must.JSON(f), UpdatedMS: e.Stamp.Wall().UnixMilli(),
+		ExpiresMS: until.UnixMilli(),
 	}
-	return store.Object{Kind: e.Kind, ID: e.Key, Body: body, UpdatedMS: e.Stamp.Wall().UnixMilli(), ExpiresMS: until.UnixMilli()}
 }

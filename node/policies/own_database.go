@@ -103,10 +103,7 @@ joins a cluster. It overwrites nothing, leaves the file as it is, and can be rep
 		},
 	}
 	cli.ConfigFlag(copyCmd, &path)
-	cmd := &cobra.Command{
-		Use: "database", Short: "Move policies to the database of a cluster", Args: cli.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
+	cmd := cli.Group(&cobra.Command{Use: "database", Short: "Move policies to the database of a cluster"})
 	cmd.AddCommand(copyCmd)
 	return cmd
 }

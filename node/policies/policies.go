@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,6 +16,8 @@ import (
 	"sluice/admin"
 	"sluice/cluster/replicated"
 	"sluice/conf"
+	"sluice/internal/must"
+	"sluice/internal/wait"
 	"sluice/proxy"
 	"sluice/store"
 	"sluice/telemetry"
@@ -23,7 +26,7 @@ import (
 // Policies are the settings of tenants, tiers and keys that operators change at run time. The store keeps
 // them, the gateway applies them, and the admin API changes them.
 type Policies struct {
-	store      *store.Store // nil: no database
+	Store      *store.Store // without a database, its calls fail with [store.ErrNoDatabase]
 	gateway    *proxy.Gateway
 	config     func() *conf.Document
 	replicated *replicated.Store
@@ -31,7 +34,7 @@ type Policies struct {
 
 	alertRules alertRules
 	mirror     mirror
-	domains    func([]store.Object, bool) // nil: none
+	domains    func([]store.Object, bool)
 
 	loaded     chan struct{} // closed when the policies are in force, or could not be loaded in time
 	loadedOnce sync.Once
@@ -69,7 +72,7 @@ type Options struct {
 	Successor bool
 	// AlertRules is called with all conditions in the database, by the name of their rule.
 	AlertRules func(map[string]string)
-	// Domains is called with the objects that have changed, or with all. It may be nil.
+	// Domains is called with the objects that have changed, or with all.
 	Domains func(objects []store.Object, all bool)
 }
 
@@ -78,18 +81,14 @@ func New(doc *conf.Document, o Options) (*Policies, error) {
 	p := &Policies{gateway: o.Gateway, config: o.Config, replicated: o.Replicated, log: o.Log, loaded: make(chan struct{}), onLoad: func() {}}
 	p.alertRules.onChange, p.domains = o.AlertRules, o.Domains
 	p.followBypasses()
-	url := storeURL(doc)
-	if url == "" {
-		p.markLoaded()
-		return p, nil
-	}
 	var err error
-	p.store, err = store.Open(store.Options{
-		URL: url, Snapshot: filepath.Join(doc.Node.DataDir, "policies.json"), Log: o.Log,
+	p.Store, err = store.Open(store.Options{
+		URL: storeURL(doc), File: filepath.Join(doc.Node.DataDir, "policies.json"), Log: o.Log, Changed: p.announce,
 		State: func(err error) { o.Health.Degrade("store", err) }, Took: o.Metrics.Timing("sluice_store_seconds"),
 	})
-	if err != nil {
-		return nil, err
+	if err != nil || !p.Store.Configured() {
+		p.markLoaded()
+		return p, err
 	}
 	o.Gateway.AwaitPolicies()
 	o.Health.Degrade("store", errors.New("the database has not answered yet"))
@@ -97,13 +96,10 @@ func New(doc *conf.Document, o Options) (*Policies, error) {
 		o.Health.Set("policies", errors.New("the policies are neither in the database nor on the disk to be read"))
 		p.onLoad = func() { o.Health.Remove("policies") }
 	}
-	o.Replicated.Watch(storeKind, func([]replicated.Change) { p.store.Wake() })
-	p.mirror.store, p.mirror.replicated, p.mirror.log = p.store, o.Replicated, o.Log
+	o.Replicated.Watch(storeKind, func([]replicated.Change) { p.Store.Wake() })
+	p.mirror.store, p.mirror.replicated, p.mirror.log = p.Store, o.Replicated, o.Log
 	return p, nil
 }
-
-// Store returns the database, or nil.
-func (p *Policies) Store() *store.Store { return p.store }
 
 func (p *Policies) markLoaded() { p.loadedOnce.Do(func() { close(p.loaded) }) }
 
@@ -113,22 +109,22 @@ const policyTimeout = 5 * time.Second
 
 // Run applies changes of the policies to the gateway until ctx ends.
 func (p *Policies) Run(ctx context.Context) error {
-	if p.store == nil {
+	if !p.Store.Configured() {
 		return nil
 	}
-	defer p.store.Close()
+	defer p.Store.Close()
 	var background sync.WaitGroup
 	defer background.Wait()
 	background.Go(func() { p.saveKeyUses(ctx) })
 	background.Go(func() { p.prune(ctx) })
 	background.Go(func() { p.mirror.Run(ctx) })
 	defer time.AfterFunc(policyTimeout, p.markLoaded).Stop()
-	return p.store.Follow(ctx, func(objects []store.Object, all bool) {
+	return p.Store.Follow(ctx, func(objects []store.Object, all bool) {
 		p.gateway.UsePolicies(objects, all)
-		p.useAlertRules(objects, all)
-		if p.domains != nil {
-			p.domains(objects, all)
+		for _, err := range p.alertRules.update(objects, all) {
+			p.log.Error("a policy cannot be used; the previous one stays", telemetry.KeyError, err)
 		}
+		p.domains(objects, all)
 		p.mirror.merge(objects, all)
 		p.onLoad()
 		p.markLoaded()
@@ -139,20 +135,13 @@ func (p *Policies) Run(ctx context.Context) error {
 const pruneInterval = time.Hour
 
 func (p *Policies) prune(ctx context.Context) {
-	tick := time.NewTicker(pruneInterval)
-	defer tick.Stop()
-	for {
-		rows, err := p.store.Prune(ctx, p.config().Admin.Audit.Keep.Std())
+	for range wait.Poll(ctx, pruneInterval) {
+		rows, err := p.Store.Prune(ctx, p.config().Admin.Audit.Keep.Std())
 		switch {
 		case err != nil:
 			p.log.Debug("old audit entries cannot be deleted at the moment", telemetry.KeyError, err)
 		case rows > 0:
 			p.log.Info("old audit entries deleted", "rows", rows)
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
 		}
 	}
 }
@@ -169,36 +158,20 @@ func (p *Policies) saveKeyUses(ctx context.Context) {
 				fresh[id] = at
 			}
 		}
-		if p.store.Touch(ctx, fresh) == nil {
-			for id, at := range fresh {
-				saved[id] = at
-			}
+		if p.Store.Touch(ctx, fresh) == nil {
+			maps.Copy(saved, fresh)
 		}
 	}
-	tick := time.NewTicker(keyUseInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-			save(ctx)
-		case <-ctx.Done():
-			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
-			defer cancel()
-			save(last)
-			return
-		}
+	for range wait.Ticks(ctx, keyUseInterval) {
+		save(ctx)
 	}
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	save(last)
 }
 
 // AwaitLoaded waits until the policies are in force, or could not be loaded in time.
-func (p *Policies) AwaitLoaded(ctx context.Context) error {
-	select {
-	case <-p.loaded:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
+func (p *Policies) AwaitLoaded(ctx context.Context) error { return wait.For(ctx, p.loaded) }
 
 // Collect emits metrics of the policies and the database.
 func (p *Policies) Collect(emit telemetry.Emit) {
@@ -211,123 +184,40 @@ func (p *Policies) Collect(emit telemetry.Emit) {
 	emit("sluice_policies", float64(rules), "security_rule")
 	emit("sluice_policies", float64(p.alertRules.count.Load()), "alert_rule")
 	emit("sluice_emergency_active", float64(len(p.Bypasses())), "bypass")
-	if p.store == nil {
+	if !p.Store.Configured() {
 		return
 	}
 	up := 0.0
-	if p.store.Up() {
+	if p.Store.Up() {
 		up = 1
 	}
-	emit("sluice_store_up", up, p.store.Dialect())
-	emit("sluice_store_errors_total", float64(p.store.Errors()), p.store.Dialect())
-}
-
-// Get returns an object. It and the methods below implement [admin.Policies].
-func (p *Policies) Get(ctx context.Context, kind, id string) (store.Object, error) {
-	if p.store == nil {
-		return store.Object{}, admin.ErrNoStore
-	}
-	return p.store.Get(ctx, kind, id)
-}
-
-// List returns a page of objects.
-func (p *Policies) List(ctx context.Context, q store.Query) ([]store.Object, error) {
-	if p.store == nil {
-		return nil, admin.ErrNoStore
-	}
-	return p.store.List(ctx, q)
-}
-
-// Put writes an object.
-func (p *Policies) Put(ctx context.Context, by store.Entry, match int64, kind, id string, body json.RawMessage) (store.Object, error) {
-	if p.store == nil {
-		return store.Object{}, admin.ErrNoStore
-	}
-	o, err := p.store.Put(ctx, by, match, kind, id, body)
-	p.announce(&by, kind, id, err)
-	return o, err
-}
-
-// Delete removes an object.
-func (p *Policies) Delete(ctx context.Context, by store.Entry, match int64, kind, id string) (store.Object, error) {
-	if p.store == nil {
-		return store.Object{}, admin.ErrNoStore
-	}
-	o, err := p.store.Delete(ctx, by, match, kind, id)
-	p.announce(&by, kind, id, err)
-	return o, err
-}
-
-// DeleteTenant removes a tenant, its keys and its domains.
-func (p *Policies) DeleteTenant(ctx context.Context, by store.Entry, match int64, id string) (store.Object, []store.Object, error) {
-	if p.store == nil {
-		return store.Object{}, nil, admin.ErrNoStore
-	}
-	o, keys, err := p.store.DeleteTenant(ctx, by, match, id)
-	p.announce(&by, store.KindTenant, id, err)
-	for _, k := range keys {
-		p.announce(&by, k.Kind, k.ID, err)
-	}
-	return o, keys, err
-}
-
-// ChangeTenants sets and deletes several tenants.
-func (p *Policies) ChangeTenants(
-	ctx context.Context, by store.Entry, changes []store.TenantChange,
-) ([]store.Object, error) {
-	if p.store == nil {
-		return nil, admin.ErrNoStore
-	}
-	changed, err := p.store.ChangeTenants(ctx, by, changes)
-	if err != nil {
-		return changed, err
-	}
-	p.announce(&by, changed[0].Kind, changed[0].ID, nil) // once is enough for the other nodes
-	for _, o := range changed[1:] {
-		by.Kind, by.ID = o.Kind, o.ID
-		logCall(p.log, &by)
-	}
-	return changed, nil
+	emit("sluice_store_up", up, p.Store.Dialect())
+	emit("sluice_store_errors_total", float64(p.Store.Errors()), p.Store.Dialect())
 }
 
 // announce announces a change to the other nodes and logs it.
-func (p *Policies) announce(by *store.Entry, kind, id string, err error) {
-	if err != nil {
-		return
-	}
+func (p *Policies) announce(by store.Entry, objects []store.Object) {
 	now := time.Now()
 	if err := p.replicated.Set(storeKind, "changed", []byte(now.UTC().Format(time.RFC3339Nano)), now.Add(time.Minute)); err != nil {
 		// The other nodes still see it in the database.
 		p.log.Debug("a change was not announced by gossip", telemetry.KeyError, err)
 	}
-	by.Kind, by.ID = kind, id
-	logCall(p.log, by)
+	for _, o := range objects {
+		by.Kind, by.ID = o.Kind, o.ID
+		logCall(p.log, &by)
+	}
 }
 
-// Entries returns entries of the audit log.
-func (p *Policies) Entries(ctx context.Context, before int64, limit int, f store.Filter) ([]store.Entry, error) {
-	if p.store == nil {
-		return nil, admin.ErrNoStore
-	}
-	return p.store.Audit(ctx, before, limit, f)
-}
-
-// Used returns when keys were last used on any node.
-func (p *Policies) Used(ctx context.Context, ids []string) (map[string]time.Time, error) {
-	if p.store == nil {
-		return nil, admin.ErrNoStore
-	}
-	used, err := p.store.Used(ctx, ids)
-	if err != nil {
-		used = make(map[string]time.Time, len(ids)) // return at least what this node knows
-	}
+// Used returns when keys were last used on any node. It and the methods below implement [admin.Policies].
+func (p *Policies) Used(ctx context.Context, ids []string) map[string]time.Time {
+	used, _ := p.Store.Used(ctx, ids) // without the database, return what this node knows
 	here := p.gateway.KeysUsed()
 	for _, id := range ids {
 		if at, ok := here[id]; ok && at.After(used[id]) {
 			used[id] = at
 		}
 	}
-	return used, nil
+	return used
 }
 
 // Tiers returns the limits of the configuration's tiers.
@@ -382,11 +272,7 @@ func (p *Policies) Bypasses() []admin.Bypass {
 
 // StartBypass starts a bypass on every node.
 func (p *Policies) StartBypass(b admin.Bypass) error {
-	value, err := json.Marshal(b)
-	if err != nil {
-		return err
-	}
-	return p.replicated.Set(bypassKind, b.ID, value, b.Until)
+	return p.replicated.Set(bypassKind, b.ID, must.JSON(b), b.Until)
 }
 
 // EndBypass ends a bypass on every node. It returns false when there is none.

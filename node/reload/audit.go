@@ -1,7 +1,6 @@
 package reload
 
 import (
-	"encoding/json"
 	"maps"
 	"net/http"
 	"reflect"
@@ -12,6 +11,7 @@ import (
 
 	"sluice/admin"
 	"sluice/conf"
+	"sluice/internal/must"
 	"sluice/store"
 )
 
@@ -21,22 +21,14 @@ func fileEntry(path, node string, was, now *conf.Document, result *admin.Reloade
 	e := store.Entry{
 		Time: time.Now(), Operator: "configuration file", Method: "file", Address: node,
 		Action: "reload", Kind: "configuration", ID: path, Status: http.StatusOK,
-		Before: jsonOf(map[string]any{"hash": was.Hash()}),
+		Before: must.JSON(map[string]any{"hash": was.Hash()}),
 	}
 	if err := result.Problems.Err(); err != nil {
 		e.Status, e.Reason = http.StatusUnprocessableEntity, "refused: "+err.Error()
 		return e
 	}
-	e.After = jsonOf(map[string]any{"hash": now.Hash(), "changed": changedSections(was, now)})
+	e.After = must.JSON(map[string]any{"hash": now.Hash(), "changed": changedSections(was, now)})
 	return e
-}
-
-func jsonOf(v any) json.RawMessage {
-	text, err := json.Marshal(v)
-	if err != nil {
-		panic("BUG: the audit cannot render it: " + err.Error())
-	}
-	return text
 }
 
 // changedSections returns the names of the sections that differ. When only secrets differ, it returns

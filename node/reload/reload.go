@@ -28,11 +28,10 @@ type Reloader struct {
 	watch     *filewatch.Watcher // nil: the file is only polled
 	inForce   *conf.Document
 	sources   *conf.Sources // of the last load, whether it was applied or not
-	failed    bool
-	reason    error     // why the file was refused: the first problem
-	refusedAt time.Time // the time of the last refusal
-	appliedAt time.Time // when inForce was applied; zero: at the start
-	replaced  bool      // a successor has taken over and follows the file
+	refusal   error         // why the file on disk was refused: its first problem; nil: it is in force
+	refusedAt time.Time     // the time of the last refusal
+	appliedAt time.Time     // when inForce was applied; zero: at the start
+	replaced  bool          // a successor has taken over and follows the file
 }
 
 // Options connect a [Reloader] with the process.
@@ -64,8 +63,8 @@ func (r *Reloader) Pause() (resume func(replaced bool), err error) {
 	}, unfit.Err()
 }
 
-// settleTime is how long a saved file must stay unchanged before it is read: editors save in several steps.
-const settleTime = 150 * time.Millisecond
+// quietTime is how long a saved file must stay unchanged before it is read: editors save in several steps.
+const quietTime = 150 * time.Millisecond
 
 // pollInterval is how often the file is polled, for file systems that report no changes, such as some
 // network file systems. They do not show whether a file is still being written, so a change counts when two
@@ -111,9 +110,9 @@ func (r *Reloader) emptied() string {
 
 // Reload applies the file on disk. It returns false when the file was refused.
 func (r *Reloader) Reload(ctx context.Context) (admin.Reloaded, bool) {
-	was, _ := r.Document()
+	was := r.InForce()
 	result, ok := r.reload()
-	if now, _ := r.Document(); r.o.Audit != nil && !result.Replaced && (result.Changed || !ok) {
+	if now := r.InForce(); r.o.Audit != nil && !result.Replaced && (result.Changed || !ok) {
 		r.o.Audit(ctx, fileEntry(r.o.File, now.Node.Name, was, now, &result))
 	}
 	return result, ok
@@ -132,7 +131,7 @@ func (r *Reloader) reload() (admin.Reloaded, bool) {
 		problems = unfit
 	}
 	if problems.Err() == nil && doc.Same(r.inForce) {
-		r.inForce, r.failed, r.reason = doc, false, nil // the settings may be in other files now
+		r.inForce, r.refusal = doc, nil // the settings may be in other files now
 		return admin.Reloaded{Hash: doc.Hash(), Problems: problems}, true
 	}
 	if problems.Err() == nil {
@@ -140,11 +139,11 @@ func (r *Reloader) reload() (admin.Reloaded, bool) {
 		problems.Sort()
 	}
 	if err := problems.Err(); err != nil {
-		r.failed, r.reason, r.refusedAt = true, err, time.Now()
+		r.refusal, r.refusedAt = err, time.Now()
 		r.o.Log.Error("configuration refused; the one in force stays", telemetry.KeyFile, r.o.File, telemetry.KeyError, err)
 		return admin.Reloaded{Hash: r.inForce.Hash(), Problems: problems}, false
 	}
-	r.inForce, r.failed, r.reason, r.appliedAt = doc, false, nil, time.Now()
+	r.inForce, r.refusal, r.appliedAt = doc, nil, time.Now()
 	r.o.Log.Info("configuration applied", telemetry.KeyFile, r.o.File, telemetry.KeyHash, doc.Hash())
 	for _, p := range problems {
 		r.o.Log.Warn("configuration warning", telemetry.KeyPath, p.Path, "warning", p.Error())
@@ -152,31 +151,34 @@ func (r *Reloader) reload() (admin.Reloaded, bool) {
 	return admin.Reloaded{Hash: doc.Hash(), Changed: true, Problems: problems}, true
 }
 
-// Document returns the configuration in force, and whether a later file was refused.
-func (r *Reloader) Document() (doc *conf.Document, failed bool) {
+// InForce returns the configuration in force.
+func (r *Reloader) InForce() *conf.Document {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.inForce, r.failed
+	return r.inForce
 }
+
+// Refused reports whether a later file than the one in force was refused.
+func (r *Reloader) Refused() bool { return r.Trouble() != nil }
 
 // Trouble returns why the file on disk is not in force, or nil when it is.
 func (r *Reloader) Trouble() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.failed {
+	if r.refusal == nil {
 		return nil
 	}
 	at := r.refusedAt.Format(time.TimeOnly)
-	return fmt.Errorf("the file was refused at %s; what was in force before stays: %w", at, r.reason)
+	return fmt.Errorf("the file was refused at %s; what was in force before stays: %w", at, r.refusal)
 }
 
 // State returns the state of the configuration, for operators and other nodes.
 func (r *Reloader) State() *admin.NodeConfig {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c := &admin.NodeConfig{Hash: r.inForce.Hash(), Refused: r.failed, Since: r.appliedAt.UTC().Truncate(time.Second)}
-	if r.failed {
-		c.Error, c.Since = r.reason.Error(), r.refusedAt.UTC().Truncate(time.Second)
+	c := &admin.NodeConfig{Hash: r.inForce.Hash(), Since: r.appliedAt.UTC().Truncate(time.Second)}
+	if r.refusal != nil {
+		c.Refused, c.Error, c.Since = true, r.refusal.Error(), r.refusedAt.UTC().Truncate(time.Second)
 	}
 	return c
 }
@@ -185,11 +187,6 @@ func (r *Reloader) lastRead() *conf.Sources {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.sources
-}
-
-func (r *Reloader) refused() bool {
-	_, failed := r.Document()
-	return failed
 }
 
 // Run follows the file until ctx ends.
@@ -213,18 +210,18 @@ func (r *Reloader) follow(ctx context.Context, watch *filewatch.Watcher) error {
 	polled := r.lastRead().Digest()
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
-	settled := time.NewTimer(settleTime)
-	defer settled.Stop()
+	quiet := time.NewTimer(quietTime)
+	defer quiet.Stop()
 	for {
 		saved := false
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-watch.Saved():
-			settled.Reset(settleTime)
+			quiet.Reset(quietTime)
 			continue
 		case <-ticker.C:
-		case <-settled.C:
+		case <-quiet.C:
 			saved = true
 		}
 		if watch.State().Writing { // an event reports when the writer closes the file
@@ -247,7 +244,7 @@ func (r *Reloader) follow(ctx context.Context, watch *filewatch.Watcher) error {
 		now := read.DigestNow()
 		twice := now == polled
 		polled = now
-		if saved && r.refused() || now != read.Digest() && (saved || twice) {
+		if saved && r.Refused() || now != read.Digest() && (saved || twice) {
 			r.Reload(ctx)
 		}
 	}

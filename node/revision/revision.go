@@ -17,6 +17,7 @@ import (
 	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/internal/atomicfile"
+	"sluice/internal/must"
 	"sluice/telemetry"
 )
 
@@ -54,57 +55,52 @@ func New(doc *conf.Document, store *replicated.Store, log *slog.Logger) *Numbers
 // configurations, the number tells them which limits are newer. It is the Unix time, in milliseconds, at
 // which a node of the cluster first had these limits or went back to them. A node uses the number that
 // another node has given to the same limits.
-func (r *Numbers) Of(doc *conf.Document) uint64 {
+func (n *Numbers) Of(doc *conf.Document) uint64 {
 	hash := limitsHash(doc)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.readOnce.Do(r.read)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.readOnce.Do(n.read)
 	var number, highest uint64
-	for _, f := range r.replicated.Snapshot(limitsKind) {
-		n := revisionOf(f)
-		highest = max(highest, n)
+	for _, f := range n.replicated.Snapshot(limitsKind) {
+		highest = max(highest, revisionOf(f))
 		if f.Key == hash {
-			number = n
+			number = revisionOf(f)
 		}
 	}
 	switch {
-	case hash == r.last.Hash:
-		number = max(number, r.last.Number) // another node may have gone back to these limits
-	case number <= r.last.Number: // new, or older than the last limits of this node: they are the newest now
-		number = max(uint64(time.Now().UnixMilli()), highest+1, r.last.Number+1)
+	case hash == n.last.Hash:
+		number = max(number, n.last.Number) // another node may have gone back to these limits
+	case number <= n.last.Number: // new, or older than the last limits of this node: they are the newest now
+		number = max(uint64(time.Now().UnixMilli()), highest+1, n.last.Number+1)
 		value := binary.BigEndian.AppendUint64(nil, number)
-		if err := r.replicated.Set(limitsKind, hash, value, time.Now().Add(limitsRevisionTTL)); err != nil {
+		if err := n.replicated.Set(limitsKind, hash, value, time.Now().Add(limitsRevisionTTL)); err != nil {
 			// The number still grows with time, and other nodes choose their own.
-			r.log.Debug("the revision of limits is known only to this node", telemetry.KeyError, err)
+			n.log.Debug("the revision of limits is known only to this node", telemetry.KeyError, err)
 		}
 	}
-	if now := (limitsRevision{hash, number}); now != r.last {
-		r.last = now
-		r.write()
+	if now := (limitsRevision{hash, number}); now != n.last {
+		n.last = now
+		n.write()
 	}
 	return number
 }
 
 // read reads the revision that the previous process saved. Without it, older limits are treated as if this
 // node had not received the newer ones.
-func (r *Numbers) read() {
-	text, err := os.ReadFile(r.path)
+func (n *Numbers) read() {
+	text, err := os.ReadFile(n.path)
 	if err == nil {
-		err = json.Unmarshal(text, &r.last)
+		err = json.Unmarshal(text, &n.last)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		r.last = limitsRevision{}
-		r.log.Warn("the last revision of limits is not known", telemetry.KeyError, err)
+		n.last = limitsRevision{}
+		n.log.Warn("the last revision of limits is not known", telemetry.KeyError, err)
 	}
 }
 
-func (r *Numbers) write() {
-	text, err := json.Marshal(r.last)
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
-	if err := atomicfile.WriteOrOverwrite(r.path, append(text, '\n'), 0o644); err != nil {
-		r.log.Warn("the revision of limits is not saved for the next start", telemetry.KeyError, err)
+func (n *Numbers) write() {
+	if err := atomicfile.WriteOrOverwrite(n.path, append(must.JSON(n.last), '\n'), 0o644); err != nil {
+		n.log.Warn("the revision of limits is not saved for the next start", telemetry.KeyError, err)
 	}
 }
 
@@ -133,10 +129,6 @@ func limitsHash(doc *conf.Document) string {
 			all.Routes = append(all.Routes, route{r.Path, r.Limit})
 		}
 	}
-	text, err := json.Marshal(all)
-	if err != nil {
-		panic("BUG: limits do not marshal: " + err.Error())
-	}
-	sum := sha256.Sum256(text)
+	sum := sha256.Sum256(must.JSON(all))
 	return hex.EncodeToString(sum[:12])
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/cloudflare/tableflip"
 
 	"sluice/admin"
+	"sluice/internal/wait"
 	"sluice/telemetry"
 )
 
@@ -195,13 +196,7 @@ func (c *Chain) ReportServing() {
 // ServePredecessor answers the predecessor while it drains, and restores what follows of its state, starting when this
 // process has taken over. It returns when the predecessor has ended.
 func (c *Chain) ServePredecessor(ctx context.Context, answer func([]byte) ([]byte, error), parts []Part, log *slog.Logger) error {
-	if c.wire == nil {
-		<-ctx.Done()
-		return nil
-	}
-	select {
-	case <-c.tookOver:
-	case <-ctx.Done():
+	if c.wire == nil || wait.For(ctx, c.tookOver) != nil {
 		return nil
 	}
 	stop := context.AfterFunc(ctx, func() { c.wire.conn.Close() })

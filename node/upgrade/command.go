@@ -14,12 +14,13 @@ import (
 
 	"sluice/cli"
 	"sluice/conf"
+	"sluice/internal/wait"
 )
 
 // Command returns the command sluice upgrade.
 func Command() *cobra.Command {
 	var path string
-	var wait time.Duration
+	var patience time.Duration
 	cmd := &cobra.Command{
 		Use:        "upgrade",
 		SuggestFor: []string{"restart"},
@@ -33,19 +34,23 @@ When the new process does not become ready, the old one continues as if nothing 
 Then upgrade prints the reason and exits with 1.`,
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			ctx, cancel := context.WithTimeout(cmd.Context(), wait)
+			ctx, cancel := context.WithTimeout(cmd.Context(), patience)
 			defer cancel()
 			return upgrade(ctx, cmd.OutOrStdout(), cli.FindConfig(path))
 		},
 	}
 	cli.ConfigFlag(cmd, &path)
-	cmd.Flags().DurationVar(&wait, "wait", 3*time.Minute, "how long to wait for the result, including the drain of an earlier process")
+	cmd.Flags().DurationVar(&patience, "wait", 3*time.Minute,
+		"how long to wait for the result, including the drain of an earlier process")
 	return cmd
 }
 
 // successorFilesTimeout is how long after the end of a process its successor may take to write its files.
 // The successor writes them shortly after the takeover, and a process without open requests ends at once.
 const successorFilesTimeout = 3 * time.Second
+
+// pollInterval is how often a command reads the files of the gateway while it waits.
+const pollInterval = 20 * time.Millisecond
 
 func upgrade(ctx context.Context, w io.Writer, path string) error {
 	doc, err := cli.LoadSettings(path, "node.data_dir")
@@ -72,8 +77,6 @@ func upgrade(ctx context.Context, w io.Writer, path string) error {
 	if err := signalGateway(pid, syscall.SIGHUP); err != nil {
 		return err
 	}
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
 	reported := ""
 	var ended time.Time // when pid was first found to have ended; zero: it runs
 	for ticket := 0; ; {
@@ -93,9 +96,7 @@ func upgrade(ctx context.Context, w io.Writer, path string) error {
 				fmt.Fprintf(w, "queued: %s\n", reported)
 			}
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if wait.Sleep(ctx, pollInterval) != nil {
 			return errors.New("no result yet; it will be in " + file + " and in the gateway's log")
 		}
 		switch {

@@ -4,9 +4,11 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"sluice/internal/atomicfile"
+	"sluice/internal/must"
 )
 
 // History is the content of upgrade.json in the data directory: requested upgrades and their
@@ -46,10 +48,7 @@ func (h *History) add(a attempt) {
 	} else {
 		h.Failed++
 	}
-	h.Attempts = append(h.Attempts, a)
-	if over := len(h.Attempts) - maxAttempts; over > 0 {
-		h.Attempts = append([]attempt(nil), h.Attempts[over:]...)
-	}
+	h.Attempts = append(slices.Clone(h.Attempts[max(0, len(h.Attempts)+1-maxAttempts):]), a)
 }
 
 // waiting reports whether there is a request that no attempt has answered.
@@ -86,11 +85,8 @@ func readHistory(path string) (h History, err error) {
 // may be waiting for the last one.
 func (h *History) write(path string) error {
 	for {
-		text, err := json.MarshalIndent(h, "", "  ")
-		if err != nil {
-			panic("BUG: " + err.Error())
-		}
-		err = atomicfile.WriteOrOverwrite(path, append(text, '\n'), 0o644)
+		text := must.Get(json.MarshalIndent(h, "", "  "))
+		err := atomicfile.WriteOrOverwrite(path, append(text, '\n'), 0o644)
 		if !atomicfile.IsFull(err) || len(h.Attempts) < 2 {
 			return err
 		}

@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"sluice/internal/wait"
 	"sluice/telemetry"
 )
 
@@ -132,9 +134,7 @@ func (s *Successor) handOver() {
 	defer close(s.done)
 	if err := s.sendState(); err != nil {
 		s.mu.Lock()
-		if s.reason == nil {
-			s.reason = err
-		}
+		s.reason = cmp.Or(s.reason, err)
 		s.mu.Unlock()
 	}
 }
@@ -294,13 +294,12 @@ const servesTimeout = 2 * time.Second
 // the gateway knows only this process: it would take its end for the end of the service, and sends its signals here.
 func (s *Successor) AwaitServing(signals <-chan os.Signal, handle func(os.Signal)) {
 	defer s.wire.conn.Close()
-	timeout := time.NewTimer(servesTimeout)
-	defer timeout.Stop()
+	timeout := time.After(servesTimeout)
 	for {
 		select {
 		case <-s.serving:
 			return
-		case <-timeout.C:
+		case <-timeout:
 			return
 		case sig := <-signals:
 			handle(sig)
@@ -337,15 +336,13 @@ func (s *Successor) ask(question []byte) ([]byte, error) {
 	if err := s.wire.send(msgQuestion, question); err != nil {
 		return nil, err
 	}
-	late := time.NewTimer(askTimeout)
-	defer late.Stop()
 	select {
 	case answer, ok := <-s.answers:
 		if !ok {
 			return nil, errNoAnswer
 		}
 		return answer, s.wire.conn.SetWriteDeadline(time.Time{})
-	case <-late.C:
+	case <-time.After(askTimeout):
 		s.wire.conn.Close() // a late answer must not be taken for that of the next question
 		return nil, errNoAnswer
 	}
@@ -374,16 +371,9 @@ func (s *Successor) resume() error {
 
 // ReportStreams reports this process's remaining streams to the successor until ctx ends.
 func (s *Successor) ReportStreams(ctx context.Context) {
-	tick := time.NewTicker(500 * time.Millisecond)
-	defer tick.Stop()
-	for {
+	for range wait.Poll(ctx, 500*time.Millisecond) {
 		if err := s.wire.sendJSON(msgStreams, s.upgrader.o.Streams()); err != nil {
 			s.upgrader.o.Log.Debug("the remaining streams cannot be reported to the successor", telemetry.KeyError, err)
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
 			return
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"sluice/internal/wait"
 	"sluice/telemetry"
 )
 
@@ -17,8 +18,8 @@ import (
 type Upgrader struct {
 	o             Options
 	pid           int
-	endsContainer bool          // the container would end with this process
-	wake          chan struct{} // has room for one value
+	endsContainer bool // the container would end with this process
+	wake          wait.Signal
 	replaced      chan *Successor
 
 	mu             sync.Mutex // guards the fields below
@@ -52,7 +53,7 @@ type Options struct {
 func New(o Options) *Upgrader {
 	u := &Upgrader{
 		o: o, pid: os.Getpid(), endsContainer: containerEnds(), path: historyFile(o.DataDir),
-		wake: make(chan struct{}, 1), replaced: make(chan *Successor, 1),
+		wake: wait.NewSignal(), replaced: make(chan *Successor, 1),
 	}
 	o.Chain.requestUpgrade = u.Request
 	return u
@@ -86,7 +87,7 @@ func (u *Upgrader) Begin(past *History) {
 	u.history.Queued = "" // set again below if necessary
 	if u.history.waiting() {
 		u.queuedLocked()
-		u.wakeUp()
+		u.wake.Send()
 	}
 	u.writeLocked()
 }
@@ -97,13 +98,6 @@ func (u *Upgrader) writeLocked() {
 	}
 	if err := u.history.write(u.path); err != nil {
 		u.o.Log.Warn("record of upgrades not written", telemetry.KeyFile, u.path, telemetry.KeyError, err)
-	}
-}
-
-func (u *Upgrader) wakeUp() {
-	select {
-	case u.wake <- struct{}{}:
-	default: // one value stands for several requests
 	}
 }
 
@@ -122,7 +116,7 @@ func (u *Upgrader) Request() {
 	}
 	u.queuedLocked()
 	u.writeLocked()
-	u.wakeUp()
+	u.wake.Send()
 }
 
 // passOnLocked passes a request to the successor.
@@ -186,12 +180,7 @@ func (u *Upgrader) Collect(emit telemetry.Emit) {
 
 // Run upgrades on request until ctx ends or an upgrade succeeds.
 func (u *Upgrader) Run(ctx context.Context) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-u.wake:
-		}
+	for wait.For(ctx, u.wake) == nil {
 		if err := u.o.Chain.upgrades.WaitForParent(ctx); ctx.Err() != nil {
 			return ctx.Err()
 		} else if err != nil {
@@ -208,6 +197,7 @@ func (u *Upgrader) Run(ctx context.Context) error {
 			return nil
 		}
 	}
+	return ctx.Err()
 }
 
 // attempt makes one upgrade. It returns nil when this process continues.
@@ -278,7 +268,6 @@ func (u *Upgrader) handOverHistory(next introduction) *History {
 	a := u.current
 	a.OK, a.To, a.ToVersion, a.Generation = true, next.PID, next.Version, u.o.Chain.Generation+1
 	a.TookMS = time.Since(a.Began).Milliseconds()
-	l.Attempts = append([]attempt(nil), l.Attempts...)
 	l.add(a)
 	return &l
 }

@@ -2,7 +2,6 @@ package upgrade
 
 import (
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +9,8 @@ import (
 	"os"
 	"sync"
 	"syscall"
+
+	"sluice/internal/must"
 )
 
 // handoverProtocol is the version of the protocol on the handover socket. The package comment describes it.
@@ -96,22 +97,12 @@ func newWire(f *os.File) (*wire, error) {
 func (w *wire) send(kind byte, content []byte) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.sendLocked(kind, content)
-}
-
-func (w *wire) sendLocked(kind byte, content []byte) error {
 	head := binary.BigEndian.AppendUint32([]byte{kind}, uint32(len(content)))
 	_, err := (&net.Buffers{head, content}).WriteTo(w.conn)
 	return err
 }
 
-func (w *wire) sendJSON(kind byte, v any) error {
-	text, err := json.Marshal(v)
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
-	return w.send(kind, text)
-}
+func (w *wire) sendJSON(kind byte, v any) error { return w.send(kind, must.JSON(v)) }
 
 // sendPart sends a piece of the part called name.
 func (w *wire) sendPart(name string, content []byte) error {

@@ -266,7 +266,7 @@ func (t *Tenancy) readOverrides(objects shardmap.Map[store.Object]) {
 		}
 		d, known := t.overrides[id]
 		if !known || d.revision != o.Revision {
-			one, err := store.ParseTenant(o)
+			one, err := store.Parse[store.Tenant](o)
 			if err != nil { // the gateway reports it
 				continue
 			}

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"sluice/internal/must"
 )
 
 // licenses returns the licence texts of the packages that are in the bundle.
@@ -27,17 +29,12 @@ func licenses(metafile string) ([]byte, error) {
 		if strings.HasPrefix(name, "@") {
 			name += "/" + parts[1]
 		}
-		if !slices.Contains(packages, name) {
-			packages = append(packages, name)
-		}
+		packages = append(packages, name)
 	}
 	slices.Sort(packages)
 	var text bytes.Buffer
-	for _, name := range packages {
-		found, err := filepath.Glob(filepath.Join("node_modules", name, "LICEN[SC]E*"))
-		if err != nil {
-			return nil, err
-		}
+	for _, name := range slices.Compact(packages) {
+		found := must.Get(filepath.Glob(filepath.Join("node_modules", name, "LICEN[SC]E*")))
 		if len(found) == 0 {
 			return nil, fmt.Errorf("the package %s has no licence text", name)
 		}

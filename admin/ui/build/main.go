@@ -15,15 +15,18 @@ import (
 	"flag"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/evanw/esbuild/pkg/api"
 
 	"sluice/admin"
 	"sluice/internal/atomicfile"
+	"sluice/internal/must"
 )
 
 const (
@@ -56,21 +59,29 @@ func run(check bool) error {
 	if err != nil {
 		return err
 	}
-	if check {
-		if had, err := os.ReadFile(schema); err != nil || !bytes.Equal(had, types) {
-			return fmt.Errorf("%s is not what the OpenAPI document says: run make ui", schema)
-		}
-	} else if err := replace(schema, types); err != nil {
+	// The types come first, and the page last, after the files that it names.
+	if err := update(schema, types, check, "the OpenAPI document says"); err != nil {
 		return err
 	}
 	files, err := bundle()
 	if err != nil {
 		return err
 	}
-	if check {
-		return same(files)
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(files)), func(name string) bool { return name == "index.html" })
+	for _, name := range append(names, "index.html") {
+		if err := update(filepath.Join(dist, name), files[name], check, "the sources make"); err != nil {
+			return err
+		}
 	}
-	return write(files)
+	return fs.WalkDir(os.DirFS(dist), ".", func(name string, d fs.DirEntry, err error) error {
+		if _, made := files[name]; err != nil || d.IsDir() || made {
+			return err
+		}
+		if check {
+			return fmt.Errorf("%s has files that the sources do not make: run make ui", dist)
+		}
+		return os.Remove(filepath.Join(dist, name))
+	})
 }
 
 // apiTypes returns the TypeScript types of the admin API.
@@ -110,10 +121,7 @@ func bundle() (map[string][]byte, error) {
 	files := map[string][]byte{}
 	var script, style string // the script's name, and the style itself: the page is painted without waiting for another file
 	for _, f := range result.OutputFiles {
-		name, err := filepath.Rel(mustAbs(dist), f.Path)
-		if err != nil {
-			return nil, err
-		}
+		name := must.Get(filepath.Rel(must.Get(filepath.Abs(dist)), f.Path))
 		if filepath.Ext(name) == ".css" {
 			style = strings.TrimSpace(string(f.Contents))
 			continue
@@ -131,77 +139,13 @@ func bundle() (map[string][]byte, error) {
 	return files, err
 }
 
-func mustAbs(path string) string {
-	abs, err := filepath.Abs(path)
-	if err != nil {
-		panic(err) // there is no working directory
-	}
-	return abs
-}
-
-// same reports how dist differs from files.
-func same(files map[string][]byte) error {
-	had, err := inDist()
-	if err != nil {
-		return err
-	}
-	for name, content := range files {
-		if !bytes.Equal(had[name], content) {
-			return fmt.Errorf("%s/%s is not what the sources make: run make ui", dist, name)
-		}
-	}
-	if len(had) != len(files) {
-		return fmt.Errorf("%s has files that the sources do not make: run make ui", dist)
-	}
-	return nil
-}
-
-func inDist() (map[string][]byte, error) {
-	files := map[string][]byte{}
-	err := filepath.WalkDir(dist, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
-		}
-		name, err := filepath.Rel(dist, path)
-		if err != nil {
-			return err
-		}
-		files[name], err = os.ReadFile(path)
-		return err
-	})
-	return files, err
-}
-
-// write makes dist contain exactly these files. It writes the page last, after the files that the page names.
-func write(files map[string][]byte) error {
-	had, err := inDist()
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	for name, content := range files {
-		if name != "index.html" {
-			if err := replace(filepath.Join(dist, name), content); err != nil {
-				return err
-			}
-		}
-	}
-	if err := replace(filepath.Join(dist, "index.html"), files["index.html"]); err != nil {
-		return err
-	}
-	for name := range had {
-		if _, still := files[name]; !still {
-			if err := os.Remove(filepath.Join(dist, name)); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// replace writes a file completely or not at all. It does not touch a file that is already correct.
-func replace(path string, content []byte) error {
+// update writes a file completely or not at all, unless it is already correct. With check, it only says that the file
+// is not what source names.
+func update(path string, content []byte, check bool, source string) error {
 	if had, err := os.ReadFile(path); err == nil && bytes.Equal(had, content) {
 		return nil
+	} else if check {
+		return fmt.Errorf("%s is not what %s: run make ui", path, source)
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err

@@ -3,11 +3,11 @@ package billing
 import (
 	"cmp"
 	"crypto/rand"
-	"encoding/json"
 	"slices"
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/must"
 	"sluice/store"
 	"sluice/telemetry/usage"
 )
@@ -69,11 +69,7 @@ func seal(cells []usage.Cell, c *conf.UsageExport, zone *time.Location, now time
 		if c.Type == "stripe" && e.Data.value(c.Value) == (usage.Amount{}) {
 			continue
 		}
-		body, err := json.Marshal(e)
-		if err != nil {
-			panic("BUG: " + err.Error())
-		}
-		events = append(events, store.UsageEvent{ID: rand.Text(), Body: string(body), Due: now.Unix()})
+		events = append(events, store.UsageEvent{ID: rand.Text(), Body: string(must.JSON(e)), Due: now.Unix()})
 	}
 	return events
 }

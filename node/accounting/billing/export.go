@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/wait"
 	"sluice/store"
 	"sluice/telemetry"
 	"sluice/telemetry/usage"
@@ -55,7 +56,7 @@ type export struct {
 	to   *receiver
 	now  func() time.Time
 
-	unsettled map[string]int64 // results that the database has not confirmed, as store.SettleEvents takes them
+	unsaved   map[string]int64 // results that the database has not confirmed, as store.RescheduleEvents takes them
 	refusal   error            // the last one
 	refusedAt time.Time
 
@@ -64,7 +65,7 @@ type export struct {
 }
 
 func newExport(o *Options, name string, c conf.UsageExport) *export {
-	e := &export{Options: o, name: name, to: newReceiver(c), now: time.Now, unsettled: map[string]int64{}}
+	e := &export{Options: o, name: name, to: newReceiver(c), now: time.Now, unsaved: map[string]int64{}}
 	e.waiting.Store(-1)
 	return e
 }
@@ -88,9 +89,7 @@ func (e *export) run(ctx context.Context) {
 			err = e.refusal
 		}
 		e.Health.Degrade(check, err)
-		select {
-		case <-time.After(max(poll, backoff)):
-		case <-ctx.Done():
+		if wait.Sleep(ctx, max(poll, backoff)) != nil {
 			return
 		}
 	}
@@ -109,11 +108,11 @@ func (e *export) backoffAfter(err error, last time.Duration) time.Duration {
 	case last == 0:
 		e.Log.Warn("usage events wait in the database", telemetry.KeyName, e.name, telemetry.KeyError, err)
 	}
-	wait := min(max(2*last, time.Second), maxBackoff)
+	pause := min(max(2*last, time.Second), maxBackoff)
 	if answer, ok := errors.AsType[*answerError](err); ok {
-		wait = max(wait, min(answer.retryAfter, time.Hour))
+		pause = max(pause, min(answer.retryAfter, time.Hour))
 	}
-	return wait
+	return pause
 }
 
 // release records the last results, and lets another process send at once.
@@ -121,7 +120,7 @@ func (e *export) release() {
 	defer e.to.client.CloseIdleConnections()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	if e.settle(ctx) == nil {
+	if e.saveResults(ctx) == nil {
 		_, _, _ = e.Store.ClaimExport(ctx, e.name, e.Owner, e.now(), e.now()) // otherwise the ownership runs out
 	}
 }
@@ -129,7 +128,7 @@ func (e *export) release() {
 // step makes the events of a round that has ended, and sends all that are due, if this node owns the export.
 func (e *export) step(ctx context.Context) error {
 	for first := true; ; first = false {
-		if err := e.settle(ctx); err != nil {
+		if err := e.saveResults(ctx); err != nil {
 			return err
 		}
 		now := e.now()
@@ -152,7 +151,7 @@ func (e *export) step(ctx context.Context) error {
 			return e.count(ctx, !first)
 		}
 		if err := e.sendPage(ctx, due, now); err != nil {
-			return errors.Join(err, e.settle(ctx), e.count(ctx, true))
+			return errors.Join(err, e.saveResults(ctx), e.count(ctx, true))
 		}
 	}
 }
@@ -188,18 +187,18 @@ func (e *export) count(ctx context.Context, changed bool) error {
 	return err
 }
 
-func (e *export) settle(ctx context.Context) error {
-	if len(e.unsettled) == 0 {
+func (e *export) saveResults(ctx context.Context) error {
+	if len(e.unsaved) == 0 {
 		return nil
 	}
-	err := e.Store.SettleEvents(ctx, e.unsettled)
+	err := e.Store.RescheduleEvents(ctx, e.unsaved)
 	if err == nil {
-		clear(e.unsettled)
+		clear(e.unsaved)
 	}
 	return err
 }
 
-// sendPage sends events, and keeps their results in unsettled.
+// sendPage sends events, and keeps their results in unsaved.
 func (e *export) sendPage(ctx context.Context, page []store.UsageEvent, now time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, pageTimeout)
 	defer cancel()
@@ -226,11 +225,11 @@ func (e *export) sendPage(ctx context.Context, page []store.UsageEvent, now time
 	}
 	d := deliver(ctx, e.to, events)
 	for _, ev := range d.broke { // the event may be the cause, so the others come first next time
-		e.unsettled[ev.id] = now.Unix() + 1
+		e.unsaved[ev.id] = now.Unix() + 1
 	}
 	for ev, refusal := range d.results {
 		if refusal == nil {
-			e.unsettled[ev.id] = 0
+			e.unsaved[ev.id] = 0
 			e.results[resultSent].Add(1)
 			continue
 		}
@@ -251,11 +250,11 @@ func (e *export) sendPage(ctx context.Context, page []store.UsageEvent, now time
 func (e *export) postpone(ev *event, result int, keep time.Duration, now time.Time) {
 	age := now.Sub(time.Unix(ev.Time, 0))
 	if age > keep {
-		e.unsettled[ev.id] = 0
+		e.unsaved[ev.id] = 0
 		e.results[resultExpired].Add(1)
 		return
 	}
-	e.unsettled[ev.id] = now.Add(min(max(age/2, e.to.Every.Std()/4, time.Second), 24*time.Hour)).Unix()
+	e.unsaved[ev.id] = now.Add(min(max(age/2, e.to.Every.Std()/4, time.Second), 24*time.Hour)).Unix()
 	e.results[result].Add(1)
 }
 

@@ -25,7 +25,7 @@ func TestMain(m *testing.M) { os.Exit(pgtest.Main(m)) }
 
 const token = "sk_live_example"
 
-func must(t *testing.T, err error) {
+func check(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -43,7 +43,7 @@ type platform struct {
 
 func newPlatform(t *testing.T, database, kind, address string) *platform {
 	s, err := store.Open(store.Options{URL: cmp.Or(database, "sqlite://"+filepath.Join(t.TempDir(), "db")), Timeout: time.Minute})
-	must(t, err)
+	check(t, err)
 	t.Cleanup(func() { s.Close() })
 	return &platform{T: t, store: s, now: time.Now().Add(-48 * time.Hour).Truncate(time.Hour), config: conf.UsageExport{
 		Type: kind, URL: address, Token: token, Event: "api_usage", Value: "served", Every: conf.Duration(time.Hour),
@@ -71,7 +71,7 @@ func (p *platform) use(at time.Time, route string, tenants ...string) {
 			Counts: usage.Counts{Requests: 5, Refused: 1, Errors: 1},
 		})
 	}
-	must(p.T, p.store.AddUsage(p.Context(), &b))
+	check(p.T, p.store.AddUsage(p.Context(), &b))
 }
 
 func (p *platform) pass(d time.Duration) { p.now = p.now.Add(d) }
@@ -90,7 +90,7 @@ func TestEachEventArrivesOnceThroughFailuresAndRestarts(t *testing.T) {
 			f := startFake(t)
 			p := newPlatform(t, database, kind, f.URL+"/"+kind)
 			p.config.By = []string{"route"}
-			must(t, p.process("first").step(t.Context()))
+			check(t, p.process("first").step(t.Context()))
 			want, tenants := map[string]int{}, []string{""}
 			for i := range 60 {
 				tenants = append(tenants, fmt.Sprint("cus_", i))
@@ -117,7 +117,7 @@ func TestEachEventArrivesOnceThroughFailuresAndRestarts(t *testing.T) {
 			arrivals := f.arrivals
 			p.pass(2 * time.Hour)
 			last := p.process("last")
-			must(t, last.step(t.Context()))
+			check(t, last.step(t.Context()))
 			if len(f.taken) != 120 || f.arrivals != arrivals || last.waiting.Load() != 0 {
 				t.Errorf("%d events, %d more arrivals and %d waiting; want 120 and none",
 					len(f.taken), f.arrivals-arrivals, last.waiting.Load())
@@ -130,21 +130,21 @@ func TestAnHourIsSentAfterItsEndAndLateCountsFollow(t *testing.T) {
 	f := startFake(t)
 	p := newPlatform(t, "", "openmeter", f.URL+"/openmeter/api/v1/")
 	e, other, began := p.process("a"), p.process("b"), p.now
-	must(t, e.step(t.Context()))
+	check(t, e.step(t.Context()))
 	p.use(began, "/a", "acme")
 	p.use(began.Add(time.Hour), "/a", "acme")
 	p.pass(time.Hour + sealDelay - time.Second)
-	must(t, e.step(t.Context()))
+	check(t, e.step(t.Context()))
 	p.pass(time.Second)
-	must(t, other.step(t.Context())) // it does not own the export
+	check(t, other.step(t.Context())) // it does not own the export
 	wantServed(t, f, map[string]int{})
-	must(t, e.step(t.Context()))
+	check(t, e.step(t.Context()))
 	wantServed(t, f, map[string]int{"acme": 3})
 
 	p.use(began, "/a", "acme")
 	e.release()
 	p.pass(time.Hour)
-	must(t, other.step(t.Context()))
+	check(t, other.step(t.Context()))
 	byHour := map[time.Duration]int{}
 	for _, event := range f.taken {
 		byHour[time.Unix(event.time, 0).Sub(began).Truncate(time.Hour)]++
@@ -162,15 +162,15 @@ func TestARefusedEventWaitsForTheBillingID(t *testing.T) {
 		name := func(tenant, id string) {
 			body := json.RawMessage(fmt.Sprintf(`{"billing_id":%q}`, id))
 			_, err := p.store.Put(t.Context(), store.Entry{}, store.AnyRevision, store.KindTenant, tenant, body)
-			must(t, err)
+			check(t, err)
 		}
 		name("acme", "cus_acme")
 		name("globex", unknownCustomer)
 		e := p.process("a")
-		must(t, e.step(t.Context()))
+		check(t, e.step(t.Context()))
 		p.use(p.now, "/a", "acme", "globex", unknownCustomer, "free")
 		p.pass(time.Hour + sealDelay)
-		must(t, e.step(t.Context()))
+		check(t, e.step(t.Context()))
 		want := map[string]int{"cus_acme": 3}
 		if kind == "lago" { // it can know tenants by their own ids
 			want["free"] = 3
@@ -179,11 +179,11 @@ func TestARefusedEventWaitsForTheBillingID(t *testing.T) {
 
 		name("globex", "cus_globex")
 		p.pass(time.Hour)
-		must(t, e.step(t.Context()))
+		check(t, e.step(t.Context()))
 		want["cus_globex"] = 3
 		wantServed(t, f, want)
 		p.pass(keepRefused)
-		must(t, e.step(t.Context()))
+		check(t, e.step(t.Context()))
 		if expired := e.results[resultExpired].Load(); e.waiting.Load() != 0 || int(expired) != 4-len(want) {
 			t.Errorf("%s: %d events wait, and %d have expired", kind, e.waiting.Load(), expired)
 		}
@@ -229,7 +229,7 @@ func TestCostsOfDifferentUnitsAreNeverAdded(t *testing.T) {
 		var got []string
 		for _, stored := range seal(cells, &c.export, time.UTC, time.Now()) {
 			var e event
-			must(t, json.Unmarshal([]byte(stored.Body), &e))
+			check(t, json.Unmarshal([]byte(stored.Body), &e))
 			got = append(got, e.Data.Cost.String()+" "+e.Data.Unit)
 		}
 		if strings.Join(got, ", ") != c.want {
@@ -242,7 +242,7 @@ func TestAnEventThatBreaksTheReceiverHoldsNothingUp(t *testing.T) {
 	f := startFake(t)
 	p := newPlatform(t, "", "lago", f.URL+"/lago")
 	e := p.process("a")
-	must(t, e.step(t.Context()))
+	check(t, e.step(t.Context()))
 	for _, tenant := range []string{breakingCustomer, "acme"} { // the first event is the older one
 		p.use(p.now, "/a", tenant)
 		p.pass(time.Hour + sealDelay)

@@ -36,39 +36,39 @@ type Exports struct {
 func New(o Options) *Exports { return &Exports{o: o, cancel: func() {}} }
 
 // Use runs these exports until ctx ends, in place of the earlier ones. It does nothing when they are the same.
-func (x *Exports) Use(ctx context.Context, config map[string]conf.UsageExport) {
-	if reflect.DeepEqual(config, x.config) {
+func (e *Exports) Use(ctx context.Context, config map[string]conf.UsageExport) {
+	if reflect.DeepEqual(config, e.config) {
 		return
 	}
-	x.Wait()
-	ctx, x.cancel = context.WithCancel(ctx)
-	x.config = config
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.list = nil
+	e.Wait()
+	ctx, e.cancel = context.WithCancel(ctx)
+	e.config = config
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.list = nil
 	for name, c := range config {
-		e := newExport(&x.o, name, c)
-		x.list = append(x.list, e)
-		x.running.Go(func() { e.run(ctx) })
+		one := newExport(&e.o, name, c)
+		e.list = append(e.list, one)
+		e.running.Go(func() { one.run(ctx) })
 	}
 }
 
 // Wait ends the exports, and waits for them. That takes a second at most.
-func (x *Exports) Wait() {
-	x.cancel()
-	x.running.Wait()
+func (e *Exports) Wait() {
+	e.cancel()
+	e.running.Wait()
 }
 
 // Collect emits the metrics of the exports.
-func (x *Exports) Collect(emit telemetry.Emit) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	for _, e := range x.list {
+func (e *Exports) Collect(emit telemetry.Emit) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, one := range e.list {
 		for i, result := range resultNames {
-			emit("sluice_usage_events_total", float64(e.results[i].Load()), e.name, result)
+			emit("sluice_usage_events_total", float64(one.results[i].Load()), one.name, result)
 		}
-		if n := e.waiting.Load(); n >= 0 {
-			emit("sluice_usage_events_waiting", float64(n), e.name)
+		if n := one.waiting.Load(); n >= 0 {
+			emit("sluice_usage_events_waiting", float64(n), one.name)
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/must"
 )
 
 // receiver is the API of a billing system.
@@ -84,7 +84,7 @@ func (r *receiver) cloudEvents(events []*event) (string, string, []byte) {
 			"time": time.Unix(e.Time, 0).UTC(), "datacontenttype": "application/json", "data": &e.Data,
 		}
 	}
-	return r.URL, "application/cloudevents-batch+json", mustJSON(list)
+	return r.URL, "application/cloudevents-batch+json", must.JSON(list)
 }
 
 func (r *receiver) lagoEvents(events []*event) (string, string, []byte) {
@@ -96,9 +96,9 @@ func (r *receiver) lagoEvents(events []*event) (string, string, []byte) {
 		}
 	}
 	if len(list) == 1 { // only this call says in all versions that it has an event
-		return r.URL, "application/json", mustJSON(map[string]any{"event": list[0]})
+		return r.URL, "application/json", must.JSON(map[string]any{"event": list[0]})
 	}
-	return r.URL + "/batch", "application/json", mustJSON(map[string]any{"events": list})
+	return r.URL + "/batch", "application/json", must.JSON(map[string]any{"events": list})
 }
 
 // stripeEvent sends no Idempotency-Key: Stripe would repeat a failure for as long as it knows the key.
@@ -116,14 +116,6 @@ func (r *receiver) stripeEvent(events []*event) (string, string, []byte) {
 	return r.URL, "application/x-www-form-urlencoded", []byte(form.Encode())
 }
 
-func mustJSON(v any) []byte {
-	text, err := json.Marshal(v)
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
-	return text
-}
-
 // answerError is an answer that reports no success.
 type answerError struct {
 	status     int
@@ -137,11 +129,8 @@ func (e *answerError) Error() string {
 
 // isRefusal reports whether the receiver works, and does not want these events.
 func (e *answerError) isRefusal() bool {
-	switch e.status {
-	case http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity:
-		return true
-	}
-	return false
+	return e.status == http.StatusBadRequest || e.status == http.StatusRequestEntityTooLarge ||
+		e.status == http.StatusUnprocessableEntity
 }
 
 // post sends some events in one request. It returns nil when the receiver has them all.

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"sluice/internal/wait"
 )
 
 // delivery sends some events to a receiver. It ends at the first failure that is no refusal.
@@ -82,13 +84,8 @@ func (d *delivery) awaitTurn(ctx context.Context) bool {
 		return false
 	}
 	d.mu.Lock()
-	wait := max(0, time.Until(d.next))
-	d.next = time.Now().Add(wait + d.to.pause)
+	pause := max(0, time.Until(d.next))
+	d.next = time.Now().Add(pause + d.to.pause)
 	d.mu.Unlock()
-	select {
-	case <-time.After(wait):
-		return !failed()
-	case <-ctx.Done():
-		return false
-	}
+	return wait.Sleep(ctx, pause) == nil && !failed()
 }

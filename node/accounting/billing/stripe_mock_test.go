@@ -31,11 +31,11 @@ func TestStripeMockTakesTheEvents(t *testing.T) {
 	p := newPlatform(t, "", "stripe", "http://"+addr)
 	p.config.Token, p.config.By = "sk_test_123", []string{"route"}
 	e := p.process("a")
-	must(t, e.step(t.Context()))
+	check(t, e.step(t.Context()))
 	p.use(p.now, "/items/*", "cus_1", "cus_2", "cus_3", "cus_4", "cus_5")
 	p.pass(time.Hour + sealDelay)
 	began := time.Now()
-	must(t, e.step(t.Context()))
+	check(t, e.step(t.Context()))
 	if sent := e.results[resultSent].Load(); sent != 5 || time.Since(began) < 4*time.Second/25 {
 		t.Errorf("it took %d events in %v, want 5 at the rate of a sandbox: %v", sent, time.Since(began), e.refusal)
 	}

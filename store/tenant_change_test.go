@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -30,14 +31,14 @@ func TestTheKeysOfATenantEndWithIt(t *testing.T) {
 		f := follow(t, another())
 		f.await(t, `map[a'c_me%:{"tier":"premium"} globex:{} k1:{"id":"","name":"it's \"acme\"","tenant":"a'c_me%"} k2:{"id":"","name":"it's \"acme\"","tenant":"a'c_me%"} `+
 			`k3:{"id":"","name":"it's \"acme\"","tenant":"globex"} k4:{"id":"","name":"it's \"acme\"","tenant":"aXc_meX"}]`)
-		if now, _, err := s.DeleteTenant(ctx, by, acme.Revision+1, odd); !errors.Is(err, ErrChanged) || now.Revision != acme.Revision {
+		if now, _, err := removeTenant(ctx, s, by, acme.Revision+1, odd); !errors.Is(err, ErrChanged) || now.Revision != acme.Revision {
 			t.Errorf("for another revision: %+v %v", now, err)
 		}
-		now, keys, err := s.DeleteTenant(ctx, by, acme.Revision, odd)
+		now, keys, err := removeTenant(ctx, s, by, acme.Revision, odd)
 		if err != nil || now.Body != nil || len(keys) != 2 || keys[0].ID != "k1" || keys[1].Revision != now.Revision+2 {
 			t.Errorf("%+v %+v %v", now, keys, err)
 		}
-		if _, _, err := s.DeleteTenant(ctx, by, AnyRevision, odd); !errors.Is(err, ErrAbsent) {
+		if _, _, err := removeTenant(ctx, s, by, AnyRevision, odd); !errors.Is(err, ErrAbsent) {
 			t.Errorf("again: %v", err)
 		}
 		f.await(t, `map[globex:{} k3:{"id":"","name":"it's \"acme\"","tenant":"globex"} k4:{"id":"","name":"it's \"acme\"","tenant":"aXc_meX"}]`)
@@ -53,10 +54,19 @@ func TestTheKeysOfATenantEndWithIt(t *testing.T) {
 			t.Errorf("the audit: %s, want %s", got, want)
 		}
 		// A tenant without settings.
-		_, keys, err = s.DeleteTenant(ctx, by, AnyRevision, "aXc_meX")
+		_, keys, err = removeTenant(ctx, s, by, AnyRevision, "aXc_meX")
 		if err != nil || len(keys) != 1 {
 			t.Errorf("%+v %v", keys, err)
 		}
 		f.await(t, `map[globex:{} k3:{"id":"","name":"it's \"acme\"","tenant":"globex"}]`)
 	})
+}
+
+// removeTenant deletes one tenant. It returns the tenant, and its keys and domains.
+func removeTenant(ctx context.Context, s *Store, by Entry, match int64, id string) (Object, []Object, error) {
+	changed, err := s.ChangeTenants(ctx, by, []TenantChange{{ID: id, Match: match}})
+	if len(changed) == 0 {
+		return Object{}, nil, err
+	}
+	return changed[0], changed[1:], err
 }
