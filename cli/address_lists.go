@@ -23,10 +23,8 @@ For entries that expire, see sluice ban and sluice allow.`,
   sluice address-list set partners --route export --allow 198.51.100.0/28 --reason "contract"
   sluice address-list set blocklist --deny @networks.txt --reason "daily feed"
   sluice address-list add scanners 192.0.2.7`,
-		Args: NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	target, out := AddTarget(cmd), addOutputFlag(cmd)
-	a := apiCall[store.AddressList]{target, out, printAddressLists}
+	a := view[store.AddressList]{newAPI(Group(cmd)), printAddressLists}
 	a.addListGetDelete(cmd, "address-lists", "address list")
 	cmd.AddCommand(addressListSet(a),
 		addressListChange(a, "add", "Add networks to a list", func(l *store.AddressList, p netip.Prefix) {
@@ -40,57 +38,41 @@ For entries that expire, see sluice ban and sluice allow.`,
 	return cmd
 }
 
-func addressListSet(a apiCall[store.AddressList]) *cobra.Command {
-	var deny, allow []string
-	var route, reason string
-	var dry bool
-	cmd := &cobra.Command{Use: "set NAME", Short: "Create or replace a list", Args: exactlyOne("NAME")}
+func addressListSet(a view[store.AddressList]) *cobra.Command {
+	cmd := newCommand("set NAME", "Create or replace a list")
 	f := cmd.Flags()
-	f.StringSliceVar(&deny, "deny", nil, "networks to refuse, or @FILE with a list of them (@-: standard input)")
-	f.StringSliceVar(&allow, "allow", nil, "networks that are never refused, or @FILE")
-	f.StringVar(&route, "route", "", "only for the route with this name")
-	f.BoolVar(&dry, "dry-run", false, "show what would be written, and write nothing")
-	reasonFlag(cmd, &reason)
+	deny := f.StringSlice("deny", nil, "networks to refuse, or @FILE with a list of them (@-: standard input)")
+	allow := f.StringSlice("allow", nil, "networks that are never refused, or @FILE")
+	f.String("route", "", "only for the route with this name")
+	addDryRun(cmd)
+	addReason(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if (len(deny) == 0) == (len(allow) == 0) {
-			return usageError{fmt.Errorf("either --deny or --allow is required")}
+		if (len(*deny) == 0) == (len(*allow) == 0) {
+			return Usagef("either --deny or --allow is required")
 		}
-		list := store.AddressList{Action: "deny", Route: route, Reason: reason}
-		if len(allow) > 0 {
-			list.Action = "allow"
+		action := "deny"
+		if len(*allow) > 0 {
+			action = "allow"
 		}
-		var err error
-		if list.Networks, err = readNetworks(cmd.InOrStdin(), append(deny, allow...), list.Action); err != nil {
+		networks, err := readNetworks(cmd.InOrStdin(), append(*deny, *allow...), action)
+		if err != nil {
 			return err
 		}
-		return a.put(cmd, resource("address-lists", args[0]), dry, listBody(list))
+		body := given(cmd, "route", "reason").with("action", action).with("networks", networks)
+		return a.put(cmd, resource("address-lists", args[0]), body)
 	}
 	return cmd
 }
 
-// listBody returns the request body for a list, whose name is in the path.
-func listBody(l store.AddressList) map[string]any {
-	body := map[string]any{"action": l.Action, "networks": l.Networks, "reason": l.Reason}
-	setIfGiven(body, "route", l.Route)
-	return body
-}
-
-func addressListChange(a apiCall[store.AddressList], verb, short string, change func(*store.AddressList, netip.Prefix)) *cobra.Command {
-	cmd := &cobra.Command{Use: verb + " NAME NETWORK…", Short: short, Args: func(cmd *cobra.Command, args []string) error {
-		if len(args) < 2 {
-			return usageError{fmt.Errorf("%s takes a NAME and at least one NETWORK", cmd.CommandPath())}
-		}
-		return nil
-	}}
+func addressListChange(
+	a view[store.AddressList], verb, short string, change func(*store.AddressList, netip.Prefix),
+) *cobra.Command {
+	cmd := &cobra.Command{Use: verb + " NAME NETWORK…", Short: short,
+		Args: atLeastTwo("a NAME and at least one NETWORK")}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		client, err := a.target.Client()
-		if err != nil {
-			return err
-		}
 		var list store.AddressList
 		path := resource("address-lists", args[0])
-		header, err := client.Call(cmd.Context(), http.MethodGet, path, nil, &list)
-		if err != nil {
+		if err := a.get(cmd.Context(), path, &list); err != nil {
 			return err
 		}
 		nets, err := readNetworks(cmd.InOrStdin(), args[1:], list.Action)
@@ -100,7 +82,7 @@ func addressListChange(a apiCall[store.AddressList], verb, short string, change 
 		for _, p := range nets {
 			change(&list, p)
 		}
-		return a.send(cmd, http.MethodPut, path, listBody(list), ifMatch(header.Get("ETag")))
+		return a.show(cmd, http.MethodPut, path, list, unlessChanged(list.Revision)...)
 	}
 	return cmd
 }
@@ -162,6 +144,7 @@ func printAddressLists(w io.Writer, lists []store.AddressList) {
 		if n := len(l.Networks) - len(nets); n > 0 {
 			nets = append(nets, fmt.Sprintf("and %d more", n))
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", l.Name, l.Action, orDash(l.Route), strings.Join(nets, " "), l.Reason, relativeTime(l.UpdatedAt), orDash(l.UpdatedBy))
+		row(w, l.Name, l.Action, orDash(l.Route), strings.Join(nets, " "), l.Reason, relativeTime(l.UpdatedAt),
+			orDash(l.UpdatedBy))
 	}
 }

@@ -18,29 +18,21 @@ configuration, and the default rule, until it is deleted. The condition off disa
 sluice alerts rules lists all rules in force.`,
 		Example: `  sluice alert-rule set error_rate "by route > 2% for 2m until < 1% for 5m severity page" --reason "ticket 7"
   sluice alert-rule set traffic_low off --reason "nobody comes at night"`,
-		Args: NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	target, out := AddTarget(cmd), addOutputFlag(cmd)
-	a := apiCall[store.AlertRule]{target, out, printStoredAlertRules}
+	a := view[store.AlertRule]{newAPI(Group(cmd)), printStoredAlertRules}
 	a.addListGetDelete(cmd, "alert-rules", "alert rule")
 	cmd.AddCommand(alertRuleSet(a))
 	return cmd
 }
 
-func alertRuleSet(a apiCall[store.AlertRule]) *cobra.Command {
-	var reason string
-	var dry bool
-	cmd := &cobra.Command{Use: "set NAME CONDITION", Short: "Set a rule", Args: func(cmd *cobra.Command, args []string) error {
-		if len(args) < 2 {
-			return usageError{fmt.Errorf("%s takes a NAME and a CONDITION, such as \"> 5%% for 2m\"", cmd.CommandPath())}
-		}
-		return nil
-	}}
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "say what would be written, and write nothing")
-	reasonFlag(cmd, &reason)
+func alertRuleSet(a view[store.AlertRule]) *cobra.Command {
+	cmd := &cobra.Command{Use: "set NAME CONDITION", Short: "Set a rule"}
+	cmd.Args = atLeastTwo(`a NAME and a CONDITION, such as "> 5% for 2m"`)
+	cmd.Flags().Bool("dry-run", false, "say what would be written, and write nothing")
+	addReason(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		body := map[string]any{"condition": strings.Join(args[1:], " "), "reason": reason}
-		return a.put(cmd, resource("alert-rules", args[0]), dry, body)
+		body := given(cmd, "reason").with("condition", strings.Join(args[1:], " "))
+		return a.put(cmd, resource("alert-rules", args[0]), body)
 	}
 	return cmd
 }
@@ -48,6 +40,6 @@ func alertRuleSet(a apiCall[store.AlertRule]) *cobra.Command {
 func printStoredAlertRules(w io.Writer, rules []store.AlertRule) {
 	fmt.Fprintln(w, "NAME\tCONDITION\tREASON\tCHANGED\tBY")
 	for _, r := range rules {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", r.Name, r.Condition, r.Reason, relativeTime(r.UpdatedAt), orDash(r.UpdatedBy))
+		row(w, r.Name, r.Condition, r.Reason, relativeTime(r.UpdatedAt), orDash(r.UpdatedBy))
 	}
 }

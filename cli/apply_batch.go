@@ -35,7 +35,7 @@ func batches(changes []change) iter.Seq[[]change] {
 
 // writeTenants makes several changes of tenants in one call, and reports whether it did. Otherwise the caller makes
 // them one by one: that tells which are wrong, and works with a gateway of an earlier version.
-func writeTenants(ctx context.Context, client *Client, batch []change, dry bool, want *policyFile) bool {
+func writeTenants(ctx context.Context, t *Target, batch []change, dry bool, want *policyFile) bool {
 	if len(batch) < 2 {
 		return false
 	}
@@ -58,8 +58,7 @@ func writeTenants(ctx context.Context, client *Client, batch []change, dry bool,
 	if dry {
 		path += "?dry_run=true"
 	}
-	_, err := client.Call(ctx, http.MethodPost, path, map[string]any{"items": items}, nil)
-	return err == nil
+	return t.Call(ctx, http.MethodPost, path, members{"items": items}, nil) == nil
 }
 
 // checked returns the body for a dry run: without a tier that an earlier change may create.

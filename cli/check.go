@@ -68,9 +68,6 @@ func check(w io.Writer, path string, asJSON bool, domains int, compile func(*con
 	failed := problems.Err() != nil
 	switch {
 	case asJSON:
-		if problems == nil {
-			problems = conf.Problems{}
-		}
 		enc := json.NewEncoder(w)
 		enc.SetIndent("", "  ")
 		if err := enc.Encode(checked{path, !failed, problems}); err != nil {

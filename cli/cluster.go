@@ -22,38 +22,30 @@ type clusterStatus struct {
 }
 
 func newCluster() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "cluster",
-		Short: "Show the cluster and the leases of a quota, and change the gossip key",
-		Args:  NoArgs,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	target, out := AddTarget(cmd), addOutputFlag(cmd)
-	show := func(use, short string, table func(io.Writer, clusterStatus)) *cobra.Command {
-		return &cobra.Command{Use: use, Short: short, Args: NoArgs, RunE: func(cmd *cobra.Command, _ []string) error {
+	cmd := Group(newCommand("cluster", "Show the cluster and the leases of a quota, and change the gossip key"))
+	a := newAPI(cmd)
+	show := func(use, short string, table func(io.Writer, *clusterStatus)) *cobra.Command {
+		cmd := newCommand(use, short)
+		cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 			var s clusterStatus
-			client, err := target.Client()
-			if err != nil {
+			if err := a.get(cmd.Context(), "/api/v1/cluster", &s); err != nil {
 				return err
 			}
-			if _, err := client.Call(cmd.Context(), http.MethodGet, "/api/v1/cluster", nil, &s); err != nil {
+			if s.Troubles, err = a.troubles(cmd.Context(), false); err != nil {
 				return err
 			}
-			if s.Troubles, err = client.troubles(cmd.Context(), false); err != nil {
-				return err
-			}
-			return out.print(cmd.OutOrStdout(), s, func(w io.Writer) { table(w, s) })
-		}}
+			return oneOf(a, table).print(cmd, s)
+		}
+		return cmd
 	}
 	cmd.AddCommand(
 		show("status", "Show members, clocks, gossip and the authority of limits, as this node sees them", printStatus),
 		show("members", "Show only the members", printMembers),
-		newKeyring(target, out),
-		newQuota(target, out))
+		newKeyring(oneOf(a, printKeyring)), newQuota(oneOf(a, printQuota)))
 	return cmd
 }
 
-func newKeyring(target *Target, out *outputFlag) *cobra.Command {
+func newKeyring(a view[[]admin.GossipKeys]) *cobra.Command {
 	keyring := &cobra.Command{
 		Use:   "keyring",
 		Short: "Show the members' gossip keys by fingerprint, and change the key",
@@ -63,7 +55,7 @@ To change the key of a running cluster, install the new key, use it, write
 it into every node's configuration, and remove the old one.`,
 		Args: NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return callKeyring(cmd, target, out, http.MethodGet, "/api/v1/cluster/keys", nil)
+			return a.show(cmd, http.MethodGet, "/api/v1/cluster/keys", nil)
 		},
 	}
 	keyring.AddCommand(&cobra.Command{
@@ -74,7 +66,8 @@ it into every node's configuration, and remove the old one.`,
 			if err != nil {
 				return err
 			}
-			return callKeyring(cmd, target, out, http.MethodPost, "/api/v1/cluster/keys:install", map[string]string{"secret": strings.TrimSpace(string(text))})
+			return a.show(cmd, http.MethodPost, "/api/v1/cluster/keys:install",
+				members{"secret": strings.TrimSpace(string(text))})
 		},
 	})
 	for action, short := range map[string]string{"use": "Make every member encrypt with an installed key", "remove": "Make every member forget a key"} {
@@ -82,54 +75,39 @@ it into every node's configuration, and remove the old one.`,
 			Use: action + " FINGERPRINT", Short: short,
 			Args: func(_ *cobra.Command, args []string) error {
 				if len(args) != 1 {
-					return usageError{fmt.Errorf("keyring %s takes one fingerprint; sluice cluster keyring lists them", action)}
+					return Usagef("keyring %s takes one fingerprint; sluice cluster keyring lists them", action)
 				}
 				return nil
 			},
 			RunE: func(cmd *cobra.Command, args []string) error {
-				return callKeyring(cmd, target, out, http.MethodPost, "/api/v1/cluster/keys:"+action, map[string]string{"fingerprint": args[0]})
+				return a.show(cmd, http.MethodPost, "/api/v1/cluster/keys:"+action, members{"fingerprint": args[0]})
 			},
 		})
 	}
 	return keyring
 }
 
-func callKeyring(cmd *cobra.Command, target *Target, out *outputFlag, method, resource string, body any) error {
-	var list []admin.GossipKeys
-	client, err := target.Client()
-	if err != nil {
-		return err
+func printKeyring(w io.Writer, list *[]admin.GossipKeys) {
+	fmt.Fprintln(w, "MEMBER\tUSES\tACCEPTS\tERROR")
+	for _, k := range *list {
+		row(w, k.Name, k.Primary, strings.Join(k.Keys, " "), k.Error)
 	}
-	if _, err := client.Call(cmd.Context(), method, resource, body, &list); err != nil {
-		return err
-	}
-	return out.print(cmd.OutOrStdout(), list, func(w io.Writer) {
-		fmt.Fprintln(w, "MEMBER\tUSES\tACCEPTS\tERROR")
-		for _, k := range list {
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", k.Name, k.Primary, strings.Join(k.Keys, " "), k.Error)
-		}
-	})
 }
 
-func printMembers(w io.Writer, s clusterStatus) {
+func printMembers(w io.Writer, s *clusterStatus) {
 	fmt.Fprintln(w, "MEMBER\tSTATE\tADDRESS\tSINCE\tVERSION\tGENERATION")
 	for _, m := range s.Members {
 		name := m.Name
 		if m.Self {
 			name += " (this node)"
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\n", name, m.State, m.Address, m.Since.Format(time.RFC3339), m.Version, m.Generation)
+		row(w, name, m.State, m.Address, m.Since.Format(time.RFC3339), m.Version, m.Generation)
 	}
 }
 
-func printStatus(w io.Writer, s clusterStatus) {
+func printStatus(w io.Writer, s *clusterStatus) {
 	printMembers(w, s)
-	if len(s.Troubles) > 0 {
-		fmt.Fprintln(w)
-	}
-	for _, t := range s.Troubles {
-		fmt.Fprintln(w, t.String())
-	}
+	printTroubles(w, s.Troubles)
 	fmt.Fprintln(w, "\nPEER\tCLOCK AHEAD\tROUND TRIP")
 	for _, p := range s.Peers {
 		fmt.Fprintf(w, "%s\t%.1f ms\t%.1f ms\n", p.Name, p.SkewMS, p.RTTMS)

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"net/http"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -50,12 +49,8 @@ needs no gateway.`,
 
 // configInForce also says on standard error when the gateway has refused the files on disk.
 func configInForce(cmd *cobra.Command, target *Target) ([]byte, error) {
-	client, err := target.Client()
-	if err != nil {
-		return nil, err
-	}
 	var text []byte
-	if _, err := client.Call(cmd.Context(), http.MethodGet, "/api/v1/config", nil, &text); err != nil {
+	if err := target.get(cmd.Context(), "/api/v1/config", &text); err != nil {
 		return nil, err
 	}
 	var status struct {
@@ -64,7 +59,7 @@ func configInForce(cmd *cobra.Command, target *Target) ([]byte, error) {
 			ReloadOK bool   `json:"last_reload_ok"`
 		} `json:"config"`
 	}
-	if _, err := client.Call(cmd.Context(), http.MethodGet, "/api/v1/status", nil, &status); err != nil {
+	if err := target.get(cmd.Context(), "/api/v1/status", &status); err != nil {
 		return nil, err
 	}
 	if !status.Config.ReloadOK {
@@ -77,10 +72,8 @@ func configInForce(cmd *cobra.Command, target *Target) ([]byte, error) {
 func configOnDisk(_ *cobra.Command, target *Target) ([]byte, error) {
 	path := FindConfig(target.Config)
 	doc, problems := conf.Load(path)
-	if len(problems) > 0 {
-		if err := PrintProblems(os.Stderr, path, problems); err != nil {
-			return nil, err
-		}
+	if err := PrintProblems(os.Stderr, path, problems); err != nil {
+		return nil, err
 	}
 	if doc == nil {
 		return nil, ErrReported

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"sluice/internal/must"
 	"sluice/internal/textfile"
 )
 
@@ -23,9 +24,7 @@ const configUsage = "; default: $SLUICE_CONFIG, ./sluice.yaml or " + systemConfi
 // ConfigFlag adds --config, with completion for YAML files. [FindConfig] returns the file for its value.
 func ConfigFlag(cmd *cobra.Command, path *string) {
 	cmd.Flags().StringVarP(path, "config", "c", "", "configuration file"+configUsage)
-	if err := cmd.MarkFlagFilename("config", "yaml", "yml"); err != nil {
-		panic("BUG: " + err.Error())
-	}
+	must.Do(cmd.MarkFlagFilename("config", "yaml", "yml"))
 }
 
 // FindConfig returns the configuration file: the one that --config names, or else the default. When there was a

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	_ "embed" // start.yaml, more.yaml, service.yaml
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"sluice/conf"
 	"sluice/conf/draft"
 	"sluice/internal/atomicfile"
+	"sluice/internal/must"
 )
 
 // startingFile is what sluice init writes without a document.
@@ -44,9 +46,7 @@ type newFile struct {
 func (f *newFile) add(cmd *cobra.Command) {
 	cmd.Flags().StringVarP(&f.path, "config", "c", localConfig, "file to write; - for standard output")
 	cmd.Flags().BoolVar(&f.force, "force", false, "replace the file if it exists")
-	if err := cmd.MarkFlagFilename("config", "yaml", "yml"); err != nil {
-		panic("BUG: " + err.Error())
-	}
+	must.Do(cmd.MarkFlagFilename("config", "yaml", "yml"))
 }
 
 // free returns an error when the file exists and must not be replaced.
@@ -108,14 +108,14 @@ func (f *newFile) create(text []byte) error {
 	if errors.Is(err, fs.ErrExist) {
 		return f.free()
 	}
+	if err == nil {
+		_, err = file.Write(text)
+		err = cmp.Or(err, file.Close())
+	}
 	if err != nil {
 		return fmt.Errorf("write the configuration: %w", err)
 	}
-	if _, err := file.Write(text); err != nil {
-		file.Close()
-		return fmt.Errorf("write the configuration: %w", err)
-	}
-	return file.Close()
+	return nil
 }
 
 // draft writes a draft and says what is in it.

@@ -72,15 +72,9 @@ func (f *newFile) fromDocument(cmd *cobra.Command, from string, compile func(*co
 
 // nameOf returns the name of a file in the configuration: relative to it if the file lies in its folder, or below.
 func (f *newFile) nameOf(file string) string {
-	if f.path == "-" {
-		return file
-	}
-	config, err := filepath.Abs(f.path)
-	if err != nil {
-		return file
-	}
+	config, noConfig := filepath.Abs(f.path)
 	path, err := filepath.Abs(file)
-	if err != nil {
+	if f.path == "-" || noConfig != nil || err != nil {
 		return file
 	}
 	if name, err := filepath.Rel(filepath.Dir(config), path); err == nil && filepath.IsLocal(name) {

@@ -2,10 +2,8 @@ package cli
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"strconv"
 	"strings"
 
@@ -31,33 +29,19 @@ older requests it shows the line in the access log.`,
 		Example: "  sluice explain 01JDCN3K5T8V7XQ2M4B6A9WZ0E",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 || args[0] == "" {
-				return usageError{errors.New("explain needs one request id, which is the response's X-Request-ID")}
+				return Usagef("explain needs one request id, which is the response's X-Request-ID")
 			}
 			return nil
 		},
 	}
-	target, out := AddTarget(cmd), addOutputFlag(cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		client, err := target.Client()
-		if err != nil {
-			return err
-		}
-		var x explained
-		if _, err := client.Call(cmd.Context(), http.MethodGet, resource("requests", args[0]), nil, &x); err != nil {
-			return err
-		}
-		return out.print(cmd.OutOrStdout(), x, func(w io.Writer) { printExplained(w, &x) })
-	}
-	return cmd
+	return oneOf(newAPI(cmd), printExplained).getting(cmd, itemIn("requests"))
 }
 
 // printExplained prints what happened to the request, in order.
 func printExplained(w io.Writer, x *explained) {
 	var line map[string]any
-	if json.Unmarshal(x.Request, &line) != nil {
-		line = nil
-	}
-	row := func(title string, fields ...string) {
+	_ = json.Unmarshal(x.Request, &line) // without a line, its rows are left out
+	fieldsRow := func(title string, fields ...string) {
 		var parts []string
 		for _, f := range fields {
 			if text := (logColumn{field: f}).text(line); text != "-" {
@@ -68,16 +52,16 @@ func printExplained(w io.Writer, x *explained) {
 			fmt.Fprintf(w, "%s\t%s\n", title, strings.Join(parts, ", "))
 		}
 	}
-	row("request", "time", "method", "host", "path", "request_id")
-	row("from", "client_ip", "peer_ip", "protocol", "user_agent")
+	fieldsRow("request", "time", "method", "host", "path", "request_id")
+	fieldsRow("from", "client_ip", "peer_ip", "protocol", "user_agent")
 	for _, note := range x.Notes {
 		fmt.Fprintf(w, "note\t%s\n", note)
 	}
-	row("route", "route", "service")
+	fieldsRow("route", "route", "service")
 	if x.Because != "" {
 		fmt.Fprintf(w, "service\t%s\n", x.Because)
 	}
-	row("identity", "auth", "tenant", "tenant_source", "tier", "subject", "key_id")
+	fieldsRow("identity", "auth", "tenant", "tenant_source", "tier", "subject", "key_id")
 	for _, l := range x.Limits {
 		verdict := "admits"
 		switch {
@@ -99,11 +83,11 @@ func printExplained(w io.Writer, x *explained) {
 		}
 		fmt.Fprintln(w)
 	}
-	row("decided by", "limit", "limit_result", "zone", "remaining", "cost")
-	row("cost", "amount", "unit", "held", "estimated")
+	fieldsRow("decided by", "limit", "limit_result", "zone", "remaining", "cost")
+	fieldsRow("cost", "amount", "unit", "held", "estimated")
 	found := func(name, key string, f *trace.Firewall) {
 		if f == nil {
-			row(name, key)
+			fieldsRow(name, key)
 			return
 		}
 		fmt.Fprintf(w, "%s\t%s, score %d %s\n", name, f.Action, f.Score, f.Limit)
@@ -127,10 +111,10 @@ func printExplained(w io.Writer, x *explained) {
 		fmt.Fprintf(w, "try %d\t%s at %.1f ms, %.1f ms: %s\n", i+1, sent, t.At, t.Took, result)
 	}
 	if len(x.Tries) == 0 {
-		row("upstream", "upstream", "attempts")
+		fieldsRow("upstream", "upstream", "attempts")
 	}
 	found("in the response", "waf_response", x.Response)
-	row("answer", "status", "origin", "ended", "error", "duration_ms", "upstream_ms", "overhead_ms", "bytes_out")
+	fieldsRow("answer", "status", "origin", "ended", "error", "duration_ms", "upstream_ms", "overhead_ms", "bytes_out")
 	fmt.Fprintf(w, "known by\t%s, from its %s\n", x.Node, x.Source)
 	if len(x.Missing) > 0 {
 		fmt.Fprintf(w, "\tno answer from %s\n", strings.Join(x.Missing, " "))

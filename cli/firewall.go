@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"io"
@@ -23,14 +24,14 @@ func newFirewall() *cobra.Command {
   sluice waf test /notes/1 -H 'Content-Type: application/json' -d '{"note":"select a chair"}' --tenant acme
   sluice waf allow 01JDCN3K5T8V7XQ2M4B6A9WZ0E --reason "a forum about SQL"
   sluice waf exclude 942100 --route '/notes/*' --argument json.note --reason "a forum about SQL"`,
-		Args: NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	target, out := AddTarget(cmd), addOutputFlag(cmd)
-	cmd.AddCommand(firewallTest(target, out), firewallAllow(target, out), firewallExclude(apiCall[store.SecurityRule]{target, out, printSecurityRules}))
+	a := newAPI(Group(cmd))
+	cmd.AddCommand(firewallTest(oneOf(a, printVerdict)), firewallAllow(a),
+		firewallExclude(view[store.SecurityRule]{a, printSecurityRules}))
 	return cmd
 }
 
-func firewallTest(target *Target, out *outputFlag) *cobra.Command {
+func firewallTest(a view[admin.FirewallVerdict]) *cobra.Command {
 	var t admin.FirewallRequest
 	var headers []string
 	var data string
@@ -48,13 +49,13 @@ exits with 1 when the request would be refused. Nothing is forwarded or counted.
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		t.URL = args[0]
 		if !strings.HasPrefix(t.URL, "/") {
-			return usageError{fmt.Errorf("URL is a path and a query, such as /api/items?q=chair, not %q", t.URL)}
+			return Usagef("URL is a path and a query, such as /api/items?q=chair, not %q", t.URL)
 		}
 		t.Headers = make(map[string]string, len(headers))
 		for _, h := range headers {
 			name, value, ok := strings.Cut(h, ":")
 			if !ok || name == "" {
-				return usageError{fmt.Errorf("--header is written 'Name: value', not %q", h)}
+				return Usagef("--header is written 'Name: value', not %q", h)
 			}
 			t.Headers[strings.TrimSpace(name)] = strings.TrimSpace(value)
 		}
@@ -65,21 +66,14 @@ exits with 1 when the request would be refused. Nothing is forwarded or counted.
 		if t.Body = string(body); !utf8.Valid(body) {
 			t.Body, t.Base64 = base64.StdEncoding.EncodeToString(body), true
 		}
-		client, err := target.Client()
-		if err != nil {
-			return err
-		}
 		var v admin.FirewallVerdict
-		if _, err := client.Call(cmd.Context(), http.MethodPost, "/api/v1/waf:test", t, &v); err != nil {
+		if err := a.send(cmd, http.MethodPost, "/api/v1/waf:test", t, &v); err != nil {
 			return err
 		}
-		if err := out.print(cmd.OutOrStdout(), v, func(w io.Writer) { printVerdict(w, &v) }); err != nil {
+		if err := a.print(cmd, v); err != nil || !v.Refused {
 			return err
 		}
-		if v.Refused {
-			return ErrReported
-		}
-		return nil
+		return ErrReported
 	}
 	return cmd
 }
@@ -118,40 +112,32 @@ func printVerdict(w io.Writer, v *admin.FirewallVerdict) {
 	fmt.Fprintln(w)
 	fmt.Fprintln(w, "RULE\tFAMILY\tSEVERITY\tWHERE\tWHAT")
 	for _, f := range v.Findings {
-		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\n", f.Rule, f.Family, f.Severity, f.Part, f.Message)
+		row(w, f.Rule, f.Family, f.Severity, f.Part, f.Message)
 	}
 }
 
-func firewallExclude(a apiCall[store.SecurityRule]) *cobra.Command {
-	var r store.SecurityRule
-	var name string
-	var dry bool
+func firewallExclude(a view[store.SecurityRule]) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "exclude RULE|TAG", Short: "Exclude a rule, or all with a tag, for a route, a tenant or an argument", Args: exactlyOne("RULE|TAG"),
 		Long: `exclude creates a security rule on every node. sluice rule list shows it, and sluice rule delete
 removes it. Without --name, its name is made from its conditions.`,
 	}
 	f := cmd.Flags()
-	f.StringVar(&name, "name", "", "name of the exclusion")
-	f.StringVar(&r.Route, "route", "", "only on the route with this name")
-	f.StringVar(&r.Tenant, "tenant", "", "only for this tenant")
-	f.StringVar(&r.Argument, "argument", "", "only for this argument, such as json.note")
-	f.BoolVar(&dry, "dry-run", false, "show what would be written, and write nothing")
-	reasonFlag(cmd, &r.Reason)
+	name := f.String("name", "", "name of the exclusion")
+	route := f.String("route", "", "only on the route with this name")
+	tenant := f.String("tenant", "", "only for this tenant")
+	argument := f.String("argument", "", "only for this argument, such as json.note")
+	addDryRun(cmd)
+	addReason(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		body := map[string]any{"reason": r.Reason}
+		body := given(cmd, "route", "tenant", "argument", "reason")
 		if id, err := strconv.Atoi(args[0]); err == nil {
 			body["rule"] = id
 		} else {
 			body["tag"] = args[0]
 		}
-		for name, value := range map[string]string{"route": r.Route, "tenant": r.Tenant, "argument": r.Argument} {
-			setIfGiven(body, name, value)
-		}
-		if name == "" {
-			name = exclusionName(args[0], r.Route, r.Tenant, r.Argument)
-		}
-		return a.put(cmd, resource("security-rules", name), dry, body)
+		return a.put(cmd, resource("security-rules", cmp.Or(*name, exclusionName(args[0], *route, *tenant, *argument))),
+			body)
 	}
 	return cmd
 }

@@ -3,16 +3,13 @@ package cli
 import (
 	"fmt"
 	"io"
-	"net/http"
 
 	"github.com/spf13/cobra"
 
 	"sluice/admin"
 )
 
-func firewallAllow(target *Target, out *outputFlag) *cobra.Command {
-	var reason string
-	var tenantOnly, dry bool
+func firewallAllow(a api) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "allow REQUEST_ID", Short: "Let a request pass that the firewall took for an attack", Args: exactlyOne("REQUEST_ID"),
 		Long: `allow excludes all rules that match the request, on its route and only for the parts in which they
@@ -20,26 +17,12 @@ match. It tries them against the same request first, and shows which other reque
 hours they would have let pass. sluice rule delete takes an exclusion back.`,
 	}
 	f := cmd.Flags()
-	f.StringVar(&reason, "reason", "", "reason, for other operators (required without --dry-run)")
-	f.BoolVar(&tenantOnly, "tenant-only", false, "only for the tenant of the request")
-	f.BoolVar(&dry, "dry-run", false, "show what would be written, and write nothing")
+	f.String("reason", "", "reason, for other operators (required without --dry-run)")
+	f.Bool("tenant-only", false, "only for the tenant of the request")
+	addDryRun(cmd)
 	cmd.MarkFlagsOneRequired("reason", "dry-run")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		client, err := target.Client()
-		if err != nil {
-			return err
-		}
-		path, body := resource("requests", args[0])+"/allow", map[string]any{"tenant_only": tenantOnly}
-		if setIfGiven(body, "reason", reason); dry {
-			path += "?dry_run=true"
-		}
-		var x admin.FalseAlarm
-		if _, err := client.Call(cmd.Context(), http.MethodPost, path, body, &x); err != nil {
-			return err
-		}
-		return out.print(cmd.OutOrStdout(), x, func(w io.Writer) { printFalseAlarm(w, &x, dry) })
-	}
-	return cmd
+	v := oneOf(a, func(w io.Writer, x *admin.FalseAlarm) { printFalseAlarm(w, x, isSet(cmd, "dry-run")) })
+	return v.posting(cmd, itemIn("requests", "/allow"), "reason", "tenant-only")
 }
 
 func printFalseAlarm(w io.Writer, x *admin.FalseAlarm, dry bool) {
@@ -76,6 +59,6 @@ func printFalseAlarm(w io.Writer, x *admin.FalseAlarm, dry bool) {
 	}
 	fmt.Fprintf(w, "other requests of the last 24 hours that would have passed: %s%d, addresses: %d\n", atLeast, x.Others.Requests, x.Others.Clients)
 	for _, r := range x.Others.Latest {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", r.ID, relativeTime(r.Time), r.Client, orDash(r.Tenant), r.Path)
+		row(w, r.ID, relativeTime(r.Time), r.Client, orDash(r.Tenant), r.Path)
 	}
 }

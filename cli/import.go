@@ -27,9 +27,8 @@ The exit code is 1 when that is a limit, a refusal or a credential. A route whos
 is not understood requires a credential.`,
 		Example: "  sluice import nginx /etc/nginx/nginx.conf\n  sluice import kong kong.yaml\n  sluice import " +
 			"traefik dynamic.yml",
-		Args: noProduct,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
+	Group(cmd).Args = noProduct
 	port, classes := "", []string(nil)
 	for _, from := range []struct {
 		use, title, long string
@@ -101,7 +100,7 @@ func noProduct(_ *cobra.Command, args []string) error {
 			return usageError{otherFormat(word, format)}
 		}
 	}
-	return usageError{fmt.Errorf("sluice import does not know what %q means\n%s", args[0], importable)}
+	return Usagef("sluice import does not know what %q means\n%s", args[0], importable)
 }
 
 // otherFormat returns the error for a file or a product that the command does not read.

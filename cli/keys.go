@@ -22,14 +22,13 @@ only once, because sluice stores only a hash.`,
 		Example: `  sluice key create --tenant acme --name "nightly export" --route export --for 90d
   sluice key rotate 7Hk2mPq9XbLs --overlap 24h
   sluice key revoke 7Hk2mPq9XbLs --reason "found in a repository"`,
-		Args: NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	target, out := AddTarget(cmd), addOutputFlag(cmd)
-	a := apiCall[admin.Key]{target, out, printKey}
-	cmd.AddCommand(keyCreate(a), keyImport(target), keySet(a), keyList(apiCall[admin.Key]{target, out, printKeys}), keyRotate(a), keyRevoke(target),
-		&cobra.Command{Use: "get KEY", Short: "Show a key, and when it was last used", Args: exactlyOne("KEY"), RunE: func(cmd *cobra.Command, args []string) error {
-			return a.send(cmd, http.MethodGet, resource("keys", keyID(args[0])), nil)
-		}})
+	a := oneOf(newAPI(Group(cmd)), printKey)
+	cmd.AddCommand(keyCreate(a), keyImport(a.Target), keySet(a), keyList(view[admin.Key]{a.api, printKeys}),
+		keyRotate(a),
+		a.deleting(newCommand("revoke KEY", "Revoke a key on every node", "delete"), keyPath(""),
+			func(text string) string { return "revoked " + keyID(text) }),
+		a.getting(newCommand("get KEY", "Show a key, and when it was last used"), keyPath("")))
 	return cmd
 }
 
@@ -46,147 +45,104 @@ func keyID(text string) string {
 	return text
 }
 
-// keyFlags are the flags for a key's settings.
-type keyFlags struct {
-	limit                         limitFlags
-	name, lasts, expires, notes   string
-	permissions, routes, networks []string
+// keyPath is the path of the key that the argument names, or of one of its actions.
+func keyPath(verb string) pathOf {
+	return func(args []string) string { return resource("keys", keyID(args[0]), verb) }
 }
 
-func (k *keyFlags) add(cmd *cobra.Command) {
+// addKeyFlags adds the flags for a key's settings.
+func addKeyFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&k.name, "name", "", "purpose of the key")
-	f.StringSliceVar(&k.permissions, "permission", nil, "permissions, as in a token")
-	f.StringSliceVar(&k.routes, "route", nil, "routes for which it is valid, by name or path; default: all")
-	f.StringSliceVar(&k.networks, "address", nil, "networks from which it is valid, such as 192.0.2.0/24; default: all")
-	f.StringVar(&k.lasts, "for", "", "how long it is valid, such as 90d; default: forever")
-	f.StringVar(&k.expires, "expires", "", "end time instead of --for, such as 2027-01-01T00:00:00Z")
-	f.StringVar(&k.notes, "notes", "", "notes")
-	k.limit.add(cmd)
+	f.String("name", "", "purpose of the key")
+	f.StringSlice("permission", nil, "permissions, as in a token")
+	f.StringSlice("route", nil, "routes for which it is valid, by name or path; default: all")
+	f.StringSlice("address", nil, "networks from which it is valid, such as 192.0.2.0/24; default: all")
+	f.String("for", "", "how long it is valid, such as 90d; default: forever")
+	f.String("expires", "", "end time instead of --for, such as 2027-01-01T00:00:00Z")
+	f.String("notes", "", "notes")
+	addLimitFlags(cmd)
 }
 
-// body returns the settings that were given. An empty value removes the setting.
-func (k *keyFlags) body(cmd *cobra.Command) (map[string]any, error) {
-	body := map[string]any{}
-	for flag, value := range map[string]string{"name": k.name, "for": k.lasts, "expires": k.expires, "notes": k.notes} {
-		switch given := cmd.Flags().Changed; {
-		case !given(flag):
-		case value != "":
-			body[flag] = value
-		case flag == "for" && !given("expires"):
-			body["expires"] = nil // --for sets expires
-		default:
-			body[flag] = nil
+// keySettings returns the settings that were given. An empty value removes the setting.
+func keySettings(cmd *cobra.Command) (members, error) {
+	body, lists := changed(cmd, "name", "for", "expires", "notes"), given(cmd, "permission", "route", "address")
+	if lasts, isGiven := body["for"]; isGiven && lasts == nil && !cmd.Flags().Changed("expires") {
+		delete(body.with("expires", nil), "for") // --for sets expires
+	}
+	for flag, member := range map[string]string{"permission": "permissions", "route": "routes"} {
+		if lists[flag] != nil {
+			body[member] = lists[flag]
 		}
 	}
-	networks, err := readNetworks(os.Stdin, k.networks, "allow")
-	if err != nil {
-		return nil, err
+	if words, ok := lists["address"].([]string); ok {
+		var err error
+		if body["addresses"], err = readNetworks(os.Stdin, words, "allow"); err != nil {
+			return nil, err
+		}
 	}
-	if cmd.Flags().Changed("permission") {
-		body["permissions"] = k.permissions
-	}
-	if cmd.Flags().Changed("route") {
-		body["routes"] = k.routes
-	}
-	if cmd.Flags().Changed("address") {
-		body["addresses"] = networks
-	}
-	limit, err := k.limit.body()
-	if limit != nil {
+	limit, changes, err := limitChange(cmd)
+	if changes {
 		body["limit"] = limit
 	}
 	return body, err
 }
 
-func keyCreate(a apiCall[admin.Key]) *cobra.Command {
-	var k keyFlags
-	var tenant, once string
-	cmd := &cobra.Command{Use: "create", Aliases: []string{"add"}, Short: "Create a key, and print its text once", Args: NoArgs}
-	cmd.Flags().StringVar(&tenant, "tenant", "", "the key's tenant (required)")
-	cmd.Flags().StringVar(&once, "idempotency-key", "", "with the same text, a repeated command creates no new key")
-	k.add(cmd)
+func keyCreate(a view[admin.Key]) *cobra.Command {
+	cmd := newCommand("create", "Create a key, and print its text once", "add")
+	tenant := cmd.Flags().String("tenant", "", "the key's tenant (required)")
+	once := cmd.Flags().String("idempotency-key", "", "with the same text, a repeated command creates no new key")
+	addKeyFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if tenant == "" || k.name == "" {
-			return usageError{fmt.Errorf("--tenant and --name are required")}
+		if *tenant == "" || textOf(cmd, "name") == "" {
+			return Usagef("--tenant and --name are required")
 		}
-		body, err := k.body(cmd)
+		body, err := keySettings(cmd)
 		if err != nil {
 			return err
 		}
-		body["tenant"] = tenant
-		return a.send(cmd, http.MethodPost, "/api/v1/keys", body, func(r *http.Request) {
-			if once != "" {
-				r.Header.Set("Idempotency-Key", once)
-			}
-		})
+		return a.show(cmd, http.MethodPost, "/api/v1/keys", body.with("tenant", *tenant), "Idempotency-Key", *once)
 	}
 	return cmd
 }
 
-func keySet(a apiCall[admin.Key]) *cobra.Command {
-	var k keyFlags
-	var noLimit bool
-	cmd := &cobra.Command{
-		Use: "set KEY", Short: "Change a key's settings; its text stays", Args: exactlyOne("KEY"),
-		Example: "  sluice key set 7Hk2mPq9XbLs --route export --address 192.0.2.0/24\n  sluice key set 7Hk2mPq9XbLs --expires '' --no-limit",
-	}
-	k.add(cmd)
-	cmd.Flags().BoolVar(&noLimit, "no-limit", false, "remove the key's own limit")
+func keySet(a view[admin.Key]) *cobra.Command {
+	cmd := newCommand("set KEY", "Change a key's settings; its text stays")
+	cmd.Example = `  sluice key set 7Hk2mPq9XbLs --route export --address 192.0.2.0/24
+  sluice key set 7Hk2mPq9XbLs --expires '' --no-limit`
+	addKeyFlags(cmd)
+	cmd.Flags().Bool("no-limit", false, "remove the key's own limit")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		body, err := k.body(cmd)
+		body, err := keySettings(cmd)
 		if err != nil {
 			return err
-		}
-		if noLimit {
-			if body["limit"] != nil {
-				return usageError{fmt.Errorf("use either --no-limit or --requests")}
-			}
-			body["limit"] = nil
 		}
 		if len(body) == 0 {
-			return usageError{fmt.Errorf("say what to change: --route, --address, --permission, --for, --requests …")}
+			return Usagef("say what to change: --route, --address, --permission, --for, --requests …")
 		}
-		return a.send(cmd, http.MethodPatch, resource("keys", keyID(args[0])), body)
+		return a.show(cmd, http.MethodPatch, resource("keys", keyID(args[0])), body)
 	}
 	return cmd
 }
 
-func keyList(a apiCall[admin.Key]) *cobra.Command {
-	var tenant, q string
-	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the keys", Args: NoArgs}
-	cmd.Flags().StringVar(&tenant, "tenant", "", "only keys of this tenant")
-	cmd.Flags().StringVarP(&q, "query", "q", "", "part of the id or name")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.list(cmd, "/api/v1/keys", filters("tenant", tenant, "q", q))
-	}
-	return cmd
+func keyList(a view[admin.Key]) *cobra.Command {
+	cmd := newCommand("list", "List the keys", "ls")
+	cmd.Flags().String("tenant", "", "only keys of this tenant")
+	cmd.Flags().StringP("query", "q", "", "part of the id or name")
+	return a.listing(cmd, "keys", "tenant", "query")
 }
 
-func keyRotate(a apiCall[admin.Key]) *cobra.Command {
-	var overlap, reason string
-	cmd := &cobra.Command{Use: "rotate KEY", Short: "Give a key a new text, and print it once", Args: exactlyOne("KEY")}
-	cmd.Flags().StringVar(&overlap, "overlap", "24h", "how long the old text is still accepted; 0s: not at all")
-	cmd.Flags().StringVar(&reason, "reason", "", "reason, for the audit log")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		body := map[string]any{"overlap": overlap}
-		setIfGiven(body, "reason", reason)
-		return a.send(cmd, http.MethodPost, resource("keys", keyID(args[0]), "/rotate"), body)
-	}
-	return cmd
-}
-
-func keyRevoke(target *Target) *cobra.Command {
-	cmd := deleteCommand(target, "revoke KEY", "Revoke a key on every node",
-		func(text string) string { return resource("keys", keyID(text)) }, func(text string) string { return "revoked " + keyID(text) })
-	cmd.Aliases = []string{"delete"}
-	return cmd
+func keyRotate(a view[admin.Key]) *cobra.Command {
+	cmd := newCommand("rotate KEY", "Give a key a new text, and print it once")
+	cmd.Flags().String("overlap", "24h", "how long the old text is still accepted; 0s: not at all")
+	addOptionalReason(cmd)
+	return a.posting(cmd, keyPath("/rotate"), "overlap", "reason")
 }
 
 func printKeys(w io.Writer, list []admin.Key) {
 	fmt.Fprintln(w, "KEY\tTENANT\tNAME\tROUTES\tLIMIT\tEXPIRES\tLAST USED")
 	for _, k := range list {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", k.ID, k.Tenant, k.Name, orAll(k.Routes), limitText(k.Limit), expiryText(k.Expires), relativeTime(k.LastUsed))
+		row(w, k.ID, k.Tenant, k.Name, orAll(k.Routes), limitText(k.Limit), expiryText(k.Expires),
+			relativeTime(k.LastUsed))
 	}
 }
 
@@ -206,8 +162,7 @@ func orAll[T any](list []T) string {
 }
 
 // printKey prints everything about a key. A new key has its text.
-func printKey(w io.Writer, list []admin.Key) {
-	k := list[0]
+func printKey(w io.Writer, k *admin.Key) {
 	printField(w, "key", k.ID)
 	printField(w, "name", k.Name)
 	printField(w, "tenant", k.Tenant)

@@ -22,9 +22,6 @@ const maxKeyFile = 64 << 20
 const shortKey = 16
 
 func keyImport(target *Target) *cobra.Command {
-	var k keyFlags
-	var tenant, algorithm string
-	var dry bool
 	cmd := &cobra.Command{
 		Use: "import FILE", Short: "Take over the keys of another gateway", Args: exactlyOne("FILE"),
 		Long: `import makes existing keys valid here, so that their owners need no new ones. FILE, or - for standard
@@ -35,13 +32,13 @@ otherwise. Keys that exist already stay as they are, so the command can be repea
 		Example: `  sluice key import kong.yaml
   sluice key import tyk-keys.json --tenant acme --hash murmur128 --route '/api/*'`,
 	}
-	cmd.Flags().StringVar(&tenant, "tenant", "", "tenant of the keys for which the file names none")
-	cmd.Flags().StringVar(&algorithm, "hash", "",
+	tenant := cmd.Flags().String("tenant", "", "tenant of the keys for which the file names none")
+	algorithm := cmd.Flags().String("hash", "",
 		"how the file's hashes were made: sha256, murmur128, murmur64 or murmur32; none for Tyk without hash_keys")
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "only list the keys that the file has")
-	k.add(cmd)
+	dry := cmd.Flags().Bool("dry-run", false, "only list the keys that the file has")
+	addKeyFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		common, err := k.body(cmd)
+		common, err := keySettings(cmd)
 		if err != nil {
 			return err
 		}
@@ -49,19 +46,19 @@ otherwise. Keys that exist already stay as they are, so the command can be repea
 		if err != nil {
 			return err
 		}
-		keys, err := parseOldKeys(data, algorithm)
+		keys, err := parseOldKeys(data, *algorithm)
 		if err != nil {
 			return fmt.Errorf("%s: %w", args[0], err)
 		}
 		var client *Client
-		if !dry {
+		if !*dry {
 			if client, err = target.Client(); err != nil {
 				return err
 			}
 		}
 		for i := range keys {
-			keys[i].tenant = cmp.Or(keys[i].tenant, tenant)
-			keys[i].name = cmp.Or(keys[i].name, k.name, "imported")
+			keys[i].tenant = cmp.Or(keys[i].tenant, *tenant)
+			keys[i].name = cmp.Or(keys[i].name, textOf(cmd, "name"), "imported")
 		}
 		return importKeys(cmd, client, keys, common)
 	}
@@ -77,7 +74,7 @@ func readKeyFile(cmd *cobra.Command, path string) ([]byte, error) {
 
 // importKeys sends the keys one by one, and says what became of each. A key that is refused does not stop the others.
 // Without a client, it only lists them.
-func importKeys(cmd *cobra.Command, client *Client, keys []oldKey, common map[string]any) error {
+func importKeys(cmd *cobra.Command, client *Client, keys []oldKey, common members) error {
 	out, notes := cmd.OutOrStdout(), cmd.ErrOrStderr()
 	owners := map[string]string{}
 	var done, existing, refused, weak int
@@ -85,7 +82,7 @@ func importKeys(cmd *cobra.Command, client *Client, keys []oldKey, common map[st
 		made := admin.Key{}
 		err := k.check(owners)
 		if err == nil && client != nil {
-			_, err = client.Call(cmd.Context(), http.MethodPost, "/api/v1/keys", k.body(common), &made)
+			err = client.call(cmd.Context(), http.MethodPost, "/api/v1/keys", k.body(common), &made)
 			switch answer, ok := errors.AsType[*apiError](err); {
 			case ok && answer.Status == http.StatusConflict && strings.HasPrefix(answer.Detail, admin.KeyExists):
 				existing++
@@ -148,7 +145,7 @@ func (k *oldKey) check(owners map[string]string) error {
 }
 
 // body returns the body of the call that imports the key.
-func (k *oldKey) body(common map[string]any) map[string]any {
+func (k *oldKey) body(common members) members {
 	body := maps.Clone(common)
 	if k.settings["expires"] != nil || k.settings["for"] != nil {
 		delete(body, "expires")
@@ -156,7 +153,10 @@ func (k *oldKey) body(common map[string]any) map[string]any {
 	}
 	maps.Copy(body, k.settings)
 	body["tenant"], body["name"] = k.tenant, k.name
-	setIfGiven(body, "key", k.text)
-	setIfGiven(body, "hash", k.hash)
+	for name, value := range map[string]string{"key": k.text, "hash": k.hash} {
+		if value != "" {
+			body[name] = value
+		}
+	}
 	return body
 }

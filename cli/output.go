@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -9,6 +10,8 @@ import (
 	"text/tabwriter"
 	"unicode"
 	"unicode/utf8"
+
+	"sluice/internal/must"
 
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
@@ -24,9 +27,8 @@ type outputFlag struct {
 func addOutputFlag(cmd *cobra.Command, more ...string) *outputFlag {
 	o := &outputFlag{format: "table", more: more}
 	cmd.PersistentFlags().VarP(o, "output", "o", "output format: "+strings.Join(slices.Concat([]string{"table"}, more), ", ")+", json or yaml")
-	if err := cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(o.formats(), cobra.ShellCompDirectiveNoFileComp)); err != nil {
-		panic("BUG: " + err.Error())
-	}
+	complete := cobra.FixedCompletions(o.formats(), cobra.ShellCompDirectiveNoFileComp)
+	must.Do(cmd.RegisterFlagCompletionFunc("output", complete))
 	return o
 }
 
@@ -40,13 +42,11 @@ func (o *outputFlag) Type() string { return "format" }
 
 // Set sets the format.
 func (o *outputFlag) Set(word string) error {
-	for _, f := range o.formats() {
-		if f == word {
-			o.format = word
-			return nil
-		}
+	if !slices.Contains(o.formats(), word) {
+		return fmt.Errorf("must be one of %s", strings.Join(o.formats(), ", "))
 	}
-	return fmt.Errorf("must be one of %s", strings.Join(o.formats(), ", "))
+	o.format = word
+	return nil
 }
 
 // print prints v in the chosen format. table writes rows with tabs between the columns.
@@ -98,10 +98,7 @@ func printYAML(w io.Writer, v any) error {
 	plainStyle(&node)
 	enc := yaml.NewEncoder(w)
 	enc.SetIndent(2)
-	if err := enc.Encode(&node); err != nil {
-		return err
-	}
-	return enc.Close()
+	return cmp.Or(enc.Encode(&node), enc.Close())
 }
 
 // escapeUnprintable writes characters that JSON allows in strings and YAML does not (YAML 1.2 §5.1) as JSON

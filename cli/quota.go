@@ -3,7 +3,6 @@ package cli
 import (
 	"fmt"
 	"io"
-	"net/http"
 
 	"github.com/spf13/cobra"
 
@@ -11,8 +10,7 @@ import (
 )
 
 // newQuota returns the command sluice cluster key.
-func newQuota(target *Target, out *outputFlag) *cobra.Command {
-	var route, tier string
+func newQuota(a view[admin.QuotaStatus]) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "key TENANT",
 		Short: "Show the allocation table of a tenant's quota",
@@ -22,25 +20,10 @@ node holds, and what is free. It is read from the authority: Redis, or the quota
 With --route it shows the limit of that route instead.`,
 		Example: "  sluice cluster key acme\n  sluice cluster key acme --route /api/items/export",
 		Args:    exactlyOne("TENANT"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			client, err := target.Client()
-			if err != nil {
-				return err
-			}
-			quota := resource("cluster/quotas", args[0])
-			if q := filters("route", route, "tier", tier); len(q) > 0 {
-				quota += "?" + q.Encode()
-			}
-			var q admin.QuotaStatus
-			if _, err := client.Call(cmd.Context(), http.MethodGet, quota, nil, &q); err != nil {
-				return err
-			}
-			return out.print(cmd.OutOrStdout(), q, func(w io.Writer) { printQuota(w, &q) })
-		},
 	}
-	cmd.Flags().StringVar(&tier, "tier", "", "the tier in the tenant's credentials, when none is set")
-	cmd.Flags().StringVar(&route, "route", "", "name of a route with its own limit")
-	return cmd
+	addTierFlag(cmd)
+	cmd.Flags().String("route", "", "name of a route with its own limit")
+	return a.getting(cmd, itemIn("cluster/quotas"), "route", "tier")
 }
 
 func printQuota(w io.Writer, q *admin.QuotaStatus) {
@@ -64,6 +47,6 @@ func printQuota(w io.Writer, q *admin.QuotaStatus) {
 		if n.Reclaimed {
 			note = "gone: its tokens were taken back"
 		}
-		fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%s\n", n.Node, n.Incarnation, n.Leased, n.Used, note)
+		row(w, n.Node, n.Incarnation, n.Leased, n.Used, note)
 	}
 }

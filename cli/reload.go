@@ -1,8 +1,8 @@
 package cli
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -30,36 +30,26 @@ reload exits with 1.`,
 }
 
 func reload(ctx context.Context, w io.Writer, target *Target) error {
-	client, err := target.Client()
-	if err != nil {
+	if _, err := target.Client(); err != nil {
 		return err
 	}
 	var outcome admin.Reloaded
-	refused := false
-	for tries := 20; ; tries-- {
-		_, err = client.Call(ctx, http.MethodPost, "/api/v1/config:reload", nil, &outcome)
-		answer, answered := errors.AsType[*apiError](err)
-		refused = answered && answer.Status == http.StatusUnprocessableEntity
-		if !answered || answer.Status != http.StatusServiceUnavailable || tries == 0 {
-			break
-		}
+	err := target.Call(ctx, http.MethodPost, "/api/v1/config:reload", nil, &outcome)
+	for tries := 20; tries > 0 && statusOf(err) == http.StatusServiceUnavailable; tries-- {
 		time.Sleep(100 * time.Millisecond) // the process is being replaced by an upgrade
+		err = target.Call(ctx, http.MethodPost, "/api/v1/config:reload", nil, &outcome)
 	}
+	refused := statusOf(err) == http.StatusUnprocessableEntity
 	if err != nil && !refused {
 		// The gateway's address comes from the file, so a mistake there may be the reason.
 		if _, problems := conf.Load(target.Config); problems.Err() != nil {
-			if err := PrintProblems(os.Stderr, target.Config, problems); err != nil {
-				return err
-			}
+			return cmp.Or(PrintProblems(os.Stderr, target.Config, problems), err)
 		}
 		return err
 	}
-	if len(outcome.Problems) > 0 {
-		if err := PrintProblems(os.Stderr, target.Config, outcome.Problems); err != nil {
-			return err
-		}
-	}
-	switch {
+	switch err := PrintProblems(os.Stderr, target.Config, outcome.Problems); {
+	case err != nil:
+		return err
 	case refused:
 		return ErrReported
 	case outcome.Changed:

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -17,38 +18,28 @@ func newRoute() *cobra.Command {
 		Use: "route", Short: "Show routes, and which one answers a request",
 		Example: `  sluice route list
   sluice route match /api/items/7 --tenant acme`,
-		Args: NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	target, out := AddTarget(cmd), addOutputFlag(cmd)
-	cmd.AddCommand(
-		&cobra.Command{
-			Use: "list", Aliases: []string{"ls"}, Short: "List the routes in order of precedence, and what they do", Args: NoArgs,
-			RunE: func(cmd *cobra.Command, _ []string) error {
-				return apiCall[admin.Route]{target, out, printRoutes}.listWhole(cmd, "/api/v1/routes")
-			},
-		},
-		routeMatch(apiCall[admin.RouteAnswer]{target, out, printRouteAnswers}),
-	)
+	a := view[admin.Route]{newAPI(Group(cmd)), printRoutes}
+	list := newCommand("list", "List the routes in order of precedence, and what they do", "ls")
+	cmd.AddCommand(a.listingWhole(list, "routes"), routeMatch(oneOf(a.api, printRouteAnswer)))
 	return cmd
 }
 
-func routeMatch(a apiCall[admin.RouteAnswer]) *cobra.Command {
-	var method, tenant, tier string
-	var headers []string
+func routeMatch(a view[admin.RouteAnswer]) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "match URL", Short: "Show which route and service would answer a request, without sending it", Args: exactlyOne("URL"),
 		Long: `match describes a request with curl's options. URL is a URL or a path. With -o json it also says which
 conditions of the other routes the request does not meet.`,
 	}
 	f := cmd.Flags()
-	f.StringVarP(&method, "request", "X", "", "method (default GET)")
-	f.StringArrayVarP(&headers, "header", "H", nil, "header, such as 'Name: value'; can be repeated")
-	f.StringVar(&tenant, "tenant", "", "ask for a request of this tenant")
-	f.StringVar(&tier, "tier", "", "tier in the tenant's token")
+	method := f.StringP("request", "X", "", "method (default GET)")
+	headers := f.StringArrayP("header", "H", nil, "header, such as 'Name: value'; can be repeated")
+	f.String("tenant", "", "ask for a request of this tenant")
+	f.String("tier", "", "tier in the tenant's token")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		query := filters("url", args[0], "method", method, "tenant", tenant, "tier", tier)
-		query["header"] = headers
-		return a.send(cmd, http.MethodGet, "/api/v1/routes/match?"+query.Encode(), nil)
+		path := withQuery("/api/v1/routes/match?"+url.Values{"header": *headers}.Encode(), "url", args[0], "method",
+			*method)
+		return a.show(cmd, http.MethodGet, withFlags(path, cmd, "tenant", "tier"), nil)
 	}
 	return cmd
 }
@@ -64,10 +55,7 @@ func printRoutes(w io.Writer, list []admin.Route) {
 		for _, part := range r.ResponseChanges {
 			changes = append(changes, "response "+part)
 		}
-		if len(changes) == 0 {
-			changes = []string{"-"}
-		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", r.Name, answeredBy(r), strings.Join(changes, ", "), r.Location)
+		row(w, r.Name, answeredBy(r), orDash(strings.Join(changes, ", ")), r.Location)
 	}
 }
 
@@ -99,18 +87,15 @@ func ownAnswerText(a *admin.OwnAnswer) string {
 	return fmt.Sprintf("%s, %d", a.Kind, a.Status)
 }
 
-func printRouteAnswers(w io.Writer, list []admin.RouteAnswer) {
-	for i := range list {
-		a := &list[i]
-		printField(w, "route", a.Route)
-		printField(w, "service", a.Service)
-		printField(w, "because", a.ServiceReason)
-		if a.Answer != nil {
-			printField(w, "answer", ownAnswerText(a.Answer))
-		}
-		printField(w, "tier", a.Tier)
-		if a.Status != 0 {
-			fmt.Fprintf(w, "refused\t%d: %s\n", a.Status, a.Reason)
-		}
+func printRouteAnswer(w io.Writer, a *admin.RouteAnswer) {
+	printField(w, "route", a.Route)
+	printField(w, "service", a.Service)
+	printField(w, "because", a.ServiceReason)
+	if a.Answer != nil {
+		printField(w, "answer", ownAnswerText(a.Answer))
+	}
+	printField(w, "tier", a.Tier)
+	if a.Status != 0 {
+		fmt.Fprintf(w, "refused\t%d: %s\n", a.Status, a.Reason)
 	}
 }

@@ -19,40 +19,28 @@ and to one tenant or all. It is in force until it is deleted, in addition to waf
 configuration.`,
 		Example: `  sluice rule set notes --route /notes/* --rule 942100 --argument json.note --reason "a forum about SQL"
   sluice rule set lab --tenant lab --mode detect --reason "they test their attacks here"`,
-		Args: NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	target, out := AddTarget(cmd), addOutputFlag(cmd)
-	a := apiCall[store.SecurityRule]{target, out, printSecurityRules}
+	a := view[store.SecurityRule]{newAPI(Group(cmd)), printSecurityRules}
 	a.addListGetDelete(cmd, "security-rules", "security rule")
 	cmd.AddCommand(ruleSet(a))
 	return cmd
 }
 
-func ruleSet(a apiCall[store.SecurityRule]) *cobra.Command {
-	var r store.SecurityRule
-	var dry bool
-	cmd := &cobra.Command{Use: "set NAME", Short: "Create or replace a rule", Args: exactlyOne("NAME")}
+func ruleSet(a view[store.SecurityRule]) *cobra.Command {
+	cmd := newCommand("set NAME", "Create or replace a rule")
 	f := cmd.Flags()
-	f.StringVar(&r.Route, "route", "", "only on the route with this name")
-	f.StringVar(&r.Tenant, "tenant", "", "only for this tenant")
-	f.IntVar(&r.Rule, "rule", 0, "exclude the rule with this id")
-	f.StringVar(&r.Tag, "tag", "", "exclude all rules with this tag, such as attack-sqli")
-	f.StringVar(&r.Argument, "argument", "", "only for this argument, such as json.note")
-	f.StringVar(&r.Mode, "mode", "", "off, detect or block")
-	f.IntVar(&r.Threshold, "threshold", 0, "score from which a request is refused")
-	f.BoolVar(&dry, "dry-run", false, "show what would be written, and write nothing")
-	reasonFlag(cmd, &r.Reason)
+	f.String("route", "", "only on the route with this name")
+	f.String("tenant", "", "only for this tenant")
+	f.Int("rule", 0, "exclude the rule with this id")
+	f.String("tag", "", "exclude all rules with this tag, such as attack-sqli")
+	f.String("argument", "", "only for this argument, such as json.note")
+	f.String("mode", "", "off, detect or block")
+	f.Int("threshold", 0, "score from which a request is refused")
+	addDryRun(cmd)
+	addReason(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		body := map[string]any{"reason": r.Reason}
-		for name, value := range map[string]string{"route": r.Route, "tenant": r.Tenant, "tag": r.Tag, "argument": r.Argument, "mode": r.Mode} {
-			setIfGiven(body, name, value)
-		}
-		for name, value := range map[string]int{"rule": r.Rule, "threshold": r.Threshold} {
-			if f.Changed(name) {
-				body[name] = value
-			}
-		}
-		return a.put(cmd, resource("security-rules", args[0]), dry, body)
+		body := given(cmd, "route", "tenant", "rule", "tag", "argument", "mode", "threshold", "reason")
+		return a.put(cmd, resource("security-rules", args[0]), body)
 	}
 	return cmd
 }
@@ -76,6 +64,7 @@ func printSecurityRules(w io.Writer, rules []store.SecurityRule) {
 		if r.Threshold != 0 {
 			says = append(says, fmt.Sprintf("threshold %d", r.Threshold))
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", r.Name, orDash(r.Route), orDash(r.Tenant), strings.Join(says, " "), r.Reason, relativeTime(r.UpdatedAt), orDash(r.UpdatedBy))
+		row(w, r.Name, orDash(r.Route), orDash(r.Tenant), strings.Join(says, " "), r.Reason, relativeTime(r.UpdatedAt),
+			orDash(r.UpdatedBy))
 	}
 }

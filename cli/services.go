@@ -19,36 +19,27 @@ func newService() *cobra.Command {
 		Example: `  sluice service list
   sluice service drain items http://10.0.0.7:8000 --for 1h --reason "a new kernel"
   sluice service undrain k3v9q2xw7d`,
-		Args: NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	target, out := AddTarget(cmd), addOutputFlag(cmd)
-	cmd.AddCommand(
-		&cobra.Command{
-			Use: "list", Aliases: []string{"ls"}, Short: "List the services, and their endpoints as every node sees them", Args: NoArgs,
-			RunE: func(cmd *cobra.Command, _ []string) error {
-				return apiCall[admin.Service]{target, out, printServices}.listWhole(cmd, "/api/v1/services")
-			},
-		},
-		serviceDrain(apiCall[admin.Drain]{target, out, printDrains}),
-		deleteCommand(target, "undrain DRAIN", "End the drain of an endpoint", itemIn("drains"), saying("it gets requests again")),
-	)
+	a := view[admin.Service]{newAPI(Group(cmd)), printServices}
+	list := newCommand("list", "List the services, and their endpoints as every node sees them", "ls")
+	undrain := newCommand("undrain DRAIN", "End the drain of an endpoint")
+	cmd.AddCommand(a.listingWhole(list, "services"), serviceDrain(view[admin.Drain]{a.api, printDrains}),
+		a.deleting(undrain, itemIn("drains"), saying("it gets requests again")))
 	return cmd
 }
 
-func serviceDrain(a apiCall[admin.Drain]) *cobra.Command {
-	var lasts, reason string
+func serviceDrain(a view[admin.Drain]) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "drain SERVICE ENDPOINT", Short: "Stop sending new requests to an endpoint, on every node",
 		Long: `Requests in progress finish; list shows when none is left. With --for the drain ends by itself,
 otherwise after undrain. Reloads, restarts and upgrades do not end it.`,
 		Args: cobra.ExactArgs(2),
 	}
-	cmd.Flags().StringVar(&lasts, "for", "", "how long, such as 15m, 2h or 7d. Default: until undrain")
-	reasonFlag(cmd, &reason)
+	cmd.Flags().String("for", "", "how long, such as 15m, 2h or 7d. Default: until undrain")
+	addReason(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		body := map[string]any{"service": args[0], "endpoint": args[1], "reason": reason}
-		setIfGiven(body, "for", lasts)
-		return a.send(cmd, http.MethodPost, "/api/v1/drains", body)
+		body := given(cmd, "for", "reason").with("service", args[0]).with("endpoint", args[1])
+		return a.show(cmd, http.MethodPost, "/api/v1/drains", body)
 	}
 	return cmd
 }
@@ -78,7 +69,7 @@ func printServices(w io.Writer, list []admin.Service) {
 			if e.Drain != nil {
 				drain = e.Drain.ID
 			}
-			fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%d\t%s\n", s.Name, e.URL, cmp.Or(strings.Join(words, ", "), "-"),
+			row(w, s.Name, e.URL, cmp.Or(strings.Join(words, ", "), "-"),
 				inflight, requests, failures, drain)
 		}
 	}
@@ -88,7 +79,7 @@ func printServices(w io.Writer, list []admin.Service) {
 	fmt.Fprintln(w, "\nSERVICE\tNODE\tCAPACITY\tUNDER WAY\tWAITING\tREFUSED")
 	for _, s := range list {
 		for _, c := range s.Capacity {
-			fmt.Fprintf(w, "%s\t%s\t%d\t%d\t%d\t%d\n", s.Name, c.Node, c.Requests, c.UnderWay, c.Waiting, c.Refused)
+			row(w, s.Name, c.Node, c.Requests, c.UnderWay, c.Waiting, c.Refused)
 		}
 	}
 }
@@ -96,6 +87,6 @@ func printServices(w io.Writer, list []admin.Service) {
 func printDrains(w io.Writer, list []admin.Drain) {
 	fmt.Fprintln(w, "DRAIN\tSERVICE\tENDPOINT\tENDS\tBY\tREASON")
 	for _, d := range list {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", d.ID, d.Service, d.Endpoint, relativeTime(d.Until), d.By, d.Reason)
+		row(w, d.ID, d.Service, d.Endpoint, relativeTime(d.Until), d.By, d.Reason)
 	}
 }

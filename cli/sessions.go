@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -21,60 +20,50 @@ is ended is gone on every node at once, with its WebSockets. The person can log 
 		Example: `  sluice session list --tenant acme
   sluice session end --subject ada@acme.example --reason "laptop stolen"
   sluice session end --operators --subject otto@example.com --reason "has left"`,
-		Args: NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	target, out := AddTarget(cmd), addOutputFlag(cmd)
-	ended := apiCall[admin.EndedSessions]{target, out, printEndedSessions}
-	cmd.AddCommand(
-		sessionList(apiCall[admin.BrowserSession]{target, out, printSessions}), sessionEnd(ended), renewSecret(ended))
+	a := oneOf(newAPI(Group(cmd)), printEndedSessions)
+	renew := newCommand("renew-secret", "Replace the secret that seals cookies, which ends every session")
+	addOptionalReason(renew)
+	cmd.AddCommand(sessionList(view[admin.BrowserSession]{a.api, printSessions}), sessionEnd(a),
+		a.posting(renew, func([]string) string { return "/api/v1/sessions:renew-secret" }, "reason"))
 	return cmd
 }
 
-// sessionFlags select sessions.
-type sessionFlags struct {
-	tenant, subject, application string
-	operators                    bool
-}
-
-func (s *sessionFlags) add(cmd *cobra.Command) {
+// addSessionFlags adds the flags that select sessions. It returns a function that returns their collection.
+func addSessionFlags(cmd *cobra.Command) (collection func() string) {
 	f := cmd.Flags()
-	f.StringVar(&s.tenant, "tenant", "", "those of this tenant")
-	f.StringVar(&s.subject, "subject", "", "those of the person with this subject or name")
-	f.StringVar(&s.application, "application", "", "those of this application of auth.logins")
-	f.BoolVar(&s.operators, "operators", false, "those of operators, with their unused links, and not of users")
+	f.String("tenant", "", "those of this tenant")
+	f.String("subject", "", "those of the person with this subject or name")
+	f.String("application", "", "those of this application of auth.logins")
+	operators := f.Bool("operators", false, "those of operators, with their unused links, and not of users")
 	cmd.MarkFlagsMutuallyExclusive("operators", "tenant")
 	cmd.MarkFlagsMutuallyExclusive("operators", "application")
-}
-
-func (s *sessionFlags) collection() string {
-	if s.operators {
-		return "operator-sessions"
+	return func() string {
+		if *operators {
+			return "operator-sessions"
+		}
+		return "sessions"
 	}
-	return "sessions"
 }
 
-func sessionList(a apiCall[admin.BrowserSession]) *cobra.Command {
-	var s sessionFlags
-	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List sessions", Args: NoArgs}
-	s.add(cmd)
+func sessionList(a view[admin.BrowserSession]) *cobra.Command {
+	cmd := newCommand("list", "List sessions", "ls")
+	collection := addSessionFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		query := filters("tenant", s.tenant, "subject", s.subject, "application", s.application)
-		return a.list(cmd, "/api/v1/"+s.collection(), query)
+		return a.list(cmd, withFlags("/api/v1/"+collection(), cmd, "tenant", "subject", "application"))
 	}
 	return cmd
 }
 
-func sessionEnd(a apiCall[admin.EndedSessions]) *cobra.Command {
-	var s sessionFlags
-	var all bool
-	cmd := deleteCommand(a.target, "end [SESSION]", "End one session, or those of a tenant, a person or everybody",
-		func(id string) string { return resource(s.collection(), id) }, saying("session %s has ended"))
-	s.add(cmd)
-	cmd.Flags().BoolVar(&all, "all", false, "those of everybody")
-	endOne := cmd.RunE
-	cmd.Args = func(_ *cobra.Command, args []string) error {
-		if some := all || s.tenant+s.subject+s.application != ""; len(args) > 1 || some == (len(args) == 1) {
-			return usageError{errors.New("name one session, or select with --tenant, --subject, --application or --all")}
+func sessionEnd(a view[admin.EndedSessions]) *cobra.Command {
+	cmd := newCommand("end [SESSION]", "End one session, or those of a tenant, a person or everybody")
+	collection, all := addSessionFlags(cmd), cmd.Flags().Bool("all", false, "those of everybody")
+	one := func(args []string) string { return resource(collection(), args[0]) }
+	endOne := a.deleting(cmd, one, saying("session %s has ended")).RunE
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		some := *all || len(given(cmd, "tenant", "subject", "application")) > 0
+		if len(args) > 1 || some == (len(args) == 1) {
+			return Usagef("name one session, or select with --tenant, --subject, --application or --all")
 		}
 		return nil
 	}
@@ -82,23 +71,8 @@ func sessionEnd(a apiCall[admin.EndedSessions]) *cobra.Command {
 		if len(args) == 1 {
 			return endOne(cmd, args)
 		}
-		body := map[string]any{"all": all}
-		setIfGiven(body, "tenant", s.tenant)
-		setIfGiven(body, "subject", s.subject)
-		setIfGiven(body, "application", s.application)
-		setIfGiven(body, "reason", cmd.Flag("reason").Value.String())
-		return a.send(cmd, http.MethodPost, "/api/v1/"+s.collection()+":end", body)
-	}
-	return cmd
-}
-
-func renewSecret(a apiCall[admin.EndedSessions]) *cobra.Command {
-	cmd := &cobra.Command{
-		Use: "renew-secret", Short: "Replace the secret that seals cookies, which ends every session", Args: NoArgs,
-	}
-	reason := cmd.Flags().String("reason", "", "reason, for the audit log")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.send(cmd, http.MethodPost, "/api/v1/sessions:renew-secret", map[string]string{"reason": *reason})
+		body := given(cmd, "all", "tenant", "subject", "application", "reason")
+		return a.show(cmd, http.MethodPost, "/api/v1/"+collection()+":end", body)
 	}
 	return cmd
 }
@@ -114,15 +88,15 @@ func printSessions(w io.Writer, list []admin.BrowserSession) {
 		if s.Link {
 			kind = "link"
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", s.ID, kind, cmp.Or(s.Tenant, s.Role, "-"),
+		row(w, s.ID, kind, cmp.Or(s.Tenant, s.Role, "-"),
 			strings.Join(strings.Fields(cmp.Or(s.Name, s.Subject)), " "), s.Address,
 			relativeTime(s.Began), relativeTime(s.LastSeen))
 	}
 }
 
-func printEndedSessions(w io.Writer, list []admin.EndedSessions) {
-	fmt.Fprintf(w, "sessions ended: %d\n", list[0].Ended)
-	if missing := list[0].Missing; len(missing) > 0 {
+func printEndedSessions(w io.Writer, e *admin.EndedSessions) {
+	fmt.Fprintf(w, "sessions ended: %d\n", e.Ended)
+	if missing := e.Missing; len(missing) > 0 {
 		fmt.Fprintf(w, "not confirmed by %s, which will follow when they are back\n", strings.Join(missing, ", "))
 	}
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -21,16 +22,16 @@ func LoadSettings(path string, settings ...string) (*conf.Document, error) {
 	}
 	doc, problems := conf.LoadSettings(path, settings...)
 	if problems.Err() != nil {
-		if err := PrintProblems(os.Stderr, path, problems); err != nil {
-			return nil, err
-		}
-		return nil, ErrReported
+		return nil, cmp.Or(PrintProblems(os.Stderr, path, problems), ErrReported)
 	}
 	return doc, nil
 }
 
 // PrintProblems prints problems together with their lines in the configuration at path.
 func PrintProblems(w *os.File, path string, problems conf.Problems) error {
+	if len(problems) == 0 {
+		return nil
+	}
 	_, sources, _ := conf.LoadSources(path, os.LookupEnv)
 	text := func(name string) []byte { return sources.Text(sameFile(name, sources.Files())) }
 	return problems.Render(w, text, IsTerminal(w))

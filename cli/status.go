@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -26,33 +25,29 @@ since when, their version and configuration, and their problems. It also shows w
 answer. For more about a cluster, see sluice cluster status.`,
 		Args: NoArgs,
 	}
-	target, out := AddTarget(cmd), addOutputFlag(cmd)
+	a := view[admin.Node]{newAPI(cmd), printNodes}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		client, err := target.Client()
+		nodes, err := a.nodes(cmd.Context())
 		if err != nil {
 			return err
 		}
-		nodes, err := client.nodes(cmd.Context())
-		if err != nil {
-			return err
-		}
-		return out.print(cmd.OutOrStdout(), nodes, func(w io.Writer) { printNodes(w, nodes) })
+		return a.printAll(cmd, nodes)
 	}
 	return cmd
 }
 
 // nodes returns the state of every node of the cluster.
-func (c *Client) nodes(ctx context.Context) ([]admin.Node, error) {
+func (t *Target) nodes(ctx context.Context) ([]admin.Node, error) {
 	var answer struct{ Nodes []admin.Node }
-	_, err := c.Call(ctx, http.MethodGet, "/api/v1/cluster/nodes", nil, &answer)
+	err := t.get(ctx, "/api/v1/cluster/nodes", &answer)
 	return answer.Nodes, err
 }
 
 // troubles returns the problems of all nodes, or with own only those of the node that is called. Earlier
 // versions do not support it; for them it returns none.
-func (c *Client) troubles(ctx context.Context, own bool) ([]trouble, error) {
-	nodes, err := c.nodes(ctx)
-	if failed, ok := errors.AsType[*apiError](err); ok && failed.Status == http.StatusNotFound {
+func (t *Target) troubles(ctx context.Context, own bool) ([]trouble, error) {
+	nodes, err := t.nodes(ctx)
+	if statusOf(err) == http.StatusNotFound {
 		return []trouble{}, nil
 	}
 	if own {
@@ -71,13 +66,18 @@ func printNodes(w io.Writer, nodes []admin.Node) {
 				configuration += ", a newer one was refused"
 			}
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", n.Name, n.State, relativeTime(n.Since), orDash(n.Version), configuration)
+		row(w, n.Name, n.State, relativeTime(n.Since), orDash(n.Version), configuration)
 	}
-	if list := troublesOf(nodes); len(list) > 0 {
+	printTroubles(w, troublesOf(nodes))
+}
+
+// printTroubles prints problems below a table.
+func printTroubles(w io.Writer, list []trouble) {
+	if len(list) > 0 {
 		fmt.Fprintln(w)
-		for _, t := range list {
-			fmt.Fprintln(w, t.String())
-		}
+	}
+	for _, t := range list {
+		fmt.Fprintln(w, t.String())
 	}
 }
 

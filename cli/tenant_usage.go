@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -16,19 +15,7 @@ import (
 	"sluice/store"
 )
 
-// tenantUsed is the response of GET /api/v1/tenants/{id}/usage.
-type tenantUsed struct {
-	Tenant string        `json:"tenant"`
-	Items  []admin.Usage `json:"items"`
-	*admin.UsageParts
-}
-
-func tenantUsage(target *Target, out *outputFlag) *cobra.Command {
-	var tier, by string
-	a := apiCall[tenantUsed]{target, out, func(w io.Writer, list []tenantUsed) {
-		printUsage(w, list[0].Items)
-		printUsageParts(w, list[0].UsageParts)
-	}}
+func tenantUsage(a api) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "usage TENANT", Short: "Show how much of its limits a tenant has used, in the cluster and by node", Args: exactlyOne("TENANT"),
 		Long: `usage shows how much of its quota and of its limits on routes a tenant has used in the whole
@@ -40,12 +27,12 @@ With --by it also counts the window's requests in the access logs of all nodes: 
 route, subject, address, agent (the client's software) or node.`,
 		Example: "  sluice tenant usage acme\n  sluice tenant usage acme --by key,route",
 	}
-	tierFlag(cmd, &tier)
-	cmd.Flags().StringVar(&by, "by", "", "break the window down, such as by key,route")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.send(cmd, http.MethodGet, usagePath(args[0], tier, by), nil)
-	}
-	return cmd
+	addTierFlag(cmd)
+	cmd.Flags().String("by", "", "break the window down, such as by key,route")
+	return oneOf(a, func(w io.Writer, l *admin.TenantLimits) {
+		printUsage(w, l.Items)
+		printUsageParts(w, l.UsageParts)
+	}).getting(cmd, itemIn("tenants", "/usage"), "tier", "by")
 }
 
 // tenantWhole has a tenant's settings and its usage.
@@ -54,30 +41,22 @@ type tenantWhole struct {
 	Usage []admin.Usage `json:"usage"`
 }
 
-func tenantGet(target *Target, out *outputFlag) *cobra.Command {
-	var tier string
-	cmd := &cobra.Command{Use: "get TENANT", Short: "Show a tenant's settings and usage", Args: exactlyOne("TENANT")}
-	tierFlag(cmd, &tier)
+func tenantGet(a api) *cobra.Command {
+	cmd := newCommand("get TENANT", "Show a tenant's settings and usage")
+	addTierFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		client, err := target.Client()
-		if err != nil {
+		t, path := tenantWhole{Tenant: store.Tenant{ID: args[0]}}, resource("tenants", args[0])
+		// A tenant has limits without any settings, too.
+		if err := a.get(cmd.Context(), path, &t.Tenant); err != nil && statusOf(err) != http.StatusNotFound {
 			return err
 		}
-		t := tenantWhole{Tenant: store.Tenant{ID: args[0]}}
-		_, err = client.Call(cmd.Context(), http.MethodGet, resource("tenants", args[0]), nil, &t.Tenant)
-		if e, ok := errors.AsType[*apiError](err); ok && e.Status == http.StatusNotFound {
-			err = nil // a tenant has limits without any settings, too
-		}
-		if err != nil {
-			return err
-		}
-		var used tenantUsed
-		if _, err := client.Call(cmd.Context(), http.MethodGet, usagePath(args[0], tier, ""), nil, &used); err != nil {
+		var used admin.TenantLimits
+		if err := a.get(cmd.Context(), withFlags(path+"/usage", cmd, "tier"), &used); err != nil {
 			return err
 		}
 		t.Usage = used.Items
-		return out.print(cmd.OutOrStdout(), t, func(w io.Writer) {
-			printTenant(w, []store.Tenant{t.Tenant})
+		return a.out.print(cmd.OutOrStdout(), t, func(w io.Writer) {
+			printTenant(w, &t.Tenant)
 			if t.Revision == 0 {
 				printField(w, "set", "nothing: its credentials and the configuration determine its limits")
 			}
@@ -88,16 +67,8 @@ func tenantGet(target *Target, out *outputFlag) *cobra.Command {
 	return cmd
 }
 
-func tierFlag(cmd *cobra.Command, tier *string) {
-	cmd.Flags().StringVar(tier, "tier", "", "the tier in the tenant's credentials, when none is set")
-}
-
-func usagePath(tenant, tier, by string) string {
-	path := resource("tenants", tenant, "/usage")
-	if q := filters("tier", tier, "by", by); len(q) > 0 {
-		path += "?" + q.Encode()
-	}
-	return path
+func addTierFlag(cmd *cobra.Command) {
+	cmd.Flags().String("tier", "", "the tier in the tenant's credentials, when none is set")
 }
 
 // printUsageParts prints the requests of the window by the criteria of --by. u is nil without --by.
@@ -110,7 +81,7 @@ func printUsageParts(w io.Writer, u *admin.UsageParts) {
 		for _, of := range p.Of {
 			fmt.Fprintf(w, "%s\t", orDash(of))
 		}
-		fmt.Fprintf(w, "%d\t%d\t%d\n", p.Requests, p.Used, p.Refused)
+		row(w, p.Requests, p.Used, p.Refused)
 	}
 	fmt.Fprintf(w, "\nby the access logs since %s\n", u.Since.Local().Format(time.DateTime))
 	if len(u.Missing) > 0 {

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -21,15 +20,9 @@ import (
 
 // topView has the data for one update of sluice top.
 type topView struct {
-	Time    time.Time       `json:"time"`
-	Seconds float64         `json:"seconds"`
-	Nodes   []string        `json:"nodes"`
-	Missing []string        `json:"missing"`
-	Total   admin.Traffic   `json:"total"`
-	Routes  []admin.Traffic `json:"routes"`
-	Tenants []admin.Traffic `json:"tenants"`
-	Bans    []topBan        `json:"bans"`
-	Alerts  []topAlert      `json:"alerts"`
+	admin.LiveTraffic
+	Bans   []topBan   `json:"bans"`
+	Alerts []topAlert `json:"alerts"`
 
 	Degraded []trouble `json:"degraded"` // problems of the nodes
 
@@ -75,19 +68,15 @@ s the order, and the space bar pauses the display. Otherwise, and with --once, i
 	flags.BoolVar(&o.node, "node", false, "only this node, not the cluster")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if o.window < time.Second || o.window > 24*time.Hour || o.every < 100*time.Millisecond {
-			return usageError{errors.New("--window must be from 1s to 24h, and --every at least 100ms")}
+			return Usagef("--window must be from 1s to 24h, and --every at least 100ms")
 		}
-		client, err := target.Client()
-		if err != nil {
-			return err
-		}
-		v, err := fetchTop(cmd.Context(), client, &o)
+		v, err := fetchTop(cmd.Context(), target, &o)
 		if err != nil {
 			return err
 		}
 		w := cmd.OutOrStdout()
 		if _, _, terminal := terminalSize(w); terminal && !o.once && out.format == "table" {
-			return watchTop(cmd.Context(), w, client, &o, v)
+			return watchTop(cmd.Context(), w, target, &o, v)
 		}
 		return out.print(w, v, func(w io.Writer) {
 			fmt.Fprintln(w, strings.Join((&topScreen{width: 160, rows: 20}).lines(v), "\n"))
@@ -104,7 +93,7 @@ type topResult struct {
 
 // watchTop shows v and the following updates on the terminal's alternate screen. When the gateway does not
 // answer, for example while it starts, it tries again.
-func watchTop(ctx context.Context, w io.Writer, client *Client, o *topOptions, v *topView) error {
+func watchTop(ctx context.Context, w io.Writer, target *Target, o *topOptions, v *topView) error {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	keys, restore := readKeys()
@@ -122,7 +111,7 @@ func watchTop(ctx context.Context, w io.Writer, client *Client, o *topOptions, v
 			looking = true
 			asked := *o
 			go func() { // ends with ctx
-				v, err := fetchTop(ctx, client, &asked)
+				v, err := fetchTop(ctx, target, &asked)
 				looks <- topResult{v, err}
 			}()
 		}
@@ -209,14 +198,14 @@ func terminalSize(w io.Writer) (height, width int, ok bool) {
 }
 
 // fetchTop requests all data of the view.
-func fetchTop(ctx context.Context, client *Client, o *topOptions) (*topView, error) {
+func fetchTop(ctx context.Context, target *Target, o *topOptions) (*topView, error) {
 	scope := "cluster"
 	if o.node {
 		scope = "node"
 	}
 	v := &topView{Bans: []topBan{}, Alerts: []topAlert{}, curveTime: curveTime(o.window)}
 	q := url.Values{"window": {o.window.String()}, "scope": {scope}, "top": {"100"}}
-	if _, err := client.Call(ctx, http.MethodGet, "/api/v1/live?"+q.Encode(), nil, v); err != nil {
+	if err := target.get(ctx, "/api/v1/live?"+q.Encode(), v); err != nil {
 		return nil, err
 	}
 	var past struct {
@@ -227,7 +216,7 @@ func fetchTop(ctx context.Context, client *Client, o *topOptions) (*topView, err
 		}
 	}
 	q = url.Values{"window": {v.curveTime.String()}, "scope": {scope}}
-	if _, err := client.Call(ctx, http.MethodGet, "/api/v1/live/history?"+q.Encode(), nil, &past); err != nil {
+	if err := target.get(ctx, "/api/v1/live/history?"+q.Encode(), &past); err != nil {
 		return nil, err
 	}
 	if step := time.Duration(past.Step * float64(time.Second)); step > 0 {
@@ -243,13 +232,12 @@ func fetchTop(ctx context.Context, client *Client, o *topOptions) (*topView, err
 		"/api/v1/bans?limit=1000":                &struct{ Items *[]topBan }{&v.Bans},
 		"/api/v1/alerts?limit=1000&state=active": &struct{ Items *[]topAlert }{&v.Alerts},
 	} {
-		_, err := client.Call(ctx, http.MethodGet, resource, nil, list)
-		if failed, ok := errors.AsType[*apiError](err); err != nil && (!ok || failed.Status != http.StatusNotFound) {
+		if err := target.get(ctx, resource, list); err != nil && statusOf(err) != http.StatusNotFound {
 			return nil, err
 		}
 	}
 	var err error
-	v.Degraded, err = client.troubles(ctx, o.node)
+	v.Degraded, err = target.troubles(ctx, o.node)
 	return v, err
 }
 

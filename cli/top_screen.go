@@ -157,10 +157,7 @@ func (s *topScreen) head(v *topView) string {
 
 // curve draws the request rate over time.
 func (s *topScreen) curve(v *topView) string {
-	most := 0.0
-	for _, r := range v.rates {
-		most = max(most, r)
-	}
+	most := slices.Max(append([]float64{0}, v.rates...))
 	if most == 0 {
 		return ""
 	}
@@ -221,9 +218,7 @@ func (s *topScreen) traffic(title string, shown []admin.Traffic, all, name int, 
 }
 
 // singleLine returns text without line breaks and control characters.
-func singleLine(text string) string {
-	return noControls(strings.NewReplacer("\n", " ", "\t", " ").Replace(text))
-}
+func singleLine(text string) string { return noControls(oneCell(text)) }
 
 // joinFitting joins the parts that fit a line of that width. Escape sequences for colours do not count.
 func joinFitting(parts []string, between string, width int) string {
@@ -271,13 +266,6 @@ func cut(text string, width int) string {
 		return string(r[:max(width-1, 0)]) + "…"
 	}
 	return text
-}
-
-func plural(n int, what string) string {
-	if n != 1 {
-		what += "s"
-	}
-	return fmt.Sprint(n, " ", what)
 }
 
 // shortDuration returns d without zeros at its end, such as 1h for 1h0m0s.

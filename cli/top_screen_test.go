@@ -10,7 +10,8 @@ import (
 )
 
 func TestTopFitsTheTerminal(t *testing.T) {
-	v := &topView{Time: time.Now(), Seconds: 10, Nodes: []string{"gw-1"}, Missing: []string{"gw-2"}, curveTime: time.Minute, rates: make([]float64, 60)}
+	v := &topView{curveTime: time.Minute, rates: make([]float64, 60)}
+	v.LiveTraffic = admin.LiveTraffic{Time: time.Now(), Seconds: 10, Nodes: []string{"gw-1"}, Missing: []string{"gw-2"}}
 	v.rates[59] = 7
 	for range 50 {
 		v.Routes = append(v.Routes, admin.Traffic{Name: "/a/long/path/of/a/route/with/" + strings.Repeat("x", 60), Rate: 12345, Limited: 1, Requests: 2, P99: 12.5, ErrorRatio: .5})

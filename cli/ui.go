@@ -38,6 +38,6 @@ signed in with the role of your token. The link works once, and not after the ti
 // SignInLink returns an address that signs in its first visitor.
 func (c *Client) SignInLink(ctx context.Context, lasts time.Duration) (string, error) {
 	var made struct{ Path string }
-	_, err := c.Call(ctx, http.MethodPost, "/api/v1/session:link", map[string]string{"for": lasts.String()}, &made)
+	err := c.call(ctx, http.MethodPost, "/api/v1/session:link", map[string]string{"for": lasts.String()}, &made)
 	return c.base + made.Path, err
 }

@@ -1,11 +1,8 @@
 package cli
 
 import (
-	"context"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -32,7 +29,7 @@ standard error; in JSON and YAML it is under notes.`,
 	}
 	target, out := AddTarget(cmd), addOutputFlag(cmd, "csv")
 	f := cmd.Flags()
-	texts := map[string]*string{}
+	parameters := []string{"as-closed"}
 	for name, help := range map[string]string{
 		"tenant":    "only this tenant",
 		"key":       "only the API key with this id",
@@ -43,26 +40,23 @@ standard error; in JSON and YAML it is under notes.`,
 		"month":     "a whole month, such as 2026-11, in place of --from and --to",
 		"time-zone": "another time zone than usage.time_zone, such as Asia/Kolkata",
 	} {
-		texts[strings.ReplaceAll(name, "-", "_")] = f.String(name, "", help)
+		f.String(name, "", help)
+		parameters = append(parameters, name)
 	}
 	by := f.StringSlice("by", nil,
 		"one row for each "+strings.Join(usage.Dimensions, ", ")+"; or several, such as day,route")
 	asClosed := f.Bool("as-closed", false, "leave out what nodes added after an hour was closed")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if f.Changed("tenant") && *texts["tenant"] == "" { // a variable of a script is not set
+		if f.Changed("tenant") && textOf(cmd, "tenant") == "" { // a variable of a script is not set
 			return Usagef("--tenant is empty; leave it out for the usage of all tenants")
 		}
-		q := filters("by", strings.Join(*by, ","))
-		for name, value := range texts {
-			if *value != "" {
-				q.Set(name, *value)
-			}
-		}
-		if *asClosed {
-			q.Set("as_closed", "true")
-		}
-		report, err := fetchUsage(cmd.Context(), target, q)
+		client, err := target.Client()
 		if err != nil {
+			return err
+		}
+		client.timeout = usageTimeout
+		report, path := new(usage.Report), withQuery("/api/v1/usage/report", "by", strings.Join(*by, ","))
+		if err := target.get(cmd.Context(), withFlags(path, cmd, parameters...), report); err != nil {
 			return err
 		}
 		if out.format == "csv" {
@@ -78,17 +72,6 @@ standard error; in JSON and YAML it is under notes.`,
 	return cmd
 }
 
-func fetchUsage(ctx context.Context, target *Target, q url.Values) (*usage.Report, error) {
-	client, err := target.Client()
-	if err != nil {
-		return nil, err
-	}
-	client.timeout = usageTimeout
-	report := new(usage.Report)
-	_, err = client.Call(ctx, http.MethodGet, "/api/v1/usage/report?"+q.Encode(), nil, report)
-	return report, err
-}
-
 // minuteLayout writes a time to the minute.
 const minuteLayout = "2006-01-02 15:04"
 
@@ -99,7 +82,7 @@ func printReport(w io.Writer, r *usage.Report) {
 	if len(names) > 0 {
 		for i := range r.Rows {
 			for j, name := range r.Rows[i].Of {
-				names[j] = orDash(strings.NewReplacer("\t", " ", "\n", " ").Replace(name))
+				names[j] = orDash(oneCell(name))
 			}
 			line(names, r.Figures(&r.Rows[i].Sums))
 		}

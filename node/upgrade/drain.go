@@ -15,12 +15,13 @@ import (
 	"sluice/admin"
 	"sluice/cli"
 	"sluice/conf"
+	"sluice/internal/wait"
 )
 
 // DrainCommand returns the command sluice drain.
 func DrainCommand() *cobra.Command {
 	var generation int
-	var wait time.Duration
+	var patience time.Duration
 	cmd := &cobra.Command{
 		Use:        "drain",
 		SuggestFor: []string{"stop", "quit", "shutdown"},
@@ -37,12 +38,12 @@ node.drain_timeout. GET /api/v1/status shows how many it has.`,
 	}
 	target := cli.AddTarget(cmd)
 	cmd.Flags().IntVar(&generation, "generation", 0, "end the streams of this generation, which has been replaced")
-	cmd.Flags().DurationVar(&wait, "wait", 3*time.Minute, "how long to wait for the end of the process")
+	cmd.Flags().DurationVar(&patience, "wait", 3*time.Minute, "how long to wait for the end of the process")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if cmd.Flags().Changed("generation") {
 			return drainGeneration(cmd.Context(), cmd.OutOrStdout(), target, generation)
 		}
-		ctx, cancel := context.WithTimeout(cmd.Context(), wait)
+		ctx, cancel := context.WithTimeout(cmd.Context(), patience)
 		defer cancel()
 		return drain(ctx, cmd.OutOrStdout(), cli.FindConfig(target.Config))
 	}
@@ -68,8 +69,6 @@ func drain(ctx context.Context, w io.Writer, config string) error {
 		takes = fmt.Sprintf("reports that it is not ready, accepts connections for another %v,", delay)
 	}
 	fmt.Fprintf(w, "process %d %s and finishes what it has, at most %v\n", pid, takes, doc.Node.DrainTimeout.Std())
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
 	for changed := false; ; {
 		// The process removes the pid file when it has finished. Its pid may exist longer, until its parent
 		// has waited for it.
@@ -87,9 +86,7 @@ func drain(ctx context.Context, w io.Writer, config string) error {
 			fmt.Fprintf(w, "drained: process %d has ended after %v\n", pid, time.Since(began).Round(10*time.Millisecond))
 			return nil
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if wait.Sleep(ctx, pollInterval) != nil {
 			return fmt.Errorf("process %d has not ended yet and continues to drain", pid)
 		}
 	}
@@ -109,12 +106,9 @@ func successorPID(doc *conf.Document, pid int) int {
 
 // drainGeneration makes a predecessor end its streams.
 func drainGeneration(ctx context.Context, w io.Writer, target *cli.Target, generation int) error {
-	client, err := target.Client()
-	if err != nil {
-		return err
-	}
 	var d admin.Drained
-	if _, err := client.Call(ctx, http.MethodPost, "/api/v1/generations/"+strconv.Itoa(generation)+"/drain", nil, &d); err != nil {
+	path := "/api/v1/generations/" + strconv.Itoa(generation) + "/drain"
+	if err := target.Call(ctx, http.MethodPost, path, nil, &d); err != nil {
 		return err
 	}
 	streams := 0

@@ -1,0 +1,189 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"sluice/internal/must"
+)
+
+// api is what a command needs to call the admin API and print the answer.
+type api struct {
+	*Target
+	out *outputFlag
+}
+
+// newAPI adds the flags for the gateway and for the output to cmd and its subcommands.
+func newAPI(cmd *cobra.Command) api { return api{AddTarget(cmd), addOutputFlag(cmd)} }
+
+// send calls the API for a command, as a dry run if that has --dry-run.
+func (a api) send(cmd *cobra.Command, method, path string, body, answer any, header ...string) error {
+	if isSet(cmd, "dry-run") {
+		path = withQuery(path, "dry_run", "true")
+	}
+	return a.Call(cmd.Context(), method, path, body, answer, header...)
+}
+
+// withQuery returns a path with further parameters: pairs of a name and a value. It leaves out those with an empty
+// value.
+func withQuery(path string, pairs ...string) string {
+	path, query, _ := strings.Cut(path, "?")
+	q := must.Get(url.ParseQuery(query))
+	for pair := range slices.Chunk(pairs, 2) {
+		if pair[1] != "" {
+			q.Add(pair[0], pair[1])
+		}
+	}
+	return strings.TrimSuffix(path+"?"+q.Encode(), "?")
+}
+
+// resource returns the API path of an object. Dots are escaped, because a tenant may be called "." or "..",
+// which servers interpret as path segments.
+func resource(collection, id string, verb ...string) string {
+	return "/api/v1/" + collection + "/" + strings.ReplaceAll(url.PathEscape(id), ".", "%2E") + strings.Join(verb, "")
+}
+
+// newCommand returns a command with the one argument that use names, or with none.
+func newCommand(use, short string, aliases ...string) *cobra.Command {
+	cmd := &cobra.Command{Use: use, Short: short, Aliases: aliases, Args: NoArgs}
+	if _, what, has := strings.Cut(use, " "); has {
+		cmd.Args = exactlyOne(what)
+	}
+	return cmd
+}
+
+// view calls the API and prints objects of one type.
+type view[T any] struct {
+	api
+	table func(io.Writer, []T)
+}
+
+// oneOf returns a view for calls that answer with one object.
+func oneOf[T any](a api, print func(io.Writer, *T)) view[T] {
+	return view[T]{a, func(w io.Writer, list []T) { print(w, &list[0]) }}
+}
+
+// show calls the API and prints the object in the response.
+func (v view[T]) show(cmd *cobra.Command, method, path string, body any, header ...string) error {
+	var answer T
+	if err := v.send(cmd, method, path, body, &answer, header...); err != nil {
+		return err
+	}
+	return v.print(cmd, answer)
+}
+
+func (v view[T]) print(cmd *cobra.Command, one T) error {
+	return v.out.print(cmd.OutOrStdout(), one, func(w io.Writer) { v.table(w, []T{one}) })
+}
+
+func (v view[T]) printAll(cmd *cobra.Command, list []T) error {
+	return v.out.print(cmd.OutOrStdout(), list, func(w io.Writer) { v.table(w, list) })
+}
+
+// list prints the objects of all pages of a list.
+func (v view[T]) list(cmd *cobra.Command, path string) error {
+	items, err := listAll[T](cmd.Context(), v.Target, path)
+	if err != nil {
+		return err
+	}
+	if len(items) == 0 && v.out.format == "table" {
+		fmt.Fprintln(cmd.ErrOrStderr(), "There is none.")
+		return nil
+	}
+	return v.printAll(cmd, items)
+}
+
+// listing makes cmd list a collection, with the named flags as filters.
+func (v view[T]) listing(cmd *cobra.Command, collection string, filters ...string) *cobra.Command {
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return v.list(cmd, withFlags("/api/v1/"+collection, cmd, filters...))
+	}
+	return cmd
+}
+
+// listingWhole makes cmd list a collection that has no pages.
+func (v view[T]) listingWhole(cmd *cobra.Command, collection string) *cobra.Command {
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		var answer struct{ Items []T }
+		if err := v.get(cmd.Context(), "/api/v1/"+collection, &answer); err != nil {
+			return err
+		}
+		return v.printAll(cmd, answer.Items)
+	}
+	return cmd
+}
+
+// pathOf returns the API path for the arguments of a command.
+type pathOf func(args []string) string
+
+// itemIn is the path of the object that the argument names, or of one of its actions.
+func itemIn(collection string, verb ...string) pathOf {
+	return func(args []string) string { return resource(collection, args[0], verb...) }
+}
+
+// getting makes cmd show an object, with the named flags as parameters.
+func (v view[T]) getting(cmd *cobra.Command, path pathOf, flags ...string) *cobra.Command {
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return v.show(cmd, http.MethodGet, withFlags(path(args), cmd, flags...), nil)
+	}
+	return cmd
+}
+
+// posting makes cmd call an action, with the named flags as its body.
+func (v view[T]) posting(cmd *cobra.Command, path pathOf, flags ...string) *cobra.Command {
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return v.show(cmd, http.MethodPost, path(args), given(cmd, flags...))
+	}
+	return cmd
+}
+
+// deleting makes cmd delete an object, and then print what done returns for its last argument.
+func (a api) deleting(cmd *cobra.Command, path pathOf, done func(id string) string) *cobra.Command {
+	addOptionalReason(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		err := a.send(cmd, http.MethodDelete, withFlags(path(args), cmd, "reason"), nil, nil)
+		if err == nil {
+			fmt.Fprintln(cmd.OutOrStdout(), done(args[len(args)-1]))
+		}
+		return err
+	}
+	return cmd
+}
+
+// saying returns a function that returns text, with %s replaced by the id.
+func saying(text string) func(id string) string {
+	return func(id string) string { return strings.ReplaceAll(text, "%s", id) }
+}
+
+// unlessChanged returns the header by which a change fails when the object no longer has this revision. 0 means that
+// there was no object.
+func unlessChanged(revision int64) []string {
+	if revision == 0 {
+		return []string{"If-None-Match", "*"}
+	}
+	return []string{"If-Match", fmt.Sprintf(`"%d"`, revision)}
+}
+
+// put replaces an object, unless it changes in the meantime.
+func (v view[T]) put(cmd *cobra.Command, path string, body members) error {
+	var now struct{ Revision int64 }
+	if err := v.get(cmd.Context(), path, &now); err != nil && statusOf(err) != http.StatusNotFound {
+		return err
+	}
+	return v.show(cmd, http.MethodPut, path, body, unlessChanged(now.Revision)...)
+}
+
+// addListGetDelete adds the commands list, get and delete for objects that are always replaced as a whole.
+func (v view[T]) addListGetDelete(cmd *cobra.Command, collection, thing string) {
+	list := v.listing(newCommand("list", "List all", "ls"), collection, "query")
+	list.Flags().StringP("query", "q", "", "part of the name or content")
+	remove := newCommand("delete NAME", "Delete it on every node", "rm")
+	cmd.AddCommand(list, v.getting(newCommand("get NAME", "Show one "+thing), itemIn(collection)),
+		v.deleting(remove, itemIn(collection), saying("%s is deleted")))
+}

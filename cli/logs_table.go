@@ -1,0 +1,163 @@
+package cli
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"sluice/internal/must"
+)
+
+// logTable prints lines as a table, or unchanged.
+type logTable struct {
+	w         io.Writer
+	columns   []logColumn
+	raw       bool
+	t         *tabwriter.Writer // nil: lines are printed one by one, in columns of fixed width
+	hasHeader bool
+}
+
+type logColumn struct {
+	title, field string
+	width        int // 0: the column is shown only when a line has a value, or when it is the last column
+}
+
+var logColumns = map[string][]logColumn{
+	"access": {
+		{"TIME", "time", 19}, {"STATUS", "status", 6}, {"MS", "duration_ms", 9}, {"TENANT", "tenant", 16},
+		{"ROUTE", "route", 20},
+		{"REQUEST", "request", 40}, {"FROM", "origin", 10}, {"REQUEST ID", "request_id", 26},
+		{"NODE", "node", 0}, {"KEY", "key_id", 0}, {"COST", "cost", 0}, {"REFUSED BY", "refused_by", 0},
+		{"UPSTREAM MS", "upstream_ms", 0}, {"ERROR", "error", 0},
+	},
+	"security": {
+		{"TIME", "time", 19}, {"KIND", "kind", 16}, {"ACTION", "action", 10}, {"STATUS", "status", 6},
+		{"CLIENT", "client_ip", 16},
+		{"TENANT", "tenant", 16}, {"ROUTE", "route", 20}, {"REASON", "reason", 40}, {"REQUEST ID", "request_id", 0},
+	},
+	"payload": {
+		{"TIME", "time", 19}, {"STATUS", "status", 6}, {"TENANT", "tenant", 16}, {"REQUEST", "request", 40},
+		{"REQUEST ID", "request_id", 26}, {"SENT", "request_body", 60}, {"ANSWERED", "response_body", 0},
+	},
+}
+
+func newLogTable(w io.Writer, log string, raw, aligned bool) *logTable {
+	p := &logTable{w: w, columns: logColumns[log], raw: raw}
+	if !aligned {
+		p.hideEmptyColumns(nil)
+	}
+	if !raw {
+		p.w = printable{w}
+		if aligned {
+			p.t = tabwriter.NewWriter(p.w, 0, 4, 2, ' ', 0)
+			p.w = p.t
+		}
+	}
+	return p
+}
+
+// hideEmptyColumns hides optional columns without a value in any of the lines. With no lines, it hides all
+// optional columns.
+func (l *logTable) hideEmptyColumns(lines []json.RawMessage) {
+	has := map[string]bool{}
+	for _, line := range lines {
+		var fields map[string]any
+		if json.Unmarshal(line, &fields) != nil {
+			continue
+		}
+		for _, c := range l.columns {
+			has[c.field] = has[c.field] || c.text(fields) != "-"
+		}
+	}
+	has[l.columns[len(l.columns)-1].field] = true
+	hidden := func(c logColumn) bool { return c.width == 0 && !has[c.field] }
+	l.columns = slices.DeleteFunc(slices.Clone(l.columns), hidden)
+}
+
+func (l *logTable) line(line []byte) error {
+	if l.raw {
+		var one bytes.Buffer // the admin API indents its JSON
+		if json.Compact(&one, line) != nil {
+			return nil // the line is being written
+		}
+		one.WriteByte('\n')
+		_, err := l.w.Write(one.Bytes())
+		return err
+	}
+	var fields map[string]any
+	if json.Unmarshal(line, &fields) != nil {
+		return nil // the line is being written
+	}
+	if !l.hasHeader {
+		l.hasHeader = true
+		if err := l.row(func(c logColumn) string { return c.title }); err != nil {
+			return err
+		}
+	}
+	return l.row(func(c logColumn) string { return c.text(fields) })
+}
+
+func (l *logTable) row(text func(logColumn) string) error {
+	var b strings.Builder
+	for i, c := range l.columns {
+		t := text(c)
+		switch {
+		case i == len(l.columns)-1:
+			b.WriteString(t)
+		case l.t != nil:
+			b.WriteString(t + "\t")
+		default:
+			fmt.Fprintf(&b, "%-*s  ", c.width, t)
+		}
+	}
+	_, err := io.WriteString(l.w, strings.TrimRight(b.String(), " ")+"\n")
+	return err
+}
+
+func (l *logTable) end() error {
+	if l.t == nil {
+		return nil
+	}
+	return l.t.Flush()
+}
+
+// text returns the text of a column for a line.
+func (c logColumn) text(fields map[string]any) string {
+	word := func(name string) string {
+		switch v := fields[name].(type) {
+		case nil:
+			return ""
+		case string:
+			return oneCell(v)
+		case float64:
+			return strconv.FormatFloat(v, 'f', -1, 64)
+		default:
+			return string(must.JSON(v))
+		}
+	}
+	switch c.field {
+	case "time":
+		if t, err := time.Parse(time.RFC3339, word("time")); err == nil {
+			return t.Local().Format(time.DateTime)
+		}
+		return word("time")
+	case "refused_by":
+		if r := word("limit_result"); r != "refuse" && r != "shadow" {
+			return "-"
+		}
+		return orDash(word("limit"))
+	case "request":
+		return word("method") + " " + word("path")
+	case "request_body", "response_body":
+		if r := []rune(word(c.field)); len(r) > 200 {
+			return string(r[:200]) + "…"
+		}
+	}
+	return orDash(word(c.field))
+}

@@ -1,0 +1,174 @@
+package cli
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"reflect"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"sluice/admin"
+	"sluice/conf"
+	"sluice/internal/must"
+	"sluice/store"
+)
+
+// policyFile is the file that export writes and apply reads: the policies by name, in the format of the
+// API. It has no keys, because their texts are secrets.
+type policyFile struct {
+	Tiers         bodies `json:"tiers,omitempty" yaml:"tiers"`
+	Tenants       bodies `json:"tenants,omitempty" yaml:"tenants"`
+	AddressLists  bodies `json:"address_lists,omitempty" yaml:"address_lists"`
+	SecurityRules bodies `json:"security_rules,omitempty" yaml:"security_rules"`
+	AlertRules    bodies `json:"alert_rules,omitempty" yaml:"alert_rules"`
+
+	empty    bool // the file has no kind at all, not even an empty one
+	warnings conf.Problems
+}
+
+// bodies are the objects of one kind, by name.
+type bodies = map[string]map[string]any
+
+// policyKind is one kind of a policyFile.
+type policyKind struct {
+	collection, id string // the API's collection, and the member that has the name
+	bodies         bodies
+	normalize      func(body map[string]any)
+}
+
+// groups returns the kinds in the order in which they are created: tiers before tenants.
+func (f *policyFile) groups() []policyKind {
+	for _, b := range []*bodies{&f.Tiers, &f.Tenants, &f.AddressLists, &f.SecurityRules, &f.AlertRules} {
+		if *b == nil {
+			*b = bodies{}
+		}
+	}
+	return []policyKind{
+		{"tiers", "name", f.Tiers, normalize[admin.Tier]}, {"tenants", "id", f.Tenants, normalize[store.Tenant]},
+		{"address-lists", "name", f.AddressLists, normalize[store.AddressList]},
+		{"security-rules", "name", f.SecurityRules, normalize[store.SecurityRule]},
+		{"alert-rules", "name", f.AlertRules, normalize[store.AlertRule]},
+	}
+}
+
+// normalize writes the members of body as the API returns them, such as 24h as 1d. A
+// body that cannot be decoded does not change, so that the API reports what is wrong.
+func normalize[T any](body map[string]any) {
+	var v T
+	dec := json.NewDecoder(bytes.NewReader(must.JSON(body)))
+	dec.DisallowUnknownFields()
+	if dec.Decode(&v) != nil {
+		return
+	}
+	var spelt map[string]any
+	must.Do(json.Unmarshal(must.JSON(v), &spelt))
+	for name := range body {
+		if value, found := spelt[name]; found {
+			body[name] = value
+		} else { // the value is empty
+			delete(body, name)
+		}
+	}
+}
+
+// called returns an object's name for messages.
+func (k policyKind) called(id string) string {
+	return strings.ReplaceAll(k.collection, "-", "_") + "." + id
+}
+
+// strip removes the members that the API adds.
+func (k policyKind) strip(body map[string]any) {
+	for _, name := range []string{k.id, "revision", "source", "updated_at", "updated_by"} {
+		delete(body, name)
+	}
+}
+
+func readPolicies(stdin io.Reader, path string) (*policyFile, error) {
+	text, err := readText(stdin, path)
+	if err != nil {
+		return nil, err
+	}
+	return parsePolicies(path, text)
+}
+
+// policyFileTypes has the types of the values in a policy file.
+type policyFileTypes struct {
+	Tiers         map[string]admin.Tier         `json:"tiers"`
+	Tenants       map[string]store.Tenant       `json:"tenants"`
+	AddressLists  map[string]store.AddressList  `json:"address_lists"`
+	SecurityRules map[string]store.SecurityRule `json:"security_rules"`
+	AlertRules    map[string]store.AlertRule    `json:"alert_rules"`
+}
+
+// checkStructure returns an error unless the file has kinds of policies, with names, with members.
+func checkStructure(path string, root *yaml.Node) error {
+	kinds := []string{"tiers", "tenants", "address_lists", "security_rules", "alert_rules"}
+	var check func(n *yaml.Node, depth int) error
+	check = func(n *yaml.Node, depth int) error {
+		if n.Kind == yaml.AliasNode {
+			n = n.Alias
+		}
+		if n.Kind != yaml.MappingNode {
+			if n.ShortTag() == "!!null" {
+				return nil
+			}
+			right := []string{"tenants: {acme: {tier: gold}}", "{acme: {tier: gold}}", "{tier: gold}"}[depth]
+			return fmt.Errorf("%s:%d: these are not names with what belongs to them; write it as %s", path, n.Line,
+				right)
+		}
+		for i := 0; i < len(n.Content); i += 2 {
+			key, value := n.Content[i], n.Content[i+1]
+			if depth == 0 && !slices.Contains(kinds, key.Value) {
+				return fmt.Errorf("%s:%d: %q is not a kind of policy; %s", path, key.Line, key.Value,
+					conf.DidYouMean(key.Value, "kinds", kinds))
+			}
+			if depth < 2 && key.ShortTag() != "!!merge" {
+				if err := check(value, depth+1); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	}
+	return check(root, 0)
+}
+
+func parsePolicies(path string, text []byte) (*policyFile, error) {
+	root, problems := conf.ParseTree(path, text)
+	if err := problems.Err(); err != nil {
+		return nil, err
+	}
+	if err := checkStructure(path, root); err != nil {
+		return nil, err
+	}
+	values, problems := conf.Plain(path, root, reflect.TypeFor[policyFileTypes]())
+	if err := problems.Err(); err != nil {
+		return nil, err
+	}
+	// Convert the values to JSON and back, so that they compare with the API's responses.
+	text, err := json.Marshal(values)
+	f := new(policyFile)
+	if err == nil {
+		err = json.Unmarshal(text, f)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	f.empty = reflect.DeepEqual(f, new(policyFile))
+	f.warnings = problems
+	for _, g := range f.groups() {
+		for name, body := range g.bodies {
+			if body == nil {
+				body = map[string]any{}
+				g.bodies[name] = body
+			}
+			g.normalize(body)
+			g.strip(body)
+		}
+	}
+	return f, nil
+}

@@ -1,0 +1,172 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"unicode"
+
+	"github.com/spf13/cobra"
+
+	"sluice/conf"
+	"sluice/internal/must"
+	"sluice/internal/textfile"
+)
+
+// Target says which gateway a command calls, and with which token. The default is the gateway that runs on this
+// machine with the configuration that [FindConfig] finds.
+type Target struct {
+	Config       string // path of the gateway's configuration file; Client fills in the default
+	admin, token string
+	ca           string
+	connected    *Client // nil before the first call
+}
+
+// AddTarget adds --config, --admin, --admin-ca and --token to cmd and its subcommands.
+func AddTarget(cmd *cobra.Command) *Target {
+	f := new(Target)
+	flags := cmd.PersistentFlags()
+	flags.StringVarP(&f.Config, "config", "c", "", "configuration file of the running gateway"+configUsage)
+	flags.StringVar(&f.admin, "admin", "",
+		"base URL or host:port of the admin listener; default: $SLUICE_ADMIN, then as configured")
+	flags.StringVar(&f.ca, "admin-ca", "",
+		"PEM file with the authority of the admin listener's certificate; default: $SLUICE_ADMIN_CA, then the system's")
+	flags.StringVar(&f.token, "token", "",
+		"operator's token, or @FILE with it; default: $SLUICE_ADMIN_TOKEN or its _FILE, then as configured")
+	must.Do(cmd.MarkPersistentFlagFilename("config", "yaml", "yml"))
+	return f
+}
+
+// Client returns a client for the gateway. It reads the configuration only for settings that the flags do
+// not give.
+func (t *Target) Client() (*Client, error) {
+	if t.connected != nil {
+		return t.connected, nil
+	}
+	c, err := t.client()
+	if ca := cmp.Or(t.ca, os.Getenv("SLUICE_ADMIN_CA")); err == nil && ca != "" {
+		err = c.trust(ca)
+	}
+	if err == nil {
+		t.connected = c
+	}
+	return c, err
+}
+
+// Call calls the gateway's admin API, with body as JSON unless it is nil. It decodes a successful response into answer,
+// unless that is nil. Any other response is returned as an *apiError. header has pairs of a name and a value; those
+// with an empty value are left out.
+func (t *Target) Call(ctx context.Context, method, resource string, body, answer any, header ...string) error {
+	c, err := t.Client()
+	if err != nil {
+		return err
+	}
+	return c.call(ctx, method, resource, body, answer, header...)
+}
+
+func (t *Target) get(ctx context.Context, resource string, answer any) error {
+	return t.Call(ctx, http.MethodGet, resource, nil, answer)
+}
+
+func (t *Target) client() (*Client, error) {
+	token, err := t.givenToken()
+	if err != nil {
+		return nil, err
+	}
+	if t.Config == "" { // who names a configuration means its gateway
+		t.admin = cmp.Or(t.admin, os.Getenv("SLUICE_ADMIN"))
+	}
+	if t.admin != "" && token != "" {
+		t.Config = FindConfigQuietly(t.Config) // not needed here; sluice reload quotes it
+		return NewClient(t.admin, token)
+	}
+	t.Config = FindConfig(t.Config)
+	if !exists(t.Config) {
+		return nil, fmt.Errorf("%s does not exist; use --config for the gateway's configuration file, "+
+			"or from another machine --admin and --token, or $SLUICE_ADMIN and $SLUICE_ADMIN_TOKEN", t.Config)
+	}
+	var needed []string
+	if t.admin == "" {
+		needed = append(needed, "admin.address")
+	}
+	if token == "" {
+		needed = append(needed, "admin.token", "node.data_dir")
+	}
+	doc, err := LoadSettings(t.Config, needed...)
+	if err != nil {
+		if errors.Is(err, ErrReported) {
+			fmt.Fprintln(os.Stderr, "With --admin and --token the file is not needed.")
+		}
+		return nil, err
+	}
+	if token == "" {
+		if token, err = ReadToken(doc); err != nil {
+			return nil, err
+		}
+		if token == "" {
+			return nil, fmt.Errorf("no operator token: admin.token is not set, and the gateway has not made one in %s",
+				TokenFile(doc))
+		}
+	}
+	return NewClient(cmp.Or(t.admin, adminURL(&doc.Admin)), token)
+}
+
+func (t *Target) givenToken() (conf.Secret, error) {
+	path, inFile := strings.CutPrefix(t.token, "@")
+	if !inFile {
+		token := cmp.Or(t.token, os.Getenv("SLUICE_ADMIN_TOKEN"))
+		if path = os.Getenv("SLUICE_ADMIN_TOKEN_FILE"); token != "" || path == "" {
+			return conf.Secret(strings.TrimRight(token, "\r\n")), nil
+		}
+	}
+	token, err := textfile.Value(path)
+	switch {
+	case err != nil:
+		return "", fmt.Errorf("read the operator's token: %w", err)
+	case token == "" || strings.ContainsFunc(token, unicode.IsControl):
+		return "", fmt.Errorf("%s is empty or has several lines; it must have the operator's token and nothing else",
+			path)
+	}
+	return conf.Secret(token), nil
+}
+
+// ReadToken returns the operator's token: the configured one, or the one that the gateway has created. It
+// returns "" when there is none yet.
+func ReadToken(doc *conf.Document) (conf.Secret, error) {
+	if doc.Admin.Token != "" {
+		return doc.Admin.Token, nil
+	}
+	token, err := textfile.Value(TokenFile(doc))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", fmt.Errorf("read operator token: %w", err)
+	}
+	if len(token) < minToken {
+		return "", nil
+	}
+	return conf.Secret(token), nil
+}
+
+// minToken is the length of the shortest token that is used. A shorter one is left from an interrupted write.
+const minToken = 20
+
+// TokenFile returns the path of the file in which the gateway keeps the token that it has created.
+func TokenFile(doc *conf.Document) string { return filepath.Join(doc.Node.DataDir, "admin.token") }
+
+// dialAddress converts an address to listen on into one to connect to.
+func dialAddress(address string) string {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return address
+	}
+	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
+		host = "127.0.0.1"
+	}
+	return net.JoinHostPort(host, port)
+}
