@@ -75,7 +75,7 @@ func (a *alerts) outlierSignals(now time.Time, add func(kind string, value float
 	app.traffic.Store.Window(&minute, series.Key{Kind: series.Total}, now, time.Minute)
 	add(alert.NodeErrors, float64(minute.Classes[series.Class5xx]),
 		map[string]string{"node": app.startConfig.Node.Name})
-	for _, s := range app.upstreams.Snapshot() {
+	for _, s := range app.upstreams.Status() {
 		for _, e := range s.Endpoints {
 			failed := a.counters.increase("upstream "+s.Name+" "+e.URL, float64(e.Failures), now)
 			add(alert.UpstreamErrors, failed, map[string]string{"service": s.Name, "upstream": e.URL})
@@ -128,7 +128,7 @@ func (a *alerts) signals() (list []alert.Signal) {
 		list = append(list, alert.Signal{Kind: kind, Value: value, Labels: labels})
 	}
 	app := a.app
-	for _, s := range app.upstreams.Snapshot() {
+	for _, s := range app.upstreams.Status() {
 		for _, e := range s.Endpoints {
 			add(alert.UpstreamDown, number(e.State != "healthy"),
 				map[string]string{"service": s.Name, "upstream": e.URL})

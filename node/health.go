@@ -54,7 +54,7 @@ func (a *app) fullMemory() error {
 		streams += n
 	}
 	requests := 0
-	for _, s := range a.upstreams.Snapshot() {
+	for _, s := range a.upstreams.Status() {
 		for _, e := range s.Endpoints {
 			requests += int(e.Inflight)
 		}

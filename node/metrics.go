@@ -39,7 +39,7 @@ func number(yes bool) float64 {
 
 // collectUpstreams emits a metric for each state of an endpoint: 1 for the current one, and 0 for the others.
 func (a *app) collectUpstreams(emit telemetry.Emit) {
-	for _, s := range a.upstreams.Snapshot() {
+	for _, s := range a.upstreams.Status() {
 		emit("sluice_upstream_panic", number(s.Panic), s.Name)
 		for _, e := range s.Endpoints {
 			emit("sluice_upstream_failures_total", float64(e.Failures), s.Name, e.URL)

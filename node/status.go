@@ -57,7 +57,7 @@ func (a *app) status() any {
 		Config: configStatus{doc.File(), doc.Hash(), !a.reloader.Refused()},
 		Ready:  ready, Reasons: reasons, Degraded: a.health.Degraded(),
 		Listeners: a.listeners.Addresses(),
-		Services:  a.upstreams.Snapshot(),
+		Services:  a.upstreams.Status(),
 		Issuers:   a.gateway.AuthStats().Issuers,
 		Limits:    a.limits.Stats(),
 		Streams:   a.gateway.Streams(),

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"time"
@@ -15,12 +16,7 @@ func (g *Gateway) authorize(req *request) *refusal {
 	ref := g.identify(req)
 	v := &req.banCheck.bans
 	if ref != nil {
-		if ban := req.banCheck.pendingBan; ban != nil {
-			if refused := g.applyBan(req, ban); refused != nil {
-				return refused
-			}
-		}
-		return ref
+		return cmp.Or(g.applyBan(req, req.banCheck.pendingBan), ref)
 	}
 	id := req.banIdentity(v)
 	if req.snapshot.security.routes[req.route.index].addressLists.Denied(req.origin.client) {
@@ -30,15 +26,10 @@ func (g *Gateway) authorize(req *request) *refusal {
 	if req.banCheck.allowlisted || req.banCheck.identityAllowed {
 		return nil
 	}
-	if ban := req.banCheck.pendingBan; ban != nil {
-		if refused := g.applyBan(req, ban); refused != nil {
-			return refused
-		}
+	if refused := g.applyBan(req, req.banCheck.pendingBan); refused != nil {
+		return refused
 	}
-	if ban := v.AfterAuth(&id, req.start); ban != nil {
-		return g.applyBan(req, ban)
-	}
-	return nil
+	return g.applyBan(req, v.AfterAuth(&id, req.start))
 }
 
 // identify identifies the caller and selects the final route. The route may depend on the tenant, so the

@@ -56,8 +56,8 @@ func (c *compiler) authorizers() {
 			set:     c.fieldChanges(&conf.FieldChanges{Set: settings.SetHeaders}, new(route), true).set,
 			metrics: c.g.deps.Metrics.Authorizer(name),
 		}
-		if live := c.g.current.Load(); live != nil && live.authorizers[name] != nil {
-			a.trouble = live.authorizers[name].trouble
+		if was := c.g.live().authorizers[name]; was != nil {
+			a.trouble = was.trouble
 		}
 		if to := settings.SignIn; to != "" && to != conf.SignInAtLocation {
 			a.signIn = c.template(to, inURL, "", nil)
@@ -201,11 +201,7 @@ func (req *request) describe(h http.Header, a *authorizer, about *authz.Request)
 	req.setIdentity()
 	req.setCertificate()
 	for _, f := range a.set {
-		text, ok := f.text.text(req)
-		if !ok {
-			text = ""
-		}
-		req.setField(f.name, text)
+		req.setField(f.name, f.text.orEmpty(req))
 	}
 	for _, f := range req.out.Set {
 		maps.DeleteFunc(h, func(name string, _ []string) bool { return fieldname.Same(name, f.Name) })
@@ -249,7 +245,7 @@ func (g *Gateway) refuseFor(req *request, a *authorizer, answer *authz.Answer) *
 		req.setRefusalCORS()
 	}
 	g.answer(req, own.Status, own.Body)
-	req.record.Origin, req.record.Error = refusals[ref.code].word, cause.Error()
+	req.record.Origin, req.record.Error = ref.code.word, cause.Error()
 	return answered
 }
 
@@ -266,19 +262,15 @@ func (req *request) signInAddress(a *authorizer, answer *authz.Answer) string {
 		return ""
 	}
 	if !strings.Contains(strings.SplitN(a.SignIn, "?", 2)[0], "://") {
-		location = "/" + strings.TrimLeft(location, `/\`) // two slashes would begin a host
+		location = localPath(location)
 	}
 	return location
 }
 
 // AuthorizerTrouble returns which authorizers have failed lately, or nil.
 func (g *Gateway) AuthorizerTrouble(now time.Time) error {
-	snap := g.current.Load()
-	if snap == nil {
-		return nil
-	}
 	var texts []string
-	for name, a := range snap.authorizers {
+	for name, a := range g.live().authorizers {
 		if f := a.trouble.last.Load(); f != nil && now.Sub(f.at) < authorizerTroubleTime {
 			texts = append(texts, fmt.Sprintf("%s failed at %s: %v", name, f.at.Format(time.TimeOnly), f.cause))
 		}

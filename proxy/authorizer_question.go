@@ -28,17 +28,17 @@ type question struct {
 
 var questions = sync.Pool{New: func() any { return &question{header: http.Header{}} }}
 
-func (x *question) release() {
-	x.in.Close()
-	x.out.Release()
-	clear(x.header)
-	questions.Put(x)
+func (q *question) release() {
+	q.in.Close()
+	q.out.Release()
+	clear(q.header)
+	questions.Put(q)
 }
 
 // ask sends the question, and reads the whole response. A question changes nothing, so it goes to another endpoint
 // after any failure, as often as the service's retry allows.
-func (x *question) ask(req *request, a *authorizer, about *authz.Request) (*authz.Answer, error) {
-	q, err := a.Question(about, x.header)
+func (q *question) ask(req *request, a *authorizer, about *authz.Request) (*authz.Answer, error) {
+	asked, err := a.Question(about, q.header)
 	if err != nil {
 		return nil, err
 	}
@@ -53,8 +53,8 @@ func (x *question) ask(req *request, a *authorizer, about *authz.Request) (*auth
 			return nil, errAllOpen
 		}
 		tried.Add(e)
-		x.prepare(req, a, &q, !svc.AllTried(&tried))
-		answer, err := x.exchange(ctx, e, a)
+		q.prepare(req, a, &asked, !svc.AllTried(&tried))
+		answer, err := q.exchange(ctx, e, a)
 		switch {
 		case err == nil:
 			return answer, nil
@@ -69,40 +69,40 @@ func (x *question) ask(req *request, a *authorizer, about *authz.Request) (*auth
 }
 
 // prepare builds the request for one try. others says that another endpoint can be tried after it.
-func (x *question) prepare(req *request, a *authorizer, q *authz.Question, others bool) {
-	x.out.Release()
-	x.out = upstream.Request{Method: q.Method, Target: q.Target, Header: q.Header, Host: a.service.host}
+func (q *question) prepare(req *request, a *authorizer, asked *authz.Question, others bool) {
+	q.out.Release()
+	q.out = upstream.Request{Method: asked.Method, Target: asked.Target, Header: asked.Header, Host: a.service.host}
 	// The upstream's own timeout ends first, so that an endpoint that hangs counts as failed for eject and breaker.
 	t, most := a.service.timeouts, a.Timeout.Std()*9/10
-	x.out.Timeouts = upstream.Timeouts{Connect: min(cmp.Or(t.Connect, most), most), Header: min(t.Header, most)}
+	q.out.Timeouts = upstream.Timeouts{Connect: min(cmp.Or(t.Connect, most), most), Header: min(t.Header, most)}
 	if others {
-		x.out.Timeouts.Reach = quickConnect
+		q.out.Timeouts.Reach = quickConnect
 	}
-	if p := a.Authorizer.Protocol; x.out.Host == "" && (p == conf.AuthRequest || p == conf.ExtAuthz) {
-		x.out.Host = req.origin.host
+	if p := a.Authorizer.Protocol; q.out.Host == "" && (p == conf.AuthRequest || p == conf.ExtAuthz) {
+		q.out.Host = req.origin.host
 	}
-	for _, value := range q.Header["Proxy-Authorization"] { // for this hop, but authorizers verify it
-		x.out.Set = append(x.out.Set, upstream.Field{Name: "Proxy-Authorization", Value: value})
+	for _, value := range asked.Header["Proxy-Authorization"] { // for this hop, but authorizers verify it
+		q.out.Set = append(q.out.Set, upstream.Field{Name: "Proxy-Authorization", Value: value})
 	}
-	if len(q.Body) > 0 {
-		x.out.Body, x.out.BodyLength = bytes.NewReader(q.Body), int64(len(q.Body))
+	if len(asked.Body) > 0 {
+		q.out.Body, q.out.BodyLength = bytes.NewReader(asked.Body), int64(len(asked.Body))
 	}
 }
 
-func (x *question) exchange(ctx context.Context, e *upstream.Endpoint, a *authorizer) (*authz.Answer, error) {
-	if err := e.Do(ctx, &x.out, &x.in); err != nil {
+func (q *question) exchange(ctx context.Context, e *upstream.Endpoint, a *authorizer) (*authz.Answer, error) {
+	if err := e.Do(ctx, &q.out, &q.in); err != nil {
 		return nil, err
 	}
-	defer x.in.Close()
+	defer q.in.Close()
 	var body []byte
-	if x.in.BodyLength != 0 {
+	if q.in.BodyLength != 0 {
 		var err error
-		if body, err = io.ReadAll(io.LimitReader(&x.in, maxAuthorizerBody+1)); err != nil {
+		if body, err = io.ReadAll(io.LimitReader(&q.in, maxAuthorizerBody+1)); err != nil {
 			return nil, err
 		}
 	}
 	if len(body) > maxAuthorizerBody {
 		return nil, errors.New("its response is larger than 1 MiB")
 	}
-	return a.Read(x.in.Status, x.in.Header, body), nil
+	return a.Read(q.in.Status, q.in.Header, body), nil
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/wait"
 	"sluice/waf/bans"
 	"sluice/waf/detector"
 	"sluice/waf/geo"
@@ -29,20 +30,20 @@ const (
 var denylisted = bans.FromConfig(bans.Target{}, bans.Block, "the address is on a denylist", endOfTime)
 
 // isAllowlisted reports whether an allowlist has the address. Then no ban applies to it.
-func (snap *snapshot) isAllowlisted(v *bans.View, client netip.Addr, now time.Time) bool {
-	return snap.security.addressLists.Allowed(client) || v.AllowsAddress(client, now)
+func (s *snapshot) isAllowlisted(v *bans.View, client netip.Addr, now time.Time) bool {
+	return s.security.addressLists.Allowed(client) || v.AllowsAddress(client, now)
 }
 
 // addressBan returns what refuses or delays a request before its credential is known, or nil: an address list, a
 // ban, or the country or network of the client. It does not look at the allowlist.
-func (snap *snapshot) addressBan(v *bans.View, client netip.Addr, path, agent string, now time.Time) *bans.Entry {
-	if snap.security.addressLists.Denied(client) {
+func (s *snapshot) addressBan(v *bans.View, client netip.Addr, path, agent string, now time.Time) *bans.Entry {
+	if s.security.addressLists.Denied(client) {
 		return denylisted
 	}
-	c := snap.caller(v, client, path, agent)
+	c := s.caller(v, client, path, agent)
 	ban := v.BeforeAuth(&c, now)
 	if !refuses(ban) {
-		if denied := snap.geoIP.banFor(&c); denied != nil {
+		if denied := s.geoIP.banFor(&c); denied != nil {
 			return denied
 		}
 	}
@@ -50,10 +51,10 @@ func (snap *snapshot) addressBan(v *bans.View, client netip.Addr, path, agent st
 }
 
 // caller returns a client as bans name it. Its location is looked up only when something depends on it.
-func (snap *snapshot) caller(v *bans.View, client netip.Addr, path, agent string) bans.Caller {
+func (s *snapshot) caller(v *bans.View, client netip.Addr, path, agent string) bans.Caller {
 	c := bans.Caller{Address: client, Path: path, Agent: agent}
-	if snap.geoIP != nil && (snap.geoIP.refusesAny || v.NeedsGeoIP()) {
-		c.Country, c.ASN = snap.geoIP.countryDB.Country(client), snap.geoIP.asnDB.ASN(client)
+	if s.geoIP != nil && (s.geoIP.refusesAny || v.NeedsGeoIP()) {
+		c.Country, c.ASN = s.geoIP.countryDB.Country(client), s.geoIP.asnDB.ASN(client)
 	}
 	return c
 }
@@ -75,10 +76,7 @@ func (g *Gateway) checkBans(req *request) *refusal {
 		return nil
 	}
 	ban := snap.addressBan(v, client, req.path, req.record.UserAgent, req.start)
-	if ban == nil {
-		return nil
-	}
-	if v.AllowsIdentities() && req.mayHaveCredential() {
+	if ban != nil && v.AllowsIdentities() && req.mayHaveCredential() {
 		req.banCheck.pendingBan = ban
 		return nil
 	}
@@ -97,8 +95,11 @@ func (req *request) banIdentity(v *bans.View) bans.Identity {
 	return id
 }
 
-// applyBan applies a ban to the request. It returns nil if the request may pass.
+// applyBan applies a ban, unless that is nil. It returns nil if the request may pass.
 func (g *Gateway) applyBan(req *request, ban *bans.Entry) *refusal {
+	if ban == nil {
+		return nil
+	}
 	if ban.Hit(req.start) { // at most once a second, so that a flood of requests does not flood the log
 		g.logBanHit(req, ban)
 	}
@@ -106,12 +107,11 @@ func (g *Gateway) applyBan(req *request, ban *bans.Entry) *refusal {
 	case bans.Challenge:
 		return &refusal{code: codeAbnormalUsage, retry: min(ban.Remaining(req.start), time.Hour), cause: banned{ban}}
 	case bans.Tarpit:
-		if g.tarpits.Add(1) <= maxTarpits {
-			req.wait(tarpitDelay)
-			g.tarpits.Add(-1)
+		if g.tarpits.take(1, maxTarpits) {
+			defer g.tarpits.Add(-1)
+			_ = wait.Sleep(req.r.Context(), tarpitDelay) // or until the client has gone
 			return nil
 		}
-		g.tarpits.Add(-1)
 		return &refusal{code: codeAbnormalUsage, retry: tarpitDelay, cause: banned{ban}}
 	}
 	return &refusal{code: codeBlocked, cause: banned{ban}}
@@ -125,16 +125,6 @@ func (b banned) Error() string {
 		return b.Reason
 	}
 	return "banned: " + b.Target.String() + ": " + b.Reason
-}
-
-// wait delays the request by d, or until its client has gone.
-func (req *request) wait(d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-req.r.Context().Done():
-	}
 }
 
 // compileBans compiles the bans and the detector's settings.
@@ -160,12 +150,7 @@ func (c *compiler) compileBans() {
 }
 
 // FileBans returns the bans of the current configuration, or nil if there is none yet.
-func (g *Gateway) FileBans() []*bans.Entry {
-	if snap := g.current.Load(); snap != nil {
-		return snap.bans.Entries()
-	}
-	return nil
-}
+func (g *Gateway) FileBans() []*bans.Entry { return g.live().bans.Entries() }
 
 // useSecurity passes the detector's settings and the GeoIP databases of a snapshot to their components.
 func (g *Gateway) useSecurity(snap *snapshot) {

@@ -177,22 +177,22 @@ func TestStagesAndReviewDecideAlike(t *testing.T) {
 		name       string
 		waf, route string // settings, each with a comma
 		entries    []entry
-		want       code
+		want       *code
 	}{
 		{"address list", "ip: {deny: [203.0.113.0/24]}, ", "", nil, codeBlocked},
-		{"address lists", "ip: {deny: [203.0.113.0/24], allow: [203.0.113.7]}, ", "", nil, codeNone},
+		{"address lists", "ip: {deny: [203.0.113.0/24], allow: [203.0.113.7]}, ", "", nil, nil},
 		{"list of the route", "", "ip: {deny: [203.0.113.0/24]}, ", nil, codeBlocked},
 		{"list of the route, allowed address", "", "ip: {deny: [203.0.113.0/24]}, ", []entry{allow(client)}, codeBlocked},
 		{"address", "", "", []entry{block(client)}, codeBlocked},
 		{"address, challenge", "", "", []entry{{bans.Banned, bans.Challenge, client}}, codeAbnormalUsage},
-		{"address, allowed subject", "", "", []entry{block(client), allow("subject=auth0|ann")}, codeNone},
+		{"address, allowed subject", "", "", []entry{block(client), allow("subject=auth0|ann")}, nil},
 		{"address, another subject allowed", "", "", []entry{block(client), allow("subject=auth0|bob")}, codeBlocked},
 		{"tenant", "", "", []entry{block("tenant=acme")}, codeBlocked},
-		{"tenant, allowed address", "", "", []entry{block("tenant=acme"), allow(client)}, codeNone},
+		{"tenant, allowed address", "", "", []entry{block("tenant=acme"), allow(client)}, nil},
 		{"country", geo, "", nil, codeBlocked},
-		{"country, allowed address", geo, "", []entry{allow(client)}, codeNone},
-		{"tarpit", "", "", []entry{tarpit(client)}, codeNone},
-		{"tarpit for the tenant", "", "", []entry{tarpit("tenant=acme")}, codeNone},
+		{"country, allowed address", geo, "", []entry{allow(client)}, nil},
+		{"tarpit", "", "", []entry{tarpit(client)}, nil},
+		{"tarpit for the tenant", "", "", []entry{tarpit("tenant=acme")}, nil},
 		{"tarpit, country", geo, "", []entry{tarpit(client)}, codeBlocked},
 		{"tarpit, country, other subject", geo, "", []entry{tarpit(client), allow("subject=auth0|bob")}, codeBlocked},
 		{"tarpit, path", "", "", []entry{tarpit(client), block("path=/api/*")}, codeBlocked},
@@ -205,15 +205,15 @@ func TestStagesAndReviewDecideAlike(t *testing.T) {
 		for _, e := range c.entries {
 			put(t, g.deps.Bans, e.list, e.action, e.target)
 		}
-		got := codeNone
+		var got *code
 		if _, ref := request(); ref != nil {
 			got = ref.code
 		}
 		snap := g.current.Load()
 		basis := reviewBasis{snapshot: snap, bans: bans.NewView(g.deps.Bans, snap.bans)}
-		if ended := basis.isBanned(stream, time.Now()); got != c.want || ended != (c.want != codeNone) {
-			t.Errorf("%s: a request gets %q, want %q; its stream ends: %v",
-				c.name, refusals[got].word, refusals[c.want].word, ended)
+		if ended := basis.isBanned(stream, time.Now()); got != c.want || ended != (c.want != nil) {
+			t.Errorf("%s: a request gets %v, want %v; its stream ends: %v",
+				c.name, got, c.want, ended)
 		}
 		for _, e := range c.entries {
 			at, _ := bans.ParseTarget(e.target)

@@ -6,59 +6,40 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"slices"
-	"sync"
 	"time"
 )
 
 // bufferedBody is a request body that was read for inspection, and the rest that was not read.
 type bufferedBody struct {
-	buf          []byte
+	bodyBuffer
 	off          int
-	rest         io.Reader // nil: buf is the whole body
-	notInspected string    // why the body was not inspected
-	pooled       *[]byte
+	rest         io.Reader        // nil: buf is the whole body
+	notInspected string           // why the body was not inspected
 	decoded      []byte           // the decompressed buf, see decodeBody; nil if it is not compressed
 	async        *asyncInspection // nil: the body is not inspected while it passes
 	call         *callInspection  // nil: it is not a call that the firewall may end
 }
 
 // text returns the body that was read, decompressed if necessary, for inspection.
-func (p *bufferedBody) text() []byte {
-	if p.decoded != nil {
-		return p.decoded
+func (b *bufferedBody) text() []byte {
+	if b.decoded != nil {
+		return b.decoded
 	}
-	return p.buf
+	return b.buf
 }
 
-func (p *bufferedBody) Read(b []byte) (int, error) {
-	if p.off < len(p.buf) {
-		n := copy(b, p.buf[p.off:])
-		if p.off += n; p.off == len(p.buf) && p.rest == nil {
+func (b *bufferedBody) Read(p []byte) (int, error) {
+	if b.off < len(b.buf) {
+		n := copy(p, b.buf[b.off:])
+		if b.off += n; b.off == len(b.buf) && b.rest == nil {
 			return n, io.EOF // a reader that knows the length does not read again
 		}
 		return n, nil
 	}
-	if p.rest != nil {
-		return p.rest.Read(b)
+	if b.rest != nil {
+		return b.rest.Read(p)
 	}
 	return 0, io.EOF
-}
-
-// bodies holds buffers for inspected bodies.
-var bodies = sync.Pool{New: func() any { b := make([]byte, 0, 4<<10); return &b }}
-
-// maxPooledBody is the largest buffer that is kept for another request.
-const maxPooledBody = 64 << 10
-
-func (p *bufferedBody) release() {
-	if p.pooled != nil {
-		if cap(p.buf) <= maxPooledBody {
-			*p.pooled = p.buf[:0]
-			bodies.Put(p.pooled)
-		}
-	}
-	*p = bufferedBody{}
 }
 
 // readBody reads the body up to limit, so that it can be inspected and then forwarded from the same memory. A
@@ -78,46 +59,36 @@ const sniffBytes = 512
 // readWhile is readBody, but it reads the beginning of a larger body, too. It stops when while, unless that is nil,
 // returns false for what has been read. The rest stays unread.
 func (req *request) readWhile(limit int, while func([]byte) bool) *refusal {
-	r := req.r
-	if req.buffered.pooled != nil && req.buffered.rest == nil || req.buffered.notInspected != "" {
+	r, held := req.r, &req.buffered
+	if held.pooled != nil && held.rest == nil || held.notInspected != "" {
 		return nil
 	}
-	if req.buffered.pooled == nil {
-		req.buffered.pooled = bodies.Get().(*[]byte)
-		req.buffered.buf = (*req.buffered.pooled)[:0]
+	held.open()
+	held.rest = nil
+	if while == nil {
+		held.expect(int(min(r.ContentLength, int64(limit))))
 	}
-	req.buffered.rest = nil
-	buf := req.buffered.buf
-	if n := int(min(r.ContentLength, int64(limit))); while == nil && n >= cap(buf) {
-		buf = append(make([]byte, 0, n+1), buf...)
-	}
-	b, canTell := r.Body.(interface{ Arrived() bool })
-	waits := !canTell || !b.Arrived() // else reading takes no time worth measuring
+	waits := mayWait(r.Body)
 	for {
-		if len(buf) == cap(buf) {
-			buf = slices.Grow(buf, max(len(buf), 512))
-		}
-		n, err := req.readTimed(buf[len(buf):cap(buf)], waits)
-		buf = buf[:len(buf)+n]
-		req.buffered.buf = buf
+		err := req.readTimed(waits)
 		if while != nil {
-			if !while(buf) {
-				req.buffered.rest = r.Body
+			if !while(held.buf) {
+				held.rest = r.Body
 				return nil
 			}
-			if len(buf) >= sniffBytes {
+			if len(held.buf) >= sniffBytes {
 				while = nil
 			}
 		}
 		switch {
-		case req.route.maxBody >= 0 && int64(len(buf)) > req.route.maxBody:
+		case req.route.maxBody >= 0 && int64(len(held.buf)) > req.route.maxBody:
 			return refusedSize
-		case len(buf) > limit:
-			req.buffered.rest, req.buffered.notInspected = r.Body, "body"
+		case len(held.buf) > limit:
+			held.rest, held.notInspected = r.Body, "body"
 			return nil
 		case err == io.EOF:
-			if req.buffered.decoded, err = decodeBody(r.Header, buf, limit); err != nil {
-				req.buffered.notInspected = "body"
+			if held.decoded, err = decodeBody(r.Header, held.buf, limit); err != nil {
+				held.notInspected = "body"
 			}
 			return nil
 		case err != nil:
@@ -126,16 +97,22 @@ func (req *request) readWhile(limit int, while func([]byte) bool) *refusal {
 	}
 }
 
-// readTimed reads from the client's body. If that may wait for the client, the time counts as transferTime.
-func (req *request) readTimed(b []byte, waits bool) (int, error) {
-	if !waits {
-		return req.r.Body.Read(b)
-	}
-	began := time.Now()
-	n, err := req.r.Body.Read(b)
-	req.transferTime += time.Since(began)
-	return n, err
+// mayWait reports whether reading a body may wait for the client. Otherwise it takes no time worth measuring.
+func mayWait(body io.Reader) bool {
+	b, canTell := body.(interface{ Arrived() bool })
+	return !canTell || !b.Arrived()
 }
+
+// readTimed reads once from the client's body into req.buffered. If that waits, the time counts as transferTime.
+func (req *request) readTimed(waits bool) error {
+	if waits {
+		defer req.countTransfer(time.Now())
+	}
+	return req.buffered.readOnce(req.r.Body.Read)
+}
+
+// countTransfer counts the time since began as transferTime.
+func (req *request) countTransfer(began time.Time) { req.transferTime += time.Since(began) }
 
 // refuseBody returns the refusal for a body that could not be read to its end.
 func (req *request) refuseBody(err error) *refusal {

@@ -29,8 +29,8 @@ func (req *request) measureBody() (int64, *refusal) {
 		return -1, nil
 	}
 	if held.pooled == nil {
-		held.pooled = bodies.Get().(*[]byte)
-		held.buf, held.rest = (*held.pooled)[:0], r.Body
+		held.open()
+		held.rest = r.Body
 	}
 	if held.rest != nil {
 		body, ok := held.rest.(patientBody)
@@ -54,13 +54,9 @@ func (req *request) measureBody() (int64, *refusal) {
 }
 
 // readUntil reads until the deadline, or until it holds more than maxMeasuredBody.
-func (p *bufferedBody) readUntil(body patientBody, deadline time.Time) error {
-	for len(p.buf) <= maxMeasuredBody && time.Now().Before(deadline) {
-		if len(p.buf) == cap(p.buf) {
-			p.buf = append(p.buf, 0)[:len(p.buf)]
-		}
-		n, err := body.ReadBefore(p.buf[len(p.buf):cap(p.buf)], deadline)
-		if p.buf = p.buf[:len(p.buf)+n]; err != nil {
+func (b *bufferedBody) readUntil(body patientBody, deadline time.Time) error {
+	for len(b.buf) <= maxMeasuredBody && time.Now().Before(deadline) {
+		if err := b.readOnce(func(p []byte) (int, error) { return body.ReadBefore(p, deadline) }); err != nil {
 			return err
 		}
 	}

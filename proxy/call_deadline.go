@@ -47,14 +47,16 @@ func (req *request) rpcStatus(status int) rpcStatus {
 // failedCall returns the trailer for a gRPC call that its service broke off with err, and records the failure. It
 // returns nil if s is no such call, or if its client has gone.
 func (req *request) failedCall(s *responseStream, err error) http.Header {
-	if ref := req.bodyRefusal(); ref != nil && s != nil && s.streamKind == StreamGRPC {
-		row := &refusals[ref.code]
-		return http.Header{"Grpc-Status": {rpcStatusOf(row.status).number}, "Grpc-Message": {grpcMessage(row.detail)}}
-	}
-	var failed *upstream.Error
-	if s == nil || s.streamKind != StreamGRPC || !errors.As(err, &failed) || req.clientFailed(failed) {
+	if s == nil || s.streamKind != StreamGRPC {
 		return nil
 	}
-	row := &refusals[req.recordFailure(failed)]
-	return http.Header{"Grpc-Status": {req.rpcStatus(row.status).number}, "Grpc-Message": {grpcMessage(row.detail)}}
+	if ref := req.bodyRefusal(); ref != nil {
+		return grpcTrailer(rpcStatusOf(ref.code.status).number, ref.code.detail)
+	}
+	failed, ok := errors.AsType[*upstream.Error](err)
+	if !ok || req.clientFailed(failed) {
+		return nil
+	}
+	c := req.recordFailure(failed)
+	return grpcTrailer(req.rpcStatus(c.status).number, c.detail)
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 
+	"sluice/internal/must"
+
 	"github.com/andybalholm/brotli"
 	"github.com/klauspost/compress/flate"
 	"github.com/klauspost/compress/gzip"
@@ -69,7 +71,7 @@ var gzips, zstds sync.Pool // of *gzip.Reader, *zstd.Decoder
 // decode calls read with a reader of the decompressed text; read itself must limit how much it takes. The error
 // comes from read, or says that packed is not in this coding. whole reports whether all of packed was used.
 func (c coding) decode(packed []byte, read func(io.Reader) error) (whole bool, err error) {
-	from := &byteReader{packed}
+	from := bytes.NewReader(packed) // an io.ByteReader, so a decoder reads no more than it needs
 	var r io.Reader
 	switch c {
 	case gzipCoding:
@@ -85,17 +87,15 @@ func (c coding) decode(packed []byte, read func(io.Reader) error) (whole bool, e
 	case deflateCoding:
 		z, err := zlib.NewReader(from)
 		if err != nil { // some senders omit the zlib frame that the RFC requires
-			from.rest = packed
+			from.Reset(packed)
 			z = flate.NewReader(from)
 		}
 		r = z
 	case zstdCoding:
 		z, ok := zstds.Get().(*zstd.Decoder)
 		if !ok {
-			var err error
-			if z, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(8<<20)); err != nil {
-				panic("BUG: " + err.Error())
-			}
+			z = must.Get(zstd.NewReader(nil,
+				zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(8<<20)))
 		}
 		defer func() {
 			_ = z.Reset(nil) // releases the body; with nil it never fails
@@ -111,7 +111,7 @@ func (c coding) decode(packed []byte, read func(io.Reader) error) (whole bool, e
 		panic("BUG: unknown content coding")
 	}
 	err = read(r)
-	return len(from.rest) == 0, err
+	return from.Len() == 0, err
 }
 
 // errTooLarge says that a decompressed body is larger than what is inspected.
@@ -131,27 +131,6 @@ func (c coding) unpack(body []byte, limit int) ([]byte, error) {
 		return nil, nil
 	}
 	return plain.Bytes(), nil
-}
-
-// byteReader implements [io.ByteReader], so that a decoder reads no more than it needs.
-type byteReader struct{ rest []byte }
-
-func (b *byteReader) Read(p []byte) (int, error) {
-	if len(b.rest) == 0 {
-		return 0, io.EOF
-	}
-	n := copy(p, b.rest)
-	b.rest = b.rest[n:]
-	return n, nil
-}
-
-func (b *byteReader) ReadByte() (byte, error) {
-	if len(b.rest) == 0 {
-		return 0, io.EOF
-	}
-	c := b.rest[0]
-	b.rest = b.rest[1:]
-	return c, nil
 }
 
 // readableCoding returns the Accept-Encoding for a service whose answers are inspected: gzip if the client accepts

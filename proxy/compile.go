@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -91,11 +92,8 @@ func (c *compiler) fault(path string, err error) {
 
 func (c *compiler) listeners() {
 	c.out.listeners = make(map[string]*listenerSettings, len(c.doc.Listeners))
-	if live := c.g.current.Load(); live != nil {
-		// While a removed listener closes its connections, they may still send requests. Its last settings apply
-		// to these.
-		maps.Copy(c.out.listeners, live.listeners)
-	}
+	// While a removed listener closes its connections, they may still send requests. Its last settings apply to these.
+	maps.Copy(c.out.listeners, c.g.live().listeners)
 	secure := tlsPort(c.doc.Listeners)
 	for _, l := range c.doc.Listeners {
 		_, port, _ := net.SplitHostPort(l.Address)
@@ -117,12 +115,8 @@ func (c *compiler) listeners() {
 }
 
 func (c *compiler) auth() {
-	var previous *auth.Verifier
-	if live := c.g.current.Load(); live != nil {
-		previous = live.verifier
-	}
 	slices.Sort(c.claims)
-	options := auth.Options{Previous: previous, Claims: slices.Compact(c.claims), AllClaims: c.allClaims}
+	options := auth.Options{Previous: c.g.live().verifier, Claims: slices.Compact(c.claims), AllClaims: c.allClaims}
 	c.compileLogins(options)
 	v, err := auth.Compile(c.doc.Auth, c.g.deps.Keys, options)
 	c.fault("auth", err)
@@ -219,28 +213,20 @@ func (c *compiler) routes() {
 	}
 	compiled, err := router.Compile(specs)
 	c.out.router = compiled
-	if err == nil {
-		return
-	}
-	for _, e := range unjoin(err) {
-		path := "routes"
-		var spec *router.SpecError
-		if errors.As(e, &spec) {
-			path = fmt.Sprintf("routes[%d]", spec.Index)
-			if spec.Field != "" {
-				path += "." + spec.Field
-			}
-			e = spec.Err
-		}
-		c.fault(path, e)
-	}
+	c.routeFaults(err)
 }
 
-func unjoin(err error) []error {
+// routeFaults reports each fault that the router has found, at its place.
+func (c *compiler) routeFaults(err error) {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
-		return joined.Unwrap()
+		for _, err := range joined.Unwrap() {
+			c.routeFaults(err)
+		}
+	} else if spec, ok := errors.AsType[*router.SpecError](err); ok {
+		c.fault(strings.TrimSuffix(fmt.Sprintf("routes[%d].%s", spec.Index, spec.Field), "."), spec.Err)
+	} else {
+		c.fault("routes", err)
 	}
-	return []error{err}
 }
 
 func (c *compiler) route(i int, r *conf.Route) *route {
@@ -274,15 +260,14 @@ func (c *compiler) route(i int, r *conf.Route) *route {
 		out.insufficient = auth.Insufficient(r.Require)
 	}
 	if r.Retry != nil {
-		rules := compileRetry(r.Retry)
-		out.retry = &rules
+		out.retry = new(compileRetry(r.Retry))
 	}
 	if r.MaxBody > 0 {
 		out.maxBody = int64(r.MaxBody)
 	}
 	out.httpsOnly = r.HTTPSOnly
-	out.accept = compileAccept(r.Accept, c.doc.Accept)
-	out.compression = compileCompression(r.Compress, c.doc.Compress)
+	out.accept = compileAccept(cmp.Or(r.Accept, c.doc.Accept))
+	out.compression = compileCompression(cmp.Or(r.Compress, c.doc.Compress))
 	out.cors = c.out.cors
 	if r.CORS != nil {
 		out.cors = compileCORS(r.CORS)

@@ -17,11 +17,7 @@ type compression struct {
 }
 
 // compileCompression returns nil if answers are not compressed.
-func compileCompression(route, all *conf.Compress) *compression {
-	c := route
-	if c == nil {
-		c = all
-	}
+func compileCompression(c *conf.Compress) *compression {
 	if c == nil || c.Mode == "off" {
 		return nil
 	}

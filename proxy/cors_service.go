@@ -23,18 +23,14 @@ type corsAnswer struct{ origin, credentials string }
 // maxLearnedOrigins bounds the remembered origins. When it is reached, all are forgotten and learnt again.
 const maxLearnedOrigins = 16 << 10
 
-func newLearnedCORS() *learnedCORS {
-	p := new(learnedCORS)
-	p.byOrigin.Store(new(shardmap.Map[corsAnswer]))
-	return p
-}
-
 // learnedCORS returns what is already known about a service.
 func (c *compiler) learnedCORS(name string) *learnedCORS {
-	if live := c.g.current.Load(); live != nil && live.services[name] != nil {
-		return live.services[name].learnedCORS
+	if was := c.g.live().services[name]; was != nil {
+		return was.learnedCORS
 	}
-	return newLearnedCORS()
+	l := new(learnedCORS)
+	l.byOrigin.Store(new(shardmap.Map[corsAnswer]))
+	return l
 }
 
 // learn remembers what an answer of the service allows to the page's origin. preflight says that it answers a

@@ -50,12 +50,10 @@ func (c *compiler) compileCost(r *conf.Route, out *route) {
 	if cost.From == "" {
 		return
 	}
-	if live := c.g.current.Load(); live != nil {
-		for _, was := range live.routes {
-			if was.meter != nil && was.name == r.Name && reflect.DeepEqual(was.meter.cost, cost) {
-				out.meter = was.meter
-				return
-			}
+	for _, was := range c.g.live().routes {
+		if was.meter != nil && was.name == r.Name && reflect.DeepEqual(was.meter.cost, cost) {
+			out.meter = was.meter
+			return
 		}
 	}
 	out.meter = &routeMeter{Meter: meter.New(cost), cost: cost, unit: cost.Counts()}
@@ -138,8 +136,8 @@ func (req *request) showRemaining(steps int64) {
 	}
 }
 
-// settleCost charges the limits what the request has cost, however it has ended, and records that.
-func (g *Gateway) settleCost(req *request) {
+// chargeCost charges the limits what the request has cost, however it has ended, and records that.
+func (g *Gateway) chargeCost(req *request) {
 	rec, m := &req.record, req.route.meter
 	cost := req.metering.End(meter.Outcome{
 		Sent: rec.Attempts > 0, Complete: rec.Origin == originUpstream && rec.Error == "" && !req.abort,

@@ -8,6 +8,7 @@ import (
 
 	"sluice/auth"
 	"sluice/conf"
+	"sluice/wire/h1"
 )
 
 // tokenLocations returns where a route accepts credentials besides the header. If a route requires a credential, a
@@ -233,10 +234,7 @@ func (req *request) setQuery(q string) {
 	}
 	req.r.URL.RawQuery, req.r.URL.ForceQuery = q, false
 	target, _, _ := strings.Cut(req.r.RequestURI, "?")
-	if q != "" {
-		target += "?" + q
-	}
-	req.r.RequestURI = target
+	req.r.RequestURI = withQuery(target, q)
 }
 
 // answerSubprotocol accepts the subprotocol that came with the token, if the service chose no other offer of the
@@ -248,8 +246,8 @@ func (req *request) answerSubprotocol(h http.Header) {
 	}
 	chosen := single(h["Sec-Websocket-Protocol"])
 	for _, line := range req.r.Header["Sec-Websocket-Protocol"] {
-		for offer := range strings.SplitSeq(line, ",") {
-			if chosen != "" && strings.TrimSpace(offer) == chosen {
+		for offer := range h1.Tokens(line) {
+			if offer == chosen {
 				return
 			}
 		}
@@ -270,10 +268,15 @@ func (req *request) hadCredential() bool {
 	return req.credential.Text != "" || len(req.r.Header["Authorization"]) > 0 || len(req.r.Header[req.snapshot.keyHeader]) > 0
 }
 
+// publicTarget returns a path with the request's query, without credentials.
+func (req *request) publicTarget(path string) string {
+	return withQuery(path, req.snapshot.publicQuery(req.r.URL.RawQuery))
+}
+
 // publicQuery returns a query without API keys and without the parameters in which any route accepts a credential.
-func (snap *snapshot) publicQuery(q string) string {
+func (s *snapshot) publicQuery(q string) string {
 	return auth.WithoutPairs(q, '&', func(name, value string) bool {
-		return snap.keyPrefix != "" && auth.ContainsKey(value, snap.keyPrefix) ||
-			slices.ContainsFunc(snap.routes, func(rt *route) bool { return slices.Contains(rt.tokenLocations.Query, name) })
+		return s.keyPrefix != "" && auth.ContainsKey(value, s.keyPrefix) ||
+			slices.ContainsFunc(s.routes, func(rt *route) bool { return slices.Contains(rt.tokenLocations.Query, name) })
 	})
 }

@@ -9,25 +9,25 @@ import (
 
 // isImportedKey reports whether a credential that has not the form of an API key is one that was imported. What may be
 // a token of an issuer is not looked up.
-func (snap *snapshot) isImportedKey(text string) bool {
-	return snap.acceptsImportedKeys() && (len(snap.doc.Auth.Issuers) == 0 || !auth.LooksLikeToken(text)) &&
-		snap.overrides.keys.IsImported(text)
+func (s *snapshot) isImportedKey(text string) bool {
+	return s.acceptsImportedKeys() && (len(s.doc.Auth.Issuers) == 0 || !auth.LooksLikeToken(text)) &&
+		s.overrides.keys.IsImported(text)
 }
 
-func (snap *snapshot) acceptsImportedKeys() bool {
-	return snap.keyPrefix != "" && snap.overrides.keys.HasImported()
+func (s *snapshot) acceptsImportedKeys() bool {
+	return s.keyPrefix != "" && s.overrides.keys.HasImported()
 }
 
 // importedKeyIn returns the imported key in Authorization, after Bearer or alone as Tyk takes it, or "".
-func (snap *snapshot) importedKeyIn(h http.Header) string {
-	if !snap.acceptsImportedKeys() {
+func (s *snapshot) importedKeyIn(h http.Header) string {
+	if !s.acceptsImportedKeys() {
 		return ""
 	}
 	text, bearer, _ := auth.BearerToken(h) // with an error there is no text
 	if !bearer {
 		text = single(h["Authorization"])
 	}
-	if strings.Contains(text, " ") || !snap.isImportedKey(text) {
+	if strings.Contains(text, " ") || !s.isImportedKey(text) {
 		return ""
 	}
 	return text

@@ -166,10 +166,14 @@ func decodedPath(path string) string {
 
 // bareHost returns a host in lower case, without its port and a final dot.
 func bareHost(host string) string {
+	return strings.ToLower(strings.TrimSuffix(withoutPort(host), "."))
+}
+
+func withoutPort(host string) string {
 	if i := strings.LastIndexByte(host, ':'); i > strings.LastIndexByte(host, ']') {
-		host = host[:i]
+		return host[:i]
 	}
-	return strings.ToLower(strings.TrimSuffix(host, "."))
+	return host
 }
 
 // setHeaders gives the service the authorizer's fields as the gateway's own, which Connection cannot remove.

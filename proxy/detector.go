@@ -27,11 +27,11 @@ func (req *request) detectorSignals() (s detector.Signal) {
 func (req *request) responseSignals() detector.Signal {
 	rec := &req.record
 	switch rec.Origin {
-	case refusals[codeBlocked].word, refusals[codeAbnormalUsage].word:
+	case codeBlocked.word, codeAbnormalUsage.word:
 		return 0
-	case refusals[codeQuotaExceeded].word:
+	case codeQuotaExceeded.word:
 		return detector.Limited
-	case refusals[codeBadRequest].word:
+	case codeBadRequest.word:
 		return detector.Malformed
 	}
 	if req.preflight && rec.Status != http.StatusNotFound {
@@ -102,7 +102,7 @@ func (req *request) servedTime() time.Duration {
 // feedDetectorUnparsed reports a request that the server refused to the detector. A request that came too slowly
 // or is too large is not malformed. If it came through a trusted proxy, its client is unknown, and it is not
 // reported.
-func (g *Gateway) feedDetectorUnparsed(l *listenerHandler, rec *telemetry.Record, c code) {
+func (g *Gateway) feedDetectorUnparsed(l *listenerHandler, rec *telemetry.Record, c *code) {
 	if g.deps.Detector == nil || c != codeBadRequest {
 		return
 	}

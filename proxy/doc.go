@@ -1,30 +1,9 @@
 // Package proxy is the request pipeline. It takes a request from a listener, finds its client, tenant and route,
 // checks it, forwards it to a service and returns the answer.
 //
-//	socket ─ server ─ ServeHTTP: one snapshot, one request state, one request record
-//	  client    client address, trace context, normalised path    400
-//	  ban       bans, address lists, countries                    403 429
-//	  endpoint  /healthz, /readyz
-//	  redirect  listeners that only redirect to HTTPS             308
-//	  route     host, path, method, header                        404 405
-//	  cors      preflights; without a policy the service answers  204
-//	  shield    limit by address, before credentials are checked  429
-//	  auth      credential → identity, tenant, tier, the route    401 403
-//	  capture   whether the payload is logged
-//	  size      declared size of the body, form of the head       413 414 415 431
-//	  waf       rules and structural limits; reads the body       403 413
-//	  decide    the route's authorizer, then its rule             401 403 503
-//	  transform path, query, host and body for the service        400 413 415
-//	  validate  the service's OpenAPI document                    404 405 422
-//	  concurrency: requests under way, of the caller and at the service  429 503
-//	  limit     quota, route limit: all or none                   429
-//	  rewrite   builds the request to the service
-//	  forward   choose an upstream, try, perhaps try another      502 503 504
-//	  ← relay   headers, then the body as it comes; or a tunnel after 101
-//	  ← end     access line, metrics
-//
-// pipeline.go lists the stages in this order. Stages do not call one another. They write to the request state and
-// return nil or a refusal.
+// pipeline.go lists the stages in their order, and each is in the file of its name. Stages do not call one another.
+// They write to the request state and return nil or a refusal. After the last one, forward.go chooses an upstream and
+// perhaps tries another, relay.go or tunnel.go returns the answer, and record.go writes the access line and metrics.
 //
 // # Invariants
 //

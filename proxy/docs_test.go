@@ -33,7 +33,7 @@ service answered, @origin@ is @upstream@, also for an error. 499 means that the 
 | word | status | title | detail |
 | --- | --- | --- | --- |
 `, "@", "`"))
-	for _, r := range refusals[codeNone+1:] {
+	for _, r := range codes {
 		fmt.Fprintf(&b, "| `%s` | %d | %s | %s |\n", r.word, r.status, r.title, r.detail)
 	}
 	b.WriteString("\nThis table is generated: `make generate`.\n")
@@ -54,7 +54,7 @@ service answered, @origin@ is @upstream@, also for an error. 499 means that the 
 
 func TestRefusalsAreWhole(t *testing.T) {
 	words := make(map[string]bool)
-	for c, r := range refusals[codeNone+1:] {
+	for c, r := range codes {
 		if r.word == "" || r.status < 400 || r.title == "" || !strings.HasSuffix(r.detail, ".") || words[r.word] {
 			t.Errorf("row %d: %+v", c+1, r)
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"sluice/internal/wait"
 	"sluice/telemetry"
 )
 
@@ -40,7 +41,9 @@ var ErrCut = errors.New("requests under way were cut off")
 func (l *Listeners) drain(ctx context.Context, o *listener, idle time.Duration) error {
 	o.stopAccepting()
 	o.server.Leave()
-	await(ctx, idle, func() bool {
+	patience, cancel := context.WithTimeout(ctx, idle)
+	defer cancel()
+	await(patience, func() bool {
 		open := o.server.Stats()
 		return open.Connections+open.HTTP2 == 0
 	})
@@ -54,23 +57,11 @@ func (l *Listeners) drain(ctx context.Context, o *listener, idle time.Duration) 
 	return nil
 }
 
-// await waits until done returns true, at most for the time most, and not beyond ctx. It returns the last result
-// of done.
-func await(ctx context.Context, most time.Duration, done func() bool) bool {
-	timeout := time.NewTimer(most)
-	defer timeout.Stop()
-	tick := time.NewTicker(drainPoll)
-	defer tick.Stop()
-	for {
+// await waits until done returns true, or ctx ends.
+func await(ctx context.Context, done func() bool) {
+	for range wait.Poll(ctx, drainPoll) {
 		if done() {
-			return true
-		}
-		select {
-		case <-tick.C:
-		case <-timeout.C:
-			return done()
-		case <-ctx.Done():
-			return done()
+			return
 		}
 	}
 }

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	_ "embed"
 	"encoding/base64"
@@ -12,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"sluice/internal/must"
 	"sluice/internal/problem"
 )
 
@@ -27,10 +29,7 @@ var builtinPageText string
 // builtinPage has the hash of its style in its policy, so that it looks right whatever the policy of the
 // configuration allows.
 var builtinPage = func() *errorPage {
-	t, err := parsePage([]byte(builtinPageText))
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
+	t := must.Get(parsePage([]byte(builtinPageText)))
 	_, style, _ := strings.Cut(builtinPageText, "<style>")
 	style, _, _ = strings.Cut(style, "</style>")
 	hash := sha256.Sum256([]byte(style))
@@ -94,17 +93,8 @@ func (req *request) errorPage(status int, own *errorPage) *errorPage {
 	if !prefersHTML(req.r.Header["Accept"]) {
 		return nil
 	}
-	if own != nil {
-		return own
-	}
-	code := strconv.Itoa(status)
-	if p := req.snapshot.errorPages[code]; p != nil {
-		return p
-	}
-	if p := req.snapshot.errorPages[code[:1]+"xx"]; p != nil {
-		return p
-	}
-	return builtinPage
+	code, pages := strconv.Itoa(status), req.snapshot.errorPages
+	return cmp.Or(own, pages[code], pages[code[:1]+"xx"], builtinPage)
 }
 
 // prefersHTML reports whether a client would rather have HTML than JSON. Browsers say so when a page is opened;

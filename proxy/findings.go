@@ -77,7 +77,7 @@ func (g *Gateway) recordFindings(req *request, p *inspection, v *crs.Verdict, ac
 func (g *Gateway) recordResponseFindings(req *request, p *responseInspection, v *crs.Verdict, withheld bool) {
 	action, family, status := telemetry.WAFDetect, "limit", 0
 	if withheld {
-		action, status = telemetry.WAFBlock, refusals[codeWithheld].status
+		action, status = telemetry.WAFBlock, codeWithheld.status
 	}
 	if len(v.Findings) > 0 {
 		family = p.ruleSet.Family(v.Findings[0].Rule)

@@ -1,8 +1,10 @@
 package proxy
 
 import (
+	"cmp"
 	"errors"
 	"io"
+	"maps"
 	"net/http"
 	"time"
 
@@ -91,18 +93,13 @@ func (req *request) setConnectTimeout(now time.Time) {
 
 // answerTimeout returns the route's timeout, or else timeout.request of its service.
 func (req *request) answerTimeout() time.Duration {
-	if req.route.timeout > 0 {
-		return req.route.timeout
-	}
-	return req.service.request
+	return cmp.Or(req.route.timeout, req.service.request)
 }
 
 // passInterim forwards an interim response (RFC 9110 §15.2).
 func (req *request) passInterim(status int, header http.Header) {
 	h := req.w.Header()
-	for name, values := range header {
-		h[name] = values
-	}
+	maps.Copy(h, header)
 	req.relayHead()
 	req.w.WriteHeader(status)
 	clear(h)
@@ -147,7 +144,7 @@ func (g *Gateway) refuseFailed(req *request, err error) {
 }
 
 // failureCode returns the refusal code for a failure of the upstream.
-func failureCode(k upstream.Kind) code {
+func failureCode(k upstream.Kind) *code {
 	switch k {
 	case upstream.Connect:
 		return codeConnectFailed

@@ -144,7 +144,7 @@ func newFixtureWithout(t testing.TB, up *httptest.Server, sections string, liste
 	g.server.URL = "http://" + socket.Addr().String()
 	// Overwritten requests show whether anything keeps one for too long.
 	_, benchmark := t.(*testing.B)
-	handler := g.Handler(":0")
+	handler := g.listenerHandler(":0")
 	counted := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		g.serving.Add(1)
 		defer g.serving.Add(-1)

@@ -43,8 +43,8 @@ func (r *geoRules) banFor(c *bans.Caller) *bans.Entry {
 
 // GeoIP returns the country and the autonomous system of an address from the current databases, "" if unknown.
 func (g *Gateway) GeoIP(a netip.Addr) (country, asn string) {
-	snap := g.current.Load()
-	if snap == nil || snap.geoIP == nil {
+	snap := g.live()
+	if snap.geoIP == nil {
 		return "", ""
 	}
 	return snap.geoIP.countryDB.Country(a), snap.geoIP.asnDB.ASN(a)

@@ -270,7 +270,7 @@ func (g *Gateway) endCallInspection(req *request, c *callInspection) {
 	}
 	switch ref := c.refusal.Load(); {
 	case ref != nil:
-		row := &refusals[ref.code]
+		row := ref.code
 		req.record.Status, req.record.Origin = row.status, row.word // also when the answer had begun
 		g.recordFindings(req, c.p, v, telemetry.WAFBlock)
 	case req.record.WAF == nil: // otherwise the findings are those of the head again

@@ -134,7 +134,7 @@ routes: [{path: /*, service: app, auth: none}]
 `)
 	h2c := new(http.Protocols)
 	h2c.SetUnencryptedHTTP2(true)
-	front := httptest.NewUnstartedServer(g.Handler(":0"))
+	front := httptest.NewUnstartedServer(g.listenerHandler(":0"))
 	front.Config.Protocols = h2c
 	front.Start()
 	defer front.Close()

@@ -33,26 +33,21 @@ const (
 
 // heldResponse is the body of an answer that is held for inspection.
 type heldResponse struct {
-	buf      []byte
-	pooled   *[]byte
+	bodyBuffer
 	whole    bool      // buf is the whole body
 	reserved int64     // part of the memory for all held answers
 	deadline time.Time // when to stop waiting for more; zero: never
 }
 
 func (h *heldResponse) release(g *Gateway) {
-	if h.pooled != nil && cap(h.buf) <= maxPooledBody {
-		*h.pooled = h.buf[:0]
-		bodies.Put(h.pooled)
-	}
+	h.free()
 	g.heldBytes.Add(-h.reserved)
 	*h = heldResponse{}
 }
 
 // reserve takes n bytes of the memory for all held answers. It returns false if there is too little.
 func (h *heldResponse) reserve(g *Gateway, n int, limit int64) bool {
-	if g.heldBytes.Add(int64(n)) > limit {
-		g.heldBytes.Add(-int64(n))
+	if !g.heldBytes.take(int64(n), limit) {
 		return false
 	}
 	h.reserved += int64(n)
@@ -124,8 +119,7 @@ func (h *heldResponse) fill(g *Gateway, from io.Reader, length int64, p *respons
 	if length > int64(p.maxBody) {
 		return uninspectedSize, nil
 	}
-	h.pooled = bodies.Get().(*[]byte)
-	h.buf = (*h.pooled)[:0]
+	h.open()
 	if n := int(length); n >= cap(h.buf) {
 		if n >= maxPooledBody && !h.reserve(g, n+1, p.maxMemory) {
 			return uninspectedMemory, nil
@@ -137,10 +131,8 @@ func (h *heldResponse) fill(g *Gateway, from io.Reader, length int64, p *respons
 			if size := max(2*len(h.buf), 4<<10); size > maxPooledBody && h.reserved == 0 && !h.reserve(g, 2*p.maxBody, p.maxMemory) {
 				return uninspectedMemory, nil
 			}
-			h.buf = slices.Grow(h.buf, max(len(h.buf), 4<<10))
 		}
-		n, err := from.Read(h.buf[len(h.buf):cap(h.buf)])
-		h.buf = h.buf[:len(h.buf)+n]
+		err := h.readOnce(from.Read)
 		switch {
 		case len(h.buf) > p.maxBody:
 			return uninspectedSize, nil

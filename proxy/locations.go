@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"sluice/proxy/router"
+	"sluice/wire/h1"
 )
 
 // rewriting says which addresses in an answer are changed from the service's to those that clients use.
@@ -191,7 +192,7 @@ func (req *request) clientPath(path string, named bool) (public string, ok bool)
 		if !below(path, prefix) {
 			return path, false
 		}
-		own = "/" + strings.TrimLeft(path[len(prefix):], `/\`) // two slashes would begin a host
+		own = localPath(path[len(prefix):])
 	}
 	if !named && !req.isSamePath(own) && req.hasOtherRoute(path) {
 		return path, true
@@ -218,6 +219,17 @@ func (req *request) hasOtherRoute(path string) bool {
 		m.Candidates()[0] != req.route.index
 }
 
+// withQuery returns a path with a query, unless that is empty.
+func withQuery(path, query string) string {
+	if query == "" {
+		return path
+	}
+	return path + "?" + query
+}
+
+// localPath makes a path begin with one slash, because two would begin a host.
+func localPath(path string) string { return "/" + strings.TrimLeft(path, `/\`) }
+
 // pathAlone returns a path without query and fragment.
 func pathAlone(path string) string {
 	if end := strings.IndexAny(path, "?#"); end >= 0 {
@@ -228,29 +240,28 @@ func pathAlone(path string) string {
 
 // rewriteCookies rewrites the Path attributes (RFC 6265 §4.1.2.4).
 func (req *request) rewriteCookies(h http.Header) {
-	var out []string
+	changeCookies(h, func(attribute, path string) (string, bool) {
+		if !strings.EqualFold(attribute, "Path") || !strings.HasPrefix(path, "/") {
+			return "", false
+		}
+		public, _ := req.clientPath(path, true)
+		if public == req.route.strip+"/" {
+			return req.route.strip, true
+		}
+		return public, public != path
+	})
+}
+
+// changeCookies replaces the values of those attributes in Set-Cookie for which change returns true.
+func changeCookies(h http.Header, change func(attribute, value string) (string, bool)) {
 	for i, cookie := range h["Set-Cookie"] {
 		parts := strings.Split(cookie, ";")
 		for k, part := range parts[1:] {
-			name, path, _ := strings.Cut(part, "=")
-			path = strings.Trim(path, " \t")
-			if !strings.EqualFold(strings.Trim(name, " \t"), "Path") || !strings.HasPrefix(path, "/") {
-				continue
-			}
-			if public, _ := req.clientPath(path, true); public == req.route.strip+"/" {
-				parts[k+1] = name + "=" + req.route.strip
-			} else if public != path {
-				parts[k+1] = name + "=" + public
+			name, value, _ := strings.Cut(part, "=")
+			if to, ok := change(h1.TrimValue(name), h1.TrimValue(value)); ok {
+				parts[k+1] = name + "=" + to
 			}
 		}
-		if rewritten := strings.Join(parts, ";"); rewritten != cookie {
-			if out == nil {
-				out = append(out, h["Set-Cookie"]...)
-			}
-			out[i] = rewritten
-		}
-	}
-	if out != nil {
-		h["Set-Cookie"] = out
+		h["Set-Cookie"][i] = strings.Join(parts, ";") // the list belongs to this answer
 	}
 }

@@ -111,10 +111,8 @@ func (g *Gateway) answerLogin(req *request) *refusal {
 		return nil
 	}
 	defer req.setQuery("") // the code reaches no log
-	if ban := req.banCheck.pendingBan; ban != nil {
-		if refused := g.applyBan(req, ban); refused != nil {
-			return refused
-		}
+	if refused := g.applyBan(req, req.banCheck.pendingBan); refused != nil {
+		return refused
 	}
 	v.request.Page, v.request.Foreign = prefersHTML(req.r.Header["Accept"]), req.isFromOtherSite()
 	var barred *refusal
@@ -197,11 +195,7 @@ func (req *request) demandLogin() *refusal {
 	v := req.beginVisit(req.route.login)
 	v.request.Page = prefersHTML(req.r.Header["Accept"])
 	v.request.Request = req.withOwnCookies()
-	target := req.path
-	if q := req.snapshot.publicQuery(req.r.URL.RawQuery); q != "" {
-		target += "?" + q
-	}
-	return req.sendReply(v.app.Demand(&v.request, target))
+	return req.sendReply(v.app.Demand(&v.request, req.publicTarget(req.path)))
 }
 
 // stripOwnCookies removes the gateway's cookies, on every route.
@@ -301,8 +295,8 @@ func (b *reviewBasis) barred(tenant, subject string, from netip.Addr, now time.T
 // EndBarredSessions ends the sessions of banned people and suspended tenants, if anything was decided since its last
 // call. One goroutine calls it.
 func (g *Gateway) EndBarredSessions(ctx context.Context) {
-	snap := g.current.Load()
-	if snap == nil || len(snap.logins) == 0 {
+	snap := g.live()
+	if len(snap.logins) == 0 {
 		return
 	}
 	is := reviewBasis{snapshot: snap, bans: bans.NewView(g.deps.Bans, snap.bans)}

@@ -49,22 +49,13 @@ type mirrors struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	senders sync.WaitGroup
-	bytes   atomic.Int64
+	bytes   allowance
 }
 
 func newMirrors() *mirrors {
 	m := new(mirrors)
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	return m
-}
-
-// reserve takes n bytes of the memory for copies, if they are left.
-func (m *mirrors) reserve(n int64) bool {
-	if m.bytes.Add(n) > maxMirrorBytes {
-		m.bytes.Add(-n)
-		return false
-	}
-	return true
 }
 
 // EndMirrors waits briefly for the copies under way, and ends the rest. No request may be under way.
@@ -132,7 +123,7 @@ func (c *mirrorCopy) Read(p []byte) (int, error) {
 }
 
 func (c *mirrorCopy) reserve(n int) bool {
-	ok := c.all.reserve(int64(n))
+	ok := c.all.bytes.take(int64(n), maxMirrorBytes)
 	if ok {
 		c.reserved += int64(n)
 	}
@@ -157,7 +148,7 @@ func (g *Gateway) sendCopies(req *request, copies []*mirrorCopy) {
 		case c.dropped != "":
 		case !c.complete && int64(len(c.body)) != req.out.BodyLength:
 			c.drop(telemetry.MirrorIncomplete)
-		case c.underWay.Add(1) > c.concurrent || !c.reserve(headSize(&req.out)):
+		case c.underWay.Add(1) > c.concurrent || !c.reserve(len(req.out.Target)+sizeOf(req.out.Header)):
 			c.underWay.Add(-1)
 			c.drop(telemetry.MirrorBusy)
 		default:
@@ -167,17 +158,6 @@ func (g *Gateway) sendCopies(req *request, copies []*mirrorCopy) {
 		}
 		c.metrics.Count(c.dropped)
 	}
-}
-
-// headSize returns about how many bytes the head of a request has.
-func headSize(out *upstream.Request) int {
-	n := len(out.Target)
-	for name, values := range out.Header {
-		for _, v := range values {
-			n += len(name) + len(v)
-		}
-	}
-	return n
 }
 
 // requestLike returns a request that shares no memory with req, whose texts the server uses again.

@@ -135,7 +135,7 @@ func TestCopiesNeedBoundedMemory(t *testing.T) {
 	url, _ := recordingMirror(t)
 	g := mirrorFixture(t, url, "")
 	const others = maxMirrorBytes - 1000
-	g.mirrors.reserve(others)
+	g.mirrors.bytes.take(others, maxMirrorBytes)
 	body := strings.Repeat("x", 2000)
 	if a := g.do("POST", "/api/x", strings.NewReader(body)); a.body != body {
 		t.Errorf("the client got %d", a.StatusCode)

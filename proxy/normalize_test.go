@@ -176,7 +176,7 @@ func TestTheHostIsCheckedInEveryVersion(t *testing.T) {
 		r := httptest.NewRequest(http.MethodGet, "/public/x", nil)
 		r.Host, r.Proto, r.ProtoMajor, r.ProtoMinor = host, "HTTP/2.0", 2, 0
 		w := httptest.NewRecorder()
-		g.Handler(":0").ServeHTTP(w, r)
+		g.listenerHandler(":0").ServeHTTP(w, r)
 		if w.Code != http.StatusBadRequest {
 			t.Errorf("%q: %d %s", host, w.Code, w.Body)
 		}

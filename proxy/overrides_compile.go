@@ -18,12 +18,8 @@ type overrideCompiler struct {
 	before *snapshot // the previous snapshot; nil: faulty objects keep what they have in w
 }
 
-func (g *Gateway) newOverrideCompiler(snap *snapshot) *overrideCompiler {
-	return &overrideCompiler{g: g, w: snap}
-}
-
-func (c *overrideCompiler) fault(o store.Object, err error) {
-	c.g.deps.Log.Error("a policy cannot be used; the previous one stays",
+func (g *Gateway) logUnusable(o store.Object, err error) {
+	g.deps.Log.Error("a policy cannot be used; the previous one stays",
 		"kind", o.Kind, "object", o.ID, "revision", o.Revision, telemetry.KeyError, err.Error())
 }
 
@@ -61,14 +57,14 @@ func (c *overrideCompiler) tier(name string, o store.Object) {
 	} else {
 		t, err := store.Parse[store.Tier](o)
 		if err != nil {
-			c.fault(o, err)
+			c.g.logUnusable(o, err)
 			return
 		}
 		l = t.Limit.Conf()
 	}
 	p, err := c.limit(tenantLimitName, l, o.UpdatedMS)
 	if err != nil {
-		c.fault(o, err)
+		c.g.logUnusable(o, err)
 		if c.before != nil && c.before.tiers[name] != nil {
 			c.w.tiers[name] = c.before.tiers[name]
 		}
@@ -83,7 +79,7 @@ func (c *overrideCompiler) tenants(objects map[string]store.Object) {
 	for id, o := range objects {
 		made, err := c.tenant(o)
 		if err != nil {
-			c.fault(o, err)
+			c.g.logUnusable(o, err)
 			if c.before != nil {
 				if was, ok := c.before.overrides.tenants.Get(id); ok {
 					set[id] = was
@@ -188,7 +184,7 @@ func (c *overrideCompiler) keys(objects map[string]store.Object) {
 		key, p, err := c.key(o)
 		switch {
 		case err != nil:
-			c.fault(o, err) // an invalid key gives no access
+			c.g.logUnusable(o, err) // an invalid key gives no access
 			gone, unlimited = append(gone, id), append(unlimited, id)
 			continue
 		case p != nil:

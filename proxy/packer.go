@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"sync"
 
+	"sluice/internal/must"
+
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 )
@@ -32,29 +34,18 @@ const maxPackers = 256
 const zstdWindow = 128 << 10
 
 var packers = [...]sync.Pool{
-	gzipCoding: {New: func() any { return newPacker(gzipCoding) }},
-	zstdCoding: {New: func() any { return newPacker(zstdCoding) }},
-}
-
-func newPacker(c coding) *packer {
-	var e encoder
-	var err error
-	if c == zstdCoding {
-		e, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1),
-			zstd.WithLowerEncoderMem(true), zstd.WithWindowSize(zstdWindow))
-	} else {
-		e, err = gzip.NewWriterLevel(nil, gzip.BestSpeed)
-	}
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
-	return &packer{coding: c, encoder: e}
+	gzipCoding: {New: func() any {
+		return &packer{coding: gzipCoding, encoder: must.Get(gzip.NewWriterLevel(nil, gzip.BestSpeed))}
+	}},
+	zstdCoding: {New: func() any {
+		return &packer{coding: zstdCoding, encoder: must.Get(zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest),
+			zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true), zstd.WithWindowSize(zstdWindow)))}
+	}},
 }
 
 // newPacker returns nil if too many answers are being compressed.
 func (g *Gateway) newPacker(c coding, w http.ResponseWriter) *packer {
-	if g.packers.Add(1) > maxPackers {
-		g.packers.Add(-1)
+	if !g.packers.take(1, maxPackers) {
 		return nil
 	}
 	p := packers[c].Get().(*packer)

@@ -306,8 +306,8 @@ func TestUnparsedRequestsAreLoggedAndCounted(t *testing.T) {
 // request.
 func TestUnparsedRequestsHaveTheirOwnCodes(t *testing.T) {
 	for status, c := range unparsedCodes {
-		if got := refusals[c].status; got != status && c != codeBadRequest {
-			t.Errorf("%d is answered as %s, which is %d", status, refusals[c].word, got)
+		if got := c.status; got != status && c != codeBadRequest {
+			t.Errorf("%d is answered as %s, which is %d", status, c.word, got)
 		}
 	}
 }

@@ -87,7 +87,8 @@ func (g *Gateway) UsePolicies(objects []store.Object, all bool) {
 		return // the first configuration will use them
 	}
 	next := *live
-	switch r := g.newOverrideCompiler(&next); {
+	r := &overrideCompiler{g: g, w: &next}
+	switch {
 	case all:
 		g.compileOverrides(&next, live)
 	case len(changed[store.KindTier]) > 0: // any tenant may have a changed tier
@@ -123,8 +124,7 @@ func (g *Gateway) compileOverrides(snap *snapshot, before *snapshot) {
 	if before != nil { // keys keep the time of their last use
 		snap.overrides.keys = before.overrides.keys.Without(func(id string) bool { _, there := g.policies.keys.Get(id); return !there })
 	}
-	r := g.newOverrideCompiler(snap)
-	r.before = before
+	r := &overrideCompiler{g: g, w: snap, before: before}
 	r.tiers()
 	r.tenants(maps.Collect(g.policies.tenants.All()))
 	r.keys(maps.Collect(g.policies.keys.All()))
@@ -179,28 +179,26 @@ func (req *request) limitOf(rt *route) *routeLimit {
 
 // CountPolicies returns the numbers of tenants with overrides, of tiers and of API keys.
 func (g *Gateway) CountPolicies() (tenants, tiers, keys int) {
-	snap := g.current.Load()
-	if snap == nil {
-		return 0, 0, 0
-	}
+	snap := g.live()
 	return snap.overrides.tenants.Len(), len(snap.tiers), snap.overrides.keys.Len()
 }
 
 // KeysUsed returns when each API key was last used on this node since its start.
-func (g *Gateway) KeysUsed() map[string]time.Time {
-	if snap := g.current.Load(); snap != nil {
-		return snap.overrides.keys.Used()
-	}
-	return nil
-}
+func (g *Gateway) KeysUsed() map[string]time.Time { return g.live().overrides.keys.Used() }
 
 // Routes returns the paths of the current routes, by name.
 func (g *Gateway) Routes() map[string]string {
 	names := map[string]string{}
-	if snap := g.current.Load(); snap != nil {
-		for _, rt := range snap.routes {
-			names[rt.name] = rt.path
-		}
+	for _, rt := range g.live().routes {
+		names[rt.name] = rt.path
 	}
 	return names
+}
+
+// TenantPolicies returns the operators' objects for tenants, as the store has them. One without a body was
+// deleted.
+func (g *Gateway) TenantPolicies() shardmap.Map[store.Object] {
+	g.policyMu.Lock()
+	defer g.policyMu.Unlock()
+	return g.policies.tenants
 }

@@ -24,13 +24,9 @@ type Bucket struct {
 }
 
 // requestOf returns a request of the tenant at this moment, with a credential of that tier. The operators'
-// policies override the tier. nil: there is no configuration yet.
+// policies override the tier. It has none if there is no configuration yet, or no tenant.
 func (g *Gateway) requestOf(tenant, tier string) *request {
-	snap := g.current.Load()
-	if snap == nil {
-		return nil
-	}
-	req := &request{snapshot: snap, start: time.Now(), identity: &auth.Identity{Tenant: tenant, Tier: tier}}
+	req := &request{snapshot: g.live(), start: time.Now(), identity: &auth.Identity{Tenant: tenant, Tier: tier}}
 	req.setTenant()
 	return req
 }
@@ -49,7 +45,7 @@ func (g *Gateway) newBucket(req *request, p *rateLimit, name string) Bucket {
 // is the tier of its credentials.
 func (g *Gateway) Buckets(tenant, tier string) []Bucket {
 	req := g.requestOf(tenant, tier)
-	if req == nil || req.tier == nil {
+	if req.tier == nil {
 		return nil
 	}
 	list := []Bucket{g.newBucket(req, req.quota(), tenant)}
@@ -63,16 +59,13 @@ func (g *Gateway) Buckets(tenant, tier string) []Bucket {
 }
 
 // HasBudgets reports whether any limit counts a cost that comes from answers.
-func (g *Gateway) HasBudgets() bool {
-	snap := g.current.Load()
-	return snap != nil && len(snap.units) > 0
-}
+func (g *Gateway) HasBudgets() bool { return len(g.live().units) > 0 }
 
 // Bucket returns the bucket of a tenant's quota or, if route is not empty, of its limit on that route. tier is the
 // tier of its credentials. The errors are for operators to read.
 func (g *Gateway) Bucket(tenant, tier, route string) (Bucket, error) {
 	req := g.requestOf(tenant, tier)
-	if req == nil || req.tier == nil {
+	if req.tier == nil {
 		return Bucket{}, errors.New("no configuration is in force, or no tenant is named")
 	}
 	if route == "" {
@@ -92,4 +85,31 @@ func (g *Gateway) Bucket(tenant, tier, route string) (Bucket, error) {
 		}
 	}
 	return Bucket{}, fmt.Errorf("there is no route %s", route)
+}
+
+// TenantQuota is the quota that applies to a tenant now, and where it is counted.
+type TenantQuota struct {
+	Tier  string
+	Limit int64
+	Per   string // the window: 1h0m0s, or day, week or month
+	limiter.RuleKey
+}
+
+// TenantQuotas returns a function that finds the quota of a tenant, for use with many tenants. tier is the tier of
+// its credentials. The function is for one goroutine, and uses the configuration of this moment.
+func (g *Gateway) TenantQuotas() func(tenant, tier string) (TenantQuota, bool) {
+	req := g.requestOf("", "")
+	return func(tenant, tier string) (TenantQuota, bool) {
+		req.identity.Tenant, req.identity.Tier, req.tier = tenant, tier, nil
+		req.setTenant()
+		if req.tier == nil {
+			return TenantQuota{}, false
+		}
+		p := req.quota()
+		rule := p.rule.In(limiter.Now())
+		return TenantQuota{
+			Tier: req.tier.name, Limit: rule.Limit(), Per: p.period.String(),
+			RuleKey: limiter.RuleKey{Rule: rule, Key: g.deps.Limiter.KeyString(rule, tenant)},
+		}, true
+	}
 }

@@ -4,7 +4,6 @@ import (
 	"net"
 	"net/http"
 	"slices"
-	"strings"
 
 	"sluice/conf"
 	"sluice/telemetry"
@@ -40,10 +39,7 @@ func (req *request) sendToHTTPS() *refusal {
 	if host == "" { // HTTP/1.0
 		return &refusal{code: codeBadRequest, detail: "The request names no host to be redirected to."}
 	}
-	target := "https://" + secureAuthority(host, req.listener.port, req.listener.tlsPort) + req.path
-	if q := req.snapshot.publicQuery(req.r.URL.RawQuery); q != "" { // without credentials
-		target += "?" + q
-	}
+	target := "https://" + secureAuthority(host, req.listener.port, req.listener.tlsPort) + req.publicTarget(req.path)
 	h := req.w.Header()
 	h["Location"] = []string{target}
 	req.setResponseHeaders(h)
@@ -95,15 +91,13 @@ func tlsPort(listeners []conf.Listener) string {
 // port. If host names another port than the listener's, something maps ports in front of the gateway. The mapped
 // TLS port is unknown then, and 443 is assumed.
 func secureAuthority(host, port, tlsPort string) string {
+	name := withoutPort(host)
 	named := httpPort
-	if name, at, err := net.SplitHostPort(host); err == nil {
-		host, named = name, at
-		if strings.Contains(name, ":") {
-			host = "[" + name + "]"
-		}
+	if name != host {
+		named = host[len(name)+1:]
 	}
 	if named != port || tlsPort == httpsPort {
-		return host
+		return name
 	}
-	return host + ":" + tlsPort
+	return name + ":" + tlsPort
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"sluice/conf"
+	"sluice/internal/must"
 )
 
 // refusedRedirect refuses a request that lacks a value of its redirect.
@@ -14,10 +15,7 @@ var refusedRedirect = &refusal{code: codeBadRequest, detail: "The request lacks 
 func (c *compiler) redirect(r *conf.Route) ownAnswer {
 	text := r.Redirect.To
 	to := c.template(text, inURL, r.Path, nil)
-	status, err := strconv.Atoi(r.Redirect.Status)
-	if err != nil {
-		panic("BUG: conf has not checked the status of a redirect: " + err.Error())
-	}
+	status := must.Get(strconv.Atoi(r.Redirect.Status)) // conf has checked it
 	local := !strings.Contains(text, "://")
 	keepsQuery := !strings.Contains(text, "?") && !strings.Contains(text, "{uri") && !strings.Contains(text, "{url")
 	return func(g *Gateway, req *request) *refusal {
@@ -26,7 +24,7 @@ func (c *compiler) redirect(r *conf.Route) ownAnswer {
 			return refusedRedirect
 		}
 		if local {
-			location = "/" + strings.TrimLeft(location, `/\`) // two slashes would begin a host
+			location = localPath(location)
 		}
 		if query := req.snapshot.publicQuery(req.r.URL.RawQuery); keepsQuery && query != "" {
 			address, fragment, _ := strings.Cut(location, "#")

@@ -2,9 +2,10 @@ package proxy
 
 import (
 	"encoding/binary"
-	"encoding/json"
 	"net/http"
 	"strings"
+
+	"sluice/internal/must"
 )
 
 // rpc is a protocol whose clients do not look for a refusal in the HTTP status and in problem+json.
@@ -84,35 +85,26 @@ func (r rpc) refuse(w http.ResponseWriter, media string, status int, code rpcSta
 		Message string `json:"message"`
 	}{code.word, detail}
 	var body []byte
-	var err error
 	if r == rpcConnect {
 		h["Content-Type"] = []string{"application/json"}
-		body, err = json.Marshal(message)
+		body = must.JSON(message)
 	} else {
 		status = http.StatusOK
-		body, err = json.Marshal(map[string]any{"error": message})
+		body = must.JSON(map[string]any{"error": message})
 		const endOfStream = 2
 		body = append(binary.BigEndian.AppendUint32([]byte{endOfStream}, uint32(len(body))), body...)
-	}
-	if err != nil {
-		panic("BUG: " + err.Error())
 	}
 	w.WriteHeader(status)
 	n, _ := w.Write(body) // the server notices when a client has gone
 	return n
 }
 
-// grpcMessage escapes a text for Grpc-Message (gRPC over HTTP/2, "Responses").
-func grpcMessage(s string) string {
-	plain := func(c byte) bool { return c >= ' ' && c <= '~' && c != '%' }
-	b := make([]byte, 0, len(s))
-	for i := 0; i < len(s); i++ {
-		if c := s[i]; plain(c) {
-			b = append(b, c)
-		} else {
-			const digits = "0123456789ABCDEF"
-			b = append(b, '%', digits[c>>4], digits[c&0xf])
-		}
-	}
-	return string(b)
+// grpcTrailer returns the fields that end a call.
+func grpcTrailer(status, message string) http.Header {
+	return http.Header{"Grpc-Status": {status}, "Grpc-Message": {grpcMessage(message)}}
 }
+
+// grpcMessage escapes a text for Grpc-Message (gRPC over HTTP/2, "Responses").
+func grpcMessage(s string) string { return string(inGRPCMessage.append(make([]byte, 0, len(s)), s)) }
+
+var inGRPCMessage = newCharset(func(c byte) bool { return c >= ' ' && c <= '~' && c != '%' })

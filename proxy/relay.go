@@ -117,9 +117,9 @@ func (req *request) clientFailed(err *upstream.Error) bool {
 }
 
 // recordFailure records that the upstream has not completed its answer, and returns the reason.
-func (req *request) recordFailure(err *upstream.Error) code {
+func (req *request) recordFailure(err *upstream.Error) *code {
 	c := failureCode(err.Kind)
-	req.record.Status, req.record.Origin, req.record.Error = refusals[c].status, refusals[c].word, err.Error()
+	req.record.Status, req.record.Origin, req.record.Error = c.status, c.word, err.Error()
 	return c
 }
 
@@ -138,8 +138,7 @@ func (req *request) abortOnPanic() {
 		return
 	}
 	if req.wroteHead {
-		row := &refusals[codeInternal]
-		req.record.Status, req.record.Origin = row.status, row.word
+		req.record.Status, req.record.Origin = codeInternal.status, codeInternal.word
 		req.abortResponse()
 	}
 	panic(cause) // end logs it

@@ -161,7 +161,7 @@ func TestPanicInAnAnswerBreaksItOff(t *testing.T) {
 	url, _ := rawService(t, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
 	g := forwardFixture(t, fmt.Sprintf("{upstreams: [%q]}", url))
 	own := &httpserver.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		g.Handler(":0").ServeHTTP(panicky{w}, r)
+		g.listenerHandler(":0").ServeHTTP(panicky{w}, r)
 	})}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

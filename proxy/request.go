@@ -160,7 +160,7 @@ func (req *request) reset() {
 		req.visitStorage, req.clientCookies = visit{}, nil
 	}
 	req.out.Release()
-	req.buffered.release()
+	req.buffered.free()
 	req.match.Reset()
 	req.in.Header, req.in.Trailer, req.in.Status, req.in.BodyLength, req.in.Tap = nil, nil, 0, 0, nil
 	*req = request{storage: req.storage}

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"errors"
 	"math/rand/v2"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/wait"
 	"sluice/proxy/upstream"
 )
 
@@ -59,12 +61,7 @@ func (r *retryRules) pause(attempt int) time.Duration {
 }
 
 // retryRules returns the rules of the route, or else of the service.
-func (req *request) retryRules() *retryRules {
-	if req.route.retry != nil {
-		return req.route.retry
-	}
-	return &req.service.retry
-}
+func (req *request) retryRules() *retryRules { return cmp.Or(req.route.retry, &req.service.retry) }
 
 // tryAgain reports whether the request should be sent again after a try that ended with err or has an answer. It
 // closes the answer then, and waits before a request goes to an upstream that has failed already.
@@ -119,15 +116,11 @@ func (req *request) retryAfter() time.Duration {
 
 // rest waits for d. It returns false when the client has gone.
 func (req *request) rest(d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		req.upstreamWait += d
-		return true
-	case <-req.r.Context().Done():
+	if wait.Sleep(req.r.Context(), d) != nil {
 		return false
 	}
+	req.upstreamWait += d
+	return true
 }
 
 // mayRepeat reports whether a failed try may be repeated without doing something twice: nothing of it was sent, or

@@ -90,10 +90,7 @@ func (req *request) target() string {
 		path = router.Strip(whole, req.route.strip)
 	}
 	if req.sent.hasQuery {
-		if q := req.sent.query; q != "" {
-			return path + "?" + q
-		}
-		return path
+		return withQuery(path, req.sent.query)
 	}
 	if q := req.r.URL.RawQuery; q != "" || req.r.URL.ForceQuery {
 		// If the path is unchanged, the target is a part of the request line and needs no new string.

@@ -77,7 +77,7 @@ func (g *Gateway) updateSecurityPolicies(d *securityPolicies, objects []store.Ob
 		}
 		changed = true
 		if err != nil {
-			g.newOverrideCompiler(nil).fault(o, err)
+			g.logUnusable(o, err)
 		}
 	}
 	if changed {

@@ -6,10 +6,8 @@ import (
 	"log/slog"
 	"net/http"
 	"strings"
-	"sync/atomic"
 	"time"
 
-	"sluice/internal/problem"
 	"sluice/telemetry"
 	"sluice/wire/h1"
 	"sluice/wire/httpserver"
@@ -40,11 +38,12 @@ func (l *Listeners) newServer(o *listener) *httpserver.Server {
 // reportOldClients returns a function that warns, at most once an hour, of clients that have only old cipher suites.
 // They get no answer that could say so.
 func (l *Listeners) reportOldClients(address string) func(remote string, err error) {
-	var next atomic.Int64
+	warnings := &telemetry.Throttle{Every: time.Hour}
 	return func(remote string, err error) {
-		now, due := time.Now(), next.Load()
-		if strings.Contains(err.Error(), "no cipher suite supported") && // crypto/tls has no type for it
-			now.Unix() >= due && next.CompareAndSwap(due, now.Add(time.Hour).Unix()) {
+		if !strings.Contains(err.Error(), "no cipher suite supported") { // crypto/tls has no type for it
+			return
+		}
+		if _, ok := warnings.Allow(); ok {
 			l.log.Warn("a client has no cipher suite in common with the listener; tls.legacy of the listener allows old ones",
 				telemetry.KeyListener, address, telemetry.KeyClient, parsePeer(remote))
 		}
@@ -68,7 +67,7 @@ func (l *listener) tlsConfig() *tls.Config {
 }
 
 // unparsedCodes maps the status with which the server refused a request's head to a refusal.
-var unparsedCodes = map[int]code{
+var unparsedCodes = map[int]*code{
 	http.StatusBadRequest:                  codeBadRequest,
 	http.StatusRequestTimeout:              codeClientTimeout,
 	http.StatusRequestURITooLong:           codeTargetTooLong,
@@ -81,17 +80,14 @@ var unparsedCodes = map[int]code{
 // record like every other.
 func (l *listenerHandler) refuseUnparsed(w http.ResponseWriter, proto, remote string, status int, reason string) {
 	g, now := l.gateway, time.Now()
-	c, known := unparsedCodes[status]
-	if !known {
-		c = codeBadRequest
-	}
-	row := &refusals[c]
+	c := cmp.Or(unparsedCodes[status], codeBadRequest)
 	rec := telemetry.Record{
 		Time: now, RequestID: telemetry.NewRequestID(now), Protocol: proto, Client: parsePeer(remote),
-		Status: status, Origin: row.word, Error: reason,
+		Status: status, Origin: c.word, Error: reason,
 	}
 	w.Header().Set("X-Request-ID", rec.RequestID)
-	p := problem.Problem{Type: problem.DocsURL + row.word, Title: row.title, Status: status, Detail: reason, RequestID: rec.RequestID}
+	p := c.problem(reason, rec.RequestID)
+	p.Status = status
 	rec.BytesOut = int64(p.Write(w, false))
 	g.deps.AccessLog.Write(&rec)
 	g.deps.Metrics.Observe(&telemetry.Observation{Status: status})

@@ -32,11 +32,7 @@ type accept struct {
 	utf8      bool
 }
 
-func compileAccept(route, all *conf.Accept) *accept {
-	c := route
-	if c == nil {
-		c = all
-	}
+func compileAccept(c *conf.Accept) *accept {
 	if c == nil {
 		return nil
 	}
@@ -55,8 +51,8 @@ func compileMediaTypes(list []string) (types mediaTypes) {
 	return types
 }
 
-func (types mediaTypes) has(media string) bool {
-	for _, t := range types {
+func (m mediaTypes) has(media string) bool {
+	for _, t := range m {
 		if t == media || strings.HasSuffix(t, "/") && strings.HasPrefix(media, t) {
 			return true
 		}

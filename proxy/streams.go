@@ -88,8 +88,9 @@ func (s *streams) remove(one stream) {
 	delete(s.open, one)
 }
 
-// count returns the number of open streams of each kind, zeros included.
-func (s *streams) count() map[string]int {
+// Streams returns the number of open streams of each kind, zeros included.
+func (g *Gateway) Streams() map[string]int {
+	s := &g.streams
 	n := map[string]int{StreamWebSocket: 0, StreamEvents: 0, StreamGRPC: 0, StreamTunnel: 0}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -99,8 +100,9 @@ func (s *streams) count() map[string]int {
 	return n
 }
 
-// endAll ends every stream and admits no new ones.
-func (s *streams) endAll() {
+// EndStreams ends all open streams, each as its protocol requires, and those that begin from now on.
+func (g *Gateway) EndStreams() {
+	s := &g.streams
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed = true
@@ -109,15 +111,9 @@ func (s *streams) endAll() {
 	}
 }
 
-// Streams returns the number of open streams, by kind.
-func (g *Gateway) Streams() map[string]int { return g.streams.count() }
-
-// EndStreams ends all open streams, each as its protocol requires, and those that begin from now on.
-func (g *Gateway) EndStreams() { g.streams.endAll() }
-
 // AwaitStreams waits until no stream is open, or until ctx ends.
 func (g *Gateway) AwaitStreams(ctx context.Context) {
-	await(ctx, 1<<62, func() bool {
+	await(ctx, func() bool {
 		g.streams.mu.Lock()
 		defer g.streams.mu.Unlock()
 		return len(g.streams.open) == 0
@@ -191,7 +187,7 @@ func (s *responseStream) endTrailer() http.Header {
 		return nil
 	}
 	why := s.reason.Load()
-	return http.Header{"Grpc-Status": {why.grpc}, "Grpc-Message": {why.text}}
+	return grpcTrailer(why.grpc, why.text)
 }
 
 // streamKind returns the kind of stream for an answer with the header h, "" for none. breaks reports whether the

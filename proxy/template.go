@@ -3,6 +3,7 @@ package proxy
 import (
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"sluice/internal/placeholder"
@@ -48,22 +49,22 @@ var (
 	inText *charset                                            // what is escaped as a whole
 )
 
-func (s *charset) keepsAll(text string) bool {
+func (c *charset) keepsAll(text string) bool {
 	for i := range len(text) {
-		if !s[text[i]] {
+		if !c[text[i]] {
 			return false
 		}
 	}
 	return true
 }
 
-func (s *charset) append(b []byte, text string) []byte {
+func (c *charset) append(b []byte, text string) []byte {
 	const upperHex = "0123456789ABCDEF"
 	for i := range len(text) {
-		if c := text[i]; s[c] {
-			b = append(b, c)
+		if char := text[i]; c[char] {
+			b = append(b, char)
 		} else {
-			b = append(b, '%', upperHex[c>>4], upperHex[c&15])
+			b = append(b, '%', upperHex[char>>4], upperHex[char&15])
 		}
 	}
 	return b
@@ -96,6 +97,14 @@ func (t *template) text(req *request) (text string, ok bool) {
 	}
 	b, missing := t.append(req.scratch[:0], req, nil)
 	return string(b), missing == nil
+}
+
+// orEmpty returns the text for a request, or "" if a placeholder has no value.
+func (t *template) orEmpty(req *request) string {
+	if text, ok := t.text(req); ok {
+		return text
+	}
+	return ""
 }
 
 // append appends the text for a request. If a placeholder has no value, it returns that.
@@ -237,28 +246,15 @@ func valueOf(source, name string) func(*request) string {
 	case "host":
 		return func(req *request) string { return req.origin.host }
 	case "uri":
-		return func(req *request) string {
-			if q := req.r.URL.RawQuery; q != "" {
-				return req.path + "?" + q
-			}
-			return req.path
-		}
+		return func(req *request) string { return withQuery(req.path, req.r.URL.RawQuery) }
 	case "url":
 		uri := valueOf("uri", "")
 		return func(req *request) string { return req.origin.scheme + "://" + req.origin.host + uri(req) }
 	case "query":
-		return func(req *request) string {
-			value, _ := firstParameter(req.r.URL.RawQuery, name)
-			return value
-		}
+		return func(req *request) string { return firstParameter(req.r.URL.RawQuery, name) }
 	case "header":
 		canonical := http.CanonicalHeaderKey(name)
-		return func(req *request) string {
-			if values := req.r.Header[canonical]; len(values) != 1 {
-				return strings.Join(values, ", ")
-			}
-			return req.r.Header[canonical][0]
-		}
+		return func(req *request) string { return strings.Join(req.r.Header[canonical], ", ") }
 	case "cookie":
 		return func(req *request) string {
 			for _, line := range req.r.Header["Cookie"] {
@@ -285,13 +281,7 @@ func pathValue(pattern, name string, inURL bool) func(*request) string {
 		prefix := strings.TrimSuffix(pattern, "/*")
 		return func(req *request) string { return strings.TrimPrefix(router.Strip(req.path, prefix), "/") }
 	}
-	index := 0
-	for i, s := range segments {
-		if s == "{"+name+"}" {
-			index = i
-		}
-	}
-	before := strings.Join(segments[:index], "/")
+	before := strings.Join(segments[:max(0, slices.Index(segments, "{"+name+"}"))], "/")
 	return func(req *request) string {
 		segment, _, _ := strings.Cut(router.Strip(req.path, before)[1:], "/")
 		if inURL || strings.IndexByte(segment, '%') < 0 {

@@ -12,6 +12,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/jsonedit"
+	"sluice/internal/must"
 )
 
 // rewrite replaces a text, or only one that matches.
@@ -103,9 +104,8 @@ func (c *compiler) bodyChanges(path string, b *conf.BodyChanges, rt *route) *bod
 		out.set = append(out.set, v)
 	}
 	var err error
-	if out.edit, _, err = jsonedit.New(b.Changes()); err != nil {
-		c.fault(path, err)
-	}
+	out.edit, _, err = jsonedit.New(b.Changes())
+	c.fault(path, err)
 	return out
 }
 
@@ -154,14 +154,7 @@ func (c *compiler) responseChanges(path string, r *conf.ResponseChanges, rt *rou
 		out.status = make(map[int]int)
 	}
 	for from, to := range r.Status {
-		if class, ok := strings.CutSuffix(from, "xx"); ok {
-			from = class
-		}
-		n, err := strconv.Atoi(from)
-		if err != nil {
-			panic("BUG: conf has not checked a status")
-		}
-		out.status[n] = to
+		out.status[must.Get(strconv.Atoi(strings.TrimSuffix(from, "xx")))] = to // conf has checked it
 	}
 	return out
 }

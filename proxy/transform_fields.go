@@ -53,19 +53,15 @@ func (c *fieldChanges) apply(f fields, req *request) {
 		replace(f, r.to, values)
 	}
 	for i := range c.set {
-		text, ok := c.set[i].text.text(req)
-		if !ok {
-			text = ""
-		}
-		f.set(c.set[i].name, text)
+		f.set(c.set[i].name, c.set[i].text.orEmpty(req))
 	}
 	for i := range c.add {
-		if text, ok := c.add[i].text.text(req); ok && text != "" && len(f.get(c.add[i].name)) == 0 {
+		if text := c.add[i].text.orEmpty(req); text != "" && len(f.get(c.add[i].name)) == 0 {
 			f.set(c.add[i].name, text)
 		}
 	}
 	for i := range c.append {
-		if text, ok := c.append[i].text.text(req); ok && text != "" {
+		if text := c.append[i].text.orEmpty(req); text != "" {
 			replace(f, c.append[i].name, append(slices.Clone(f.get(c.append[i].name)), text))
 		}
 	}
@@ -183,13 +179,13 @@ func parameter(pair string) (name, value string) {
 }
 
 // firstParameter returns the first value of a parameter.
-func firstParameter(query, name string) (value string, ok bool) {
+func firstParameter(query, name string) string {
 	for pair := range strings.SplitSeq(query, "&") {
 		if key, value := parameter(pair); key == name && pair != "" {
-			return value, true
+			return value
 		}
 	}
-	return "", false
+	return ""
 }
 
 // fieldChanges compiles changes to headers or parameters of a route.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -64,7 +63,7 @@ func (g *Gateway) changeAnswer(req *request, c *responseChanges, held *heldRespo
 		h["Location"] = []string{location}
 	}
 	if c.cookiePath != nil || c.cookieDomain != nil {
-		h["Set-Cookie"] = c.changeCookies(req, h["Set-Cookie"])
+		c.changeCookies(req, h)
 	}
 	if c.headers != nil {
 		c.headers.apply((*responseHeader)(req), req)
@@ -89,40 +88,24 @@ func (r *rewrite) url(req *request, location string) (_ string, ok bool) {
 		return location, false
 	}
 	if plain := r.to.parts[0].text; strings.HasPrefix(plain, "/") && !strings.HasPrefix(plain, "//") {
-		to = "/" + strings.TrimLeft(to, `/\`) // two slashes would begin a host
+		to = localPath(to)
 	}
 	return to, true
 }
 
-// changeCookies returns the cookies with other Path and Domain attributes. Those that a cookie does not have are not
-// added.
-func (c *responseChanges) changeCookies(req *request, cookies []string) []string {
-	cookies = slices.Clone(cookies)
-	for i, cookie := range cookies {
-		parts := strings.Split(cookie, ";")
-		for k, part := range parts[1:] {
-			name, value, _ := strings.Cut(part, "=")
-			r := c.cookiePath
-			switch strings.ToLower(strings.Trim(name, " \t")) {
-			case "path":
-			case "domain":
-				r = c.cookieDomain
-			default:
-				continue
-			}
-			if r == nil {
-				continue
-			}
-			if to, ok, missing := r.replace(req, strings.Trim(value, " \t")); ok && missing == nil {
-				if r == c.cookieDomain {
-					to, _, _ = strings.Cut(to, ":") // a cookie is for all ports
-				}
-				parts[k+1] = name + "=" + to
-			}
+// changeCookies changes the Path and Domain attributes. Those that a cookie does not have are not added.
+func (c *responseChanges) changeCookies(req *request, h http.Header) {
+	changeCookies(h, func(attribute, value string) (to string, ok bool) {
+		var missing *templatePart
+		switch {
+		case strings.EqualFold(attribute, "Path") && c.cookiePath != nil:
+			to, ok, missing = c.cookiePath.replace(req, value)
+		case strings.EqualFold(attribute, "Domain") && c.cookieDomain != nil:
+			to, ok, missing = c.cookieDomain.replace(req, value)
+			to, _, _ = strings.Cut(to, ":") // a cookie is for all ports
 		}
-		cookies[i] = strings.Join(parts, ";")
-	}
-	return cookies
+		return to, ok && missing == nil
+	})
 }
 
 // tagAnswer marks the entity tag of an answer, so that it differs from that of the service's own body, and changes with
@@ -189,17 +172,9 @@ func (req *request) changeAnswerBody(c *bodyChanges, held *heldResponse) (_ *ref
 
 // readOn reads up to the end of the body, or a little more than limit.
 func (h *heldResponse) readOn(from io.Reader, limit int) error {
-	if h.pooled == nil {
-		h.pooled = bodies.Get().(*[]byte)
-		h.buf = (*h.pooled)[:0]
-	}
+	h.open()
 	for !h.whole && len(h.buf) <= limit {
-		if len(h.buf) == cap(h.buf) {
-			h.buf = slices.Grow(h.buf, max(len(h.buf), 4<<10))
-		}
-		n, err := from.Read(h.buf[len(h.buf):cap(h.buf)])
-		h.buf = h.buf[:len(h.buf)+n]
-		switch {
+		switch err := h.readOnce(from.Read); {
 		case err == io.EOF:
 			h.whole = true
 		case err != nil:

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"io"
 	"net"
 	"net/http"
@@ -131,42 +132,27 @@ var buffers = sync.Pool{New: func() any { return new([bufferBytes]byte) }}
 
 // pump copies from src to dst until src ends, and then ends the direction.
 func (t *tunnel) pump(dst, src net.Conn, ws *frameWriter, early []byte) (n int64) {
-	err := t.pass(dst, ws, early)
-	n = int64(len(early))
+	n, err := int64(len(early)), t.pass(dst, ws, early)
 	quiet := make([]byte, idleBufferBytes)
+	var busy *[bufferBytes]byte // held as long as reads need it
 	for p := quiet; err == nil; {
-		var k int
-		k, err = src.Read(p)
+		k, readErr := src.Read(p)
 		n += int64(k)
-		if werr := t.pass(dst, ws, p[:k]); werr != nil {
-			err = werr
-		}
-		if k == len(quiet) && err == nil {
-			k, err = t.pumpBusy(dst, src, ws)
-			n += int64(k)
+		err = cmp.Or(t.pass(dst, ws, p[:k]), readErr)
+		switch {
+		case busy == nil && k == idleBufferBytes && err == nil:
+			busy = buffers.Get().(*[bufferBytes]byte)
+			p = busy[:]
+		case busy != nil && (k <= idleBufferBytes || err != nil):
+			buffers.Put(busy)
+			busy, p = nil, quiet
 		}
 	}
-	if err == io.EOF {
-		err = nil
+	t.endedBy(dst == t.upstream) // the other side has ended, unless a side is recorded already
+	if half, ok := dst.(interface{ CloseWrite() error }); !ok || err != io.EOF || half.CloseWrite() != nil {
+		t.close()
 	}
-	t.finish(dst, err)
 	return n
-}
-
-// pumpBusy copies with a large buffer as long as reads need it.
-func (t *tunnel) pumpBusy(dst, src net.Conn, ws *frameWriter) (n int, err error) {
-	p := buffers.Get().(*[bufferBytes]byte)
-	defer buffers.Put(p)
-	for {
-		k, err := src.Read(p[:])
-		n += k
-		if werr := t.pass(dst, ws, p[:k]); werr != nil {
-			err = werr
-		}
-		if err != nil || k <= idleBufferBytes {
-			return n, err
-		}
-	}
 }
 
 // pass writes what one side sent to the other.
@@ -205,15 +191,6 @@ func (t *tunnel) endedBy(client bool) {
 		side = &byClient
 	}
 	t.endedBySide.CompareAndSwap(nil, side)
-}
-
-// finish ends the direction towards dst.
-func (t *tunnel) finish(dst net.Conn, err error) {
-	t.endedBy(dst == t.upstream) // the other side has ended, unless a side is recorded already
-	if half, ok := dst.(interface{ CloseWrite() error }); ok && err == nil && half.CloseWrite() == nil {
-		return
-	}
-	t.close()
 }
 
 func (t *tunnel) close() {

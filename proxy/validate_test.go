@@ -332,7 +332,7 @@ func nesting(v any) int {
 func BenchmarkValidate(b *testing.B) {
 	for _, mode := range []string{"off", "enforce"} {
 		g := described(b, ", validate: '"+mode+"'", "")
-		handler := g.Handler(":0")
+		handler := g.listenerHandler(":0")
 		b.Run("body/"+mode, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {

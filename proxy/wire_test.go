@@ -158,7 +158,7 @@ func TestTheServicesParentIsAnExportedSpanOrTheCallers(t *testing.T) {
 			name, value, _ := strings.Cut(line, ": ")
 			r.Header.Set(name, value)
 		}
-		g.Handler(":0").ServeHTTP(w, r)
+		g.listenerHandler(":0").ServeHTTP(w, r)
 		h := answer{w.Result(), w.Body.String()}.seen(t)
 		for _, name := range []string{"Traceparent", "Tracestate"} {
 			for _, value := range h[name] {

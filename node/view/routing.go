@@ -47,7 +47,7 @@ func NewRouting(d *Deps) *Routing {
 	r.topic = member.AddTopic(d.Member, query.Options[servicesQuestion, servicesAnswer]{
 		Name: "services",
 		Local: func(context.Context, *servicesQuestion) *servicesAnswer {
-			return &servicesAnswer{d.Upstreams.Snapshot(), d.Gateway.Capacities()}
+			return &servicesAnswer{d.Upstreams.Status(), d.Gateway.Capacities()}
 		},
 	})
 	d.Replicated.Watch(drainKind, func(changes []replicated.Change) {

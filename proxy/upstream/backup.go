@@ -8,10 +8,10 @@ func (t *table) preferPrimaries(all []member) {
 	if !slices.ContainsFunc(t.members, func(m member) bool { return !m.backup }) {
 		return
 	}
-	spare := &table{members: slices.DeleteFunc(slices.Clone(t.members), func(m member) bool { return !m.backup })}
-	if len(spare.members) > 0 {
-		spare.turns = turns(spare.members)
-		t.backups = spare
+	backups := &table{members: slices.DeleteFunc(slices.Clone(t.members), func(m member) bool { return !m.backup })}
+	if len(backups.members) > 0 {
+		backups.turns = turns(backups.members)
+		t.backups = backups
 		t.members = slices.DeleteFunc(slices.Clone(t.members), func(m member) bool { return m.backup })
 	}
 	t.trials = slices.DeleteFunc(t.trials, func(e *Endpoint) bool { return isBackup(e, all) })

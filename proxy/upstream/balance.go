@@ -1,7 +1,6 @@
 package upstream
 
 import (
-	"fmt"
 	"math"
 	"math/rand/v2"
 )
@@ -20,18 +19,6 @@ var balanceWords = [...]string{"least_request", "round_robin", "two_choices", "h
 
 func (b balance) String() string { return balanceWords[b] }
 
-func parseBalance(word string) (balance, error) {
-	if word == "" {
-		return leastRequest, nil
-	}
-	for b, w := range balanceWords {
-		if w == word {
-			return balance(b), nil
-		}
-	}
-	return 0, fmt.Errorf("unknown balance %q", word)
-}
-
 // maxTurns bounds the length of the weighted order.
 const maxTurns = 4096
 
@@ -43,19 +30,13 @@ func turns(members []member) []uint16 {
 		divisor = gcd(m.weight, divisor)
 		total += m.weight
 	}
-	if len(members) == 0 {
-		return nil
-	}
-	weights := make([]int, len(members))
+	weights, sum := make([]int, len(members)), 0
 	for i, m := range members {
 		weights[i] = m.weight / divisor
 		if total/divisor > maxTurns { // weights that differ by thousands are approximated
 			weights[i] = max(1, int(float64(m.weight)/float64(total)*maxTurns))
 		}
-	}
-	sum := 0
-	for _, w := range weights {
-		sum += w
+		sum += weights[i]
 	}
 	order := make([]uint16, 0, sum)
 	current := make([]int, len(members))
@@ -84,11 +65,9 @@ func gcd(a, b int) int {
 func (t *table) pick(b balance, g *group, hash uint64, tried *Tried) *Endpoint {
 	switch b {
 	case roundRobin:
-		return t.turn(g.next.Add(1), tried)
+		return t.turn(g.next.Add(1), tried).Endpoint
 	case twoChoices:
-		first := t.turn(rand.Uint32(), tried)
-		second := t.turn(rand.Uint32(), tried)
-		return t.lighter(first, second)
+		return lighter(t.turn(rand.Uint32(), tried), t.turn(rand.Uint32(), tried)).Endpoint
 	case hashed:
 		return t.rendezvous(hash, tried)
 	}
@@ -96,11 +75,11 @@ func (t *table) pick(b balance, g *group, hash uint64, tried *Tried) *Endpoint {
 }
 
 // turn returns the member of turn n, or the next one that was not tried.
-func (t *table) turn(n uint32, tried *Tried) *Endpoint {
+func (t *table) turn(n uint32, tried *Tried) *member {
 	at := int(n % uint32(len(t.turns)))
 	for {
-		if e := t.members[t.turns[at]].Endpoint; !tried.has(e) {
-			return e
+		if m := &t.members[t.turns[at]]; !tried.has(m.Endpoint) {
+			return m
 		}
 		if at++; at == len(t.turns) {
 			at = 0
@@ -108,24 +87,12 @@ func (t *table) turn(n uint32, tried *Tried) *Endpoint {
 	}
 }
 
-// lighter returns the endpoint with fewer exchanges in flight relative to its weight.
-func (t *table) lighter(a, b *Endpoint) *Endpoint {
-	if a == b {
-		return a
-	}
-	if (b.inflight()+1)*t.weight(a) < (a.inflight()+1)*t.weight(b) {
+// lighter returns the member with fewer exchanges in flight relative to its weight.
+func lighter(a, b *member) *member {
+	if a != b && (b.inflight()+1)*a.weight < (a.inflight()+1)*b.weight {
 		return b
 	}
 	return a
-}
-
-func (t *table) weight(e *Endpoint) int {
-	for _, m := range t.members {
-		if m.Endpoint == e {
-			return m.weight
-		}
-	}
-	return 1
 }
 
 // least returns the member with the fewest exchanges in flight relative to its weight. It starts at a random

@@ -10,12 +10,6 @@ type buffer struct {
 	pool   *sync.Pool
 }
 
-func newBufferPool(size int) *sync.Pool {
-	p := new(sync.Pool)
-	p.New = func() any { return &buffer{b: make([]byte, size), pool: p} }
-	return p
-}
-
 // The sizes are for a request head with a small body; a part of a stream; a part of a large request body; and a
 // part of a large response body. Forwarding 100 KB took 15 % less CPU in parts of 128 KB than of 64 KB, and 256
 // KB gained nothing more.
@@ -27,23 +21,20 @@ const (
 )
 
 var (
-	pool4K   = newBufferPool(size4K)
-	pool16K  = newBufferPool(size16K)
-	pool64K  = newBufferPool(size64K)
-	pool128K = newBufferPool(size128K)
+	bufferSizes = [...]int{size4K, size16K, size64K, size128K}
+	bufferPools [len(bufferSizes)]sync.Pool
 )
 
 // newBuffer returns a buffer of at least n bytes.
 func newBuffer(n int) *buffer {
-	switch {
-	case n <= size4K:
-		return pool4K.Get().(*buffer)
-	case n <= size16K:
-		return pool16K.Get().(*buffer)
-	case n <= size64K:
-		return pool64K.Get().(*buffer)
-	case n <= size128K:
-		return pool128K.Get().(*buffer)
+	for i, size := range &bufferSizes {
+		if n > size {
+			continue
+		}
+		if b, ok := bufferPools[i].Get().(*buffer); ok {
+			return b
+		}
+		return &buffer{b: make([]byte, size), pool: &bufferPools[i]}
 	}
 	return &buffer{b: make([]byte, n)}
 }

@@ -281,7 +281,7 @@ func (e *Endpoint) noteTrial(number uint64, v verdict) {
 
 // log returns a logger with the service, the URL and the address of e.
 func (e *Endpoint) log() *slog.Logger {
-	l := e.reg.log.With("service", e.id.service, "upstream", e.url)
+	l := e.reg.opts.Log.With("service", e.id.service, "upstream", e.url)
 	if address := e.Address(); address != "" {
 		l = l.With("address", address)
 	}

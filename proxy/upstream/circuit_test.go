@@ -92,7 +92,7 @@ func (s *simulation) exchange(e *Endpoint) (status int) {
 }
 
 func (s *simulation) states() (list string) {
-	for _, e := range s.registry.Snapshot()[0].Endpoints {
+	for _, e := range s.registry.Status()[0].Endpoints {
 		list += e.State[:1]
 	}
 	return list

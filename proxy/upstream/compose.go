@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"net/http"
-	"strconv"
+	"slices"
 
 	"sluice/wire/h1"
 )
@@ -16,27 +16,14 @@ var (
 	errNoBytes = errors.New("a body length is set without a body")
 )
 
-// hopFilter has the bits of the names for which isHop returns true.
-var hopFilter = func() (f uint64) {
-	for _, name := range []string{
-		"Connection", "Keep-Alive", "Proxy-Connection", "Proxy-Authenticate", "Proxy-Authorization",
-		"Te", "Trailer", "Transfer-Encoding", "Upgrade", "Http2-Settings", "Host", "Content-Length", "Expect",
-	} {
-		f |= nameBit(name)
-	}
-	return f
-}()
-
-// isHop reports whether a client's field is valid for one hop only (RFC 9110 §7.6.1), or is written by the
-// gateway itself.
-func isHop(name string) bool {
-	switch name {
-	case "Connection", "Keep-Alive", "Proxy-Connection", "Proxy-Authenticate", "Proxy-Authorization",
-		"Te", "Trailer", "Transfer-Encoding", "Upgrade", "Http2-Settings", "Host", "Content-Length", "Expect":
-		return true
-	}
-	return false
+// hopNames are the client's fields that are valid for one hop only (RFC 9110 §7.6.1), or are written by the gateway
+// itself. The most frequent ones come first.
+var hopNames = []string{
+	"Connection", "Content-Length", "Te", "Keep-Alive", "Proxy-Connection", "Proxy-Authenticate", "Proxy-Authorization",
+	"Trailer", "Transfer-Encoding", "Upgrade", "Http2-Settings", "Host", "Expect",
 }
+
+var hopFilter = NewNameSet(hopNames...).filter
 
 // headerFilter decides which of the client's fields are forwarded.
 type headerFilter struct {
@@ -71,7 +58,7 @@ func (f *headerFilter) passes(name string) bool {
 	if f.nominated != nil && h1.HasToken(f.nominated, name) {
 		return false
 	}
-	if name = hyphened(name); isHop(name) || f.out.Drop.Has(name) {
+	if name = hyphened(name); slices.Contains(hopNames, name) || f.out.Drop.Has(name) {
 		return false
 	}
 	for i := range f.out.Set {
@@ -167,9 +154,7 @@ func appendField(b []byte, name, value string) []byte {
 func appendFraming(b []byte, out *Request) (_ []byte, lines int) {
 	switch {
 	case out.BodyLength > 0:
-		b = append(b, "Content-Length: "...)
-		b = strconv.AppendInt(b, out.BodyLength, 10)
-		b = append(b, "\r\n"...)
+		b = h1.AppendLength(b, out.BodyLength)
 		lines++
 	case out.BodyLength < 0:
 		b = append(b, "Transfer-Encoding: chunked\r\n"...)
@@ -189,22 +174,13 @@ func appendFraming(b []byte, out *Request) (_ []byte, lines int) {
 		b = append(b, "Expect: 100-continue\r\n"...)
 		lines++
 	}
-	trailers := out.wantsTrailers()
-	switch {
+	switch trailers := out.wantsTrailers(); { // RFC 9110 §10.1.4: Connection must name TE
 	case out.Upgrade != "" && trailers:
-		b = append(b, "Connection: Upgrade, TE\r\nTE: trailers\r\nUpgrade: "...)
-		lines += 2
+		return appendField(append(b, "Connection: Upgrade, TE\r\nTE: trailers\r\n"...), "Upgrade", out.Upgrade), lines + 3
 	case out.Upgrade != "":
-		b = append(b, "Connection: Upgrade\r\nUpgrade: "...)
-		lines++
-	case trailers: // RFC 9110 §10.1.4: Connection must name TE
-		b = append(b, "Connection: TE\r\nTE: trailers\r\n"...)
-		lines += 2
-	}
-	if out.Upgrade != "" {
-		b = append(b, out.Upgrade...)
-		b = append(b, "\r\n"...)
-		lines++
+		return appendField(append(b, "Connection: Upgrade\r\n"...), "Upgrade", out.Upgrade), lines + 2
+	case trailers:
+		return append(b, "Connection: TE\r\nTE: trailers\r\n"...), lines + 2
 	}
 	return b, lines
 }

@@ -63,7 +63,7 @@ func newConn(p *pool, nc, sock net.Conn) *conn {
 	if s, ok := sock.(syscall.Conn); ok {
 		c.raw, _ = s.SyscallConn()
 	}
-	c.plain = c.raw != nil && nc == sock && rawSupported
+	c.plain = c.raw != nil && nc == sock && rawsock.Supported
 	c.stepFunc = c.doStep
 	c.watchdog.abort = func() { c.sock.Close() }
 	return c
@@ -132,7 +132,8 @@ func (c *conn) doStep(fd uintptr) (done bool) {
 		n, err := rawsock.Send(fd, out)
 		c.wrote += n
 		if err == syscall.EAGAIN || err == nil && n < len(out) {
-			err = c.writeRest(out[n:])
+			n, err = c.nc.Write(out[n:]) // waits until the socket accepts more
+			c.wrote += n
 		}
 		c.message.release()
 		c.total += uint64(c.wrote)
@@ -154,13 +155,6 @@ func (c *conn) doStep(fd uintptr) (done bool) {
 	return true
 }
 
-// writeRest waits until the socket accepts more, and writes the rest.
-func (c *conn) writeRest(rest []byte) error {
-	n, err := c.nc.Write(rest)
-	c.wrote += n
-	return err
-}
-
 // write writes a part of the request without doStep.
 func (c *conn) write(b []byte) error {
 	n, err := c.nc.Write(b)
@@ -173,12 +167,14 @@ func (c *conn) write(b []byte) error {
 // With TLS they are a close notification, without TLS the rest of a response that was longer than declared.
 // probe consumes nothing.
 func (c *conn) probe() error {
-	if !c.reused || c.raw == nil || !rawSupported {
+	if !c.reused || c.raw == nil || !rawsock.Supported {
 		return nil
 	}
 	alive := false
 	err := c.raw.Read(func(fd uintptr) bool {
-		alive = peekFD(fd) == syscall.EAGAIN
+		var b [1]byte
+		_, _, err := syscall.Recvfrom(int(fd), b[:], syscall.MSG_PEEK|syscall.MSG_DONTWAIT) // no wait, so no EINTR
+		alive = err == syscall.EAGAIN
 		return true
 	})
 	if err != nil || !alive {

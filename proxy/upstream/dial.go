@@ -93,7 +93,7 @@ func (e *Endpoint) connect(ctx context.Context, t Timeouts, http2 bool) (nc, soc
 func (e *Endpoint) open(ctx context.Context, t Timeouts) (net.Conn, error) {
 	ctx, cancel := within(ctx, t.Reach)
 	defer cancel()
-	return e.reg.dial(ctx, "tcp", e.addr)
+	return e.reg.opts.Dial(ctx, "tcp", e.addr)
 }
 
 // within bounds a context by a time, unless that is 0.

@@ -38,7 +38,7 @@ func TestDrainedEndpointsGetNothingNew(t *testing.T) {
 	expect("at first", s, true, true)
 	r.Drain(names[:1])
 	expect("one drained", s, false, true)
-	if st := r.Snapshot()[0].Endpoints; !st[0].Drained || st[1].Drained {
+	if st := r.Status()[0].Endpoints; !st[0].Drained || st[1].Drained {
 		t.Errorf("%+v", st)
 	}
 	// Neither an unhealthy neighbour nor a new configuration ends the drain.

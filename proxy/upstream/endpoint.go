@@ -1,6 +1,7 @@
 package upstream
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"sluice/conf"
+	"sluice/internal/wait"
 	"sluice/wire/h1"
 )
 
@@ -29,14 +31,13 @@ type Endpoint struct {
 	addr   string // host:port to dial
 	prefix string // path prefix, without a trailing slash
 	seed   uint64 // hash of the URL, for rendezvous hashing: the same on every node
-	limits h1.Limits
 
 	// When the addresses of a name are known, each has an endpoint. The endpoint of the name then only keeps
 	// the counters of removed addresses.
 	addresses atomic.Pointer[[]*Endpoint]
-	lookupNow chan struct{} // a value in it requests an early lookup
-	named     *Endpoint     // for an address: the endpoint of its name; else nil
-	address   netip.Addr    // for an address
+	lookupNow wait.Signal // requests an early lookup
+	named     *Endpoint   // for an address: the endpoint of its name; else nil
+	address   netip.Addr  // for an address
 
 	pool      *pool
 	isActive  atomic.Bool // in Registry.active; written under Registry.mu
@@ -78,6 +79,8 @@ const (
 	alpnHTTP2
 )
 
+var schemePorts = map[string]string{"http": "80", "https": "443"}
+
 var errIsHTTP2 = errors.New("the upstream speaks HTTP/2")
 
 // newEndpoint returns an endpoint. It connects when it is first used.
@@ -86,31 +89,23 @@ func newEndpoint(r *Registry, id identity) (*Endpoint, error) {
 	if err != nil {
 		return nil, err
 	}
-	if u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
+	if schemePorts[u.Scheme] == "" || u.Hostname() == "" {
 		return nil, errors.New("an upstream must be an http:// or https:// URL with a host")
 	}
 	if u.User != nil || u.RawQuery != "" || u.Fragment != "" {
 		return nil, errors.New("the URL of an upstream must not have a user, query or fragment")
 	}
 	e := &Endpoint{reg: r, id: id, url: id.url, secure: u.Scheme == "https", host: u.Host}
-	port := u.Port()
-	if port == "" {
-		port = "80"
-		if e.secure {
-			port = "443"
-		}
-	}
-	e.addr = net.JoinHostPort(u.Hostname(), port)
+	e.addr = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), schemePorts[u.Scheme]))
 	e.prefix = strings.TrimRight(u.EscapedPath(), "/")
 	if e.prefix != "" && !h1.ValidTarget(e.prefix) {
 		return nil, errors.New("the path prefix of an upstream has a character that must be escaped")
 	}
 	if _, err := netip.ParseAddr(u.Hostname()); err != nil && r.opts.Resolve != nil {
-		e.name, e.lookupNow = u.Hostname(), make(chan struct{}, 1)
+		e.name, e.lookupNow = u.Hostname(), wait.NewSignal()
 	}
-	e.seed = seedOf(id.url)
-	e.limits = h1.Limits{HeadBytes: r.opts.HeadBytes}
-	e.pool = newPool(&r.clock, r.opts.MaxAge, r.opts.IdleTimeout)
+	e.seed = xxhash.Sum64String(id.url)
+	e.pool = newPool(&r.clock, r.opts.IdleTimeout)
 	e.state.healthy, e.state.answered = true, true
 	if e.secure {
 		config := &tls.Config{ServerName: id.tls.ServerName, MinVersion: tls.VersionTLS12}
@@ -124,8 +119,6 @@ func newEndpoint(r *Registry, id identity) (*Endpoint, error) {
 	return e, nil
 }
 
-func seedOf(text string) uint64 { return xxhash.Sum64String(text) }
-
 // URL returns the URL from the configuration, for logs and labels.
 func (e *Endpoint) URL() string { return e.url }
 
@@ -133,12 +126,7 @@ func (e *Endpoint) URL() string { return e.url }
 func (e *Endpoint) inflight() int { return int(e.load.Load() & (1<<loadBits - 1)) }
 
 // hostOf returns the value of the request's Host field.
-func (e *Endpoint) hostOf(out *Request) string {
-	if out.Host != "" {
-		return out.Host
-	}
-	return e.host
-}
+func (e *Endpoint) hostOf(out *Request) string { return cmp.Or(out.Host, e.host) }
 
 // Do makes one try. It sends out, and returns when in has the head of the final response, or with an *[Error].
 // It connects when no connection is idle, and waits when no further one is allowed. An idle connection that
@@ -194,12 +182,16 @@ func (e *Endpoint) acquire(ctx context.Context, out *Request, fresh bool) (*conn
 		if c := out.Logins.take(e, out.Caller); c != nil {
 			return c, nil
 		}
-		if c := e.pool.take(Idempotent(out.Method) && !out.isStreamed()); c != nil {
+		use := forUnrepeatable
+		if Idempotent(out.Method) && !out.isStreamed() {
+			use = forRepeatable
+		}
+		if c := e.pool.take(use); c != nil {
 			return c, nil
 		}
 	}
 	for !e.pool.permit() {
-		if old := e.pool.takeAny(); old != nil { // too old for this request, but it counts against the limit
+		if old := e.pool.take(forAny); old != nil { // too old for this request, but it counts against the limit
 			e.pool.drop(old)
 			continue
 		}
@@ -222,7 +214,9 @@ func (e *Endpoint) acquire(ctx context.Context, out *Request, fresh bool) (*conn
 // ensureActive makes the registry's ticker check e, as long as e has anything to check.
 func (e *Endpoint) ensureActive() {
 	if !e.isActive.Load() {
-		e.reg.activateNew(e)
+		e.reg.mu.Lock()
+		defer e.reg.mu.Unlock()
+		e.reg.activate(e)
 	}
 }
 

@@ -133,7 +133,7 @@ func (in *Response) send(ctx context.Context, c *conn, out *Request, message *bu
 // readHead reads up to the end of the final response's head, and parses it into in.m.
 func (in *Response) readHead(c *conn, out *Request) error {
 	for range maxInterim {
-		head, err := in.r.ReadResponseHead(in.e.limits)
+		head, err := in.r.ReadResponseHead(h1.Limits{})
 		if err != nil {
 			return err
 		}
@@ -141,7 +141,7 @@ func (in *Response) readHead(c *conn, out *Request) error {
 		in.m.Header = in.Header // empty, so Reset keeps the map
 		in.m.Reset()
 		in.Header = in.m.Header
-		if err := h1.ParseResponse(head, out.Method, &in.m, in.e.limits); err != nil {
+		if err := h1.ParseResponse(head, out.Method, &in.m, h1.Limits{}); err != nil {
 			return err
 		}
 		switch status := in.m.Status; {
@@ -155,7 +155,7 @@ func (in *Response) readHead(c *conn, out *Request) error {
 			return nil
 		case status == http.StatusContinue:
 			if in.up != nil {
-				in.up.proceed()
+				in.up.gate.Send() // does nothing if the upload has none
 			}
 		case in.On1xx != nil:
 			in.m.RemoveHopByHop()
@@ -174,12 +174,12 @@ func (in *Response) accept(c *conn, out *Request) {
 	m := &in.m
 	in.Status = m.Status
 	in.BodyLength = m.Framing.Length
+	in.body.ResetResponse(&in.r, m.Framing)
 	if m.Status == http.StatusSwitchingProtocols {
 		in.BodyLength = 0
 		protocol := m.Header["Upgrade"]
 		m.RemoveHopByHop()
 		m.Header["Connection"], m.Header["Upgrade"] = []string{"Upgrade"}, protocol
-		in.body.ResetResponse(&in.r, m.Framing, in.e.limits)
 		in.err = io.EOF
 		c.watchdog.enter(receiving)
 		return
@@ -198,7 +198,6 @@ func (in *Response) accept(c *conn, out *Request) {
 	if !in.probe {
 		in.e.noteStatus(in.number, m.Status)
 	}
-	in.body.ResetResponse(&in.r, m.Framing, in.e.limits)
 	in.accepted = in.up != nil && in.up.begun.Load() && in.acceptsRest(out)
 	switch arrived := int64(len(in.r.Buffered())); {
 	case in.Uploading():

@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"sluice/internal/must"
 )
 
 // handoverVersion is the version of the format. A successor ignores versions that it does not know.
@@ -33,6 +35,7 @@ type handover struct {
 // with the same choice of endpoints.
 func (r *Registry) Export() []byte {
 	r.mu.Lock()
+	defer r.mu.Unlock()
 	h := handover{Version: handoverVersion}
 	for _, e := range r.inUse {
 		// Versions that know no addresses use the last entry of a URL, so that one stands for the whole URL.
@@ -43,12 +46,7 @@ func (r *Registry) Export() []byte {
 		}
 		h.Endpoints = append(h.Endpoints, e.bestHealth())
 	}
-	r.mu.Unlock()
-	text, err := json.Marshal(h)
-	if err != nil {
-		panic("BUG: cannot encode the handover: " + err.Error())
-	}
-	return text
+	return must.JSON(h)
 }
 
 func (e *Endpoint) health() healthRecord {

@@ -34,7 +34,7 @@ func TestSuccessorKnowsUnhealthyEndpoints(t *testing.T) {
 	}
 	service(next)
 	var states []string
-	for _, e := range next.Snapshot()[0].Endpoints {
+	for _, e := range next.Status()[0].Endpoints {
 		states = append(states, e.State)
 	}
 	if want := []string{Healthy, Ejected, Unhealthy, Healthy}; len(states) != 4 || states[1] != want[1] || states[2] != want[2] || states[0] != want[0] || states[3] != want[3] {

@@ -7,9 +7,11 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"strings"
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/wait"
 )
 
 // maxProbeBody is how much of a health check's response is read before the connection is closed.
@@ -17,50 +19,29 @@ const maxProbeBody = 64 << 10
 
 // checkHealth checks the endpoint repeatedly until ctx ends. host is for the Host field; "": the URL's.
 func (e *Endpoint) checkHealth(ctx context.Context, c conf.Health, host string) {
-	interval := c.Interval.Std()
-	if interval <= 0 {
-		interval = 5 * time.Second
-	}
-	t := time.NewTimer(0)
-	defer t.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-		}
+	interval := cmp.Or(c.Interval.Std(), 5*time.Second)
+	for ctx.Err() == nil {
 		status, err := e.probeHealth(ctx, c, host)
 		if ctx.Err() != nil {
 			return
 		}
 		e.noteCheck(c, status, err)
 		// The interval varies by a tenth, so that many nodes do not check at the same moment.
-		t.Reset(time.Duration(float64(interval) * (0.9 + 0.2*rand.Float64())))
+		_ = wait.Sleep(ctx, time.Duration(float64(interval)*(0.9+0.2*rand.Float64())))
 	}
 }
 
 // probeHealth makes one check. Over HTTP/1.1 it uses a new connection: the check then also shows whether the
 // upstream accepts connections, and does not fail because the pool is exhausted.
 func (e *Endpoint) probeHealth(ctx context.Context, c conf.Health, host string) (status int, err error) {
-	most := c.Timeout.Std()
-	if most <= 0 {
-		most = 2 * time.Second
-	}
-	path := c.Path
-	if path == "" {
-		path = "/health"
-	}
+	most := cmp.Or(c.Timeout.Std(), 2*time.Second)
 	ctx, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
 	out := Request{
-		Method: http.MethodGet, Target: path, Host: host,
+		Method: http.MethodGet, Target: "/" + strings.TrimPrefix(cmp.Or(c.Path, "/health"), "/"), Host: host,
 		Set: []Field{{"User-Agent", "sluice-health"}}, Timeouts: Timeouts{Connect: most},
 	}
-	if out.Target[0] != '/' {
-		out.Target = "/" + out.Target
-	}
-	var in Response
-	in.e, in.probe = e, true
+	in := Response{e: e, probe: true}
 	if f := in.doProbe(ctx, &out); f != nil {
 		return 0, f
 	}

@@ -1,11 +1,11 @@
 package upstream
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptrace"
@@ -38,9 +38,8 @@ func (h *http2Client) transportFor(e *Endpoint) *http.Transport {
 	h.transport = &http.Transport{
 		Protocols:              protocols,
 		DisableCompression:     true,
-		MaxResponseHeaderBytes: int64(cmp.Or(e.limits.HeadBytes, h1.DefaultHeadBytes)),
+		MaxResponseHeaderBytes: h1.DefaultHeadBytes,
 		IdleConnTimeout:        e.reg.opts.IdleTimeout,
-		MaxIdleConns:           0,
 		ExpectContinueTimeout:  expectWait,
 		HTTP2: &http.HTTP2Config{
 			// This finds a dead connection even when nothing is being sent on it.
@@ -168,9 +167,7 @@ func (in *Response) doHTTP2(ctx context.Context, out *Request) *Error {
 		in.Header = make(http.Header, len(answer.Header))
 	}
 	clear(in.Header)
-	for name, values := range answer.Header {
-		in.Header[name] = values
-	}
+	maps.Copy(in.Header, answer.Header)
 	for name := range answer.Trailer {
 		in.Header["Trailer"] = append(in.Header["Trailer"], name)
 	}

@@ -239,8 +239,8 @@ func TestClientThatLeavesIsNoFailureOfHTTP2(t *testing.T) {
 	}
 }
 
-func (s *watchdogs) len() (n int) {
-	s.each(func(*watchdog) { n++ })
+func (w *watchdogs) len() (n int) {
+	w.each(func(*watchdog) { n++ })
 	return n
 }
 

@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"sluice/wire/h1"
 )
 
 // Services close connections that were idle for some time, and few announce how long. A request that is sent at
@@ -68,7 +70,7 @@ func (p *pool) suspectMaxIdle(now int64) time.Duration {
 // subtracts a second for the transfer, but at most half of the time.
 func (c *conn) readKeepaliveHint(keepAlive []string) {
 	for _, value := range keepAlive {
-		for part := range strings.SplitSeq(value, ",") {
+		for part := range h1.Tokens(value) {
 			name, text, _ := strings.Cut(part, "=")
 			if !strings.EqualFold(strings.TrimSpace(name), "timeout") {
 				continue

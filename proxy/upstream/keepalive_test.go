@@ -91,14 +91,14 @@ func TestShortKeepalivesAreLearnt(t *testing.T) {
 		fetch(t, e, get("/"))
 		if closing.Load() {
 			testkit.Await(t, "the connection is closed", func() bool {
-				c := e.pool.takeAny()
+				c := e.pool.take(forAny)
 				defer e.pool.store(c)
 				return c.probe() != nil
 			})
 		}
 		r.clock.Add(int64(d))
 		e.pool.evict()
-		c := e.pool.take(false)
+		c := e.pool.take(forUnrepeatable)
 		if c != nil {
 			e.pool.store(c)
 		}

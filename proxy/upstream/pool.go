@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"math/bits"
 	"math/rand/v2"
 	"runtime"
 	"slices"
@@ -27,6 +28,10 @@ func defaultMaxConns() int { return cmp.Or(resources.MaxOpenFiles()/2, math.MaxI
 // requests would wait in vain.
 const maxWaiting = 4096
 
+// maxAge is how long a connection is reused after it was made, so that traffic follows changes behind a DNS name or a
+// load balancer.
+const maxAge = time.Hour
+
 var errNoFreeConn = errors.New("every connection is busy")
 
 // pool holds the connections to one endpoint.
@@ -36,7 +41,6 @@ var errNoFreeConn = errors.New("every connection is busy")
 // and the others can expire. Lock order: waitMu before a shard's mu.
 type pool struct {
 	clock  *atomic.Int64 // the registry's coarse clock, nanoseconds
-	maxAge int64         // nanoseconds
 	shards []shard       // their number is a power of two
 
 	maxIdleTime time.Duration // bounds the idle time, unless one is configured
@@ -73,15 +77,9 @@ type waiter struct {
 	queued bool // guarded by waitMu
 }
 
-func newPool(clock *atomic.Int64, maxAge, mostIdle time.Duration) *pool {
-	n := 1
-	for n < runtime.GOMAXPROCS(0) && n < 64 {
-		n *= 2
-	}
-	p := &pool{
-		clock: clock, maxAge: int64(maxAge), maxIdleTime: mostIdle,
-		shards: make([]shard, n), all: make(map[*conn]struct{}),
-	}
+func newPool(clock *atomic.Int64, mostIdle time.Duration) *pool {
+	shards := 1 << bits.Len(uint(min(runtime.GOMAXPROCS(0), 64)-1))
+	p := &pool{clock: clock, maxIdleTime: mostIdle, shards: make([]shard, shards), all: make(map[*conn]struct{})}
 	p.limit(0, 0, 0)
 	return p
 }
@@ -89,44 +87,23 @@ func newPool(clock *atomic.Int64, maxAge, mostIdle time.Duration) *pool {
 // limit sets the number of connections and how long they may be idle; 0 means the default. Connections over a
 // new limit are closed when their exchange ends.
 func (p *pool) limit(conns, idle int, keep time.Duration) {
-	if conns <= 0 {
-		conns = defaultMaxConns()
-	}
-	if idle <= 0 {
-		idle = defaultMaxIdle
-	}
-	p.maxConns.Store(int64(conns))
-	p.maxIdle.Store(int64(idle))
+	p.maxConns.Store(int64(cmp.Or(conns, defaultMaxConns())))
+	p.maxIdle.Store(int64(cmp.Or(idle, defaultMaxIdle)))
 	p.keepalive.Store(int64(keep))
 }
-
-// take returns an idle connection that is fit for a request, or nil. repeatable says that the request can be
-// sent again if the upstream closes the connection at that moment.
-func (p *pool) take(repeatable bool) *conn {
-	if repeatable {
-		return p.takeIf(forRepeatable)
-	}
-	return p.takeIf(forUnrepeatable)
-}
-
-// takeAny returns an idle connection of any age, or nil.
-func (p *pool) takeAny() *conn { return p.takeIf(forAny) }
 
 // idleUse is the purpose for which an idle connection is needed.
 type idleUse uint8
 
 const (
-	forRepeatable idleUse = iota
+	forRepeatable idleUse = iota // a request that can be sent again if the upstream closes the connection at that moment
 	forUnrepeatable
 	forAny
 )
 
-func (p *pool) takeIf(use idleUse) *conn {
-	mask := uint32(len(p.shards) - 1)
-	first := uint32(0)
-	if mask > 0 {
-		first = rand.Uint32()
-	}
+// take returns an idle connection that is fit for a use, or nil.
+func (p *pool) take(use idleUse) *conn {
+	first, mask := p.firstShard()
 	for i := range uint32(len(p.shards)) {
 		s := &p.shards[(first+i)&mask]
 		if s.n.Load() == 0 {
@@ -146,6 +123,14 @@ func (p *pool) takeIf(use idleUse) *conn {
 	return nil
 }
 
+// firstShard returns a random place at which a search of all shards begins, and the mask of their indexes.
+func (p *pool) firstShard() (first, mask uint32) {
+	if mask = uint32(len(p.shards) - 1); mask > 0 {
+		first = rand.Uint32()
+	}
+	return first, mask
+}
+
 // put returns a connection that can serve another exchange.
 func (p *pool) put(c *conn) {
 	c.reused = true
@@ -154,7 +139,7 @@ func (p *pool) put(c *conn) {
 		c.login.keeper.keep(c)
 		return
 	}
-	if c.noReuse || c.login != nil || c.idleSince-c.born > p.maxAge {
+	if c.noReuse || c.login != nil || c.idleSince-c.born > int64(maxAge) {
 		p.drop(c)
 		return
 	}
@@ -168,7 +153,7 @@ func (p *pool) put(c *conn) {
 	// A request may have begun to wait, or the pool may have been retired, after the checks above and before c
 	// was stored. Neither has seen c, so both are checked again.
 	if p.waiting.Load() > 0 {
-		if c := p.takeAny(); c != nil && !p.giveToWaiter(c) && !p.store(c) {
+		if c := p.take(forAny); c != nil && !p.giveToWaiter(c) && !p.store(c) {
 			p.drop(c)
 		}
 	}
@@ -182,16 +167,12 @@ func (p *pool) store(c *conn) bool {
 	if p.retired.Load() {
 		return false
 	}
-	mask := uint32(len(p.shards) - 1)
-	first := uint32(0)
-	if mask > 0 {
-		first = rand.Uint32()
-	}
+	first, mask := p.firstShard()
 	most := uint32(p.maxIdle.Load())
 	for i := range uint32(len(p.shards)) {
 		at := (first + i) & mask
 		s := &p.shards[at]
-		room := most >> bitsOf(mask) // an even share; the first shards take the remainder
+		room := most >> bits.Len32(mask) // an even share; the first shards take the remainder
 		if at < most&mask {
 			room++
 		}
@@ -208,14 +189,6 @@ func (p *pool) store(c *conn) bool {
 		s.mu.Unlock()
 	}
 	return false
-}
-
-// bitsOf returns the number of bits of a mask of the form 2^n - 1.
-func bitsOf(mask uint32) (n uint32) {
-	for ; mask != 0; mask >>= 1 {
-		n++
-	}
-	return n
 }
 
 // giveToWaiter gives c, or with nil a permit to make a connection, to the request that has waited longest.
@@ -284,7 +257,7 @@ func (p *pool) wait(ctx context.Context, most time.Duration) (c *conn, err error
 	p.waitMu.Unlock()
 
 	// A connection or permit that was released before w was queued was not offered to it.
-	if c := p.takeAny(); c != nil {
+	if c := p.take(forAny); c != nil {
 		if given, ok := p.stopWaiting(at); ok {
 			p.put(c)
 			return given, nil
@@ -385,7 +358,7 @@ func (p *pool) retire() {
 }
 
 func (p *pool) closeIdle() {
-	for c := p.takeAny(); c != nil; c = p.takeAny() {
+	for c := p.take(forAny); c != nil; c = p.take(forAny) {
 		p.drop(c)
 	}
 }

@@ -1,6 +1,7 @@
 package upstream
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"log/slog"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/wait"
 )
 
 // Options configure a Registry. The zero value is usable.
@@ -25,22 +27,15 @@ type Options struct {
 	Resolve func(ctx context.Context, network, host string) ([]netip.Addr, error)
 	// Log receives changes of health and ejections. nil: discarded.
 	Log *slog.Logger
-	// HeadBytes bounds a response head. Default: 64 KiB
-	HeadBytes int
 	// IdleTimeout closes connections that have been idle for longer, whatever the upstream announces. Default:
 	// 60s
 	IdleTimeout time.Duration
-	// MaxAge is how long a connection is reused after it was made, so that traffic follows changes behind a DNS
-	// name or a load balancer. Default: 1h
-	MaxAge time.Duration
 }
 
 // Registry owns what outlives a configuration: endpoints with their connections, health and ejections, and the
 // goroutines that check them. Its methods are safe for concurrent use.
 type Registry struct {
 	opts  Options
-	dial  func(ctx context.Context, network, address string) (net.Conn, error)
-	log   *slog.Logger
 	clock atomic.Int64 // nanoseconds since Run, at the last tick
 
 	drained atomic.Pointer[[]EndpointName]
@@ -67,28 +62,18 @@ type checker struct {
 
 // NewRegistry returns an empty registry. It starts nothing.
 func NewRegistry(o Options) *Registry {
-	r := &Registry{
-		opts: o, dial: o.Dial, log: o.Log,
-		inUse:  make(map[identity]*Endpoint),
-		checks: make(map[*Endpoint]*checker), active: make(map[*Endpoint]struct{}),
-		names: make(map[*Endpoint]context.CancelFunc),
-	}
-	if r.dial == nil {
-		r.dial = new(net.Dialer).DialContext
+	if o.Dial == nil {
+		o.Dial = new(net.Dialer).DialContext
 		if o.Resolve == nil {
-			r.opts.Resolve = net.DefaultResolver.LookupNetIP
+			o.Resolve = net.DefaultResolver.LookupNetIP
 		}
 	}
-	if r.log == nil {
-		r.log = slog.New(slog.DiscardHandler)
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	o.IdleTimeout = cmp.Or(o.IdleTimeout, time.Minute)
+	return &Registry{
+		opts: o, inUse: make(map[identity]*Endpoint), active: make(map[*Endpoint]struct{}),
+		checks: make(map[*Endpoint]*checker), names: make(map[*Endpoint]context.CancelFunc),
 	}
-	if r.opts.IdleTimeout <= 0 {
-		r.opts.IdleTimeout = time.Minute
-	}
-	if r.opts.MaxAge <= 0 {
-		r.opts.MaxAge = time.Hour
-	}
-	return r
 }
 
 // Service compiles c. It reuses the endpoints of the service with the same name that have the same URL,
@@ -226,13 +211,6 @@ func (r *Registry) activate(e *Endpoint) {
 	e.isActive.Store(true)
 }
 
-// activateNew is activate for callers that do not hold r.mu.
-func (r *Registry) activateNew(e *Endpoint) {
-	r.mu.Lock()
-	r.activate(e)
-	r.mu.Unlock()
-}
-
 // Run enforces timeouts, contexts and idle times, and checks health, until ctx ends. Then it closes every
 // connection, so exchanges in flight fail. Without Run, exchanges work, but timeouts are not enforced, the end
 // of a context is not noticed, and ejections do not end. It must be called only once.
@@ -247,18 +225,10 @@ func (r *Registry) Run(ctx context.Context) error {
 	}
 	r.mu.Unlock()
 
-	t := time.NewTicker(tick)
-	defer t.Stop()
 	begun := time.Now()
 	evict := begun
 	var endpoints []*Endpoint
-	for {
-		select {
-		case <-ctx.Done():
-			r.shutdown()
-			return nil
-		case <-t.C:
-		}
+	for range wait.Ticks(ctx, tick) {
 		now := time.Now()
 		r.clock.Store(int64(now.Sub(begun)))
 		endpoints = r.activeEndpoints(endpoints[:0])
@@ -275,6 +245,8 @@ func (r *Registry) Run(ctx context.Context) error {
 			}
 		}
 	}
+	r.shutdown()
+	return nil
 }
 
 // activeEndpoints appends the endpoints to check, and removes those that have nothing to check.
@@ -295,18 +267,10 @@ func (r *Registry) activeEndpoints(list []*Endpoint) []*Endpoint {
 	return list
 }
 
-// shutdown closes everything and waits for the workers.
+// shutdown closes everything and waits for the workers, whose contexts have ended with that of Run.
 func (r *Registry) shutdown() {
 	r.mu.Lock()
 	r.running = nil
-	for _, c := range r.checks {
-		if c.stop != nil {
-			c.stop()
-		}
-	}
-	for _, stop := range r.names {
-		stop()
-	}
 	for e := range r.active {
 		e.pool.abort()
 		e.watchdogs.each(func(w *watchdog) { w.fail(Canceled) })

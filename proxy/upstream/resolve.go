@@ -8,6 +8,10 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"sluice/internal/wait"
 )
 
 const (
@@ -24,22 +28,7 @@ const (
 func (e *Endpoint) followDNS(ctx context.Context) {
 	var v4, v6 []netip.Addr
 	failed := false
-	pause := time.NewTimer(0)
-	defer pause.Stop()
-	next := time.NewTimer(0)
-	defer next.Stop()
 	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-pause.C:
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-next.C:
-		case <-e.lookupNow:
-		}
 		four, err4 := e.reg.lookup(ctx, "ip4", e.name, v4)
 		six, err6 := e.reg.lookup(ctx, "ip6", e.name, v6)
 		if ctx.Err() != nil {
@@ -55,12 +44,19 @@ func (e *Endpoint) followDNS(ctx context.Context) {
 			err = errNoAddress
 		}
 		if err != nil && !failed {
-			e.reg.log.Warn("the name of an upstream cannot be looked up; its known addresses stay in use",
+			e.reg.opts.Log.Warn("the name of an upstream cannot be looked up; its known addresses stay in use",
 				"service", e.id.service, "upstream", e.url, "error", err)
 		}
 		failed = err != nil
-		pause.Reset(minLookupInterval)
-		next.Reset(lookupInterval)
+		if wait.Sleep(ctx, minLookupInterval) != nil {
+			return
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(lookupInterval - minLookupInterval):
+		case <-e.lookupNow:
+		}
 	}
 }
 
@@ -129,7 +125,7 @@ func (r *Registry) resolved(e *Endpoint, addresses []netip.Addr) {
 			}
 		}
 	}
-	r.log.Info("upstream addresses changed", "service", e.id.service, "upstream", e.url, "addresses", addresses)
+	r.opts.Log.Info("upstream addresses changed", "service", e.id.service, "upstream", e.url, "addresses", addresses)
 }
 
 // addressEndpoints returns one endpoint for each address of e's name, or only e when it has no name or the
@@ -145,11 +141,11 @@ func (e *Endpoint) addressEndpoints() []*Endpoint {
 func (e *Endpoint) at(a netip.Addr) *Endpoint {
 	_, port, _ := net.SplitHostPort(e.addr)
 	x := &Endpoint{
-		reg: e.reg, id: e.id, url: e.url, secure: e.secure, host: e.host, prefix: e.prefix, limits: e.limits,
+		reg: e.reg, id: e.id, url: e.url, secure: e.secure, host: e.host, prefix: e.prefix,
 		tls: e.tls, named: e, address: a, addr: net.JoinHostPort(a.String(), port),
 	}
-	x.seed = seedOf(x.url + " " + x.addr)
-	x.pool = newPool(&e.reg.clock, e.reg.opts.MaxAge, e.reg.opts.IdleTimeout)
+	x.seed = xxhash.Sum64String(x.url + " " + x.addr)
+	x.pool = newPool(&e.reg.clock, e.reg.opts.IdleTimeout)
 	x.state.healthy, x.state.answered = true, true
 	x.alpn.Store(e.alpn.Load())
 	return x
@@ -177,11 +173,5 @@ func (e *Endpoint) inheritCounts(gone *Endpoint) {
 
 // lookupSoon requests a lookup of e's name, because a connection to one of its addresses failed.
 func (e *Endpoint) lookupSoon() {
-	if e.named != nil {
-		e = e.named
-	}
-	select {
-	case e.lookupNow <- struct{}{}: // lookupNow is nil without a name, and this case is never chosen
-	default:
-	}
+	cmp.Or(e.named, e).lookupNow.Send() // does nothing without a name
 }

@@ -155,7 +155,7 @@ func TestAnAddressWhereNobodyListensLosesNoRequest(t *testing.T) {
 	if _, host := fetch(t, s.Pick(0, nil), out); host != "localhost:"+port {
 		t.Errorf("the service was asked for %q, want the name", host)
 	}
-	status := r.Snapshot()[0].Endpoints[0]
+	status := r.Status()[0].Endpoints[0]
 	if status.State != Healthy || len(status.Addresses) != 2 || status.Exchanges != 1 {
 		t.Errorf("%+v: the upstream works", status)
 	}
@@ -194,7 +194,7 @@ func TestCountersOfANameOutliveItsAddresses(t *testing.T) {
 	dns.set("127.0.0.2")
 	s.listed()[0].lookupSoon()
 	testkit.Await(t, "the name has another address", func() bool { return addresses(s) == "127.0.0.2:1" })
-	got := r.Snapshot()[0].Endpoints[0]
+	got := r.Status()[0].Endpoints[0]
 	if got.Exchanges != 3 || got.Failures != 3 || got.Ejections != 1 || got.State != Healthy {
 		t.Errorf("%+v: want 3 exchanges, 3 failures, 1 ejection, and healthy", got)
 	}
@@ -228,7 +228,7 @@ func TestHandoverOfAddresses(t *testing.T) {
 	c.Health = &conf.Health{Interval: conf.Duration(time.Hour), Unhealthy: 9}
 	s = use(t, successor, c, "http://name:1")
 	testkit.Await(t, "the name has its addresses", func() bool { return len(s.endpoints()) == 2 })
-	for _, a := range successor.Snapshot()[0].Endpoints[0].Addresses {
+	for _, a := range successor.Status()[0].Endpoints[0].Addresses {
 		if a.State != Unhealthy {
 			t.Errorf("%+v: the predecessor found the name unhealthy", a)
 		}

@@ -352,10 +352,7 @@ func (in *Response) readMore(b []byte, n int) (int, error) {
 	if !ok || len(buffered) > 0 || left == 0 || in.c == nil {
 		return n, nil
 	}
-	room := b[n:]
-	if int64(len(room)) > left {
-		room = room[:left]
-	}
+	room := b[n:min(int64(len(b)), int64(n)+left)]
 	k, err := in.c.tryRead(room)
 	if k > 0 {
 		in.tap(room[:k])

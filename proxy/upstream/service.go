@@ -1,6 +1,7 @@
 package upstream
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -63,16 +64,16 @@ func newService(name string, c conf.Service, g *group, endpoint func(identity) (
 	if len(c.Upstreams) == 0 && !c.Discovered {
 		return nil, fmt.Errorf("service %s has no upstreams", name)
 	}
-	b, err := parseBalance(c.Balance)
-	if err != nil {
-		return nil, fmt.Errorf("service %s: %w", name, err)
+	b := slices.Index(balanceWords[:], cmp.Or(c.Balance, leastRequest.String()))
+	if b < 0 {
+		return nil, fmt.Errorf("service %s: unknown balance %q", name, c.Balance)
 	}
 	s := &Service{
-		name: name, balance: b, affine: b == hashed || c.Sticky != nil, group: g, health: c.Health, circuit: compileCircuit(&c),
+		name: name, balance: balance(b), affine: balance(b) == hashed || c.Sticky != nil, group: g,
+		health: c.Health, circuit: compileCircuit(&c),
 		conns: c.MaxConns, idle: c.MaxIdle, keep: c.Timeout.Keepalive.Std(), host: c.Host,
+		discovered: c.Discovered, identity: identity{service: name, protocol: c.Protocol},
 	}
-	s.discovered = c.Discovered
-	s.identity = identity{service: name, protocol: c.Protocol}
 	if c.TLS != nil {
 		s.identity.tls = *c.TLS
 	}
@@ -232,8 +233,8 @@ func (e *Endpoint) ID() uint64 { return e.seed }
 // one that has not been tried yet. err is the error of the last try. The result is false after eight tries, and
 // when no endpoint is known to work and the last try timed out while connecting.
 func (s *Service) CanTryAnother(tried *Tried, err error) bool {
-	var f *Error
-	if !errors.As(err, &f) || f.Sent || f.BodyRead || tried.n >= len(tried.list) {
+	f, ok := errors.AsType[*Error](err)
+	if !ok || f.Sent || f.BodyRead || tried.n >= len(tried.list) {
 		return false
 	}
 	t := s.table.Load()
@@ -270,22 +271,9 @@ func (t *Tried) Add(e *Endpoint) {
 }
 
 func (t *Tried) has(e *Endpoint) bool {
-	if t == nil {
-		return false
-	}
-	for _, x := range t.list[:min(t.n, len(t.list))] {
-		if x == e {
-			return true
-		}
-	}
-	return false
+	return t != nil && slices.Contains(t.list[:min(t.n, len(t.list))], e)
 }
 
 func (t *Tried) all(members []member) bool {
-	for _, m := range members {
-		if !t.has(m.Endpoint) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(members, func(m member) bool { return !t.has(m.Endpoint) })
 }

@@ -164,7 +164,7 @@ func TestEjection(t *testing.T) {
 		defer func() { cancel(); <-ended }()
 		c := conf.Service{Eject: &conf.Eject{Errors: 3, For: conf.Duration(10 * time.Second), Max: 0.5}}
 		s := use(t, r, c, "http://127.0.0.1", "http://127.0.0.2", "http://127.0.0.3", "http://127.0.0.4")
-		state := func(i int) string { return r.Snapshot()[0].Endpoints[i].State }
+		state := func(i int) string { return r.Status()[0].Endpoints[i].State }
 		fail := func(i, n int) {
 			for range n {
 				s.listed()[i].noteFailure(0, &Error{Kind: Reset})
@@ -199,17 +199,17 @@ func TestEjection(t *testing.T) {
 		for _, want := range []time.Duration{20, 40, 80, 100, 100} {
 			fail(0, 3)
 			begun := time.Now()
-			if got := r.Snapshot()[0].Endpoints[0].EjectedUntil.Sub(begun); got != want*time.Second {
+			if got := r.Status()[0].Endpoints[0].EjectedUntil.Sub(begun); got != want*time.Second {
 				t.Errorf("ejected for %v, want %v", got, want*time.Second)
 			}
 			time.Sleep(want*time.Second + 2*tick)
 		}
 		time.Sleep(101 * time.Second) // it worked for long enough, so the duration is the base again
 		fail(0, 3)
-		if got := time.Until(r.Snapshot()[0].Endpoints[0].EjectedUntil); got != 10*time.Second {
+		if got := time.Until(r.Status()[0].Endpoints[0].EjectedUntil); got != 10*time.Second {
 			t.Errorf("ejected for %v, want 10s", got)
 		}
-		if n := r.Snapshot()[0].Endpoints[0].Ejections; n != 7 {
+		if n := r.Status()[0].Endpoints[0].Ejections; n != 7 {
 			t.Errorf("%d ejections counted, want 7", n)
 		}
 	})
@@ -219,8 +219,8 @@ func TestTheLastEndpointIsNeverEjected(t *testing.T) {
 	r := NewRegistry(Options{})
 	s := use(t, r, conf.Service{Eject: &conf.Eject{Errors: 1}}, "http://a")
 	s.listed()[0].noteFailure(0, &Error{Kind: Connect})
-	if e := s.Pick(0, nil); e == nil || r.Snapshot()[0].Endpoints[0].State == Ejected {
-		t.Errorf("%v", r.Snapshot())
+	if e := s.Pick(0, nil); e == nil || r.Status()[0].Endpoints[0].State == Ejected {
+		t.Errorf("%v", r.Status())
 	}
 }
 
@@ -237,14 +237,14 @@ func TestHealthChecks(t *testing.T) {
 	r := running(t, Options{})
 	c := conf.Service{Health: &conf.Health{Path: "/ok", Interval: conf.Duration(5 * time.Millisecond)}}
 	use(t, r, c, url+"/base", "http://127.0.0.1:1")
-	state := func(i int) EndpointStatus { return r.Snapshot()[0].Endpoints[i] }
+	state := func(i int) EndpointStatus { return r.Status()[0].Endpoints[i] }
 	testkit.Await(t, "the unreachable endpoint is unhealthy", func() bool { return state(1).State == Unhealthy })
 	if s := state(0); s.State != Healthy {
 		t.Errorf("state %+v", s)
 	}
 	status.Store(500)
 	testkit.Await(t, "the failing endpoint is unhealthy", func() bool { return state(0).State == Unhealthy })
-	if !r.Snapshot()[0].Panic {
+	if !r.Status()[0].Panic {
 		t.Error("no endpoint is available, and the status does not say so")
 	}
 	if s := state(0); s.LastError != "health check: status 500" || s.Exchanges != 0 || s.Failures != 0 {
@@ -267,7 +267,7 @@ func TestHealthCheckOfHTTP2(t *testing.T) {
 	r := running(t, Options{})
 	use(t, r, conf.Service{Protocol: "h2c", Health: &conf.Health{Interval: conf.Duration(5 * time.Millisecond)}}, url)
 	testkit.Await(t, "the endpoint was checked", func() bool { return asked.Load() > 2 })
-	if s := r.Snapshot()[0].Endpoints[0]; s.State != Healthy {
+	if s := r.Status()[0].Endpoints[0]; s.State != Healthy {
 		t.Errorf("%+v", s)
 	}
 }

@@ -37,7 +37,7 @@ func TestConnectionClosedWhileIdleIsReplaced(t *testing.T) {
 		}
 		if i%2 == 1 { // the connection has ended: the probe must notice it before a GET is sent
 			testkit.Await(t, "the connection has ended", func() bool {
-				c := e.pool.takeAny()
+				c := e.pool.take(forAny)
 				if c == nil {
 					return true
 				}
@@ -115,7 +115,7 @@ func TestHalfClosedConnectionIsFoundByTheProbe(t *testing.T) {
 		io.Copy(io.Discard, r)
 	}))
 	fetch(t, e, get("/"))
-	c := e.pool.takeAny()
+	c := e.pool.take(forAny)
 	testkit.Await(t, "the end of stream has arrived", func() bool { return c.probe() != nil })
 	e.pool.put(c)
 	fetch(t, e, post(strings.NewReader("x"), 1))
@@ -136,7 +136,7 @@ func TestUnaskedBytesEndAConnection(t *testing.T) {
 	fetch(t, e, get("/"))
 	speak <- true
 	<-spoken
-	c := e.pool.takeAny()
+	c := e.pool.take(forAny)
 	testkit.Await(t, "the bytes have arrived", func() bool { return c.probe() != nil })
 	e.pool.put(c)
 	if _, body := fetch(t, e, get("/")); body != "ok" {
@@ -243,7 +243,7 @@ func TestOldConnectionsAreNotUsedAgain(t *testing.T) {
 func TestBytesOfAnUploadCount(t *testing.T) {
 	e := endpointOf(t, serve(t, echo))
 	fetch(t, e, post(strings.NewReader(strings.Repeat("x", 3*maxBufferedBody)), 3*maxBufferedBody))
-	c := e.pool.takeAny()
+	c := e.pool.take(forAny)
 	if c == nil {
 		t.Fatal("the connection is not kept")
 	}

@@ -53,8 +53,8 @@ type AddressStatus struct {
 	LastError string `json:"last_error,omitempty"`
 }
 
-// Snapshot returns the state of the services in use, sorted by name. HTTP/2 connections are not counted.
-func (r *Registry) Snapshot() []ServiceStatus {
+// Status returns the state of the services in use, sorted by name. HTTP/2 connections are not counted.
+func (r *Registry) Status() []ServiceStatus {
 	r.mu.Lock() // addresses do not change meanwhile, so sums never decrease
 	defer r.mu.Unlock()
 	list := make([]ServiceStatus, 0, len(r.services))

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/internal/wait"
 	"sluice/wire/h1"
 )
 
@@ -79,7 +80,7 @@ func (r *Request) bufferBody(ctx context.Context, in *Response) *Error {
 type upload struct {
 	c    *conn
 	out  *Request
-	gate chan struct{} // a value in it allows reading the body; nil: no need to wait
+	gate wait.Signal   // allows reading the body; nil: no need to wait
 	stop chan struct{} // closed: the rest of the body is not wanted
 	done chan struct{} // closed: the upload accesses nothing of the request any more
 
@@ -93,7 +94,7 @@ type upload struct {
 func startUpload(c *conn, out *Request) *upload {
 	u := &upload{c: c, out: out, stop: make(chan struct{}), done: make(chan struct{})}
 	if out.Expect {
-		u.gate = make(chan struct{}, 1)
+		u.gate = wait.NewSignal()
 	} else {
 		out.bodyRead = true
 		u.begun.Store(true)
@@ -102,24 +103,12 @@ func startUpload(c *conn, out *Request) *upload {
 	return u
 }
 
-// proceed allows reading the body, because the upstream answered 100.
-func (u *upload) proceed() {
-	if u.gate != nil {
-		select {
-		case u.gate <- struct{}{}:
-		default:
-		}
-	}
-}
-
 func (u *upload) run() {
 	defer close(u.done)
 	if u.gate != nil {
-		t := time.NewTimer(expectWait)
-		defer t.Stop()
 		select {
 		case <-u.gate:
-		case <-t.C:
+		case <-time.After(expectWait):
 		case <-u.stop:
 			return
 		}
@@ -238,12 +227,10 @@ func (u *upload) finish(grace time.Duration) bool {
 	default:
 	}
 	if grace > 0 {
-		t := time.NewTimer(grace)
-		defer t.Stop()
 		select {
 		case <-u.done:
 			return u.complete
-		case <-t.C:
+		case <-time.After(grace):
 		}
 	}
 	close(u.stop)

@@ -146,35 +146,35 @@ type watchdogs [16]struct {
 	_   [48]byte // keeps the locks of two shards on different cache lines
 }
 
-func (s *watchdogs) add(w *watchdog) {
-	if w.shard == 0 {
-		w.shard = 1 + uint8(rand.UintN(uint(len(s))))
+func (w *watchdogs) add(one *watchdog) {
+	if one.shard == 0 {
+		one.shard = 1 + uint8(rand.UintN(uint(len(w))))
 	}
-	p := &s[w.shard-1]
+	p := &w[one.shard-1]
 	p.mu.Lock()
 	if p.set == nil {
 		p.set = make(map[*watchdog]struct{})
 	}
-	p.set[w] = struct{}{}
+	p.set[one] = struct{}{}
 	p.mu.Unlock()
 }
 
-func (s *watchdogs) remove(w *watchdog) {
-	if w.shard == 0 {
+func (w *watchdogs) remove(one *watchdog) {
+	if one.shard == 0 {
 		return
 	}
-	p := &s[w.shard-1]
+	p := &w[one.shard-1]
 	p.mu.Lock()
-	delete(p.set, w)
+	delete(p.set, one)
 	p.mu.Unlock()
 }
 
-func (s *watchdogs) each(f func(*watchdog)) {
-	for i := range s {
-		p := &s[i]
+func (w *watchdogs) each(f func(*watchdog)) {
+	for i := range w {
+		p := &w[i]
 		p.mu.Lock()
-		for w := range p.set {
-			f(w)
+		for one := range p.set {
+			f(one)
 		}
 		p.mu.Unlock()
 	}

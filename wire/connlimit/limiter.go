@@ -97,22 +97,22 @@ func New(t *Table, report func(Report)) *Limiter {
 }
 
 // Use applies rules to new connections.
-func (g *Limiter) Use(r Rules) { g.rules.Store(&r) }
+func (l *Limiter) Use(r Rules) { l.rules.Store(&r) }
 
 // Open returns the number of open connections.
-func (g *Limiter) Open() int64 { return g.openConns.Load() }
+func (l *Limiter) Open() int64 { return l.openConns.Load() }
 
 // Refused returns the number of refused connections, by reason.
-func (g *Limiter) Refused() map[string]int64 {
+func (l *Limiter) Refused() map[string]int64 {
 	out := make(map[string]int64, reasons)
 	for r := range reasons {
-		out[r.String()] = g.refused[r].Load()
+		out[r.String()] = l.refused[r].Load()
 	}
 	return out
 }
 
-// Listen returns a listener for the connections of l that are admitted.
-func (g *Limiter) Listen(l net.Listener) net.Listener { return listener{l, g} }
+// Listen returns a listener for the connections of inner that are admitted.
+func (l *Limiter) Listen(inner net.Listener) net.Listener { return listener{inner, l} }
 
 type listener struct {
 	net.Listener
@@ -137,13 +137,13 @@ func (l listener) Accept() (net.Conn, error) {
 }
 
 // admit admits a connection, or refuses it and returns nil.
-func (g *Limiter) admit(sock *net.TCPConn) net.Conn {
-	r := g.rules.Load()
-	c := &conn{TCPConn: sock, limiter: g}
+func (l *Limiter) admit(sock *net.TCPConn) net.Conn {
+	r := l.rules.Load()
+	c := &conn{TCPConn: sock, limiter: l}
 	peer := addrOf(sock.RemoteAddr())
-	if n := g.openConns.Add(1); r.Max > 0 && n > int64(r.Max) {
-		g.openConns.Add(-1)
-		g.refuse(Report{Client: peer, Reason: TooMany, Limit: r.Max})
+	if n := l.openConns.Add(1); r.Max > 0 && n > int64(r.Max) {
+		l.openConns.Add(-1)
+		l.refuse(Report{Client: peer, Reason: TooMany, Limit: r.Max})
 		reset(sock)
 		return nil
 	}
@@ -161,16 +161,16 @@ func (g *Limiter) admit(sock *net.TCPConn) net.Conn {
 }
 
 // refuse counts a refusal, and reports it at most once a second.
-func (g *Limiter) refuse(r Report) {
-	g.refused[r.Reason].Add(1)
-	throttle := &g.reported[r.Reason]
+func (l *Limiter) refuse(r Report) {
+	l.refused[r.Reason].Add(1)
+	throttle := &l.reported[r.Reason]
 	throttle.count.Add(1)
 	now, last := time.Now().UnixNano(), throttle.at.Load()
-	if g.report == nil || now-last < int64(time.Second) || !throttle.at.CompareAndSwap(last, now) {
+	if l.report == nil || now-last < int64(time.Second) || !throttle.at.CompareAndSwap(last, now) {
 		return
 	}
 	r.Count = throttle.count.Swap(0)
-	g.report(r)
+	l.report(r)
 }
 
 // reset ends a connection at once. An orderly close would keep its state in the kernel for a minute, which a flood

@@ -90,7 +90,7 @@ func BenchmarkChunkedBody(b *testing.B) {
 	b.SetBytes(int64(len(wire)))
 	for b.Loop() {
 		src.Reset(wire)
-		body.Reset(r, chunked, Limits{})
+		body.Reset(r, chunked)
 		for {
 			if _, err := body.Read(p); err == io.EOF {
 				break

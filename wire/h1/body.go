@@ -18,24 +18,23 @@ type Body struct {
 
 	chunks  chunkState
 	section messagePart // trailerSection for a request; responseHead for a response, which allows more
-	limits  Limits
-	fields  Fields // storage of the trailer section
+	fields  Fields      // storage of the trailer section
 	trailer http.Header
 }
 
 // ResetResponse is like Reset, for the body of a response. Faulty chunks are repaired in the same way as its
 // head.
-func (b *Body) ResetResponse(r *Reader, f Framing, limits Limits) {
-	b.Reset(r, f, limits)
+func (b *Body) ResetResponse(r *Reader, f Framing) {
+	b.Reset(r, f)
 	b.section = responseHead
 }
 
 // Reset makes b read the next body on r.
-func (b *Body) Reset(r *Reader, f Framing, limits Limits) {
+func (b *Body) Reset(r *Reader, f Framing) {
 	if b.trailer != nil {
 		b.fields.Reset()
 	}
-	*b = Body{r: r, kind: f.Kind, section: trailerSection, limits: limits, fields: b.fields}
+	*b = Body{r: r, kind: f.Kind, section: trailerSection, fields: b.fields}
 	switch f.Kind {
 	case NoBody:
 		b.err = io.EOF

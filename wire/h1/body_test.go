@@ -15,7 +15,7 @@ import (
 func newBody(src io.Reader, f Framing) (*Body, *Reader) {
 	r := newReader(src)
 	b := new(Body)
-	b.Reset(r, f, Limits{})
+	b.Reset(r, f)
 	return b, r
 }
 
@@ -93,8 +93,8 @@ func TestBodyRefuses(t *testing.T) {
 		{"folded trailer", "0\r\nA: b\r\n c\r\n\r\n", errFold},
 		{"trailer without a colon", "0\r\nA\r\n\r\n", errNoColon},
 		{"NUL in the trailer", "0\r\nA: \x00\r\n\r\n", errFieldValue},
-		{"large trailer", "0\r\nA: " + strings.Repeat("b", DefaultTrailerBytes) + "\r\n\r\n", errTrailerTooLarge},
-		{"many trailers", "0\r\n" + strings.Repeat("A: b\r\n", DefaultFields+1) + "\r\n", errManyFields},
+		{"large trailer", "0\r\nA: " + strings.Repeat("b", maxTrailerBytes) + "\r\n\r\n", errTrailerTooLarge},
+		{"many trailers", "0\r\n" + strings.Repeat("A: b\r\n", maxFields+1) + "\r\n", errManyFields},
 		{"extensions for nothing", strings.Repeat("1;"+strings.Repeat("a", 200)+"\r\nx\r\n", 100), errChunkOverhead},
 		{"end within the size", "5", io.ErrUnexpectedEOF},
 		{"end within the data", "5\r\nhel", io.ErrUnexpectedEOF},
@@ -135,7 +135,7 @@ func TestBodyOfAResponseIsReadForgivingly(t *testing.T) {
 	} {
 		for _, wrap := range []func(io.Reader) io.Reader{func(r io.Reader) io.Reader { return r }, iotest.OneByteReader} {
 			r, b := newReader(wrap(strings.NewReader(in+"next"))), new(Body)
-			b.ResetResponse(r, chunked, Limits{})
+			b.ResetResponse(r, chunked)
 			got, err := io.ReadAll(b)
 			rest, _ := io.ReadAll(r)
 			trailer := b.Trailer()["X-Sum"] != nil
@@ -211,7 +211,7 @@ func TestBodyCanBeUsedAgain(t *testing.T) {
 	if _, err := io.ReadAll(b); err != nil {
 		t.Fatal(err)
 	}
-	b.Reset(r, chunked, Limits{})
+	b.Reset(r, chunked)
 	if b.Trailer() != nil || b.Done() {
 		t.Error("Reset leaves something behind")
 	}

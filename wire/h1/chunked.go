@@ -194,7 +194,7 @@ func (b *Body) readTrailer(buf []byte) (done bool, err error) {
 		}
 		return false, errMore
 	}
-	end, err := b.chunks.section.scan(buf, b.limits.trailerBytes(), b.section)
+	end, err := b.chunks.section.scan(buf, maxTrailerBytes, b.section)
 	switch {
 	case err == errHeadTooLarge:
 		return false, errTrailerTooLarge
@@ -206,7 +206,7 @@ func (b *Body) readTrailer(buf []byte) (done bool, err error) {
 	if b.fields.Header == nil {
 		b.fields.Reset()
 	}
-	if err := b.fields.scan(buf[:end], 0, b.limits.fields(), b.section); err != nil {
+	if err := b.fields.scan(buf[:end], 0, b.section); err != nil {
 		return false, err
 	}
 	b.fields.fill(buf[:end])

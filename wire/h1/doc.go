@@ -17,8 +17,8 @@
 //  2. What this package and net/http both accept, they interpret alike. The fuzz tests check this.
 //  3. Nothing that was parsed points into the buffer. One string is copied from a head, and names and values
 //     are parts of it (or constants).
-//  4. Every size that a peer chooses has a limit: [Limits], the length of a chunk-size line, and the ratio of
-//     framing to data in chunks.
+//  4. Every size that a peer chooses has a limit: the head ([Limits]), the number of fields, the trailer section, the
+//     length of a chunk-size line, and the ratio of framing to data in chunks.
 //  5. While a head is incomplete, no byte is scanned twice.
 //  6. What is written cannot be split: no name and no value can contain a line end.
 //

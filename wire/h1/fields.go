@@ -7,25 +7,19 @@ import (
 	"strings"
 )
 
-// Limits bound how much data a peer can make this side store. The zero value means the defaults.
+// Limits bound how much data a peer can make this side store. The zero value means the default.
 type Limits struct {
-	HeadBytes    int // start line and fields with their line ends; default 64 KiB
-	Fields       int // field lines of a head or a trailer section; default 128
-	TrailerBytes int // a trailer section; default 8 KiB
+	HeadBytes int // start line and fields with their line ends
 }
 
-// Defaults of [Limits].
 const (
-	DefaultHeadBytes    = 64 << 10
-	DefaultFields       = 128
-	DefaultTrailerBytes = 8 << 10
+	DefaultHeadBytes = 64 << 10 // of [Limits]
+	maxFields        = 128      // field lines of a head or a trailer section
+	maxTrailerBytes  = 8 << 10
 )
 
 // MaxHead returns HeadBytes, or its default.
 func (l Limits) MaxHead() int { return cmp.Or(l.HeadBytes, DefaultHeadBytes) }
-
-func (l Limits) fields() int       { return cmp.Or(l.Fields, DefaultFields) }
-func (l Limits) trailerBytes() int { return cmp.Or(l.TrailerBytes, DefaultTrailerBytes) }
 
 // ConnOption is a set of options of the Connection field (RFC 9110 §7.6.1).
 type ConnOption uint8
@@ -124,7 +118,7 @@ func (f *Fields) begin(head []byte, limits Limits) (lf int, err error) {
 //
 // In a response, a line may end in a bare LF (RFC 9112 §2.2) or continue the previous field (§5.2), whitespace
 // before the colon is removed (§5.1), and control characters become spaces (RFC 9110 §5.5).
-func (f *Fields) scan(head []byte, at, most int, of messagePart) error {
+func (f *Fields) scan(head []byte, at int, of messagePart) error {
 	f.spans, f.respelt = f.spans[:0], f.respelt[:0]
 	for {
 		line := head[at:]
@@ -146,7 +140,7 @@ func (f *Fields) scan(head []byte, at, most int, of messagePart) error {
 			}
 			return nil
 		}
-		if len(f.spans) == most {
+		if len(f.spans) == maxFields {
 			return errManyFields
 		}
 		if line[0] == ' ' || line[0] == '\t' {

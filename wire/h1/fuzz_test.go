@@ -147,7 +147,7 @@ func likeNetHTTP(h http.Header, f Framing) {
 func compareBodies(t *testing.T, in []byte, r *Reader, f Framing, std io.Reader, stdRest io.Reader, stdTrailer func() http.Header) {
 	t.Helper()
 	var b Body
-	b.Reset(r, f, Limits{})
+	b.Reset(r, f)
 	ours, err := io.ReadAll(&b)
 	theirs, stdErr := io.ReadAll(std)
 	if err != nil || stdErr != nil {
@@ -209,7 +209,7 @@ func FuzzAppendField(f *testing.F) {
 		var fields Fields
 		fields.Reset()
 		at := bytes.IndexByte(wire, '\n') + 1
-		if err := fields.scan(wire, at, 1, requestHead); err != nil {
+		if err := fields.scan(wire, at, requestHead); err != nil {
 			t.Fatalf("%q does not parse: %v", wire, err)
 		}
 		if len(fields.spans) != 1 {

@@ -53,7 +53,7 @@ func ParseRequest(head []byte, m *Request, limits Limits) error {
 		}
 		return err
 	}
-	if err := m.scan(head, lf+1, limits.fields(), requestHead); err != nil {
+	if err := m.scan(head, lf+1, requestHead); err != nil {
 		return err
 	}
 	s := m.fill(head)

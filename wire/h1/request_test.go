@@ -109,7 +109,7 @@ func TestParseRequestRefuses(t *testing.T) {
 		{"CONNECT", "CONNECT a:80 HTTP/1.1\r\nHost: a:80\r\n\r\n", 501},
 
 		{"HTTP/1.0 with Transfer-Encoding", "POST / HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n", 400},
-		{"too many fields", "GET / HTTP/1.1\r\n" + host + strings.Repeat("A: b\r\n", DefaultFields) + "\r\n", 431},
+		{"too many fields", "GET / HTTP/1.1\r\n" + host + strings.Repeat("A: b\r\n", maxFields) + "\r\n", 431},
 		{"too large", "GET / HTTP/1.1\r\n" + host + "A: " + strings.Repeat("b", DefaultHeadBytes) + "\r\n\r\n", 431},
 	}
 	for _, tt := range tests {

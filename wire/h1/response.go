@@ -49,7 +49,7 @@ func ParseResponse(head []byte, method string, m *Response, limits Limits) error
 	if err != nil {
 		return err
 	}
-	if err := m.scan(head, lf+1, limits.fields(), responseHead); err != nil {
+	if err := m.scan(head, lf+1, responseHead); err != nil {
 		return err
 	}
 	s := m.fill(head)

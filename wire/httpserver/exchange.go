@@ -55,7 +55,7 @@ func putExchange(x *exchange, poison bool) {
 // wipe overwrites everything but the storage, so that no field can carry one request's data into another.
 func (e *exchange) wipe() {
 	e.Request.Reset()
-	e.body.Reset(nil, h1.Framing{}, h1.Limits{})
+	e.body.Reset(nil, h1.Framing{})
 	e.w.reset()
 	*e = exchange{storage: e.storage}
 }
@@ -116,7 +116,7 @@ func (e *exchange) beginBody() {
 	c := e.conn
 	c.received.Store(0)
 	c.bodyRead.Store(false)
-	e.body.Reset(&c.in, e.Head.Framing, c.Limits)
+	e.body.Reset(&c.in, e.Head.Framing)
 	e.handle = &requestBody{x: e}
 	r.Body = e.handle
 }

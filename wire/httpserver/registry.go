@@ -17,7 +17,6 @@ type registry struct {
 	mu      sync.Mutex    // guards the following
 	conns   []entry       // each connection knows its index
 	sweeper bool          // a sweeper is running
-	closed  bool          // no further connections are accepted
 	empty   chan struct{} // closed when the last connection ends; nil when nobody waits
 }
 
@@ -30,13 +29,10 @@ type entry struct {
 	since time.Duration // when this word was first seen, relative to the sweeper's start
 }
 
-// add adds c and makes sure that a sweeper runs. It fails after closeAll.
-func (r *registry) add(c *conn) bool {
+// add adds c and makes sure that a sweeper runs.
+func (r *registry) add(c *conn) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.closed {
-		return false
-	}
 	c.index = len(r.conns)
 	r.conns = append(r.conns, entry{conn: c, word: noState})
 	if !r.sweeper {
@@ -44,7 +40,6 @@ func (r *registry) add(c *conn) bool {
 		r.server.settings.SetDate(time.Now())
 		r.server.background.Go(r.server.sweep)
 	}
-	return true
 }
 
 // remove removes c. It may be called repeatedly.
@@ -131,9 +126,6 @@ func (r *registry) drain(ctx context.Context) error {
 
 // closeAll closes every connection. Their goroutines then remove them.
 func (r *registry) closeAll() {
-	r.mu.Lock()
-	r.closed = true
-	r.mu.Unlock()
 	r.wake.Send()
 	for _, e := range r.all() {
 		c := e.conn

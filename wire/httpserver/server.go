@@ -8,7 +8,6 @@ import (
 	"log"
 	"net"
 	"net/http"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -76,19 +75,18 @@ type Server struct {
 	// that keep one.
 	Poison bool
 
-	closing  atomic.Bool
-	leaving  atomic.Bool // HTTP/2 clients are told to use other connections
 	start    sync.Once
-	ended    chan struct{} // closed by Shutdown and Close
-	tls      *tls.Config
 	settings serving.Settings // the fields above, with their defaults
+	tls      *tls.Config
+
+	closing   atomic.Bool
+	leaving   atomic.Bool     // HTTP/2 clients are told to use other connections
+	open      context.Context // ends when closing is set
+	stop      context.CancelFunc
+	accepting sync.RWMutex // each Serve holds it for reading
 
 	registry   registry
 	background sync.WaitGroup // the sweeper
-
-	mu        sync.Mutex // guards listeners, and orders closing before serving.Add
-	listeners []net.Listener
-	serving   sync.WaitGroup // calls of Serve
 }
 
 // Stats counts the current connections of a Server, without hijacked ones.
@@ -101,7 +99,7 @@ type Stats struct {
 
 func (s *Server) init() {
 	s.start.Do(func() {
-		s.ended = make(chan struct{})
+		s.open, s.stop = context.WithCancel(context.Background())
 		s.registry.server = s
 		s.registry.wake = wait.NewSignal()
 		s.settings = serving.Settings{
@@ -134,78 +132,45 @@ func plainBadRequest(w http.ResponseWriter, _, _ string, status int, reason stri
 // error is that of l. It closes l.
 func (s *Server) Serve(l net.Listener) error {
 	s.init()
-	if !s.trackListener(l) {
-		_ = l.Close() // nothing was accepted
-		return http.ErrServerClosed
-	}
-	defer s.serving.Done()
-	defer s.closeListener(l)
-	var pause time.Duration
-	for {
+	s.accepting.RLock()
+	defer s.accepting.RUnlock()
+	closeListener := sync.OnceFunc(func() { _ = l.Close() }) // an error concerns nobody any more
+	defer closeListener()
+	defer context.AfterFunc(s.open, closeListener)()
+	for pause := time.Duration(0); !s.closing.Load(); {
 		sock, err := l.Accept()
-		if err != nil {
-			if s.closing.Load() {
-				return http.ErrServerClosed
-			}
-			// For example, the process has too many open files. The listener still works, and connections will
-			// end and free their files.
-			//lint:ignore SA1019 only Temporary says that Accept can succeed again
-			if t, ok := errors.AsType[net.Error](err); !ok || !t.Temporary() {
-				return err
-			}
-			pause = min(max(5*time.Millisecond, 2*pause), time.Second)
-			if s.ErrorLog != nil {
-				s.ErrorLog.Printf(logPrefix+"accept: %v; again in %v", err, pause)
-			}
-			select {
-			case <-time.After(pause):
-			case <-s.ended:
-			}
+		if err == nil {
+			pause = 0
+			c := newConn(s, sock)
+			s.registry.add(c)
+			go c.serve()
 			continue
 		}
-		pause = 0
-		c := newConn(s, sock)
-		if !s.registry.add(c) {
-			_ = sock.Close() // Close was called
-			return http.ErrServerClosed
+		if s.closing.Load() {
+			break
 		}
-		go c.serve()
+		// For example, the process has too many open files. The listener still works, and connections will end and
+		// free their files.
+		//lint:ignore SA1019 only Temporary says that Accept can succeed again
+		if t, ok := errors.AsType[net.Error](err); !ok || !t.Temporary() {
+			return err
+		}
+		pause = min(max(5*time.Millisecond, 2*pause), time.Second)
+		if s.ErrorLog != nil {
+			s.ErrorLog.Printf(logPrefix+"accept: %v; again in %v", err, pause)
+		}
+		_ = wait.Sleep(s.open, pause)
 	}
+	return http.ErrServerClosed
 }
 
-func (s *Server) trackListener(l net.Listener) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closing.Load() {
-		return false
-	}
-	s.listeners = append(s.listeners, l)
-	s.serving.Add(1)
-	return true
-}
-
-func (s *Server) closeListener(l net.Listener) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if i := slices.Index(s.listeners, l); i >= 0 {
-		s.listeners = slices.Delete(s.listeners, i, i+1)
-		_ = l.Close() // Serve has returned the reason
-	}
-}
-
-// end stops accepting.
+// end stops accepting. Afterwards the listeners are closed, and the registry has all that they have accepted.
 func (s *Server) end() {
 	s.init()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closing.Swap(true) {
-		return
-	}
-	close(s.ended)
-	for _, l := range s.listeners {
-		_ = l.Close() // Serve sees the reason in closing
-	}
-	s.listeners = nil
+	s.closing.Store(true)
+	s.stop()
+	s.accepting.Lock()
+	defer s.accepting.Unlock()
 }
 
 // Leave tells HTTP/2 clients to use other connections. HTTP/1.1 clients learn it from their next response.
@@ -224,7 +189,6 @@ func (s *Server) Leave() {
 // second. If ctx ends first, Shutdown returns its error, and the connections stay open.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.end()
-	s.serving.Wait() // connections accepted by then are served
 	s.Leave()
 	if err := s.registry.drain(ctx); err != nil {
 		return err

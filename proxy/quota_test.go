@@ -42,8 +42,8 @@ func TestTenantQuotasAreThoseThatHold(t *testing.T) {
 	}
 }
 
-// BenchmarkStandings measures what a list of 100,000 tenants costs the gateway and the limiter.
-func BenchmarkStandings(b *testing.B) {
+// BenchmarkTenantQuotas measures what a list of 100,000 tenants costs the gateway and the limiter.
+func BenchmarkTenantQuotas(b *testing.B) {
 	g := newFixture(b, http.HandlerFunc(seen), keyRoutes)
 	names := make([]string, 100_000)
 	for i := range names {

@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"strconv"
-	"strings"
 	"time"
 
 	"sluice/conf"
@@ -165,22 +164,12 @@ func (c *compiler) ruleRedirect(at string, r *conf.Route) ownAnswer {
 		if newPath != nil {
 			path, _ = newPath.path(req) // its only placeholder may be empty
 		}
-		if query := req.snapshot.publicQuery(req.r.URL.RawQuery); query != "" {
-			path += "?" + query
-		}
 		req.in.Header = req.w.Header()
-		req.headerValues.set(req.in.Header, "Location", scheme+"://"+host+path)
+		req.headerValues.set(req.in.Header, "Location", scheme+"://"+host+req.publicTarget(path))
 		if changes := req.route.response; changes != nil {
 			changes.headers.apply((*responseHeader)(req), req)
 		}
 		g.answer(req, status, nil)
 		return answered
 	}
-}
-
-func withoutPort(host string) string {
-	if i := strings.LastIndexByte(host, ':'); i > strings.LastIndexByte(host, ']') {
-		return host[:i]
-	}
-	return host
 }

@@ -29,7 +29,7 @@ func withRules(t *testing.T, routes ...conf.Route) func(serverName, url string) 
 	return func(serverName, url string) *httptest.ResponseRecorder {
 		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, url, nil)
 		r.TLS = &tls.ConnectionState{ServerName: serverName}
-		g.Handler(":10000").ServeHTTP(w, r)
+		g.listenerHandler(":10000").ServeHTTP(w, r)
 		return w
 	}
 }

@@ -1,0 +1,141 @@
+package proxy
+
+import (
+	"errors"
+	"hash/maphash"
+	"io"
+	"math"
+	"time"
+
+	"sluice/limiter"
+	"sluice/proxy/inflight"
+	"sluice/telemetry"
+)
+
+// enterService takes a place at the service, and waits for it when the service is busy.
+func (g *Gateway) enterService(req *request) *refusal {
+	if ref := req.readSmallBody(); ref != nil {
+		req.forgetCharges()
+		return ref
+	}
+	svc, caller := req.service, req.queueKey()
+	if req.place = svc.places.TryEnter(caller); req.place != nil {
+		return nil
+	}
+	if ref := g.refuseSpent(req); ref != nil {
+		return ref
+	}
+	began := time.Now()
+	place, err := svc.places.Enter(req.r.Context(), caller, svc.queueTime, req.answerTimeout())
+	req.queued = time.Since(began)
+	req.upstreamWait += req.queued
+	g.queueWait(req.queued)
+	req.now = limiter.Now() // quota may have come back, or a new month begun
+	req.forgetCharges()
+	switch {
+	case err == nil:
+		req.place = place
+		return nil
+	case errors.Is(err, inflight.ErrQueueFull), errors.Is(err, inflight.ErrTooLong):
+		return &refusal{code: codeServiceBusy, retry: time.Second, cause: err}
+	}
+	req.recordClientGone(err)
+	return answered
+}
+
+// refuseSpent refuses a request whose quota is known to be used up, so that it does not wait to learn that.
+func (g *Gateway) refuseSpent(req *request) *refusal {
+	if req.preflight || req.isExempt() || req.unlimited {
+		return nil
+	}
+	if !req.limitsKnown {
+		g.collectCharges(req)
+	}
+	if !g.deps.Limiter.Refuses(req.now, req.charges[:req.numCharges], &req.decision) {
+		return nil
+	}
+	return req.recordDecision()
+}
+
+// smallBody is the size up to which a body is read before the request takes a place at its service.
+const smallBody = 32 << 10
+
+// readSmallBody reads a small body. So a client that sends it slowly does not hold a place meanwhile, and the server
+// notices when the client goes away while the request waits. A client that wants to be asked for its body is not.
+func (req *request) readSmallBody() *refusal {
+	r := req.r
+	if r.ContentLength <= 0 || r.ContentLength > smallBody || req.buffered.pooled != nil || r.Header["Expect"] != nil {
+		return nil
+	}
+	req.buffered.open()
+	req.buffered.expect(int(r.ContentLength))
+	for waits := mayWait(r.Body); ; {
+		if err := req.readTimed(waits); err == io.EOF {
+			return nil
+		} else if err != nil {
+			return req.refuseBody(err)
+		}
+	}
+}
+
+var queueSeed = maphash.MakeSeed()
+
+// queueKey identifies the caller in the queue of a service: its tenant, or the address of a client without one.
+func (req *request) queueKey() uint64 {
+	if req.tenant != "" {
+		return maphash.String(queueSeed, req.tenant)
+	}
+	a := req.origin.client
+	if a.Is6() { // one customer has a whole /64
+		network, _ := a.Prefix(64) // never fails for IPv6
+		a = network.Addr()
+	}
+	return maphash.Comparable(queueSeed, a)
+}
+
+// compilePlaces returns the places of a service. They are those of the configuration in force, if it has any, so
+// that requests under way still count after a reload.
+func (c *compiler) compilePlaces(name string, capacity int) *inflight.Places {
+	if s := c.g.live().services[name]; s != nil && s.places != nil {
+		return s.places
+	}
+	return inflight.NewPlaces(capacity)
+}
+
+// useCapacities applies the capacities of a configuration that replaces old.
+func (s *snapshot) useCapacities(old *snapshot) {
+	for name, was := range old.services {
+		if now := s.services[name]; was.places != nil && (now == nil || now.places == nil) {
+			was.places.Resize(math.MaxInt32) // there is no limit any more, and some requests may still wait
+		}
+	}
+	for _, now := range s.services {
+		if now.places != nil {
+			now.places.Resize(now.capacity)
+		}
+	}
+}
+
+// Capacities returns the state of the services that have a capacity, by name. nil: there are none.
+func (g *Gateway) Capacities() (out map[string]inflight.Stats) {
+	for name, s := range g.live().services {
+		if s.places != nil {
+			if out == nil {
+				out = map[string]inflight.Stats{}
+			}
+			out[name] = s.places.Stats()
+		}
+	}
+	return out
+}
+
+// CollectCapacities emits the metrics of the services that have a capacity.
+func (g *Gateway) CollectCapacities(emit telemetry.Emit) {
+	for name, s := range g.Capacities() {
+		emit("sluice_capacity", float64(s.Capacity), name)
+		emit("sluice_capacity_used", float64(s.UnderWay), name)
+		emit("sluice_capacity_waiting", float64(s.Waiting), name)
+		emit("sluice_capacity_refused_total", float64(s.Full), name, "full")
+		emit("sluice_capacity_refused_total", float64(s.Late), name, "late")
+	}
+}
