@@ -4,8 +4,6 @@ import (
 	"maps"
 	"sync"
 	"sync/atomic"
-
-	"github.com/VictoriaMetrics/metrics"
 )
 
 // bounded is a map that only grows, up to a limit. All keys beyond the limit share one value. Reading takes
@@ -15,14 +13,14 @@ type bounded[K comparable, V any] struct {
 	limit       int
 	make        func(K) *V
 	overflowKey K
-	overflow    *V               // the shared value, also that of overflowKey itself
-	capped      *metrics.Counter // lookups that got the shared value because of the limit
+	overflow    *V             // the shared value, also that of overflowKey itself
+	capped      *atomic.Uint64 // lookups that got the shared value because of the limit
 
 	m  atomic.Pointer[map[K]*V]
 	mu sync.Mutex // held while replacing m
 }
 
-func newBounded[K comparable, V any](limit int, overflowKey K, capped *metrics.Counter, make func(K) *V) *bounded[K, V] {
+func newBounded[K comparable, V any](limit int, overflowKey K, capped *atomic.Uint64, make func(K) *V) *bounded[K, V] {
 	b := &bounded[K, V]{limit: limit, make: make, overflowKey: overflowKey, overflow: make(overflowKey), capped: capped}
 	b.m.Store(&map[K]*V{})
 	return b
@@ -41,7 +39,7 @@ func (b *bounded[K, V]) insert(k K) *V {
 	}
 	// A full map answers without the lock, so that requests of an attack with many keys do not queue here.
 	if len(*b.m.Load()) >= b.limit {
-		b.capped.Inc()
+		b.capped.Add(1)
 		return b.overflow
 	}
 	b.mu.Lock()
@@ -51,7 +49,7 @@ func (b *bounded[K, V]) insert(k K) *V {
 		return v
 	}
 	if len(old) >= b.limit {
-		b.capped.Inc()
+		b.capped.Add(1)
 		return b.overflow
 	}
 	next := maps.Clone(old)

@@ -5,9 +5,9 @@
 //	              │                                       └─ sinks
 //	one request ──┤
 //	              └─ Metrics ─┬── cells, a copy per stripe ──┐
-//	                          └── the Set's own counters ────┤
-//	other packages' Stats ── Collect ────────────────────────┼── Set.WritePrometheus: /metrics
-//	Go runtime, process ── the library's writers ────────────┘
+//	                          └── plain counters ────────────┤
+//	other packages' Stats ── Collect ────────────────────────┼── WriteTo: /metrics
+//	Go runtime, process ── VictoriaMetrics/metrics ──────────┘
 //	warnings ── Throttle ── slog
 //
 // # Invariants
@@ -31,23 +31,21 @@
 // a garbage collection or a migration, two processors may share a stripe for a moment. That costs time, but
 // no count is lost.
 //
-// # Library counters and cells
+// # Counters and cells
 //
-// The registry is a Set of VictoriaMetrics/metrics, one for each [Metrics]. Its counters and gauges hold what
-// is counted rarely, or with one addition per request. All processors share the one mutex of a library
-// histogram, which is too slow for the request path: [Metrics.Observe] adds to five histograms. These
-// histograms and the counters beside them are therefore cells of this package. A writer that is registered
-// with the Set renders them.
+// What is counted rarely, or with one addition per request, is a plain atomic counter. All processors share the one
+// mutex of a histogram of VictoriaMetrics/metrics, which is too slow for the request path: [Metrics.Observe] adds to
+// five histograms. Histograms and the counters beside them are therefore cells of this package.
 //
 //	ns                                       1 processor   2 processors
 //	Observe: five histograms, live series         42            38
 //	five histograms in the library's               28            54
-//	one addition to the library's counter          2.8           7.6
+//	one addition to a plain counter                2.8           7.6
 //	one to a cell, stripe and label lookup         8.8          20
 //
-// Medians of BenchmarkObserve, BenchmarkObserveLibrary, BenchmarkCounterLibrary and BenchmarkDecided, 100
+// Medians of BenchmarkObserve, BenchmarkObserveLibrary, BenchmarkCounter and BenchmarkDecided, 100
 // runs of 20,000 (-cpu 1,2 -benchtime 20000x -count 100; 2 vCPUs, AMD EPYC, Go 1.26, November 2026; single
-// runs differ by half). The third and fourth lines are why most counters are the library's. Cells are used
+// runs differ by half). The third and fourth lines are why most counters are plain ones. Cells are used
 // when one request adds to several counters at once, or when most combinations of labels never occur and must
 // not become series, as with limit decisions.
 //

@@ -53,7 +53,7 @@ func TestMetricsReferenceIsCurrent(t *testing.T) {
 		{"`sluice_overhead_seconds`", overheadSeconds},
 		{"`sluice_request_bytes`, `sluice_response_bytes`", bodyBytes},
 	} {
-		fmt.Fprintf(&b, "- %s: %s\n", h.names, strings.Join(h.b.le, ", "))
+		fmt.Fprintf(&b, "- %s: %s\n", h.names, strings.Join(h.b.le[:len(h.b.bounds)], ", "))
 	}
 	if *update {
 		if err := os.WriteFile(file, b.Bytes(), 0o644); err != nil {

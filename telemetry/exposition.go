@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/VictoriaMetrics/metrics"
+
 	"sluice/telemetry/series"
 )
 
@@ -15,8 +17,7 @@ import (
 const MetricsContentType = "text/plain; version=0.0.4; charset=utf-8"
 
 // Emit reports one sample of a gauge or counter of [Families]. Label values are in the order of the family's
-// Labels. Samples of a counter with equal labels are added; of a gauge, the last one counts. Emitting a
-// family that Metrics counts itself is a bug, and panics.
+// Labels. Samples of a counter with equal labels are added; of a gauge, the last one counts.
 type Emit func(name string, value float64, labels ...string)
 
 // Collect registers f, which is called at every scrape. Other packages export their Stats as metrics in this
@@ -30,33 +31,6 @@ func (m *Metrics) Collect(f func(emit Emit)) {
 // WriteTo writes all metrics in the Prometheus text format, version 0.0.4, in a stable order. The samples of
 // a family are together; those of [Families] have help and type.
 func (m *Metrics) WriteTo(w io.Writer) (int64, error) {
-	var samples, b bytes.Buffer
-	m.set.WritePrometheus(&samples)
-	describe(&b, samples.Bytes())
-	return b.WriteTo(w)
-}
-
-// describe copies the samples and writes help and type before the first sample of each family. The library
-// can do so only by a switch for the whole process (ExposeMetadata), with empty help and with types that
-// promtool rejects.
-func describe(b *bytes.Buffer, samples []byte) {
-	var last []byte // name on the previous line
-	var open string // family that was described last
-	for line := range bytes.Lines(samples) {
-		name := line[:max(0, bytes.IndexAny(line, "{ "))]
-		if !bytes.Equal(name, last) {
-			last = name
-			if f, ok := familyOfSample(string(name)); ok && f.Name != open {
-				open = f.Name
-				fmt.Fprintf(b, "# HELP %s %s\n# TYPE %s %s\n", f.Name, helpEscaper.Replace(f.Help), f.Name, f.Type)
-			}
-		}
-		b.Write(line)
-	}
-}
-
-// writeSamples writes the values of the cells and what the collectors emit.
-func (m *Metrics) writeSamples(w io.Writer) {
 	s := make(scrape)
 	m.gather(s)
 	m.mu.Lock()
@@ -65,7 +39,11 @@ func (m *Metrics) writeSamples(w io.Writer) {
 	for _, f := range collectors {
 		f(s.emit)
 	}
-	s.writeTo(w)
+	var b bytes.Buffer
+	s.writeTo(&b)
+	metrics.WriteProcessMetrics(&b)
+	metrics.WriteFDMetrics(&b)
+	return b.WriteTo(w)
 }
 
 // scrape collects the samples of one scrape by family.
@@ -77,23 +55,13 @@ type sample struct {
 	hist   *histogram // instead of value
 }
 
-type histogram struct {
-	*buckets
-	counts []uint64 // by bucket, not cumulative; one more than there are bounds
-	sum    float64
-}
-
 func (s scrape) emit(name string, value float64, labels ...string) {
-	if slices.Contains(ownFamilies, name) {
-		panic("BUG: metric " + name + " is counted by Metrics itself")
-	}
 	s.add(name, sample{labels: labels, value: value})
 }
 
 func (s scrape) add(name string, x sample) {
-	f, ok := family(name)
-	if !ok || len(f.Labels) != len(x.labels) || (f.Type == typeHistogram) != (x.hist != nil) {
-		panic(fmt.Sprintf("BUG: metric %s%q is not in the table of families, or not like this", name, x.labels))
+	if f := familyOf(name); len(f.Labels) != len(x.labels) || (f.Type == typeHistogram) != (x.hist != nil) {
+		panic(fmt.Sprintf("BUG: metric %s%q is not like this in the table of families", name, x.labels))
 	}
 	s[name] = append(s[name], x)
 }
@@ -127,17 +95,9 @@ func (s scrape) byClass(name string, count func(class int) uint64, labels ...str
 
 // histogram adds the histogram with the buckets b that starts at base in c, unless it is empty.
 func (s scrape) histogram(name string, b *buckets, c *cells, base int, labels ...string) {
-	h := &histogram{buckets: b, counts: make([]uint64, len(b.bounds)+1)}
-	total := uint64(0)
-	for i := range h.counts {
-		h.counts[i] = c.sum(base + i)
-		total += h.counts[i]
+	if h := b.read(c, base); slices.Max(h.counts) > 0 {
+		s.add(name, sample{labels: labels, hist: h})
 	}
-	if total == 0 {
-		return
-	}
-	h.sum = float64(c.sum(base+len(h.counts))) / b.unit
-	s.add(name, sample{labels: labels, hist: h})
 }
 
 // gather adds what m counts itself.
@@ -166,6 +126,7 @@ func (m *Metrics) gather(s scrape) {
 	})
 	m.live.gatherTenants(s)
 	m.gatherOperations(s)
+	m.gatherCounters(s)
 	m.limits.all(func(p *LimitMetrics) {
 		for i, result := range limitResults {
 			for j, zone := range zones {
@@ -175,10 +136,12 @@ func (m *Metrics) gather(s scrape) {
 	})
 }
 
-func (s scrape) writeTo(w io.Writer) {
-	var b bytes.Buffer
+func (s scrape) writeTo(b *bytes.Buffer) {
 	for _, f := range families {
 		samples := s[f.Name]
+		if len(samples) > 0 {
+			fmt.Fprintf(b, "# HELP %s %s\n# TYPE %[1]s %[3]s\n", f.Name, helpEscaper.Replace(f.Help), f.Type)
+		}
 		slices.SortStableFunc(samples, func(x, y sample) int { return slices.Compare(x.labels, y.labels) })
 		for i, x := range samples {
 			if i+1 < len(samples) && slices.Equal(x.labels, samples[i+1].labels) {
@@ -187,69 +150,33 @@ func (s scrape) writeTo(w io.Writer) {
 				}
 				continue
 			}
-			x.writeTo(&b, f)
+			x.writeTo(b, f)
 		}
 	}
-	_, _ = b.WriteTo(w) // w is WriteTo's buffer and cannot fail
 }
 
 func (s *sample) writeTo(b *bytes.Buffer, f Family) {
-	labels := appendLabels(nil, f.Labels, s.labels)
-	line := func(suffix, le, value string) {
-		b.WriteString(f.Name)
-		b.WriteString(suffix)
-		if len(labels) > 0 || le != "" {
-			b.WriteByte('{')
-			b.Write(labels)
-			if le != "" {
-				if len(labels) > 0 {
-					b.WriteByte(',')
-				}
-				b.WriteString(`le="` + le + `"`)
-			}
-			b.WriteByte('}')
+	pairs := make([]string, len(f.Labels), len(f.Labels)+1)
+	for i, name := range f.Labels {
+		pairs[i] = name + `="` + labelEscaper.Replace(labelText(s.labels[i])) + `"`
+	}
+	line := func(suffix string, pairs []string, value string) {
+		if b.WriteString(f.Name + suffix); len(pairs) > 0 {
+			b.WriteString("{" + strings.Join(pairs, ",") + "}")
 		}
-		b.WriteByte(' ')
-		b.WriteString(value)
-		b.WriteByte('\n')
+		b.WriteString(" " + value + "\n")
 	}
 	if s.hist == nil {
-		line("", "", number(s.value))
+		line("", pairs, number(s.value))
 		return
 	}
 	total := uint64(0)
 	for i, n := range s.hist.counts {
 		total += n
-		le := "+Inf"
-		if i < len(s.hist.le) {
-			le = s.hist.le[i]
-		}
-		line("_bucket", le, strconv.FormatUint(total, 10))
+		line("_bucket", append(pairs, `le="`+s.hist.le[i]+`"`), strconv.FormatUint(total, 10))
 	}
-	line("_sum", "", number(s.hist.sum))
-	line("_count", "", strconv.FormatUint(total, 10))
-}
-
-// seriesName returns the name of a series in the Set.
-func seriesName(name string, values ...string) string {
-	f, ok := family(name)
-	if !ok || len(f.Labels) != len(values) || !slices.Contains(ownFamilies, name) {
-		panic(fmt.Sprintf("BUG: metric %s%q is not one of the Set's, or not like this", name, values))
-	}
-	return f.Name + "{" + string(appendLabels(nil, f.Labels, values)) + "}"
-}
-
-// appendLabels appends name="value" pairs, escaped for the text format.
-func appendLabels(b []byte, names, values []string) []byte {
-	for i, name := range names {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = append(append(b, name...), `="`...)
-		b = append(b, labelEscaper.Replace(strings.ToValidUTF8(values[i], "\uFFFD"))...)
-		b = append(b, '"')
-	}
-	return b
+	line("_sum", pairs, number(s.hist.sum))
+	line("_count", pairs, strconv.FormatUint(total, 10))
 }
 
 // number prints counts and Unix times as integers, which are easier to read.

@@ -3,7 +3,6 @@ package telemetry
 import (
 	"cmp"
 	"slices"
-	"strings"
 )
 
 // Family describes one metric, for /metrics and for the table in docs/metrics.md.
@@ -144,43 +143,13 @@ var families = []Family{
 	{"sluice_waf_seconds", typeHistogram, nil, "Time that the firewall took for a request, without waiting for its body."},
 }
 
-// ownFamilies are kept as counters and gauges in the library's Set.
-var ownFamilies = []string{
-	"sluice_auth_failures_total",
-	"sluice_auth_total",
-	"sluice_authorizer_answers_total",
-	"sluice_authorizer_seconds_total",
-	"sluice_build_info",
-	"sluice_mirror_requests_total",
-	"sluice_retries_total",
-	"sluice_series_capped_total",
-	"sluice_validation_requests_total",
-	"sluice_waf_overload_total",
-	"sluice_waf_requests_total",
-	"sluice_waf_responses_total",
-	"sluice_waf_rule_hits_total",
-}
-
-// familyOfSample returns the family of a sample's name.
-func familyOfSample(name string) (Family, bool) {
-	if f, ok := family(name); ok {
-		return f, true
-	}
-	for _, suffix := range []string{"_bucket", "_sum", "_count"} {
-		if base, ok := strings.CutSuffix(name, suffix); ok {
-			f, ok := family(base)
-			return f, ok && f.Type == typeHistogram
-		}
-	}
-	return Family{}, false
-}
-
-func family(name string) (Family, bool) {
+// familyOf returns the family with a name, which must exist.
+func familyOf(name string) Family {
 	i, ok := slices.BinarySearchFunc(families, name, func(f Family, name string) int {
 		return cmp.Compare(f.Name, name)
 	})
 	if !ok {
-		return Family{}, false
+		panic("BUG: metric " + name + " is not in the table of families")
 	}
-	return families[i], true
+	return families[i]
 }

@@ -15,7 +15,7 @@ import (
 type buckets struct {
 	bounds []uint64
 	unit   float64   // units per base unit: 1e9 for nanoseconds, 1 for bytes
-	le     []string  // the bounds as label values
+	le     []string  // the label le of each counter: the bounds as text, and +Inf
 	first  [65]uint8 // by the bit length of a value: the first bound to compare with
 }
 
@@ -25,6 +25,7 @@ func newBuckets(unit float64, bounds ...float64) *buckets {
 		b.bounds = append(b.bounds, uint64(x*unit+0.5))
 		b.le = append(b.le, strconv.FormatFloat(x, 'f', -1, 64))
 	}
+	b.le = append(b.le, "+Inf")
 	for n := range b.first {
 		lowest := uint64(0) // the lowest value of n bits
 		if n > 0 {
@@ -55,6 +56,21 @@ func (b *buckets) observe(c *cells, stripe, base int, v int64) {
 	u := uint64(max(v, 0))
 	c.add(stripe, base+b.index(u), 1)
 	c.add(stripe, base+len(b.bounds)+1, u)
+}
+
+type histogram struct {
+	*buckets
+	counts []uint64 // by bucket, not cumulative; one more than there are bounds
+	sum    float64
+}
+
+// read returns the histogram whose counters start at base.
+func (b *buckets) read(c *cells, base int) *histogram {
+	h := &histogram{b, make([]uint64, len(b.le)), float64(c.sum(base+len(b.le))) / b.unit}
+	for i := range h.counts {
+		h.counts[i] = c.sum(base + i)
+	}
+	return h
 }
 
 var (

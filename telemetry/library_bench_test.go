@@ -33,12 +33,12 @@ func BenchmarkObserveLibrary(b *testing.B) {
 	})
 }
 
-func BenchmarkCounterLibrary(b *testing.B) {
-	c := metrics.NewSet().NewCounter("c")
+func BenchmarkCounter(b *testing.B) {
+	c := NewMetrics(MetricsOptions{}).counter("sluice_auth_total", AuthJWT)
 	b.ReportAllocs()
 	b.RunParallel(func(pb *testing.PB) {
 		for pb.Next() {
-			c.Inc()
+			c.Add(1)
 		}
 	})
 }

@@ -5,10 +5,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unicode/utf8"
-
-	"github.com/VictoriaMetrics/metrics"
 
 	"sluice/telemetry/series"
 )
@@ -35,14 +34,13 @@ const (
 	none  = "none"
 )
 
-// Metrics counts what this process does, and renders it for Prometheus. Rare events are counters in set. What
-// needs several additions in every request is kept in cells, which set renders as well.
+// Metrics counts what this process does, and renders it for Prometheus. Rare events are plain counters. What
+// needs several additions in every request is kept in cells.
 //
 // Handles such as [RouteMetrics] are looked up when a configuration is compiled, and kept in its snapshot.
 // The same name gives the same handle, so counts continue across reloads. A request then needs only one call
 // of [Metrics.Observe].
 type Metrics struct {
-	set     *metrics.Set
 	stripes *striper
 	live    *Live
 
@@ -58,10 +56,12 @@ type Metrics struct {
 	operations *bounded[operationKey, OperationMetrics]
 	invalid    *counters
 	unrouted   *RouteMetrics
-	auth       []*metrics.Counter // one for each of authMethods
+	auth       []*atomic.Uint64 // one for each of authMethods
 
 	mu         sync.Mutex
-	collectors []func(Emit) // guarded by mu
+	collectors []func(Emit)                 // guarded by mu
+	plain      map[seriesKey]*atomic.Uint64 // guarded by mu
+	timings    map[string]*cells            // guarded by mu
 }
 
 // NewMetrics returns metrics that have counted nothing.
@@ -69,7 +69,8 @@ func NewMetrics(o MetricsOptions) *Metrics { return newMetrics(o, defaultStriper
 
 func newMetrics(o MetricsOptions, stripes *striper) *Metrics {
 	o.MaxTenants, o.MaxNames = cmp.Or(o.MaxTenants, 1000), cmp.Or(o.MaxNames, 5000)
-	m := &Metrics{set: metrics.NewSet(), stripes: stripes, live: newLive(stripes.stripes)}
+	m := &Metrics{stripes: stripes, live: newLive(stripes.stripes)}
+	m.plain, m.timings = map[seriesKey]*atomic.Uint64{}, map[string]*cells{}
 	n := m.stripes.stripes
 	m.perRoute = newBounded(o.MaxNames, other, m.capped("sluice_request_seconds"), func(route string) *routeCells {
 		return &routeCells{route, newCells(n, routeSlots), m.live.route(route)}
@@ -99,37 +100,10 @@ func newMetrics(o MetricsOptions, stripes *striper) *Metrics {
 		m.auth = append(m.auth, m.counter("sluice_auth_total", method))
 	}
 	build := ReadBuild(o.Version)
-	m.set.NewGauge(seriesName("sluice_build_info", build.Version, cmp.Or(build.Commit, "unknown"), build.Go), nil).Set(1)
-
-	m.set.RegisterMetricsWriter(m.writeSamples)
-	m.set.RegisterMetricsWriter(metrics.WriteProcessMetrics)
-	m.set.RegisterMetricsWriter(metrics.WriteFDMetrics)
-	return m
-}
-
-// counter returns the Set's counter of that family and label values.
-func (m *Metrics) counter(family string, values ...string) *metrics.Counter {
-	return m.set.GetOrCreateCounter(seriesName(family, values...))
-}
-
-// counters are those of a family whose label values are not known before.
-type counters = bounded[labels, metrics.Counter]
-
-// labels are the values of a family's labels, in their order.
-type labels [3]string
-
-// counters returns the counters of a family, of which there are at most limit.
-func (m *Metrics) counters(name string, limit int) *counters {
-	f, _ := family(name)
-	return newBounded(limit, labels{other, other, other}, m.capped(name), func(values labels) *metrics.Counter {
-		return m.counter(name, values[:len(f.Labels)]...)
+	m.Collect(func(emit Emit) {
+		emit("sluice_build_info", 1, build.Version, cmp.Or(build.Commit, "unknown"), build.Go)
 	})
-}
-
-// capped returns the counter of lookups over the cap of family. The series exists from the start, because an
-// alert on its increase needs the zero.
-func (m *Metrics) capped(family string) *metrics.Counter {
-	return m.counter("sluice_series_capped_total", family)
+	return m
 }
 
 type routeKey struct{ route, service string }
@@ -160,11 +134,11 @@ var (
 type ServiceMetrics struct {
 	name    string
 	cells   cells // upstream_seconds
-	retries *metrics.Counter
+	retries *atomic.Uint64
 }
 
 // Retried counts a retry.
-func (s *ServiceMetrics) Retried() { s.retries.Inc() }
+func (s *ServiceMetrics) Retried() { s.retries.Add(1) }
 
 // ListenerMetrics measures the time that sluice adds to the requests of one listener.
 type ListenerMetrics struct {
@@ -224,7 +198,7 @@ func (m *Metrics) Tenant(name string) *TenantMetrics {
 		return m.tenants.overflow
 	}
 	if !isLabel(name) {
-		m.tenants.capped.Inc()
+		m.tenants.capped.Add(1)
 		return m.tenants.overflow
 	}
 	return m.tenants.get(name)
@@ -237,7 +211,7 @@ func (m *Metrics) Authenticated(method string) {
 	if !observing {
 		return
 	}
-	m.auth[indexOf(authMethods, method)].Inc()
+	m.auth[indexOf(authMethods, method)].Add(1)
 }
 
 // maxAuthFailures bounds the pairs of method and reason.
@@ -246,7 +220,7 @@ const maxAuthFailures = 64
 // AuthFailed counts a refused credential. The reason comes from a closed set of words and never contains a
 // part of the credential.
 func (m *Metrics) AuthFailed(method, reason string) {
-	m.failures.get(labels{labelText(method), labelText(reason)}).Inc()
+	m.failures.get(labels{labelText(method), labelText(reason)}).Add(1)
 }
 
 // Observation is what the metrics need of one finished request.

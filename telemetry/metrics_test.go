@@ -39,7 +39,7 @@ func scrapeText(t *testing.T, m *Metrics) map[string]float64 {
 			}
 			described[name] = true
 			sc.Scan()
-			if f, _ := family(name); sc.Text() != "# TYPE "+name+" "+f.Type {
+			if f := familyOf(name); sc.Text() != "# TYPE "+name+" "+f.Type {
 				t.Errorf("the help of %s is followed by %q", name, sc.Text())
 			}
 			continue
@@ -243,7 +243,6 @@ func TestAMetricThatIsNotInTheTableIsABug(t *testing.T) {
 		"unknown": func(e Emit) { e("sluice_unknown_total", 1) },
 		"labels":  func(e Emit) { e("sluice_connections", 1, "one") },
 		"type":    func(e Emit) { e("sluice_request_seconds", 1, "route") },
-		"own":     func(e Emit) { e("sluice_retries_total", 1, "items") },
 	} {
 		m := NewMetrics(MetricsOptions{})
 		m.Collect(emit)
@@ -380,4 +379,16 @@ func TestObserveAllocatesNothing(t *testing.T) {
 	}); n != 0 {
 		t.Errorf("%v allocations a request, want 0", n)
 	}
+}
+
+// familyOfSample returns the family of a sample's name.
+func familyOfSample(name string) (Family, bool) {
+	for _, f := range families {
+		suffix, begins := strings.CutPrefix(name, f.Name)
+		if begins && (suffix == "" ||
+			f.Type == typeHistogram && slices.Contains([]string{"_bucket", "_sum", "_count"}, suffix)) {
+			return f, true
+		}
+	}
+	return Family{}, false
 }

@@ -1,6 +1,6 @@
 package telemetry
 
-import "github.com/VictoriaMetrics/metrics"
+import "sync/atomic"
 
 // MirrorResult says what became of the copy of a request.
 type MirrorResult string
@@ -16,12 +16,12 @@ const (
 
 // MirrorMetrics counts the copies for one service.
 type MirrorMetrics struct {
-	counters map[MirrorResult]*metrics.Counter
+	counters map[MirrorResult]*atomic.Uint64
 }
 
 // Mirror returns the handle of a service that gets copies of requests.
 func (m *Metrics) Mirror(service string) *MirrorMetrics {
-	h := &MirrorMetrics{make(map[MirrorResult]*metrics.Counter)}
+	h := &MirrorMetrics{make(map[MirrorResult]*atomic.Uint64)}
 	for _, r := range []MirrorResult{MirrorAnswered, MirrorFailed, MirrorBusy, MirrorTooLarge, MirrorIncomplete} {
 		h.counters[r] = m.counter("sluice_mirror_requests_total", m.Service(service).name, string(r))
 	}
@@ -29,4 +29,4 @@ func (m *Metrics) Mirror(service string) *MirrorMetrics {
 }
 
 // Count counts a copy.
-func (m *MirrorMetrics) Count(r MirrorResult) { m.counters[r].Inc() }
+func (m *MirrorMetrics) Count(r MirrorResult) { m.counters[r].Add(1) }

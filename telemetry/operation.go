@@ -43,7 +43,7 @@ func (m *Metrics) Operation(service, operation string) *OperationMetrics {
 
 // Invalid counts a request that does not match its service's document.
 func (m *Metrics) Invalid(service, operation, action string) {
-	m.invalid.get(labels{labelText(service), labelText(operation), action}).Inc()
+	m.invalid.get(labels{labelText(service), labelText(operation), action}).Add(1)
 }
 
 // collectOperations adds the new counts to the series, as those of the second t.

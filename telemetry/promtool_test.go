@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"os/exec"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -23,8 +22,8 @@ func TestPromtoolAcceptsAScrape(t *testing.T) {
 	m.Service("s").Retried()
 	m.AuthFailed(AuthJWT, "expired")
 	m.Collect(func(emit Emit) {
-		for _, f := range families { // everything that other packages may emit
-			if f.Type != typeHistogram && !slices.Contains(ownFamilies, f.Name) {
+		for _, f := range families { // everything that can be emitted
+			if f.Type != typeHistogram {
 				emit(f.Name, 1.5e9, f.Labels...)
 			}
 		}

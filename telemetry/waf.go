@@ -2,9 +2,8 @@ package telemetry
 
 import (
 	"strconv"
+	"sync/atomic"
 	"time"
-
-	"github.com/VictoriaMetrics/metrics"
 )
 
 // The action of the firewall on its findings.
@@ -66,7 +65,7 @@ type wafMetrics struct {
 	seconds    cells
 	rules      *counters
 	findings   *counters
-	overloaded *metrics.Counter
+	overloaded *atomic.Uint64
 
 	responseSeconds cells
 	responses       *counters
@@ -87,13 +86,13 @@ func (m *Metrics) Inspected(d time.Duration) {
 }
 
 // RuleHit counts a rule of the firewall that matched.
-func (m *Metrics) RuleHit(rule int) { m.waf.rules.get(labels{strconv.Itoa(rule)}).Inc() }
+func (m *Metrics) RuleHit(rule int) { m.waf.rules.get(labels{strconv.Itoa(rule)}).Add(1) }
 
 // Found counts a request in which the firewall found something, by the family of the first rule ("limit" or
 // "overload" without one), the tenant (empty for none) and the action. Pass it only tenants of verified
 // credentials.
 func (m *Metrics) Found(family, tenant, action string) {
-	m.waf.findings.get(labels{family, boundedTenant(tenant), action}).Inc()
+	m.waf.findings.get(labels{family, boundedTenant(tenant), action}).Add(1)
 }
 
 func boundedTenant(tenant string) string {
@@ -111,8 +110,8 @@ func (m *Metrics) InspectedResponse(d time.Duration) {
 // FoundInResponse counts a response in which the firewall found something, with the labels of Found. The
 // family is "limit" for a response that could not be inspected whole.
 func (m *Metrics) FoundInResponse(family, tenant, action string) {
-	m.waf.responses.get(labels{family, boundedTenant(tenant), action}).Inc()
+	m.waf.responses.get(labels{family, boundedTenant(tenant), action}).Add(1)
 }
 
 // WAFOverloaded counts a request that could not be inspected because the firewall was busy.
-func (m *Metrics) WAFOverloaded() { m.waf.overloaded.Inc() }
+func (m *Metrics) WAFOverloaded() { m.waf.overloaded.Add(1) }
