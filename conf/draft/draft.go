@@ -230,3 +230,19 @@ func AnswerAlone(r *conf.Route) {
 	r.Service, r.Strip, r.Rewrites, r.Split, r.Timeout, r.Retry = "", "", nil, nil, 0, nil
 	r.SetHeaders, r.Request, r.Response, r.TokenFrom, r.Mirror = nil, nil, nil, nil, nil
 }
+
+// Ensure returns the section that p points to, and makes it if there is none.
+func Ensure[T any](p **T) *T {
+	if *p == nil {
+		*p = new(T)
+	}
+	return *p
+}
+
+// Put sets a member of a table, and makes that if there is none.
+func Put[V any](table *map[string]V, name string, value V) {
+	if *table == nil {
+		*table = map[string]V{}
+	}
+	(*table)[name] = value
+}

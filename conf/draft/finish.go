@@ -64,3 +64,29 @@ func (d *Draft) joinHosts() {
 		return true
 	})
 }
+
+// shareSettings says once at the top what all routes with a service say: how answers are compressed, and the rules for
+// browsers.
+func (d *Draft) shareSettings() {
+	d.Settings.Compress = share(d.Routes, func(r *conf.Route) **conf.Compress { return &r.Compress })
+	d.Settings.CORS = share(d.Routes, func(r *conf.Route) **conf.CORS { return &r.CORS })
+}
+
+// share removes a section from the routes and returns it, if all with a service have the same.
+func share[T any](routes []*Route, section func(*conf.Route) **T) (same *T) {
+	for _, e := range routes {
+		switch own := *section(&e.Value); {
+		case e.Off || e.Value.Service == "":
+		case own == nil || same != nil && !Same(own, same):
+			return nil
+		default:
+			same = own
+		}
+	}
+	for _, e := range routes {
+		if same != nil {
+			*section(&e.Value) = nil
+		}
+	}
+	return same
+}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/textproto"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -121,12 +122,11 @@ func canonicalHost(host string, buf *[maxHost]byte) []byte {
 			return addr.AppendTo(buf[:0])
 		}
 		return nil
-	} else {
-		if colon := strings.IndexByte(host, ':'); colon >= 0 {
-			host = host[:colon]
-		}
-		host = strings.TrimSuffix(host, ".")
 	}
+	if colon := strings.IndexByte(host, ':'); colon >= 0 {
+		host = host[:colon]
+	}
+	host = strings.TrimSuffix(host, ".")
 	if len(host) > maxHost {
 		return nil
 	}
@@ -181,7 +181,7 @@ func parsePath(path string) (pathPattern, error) {
 func parseSegment(text string, last bool) (segment, error) {
 	if inner, ok := strings.CutPrefix(text, "{"); ok {
 		name, ok := strings.CutSuffix(inner, "}")
-		if !ok || !isIdentifier(name) {
+		if !ok || !identifier.MatchString(name) {
 			return segment{}, fmt.Errorf("segment %q is not a parameter: {name} of letters, digits and _", text)
 		}
 		return segment{paramSegment, name}, nil
@@ -207,21 +207,9 @@ func parseSegment(text string, last bool) (segment, error) {
 	return segment{literalSegment, string(decoded)}, nil
 }
 
-func isIdentifier(s string) bool {
-	for i := range len(s) {
-		c := s[i]
-		letter := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || c == '_'
-		if !letter && (i == 0 || c < '0' || c > '9') {
-			return false
-		}
-	}
-	return s != ""
-}
+var identifier = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 
 func parseMethods(methods []string) ([]string, error) {
-	if len(methods) == 0 {
-		return nil, nil
-	}
 	for _, m := range methods {
 		if !h1.IsToken(m) {
 			return nil, fmt.Errorf("%q is not a method", m)
@@ -230,9 +218,7 @@ func parseMethods(methods []string) ([]string, error) {
 			return nil, fmt.Errorf("%q: methods are told apart by case; write %s", m, upper)
 		}
 	}
-	methods = slices.Clone(methods)
-	slices.Sort(methods)
-	return slices.Compact(methods), nil
+	return slices.Compact(slices.Sorted(slices.Values(methods))), nil
 }
 
 var standardMethods = []string{

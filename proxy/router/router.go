@@ -112,20 +112,6 @@ const (
 	Ambiguous                       // there are, but a service could read the request as one for other routes
 )
 
-func (o Outcome) String() string {
-	switch o {
-	case NotFound:
-		return "NotFound"
-	case MethodNotAllowed:
-		return "MethodNotAllowed"
-	case Found:
-		return "Found"
-	case Ambiguous:
-		return "Ambiguous"
-	}
-	return fmt.Sprintf("Outcome(%d)", int(o))
-}
-
 // Match finds the routes that could answer a request and writes them to m, which loses its previous content. host
 // may have a port. path is escaped and normalised (see [Normalize]), but any bytes are safe. method is spelt as
 // [Router.Method] returns it. h has canonical keys and may be nil. m must not be nil; it keeps nothing of path and h.

@@ -430,3 +430,17 @@ func ExampleRouter() {
 	// Found [1 0]
 	// 1 true
 }
+
+func (o Outcome) String() string {
+	switch o {
+	case NotFound:
+		return "NotFound"
+	case MethodNotAllowed:
+		return "MethodNotAllowed"
+	case Found:
+		return "Found"
+	case Ambiguous:
+		return "Ambiguous"
+	}
+	return fmt.Sprintf("Outcome(%d)", int(o))
+}

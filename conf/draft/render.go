@@ -1,0 +1,217 @@
+package draft
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"sluice/internal/must"
+
+	"go.yaml.in/yaml/v3"
+
+	"sluice/conf"
+)
+
+// width is the length of the longest line, where lines can be broken.
+const width = 120
+
+// file is a configuration file in the making.
+type file struct {
+	strings.Builder
+	lines  int
+	folder string          // is left out of comments
+	said   map[string]bool // remarks about parts of the source
+}
+
+func (f *file) write(text string) {
+	f.lines += strings.Count(text, "\n")
+	f.WriteString(text)
+}
+
+// gap begins a new part of the file.
+func (f *file) gap() {
+	if f.lines > 0 {
+		f.write("\n")
+	}
+}
+
+// comment writes text as a comment, in lines that are not too long.
+func (f *file) comment(indent, text string) {
+	if f.folder != "" {
+		text = strings.ReplaceAll(text, f.folder+"/", "")
+	}
+	line := indent + "#"
+	for _, word := range strings.FieldsFunc(text, func(c rune) bool {
+		return unicode.IsSpace(c) || !unicode.IsPrint(c)
+	}) {
+		if len(line)+1+len(word) > width && len(line) > len(indent)+3 {
+			f.write(line + "\n")
+			line = indent + "#  "
+		}
+		line += " " + word
+	}
+	f.write(line + "\n")
+}
+
+func (d *Draft) render() []byte {
+	f := &file{said: map[string]bool{}}
+	for _, line := range d.Title {
+		f.comment("", line)
+	}
+	f.folder = d.Folder
+	d.settings = nil
+	section(f, "listeners", d.Listeners, nil)
+	settings := conf.Part(d.Settings)
+	for i := 0; i+1 < len(settings.Content); i += 2 {
+		member := &yaml.Node{Kind: yaml.MappingNode, Content: settings.Content[i : i+2]}
+		f.gap()
+		if key := member.Content[0].Value; d.Quotas != "" &&
+			(key == "tiers" || key == "limits" && d.Settings.Tiers == nil) {
+			f.comment("", d.Quotas)
+		}
+		lines := block(member, width)
+		if why, off := d.without[settings.Content[i].Value]; off {
+			f.comment("", "left out: "+why)
+			lines = strings.Split("# "+strings.Join(lines, "\n# "), "\n")
+		}
+		d.settings = append(d.settings, span{settings.Content[i].Value, f.lines + 1, f.lines + len(lines)})
+		f.write(strings.Join(lines, "\n") + "\n")
+	}
+	section(f, "services", d.Services, nil)
+	section(f, "routes", d.Routes, d.standIn)
+	if len(d.Remarks) > 0 {
+		f.gap()
+		f.comment("", "Not carried over:")
+		for _, r := range d.Remarks {
+			if text := r.String(); !f.said[text] {
+				f.comment("", text)
+				f.said[text] = true
+			}
+		}
+	}
+	if len(d.Unneeded) > 0 {
+		f.gap()
+		f.comment("", "Not needed, because sluice does it by itself or has no use for it: "+d.unneeded())
+	}
+	return []byte(f.String())
+}
+
+// unneeded lists the parts by file, each name once: nginx.conf: user (1), gzip_vary (4, 12).
+func (d *Draft) unneeded() string {
+	var files, names []string
+	lines := map[string][]string{}
+	for _, s := range d.Unneeded {
+		key := s.File + "\x00" + shorten(s.Text)
+		if lines[key] == nil {
+			names = append(names, key)
+		}
+		lines[key] = append(lines[key], strconv.Itoa(s.Line))
+		if !slices.Contains(files, s.File) {
+			files = append(files, s.File)
+		}
+	}
+	for i, file := range files {
+		var parts []string
+		for _, key := range names {
+			if name, ok := strings.CutPrefix(key, file+"\x00"); ok {
+				parts = append(parts, name+" ("+strings.Join(lines[key], ", ")+")")
+			}
+		}
+		files[i] = file + ": " + strings.Join(parts, ", ")
+	}
+	return strings.Join(files, "; ")
+}
+
+// section writes elements. standIn returns what is in force in place of an incomplete one.
+func section[T any](f *file, key string, elements []*Element[T], standIn func(*Element[T]) string) {
+	if len(elements) == 0 {
+		return
+	}
+	f.gap()
+	if !slices.ContainsFunc(elements, func(e *Element[T]) bool { return !e.Off && !e.Incomplete }) {
+		f.write("# ") // a key without a value would be an error
+	}
+	f.write(key + ":\n")
+	for _, e := range elements {
+		if e.Heading != "" {
+			f.comment("  ", e.Heading)
+		}
+		for _, r := range e.Remarks {
+			if text := r.String(); !f.said[text] {
+				f.comment("  ", text)
+				f.said[text] = r.Line > 0 // the same part of the source may concern several elements
+			}
+		}
+		text := e.text()
+		if e.Off || e.Incomplete {
+			text = "  # " + strings.ReplaceAll(strings.TrimSuffix(text[2:], "\n"), "\n  ", "\n  # ") + "\n"
+		}
+		if e.Incomplete && !e.Off {
+			text += standIn(e)
+		}
+		e.line = f.lines + 1
+		f.write(text)
+		e.end = f.lines + 1
+	}
+}
+
+// text returns the lines of the element, indented.
+func (e *Element[T]) text() string {
+	n := conf.Part(e.Value)
+	if e.Name != "" {
+		key := new(yaml.Node)
+		key.SetString(e.Name)
+		n = &yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{key, n}}
+	} else {
+		n = &yaml.Node{Kind: yaml.SequenceNode, Content: []*yaml.Node{n}}
+	}
+	return "  " + strings.Join(block(n, width-2), "\n  ") + "\n"
+}
+
+// block returns the lines of a mapping or a sequence, with one or more for each member. A member is in one line if it
+// fits into room.
+func block(n *yaml.Node, room int) (lines []string) {
+	step := 1
+	if n.Kind == yaml.MappingNode {
+		step = 2
+	}
+	for i := 0; i < len(n.Content); i += step {
+		lead, value := "-", n.Content[i+step-1]
+		if step == 2 {
+			lead = oneLine(n.Content[i]) + ":"
+		}
+		flat := lead + " " + oneLine(value)
+		if len(value.Content) == 0 || len([]rune(flat)) <= room {
+			lines = append(lines, flat)
+			continue
+		}
+		inner := block(value, room-2)
+		if step == 2 {
+			lines = append(lines, lead, "  "+inner[0])
+		} else {
+			lines = append(lines, "- "+inner[0])
+		}
+		for _, line := range inner[1:] {
+			lines = append(lines, "  "+line)
+		}
+	}
+	return lines
+}
+
+// Same reports whether two parts of a configuration say the same.
+func Same(a, b any) bool { return oneLine(conf.Part(a)) == oneLine(conf.Part(b)) }
+
+// oneLine returns n in flow style.
+func oneLine(n *yaml.Node) string {
+	flat := *n
+	if n.Kind != yaml.ScalarNode {
+		flat.Style = yaml.FlowStyle
+	} else if strings.ContainsAny(n.Value, "\n\r\u0085\u2028\u2029") {
+		flat.Style = yaml.DoubleQuotedStyle
+	}
+	// Within brackets more characters need quotes than outside.
+	list := &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle, Content: []*yaml.Node{&flat}}
+	text := must.Get(yaml.Marshal(list))
+	return strings.TrimSuffix(strings.TrimPrefix(strings.TrimSuffix(string(text), "\n"), "["), "]")
+}
