@@ -7,8 +7,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"sluice/limiter/redis/redistest"
 )
 
 // ticker is a clock without cost. It advances by a microsecond for each decision.
@@ -29,20 +27,6 @@ func BenchmarkDecideHot(b *testing.B) {
 	if !d.Admitted {
 		b.Fatal("refused")
 	}
-}
-
-// A tenant that sends as fast as one processor decides gets its tokens from Redis.
-func BenchmarkDecideLeased(b *testing.B) {
-	n := cluster(b, redistest.Start(b), 1)[0]
-	r := compile(b, "tenant", perHour(MaxRequests))
-	charges := []Charge{{Rule: r, Key: n.KeyString(r, "acme"), Cost: 1}}
-	var d Decision
-	for b.Loop() {
-		if n.Decide(Now(), charges, &d); !d.Admitted {
-			b.Fatal("refused")
-		}
-	}
-	b.ReportMetric(float64(n.Stats().Cluster.Takes), "takes")
 }
 
 // Each processor has a key of its own, so nothing is shared.
