@@ -28,7 +28,7 @@
 //	losses       remembers when rows may have been lost for good
 //	tables       the allocation tables at this node
 //	view         the term that this node follows, and its majority (voters.go)
-//	membership   the other members, and the ways to them
+//	membership   the other members, and the ways to them (outbox.go)
 //
 // To follow one decision, read holder.go and owner.go.
 //

@@ -65,12 +65,6 @@ func (v *view) adopt(t Term) {
 	}
 }
 
-// send sends a message of this epoch. Rows need a stream, because there may be many.
-func (v *view) send(to Member, m Message) {
-	m.Epoch = v.epoch
-	v.post(Envelope{To: to, Reliable: m.Kind == MsgSnap, Message: m})
-}
-
 func (v *view) sendTerm(to Member) {
 	t := v.term
 	v.send(to, Message{Kind: MsgTerm, Term: &t})
