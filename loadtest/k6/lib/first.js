@@ -50,6 +50,7 @@ const MORE_QUOTA =
   'Without tokens, raise limits.anonymous in the configuration.';
 
 const advice = {
+  200: (variable) => `Set ${variable} to the path of a WebSocket.`,
   400: () => 'If the gateway expects TLS here, begin BASE_URL with https://.',
   401: () => 'Set TOKEN to a valid access token, or API_KEY to an API key.',
   403: (variable) => `Use a token that may use this path, or another ${variable}.`,
