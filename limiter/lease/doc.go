@@ -22,7 +22,7 @@
 //	             (fence.go), leases what it uses (pace.go), lets requests wait (waiting.go), asks others for
 //	             their tokens (recall.go), and goes on without an authority (own_share.go)
 //	owner        serves takes, and stores copies as a replica or witness
-//	leader       proposes the next term
+//	proposer     proposes the next term
 //	takeover     says when the owners of a new term begin to grant
 //	transfer     sends a new authority the rows that it lacks
 //	losses       remembers when rows may have been lost for good

@@ -58,7 +58,8 @@ func (m *membership) SetMembers(now Instant, members []Member) {
 		m.expectNS = now.MonoNS + int64(expectPeersFor)
 	}
 	m.expected = slices.DeleteFunc(m.expected, func(e Member) bool {
-		return now.MonoNS > m.expectNS || slices.ContainsFunc(members, func(x Member) bool { return nodeOf(x) == nodeOf(e) })
+		met := func(x Member) bool { return nodeOf(x) == nodeOf(e) } // in any of its incarnations
+		return now.MonoNS > m.expectNS || slices.ContainsFunc(members, met)
 	})
 	members = slices.Concat(members, m.expected, []Member{m.o.Self})
 	slices.Sort(members)

@@ -49,7 +49,7 @@ type Node struct {
 	*holder
 	*redisClient
 	owner    owner
-	leader   leader
+	proposer proposer
 	copier   *copier
 	takeover *takeover
 	transfer *transfer
@@ -66,7 +66,7 @@ func NewNode(o Options) *Node {
 	n.transfer = &transfer{view: v, tables: n.tables, losses: lost}
 	n.takeover = &takeover{view: v, transfer: n.transfer, losses: lost}
 	n.owner = owner{view: v, tables: n.tables, takeover: n.takeover, losses: lost}
-	n.leader = leader{view: v, takeover: n.takeover}
+	n.proposer = proposer{view: v, takeover: n.takeover}
 	n.holder = newHolder(v, n.takeover, n.transfer)
 	n.copier = &copier{view: v, tables: n.tables, leases: &n.holder.leases}
 	n.redisClient = &redisClient{view: v, holder: n.holder, copier: n.copier, transfer: n.transfer, losses: lost}
@@ -173,7 +173,7 @@ func (n *Node) Tick(now Instant) {
 	if !n.o.Alone {
 		n.ping(now, n.transfer.progress())
 		n.gainVote(now)
-		if next, ok := n.leader.propose(now); ok {
+		if next, ok := n.proposer.propose(now); ok {
 			n.receiveTerm(now, next)
 			n.redis.claim = n.redis.claim || next.By == ByRedis
 		}

@@ -89,7 +89,9 @@ func (r *redisClient) appendTakes(now Instant, calls []Call, most int) []Call {
 			break
 		}
 		t, _ := r.holder.nextTake(now, l)
-		calls = append(calls, Call{Kind: CallTake, Key: l.key, Limit: l.limit(), Take: t, Lenient: r.o.Available, lease: l})
+		calls = append(calls, Call{
+			Kind: CallTake, Key: l.key, Limit: l.limit(), Take: t, Lenient: r.o.Available, lease: l,
+		})
 	}
 	return calls
 }

@@ -94,7 +94,8 @@ func (n *Node) exportLease(now Instant, l *lease) (known bool) {
 	now = l.sync(now)
 	l.takeOverdraft(now)
 	tick := l.limit().Stamp(now)
-	known = !l.presenting && !l.inFlight && l.account.Unreported() == 0 && l.account.Tokens() == 0 && l.former.next() == nil
+	known = !l.presenting && !l.inFlight && l.account.Unreported() == 0 && l.account.Tokens() == 0 &&
+		l.former.next() == nil
 	uncopied := n.copier.uncopiedNS != 0 && now.since(n.copier.uncopiedNS) < l.limit().Window
 	if known && !uncopied && !l.copiesLack() {
 		return true
@@ -271,7 +272,7 @@ func (n *Node) readTable(r *wireReader) {
 	s := core.State{Log: r.runs()}
 	for range r.count(maxNames, 16) {
 		s.Rows = append(s.Rows, core.RowState{
-			Incarnation: core.Incarnation(r.Uint64()), Row: r.row(), Seq: r.uvarint(1 << 62), Reply: r.reply(0, &core.Take{}),
+			Incarnation: Member(r.Uint64()), Row: r.row(), Seq: r.uvarint(1 << 62), Reply: r.reply(0, &core.Take{}),
 			Seen: core.Stamp(r.uvarint(1<<32 - 1)), Reclaimed: r.bool(), Log: r.runs(),
 		})
 		if r.Bad() {

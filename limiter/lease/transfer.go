@@ -63,7 +63,8 @@ func (t *transfer) done() bool {
 
 // owesLosses reports whether the other owners have yet to get the losses.
 func (t *transfer) owesLosses() bool {
-	return t.lossesSent != t.epoch && t.ownersRule() && !t.o.Available && len(t.losses.list)+len(t.losses.partitionedNS) > 0
+	return t.lossesSent != t.epoch && t.ownersRule() && !t.o.Available &&
+		len(t.losses.list)+len(t.losses.partitionedNS) > 0
 }
 
 // restart begins again with the first allocation table, because of a new epoch.
@@ -135,7 +136,8 @@ func (t *transfer) sendRows(now Instant, to Member, all []Key) {
 		var items []Item
 		for _, key := range keys {
 			if key == lossesKey {
-				items = append(items, Item{Key: key, Limit: Limit{Tokens: 1, Window: time.Second}, Snap: t.losses.snapshot(now)})
+				valid := Limit{Tokens: 1, Window: time.Second} // receivers read no item without a limit
+				items = append(items, Item{Key: key, Limit: valid, Snap: t.losses.snapshot(now)})
 			} else if k := t.tables.get(key); k != nil {
 				items = append(items, Item{Key: key, Limit: k.limit(), Snap: k.snapshot(now, t.unpresented)})
 			}

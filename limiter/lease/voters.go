@@ -27,7 +27,8 @@ func (v *view) gainVote(now Instant) {
 		v.startNS = now.MonoNS
 	}
 	if up := now.since(v.startNS); !v.mayVote && up > countsAfter {
-		there, size := len(v.nodesWith(func(p *peer) bool { return p.inTouch(now) })), max(v.o.Nodes, len(v.memberNodes()))
+		there := len(v.nodesWith(func(p *peer) bool { return p.inTouch(now) }))
+		size := max(v.o.Nodes, len(v.memberNodes()))
 		v.mayVote = 2*there > size || v.o.Available && 2*there == size && up > FenceDown
 	}
 }

@@ -315,7 +315,8 @@ func (r *wireReader) item(kind MessageKind, epoch uint64) (it Item) {
 		it.Limit = r.limit()
 		for range r.count(maxNames, 8) {
 			it.Snap.Rows = append(it.Snap.Rows, core.SnapshotRow{
-				Incarnation: Member(r.Uint64()), Row: r.row(), Seq: r.uvarint(1 << 62), Reclaimed: r.bool(), Uses: r.uses(),
+				Incarnation: Member(r.Uint64()), Row: r.row(), Seq: r.uvarint(1 << 62),
+				Reclaimed: r.bool(), Uses: r.uses(),
 			})
 		}
 	}
@@ -378,7 +379,8 @@ func (r *wireReader) reply(epoch uint64, t *core.Take) (p core.Reply) {
 	if p.Verdict = core.Verdict(verdict &^ replyToTake); p.Verdict > core.Reclaimed {
 		r.Fail()
 	}
-	p.Epoch, p.Seq, p.Granted = r.above(epoch, 1<<62), r.above(t.Seq, 1<<62), int64(r.above(uint64(t.Row.Granted), maxTokens))
+	p.Epoch, p.Seq = r.above(epoch, 1<<62), r.above(t.Seq, 1<<62)
+	p.Granted = int64(r.above(uint64(t.Row.Granted), maxTokens))
 	p.Pool, p.Wait, p.Reset = r.tokens(), r.stamp(), r.stamp()
 	for range r.count(maxNames, 8) {
 		p.Holders = append(p.Holders, core.Incarnation(r.Uint64()))

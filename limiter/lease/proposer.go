@@ -1,0 +1,176 @@
+package lease
+
+import (
+	"slices"
+	"time"
+)
+
+// proposer proposes a term when one is needed. Only the first voter in touch does so, to avoid competing proposals.
+type proposer struct {
+	*view
+	takeover *takeover
+
+	proposedNS           int64
+	behind               streak // a member is in a newer epoch
+	redisLost, redisBack streak // a majority lacks Redis; all nodes have it
+}
+
+const (
+	silentFor = 3 * time.Second // an owner that is silent for so long is replaced
+	redisGone = time.Second     // a majority without Redis for so long makes owners the authority
+	redisBack = 5 * time.Second // all with Redis again for so long make Redis the authority
+
+	// witnessVoters is the least number of voters of a term with witnesses. Five voters keep their majority when two
+	// of them die, and these may be the owner and the replica of a key.
+	witnessVoters = 5
+)
+
+// streak is the moment since which a condition holds; 0: it does not.
+type streak int64
+
+// observe notes whether the condition holds, and returns for how long it has.
+func (s *streak) observe(now Instant, holds bool) time.Duration {
+	if !holds {
+		*s = 0
+		return 0
+	}
+	if *s == 0 {
+		*s = streak(now.MonoNS)
+	}
+	return now.since(int64(*s))
+}
+
+// propose returns a term with a new epoch, if this node leads and one is needed.
+func (p *proposer) propose(now Instant) (_ Term, ok bool) {
+	left := func(m Member) bool { return slices.Contains(p.left, nodeOf(m)) && !slices.Contains(p.members, m) }
+	if !p.mayVote || now.since(p.proposedNS) < time.Second && !slices.ContainsFunc(p.term.Owners, left) {
+		return Term{}, false
+	}
+	voters := p.term.Voters
+	if len(voters) == 0 {
+		voters = p.memberNodes()
+	}
+	if !p.leads(now, voters) {
+		p.redisLost, p.redisBack = 0, 0
+		return Term{}, false
+	}
+	highest := p.epoch
+	for _, other := range p.peers {
+		raise(&highest, other.epoch, now.since(other.heardNS) < silentFor)
+	}
+	behind := highest > p.epoch
+	if p.behind.observe(now, behind) < time.Second && behind {
+		return Term{}, false // another proposal is on its way; a second one would delay all nodes again
+	}
+	first := p.term.Epoch == 0 || !p.knowsTerm()
+	next := p.nextTerm(now, voters, first)
+	changed := behind || next.By != p.term.By || next.Witnessed != p.term.Witnessed ||
+		!slices.Equal(next.Owners, p.term.Owners) || !slices.Equal(next.Voters, p.term.Voters)
+	if !first && !changed || next.By == ByRedis && p.epoch == 0 && p.redis.epoch == 0 { // Redis has yet to name one
+		return Term{}, false
+	}
+	p.proposedNS = now.MonoNS
+	if next.By == ByRedis && (first || p.term.By == ByRedis) && !behind {
+		// Redis keeps the allocation tables and its epoch. Only the voters change.
+		next.Epoch = p.epoch
+		p.term = next
+		p.announceTerm()
+		return Term{}, false
+	}
+	next.Epoch = p.epochAfter(highest)
+	return next, true
+}
+
+// epochAfter returns an epoch above this one and that of Redis, which no other node would choose.
+func (v *view) epochAfter(epoch uint64) uint64 {
+	return (max(epoch, v.redis.epoch)>>16+1)<<16 | uint64(nodeOf(v.o.Self))&0xffff
+}
+
+// leads reports whether a majority is in touch, and this node is the first of them.
+func (p *proposer) leads(now Instant, voters []uint32) bool {
+	if now.since(p.majorityNS(now, voters, func(other *peer) int64 { return other.anyNS })) > QuorumFor {
+		return false
+	}
+	voters, here := p.electorate(now, voters), p.nodesInTouch(now)
+	i := slices.IndexFunc(here, func(node uint32) bool { return slices.Contains(voters, node) })
+	return i >= 0 && here[i] == nodeOf(p.o.Self)
+}
+
+// nextTerm returns the term that the cluster should have, without an epoch.
+func (p *proposer) nextTerm(now Instant, voters []uint32, first bool) Term {
+	next := Term{By: ByRedis, PreviousVoters: p.term.Voters, Voters: voters}
+	if !first && (p.term.By == ByRedis || p.quorate(now)) {
+		next.Voters = p.nextVoters(now, voters)
+	}
+	if p.redisWanted(now, p.electorate(now, voters)) {
+		return next
+	}
+	next.By, next.Owners = ByOwners, []Member{p.o.Self}
+	for _, other := range p.peers {
+		stays := slices.Contains(p.term.Owners, other.name) && other.mayVote && now.since(other.anyNS) < silentFor
+		if stays || other.established(now) {
+			next.Owners = append(next.Owners, other.name)
+		}
+	}
+	slices.Sort(next.Owners)
+	// Earlier versions know no witnesses, and drop Term.Witnessed when they pass a term on.
+	next.Witnessed = len(next.Voters) >= witnessVoters && len(next.Owners) >= 3 &&
+		!slices.ContainsFunc(p.peers, func(other *peer) bool { return other.plain })
+	next.CompleteOwners, next.CompleteWitnessed = p.term.CompleteOwners, p.term.CompleteWitnessed && p.term.Witnessed
+	if p.ownersRule() && p.takeover.completeEpoch == p.epoch {
+		next.CompleteOwners, next.CompleteWitnessed = p.term.Owners, p.takeover.witnessedEpoch == p.epoch
+	}
+	return next
+}
+
+// nextVoters removes nodes that have lost their vote, and adds an established member: one at a time.
+func (p *proposer) nextVoters(now Instant, voters []uint32) []uint32 {
+	next := slices.DeleteFunc(p.remainingVoters(voters), func(node uint32) bool {
+		return !p.isMember(node) && p.silence(now, node) > goneAfter
+	})
+	for _, other := range p.peers {
+		if !slices.Contains(next, nodeOf(other.name)) && other.established(now) {
+			next = append(next, nodeOf(other.name))
+			break
+		}
+	}
+	slices.Sort(next)
+	return next
+}
+
+// established reports whether the member has been in touch for long enough to count on it.
+func (p *peer) established(now Instant) bool {
+	return p.mayVote && p.inTouch(now) && now.since(p.joinedNS) > countsAfter
+}
+
+// redisWanted reports whether Redis should keep the allocation tables. That changes only after a majority has
+// seen Redis differently for a while.
+func (p *proposer) redisWanted(now Instant, voters []uint32) bool {
+	switch {
+	case !p.o.Redis:
+		return false
+	case p.term.Epoch == 0 && p.epoch == 0:
+		return !p.lackRedis(now, voters) || now.since(p.startNS) < countsAfter+redisGone
+	case p.term.By == ByRedis:
+		p.redisBack = 0
+		return p.redisLost.observe(now, p.lackRedis(now, voters)) < redisGone
+	}
+	// A node without contact to Redis could not present its tokens there.
+	all := p.RedisUp() && !slices.ContainsFunc(p.peers, func(other *peer) bool { return !other.redisUp })
+	return p.redisBack.observe(now, all) > redisBack
+}
+
+// lackRedis reports whether a majority of the voters cannot use Redis.
+func (p *proposer) lackRedis(now Instant, voters []uint32) bool {
+	if len(p.peers) == 0 {
+		return !p.RedisUp()
+	}
+	lacking := 0
+	for _, node := range voters {
+		lacks := func(other *peer) bool { return nodeOf(other.name) == node && other.inTouch(now) && !other.redisUp }
+		if node == nodeOf(p.o.Self) && !p.RedisUp() || slices.ContainsFunc(p.peers, lacks) {
+			lacking++
+		}
+	}
+	return 2*lacking > len(voters)
+}
