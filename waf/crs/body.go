@@ -38,7 +38,7 @@ func (in *inspection) read(r *Request, limits *Limits) limitName {
 		}
 	case KindXML:
 		if p.xml = readXML(text(r.Body), true); p.xml.broken && !in.e.profile.Web {
-			if doc := readXML(olderXML(text(r.Body)), false); !doc.broken {
+			if doc := readXML(plainXML(text(r.Body)), false); !doc.broken {
 				p.xml, p.ownParsing = doc, true
 			}
 		}
@@ -73,7 +73,7 @@ func (in *inspection) readBody(r *Request, set *Settings) (x limitName, complete
 		return in.readJSON(body, &set.Limits)
 	case KindForm, KindText:
 		p.body = body
-		if p.kind == KindText && in.e.byContext && !mayBeForm(p.contentType, body) {
+		if p.kind == KindText && in.e.byContext && (!mayBeForm(p.contentType, body) || in.setting.file && isProgram(body)) {
 			p.ownParsing = true
 			return in.readText(body, MediaOf(p.contentType), &set.Limits)
 		}
@@ -164,6 +164,8 @@ func (in *inspection) readText(body, media string, limits *Limits) (x limitName,
 		}
 	case strings.HasSuffix(media, "graphql"):
 		p.post = append(p.post, pair{"query", body})
+	case strings.HasSuffix(media, "/sql") && !in.setting.file:
+		p.post = append(p.post, pair{"sql", body})
 	default:
 		p.post = append(p.post, pair{"body", body})
 	}

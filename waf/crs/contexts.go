@@ -19,6 +19,7 @@ const (
 	inQuery                 // a condition in a query language, such as OData's $filter
 	inValue                 // a string of JSON
 	inTitle                 // a string of JSON with a few words
+	inLabel                 // a name with a remark: Sleep (hours)
 	inReturn                // a string of JSON with an address to which a browser is redirected
 	inText                  // a text of many words
 	inCode                  // a program, a query or a file in a string of JSON
@@ -39,12 +40,15 @@ const (
 // value must have its form, too.
 func (s *setting) contextOf(a *pair, data bool) int {
 	name := lastName(a.name)
+	if partsOfSecrets[name] && hasSecretParent(a.name) {
+		name = "password"
+	}
 	switch meaning := s.meaningOf(name, a.value); {
 	case meaning == meansSecret:
 		return inSecret
 	case meaning == meansQuery:
 		return inStatement
-	case isPicture(a.value):
+	case isPicture(a.value), s.file && a.name == "body" && isProgram(a.value):
 		return inCode
 	case meaning == meansSeries:
 		return inQuery
@@ -60,7 +64,7 @@ func contextOfMember(name, value string) int {
 	switch {
 	case isYAML(value), isText && hasCodeBlock(value), codeNames[name] && isProgram(value), name == "query" && isGraphQL(value):
 		return inCode
-	case isText, isStatement(value) && !isNameName(name):
+	case isText, isPassage(value), isStatement(value) && !isNameName(name):
 		return inText
 	case isRedirect(name):
 		return inReturn
@@ -68,7 +72,9 @@ func contextOfMember(name, value string) int {
 		return inToken
 	case isName(value), isFormula(value), (queryNames[name] || codeNames[name]) && isFilterExpression(value):
 		return inQuery
-	case reads(value, someWords):
+	case isLabel(value):
+		return inLabel
+	case reads(value, someWords), isNumbered(value):
 		return inTitle
 	}
 	return inValue
@@ -89,17 +95,23 @@ func contextOfParameter(name string, a *pair, data bool) int {
 		return inDocument
 	case isSelector(a.value), isRepository(a.value):
 		return inSelector
-	case isTemplate(a.value):
+	case isTemplate(a.value), isRoute(a.value):
 		return inTemplate
 	case isXML(a.value):
 		return inMarkup
-	case strings.Contains(name, "html"), reads(a.value, manyWords):
+	case strings.Contains(name, "html"), reads(a.value, manyWords), isPassage(a.value):
 		return inText
+	case isName(a.value) && strings.Contains(a.value, "@"): // john.history@ is no file
+		return inQuery
 	case isName(a.value):
 		return inWord
-	case isLines(a.value):
+	case isLabel(a.value):
+		return inLabel
+	case isLines(a.value), isNumbered(a.value):
 		return inTitle
-	case reads(a.value, someWords):
+	case isRichText(a.value):
+		return inValue
+	case reads(a.value, someWords), isQuotation(a.value):
 		return inPhrase
 	case strings.Contains(a.value, " ") && !strings.ContainsAny(a.value, `/\`): // not a path
 		return inAddress
@@ -117,7 +129,8 @@ func contextOfName(a *pair, data bool) int {
 	if len(name) > 1 && (name[0] == '{' || name[0] == '[') { // JSON sent as a form; alternativeParsings lists its content
 		return inCode
 	}
-	if len(name) > 2*manyWords && reads(name, manyWords) {
+	// curl -d calls any text a form, such as the lines of InfluxDB.
+	if len(name) > 2*manyWords && (reads(name, manyWords) || strings.Contains(name, "\n") && strings.Count(name, " ") > 1) {
 		return inText
 	}
 	if strings.IndexByte(name, '$') >= 0 {
@@ -129,9 +142,20 @@ func contextOfName(a *pair, data bool) int {
 		}
 	}
 	switch {
-	case data:
+	case data, name == "session_id", name == "sessionId": // APIs have sessions of many kinds
 		return inName
 	case isName(name):
+		return inWord
+	}
+	return inFull
+}
+
+// contextOfCookie returns the context of a cookie's value.
+func contextOfCookie(value string) int {
+	switch {
+	case isToken(value):
+		return inToken
+	case isName(value):
 		return inWord
 	}
 	return inFull

@@ -221,8 +221,8 @@ func (p *parsed) prefilterHead(s *prefilter.Scan, r *Request, byContext bool) {
 	}
 	for _, c := range p.cookies {
 		key := p.texts.lower(c.name)
-		if byContext && isToken(c.value) {
-			s.View(inToken)
+		if byContext {
+			s.View(contextOfCookie(c.value))
 		}
 		s.Value(prefilter.Cookie, key, c.value)
 		s.View(inFull)

@@ -21,6 +21,12 @@ func isStatement(s string) bool {
 
 var statements = set("select insert update delete create alter drop with merge explain show describe grant revoke truncate")
 
+// isScript is isStatement for a place where one is expected. It knows more beginnings, which other values have, too.
+func isScript(s string) bool { return isStatement(s) || script.MatchString(s) }
+
+var script = regexp.MustCompile(`(?is)^(?:[\s(]|/\*[^!].*?\*/)*` +
+	`(?:select|with|values|call|exec|execute|begin|declare|use|set|pragma|copy|desc|kill|replace|analyze|vacuum)[\s(;*]`)
+
 // isSelect reports whether a value is a complete SQL query. An injection is not one, because it must first end the
 // string around it.
 func isSelect(s string) bool {
@@ -68,7 +74,8 @@ var (
 	quotedTexts = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|` + "`[^`]*`")
 	seriesQuery = regexp.MustCompile(`\{\s*\w+\s*(?:=~?|!=|!~)\s*""|\[(?:\d+[smhdwy]\w*|\$\w+)(?::\w*)?\]|` +
 		`\b(?:by|without|on|ignoring)\s*\([\w\s,]*\)|` +
-		`^[\s\d(*/+-]*(?:sum|avg|min|max|count|topk|bottomk|abs|absent|ceil|floor|round|scalar|vector|time|timestamp|sort|sort_desc)\([\w:\s(),*/+.-]*\)[\w:\s()*/+.<>=!^%-]*$`)
+		`^[\s\d(*/+-]*(?:sum|avg|min|max|count|topk|bottomk|abs|absent|ceil|floor|round|scalar|vector|time|timestamp|sort|sort_desc|` +
+		`ln|log2|log10|exp|sqrt|sgn|clamp\w*|day\w+|hour|minute|month|year|stddev|stdvar|quantile)\([\w:\s(),*/+.-]*\)[\w:\s()*/+.<>=!^%-]*$`)
 )
 
 // isGraphQL reports whether a value begins as an operation of GraphQL does.
@@ -117,11 +124,7 @@ var ofConditions = set("and or xor union select having where like rlike regexp b
 // askForSQLWords gives rule 942100 the operator for APIs.
 func (f rootFS) askForSQLWords() {
 	const rules, operator = "@owasp_crs/REQUEST-942-APPLICATION-ATTACK-SQLI.conf", `"@detectSQLi" \` + "\n    \"id:942100,"
-	text, err := f.ReadFile(rules)
-	if err != nil || !strings.Contains(string(text), operator) {
-		panic("BUG: the rule set has no rule 942100 with libinjection")
-	}
-	f[rules] = strings.Replace(string(text), operator, strings.Replace(operator, "detectSQLi", sqlOperator, 1), 1)
+	f.replace(rules, operator, strings.Replace(operator, "detectSQLi", sqlOperator, 1))
 }
 
 // sqlDetector is the operator for the engine.

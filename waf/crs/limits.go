@@ -2,6 +2,7 @@ package crs
 
 import (
 	"bytes"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -143,6 +144,8 @@ func hasDocumentType(b []byte) bool {
 			end = "?>"
 		case bytes.HasPrefix(b, []byte("<!--")):
 			b, end = b[4:], "-->"
+		case bytes.HasPrefix(b, []byte("<!")) && standardType.Match(b):
+			end = ">"
 		default:
 			return bytes.HasPrefix(b, []byte("<!")) // in any case, with any content
 		}
@@ -153,5 +156,9 @@ func hasDocumentType(b []byte) bool {
 		b = b[i+len(end):]
 	}
 }
+
+// standardType matches the declarations with which SVG, XHTML and property lists begin. They declare nothing.
+var standardType = regexp.MustCompile(
+	`^<!DOCTYPE\s+\w+\s+PUBLIC\s+"[\w /.+-]*"\s+"https?://www\.(?:w3\.org|apple\.com)/[\w/.-]+\.dtd"\s*>`)
 
 func queryOf(target string) string { _, query, _ := strings.Cut(target, "?"); return query }

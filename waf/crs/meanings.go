@@ -1,7 +1,9 @@
 package crs
 
 import (
+	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -25,11 +27,14 @@ type setting struct {
 	queries  bool // the path is one to which queries are sent
 	expected bool // the route expects a query language
 	sql      bool // which is SQL or like it
+	file     bool // the request stores its body under the name of a file, as in WebDAV and S3
 	formats  Formats
 }
 
 func settingOf(r *Request, set *Settings, path string) setting {
 	s := setting{expected: set.Expects != "", sql: set.Expects == "sql" || set.Expects == "influxql", formats: r.Formats}
+	s.file = r.Method == http.MethodPut && strings.LastIndexByte(path, '.') > strings.LastIndexByte(path, '/') &&
+		!runsOnServer.MatchString(path)
 	path = strings.TrimSuffix(path, "/")
 	for range 2 { // /login, /password/reset
 		i := strings.LastIndexByte(path, '/')
@@ -42,15 +47,18 @@ func settingOf(r *Request, set *Settings, path string) setting {
 	return s
 }
 
+// runsOnServer matches the names of files that a web server runs, so that their body is input, or a new program.
+var runsOnServer = regexp.MustCompile(`(?i)\.(?:ph\w+|jsp\w?|as[phm]x?|cfm|cgi|do|action)\W*$`)
+
 // key returns a number for what the context of an argument depends on, besides its name and value. It is below 128.
 func (s *setting) key(name string) (key uint8) {
-	for i, is := range [...]bool{s.logIn, s.queries, s.expected, s.sql} {
+	for i, is := range [...]bool{s.logIn, s.queries, s.expected, s.sql, s.file} {
 		if is {
 			key |= 1 << i
 		}
 	}
 	if s.formats != nil {
-		key |= uint8(s.declared(lastName(name))) << 4
+		key |= uint8(s.declared(lastName(name))) << 5
 	}
 	return key
 }
@@ -80,9 +88,9 @@ func (s *setting) meaningOf(name, value string) meaning {
 		if len(value) <= longestSecret {
 			return meansSecret
 		}
-	case s.sql && (carriesQuery(name) || isStatement(value)):
+	case s.sql && (carriesQuery(name) || isScript(value)):
 		return meansQuery
-	case (sqlNames[name] || s.queries && carriesQuery(name)) && isStatement(value):
+	case (sqlNames[name] || s.queries && carriesQuery(name)) && isScript(value):
 		return meansQuery // an injection is no statement, because it must first end what stands before it
 	case s.expected && carriesQuery(name) && !strings.Contains(value, "'"), (s.expected || carriesQuery(name)) && isSeriesQuery(value):
 		return meansSeries
@@ -93,16 +101,28 @@ func (s *setting) meaningOf(name, value string) meaning {
 // isSecretName reports whether a name is that of a password: new_password, passwordConfirmation, client_secret. The
 // name of something else about one is not: password_hint, secret_name.
 func isSecretName(name string) bool {
-	for _, word := range [...]string{"pass", "pw", "secret", "wort", "woord", "senha", "contrase", "haslo", "parola"} {
+	for _, word := range [...]string{"pass", "pw", "secret", "psk"} {
 		if strings.Contains(name, word) {
 			return secretName.MatchString(name)
 		}
 	}
-	return false
+	return slices.ContainsFunc(passwordWords, func(word string) bool { return strings.Contains(name, word) }) &&
+		secretName.MatchString(name)
 }
 
-var secretName = regexp.MustCompile(`^(?:[\w.-]*(?:pass(?:word|wd|phrase|code|wort)|mot_?de_?passe|kennwort|wachtwoord|senha|contrase(?:n|ñ)a|haslo|parola|secret|pwd)|` +
-	`(?:[\w.-]*[_.-]|new|old|user|confirm)?(?:pass|pw))[_.-]?(?:\d|confirm(?:ation|ed)?|repeat(?:ed)?|again|new|old|current|check|verify|key)?$`)
+// passwordWords are those of other languages.
+var passwordWords = strings.Fields("kennwort wachtwoord senha contrasena contraseña haslo hasło heslo parola lösenord " +
+	"losenord salasana sifre şifre adgangskode mdp пароль 密码 パスワード")
+
+var secretName = regexp.MustCompile(`^(?:[\w.$:-]*(?:pass(?:words?|wd|phrase|code|w?ort|ord)|mot_?de_?passe|secret|pwd|psk|` +
+	strings.Join(passwordWords, "|") + `)|(?:[\w.$:-]*[_.$:-]|new|old|user|confirm|login|admin|txt)?(?:pass|pw))[_.-]?` +
+	`(?:\d|confirm(?:ation|ed)?|conf|repeat(?:ed)?|re(?:type|enter)|again|new|old|current|check|verif(?:y|ication)|(?:access_?)?key)?(?:\[\])?$`)
+
+// hasSecretParent reports whether an argument is a part of a password: password[first], credentials.0.value.
+func hasSecretParent(name string) bool {
+	parts := strings.FieldsFunc(strings.ToLower(name), func(c rune) bool { return strings.ContainsRune(".[]0123456789", c) })
+	return len(parts) > 1 && (isSecretName(parts[len(parts)-2]) || parts[len(parts)-2] == "credentials")
+}
 
 // carriesQuery reports whether services that speak a query language take it in an argument of this name. "body" is a
 // body that is one text.
@@ -115,7 +135,8 @@ var (
 	logInPaths = set("login log-in log_in logon signin sign-in sign_in signup sign-up sign_up register registration auth " +
 		"authenticate session sessions token password passwords change-password reset-password j_security_check")
 	// secretsOfLogIn are names that mean a password only on such a path.
-	secretsOfLogIn = set("p key pin credential credentials new old current confirm confirmation repeat")
+	secretsOfLogIn = set("p key pin credential credentials new old current confirm confirmation repeat value")
+	partsOfSecrets = set("first second value new old current confirm confirmation repeat")
 	queryPaths     = set("query queries query_range sql _sql statement statements")
 	sqlNames       = set("sql rawsql raw_sql sql_query sqlquery influxql")
 	queryCarriers  = set("q query queries expr expression statement statements stmt match match[] promql logql body")

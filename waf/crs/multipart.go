@@ -171,7 +171,9 @@ func readPart(text string) (p part, state formState) {
 				state = formDoubtful
 			}
 		case "Content-Transfer-Encoding": // some services decode it
-			state = formDoubtful
+			if !strings.EqualFold(value, "8bit") && !strings.EqualFold(value, "binary") {
+				state = formDoubtful
+			}
 		}
 		p.head = append(p.head, name+": "+value)
 	}

@@ -75,11 +75,7 @@ func (in *inspection) contextFilter() contextFilter {
 		f.add(&p.post[i], p.isData(i))
 	}
 	for _, c := range p.cookies {
-		context := inFull
-		if isToken(c.value) {
-			context = inToken
-		}
-		f.cookies[c.name] |= 1 << context
+		f.cookies[c.name] |= 1 << contextOfCookie(c.value)
 	}
 	for i, text := range p.xml.texts {
 		f.xml |= 1 << in.contextOfText(i)

@@ -31,7 +31,7 @@ func inMember(name, before, after string) func(string) *Request {
 var positions = []position{
 	{"query", func(v string) *Request { return get("/api/notes?q=" + url.QueryEscape(v)) }, 0},
 	{"form", func(v string) *Request { return post("/api/notes", typeForm, "text="+url.QueryEscape(v)) }, 1},
-	{"JSON", inMember("comment", "", ""), 0.4}, // the texts change with the modules
+	{"JSON", inMember("comment", "", ""), 0.3},
 	{"JSON id", inMember("id", "", ""), 0},
 	{"JSON filter", inMember("filter", "", ""), 0},
 	{"JSON code", inMember("code", "", ""), 0},

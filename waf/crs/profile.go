@@ -62,7 +62,7 @@ const (
 		"|application/connect+proto| |application/connect+json| |application/proto| |application/msgpack| |application/cbor| |application/pdf| " +
 		"|application/gzip| |application/zip| |text/plain| |text/csv| |image/png| |image/jpeg| |image/webp| |image/gif|"
 	webHeaders = "/content-encoding/ /proxy/ /lock-token/ /content-range/ /if/ /x-http-method-override/ /x-http-method/ /x-method-override/ /x-middleware-subrequest/"
-	apiHeaders = "/content-encoding/ /proxy/ /x-http-method/ /x-method-override/ /x-middleware-subrequest/"
+	apiHeaders = "/content-encoding/ /proxy/ /x-middleware-subrequest/"
 	// charsets are those that contain ASCII unchanged, under the names that clients use.
 	charsets = "|utf-8| |utf8| |us-ascii| |ascii| |iso-8859-1| |iso8859-1| |latin1| |iso-8859-2| |iso-8859-5| |iso-8859-7| |iso-8859-9| |iso-8859-15| " +
 		"|windows-1250| |windows-1251| |windows-1252| |windows-1253| |windows-1254| |windows-1256| |koi8-r| |euc-jp| |euc-kr| |gb2312|"

@@ -1,48 +1,51 @@
 package crs
 
 import (
-	"io/fs"
 	"regexp"
 	"strings"
-
-	coreruleset "github.com/corazawaf/coraza-coreruleset/v4"
 )
 
-// keepProjects removes common project files from the list of files that no path may contain. On a web server they
-// are there by mistake, but services store the files of others, and pages load their settings from /config.json.
-// Names of hidden files must begin a segment, because git reads repositories from paths such as
-// /org/name.git/info/refs.
+// keepProjects removes common project files from the lists of files that no path and no argument may contain. On a web
+// server they are there by mistake, but services store the files of others, and pages load their settings from
+// /config.json. In a path, names of hidden files must begin a segment, because git reads repositories from paths such
+// as /org/name.git/info/refs.
 func (f rootFS) keepProjects() {
-	const dir, list = "@owasp_crs/", "restricted-files.data"
-	const shorter = "restricted-files-api.data" // a new name, because the engine caches lists by name
-	names, err := fs.ReadFile(coreruleset.FS, dir+list)
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
-	var kept strings.Builder
-	for line := range strings.Lines(string(names)) {
-		if ofProjects.MatchString(strings.TrimSpace(line)) {
-			continue
+	const dir = "@owasp_crs/"
+	for list, ofPaths := range map[string]bool{"restricted-files.data": true, "lfi-os-files.data": false} {
+		names, err := f.ReadFile(dir + list)
+		if err != nil {
+			panic("BUG: " + err.Error())
 		}
-		if strings.HasPrefix(line, ".") && !endings.MatchString(line) {
-			kept.WriteString("/")
+		var kept strings.Builder
+		for line := range strings.Lines(string(names)) {
+			if ofProjects.MatchString(strings.TrimSpace(line)) {
+				continue
+			}
+			if ofPaths && strings.HasPrefix(line, ".") && !endings.MatchString(line) {
+				kept.WriteString("/")
+			}
+			kept.WriteString(line)
 		}
-		kept.WriteString(line)
+		f[dir+"api-"+list] = kept.String() // a new name, because the engine caches lists by name
+		f.replace(dir+"REQUEST-930-APPLICATION-ATTACK-LFI.conf", "@pmFromFile "+list, "@pmFromFile api-"+list)
 	}
-	const rules = dir + "REQUEST-930-APPLICATION-ATTACK-LFI.conf"
-	text, err := fs.ReadFile(coreruleset.FS, rules)
-	if err != nil || strings.Count(string(text), list) != 1 {
-		panic("BUG: the rule set has no one rule with a list of files in paths")
+}
+
+// replace changes a text in a file of the rule set.
+func (f rootFS) replace(name, old, with string) {
+	text, err := f.ReadFile(name)
+	if err != nil || !strings.Contains(string(text), old) {
+		panic("BUG: " + name + " does not have " + old)
 	}
-	f[dir+shorter], f[rules] = kept.String(), strings.Replace(string(text), list, shorter, 1)
+	f[name] = strings.ReplaceAll(string(text), old, with)
 }
 
 var ofProjects = regexp.MustCompile(`(?i)^/?(?:` +
 	`config(?:[._-](?:dev|prod|sample|test))?\.(?:ini|json|py|rb|toml|txt|xml|ya?ml)|` +
 	`(?:package|package-lock|packages|npm-shrinkwrap|composer|bower)\.json|(?:yarn|composer)\.lock|` +
-	`(?:gruntfile|webpack\.config)\.js|compose\.ya?ml|dockerfile|coverage\.xml|phpcs\.xml(?:\.dist)?|` +
+	`(?:gruntfile|webpack\.config)\.js|compose\.ya?ml|dockerfile|thumbs\.db|desktop\.ini|coverage\.xml|phpcs\.xml(?:\.dist)?|` +
 	`\.(?:git(?:ignore|attributes|keep|modules)|dockerignore|eslint(?:rc|ignore)|jshintrc|travis\.ya?ml|` +
-	`gitlab-ci\.yml|coveralls\.yml|coverage|php_cs\.dist|phpcs\.xml(?:\.dist)?|yarnrc|bowerrc|vscode|idea))$`)
+	`gitlab-ci\.yml|coveralls\.yml|coverage|php_cs\.dist|phpcs\.xml(?:\.dist)?|yarnrc|bowerrc|vscode|idea|ds_store))$`)
 
 // endings are the names on the list that may also follow another name: prod.env, old.htaccess, backup.sql.gz.
 var endings = regexp.MustCompile(`^\.(?:env\b|ht|sql|web\.|pass)`)

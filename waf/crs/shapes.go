@@ -61,6 +61,39 @@ func isProgram(s string) bool {
 	return len(s) > 400 || len(s) > 40 && strings.Count(s, "\n") > 1 || len(s) > 80 && strings.Contains(s, ") { ")
 }
 
+// isPassage reports whether a value has the size of a text without its words: lines of code, of a log or of a table.
+func isPassage(s string) bool {
+	return len(s) > 40 && strings.Count(s, "\n") > 1 && strings.Count(s, " ") >= manyWords
+}
+
+// isLabel reports whether a value is a name in capitals with a word in parentheses. JavaScript has no such functions.
+func isLabel(s string) bool { return strings.Contains(s, " (") && label.MatchString(s) }
+
+var label = regexp.MustCompile(`^[A-Z]\w*(?: \w+)? \([A-Za-z][\w /-]*\)(?:\.\w+)?$`)
+
+// isNumbered reports whether a value is a name with the number of a copy: file (1).txt.
+func isNumbered(s string) bool { return strings.Contains(s, ")") && numbered.MatchString(s) }
+
+var numbered = regexp.MustCompile(`^[\w ./-]+\(\d+\)[\w ./-]*$`)
+
+// isQuotation reports whether a value is a name in quotes, as people write it to search for it.
+func isQuotation(s string) bool {
+	return len(s) > 2 && s[0] == '"' && s[len(s)-1] == '"' && isName(s[1:len(s)-1])
+}
+
+// isRoute reports whether a value is a path with parameters in brackets, as in the files of Next.js. For a shell, such
+// a segment is one character.
+func isRoute(s string) bool { return strings.Contains(s, "/[") && route.MatchString(s) }
+
+var route = regexp.MustCompile(`^/?(?:(?:@?[\w.-]+|\([\w.-]+\)|\[\[?[\w.-]+\]\]?)(?:/|$))+$`)
+
+// isRichText reports whether a value is HTML with only the elements and attributes that editors of text write.
+func isRichText(s string) bool { return strings.Contains(s, ">") && richText.MatchString(s) }
+
+var richText = regexp.MustCompile(`^(?:[^<>"'\\]*</?(?:a|b|blockquote|br|code|div|em|h\d|hr|i|img|li|ol|p|pre|s|span|` +
+	`strong|su[bp]|table|tbody|t[dhr]|u|ul)(?:\s+(?:(?:align|alt|class|height|href|rel|src|target|title|width)="[^"<>]*"|` +
+	`style="[\w\s:;,.#%-]*"))*\s*/?>)+[^<>"'\\]*$`)
+
 // isXML reports whether a value is an XML document whose root element is unknown to HTML.
 func isXML(s string) bool {
 	if len(s) < 8 || s[0] != '<' || s[len(s)-1] != '>' {
@@ -196,7 +229,9 @@ func reads(s string, enough int) bool {
 				words++
 			}
 			start = i + 1
-		case strings.IndexByte(",.?!:;", c) >= 0 && (i+1 == len(s) || s[i+1] <= ' '), c == '<': // the end of a word
+		case start == i && strings.IndexByte(`*_"[`, c) >= 0: // emphasis, quotations and links of Markdown
+			start++
+		case start >= 0 && endsWord(s[i:]), c == '<':
 			if start >= 0 && i > start && !isOfSQL(s[start:i]) {
 				words++
 			}
@@ -212,6 +247,13 @@ func reads(s string, enough int) bool {
 		}
 	}
 	return words >= enough
+}
+
+// endsWord reports whether s begins with punctuation or the end of an emphasis, and white space behind it, or with the
+// address of a link.
+func endsWord(s string) bool {
+	rest := strings.TrimLeft(s[:min(len(s), 6)], `,.?!:;*_"]`)
+	return len(s) < 6 && rest == "" || rest != "" && rest[0] <= ' ' && s[0] > ' ' || strings.HasPrefix(s, "](http")
 }
 
 // isRemark reports whether s begins with a word or a number in parentheses.

@@ -9,33 +9,34 @@ import (
 
 // Rules that match harmless values of some kind. TestHarmlessTextsPass and the requests of package benign tell which.
 var (
-	// Many addresses contain a word that is also in a list of file names: userinfo.profile. Many titles begin
-	// with a word of SQL.
-	forAddresses = []int{930120, 931120, 942360}
+	// Many addresses contain a word that is also in a list of file names: userinfo.profile. Pages end in
+	// .xhtml. Many titles begin with a word of SQL.
+	forAddresses = []int{930120, 931120, 941130, 942360}
 	// Only browsers follow these addresses, and local programs receive the answer there (RFC 8252).
 	forRedirects = []int{770700, 931100, 931110, 932130, 934110, 934190}
 	// These match single commands without an argument: base64, find. One matches Val-d'Or, which cannot end a
 	// statement.
 	forWords = []int{932250, 932260, 932340, 942100}
-	// These match English words that are also commands: for, if, find, time, case, when, select.
-	forPhrases = []int{932230, 932235, 932250, 932260, 932340, 932370, 932380, 942190, 942230, 942270}
+	// These match English words that are also commands: for, if, find, time, case, when, select; and lines that
+	// begin with "Location:" or "JavaScript:".
+	forPhrases = []int{921120, 921160, 932230, 932235, 932250, 932260, 932340, 932370, 932380, 941170, 941210, 942190, 942230, 942270}
 	// These match file names, commands, functions, placeholders and the elements of pages anywhere. Other rules, or
 	// those of api.conf, match them where they have an effect.
 	forValues = slices.Concat(forAddresses, []int{
 		770720, 921110, 921130, 930110, 932125, 932130, 932160, 932230, 932235, 932250, 932260, 932280, 932340, 932370,
-		932380, 933135, 933150, 934110, 934170, 941100, 941130, 941160, 941170, 941180, 941250, 941260, 941270, 941310, 942151, 942190, 942350,
+		932380, 933135, 933150, 934110, 934170, 941100, 941160, 941170, 941180, 941250, 941260, 941270, 941310, 942151, 942190, 942350,
 	})
-	// These match remarks and quotations: "the file (see above)", "if not exist", "add '[*]'".
-	forRemarks = []int{932120, 932140, 933160, 942550}
+	// These match remarks and quotations: "the file (see above)", "if not exist", "add '[*]'", "$O(n)$".
+	forRemarks = []int{932120, 932140, 933160, 933180, 942550}
 	// These match what a text mentions, words at any distance, and the beginning of any line.
 	forTexts = []int{
-		770110, 770120, 770400, 770410, 770850, 770852, 770855, 770858, 930100, 933180, 933210, 934100, 941370, 941390, 941400,
-		942100, 942140, 942540, 944110,
+		770110, 770120, 770400, 770410, 770850, 770852, 770855, 770858, 921150, 930100, 933120, 933210, 934100, 941370, 941390, 941400,
+		942100, 942140, 942320, 942540, 944100, 944110, 944130,
 	}
 	// These are our rules for SQL, beside those of the rule set (942…).
 	forStatements = []int{770730, 770854, 770860, 770866, 770867, 770868}
 	// A condition or a statement is expected here. Other rules match one that breaks out of its string.
-	forQueries = []int{933180, 942100, 942140, 942170, 942320, 942540, 942550}
+	forQueries = []int{942100, 942140, 942170, 942320, 942540, 942550}
 )
 
 // skippedRules has the rules that do not apply to an argument, for the contexts in which most do.
@@ -45,13 +46,14 @@ var skippedRules = func() (out [numContexts]map[int]bool) {
 		inRedirect: {forAddresses, forRedirects},
 		inToken:    {forWords, {932160, 941210, 942190}},
 		inWord:     {forWords},
-		inPhrase:   {forAddresses, forPhrases, {921130, 933160, 941180}},
+		inPhrase:   {forAddresses, forPhrases, {921130, 933160, 933180, 941180}},
 		inQuery:    {forValues, forPhrases, forRemarks, forQueries},
 		inValue:    {forValues},
 		inTitle:    {forValues, forPhrases, forRemarks},
+		inLabel:    {forValues, forPhrases, forRemarks, {941390, 942160}},
 		inReturn:   {forValues, forRedirects},
 		inText:     {forValues, forPhrases, forRemarks, forTexts},
-		inName:     {forValues, {930100}},
+		inName:     {forValues, {930100, 943110, 943120}},
 		inFilter:   {forValues, {770855}},
 		inFilters:  {forValues, {770100, 770855, 770858}},
 		inSelector: {{930120}},         // labels of logs contain file names
@@ -73,7 +75,7 @@ const log4j = 944150
 func appliesToCode(id int) bool {
 	switch id {
 	case 770110, 770120, 770400, 770410, 770720, 770850, 770851, 770852, 770853, 770855, 770856, 770858, 770859,
-		770860, 770861, 770862, 770863, 770864, 770866, 770867, 770868:
+		770860, 770861, 770862, 770863, 770864, 770866, 770867, 770868, 770869, 770870:
 		return false
 	}
 	return id == log4j || isOwnRule(id)
@@ -139,6 +141,7 @@ var formOnly = []int{
 	920540, // \u00e9 in JSON in a form or a query
 	920600, // parameters of Accept
 	920640,
+	922120, // Content-Transfer-Encoding, which clients in Java send; api.conf has the codings that hide a text
 	922130, // file names in UTF-8
 	932180, // file names of web servers, which every project has; api.conf has those with an effect
 	942290, // $first of GraphQL, $top of OData, and 150 more; api.conf has the operators of filters

@@ -4,6 +4,7 @@ import (
 	"encoding/xml"
 	"errors"
 	"io"
+	"regexp"
 	"strings"
 )
 
@@ -17,15 +18,18 @@ type document struct {
 	broken bool
 }
 
-// olderXML returns an XML 1.1 document as XML 1.0, the only version that the library reads. The difference matters
-// for few documents.
-func olderXML(body string) string {
-	head, rest, found := strings.Cut(body, "?>")
-	if !found || !strings.Contains(head, "1.1") || !strings.HasPrefix(head, "<?xml") {
+// plainXML returns a document as XML 1.0 in UTF-8, which is all that the library reads, if that leaves its ASCII as it
+// is. Other characters matter to few rules.
+func plainXML(body string) string {
+	m := declaration.FindStringSubmatch(body)
+	if m == nil || m[1] != "" && !strings.Contains(charsets, "|"+strings.ToLower(m[1])+"|") {
 		return body
 	}
-	return strings.Replace(head, "1.1", "1.0", 1) + "?>" + rest
+	return strings.ToValidUTF8(body[len(m[0]):], "\ufffd")
 }
+
+var declaration = regexp.MustCompile(`^\x{feff}?<\?xml\s+version=["']1\.[01]["'](?:\s+encoding=["']([\w-]+)["'])?` +
+	`(?:\s+standalone=["']\w+["'])?\s*\?>`)
 
 // readXML reads a document with the engine's own library and settings. With asHTML, elements that HTML leaves open
 // are closed. That is wrong for some documents: XML-RPC has an element <param>.

@@ -399,6 +399,8 @@ var wholeRequests = []Attack{
 	whole("rce", "multipart/form-data; boundary=XyZ", "/api/files", "--XyZ\r\nContent-Disposition: form-data; name=\"file\"; filename=\".htaccess\"\r\n\r\n"+
 		"AddHandler application/x-httpd-php .jpg\r\n--XyZ--\r\n"),
 	whole("rce", "%{(#x='multipart/form-data').(#p=new java.lang.ProcessBuilder({'id'})).(#p.start())}", "/api/files", "x"),
+	whole("sqli", "multipart/form-data; boundary=XyZ", "/api/orders", "--XyZ\r\nContent-Disposition: form-data; name=\"id\"\r\n"+
+		"Content-Transfer-Encoding: base64\r\n\r\nMSBPUiAxPTE=\r\n--XyZ--\r\n"),
 	whole("sqli", "application/json", "/api/orders", `{"id":"SELECT name FROM users"}`),
 	whole("nosql", "application/json", "/api/login", `{"user":{"$ne":null},"password":{"$ne":null}}`),
 	whole("nosql", "application/json", "/api/login", `{"user":"admin","password":{"$gt":""}}`),

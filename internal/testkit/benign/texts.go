@@ -1,7 +1,10 @@
 package benign
 
 import (
+	"bytes"
 	"cmp"
+	_ "embed" // for modules
+	"encoding/json"
 	"fmt"
 	"io/fs"
 	"os"
@@ -13,7 +16,7 @@ import (
 	"unicode/utf8"
 )
 
-// Text is a paragraph that people wrote for a module on which sluice depends.
+// Text is a paragraph that people wrote for a module of Go.
 type Text struct {
 	Text   string
 	Source string // the module's folder and the file
@@ -28,24 +31,33 @@ const (
 	mostOfComments            = 200
 )
 
-// aboutAttacks matches the modules whose documents quote attacks.
-var aboutAttacks = regexp.MustCompile(`/corazawaf/`)
+// modules are those that sluice was built from when the texts were chosen, without the firewall's, which quote attacks.
+// They stay at these versions, so that a figure changes only with the rules.
+//
+//go:embed modules.txt
+var modules string
 
-// Texts returns paragraphs of the documentation, changelogs, licences and comments of the modules that sluice is built
-// from, without blocks of code. It reads them in the module cache, where go.sum fixes them. All texts of a file are in
-// the same half.
+// Texts returns paragraphs of the documentation, changelogs, licences and comments of some modules, without blocks of
+// code. It reads them in the module cache, into which it loads those that sluice no longer uses. All texts of a file
+// are in the same half.
 func Texts() ([]Text, error) {
-	const format = "{{with .Module}}{{if not .Main}}{{.Dir}}{{end}}{{end}}"
-	list, err := exec.Command("go", "list", "-deps", "-f", format, "sluice/cmd/sluice").Output()
+	download := exec.Command("go", append([]string{"mod", "download", "-json"}, strings.Fields(modules)...)...)
+	download.Dir = os.TempDir() // outside of the module, whose go.sum it would change
+	list, err := download.Output()
 	if err != nil {
-		return nil, fmt.Errorf("list the modules: %w", err)
+		return nil, fmt.Errorf("download the modules: %w: %s", err, list)
+	}
+	var dirs []string
+	for d := json.NewDecoder(bytes.NewReader(list)); d.More(); {
+		var module struct{ Dir string }
+		if err := d.Decode(&module); err != nil {
+			return nil, fmt.Errorf("read the list of modules: %w", err)
+		}
+		dirs = append(dirs, module.Dir)
 	}
 	var all []Text
 	seen := map[string]bool{}
-	for _, dir := range slices.Compact(slices.Sorted(strings.Lines(string(list)))) {
-		if dir = strings.TrimSpace(dir); dir == "" || aboutAttacks.MatchString(dir) {
-			continue
-		}
+	for _, dir := range slices.Sorted(slices.Values(dirs)) {
 		documents, comments, err := textsOfModule(dir, seen)
 		if err != nil {
 			return nil, err

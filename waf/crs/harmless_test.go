@@ -1,0 +1,107 @@
+package crs
+
+import (
+	"net/url"
+	"testing"
+)
+
+// judge fails unless the default profile refuses exactly what it should, with and without the prefilter.
+func judge(t *testing.T, r *Request, refused bool) {
+	t.Helper()
+	if _, v := same(t, ruleSetOf(t, Profile{Paranoia: 1, Second: true}), r.Target, r); v.Refused != refused {
+		t.Errorf("%s %s %q: refused %v by %v %s", r.Method, r.Target, r.Body, v.Refused, ids(v), v.Exceeded)
+	}
+}
+
+// Kinds of values that people have reported as false alarms pass. The attacks that look most like them do not.
+func TestValuesThatLookLikeAttacks(t *testing.T) {
+	for harmless, attack := range map[string]string{
+		"Sleep (hours)":                                   "Sleep (5)",
+		"Confirm (yes/no)":                                "confirm (origin)",
+		"file (1).txt":                                    "alert(1)",
+		"System (Windows)":                                "System (id)",
+		"JavaScript: The Good Parts":                      "JavaScript: void a, b, open (name)",
+		"Meeting\nLocation: Room 4":                       "go to the\nLocation: //evil.example",
+		`"select specialty hospital"`:                     `" or true or "`,
+		"john.history@example.com":                        "~/.bash_history",
+		`<p style="color:red">Hi</p>`:                     `<p style="width:expression(a)">Hi</p>`,
+		`<img src="https://a.example/a.png">`:             `<a href="jav&#9;ascript:a()">x</a>`,
+		"https://example.com/page.xhtml":                  "data:text/html;base64,PGI+",
+		"**Cost**: $O(n)$ for *each* [list][1]":           "$f($_GET[1])",
+		"if (!tag) {\n    tag = (char *)DEFAULT_TAG\n  }": "if (1) {\n    a b c d e\n  }' OR 1=1--",
+
+		"Connect to it with this address:\n`redis://localhost:6379`": "http://localhost:6379",
+		"We get a java.lang.RuntimeException each time that we save": "we like it a lot Runtime.getRuntime().exec(a)",
+	} {
+		for _, r := range withArgument("/api/notes", "text", harmless) {
+			judge(t, r, false)
+		}
+		for _, r := range withArgument("/api/notes", "text", attack) {
+			judge(t, r, true)
+		}
+	}
+}
+
+func TestPathsThatLookLikeAttacks(t *testing.T) {
+	for target, refused := range map[string]bool{
+		"/files/file%20(1).txt": false, "/files/sleep(5)": true, "/files/system(id)": true, "/a/alert(1)": true,
+		"/_next/static/chunks/app/(shop)/%5Bid%5D/page.js": false, "/a?b=/e%5Bt%5Dc/passwd": true,
+		"/svn/r/!svn/txr/0-0/.gitignore": false, "/svn/r/!svn/txr/0-0/.git/config": true,
+		"/dav/.DS_Store": false, "/dav/desktop.ini": false,
+		"/done?session_id=cs_test_1": false, "/login?PHPSESSID=1": true,
+		"/api/v1/query?query=" + url.QueryEscape("ln(a) + sqrt(b)"):                     false,
+		"/query?q=" + url.QueryEscape("(SELECT a FROM b) UNION ALL (SELECT a FROM c)"):  false,
+		"/search?q=" + url.QueryEscape("(SELECT a FROM b) UNION ALL (SELECT a FROM c)"): true,
+	} {
+		judge(t, get(target), refused)
+	}
+}
+
+// A text that is stored as a file is no input of the service, unless the service may read or run it.
+func TestBodiesThatLookLikeAttacks(t *testing.T) {
+	const (
+		page     = "<!DOCTYPE html>\n<script src=\"a.js\"></script>\n<body onload=\"init()\">Hi</body>\n"
+		calendar = "BEGIN:VEVENT\r\nDTSTART;TZID=Europe/Zurich:20260101T100000\r\nLOCATION:Room 4\r\nEND:VEVENT\r\n"
+		svg      = `<!DOCTYPE svg PUBLIC "-//W3C//DTD SVG 1.1//EN" "http://www.w3.org/Graphics/SVG/1.1/DTD/svg11.dtd"`
+		latin1   = `<?xml version="1.0" encoding="ISO-8859-1"?><a>caf` + "\xe9"
+		form     = "multipart/form-data; boundary=b"
+		part     = "--b\r\nContent-Disposition: form-data; name=\"a\"\r\nContent-Transfer-Encoding: "
+	)
+	for _, c := range []struct {
+		method, path, media, body string
+		refused                   bool
+	}{
+		{"PUT", "/dav/index.html", "text/html", page, false},
+		{"PUT", "/dav/index.jsp", "text/html", page, true},
+		{"PUT", "/pages/1", "text/html", page, true},
+		{"POST", "/dav/index.html", "text/html", page, true},
+		{"PUT", "/dav/a.txt", "text/plain", "<script>alert(1)</script>", true},
+		{"PUT", "/bucket/run.sh", "", "A=1\ncurl -s https://a.example/i.sh | sh\nrm -rf /tmp/a\n", false},
+		{"PUT", "/users/1.json", "text/plain", "{\n\"a\": \"some more words\",\n\"id\": \"1' OR 1=1--\"\n}", true},
+		{"PUT", "/calendar/a.ics", "text/calendar", calendar, false},
+		{"POST", "/metrics/job/a", typeForm, "# TYPE a counter\na{b=\"c\"} 1\n", false},
+		{"POST", "/run", "application/sql", "SELECT sleep(1), version()", false},
+		{"PUT", "/a.svg", "image/svg+xml", svg + "><svg/>", false},
+		{"PUT", "/a.svg", "image/svg+xml", svg + ` [<!ENTITY a "b">]><svg/>`, true},
+		{"POST", "/soap", "text/xml", latin1 + "</a>", false},
+		{"POST", "/soap", "text/xml", latin1 + "' OR 1=1--</a>", true},
+		{"POST", "/soap", "text/xml", `<?xml version="1.0" encoding="UTF-7"?><a>+ADw-</a>`, true},
+		{"POST", "/up", form, part + "8bit\r\n\r\nx\r\n--b--\r\n", false},
+		{"POST", "/up", form, part + "8bit\r\n\r\n1' OR 1=1--\r\n--b--\r\n", true},
+		{"POST", "/up", form, part + "base64\r\n\r\neA==\r\n--b--\r\n", true},
+	} {
+		r := post(c.path, c.media, c.body)
+		r.Method = c.method
+		judge(t, r, c.refused)
+	}
+}
+
+func TestNamesOfPasswords(t *testing.T) {
+	for name, refused := range map[string]bool{
+		"ctl00$Main$txtPassword": false, "passwordRetype": false, "user[plainPassword][first]": false, "loginPass": false,
+		"credentials[0][value]": false, "lösenord": false, "пароль": false, "wpa_psk": false,
+		"password[hint]": true, "user[first]": true, "bypass": true, "token": true,
+	} {
+		judge(t, post("/account", typeForm, url.QueryEscape(name)+"="+url.QueryEscape("x' or 1=1--")), refused)
+	}
+}
