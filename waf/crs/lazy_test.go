@@ -73,3 +73,22 @@ func TestLazyOperatorsDoWhatTheEnginesDo(t *testing.T) {
 		}
 	}
 }
+
+// The first requests of clients do not wait for the engine, whichever fields they have.
+func TestFirstRequestsNeedNoEngine(t *testing.T) {
+	e, err := NewRuleSet(Profile{Paranoia: 1, Second: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer e.Close()
+	set := &Settings{Threshold: 5, Limits: DefaultLimits}
+	for _, c := range benchRequests()[:6] {
+		if c.r.Header.Set("X-Of-"+c.name, "1"); e.Inspect(c.r, set).Engine {
+			t.Errorf("%s: the engine has run", c.name)
+		}
+	}
+	r := get("/")
+	if r.Header.Set("Proxy", "a"); !slices.Contains(ids(e.Inspect(r, set)), 920450) {
+		t.Error("a restricted field is not found")
+	}
+}

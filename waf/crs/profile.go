@@ -161,6 +161,9 @@ func (p Profile) load() (*loaded, error) {
 		if p.Paranoia <= 2 {
 			l.root.askForSQLWords()
 		}
+		if len(p.Rules) == 0 { // otherwise the list may be another
+			l.root.nameRestrictedHeaders()
+		}
 	}
 	var err error
 	if l.files, err = p.names(l.root); err != nil {
@@ -234,6 +237,14 @@ func (l *loaded) read(name string, isOwn bool) ([]seclang.Directive, error) {
 	rules, err := seclang.Rules(ds)
 	l.rules = append(l.rules, rules...)
 	return slices.DeleteFunc(ds, amends), err
+}
+
+// nameRestrictedHeaders puts the list of rule 920450 into its first condition. That matches every name, so the first
+// request with each new set of fields would need the engine.
+func (f rootFS) nameRestrictedHeaders() {
+	const rest = `$" \` + "\n    \"id:920450,"
+	names := strings.ReplaceAll(strings.Trim(apiHeaders, "/"), "/ /", "|")
+	f.replace("@owasp_crs/REQUEST-920-PROTOCOL-ENFORCEMENT.conf", "^.*"+rest, "^(?:"+names+")"+rest)
 }
 
 // unique checks that no other rule has the id of an operator's rule.

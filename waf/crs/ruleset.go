@@ -77,9 +77,11 @@ func (p Profile) build(text *loaded) (_ *RuleSet, err error) {
 	if err := e.index(p, text, ids); err != nil {
 		return nil, err
 	}
-	if !p.Responses { // the rules that set up every request are compiled now, and not for the first client
-		first := &Request{Method: "GET", Target: "/a?b=c", Proto: "HTTP/1.1", Host: "example.com", Header: http.Header{"Accept": {"*/*"}}}
-		e.Inspect(first, &Settings{Threshold: 5, Limits: DefaultLimits})
+	if !p.Responses { // what the engine runs for every request is compiled now, and not for the first client
+		e.Inspect(&Request{
+			Method: "POST", Target: "/a?b=c'--", Proto: "HTTP/1.1", Host: "example.com", Body: []byte(`{"d":"e f"}`),
+			Header: http.Header{"Accept": {"*/*"}, "Content-Type": {"application/json; charset=utf-8"}},
+		}, &Settings{Threshold: 5, Limits: DefaultLimits})
 	}
 	e.otherNames = sync.OnceValue(p.otherNames)
 	return e, e.checkAmendments(text.amendments)
