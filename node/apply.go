@@ -54,6 +54,7 @@ func (a *app) restartWarnings(doc *conf.Document) (warnings conf.Problems) {
 		"admin.oidc":       reflect.DeepEqual(was.Admin.OIDC, doc.Admin.OIDC),
 		"admin.session":    was.Admin.Session == doc.Admin.Session,
 		"trusted_ca":       reflect.DeepEqual(was.TrustedCA, doc.TrustedCA),
+		"logs.format":      was.Logs.Format == doc.Logs.Format,
 		"logs.access":      was.Logs.Access == doc.Logs.Access,
 		"logs.security":    was.Logs.Security == doc.Logs.Security,
 		"logs.payload":     samePayloadFile(&was.Logs.Payload, &doc.Logs.Payload),
