@@ -6,7 +6,7 @@
 //	           └────────────────────┴──── Problems ◀─────────────────┘
 //	                                (all of them, with line, column and what would be right)
 //
-// The strict decoder, the JSON Schema ([Schema]) and docs/configuration.md are generated from the struct tags
+// The strict decoder, the JSON Schema ([Schema]) and docs/settings.md are generated from the struct tags
 // in the files document*.go. defaults.go has every default with its reason.
 //
 // # Invariants

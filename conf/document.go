@@ -6,7 +6,7 @@ package conf
 // packages compile it into a snapshot.
 //
 // The tags define everything that is generated from these types: the strict decoder, the JSON Schema and
-// docs/configuration.md. `yaml` is the key, `doc` its description, `enum` the allowed words, and `need:"true"`
+// docs/settings.md. `yaml` is the key, `doc` its description, `enum` the allowed words, and `need:"true"`
 // marks a required key, unless the key in `or` is given.
 // `soon` marks a setting that is accepted and checked but has no effect yet; the
 // description says so, and check and serve warn when it is used. `min` and `max` bound a number, a duration or

@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-const referenceFile = "../docs/configuration.md"
+const referenceFile = "../docs/settings.md"
 
 // referenceMark separates the text written by hand from the generated text.
 const referenceMark = "<!-- From here on generated from conf/document.go and conf/defaults.go: go generate ./conf -->\n"

@@ -30,6 +30,8 @@ not the address of a page: this page explains it. For 429 it is the registered
 In the access log, @origin@ is the word of the table, and @error@ is the private cause, which clients never see. When the
 service answered, @origin@ is @upstream@, also for an error. 499 means that the client left first.
 
+The table has the usual @detail@. Many answers have a more exact one, so compare @type@, never @detail@.
+
 | word | status | title | detail |
 | --- | --- | --- | --- |
 `, "@", "`"))
