@@ -64,17 +64,12 @@ func compileHashKey(key string) hashKey {
 	switch kind {
 	case "tenant":
 		return func(req *request) string { return req.tenant }
-	case "subject":
-		return func(req *request) string { return req.record.Subject }
-	case "host":
-		return func(req *request) string { return req.origin.host }
+	case "subject", "host", "header":
+		return valueOf(kind, name)
 	case "path":
 		return func(req *request) string { return req.path }
 	case "uri":
 		return func(req *request) string { return req.out.Target }
-	case "header":
-		name = http.CanonicalHeaderKey(name)
-		return func(req *request) string { return strings.Join(req.r.Header[name], ", ") }
 	case "cookie":
 		place.Cookies = []string{name}
 	case "query":

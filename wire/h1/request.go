@@ -2,7 +2,6 @@ package h1
 
 import (
 	"bytes"
-	"net/http"
 	"net/url"
 )
 
@@ -57,7 +56,7 @@ func ParseRequest(head []byte, m *Request, limits Limits) error {
 		return err
 	}
 	s := m.fill(head)
-	m.Method = internMethod(s[:method])
+	m.Method = s[:method]
 	m.Target = s[method+1 : target]
 	if m.Framing, err = requestFraming(m.Minor, m.codings, m.coding, m.lengths, m.length); err != nil {
 		return err
@@ -107,25 +106,4 @@ func version(b []byte) (minor int, err error) {
 		return 0, nil
 	}
 	return 0, errVersionNot
-}
-
-// internMethod returns the constant of net/http, so that comparisons with it only compare pointers.
-func internMethod(s string) string {
-	switch s {
-	case http.MethodGet:
-		return http.MethodGet
-	case http.MethodPost:
-		return http.MethodPost
-	case http.MethodPut:
-		return http.MethodPut
-	case http.MethodHead:
-		return http.MethodHead
-	case http.MethodDelete:
-		return http.MethodDelete
-	case http.MethodPatch:
-		return http.MethodPatch
-	case http.MethodOptions:
-		return http.MethodOptions
-	}
-	return s
 }

@@ -1,6 +1,7 @@
 package h2
 
 import (
+	"net/http"
 	"slices"
 	"strconv"
 
@@ -10,60 +11,28 @@ import (
 // The encoder uses HPACK's static table and no dynamic one, and no Huffman code. So a response is encoded without
 // the lock of its connection, at the cost of a copy. nginx and HAProxy do without the dynamic table as well.
 
-// staticName returns the index of a common response field in HPACK's static table (RFC 7541, appendix A), or 0.
+// staticName returns the index of a canonical name in HPACK's static table (RFC 7541, appendix A), or 0.
 func staticName(name string) byte {
-	switch name {
-	case "Accept-Ranges":
-		return 18
-	case "Access-Control-Allow-Origin":
-		return 20
-	case "Age":
-		return 21
-	case "Cache-Control":
-		return 24
-	case "Content-Disposition":
-		return 25
-	case "Content-Encoding":
-		return 26
-	case "Content-Language":
-		return 27
-	case "Content-Length":
-		return 28
-	case "Content-Location":
-		return 29
-	case "Content-Range":
-		return 30
-	case "Content-Type":
-		return 31
-	case "Date":
-		return 33
-	case "Etag":
-		return 34
-	case "Expires":
-		return 36
-	case "Last-Modified":
-		return 44
-	case "Link":
-		return 45
-	case "Location":
-		return 46
-	case "Retry-After":
-		return 53
-	case "Server":
-		return 54
-	case "Set-Cookie":
-		return 55
-	case "Strict-Transport-Security":
-		return 56
-	case "Vary":
-		return 59
-	case "Via":
-		return 60
-	case "Www-Authenticate":
-		return 61
+	if slot := &staticNames[staticSlot(name)]; slot.name == name {
+		return slot.index
 	}
 	return 0
 }
+
+// staticSlot is a hash that differs for all names of the static table. name must not be empty.
+func staticSlot(name string) byte { return byte(len(name))*25 + name[0]*2 + name[len(name)-1] }
+
+var staticNames = func() (t [256]struct {
+	name  string
+	index byte
+}) {
+	for i, e := range staticTable {
+		if name := http.CanonicalHeaderKey(string(e.name)); name[0] != ':' {
+			t[staticSlot(name)].name, t[staticSlot(name)].index = name, byte(i+1)
+		}
+	}
+	return t
+}()
 
 // appendInt appends an integer with a prefix of bits bits (RFC 7541 §5.1). first has the bits before it.
 func appendInt(b []byte, first byte, bits uint, n int) []byte {
@@ -106,6 +75,14 @@ func appendField(b []byte, name, value string) []byte {
 	}
 	value = h1.TrimValue(value)
 	return h1.AppendValue(appendInt(b, 0, 7, len(value)), value)
+}
+
+// The indexes of the fields that the server adds.
+const contentLengthIndex, dateIndex = 28, 33
+
+// appendLiteral begins a field whose name has an index above 14, and whose value has less than 127 bytes.
+func appendLiteral(b []byte, index byte, length int) []byte {
+	return append(b, 15, index-15, byte(length))
 }
 
 // forOneHop reports whether a field has no place in HTTP/2 (RFC 9113 §8.2.2). name is canonical.

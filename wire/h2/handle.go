@@ -3,6 +3,7 @@ package h2
 import (
 	"encoding/binary"
 	"errors"
+	"net/http"
 	"slices"
 )
 
@@ -17,6 +18,8 @@ func (c *Conn) handle(h frameHeader, p []byte) error {
 	if h.stream != 0 && (h.kind == frameSettings || h.kind == framePing || h.kind == frameGoAway) {
 		return violation("a frame of the connection has a stream")
 	}
+	c.mu.Lock() // for all functions below
+	defer c.mu.Unlock()
 	switch h.kind {
 	case frameData:
 		return c.onData(h, p)
@@ -63,8 +66,6 @@ func (c *Conn) onData(h frameHeader, p []byte) error {
 	if err != nil {
 		return err
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	s, err := c.stream(h)
 	if err != nil {
 		return err
@@ -101,9 +102,7 @@ func (c *Conn) onData(h frameHeader, p []byte) error {
 	} else if s.length >= 0 && s.received > s.length {
 		c.abort(s, codeProtocol)
 	}
-	if s.reading {
-		s.readable.Signal()
-	}
+	s.readable.Signal()
 	return nil
 }
 
@@ -155,21 +154,16 @@ func (c *Conn) onContinuation(h frameHeader, p []byte) error {
 
 // onBlock takes a complete header block: a request, or the end of its body. h is its first frame.
 func (c *Conn) onBlock(h frameHeader, block []byte) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	s := c.streams[h.stream]
-	if s == nil && h.stream <= c.opened && h.stream%2 == 1 {
+	switch s := c.streams[h.stream]; {
+	case s != nil:
+		return c.onTrailer(s, h, block)
+	case h.stream%2 == 0:
+		return violation("a client's streams have odd numbers")
+	case h.stream <= c.opened:
 		return c.lateBlock(h, block)
 	}
-	if s != nil {
-		return c.onTrailer(s, h, block)
-	}
-	if h.stream%2 == 0 {
-		return violation("a client's streams have odd numbers")
-	}
 	c.opened = h.stream
-	c.head.begin(c.Limits.MaxHead(), nil)
-	if err := c.decode(block); err != nil {
+	if err := c.decode(block, c.Limits.MaxHead(), nil); err != nil {
 		return err
 	}
 	bad := c.head.finish()
@@ -184,7 +178,7 @@ func (c *Conn) onBlock(h frameHeader, block []byte) error {
 		c.noteClosed(h.stream, true)
 		return nil
 	}
-	s = getStream(c, h.stream)
+	s := getStream(c, h.stream)
 	s.raw = append(s.raw[:0], c.head.head...)
 	s.malformed, s.tooLarge = bad, c.head.tooLarge()
 	s.complete, s.headOnly = h.has(flagEndStream), h.has(flagEndStream)
@@ -198,8 +192,7 @@ func (c *Conn) onBlock(h frameHeader, block []byte) error {
 // lateBlock takes a header block for a stream that has ended. It must be decoded, because it changes the dynamic
 // table.
 func (c *Conn) lateBlock(h frameHeader, block []byte) error {
-	c.head.begin(0, nil)
-	if err := c.decode(block); err != nil {
+	if err := c.decode(block, 0, nil); err != nil {
 		return err
 	}
 	if c.dropBody(h.stream, 0, h.has(flagEndStream)) {
@@ -218,8 +211,7 @@ func (c *Conn) lateBlock(h frameHeader, block []byte) error {
 // onTrailer takes the trailer section of a body.
 func (c *Conn) onTrailer(s *stream, h frameHeader, block []byte) error {
 	trailer := make(map[string][]string)
-	c.head.begin(c.Limits.MaxHead(), trailer)
-	if err := c.decode(block); err != nil {
+	if err := c.decode(block, c.Limits.MaxHead(), trailer); err != nil {
 		return err
 	}
 	switch bad := c.head.finish(); {
@@ -230,14 +222,14 @@ func (c *Conn) onTrailer(s *stream, h frameHeader, block []byte) error {
 	default:
 		s.trailer = trailer
 		c.completeBody(s)
-		if s.reading {
-			s.readable.Signal()
-		}
+		s.readable.Signal()
 	}
 	return nil
 }
 
-func (c *Conn) decode(block []byte) error {
+// decode decodes a block into c.head.
+func (c *Conn) decode(block []byte, limit int, trailer http.Header) error {
+	c.head.begin(limit, trailer)
 	if c.decoder.decode(block, c.addField) != nil {
 		return &connError{codeCompression, "a header block cannot be decoded"}
 	}
@@ -245,8 +237,6 @@ func (c *Conn) decode(block []byte) error {
 }
 
 func (c *Conn) onPriority(h frameHeader, p []byte) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	code := codeNone
 	switch {
 	case len(p) != 5:
@@ -270,8 +260,6 @@ func (c *Conn) onReset(h frameHeader, p []byte) error {
 	if len(p) != 4 {
 		return wrongSize("a RST_STREAM frame has a wrong size")
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	if s := c.streams[h.stream]; s != nil {
 		c.cancel(s, errReset)
 		c.noteClosed(s.id, false)
@@ -290,8 +278,6 @@ func (c *Conn) onSettings(h frameHeader, p []byte) error {
 	case len(p)%6 != 0:
 		return wrongSize("a SETTINGS frame has a wrong size")
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	for ; len(p) > 0; p = p[6:] {
 		if err := c.set(binary.BigEndian.Uint16(p), binary.BigEndian.Uint32(p[2:])); err != nil {
 			return err
@@ -346,8 +332,6 @@ func (c *Conn) onPing(h frameHeader, p []byte) error {
 	if h.has(flagAck) {
 		return nil
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	c.out = append(appendFrameHeader(c.outBuffer(), len(p), framePing, flagAck, 0), p...)
 	return c.answered()
 }
@@ -357,8 +341,6 @@ func (c *Conn) onWindowUpdate(h frameHeader, p []byte) error {
 		return wrongSize("a WINDOW_UPDATE frame has a wrong size")
 	}
 	more := int64(binary.BigEndian.Uint32(p) & maxWindow)
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	if h.stream == 0 {
 		if more == 0 {
 			return violation("a WINDOW_UPDATE frame adds nothing")
@@ -383,8 +365,6 @@ func (c *Conn) onWindowUpdate(h frameHeader, p []byte) error {
 		c.abort(s, codeFlowControl)
 		return nil
 	}
-	if s.blocked {
-		s.writable.Signal()
-	}
+	s.writable.Signal()
 	return nil
 }

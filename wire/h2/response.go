@@ -159,7 +159,9 @@ func (r *response) send(p []byte, last bool) error {
 	if last {
 		for name, values := range r.Trailer {
 			for _, value := range values {
-				trailer = appendField(trailer, name, value)
+				if h1.IsToken(name) {
+					trailer = appendField(trailer, name, value)
+				}
 			}
 		}
 	}
@@ -211,11 +213,11 @@ func (r *response) completeHead() {
 	if length >= 0 && (h1.StatusAllowsBody(r.Status) || r.Status == http.StatusNotModified && r.Relayed) {
 		var digits [20]byte
 		text := strconv.AppendInt(digits[:0], length, 10)
-		r.block = append(appendInt(appendInt(r.block, 0, 4, int(staticName("Content-Length"))), 0, 7, len(text)), text...)
+		r.block = append(appendLiteral(r.block, contentLengthIndex, len(text)), text...)
 	}
 	if !r.Dated {
 		date := r.s.conn.Date()
-		r.block = append(append(r.block, 0x0f, 33-0x0f, byte(len(date))), date...) // a literal with name 33 of the table
+		r.block = append(appendLiteral(r.block, dateIndex, len(date)), date...)
 	}
 }
 

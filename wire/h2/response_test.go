@@ -3,6 +3,7 @@ package h2
 import (
 	"io"
 	"net"
+	"net/http"
 	"testing"
 	"time"
 
@@ -31,6 +32,28 @@ func TestAnAnsweredStreamMakesRoom(t *testing.T) {
 		s.w.finish()
 		if len(c.out) == 0 || len(c.streams) > 0 {
 			t.Errorf("%s: %d bytes to write, and %d streams count", name, len(c.out), len(c.streams))
+		}
+	}
+}
+
+func TestEveryNameOfTheStaticTableIsFound(t *testing.T) {
+	for i, e := range staticTable[14:] { // after the pseudo-header fields
+		if got := staticName(http.CanonicalHeaderKey(string(e.name))); int(got) != 15+i {
+			t.Errorf("%s has the index %d, want %d", e.name, got, 15+i)
+		}
+	}
+	if got := staticName("X-Request-Id"); got != 0 {
+		t.Errorf("another name has the index %d", got)
+	}
+}
+
+func BenchmarkAppendFields(b *testing.B) {
+	names := []string{"Content-Type", "Date", "Server", "Vary", "Cache-Control", "X-Request-Id", "Ratelimit"}
+	block := make([]byte, 0, 1<<10)
+	for b.Loop() {
+		out := block
+		for _, name := range names {
+			out = appendField(out, name, "some value")
 		}
 	}
 }

@@ -67,10 +67,10 @@ func (e *exchange) serve(c *conn) (keep bool) {
 	if e.handle != nil && e.Head.Minor > 0 && h1.HasToken(e.HTTP.Header["Expect"], "100-continue") {
 		e.w.expects, e.w.continues = true, true
 	}
-	if !c.Call(c.Handler, &e.w, &e.HTTP) || e.w.hijacked {
+	if !c.Call(c.Handler, &e.w, &e.HTTP) || c.hijacked {
 		e.held = true
 		e.detachBody()
-		if !e.w.hijacked {
+		if !c.hijacked {
 			c.resets = e.w.endsWithConnection()
 			c.lingers = !c.resets && e.w.headDone && e.w.err == nil && e.handle != nil && !e.body.Done()
 		}

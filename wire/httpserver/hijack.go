@@ -9,8 +9,8 @@ import (
 )
 
 // hijack passes the connection to the handler, with data that was received but not read.
-func (c *conn) hijack(w *response) (net.Conn, *bufio.ReadWriter, error) {
-	w.hijacked, c.hijacked = true, true
+func (c *conn) hijack() (net.Conn, *bufio.ReadWriter, error) {
+	c.hijacked = true
 	c.enter(stateClosed) // the sweeper must not touch it any more
 	c.server.registry.remove(c)
 	if err := c.Sock.SetDeadline(time.Time{}); err != nil {

@@ -32,7 +32,6 @@ type response struct {
 	keepAlive10 bool // HTTP/1.0 with Connection: keep-alive
 	closeAfter  bool // the connection closes after this response
 	fullDuplex  bool
-	hijacked    bool
 	headDone    bool // the head is complete, in out or already sent
 	chunking    bool
 	err         error // the first failed write
@@ -68,7 +67,7 @@ func (r *response) reset() {
 // WriteHeader implements [http.ResponseWriter].
 func (r *response) WriteHeader(status int) {
 	switch {
-	case r.hijacked:
+	case r.x.conn.hijacked:
 		r.logMisuse("WriteHeader on hijacked connection")
 		return
 	case r.Status != 0:
@@ -128,7 +127,7 @@ func (r *response) sendContinue() {
 
 // Write implements [io.Writer].
 func (r *response) Write(p []byte) (int, error) {
-	if r.hijacked {
+	if r.x.conn.hijacked {
 		if len(p) > 0 {
 			r.logMisuse("Write on hijacked connection")
 		}
@@ -186,7 +185,7 @@ func (r *response) Flush() { _ = r.FlushError() } // Flush cannot return an erro
 
 // FlushError sends the buffered data. [http.ResponseController.Flush] calls it.
 func (r *response) FlushError() error {
-	if r.hijacked {
+	if r.x.conn.hijacked {
 		return http.ErrHijacked
 	}
 	if r.Status == 0 {
@@ -222,7 +221,7 @@ func (r *response) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	if r.Done {
 		panic("httpserver: Hijack after the handler has returned")
 	}
-	if r.hijacked {
+	if r.x.conn.hijacked {
 		return nil, nil, http.ErrHijacked
 	}
 	r.disableContinue()
@@ -235,7 +234,7 @@ func (r *response) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 		r.flushOut(nil, nil)
 	}
 	r.x.detachBody() // later data on the connection does not belong to the body
-	return r.x.conn.hijack(r)
+	return r.x.conn.hijack()
 }
 
 // logMisuse logs a mistake of the handler, with its location in the code.
