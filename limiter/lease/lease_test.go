@@ -152,3 +152,17 @@ func TestARequestIsNotRefusedForAnEarlierOneThatWaitedInVain(t *testing.T) {
 		t.Errorf("the next request got the answers %v, want only %v", p.outcomes[1:], Served)
 	}
 }
+
+// The use of a small quota is at its authority a moment later, so that a crash does not lose it.
+func TestTheUseOfASmallQuotaIsReportedSoon(t *testing.T) {
+	n, now := loneNode(t)
+	k, p := Key{1, 2}, &fakeBucket{limit: Limit{Tokens: 200, Window: time.Hour}, lack: 1}
+	n.Ask(now, k, p)
+	n.Dispatch(now)
+	p.lack, p.tokens, p.used, now = core.ReportOnly, 0, 1, now.After(150*time.Millisecond)
+	n.Tick(now)
+	n.Dispatch(now)
+	if used := n.Describe(now, k).Allocations.Used; used != 1 {
+		t.Errorf("the authority knows of %d uses, want 1", used)
+	}
+}

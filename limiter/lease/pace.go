@@ -18,11 +18,12 @@ const (
 	leasePart  = 200
 	leaseLasts = 50 * time.Millisecond
 
-	reportAfter = time.Second      // how long uses stay unreported
-	reportLate  = time.Minute      // the same while they are less than one in leasePart of all uses
-	renewAfter  = 30 * time.Minute // how long a node that holds tokens stays silent; Redis forgets it much later
-	unusedAfter = 10 * time.Second // how long a lease of reusable tokens is kept without requests
-	forgetAfter = 3 * time.Minute  // beyond the window: when a lease without tokens and uses is dropped
+	reportAfter = time.Second            // how long uses stay unreported
+	reportSoon  = 100 * time.Millisecond // the same for a small quota of a minute or more
+	reportLate  = time.Minute            // the same while they are less than one in leasePart of all uses
+	renewAfter  = 30 * time.Minute       // how long a node that holds tokens stays silent; Redis forgets it much later
+	unusedAfter = 10 * time.Second       // how long a lease of reusable tokens is kept without requests
+	forgetAfter = 3 * time.Minute        // beyond the window: when a lease without tokens and uses is dropped
 )
 
 // pace counts the uses of a key in the present second and in the one before.
@@ -103,6 +104,8 @@ func (h *holder) due(now Instant, l *lease) bool {
 	switch {
 	case unreported == 0:
 		return silent > renewAfter && l.account.Tokens() > 0
+	case l.limit().Tokens < 2*leasePart && l.limit().Window >= time.Minute:
+		return silent > reportSoon // the single tokens of a few nodes that die together are more than 1 % of it
 	case unreported*leasePart < l.limit().Tokens-l.pool:
 		return silent > min(reportLate, max(reportAfter, l.limit().Window/leasePart))
 	}
