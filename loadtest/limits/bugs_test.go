@@ -24,7 +24,10 @@ func TestTheOracleFindsSeededBugs(t *testing.T) {
 	t.Setenv("SLUICE_DRILL_BINARY", binary)
 	for bug, found := range map[string]bool{"": false, "double-return": true, "early-stamp": true} {
 		t.Run("bug "+bug, func(t *testing.T) {
-			p := traffic.New("bugs", seed, tableNodes, window, 4*window, traffic.Flow{Name: "over", Load: 2, Spread: traffic.Each, Tenants: 6, Limit: 100})
+			p := traffic.New("bugs", seed, tableNodes, window, 4*window,
+				traffic.Flow{Name: "over", Load: 2, Spread: traffic.Each, Tenants: 6, Limit: 100},
+				// Only a large quota has leases of which nodes give something back, when its requests move on.
+				traffic.Flow{Name: "moving", Load: 1.2, Spread: traffic.Shift, Tenants: 2, Limit: 900})
 			results, err := judged(t, p, bug)
 			for tries := 1; errors.Is(err, errStoodStill) && tries < 5; tries++ {
 				t.Log(err)
