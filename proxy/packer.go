@@ -38,8 +38,9 @@ var packers = [...]sync.Pool{
 		return &packer{coding: gzipCoding, encoder: must.Get(gzip.NewWriterLevel(nil, gzip.BestSpeed))}
 	}},
 	zstdCoding: {New: func() any {
-		return &packer{coding: zstdCoding, encoder: must.Get(zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest),
-			zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true), zstd.WithWindowSize(zstdWindow)))}
+		e := must.Get(zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1),
+			zstd.WithLowerEncoderMem(true), zstd.WithWindowSize(zstdWindow)))
+		return &packer{coding: zstdCoding, encoder: e}
 	}},
 }
 

@@ -176,7 +176,8 @@ func appendFraming(b []byte, out *Request) (_ []byte, lines int) {
 	}
 	switch trailers := out.wantsTrailers(); { // RFC 9110 §10.1.4: Connection must name TE
 	case out.Upgrade != "" && trailers:
-		return appendField(append(b, "Connection: Upgrade, TE\r\nTE: trailers\r\n"...), "Upgrade", out.Upgrade), lines + 3
+		b = append(b, "Connection: Upgrade, TE\r\nTE: trailers\r\n"...)
+		return appendField(b, "Upgrade", out.Upgrade), lines + 3
 	case out.Upgrade != "":
 		return appendField(append(b, "Connection: Upgrade\r\n"...), "Upgrade", out.Upgrade), lines + 2
 	case trailers:

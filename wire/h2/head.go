@@ -143,7 +143,8 @@ func (b *headBuilder) addPseudo(name, value []byte) {
 }
 
 func (b *headBuilder) addTrailer(name, value string) {
-	if name = http.CanonicalHeaderKey(name); h1.TrailerAllowed(name) && h1.IsToken(name) && h1.ValidValue([]byte(value)) {
+	name = http.CanonicalHeaderKey(name)
+	if h1.TrailerAllowed(name) && h1.IsToken(name) && h1.ValidValue([]byte(value)) {
 		b.trailer[name] = append(b.trailer[name], h1.TrimValue(value))
 	}
 }
