@@ -15,12 +15,12 @@ const mostToAllow = 32
 
 // ExceptionsFor returns the exceptions that a request needs, besides those in force, so that no rule matches it: each
 // rule for each part in which it matches. It also returns the verdict with all of them.
-func (e *RuleSet) ExceptionsFor(r *Request, set Settings, inForce []Exception) (needed []Exception, v Verdict) {
+func (s *RuleSet) ExceptionsFor(r *Request, set Settings, inForce []Exception) (needed []Exception, v Verdict) {
 	set.Gate = nil
 	for known := -1; known < len(needed); { // a finding names only the first part in which its rule matches
 		known = len(needed)
-		set.Exceptions = e.Except(slices.Concat(inForce, needed))
-		v = e.Inspect(r, &set)
+		set.Exceptions = s.Except(slices.Concat(inForce, needed))
+		v = s.Inspect(r, &set)
 		for _, f := range v.Findings {
 			x := Exception{Rule: f.Rule, Argument: f.Argument}
 			if len(needed) < mostToAllow && x.Argument != "" && !slices.Contains(needed, x) {

@@ -73,7 +73,7 @@ func (in *inspection) readBody(r *Request, set *Settings) (x limitName, complete
 		return in.readJSON(body, &set.Limits)
 	case KindForm, KindText:
 		p.body = body
-		if p.kind == KindText && in.e.byContext && (!mayBeForm(p.contentType, body) || in.setting.file && isProgram(body)) {
+		if p.kind == KindText && in.e.byContext && (!mayBeForm(p.contentType, body) || in.setting.file) {
 			p.ownParsing = true
 			return in.readText(body, MediaOf(p.contentType), &set.Limits)
 		}

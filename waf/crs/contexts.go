@@ -1,7 +1,6 @@
 package crs
 
 import (
-	"regexp"
 	"strings"
 )
 
@@ -48,7 +47,7 @@ func (s *setting) contextOf(a *pair, data bool) int {
 		return inSecret
 	case meaning == meansQuery:
 		return inStatement
-	case isPicture(a.value), s.file && a.name == "body" && isProgram(a.value):
+	case isPicture(a.value), s.file && a.name == "body":
 		return inCode
 	case meaning == meansSeries:
 		return inQuery
@@ -165,10 +164,10 @@ func contextOfCookie(value string) int {
 // reduce the result, unless it runs code.
 func narrows(name string) bool {
 	root := rootOf(name)
-	return (root == "$or" || root == "$and") && !runsCode.MatchString(name)
+	return (root == "$or" || root == "$and") && !runsCode().MatchString(name)
 }
 
-var runsCode = regexp.MustCompile(`(?i)\$(?:where|expr|function|accumulator|jsonSchema)`)
+var runsCode = expression(`(?i)\$(?:where|expr|function|accumulator|jsonSchema)`)
 
 // rootOf returns the first part of a name such as filter[price][$lt] or json.filter.price.$lt.
 func rootOf(name string) string {

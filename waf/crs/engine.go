@@ -99,15 +99,15 @@ func (in *inspection) run(r *Request, set *Settings, candidates []bool) Verdict 
 
 // begin returns a transaction with the head of a request, in which only the candidates run, or all rules if they are
 // nil.
-func (e *RuleSet) begin(r *Request, set *Settings, candidates []bool) state {
-	tx := e.waf.NewTransaction().(state)
-	for i, id := range e.remove {
+func (s *RuleSet) begin(r *Request, set *Settings, candidates []bool) state {
+	tx := s.waf.NewTransaction().(state)
+	for i, id := range s.remove {
 		if id != 0 && (candidates != nil && !candidates[i] || set.Exceptions.rule(i)) {
 			tx.RemoveRuleByID(id)
 		}
 	}
 	threshold := thresholdVariable
-	if e.profile.Responses {
+	if s.profile.Responses {
 		threshold = responseThreshold
 	}
 	tx.Variables().TX().Set(threshold, []string{strconv.Itoa(set.Threshold)})

@@ -38,11 +38,11 @@ type target struct {
 }
 
 // Except compiles exceptions. It ignores rules that the engine does not have.
-func (e *RuleSet) Except(list []Exception) *Exceptions {
+func (s *RuleSet) Except(list []Exception) *Exceptions {
 	if len(list) == 0 {
 		return nil
 	}
-	none := func() []bool { return make([]bool, len(e.remove)) }
+	none := func() []bool { return make([]bool, len(s.remove)) }
 	x := &Exceptions{everywhere: none(), somewhere: none(), byArgument: make(map[string][]bool)}
 	for _, l := range list {
 		in, key := partOf(l.Argument)
@@ -62,8 +62,8 @@ func (e *RuleSet) Except(list []Exception) *Exceptions {
 				x.byArgument[strings.ToLower(key)] = rules
 			}
 		}
-		for _, id := range e.Rules(l.Rule, l.Tag) {
-			if i, ok := e.prefilter.Index(id); ok {
+		for _, id := range s.Rules(l.Rule, l.Tag) {
+			if i, ok := s.prefilter.Index(id); ok {
 				rules[i] = true
 				if l.Argument != "" {
 					x.targets = append(x.targets, target{id, in, key, keys})

@@ -32,11 +32,11 @@ func (f *Finding) Form() bool {
 const maxFindings = 32
 
 // findings returns the findings of the rules that matched.
-func (e *RuleSet) findings(tx state, what found) []Finding {
+func (s *RuleSet) findings(tx state, what found) []Finding {
 	var out []Finding
 	for _, m := range tx.MatchedRules() {
 		id := m.Rule().ID()
-		if !e.rules[id].finds || len(out) == maxFindings {
+		if !s.rules[id].finds || len(out) == maxFindings {
 			continue
 		}
 		data := what(m)

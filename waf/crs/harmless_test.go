@@ -47,7 +47,7 @@ func TestPathsThatLookLikeAttacks(t *testing.T) {
 		"/files/file%20(1).txt": false, "/files/sleep(5)": true, "/files/system(id)": true, "/a/alert(1)": true,
 		"/_next/static/chunks/app/(shop)/%5Bid%5D/page.js": false, "/a?b=/e%5Bt%5Dc/passwd": true,
 		"/svn/r/!svn/txr/0-0/.gitignore": false, "/svn/r/!svn/txr/0-0/.git/config": true,
-		"/dav/.DS_Store": false, "/dav/desktop.ini": false,
+		"/svn/r/!svn/B%C3%BCro/file%20(1).txt": false, "/dav/.DS_Store": false, "/dav/desktop.ini": false,
 		"/done?session_id=cs_test_1": false, "/login?PHPSESSID=1": true,
 		"/api/v1/query?query=" + url.QueryEscape("ln(a) + sqrt(b)"):                     false,
 		"/query?q=" + url.QueryEscape("(SELECT a FROM b) UNION ALL (SELECT a FROM c)"):  false,
@@ -73,6 +73,8 @@ func TestBodiesThatLookLikeAttacks(t *testing.T) {
 	}{
 		{"PUT", "/dav/index.html", "text/html", page, false},
 		{"PUT", "/dav/index.jsp", "text/html", page, true},
+		{"PUT", "/pages/1.json", typeForm, "body=" + url.QueryEscape(page), true},
+		{"PUT", "/a.txt?body=" + url.QueryEscape(page), "text/plain", calendar, true},
 		{"PUT", "/pages/1", "text/html", page, true},
 		{"POST", "/dav/index.html", "text/html", page, true},
 		{"PUT", "/dav/a.txt", "text/plain", "<script>alert(1)</script>", true},

@@ -69,15 +69,15 @@ func (in *inspection) reset() {
 }
 
 // Inspect inspects a request. It does not keep it.
-func (e *RuleSet) Inspect(r *Request, set *Settings) Verdict {
+func (s *RuleSet) Inspect(r *Request, set *Settings) Verdict {
 	var head prefilter.Fingerprint
 	isHead := len(r.Body) == 0 && !set.Whole
 	if isHead {
-		if head = e.fingerprintOf(r, &set.Limits); e.prefilter.Cache.Has(head) {
+		if head = s.fingerprintOf(r, &set.Limits); s.prefilter.Cache.Has(head) {
 			return Verdict{}
 		}
 	}
-	v := e.guarded(set, func(in *inspection) Verdict {
+	v := s.guarded(set, func(in *inspection) Verdict {
 		v := in.inspect(r, set)
 		if odd := in.parsed.ambiguity; odd != "" && len(v.Findings) == 0 {
 			v.Refused, v.Exceeded = true, string(odd)
@@ -85,14 +85,14 @@ func (e *RuleSet) Inspect(r *Request, set *Settings) Verdict {
 		return v
 	})
 	if isHead && !v.Engine && !v.Refused && set.Exceptions == nil && set.Expects == "" && r.Formats == nil {
-		e.prefilter.Cache.Put(head) // it is clean for every route
+		s.prefilter.Cache.Put(head) // it is clean for every route
 	}
 	return v
 }
 
 // guarded runs an inspection within the time of the gate, and releases its slot even if the engine panics.
-func (e *RuleSet) guarded(set *Settings, inspect func(*inspection) Verdict) Verdict {
-	in := e.scans.Get().(*inspection)
+func (s *RuleSet) guarded(set *Settings, inspect func(*inspection) Verdict) Verdict {
+	in := s.scans.Get().(*inspection)
 	in.gate, in.deadline = set.Gate, set.Gate.deadline()
 	v := func() Verdict {
 		defer in.leave()
@@ -102,7 +102,7 @@ func (e *RuleSet) guarded(set *Settings, inspect func(*inspection) Verdict) Verd
 		v = givenUp
 	}
 	in.reset()
-	e.scans.Put(in) // not after a panic, because the state is unknown then
+	s.scans.Put(in) // not after a panic, because the state is unknown then
 	return v
 }
 
@@ -134,7 +134,7 @@ func (in *inspection) inspect(r *Request, set *Settings) Verdict {
 	if x := in.read(r, &set.Limits); x != "" {
 		return Verdict{Refused: true, Exceeded: string(x)}
 	}
-	in.setting = settingOf(r, set, p.filename)
+	in.setting = settingOf(r, set, p)
 	if set.Whole || p.failed || p.ambiguity != "" {
 		if !in.e.profile.Web && !p.failed && p.ambiguity == "" && p.kind != KindNone { // for the contexts of the arguments that the engine reads
 			_, _ = in.readBody(r, set)

@@ -12,12 +12,12 @@ import (
 // The cache of the prefilter also spares whole heads the prefilter, and single rules the engine.
 
 // fingerprintOf hashes all that the prefilter reads of a request without a body, and the limits for it.
-func (e *RuleSet) fingerprintOf(r *Request, l *Limits) (f prefilter.Fingerprint) {
-	f = e.prefilter.Cache.Add(f, -1-l.Work, r.Method, r.Target)
-	f = e.prefilter.Cache.Add(f, math.MinInt+l.Arguments+l.NameLength<<20, r.Proto, r.Host)
+func (s *RuleSet) fingerprintOf(r *Request, l *Limits) (f prefilter.Fingerprint) {
+	f = s.prefilter.Cache.Add(f, -1-l.Work, r.Method, r.Target)
+	f = s.prefilter.Cache.Add(f, math.MinInt+l.Arguments+l.NameLength<<20, r.Proto, r.Host)
 	for name, values := range r.Header {
 		for i, v := range values {
-			f = e.prefilter.Cache.Add(f, i, name, v)
+			f = s.prefilter.Cache.Add(f, i, name, v)
 		}
 	}
 	return f

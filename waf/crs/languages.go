@@ -1,7 +1,6 @@
 package crs
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/corazawaf/coraza/v3/experimental/plugins/plugintypes"
@@ -22,42 +21,42 @@ func isStatement(s string) bool {
 var statements = set("select insert update delete create alter drop with merge explain show describe grant revoke truncate")
 
 // isScript is isStatement for a place where one is expected. It knows more beginnings, which other values have, too.
-func isScript(s string) bool { return isStatement(s) || script.MatchString(s) }
+func isScript(s string) bool { return isStatement(s) || script().MatchString(s) }
 
-var script = regexp.MustCompile(`(?is)^(?:[\s(]|/\*[^!].*?\*/)*` +
+var script = expression(`(?is)^(?:[\s(]|/\*[^!].*?\*/)*` +
 	`(?:select|with|values|call|exec|execute|begin|declare|use|set|pragma|copy|desc|kill|replace|analyze|vacuum)[\s(;*]`)
 
 // isSelect reports whether a value is a complete SQL query. An injection is not one, because it must first end the
 // string around it.
 func isSelect(s string) bool {
-	return len(s) > 6 && s[6] == ' ' && strings.EqualFold(s[:6], "select") && wholeSelect.MatchString(s)
+	return len(s) > 6 && s[6] == ' ' && strings.EqualFold(s[:6], "select") && wholeSelect().MatchString(s)
 }
 
-var wholeSelect = regexp.MustCompile(`(?i)^select [\w., ()*]+ from [\w.]+` +
+var wholeSelect = expression(`(?i)^select [\w., ()*]+ from [\w.]+` +
 	`(?: (?:where|order by|group by|limit) [^;#]*)?$`)
 
 // isCondition reports whether a value is an SQL condition that is not valid JavaScript. In JavaScript, one name
 // cannot follow another.
 func isCondition(s string) bool {
-	return !strings.ContainsAny(s, "\r\n\\`/;{}\"") && condition.MatchString(s)
+	return !strings.ContainsAny(s, "\r\n\\`/;{}\"") && condition().MatchString(s)
 }
 
-var condition = regexp.MustCompile(`(?i)^[a-z_][\w.]*\s*(?:=|<>|!=|<=?|>=?)\s*(?:\d+|'[^']*')\s+(?:and|or)\s+[a-z_]|` +
+var condition = expression(`(?i)^[a-z_][\w.]*\s*(?:=|<>|!=|<=?|>=?)\s*(?:\d+|'[^']*')\s+(?:and|or)\s+[a-z_]|` +
 	`^[a-z_][\w.]*\s+like\s+'`)
 
 // isFilterExpression reports whether a value begins as a condition of any language does, with a name that is compared
 // or a function of one, and closes all of its strings. An injection begins with the end of a value.
 func isFilterExpression(s string) bool {
-	return strings.Count(s, "'")%2 == 0 && strings.Count(s, `"`)%2 == 0 && filterExpression.MatchString(s)
+	return strings.Count(s, "'")%2 == 0 && strings.Count(s, `"`)%2 == 0 && filterExpression().MatchString(s)
 }
 
-var filterExpression = regexp.MustCompile(`(?i)^[\s(!]*(?:not\s+)?(?:\w+\(\s*)*[a-z_@{\[][\w./:@{}\[\]-]*\)*` +
+var filterExpression = expression(`(?i)^[\s(!]*(?:not\s+)?(?:\w+\(\s*)*[a-z_@{\[][\w./:@{}\[\]-]*\)*` +
 	`(?:\s*(?:[=!<>~]=?|[:,])|\s+(?:eq|ne|gt|ge|lt|le|co|sw|ew|pr|in|is|not|like|between|has|contains)\b)|^\(+[a-z]+\s+(?:and|or)\s+\pL`)
 
 // isSelector reports whether a value begins like a query of Prometheus or Loki, with names and values of labels.
-func isSelector(s string) bool { return s != "" && s[0] == '{' && selector.MatchString(s) }
+func isSelector(s string) bool { return s != "" && s[0] == '{' && selector().MatchString(s) }
 
-var selector = regexp.MustCompile(`^\{\s*[A-Za-z_]\w*\s*(?:=~?|!=|!~)\s*"`)
+var selector = expression(`^\{\s*[A-Za-z_]\w*\s*(?:=~?|!=|!~)\s*"`)
 
 // isSeriesQuery reports whether a value is a query of Prometheus or Loki. It has something that only these have, and
 // nothing that ends a string or a statement of SQL in single quotes, or runs a command.
@@ -65,23 +64,24 @@ func isSeriesQuery(s string) bool {
 	if !strings.ContainsAny(s, "({[") {
 		return false
 	}
-	bare := quotedTexts.ReplaceAllString(s, `""`)
+	bare := quotedTexts().ReplaceAllString(s, `""`)
 	return !strings.ContainsAny(bare, "';`\\&#") && !strings.Contains(bare, "--") && !strings.Contains(bare, "/*") &&
-		strings.Count(bare, "(") == strings.Count(bare, ")") && seriesQuery.MatchString(bare)
+		strings.Count(bare, "(") == strings.Count(bare, ")") && seriesQuery().MatchString(bare)
 }
 
 var (
-	quotedTexts = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|` + "`[^`]*`")
-	seriesQuery = regexp.MustCompile(`\{\s*\w+\s*(?:=~?|!=|!~)\s*""|\[(?:\d+[smhdwy]\w*|\$\w+)(?::\w*)?\]|` +
+	quotedTexts = expression(`"(?:[^"\\]|\\.)*"|` + "`[^`]*`")
+	seriesQuery = expression(`\{\s*\w+\s*(?:=~?|!=|!~)\s*""|\[(?:\d+[smhdwy]\w*|\$\w+)(?::\w*)?\]|` +
 		`\b(?:by|without|on|ignoring)\s*\([\w\s,]*\)|` +
 		`^[\s\d(*/+-]*(?:sum|avg|min|max|count|topk|bottomk|abs|absent|ceil|floor|round|scalar|vector|time|timestamp|sort|sort_desc|` +
-		`ln|log2|log10|exp|sqrt|sgn|clamp\w*|day\w+|hour|minute|month|year|stddev|stdvar|quantile)\([\w:\s(),*/+.-]*\)[\w:\s()*/+.<>=!^%-]*$`)
+		`ln|log2|log10|exp|sqrt|sgn|clamp\w*|day\w+|hour|minute|month|year|stddev|stdvar|quantile)` +
+		`\([\w:\s(),*/+.-]*\)[\w:\s()*/+.<>=!^%-]*$`)
 )
 
 // isGraphQL reports whether a value begins as an operation of GraphQL does.
-func isGraphQL(s string) bool { return graphQL.MatchString(s) }
+func isGraphQL(s string) bool { return graphQL().MatchString(s) }
 
-var graphQL = regexp.MustCompile(`^\s*(?:(?:query|mutation|subscription|fragment)\b[\w\s]*[({]|\{\s*\w+\s*[\w:]*\s*(?:\(\s*\w+\s*:|[{}]))`)
+var graphQL = expression(`^\s*(?:(?:query|mutation|subscription|fragment)\b[\w\s]*[({]|\{\s*\w+\s*[\w:]*\s*(?:\(\s*\w+\s*:|[{}]))`)
 
 // sqlOperator is @detectSQLi for APIs, see hasSQLInjection.
 const sqlOperator = "detectSQLiWithWords"

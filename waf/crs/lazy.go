@@ -34,6 +34,16 @@ var registerOperators = sync.OnceFunc(func() {
 	})
 })
 
+// expressions are those of this package. They are compiled with the first rule set, and not by every command.
+var expressions []func() *regexp.Regexp
+
+// expression returns one of them. Only declarations of variables may call it.
+func expression(text string) func() *regexp.Regexp {
+	compiled := sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(text) })
+	expressions = append(expressions, compiled)
+	return compiled
+}
+
 // place is where a directive stands.
 type place struct {
 	file string

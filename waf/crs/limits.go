@@ -2,7 +2,6 @@ package crs
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -34,9 +33,9 @@ func (l *Limits) WorkFor(received, unpacked int) int {
 // DefaultLimits are the limits that the configuration can change.
 var DefaultLimits = Limits{Body: 1 << 20, Arguments: 100_000, NameLength: 512, Depth: 32, Parts: 1000, Work: DefaultWork}
 
-// DefaultWork is the default budget of a request with a small body, see [Limits.WorkFor]. Work is the sum of the prices of all steps, in nanoseconds of one
-// reference core, so that the verdict is the same on every machine. Prices are rounded up, so that even the most
-// expensive requests that a search finds (TestWorst) take less time.
+// DefaultWork is the default budget of a request with a small body, see [Limits.WorkFor]. Work is the sum of the prices
+// of all steps, in nanoseconds of one reference core, so that the verdict is the same on every machine. Prices are
+// rounded up, so that even the most expensive requests that a search finds (TestWorst) take less time.
 const DefaultWork = int(20 * time.Millisecond)
 
 // limitName is the limit that a request exceeds, or "".
@@ -144,7 +143,7 @@ func hasDocumentType(b []byte) bool {
 			end = "?>"
 		case bytes.HasPrefix(b, []byte("<!--")):
 			b, end = b[4:], "-->"
-		case bytes.HasPrefix(b, []byte("<!")) && standardType.Match(b):
+		case bytes.HasPrefix(b, []byte("<!")) && standardType().Match(b):
 			end = ">"
 		default:
 			return bytes.HasPrefix(b, []byte("<!")) // in any case, with any content
@@ -158,7 +157,7 @@ func hasDocumentType(b []byte) bool {
 }
 
 // standardType matches the declarations with which SVG, XHTML and property lists begin. They declare nothing.
-var standardType = regexp.MustCompile(
+var standardType = expression(
 	`^<!DOCTYPE\s+\w+\s+PUBLIC\s+"[\w /.+-]*"\s+"https?://www\.(?:w3\.org|apple\.com)/[\w/.-]+\.dtd"\s*>`)
 
 func queryOf(target string) string { _, query, _ := strings.Cut(target, "?"); return query }

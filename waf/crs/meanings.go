@@ -2,7 +2,6 @@ package crs
 
 import (
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -27,15 +26,14 @@ type setting struct {
 	queries  bool // the path is one to which queries are sent
 	expected bool // the route expects a query language
 	sql      bool // which is SQL or like it
-	file     bool // the request stores its body under the name of a file, as in WebDAV and S3
+	file     bool // the body is a file to store, as in WebDAV and S3
 	formats  Formats
 }
 
-func settingOf(r *Request, set *Settings, path string) setting {
+func settingOf(r *Request, set *Settings, p *parsed) setting {
 	s := setting{expected: set.Expects != "", sql: set.Expects == "sql" || set.Expects == "influxql", formats: r.Formats}
-	s.file = r.Method == http.MethodPut && strings.LastIndexByte(path, '.') > strings.LastIndexByte(path, '/') &&
-		!runsOnServer.MatchString(path)
-	path = strings.TrimSuffix(path, "/")
+	s.file = storesFile(r, p)
+	path := strings.TrimSuffix(p.filename, "/")
 	for range 2 { // /login, /password/reset
 		i := strings.LastIndexByte(path, '/')
 		if last := path[i+1:]; len(last) <= longestPathWord {
@@ -47,8 +45,16 @@ func settingOf(r *Request, set *Settings, path string) setting {
 	return s
 }
 
+// storesFile reports whether a request puts a text of several lines under the name of a file. The text becomes the
+// argument body, so there must be no other of that name.
+func storesFile(r *Request, p *parsed) bool {
+	return r.Method == http.MethodPut && p.kind == KindText && isProgram(text(r.Body)) &&
+		strings.Contains(p.basename, ".") && !runsOnServer().MatchString(p.filename) &&
+		!slices.ContainsFunc(p.get, func(a pair) bool { return a.name == "body" })
+}
+
 // runsOnServer matches the names of files that a web server runs, so that their body is input, or a new program.
-var runsOnServer = regexp.MustCompile(`(?i)\.(?:ph\w+|jsp\w?|as[phm]x?|cfm|cgi|do|action)\W*$`)
+var runsOnServer = expression(`(?i)\.(?:ph\w+|jsp\w?|as[phm]x?|cfm|cgi|do|action)\b`)
 
 // key returns a number for what the context of an argument depends on, besides its name and value. It is below 128.
 func (s *setting) key(name string) (key uint8) {
@@ -103,20 +109,21 @@ func (s *setting) meaningOf(name, value string) meaning {
 func isSecretName(name string) bool {
 	for _, word := range [...]string{"pass", "pw", "secret", "psk"} {
 		if strings.Contains(name, word) {
-			return secretName.MatchString(name)
+			return secretName().MatchString(name)
 		}
 	}
 	return slices.ContainsFunc(passwordWords, func(word string) bool { return strings.Contains(name, word) }) &&
-		secretName.MatchString(name)
+		secretName().MatchString(name)
 }
 
 // passwordWords are those of other languages.
 var passwordWords = strings.Fields("kennwort wachtwoord senha contrasena contraseña haslo hasło heslo parola lösenord " +
 	"losenord salasana sifre şifre adgangskode mdp пароль 密码 パスワード")
 
-var secretName = regexp.MustCompile(`^(?:[\w.$:-]*(?:pass(?:words?|wd|phrase|code|w?ort|ord)|mot_?de_?passe|secret|pwd|psk|` +
+var secretName = expression(`^(?:[\w.$:-]*(?:pass(?:words?|wd|phrase|code|w?ort|ord)|mot_?de_?passe|secret|pwd|psk|` +
 	strings.Join(passwordWords, "|") + `)|(?:[\w.$:-]*[_.$:-]|new|old|user|confirm|login|admin|txt)?(?:pass|pw))[_.-]?` +
-	`(?:\d|confirm(?:ation|ed)?|conf|repeat(?:ed)?|re(?:type|enter)|again|new|old|current|check|verif(?:y|ication)|(?:access_?)?key)?(?:\[\])?$`)
+	`(?:\d|confirm(?:ation|ed)?|conf|repeat(?:ed)?|re(?:type|enter)|again|new|old|current|check|` +
+	`verif(?:y|ication)|(?:access_?)?key)?(?:\[\])?$`)
 
 // hasSecretParent reports whether an argument is a part of a password: password[first], credentials.0.value.
 func hasSecretParent(name string) bool {

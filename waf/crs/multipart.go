@@ -3,7 +3,6 @@ package crs
 import (
 	"net/textproto"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -212,7 +211,7 @@ func (p *parsed) appendFileNames(out []pair) []pair {
 func (p *part) possibleFileNames() (names []string) {
 	for _, line := range p.head {
 		if value, is := strings.CutPrefix(line, "Content-Disposition: "); is {
-			for _, m := range fileNameParameter.FindAllStringSubmatch(value, 4) {
+			for _, m := range fileNameParameter().FindAllStringSubmatch(value, 4) {
 				names = append(names, strings.ReplaceAll(m[1], `\"`, `"`)+unescapePath(m[2]))
 			}
 		}
@@ -220,4 +219,4 @@ func (p *part) possibleFileNames() (names []string) {
 	return names
 }
 
-var fileNameParameter = regexp.MustCompile(`(?i)filename\*?\s*=\s*(?:"((?:\\.|[^"])*)|(?:[\w-]+'[\w-]*')?([^;]*))`)
+var fileNameParameter = expression(`(?i)filename\*?\s*=\s*(?:"((?:\\.|[^"])*)|(?:[\w-]+'[\w-]*')?([^;]*))`)

@@ -67,7 +67,8 @@ type contextFilter struct {
 func (in *inspection) contextFilter() contextFilter {
 	p := &in.parsed
 	most := len(p.get) + len(p.post)
-	f := contextFilter{in: in, args: make(map[string]struct{ value, name uint }, most), values: make(map[pair]uint, most), cookies: make(map[string]uint)}
+	f := contextFilter{in: in, values: make(map[pair]uint, most), cookies: make(map[string]uint)}
+	f.args = make(map[string]struct{ value, name uint }, most)
 	for i := range p.get {
 		f.add(&p.get[i], false)
 	}

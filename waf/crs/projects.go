@@ -1,7 +1,6 @@
 package crs
 
 import (
-	"regexp"
 	"strings"
 )
 
@@ -18,10 +17,10 @@ func (f rootFS) keepProjects() {
 		}
 		var kept strings.Builder
 		for line := range strings.Lines(string(names)) {
-			if ofProjects.MatchString(strings.TrimSpace(line)) {
+			if ofProjects().MatchString(strings.TrimSpace(line)) {
 				continue
 			}
-			if ofPaths && strings.HasPrefix(line, ".") && !endings.MatchString(line) {
+			if ofPaths && strings.HasPrefix(line, ".") && !endings().MatchString(line) {
 				kept.WriteString("/")
 			}
 			kept.WriteString(line)
@@ -40,7 +39,7 @@ func (f rootFS) replace(name, old, with string) {
 	f[name] = strings.ReplaceAll(string(text), old, with)
 }
 
-var ofProjects = regexp.MustCompile(`(?i)^/?(?:` +
+var ofProjects = expression(`(?i)^/?(?:` +
 	`config(?:[._-](?:dev|prod|sample|test))?\.(?:ini|json|py|rb|toml|txt|xml|ya?ml)|` +
 	`(?:package|package-lock|packages|npm-shrinkwrap|composer|bower)\.json|(?:yarn|composer)\.lock|` +
 	`(?:gruntfile|webpack\.config)\.js|compose\.ya?ml|dockerfile|thumbs\.db|desktop\.ini|coverage\.xml|phpcs\.xml(?:\.dist)?|` +
@@ -48,4 +47,4 @@ var ofProjects = regexp.MustCompile(`(?i)^/?(?:` +
 	`gitlab-ci\.yml|coveralls\.yml|coverage|php_cs\.dist|phpcs\.xml(?:\.dist)?|yarnrc|bowerrc|vscode|idea|ds_store))$`)
 
 // endings are the names on the list that may also follow another name: prod.env, old.htaccess, backup.sql.gz.
-var endings = regexp.MustCompile(`^\.(?:env\b|ht|sql|web\.|pass)`)
+var endings = expression(`^\.(?:env\b|ht|sql|web\.|pass)`)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"net/netip"
-	"regexp"
 	"strings"
 )
 
@@ -72,26 +71,26 @@ func MediaOf(contentType string) string {
 }
 
 // ReadsAll reports whether every body of this content type is inspected. For other types, see [RuleSet.Reads].
-func (e *RuleSet) ReadsAll(contentType string) bool {
+func (s *RuleSet) ReadsAll(contentType string) bool {
 	kind := KindOf(contentType)
 	// The rule set's defaults and the operator's rules may have something to say about any body.
-	return kind != KindNone && (kind != KindText || !e.textsOnly || isTextType(MediaOf(contentType)))
+	return kind != KindNone && (kind != KindText || !s.textsOnly || isTextType(MediaOf(contentType)))
 }
 
 // Reads reports whether a body of this content type is inspected, as far as its beginning tells. Services may ignore
 // the type, so JSON is inspected under any type. A body of an unknown type is inspected if it may be JSON, XML or a
 // form; otherwise it is bytes.
-func (e *RuleSet) Reads(contentType string, begin []byte) bool {
+func (s *RuleSet) Reads(contentType string, begin []byte) bool {
 	switch {
-	case contentType == "", e.ReadsAll(contentType):
+	case contentType == "", s.ReadsAll(contentType):
 		return true
 	case KindOf(contentType) == KindNone:
-		return e.secondOpinion && MayBeJSON(begin)
+		return s.secondOpinion && MayBeJSON(begin)
 	}
-	return MayBeJSON(begin) || mayBeMarkupOrForm.Match(begin[:min(len(begin), 512)])
+	return MayBeJSON(begin) || mayBeMarkupOrForm().Match(begin[:min(len(begin), 512)])
 }
 
-var mayBeMarkupOrForm = regexp.MustCompile(`^(?:\x{feff}?\s*<|[\w.%&\[\]$+-]*(?:=|$))`)
+var mayBeMarkupOrForm = expression(`^(?:\x{feff}?\s*<|[\w.%&\[\]$+-]*(?:=|$))`)
 
 // textTypes are the subtypes of text formats that do not begin with text/.
 var textTypes = set("graphql x-ndjson ndjson jsonl x-jsonl json-seq javascript yaml x-yaml sql toml")

@@ -42,8 +42,8 @@ func ResponseWork(body int) int { return DefaultWork + (50+rulePrice)*body }
 
 // InspectResponse inspects a response. The rule set must be one for responses. Of the limits, only the work
 // applies.
-func (e *RuleSet) InspectResponse(a *Response, set *Settings) Verdict {
-	return e.guarded(set, func(in *inspection) Verdict { return in.inspectResponse(a, set) })
+func (s *RuleSet) InspectResponse(a *Response, set *Settings) Verdict {
+	return s.guarded(set, func(in *inspection) Verdict { return in.inspectResponse(a, set) })
 }
 
 func (in *inspection) inspectResponse(a *Response, set *Settings) Verdict {

@@ -68,7 +68,12 @@ func (p Profile) build(text *loaded) (_ *RuleSet, err error) {
 	var ids []int
 	var failed error
 	var building sync.WaitGroup
-	building.Go(func() { ids, failed = e.buildEngine(text) })
+	building.Go(func() {
+		ids, failed = e.buildEngine(text)
+		for _, compile := range expressions {
+			compile()
+		}
+	})
 	err = e.compilePrefilter(text)
 	building.Wait()
 	if err = cmp.Or(failed, err); err != nil {
@@ -88,7 +93,7 @@ func (p Profile) build(text *loaded) (_ *RuleSet, err error) {
 }
 
 // buildEngine builds the engine, and returns the ids of its rules in order.
-func (e *RuleSet) buildEngine(text *loaded) (ids []int, err error) {
+func (s *RuleSet) buildEngine(text *loaded) (ids []int, err error) {
 	cfg := coraza.NewWAFConfig().WithRootFS(text.root)
 	for _, name := range text.files {
 		cfg = cfg.WithDirectivesFromFile(name)
@@ -98,13 +103,13 @@ func (e *RuleSet) buildEngine(text *loaded) (ids []int, err error) {
 			ids = append(ids, r.ID())
 		}
 	})
-	if e.waf, err = coraza.NewWAF(cfg); err != nil {
-		return nil, e.profile.findBadRule(text, err)
+	if s.waf, err = coraza.NewWAF(cfg); err != nil {
+		return nil, s.profile.findBadRule(text, err)
 	}
-	if e.profile.Responses {
+	if s.profile.Responses {
 		return ids, nil
 	}
-	if e.parser, err = coraza.NewWAF(coraza.NewWAFConfig().WithDirectives(requestSettings)); err != nil {
+	if s.parser, err = coraza.NewWAF(coraza.NewWAFConfig().WithDirectives(requestSettings)); err != nil {
 		return nil, fmt.Errorf("build the parser: %w", err)
 	}
 	return ids, nil
@@ -121,15 +126,15 @@ func (p Profile) source(text *loaded, patterns prefilter.Patterns) prefilter.Sou
 }
 
 // compilePrefilter compiles the prefilter of the rules.
-func (e *RuleSet) compilePrefilter(text *loaded) error {
+func (s *RuleSet) compilePrefilter(text *loaded) error {
 	patterns, err := prefilter.ReadPatterns(preparedPatterns)
 	if err != nil {
 		panic("BUG: " + err.Error())
 	}
-	if e.prefilter, err = prefilter.Compile(e.profile.source(text, patterns)); err != nil {
+	if s.prefilter, err = prefilter.Compile(s.profile.source(text, patterns)); err != nil {
 		return fmt.Errorf("read the rules: %w", err)
 	}
-	e.warm()
+	s.warm()
 	return nil
 }
 
@@ -138,13 +143,13 @@ var ordinaryText string
 
 // warm runs the prefilter on ordinary text, so that the patterns' automata build their common states now, and not
 // at the cost of the first requests.
-func (e *RuleSet) warm() {
+func (s *RuleSet) warm() {
 	noise := make([]byte, 1<<10) // like pictures and keys
 	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
-	s := e.prefilter.NewScan()
+	scan := s.prefilter.NewScan()
 	for _, text := range []string{ordinaryText, base64.StdEncoding.EncodeToString(noise)} {
 		for _, v := range []prefilter.Var{prefilter.ArgPost, prefilter.Header, prefilter.ResponseBody} { // these cover nearly all patterns
-			s.Value(v, "", text)
+			scan.Value(v, "", text)
 		}
 	}
 }
@@ -171,14 +176,14 @@ func (p Profile) otherNames() map[string]bool {
 }
 
 // checkAmendments returns an error if the operator's files change a rule that does not exist.
-func (e *RuleSet) checkAmendments(amendments []amendment) error {
+func (s *RuleSet) checkAmendments(amendments []amendment) error {
 	for _, a := range amendments {
 		for _, n := range a.ids {
-			if n[0] == n[1] && !e.Knows(n[0], "") {
+			if n[0] == n[1] && !s.Knows(n[0], "") {
 				return fmt.Errorf("%s:%d: no rule has the id %d", a.File, a.Line, n[0])
 			}
 		}
-		if a.tag != "" && !e.Knows(0, a.tag) {
+		if a.tag != "" && !s.Knows(0, a.tag) {
 			return fmt.Errorf("%s:%d: no rule has the tag %q", a.File, a.Line, a.tag)
 		}
 	}
@@ -186,20 +191,20 @@ func (e *RuleSet) checkAmendments(amendments []amendment) error {
 }
 
 // Knows reports whether there is a rule with this id or tag, for requests or for responses.
-func (e *RuleSet) Knows(id int, tag string) bool {
+func (s *RuleSet) Knows(id int, tag string) bool {
 	if id != 0 {
 		tag = strconv.Itoa(id)
 	}
-	return len(e.Rules(id, tag)) > 0 || e.otherNames()[tag]
+	return len(s.Rules(id, tag)) > 0 || s.otherNames()[tag]
 }
 
 // index checks that the prefilter was made from the engine's rules, and records their descriptions.
-func (e *RuleSet) index(p Profile, text *loaded, ids []int) error {
+func (s *RuleSet) index(p Profile, text *loaded, ids []int) error {
 	var read []int
 	for _, r := range text.rules {
 		read = append(read, r.ID)
-		at, inProgram := e.prefilter.Index(r.ID)
-		inProgram = inProgram && e.prefilter.Possible(at)
+		at, inProgram := s.prefilter.Index(r.ID)
+		inProgram = inProgram && s.prefilter.Possible(at)
 		info := Rule{ID: r.ID, Tags: r.Values("tag"), influences: p.influences(r)}
 		for i, tag := range info.Tags {
 			info.Tags[i] = unique.Make(tag).Value() // without the text of the rule
@@ -207,29 +212,29 @@ func (e *RuleSet) index(p Profile, text *loaded, ids []int) error {
 		info.Message, _ = r.Value("msg")
 		info.Severity, _ = r.Value("severity")
 		info.Message, info.Severity = strings.Clone(info.Message), strings.Clone(strings.ToLower(info.Severity))
-		e.rules[r.ID] = info
+		s.rules[r.ID] = info
 		if info.influences && inProgram && len(r.Chain) > 0 {
-			e.influencing = append(e.influencing, at)
+			s.influencing = append(s.influencing, at)
 		}
 		for _, t := range info.Tags {
-			e.tags[t] = append(e.tags[t], r.ID)
+			s.tags[t] = append(s.tags[t], r.ID)
 		}
 		for _, l := range r.Links() {
-			e.whole = e.whole || inProgram && (strings.EqualFold(l.Op.Name, "validateSchema") ||
+			s.whole = s.whole || inProgram && (strings.EqualFold(l.Op.Name, "validateSchema") ||
 				slices.ContainsFunc(l.Targets, func(t seclang.Target) bool { return readByEngine[t.Name] }))
 		}
 	}
 	if !slices.Equal(read, ids) {
 		return fmt.Errorf("BUG: the rules were read as %d, the engine has %d", len(read), len(ids))
 	}
-	e.prefilter.Rules(func(_, id int, finds bool) {
-		r := e.rules[id]
+	s.prefilter.Rules(func(_, id int, finds bool) {
+		r := s.rules[id]
 		r.finds = finds
-		e.rules[id] = r
+		s.rules[id] = r
 		if !finds || text.removed[id] {
 			id = 0
 		}
-		e.remove = append(e.remove, id)
+		s.remove = append(s.remove, id)
 	})
 	return nil
 }
@@ -239,23 +244,23 @@ var readByEngine = set("ARGS_COMBINED_SIZE FILES_COMBINED_SIZE FILES_SIZES FILES
 	"FULL_REQUEST_LENGTH JSON REQUEST_XML ARGS_PATH")
 
 // Unfiltered returns the rules for which the engine inspects every request.
-func (e *RuleSet) Unfiltered() []prefilter.Unfiltered { return e.prefilter.Unfiltered() }
+func (s *RuleSet) Unfiltered() []prefilter.Unfiltered { return s.prefilter.Unfiltered() }
 
 // Rules returns the ids of the rules with this id or this tag.
-func (e *RuleSet) Rules(id int, tag string) []int {
+func (s *RuleSet) Rules(id int, tag string) []int {
 	if id != 0 {
-		if _, ok := e.rules[id]; ok {
+		if _, ok := s.rules[id]; ok {
 			return []int{id}
 		}
 		return nil
 	}
-	return e.tags[tag]
+	return s.tags[tag]
 }
 
 // Finding returns the active rules that have findings, in no order.
-func (e *RuleSet) Finding() []Rule {
+func (s *RuleSet) Finding() []Rule {
 	var out []Rule
-	for _, r := range e.rules {
+	for _, r := range s.rules {
 		if r.finds && r.Message != "" {
 			out = append(out, r)
 		}
@@ -264,8 +269,8 @@ func (e *RuleSet) Finding() []Rule {
 }
 
 // Family returns the rule's part of the rule set, for metrics: sqli, xss, rce…, or "own".
-func (e *RuleSet) Family(id int) string {
-	for _, t := range e.rules[id].Tags {
+func (s *RuleSet) Family(id int) string {
+	for _, t := range s.rules[id].Tags {
 		if f, ok := strings.CutPrefix(t, "attack-"); ok {
 			return f
 		}
@@ -274,8 +279,8 @@ func (e *RuleSet) Family(id int) string {
 }
 
 // Close releases what the engine shares with others.
-func (e *RuleSet) Close() {
-	for _, w := range []coraza.WAF{e.waf, e.parser} {
+func (s *RuleSet) Close() {
+	for _, w := range []coraza.WAF{s.waf, s.parser} {
 		if c, ok := w.(io.Closer); ok {
 			_ = c.Close() // releases cache entries; requests in progress keep theirs
 		}

@@ -1,7 +1,6 @@
 package crs
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/tidwall/gjson"
@@ -13,22 +12,22 @@ func isJSON(s string) bool {
 }
 
 // isRepository reports whether a value is the address of a git repository, possibly followed by a path.
-func isRepository(s string) bool { return strings.Contains(s, ".git/") && repository.MatchString(s) }
+func isRepository(s string) bool { return strings.Contains(s, ".git/") && repository().MatchString(s) }
 
-var repository = regexp.MustCompile(`^(?:https?://|ssh://|git@)[\w.@:-]+/[\w./-]*\w\.git/[\w/-]*$`)
+var repository = expression(`^(?:https?://|ssh://|git@)[\w.@:-]+/[\w./-]*\w\.git/[\w/-]*$`)
 
 // isTemplate reports whether a value has placeholders, and no other characters with a meaning for a shell.
 func isTemplate(s string) bool {
-	return strings.Contains(s, "${") && !strings.ContainsAny(placeholders.ReplaceAllString(s, ""), "$`;|&<>(){}\n")
+	return strings.Contains(s, "${") && !strings.ContainsAny(placeholders().ReplaceAllString(s, ""), "$`;|&<>(){}\n")
 }
 
-var placeholders = regexp.MustCompile(`\$\{[a-z]{3,20}\}`)
+var placeholders = expression(`\$\{[a-z]{3,20}\}`)
 
 // isFormula reports whether a value is a spreadsheet formula such as =SUM(B2:B9). It excludes calls of programs
 // such as =cmd|…!A1.
-func isFormula(s string) bool { return len(s) > 3 && s[0] == '=' && formula.MatchString(s) }
+func isFormula(s string) bool { return len(s) > 3 && s[0] == '=' && formula().MatchString(s) }
 
-var formula = regexp.MustCompile(`^=[A-Z][A-Z0-9.]*\((?:[^"'|\\]|"[^"'|\\]*")*\)$`)
+var formula = expression(`^=[A-Z][A-Z0-9.]*\((?:[^"'|\\]|"[^"'|\\]*")*\)$`)
 
 // isYAML reports whether a value is a YAML document, by its first line.
 func isYAML(s string) bool { return strings.HasPrefix(s, "---\n") || strings.HasPrefix(s, "---\r\n") }
@@ -40,16 +39,16 @@ func hasCodeBlock(s string) (has bool) {
 		prose, rest, _ := strings.Cut(s, "```")
 		_, after, closed := strings.Cut(rest, "\n```")
 		if !closed {
-			return has && !openTag.MatchString(s)
+			return has && !openTag().MatchString(s)
 		}
-		if openTag.MatchString(prose) {
+		if openTag().MatchString(prose) {
 			return false
 		}
 		s, has = after, true
 	}
 }
 
-var openTag = regexp.MustCompile(`<[A-Za-z]+[\s/>]`)
+var openTag = expression(`<[A-Za-z]+[\s/>]`)
 
 // isPicture reports whether a value is a picture as an address, in Base64 or in SVG.
 func isPicture(s string) bool {
@@ -67,14 +66,14 @@ func isPassage(s string) bool {
 }
 
 // isLabel reports whether a value is a name in capitals with a word in parentheses. JavaScript has no such functions.
-func isLabel(s string) bool { return strings.Contains(s, " (") && label.MatchString(s) }
+func isLabel(s string) bool { return strings.Contains(s, " (") && label().MatchString(s) }
 
-var label = regexp.MustCompile(`^[A-Z]\w*(?: \w+)? \([A-Za-z][\w /-]*\)(?:\.\w+)?$`)
+var label = expression(`^[A-Z]\w*(?: \w+)? \([A-Za-z][\w /-]*\)(?:\.\w+)?$`)
 
 // isNumbered reports whether a value is a name with the number of a copy: file (1).txt.
-func isNumbered(s string) bool { return strings.Contains(s, ")") && numbered.MatchString(s) }
+func isNumbered(s string) bool { return strings.Contains(s, ")") && numbered().MatchString(s) }
 
-var numbered = regexp.MustCompile(`^[\w ./-]+\(\d+\)[\w ./-]*$`)
+var numbered = expression(`^(?:[\w ./!,-]|[^[:ascii:]])+\(\d+\)[\w ./-]*$`)
 
 // isQuotation reports whether a value is a name in quotes, as people write it to search for it.
 func isQuotation(s string) bool {
@@ -83,14 +82,14 @@ func isQuotation(s string) bool {
 
 // isRoute reports whether a value is a path with parameters in brackets, as in the files of Next.js. For a shell, such
 // a segment is one character.
-func isRoute(s string) bool { return strings.Contains(s, "/[") && route.MatchString(s) }
+func isRoute(s string) bool { return strings.Contains(s, "/[") && route().MatchString(s) }
 
-var route = regexp.MustCompile(`^/?(?:(?:@?[\w.-]+|\([\w.-]+\)|\[\[?[\w.-]+\]\]?)(?:/|$))+$`)
+var route = expression(`^/?(?:(?:@?[\w.-]+|\([\w.-]+\)|\[\[?[\w.-]+\]\]?)(?:/|$))+$`)
 
 // isRichText reports whether a value is HTML with only the elements and attributes that editors of text write.
-func isRichText(s string) bool { return strings.Contains(s, ">") && richText.MatchString(s) }
+func isRichText(s string) bool { return strings.Contains(s, ">") && richText().MatchString(s) }
 
-var richText = regexp.MustCompile(`^(?:[^<>"'\\]*</?(?:a|b|blockquote|br|code|div|em|h\d|hr|i|img|li|ol|p|pre|s|span|` +
+var richText = expression(`^(?:[^<>"'\\]*</?(?:a|b|blockquote|br|code|div|em|h\d|hr|i|img|li|ol|p|pre|s|span|` +
 	`strong|su[bp]|table|tbody|t[dhr]|u|ul)(?:\s+(?:(?:align|alt|class|height|href|rel|src|target|title|width)="[^"<>]*"|` +
 	`style="[\w\s:;,.#%-]*"))*\s*/?>)+[^<>"'\\]*$`)
 
@@ -102,11 +101,11 @@ func isXML(s string) bool {
 	if _, rest, found := strings.Cut(s, "?>"); found && strings.HasPrefix(s, "<?xml ") {
 		s = strings.TrimSpace(rest)
 	}
-	m := element.FindStringSubmatch(s)
+	m := element().FindStringSubmatch(s)
 	return m != nil && !ofHTML[strings.ToLower(m[1])] && strings.HasSuffix(s, "</"+m[1]+">")
 }
 
-var element = regexp.MustCompile(`^<([A-Za-z][\w.-]*(?::[\w.-]+)?)[\s>]`)
+var element = expression(`^<([A-Za-z][\w.-]*(?::[\w.-]+)?)[\s>]`)
 
 // ofHTML are the elements that browsers know.
 var ofHTML = set("a abbr address applet area article aside audio b base bdi bdo bgsound big blink blockquote body br " +

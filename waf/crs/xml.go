@@ -4,7 +4,6 @@ import (
 	"encoding/xml"
 	"errors"
 	"io"
-	"regexp"
 	"strings"
 )
 
@@ -21,14 +20,14 @@ type document struct {
 // plainXML returns a document as XML 1.0 in UTF-8, which is all that the library reads, if that leaves its ASCII as it
 // is. Other characters matter to few rules.
 func plainXML(body string) string {
-	m := declaration.FindStringSubmatch(body)
+	m := declaration().FindStringSubmatch(body)
 	if m == nil || m[1] != "" && !strings.Contains(charsets, "|"+strings.ToLower(m[1])+"|") {
 		return body
 	}
 	return strings.ToValidUTF8(body[len(m[0]):], "\ufffd")
 }
 
-var declaration = regexp.MustCompile(`^\x{feff}?<\?xml\s+version=["']1\.[01]["'](?:\s+encoding=["']([\w-]+)["'])?` +
+var declaration = expression(`^\x{feff}?<\?xml\s+version=["']1\.[01]["'](?:\s+encoding=["']([\w-]+)["'])?` +
 	`(?:\s+standalone=["']\w+["'])?\s*\?>`)
 
 // readXML reads a document with the engine's own library and settings. With asHTML, elements that HTML leaves open

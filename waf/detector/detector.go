@@ -73,11 +73,11 @@ type Detector struct {
 	findings   [numRules][2]atomic.Uint64 // [0] without, [1] with a ban
 	sharing    sharer
 
-	counts      atomic.Pointer[sketch] // requests of this tick, by client
-	spareCounts *sketch                // belongs to Run
-	tenants     byName[tenant]
-	blame       attribution
-	offenders   offenders
+	counts     atomic.Pointer[sketch] // requests of this tick, by client
+	nextCounts *sketch                // belongs to Run
+	tenants    byName[tenant]
+	blame      attribution
+	offenders  offenders
 
 	mu      sync.Mutex
 	tracked map[uint64]*tracked     // guarded by mu; by hash
@@ -109,7 +109,7 @@ func New(o Options) *Detector {
 	if o.Report == nil {
 		o.Report = func(*Finding) {}
 	}
-	d := &Detector{bans: o.Bans, reportFunc: o.Report, log: o.Log, spareCounts: new(sketch), tracked: make(map[uint64]*tracked)}
+	d := &Detector{bans: o.Bans, reportFunc: o.Report, log: o.Log, nextCounts: new(sketch), tracked: make(map[uint64]*tracked)}
 	d.waiting = make(map[waiting]Observation)
 	d.windows.seed = maphash.MakeSeed()
 	d.blame.began = time.Now().Add(-2 * knownFor).Unix()

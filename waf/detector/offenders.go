@@ -35,23 +35,23 @@ type offenders struct {
 	tried     [1024]uint64 // hashes of an address and a credential that failed lately
 }
 
-func (w *offenders) add(o *Observation, seed maphash.Seed) {
+func (o *offenders) add(seen *Observation, seed maphash.Seed) {
 	// When a service refuses a caller whom the gateway has verified, that caller guesses nothing.
-	guess := o.Signals&AuthFailure != 0 && o.Subject == "" && o.Key == ""
-	if !guess && o.Signals&Attack == 0 || !o.Address.IsValid() || !w.mu.TryLock() {
+	guess := seen.Signals&AuthFailure != 0 && seen.Subject == "" && seen.Key == ""
+	if !guess && seen.Signals&Attack == 0 || !seen.Address.IsValid() || !o.mu.TryLock() {
 		return
 	}
-	defer w.mu.Unlock()
-	address := o.Address.Unmap()
-	if o.Signals&Attack != 0 {
-		w.attackers.add(address)
+	defer o.mu.Unlock()
+	address := seen.Address.Unmap()
+	if seen.Signals&Attack != 0 {
+		o.attackers.add(address)
 	}
 	if !guess {
 		return
 	}
-	if o.Credential != "" { // the same one again is a customer's program with an old token
-		hash := maphash.String(seed, o.Credential) ^ maphash.Comparable(seed, address)
-		slot := &w.tried[hash%uint64(len(w.tried))]
+	if seen.Credential != "" { // the same one again is a customer's program with an old token
+		hash := maphash.String(seed, seen.Credential) ^ maphash.Comparable(seed, address)
+		slot := &o.tried[hash%uint64(len(o.tried))]
 		if *slot == hash {
 			return
 		}
@@ -61,11 +61,11 @@ func (w *offenders) add(o *Observation, seed maphash.Seed) {
 	if address.Is4() {
 		bits = 24
 	}
-	w.networks.add(netip.PrefixFrom(address, bits).Masked())
-	if name := programOf(o.Agent); w.programs[name] != nil {
-		w.programs.add(name)
+	o.networks.add(netip.PrefixFrom(address, bits).Masked())
+	if name := programOf(seen.Agent); o.programs[name] != nil {
+		o.programs.add(name)
 	} else if name != "" {
-		w.programs.add(strings.Clone(name)) // it is part of the request's buffers
+		o.programs.add(strings.Clone(name)) // it is part of the request's buffers
 	}
 }
 
@@ -111,12 +111,12 @@ func (f *frequent[K]) most(n int, name func(K) string) (list []Offender) {
 	return list[:min(n, len(list))]
 }
 
-func (w *offenders) tick() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.attackers.fade()
-	w.networks.fade()
-	w.programs.fade()
+func (o *offenders) tick() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.attackers.fade()
+	o.networks.fade()
+	o.programs.fade()
 }
 
 // Offenders returns up to n of each kind.

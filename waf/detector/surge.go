@@ -75,10 +75,10 @@ const forgetAfterTicks = int(time.Hour / Tick)
 // tick compares the counts of all clients and tenants with their usual ones.
 func (d *Detector) tick(now time.Time) {
 	s := d.settings.Load()
-	past := d.counts.Swap(d.spareCounts)
+	past := d.counts.Swap(d.nextCounts)
 	defer func() {
 		past.clear()
-		d.spareCounts = past
+		d.nextCounts = past
 	}()
 	d.windows.sweep(now.Add(-2 * s.longest()).UnixNano())
 	d.offenders.tick()

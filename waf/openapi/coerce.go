@@ -18,26 +18,26 @@ type texts []string
 type unread struct{}
 
 // typed returns a value in one of the types that s allows: unchanged, or converted as services convert it.
-func (r *validation) typed(s *schema, value any) (any, bool) {
+func (v *validation) typed(s *schema, value any) (any, bool) {
 	t := s.types
 	is := typeOf(value)
-	if is == nullType && !r.strictNulls {
+	if is == nullType && !v.strictNulls {
 		return unread{}, true
 	}
 	read := value
 	if t != 0 && t&is == 0 && (is != integerType || t&numberType == 0) {
 		ok := false
-		if !r.exact {
+		if !v.exact {
 			read, ok = readAs(t, value, s.free)
 		}
 		if !ok {
-			r.report("type", "must be "+t.String())
+			v.report("type", "must be "+t.String())
 			return nil, false
 		}
 	}
-	fits := func(option any) bool { return equal(option, value, r.exact) || equal(option, read, r.exact) }
-	if s.options != nil && !slices.ContainsFunc(s.options, fits) && (is != nullType || t&nullType == 0 || r.exact) {
-		r.report("enum", "must be "+list(s.options))
+	fits := func(option any) bool { return equal(option, value, v.exact) || equal(option, read, v.exact) }
+	if s.options != nil && !slices.ContainsFunc(s.options, fits) && (is != nullType || t&nullType == 0 || v.exact) {
+		v.report("enum", "must be "+list(s.options))
 		return nil, false
 	}
 	return read, true

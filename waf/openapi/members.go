@@ -6,88 +6,88 @@ import (
 	"strings"
 )
 
-func (r *validation) array(rules *arrayRules, list []any) bool {
+func (v *validation) array(rules *arrayRules, list []any) bool {
 	ok := true
 	if len(list) < rules.min {
 		ok = false
-		r.report("minItems", "must have at least "+plural(rules.min, "item"))
+		v.report("minItems", "must have at least "+plural(rules.min, "item"))
 	}
 	if rules.max >= 0 && len(list) > rules.max && !rules.unique { // services remove equal items from a set
 		ok = false
-		r.report("maxItems", "must have at most "+plural(rules.max, "item"))
+		v.report("maxItems", "must have at most "+plural(rules.max, "item"))
 	}
-	if rules.unique && !r.unique(rules, list) {
+	if rules.unique && !v.unique(rules, list) {
 		ok = false
 	}
 	for i, item := range list {
-		if !ok && !r.reportsFaults {
+		if !ok && !v.reportsFaults {
 			return false
 		}
 		s := rules.items
 		if i < len(rules.first) {
 			s = rules.first[i]
 		}
-		ok = s == nil || r.member(s, item, i) && ok
+		ok = s == nil || v.member(s, item, i) && ok
 	}
 	if rules.contains != nil {
 		found := 0
 		for _, item := range list {
-			if r.exactly(rules.contains, item, 0) {
+			if v.exactly(rules.contains, item, 0) {
 				found++
 			}
 		}
 		if found < rules.atLeast || rules.atMost >= 0 && found > rules.atMost {
 			ok = false
-			r.report("contains", "does not have the items that it must have")
+			v.report("contains", "does not have the items that it must have")
 		}
 	}
 	return ok
 }
 
 // member validates an item or member of a value.
-func (r *validation) member(s *schema, value any, at any) bool {
-	if !r.reportsFaults {
-		return r.valid(s, s, value, 0)
+func (v *validation) member(s *schema, value any, at any) bool {
+	if !v.reportsFaults {
+		return v.valid(s, s, value, 0)
 	}
-	r.path = append(r.path, at)
-	ok := r.valid(s, s, value, 0)
-	r.path = r.path[:len(r.path)-1]
+	v.path = append(v.path, at)
+	ok := v.valid(s, s, value, 0)
+	v.path = v.path[:len(v.path)-1]
 	return ok
 }
 
-func (r *validation) object(rules *objectRules, outer *schema, object map[string]any) bool {
+func (v *validation) object(rules *objectRules, outer *schema, object map[string]any) bool {
 	ok := true
 	for _, name := range rules.required {
-		if _, there := object[name]; !there && !r.mayBeMissing(rules, object, name) {
+		if _, there := object[name]; !there && !v.mayBeMissing(rules, object, name) {
 			ok = false
-			r.report("missing", "is missing", name)
+			v.report("missing", "is missing", name)
 		}
 	}
 	if len(object) < rules.min {
 		ok = false
-		r.report("minProperties", "must have at least "+plural(rules.min, "member"))
+		v.report("minProperties", "must have at least "+plural(rules.min, "member"))
 	}
 	if rules.max >= 0 && len(object) > rules.max {
 		ok = false
-		r.report("maxProperties", "must have at most "+plural(rules.max, "member"))
+		v.report("maxProperties", "must have at most "+plural(rules.max, "member"))
 	}
-	if !ok && !r.reportsFaults {
+	if !ok && !v.reportsFaults {
 		return false
 	}
-	if !r.reportsFaults {
+	if !v.reportsFaults {
 		for name, value := range object {
-			if !r.property(rules, outer, name, value) {
+			if !v.property(rules, outer, name, value) {
 				return false
 			}
 		}
 	} else {
 		for _, name := range slices.Sorted(maps.Keys(object)) { // so that the same request always has the same faults
-			ok = r.property(rules, outer, name, object[name]) && ok
+			ok = v.property(rules, outer, name, object[name]) && ok
 		}
 	}
 	for name, s := range rules.dependent {
 		if _, there := object[name]; there {
-			ok = r.valid(s, outer, object, 1) && ok
+			ok = v.valid(s, outer, object, 1) && ok
 		}
 	}
 	for name, others := range rules.together {
@@ -95,7 +95,7 @@ func (r *validation) object(rules *objectRules, outer *schema, object map[string
 			_, there := object[name]
 			if _, with := object[other]; there && !with {
 				ok = false
-				r.report("missing", "is missing", other)
+				v.report("missing", "is missing", other)
 			}
 		}
 	}
@@ -104,14 +104,14 @@ func (r *validation) object(rules *objectRules, outer *schema, object map[string
 
 // mayBeMissing reports whether a required member may be missing: the service has a default for it, or the object
 // has a name that differs only in case, underscores or hyphens, which services accept, too.
-func (r *validation) mayBeMissing(rules *objectRules, object map[string]any, name string) bool {
-	if r.exact {
+func (v *validation) mayBeMissing(rules *objectRules, object map[string]any, name string) bool {
+	if v.exact {
 		return false
 	}
-	if r.given(rules.members[name], 0) {
+	if v.given(rules.members[name], 0) {
 		return true
 	}
-	r.stepsLeft -= len(object)
+	v.stepsLeft -= len(object)
 	for other := range object {
 		if _, known := rules.members[other]; !known && similarNames(name, other) {
 			return true
@@ -120,11 +120,11 @@ func (r *validation) mayBeMissing(rules *objectRules, object map[string]any, nam
 	return false
 }
 
-func (r *validation) given(s *schema, chain int) bool {
-	if r.stepsLeft--; s == nil || r.stepsLeft < 0 || chain > maxChain {
+func (v *validation) given(s *schema, chain int) bool {
+	if v.stepsLeft--; s == nil || v.stepsLeft < 0 || chain > maxChain {
 		return false
 	}
-	part := func(s *schema) bool { return r.given(s, chain+1) }
+	part := func(s *schema) bool { return v.given(s, chain+1) }
 	return s.optional || part(s.ref) || slices.ContainsFunc(s.all, part)
 }
 
@@ -142,52 +142,52 @@ func similarNames(a, b string) bool {
 }
 
 // property validates one member of an object against all rules that apply to it.
-func (r *validation) property(rules *objectRules, outer *schema, name string, value any) bool {
-	ok := rules.names == nil || r.member(rules.names, name, name)
+func (v *validation) property(rules *objectRules, outer *schema, name string, value any) bool {
+	ok := rules.names == nil || v.member(rules.names, name, name)
 	s, known := rules.members[name]
-	if known && s != nil && !(r.absent(value) && !slices.Contains(rules.required, name)) {
-		ok = r.member(s, value, name) && ok
+	if known && s != nil && !(v.absent(value) && !slices.Contains(rules.required, name)) {
+		ok = v.member(s, value, name) && ok
 	}
 	for _, p := range rules.patterns {
 		if p.name.fits(name) {
 			known = true
-			ok = r.member(p.value, value, name) && ok
+			ok = v.member(p.value, value, name) && ok
 		}
 	}
 	switch {
 	case known:
 	case rules.additional != nil:
-		ok = r.member(rules.additional, value, name) && ok
+		ok = v.member(rules.additional, value, name) && ok
 	case rules.closed:
-		if _, form := value.(texts); form && strings.Contains(name, "[") || r.knows(outer, name, 0) {
+		if _, form := value.(texts); form && strings.Contains(name, "[") || v.knows(outer, name, 0) {
 			break // a[b]=c is part of a
 		}
 		ok = false
-		r.report("extra_forbidden", "is not a member that is known here", name)
+		v.report("extra_forbidden", "is not a member that is known here", name)
 	}
 	return ok
 }
 
 // absent reports whether the value of an optional member counts as missing: null, or an empty field of a form.
-func (r *validation) absent(value any) bool {
+func (v *validation) absent(value any) bool {
 	if t, ok := value.(texts); ok {
 		return len(t) == 1 && t[0] == ""
 	}
-	return value == nil && !r.exact
+	return value == nil && !v.exact
 }
 
 // knows reports whether a schema, or one of its parts, mentions a member.
-func (r *validation) knows(s *schema, name string, chain int) bool {
-	if r.stepsLeft--; s == nil || r.stepsLeft < 0 || chain > maxChain {
+func (v *validation) knows(s *schema, name string, chain int) bool {
+	if v.stepsLeft--; s == nil || v.stepsLeft < 0 || chain > maxChain {
 		return false
 	}
 	if o := s.object; o != nil {
 		if _, ok := o.members[name]; ok || o.open {
 			return true
 		}
-		r.stepsLeft -= len(o.members)
+		v.stepsLeft -= len(o.members)
 		for member := range o.members {
-			if !r.exact && similarNames(member, name) {
+			if !v.exact && similarNames(member, name) {
 				return true
 			}
 		}
@@ -195,7 +195,7 @@ func (r *validation) knows(s *schema, name string, chain int) bool {
 			return true
 		}
 	}
-	part := func(s *schema) bool { return r.knows(s, name, chain+1) }
+	part := func(s *schema) bool { return v.knows(s, name, chain+1) }
 	return part(s.ref) || slices.ContainsFunc(s.all, part) ||
 		slices.ContainsFunc(s.oneOf, func(branches []*schema) bool { return slices.ContainsFunc(branches, part) }) ||
 		s.cond != nil && (part(s.cond.condition) || part(s.cond.yes) || part(s.cond.no))

@@ -9,24 +9,24 @@ import (
 	"unicode/utf8"
 )
 
-func (r *validation) text(rules *textRules, text string) bool {
+func (v *validation) text(rules *textRules, text string) bool {
 	ok := true
 	trimmed := strings.TrimSpace(text) // many services trim before they check
-	if r.exact {
+	if v.exact {
 		trimmed = text
 	}
 	// Languages count characters in different units: code points or bytes.
 	if rules.min > 0 && len(text) < rules.min {
 		ok = false
-		r.report("minLength", "must have at least "+plural(rules.min, "character"))
+		v.report("minLength", "must have at least "+plural(rules.min, "character"))
 	}
 	if rules.max >= 0 && len(trimmed) > rules.max && utf8.RuneCountInString(trimmed) > rules.max {
 		ok = false
-		r.report("maxLength", "must have at most "+plural(rules.max, "character"))
+		v.report("maxLength", "must have at most "+plural(rules.max, "character"))
 	}
 	if rules.pattern != nil && !rules.pattern.fits(text) && !rules.pattern.fits(trimmed) {
 		ok = false
-		r.report("pattern", "must match the pattern "+rules.pattern.text)
+		v.report("pattern", "must match the pattern "+rules.pattern.text)
 	}
 	return ok
 }
@@ -38,11 +38,11 @@ func (p *pattern) fits(text string) bool {
 	return p.classes && strings.ContainsFunc(text, func(c rune) bool { return c >= utf8.RuneSelf })
 }
 
-func (r *validation) number(rules *numberRules, n float64) bool {
+func (v *validation) number(rules *numberRules, n float64) bool {
 	ok := true
 	wrong := func(word, detail string, limit float64) {
 		ok = false
-		r.report(word, "must be "+detail+" "+strconv.FormatFloat(limit, 'f', -1, 64))
+		v.report(word, "must be "+detail+" "+strconv.FormatFloat(limit, 'f', -1, 64))
 	}
 	if n < rules.min {
 		wrong("minimum", "at least", rules.min)

@@ -9,27 +9,27 @@ import (
 
 // unique checks uniqueItems. Documents also write that word for sets, whose services drop equal items. So equal
 // items are not faults, but minItems counts only different ones.
-func (r *validation) unique(rules *arrayRules, list []any) bool {
-	if !r.exact && (rules.min < 2 || len(list) < rules.min) {
+func (v *validation) unique(rules *arrayRules, list []any) bool {
+	if !v.exact && (rules.min < 2 || len(list) < rules.min) {
 		return true
 	}
 	seen := make(map[string]bool, len(list))
 	var text []byte
 	for _, item := range list {
-		text = r.spell(text[:0], item)
-		if r.stepsLeft -= 1 + len(text)/stepsPerByte; r.stepsLeft < 0 {
+		text = v.spell(text[:0], item)
+		if v.stepsLeft -= 1 + len(text)/stepsPerByte; v.stepsLeft < 0 {
 			return true
 		}
 		seen[string(text)] = true
-		if !r.exact && len(seen) == rules.min {
+		if !v.exact && len(seen) == rules.min {
 			return true
 		}
 	}
 	switch {
-	case r.exact:
+	case v.exact:
 		return len(seen) == len(list)
 	case len(seen) < rules.min:
-		r.report("minItems", "must have at least "+plural(rules.min, "different item"))
+		v.report("minItems", "must have at least "+plural(rules.min, "different item"))
 		return false
 	}
 	return true
@@ -37,29 +37,29 @@ func (r *validation) unique(rules *arrayRules, list []any) bool {
 
 // spell appends a text that is the same for equal values. In JSON Schema, 1 and 1.0 are equal; a service that keeps
 // texts distinguishes them.
-func (r *validation) spell(b []byte, value any) []byte {
-	switch v := value.(type) {
+func (v *validation) spell(b []byte, value any) []byte {
+	switch value := value.(type) {
 	case string:
-		return strconv.AppendQuote(b, v)
+		return strconv.AppendQuote(b, value)
 	case json.Number:
-		if n, err := v.Float64(); r.exact && err == nil {
+		if n, err := value.Float64(); v.exact && err == nil {
 			return strconv.AppendFloat(b, n, 'g', -1, 64)
 		}
-		return append(b, v...)
+		return append(b, value...)
 	case bool:
-		return strconv.AppendBool(b, v)
+		return strconv.AppendBool(b, value)
 	case texts:
-		return strconv.AppendQuote(b, v[len(v)-1])
+		return strconv.AppendQuote(b, value[len(value)-1])
 	case []any:
 		b = append(b, '[')
-		for _, item := range v {
-			b = append(r.spell(b, item), ',')
+		for _, item := range value {
+			b = append(v.spell(b, item), ',')
 		}
 		return append(b, ']')
 	case map[string]any:
 		b = append(b, '{')
-		for _, name := range slices.Sorted(maps.Keys(v)) {
-			b = append(r.spell(append(strconv.AppendQuote(b, name), ':'), v[name]), ',')
+		for _, name := range slices.Sorted(maps.Keys(value)) {
+			b = append(v.spell(append(strconv.AppendQuote(b, name), ':'), value[name]), ',')
 		}
 		return append(b, '}')
 	}

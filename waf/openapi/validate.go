@@ -68,14 +68,14 @@ func comparePaths(a, b any) int {
 }
 
 // report adds a fault at the current place, or at a member of it. Its text contains no part of the value.
-func (r *validation) report(word, detail string, member ...any) {
-	if !r.reportsFaults || len(r.faults) >= maxFaults {
+func (v *validation) report(word, detail string, member ...any) {
+	if !v.reportsFaults || len(v.faults) >= maxFaults {
 		return
 	}
-	f := Fault{In: r.in, Name: r.name, Type: word, Detail: detail}
-	at := slices.Concat(r.path, member)
-	if r.name != "" {
-		f.Location = append(f.Location, r.name)
+	f := Fault{In: v.in, Name: v.name, Type: word, Detail: detail}
+	at := slices.Concat(v.path, member)
+	if v.name != "" {
+		f.Location = append(f.Location, v.name)
 	} else {
 		f.Pointer = "#"
 		for _, token := range at {
@@ -86,23 +86,23 @@ func (r *validation) report(word, detail string, member ...any) {
 	same := func(o Fault) bool {
 		return o.Type == f.Type && o.Detail == f.Detail && slices.Equal(o.Location, f.Location)
 	}
-	if !slices.ContainsFunc(r.faults, same) {
-		r.faults = append(r.faults, f)
+	if !slices.ContainsFunc(v.faults, same) {
+		v.faults = append(v.faults, f)
 	}
 }
 
 // valid reports whether a value is valid against s. outer is the schema at which the check of this value began: a
 // member that any part of it mentions is a known member. Cheap checks come first.
-func (r *validation) valid(s, outer *schema, value any, chain int) bool {
+func (v *validation) valid(s, outer *schema, value any, chain int) bool {
 	if s == nil || value == (any)(unread{}) {
 		return true
 	}
-	if r.stepsLeft--; r.stepsLeft < 0 || chain > maxChain {
-		r.stepsLeft = min(r.stepsLeft, -1)
+	if v.stepsLeft--; v.stepsLeft < 0 || chain > maxChain {
+		v.stepsLeft = min(v.stepsLeft, -1)
 		return true
 	}
 	if s.never {
-		r.report("value", "is not allowed here")
+		v.report("value", "is not allowed here")
 		return false
 	}
 	ok := true
@@ -112,90 +112,90 @@ func (r *validation) valid(s, outer *schema, value any, chain int) bool {
 	}
 	if s.types != 0 || s.options != nil {
 		var right bool
-		if own, right = r.typed(s, own); !right {
+		if own, right = v.typed(s, own); !right {
 			return false
 		}
 	}
-	switch v := own.(type) {
+	switch own := own.(type) {
 	case string:
-		ok = s.text == nil || r.text(s.text, v)
+		ok = s.text == nil || v.text(s.text, own)
 	case float64:
-		ok = s.number == nil || r.number(s.number, v)
+		ok = s.number == nil || v.number(s.number, own)
 	case json.Number:
-		if n, isNumber := number(string(v)); isNumber && s.number != nil {
-			ok = r.number(s.number, n)
+		if n, isNumber := number(string(own)); isNumber && s.number != nil {
+			ok = v.number(s.number, n)
 		}
 	case []any:
-		ok = s.array == nil || r.array(s.array, v)
+		ok = s.array == nil || v.array(s.array, own)
 	case map[string]any:
-		ok = s.object == nil || r.object(s.object, outer, v)
+		ok = s.object == nil || v.object(s.object, outer, own)
 	}
-	if !ok && !r.reportsFaults {
+	if !ok && !v.reportsFaults {
 		return false
 	}
-	return r.parts(s, outer, value, chain+1) && ok
+	return v.parts(s, outer, value, chain+1) && ok
 }
 
 // parts validates a value against the schemas of which s consists.
-func (r *validation) parts(s, outer *schema, value any, chain int) bool {
-	ok := s.ref == nil || r.valid(s.ref, outer, value, chain)
+func (v *validation) parts(s, outer *schema, value any, chain int) bool {
+	ok := s.ref == nil || v.valid(s.ref, outer, value, chain)
 	for _, part := range s.all {
-		if !ok && !r.reportsFaults {
+		if !ok && !v.reportsFaults {
 			return false
 		}
-		ok = r.valid(part, outer, value, chain) && ok
+		ok = v.valid(part, outer, value, chain) && ok
 	}
 	for _, branches := range s.oneOf {
-		if !ok && !r.reportsFaults {
+		if !ok && !v.reportsFaults {
 			return false
 		}
-		ok = r.anyOf(branches, value, chain) && ok
+		ok = v.anyOf(branches, value, chain) && ok
 	}
-	if s.not != nil && r.exactly(s.not, value, chain) {
-		r.report("not", "is not allowed here")
+	if s.not != nil && v.exactly(s.not, value, chain) {
+		v.report("not", "is not allowed here")
 		ok = false
 	}
 	if s.cond != nil {
 		next := s.cond.no
-		if r.exactly(s.cond.condition, value, chain) {
+		if v.exactly(s.cond.condition, value, chain) {
 			next = s.cond.yes
 		}
-		ok = r.valid(next, outer, value, chain) && ok
+		ok = v.valid(next, outer, value, chain) && ok
 	}
 	return ok
 }
 
 // exactly reports whether a value is certainly valid by the exact rules of JSON Schema.
-func (r *validation) exactly(s *schema, value any, chain int) bool {
-	exact := validation{strictNulls: true, exact: true, stepsLeft: r.stepsLeft}
+func (v *validation) exactly(s *schema, value any, chain int) bool {
+	exact := validation{strictNulls: true, exact: true, stepsLeft: v.stepsLeft}
 	ok := exact.valid(s, s, value, chain)
-	r.stepsLeft = exact.stepsLeft
-	return ok && r.stepsLeft >= 0
+	v.stepsLeft = exact.stepsLeft
+	return ok && v.stepsLeft >= 0
 }
 
 // anyOf reports whether a value is valid against one of the branches. If not, it reports the faults of the branches
 // that expect the value's type. A branch that expects another type, such as null for an optional value, does not
 // help the client.
-func (r *validation) anyOf(branches []*schema, value any, chain int) bool {
-	before := r.faults
-	here := len(r.path) + min(len(r.name), 1)
+func (v *validation) anyOf(branches []*schema, value any, chain int) bool {
+	before := v.faults
+	here := len(v.path) + min(len(v.name), 1)
 	otherType := func(f Fault) bool { return f.Type == "type" && len(f.Location) <= here }
 	var reporting, all []Fault
 	for _, b := range branches {
-		r.faults = nil
-		if r.valid(b, b, value, chain) {
-			r.faults = before
+		v.faults = nil
+		if v.valid(b, b, value, chain) {
+			v.faults = before
 			return true
 		}
-		all = append(all, r.faults...)
-		if !slices.ContainsFunc(r.faults, otherType) {
-			reporting = append(reporting, r.faults...)
+		all = append(all, v.faults...)
+		if !slices.ContainsFunc(v.faults, otherType) {
+			reporting = append(reporting, v.faults...)
 		}
 	}
-	r.faults = before
+	v.faults = before
 	if len(reporting) == 0 {
 		reporting = all
 	}
-	r.faults = append(r.faults, reporting[:min(len(reporting), maxFaults)]...)
+	v.faults = append(v.faults, reporting[:min(len(reporting), maxFaults)]...)
 	return false
 }

@@ -346,6 +346,6 @@ func (c *compiler) finish() error {
 	for v, value := range initial {
 		s.Value(v, "", value)
 	}
-	p.standing = s.hit
+	p.atStart = s.hit
 	return nil
 }

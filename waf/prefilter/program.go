@@ -36,10 +36,10 @@ type Program struct {
 	auto     *automaton
 	byNeed   [][]alternative // by the need for literals
 
-	always   []uint64 // links without needs, which are always tested
-	standing []uint64 // links that match the initial values of a request, see [initial]
-	byBytes  []alternative
-	byteOf   []byteSet
+	always  []uint64 // links without needs, which are always tested
+	atStart []uint64 // links that match the initial values of a request, see [initial]
+	byBytes []alternative
+	byteOf  []byteSet
 
 	vars   [][NumVars]variable // one for each view
 	counts []countTarget

@@ -53,7 +53,7 @@ func (p *Program) NewScan() *Scan {
 // Reset prepares the scan for the next request. It keeps the buffers, and no reference to the request's texts.
 func (s *Scan) Reset() {
 	clear(s.hit)
-	copy(s.hit, s.p.standing)
+	copy(s.hit, s.p.atStart)
 	clear(s.counts)
 	s.Work, s.Limit, s.view = 0, math.MaxInt, 0
 	for i := range s.texts[:cap(s.texts)] {
