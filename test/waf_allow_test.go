@@ -9,7 +9,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"strings"
-	"syscall"
 	"testing"
 
 	"sluice/internal/atomicfile"
@@ -109,8 +108,8 @@ func TestAFalseAlarmOfAnotherNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	first.process.Signal(syscall.SIGHUP)
 	bearer := testkit.Bearer(token(t, f.issuer, issuer.Claims{Tenant: "acme", Tier: "calm", Subject: "s"}))
+	// The node finds the change by itself. An upgrade could end the process that remembers the request.
 	testkit.Await(t, "the firewall blocks", func() bool {
 		return testkit.NewClient(t, first.url).Get("/?q=1%27%20OR%201=1--", bearer, testkit.Header("X-Request-ID", "one")).Status == 403
 	})
