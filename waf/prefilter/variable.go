@@ -175,7 +175,7 @@ func (c *compiler) variableOf(targets []*linkTarget) variable {
 	byPattern := make(map[string][]uint16)
 	named := func(t seclang.Target) {
 		if _, has := x.byKey[strings.ToLower(t.Key)]; !has && t.Key != "" && !t.Regex {
-			x.byKey[strings.ToLower(t.Key)] = c.classFor(targets, t.Key)
+			x.byKey[strings.ToLower(t.Key)] = c.classFor(targets, strings.ToLower(t.Key))
 		}
 	}
 	for _, t := range targets {
@@ -204,10 +204,10 @@ func (c *compiler) keyTest(text string) test {
 	return c.keyTests[text]
 }
 
-// classFor returns the links that check the entries under key; "" is a key that no rule names.
+// classFor returns the links that check the entries under a key in lower case; "" is a key that no rule names.
 func (c *compiler) classFor(targets []*linkTarget, key string) *class {
 	isKey := func(t seclang.Target) bool {
-		return key != "" && !t.Regex && strings.ToLower(t.Key) == strings.ToLower(key)
+		return key != "" && !t.Regex && strings.ToLower(t.Key) == key
 	}
 	links := make([]uint16, 0, len(targets))
 	for _, t := range targets {
