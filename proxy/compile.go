@@ -154,27 +154,27 @@ func (c *compiler) compileOptionalLimit(id, path string, l *conf.Limit) *rateLim
 	return p
 }
 
-// hostOf returns the host for a service's health checks, so that it answers them as it answers its clients: the
-// service's own host, or else that of the first route to it that has one.
-func (c *compiler) hostOf(name string, s conf.Service) string {
-	if s.Host != "" || s.Discovered {
-		return s.Host
-	}
-	for _, r := range c.doc.Routes {
-		for _, host := range r.Hosts {
-			if !strings.HasPrefix(host, "*") && slices.Contains(r.Services(), name) {
-				return host
+// routedHosts returns, by service, the host of the first route to it that has one without a wildcard.
+func routedHosts(routes []conf.Route) map[string]string {
+	hosts := map[string]string{}
+	for _, r := range slices.Backward(routes) {
+		if i := slices.IndexFunc(r.Hosts, func(host string) bool { return !strings.HasPrefix(host, "*") }); i >= 0 {
+			for _, name := range r.Services() {
+				hosts[name] = r.Hosts[i]
 			}
 		}
 	}
-	return ""
+	return hosts
 }
 
 func (c *compiler) services() {
 	c.out.services = make(map[string]*service, len(c.doc.Services))
+	hosts := routedHosts(c.doc.Routes)
 	for name, s := range c.doc.Services {
 		named := s
-		named.Host = c.hostOf(name, s)
+		if s.Host == "" && !s.Discovered {
+			named.Host = hosts[name] // so that the service answers health checks as it answers its clients
+		}
 		group, err := c.g.deps.Upstreams.Service(name, named)
 		c.fault("services."+name, err)
 		svc := &service{
