@@ -249,7 +249,7 @@ storm: ## Repeated faults on clusters that decide 150,000 times a second; checks
 
 .PHONY: pgo
 pgo: build ## Record the profile that optimises builds, under the load of the comparison.
-	$(GO) run ./loadtest/compare --only sluice-full,sluice-plain,sluice-tls,sluice-h2,sluice-default,sluice-default-h2 --pgo cmd/sluice/default.pgo
+	$(GO) run ./loadtest/compare --only sluice-full,sluice-plain,sluice-tls,sluice-h2,sluice-default,sluice-default-h2,sluice-newtokens --pgo cmd/sluice/default.pgo
 
 .PHONY: fuzz
 fuzz: ## Run every fuzz target for FUZZTIME (20s).
