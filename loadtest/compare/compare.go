@@ -356,11 +356,9 @@ func annotate(row report.Row) report.Row {
 
 // publish prints the tables and writes the requested files.
 func (c *comparison) publish(rep report.Report) error {
-	var text strings.Builder
-	if err := rep.Markdown(&text, bases, c.goals); err != nil {
+	if err := rep.Markdown(os.Stdout, bases, c.goals); err != nil {
 		return err
 	}
-	fmt.Print(text.String())
 	if c.json != "" {
 		data, err := json.MarshalIndent(rep, "", "  ")
 		if err != nil {
@@ -369,6 +367,10 @@ func (c *comparison) publish(rep report.Report) error {
 		if err := os.WriteFile(c.json, append(data, '\n'), 0o644); err != nil {
 			return err
 		}
+	}
+	var text strings.Builder
+	if err := rep.Markdown(&text, bases, nil); err != nil { // the goals are for developers, not for the manual
+		return err
 	}
 	return replaceInDocument(c.doc, "compare", text.String())
 }
