@@ -175,7 +175,8 @@ func TestUpgradeFromTheReleasedVersion(t *testing.T) {
 					t.Fatalf("upgrade %d", i+1)
 				}
 			}
-			testkit.Await(t, "the small quota is used up", func() bool { return greedy.refused.Load() > 20 })
+			refused := greedy.refused.Load() // also by the released version, until Redis had answered
+			testkit.Await(t, "the small quota is used up", func() bool { return greedy.refused.Load() > refused+20 })
 			end()
 			t.Logf("%d admitted below the quota, %d refused", calm.admitted.Load(), calm.refused.Load())
 			if redisWasLate(g.Process) {
