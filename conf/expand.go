@@ -258,7 +258,9 @@ func appendValue(b []byte, value, text string, next int) ([]byte, int) {
 // the password in a URL.
 var bareVariable = regexp.MustCompile(`^(?:[a-z][a-z0-9+.-]*://[^/@]*:)?\$([A-Za-z_][A-Za-z0-9_]*)(?:@.*)?$`)
 
-func variableName(name string) bool { return consistsOf(name, letters+digits+"_") && !consistsOf(name[:1], digits) }
+func variableName(name string) bool {
+	return consistsOf(name, letters+digits+"_") && !consistsOf(name[:1], digits)
+}
 
 // escapeVariables is the inverse of expand for a text without variables.
 func escapeVariables(text string) string { return strings.ReplaceAll(text, "${", "$${") }
