@@ -154,7 +154,10 @@ func startNodes(t *testing.T, o *office, names ...string) []*node {
 				}
 			}
 		})
-		n.run = task.Start(n.Run)
+		n.run = task.Start(func(ctx context.Context) error {
+			time.Sleep(time.Nanosecond) // the bubble's clock moves only when the test has applied its own settings
+			return n.Run(ctx)
+		})
 	}
 	return nodes
 }
