@@ -75,3 +75,6 @@ type Member struct {
 	Version    string    // see Options.Version
 	Meta       []byte    // see Options.Meta; read only
 }
+
+// Present reports whether the node counts as a member: it is alive or suspect.
+func (m *Member) Present() bool { return m.State <= Suspect }

@@ -77,11 +77,12 @@ func (s *addressSet) find(k Key) *address {
 	return nil
 }
 
-// place returns a way for k, and evicts another address when the set is full. mu is held.
-func (s *addressSet) place(k Key) (a *address, evicted bool) {
+// place returns a way for k, and evicts another address when the set is full. Its mu is held.
+func (t *addresses) place(s *addressSet, k Key) (a *address, evicted bool) {
 	if s.used < addressWays {
 		a = &s.ways[s.used]
 		s.used++
+		t.held.Add(1)
 	} else {
 		evicted = true
 		for {
@@ -149,9 +150,7 @@ func (t *addresses) charge(
 			r.fillUnused(q)
 			return rc, true, false
 		}
-		if a, evicted = s.place(k); !evicted {
-			t.held.Add(1)
-		}
+		a, evicted = t.place(s, k)
 	} else if a.visits < maxVisits {
 		a.visits++
 	}

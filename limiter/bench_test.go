@@ -128,8 +128,8 @@ func BenchmarkDecideThreeCharges(b *testing.B) {
 	a, r, s := compile(b, "tenant", tenant), compile(b, "route", route), compile(b, "subject", route)
 	charges := []Charge{
 		{Rule: a, Key: l.KeyString(a, "acme"), Cost: 1},
-		{Rule: r, Key: l.KeyString2(r, "/api/items/*", "acme"), Cost: 1},
-		{Rule: s, Key: l.KeyString2(s, "auth0|5f7c8ec7c33c6c004bbafe82", "acme"), Cost: 1},
+		{Rule: r, Key: l.KeyString(r, "/api/items/*", "acme"), Cost: 1},
+		{Rule: s, Key: l.KeyString(s, "auth0|5f7c8ec7c33c6c004bbafe82", "acme"), Cost: 1},
 	}
 	var d Decision
 	clock := ticker{start}

@@ -142,7 +142,7 @@ func (b *bucket) takeRemoteBurst(r *Rule, now Instant, n int64, d *Decision) (le
 	if !p.mayAsk(r, now, n) {
 		return 0, false, false
 	}
-	x := p.push(&p.client.authority, n)
+	x := p.push(p.client, n)
 	p.ask()
 	ok, d.waited = p.client.await(b, &p.waitQueue, x, &p.unanswered, d.waited)
 	return 0, ok, true
@@ -174,7 +174,7 @@ func (l *burstLimiter) rule() *Rule {
 
 // evenShare is the size of a node's part when all nodes need more.
 func (l *burstLimiter) evenShare(r *Rule) int64 {
-	n := int64(max(1, len(l.client.members)))
+	n := int64(max(1, l.client.members))
 	return (r.burst + n - 1) / n
 }
 

@@ -49,7 +49,6 @@ func (r *Rule) nextPeriod(now Instant) *Rule {
 	p.digest = digest(r.id + "\x00" + c.period.String() + begins.Format(time.DateOnly))
 	p.window = ends.Sub(begins) + periodSlack
 	p.finish()
-	p.limit.Version = r.limit.Version
 	if !c.present.CompareAndSwap(was, &p) { // other goroutines do the same, and all should use the same rule
 		if now := c.present.Load(); now.beginsNS == p.beginsNS {
 			return now

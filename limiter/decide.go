@@ -2,19 +2,8 @@ package limiter
 
 import (
 	"math/bits"
-	"sync/atomic"
 	"time"
 )
-
-// counters are kept for each shard, by the key of the first charge. So processors that decide about different
-// keys seldom write to the same cache line.
-type counters struct {
-	decisions   [3][2]atomic.Uint64 // by zone, then refused or admitted
-	wouldRefuse atomic.Uint64
-	overflowed  atomic.Uint64
-	evicted     atomic.Uint64
-	expired     atomic.Uint64
-}
 
 // step is the progress of one charge.
 type step struct {
@@ -68,46 +57,6 @@ func (l *Limiter) Decide(now Instant, charges []Charge, d *Decision) {
 			return
 		}
 	}
-}
-
-// Refuses is Decide for a request that has to wait before it can be admitted, and need not if it is refused anyway.
-// It refuses what is known not to fit, without asking an authority, and takes nothing. When it returns false, d means
-// nothing.
-func (l *Limiter) Refuses(now Instant, charges []Charge, d *Decision) bool {
-	return len(charges) > 0 && l.handover.Load() == nil && l.decide(now, charges, d, true)
-}
-
-// addressRefuses reports whether a charge of a client address does not fit now.
-func (l *Limiter) addressRefuses(now Instant, charges []Charge) bool {
-	for i := range charges {
-		if ch := &charges[i]; ch.Key.ofAddress() && ch.Cost > 0 && !ch.Shadow {
-			var q Quota
-			if _, fits, _ := l.addresses.charge(ch.Rule, ch.Key, now, ch.least(), ch.Cost, false, &q); !fits {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// Peek fills d with the state of the charges and takes nothing; it sets their costs to 0. It is for requests
-// that were refused for another reason. In a cluster it waits for the authority like Decide, but only when
-// this node has never asked about the key.
-func (l *Limiter) Peek(now Instant, charges []Charge, d *Decision) {
-	d.waited = 0
-	for i := range charges {
-		ch := &charges[i]
-		ch.Cost = 0
-		if l.leases == nil || ch.Key.ofAddress() || l.handover.Load() != nil {
-			continue
-		}
-		e := l.keys.find(ch.Key)
-		if e == nil {
-			e, _ = l.keys.getOrAdd(ch.Key, ch.Rule, now)
-		}
-		e.fetchStatus(ch.Rule, now, d)
-	}
-	l.Decide(now, charges, d)
 }
 
 // decide is Decide in this process. It returns false, and has taken nothing, when the buckets have moved to
@@ -394,22 +343,6 @@ func (l *Limiter) rollBack(now Instant, charges []Charge, steps []step) {
 		case charged:
 			l.addresses.refund(charges[i].Key, s.cost, s.receipt)
 			s.state = idle
-		}
-	}
-}
-
-// fillRefused fills in the quotas of a refused request. Each charge that would not fit now gets its wait, so
-// the longest one is the time after which to try again.
-func (l *Limiter) fillRefused(now Instant, charges []Charge, steps []step, d *Decision) {
-	for i := range charges {
-		ch, s, q := &charges[i], &steps[i], &d.Quotas[i]
-		switch {
-		case s.state == answered:
-		case ch.Key.ofAddress():
-			l.addresses.charge(ch.Rule, ch.Key, now, ch.least(), max(0, ch.Cost), false, q)
-		default:
-			s.bucket.fetchStatus(ch.Rule, now, d)
-			s.bucket.fillStatus(ch, now, ch.least(), s.didNotFit, q)
 		}
 	}
 }

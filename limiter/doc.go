@@ -4,16 +4,38 @@
 //
 // A limit of 1,000 requests an hour is 1,000 tokens. A request takes one, which comes back an hour later.
 //
-//	Limiter.Decide   decide.go    one request with all its charges: precheck, reserve, then commit or roll back
-//	  table          table.go     finds the bucket of a key, or adds it
-//	  bucket         bucket.go    spends a local token by one compare-and-swap, or asks its source
-//	    source       source.go    where more tokens come from; localSource: a node that is alone
-//	                 durable.go   durableSource: the disk must record tokens before they are spent
-//	                 remote.go    remoteSource: an authority that other nodes ask, too, must grant them
-//	  token_counter.go, rule.go, package core: the counter of a bucket, compiled limits, the arithmetic
+// # One decision
 //
-// Each file calls only those below it. A decision with a local token calls no source, takes no lock and
-// allocates nothing. Client addresses have a table of their own (address.go).
+// The stage limit (proxy/limit.go) lists the charges of a request. Then, on the node A that has the request:
+//
+//	decide.go        Decide        all charges together: precheck, reserve, then commit or roll back
+//	table.go         find          the bucket of a key
+//	bucket.go        spend         takes a local token by one compare-and-swap
+//
+// Most decisions end here, without a lock and without allocating. Otherwise the bucket asks its source: its own
+// account on a node that is alone (source.go), which the disk may have to record first (durable.go), or an
+// authority that other nodes ask, too. Say that node B owns the key, and that C is its replica:
+//
+//	remote.go        get           A queues the request, which waits
+//	lease_client.go  run           A's goroutine for leases takes over
+//	lease/holder.go  Ask           A queues the key's lease
+//	                 Dispatch      A sends a take: what it has used, and what it wants (core/holder.go)
+//	lease/owner.go   serve         B grants from the allocation table (core/table.go), and sends C a copy
+//	                 storeCopies   C stores the copy, and sends A the reply
+//	lease/holder.go  answered      A adds the grant to the lease
+//	remote.go        Answer        A reserves the tokens for the request, and wakes it
+//	decide.go        commitAll     the request spends them
+//
+// Each of the three messages goes down this list on one node, and up on the next:
+//
+//	lease/node.go         send    Receive   the outbox; the choice of a state machine
+//	lease_client.go       send    receive   bytes (lease/wire.go)
+//	node/member/peers.go  Send    attach    the member of the cluster that has a limiter
+//	cluster/topic.go      Send    receive   frames, which the gossip library encrypts
+//
+// Limits are compiled in rule.go. Client addresses have a table of their own (address.go).
+//
+// # Ticks
 //
 // A bucket counts what was spent during a tick, 10 ms for a window of an hour, in the word that also has its
 // local tokens. The first request of the next tick moves these uses into a log, and drops those that have

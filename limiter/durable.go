@@ -1,6 +1,7 @@
 package limiter
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"time"
@@ -40,15 +41,15 @@ type durableStore struct {
 	l       *Limiter
 	journal *journal.Journal
 	machine func() machine
-	rules   map[*Rule]uint64 // of the frame that is being written; guarded by the journal's lock
+	rules   ruleNumbers // of the frame that is being written; guarded by the journal's lock
 }
 
 func newDurableStore(l *Limiter, o DurableOptions) *durableStore {
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	k := &durableStore{l: l, machine: thisMachine, rules: make(map[*Rule]uint64)}
-	k.journal = journal.New(journal.Options{Dir: o.Dir, Head: k.head, Snapshot: k.snapshot, Logger: o.Logger, Create: o.create})
+	k := &durableStore{l: l, machine: thisMachine, rules: ruleNumbers{}}
+	k.journal = journal.New(journal.Options{
+		Dir: o.Dir, Head: k.head, Checkpoint: k.checkpoint, Create: o.create,
+		Logger: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
+	})
 	return k
 }
 
@@ -83,28 +84,23 @@ func (k *durableStore) run(ctx context.Context) error {
 
 // returnAll returns all local tokens to the pool.
 func (k *durableStore) returnAll() {
-	for i := range k.l.keys.shards {
-		k.l.keys.shards[i].each(func(b *bucket) {
-			b.mu.Lock()
-			defer b.mu.Unlock()
-			if r := b.rule.Load(); r != nil {
-				b.source.refresh(b, r, k.l.clock(), 0)
-				b.durable().cancel(b)
-				b.account.Return(b.withdraw(maxTokens))
-			}
+	for i := range numShards {
+		k.l.keys.shards[i].each(func(b *bucket, r *Rule) {
+			b.source.refresh(b, r, k.l.clock(), 0)
+			b.durable().cancel(b)
+			b.account.Return(b.withdraw(maxTokens))
 		})
 	}
 }
 
-// each calls do with every bucket of the shard. It does not hold the shard's lock.
-func (s *shard) each(do func(*bucket)) {
-	x := s.index.Load()
-	for i := range x.groups {
-		for j := range groupSlots {
-			if e := x.groups[i].slots[j].Load(); e != nil {
-				do(e)
-			}
+// each calls do with every bucket of the shard and its rule. It holds the bucket's lock, and not the shard's.
+func (s *shard) each(do func(*bucket, *Rule)) {
+	for b := range s.index.Load().buckets {
+		b.mu.Lock()
+		if r := b.rule.Load(); r != nil {
+			do(b, r)
 		}
+		b.mu.Unlock()
 	}
 }
 
@@ -118,13 +114,11 @@ func (k *durableStore) close() {
 	_ = k.journal.Close(ctx) // a write that hangs contains nothing wrong
 }
 
-// snapshot records the buckets of a shard, and returns the next shard, or -1 after the last one.
-func (k *durableStore) snapshot(shard int) (next int, err error) {
+// checkpoint records the buckets of a shard, and returns the next shard, or -1 after the last one.
+func (k *durableStore) checkpoint(shard int) (next int, err error) {
 	t := k.l.keys
-	t.shards[shard].each(func(b *bucket) {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		if r := b.rule.Load(); r != nil && (b.account.Held != 0 || b.account.Log.Used() != 0) {
+	t.shards[shard].each(func(b *bucket, r *Rule) {
+		if b.account.Held != 0 || b.account.Log.Used() != 0 {
 			s := b.durable()
 			s.epoch = 0
 			tick, _ := r.at(k.l.clock())
@@ -200,12 +194,9 @@ func (s *durableSource) getLarge(b *bucket, r *Rule, tick core.Stamp, c int64) a
 		s.await(b, 0)
 		return gotMore
 	}
-	b.account.Return(b.withdraw(maxTokens))
-	if b.account.Pool(r.limit) < c {
-		s.markExhausted(b, r, tick, c)
+	if !s.reserveLarge(b, r, tick, c) {
 		return gotNone
 	}
-	b.account.Held += c
 	if batch := s.record(b, r, tick); batch != nil {
 		b.mu.Unlock()
 		s.store.journal.Wait(batch)
@@ -305,22 +296,6 @@ func (s *durableSource) recordIdle(b *bucket, r *Rule, tick core.Stamp) {
 
 // DurableStats is the state of the storage on disk.
 type DurableStats struct {
-	// Enabled says that uses should be kept on disk, Active that they are.
-	Enabled, Active bool
-	// Reason is why they are not, and Since from when on. Both are empty while Active, and before Persist.
-	Reason string    `json:",omitempty"`
-	Since  time.Time `json:",omitzero"`
-	// Bytes is the size on disk.
-	Bytes int64
-	// Syncs and Failures count since New.
-	Syncs, Failures uint64
-}
-
-func (k *durableStore) stats() DurableStats {
-	s := k.journal.Stats()
-	d := DurableStats{Enabled: true, Active: s.Active, Since: s.Since, Bytes: s.Bytes, Syncs: s.Syncs, Failures: s.Failures}
-	if s.Err != nil {
-		d.Reason = s.Err.Error()
-	}
-	return d
+	Enabled bool // uses should be kept on disk
+	journal.Stats
 }

@@ -38,45 +38,28 @@ type machine struct {
 }
 
 func thisMachine() machine {
-	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
-	if err != nil {
-		return machine{clockNS: monotonicNS()}
-	}
+	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // without it, only the wall clock counts
 	return machine{monotonicNS(), strings.TrimSpace(string(boot))}
 }
 
 func (k *durableStore) head() []byte {
 	now, m := k.l.clock(), k.machine() // in this order: see recovery.head
-	b := []byte{durableVersion}
-	for _, n := range []uint64{k.l.secret[0], k.l.secret[1], uint64(now.MonoNS), uint64(m.clockNS), uint64(now.UnixNS)} {
-		b = binary.LittleEndian.AppendUint64(b, n)
-	}
-	b = append(b, flag(k.l.keys.wasFull.Load()))
-	return append(b, m.boot...)
+	b := binary.LittleEndian.AppendUint64(k.l.appendHead(nil, durableVersion, now.MonoNS, m.clockNS), uint64(now.UnixNS))
+	return append(append(b, flag(k.l.keys.wasFull.Load())), m.boot...)
 }
 
 // record appends what has changed in b since its last record. mu is held.
 func (s *durableSource) record(b *bucket, r *Rule, tick core.Stamp) *journal.Batch {
 	batch := s.store.journal.Append(func(to []byte, fresh bool, epoch uint32) []byte {
-		rules := s.store.rules
 		if fresh {
-			clear(rules)
+			clear(s.store.rules)
 			to = binary.AppendVarint(to, s.store.l.clock().MonoNS)
-		}
-		n, known := rules[r]
-		if !known {
-			n = uint64(len(rules))
-			rules[r] = n
-			to = appendRule(append(to, recordRule), r)
 		}
 		kind := byte(recordUse)
 		if s.epoch != epoch {
 			s.epoch, kind = epoch, recordWhole
 		}
-		to = append(to, kind)
-		to = binary.AppendUvarint(to, n)
-		to = appendKey(to, b.key)
-		to = binary.AppendVarint(to, b.burstFullNS.Load())
+		to = s.store.rules.appendBucket(to, kind, r, b.key, b.burstFullNS.Load())
 		to = binary.AppendUvarint(to, uint64(b.account.Held))
 		if kind == recordUse {
 			to = binary.AppendUvarint(to, uint64(tick+1))
@@ -146,20 +129,20 @@ func (r *recovery) head(b []byte) error {
 	if len(b) < durableHeadSize || b[0] != durableVersion {
 		return errFormat
 	}
-	le := binary.LittleEndian
-	secret := [2]uint64{le.Uint64(b[1:]), le.Uint64(b[9:])}
+	in := reader{fields.Of(b[1:])}
+	secret := [2]uint64(in.key())
 	if r.secretKnown && secret != r.l.secret {
 		clear(r.buckets) // keys made with another secret have no meaning
 	}
 	r.l.secret, r.secretKnown = secret, true
-	thenMono, thenClock, thenUnix := int64(le.Uint64(b[17:])), int64(le.Uint64(b[25:])), int64(le.Uint64(b[33:]))
-	if b[41] != 0 {
+	thenMono, thenClock, thenUnix := in.int64(), in.int64(), in.int64()
+	if in.Byte() != 0 {
 		r.l.keys.wasFull.Store(true)
 	}
 	// After a restart of the machine, only the wall clock tells how much time has passed. If it was set back
 	// in the meantime, uses count as younger.
 	passed := r.now.UnixNS - thenUnix
-	if string(b[durableHeadSize:]) == r.machine.boot && r.machine.boot != "" {
+	if string(in.Rest()) == r.machine.boot && r.machine.boot != "" {
 		passed = r.machine.clockNS - thenClock
 	}
 	r.shift = r.now.MonoNS - max(0, passed) - thenMono
@@ -192,8 +175,8 @@ func (r *recovery) records(b []byte) error {
 		ticks := rule.stampShift(r.shift)
 		known := r.buckets[key]
 		if kind == recordWhole {
-			runs, ok := in.log(core.MaxRuns, ticks)
-			if !ok {
+			runs := in.log(core.MaxRuns, ticks)
+			if in.Bad() {
 				return errFormat
 			}
 			r.buckets[key] = &recovered{rule, core.LoadLog(runs), full, int64(held), begun.MonoNS}

@@ -390,7 +390,7 @@ func TestAFullDiskDoesNotRefuse(t *testing.T) {
 	if n != 1000 {
 		t.Errorf("%d of 1000 admitted", n)
 	}
-	if s := w.Stats().Durable; !s.Enabled || s.Active || !strings.Contains(s.Reason, "no space left") {
+	if s := w.Stats().Durable; !s.Enabled || s.Active || !strings.Contains(fmt.Sprint(s.Err), "no space left") {
 		t.Errorf("stats %+v", s)
 	}
 }
@@ -471,11 +471,11 @@ func FuzzRecovery(f *testing.F) {
 		_ = in.frame(false, content)
 		in.apply()
 		for i := range w.keys.shards {
-			w.keys.shards[i].each(func(e *bucket) {
+			for e := range w.keys.shards[i].index.Load().buckets {
 				if err := e.check(0); err != nil {
 					t.Fatal(err)
 				}
-			})
+			}
 		}
 	})
 }

@@ -2,9 +2,11 @@ package limiter
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
-	"runtime"
 	"time"
+
+	"sluice/limiter/lease"
 )
 
 // A limiter moves to a successor process in three steps, so that only one process can admit at any moment:
@@ -58,60 +60,66 @@ func (l *Limiter) BeginHandover() (*Handover, error) {
 	return h, nil
 }
 
-// exportWait is how long Export waits for requests that have reserved tokens. They take microseconds.
-const exportWait = time.Second
-
 // Export takes every bucket out of the tables, and calls send with parts of them. Import needs the parts in
 // this order. After an error the caller must call Resume.
-func (h *Handover) Export(send func(chunk []byte) error) (err error) {
-	keys, addresses := h.l.keys, h.l.addresses
+func (h *Handover) Export(send func(chunk []byte) error) error {
+	l := h.l
 	// Decisions check these under the lock of what they change. A decision that finds them unset has finished
 	// before Export gets that lock.
-	keys.closed.Store(true)
-	addresses.closed.Store(true)
-	holds := h.l.releaseHolds()
-	// They come last, and also after an error, because Resume needs them.
-	defer func() { err = errors.Join(err, h.exportHolds(holds, send, err == nil)) }()
-	if h.l.leases != nil {
-		h.clusterState = h.l.leases.returnAll()
+	l.keys.closed.Store(true)
+	l.addresses.closed.Store(true)
+	holds := l.releaseHolds()
+	if l.leases != nil {
+		h.clusterState = l.leases.returnAll()
 	}
-	x := exporter{h: h, now: h.l.clock()}
+	x := exporter{l: l, send: send, now: l.clock()}
 	x.clockNS = monotonicNS() // after now: see Import
-	deadline := time.Now().Add(exportWait)
-	for i := range keys.shards {
-		x.begin()
-		if h.l.leases != nil {
-			if err := x.end(send); err != nil {
-				return err
-			}
-			break
-		}
-		err := keys.shards[i].export(keys, &x, deadline)
-		if err = errors.Join(err, x.end(send)); err != nil {
-			return err
-		}
+	if l.leases != nil {
+		x.chunk(func() {}) // no bucket moves, but the successor needs the head
+	} else {
+		x.buckets()
 	}
-	if h.l.durable != nil {
-		h.l.durable.close()
+	if x.err == nil && l.durable != nil {
+		l.durable.close()
 	}
-	for from := 0; from < len(addresses.sets); from += setsPerChunk {
-		x.begin()
-		for i := from; i < min(from+setsPerChunk, len(addresses.sets)); i++ {
-			if s := addresses.sets[i].Load(); s != nil {
-				addresses.held.Add(-int64(s.export(&x)))
-			}
-		}
-		if err := x.end(send); err != nil {
-			return err
-		}
-	}
-	return nil
+	x.addresses()
+	x.holds(holds) // also after an error, because Resume needs them
+	h.chunks = x.chunks
+	return x.err
 }
-
-const setsPerChunk = 4096
 
 // ClusterState returns the parts for the successor's ImportClusterState, in order. It is known after Export.
 func (h *Handover) ClusterState() [][]byte { return h.clusterState }
+
+// Times for giving back tokens before another process takes over.
+const (
+	// giveBackWithin is how long it may take, because requests wait for it. An authority that does not answer
+	// in time counts the held tokens as used.
+	giveBackWithin = 40 * time.Millisecond
+	giveBackPoll   = time.Millisecond
+)
+
+// returnAll gives back all tokens that this node holds. It returns when the authority has confirmed it, or
+// does not answer in time. Nothing may be spent in the meantime. It returns the state for the successor, in
+// parts. From then on, this node ignores messages and sends none of its own.
+func (c *leaseClient) returnAll() (state [][]byte) {
+	end, done := time.Now().Add(giveBackWithin), false
+	step := func(n *lease.Node) { n.Leave(c.now()) } // this only queues the takes
+	for {
+		ctx, cancel := context.WithTimeout(context.Background(), 4*giveBackWithin)
+		err := c.withNode(ctx, step)
+		if cancel(); done || err != nil { // Run may have ended
+			return state
+		}
+		time.Sleep(giveBackPoll)
+		step = func(n *lease.Node) {
+			if done = n.Flushed() || time.Now().After(end); done {
+				c.paused.Store(true)
+				n.ExportState(c.now(), bootIsShared, func(part []byte) { state = append(state, part) })
+			}
+		}
+	}
+}
 
 // ImportClusterState loads a part of a predecessor's state. Call it before Run. It returns the incarnation as
 // which this limiter goes on, and Peers must use that name from then on. After an error other than
@@ -131,7 +139,8 @@ func (h *Handover) Forward(ask func(question []byte) (answer []byte, err error))
 	h.chunks, h.ask = nil, ask
 	close(h.done)
 	if h.l.leases != nil {
-		h.l.leases.handOver()
+		h.l.leases.handedOver.Store(true) // so that the node gives back everything
+		h.l.leases.wake.Send()
 	}
 }
 
@@ -175,6 +184,19 @@ func (h *Handover) decide(charges []Charge, d *Decision) bool {
 	return true
 }
 
+// settle passes a settlement that came during or after the handover on to the successor. It returns false when this
+// limiter decides again.
+func (h *Handover) settle(ch *Charge, cost int64) bool {
+	<-h.done
+	if h.ask == nil {
+		return false
+	}
+	b := append(appendQuestion(nil, []Charge{{Rule: ch.Rule, Key: ch.Key}}), questionSettle)
+	// Without a successor, no process counts any more, and its holds are on disk or at the authority.
+	_, _ = h.ask(binary.AppendUvarint(binary.AppendUvarint(b, ch.Hold.ID), uint64(cost)))
+	return true
+}
+
 // unanswered refuses a request because the successor does not answer.
 func (d *Decision) unanswered(now Instant, charges []Charge) {
 	*d = Decision{Zone: Amber, N: len(charges)}
@@ -184,83 +206,4 @@ func (d *Decision) unanswered(now Instant, charges []Charge) {
 		q.Remaining, q.Wait, q.Unanswered = 0, time.Second, true
 	}
 	d.summarize(now, charges)
-}
-
-// export takes b out of use and appends it. It returns false while a request has reserved tokens.
-func (b *bucket) export(now Instant, to *exporter) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	r := b.rule.Load()
-	if r == nil {
-		return true // it has been dropped before
-	}
-	for {
-		b.source.refresh(b, r, now, 0)
-		if s := b.durable(); s != nil {
-			s.cancel(b)
-		}
-		w := b.word.Load()
-		if pendingIn(w) != 0 {
-			continue
-		}
-		if b.account.Held != tokensIn(w) {
-			return false
-		}
-		if b.word.CompareAndSwap(w, 0) {
-			b.account.Return(tokensIn(w))
-			break
-		}
-	}
-	// From here on, requests find no tokens, and no rule under the mutex.
-	b.rule.Store(nil)
-	b.refusedUntil.Store(0)
-	full := b.burstFullNS.Load()
-	if b.account.Log.Used() == 0 && full <= now.MonoNS {
-		return true // a new bucket is the same
-	}
-	to.bucket(b.key, r, full, b.account.Log.Runs())
-	return true
-}
-
-// export takes every bucket out of the shard.
-func (s *shard) export(t *table, to *exporter, deadline time.Time) error {
-	s.mu.Lock()
-	x := s.index.Load() // it does not change while the table is closed
-	s.mu.Unlock()
-	for i := range x.groups {
-		b := &x.groups[i]
-		for j := range groupSlots {
-			e := b.slots[j].Load()
-			if e == nil {
-				continue
-			}
-			for !e.export(to.now, to) {
-				if time.Now().After(deadline) {
-					return errReserved
-				}
-				runtime.Gosched()
-			}
-			s.mu.Lock()
-			b.drop(j)
-			s.alive--
-			t.live.Add(-1)
-			s.mu.Unlock()
-		}
-	}
-	s.mu.Lock()
-	s.rebuild(x)
-	s.mu.Unlock()
-	return nil
-}
-
-// export takes every address out of the set, and returns their number.
-func (s *addressSet) export(to *exporter) (n int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for i := range s.ways[:s.used] {
-		to.address(&s.ways[i])
-	}
-	n = int(s.used)
-	s.used = 0
-	return n
 }

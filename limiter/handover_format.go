@@ -33,58 +33,26 @@ const (
 	recordHold    = 'h'
 )
 
-// exporter makes chunks.
-type exporter struct {
-	h       *Handover
-	now     Instant
-	clockNS int64
-	b       []byte
-	rules   map[*Rule]uint64 // of this chunk
+// appendHead appends what the heads of chunks and of segments on disk begin with.
+func (l *Limiter) appendHead(b []byte, version byte, monoNS, clockNS int64) []byte {
+	b = appendKey(append(b, version), l.secret)
+	b = binary.LittleEndian.AppendUint64(b, uint64(monoNS))
+	return binary.LittleEndian.AppendUint64(b, uint64(clockNS))
 }
 
-func (e *exporter) begin() {
-	e.rules = make(map[*Rule]uint64)
-	l := e.h.l
-	b := append(make([]byte, 0, 4096), chunkVersion)
-	b = binary.LittleEndian.AppendUint64(b, l.secret[0])
-	b = binary.LittleEndian.AppendUint64(b, l.secret[1])
-	b = binary.LittleEndian.AppendUint64(b, uint64(e.now.MonoNS))
-	b = binary.LittleEndian.AppendUint64(b, uint64(e.clockNS))
-	e.b = append(b, flag(l.keys.wasFull.Load()))
-}
+// ruleNumbers has the rules of one chunk, or of one frame on disk.
+type ruleNumbers map[*Rule]uint64
 
-func (e *exporter) end(send func([]byte) error) error {
-	chunk := e.b
-	e.b = nil
-	if len(chunk) == chunkHead && len(e.h.chunks) > 0 {
-		return nil // it has only a head, and the first chunk had the same one
-	}
-	e.h.chunks = append(e.h.chunks, chunk)
-	return send(chunk)
-}
-
-func (e *exporter) bucket(k Key, r *Rule, full int64, runs []core.Run) {
-	n, known := e.rules[r]
+// appendBucket appends what every record of a bucket begins with, after the record of its rule if that is new.
+func (rules ruleNumbers) appendBucket(b []byte, kind byte, r *Rule, k Key, full int64) []byte {
+	n, known := rules[r]
 	if !known {
-		n = uint64(len(e.rules))
-		e.rules[r] = n
-		e.b = appendRule(append(e.b, recordRule), r)
+		n = uint64(len(rules))
+		rules[r] = n
+		b = appendRule(append(b, recordRule), r)
 	}
-	e.b = append(e.b, recordBucket)
-	e.b = binary.AppendUvarint(e.b, n)
-	e.common(k, full, runs)
-}
-
-func (e *exporter) address(a *address) {
-	e.b = append(e.b, recordAddress)
-	e.b = binary.AppendVarint(e.b, a.unitNS)
-	e.common(a.key, a.burstFullNS, a.runs[:a.n])
-}
-
-func (e *exporter) common(k Key, full int64, runs []core.Run) {
-	e.b = appendKey(e.b, k)
-	e.b = binary.AppendVarint(e.b, full)
-	e.b = appendRuns(e.b, runs)
+	b = binary.AppendUvarint(append(b, kind), n)
+	return binary.AppendVarint(appendKey(b, k), full)
 }
 
 func appendRuns(b []byte, runs []core.Run) []byte {
@@ -98,149 +66,13 @@ func appendRuns(b []byte, runs []core.Run) []byte {
 	return b
 }
 
-// Import loads a part of what another process's limiter has exported, and its secret. No decisions may be
-// taken in the meantime. After an error, a part of the state is lost, and the limiter must not be used.
-func (l *Limiter) Import(chunk []byte) error {
-	// Read the machine's clock first, so that the present is never too early.
-	clock := monotonicNS()
-	now := l.clock()
-	if len(chunk) < chunkHead || chunk[0] != chunkVersion {
-		return errFormat
-	}
-	le := binary.LittleEndian
-	l.secret = [2]uint64{le.Uint64(chunk[1:]), le.Uint64(chunk[9:])}
-	then, thenClock := int64(le.Uint64(chunk[17:])), int64(le.Uint64(chunk[25:]))
-	if chunk[33] != 0 {
-		l.keys.wasFull.Store(true)
-	}
-	// shift converts times of the sender. It may be too great by the time between two readings of clocks, so
-	// a use never becomes older.
-	shift := now.MonoNS - max(0, clock-thenClock) - then
-	r := reader{fields.Of(chunk[chunkHead:])}
-	var rules []*Rule
-	for !r.Bad() && len(r.Rest()) > 0 {
-		switch r.Byte() {
-		case recordRule:
-			rule, err := l.readRule(&r)
-			if err != nil {
-				return err
-			}
-			rules = append(rules, rule)
-		case recordBucket:
-			n := r.Uvarint()
-			if n >= uint64(len(rules)) {
-				return errFormat
-			}
-			rule := rules[n]
-			key, full := r.key(), r.Varint()+shift
-			log, ok := r.log(core.MaxRuns, rule.stampShift(shift))
-			if !ok {
-				return errFormat
-			}
-			l.keys.importBucket(key.asText(), rule, now, full, log)
-		case recordAddress:
-			unit := r.Varint()
-			if unit == 0 {
-				unit = 1 // an address that was added and never charged
-			}
-			key, full := r.key(), r.Varint()+shift
-			ticks := core.Stamp(0)
-			if unit > 0 {
-				ticks = core.Stamp(ceilDiv(shift, unit))
-			}
-			log, ok := r.log(addressRuns, ticks)
-			if !ok {
-				return errFormat
-			}
-			l.addresses.importAddress(key.asAddress(), unit, full, log)
-		case recordHold:
-			if err := l.importHold(&r, now, shift); err != nil {
-				return err
-			}
-		default:
-			return errFormat
-		}
-	}
-	if r.Bad() {
-		return errFormat
-	}
-	return nil
-}
-
 // stampShift is shiftNS in r's ticks, rounded up. Stamps of fixed windows are wall-clock times and need no
 // shift.
 func (r *Rule) stampShift(shiftNS int64) core.Stamp {
 	if r.fixed {
 		return 0
 	}
-	return core.Stamp(ceilDiv(shiftNS, r.unitNS))
-}
-
-// importBucket adds a bucket of another process, even if the table is full. If the key has a bucket already,
-// the uses are added to it as of now.
-func (t *table) importBucket(k Key, r *Rule, now Instant, full int64, runs []core.Run) {
-	s := t.shard(k)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if t.leases != nil {
-		return // the predecessor was alone; the cluster's authority has its own counts
-	}
-	x := s.index.Load()
-	log := core.LoadLog(runs)
-	if e := x.find(k); e != nil {
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		if own := e.rule.Load(); own != nil {
-			tick := e.source.refresh(e, own, now, 0)
-			e.account.Log.Add(tick+1, uint32(log.Used()), core.MaxRuns)
-			e.burstFullNS.Store(max(e.burstFullNS.Load(), full))
-			e.publishStatus(own, now)
-			return
-		}
-	}
-	e := t.newBucket()
-	tick, _ := r.at(now)
-	e.init(k, r, tick)
-	if len(runs) <= len(e.inlineRuns) {
-		log = core.LoadLog(append(e.inlineRuns[:0], runs...))
-	}
-	e.account.Log = log
-	e.burstFullNS.Store(full)
-	e.publishStatus(r, now)
-	t.live.Add(1)
-	s.insert(e)
-}
-
-// ensure returns the bucket of k, and adds it even if the table is full or closed.
-func (t *table) ensure(k Key, r *Rule, now Instant) *bucket {
-	s := t.shard(k)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	e := s.index.Load().find(k)
-	if e == nil {
-		tick, _ := r.at(now)
-		e = t.newBucket()
-		e.init(k, r, tick)
-		t.live.Add(1)
-		s.insert(e)
-	}
-	return e
-}
-
-// importAddress adds an address of another process.
-func (t *addresses) importAddress(k Key, unitNS, full int64, runs []core.Run) {
-	s := t.set(k, true)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	a := s.find(k)
-	if a == nil {
-		var evicted bool
-		if a, evicted = s.place(k); !evicted {
-			t.held.Add(1)
-		}
-	}
-	a.burstFullNS, a.unitNS = full, unitNS
-	a.n = uint8(copy(a.runs[:], runs))
+	return core.Stamp(core.CeilDiv(shiftNS, r.unitNS))
 }
 
 // readRule reads what appendRule has written. Equal definitions give the same rule.
@@ -254,9 +86,6 @@ func (l *Limiter) readRule(from *reader) (*Rule, error) {
 	r, err := parseDefinition(definition)
 	if err != nil {
 		return nil, err
-	}
-	if l.importedRules == nil {
-		l.importedRules = make(map[string]*Rule)
 	}
 	l.importedRules[string(definition)] = r
 	return r, nil
@@ -310,37 +139,31 @@ type reader struct{ fields.Reader }
 
 func (r *reader) key() Key { return Key{r.Uint64(), r.Uint64()} }
 
+func (r *reader) int64() int64 { return int64(r.Uint64()) }
+
 func appendKey(b []byte, k Key) []byte {
 	b = binary.LittleEndian.AppendUint64(b, k[0])
 	return binary.LittleEndian.AppendUint64(b, k[1])
 }
 
-// log reads runs, and moves them by ticks.
-func (r *reader) log(maxRuns int, ticks core.Stamp) (runs []core.Run, ok bool) {
+// log reads runs, and moves them by ticks. It fails unless they are those of a log.
+func (r *reader) log(maxRuns int, ticks core.Stamp) []core.Run {
 	count := r.Uvarint()
-	if r.Bad() || count > uint64(maxRuns) {
-		return nil, false
+	if count > uint64(maxRuns) {
+		r.Fail()
+		return nil
 	}
-	runs = make([]core.Run, 0, count)
+	runs := make([]core.Run, 0, count)
 	at, sum := core.Stamp(0), uint64(0)
 	for i := range count {
 		gap, n := r.Uvarint(), r.Uvarint()
-		if sum += n; r.Bad() || n == 0 || sum > 1<<32-1 || gap > 1<<32-1 || i > 0 && (gap == 0 || gap >= 1<<30) {
-			return nil, false
+		if sum += n; n == 0 || sum > 1<<32-1 || gap > 1<<32-1 || i > 0 && (gap == 0 || gap >= 1<<30) {
+			r.Fail()
 		}
 		at += core.Stamp(gap)
 		runs = append(runs, core.Run{At: at + ticks, N: uint32(n)})
 	}
-	return runs, true
-}
-
-// ceilDiv is a/b rounded towards positive infinity, for b > 0.
-func ceilDiv(a, b int64) int64 {
-	q := a / b
-	if a > 0 && a%b != 0 {
-		q++
-	}
-	return q
+	return runs
 }
 
 // monotonicNS reads the clock that all processes of the machine share. It returns 0 if there is none. Ages

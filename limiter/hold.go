@@ -1,7 +1,6 @@
 package limiter
 
 import (
-	"encoding/binary"
 	"math/rand/v2"
 	"sync"
 	"time"
@@ -201,91 +200,4 @@ func (l *Limiter) settleAbandoned(h *holds, now Instant) {
 	for id, o := range abandoned {
 		l.settle(now, &Charge{Rule: o.rule, Key: o.key, Hold: Hold{ID: id}}, o.tokens)
 	}
-}
-
-// releaseHolds puts back the tokens of all holds, and returns the holds. The table is closed.
-func (l *Limiter) releaseHolds() map[uint64]openHold {
-	all := map[uint64]openHold{}
-	for i := range l.keys.shards {
-		h := &l.keys.shards[i].holds
-		h.mu.Lock()
-		for id, o := range h.open {
-			if all[id] = o; o.bucket != nil {
-				o.bucket.settleHold(l.clock(), o.tokens, 0)
-			}
-		}
-		h.open, h.byKey = nil, nil
-		h.mu.Unlock()
-	}
-	return all
-}
-
-// holdsPerChunk keeps a chunk far below the largest message of a handover.
-const holdsPerChunk = 1024
-
-// exportHolds makes chunks of holds, and sends them while sending works.
-func (h *Handover) exportHolds(all map[uint64]openHold, send func([]byte) error, sending bool) (err error) {
-	x := exporter{h: h, now: h.l.clock()}
-	x.clockNS = monotonicNS() // after now: see Import
-	n := 0
-	for id, o := range all {
-		if n%holdsPerChunk == 0 {
-			x.begin()
-		}
-		b := appendRule(append(x.b, recordHold), o.rule)
-		b = binary.AppendUvarint(binary.AppendUvarint(appendKey(b, o.key), id), uint64(o.tokens))
-		x.b = binary.AppendVarint(binary.AppendVarint(b, o.at.MonoNS), o.at.UnixNS)
-		if n++; n%holdsPerChunk == 0 || n == len(all) {
-			_ = x.end(func(chunk []byte) error { // the error is in err
-				if sending && err == nil {
-					err = send(chunk)
-				}
-				return nil
-			})
-		}
-	}
-	return err
-}
-
-// importHold reads a hold of another process, whose moments are shift earlier, and reserves its tokens.
-func (l *Limiter) importHold(r *reader, now Instant, shift int64) error {
-	rule, err := l.readRule(r)
-	if err != nil {
-		return err
-	}
-	key, id, tokens := r.key(), r.Uvarint(), r.Uvarint()
-	o := openHold{
-		rule: rule, key: key, tokens: int64(tokens), at: Instant{MonoNS: r.Varint() + shift, UnixNS: r.Varint()},
-		inherited: l.handover.Load() == nil, // else it has come back to its own process
-	}
-	h := &l.keys.shard(key).holds
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if _, twice := h.open[id]; r.Bad() || twice || tokens == 0 || tokens > MaxRequests {
-		return errFormat
-	}
-	if !key.ofAddress() {
-		b := l.keys.ensure(key, rule, now)
-		b.mu.Lock()
-		own, before := b.rule.Load(), b.account.Held
-		b.source.overdraw(b, 0, o.tokens, false)
-		o.bucket, o.tokens = b, b.account.Held-before
-		b.publishStatus(own, now)
-		b.mu.Unlock()
-	}
-	h.add(id, o)
-	return nil
-}
-
-// settle passes a settlement that came during or after the handover on to the successor. It returns false when this
-// limiter decides again.
-func (h *Handover) settle(ch *Charge, cost int64) bool {
-	<-h.done
-	if h.ask == nil {
-		return false
-	}
-	b := append(appendQuestion(nil, []Charge{{Rule: ch.Rule, Key: ch.Key}}), questionSettle)
-	// Without a successor, no process counts any more, and its holds are on disk or at the authority.
-	_, _ = h.ask(binary.AppendUvarint(binary.AppendUvarint(b, ch.Hold.ID), uint64(cost)))
-	return true
 }

@@ -14,30 +14,20 @@ import (
 // a table of their own.
 type Key [2]uint64
 
-// Key returns the key of dims under r. Order and division matter: ("ab","c") and ("a","bc") differ.
-func (l *Limiter) Key(r *Rule, dims ...string) Key {
+// ofAddress reports whether k came from KeyAddr.
+func (k Key) ofAddress() bool { return k[1]&1 != 0 }
+
+func (k Key) asText() Key { k[1] &^= 1; return k }
+
+func (k Key) asAddress() Key { k[1] |= 1; return k }
+
+// KeyString returns the key of values under r. Order and division matter: ("ab","c") and ("a","bc") differ.
+func (l *Limiter) KeyString(r *Rule, values ...string) Key {
 	s := newSip(l.secret)
-	s.rule(r)
-	for _, d := range dims {
-		s.text(d)
+	s.word(r.digest)
+	for _, v := range values {
+		s.text(v)
 	}
-	return s.sum().asText()
-}
-
-// KeyString is Key for one value, without allocating.
-func (l *Limiter) KeyString(r *Rule, a string) Key {
-	s := newSip(l.secret)
-	s.rule(r)
-	s.text(a)
-	return s.sum().asText()
-}
-
-// KeyString2 is Key for two values, without allocating.
-func (l *Limiter) KeyString2(r *Rule, a, b string) Key {
-	s := newSip(l.secret)
-	s.rule(r)
-	s.text(a)
-	s.text(b)
 	return s.sum().asText()
 }
 
@@ -45,7 +35,7 @@ func (l *Limiter) KeyString2(r *Rule, a, b string) Key {
 // and the /64 of an IPv6 address, which is what one customer usually gets (RFC 6177). A zone is ignored.
 func (l *Limiter) KeyAddr(r *Rule, a netip.Addr) Key {
 	s := newSip(l.secret)
-	s.rule(r)
+	s.word(r.digest)
 	s.addr(a)
 	return s.sum().asAddress()
 }
@@ -102,8 +92,6 @@ func (s *sip) sum() Key {
 	}
 	return Key{lo, v0 ^ v1 ^ v2 ^ v3}
 }
-
-func (s *sip) rule(r *Rule) { s.word(r.digest) }
 
 func (s *sip) text(t string) {
 	s.word(uint64(len(t)))

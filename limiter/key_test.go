@@ -39,16 +39,16 @@ func TestKeysDifferByRuleAndByEveryValue(t *testing.T) {
 	v4 := netip.MustParseAddr("192.0.2.1")
 	seen := map[Key]string{}
 	for name, k := range map[string]Key{
-		"a":             l.Key(a),
+		"a":             l.KeyString(a),
 		"a x":           l.KeyString(a, "x"),
 		"a x0":          l.KeyString(a, "x\x00"),
 		"a empty":       l.KeyString(a, ""),
 		"b x":           l.KeyString(b, "x"),
-		"a ab c":        l.KeyString2(a, "ab", "c"),
-		"a a bc":        l.KeyString2(a, "a", "bc"),
+		"a ab c":        l.KeyString(a, "ab", "c"),
+		"a a bc":        l.KeyString(a, "a", "bc"),
 		"a abc":         l.KeyString(a, "abc"),
 		"a 12345678":    l.KeyString(a, "12345678"),
-		"a 1234567 8":   l.KeyString2(a, "1234567", "8"),
+		"a 1234567 8":   l.KeyString(a, "1234567", "8"),
 		"a address":     l.KeyAddr(a, v4),
 		"b address":     l.KeyAddr(b, v4),
 		"a address txt": l.KeyString(a, v4.String()),
@@ -57,9 +57,6 @@ func TestKeysDifferByRuleAndByEveryValue(t *testing.T) {
 			t.Errorf("%q and %q have the same key", name, other)
 		}
 		seen[k] = name
-	}
-	if l.Key(a, "x") != l.KeyString(a, "x") || l.Key(a, "x", "y") != l.KeyString2(a, "x", "y") {
-		t.Error("the variants disagree")
 	}
 	if again := compile(t, "a", perHour(99)); l.KeyString(again, "x") != l.KeyString(a, "x") {
 		t.Error("a rule with the same id must have the same keys")

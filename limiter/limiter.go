@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"sluice/internal/wait"
 )
 
 // Options configure a Limiter. The zero value is safe.
@@ -67,9 +69,10 @@ func New(o Options) *Limiter {
 			binary.LittleEndian.Uint64(o.Secret[:8]),
 			binary.LittleEndian.Uint64(o.Secret[8:]),
 		},
-		clock:     o.Clock,
-		keys:      newTable(o.MaxKeys),
-		addresses: newAddresses(o.MaxAddresses),
+		clock:         o.Clock,
+		keys:          newTable(o.MaxKeys),
+		addresses:     newAddresses(o.MaxAddresses),
+		importedRules: map[string]*Rule{},
 	}
 	if o.Cluster.any() {
 		l.leases = newLeaseClient(l.clock, &o.Cluster)
@@ -95,54 +98,26 @@ const sweepLag = int64(time.Second)
 // what this node holds, for a second at most. With Options.Durable, it writes to disk, and leaves everything
 // there when ctx ends.
 func (l *Limiter) Run(ctx context.Context) error {
+	var sources sync.WaitGroup
+	defer sources.Wait()
 	if l.leases != nil {
-		var client sync.WaitGroup
-		client.Go(func() { l.leases.run(ctx) })
-		defer client.Wait()
+		sources.Go(func() { l.leases.run(ctx) })
 	}
 	if l.durable != nil {
-		var keeper sync.WaitGroup
-		keeper.Go(func() { _ = l.durable.run(ctx) }) // it has logged the error
-		defer keeper.Wait()
+		sources.Go(func() { _ = l.durable.run(ctx) }) // it has logged the error
 	}
 	if drill {
 		defer l.drillFlood(ctx)()
 	}
-	tick := time.NewTicker(sweepEvery)
-	defer tick.Stop()
-	for i := 0; ; i = (i + 1) % numShards {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-			now := l.clock()
-			now.MonoNS, now.UnixNS = now.MonoNS-sweepLag, now.UnixNS-sweepLag
-			l.keys.shards[i].sweep(l.keys, now)
-			l.settleAbandoned(&l.keys.shards[i].holds, now)
-		}
+	i := 0
+	for range wait.Ticks(ctx, sweepEvery) {
+		now, s := l.clock(), &l.keys.shards[i]
+		now.MonoNS, now.UnixNS = now.MonoNS-sweepLag, now.UnixNS-sweepLag
+		s.sweep(l.keys, now)
+		l.settleAbandoned(&s.holds, now)
+		i = (i + 1) % numShards
 	}
-}
-
-// Usage returns the state of k under r now.
-func (l *Limiter) Usage(r *Rule, k Key) Usage {
-	now := l.clock()
-	var q Quota
-	known := true
-	if k.ofAddress() {
-		l.addresses.charge(r, k, now, 0, 0, false, &q)
-		known = l.addresses.has(k)
-		return Usage{
-			Limit: q.Limit, Used: q.Limit - q.Remaining, Remaining: q.Remaining,
-			ResetAfter: r.ResetAfter(now, q.ResetAfter), Known: known,
-		}
-	}
-	e := l.keys.find(k)
-	if e == nil {
-		return Usage{Limit: r.Limit(), Remaining: r.Limit(), ResetAfter: r.ResetAfter(now, 0)}
-	}
-	u := e.usage(r, now)
-	u.ResetAfter = r.ResetAfter(now, u.ResetAfter)
-	return u
+	return nil
 }
 
 // AwaitRun waits until Run has started so that requests can ask the authority, or until ctx ends. Without a
@@ -151,17 +126,12 @@ func (l *Limiter) AwaitRun(ctx context.Context) error {
 	if l.leases == nil {
 		return nil
 	}
-	select {
-	case <-l.leases.started:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return wait.For(ctx, l.leases.started)
 }
 
 // Ready reports whether the authority of the keys answers and grants. Without a cluster it is in this
 // process, and always ready.
-func (l *Limiter) Ready() bool { return l.leases == nil || l.leases.ready.Load() }
+func (l *Limiter) Ready() bool { return l.leases == nil || l.leases.state.Load().Ready }
 
 // Shared reports whether other nodes count the same limits.
 func (l *Limiter) Shared() bool { return l.leases != nil }
@@ -178,12 +148,13 @@ const fingerprintKey = 0x9e3779b97f4a7c15 // separates it from the keys of bucke
 
 // Stats returns the counters.
 func (l *Limiter) Stats() Stats {
-	s := Stats{Keys: l.keys.live.Load(), Addresses: l.addresses.held.Load(), Cluster: ClusterStats{Authority: "local", Ready: true}}
+	s := Stats{Keys: l.keys.live.Load(), Addresses: l.addresses.held.Load()}
+	s.Cluster = ClusterStats{Authority: "local", Ready: true}
 	if l.leases != nil {
 		s.Cluster = *l.leases.state.Load()
 	}
 	if l.durable != nil {
-		s.Durable = l.durable.stats()
+		s.Durable = DurableStats{true, l.durable.journal.Stats()}
 	}
 	for i := range l.keys.shards {
 		c := &l.keys.shards[i].count

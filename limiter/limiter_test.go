@@ -111,7 +111,7 @@ func TestAllChargesAreTakenOrNone(t *testing.T) {
 	address := compile(t, "address", perHour(50))
 	charges := []Charge{
 		{Rule: tenant, Key: w.KeyString(tenant, "acme"), Cost: 1},
-		{Rule: route, Key: w.KeyString2(route, "/export", "acme"), Cost: 1},
+		{Rule: route, Key: w.KeyString(route, "/export", "acme"), Cost: 1},
 		{Rule: address, Key: w.KeyString(address, "192.0.2.1").asAddress(), Cost: 1},
 	}
 	for i := range 5 {
@@ -385,7 +385,7 @@ func TestCompileNamesWhatIsWrong(t *testing.T) {
 		}
 	}
 	r := compile(t, "r", conf.Limit{Requests: 7, Burst: &conf.Burst{Rate: 50}})
-	if size, interval := r.Burst(); size != 50 || interval != 20*time.Millisecond || r.Window() != time.Hour || r.Fixed() {
-		t.Errorf("defaults: size %d, interval %v, window %v, fixed %v", size, interval, r.Window(), r.Fixed())
+	if size, interval := r.Burst(); size != 50 || interval != 20*time.Millisecond || r.Window() != time.Hour || r.fixed {
+		t.Errorf("defaults: size %d, interval %v, window %v, fixed %v", size, interval, r.Window(), r.fixed)
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sluice/limiter/lease"
 )
 
 // memoryCluster connects nodes in this process.
@@ -22,19 +24,19 @@ type memoryCluster struct {
 // memoryPeer is one node of a memoryCluster.
 type memoryPeer struct {
 	cluster *memoryCluster
-	self    uint64
+	self    lease.Member
 	in      chan delivery
-	f       func(uint64, []byte)
+	f       func(lease.Member, []byte)
 	gone    bool // guarded by cluster.mu
 }
 
 type delivery struct {
-	from    uint64
+	from    lease.Member
 	payload []byte
 }
 
-func (p *memoryPeer) Self() uint64 { return p.self }
-func (p *memoryPeer) Members(to []uint64) []uint64 {
+func (p *memoryPeer) Self() lease.Member { return p.self }
+func (p *memoryPeer) Members() (to []lease.Member, left []uint32) {
 	p.cluster.mu.Lock()
 	defer p.cluster.mu.Unlock()
 	for _, m := range p.cluster.members {
@@ -42,9 +44,9 @@ func (p *memoryPeer) Members(to []uint64) []uint64 {
 			to = append(to, m.self)
 		}
 	}
-	return to
+	return to, nil
 }
-func (p *memoryPeer) Send(to uint64, payload []byte) error {
+func (p *memoryPeer) Send(to lease.Member, payload []byte, _ bool) error {
 	p.cluster.mu.Lock()
 	defer p.cluster.mu.Unlock()
 	for _, m := range p.cluster.members {
@@ -65,10 +67,8 @@ func (p *memoryPeer) Send(to uint64, payload []byte) error {
 	}
 	return nil
 }
-func (p *memoryPeer) SendReliable(to uint64, payload []byte) error { return p.Send(to, payload) }
-func (p *memoryPeer) Left(to []uint32) []uint32                    { return to }
 
-func (p *memoryPeer) Subscribe(f func(from uint64, payload []byte)) { p.f = f }
+func (p *memoryPeer) Subscribe(f func(from lease.Member, payload []byte)) { p.f = f }
 
 // startMemoryCluster runs n limiters without Redis, in the time of the synctest bubble. It uses one
 // processor, because the race detector crashes when two goroutines find timers due at once (golang/go#78156).
@@ -97,7 +97,7 @@ func startMemoryClusterIn(t *testing.T, ctx context.Context, n int, available bo
 	var nodes []*node
 	var run sync.WaitGroup
 	for i := range n {
-		s := &memoryPeer{cluster: c, self: uint64(i+1)<<32 | 1, in: make(chan delivery, 4096)}
+		s := &memoryPeer{cluster: c, self: lease.Member(i+1)<<32 | 1, in: make(chan delivery, 4096)}
 		c.mu.Lock()
 		c.members = append(c.members, s)
 		c.mu.Unlock()
@@ -259,7 +259,7 @@ func TestOperatorsSeeUsesThatAreNotReportedYet(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if h.Owner == 0 || got.Known && n.leases.options.Peers.Self() == got.Owner {
+				if h.Owner == 0 || got.Known && uint64(n.leases.options.Peers.Self()) == got.Owner {
 					h = got
 				}
 			}

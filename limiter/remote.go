@@ -1,8 +1,6 @@
 package limiter
 
 import (
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"sluice/limiter/core"
@@ -12,7 +10,7 @@ import (
 // remoteSource is an authority that other nodes ask, too. The tokens that it has granted are in the bucket:
 // account.Held is what this node holds, and account.Log has the uses that lease.Node has not taken over yet.
 //
-// Requests call the methods in this file, and the lease client those in remote_lease.go. The bucket's mutex
+// Requests call the methods of source, and the lease client's goroutine those of lease.LocalBucket. The bucket's mutex
 // guards it.
 type remoteSource struct {
 	drillRemote
@@ -37,10 +35,6 @@ type remoteSource struct {
 
 	*waitQueue               // emptyQueue while no request waits
 	burst      *burstLimiter // this node's part of the burst limit; nil: not needed yet
-}
-
-func newRemoteSource(b *bucket, client *leaseClient) *remoteSource {
-	return &remoteSource{b: b, client: client, waitQueue: &emptyQueue}
 }
 
 // remote is b's source if that is an authority elsewhere, else nil.
@@ -79,6 +73,15 @@ func (s *remoteSource) refresh(b *bucket, r *Rule, now Instant, _ int64) core.St
 	return tick
 }
 
+// voidExpired takes the local tokens out of the word if they may not be spent any more.
+func (s *remoteSource) voidExpired(now Instant) {
+	fenced := s.client.fenced(now) // this must come first: see leaseClient.publish
+	if incarnation := s.client.incarnation.Load(); fenced || s.incarnation != incarnation {
+		s.voidTokens()
+		s.incarnation = incarnation
+	}
+}
+
 func (s *remoteSource) get(b *bucket, r *Rule, now Instant, c int64, waited time.Duration) (answer, time.Duration) {
 	if c > r.limit.Tokens || s.waiting >= maxWaiters {
 		return gotNone, waited
@@ -93,7 +96,7 @@ func (s *remoteSource) get(b *bucket, r *Rule, now Instant, c int64, waited time
 		s.waitQueue = &waitQueue{}
 	}
 	queue := s.waitQueue // once it has been served, s may have another one
-	x := queue.push(&s.client.authority, c)
+	x := queue.push(s.client, c)
 	s.lastUsedNS = now.MonoNS
 	s.ask()
 	if r.intervalNS > 0 {
@@ -106,62 +109,140 @@ func (s *remoteSource) get(b *bucket, r *Rule, now Instant, c int64, waited time
 	return gotReserved, waited
 }
 
-func (s *remoteSource) use(b *bucket, at core.Stamp, n int64) {
-	b.account.Use(at, n, core.MaxRuns)
-}
-
-func (s *remoteSource) giveBack(_ *bucket, n int64) { s.returning += n }
-
-// refuses reports whether it makes no sense now to ask for a request of cost c.
-func (s *remoteSource) refuses(now Instant, c int64) bool {
-	return now.MonoNS < s.retryNS && c >= int64(s.retryCost)
-}
-
-// overdraft is tokens that a bucket has taken without a grant, and of which its lease does not know yet.
-type overdraft struct {
-	reserved int64 // part of account.Held
-	spent    int64 // not in account.Log
-}
-
-func (s *remoteSource) release(b *bucket, n int64) {
-	s.extra = b.deposit(s.extra + n)
-	s.retryNS = 0
-}
-
-func (s *remoteSource) overdraw(b *bucket, tick core.Stamp, n int64, spent bool) {
-	if spent {
-		local := min(n, s.extra)
-		s.extra -= local
-		local += b.withdraw(n - local)
-		s.use(b, tick+1, local)
-		n -= local
+// ask tells the lease client that the bucket lacks tokens, or soon will.
+func (s *remoteSource) ask() {
+	if !s.asked {
+		s.asked, s.registered = true, true
+		s.client.ask(s.b.key, s)
 	}
-	if n == 0 {
-		return
-	}
-	if s.overdraft == nil {
-		s.overdraft = new(overdraft)
-	}
-	if spent {
-		s.overdraft.spent += n
-	} else {
-		s.overdraft.reserved += n
-		b.account.Held += n
-	}
-	s.pool = max(0, s.pool-n)
-	s.ask()
 }
 
-// forgive takes up to n reserved tokens out of the overdraft, as if they had never been reserved, and returns their
-// number. The lease must not hear of the use of tokens that it does not know.
-func (s *remoteSource) forgive(n int64) int64 {
-	if s == nil || s.overdraft == nil {
+// Limit implements lease.LocalBucket.
+func (s *remoteSource) Limit() lease.Limit {
+	r := s.b.rule.Load()
+	if r == nil {
+		r = s.client.noRule
+	}
+	return lease.Limit{Tokens: r.limit.Tokens, Window: r.window, Fixed: r.fixed, Version: r.revision}
+}
+
+// TakeUses implements lease.LocalBucket.
+func (s *remoteSource) TakeUses(now lease.Instant, use func(at core.Stamp, n int64)) lease.Instant {
+	b := s.b
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	r := b.rule.Load()
+	if r == nil || b.account.Log.Used() == 0 && pendingIn(b.word.Load()) == 0 {
+		return now
+	}
+	// The lease client's goroutine may have waited for a processor since it read now, while requests went on.
+	here := s.client.clock()
+	now = s.client.now()
+	s.refresh(b, r, here, 0)
+	present, offsetNS := r.at(here)
+	limit := s.Limit()
+	tick := int64(limit.Tick())
+	for _, run := range b.account.Log.Runs() {
+		// The run's tick ended so long ago. For the present tick it has not ended yet.
+		ago := max(0, int64(int32(present-run.At))*r.unitNS+offsetNS)
+		at, n := core.Stamp((now.MonoNS-ago)/tick+1), int64(run.N)
+		if drill {
+			at, n = s.drillUses(at, n)
+		}
+		use(at, n)
+	}
+	if few := len(b.account.Log.Runs()) <= len(b.inlineRuns); few && cap(b.account.Log.Runs()) > len(b.inlineRuns) {
+		b.account.Log = core.NewLog(b.inlineRuns[:])
+	}
+	b.account.Log.Clear()
+	return now
+}
+
+// Wanted implements lease.LocalBucket.
+func (s *remoteSource) Wanted() int64 {
+	b := s.b
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	tokens := tokensIn(b.word.Load()) + s.extra
+	switch {
+	case s.wanted > tokens:
+		return s.wanted - tokens
+	case s.wanted > 0 || s.refillAt > 0 && tokens <= s.refillAt:
 		return 0
 	}
-	n = min(n, s.overdraft.reserved)
-	s.overdraft.reserved -= n
-	s.b.account.Return(n)
-	return n
+	return core.ReportOnly
+}
+
+// Answer implements lease.LocalBucket.
+func (s *remoteSource) Answer(then lease.Instant, a lease.Answer) {
+	b := s.b
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	r := b.rule.Load()
+	if r == nil {
+		return // nothing was granted: a bucket with a lease is not dropped
+	}
+	if s.asked = a.Outcome == lease.Recalling; a.Outcome == lease.Enough {
+		return
+	}
+	now := s.client.clock()
+	s.client.incarnation.Store(s.client.node.Incarnations()) // to which the granted tokens belong
+	s.voidExpired(now)
+	// Waiting requests spend their tokens now, and not when they arrived.
+	present, _ := r.at(now)
+	b.roll(r, present, true)
+	b.account.Held += a.Granted
+	if s.client.now().MonoNS-then.MonoNS >= int64(lease.FenceAfter) {
+		// The machine stood still since the lease client's goroutine looked at the clock.
+		s.returning, a.Granted = s.returning+a.Granted, 0
+	}
+	s.unanswered = a.Outcome > lease.Recalling
+	if a.Outcome <= lease.Recalling {
+		s.pool, s.resetNS = a.Pool, 0
+		if a.Reset > 0 {
+			s.resetNS = now.MonoNS + int64(a.Reset)
+		}
+		if a.Granted > 0 || a.Outcome != lease.Recalling && !a.Report {
+			s.refillAt = min(a.Granted, maxTokens) / 4
+		}
+		if a.Outcome == lease.Exhausted {
+			s.refillAt = 0
+		}
+	}
+	tokens := a.Granted + s.extra
+	s.extra = 0
+	refuses := a.Outcome != lease.Served && a.Outcome != lease.Recalling
+	least := s.serve(refuses, func(cost int64) bool { return s.reserve(&tokens, cost) })
+	s.extra = b.deposit(tokens)
+	if refuses {
+		s.markExhausted(r, now, a, least)
+	} else if s.retryCost > 1 && a.Pool >= int64(s.retryCost) {
+		s.retryNS = 0 // a smaller request has asked, and there is enough for the larger ones again
+		b.refusedUntil.Store(0)
+	}
+	st := s.status(b, r, now, noCost, false)
+	b.publish(st.free, st.oldest)
+	if s.waiting > 0 {
+		s.ask() // they came while this answer was on its way
+	} else {
+		s.waitQueue = &emptyQueue
+	}
+}
+
+// reserve takes a cost from tokens, and from the word if these are too few. mu is held.
+func (s *remoteSource) reserve(tokens *int64, cost int64) bool {
+	if lack := cost - *tokens; lack > 0 {
+		*tokens += s.b.withdraw(lack)
+	}
+	if *tokens < cost {
+		return false
+	}
+	*tokens -= cost
+	return true
+}
+
+func (s *remoteSource) use(b *bucket, at core.Stamp, n int64) {
+	b.account.Use(at, n, core.MaxRuns)
 }
 
 func (s *remoteSource) status(b *bucket, r *Rule, now Instant, c int64, tried bool) (st status) {
@@ -190,106 +271,20 @@ func (s *remoteSource) status(b *bucket, r *Rule, now Instant, c int64, tried bo
 	return st
 }
 
-func (s *remoteSource) idle(b *bucket, _ *Rule, _ Instant) bool {
-	return !s.registered && !s.asked && s.waiting == 0 && b.account.Held == 0 && b.account.Log.Used() == 0 &&
-		s.burst.idle() && s.overdraft == nil
-}
-
-// voidExpired takes the local tokens out of the word if they may not be spent any more.
-func (s *remoteSource) voidExpired(now Instant) {
-	fenced := s.client.fenced(now) // this must come first: see leaseClient.publish
-	if incarnation := s.client.incarnation.Load(); fenced || s.incarnation != incarnation {
-		s.voidTokens()
-		s.incarnation = incarnation
-	}
-}
-
-// voidTokens takes the local tokens out of the word, to return them to the authority.
-func (s *remoteSource) voidTokens() {
-	s.returning += s.b.withdraw(maxTokens) + s.extra
-	s.refillAt, s.extra = 0, 0
-}
-
-// ask tells the lease client that the bucket lacks tokens, or soon will.
-func (s *remoteSource) ask() {
-	if !s.asked {
-		s.asked, s.registered = true, true
-		s.client.ask(s.b.key, s)
-	}
-}
-
-// authority is what buckets see of the lease client (lease_client.go), which embeds it.
-type authority struct {
-	clock     func() Instant
-	bootClock func() int64        // bootNS
-	budget    time.Duration       // how long a request waits
-	waited    func(time.Duration) // called with the time that a request has waited
-	waiters   sync.Pool           // of *waiter: a timer belongs to the clock that made it
-
-	incarnation atomic.Uint32
-	clocks      atomic.Pointer[clocks]
-
-	mu       sync.Mutex     // guards requests; taken after a bucket's
-	requests []tokenRequest // for the lease client, which wake wakes
-	wake     chan struct{}
-}
-
-// tokenRequest says that a local bucket lacks tokens of a key.
-type tokenRequest struct {
-	key    Key
-	bucket lease.LocalBucket
-}
-
-// ask queues a tokenRequest. The bucket's mutex is held.
-func (a *authority) ask(k Key, b lease.LocalBucket) {
-	a.mu.Lock()
-	a.requests = append(a.requests, tokenRequest{k, b})
-	a.mu.Unlock()
-	a.wakeUp()
-}
-
-func (a *authority) wakeUp() {
-	select {
-	case a.wake <- struct{}{}:
-	default:
-	}
-}
-
-// clocks is what the lease client last read from the clocks, and the fence. Moments are on the clock bootNS.
-type clocks struct {
-	bootMinusMono int64 // bootNS minus Instant.MonoNS
-	unixMinusMono int64 // Instant.UnixNS minus Instant.MonoNS
-	fenceNS       int64 // from when tokens of the authority may not be spent
-}
-
-// bootAt is bootNS at now. Reading that clock takes a system call, which is needed only after the machine was
-// suspended: then the wall clock has gone on, and the monotonic clock has not.
-func (a *authority) bootAt(now Instant, c *clocks) int64 {
-	if now.UnixNS-now.MonoNS-c.unixMinusMono > int64(time.Second) {
-		return a.bootClock()
-	}
-	return now.MonoNS + c.bootMinusMono
-}
-
-// fenced reports whether tokens of the authority may not be spent.
-func (a *authority) fenced(now Instant) bool {
-	c := a.clocks.Load()
-	return a.bootAt(now, c) >= c.fenceNS
-}
-
-func (a *authority) now() lease.Instant {
-	return lease.Instant{MonoNS: a.bootClock(), UnixNS: a.clock().UnixNS}
+// refuses reports whether it makes no sense now to ask for a request of cost c.
+func (s *remoteSource) refuses(now Instant, c int64) bool {
+	return now.MonoNS < s.retryNS && c >= int64(s.retryCost)
 }
 
 // await waits until x has been served, or the request may not wait any longer. Then it sets unanswered. waited is
 // how long the request has waited before, and is returned with what this call adds. b.mu is held, but not during
 // the wait.
-func (a *authority) await(
+func (c *leaseClient) await(
 	b *bucket, q *waitQueue, x *waiter, unanswered *bool, waited time.Duration,
 ) (served bool, _ time.Duration) {
 	b.mu.Unlock()
 	began, late := time.Now(), false
-	x.timer.Reset(a.budget - waited)
+	x.timer.Reset(c.budget - waited)
 	select {
 	case served = <-x.served:
 		x.timer.Stop()
@@ -297,7 +292,7 @@ func (a *authority) await(
 		late = true
 	}
 	took := time.Since(began)
-	a.waited(took)
+	c.options.Waited(took)
 	b.mu.Lock()
 	switch {
 	case late && x.queued:
@@ -306,7 +301,7 @@ func (a *authority) await(
 	case late:
 		served = <-x.served // it was served just now
 	}
-	a.waiters.Put(x)
+	c.waiters.Put(x)
 	return served, waited + took
 }
 
@@ -342,10 +337,10 @@ func newWaiter() any {
 	return &waiter{served: make(chan bool, 1), timer: t}
 }
 
-// push adds a request of cost c at the end. The caller must then call await.
-func (q *waitQueue) push(a *authority, c int64) *waiter {
-	x := a.waiters.Get().(*waiter)
-	x.cost, x.next, x.queued = c, nil, true
+// push adds a request at the end. The caller must then call await.
+func (q *waitQueue) push(c *leaseClient, cost int64) *waiter {
+	x := c.waiters.Get().(*waiter)
+	x.cost, x.next, x.queued = cost, nil, true
 	if q.last == nil {
 		q.first = x
 	} else {
@@ -353,7 +348,7 @@ func (q *waitQueue) push(a *authority, c int64) *waiter {
 	}
 	q.last = x
 	q.waiting++
-	q.wanted += c
+	q.wanted += cost
 	return x
 }
 
@@ -381,8 +376,7 @@ func (q *waitQueue) remove(x *waiter) {
 // none.
 func (q *waitQueue) serve(refuse bool, take func(cost int64) bool) (least int64) {
 	for x := q.first; x != nil; {
-		next := x.next
-		fits := take(x.cost)
+		next, fits := x.next, take(x.cost)
 		if !fits {
 			if !refuse {
 				return least // the requests behind it wait, too

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"sync/atomic"
 	"time"
 
 	"sluice/conf"
 	"sluice/limiter/core"
+	"sluice/limiter/lease"
 )
 
 // Bounds of what Compile accepts.
@@ -36,17 +36,13 @@ type Rule struct {
 
 	limit    core.Limit
 	revision uint64 // of the configuration; see CompileRevision
-	unitNS   int64  // length of a tick
-	unit     uint8  // what a stamp of this rule means; rules with equal units can share a log
+	unitNS   int64  // length of a tick: that of lease.Limit, or a whole fixed window
 
 	// Burst limit (GCRA); intervalNS is 0 when there is none.
 	intervalNS  int64 // the time in which one request comes back, rounded up
 	toleranceNS int64 // size × intervalNS
 	burst       int64 // size
 }
-
-// versions numbers compiled rules; a later Compile has the higher version.
-var versions atomic.Uint64
 
 // Compile checks l and turns it into a Rule called id. Zero fields have the defaults that conf documents.
 // Errors name the field (requests, per, window, burst.rate, burst.size) and the valid values.
@@ -96,16 +92,15 @@ func CompileRevision(id string, l conf.Limit, revision uint64) (*Rule, error) {
 	return r, nil
 }
 
-// finish computes what follows from the window, and gives r its version.
+// finish computes what follows from the window.
 func (r *Rule) finish() {
-	r.limit.Version = versions.Add(1)
 	if r.fixed {
 		// A fixed window is a sliding one whose tick is the window and whose span is 0: a use counts until
 		// its tick ends.
-		r.unitNS, r.unit, r.limit.Span = int64(r.window), fixedUnit, 0
+		r.unitNS, r.limit.Span = int64(r.window), 0
 		return
 	}
-	r.unitNS, r.unit = slidingUnit(r.window)
+	r.unitNS = int64(lease.Limit{Window: r.window}.Tick())
 	// Rounded up, so that a token never comes back early.
 	r.limit.Span = core.Stamp((int64(r.window) + r.unitNS - 1) / r.unitNS)
 }
@@ -131,30 +126,6 @@ func (r *Rule) compileBurst(b conf.Burst) error {
 	return nil
 }
 
-// Units of stamps. A sliding window counts in decimal ticks. They are short enough that a client whose burst
-// comes back after exactly one window loses almost nothing, and long enough that every window is below 2³⁰
-// ticks. Stamps of two such units can be converted.
-const (
-	unit1ms uint8 = iota
-	unit10ms
-	unit100ms
-	fixedUnit
-)
-
-func slidingUnit(window time.Duration) (ns int64, unit uint8) {
-	switch {
-	case window < 100*time.Second:
-		return int64(time.Millisecond), unit1ms
-	case window <= 100*24*time.Hour:
-		return int64(10 * time.Millisecond), unit10ms
-	default:
-		return int64(100 * time.Millisecond), unit100ms
-	}
-}
-
-// ID returns the name that Compile was given.
-func (r *Rule) ID() string { return r.id }
-
 // Limit returns the requests per window.
 func (r *Rule) Limit() int64 { return r.limit.Tokens }
 
@@ -166,29 +137,23 @@ func (r *Rule) Window() time.Duration {
 	return r.window
 }
 
-// Fixed reports whether the count starts anew at wall-clock multiples of the window.
-func (r *Rule) Fixed() bool { return r.fixed }
-
 // Burst returns how many requests may come at once and the time after which
 // each comes back; 0 and 0 when the rule has no burst limit.
 func (r *Rule) Burst() (size int64, interval time.Duration) {
 	return r.burst, time.Duration(r.intervalNS)
 }
 
-// Version orders compiled rules of one process: later is higher.
-func (r *Rule) Version() uint64 { return r.limit.Version }
-
 // at returns the present in the rule's ticks, and the time since that tick began.
 func (r *Rule) at(now Instant) (tick core.Stamp, offsetNS int64) {
 	// Division by a constant is a multiplication; by a variable it takes five times as long.
-	switch ns := now.MonoNS; r.unit {
-	case unit1ms:
+	switch ns := now.MonoNS; r.unitNS {
+	case 1e6:
 		return core.Stamp(ns / 1e6), ns % 1e6
-	case unit10ms:
+	case 1e7:
 		return core.Stamp(ns / 1e7), ns % 1e7
-	case unit100ms:
+	case 1e8:
 		return core.Stamp(ns / 1e8), ns % 1e8
-	default:
+	default: // a fixed window, which is at least MinWindow
 		return core.Stamp(now.UnixNS / r.unitNS), now.UnixNS % r.unitNS
 	}
 }
@@ -208,7 +173,7 @@ func (r *Rule) slack() core.Stamp {
 }
 
 // sameTicks reports whether stamps of r and o have the same meaning.
-func (r *Rule) sameTicks(o *Rule) bool { return r.unit == o.unit && r.unitNS == o.unitNS }
+func (r *Rule) sameTicks(o *Rule) bool { return r.unitNS == o.unitNS }
 
 // quotaWait is the time until c fits an account that has too few free tokens for it.
 func (r *Rule) quotaWait(a *core.Account, c int64, tick core.Stamp, offsetNS int64) time.Duration {
@@ -249,12 +214,7 @@ func (r *Rule) fillUnused(q *Quota) {
 // which are rounded up by a tick.
 func (r *Rule) ResetAfter(now Instant, after time.Duration) time.Duration {
 	if r.endsNS != 0 {
-		return r.untilPeriodEnds(now)
+		return time.Duration(max(1, r.endsNS-now.UnixNS))
 	}
 	return min(after, r.window)
-}
-
-// untilPeriodEnds is the time until the rule's period of the calendar ends.
-func (r *Rule) untilPeriodEnds(now Instant) time.Duration {
-	return time.Duration(max(1, r.endsNS-now.UnixNS))
 }

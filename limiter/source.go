@@ -70,14 +70,10 @@ func (localSource) refresh(b *bucket, r *Rule, now Instant, _ int64) core.Stamp 
 
 func (s localSource) get(b *bucket, r *Rule, now Instant, c int64, waited time.Duration) (answer, time.Duration) {
 	if c > maxWordCost {
-		// It does not fit into the word. All local tokens go back, and the account pays.
-		b.account.Return(b.withdraw(maxTokens))
-		if b.account.Pool(r.limit) < c {
-			s.markExhausted(b, r, b.tick(r, now), c)
-			return gotNone, waited
+		if s.reserveLarge(b, r, b.tick(r, now), c) {
+			return gotReserved, waited
 		}
-		b.account.Held += c
-		return gotReserved, waited
+		return gotNone, waited
 	}
 	lack := c - tokensIn(b.word.Load())
 	switch {
@@ -89,6 +85,17 @@ func (s localSource) get(b *bucket, r *Rule, now Instant, c int64, waited time.D
 		b.account.Return(b.deposit(b.account.Grant(r.limit, lack, 0, 1)))
 	}
 	return gotMore, waited
+}
+
+// reserveLarge reserves a cost that does not fit into the word. All local tokens go back, and the account pays.
+func (s localSource) reserveLarge(b *bucket, r *Rule, tick core.Stamp, c int64) bool {
+	b.account.Return(b.withdraw(maxTokens))
+	if b.account.Pool(r.limit) < c {
+		s.markExhausted(b, r, tick, c)
+		return false
+	}
+	b.account.Held += c
+	return true
 }
 
 func (localSource) use(b *bucket, at core.Stamp, n int64) {

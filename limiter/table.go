@@ -57,6 +57,16 @@ type shard struct {
 	_     [64]byte
 }
 
+// counters are kept for each shard, by the key of the first charge. So processors that decide about different
+// keys seldom write to the same cache line.
+type counters struct {
+	decisions   [3][2]atomic.Uint64 // by zone, then refused or admitted
+	wouldRefuse atomic.Uint64
+	overflowed  atomic.Uint64
+	evicted     atomic.Uint64
+	expired     atomic.Uint64
+}
+
 // index is an open-addressing hash table of buckets with linear probing.
 type index struct {
 	groups []slotGroup // their number is a power of two
@@ -101,6 +111,17 @@ func (x *index) find(k Key) *bucket {
 	}
 }
 
+// buckets yields every bucket. It needs no lock.
+func (x *index) buckets(yield func(*bucket) bool) {
+	for i := range x.groups {
+		for j := range groupSlots {
+			if b := x.groups[i].slots[j].Load(); b != nil && !yield(b) {
+				return
+			}
+		}
+	}
+}
+
 // insert adds e, whose key must be absent. There must be room. It reports whether it used an empty slot, and
 // not a deleted one.
 func (x *index) insert(e *bucket) bool {
@@ -117,10 +138,12 @@ func (x *index) insert(e *bucket) bool {
 	}
 }
 
-// drop deletes slot s.
-func (g *slotGroup) drop(s int) {
-	g.tags.Store(g.tags.Load()&^(0xff<<(8*s)) | tagDeleted<<(8*s))
-	g.slots[s].Store(nil)
+// drop deletes slot i of g, which is a group of the shard. mu is held.
+func (s *shard) drop(t *table, g *slotGroup, i int) {
+	g.tags.Store(g.tags.Load()&^(0xff<<(8*i)) | tagDeleted<<(8*i))
+	g.slots[i].Store(nil)
+	s.alive--
+	t.live.Add(-1)
 }
 
 func newTable(limit int) *table {
@@ -150,13 +173,6 @@ func (t *table) getOrAdd(k Key, r *Rule, now Instant) (e *bucket, own bool) {
 	return t.add(overflowKey(r), r, now, true), false
 }
 
-// ofAddress reports whether k came from KeyAddr.
-func (k Key) ofAddress() bool { return k[1]&1 != 0 }
-
-func (k Key) asText() Key { k[1] &^= 1; return k }
-
-func (k Key) asAddress() Key { k[1] |= 1; return k }
-
 // overflowKey is the key of r's overflow bucket.
 func overflowKey(r *Rule) Key {
 	// No other key has this value, except with a probability of 2⁻¹²⁷.
@@ -168,7 +184,9 @@ func overflowKey(r *Rule) Key {
 func (t *table) add(k Key, r *Rule, now Instant, force bool) *bucket {
 	var spent int64
 	if !force && t.wasFull.Load() && t.leases == nil { // in a cluster the authority knows the uses
-		spent = t.overflowUsage(r, now)
+		if overflow := t.find(overflowKey(r)); overflow != nil {
+			spent = overflow.usage(r, now).Used
+		}
 	}
 	s := t.shard(k)
 	s.mu.Lock()
@@ -176,19 +194,17 @@ func (t *table) add(k Key, r *Rule, now Instant, force bool) *bucket {
 	if t.closed.Load() {
 		return nil
 	}
-	x := s.index.Load()
-	if e := x.find(k); e != nil {
+	if e := s.index.Load().find(k); e != nil {
 		return e
 	}
 	if t.live.Add(1) > t.limit && !force && !s.makeRoom(t, now) {
 		t.live.Add(-1)
 		return nil
 	}
-	e := t.newBucket()
-	tick, _ := r.at(now)
-	e.init(k, r, tick)
+	e := t.newBucket(k, r, now)
 	if spent > 0 {
 		// This key may have used the overflow bucket.
+		tick, _ := r.at(now)
 		e.account.Log.Add(tick+1, uint32(spent), core.MaxRuns)
 		e.publishStatus(r, now)
 	}
@@ -208,26 +224,17 @@ func (s *shard) insert(e *bucket) {
 	s.alive++
 }
 
-// newBucket returns a new bucket with the source of this table's tokens.
-func (t *table) newBucket() *bucket {
+// newBucket returns the empty bucket of k, with the source of this table's tokens.
+func (t *table) newBucket(k Key, r *Rule, now Instant) *bucket {
 	b := &bucket{source: localSource{}}
 	switch {
 	case t.leases != nil:
-		b.source = newRemoteSource(b, t.leases)
+		b.source = &remoteSource{b: b, client: t.leases, waitQueue: &emptyQueue}
 	case t.durable != nil:
 		b.source = &durableSource{store: t.durable}
 	}
+	b.init(k, r, now)
 	return b
-}
-
-// overflowUsage is how much of r's overflow bucket is used.
-func (t *table) overflowUsage(r *Rule, now Instant) int64 {
-	e := t.find(overflowKey(r))
-	if e == nil {
-		return 0
-	}
-	u := e.usage(r, now)
-	return u.Used
 }
 
 // rebuild replaces the index by one that is at most half full and has no deleted slots. Readers of the old
@@ -238,12 +245,8 @@ func (s *shard) rebuild(old *index) *index {
 		n *= 2
 	}
 	next := newIndex(n)
-	for i := range old.groups {
-		for j := range groupSlots {
-			if e := old.groups[i].slots[j].Load(); e != nil {
-				next.insert(e)
-			}
-		}
+	for e := range old.buckets {
+		next.insert(e)
 	}
 	s.taken = s.alive
 	s.index.Store(next)
@@ -269,12 +272,40 @@ func (s *shard) makeRoom(t *table, now Instant) bool {
 func (s *shard) sweepGroup(t *table, b *slotGroup, now Instant) {
 	for i := range groupSlots {
 		if e := b.slots[i].Load(); e != nil && e.dropIfIdle(now) {
-			b.drop(i)
-			s.alive--
-			t.live.Add(-1)
+			s.drop(t, b, i)
 			s.count.expired.Add(1)
 		}
 	}
+}
+
+// dropIfIdle drops the bucket when nothing in it is used, reserved or marked, so that a new bucket would be
+// the same. It reports whether it did. The caller then removes it from the table.
+func (b *bucket) dropIfIdle(now Instant) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	r := b.rule.Load()
+	if r == nil {
+		return false
+	}
+	b.source.refresh(b, r, now, 0)
+	defer b.publishStatus(r, now)
+	if !b.source.idle(b, r, now) {
+		return false
+	}
+	if b.account.Log.Used() == 0 && cap(b.account.Log.Runs()) > len(b.inlineRuns) {
+		b.account.Log = core.NewLog(b.inlineRuns[:])
+	}
+	w := b.word.Load()
+	if b.account.Log.Used() != 0 || pendingIn(w) != 0 || b.account.Held != tokensIn(w) ||
+		b.burstFullNS.Load() > now.MonoNS {
+		return false
+	}
+	if !b.word.CompareAndSwap(w, 0) {
+		return false // a request has just spent
+	}
+	b.account.Return(tokensIn(w))
+	b.rule.Store(nil)
+	return true
 }
 
 // sweep drops the idle buckets of the shard, and shrinks an index that is mostly empty. It holds the lock for

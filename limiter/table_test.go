@@ -136,7 +136,7 @@ func TestAFullTableMakesRoomByDroppingWhatIsIdle(t *testing.T) {
 	for round := range 5 {
 		now := start.after(time.Duration(round) * 2 * time.Hour)
 		for i := range 900 {
-			w.decide(now, Charge{Rule: r, Key: w.KeyString2(r, fmt.Sprint(round), fmt.Sprint(i)), Cost: 1})
+			w.decide(now, Charge{Rule: r, Key: w.KeyString(r, fmt.Sprint(round), fmt.Sprint(i)), Cost: 1})
 		}
 	}
 	s := w.Stats()
@@ -285,7 +285,7 @@ func TestDecisionsDoNotAllocate(t *testing.T) {
 	addr := netip.MustParseAddr("2001:db8::1")
 	charges := []Charge{
 		{Rule: r, Key: w.KeyString(r, "acme"), Cost: 1},
-		{Rule: r, Key: w.KeyString2(r, "acme", "route"), Cost: 1},
+		{Rule: r, Key: w.KeyString(r, "acme", "route"), Cost: 1},
 		{Rule: r, Key: w.KeyAddr(r, addr), Cost: 1},
 	}
 	var d Decision

@@ -96,7 +96,7 @@ func (req *request) routeKey(lim *limiter.Limiter, rule *limiter.Rule, by string
 	case by == "route":
 		return lim.KeyString(rule, "")
 	case by == "subject" && req.identity != nil && req.identity.Subject != "":
-		return lim.KeyString2(rule, req.identity.Issuer, req.identity.Subject)
+		return lim.KeyString(rule, req.identity.Issuer, req.identity.Subject)
 	case by == "tenant" && req.tenant != "":
 		return lim.KeyString(rule, req.tenant)
 	}

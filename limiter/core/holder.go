@@ -87,15 +87,11 @@ func (h *Holder) AddUngranted(n int64) { h.granted += n }
 // Take makes the next message to the authority. It reports every use that no reply has confirmed. It may be
 // sent again, or be replaced by the next one.
 func (h *Holder) Take(now Stamp, want int64) Take {
-	h.seq++
-	h.unsent = 0
 	return h.message(now, int64(h.unconfirmed), want, reportRuns)
 }
 
 // FullTake is Take with all uses inside the window, for an authority that may know nothing.
 func (h *Holder) FullTake(now Stamp, want int64) Take {
-	h.seq++
-	h.unsent = 0
 	return h.message(now, h.log.Used(), want, fullRuns)
 }
 
@@ -117,8 +113,10 @@ func (h *Holder) CompleteTake(now Stamp, t Take) Take {
 	return t
 }
 
-// message has the row and the newest n uses, oldest first.
+// message makes the next Take. It has the row and the newest n uses, oldest first.
 func (h *Holder) message(now Stamp, n, want int64, parts Stamp) Take {
+	h.seq++
+	h.unsent = 0
 	t := Take{From: h.Self, Epoch: h.Epoch, Seq: h.seq, Row: h.Row(), Want: want}
 	runs := h.log.Runs()
 	first := len(runs)

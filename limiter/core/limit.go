@@ -9,9 +9,8 @@ func (s Stamp) Before(t Stamp) bool { return int32(s-t) < 0 }
 
 // Limit is a hard bound: at most Tokens uses in any trailing Span of ticks.
 type Limit struct {
-	Tokens  int64  // L, 1 to 2³¹−1
-	Span    Stamp  // W in ticks, below 2³⁰
-	Version uint64 // of two limits of a key, the one with the higher version applies
+	Tokens int64 // L, 1 to 2³¹−1
+	Span   Stamp // W in ticks, below 2³⁰
 
 	// Ends is above 0 for a fixed window: the ticks until it ends. Span is then the ticks since it began.
 	Ends Stamp

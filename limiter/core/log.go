@@ -88,12 +88,12 @@ func (l *Log) Add(at Stamp, n uint32, maxRuns int) Stamp {
 		}
 	}
 	if len(runs) >= maxRuns {
-		if !l.compact(at) {
-			newest := &runs[len(runs)-1]
-			newest.At = at
-			newest.N += n
+		cheapest, delay := l.cheapest()
+		if newest := &runs[len(runs)-1]; newest.delay(at) <= delay {
+			newest.At, newest.N = at, newest.N+n
 			return at
 		}
+		l.mergeUp(cheapest)
 		runs = l.Runs()
 	}
 	if len(runs) == cap(runs) {
@@ -123,37 +123,31 @@ func (l *Log) Put(at Stamp, n uint32, maxRuns int) {
 		runs[i].N += n
 		return
 	}
-	runs = slices.Insert(runs, i, Run{At: at, N: n})
-	if len(runs) > maxRuns {
-		best, least := 0, ^uint64(0)
-		for i, r := range runs[:len(runs)-1] {
-			if w := uint64(r.N) * uint64(runs[i+1].At-r.At); w < least {
-				best, least = i, w
-			}
-		}
-		runs[best+1].N += runs[best].N
-		runs = slices.Delete(runs, best, best+1)
+	l.set(slices.Insert(runs, i, Run{At: at, N: n}))
+	if int(l.len) > maxRuns {
+		cheapest, _ := l.cheapest()
+		l.mergeUp(cheapest)
 	}
-	l.set(runs)
 }
 
-// compact makes room for a run at next. It merges the pair of neighbours that delays the least: uses of the
-// earlier run × the gap that they move by. It returns false when that pair is the newest run and the new one.
-func (l *Log) compact(next Stamp) bool {
-	runs := l.Runs()
-	last := len(runs) - 1
-	best, least := last, uint64(runs[last].N)*uint64(next-runs[last].At)
-	for i, r := range runs[:last] {
-		if w := uint64(r.N) * uint64(runs[i+1].At-r.At); w < least {
-			best, least = i, w
+// cheapest returns the run whose merge with the next one delays the least: its uses × the gap that they move by.
+func (l *Log) cheapest() (best int, delay uint64) {
+	runs, delay := l.Runs(), uint64(math.MaxUint64)
+	for i, r := range runs[:len(runs)-1] {
+		if d := r.delay(runs[i+1].At); d < delay {
+			best, delay = i, d
 		}
 	}
-	if best == last {
-		return false
-	}
-	runs[best+1].N += runs[best].N
-	l.set(append(runs[:best], runs[best+1:]...))
-	return true
+	return best, delay
+}
+
+func (r Run) delay(to Stamp) uint64 { return uint64(r.N) * uint64(to-r.At) }
+
+// mergeUp moves the uses of run i into the next one.
+func (l *Log) mergeUp(i int) {
+	runs := l.Runs()
+	runs[i+1].N += runs[i].N
+	l.set(slices.Delete(runs, i, i+1))
 }
 
 // Expire drops the runs that are out of the window at now, those with At + span ≤ now, and returns the number
@@ -217,7 +211,7 @@ func (l *Log) Rescale(now, then Stamp, from, to int64) {
 		// Only distances from the present can be converted, since stamps wrap. One tick is added because both
 		// presents are rounded down.
 		ahead := int64(int32(r.At-now)) * from
-		at := then + Stamp(int32(ceilDiv(ahead, to))) + 1
+		at := then + Stamp(int32(CeilDiv(ahead, to))) + 1
 		if k := len(kept) - 1; k >= 0 && !kept[k].At.Before(at) {
 			kept[k].N += r.N
 			continue
@@ -236,8 +230,8 @@ func (l *Log) Restamp(at Stamp) {
 	l.set(append(l.Runs()[:0], Run{At: at, N: l.used}))
 }
 
-// ceilDiv is a/b rounded towards positive infinity, for b > 0.
-func ceilDiv(a, b int64) int64 {
+// CeilDiv is a/b rounded towards positive infinity, for b > 0.
+func CeilDiv(a, b int64) int64 {
 	q := a / b
 	if a > 0 && a%b != 0 {
 		q++

@@ -288,7 +288,7 @@ func (m *model) next(yield func(string, *model)) {
 func (m *model) changeAuthority() {
 	m.table, m.other = m.other, m.table
 	m.table.Epoch = m.other.Epoch + 1
-	m.table.MergeSnapshot(m.now, m.limit, m.other.Snapshot(m.now, m.limit, func(r Incarnation) bool { return m.crashed[r-1] }), 4)
+	m.table.MergeRows(m.now, m.limit, m.other.Rows(m.now, m.limit, func(r Incarnation) bool { return m.crashed[r-1] }), 4)
 	for i := range m.holders {
 		if h := &m.holders[i]; !m.crashed[i] {
 			h.EnterEpoch(m.table.Epoch)

@@ -3,7 +3,7 @@ package core
 import "errors"
 
 // State is everything that a table knows, for a process that goes on with it on the same clock. It has
-// stamps, not ages, and every run. [Table.Snapshot], which goes to other machines, has less.
+// stamps, not ages, and every run. [Table.Rows], which goes to other machines, has less.
 type State struct {
 	Log  []Run
 	Rows []RowState
@@ -24,7 +24,10 @@ type RowState struct {
 func (g *Table) State() State {
 	s := State{Log: g.Log.Runs(), Rows: make([]RowState, 0, len(g.rows))}
 	for _, row := range g.rows {
-		r := RowState{Incarnation: row.incarnation, Row: row.Row, Seq: row.seq, Seen: row.seen, Reclaimed: row.reclaimed, Log: row.log.Runs()}
+		r := RowState{
+			Incarnation: row.incarnation, Row: row.Row, Seq: row.seq, Seen: row.seen, Reclaimed: row.reclaimed,
+			Log: row.log.Runs(),
+		}
 		if row.reply != nil {
 			r.Reply = *row.reply
 		}

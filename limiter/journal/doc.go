@@ -6,7 +6,7 @@
 //
 //	DIR/lock            held by the process that writes
 //	DIR/00000007.lease  segment: magic, then frames, the first one the head
-//	DIR/00000008.lease  the next one, which replaces it once its snapshot is complete
+//	DIR/00000008.lease  the next one, which replaces it once its checkpoint is complete
 //
 // A frame is length (4), CRC-32C of the content (4), content; little endian.
 //
@@ -15,15 +15,15 @@
 //  1. When a Batch is done and the journal is active, its records are read back after any crash, in the
 //     order in which they were appended.
 //  2. Records are read back from the first segment to the last. A segment is removed only when a later
-//     one has everything that [Options].Snapshot gives.
-//  3. The segments together have at most about three times the size of a snapshot, and 2 MiB.
+//     one has everything that [Options].Checkpoint gives.
+//  3. The segments together have at most about three times the size of a checkpoint, and 2 MiB.
 //  4. A frame that was written in part is not read, nor is anything after it in its segment.
 //
 // # Failure
 //
 // When the disk is full or broken, or does not answer for [Patience], the journal becomes inactive: batches
 // are done without being on disk. The owner reports that ([Journal.Stats]). After a second, and then after
-// twice as long each time up to a minute, the journal tries to begin a new segment with a new snapshot. Once
+// twice as long each time up to a minute, the journal tries to begin a new segment with a new checkpoint. Once
 // that succeeds it is active again. A segment is never written again after a write or sync has failed,
 // because after a failed fsync nobody knows what is on disk (Rebello et al., "Can applications recover from
 // fsync failures?", USENIX ATC 2020).

@@ -51,6 +51,11 @@ func create(path string) (File, error) {
 	return os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY|os.O_APPEND, 0o600)
 }
 
+func writeSynced(f File, b []byte) error {
+	_, err := f.Write(b)
+	return errors.Join(err, f.Sync())
+}
+
 // syncDir makes what was created, renamed or removed in dir durable.
 func syncDir(dir string) error {
 	d, err := os.Open(dir)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"io"
 )
 
 const (
@@ -48,26 +47,17 @@ func scan(text []byte, each func(content []byte) error) error {
 		n := int(binary.LittleEndian.Uint32(rest))
 		// After a crash, a part of the last frame is missing or is replaced by zeros.
 		end := min(frameHead+n, len(rest))
-		if n == 0 || n > maxFrame || frameHead+n > len(rest) || crc32.Checksum(rest[frameHead:end], castagnoli) != binary.LittleEndian.Uint32(rest[4:]) {
+		content, sum := rest[frameHead:end], binary.LittleEndian.Uint32(rest[4:])
+		if n == 0 || n > maxFrame || len(content) < n || crc32.Checksum(content, castagnoli) != sum {
 			if n <= maxFrame && (frameHead+n >= len(rest) || len(bytes.Trim(rest[end:], "\x00")) == 0) {
 				return errTorn
 			}
 			return fmt.Errorf("damaged at byte %d; what follows is not used", at)
 		}
-		content := rest[frameHead:end]
 		if err := each(content); err != nil {
 			return fmt.Errorf("byte %d: %w", at, err)
 		}
 		at += frameHead + n
 	}
 	return nil
-}
-
-// writeAll writes all of b, or returns an error.
-func writeAll(w io.Writer, b []byte) error {
-	n, err := w.Write(b)
-	if err == nil && n < len(b) {
-		err = io.ErrShortWrite
-	}
-	return err
 }

@@ -7,6 +7,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"sluice/internal/wait"
 )
 
 const (
@@ -16,7 +18,7 @@ const (
 	// time, up to retryLast.
 	retryFirst = time.Second
 	retryLast  = time.Minute
-	// slackBytes is how much a segment may always grow beyond its snapshot.
+	// slackBytes is how much a segment may always grow beyond its checkpoint.
 	slackBytes = 1 << 20
 )
 
@@ -26,11 +28,11 @@ type Options struct {
 	Dir string
 	// Head returns the content of each segment's first frame.
 	Head func() []byte
-	// Snapshot appends, by Append, a part of the records that are needed without the earlier segments. The
+	// Checkpoint appends, by Append, a part of the records that are needed without the earlier segments. The
 	// goroutine of Run calls it first with 0, and then with what it returned, until that is negative. After
-	// an error there is no complete snapshot now, and no segment is removed.
-	Snapshot func(from int) (next int, err error)
-	Logger   *slog.Logger
+	// an error there is no complete checkpoint now, and no segment is removed.
+	Checkpoint func(from int) (next int, err error)
+	Logger     *slog.Logger
 	// Create opens a new segment. Default: it creates a file, which must not exist.
 	Create func(path string) (File, error)
 }
@@ -38,24 +40,23 @@ type Options struct {
 // Journal appends records to segments. See the package's documentation.
 type Journal struct {
 	o       Options
-	wake    chan struct{} // has room for one
-	control chan func()   // for the goroutine of Run
+	wake    wait.Signal
+	control chan func() // for the goroutine of Run
 
 	// Owned by the caller of Run before it starts, and then by its goroutine.
 	lock    *os.File
 	file    File
 	number  uint64
 	written int64 // bytes of the present segment
-	base    int64 // value of written when the snapshot was complete
+	base    int64 // value of written when the checkpoint was complete
 	older   []uint64
-	next    int // of the snapshot; negative: it is complete
+	next    int // of the checkpoint; negative: it is complete
 	wanted  bool
 	retry   *time.Timer
 	pause   time.Duration // until the next try
 	nextBuf []byte
 
 	mu     sync.Mutex // guards the fields below
-	active bool
 	epoch  uint32
 	buf    []byte
 	open   *Batch // of buf
@@ -88,7 +89,7 @@ func New(o Options) *Journal {
 	if o.Create == nil {
 		o.Create = create
 	}
-	j := &Journal{o: o, wake: make(chan struct{}, 1), control: make(chan func()), retry: time.NewTimer(time.Hour)}
+	j := &Journal{o: o, wake: wait.NewSignal(), control: make(chan func()), retry: time.NewTimer(time.Hour)}
 	j.retry.Stop()
 	return j
 }
@@ -132,17 +133,14 @@ func (j *Journal) Replay(each func(first bool, content []byte) error) error {
 func (j *Journal) Append(add func(b []byte, fresh bool, epoch uint32) []byte) *Batch {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if !j.active {
+	if !j.stats.Active {
 		return nil
 	}
 	fresh := j.open == nil
 	if fresh {
 		j.open = &Batch{done: make(chan struct{})}
 		j.buf = append(j.buf[:0], make([]byte, frameHead)...)
-		select {
-		case j.wake <- struct{}{}:
-		default:
-		}
+		j.wake.Send()
 	}
 	j.buf = add(j.buf, fresh, j.epoch)
 	return j.open
@@ -168,9 +166,7 @@ func (j *Journal) Wait(b *Batch) {
 func (j *Journal) Stats() Stats {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	s := j.stats
-	s.Active = j.active
-	return s
+	return j.stats
 }
 
 // fail makes the journal inactive. The goroutine of Run will try again.
@@ -179,19 +175,17 @@ func (j *Journal) fail(err error) {
 	defer j.mu.Unlock()
 	if j.stats.Err == nil {
 		j.stats.Err, j.stats.Since = err, time.Now()
-		j.o.Logger.Error("limits are not kept on disk: after a crash quotas would begin anew", "error", err, "dir", j.o.Dir)
+		j.o.Logger.Error("limits are not kept on disk: after a crash quotas would begin anew",
+			"error", err, "dir", j.o.Dir)
 	}
 	j.stats.Failures++
 	j.endLocked()
-	select {
-	case j.wake <- struct{}{}:
-	default:
-	}
+	j.wake.Send()
 }
 
 // endLocked makes the journal inactive, and ends all waits. mu is held.
 func (j *Journal) endLocked() {
-	j.active = false
+	j.stats.Active = false
 	for _, b := range []*Batch{j.open, j.flight} {
 		if b != nil {
 			close(b.done)

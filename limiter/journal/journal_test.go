@@ -32,7 +32,7 @@ func createQuick(path string) (File, error) {
 	return quick{f.(*os.File)}, nil
 }
 
-// rig is a running journal. Its snapshot is the map last.
+// rig is a running journal. Its checkpoint is the map last.
 type rig struct {
 	*Journal
 	t    testing.TB
@@ -49,7 +49,7 @@ func start(t testing.TB, dir string, create func(string) (File, error)) *rig {
 	r.Journal = New(Options{
 		Dir: dir, Head: func() []byte { return []byte("head") }, Create: create,
 		Logger: slog.New(slog.NewTextHandler(&r.log, nil)),
-		Snapshot: func(from int) (int, error) {
+		Checkpoint: func(from int) (int, error) {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			for k, v := range r.last {
@@ -244,7 +244,7 @@ func TestAFullDiskIsSaidAndHeals(t *testing.T) {
 	full = false
 	mu.Unlock()
 	testkit.Await(t, "the journal is active again", func() bool { return r.Stats().Active })
-	r.Wait(r.set(2, 8)) // in or after the snapshot
+	r.Wait(r.set(2, 8)) // in or after the checkpoint
 	if next := start(t, journaltest.Crash(t, dir), nil); next.last[1] != 7 || next.last[2] != 8 {
 		t.Errorf("once active again: %v", next.last)
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"time"
+
+	"sluice/internal/wait"
 )
 
 // Begin makes the journal active, with a new segment. Run must be running. Begin may be called again after
@@ -17,7 +19,7 @@ func (j *Journal) Begin(ctx context.Context) error {
 	})
 }
 
-// Close writes what was appended, unlocks the directory and ends the journal without a snapshot. Another
+// Close writes what was appended, unlocks the directory and ends the journal without a checkpoint. Another
 // process can go on, or this one after Begin.
 func (j *Journal) Close(ctx context.Context) error {
 	return j.do(ctx, func() {
@@ -31,23 +33,18 @@ func (j *Journal) do(ctx context.Context, what func()) error {
 	done := make(chan struct{})
 	select {
 	case j.control <- func() { what(); close(done) }:
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	select {
-	case <-done:
-		return nil
+		return wait.For(ctx, done)
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-// Run writes until ctx ends. If the journal is active then, it leaves one segment with a complete snapshot.
+// Run writes until ctx ends. If the journal is active then, it leaves one segment with a complete checkpoint.
 func (j *Journal) Run(ctx context.Context) error {
 	defer j.release()
 	for {
-		var more <-chan time.Time // ready at once while the snapshot is incomplete
-		if j.file != nil && j.next >= 0 && j.isActive() {
+		var more <-chan time.Time // ready at once while the checkpoint is incomplete
+		if j.file != nil && j.next >= 0 && j.Stats().Active {
 			more = always
 		}
 		select {
@@ -60,11 +57,11 @@ func (j *Journal) Run(ctx context.Context) error {
 		case <-more:
 			j.step()
 		case <-j.retry.C:
-			if j.wanted && !j.isActive() {
+			if j.wanted && !j.Stats().Active {
 				j.begin()
 			}
 		}
-		if j.file != nil && !j.isActive() { // a write failed, or Wait took too long
+		if j.file != nil && !j.Stats().Active { // a write failed, or Wait took too long
 			j.abandon()
 		}
 		if j.next < 0 && j.written-j.base > max(slackBytes, 2*j.base) {
@@ -80,26 +77,19 @@ var always = func() <-chan time.Time {
 	return c
 }()
 
-func (j *Journal) isActive() bool {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.active
-}
-
 // begin starts a segment after all existing ones, and a new epoch.
 func (j *Journal) begin() {
-	if err := j.start(); err != nil {
-		j.fail(fmt.Errorf("begin a lease file: %w", err))
-		j.abandon()
+	if !j.rotate() {
 		return
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.stats.Err != nil {
-		j.o.Logger.Info("limits are kept on disk again", "dir", j.o.Dir, "after", time.Since(j.stats.Since).Round(time.Millisecond))
+		j.o.Logger.Info("limits are kept on disk again", "dir", j.o.Dir,
+			"after", time.Since(j.stats.Since).Round(time.Millisecond))
 	}
 	j.stats.Err, j.stats.Since = nil, time.Time{}
-	j.active = true
+	j.stats.Active = true
 	j.epoch++
 }
 
@@ -127,7 +117,7 @@ func (j *Journal) start() error {
 	frame := append(make([]byte, frameHead), j.o.Head()...)
 	seal(frame)
 	text := append([]byte(magic), frame...)
-	if err := errors.Join(writeAll(file, text), file.Sync(), syncDir(j.o.Dir)); err != nil {
+	if err := errors.Join(writeSynced(file, text), syncDir(j.o.Dir)); err != nil {
 		file.Close()
 		os.Remove(segmentPath(j.o.Dir, number))
 		return err
@@ -140,12 +130,14 @@ func (j *Journal) start() error {
 	return nil
 }
 
-// rotate continues in a new segment.
-func (j *Journal) rotate() {
-	if err := j.start(); err != nil {
+// rotate continues in a new segment, and reports whether it could.
+func (j *Journal) rotate() bool {
+	err := j.start()
+	if err != nil {
 		j.fail(fmt.Errorf("begin a lease file: %w", err))
 		j.abandon()
 	}
+	return err == nil
 }
 
 // abandon closes the segment, and schedules the next try.
@@ -186,7 +178,7 @@ func (j *Journal) commit() {
 	j.mu.Unlock()
 
 	seal(frame)
-	err := errors.Join(writeAll(j.file, frame), j.file.Sync())
+	err := writeSynced(j.file, frame)
 	j.written += int64(len(frame))
 	if j.nextBuf = frame[:0]; cap(frame) > slackBytes {
 		j.nextBuf = nil
@@ -205,16 +197,16 @@ func (j *Journal) commit() {
 	}
 }
 
-// step writes a part of the snapshot. After the last part it removes the earlier segments.
+// step writes a part of the checkpoint. After the last part it removes the earlier segments.
 func (j *Journal) step() {
-	next, err := j.o.Snapshot(j.next)
+	next, err := j.o.Checkpoint(j.next)
 	if err != nil {
 		j.next, j.base = -1, j.written // try again when the segment has grown further
 		return
 	}
 	j.next = next
 	j.commit()
-	if next >= 0 || !j.isActive() {
+	if next >= 0 || !j.Stats().Active {
 		return
 	}
 	j.base, j.pause = j.written, 0
@@ -226,18 +218,15 @@ func (j *Journal) step() {
 	j.older = nil
 }
 
-// finish leaves a complete snapshot.
+// finish leaves a complete checkpoint.
 func (j *Journal) finish() error {
-	if !j.isActive() {
+	if !j.Stats().Active {
 		return nil
 	}
 	j.commit()
 	j.rotate()
-	for j.next >= 0 && j.isActive() {
+	for j.next >= 0 && j.Stats().Active {
 		j.step()
 	}
-	if s := j.Stats(); s.Err != nil {
-		return s.Err
-	}
-	return nil
+	return j.Stats().Err
 }

@@ -45,7 +45,6 @@ type Result struct {
 	// Of CallTake. Old says that the take was older than what Redis knows, so there is no reply.
 	Reply core.Reply
 	Old   bool
-	Limit Limit // the limit that applied: Version and Tokens only
 
 	// Of CallBeat and CallClaim: Redis's epoch, 0 when it has none.
 	Epoch   uint64

@@ -126,7 +126,7 @@ func (c *copier) handOn(now Instant) {
 		c.toHandOn--
 		k := c.tables.list[c.toHandOn]
 		owner, replica := place(others, k.key)
-		for _, r := range k.snapshot(now, nil).Rows {
+		for _, r := range k.rows(now, nil) {
 			it := copyItem(k.key, k.limit(), r.Take(c.epoch))
 			copies.add(owner, it)
 			copies.add(replica, it)

@@ -3,8 +3,6 @@ package lease
 import (
 	"slices"
 	"time"
-
-	"sluice/limiter/core"
 )
 
 // Counts are events since the Node was made.
@@ -33,30 +31,76 @@ func (n *Node) Tables() int { return len(n.tables.list) }
 // it shows how much more was admitted.
 func (n *Node) Overadmission() float64 { return slices.Max(n.tables.overadmission[:]) }
 
-// KeyStatus is what this node knows of a key's allocation table, for operators.
-type KeyStatus struct {
-	Owner, Replica Member       // 0 while Redis keeps the allocation tables
-	Allocations    *Allocations // nil: the table is elsewhere, or the key was never used
+// Allocations says how many of a key's tokens each node holds, for operators.
+type Allocations struct {
+	Authority string `json:"authority"` // local, redis, home, none
+	// Owner and Replica keep the allocation table while Redis does not; 0 otherwise.
+	Owner   uint64 `json:"home,omitempty"`
+	Replica uint64 `json:"standby,omitempty"`
+	// Known says whether the key has an allocation table that this node can read: at its owner and its
+	// replica, or in Redis. Otherwise the fields below are zero.
+	Known bool  `json:"known"`
+	Limit int64 `json:"limit"`
+	// Used is what was used inside the window and reported. Held is the sum of what nodes hold, including
+	// unreported uses. Limit - Used - Held is free.
+	Used  int64        `json:"used"`
+	Held  int64        `json:"held"`
+	Nodes []Allocation `json:"nodes"`
 }
 
-// Allocations are what an authority knows of a key, for operators.
-type Allocations struct {
-	Limit      int64
-	Used, Held int64
-	Rows       []core.SnapshotRow
+// Allocation is one incarnation's part.
+type Allocation struct {
+	Incarnation uint64 `json:"replica"`
+	Held        int64  `json:"held"`      // may still be spent, or was spent and not reported yet
+	Used        int64  `json:"used"`      // reported since the incarnation began
+	Reclaimed   bool   `json:"reclaimed"` // the incarnation is dead, and its tokens were reclaimed
+}
+
+// NodeUsage is what one incarnation itself knows of its uses of a key. The allocation table may be behind it.
+type NodeUsage struct {
+	Incarnation uint64 `json:"replica"`
+	Used        int64  `json:"used"`   // since the incarnation began, reported or not
+	Window      int64  `json:"window"` // of these, still inside the window
+	// Reset is the time until the oldest of them leaves the window. 0: none is inside, or the node's version
+	// does not report it.
+	Reset time.Duration `json:"reset,omitempty"`
+}
+
+// AddUnreported adds the uses that an incarnation has and the allocation table lacks, because nodes with
+// little traffic report late. It does not matter which of the two is newer.
+func (a *Allocations) AddUnreported(o NodeUsage) {
+	i := slices.IndexFunc(a.Nodes, func(n Allocation) bool { return n.Incarnation == o.Incarnation })
+	if i < 0 {
+		if o.Window == 0 {
+			return
+		}
+		i = len(a.Nodes)
+		a.Nodes = append(a.Nodes, Allocation{Incarnation: o.Incarnation})
+	}
+	n := &a.Nodes[i]
+	late := min(o.Used-n.Used, o.Window)
+	if late <= 0 || n.Reclaimed { // the allocation table already counts what a dead incarnation held
+		return
+	}
+	held := min(late, n.Held)
+	n.Used, n.Held = n.Used+late, n.Held-held
+	a.Used, a.Held = a.Used+late, a.Held-held
 }
 
 // Describe returns who keeps the allocation table of a key, and its content if it is here.
-func (n *Node) Describe(now Instant, k Key) (d KeyStatus) {
-	if !n.ownersRule() {
-		return d
+func (n *Node) Describe(now Instant, k Key) Allocations {
+	a := Allocations{Authority: n.Authority(), Nodes: []Allocation{}}
+	if n.ownersRule() {
+		owner, replica := place(n.term.Owners, k)
+		a.Owner, a.Replica = uint64(owner), uint64(replica)
 	}
-	d.Owner, d.Replica = place(n.term.Owners, k)
 	if t := n.currentTable(k); t != nil {
-		rows := t.snapshot(now, nil).Rows
-		d.Allocations = &Allocations{Limit: t.limit().Tokens, Used: t.Log.Used(), Held: t.Held, Rows: rows}
+		for _, r := range t.rows(now, nil) {
+			a.Nodes = append(a.Nodes, Allocation{uint64(r.Incarnation), r.Row.Held(), r.Row.Used, r.Reclaimed})
+		}
+		a.Known, a.Limit, a.Used, a.Held = true, t.limit().Tokens, t.Log.Used(), t.Held
 	}
-	return d
+	return a
 }
 
 // currentTable returns this node's table of a key, or nil. One from an earlier epoch may be far behind.
@@ -90,13 +134,12 @@ func (n *Node) Count(now Instant, k Key) (c Count) {
 	return c
 }
 
-// Own returns how many tokens of a key this node has spent in its present incarnation, reported or not, how
-// many of these uses are still inside the window, and how long the oldest of them stays there.
-func (n *Node) Own(now Instant, k Key) (spent, window int64, reset time.Duration) {
-	l := n.leases.get(k)
-	if l == nil {
-		return 0, 0, 0
+// Own returns what this node has spent of a key in its present incarnation.
+func (n *Node) Own(now Instant, k Key) NodeUsage {
+	own := NodeUsage{Incarnation: uint64(n.incarnation)}
+	if l := n.leases.get(k); l != nil {
+		l.sync(now)
+		own.Used, own.Window, own.Reset = l.account.Row().Used, l.account.Used(), l.resetAfter(now)
 	}
-	l.sync(now)
-	return l.account.Row().Used, l.account.Used(), l.resetAfter(now)
+	return own
 }

@@ -13,8 +13,8 @@
 //
 // # State machines
 //
-// A Node (node.go) only passes each input on. Each machine is in the file of its name, and calls only those
-// below it:
+// A Node (node.go) passes each input on, and collects the messages. Each machine is in the file of its name, and
+// calls only those below it:
 //
 //	redisClient  pipelines to Redis and their results (redis.go)
 //	copier       copies of what Redis was told
@@ -26,11 +26,11 @@
 //	takeover     says when the owners of a new term begin to grant
 //	transfer     sends a new authority the rows that it lacks
 //	losses       remembers when rows may have been lost for good
-//	tables       the allocation tables at this node
+//	tables       the allocation tables at this node (owner.go)
 //	view         the term that this node follows, and its majority (voters.go)
-//	membership   the other members, and the ways to them (outbox.go)
+//	membership   the other members, and the ways to them (relay.go)
 //
-// To follow one decision, read holder.go and owner.go.
+// The documentation of package limiter follows one decision through holder.go, node.go and owner.go.
 //
 // # Invariants
 //

@@ -14,6 +14,7 @@ import (
 //	                └──────────────────────┘ the take was lost, or its reply asks for another one
 type holder struct {
 	*view
+	owner    *owner // of the keys that this node owns itself
 	takeover *takeover
 	transfer *transfer
 
@@ -34,8 +35,8 @@ type holder struct {
 	waiting   []waitingLease // whose local buckets wait for an answer, oldest first
 }
 
-func newHolder(v *view, takeover *takeover, transfer *transfer) *holder {
-	h := &holder{view: v, takeover: takeover, transfer: transfer, Patience: patienceStrict}
+func newHolder(v *view, owner *owner, takeover *takeover, transfer *transfer) *holder {
+	h := &holder{view: v, owner: owner, takeover: takeover, transfer: transfer, Patience: patienceStrict}
 	if v.o.Available {
 		h.Patience, h.onOwnShare = patienceAvailable, true
 	}
@@ -68,6 +69,40 @@ func (h *holder) Ask(now Instant, k Key, b LocalBucket) {
 	}
 	if h.await(now, l); l.unanswered {
 		h.unanswered(now, l, Answer{Outcome: Unavailable}) // earlier requests have waited without an answer
+	}
+}
+
+// sync moves uses from the local bucket into the account. It returns the moment at which it did: now, or
+// later.
+func (l *lease) sync(now Instant) Instant {
+	if limit := l.bucket.Limit(); limit != l.limit() {
+		l.changeLimit(now, limit)
+	}
+	now = l.bucket.TakeUses(now, func(at core.Stamp, n int64) {
+		n = l.former.payDebt(n)
+		l.account.Use(at, n, core.MaxRuns)
+		l.share.spend(at, n)
+		l.pace.add(now, n)
+	})
+	l.pace.add(now, 0)
+	tick, limit := l.at(now)
+	if s := l.share; s != nil {
+		if s.Expire(tick, limit); s.Held == 0 && s.Log.Used() == 0 {
+			l.share = nil
+		}
+	}
+	l.account.Expire(tick, limit)
+	if l.former != nil && l.former.expire(tick, limit) {
+		l.former = nil
+	}
+	return now
+}
+
+// await notes that a local bucket waits for an answer.
+func (h *holder) await(now Instant, l *lease) {
+	if l.askedMS == 0 {
+		l.askedMS = max(1, uint32(now.MonoNS/1e6))
+		h.waiting = append(h.waiting, waitingLease{l, l.askedMS})
 	}
 }
 
@@ -111,15 +146,20 @@ func (h *holder) pop() *lease {
 	return nil
 }
 
-// takesForOwners returns some queued takes by their owners, and the moment that they describe.
-func (h *holder) takesForOwners(now Instant) (takes batches, _ Instant) {
+// Dispatch sends queued takes to the owners of their keys. Call it after each other input.
+func (h *holder) Dispatch(now Instant) {
+	h.askAgain(now)
+	if !h.ownersRule() {
+		return
+	}
+	var takes batches
 	for range 4 * itemsEach {
 		l := h.pop()
 		if l == nil {
 			break
 		}
 		var t core.Take
-		t, now = h.nextTake(now, l)
+		t, now = h.nextTake(now, l) // a take to this node itself is served as of that moment
 		l.take, h.sent = &openTake{Take: t, sentNS: now.MonoNS}, append(h.sent, l)
 		owner, _ := place(h.term.Owners, l.key)
 		if t.Want != core.ReportOnly && owner != h.o.Self {
@@ -127,7 +167,26 @@ func (h *holder) takesForOwners(now Instant) (takes batches, _ Instant) {
 		}
 		takes.add(owner, Item{Key: l.key, Limit: l.limit(), Take: t})
 	}
-	return takes, now
+	for _, m := range h.term.Owners {
+		for items := range slices.Chunk(takes[m], itemsEach) {
+			if m == h.o.Self {
+				h.owner.serve(now, m, items)
+			} else {
+				h.send(m, Message{Kind: MsgTake, Items: items})
+			}
+		}
+	}
+}
+
+// openTake is a take that is in flight to an owner.
+type openTake struct {
+	core.Take
+	sentNS  int64
+	againNS int64 // when it is sent again, if requests wait for the reply; 0: not soon
+}
+
+func (h *holder) resendSoon(now Instant, l *lease) {
+	l.take.againNS, h.resends = now.MonoNS+int64(resendWait), append(h.resends, l)
 }
 
 // nextTake makes the next take, and returns the moment that it describes: see sync.
@@ -250,6 +309,14 @@ func (h *holder) apply(now Instant, l *lease, r core.Reply, wanted int64) {
 	}
 	l.answer(now, a)
 	h.endShare(now, l)
+}
+
+// answer answers a local bucket.
+func (l *lease) answer(now Instant, a Answer) {
+	if a.Outcome != Recalling {
+		l.askedMS = 0
+	}
+	l.bucket.Answer(now, a)
 }
 
 // allTokens is more than any bucket has.

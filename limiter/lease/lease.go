@@ -40,32 +40,6 @@ type lease struct {
 
 func (l *lease) name() Key { return l.key }
 
-// sync moves uses from the local bucket into the account. It returns the moment at which it did: now, or
-// later.
-func (l *lease) sync(now Instant) Instant {
-	if limit := l.bucket.Limit(); limit != l.limit() {
-		l.changeLimit(now, limit)
-	}
-	now = l.bucket.TakeUses(now, func(at core.Stamp, n int64) {
-		n = l.former.payDebt(n)
-		l.account.Use(at, n, core.MaxRuns)
-		l.share.spend(at, n)
-		l.pace.add(now, n)
-	})
-	l.pace.add(now, 0)
-	tick, limit := l.at(now)
-	if s := l.share; s != nil {
-		if s.Expire(tick, limit); s.Held == 0 && s.Log.Used() == 0 {
-			l.share = nil
-		}
-	}
-	l.account.Expire(tick, limit)
-	if l.former != nil && l.former.expire(tick, limit) {
-		l.former = nil
-	}
-	return now
-}
-
 // changeLimit gives the lease another limit, and converts its logs to the ticks of that one.
 func (l *lease) changeLimit(now Instant, limit Limit) {
 	was := l.limit()

@@ -38,10 +38,10 @@ func TestUsesDuringATurnAreNotCountedEarlier(t *testing.T) {
 	n.Dispatch(now)
 	p.stall = 0
 	last := now.After(12*time.Second - time.Millisecond)
-	if used := n.Describe(last, k).Allocations.Used; used != 5 {
+	if used := n.Describe(last, k).Used; used != 5 {
 		t.Errorf("%d of 5 uses are in the window %v after them", used, 10*time.Second-time.Millisecond)
 	}
-	if used := n.Describe(last.After(5*time.Millisecond), k).Allocations.Used; used != 0 {
+	if used := n.Describe(last.After(5*time.Millisecond), k).Used; used != 0 {
 		t.Errorf("%d uses are older than the window", used)
 	}
 }
@@ -71,7 +71,7 @@ func TestWhatANodeHoldsFollowsWhatItSpends(t *testing.T) {
 		p.lack, now = core.ReportOnly, now.After(2*time.Second)
 		n.Tick(now)
 		n.Dispatch(now)
-		if held := n.Describe(now, k).Allocations.Held; p.tokens != 0 || held != 0 {
+		if held := n.Describe(now, k).Held; p.tokens != 0 || held != 0 {
 			t.Errorf("%+v: %d local tokens and %d held, two seconds after the last use", c.limit, p.tokens, held)
 		}
 	}
@@ -121,7 +121,7 @@ func TestAGrantReceivedAfterTheFenceIsNotSpent(t *testing.T) {
 	n.push(n.leases.get(k), true)
 	n.Dispatch(now)
 	n.Receive(now.After(FenceAfter), 2<<32|1, &Message{Kind: MsgGrant, Epoch: 1 << 16, Items: []Item{{
-		Key: k, Reply: core.Reply{To: n.Self(), Epoch: 1 << 16, Seq: 1, Granted: 50},
+		Key: k, Reply: core.Reply{To: n.incarnation, Epoch: 1 << 16, Seq: 1, Granted: 50},
 	}}})
 	if held := n.leases.get(k).account.Row().Held(); p.tokens != 0 || held != 0 {
 		t.Errorf("%d local tokens, and %d held", p.tokens, held)
@@ -162,7 +162,7 @@ func TestTheUseOfASmallQuotaIsReportedSoon(t *testing.T) {
 	p.lack, p.tokens, p.used, now = core.ReportOnly, 0, 1, now.After(150*time.Millisecond)
 	n.Tick(now)
 	n.Dispatch(now)
-	if used := n.Describe(now, k).Allocations.Used; used != 1 {
+	if used := n.Describe(now, k).Used; used != 1 {
 		t.Errorf("the authority knows of %d uses, want 1", used)
 	}
 }

@@ -75,7 +75,7 @@ func (l Limit) Stamp(now Instant) core.Stamp { return core.Stamp(now.MonoNS / in
 func (l Limit) core(now Instant) core.Limit {
 	tick := int64(l.Tick())
 	c := core.Limit{
-		Tokens: l.Tokens, Version: l.Version,
+		Tokens: l.Tokens,
 		Span:   core.Stamp((int64(l.Window) + tick - 1) / tick),
 		Recent: core.Stamp(int64(time.Minute) / tick),
 	}

@@ -116,13 +116,13 @@ func (l *losses) forgottenNS(now Instant, k Key, window time.Duration) (atNS int
 	return atNS
 }
 
-// snapshot has a row for each owner of each loss. Its Seq is the number of the loss, and Reclaimed says
+// rows returns a row for each owner of each loss. Its Seq is the number of the loss, and Reclaimed says
 // that the owner was lost. Rows with Seq 0 are incarnations that were alive only to Redis. Each row has zero
 // uses, whose age is that of the loss in seconds.
-func (l *losses) snapshot(now Instant) (s core.Snapshot) {
+func (l *losses) rows(now Instant) (rows []core.PortableRow) {
 	row := func(seq int, r core.Incarnation, gone bool, atNS int64) {
 		uses := []core.Uses{{Age: core.Stamp(max(0, now.since(atNS)/time.Second))}}
-		s.Rows = append(s.Rows, core.SnapshotRow{Incarnation: r, Seq: uint64(seq), Reclaimed: gone, Uses: uses})
+		rows = append(rows, core.PortableRow{Incarnation: r, Seq: uint64(seq), Reclaimed: gone, Uses: uses})
 	}
 	for i, one := range l.list {
 		for _, m := range one.owners {
@@ -135,14 +135,13 @@ func (l *losses) snapshot(now Instant) (s core.Snapshot) {
 	for _, r := range slices.SortedFunc(maps.Keys(l.partitionedNS), newest) {
 		row(0, r, false, l.partitionedNS[r])
 	}
-	s.Rows = s.Rows[:min(len(s.Rows), maxNames)] // receivers read no more
-	return s
+	return rows[:min(len(rows), maxNames)] // receivers read no more
 }
 
-// learn adds the losses in the snapshot of another node.
-func (l *losses) learn(now Instant, s core.Snapshot) {
+// learn adds the losses in the rows of another node.
+func (l *losses) learn(now Instant, rows []core.PortableRow) {
 	var one loss
-	for i, r := range s.Rows {
+	for i, r := range rows {
 		if len(r.Uses) != 1 {
 			continue
 		}
@@ -154,7 +153,7 @@ func (l *losses) learn(now Instant, s core.Snapshot) {
 		if one.owners, one.atNS = append(one.owners, r.Incarnation), atNS; r.Reclaimed {
 			one.lost = append(one.lost, r.Incarnation)
 		}
-		if i+1 == len(s.Rows) || s.Rows[i+1].Seq != r.Seq {
+		if i+1 == len(rows) || rows[i+1].Seq != r.Seq {
 			l.add(one)
 			one = loss{}
 		}

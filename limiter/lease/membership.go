@@ -7,7 +7,7 @@ import (
 	"sluice/limiter/core"
 )
 
-// membership knows who is in the cluster, what each member has said last, and how messages reach it (outbox.go).
+// membership knows who is in the cluster, what each member has said last, and how messages reach it (relay.go).
 type membership struct {
 	o           Options
 	incarnation core.Incarnation // the one that spends at this node
@@ -82,9 +82,6 @@ func (m *membership) SetLeft(nodes []uint32) { m.left = slices.Clone(nodes) }
 
 // Member is the name by which the other nodes know this one.
 func (m *membership) Member() Member { return m.o.Self }
-
-// Self is the node's present incarnation.
-func (m *membership) Self() core.Incarnation { return m.incarnation }
 
 func (m *membership) nextIncarnation() {
 	m.incarnation = m.o.Self&^0xffffffff | core.Incarnation(m.o.Nonce())

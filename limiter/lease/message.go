@@ -7,17 +7,17 @@ type MessageKind uint8
 
 // The kinds.
 const (
-	MsgPing    MessageKind = iota + 1 // a sign of life, with the sender's epoch
-	MsgPong                           // the answer to a ping, with the time of the ping
-	MsgTerm                           // who is the authority
-	MsgTake                           // takes, to the owner of the keys
-	MsgGrant                          // the replies; the replica sends them, once it has the copy
-	MsgCopy                           // a take and its reply, from owner to replica; or what Redis was told, to a copy
-	MsgCopied                         // the copy has been stored
-	MsgRecall                         // other nodes lack tokens of these keys
-	MsgSnap                           // rows that their incarnations cannot present, to an owner or replica
-	MsgSnapped                        // the rows have been merged
-	MsgRelay                          // another message, on its way through a third node
+	MsgPing   MessageKind = iota + 1 // a sign of life, with the sender's epoch
+	MsgPong                          // the answer to a ping, with the time of the ping
+	MsgTerm                          // who is the authority
+	MsgTake                          // takes, to the owner of the keys
+	MsgGrant                         // the replies; the replica sends them, once it has the copy
+	MsgCopy                          // a take and its reply, from owner to replica; or what Redis was told, to a copy
+	MsgCopied                        // the copy has been stored
+	MsgRecall                        // other nodes lack tokens of these keys
+	MsgRows                          // rows that their incarnations cannot present, to an owner or replica
+	MsgMerged                        // the rows have been merged
+	MsgRelay                         // another message, on its way through a third node
 )
 
 // Message is what nodes send each other. Each one may be lost, repeated, late or overtaken.
@@ -49,10 +49,10 @@ type Relay struct {
 // Item is the part of a message about one key.
 type Item struct {
 	Key   Key
-	Limit Limit         // of takes, copies and snaps
-	Take  core.Take     // of takes and copies
-	Reply core.Reply    // of grants and copies; of copied, To and Seq only
-	Snap  core.Snapshot // of snaps
+	Limit Limit              // of takes, copies and rows
+	Take  core.Take          // of takes and copies
+	Reply core.Reply         // of grants and copies; of copied, To and Seq only
+	Rows  []core.PortableRow // of MsgRows
 }
 
 // itemsEach is the number of items in a message, so that it fits into a datagram.

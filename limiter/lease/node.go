@@ -43,12 +43,13 @@ type Options struct {
 	Nonce func() uint32
 }
 
-// Node passes each input to the state machine that it is for. See the package documentation.
+// Node passes each input to the state machine that it is for, and collects their messages.
+// See the package documentation.
 type Node struct {
 	*view
 	*holder
 	*redisClient
-	owner    owner
+	owner    *owner
 	proposer proposer
 	copier   *copier
 	takeover *takeover
@@ -65,30 +66,13 @@ func NewNode(o Options) *Node {
 	lost := &losses{view: v, partitionedNS: map[core.Incarnation]int64{}}
 	n.transfer = &transfer{view: v, tables: n.tables, losses: lost}
 	n.takeover = &takeover{view: v, transfer: n.transfer, losses: lost}
-	n.owner = owner{view: v, tables: n.tables, takeover: n.takeover, losses: lost}
+	n.owner = &owner{view: v, tables: n.tables, takeover: n.takeover, losses: lost}
 	n.proposer = proposer{view: v, takeover: n.takeover}
-	n.holder = newHolder(v, n.takeover, n.transfer)
+	n.holder = newHolder(v, n.owner, n.takeover, n.transfer)
+	n.owner.replyHere = n.holder.receiveReplies
 	n.copier = &copier{view: v, tables: n.tables, leases: &n.holder.leases}
 	n.redisClient = &redisClient{view: v, holder: n.holder, copier: n.copier, transfer: n.transfer, losses: lost}
 	return n
-}
-
-// Dispatch sends takes to the owners of their keys. Call it after each other input.
-func (n *Node) Dispatch(now Instant) {
-	n.holder.askAgain(now)
-	if !n.ownersRule() {
-		return
-	}
-	takes, now := n.holder.takesForOwners(now) // a take to this node itself is served as of that moment
-	for _, m := range n.term.Owners {
-		for items := range slices.Chunk(takes[m], itemsEach) {
-			if m == n.o.Self {
-				n.reply(now, m, n.owner.serve(now, items))
-			} else {
-				n.send(m, Message{Kind: MsgTake, Items: items})
-			}
-		}
-	}
 }
 
 // Receive processes a message from another member. It checks whether the member may send it: only the owner
@@ -104,11 +88,9 @@ func (n *Node) receive(now Instant, from, via Member, m *Message) {
 	current, byOwners := m.Epoch == n.epoch, n.ownersRule()
 	switch kind := m.Kind; {
 	case kind == MsgTake && current && byOwners:
-		n.reply(now, from, n.owner.serve(now, m.Items))
+		n.owner.serve(now, from, m.Items)
 	case kind == MsgCopy && current && byOwners:
-		if replies := n.owner.storeCopies(now, from, m.Items); len(replies) > 0 {
-			n.reply(now, n.memberOf(replies[0].Reply.To), replies) // all takes of a message are from one node
-		}
+		n.owner.storeCopies(now, from, m.Items)
 	case kind == MsgGrant && current && byOwners:
 		n.holder.receiveReplies(now, from, m.Items)
 	case kind == MsgRecall:
@@ -119,9 +101,9 @@ func (n *Node) receive(now Instant, from, via Member, m *Message) {
 	case kind == MsgCopied && current:
 		n.copier.confirmed(from, m.Items)
 
-	case kind == MsgSnap && current && byOwners:
+	case kind == MsgRows && current && byOwners:
 		n.transfer.merge(now, from, m.Items)
-	case kind == MsgSnapped && current:
+	case kind == MsgMerged && current:
 		n.transfer.confirmed(from, m.Items)
 
 	case kind == MsgPing || kind == MsgPong:
@@ -137,15 +119,32 @@ func (n *Node) receive(now Instant, from, via Member, m *Message) {
 	}
 }
 
-// reply passes the replies of an owner to the member that has asked, which may be this node.
-func (n *Node) reply(now Instant, to Member, replies []Item) {
-	switch {
-	case len(replies) == 0 || to == 0:
-	case to == n.o.Self:
-		n.holder.receiveReplies(now, to, replies)
-	default:
-		n.send(to, Message{Kind: MsgGrant, Items: replies})
+// send sends a message of this epoch. Rows need a stream, because there may be many.
+func (v *view) send(to Member, m Message) {
+	m.Epoch = v.epoch
+	v.post(Envelope{To: to, Reliable: m.Kind == MsgRows, Message: m})
+}
+
+// post puts a message into the outbox, for each way to its receiver.
+func (m *membership) post(e Envelope) {
+	m.postVia(0, e)
+	if p := m.peer(e.To); p != nil && p.via != 0 {
+		m.postVia(p.via, e)
 	}
+}
+
+// postVia puts a message into the outbox, for the way through via, or the direct way when via is 0.
+func (m *membership) postVia(via Member, e Envelope) {
+	if via != 0 {
+		e.To, e.Message = via, Message{Kind: MsgRelay, Relay: &Relay{From: m.o.Self, To: e.To, Message: e.Message}}
+	}
+	m.out = append(m.out, e)
+}
+
+// Outbox returns the messages to be sent, and clears the outbox.
+func (m *membership) Outbox() (out []Envelope) {
+	out, m.out = m.out, nil
+	return out
 }
 
 // receiveTerm follows a term unless the node knows a newer one.

@@ -49,8 +49,8 @@ func TestExportedStateIsComplete(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if successor.Member() != 1<<32|7 || successor.Self() != 1<<32|99 || successor.Tables() != 50 || len(first) != 2 {
-		t.Errorf("member %x, incarnation %x, %d allocation tables, %d parts", successor.Member(), successor.Self(), successor.Tables(), len(first))
+	if successor.Member() != 1<<32|7 || successor.incarnation != 1<<32|99 || successor.Tables() != 50 || len(first) != 2 {
+		t.Errorf("member %x, incarnation %x, %d allocation tables, %d parts", successor.Member(), successor.incarnation, successor.Tables(), len(first))
 	}
 	now := Instant{MonoNS: int64(time.Hour), UnixNS: int64(time.Hour)}
 	if !successor.quorate(now) || successor.takeover.grantsIn(now) > 0 {

@@ -102,7 +102,7 @@ func (t *transfer) advance(now Instant) {
 
 // queueTable queues the rows of one key that their incarnations have not presented.
 func (t *transfer) queueTable(now Instant, k *keyTable) {
-	rows := k.snapshot(now, t.unpresented).Rows
+	rows := k.rows(now, t.unpresented)
 	if len(rows) > 0 && t.ownersRule() {
 		t.queue(k.key, t.keepers(k.key))
 		return
@@ -137,12 +137,12 @@ func (t *transfer) sendRows(now Instant, to Member, all []Key) {
 		for _, key := range keys {
 			if key == lossesKey {
 				valid := Limit{Tokens: 1, Window: time.Second} // receivers read no item without a limit
-				items = append(items, Item{Key: key, Limit: valid, Snap: t.losses.snapshot(now)})
+				items = append(items, Item{Key: key, Limit: valid, Rows: t.losses.rows(now)})
 			} else if k := t.tables.get(key); k != nil {
-				items = append(items, Item{Key: key, Limit: k.limit(), Snap: k.snapshot(now, t.unpresented)})
+				items = append(items, Item{Key: key, Limit: k.limit(), Rows: k.rows(now, t.unpresented)})
 			}
 		}
-		t.send(to, Message{Kind: MsgSnap, Items: items})
+		t.send(to, Message{Kind: MsgRows, Items: items})
 	}
 }
 
@@ -151,14 +151,14 @@ func (t *transfer) merge(now Instant, from Member, items []Item) {
 	merged := make([]Item, len(items))
 	for i, it := range items {
 		if merged[i].Key = it.Key; it.Key == lossesKey {
-			t.losses.learn(now, it.Snap)
+			t.losses.learn(now, it.Rows)
 		} else if top := rank(t.term.Owners, it.Key); slices.Contains(top[:], t.o.Self) {
 			k := t.tables.of(now, it.Key, it.Limit)
 			tick, limit := k.at(now)
-			k.MergeSnapshot(tick, limit, it.Snap, core.MaxRuns)
+			k.MergeRows(tick, limit, it.Rows, core.MaxRuns)
 		}
 	}
-	t.send(from, Message{Kind: MsgSnapped, Items: merged})
+	t.send(from, Message{Kind: MsgMerged, Items: merged})
 }
 
 // confirmed removes the keys that a member has confirmed.

@@ -2,8 +2,6 @@ package lease
 
 import (
 	"time"
-
-	"sluice/limiter/core"
 )
 
 // How long a local bucket waits for an authority. One that works answers within a millisecond, but processors may
@@ -24,22 +22,6 @@ const (
 type waitingLease struct {
 	*lease
 	atMS uint32
-}
-
-// await notes that a local bucket waits for an answer.
-func (h *holder) await(now Instant, l *lease) {
-	if l.askedMS == 0 {
-		l.askedMS = max(1, uint32(now.MonoNS/1e6))
-		h.waiting = append(h.waiting, waitingLease{l, l.askedMS})
-	}
-}
-
-// answer answers a local bucket.
-func (l *lease) answer(now Instant, a Answer) {
-	if a.Outcome != Recalling {
-		l.askedMS = 0
-	}
-	l.bucket.Answer(now, a)
 }
 
 // answerOverdue answers local buckets that have waited for too long.
@@ -74,17 +56,6 @@ func (h *holder) askWaiting(now Instant) {
 			h.push(w.lease, true)
 		}
 	}
-}
-
-// openTake is a take that is in flight to an owner.
-type openTake struct {
-	core.Take
-	sentNS  int64
-	againNS int64 // when it is sent again, if requests wait for the reply; 0: not soon
-}
-
-func (h *holder) resendSoon(now Instant, l *lease) {
-	l.take.againNS, h.resends = now.MonoNS+int64(resendWait), append(h.resends, l)
 }
 
 // resendNS is when the take in flight is sent again; 0: there is none, or not soon.

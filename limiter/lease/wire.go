@@ -20,8 +20,8 @@ import (
 //	  takes, copies: limit  take  [reply of copies]
 //	  grants:        reply
 //	  copied:        to (8)  seq
-//	  recall, snapped: nothing
-//	  snaps:         limit  rows with their uses
+//	  recall, merged: nothing
+//	  rows:          limit  rows with their uses
 //	limit:           tokens  version  window and whether it is fixed
 //	take:            from (8)  epoch  seq  row  want and whether complete  uses
 //	reply:           verdict and whether it goes to the sender of the take (1)  [to (8)]  epoch
@@ -106,10 +106,10 @@ func (m *Message) Append(b []byte) []byte {
 		case MsgCopied:
 			b = binary.LittleEndian.AppendUint64(b, uint64(it.Reply.To))
 			b = binary.AppendUvarint(b, it.Reply.Seq)
-		case MsgSnap:
+		case MsgRows:
 			b = appendLimit(b, it.Limit)
-			b = binary.AppendUvarint(b, uint64(len(it.Snap.Rows)))
-			for _, r := range it.Snap.Rows {
+			b = binary.AppendUvarint(b, uint64(len(it.Rows)))
+			for _, r := range it.Rows {
 				b = binary.LittleEndian.AppendUint64(b, uint64(r.Incarnation))
 				b = appendRow(b, r.Row)
 				b = binary.AppendUvarint(b, r.Seq)
@@ -222,7 +222,7 @@ func Parse(b []byte) (m Message, err error) {
 		m.Term.Witnessed, m.Term.CompleteWitnessed = flags&flagWitnessed != 0, flags&flagCompleteWitnessed != 0
 	case m.Kind == MsgRelay:
 		m.Relay = r.relay()
-	case m.Kind < MsgTake || m.Kind > MsgSnapped:
+	case m.Kind < MsgTake || m.Kind > MsgMerged:
 		return m, ErrMessage
 	default:
 		for range r.count(maxItems, 16) {
@@ -311,10 +311,10 @@ func (r *wireReader) item(kind MessageKind, epoch uint64) (it Item) {
 		it.Reply = r.reply(epoch, &core.Take{})
 	case MsgCopied:
 		it.Reply.To, it.Reply.Seq = core.Incarnation(r.Uint64()), r.uvarint(1<<62)
-	case MsgSnap:
+	case MsgRows:
 		it.Limit = r.limit()
 		for range r.count(maxNames, 8) {
-			it.Snap.Rows = append(it.Snap.Rows, core.SnapshotRow{
+			it.Rows = append(it.Rows, core.PortableRow{
 				Incarnation: Member(r.Uint64()), Row: r.row(), Seq: r.uvarint(1 << 62),
 				Reclaimed: r.bool(), Uses: r.uses(),
 			})

@@ -14,7 +14,7 @@ func messages() []Message {
 	take := core.Take{From: 7<<32 | 1, Epoch: 3 << 16, Seq: 9, Row: core.Row{Granted: 100, Used: 40, Returned: 5}, Uses: []core.Uses{{Age: 300, N: 4}, {Age: 0, N: 1}}, Complete: true, Want: core.ReportOnly}
 	reply := core.Reply{To: 7<<32 | 1, Epoch: 3 << 16, Seq: 9, Verdict: core.Closed, Granted: 120, Pool: 3, Holders: []core.Incarnation{1 << 32, 2 << 32}, Wait: 5, Reset: 100}
 	limit := Limit{Tokens: 1000, Window: time.Hour, Fixed: true, Version: 4}
-	snap := core.Snapshot{Rows: []core.SnapshotRow{{Incarnation: 1 << 32, Row: core.Row{Granted: 3, Used: 1}, Seq: 2, Reclaimed: true, Uses: []core.Uses{{Age: 1, N: 2}}}}}
+	snap := []core.PortableRow{{Incarnation: 1 << 32, Row: core.Row{Granted: 3, Used: 1}, Seq: 2, Reclaimed: true, Uses: []core.Uses{{Age: 1, N: 2}}}}
 	k := Key{1, 1 << 63}
 	bounded := take
 	bounded.Want, bounded.Most = 1, 50
@@ -31,8 +31,8 @@ func messages() []Message {
 		{Kind: MsgCopy, Items: []Item{{Key: k, Limit: limit, Take: take, Reply: reply}}},
 		{Kind: MsgCopied, Items: []Item{{Key: k, Reply: core.Reply{To: 3, Seq: 4}}}},
 		{Kind: MsgRecall, Items: []Item{{Key: k}}},
-		{Kind: MsgSnapped, Items: []Item{{Key: k}}},
-		{Kind: MsgSnap, Items: []Item{{Key: k, Limit: limit, Snap: snap}}},
+		{Kind: MsgMerged, Items: []Item{{Key: k}}},
+		{Kind: MsgRows, Items: []Item{{Key: k, Limit: limit, Rows: snap}}},
 	}
 }
 
@@ -83,7 +83,7 @@ func TestGrantsOfOthersAreRefused(t *testing.T) {
 		t.Fatal("nothing was asked")
 	}
 	grant := func(epoch uint64) *Message {
-		return &Message{Kind: MsgGrant, Epoch: epoch, Items: []Item{{Key: h.key, Reply: core.Reply{To: n.Self(), Epoch: epoch, Seq: 1, Granted: 50}}}}
+		return &Message{Kind: MsgGrant, Epoch: epoch, Items: []Item{{Key: h.key, Reply: core.Reply{To: n.incarnation, Epoch: epoch, Seq: 1, Granted: 50}}}}
 	}
 	n.Receive(now, 3<<32|1, grant(1<<16))
 	n.Receive(now, 4<<32|1, grant(1<<16))

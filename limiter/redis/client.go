@@ -3,10 +3,7 @@ package redis
 import (
 	"cmp"
 	"context"
-	"crypto/sha1"
-	"encoding/hex"
 	"fmt"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,9 +12,7 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 
 	"sluice/conf"
-	"sluice/limiter/core"
 	"sluice/limiter/lease"
-	"sluice/limiter/script"
 )
 
 // clusterTags is the number of hash slots that the keys use in a Redis Cluster.
@@ -122,32 +117,6 @@ func (c *Client) readEviction(ctx context.Context) {
 // Latency is the time that the last pipeline took.
 func (c *Client) Latency() time.Duration { return time.Duration(c.latency.Load()) }
 
-// program is a script with its hash.
-type program struct{ text, sha string }
-
-func compile(text string) program {
-	sum := sha1.Sum([]byte(text)) // the hash by which EVALSHA identifies scripts
-	return program{text, hex.EncodeToString(sum[:])}
-}
-
-var (
-	take  = compile(script.Take)
-	beat  = compile(script.Beat)
-	claim = compile(script.Claim)
-	probe = compile(script.Probe)
-
-	inspect = compile(script.Inspect)
-)
-
-// command is one call of a script. Each lease.Call becomes one command, or one for each tag.
-type command struct {
-	program program
-	keys    []string
-	args    []any
-	call    int
-	reply   *goredis.Cmd
-}
-
 // Execute sends the calls in one pipeline.
 func (c *Client) Execute(ctx context.Context, calls []lease.Call) ([]lease.Result, error) {
 	results, err := c.execute(ctx, calls)
@@ -185,7 +154,6 @@ func (c *Client) execute(ctx context.Context, calls []lease.Call) ([]lease.Resul
 	}
 	c.latency.Store(int64(time.Since(start)))
 	results := make([]lease.Result, len(calls))
-	fresh := make([]bool, len(calls))
 	for i := range commands {
 		cmd := &commands[i]
 		var r lease.Result
@@ -203,8 +171,8 @@ func (c *Client) execute(ctx context.Context, calls []lease.Call) ([]lease.Resul
 		if err != nil {
 			return nil, err
 		}
-		if !fresh[cmd.call] {
-			results[cmd.call], fresh[cmd.call] = r, true
+		if i == 0 || commands[i-1].call != cmd.call {
+			results[cmd.call] = r
 		} else {
 			join(&results[cmd.call], r)
 		}
@@ -219,14 +187,14 @@ func (c *Client) run(ctx context.Context, commands []command) error {
 	pipe := rdb.Pipeline()
 	for i := range commands {
 		cmd := &commands[i]
-		cmd.reply = pipe.EvalSha(ctx, cmd.program.sha, cmd.keys, cmd.args...)
+		cmd.reply = cmd.program.EvalSha(ctx, pipe, cmd.keys, cmd.args...)
 	}
 	_, failed := pipe.Exec(ctx) // for a pipeline that was not sent; otherwise each command has its own error
 	pipe = rdb.Pipeline()
 	for i := range commands {
 		cmd := &commands[i]
 		if err := cmd.reply.Err(); goredis.HasErrorPrefix(err, "NOSCRIPT") {
-			cmd.reply = pipe.Eval(ctx, cmd.program.text, cmd.keys, cmd.args...)
+			cmd.reply = cmd.program.Eval(ctx, pipe, cmd.keys, cmd.args...)
 		}
 	}
 	if pipe.Len() > 0 {
@@ -248,150 +216,8 @@ func join(a *lease.Result, b lease.Result) {
 	a.Quorate = a.Quorate && b.Quorate
 }
 
-func (c *Client) tagged(tag int, name string) string {
-	return c.name + ":{" + strconv.Itoa(tag) + "}:" + name
-}
-
-func (c *Client) register(tag int) string { return c.tagged(tag, "register") }
-
-func (c *Client) bucket(k lease.Key) (bucket, register string) {
-	tag := int(k[0] % uint64(c.tags))
-	return fmt.Sprintf("%s:{%d}:%016x%016x", c.name, tag, k[0], k[1]), c.register(tag)
-}
-
-func incarnation(r core.Incarnation) string { return fmt.Sprintf("%016x", uint64(r)) }
-
-func flag(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
-}
-
-// commands appends the commands of one call.
-func (c *Client) commands(to []command, i int, call *lease.Call) []command {
-	switch call.Kind {
-	case lease.CallTake:
-		bucket, register := c.bucket(call.Key)
-		return append(to, command{take, []string{bucket, register}, takeArgs(call), i, nil})
-	case lease.CallBeat:
-		voters := make([]string, len(call.Voters))
-		for i, v := range call.Voters {
-			voters[i] = fmt.Sprintf("%08x", v)
-		}
-		list := strings.Join(voters, ",")
-		if call.Voters == nil && !call.Alone {
-			list = "-"
-		}
-		args := []any{incarnation(call.Self), call.Beat, call.Presented, list, lease.QuorumFor.Milliseconds(),
-			call.VotersOf, flag(call.Votes)}
-		for tag := range c.tags {
-			to = append(to, command{beat, []string{c.register(tag)}, args, i, nil})
-		}
-	case lease.CallProbe:
-		for tag := range c.tags {
-			to = append(to, command{probe, []string{c.register(tag), c.tagged(tag, "probe")}, nil, i, nil})
-		}
-	case lease.CallClaim:
-		expect := make([]string, len(call.Expect))
-		for i, r := range call.Expect {
-			expect[i] = incarnation(r)
-		}
-		args := []any{call.New, lease.HoldDown.Milliseconds(), lease.FenceDown.Milliseconds(),
-			strings.Join(expect, ",")}
-		for tag := range c.tags {
-			to = append(to, command{claim, []string{c.register(tag)}, args, i, nil})
-		}
-	}
-	return to
-}
-
-func takeArgs(call *lease.Call) []any {
-	t, l := &call.Take, &call.Limit
-	args := make([]any, 0, 17+2*len(t.Uses))
-	args = append(args, t.Epoch, incarnation(t.From), t.Seq, t.Row.Granted, t.Row.Used, t.Row.Returned, t.Want,
-		flag(t.Complete), l.Version, l.Tokens, l.Window.Microseconds(), l.Tick().Microseconds(),
-		flag(l.Fixed), flag(call.Lenient), core.MaxRuns, t.Most, len(t.Uses))
-	for _, u := range t.Uses {
-		args = append(args, uint32(u.Age), u.N)
-	}
-	return args
-}
-
-// parseTake reads the answer of take.lua.
-func parseTake(cmd *goredis.Cmd, call *lease.Call) (r lease.Result, err error) {
-	text, err := cmd.Text()
-	if err != nil {
-		return r, err
-	}
-	f := strings.Split(text, " ")
-	reply := core.Reply{To: call.Take.From, Epoch: call.Take.Epoch, Seq: call.Take.Seq}
-	switch f[0] {
-	case "old":
-		r.Old = true
-		return r, nil
-	case "unknown":
-		reply.Verdict = core.Unknown
-	case "reclaimed":
-		reply.Verdict = core.Reclaimed
-	case "epoch":
-		reply.Verdict = core.OtherEpoch
-		reply.Epoch = 0
-		if len(f) > 1 {
-			reply.Epoch = number(f[1])
-		}
-	case "served", "closed":
-		if len(f) != 8 {
-			return r, fmt.Errorf("answer %q", text)
-		}
-		if f[0] == "closed" {
-			reply.Verdict = core.Closed
-		}
-		reply.Granted, reply.Pool = int64(number(f[1])), int64(number(f[2]))
-		reply.Wait, reply.Reset = core.Stamp(number(f[3])), core.Stamp(number(f[4]))
-		r.Limit = lease.Limit{Version: number(f[5]), Tokens: int64(number(f[6]))}
-		if f[7] != "" {
-			for id := range strings.SplitSeq(f[7], ",") {
-				reply.Holders = append(reply.Holders, parseIncarnation(id))
-			}
-		}
-	default:
-		return r, fmt.Errorf("answer %q", text)
-	}
-	r.Reply = reply
-	return r, nil
-}
-
-// parseBeat reads the answer of beat.lua.
-func parseBeat(cmd *goredis.Cmd) (r lease.Result, err error) {
-	list, err := cmd.StringSlice()
-	if err != nil {
-		return r, err
-	}
-	if len(list) < 4 {
-		return r, nil // no epoch
-	}
-	r.Epoch, r.OpensMS, r.Before = number(list[0]), int64(number(list[1])), number(list[2])
-	r.Quorate = list[3] == "1"
-	for i := 4; i+1 < len(list); i += 2 {
-		r.Alive = append(r.Alive, lease.Heartbeat{Incarnation: parseIncarnation(list[i]), AgeMS: int64(number(list[i+1]))})
-	}
-	return r, nil
-}
-
-func number(s string) uint64 {
-	n, _ := strconv.ParseUint(s, 10, 64) // the scripts write only numbers
-	return n
-}
-
-func parseIncarnation(s string) core.Incarnation {
-	n, _ := strconv.ParseUint(s, 16, 64)
-	return core.Incarnation(n)
-}
-
-// Inspect returns the allocation table of each key; nil where there is none, as before the key's first use. Any
-// goroutine may call it.
-func (c *Client) Inspect(ctx context.Context, keys ...lease.Key) (tables []*lease.Allocations, err error) {
+// Inspect returns the allocation table of each key. Any goroutine may call it.
+func (c *Client) Inspect(ctx context.Context, keys ...lease.Key) (tables []lease.Allocations, err error) {
 	commands := make([]command, len(keys))
 	for i, k := range keys {
 		bucket, _ := c.bucket(k)
@@ -400,34 +226,11 @@ func (c *Client) Inspect(ctx context.Context, keys ...lease.Key) (tables []*leas
 	if err := c.run(ctx, commands); err != nil {
 		return nil, fmt.Errorf("redis: %s", c.explain(err))
 	}
-	tables = make([]*lease.Allocations, len(keys))
+	tables = make([]lease.Allocations, len(keys))
 	for i := range commands {
 		if tables[i], err = parseInspect(commands[i].reply); err != nil {
 			return nil, fmt.Errorf("redis: inspect: %w", err)
 		}
 	}
 	return tables, nil
-}
-
-// parseInspect reads the answer of inspect.lua; nil when there is no allocation table.
-func parseInspect(cmd *goredis.Cmd) (*lease.Allocations, error) {
-	list, err := cmd.StringSlice()
-	if err != nil {
-		return nil, err
-	}
-	if len(list) < 3 {
-		return nil, fmt.Errorf("answer %q", list)
-	}
-	b := &lease.Allocations{Held: int64(number(list[0])), Used: int64(number(list[1])), Limit: int64(number(list[2]))}
-	if b.Limit == 0 {
-		return nil, nil
-	}
-	for i := 3; i+4 < len(list); i += 5 {
-		b.Rows = append(b.Rows, core.SnapshotRow{
-			Incarnation: parseIncarnation(list[i]), Reclaimed: list[i+4] == "1",
-			Row: core.Row{Granted: int64(number(list[i+1])), Used: int64(number(list[i+2])),
-				Returned: int64(number(list[i+3]))},
-		})
-	}
-	return b, nil
 }

@@ -21,8 +21,8 @@ import (
 )
 
 // atClock returns a script that reads the time from the list "clock": seconds and microseconds.
-func atClock(text string) program {
-	return compile(strings.ReplaceAll(text, "redis.call('TIME')", "redis.call('LRANGE', 'clock', 0, 1)"))
+func atClock(text string) *goredis.Script {
+	return goredis.NewScript(strings.ReplaceAll(text, "redis.call('TIME')", "redis.call('LRANGE', 'clock', 0, 1)"))
 }
 
 // state reads a bucket.
@@ -296,12 +296,12 @@ func TestTheRegister(t *testing.T) {
 func TestAShortAllocationTableIsAnError(t *testing.T) {
 	for _, answer := range [][]any{{}, {"1", "2"}} {
 		b, err := parseInspect(goredis.NewCmdResult(answer, nil))
-		if b != nil || err == nil || !strings.Contains(err.Error(), "answer") {
+		if b.Known || err == nil || !strings.Contains(err.Error(), "answer") {
 			t.Errorf("%v: %+v, %v", answer, b, err)
 		}
 	}
 	b, err := parseInspect(goredis.NewCmdResult([]any{"0", "0", "0"}, nil))
-	if b != nil || err != nil {
+	if b.Known || err != nil {
 		t.Errorf("a key without an allocation table: %+v, %v", b, err)
 	}
 }

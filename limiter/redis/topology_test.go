@@ -118,7 +118,7 @@ func (t *tableTest) check() {
 		if sum != testTokens {
 			t.t.Errorf("key %d: %d tokens granted, the limit is %d", i, sum, testTokens)
 		}
-		if got, err := t.c.Inspect(t.t.Context(), key(i)); err != nil || got[0] == nil || got[0].Held != testTokens || len(got[0].Rows) != 2 {
+		if got, err := t.c.Inspect(t.t.Context(), key(i)); err != nil || !got[0].Known || got[0].Held != testTokens || len(got[0].Nodes) != 2 {
 			t.t.Errorf("key %d: the allocation table is %+v, %v", i, got, err)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -107,31 +108,31 @@ func (c *Client) explain(err error) *Trouble {
 			return t
 		}
 	}
-	var answered goredis.Error
-	var record tls.RecordHeaderError
-	var verify *tls.CertificateVerificationError
-	var authority x509.UnknownAuthorityError
-	var path *os.PathError
-	var network net.Error
 	switch {
-	case errors.As(err, &answered):
-	case errors.As(err, &record):
+	case is[goredis.Error](err):
+	case is[tls.RecordHeaderError](err):
 		t.Problem, t.Advice = Insecure, "the port does not use TLS: remove redis.tls, or give the TLS port"
-	case errors.As(err, &verify), errors.As(err, &authority):
+	case is[*tls.CertificateVerificationError](err), is[x509.UnknownAuthorityError](err):
 		t.Problem, t.Advice = Insecure, "check redis.tls.ca and redis.tls.server_name"
-	case errors.As(err, &path):
+	case is[*os.PathError](err):
 		t.Problem = Insecure
 	case isTimeout(err) && strings.HasPrefix(t.Text, "TLS handshake"):
 		t.Problem, t.Advice = Insecure, "check whether the port uses TLS"
 	case isTimeout(err):
 		t.Problem, t.Text = Timeout, "no answer within "+c.timeout.String()+": "+t.Text
-	case errors.As(err, &network), strings.HasSuffix(t.Text, "EOF"):
+	case is[net.Error](err), strings.HasSuffix(t.Text, "EOF"):
 		t.Problem = Unreachable
 		if c.settings.TLS == nil && strings.HasSuffix(t.Text, "EOF") {
 			t.Advice = "a port that accepts only TLS does that: add redis.tls: {}"
 		}
 	}
 	return t
+}
+
+// is reports whether err is or wraps an error of the type E.
+func is[E error](err error) bool {
+	_, ok := errors.AsType[E](err)
+	return ok
 }
 
 func isTimeout(err error) bool {
@@ -147,15 +148,9 @@ var noise = regexp.MustCompile(`,? with args beginning with:.*| script: [0-9a-f]
 
 // clean makes one line of a server's answer, and removes secrets.
 func (c *Client) clean(text string) string {
-	lines := strings.Split(text, "\n") // several sentinels answer, and mostly the same
-	for i, line := range lines {
-		lines[i] = noise.ReplaceAllString(line, "")
-	}
-	seen := map[string]bool{}
-	kept := lines[:0]
-	for _, line := range lines {
-		if line = strings.TrimSpace(line); line != "" && !seen[line] {
-			seen[line] = true
+	var kept []string
+	for line := range strings.SplitSeq(text, "\n") { // several sentinels answer, and mostly the same
+		if line = strings.TrimSpace(noise.ReplaceAllString(line, "")); line != "" && !slices.Contains(kept, line) {
 			kept = append(kept, line)
 		}
 	}

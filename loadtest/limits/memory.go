@@ -14,6 +14,7 @@ import (
 
 	"sluice/conf"
 	"sluice/limiter"
+	"sluice/limiter/lease"
 	"sluice/loadtest/limits/redisd"
 )
 
@@ -177,7 +178,7 @@ func served(ctx context.Context, rule *limiter.Rule, nodes []limiter.ClusterOpti
 
 // gossip connects limiters in one process.
 type gossip struct {
-	inbox []func(from uint64, payload []byte)
+	inbox []func(from lease.Member, payload []byte)
 }
 
 // peer is the connection of one node.
@@ -186,25 +187,21 @@ type peer struct {
 	index int
 }
 
-func (p *peer) Self() uint64 { return uint64(p.index+1)<<32 | 1 }
+func (p *peer) Self() lease.Member { return lease.Member(p.index+1)<<32 | 1 }
 
-func (p *peer) Members(to []uint64) []uint64 {
+func (p *peer) Members() (members []lease.Member, left []uint32) {
 	for i := range p.inbox {
-		to = append(to, uint64(i+1)<<32|1)
+		members = append(members, lease.Member(i+1)<<32|1)
 	}
-	return to
+	return members, nil
 }
 
-func (p *peer) Send(to uint64, payload []byte) error {
+func (p *peer) Send(to lease.Member, payload []byte, _ bool) error {
 	p.inbox[to>>32-1](p.Self(), payload)
 	return nil
 }
 
-func (p *peer) SendReliable(to uint64, payload []byte) error { return p.Send(to, payload) }
-
-func (p *peer) Left(to []uint32) []uint32 { return to }
-
-func (p *peer) Subscribe(f func(from uint64, payload []byte)) { p.inbox[p.index] = f }
+func (p *peer) Subscribe(f func(from lease.Member, payload []byte)) { p.inbox[p.index] = f }
 
 // heap returns the size of the live heap.
 func heap() int64 {

@@ -89,9 +89,6 @@ func (g *Membership) Configured() bool { return g.conf != nil }
 // Peers connects the limiters of all nodes.
 func (g *Membership) Peers() limiter.Peers { return g.peers }
 
-// Inherit sets the limiters that the predecessor knew. Its argument comes from [Membership.Limiters].
-func (g *Membership) Inherit(limiters []byte) error { return g.peers.inherit(limiters) }
-
 // ShareLimits makes the fingerprint of the limits' key known to the other nodes: only nodes with the same key
 // share limits.
 func (g *Membership) ShareLimits(fingerprint [8]byte) {
@@ -253,6 +250,14 @@ func (g *Membership) Part() upgrade.Part {
 
 // Current returns the member, or nil when this process is not a member.
 func (g *Membership) Current() *cluster.Node { return g.member.Load() }
+
+// Members returns what [cluster.Node.Members] does, or nil when this process is not a member.
+func (g *Membership) Members() []cluster.Member {
+	if n := g.Current(); n != nil {
+		return n.Members()
+	}
+	return nil
+}
 
 // Keys lists or changes the gossip keys of all members. It implements admin.Cluster.
 func (g *Membership) Keys(ctx context.Context, change admin.KeyChange) ([]admin.GossipKeys, error) {

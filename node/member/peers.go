@@ -1,12 +1,14 @@
 package member
 
 import (
+	"cmp"
 	"encoding/binary"
-	"errors"
-	"iter"
+	"maps"
+	"slices"
 	"sync/atomic"
 
 	"sluice/cluster"
+	"sluice/limiter/lease"
 )
 
 // limitsTopic is the topic for the limiters' messages.
@@ -23,15 +25,15 @@ const limitsTopic = "limits"
 type peers struct {
 	self    cluster.NodeID // the id of this process's limiter, or of the predecessor's that it continues
 	current atomic.Pointer[limitsMember]
-	receive func(from uint64, payload []byte) // set before the first member runs
+	receive func(from lease.Member, payload []byte) // set before the first member runs
 
 	// Used only by the limiter's goroutine: a buffer, and the members by their limiter's id.
 	buf     []byte
-	members map[uint64]cluster.NodeID
+	members map[lease.Member]cluster.NodeID
 
 	// inherited are the limiters that the predecessor knew, for the time until the gossip reports them. It
 	// does not change once this process is a member.
-	inherited map[uint64]cluster.NodeID
+	inherited map[lease.Member]cluster.NodeID
 }
 
 // limitsMember is a member of the cluster and its topic for limits.
@@ -40,14 +42,12 @@ type limitsMember struct {
 	topic *cluster.Topic
 }
 
-var errNoMember = errors.New("not in the cluster at the moment")
-
 // attach uses n to send and receive messages. It must be called before n runs.
 func (p *peers) attach(n *cluster.Node) {
 	t := n.Topic(limitsTopic)
 	t.Subscribe(func(from cluster.NodeID, payload []byte) {
 		if len(payload) > nonceBytes {
-			p.receive(uint64(replaceNonce(from, payload)), payload[nonceBytes:])
+			p.receive(replaceNonce(from, payload), payload[nonceBytes:])
 		}
 	})
 	p.current.Store(&limitsMember{n, t})
@@ -56,120 +56,80 @@ func (p *peers) attach(n *cluster.Node) {
 func (p *peers) detach() { p.current.Store(nil) }
 
 // Self implements limiter.Peers.
-func (p *peers) Self() uint64 { return uint64(p.self) }
+func (p *peers) Self() lease.Member { return lease.Member(p.self) }
 
 // Subscribe implements limiter.Peers.
-func (p *peers) Subscribe(f func(from uint64, payload []byte)) { p.receive = f }
+func (p *peers) Subscribe(f func(from lease.Member, payload []byte)) { p.receive = f }
 
 // Members implements limiter.Peers.
-func (p *peers) Members(to []uint64) []uint64 {
+func (p *peers) Members() (members []lease.Member, left []uint32) {
 	s := p.current.Load()
 	if s == nil {
-		return to
+		return nil, nil
 	}
-	if p.members == nil {
-		p.members = make(map[uint64]cluster.NodeID)
-	}
-	clear(p.members)
-	for limiter, m := range limitersOf(s.node, p.self) {
-		p.members[limiter] = m
-		to = append(to, limiter)
-	}
-	return to
-}
-
-// Left implements limiter.Peers.
-func (p *peers) Left(to []uint32) []uint32 {
-	if s := p.current.Load(); s != nil {
-		for _, m := range s.node.Members() {
-			if m.State == cluster.Left {
-				to = append(to, m.ID.Stable())
-			}
+	all := s.node.Members()
+	for _, m := range all {
+		if m.State == cluster.Left {
+			left = append(left, m.ID.Stable())
 		}
 	}
-	return to
+	p.members = limitersOf(all, p.self)
+	return slices.Collect(maps.Keys(p.members)), left
 }
 
-// limitersOf yields the limiters of the members that are alive or suspect, with their members. self is this
-// process's limiter.
-func limitersOf(n *cluster.Node, self cluster.NodeID) iter.Seq2[uint64, cluster.NodeID] {
-	return func(yield func(uint64, cluster.NodeID) bool) {
-		for _, m := range n.Members() {
-			limiter := self
-			switch {
-			case m.State != cluster.Alive && m.State != cluster.Suspect:
-				continue
-			case m.Self:
-			case validMeta(m.Meta):
-				limiter = replaceNonce(m.ID, m.Meta[metaNonce:])
-			default:
-				continue
-			}
-			if !yield(uint64(limiter), m.ID) {
-				return
-			}
+// limitersOf returns the members that are alive or suspect, by their limiters. self is this process's limiter.
+func limitersOf(all []cluster.Member, self cluster.NodeID) map[lease.Member]cluster.NodeID {
+	members := make(map[lease.Member]cluster.NodeID, len(all))
+	for _, m := range all {
+		switch {
+		case !m.Present():
+		case m.Self:
+			members[lease.Member(self)] = m.ID
+		case validMeta(m.Meta):
+			members[replaceNonce(m.ID, m.Meta[metaNonce:])] = m.ID
 		}
 	}
+	return members
 }
 
-// Limiters returns the known limiters, for the successor's inherit.
+// Send implements limiter.Peers. It puts the limiter's nonce before payload.
+func (p *peers) Send(to lease.Member, payload []byte, reliable bool) error {
+	s := p.current.Load()
+	if s == nil {
+		return ErrNoMember
+	}
+	member := cmp.Or(p.members[to], p.inherited[to])
+	p.buf = append(binary.BigEndian.AppendUint32(p.buf[:0], p.self.Nonce()), payload...)
+	if reliable {
+		return s.topic.SendReliable(member, p.buf)
+	}
+	return s.topic.Send(member, p.buf)
+}
+
+// Limiters returns the known limiters, for the successor's Inherit.
 func (g *Membership) Limiters() (text []byte) {
-	if n := g.Current(); n != nil {
-		for limiter, m := range limitersOf(n, g.id) {
-			text = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(text, limiter), uint64(m))
-		}
+	for limiter, m := range limitersOf(g.Members(), g.peers.self) {
+		text = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(text, uint64(limiter)), uint64(m))
 	}
 	return text
 }
 
-// inherit sets the limiters that the predecessor knew.
-func (p *peers) inherit(text []byte) error {
-	p.inherited = make(map[uint64]cluster.NodeID)
+// Inherit sets the limiters that the predecessor knew.
+func (g *Membership) Inherit(text []byte) error {
+	g.peers.inherited = make(map[lease.Member]cluster.NodeID)
 	for ; len(text) >= 16; text = text[16:] {
-		p.inherited[binary.BigEndian.Uint64(text)] = cluster.NodeID(binary.BigEndian.Uint64(text[8:]))
+		limiter, member := binary.BigEndian.Uint64(text), binary.BigEndian.Uint64(text[8:])
+		g.peers.inherited[lease.Member(limiter)] = cluster.NodeID(member)
 	}
 	return nil
-}
-
-// member returns the member to which a limiter belongs.
-func (p *peers) member(limiter uint64) cluster.NodeID {
-	if m, ok := p.members[limiter]; ok {
-		return m
-	}
-	return p.inherited[limiter]
-}
-
-// Send implements limiter.Peers.
-func (p *peers) Send(to uint64, payload []byte) error {
-	s := p.current.Load()
-	if s == nil {
-		return errNoMember
-	}
-	return s.topic.Send(p.member(to), p.withNonce(payload))
-}
-
-// SendReliable implements limiter.Peers.
-func (p *peers) SendReliable(to uint64, payload []byte) error {
-	s := p.current.Load()
-	if s == nil {
-		return errNoMember
-	}
-	return s.topic.SendReliable(p.member(to), p.withNonce(payload))
-}
-
-// withNonce puts the limiter's nonce before payload. It reuses buf, because only the limiter's goroutine
-// sends.
-func (p *peers) withNonce(payload []byte) []byte {
-	p.buf = append(binary.BigEndian.AppendUint32(p.buf[:0], p.self.Nonce()), payload...)
-	return p.buf
 }
 
 // nonceBytes is the size of the nonce, the low half of a limiter's id.
 const nonceBytes = 4
 
 // replaceNonce returns a member's id with the nonce at the beginning of text.
-func replaceNonce(member cluster.NodeID, text []byte) cluster.NodeID {
-	return member&^0xffffffff | cluster.NodeID(binary.BigEndian.Uint32(text))
+func replaceNonce(member cluster.NodeID, text []byte) lease.Member {
+	return lease.Member(member)&^0xffffffff | lease.Member(binary.BigEndian.Uint32(text))
 }
 
 // A node publishes as its meta data: a version, the fingerprint of its key for limits, and the low half of

@@ -12,6 +12,7 @@ import (
 	"sluice/cluster"
 	"sluice/conf"
 	"sluice/limiter"
+	"sluice/limiter/lease"
 	"sluice/node/member"
 	"sluice/proxy"
 	"sluice/telemetry"
@@ -77,7 +78,7 @@ func (v *Cluster) readAllocations(ctx context.Context, k limiter.Key) (limiter.A
 	return there, nil
 }
 
-func (v *Cluster) allocationOf(h limiter.Allocation) admin.Allocation {
+func (v *Cluster) allocationOf(h lease.Allocation) admin.Allocation {
 	return admin.Allocation{Node: v.nameOf(h.Incarnation), Incarnation: fmt.Sprintf("%08x", uint32(h.Incarnation)), Leased: h.Held, Used: h.Used, Reclaimed: h.Reclaimed}
 }
 

@@ -2,10 +2,67 @@ package limiter
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"sluice/limiter/lease"
 )
+
+// What the nodes of a cluster tell operators about a key.
+type (
+	Allocations = lease.Allocations
+	NodeUsage   = lease.NodeUsage
+	Count       = lease.Count
+)
+
+// Usage returns the state of k under r now.
+func (l *Limiter) Usage(r *Rule, k Key) Usage {
+	now := l.clock()
+	if k.ofAddress() {
+		var q Quota
+		l.addresses.charge(r, k, now, 0, 0, false, &q)
+		return Usage{
+			Limit: q.Limit, Used: q.Limit - q.Remaining, Remaining: q.Remaining,
+			ResetAfter: r.ResetAfter(now, q.ResetAfter), Known: l.addresses.has(k),
+		}
+	}
+	e := l.keys.find(k)
+	if e == nil {
+		return Usage{Limit: r.Limit(), Remaining: r.Limit(), ResetAfter: r.ResetAfter(now, 0)}
+	}
+	u := e.usage(r, now)
+	u.ResetAfter = r.ResetAfter(now, u.ResetAfter)
+	return u
+}
+
+// ErrNotRunning says that the limiter's Run has ended, or has not begun.
+var ErrNotRunning = errors.New("limiter: not running")
+
+// Allocations returns the allocation of k's tokens in the cluster. It asks Redis, or reads the allocation
+// tables at this node. ctx bounds the wait.
+func (l *Limiter) Allocations(ctx context.Context, k Key) (a Allocations, err error) {
+	c := l.leases
+	if c == nil {
+		return Allocations{Authority: "local"}, nil
+	}
+	err = c.withNode(ctx, func(n *lease.Node) { a = n.Describe(c.now(), lease.Key(k)) })
+	if a.Authority != "redis" {
+		return a, err
+	}
+	tables, err := c.redis.Inspect(ctx, lease.Key(k))
+	if err != nil {
+		return a, err
+	}
+	return tables[0], nil
+}
+
+// OwnUsage returns what this node itself has used of k. ctx bounds the wait.
+func (l *Limiter) OwnUsage(ctx context.Context, k Key) (own NodeUsage, err error) {
+	if l.leases != nil {
+		err = l.leases.withNode(ctx, func(n *lease.Node) { own = n.Own(l.leases.now(), lease.Key(k)) })
+	}
+	return own, err
+}
 
 // RuleKey is the key of a bucket with the rule that counts it.
 type RuleKey struct {
@@ -32,9 +89,6 @@ func (l *Limiter) Uses(ctx context.Context, buckets []RuleKey) ([]int64, error) 
 	}
 	return uses, err
 }
-
-// Count is what one node of a cluster knows of the uses of a key.
-type Count = lease.Count
 
 // Counts returns what this node knows of the uses of keys; nil when it shares no limits. ctx bounds the wait.
 func (l *Limiter) Counts(ctx context.Context, keys []Key) ([]Count, error) {
@@ -72,9 +126,7 @@ func (l *Limiter) CountsInRedis(ctx context.Context, keys []Key) ([]Count, error
 			return nil, err
 		}
 		for _, t := range tables {
-			if counts = append(counts, Count{}); t != nil {
-				counts[len(counts)-1].Table = t.Used
-			}
+			counts = append(counts, Count{Table: t.Used})
 		}
 	}
 	return counts, nil

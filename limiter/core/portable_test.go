@@ -24,7 +24,7 @@ func TestASnapshotDelaysLittle(t *testing.T) {
 		h.Return(h.Tokens())
 		was.Serve(now, l, h.Take(now, ReportOnly), MaxRuns)
 	}
-	next.MergeSnapshot(now, l, was.Snapshot(now, l, nil), MaxRuns)
+	next.MergeRows(now, l, was.Rows(now, l, nil), MaxRuns)
 	worst := int64(0)
 	for left := int64(l.Span); left >= 0; left-- {
 		next.Expire(now, l)

@@ -5,14 +5,9 @@ import (
 	"slices"
 )
 
-// Snapshot is what a table knows of some incarnations, in a form that another node can merge: with ages
-// instead of stamps.
-type Snapshot struct {
-	Rows []SnapshotRow
-}
-
-// SnapshotRow is one incarnation's part of a Snapshot.
-type SnapshotRow struct {
+// PortableRow is what a table knows of one incarnation, in a form that another node can merge: with ages instead of
+// stamps.
+type PortableRow struct {
 	Incarnation Incarnation
 	Row         Row
 	Seq         uint64
@@ -20,34 +15,34 @@ type SnapshotRow struct {
 	Uses        []Uses // inside the window, in fewer runs than the table's log
 }
 
-// Snapshot returns what the table knows of the incarnations for which of returns true, or of all when of is
-// nil.
-func (g *Table) Snapshot(now Stamp, l Limit, of func(Incarnation) bool) (s Snapshot) {
+// Rows returns what the table knows of the incarnations for which of returns true, or of all when of is nil.
+func (g *Table) Rows(now Stamp, l Limit, of func(Incarnation) bool) (rows []PortableRow) {
 	g.Prune(now, l)
 	for _, row := range g.rows {
 		if of == nil || of(row.incarnation) {
-			row.log.Expire(now, l.Span)
-			s.Rows = append(s.Rows, SnapshotRow{row.incarnation, row.Row, row.seq, row.reclaimed, ages(now, &row.log)})
+			rows = append(rows, row.portable(now, l))
 		}
 	}
-	slices.SortFunc(s.Rows, func(a, b SnapshotRow) int { return cmp.Compare(a.Incarnation, b.Incarnation) })
-	return s
+	slices.SortFunc(rows, func(a, b PortableRow) int { return cmp.Compare(a.Incarnation, b.Incarnation) })
+	return rows
 }
 
-// ages returns the runs of a log with ages instead of stamps, for a node with another clock.
-func ages(now Stamp, log *Log) (uses []Uses) {
-	for _, r := range log.Runs() {
-		uses = append(uses, Uses{Age: age(now, r.At), N: int64(r.N)})
+// portable returns the row for a node with another clock.
+func (r *tableRow) portable(now Stamp, l Limit) PortableRow {
+	p := PortableRow{Incarnation: r.incarnation, Row: r.Row, Seq: r.seq, Reclaimed: r.reclaimed}
+	r.log.Expire(now, l.Span)
+	for _, run := range r.log.Runs() {
+		p.Uses = append(p.Uses, Uses{Age: age(now, run.At), N: int64(run.N)})
 	}
-	return uses
+	return p
 }
 
-// MergeSnapshot adds what s knows and the table does not, incarnation by incarnation. Nothing that either
-// knows to be used or held is lost, in whatever order the snapshots of several nodes come.
-func (g *Table) MergeSnapshot(now Stamp, l Limit, s Snapshot, maxRuns int) {
+// MergeRows adds what rows know and the table does not, incarnation by incarnation. Nothing that either
+// knows to be used or held is lost, in whatever order the rows of several nodes come.
+func (g *Table) MergeRows(now Stamp, l Limit, rows []PortableRow, maxRuns int) {
 	g.Expire(now, l)
-	for i := range s.Rows {
-		r := &s.Rows[i]
+	for i := range rows {
+		r := &rows[i]
 		row := g.find(r.Incarnation)
 		if row == nil {
 			row = g.row(r.Incarnation)
@@ -58,15 +53,15 @@ func (g *Table) MergeSnapshot(now Stamp, l Limit, s Snapshot, maxRuns int) {
 			}
 			continue
 		}
-		g.mergeSnapshotRow(now, l, row, r, maxRuns)
+		g.mergeRow(now, l, row, r, maxRuns)
 	}
 }
 
-// mergeSnapshotRow merges the row of an incarnation that both know. In a row that was reclaimed, the held
+// mergeRow merges the row of an incarnation that both know. In a row that was reclaimed, the held
 // tokens were counted as used or as returned, which the incarnation itself never reported. So two such
 // rows, or one and the incarnation's last report, may add up to more than was granted. Granted is then
 // raised: too much may count as used, never too little.
-func (g *Table) mergeSnapshotRow(now Stamp, l Limit, row *tableRow, r *SnapshotRow, maxRuns int) {
+func (g *Table) mergeRow(now Stamp, l Limit, row *tableRow, r *PortableRow, maxRuns int) {
 	next := row.Merge(r.Row)
 	if next.Held() < 0 {
 		next.Granted = next.Used + next.Returned
@@ -81,16 +76,16 @@ func (g *Table) mergeSnapshotRow(now Stamp, l Limit, row *tableRow, r *SnapshotR
 
 // Take is the report that the incarnation itself would send, asking for nothing. It is for an authority that
 // does not know the incarnation, when the incarnation can no longer send it.
-func (r *SnapshotRow) Take(epoch uint64) Take {
-	return Take{From: r.Incarnation, Epoch: epoch, Seq: r.Seq, Row: r.Row, Uses: r.Uses, Complete: true, Want: ReportOnly}
+func (r *PortableRow) Take(epoch uint64) Take {
+	return Take{
+		From: r.Incarnation, Epoch: epoch, Seq: r.Seq, Row: r.Row, Uses: r.Uses, Complete: true, Want: ReportOnly,
+	}
 }
 
 // TakeOf is what the table knows of an incarnation, as a report that the incarnation would send to an
 // authority that does not know it. The receiver needs no earlier message.
 func (g *Table) TakeOf(now Stamp, l Limit, from Incarnation) Take {
-	row := g.row(from)
-	row.log.Expire(now, l.Span)
-	r := SnapshotRow{row.incarnation, row.Row, row.seq, row.reclaimed, ages(now, &row.log)}
+	r := g.row(from).portable(now, l)
 	return r.Take(g.Epoch)
 }
 

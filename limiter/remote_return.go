@@ -1,0 +1,125 @@
+package limiter
+
+import (
+	"time"
+
+	"sluice/limiter/core"
+	"sluice/limiter/lease"
+)
+
+// This file has what a remoteSource does beside getting tokens: it gives them back, and remembers refusals.
+
+const (
+	retryAfter       = 50 * time.Millisecond  // how long a refusal holds while no authority grants
+	heldElsewhereFor = 500 * time.Millisecond // how long a refusal holds while other nodes have tokens
+)
+
+func (s *remoteSource) giveBack(_ *bucket, n int64) { s.returning += n }
+
+func (s *remoteSource) idle(b *bucket, _ *Rule, _ Instant) bool {
+	return !s.registered && !s.asked && s.waiting == 0 && b.account.Held == 0 && b.account.Log.Used() == 0 &&
+		s.burst.idle() && s.overdraft == nil
+}
+
+// voidTokens takes the local tokens out of the word, to return them to the authority.
+func (s *remoteSource) voidTokens() {
+	s.returning += s.b.withdraw(maxTokens) + s.extra
+	s.refillAt, s.extra = 0, 0
+}
+
+// Tokens implements lease.LocalBucket.
+func (s *remoteSource) Tokens() int64 {
+	b := s.b
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return min(b.account.Held, tokensIn(b.word.Load())+s.returning+s.extra)
+}
+
+// Withdraw implements lease.LocalBucket.
+func (s *remoteSource) Withdraw(n int64) int64 {
+	b := s.b
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if drill {
+		n = s.drillWithdraw(n)
+	}
+	n = min(n, b.account.Held) // only tokens that the authority has granted
+	k := min(n, s.returning)
+	s.returning -= k
+	extra := min(n-k, s.extra)
+	s.extra -= extra
+	k += extra
+	k += b.withdraw(n - k)
+	if drill {
+		s.drillWithdrawn(k)
+	}
+	s.refillAt = 0 // do not ask again for what was given back
+	b.account.Return(k)
+	return k
+}
+
+// Reusable implements lease.LocalBucket.
+func (s *remoteSource) Reusable() bool { return false }
+
+// IdleFor implements lease.LocalBucket.
+func (s *remoteSource) IdleFor(lease.Instant) time.Duration {
+	s.b.mu.Lock()
+	defer s.b.mu.Unlock()
+	return time.Duration(s.client.clock().MonoNS - s.lastUsedNS)
+}
+
+// Release implements lease.LocalBucket.
+func (s *remoteSource) Release() bool {
+	b := s.b
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if s.asked || s.waiting > 0 || s.returning > 0 || b.account.Log.Used() != 0 || s.overdraft != nil ||
+		s.incarnation != s.client.incarnation.Load() {
+		return false
+	}
+	s.extra += b.withdraw(maxTokens)
+	if s.extra != b.account.Held {
+		s.extra = b.deposit(s.extra) // requests have reserved the others
+		return false
+	}
+	s.registered, s.extra, b.account.Held, s.refillAt = false, 0, 0, 0
+	return true
+}
+
+// retryDelay is how long asking makes no sense while the authority grants nothing to any node: until it said
+// that it will, or a moment, because it may be back sooner.
+func retryDelay(a lease.Answer) time.Duration {
+	if a.Outcome == lease.Closed {
+		return min(a.Wait, retryAfter)
+	}
+	return retryAfter
+}
+
+// markExhausted marks how long asking makes no sense. mu is held.
+func (s *remoteSource) markExhausted(r *Rule, now Instant, a lease.Answer, least int64) {
+	wait := a.Wait
+	if a.Outcome == lease.Exhausted {
+		if a.Reset > 0 && (wait == 0 || a.Reset < wait) && least <= 1 {
+			wait = a.Reset
+		}
+		if wait == 0 || a.HeldElsewhere && a.Recall < wait {
+			wait = min(max(a.Recall, 10*time.Millisecond), heldElsewhereFor)
+		}
+	}
+	if a.Outcome > lease.Exhausted {
+		wait = retryDelay(a)
+	}
+	s.retryNS, s.retryCost = now.MonoNS+int64(wait), 0
+	if a.Outcome == lease.Exhausted {
+		s.retryCost = int32(least) // a refusal for a cost says nothing about smaller costs
+		if least == 0 {
+			s.retryNS = now.MonoNS + int64(min(wait, retryAfter))
+		}
+	}
+	if r.fixed || least == 0 || a.Outcome > lease.Exhausted {
+		return // nothing was refused, a fixed window is too coarse for a mark, or nothing is known
+	}
+	tick, _ := r.at(now)
+	until := tick + core.Stamp((int64(wait)+r.unitNS-1)/r.unitNS)
+	s.b.refusedUntil.Store(uint64(until)<<32 | uint64(min(max(1, least), 1<<32-1)))
+}
