@@ -59,10 +59,12 @@ func (b *bounded[K, V]) insert(k K) *V {
 	return v
 }
 
-// all calls f for every value, the shared one included.
-func (b *bounded[K, V]) all(f func(*V)) {
+// all yields every value, the shared one included.
+func (b *bounded[K, V]) all(yield func(*V) bool) {
 	for _, v := range *b.m.Load() {
-		f(v)
+		if !yield(v) {
+			return
+		}
 	}
-	f(b.overflow)
+	yield(b.overflow)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"sluice/internal/wait"
 	"sluice/telemetry/series"
 )
 
@@ -102,48 +103,57 @@ func (s scrape) histogram(name string, b *buckets, c *cells, base int, labels ..
 
 // gather adds what m counts itself.
 func (m *Metrics) gather(s scrape) {
-	m.routes.all(func(r *RouteMetrics) {
+	for r := range m.routes.all {
 		for i, method := range methods {
 			s.byClass("sluice_requests_total", func(class int) uint64 { return r.requests.sum(i*len(classes) + class) },
 				r.key.route, r.key.service, method)
 		}
-	})
-	m.perRoute.all(func(r *routeCells) {
+	}
+	for r := range m.perRoute.all {
 		s.histogram("sluice_request_seconds", requestSeconds, &r.cells, slotRequestSeconds, r.name)
 		s.histogram("sluice_request_bytes", bodyBytes, &r.cells, slotRequestBytes, r.name)
 		s.histogram("sluice_response_bytes", bodyBytes, &r.cells, slotResponseBytes, r.name)
-	})
-	m.services.all(func(v *ServiceMetrics) {
+	}
+	for v := range m.services.all {
 		s.histogram("sluice_upstream_seconds", requestSeconds, &v.cells, 0, v.name)
-	})
-	m.listeners.all(func(l *ListenerMetrics) {
+	}
+	for l := range m.listeners.all {
 		s.histogram("sluice_overhead_seconds", overheadSeconds, &l.cells, 0, l.name)
-	})
+	}
 	s.histogram("sluice_waf_response_seconds", wafSeconds, &m.waf.responseSeconds, 0)
 	s.histogram("sluice_waf_seconds", wafSeconds, &m.waf.seconds, 0)
-	m.tenants.all(func(t *TenantMetrics) {
+	var pace wait.Pacer
+	for t := range m.tenants.all {
+		pace.Step()
 		s.byClass("sluice_tenant_requests_total", t.cells.sum, t.name)
-	})
+	}
 	m.live.gatherTenants(s)
-	m.gatherOperations(s)
+	for o := range m.operations.all {
+		count := func(class int) uint64 { return o.requests[class].Load() }
+		if s.byClass("sluice_operation_requests_total", count, o.key.service, o.key.operation) > 0 {
+			s.emit("sluice_operation_seconds_total", float64(o.nanos.Load())/1e9, o.key.service, o.key.operation)
+		}
+	}
 	m.gatherCounters(s)
-	m.limits.all(func(p *LimitMetrics) {
+	for p := range m.limits.all {
 		for i, result := range limitResults {
 			for j, zone := range zones {
 				s.nonzero("sluice_limit_decisions_total", p.cells.sum(i*len(zones)+j), p.name, result, zone)
 			}
 		}
-	})
+	}
 }
 
 func (s scrape) writeTo(b *bytes.Buffer) {
+	var pace wait.Pacer
 	for _, f := range families {
 		samples := s[f.Name]
 		if len(samples) > 0 {
 			fmt.Fprintf(b, "# HELP %s %s\n# TYPE %[1]s %[3]s\n", f.Name, helpEscaper.Replace(f.Help), f.Type)
 		}
-		slices.SortStableFunc(samples, func(x, y sample) int { return slices.Compare(x.labels, y.labels) })
+		slices.SortStableFunc(samples, func(x, y sample) int { pace.Step(); return slices.Compare(x.labels, y.labels) })
 		for i, x := range samples {
+			pace.Step()
 			if i+1 < len(samples) && slices.Equal(x.labels, samples[i+1].labels) {
 				if f.Type == typeCounter {
 					samples[i+1].value += x.value

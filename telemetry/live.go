@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/internal/wait"
 	"sluice/telemetry/series"
 )
 
@@ -216,43 +217,29 @@ func (b *liveBlock) add(p *series.Point) {
 	}
 }
 
-// collect moves the new counts of b into p, and reports whether there are any.
-func (b *liveBlock) collect(p *series.Point) bool {
-	own := b.collectOwn(p)
-	if b.pairs == nil || b.pairs.Requests() == 0 {
-		return own
+// collect moves the new counts of b into p.
+func (b *liveBlock) collect(p *series.Point) {
+	for i := range p.Classes {
+		p.Classes[i] = b.take(liveClass + i)
 	}
-	p.Merge(b.pairs)
-	*b.pairs = series.Point{}
-	return true
-}
-
-func (b *liveBlock) collectOwn(p *series.Point) bool {
-	requests := false
-	for i := range 6 {
-		if b.take(liveClass+i, &p.Classes[i]) {
-			requests = true
+	if p.Requests() > 0 {
+		for i := range p.Latency {
+			p.Latency[i] = b.take(i)
 		}
+		p.Limited, p.Unauthenticated, p.Forbidden = b.take(liveLimited), b.take(liveUnauthenticated), b.take(liveForbidden)
+		p.BytesIn, p.BytesOut = b.take(liveBytesIn), b.take(liveBytesOut)
 	}
-	if !requests {
-		return false
+	if b.pairs != nil && b.pairs.Requests() > 0 {
+		p.Merge(b.pairs)
+		*b.pairs = series.Point{}
 	}
-	for i := range p.Latency {
-		b.take(i, &p.Latency[i])
-	}
-	b.take(liveLimited, &p.Limited)
-	b.take(liveUnauthenticated, &p.Unauthenticated)
-	b.take(liveForbidden, &p.Forbidden)
-	b.take(liveBytesIn, &p.BytesIn)
-	b.take(liveBytesOut, &p.BytesOut)
-	return true
 }
 
-func (b *liveBlock) take(i int, to *uint64) bool {
-	now := b.cells.sum(i)
-	*to = now - b.counted[i]
-	b.counted[i] = now
-	return *to > 0
+// take returns by how much a counter has grown since the last call.
+func (b *liveBlock) take(i int) uint64 {
+	before := b.counted[i]
+	b.counted[i] = b.cells.sum(i)
+	return b.counted[i] - before
 }
 
 // Store returns the store of the series, for queries.
@@ -296,49 +283,57 @@ func (m *Metrics) Live() *Live { return m.live }
 func (m *Metrics) collectLive(t int64) {
 	l := m.live
 	l.mu.Lock()
-	defer l.mu.Unlock()
 	l.lastSec = t
+	// Pairs come first, because their counts are added to routes and tenants.
+	blocks := slices.Concat(l.pairs, l.routes, []*liveBlock{l.otherRoutes}, l.tenants)
+	l.mu.Unlock()
+
 	var total series.Point
-	add := func(b *liveBlock) bool {
-		var p series.Point
-		if !b.collect(&p) {
-			return false
-		}
-		b.lastRequestSec = t
-		l.store.Add(t, b.key, &p)
-		switch b.key.Kind {
-		case series.Route:
-			total.Merge(&p)
-		case series.Tenant:
-			b.times.add(&p.Latency)
-			b.responses.collect(&b.cells)
-		case series.TenantRoute:
-			b.route.live.add(&p)
-			b.owner.live.Load().add(&p)
-		}
-		return true
+	var pace wait.Pacer
+	for _, b := range blocks {
+		pace.Step()
+		l.collect(t, b, &total)
 	}
-	for _, b := range l.pairs {
-		add(b)
-	}
-	for _, b := range l.routes {
-		add(b)
-	}
-	add(l.otherRoutes)
-	for _, b := range l.tenants {
-		add(b)
-	}
-	if l.pairsFull.Load() {
-		l.dropIdlePairsLocked()
-	}
-	m.collectOperations(t, l.store)
-	crowded := add(l.otherTenants)
+	crowded := l.collect(t, l.otherTenants, &total)
 	if total.Requests() > 0 {
 		l.store.Add(t, series.Key{Kind: series.Total}, &total)
+	}
+	for o := range m.operations.all {
+		pace.Step()
+		o.collect(t, l.store)
+	}
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.pairsFull.Load() {
+		l.dropIdlePairsLocked()
 	}
 	if crowded {
 		l.rebindLocked(m)
 	}
+}
+
+// collect adds the new counts of b to its series, and those of a route to total. It reports whether there are any.
+func (l *Live) collect(t int64, b *liveBlock, total *series.Point) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var p series.Point
+	if b.collect(&p); p.Requests() == 0 {
+		return false
+	}
+	b.lastRequestSec = t
+	l.store.Add(t, b.key, &p)
+	switch b.key.Kind {
+	case series.Route:
+		total.Merge(&p)
+	case series.Tenant:
+		b.times.add(&p.Latency)
+		b.responses.collect(&b.cells)
+	case series.TenantRoute:
+		b.route.live.add(&p)
+		b.owner.live.Load().add(&p)
+	}
+	return true
 }
 
 // rebindLocked gives the blocks of idle tenants to tenants that count as other, the busiest first.
@@ -347,15 +342,12 @@ func (l *Live) rebindLocked(m *Metrics) {
 		return
 	}
 	var waiting []*TenantMetrics
-	m.tenants.all(func(t *TenantMetrics) {
-		if t.name == other || t.live.Load() != l.otherTenants {
-			return
-		}
-		if n := t.requests(); n > t.seen {
+	for t := range m.tenants.all {
+		if n := t.requests(); n > t.seen && t.name != other && t.live.Load() == l.otherTenants {
 			t.recent, t.seen = n-t.seen, n
 			waiting = append(waiting, t)
 		}
-	})
+	}
 	slices.SortFunc(waiting, func(a, b *TenantMetrics) int { return int(b.recent) - int(a.recent) })
 	for _, t := range waiting {
 		if !l.bindLocked(t) {

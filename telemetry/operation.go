@@ -46,28 +46,17 @@ func (m *Metrics) Invalid(service, operation, action string) {
 	m.invalid.get(labels{labelText(service), labelText(operation), action}).Add(1)
 }
 
-// collectOperations adds the new counts to the series, as those of the second t.
-func (m *Metrics) collectOperations(t int64, to *series.Store) {
-	m.operations.all(func(o *OperationMetrics) {
-		var p series.Point
-		for i := range o.read {
-			now := o.requests[i].Load()
-			p.Classes[i], o.read[i] = now-o.read[i], now
+// collect adds the new counts to the series, as those of the second t.
+func (o *OperationMetrics) collect(t int64, to *series.Store) {
+	var p series.Point
+	for i := range o.read {
+		now := o.requests[i].Load()
+		p.Classes[i], o.read[i] = now-o.read[i], now
+	}
+	if p.Requests() > 0 {
+		for i := range p.Latency {
+			p.Latency[i] = o.latency[i].Swap(0)
 		}
-		if p.Requests() > 0 {
-			for i := range p.Latency {
-				p.Latency[i] = o.latency[i].Swap(0)
-			}
-			to.Add(t, series.Key{Kind: series.Operation, Name: series.Joined(o.key.service, o.key.operation)}, &p)
-		}
-	})
-}
-
-func (m *Metrics) gatherOperations(s scrape) {
-	m.operations.all(func(o *OperationMetrics) {
-		count := func(class int) uint64 { return o.requests[class].Load() }
-		if s.byClass("sluice_operation_requests_total", count, o.key.service, o.key.operation) > 0 {
-			s.emit("sluice_operation_seconds_total", float64(o.nanos.Load())/1e9, o.key.service, o.key.operation)
-		}
-	})
+		to.Add(t, series.Key{Kind: series.Operation, Name: series.Joined(o.key.service, o.key.operation)}, &p)
+	}
 }

@@ -7,13 +7,16 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"sluice/internal/wait"
 	"sluice/telemetry/segment"
 )
 
-// each yields the number of each line and the line without its line feed.
+// each yields the number of each line and the line without its line feed. Requests may run between two lines.
 func each(lines []byte) iter.Seq2[int, []byte] {
 	return func(yield func(int, []byte) bool) {
+		var pace wait.Pacer
 		for i := 0; len(lines) > 0; i++ {
+			pace.Step()
 			line, rest, _ := bytes.Cut(lines, []byte{'\n'})
 			if !yield(i, line) {
 				return

@@ -6,6 +6,9 @@ import (
 	"math"
 	"slices"
 
+	"sluice/internal/must"
+	"sluice/internal/wait"
+
 	"github.com/klauspost/compress/zstd"
 )
 
@@ -13,7 +16,8 @@ import (
 func Write(dst io.Writer, src io.Reader) (encodedIndex []byte, err error) {
 	// Use one goroutine and the fastest level: access logs still shrink to a tenth, and requests need the
 	// processor more.
-	z, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest))
+	z, err := zstd.NewWriter(nil,
+		zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(BlockSize))
 	if err != nil {
 		return nil, err
 	}
@@ -33,17 +37,20 @@ type writer struct {
 	z    *zstd.Encoder
 	x    index
 	at   int64
-	out  []byte
+	out  bytes.Buffer
 	keys []uint64
+	pace wait.Pacer
 }
 
-func (w *writer) block(lines []byte) error {
+func (w *writer) block(lines []byte) (err error) {
 	if len(w.x.blocks) == 0 {
 		w.x.key = textKey(lines)
 	}
-	k := block{offset: w.at, rawOffset: w.x.raw, rawSize: int64(len(lines)), minTime: math.MaxInt64, maxTime: math.MinInt64}
+	k := block{offset: w.at, rawOffset: w.x.raw, rawSize: int64(len(lines))}
+	k.minTime, k.maxTime = math.MaxInt64, math.MinInt64
 	w.keys = w.keys[:0]
 	for line := range bytes.Lines(lines) {
+		w.pace.Step()
 		ms, ok := Time(line)
 		if !ok { // the line may have any time
 			k.minTime, k.maxTime = math.MinInt64, math.MaxInt64
@@ -54,11 +61,17 @@ func (w *writer) block(lines []byte) error {
 	slices.Sort(w.keys)
 	w.keys = slices.Compact(w.keys)
 	k.filter = newFilter(w.keys)
-	w.out = w.z.EncodeAll(lines, w.out[:0])
-	if _, err := w.dst.Write(w.out); err != nil {
+	// A frame is compressed in pieces, so that requests need not wait for all of it.
+	w.z.ResetContentSize(&w.out, k.rawSize)
+	for piece := range slices.Chunk(lines, 16<<10) {
+		w.pace.Step()
+		must.Get(w.z.Write(piece)) // to memory
+		must.Do(w.z.Flush())
+	}
+	must.Do(w.z.Close())
+	if k.size, err = w.out.WriteTo(w.dst); err != nil {
 		return err
 	}
-	k.size = int64(len(w.out))
 	w.at += k.size
 	w.x.raw += k.rawSize
 	w.x.blocks = append(w.x.blocks, k)

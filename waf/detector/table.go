@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"sluice/internal/wait"
 	"sluice/waf/bans"
 )
 
@@ -73,7 +74,9 @@ func (t *table) evictLocked(s *shard) {
 
 // sweep removes clients that were last seen before beforeNS.
 func (t *table) sweep(beforeNS int64) {
+	var pace wait.Pacer
 	for i := range t.shards {
+		pace.Step()
 		s := &t.shards[i]
 		s.mu.Lock()
 		for hash, c := range s.entries {
@@ -125,7 +128,9 @@ func (s *sketch) count(hash uint64) uint32 {
 func (s *sketch) clear() {
 	for r := range s.rows {
 		for i := range s.rows[r] {
-			s.rows[r][i].Store(0)
+			if n := &s.rows[r][i]; n.Load() != 0 { // few are, and a store costs much more than a load
+				n.Store(0)
+			}
 		}
 	}
 }

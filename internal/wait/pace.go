@@ -1,0 +1,26 @@
+package wait
+
+import (
+	"runtime"
+	"time"
+)
+
+// Work in the background may keep the only processor for a turn, and then leaves it to requests for a pause. It gets
+// the larger share, so that logs keep up with a saturated gateway.
+const turn, pause = 80 * time.Microsecond, 40 * time.Microsecond
+
+// Pacer divides long work in the background into turns. The zero value is ready for one goroutine.
+type Pacer struct{ began time.Time }
+
+// Step is called before each small step of the work, without a lock that requests need. At the end of a turn it lets
+// requests run, unless they have another processor. It sleeps for that: after [runtime.Gosched], the scheduler would
+// go on with this goroutine before it asks the network. In an idle process, such a sleep takes a millisecond.
+func (p *Pacer) Step() {
+	if time.Since(p.began) < turn {
+		return
+	}
+	if !p.began.IsZero() && runtime.GOMAXPROCS(0) == 1 {
+		time.Sleep(pause)
+	}
+	p.began = time.Now()
+}
