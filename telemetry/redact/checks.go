@@ -1,6 +1,13 @@
 package redact
 
-import "strings"
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strings"
+
+	"sluice/internal/hexdigit"
+)
 
 // luhn reports whether the digits, each 0 to 9, have the check digit of ISO/IEC 7812-1.
 func luhn(d []byte) bool {
@@ -17,21 +24,48 @@ func luhn(d []byte) bool {
 	return sum%10 == 0
 }
 
-// mod97 continues rem with the digits and letters of s (A is 10), modulo 97 (ISO 7064). ok is false when
-// there is another character.
-func mod97(rem int, s []byte) (_ int, ok bool) {
+// mod97 continues rem with the digits and capitals of s (A is 10), modulo 97 (ISO 7064).
+func mod97(rem int, s []byte) int {
 	for _, c := range s {
-		switch {
-		case '0' <= c && c <= '9':
+		if c <= '9' {
 			rem = (rem*10 + int(c-'0')) % 97
-		case 'A' <= c && c <= 'Z':
+		} else {
 			rem = (rem*100 + int(c-'A') + 10) % 97
-		case c == ' ':
-		default:
-			return 0, false
 		}
 	}
-	return rem, true
+	return rem
+}
+
+// numberOf returns the number that the digits stand for.
+func numberOf(d []byte) (n int64) {
+	for _, c := range d {
+		n = n*10 + int64(c)
+	}
+	return n
+}
+
+// weighted returns the sum of the digits, each times its weight. The weights repeat.
+func weighted(d []byte, weights ...int) (sum int) {
+	for i, c := range d {
+		sum += int(c) * weights[i%len(weights)]
+	}
+	return sum
+}
+
+// hasForm reports whether w is like form, in which A is any capital, 0 any digit, and x any hexadecimal digit.
+func hasForm(w []byte, form string) bool {
+	return slices.EqualFunc(w, bytesOf(form), func(c, f byte) bool {
+		return c == f && f != 'x' || f == 'A' && class[c]&cUpper != 0 || f == '0' && class[c]&cDigit != 0 ||
+			f == 'x' && hexdigit.Value(c) < 16
+	})
+}
+
+// valueOf returns the number that the digits in a text stand for, after those of n.
+func valueOf(n int, text []byte) int {
+	for _, c := range text {
+		n = n*10 + int(c-'0')
+	}
+	return n
 }
 
 // isCard reports whether the digits are the number of a payment card, by its prefix, its length and the check
@@ -40,7 +74,7 @@ func isCard(d []byte) bool {
 	if len(d) < 13 || len(d) > 19 || !luhn(d) {
 		return false
 	}
-	two, four := int(d[0])*10+int(d[1]), int(d[0])*1000+int(d[1])*100+int(d[2])*10+int(d[3])
+	two, four := two(d), numberOf(d[:4])
 	switch {
 	case d[0] == 4:
 		return len(d) == 13 || len(d) == 16 || len(d) == 19
@@ -50,7 +84,7 @@ func isCard(d []byte) bool {
 		return len(d) == 15
 	case two == 36 || two == 38 || two == 30 || two == 39:
 		return len(d) >= 14 && len(d) <= 19
-	case two == 35 || two == 60 || two == 62 || two == 64 || two == 65 || two == 81 || two == 50 || two == 56 || two == 57 || two == 58 || two == 63 || two == 67 || two == 22:
+	case slices.Contains([]int{22, 35, 50, 56, 57, 58, 60, 62, 63, 64, 65, 67, 81}, two):
 		return len(d) >= 16
 	}
 	return false
@@ -59,13 +93,15 @@ func isCard(d []byte) bool {
 // verhoeffD and verhoeffP are the tables of Verhoeff's code (dihedral group D5).
 var (
 	verhoeffD = [10][10]byte{
-		{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}, {1, 2, 3, 4, 0, 6, 7, 8, 9, 5}, {2, 3, 4, 0, 1, 7, 8, 9, 5, 6}, {3, 4, 0, 1, 2, 8, 9, 5, 6, 7},
-		{4, 0, 1, 2, 3, 9, 5, 6, 7, 8}, {5, 9, 8, 7, 6, 0, 4, 3, 2, 1}, {6, 5, 9, 8, 7, 1, 0, 4, 3, 2}, {7, 6, 5, 9, 8, 2, 1, 0, 4, 3},
-		{8, 7, 6, 5, 9, 3, 2, 1, 0, 4}, {9, 8, 7, 6, 5, 4, 3, 2, 1, 0},
+		{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}, {1, 2, 3, 4, 0, 6, 7, 8, 9, 5}, {2, 3, 4, 0, 1, 7, 8, 9, 5, 6},
+		{3, 4, 0, 1, 2, 8, 9, 5, 6, 7}, {4, 0, 1, 2, 3, 9, 5, 6, 7, 8}, {5, 9, 8, 7, 6, 0, 4, 3, 2, 1},
+		{6, 5, 9, 8, 7, 1, 0, 4, 3, 2}, {7, 6, 5, 9, 8, 2, 1, 0, 4, 3}, {8, 7, 6, 5, 9, 3, 2, 1, 0, 4},
+		{9, 8, 7, 6, 5, 4, 3, 2, 1, 0},
 	}
 	verhoeffP = [8][10]byte{
-		{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}, {1, 5, 7, 6, 2, 8, 3, 0, 9, 4}, {5, 8, 0, 3, 7, 9, 6, 1, 4, 2}, {8, 9, 1, 6, 0, 4, 3, 5, 2, 7},
-		{9, 4, 5, 3, 1, 2, 6, 8, 7, 0}, {4, 2, 8, 6, 5, 7, 3, 9, 0, 1}, {2, 7, 9, 3, 8, 0, 6, 4, 1, 5}, {7, 0, 4, 6, 9, 1, 3, 2, 5, 8},
+		{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}, {1, 5, 7, 6, 2, 8, 3, 0, 9, 4}, {5, 8, 0, 3, 7, 9, 6, 1, 4, 2},
+		{8, 9, 1, 6, 0, 4, 3, 5, 2, 7}, {9, 4, 5, 3, 1, 2, 6, 8, 7, 0}, {4, 2, 8, 6, 5, 7, 3, 9, 0, 1},
+		{2, 7, 9, 3, 8, 0, 6, 4, 1, 5}, {7, 0, 4, 6, 9, 1, 3, 2, 5, 8},
 	}
 )
 
@@ -84,14 +120,7 @@ func two(d []byte) int { return int(d[0])*10 + int(d[1]) }
 
 // isPESEL checks Poland's PESEL: a date with the century encoded in the month, and the weights 1 3 7 9.
 func isPESEL(d []byte) bool {
-	if len(d) != 11 || !isDate(two(d[2:])%20, two(d[4:])) {
-		return false
-	}
-	sum := 0
-	for i, w := range [...]int{1, 3, 7, 9, 1, 3, 7, 9, 1, 3, 1} {
-		sum += w * int(d[i])
-	}
-	return sum%10 == 0
+	return len(d) == 11 && isDate(two(d[2:])%20, two(d[4:])) && (weighted(d[:10], 1, 3, 7, 9)+int(d[10]))%10 == 0
 }
 
 // isSteuerID checks Germany's tax id: the first digit is not 0, exactly one of the first ten digits occurs
@@ -101,74 +130,33 @@ func isSteuerID(d []byte) bool {
 		return false
 	}
 	var count [10]int
+	repeated, p := 0, 10
 	for _, c := range d[:10] {
-		count[c]++
-	}
-	repeated := 0
-	for _, n := range count {
-		if n > 3 {
-			return false
-		}
-		if n > 1 {
+		if count[c]++; count[c] == 2 {
 			repeated++
 		}
+		p = cmp.Or((int(c)+p)%10, 10) * 2 % 11
 	}
-	if repeated != 1 {
-		return false
-	}
-	p := 10
-	for _, c := range d[:10] {
-		s := (int(c) + p) % 10
-		if s == 0 {
-			s = 10
-		}
-		p = s * 2 % 11
-	}
-	return (11-p)%10 == int(d[10])
+	return repeated == 1 && slices.Max(count[:]) <= 3 && (11-p)%10 == int(d[10])
 }
 
 // isNIR checks France's social security number: sex, year, month, and the key, which is 97 minus the number
 // modulo 97.
 func isNIR(d []byte) bool {
-	if len(d) != 15 || d[0] < 1 || d[0] > 2 || two(d[3:]) < 1 || two(d[3:]) > 12 {
-		return false
-	}
-	n := 0
-	for _, c := range d[:13] {
-		n = (n*10 + int(c)) % 97
-	}
-	return 97-n == two(d[13:])
+	return len(d) == 15 && (d[0] == 1 || d[0] == 2) && isDate(two(d[3:]), 1) &&
+		97-numberOf(d[:13])%97 == numberOf(d[13:])
 }
 
 // isCPF checks Brazil's CPF: two check digits modulo 11.
 func isCPF(d []byte) bool {
-	if len(d) != 11 {
-		return false
-	}
-	same := true
-	for n := 9; n < 11; n++ {
-		sum := 0
-		for i := range n {
-			sum += int(d[i]) * (n + 1 - i)
-			same = same && d[i] == d[0]
-		}
-		if sum*10%11%10 != int(d[n]) {
-			return false
-		}
-	}
-	return !same
+	return len(d) == 11 && bytes.Count(d, d[:1]) < len(d) &&
+		weighted(d[:9], 10, 9, 8, 7, 6, 5, 4, 3, 2)*10%11%10 == int(d[9]) &&
+		weighted(d[:10], 11, 10, 9, 8, 7, 6, 5, 4, 3, 2)*10%11%10 == int(d[10])
 }
 
 // isAHV checks Switzerland's AHV number: country 756 and the check digit of EAN-13.
 func isAHV(d []byte) bool {
-	if len(d) != 13 || d[0] != 7 || d[1] != 5 || d[2] != 6 {
-		return false
-	}
-	sum := 0
-	for i, c := range d {
-		sum += int(c) * (1 + i%2*2)
-	}
-	return sum%10 == 0
+	return len(d) == 13 && numberOf(d[:3]) == 756 && weighted(d, 1, 3)%10 == 0
 }
 
 // isBelgian checks Belgium's national number. The key is 97 minus the first nine digits modulo 97; for people
@@ -177,30 +165,20 @@ func isBelgian(d []byte) bool {
 	if len(d) != 11 {
 		return false
 	}
-	n := 0
-	for _, c := range d[:9] {
-		n = n*10 + int(c)
-	}
-	key := two(d[9:])
+	n, key := numberOf(d[:9]), numberOf(d[9:])
 	return 97-n%97 == key || 97-(n+2_000_000_000)%97 == key
 }
 
 // isSSN checks for a social security number in a range that the United States issue.
 func isSSN(d []byte) bool {
-	area := int(d[0])*100 + int(d[1])*10 + int(d[2])
-	return len(d) == 9 && area != 0 && area != 666 && area < 900 && two(d[3:]) != 0 && (two(d[5:]) != 0 || two(d[7:]) != 0)
+	area := numberOf(d[:3])
+	return len(d) == 9 && area != 0 && area != 666 && area < 900 && two(d[3:]) != 0 && numberOf(d[5:]) != 0
 }
 
 // isChinese checks China's resident id: a date of birth, and ISO 7064 mod 11-2.
 func isChinese(d []byte, last byte) bool {
-	if len(d) != 17 || (two(d[6:]) != 19 && two(d[6:]) != 20) || !isDate(two(d[10:]), two(d[12:])) {
-		return false
-	}
-	sum := 0
-	for i, w := range [...]int{7, 9, 10, 5, 8, 4, 2, 1, 6, 3, 7, 9, 10, 5, 8, 4, 2} {
-		sum += w * int(d[i])
-	}
-	return "10X98765432"[sum%11] == last&^0x20 || "10X98765432"[sum%11] == last
+	return len(d) == 17 && (two(d[6:]) == 19 || two(d[6:]) == 20) && isDate(two(d[10:]), two(d[12:])) &&
+		"10X98765432"[weighted(d, 7, 9, 10, 5, 8, 4, 2, 1, 6, 3)%11] == last
 }
 
 // isDNI checks Spain's DNI and NIE: the number modulo 23 determines the letter.
@@ -208,38 +186,20 @@ func isDNI(w []byte) bool {
 	if len(w) != 9 {
 		return false
 	}
-	n := 0
-	for i, c := range w[:8] {
-		switch {
-		case i == 0 && c >= 'X' && c <= 'Z':
-			n = int(c - 'X')
-		case c >= '0' && c <= '9':
-			n = n*10 + int(c-'0')
-		default:
-			return false
-		}
-	}
-	return "TRWAGMYFPDXBNJZSQVHLCKE"[n%23] == w[8]
+	first := strings.IndexByte("0123456789XYZ", w[0]) % 10
+	return first >= 0 && hasForm(w[1:], "0000000A") && "TRWAGMYFPDXBNJZSQVHLCKE"[valueOf(first, w[1:8])%23] == w[8]
 }
 
 // isFiscalCode checks the form and the check letter of Italy's codice fiscale.
 func isFiscalCode(w []byte) bool {
-	const form = "AAAAAA00A00A000A"
-	if len(w) != len(form) {
+	if !hasForm(w, "AAAAAA00A00A000A") {
 		return false
 	}
 	odd := [...]int{1, 0, 5, 7, 9, 13, 15, 17, 19, 21, 2, 4, 18, 20, 11, 3, 6, 8, 12, 14, 16, 10, 22, 25, 24, 23}
 	sum := 0
-	for i, c := range w {
-		digit := c >= '0' && c <= '9'
-		if digit != (form[i] == '0') || !digit && (c < 'A' || c > 'Z') {
-			return false
-		}
-		if i == 15 {
-			break
-		}
+	for i, c := range w[:15] {
 		n := int(c - '0')
-		if !digit {
+		if c >= 'A' {
 			n = int(c - 'A')
 		}
 		if i%2 == 0 {
@@ -253,32 +213,13 @@ func isFiscalCode(w []byte) bool {
 // isNINO checks the form of the United Kingdom's national insurance number,
 // without blanks.
 func isNINO(w []byte) bool {
-	if len(w) != 9 {
-		return false
-	}
-	for i, c := range w {
-		letter := i < 2 || i == 8
-		if letter && (c < 'A' || c > 'Z') || !letter && (c < '0' || c > '9') {
-			return false
-		}
-	}
-	return strings.IndexByte("DFIQUV", w[0]) < 0 && strings.IndexByte("DFIOQUV", w[1]) < 0 && w[8] <= 'D'
+	return hasForm(w, "AA000000A") &&
+		strings.IndexByte("DFIQUV", w[0]) < 0 && strings.IndexByte("DFIOQUV", w[1]) < 0 && w[8] <= 'D'
 }
 
 // isHETU checks Finland's personal identity code, such as 131052-308T.
 func isHETU(w []byte) bool {
-	if len(w) != 11 || (w[6] != '-' && w[6] != '+' && (w[6] < 'A' || w[6] > 'Y')) {
-		return false
-	}
-	n := 0
-	for i, c := range w[:10] {
-		if i == 6 {
-			continue
-		}
-		if c < '0' || c > '9' {
-			return false
-		}
-		n = n*10 + int(c-'0')
-	}
-	return "0123456789ABCDEFHJKLMNPRSTUVWXY"[n%31] == w[10]
+	return len(w) == 11 && hasForm(w[:6], "000000") && hasForm(w[7:10], "000") &&
+		(w[6] == '-' || w[6] == '+' || 'A' <= w[6] && w[6] <= 'Y') &&
+		"0123456789ABCDEFHJKLMNPRSTUVWXY"[valueOf(valueOf(0, w[:6]), w[7:10])%31] == w[10]
 }

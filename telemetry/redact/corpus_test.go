@@ -76,8 +76,8 @@ func (c corpus) ibanNumber() string {
 	}
 	for check := 2; check < 99; check++ {
 		s := fmt.Sprintf("%s%02d%s", country, check, body)
-		rem, _ := mod97(0, []byte(s[4:]))
-		if rem, _ = mod97(rem, []byte(s[:4])); rem == 1 {
+		rem := mod97(0, []byte(s[4:]))
+		if rem = mod97(rem, []byte(s[:4])); rem == 1 {
 			if c.IntN(2) == 0 {
 				var b strings.Builder
 				for i, r := range s {

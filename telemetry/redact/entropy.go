@@ -2,6 +2,7 @@ package redact
 
 import (
 	"bytes"
+	"slices"
 
 	"sluice/internal/hexdigit"
 )
@@ -23,7 +24,8 @@ func random(src []byte, i, token int, ident bool) (from, end int) {
 		}
 	}
 	// Base64 with many slashes has only short parts.
-	if whole := src[i:token]; bytes.IndexByte(whole, '.') < 0 && bytes.IndexByte(whole, '/') > 0 && isRandom(whole) && !ident {
+	whole := src[i:token]
+	if !ident && bytes.IndexByte(whole, '.') < 0 && bytes.IndexByte(whole, '/') > 0 && isRandom(whole) {
 		return i, token
 	}
 	return 0, 0
@@ -45,12 +47,7 @@ const (
 )
 
 func isHex(w []byte) bool {
-	for _, c := range w {
-		if hexdigit.Value(c) > 15 {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(w, func(c byte) bool { return hexdigit.Value(c) > 15 })
 }
 
 func isRandom(w []byte) bool {
@@ -66,24 +63,19 @@ func isRandom(w []byte) bool {
 		switch k {
 		case cDigit:
 			digits++
-			hex++
 		case cUpper:
 			upper++
-			if c <= 'F' {
-				hex++
-			}
 		case cLower:
 			lower++
-			if c <= 'f' {
-				hex++
-			}
 		default:
 			joins++
 		}
+		if hexdigit.Value(c) < 16 {
+			hex++
+		}
 		if k == last && k == cLower {
-			if run++; run > longest {
-				longest = run
-			}
+			run++
+			longest = max(longest, run)
 		} else {
 			run = 1
 		}
@@ -120,27 +112,12 @@ func isRandom(w []byte) bool {
 
 // isUUID reports whether w has the form 8-4-4-4-12 (RFC 9562 §4).
 func isUUID(w []byte) bool {
-	if len(w) != 36 || w[8] != '-' || w[13] != '-' || w[18] != '-' || w[23] != '-' {
-		return false
-	}
-	for i, c := range w {
-		if i != 8 && i != 13 && i != 18 && i != 23 && class[c]&cDigit == 0 && (c|0x20 < 'a' || c|0x20 > 'f') {
-			return false
-		}
-	}
-	return true
+	return hasForm(w, "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx")
 }
 
 // isULID reports whether w is a ULID, as sluice's request ids are: 26 characters of Crockford's base 32, the
 // first at most 7.
 func isULID(w []byte) bool {
-	if len(w) != 26 || w[0] < '0' || w[0] > '7' {
-		return false
-	}
-	for _, c := range w {
-		if class[c]&cDigit == 0 && (c < 'A' || c > 'Z' || c == 'I' || c == 'L' || c == 'O' || c == 'U') {
-			return false
-		}
-	}
-	return true
+	return len(w) == 26 && '0' <= w[0] && w[0] <= '7' &&
+		skip(w, 0, cDigit|cUpper) == len(w) && !bytes.ContainsAny(w, "ILOU")
 }

@@ -21,8 +21,6 @@ type jsonState struct {
 	nameLen  int
 }
 
-func (j *jsonState) reset() { *j = jsonState{stack: j.stack[:0]} }
-
 // stepJSON appends the complete units of src, redacted, and returns their length. final means that nothing
 // follows. From a syntax error on, the rest is handled as text.
 func (s *Stream) stepJSON(dst, src []byte, final bool) ([]byte, int) {
@@ -30,9 +28,7 @@ func (s *Stream) stepJSON(dst, src []byte, final bool) ([]byte, int) {
 	i := 0
 	for i < len(src) {
 		switch c := src[i]; c {
-		case ' ', '\t', '\n', '\r':
-			dst = s.keep(dst, src[i:i+1])
-			i++
+		case ' ', '\t', '\n', '\r', ':':
 		case '{', '[':
 			if j.dropping == 0 && (j.verdict == secret || j.verdict == plural) && s.r.on.has(Field) {
 				j.dropping = len(j.stack) + 1
@@ -45,31 +41,21 @@ func (s *Stream) stepJSON(dst, src []byte, final bool) ([]byte, int) {
 			if j.dropping == 0 && c == '{' {
 				j.verdict = unknown
 			}
-			dst = s.keep(dst, src[i:i+1])
-			i++
 		case '}', ']':
 			if len(j.stack) == 0 {
 				return s.broken(dst, src, i, final)
 			}
-			if len(j.stack) == j.dropping {
-				j.dropping = 0
-				dst = s.r.quotedMark(dst, Field)
-			} else {
-				dst = s.keep(dst, src[i:i+1])
+			j.stack, j.verdict, j.key = j.stack[:len(j.stack)-1], unknown, false
+			if len(j.stack) < j.dropping {
+				dst, j.dropping = s.r.quotedMark(dst, Field), 0
+				i++
+				continue
 			}
-			j.stack = j.stack[:len(j.stack)-1]
-			j.verdict, j.key = unknown, false
-			i++
 		case ',':
 			j.key = len(j.stack) > 0 && j.stack[len(j.stack)-1] == '{'
 			if j.key {
 				j.verdict = unknown
 			}
-			dst = s.keep(dst, src[i:i+1])
-			i++
-		case ':':
-			dst = s.keep(dst, src[i:i+1])
-			i++
 		case '"':
 			end := jsonedit.StringEnd(src, i)
 			if end < 0 {
@@ -78,8 +64,8 @@ func (s *Stream) stepJSON(dst, src []byte, final bool) ([]byte, int) {
 				}
 				return s.unterminated(dst, src, i)
 			}
-			dst = s.jsonString(dst, src[i+1:end-1])
-			i = end
+			dst, i = s.jsonString(dst, src[i+1:end-1]), end
+			continue
 		default:
 			end := i
 			for end < len(src) && (class[src[end]]&cWord != 0 || src[end] == '.' || src[end] == '+') {
@@ -96,7 +82,10 @@ func (s *Stream) stepJSON(dst, src []byte, final bool) ([]byte, int) {
 				return s.broken(dst, src, i, final)
 			}
 			i = end
+			continue
 		}
+		dst = s.keep(dst, src[i:i+1]) // white space or punctuation
+		i++
 	}
 	return dst, i
 }
@@ -151,17 +140,17 @@ func (s *Stream) unterminated(dst, src []byte, i int) ([]byte, int) {
 // jsonString appends a string with its quotes; it is a key or a value.
 func (s *Stream) jsonString(dst, raw []byte) []byte {
 	j := &s.json
+	isKey := j.key
+	if j.key = false; j.dropping > 0 {
+		return dst
+	}
 	text, d := raw, (*decoder)(nil)
 	if bytes.IndexByte(raw, '\\') >= 0 {
 		d = decoders.Get().(*decoder)
 		defer decoders.Put(d)
 		text = d.unquote(raw)
 	}
-	if j.key {
-		j.key = false
-		if j.dropping > 0 {
-			return dst
-		}
+	if isKey {
 		j.verdict = s.r.names.of(text)
 		j.nameLen = copy(j.name[:], text)
 		for i, c := range j.name[:j.nameLen] { // {"Key": …, "Value": …}
@@ -177,15 +166,10 @@ func (s *Stream) jsonString(dst, raw []byte) []byte {
 		}
 		return s.quoted(dst, raw, text, d, unknown)
 	}
-	if j.dropping > 0 {
-		return dst
-	}
 	switch string(j.name[:j.nameLen]) {
 	case "name", "key", "field", "header", "id":
 		if len(text) <= maxName {
-			if j.pair = s.r.names.of(text); j.pair != secret && j.pair != doubtful {
-				j.pair = unknown
-			}
+			j.pair = s.r.names.ofPair(text)
 		}
 		if string(j.name[:j.nameLen]) != "id" {
 			return s.quoted(dst, raw, text, d, unknown)
@@ -240,14 +224,11 @@ func (s *Stream) jsonScalar(dst, raw []byte) ([]byte, bool) {
 	if j.dropping > 0 {
 		return dst, true
 	}
-	start := len(dst)
-	dst = append(dst, '"')
-	if j.verdict == plural || j.verdict == opaque || j.verdict == identifier {
-		dst = s.r.byName(dst, raw, unknown)
-	} else {
-		dst = s.r.byName(dst, raw, j.verdict)
+	start, v := len(dst), j.verdict
+	if v == plural || v == opaque || v == identifier {
+		v = unknown
 	}
-	if bytes.Equal(dst[start+1:], raw) {
+	if dst = s.r.byName(append(dst, '"'), raw, v); bytes.Equal(dst[start+1:], raw) {
 		return append(dst[:start], raw...), true
 	}
 	return append(dst, '"'), true

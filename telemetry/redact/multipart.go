@@ -39,16 +39,11 @@ func (m *multipart) reset() {
 // stepMultipart redacts complete lines, according to their part.
 func (s *Stream) stepMultipart(dst, src []byte, final bool) ([]byte, int) {
 	done := 0
-	for done < len(src) {
-		n := bytes.IndexByte(src[done:], '\n')
-		if n < 0 {
-			if !final {
-				return dst, done
-			}
-			n = len(src) - done - 1
+	for line := range bytes.Lines(src) {
+		if !final && line[len(line)-1] != '\n' {
+			break
 		}
-		dst = s.partLine(dst, src[done:done+n+1])
-		done += n + 1
+		dst, done = s.partLine(dst, line), done+len(line)
 	}
 	if final {
 		dst = s.endPart(dst)

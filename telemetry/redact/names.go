@@ -1,5 +1,11 @@
 package redact
 
+import (
+	"bytes"
+	"slices"
+	"strings"
+)
+
 // names decides how to handle a value by its name.
 type names struct {
 	exact map[string]verdict
@@ -20,50 +26,43 @@ const (
 
 // secretParts mark every name that contains one of them as a secret's, without regard to case, dashes, dots,
 // underscores and blanks. They are whole words that hardly mean anything else.
-var secretParts = []string{
-	"password", "passwort", "passwd", "passphrase", "passcode", "motdepasse", "contrasena", "wachtwoord",
-	"secret", "apikey", "accesskey", "privatekey", "secretkey", "signingkey", "encryptionkey", "sharedkey", "masterkey", "licensekey", "authkey",
-	"credential", "authorization", "cookie", "sessionid", "sessionkey", "accesstoken", "refreshtoken", "idtoken", "authtoken",
-	"bearertoken", "csrftoken", "xsrftoken", "sessiontoken", "resettoken", "devicetoken", "bottoken", "usertoken", "apitoken",
-	"creditcard", "cardnumber", "ccnumber", "cardno", "securitycode", "cardverification", "cvv", "cvc2",
-	"socialsecurity", "taxid", "taxnumber", "nationalid", "nationalinsurance", "passportn", "driverslicense", "drivinglicen", "licencenumber",
-	"iban", "accountnumber", "routingnumber", "sortcode", "bankaccount", "codicefiscale", "personnummer",
-	"webhookurl", "connectionstring", "mnemonic", "seedphrase", "onetimecode", "otpcode", "verificationcode", "recoverycode", "backupcode", "mfacode", "totp",
-	"phonenumber", "mobilenumber", "emailaddress", "dateofbirth", "birthdate",
-}
+const secretParts = `password passwort passwd passphrase passcode motdepasse contrasena wachtwoord
+	secret apikey accesskey privatekey secretkey signingkey encryptionkey sharedkey masterkey licensekey authkey
+	credential authorization cookie sessionid sessionkey accesstoken refreshtoken idtoken authtoken
+	bearertoken csrftoken xsrftoken sessiontoken resettoken devicetoken bottoken usertoken apitoken
+	creditcard cardnumber ccnumber cardno securitycode cardverification cvv cvc2
+	socialsecurity taxid taxnumber nationalid nationalinsurance passportn driverslicense drivinglicen licencenumber
+	iban accountnumber routingnumber sortcode bankaccount codicefiscale personnummer
+	webhookurl connectionstring mnemonic seedphrase
+	onetimecode otpcode verificationcode recoverycode backupcode mfacode totp
+	phonenumber mobilenumber emailaddress dateofbirth birthdate`
 
 // secretNames mark a value as a secret when they are its whole name.
-var secretNames = []string{
-	"token", "jwt", "pwd", "pswd", "pw", "pass", "pin", "otp", "pan", "cvc", "csc", "cvn", "ssn", "bsn", "cpf", "dni", "pesel",
-	"nino", "aadhaar", "passport", "phone", "mobile", "telephone", "tel", "fax", "email", "mail", "dsn", "xauthtoken", "xapikey",
-	"codeverifier", "samlresponse", "clientassertion",
-}
+const secretNames = `token jwt pwd pswd pw pass pin otp pan cvc csc cvn ssn bsn cpf dni pesel nino aadhaar passport
+	phone mobile telephone tel fax email mail dsn xauthtoken xapikey codeverifier samlresponse clientassertion`
 
 // doubtfulNames are used for secrets and for harmless values. The value is redacted when it looks like a
 // credential.
-var doubtfulNames = []string{
-	"code", "state", "nonce", "key", "session", "sid", "sig", "signature", "xsignature", "xhubsignature256", "assertion", "auth", "ticket", "cert", "pem", "salt", "hmac",
-}
+const doubtfulNames = `code state nonce key session sid sig signature xsignature xhubsignature256 assertion auth ticket
+	cert pem salt hmac`
 
 // opaqueNames have values of high entropy that identify something but give no access.
-var opaqueNames = []string{
-	"requestid", "xrequestid", "correlationid", "traceid", "spanid", "parentid", "traceparent", "tracestate", "etag", "ifnonematch", "ifmatch", "checksum",
-	"digest", "sha1", "sha256", "sha512", "md5", "hash", "commit", "contentmd5", "integrity", "boundary", "contenttype", "accept", "secchua",
-}
+const opaqueNames = `requestid xrequestid correlationid traceid spanid parentid traceparent tracestate etag ifnonematch
+	ifmatch checksum digest sha1 sha256 sha512 md5 hash commit contentmd5 integrity boundary contenttype accept secchua`
 
 // identifierNames are names of identifiers, as are all names whose last word is id.
-var identifierNames = []string{"id", "uid", "uuid", "guid", "revision", "version", "cursor", "after", "before", "kid"}
+const identifierNames = "id uid uuid guid revision version cursor after before kid"
 
 func compileNames(fields, safeNames []string) names {
 	n := names{exact: make(map[string]verdict)}
-	for v, list := range map[verdict][]string{
+	for v, list := range map[verdict]string{
 		opaque: opaqueNames, identifier: identifierNames, doubtful: doubtfulNames, secret: secretNames,
 	} {
-		for _, s := range list {
+		for s := range strings.FieldsSeq(list) {
 			n.exact[s] = v
 		}
 	}
-	for _, s := range secretParts {
+	for s := range strings.FieldsSeq(secretParts) {
 		n.parts[s[0]] = append(n.parts[s[0]], s)
 	}
 	for _, s := range safeNames {
@@ -129,11 +128,20 @@ func (n *names) of(name []byte) verdict {
 	return unknown
 }
 
+// ofPair returns the verdict for a value whose name is the text of another, as in {"name": "password", "value": …}.
+func (n *names) ofPair(name []byte) verdict {
+	if v := n.of(name); v == secret || v == doubtful {
+		return v
+	}
+	return unknown
+}
+
 // lastWordSecret reports whether a name that ends in this word is a secret's. The other secretNames must be
 // the whole name.
 func lastWordSecret(word []byte) bool {
 	switch string(word) {
-	case "token", "jwt", "pwd", "pw", "pass", "pin", "otp", "pan", "passport", "phone", "mobile", "email", "mail", "dsn", "credentials", "cvc", "ssn", "fax", "telephone", "msisdn":
+	case "token", "jwt", "pwd", "pw", "pass", "pin", "otp", "pan", "passport", "phone", "mobile", "email", "mail",
+		"dsn", "credentials", "cvc", "ssn", "fax", "telephone", "msisdn":
 		return true
 	}
 	return false
@@ -141,14 +149,7 @@ func lastWordSecret(word []byte) bool {
 
 // couldBeCredential reports whether the value of a doubtful name is redacted.
 func couldBeCredential(value []byte) bool {
-	digit := false
-	for _, c := range value {
-		if c <= ' ' {
-			return false
-		}
-		digit = digit || '0' <= c && c <= '9'
-	}
-	return len(value) >= 8 && digit
+	return len(value) >= 8 && slices.Min(value) > ' ' && bytes.ContainsAny(value, "0123456789")
 }
 
 // lastWord returns the part after the last dash, dot or underscore, or from the last capital that begins a

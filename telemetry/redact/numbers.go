@@ -24,12 +24,11 @@ func (n *number) parse(src []byte, i int) {
 			i++
 		}
 		start := n.n
-		for i < len(src) && class[src[i]]&cDigit != 0 && n.n < len(n.digits) {
+		for ; is(src, i, cDigit) && n.n < len(n.digits); i++ {
 			n.digits[n.n] = src[i] - '0'
 			n.n++
-			i++
 		}
-		if n.n == start || i < len(src) && class[src[i]]&cDigit != 0 { // no digits, or more than any number has
+		if n.n == start || is(src, i, cDigit) { // no digits, or more than any number has
 			n.n = start
 			return
 		}
@@ -39,24 +38,15 @@ func (n *number) parse(src []byte, i int) {
 		if i+1 >= len(src) {
 			return
 		}
-		if count := wideBlank(src[i:]); count > 0 && i+count < len(src) && class[src[i+count]]&cDigit != 0 {
-			sep = ' '
-			i += count
-			continue
-		}
-		switch c := src[i]; {
-		case c == ')' && i+2 < len(src) && (src[i+1] == ' ' || src[i+1] == '-') && class[src[i+2]]&cDigit != 0:
-			sep = ')'
-			i += 2
-		case c == ')' && class[src[i+1]]&cDigit != 0:
-			sep = ')'
-			i++
-		case c == ' ' && src[i+1] == '(' && i+2 < len(src) && class[src[i+2]]&cDigit != 0:
-			sep = '('
-			i++
-		case (c == ' ' || c == '-' || c == '.' || c == '/' || c == '+') && class[src[i+1]]&cDigit != 0:
-			sep = c
-			i++
+		switch c, wide := src[i], wideBlank(src[i:]); {
+		case wide > 0 && is(src, i+wide, cDigit):
+			sep, i = ' ', i+wide
+		case c == ')' && (src[i+1] == ' ' || src[i+1] == '-') && is(src, i+2, cDigit):
+			sep, i = ')', i+2
+		case c == ' ' && src[i+1] == '(' && is(src, i+2, cDigit):
+			sep, i = '(', i+1
+		case (c == ' ' || c == '-' || c == '.' || c == '/' || c == '+' || c == ')') && is(src, i+1, cDigit):
+			sep, i = c, i+1
 		default:
 			return
 		}
@@ -75,21 +65,20 @@ func wideBlank(src []byte) int {
 	return 0
 }
 
-// cardWithin returns the bounds of a card number within a word that has other characters, such as
-// card_4111111111111111, or 0, 0.
-func cardWithin(src []byte, i, word int) (from, end int) {
+// cardWithin finds a card number within a word that has other characters, such as card_4111111111111111.
+func cardWithin(src []byte, i, word int) match {
 	var d [19]byte
-	for from = i; from < word; from = end + 1 {
-		for end = from; end < word && class[src[end]]&cDigit != 0; end++ {
+	for from, end := i, 0; from < word; from = end + 1 {
+		for end = from; is(src, end, cDigit); end++ {
 			if end-from < len(d) {
 				d[end-from] = src[end] - '0'
 			}
 		}
 		if n := end - from; n <= len(d) && isCard(d[:n]) {
-			return from, end
+			return match{Card, from, end}
 		}
 	}
-	return 0, 0
+	return match{}
 }
 
 // uniform reports whether the first g groups have the same separator.
@@ -109,32 +98,29 @@ func (n *number) shape(sizes ...int) bool {
 }
 
 // number finds a card, phone number, id or IP address that begins at src[i], which is a digit, + or (.
-func (r *Redactor) number(src []byte, i int, on kinds) (k Kind, end int, ok bool) {
-	if i > 0 && (class[src[i-1]]&cAlnum != 0 || src[i-1] == '_') {
-		return 0, 0, false
+func (r *Redactor) number(src []byte, i int, on kinds) match {
+	if i > 0 && (is(src, i-1, cAlnum) || src[i-1] == '_') {
+		return match{}
 	}
+	isVersion := i > 1 && src[i-1] == '/' && is(src, i-2, cLetter) // as in Chrome/120.0.0.0
 	var d number
 	d.parse(src, i)
 	total := d.n
 	for g := d.groups; g > 0; g-- {
-		end = d.ends[g-1]
-		follows := byte(0)
+		end, follows := d.ends[g-1], byte(0)
 		if end < len(src) {
 			follows = src[end]
 		}
-		k, ok := d.kind(g, d.digits[:total], src[i], follows, on)
-		if ok && k == IP && i > 0 && (src[i-1] == '/' && (i < 2 || src[i-2] != '/') && class[src[max(0, i-2)]]&cLetter != 0 || src[i-1] == 'v') {
-			ok = false // a version, as in Chrome/120.0.0.0
-		}
-		if ok && !(class[follows]&cAlnum != 0 || follows == '_' || follows == '@') {
-			return k, end, true
-		}
-		if ok && k == ID && (follows == 'X' || follows == 'x') {
-			return k, end + 1, true
+		switch k, ok := d.kind(g, d.digits[:total], src[i], follows, on); {
+		case !ok, k == IP && isVersion:
+		case class[follows]&cAlnum == 0 && follows != '_' && follows != '@':
+			return match{k, i, end}
+		case k == ID && (follows == 'X' || follows == 'x'):
+			return match{k, i, end + 1}
 		}
 		total -= d.sizes[g-1]
 	}
-	return 0, 0, false
+	return match{}
 }
 
 // kind returns the kind of the first g groups.
@@ -163,15 +149,11 @@ func (n *number) kind(g int, digits []byte, first, follows byte, on kinds) (Kind
 
 func (n *number) isIPv4() bool {
 	at := 0
-	for g := range 4 {
-		octet := 0
-		for _, c := range n.digits[at : at+n.sizes[g]] {
-			octet = octet*10 + int(c)
-		}
-		if n.sizes[g] > 3 || octet > 255 {
+	for _, size := range n.sizes[:4] {
+		if size > 3 || numberOf(n.digits[at:at+size]) > 255 {
 			return false
 		}
-		at += n.sizes[g]
+		at += size
 	}
 	return true
 }
@@ -182,7 +164,8 @@ func (n *number) isID(g int, digits []byte, sep byte, same bool, follows byte) b
 	switch {
 	case g == 1:
 		return isPESEL(digits) || isSteuerID(digits) || isNIR(digits) || isAHV(digits) ||
-			len(digits) == 18 && isChinese(digits[:17], digits[17]+'0') || (follows == 'X' || follows == 'x') && isChinese(digits, follows)
+			len(digits) == 18 && isChinese(digits[:17], digits[17]+'0') ||
+			(follows == 'X' || follows == 'x') && isChinese(digits, 'X')
 	case exactly(3, 2, 4):
 		return same && sep == '-' && isSSN(digits)
 	case exactly(3, 3, 3, 2):

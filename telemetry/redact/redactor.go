@@ -1,6 +1,7 @@
 package redact
 
 import (
+	"bytes"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
@@ -50,7 +51,9 @@ const (
 	numKinds
 )
 
-var kindNames = [numKinds]string{"field", "email", "phone", "card", "iban", "id", "ip", "jwt", "key", "password", "entropy", "pattern", "long"}
+var kindNames = [numKinds]string{
+	"field", "email", "phone", "card", "iban", "id", "ip", "jwt", "key", "password", "entropy", "pattern", "long",
+}
 
 type kinds uint16
 
@@ -155,28 +158,13 @@ func (r *Redactor) mark(dst []byte, k Kind, value []byte) []byte {
 		m.h.Reset()
 		m.h.Write(value)
 		sum := m.h.Sum(m.sum[:0])
-		dst = append(dst, '[')
-		dst = append(dst, kindNames[k]...)
-		dst = append(dst, ':')
+		dst = append(append(append(dst, '['), kindNames[k]...), ':')
 		dst = hex.AppendEncode(dst, sum[:hashBytes])
 		r.macs.Put(m)
 		return append(dst, ']')
 	}
-	if k == Email {
-		return maskEmail(dst, value)
+	if at := bytes.IndexByte(value, '@'); k == Email && at > 0 && value[0] < 0x80 { // a***@example.com
+		return append(append(dst, value[0], '*', '*', '*'), value[at:]...)
 	}
-	dst = append(dst, "[redacted:"...)
-	dst = append(dst, kindNames[k]...)
-	return append(dst, ']')
-}
-
-// maskEmail appends an address in the form a***@example.com.
-func maskEmail(dst, value []byte) []byte {
-	at := slices.Index(value, '@')
-	if at < 1 || value[0] >= 0x80 {
-		return append(dst, "[redacted:email]"...)
-	}
-	dst = append(dst, value[0])
-	dst = append(dst, "***"...)
-	return append(dst, value[at:]...)
+	return append(append(append(dst, "[redacted:"...), kindNames[k]...), ']')
 }

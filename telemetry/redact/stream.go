@@ -63,28 +63,21 @@ func (r *Redactor) stream(f form) *Stream {
 
 func formOf(contentType string) form {
 	media, _, _ := strings.Cut(contentType, ";")
-	media = strings.TrimSpace(media)
-	lower := func(s string) bool { return len(media) >= len(s) && strings.EqualFold(media[:len(s)], s) }
-	contains := func(s string) bool {
-		for i := 0; i+len(s) <= len(media); i++ {
-			if strings.EqualFold(media[i:i+len(s)], s) {
-				return true
-			}
-		}
-		return false
-	}
+	media = strings.ToLower(strings.TrimSpace(media))
+	begins := func(s string) bool { return strings.HasPrefix(media, s) }
+	contains := func(s string) bool { return strings.Contains(media, s) }
 	switch {
 	case media == "":
 		return formText
 	case contains("json"):
 		return formJSON
-	case lower("application/x-www-form-urlencoded"):
+	case begins("application/x-www-form-urlencoded"):
 		return formQuery
-	case lower("multipart/"):
+	case begins("multipart/"):
 		return formMultipart
-	case contains("xml"), lower("text/html"):
+	case contains("xml"), begins("text/html"):
 		return formXML
-	case lower("text/"), contains("javascript"), contains("yaml"), contains("graphql"), lower("application/problem"):
+	case begins("text/"), contains("javascript"), contains("yaml"), contains("graphql"), begins("application/problem"):
 		return formText
 	}
 	return formBinary
@@ -99,14 +92,12 @@ func (s *Stream) Write(p []byte) (int, error) {
 	if s.cut || s.form == formBinary {
 		return len(p), nil
 	}
+	src := p
 	if len(s.pending) > 0 {
 		s.pending = append(s.pending, p...)
-		n := s.step(s.pending, false)
-		s.pending = append(s.pending[:0], s.pending[n:]...)
-	} else {
-		n := s.step(p, false)
-		s.pending = append(s.pending, p[n:]...)
+		src = s.pending
 	}
+	s.pending = append(s.pending[:0], src[s.step(src, false):]...)
 	s.enforceLimit()
 	return len(p), nil
 }
@@ -246,7 +237,8 @@ func (s *Stream) stepText(dst, src []byte, final bool) ([]byte, int) {
 	if !final {
 		end = bytes.LastIndexByte(src, '\n') + 1
 		const pem = "PRIVATE KEY-----"
-		if k := bytes.LastIndex(src, []byte(pem)); k >= 0 && bytes.LastIndex(src[:k], []byte("-----BEGIN ")) > bytes.LastIndex(src[:k], []byte("-----END ")) {
+		k := max(0, bytes.LastIndex(src, []byte(pem)))
+		if bytes.LastIndex(src[:k], []byte("-----BEGIN ")) > bytes.LastIndex(src[:k], []byte("-----END ")) {
 			end = min(end, bytes.LastIndexByte(src[:k], '\n')+1)
 		}
 	}
@@ -281,10 +273,8 @@ func (s *Stream) Release() {
 	if cap(s.pending) > most || cap(s.out) > most {
 		s.pending, s.out = nil, nil
 	}
-	s.pending, s.out, s.size = s.pending[:0], s.out[:0], 0
-	s.cut, s.skip, s.slash, s.started = false, false, false, false
-	s.json.reset()
-	s.xml = xmlState{}
 	s.parts.reset()
+	json := jsonState{stack: s.json.stack[:0]}
+	*s = Stream{r: s.r, pending: s.pending[:0], out: s.out[:0], json: json, parts: s.parts}
 	s.r.streams.Put(s)
 }

@@ -1,6 +1,12 @@
 package redact
 
-import "bytes"
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strings"
+	"unsafe"
+)
 
 // Classes of bytes.
 const (
@@ -37,6 +43,41 @@ var class = func() (t [256]uint8) {
 	return t
 }()
 
+// is reports whether src has a byte of these classes at i.
+func is(src []byte, i int, of uint8) bool { return i < len(src) && class[src[i]]&of != 0 }
+
+// skip returns the end of the bytes of these classes from src[i] on.
+func skip(src []byte, i int, of uint8) int {
+	for i < len(src) && class[src[i]]&of != 0 {
+		i++
+	}
+	return i
+}
+
+// SafeText is [Redactor.Secrets] for a string. A nil Redactor returns the text as it is.
+func (r *Redactor) SafeText(text string) string {
+	if r == nil {
+		return text
+	}
+	d := decoders.Get().(*decoder)
+	defer decoders.Put(d)
+	if d.out = r.Secrets(d.out[:0], bytesOf(text)); string(d.out) == text {
+		return text
+	}
+	return string(d.out)
+}
+
+// SafePath is [Redactor.Path] for a string. A nil Redactor returns the path as it is.
+func (r *Redactor) SafePath(path string) string {
+	if r == nil || r.CleanPath(bytesOf(path)) {
+		return path
+	}
+	return string(r.Path(nil, bytesOf(path)))
+}
+
+// bytesOf returns s as bytes without a copy. They must not be written to.
+func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
+
 // Text appends the redacted form of src, which may be any text.
 func (r *Redactor) Text(dst, src []byte) []byte { return r.text(dst, src, r.on) }
 
@@ -53,9 +94,6 @@ func (r *Redactor) Secrets(dst, src []byte) []byte {
 
 // text appends src redacted by the detectors in on and the operator's patterns.
 func (r *Redactor) text(dst, src []byte, on kinds) []byte {
-	if len(r.patterns) == 0 {
-		return r.scan(dst, src, on)
-	}
 	return r.custom(dst, src, on, r.patterns)
 }
 
@@ -85,15 +123,12 @@ func (r *Redactor) scan(dst, src []byte, on kinds) []byte {
 			i++
 			continue
 		}
-		// from and end are the bounds of a match; next is where to continue.
-		k, from, end, next := r.at(src, i, on, &known)
-		if end > from {
-			dst = append(dst, src[copied:from]...)
-			dst = r.mark(dst, k, src[from:end])
-			copied = end
-			next = max(next, end)
+		m := r.at(src, i, on, &known)
+		if m.end > m.from {
+			dst = r.mark(append(dst, src[copied:m.from]...), m.kind, src[m.from:m.end])
+			copied = m.end
 		}
-		i = max(next, i+1)
+		i = max(m.end, i+1)
 	}
 	return append(dst, src[copied:]...)
 }
@@ -113,133 +148,85 @@ type scanCache struct {
 // last run.
 func run(src []byte, i int, of uint8, known *int) int {
 	if i >= *known {
-		end := i
-		for end < len(src) && class[src[end]]&of != 0 {
-			end++
-		}
-		*known = end
+		*known = skip(src, i, of)
 	}
 	return *known
 }
 
-// at runs the detectors for a match that begins at src[i], which does not follow a letter or digit.
-func (r *Redactor) at(src []byte, i int, on kinds, known *scanCache) (k Kind, from, end, next int) {
-	c := src[i]
-	if class[c]&cDigit != 0 || c == '+' || c == '(' {
-		if k, end, ok := r.number(src, i, on); ok {
-			return k, i, end, end
-		}
-		if c == '+' || c == '(' {
-			return 0, 0, 0, i + 1
-		}
+// match is what a detector has found: src[from:end]. An end of 0 means nothing.
+type match struct {
+	kind      Kind
+	from, end int
+}
+
+// take sets m if something was found, and reports whether.
+func (m *match) take(found match) bool {
+	if found.end > 0 {
+		*m = found
 	}
-	if c == ':' {
-		if k, from, end, ok := userinfo(src, i); ok && on.has(Password) {
-			return k, from, end, end
-		}
-		if on.has(IP) {
-			if end := ipv6(src, i); end > 0 {
-				return IP, i, end, end
-			}
-		}
-		return 0, 0, 0, i + 1
+	return found.end > 0
+}
+
+// at runs the detectors for a match that begins at src[i], which does not follow a letter or digit. Without one, it
+// returns an empty match where the search goes on.
+func (r *Redactor) at(src []byte, i int, on kinds, known *scanCache) (m match) {
+	switch c := src[i]; {
+	case (class[c]&cDigit != 0 || c == '+' || c == '(') && m.take(r.number(src, i, on)),
+		c == ':' && on.has(Password) && m.take(userinfo(src, i)),
+		c == ':' && on.has(IP) && m.take(match{IP, i, ipv6(src, i)}):
+		return m
+	case c == '+', c == '(', c == ':':
+		return match{}
 	}
-	word := i + 1
-	for word < len(src) && class[src[word]]&cWord != 0 {
-		word++
-	}
-	if k, from, end, ok := r.named(src, i, word, on, known); ok {
-		return k, from, end, end
-	}
-	token := run(src, i, cWord|cToken, &known.token)
-	if on.has(Email) {
-		if end := mailbox(src, i, run(src, i, cWord|cLocal, &known.local)); end > 0 {
-			return Email, i, end, end
-		}
-	}
-	if on.has(JWT) {
-		if end := jwt(src, i, token); end > 0 {
-			return JWT, i, end, end
-		}
-	}
-	if on.has(Key) {
-		if from, end := key(src, i, word, token); end > 0 {
-			return Key, from, end, end
-		}
-	}
-	if on.has(IBAN) {
-		if end := iban(src, i); end > 0 {
-			return IBAN, i, end, end
-		}
-	}
-	if on.has(Card) && word-i >= 13 {
-		if from, end := cardWithin(src, i, word); end > 0 {
-			return Card, from, end, end
-		}
-	}
-	if on.has(ID) {
-		if end := idWord(src, i, word); end > 0 {
-			return ID, i, end, end
-		}
-	}
-	if on.has(IP) && word < len(src) && src[word] == ':' {
-		if end := ipv6(src, i); end > 0 {
-			return IP, i, end, end
-		}
-	}
-	if on.has(Entropy) || on.has(ident) {
+	word, token := skip(src, i+1, cWord), run(src, i, cWord|cToken, &known.token)
+	switch {
+	case m.take(r.named(src, i, word, on, known)),
+		on.has(Email) && m.take(match{Email, i, mailbox(src, i, run(src, i, cWord|cLocal, &known.local))}),
+		on.has(JWT) && m.take(match{JWT, i, jwt(src, i, token)}),
+		on.has(Key) && m.take(key(src, i, word, token)),
+		on.has(IBAN) && m.take(match{IBAN, i, iban(src, i)}),
+		on.has(Card) && word-i >= 13 && m.take(cardWithin(src, i, word)),
+		on.has(ID) && m.take(match{ID, i, idWord(src, i, word)}),
+		on.has(IP) && word < len(src) && src[word] == ':' && m.take(match{IP, i, ipv6(src, i)}):
+		return m
+	case on.has(Entropy), on.has(ident):
 		if i >= known.randomSeen {
 			known.randomFrom, known.randomEnd = random(src, i, token, on.has(ident))
-			if known.randomSeen = token; known.randomEnd > 0 {
-				known.randomSeen = known.randomEnd
-			}
+			known.randomSeen = cmp.Or(known.randomEnd, token)
 		}
 		if i >= known.randomFrom && i < known.randomEnd {
-			return Entropy, i, known.randomEnd, known.randomEnd
+			return match{Entropy, i, known.randomEnd}
 		}
 	}
-	return 0, 0, 0, word
+	return match{from: word, end: word}
 }
 
 // named finds the value that belongs to the name src[i:word], if that is a secret's: password=…, "token": …,
 // Authorization: …, <secret>…, password is ….
-func (r *Redactor) named(src []byte, i, word int, on kinds, known *scanCache) (k Kind, from, end int, ok bool) {
-	if !on.has(Field) && !on.has(Password) {
-		return 0, 0, 0, false
-	}
+func (r *Redactor) named(src []byte, i, word int, on kinds, known *scanCache) (none match) {
 	at, sep := separator(src, word)
-	if sep == 0 || at >= len(src) {
-		return 0, 0, 0, false
+	if sep == 0 || at >= len(src) || !on.has(Field) && !on.has(Password) {
+		return none
 	}
 	name := src[i:word]
 	v := r.names.of(name)
 	if v != secret && (v != doubtful || at < known.harmlessEnd) {
-		return 0, 0, 0, false
+		return none
 	}
-	from, end = value(src, at, sep, wordy(name))
-	if v == doubtful && !couldBeCredential(src[from:end]) {
-		if !bytes.ContainsAny(src[from:end], "0123456789") {
+	from, end := value(src, at, sep, wordy(name))
+	switch text := src[from:end]; {
+	case v == doubtful && !couldBeCredential(text):
+		if !bytes.ContainsAny(text, "0123456789") {
 			known.harmlessEnd = end
 		}
-		return 0, 0, 0, false
+	case len(text) == 0:
+	case v == secret && bytes.HasPrefix(src[from:], []byte("[redacted")): // it has been redacted already
+	case sep == 'i' && !(wordy(name) && mixed(text)): // "password is too short" contains no secret
+	case sep == ':' && !wordy(name) && v == secret && src[at-1] == ' ' && !mixed(text): // nor does "token: unexpected"
+	default:
+		return match{Field, from, end}
 	}
-	if end == from {
-		return 0, 0, 0, false
-	}
-	if v == secret && src[from] == '[' && bytes.HasPrefix(src[from:], []byte("[redacted")) {
-		return 0, 0, 0, false // it has been redacted already
-	}
-	switch sep {
-	case 'i': // "password is too short" contains no secret
-		if !wordy(name) || !mixed(src[from:end]) {
-			return 0, 0, 0, false
-		}
-	case ':': // nor does "token: unexpected"
-		if !wordy(name) && v == secret && src[at-1] == ' ' && !mixed(src[from:end]) {
-			return 0, 0, 0, false
-		}
-	}
-	return Field, from, end, true
+	return none
 }
 
 // mixed reports whether w is not an ordinary word: it has a digit, a capital after a small letter, or a symbol.
@@ -248,7 +235,7 @@ func mixed(w []byte) bool {
 		if class[c]&cDigit != 0 || class[c]&cUpper != 0 && i > 0 && class[w[i-1]]&cLower != 0 {
 			return true
 		}
-		if c < 0x80 && class[c]&cAlnum == 0 && c != '-' && c != '.' && c != ',' && c != ' ' && c != '\'' && c != '!' && c != '?' {
+		if c < 0x80 && class[c]&cAlnum == 0 && strings.IndexByte("-., '!?", c) < 0 {
 			return true
 		}
 	}
@@ -258,12 +245,8 @@ func mixed(w []byte) bool {
 // wordy reports whether the value of this name may have several words, such as a passphrase or a header with
 // a scheme.
 func wordy(name []byte) bool {
-	for _, s := range [...]string{"pass", "pwd", "uthorization", "ookie", "mnemonic", "phrase", "PASS"} {
-		if bytes.Contains(name, []byte(s)) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc([]string{"pass", "pwd", "uthorization", "ookie", "mnemonic", "phrase", "PASS"},
+		func(part string) bool { return bytes.Contains(name, []byte(part)) })
 }
 
 // separator returns where the value begins whose name ends at i, and what is between them: =, :, the > of a
@@ -278,10 +261,7 @@ func separator(src []byte, i int) (at int, sep byte) {
 			blank = true
 			i++
 		case '=', ':':
-			sep = src[i]
-			for i++; i < len(src) && (src[i] == ' ' || src[i] == '\t' || src[i] == '=' || src[i] == '>'); i++ {
-			}
-			return i, sep
+			return len(src) - len(bytes.TrimLeft(src[i+1:], " \t=>")), src[i]
 		case '>':
 			if blank {
 				return 0, 0
@@ -325,13 +305,9 @@ func value(src []byte, i int, sep byte, blanks bool) (from, end int) {
 		case c == '\n' || c == '\r' || c == '<':
 			return i, end
 		case sep == '>':
-		case c == '"' || c == '}' && sep == ':':
-			return i, end
-		case c == '&':
-			return i, end
-		case (c == ',' || c == ';' || c == ' ' || c == '\t') && !blanks:
-			return i, end
-		case (c == ' ' || c == '\t') && sep != ':':
+		case c == '"', c == '&', c == '}' && sep == ':',
+			(c == ',' || c == ';') && !blanks,
+			(c == ' ' || c == '\t') && (!blanks || sep != ':'):
 			return i, end
 		}
 	}
@@ -339,32 +315,25 @@ func value(src []byte, i int, sep byte, blanks bool) (from, end int) {
 }
 
 // userinfo finds the password in scheme://user:password@host; src[i] is the colon.
-func userinfo(src []byte, i int) (k Kind, from, end int, ok bool) {
-	if i+3 >= len(src) || src[i+1] != '/' || src[i+2] != '/' {
-		return 0, 0, 0, false
+func userinfo(src []byte, i int) (none match) {
+	if !bytes.HasPrefix(src[i:], []byte("://")) {
+		return none
 	}
-	colon := 0
-	for j := i + 3; j < len(src); j++ {
+	colon, last := 0, 0 // after the first colon; the last @, because the password may contain one
+	for j := i + 3; j < len(src) && src[j] > ' ' && src[j] != '/' && src[j] != '"' && src[j] != '?'; j++ {
 		switch c := src[j]; {
+		case c == '@' && colon > 0:
+			last = j
+		case c == '@', last == 0 && (c == '<' || c == '>' || c == '#'):
+			return none
 		case c == ':' && colon == 0:
 			colon = j + 1
-		case c == '@':
-			// The password may contain an @, so the last one ends it.
-			last := j
-			for m := j + 1; m < len(src) && src[m] > ' ' && src[m] != '/' && src[m] != '"' && src[m] != '?'; m++ {
-				if src[m] == '@' {
-					last = m
-				}
-			}
-			if colon == 0 {
-				return 0, 0, 0, false
-			}
-			return Password, colon, last, last > colon
-		case c <= ' ' || c == '/' || c == '"' || c == '<' || c == '>' || c == '?' || c == '#':
-			return 0, 0, 0, false
 		}
 	}
-	return 0, 0, 0, false
+	if last <= colon {
+		return none
+	}
+	return match{Password, colon, last}
 }
 
 // mailbox returns the end of the email address whose local part begins at i, or 0. at is the end of the run
@@ -383,14 +352,13 @@ func mailbox(src []byte, i, at int) int {
 		at = i + p + 3
 	}
 	dot, end := 0, at
-	for end < len(src) && end-at <= maxDomain && (class[src[end]]&cAlnum != 0 || src[end] == '-' || src[end] == '.' || src[end] >= 0x80) {
-		if src[end] == '.' {
-			if end == at || end+1 >= len(src) || class[src[end+1]]&cAlnum == 0 && src[end+1] < 0x80 {
-				break
-			}
+	inLabel := func(i int) bool { return is(src, i, cAlnum) || i < len(src) && src[i] >= 0x80 }
+	for ; end < len(src) && end-at <= maxDomain; end++ {
+		if src[end] == '.' && end > at && inLabel(end+1) {
 			dot = end
+		} else if !inLabel(end) && src[end] != '-' {
+			break
 		}
-		end++
 	}
 	if dot == 0 || end-dot < 3 || class[src[dot+1]]&cLetter == 0 && src[dot+1] < 0x80 {
 		return 0

@@ -2,6 +2,7 @@ package redact
 
 import (
 	"bytes"
+	"encoding/hex"
 	"unicode/utf8"
 
 	"sluice/internal/hexdigit"
@@ -37,8 +38,7 @@ func (r *Redactor) markField(dst, value []byte) []byte {
 	if len(value) == 0 {
 		return dst
 	}
-	local := 0
-	if r.on.has(Email) && run(value, 0, cWord|cLocal, &local) > 0 && mailbox(value, 0, local) == len(value) {
+	if local := skip(value, 0, cWord|cLocal); r.on.has(Email) && local > 0 && mailbox(value, 0, local) == len(value) {
 		return r.mark(dst, Email, value)
 	}
 	return r.mark(dst, Field, value)
@@ -52,8 +52,7 @@ func (r *Redactor) Header(dst []byte, name string, value []byte) []byte {
 	case "User-Agent":
 		return r.Secrets(dst, value)
 	}
-	var buf [maxName]byte
-	return r.byName(dst, value, r.names.of(append(buf[:0], name[max(0, len(name)-maxName):]...)))
+	return r.byName(dst, value, r.names.of(bytesOf(name)))
 }
 
 // URL appends a redacted URL. Query and fragment are redacted by the names in them.
@@ -62,15 +61,11 @@ func (r *Redactor) URL(dst, src []byte) []byte {
 	if end < 0 {
 		return r.Path(dst, src)
 	}
-	dst = r.Path(dst, src[:end])
-	dst = append(dst, src[end])
-	rest := src[end+1:]
-	if hash := bytes.IndexByte(rest, '#'); hash >= 0 {
-		dst = r.Query(dst, rest[:hash])
-		dst = append(dst, '#')
-		rest = rest[hash+1:]
+	query, fragment, found := bytes.Cut(src[end+1:], []byte("#"))
+	if dst = r.Query(append(r.Path(dst, src[:end]), src[end]), query); found {
+		dst = r.Query(append(dst, '#'), fragment)
 	}
-	return r.Query(dst, rest)
+	return dst
 }
 
 // Query appends a redacted query string without its question mark, or a form with the same encoding.
@@ -139,44 +134,33 @@ func (r *Redactor) Path(dst, src []byte) []byte {
 	}
 	v := unknown
 	for {
-		end := bytes.IndexByte(src, '/')
-		segment := src
-		if end >= 0 {
-			segment = src[:end]
-		}
+		segment, rest, more := bytes.Cut(src, []byte("/"))
 		of := v
 		if of == secret && !mixed(segment) || of == doubtful {
 			of = unknown
 		}
-		if bytes.HasSuffix(segment, []byte(":")) && end >= 0 && len(src) > end+1 && src[end+1] == '/' {
+		if bytes.HasSuffix(segment, []byte(":")) && bytes.HasPrefix(rest, []byte("/")) {
 			// This is the scheme of a URL. Handle everything before the URL's path as text.
-			rest := src[end+2:]
-			n := bytes.IndexByte(rest, '/')
+			n := bytes.IndexByte(rest[1:], '/')
 			if n < 0 {
 				return r.text(dst, src, r.on)
 			}
-			dst = r.text(dst, src[:end+2+n], r.on)
-			src = rest[n:]
+			dst, src = r.text(dst, src[:len(segment)+2+n], r.on), rest[1+n:]
 			continue
 		}
-		dst = r.decodedSegment(dst, segment, of)
-		if end < 0 {
+		if bytes.IndexByte(segment, '%') >= 0 {
+			dst = r.decoded(dst, segment, of)
+		} else {
+			dst = r.byName(dst, segment, of)
+		}
+		if !more {
 			return dst
 		}
-		dst = append(dst, '/')
-		v = unknown
+		dst, src, v = append(dst, '/'), rest, unknown
 		if len(segment) > 0 {
 			v = r.names.of(segment)
 		}
-		src = src[end+1:]
 	}
-}
-
-func (r *Redactor) decodedSegment(dst, src []byte, v verdict) []byte {
-	if bytes.IndexByte(src, '%') >= 0 {
-		return r.decoded(dst, src, v)
-	}
-	return r.byName(dst, src, v)
 }
 
 // CleanPath reports whether the path has nothing to redact. That is so for most paths, and this check costs a
@@ -289,8 +273,9 @@ func (d *decoder) unquote(src []byte) []byte {
 		case 'b', 'f':
 			b = append(b, ' ')
 		case 'u':
-			if u, ok := hex4(src[i+1:]); ok {
-				b = utf8.AppendRune(b, u)
+			var u [2]byte
+			if n, _ := hex.Decode(u[:], src[i+1:min(i+5, len(src))]); n == len(u) {
+				b = utf8.AppendRune(b, rune(u[0])<<8|rune(u[1]))
 				i += 4
 				continue
 			}
@@ -301,20 +286,6 @@ func (d *decoder) unquote(src []byte) []byte {
 	}
 	d.plain = b
 	return b
-}
-
-func hex4(s []byte) (u rune, ok bool) {
-	if len(s) < 4 {
-		return 0, false
-	}
-	for _, c := range s[:4] {
-		h := hexdigit.Value(c)
-		if h > 15 {
-			return 0, false
-		}
-		u = u<<4 | rune(h)
-	}
-	return u, true
 }
 
 // appendQuoted appends s as the inside of a JSON string.

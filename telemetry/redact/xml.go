@@ -2,7 +2,9 @@ package redact
 
 import (
 	"bytes"
+	"cmp"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -104,43 +106,28 @@ func (s *Stream) tag(dst, src []byte) []byte {
 		return append(dst, src...)
 	}
 	x.verdict, x.named = s.r.names.of(local), isPairName(local)
-	if (x.verdict == secret || x.verdict == plural) && x.length == 0 && src[len(src)-2] != '/' && len(local) <= maxName {
+	hidesContent := (x.verdict == secret || x.verdict == plural) && src[len(src)-2] != '/'
+	if hidesContent && x.length == 0 && len(local) <= maxName {
 		x.length = copy(x.secret[:], local)
 	}
 	// In <input value="…" name="password">, the value's name comes last.
 	of := unknown
-	for at := end; ; {
-		name, value, next := attribute(src, at)
-		if next == 0 {
-			break
+	for name, value, next := attribute(src, end); next > 0; name, value, next = attribute(src, next) {
+		if (isPairName(name) || string(name) == "type") && of != secret {
+			of = cmp.Or(s.r.names.ofPair(value), of)
 		}
-		if isPairName(name) || string(name) == "type" {
-			if v := s.r.names.of(value); v == secret || v == doubtful && of == unknown {
-				of = v
-			}
-		}
-		at = next
 	}
-	if of != unknown && x.verdict == unknown {
-		x.verdict = of
-	}
+	x.verdict = cmp.Or(x.verdict, of)
 	done := 0
-	for at := end; ; {
-		name, value, next := attribute(src, at)
-		if next == 0 {
-			break
-		}
+	for name, value, next := attribute(src, end); next > 0; name, value, next = attribute(src, next) {
 		v := s.r.names.of(name)
 		if string(name) == "value" || string(name) == "content" {
-			v = max(v, of)
-			if of == secret {
+			if v = max(v, of); of == secret {
 				v = secret
 			}
 		}
-		from := next - 1 - len(value)
-		dst = s.r.text(dst, src[done:from], s.r.on)
-		dst = s.entities(dst, value, v)
-		done, at = next-1, next
+		dst = s.r.text(dst, src[done:next-1-len(value)], s.r.on)
+		dst, done = s.entities(dst, value, v), next-1
 	}
 	return s.r.text(dst, src[done:], s.r.on)
 }
@@ -186,9 +173,7 @@ func (s *Stream) xmlText(dst, src []byte, escaped bool) []byte {
 	case x.length > 0:
 		v = secret
 	case x.named:
-		if x.pair = s.r.names.of(text); x.pair != secret && x.pair != doubtful {
-			x.pair = unknown
-		}
+		x.pair = s.r.names.ofPair(text)
 	case x.pair != unknown:
 		v, x.pair = x.pair, unknown
 	}
@@ -236,45 +221,32 @@ func (s *Stream) entities(dst, src []byte, v verdict) []byte {
 func (d *decoder) unentity(src []byte) []byte {
 	b := d.plain[:0]
 	for i := 0; i < len(src); i++ {
-		end := -1
 		if src[i] == '&' {
-			end = bytes.IndexByte(src[i:min(len(src), i+10)], ';')
-		}
-		if end < 2 {
-			b = append(b, src[i])
-			continue
-		}
-		r := rune(-1)
-		switch name := string(src[i+1 : i+end]); name {
-		case "lt":
-			r = '<'
-		case "gt":
-			r = '>'
-		case "amp":
-			r = '&'
-		case "quot":
-			r = '"'
-		case "apos":
-			r = '\''
-		default:
-			if name[0] != '#' {
-				break
-			}
-			base, digits := 10, name[1:]
-			if digits != "" && digits[0]|0x20 == 'x' {
-				base, digits = 16, digits[1:]
-			}
-			if n, err := strconv.ParseUint(digits, base, 21); err == nil {
-				r = rune(n)
+			name, _, closed := bytes.Cut(src[i+1:min(len(src), i+10)], []byte(";"))
+			if r, known := entity(string(name)); closed && known {
+				b, i = utf8.AppendRune(b, r), i+len(name)+1
+				continue
 			}
 		}
-		if r < 0 {
-			b = append(b, src[i])
-			continue
-		}
-		b = utf8.AppendRune(b, r)
-		i += end
+		b = append(b, src[i])
 	}
 	d.plain = b
 	return b
+}
+
+var namedEntities = map[string]rune{"lt": '<', "gt": '>', "amp": '&', "quot": '"', "apos": '\''}
+
+// entity returns the character for what stands between & and the semicolon.
+func entity(name string) (r rune, known bool) {
+	digits, numeric := strings.CutPrefix(name, "#")
+	if !numeric {
+		r, known = namedEntities[name]
+		return r, known
+	}
+	base := 10
+	if digits != "" && digits[0]|0x20 == 'x' {
+		base, digits = 16, digits[1:]
+	}
+	n, err := strconv.ParseUint(digits, base, 21)
+	return rune(n), err == nil
 }
