@@ -38,25 +38,20 @@ func (b *bounded[K, V]) insert(k K) *V {
 		return b.overflow // one series, not two of the same name
 	}
 	// A full map answers without the lock, so that requests of an attack with many keys do not queue here.
-	if len(*b.m.Load()) >= b.limit {
-		b.capped.Add(1)
-		return b.overflow
+	if len(*b.m.Load()) < b.limit {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		if old := *b.m.Load(); old[k] == nil && len(old) < b.limit {
+			next := maps.Clone(old)
+			next[k] = b.make(k)
+			b.m.Store(&next)
+		}
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	old := *b.m.Load()
-	if v, ok := old[k]; ok {
+	if v, ok := (*b.m.Load())[k]; ok {
 		return v
 	}
-	if len(old) >= b.limit {
-		b.capped.Add(1)
-		return b.overflow
-	}
-	next := maps.Clone(old)
-	v := b.make(k)
-	next[k] = v
-	b.m.Store(&next)
-	return v
+	b.capped.Add(1)
+	return b.overflow
 }
 
 // all yields every value, the shared one included.

@@ -1,7 +1,6 @@
 package telemetry
 
 import (
-	"bytes"
 	"encoding/hex"
 	"net/netip"
 	"strconv"
@@ -33,8 +32,6 @@ const (
 // line before. It is not safe for concurrent use; every shard has its own.
 type encoder struct {
 	redact  *redact.Redactor // nil: nothing is redacted
-	plain   []byte           // scratch: the text to redact
-	clean   []byte           // scratch: the redacted text
 	cache   []cachedText     // encoded texts that many requests share
 	tail    []byte           // the fields that are the same on every line, and the line's end
 	dateSec int64
@@ -55,8 +52,7 @@ type cachedText struct {
 const maxCachedText = 512
 
 func newEncoder(node string, generation int, r *redact.Redactor) encoder {
-	var tail []byte
-	tail = appendOptional(tail, `,"node":"`, node, maxName)
+	tail := appendOptional(nil, `,"node":"`, node, maxName)
 	if generation != 0 {
 		tail = strconv.AppendInt(append(tail, `,"generation":`...), int64(generation), 10)
 	}
@@ -69,34 +65,22 @@ func newEncoder(node string, generation int, r *redact.Redactor) encoder {
 
 // append appends the line of r, at most MaxLine bytes.
 func (e *encoder) append(b []byte, r *Record) []byte {
-	b = append(b, `{"time":"`...)
-	b = e.appendTime(b, r.Time)
-	b = append(b, `","request_id":"`...)
-	b = AppendText(b, r.RequestID, maxName)
-	b = append(b, '"')
+	b = e.appendTime(append(b, `{"time":"`...), r.Time)
+	b = appendString(b, `","request_id":"`, r.RequestID, maxName)
 	b = appendOptional(b, `,"upstream_request_id":"`, r.ServiceID, maxName)
 	if !r.TraceID.IsZero() {
-		b = append(b, `,"trace_id":"`...)
-		b = hex.AppendEncode(b, r.TraceID[:])
-		b = append(b, `","span_id":"`...)
-		b = hex.AppendEncode(b, r.SpanID[:])
+		b = hex.AppendEncode(append(b, `,"trace_id":"`...), r.TraceID[:])
+		b = hex.AppendEncode(append(b, `","span_id":"`...), r.SpanID[:])
 		b = append(b, '"')
 	}
-	b = append(b, `,"client_ip":"`...)
-	b = appendAddr(b, r.Client)
+	b = appendAddr(append(b, `,"client_ip":"`...), r.Client)
 	if r.Peer.IsValid() && r.Peer != r.Client {
-		b = append(b, `","peer_ip":"`...)
-		b = appendAddr(b, r.Peer)
+		b = appendAddr(append(b, `","peer_ip":"`...), r.Peer)
 	}
-	b = append(b, `","protocol":"`...)
-	b = AppendText(b, r.Protocol, maxWord)
-	b = append(b, '"')
+	b = appendString(b, `","protocol":"`, r.Protocol, maxWord)
 	b = appendOptional(b, `,"tls":"`, r.TLS, maxWord)
-	b = append(b, `,"method":"`...)
-	b = AppendText(b, r.Method, maxWord)
-	b = append(b, `","host":"`...)
-	b = e.appendCached(b, r.Host, maxHost)
-	b = append(b, `","path":"`...)
+	b = appendString(b, `,"method":"`, r.Method, maxWord)
+	b = append(e.appendCached(append(b, `,"host":"`...), r.Host, maxHost), '"')
 	longest := maxPath
 	if r.WAFResponse != nil {
 		longest -= maxWAFRecord
@@ -113,8 +97,7 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 	if r.Unit != "" {
 		longest -= maxAmount
 	}
-	b = e.appendPath(b, r.Path, longest)
-	b = append(b, '"')
+	b = appendString(b, `,"path":"`, e.redact.SafePath(r.Path), longest)
 	b = appendOptional(b, `,"route":"`, r.Route, maxName)
 	b = appendOptional(b, `,"operation":"`, r.Operation, maxName)
 	b = appendOptional(b, `,"service":"`, r.Service, maxName)
@@ -125,10 +108,8 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 	}
 
 	b = strconv.AppendInt(append(b, `,"status":`...), int64(r.Status), 10)
-	b = append(b, `,"origin":"`...)
-	b = AppendText(b, r.Origin, maxWord)
-	b = append(b, `","duration_ms":`...)
-	b = appendMillis(b, r.Duration)
+	b = appendString(b, `,"origin":"`, r.Origin, maxWord)
+	b = appendMillis(append(b, `,"duration_ms":`...), r.Duration)
 	if r.Wait != 0 {
 		b = appendMillis(append(b, `,"upstream_ms":`...), r.Wait)
 	}
@@ -145,10 +126,8 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 	b = appendOptional(b, `,"auth":"`, r.Auth, maxWord)
 	b = appendOptional(b, `,"key_id":"`, r.KeyID, maxWord)
 	if r.Limit != "" {
-		b = append(b, `,"limit":"`...)
-		b = AppendText(b, r.Limit, maxName)
-		b = append(b, `","remaining":`...)
-		b = decimal.Append(b, r.Remaining, r.Decimals)
+		b = appendString(b, `,"limit":"`, r.Limit, maxName)
+		b = decimal.Append(append(b, `,"remaining":`...), r.Remaining, r.Decimals)
 		if r.Cost != 0 {
 			b = strconv.AppendInt(append(b, `,"cost":`...), r.Cost, 10)
 		}
@@ -174,34 +153,15 @@ func (e *encoder) append(b []byte, r *Record) []byte {
 	return append(b, e.tail...)
 }
 
-// appendPath appends a redacted path.
-func (e *encoder) appendPath(b []byte, path string, longest int) []byte {
-	if e.redact == nil {
-		return AppendText(b, path, longest)
-	}
-	e.plain = append(e.plain[:0], path...)
-	if e.redact.CleanPath(e.plain) {
-		return AppendText(b, path, longest)
-	}
-	return AppendText(b, string(e.redact.Path(nil, e.plain)), longest)
-}
-
 // appendRedacted appends a text without the secrets in it.
 func (e *encoder) appendRedacted(b []byte, text string, limit int) []byte {
-	if e.redact == nil {
-		return AppendText(b, text, limit)
-	}
 	// Redaction sees twice what is written, so that a secret at the cut is found. The text is cut between
 	// words, because half a secret is not recognised.
 	if len(text) > 2*limit {
 		text = text[:2*limit]
 		text = text[:max(strings.LastIndexByte(text, ' '), 0)] + ellipsis
 	}
-	e.plain = append(e.plain[:0], text...)
-	if e.clean = e.redact.Secrets(e.clean[:0], e.plain); bytes.Equal(e.clean, e.plain) {
-		return AppendText(b, text, limit)
-	}
-	return AppendText(b, string(e.clean), limit)
+	return AppendText(b, e.redact.SafeText(text), limit)
 }
 
 // appendCached is appendRedacted with a cache, for texts that many requests share.
@@ -242,27 +202,31 @@ func appendMillis(b []byte, d time.Duration) []byte {
 	return append(b, '.', byte('0'+us/100), byte('0'+us/10%10), byte('0'+us%10))
 }
 
-func appendAddr(b []byte, a netip.Addr) []byte {
-	if !a.IsValid() {
-		return b
-	}
-	if a.Zone() != "" { // the zone names an interface of this host and says nothing about the client
-		a = a.WithZone("")
-	}
-	return a.Unmap().AppendTo(b)
-}
+// appendAddr appends an address without its zone, which names an interface of this host and says nothing about the
+// client.
+func appendAddr(b []byte, a netip.Addr) []byte { return a.WithZone("").Unmap().AppendTo(b) }
 
 // AppendTime appends t in the format of the lines of a [Stream]: UTC, RFC 3339, to the millisecond.
 func AppendTime(b []byte, t time.Time) []byte {
 	return t.UTC().AppendFormat(b, "2006-01-02T15:04:05.000Z")
 }
 
-// appendOptional appends a key and s, or nothing when s is empty.
+// appendString appends a key with the opening quote, s, and the closing quote.
+func appendString(b []byte, key, s string, limit int) []byte {
+	return append(AppendText(append(b, key...), s, limit), '"')
+}
+
+// appendOptional is appendString that appends nothing when s is empty.
 func appendOptional(b []byte, key, s string, limit int) []byte {
 	if s == "" {
 		return b
 	}
-	return append(AppendText(append(b, key...), s, limit), '"')
+	return appendString(b, key, s, limit)
+}
+
+// AppendMember appends a comma and a member of a JSON object, or nothing when its text is empty.
+func AppendMember(b []byte, name, text string, limit int) []byte {
+	return appendOptional(b, `,"`+name+`":"`, text, limit)
 }
 
 // plain has the bytes that need no escape in a JSON string.

@@ -1,8 +1,9 @@
 package telemetry
 
 import (
+	"cmp"
+	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -12,28 +13,39 @@ import (
 // Health is the set of conditions that must hold before this process gets traffic. Other packages do not know
 // it: cmd declares the conditions and reports on them. The zero value has no conditions and is ready.
 type Health struct {
-	mu         sync.Mutex            // guards the fields below
-	conditions map[string]*condition // a nil condition holds
-	degraded   map[string]*condition
+	mu         sync.Mutex // guards the fields below
+	conditions faults
+	degraded   faults
 	changedAt  time.Time // when readiness last changed; zero: never
 }
 
-// condition is why something does not hold, and since when.
-type condition struct {
+// faults has what does not hold, by name.
+type faults map[string]fault
+
+type fault struct {
 	err   error
 	since time.Time
 }
 
-// changed returns the condition with the new reason. Its time stays the same for as long as there is a
-// reason.
-func changed(was *condition, now error) *condition {
-	switch {
-	case now == nil:
-		return nil
-	case was == nil:
-		return &condition{now, time.Now()}
+// set sets the reason of a fault, or with nil ends it. Its time stays the same for as long as there is a reason.
+func (f *faults) set(name string, err error) {
+	if *f == nil {
+		*f = faults{}
 	}
-	return &condition{now, was.since}
+	if err == nil {
+		delete(*f, name)
+	} else {
+		(*f)[name] = fault{err, cmp.Or((*f)[name].since, time.Now())}
+	}
+}
+
+// reasons lists the faults by name.
+func (f *faults) reasons() (list []Reason) {
+	for _, name := range slices.Sorted(maps.Keys(*f)) {
+		one := (*f)[name]
+		list = append(list, Reason{name, WithAdvice(one.err.Error()), one.since.UTC().Truncate(time.Second)})
+	}
+	return list
 }
 
 // Reason is a condition that does not hold.
@@ -48,34 +60,11 @@ type Reason struct {
 func (h *Health) Set(name string, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.conditions == nil {
-		h.conditions = make(map[string]*condition)
-	}
-	defer h.noteChangeLocked(h.readyLocked())
-	h.conditions[name] = changed(h.conditions[name], err)
-}
-
-func (h *Health) readyLocked() bool {
-	for _, c := range h.conditions {
-		if c != nil {
-			return false
-		}
-	}
-	return true
-}
-
-func (h *Health) noteChangeLocked(was bool) {
-	if h.readyLocked() != was {
+	wasReady := len(h.conditions) == 0
+	h.conditions.set(name, err)
+	if ready := len(h.conditions) == 0; ready != wasReady {
 		h.changedAt = time.Now()
 	}
-}
-
-// Remove deletes a condition, such as one that a reload removed.
-func (h *Health) Remove(name string) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	defer h.noteChangeLocked(h.readyLocked())
-	delete(h.conditions, name)
 }
 
 // Degrade reports what is wrong with a component that this process can serve without; nil when nothing is. It
@@ -83,38 +72,21 @@ func (h *Health) Remove(name string) {
 func (h *Health) Degrade(name string, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.degraded == nil {
-		h.degraded = make(map[string]*condition)
-	}
-	if h.degraded[name] = changed(h.degraded[name], err); err == nil {
-		delete(h.degraded, name)
-	}
+	h.degraded.set(name, err)
 }
 
 // Degraded returns the reasons that Degrade reported, by name.
 func (h *Health) Degraded() []Reason {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return reasons(h.degraded)
-}
-
-// reasons lists the conditions that do not hold, by name.
-func reasons(of map[string]*condition) (list []Reason) {
-	for name, c := range of {
-		if c != nil {
-			list = append(list, Reason{name, WithAdvice(c.err.Error()), c.since.UTC().Truncate(time.Second)})
-		}
-	}
-	slices.SortFunc(list, func(a, b Reason) int { return strings.Compare(a.Name, b.Name) })
-	return list
+	return h.degraded.reasons()
 }
 
 // Ready reports whether all conditions hold, and the reasons of those that do not, by name.
 func (h *Health) Ready() (bool, []Reason) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	list := reasons(h.conditions)
-	return len(list) == 0, list
+	return len(h.conditions) == 0, h.conditions.reasons()
 }
 
 // Since returns when Ready last changed its answer; zero when it never has.

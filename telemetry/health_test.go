@@ -30,7 +30,7 @@ func TestReadinessNamesWhatIsMissing(t *testing.T) {
 		check(503, `{"ready":false,"reasons":[{"name":"config","reason":"no \"configuration\"","since":"2000-01-01T00:00:02Z"},`+
 			`{"name":"listeners","reason":"not listening","since":"2000-01-01T00:00:01Z"}]}`, 1)
 		h.Set("config", nil)
-		h.Remove("listeners")
+		h.Set("listeners", nil)
 		h.Degrade("redis", errors.New("OOM"))
 		check(200, `{"ready":true,"degraded":[{"name":"redis","reason":"OOM","since":"2000-01-01T00:00:03Z"}]}`, 3)
 		h.Degrade("redis", nil)

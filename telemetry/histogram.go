@@ -27,11 +27,7 @@ func newBuckets(unit float64, bounds ...float64) *buckets {
 	}
 	b.le = append(b.le, "+Inf")
 	for n := range b.first {
-		lowest := uint64(0) // the lowest value of n bits
-		if n > 0 {
-			lowest = 1 << (n - 1)
-		}
-		i, _ := slices.BinarySearch(b.bounds, lowest)
+		i, _ := slices.BinarySearch(b.bounds, uint64(1)<<max(n-1, 0)) // the lowest value of n bits
 		b.first[n] = uint8(i)
 	}
 	return b
@@ -79,7 +75,8 @@ var (
 	requestSeconds = newBuckets(1e9, .0005, .001, .0025, .005, .01, .025, .05, .1,
 		.15, .2, .25, .3, .4, .5, .75, 1, 1.25, 1.5, 2, 2.5, 3, 4, 5, 10, 30, 60)
 	// The time that sluice adds: normally tens of microseconds; the alert is at 5 ms.
-	overheadSeconds = newBuckets(1e9, .00001, .000025, .00005, .0001, .00025, .0005, .001, .0025, .005, .01, .025, .1, 1)
+	overheadSeconds = newBuckets(1e9,
+		.00001, .000025, .00005, .0001, .00025, .0005, .001, .0025, .005, .01, .025, .1, 1)
 	// Bodies: powers of four.
 	bodyBytes = newBuckets(1, 256, 1<<10, 4<<10, 16<<10, 64<<10, 256<<10, 1<<20, 4<<20, 16<<20, 64<<20, 256<<20)
 )

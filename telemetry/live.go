@@ -70,10 +70,7 @@ type liveBlock struct {
 }
 
 func newLive(stripes int) *Live {
-	l := &Live{
-		stripes: stripes, store: series.New(series.Options{}),
-		max: series.Options{MaxRoutes: series.DefaultRoutes, MaxTenants: series.DefaultTenants, MaxJoined: series.DefaultJoined},
-	}
+	l := &Live{stripes: stripes, store: series.New(series.Defaults), max: series.Defaults}
 	l.otherRoutes = l.block(series.Key{Kind: series.Route, Name: other})
 	l.otherTenants = l.block(series.Key{Kind: series.Tenant, Name: other})
 	return l
@@ -107,6 +104,7 @@ func (l *Live) tenant(t *TenantMetrics) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	t.live.Store(l.otherTenants)
+	t.pairs.Store(&map[*routeCells]*liveBlock{})
 	if t.name != other {
 		l.bindLocked(t)
 	}
@@ -141,22 +139,14 @@ func (l *Live) bindLocked(t *TenantMetrics) bool {
 // pair returns the block for a tenant's requests to a route; nil when there are too many pairs. It takes no
 // lock for a known pair, nor when there are too many.
 func (l *Live) pair(t *TenantMetrics, r *routeCells) *liveBlock {
-	if known := t.pairs.Load(); known != nil {
-		if b := (*known)[r]; b != nil {
-			return b
-		}
-	}
-	if t.name == other || r.name == other || l.pairsFull.Load() {
-		return nil
+	if b := (*t.pairs.Load())[r]; b != nil || t.name == other || r.name == other || l.pairsFull.Load() {
+		return b
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	next := map[*routeCells]*liveBlock{}
-	if known := t.pairs.Load(); known != nil {
-		if b := (*known)[r]; b != nil {
-			return b
-		}
-		maps.Copy(next, *known)
+	next := maps.Clone(*t.pairs.Load())
+	if b := next[r]; b != nil {
+		return b
 	}
 	if len(l.pairs) >= l.max.MaxJoined {
 		l.pairsFull.Store(true)
@@ -226,8 +216,8 @@ func (b *liveBlock) collect(p *series.Point) {
 		for i := range p.Latency {
 			p.Latency[i] = b.take(i)
 		}
-		p.Limited, p.Unauthenticated, p.Forbidden = b.take(liveLimited), b.take(liveUnauthenticated), b.take(liveForbidden)
-		p.BytesIn, p.BytesOut = b.take(liveBytesIn), b.take(liveBytesOut)
+		p.Unauthenticated, p.Forbidden = b.take(liveUnauthenticated), b.take(liveForbidden)
+		p.Limited, p.BytesIn, p.BytesOut = b.take(liveLimited), b.take(liveBytesIn), b.take(liveBytesOut)
 	}
 	if b.pairs != nil && b.pairs.Requests() > 0 {
 		p.Merge(b.pairs)

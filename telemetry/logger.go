@@ -1,10 +1,12 @@
 package telemetry
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 
 	"sluice/telemetry/redact"
@@ -21,10 +23,7 @@ type LogOptions struct {
 // NewLogger returns a logger that writes to w. It redacts attributes whose key names a credential, and
 // secrets within messages and texts, so that a mistake in a log call does not leak them.
 func NewLogger(o LogOptions, w io.Writer) *slog.Logger {
-	if o.Redact == nil {
-		o.Redact = redact.Default()
-	}
-	h := &slog.HandlerOptions{Level: o.Level, ReplaceAttr: redactAttr(o.Redact)}
+	h := &slog.HandlerOptions{Level: o.Level, ReplaceAttr: redactAttr(cmp.Or(o.Redact, redact.Default()))}
 	if o.Format == "text" || o.Format != "json" && isTerminal(w) {
 		return slog.New(slog.NewTextHandler(w, h))
 	}
@@ -55,11 +54,8 @@ func redactAttr(r *redact.Redactor) func([]string, slog.Attr) slog.Attr {
 			return a // such as a number of tokens, which is not a secret
 		}
 		key := strings.ToLower(a.Key)
-		for _, s := range secretKeys {
-			if strings.Contains(key, s) {
-				a.Value = slog.StringValue(Redacted)
-				return a
-			}
+		if slices.ContainsFunc(secretKeys, func(s string) bool { return strings.Contains(key, s) }) {
+			return slog.String(a.Key, Redacted)
 		}
 		if len(groups) == 0 && (a.Key == slog.LevelKey || a.Key == KeyHash || a.Key == KeyVersion) {
 			return a
@@ -75,7 +71,7 @@ func redactAttr(r *redact.Redactor) func([]string, slog.Attr) slog.Attr {
 		default:
 			return a
 		}
-		if clean := WithAdvice(string(r.Secrets(nil, []byte(text)))); clean != text {
+		if clean := WithAdvice(r.SafeText(text)); clean != text {
 			a.Value = slog.StringValue(clean)
 		}
 		return a

@@ -75,16 +75,19 @@ func newMetrics(o MetricsOptions, stripes *striper) *Metrics {
 	m.perRoute = newBounded(o.MaxNames, other, m.capped("sluice_request_seconds"), func(route string) *routeCells {
 		return &routeCells{route, newCells(n, routeSlots), m.live.route(route)}
 	})
-	m.routes = newBounded(o.MaxNames, routeKey{other, other}, m.capped("sluice_requests_total"), func(k routeKey) *RouteMetrics {
+	overflow := routeKey{other, other}
+	m.routes = newBounded(o.MaxNames, overflow, m.capped("sluice_requests_total"), func(k routeKey) *RouteMetrics {
 		return &RouteMetrics{k, m.perRoute.get(k.route), newCells(n, len(methods)*len(classes))}
 	})
 	m.services = newBounded(o.MaxNames, other, m.capped("sluice_upstream_seconds"), func(name string) *ServiceMetrics {
 		return &ServiceMetrics{name, newCells(n, requestSeconds.slots()), m.counter("sluice_retries_total", name)}
 	})
-	m.listeners = newBounded(o.MaxNames, other, m.capped("sluice_overhead_seconds"), func(name string) *ListenerMetrics {
-		return &ListenerMetrics{name, newCells(n, overheadSeconds.slots())}
-	})
-	m.tenants = newBounded(o.MaxTenants, other, m.capped("sluice_tenant_requests_total"), func(name string) *TenantMetrics {
+	m.listeners = newBounded(o.MaxNames, other, m.capped("sluice_overhead_seconds"),
+		func(name string) *ListenerMetrics {
+			return &ListenerMetrics{name, newCells(n, overheadSeconds.slots())}
+		})
+	capped := m.capped("sluice_tenant_requests_total")
+	m.tenants = newBounded(o.MaxTenants, other, capped, func(name string) *TenantMetrics {
 		t := &TenantMetrics{name: name, cells: newCells(n, len(classes))}
 		m.live.tenant(t)
 		return t
@@ -296,30 +299,8 @@ func indexOf(set []string, s string) int {
 	return len(set) - 1
 }
 
-// methodIndex is indexOf(methods, m). Methods are case-sensitive (RFC 9110 §9.1).
-func methodIndex(m string) int {
-	switch m {
-	case "GET":
-		return 0
-	case "HEAD":
-		return 1
-	case "POST":
-		return 2
-	case "PUT":
-		return 3
-	case "PATCH":
-		return 4
-	case "DELETE":
-		return 5
-	case "CONNECT":
-		return 6
-	case "OPTIONS":
-		return 7
-	case "TRACE":
-		return 8
-	}
-	return len(methods) - 1
-}
+// methodIndex returns the index in methods, which are case-sensitive (RFC 9110 §9.1).
+func methodIndex(m string) int { return indexOf(methods, m) }
 
 func classIndex(status int) int {
 	if c := status/100 - 1; status >= 100 && c < len(classes)-1 {

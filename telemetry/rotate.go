@@ -1,6 +1,7 @@
 package telemetry
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -28,37 +29,21 @@ import (
 // compressed. To rename, a process locks the directory exclusively, so that two processes that find the file
 // full do not rename twice. No process ever waits for one of these locks.
 type logFile struct {
-	name    string // of the stream
-	path    string
-	keep    time.Duration
-	maxSize int64
-	segment int64
-	maxLine int
-	log     *slog.Logger
-	rotated wait.Signal // wakes sweep
+	StreamOptions // Mode is that of the next file
+	segment       int64
+	rotated       wait.Signal // wakes sweep
 
 	f            *os.File
-	mode         os.FileMode // of the next file
-	regular      bool        // not a device or a pipe: it is rotated, and opened again when moved
-	last         time.Time   // of the last write, or of the file when opened
+	regular      bool      // not a device or a pipe: it is rotated, and opened again when moved
+	last         time.Time // of the last write, or of the file when opened
 	torn         bool
 	renameFailed Throttle
 }
 
 func openLogFile(o StreamOptions) (*logFile, error) {
-	l := &logFile{
-		name:    o.Name,
-		path:    o.File,
-		keep:    o.Keep,
-		maxSize: o.MaxSize,
-		maxLine: o.MaxLine,
-		mode:    o.Mode,
-		// A tenth of the maximum, so that a full log loses its oldest tenth; but at most what compresses in a
-		// second or two.
-		segment: min(max(o.MaxSize/10, 1<<20), 256<<20),
-		log:     o.Logger,
-		rotated: wait.NewSignal(),
-	}
+	l := &logFile{StreamOptions: o, rotated: wait.NewSignal()}
+	// A tenth of the maximum, so that a full log loses its oldest tenth; but at most what compresses in seconds.
+	l.segment = min(max(o.MaxSize/10, 1<<20), 256<<20)
 	if err := l.open(); err != nil {
 		return nil, err
 	}
@@ -69,23 +54,24 @@ func openLogFile(o StreamOptions) (*logFile, error) {
 // between the two steps, so open checks the path again after locking.
 func (l *logFile) open() error {
 	for range 100 {
-		f, err := os.OpenFile(l.path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, l.mode)
+		f, err := os.OpenFile(l.File, os.O_APPEND|os.O_CREATE|os.O_WRONLY, l.Mode)
 		if err != nil {
-			return fmt.Errorf("open %s log: %w; its folder must exist, and the gateway must be able to write to it", l.name, err)
+			return fmt.Errorf("open %s log: %w; its folder must exist, and the gateway must be able to write to it",
+				l.Name, err)
 		}
 		info, err := f.Stat()
 		if err != nil {
 			_ = f.Close()
-			return fmt.Errorf("open %s log: %w", l.name, err)
+			return fmt.Errorf("open %s log: %w", l.Name, err)
 		}
 		regular := info.Mode().IsRegular()
-		if regular && (isLocked(flock(f, unix.LOCK_SH)) || !isAt(info, l.path)) {
+		if regular && (isLocked(flock(f, unix.LOCK_SH)) || !isAt(info, l.File)) {
 			_ = f.Close()
 			continue
 		}
 		l.f, l.regular, l.last = f, regular, info.ModTime()
 		if regular {
-			l.mode = info.Mode().Perm() // an operator may have changed it
+			l.Mode = info.Mode().Perm() // an operator may have changed it
 		}
 		l.torn = l.torn && info.Size() > 0 // it may be the same file as before
 		if info.Size() == 0 {
@@ -93,7 +79,7 @@ func (l *logFile) open() error {
 		}
 		return nil
 	}
-	return fmt.Errorf("open %s log: %s is being renamed all the time", l.name, l.path)
+	return fmt.Errorf("open %s log: %s is being renamed all the time", l.Name, l.File)
 }
 
 // isAt reports whether path still leads to a file.
@@ -107,7 +93,7 @@ func (l *logFile) write(lines []byte) (int, error) {
 		return 0, err
 	}
 	l.last = time.Now()
-	return writeLines(l.f, lines, len(lines)+l.maxLine, &l.torn)
+	return writeLines(l.f, lines, len(lines)+l.MaxLine, &l.torn)
 }
 
 // prepare opens or rotates the file if necessary, before more bytes are appended to l.f.
@@ -120,9 +106,9 @@ func (l *logFile) prepare(more int64) error {
 	}
 	info, err := l.f.Stat()
 	if err != nil {
-		return fmt.Errorf("%s log: %w", l.name, err)
+		return fmt.Errorf("%s log: %w", l.Name, err)
 	}
-	if !isAt(info, l.path) {
+	if !isAt(info, l.File) {
 		return l.reopen()
 	}
 	now := time.Now()
@@ -132,7 +118,7 @@ func (l *logFile) prepare(more int64) error {
 	}
 	if err := l.rename(info, now); err != nil {
 		// The lines matter more than the size, so continue with this file.
-		l.renameFailed.Warn(l.log, l.name+" log cannot be rotated", slog.String(KeyError, err.Error()))
+		l.renameFailed.Warn(l.Logger, l.Name+" log cannot be rotated", slog.String(KeyError, err.Error()))
 		return nil
 	}
 	l.rotated.Send()
@@ -145,37 +131,27 @@ func sameDay(a, b time.Time) bool {
 
 // rename gives the file its name as a rotated one, unless another process is doing so or has done so.
 func (l *logFile) rename(info os.FileInfo, now time.Time) error {
-	dir, err := os.Open(filepath.Dir(l.path))
+	dir, err := os.Open(filepath.Dir(l.File))
 	if err != nil {
 		return err
 	}
 	defer func() { _ = dir.Close() }() // also unlocks it
-	if isLocked(flock(dir, unix.LOCK_EX)) || !isAt(info, l.path) {
+	if isLocked(flock(dir, unix.LOCK_EX)) || !isAt(info, l.File) {
 		return nil
 	}
-	for {
-		to := segment.Name(l.path, now)
+	for ; ; now = now.Add(time.Millisecond) {
+		to := segment.Name(l.File, now)
 		// Check in this order: compression creates the new file before it removes the old one.
-		taken, err := exists(to)
-		if err == nil && !taken {
-			taken, err = exists(to + segment.Compressed)
+		_, err := os.Lstat(to)
+		if errors.Is(err, fs.ErrNotExist) {
+			_, err = os.Lstat(to + segment.Compressed)
 		}
-		if err != nil {
+		if errors.Is(err, fs.ErrNotExist) {
+			return os.Rename(l.File, to)
+		} else if err != nil {
 			return err
 		}
-		if !taken {
-			return os.Rename(l.path, to)
-		}
-		now = now.Add(time.Millisecond)
 	}
-}
-
-func exists(path string) (bool, error) {
-	_, err := os.Lstat(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	return err == nil, err
 }
 
 // idle checks whether the file was moved while there is nothing to write, so that the program that moved it
@@ -184,10 +160,7 @@ func (l *logFile) idle() error { return l.prepare(0) }
 
 func (l *logFile) reopen() error {
 	err := l.close()
-	if openErr := l.open(); openErr != nil {
-		return openErr
-	}
-	return err
+	return cmp.Or(l.open(), err)
 }
 
 func (l *logFile) close() error {
@@ -197,7 +170,7 @@ func (l *logFile) close() error {
 	err := l.f.Close()
 	l.f = nil
 	if err != nil {
-		return fmt.Errorf("%s log: %w", l.name, err)
+		return fmt.Errorf("%s log: %w", l.Name, err)
 	}
 	return nil
 }

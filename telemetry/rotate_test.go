@@ -165,11 +165,11 @@ func TestAFileThatCannotBeRenamedGoesOnAndIsWarnedAboutOnce(t *testing.T) {
 	// A file name of the maximum length leaves no room for the time.
 	l := openTestFile(t, filepath.Join(t.TempDir(), strings.Repeat("a", 255-len(".log"))+".log"))
 	var warnings bytes.Buffer
-	l.log, l.segment = slog.New(slog.NewTextHandler(&warnings, nil)), 1
+	l.Logger, l.segment = slog.New(slog.NewTextHandler(&warnings, nil)), 1
 	for range 10 {
 		mustWrite(t, l, "line\n")
 	}
-	if got := readAll(t, l.path); got != strings.Repeat("line\n", 10) {
+	if got := readAll(t, l.File); got != strings.Repeat("line\n", 10) {
 		t.Errorf("the file has %q", got)
 	}
 	if n := strings.Count(warnings.String(), "cannot be rotated"); n != 1 {
@@ -242,7 +242,7 @@ func TestOldAndTooManyFilesAreRemoved(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "access.log")
 	l := openTestFile(t, path)
-	l.keep, l.maxSize = 24*time.Hour, 2500
+	l.Keep, l.MaxSize = 24*time.Hour, 2500
 	now := time.Now()
 	make := func(age time.Duration) string {
 		name := segment.Name(path, now.Add(-age)) + segment.Compressed

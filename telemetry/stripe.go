@@ -1,6 +1,7 @@
 package telemetry
 
 import (
+	"math/bits"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -25,10 +26,7 @@ type striper struct {
 const maxStripes = 16
 
 func newStriper(processors int) *striper {
-	n := 1
-	for n < processors && n < maxStripes {
-		n *= 2
-	}
+	n := min(1<<bits.Len(uint(processors-1)), maxStripes)
 	s := &striper{stripes: n}
 	numbers := make([]int, n) // the pool hands out pointers to these, so refilling it allocates nothing
 	for i := range numbers {

@@ -24,7 +24,7 @@ func (l *logFile) sweep(ctx context.Context) {
 	defer tick.Stop()
 	for {
 		if err := l.sweepOnce(ctx, time.Now()); err != nil && ctx.Err() == nil {
-			l.log.Warn("old files of the "+l.name+" log cannot be cleaned up", KeyError, err)
+			l.Logger.Warn("old files of the "+l.Name+" log cannot be cleaned up", KeyError, err)
 		}
 		select {
 		case <-ctx.Done():
@@ -44,26 +44,22 @@ type rotated struct {
 }
 
 // sweepOnce compresses the rotated files, then removes those that are too old and, from the oldest on, those
-// beyond maxSize. Another process may do the same at the same time, so a missing file is not an error.
+// beyond MaxSize. Another process may do the same at the same time, so a missing file is not an error.
 func (l *logFile) sweepOnce(ctx context.Context, now time.Time) error {
 	segments, err := l.segments()
 	if err != nil {
 		return err
 	}
 	var errs []error
-	for i := range segments {
-		s := &segments[i]
-		if s.compressed || now.Sub(s.at) > l.keep {
-			continue
-		}
-		if err := compress(ctx, s); err != nil {
-			errs = append(errs, err)
+	for i, s := range segments {
+		if !s.compressed && now.Sub(s.at) <= l.Keep {
+			errs = append(errs, compress(ctx, &segments[i]))
 		}
 	}
-	total := sizeOf(l.path)
+	total := sizeOf(l.File)
 	for _, s := range slices.Backward(segments) { // newest first, because they are kept
 		total += s.size
-		if now.Sub(s.at) <= l.keep && total <= l.maxSize {
+		if now.Sub(s.at) <= l.Keep && total <= l.MaxSize {
 			continue
 		}
 		// Remove the index first: nothing would ever remove an index without its file.
@@ -86,14 +82,14 @@ func sizeOf(path string) int64 {
 
 // segments lists the rotated files, oldest first.
 func (l *logFile) segments() ([]rotated, error) {
-	dir := filepath.Dir(l.path)
+	dir := filepath.Dir(l.File)
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
 	}
 	var found []rotated
 	for _, e := range entries {
-		t, compressed, ok := segment.ParseName(l.path, e.Name())
+		t, compressed, ok := segment.ParseName(l.File, e.Name())
 		if !ok || !e.Type().IsRegular() {
 			continue
 		}
@@ -138,10 +134,10 @@ func compress(ctx context.Context, s *rotated) (err error) {
 		}
 	}()
 	index, err := segment.Write(dst, contextReader{ctx, src})
-	if err != nil {
-		return fmt.Errorf("compress %s: %w", s.path, err)
+	if err == nil {
+		err = dst.Sync()
 	}
-	if err = dst.Sync(); err != nil {
+	if err != nil {
 		return fmt.Errorf("compress %s: %w", s.path, err)
 	}
 	// Write the index before its file, so that it exists when the file is found. Without an index, a search
@@ -149,7 +145,8 @@ func compress(ctx context.Context, s *rotated) (err error) {
 	if err = os.WriteFile(part+segment.IndexExt, index, was.Mode().Perm()); err != nil {
 		return err
 	}
-	if err = errors.Join(os.Rename(part+segment.IndexExt, to+segment.IndexExt), dst.Close(), os.Rename(part, to)); err != nil {
+	err = errors.Join(os.Rename(part+segment.IndexExt, to+segment.IndexExt), dst.Close(), os.Rename(part, to))
+	if err != nil {
 		return err
 	}
 	if err := os.Remove(s.path); err != nil {

@@ -70,10 +70,8 @@ const limitedStatus = "429"
 
 // statusIndexes maps a status to its index in tenantStatuses.
 var statusIndexes = func() (indexes [600]uint8) {
-	for i := range indexes {
-		if indexes[i] = uint8(len(tenantStatuses) - 1); slices.Contains(tenantStatuses[:], strconv.Itoa(i)) {
-			indexes[i] = uint8(slices.Index(tenantStatuses[:], strconv.Itoa(i)))
-		}
+	for status := range indexes {
+		indexes[status] = uint8(indexOf(tenantStatuses[:], strconv.Itoa(status)))
 	}
 	return indexes
 }()
@@ -129,38 +127,28 @@ var refusalSlots = [...]struct {
 func (l *Live) gatherTenants(s scrape) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	add := func(name string, t *tenantTimes) {
-		if t.counts != nil {
-			h := &histogram{buckets: tenantSeconds, counts: append([]uint64(nil), t.counts...), sum: t.sum}
-			s.add("sluice_tenant_seconds", sample{labels: []string{name}, hist: h})
-		}
-	}
-	responses := func(name string, a *tenantResponses) {
-		for i, status := range tenantStatuses {
-			if n := a.counts[i]; n > 0 || status == limitedStatus && name != other {
-				s.emit("sluice_tenant_responses_total", float64(n), name, status)
-			}
-		}
-	}
-	refusals := func(b *liveBlock) {
+	for _, b := range append(slices.Clip(l.routes), l.otherRoutes) {
 		for i, of := range refusalSlots {
 			s.emit("sluice_route_refusals_total", float64(b.cells.sum(of.slot)+b.refused[i]), b.key.Name, of.status)
 		}
 	}
-	for _, b := range l.routes {
-		refusals(b)
-	}
-	refusals(l.otherRoutes)
 	for _, b := range l.pairs {
-		s.byClass("sluice_tenant_route_requests_total", func(class int) uint64 { return b.cells.sum(liveClass + class) }, b.owner.name, b.route.name)
+		count := func(class int) uint64 { return b.cells.sum(liveClass + class) }
+		s.byClass("sluice_tenant_route_requests_total", count, b.owner.name, b.route.name)
 	}
-	add(other, &l.otherTenants.times)
-	responses(other, &l.otherTenants.responses)
-	for _, b := range l.tenants {
-		add(b.owner.name, &b.times)
-		responses(b.owner.name, &b.responses)
+	for _, b := range append(slices.Clip(l.tenants), l.otherTenants) {
+		name := b.key.Name
+		if t := &b.times; t.counts != nil {
+			h := &histogram{tenantSeconds, slices.Clone(t.counts), t.sum}
+			s.add("sluice_tenant_seconds", sample{labels: []string{name}, hist: h})
+		}
+		for i, status := range tenantStatuses {
+			if n := b.responses.counts[i]; n > 0 || status == limitedStatus && name != other {
+				s.emit("sluice_tenant_responses_total", float64(n), name, status)
+			}
+		}
 		if b.quota >= 0 && l.lastSec-b.lastRequestSec < tenantIdleSec {
-			s.emit("sluice_tenant_quota_used_ratio", b.quota, b.owner.name)
+			s.emit("sluice_tenant_quota_used_ratio", b.quota, name)
 		}
 	}
 }

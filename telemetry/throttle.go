@@ -1,6 +1,7 @@
 package telemetry
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync/atomic"
@@ -19,10 +20,7 @@ type Throttle struct {
 // Allow reports whether to warn now, and how many warnings it has suppressed since the last one. It takes no
 // lock.
 func (t *Throttle) Allow() (suppressed uint64, ok bool) {
-	every := t.Every
-	if every <= 0 {
-		every = 10 * time.Second
-	}
+	every := cmp.Or(t.Every, 10*time.Second)
 	now := time.Now().UnixNano()
 	next := t.next.Load()
 	// When the clock was set back by more than a period, warn at once instead of waiting until it has caught

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"math/rand/v2"
+
+	"sluice/internal/hexdigit"
 )
 
 // TraceID identifies a trace: 16 bytes, not all zero when valid.
@@ -51,26 +53,15 @@ const traceparentLen = len("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331
 // version 00 with another length. Of a later version it reads the fields that version 00 has. The caller must
 // ignore traceparent when the header is repeated, and tracestate whenever traceparent is ignored.
 func ParseTraceparent(s string) (TraceContext, bool) {
-	var (
-		c       TraceContext
-		version [1]byte
-		flags   [1]byte
-	)
 	if len(s) < traceparentLen || s[2] != '-' || s[35] != '-' || s[52] != '-' {
 		return TraceContext{}, false
 	}
-	if !decodeHex(version[:], s[0:2]) || !decodeHex(c.TraceID[:], s[3:35]) ||
-		!decodeHex(c.SpanID[:], s[36:52]) || !decodeHex(flags[:], s[53:55]) {
-		return TraceContext{}, false
-	}
-	switch {
-	case version[0] == 0xff:
-		return TraceContext{}, false
-	case version[0] == 0 && len(s) != traceparentLen:
-		return TraceContext{}, false
-	case len(s) > traceparentLen && s[traceparentLen] != '-':
-		return TraceContext{}, false
-	case c.TraceID.IsZero() || c.SpanID.IsZero():
+	var c TraceContext
+	var version, flags [1]byte
+	digits := decodeHex(version[:], s[0:2]) && decodeHex(c.TraceID[:], s[3:35]) &&
+		decodeHex(c.SpanID[:], s[36:52]) && decodeHex(flags[:], s[53:55])
+	ends := len(s) == traceparentLen || version[0] != 0 && s[traceparentLen] == '-'
+	if !digits || !ends || version[0] == 0xff || c.TraceID.IsZero() || c.SpanID.IsZero() {
 		return TraceContext{}, false
 	}
 	c.Flags = flags[0] & flagsKnown
@@ -81,23 +72,13 @@ func ParseTraceparent(s string) (TraceContext, bool) {
 // standard decoder also takes upper case, which the specification forbids.
 func decodeHex(dst []byte, s string) bool {
 	for i := range dst {
-		hi, lo := unhex(s[2*i]), unhex(s[2*i+1])
-		if hi > 15 || lo > 15 {
+		hi, lo := hexdigit.Value(s[2*i]), hexdigit.Value(s[2*i+1])
+		if hi|lo > 15 || s[2*i]&s[2*i+1]&0x20 == 0 { // only capitals lack this bit
 			return false
 		}
 		dst[i] = hi<<4 | lo
 	}
 	return true
-}
-
-func unhex(b byte) byte {
-	switch {
-	case '0' <= b && b <= '9':
-		return b - '0'
-	case 'a' <= b && b <= 'f':
-		return b - 'a' + 10
-	}
-	return 0xff
 }
 
 // NewTrace returns a new trace with its first span and the given flags.

@@ -30,9 +30,8 @@ const (
 )
 
 func (w *WAFRecord) append(b []byte) []byte {
-	b = append(b, `{"action":"`...)
-	b = AppendText(b, w.Action, maxWord)
-	b = strconv.AppendInt(append(b, `","score":`...), int64(w.Score), 10)
+	b = appendString(b, `{"action":"`, w.Action, maxWord)
+	b = strconv.AppendInt(append(b, `,"score":`...), int64(w.Score), 10)
 	b = appendOptional(b, `,"limit":"`, w.Limit, maxWord)
 	b = append(b, `,"rules":[`...)
 	for i, id := range w.Rules[:min(len(w.Rules), maxWAFRules)] {

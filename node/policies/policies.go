@@ -94,7 +94,7 @@ func New(doc *conf.Document, o Options) (*Policies, error) {
 	o.Health.Degrade("store", errors.New("the database has not answered yet"))
 	if o.Successor {
 		o.Health.Set("policies", errors.New("the policies are neither in the database nor on the disk to be read"))
-		p.onLoad = func() { o.Health.Remove("policies") }
+		p.onLoad = func() { o.Health.Set("policies", nil) }
 	}
 	o.Replicated.Watch(storeKind, func([]replicated.Change) { p.Store.Wake() })
 	p.mirror.store, p.mirror.replicated, p.mirror.log = p.Store, o.Replicated, o.Log

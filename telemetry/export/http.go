@@ -90,12 +90,8 @@ func NewJSON(o HTTPOptions) Protocol {
 // refusesLines reports whether a status means that the lines are invalid. 401, 403 and 404 are errors of
 // configuration on one of the two sides, which can be fixed.
 func refusesLines(status int) bool {
-	switch status {
-	case http.StatusBadRequest, http.StatusUnprocessableEntity,
-		http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType:
-		return true
-	}
-	return false
+	return status == http.StatusBadRequest || status == http.StatusUnprocessableEntity ||
+		status == http.StatusRequestEntityTooLarge || status == http.StatusUnsupportedMediaType
 }
 
 // maxSplits bounds how often the lines of one delivery are halved to find the refused ones.

@@ -33,7 +33,8 @@ func NewOTLP(o HTTPOptions) Protocol {
 			scope.LogRecords = append(scope.LogRecords, record(line))
 		}
 		// ExportLogsServiceRequest has the same single field as LogsData.
-		return &logs.LogsData{ResourceLogs: []*logs.ResourceLogs{{Resource: about, ScopeLogs: []*logs.ScopeLogs{scope}}}}
+		all := &logs.ResourceLogs{Resource: about, ScopeLogs: []*logs.ScopeLogs{scope}}
+		return &logs.LogsData{ResourceLogs: []*logs.ResourceLogs{all}}
 	})
 }
 
@@ -96,7 +97,8 @@ func inspectOTLP(body, lines []byte) (again []byte, refused int, err error) {
 	if n <= 0 || rejected == 0 {
 		return nil, 0, nil
 	}
-	return nil, int(min(rejected, countLines(lines))), fmt.Errorf("the collector refuses some: %s", field(partial, 2)) // a line may have several spans
+	refused = int(min(rejected, countLines(lines))) // a line may have several spans
+	return nil, refused, fmt.Errorf("the collector refuses some: %s", field(partial, 2))
 }
 
 // field returns the content of the last field with that number: of a message, a text, or the bytes of a
@@ -123,11 +125,8 @@ func field(message []byte, number protowire.Number) (value []byte) {
 }
 
 func record(line []byte) *logs.LogRecord {
-	r := &logs.LogRecord{
-		TimeUnixNano:         uint64(lineTime(line).UnixNano()),
-		ObservedTimeUnixNano: uint64(lineTime(line).UnixNano()),
-		Body:                 &common.AnyValue{Value: &common.AnyValue_StringValue{StringValue: strings.ToValidUTF8(string(line), "\uFFFD")}},
-	}
+	at := uint64(lineTime(line).UnixNano())
+	r := &logs.LogRecord{TimeUnixNano: at, ObservedTimeUnixNano: at, Body: textValue(string(line))}
 	switch severity(line) {
 	case severityError:
 		r.SeverityNumber, r.SeverityText = logs.SeverityNumber_SEVERITY_NUMBER_ERROR, "ERROR"
@@ -169,8 +168,9 @@ func integer(key string, n int64) *common.KeyValue {
 }
 
 func text(key, s string) *common.KeyValue {
-	return &common.KeyValue{
-		Key:   strings.ToValidUTF8(key, "\uFFFD"),
-		Value: &common.AnyValue{Value: &common.AnyValue_StringValue{StringValue: strings.ToValidUTF8(s, "\uFFFD")}},
-	}
+	return &common.KeyValue{Key: strings.ToValidUTF8(key, "\uFFFD"), Value: textValue(s)}
+}
+
+func textValue(s string) *common.AnyValue {
+	return &common.AnyValue{Value: &common.AnyValue_StringValue{StringValue: strings.ToValidUTF8(s, "\uFFFD")}}
 }

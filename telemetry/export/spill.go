@@ -154,7 +154,7 @@ func (s *spill) full() bool { return s.size() >= s.limit }
 func (s *spill) append(lines []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if n := len(s.files); s.open != nil && s.files[n-1].size >= spillSegment {
+	if s.open != nil && s.files[len(s.files)-1].size >= spillSegment {
 		if err := s.closeOpenLocked(); err != nil {
 			return err
 		}
@@ -246,19 +246,15 @@ func (s *spill) close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	errs := []error{s.closeOpenLocked()}
-	left := false
 	for _, f := range s.files {
 		switch {
 		case f.delivered >= f.size:
 			errs = append(errs, os.Remove(f.path))
 		case f.delivered > 0:
 			errs = append(errs, trimDelivered(f))
-			left = true
-		default:
-			left = true
 		}
 	}
-	if !left {
+	if s.bytes == 0 {
 		errs = append(errs, os.RemoveAll(s.dir))
 	}
 	return errors.Join(append(errs, s.lock.Close())...)

@@ -161,25 +161,22 @@ func (s *syslog) Deliver(ctx context.Context, lines []byte) error {
 }
 
 func (s *syslog) write(lines []byte) error {
-	if s.datagram {
-		for _, line := range each(lines) {
-			s.buf = s.appendMessage(s.buf[:0], line)
-			if _, err := s.conn.Write(s.buf[:min(len(s.buf), maxDatagram)]); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
 	s.buf = s.buf[:0]
 	var message []byte
 	for _, line := range each(lines) {
-		if !s.counted {
-			s.buf = append(s.appendMessage(s.buf, line), '\n')
-			continue
+		switch message = s.appendMessage(message[:0], line); {
+		case s.datagram:
+			if _, err := s.conn.Write(message[:min(len(message), maxDatagram)]); err != nil {
+				return err
+			}
+		case s.counted:
+			s.buf = append(append(strconv.AppendInt(s.buf, int64(len(message)), 10), ' '), message...)
+		default:
+			s.buf = append(append(s.buf, message...), '\n')
 		}
-		message = s.appendMessage(message[:0], line)
-		s.buf = strconv.AppendInt(s.buf, int64(len(message)), 10)
-		s.buf = append(append(s.buf, ' '), message...)
+	}
+	if s.datagram {
+		return nil
 	}
 	_, err := s.conn.Write(s.buf)
 	return err

@@ -16,6 +16,7 @@ package payload
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"net/http"
@@ -82,25 +83,19 @@ func New(o Options) *Recorder {
 }
 
 // Use replaces the rules of the configuration.
-func (r *Recorder) Use(rules []Rule) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.fileRules = rules
-	r.publishLocked()
-}
+func (r *Recorder) Use(rules []Rule) { r.replace(&r.fileRules, rules) }
 
 // UseOperatorRules replaces the rules that operators make at run time.
-func (r *Recorder) UseOperatorRules(rules []Rule) {
+func (r *Recorder) UseOperatorRules(rules []Rule) { r.replace(&r.operatorRules, rules) }
+
+func (r *Recorder) replace(list *[]Rule, rules []Rule) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.operatorRules = rules
-	r.publishLocked()
-}
-
-func (r *Recorder) publishLocked() {
-	all := slices.Concat(r.fileRules, r.operatorRules)
+	*list = rules
 	now := time.Now()
-	all = slices.DeleteFunc(all, func(r Rule) bool { return !now.Before(r.Until) || r.Until.Sub(now) > MaxFor || r.Sample <= 0 })
+	all := slices.DeleteFunc(slices.Concat(r.fileRules, r.operatorRules), func(r Rule) bool {
+		return !now.Before(r.Until) || r.Until.Sub(now) > MaxFor || r.Sample <= 0
+	})
 	if len(all) == 0 {
 		r.rules.Store(nil)
 		return
@@ -204,27 +199,19 @@ func (c *Capture) End(rec *telemetry.Record, query string, request, response htt
 func (c *Capture) line(rule string, rec *telemetry.Record, query string, request, response http.Header) []byte {
 	red := c.r.o.Redact
 	b := append(make([]byte, 0, 4<<10), `{"time":"`...)
-	b = telemetry.AppendTime(b, rec.Time)
-	field := func(name, value string, limit int) {
-		if value != "" {
-			b = append(append(append(b, `","`...), name...), `":"`...)
-			b = telemetry.AppendText(b, value, limit)
-		}
-	}
+	b = append(telemetry.AppendTime(b, rec.Time), '"')
+	field := func(name, value string, limit int) { b = telemetry.AppendMember(b, name, value, limit) }
 	field("request_id", rec.RequestID, 128)
 	if !rec.TraceID.IsZero() {
 		field("trace_id", rec.TraceID.String(), 32)
 	}
 	field("tenant", rec.Tenant, 256)
 	field("route", rec.Route, 256)
-	b = strconv.AppendInt(append(b, `","status":`...), int64(rec.Status), 10)
-	b = append(b, `,"rule":"`...)
-	b = telemetry.AppendText(b, rule, 128)
+	b = fmt.Appendf(b, `,"status":%d,"rule":"%s"`, rec.Status, telemetry.AppendText(nil, rule, 128))
 	field("method", rec.Method, 32)
-	field("host", string(red.Secrets(nil, []byte(rec.Host))), 255)
-	field("path", string(red.Path(nil, []byte(rec.Path))), 1024)
+	field("host", red.SafeText(rec.Host), 255)
+	field("path", red.SafePath(rec.Path), 1024)
 	field("query", string(red.Query(nil, []byte(query))), 1024)
-	b = append(b, '"')
 	b = c.appendSide(b, "request", request, &c.request)
 	b = c.appendSide(b, "response", response, &c.response)
 	return append(b, '}')
@@ -241,11 +228,9 @@ func (c *Capture) appendSide(b []byte, what string, h http.Header, body *body) [
 		if len(b) > start {
 			b = append(b, ',')
 		}
-		b = append(b, '"')
-		b = telemetry.AppendText(b, string(c.r.o.Redact.Text(nil, []byte(name))), 128)
-		b = append(b, `":"`...)
-		b = telemetry.AppendText(b, string(c.r.o.Redact.Header(nil, name, []byte(strings.Join(h[name], ", ")))), 1024)
-		b = append(b, '"')
+		value := c.r.o.Redact.Header(nil, name, []byte(strings.Join(h[name], ", ")))
+		b = telemetry.AppendText(append(b, '"'), string(c.r.o.Redact.Text(nil, []byte(name))), 128)
+		b = append(telemetry.AppendText(append(b, `":"`...), string(value), 1024), '"')
 	}
 	b = append(b, '}')
 	if body.s == nil {

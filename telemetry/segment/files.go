@@ -70,34 +70,59 @@ func list(path string) ([]file, error) {
 // opened is a file that is being searched.
 type opened struct {
 	*os.File
+	file
 	compressed bool
 	index      *index // nil: none
+	size       int64  // set by openEach, like id
+	id         uint64 // the key of the text
 }
 
 // open opens the text or, if it has been compressed, the compressed file. It returns nil when neither exists,
 // because the file was removed by age.
 func (f file) open() (*opened, error) {
-	text, err := os.Open(f.path)
-	if err == nil {
-		return &opened{File: text}, nil
+	o := &opened{file: f}
+	var err error
+	if o.File, err = os.Open(f.path); errors.Is(err, fs.ErrNotExist) && !f.rotated.IsZero() {
+		o.File, err = os.Open(f.path + Compressed)
+		b, _ := os.ReadFile(f.path + Compressed + IndexExt) // a search can do without it
+		o.compressed, o.index = true, decodeIndex(b)
 	}
-	if !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	if f.rotated.IsZero() {
-		return nil, nil //nolint:nilnil // nothing has been written yet
-	}
-	z, err := os.Open(f.path + Compressed)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil //nolint:nilnil // removed by age
+		return nil, nil //nolint:nilnil // removed by age, or nothing has been written yet
 	} else if err != nil {
 		return nil, err
 	}
-	o := &opened{File: z, compressed: true}
-	if b, err := os.ReadFile(f.path + Compressed + IndexExt); err == nil {
-		o.index = decodeIndex(b)
-	}
 	return o, nil
+}
+
+// openEach passes the files that exist and are not empty to take, which closes them, until that returns false.
+func openEach(files []file, take func(*opened) bool) error {
+	var current os.FileInfo // it may be renamed meanwhile, and then appear again
+	for _, f := range files {
+		o, err := f.open()
+		if err != nil {
+			return err
+		} else if o == nil {
+			continue
+		}
+		info, err := o.Stat()
+		if err != nil || info.Size() == 0 || os.SameFile(current, info) {
+			o.Close()
+			continue
+		}
+		if f.rotated.IsZero() {
+			current = info
+		}
+		o.size = info.Size()
+		if o.id, err = o.key(); err != nil {
+			o.Close()
+			return err
+		}
+		if !take(o) {
+			break
+		}
+	}
+	return nil
 }
 
 // maxLine bounds the memory for a line of a file that is no log.

@@ -59,26 +59,25 @@ const (
 func newFilter(keys []uint64) filter {
 	f := make(filter, (len(keys)*bitsPerKey+7)/8+1)
 	for _, h := range keys {
-		f.each(h, func(i uint64) bool { f[i/8] |= 1 << (i % 8); return true })
+		for n := range uint64(probes) {
+			i := f.bit(h, n)
+			f[i/8] |= 1 << (i % 8)
+		}
 	}
 	return f
 }
 
-func (f filter) each(h uint64, do func(uint64) bool) bool {
-	n := uint64(len(f)) * 8
-	a, b := h, h>>33|h<<31|1
-	for range probes {
-		if !do(a % n) {
-			return false
-		}
-		a += b
-	}
-	return true
-}
+// bit returns the number of the bit for the nth probe of a key.
+func (f filter) bit(h, n uint64) uint64 { return (h + n*(h>>33|h<<31|1)) % (uint64(len(f)) * 8) }
 
 // has reports whether the filter may contain the key; false is certain.
 func (f filter) has(h uint64) bool {
-	return len(f) == 0 || f.each(h, func(i uint64) bool { return f[i/8]&(1<<(i%8)) != 0 })
+	for n := uint64(0); n < probes && len(f) > 0; n++ {
+		if i := f.bit(h, n); f[i/8]&(1<<(i%8)) == 0 {
+			return false
+		}
+	}
+	return true
 }
 
 // Prefixes of the keys in a filter. A tenant or route also has a key for each of its status classes, because
@@ -126,7 +125,8 @@ func keysOf(keys []uint64, line []byte) []uint64 {
 		}
 	}
 	if missing > 0 { // searches also find these fields in nested objects
-		id, tenant, route = orNested(id, line, "request_id"), orNested(tenant, line, "tenant"), orNested(route, line, "route")
+		id = orNested(id, line, "request_id")
+		tenant, route = orNested(tenant, line, "tenant"), orNested(route, line, "route")
 		if status == 0 {
 			status = Status(line)
 		}
@@ -144,7 +144,8 @@ func keysOf(keys []uint64, line []byte) []uint64 {
 	}
 	if status > 0 {
 		var digits [3]byte
-		keys = append(keys, hash2(keyStatus, strconv.AppendInt(digits[:0], int64(status), 10)), hashClass(0, status/100))
+		code := strconv.AppendInt(digits[:0], int64(status), 10)
+		keys = append(keys, hash2(keyStatus, code), hashClass(0, status/100))
 	}
 	return keys
 }

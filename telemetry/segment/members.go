@@ -140,22 +140,9 @@ func Time(line []byte) (ms int64, ok bool) {
 	if len(line) < len(head)+len(form) || string(line[:len(head)]) != head {
 		return 0, false
 	}
-	t := line[len(head) : len(head)+len(form)]
-	var d [17]int // the digits of t
-	n := 0
-	for i := range form {
-		switch c := form[i]; {
-		case c >= '0' && c <= '9':
-			if t[i] < '0' || t[i] > '9' {
-				return 0, false
-			}
-			d[n] = int(t[i] - '0')
-			n++
-		case c != t[i]:
-			return 0, false
-		}
+	t, err := time.Parse(time.RFC3339, string(line[len(head):][:len(form)]))
+	if err != nil {
+		return 0, false
 	}
-	year, month, day := d[0]*1000+d[1]*100+d[2]*10+d[3], d[4]*10+d[5], d[6]*10+d[7]
-	at := time.Date(year, time.Month(month), day, d[8]*10+d[9], d[10]*10+d[11], d[12]*10+d[13], 0, time.UTC)
-	return at.Unix()*1000 + int64(d[14]*100+d[15]*10+d[16]), true
+	return t.UnixMilli(), true
 }

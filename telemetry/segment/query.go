@@ -50,13 +50,6 @@ func MatchStatus(filter string, status int) bool {
 }
 
 func parseStatus(s string) (statusRange, error) {
-	number := func(s string) (int, error) {
-		n, err := strconv.Atoi(s)
-		if err != nil || n < 100 || n > 599 {
-			return 0, fmt.Errorf("%q is not a status: write 503, 5xx or >=400", s)
-		}
-		return n, nil
-	}
 	if s == "" {
 		return statusRange{}, nil
 	}
@@ -64,24 +57,16 @@ func parseStatus(s string) (statusRange, error) {
 		n := int(s[0]-'0') * 100
 		return statusRange{n, n + 99}, nil
 	}
-	for _, op := range [...]string{">=", "<=", ">", "<"} {
-		rest, ok := strings.CutPrefix(s, op)
-		if !ok {
-			continue
-		}
-		n, err := number(rest)
-		switch op {
-		case ">=":
-			return statusRange{n, 999}, err
-		case "<=":
-			return statusRange{1, n}, err
-		case ">":
-			return statusRange{n + 1, 999}, err
-		}
-		return statusRange{1, n - 1}, err
+	digits := s
+	if s[0] == '<' || s[0] == '>' {
+		digits = strings.TrimPrefix(s[1:], "=")
 	}
-	n, err := number(s)
-	return statusRange{n, n}, err
+	n, err := strconv.Atoi(digits)
+	if err != nil || n < 100 || n > 599 {
+		return statusRange{}, fmt.Errorf("%q is not a status: write 503, 5xx or >=400", digits)
+	}
+	byOperator := map[string]statusRange{"": {n, n}, ">=": {n, 999}, "<=": {1, n}, ">": {n + 1, 999}, "<": {1, n - 1}}
+	return byOperator[s[:len(s)-len(digits)]], nil
 }
 
 // Check returns an error when the query is invalid. [Part] returns which part is.
@@ -89,10 +74,8 @@ func (q *Query) Check() error {
 	if _, err := compile(q, strconv.Quote); err != nil {
 		return err
 	}
-	if q.After != "" {
-		if _, _, err := parseCursor(q.After); err != nil {
-			return &partError{"after", err}
-		}
+	if _, _, err := parseCursor(q.After); err != nil && q.After != "" {
+		return &partError{"after", err}
 	}
 	return nil
 }
@@ -146,10 +129,9 @@ func compile(q *Query, quote func(string) string) (*matcher, error) {
 	for _, text := range q.Texts {
 		m.needles = append(m.needles, []byte(text))
 	}
-	switch {
-	case m.status.min > 0 && m.status.min == m.status.max:
+	if m.status.min > 0 && m.status.min == m.status.max {
 		m.must = append(m.must, []uint64{hash2(keyStatus, strconv.AppendInt(nil, int64(m.status.min), 10))})
-	default:
+	} else {
 		m.mustClass(0)
 	}
 	if q.Grep != "" {

@@ -2,6 +2,7 @@ package segment
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"sluice/internal/must"
 
 	"github.com/klauspost/compress/zstd"
 )
@@ -31,7 +34,9 @@ var ErrGone = errors.New("the page is gone: its file has been removed")
 // Search calls emit with the matching lines of the log at path, newest first, until emit returns false, the
 // limit is reached or ctx is done. A line is valid only during the call. quote returns a value as it is
 // written within quotes in the log.
-func Search(ctx context.Context, path string, q Query, quote func(string) string, emit func(line []byte) bool) (Result, error) {
+func Search(
+	ctx context.Context, path string, q Query, quote func(string) string, emit func(line []byte) bool,
+) (Result, error) {
 	return SearchFor(ctx, time.Duration(1<<62), path, q, quote, func(line []byte, _ Cursor) bool { return emit(line) })
 }
 
@@ -83,66 +88,36 @@ func (s *search) run(path string) error {
 	if err != nil {
 		return err
 	}
-	defer func() {
-		if s.z != nil {
-			s.z.Close()
-		}
-	}()
-	var current os.FileInfo
-	for _, f := range files {
-		if !f.rotated.IsZero() && f.rotated.UnixMilli()+1000 < s.since {
-			s.seeking = false // the cursor points to lines before the query's time
-			break             // earlier files have only earlier times
-		}
-		o, err := f.open()
-		if err != nil {
-			return err
-		}
-		if o == nil {
-			continue
-		}
-		info, err := o.Stat()
-		switch {
-		case err == nil && f.rotated.IsZero():
-			current = info
-			if !info.Mode().IsRegular() {
-				err = fmt.Errorf("%s is not a file that can be searched", path)
-			}
-		case err == nil && current != nil && os.SameFile(current, info):
-			o.Close() // renamed during the search
-			continue
-		}
-		if err == nil {
-			err = s.file(o, info.Size())
-		}
-		o.Close()
-		if err != nil || s.done {
-			return err
-		}
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		return fmt.Errorf("%s is not a file that can be searched", path)
 	}
-	if s.seeking {
+	s.z = must.Get(zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(1<<30)))
+	defer s.z.Close()
+	// Files that were rotated before the query's time have only earlier times. The cursor may point into one.
+	recent := slices.DeleteFunc(files, func(f file) bool {
+		return !f.rotated.IsZero() && f.rotated.UnixMilli()+1000 < s.since
+	})
+	openErr := openEach(recent, func(o *opened) bool {
+		defer o.Close()
+		err = s.file(o)
+		return err == nil && !s.done
+	})
+	if err = cmp.Or(err, openErr); err == nil && s.seeking && len(recent) == len(files) {
 		return ErrGone
 	}
-	return nil
+	return err
 }
 
 // file searches one file.
-func (s *search) file(o *opened, size int64) error {
-	key, err := o.key()
-	if err != nil || size == 0 {
-		return err
+func (s *search) file(o *opened) (err error) {
+	if s.seeking && o.id != s.key {
+		return nil
 	}
-	if s.seeking {
-		if key != s.key {
-			return nil
-		}
-		s.seeking = false
-	}
-	s.key = key
+	s.key, s.seeking = o.id, false
 	s.Files++
 	switch {
 	case !o.compressed:
-		err = s.plain(o, size)
+		err = s.plain(o)
 	case o.index != nil:
 		err = s.blocks(o)
 	default:
@@ -156,8 +131,8 @@ func (s *search) file(o *opened, size int64) error {
 const pieceSize = 1 << 20
 
 // plain searches an uncompressed text, starting at its end.
-func (s *search) plain(o *opened, size int64) error {
-	end := min(size, s.before)
+func (s *search) plain(o *opened) error {
+	end := min(o.size, s.before)
 	want := int64(pieceSize)
 	for end > 0 && !s.done {
 		if err := s.ctx.Err(); err != nil {
@@ -235,9 +210,6 @@ func (s *search) blocks(o *opened) error {
 			s.Skipped++
 			continue
 		}
-		if err := s.decoder(); err != nil {
-			return err
-		}
 		s.frame = slices.Grow(s.frame[:0], int(b.size))[:b.size]
 		if _, err := o.ReadAt(s.frame, b.offset); err != nil {
 			return fmt.Errorf("read a block of %s: %w", o.Name(), err)
@@ -259,13 +231,6 @@ func (s *search) stopWhenLate(before int64) {
 		s.done = true
 		s.Next = cursor(s.key, before)
 	}
-}
-
-func (s *search) decoder() (err error) {
-	if s.z == nil {
-		s.z, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(1<<30))
-	}
-	return err
 }
 
 // whole searches a compressed text without an index. It reads from the beginning and keeps the last matching

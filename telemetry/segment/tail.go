@@ -2,19 +2,25 @@ package segment
 
 import (
 	"bytes"
-	"os"
 	"time"
 )
 
 // Tail returns the matching lines that were written after a position, oldest first, and the next position.
 // The position "" is the current end of the log. Tail reads about most bytes; the next call returns the
 // remaining lines. Unlike [Follow] it keeps nothing open, so clients can poll.
-func Tail(path string, q Query, quote func(string) string, position string, most int64) (lines [][]byte, next string, err error) {
+func Tail(
+	path string, q Query, quote func(string) string, position string, most int64,
+) (lines [][]byte, next string, err error) {
 	m, err := compile(&q, quote)
 	if err != nil {
 		return nil, "", err
 	}
-	files, err := openAll(path)
+	all, err := list(path)
+	if err != nil {
+		return nil, "", err
+	}
+	var files []*opened // four are enough, because clients poll every few seconds
+	err = openEach(all[:min(len(all), 4)], func(o *opened) bool { files = append(files, o); return true })
 	defer func() {
 		for _, f := range files {
 			f.Close()
@@ -31,11 +37,7 @@ func Tail(path string, q Query, quote func(string) string, position string, most
 		if at < 0 {
 			return nil, cursor(0, time.Now().UnixNano()), nil // the end of no file, but a time
 		}
-		info, err := files[0].Stat()
-		if err != nil {
-			return nil, "", err
-		}
-		return nil, cursor(files[0].id, info.Size()), nil
+		return nil, cursor(files[0].id, files[0].size), nil
 	}
 	key, from, err := parseCursor(position)
 	if err != nil {
@@ -67,45 +69,4 @@ func Tail(path string, q Query, quote func(string) string, position string, most
 		next, most = cursor(f.id, offset+read), most-read
 	}
 	return lines, next, nil
-}
-
-// keyedFile is a file that is not empty, with the key of its text.
-type keyedFile struct {
-	*opened
-	id      uint64
-	rotated time.Time // zero: lines are appended to it
-}
-
-// openAll opens the current file and the last rotated ones, newest first. Four files are enough, because
-// clients poll every few seconds.
-func openAll(path string) (all []keyedFile, err error) {
-	files, err := list(path)
-	if err != nil {
-		return nil, err
-	}
-	var current os.FileInfo
-	for _, f := range files[:min(len(files), 4)] {
-		o, err := f.open()
-		if err != nil {
-			return all, err
-		}
-		if o == nil {
-			continue
-		}
-		info, err := o.Stat()
-		if err != nil || info.Size() == 0 || current != nil && os.SameFile(current, info) { // renamed meanwhile
-			o.Close()
-			continue
-		}
-		if f.rotated.IsZero() {
-			current = info
-		}
-		key, err := o.key()
-		if err != nil {
-			o.Close()
-			return all, err
-		}
-		all = append(all, keyedFile{o, key, f.rotated})
-	}
-	return all, nil
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"sluice/internal/fields"
+	"sluice/internal/must"
 )
 
 // version is the first byte of an encoded store.
@@ -60,7 +61,7 @@ func (s *Store) encodeLocked() []byte {
 		b = append(b, byte(k.Kind))
 		b = appendBytes(b, []byte(k.Name))
 		for i := range l {
-			steps := l[i].steps(i, 0)
+			steps := slices.Collect(l[i].steps(i, 0))
 			b = binary.AppendUvarint(b, uint64(len(steps)))
 			for _, step := range steps {
 				b = appendBytes(binary.AppendVarint(b, step.Start), step.Point)
@@ -123,18 +124,13 @@ func (r *ring) restore(level int, start int64, short []byte) error {
 		r.add(level, start, &p)
 		return nil
 	}
-	if r.closed == nil {
-		r.closed = make([]slot, l.slots)
-	}
-	at := &r.closed[int(start/l.step)%l.slots]
+	at := r.slot(level, start)
 	switch {
-	case at.short != nil && at.start > start, start <= r.start-l.step*int64(l.slots):
+	case at.Start > start, start <= r.start-l.step*int64(l.slots):
 		return nil // too old for this level
-	case at.short != nil && at.start == start:
-		if err := p.Add(at.short); err != nil {
-			return err
-		}
+	case at.Point != nil && at.Start == start:
+		must.Do(p.Add(at.Point))
 	}
-	*at = slot{start, p.Append(nil)}
+	*at = Step{start, p.Append(nil)}
 	return nil
 }

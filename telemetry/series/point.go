@@ -105,12 +105,3 @@ func (p *Point) Add(short []byte) error {
 	}
 	return nil
 }
-
-// MarshalBinary returns the short form.
-func (p *Point) MarshalBinary() ([]byte, error) { return p.Append(nil), nil }
-
-// UnmarshalBinary decodes the short form.
-func (p *Point) UnmarshalBinary(short []byte) error {
-	*p = Point{}
-	return p.Add(short)
-}

@@ -92,18 +92,15 @@ func MergeHistories(histories ...[]Step) (starts []int64, points []*Point, err e
 	at := map[int64]*Point{}
 	for _, steps := range histories {
 		for _, s := range steps {
-			p := at[s.Start]
-			if p == nil {
-				p = new(Point)
-				at[s.Start] = p
-				starts = append(starts, s.Start)
+			if at[s.Start] == nil {
+				at[s.Start] = new(Point)
 			}
-			if err := p.Add(s.Point); err != nil {
+			if err := at[s.Start].Add(s.Point); err != nil {
 				return nil, nil, err
 			}
 		}
 	}
-	slices.Sort(starts)
+	starts = slices.Sorted(maps.Keys(at))
 	for _, s := range starts {
 		points = append(points, at[s])
 	}

@@ -1,6 +1,10 @@
 package series
 
-import "time"
+import (
+	"iter"
+	"slices"
+	"time"
+)
 
 // levels are the resolutions of a series, finest first: the length of a slot in seconds and the number of
 // slots.
@@ -32,12 +36,7 @@ func (r *rings) add(t int64, p *Point) {
 type ring struct {
 	start  int64 // start of open, in Unix seconds; 0: nothing has been added
 	open   Point
-	closed []slot // a ring buffer; nil until the first slot is closed
-}
-
-type slot struct {
-	start int64
-	short []byte // nil: empty slot
+	closed []Step // a ring buffer, in which empty slots have no point; nil until the first slot is closed
 }
 
 func (r *ring) add(level int, t int64, p *Point) {
@@ -54,41 +53,35 @@ func (r *ring) close(level int) {
 	if r.start == 0 {
 		return
 	}
+	var buf [maxShort]byte
+	*r.slot(level, r.start) = Step{r.start, slices.Clone(r.open.Append(buf[:0]))}
+	r.open = Point{}
+}
+
+// slot returns the place of the closed slot that begins at start.
+func (r *ring) slot(level int, start int64) *Step {
 	l := levels[level]
 	if r.closed == nil {
-		r.closed = make([]slot, l.slots)
+		r.closed = make([]Step, l.slots)
 	}
-	var buf [maxShort]byte
-	short := r.open.Append(buf[:0])
-	r.closed[int(r.start/l.step)%l.slots] = slot{r.start, append(make([]byte, 0, len(short)), short...)}
-	r.open = Point{}
+	return &r.closed[int(start/l.step)%l.slots]
 }
 
 // maxShort is the size of the buffer for a point's short form. A longer form is very unlikely and costs an
 // allocation.
 const maxShort = 1024
 
-// each calls f for the slots that end after from, in no order. A closed slot comes in its short form, the
-// open one as a point.
-func (r *ring) each(level int, from int64, f func(start int64, short []byte, open *Point)) {
+// steps yields the slots that end after from, in no order. Their points are never modified, so they can be shared.
+func (r *ring) steps(level int, from int64) iter.Seq[Step] {
 	l := levels[level]
-	for _, s := range r.closed {
-		if s.short != nil && s.start+l.step > from && s.start > r.start-l.step*int64(l.slots) {
-			f(s.start, s.short, nil)
+	return func(yield func(Step) bool) {
+		for _, s := range r.closed {
+			if s.Point != nil && s.Start+l.step > from && s.Start > r.start-l.step*int64(l.slots) && !yield(s) {
+				return
+			}
+		}
+		if r.start != 0 && r.start+l.step > from {
+			yield(Step{r.start, r.open.Append(nil)})
 		}
 	}
-	if r.start != 0 && r.start+l.step > from {
-		f(r.start, nil, &r.open)
-	}
-}
-
-// steps returns the slots that end after from, in no order. Their points are never modified, so they can be shared.
-func (r *ring) steps(level int, from int64) (steps []Step) {
-	r.each(level, from, func(start int64, short []byte, open *Point) {
-		if open != nil {
-			short = open.Append(nil)
-		}
-		steps = append(steps, Step{start, short})
-	})
-	return steps
 }

@@ -118,9 +118,9 @@ func TestPointSurvivesItsShortForm(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	for range 100 {
 		p := randomPoint(r)
-		short, _ := p.MarshalBinary()
+		short := p.Append(nil)
 		var got Point
-		if err := got.UnmarshalBinary(short); err != nil || got != p {
+		if err := got.Add(short); err != nil || got != p {
 			t.Fatalf("%v: %+v, want %+v", err, got, p)
 		}
 	}
@@ -348,11 +348,11 @@ func FuzzPoint(f *testing.F) {
 	f.Add([]byte("\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x01\x01"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var p, q Point
-		if p.UnmarshalBinary(b) != nil {
+		if p.Add(b) != nil {
 			return
 		}
 		short := p.Append(nil)
-		if err := q.UnmarshalBinary(short); err != nil || p != q {
+		if err := q.Add(short); err != nil || p != q {
 			t.Fatalf("%v", err)
 		}
 		if again := q.Append(nil); !bytes.Equal(short, again) {

@@ -1,6 +1,7 @@
 package series
 
 import (
+	"math"
 	"math/bits"
 	"time"
 )
@@ -74,11 +75,7 @@ func (s *Sketch) Quantile(q float64) time.Duration {
 		return 0
 	}
 	// The rank begins at 1. It is the smallest one that covers at least the share q.
-	rank := uint64(q * float64(total))
-	if float64(rank) < q*float64(total) || rank == 0 {
-		rank++
-	}
-	rank = min(rank, total)
+	rank := min(max(uint64(math.Ceil(q*float64(total))), 1), total)
 	for i, n := range s {
 		if n >= rank {
 			return Midpoint(i)

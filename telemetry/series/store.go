@@ -48,12 +48,8 @@ type Options struct {
 	MaxJoined  int // series of each kind with two-part names. Default: 400
 }
 
-// Default bounds.
-const (
-	DefaultRoutes  = 100
-	DefaultTenants = 200
-	DefaultJoined  = 400
-)
+// Defaults are the default bounds.
+var Defaults = Options{MaxRoutes: 100, MaxTenants: 200, MaxJoined: 400}
 
 // other is the name of the series for everything over a maximum.
 const other = "other"
@@ -71,9 +67,9 @@ type Store struct {
 
 // New returns an empty store.
 func New(o Options) *Store {
-	o.MaxRoutes = cmp.Or(o.MaxRoutes, DefaultRoutes)
-	o.MaxTenants = cmp.Or(o.MaxTenants, DefaultTenants)
-	o.MaxJoined = cmp.Or(o.MaxJoined, DefaultJoined)
+	o.MaxRoutes = cmp.Or(o.MaxRoutes, Defaults.MaxRoutes)
+	o.MaxTenants = cmp.Or(o.MaxTenants, Defaults.MaxTenants)
+	o.MaxJoined = cmp.Or(o.MaxJoined, Defaults.MaxJoined)
 	return &Store{o: o, series: map[Key]*rings{}, count: map[Kind]int{}}
 }
 
@@ -167,16 +163,11 @@ func (s *Store) window(p *Point, k Key, now time.Time, d, skip time.Duration) ti
 	if l := s.series[k]; l != nil {
 		level := levelFor(d)
 		from, until := now.Add(-d).Unix(), now.Add(-skip).Unix()
-		l[level].each(level, from, func(start int64, short []byte, open *Point) {
-			if skip > 0 && start >= until {
-				return
+		for step := range l[level].steps(level, from) {
+			if skip <= 0 || step.Start < until {
+				must.Do(p.Add(step.Point))
 			}
-			if open != nil {
-				p.Merge(open)
-			} else {
-				must.Do(p.Add(short))
-			}
-		})
+		}
 	}
 	return s.coveredLocked(now, d)
 }
@@ -209,6 +200,5 @@ func (s *Store) History(k Key, now time.Time, d time.Duration) []Step {
 		return nil
 	}
 	steps := l[levelFor(d)].steps(levelFor(d), now.Add(-d).Unix())
-	slices.SortFunc(steps, func(a, b Step) int { return cmp.Compare(a.Start, b.Start) })
-	return steps
+	return slices.SortedFunc(steps, func(a, b Step) int { return cmp.Compare(a.Start, b.Start) })
 }

@@ -75,29 +75,31 @@ func Explain(r *telemetry.Record, j *Request, red *redact.Redactor) *Explanation
 		x.Notes = append(x.Notes, advice)
 	}
 	x.Notes = append(x.Notes, j.Decision.notes()...)
+	note := func(format string, args ...any) { x.Notes = append(x.Notes, fmt.Sprintf(format, args...)) }
 	if j.Queued > 0 {
-		x.Notes = append(x.Notes, fmt.Sprintf("it waited %.1f ms for a place at the service %s, which was busy", millis(j.Queued), r.Service))
+		note("it waited %.1f ms for a place at the service %s, which was busy", millis(j.Queued), r.Service)
 	}
 	if j.UnknownTier != "" {
-		x.Notes = append(x.Notes, fmt.Sprintf("the credential names the tier %q, which is not configured, so the default tier applies", j.UnknownTier))
+		note("the credential names the tier %q, which is not configured, so the default tier applies", j.UnknownTier)
 	}
-	if r.Auth == telemetry.AuthJWT && r.Tenant == "" && slices.ContainsFunc(j.Charges, func(c Charge) bool { return c.Name == "anonymous" }) {
-		x.Notes = append(x.Notes, "the token names no tenant where tenant_claim of its issuer looks for one, so the limit of anonymous callers applies")
+	anonymous := func(c Charge) bool { return c.Name == "anonymous" }
+	if r.Auth == telemetry.AuthJWT && r.Tenant == "" && slices.ContainsFunc(j.Charges, anonymous) {
+		note("the token names no tenant where tenant_claim of its issuer looks for one, " +
+			"so the limit of anonymous callers applies")
 	}
 	for _, c := range j.Charges {
 		x.Limits = append(x.Limits, Limit{
-			Policy: c.Name, Zone: c.Zone, Unit: c.Unit,
-			Decimals: c.Decimals, Limit: c.Limit, Remaining: c.Remaining,
+			Policy: c.Name, Zone: c.Zone, Unit: c.Unit, Decimals: c.Decimals, Limit: c.Limit, Remaining: c.Remaining,
 			Reset: c.ResetAfter.Seconds(), BurstLimit: c.BurstLimit, BurstRemaining: c.BurstRemaining,
-			Wait: c.Wait.Seconds(), Refused: c.Wait > 0 && !c.Shadow, ByBurst: c.BurstRefused, Shadow: c.Shadow, InHeaders: c.InHeaders,
+			Wait: c.Wait.Seconds(), Refused: c.Wait > 0 && !c.Shadow, ByBurst: c.BurstRefused,
+			Shadow: c.Shadow, InHeaders: c.InHeaders,
 		})
 	}
 	for _, t := range j.Tries {
-		path := t.Path
-		if red != nil && path != "" {
-			path = string(red.Path(nil, []byte(path)))
-		}
-		x.Tries = append(x.Tries, Attempt{Upstream: t.Upstream, Method: t.Method, Path: path, At: millis(t.Start), Took: millis(t.Duration), Status: t.Status, Error: redacted(red, t.Error)})
+		x.Tries = append(x.Tries, Attempt{
+			Upstream: t.Upstream, Method: t.Method, Path: red.SafePath(t.Path),
+			At: millis(t.Start), Took: millis(t.Duration), Status: t.Status, Error: red.SafeText(t.Error),
+		})
 	}
 	x.Firewall, x.Response = firewall(r.WAF, red), firewall(r.WAFResponse, red)
 	return x
@@ -134,7 +136,7 @@ func firewall(w *telemetry.WAFRecord, red *redact.Redactor) *Firewall {
 	for i, rule := range w.Rules {
 		f := Finding{Rule: rule}
 		if i < len(w.Parts) {
-			f.Part = redacted(red, w.Parts[i])
+			f.Part = red.SafeText(w.Parts[i])
 		}
 		if i < len(w.MaskedMatches) {
 			f.Match = w.MaskedMatches[i]
@@ -142,13 +144,6 @@ func firewall(w *telemetry.WAFRecord, red *redact.Redactor) *Firewall {
 		x.Findings = append(x.Findings, f)
 	}
 	return x
-}
-
-func redacted(red *redact.Redactor, text string) string {
-	if red == nil || text == "" {
-		return text
-	}
-	return string(red.Secrets(nil, []byte(text)))
 }
 
 func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }

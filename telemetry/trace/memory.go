@@ -40,16 +40,10 @@ type shard struct {
 
 // slot is one request. The client's texts are stored one after another in text.
 type slot struct {
-	record  telemetry.Record
-	ends    [9]int // end of each of clientTexts in text
-	text    []byte
-	charges []Charge
-	tries   []Try
-
-	serviceReason string
-	unknownTier   string
-	queued        time.Duration
-	decision      Decision
+	record telemetry.Record
+	ends   [9]int // end of each of clientTexts in text
+	text   []byte
+	trace  Request // without what only spans need
 }
 
 // NewMemory returns an empty memory.
@@ -57,7 +51,9 @@ func NewMemory() *Memory { return new(Memory) }
 
 // clientTexts returns the fields of a record that may point into the request's buffers.
 func clientTexts(r *telemetry.Record) [9]*string {
-	return [...]*string{&r.RequestID, &r.ServiceID, &r.Method, &r.Host, &r.Path, &r.UserAgent, &r.Tenant, &r.Subject, &r.Error}
+	return [...]*string{
+		&r.RequestID, &r.ServiceID, &r.Method, &r.Host, &r.Path, &r.UserAgent, &r.Tenant, &r.Subject, &r.Error,
+	}
 }
 
 // Add stores a request that has ended, unless it is unremarkable and there are too many. It keeps no
@@ -85,10 +81,10 @@ func (m *Memory) Add(r *telemetry.Record, j *Request) {
 		s.text = append(s.text, text[:min(len(text), 2<<10)]...)
 		s.ends[i], *field = len(s.text), ""
 	}
-	s.charges = append(s.charges[:0], j.Charges...)
-	s.tries = append(s.tries[:0], j.Tries...)
-	s.serviceReason, s.unknownTier, s.queued = j.ServiceReason, j.UnknownTier, j.Queued
-	s.decision = j.Decision
+	s.trace = Request{
+		Charges: append(s.trace.Charges[:0], j.Charges...), Tries: append(s.trace.Tries[:0], j.Tries...),
+		ServiceReason: j.ServiceReason, UnknownTier: j.UnknownTier, Queued: j.Queued, Decision: j.Decision,
+	}
 	if oldest := sh.requests[sh.next]; oldest != nil {
 		sh.nextFree.Store(oldest.record.Time.Add(minRetention).UnixNano())
 	}
@@ -117,15 +113,11 @@ func cloneWAF(w *telemetry.WAFRecord) *telemetry.WAFRecord {
 // Find returns the newest request with this id, the gateway's or the service's.
 func (m *Memory) Find(id string) (r *telemetry.Record, j *Request, ok bool) {
 	for i := range m.shards {
-		sh := &m.shards[i]
-		sh.mu.Lock()
-		for _, s := range sh.requests {
-			if s == nil || !s.has(id) || ok && s.record.Time.Before(r.Time) {
-				continue
+		for _, s := range m.shards[i].copies(func(s *slot) bool { return s.has(id) }) {
+			if !ok || !s.record.Time.Before(r.Time) {
+				r, j, ok = &s.record, &s.trace, true
 			}
-			r, j, ok = s.read()
 		}
-		sh.mu.Unlock()
 	}
 	return r, j, ok
 }
@@ -133,37 +125,31 @@ func (m *Memory) Find(id string) (r *telemetry.Record, j *Request, ok bool) {
 // Each calls f with every stored request, in no order. f may keep the record.
 func (m *Memory) Each(f func(*telemetry.Record)) {
 	for i := range m.shards {
-		sh := &m.shards[i]
-		records := make([]*telemetry.Record, 0, slots)
-		sh.mu.Lock()
-		for _, s := range sh.requests {
-			if s != nil {
-				r, _, _ := s.read()
-				records = append(records, r)
-			}
-		}
-		sh.mu.Unlock() // unlock before f, which may take long
-		for _, r := range records {
-			f(r)
+		for _, s := range m.shards[i].copies(func(*slot) bool { return true }) {
+			f(&s.record)
 		}
 	}
+}
+
+// copies returns copies of the wanted requests, with the client's texts in their records.
+func (s *shard) copies(wanted func(*slot) bool) (list []*slot) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, one := range s.requests {
+		if one == nil || !wanted(one) {
+			continue
+		}
+		c, begin := &slot{record: one.record, trace: one.trace}, 0
+		c.trace.Charges, c.trace.Tries = slices.Clone(c.trace.Charges), slices.Clone(c.trace.Tries)
+		for i, field := range clientTexts(&c.record) {
+			*field, begin = string(one.text[begin:one.ends[i]]), one.ends[i]
+		}
+		list = append(list, c)
+	}
+	return list
 }
 
 // has reports whether the slot's request has this id.
 func (s *slot) has(id string) bool {
 	return id != "" && (string(s.text[:s.ends[0]]) == id || string(s.text[s.ends[0]:s.ends[1]]) == id)
-}
-
-// read returns copies of the slot's content.
-func (s *slot) read() (*telemetry.Record, *Request, bool) {
-	r := s.record
-	begin := 0
-	for i, field := range clientTexts(&r) {
-		*field = string(s.text[begin:s.ends[i]])
-		begin = s.ends[i]
-	}
-	return &r, &Request{
-		Charges: slices.Clone(s.charges), Tries: slices.Clone(s.tries),
-		ServiceReason: s.serviceReason, UnknownTier: s.unknownTier, Queued: s.queued, Decision: s.decision,
-	}, true
 }

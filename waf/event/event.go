@@ -8,7 +8,6 @@
 package event
 
 import (
-	"bytes"
 	"net/netip"
 	"strconv"
 	"strings"
@@ -80,13 +79,7 @@ const (
 	maxTenants = 200
 )
 
-// buffer has the space to make a line and to redact its texts.
-type buffer struct {
-	line         [telemetry.MaxLine]byte
-	plain, clean [1 << 10]byte
-}
-
-var buffers = sync.Pool{New: func() any { return new(buffer) }}
+var buffers = sync.Pool{New: func() any { return new([telemetry.MaxLine]byte) }}
 
 // Write writes e.
 func (l *Log) Write(e *Event) {
@@ -94,9 +87,9 @@ func (l *Log) Write(e *Event) {
 		return
 	}
 	l.count(e)
-	p := buffers.Get().(*buffer)
-	l.to.Write(l.append(p, e))
-	buffers.Put(p)
+	line := buffers.Get().(*[telemetry.MaxLine]byte)
+	l.to.Write(l.append(line[:0], e))
+	buffers.Put(line)
 }
 
 func (l *Log) count(e *Event) {
@@ -125,34 +118,23 @@ func (l *Log) Collect(emit telemetry.Emit) {
 	}
 }
 
-// secrets returns a client's text without secrets.
-func (l *Log) secrets(p *buffer, value string) string {
-	plain := append(p.plain[:0], value...)
-	clean := l.redact.Secrets(p.clean[:0], plain)
-	if bytes.Equal(clean, plain) {
-		return value
-	}
-	return string(clean)
-}
-
-func (l *Log) append(p *buffer, e *Event) []byte {
-	b := append(p.line[:0], `{"time":"`...)
-	b = append(telemetry.AppendTime(b, e.Time), '"')
-	b = text(b, "request_id", e.RequestID, maxWord)
-	b = text(b, "tenant", e.Tenant, maxWord)
-	b = text(b, "route", e.Route, maxWord)
+func (l *Log) append(b []byte, e *Event) []byte {
+	b = append(telemetry.AppendTime(append(b, `{"time":"`...), e.Time), '"')
+	b = telemetry.AppendMember(b, "request_id", e.RequestID, maxWord)
+	b = telemetry.AppendMember(b, "tenant", e.Tenant, maxWord)
+	b = telemetry.AppendMember(b, "route", e.Route, maxWord)
 	if e.Status != 0 {
 		b = strconv.AppendInt(append(b, `,"status":`...), int64(e.Status), 10)
 	}
 	if e.Client.IsValid() {
 		b = append(e.Client.AppendTo(append(b, `,"client_ip":"`...)), '"')
 	}
-	b = text(b, "kind", e.Kind, maxWord)
-	b = text(b, "action", e.Action, maxWord)
-	b = text(b, "rule", e.Rule, maxWord)
-	b = text(b, "target", l.secrets(p, e.Target), 2*maxWord)
-	b = text(b, "reason", e.Reason, maxText)
-	b = text(b, "by", e.By, maxWord)
+	b = telemetry.AppendMember(b, "kind", e.Kind, maxWord)
+	b = telemetry.AppendMember(b, "action", e.Action, maxWord)
+	b = telemetry.AppendMember(b, "rule", e.Rule, maxWord)
+	b = telemetry.AppendMember(b, "target", l.redact.SafeText(e.Target), 2*maxWord)
+	b = telemetry.AppendMember(b, "reason", e.Reason, maxText)
+	b = telemetry.AppendMember(b, "by", e.By, maxWord)
 	if !e.Until.IsZero() {
 		b = append(telemetry.AppendTime(append(b, `,"until":"`...), e.Until), '"')
 	}
@@ -163,18 +145,8 @@ func (l *Log) append(p *buffer, e *Event) []byte {
 		b = strconv.AppendFloat(append(b, `,"count":`...), e.Count, 'f', 0, 64)
 		b = strconv.AppendFloat(append(b, `,"limit":`...), e.Limit, 'f', 0, 64)
 	}
-	b = text(b, "method", e.Method, maxWord)
-	if e.Path != "" {
-		b = text(b, "path", string(l.redact.Path(nil, []byte(e.Path))), maxText)
-	}
-	b = text(b, "user_agent", l.secrets(p, e.Agent), 2*maxWord)
+	b = telemetry.AppendMember(b, "method", e.Method, maxWord)
+	b = telemetry.AppendMember(b, "path", l.redact.SafePath(e.Path), maxText)
+	b = telemetry.AppendMember(b, "user_agent", l.redact.SafeText(e.Agent), 2*maxWord)
 	return append(b, '}')
-}
-
-func text(b []byte, name, value string, limit int) []byte {
-	if value == "" {
-		return b
-	}
-	b = append(append(append(b, `,"`...), name...), `":"`...)
-	return append(telemetry.AppendText(b, value, limit), '"')
 }
