@@ -294,8 +294,26 @@ func (s *durableSource) recordIdle(b *bucket, r *Rule, tick core.Stamp) {
 	}
 }
 
-// DurableStats is the state of the storage on disk.
+// DurableStats is the state of the storage on disk. The admin API shows it under these names.
 type DurableStats struct {
-	Enabled bool // uses should be kept on disk
-	journal.Stats
+	// Enabled says that uses should be kept on disk, Active that they are.
+	Enabled, Active bool
+	// Reason is why they are not, and Since from when on. Both are empty while Active, and before Persist.
+	Reason string    `json:",omitempty"`
+	Since  time.Time `json:",omitzero"`
+	// Bytes is the size on disk.
+	Bytes int64
+	// Syncs and Failures count since New.
+	Syncs, Failures uint64
+}
+
+func (k *durableStore) stats() DurableStats {
+	s := k.journal.Stats()
+	d := DurableStats{
+		Enabled: true, Active: s.Active, Since: s.Since, Bytes: s.Bytes, Syncs: s.Syncs, Failures: s.Failures,
+	}
+	if s.Err != nil {
+		d.Reason = s.Err.Error()
+	}
+	return d
 }

@@ -390,7 +390,7 @@ func TestAFullDiskDoesNotRefuse(t *testing.T) {
 	if n != 1000 {
 		t.Errorf("%d of 1000 admitted", n)
 	}
-	if s := w.Stats().Durable; !s.Enabled || s.Active || !strings.Contains(fmt.Sprint(s.Err), "no space left") {
+	if s := w.Stats().Durable; !s.Enabled || s.Active || !strings.Contains(s.Reason, "no space left") {
 		t.Errorf("stats %+v", s)
 	}
 }

@@ -154,7 +154,7 @@ func (l *Limiter) Stats() Stats {
 		s.Cluster = *l.leases.state.Load()
 	}
 	if l.durable != nil {
-		s.Durable = DurableStats{true, l.durable.journal.Stats()}
+		s.Durable = l.durable.stats()
 	}
 	for i := range l.keys.shards {
 		c := &l.keys.shards[i].count
