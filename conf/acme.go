@@ -5,13 +5,17 @@ import (
 	"encoding/base64"
 	"errors"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
 )
 
 // letsEncrypt reports whether the authority is the default one.
-func (a *ACME) letsEncrypt() bool { return a.URL == defaults["ACME.url"].value }
+func (a *ACME) letsEncrypt() bool {
+	url, _ := fieldOf(reflect.TypeFor[ACME](), "url")
+	return a.URL == url.preset.Value
+}
 
 // deriveACME fills in the target, and the limits that Let's Encrypt publishes.
 func deriveACME(a *ACME) {
@@ -90,20 +94,13 @@ func certifiable(name string) bool {
 	return len(name) <= 253 && validHost(host) && !strings.ContainsAny(host, "_:") && strings.Trim(last, digits) != ""
 }
 
-// Orderable returns why the authority issues no certificate for a name or address, or nil. The error completes a
-// sentence that begins with the name.
-func (a *ACME) Orderable(name string) error {
-	if err := a.orderable(name); err != nil {
-		return err
-	}
-	return nil
-}
-
 // privateSuffixes are the last labels of names that no public authority can check (RFC 6761, RFC 6762, RFC 7686,
 // and ICANN's resolution on .internal).
 var privateSuffixes = []string{"example", "internal", "invalid", "local", "localhost", "onion", "test"}
 
-func (a *ACME) orderable(name string) *valueError {
+// Orderable returns why the authority issues no certificate for a name or address, or nil. The error completes a
+// sentence that begins with the name.
+func (a *ACME) Orderable(name string) error {
 	const elsewhere = "name the directory of your own authority in url, or give certificate files"
 	last := name[strings.LastIndexByte(name, '.')+1:]
 	address, notAddress := netip.ParseAddr(name)

@@ -17,84 +17,53 @@ import (
 // such as "> 5% for 2m", or "p99 of route /search > 1s for 5m until < 800ms". Without KIND, the name is the
 // kind. A name with spaces is in single quotes. The error says what is wrong, and what would be right.
 func ParseAlertRule(name, text string) (AlertRule, error) {
-	r, err := parseAlertRule(name, text)
-	if err != nil {
-		return AlertRule{}, err
-	}
-	return r, nil
-}
-
-func parseAlertRule(name, text string) (r AlertRule, _ *valueError) {
-	r = AlertRule{Name: name, Text: text, Severity: defaultSeverity(name), Over: time.Minute, Requests: 20}
+	p := alertParser{rule: AlertRule{
+		Name: name, Kind: name, Text: text, Severity: defaultSeverity(name), Over: time.Minute, Requests: 20,
+	}}
 	switch {
 	case name == "" || len(name) > maxAlertName:
-		return r, &valueError{fmt.Sprintf("has a name of %d bytes", len(name)), fmt.Sprintf("give it one of 1 to %d", maxAlertName)}
+		p.fail(fmt.Sprintf("give it one of 1 to %d", maxAlertName), "has a name of %d bytes", len(name))
 	case len(text) > maxAlertText:
-		return r, &valueError{fmt.Sprintf("is longer than %d bytes", maxAlertText), "make two rules of it"}
+		p.fail("make two rules of it", "is longer than %d bytes", maxAlertText)
+	default:
+		p.split(text)
+		p.readKind()
+		p.readScope()
+		p.readBounds()
+		p.readOptions()
 	}
-	words, err := alertWords(text)
-	if err != nil {
-		return r, err
+	if p.err != nil {
+		return AlertRule{}, p.err
 	}
-	p := alertParser{words: words}
-	r.Kind = name
-	if _, ok := alertKinds[p.peek()]; ok {
-		r.Kind = p.next()
-	}
-	kind, ok := alertKinds[r.Kind]
-	if !ok {
-		return r, unknownAlertKind(name, p.peek())
-	}
-	if err := p.scope(&r, kind); err != nil {
-		return r, err
-	}
-	if !isComparison(p.peek()) {
-		if kind.fallback == "" {
-			return r, &valueError{"has no bound", alertHint}
-		}
-		p.words = append(strings.Fields(kind.fallback), p.words...)
-	}
-	if err := cmp.Or(p.bound(&r, &r.Fire, kind), p.during(&r.Fire)); err != nil {
-		return r, err
-	}
-	// By default, an alert ends when the value was on the other side of the bound for as long as it took to
-	// fire.
-	r.Clear = AlertBound{Below: !r.Fire.Below, Equal: !r.Fire.Equal, Value: r.Fire.Value, For: r.Fire.For}
-	if p.take("until") {
-		if err := p.clear(&r, kind); err != nil {
-			return r, err
-		}
-	}
-	return r, p.options(&r, kind)
-}
-
-// alertWords splits text at spaces. Text in single quotes is one word.
-func alertWords(text string) (words []string, _ *valueError) {
-	for rest := strings.TrimSpace(text); rest != ""; rest = strings.TrimSpace(rest) {
-		word, after, _ := strings.Cut(rest, " ")
-		if quoted, ok := strings.CutPrefix(rest, "'"); ok {
-			if word, after, ok = strings.Cut(quoted, "'"); !ok || word == "" {
-				return nil, &valueError{"has a quote that is not closed, or nothing in it", "write 'the name'"}
-			}
-		}
-		words, rest = append(words, word), after
-	}
-	return words, nil
-}
-
-func unknownAlertKind(name, word string) *valueError {
-	kinds := sortedKeys(alertKinds)
-	what := fmt.Sprintf("measures nothing that is known: %q is not a kind of alert", name)
-	if word != "" && !isComparison(word) {
-		what = fmt.Sprintf("measures nothing that is known: neither %q nor %q is a kind of alert", name, word)
-	}
-	return &valueError{what, `begin it with one, as in "p99 > 1s for 5m": ` + strings.Join(kinds, ", ")}
+	return p.rule, nil
 }
 
 func isComparison(word string) bool { return strings.IndexAny(word, "<>") == 0 }
 
-// alertParser reads a rule word by word.
-type alertParser struct{ words []string }
+// alertParser reads a rule word by word. It goes on after an error, but only the first one counts.
+type alertParser struct {
+	words []string
+	rule  AlertRule
+	kind  alertKind
+	err   *valueError
+}
+
+func (p *alertParser) fail(hint, format string, args ...any) {
+	p.err = cmp.Or(p.err, &valueError{fmt.Sprintf(format, args...), hint})
+}
+
+// split finds the words of text. Text in single quotes is one word.
+func (p *alertParser) split(text string) {
+	for rest := strings.TrimSpace(text); rest != ""; rest = strings.TrimSpace(rest) {
+		word, after, _ := strings.Cut(rest, " ")
+		if quoted, ok := strings.CutPrefix(rest, "'"); ok {
+			if word, after, ok = strings.Cut(quoted, "'"); !ok || word == "" {
+				p.fail("write 'the name'", "has a quote that is not closed, or nothing in it")
+			}
+		}
+		p.words, rest = append(p.words, word), after
+	}
+}
 
 // peek returns the next word, or an empty text.
 func (p *alertParser) peek() string {
@@ -121,152 +90,154 @@ func (p *alertParser) take(word string) bool {
 	return true
 }
 
-// scope reads "by route" or "of route NAME".
-func (p *alertParser) scope(r *AlertRule, kind alertKind) *valueError {
-	of := p.peek() == "of"
-	if !of && p.peek() != "by" {
-		return nil
+// readKind reads what is measured, if that is not the name of the rule.
+func (p *alertParser) readKind() {
+	if _, named := alertKinds[p.peek()]; named {
+		p.rule.Kind = p.next()
 	}
-	word := p.next()
-	if !kind.scoped {
-		return &valueError{r.Kind + " is not measured by route or tenant", "leave " + word + " out"}
+	var known bool
+	if p.kind, known = alertKinds[p.rule.Kind]; known {
+		return
 	}
-	r.By = p.next()
-	single := r.By == "route" || r.By == "tenant"
-	if !single && (of || r.By != "operation" && r.By != "tenant,route") {
-		hint := "write " + word + " route or " + word + " tenant"
-		if !of {
-			hint += ", by operation or by tenant,route"
-		}
-		return &valueError{fmt.Sprintf("has %q after %s", r.By, word), hint}
+	what := fmt.Sprintf("%q is not a kind of alert", p.rule.Name)
+	if word := p.peek(); word != "" && !isComparison(word) {
+		what = fmt.Sprintf("neither %q nor %q is a kind of alert", p.rule.Name, word)
 	}
-	if r.By == "operation" && (r.Kind == "auth_failures" || r.Kind == "limit_violations") {
-		return &valueError{r.Kind + " is not measured by operation", "write by route or by tenant"}
-	}
-	if of {
-		if r.Only = p.next(); r.Only == "" || isComparison(r.Only) {
-			return &valueError{"does not say of which " + r.By, "write of " + r.By + " NAME"}
-		}
-	}
-	return nil
+	p.fail(`begin it with one, as in "p99 > 1s for 5m": `+strings.Join(sortedKeys(alertKinds), ", "),
+		"measures nothing that is known: %s", what)
 }
 
-// bound reads an operator and a value, with or without a space between.
-func (p *alertParser) bound(r *AlertRule, b *AlertBound, kind alertKind) *valueError {
+// readScope reads "by route" or "of route NAME".
+func (p *alertParser) readScope() {
+	if p.peek() != "of" && p.peek() != "by" {
+		return
+	}
+	r, word := &p.rule, p.next()
+	switch r.By = p.next(); {
+	case !p.kind.scoped:
+		p.fail("leave "+word+" out", "%s is not measured by route or tenant", r.Kind)
+	case word == "of" && r.By != "route" && r.By != "tenant":
+		p.fail("write of route or of tenant", "has %q after of", r.By)
+	case word == "of":
+		if r.Only = p.next(); r.Only == "" || isComparison(r.Only) {
+			p.fail("write of "+r.By+" NAME", "does not say of which %s", r.By)
+		}
+	case !slices.Contains([]string{"route", "tenant", "operation", "tenant,route"}, r.By):
+		p.fail("write by route or by tenant, by operation or by tenant,route", "has %q after by", r.By)
+	case r.By == "operation" && (r.Kind == "auth_failures" || r.Kind == "limit_violations"):
+		p.fail("write by route or by tenant", "%s is not measured by operation", r.Kind)
+	}
+}
+
+// readBounds reads when the alert fires, and when it ends.
+func (p *alertParser) readBounds() {
+	r := &p.rule
+	if !isComparison(p.peek()) {
+		if p.kind.units != "" {
+			p.fail(alertHint, "has no bound")
+		}
+		p.words = append([]string{">", "0"}, p.words...)
+	}
+	r.Fire, r.Share = p.bound()
+	r.Fire.For = p.during(0)
+	// By default, an alert ends when the value was on the other side of the bound for as long as it took to
+	// fire.
+	r.Clear = AlertBound{Below: !r.Fire.Below, Equal: !r.Fire.Equal, Value: r.Fire.Value, For: r.Fire.For}
+	if !p.take("until") {
+		return
+	}
+	if !isComparison(p.peek()) {
+		p.fail(`write it as "> 5% for 2m until < 2% for 5m"`, "has no bound after until")
+	}
+	b, share := p.bound()
+	switch {
+	case share != r.Share:
+		p.fail("use one unit for both bounds", "has bounds of two units")
+	case b.Below == r.Fire.Below || b.Below && b.Value > r.Fire.Value || !b.Below && b.Value < r.Fire.Value:
+		p.fail(`let until be on the other side, as in "> 5% until < 2%"`, "would begin and end at the same values")
+	}
+	r.Clear = b
+	r.Clear.For = p.during(r.Fire.For)
+}
+
+// bound reads an operator and a value, with or without a space between. share says that the value is in percent.
+func (p *alertParser) bound() (b AlertBound, share bool) {
 	word := p.next()
-	op := word[:len(word)-len(strings.TrimLeft(word, "<>="))]
-	value := word[len(op):]
+	value := strings.TrimLeft(word, "<>=")
+	op := strings.TrimSuffix(word, value)
 	if value == "" {
 		value = p.next()
 	}
 	if !slices.Contains([]string{">", ">=", "<", "<="}, op) {
-		return &valueError{fmt.Sprintf("has %q where a comparison is due", word), "write >, >=, < or <="}
+		p.fail("write >, >=, < or <=", "has %q where a comparison is due", word)
 	}
-	b.Below, b.Equal = op[0] == '<', len(op) == 2
+	b.Below, b.Equal = strings.HasPrefix(op, "<"), len(op) == 2
 	number, ok := leadingNumber(value)
 	if !ok {
-		return &valueError{fmt.Sprintf("has no number after %s", op), alertHint}
+		p.fail(alertHint, "has no number after %s", op)
 	}
-	unit := value[len(number):]
-	v, err := strconv.ParseFloat(number, 64)
-	wrong := &valueError{fmt.Sprintf("has %q as bound of %s", value, r.Kind), "write a number with one of these units: " + kind.units}
-	switch {
-	case err != nil:
-		return wrong
-	case kind.units == "":
-		if unit != "" {
-			return &valueError{wrong.Message, "write a number, without a unit"}
-		}
-	case unit == "%" && strings.Contains(kind.units, "%"):
-		v /= 100
-		r.Share = true
-	case unit == "/s" && strings.Contains(kind.units, "/s"):
-		r.Share = false
-	case kind.units == "ms" || kind.units == "d" || kind.units == "h":
-		d, err := ParseDuration(value)
-		if err != nil {
-			return wrong
-		}
-		v = d.Std().Seconds()
+	b.Value, _ = strconv.ParseFloat(number, 64) // a rule is too short for a number that is out of range
+	d, notDuration := ParseDuration(value)
+	switch unit, units := value[len(number):], p.kind.units; {
+	case units == "" && unit == "", unit == "/s" && strings.Contains(units, "/s"):
+	case units == "":
+		p.fail("write a number, without a unit", "has %q as bound of %s", value, p.rule.Kind)
+	case unit == "%" && strings.Contains(units, "%"):
+		b.Value, share = b.Value/100, true
+	case (units == "ms" || units == "d" || units == "h") && notDuration == nil:
+		b.Value = d.Std().Seconds()
 	default:
-		return wrong
+		p.fail("write a number with one of these units: "+units, "has %q as bound of %s", value, p.rule.Kind)
 	}
-	b.Value = v
-	return nil
+	return b, share
 }
 
-// during reads "for TIME", if it is the next.
-func (p *alertParser) during(b *AlertBound) (err *valueError) {
+// during reads "for TIME". If that is not the next, it returns otherwise.
+func (p *alertParser) during(otherwise time.Duration) time.Duration {
 	if p.take("for") {
-		b.For, err = p.duration("for")
+		return p.duration("for")
 	}
-	return err
+	return otherwise
 }
 
-func (p *alertParser) duration(after string) (time.Duration, *valueError) {
+func (p *alertParser) duration(after string) time.Duration {
 	word := p.next()
 	d, err := ParseDuration(word)
 	if err != nil {
-		return 0, &valueError{fmt.Sprintf("has %q after %s", word, after), "write a length of time, such as 30s or 5m"}
+		p.fail("write a length of time, such as 30s or 5m", "has %q after %s", word, after)
 	}
-	return d.Std(), nil
+	return d.Std()
 }
 
-// clear reads what follows until: when the alert ends.
-func (p *alertParser) clear(r *AlertRule, kind alertKind) *valueError {
-	if !isComparison(p.peek()) {
-		return &valueError{"has no bound after until", `write it as "> 5% for 2m until < 2% for 5m"`}
-	}
-	share := r.Share
-	b := AlertBound{For: r.Fire.For}
-	if err := p.bound(r, &b, kind); err != nil {
-		return err
-	}
-	if r.Share != share {
-		return &valueError{"has bounds of two units", "use one unit for both bounds"}
-	}
-	if b.Below == r.Fire.Below || b.Below && b.Value > r.Fire.Value || !b.Below && b.Value < r.Fire.Value {
-		return &valueError{"would begin and end at the same values", `let until be on the other side, as in "> 5% until < 2%"`}
-	}
-	r.Clear = b
-	return p.during(&r.Clear)
-}
-
-// options reads the remaining options.
-func (p *alertParser) options(r *AlertRule, kind alertKind) *valueError {
+// readOptions reads the remaining words.
+func (p *alertParser) readOptions() {
+	r := &p.rule
 	if r.Kind == "traffic" {
 		r.Over = 5 * time.Minute // a shorter time is too noisy beside the mean of an hour
 	}
 	for word := p.next(); word != ""; word = p.next() {
-		requests := kind.scoped || r.Kind == "traffic"
 		switch {
-		case (word == "over" || word == "min") && !requests:
-			return &valueError{r.Kind + " does not look at requests", "leave " + word + " out"}
+		case (word == "over" || word == "min") && !p.kind.scoped && r.Kind != "traffic":
+			p.fail("leave "+word+" out", "%s does not look at requests", r.Kind)
 		case word == "over":
-			d, err := p.duration(word)
-			if err != nil {
-				return err
+			if r.Over = p.duration(word); r.Over < time.Second || r.Over > maxAlertOver {
+				p.fail("write over 1s to over 24h", "looks too far back or not at all")
 			}
-			if d < time.Second || d > maxAlertOver {
-				return &valueError{"looks too far back or not at all", "write over 1s to over 24h"}
-			}
-			r.Over = d
 		case word == "min":
 			text := p.next()
 			n, err := strconv.ParseUint(text, 10, 32)
-			if err != nil || n == 0 {
-				return &valueError{fmt.Sprintf("has %q after min", text), "write how many requests there have to be at least, such as min 20"}
+			if r.Requests = n; err != nil || n == 0 {
+				p.fail("write how many requests there have to be at least, such as min 20", "has %q after min", text)
 			}
-			r.Requests = n
 		case word == "severity":
 			if r.Severity = p.next(); !slices.Contains(AlertSeverities, r.Severity) {
-				return &valueError{fmt.Sprintf("has %q as severity", r.Severity), "write page, ticket or info"}
+				p.fail("write page, ticket or info", "has %q as severity", r.Severity)
 			}
 		default:
-			return &valueError{fmt.Sprintf("has %q, which is not understood there", word), `the order is: "p99 by route > 1s for 5m until < 800ms for 5m over 1m min 20 severity page"`}
+			p.fail(`the order is: "p99 by route > 1s for 5m until < 800ms for 5m over 1m min 20 severity page"`,
+				"has %q, which is not understood there", word)
 		}
 	}
-	return nil
 }
 
 const alertHint = `write it as "> 5% for 2m"`

@@ -45,9 +45,8 @@ var AlertSeverities = []string{"info", "ticket", "page"}
 
 // alertKind says what a rule of one kind may contain.
 type alertKind struct {
-	units    string // of the bound, as hints show them; empty: a plain number
-	scoped   bool   // may have by and of, over and min
-	fallback string // the bound when none is given; empty: a bound is required
+	units  string // of the bound, as hints show them; empty: a plain number, and "> 0" where a rule has no bound
+	scoped bool   // may have by and of, over and min
 }
 
 var alertKinds = map[string]alertKind{
@@ -59,28 +58,28 @@ var alertKinds = map[string]alertKind{
 	"traffic":          {units: "%"},
 	"auth_failures":    {units: "%, /s", scoped: true},
 	"limit_violations": {units: "%, /s", scoped: true},
-	"upstream_down":    {fallback: "> 0"},
-	"node_lost":        {fallback: "> 0"},
-	"redis_down":       {fallback: "> 0"},
-	"store_down":       {fallback: "> 0"},
+	"upstream_down":    {},
+	"node_lost":        {},
+	"redis_down":       {},
+	"store_down":       {},
 	"certificate":      {units: "d"},
-	"acme":             {fallback: "> 0"},
-	"domain_given_up":  {fallback: "> 0"},
+	"acme":             {},
+	"domain_given_up":  {},
 	"disk":             {units: "%"},
 
 	"error_rise":        {units: "%", scoped: true},
 	"latency_rise":      {units: "%", scoped: true},
 	"client_errors":     {units: "%"},
 	"auth_rise":         {units: "%"},
-	"attacks":           {fallback: "> 0"},
-	"bans":              {fallback: "> 0"},
-	"credential_banned": {fallback: "> 0"},
+	"attacks":           {},
+	"bans":              {},
+	"credential_banned": {},
 	"bypass":            {units: "h"},
 	"memory":            {units: "%"},
 	"open_files":        {units: "%"},
-	"config_refused":    {fallback: "> 0"},
-	"logs_dropped":      {fallback: "> 0"},
-	"limits_alone":      {fallback: "> 0"},
+	"config_refused":    {},
+	"logs_dropped":      {},
+	"limits_alone":      {},
 	"budget":            {units: "%"},
 }
 

@@ -8,22 +8,26 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// decoder walks a YAML tree and the types of document.go together. It knows the position of every value, which
-// ones are in the file and which came from the environment.
+// provenance says, by their paths, where the settings of a document came from.
+type provenance struct {
+	sources   *Sources
+	positions map[string]Position
+	given     map[string]bool   // paths with a value in the file
+	written   map[string]string // what the file has where a variable was expanded
+	fromFile  map[string]bool   // paths whose value came from ${file:…}
+}
+
+// decoder walks a YAML tree and the types of document.go together, and notes where each value came from.
 type decoder struct {
 	*report
-	sources   *Sources
-	env       func(string) (string, bool)
-	findFile  func(name string) string // see [fileFinder]
-	origin    map[*yaml.Node]string    // the files of the nodes that are not from the main file
-	parts     map[*yaml.Node]listPart
-	positions map[string]Position
-	names     map[string]Position // of the names in tables
-	given     map[string]bool     // paths with a value in the file
-	written   map[string]string   // what the file has where a variable was expanded
-	fromFile  map[string]bool     // paths whose value came from ${file:…}
-	doubtful  map[string]bool     // paths whose value is probably not what was meant
-	defaults  bool                // decoding a default: nothing is recorded
+	provenance
+	env      func(string) (string, bool)
+	findFile func(name string) string // see [fileFinder]
+	origin   map[*yaml.Node]string    // the files of the nodes that are not from the main file
+	parts    map[*yaml.Node]listPart
+	names    map[string]Position // of the names in tables
+	doubtful map[string]bool     // paths whose value is probably not what was meant
+	defaults bool                // decoding a default: nothing is recorded
 }
 
 // newDecoder returns a decoder for the files of sources. A nil env is an empty environment.
@@ -32,9 +36,10 @@ func newDecoder(r *report, sources *Sources, env func(string) (string, bool)) *d
 		env = func(string) (string, bool) { return "", false }
 	}
 	return &decoder{
-		report: r, sources: sources, env: env, origin: map[*yaml.Node]string{}, parts: map[*yaml.Node]listPart{},
-		positions: map[string]Position{}, names: map[string]Position{}, given: map[string]bool{},
-		written: map[string]string{}, fromFile: map[string]bool{}, doubtful: map[string]bool{},
+		report: r, env: env, origin: map[*yaml.Node]string{}, parts: map[*yaml.Node]listPart{},
+		names: map[string]Position{}, doubtful: map[string]bool{},
+		provenance: provenance{sources: sources, positions: map[string]Position{}, given: map[string]bool{},
+			written: map[string]string{}, fromFile: map[string]bool{}},
 	}
 }
 
@@ -47,11 +52,6 @@ func (d *decoder) like(n *yaml.Node) *yaml.Node {
 		d.origin[&c] = file
 	}
 	return &c
-}
-
-func (d *decoder) document(root *yaml.Node, doc *Document) {
-	d.record("", root)
-	d.section(root, reflect.ValueOf(doc).Elem(), "")
 }
 
 // value decodes n into v. f is the field that v is, or that contains it. It reports whether a value was given.
@@ -69,10 +69,9 @@ func (d *decoder) value(n *yaml.Node, v reflect.Value, path string, f field) boo
 	}
 	composite := t.Kind() == reflect.Slice && t != hostsType || t.Kind() == reflect.Map || isSection(t)
 	if composite && isNull(n) {
-		if f.need {
-			return false
+		if !f.need { // otherwise the error "is missing" follows
+			d.warnAt(d.pos(n), path, "has no value and counts as absent", "remove the key, or give it a value")
 		}
-		d.warnAt(d.pos(n), path, "has no value and counts as absent", "remove the key, or give it a value")
 		return false
 	}
 	switch {
@@ -116,10 +115,9 @@ func (d *decoder) section(n *yaml.Node, v reflect.Value, path string) {
 		key := e.key.Value
 		f, known := fieldOf(t, key)
 		if !known {
-			if path == "" && strings.HasPrefix(key, "x-") {
-				continue // a place for anchors
+			if path != "" || !strings.HasPrefix(key, "x-") { // those are places for anchors
+				d.unknownKey(e.key, path, t)
 			}
-			d.unknownKey(e.key, path, t)
 			continue
 		}
 		at := keyPath(path, key)
@@ -148,10 +146,10 @@ func (d *decoder) fill(v reflect.Value, path string, given map[string]bool) {
 			continue
 		}
 		fv := v.FieldByIndex(f.index)
-		if n := defaultNode(f); n != nil {
+		if f.preset != nil {
 			was := d.defaults
 			d.defaults = true
-			d.value(n, fv, at, f)
+			d.value(f.preset, fv, at, f)
 			d.defaults = was
 		} else if isSection(f.typ) {
 			d.fill(fv, at, nil)
@@ -161,10 +159,9 @@ func (d *decoder) fill(v reflect.Value, path string, given map[string]bool) {
 
 // groupHint shows how a group of settings is written: with its required settings, or else with its first.
 func groupHint(t reflect.Type) string {
-	fields := fieldsOf(t)
-	var keys, needed []string
-	for _, f := range fields {
-		keys = append(keys, f.key)
+	keys := keysOf(t)
+	var needed []string
+	for _, f := range fieldsOf(t) {
 		if f.need {
 			needed = append(needed, f.key+": …")
 		}
@@ -176,10 +173,7 @@ func groupHint(t reflect.Type) string {
 }
 
 func (d *decoder) unknownKey(key *yaml.Node, path string, t reflect.Type) {
-	var keys []string
-	for _, f := range fieldsOf(t) {
-		keys = append(keys, f.key)
-	}
+	keys := keysOf(t)
 	hint := cmp.Or(foreignKeyHint(key.Value, keys), DidYouMean(ourName(key.Value, keys), "keys here", keys))
 	d.at(d.pos(key), keyPath(path, key.Value), "unknown key", hint)
 }
@@ -255,11 +249,7 @@ func (d *decoder) entries(n *yaml.Node, path string) []entry {
 
 // merged returns the pairs that <<: n adds.
 func (d *decoder) merged(n *yaml.Node, path string) (all []entry) {
-	items := []*yaml.Node{n}
-	if n = resolved(n); n.Kind == yaml.SequenceNode {
-		items = n.Content
-	}
-	for _, item := range items {
+	for _, item := range itemsOf(n) {
 		if item = resolved(item); item.Kind == yaml.MappingNode {
 			all = append(all, d.entries(item, path)...)
 		} else {

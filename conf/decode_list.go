@@ -125,8 +125,8 @@ func isExpression(text string) bool {
 // freeText reports whether an item of f may have commas and spaces.
 func freeText(f field) bool {
 	return f.typ == secretType || slices.Contains([]string{
-		"tenants", "tiers", "require", "scopes", "roles_claim", "permissions_claim", "rules", "remove", "fields", "safe", "to",
-		"trusted_ca",
+		"tenants", "tiers", "require", "scopes", "roles_claim", "permissions_claim", "rules", "remove", "fields",
+		"safe", "to", "trusted_ca",
 	}, f.key)
 }
 
@@ -141,13 +141,14 @@ func splitList(text string, bySpaces bool) []string {
 		}
 	}
 	var items []string
+	separates := func(c rune) bool { return c == ',' || bySpaces && unicode.IsSpace(c) }
 	for line := range strings.Lines(text) {
 		if blankLine(line) {
 			continue
 		}
 		line, _, _ = strings.Cut(line, " #")
 		first := len(items)
-		for _, item := range strings.FieldsFunc(line, func(c rune) bool { return c == ',' || bySpaces && unicode.IsSpace(c) }) {
+		for _, item := range strings.FieldsFunc(line, separates) {
 			item, _ = unquote(strings.TrimSpace(item))
 			switch last := len(items) - 1; {
 			case item == "":

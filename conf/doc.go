@@ -7,7 +7,7 @@
 //	                                (all of them, with line, column and what would be right)
 //
 // The strict decoder, the JSON Schema ([Schema]) and docs/settings.md are generated from the struct tags
-// in the files document*.go. defaults.go has every default with its reason.
+// in the files document*.go. The tags also have every constant default with its reason; defaults.go derives the others.
 //
 // # Invariants
 //

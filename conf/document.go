@@ -11,17 +11,18 @@ package conf
 // `soon` marks a setting that is accepted and checked but has no effect yet; the
 // description says so, and check and serve warn when it is used. `min` and `max` bound a number, a duration or
 // a size. `lines:"true"` lets a text have several lines. `file:"true"` marks names of files: see [fileFinder].
-// `short:"true"` is the key that a plain text stands for, in place of a mapping.
+// `short:"true"` is the key that a plain text stands for, in place of a mapping. `default` is written as in a file, and
+// `why` is its reason; the description ends with it, unless it has its own "Default:" or "Absent:".
 type Document struct {
 	Node      Node               `yaml:"node" doc:"This process: its name, its data, and how it stops."`
-	Listeners []Listener         `yaml:"listeners" doc:"The addresses that accept client traffic. Absent: one plain listener on :8080."`
+	Listeners []Listener         `yaml:"listeners" doc:"The addresses that accept client traffic. Absent: one plain listener on :8080." default:"[{address: \":8080\"}]" why:"a first try needs no privileged port and no certificate"`
 	Admin     Admin              `yaml:"admin" doc:"The private listener: metrics, health checks and control."`
 	Store     *Store             `yaml:"store" doc:"The database of tenants, keys and policies. Absent: SQLite in node.data_dir; with a cluster, none."`
 	Redis     *Redis             `yaml:"redis" doc:"The authority that makes quotas exact across nodes."`
 	Cluster   *Cluster           `yaml:"cluster" doc:"Membership and gossip between nodes, which share quotas and bans."`
 	Auth      Auth               `yaml:"auth" doc:"Who may call: token issuers, API keys, the tenant header."`
 	TrustedCA OneOrMore          `yaml:"trusted_ca" file:"true" doc:"Files with your own certificate authorities. All connections that sluice makes trust them beside those of the system, unless they have a ca of their own: to issuers, ACME authorities, services, webhooks, mail servers, receivers of logs, Redis and the database. Read at the start. Absent: only those of the system."`
-	Tiers     map[string]Limit   `yaml:"tiers" doc:"Quotas by tier name. Absent: standard, premium and enterprise at 1,000, 5,000 and 10,000 requests an hour."`
+	Tiers     map[string]Limit   `yaml:"tiers" doc:"Quotas by tier name. Absent: standard, premium and enterprise at 1,000, 5,000 and 10,000 requests an hour." default:"{standard: {requests: 1000}, premium: {requests: 5000}, enterprise: {requests: 10000}}" why:"three common sizes; your own tiers replace them all"`
 	Limits    Limits             `yaml:"limits" doc:"Which limits apply to whom."`
 	Services  map[string]Service `yaml:"services" doc:"Upstream services by name."`
 
@@ -42,22 +43,18 @@ type Document struct {
 
 	Kubernetes *Kubernetes `yaml:"kubernetes" doc:"Serve the Gateways and routes of a Kubernetes cluster, beside those of this file. Absent: no connection to Kubernetes."`
 
-	file      string
-	hash      string
-	positions map[string]Position
-	given     map[string]bool   // paths with a value in the file
-	written   map[string]string // what the file has where a variable was expanded
-	fromFile  map[string]bool   // paths whose value came from ${file:…}
-	sources   *Sources
+	file string
+	hash string
+	provenance
 }
 
 // Node has the name of the process, its data directory and how it stops.
 type Node struct {
 	Name           string   `yaml:"name" doc:"Name in logs, metrics and the cluster. Default: the host name."`
-	DataDir        string   `yaml:"data_dir" doc:"Directory for data that must survive a restart. Default: ./data"`
-	DrainDelay     Duration `yaml:"drain_delay" doc:"How long a process that was told to stop still accepts connections while /readyz already answers 503, so that load balancers take it out before it refuses connections. Not used in upgrades. Default: 0s"`
-	DrainTimeout   Duration `yaml:"drain_timeout" doc:"How long requests in flight, WebSockets and event streams may continue after the process was told to stop or was replaced by an upgrade. Default: 30s"`
-	UpgradeTimeout Duration `yaml:"upgrade_timeout" doc:"How long a new process may take to become ready before the upgrade is abandoned. Default: 30s"`
+	DataDir        string   `yaml:"data_dir" doc:"Directory for data that must survive a restart." default:"./data" why:"next to the process, so that a first start needs no rights elsewhere"`
+	DrainDelay     Duration `yaml:"drain_delay" doc:"How long a process that was told to stop still accepts connections while /readyz already answers 503, so that load balancers take it out before it refuses connections. Not used in upgrades." default:"0s" why:"without a load balancer in front, a node can stop at once; otherwise use the time that the balancer takes to notice"`
+	DrainTimeout   Duration `yaml:"drain_timeout" doc:"How long requests in flight, WebSockets and event streams may continue after the process was told to stop or was replaced by an upgrade." default:"30s" why:"service managers wait at least this long; a transfer that takes longer is cut off"`
+	UpgradeTimeout Duration `yaml:"upgrade_timeout" doc:"How long a new process may take to become ready before the upgrade is abandoned." default:"30s" why:"many times what a healthy start takes with certificates, key sets and caches; the old process serves meanwhile"`
 }
 
 // Listener is one address that accepts client traffic.
@@ -70,10 +67,10 @@ type Listener struct {
 	ProxyProtocol  bool                `yaml:"proxy_protocol" doc:"Connections from trusted_proxies must begin with a PROXY protocol header, version 1 or 2, which has the client's address; those without one are closed. Other connections must not have one."`
 	HTTP3          bool                `yaml:"http3" doc:"Serve HTTP/3 on the same UDP port." soon:"HTTP/1.1 and HTTP/2 are served"`
 	TLS            *TLS                `yaml:"tls" doc:"Serve TLS. Absent: plain HTTP."`
-	Engine         string              `yaml:"engine" enum:"auto|nethttp" doc:"Without effect: both words mean sluice's own server. Default: auto"`
-	EncodedSlash   string              `yaml:"encoded_slash" enum:"same_route|refuse|keep" doc:"What happens to a path with %2F or %5C, which some services read as a slash: same_route accepts it if the same route matches either way, or one that has all rules of the other, and otherwise answers 400; refuse always answers 400; keep matches and forwards it unchanged. Default: same_route"`
+	Engine         string              `yaml:"engine" enum:"auto|nethttp" doc:"Without effect: both words mean sluice's own server." default:"auto" why:"there is one server"`
+	EncodedSlash   string              `yaml:"encoded_slash" enum:"same_route|refuse|keep" doc:"What happens to a path with %2F or %5C, which some services read as a slash: same_route accepts it if the same route matches either way, or one that has all rules of the other, and otherwise answers 400; refuse always answers 400; keep matches and forwards it unchanged." default:"same_route" why:"GitLab, npm and others have such paths, and no service gets a path that belongs to another route"`
 	Timeout        ListenerTimeouts    `yaml:"timeout" doc:"How long a client may take."`
-	MaxHeader      Size                `yaml:"max_header" min:"1KiB" max:"16MiB" doc:"Largest size of request line and header together; larger ones get 431. Default: 64KiB"`
+	MaxHeader      Size                `yaml:"max_header" min:"1KiB" max:"16MiB" doc:"Largest size of request line and header together; larger ones get 431." default:"64KiB" why:"tokens with many permissions fit, and a client that sends no body holds little memory"`
 	MinRate        Size                `yaml:"min_rate" min:"1B" max:"1MiB" doc:"Lowest rate of a request body in bytes a second, on average over the time that sluice waits for it; slower ones get 408. It also holds for a client that reads its response. Absent: 240B with timeout.body, else any rate."`
 	Connections    ListenerConnections `yaml:"connections" doc:"Limits on the number of connections."`
 
@@ -88,17 +85,17 @@ type ListenerConnections struct {
 
 // ListenerTimeouts limits how long a slow or silent client can hold a connection.
 type ListenerTimeouts struct {
-	Header Duration `yaml:"header" min:"1ms" doc:"Time for the TLS handshake, the request line and the header. Default: 60s"`
+	Header Duration `yaml:"header" min:"1ms" doc:"Time for the TLS handshake, the request line and the header." default:"60s" why:"as long as nginx waits; small devices need many seconds for a TLS handshake"`
 	Body   Duration `yaml:"body" min:"1ms" doc:"How long sluice waits for a body before min_rate applies. Absent: 10s with min_rate."`
-	Write  Duration `yaml:"write" min:"1ms" doc:"How long one write of a response may wait for a client that does not read. Default: 60s"`
-	Idle   Duration `yaml:"idle" min:"1ms" doc:"How long a kept-alive connection may wait for its next request. Default: 75s"`
+	Write  Duration `yaml:"write" min:"1ms" doc:"How long one write of a response may wait for a client that does not read." default:"60s" why:"a client that has lost its network comes back within that, or not at all"`
+	Idle   Duration `yaml:"idle" min:"1ms" doc:"How long a kept-alive connection may wait for its next request." default:"75s" why:"longer than the 60s of common load balancers, so that they close connections before sluice does"`
 }
 
 // TLS has the certificates of a listener and its oldest TLS version.
 type TLS struct {
 	Certificates []Certificate `yaml:"certificates" doc:"Certificate and key files. The name that the client asks for (SNI) selects one; without a name, the first is used."`
 	ACME         *ACME         `yaml:"acme" doc:"Obtain and renew certificates by ACME. For a name that certificates have, too, those are used."`
-	MinVersion   string        `yaml:"min_version" enum:"1.2|1.3" doc:"Oldest TLS version accepted. Default: 1.2"`
+	MinVersion   string        `yaml:"min_version" enum:"1.2|1.3" doc:"Oldest TLS version accepted." default:"\"1.2\"" why:"RFC 8996 forbids older ones; 1.3 alone still shuts out some clients"`
 	Legacy       bool          `yaml:"legacy" doc:"Also accept old clients: cipher suites of TLS 1.2 with RSA key exchange or CBC. Clients that have better ones still use those."`
 	Client       *ClientTLS    `yaml:"client" doc:"Ask clients for certificates (mTLS). Absent: none."`
 }
@@ -107,7 +104,7 @@ type TLS struct {
 type ClientTLS struct {
 	CA      string `yaml:"ca" file:"true" need:"true" doc:"PEM file with the authorities that issue the certificates; reloaded when it changes."`
 	CRL     string `yaml:"crl" file:"true" doc:"File with their revocation lists, in PEM, or with one in DER; reloaded when it changes."`
-	Mode    string `yaml:"mode" enum:"required|optional" doc:"required: clients without a certificate cannot connect; optional: they can. A wrong certificate is always refused. Default: required"`
+	Mode    string `yaml:"mode" enum:"required|optional" doc:"required: clients without a certificate cannot connect; optional: they can. A wrong certificate is always refused." default:"required" why:"whoever asks for certificates usually wants nobody without one"`
 	Tenant  string `yaml:"tenant" enum:"common_name|organization|organizational_unit|dns|email|uri" doc:"Field of the certificate that names the tenant. Absent: the certificate names none."`
 	Subject string `yaml:"subject" enum:"common_name|organization|organizational_unit|dns|email|uri" doc:"Field of the certificate that names the caller. With tenant or subject, the certificate is a credential like a token; without both, it only admits the connection."`
 }
@@ -120,7 +117,7 @@ type Certificate struct {
 
 // Admin is the private listener.
 type Admin struct {
-	Address string       `yaml:"address" doc:"host:port for metrics, health checks and control. Default: 127.0.0.1:9090"`
+	Address string       `yaml:"address" doc:"host:port for metrics, health checks and control." default:"127.0.0.1:9090" why:"only this machine has control until you decide otherwise"`
 	Hosts   []string     `yaml:"hosts" doc:"Public names by which the admin listener is reached, such as sluice.example.com or *.ops.example.com. IP addresses, the name in address, names without a dot and private ones (.local, .internal, .svc) need not be listed."`
 	URL     string       `yaml:"url" doc:"Public URL of the web page, such as https://sluice.example.com; alerts link to it. Its name need not be in hosts."`
 	Token   Secret       `yaml:"token" doc:"Bearer token of the bootstrap operator. Absent: sluice makes one at the first start and keeps it in DATA_DIR/admin.token, which only the owner can read."`
@@ -134,13 +131,13 @@ type Admin struct {
 
 // AdminSession bounds the sessions of the web page.
 type AdminSession struct {
-	IdleTimeout Duration `yaml:"idle_timeout" min:"1m" max:"7d" doc:"How long a session lasts while the operator does not use the page. Default: 1h"`
-	MaxAge      Duration `yaml:"max_age" min:"1m" max:"30d" doc:"How long a session lasts at most. Default: 12h"`
+	IdleTimeout Duration `yaml:"idle_timeout" min:"1m" max:"7d" doc:"How long a session lasts while the operator does not use the page." default:"1h" why:"after that time without use, the operator has probably left"`
+	MaxAge      Duration `yaml:"max_age" min:"1m" max:"30d" doc:"How long a session lasts at most." default:"12h" why:"one sign-in for the longest shift"`
 }
 
 // AdminAudit has the settings of the audit log, which is in the database.
 type AdminAudit struct {
-	Keep Duration `yaml:"keep" min:"1d" max:"36500d" doc:"How long entries are kept in the database. Default: 400d"`
+	Keep Duration `yaml:"keep" min:"1d" max:"36500d" doc:"How long entries are kept in the database." default:"400d" why:"a month can be compared with the same month of the year before"`
 }
 
 // AdminOIDC is the identity provider of operators.
@@ -161,12 +158,12 @@ type Store struct {
 
 // Cluster is the gossip between nodes.
 type Cluster struct {
-	Bind          string   `yaml:"bind" doc:"host:port for gossip, TCP and UDP. Default: 0.0.0.0:7946"`
+	Bind          string   `yaml:"bind" doc:"host:port for gossip, TCP and UDP." default:"0.0.0.0:7946" why:"the usual port of the gossip library"`
 	Advertise     string   `yaml:"advertise" doc:"IP address, with or without a port, at which other nodes reach this one. Absent: the bound address, or that of the default route."`
 	Join          []string `yaml:"join" doc:"Addresses or DNS names of other nodes."`
 	Secret        Secret   `yaml:"secret" need:"true" doc:"Key that encrypts and authenticates gossip: 16, 24 or 32 bytes, base64."`
 	AcceptSecrets []Secret `yaml:"accept_secrets" doc:"Further keys that are accepted from other nodes while keys are changed; at most two."`
-	Label         string   `yaml:"label" doc:"Name of the cluster; nodes with another label are refused. Default: sluice"`
+	Label         string   `yaml:"label" doc:"Name of the cluster; nodes with another label are refused." default:"sluice" why:"keeps other users of the gossip library on the network apart"`
 	Nodes         int      `yaml:"nodes" min:"1" doc:"How many nodes the cluster has. A node that has just started does not become the owner of quotas before it sees more than half of them. Absent: as many as it sees, which is right unless nodes start while they cannot see each other."`
 }
 
@@ -177,8 +174,8 @@ type Auth struct {
 	APIKeys              *APIKeys         `yaml:"api_keys" doc:"Keys for external integrations."`
 	TenantHeader         TenantHeader     `yaml:"tenant_header" doc:"Whether a header may name the tenant."`
 	SuperAdminPermission string           `yaml:"super_admin_permission" doc:"Permission that exempts its holder from limits. Absent: nobody is exempt."`
-	CacheTokens          int              `yaml:"cache_tokens" min:"0" doc:"How many verified tokens are cached. Default: 100000"`
-	ExpiredStreams       string           `yaml:"expired_streams" enum:"end|keep" doc:"What happens to a WebSocket or an event stream when the token that it began with expires: end closes it; keep leaves it open until one side closes it. Default: end"`
+	CacheTokens          int              `yaml:"cache_tokens" min:"0" doc:"How many verified tokens are cached." default:"100000" why:"for most platforms, all callers of an hour"`
+	ExpiredStreams       string           `yaml:"expired_streams" enum:"end|keep" doc:"What happens to a WebSocket or an event stream when the token that it began with expires: end closes it; keep leaves it open until one side closes it." default:"end" why:"a token's permissions end with it; clients open the stream again with their next one"`
 }
 
 // Issuer is one OpenID Connect or OAuth 2.0 authority, such as an Auth0 tenant.
@@ -186,11 +183,11 @@ type Issuer struct {
 	Issuer           string    `yaml:"issuer" need:"true" doc:"Exact value of the iss claim, including the final slash of Auth0's. {tenantid} in an issuer of Entra ID stands for every organization."`
 	Audience         string    `yaml:"audience" need:"true" doc:"Value that must be in the aud claim, or, in a token without aud such as those of Cognito, in client_id or azp."`
 	JWKSURL          string    `yaml:"jwks_url" doc:"URL of the keys: https, http or file:///… Absent: the one in the issuer's .well-known/openid-configuration, or else its .well-known/jwks.json."`
-	Algorithms       []string  `yaml:"algorithms" doc:"Accepted signature algorithms. Default: [RS256, ES256, EdDSA]"`
-	TenantClaim      string    `yaml:"tenant_claim" doc:"Claim with the tenant. It is first looked up as a literal name, then as a dotted path, in which * is the only member of an object. Default: org_id"`
+	Algorithms       []string  `yaml:"algorithms" doc:"Accepted signature algorithms." default:"[RS256, ES256, EdDSA]" why:"what identity providers sign with; add others only when you know why"`
+	TenantClaim      string    `yaml:"tenant_claim" doc:"Claim with the tenant. It is first looked up as a literal name, then as a dotted path, in which * is the only member of an object." default:"org_id" why:"where Auth0 puts the organization"`
 	TierClaim        string    `yaml:"tier_claim" doc:"Claim with the tier. Absent: the default tier."`
-	PermissionsClaim OneOrMore `yaml:"permissions_claim" doc:"Claim with the permissions, a list or a space-separated text. The permissions of several claims, such as [scp, roles], are combined. Default: permissions"`
-	Leeway           Duration  `yaml:"leeway" max:"10m" doc:"Clock difference allowed in exp and nbf. Default: 30s"`
+	PermissionsClaim OneOrMore `yaml:"permissions_claim" doc:"Claim with the permissions, a list or a space-separated text. The permissions of several claims, such as [scp, roles], are combined." default:"permissions" why:"where Auth0 puts the permissions"`
+	Leeway           Duration  `yaml:"leeway" max:"10m" doc:"Clock difference allowed in exp and nbf." default:"30s" why:"clocks with NTP differ by less than a second, but those of virtual machines that were resumed by more"`
 }
 
 // OneOrMore is a list of names that may be written as one name.
@@ -198,12 +195,12 @@ type OneOrMore []string
 
 // APIKeys says how clients send API keys.
 type APIKeys struct {
-	Header string `yaml:"header" doc:"Header that carries the key. Default: X-API-Key"`
-	Prefix string `yaml:"prefix" doc:"Prefix of every key. Default: slc"`
+	Header string `yaml:"header" doc:"Header that carries the key." default:"X-API-Key" why:"the usual name"`
+	Prefix string `yaml:"prefix" doc:"Prefix of every key." default:"slc" why:"secret scanners find a leaked key by it"`
 }
 
 // TenantHeader says whether a header may name the tenant of a request.
 type TenantHeader struct {
-	Name  string `yaml:"name" doc:"Name of the header, to services and from trusted proxies. Default: X-Tenant-ID"`
-	Trust string `yaml:"trust" enum:"never|trusted_proxies" doc:"Whose header names the tenant when the credential names none. A request whose header contradicts its token is refused. Default: never"`
+	Name  string `yaml:"name" doc:"Name of the header, to services and from trusted proxies." default:"X-Tenant-ID" why:"the usual name"`
+	Trust string `yaml:"trust" enum:"never|trusted_proxies" doc:"Whose header names the tenant when the credential names none. A request whose header contradicts its token is refused." default:"never" why:"a header is not a credential"`
 }

@@ -5,12 +5,12 @@ package conf
 // Redirect sends clients to another address.
 type Redirect struct {
 	To     string `yaml:"to" need:"true" short:"true" doc:"Path or URL, such as /new/{path.*} or https://docs.example.com/. It may have {placeholders}. The client's query is added, unless to has a ?."`
-	Status string `yaml:"status" enum:"301|302|303|307|308" doc:"308 and 301 are permanent: browsers remember them. 307 and 308 keep the method and the body; 303 makes it a GET. Default: 307"`
+	Status string `yaml:"status" enum:"301|302|303|307|308" doc:"308 and 301 are permanent: browsers remember them. 307 and 308 keep the method and the body; 303 makes it a GET." default:"307" why:"a permanent redirect cannot be taken back from browsers that know it"`
 }
 
 // Respond is a fixed answer.
 type Respond struct {
-	Status  int               `yaml:"status" min:"200" max:"599" doc:"Status of the response. Default: 200"`
+	Status  int               `yaml:"status" min:"200" max:"599" doc:"Status of the response." default:"200" why:"the usual one"`
 	Headers map[string]string `yaml:"headers" doc:"Headers of the response."`
 	Text    string            `yaml:"text" short:"true" lines:"true" doc:"Body of the response."`
 	File    string            `yaml:"file" file:"true" doc:"File with the body, in place of text; at most 8 MiB, and read again when it changes."`

@@ -2,7 +2,6 @@ package conf
 
 import (
 	"cmp"
-	"fmt"
 	"strconv"
 	"strings"
 
@@ -94,9 +93,8 @@ const maxAmount = 1e15
 func (a *Amount) UnmarshalText(text []byte) error {
 	n, err := strconv.ParseFloat(strings.ReplaceAll(string(text), "_", ""), 64)
 	if err != nil || !(n >= 0 && n <= maxAmount) {
-		return &valueError{
-			fmt.Sprintf("%q is not an amount", text), "write a number from 0 on without a unit, such as 20, 0.15 or 1_000_000",
-		}
+		return wrongText(string(text), "is not an amount",
+			"write a number from 0 on without a unit, such as 20, 0.15 or 1_000_000")
 	}
 	*a = Amount(n)
 	return nil

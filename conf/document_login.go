@@ -18,12 +18,12 @@ type Login struct {
 	TenantClaim      string            `yaml:"tenant_claim" doc:"Claim with the tenant. Absent: as in auth.issuers, or org_id."`
 	TierClaim        string            `yaml:"tier_claim" doc:"Claim with the tier. Absent: as in auth.issuers, or none."`
 	PermissionsClaim OneOrMore         `yaml:"permissions_claim" doc:"Claim with the permissions. Absent: as in auth.issuers, or permissions."`
-	SendToken        string            `yaml:"send_token" enum:"access|id|none" doc:"Which token services get in Authorization: the access token, the ID token, or none. Default: access"`
-	Path             string            `yaml:"path" doc:"Prefix of the paths that the gateway answers itself on the hosts of the routes: login, callback, logout, logged-out, session and backchannel-logout. Default: /oauth2"`
-	Logout           string            `yaml:"logout" enum:"issuer|local" doc:"issuer: a log-out ends the session at the provider, too; local: only at the gateway. Default: issuer"`
+	SendToken        string            `yaml:"send_token" enum:"access|id|none" doc:"Which token services get in Authorization: the access token, the ID token, or none." default:"access" why:"it is the token that is meant for services"`
+	Path             string            `yaml:"path" doc:"Prefix of the paths that the gateway answers itself on the hosts of the routes: login, callback, logout, logged-out, session and backchannel-logout." default:"/oauth2" why:"as oauth2-proxy, whose callback URL the provider may know already"`
+	Logout           string            `yaml:"logout" enum:"issuer|local" doc:"issuer: a log-out ends the session at the provider, too; local: only at the gateway." default:"issuer" why:"otherwise the next visit logs the same person in again without a question"`
 	AfterLogout      string            `yaml:"after_logout" doc:"Path or URL that a browser goes to after the log-out. The provider must know it as a log-out URL. Absent: the provider's own page, or else /oauth2/logged-out."`
-	IdleTimeout      Duration          `yaml:"idle_timeout" min:"1s" max:"30d" doc:"How long a session lasts without a request or an open stream. Default: 2h"`
-	MaxAge           Duration          `yaml:"max_age" min:"1s" max:"30d" doc:"How long a session lasts at most. Default: 24h"`
+	IdleTimeout      Duration          `yaml:"idle_timeout" min:"1s" max:"30d" doc:"How long a session lasts without a request or an open stream." default:"2h" why:"longer than a meeting or a lunch"`
+	MaxAge           Duration          `yaml:"max_age" min:"1s" max:"30d" doc:"How long a session lasts at most." default:"24h" why:"the provider is asked again each day"`
 	DiscoveryURL     string            `yaml:"discovery_url" doc:"URL of the provider's metadata, if sluice reaches it by another address than browsers do. Absent: .well-known/openid-configuration below the issuer."`
 }
 

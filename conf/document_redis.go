@@ -10,7 +10,7 @@ type Redis struct {
 	SentinelUsername string    `yaml:"sentinel_username" doc:"ACL user of the sentinels."`
 	SentinelPassword Secret    `yaml:"sentinel_password" doc:"Password of the sentinels; that of the servers is not used for them. Absent: they need none."`
 	TLS              *RedisTLS `yaml:"tls" doc:"Use TLS, also with the sentinels; {} is enough for a certificate of a public authority. Absent: no TLS."`
-	Timeout          Duration  `yaml:"timeout" min:"1ms" doc:"Longest wait for an answer; a new connection may take a second more. Default: 50ms"`
+	Timeout          Duration  `yaml:"timeout" min:"1ms" doc:"Longest wait for an answer; a new connection may take a second more." default:"50ms" why:"far above a healthy round trip, and too short for a client to notice"`
 }
 
 // RedisTLS says how Redis is verified, and which client certificate it gets.

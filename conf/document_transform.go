@@ -48,6 +48,6 @@ type BodyChanges struct {
 	Remove []string             `yaml:"remove" doc:"Members to remove, such as customer.id or items.*.price."`
 	Rename map[string]string    `yaml:"rename" doc:"New names by the old ones."`
 	Set    map[string]JSONValue `yaml:"set" doc:"Values by member: a number, true, false, or a text, which may have {placeholders}. Without a value for one of them, the member is removed."`
-	Max    Size                 `yaml:"max" min:"1KiB" max:"64MiB" doc:"Largest body that is changed, also when it is unpacked. Default: 1MiB"`
-	Over   string               `yaml:"over" enum:"refuse|pass" doc:"What happens to a JSON body that cannot be changed, because it is larger or malformed: refuse answers with an error; pass forwards it unchanged. Default: refuse"`
+	Max    Size                 `yaml:"max" min:"1KiB" max:"64MiB" doc:"Largest body that is changed, also when it is unpacked." default:"1MiB" why:"larger bodies are uploads and exports, whose members nobody changes"`
+	Over   string               `yaml:"over" enum:"refuse|pass" doc:"What happens to a JSON body that cannot be changed, because it is larger or malformed: refuse answers with an error; pass forwards it unchanged." default:"refuse" why:"a member that must not pass does not pass in a large body either"`
 }

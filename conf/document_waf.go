@@ -4,11 +4,11 @@ package conf
 
 // WAF is the firewall.
 type WAF struct {
-	Mode      string               `yaml:"mode" enum:"off|detect|block" doc:"off: no inspection; detect: only log; block: refuse. Default: detect"`
-	Profile   string               `yaml:"profile" enum:"api|web" doc:"What the Core Rule Set is tuned for: api, where strings in JSON are data; or web, the rule set's own defaults, made for web sites. Default: api"`
-	Paranoia  int                  `yaml:"paranoia" min:"1" max:"4" doc:"Core Rule Set paranoia level, 1 to 4. Default: 1"`
-	Threshold int                  `yaml:"threshold" min:"1" max:"10000" doc:"Anomaly score from which a request is refused; a critical rule scores 5. Default: 5"`
-	Second    bool                 `yaml:"second_opinion" doc:"Rules of sluice in addition to the Core Rule Set, for what paranoia 1 misses: NoSQL, LDAP, mail, templates, XML, GraphQL and more. Default: true"`
+	Mode      string               `yaml:"mode" enum:"off|detect|block" doc:"off: no inspection; detect: only log; block: refuse." default:"detect" why:"the log shows what would be refused before anything is refused"`
+	Profile   string               `yaml:"profile" enum:"api|web" doc:"What the Core Rule Set is tuned for: api, where strings in JSON are data; or web, the rule set's own defaults, made for web sites." default:"api" why:"services get data, which contains file names, prose and code"`
+	Paranoia  int                  `yaml:"paranoia" min:"1" max:"4" doc:"Core Rule Set paranoia level, 1 to 4." default:"1" why:"no false alarms on ordinary APIs"`
+	Threshold int                  `yaml:"threshold" min:"1" max:"10000" doc:"Anomaly score from which a request is refused; a critical rule scores 5." default:"5" why:"one critical rule is enough, as the rule set intends"`
+	Second    bool                 `yaml:"second_opinion" doc:"Rules of sluice in addition to the Core Rule Set, for what paranoia 1 misses: NoSQL, LDAP, mail, templates, XML, GraphQL and more." default:"true" why:"of 10,000 ordinary requests they refuse none that the rule set lets pass"`
 	Rules     []string             `yaml:"rules" file:"true" doc:"Files with rules of your own in SecLang, in order."`
 	Limits    WAFLimits            `yaml:"limits" doc:"What an inspected request may contain. A request above a limit is refused, except for limits.body: see over."`
 	Engine    WAFEngine            `yaml:"engine" doc:"How much of the machine inspections may use at once."`
@@ -23,21 +23,21 @@ type WAF struct {
 
 // WAFLimits limits what an inspected request may contain.
 type WAFLimits struct {
-	Body       Size     `yaml:"body" min:"1KiB" max:"16MiB" doc:"How much of a body is inspected; it is held in memory. Files in a form do not count. Default: 1MiB"`
-	Over       string   `yaml:"over" enum:"deny|pass" doc:"What happens to a body above limits.body whose type is inspected: pass inspects the beginning, forwards the body if that has no attack, and says so in the log; deny answers 413. Default: pass"`
-	Arguments  int      `yaml:"arguments" min:"1" max:"100000" doc:"Most values in query and body together. Default: 100000"`
-	NameLength Size     `yaml:"name_length" min:"16B" doc:"Longest name of an argument, with its path. Default: 512B"`
-	Depth      int      `yaml:"depth" min:"1" max:"512" doc:"Deepest nesting of JSON. Default: 32"`
-	Parts      int      `yaml:"parts" min:"1" max:"10000" doc:"Most parts of a multipart body. Default: 1000"`
-	CPU        Duration `yaml:"cpu" min:"1ms" max:"10s" doc:"Approximate processor time that the inspection of one request may take, for each 32 KiB of its body. It is counted in units of work, so that the result is the same on every machine. Default: 20ms"`
-	DTD        string   `yaml:"dtd" enum:"deny|pass" doc:"What happens to XML with a document type declaration, which can declare entities and external documents. Default: deny"`
+	Body       Size     `yaml:"body" min:"1KiB" max:"16MiB" doc:"How much of a body is inspected; it is held in memory. Files in a form do not count." default:"1MiB" why:"larger bodies are mostly files and exports"`
+	Over       string   `yaml:"over" enum:"deny|pass" doc:"What happens to a body above limits.body whose type is inspected: pass inspects the beginning, forwards the body if that has no attack, and says so in the log; deny answers 413." default:"pass" why:"large requests are ordinary, and the log tells which had more than was inspected"`
+	Arguments  int      `yaml:"arguments" min:"1" max:"100000" doc:"Most values in query and body together." default:"100000" why:"more than lists of thousands of records have; limits.cpu bounds the work for them"`
+	NameLength Size     `yaml:"name_length" min:"16B" doc:"Longest name of an argument, with its path." default:"512B" why:"names that people choose are shorter"`
+	Depth      int      `yaml:"depth" min:"1" max:"512" doc:"Deepest nesting of JSON." default:"32" why:"deeper documents are made to exhaust parsers"`
+	Parts      int      `yaml:"parts" min:"1" max:"10000" doc:"Most parts of a multipart body." default:"1000" why:"the most that Starlette and FastAPI read"`
+	CPU        Duration `yaml:"cpu" min:"1ms" max:"10s" doc:"Approximate processor time that the inspection of one request may take, for each 32 KiB of its body. It is counted in units of work, so that the result is the same on every machine." default:"20ms" why:"twice what ordinary texts need; many more expensive requests would be a denial of service"`
+	DTD        string   `yaml:"dtd" enum:"deny|pass" doc:"What happens to XML with a document type declaration, which can declare entities and external documents." default:"deny" why:"no API needs one, and every attack on XML parsers does"`
 }
 
 // WAFEngine limits how much of the machine inspections use.
 type WAFEngine struct {
 	Concurrency int      `yaml:"concurrency" min:"0" max:"4096" doc:"Most inspections at once that need the engine or have a large body. 0, or absent: half of the processors."`
-	Time        Duration `yaml:"time" min:"1ms" max:"1m" doc:"Longest time from the beginning of the wait for an inspection to its end. Default: 5s"`
-	Overload    string   `yaml:"overload" enum:"refuse|pass" doc:"What happens to a request that was not inspected in that time: refuse answers 503; pass forwards it without inspection and says so in the log. Default: refuse"`
+	Time        Duration `yaml:"time" min:"1ms" max:"1m" doc:"Longest time from the beginning of the wait for an inspection to its end." default:"5s" why:"several large requests at once may wait for each other"`
+	Overload    string   `yaml:"overload" enum:"refuse|pass" doc:"What happens to a request that was not inspected in that time: refuse answers 503; pass forwards it without inspection and says so in the log." default:"refuse" why:"a request that is not inspected may contain anything"`
 }
 
 // WAFTenant has the firewall settings of one tenant.
@@ -49,11 +49,11 @@ type WAFTenant struct {
 
 // WAFResponses says how responses of services are inspected.
 type WAFResponses struct {
-	Mode      string `yaml:"mode" enum:"off|detect|block" doc:"off: no inspection; detect: only log; block: withhold the response, so that the client gets 502. Default: off"`
-	Threshold int    `yaml:"threshold" min:"1" max:"10000" doc:"Anomaly score from which a response is withheld; most rules for responses score 4. Default: 4"`
-	Body      Size   `yaml:"body" min:"1KiB" max:"16MiB" doc:"Largest body that is inspected, also after decompression. It is held in memory until then. Default: 512KiB"`
-	Over      string `yaml:"over" enum:"pass|block" doc:"What happens to a response that cannot be inspected completely, because it is larger, partial (206), or has an unknown coding: pass forwards it and says so in the log; block withholds it. Default: pass"`
-	Memory    Size   `yaml:"memory" min:"1MiB" doc:"Memory for all responses that are held at once. When it is full, further responses cannot be inspected. Default: 256MiB"`
+	Mode      string `yaml:"mode" enum:"off|detect|block" doc:"off: no inspection; detect: only log; block: withhold the response, so that the client gets 502." default:"off" why:"it delays responses, and is for services that may reveal too much"`
+	Threshold int    `yaml:"threshold" min:"1" max:"10000" doc:"Anomaly score from which a response is withheld; most rules for responses score 4." default:"4" why:"one rule is enough, as the rule set intends"`
+	Body      Size   `yaml:"body" min:"1KiB" max:"16MiB" doc:"Largest body that is inspected, also after decompression. It is held in memory until then." default:"512KiB" why:"information that leaks by mistake is in small responses"`
+	Over      string `yaml:"over" enum:"pass|block" doc:"What happens to a response that cannot be inspected completely, because it is larger, partial (206), or has an unknown coding: pass forwards it and says so in the log; block withholds it." default:"pass" why:"a large response is usually what the client asked for"`
+	Memory    Size   `yaml:"memory" min:"1MiB" doc:"Memory for all responses that are held at once. When it is full, further responses cannot be inspected." default:"256MiB" why:"five hundred bodies of the largest size at once"`
 }
 
 // RouteResponses has the settings of one route or tenant for the inspection of responses.
@@ -89,15 +89,15 @@ type WAFExclusion struct {
 // Ban is a ban in the configuration file.
 type Ban struct {
 	Target string `yaml:"target" need:"true" doc:"An address or a network, or country=KP, asn=64496, tenant=, subject=, key=, route=, path=/api/export/* or agent=sqlmap."`
-	Action string `yaml:"action" enum:"block|challenge|tarpit" doc:"block answers 403; challenge answers 429 with the remaining time; tarpit delays requests by 3 seconds. Default: block"`
+	Action string `yaml:"action" enum:"block|challenge|tarpit" doc:"block answers 403; challenge answers 429 with the remaining time; tarpit delays requests by 3 seconds." default:"block" why:"a ban is meant to stop something"`
 	Reason string `yaml:"reason" need:"true" doc:"Why, for the person on call."`
 	Until  Time   `yaml:"until" need:"true" doc:"When it ends."`
 }
 
 // Detector says what is suspicious, and what is done about it.
 type Detector struct {
-	Mode               string        `yaml:"mode" enum:"off|observe|enforce" doc:"observe reports in the security log and the metrics whom it would ban; enforce bans. Default: observe"`
-	MaxFor             Duration      `yaml:"max_for" min:"1m" max:"365d" doc:"Longest ban. Each further ban of the same target lasts twice as long as the one before. Default: 24h"`
+	Mode               string        `yaml:"mode" enum:"off|observe|enforce" doc:"observe reports in the security log and the metrics whom it would ban; enforce bans." default:"observe" why:"shows first whom it would ban"`
+	MaxFor             Duration      `yaml:"max_for" min:"1m" max:"365d" doc:"Longest ban. Each further ban of the same target lasts twice as long as the one before." default:"24h" why:"addresses change owners within a day"`
 	BruteForce         DetectorRule  `yaml:"brute_force" doc:"Failed authentications from one address, at sluice or at a service (401). Absent: 20 per 10m, block for 15m."`
 	CredentialStuffing DetectorRule  `yaml:"credential_stuffing" doc:"Different failed credentials from one address. Absent: 10 per 10m, block for 30m."`
 	Scanning           DetectorRule  `yaml:"scanning" doc:"Different paths for which one address or subject got 401, 403, 404 or 405. Absent: 30 per 1m, block for 15m."`
@@ -117,10 +117,10 @@ type DetectorRule struct {
 
 // DetectorSurge compares a rate with the usual one.
 type DetectorSurge struct {
-	Factor int      `yaml:"factor" min:"2" max:"1000" doc:"How many times the usual rate is a surge. Default: 10"`
-	Floor  Rate     `yaml:"floor" doc:"Up to this rate nothing is a surge. Default: 20/s"`
-	Action string   `yaml:"action" enum:"observe|tarpit|challenge|block" doc:"Action against an address, subject or key; surges of tenants are only reported. Default: observe"`
-	For    Duration `yaml:"for" min:"1s" max:"365d" doc:"How long the first ban lasts. Default: 5m"`
+	Factor int      `yaml:"factor" min:"2" max:"1000" doc:"How many times the usual rate is a surge." default:"10" why:"campaigns and the morning peak multiply traffic by less"`
+	Floor  Rate     `yaml:"floor" doc:"Up to this rate nothing is a surge." default:"20/s" why:"a browser that opens a page can send this for a moment"`
+	Action string   `yaml:"action" enum:"observe|tarpit|challenge|block" doc:"Action against an address, subject or key; surges of tenants are only reported." default:"observe" why:"sudden success looks like a surge"`
+	For    Duration `yaml:"for" min:"1s" max:"365d" doc:"How long the first ban lasts." default:"5m" why:"short, because the surge may be legitimate"`
 }
 
 // IPLists refuse or always admit addresses.
@@ -137,6 +137,3 @@ type Geo struct {
 	Allow    []string `yaml:"allow" doc:"If given, only these countries are served. An address whose country is unknown, such as a private one, is then refused unless waf.ip.allow has it."`
 	DenyASN  []int    `yaml:"deny_asn" doc:"Numbers of autonomous systems to refuse."`
 }
-
-// Given reports whether the file has a value at a path, such as waf.mode.
-func (d *Document) Given(path string) bool { return d.given[path] }

@@ -8,7 +8,6 @@ import (
 	"encoding"
 	"encoding/hex"
 	"fmt"
-	"io"
 	"maps"
 	"reflect"
 	"slices"
@@ -16,35 +15,27 @@ import (
 	"strings"
 	"unicode"
 
-	"sluice/internal/must"
-
 	"go.yaml.in/yaml/v3"
 
+	"sluice/internal/must"
 	"sluice/internal/placeholder"
 	"sluice/internal/weburl"
 )
 
 // Effective returns d as YAML. Every default is filled in and marked, and every secret is redacted. Except for
 // the secrets, it is a configuration with the same meaning.
-func Effective(d *Document) ([]byte, error) {
-	e := encoder{doc: d, redact: true}
-	return marshal(e.section(reflect.ValueOf(d).Elem(), ""))
-}
+func Effective(d *Document) ([]byte, error) { return marshal(encoder{doc: d, redact: true}.tree()) }
 
 // Public is [Effective] for operators who may not read the files. It also redacts the plain texts that routes and
 // authorizers send to services, because nobody can tell which of them are credentials, and the credentials that
 // routes expect in headers.
 func Public(d *Document) ([]byte, error) {
-	e := encoder{doc: d, redact: true, public: true}
-	return marshal(e.section(reflect.ValueOf(d).Elem(), ""))
+	return marshal(encoder{doc: d, redact: true, public: true}.tree())
 }
 
 // Part returns v, a [Document] or a part of one such as a [Route], as YAML. It has only the values that are not zero,
 // so a value that v does not have gets its default when the YAML is read. Secrets are written as they are.
-func Part(v any) *yaml.Node {
-	e := encoder{sparse: true}
-	return e.value(reflect.ValueOf(v), "", field{})
-}
+func Part(v any) *yaml.Node { return encoder{sparse: true}.value(reflect.ValueOf(v), "", field{}) }
 
 func marshal(n *yaml.Node) ([]byte, error) {
 	var b bytes.Buffer
@@ -69,7 +60,9 @@ func hash(d *Document) string {
 // digest is a hash of everything that d means. Unlike the hash, it must not be shown.
 func (d *Document) digest() (sum [sha256.Size]byte) {
 	h := sha256.New()
-	writeTree(h, encoder{doc: d}.section(reflect.ValueOf(d).Elem(), ""))
+	Walk(encoder{doc: d}.tree(), func(n *yaml.Node) { // different trees give different bytes
+		fmt.Fprintf(h, "%d %d %d:%s", n.Kind, len(n.Content), len(n.Value), n.Value)
+	})
 	return [sha256.Size]byte(h.Sum(nil))
 }
 
@@ -84,24 +77,14 @@ func (d *Document) withoutNode() *Document {
 		c.Listeners[i].Address = ""
 	}
 	if d.Kubernetes != nil {
-		k := *d.Kubernetes
-		k.Bind = ""
-		c.Kubernetes = &k
+		c.Kubernetes = new(*d.Kubernetes)
+		c.Kubernetes.Bind = ""
 	}
 	if d.Cluster != nil {
-		cluster := *d.Cluster
-		cluster.Bind, cluster.Advertise, cluster.Join = "", "", nil // each node names the others
-		c.Cluster = &cluster
+		c.Cluster = new(*d.Cluster)
+		c.Cluster.Bind, c.Cluster.Advertise, c.Cluster.Join = "", "", nil // each node names the others
 	}
 	return &c
-}
-
-// writeTree writes n so that different trees give different bytes.
-func writeTree(w io.Writer, n *yaml.Node) {
-	fmt.Fprintf(w, "%d %d %d:%s", n.Kind, len(n.Content), len(n.Value), n.Value)
-	for _, child := range n.Content {
-		writeTree(w, child)
-	}
 }
 
 // encoder turns a document back into YAML.
@@ -112,13 +95,15 @@ type encoder struct {
 	sparse bool // leaves out every zero value, and so the defaults
 }
 
+func (e encoder) tree() *yaml.Node { return e.section(reflect.ValueOf(e.doc).Elem(), "") }
+
 // section encodes a struct. A zero value without a default counts as absent.
 func (e encoder) section(v reflect.Value, path string) *yaml.Node {
 	n := &yaml.Node{Kind: yaml.MappingNode}
 	for _, f := range fieldsOf(v.Type()) {
 		fv := v.FieldByIndex(f.index)
 		at := keyPath(path, f.key)
-		if fv.Kind() == reflect.Pointer && fv.IsNil() || e.sparse && fv.IsZero() || !e.sparse && defaultNode(f) == nil && empty(fv) {
+		if fv.IsZero() && (e.sparse || fv.Kind() == reflect.Pointer) || !e.sparse && f.preset == nil && empty(fv) {
 			continue
 		}
 		child := e.value(fv, at, f)
@@ -254,7 +239,8 @@ func (f field) goesToService(path string) bool {
 func hasPlainText(n *yaml.Node) bool {
 	parts, wrong := placeholder.Parse(n.Value)
 	return wrong != nil || slices.ContainsFunc(parts, func(p placeholder.Part) bool {
-		return strings.ContainsFunc(p.Text+p.Default, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) })
+		text := p.Text + p.Default
+		return strings.ContainsFunc(text, unicode.IsLetter) || strings.ContainsFunc(text, unicode.IsDigit)
 	})
 }
 

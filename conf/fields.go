@@ -3,13 +3,18 @@ package conf
 import (
 	"encoding"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
+
+	"go.yaml.in/yaml/v3"
+
+	"sluice/internal/must"
 )
 
 // field has the tags of one struct field.
 type field struct {
-	owner string // name of the struct, for the table of defaults
+	owner string // name of the struct
 	key   string
 	doc   string
 	enum  []string
@@ -23,6 +28,9 @@ type field struct {
 	max   string
 	index []int
 	typ   reflect.Type
+
+	preset *yaml.Node // the default; nil: none
+	why    string     // the reason for it
 }
 
 // element returns the field for an item of a list or a table.
@@ -32,17 +40,21 @@ func (f field) element() field {
 
 var fieldCache sync.Map // reflect.Type → []field
 
-// fieldsOf returns the settings of struct t in their order, including those of inline structs.
+// fieldsOf returns the settings of struct t in their order, including those of inline structs. Other types have none.
 func fieldsOf(t reflect.Type) []field {
+	if t.Kind() != reflect.Struct {
+		return nil
+	}
 	if fs, ok := fieldCache.Load(t); ok {
 		return fs.([]field)
 	}
 	var fs []field
 	for sf := range t.Fields() {
-		key, option, _ := strings.Cut(sf.Tag.Get("yaml"), ",")
+		tag := sf.Tag.Get
+		key, option, _ := strings.Cut(tag("yaml"), ",")
 		if option == "inline" {
 			for _, f := range fieldsOf(sf.Type) {
-				f.index = append(append([]int{}, sf.Index...), f.index...)
+				f.index = slices.Concat(sf.Index, f.index)
 				fs = append(fs, f)
 			}
 			continue
@@ -51,13 +63,18 @@ func fieldsOf(t reflect.Type) []field {
 			continue
 		}
 		f := field{
-			owner: t.Name(), key: key, doc: sf.Tag.Get("doc"),
-			need: sf.Tag.Get("need") == "true", short: sf.Tag.Get("short") == "true", lines: sf.Tag.Get("lines") == "true",
-			or: sf.Tag.Get("or"), soon: sf.Tag.Get("soon"), min: sf.Tag.Get("min"), max: sf.Tag.Get("max"),
-			file: sf.Tag.Get("file") == "true", index: sf.Index, typ: sf.Type,
+			owner: t.Name(), key: key, index: sf.Index, typ: sf.Type,
+			doc: tag("doc"), or: tag("or"), soon: tag("soon"), min: tag("min"), max: tag("max"), why: tag("why"),
+			need: tag("need") != "", short: tag("short") != "", lines: tag("lines") != "", file: tag("file") != "",
 		}
-		if words := sf.Tag.Get("enum"); words != "" {
+		if words := tag("enum"); words != "" {
 			f.enum = strings.Split(words, "|")
+		}
+		if value := tag("default"); value != "" {
+			f.preset = must.Get(parseYAML([]byte(value)))[0].Content[0]
+			if !strings.Contains(f.doc, "Default: ") && !strings.Contains(f.doc, "Absent: ") {
+				f.doc += " Default: " + strings.Trim(value, `"`)
+			}
 		}
 		fs = append(fs, f)
 	}
@@ -73,6 +90,14 @@ func fieldOf(t reflect.Type, key string) (field, bool) {
 		}
 	}
 	return field{}, false
+}
+
+// keysOf returns the keys of the settings of struct t in their order.
+func keysOf(t reflect.Type) (keys []string) {
+	for _, f := range fieldsOf(t) {
+		keys = append(keys, f.key)
+	}
+	return keys
 }
 
 // shortField returns the setting that a plain text in place of struct t sets.
@@ -96,11 +121,8 @@ func oneOrMore(t reflect.Type) bool { return t == oneOrMoreType || t == hostsTyp
 
 // holdsTexts reports whether the items of list t can be written as plain values.
 func holdsTexts(t reflect.Type) bool {
-	if !isSection(t.Elem()) {
-		return true
-	}
 	_, short := shortField(t.Elem())
-	return short
+	return short || !isSection(t.Elem())
 }
 
 // isUnit reports whether values of t are read by their own UnmarshalText.

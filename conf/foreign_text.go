@@ -7,6 +7,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"go.yaml.in/yaml/v3"
 )
 
 // foreignForm is a text that means something to another tool, and nothing to sluice.
@@ -45,7 +47,8 @@ var foreignForms = []foreignForm{
 	},
 	{
 		regexp.MustCompile(`\$(host|scheme|uri|args|request_\w+|remote_\w+|server_\w+|proxy_\w+|http_\w+|cookie_\w+|arg_\w+)\b`),
-		"a variable of nginx", "write a placeholder, such as {host}, {uri} or {client_ip}, in request, response or redirect",
+		"a variable of nginx",
+		"write a placeholder, such as {host}, {uri} or {client_ip}, in request, response or redirect",
 		func(f field) bool { return f.setsHeaders() || f.key == "to" },
 	},
 }
@@ -60,11 +63,11 @@ func (d *decoder) foreignText(s scalarText, path string, f field) {
 		return
 	}
 	if c, _ := firstInvisible(s.text); c != 0 && asciiNames(f.key, s.text) == s.text {
-		d.misread(s, path, "the value has "+invisibleName(c),
+		d.misread(s.n, path, "the value has "+invisibleName(c),
 			"type it again: such characters come with text from web pages and chats")
 	}
 	if _, quoted := unquote(s.text); quoted && !s.used && s.text[0] >= utf8.RuneSelf {
-		d.misread(s, path, "the typographic quotes are a part of the value", `write plain quotes (") or none`)
+		d.misread(s.n, path, "the typographic quotes are a part of the value", `write plain quotes (") or none`)
 	}
 	form := foreignFormOf(s, f)
 	switch {
@@ -72,7 +75,7 @@ func (d *decoder) foreignText(s scalarText, path string, f field) {
 	case path == "admin.token":
 		d.at(d.pos(s.n), path, "this is "+form.what+", so everybody who knows this text would be an admin", form.hint)
 	default:
-		d.misread(s, path, "the value has "+form.what+", which is plain text here", form.hint)
+		d.misread(s.n, path, "the value has "+form.what+", which is plain text here", form.hint)
 	}
 }
 
@@ -94,9 +97,9 @@ func foreignFormOf(s scalarText, f field) *foreignForm {
 }
 
 // misread warns about a value, and notes it for [validator.misreadRoutes].
-func (d *decoder) misread(s scalarText, path, message, hint string) {
+func (d *decoder) misread(n *yaml.Node, path, message, hint string) {
 	d.doubtful[path] = true
-	d.warnAt(d.pos(s.n), path, message, hint)
+	d.warnAt(d.pos(n), path, message, hint)
 }
 
 // invisible reports whether c looks like a space or like nothing. The joiners of emoji and of Persian do so only in

@@ -27,7 +27,7 @@ func OneHost(name string) Hosts {
 func (h Hosts) String() string { return strings.Join(h, ",") }
 
 // First returns the first name, or "" for any host.
-func (h Hosts) First() string { return orAny(h)[0] }
+func (h Hosts) First() string { return OrAny(h)[0] }
 
 // HostCovers reports whether a pattern matches every name that host does. "" stands for any.
 func HostCovers(pattern, host string) bool {

@@ -42,20 +42,13 @@ func (i *includer) add(root *yaml.Node, file string) {
 	own := i.like(root)
 	own.Content = nil
 	i.roots = append(i.roots, own)
-	var names *yaml.Node
+	var items []*yaml.Node
 	for _, e := range i.entries(root, "") {
 		if e.key.Value == "include" {
-			names = resolved(e.value)
+			items = itemsOf(e.value)
 		} else {
 			own.Content = append(own.Content, e.key, e.value)
 		}
-	}
-	if names == nil {
-		return
-	}
-	items := []*yaml.Node{names}
-	if names.Kind == yaml.SequenceNode {
-		items = names.Content
 	}
 	for _, item := range items {
 		for _, included := range i.filesOf(resolved(item), filepath.Dir(file)) {
@@ -128,16 +121,8 @@ func (i *includer) read(item *yaml.Node, file string) {
 			i.whole = false
 			return
 		}
-		i.mark(root, file)
+		Walk(root, func(n *yaml.Node) { i.origin[n] = file })
 		i.add(root, file)
-	}
-}
-
-// mark notes that n and all nodes in it are from file.
-func (d *decoder) mark(n *yaml.Node, file string) {
-	d.origin[n] = file
-	for _, child := range n.Content {
-		d.mark(child, file)
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 // Kubernetes makes sluice a controller of the Gateway API.
 type Kubernetes struct {
 	Pods       map[string]string `yaml:"pods" need:"true" doc:"Labels of sluice's own pods, by which the Service of each Gateway selects them."`
-	Controller string            `yaml:"controller" doc:"The controllerName of the GatewayClasses that sluice serves. Each installation in a cluster needs its own. Default: sluice.dev/gateway-controller"`
+	Controller string            `yaml:"controller" doc:"The controllerName of the GatewayClasses that sluice serves. Each installation in a cluster needs its own." default:"sluice.dev/gateway-controller" why:"the name in the chart's GatewayClass"`
 	Namespace  string            `yaml:"namespace" doc:"Namespace of sluice's pods, in which it keeps a Lease and a Service for each Gateway. Absent: that of the service account."`
 	URL        string            `yaml:"url" doc:"The API server. Absent: that of the cluster in which the pod runs."`
 	TokenFile  string            `yaml:"token_file" file:"true" doc:"File with the token for the API server; read again for each request. Absent: that of the service account."`
@@ -25,8 +25,8 @@ type Kubernetes struct {
 
 // GatewayService says how Gateways are reached.
 type GatewayService struct {
-	Type                  string            `yaml:"type" enum:"LoadBalancer|NodePort|ClusterIP" doc:"Type of the Service. The Gateway's address is that of the load balancer, or else the cluster IP. Default: LoadBalancer"`
-	ExternalTrafficPolicy string            `yaml:"external_traffic_policy" enum:"Cluster|Local" doc:"Local keeps the addresses of clients, and sends connections only to machines with a pod of sluice. Default: Cluster"`
+	Type                  string            `yaml:"type" enum:"LoadBalancer|NodePort|ClusterIP" doc:"Type of the Service. The Gateway's address is that of the load balancer, or else the cluster IP." default:"LoadBalancer" why:"a Gateway is for clients outside the cluster"`
+	ExternalTrafficPolicy string            `yaml:"external_traffic_policy" enum:"Cluster|Local" doc:"Local keeps the addresses of clients, and sends connections only to machines with a pod of sluice." default:"Cluster" why:"it works with every load balancer"`
 	Annotations           map[string]string `yaml:"annotations" doc:"Annotations of the Service, such as those for a cloud's load balancer. A Gateway cannot replace them."`
 }
 
@@ -91,10 +91,10 @@ func (d *Document) PolicyRoute(settings []byte) (Route, Problems) {
 	if !dec.given[path+".cost"] && rt.Auth == "none" && rt.Limit == nil {
 		rt.Cost = Cost{}
 	}
-	deriveDefaults(&Document{Routes: one.Routes, given: dec.given}) // not of one, which shares the rest with d
+	deriveDefaults(&Document{Routes: one.Routes, provenance: dec.provenance}) // one shares the rest with d
 	v := &validator{doc: &one, dec: dec}
 	v.routes()
-	v.reference(path+".authorizer", rt.Authorizer, "authorizer", "authorizers", sortedKeys(d.Authorizers))
+	v.reference(path+".authorizer", rt.Authorizer, "authorizer", sortedKeys(d.Authorizers))
 	if rt.Limit != nil {
 		v.period(path+".limit", &rt.Limit.Limit)
 	}
@@ -116,7 +116,7 @@ func (d *Document) PolicyRoute(settings []byte) (Route, Problems) {
 func asInFile(n *yaml.Node, key string) {
 	n.Value = strings.ReplaceAll(n.Value, "${", "$${")
 	if n.ShortTag() == "!!bool" && (key == "mode" || key == "compress" || key == "responses") {
-		n.Tag, n.Value = "!!str", map[string]string{"true": "on", "false": "off"}[n.Value]
+		n.Tag, n.Value = "!!str", switchWords[n.Value]
 	}
 	for i, child := range n.Content {
 		if n.Kind == yaml.MappingNode && i%2 == 1 {

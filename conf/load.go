@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -18,26 +19,20 @@ const maxBytes = 8 << 20
 // Load reads the file at path, expands the variables of the process's environment, fills in defaults and checks
 // the result. The document is nil exactly when one of the problems is an error. All problems are returned at once,
 // sorted by position.
-func Load(path string) (*Document, Problems) { return LoadWith(path, os.LookupEnv) }
-
-// LoadWith is [Load] with variables from env.
-func LoadWith(path string, env func(string) (string, bool)) (*Document, Problems) {
-	d, _, problems := LoadSources(path, env)
+func Load(path string) (*Document, Problems) {
+	d, _, problems := LoadSources(path, os.LookupEnv)
 	return d, problems
 }
 
-// LoadSources is [LoadWith] that also returns the files that it has read or tried to read, even when there are errors.
+// LoadSources is [Load] with variables from env. It also returns the files that it has read or tried to read, even when
+// there are errors.
 func LoadSources(path string, env func(string) (string, bool)) (*Document, *Sources, Problems) {
 	sources := newSources(path)
-	data, problems := content(sources)
-	if problems != nil {
-		return nil, sources, problems
-	}
-	d, problems := whole(parse(sources, data, env, fileFinder(path)))
+	d, problems := whole(parseFile(sources, env))
 	return d, sources, problems
 }
 
-// LoadText is [LoadWith] for the content that the file at path has or is about to get.
+// LoadText is [Load], with variables from env, for the content that the file at path has or is about to get.
 func LoadText(path string, content []byte, env func(string) (string, bool)) (*Document, Problems) {
 	return whole(parse(newSources(path), content, env, fileFinder(path)))
 }
@@ -47,17 +42,13 @@ func LoadText(path string, content []byte, env func(string) (string, bool)) (*Do
 // reach a gateway while somebody edits its routes, and without the variables that have its secrets.
 func LoadSettings(path string, settings ...string) (*Document, Problems) {
 	sources := newSources(path)
-	data, problems := content(sources)
-	if problems != nil {
-		return nil, problems
-	}
-	d, problems := parse(sources, data, os.LookupEnv, fileFinder(path))
+	d, problems := parseFile(sources, os.LookupEnv)
 	if d != nil {
 		problems = slices.DeleteFunc(problems, func(p Problem) bool {
 			return !slices.ContainsFunc(settings, func(s string) bool {
 				if section, _, _ := strings.Cut(s, "."); p.Path == "" && p.Position.File != path {
 					// An included file is not YAML, and may have the setting.
-					return slices.ContainsFunc(sources.lines[p.Position.File], func(l string) bool { return strings.HasPrefix(l, section+":") })
+					return strings.Contains("\n"+string(sources.Text(p.Position.File)), "\n"+section+":")
 				}
 				return strings.HasPrefix(s+".", p.Path+".")
 			})
@@ -69,8 +60,8 @@ func LoadSettings(path string, settings ...string) (*Document, Problems) {
 	return d, problems
 }
 
-// content returns the text of the main file.
-func content(sources *Sources) ([]byte, Problems) {
+// parseFile is parse for the content of the main file.
+func parseFile(sources *Sources, env func(string) (string, bool)) (*Document, Problems) {
 	data, err := sources.read(sources.main)
 	if err != nil {
 		p := Problem{Position: Position{File: sources.main}, Message: pathless(err).Error(),
@@ -85,7 +76,7 @@ func content(sources *Sources) ([]byte, Problems) {
 		}
 		return nil, Problems{p}
 	}
-	return data, nil
+	return parse(sources, data, env, fileFinder(sources.main))
 }
 
 // pathless removes the path from err, because the position of the problem has it.
@@ -113,18 +104,18 @@ func parse(sources *Sources, data []byte, env func(string) (string, bool), find 
 	file := sources.main
 	r := newReport(file)
 	if len(data) > maxBytes {
-		r.at(Position{File: file}, "", fmt.Sprintf("the file is larger than %v", Size(maxBytes)), "name a configuration file")
+		r.at(Position{File: file}, "", fmt.Sprintf("the file is larger than %v", Size(maxBytes)),
+			"name a configuration file")
 		return nil, r.problems
 	}
 	data = textfile.Decode(data)
 	sources.addSettings(file, data)
 	if root := parseSyntax(r, file, data, maxNodes); root != nil {
-		d = &Document{file: file, sources: sources}
 		dec := newDecoder(r, sources, env)
+		d = &Document{file: file, provenance: dec.provenance}
 		dec.findFile = find
 		root, whole := dec.withIncluded(root)
-		dec.document(root, d)
-		d.positions, d.given, d.written, d.fromFile = dec.positions, dec.given, dec.written, dec.fromFile
+		dec.value(root, reflect.ValueOf(d).Elem(), "", field{})
 		deriveDefaults(d)
 		if d.Store != nil {
 			d.Store.URL = findInURL(d.Store.URL, find)
@@ -145,6 +136,9 @@ func (d *Document) File() string { return d.file }
 
 // Empty reports whether the file sets nothing: it is empty, or has only comments.
 func (d *Document) Empty() bool { return len(d.given) == 0 }
+
+// Given reports whether the file has a value at a path, such as waf.mode.
+func (d *Document) Given(path string) bool { return d.given[path] }
 
 // Pos returns the position of the setting at path, such as listeners[1].tls.certificates[0].cert. A setting
 // that is not in the file has the position of the nearest section around it.

@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"cmp"
 	"strings"
 	"unicode/utf8"
 )
@@ -16,10 +17,7 @@ func (d *Document) PosIn(path, value string, offset int) Position {
 // Written returns the value of the setting at path as the file has it: with the names of variables, which may stand
 // for secrets.
 func (d *Document) Written(path, value string) string {
-	if written, ok := d.written[path]; ok {
-		return written
-	}
-	return value
+	return cmp.Or(d.written[path], value)
 }
 
 // offsetPos returns the position of the byte offset in the value at pos, which may be written in quotes or on several

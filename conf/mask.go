@@ -10,12 +10,14 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
+const secretWords = `(?i)(?:toke?n|secret|passw|pwd|credential|private|api[_-]?key|webhook|dsn|authorization|cookie)`
+
 var (
 	// secretName matches keys whose values should not be shown, wherever they are: a misspelt or misplaced
 	// secret is still a secret.
-	secretName = regexp.MustCompile(`(?i)toke?n|secret|passw|pwd|credential|private|api[_-]?key|webhook|dsn|authorization|cookie`)
+	secretName = regexp.MustCompile(secretWords)
 	// secretLine is secretName for a text that is not YAML: everything after the colon is masked.
-	secretLine = regexp.MustCompile(`(?i)(?:toke?n|secret|passw|pwd|credential|private|api[_-]?key|webhook|dsn|authorization|cookie)[\w-]*["']?\s*:\s*(\S.*)`)
+	secretLine = regexp.MustCompile(secretWords + `[\w-]*["']?\s*:\s*(\S.*)`)
 	// userInfo is the user and password in a URL. It matches too much rather than too little, because people
 	// write such passwords unescaped.
 	userInfo = regexp.MustCompile(`://([^"']+)@`)
@@ -29,10 +31,8 @@ var (
 func secretSpans(source []byte) map[int][]span {
 	m := masker{lines: strings.Split(string(source), "\n"), spans: map[int][]span{}, seen: map[visit]bool{}}
 	for i, line := range m.lines {
-		for _, at := range userInfo.FindAllStringSubmatchIndex(line, -1) {
-			m.add(i+1, utf8.RuneCountInString(line[:at[2]]), utf8.RuneCountInString(line[:at[3]]))
-		}
-		for _, at := range query.FindAllStringSubmatchIndex(line, -1) {
+		users, queries := userInfo.FindAllStringSubmatchIndex(line, -1), query.FindAllStringSubmatchIndex(line, -1)
+		for _, at := range append(users, queries...) {
 			m.add(i+1, utf8.RuneCountInString(line[:at[2]]), utf8.RuneCountInString(line[:at[3]]))
 		}
 	}
@@ -48,7 +48,7 @@ func secretSpans(source []byte) map[int][]span {
 	for _, doc := range docs {
 		m.starts(doc, 0)
 	}
-	slices.SortFunc(m.begin, func(a, b [2]int) int { return slices.Compare(a[:], b[:]) })
+	slices.SortFunc(m.begin, byPlace)
 	for _, doc := range docs {
 		m.typed(doc, reflect.TypeFor[Document](), 0)
 	}
@@ -61,6 +61,8 @@ type masker struct {
 	begin [][2]int       // line and column of every node, sorted
 	seen  map[visit]bool // so that each alias is followed only once
 }
+
+func byPlace(a, b [2]int) int { return slices.Compare(a[:], b[:]) }
 
 // visit is a node that was visited as a value of some type.
 type visit struct {
@@ -96,42 +98,34 @@ func (m *masker) typed(n *yaml.Node, t reflect.Type, depth int) {
 	if n = resolved(n); !m.first(n, t) {
 		return
 	}
-	for t.Kind() == reflect.Pointer || (t.Kind() == reflect.Slice || t.Kind() == reflect.Map) && n.Kind == yaml.ScalarNode {
+	for t.Kind() == reflect.Pointer ||
+		(t.Kind() == reflect.Slice || t.Kind() == reflect.Map) && n.Kind == yaml.ScalarNode {
 		t = t.Elem()
 	}
-	switch {
-	case t == secretType:
+	if t == secretType || n.Kind == yaml.ScalarNode && holdsSecret(t) {
 		m.hide(n, depth)
-	case n.Kind == yaml.ScalarNode:
-		if isSection(t) && holdsSecret(t) {
-			m.hide(n, depth)
-		}
-	case n.Kind == yaml.SequenceNode, n.Kind == yaml.DocumentNode:
-		if t.Kind() == reflect.Slice {
-			t = t.Elem()
-		}
+		return
+	}
+	if t.Kind() == reflect.Slice {
+		t = t.Elem()
+	}
+	switch n.Kind {
+	case yaml.SequenceNode, yaml.DocumentNode:
 		for _, c := range n.Content {
 			m.typed(c, t, depth+1)
 		}
-	case n.Kind == yaml.MappingNode:
-		if t.Kind() == reflect.Slice {
-			t = t.Elem()
-		}
+	case yaml.MappingNode:
 		for i := 0; i+1 < len(n.Content); i += 2 {
 			key, value := n.Content[i], n.Content[i+1]
-			f, known := field{}, false
-			if isSection(t) {
-				f, known = fieldOf(t, key.Value)
-			}
-			switch {
+			switch f, known := fieldOf(t, key.Value); {
 			case known:
 				m.typed(value, f.typ, depth+1)
 			case key.ShortTag() == "!!merge":
 				m.typed(value, t, depth+1)
-			case t.Kind() == reflect.Map && !secretName.MatchString(key.Value):
-				m.typed(value, t.Elem(), depth+1)
 			case secretName.MatchString(key.Value):
 				m.hide(value, depth)
+			case t.Kind() == reflect.Map:
+				m.typed(value, t.Elem(), depth+1)
 			default:
 				m.typed(value, t, depth+1)
 			}
@@ -139,7 +133,7 @@ func (m *masker) typed(n *yaml.Node, t reflect.Type, depth int) {
 	}
 }
 
-// holdsSecret reports whether section t has a key that is a secret.
+// holdsSecret reports whether t is a section with a key that is a secret.
 func holdsSecret(t reflect.Type) bool {
 	return slices.ContainsFunc(fieldsOf(t), func(f field) bool { return f.typ == secretType })
 }
@@ -170,12 +164,12 @@ func (m *masker) hide(n *yaml.Node, depth int) {
 		m.add(n.Line, start, start+utf8.RuneCountInString(n.Value))
 		return
 	}
-	if length := tokenLength(rest); len(rest) > 1 && length > 1 && (rest[0] == '"' || rest[0] == '\'') && rest[length-1] == rest[0] {
+	if length := tokenLength(rest); length > 1 && (rest[0] == '"' || rest[0] == '\'') && rest[length-1] == rest[0] {
 		m.add(n.Line, start, start+length)
 		return
 	}
 	// The value has several lines, or a tag or an anchor before it: mask everything up to the next value.
-	i, _ := slices.BinarySearchFunc(m.begin, [2]int{n.Line, n.Column + 1}, func(a, b [2]int) int { return slices.Compare(a[:], b[:]) })
+	i, _ := slices.BinarySearchFunc(m.begin, [2]int{n.Line, n.Column + 1}, byPlace)
 	last := len(m.lines)
 	if i < len(m.begin) {
 		last = max(n.Line, m.begin[i][0]-1)

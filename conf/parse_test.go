@@ -1,6 +1,6 @@
 package conf
 
-// Parse is [LoadWith] for a text. file is used only in positions; a nil env means an empty environment.
+// Parse is [Load] for a text. file is used only in positions; a nil env means an empty environment.
 func Parse(file string, data []byte, env func(string) (string, bool)) (*Document, Problems) {
 	return whole(parse(newSources(file), data, env, same))
 }

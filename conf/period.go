@@ -38,8 +38,7 @@ func ParsePeriod(text string) (Period, error) {
 	}
 	d, err := ParseDuration(text)
 	if err != nil {
-		message := fmt.Sprintf("%q is neither a duration nor a period of the calendar", text)
-		return 0, &valueError{message, periodHint(text)}
+		return 0, wrongText(text, "is neither a duration nor a period of the calendar", periodHint(text))
 	}
 	return Period(d), nil
 }

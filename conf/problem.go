@@ -12,9 +12,9 @@ import (
 // Position is a place in a configuration file. Line and Column count from 1, Column in characters. A Line of 0
 // means the file as a whole.
 type Position struct {
-	File   string
-	Line   int
-	Column int
+	File   string `json:"file"`
+	Line   int    `json:"line,omitempty"`
+	Column int    `json:"column,omitempty"`
 }
 
 // String returns file:line:column, which editors and terminals turn into a link.
@@ -50,24 +50,37 @@ func (s Severity) String() string {
 	return "error"
 }
 
+// MarshalText is [Severity.String].
+func (s Severity) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
+
+// UnmarshalText takes any word but "warning" for an error.
+func (s *Severity) UnmarshalText(text []byte) error {
+	if *s = SeverityError; string(text) == SeverityWarning.String() {
+		*s = SeverityWarning
+	}
+	return nil
+}
+
 // Problem is one error or warning about a document, with its position and with what would be right. It
 // implements error. It never quotes a secret or a value from the environment.
 type Problem struct {
-	Position Position
-	Path     string // the setting, such as services.items.balance; empty for the file as a whole
-	Severity Severity
-	Message  string // what is wrong
-	Hint     string // what would be right; may be empty
-	Unsafe   bool   // a warning that [Problems.Strict] makes an error
+	Position          // in JSON, its members stand beside the others
+	Path     string   `json:"path,omitempty"` // such as services.items.balance; empty for the file as a whole
+	Severity Severity `json:"severity"`
+	Message  string   `json:"message"`        // what is wrong
+	Hint     string   `json:"hint,omitempty"` // what would be right; may be empty
+	Unsafe   bool     `json:"-"`              // a warning that [Problems.Strict] makes an error
 }
 
 // Error returns "file:line:column: path: what is wrong; what would be right".
-func (p Problem) Error() string {
-	text := p.Position.String() + ": " + p.headline()
-	if p.Hint != "" {
-		text += "; " + p.Hint
+func (p Problem) Error() string { return p.Position.String() + ": " + p.headline() + p.advice() }
+
+// advice returns the hint as the end of a sentence, or "".
+func (p Problem) advice() string {
+	if p.Hint == "" {
+		return ""
 	}
-	return text
+	return "; " + p.Hint
 }
 
 func (p Problem) headline() string {
@@ -75,35 +88,6 @@ func (p Problem) headline() string {
 		return p.Message
 	}
 	return p.Path + ": " + p.Message
-}
-
-// flatProblem is the JSON form of a Problem.
-type flatProblem struct {
-	File     string `json:"file"`
-	Line     int    `json:"line,omitempty"`
-	Column   int    `json:"column,omitempty"`
-	Path     string `json:"path,omitempty"`
-	Severity string `json:"severity"`
-	Message  string `json:"message"`
-	Hint     string `json:"hint,omitempty"`
-}
-
-// MarshalJSON returns a flat object for editors and scripts.
-func (p Problem) MarshalJSON() ([]byte, error) {
-	return json.Marshal(flatProblem{p.Position.File, p.Position.Line, p.Position.Column, p.Path, p.Severity.String(), p.Message, p.Hint})
-}
-
-// UnmarshalJSON reads the output of MarshalJSON.
-func (p *Problem) UnmarshalJSON(data []byte) error {
-	var f flatProblem
-	if err := json.Unmarshal(data, &f); err != nil {
-		return err
-	}
-	*p = Problem{Position: Position{f.File, f.Line, f.Column}, Path: f.Path, Message: f.Message, Hint: f.Hint}
-	if f.Severity == SeverityWarning.String() {
-		p.Severity = SeverityWarning
-	}
-	return nil
 }
 
 // Problems are all problems of a document, in the order of the file.
@@ -133,6 +117,15 @@ func (p Problems) Count() (errors, warnings int) {
 		}
 	}
 	return errors, warnings
+}
+
+// Strict makes errors of the warnings about unsafe settings.
+func (p Problems) Strict() {
+	for i := range p {
+		if p[i].Unsafe {
+			p[i].Severity = SeverityError
+		}
+	}
 }
 
 // Sort orders p by position. At the same place, errors come before warnings.

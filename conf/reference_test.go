@@ -12,12 +12,15 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"go.yaml.in/yaml/v3"
+
+	"sluice/internal/must"
 )
 
 const referenceFile = "../docs/settings.md"
 
 // referenceMark separates the text written by hand from the generated text.
-const referenceMark = "<!-- From here on generated from conf/document.go and conf/defaults.go: go generate ./conf -->\n"
+const referenceMark = "<!-- From here on generated from conf/document.go: go generate ./conf -->\n"
 
 func TestReferenceIsCurrent(t *testing.T) {
 	checkGenerated(t, referenceFile, referenceMark, newReference().write())
@@ -212,8 +215,8 @@ func defaultAndMeaning(f field) (value, meaning string) {
 			meaning += " " + strings.ToUpper(more[:1]) + more[1:]
 		}
 	}
-	if d, ok := defaults[f.owner+"."+f.key]; ok {
-		value = "`" + strings.Trim(d.value, `"`) + "`: " + literal(d.reason)
+	if f.preset != nil {
+		value = "`" + presetOf(f) + "`: " + literal(f.why)
 	}
 	if f.need {
 		value = "required"
@@ -228,6 +231,9 @@ func defaultAndMeaning(f field) (value, meaning string) {
 	}
 	return value, meaning
 }
+
+// presetOf returns the default of f as a file would have it.
+func presetOf(f field) string { return strings.Trim(string(must.Get(yaml.Marshal(f.preset))), "\"\n") }
 
 // literal escapes characters that Markdown would interpret.
 func literal(text string) string {
@@ -260,7 +266,7 @@ var derived = map[string]bool{
 	"CORS.headers":     true, "Limits.anonymous": true,
 }
 
-// The description of a setting and the table of defaults must agree.
+// The description of a setting and its default must agree.
 func TestSentencesAgreeWithDefaults(t *testing.T) {
 	seen := map[string]bool{}
 	var walk func(typ reflect.Type)
@@ -280,35 +286,30 @@ func TestSentencesAgreeWithDefaults(t *testing.T) {
 			if f.doc == "" || !strings.HasSuffix(strings.TrimSuffix(f.doc, "…"), ".") && !strings.Contains(f.doc, "Default: ") && !strings.HasSuffix(f.doc, "…") {
 				t.Errorf("%s has no sentence: %q", name, f.doc)
 			}
-			d, inTable := defaults[name]
+			tagged := f.preset != nil
 			_, said, inDoc := strings.Cut(f.doc, "Default: ")
 			switch {
-			case inTable && d.reason == "":
+			case tagged && f.why == "":
 				t.Errorf("%s: the default has no reason", name)
-			case inTable && composite(f.typ):
+			case tagged && composite(f.typ):
 				// These are described in words; TestEmptyDocumentIsUsable checks them.
-			case inTable && !inDoc:
-				t.Errorf("%s: the sentence does not name the default %s", name, d.value)
-			case inTable:
-				value := strings.Trim(d.value, `"`)
+			case tagged && !inDoc:
+				t.Errorf("%s: the sentence does not name the default %s", name, presetOf(f))
+			case tagged:
+				value := presetOf(f)
 				if rest, ok := strings.CutPrefix(said, value); !ok || rest != "" && rest != "." && !strings.HasPrefix(rest, "; ") {
-					t.Errorf("%s: the sentence says %q, the table %q", name, said, value)
+					t.Errorf("%s: the sentence says %q, the tag %q", name, said, value)
 				}
 			case inDoc && !derived[name]:
 				t.Errorf("%s: the sentence names the default %q, which no code sets", name, said)
 			}
-			if f.need && inTable {
+			if f.need && tagged {
 				t.Errorf("%s is required and has a default", name)
 			}
 			walk(f.typ)
 		}
 	}
 	walk(reflect.TypeFor[Document]())
-	for name := range defaults {
-		if !seen[name] {
-			t.Errorf("there is no setting %s", name)
-		}
-	}
 	for name := range derived {
 		if !seen[name] {
 			t.Errorf("there is no setting %s", name)

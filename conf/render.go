@@ -30,21 +30,18 @@ func (p Problems) Render(w io.Writer, source func(file string) []byte, color boo
 		if problem.Severity == SeverityWarning {
 			word = paint(ansiYellow, problem.Severity.String())
 		}
+		fmt.Fprintf(&b, "%s: %s: %s", paint(ansiBold, problem.Position.String()), word, problem.headline())
 		line := problem.Position.Line
 		if line < 1 || line > len(lines) || strings.TrimSpace(lines[line-1]) == "" {
-			fmt.Fprintf(&b, "%s: %s: %s", paint(ansiBold, problem.Position.String()), word, problem.headline())
-			if problem.Hint != "" {
-				b.WriteString("; " + problem.Hint)
-			}
-			b.WriteByte('\n')
-		} else {
-			e := newExcerpt(strings.TrimSuffix(lines[line-1], "\r"), problem.Position.Column, masks[line])
-			number := fmt.Sprint(line)
-			fmt.Fprintf(&b, "%s: %s: %s\n", paint(ansiBold, problem.Position.String()), word, problem.headline())
-			fmt.Fprintf(&b, "  %s %s\n", paint(ansiDim, number+" |"), e.text)
-			caret := strings.TrimRight(strings.Repeat("^", e.length)+" "+problem.Hint, " ")
-			fmt.Fprintf(&b, "  %s %s%s\n", paint(ansiDim, strings.Repeat(" ", len(number))+" |"), strings.Repeat(" ", e.start), paint(ansiGreen, caret))
+			fmt.Fprintln(&b, problem.advice())
+			continue
 		}
+		e := newExcerpt(strings.TrimSuffix(lines[line-1], "\r"), problem.Position.Column, masks[line])
+		number := fmt.Sprint(line)
+		fmt.Fprintf(&b, "\n  %s %s\n", paint(ansiDim, number+" |"), e.text)
+		caret := strings.TrimRight(strings.Repeat("^", e.length)+" "+problem.Hint, " ")
+		fmt.Fprintf(&b, "  %s %*s%s\n", paint(ansiDim, strings.Repeat(" ", len(number))+" |"), e.start, "",
+			paint(ansiGreen, caret))
 	}
 	if s := p.Summary(); s != "" {
 		b.WriteString(s + "\n")

@@ -45,7 +45,8 @@ func (r *report) finish() Problems {
 		if n > maxProblems {
 			r.problems = append(r.problems, Problem{
 				Position: r.problems[len(r.problems)-1].Position, Severity: Severity(severity),
-				Message: counted(n-maxProblems, "further problem") + " not shown", Hint: "correct the first ones and check again",
+				Message: counted(n-maxProblems, "further problem") + " not shown",
+				Hint:    "correct the first ones and check again",
 			})
 		}
 	}

@@ -83,8 +83,8 @@ func (r *routeIndex) moreOpen(rt *Route, path string) int {
 }
 
 func shareHost(a, b Hosts) bool {
-	return slices.ContainsFunc(orAny(a), func(one string) bool {
-		return slices.ContainsFunc(orAny(b), func(two string) bool {
+	return slices.ContainsFunc(OrAny(a), func(one string) bool {
+		return slices.ContainsFunc(OrAny(b), func(two string) bool {
 			return HostCovers(one, two) || HostCovers(two, one)
 		})
 	})
@@ -93,13 +93,18 @@ func shareHost(a, b Hosts) bool {
 // shareMethod reports whether other has one of the methods that are meant. One that is not standard may mean any.
 func shareMethod(meant, other []string) bool {
 	return len(meant) == 0 || len(other) == 0 || slices.ContainsFunc(meant, func(m string) bool {
-		return slices.Contains(other, m) || !slices.Contains(standardMethods, m)
+		return slices.Contains(other, m) || !slices.Contains(StandardMethods, m)
 	})
 }
 
 // within reports whether the condition outer admits all that inner does. An empty one admits everything.
 func within(inner, outer []string) bool {
-	return len(outer) == 0 || len(inner) > 0 && !slices.ContainsFunc(inner, func(s string) bool { return !slices.Contains(outer, s) })
+	return len(outer) == 0 || len(inner) > 0 && subset(inner, outer)
+}
+
+// subset reports whether all has every item of some.
+func subset[T comparable](some, all []T) bool {
+	return !slices.ContainsFunc(some, func(item T) bool { return !slices.Contains(all, item) })
 }
 
 // protectsMore reports whether rt keeps somebody from a service whom other lets through.
@@ -114,6 +119,5 @@ func protectsMore(rt, other *Route) bool {
 	}
 	return rt.Auth == "required" && other.Auth != "required" ||
 		rt.Authorizer != "" && rt.Authorizer != other.Authorizer || rt.Allow != "" && rt.Allow != other.Allow ||
-		slices.ContainsFunc(rt.Require, func(p string) bool { return !slices.Contains(other.Require, p) }) ||
-		slices.ContainsFunc(rt.IP.Deny, func(p Prefix) bool { return !slices.Contains(other.IP.Deny, p) })
+		!subset(rt.Require, other.Require) || !subset(rt.IP.Deny, other.IP.Deny)
 }

@@ -111,7 +111,7 @@ func (d *decoder) expanded(e *expansion, n *yaml.Node, path string) (text string
 		return "", false
 	}
 	for _, w := range e.warnings {
-		d.misread(scalarText{n: n}, path, w.Message, w.Hint)
+		d.misread(n, path, w.Message, w.Hint)
 	}
 	return text, true
 }
@@ -148,9 +148,11 @@ func (d *decoder) secret(s scalarText, v reflect.Value, path string, f field) bo
 	return true
 }
 
+// switchWords has the words that programs with YAML 1.1, such as Helm, Ansible and kubectl, write as true and false.
+var switchWords = map[string]string{"true": "on", "false": "off"}
+
 func (d *decoder) text(s scalarText, v reflect.Value, path string, f field) bool {
-	// Programs with YAML 1.1, such as Helm and Ansible, write off as false and on as true.
-	if word := map[string]string{"false": "off", "true": "on"}[s.text]; s.tag == "!!bool" && slices.Contains(f.enum, word) {
+	if word := switchWords[s.text]; s.tag == "!!bool" && slices.Contains(f.enum, word) {
 		s.text = word
 	}
 	switch {
@@ -201,8 +203,9 @@ func (d *decoder) boolean(s scalarText, v reflect.Value, path string) {
 func (d *decoder) integer(s scalarText, v reflect.Value, path string, f field) {
 	number := strings.ReplaceAll(s.text, "_", "")
 	value, err := strconv.ParseInt(number, 0, 64)
-	if f, fault := strconv.ParseFloat(number, 64); s.tag == "!!float" && fault == nil && f == math.Trunc(f) && math.Abs(f) <= 1<<53 {
-		value, err, s.tag = int64(f), nil, "!!int" // templates write 1000.0 and 1e+06
+	float, notFloat := strconv.ParseFloat(number, 64)
+	if s.tag == "!!float" && notFloat == nil && float == math.Trunc(float) && math.Abs(float) <= 1<<53 {
+		value, err, s.tag = int64(float), nil, "!!int" // templates write 1000.0 and 1e+06
 	}
 	plainDigits := strings.Trim(number, digits) == ""
 	switch {
@@ -225,9 +228,9 @@ func (d *decoder) integer(s scalarText, v reflect.Value, path string, f field) {
 func (d *decoder) unit(s scalarText, v reflect.Value, path string, f field) {
 	err := v.Addr().Interface().(encoding.TextUnmarshaler).UnmarshalText([]byte(s.text))
 	if err != nil {
-		form := unitForms[v.Type()]
-		message, hint := s.shown()+" is not "+form.noun, "write it as "+form.example
-		if why, ok := errors.AsType[*valueError](err); ok && !s.used {
+		noun, hint := scalarForm(v.Type(), f)
+		message := s.shown() + " is not " + noun
+		if why := faultOf(err); why != nil && !s.used {
 			message, hint = why.Message, why.Hint
 		}
 		d.at(d.pos(s.n), path, message, hint)

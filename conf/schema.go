@@ -15,12 +15,11 @@ const schemaID = "https://docs.sluice.example/configuration.schema.json"
 // Schema returns the JSON Schema (2020-12) of the configuration for editors, generated from the tags of
 // document.go. It describes single values. What depends on other values is checked only by [Load].
 func Schema() []byte {
-	s := schemaWriter{defs: object{
-		"Variable": object{
-			"type": "string", "pattern": `\$\{`,
-			"description": "A value with ${VARIABLE}, ${VARIABLE:-default} or ${file:PATH}, which sluice replaces.",
-		},
-	}}
+	s := schemaWriter{defs: object{}}
+	s.defs["Variable"] = object{
+		"type": "string", "pattern": `\$\{`,
+		"description": "A value with ${VARIABLE}, ${VARIABLE:-default} or ${file:PATH}, which sluice replaces.",
+	}
 	root := s.section(reflect.TypeFor[Document]())
 	root["$schema"] = "https://json-schema.org/draft/2020-12/schema"
 	root["$id"] = schemaID
@@ -43,9 +42,9 @@ func (s *schemaWriter) section(t reflect.Type) object {
 		if f.soon != "" {
 			p["description"] = f.doc + " Accepted, but in this version " + f.soon + "."
 		}
-		if n := defaultNode(f); n != nil {
+		if f.preset != nil {
 			var value any
-			must.Do(n.Decode(&value))
+			must.Do(f.preset.Decode(&value))
 			p["default"] = value
 		}
 		properties[f.key] = p
@@ -66,54 +65,53 @@ func (s *schemaWriter) value(t reflect.Type, f field) object {
 	case t.Kind() == reflect.Pointer:
 		return s.value(t.Elem(), f)
 	case isSection(t):
-		return s.reference(t.Name(), func() object {
-			if short, ok := shortField(t); ok {
-				return object{"anyOf": []any{s.value(short.typ, short), s.section(t)}}
-			}
-			return s.section(t)
-		})
+		if short, ok := shortField(t); ok {
+			return s.define(t, anyOf(s.value(short.typ, short), s.section(t)))
+		}
+		return s.define(t, s.section(t))
 	case oneOrMore(t):
 		one := s.value(t.Elem(), f)
-		return object{"anyOf": []any{one, object{"type": "array", "items": one}}}
+		return anyOf(one, object{"type": "array", "items": one})
 	case t.Kind() == reflect.Slice:
 		list := object{"type": "array", "items": s.value(t.Elem(), f)}
 		if !holdsTexts(t) {
 			return list
 		}
-		return object{"anyOf": []any{list, object{"$ref": "#/$defs/Variable"}}}
+		return anyOf(list, refTo("Variable"))
 	case t.Kind() == reflect.Map:
-		return object{"type": "object", "propertyNames": object{"minLength": 1}, "additionalProperties": s.value(t.Elem(), f)}
+		return object{"type": "object", "propertyNames": object{"minLength": 1},
+			"additionalProperties": s.value(t.Elem(), f)}
 	case isUnit(t):
-		return s.unit(t)
+		return s.define(t, unitSchema(t))
 	}
-	return object{"anyOf": []any{scalarSchema(t, f), object{"$ref": "#/$defs/Variable"}}}
+	return anyOf(scalarSchema(t, f), refTo("Variable"))
 }
 
-func (s *schemaWriter) reference(name string, define func() object) object {
-	if _, ok := s.defs[name]; !ok {
-		s.defs[name] = nil // ends the recursion of a type that contains itself
-		s.defs[name] = define()
-	}
-	return object{"$ref": "#/$defs/" + name}
+// define gives the schema of a type the name of the type, and returns a reference to it.
+func (s *schemaWriter) define(t reflect.Type, schema object) object {
+	s.defs[t.Name()] = schema
+	return refTo(t.Name())
 }
 
-func (s *schemaWriter) unit(t reflect.Type) object {
-	return s.reference(t.Name(), func() object {
-		form := unitForms[t]
-		forms := []any{object{"type": "string", "pattern": form.pattern}}
-		switch t {
-		case reflect.TypeFor[Duration](), reflect.TypeFor[Size]():
-			forms = append(forms, object{"const": 0})
-		case reflect.TypeFor[Amount]():
-			forms = append(forms, object{"type": "number", "minimum": 0})
-		case reflect.TypeFor[Percent]():
-			forms = append(forms, object{"type": "number", "minimum": 0, "maximum": 1})
-		}
-		return object{
-			"description": strings.ToUpper(form.noun[:1]) + form.noun[1:] + ", such as " + form.example + ".",
-			"anyOf":       append(forms, object{"$ref": "#/$defs/Variable"}),
-		}
-	})
+func refTo(name string) object { return object{"$ref": "#/$defs/" + name} }
+
+func anyOf(schemas ...object) object { return object{"anyOf": schemas} }
+
+func unitSchema(t reflect.Type) object {
+	form := unitForms[t]
+	forms := []object{{"type": "string", "pattern": form.pattern}}
+	switch t {
+	case reflect.TypeFor[Duration](), reflect.TypeFor[Size]():
+		forms = append(forms, object{"const": 0})
+	case reflect.TypeFor[Amount]():
+		forms = append(forms, object{"type": "number", "minimum": 0})
+	case reflect.TypeFor[Percent]():
+		forms = append(forms, object{"type": "number", "minimum": 0, "maximum": 1})
+	}
+	return object{
+		"description": strings.ToUpper(form.noun[:1]) + form.noun[1:] + ", such as " + form.example + ".",
+		"anyOf":       append(forms, refTo("Variable")),
+	}
 }
 
 func scalarSchema(t reflect.Type, f field) object {

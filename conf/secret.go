@@ -24,20 +24,11 @@ func (s Secret) String() string {
 	return redacted
 }
 
-// GoString is [Secret.String], for %#v.
-func (s Secret) GoString() string { return s.String() }
-
-// Format writes [redacted] for every verb, including %x, %q and %d, which would otherwise print the bytes.
+// Format writes [redacted] for every verb, including %#v, %x and %d, which would otherwise print the bytes.
 func (s Secret) Format(f fmt.State, _ rune) { io.WriteString(f, s.String()) }
 
 // LogValue is [Secret.String], for log/slog.
 func (s Secret) LogValue() slog.Value { return slog.StringValue(s.String()) }
 
-// MarshalText is [Secret.String].
+// MarshalText is [Secret.String], for JSON and YAML.
 func (s Secret) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
-
-// MarshalJSON is [Secret.String] in quotes.
-func (s Secret) MarshalJSON() ([]byte, error) { return []byte(`"` + s.String() + `"`), nil }
-
-// MarshalYAML is [Secret.String].
-func (s Secret) MarshalYAML() (any, error) { return s.String(), nil }

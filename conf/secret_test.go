@@ -23,7 +23,7 @@ func TestSecretIsNeverPrinted(t *testing.T) {
 	for _, verb := range []string{"%s", "%v", "%+v", "%#v", "%q", "%x", "%X", "%d", "%10s", "% x", "%t", "%o", "%U"} {
 		out = append(out, fmt.Sprintf(verb, s), fmt.Sprintf(verb, holder), fmt.Sprintf(verb, []Secret{s}))
 	}
-	out = append(out, fmt.Sprint(s), fmt.Sprintln(holder), s.String(), s.GoString(), fmt.Errorf("with %v", s).Error())
+	out = append(out, fmt.Sprint(s), fmt.Sprintln(holder), s.String(), fmt.Errorf("with %v", s).Error())
 	var logs bytes.Buffer
 	for _, h := range []slog.Handler{slog.NewTextHandler(&logs, nil), slog.NewJSONHandler(&logs, nil)} {
 		slog.New(h).Info("msg", "secret", s, "in", slog.GroupValue(slog.Any("s", s)), "holder", holder)

@@ -51,7 +51,13 @@ func (s *Sources) Paths() (files, folders []string) {
 }
 
 // Digest identifies the content that the files had when they were read.
-func (s *Sources) Digest() [sha256.Size]byte { return digestOf(s.sums) }
+func (s *Sources) Digest() [sha256.Size]byte {
+	h := sha256.New()
+	for _, file := range sortedKeys(s.sums) {
+		fmt.Fprintf(h, "%q%x", file, s.sums[file])
+	}
+	return [sha256.Size]byte(h.Sum(nil))
+}
 
 // DigestNow is [Sources.Digest] for the content that the files have now.
 func (s *Sources) DigestNow() [sha256.Size]byte {
@@ -61,14 +67,6 @@ func (s *Sources) DigestNow() [sha256.Size]byte {
 		_, _ = now.read(file) // that a file cannot be read is a part of the digest
 	}
 	return now.Digest()
-}
-
-func digestOf(sums map[string][sha256.Size]byte) [sha256.Size]byte {
-	h := sha256.New()
-	for _, file := range slices.Sorted(maps.Keys(sums)) {
-		fmt.Fprintf(h, "%q%x", file, sums[file])
-	}
-	return [sha256.Size]byte(h.Sum(nil))
 }
 
 // read returns the text of a file, and remembers that the configuration depends on it. Only the main file may be a

@@ -47,10 +47,12 @@ func wordBounded(word string) string {
 // otherNames maps the folded names of settings of other gateways to the names here, in order of preference.
 var otherNames = map[string][]string{
 	"backend": {"service", "upstreams"}, "backends": {"services", "upstreams"}, "destination": {"service", "upstreams"},
-	"entrypoints": {"listeners"}, "listen": {"listeners", "address"}, "loadbalancer": {"upstreams"}, "loadbalancing": {"balance"}, "location": {"path"}, "locations": {"routes"},
-	"port": {"address"}, "prefix": {"path", "strip"}, "proxypass": {"service", "upstreams"}, "ratelimiting": {"limit", "limits"},
-	"retries": {"retry"}, "routers": {"routes"}, "rewrite": {"strip"}, "server": {"listeners", "upstreams"}, "servername": {"host"}, "servers": {"listeners", "upstreams"},
-	"affinity": {"sticky"}, "sessionaffinity": {"sticky"}, "mirrors": {"mirror"}, "mirroring": {"mirror"}, "percent": {"sample"},
+	"entrypoints": {"listeners"}, "listen": {"listeners", "address"}, "loadbalancer": {"upstreams"},
+	"loadbalancing": {"balance"}, "location": {"path"}, "locations": {"routes"}, "port": {"address"},
+	"prefix": {"path", "strip"}, "proxypass": {"service", "upstreams"}, "ratelimiting": {"limit", "limits"},
+	"retries": {"retry"}, "routers": {"routes"}, "rewrite": {"strip"}, "server": {"listeners", "upstreams"},
+	"servername": {"host"}, "servers": {"listeners", "upstreams"}, "affinity": {"sticky"},
+	"sessionaffinity": {"sticky"}, "mirrors": {"mirror"}, "mirroring": {"mirror"}, "percent": {"sample"},
 	"realipheader": {"trusted_headers"}, "setrealipfrom": {"trusted_proxies"}, "trustedips": {"trusted_proxies"},
 	"rootcas": {"trusted_ca"}, "cacertificates": {"trusted_ca"},
 	"targets": {"upstreams"}, "upstream": {"service"}, "uri": {"path"}, "url": {"upstreams", "path"},

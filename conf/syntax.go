@@ -5,7 +5,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
+	"unicode/utf16"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
@@ -74,10 +78,11 @@ func checkText(r *report, file string, data []byte) bool {
 		c, n := utf8.DecodeRune(rest)
 		message := ""
 		switch {
-		case len(rest) == len(data) && (bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff"))):
+		case bytes.HasPrefix(data, []byte("\xff\xfe")), bytes.HasPrefix(data, []byte("\xfe\xff")):
 			message = "the file is UTF-16 text whose end is cut off"
 		case c == utf8.RuneError && n == 1:
-			message = fmt.Sprintf("the file is not UTF-8 text: the byte 0x%02X here is none, but %q in Latin-1", rest[0], rune(rest[0]))
+			message = fmt.Sprintf("the file is not UTF-8 text: the byte 0x%02X here is none, but %q in Latin-1",
+				rest[0], rune(rest[0]))
 		case c == 0:
 			message = "the file holds a NUL byte; it may be UTF-16 text"
 		case c < ' ' && c != '\t' && c != '\n' && c != '\r', c == 0x7f:
@@ -103,22 +108,33 @@ func parseYAML(data []byte) ([]*yaml.Node, error) {
 	if err == nil || !strings.Contains(err.Error(), "Unicode character escape") {
 		return docs, err
 	}
-	joined, typed := joinSurrogates(data)
-	if len(typed) == 0 {
-		return nil, err
+	joined, back := joinSurrogates(data)
+	docs, err = parseDocuments(joined)
+	for _, doc := range docs {
+		Walk(doc, func(n *yaml.Node) {
+			if n.Kind == yaml.ScalarNode && n.Style&yaml.DoubleQuotedStyle == 0 { // a backslash is a plain character
+				n.Value = back.Replace(n.Value)
+			}
+		})
 	}
-	if docs, err = parseDocuments(joined); err != nil {
-		return nil, err
-	}
-	var pairs []string
-	for escape, pair := range typed {
-		pairs = append(pairs, escape, pair)
-	}
-	back := strings.NewReplacer(pairs...)
-	for _, n := range docs {
-		restore(n, back)
-	}
-	return docs, nil
+	return docs, err
+}
+
+// surrogates matches a character outside the basic plane in the JSON escape form.
+var surrogates = regexp.MustCompile(`\\u[dD][89abAB][0-9a-fA-F]{2}\\u[dD][c-fC-F][0-9a-fA-F]{2}`)
+
+// joinSurrogates replaces each pair in data by the single escape that YAML has for it. back undoes that.
+func joinSurrogates(data []byte) (joined []byte, back *strings.Replacer) {
+	var typed []string
+	joined = surrogates.ReplaceAllFunc(data, func(pair []byte) []byte {
+		high, _ := strconv.ParseUint(string(pair[2:6]), 16, 16) // the expression admits digits only
+		low, _ := strconv.ParseUint(string(pair[8:]), 16, 16)
+		escape := fmt.Sprintf(`\U%08x`, utf16.DecodeRune(rune(high), rune(low)))
+		typed = append(typed, string(pair), escape)
+		return []byte(escape)
+	})
+	slices.Reverse(typed) // of two spellings of a pair, the last one counts
+	return joined, strings.NewReplacer(typed...)
 }
 
 // parseDocuments is parseYAML without support for JSON's escapes. It turns a panic of the parser, which has had
@@ -187,6 +203,22 @@ func resolved(n *yaml.Node) *yaml.Node {
 		return n.Alias
 	}
 	return n
+}
+
+// Walk visits n and then all nodes in it, in the order of the text. It does not follow aliases.
+func Walk(n *yaml.Node, visit func(*yaml.Node)) {
+	visit(n)
+	for _, child := range n.Content {
+		Walk(child, visit)
+	}
+}
+
+// itemsOf returns the items of a list, or any other node as the only one.
+func itemsOf(n *yaml.Node) []*yaml.Node {
+	if n = resolved(n); n.Kind == yaml.SequenceNode {
+		return n.Content
+	}
+	return []*yaml.Node{n}
 }
 
 func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null" }

@@ -46,7 +46,7 @@ func locateSyntax(file string, data []byte, err error) (Position, string, string
 	}
 	line := l.sameFault()
 	var column int
-	if foundWhileReading(message) {
+	if foundWhileReading.MatchString(message) {
 		column = l.firstFault(line)
 	} else {
 		line = l.lastGood(line)
@@ -58,14 +58,14 @@ func locateSyntax(file string, data []byte, err error) (Position, string, string
 	}
 	for _, n := range []int{max(line-1, 0), line} {
 		if indented := strings.TrimLeft(l.text(n), " "); strings.HasPrefix(indented, "//") {
-			return Position{file, n + 1,
-				len(l.text(n)) - len(indented) + 1}, "this is not a comment in YAML", "begin a comment with #"
+			column = len(l.text(n)) - len(indented) + 1
+			return Position{file, n + 1, column}, "this is not a comment in YAML", "begin a comment with #"
 		}
 	}
 	if above := l.text(max(line-1, 0)); strings.Contains(message, "mapping values") && line > 0 &&
 		strings.IndexByte(text, ':') == column-1 && !strings.Contains(above, ":") && !blankLine(above) {
-		indent := len(above) - len(strings.TrimLeft(above, " -"))
-		return Position{file, line, indent + 1}, "this is not YAML: there is no colon in this line", "write `key: value`"
+		column = len(above) - len(strings.TrimLeft(above, " -")) + 1
+		return Position{file, line, column}, "this is not YAML: there is no colon in this line", "write `key: value`"
 	}
 	hint := syntaxHint(message)
 	if unquotedVariable.MatchString(text) && strings.Contains(message, "expected ',' or") {
@@ -77,20 +77,13 @@ func locateSyntax(file string, data []byte, err error) (Position, string, string
 // unquotedVariable matches ${ where YAML takes its brace as the beginning of a mapping.
 var unquotedVariable = regexp.MustCompile(`[{\[].*[^"'\w]\$\{`)
 
+// foundWhileReading matches the errors that the parser finds while it reads, and not only at the end of a construct.
+var foundWhileReading = regexp.MustCompile(
+	`escape|cannot start any token|unknown anchor|mapping values|hexdecimal|alphabetic`)
+
 // maxLocateBytes limits the text in which an error is searched for, because each step parses a prefix of it
 // again.
 const maxLocateBytes = 256 << 10
-
-// foundWhileReading reports whether the parser finds this error while it reads, and not only at the end of a
-// construct.
-func foundWhileReading(message string) bool {
-	for _, part := range []string{"escape", "cannot start any token", "unknown anchor", "mapping values", "hexdecimal", "alphabetic"} {
-		if strings.Contains(message, part) {
-			return true
-		}
-	}
-	return false
-}
 
 type locator struct {
 	lines  [][]byte

@@ -23,6 +23,12 @@ const (
 // consistsOf reports whether text has characters, and all of them are in set.
 func consistsOf(text, set string) bool { return text != "" && strings.Trim(text, set) == "" }
 
+// printable reports whether text consists of visible characters of ASCII, apart from those in except.
+func printable(text, except string) bool {
+	return !strings.ContainsFunc(text, func(c rune) bool { return c <= ' ' || c > '~' }) &&
+		!strings.ContainsAny(text, except)
+}
+
 // hostPort splits a host:port address. The host of a listener may be empty.
 func hostPort(address string) (host string, port int, err *valueError) {
 	wrong := func(message string) (string, int, *valueError) {
@@ -100,11 +106,11 @@ func fieldValue(s string) bool {
 	return httpguts.ValidHeaderFieldValue(s) && strings.Trim(s, " \t") == s
 }
 
-// The limits of a path pattern are those of the router.
+// The limits of a path pattern.
 const (
-	maxSegments = 64
-	maxSegment  = 256
-	maxParams   = 16
+	MaxSegments = 64  // bounds the depth of the router's trees, and with it the recursion
+	MaxSegment  = 256 // bytes of a literal segment, so that the router can decode a request's on the stack
+	MaxParams   = 16  // parameters; for the router, a closing * is one of them
 )
 
 var regexpClass = regexp.MustCompile(`\\[dws.]`)
@@ -126,8 +132,9 @@ func pathPattern(path string) *valueError {
 	}
 	names := map[string]bool{}
 	segments := strings.Split(path[1:], "/")
-	if len(segments) > maxSegments {
-		return &valueError{fmt.Sprintf("has more than %d segments", maxSegments), "write /prefix/* for everything below"}
+	if len(segments) > MaxSegments {
+		return &valueError{fmt.Sprintf("has more than %d segments", MaxSegments),
+			"write /prefix/* for everything below"}
 	}
 	for i, s := range segments {
 		last := i == len(segments)-1
@@ -136,20 +143,23 @@ func pathPattern(path string) *valueError {
 			return &valueError{"has an empty segment", "write one slash instead of two"}
 		case s == "*" && last:
 		case strings.Contains(s, "*"):
-			return &valueError{"has a * that is not its last segment", "write /prefix/* for everything below, or {name} for one segment"}
+			return &valueError{"has a * that is not its last segment",
+				"write /prefix/* for everything below, or {name} for one segment"}
 		case strings.HasPrefix(s, "{") && strings.HasSuffix(s, "}"):
 			name := s[1 : len(s)-1]
 			if strings.HasSuffix(name, ":path") || strings.HasSuffix(name, "+") || strings.HasSuffix(name, "...") {
 				return &valueError{"has a parameter for several segments", "write /prefix/* for everything below"}
 			}
 			if !variableName(name) {
-				return &valueError{"has a segment without a proper name", "write letters, digits and _ in the braces, such as {id}"}
+				return &valueError{"has a segment without a proper name",
+					"write letters, digits and _ in the braces, such as {id}"}
 			}
 			if names[name] {
 				return &valueError{"names a segment twice", "give each segment its own name"}
 			}
-			if names[name] = true; len(names) > maxParams {
-				return &valueError{fmt.Sprintf("has more than %d {segments}", maxParams), "write /prefix/* for everything below"}
+			if names[name] = true; len(names) > MaxParams {
+				return &valueError{fmt.Sprintf("has more than %d {segments}", MaxParams),
+					"write /prefix/* for everything below"}
 			}
 		case strings.ContainsAny(s, "{}"):
 			return &valueError{"has braces that are not a whole segment", "write /{name}/ between two slashes"}
@@ -158,8 +168,8 @@ func pathPattern(path string) *valueError {
 				return &valueError{"has a % that begins no escape", "write %25 for the character"}
 			} else if decoded == "." || decoded == ".." {
 				return &valueError{"has a dot segment", "write the path that it leads to"}
-			} else if len(s) > maxSegment {
-				return &valueError{fmt.Sprintf("has a segment longer than %d bytes", maxSegment), "shorten it"}
+			} else if len(s) > MaxSegment {
+				return &valueError{fmt.Sprintf("has a segment longer than %d bytes", MaxSegment), "shorten it"}
 			}
 		}
 	}
@@ -185,7 +195,8 @@ func hostPattern(host string) *valueError {
 	case strings.HasPrefix(host, "~") || strings.ContainsAny(host, `^\(|`):
 		return &valueError{"is a regular expression", "write a list of names, or *.example.com for every name below"}
 	case strings.Contains(name, "*"):
-		return &valueError{"has a * that is not its first label", "write *.example.com for every name below example.com"}
+		return &valueError{"has a * that is not its first label",
+			"write *.example.com for every name below example.com"}
 	case strings.Contains(host, "/"):
 		return &valueError{"is not a host name", "write it without scheme and path, such as api.example.com"}
 	case strings.Contains(host, ":") && !validHost(host):

@@ -1,9 +1,11 @@
 package conf
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,18 +20,40 @@ type valueError struct {
 
 func (e *valueError) Error() string { return e.Message + "; " + e.Hint }
 
+// faultOf returns the valueError in err, or nil.
+func faultOf(err error) *valueError {
+	fault, _ := errors.AsType[*valueError](err)
+	return fault
+}
+
+// wrongText returns the error whose message begins with the text.
+func wrongText(text, what, hint string) *valueError {
+	return &valueError{strconv.Quote(text) + " " + what, hint}
+}
+
+// unit is a unit of time or of size.
+type unit struct {
+	name string
+	size int64 // in the smallest unit
+}
+
+// sizeOf returns the size of the unit with this name, or 0.
+func sizeOf(units []unit, name string) float64 {
+	if i := slices.IndexFunc(units, func(u unit) bool { return u.name == name }); i >= 0 {
+		return float64(units[i].size)
+	}
+	return 0
+}
+
 // Duration is a length of time written as 30s, 5m, 1h, 14d or 1h30m. It is never negative.
 type Duration time.Duration
 
 // Day is the longest unit of a [Duration]. It is always 24 hours.
 const Day = Duration(24 * time.Hour)
 
-var durationUnits = []struct {
-	name string
-	unit time.Duration
-}{
-	{"d", time.Duration(Day)}, {"h", time.Hour}, {"m", time.Minute}, {"s", time.Second},
-	{"ms", time.Millisecond}, {"us", time.Microsecond}, {"ns", time.Nanosecond}, {"µs", time.Microsecond},
+var durationUnits = []unit{
+	{"d", int64(Day)}, {"h", int64(time.Hour)}, {"m", int64(time.Minute)}, {"s", 1e9},
+	{"ms", 1e6}, {"us", 1e3}, {"ns", 1}, {"µs", 1e3},
 }
 
 // ParseDuration reads numbers with the units d, h, m, s, ms, us and ns, such as
@@ -39,11 +63,12 @@ func ParseDuration(text string) (Duration, error) {
 		return 0, nil
 	}
 	if number, ok := leadingNumber(text); ok && number == text {
-		return 0, &valueError{fmt.Sprintf("%q has no unit", text), fmt.Sprintf("write %ss, %[1]sm or %[1]sh for seconds, minutes or hours", text)}
+		return 0, wrongText(text, "has no unit",
+			fmt.Sprintf("write %ss, %[1]sm or %[1]sh for seconds, minutes or hours", text))
 	}
-	wrong := &valueError{fmt.Sprintf("%q is not a duration", text), "write a number with a unit, such as 500ms, 30s, 5m, 1h30m or 14d"}
+	wrong := wrongText(text, "is not a duration", "write a number with a unit, such as 500ms, 30s, 5m, 1h30m or 14d")
 	if strings.HasPrefix(text, "-") {
-		return 0, &valueError{fmt.Sprintf("%q is negative", text), "write a duration of 0s or more"}
+		return 0, wrongText(text, "is negative", "write a duration of 0s or more")
 	}
 	var total float64
 	for rest := text; ; {
@@ -56,8 +81,8 @@ func ParseDuration(text string) (Duration, error) {
 		if end < 0 {
 			end = len(rest)
 		}
-		unit, ok := durationUnit(rest[:end])
-		if !ok {
+		size := sizeOf(durationUnits, rest[:end])
+		if size == 0 {
 			if short := durationWord(rest[:end]); short != "" && end == len(rest) {
 				wrong.Hint = "write " + text[:len(text)-len(rest)] + short
 			}
@@ -67,9 +92,9 @@ func ParseDuration(text string) (Duration, error) {
 		if err != nil {
 			return 0, wrong
 		}
-		total += value * float64(unit)
+		total += value * size
 		if total >= math.MaxInt64 {
-			return 0, &valueError{fmt.Sprintf("%q is too long", text), "write less than 106751d"}
+			return 0, wrongText(text, "is too long", "write less than 106751d")
 		}
 		if rest = rest[end:]; rest == "" {
 			return Duration(math.Round(total)), nil
@@ -94,15 +119,6 @@ func durationWord(word string) string {
 	return ""
 }
 
-func durationUnit(name string) (time.Duration, bool) {
-	for _, u := range durationUnits {
-		if u.name == name {
-			return u.unit, true
-		}
-	}
-	return 0, false
-}
-
 // leadingNumber returns the decimal number at the start of text.
 func leadingNumber(text string) (string, bool) {
 	number := text[:len(text)-len(strings.TrimLeft(text, digits+"."))]
@@ -119,7 +135,7 @@ func (d Duration) String() string {
 		return "0s"
 	}
 	for _, u := range durationUnits {
-		if n := d.Std() / u.unit; n > 0 && n < 1000 && d.Std()%u.unit == 0 {
+		if n := int64(d) / u.size; n > 0 && n < 1000 && int64(d)%u.size == 0 {
 			return fmt.Sprintf("%d%s", n, u.name)
 		}
 	}
@@ -130,9 +146,9 @@ func (d Duration) String() string {
 		rest = -rest
 	}
 	for _, u := range durationUnits {
-		if n := rest / uint64(u.unit); n > 0 {
+		if n := rest / uint64(u.size); n > 0 {
 			fmt.Fprintf(&b, "%d%s", n, u.name)
-			rest -= n * uint64(u.unit)
+			rest -= n * uint64(u.size)
 		}
 	}
 	return b.String()
@@ -151,10 +167,7 @@ func (d *Duration) UnmarshalText(text []byte) (err error) {
 type Size int64
 
 // The largest unit of each family is first, so that String finds the shortest exact form.
-var sizeUnits = []struct {
-	name string
-	unit int64
-}{
+var sizeUnits = []unit{
 	{"TiB", 1 << 40}, {"TB", 1e12}, {"GiB", 1 << 30}, {"GB", 1e9},
 	{"MiB", 1 << 20}, {"MB", 1e6}, {"KiB", 1 << 10}, {"KB", 1e3}, {"kB", 1e3}, {"B", 1},
 }
@@ -165,9 +178,9 @@ func ParseSize(text string) (Size, error) {
 	if text == "0" {
 		return 0, nil
 	}
-	wrong := &valueError{fmt.Sprintf("%q is not a size", text), "write a number with a unit, such as 512B, 64KiB, 1MiB or 10GB"}
+	wrong := wrongText(text, "is not a size", "write a number with a unit, such as 512B, 64KiB, 1MiB or 10GB")
 	if strings.HasPrefix(text, "-") {
-		return 0, &valueError{fmt.Sprintf("%q is negative", text), "write a size of 0B or more"}
+		return 0, wrongText(text, "is negative", "write a size of 0B or more")
 	}
 	number, ok := leadingNumber(text)
 	if !ok {
@@ -175,39 +188,33 @@ func ParseSize(text string) (Size, error) {
 	}
 	name := text[len(number):]
 	if name == "" {
-		return 0, &valueError{fmt.Sprintf("%q has no unit", text), fmt.Sprintf("write %sB, %[1]sKiB or %[1]sMiB", text)}
+		return 0, wrongText(text, "has no unit", fmt.Sprintf("write %sB, %[1]sKiB or %[1]sMiB", text))
 	}
 	value, err := strconv.ParseFloat(number, 64)
 	if err != nil {
 		return 0, wrong
 	}
-	for _, u := range sizeUnits {
-		if u.name != name {
-			continue
-		}
-		bytes := value * float64(u.unit)
-		if bytes >= math.MaxInt64 {
-			return 0, &valueError{fmt.Sprintf("%q is too large", text), "write less than 8388608TiB"}
-		}
-		if bytes != math.Trunc(bytes) {
-			return 0, &valueError{fmt.Sprintf("%q is not a whole number of bytes", text), "write it in a smaller unit"}
-		}
-		return Size(bytes), nil
+	size, letter := sizeOf(sizeUnits, name), strings.ToUpper(name)
+	bytes := value * size
+	switch {
+	case size == 0 && len(letter) == 1 && strings.Contains("KMGT", letter):
+		return 0, wrongText(text, "has an ambiguous unit",
+			fmt.Sprintf("write %s%siB (powers of 1024) or %[1]s%[2]sB (powers of 1000)", number, letter))
+	case size == 0:
+		return 0, wrong
+	case bytes >= math.MaxInt64:
+		return 0, wrongText(text, "is too large", "write less than 8388608TiB")
+	case bytes != math.Trunc(bytes):
+		return 0, wrongText(text, "is not a whole number of bytes", "write it in a smaller unit")
 	}
-	if letter := strings.ToUpper(name); len(letter) == 1 && strings.Contains("KMGT", letter) {
-		return 0, &valueError{
-			fmt.Sprintf("%q has an ambiguous unit", text),
-			fmt.Sprintf("write %s%siB (powers of 1024) or %[1]s%[2]sB (powers of 1000)", number, letter),
-		}
-	}
-	return 0, wrong
+	return Size(bytes), nil
 }
 
 // String returns s with the largest unit that is exact.
 func (s Size) String() string {
 	for _, u := range sizeUnits {
-		if s != 0 && int64(s)%u.unit == 0 {
-			return strconv.FormatInt(int64(s)/u.unit, 10) + u.name
+		if s != 0 && int64(s)%u.size == 0 {
+			return strconv.FormatInt(int64(s)/u.size, 10) + u.name
 		}
 	}
 	return "0B"
@@ -226,10 +233,7 @@ func (s *Size) UnmarshalText(text []byte) (err error) {
 // seconds and one per nanosecond.
 type Rate float64
 
-var rateUnits = []struct {
-	name    string
-	seconds float64
-}{{"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86400}}
+var rateUnits = []unit{{"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86400}}
 
 // A rate is at most one event per nanosecond, which is the limiter's clock tick, and at least one in a million
 // seconds, which is about eleven days.
@@ -243,23 +247,20 @@ func ParseRate(text string) (Rate, error) {
 	number, unit, found := strings.Cut(text, "/")
 	leading, ok := leadingNumber(number)
 	if !ok || leading != number || found && unit == "" {
-		return 0, &valueError{fmt.Sprintf("%q is not a rate", text), "write a number per unit of time, such as 50/s, 600/m or 1000/h"}
+		return 0, wrongText(text, "is not a rate", "write a number per unit of time, such as 50/s, 600/m or 1000/h")
 	}
 	if !found {
-		return 0, &valueError{fmt.Sprintf("%q has no unit", text), fmt.Sprintf("write %s/s, %[1]s/m or %[1]s/h", text)}
+		return 0, wrongText(text, "has no unit", fmt.Sprintf("write %s/s, %[1]s/m or %[1]s/h", text))
 	}
 	value, err := strconv.ParseFloat(number, 64)
-	for _, u := range rateUnits {
-		if u.name != unit || err != nil {
-			continue
-		}
-		r := value / u.seconds
-		if r < minRate || r > maxRate {
-			return 0, &valueError{fmt.Sprintf("%q is out of range", text), "write from 0.1/d to 1000000000/s"}
-		}
+	seconds := sizeOf(rateUnits, unit)
+	if seconds == 0 || err != nil {
+		return 0, wrongText(text, "is not a rate", "write the unit as s, m, h or d, such as 50/s")
+	}
+	if r := value / seconds; minRate <= r && r <= maxRate {
 		return Rate(r), nil
 	}
-	return 0, &valueError{fmt.Sprintf("%q is not a rate", text), "write the unit as s, m, h or d, such as 50/s"}
+	return 0, wrongText(text, "is out of range", "write from 0.1/d to 1000000000/s")
 }
 
 // PerSecond returns r in events per second.
@@ -268,7 +269,7 @@ func (r Rate) PerSecond() float64 { return float64(r) }
 // String returns r with the shortest unit in which it is a whole number.
 func (r Rate) String() string {
 	for _, u := range rateUnits {
-		n := float64(r) * u.seconds
+		n := float64(r) * float64(u.size)
 		// The relative error of the division in ParseRate is below 2^-52.
 		if whole := math.Round(n); whole > 0 && math.Abs(n-whole) < whole*1e-12 {
 			return strconv.FormatFloat(whole, 'f', -1, 64) + "/" + u.name
@@ -295,18 +296,18 @@ func ParsePercent(text string) (Percent, error) {
 	leading, ok := leadingNumber(number)
 	value, err := strconv.ParseFloat(number, 64)
 	if !ok || leading != number || err != nil {
-		return 0, &valueError{fmt.Sprintf("%q is not a share", text), "write it from 0% to 100%, or from 0 to 1"}
+		return 0, wrongText(text, "is not a share", "write it from 0% to 100%, or from 0 to 1")
 	}
 	if percent {
 		value /= 100
 	}
-	if value > 1 {
-		if !percent && value <= 100 {
-			return 0, &valueError{fmt.Sprintf("%q is more than everything", text), fmt.Sprintf("write %s%%", number)}
-		}
-		return 0, &valueError{fmt.Sprintf("%q is more than everything", text), "write at most 100%"}
+	switch {
+	case value <= 1:
+		return Percent(value), nil
+	case !percent && value <= 100:
+		return 0, wrongText(text, "is more than everything", "write "+number+"%")
 	}
-	return Percent(value), nil
+	return 0, wrongText(text, "is more than everything", "write at most 100%")
 }
 
 // String returns p in percent.
@@ -336,7 +337,7 @@ func ParsePrefix(text string) (Prefix, error) {
 }
 
 func parseUnmasked(text string) (netip.Prefix, error) {
-	wrong := &valueError{fmt.Sprintf("%q is not a network", text), "write it as 10.0.0.0/8, 2001:db8::/32 or a single address"}
+	wrong := wrongText(text, "is not a network", "write it as 10.0.0.0/8, 2001:db8::/32 or a single address")
 	if !strings.Contains(text, "/") {
 		addr, err := netip.ParseAddr(text)
 		if err != nil || addr.Zone() != "" {
@@ -351,7 +352,7 @@ func parseUnmasked(text string) (netip.Prefix, error) {
 	}
 	if p.Addr().Is4In6() {
 		if p.Bits() < 96 {
-			return netip.Prefix{}, &valueError{fmt.Sprintf("%q mixes IPv4 and IPv6", text), "write IPv4 networks as 10.0.0.0/8"}
+			return netip.Prefix{}, wrongText(text, "mixes IPv4 and IPv6", "write IPv4 networks as 10.0.0.0/8")
 		}
 		p = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-96)
 	}
@@ -380,7 +381,7 @@ type Time struct{ time.Time }
 func ParseTime(text string) (Time, error) {
 	t, err := time.Parse(time.RFC3339, text)
 	if err != nil {
-		return Time{}, &valueError{fmt.Sprintf("%q is not a time", text), "write it with its zone, as 2026-11-26T12:00:00Z"}
+		return Time{}, wrongText(text, "is not a time", "write it with its zone, as 2026-11-26T12:00:00Z")
 	}
 	return Time{t.UTC()}, nil
 }

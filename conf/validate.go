@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"maps"
@@ -51,11 +52,7 @@ func (v *validator) warnf(path, hint, format string, args ...any) {
 
 // keyErrorf is errorf for the name of a value in a table, not for the value.
 func (v *validator) keyErrorf(path, hint, format string, args ...any) {
-	pos, ok := v.dec.names[path]
-	if !ok {
-		pos = v.doc.Pos(path)
-	}
-	v.dec.at(pos, path, fmt.Sprintf(format, args...), hint)
+	v.dec.at(cmp.Or(v.dec.names[path], v.doc.Pos(path)), path, fmt.Sprintf(format, args...), hint)
 }
 
 // broken reports whether path already has an error. Its value in the document is then not the one in the file.
@@ -63,6 +60,9 @@ func (v *validator) broken(path string) bool { return v.dec.failed[path] }
 
 // given reports whether the file has a value at path.
 func (v *validator) given(path string) bool { return v.dec.given[path] }
+
+// expanded reports whether the value at path has a variable, so that no message may show it.
+func (v *validator) expanded(path string) bool { return v.dec.written[path] != "" }
 
 // eitherGiven returns the first of two paths that the file has.
 func (v *validator) eitherGiven(one, two string) string {
@@ -132,13 +132,14 @@ func members[V any](path string, table map[string]V) iter.Seq2[string, string] {
 }
 
 // reference checks that name is one of the names of something.
-func (v *validator) reference(path, name, noun, section string, names []string) {
+func (v *validator) reference(path, name, noun string, names []string) {
+	section := noun + "s"
 	if v.broken(path) || v.broken(section) || name == "" || slices.Contains(names, name) {
 		return
 	}
-	hint := DidYouMean(name, noun+"s", names)
-	if _, ok := v.dec.written[path]; ok {
-		hint = DidYouMean("", noun+"s", names) // the name came from the environment
+	hint := DidYouMean(name, section, names)
+	if v.expanded(path) {
+		hint = DidYouMean("", section, names)
 	}
 	v.errorf(path, hint, "there is no %s %s", noun, v.quote(path, name))
 }
@@ -152,7 +153,7 @@ func (v *validator) routeReference(path, name string) {
 		}
 		paths = append(paths, rt.Path)
 	}
-	v.reference(path, name, "route", "routes", slices.Compact(paths))
+	v.reference(path, name, "route", slices.Compact(paths))
 }
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

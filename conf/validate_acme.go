@@ -31,12 +31,13 @@ func (v *validator) acmeNames(path string, a *ACME) {
 	domains := path + ".domains"
 	switch {
 	case len(a.Domains) == 0 && a.Target == "" && !v.broken(domains) && !v.broken(path+".target"):
-		v.errorf(domains, "add domains: [api.example.com], or a target for the domains of tenants", "there is no domain")
+		v.errorf(domains, "add domains: [api.example.com], or a target for the domains of tenants",
+			"there is no domain")
 	case len(a.Domains) > maxDomains:
 		v.errorf(domains, "use a wildcard, or sluice tenant domain add", "there are more than %d domains", maxDomains)
 	}
 	for at, name := range v.texts(domains, a.Domains) {
-		v.syntax(at, name, a.orderable(name))
+		v.syntax(at, name, faultOf(a.Orderable(name)))
 	}
 	v.unique(domains, a.Domains, strings.ToLower)
 	if at := path + ".target"; v.given(at) && a.Target != "" && (!isHostName(a.Target) || !certifiable(a.Target)) {

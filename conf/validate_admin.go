@@ -20,7 +20,8 @@ func (v *validator) admin() {
 		v.warnf("admin.token", random, "the token follows a pattern, so it can be guessed")
 	}
 	if public {
-		v.warnf("admin.address", "write 127.0.0.1:9090 or a private address", "%s is reachable from outside", v.quote("admin.address", a.Address))
+		v.warnf("admin.address", "write 127.0.0.1:9090 or a private address",
+			"%s is reachable from outside", v.quote("admin.address", a.Address))
 	}
 	for at, name := range v.texts("admin.hosts", a.Hosts) {
 		v.syntax(at, name, hostPattern(name))
@@ -38,7 +39,9 @@ func (v *validator) admin() {
 		}
 		for i, is := range v.doc.Auth.Issuers {
 			if is.Names(a.OIDC.Issuer) && is.Audience == audience && audience != "" {
-				v.warnf(path, "make an API of its own for operators at the provider, and name that", "tokens of %s are for the same audience, so a client that has the permission admin is an operator, too", indexPath("auth.issuers", i))
+				v.warnf(path, "make an API of its own for operators at the provider, and name that",
+					"tokens of %s are for the same audience, so a client that has the permission admin is an operator, too",
+					indexPath("auth.issuers", i))
 			}
 		}
 	}
@@ -75,14 +78,5 @@ func (v *validator) unsafef(path, hint, format string, args ...any) {
 	before := len(v.dec.problems)
 	if v.warnf(path, hint, format, args...); len(v.dec.problems) > before {
 		v.dec.problems[before].Unsafe = true
-	}
-}
-
-// Strict makes errors of the warnings about unsafe settings.
-func (p Problems) Strict() {
-	for i := range p {
-		if p[i].Unsafe {
-			p[i].Severity = SeverityError
-		}
 	}
 }

@@ -18,17 +18,16 @@ func (v *validator) alerts() {
 	a := &v.doc.Alerts
 	for at, name := range members("alerts.rules", a.Rules) {
 		text := a.Rules[name]
-		if text == AlertOff || v.broken(at) {
-			if _, known := DefaultAlertRules[name]; !known && text == AlertOff {
-				v.warnf(at, DidYouMean(name, "rules", sortedKeys(DefaultAlertRules)), "no rule of that name is in force by itself, so nothing is taken out of force")
-			}
-			continue
+		switch _, err := ParseAlertRule(name, text); {
+		case text == AlertOff && DefaultAlertRules[name] == "":
+			v.warnf(at, DidYouMean(name, "rules", sortedKeys(DefaultAlertRules)),
+				"no rule of that name is in force by itself, so nothing is taken out of force")
+		case text == AlertOff:
+		case err != nil && v.expanded(at): // the parser's messages may quote it
+			v.invalid(at, text, "is not a condition", alertHint)
+		default:
+			v.syntax(at, text, faultOf(err))
 		}
-		_, err := parseAlertRule(name, text)
-		if _, environment := v.dec.written[at]; environment && err != nil {
-			err = &valueError{"is not a condition", alertHint} // the other messages may quote it
-		}
-		v.syntax(at, text, err)
 	}
 	names := map[string]string{}
 	receiver := func(at, name, kind string, i int) {
@@ -86,17 +85,15 @@ func ReceiverName(kind string, i int, configured string) string {
 }
 
 func (v *validator) email(at string, m *Email) {
-	if m.SMTP != "" && !v.broken(at+".smtp") {
-		const hint = "write it as smtp://mail.example.com:587 or smtps://mail.example.com:465"
-		u, err := url.Parse(m.SMTP)
-		switch {
-		case err != nil || u.Scheme != "smtp" && u.Scheme != "smtps" || u.Hostname() == "":
-			v.invalid(at+".smtp", m.SMTP, "is not a mail server", hint)
-		case u.User != nil:
-			v.withoutUser(at+".smtp", u, "use username and password")
-		case strings.Trim(u.Path, "/") != "" || u.RawQuery != "":
-			v.invalid(at+".smtp", m.SMTP, "has more than a host and a port", hint)
-		}
+	const hint = "write it as smtp://mail.example.com:587 or smtps://mail.example.com:465"
+	switch u, err := url.Parse(m.SMTP); {
+	case m.SMTP == "":
+	case err != nil || u.Scheme != "smtp" && u.Scheme != "smtps" || u.Hostname() == "":
+		v.invalid(at+".smtp", m.SMTP, "is not a mail server", hint)
+	case u.User != nil:
+		v.withoutUser(at+".smtp", u, "use username and password")
+	case strings.Trim(u.Path, "/") != "" || u.RawQuery != "":
+		v.invalid(at+".smtp", m.SMTP, "has more than a host and a port", hint)
 	}
 	address := func(at, text string) {
 		if _, err := mail.ParseAddress(text); err != nil && text != "" {

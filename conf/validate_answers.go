@@ -2,29 +2,26 @@ package conf
 
 import (
 	"mime"
+	"slices"
 	"strings"
 )
 
 // answer checks that a route has exactly one answer: that of a service, or its own. A service can stay while its
 // route is under maintenance.
 func (v *validator) answer(path string, rt *Route) {
-	var given []string
-	for _, c := range []struct {
-		key  string
-		used bool
-	}{
-		{"redirect", rt.Redirect != nil}, {"respond", rt.Respond != nil}, {"maintenance", rt.Maintained != nil && rt.Service == ""},
-		{"service", rt.Service != ""},
-	} {
-		if c.used || v.broken(path+"."+c.key) {
-			given = append(given, c.key)
-		}
+	used := map[string]bool{
+		"redirect": rt.Redirect != nil, "respond": rt.Respond != nil,
+		"maintenance": rt.Maintained != nil && rt.Service == "", "service": rt.Service != "",
 	}
+	given := slices.DeleteFunc([]string{"redirect", "respond", "maintenance", "service"}, func(key string) bool {
+		return !used[key] && !v.broken(path+"."+key)
+	})
 	switch {
 	case v.broken(path):
 		return
 	case len(given) == 0:
-		v.errorf(path+".service", "add it: the service that answers; or write redirect, respond or maintenance", "is missing")
+		v.errorf(path+".service", "add it: the service that answers; or write redirect, respond or maintenance",
+			"is missing")
 	case len(given) > 1:
 		v.errorf(path+"."+given[0], "keep one of them", "%s and %s are both given", given[0], given[1])
 	}
@@ -41,7 +38,8 @@ func (v *validator) answer(path string, rt *Route) {
 
 // withoutService reports settings that only matter to a service.
 func (v *validator) withoutService(path string, rt *Route) {
-	for _, key := range []string{"service_for", "strip", "rewrite_response", "timeout", "retry", "split", "set_headers", "request", "response"} {
+	for _, key := range []string{"service_for", "strip", "rewrite_response", "timeout", "retry", "split", "set_headers",
+		"request", "response"} {
 		if v.given(path + "." + key) {
 			v.errorf(path+"."+key, "remove it, or write service", "no service gets the requests of this route")
 		}
@@ -54,7 +52,8 @@ func (v *validator) respond(path string, a *Respond) {
 	case a.Text != "" && a.File != "":
 		v.errorf(path+".file", "keep one of them", "text and file are both given")
 	case body && (a.Status == 204 || a.Status == 304):
-		v.errorf(path+".status", "write another status, or remove the body", "a response with status %d has no body", a.Status)
+		v.errorf(path+".status", "write another status, or remove the body",
+			"a response with status %d has no body", a.Status)
 	case a.Type != "" && !body:
 		v.errorf(path+".type", "add text or file, or remove it", "there is no body")
 	case a.Type != "" && !v.broken(path+".type"):

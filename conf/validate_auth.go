@@ -7,7 +7,8 @@ import (
 )
 
 // signatureAlgorithms are the asymmetric ones of RFC 7518 §3.1, RFC 8037 and RFC 9864.
-var signatureAlgorithms = []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "EdDSA", "Ed25519"}
+var signatureAlgorithms = []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "EdDSA",
+	"Ed25519"}
 
 func (v *validator) auth() {
 	a := &v.doc.Auth
@@ -18,7 +19,8 @@ func (v *validator) auth() {
 		v.issuer(path, is)
 		tokens := [2]string{is.Issuer, is.Audience}
 		if first, ok := seen[tokens]; ok && is.Issuer != "" && is.Audience != "" {
-			v.errorf(path+".issuer", "remove one of them, or name another audience", "%s is already %s", v.quote(path+".issuer", is.Issuer), indexPath("auth.issuers", first))
+			v.invalid(path+".issuer", is.Issuer, "is already "+indexPath("auth.issuers", first),
+				"remove one of them, or name another audience")
 			continue
 		}
 		seen[tokens] = i
@@ -30,7 +32,8 @@ func (v *validator) auth() {
 				"write up to 16 letters and digits, such as slc")
 		}
 		if strings.EqualFold(k.Header, "Authorization") {
-			v.errorf("auth.api_keys.header", "remove the key: Authorization: Bearer carries API keys, too", "every token would be a second credential")
+			v.errorf("auth.api_keys.header", "remove the key: Authorization: Bearer carries API keys, too",
+				"every token would be a second credential")
 		}
 		if strings.EqualFold(k.Header, a.TenantHeader.Name) {
 			v.errorf("auth.api_keys.header", "give them different names", "the tenant header has the same name")
@@ -41,7 +44,8 @@ func (v *validator) auth() {
 		v.errorf("auth.tenant_header.name", "write X-Tenant-ID", "the header carries credentials")
 	}
 	if a.TenantHeader.Trust == "trusted_proxies" && !v.anyTrusted() {
-		v.warnf("auth.tenant_header.trust", "name networks in a listener's trusted_proxies", "no listener trusts a proxy, so no tenant header is believed")
+		v.warnf("auth.tenant_header.trust", "name networks in a listener's trusted_proxies",
+			"no listener trusts a proxy, so no tenant header is believed")
 	}
 }
 
@@ -50,9 +54,11 @@ func (v *validator) anyTrusted() bool {
 }
 
 func (v *validator) issuer(path string, is *Issuer) {
-	v.issuerURL(path+".issuer", strings.Replace(is.Issuer, "/{tenantid}/", "/id/", 1)) // of all organizations of Entra ID
-	if strings.HasPrefix(is.Issuer, "https://login.microsoftonline.com/common/") || strings.HasPrefix(is.Issuer, "https://login.microsoftonline.com/organizations/") {
-		v.warnf(path+".issuer", "write https://login.microsoftonline.com/{tenantid}/v2.0 for all organizations", "Entra ID's iss claim has the id of an organization; no token will match")
+	v.issuerURL(path+".issuer", ofOneOrganization(is.Issuer))
+	if strings.HasPrefix(is.Issuer, "https://login.microsoftonline.com/common/") ||
+		strings.HasPrefix(is.Issuer, "https://login.microsoftonline.com/organizations/") {
+		v.warnf(path+".issuer", "write https://login.microsoftonline.com/{tenantid}/v2.0 for all organizations",
+			"Entra ID's iss claim has the id of an organization; no token will match")
 	}
 	keys := v.url(path+".jwks_url", is.JWKSURL, "https", "http", "file")
 	v.withoutUser(path+".jwks_url", keys, "leave user and password out; keys are public")
@@ -78,7 +84,7 @@ func (v *validator) algorithm(path, name string) {
 	case upper == "NONE":
 		v.invalid(path, name, "is refused: anybody could write a token without a signature", hint)
 	default:
-		if _, written := v.dec.written[path]; !written {
+		if !v.expanded(path) {
 			hint = DidYouMean(name, "algorithms", signatureAlgorithms)
 		}
 		v.errorf(path, hint, "unknown algorithm %s", v.quote(path, name))
@@ -89,6 +95,11 @@ func (v *validator) algorithm(path, name string) {
 func (i *Issuer) Names(iss string) bool {
 	before, after, all := strings.Cut(i.Issuer, "{tenantid}")
 	return i.Issuer == iss || all && strings.HasPrefix(iss, before) && strings.HasSuffix(iss, after)
+}
+
+// ofOneOrganization returns an example of the issuers that one for all organizations of Entra ID stands for.
+func ofOneOrganization(issuer string) string {
+	return strings.Replace(issuer, "/{tenantid}/", "/id/", 1)
 }
 
 // issuerURL checks an OpenID Connect issuer (OpenID Connect Discovery 1.0 §3).
@@ -105,7 +116,8 @@ func (v *validator) issuerURL(path, issuer string) {
 	case u.Scheme == "http" && !loopback(u.Hostname()):
 		v.warnf(path, "use https", "an issuer without TLS can be impersonated")
 	case strings.HasSuffix(u.Hostname(), ".auth0.com") && u.Path == "":
-		v.warnf(path, "add the slash: https://…auth0.com/", "Auth0's iss claim ends with a slash; without it no token will match")
+		v.warnf(path, "add the slash: https://…auth0.com/",
+			"Auth0's iss claim ends with a slash; without it no token will match")
 	}
 }
 
@@ -119,6 +131,7 @@ func (v *validator) headerName(path, name string) bool {
 	if name == "" || v.broken(path) || token(name) {
 		return true
 	}
-	v.keyErrorf(path, "write letters, digits and dashes, such as X-Tenant-ID", "%s is not a header name", v.quote(path, name))
+	v.keyErrorf(path, "write letters, digits and dashes, such as X-Tenant-ID",
+		"%s is not a header name", v.quote(path, name))
 	return false
 }

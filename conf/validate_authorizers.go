@@ -10,7 +10,7 @@ func (v *validator) authorizers() {
 	names, services := sortedKeys(v.doc.Authorizers), sortedKeys(v.doc.Services)
 	used, verified := map[string]bool{}, map[string]bool{}
 	for i, rt := range v.doc.Routes {
-		v.reference(indexPath("routes", i)+".authorizer", rt.Authorizer, "authorizer", "authorizers", names)
+		v.reference(indexPath("routes", i)+".authorizer", rt.Authorizer, "authorizer", names)
 		used[rt.Authorizer] = true
 		verified[rt.Authorizer] = verified[rt.Authorizer] || rt.Auth != "none"
 	}
@@ -19,7 +19,7 @@ func (v *validator) authorizers() {
 		if v.broken(path) {
 			continue
 		}
-		v.reference(path+".service", a.Service, "service", "services", services)
+		v.reference(path+".service", a.Service, "service", services)
 		v.question(path, &a)
 		v.namePatterns(path+".cookies", a.Cookies)
 		v.copiedHeaders(path+".copy_headers", a.CopyHeaders)
@@ -45,8 +45,7 @@ func (v *validator) question(path string, a *Authorizer) {
 	at := path + ".path"
 	u, err := url.ParseRequestURI(a.Path)
 	switch {
-	case !strings.HasPrefix(a.Path, "/") || err != nil ||
-		strings.ContainsFunc(a.Path, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune("#{}", r) }):
+	case !strings.HasPrefix(a.Path, "/") || err != nil || !printable(a.Path, "#{}"):
 		v.invalid(at, a.Path, "is not a path", "write /path; scheme, host and port are in the service's upstreams")
 	case a.Protocol == ExtAuthz && (u.RawQuery != "" || u.ForceQuery):
 		v.errorf(at, "remove the query", "with ext_authz, the client's path and query follow this path")

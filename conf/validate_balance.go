@@ -43,8 +43,7 @@ func (v *validator) sticky(path string, s *Sticky) {
 	case s.Cookie != "" && !token(s.Cookie):
 		v.invalid(at, s.Cookie, "is not the name of a cookie", "write letters, digits and dashes")
 	}
-	unfit := func(r rune) bool { return r <= ' ' || r > '~' || r == ';' }
-	if at := path + ".path"; !strings.HasPrefix(s.Path, "/") || strings.ContainsFunc(s.Path, unfit) {
+	if at := path + ".path"; !strings.HasPrefix(s.Path, "/") || !printable(s.Path, ";") {
 		v.invalid(at, s.Path, "is not the path of a cookie", "write it as it stands in a URL, such as /shop")
 	}
 	if at := path + ".domain"; s.Domain != "" && !validHost(strings.TrimPrefix(s.Domain, ".")) {
@@ -60,7 +59,7 @@ func (v *validator) mirrors(path string, rt *Route, services []string) {
 	taken := rt.Services()
 	for i, m := range rt.Mirror {
 		at := indexPath(path, i) + ".service"
-		v.reference(at, m.Service, "service", "services", services)
+		v.reference(at, m.Service, "service", services)
 		if m.Service != "" && slices.Contains(taken, m.Service) {
 			v.invalid(at, m.Service, "would get requests of this route twice", "name another service")
 		}

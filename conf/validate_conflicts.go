@@ -55,10 +55,10 @@ func (v *validator) sameRequests() {
 		}
 		rival, dissent := -1, -1
 		var requests []request
-		for _, host := range orAny(rt.Hosts) {
-			for _, method := range orAny(rt.Methods) {
-				requests = append(requests,
-					request{routeHost(host), PathShape(rt.Path), headerShape(rt.Headers), method})
+		path, headers := PathShape(rt.Path), headerShape(rt.Headers)
+		for _, host := range OrAny(rt.Hosts) {
+			for _, method := range OrAny(rt.Methods) {
+				requests = append(requests, request{routeHost(host), path, headers, method})
 			}
 		}
 		for _, r := range requests {
@@ -67,8 +67,8 @@ func (v *validator) sameRequests() {
 			} else if v.doc.Routes[j].Auth != rt.Auth && dissent < 0 {
 				dissent = j
 			}
-			for _, tenant := range orAny(rt.Tenants) {
-				for _, tier := range orAny(rt.Tiers) {
+			for _, tenant := range OrAny(rt.Tenants) {
+				for _, tier := range OrAny(rt.Tiers) {
 					a := audience{r, tenant, tier}
 					if j, ok := taken[a]; !ok {
 						taken[a] = i
@@ -84,7 +84,8 @@ func (v *validator) sameRequests() {
 				"matches the same requests as %s", v.routeAt(rival, at))
 		case dissent >= 0 && !v.broken(at+".auth") && !v.broken(indexPath("routes", dissent)+".auth"):
 			v.errorf(v.eitherGiven(at+".auth", at+".path"), "write the same auth in both",
-				"auth is %s here but %s in %s, which only tenant or tier tells apart", rt.Auth, v.doc.Routes[dissent].Auth, v.routeAt(dissent, at))
+				"auth is %s here but %s in %s, which only tenant or tier tells apart",
+				rt.Auth, v.doc.Routes[dissent].Auth, v.routeAt(dissent, at))
 		}
 	}
 }
@@ -95,7 +96,8 @@ func (v *validator) routeAt(i int, from string) string {
 	return path + " in " + v.doc.Pos(path+".path").from(v.doc.Pos(from))
 }
 
-func orAny(words []string) []string {
+// OrAny returns the words of a condition, or the one word "" for a condition without any, which everything meets.
+func OrAny(words []string) []string {
 	if len(words) == 0 {
 		return []string{""}
 	}

@@ -20,10 +20,13 @@ func (v *validator) cors(path string, c *CORS) {
 			if fault := originPattern(origin); fault != nil {
 				v.syntax(at, origin, fault)
 			} else if suffix := coveredSuffix(origin); suffix != "" && c.Credentials {
-				v.errorf(at, "name the domains that are yours", "anybody can have a name below %s, and with credentials a page there would act for its visitor", suffix)
+				v.errorf(at, "name the domains that are yours",
+					"anybody can have a name below %s, and with credentials a page there would act for its visitor",
+					suffix)
 			}
 		case c.Credentials:
-			v.errorf(at, "name the origins, or remove credentials", "* with credentials would let every page on the web act for its visitor")
+			v.errorf(at, "name the origins, or remove credentials",
+				"* with credentials would let every page on the web act for its visitor")
 		case len(c.Origins) > 1:
 			v.errorf(at, "keep * alone, or remove it", "* already covers the other origins")
 		}

@@ -36,7 +36,7 @@ func (v *validator) costs(path string, rt *Route, tiers []string) {
 		v.budget(path+".requests", Amount(l.Requests), c)
 	}
 	for at, tier := range members(path+".tiers", l.Tiers) {
-		v.reference(at, tier, "tier", "tiers", tiers)
+		v.reference(at, tier, "tier", tiers)
 		v.budget(at, l.Tiers[tier], c)
 	}
 }
@@ -50,8 +50,10 @@ func (v *validator) cost(path string, c *Cost, rt *Route) (fromAnswer bool) {
 	}
 	if c.From == "" {
 		others := []string{"unit", "decimals", "price", "prices", "per", "hold"}
-		if v.lacksNumber(path) || slices.ContainsFunc(others, func(key string) bool { return v.given(path + "." + key) }) {
-			v.errorf(path, "add from: usage, header:NAME, json:PATH or bytes; or write a number", "it does not say what is counted")
+		lacksNumber := v.given(path) && !v.given(path+".each") && !v.broken(path+".each")
+		if lacksNumber || slices.ContainsFunc(others, func(key string) bool { return v.given(path + "." + key) }) {
+			v.errorf(path, "add from: usage, header:NAME, json:PATH or bytes; or write a number",
+				"it does not say what is counted")
 		}
 		return false
 	}
@@ -65,7 +67,8 @@ func (v *validator) cost(path string, c *Cost, rt *Route) (fromAnswer bool) {
 		v.invalid(path+".from", name, "is not the path of a member",
 			"write up to 8 names or indexes with dots between them, such as json:meta.rows or json:items.0.cost")
 	case c.From != FromUsage && c.From != FromBytes:
-		v.errorf(path+".from", "write usage, header:NAME, json:PATH or bytes", "unknown value %s", v.quote(path+".from", c.From))
+		v.errorf(path+".from", "write usage, header:NAME, json:PATH or bytes",
+			"unknown value %s", v.quote(path+".from", c.From))
 	}
 	if rt.answersItself() {
 		v.errorf(path+".from", "write a number as the cost", "the route has no service whose answer could say it")
@@ -88,21 +91,18 @@ func (v *validator) cost(path string, c *Cost, rt *Route) (fromAnswer bool) {
 		v.errorf(path+".hold", "write recent or a number", "max_tokens needs from: usage")
 	case c.Hold == "" || c.Hold == HoldRecent || c.Hold == HoldMaxTokens:
 	case fixed.UnmarshalText([]byte(c.Hold)) != nil || fixed == 0:
-		v.errorf(path+".hold", "write recent, max_tokens or a number above 0", "unknown value %s", v.quote(path+".hold", c.Hold))
+		v.errorf(path+".hold", "write recent, max_tokens or a number above 0",
+			"unknown value %s", v.quote(path+".hold", c.Hold))
 	}
 	return true
-}
-
-// lacksNumber reports whether the cost at path is written as a mapping without a number.
-func (v *validator) lacksNumber(path string) bool {
-	return v.given(path) && !v.given(path+".each") && !v.broken(path+".each")
 }
 
 // quotaUnit checks the unit of a cost that counts in the tenants' quotas, which all routes share.
 func (v *validator) quotaUnit(path string, rt *Route) {
 	u := rt.Cost.Counts()
 	if u.Decimals > 0 {
-		v.errorf(path+".unit", "move this cost into the route's limit, as limit: {budget: …, cost: …}; or count whole credits",
+		v.errorf(path+".unit",
+			"move this cost into the route's limit, as limit: {budget: …, cost: …}; or count whole credits",
 			"the quotas of tiers count whole numbers, and %s has %d decimal places", u.Name, u.Decimals)
 		return
 	}

@@ -11,8 +11,9 @@ import (
 // Headers that frame a message or belong to one connection (RFC 9110 §7.6.1). Setting one by hand breaks
 // requests or allows request smuggling.
 var (
-	responseFraming = []string{"Connection", "Content-Length", "Keep-Alive", "Proxy-Connection", "Te", "Trailer", "Transfer-Encoding", "Upgrade"}
-	requestFraming  = append([]string{"Host"}, responseFraming...)
+	responseFraming = []string{"Connection", "Content-Length", "Keep-Alive", "Proxy-Connection", "Te", "Trailer",
+		"Transfer-Encoding", "Upgrade"}
+	requestFraming = append([]string{"Host"}, responseFraming...)
 )
 
 // setHeaders checks headers that are set on a message; an empty value removes one.
@@ -26,7 +27,8 @@ func (v *validator) setHeaders(path string, headers map[string]string, framing [
 		case canonical == "Host":
 			v.keyErrorf(at, "write the service's host", "the Host header is set by the service")
 		case slices.Contains(framing, canonical):
-			v.keyErrorf(at, "remove it; it is set where it belongs", "the header says where a message ends, or belongs to one connection")
+			v.keyErrorf(at, "remove it; it is set where it belongs",
+				"the header says where a message ends, or belongs to one connection")
 		case slices.Contains(framing, "Host") && strings.EqualFold(name, v.doc.Auth.TenantHeader.Name):
 			v.keyErrorf(at, "remove it", "the header tells services the tenant and is set from the credential alone")
 		case seen[canonical] != "":
@@ -42,15 +44,18 @@ func (v *validator) setHeaders(path string, headers map[string]string, framing [
 func (v *validator) browser() {
 	v.setHeaders("headers.set", v.doc.Headers.Set, responseFraming)
 	for at, name := range members("headers.set", v.doc.Headers.Set) {
-		if v.doc.Headers.Set[name] != "" && strings.HasPrefix(textproto.CanonicalMIMEHeaderKey(name), "Access-Control-") {
-			v.keyErrorf(at, "write cors, at the top or in a route", "the header would be told to every origin, whatever cors says")
+		if v.doc.Headers.Set[name] != "" &&
+			strings.HasPrefix(textproto.CanonicalMIMEHeaderKey(name), "Access-Control-") {
+			v.keyErrorf(at, "write cors, at the top or in a route",
+				"the header would be told to every origin, whatever cors says")
 		}
 	}
 	v.errorPages()
 	v.compress("compress", v.doc.Compress)
 	v.cors("cors", v.doc.CORS)
 	if c := v.doc.CORS; c != nil && !v.broken("cors") && len(c.Origins) == 0 && v.given("cors.origins") {
-		v.errorf("cors.origins", "name the origins of your pages, such as https://app.example.com, or remove cors", "there is no origin")
+		v.errorf("cors.origins", "name the origins of your pages, such as https://app.example.com, or remove cors",
+			"there is no origin")
 	}
 }
 
@@ -86,7 +91,8 @@ func (v *validator) mediaTypes(path string, list []string) {
 		parsed, parameters, err := mime.ParseMediaType(name)
 		kind, subtype, slash := strings.Cut(parsed, "/")
 		switch {
-		case err != nil || !slash || kind == "" || subtype == "" || strings.Contains(kind, "*") || strings.Contains(subtype, "*") && subtype != "*":
+		case err != nil || !slash || kind == "" || subtype == "" || strings.Contains(kind, "*") ||
+			strings.Contains(subtype, "*") && subtype != "*":
 			v.invalid(at, name, "is not a media type", "write application/json, or image/* for all below it")
 		case len(parameters) > 0:
 			v.errorf(at, "write "+parsed, "%s has a parameter; they are not looked at", v.quote(at, name))

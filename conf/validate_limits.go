@@ -15,7 +15,8 @@ func (v *validator) limits() {
 	case l.Key != "" && len(l.Key) < 16:
 		v.errorf("limits.key", "use the output of: openssl rand -base64 24", "the key has fewer than 16 characters")
 	case l.Key == "" && v.doc.Redis != nil && v.doc.Cluster == nil && !v.broken("limits.key"):
-		v.errorf("redis", "add limits: {key: …}, the same on all nodes, such as the output of: openssl rand -base64 24; or a cluster section",
+		v.errorf("redis", "add limits: {key: …}, the same on all nodes, "+
+			"such as the output of: openssl rand -base64 24; or a cluster section",
 			"nodes that share Redis without a cluster have no common key to count under")
 	}
 	v.limit("limits.anonymous", l.Anonymous)
@@ -32,11 +33,12 @@ func (v *validator) limits() {
 			if len(tiers) > 0 {
 				hint = "add limits: {default_tier: " + tiers[0] + "}, or another of the tiers"
 			}
-			v.dec.at(v.doc.Pos("tiers"), "limits.default_tier", fmt.Sprintf("the default tier is %q, which is not among the tiers", l.DefaultTier), hint)
+			v.dec.at(v.doc.Pos("tiers"), "limits.default_tier",
+				fmt.Sprintf("the default tier is %q, which is not among the tiers", l.DefaultTier), hint)
 		}
 		return
 	}
-	v.reference("limits.default_tier", l.DefaultTier, "tier", "tiers", tiers)
+	v.reference("limits.default_tier", l.DefaultTier, "tier", tiers)
 }
 
 // maxRefill limits how long a used burst takes to refill, so that the limiter's arithmetic in nanoseconds
@@ -45,24 +47,28 @@ const maxRefill = 366 * Day
 
 // limit checks that a limit makes sense as a whole.
 func (v *validator) limit(path string, l *Limit) {
-	if l != nil {
-		v.period(path, l)
+	if l == nil {
+		return
 	}
-	if l == nil || l.Burst == nil || l.Requests == 0 || l.Burst.Rate == 0 || v.broken(path) {
+	v.period(path, l)
+	if l.Burst == nil || l.Requests == 0 || l.Burst.Rate == 0 || v.broken(path) {
 		return
 	}
 	if l.Burst.Size > l.Requests {
-		v.warnf(path+".burst.size", fmt.Sprintf("write at most %d", l.Requests), "the quota of %d requests ends before a burst of %d does", l.Requests, l.Burst.Size)
+		v.warnf(path+".burst.size", fmt.Sprintf("write at most %d", l.Requests),
+			"the quota of %d requests ends before a burst of %d does", l.Requests, l.Burst.Size)
 	}
 	if refill := float64(l.Burst.Size) / l.Burst.Rate.PerSecond(); refill > maxRefill.Std().Seconds() {
-		v.errorf(v.eitherGiven(path+".burst.size", path+".burst.rate"), "write a smaller size or a higher rate", "a burst of %d takes longer than %v to come back at this rate", l.Burst.Size, maxRefill)
+		v.errorf(v.eitherGiven(path+".burst.size", path+".burst.rate"), "write a smaller size or a higher rate",
+			"a burst of %d takes longer than %v to come back at this rate", l.Burst.Size, maxRefill)
 		return
 	}
 	// The burst limit admits this many requests in one window. More of the quota cannot be used.
 	reach := l.Burst.Rate.PerSecond()*l.Per.Std().Seconds() + float64(l.Burst.Size)
 	if reach < float64(l.Requests) {
 		v.warnf(path+".burst.rate", "raise the rate, or lower requests",
-			"at this rate only %.0f of the %d requests can be used in %s", math.Floor(reach), l.Requests, l.Per.article())
+			"at this rate only %.0f of the %d requests can be used in %s",
+			math.Floor(reach), l.Requests, l.Per.article())
 	}
 }
 
@@ -91,16 +97,16 @@ func (v *validator) fixedCost(path string, rt *Route) {
 		return
 	}
 	fits := func(name string, l *Limit) bool {
-		if l == nil || l.Requests == 0 {
+		switch {
+		case l.Requests == 0:
 			return true
-		}
-		if l.Requests < rt.Cost.Each {
+		case l.Requests < rt.Cost.Each:
 			v.errorf(path+".cost", "write a smaller cost, or raise the limit",
 				"one request costs %d, but %s admits %d in %s", rt.Cost.Each, name, l.Requests, l.Per.article())
 			return false
-		}
-		if l.Burst != nil && l.Burst.Size < rt.Cost.Each {
-			v.errorf(path+".cost", "write a smaller cost, or raise burst.size", "one request costs %d, but %s admits bursts of %d", rt.Cost.Each, name, l.Burst.Size)
+		case l.Burst != nil && l.Burst.Size < rt.Cost.Each:
+			v.errorf(path+".cost", "write a smaller cost, or raise burst.size",
+				"one request costs %d, but %s admits bursts of %d", rt.Cost.Each, name, l.Burst.Size)
 			return false
 		}
 		return true

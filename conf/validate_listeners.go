@@ -21,21 +21,25 @@ func (v *validator) listeners() {
 		l := &v.doc.Listeners[i]
 		path := indexPath("listeners", i)
 		if l.Redirect != "" && l.TLS != nil {
-			v.errorf(path+".redirect", "keep redirect on the plain listener, and tls on another", "a listener with tls cannot redirect to itself")
+			v.errorf(path+".redirect", "keep redirect on the plain listener, and tls on another",
+				"a listener with tls cannot redirect to itself")
 		}
 		if l.HTTP3 && l.TLS == nil && !v.broken(path+".tls") {
 			v.errorf(path+".http3", "add tls, or remove http3", "HTTP/3 needs TLS")
 		}
 		if l.ProxyProtocol && len(l.TrustedProxies) == 0 && !v.broken(path+".trusted_proxies") {
-			v.errorf(path+".proxy_protocol", "name the load balancer's networks in trusted_proxies", "nobody is trusted to send a PROXY header")
+			v.errorf(path+".proxy_protocol", "name the load balancer's networks in trusted_proxies",
+				"nobody is trusted to send a PROXY header")
 		}
 		for j, p := range l.TrustedProxies {
 			if p.IsValid() && p.Bits() == 0 {
-				v.warnf(indexPath(path+".trusted_proxies", j), "name the networks of your load balancers", "everybody is trusted, so any client can forge its address")
+				v.warnf(indexPath(path+".trusted_proxies", j), "name the networks of your load balancers",
+					"everybody is trusted, so any client can forge its address")
 			}
 		}
 		if l.TrustedHops > 0 && len(l.TrustedProxies) == 0 && !v.broken(path+".trusted_proxies") {
-			v.errorf(path+".trusted_hops", "name the nearest proxy in trusted_proxies", "nobody is trusted to send X-Forwarded-For")
+			v.errorf(path+".trusted_hops", "name the nearest proxy in trusted_proxies",
+				"nobody is trusted to send X-Forwarded-For")
 		}
 		v.listenerTLS(path+".tls", l.TLS)
 	}
@@ -47,7 +51,8 @@ func (v *validator) listenerTLS(path string, t *TLS) {
 		return
 	}
 	if len(t.Certificates) == 0 && t.ACME == nil && !v.broken(path+".certificates") && !v.broken(path+".acme") {
-		v.errorf(path, "add certificates: [{cert: FILE, key: FILE}], or acme: {domains: [NAME]}", "there is no certificate")
+		v.errorf(path, "add certificates: [{cert: FILE, key: FILE}], or acme: {domains: [NAME]}",
+			"there is no certificate")
 	}
 	if t.ACME != nil {
 		v.acme(path+".acme", t.ACME)
@@ -81,28 +86,22 @@ func (v *validator) bindings() {
 	others(true)
 	for i, b := range all {
 		for _, a := range all[:i] {
-			if a.overlaps(b) {
-				v.errorf(b.path, "choose another port", "%s is already taken by %s (%s)", v.quote(b.path, b.text), a.path, strings.Trim(v.quote(a.path, a.text), `"`))
+			if a.includes(b) || b.includes(a) {
+				v.errorf(b.path, "choose another port", "%s is already taken by %s (%s)", v.quote(b.path, b.text),
+					a.path, strings.Trim(v.quote(a.path, a.text), `"`))
 				break
 			}
 		}
 	}
 }
 
-func (b binding) overlaps(other binding) bool {
+// includes reports whether b listens wherever other does. :: listens on IPv4 too; 0.0.0.0 leaves IPv6 alone.
+func (b binding) includes(other binding) bool {
 	if b.port != other.port || b.port == 0 {
 		return false
 	}
-	if strings.EqualFold(b.host, other.host) {
-		return true
-	}
-	one, _ := netip.ParseAddr(b.host)
-	two, _ := netip.ParseAddr(other.host)
-	if one == two && one.IsValid() {
-		return true
-	}
-	return b.host == "" || other.host == "" ||
-		// :: listens on IPv4 too; 0.0.0.0 leaves IPv6 alone.
-		one == netip.IPv6Unspecified() || two == netip.IPv6Unspecified() ||
-		one == netip.IPv4Unspecified() && !two.Is6() || two == netip.IPv4Unspecified() && !one.Is6()
+	own, _ := netip.ParseAddr(b.host)
+	its, _ := netip.ParseAddr(other.host)
+	return strings.EqualFold(b.host, other.host) || own == its && own.IsValid() ||
+		b.host == "" || own == netip.IPv6Unspecified() || own == netip.IPv4Unspecified() && !its.Is6()
 }

@@ -34,7 +34,8 @@ func (v *validator) logins() {
 		for _, before := range names[:i] {
 			other := a.Logins[before]
 			both := slices.IndexFunc(v.doc.Routes, func(rt Route) bool { return l.names(&rt) && other.names(&rt) })
-			shared := slices.ContainsFunc(v.loginHosts(before), func(h string) bool { return slices.Contains(hosts, h) })
+			others := v.loginHosts(before)
+			shared := slices.ContainsFunc(hosts, func(h string) bool { return slices.Contains(others, h) })
 			switch {
 			case len(l.Routes)+len(other.Routes) == 0:
 				v.errorf(path, "say in routes which are whose", "it has all routes, and so has %s", before)
@@ -53,14 +54,14 @@ func (v *validator) logins() {
 func (v *validator) loginHosts(name string) (hosts []string) {
 	for i := range v.doc.Routes {
 		if rt := &v.doc.Routes[i]; v.doc.Auth.LoginOf(rt) == name {
-			hosts = append(hosts, orAny(rt.Hosts)...)
+			hosts = append(hosts, OrAny(rt.Hosts)...)
 		}
 	}
 	return hosts
 }
 
 func (v *validator) login(path string, l *Login) {
-	v.issuerURL(path+".issuer", strings.Replace(l.Issuer, "/{tenantid}/", "/id/", 1))
+	v.issuerURL(path+".issuer", ofOneOrganization(l.Issuer))
 	for i, name := range l.Routes {
 		v.routeReference(indexPath(path+".routes", i), name)
 	}

@@ -91,7 +91,8 @@ func (v *validator) output(path string, o LogOutput) {
 		u, err := url.Parse(o.URL.Reveal())
 		if err != nil || !slices.Contains([]string{"udp", "tcp", "tls", "unix"}, u.Scheme) ||
 			u.Scheme != "unix" && u.Port() == "" || u.Scheme == "unix" && u.Path == "" {
-			v.errorf(at, "write udp://host:514, tcp://host:601, tls://host:6514 or unix:///dev/log", "is not the address of a syslog receiver")
+			v.errorf(at, "write udp://host:514, tcp://host:601, tls://host:6514 or unix:///dev/log",
+				"is not the address of a syslog receiver")
 		}
 	default:
 		v.withoutUser(at, v.secretURL(at, o.URL, "http", "https"), "give them as username and password")
@@ -118,12 +119,7 @@ func (v *validator) outputNames(path string, o LogOutput) {
 
 // lokiName turns the name of a label into one that Loki accepts.
 func lokiName(name string) string {
-	name = strings.Map(func(c rune) rune {
-		if strings.ContainsRune(letters+digits, c) {
-			return c
-		}
-		return '_'
-	}, name)
+	name = regexp.MustCompile(`\W`).ReplaceAllString(name, "_")
 	if !variableName(name) {
 		name = "_" + name
 	}

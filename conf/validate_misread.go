@@ -29,9 +29,9 @@ func (v *validator) misreadRoutes() {
 			open := index.moreOpen(rt, cmp.Or(d.request, samplePath(rt.Path)))
 			switch {
 			case open >= 0 && d.same != "" && pathPattern(d.same) == nil && !protectsMore(&v.doc.Routes[open], rt):
-				v.warnf(d.at, d.hint, "%s has the syntax of another router; it is read as a parameter, because otherwise %s would "+
-					"serve these requests without this route's protection", v.quote(d.at, rt.Path), v.routeAt(open,
-					d.at))
+				v.warnf(d.at, d.hint, "%s has the syntax of another router; it is read as a parameter, "+
+					"because otherwise %s would serve these requests without this route's protection",
+					v.quote(d.at, rt.Path), v.routeAt(open, d.at))
 				rt.Path, changed = d.same, true
 				index.add(i)
 			case open >= 0 && d.certain:
@@ -69,10 +69,9 @@ func (v *validator) doubts(at string, rt *Route, index *routeIndex) (all []doubt
 				hint: hint})
 		}
 	}
-	for _, name := range sortedKeys(rt.Headers) {
+	for path, name := range members(at+".headers", rt.Headers) {
 		value := rt.Headers[name]
-		condition(keyPath(at+".headers", name), value, "write the whole value, or * alone for any",
-			globOrExpression.MatchString(value))
+		condition(path, value, "write the whole value, or * alone for any", globOrExpression.MatchString(value))
 	}
 	for j, tenant := range rt.Tenants {
 		condition(indexPath(at+".tenants", j), tenant, "list each tenant, as in [a, b], or remove tenants for all",
@@ -133,14 +132,13 @@ func (v *validator) pathDoubt(route string, rt *Route) (d doubt, ok bool) {
 				if segments[i] = "{" + cmp.Or(match[1], "name") + "}"; form.kind == restParameter {
 					segments[i] = "*"
 				}
-				ok, d.certain, exact = true, d.certain ||
-					form.kind != maybeParameter, exact && form.kind <= restParameter
+				ok, exact = true, exact && form.kind <= restParameter
+				d.certain = d.certain || form.kind != maybeParameter
 				break
 			}
 		}
 	}
 	meant := strings.Join(segments, "/")
-	_, written := v.dec.written[at]
 	if ok {
 		d.at, d.request = at, samplePath(meant)
 		if exact {
@@ -148,7 +146,7 @@ func (v *validator) pathDoubt(route string, rt *Route) (d doubt, ok bool) {
 		}
 		d.message = shown + " has the syntax of another router and matches only this very text"
 		d.hint = "write {name} for any one segment and /* for everything below"
-		if !written {
+		if !v.expanded(at) {
 			d.hint = "write " + meant + ": {name} is any one segment, and /* everything below"
 		}
 		d.hint += "; for the text itself, escape its signs, as in %3A"
@@ -165,10 +163,8 @@ func (v *validator) pathDoubt(route string, rt *Route) (d doubt, ok bool) {
 			request: samplePath(visible)}, true
 	}
 	if first, _, several := strings.Cut(strings.ReplaceAll(rt.Path, "|/", ",/"), ",/"); several {
-		d = doubt{at: at, message: shown + " is several paths in one text", hint: "write a route for each",
-			certain: true}
-		d.request = samplePath(first)
-		return d, true
+		return doubt{at: at, message: shown + " is several paths in one text", hint: "write a route for each",
+			certain: true, request: samplePath(first)}, true
 	}
 	return doubt{}, false
 }
@@ -184,7 +180,7 @@ func (v *validator) prefixDoubt(route string, rt *Route, index *routeIndex) (dou
 		return doubt{}, false // the author has thought of the paths below
 	}
 	d := doubt{at: at, message: v.quote(at, rt.Path) + " matches only this one path", request: samplePath(stem) + "/1"}
-	if d.hint = "end it with /* for everything below"; v.dec.written[at] == "" {
+	if d.hint = "end it with /* for everything below"; !v.expanded(at) {
 		d.hint = "write " + stem + "/* for everything below"
 	}
 	return d, whole || rt.Service != "" && index.users[rt.Service] == 1 || index.moreOpen(rt, d.request) >= 0

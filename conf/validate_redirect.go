@@ -29,7 +29,8 @@ func (v *validator) redirectTarget(at, to string, rt *Route) {
 		case absolute && scheme != "" && (p.Source == "host" || p.Trust == placeholder.Caller):
 			begin += "x"
 		case absolute:
-			v.errorf(at, "write the host yourself, and a slash before the placeholder", "with %s clients could choose the host to which others are sent", p)
+			v.errorf(at, "write the host yourself, and a slash before the placeholder",
+				"with %s clients could choose the host to which others are sent", p)
 			return
 		default:
 			v.invalid(at, to, "does not begin with a path or a host", hint)

@@ -12,18 +12,18 @@ func (v *validator) routes() {
 	for i := range v.doc.Routes {
 		rt := &v.doc.Routes[i]
 		path := indexPath("routes", i)
-		v.reference(path+".service", rt.Service, "service", "services", services)
+		v.reference(path+".service", rt.Service, "service", services)
 		for at, tenant := range members(path+".service_for.tenants", rt.ServiceFor.Tenants) {
-			v.reference(at, rt.ServiceFor.Tenants[tenant], "service", "services", services)
+			v.reference(at, rt.ServiceFor.Tenants[tenant], "service", services)
 		}
 		for at, tier := range members(path+".service_for.tiers", rt.ServiceFor.Tiers) {
 			if _, ok := v.doc.Tiers[tier]; !ok && !v.broken("tiers") {
 				v.keyErrorf(at, DidYouMean(tier, "tiers", tiers), "there is no tier %q", tier)
 			}
-			v.reference(at, rt.ServiceFor.Tiers[tier], "service", "services", services)
+			v.reference(at, rt.ServiceFor.Tiers[tier], "service", services)
 		}
 		for at, tier := range v.texts(path+".tiers", rt.Tiers) {
-			v.reference(at, tier, "tier", "tiers", tiers)
+			v.reference(at, tier, "tier", tiers)
 		}
 		v.unique(path+".tiers", rt.Tiers, same)
 		v.unique(path+".tenants", rt.Tenants, same)
@@ -61,7 +61,7 @@ func (v *validator) split(path string, rt *Route, services []string) {
 	seen := map[string]string{rt.Service: "the route's own service"}
 	for i, s := range rt.Split {
 		at := indexPath(path+".split", i)
-		v.reference(at+".service", s.Service, "service", "services", services)
+		v.reference(at+".service", s.Service, "service", services)
 		if first, ok := seen[s.Service]; ok && s.Service != "" {
 			v.errorf(at+".service", "name each service once", "%s is %s", v.quote(at+".service", s.Service), first)
 		}
@@ -80,7 +80,8 @@ func (v *validator) split(path string, rt *Route, services []string) {
 // more.
 func (v *validator) unreachable() {
 	if len(v.doc.Routes) == 0 && v.doc.Kubernetes == nil && v.dec.problems.Err() == nil {
-		v.warnf("routes", "add one, such as {path: /*, service: NAME}", "there are no routes, so every request is answered with 404")
+		v.warnf("routes", "add one, such as {path: /*, service: NAME}",
+			"there are no routes, so every request is answered with 404")
 	}
 }
 
@@ -117,7 +118,8 @@ func (v *validator) headerConditions(path string, headers map[string]string) {
 	}
 }
 
-var standardMethods = []string{
+// StandardMethods are those that a route may not spell in another case.
+var StandardMethods = []string{
 	http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch,
 	http.MethodDelete, http.MethodOptions, http.MethodTrace, http.MethodConnect,
 }
@@ -137,10 +139,10 @@ func (v *validator) method(at, m string) {
 		v.invalid(at, m, "is not a method", "write a method, such as GET")
 	case m == "*":
 		v.errorf(at, "remove methods: without it every method matches", "* is not a method")
-	case upper != m && slices.Contains(standardMethods, upper):
+	case upper != m && slices.Contains(StandardMethods, upper):
 		v.errorf(at, "write "+upper, "%s is not the method %s: case counts", v.quote(at, m), upper)
-	case !slices.Contains(standardMethods, upper):
-		if s := suggest(m, standardMethods); s != "" {
+	case !slices.Contains(StandardMethods, upper):
+		if s := suggest(m, StandardMethods); s != "" {
 			v.warnf(at, "did you mean "+s+"?", "%s is not a standard method", v.quote(at, m))
 		}
 	}
@@ -166,18 +168,21 @@ func (v *validator) access(path string, rt *Route) {
 // tokenFrom checks the places besides the header from which a route takes credentials.
 func (v *validator) tokenFrom(path string, rt *Route) {
 	if len(rt.TokenFrom) > 0 && rt.Auth == "none" {
-		v.errorf(path, "write auth: required or auth: optional, or remove this", "with auth: none credentials are not looked at")
+		v.errorf(path, "write auth: required or auth: optional, or remove this",
+			"with auth: none credentials are not looked at")
 	}
 	for at, place := range v.texts(path, rt.TokenFrom) {
 		kind, name, named := strings.Cut(place, ":")
 		switch {
 		case kind == "subprotocol" && named:
-			v.errorf(at, "write subprotocol", "the token stands behind the subprotocol bearer, which cannot be called otherwise")
+			v.errorf(at, "write subprotocol",
+				"the token stands behind the subprotocol bearer, which cannot be called otherwise")
 		case kind != "subprotocol" && kind != "query" && kind != "cookie":
 			v.invalid(at, place, "is not a place for a token",
 				"write subprotocol, query, cookie, query:NAME or cookie:NAME")
 		case named && !token(name):
-			v.errorf(at, "write letters, digits, dashes and underscores, such as "+kind+":token", "%s has no valid name", v.quote(at, place))
+			v.errorf(at, "write letters, digits, dashes and underscores, such as "+kind+":token",
+				"%s has no valid name", v.quote(at, place))
 		}
 	}
 	v.unique(path, rt.TokenFrom, same)
@@ -195,7 +200,8 @@ func (v *validator) strip(path string, rt *Route) {
 	case strings.ContainsAny(rt.Strip, "{}*"):
 		v.invalid(at, rt.Strip, "is a pattern", "write the plain beginning of the path")
 	case rt.Strip != rt.Path && !strings.HasPrefix(prefix, rt.Strip+"/"):
-		v.errorf(at, "write whole segments from the beginning of path", "%s is not a prefix of %s", v.quote(at, rt.Strip), v.quote(path+".path", rt.Path))
+		v.errorf(at, "write whole segments from the beginning of path",
+			"%s is not a prefix of %s", v.quote(at, rt.Strip), v.quote(path+".path", rt.Path))
 	}
 }
 
@@ -207,7 +213,8 @@ func identifies(l Listener) bool {
 // noVerifier warns once when routes require a credential but no credential can be valid.
 func (v *validator) noVerifier() {
 	a := &v.doc.Auth
-	if len(a.Issuers) > 0 || a.APIKeys != nil || v.broken("auth") || v.broken("auth.issuers") || slices.ContainsFunc(v.doc.Listeners, identifies) {
+	if len(a.Issuers) > 0 || a.APIKeys != nil || v.broken("auth") || v.broken("auth.issuers") ||
+		slices.ContainsFunc(v.doc.Listeners, identifies) {
 		return
 	}
 	first, count := "", 0
@@ -221,6 +228,7 @@ func (v *validator) noVerifier() {
 		count++
 	}
 	if count > 0 {
-		v.warnf(first, "add auth.issuers, or write auth: none", "no credential can be valid, so everybody gets 401 from %s", counted(count, "route"))
+		v.warnf(first, "add auth.issuers, or write auth: none",
+			"no credential can be valid, so everybody gets 401 from %s", counted(count, "route"))
 	}
 }

@@ -16,14 +16,16 @@ func (v *validator) services() {
 		v.checks(path, &s)
 		if s.Host != "" {
 			bare, _, _ := strings.Cut(s.Host, ":")
-			if _, _, err := hostPort(s.Host); err != nil && !validHost(s.Host) || !validHost(bare) && !strings.HasPrefix(s.Host, "[") {
+			if _, _, err := hostPort(s.Host); err != nil && !validHost(s.Host) ||
+				!validHost(bare) && !strings.HasPrefix(s.Host, "[") {
 				v.invalid(path+".host", s.Host, "is not a host",
 					"write a host name, with a port if need be, such as api.internal")
 			}
 		}
 		v.retry(path+".retry", &s.Retry)
 		if s.MaxIdle > s.MaxConns && s.MaxConns > 0 && v.given(path+".max_idle") {
-			v.warnf(path+".max_idle", "write at most max_connections", "there are never more than %d connections, so never %d idle ones", s.MaxConns, s.MaxIdle)
+			v.warnf(path+".max_idle", "write at most max_connections",
+				"there are never more than %d connections, so never %d idle ones", s.MaxConns, s.MaxIdle)
 		}
 		v.openAPI(path+".openapi", s.OpenAPI)
 		if used != nil && !used[name] && !v.broken("routes") {
@@ -46,11 +48,8 @@ func (v *validator) usedServices() map[string]bool {
 		if _, ok := v.doc.Services[rt.Service]; !ok || v.broken(indexPath("routes", i)) {
 			return nil
 		}
-		for _, name := range rt.Services() {
+		for _, name := range rt.Receivers() {
 			used[name] = true
-		}
-		for _, m := range rt.Mirror {
-			used[m.Service] = true
 		}
 	}
 	return used
@@ -76,7 +75,8 @@ func (v *validator) upstreams(path string, s *Service) {
 		v.upstreamURL(at, up.URL, u)
 		anyTLS = anyTLS || u.Scheme == "https"
 		if u.Scheme == "https" && s.Protocol == "h2c" {
-			v.errorf(at, "write http://, or remove protocol: h2c", "h2c is HTTP/2 without TLS, but the upstream is https")
+			v.errorf(at, "write http://, or remove protocol: h2c",
+				"h2c is HTTP/2 without TLS, but the upstream is https")
 		}
 		key := u.Scheme + "://" + strings.ToLower(u.Host) + strings.TrimSuffix(u.Path, "/")
 		if first, ok := seen[key]; ok {
@@ -93,7 +93,8 @@ func (v *validator) upstreams(path string, s *Service) {
 	}
 	v.keyPair(path+".tls", s.TLS.Cert, s.TLS.Key)
 	if s.TLS.InsecureSkipVerify {
-		v.warnf(path+".tls.insecure_skip_verify", "name the authority in tls.ca instead", "whoever stands between can read and change everything")
+		v.warnf(path+".tls.insecure_skip_verify", "name the authority in tls.ca instead",
+			"whoever stands between can read and change everything")
 	}
 }
 
@@ -116,10 +117,14 @@ func (v *validator) upstreamURL(path, text string, u *url.URL) {
 func (v *validator) timeouts(path string, s *Service) {
 	t := s.Timeout
 	if t.Connect > t.Request && t.Request > 0 {
-		v.warnf(v.eitherGiven(path+".timeout.connect", path+".timeout.request"), "write a shorter connect or a longer request", "connecting may take %v, but the whole answer only %v", t.Connect, t.Request)
+		v.warnf(v.eitherGiven(path+".timeout.connect", path+".timeout.request"),
+			"write a shorter connect or a longer request", "connecting may take %v, but the whole answer only %v",
+			t.Connect, t.Request)
 	}
 	if t.Header > t.Request && t.Request > 0 {
-		v.warnf(v.eitherGiven(path+".timeout.header", path+".timeout.request"), "write a shorter header or a longer request", "the response header may take %v after the request, but only %v altogether", t.Header, t.Request)
+		v.warnf(v.eitherGiven(path+".timeout.header", path+".timeout.request"),
+			"write a shorter header or a longer request",
+			"the response header may take %v after the request, but only %v altogether", t.Header, t.Request)
 	}
 }
 
@@ -130,7 +135,8 @@ func (v *validator) retry(path string, r *Retry) {
 	}
 	v.unique(path+".on", r.On, same)
 	if r.Budget > maxRetryBudget {
-		v.warnf(path+".budget", "write at most 20%", "%v counts as 20%%, so that retries never overload a service", r.Budget)
+		v.warnf(path+".budget", "write at most 20%",
+			"%v counts as 20%%, so that retries never overload a service", r.Budget)
 	}
 }
 
@@ -146,16 +152,18 @@ func (v *validator) checks(path string, s *Service) {
 			v.invalid(at+".path", h.Path, "is not a path", "write it as it stands in a URL")
 		}
 		if h.Timeout > h.Interval && h.Interval > 0 {
-			v.warnf(v.eitherGiven(at+".timeout", at+".interval"), "write a shorter timeout or a longer interval", "a check may take %v, but the next begins after %v", h.Timeout, h.Interval)
+			v.warnf(v.eitherGiven(at+".timeout", at+".interval"), "write a shorter timeout or a longer interval",
+				"a check may take %v, but the next begins after %v", h.Timeout, h.Interval)
 		}
 	}
 	if s.Eject != nil && s.Breaker != nil && !v.broken(path+".breaker") {
 		v.errorf(path+".eject", "remove eject", "breaker does the same, and more")
 	}
-	if e := s.Eject; e != nil && len(s.Upstreams) > 0 && !v.broken(path+".eject") && !slices.ContainsFunc(s.Upstreams, func(u Upstream) bool { return named(u) || u.Backup }) {
-		if at := path + ".eject"; float64(e.Max)*float64(len(s.Upstreams)) < 1 {
-			v.warnf(v.eitherGiven(at+".max", at), "add upstreams, write a larger max, or remove eject", "%v of %s is none, so nothing is ever ejected", e.Max, counted(len(s.Upstreams), "upstream"))
-		}
+	at, n := path+".eject", len(s.Upstreams)
+	if e := s.Eject; e != nil && n > 0 && float64(e.Max)*float64(n) < 1 && !v.broken(at) &&
+		!slices.ContainsFunc(s.Upstreams, func(u Upstream) bool { return named(u) || u.Backup }) {
+		v.warnf(v.eitherGiven(at+".max", at), "add upstreams, write a larger max, or remove eject",
+			"%v of %s is none, so nothing is ever ejected", e.Max, counted(n, "upstream"))
 	}
 }
 

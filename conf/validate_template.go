@@ -18,9 +18,7 @@ func (v *validator) template(path, text string, rt *Route, groups *regexp.Regexp
 	}
 	parts, wrong := placeholder.Parse(text)
 	for i := 0; i < len(parts) && wrong == nil; i++ {
-		if wrong = v.placeholder(&parts[i], rt, groups); wrong != nil {
-			wrong.Offset = parts[i].Offset
-		}
+		wrong = v.placeholder(&parts[i], rt, groups)
 	}
 	if wrong != nil && wrong.Unknown != "" {
 		wrong.Hint = "write {path." + wrong.Unknown + "}"
@@ -31,7 +29,7 @@ func (v *validator) template(path, text string, rt *Route, groups *regexp.Regexp
 	if wrong == nil {
 		return parts
 	}
-	if _, ok := v.dec.written[path]; ok { // the text came from the environment
+	if v.expanded(path) {
 		v.errorf(path, "correct the variable, or write {{ for a plain brace", "the text has a wrong placeholder")
 		return nil
 	}
@@ -41,32 +39,37 @@ func (v *validator) template(path, text string, rt *Route, groups *regexp.Regexp
 
 // placeholder checks whether a placeholder can have a value on a route.
 func (v *validator) placeholder(p *placeholder.Part, rt *Route, groups *regexp.Regexp) *placeholder.Error {
+	wrong := func(hint, format string, args ...any) *placeholder.Error {
+		return &placeholder.Error{Message: fmt.Sprintf(format, args...), Hint: hint, Offset: p.Offset}
+	}
 	switch p.Source {
 	case "tenant", "tier", "subject", "claim":
 		if rt.Auth == "none" {
-			return &placeholder.Error{Message: fmt.Sprintf("with auth: none the caller is not known, so %s has no value", p), Hint: "write auth: required or auth: optional"}
+			return wrong("write auth: required or auth: optional",
+				"with auth: none the caller is not known, so %s has no value", p)
 		}
 	case "header", "cookie":
 		if !token(p.Name) {
-			return &placeholder.Error{Message: fmt.Sprintf("%s does not name a %s", p, p.Source), Hint: "write its name, such as {" + p.Source + ".X-Region}"}
+			return wrong("write its name, such as {"+p.Source+".X-Region}", "%s does not name a %s", p, p.Source)
 		}
 		if known := v.knownAs(p.Name); p.Source == "header" && known != "" {
-			return &placeholder.Error{Message: fmt.Sprintf("%s would be what the client claims", p), Hint: known}
+			return wrong(known, "%s would be what the client claims", p)
 		}
 	case "path":
 		names := parameters(rt.Path)
-		if p.Name == "" || slices.Contains(names, p.Name) {
-			return nil
+		if p.Name != "" && !slices.Contains(names, p.Name) {
+			return wrong(DidYouMean(p.Name, "segments", names), "the route's path has no {%s}", p.Name)
 		}
-		return &placeholder.Error{Message: fmt.Sprintf("the route's path has no {%s}", p.Name), Hint: DidYouMean(p.Name, "segments", names)}
 	case "match":
 		if groups == nil {
-			return &placeholder.Error{Message: fmt.Sprintf("%s is a group of match, which is not here", p), Hint: "add match, or write {path.NAME}"}
+			return wrong("add match, or write {path.NAME}", "%s is a group of match, which is not here", p)
 		}
-		if n, err := strconv.Atoi(p.Name); err == nil && n >= 0 && n <= groups.NumSubexp() || err != nil && groups.SubexpIndex(p.Name) > 0 {
+		n, err := strconv.Atoi(p.Name)
+		if err == nil && n >= 0 && n <= groups.NumSubexp() || err != nil && groups.SubexpIndex(p.Name) > 0 {
 			return nil
 		}
-		return &placeholder.Error{Message: fmt.Sprintf("match has no group %s", p.Name), Hint: fmt.Sprintf("it has %s; write (…) or (?<name>…)", counted(groups.NumSubexp(), "group"))}
+		return wrong(fmt.Sprintf("it has %s; write (…) or (?<name>…)", counted(groups.NumSubexp(), "group")),
+			"match has no group %s", p.Name)
 	}
 	return nil
 }

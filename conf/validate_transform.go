@@ -111,7 +111,8 @@ func (v *validator) newPath(path string, r *Rewrite, rt *Route) {
 	switch {
 	case strings.ContainsAny(sample, "?#"):
 		v.invalid(at, r.To, "holds a query or a fragment", "write query: {set: …} for parameters")
-	case rest >= 0 && (!strings.HasSuffix(r.To[:rest], "/") || strings.IndexByte(r.To[rest:], '}') != len(r.To[rest:])-1):
+	case rest >= 0 &&
+		(!strings.HasSuffix(r.To[:rest], "/") || strings.IndexByte(r.To[rest:], '}') != len(r.To[rest:])-1):
 		v.errorf(at, "write it as /new/{path.*}", "{path.*} is not the last segment")
 	default:
 		v.syntax(at, r.To, pathPattern(sample))
@@ -130,7 +131,8 @@ func (v *validator) values(path string, c *FieldChanges, rt *Route) {
 	}
 	for at, name := range members(path+".append", c.Append) {
 		if p := firstOf(v.template(at, c.Append[name], rt, nil), placeholder.Caller); p != nil {
-			v.warnf(at, "write it under set, unless the service expects a list", "a client can send other values of %s beside %s", name, p)
+			v.warnf(at, "write it under set, unless the service expects a list",
+				"a client can send other values of %s beside %s", name, p)
 		}
 	}
 }
@@ -143,8 +145,10 @@ func (v *validator) requestHeaders(path string, c *FieldChanges, rt *Route) {
 	v.values(path, c, rt)
 	tenant := textproto.CanonicalMIMEHeaderKey(v.doc.Auth.TenantHeader.Name)
 	written := func(at, name string) (canonical string) {
-		if canonical = textproto.CanonicalMIMEHeaderKey(name); canonical == tenant || slices.Contains(identityFields, canonical) {
-			v.keyErrorf(at, "use another name", "the header tells services who calls, and is set from the credential alone")
+		canonical = textproto.CanonicalMIMEHeaderKey(name)
+		if canonical == tenant || slices.Contains(identityFields, canonical) {
+			v.keyErrorf(at, "use another name",
+				"the header tells services who calls, and is set from the credential alone")
 		}
 		return canonical
 	}
@@ -160,9 +164,11 @@ func (v *validator) requestHeaders(path string, c *FieldChanges, rt *Route) {
 			switch p := firstOf(parts, placeholder.Free); {
 			case p == nil:
 			case slices.Contains(GatewayFields, canonical):
-				v.errorf(at, "use another name, or what sluice knows, such as {client_ip}", "services trust %s to come from sluice, but the client decides about %s", name, p)
+				v.errorf(at, "use another name, or what sluice knows, such as {client_ip}",
+					"services trust %s to come from sluice, but the client decides about %s", name, p)
 			case canonical == "Authorization" && rt.Auth != "none":
-				v.warnf(at, "write auth: none, or token_from if sluice should check it", "the service gets a credential that sluice has not checked")
+				v.warnf(at, "write auth: none, or token_from if sluice should check it",
+					"the service gets a credential that sluice has not checked")
 			}
 		}
 	}
@@ -191,7 +197,8 @@ func (v *validator) responseHeaders(path string, c *FieldChanges, rt *Route) {
 		for at, name := range members(path+key, texts) {
 			own(at, name)
 			if strings.HasPrefix(textproto.CanonicalMIMEHeaderKey(name), "Access-Control-") {
-				v.keyErrorf(at, "write cors, at the top or in the route", "the header would be told to every origin, whatever cors says")
+				v.keyErrorf(at, "write cors, at the top or in the route",
+					"the header would be told to every origin, whatever cors says")
 			}
 		}
 	}
@@ -217,7 +224,8 @@ func (v *validator) changeable(path, name string, framing []string) bool {
 	case v.broken(path) || !v.headerName(path, name):
 		return false
 	case slices.Contains(framing, textproto.CanonicalMIMEHeaderKey(name)):
-		v.errorf(path, "remove it", "the header %s says where a message ends or goes, or belongs to one connection", name)
+		v.errorf(path, "remove it",
+			"the header %s says where a message ends or goes, or belongs to one connection", name)
 		return false
 	}
 	return true
@@ -228,21 +236,21 @@ func (v *validator) body(path string, c *BodyChanges, rt *Route) {
 	if c == nil || v.broken(path) {
 		return
 	}
-	changes, at := c.Changes(), make([]string, 0, len(c.Remove)+len(c.Rename)+len(c.Set))
-	for i := range c.Remove {
-		at = append(at, indexPath(path+".remove", i))
-	}
-	for _, name := range sortedKeys(c.Rename) {
-		at = append(at, keyPath(path+".rename", name))
-	}
-	for _, name := range sortedKeys(c.Set) {
-		at = append(at, keyPath(path+".set", name))
+	for at, name := range members(path+".set", c.Set) {
 		if text, ok := c.Set[name].Text(); ok {
-			v.template(at[len(at)-1], text, rt, nil)
+			v.template(at, text, rt, nil)
 		}
 	}
+	changes := c.Changes()
 	if _, i, err := jsonedit.New(changes); err != nil {
-		v.keyErrorf(at[i], `write member, member.member or *.member; a\.b is a name with a dot`, "%v", err)
+		at := indexPath(path+".remove", i) // these come first
+		switch changes[i].Kind {
+		case jsonedit.Rename:
+			at = keyPath(path+".rename", changes[i].Path)
+		case jsonedit.Set:
+			at = keyPath(path+".set", changes[i].Path)
+		}
+		v.keyErrorf(at, `write member, member.member or *.member; a\.b is a name with a dot`, "%v", err)
 	}
 	if len(changes) == 0 {
 		v.errorf(path, "add remove, rename or set", "nothing is changed")
@@ -276,7 +284,8 @@ func (v *validator) newStatus(path string, table map[string]int) {
 			v.keyErrorf(at, "remove it", "a client that gets %s has a part of the answer already", from)
 		case to < 200 || to > 599:
 			v.errorf(at, "write a number from 200 to 599", "%d is not the status of an answer", to)
-		case to == http.StatusNoContent || to == http.StatusResetContent || to == http.StatusPartialContent || to == http.StatusNotModified:
+		case to == http.StatusNoContent || to == http.StatusResetContent || to == http.StatusPartialContent ||
+			to == http.StatusNotModified:
 			v.errorf(at, "write another status", "an answer with status %d has no content, or only a part of it", to)
 		}
 	}

@@ -57,7 +57,8 @@ var countryCode = regexp.MustCompile(`^[A-Z]{2}$`)
 func (v *validator) wafRules() {
 	for at, name := range v.texts("waf.rules", v.doc.WAF.Rules) {
 		if _, err := os.Stat(name); err != nil {
-			v.errorf(at, "name a file that exists; its path counts from the directory of the file that names it", "the rules %s cannot be read", v.quote(at, name))
+			v.errorf(at, "name a file that exists; its path counts from the directory of the file that names it",
+				"the rules %s cannot be read", v.quote(at, name))
 		}
 	}
 	v.unique("waf.rules", v.doc.WAF.Rules, same)

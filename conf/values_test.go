@@ -63,7 +63,7 @@ func TestSecretsFromFiles(t *testing.T) {
 	} {
 		content["sluice.yaml"] = "admin: {token: '" + c.value + "'}\n"
 		path := files(t, content)
-		d, problems := LoadWith(path, variables("DIR", filepath.Dir(path), "TOKEN_FILE", c.tokenFile))
+		d, _, problems := LoadSources(path, variables("DIR", filepath.Dir(path), "TOKEN_FILE", c.tokenFile))
 		got := problemsOf(problems, "admin.token")
 		switch {
 		case c.problem != "" && (d != nil || !strings.Contains(got, c.problem) || strings.Contains(got, token)):

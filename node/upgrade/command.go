@@ -61,7 +61,7 @@ func upgrade(ctx context.Context, w io.Writer, path string) error {
 	if err != nil {
 		return err
 	}
-	doc, problems := conf.LoadWith(path, variablesOf(pid))
+	doc, _, problems := conf.LoadSources(path, variablesOf(pid))
 	if problems.Err() != nil {
 		if err := cli.PrintProblems(os.Stderr, path, problems); err != nil {
 			return err
