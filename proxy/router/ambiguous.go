@@ -166,7 +166,7 @@ var readings = [...]func(path string) string{
 func (r *Router) hasParameterPattern(m *Match) bool {
 	return slices.ContainsFunc(m.candidates, func(i int) bool {
 		return slices.ContainsFunc(r.routes[i].path.segments, func(s segment) bool {
-			return s.kind == literalSegment && strings.Contains(s.text, ";")
+			return !s.param && strings.Contains(s.text, ";")
 		})
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"sluice/conf"
 	"sluice/internal/hexdigit"
 )
 
@@ -129,23 +130,16 @@ func rewrite(raw string) (string, error) {
 	var stack [512]byte
 	out := stack[:0]
 	var slash bool
-	for pos := 0; pos < len(raw); {
-		pos++ // the slash
-		end := strings.IndexByte(raw[pos:], '/')
-		if end < 0 {
-			end = len(raw)
-		} else {
-			end += pos
-		}
-		last := end == len(raw)
+	for rest, more := raw[1:], true; more; {
+		var text string
+		text, rest, more = strings.Cut(rest, "/")
 		start := len(out)
 		var report bool
 		var err error
-		out, report, err = appendSegment(append(out, '/'), raw[pos:end])
+		out, report, err = appendSegment(append(out, '/'), text)
 		if err != nil {
 			return "", err
 		}
-		pos = end
 		segment := out[start+1:]
 		switch {
 		case string(segment) == ".." || string(segment) == "." || len(segment) == 0:
@@ -153,7 +147,7 @@ func rewrite(raw string) (string, error) {
 				start = max(0, bytes.LastIndexByte(out[:start], '/'))
 			}
 			out = out[:start]
-			if last {
+			if !more {
 				out = append(out, '/')
 			}
 		case (segment[0] == '.' || segment[0] == '%' || report) && hidesDots(withoutControls(string(segment)), report):
@@ -260,7 +254,7 @@ func Strip(path, prefix string) string {
 
 // decodeSegment decodes an escaped segment into buf. ok is false if an escape is malformed or the text does not
 // fit.
-func decodeSegment(segment string, buf *[maxSegment]byte) (decoded []byte, ok bool) {
+func decodeSegment(segment string, buf *[conf.MaxSegment]byte) (decoded []byte, ok bool) {
 	n := 0
 	for i := 0; i < len(segment); i++ {
 		c := segment[i]

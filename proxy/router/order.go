@@ -12,19 +12,24 @@ import (
 func (r *Router) Order(host, method string) []int {
 	routes := slices.Clone(r.routes)
 	slices.SortFunc(routes, func(a, b *route) int {
-		return cmp.Or(
-			a.hostFor(host).compare(b.hostFor(host)), a.path.compare(b.path), compareRules(a, b),
-			cmp.Compare(len(b.headers), len(a.headers)),
-			cmp.Compare(b.named(method), a.named(method)),
-			cmp.Compare(b.audience(), a.audience()),
-			cmp.Compare(a.index, b.index),
-		)
+		return cmp.Or(a.hostFor(host).compare(b.hostFor(host)), a.path.compare(b.path), a.compare(b, method))
 	})
 	order := make([]int, len(routes))
 	for i, rt := range routes {
 		order[i] = rt.index
 	}
 	return order
+}
+
+// compare orders routes with the same host and path.
+func (r *route) compare(o *route, method string) int {
+	return cmp.Or(
+		compareRules(r, o),
+		cmp.Compare(len(o.headers), len(r.headers)),
+		cmp.Compare(o.named(method), r.named(method)),
+		cmp.Compare(o.audience(), r.audience()),
+		cmp.Compare(r.index, o.index),
+	)
 }
 
 // hostFor returns the most specific of the route's hosts that matches host, or else its most specific one.
@@ -61,7 +66,7 @@ func (h hostPattern) compare(o hostPattern) int {
 func (p pathPattern) compare(o pathPattern) int {
 	rank := func(p pathPattern, i int) int {
 		switch {
-		case i < len(p.segments) && p.segments[i].kind == paramSegment:
+		case i < len(p.segments) && p.segments[i].param:
 			return 2
 		case i < len(p.segments):
 			return 1
@@ -94,8 +99,8 @@ const (
 )
 
 // FailedRule returns the further conditions that a request in the scope of m does not meet if route i is a rule of the
-// Gateway API, or if the scope is that of a Gateway's listener. Another listener counts as another host, and the query as
-// a part of the path.
+// Gateway API, or if the scope is that of a Gateway's listener. Another listener counts as another host, and the query
+// as a part of the path.
 func (r *Router) FailedRule(i int, path string, h http.Header, m *Match) (conditions []string) {
 	rule := r.routes[i].rule
 	if m.Scope != "" && (rule == nil || !slices.Contains(rule.Scopes, m.Scope)) {
@@ -115,7 +120,8 @@ func (r *Router) FailedRule(i int, path string, h http.Header, m *Match) (condit
 
 // FailedConditions returns the conditions of route i that the request of a caller does not meet. If there are
 // none, the route could answer. For the parameters, see [Router.Match] and [Match.Select].
-func (r *Router) FailedConditions(i int, host, path, method string, h http.Header, tenant, tier string) (conditions []string) {
+func (r *Router) FailedConditions(i int, host, path, method string, h http.Header, tenant, tier string) []string {
+	var conditions []string
 	rt := r.routes[i]
 	miss := func(condition string, holds bool) {
 		if !holds {
@@ -126,12 +132,8 @@ func (r *Router) FailedConditions(i int, host, path, method string, h http.Heade
 	miss(ByPath, rt.path.matches(path))
 	miss(ByMethods, rt.methodRank(method) > 0)
 	miss(ByHeaders, rt.headers.Match(h))
-	if _, ok := rt.tenants[tenant]; rt.tenants != nil {
-		miss(ByTenants, ok)
-	}
-	if _, ok := rt.tiers[tier]; rt.tiers != nil {
-		miss(ByTiers, ok)
-	}
+	miss(ByTenants, rt.tenants.admit(tenant))
+	miss(ByTiers, rt.tiers.admit(tier))
 	return conditions
 }
 
@@ -155,15 +157,7 @@ func (p pathPattern) matches(path string) bool {
 			return false
 		}
 		var text string
-		text, rest, more = strings.Cut(rest, "/")
-		if seg.kind == paramSegment {
-			if text == "" {
-				return false
-			}
-			continue
-		}
-		var buf [maxSegment]byte
-		if decoded, ok := decodeSegment(text, &buf); !ok || string(decoded) != seg.text {
+		if text, rest, more = strings.Cut(rest, "/"); !seg.matches(text) {
 			return false
 		}
 	}

@@ -4,28 +4,19 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/netip"
 	"net/textproto"
 	"regexp"
 	"slices"
 	"strings"
 
+	"sluice/conf"
 	"sluice/wire/h1"
 )
 
-const (
-	// maxHost is the longest name that DNS can hold, in bytes (RFC 1035 §2.3.4). A longer Host matches only routes
-	// for any host.
-	maxHost = 253
-	// maxSegments bounds the depth of a tree, and with it the recursion.
-	maxSegments = 64
-	// maxSegment bounds a decoded literal segment, in bytes, so that a request's
-	// segment can be decoded on the stack.
-	maxSegment = 256
-	// maxParams bounds the parameters of one pattern, with the closing *.
-	maxParams = 16
-)
+// maxHost is the longest name that DNS can hold, in bytes (RFC 1035 §2.3.4). A longer Host matches only routes for any
+// host.
+const maxHost = 253
 
 type hostPattern struct {
 	name     string // lower case; empty for any
@@ -38,16 +29,19 @@ type pathPattern struct {
 }
 
 type segment struct {
-	kind segmentKind
-	text string // decoded literal, or name of the parameter
+	param bool   // it stands for any segment that is not empty
+	text  string // decoded literal, or name of the parameter
 }
 
-type segmentKind uint8
-
-const (
-	literalSegment segmentKind = iota
-	paramSegment
-)
+// matches reports whether an escaped segment of a request is this one.
+func (s segment) matches(text string) bool {
+	if s.param {
+		return text != ""
+	}
+	var buf [conf.MaxSegment]byte
+	decoded, ok := decodeSegment(text, &buf)
+	return ok && string(decoded) == s.text
+}
 
 // parseRoute parses a spec and returns all its faults.
 func parseRoute(index int, s *Spec) (_ *route, faults []error) {
@@ -101,7 +95,8 @@ func parseHost(host string) (hostPattern, error) {
 	}
 	for label := range strings.SplitSeq(name, ".") {
 		if label == "" || len(label) > 63 || strings.Trim(label, "abcdefghijklmnopqrstuvwxyz0123456789-_") != "" {
-			return hostPattern{}, fmt.Errorf("%q is not a host name: labels of letters, digits, - and _, with international names in their xn-- form", host)
+			return hostPattern{}, fmt.Errorf("%q is not a host name: labels of letters, digits, - and _, "+
+				"with international names in their xn-- form", host)
 		}
 	}
 	return hostPattern{name: name, wildcard: wildcard}, nil
@@ -146,8 +141,8 @@ func parsePath(path string) (pathPattern, error) {
 		return p, fmt.Errorf("%q does not begin with /", path)
 	}
 	texts := strings.Split(path[1:], "/")
-	if len(texts) > maxSegments {
-		return p, fmt.Errorf("more than %d segments", maxSegments)
+	if len(texts) > conf.MaxSegments {
+		return p, fmt.Errorf("more than %d segments", conf.MaxSegments)
 	}
 	params := 0
 	for i, text := range texts {
@@ -164,7 +159,7 @@ func parsePath(path string) (pathPattern, error) {
 		if err != nil {
 			return p, fmt.Errorf("%q: %w", path, err)
 		}
-		if seg.kind == paramSegment {
+		if seg.param {
 			params++
 			if slices.Contains(p.segments, seg) {
 				return p, fmt.Errorf("%q: {%s} twice", path, seg.text)
@@ -172,8 +167,8 @@ func parsePath(path string) (pathPattern, error) {
 		}
 		p.segments = append(p.segments, seg)
 	}
-	if params > maxParams {
-		return p, fmt.Errorf("%q: more than %d parameters", path, maxParams)
+	if params > conf.MaxParams {
+		return p, fmt.Errorf("%q: more than %d parameters", path, conf.MaxParams)
 	}
 	return p, nil
 }
@@ -184,17 +179,18 @@ func parseSegment(text string, last bool) (segment, error) {
 		if !ok || !identifier.MatchString(name) {
 			return segment{}, fmt.Errorf("segment %q is not a parameter: {name} of letters, digits and _", text)
 		}
-		return segment{paramSegment, name}, nil
+		return segment{param: true, text: name}, nil
 	}
-	var buf [maxSegment]byte
+	var buf [conf.MaxSegment]byte
 	decoded, ok := decodeSegment(text, &buf)
 	switch {
-	case len(text) > maxSegment:
-		return segment{}, fmt.Errorf("a segment is longer than %d bytes", maxSegment)
+	case len(text) > conf.MaxSegment:
+		return segment{}, fmt.Errorf("a segment is longer than %d bytes", conf.MaxSegment)
 	case !ok:
 		return segment{}, fmt.Errorf("segment %q: %w", text, ErrMalformedEscape)
 	case strings.ContainsAny(text, "*{}"):
-		return segment{}, fmt.Errorf("segment %q: * and {name} stand for whole segments; write %%2A, %%7B, %%7D for the characters", text)
+		return segment{}, fmt.Errorf("segment %q: * and {name} stand for whole segments; "+
+			"write %%2A, %%7B, %%7D for the characters", text)
 	case strings.ContainsAny(text, "?#\\"):
 		return segment{}, fmt.Errorf("segment %q: a pattern has neither query, fragment nor backslash", text)
 	case text == "" && !last:
@@ -204,7 +200,7 @@ func parseSegment(text string, last bool) (segment, error) {
 	case slices.ContainsFunc(decoded, isControl):
 		return segment{}, fmt.Errorf("segment %q: %w", text, ErrControlCharacter)
 	}
-	return segment{literalSegment, string(decoded)}, nil
+	return segment{text: string(decoded)}, nil
 }
 
 var identifier = regexp.MustCompile(`^[A-Za-z_]\w*$`)
@@ -214,16 +210,11 @@ func parseMethods(methods []string) ([]string, error) {
 		if !h1.IsToken(m) {
 			return nil, fmt.Errorf("%q is not a method", m)
 		}
-		if upper := strings.ToUpper(m); upper != m && slices.Contains(standardMethods, upper) {
+		if upper := strings.ToUpper(m); upper != m && slices.Contains(conf.StandardMethods, upper) {
 			return nil, fmt.Errorf("%q: methods are told apart by case; write %s", m, upper)
 		}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(methods))), nil
-}
-
-var standardMethods = []string{
-	http.MethodConnect, http.MethodDelete, http.MethodGet, http.MethodHead, http.MethodOptions,
-	http.MethodPatch, http.MethodPost, http.MethodPut, http.MethodTrace,
 }
 
 // ParseHeaders compiles the conditions that the configuration has for header fields: name and value, or * for any
@@ -246,16 +237,16 @@ func ParseHeaders(headers map[string]string) (Headers, error) {
 	return matchers, nil
 }
 
-func parseNames(names []string) (map[string]struct{}, error) {
-	if len(names) == 0 {
+func parseNames(list []string) (names, error) {
+	if len(list) == 0 {
 		return nil, nil
 	}
-	set := make(map[string]struct{}, len(names))
-	for _, name := range names {
+	set := make(names, len(list))
+	for _, name := range list {
 		if name == "" {
 			return nil, errors.New("empty name")
 		}
-		set[name] = struct{}{}
+		set[name] = true
 	}
 	return set, nil
 }

@@ -56,9 +56,10 @@ func (r *PreflightRequest) names(field string) bool {
 // later, for their cache and for HTTP authentication. They are sorted.
 var fieldsWithoutPreflight = []string{
 	"Accept", "Accept-Charset", "Accept-Encoding", "Accept-Language", "Authorization", "Cache-Control", "Connection",
-	"Content-Encoding", "Content-Language", "Content-Length", "Content-Type", "Cookie", "Cookie2", "Date", "Dnt", "Expect",
-	"If-Match", "If-Modified-Since", "If-None-Match", "If-Range", "If-Unmodified-Since", "Keep-Alive", "Origin", "Pragma", "Priority",
-	"Range", "Referer", "Save-Data", "Te", "Trailer", "Transfer-Encoding", "Upgrade", "Upgrade-Insecure-Requests", "User-Agent", "Via",
+	"Content-Encoding", "Content-Language", "Content-Length", "Content-Type", "Cookie", "Cookie2", "Date", "Dnt",
+	"Expect", "If-Match", "If-Modified-Since", "If-None-Match", "If-Range", "If-Unmodified-Since", "Keep-Alive",
+	"Origin", "Pragma", "Priority", "Range", "Referer", "Save-Data", "Te", "Trailer", "Transfer-Encoding", "Upgrade",
+	"Upgrade-Insecure-Requests", "User-Agent", "Via",
 }
 
 func needsNoPreflight(field string) bool {

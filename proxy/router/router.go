@@ -181,10 +181,15 @@ type route struct {
 	path    pathPattern
 	methods []string // sorted, each once; nil for any
 	headers Headers
-	tenants map[string]struct{}
-	tiers   map[string]struct{}
+	tenants names
+	tiers   names
 	rule    *conf.Rule // nil: in no scope
 }
+
+// names are tenants or tiers. nil stands for all, and for anonymous callers.
+type names map[string]bool
+
+func (n names) admit(name string) bool { return n == nil || n[name] }
 
 // audience ranks how narrowly a route restricts its callers; 0 means that it is open to everybody.
 func (r *route) audience() int {
@@ -200,17 +205,7 @@ func (r *route) audience() int {
 
 // serves reports whether the route is meant for callers of this tenant and tier.
 func (r *route) serves(tenant, tier string) bool {
-	if r.tenants != nil {
-		if _, ok := r.tenants[tenant]; !ok {
-			return false
-		}
-	}
-	if r.tiers != nil {
-		if _, ok := r.tiers[tier]; !ok {
-			return false
-		}
-	}
-	return true
+	return r.tenants.admit(tenant) && r.tiers.admit(tier)
 }
 
 // methodRank ranks how closely the route names a method: 0 not at all, 1 any method, 2 GET in place of HEAD, 3 by
@@ -242,11 +237,7 @@ func (h Headers) Match(header http.Header) bool {
 	for i := range h {
 		hm := &h[i]
 		values := header[hm.name]
-		if hm.present {
-			if len(values) == 0 {
-				return false
-			}
-		} else if !slices.Contains(values, hm.value) {
+		if len(values) == 0 || !hm.present && !slices.Contains(values, hm.value) {
 			return false
 		}
 	}

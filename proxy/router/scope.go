@@ -10,29 +10,25 @@ import (
 	"sluice/conf"
 )
 
-// hostTable has values by host pattern.
-type hostTable[T any] struct {
+// Hosts finds the value of the most specific pattern for a host. The zero value is empty.
+type Hosts[T any] struct {
 	exact    map[string]T // by name in lower case
 	wildcard map[string]T // by what follows "*."
 	any      T
 }
 
-// Hosts finds the value of the most specific pattern for a host. The zero value is empty.
-type Hosts[T comparable] struct{ table hostTable[T] }
-
 // Add sets the value of a name, of *.name, or of "" for any host. The pattern is in lower case.
 func (h *Hosts[T]) Add(pattern string, value T) {
-	t := &h.table
-	if t.exact == nil {
-		t.exact, t.wildcard = make(map[string]T), make(map[string]T)
+	if h.exact == nil {
+		h.exact, h.wildcard = make(map[string]T), make(map[string]T)
 	}
 	switch name, wildcard := strings.CutPrefix(pattern, "*."); {
 	case wildcard:
-		t.wildcard[name] = value
+		h.wildcard[name] = value
 	case name == "":
-		t.any = value
+		h.any = value
 	default:
-		t.exact[name] = value
+		h.exact[name] = value
 	}
 }
 
@@ -40,21 +36,21 @@ func (h *Hosts[T]) Add(pattern string, value T) {
 func (h *Hosts[T]) Find(host string) T {
 	var buf [maxHost]byte
 	name := canonicalHost(host, &buf)
-	if value, ok := h.table.exact[string(name)]; ok {
+	if value, ok := h.exact[string(name)]; ok {
 		return value
 	}
 	for i, c := range name {
 		if c == '.' && i > 0 {
-			if value, ok := h.table.wildcard[string(name[i+1:])]; ok {
+			if value, ok := h.wildcard[string(name[i+1:])]; ok {
 				return value
 			}
 		}
 	}
-	return h.table.any
+	return h.any
 }
 
 // trees are the routes of one scope.
-type trees hostTable[*node]
+type trees Hosts[*node]
 
 func newTrees() *trees {
 	return &trees{exact: make(map[string]*node), wildcard: make(map[string]*node), any: new(node)}

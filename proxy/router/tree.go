@@ -1,11 +1,13 @@
 package router
 
 import (
-	"cmp"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
+
+	"sluice/conf"
 )
 
 // node is one position in the tree of a host: the path so far. Each level is one segment, so the depth of a node
@@ -20,7 +22,7 @@ type node struct {
 // leaf returns the leaf of a pattern below n. It creates the leaf if there is none.
 func (n *node) leaf(p pathPattern) *leaf {
 	for _, seg := range p.segments {
-		if seg.kind == literalSegment {
+		if !seg.param {
 			n = n.literals.add(seg.text)
 			continue
 		}
@@ -128,15 +130,7 @@ func (l *leaf) serving(method string) []*route {
 			routes = append(routes, rt)
 		}
 	}
-	slices.SortFunc(routes, func(a, b *route) int {
-		return cmp.Or(
-			compareRules(a, b),
-			cmp.Compare(len(b.headers), len(a.headers)),
-			cmp.Compare(b.methodRank(method), a.methodRank(method)),
-			cmp.Compare(b.audience(), a.audience()),
-			cmp.Compare(a.index, b.index),
-		)
-	})
+	slices.SortFunc(routes, func(a, b *route) int { return a.compare(b, method) })
 	return routes
 }
 
@@ -146,23 +140,13 @@ func (l *leaf) serving(method string) []*route {
 func (l *leaf) conflicts() (faults []error) {
 	type condition struct{ headers, method, tenant, tier string }
 	seen := make(map[condition]*route)
-	everybody := map[string]struct{}{"": {}}
 	for _, rt := range l.routes {
-		methods, tenants, tiers := rt.methods, rt.tenants, rt.tiers
-		if methods == nil {
-			methods = []string{""}
-		}
-		if tenants == nil {
-			tenants = everybody
-		}
-		if tiers == nil {
-			tiers = everybody
-		}
-		headers := rt.headerKey()
+		headers := fmt.Sprintf("%#v", rt.headers) // they are sorted
+		tenants, tiers := slices.Collect(maps.Keys(rt.tenants)), slices.Collect(maps.Keys(rt.tiers))
 		var rival *route
-		for _, method := range methods {
-			for tenant := range tenants {
-				for tier := range tiers {
+		for _, method := range conf.OrAny(rt.methods) {
+			for _, tenant := range conf.OrAny(tenants) {
+				for _, tier := range conf.OrAny(tiers) {
 					c := condition{headers, method, tenant, tier}
 					if other := seen[c]; other == nil {
 						seen[c] = rt
@@ -173,20 +157,11 @@ func (l *leaf) conflicts() (faults []error) {
 			}
 		}
 		if rival != nil {
-			faults = append(faults, &SpecError{Index: rt.index,
-				Err: fmt.Errorf("matches the same requests as route %d: give them different hosts, paths, methods, headers, tenants or tiers", rival.index)})
+			faults = append(faults, &SpecError{Index: rt.index, Err: fmt.Errorf("matches the same requests as route %d: "+
+				"give them different hosts, paths, methods, headers, tenants or tiers", rival.index)})
 		}
 	}
 	return faults
-}
-
-// headerKey returns a text that is equal for equal conditions on headers.
-func (r *route) headerKey() string {
-	var b strings.Builder
-	for _, hm := range r.headers {
-		fmt.Fprintf(&b, "%q:%t:%q,", hm.name, hm.present, hm.value)
-	}
-	return b.String()
 }
 
 // search is one run through the trees.
@@ -226,7 +201,7 @@ func (n *node) literal(segment string) *node {
 	if strings.IndexByte(segment, '%') < 0 {
 		return n.literals.get(segment)
 	}
-	var buf [maxSegment]byte
+	var buf [conf.MaxSegment]byte
 	if decoded, ok := decodeSegment(segment, &buf); ok {
 		// Calling get would make the conversion allocate.
 		if n.literals.many != nil {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/conf"
 	"sluice/internal/hexdigit"
 )
 
@@ -33,7 +34,7 @@ func (r *Router) Compare(host, written string, index int) Spelling {
 	for rest, more := strings.CutPrefix(written, "/"); more; n++ {
 		var text string
 		text, rest, more = strings.Cut(rest, "/")
-		if n < len(pattern) && pattern[n].kind == literalSegment && escapesUnreserved(text) {
+		if n < len(pattern) && !pattern[n].param && escapesUnreserved(text) {
 			return OtherMeaning // Express and others match before they decode
 		}
 		normal, slash, _ := appendSegment(nil, text)
@@ -87,8 +88,8 @@ func (p pathPattern) decidesBelow(segments []string) bool {
 		return false
 	}
 	for i, text := range segments {
-		var buf [maxSegment]byte
-		if decoded, _ := decodeSegment(text, &buf); p.segments[i].kind == literalSegment && string(decoded) != p.segments[i].text {
+		var buf [conf.MaxSegment]byte
+		if decoded, _ := decodeSegment(text, &buf); !p.segments[i].param && string(decoded) != p.segments[i].text {
 			return false
 		}
 	}
