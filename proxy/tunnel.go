@@ -149,6 +149,9 @@ func (t *tunnel) pump(dst, src net.Conn, ws *frameWriter, early []byte) (n int64
 		}
 	}
 	t.endedBy(dst == t.upstream) // the other side has ended, unless a side is recorded already
+	if ws != nil {
+		ws.end() // src may have ended because of its close frame, before dst has got its own
+	}
 	if half, ok := dst.(interface{ CloseWrite() error }); !ok || err != io.EOF || half.CloseWrite() != nil {
 		t.close()
 	}

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"encoding/binary"
 	"net"
 	"sync"
@@ -95,47 +96,49 @@ type frameWriter struct {
 
 	mu     sync.Mutex // guards what follows, and writing to dst
 	frames frameParser
-	ended  bool // closeFrame has been sent, and later data is dropped
+	closed bool // a close frame has been forwarded. Browsers take a second one for a broken connection.
+	ended  bool // the gateway has ended the direction, and later data is dropped
 }
 
 // write forwards p, up to the end of the direction. closes reports whether a close frame ends in p.
 func (w *frameWriter) write(p []byte) (closes bool, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	pass := 0
-	for rest := p; len(rest) > 0; {
-		n := w.frames.take(rest)
-		rest = rest[n:]
+	// p may be the other side's answer to its own close frame, which must not overtake the one of this side.
+	err = w.endIfDue()
+	from := 0 // what is before it has been written or dropped
+	for to := 0; to < len(p) && err == nil; {
+		to += w.frames.take(p[to:])
+		if w.frames.boundary() && w.frames.opcode == opcodeClose {
+			closes, w.closed = true, true
+		}
+		if to < len(p) && w.closeFrame.Load() == nil {
+			continue
+		}
 		if !w.ended {
-			pass += n
+			_, err = w.dst.Write(p[from:to])
 		}
-		if !w.frames.boundary() {
-			break
-		}
-		closes = closes || w.frames.opcode == opcodeClose
-		if closeFrame := w.closeFrame.Load(); closeFrame != nil && !w.ended {
-			w.ended = true
-			if _, err := w.dst.Write(p[:pass]); err != nil {
-				return closes, err
-			}
-			pass = 0
-			if _, err := w.dst.Write(*closeFrame); err != nil {
-				return closes, err
-			}
-		}
-	}
-	if pass > 0 {
-		_, err = w.dst.Write(p[:pass])
+		from, err = to, cmp.Or(err, w.endIfDue())
 	}
 	return closes, err
 }
 
-// end sends the close frame, which must be set: now, or when the current frame is complete.
+// end sends the close frame, if one is set: now, or when the current frame is complete.
 func (w *frameWriter) end() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.ended && w.frames.boundary() {
-		w.ended = true
-		_, _ = w.dst.Write(*w.closeFrame.Load()) // a side that does not accept it is cut off soon
+	_ = w.endIfDue() // a side that does not accept it is cut off soon
+}
+
+// endIfDue ends the direction if a close frame is set and no frame is under way. The caller holds w.mu.
+func (w *frameWriter) endIfDue() (err error) {
+	frame := w.closeFrame.Load()
+	if frame == nil || w.ended || !w.frames.boundary() {
+		return nil
 	}
+	w.ended = true
+	if !w.closed {
+		_, err = w.dst.Write(*frame)
+	}
+	return err
 }

@@ -174,6 +174,38 @@ func TestEndingATunnelWaitsForTheFrameUnderWay(t *testing.T) {
 	server.Close()
 }
 
+// A client gets one close frame, and the gateway's unless the service had closed before. Here the service is always
+// quicker than the goroutine that tells the client.
+func TestAClientGetsOneCloseFrame(t *testing.T) {
+	ours, theirs := closeFrame(1008, "", false), closeFrame(1001, "", false)
+	for _, c := range []struct {
+		name          string
+		before, after []byte // what the service sends before and after the gateway ends the tunnel
+		want          []byte
+	}{
+		{"the service answers its close frame", nil, theirs, ours},
+		{"the service hangs up", nil, nil, ours},
+		{"the service has closed before", theirs, nil, theirs},
+		{"the service is closing", theirs[:3], theirs[3:], theirs},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			client, front := net.Pipe()
+			server, back := net.Pipe()
+			tunnel := newTunnel(front, back, true)
+			defer tunnel.closeTimer.Stop()
+			go func() {
+				_, _ = tunnel.toClient.write(c.before) // the client shows what has failed
+				tunnel.toClient.closeFrame.Store(&ours)
+				server.Close()
+				tunnel.pump(front, back, tunnel.toClient, c.after)
+			}()
+			if got, err := io.ReadAll(client); err != nil || !bytes.Equal(got, c.want) {
+				t.Errorf("the client got %x, %v, want %x", got, err, c.want)
+			}
+		})
+	}
+}
+
 // A client that offers another protocol and does not complete its body gets an ordinary answer. The rest of the
 // body must not reach the service as that protocol.
 func TestUpgradeWithAnUnfinishedBody(t *testing.T) {
