@@ -18,7 +18,6 @@ type Body struct {
 
 	chunks  chunkState
 	section messagePart // trailerSection for a request; responseHead for a response, which allows more
-	fields  Fields      // storage of the trailer section
 	trailer http.Header
 }
 
@@ -31,10 +30,7 @@ func (b *Body) ResetResponse(r *Reader, f Framing) {
 
 // Reset makes b read the next body on r.
 func (b *Body) Reset(r *Reader, f Framing) {
-	if b.trailer != nil {
-		b.fields.Reset()
-	}
-	*b = Body{r: r, kind: f.Kind, section: trailerSection, fields: b.fields}
+	*b = Body{r: r, kind: f.Kind, section: trailerSection}
 	switch f.Kind {
 	case NoBody:
 		b.err = io.EOF

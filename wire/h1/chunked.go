@@ -3,6 +3,7 @@ package h1
 import (
 	"bytes"
 	"io"
+	"net/http"
 
 	"sluice/internal/hexdigit"
 )
@@ -203,15 +204,13 @@ func (b *Body) readTrailer(buf []byte) (done bool, err error) {
 	case end == 0:
 		return false, errMore
 	}
-	if b.fields.Header == nil {
-		b.fields.Reset()
-	}
-	if err := b.fields.scan(buf[:end], 0, b.section); err != nil {
+	fields := Fields{Header: make(http.Header)} // trailers are too rare to keep storage for them
+	if err := fields.scan(buf[:end], 0, b.section); err != nil {
 		return false, err
 	}
-	b.fields.fill(buf[:end])
+	fields.fill(buf[:end])
 	b.r.Discard(end)
-	b.trailer = b.fields.Header
+	b.trailer = fields.Header
 	for name := range b.trailer {
 		if !TrailerAllowed(name) {
 			delete(b.trailer, name)

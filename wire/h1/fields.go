@@ -41,25 +41,32 @@ type Fields struct {
 	// Header has every field except Host and Transfer-Encoding, which become parts of the message. Its owner
 	// may change it until Reset.
 	Header http.Header
-	// Known has the names that were present, including Host and Transfer-Encoding.
-	Known Known
-	// Connection has the options of the Connection field.
-	Connection ConnOption
 	// Layout has the order and the spelling of the fields of Header.
 	Layout Layout
+	summary
 
-	hosts   int      // number of Host lines
-	host    string   // value of the last one
-	lengths int      // number of Content-Length lines
-	length  string   // value of the last one
-	codings int      // number of Transfer-Encoding lines
-	coding  string   // value of the last one
 	values  []string // backs the one-element slices of Header
 	spans   []span   // positions of the fields in the current head
 	respelt []byte   // the canonical forms of the unknown names that the head spells otherwise
 }
 
-// span is the position of one field in its head.
+// summary is what the parser has learnt about a header section.
+type summary struct {
+	// Known has the names that were present, including Host and Transfer-Encoding.
+	Known Known
+	// Connection has the options of the Connection field.
+	Connection ConnOption
+
+	hosts   int    // number of Host lines
+	host    string // value of the last one
+	lengths int    // number of Content-Length lines
+	length  string // value of the last one
+	codings int    // number of Transfer-Encoding lines
+	coding  string // value of the last one
+}
+
+// span is the position of one field in its head. Spans are written and read in place, because a copy of a value whose
+// parts were just written stalls the processor.
 type span struct {
 	name, nameEnd   int32
 	value, valueEnd int32 // without the surrounding whitespace
@@ -93,7 +100,7 @@ func (f *Fields) Reset() {
 	}
 	clear(f.values)
 	f.Layout.Reset()
-	*f = Fields{Header: f.Header, Layout: f.Layout, values: f.values[:0], spans: f.spans[:0], respelt: f.respelt[:0]}
+	f.summary, f.values, f.spans, f.respelt = summary{}, f.values[:0], f.spans[:0], f.respelt[:0]
 }
 
 // Has reports whether any field of the set was present.
@@ -190,11 +197,10 @@ func (f *Fields) scan(head []byte, at int, of messagePart) error {
 		for valueEnd > value && (line[valueEnd-1] == ' ' || line[valueEnd-1] == '\t') {
 			valueEnd--
 		}
-		f.spans = append(f.spans, span{
-			name: int32(at), nameEnd: int32(at + len(name)),
-			value: int32(at + value), valueEnd: int32(at + valueEnd),
-			known: int16(known), respelt: respelt,
-		})
+		f.spans = append(f.spans, span{})
+		s := &f.spans[len(f.spans)-1]
+		s.name, s.nameEnd, s.value, s.valueEnd = int32(at), int32(at+len(name)), int32(at+value), int32(at+valueEnd)
+		s.known, s.respelt = int16(known), respelt
 		at += end + 1
 	}
 }
@@ -223,16 +229,16 @@ func replaceControls(value []byte) {
 // keep returns one string with all of a scanned head but its repeated values, followed by the respelt names.
 func (f *Fields) keep(scanned []byte) (head, respelt string) {
 	size := len(scanned)
-	for _, s := range f.spans {
-		if s.mayRepeat() {
+	for i := range f.spans {
+		if s := &f.spans[i]; s.mayRepeat() {
 			size -= int(s.valueEnd - s.value)
 		}
 	}
 	var text strings.Builder
 	text.Grow(size + len(f.respelt))
 	from := int32(0)
-	for _, s := range f.spans {
-		if s.mayRepeat() {
+	for i := range f.spans {
+		if s := &f.spans[i]; s.mayRepeat() {
 			text.Write(scanned[from:s.value])
 			from = s.valueEnd
 		}
@@ -249,7 +255,8 @@ func (f *Fields) fill(scanned []byte) (head string) {
 		f.values = make([]string, 0, max(len(f.spans), 24))
 	}
 	left := int32(0) // bytes of repeated values so far, which head leaves out
-	for _, s := range f.spans {
+	for i := range f.spans {
+		s := &f.spans[i]
 		spelling, value := head[s.name-left:s.nameEnd-left], ""
 		if s.mayRepeat() {
 			value = repeated(scanned[s.value:s.valueEnd])

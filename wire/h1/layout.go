@@ -70,6 +70,7 @@ func (l *Layout) Reset() {
 
 // add adds the next line of the head.
 func (l *Layout) add(name, spelling string) {
-	l.lines = append(l.lines, Line{Name: name, Spelling: spelling})
+	l.lines = append(l.lines, Line{})
+	l.lines[l.sent].Name, l.lines[l.sent].Spelling = name, spelling // in place, like a span
 	l.sent++
 }

@@ -32,7 +32,7 @@ var (
 )
 
 // mayRepeat reports whether the value of a field is looked for among the recent ones.
-func (s span) mayRepeat() bool {
+func (s *span) mayRepeat() bool {
 	return minRepeat <= s.valueEnd-s.value && s.valueEnd-s.value <= maxRepeat
 }
 

@@ -166,9 +166,8 @@ func TestResetForgetsEverything(t *testing.T) {
 	if len(m.Header) != 0 || len(m.values) != 0 || len(m.spans)+len(m.respelt)+len(m.Layout.lines) != 0 {
 		t.Errorf("after Reset: header %v, %d values, %d spans", m.Header, len(m.values), len(m.spans))
 	}
-	m.Fields, fresh.Fields = Fields{Known: m.Known, Connection: m.Connection, hosts: m.hosts, host: m.host,
-		lengths: m.lengths, length: m.length, codings: m.codings, coding: m.coding}, Fields{}
-	if diff := cmp.Diff(fresh, *m, cmp.AllowUnexported(Request{}, Fields{}, Layout{})); diff != "" {
+	m.Fields, fresh.Fields = Fields{summary: m.summary}, Fields{}
+	if diff := cmp.Diff(fresh, *m, cmp.AllowUnexported(Request{}, Fields{}, summary{}, Layout{})); diff != "" {
 		t.Errorf("a reset request differs from a new one (-new +reset):\n%s", diff)
 	}
 }
