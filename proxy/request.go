@@ -143,6 +143,7 @@ func newRequest() *request {
 	req := &request{storage: &storage{setFields: make([]upstream.Field, 0, 16)}}
 	req.interruptFunc = req.interruptBody
 	req.interimFunc = req.passInterim
+	req.in.Prefetch = req.prefetch
 	return req
 }
 

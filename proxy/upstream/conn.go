@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"sluice/internal/rawsock"
-	"sluice/wire/h1"
 )
 
 // errIdleClosed says that an idle connection was closed, or had received unexpected bytes.
@@ -40,12 +39,12 @@ type conn struct {
 	received bool   // a byte of the response has come
 
 	// Arguments and results of doStep.
-	stage   stage
-	message *buffer    // to be sent
-	reader  *h1.Reader // gets the first bytes of the response
-	in      []byte     // where to read to
-	n       int
-	err     error
+	stage    stage
+	message  *buffer   // to be sent
+	response *Response // gets the first bytes that arrive
+	in       []byte    // where to read to
+	n        int
+	err      error
 }
 
 // stage is what doStep does next.
@@ -90,20 +89,20 @@ func (c *conn) send(message *buffer) error {
 	return c.write(message.filled)
 }
 
-// sendAndRead is send. On a plain socket it also waits for the response and reads what has arrived into r, all in one
+// sendAndRead is send. On a plain socket it also waits for the response and reads what has arrived into in, all in one
 // visit to the poller and three system calls: a read that finds nothing, a write and a read. The first read is the
 // check and also arms the poller. No buffer is held while the upstream works, so the few that are in use stay in the
 // processor's cache.
-func (c *conn) sendAndRead(message *buffer, r *h1.Reader) error {
+func (c *conn) sendAndRead(message *buffer, in *Response) error {
 	if !c.plain {
 		return c.send(message)
 	}
-	c.message, c.reader, c.stage = message, r, stageWrite
+	c.message, c.response, c.stage = message, in, stageWrite
 	if c.reused {
 		c.stage = stageProbe
 	}
 	n, err := c.step()
-	r.Filled(n)
+	in.r.Filled(n)
 	c.received = n > 0
 	return err
 }
@@ -112,7 +111,7 @@ func (c *conn) sendAndRead(message *buffer, r *h1.Reader) error {
 func (c *conn) step() (int, error) {
 	err := c.raw.Read(c.stepFunc)
 	n, err := c.n, cmp.Or(c.err, err)
-	c.message, c.reader, c.in, c.n, c.err = nil, nil, nil, 0, nil
+	c.message, c.response, c.in, c.n, c.err = nil, nil, nil, 0, nil
 	return n, err
 }
 
@@ -140,7 +139,8 @@ func (c *conn) doStep(fd uintptr) (done bool) {
 		c.stage, c.err = stageRead, err
 		return err != nil
 	case stageRead:
-		c.in = c.reader.Room()
+		c.response.prefetch()
+		c.in = c.response.r.Room()
 	}
 	n, err := rawsock.Recv(fd, c.in)
 	switch {

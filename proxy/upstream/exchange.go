@@ -120,7 +120,7 @@ func (in *Response) send(ctx context.Context, c *conn, out *Request, message *bu
 	c.begin()
 	if !out.isStreamed() {
 		c.watchdog.begin(ctx, out, awaiting)
-		return c.sendAndRead(message, &in.r)
+		return c.sendAndRead(message, in)
 	}
 	c.watchdog.begin(ctx, out, sending)
 	if err := c.send(message); err != nil {

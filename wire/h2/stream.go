@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"sluice/internal/prefetch"
 	"sluice/wire/h1"
 	"sluice/wire/serving"
 )
@@ -123,6 +124,10 @@ func (c *Conn) serveStreams() {
 		c.queue = slices.Delete(c.queue, 0, 1)
 		cancelled := s.err != nil // before it began
 		c.mu.Unlock()
+		// Under load, the reader has taken many other heads since this one.
+		prefetch.Stack(0, 3<<10)
+		s.w.Prefetch()
+		prefetch.Slice(s.raw, len(s.raw))
 		if cancelled {
 			s.finish()
 		} else {
