@@ -23,7 +23,7 @@ type sharedEntries struct{ *replicated.Store }
 
 func (s sharedEntries) All(kind string) map[string][]byte {
 	all := map[string][]byte{}
-	for _, f := range s.Snapshot(kind) {
+	for _, f := range s.List(kind) {
 		all[f.Key] = f.Value
 	}
 	return all

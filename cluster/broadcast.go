@@ -2,7 +2,7 @@ package cluster
 
 import (
 	"math/rand/v2"
-	"strings"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -102,7 +102,7 @@ func (b *broadcasts) frame(f frame) (msg []byte, seq uint64) {
 	f.flags |= flagBroadcast
 	f.seq = b.seq.Add(1)
 	f.sent = b.n.o.Now().UnixMilli()
-	return f.append(make([]byte, 0, maxHeader+len(f.name)+len(f.payload))), f.seq
+	return f.append(make([]byte, 0, maxHeader+len(f.payload))), f.seq
 }
 
 // sendNow sends a frame to the nodes that get broadcasts at once.
@@ -112,52 +112,32 @@ func (b *broadcasts) sendNow(msg []byte) {
 		return
 	}
 	peers := b.n.members.others()
-	if len(peers) <= fanout {
-		for _, p := range peers {
-			list.SendBestEffort(p.node.Load(), msg) // gossip repeats it
-		}
-		return
+	if len(peers) > fanout {
+		peers = sample(peers, fanout)
 	}
-	for _, i := range rand.Perm(len(peers))[:fanout] {
-		list.SendBestEffort(peers[i].node.Load(), msg)
+	for _, p := range peers {
+		list.SendBestEffort(p.node.Load(), msg) // gossip repeats it
 	}
 }
 
-func (n *Node) broadcast(t *Topic, name string, payload []byte) error {
-	if n.list.Load() == nil {
-		return ErrNotRunning
+// sample returns at most n elements of list, at random.
+func sample[T any](list []T, n int) (some []T) {
+	for _, i := range rand.Perm(len(list))[:min(n, len(list))] {
+		some = append(some, list[i])
 	}
-	body, flag := compressed(payload)
-	if len(name) > maxBroadcastName/4 || len(body) > MaxBroadcast {
-		return ErrTooLarge
-	}
-	msg, seq := n.broadcasts.frame(frame{kind: kindMessage, flags: flag, topic: t.id, name: name, payload: body})
-	n.broadcasts.sendNow(msg)
-	n.broadcasts.enqueue(queueName(n.self, t.id, name), seq, msg)
-	return nil
+	return some
+}
+
+// spread sends f to all nodes: at once, and by gossip in place of an older frame with the same name.
+func (b *broadcasts) spread(name string, f frame) {
+	msg, seq := b.frame(f)
+	b.sendNow(msg)
+	b.enqueue(name, seq, msg)
 }
 
 // forward repeats another node's broadcast: the library repeats only messages of its own node.
-func (b *broadcasts) forward(f *frame, whole []byte) {
-	if len(whole) > b.n.budget {
-		return
+func (b *broadcasts) forward(msg []byte) {
+	if len(msg) <= b.n.budget {
+		b.enqueue("", 0, slices.Clone(msg))
 	}
-	b.enqueue(queueName(f.from, f.topic, f.name), f.seq, append([]byte(nil), whole...))
-}
-
-// queueName returns the name in the queue for a broadcast with that name.
-func queueName(from NodeID, topic uint32, name string) string {
-	if name == "" {
-		return ""
-	}
-	var b strings.Builder
-	b.WriteString("t")
-	for _, v := range []uint64{uint64(from), uint64(topic)} {
-		for range 8 {
-			b.WriteByte(byte(v))
-			v >>= 8
-		}
-	}
-	b.WriteString(name)
-	return b.String()
 }

@@ -23,7 +23,7 @@ func (n *Node) logEvents() {
 			m := &e.member
 			n.log.Info("member "+e.what, "node", m.Name, "address", m.Address.String(), "replica", m.ID.String(),
 				"state", m.State.String())
-		case <-n.stop:
+		case <-n.ctx.Done():
 			return
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 
+	"github.com/klauspost/compress/s2"
+
 	"sluice/internal/fields"
 )
 
@@ -50,8 +52,6 @@ const (
 	flagsKnown    = 1<<iota - 1
 )
 
-const maxBroadcastName = 255
-
 type frame struct {
 	kind      kind
 	flags     byte
@@ -79,8 +79,7 @@ func (f *frame) append(b []byte) []byte {
 	}
 	if f.flags&flagBroadcast != 0 {
 		b = binary.AppendUvarint(b, uint64(f.sent))
-		b = append(b, byte(len(f.name)))
-		b = append(b, f.name...)
+		b = fields.AppendText(b, f.name)
 	}
 	if f.flags&flagPart != 0 {
 		b = append(b, f.index, f.of)
@@ -102,11 +101,8 @@ func parseFrame(b []byte) (f frame, err error) {
 	if b[1] != frameVersion {
 		return f, errVersion
 	}
-	f.kind, f.flags = kind(b[2]), b[3]
-	f.from = NodeID(binary.LittleEndian.Uint64(b[4:]))
-	f.to = NodeID(binary.LittleEndian.Uint64(b[12:]))
-	r := fields.Of(b[20:])
-	f.seq = r.Uvarint()
+	r := fields.Of(b[2:])
+	f = frame{kind: kind(r.Byte()), flags: r.Byte(), from: NodeID(r.Uint64()), to: NodeID(r.Uint64()), seq: r.Uvarint()}
 	if f.kind == 0 || f.kind >= kindEnd || f.flags&^flagsKnown != 0 || f.from == 0 {
 		return f, errMalformed
 	}
@@ -120,7 +116,8 @@ func parseFrame(b []byte) (f frame, err error) {
 	if f.flags&flagPart != 0 {
 		f.index, f.of = r.Byte(), r.Byte()
 		f.first = r.Uvarint()
-		if f.of < 2 || f.of > MaxDatagrams || f.index >= f.of || f.first+uint64(f.index) != f.seq || f.flags&flagBroadcast != 0 {
+		if f.of < 2 || f.of > MaxDatagrams || f.index >= f.of || f.first+uint64(f.index) != f.seq ||
+			f.flags&flagBroadcast != 0 {
 			return f, errMalformed
 		}
 	}
@@ -129,4 +126,36 @@ func parseFrame(b []byte) (f frame, err error) {
 	}
 	f.payload = r.Rest()
 	return f, nil
+}
+
+const (
+	// datagram is the largest packet in bytes, encryption included: an Ethernet frame with room for tunnels.
+	datagram = 1400
+	// compressAbove is the payload size in bytes up to which S2 gains nothing.
+	compressAbove = 512
+)
+
+// datagramBudget returns the largest size of a frame: a datagram without what the library adds. The library
+// itself enforces no limit (memberlist #348). IP would fragment a longer packet, and lose it with any of
+// its fragments.
+func datagramBudget(label string) int {
+	const (
+		encryption = 1 + 12 + 16 // version, nonce, tag
+		crc        = 5
+		compound   = 2 + 2 // header, length of the entry
+		message    = 1
+	)
+	return datagram - encryption - crc - compound - message - (2 + len(label))
+}
+
+// compressed returns the payload as it is sent, and the flag that says whether it is compressed.
+func compressed(payload []byte) ([]byte, byte) {
+	if len(payload) <= compressAbove {
+		return payload, 0
+	}
+	c := s2.Encode(nil, payload)
+	if len(c) >= len(payload) {
+		return payload, 0
+	}
+	return c, flagS2
 }

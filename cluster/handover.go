@@ -28,27 +28,23 @@ type handover struct {
 const handoverVersion = 1
 
 func (h *handover) append(b []byte) []byte {
-	text := func(s string) {
-		b = append(b, byte(len(s)))
-		b = append(b, s...)
-	}
 	le := binary.LittleEndian
 	b = append(b, handoverVersion)
-	text(h.name)
+	b = fields.AppendText(b, h.name)
 	b = le.AppendUint32(b, h.nonce)
 	b = le.AppendUint32(b, h.generation)
 	b = le.AppendUint64(b, h.seq)
-	text(h.configured)
+	b = fields.AppendText(b, h.configured)
 	b = append(b, byte(len(h.keys)))
 	for _, k := range h.keys {
-		text(string(k))
+		b = fields.AppendText(b, string(k))
 	}
 	b = le.AppendUint16(b, uint16(len(h.peers)))
 	for id, p := range h.peers {
 		b = le.AppendUint64(b, uint64(id))
 		b = le.AppendUint64(b, uint64(p.since.UnixNano()))
-		text(p.name)
-		text(p.addr.String())
+		b = fields.AppendText(b, p.name)
+		b = fields.AppendText(b, p.addr.String())
 		for _, s := range p.seen {
 			b = le.AppendUint64(b, s)
 		}
@@ -63,7 +59,8 @@ func parseHandover(b []byte) (*handover, error) {
 	if r.Byte() != handoverVersion {
 		return nil, errHandover
 	}
-	h := &handover{name: r.Text(), nonce: r.Uint32(), generation: r.Uint32(), seq: r.Uint64(), configured: r.Text(), peers: map[NodeID]inheritedPeer{}}
+	h := &handover{name: r.Text(), nonce: r.Uint32(), generation: r.Uint32(), seq: r.Uint64(), configured: r.Text()}
+	h.peers = map[NodeID]inheritedPeer{}
 	for range r.Byte() {
 		h.keys = append(h.keys, []byte(r.Text()))
 	}
@@ -74,9 +71,6 @@ func parseHandover(b []byte) (*handover, error) {
 		p.addr, _ = netip.ParseAddrPort(r.Text())
 		for i := range p.seen {
 			p.seen[i] = r.Uint64()
-		}
-		if r.Bad() {
-			return nil, errHandover
 		}
 		h.peers[id] = p
 	}
@@ -94,7 +88,7 @@ func parseHandover(b []byte) (*handover, error) {
 // The bytes contain the keys.
 func (n *Node) Handover() ([]byte, error) {
 	if n.sockets == nil {
-		return nil, errNoHandover
+		return nil, errors.New("the transport cannot stop reading")
 	}
 	n.sockets.StopReading()
 	n.awaitQuiet()
@@ -144,12 +138,4 @@ func (n *Node) awaitQuiet() {
 			quiet, last = 0, now
 		}
 	}
-}
-
-// announceLeaving tells the peers that this node leaves: the library does not say which members have left
-// and which have failed.
-func (n *Node) announceLeaving() {
-	msg, seq := n.broadcasts.frame(frame{kind: kindLeaving})
-	n.broadcasts.sendNow(msg)
-	n.broadcasts.enqueue("leaving", seq, msg)
 }

@@ -169,3 +169,13 @@ func (w lineWriter) Write(text []byte) (int, error) {
 	w(l)
 	return len(text), err
 }
+
+// Member returns the member with that incarnation id, when it is alive or suspect.
+func (n *Node) Member(id NodeID) (Member, bool) {
+	for _, m := range n.Members() {
+		if m.ID == id && m.Present() {
+			return m, true
+		}
+	}
+	return Member{}, false
+}

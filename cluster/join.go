@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"sluice/internal/wait"
 )
 
 const (
@@ -29,66 +31,53 @@ const (
 // A new node exchanges members with two more nodes, seconds later. Nodes that joined at the same time would
 // otherwise be known by gossip alone, which sometimes misses one until the next push/pull.
 func (n *Node) joinLoop() {
-	wait, syncs := joinFirstRetry, 2
+	pause, syncs := joinFirstRetry, 2
 	for {
-		if missing := n.missing(); len(missing) > 0 {
-			n.join(missing)
+		for _, a := range n.missing() {
+			n.join(a.String())
 		}
 		switch others := n.members.others(); {
 		case len(others) > 0 && syncs > 0:
-			if wait == joinExchangePause {
-				n.join([]string{others[rand.IntN(len(others))].node.Load().Address()})
+			if pause == joinExchangePause {
+				n.join(others[rand.IntN(len(others))].node.Load().Address())
 				syncs--
 			}
-			wait = joinExchangePause
+			pause = joinExchangePause
 		case len(others) > 0:
-			wait = joinMaxPause
+			pause = joinMaxPause
 		}
-		select {
 		// Random, so that nodes that start together do not join at the same moment.
-		case <-time.After(wait/2 + rand.N(wait)):
-		case <-n.stop:
+		if wait.Sleep(n.ctx, pause/2+rand.N(pause)) != nil {
 			return
 		}
-		if wait != joinExchangePause {
-			wait = min(time.Duration(float64(wait)*joinGrowth), joinMaxPause)
+		if pause != joinExchangePause {
+			pause = min(time.Duration(float64(pause)*joinGrowth), joinMaxPause)
 		}
 	}
 }
 
 // missing returns the addresses at which a member is expected but none is.
-func (n *Node) missing() []string {
-	have := map[netip.AddrPort]bool{}
+func (n *Node) missing() (all []netip.AddrPort) {
+	seen := map[netip.AddrPort]bool{}
 	for _, m := range n.Members() {
-		if m.State <= Suspect {
-			have[m.Address] = true
-		}
-	}
-	var all []string
-	add := func(a netip.AddrPort) {
-		if !have[a] && !slices.Contains(all, a.String()) {
-			all = append(all, a.String())
-		}
+		seen[m.Address] = seen[m.Address] || m.Present()
 	}
 	for _, target := range n.o.Config.Join {
-		for _, a := range n.resolve(target) {
-			add(a)
-		}
+		all = append(all, n.resolve(target)...)
 	}
-	for _, a := range n.failed.sample() {
-		add(a)
-	}
-	return all
+	return slices.DeleteFunc(append(all, n.failed.sample()...), func(a netip.AddrPort) bool {
+		known := seen[a]
+		seen[a] = true
+		return known
+	})
 }
 
 // resolve returns the addresses for one entry of the join list. A name may have several.
 func (n *Node) resolve(target string) []netip.AddrPort {
 	host, port, err := net.SplitHostPort(target)
 	if err != nil {
-		host, port = target, ""
-		if _, p, err := net.SplitHostPort(n.id.bind); err == nil {
-			port = p
-		}
+		host = target
+		_, port, _ = net.SplitHostPort(n.id.bind)
 	}
 	number, err := strconv.ParseUint(port, 10, 16)
 	if err != nil {
@@ -101,7 +90,6 @@ func (n *Node) resolve(target string) []netip.AddrPort {
 	defer cancel()
 	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 	if err != nil {
-		n.counters.joinFailures.Add(1)
 		n.joinFailed("name of the join list not found", err)
 		return nil
 	}
@@ -112,27 +100,23 @@ func (n *Node) resolve(target string) []netip.AddrPort {
 	return all
 }
 
-func (n *Node) join(addresses []string) {
-	for _, a := range addresses {
-		select {
-		case <-n.stop:
-			return
-		default:
+func (n *Node) join(address string) {
+	if n.ctx.Err() != nil {
+		return
+	}
+	n.counters.joins.Add(1)
+	if _, err := n.list.Load().Join([]string{address}); err != nil {
+		if list, ok := err.(interface{ WrappedErrors() []error }); ok { //nolint:errorlint // several lines
+			err = errors.Join(list.WrappedErrors()...) // a single error, for a single address
 		}
-		n.counters.joins.Add(1)
-		if _, err := n.list.Load().Join([]string{a}); err != nil {
-			n.counters.joinFailures.Add(1)
-			if list, ok := err.(interface{ WrappedErrors() []error }); ok { //nolint:errorlint // several lines
-				err = errors.Join(list.WrappedErrors()...) // a single error, for a single address
-			}
-			n.joinFailed("no member reached, trying again", err)
-		}
+		n.joinFailed("no member reached, trying again", err)
 	}
 }
 
 // joinFailed logs a failed attempt. It warns only while members are missing: addresses of the join list go out of
 // use when nodes are replaced, and a member that has died has a warning of its own.
 func (n *Node) joinFailed(message string, err error) {
+	n.counters.joinFailures.Add(1)
 	if members := 1 + len(n.members.others()); members > 1 && members >= n.o.Config.Nodes {
 		n.log.Debug(message, attrError(err))
 		return
@@ -166,9 +150,5 @@ func (p *failedPeers) forget(a netip.AddrPort) {
 func (p *failedPeers) sample() []netip.AddrPort {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	var few []netip.AddrPort
-	for _, i := range rand.Perm(len(p.addrs))[:min(failedPeersTried, len(p.addrs))] {
-		few = append(few, p.addrs[i])
-	}
-	return few
+	return sample(p.addrs, failedPeersTried)
 }

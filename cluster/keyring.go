@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/hashicorp/memberlist"
@@ -47,29 +48,23 @@ func (k *keyring) fingerprints() []string {
 func (k *keyring) add(key []byte) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.find(Fingerprint(key)) == nil && len(k.ring.GetKeys()) >= maxKeys {
+	if k.index(Fingerprint(key)) < 0 && len(k.ring.GetKeys()) >= maxKeys {
 		return fmt.Errorf("the node has %d keys already: remove one", maxKeys)
 	}
 	return k.ring.AddKey(key)
 }
 
-func (k *keyring) find(fingerprint string) []byte {
-	for _, key := range k.ring.GetKeys() {
-		if Fingerprint(key) == fingerprint {
-			return key
-		}
-	}
-	return nil
-}
+// index returns the position of a key, or -1.
+func (k *keyring) index(fingerprint string) int { return slices.Index(k.fingerprints(), fingerprint) }
 
 func (k *keyring) use(fingerprint string) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	key := k.find(fingerprint)
-	if key == nil {
+	at := k.index(fingerprint)
+	if at < 0 {
 		return ErrUnknownKey
 	}
-	return k.ring.UseKey(key)
+	return k.ring.UseKey(k.ring.GetKeys()[at])
 }
 
 // remove removes a key. The library's RemoveKey moves the keys behind it within a slice that others are
@@ -78,13 +73,7 @@ func (k *keyring) use(fingerprint string) error {
 func (k *keyring) remove(fingerprint string) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	keys := k.ring.GetKeys()
-	at := -1
-	for i, key := range keys {
-		if Fingerprint(key) == fingerprint {
-			at = i
-		}
-	}
+	keys, at := k.ring.GetKeys(), k.index(fingerprint)
 	switch at {
 	case -1:
 		return nil // removed already

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/hex"
@@ -58,41 +59,32 @@ func (n *Node) InstallKey(ctx context.Context, secret conf.Secret) ([]KeyStatus,
 // have the key, or does not answer. Then write the key into every node's configuration before the old one
 // is removed, because a restart reads it from there.
 func (n *Node) UseKey(ctx context.Context, fingerprint string) ([]KeyStatus, error) {
-	arg, err := parseFingerprint(fingerprint)
-	if err != nil {
-		return nil, err
-	}
-	all := n.Keys(ctx)
-	for _, s := range all {
-		if s.Err != nil || !slices.Contains(s.Keys, fingerprint) {
-			return all, fmt.Errorf("%w: %s", ErrKeyMissing, s.Name)
-		}
-	}
-	return joinErrors(n.requestKeys(ctx, keyUse, arg))
+	lacks := func(s KeyStatus) bool { return !slices.Contains(s.Keys, fingerprint) }
+	return n.changeKey(ctx, keyUse, fingerprint, lacks, ErrKeyMissing)
 }
 
 // RemoveKey makes every member forget a key. It returns ErrKeyInUse while a member encrypts with it, or
 // does not answer.
 func (n *Node) RemoveKey(ctx context.Context, fingerprint string) ([]KeyStatus, error) {
-	arg, err := parseFingerprint(fingerprint)
-	if err != nil {
-		return nil, err
+	uses := func(s KeyStatus) bool { return s.Primary == fingerprint }
+	return n.changeKey(ctx, keyRemove, fingerprint, uses, ErrKeyInUse)
+}
+
+// changeKey does op on every member. It returns refusal instead if a member objects, or does not answer.
+func (n *Node) changeKey(
+	ctx context.Context, op keyOp, fingerprint string, objects func(KeyStatus) bool, refusal error,
+) ([]KeyStatus, error) {
+	arg, err := hex.DecodeString(fingerprint)
+	if err != nil || len(arg) != fingerprintSize {
+		return nil, ErrUnknownKey
 	}
 	all := n.Keys(ctx)
 	for _, s := range all {
-		if s.Err != nil || s.Primary == fingerprint {
-			return all, fmt.Errorf("%w: %s", ErrKeyInUse, s.Name)
+		if s.Err != nil || objects(s) {
+			return all, fmt.Errorf("%w: %s", refusal, s.Name)
 		}
 	}
-	return joinErrors(n.requestKeys(ctx, keyRemove, arg))
-}
-
-func parseFingerprint(text string) ([]byte, error) {
-	b, err := hex.DecodeString(text)
-	if err != nil || len(b) != fingerprintSize {
-		return nil, ErrUnknownKey
-	}
-	return b, nil
+	return joinErrors(n.requestKeys(ctx, op, arg))
 }
 
 func joinErrors(all []KeyStatus) ([]KeyStatus, error) {
@@ -105,15 +97,10 @@ func joinErrors(all []KeyStatus) ([]KeyStatus, error) {
 	return all, errors.Join(errs...)
 }
 
-// keyRequests are requests that wait for their answers.
-type keyRequests struct {
-	mu   sync.Mutex
-	open map[uint64]keyRequest
-}
-
+// keyRequest names a request that waits for its answer.
 type keyRequest struct {
-	of     NodeID
-	answer chan KeyStatus
+	of NodeID
+	id uint64
 }
 
 // requestKeys does op here and on every member, and collects the answers.
@@ -123,83 +110,56 @@ func (n *Node) requestKeys(ctx context.Context, op keyOp, arg []byte) []KeyStatu
 	own := KeyStatus{Name: n.id.name, ID: n.self, Err: n.applyKeyOp(op, arg)}
 	own.Keys = n.keyring.fingerprints()
 	own.Primary = own.Keys[0]
-	all := []KeyStatus{own}
-
-	var mu sync.Mutex
-	var wait sync.WaitGroup
-	for _, p := range n.members.others() {
-		wait.Go(func() {
-			s := n.requestKey(ctx, p, op, arg)
-			mu.Lock()
-			all = append(all, s)
-			mu.Unlock()
+	others := n.members.others()
+	all := append(make([]KeyStatus, len(others)), own)
+	var asking sync.WaitGroup
+	for i, p := range others {
+		asking.Go(func() {
+			all[i] = n.requestKey(ctx, p, op, arg)
+			all[i].Name, all[i].ID = p.node.Load().Name, p.id
 		})
 	}
-	wait.Wait()
-	slices.SortFunc(all, func(a, b KeyStatus) int {
-		if a.Name < b.Name {
-			return -1
-		}
-		return 1
-	})
+	asking.Wait()
+	slices.SortFunc(all, func(a, b KeyStatus) int { return cmp.Compare(a.Name, b.Name) })
 	return all
 }
 
 func (n *Node) requestKey(ctx context.Context, p *peer, op keyOp, arg []byte) KeyStatus {
-	failed := KeyStatus{Name: p.node.Load().Name, ID: p.id}
-	id := rand.Uint64()
-	ask := keyRequest{p.id, make(chan KeyStatus, 1)}
-	k := &n.keyRequests
-	k.mu.Lock()
-	if k.open == nil {
-		k.open = map[uint64]keyRequest{}
-	}
-	k.open[id] = ask
-	k.mu.Unlock()
-	defer func() {
-		k.mu.Lock()
-		delete(k.open, id)
-		k.mu.Unlock()
-	}()
-	b := append([]byte{byte(op)}, binary.LittleEndian.AppendUint64(nil, id)...)
-	if failed.Err = n.send(p.id, frame{kind: kindKeyRequest}, append(b, arg...), true); failed.Err != nil {
-		return failed
+	request, answer := keyRequest{p.id, rand.Uint64()}, make(chan KeyStatus, 1)
+	n.keyAnswers.Store(request, answer)
+	defer n.keyAnswers.Delete(request)
+	b := append(binary.LittleEndian.AppendUint64([]byte{byte(op)}, request.id), arg...)
+	if err := n.send(p.id, frame{kind: kindKeyRequest}, b, true); err != nil {
+		return KeyStatus{Err: err}
 	}
 	select {
-	case s := <-ask.answer:
-		s.Name = failed.Name
+	case s := <-answer:
 		return s
 	case <-ctx.Done():
-		failed.Err = ctx.Err()
-	case <-n.stop:
-		failed.Err = ErrNotRunning
+		return KeyStatus{Err: ctx.Err()}
+	case <-n.ctx.Done():
+		return KeyStatus{Err: ErrNotRunning}
 	}
-	return failed
 }
 
-func (n *Node) applyKeyOp(op keyOp, arg []byte) error {
-	var err error
+func (n *Node) applyKeyOp(op keyOp, arg []byte) (err error) {
+	done, fingerprint := "", hex.EncodeToString(arg)
 	switch op {
 	case keyList:
 		return nil
 	case keyInstall:
-		if err = memberlist.ValidateKey(arg); err == nil {
+		if done, fingerprint, err = "installed", Fingerprint(arg), memberlist.ValidateKey(arg); err == nil {
 			err = n.keyring.add(slices.Clone(arg))
 		}
 	case keyUse:
-		err = n.keyring.use(hex.EncodeToString(arg))
+		done, err = "in use", n.keyring.use(fingerprint)
 	case keyRemove:
-		err = n.keyring.remove(hex.EncodeToString(arg))
+		done, err = "removed", n.keyring.remove(fingerprint)
 	default:
-		err = errors.New("unknown operation: the asking node is newer")
+		return errors.New("unknown operation: the asking node is newer")
 	}
-	what := [...]string{keyInstall: "installed", keyUse: "in use", keyRemove: "removed"}
 	if err == nil {
-		fp := hex.EncodeToString(arg)
-		if op == keyInstall {
-			fp = Fingerprint(arg)
-		}
-		n.log.Warn("gossip key "+what[op], "fingerprint", fp)
+		n.log.Warn("gossip key "+done, "fingerprint", fingerprint)
 	}
 	return err
 }
@@ -208,28 +168,24 @@ func (n *Node) applyKeyOp(op keyOp, arg []byte) error {
 //
 //	request: operation, id (8), key or fingerprint
 //	answer:  id (8), error text, count, fingerprints (8 each), the primary first
-func (n *Node) answerKeys(p *peer, b []byte) {
+func (n *Node) answerKeys(p *peer, b []byte) (reason int) {
 	r := fields.Of(b)
 	op, id := keyOp(r.Byte()), r.Uint64()
 	if r.Bad() {
-		n.drop(dropMalformed)
-		return
+		return dropMalformed
 	}
 	text := ""
 	if err := n.applyKeyOp(op, r.Rest()); err != nil {
 		text = err.Error()
 	}
-	text = text[:min(len(text), 255)]
-	out := binary.LittleEndian.AppendUint64(nil, id)
-	out = append(out, byte(len(text)))
-	out = append(out, text...)
+	out := fields.AppendText(binary.LittleEndian.AppendUint64(nil, id), text[:min(len(text), 255)])
 	fps := n.keyring.fingerprints()
 	out = append(out, byte(len(fps)))
 	for _, fp := range fps {
-		raw, _ := hex.DecodeString(fp)
-		out = append(out, raw...)
+		out, _ = hex.AppendDecode(out, []byte(fp)) // Fingerprint has encoded it
 	}
 	n.send(p.id, frame{kind: kindKeyAnswer}, out, true) // after a failure the requesting node times out
+	return notDropped
 }
 
 func parseKeyAnswer(b []byte) (id uint64, s KeyStatus, ok bool) {
@@ -250,21 +206,13 @@ func parseKeyAnswer(b []byte) (id uint64, s KeyStatus, ok bool) {
 	return id, s, true
 }
 
-func (k *keyRequests) handleAnswer(p *peer, b []byte) {
+func (n *Node) handleKeyAnswer(p *peer, b []byte) (reason int) {
 	id, s, ok := parseKeyAnswer(b)
 	if !ok {
-		p.n.drop(dropMalformed)
-		return
+		return dropMalformed
 	}
-	s.ID = p.id
-	k.mu.Lock()
-	ask, known := k.open[id]
-	k.mu.Unlock()
-	if !known || ask.of != p.id {
-		return // came too late
+	if answer, waits := n.keyAnswers.LoadAndDelete(keyRequest{p.id, id}); waits { // else it came too late
+		answer.(chan KeyStatus) <- s
 	}
-	select {
-	case ask.answer <- s:
-	default:
-	}
+	return notDropped
 }

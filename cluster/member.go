@@ -47,19 +47,7 @@ const (
 )
 
 // String returns the state as a word, such as alive.
-func (s State) String() string {
-	switch s {
-	case Alive:
-		return "alive"
-	case Suspect:
-		return "suspect"
-	case Dead:
-		return "dead"
-	case Left:
-		return "left"
-	}
-	return fmt.Sprintf("state(%d)", uint8(s))
-}
+func (s State) String() string { return [...]string{"alive", "suspect", "dead", "left"}[s] }
 
 // Member is what this node knows about a node.
 type Member struct {

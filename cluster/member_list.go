@@ -1,8 +1,8 @@
 package cluster
 
 import (
-	"cmp"
 	"errors"
+	"maps"
 	"net/netip"
 	"slices"
 	"sync"
@@ -28,7 +28,8 @@ const (
 )
 
 // memberList is this node's own list of members. The library's list cannot be read safely: it returns
-// pointers to records that it continues to change.
+// pointers to records that it continues to change. The library calls the methods Notify… with its lock held, so they
+// must not call it or wait.
 type memberList struct {
 	n         *Node
 	mu        sync.Mutex
@@ -66,9 +67,12 @@ type inheritedPeer struct {
 }
 
 func newMemberList(n *Node) *memberList {
-	r := &memberList{n: n, records: map[string]*record{}, ids: map[uint32]string{}, inherited: map[NodeID]inheritedPeer{}, inheritedPeers: map[NodeID]*peer{}}
-	r.view.Store(&view{})
-	return r
+	l := &memberList{
+		n: n, records: map[string]*record{}, ids: map[uint32]string{},
+		inherited: map[NodeID]inheritedPeer{}, inheritedPeers: map[NodeID]*peer{},
+	}
+	l.view.Store(&view{})
+	return l
 }
 
 func (l *memberList) restore(h *handover) {
@@ -81,14 +85,15 @@ func (l *memberList) restore(h *handover) {
 		// Packets that arrived during the handover are waiting to be read. They can be answered before the
 		// first exchange of members.
 		p := newPeer(l.n, id, i)
-		p.node.Store(&memberlist.Node{Name: i.name, Addr: i.addr.Addr().AsSlice(), Port: i.addr.Port(), PMax: memberlist.ProtocolVersionMax})
+		p.node.Store(&memberlist.Node{
+			Name: i.name, Addr: i.addr.Addr().AsSlice(), Port: i.addr.Port(), PMax: memberlist.ProtocolVersionMax,
+		})
 		p.noteHeard()
 		l.inheritedPeers[id] = p
 	}
 }
 
-func (l *memberList) byName(name string) *peer { return l.view.Load().byName[name] }
-func (l *memberList) others() []*peer          { return l.view.Load().others }
+func (l *memberList) others() []*peer { return l.view.Load().others }
 
 // byID returns the peer with that id: a member, or a peer that the predecessor knew and that has not been
 // confirmed yet.
@@ -122,29 +127,33 @@ func (l *memberList) suspectTimeout() time.Duration {
 
 var errSameHash = errors.New("its name has the same hash as another node's: rename it")
 
-func (l *memberList) admit(name string) error {
+// NotifyAlive refuses nodes that do not run sluice, and a node whose name has the same 32-bit hash as
+// another's: frames identify nodes by it.
+func (l *memberList) NotifyAlive(node *memberlist.Node) error {
+	if _, err := parseMeta(node.Meta); err != nil {
+		return err
+	}
+	name, hash := node.Name, nameHash(node.Name)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if owner, ok := l.ids[nameHash(name)]; ok && owner != name {
-		return errSameHash
-	}
-	if name != l.n.id.name && nameHash(name) == l.n.self.Stable() {
+	if owner, ok := l.ids[hash]; ok && owner != name || name != l.n.id.name && hash == l.n.self.Stable() {
 		return errSameHash
 	}
 	return nil
 }
 
-// joined records a node that the library considers alive. It is called when an incarnation is new, is back,
-// or has changed.
-func (l *memberList) joined(node *memberlist.Node) {
+// NotifyUpdate records that a member has changed.
+func (l *memberList) NotifyUpdate(node *memberlist.Node) { l.NotifyJoin(node) }
+
+// NotifyJoin records a node that the library considers alive: an incarnation that is new, or is back.
+func (l *memberList) NotifyJoin(node *memberlist.Node) {
 	meta, err := parseMeta(node.Meta)
 	if err != nil {
 		return // NotifyAlive has refused the node
 	}
-	addr, _ := netip.AddrFromSlice(node.Addr)
 	now := time.Now()
 	m := Member{
-		ID: makeNodeID(node.Name, meta.nonce), Name: node.Name, Address: netip.AddrPortFrom(addr.Unmap(), node.Port),
+		ID: makeNodeID(node.Name, meta.nonce), Name: node.Name, Address: addressOf(node),
 		Self: node.Name == l.n.id.name, Since: now, Heard: now, API: meta.api, Generation: meta.generation,
 		Version: meta.version, Meta: meta.app,
 	}
@@ -176,11 +185,9 @@ func (l *memberList) joined(node *memberlist.Node) {
 	rec.peer.node.Store(&to)
 	rec.peer.noteHeard()
 	rec.leaving, rec.suspect = false, false
-	kind := "updated"
+	kind := "joined"
 	if before.State == Alive {
-		m.Since = before.Since
-	} else {
-		kind = "joined"
+		kind, m.Since = "updated", before.Since
 	}
 	rec.member = m
 	l.rebuild()
@@ -188,11 +195,11 @@ func (l *memberList) joined(node *memberlist.Node) {
 	l.n.failed.forget(m.Address)
 }
 
-// left records that the library considers a node dead, or that the node has left.
-func (l *memberList) left(name string) {
+// NotifyLeave records that the library considers a node dead, or that the node has left.
+func (l *memberList) NotifyLeave(node *memberlist.Node) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	rec := l.records[name]
+	rec := l.records[node.Name]
 	if rec == nil || rec.member.State != Alive {
 		return
 	}
@@ -218,17 +225,20 @@ func (l *memberList) markLeaving(id NodeID) {
 	}
 }
 
-func (l *memberList) conflict(existing, other *memberlist.Node) {
-	addr, _ := netip.AddrFromSlice(other.Addr)
-	rival := netip.AddrPortFrom(addr.Unmap(), other.Port)
+func addressOf(node *memberlist.Node) netip.AddrPort {
+	addr, _ := netip.AddrFromSlice(node.Addr)
+	return netip.AddrPortFrom(addr.Unmap(), node.Port)
+}
+
+// NotifyConflict reports that two nodes have one name.
+func (l *memberList) NotifyConflict(existing, other *memberlist.Node) {
 	l.n.counters.conflicts.Add(1)
-	mine := existing.Name == l.n.id.name
 	if suppressed, ok := l.n.counters.conflictLog.Allow(); ok {
 		msg := "a node claims the name of another; it is let in when the other is dead"
-		if mine {
+		if existing.Name == l.n.id.name {
 			msg = "another node has this node's name: give each its own node.name"
 		}
-		l.n.log.Error(msg, "node", existing.Name, "rival", rival.String(), "suppressed", suppressed)
+		l.n.log.Error(msg, "node", existing.Name, "rival", addressOf(other).String(), "suppressed", suppressed)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -237,50 +247,27 @@ func (l *memberList) conflict(existing, other *memberlist.Node) {
 	}
 }
 
-// rebuild replaces the view. The caller holds mu.
+// rebuild replaces the view. It forgets members that left or failed a day ago, and further ones, the longest gone
+// first, until the list is within its limit. The library bounds the number of those that are alive. The caller holds mu.
 func (l *memberList) rebuild() {
-	now := time.Now()
 	v := &view{peers: map[NodeID]*peer{}, byName: map[string]*peer{}}
-	for name, rec := range l.records {
-		if rec.member.State != Alive && now.Sub(rec.member.Since) > departedTTL {
-			l.drop(name, rec)
+	oldestFirst := func(a, b *record) int { return a.member.Since.Compare(b.member.Since) }
+	for _, rec := range slices.SortedFunc(maps.Values(l.records), oldestFirst) {
+		if m := rec.member; m.State != Alive && (time.Since(m.Since) > departedTTL || len(l.records) > maxMembers) {
+			delete(l.records, m.Name)
+			delete(l.ids, m.ID.Stable())
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(l.records)) {
+		m, p := l.records[name].member, l.records[name].peer
+		if v.members = append(v.members, m); m.State != Alive {
 			continue
 		}
-		v.members = append(v.members, rec.member)
-	}
-	slices.SortFunc(v.members, func(a, b Member) int { return cmp.Compare(a.Name, b.Name) })
-	if len(v.members) > maxMembers {
-		v.members = l.evict(v.members)
-	}
-	for i := range v.members {
-		m := &v.members[i]
-		if m.State != Alive {
-			continue
-		}
-		p := l.records[m.Name].peer
-		v.peers[m.ID], v.byName[m.Name] = p, p
-		if !m.Self {
+		if v.peers[m.ID], v.byName[name] = p, p; !m.Self {
 			v.others = append(v.others, p)
 		}
 	}
 	l.view.Store(v)
-}
-
-func (l *memberList) drop(name string, rec *record) {
-	delete(l.records, name)
-	delete(l.ids, rec.member.ID.Stable())
-}
-
-// evict removes members that left or failed, the longest gone first, until the list is within its limit. It
-// keeps those that are alive: the library bounds their number.
-func (l *memberList) evict(all []Member) []Member {
-	gone := slices.DeleteFunc(slices.Clone(all), func(m Member) bool { return m.State == Alive })
-	slices.SortFunc(gone, func(a, b Member) int { return a.Since.Compare(b.Since) })
-	gone = gone[:min(len(gone), len(all)-maxMembers)]
-	for _, m := range gone {
-		l.drop(m.Name, l.records[m.Name])
-	}
-	return slices.DeleteFunc(all, func(m Member) bool { return l.records[m.Name] == nil })
 }
 
 // checkSilence emits events for members that became silent or were heard from again.
@@ -292,7 +279,7 @@ func (l *memberList) checkSilence() {
 		if rec.member.State != Alive || rec.member.Self {
 			continue
 		}
-		if silent := rec.peer.silence(now) > limit; silent != rec.suspect {
+		if silent := now.Sub(rec.peer.heardAt()) > limit; silent != rec.suspect {
 			rec.suspect = silent
 			m := rec.member
 			kind := "cleared"
@@ -324,14 +311,4 @@ func (n *Node) Members() []Member {
 		}
 	}
 	return all
-}
-
-// Member returns the member with that incarnation id, when it is alive or suspect.
-func (n *Node) Member(id NodeID) (Member, bool) {
-	for _, m := range n.Members() {
-		if m.ID == id && m.State <= Suspect {
-			return m, true
-		}
-	}
-	return Member{}, false
 }

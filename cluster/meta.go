@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"sluice/internal/fields"
+	"sluice/internal/wait"
 )
 
 // nodeMeta is what a node publishes about itself, besides its name and address. The library spreads it
@@ -29,8 +30,7 @@ func (m *nodeMeta) append(b []byte) []byte {
 	b = binary.LittleEndian.AppendUint32(b, m.nonce)
 	b = binary.LittleEndian.AppendUint16(b, m.api)
 	b = binary.LittleEndian.AppendUint32(b, m.generation)
-	b = append(b, byte(len(m.version)))
-	b = append(b, m.version...)
+	b = fields.AppendText(b, m.version)
 	return append(b, m.app...)
 }
 
@@ -47,9 +47,7 @@ func parseMeta(b []byte) (m nodeMeta, err error) {
 		len(m.version) > maxVersion || len(r.Rest()) > MaxMeta {
 		return nodeMeta{}, errMeta
 	}
-	if len(r.Rest()) > 0 {
-		m.app = append([]byte(nil), r.Rest()...)
-	}
+	m.app = append([]byte(nil), r.Rest()...)
 	return m, nil
 }
 
@@ -58,9 +56,7 @@ func parseMeta(b []byte) (m nodeMeta, err error) {
 // the same number. Peers ignore the second message with one number.
 func (n *Node) publishMeta() {
 	for _, pause := range []time.Duration{500 * time.Millisecond, 2500 * time.Millisecond} {
-		select {
-		case <-time.After(pause):
-		case <-n.stop:
+		if wait.Sleep(n.ctx, pause) != nil {
 			return
 		}
 		// With a longer timeout, UpdateNode would wait until all nodes have been told. That would delay the
@@ -89,27 +85,10 @@ func (d delegate) GetBroadcasts(overhead, limit int) [][]byte {
 func (d delegate) LocalState(bool) []byte            { return d.n.localState() }
 func (d delegate) MergeRemoteState(b []byte, _ bool) { d.n.mergeState(b) }
 
-// NotifyAlive refuses nodes that do not run sluice, and a node whose name has the same 32-bit hash as
-// another's: frames identify nodes by it.
-func (d delegate) NotifyAlive(peer *memberlist.Node) error {
-	if _, err := parseMeta(peer.Meta); err != nil {
-		return err
-	}
-	return d.n.members.admit(peer.Name)
-}
-
-func (d delegate) NotifyJoin(peer *memberlist.Node)   { d.n.members.joined(peer) }
-func (d delegate) NotifyUpdate(peer *memberlist.Node) { d.n.members.joined(peer) }
-func (d delegate) NotifyLeave(peer *memberlist.Node)  { d.n.members.left(peer.Name) }
-
-func (d delegate) NotifyConflict(existing, other *memberlist.Node) {
-	d.n.members.conflict(existing, other)
-}
-
 func (d delegate) AckPayload() []byte { return nil }
 
 func (d delegate) NotifyPingComplete(other *memberlist.Node, _ time.Duration, _ []byte) {
-	if p := d.n.members.byName(other.Name); p != nil {
+	if p := d.n.members.view.Load().byName[other.Name]; p != nil {
 		p.noteHeard()
 	}
 }

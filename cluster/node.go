@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"sluice/cluster/replicated"
+	"sluice/internal/wait"
 )
 
 // Node is this process in the cluster.
@@ -32,20 +34,21 @@ type Node struct {
 	keyring   *keyring
 	budget    int // largest frame that fits a datagram, in bytes
 
-	members     *memberList
-	events      chan event
-	counters    counters
-	broadcasts  broadcasts
-	pending     pendingEntries
-	keyRequests keyRequests
-	lag         lag
-	syncs       chan syncJob
-	failed      failedPeers
-	savedPeers  []savedPeer // of an earlier run; not changed after New
+	members    *memberList
+	events     chan event
+	counters   counters
+	broadcasts broadcasts
+	pending    pendingEntries
+	keyAnswers sync.Map // keyRequest → chan KeyStatus, while the request waits
+	lag        lag
+	syncs      chan syncJob
+	failed     failedPeers
+	savedPeers []savedPeer // of an earlier run; not changed after New
 
-	topicsMu sync.Mutex
-	topics   map[uint32]*Topic // not changed after Run has started
-	started  bool
+	mu      sync.Mutex        // guards topics and started, and orders spawn and the end of ctx
+	topics  map[uint32]*Topic // not changed after Run has started
+	started bool
+	loops   sync.WaitGroup
 
 	list atomic.Pointer[memberlist.Memberlist]
 
@@ -53,14 +56,22 @@ type Node struct {
 	ended   bool
 	ctx     context.Context // ends when the node does
 	cancel  context.CancelFunc
-	stop    <-chan struct{} // ctx.Done()
-	running chan struct{}   // closed when the node takes part in the cluster
-	done    chan struct{}   // closed when Run has returned
+	running chan struct{} // closed when the node takes part in the cluster
+	done    chan struct{} // closed when Run has returned
 
-	spawnMu  sync.Mutex
-	stopping bool
-	loops    sync.WaitGroup
 }
+
+// Errors that a caller may branch on.
+var (
+	ErrAddressTaken = errors.New("the gossip address is taken by another process")
+	ErrNotRunning   = errors.New("the node is not running")
+	ErrUnknownNode  = errors.New("no such member")
+	ErrTooLarge     = errors.New("the message is too large")
+	ErrQueueFull    = errors.New("the queue is full")
+	ErrKeyInUse     = errors.New("the key is in use")
+	ErrKeyMissing   = errors.New("not every member has the key")
+	ErrUnknownKey   = errors.New("no such key")
+)
 
 // New checks the options, and binds the sockets unless they are given. It starts
 // nothing; [Node.Run] does. Without Run, [Node.Close] closes the sockets. The error wraps ErrAddressTaken
@@ -78,9 +89,7 @@ func New(o Options) (*Node, error) {
 		return nil, err
 	}
 	o.Handover = nil // it holds keys
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.Now == nil {
 		o.Now = time.Now
 	}
@@ -91,11 +100,10 @@ func New(o Options) (*Node, error) {
 		topics: map[uint32]*Topic{}, running: make(chan struct{}), done: make(chan struct{}),
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
-	n.stop = n.ctx.Done()
 	n.o.Config.Secret, n.o.Config.AcceptSecrets = "", nil
 	n.members = newMemberList(n)
 	n.broadcasts.init(n)
-	n.pending.wake = make(chan struct{}, 1)
+	n.pending.wake = wait.NewSignal()
 	if n.keyring, err = newKeyring(id.keys); err != nil {
 		return nil, fmt.Errorf("cluster: %w", err)
 	}
@@ -115,7 +123,7 @@ func New(o Options) (*Node, error) {
 				return nil, err
 			}
 		}
-		n.sockets = newSocketTransport(o.Sockets, id.bind, id.advertise, n.log)
+		n.sockets = newSocketTransport(o.Sockets, id.advertise, n.log)
 		n.transport = n.sockets
 	}
 	n.replicated.OnChange(n.pending.add)
@@ -136,12 +144,7 @@ func (n *Node) Addr() netip.AddrPort {
 	if n.sockets == nil {
 		return netip.AddrPort{}
 	}
-	ip, port, err := n.sockets.FinalAdvertiseAddr("", 0)
-	if err != nil {
-		return netip.AddrPort{}
-	}
-	a, _ := netip.AddrFromSlice(ip)
-	return netip.AddrPortFrom(a.Unmap(), uint16(port))
+	return n.sockets.address()
 }
 
 // Run joins the cluster and takes part until ctx ends, or Close or Handover is called. A node that finds no
@@ -150,9 +153,9 @@ func (n *Node) Addr() netip.AddrPort {
 // effect.
 func (n *Node) Run(ctx context.Context) error {
 	defer close(n.done)
-	n.topicsMu.Lock()
+	n.mu.Lock()
 	n.started = true
-	n.topicsMu.Unlock()
+	n.mu.Unlock()
 
 	if n.sockets != nil {
 		n.sockets.read()
@@ -170,10 +173,11 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	n.list.Store(list)
 	n.endMu.Unlock()
-	n.log.Info("gossip started", "node", n.id.name, "replica", n.self.String(), "label", n.id.label, "generation", n.id.generation)
+	n.log.Info("gossip started", "node", n.id.name, "replica", n.self.String(),
+		"label", n.id.label, "generation", n.id.generation)
 
 	for _, t := range n.topics {
-		n.spawn(func() { t.run(n.stop) })
+		n.spawn(t.run)
 	}
 	close(n.running)
 	n.spawn(n.logEvents)
@@ -190,7 +194,7 @@ func (n *Node) Run(ctx context.Context) error {
 
 	select {
 	case <-ctx.Done():
-	case <-n.stop:
+	case <-n.ctx.Done():
 	}
 	n.end()
 	n.loops.Wait()
@@ -198,11 +202,11 @@ func (n *Node) Run(ctx context.Context) error {
 }
 
 // spawn starts a goroutine that Run waits for. It returns false when the node is ending. f must return soon
-// after n.stop is closed.
+// after n.ctx has ended.
 func (n *Node) spawn(f func()) bool {
-	n.spawnMu.Lock()
-	defer n.spawnMu.Unlock()
-	if n.stopping {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.ctx.Err() != nil {
 		return false
 	}
 	n.loops.Go(f)
@@ -211,10 +215,9 @@ func (n *Node) spawn(f func()) bool {
 
 // end stops everything, without telling the peers.
 func (n *Node) end() {
+	n.mu.Lock()
 	n.cancel()
-	n.spawnMu.Lock()
-	n.stopping = true
-	n.spawnMu.Unlock()
+	n.mu.Unlock()
 	n.endMu.Lock()
 	defer n.endMu.Unlock()
 	if n.ended {
@@ -233,9 +236,9 @@ func (n *Node) end() {
 // process's sockets are closed, with or without Run.
 func (n *Node) Close() {
 	n.end()
-	n.topicsMu.Lock()
+	n.mu.Lock()
 	started := n.started
-	n.topicsMu.Unlock()
+	n.mu.Unlock()
 	if started {
 		<-n.done
 	}
@@ -251,7 +254,8 @@ func (n *Node) Leave(ctx context.Context) error {
 	if n.ended || list == nil {
 		return nil
 	}
-	n.announceLeaving()
+	// The library does not say which members have left and which have failed.
+	n.broadcasts.spread("leaving", frame{kind: kindLeaving})
 	timeout := time.Second
 	if t, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, max(time.Until(t), time.Millisecond))
@@ -261,9 +265,6 @@ func (n *Node) Leave(ctx context.Context) error {
 	}
 	return nil
 }
-
-// errNoHandover is returned for transports that are not socketTransports.
-var errNoHandover = errors.New("the transport cannot stop reading")
 
 // profile returns the gossip library's configuration: LAN timing, and safe values in place of the defaults
 // that are unsafe here.
@@ -278,7 +279,8 @@ func (n *Node) profile() *memberlist.Config {
 	c.UDPBufferSize = datagram
 	c.DeadNodeReclaimTime = time.Second // while the old node is alive or suspect it keeps its name
 	d := delegate{n}
-	c.Delegate, c.Events, c.Alive, c.Conflict, c.Ping = d, d, d, d, d
+	c.Delegate, c.Ping = d, d
+	c.Events, c.Alive, c.Conflict = n.members, n.members, n.members
 	c.Logger = log.New(&logBridge{n: n}, "", 0)
 	if n.o.Profile != nil {
 		n.o.Profile(c)

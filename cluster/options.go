@@ -3,15 +3,14 @@ package cluster
 import (
 	"bytes"
 	"cmp"
-	"crypto/rand"
 	"encoding/base64"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
+	"math/rand/v2"
 	"net"
 	"net/netip"
-	"os"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -24,10 +23,9 @@ import (
 // other programs that use the same gossip library.
 const DefaultLabel = "sluice"
 
-// Options describe a node. Store and Config.Secret are required; everything else has a safe default.
+// Options describe a node. Name, Store and Config.Secret are required; everything else has a safe default.
 type Options struct {
-	// Name identifies this node among all others and survives restarts: 1 to 128 bytes. Default: the host
-	// name.
+	// Name identifies this node among all others and survives restarts: 1 to 128 bytes.
 	Name string
 
 	// ID identifies this incarnation. It is made by [NewID] from Name, for a caller that needs the id
@@ -108,26 +106,16 @@ func (o *Options) identity(h *handover) (identity, error) {
 		label:      cmp.Or(o.Config.Label, DefaultLabel),
 		bind:       cmp.Or(o.Config.Bind, "0.0.0.0:7946"),
 	}
-	if id.name == "" {
-		host, err := os.Hostname()
-		if err != nil {
-			return id, fmt.Errorf("cluster: node name: %w", err)
-		}
-		id.name = host
-	}
 	var errs []error
-	if len(id.name) > maxName {
-		errs = append(errs, fmt.Errorf("cluster: the node's name has %d bytes, at most %d are possible", len(id.name), maxName))
+	atMost := func(what string, size, most int) {
+		if size > most {
+			errs = append(errs, fmt.Errorf("cluster: "+what+", at most %d are possible", size, most))
+		}
 	}
-	if len(id.label) > memberlist.LabelMaxSize/4 {
-		errs = append(errs, fmt.Errorf("cluster: the label has %d bytes, at most %d are possible", len(id.label), memberlist.LabelMaxSize/4))
-	}
-	if len(o.Version) > maxVersion {
-		errs = append(errs, fmt.Errorf("cluster: the version has %d bytes, at most %d are possible", len(o.Version), maxVersion))
-	}
-	if len(o.Meta) > MaxMeta {
-		errs = append(errs, fmt.Errorf("cluster: %d bytes of meta data, at most %d are possible", len(o.Meta), MaxMeta))
-	}
+	atMost("the node's name has %d bytes", len(id.name), maxName)
+	atMost("the label has %d bytes", len(id.label), memberlist.LabelMaxSize/4)
+	atMost("the version has %d bytes", len(o.Version), maxVersion)
+	atMost("%d bytes of meta data", len(o.Meta), MaxMeta)
 	if o.Config.Advertise != "" {
 		a, err := advertised(o.Config.Advertise, id.bind)
 		errs = append(errs, err)
@@ -147,9 +135,7 @@ func (o *Options) identity(h *handover) (identity, error) {
 	}
 	id.configured = Fingerprint(bytes.Join(id.keys, []byte{0}))
 	if h == nil {
-		if id.nonce = o.ID.Nonce(); id.nonce == 0 {
-			id.nonce = newNonce()
-		}
+		id.nonce = cmp.Or(o.ID.Nonce(), newNonce())
 		return id, errors.Join(errs...)
 	}
 	if h.name != id.name {
@@ -194,12 +180,5 @@ func decodeKey(s conf.Secret) ([]byte, error) {
 	return key, nil
 }
 
-func newNonce() uint32 {
-	var b [4]byte
-	for {
-		rand.Read(b[:])
-		if n := binary.LittleEndian.Uint32(b[:]); n != 0 {
-			return n // zero would be no node
-		}
-	}
-}
+// newNonce never returns zero, which would be no node.
+func newNonce() uint32 { return 1 + rand.Uint32N(math.MaxUint32) }

@@ -64,6 +64,4 @@ func newPeer(n *Node, id NodeID, old inheritedPeer) *peer {
 // noteHeard records that the peer was heard from.
 func (p *peer) noteHeard() { p.heard.Store(int64(time.Since(p.n.startedAt))) }
 
-func (p *peer) silence(now time.Time) time.Duration { return now.Sub(p.heardAt()) }
-
 func (p *peer) heardAt() time.Time { return p.n.startedAt.Add(time.Duration(p.heard.Load())) }

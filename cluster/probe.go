@@ -33,7 +33,7 @@ func (n *Node) probeLoop() {
 			}
 		case <-silence.C:
 			n.members.checkSilence()
-		case <-n.stop:
+		case <-n.ctx.Done():
 			return
 		}
 	}
@@ -51,29 +51,28 @@ func (n *Node) probe(p *peer) {
 
 // answerProbe returns the sender's time, our time, and the root hash of our entries. NTP has two times of
 // the answering side, for receiving and sending; here they are the same.
-func (n *Node) answerProbe(p *peer, b []byte) {
+func (n *Node) answerProbe(p *peer, b []byte) (reason int) {
 	if len(b) != 16 {
-		n.drop(dropMalformed)
-		return
+		return dropMalformed
 	}
 	var a [24]byte
 	copy(a[:8], b)
 	binary.LittleEndian.PutUint64(a[8:], n.wallNS())
 	binary.LittleEndian.PutUint64(a[16:], n.replicated.Root())
 	n.send(p.id, frame{kind: kindEcho}, a[:], false)
+	return notDropped
 }
 
-func (n *Node) handleEcho(p *peer, b []byte) {
+func (n *Node) handleEcho(p *peer, b []byte) (reason int) {
 	if len(b) != 24 {
-		n.drop(dropMalformed)
-		return
+		return dropMalformed
 	}
 	ourTime := binary.LittleEndian.Uint64(b)
 	peerTime := binary.LittleEndian.Uint64(b[8:])
 	now := n.wallNS()
 	rtt := time.Duration(now - ourTime)
 	if rtt < 0 || rtt > 10*time.Second {
-		return // our clock was set in the meantime
+		return notDropped // our clock was set in the meantime
 	}
 	skew := time.Duration(peerTime-ourTime) - rtt/2
 	p.clockOffset.add(rtt, skew)
@@ -82,6 +81,7 @@ func (n *Node) handleEcho(p *peer, b []byte) {
 			attrNode(p), slog.Duration("ahead", skew))
 	}
 	n.compareRoot(p, binary.LittleEndian.Uint64(b[16:]))
+	return notDropped
 }
 
 // clockFilter keeps the last measurements and uses the one with the shortest round trip, because it has the

@@ -1,6 +1,9 @@
 package cluster
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Limits for messages in reassembly, for each peer.
 const (
@@ -22,19 +25,13 @@ type partial struct {
 // add adds a part and returns the whole payload when the message is complete. It copies the part. ok is
 // false when the part contradicts another one.
 func (a *assembly) add(f *frame, now time.Time) (whole []byte, ok bool) {
-	at := -1
-	for i := range a.open {
-		if a.open[i].first == f.first {
-			at = i
-		}
-	}
-	if at >= 0 && now.Sub(a.open[at].began) > assemblyLimit {
-		a.remove(at)
-		at = -1
-	}
+	a.open = slices.DeleteFunc(a.open, func(p partial) bool {
+		return p.first == f.first && now.Sub(p.began) > assemblyLimit
+	})
+	at := slices.IndexFunc(a.open, func(p partial) bool { return p.first == f.first })
 	if at < 0 {
 		if len(a.open) == maxAssemblies {
-			a.remove(0) // the oldest
+			a.open = slices.Delete(a.open, 0, 1) // the oldest
 		}
 		a.open = append(a.open, partial{first: f.first, began: now, of: f.of})
 		at = len(a.open) - 1
@@ -49,14 +46,7 @@ func (a *assembly) add(f *frame, now time.Time) (whole []byte, ok bool) {
 	if p.have != 1<<p.of-1 {
 		return nil, true
 	}
-	for _, part := range p.parts[:p.of] {
-		whole = append(whole, part...)
-	}
-	a.remove(at)
+	whole = slices.Concat(p.parts[:p.of]...)
+	a.open = slices.Delete(a.open, at, at+1)
 	return whole, true
-}
-
-func (a *assembly) remove(i int) {
-	a.open = append(a.open[:i], a.open[i+1:]...)
-	a.open[:len(a.open)+1][len(a.open)] = partial{} // releases the memory of its parts
 }

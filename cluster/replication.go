@@ -2,10 +2,12 @@ package cluster
 
 import (
 	"encoding/binary"
+	"iter"
 	"sync"
 	"time"
 
 	"sluice/cluster/replicated"
+	"sluice/internal/wait"
 )
 
 // Entries spread in three ways. A new version is sent at once to the nodes in reach of the fan-out, and
@@ -22,7 +24,7 @@ const (
 type pendingEntries struct {
 	mu      sync.Mutex
 	entries []*replicated.Version
-	wake    chan struct{}
+	wake    wait.Signal
 }
 
 // add is called by the store with new versions.
@@ -30,10 +32,7 @@ func (p *pendingEntries) add(entries []*replicated.Version) {
 	p.mu.Lock()
 	p.entries = append(p.entries, entries...)
 	p.mu.Unlock()
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
+	p.wake.Send()
 }
 
 func (p *pendingEntries) take() []*replicated.Version {
@@ -47,41 +46,35 @@ func (p *pendingEntries) take() []*replicated.Version {
 // gossipEntries sends what is written here. Versions written while it sends go out together with the next
 // ones.
 func (n *Node) gossipEntries() {
-	for {
-		select {
-		case <-n.pending.wake:
-		case <-n.stop:
-			return
-		}
+	for wait.For(n.ctx, n.pending.wake) == nil {
 		entries := n.pending.take()
-		n.broadcastEntries(entries)
+		for b := range packed(entries, n.budget-maxHeader) {
+			msg, _ := n.broadcasts.frame(frame{kind: kindEntries, payload: b})
+			n.broadcasts.sendNow(msg)
+		}
 		for _, e := range entries {
 			n.repeatEntry(e)
 		}
 	}
 }
 
-// broadcastEntries sends versions in as few datagrams as possible.
-func (n *Node) broadcastEntries(entries []*replicated.Version) {
-	maxPayload := n.budget - maxHeader
-	var b []byte
-	flush := func() {
+// packed yields the encoded versions in as few payloads of at most size bytes as their order allows.
+func packed(entries []*replicated.Version, size int) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		var b []byte
+		for _, e := range entries {
+			before := len(b)
+			if b = e.Append(b); len(b) > size && before > 0 {
+				if !yield(b[:before:before]) {
+					return
+				}
+				b = b[before:]
+			}
+		}
 		if len(b) > 0 {
-			msg, _ := n.broadcasts.frame(frame{kind: kindEntries, payload: b})
-			n.broadcasts.sendNow(msg)
-		}
-		b = nil
-	}
-	for _, e := range entries {
-		before := len(b)
-		if b = e.Append(b); len(b) > maxPayload && before > 0 {
-			last := append([]byte(nil), b[before:]...)
-			b = b[:before]
-			flush()
-			b = last
+			yield(b)
 		}
 	}
-	flush()
 }
 
 // repeatEntry makes the gossip repeat a version until a newer one replaces it.
@@ -98,8 +91,7 @@ type syncJob struct {
 	payload []byte
 }
 
-func (n *Node) queueSync(p *peer, f *frame, payload []byte) {
-	j := syncJob{f.kind, p.id, f.flags&flagBroadcast != 0, append([]byte(nil), payload...)}
+func (n *Node) queueSync(j syncJob) {
 	select {
 	case n.syncs <- j:
 	default:
@@ -113,7 +105,7 @@ func (n *Node) syncLoop() {
 		select {
 		case j := <-n.syncs:
 			n.handleSync(j)
-		case <-n.stop:
+		case <-n.ctx.Done():
 			return
 		}
 	}
@@ -142,13 +134,11 @@ func (n *Node) handleSync(j syncJob) {
 		}
 		n.compare(j.from, digest)
 	case kindWant:
-		var set replicated.RangeSet
-		if len(j.payload) != len(set) {
+		if len(j.payload) != len(replicated.RangeSet{}) {
 			n.drop(dropMalformed)
 			return
 		}
-		copy(set[:], j.payload)
-		n.pushEntries(j.from, &set)
+		n.pushEntries(j.from, (*replicated.RangeSet)(j.payload))
 	}
 }
 
@@ -163,17 +153,10 @@ func (n *Node) compare(with NodeID, digest *replicated.Digest) {
 }
 
 func (n *Node) pushEntries(to NodeID, set *replicated.RangeSet) {
-	var b []byte
-	for _, e := range n.replicated.VersionsIn(set) {
-		if b = e.Append(b); len(b) >= entryChunk {
-			if n.send(to, frame{kind: kindEntries}, b, true) != nil {
-				return
-			}
-			b = nil
+	for b := range packed(n.replicated.VersionsIn(set), entryChunk) {
+		if n.send(to, frame{kind: kindEntries}, b, true) != nil {
+			return
 		}
-	}
-	if len(b) > 0 {
-		n.send(to, frame{kind: kindEntries}, b, true)
 	}
 }
 
@@ -221,15 +204,8 @@ func (n *Node) mergeState(b []byte) {
 	n.spawn(func() {
 		// The other node may not have processed our membership yet, and would drop our messages as those of
 		// a stranger.
-		select {
-		case <-time.After(mergeDelay):
-		case <-n.stop:
-			return
-		}
-		select {
-		case n.syncs <- j:
-		default:
-			n.drop(dropOverflow)
+		if wait.Sleep(n.ctx, mergeDelay) == nil {
+			n.queueSync(j)
 		}
 	})
 }

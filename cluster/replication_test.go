@@ -32,7 +32,7 @@ func TestEntriesThatGossipMissedAreFoundByTheirDigests(t *testing.T) {
 		s.net.Heal()
 		took := eventually(t, 20*time.Second, "all nodes have all entries", func() bool {
 			return !slices.ContainsFunc(s.nodes, func(n *simNode) bool {
-				return len(n.replicated.Snapshot("ban")) != count || len(n.replicated.Snapshot("event")) != count-1
+				return len(n.replicated.List("ban")) != count || len(n.replicated.List("event")) != count-1
 			})
 		})
 		t.Logf("repaired after %v", took)
@@ -55,7 +55,7 @@ func TestPushPullAloneRepairsEntries(t *testing.T) {
 		b := s.add(1)
 		s.converged(20 * time.Second)
 		took := eventually(t, time.Second, "the new node has all entries before the first probe", func() bool {
-			return len(b.replicated.Snapshot("ban")) == 500
+			return len(b.replicated.List("ban")) == 500
 		})
 		t.Logf("after %v", took)
 	})

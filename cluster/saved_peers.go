@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"sluice/internal/atomicfile"
+	"sluice/internal/wait"
 )
 
 // A node saves the addresses of its peers. A seed node, which the others join and whose own join list is
@@ -81,20 +82,13 @@ func (n *Node) loadPeers() {
 
 // savePeersLoop writes the file when the members have changed.
 func (n *Node) savePeersLoop() {
-	tick := time.NewTicker(savePeersInterval)
-	defer tick.Stop()
 	var last *view
-	for {
+	for range wait.Poll(n.ctx, savePeersInterval) {
 		if v := n.members.view.Load(); v != last {
 			last = v
 			if err := writePeers(n.o.PeersFile, n.peersToSave()); err != nil {
 				n.log.Warn("the addresses of the other nodes are not saved", attrError(err))
 			}
-		}
-		select {
-		case <-tick.C:
-		case <-n.stop:
-			return
 		}
 	}
 }
@@ -106,7 +100,7 @@ func (n *Node) peersToSave() []savedPeer {
 	for _, m := range members {
 		switch {
 		case m.Self:
-		case m.State <= Suspect:
+		case m.Present():
 			list = append(list, savedPeer{m.Name, m.Address, now})
 		case m.State == Dead:
 			list = append(list, savedPeer{m.Name, m.Address, m.Since})

@@ -209,12 +209,12 @@ func TestTheAdvertisedAddressIsWhatOthersSee(t *testing.T) {
 // duplicate duplicates the descriptors, as passing them to a child process does.
 func duplicate(t *testing.T, s *Sockets) *Sockets {
 	t.Helper()
-	tf, err := s.TCP.(*net.TCPListener).File()
+	tf, err := s.TCP.File()
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer tf.Close()
-	uf, err := s.UDP.(*net.UDPConn).File()
+	uf, err := s.UDP.File()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -227,7 +227,7 @@ func duplicate(t *testing.T, s *Sockets) *Sockets {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &Sockets{tcp, udp}
+	return &Sockets{tcp.(*net.TCPListener), udp.(*net.UDPConn)}
 }
 
 // TestAnUpgradeIsNotNoticed checks invariant 5. It makes ten upgrades in a row while a peer sends messages.

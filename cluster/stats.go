@@ -29,6 +29,34 @@ type PeerStats struct {
 	Skew, RTT time.Duration
 }
 
+// Reasons for which a frame is dropped, as Stats names them.
+const (
+	dropMalformed = iota
+	dropVersion
+	dropMisdirected // for another incarnation: a recorded frame, or an address that now belongs to another node
+	dropStranger    // from an incarnation that is not a member
+	dropReplayed
+	dropDuplicate // repeated broadcasts, which are normal
+	dropStale     // a broadcast too old to be believed
+	dropOversized
+	dropTopic
+	dropPart
+	dropKind
+	dropLabel // counted from the library's log, as are the next two: such packets never become frames
+	dropKey
+	dropOverflow // a queue was full: the library's, or that of a topic
+	dropReasons
+
+	notDropped = -1
+)
+
+var dropNames = [dropReasons]string{
+	"malformed", "version", "misdirected", "stranger", "replayed", "duplicate", "stale", "oversized",
+	"unknown_topic", "part", "unknown_kind", "wrong_label", "wrong_key", "overflow",
+}
+
+func (n *Node) drop(reason int) { n.counters.dropped[reason].Add(1) }
+
 type counters struct {
 	accepted            atomic.Uint64 // frames
 	dropped             [dropReasons]atomic.Uint64

@@ -1,9 +1,13 @@
 package cluster
 
 import (
+	"errors"
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
+	"github.com/klauspost/compress/s2"
 )
 
 // Topic is a named stream of messages between nodes. Subscribers of the same topic on other nodes receive a
@@ -40,8 +44,8 @@ func topicID(name string) uint32 { return uint32(xxhash.Sum64String(name)) }
 // [Node.Run]. Two names with the same hash cause a panic, because only the program's own names are topics.
 func (n *Node) Topic(name string) *Topic {
 	id := topicID(name)
-	n.topicsMu.Lock()
-	defer n.topicsMu.Unlock()
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	if t := n.topics[id]; t != nil {
 		if t.name != name {
 			panic("BUG: cluster: topics " + t.name + " and " + name + " share a hash: rename one")
@@ -79,28 +83,184 @@ func (t *Topic) SendReliable(to NodeID, payload []byte) error {
 }
 
 // Broadcast sends payload to all other nodes: at once to those of a small cluster, and then by gossip,
-// which repeats it until very probably all nodes have it. payload has at most MaxBroadcast bytes. A
-// broadcast replaces an earlier one of the same topic and name that is still being repeated; an empty name
-// replaces none.
-func (t *Topic) Broadcast(name string, payload []byte) error {
-	return t.n.broadcast(t, name, payload)
+// which repeats it until very probably all nodes have it. payload has at most MaxBroadcast bytes.
+func (t *Topic) Broadcast(payload []byte) error {
+	if t.n.list.Load() == nil {
+		return ErrNotRunning
+	}
+	body, flag := compressed(payload)
+	if len(body) > MaxBroadcast {
+		return ErrTooLarge
+	}
+	t.n.broadcasts.spread("", frame{kind: kindMessage, flags: flag, topic: t.id, payload: body})
+	return nil
+}
+
+// send sends one payload to one incarnation: as one datagram, as several, or by a stream when it is
+// reliable or large.
+func (n *Node) send(to NodeID, f frame, payload []byte, reliable bool) error {
+	list := n.list.Load()
+	if list == nil {
+		return ErrNotRunning
+	}
+	p := n.members.byID(to)
+	if p == nil || to == n.self {
+		return ErrUnknownNode
+	}
+	if len(payload) > MaxMessage {
+		return ErrTooLarge
+	}
+	f.from, f.to = n.self, to
+	body, flag := compressed(payload)
+	f.flags |= flag
+	maxPayload := n.budget - maxHeader
+	count := (len(body) + maxPayload - 1) / maxPayload
+	if reliable || count > MaxDatagrams {
+		f.flags, f.seq, f.payload = f.flags|flagStream, p.seq[byStream].Add(1), body
+		return p.stream(f.append(make([]byte, 0, maxHeader+len(body))))
+	}
+	buf := getBuffer(n.budget)
+	defer func() { putBuffer(buf) }()
+	if count = max(count, 1); count > 1 {
+		f.flags, f.of = f.flags|flagPart, byte(count)
+	}
+	f.first = p.seq[byDatagram].Add(uint64(count)) - uint64(count) + 1
+	for i := range count {
+		f.index, f.seq = byte(i), f.first+uint64(i)
+		f.payload = body[i*maxPayload : min((i+1)*maxPayload, len(body))]
+		buf = f.append(buf[:0])
+		if err := list.SendBestEffort(p.node.Load(), buf); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// receive handles a frame from the library. It must not block or keep b. For streams it is called from many
+// goroutines, for packets from one.
+func (n *Node) receive(b []byte) {
+	if reason := n.accept(b); reason != notDropped {
+		n.drop(reason)
+	}
+}
+
+// accept passes a frame on, or returns the reason for dropping it.
+func (n *Node) accept(b []byte) (reason int) {
+	f, err := parseFrame(b)
+	switch {
+	case errors.Is(err, errVersion):
+		return dropVersion
+	case err != nil:
+		return dropMalformed
+	case f.from == n.self:
+		return notDropped // our own broadcast, repeated by another node
+	case f.to != 0 && f.to != n.self:
+		return dropMisdirected
+	}
+	p, broadcast := n.members.byID(f.from), f.flags&flagBroadcast != 0
+	switch {
+	case p == nil:
+		return dropStranger
+	case broadcast && n.o.Now().Sub(time.UnixMilli(f.sent)).Abs() > broadcastAge:
+		return dropStale
+	}
+	n.counters.accepted.Add(1)
+	payload, fits := f.payload, true
+	p.mu.Lock()
+	fresh := p.windows[f.space()].accept(f.seq)
+	if fresh && f.flags&flagPart != 0 {
+		payload, fits = p.parts.add(&f, time.Now())
+	}
+	p.mu.Unlock()
+	switch {
+	case !fresh && broadcast:
+		return dropDuplicate
+	case !fresh:
+		return dropReplayed
+	case !fits:
+		return dropPart
+	}
+	p.noteHeard()
+	if f.flags&flagPart != 0 && payload == nil {
+		return notDropped // parts are missing
+	}
+	if f.flags&flagS2 != 0 {
+		size, err := s2.DecodedLen(payload)
+		if err != nil || size > MaxMessage {
+			return dropOversized
+		}
+		buf := getBuffer(size)
+		defer putBuffer(buf)
+		if payload, err = s2.Decode(buf[:cap(buf)], payload); err != nil {
+			return dropMalformed
+		}
+	}
+	if len(payload) > MaxMessage {
+		return dropOversized
+	}
+	return n.dispatch(p, &f, b, payload)
+}
+
+// broadcastAge bounds how old a broadcast may be. Without it, the window of a node that has just started
+// would accept any old one.
+const broadcastAge = 2 * time.Minute
+
+// dispatch passes a payload to its receiver, which copies it, or returns the reason for dropping it.
+func (n *Node) dispatch(p *peer, f *frame, whole, payload []byte) (reason int) {
+	switch f.kind {
+	case kindMessage:
+		if f.flags&flagBroadcast != 0 {
+			n.broadcasts.forward(whole) // also topics that this version does not know
+		}
+		if t := n.topics[f.topic]; t != nil {
+			return t.deliver(f.from, payload)
+		}
+		return dropTopic
+	case kindEntries, kindDigest, kindWant:
+		n.queueSync(syncJob{f.kind, p.id, f.flags&flagBroadcast != 0, slices.Clone(payload)})
+	case kindProbe:
+		return n.answerProbe(p, payload)
+	case kindEcho:
+		return n.handleEcho(p, payload)
+	case kindKeyRequest:
+		return n.answerKeys(p, payload)
+	case kindKeyAnswer:
+		return n.handleKeyAnswer(p, payload)
+	case kindLeaving:
+		n.members.markLeaving(f.from)
+	default:
+		return dropKind
+	}
+	return notDropped
+}
+
+// deliver copies payload into the queue. It never blocks, because the gossip library calls it from the loop
+// that reads the network.
+func (t *Topic) deliver(from NodeID, payload []byte) (reason int) {
+	if len(t.subscribers) == 0 {
+		return notDropped
+	}
+	b := append(getBuffer(len(payload)), payload...)
+	select {
+	case t.queue <- delivery{from, b}:
+		return notDropped
+	default:
+		putBuffer(b)
+		return dropOverflow
+	}
 }
 
 // run calls the subscribers until the node ends, and then once more for each queued message.
-func (t *Topic) run(stop <-chan struct{}) {
+func (t *Topic) run() {
 	for {
 		select {
 		case d := <-t.queue:
 			t.call(d)
-		case <-stop:
-			for {
-				select {
-				case d := <-t.queue:
-					t.call(d)
-				default:
-					return
-				}
+		case <-t.n.ctx.Done():
+			for len(t.queue) > 0 {
+				t.call(<-t.queue)
 			}
+			return
 		}
 	}
 }
@@ -110,21 +270,6 @@ func (t *Topic) call(d delivery) {
 		f(d.from, d.payload)
 	}
 	putBuffer(d.payload)
-}
-
-// deliver copies payload into the queue. It never blocks, because the gossip library calls it from the loop
-// that reads the network.
-func (t *Topic) deliver(from NodeID, payload []byte) {
-	if len(t.subscribers) == 0 {
-		return
-	}
-	b := append(getBuffer(len(payload)), payload...)
-	select {
-	case t.queue <- delivery{from, b}:
-	default:
-		t.n.drop(dropOverflow)
-		putBuffer(b)
-	}
 }
 
 // buffers are reused for queued payloads. Buffers larger than a datagram are left to the garbage collector.

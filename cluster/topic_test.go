@@ -97,7 +97,7 @@ func TestMessagesOfEverySizeArriveWhole(t *testing.T) {
 		if err := ta.Send(a.ID(), nil); !errors.Is(err, ErrUnknownNode) {
 			t.Errorf("to itself: %v", err)
 		}
-		if err := ta.Broadcast("", noise(1, MaxBroadcast+1)); !errors.Is(err, ErrTooLarge) {
+		if err := ta.Broadcast(noise(1, MaxBroadcast+1)); !errors.Is(err, ErrTooLarge) {
 			t.Errorf("broadcast above MaxBroadcast: %v", err)
 		}
 		for reason, n := range b.Stats().Dropped {
@@ -144,7 +144,7 @@ func TestBroadcastsReachEveryoneInAClusterLargerThanTheFanout(t *testing.T) {
 		s.converged(time.Minute)
 		for round := range 5 {
 			payload := fmt.Appendf(nil, "version %d", round)
-			if err := topics[round].Broadcast("tier", payload); err != nil {
+			if err := topics[round].Broadcast(payload); err != nil {
 				t.Fatal(err)
 			}
 			took := eventually(t, 10*time.Second, "everyone has it", func() bool {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -15,13 +17,15 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"sluice/internal/wait"
 )
 
 // Sockets are one TCP listener and one UDP socket on the same port. The caller may open them, so that it
 // can pass them to a successor process.
 type Sockets struct {
-	TCP net.Listener
-	UDP net.PacketConn
+	TCP *net.TCPListener
+	UDP *net.UDPConn
 }
 
 // Listen opens both sockets on host:port. With port 0 it finds a port that is free for both. The error
@@ -39,7 +43,7 @@ func Listen(bind string) (*Sockets, error) {
 		at := net.JoinHostPort(host, strconv.Itoa(tcp.Addr().(*net.TCPAddr).Port))
 		udp, err := net.ListenPacket("udp", at)
 		if err == nil {
-			return &Sockets{tcp, udp}, nil
+			return &Sockets{tcp.(*net.TCPListener), udp.(*net.UDPConn)}, nil
 		}
 		tcp.Close()
 		if port != "0" || attempt == 10 {
@@ -50,7 +54,8 @@ func Listen(bind string) (*Sockets, error) {
 
 func listenError(at, network string, err error) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return fmt.Errorf("gossip on %s/%s: %w; cluster.bind says where this node listens", at, network, ErrAddressTaken)
+		return fmt.Errorf("gossip on %s/%s: %w; cluster.bind says where this node listens",
+			at, network, ErrAddressTaken)
 	}
 	return fmt.Errorf("gossip on %s/%s: %w", at, network, err)
 }
@@ -71,8 +76,6 @@ const (
 // writes, so that a successor process with the same sockets can start to read.
 type socketTransport struct {
 	sockets   *Sockets
-	udp       *net.UDPConn // sockets.UDP, when it is a *net.UDPConn
-	bind      string
 	advertise netip.AddrPort
 	log       *slog.Logger
 
@@ -85,7 +88,6 @@ type socketTransport struct {
 	cancel context.CancelFunc
 	stop   atomic.Bool // tells the readers to end
 	loops  sync.WaitGroup
-	start  sync.Once
 
 	mu      sync.Mutex
 	conns   map[*stream]struct{}
@@ -93,25 +95,36 @@ type socketTransport struct {
 	sources map[netip.Addr]int
 }
 
-func newSocketTransport(s *Sockets, bind string, advertise netip.AddrPort, log *slog.Logger) *socketTransport {
+func newSocketTransport(s *Sockets, advertise netip.AddrPort, log *slog.Logger) *socketTransport {
 	t := &socketTransport{
-		sockets: s, bind: bind, advertise: advertise, log: log,
-		packets: make(chan *memberlist.Packet), streams: make(chan net.Conn), conns: map[*stream]struct{}{}, sources: map[netip.Addr]int{},
+		sockets: s, advertise: advertise, log: log,
+		packets: make(chan *memberlist.Packet), streams: make(chan net.Conn),
+		conns: map[*stream]struct{}{}, sources: map[netip.Addr]int{},
 	}
-	t.udp, _ = s.UDP.(*net.UDPConn)
-	if t.udp != nil {
-		t.udp.SetReadBuffer(receiveBytes) // a smaller buffer will do, too
-	}
+	s.UDP.SetReadBuffer(receiveBytes) // a smaller buffer will do, too
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	return t
 }
 
 // read starts the reading goroutines.
 func (t *socketTransport) read() {
-	t.start.Do(func() {
-		t.loops.Go(t.readPackets)
-		t.loops.Go(t.accept)
-	})
+	buf := make([]byte, 1<<16)
+	t.loops.Go(func() { t.repeat(func() error { return t.readPacket(buf) }, "gossip packet not read") })
+	t.loops.Go(func() { t.repeat(t.accept, "gossip stream not accepted") })
+}
+
+// repeat calls read until the transport stops reading. It logs other errors with this message.
+func (t *socketTransport) repeat(read func() error, message string) {
+	for !t.stop.Load() {
+		switch err := read(); {
+		case err == nil:
+		case t.stop.Load(), t.ctx.Err() != nil, errors.Is(err, net.ErrClosed), errors.Is(err, os.ErrDeadlineExceeded):
+			return
+		default:
+			t.log.Warn(message, "error", err)
+			_ = wait.Sleep(t.ctx, 50*time.Millisecond) // so that a permanent error does not keep a core busy
+		}
+	}
 }
 
 // StopReading returns when nothing reads the sockets any more. What arrives from then on waits in the
@@ -120,104 +133,54 @@ func (t *socketTransport) StopReading() {
 	t.stop.Store(true)
 	past := time.Unix(1, 0)
 	t.sockets.UDP.SetReadDeadline(past)
-	if l, ok := t.sockets.TCP.(interface{ SetDeadline(time.Time) error }); ok {
-		l.SetDeadline(past)
-	} else {
-		t.sockets.TCP.Close()
-	}
+	t.sockets.TCP.SetDeadline(past)
 	t.loops.Wait()
 }
 
-func (t *socketTransport) readPackets() {
-	buf := make([]byte, 1<<16)
-	for !t.stop.Load() {
-		n, from, err := t.sockets.UDP.ReadFrom(buf)
-		if err != nil {
-			if t.isOver(err) {
-				return
-			}
-			t.log.Warn("gossip packet not read", "error", err)
-			t.pause()
-			continue
-		}
-		t.bytesIn.Add(uint64(n))
-		if n == 0 {
-			continue
-		}
-		// The library keeps the slice and decrypts in place.
-		p := &memberlist.Packet{Buf: append([]byte(nil), buf[:n]...), From: from, Timestamp: time.Now()}
-		select {
-		case t.packets <- p:
-		case <-t.ctx.Done():
-			return
-		}
+func (t *socketTransport) readPacket(buf []byte) error {
+	n, from, err := t.sockets.UDP.ReadFrom(buf)
+	if err != nil || n == 0 {
+		return err
 	}
+	t.bytesIn.Add(uint64(n))
+	select {
+	// The library keeps the slice and decrypts in place.
+	case t.packets <- &memberlist.Packet{Buf: slices.Clone(buf[:n]), From: from, Timestamp: time.Now()}:
+	case <-t.ctx.Done():
+	}
+	return t.ctx.Err()
 }
 
-func (t *socketTransport) accept() {
-	for !t.stop.Load() {
-		c, err := t.sockets.TCP.Accept()
-		if err != nil {
-			if t.isOver(err) {
-				return
-			}
-			t.log.Warn("gossip stream not accepted", "error", err)
-			t.pause()
-			continue
-		}
-		s := t.track(c, true)
-		if s == nil {
-			continue
-		}
+func (t *socketTransport) accept() error {
+	c, err := t.sockets.TCP.Accept()
+	if err != nil {
+		return err
+	}
+	if s := t.track(c, true); s != nil {
 		select {
 		case t.streams <- s:
 		case <-t.ctx.Done():
 			s.Close()
-			return
 		}
 	}
+	return t.ctx.Err()
 }
 
-// isOver reports whether a reader must end after an error.
-func (t *socketTransport) isOver(err error) bool {
-	return t.stop.Load() || t.ctx.Err() != nil || errors.Is(err, net.ErrClosed) || errors.Is(err, os.ErrDeadlineExceeded)
-}
-
-// pause waits before a failed read is repeated, so that a permanent error does not keep a core busy.
-func (t *socketTransport) pause() {
-	select {
-	case <-time.After(50 * time.Millisecond):
-	case <-t.ctx.Done():
+// address returns the address at which other nodes reach this one: the configured address, else the bound one, else
+// the local address of the default route.
+func (t *socketTransport) address() netip.AddrPort {
+	bound := t.sockets.TCP.Addr().(*net.TCPAddr).AddrPort()
+	ip := cmp.Or(t.advertise.Addr(), bound.Addr()).Unmap().WithZone("")
+	if !t.advertise.IsValid() && (!ip.IsValid() || ip.IsUnspecified()) {
+		ip = defaultRoute(!ip.Is6())
 	}
+	return netip.AddrPortFrom(ip, cmp.Or(t.advertise.Port(), bound.Port()))
 }
 
-// FinalAdvertiseAddr returns the address at which other nodes reach this one: the configured address, else
-// the bound one, else the local address of the default route.
+// FinalAdvertiseAddr tells the library the address.
 func (t *socketTransport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
-	if t.advertise.IsValid() {
-		a := t.advertise.Addr().Unmap()
-		port := int(t.advertise.Port())
-		if port == 0 {
-			port = t.port()
-		}
-		return a.AsSlice(), port, nil
-	}
-	addr, ok := t.sockets.TCP.Addr().(*net.TCPAddr)
-	if !ok {
-		return nil, 0, fmt.Errorf("gossip listens on %s: give cluster.advertise", t.sockets.TCP.Addr())
-	}
-	ip, _ := netip.AddrFromSlice(addr.IP)
-	if ip = ip.Unmap(); !ip.IsValid() || ip.IsUnspecified() {
-		ip = defaultRoute(ip.Is4() || !ip.IsValid())
-	}
-	return ip.AsSlice(), addr.Port, nil
-}
-
-func (t *socketTransport) port() int {
-	if a, ok := t.sockets.TCP.Addr().(*net.TCPAddr); ok {
-		return a.Port
-	}
-	return 0
+	a := t.address()
+	return a.Addr().AsSlice(), int(a.Port()), nil
 }
 
 // defaultRoute returns the source address of packets to the internet. Connecting a UDP socket only looks up
@@ -250,12 +213,7 @@ func (t *socketTransport) WriteToAddress(b []byte, a memberlist.Address) (time.T
 	if err != nil {
 		return time.Time{}, err
 	}
-	if t.udp != nil {
-		_, err = t.udp.WriteToUDPAddrPort(b, to)
-	} else {
-		_, err = t.sockets.UDP.WriteTo(b, net.UDPAddrFromAddrPort(to))
-	}
-	if err == nil {
+	if _, err = t.sockets.UDP.WriteToUDPAddrPort(b, to); err == nil {
 		t.bytesOut.Add(uint64(len(b)))
 	}
 	return time.Now(), err
@@ -275,7 +233,7 @@ func (t *socketTransport) DialTimeout(addr string, timeout time.Duration) (net.C
 // DialAddressTimeout opens a stream.
 func (t *socketTransport) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
 	d := net.Dialer{Timeout: min(timeout, dialLimit)}
-	if at, ok := t.sockets.TCP.Addr().(*net.TCPAddr); ok && !at.IP.IsUnspecified() {
+	if at := t.sockets.TCP.Addr().(*net.TCPAddr); !at.IP.IsUnspecified() {
 		// Streams use the source address of the packets, because the peers' firewalls may expect it.
 		d.LocalAddr = &net.TCPAddr{IP: at.IP, Zone: at.Zone}
 	}
@@ -307,10 +265,7 @@ func (t *socketTransport) Shutdown() error {
 // returns nil when there are too many connections. Incoming ones have their own limit, so outsiders cannot
 // use up those that this node opens.
 func (t *socketTransport) track(c net.Conn, incoming bool) *stream {
-	s := &stream{Conn: c, t: t, incoming: incoming}
-	if a, ok := c.RemoteAddr().(*net.TCPAddr); ok {
-		s.source = a.AddrPort().Addr().Unmap()
-	}
+	s := &stream{Conn: c, t: t, incoming: incoming, source: c.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()}
 	t.mu.Lock()
 	full := t.ctx.Err() != nil
 	if incoming {

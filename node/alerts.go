@@ -208,7 +208,7 @@ type alertState struct{ *replicated.Store }
 // All returns the values of a kind by key.
 func (s alertState) All(kind string) map[string][]byte {
 	all := map[string][]byte{}
-	for _, entry := range s.Snapshot(kind) {
+	for _, entry := range s.List(kind) {
 		all[entry.Key] = entry.Value
 	}
 	return all

@@ -14,15 +14,19 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"sluice/cluster"
+	"sluice/internal/must"
 )
 
 // Options describe a topic.
@@ -36,8 +40,8 @@ type Options[Q, A any] struct {
 	// Timeout is how long the members may take to answer. Default: 1 second
 	Timeout time.Duration
 
-	// Encode and Decode are for topics that are older than questions in JSON. The kind is the first byte of the message.
-	// Decode returns nil for what is not a question. AnswerKind is the kind of answers.
+	// Encode and Decode are for topics that are older than questions in JSON. The kind is the first byte of the
+	// message. Decode returns nil for what is not a question. AnswerKind is the kind of answers.
 	Encode     func(*Q) (kind byte, text []byte)
 	Decode     func(kind byte, text []byte) *Q
 	AnswerKind byte
@@ -59,8 +63,9 @@ var ErrNoAnswer = errors.New("no answer")
 type Topic[Q, A any] struct {
 	o Options[Q, A]
 
-	mu      sync.Mutex // guards the fields below
-	node    *cluster.Node
+	node atomic.Pointer[cluster.Node]
+
+	mu      sync.Mutex          // guards the fields below
 	last    uint64              // number of the last question
 	pending map[uint64]*pending // by number
 }
@@ -74,22 +79,14 @@ type pending struct {
 
 // New returns a topic.
 func New[Q, A any](o Options[Q, A]) *Topic[Q, A] {
-	if o.Timeout == 0 {
-		o.Timeout = time.Second
-	}
+	o.Timeout = cmp.Or(o.Timeout, time.Second)
 	if o.Encode == nil {
 		o.Encode, o.Decode, o.AnswerKind = encodeJSON[Q], decodeJSON[Q], Answer
 	}
 	return &Topic[Q, A]{o: o, pending: map[uint64]*pending{}}
 }
 
-func encodeJSON[Q any](q *Q) (kind byte, text []byte) {
-	text, err := json.Marshal(q)
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
-	return Question, text
-}
+func encodeJSON[Q any](q *Q) (kind byte, text []byte) { return Question, must.JSON(q) }
 
 func decodeJSON[Q any](kind byte, text []byte) *Q {
 	q := new(Q)
@@ -103,21 +100,17 @@ func decodeJSON[Q any](kind byte, text []byte) *Q {
 func (t *Topic[Q, A]) Attach(member *cluster.Node) {
 	topic := member.Topic(t.o.Name)
 	topic.Subscribe(func(from cluster.NodeID, message []byte) { t.receive(topic, from, message) })
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.node = member
+	t.node.Store(member)
 }
 
 // Others returns the other members that are alive or suspect.
 func (t *Topic[Q, A]) Others() (list []cluster.Member) {
-	t.mu.Lock()
-	node := t.node
-	t.mu.Unlock()
+	node := t.node.Load()
 	if node == nil {
 		return nil
 	}
 	for _, m := range node.Members() {
-		if !m.Self && (m.State == cluster.Alive || m.State == cluster.Suspect) {
+		if !m.Self && m.Present() {
 			list = append(list, m)
 		}
 	}
@@ -171,7 +164,7 @@ func (t *Topic[Q, A]) ask(ctx context.Context, members []cluster.Member, q *Q) (
 	}
 	t.mu.Lock()
 	t.last++
-	number, topic := t.last, t.node.Topic(t.o.Name)
+	number, topic := t.last, t.node.Load().Topic(t.o.Name)
 	t.pending[number] = p
 	t.mu.Unlock()
 
@@ -195,9 +188,7 @@ func (t *Topic[Q, A]) ask(ctx context.Context, members []cluster.Member, q *Q) (
 	t.mu.Lock()
 	delete(t.pending, number) // from now on, p does not change
 	t.mu.Unlock()
-	for _, name := range p.waiting {
-		missing = append(missing, name)
-	}
+	missing = slices.Collect(maps.Values(p.waiting))
 	for name, text := range p.answers {
 		a := new(A)
 		if json.Unmarshal(text, a) != nil { // it comes from another version

@@ -23,7 +23,7 @@
 //  5. A stamp more than [MaxAhead] ahead of the wall clock is refused, so that one wrong clock cannot
 //     move the others.
 //  6. Memory is bounded: by kinds, by entries per kind, and by bytes per entry.
-//  7. A snapshot file is either complete or refused. Writing one replaces the former file atomically.
+//  7. A file is either complete or refused. Writing one replaces the former file atomically.
 //  8. Only one process of a node writes the entries. In another process [Store.Set] fails with
 //     [ErrFrozen], because its changes would be lost.
 //
@@ -41,7 +41,7 @@
 //
 // A full kind refuses new keys from this node with [ErrFull]. From other nodes it accepts up to twice as
 // many, because several nodes may have filled the kind at the same time. A node that was partitioned for
-// longer than a day may bring back an entry that was deleted in the meantime. A damaged snapshot file is
+// longer than a day may bring back an entry that was deleted in the meantime. A damaged file is
 // renamed to .bad.
 //
 // # What it does not do

@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
-	"strings"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -50,6 +49,11 @@ func (v *Version) Expires() time.Time {
 }
 
 func (v *Version) live(nowMS int64) bool { return !v.Deleted && v.expires > nowMS }
+
+// fits reports whether the version has a kind, and is within the size limits.
+func (v *Version) fits() bool {
+	return len(v.Kind) > 0 && len(v.Kind) <= MaxKindLen && len(v.Key) <= MaxKeyLen && len(v.Value) <= MaxValueLen
+}
 
 // forgetAt returns when the version can be forgotten, in Unix milliseconds.
 func (v *Version) forgetAt() int64 {
@@ -121,10 +125,8 @@ func (v *Version) Append(b []byte) []byte {
 	if v.retainUntil == never {
 		flags |= flagRetainForever
 	}
-	b = append(b, flags, byte(len(v.Kind)))
-	b = append(b, v.Kind...)
-	b = append(b, byte(len(v.Key)))
-	b = append(b, v.Key...)
+	b = fields.AppendText(append(b, flags), v.Kind)
+	b = fields.AppendText(b, v.Key)
 	b = binary.LittleEndian.AppendUint64(b, v.Stamp.Time)
 	b = binary.LittleEndian.AppendUint64(b, v.Stamp.Node)
 	if flags&flagNoExpiry == 0 {
@@ -142,10 +144,7 @@ func (v *Version) Append(b []byte) []byte {
 func ParseVersion(b []byte) (e *Version, rest []byte, err error) {
 	r := fields.Of(b)
 	flags := r.Byte()
-	e = &Version{Deleted: flags&flagDeleted != 0}
-	kind := r.Bytes(int(r.Byte()))
-	key := r.Bytes(int(r.Byte()))
-	e.Stamp = Stamp{r.Uint64(), r.Uint64()}
+	e = &Version{Deleted: flags&flagDeleted != 0, Kind: r.Text(), Key: r.Text(), Stamp: Stamp{r.Uint64(), r.Uint64()}}
 	e.expires, e.retainUntil = never, never
 	if flags&flagNoExpiry == 0 {
 		e.expires = readMillis(&r)
@@ -153,18 +152,11 @@ func ParseVersion(b []byte) (e *Version, rest []byte, err error) {
 	if flags&flagRetainForever == 0 {
 		e.retainUntil = readMillis(&r)
 	}
-	n := r.Uvarint()
-	if n > MaxValueLen {
-		r.Fail()
-	}
-	value := r.Bytes(int(n))
-	switch {
-	case r.Bad(), flags&^(flagDeleted|flagNoExpiry|flagRetainForever) != 0,
-		e.retainUntil < e.expires && !e.Deleted, e.Deleted && len(value) > 0,
-		len(kind) == 0 || len(kind) > MaxKindLen:
+	e.Value = bytes.Clone(r.Bytes(int(r.Uvarint())))
+	if r.Bad() || !e.fits() || flags&^(flagDeleted|flagNoExpiry|flagRetainForever) != 0 ||
+		e.retainUntil < e.expires && !e.Deleted || e.Deleted && len(e.Value) > 0 {
 		return nil, nil, errMalformed
 	}
-	e.Kind, e.Key, e.Value = string(kind), string(key), bytes.Clone(value)
 	return e, r.Rest(), nil
 }
 
@@ -189,12 +181,7 @@ func (v *Version) hash() uint64 {
 
 // rangeOf returns the digest range of an entry.
 func rangeOf(kind, key string) uint16 {
-	var d xxhash.Digest
-	d.Reset()
-	d.WriteString(kind)
-	d.Write([]byte{0})
-	d.WriteString(key)
-	return uint16(d.Sum64() >> (64 - rangeBits))
+	return uint16(xxhash.Sum64String(kind+"\x00"+key) >> (64 - rangeBits))
 }
 
 // readMillis reads Unix milliseconds. They have at most 48 bits, so that they are never equal to never.
@@ -206,6 +193,3 @@ func readMillis(r *fields.Reader) int64 {
 	}
 	return int64(v)
 }
-
-// cloneKey copies the strings, which may be parts of a large buffer.
-func cloneKey(kind, key string) (string, string) { return strings.Clone(kind), strings.Clone(key) }

@@ -11,7 +11,7 @@ const (
 	maxSweepInterval = 10 * time.Second // between two sweeps, at most
 )
 
-// Run reports expired entries to the watchers, within milliseconds of their time, and keeps the snapshot
+// Run reports expired entries to the watchers, within milliseconds of their time, and keeps the
 // file up to date. When ctx ends, it saves once more and returns the result of that Save.
 func (s *Store) Run(ctx context.Context) error {
 	save := time.NewTicker(saveInterval)

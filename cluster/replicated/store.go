@@ -6,9 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
+
+	"sluice/internal/wait"
 )
 
 // Options configure a Store. The zero value is suitable for a single node.
@@ -16,7 +20,7 @@ type Options struct {
 	// Node is the tie-break of this node's stamps. Each node needs its own.
 	Node uint64
 
-	// Path is the snapshot file. Default: the entries are lost when the process ends.
+	// Path is the file in which the entries are saved. Default: the entries are lost when the process ends.
 	Path string
 
 	MaxKinds   int // Default: 64
@@ -63,17 +67,17 @@ type Store struct {
 	live    int
 	total   int
 	due     int64 // when the next record expires or can be forgotten, in Unix milliseconds
-	dirty   bool  // the snapshot file does not have the latest changes
+	dirty   bool  // the file does not have the latest changes
 	frozen  bool
 	refused map[string]uint64
 
-	dueSooner chan struct{} // wakes Run when due is earlier than before
+	dueSooner wait.Signal // wakes Run when due is earlier than before
 
-	queue         sync.Mutex
-	notifications []notification
-	notifying     bool
-	watchers      []*watcher
-	onChange      func([]*Version) // nil: changes are not reported
+	queue     sync.Mutex // guards the fields below
+	written   []*Version // local writes that onChange has yet to get
+	notifying bool
+	watchers  []*watcher
+	onChange  func([]*Version) // nil: changes are not reported
 }
 
 type record struct {
@@ -83,7 +87,7 @@ type record struct {
 	visible    bool // live, as the watchers know it
 }
 
-// Open returns a store with the entries of the snapshot file, if there is one. A damaged file is set aside
+// Open returns a store with the entries of the file, if there is one. A damaged file is set aside
 // and causes no error; a file that cannot be read does.
 func Open(o Options) (*Store, error) {
 	o.MaxKinds = cmp.Or(o.MaxKinds, 64)
@@ -92,11 +96,8 @@ func Open(o Options) (*Store, error) {
 		o.Now = time.Now
 	}
 	s := &Store{
-		o: o, log: o.Logger, kinds: map[string]map[string]*record{},
-		refused: map[string]uint64{}, due: never, dueSooner: make(chan struct{}, 1),
-	}
-	if s.log == nil {
-		s.log = slog.New(slog.DiscardHandler)
+		o: o, log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), kinds: map[string]map[string]*record{},
+		refused: map[string]uint64{}, due: never, dueSooner: wait.NewSignal(),
 	}
 	if o.Path != "" {
 		if err := s.load(); err != nil {
@@ -111,10 +112,6 @@ func (s *Store) nowMS() int64 { return s.o.Now().UnixMilli() }
 // Set stores value under kind and key until expires, where the zero time means forever. It copies value.
 // The errors are ErrSize, ErrFull and ErrFrozen.
 func (s *Store) Set(kind, key string, value []byte, expires time.Time) error {
-	if len(kind) == 0 || len(kind) > MaxKindLen || len(key) > MaxKeyLen || len(value) > MaxValueLen {
-		return ErrSize
-	}
-	kind, key = cloneKey(kind, key)
 	e := &Version{Kind: kind, Key: key, Value: bytes.Clone(value), expires: never}
 	if !expires.IsZero() {
 		e.expires = min(max(expires.UnixMilli(), 0), 1<<48-1)
@@ -126,14 +123,14 @@ func (s *Store) Set(kind, key string, value []byte, expires time.Time) error {
 // Delete deletes an entry on all nodes. It also works for an entry that is unknown here, because another
 // node may have it.
 func (s *Store) Delete(kind, key string) error {
-	if len(kind) == 0 || len(kind) > MaxKindLen || len(key) > MaxKeyLen {
-		return ErrSize
-	}
-	kind, key = cloneKey(kind, key)
 	return s.write(&Version{Kind: kind, Key: key, Deleted: true, expires: never, retainUntil: never})
 }
 
 func (s *Store) write(e *Version) error {
+	if !e.fits() {
+		return ErrSize
+	}
+	e.Kind, e.Key = strings.Clone(e.Kind), strings.Clone(e.Key) // they may be parts of a large buffer
 	s.mu.Lock()
 	if s.frozen {
 		s.mu.Unlock()
@@ -148,10 +145,8 @@ func (s *Store) write(e *Version) error {
 	}
 	e.Stamp = Stamp{s.clock.next(now), s.o.Node}
 	if old != nil {
-		if old.Deleted == e.Deleted && e.Deleted {
-			e.retainUntil = old.retainUntil // the deletion replaces no new value
-		} else if e.Deleted {
-			e.retainUntil = 0
+		if e.Deleted {
+			e.retainUntil = 0 // a deletion has no value of its own to outlast
 		}
 		e.retainUntil = max(e.retainUntil, old.retainUntil)
 		if !old.Stamp.ahead(now) && old.Stamp.Time >= e.Stamp.Time {
@@ -161,7 +156,10 @@ func (s *Store) write(e *Version) error {
 			s.clock.observe(e.Stamp.Time)
 		}
 	}
-	s.put(e, now, true)
+	s.put(e, now)
+	s.queue.Lock()
+	s.written = append(s.written, e)
+	s.queue.Unlock()
 	s.mu.Unlock()
 	s.notify()
 	return nil
@@ -173,31 +171,28 @@ func (s *Store) Merge(entries []*Version) (changed []*Version) {
 	s.mu.Lock()
 	now := s.nowMS()
 	for _, e := range entries {
-		old := s.kinds[e.Kind][e.Key]
 		var known *Version
-		if old != nil {
+		if old := s.kinds[e.Kind][e.Key]; old != nil {
 			known = old.Version
 		}
 		switch {
 		case e.Stamp.ahead(now):
 			s.refused["ahead"]++
 			continue
-		case len(e.Kind) == 0 || len(e.Kind) > MaxKindLen || len(e.Key) > MaxKeyLen || len(e.Value) > MaxValueLen:
+		case !e.fits():
 			s.refused["size"]++
 			continue
-		case old == nil && e.forgetAt() <= now:
+		case known == nil && e.forgetAt() <= now:
 			continue // ended before it arrived
-		case old == nil && s.full(e.Kind, 2):
+		case known == nil && s.full(e.Kind, 2):
 			s.refused["full"]++
 			continue
 		}
 		s.clock.observe(e.Stamp.Time)
-		j := mergeVersions(known, e)
-		if known != nil && compare(j, known) == 0 && j.retainUntil == known.retainUntil {
-			continue
+		if j := mergeVersions(known, e); j != known {
+			s.put(j, now)
+			changed = append(changed, j)
 		}
-		s.put(j, now, false)
-		changed = append(changed, j)
 	}
 	s.mu.Unlock()
 	s.notify()
@@ -210,9 +205,9 @@ func (s *Store) full(kind string, factor int) bool {
 	return k == nil && len(s.kinds) >= s.o.MaxKinds*factor || len(k) >= s.o.MaxPerKind*factor
 }
 
-// put stores e, which is newer than the stored version. It queues notifications for the watchers and, for a
-// local write, for the gossip. The caller holds mu.
-func (s *Store) put(e *Version, now int64, local bool) {
+// put stores e, which is newer than the stored version. It queues the change for the watchers. The caller
+// holds mu.
+func (s *Store) put(e *Version, now int64) {
 	k := s.kinds[e.Kind]
 	if k == nil {
 		k = map[string]*record{}
@@ -232,10 +227,7 @@ func (s *Store) put(e *Version, now int64, local bool) {
 	s.dirty = true
 	if at := r.changesAt(); at < s.due {
 		s.due = at
-		select {
-		case s.dueSooner <- struct{}{}:
-		default: // a signal is waiting already
-		}
+		s.dueSooner.Send()
 	}
 
 	was := old != nil && old.visible
@@ -245,17 +237,9 @@ func (s *Store) put(e *Version, now int64, local bool) {
 	if r.visible {
 		s.live++
 	}
-	var n notification
-	if local {
-		n.gossip = e
+	if r.visible != was || was && compare(old.Version, e) != 0 {
+		s.enqueue(Change{Entry: e.entry(), Removed: !r.visible})
 	}
-	switch {
-	case r.visible && !(was && compare(old.Version, e) == 0):
-		n.change, n.toWatchers = Change{Entry: e.entry()}, true
-	case was && !r.visible:
-		n.change, n.toWatchers = Change{Entry: e.entry(), Removed: true}, true
-	}
-	s.enqueue(n)
 }
 
 // toggle adds a record's hash to the digest, or removes it.
@@ -272,7 +256,9 @@ func (r *record) changesAt() int64 {
 }
 
 func (v *Version) entry() Entry {
-	return Entry{Kind: v.Kind, Key: v.Key, Value: v.Value, Expires: v.Expires(), Written: v.Stamp.Wall(), Node: v.Stamp.Node}
+	return Entry{
+		Kind: v.Kind, Key: v.Key, Value: v.Value, Expires: v.Expires(), Written: v.Stamp.Wall(), Node: v.Stamp.Node,
+	}
 }
 
 // Get returns an entry that is neither deleted nor expired.
@@ -286,8 +272,8 @@ func (s *Store) Get(kind, key string) (Entry, bool) {
 	return r.entry(), true
 }
 
-// Snapshot returns the live entries of a kind, sorted by key.
-func (s *Store) Snapshot(kind string) []Entry {
+// List returns the live entries of a kind, sorted by key.
+func (s *Store) List(kind string) []Entry {
 	now := s.nowMS()
 	s.mu.RLock()
 	all := make([]Entry, 0, len(s.kinds[kind]))
@@ -301,10 +287,9 @@ func (s *Store) Snapshot(kind string) []Entry {
 	return all
 }
 
-// Sweep reports expired entries to the watchers, and removes versions that can be forgotten. It returns
-// when the next sweep is due; the zero time means not before something is written. [Store.Run] calls it
-// when it is due.
-func (s *Store) Sweep() time.Time {
+// Sweep reports expired entries to the watchers, and removes versions that can be forgotten. [Store.Run]
+// calls it when it is due.
+func (s *Store) Sweep() {
 	s.mu.Lock()
 	now := s.nowMS()
 	if s.due <= now {
@@ -312,13 +297,9 @@ func (s *Store) Sweep() time.Time {
 		for kind, k := range s.kinds {
 			for key, r := range k {
 				if r.visible && !r.live(now) {
-					// Change a copy, because readers may use the record.
-					c := *r
-					c.visible = false
-					r = &c
-					k[key] = r
+					r.visible = false
 					s.live--
-					s.enqueue(notification{change: Change{Entry: r.entry(), Removed: true}, toWatchers: true})
+					s.enqueue(Change{Entry: r.entry(), Removed: true})
 				}
 				if r.forgetAt() <= now {
 					s.toggle(r)
@@ -334,13 +315,8 @@ func (s *Store) Sweep() time.Time {
 			}
 		}
 	}
-	due := s.due
 	s.mu.Unlock()
 	s.notify()
-	if due == never {
-		return time.Time{}
-	}
-	return time.UnixMilli(due)
 }
 
 // Stats are the statistics of a store.
@@ -353,11 +329,7 @@ type Stats struct {
 func (s *Store) Stats() Stats {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	refused := make(map[string]uint64, len(s.refused))
-	for k, v := range s.refused {
-		refused[k] = v
-	}
-	return Stats{Live: s.live, Tombstones: s.total - s.live, Refused: refused}
+	return Stats{Live: s.live, Tombstones: s.total - s.live, Refused: maps.Clone(s.refused)}
 }
 
 // MaxPerKind is the default of [Options].MaxPerKind.

@@ -74,7 +74,7 @@ func TestWhatWasWrittenIsReadUntilItExpires(t *testing.T) {
 	if got := value(s, "ban", "a") + value(s, "ban", "b") + value(s, "other", "a"); got != "32-" {
 		t.Errorf("read %s", got)
 	}
-	if all := s.Snapshot("ban"); len(all) != 2 || all[0].Key != "a" || all[1].Key != "b" || all[0].Node != 1 || !all[0].Written.Equal(c.now()) {
+	if all := s.List("ban"); len(all) != 2 || all[0].Key != "a" || all[1].Key != "b" || all[0].Node != 1 || !all[0].Written.Equal(c.now()) {
 		t.Errorf("snapshot: %+v", all)
 	}
 	c.add(time.Minute)
@@ -165,10 +165,10 @@ func TestMergeIsCommutativeAssociativeAndIdempotent(t *testing.T) {
 			if one.Root() != other.Root() || *one.Digest() != *other.Digest() {
 				t.Fatalf("seed %d, %s: digests differ", seed, name)
 			}
-			if !slices.EqualFunc(one.Snapshot("k"), other.Snapshot("k"), func(a, b Entry) bool {
+			if !slices.EqualFunc(one.List("k"), other.List("k"), func(a, b Entry) bool {
 				return a.Key == b.Key && bytes.Equal(a.Value, b.Value) && a.Expires.Equal(b.Expires)
 			}) {
-				t.Fatalf("seed %d, %s: %v and %v", seed, name, one.Snapshot("k"), other.Snapshot("k"))
+				t.Fatalf("seed %d, %s: %v and %v", seed, name, one.List("k"), other.List("k"))
 			}
 		}
 		if changed := one.Merge(one.all()); len(changed) != 0 {
@@ -199,7 +199,7 @@ func TestALoserDoesNotComeBackWhenTheWinnerHasEnded(t *testing.T) {
 		c.add(time.Hour)
 		s.Sweep()
 		s.Merge(separate.all())
-		if got := len(s.Snapshot("ban")); got != 0 && c.now().Sub(newClock().t) > time.Hour+time.Second {
+		if got := len(s.List("ban")); got != 0 && c.now().Sub(newClock().t) > time.Hour+time.Second {
 			t.Fatalf("after %v %d entries are back", c.now().Sub(newClock().t), got)
 		}
 	}
@@ -432,7 +432,7 @@ func TestADamagedSnapshotIsSetAside(t *testing.T) {
 			t.Fatal(err)
 		}
 		r, err := Open(Options{Node: 1, Path: path})
-		if err != nil || len(r.Snapshot("ban")) != 0 {
+		if err != nil || len(r.List("ban")) != 0 {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}

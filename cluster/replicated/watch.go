@@ -2,20 +2,11 @@ package replicated
 
 import "slices"
 
+// watcher gets the changes of one kind.
 type watcher struct {
 	kind    string
 	f       func([]Change)
-	stopped bool // guarded by Store.queue
-}
-
-// notification is one entry of the queue for watchers and gossip.
-type notification struct {
-	gossip     *Version // a local write, which the other nodes do not have yet
-	change     Change
-	toWatchers bool // change is for the watchers
-
-	newWatcher *watcher // this watcher starts here, with the initial entries
-	initial    []Change
+	changes []Change // that it has yet to get; guarded by Store.queue
 }
 
 // Watch calls f with the current entries of a kind, and then with every change. The calls come one at a
@@ -24,20 +15,20 @@ type notification struct {
 func (s *Store) Watch(kind string, f func([]Change)) (stop func()) {
 	w := &watcher{kind: kind, f: f}
 	s.mu.Lock()
-	n := notification{newWatcher: w}
 	now := s.nowMS()
 	for _, r := range s.kinds[kind] {
 		if r.visible && r.live(now) {
-			n.initial = append(n.initial, Change{Entry: r.entry()})
+			w.changes = append(w.changes, Change{Entry: r.entry()})
 		}
 	}
-	s.enqueue(n)
+	s.queue.Lock()
+	s.watchers = append(s.watchers, w)
+	s.queue.Unlock()
 	s.mu.Unlock()
 	s.notify()
 	return func() {
 		s.queue.Lock()
 		defer s.queue.Unlock()
-		w.stopped = true
 		s.watchers = slices.DeleteFunc(s.watchers, func(x *watcher) bool { return x == w })
 	}
 }
@@ -50,76 +41,47 @@ func (s *Store) OnChange(f func([]*Version)) {
 	s.onChange = f
 }
 
-// enqueue adds a notification. The caller holds mu, so that notifications have the order of the changes.
-func (s *Store) enqueue(n notification) {
-	if n.gossip == nil && !n.toWatchers && n.newWatcher == nil {
-		return
-	}
+// enqueue queues a change for the watchers of its kind. The caller holds mu, so that they get the changes in order.
+func (s *Store) enqueue(c Change) {
 	s.queue.Lock()
-	s.notifications = append(s.notifications, n)
-	s.queue.Unlock()
+	defer s.queue.Unlock()
+	for _, w := range s.watchers {
+		if w.kind == c.Kind {
+			w.changes = append(w.changes, c)
+		}
+	}
 }
 
-// notify delivers the queued notifications. Only one goroutine does so at a time. While it runs, the
-// notifications of other goroutines, and of watchers that write, wait in the queue for it.
+// notify delivers what is queued. Only one goroutine does so at a time. While it runs, the changes of other
+// goroutines, and of watchers that write, wait in the queues for it.
 func (s *Store) notify() {
 	s.queue.Lock()
-	if s.notifying {
-		s.queue.Unlock()
-		return
-	}
-	s.notifying = true
-	for len(s.notifications) > 0 {
-		batch := s.notifications
-		s.notifications = nil
-		watchers, onChange := slices.Clone(s.watchers), s.onChange
-		end := slices.IndexFunc(batch, func(n notification) bool { return n.newWatcher != nil })
-		if end == 0 {
-			w := batch[0].newWatcher
-			s.notifications = append(batch[1:], s.notifications...)
-			if !w.stopped {
-				s.watchers = append(s.watchers, w)
-			}
-			s.queue.Unlock()
-			if len(batch[0].initial) > 0 {
-				w.f(batch[0].initial)
-			}
-			s.queue.Lock()
-			continue
+	for !s.notifying {
+		calls := s.dueCalls()
+		if len(calls) == 0 {
+			break
 		}
-		if end > 0 {
-			s.notifications = append(batch[end:], s.notifications...)
-			batch = batch[:end]
-		}
+		s.notifying = true
 		s.queue.Unlock()
-		deliver(batch, watchers, onChange)
+		for _, call := range calls {
+			call()
+		}
 		s.queue.Lock()
+		s.notifying = false
 	}
-	s.notifying = false
 	s.queue.Unlock()
 }
 
-func deliver(batch []notification, watchers []*watcher, onChange func([]*Version)) {
-	if onChange != nil {
-		var out []*Version
-		for _, n := range batch {
-			if n.gossip != nil {
-				out = append(out, n.gossip)
-			}
-		}
-		if len(out) > 0 {
-			onChange(out)
+// dueCalls empties the queues, and returns the calls that deliver their content. The caller holds queue.
+func (s *Store) dueCalls() (calls []func()) {
+	if written, f := s.written, s.onChange; written != nil && f != nil {
+		calls = append(calls, func() { f(written) })
+	}
+	s.written = nil
+	for _, w := range s.watchers {
+		if changes := w.changes; changes != nil {
+			calls, w.changes = append(calls, func() { w.f(changes) }), nil
 		}
 	}
-	for _, w := range watchers {
-		var changes []Change
-		for _, n := range batch {
-			if n.toWatchers && n.change.Kind == w.kind {
-				changes = append(changes, n.change)
-			}
-		}
-		if len(changes) > 0 {
-			w.f(changes)
-		}
-	}
+	return calls
 }

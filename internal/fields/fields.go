@@ -86,3 +86,6 @@ func (r *Reader) Varint() int64 {
 
 // Text reads a length of one byte, and a string of that length.
 func (r *Reader) Text() string { return string(r.Bytes(int(r.Byte()))) }
+
+// AppendText appends what [Reader.Text] reads. s has at most 255 bytes.
+func AppendText(b []byte, s string) []byte { return append(append(b, byte(len(s))), s...) }

@@ -143,7 +143,7 @@ func (l *leader) startLooksLocked(ctx context.Context, now time.Time, withTenant
 	next := now.Add(idleRound)
 	var due []*name
 	if asked {
-		for _, e := range l.o.Entries.Snapshot(checkKind) {
+		for _, e := range l.o.Entries.List(checkKind) {
 			if n := l.findLocked(string(e.Value)); n != nil {
 				due = append(due, n)
 			}

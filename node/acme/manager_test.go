@@ -215,7 +215,7 @@ func TestRemovedDomainsAreForgotten(t *testing.T) {
 			t.Errorf("files %v are left", got)
 		}
 		n.o.Entries.Sweep()
-		if got := n.o.Entries.Snapshot(partKind); len(got) > 0 {
+		if got := n.o.Entries.List(partKind); len(got) > 0 {
 			t.Errorf("%d parts are left", len(got))
 		}
 		n.end(t)

@@ -105,7 +105,7 @@ func (s *storage) expire(contents []content) {
 
 // files returns all files, sorted by path.
 func (s *storage) files() (all []file) {
-	for _, e := range s.entries.Snapshot(fileKind) {
+	for _, e := range s.entries.List(fileKind) {
 		var f file
 		if json.Unmarshal(e.Value, &f) == nil {
 			all = append(all, f)

@@ -13,8 +13,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cloudflare/tableflip"
-
 	"sluice/admin"
 	"sluice/cluster"
 	"sluice/cluster/query"
@@ -31,18 +29,14 @@ import (
 // the process is a member while it serves. An upgrade passes the membership to the successor, with the same
 // name and the same sockets, which only one process reads at a time.
 type Membership struct {
-	conf  *conf.Cluster // nil: no cluster
-	node  conf.Node
-	id    cluster.NodeID // of this process's limiter, and of its member unless it continues a predecessor's
-	peers *peers
-	meta  func() []byte // returns what other nodes see beside the name
-	// sharedCounts connects the detectors of all nodes.
-	sharedCounts *detectorCounts
-	replicated   *replicated.Store
-	chain        *upgrade.Chain
-	version      string
-	fds          *tableflip.Fds
-	log          *slog.Logger
+	conf       *conf.Cluster // nil: no cluster
+	node       conf.Node
+	peers      *peers
+	limitsKey  *[8]byte // fingerprint of the key for limits; nil: they are not shared
+	replicated *replicated.Store
+	chain      *upgrade.Chain
+	version    string
+	log        *slog.Logger
 
 	// onNewMember has functions that are called with each new member before it runs, to register topics.
 	onNewMember []func(*cluster.Node)
@@ -58,11 +52,12 @@ type Membership struct {
 }
 
 // New returns the membership that doc describes. The process joins later, with [Membership.Join].
-func New(doc *conf.Document, store *replicated.Store, chain *upgrade.Chain, version string, log *slog.Logger) *Membership {
-	id := cluster.NewID(doc.Node.Name)
+func New(
+	doc *conf.Document, store *replicated.Store, chain *upgrade.Chain, version string, log *slog.Logger,
+) *Membership {
 	return &Membership{
-		conf: doc.Cluster, node: doc.Node, id: id, peers: &peers{self: id}, sharedCounts: new(detectorCounts), meta: func() []byte { return nil },
-		replicated: store, chain: chain, version: version, fds: chain.Fds(), log: log,
+		conf: doc.Cluster, node: doc.Node, peers: &peers{self: cluster.NewID(doc.Node.Name)},
+		replicated: store, chain: chain, version: version, log: log,
 	}
 }
 
@@ -78,10 +73,11 @@ func AddTopic[Q, A any](g *Membership, o query.Options[Q, A]) *query.Topic[Q, A]
 var ErrNoCluster = errors.New("this node is in no cluster: its configuration has no cluster section")
 
 // ErrNoMember is returned when the node belongs to a cluster, but this process is not a member.
-var ErrNoMember = errors.New("this process is not a member of the cluster at the moment: it is starting, or another process is taking over")
+var ErrNoMember = errors.New("this process is not a member of the cluster at the moment: " +
+	"it is starting, or another process is taking over")
 
-// ID returns the id of this process's limiter.
-func (g *Membership) ID() cluster.NodeID { return g.id }
+// ID returns the id of this process's limiter. Its member has the same, unless it continues a predecessor's.
+func (g *Membership) ID() cluster.NodeID { return g.peers.self }
 
 // Configured reports whether the node belongs to a cluster, even if this process is not a member at the moment.
 func (g *Membership) Configured() bool { return g.conf != nil }
@@ -91,19 +87,29 @@ func (g *Membership) Peers() limiter.Peers { return g.peers }
 
 // ShareLimits makes the fingerprint of the limits' key known to the other nodes: only nodes with the same key
 // share limits.
-func (g *Membership) ShareLimits(fingerprint [8]byte) {
-	g.meta = func() []byte { return nodeMeta(fingerprint, g.id) }
-}
+func (g *Membership) ShareLimits(fingerprint [8]byte) { g.limitsKey = &fingerprint }
 
-// ShareCounts makes d share its counts with the detectors of the other nodes. It must be called before d runs.
+// countsTopic is the topic on which detectors send their counts to the other nodes.
+const countsTopic = "suspicions"
+
+// ShareCounts makes d share its counts with the detectors of the other nodes. It must be called before Join, and
+// before d runs.
 func (g *Membership) ShareCounts(d *detector.Detector) {
-	if g.conf != nil {
-		g.sharedCounts.join(d)
+	if g.conf == nil {
+		return
 	}
+	g.onNewMember = append(g.onNewMember, func(n *cluster.Node) {
+		n.Topic(countsTopic).Subscribe(func(_ cluster.NodeID, counts []byte) { d.Receive(counts, time.Now()) })
+	})
+	d.SetSender(func(counts []byte) {
+		if n := g.Current(); n != nil {
+			_ = n.Topic(countsTopic).Broadcast(counts) // a lost message only delays a ban; the cluster counts it
+		}
+	})
 }
 
 // AdoptID makes this process's limiter continue the predecessor's. It must be called before Join.
-func (g *Membership) AdoptID(limiter cluster.NodeID) { g.id, g.peers.self = limiter, limiter }
+func (g *Membership) AdoptID(limiter cluster.NodeID) { g.peers.self = limiter }
 
 // Bind takes the predecessor's sockets, or opens new ones. It does not read from them.
 func (g *Membership) Bind() error {
@@ -112,24 +118,23 @@ func (g *Membership) Bind() error {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	tcp, err := g.fds.Listener("tcp", g.conf.Bind)
+	fds := g.chain.Fds()
+	tcp, err := fds.Listener("tcp", g.conf.Bind)
 	if err != nil {
 		return err
 	}
-	udp, err := g.fds.PacketConn("udp", g.conf.Bind)
+	udp, err := fds.PacketConn("udp", g.conf.Bind)
 	if err != nil {
 		return err
 	}
 	if tcp != nil && udp != nil {
-		g.base = &cluster.Sockets{TCP: tcp, UDP: udp}
+		g.base = &cluster.Sockets{TCP: tcp.(*net.TCPListener), UDP: udp.(*net.UDPConn)}
 		return nil
 	}
 	if g.base, err = cluster.Listen(g.conf.Bind); err != nil {
 		return err
 	}
-	return errors.Join(
-		g.fds.AddListener("tcp", g.conf.Bind, g.base.TCP.(*net.TCPListener)),
-		g.fds.AddPacketConn("udp", g.conf.Bind, g.base.UDP.(*net.UDPConn)))
+	return errors.Join(fds.AddListener("tcp", g.conf.Bind, g.base.TCP), fds.AddPacketConn("udp", g.conf.Bind, g.base.UDP))
 }
 
 // Join makes this process a member, unless it is one. With a handover it continues the predecessor's
@@ -144,16 +149,18 @@ func (g *Membership) Join(handover []byte) error {
 	if err != nil {
 		return err
 	}
-	member, err := cluster.New(cluster.Options{
-		Name: g.node.Name, ID: g.id, Meta: g.meta(), Config: *g.conf, Version: g.version, Generation: uint32(g.chain.Generation),
-		Sockets: sockets, Handover: handover, Store: g.replicated, Logger: g.log,
-		PeersFile: PeersFile(g.node.DataDir),
-	})
+	o := cluster.Options{
+		Name: g.node.Name, ID: g.ID(), Config: *g.conf, Version: g.version, Generation: uint32(g.chain.Generation),
+		Sockets: sockets, Handover: handover, Store: g.replicated, Logger: g.log, PeersFile: PeersFile(g.node.DataDir),
+	}
+	if g.limitsKey != nil {
+		o.Meta = nodeMeta(*g.limitsKey, g.ID())
+	}
+	member, err := cluster.New(o)
 	if err != nil {
 		return fmt.Errorf("join the cluster: %w", err)
 	}
 	g.peers.attach(member)
-	g.sharedCounts.attach(member)
 	for _, f := range g.onNewMember {
 		f(member)
 	}
@@ -173,12 +180,12 @@ func (g *Membership) Join(handover []byte) error {
 // duplicate returns sockets with their own descriptors for a member, which closes them when it ends. The
 // base sockets must stay open.
 func duplicate(base *cluster.Sockets) (*cluster.Sockets, error) {
-	tcp, err := base.TCP.(*net.TCPListener).File()
+	tcp, err := base.TCP.File()
 	if err != nil {
 		return nil, err
 	}
 	defer tcp.Close()
-	udp, err := base.UDP.(*net.UDPConn).File()
+	udp, err := base.UDP.File()
 	if err != nil {
 		return nil, err
 	}
@@ -192,7 +199,7 @@ func duplicate(base *cluster.Sockets) (*cluster.Sockets, error) {
 		l.Close()
 		return nil, err
 	}
-	return &cluster.Sockets{TCP: l, UDP: p}, nil
+	return &cluster.Sockets{TCP: l.(*net.TCPListener), UDP: p.(*net.UDPConn)}, nil
 }
 
 // Stop leaves the cluster and ends the member. After a handover there is none.

@@ -85,7 +85,7 @@ func limitersOf(all []cluster.Member, self cluster.NodeID) map[lease.Member]clus
 		case !m.Present():
 		case m.Self:
 			members[lease.Member(self)] = m.ID
-		case validMeta(m.Meta):
+		case SharesLimits(m.Meta):
 			members[replaceNonce(m.ID, m.Meta[metaNonce:])] = m.ID
 		}
 	}
@@ -146,9 +146,6 @@ func nodeMeta(limitsKey [8]byte, limiter cluster.NodeID) []byte {
 	return binary.BigEndian.AppendUint32(append([]byte{nodeMetaVersion}, limitsKey[:]...), limiter.Nonce())
 }
 
-// SharesLimits reports whether the limiter of another member can exchange messages with ours.
-func SharesLimits(m *cluster.Member) bool { return validMeta(m.Meta) }
-
-// validMeta reports whether the member's limiter can exchange messages with ours. Fields that a later
+// SharesLimits reports whether the member's limiter can exchange messages with ours. Fields that a later
 // version adds at the end are ignored.
-func validMeta(meta []byte) bool { return len(meta) >= metaSize && meta[0] == nodeMetaVersion }
+func SharesLimits(meta []byte) bool { return len(meta) >= metaSize && meta[0] == nodeMetaVersion }

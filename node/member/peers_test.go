@@ -29,7 +29,7 @@ func TestMembersOfANewerFormatAreNamed(t *testing.T) {
 		if c.newer != (err != nil && strings.Contains(err.Error(), "gw-2 (version 1.9.0)")) {
 			t.Errorf("%s: %v", c.name, err)
 		}
-		if valid := validMeta(c.meta); valid != (c.meta != nil && c.meta[0] == 2) {
+		if valid := SharesLimits(c.meta); valid != (c.meta != nil && c.meta[0] == 2) {
 			t.Errorf("%s: limits are shared: %v", c.name, valid)
 		}
 	}

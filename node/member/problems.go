@@ -11,30 +11,16 @@ import (
 	"sluice/cluster"
 )
 
-// Dead returns since when each member has failed that has not come back, also not as another incarnation.
-func (g *Membership) Dead() map[string]time.Time {
-	dead := map[string]time.Time{}
-	if n := g.Current(); n != nil {
-		members := n.Members()
-		for _, m := range members {
-			if m.State == cluster.Dead && m.Since.After(dead[m.Name]) {
-				dead[m.Name] = m.Since
-			}
-		}
-		for _, m := range members {
-			if m.State == cluster.Alive || m.State == cluster.Suspect {
-				delete(dead, m.Name)
-			}
-		}
-	}
-	return dead
+// Dead returns the members that have failed and not come back, also not as another incarnation.
+func (g *Membership) Dead() []cluster.Member {
+	return slices.DeleteFunc(g.Members(), func(m cluster.Member) bool { return m.State != cluster.Dead })
 }
 
 // DeadMembers names the members that have failed and not come back, or returns nil.
 func (g *Membership) DeadMembers() error {
 	var lost []string
-	for name, since := range g.Dead() {
-		lost = append(lost, name+" since "+since.UTC().Format(time.RFC3339))
+	for _, m := range g.Dead() {
+		lost = append(lost, m.Name+" since "+m.Since.UTC().Format(time.RFC3339))
 	}
 	if len(lost) == 0 {
 		return nil
@@ -45,12 +31,7 @@ func (g *Membership) DeadMembers() error {
 
 // NewerMembers returns an error that names the members with which this node cannot share limits, because
 // their version uses a newer message format.
-func (g *Membership) NewerMembers() error {
-	if n := g.Current(); n != nil {
-		return newerAmong(n.Members())
-	}
-	return nil
-}
+func (g *Membership) NewerMembers() error { return newerAmong(g.Members()) }
 
 func newerAmong(members []cluster.Member) error {
 	var names []string
@@ -62,25 +43,21 @@ func newerAmong(members []cluster.Member) error {
 	if names == nil {
 		return nil
 	}
-	return fmt.Errorf("messages of %s are of a newer format than this version reads: this node shares no limits with it; "+
-		"upgrade this node, too", strings.Join(names, ", "))
+	return fmt.Errorf("messages of %s are of a newer format than this version reads: "+
+		"this node shares no limits with it; upgrade this node, too", strings.Join(names, ", "))
 }
 
 // OtherLimitKeys returns an error that names the members whose key for limits differs from ours.
 func (g *Membership) OtherLimitKeys(ours [8]byte) error {
-	n := g.Current()
-	if n == nil {
-		return nil
-	}
 	var names []string
-	for _, m := range n.Members() {
-		if m.State == cluster.Alive && !m.Self && validMeta(m.Meta) && !bytes.Equal(m.Meta[metaKey:metaNonce], ours[:]) {
+	for _, m := range g.Members() {
+		if m.State == cluster.Alive && !m.Self && SharesLimits(m.Meta) && !bytes.Equal(m.Meta[metaKey:metaNonce], ours[:]) {
 			names = append(names, m.Name)
 		}
 	}
 	if names == nil {
 		return nil
 	}
-	return fmt.Errorf("%s counts limits under another key than this node: limits.key (or the file %s in the data directory) must be the same on all nodes",
-		strings.Join(names, ", "), "limits.key")
+	return fmt.Errorf("%s counts limits under another key than this node: "+
+		"limits.key (or the file limits.key in the data directory) must be the same on all nodes", strings.Join(names, ", "))
 }

@@ -88,7 +88,7 @@ func TestMalformedEntriesOfTheDatabaseAreLeftOut(t *testing.T) {
 	renamed := good
 	renamed.ID = "tenant:globex"
 	m.merge([]store.Object{{Kind: "ban", ID: "x", Body: []byte(`[]`)}, {Kind: "ban", ID: "x", Body: []byte(`{"entry":"AAAA"}`)}, renamed, good, {Kind: store.KindTenant, ID: "x", Body: []byte(`[]`)}}, true)
-	if got := into.Snapshot("ban"); len(got) != 1 || got[0].Key != "tenant:acme" || strings.Count(log.String(), "level=WARN") != 3 {
+	if got := into.List("ban"); len(got) != 1 || got[0].Key != "tenant:acme" || strings.Count(log.String(), "level=WARN") != 3 {
 		t.Errorf("%+v\n%s", got, log.String())
 	}
 	if missing := m.missing(time.Now()); len(missing) != 0 {

@@ -258,7 +258,7 @@ func (p *Policies) followBypasses() {
 // Bypasses returns the bypasses in force.
 func (p *Policies) Bypasses() []admin.Bypass {
 	list := []admin.Bypass{}
-	for _, f := range p.replicated.Snapshot(bypassKind) {
+	for _, f := range p.replicated.List(bypassKind) {
 		var b admin.Bypass
 		if err := json.Unmarshal(f.Value, &b); err != nil || b.ID != f.Key {
 			p.log.Warn("a bypass of another node cannot be read", telemetry.KeyName, f.Key)

@@ -61,7 +61,7 @@ func (n *Numbers) Of(doc *conf.Document) uint64 {
 	defer n.mu.Unlock()
 	n.readOnce.Do(n.read)
 	var number, highest uint64
-	for _, f := range n.replicated.Snapshot(limitsKind) {
+	for _, f := range n.replicated.List(limitsKind) {
 		highest = max(highest, revisionOf(f))
 		if f.Key == hash {
 			number = revisionOf(f)

@@ -1,8 +1,9 @@
-// Package view answers operators for all nodes of the cluster: it asks the others and merges their answers with those of
-// this node. It implements interfaces of package admin.
+// Package view answers operators for all nodes of the cluster: it asks the others and merges their answers with those
+// of this node. It implements interfaces of package admin.
 package view
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -10,6 +11,7 @@ import (
 
 	"sluice/admin"
 	"sluice/cluster"
+	"sluice/cluster/query"
 	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/limiter"
@@ -22,8 +24,8 @@ import (
 // Cluster returns information about the cluster to operators. It implements admin.Cluster.
 type Cluster struct {
 	*member.Membership
-	d           *Deps
-	allocations *allocationQueries
+	d     *Deps
+	topic *query.Topic[allocationQuestion, json.RawMessage]
 }
 
 // Deps are the components whose state operators see.
@@ -41,12 +43,18 @@ type Deps struct {
 
 // NewCluster returns the view of the cluster.
 func NewCluster(d *Deps) *Cluster {
-	return &Cluster{d.Member, d, newAllocationQueries(d.Limits, d.Member)}
+	v := &Cluster{Membership: d.Member, d: d}
+	v.topic = member.AddTopic(d.Member, query.Options[allocationQuestion, json.RawMessage]{
+		Name: allocationsTopic, Timeout: quotaQueryTimeout, Local: v.answerAbout,
+		Encode: encodeAllocationQuestion, Decode: decodeAllocationQuestion, AnswerKind: allocationAnswer,
+	})
+	return v
 }
 
 // Status implements admin.Cluster.
 func (v *Cluster) Status() (admin.ClusterStatus, error) {
-	s := admin.ClusterStatus{Node: v.d.Config.Node.Name, Members: []admin.ClusterMember{}, Peers: []admin.ClusterPeer{}, Limits: v.limits()}
+	s := admin.ClusterStatus{Node: v.d.Config.Node.Name, Limits: v.limits()}
+	s.Members, s.Peers = []admin.ClusterMember{}, []admin.ClusterPeer{}
 	n := v.Current()
 	switch {
 	case n != nil:
@@ -83,7 +91,9 @@ func (v *Cluster) limits() admin.LimitsStatus {
 		EpochAlias: c.Epoch, TablesAlias: c.Tables,
 	}
 	if r := v.d.Config.Redis; r != nil {
-		s.Redis = &admin.RedisStatus{Up: c.RedisUp, Addresses: r.Addresses, LatencyMS: milliseconds(c.RedisLatency), Errors: c.RedisFails}
+		s.Redis = &admin.RedisStatus{
+			Up: c.RedisUp, Addresses: r.Addresses, LatencyMS: milliseconds(c.RedisLatency), Errors: c.RedisFails,
+		}
 		if err := RedisTrouble(c); err != nil {
 			s.Redis.Trouble = err.Error()
 		}
@@ -102,12 +112,8 @@ func (v *Cluster) nameOf(incarnation uint64) string {
 	if id.Stable() == v.ID().Stable() {
 		return v.d.Config.Node.Name
 	}
-	if n := v.Current(); n != nil {
-		for _, m := range n.Members() {
-			if m.ID.Stable() == id.Stable() {
-				return m.Name
-			}
-		}
+	if m, ok := memberOf(v.Members(), incarnation); ok {
+		return m.Name
 	}
 	return fmt.Sprintf("%08x", id.Stable())
 }

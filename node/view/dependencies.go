@@ -45,6 +45,8 @@ func (v *Cluster) Dependencies(ctx context.Context) admin.Dependencies {
 	slices.SortFunc(d.Certificates, func(a, b admin.Certificate) int {
 		return cmp.Or(a.NotAfter.Compare(b.NotAfter), cmp.Compare(a.Name, b.Name))
 	})
-	slices.SortFunc(d.Disks, func(a, b admin.Disk) int { return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Path, b.Path)) })
+	slices.SortFunc(d.Disks, func(a, b admin.Disk) int {
+		return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Path, b.Path))
+	})
 	return d
 }

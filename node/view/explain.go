@@ -49,8 +49,7 @@ func NewExplainer(node string, o LogOptions, g *member.Membership) *Explainer {
 			if kind != query.Question {
 				return nil
 			}
-			id := string(text)
-			return &id
+			return new(string(text))
 		},
 	})
 	return x

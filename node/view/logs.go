@@ -30,28 +30,23 @@ type Logs struct {
 
 func newLogNodes(node string, source func(log string) admin.LogSource, g *member.Membership) *Logs {
 	l := &Logs{node: node, source: source}
-	// A question that cannot be answered comes from another version.
 	l.search = member.AddTopic(g, query.Options[admin.LogQuery, admin.LogSlice]{
-		Name: logsTopic, Timeout: logQueryTimeout,
-		Local: func(ctx context.Context, q *admin.LogQuery) *admin.LogSlice {
-			slice, err := localLog{l}.Search(ctx, *q)
-			if err != nil {
-				return nil
-			}
-			return slice
-		},
+		Name: logsTopic, Timeout: logQueryTimeout, Local: answerBy(localLog{l}.Search),
 	})
 	l.tail = member.AddTopic(g, query.Options[admin.TailQuery, admin.TailSlice]{
-		Name: logTailTopic,
-		Local: func(ctx context.Context, q *admin.TailQuery) *admin.TailSlice {
-			slice, err := localLog{l}.Tail(ctx, *q)
-			if err != nil {
-				return nil
-			}
-			return slice
-		},
+		Name: logTailTopic, Local: answerBy(localLog{l}.Tail),
 	})
 	return l
+}
+
+// answerBy answers other nodes with read. A question that it cannot answer comes from another version.
+func answerBy[Q, A any](read func(context.Context, Q) (*A, error)) func(context.Context, *Q) *A {
+	return func(ctx context.Context, q *Q) *A {
+		if a, err := read(ctx, *q); err == nil {
+			return a
+		}
+		return nil
+	}
 }
 
 // All returns this node and the others.

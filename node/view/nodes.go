@@ -34,13 +34,11 @@ func (t *Traffic) Nodes(ctx context.Context) []admin.Node {
 	}
 	self := *answered[t.node]
 	self.Self = true
-	var members []cluster.Member
 	if g := t.member.Current(); g != nil {
 		self.Address = g.Addr().String()
-		members = g.Members()
 	}
 	list := []admin.Node{self}
-	for _, m := range members {
+	for _, m := range t.member.Members() {
 		delete(lost, m.Name)
 		if !m.Self {
 			list = append(list, nodeOf(&m, answered[m.Name], slices.Contains(answering, m.Name)))
@@ -83,12 +81,8 @@ func nodeOf(m *cluster.Member, reported *admin.Node, answered bool) admin.Node {
 
 // deadNodes returns the members that have failed.
 func deadNodes(g *member.Membership) (list []admin.Node) {
-	if n := g.Current(); n != nil {
-		for _, m := range n.Members() {
-			if m.State == cluster.Dead {
-				list = append(list, nodeOf(&m, nil, false))
-			}
-		}
+	for _, m := range g.Dead() {
+		list = append(list, nodeOf(&m, nil, false))
 	}
 	return list
 }

@@ -12,7 +12,6 @@ import (
 	"sluice/cluster"
 	"sluice/conf"
 	"sluice/limiter"
-	"sluice/limiter/lease"
 	"sluice/node/member"
 	"sluice/proxy"
 	"sluice/telemetry"
@@ -48,7 +47,10 @@ func (v *Cluster) Quota(ctx context.Context, tenant, tier, route string) (admin.
 	s.OwnerAlias, s.ReplicaAlias = s.Owner, s.Replica
 	s.Free = max(0, h.Limit-h.Used-h.Held)
 	for _, n := range h.Nodes {
-		s.Nodes = append(s.Nodes, v.allocationOf(n))
+		s.Nodes = append(s.Nodes, admin.Allocation{
+			Node: v.nameOf(n.Incarnation), Incarnation: fmt.Sprintf("%08x", uint32(n.Incarnation)),
+			Leased: n.Held, Used: n.Used, Reclaimed: n.Reclaimed,
+		})
 	}
 	slices.SortStableFunc(s.Nodes, func(a, b admin.Allocation) int { return int(b.Leased - a.Leased) })
 	return s, nil
@@ -64,22 +66,18 @@ func (v *Cluster) readAllocations(ctx context.Context, k limiter.Key) (limiter.A
 	if h.Known || h.Owner == 0 || here(h.Owner) {
 		return h, nil
 	}
-	there, err := v.allocations.read(ctx, h.Owner, k)
+	there, err := v.allocationsAt(ctx, h.Owner, k)
 	switch {
 	case err == nil:
 	case here(h.Replica):
 		return h, nil
 	case h.Replica != 0:
-		there, err = v.allocations.read(ctx, h.Replica, k)
+		there, err = v.allocationsAt(ctx, h.Replica, k)
 	}
 	if err != nil {
 		return h, fmt.Errorf("the allocation table is on %s, which does not answer: %w", v.nameOf(h.Owner), err)
 	}
 	return there, nil
-}
-
-func (v *Cluster) allocationOf(h lease.Allocation) admin.Allocation {
-	return admin.Allocation{Node: v.nameOf(h.Incarnation), Incarnation: fmt.Sprintf("%08x", uint32(h.Incarnation)), Leased: h.Held, Used: h.Used, Reclaimed: h.Reclaimed}
 }
 
 // maxUsageQueries is how many allocation tables are requested at the same time.
@@ -162,39 +160,31 @@ func byNode(entries []admin.NodeUsage) []admin.NodeUsage {
 
 // addUnreported adds to a key's allocation table what nodes have used and not reported yet. It returns when
 // the oldest use leaves the window, and the names of the nodes that do not answer.
-func (v *Cluster) addUnreported(ctx context.Context, k limiter.Key, h *limiter.Allocations) (reset time.Duration, silent []string) {
-	add := func(own limiter.NodeUsage) {
-		h.AddUnreported(own)
-		if own.Reset > 0 && (reset == 0 || own.Reset < reset) {
+func (v *Cluster) addUnreported(
+	ctx context.Context, k limiter.Key, h *limiter.Allocations,
+) (reset time.Duration, silent []string) {
+	silent = recentlyDead(v.Membership)
+	var mu sync.Mutex // guards h, reset and silent
+	add := func(node string, own limiter.NodeUsage, err error) {
+		mu.Lock()
+		defer mu.Unlock()
+		if err != nil {
+			silent = append(silent, node)
+		} else if h.AddUnreported(own); own.Reset > 0 && (reset == 0 || own.Reset < reset) {
 			reset = own.Reset
 		}
 	}
-	silent = recentlyDead(v.Membership)
-	if own, err := v.d.Limits.OwnUsage(ctx, k); err != nil {
-		silent = append(silent, v.d.Config.Node.Name)
-	} else {
-		add(own)
-	}
-	n := v.Current()
-	if n == nil {
-		return reset, silent
-	}
-	var mu sync.Mutex // guards h, reset and silent
+	own, err := v.d.Limits.OwnUsage(ctx, k)
+	add(v.d.Config.Node.Name, own, err)
 	var asking sync.WaitGroup
-	for _, m := range n.Members() {
-		if m.Self || m.State != cluster.Alive && m.State != cluster.Suspect || !member.SharesLimits(&m) {
-			continue
+	for _, m := range v.topic.Others() {
+		if member.SharesLimits(m.Meta) {
+			asking.Go(func() {
+				var own limiter.NodeUsage
+				err := v.askAbout(ctx, m, askOwnUsage, k, &own)
+				add(m.Name, own, err)
+			})
 		}
-		asking.Go(func() {
-			own, err := v.allocations.readUsage(ctx, m, k)
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				silent = append(silent, m.Name)
-				return
-			}
-			add(own)
-		})
 	}
 	asking.Wait()
 	slices.Sort(silent)

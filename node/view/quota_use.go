@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"sluice/internal/wait"
 	"sluice/limiter"
 	"sluice/node/member"
 	"sluice/telemetry"
@@ -20,7 +21,9 @@ const countsEach = 8192
 // used returns how much of each bucket is used, on all nodes together. missing are the nodes that did not answer:
 // the numbers lack their last few requests. When older is true, some nodes are of a version that cannot tell what it
 // has not reported, which may be much.
-func (t *Tenancy) used(ctx context.Context, buckets []limiter.RuleKey) (used []int64, missing []string, older bool, err error) {
+func (t *Tenancy) used(
+	ctx context.Context, buckets []limiter.RuleKey,
+) (used []int64, missing []string, older bool, err error) {
 	if !t.limits.Shared() {
 		used, err = t.limits.Uses(ctx, buckets)
 		return used, nil, false, err
@@ -48,13 +51,14 @@ func (t *Tenancy) used(ctx context.Context, buckets []limiter.RuleKey) (used []i
 	return used, slices.Compact(missing), older, ctx.Err()
 }
 
-// deadMissingFor is how long the numbers name a dead member as missing. It may only be cut off, and spend its own share.
+// deadMissingFor is how long the numbers name a dead member as missing. It may only be cut off, and spend its own
+// share.
 const deadMissingFor = 10 * time.Minute
 
 func recentlyDead(g *member.Membership) (names []string) {
-	for name, since := range g.Dead() {
-		if time.Since(since) < deadMissingFor {
-			names = append(names, name)
+	for _, m := range g.Dead() {
+		if time.Since(m.Since) < deadMissingFor {
+			names = append(names, m.Name)
 		}
 	}
 	return names
@@ -82,17 +86,11 @@ const quotaUseInterval = 5 * time.Second
 
 // FollowQuotaUse updates the metrics of tenants' usage until ctx ends.
 func (t *Tenancy) FollowQuotaUse(ctx context.Context, v *Cluster, live *telemetry.Live) error {
-	tick := time.NewTicker(quotaUseInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-			t.updateQuotaUse(ctx, v, live)
-			t.updateBudgetUse(ctx)
-		}
+	for range wait.Ticks(ctx, quotaUseInterval) {
+		t.updateQuotaUse(ctx, v, live)
+		t.updateBudgetUse(ctx)
 	}
+	return nil
 }
 
 // updateQuotaUse updates the metrics once. When the numbers cannot be read, the last ones stay.
@@ -102,10 +100,9 @@ func (t *Tenancy) updateQuotaUse(ctx context.Context, v *Cluster, live *telemetr
 	quotaOf := t.gateway.TenantQuotas()
 	var tenants []telemetry.ActiveTenant
 	var buckets []limiter.RuleKey
-	var limits []int64
 	for _, c := range live.ActiveTenants() {
 		if q, ok := quotaOf(c.Tenant, c.Tier); ok {
-			tenants, buckets, limits = append(tenants, c), append(buckets, q.RuleKey), append(limits, q.Limit)
+			tenants, buckets = append(tenants, c), append(buckets, q.RuleKey)
 		}
 	}
 	used, _, older, err := t.used(ctx, buckets)
@@ -117,7 +114,7 @@ func (t *Tenancy) updateQuotaUse(ctx context.Context, v *Cluster, live *telemetr
 			used[i] = max(used[i], v.usage(ctx, quotas[0]).Used)
 		}
 		if ctx.Err() == nil {
-			live.SetQuotaUsed(c.Tenant, used[i], limits[i])
+			live.SetQuotaUsed(c.Tenant, used[i], buckets[i].Rule.Limit())
 		}
 	}
 }

@@ -50,10 +50,7 @@ func NewRouting(d *Deps) *Routing {
 			return &servicesAnswer{d.Upstreams.Status(), d.Gateway.Capacities()}
 		},
 	})
-	d.Replicated.Watch(drainKind, func(changes []replicated.Change) {
-		if len(changes) == 0 {
-			return
-		}
+	d.Replicated.Watch(drainKind, func([]replicated.Change) {
 		var list []upstream.EndpointName
 		for _, d := range r.Drains() {
 			list = append(list, upstream.EndpointName{Service: d.Service, URL: d.Endpoint})
@@ -96,7 +93,8 @@ func routeOf(doc *conf.Document, i int) admin.Route {
 	c := &doc.Routes[i]
 	out := admin.Route{
 		Name: c.Name, Location: routeLocation(doc, i),
-		Host: c.Hosts.String(), Path: c.Path, Methods: c.Methods, Headers: doc.PublicHeaders(fmt.Sprintf("routes[%d].headers", i), c.Headers),
+		Host: c.Hosts.String(), Path: c.Path, Methods: c.Methods,
+		Headers: doc.PublicHeaders(fmt.Sprintf("routes[%d].headers", i), c.Headers),
 		Tenants: c.Tenants, Tiers: c.Tiers, Service: c.Service, Auth: cmp.Or(c.Auth, "required"),
 		Require: c.Require, Cost: c.Cost.Each, MaxBody: int64(c.MaxBody), Strip: c.Strip, Firewall: doc.WAF.Mode,
 		Authorizer: c.Authorizer, Rule: doc.Written(fmt.Sprintf("routes[%d].allow", i), c.Allow),
@@ -147,7 +145,8 @@ func routeOf(doc *conf.Document, i int) admin.Route {
 func ownAnswer(c *conf.Route) *admin.OwnAnswer {
 	switch {
 	case c.Maintained != nil:
-		return &admin.OwnAnswer{Kind: "maintenance", Status: http.StatusServiceUnavailable, RetryAfter: c.Maintained.RetryAfter.Std().Seconds()}
+		after := c.Maintained.RetryAfter.Std().Seconds()
+		return &admin.OwnAnswer{Kind: "maintenance", Status: http.StatusServiceUnavailable, RetryAfter: after}
 	case c.Redirect != nil:
 		status, _ := strconv.Atoi(c.Redirect.Status) // conf has checked it
 		return &admin.OwnAnswer{Kind: "redirect", Status: status, To: c.Redirect.To}
@@ -164,8 +163,8 @@ func changedParts(c *conf.Route) (request, response []string) {
 			"path": to.Path != nil, "query": to.Query != nil, "method": to.Method != "", "host": to.Host != "",
 			"headers": to.Headers != nil || len(c.SetHeaders) > 0, "body": to.Body != nil,
 		}), used(map[string]bool{
-			"status": len(from.Status) > 0, "location": from.Location != nil, "cookies": from.Cookies != conf.CookieChanges{},
-			"headers": from.Headers != nil, "body": from.Body != nil,
+			"status": len(from.Status) > 0, "location": from.Location != nil, "headers": from.Headers != nil,
+			"cookies": from.Cookies != conf.CookieChanges{}, "body": from.Body != nil,
 		})
 }
 
@@ -199,14 +198,9 @@ func (r *Routing) Which(q *admin.RouteQuery) admin.RouteAnswer {
 		}
 	}
 	for _, v := range w.Verdicts {
-		one := admin.RouteVerdict{
-			Route: doc.Routes[v.Index].Name, Misses: v.Misses,
-			Location: routeLocation(doc, v.Index),
-		}
-		if one.Misses == nil {
-			one.Misses = []string{}
-		}
-		a.Items = append(a.Items, one)
+		a.Items = append(a.Items, admin.RouteVerdict{
+			Route: doc.Routes[v.Index].Name, Misses: notNil(v.Misses), Location: routeLocation(doc, v.Index),
+		})
 	}
 	return a
 }
@@ -216,10 +210,7 @@ func (r *Routing) Services(ctx context.Context) (all []admin.Service, nodes, mis
 	doc, order := r.d.Gateway.RoutesInOrder()
 	answers, missing := r.topic.Ask(ctx, new(servicesQuestion))
 	nodes = slices.Sorted(maps.Keys(answers))
-	drains := map[upstream.EndpointName]*admin.Drain{}
-	for _, d := range r.Drains() {
-		drains[upstream.EndpointName{Service: d.Service, URL: d.Endpoint}] = &d
-	}
+	drains := r.Drains()
 	users := map[string][]string{}
 	for _, i := range order {
 		names := doc.Routes[i].Services()
@@ -236,9 +227,10 @@ func (r *Routing) Services(ctx context.Context) (all []admin.Service, nodes, mis
 		s := doc.Services[name]
 		one := admin.Service{
 			Name: name, Location: configLocation(doc, "services."+name),
-			Balance: cmp.Or(s.Balance, "least_request"), Checked: s.Health != nil, Routes: []string{}, Endpoints: []admin.Endpoint{},
+			Balance: cmp.Or(s.Balance, "least_request"), Checked: s.Health != nil,
+			Routes: notNil(users[name]), Endpoints: []admin.Endpoint{},
 		}
-		if one.Routes = append(one.Routes, users[name]...); s.Discovered {
+		if s.Discovered {
 			one.Location = "EndpointSlices"
 		}
 		for _, node := range nodes {
@@ -261,14 +253,16 @@ func (r *Routing) Services(ctx context.Context) (all []admin.Service, nodes, mis
 }
 
 // addEndpointView adds a node's report about an endpoint.
-func addEndpointView(s *admin.Service, node string, e *upstream.EndpointStatus, drains map[upstream.EndpointName]*admin.Drain) {
+func addEndpointView(s *admin.Service, node string, e *upstream.EndpointStatus, drains []admin.Drain) {
 	i := slices.IndexFunc(s.Endpoints, func(known admin.Endpoint) bool { return known.URL == e.URL })
 	if i < 0 {
 		i = len(s.Endpoints)
-		s.Endpoints = append(s.Endpoints, admin.Endpoint{
-			URL: e.URL, Weight: e.Weight, Backup: e.Backup,
-			Drain: drains[upstream.EndpointName{Service: s.Name, URL: e.URL}],
-		})
+		s.Endpoints = append(s.Endpoints, admin.Endpoint{URL: e.URL, Weight: e.Weight, Backup: e.Backup})
+		for _, d := range drains {
+			if d.Service == s.Name && d.Endpoint == e.URL {
+				s.Endpoints[i].Drain = &d
+			}
+		}
 	}
 	one := admin.EndpointSeen{
 		Node: node, State: e.State, Drained: e.Drained, Inflight: e.Inflight, Requests: e.Exchanges, Failures: e.Failures,
@@ -288,7 +282,7 @@ const drainKind = "drain"
 // Drains implements admin.Services.
 func (r *Routing) Drains() []admin.Drain {
 	list := []admin.Drain{}
-	for _, f := range r.d.Replicated.Snapshot(drainKind) {
+	for _, f := range r.d.Replicated.List(drainKind) {
 		var d admin.Drain
 		if err := json.Unmarshal(f.Value, &d); err != nil || d.ID != f.Key {
 			r.d.Log.Warn("a drain of another node cannot be read", telemetry.KeyName, f.Key)

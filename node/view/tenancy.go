@@ -14,6 +14,7 @@ import (
 	"sluice/admin"
 	"sluice/cluster/query"
 	"sluice/internal/shardmap"
+	"sluice/internal/wait"
 	"sluice/limiter"
 	"sluice/node/member"
 	"sluice/proxy"
@@ -35,7 +36,7 @@ type Tenancy struct {
 	budgets    atomic.Pointer[[]BudgetUse] // nil: there are none
 	budgetPart int                         // of seen, which updateBudgetUse has read last
 
-	wanted chan struct{} // has room for one value: the list is requested
+	wanted wait.Signal // the list is requested
 
 	mu              sync.Mutex
 	latest          *admin.TenantUsages        // guarded by mu; nil: not requested for a while
@@ -80,7 +81,7 @@ const maxUsesBytes = 600 << 10
 func NewTenancy(d *Deps) *Tenancy {
 	t := &Tenancy{
 		members: d.Member, gateway: d.Gateway, limits: d.Limits, seen: d.LastSeen, series: d.Traffic.Store,
-		wanted: make(chan struct{}, 1), built: make(chan struct{}),
+		wanted: wait.NewSignal(), built: make(chan struct{}),
 	}
 	t.topic = member.AddTopic(d.Member, query.Options[tenancyQuestion, tenancyAnswer]{Name: "tenancy", Local: t.local})
 	return t
@@ -148,10 +149,7 @@ func (t *Tenancy) Uses(ctx context.Context) (*admin.TenantUsages, error) {
 		if latest != nil && (same || !waiting || latest.At.After(began)) {
 			return latest, nil
 		}
-		select {
-		case t.wanted <- struct{}{}:
-		default:
-		}
+		t.wanted.Send()
 		select {
 		case <-made:
 		case <-timeout.C:

@@ -92,7 +92,9 @@ func (t *Traffic) local(_ context.Context, q *TrafficQuestion) *TrafficAnswer {
 }
 
 // Ask asks this node and, with others set, all other nodes. It returns the answers that arrive in time.
-func (t *Traffic) Ask(ctx context.Context, q *TrafficQuestion, others bool) (answers []*TrafficAnswer, nodes, missing []string) {
+func (t *Traffic) Ask(
+	ctx context.Context, q *TrafficQuestion, others bool,
+) (answers []*TrafficAnswer, nodes, missing []string) {
 	answers, nodes = []*TrafficAnswer{t.local(ctx, q)}, []string{t.node}
 	if !others {
 		return answers, nodes, nil
@@ -127,7 +129,8 @@ func (t *Traffic) Past(ctx context.Context, d, skip time.Duration, others bool) 
 
 // History implements [admin.Live].
 func (t *Traffic) History(ctx context.Context, k series.Key, d time.Duration, others bool) admin.LiveHistory {
-	answers, nodes, missing := t.Ask(ctx, &TrafficQuestion{History: &historyQuestion{string(rune(k.Kind)), k.Name, d}}, others)
+	q := &TrafficQuestion{History: &historyQuestion{string(rune(k.Kind)), k.Name, d}}
+	answers, nodes, missing := t.Ask(ctx, q, others)
 	return mergeHistories(t.node, answers, nodes, missing)
 }
 

@@ -1,7 +1,6 @@
 package replicated
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -13,7 +12,7 @@ import (
 	"sluice/internal/atomicfile"
 )
 
-// A snapshot file has a header (magic, clock), the versions, and the CRC-32C of everything before it.
+// The file has a header (magic, clock), the versions, and the CRC-32C of everything before it.
 const (
 	magic      = "slcfact1"
 	headerSize = len(magic) + 8
@@ -24,7 +23,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 var errDamaged = errors.New("replicated: the snapshot is damaged")
 
-// Save writes the snapshot file when something has changed since the last write. It replaces the file
+// Save writes the file when something has changed since the last write. It replaces the file
 // atomically, and the file is on disk when Save returns. A frozen store does not write: the file belongs to
 // the process that writes the entries.
 //
@@ -51,7 +50,7 @@ func (s *Store) Save() error {
 	return nil
 }
 
-// Encode returns the bytes of a snapshot file.
+// Encode returns the bytes of the file.
 func (s *Store) Encode() []byte {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -65,7 +64,7 @@ func (s *Store) Encode() []byte {
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// decode checks a snapshot file and returns its content.
+// decode checks the bytes of the file and returns its content.
 func decode(b []byte) (clock hlc, entries []*Version, err error) {
 	if len(b) < headerSize+4 || string(b[:len(magic)]) != magic {
 		return 0, nil, errDamaged
@@ -80,7 +79,7 @@ func decode(b []byte) (clock hlc, entries []*Version, err error) {
 	return hlc(binary.LittleEndian.Uint64(body[len(magic):])), entries, nil
 }
 
-// Restore merges a snapshot of this node's predecessor, as [Store.Encode] returned it.
+// Restore merges the entries of this node's predecessor, as [Store.Encode] returned it.
 func (s *Store) Restore(b []byte) error {
 	clock, entries, err := decode(b)
 	if err != nil {
@@ -97,20 +96,9 @@ func (s *Store) Restore(b []byte) error {
 			// a new one.
 			e.Stamp = Stamp{s.clock.next(now), s.o.Node}
 		}
-		var known *Version
-		if old := s.kinds[e.Kind][e.Key]; old != nil {
-			known = old.Version
-		}
-		if known == nil && (e.forgetAt() <= now || s.full(e.Kind, 2)) {
-			continue
-		}
-		s.clock.observe(e.Stamp.Time)
-		if j := mergeVersions(known, e); j != known {
-			s.put(j, now, false)
-		}
 	}
 	s.mu.Unlock()
-	s.notify()
+	s.Merge(entries)
 	return nil
 }
 
@@ -139,7 +127,5 @@ func readFile(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	var b bytes.Buffer
-	_, err = io.Copy(&b, io.LimitReader(f, maxFile))
-	return b.Bytes(), err
+	return io.ReadAll(io.LimitReader(f, maxFile))
 }
