@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"database/sql"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -27,20 +26,13 @@ type Entry struct {
 	After     json.RawMessage `json:"after,omitempty"`
 }
 
-// Record adds an entry to the audit log for a call that changed no object.
-func (s *Store) Record(ctx context.Context, e Entry) error {
-	return s.record(ctx, []Entry{e})
-}
-
-// record gives entries the next numbers, and adds them in one transaction.
-func (s *Store) record(ctx context.Context, entries []Entry) error {
-	return s.inTransaction(ctx, func(ctx context.Context, tx *sql.Tx) (err error) {
-		for i := 0; i < len(entries) && err == nil; i++ {
-			if entries[i].N, err = next(ctx, tx); err == nil {
-				err = insert(ctx, tx, &entries[i])
-			}
+// Record adds entries to the audit log, for calls that changed no object, in one transaction.
+func (s *Store) Record(ctx context.Context, entries ...Entry) error {
+	return s.inTransaction(ctx, func(tx *txn) {
+		for _, e := range entries {
+			e.N = tx.next()
+			tx.audit(&e)
 		}
-		return err
 	})
 }
 
@@ -53,11 +45,10 @@ func (e *Entry) fields() []any {
 		&e.Kind, &e.ID, &e.Status, &e.Reason, (*[]byte)(&e.Before), (*[]byte)(&e.After)}
 }
 
-func insert(ctx context.Context, tx *sql.Tx, e *Entry) error {
-	_, err := tx.ExecContext(ctx, "INSERT INTO audit ("+auditColumns+") VALUES "+placeholders(1, 14),
+func (t *txn) audit(e *Entry) {
+	t.exec("INSERT INTO audit ("+auditColumns+") VALUES "+placeholders(1, 14),
 		e.N, e.Time.UnixMilli(), clean(e.Operator), e.Role, e.Method, e.Address, e.RequestID, e.Action,
 		e.Kind, clean(e.ID), e.Status, clean(e.Reason), text(e.Before), text(e.After))
-	return err
 }
 
 // Filter selects entries of the audit log. Zero fields select all.

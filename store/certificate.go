@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"database/sql"
 	"encoding/json"
 	"slices"
 )
@@ -31,11 +30,9 @@ func (s *Store) SetCertificate(ctx context.Context, name string, issued json.Raw
 
 // upsert runs a statement whose first argument is the next number of the sequence.
 func (s *Store) upsert(ctx context.Context, statement string, args ...any) (revision int64, err error) {
-	err = s.inTransaction(ctx, func(ctx context.Context, tx *sql.Tx) (err error) {
-		if revision, err = next(ctx, tx); err == nil {
-			_, err = tx.ExecContext(ctx, statement, append([]any{revision}, args...)...)
-		}
-		return err
+	err = s.inTransaction(ctx, func(tx *txn) {
+		revision = tx.next()
+		tx.exec(statement, append([]any{revision}, args...)...)
 	})
 	return revision, err
 }

@@ -93,7 +93,7 @@ func (s *Store) copyAudit(ctx context.Context, to *Store) error {
 	ours = slices.DeleteFunc(ours, func(e Entry) bool { return there[of(&e)] })
 	slices.Reverse(ours)
 	for part := range slices.Chunk(ours, copyBatch) {
-		if err := to.record(ctx, part); err != nil {
+		if err := to.Record(ctx, part...); err != nil {
 			return err
 		}
 	}

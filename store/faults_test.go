@@ -36,7 +36,7 @@ type node struct {
 	lastState
 }
 
-// nodeOf starts a node with its own snapshot, which has the given objects if there are any.
+// nodeOf starts a node with its own file of last known objects, which has the given ones if there are any.
 func nodeOf(t *testing.T, url string, had ...Object) *node {
 	t.Helper()
 	n := new(node)

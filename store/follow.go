@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"sync"
 	"time"
@@ -132,11 +131,10 @@ func (s *Store) probeWrites(ctx context.Context) {
 		}
 		next = writeProbeInterval
 		if s.health.isReadable() { // otherwise the fault is already known
-			err := s.inTransaction(ctx, func(ctx context.Context, tx *sql.Tx) (err error) {
-				for i := 0; i < len(writeProbe) && err == nil; i++ {
-					_, err = tx.ExecContext(ctx, writeProbe[i])
+			err := s.inTransaction(ctx, func(tx *txn) {
+				for _, statement := range writeProbe {
+					tx.exec(statement)
 				}
-				return err
 			})
 			if ctx.Err() != nil {
 				return
@@ -253,7 +251,7 @@ func (s *Store) lastNumber(ctx context.Context) (now int64, err error) {
 		return 0, &databaseError{"it is not complete: the table sequence or sluice_schema is empty", nil}
 	case version != s.schema.Load():
 		s.schema.Store(0)
-		err = s.call(ctx, false, func(context.Context) error { return nil })
+		err = s.call(ctx, false, func(*txn) {})
 	}
 	return now, err
 }

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// A damaged snapshot is refused completely. The objects of a valid one can be written again.
-func FuzzReadSnapshot(f *testing.F) {
+// A damaged file is refused completely. The objects of a valid one can be written again.
+func FuzzReadLastKnown(f *testing.F) {
 	f.Add([]byte(`{"revision":3,"objects":1}` + "\n" + `{"kind":"tenant","id":"acme","revision":3,"body":{"tier":"premium"},"updated_ms":1,"updated_by":"ann"}` + "\n"))
 	f.Add([]byte(`{"revision":3,"objects":2}` + "\n" + `{"kind":"tenant","id":"acme","revision":3,"body":{}}`))
 	f.Add([]byte(`{"objects":1}{"kind":"key","id":"x","body":null}`))
@@ -15,7 +15,7 @@ func FuzzReadSnapshot(f *testing.F) {
 		objects, err := readObjects(bytes.NewReader(data))
 		if err != nil {
 			if objects != nil {
-				t.Error("a damaged snapshot gives objects")
+				t.Error("a damaged file gives objects")
 			}
 			return
 		}

@@ -1,19 +1,16 @@
 package store
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"net"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"modernc.org/sqlite"
-	sqlite3 "modernc.org/sqlite/lib"
 )
 
 // Errors of calls.
@@ -182,85 +179,4 @@ func Reason(err error) string {
 		return "the database refuses: " + text
 	}
 	return "the database does not answer"
-}
-
-// classify turns errors that are not the caller's fault into ErrDown. When the caller has gone, the error says
-// nothing about the database.
-func (s *Store) classify(caller context.Context, err error) error {
-	switch {
-	case err == nil, errors.Is(err, ErrChanged), errors.Is(err, ErrAbsent):
-		return err
-	case caller.Err() != nil:
-		return caller.Err()
-	case isRejected(err):
-		return err // the database works, but refuses this value
-	}
-	s.errors.Add(1)
-	if quotes, ok := errors.AsType[*pgconn.ParseConfigError](err); ok {
-		err = urlError(quotes)
-	}
-	return fmt.Errorf("%w: %w", ErrDown, err)
-}
-
-// maxTries is how often a call that had no effect is tried. Each connection of the pool may have died with the
-// last process of the database.
-const maxTries = maxConns + 1
-
-// retry calls f until it succeeds, fails finally, or has been tried maxTries times. f has no effect when it
-// fails.
-func retry(ctx context.Context, f func() error) (err error) {
-	for i := range maxTries {
-		began := time.Now()
-		if err = f(); err == nil || ctx.Err() != nil {
-			return err
-		}
-		if busyAtOnce(err, time.Since(began)) {
-			time.Sleep(time.Duration(i+1) * 20 * time.Millisecond)
-		} else if isFinal(err) {
-			return err
-		}
-	}
-	return err
-}
-
-// busyAtOnce reports whether SQLite was busy and refused without waiting. It does so while several processes
-// open a new file, because waiting could then be a deadlock.
-func busyAtOnce(err error, took time.Duration) bool {
-	lite, ok := errors.AsType[*sqlite.Error](err)
-	return ok && lite.Code()&0xff == sqlite3.SQLITE_BUSY && took < busyTimeout/2
-}
-
-// errUncertain marks the failure of a commit that may have succeeded.
-var errUncertain = errors.New("the commit was not confirmed")
-
-// isFinal reports whether trying again at once would not help.
-func isFinal(err error) bool {
-	if errors.Is(err, ErrChanged) || errors.Is(err, ErrAbsent) || errors.Is(err, errUncertain) {
-		return true
-	}
-	_, own := errors.AsType[*databaseError](err)
-	_, lite := errors.AsType[*sqlite.Error](err)           // SQLite has already waited for busyTimeout
-	_, refused := errors.AsType[*pgconn.ConnectError](err) // so dead connections were not the cause
-	if own || lite || refused {
-		return true
-	}
-	pg, ok := errors.AsType[*pgconn.PgError](err)
-	// Classes of SQLSTATE: 40 is a transaction that lost against another one. 57P is the end of the server's
-	// process, after which another connection may work.
-	return ok && !strings.HasPrefix(pg.Code, "40") && !strings.HasPrefix(pg.Code, "57P") && !isReadOnly(err)
-}
-
-// isReadOnly reports whether a session refused a change because it only reads. After a failover, connections may
-// still lead to the server that is now the standby; and a session keeps the settings with which it began. A new
-// connection may work.
-func isReadOnly(err error) bool {
-	pg, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && pg.Code == "25006"
-}
-
-// isRejected reports whether the database refused a value: one that it does not accept (class 22 of SQLSTATE),
-// or one that breaks a constraint (23). The database is not down, and trying again would not help.
-func isRejected(err error) bool {
-	pg, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && (strings.HasPrefix(pg.Code, "22") || strings.HasPrefix(pg.Code, "23"))
 }

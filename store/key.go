@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"database/sql"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -51,16 +50,15 @@ func (s *Store) Touch(ctx context.Context, used map[string]time.Time) error {
 		return nil
 	}
 	ids := slices.Sorted(maps.Keys(used)) // all nodes lock the rows in the same order
-	return s.inTransaction(ctx, func(ctx context.Context, tx *sql.Tx) error {
+	return s.inTransaction(ctx, func(tx *txn) {
 		for _, id := range ids {
-			_, err := tx.ExecContext(ctx, `INSERT INTO key_use (id, used_ms) VALUES ($1, $2)
+			tx.exec(`INSERT INTO key_use (id, used_ms) VALUES ($1, $2)
 				ON CONFLICT (id) DO UPDATE SET used_ms = excluded.used_ms WHERE key_use.used_ms < excluded.used_ms`,
 				id, used[id].UnixMilli())
-			if err != nil {
-				return fmt.Errorf("keep the last use of a key: %w", err)
-			}
 		}
-		return nil
+		if tx.err != nil {
+			tx.err = fmt.Errorf("keep the last use of a key: %w", tx.err)
+		}
 	})
 }
 
@@ -76,8 +74,10 @@ func (s *Store) Used(ctx context.Context, ids []string) (map[string]time.Time, e
 	}
 	var id string
 	var at time.Time
-	return used, s.call(ctx, false, func(ctx context.Context) error {
-		return eachRow(ctx, s.db, "SELECT id, used_ms FROM key_use WHERE id IN "+placeholders(1, len(ids)), args,
-			[]any{&id, (*millis)(&at)}, func() error { used[id] = at; return nil })
+	return used, s.call(ctx, false, func(tx *txn) {
+		text := "SELECT id, used_ms FROM key_use WHERE id IN " + placeholders(1, len(ids))
+		for range tx.rows(text, args, &id, (*millis)(&at)) {
+			used[id] = at
+		}
 	})
 }

@@ -65,10 +65,7 @@ const (
 func (s *Store) Put(
 	ctx context.Context, by Entry, match int64, kind, id string, body json.RawMessage,
 ) (now Object, err error) {
-	err = s.change(ctx, func(ctx context.Context, tx *sql.Tx) (err error) {
-		now, err = set(ctx, tx, by, match, kind, id, body)
-		return err
-	})
+	err = s.change(ctx, func(tx *txn) { now = tx.set(by, match, kind, id, body) })
 	if err == nil {
 		s.changed(by, []Object{now})
 	}
@@ -76,13 +73,11 @@ func (s *Store) Put(
 }
 
 // change calls f in a transaction that changes objects, and tells Follow on all nodes when it commits.
-func (s *Store) change(ctx context.Context, f func(context.Context, *sql.Tx) error) error {
-	err := s.inTransaction(ctx, func(ctx context.Context, tx *sql.Tx) error {
-		err := f(ctx, tx)
-		if err == nil && s.postgres {
-			_, err = tx.ExecContext(ctx, "SELECT pg_notify($1, '')", channel)
+func (s *Store) change(ctx context.Context, f func(*txn)) error {
+	err := s.inTransaction(ctx, func(tx *txn) {
+		if f(tx); s.postgres {
+			tx.exec("SELECT pg_notify($1, '')", channel)
 		}
-		return err
 	})
 	if err == nil {
 		s.Wake()
@@ -90,71 +85,64 @@ func (s *Store) change(ctx context.Context, f func(context.Context, *sql.Tx) err
 	return err
 }
 
-// set writes an object if its revision is match. With an error, it returns the current object.
-func set(
-	ctx context.Context, tx *sql.Tx, by Entry, match int64, kind, id string, body json.RawMessage,
-) (Object, error) {
-	n, now, err := readNext(ctx, tx, kind, id)
+// set writes an object if its revision is match. Otherwise it fails, and returns the current object.
+func (t *txn) set(by Entry, match int64, kind, id string, body json.RawMessage) Object {
+	n, now := t.readNext(kind, id)
 	switch there := now.Body != nil; {
-	case err != nil:
-		return now, err
 	case body == nil && !there:
-		return now, ErrAbsent
+		t.fail(ErrAbsent)
 	case match == NoRevision && there, match > 0 && (!there || match != now.Revision):
-		return now, ErrChanged
+		t.fail(ErrChanged)
+	default:
+		return t.write(n, by, now, body)
 	}
-	return write(ctx, tx, n, by, now, body)
+	return now
 }
 
 // write sets the body of the object was under number n, and adds the entry to the audit log.
-func write(ctx context.Context, tx *sql.Tx, n int64, by Entry, was Object, body json.RawMessage) (Object, error) {
+func (t *txn) write(n int64, by Entry, was Object, body json.RawMessage) Object {
 	by.N, by.Kind, by.ID, by.Before, by.After = n, was.Kind, was.ID, was.Body, body
-	now := Object{Kind: was.Kind, ID: was.ID, Revision: n, Body: body, UpdatedMS: by.Time.UnixMilli(), UpdatedBy: by.Operator}
-	if err := replace(ctx, tx, &now); err != nil {
-		return was, err
+	now := Object{
+		Kind: was.Kind, ID: was.ID, Revision: n, Body: body, UpdatedMS: by.Time.UnixMilli(), UpdatedBy: by.Operator,
 	}
-	return now, insert(ctx, tx, &by)
+	t.replace(&now)
+	t.audit(&by)
+	return now
 }
 
 // replace writes an object over the one with the same id.
-func replace(ctx context.Context, tx *sql.Tx, o *Object) error {
-	_, err := tx.ExecContext(ctx, `INSERT INTO objects (`+columns+`) VALUES ($1, $2, $3, $4, $5, $6, $7)
+func (t *txn) replace(o *Object) {
+	t.exec(`INSERT INTO objects (`+columns+`) VALUES ($1, $2, $3, $4, $5, $6, $7)
 		ON CONFLICT (kind, id) DO UPDATE SET revision = excluded.revision, body = excluded.body,
 			updated_ms = excluded.updated_ms, updated_by = excluded.updated_by, expires_ms = excluded.expires_ms`,
 		o.Kind, o.ID, o.Revision, text(o.Body), o.UpdatedMS, o.UpdatedBy, o.ExpiresMS)
-	return err
 }
 
 // Mirror writes objects whose owner is another store and that are already in the audit log. It sets their
 // revisions.
 func (s *Store) Mirror(ctx context.Context, objects []Object) error {
-	return s.change(ctx, func(ctx context.Context, tx *sql.Tx) (err error) {
+	return s.change(ctx, func(tx *txn) {
 		for _, o := range objects {
-			if o.Revision, err = next(ctx, tx); err != nil {
-				return err
-			}
-			if err := replace(ctx, tx, &o); err != nil {
-				return err
-			}
+			o.Revision = tx.next()
+			tx.replace(&o)
 		}
-		return nil
 	})
 }
 
 // next takes the next number of the sequence. That makes writers queue, so that they commit in the order of their
 // numbers.
-func next(ctx context.Context, tx *sql.Tx) (n int64, err error) {
-	err = tx.QueryRowContext(ctx, "UPDATE sequence SET n = n + 1 RETURNING n").Scan(&n)
-	return n, err
+func (t *txn) next() (n int64) {
+	t.row("UPDATE sequence SET n = n + 1 RETURNING n", nil, &n)
+	return n
 }
 
 // readNext takes the next number, and then reads an object, which no other writer can change from then on.
-func readNext(ctx context.Context, tx *sql.Tx, kind, id string) (n int64, o Object, err error) {
-	o = Object{Kind: kind, ID: id}
-	if n, err = next(ctx, tx); err == nil && clean(id) == id { // PostgreSQL would refuse an id that none can have
-		err = eachRow(ctx, tx, objectQuery, []any{kind, id}, o.fields(), nil)
+func (t *txn) readNext(kind, id string) (int64, Object) {
+	n, o := t.next(), Object{Kind: kind, ID: id}
+	if clean(id) == id { // PostgreSQL would refuse an id that none can have
+		t.find(objectQuery, []any{kind, id}, o.fields()...)
 	}
-	return n, o, err
+	return n, o
 }
 
 const objectQuery = "SELECT " + columns + " FROM objects WHERE kind = $1 AND id = $2"

@@ -214,7 +214,7 @@ func everyNodeSeesEveryChange(t *testing.T, another func() *Store) {
 }
 
 // Invariant 5.
-func TestADatabaseThatIsDownRefusesChangesAndTheSnapshotServes(t *testing.T) {
+func TestADatabaseThatIsDownRefusesChangesAndTheLastKnownObjectsServe(t *testing.T) {
 	server := pgtest.Start(t)
 	file := filepath.Join(t.TempDir(), "policies.json")
 	first := open(t, Options{URL: server.URL, File: file})

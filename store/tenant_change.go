@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"database/sql"
 	"encoding/json"
 )
 
@@ -16,23 +15,21 @@ type TenantChange struct {
 // ChangeTenants makes all changes in one transaction, or none, and returns the changed objects. Each has its entry in
 // the audit log. Errors: ErrChanged or ErrAbsent with only the object that is not as expected, ErrDown.
 func (s *Store) ChangeTenants(ctx context.Context, by Entry, changes []TenantChange) (changed []Object, err error) {
-	err = s.change(ctx, func(ctx context.Context, tx *sql.Tx) (err error) {
+	err = s.change(ctx, func(tx *txn) {
 		changed = nil
 		for _, c := range changes {
-			var now Object
-			var owned []Object
+			var objects []Object
 			if c.Body == nil {
-				now, owned, err = s.deleteTenant(ctx, tx, by, c.Match, c.ID)
+				objects = s.deleteTenant(tx, by, c.Match, c.ID)
 			} else {
-				now, err = set(ctx, tx, by, c.Match, KindTenant, c.ID, c.Body)
+				objects = []Object{tx.set(by, c.Match, KindTenant, c.ID, c.Body)}
 			}
-			if err != nil {
-				changed = []Object{now}
-				return err
+			if tx.err != nil {
+				changed = objects[:1]
+				return
 			}
-			changed = append(append(changed, now), owned...)
+			changed = append(changed, objects...)
 		}
-		return nil
 	})
 	if err == nil {
 		s.changed(by, changed)
@@ -41,51 +38,31 @@ func (s *Store) ChangeTenants(ctx context.Context, by Entry, changes []TenantCha
 }
 
 // deleteTenant removes a tenant, if its revision is match, its API keys and its domains. It also removes those of a
-// tenant without settings; when there is neither, the error is ErrAbsent. It returns the new tenant and the others.
-func (s *Store) deleteTenant(
-	ctx context.Context, tx *sql.Tx, by Entry, match int64, id string,
-) (now Object, gone []Object, err error) {
-	n, now, err := readNext(ctx, tx, KindTenant, id)
-	if err != nil {
-		return now, nil, err
+// tenant without settings; when there is neither, it fails with ErrAbsent. It returns the tenant, and then the others.
+func (s *Store) deleteTenant(tx *txn, by Entry, match int64, id string) []Object {
+	n, tenant := tx.readNext(KindTenant, id)
+	if match > 0 && (tenant.Body == nil || match != tenant.Revision) {
+		tx.fail(ErrChanged)
+	} else if clean(id) != id { // as in readNext
+		tx.fail(ErrAbsent)
 	}
-	if match > 0 && (now.Body == nil || match != now.Revision) {
-		return now, nil, ErrChanged
-	}
-	if clean(id) != id { // as in readNext
-		return now, nil, ErrAbsent
-	}
-	var owned []Object
+	all := []Object{tenant}
 	for _, kind := range []string{KindKey, KindDomain} {
-		of, err := allRows(ctx, tx, (*Object).fields, s.ownedQuery(kind), id)
-		if err != nil {
-			return now, nil, err
-		}
-		owned = append(owned, of...)
+		all = append(all, allRows(tx, (*Object).fields, s.ownedQuery(kind), id)...)
 	}
-	if now.Body == nil && len(owned) == 0 {
-		return now, nil, ErrAbsent
+	if tenant.Body == nil && len(all) == 1 {
+		tx.fail(ErrAbsent)
 	}
-	for _, o := range append([]Object{now}, owned...) {
-		if o.Body == nil {
+	for i, o := range all {
+		if o.Body == nil || tx.err != nil {
 			continue
 		}
-		if n == 0 {
-			if n, err = next(ctx, tx); err != nil {
-				return now, nil, err
-			}
+		if n == 0 { // the first deletion has taken that of readNext
+			n = tx.next()
 		}
-		deleted, err := write(ctx, tx, n, by, o, nil)
-		if err != nil {
-			return now, nil, err
-		}
-		if n = 0; o.Kind == KindTenant {
-			now = deleted
-		} else {
-			gone = append(gone, deleted)
-		}
+		all[i], n = tx.write(n, by, o, nil), 0
 	}
-	return now, gone, nil
+	return all
 }
 
 // byTenant returns the table and the expression with which a query uses the index keys_by_tenant or domains_by_tenant.

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"database/sql"
 	"slices"
 	"strconv"
 	"time"
@@ -23,12 +22,11 @@ type UsageEvent struct {
 func (s *Store) ClaimExport(
 	ctx context.Context, export, owner string, now, until time.Time,
 ) (owns bool, sealed int64, err error) {
-	err = s.inUsageTransaction(ctx, func(ctx context.Context, tx *sql.Tx) error {
-		owns = false
-		return eachRow(ctx, tx, `INSERT INTO usage_exports (name, owner, until, sealed) VALUES ($1, $2, $3, 0)
+	err = s.inUsageTransaction(ctx, func(tx *txn) {
+		owns = tx.find(`INSERT INTO usage_exports (name, owner, until, sealed) VALUES ($1, $2, $3, 0)
 			ON CONFLICT (name) DO UPDATE SET owner = excluded.owner, until = excluded.until
 			WHERE usage_exports.owner = excluded.owner OR usage_exports.until <= $4 RETURNING sealed`,
-			[]any{export, owner, until.Unix(), now.Unix()}, []any{&sealed}, func() error { owns = true; return nil })
+			[]any{export, owner, until.Unix(), now.Unix()}, &sealed)
 	})
 	return owns, sealed, err
 }
@@ -39,7 +37,7 @@ func (s *Store) ClaimExport(
 func (s *Store) SealEvents(
 	ctx context.Context, export string, round, before int64, seal func([]usage.Cell) []UsageEvent,
 ) error {
-	err := s.drain(ctx, export, func(ctx context.Context, tx *sql.Tx, part int64, cells []usage.Cell) error {
+	err := s.drain(ctx, export, func(tx *txn, part int64, cells []usage.Cell) {
 		var ready, later []usage.Cell
 		for _, c := range cells {
 			if c.Start < before {
@@ -49,18 +47,14 @@ func (s *Store) SealEvents(
 			}
 		}
 		if len(later) > 0 {
-			_, err := tx.ExecContext(ctx,
-				"INSERT INTO usage_queue (export, part, closed, cells) VALUES ($1, $2, 0, $3)",
+			tx.exec("INSERT INTO usage_queue (export, part, closed, cells) VALUES ($1, $2, 0, $3)",
 				export, part, usage.Encode(later))
-			if err != nil {
-				return err
-			}
 		}
 		var values []any
 		for _, e := range seal(ready) {
 			values = append(values, e.ID, export, e.Due, e.Body)
 		}
-		return insertRows(ctx, tx, "INSERT INTO usage_events (id, export, due, body)", 4, values, "")
+		tx.insertRows("INSERT INTO usage_events (id, export, due, body)", 4, values, "")
 	})
 	if err == nil {
 		_, err = s.exec(ctx, "UPDATE usage_exports SET sealed = $1 WHERE name = $2", round, export)
@@ -87,19 +81,15 @@ func (s *Store) RescheduleEvents(ctx context.Context, due map[string]int64) erro
 	for id, at := range due {
 		byTime[at] = append(byTime[at], id)
 	}
-	return s.inUsageTransaction(ctx, func(ctx context.Context, tx *sql.Tx) error {
+	return s.inUsageTransaction(ctx, func(tx *txn) {
 		for at, ids := range byTime {
 			change := "DELETE FROM usage_events"
 			if at != 0 {
 				change = "UPDATE usage_events SET due = " + strconv.FormatInt(at, 10)
 			}
 			for some := range slices.Chunk(ids, statementRows) {
-				_, err := tx.ExecContext(ctx, change+" WHERE id IN "+placeholders(1, len(some)), some...)
-				if err != nil {
-					return err
-				}
+				tx.exec(change+" WHERE id IN "+placeholders(1, len(some)), some...)
 			}
 		}
-		return nil
 	})
 }

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"strconv"
@@ -19,14 +18,13 @@ func (s *Store) Usage(ctx context.Context, q *usage.Query, now time.Time) (*usag
 	}
 	var r usageReader
 	tooLarge := false
-	err := s.inReadTransaction(ctx, func(ctx context.Context, tx *sql.Tx) error {
+	err := s.inReadTransaction(ctx, func(tx *txn) {
 		r = usageReader{tx: tx, q: q}
 		r.tally, _ = usage.NewTally(q)
-		err := r.read(ctx, now.Unix())
-		if tooLarge = errors.Is(err, usage.ErrTooLarge); tooLarge {
-			return nil // it is no fault of the database
+		r.read(now.Unix())
+		if tooLarge = errors.Is(tx.err, usage.ErrTooLarge); tooLarge {
+			tx.err = nil // it is no fault of the database
 		}
-		return err
 	})
 	if tooLarge {
 		return nil, usage.ErrTooLarge
@@ -36,36 +34,23 @@ func (s *Store) Usage(ctx context.Context, q *usage.Query, now time.Time) (*usag
 
 // usageReader reads one report.
 type usageReader struct {
-	tx    *sql.Tx
+	tx    *txn
 	q     *usage.Query
 	tally *usage.Tally
-	cells []usage.Cell // reused for each row
 }
 
-func (r *usageReader) read(ctx context.Context, now int64) error {
+func (r *usageReader) read(now int64) {
 	var closed, hoursFrom, daysFrom int64
-	err := r.tx.QueryRowContext(ctx, "SELECT closed, hours_from, days_from FROM usage_state").
-		Scan(&closed, &hoursFrom, &daysFrom)
-	if err != nil {
-		return err
-	}
+	r.tx.row("SELECT closed, hours_from, days_from FROM usage_state", nil, &closed, &hoursFrom, &daysFrom)
 	r.tally.Closed(closed)
 	if r.q.From < daysFrom {
 		r.note(usage.NoteExpired, "", daysFrom, "Usage before %s is no longer kept.")
 	}
-	plan, err := r.plan(ctx, hoursFrom, daysFrom)
-	if err != nil {
-		return err
+	for span, starts := range r.plan(hoursFrom, daysFrom) {
+		r.readRows(span, starts)
 	}
-	for span, starts := range plan {
-		if err := r.readRows(ctx, span, starts); err != nil {
-			return err
-		}
-	}
-	if err := r.readQueue(ctx); err != nil {
-		return err
-	}
-	return r.readWriters(ctx, now)
+	r.readQueue()
+	r.readWriters(now)
 }
 
 // note adds a note about a time, which replaces the first verb of format.
@@ -77,15 +62,14 @@ func (r *usageReader) note(kind, node string, at int64, format string, args ...a
 
 // plan returns the rows that have the range. It maps their span and start to the time at which they count. A day
 // stands for its hours when they all count alike, or are no longer kept.
-func (r *usageReader) plan(ctx context.Context, hoursFrom, daysFrom int64) (map[string]map[int64]int64, error) {
+func (r *usageReader) plan(hoursFrom, daysFrom int64) map[string]map[int64]int64 {
 	const longestDay = 26 * usage.Hour
 	days := map[int64][]int64{} // the hours with traffic, in order
 	var hour, day int64
-	err := eachRow(ctx, r.tx, "SELECT start, day FROM usage_hours WHERE day >= $1 AND day < $2 ORDER BY start",
-		[]any{max(daysFrom, r.q.From-longestDay), r.q.To}, []any{&hour, &day}, func() error {
-			days[day] = append(days[day], hour)
-			return nil
-		})
+	const text = "SELECT start, day FROM usage_hours WHERE day >= $1 AND day < $2 ORDER BY start"
+	for range r.tx.rows(text, []any{max(daysFrom, r.q.From-longestDay), r.q.To}, &hour, &day) {
+		days[day] = append(days[day], hour)
+	}
 	plan := map[string]map[int64]int64{spanHour: {}, spanDay: {}}
 	for day, hours := range days {
 		first, last := hours[0], hours[len(hours)-1]
@@ -106,11 +90,11 @@ func (r *usageReader) plan(ctx context.Context, hoursFrom, daysFrom int64) (map[
 			}
 		}
 	}
-	return plan, err
+	return plan
 }
 
 // readRows adds the rows of a span. countsAt has the time at which each counts, by its start.
-func (r *usageReader) readRows(ctx context.Context, span string, countsAt map[int64]int64) error {
+func (r *usageReader) readRows(span string, countsAt map[int64]int64) {
 	var starts []string
 	for start, at := range countsAt {
 		if r.tally.Has(at) {
@@ -118,44 +102,31 @@ func (r *usageReader) readRows(ctx context.Context, span string, countsAt map[in
 		}
 	}
 	if len(starts) == 0 {
-		return nil
+		return
 	}
 	// With a list of starts, the primary key leads straight to the rows of one tenant.
-	text := "SELECT start, tenant, cells FROM usage_rows WHERE span = $1 AND start IN (" +
-		strings.Join(starts, ",") + ")"
-	args := []any{span}
+	where, args := "span = $1 AND start IN ("+strings.Join(starts, ",")+")", []any{span}
 	if r.q.Tenant != "" {
-		text, args = text+" AND tenant = $2", append(args, r.q.Tenant)
+		where, args = where+" AND tenant = $2", append(args, r.q.Tenant)
 	}
-	var start int64
-	var tenant string
-	var encoded []byte
-	return eachRow(ctx, r.tx, text, args, []any{&start, &tenant, &encoded}, func() (err error) {
-		if r.cells, err = decodeCells(r.cells[:0], encoded); err != nil {
-			return err
-		}
+	for start, cells := range r.tx.rowCells(where, args...) {
 		at := countsAt[start]
-		for i := range r.cells {
-			r.cells[i].Tenant, r.cells[i].Start = tenant, at
+		for i := range cells {
+			cells[i].Start = at
 		}
-		return r.tally.Add(r.cells)
-	})
+		r.tx.fail(r.tally.Add(cells))
+	}
 }
 
 // readQueue adds what is not folded yet.
-func (r *usageReader) readQueue(ctx context.Context) error {
-	text, args := "SELECT closed, cells FROM usage_queue WHERE export = $1", []any{toRows}
+func (r *usageReader) readQueue() {
+	text, args := queueQuery, []any{toRows}
 	if r.q.Tenant != "" {
 		text, args = text+" AND part = $2", append(args, partOf(r.q.Tenant))
 	}
-	var closed int64
-	var encoded []byte
-	return eachRow(ctx, r.tx, text, args, []any{&closed, &encoded}, func() (err error) {
-		if r.cells, err = decodeQueued(r.cells[:0], encoded, closed); err != nil {
-			return err
-		}
-		return r.tally.Add(r.cells)
-	})
+	for cells := range r.tx.queuedCells(text, args...) {
+		r.tx.fail(r.tally.Add(cells))
+	}
 }
 
 // Times in which writers are judged, in seconds.
@@ -169,14 +140,14 @@ const (
 )
 
 // readWriters adds a note for each process of which counts may be missing in the range.
-func (r *usageReader) readWriters(ctx context.Context, now int64) error {
+func (r *usageReader) readWriters(now int64) {
 	var node, state string
 	var through int64
 	var lost UsageLoss
 	const text = `SELECT node, state, through, lost, lost_from, lost_to FROM usage_writers
 		WHERE through >= $1 AND (state <> $2 OR lost_to > 0) ORDER BY through`
 	columns := []any{&node, &state, &through, &lost.Requests, &lost.From, &lost.To}
-	return eachRow(ctx, r.tx, text, []any{r.q.From - silentFor, WriterEnded}, columns, func() error {
+	for range r.tx.rows(text, []any{r.q.From - silentFor, WriterEnded}, columns...) {
 		overlaps := func(from, to int64) bool { return from < r.q.To && to >= r.q.From }
 		switch {
 		case state == WriterKilled && overlaps(through, through+maxLoss):
@@ -196,6 +167,5 @@ func (r *usageReader) readWriters(ctx context.Context, now int64) error {
 				"between %[1]s and %[4]s: its spool was full or damaged.",
 				node, what, r.tally.Time(lost.To).Format(time.DateTime+" MST"))
 		}
-		return nil
-	})
+	}
 }

@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"crypto/rand"
-	"database/sql"
 	"fmt"
 	"time"
 
@@ -56,37 +55,31 @@ type UsageLoss struct {
 // AddUsage adds a batch, unless the database has it or a later one of its writer. So a call can be repeated after
 // any error.
 func (s *Store) AddUsage(ctx context.Context, b *UsageBatch) error {
-	return s.inUsageTransaction(ctx, func(ctx context.Context, tx *sql.Tx) error {
-		isNew, err := advanceWriter(ctx, tx, b)
-		if err != nil || !isNew || len(b.Cells) == 0 {
-			return err
+	return s.inUsageTransaction(ctx, func(tx *txn) {
+		if !tx.advanceWriter(b) || len(b.Cells) == 0 {
+			return
 		}
 		// The lock keeps the hour open until this transaction has ended.
 		var closed int64
-		err = tx.QueryRowContext(ctx, "SELECT closed FROM usage_state"+s.pick("", " FOR SHARE")).Scan(&closed)
-		if err != nil {
-			return err
-		}
+		tx.row("SELECT closed FROM usage_state"+s.pick("", " FOR SHARE"), nil, &closed)
 		var values []any
 		for part, cells := range byPart(b.Cells) {
 			if len(cells) > 0 {
 				values = append(values, toRows, part, closed, usage.Encode(cells))
 			}
 		}
-		return insertRows(ctx, tx, "INSERT INTO usage_queue (export, part, closed, cells)", 4, values, "")
+		tx.insertRows("INSERT INTO usage_queue (export, part, closed, cells)", 4, values, "")
 	})
 }
 
 // inUsageTransaction is inTransaction for one whose locks other nodes wait for. When this node is cut off in its
 // middle, PostgreSQL ends it after a minute, and not only when it gives up the connection, hours later.
-func (s *Store) inUsageTransaction(ctx context.Context, f func(context.Context, *sql.Tx) error) error {
-	return s.inTransaction(ctx, func(ctx context.Context, tx *sql.Tx) error {
+func (s *Store) inUsageTransaction(ctx context.Context, f func(*txn)) error {
+	return s.inTransaction(ctx, func(tx *txn) {
 		if s.postgres {
-			if _, err := tx.ExecContext(ctx, "SET LOCAL idle_in_transaction_session_timeout = '1min'"); err != nil {
-				return err
-			}
+			tx.exec("SET LOCAL idle_in_transaction_session_timeout = '1min'")
 		}
-		return f(ctx, tx)
+		f(tx)
 	})
 }
 
@@ -99,20 +92,19 @@ func byPart(cells []usage.Cell) (parts [usageParts][]usage.Cell) {
 }
 
 // advanceWriter stores the state of a batch's writer, and reports whether the batch is new.
-func advanceWriter(ctx context.Context, tx *sql.Tx, b *UsageBatch) (isNew bool, err error) {
+func (t *txn) advanceWriter(b *UsageBatch) (isNew bool) {
 	var last int64
-	err = tx.QueryRowContext(ctx, `INSERT INTO usage_writers (id, node, batch, through, state, lost, lost_from, lost_to)
+	t.row(`INSERT INTO usage_writers (id, node, batch, through, state, lost, lost_from, lost_to)
 		VALUES ($1, $2, 0, $3, $4, $5, $6, $7) ON CONFLICT (id) DO UPDATE SET
 		through = CASE WHEN excluded.through > usage_writers.through THEN excluded.through
 			ELSE usage_writers.through END,
 		state = excluded.state, lost = excluded.lost, lost_from = excluded.lost_from, lost_to = excluded.lost_to
 		RETURNING batch`,
-		b.Writer, clean(b.Node), b.Through, b.State, b.Lost.Requests, b.Lost.From, b.Lost.To).Scan(&last)
-	if err != nil || b.Number <= last {
-		return false, err
+		[]any{b.Writer, clean(b.Node), b.Through, b.State, b.Lost.Requests, b.Lost.From, b.Lost.To}, &last)
+	if isNew = b.Number > last; isNew {
+		t.exec("UPDATE usage_writers SET batch = $1 WHERE id = $2", b.Number, b.Writer)
 	}
-	_, err = tx.ExecContext(ctx, "UPDATE usage_writers SET batch = $1 WHERE id = $2", b.Number, b.Writer)
-	return true, err
+	return isNew
 }
 
 // UsageID returns a name of the database, by which nodes tell whether they share it.
