@@ -3,6 +3,9 @@ package admin
 import (
 	"bytes"
 	"fmt"
+	"maps"
+	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 )
@@ -47,6 +50,36 @@ func unprintable(text string) (r rune, found bool) {
 		}
 	}
 	return 0, false
+}
+
+// unprintableTexts adds a fault for each text with characters that some databases, terminals or files cannot
+// handle.
+func unprintableTexts(faults faultList, value any, at ...string) faultList {
+	if tooManyFaults(faults) {
+		return faults
+	}
+	odd := func(text, has string) bool {
+		r, found := unprintable(text)
+		if found {
+			faults.member(pointer(at...), fmt.Sprintf("%s the character U+%04X in it; leave it out", has, r))
+		}
+		return found
+	}
+	switch v := value.(type) {
+	case string:
+		odd(v, "has")
+	case []any:
+		for i, item := range v {
+			faults = unprintableTexts(faults, item, append(slices.Clip(at), strconv.Itoa(i))...)
+		}
+	case map[string]any:
+		for _, name := range slices.Sorted(maps.Keys(v)) {
+			if !odd(name, "has a member whose name has") {
+				faults = unprintableTexts(faults, v[name], append(slices.Clip(at), name)...)
+			}
+		}
+	}
+	return faults
 }
 
 // boundedFaults returns the first faults, each with a limited length.

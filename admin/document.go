@@ -1,20 +1,16 @@
 package admin
 
 import (
-	"bytes"
 	"embed"
-	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
-	"net/netip"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 
-	"github.com/santhosh-tekuri/jsonschema/v6"
 	"go.yaml.in/yaml/v3"
 
 	"sluice/conf"
@@ -30,11 +26,9 @@ var fragments embed.FS
 // document is the OpenAPI 3.1 document of the API. It is served as openapi.json, validates bodies, and is the
 // source of the reference page.
 type document struct {
-	tree   object
-	json   []byte
-	bodies map[string]*jsonschema.Schema // of request bodies, by the route's pattern
-	// parameters has the types of query parameters, by the route's pattern and the parameter's name.
-	parameters map[string]map[string]string
+	tree      object
+	json      []byte
+	byPattern map[string]operation // by the pattern of its route
 }
 
 // object is a part of the document, in the types of encoding/json. Its methods return the zero value for what it lacks.
@@ -60,7 +54,7 @@ var openAPI = sync.OnceValue(newDocument)
 func Document() []byte { return slices.Clone(openAPI().json) }
 
 func newDocument() *document {
-	d := &document{tree: object{}, bodies: map[string]*jsonschema.Schema{}, parameters: map[string]map[string]string{}}
+	d := &document{tree: object{}, byPattern: map[string]operation{}}
 	for _, name := range must.Get(fs.Glob(fragments, "openapi/*.yaml")) {
 		var part map[string]any
 		must.Do(yaml.Unmarshal(must.Get(fragments.ReadFile(name)), &part))
@@ -68,50 +62,10 @@ func newDocument() *document {
 	}
 	d.addImplied()
 	d.json = must.JSON(d.tree)
-
-	c := jsonschema.NewCompiler()
-	c.AssertFormat()
-	// Texts with units, in the syntax of the configuration.
-	c.RegisterFormat(&jsonschema.Format{Name: "sluice-duration", Validate: formatOf(conf.ParseDuration)})
-	c.RegisterFormat(&jsonschema.Format{Name: "sluice-period", Validate: formatOf(conf.ParsePeriod)})
-	c.RegisterFormat(&jsonschema.Format{Name: "sluice-rate", Validate: formatOf(conf.ParseRate)})
-	c.RegisterFormat(&jsonschema.Format{Name: "sluice-network", Validate: formatOf(parseNetwork)})
-	// The compiler needs values that were decoded by jsonschema itself.
-	must.Do(c.AddResource("openapi.json", must.Get(jsonschema.UnmarshalJSON(bytes.NewReader(d.json)))))
 	for o := range d.operations {
-		if o.body() != nil {
-			at := pointer("paths", o.path, o.method, "requestBody", "content", "application/json", "schema")
-			d.bodies[o.pattern()] = must.Get(c.Compile("openapi.json" + at))
-		}
-		types := map[string]string{}
-		for _, p := range o.tree.list("parameters") {
-			if p := d.resolve(p); p.text("in") == "query" {
-				types[p.text("name")] = p.object("schema").text("type")
-			}
-		}
-		d.parameters[o.pattern()] = types
+		d.byPattern[o.pattern()] = o
 	}
 	return d
-}
-
-// formatOf returns a format that checks texts with parse.
-func formatOf[T any](parse func(string) (T, error)) func(any) error {
-	return func(v any) error {
-		text, ok := v.(string)
-		if !ok {
-			return nil // another rule checks the type
-		}
-		_, err := parse(text)
-		return err
-	}
-}
-
-func parseNetwork(text string) (netip.Prefix, error) {
-	p, err := netip.ParsePrefix(text)
-	if err != nil {
-		err = fmt.Errorf("%q is not a network: write 192.0.2.0/24, or 192.0.2.7/32 for one address", text)
-	}
-	return p, err
 }
 
 // mergeInto adds part to tree. Maps are merged down to the level of names: paths, and schemas and other
@@ -168,7 +122,12 @@ func (d *document) operations(yield func(operation) bool) {
 // checkQuery finds parameters that the operation with this pattern does not have. If they were ignored, a
 // misspelt filter would return everything, and a misspelt dry_run would make the change.
 func (d *document) checkQuery(pattern string, given url.Values) (faults faultList) {
-	types := d.parameters[pattern]
+	types := map[string]string{}
+	for _, p := range d.byPattern[pattern].tree.list("parameters") {
+		if p := d.resolve(p); p.text("in") == "query" {
+			types[p.text("name")] = p.object("schema").text("type")
+		}
+	}
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		kind, known := types[name]
 		text := given.Get(name)
@@ -200,31 +159,11 @@ func (d *document) addImplied() {
 	}
 }
 
-// check validates the body of a call against its schema. It returns an error for text that is not JSON.
-func (d *document) check(pattern string, body []byte) ([]Fault, error) {
-	schema := d.bodies[pattern]
-	if schema == nil {
-		panic("BUG: the OpenAPI document has no request body for " + pattern)
-	}
-	value, err := jsonschema.UnmarshalJSON(bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	if faults := unprintableTexts(nil, value); len(faults) > 0 && !strings.Contains(pattern, "/firewall/") { // whose bodies contain attacks
-		return faults, nil
-	}
-	err = schema.Validate(value)
-	if v, ok := errors.AsType[*jsonschema.ValidationError](err); ok {
-		return d.leafFaults(nil, v), nil
-	}
-	return nil, err
-}
-
 // resolve returns v as an object. It follows a reference inside the document.
 func (d *document) resolve(v any) object {
 	m, _ := v.(map[string]any)
-	if ref := object(m).text("$ref"); ref != "" {
-		return d.schema(ref)
+	if ref, ok := strings.CutPrefix(object(m).text("$ref"), "#/"); ok {
+		return d.tree.object(strings.Split(ref, "/")...)
 	}
 	return m
 }

@@ -165,3 +165,17 @@ func parseEnd(lasts string, until *time.Time, most time.Duration) (at time.Time,
 	}
 	return at.UTC().Truncate(time.Second), faults
 }
+
+// pointer returns a JSON pointer as a URI fragment.
+func pointer(names ...string) string {
+	text := "#"
+	for _, n := range names {
+		text += "/" + escape(n)
+	}
+	return text
+}
+
+var escape = strings.NewReplacer("~", "~0", "/", "~1").Replace
+
+// Unescape returns the name that a part of a JSON pointer stands for.
+var Unescape = strings.NewReplacer("~1", "/", "~0", "~").Replace
