@@ -20,7 +20,7 @@ const maxRevocations = 64 << 20
 // Clients has the TLS configuration of a listener that asks clients for certificates. It lives as long as the
 // listener has the same TLS settings.
 type Clients struct {
-	*bundle
+	bundle
 	settings conf.ClientTLS
 	base     *tls.Config
 	current  atomic.Pointer[tls.Config]
@@ -36,12 +36,11 @@ type listEnd struct {
 // OpenClients loads the authorities and revocation lists. base has the other settings of the listener.
 func OpenClients(settings conf.ClientTLS, base *tls.Config, o Options) (*Clients, error) {
 	c := &Clients{settings: settings, base: base}
-	files := []bundleFile{{"client authorities", settings.CA, maxFile}}
+	files := []file{{"client authorities", settings.CA, maxFile}}
 	if settings.CRL != "" {
-		files = append(files, bundleFile{"revocation lists", settings.CRL, maxRevocations})
+		files = append(files, file{"revocation lists", settings.CRL, maxRevocations})
 	}
-	c.bundle = newBundle(o, c.use, files...)
-	if _, err := c.load(); err != nil {
+	if err := c.open(o, c.use, files...); err != nil {
 		return nil, err
 	}
 	c.warnOfOldLists()
@@ -52,7 +51,7 @@ func OpenClients(settings conf.ClientTLS, base *tls.Config, o Options) (*Clients
 func (c *Clients) Config(*tls.ClientHelloInfo) (*tls.Config, error) { return c.current.Load(), nil }
 
 // Run reloads the files when they change, until ctx is done.
-func (c *Clients) Run(ctx context.Context) error { return c.follow(ctx, c.Check) }
+func (c *Clients) Run(ctx context.Context) error { return follow(ctx, c.o.Poll, c.paths(), c.Check) }
 
 // Check reads the files now. Files that cannot be used change nothing.
 func (c *Clients) Check() {
@@ -67,7 +66,7 @@ func (c *Clients) warnOfOldLists() {
 	c.lists = slices.DeleteFunc(c.lists, func(list listEnd) bool {
 		old := time.Now().After(list.nextUpdate)
 		if old {
-			c.log.Warn("the revocation list is out of date, but still in force",
+			c.o.Logger.Warn("the revocation list is out of date, but still in force",
 				telemetry.KeyFile, c.settings.CRL, "issuer", list.issuer, "next_update", list.nextUpdate)
 		}
 		return old

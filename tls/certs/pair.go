@@ -3,7 +3,6 @@ package certs
 import (
 	"bytes"
 	"crypto"
-	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
@@ -11,7 +10,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"iter"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -22,77 +20,46 @@ import (
 
 // pair is a certificate file and its key file.
 type pair struct {
-	files       conf.Certificate
-	sum         [sha256.Size]byte // of the content from which cert was made
-	cert        *tls.Certificate  // with Leaf; never modified
-	lastWarning string            // the last warning about the files
+	conf.Certificate
+	source
+	cert *tls.Certificate // with Leaf; never modified
 }
 
-// filePair has the content of a pair of files.
-type filePair struct {
-	files     conf.Certificate
-	cert, key []byte
+func newPair(files conf.Certificate) *pair {
+	both := []file{{"certificate", files.Cert, maxFile}, {"key", files.Key, maxFile}}
+	return &pair{Certificate: files, source: source{files: both}}
 }
 
-// maxFile is the largest size of a file in bytes. A chain takes some kilobytes.
-const maxFile = 1 << 20
-
-func read(files conf.Certificate) (*filePair, error) {
-	c := &filePair{files: files}
-	var err error
-	if c.cert, err = readFile("certificate", files.Cert, maxFile); err != nil {
-		return nil, err
+// replace takes the certificate in the contents of the files, if it is valid now.
+func (p *pair) replace(contents [][]byte) error {
+	cert, err := p.parse(contents)
+	if err == nil {
+		err = p.checkTime(cert, time.Now())
 	}
-	if c.key, err = readFile("key", files.Key, maxFile); err != nil {
-		return nil, err
+	if err == nil {
+		p.cert = cert
 	}
-	return c, nil
+	return err
 }
 
-func readFile(what, path string, most int64) ([]byte, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", what, err)
-	}
-	if !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("%s: %s is not a file", what, path)
-	}
-	if info.Size() > most {
-		return nil, fmt.Errorf("%s: %s is larger than %d bytes", what, path, most)
-	}
-	b, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", what, err)
-	}
-	return b, nil
-}
-
-func (p *filePair) sum() (s [sha256.Size]byte) {
-	h := sha256.New()
-	fmt.Fprintf(h, "%d\n", len(p.cert))
-	h.Write(p.cert)
-	h.Write(p.key)
-	return [sha256.Size]byte(h.Sum(nil))
-}
-
-// parse returns the certificate in the two files, or an error that says which file is wrong and why. Errors
-// never contain any part of a key.
-func (p *filePair) parse() (*tls.Certificate, error) {
-	chain, err := parseChain(p.files.Cert, p.cert)
+// parse returns the certificate in the contents of the two files, or an error that says which file is wrong and why.
+// Errors never contain any part of a key.
+func (p *pair) parse(contents [][]byte) (*tls.Certificate, error) {
+	chain, err := parseChain(p.Cert, contents[0])
 	if err != nil {
 		return nil, err
 	}
-	key, err := parseKey(p.files.Key, p.key)
+	key, err := parseKey(p.Key, contents[1])
 	if err != nil {
 		return nil, err
 	}
 	public, ok := key.Public().(interface{ Equal(crypto.PublicKey) bool })
 	if !ok {
-		return nil, fmt.Errorf("key: %s is of a kind that TLS has no use for: %T", p.files.Key, key)
+		return nil, fmt.Errorf("key: %s is of a kind that TLS has no use for: %T", p.Key, key)
 	}
 	own := slices.IndexFunc(chain, func(x *x509.Certificate) bool { return public.Equal(x.PublicKey) })
 	if own < 0 {
-		return nil, fmt.Errorf("key: %s does not match the certificate %s", p.files.Key, p.files.Cert)
+		return nil, fmt.Errorf("key: %s does not match the certificate %s", p.Key, p.Cert)
 	}
 	chain = sortChain(chain, own)
 	cert := &tls.Certificate{PrivateKey: key, Leaf: chain[0]}
@@ -234,12 +201,12 @@ func notPEM(what, path string, data []byte) error {
 }
 
 // checkTime returns an error if the certificate is not valid at now.
-func checkTime(files conf.Certificate, cert *tls.Certificate, now time.Time) error {
+func (p *pair) checkTime(cert *tls.Certificate, now time.Time) error {
 	switch leaf := cert.Leaf; {
 	case now.After(leaf.NotAfter):
-		return fmt.Errorf("certificate: %s expired at %s", files.Cert, leaf.NotAfter.Format(time.RFC3339))
+		return fmt.Errorf("certificate: %s expired at %s", p.Cert, leaf.NotAfter.Format(time.RFC3339))
 	case now.Before(leaf.NotBefore):
-		return fmt.Errorf("certificate: %s is valid only from %s on", files.Cert, leaf.NotBefore.Format(time.RFC3339))
+		return fmt.Errorf("certificate: %s is valid only from %s on", p.Cert, leaf.NotBefore.Format(time.RFC3339))
 	}
 	return nil
 }

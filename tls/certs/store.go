@@ -41,13 +41,9 @@ func (o Options) withDefaults() Options {
 // Store has the certificates of a listener, or the one that sluice presents to a service. It lives as long as the
 // configuration names the files.
 type Store struct {
-	poll      time.Duration
-	log       *slog.Logger
-	forClient bool
-	issued    func() []*tls.Certificate     // nil: none
-	others    func(string) *tls.Certificate // nil: none
-	files     []string                      // the paths of all pairs
-	set       atomic.Pointer[certSet]
+	o     Options
+	files []string // the paths of all pairs
+	set   atomic.Pointer[certSet]
 
 	mu      sync.Mutex       // guards the fields below
 	pairs   []*pair          // in the order of the configuration
@@ -58,16 +54,14 @@ type Store struct {
 
 // Open loads the certificates. Its error has all faults.
 func Open(list []conf.Certificate, o Options) (*Store, error) {
-	o = o.withDefaults()
-	s := &Store{poll: o.Poll, log: o.Logger, forClient: o.ForClient, issued: o.Issued, others: o.Others}
-	s.afterCheck = func() {}
-	if len(list) == 0 && s.issued == nil {
+	s := &Store{o: o.withDefaults(), afterCheck: func() {}}
+	if len(list) == 0 && s.o.Issued == nil {
 		return nil, errors.New("no certificates")
 	}
 	var errs []error
 	for _, files := range list {
-		p, err := s.openPair(files)
-		s.pairs, s.files, errs = append(s.pairs, p), append(s.files, files.Cert, files.Key), append(errs, err)
+		p := newPair(files)
+		s.pairs, s.files, errs = append(s.pairs, p), append(s.files, p.paths()...), append(errs, s.openPair(p))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
@@ -79,15 +73,15 @@ func Open(list []conf.Certificate, o Options) (*Store, error) {
 // replaceSetLocked makes the set for the next handshakes.
 func (s *Store) replaceSetLocked() {
 	var issued []*tls.Certificate
-	if s.issued != nil {
-		issued = s.issued()
+	if s.o.Issued != nil {
+		issued = s.o.Issued()
 	}
 	next := newCertSet(s.pairs, issued)
-	next.others = s.others
+	next.others = s.o.Others
 	if len(next.fallback) == 0 {
 		if s.standIn == nil {
 			s.standIn = selfSigned(time.Now())
-			s.log.Warn("there is no certificate yet: until the authority has issued one, clients get one that sluice has signed itself")
+			s.o.Logger.Warn("there is no certificate yet: until the authority has issued one, clients get one that sluice has signed itself")
 		}
 		next.fallback = []*tls.Certificate{s.standIn}
 	}
@@ -102,30 +96,28 @@ func (s *Store) Refresh() {
 }
 
 // openPair loads a pair that replaces no other.
-func (s *Store) openPair(files conf.Certificate) (*pair, error) {
-	content, err := read(files)
+func (s *Store) openPair(p *pair) error {
+	_, err := p.load(func(contents [][]byte) (err error) {
+		p.cert, err = p.parse(contents)
+		return err
+	})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	cert, err := content.parse()
-	if err != nil {
-		return nil, err
+	if err := p.checkTime(p.cert, time.Now()); err != nil {
+		s.o.Logger.Warn("certificate is not valid now, but is served because there is no other", telemetry.KeyError, err)
 	}
-	if err := checkTime(files, cert, time.Now()); err != nil {
-		s.log.Warn("certificate is not valid now, but is served because there is no other",
-			telemetry.KeyError, err)
+	if len(p.cert.Leaf.DNSNames) == 0 && !s.o.ForClient {
+		s.o.Logger.Warn("certificate names no host and is served only as the default", telemetry.KeyFile, p.Cert)
 	}
-	if len(cert.Leaf.DNSNames) == 0 && !s.forClient {
-		s.log.Warn("certificate names no host and is served only as the default", telemetry.KeyFile, files.Cert)
-	}
-	s.warnOfChain(files, cert)
-	return &pair{files: files, sum: content.sum(), cert: cert}, nil
+	s.warnOfChain(p)
+	return nil
 }
 
-func (s *Store) warnOfChain(files conf.Certificate, cert *tls.Certificate) {
-	if lacksIssuer(cert) {
-		s.log.Warn("the certificate of the issuer is missing, so clients other than browsers refuse the connection: append it to the file, or use fullchain.pem",
-			telemetry.KeyFile, files.Cert, "issuer", cert.Leaf.Issuer.String())
+func (s *Store) warnOfChain(p *pair) {
+	if lacksIssuer(p.cert) {
+		s.o.Logger.Warn("the certificate of the issuer is missing, so clients other than browsers refuse the connection: append it to the file, or use fullchain.pem",
+			telemetry.KeyFile, p.Cert, "issuer", p.cert.Leaf.Issuer.String())
 	}
 }
 
@@ -135,7 +127,7 @@ func (s *Store) Incomplete() (files []string) {
 	defer s.mu.Unlock()
 	for _, p := range s.pairs {
 		if lacksIssuer(p.cert) {
-			files = append(files, p.files.Cert)
+			files = append(files, p.Cert)
 		}
 	}
 	return files
@@ -147,42 +139,20 @@ func (s *Store) Check() (changed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, p := range s.pairs {
-		content, err := read(p.files)
-		if err != nil {
-			s.refuse(p, err)
-			continue
+		replaced, fault := p.reload(p.replace)
+		if replaced {
+			changed = true
+			s.o.Logger.Info("certificate reloaded", telemetry.KeyFile, p.Cert, telemetry.KeyNotAfter, p.cert.Leaf.NotAfter)
+			s.warnOfChain(p)
+		} else if fault != nil {
+			s.o.Logger.Warn("certificate not reloaded, the one before is still served",
+				telemetry.KeyError, fault, telemetry.KeyFile, p.Cert, telemetry.KeyNotAfter, p.cert.Leaf.NotAfter)
 		}
-		if content.sum() == p.sum {
-			p.lastWarning = "" // the files have their previous content again
-			continue
-		}
-		cert, err := content.parse()
-		if err == nil {
-			err = checkTime(p.files, cert, time.Now())
-		}
-		if err != nil {
-			s.refuse(p, err)
-			continue
-		}
-		p.cert, p.sum, p.lastWarning = cert, content.sum(), ""
-		changed = true
-		s.log.Info("certificate reloaded", telemetry.KeyFile, p.files.Cert, telemetry.KeyNotAfter, cert.Leaf.NotAfter)
-		s.warnOfChain(p.files, cert)
 	}
 	if changed {
 		s.replaceSetLocked()
 	}
 	return changed
-}
-
-// refuse logs a warning about a pair, once for each fault.
-func (s *Store) refuse(p *pair, err error) {
-	if p.lastWarning == err.Error() {
-		return
-	}
-	p.lastWarning = err.Error()
-	s.log.Warn("certificate not reloaded, the one before is still served",
-		telemetry.KeyError, err, telemetry.KeyFile, p.files.Cert, telemetry.KeyNotAfter, p.cert.Leaf.NotAfter)
 }
 
 // GetCertificate returns the certificate for a handshake. It is for tls.Config.GetCertificate.

@@ -329,8 +329,8 @@ func FuzzParse(f *testing.F) {
 	f.Add(i.key, i.cert)
 	f.Add([]byte("-----BEGIN CERTIFICATE-----\n-----END CERTIFICATE-----\n"), []byte("0"))
 	f.Fuzz(func(t *testing.T, cert, key []byte) {
-		c := &filePair{files: conf.Certificate{Cert: "c", Key: "k"}, cert: cert, key: key}
-		if got, err := c.parse(); (got == nil) == (err == nil) {
+		c := newPair(conf.Certificate{Cert: "c", Key: "k"})
+		if got, err := c.parse([][]byte{cert, key}); (got == nil) == (err == nil) {
 			t.Fatalf("certificate %v, error %v", got, err)
 		} else if err == nil && (got.Leaf == nil || got.PrivateKey == nil) {
 			t.Fatal("half a certificate")

@@ -15,11 +15,10 @@ const recheckAfter = time.Minute
 
 // Run reloads the files when they change, until ctx is done.
 func (s *Store) Run(ctx context.Context) error {
-	follow(ctx, s.poll, s.files, func() {
+	return follow(ctx, s.o.Poll, s.files, func() {
 		s.Check()
 		s.afterCheck()
 	})
-	return nil
 }
 
 // follow calls check at once, when files have changed and every recheckAfter, until ctx is done.
@@ -27,7 +26,7 @@ func (s *Store) Run(ctx context.Context) error {
 // It polls, because file systems report too little: nothing over a network, and nothing here when a link further
 // up in the path changes. A certificate and its key are written one after the other, and do not match in between.
 // So they are checked when they have stayed the same from one look to the next.
-func follow(ctx context.Context, poll time.Duration, paths []string, check func()) {
+func follow(ctx context.Context, poll time.Duration, paths []string, check func()) error {
 	var last []os.FileInfo
 	var checked time.Time // zero: check at once, because the files may have changed since they were opened
 	changed := false
@@ -40,6 +39,7 @@ func follow(ctx context.Context, poll time.Duration, paths []string, check func(
 			checked, changed = time.Now(), !steady
 		}
 	}
+	return nil
 }
 
 // states returns the state of each file, nil for a missing one.

@@ -7,8 +7,12 @@ import (
 	"crypto/tls"
 	"encoding/binary"
 	"errors"
+	"maps"
+	"slices"
 	"sync"
 	"time"
+
+	"sluice/internal/must"
 )
 
 const (
@@ -39,9 +43,7 @@ type ticketSecret struct {
 
 // NewTickets returns Tickets with one new secret.
 func NewTickets(now time.Time) *Tickets {
-	t := &Tickets{configs: make(map[string]*tls.Config)}
-	t.secrets = []ticketSecret{newTicketSecret(now)}
-	return t
+	return &Tickets{secrets: []ticketSecret{newTicketSecret(now)}, configs: make(map[string]*tls.Config)}
 }
 
 func newTicketSecret(now time.Time) ticketSecret {
@@ -69,11 +71,7 @@ func (t *Tickets) Config(scope string, fresh func() *tls.Config) *tls.Config {
 func (t *Tickets) Retain(named func(scope string) bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for scope := range t.configs {
-		if !named(scope) {
-			delete(t.configs, scope)
-		}
-	}
+	maps.DeleteFunc(t.configs, func(scope string, _ *tls.Config) bool { return !named(scope) })
 }
 
 // Rotate makes a new secret when the current one is a day old. It removes secrets that are too old for any
@@ -104,10 +102,7 @@ func (t *Tickets) setAllLocked() {
 func (t *Tickets) setLocked(scope string, c *tls.Config) {
 	keys := make([][32]byte, 0, len(t.secrets))
 	for _, s := range t.secrets {
-		key, err := hkdf.Key(sha256.New, s.secret[:], nil, "sluice session tickets\x00"+scope, 32)
-		if err != nil {
-			panic("BUG: " + err.Error()) // only for a length that SHA-256 cannot provide
-		}
+		key := must.Get(hkdf.Key(sha256.New, s.secret[:], nil, "sluice session tickets\x00"+scope, 32))
 		keys = append(keys, [32]byte(key))
 	}
 	c.SetSessionTicketKeys(keys)
@@ -133,10 +128,9 @@ func (t *Tickets) Import(b []byte) error {
 		return errTickets
 	}
 	var secrets []ticketSecret
-	for ; len(b) > 0; b = b[exportedSize:] {
-		s := ticketSecret{made: time.Unix(int64(binary.LittleEndian.Uint64(b)), 0)}
-		copy(s.secret[:], b[8:])
-		secrets = append(secrets, s)
+	for one := range slices.Chunk(b, exportedSize) {
+		made := time.Unix(int64(binary.LittleEndian.Uint64(one)), 0)
+		secrets = append(secrets, ticketSecret{made, [secretBytes]byte(one[8:])})
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
