@@ -44,13 +44,6 @@ type Options struct {
 	// MaxAge is how long the key set may be cached, sent as Cache-Control. Default: 15s, like Auth0.
 	// Negative: the header is not sent.
 	MaxAge time.Duration
-
-	// People are the users that can log in. Default: one for each role of sluice's operators, and one
-	// without a role.
-	People []Person
-
-	// Now is the clock of iat and exp. Default: time.Now.
-	Now func() time.Time
 }
 
 // Issuer signs tokens and publishes its keys; it is an http.Handler.
@@ -73,12 +66,6 @@ func New(o Options) (*Issuer, error) {
 	o.Audience, o.MaxAge = cmp.Or(o.Audience, DefaultAudience), cmp.Or(o.MaxAge, 15*time.Second)
 	if o.Generate == nil {
 		o.Generate = Generate
-	}
-	if o.Now == nil {
-		o.Now = time.Now
-	}
-	if o.People == nil {
-		o.People = people
 	}
 	i := &Issuer{opts: o, keys: slices.Clone(o.Keys), codes: map[string]authCode{}}
 	if len(i.keys) == 0 {
@@ -175,7 +162,7 @@ func (i *Issuer) Token(c Claims) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	now := i.opts.Now()
+	now := time.Now()
 	claims := jwt.MapClaims{
 		"iss":         i.opts.URL,
 		"sub":         cmp.Or(c.Subject, "auth0|demo"),

@@ -16,15 +16,15 @@ import (
 	"time"
 )
 
-// Person is a user who can log in at the authorization endpoint.
-type Person struct {
+// person is a user who can log in at the authorization endpoint.
+type person struct {
 	Name        string // also the value of login_hint
 	Email       string
 	Permissions []string
 }
 
-// people are the default users: one for each role of sluice's operators, and one without a role.
-var people = []Person{
+// people are the users: one for each role of sluice's operators, and one without a role.
+var people = []person{
 	{"ada", "ada@sluice.example", []string{"sluice:admin"}},
 	{"otto", "otto@sluice.example", []string{"sluice:operator"}},
 	{"vera", "vera@sluice.example", []string{"sluice:viewer"}},
@@ -33,7 +33,7 @@ var people = []Person{
 
 // authCode is the log-in for which a code was issued.
 type authCode struct {
-	person                                       Person
+	person
 	client, redirect, challenge, nonce, audience string
 	until                                        time.Time
 }
@@ -77,14 +77,14 @@ func (i *Issuer) serveAuthorize(w http.ResponseWriter, r *http.Request) {
 		answer(url.Values{"error": {"invalid_request"}, "error_description": {"a client_id, response_type=code and a code_challenge with S256 are needed"}})
 		return
 	}
-	at := slices.IndexFunc(i.opts.People, func(p Person) bool { return p.Name == q.Get("login_hint") })
+	at := slices.IndexFunc(people, func(p person) bool { return p.Name == q.Get("login_hint") })
 	if at < 0 {
 		type choice struct {
-			Person
+			person
 			To string
 		}
 		var choices []choice
-		for _, p := range i.opts.People {
+		for _, p := range people {
 			q.Set("login_hint", p.Name)
 			choices = append(choices, choice{p, "?" + q.Encode()})
 		}
@@ -94,10 +94,10 @@ func (i *Issuer) serveAuthorize(w http.ResponseWriter, r *http.Request) {
 	}
 	code := rand.Text()
 	i.mu.Lock()
-	now := i.opts.Now()
+	now := time.Now()
 	maps.DeleteFunc(i.codes, func(_ string, g authCode) bool { return now.After(g.until) })
 	i.codes[code] = authCode{
-		person: i.opts.People[at], client: q.Get("client_id"), redirect: q.Get("redirect_uri"), challenge: q.Get("code_challenge"),
+		person: people[at], client: q.Get("client_id"), redirect: q.Get("redirect_uri"), challenge: q.Get("code_challenge"),
 		nonce: q.Get("nonce"), audience: q.Get("audience"), until: now.Add(codeTTL),
 	}
 	i.mu.Unlock()
@@ -129,7 +129,7 @@ func (i *Issuer) redeem(w http.ResponseWriter, r *http.Request) {
 	i.mu.Unlock()
 	sum := sha256.Sum256([]byte(r.Form.Get("code_verifier")))
 	client, _, _ := r.BasicAuth()
-	if !known || i.opts.Now().After(g.until) || cmp.Or(r.Form.Get("client_id"), client) != g.client || r.Form.Get("redirect_uri") != g.redirect ||
+	if !known || time.Now().After(g.until) || cmp.Or(r.Form.Get("client_id"), client) != g.client || r.Form.Get("redirect_uri") != g.redirect ||
 		subtle.ConstantTimeCompare([]byte(base64.RawURLEncoding.EncodeToString(sum[:])), []byte(g.challenge)) != 1 {
 		answer(w, http.StatusBadRequest, map[string]string{"error": "invalid_grant", "error_description": "the code is not one for this client and verifier"})
 		return
