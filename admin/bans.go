@@ -22,7 +22,7 @@ type Bans interface {
 	Add(bans.Entry) (bans.Entry, error)
 	Remove(bans.List, bans.Target) (bool, error)
 	Hits(context.Context) map[string]uint64 // by target, on all nodes that answer
-	Nodes(context.Context, bans.List, bans.Target) BanNodes
+	NodesWith(context.Context, bans.List, bans.Target) BanNodes
 	Suspects(context.Context) (items []Suspect, missing []string) // of all nodes that answer
 	GeoIP(netip.Addr) (country, asn string)
 }

@@ -98,7 +98,7 @@ func (s *Server) showBan(kind string, lists ...bans.List) handler {
 			return c.ok(struct {
 				Ban
 				BanNodes
-			}{b, s.deps.Bans.Nodes(c.r.Context(), l, t)})
+			}{b, s.deps.Bans.NodesWith(c.r.Context(), l, t)})
 		}
 		return notFound(kind, t.String())
 	}

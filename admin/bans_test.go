@@ -35,7 +35,7 @@ func newFakeBans() fakeBans {
 	return fakeBans{s.book}
 }
 
-func (b fakeBans) Nodes(_ context.Context, l bans.List, t bans.Target) BanNodes {
+func (b fakeBans) NodesWith(_ context.Context, l bans.List, t bans.Target) BanNodes {
 	if b.Find(l, t) == nil {
 		return BanNodes{Nodes: []string{}, Waiting: []string{"gw-1"}, Missing: []string{"gw-2"}}
 	}

@@ -39,9 +39,9 @@ type call struct {
 func (s *Server) serve(pattern string, needed Role, h handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		now := time.Now()
-		c := &call{s: s, w: w, r: r, pattern: pattern, id: telemetry.NewRequestID(now), from: s.addressOf(r), status: http.StatusOK}
-		if given := r.Header.Get("X-Request-Id"); telemetry.ValidRequestID(given) {
-			c.id = given
+		c := &call{s: s, w: w, r: r, pattern: pattern, from: s.addressOf(r), status: http.StatusOK}
+		if c.id = r.Header.Get("X-Request-Id"); !telemetry.ValidRequestID(c.id) {
+			c.id = telemetry.NewRequestID(now)
 		}
 		w.Header().Set("X-Request-Id", c.id)
 		if r.Method == http.MethodDelete { // a DELETE has no body for the reason
@@ -182,14 +182,14 @@ func (c *call) decodeAs(pattern string, body []byte, v any) error {
 }
 
 func malformedError(err error) *APIError {
-	return &APIError{Status: http.StatusBadRequest, Word: "bad-request", Title: "Malformed request", Detail: "The body is not the JSON that this call takes: " + err.Error() + "."}
+	return malformed("The body is not the JSON that this call takes: " + err.Error() + ".")
 }
 
 // body reads the whole body.
 func (c *call) body() ([]byte, error) {
 	body, err := io.ReadAll(http.MaxBytesReader(c.w, c.r.Body, maxBody))
 	if err != nil {
-		return nil, &APIError{Status: http.StatusRequestEntityTooLarge, Word: "body-too-large", Title: "Request body too large", Detail: "The body is larger than 4 MiB, or did not arrive completely."}
+		return nil, tooLarge("The body is larger than 4 MiB, or did not arrive completely.")
 	}
 	return body, nil
 }

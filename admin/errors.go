@@ -4,9 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strconv"
 	"strings"
-	"time"
 
 	"sluice/internal/problem"
 )
@@ -17,14 +15,11 @@ type Fault = problem.Fault
 // APIError is an error that is sent to the caller as it is. Handlers return it. Any other error is logged and
 // answered with 500.
 type APIError struct {
-	Status     int
-	Word       string // last part of the problem type's URL
-	Title      string // the same for every problem of the type
-	Detail     string
-	Faults     []Fault
-	RetryAfter time.Duration
-
-	challenge string
+	Status int
+	Word   string // last part of the problem type's URL
+	Title  string // the same for every problem of the type
+	Detail string
+	Faults []Fault
 }
 
 func (e *APIError) Error() string {
@@ -38,15 +33,35 @@ func (e *APIError) Error() string {
 	return text
 }
 
-// notFound is the error for an object that does not exist.
-func notFound(kind, id string) *APIError {
-	return &APIError{Status: http.StatusNotFound, Word: "not-found", Title: "Not found", Detail: fmt.Sprintf("There is no %s %q.", kind, id)}
+// errorsOf returns a function that makes errors of one type, which differ in their detail.
+func errorsOf(status int, word, title string) func(detail string) *APIError {
+	return func(detail string) *APIError {
+		return &APIError{Status: status, Word: word, Title: title, Detail: detail}
+	}
 }
 
-// conflict is the error for a call that the current state does not allow.
-func conflict(detail string) *APIError {
-	return &APIError{Status: http.StatusConflict, Word: "conflict", Title: "Not possible now", Detail: detail}
-}
+// The types of errors.
+var (
+	malformed        = errorsOf(http.StatusBadRequest, "bad-request", "Malformed request")
+	unauthenticated  = errorsOf(http.StatusUnauthorized, "unauthenticated", "Authentication required")
+	roleMissing      = errorsOf(http.StatusForbidden, "forbidden", "Role missing")
+	crossOrigin      = errorsOf(http.StatusForbidden, "cross-origin", "Another site's page")
+	absent           = errorsOf(http.StatusNotFound, "not-found", "Not found")
+	wrongMethod      = errorsOf(http.StatusMethodNotAllowed, "method-not-allowed", "Method not allowed")
+	conflict         = errorsOf(http.StatusConflict, "conflict", "Not possible now") // the current state forbids it
+	pageGone         = errorsOf(http.StatusGone, "gone", "Page is gone")
+	changedMeanwhile = errorsOf(http.StatusPreconditionFailed, "changed-meanwhile", "Changed meanwhile")
+	tooLarge         = errorsOf(http.StatusRequestEntityTooLarge, "body-too-large", "Request body too large")
+	unknownHost      = errorsOf(http.StatusMisdirectedRequest, "misdirected", "Unknown host")
+	tlsRequired      = errorsOf(http.StatusMisdirectedRequest, "misdirected", "TLS required")
+	unconditional    = errorsOf(http.StatusPreconditionRequired, "precondition-required", "Precondition required")
+	tooManyFailures  = errorsOf(http.StatusTooManyRequests, "too-many-failures", "Too many failed logins")
+	internalError    = errorsOf(http.StatusInternalServerError, "internal", "Internal error")
+	unavailable      = errorsOf(http.StatusServiceUnavailable, "unavailable", "Not available now") // a dependency is down
+)
+
+// notFound is the error for an object that does not exist.
+func notFound(kind, id string) *APIError { return absent(fmt.Sprintf("There is no %s %q.", kind, id)) }
 
 // invalid is the error for an invalid request, with its faults.
 func invalid(faults ...Fault) *APIError {
@@ -64,43 +79,36 @@ func badMember(pointer, detail string) *APIError {
 	return invalid(Fault{Pointer: pointer, Detail: detail})
 }
 
-// unavailable is the error for a dependency that is down.
-func unavailable(detail string) *APIError {
-	return &APIError{Status: http.StatusServiceUnavailable, Word: "unavailable", Title: "Not available now", Detail: detail, RetryAfter: 5 * time.Second}
-}
-
 // hasStatus reports whether err is an *APIError with this status.
 func hasStatus(err error, status int) bool {
 	refused, ok := errors.AsType[*APIError](err)
 	return ok && refused.Status == status
 }
 
-// refuse answers a request that has not become a call.
-func refuse(w http.ResponseWriter, r *http.Request, status int, word, title, detail string) {
-	p := problem.Problem{Type: problem.DocsURL + word, Title: title, Status: status, Detail: detail}
+// write answers a request with the error. requestID is empty for one that has not become a call.
+func (e *APIError) write(w http.ResponseWriter, r *http.Request, requestID string) {
+	switch e.Status {
+	case http.StatusUnauthorized:
+		w.Header().Set("WWW-Authenticate", `Bearer realm="sluice admin"`)
+	case http.StatusServiceUnavailable:
+		w.Header().Set("Retry-After", "5")
+	}
+	p := problem.Problem{
+		Type: problem.DocsURL + e.Word, Title: e.Title, Status: e.Status, Detail: e.Detail,
+		RequestID: requestID, Faults: e.Faults,
+	}
 	p.Write(w, r.Method == http.MethodHead)
 }
 
 // writeError answers with the error, and returns the status.
 func (c *call) writeError(err error) int {
-	apiErr, isAPIError := errors.AsType[*APIError](err)
-	if !isAPIError {
+	refusal, ok := errors.AsType[*APIError](err)
+	if !ok {
 		c.s.deps.Log.Error("admin call failed", "call", c.pattern, "error", err, "request_id", c.id)
-		apiErr = &APIError{Status: http.StatusInternalServerError, Word: "internal", Title: "Internal error", Detail: "The gateway failed on this request; it was logged."}
+		refusal = internalError("The gateway failed on this request; it was logged.")
 	}
-	h := c.w.Header()
-	if apiErr.challenge != "" {
-		h.Set("WWW-Authenticate", apiErr.challenge)
-	}
-	if apiErr.RetryAfter > 0 {
-		h.Set("Retry-After", strconv.FormatInt(int64((apiErr.RetryAfter+time.Second-1)/time.Second), 10))
-	}
-	p := problem.Problem{
-		Type: problem.DocsURL + apiErr.Word, Title: apiErr.Title, Status: apiErr.Status, Detail: apiErr.Detail,
-		RequestID: c.id, Faults: apiErr.Faults,
-	}
-	p.Write(c.w, c.r.Method == http.MethodHead)
-	return apiErr.Status
+	refusal.write(c.w, c.r, c.id)
+	return refusal.Status
 }
 
 // asSentence returns an error's text as a sentence.

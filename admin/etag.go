@@ -2,7 +2,6 @@ package admin
 
 import (
 	"fmt"
-	"net/http"
 	"strconv"
 	"strings"
 
@@ -52,21 +51,8 @@ func (c *call) ifMatchOrAny() (int64, error) {
 // mustNotExist reports whether the caller only wants to create (If-None-Match: *, RFC 9110 §13.1.2).
 func (c *call) mustNotExist() bool { return c.r.Header.Get("If-None-Match") == "*" }
 
-// changedMeanwhile is the error when somebody else has changed the object first.
-func changedMeanwhile(detail string) *APIError {
-	return &APIError{Status: http.StatusPreconditionFailed, Word: "changed-meanwhile", Title: "Changed meanwhile", Detail: detail}
-}
-
-// stale is changedMeanwhile for an object whose current revision is now.
+// stale is the error when somebody else has changed the object first. now is its current revision.
 func stale(kind, id string, now int64) *APIError {
-	return changedMeanwhile(fmt.Sprintf("The %s %q is at revision %d by now; read it again and repeat the change.", kind, id, now))
-}
-
-// preconditionRequired is the error for a PUT that would replace an object that its caller may never have seen
-// (RFC 6585 §3).
-func preconditionRequired(kind, id string, now int64) *APIError {
-	return &APIError{
-		Status: http.StatusPreconditionRequired, Word: "precondition-required", Title: "Precondition required",
-		Detail: fmt.Sprintf("The %s %q exists, and PUT replaces it completely. Confirm this with If-Match: \"%d\", or with If-Match: * for any revision.", kind, id, now),
-	}
+	return changedMeanwhile(
+		fmt.Sprintf("The %s %q is at revision %d by now; read it again and repeat the change.", kind, id, now))
 }

@@ -24,13 +24,8 @@ func (s *Server) explanationOf(c *call, id string) (*trace.Explanation, []string
 		return nil, nil, notFound("request", id)
 	}
 	x, missing, err := s.deps.Explain(c.r.Context(), id)
-	if err != nil {
-		return nil, nil, err
+	if err == nil && x == nil {
+		err = absent("No node has the request " + id + " in memory or in its access log.")
 	}
-	if x == nil {
-		r := notFound("request", id)
-		r.Detail = "No node has the request " + id + " in memory or in its access log."
-		return nil, nil, r
-	}
-	return x, missing, nil
+	return x, missing, err
 }

@@ -5,7 +5,7 @@ import (
 	"crypto/subtle"
 	"errors"
 	"fmt"
-	"net/http"
+	"strconv"
 	"strings"
 	"time"
 
@@ -18,10 +18,8 @@ var ErrStaleToken = errors.New("the token has expired")
 // ErrNoKeys marks a token that cannot be verified because the provider's keys were never loaded.
 var ErrNoKeys = errors.New("the identity provider's keys are not available")
 
-const challenge = `Bearer realm="sluice admin"`
-
 // login identifies the caller by a bearer token or by the session of the web page. An error is an *APIError.
-func (s *Server) login(c *call) error {
+func (s *Server) login(c *call) (err error) {
 	given := c.r.Header.Get("Authorization")
 	if given == "" {
 		return s.resumeSession(c)
@@ -30,10 +28,7 @@ func (s *Server) login(c *call) error {
 	if token == "" || !strings.EqualFold(scheme, "Bearer") {
 		return unauthenticated("An operator's bearer token is required.")
 	}
-	by, err := s.verifyToken(c, token)
-	if err == nil {
-		c.by = by
-	}
+	c.by, err = s.verifyToken(c, token)
 	return err
 }
 
@@ -42,24 +37,21 @@ func (s *Server) login(c *call) error {
 // An address with many failures must wait even with a correct token. Otherwise it could continue to guess.
 func (s *Server) verifyToken(c *call, token string) (Operator, error) {
 	if wait := s.throttle.wait(c.from); wait > 0 {
-		return Operator{}, &APIError{
-			Status: http.StatusTooManyRequests, Word: "too-many-failures", Title: "Too many failed logins",
-			Detail: "Too many tokens from this address were wrong. Wait, then try again.", RetryAfter: wait,
-		}
+		c.w.Header().Set("Retry-After", strconv.FormatInt(int64((wait+time.Second-1)/time.Second), 10))
+		return Operator{}, tooManyFailures("Too many tokens from this address were wrong. Wait, then try again.")
 	}
 	by, err := s.operatorOf(c, token)
-	if err == nil {
+	switch {
+	case err == nil:
 		return by, nil
-	}
-	if errors.Is(err, ErrStaleToken) {
+	case errors.Is(err, ErrStaleToken):
 		return Operator{}, unauthenticated("The token has expired.")
-	}
-	if errors.Is(err, ErrNoKeys) {
-		return Operator{}, unavailable("The identity provider of operators cannot be reached, so that this token cannot be verified. The bootstrap token works.")
+	case errors.Is(err, ErrNoKeys):
+		return Operator{}, unavailable("The identity provider of operators cannot be reached, " +
+			"so that this token cannot be verified. The bootstrap token works.")
 	}
 	s.throttle.failed(c.from)
-	s.failures.Add(1)
-	s.deps.Log.Warn("admin login failed", telemetry.KeyClient, c.from.String(), telemetry.KeyError, err.Error())
+	s.loginFailed(c, err)
 	return Operator{}, unauthenticated("The token is not one of an operator.")
 }
 
@@ -83,15 +75,13 @@ func (s *Server) operatorOf(c *call, token string) (Operator, error) {
 	return s.deps.Operators.Operator(c.r.Context(), token)
 }
 
-func unauthenticated(detail string) *APIError {
-	return &APIError{Status: http.StatusUnauthorized, Word: "unauthenticated", Title: "Authentication required", Detail: detail, challenge: challenge}
+func (s *Server) loginFailed(c *call, err error) {
+	s.failures.Add(1)
+	s.deps.Log.Warn("admin login failed", telemetry.KeyClient, c.from.String(), telemetry.KeyError, err.Error())
 }
 
 func forbidden(by Operator, needed Role) *APIError {
-	return &APIError{
-		Status: http.StatusForbidden, Word: "forbidden", Title: "Role missing",
-		Detail: fmt.Sprintf("This needs the role %s; %s has the role %s.", needed, by.Name, by.Role),
-	}
+	return roleMissing(fmt.Sprintf("This needs the role %s; %s has the role %s.", needed, by.Name, by.Role))
 }
 
 // mayGoOn reports whether the operator who began a stream could begin it now, and otherwise logs why not. A token

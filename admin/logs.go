@@ -26,11 +26,7 @@ const (
 )
 
 // ParseLogQuery reads the parameters of a search. Times are RFC 3339, or how long ago: 1h, 7d.
-func ParseLogQuery(v url.Values, now time.Time) (segment.Query, []Fault) {
-	return parseLogQuery(v, now, nil)
-}
-
-func parseLogQuery(v url.Values, now time.Time, geoIP GeoIP) (segment.Query, faultList) {
+func ParseLogQuery(v url.Values, now time.Time, geoIP GeoIP) (segment.Query, faultList) {
 	q := segment.Query{
 		RequestID: v.Get("request_id"), Tenant: v.Get("tenant"), Route: v.Get("route"), Status: v.Get("status"),
 		Grep: v.Get("grep"), After: v.Get("after"),
@@ -78,7 +74,7 @@ func (c *call) logQuery(conditions url.Values) (name string, q segment.Query, er
 	if name == "payload" && c.by.Role < RoleOperator {
 		return "", q, forbidden(c.by, RoleOperator)
 	}
-	q, faults := parseLogQuery(conditions, time.Now(), c.s.deps.Bans.GeoIP)
+	q, faults := ParseLogQuery(conditions, time.Now(), c.s.deps.Bans.GeoIP)
 	faults.scope(conditions)
 	return name, q, faults.err()
 }
@@ -94,7 +90,8 @@ func (c *call) fileQuery() (name, path string, q segment.Query, err error) {
 }
 
 func notInFile(name string) error {
-	return conflict(fmt.Sprintf("The %s log is not written to a file, and so cannot be searched here; see logs.%[1]s.file.", name))
+	return conflict(fmt.Sprintf("The %s log is not written to a file, and so cannot be searched here; "+
+		"see logs.%[1]s.file.", name))
 }
 
 func (s *Server) searchLog(c *call) error {
@@ -129,10 +126,7 @@ func (s *Server) searchLog(c *call) error {
 func searchError(err error) error {
 	switch {
 	case errors.Is(err, segment.ErrGone):
-		return &APIError{
-			Status: http.StatusGone, Word: "gone", Title: "Page is gone",
-			Detail: "The file of this page was removed by age.",
-		}
+		return pageGone("The file of this page was removed by age.")
 	case errors.Is(err, context.DeadlineExceeded):
 		return unavailable("The search took longer than " + maxSearch.String() + "; narrow it with since and until.")
 	}

@@ -95,7 +95,7 @@ func SearchSlice(ctx context.Context, log LogSource, query LogQuery) (*LogSlice,
 		s.NotInFile = true
 		return s, nil
 	}
-	q, faults := parseLogQuery(query.Conditions, time.Now(), log.GeoIP)
+	q, faults := ParseLogQuery(query.Conditions, time.Now(), log.GeoIP)
 	if len(faults) > 0 {
 		return nil, errors.New("a condition of another version: " + faults[0].Parameter)
 	}

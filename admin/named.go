@@ -102,8 +102,9 @@ func (c *call) putRevision(kind, id string) (match int64, status int, err error)
 		return 0, 0, stale(kind, id, now.Revision)
 	case !there && (match == noIfMatch || c.mustNotExist()):
 		return store.NoRevision, http.StatusCreated, nil
-	case match == noIfMatch:
-		return 0, 0, preconditionRequired(kind, id, now.Revision)
+	case match == noIfMatch: // the caller may never have seen the object (RFC 6585 §3)
+		return 0, 0, unconditional(fmt.Sprintf(`The %s %q exists, and PUT replaces it completely. `+
+			`Confirm this with If-Match: "%d", or with If-Match: * for any revision.`, kind, id, now.Revision))
 	case !there: // RFC 9110 §13.1.1: * needs an existing object
 		return 0, 0, changedMeanwhile(fmt.Sprintf("There is no %s %q.", kind, id))
 	}

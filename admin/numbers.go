@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"math/big"
 	"regexp"
+
+	"sluice/internal/jsonedit"
 )
 
 // smallFloat matches a number that is short enough to be computed.
@@ -28,17 +30,14 @@ func wholeNumbers(body []byte) []byte {
 
 // tokenLength returns the length of the text or number with which b begins, and else 1.
 func tokenLength(b []byte) int {
-	n := 1
 	switch c := b[0]; {
 	case c == '"':
-		for ; n < len(b) && b[n] != '"'; n++ {
-			if b[n] == '\\' {
-				n++
-			}
+		if end := jsonedit.StringEnd(b, 0); end > 0 {
+			return end
 		}
-		return min(n+1, len(b))
+		return len(b)
 	case c == '-' || '0' <= c && c <= '9':
 		return len(b) - len(bytes.TrimLeft(b, "-+.eE0123456789"))
 	}
-	return n
+	return 1
 }

@@ -124,12 +124,11 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Referrer-Policy", "no-referrer")
 	switch {
 	case !isProbe(r.URL.Path) && !s.allowsHost(r.Host):
-		refuse(w, r, http.StatusMisdirectedRequest, "misdirected", "Unknown host",
-			"The admin listener does not answer to the name "+shorten(r.Host)+
-				": use the machine's address, or add the name to admin.hosts of the configuration.")
+		unknownHost("The admin listener does not answer to the name "+shorten(r.Host)+
+			": use the machine's address, or add the name to admin.hosts of the configuration.").write(w, r, "")
 	case s.needsTLS(r):
-		refuse(w, r, http.StatusMisdirectedRequest, "misdirected", "TLS required",
-			"Other machines must call the admin listener with TLS: use https://"+shorten(r.Host)+".")
+		tlsRequired("Other machines must call the admin listener with TLS: use https://"+shorten(r.Host)+".").
+			write(w, r, "")
 	default:
 		s.mux.ServeHTTP(w, r)
 	}
@@ -150,12 +149,11 @@ func (s *Server) unrouted(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	if len(allowed) == 0 {
-		refuse(w, r, http.StatusNotFound, "not-found", "Not found", "The admin listener has no such path.")
+		absent("The admin listener has no such path.").write(w, r, "")
 		return
 	}
 	w.Header().Set("Allow", strings.Join(allowed, ", "))
-	refuse(w, r, http.StatusMethodNotAllowed, "method-not-allowed", "Method not allowed",
-		"The path exists, but not for this method; see the Allow header.")
+	wrongMethod("The path exists, but not for this method; see the Allow header.").write(w, r, "")
 }
 
 // toPage sends a browser to the web page. A script gets an error that it can read.
@@ -164,8 +162,7 @@ func toPage(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, "/ui/", http.StatusFound)
 		return
 	}
-	refuse(w, r, http.StatusNotFound, "not-found", "Not found",
-		"The web page is at /ui/, the API's reference at /api/v1/reference.")
+	absent("The web page is at /ui/, the API's reference at /api/v1/reference.").write(w, r, "")
 }
 
 // EndStreams ends streams that have no end of their own, such as a log that is followed. Pass it to

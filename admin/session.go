@@ -138,7 +138,7 @@ func (s *Server) resumeSession(c *call) error {
 	if x == nil || x.Operator.Role == RoleNone {
 		return unauthenticated("An operator's bearer token, or a session of the web page, is required.")
 	}
-	if err := s.sameOrigin(c.r); err != nil {
+	if err := sameOrigin(c.r); err != nil {
 		return err
 	}
 	if c.r.Header.Get(idleHeader) != "true" {
@@ -148,13 +148,10 @@ func (s *Server) resumeSession(c *call) error {
 	return nil
 }
 
-func (s *Server) sameOrigin(r *http.Request) error {
-	if err := new(http.CrossOriginProtection).Check(r); err != nil {
-		return &APIError{
-			Status: http.StatusForbidden, Word: "cross-origin", Title: "Another site's page",
-			Detail: "A page of another origin made this call with the operator's session. " +
-				"A proxy in front of this listener must pass on the Host header.",
-		}
+func sameOrigin(r *http.Request) error {
+	if new(http.CrossOriginProtection).Check(r) != nil {
+		return crossOrigin("A page of another origin made this call with the operator's session. " +
+			"A proxy in front of this listener must pass on the Host header.")
 	}
 	return nil
 }

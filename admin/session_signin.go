@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/http"
 	"net/url"
 	"time"
@@ -80,7 +79,7 @@ func (s *Server) whoAmI(c *call) error {
 
 // signIn begins a session in one of three ways.
 func (s *Server) signIn(c *call) error {
-	if err := s.sameOrigin(c.r); err != nil { // otherwise another site could sign its visitor in as another operator
+	if err := sameOrigin(c.r); err != nil { // otherwise another site could sign its visitor in as another operator
 		return err
 	}
 	var body struct{ Token, Link, Code, State string }
@@ -112,11 +111,8 @@ func (s *Server) signIn(c *call) error {
 	if by.Role == RoleNone {
 		s.deps.Log.Warn("an operator without a role signed in",
 			telemetry.KeyClient, c.from.String(), telemetry.KeyName, by.Name)
-		return &APIError{
-			Status: http.StatusForbidden, Word: "forbidden", Title: "Role missing",
-			Detail: fmt.Sprintf("%s is known to the provider, but has none of the roles viewer, operator and admin "+
-				"here; see admin.oidc.roles_claim.", displayName(by)),
-		}
+		return roleMissing(displayName(by) + " is known to the provider, but has none of the roles viewer, operator " +
+			"and admin here; see admin.oidc.roles_claim.")
 	}
 	c.by, c.session = by, x
 	c.setSubject("session", "")
@@ -132,7 +128,7 @@ func displayName(by Operator) string { return cmp.Or(by.Display, by.Name) }
 // signOut ends the session on every node. If the operator has logged in at the provider, it answers where to end the
 // session there. It does not depend on the provider, which may be down.
 func (s *Server) signOut(c *call) error {
-	if err := s.sameOrigin(c.r); err != nil {
+	if err := sameOrigin(c.r); err != nil {
 		return err
 	}
 	x := s.endSession(c)
@@ -161,9 +157,8 @@ func origin(r *http.Request) *url.URL {
 	return u
 }
 
-func (s *Server) noProvider() error {
-	return conflict("The configuration has no identity provider for operators (admin.oidc). Sign in with the token.")
-}
+var errNoProvider = conflict("The configuration has no identity provider for operators (admin.oidc). " +
+	"Sign in with the token.")
 
 // browserKey returns the key to which the browser's log-ins are bound, or "".
 func browserKey(r *http.Request) string {
@@ -181,12 +176,12 @@ func browserKey(r *http.Request) string {
 // API, because a browser does not send a strict cookie with a redirect from another site, but does with a call
 // of the page.
 func (s *Server) authorize(c *call) error {
-	if err := s.sameOrigin(c.r); err != nil {
+	if err := sameOrigin(c.r); err != nil {
 		return err
 	}
 	o, ctx := &s.deps.Sessions, c.r.Context()
 	if o.Provider == nil {
-		return s.noProvider()
+		return errNoProvider
 	}
 	key, back := login.BrowserKey(browserKey(c.r)), origin(c.r).String()+signInPath
 	address, err := o.Provider.Authorize(ctx, new(login.Attempt).Begin(ctx, o.Store, session.Operators, key, back))
@@ -201,7 +196,7 @@ func (s *Server) authorize(c *call) error {
 func (s *Server) redeem(c *call, state, code string) (g grant, err error) {
 	o, ctx, key := &s.deps.Sessions, c.r.Context(), browserKey(c.r)
 	if o.Provider == nil {
-		return g, s.noProvider()
+		return g, errNoProvider
 	}
 	a, err := login.ResumeAttempt(ctx, o.Store, session.Operators, key, state)
 	if err != nil {
@@ -209,8 +204,7 @@ func (s *Server) redeem(c *call, state, code string) (g grant, err error) {
 	}
 	g.Operator, g.Logout, err = o.Provider.Redeem(ctx, a.Request(key, origin(c.r).String()+signInPath), code)
 	if err != nil {
-		s.failures.Add(1)
-		s.deps.Log.Warn("admin login failed", telemetry.KeyClient, c.from.String(), telemetry.KeyError, err.Error())
+		s.loginFailed(c, err)
 		return g, unauthenticated("The provider's log-in did not succeed: " + asSentence(err))
 	}
 	return g, nil

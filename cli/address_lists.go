@@ -3,10 +3,13 @@ package cli
 import (
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
+
+	"sluice/internal/textfile"
 
 	"github.com/spf13/cobra"
 
@@ -68,7 +71,7 @@ func addressListChange(
 	a view[store.AddressList], verb, short string, change func(*store.AddressList, netip.Prefix),
 ) *cobra.Command {
 	cmd := &cobra.Command{Use: verb + " NAME NETWORK…", Short: short,
-		Args: atLeastTwo("a NAME and at least one NETWORK")}
+		Args: argsFrom(2, math.MaxInt, "a NAME and at least one NETWORK")}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var list store.AddressList
 		path := resource("address-lists", args[0])
@@ -113,7 +116,7 @@ func readNetworks(stdin io.Reader, words []string, action string) ([]netip.Prefi
 			all = append(all, networks...)
 			continue
 		}
-		text, err := readText(stdin, path)
+		text, err := readText(stdin, path, textfile.MaxBytes)
 		if err != nil {
 			return nil, err
 		}

@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"math"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -27,7 +28,7 @@ sluice alerts rules lists all rules in force.`,
 
 func alertRuleSet(a view[store.AlertRule]) *cobra.Command {
 	cmd := &cobra.Command{Use: "set NAME CONDITION", Short: "Set a rule"}
-	cmd.Args = atLeastTwo(`a NAME and a CONDITION, such as "> 5% for 2m"`)
+	cmd.Args = argsFrom(2, math.MaxInt, `a NAME and a CONDITION, such as "> 5% for 2m"`)
 	cmd.Flags().Bool("dry-run", false, "say what would be written, and write nothing")
 	addReason(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

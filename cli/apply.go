@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/internal/textfile"
+
 	"github.com/spf13/cobra"
 )
 
@@ -58,7 +60,6 @@ func readDecisions(ctx context.Context, t *Target) (*decisions, error) {
 }
 
 func newApply() *cobra.Command {
-	var dry, prune bool
 	cmd := &cobra.Command{
 		Use: "apply FILE", Short: "Set the tiers, tenants, address lists, security and alert rules from a file",
 		Long: `apply shows how FILE (- for standard input) differs from the current policies, and writes
@@ -70,17 +71,21 @@ With --dry-run it exits with 1 when there is a difference.`,
 		Example: "  sluice apply --dry-run policies.yaml\n  sluice apply policies.yaml", Args: exactlyOne("FILE"),
 	}
 	target := AddTarget(cmd)
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "show and check the difference, and write nothing")
-	cmd.Flags().BoolVar(&prune, "prune", false, "delete what the file does not name")
+	dry := cmd.Flags().Bool("dry-run", false, "show and check the difference, and write nothing")
+	prune := cmd.Flags().Bool("prune", false, "delete what the file does not name")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		want, err := readPolicies(cmd.InOrStdin(), args[0])
+		text, err := readText(cmd.InOrStdin(), args[0], textfile.MaxBytes)
+		if err != nil {
+			return err
+		}
+		want, err := parsePolicies(args[0], text)
 		if err != nil {
 			return err
 		}
 		for _, w := range want.warnings {
 			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", w)
 		}
-		if prune && want.empty {
+		if *prune && want.empty {
 			return fmt.Errorf("%s is empty: --prune would delete everything; nothing was changed. "+
 				"Write tenants: {} to delete all policies", args[0])
 		}
@@ -88,7 +93,7 @@ With --dry-run it exits with 1 when there is a difference.`,
 		if err != nil {
 			return err
 		}
-		changes := difference(now, want, prune)
+		changes := difference(now, want, *prune)
 		if len(changes) == 0 {
 			fmt.Fprintln(cmd.OutOrStdout(), "no difference")
 			return nil
@@ -115,7 +120,7 @@ With --dry-run it exits with 1 when there is a difference.`,
 		if failed := write(true); failed > 0 {
 			return fmt.Errorf("%d of %d changes are not possible; nothing was changed", failed, len(changes))
 		}
-		if dry {
+		if *dry {
 			fmt.Fprintf(cmd.ErrOrStderr(), "%d to change; run without --dry-run to change them\n", len(changes))
 			return ErrReported
 		}
@@ -141,8 +146,12 @@ func difference(now *decisions, want *policyFile, prune bool) []change {
 	there := now.file.groups()
 	for i, g := range want.groups() {
 		was := there[i].bodies
+		changeOf := func(id string) change {
+			path := resource(g.collection, id)
+			return change{g.called(id), path, now.etags[path], was[id], g.bodies[id]}
+		}
 		for _, id := range slices.Sorted(maps.Keys(g.bodies)) {
-			c := change{g.called(id), resource(g.collection, id), now.etags[resource(g.collection, id)], was[id], g.bodies[id]}
+			c := changeOf(id)
 			if per, ok := c.is["per"]; g.collection == "tiers" && (!ok || per == "") {
 				c.is["per"] = "1h"
 			}
@@ -150,13 +159,10 @@ func difference(now *decisions, want *policyFile, prune bool) []change {
 				made = append(made, c)
 			}
 		}
-		if !prune {
-			continue
-		}
 		var pruned []change
 		for _, id := range slices.Sorted(maps.Keys(was)) {
-			if _, stays := g.bodies[id]; !stays {
-				pruned = append(pruned, change{g.called(id), resource(g.collection, id), now.etags[resource(g.collection, id)], was[id], nil})
+			if c := changeOf(id); prune && c.is == nil {
+				pruned = append(pruned, c)
 			}
 		}
 		gone = append(pruned, gone...)

@@ -118,7 +118,7 @@ func (c banCommand) add(a view[admin.Ban]) *cobra.Command {
 
 // addAll adds an entry for each target. When one of them is not valid, it adds none.
 func (c banCommand) addAll(cmd *cobra.Command, a view[admin.Ban], targets []string, body members) error {
-	if _, err := a.Client(); err != nil {
+	if err := a.connect(); err != nil {
 		return err
 	}
 	const check = "?dry_run=true"

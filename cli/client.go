@@ -10,37 +10,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
 
 	"sluice/admin"
-	"sluice/conf"
 	"sluice/internal/problem"
 )
-
-// Client calls the admin API of one gateway.
-type Client struct {
-	base    string // without a trailing slash
-	token   conf.Secret
-	http    *http.Client
-	timeout time.Duration // of one call
-}
-
-// NewClient returns a client for the gateway whose admin listener has the address, a URL or host:port.
-func NewClient(address string, token conf.Secret) (*Client, error) {
-	// People copy the address from the browser or from a call of the API.
-	base := strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(address, "/"), "/api/v1"), "/ui")
-	if !strings.Contains(base, "://") {
-		base = "http://" + base
-	}
-	u, err := url.Parse(base)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, Usagef("%q is not the address of an admin listener, such as 127.0.0.1:9090", address)
-	}
-	return &Client{base, token, http.DefaultClient, time.Minute}, nil
-}
 
 // apiError is a response that reports no success.
 type apiError struct {
@@ -82,57 +58,67 @@ func memberName(pointer string) string {
 	return strings.Join(names, ".")
 }
 
-// call is [Target.Call] for this client.
-func (c *Client) call(ctx context.Context, method, resource string, body, answer any, header ...string) error {
+// request returns a request to the API with the operator's token.
+func (t *Target) request(ctx context.Context, method, resource string, content io.Reader) (*http.Request, error) {
+	r, err := http.NewRequestWithContext(ctx, method, t.base+resource, content)
+	if err == nil {
+		r.Header.Set("Authorization", "Bearer "+t.secret.Reveal())
+	}
+	return r, err
+}
+
+// Call calls the gateway's admin API, with body as JSON unless it is nil. It decodes a successful response into answer,
+// unless that is nil. Any other response is returned as an *apiError. header has pairs of a name and a value; those
+// with an empty value are left out.
+func (t *Target) Call(ctx context.Context, method, resource string, body, answer any, header ...string) error {
+	if err := t.connect(); err != nil {
+		return err
+	}
 	var content io.Reader
 	if body != nil {
 		text, err := json.Marshal(body)
 		if err != nil {
 			return err
 		}
-		content = bytes.NewReader(text)
+		content, header = bytes.NewReader(text), append(header, "Content-Type", "application/json")
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(t.timeout, time.Minute))
 	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, method, c.base+resource, content)
+	r, err := t.request(ctx, method, resource, content)
 	if err != nil {
 		return err
-	}
-	r.Header.Set("Authorization", "Bearer "+c.token.Reveal())
-	if body != nil {
-		r.Header.Set("Content-Type", "application/json")
 	}
 	for pair := range slices.Chunk(header, 2) {
 		if pair[1] != "" {
 			r.Header.Set(pair[0], pair[1])
 		}
 	}
-	resp, err := c.http.Do(r)
+	resp, err := t.http.Do(r)
 	if unknown, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
-		return fmt.Errorf("%s: %w; name a PEM file with its authority in --admin-ca or $SLUICE_ADMIN_CA", c.base,
+		return fmt.Errorf("%s: %w; name a PEM file with its authority in --admin-ca or $SLUICE_ADMIN_CA", t.base,
 			unknown)
 	}
 	if err != nil {
-		return fmt.Errorf("the gateway does not answer on %s; is it running with this configuration? (%w)", c.base,
+		return fmt.Errorf("the gateway does not answer on %s; is it running with this configuration? (%w)", t.base,
 			errors.Unwrap(err))
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(resp.Body, 256<<20))
 	if err != nil {
-		return fmt.Errorf("read the answer of %s: %w", c.base, err)
+		return fmt.Errorf("read the answer of %s: %w", t.base, err)
 	}
 	switch {
 	case resp.StatusCode == http.StatusUnauthorized:
 		e := apiError{Title: resp.Status}
 		_ = json.Unmarshal(text, &e) // otherwise the status is reported
 		return fmt.Errorf("the gateway on %s refused the operator's token; "+
-			"does it run with another admin.token or data directory? (%v)", c.base, &e)
+			"does it run with another admin.token or data directory? (%v)", t.base, &e)
 	case resp.StatusCode >= 300:
 		e := &apiError{Status: resp.StatusCode, Title: resp.Status}
 		if resp.Header.Get("Content-Type") == problem.ContentType {
 			_ = json.Unmarshal(text, e) // otherwise the status is reported
 		} else if json.Unmarshal(text, answer) != nil {
-			e.Detail = fmt.Sprintf("the gateway on %s answered %s: %.200s", c.base, resp.Status, text)
+			e.Detail = fmt.Sprintf("the gateway on %s answered %s: %.200s", t.base, resp.Status, text)
 		}
 		return e
 	case answer == nil || len(text) == 0:
@@ -148,6 +134,10 @@ func (c *Client) call(ctx context.Context, method, resource string, body, answer
 	return nil
 }
 
+func (t *Target) get(ctx context.Context, resource string, answer any) error {
+	return t.Call(ctx, http.MethodGet, resource, nil, answer)
+}
+
 // listAll returns the items of all pages of a list. path may have filters.
 func listAll[T any](ctx context.Context, t *Target, path string) ([]T, error) {
 	all := []T{}
@@ -160,7 +150,7 @@ func listAll[T any](ctx context.Context, t *Target, path string) ([]T, error) {
 		case err != nil:
 			return nil, err
 		case page.Items == nil: // the API returns an empty list as []
-			return nil, fmt.Errorf("%s is not the admin API, which listens on admin.address", t.connected.base)
+			return nil, fmt.Errorf("%s is not the admin API, which listens on admin.address", t.base)
 		}
 		all = append(all, page.Items...)
 		if after = page.Next; after == "" {

@@ -16,11 +16,14 @@ import (
 // adminURL returns the address at which a configuration's admin listener is called. On its own machine it takes calls
 // without TLS, so that commands there do not depend on the names in its certificate.
 func adminURL(a *conf.Admin) string {
-	address := dialAddress(a.Address)
-	if host, _, _ := net.SplitHostPort(address); a.TLS != nil && !isThisMachine(host) {
-		return "https://" + address
+	host, port, err := net.SplitHostPort(a.Address)
+	if err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) { // it listens on all addresses
+		return net.JoinHostPort("127.0.0.1", port)
 	}
-	return address
+	if a.TLS != nil && !isThisMachine(host) {
+		return "https://" + a.Address
+	}
+	return a.Address
 }
 
 func isThisMachine(host string) bool {
@@ -32,18 +35,21 @@ func isThisMachine(host string) bool {
 	})
 }
 
-// trust makes c accept only certificates of the authorities in a file.
-func (c *Client) trust(file string) error {
+// clientTrusting returns a client that accepts only certificates of the authorities in a file, or without one those of
+// the system.
+func clientTrusting(file string) (*http.Client, error) {
+	if file == "" {
+		return http.DefaultClient, nil
+	}
 	text, err := os.ReadFile(file)
 	if err != nil {
-		return fmt.Errorf("read the authority of the admin listener: %w", err)
+		return nil, fmt.Errorf("read the authority of the admin listener: %w", err)
 	}
 	authorities := x509.NewCertPool()
 	if !authorities.AppendCertsFromPEM(textfile.Decode(text)) {
-		return fmt.Errorf("%s has no certificate in PEM", file)
+		return nil, fmt.Errorf("%s has no certificate in PEM", file)
 	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.TLSClientConfig = &tls.Config{RootCAs: authorities}
-	c.http = &http.Client{Transport: transport}
-	return nil
+	return &http.Client{Transport: transport}, nil
 }

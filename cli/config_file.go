@@ -64,10 +64,11 @@ func exists(path string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// readText returns the text of the file that an argument names. The name - stands for standard input.
-func readText(stdin io.Reader, path string) ([]byte, error) {
+// readText returns the text of the file that an argument names, of at most so many bytes. The name - stands
+// for standard input.
+func readText(stdin io.Reader, path string, most int64) ([]byte, error) {
 	if path == "-" {
-		return textfile.ReadFrom(stdin, textfile.MaxBytes)
+		return textfile.ReadFrom(stdin, most)
 	}
-	return textfile.Read(path)
+	return textfile.ReadUpTo(path, most)
 }

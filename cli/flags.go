@@ -92,10 +92,10 @@ func addEndFlags(cmd *cobra.Command) {
 	cmd.Flags().String("until", "", "end time instead of --for, such as 2026-12-31T18:00:00Z")
 }
 
-// atLeastTwo requires two arguments or more, which the error calls what.
-func atLeastTwo(what string) cobra.PositionalArgs {
+// argsFrom requires from least to most arguments, which the error calls what.
+func argsFrom(least, most int, what string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
-		if len(args) < 2 {
+		if len(args) < least || len(args) > most {
 			return Usagef("%s takes %s", cmd.CommandPath(), what)
 		}
 		return nil
@@ -158,12 +158,9 @@ func limitChange(cmd *cobra.Command) (limit members, changes bool, err error) {
 // exactlyOne requires exactly one argument, which the error calls what.
 func exactlyOne(what string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
-		if len(args) != 1 {
-			return Usagef("%s takes one %s", cmd.CommandPath(), what)
-		}
-		if args[0] == "" { // such as "$URL" without a value
+		if len(args) == 1 && args[0] == "" { // such as "$URL" without a value
 			return Usagef("%s takes one %s; the given one is empty", cmd.CommandPath(), what)
 		}
-		return nil
+		return argsFrom(1, 1, "one "+what)(cmd, args)
 	}
 }

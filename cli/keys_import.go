@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"strings"
@@ -12,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/admin"
-	"sluice/internal/textfile"
 )
 
 // maxKeyFile bounds a file with keys, in bytes.
@@ -42,7 +40,7 @@ otherwise. Keys that exist already stay as they are, so the command can be repea
 		if err != nil {
 			return err
 		}
-		data, err := readKeyFile(cmd, args[0])
+		data, err := readText(cmd.InOrStdin(), args[0], maxKeyFile)
 		if err != nil {
 			return err
 		}
@@ -50,39 +48,31 @@ otherwise. Keys that exist already stay as they are, so the command can be repea
 		if err != nil {
 			return fmt.Errorf("%s: %w", args[0], err)
 		}
-		var client *Client
-		if !*dry {
-			if client, err = target.Client(); err != nil {
-				return err
-			}
+		if *dry {
+			target = nil
+		} else if err := target.connect(); err != nil {
+			return err
 		}
 		for i := range keys {
 			keys[i].tenant = cmp.Or(keys[i].tenant, *tenant)
 			keys[i].name = cmp.Or(keys[i].name, textOf(cmd, "name"), "imported")
 		}
-		return importKeys(cmd, client, keys, common)
+		return importKeys(cmd, target, keys, common)
 	}
 	return cmd
 }
 
-func readKeyFile(cmd *cobra.Command, path string) ([]byte, error) {
-	if path == "-" {
-		return textfile.ReadFrom(cmd.InOrStdin(), maxKeyFile)
-	}
-	return textfile.ReadUpTo(path, maxKeyFile)
-}
-
 // importKeys sends the keys one by one, and says what became of each. A key that is refused does not stop the others.
-// Without a client, it only lists them.
-func importKeys(cmd *cobra.Command, client *Client, keys []oldKey, common members) error {
+// Without a target, it only lists them.
+func importKeys(cmd *cobra.Command, target *Target, keys []oldKey, common members) error {
 	out, notes := cmd.OutOrStdout(), cmd.ErrOrStderr()
 	owners := map[string]string{}
 	var done, existing, refused, weak int
 	for _, k := range keys {
 		made := admin.Key{}
 		err := k.check(owners)
-		if err == nil && client != nil {
-			err = client.call(cmd.Context(), http.MethodPost, "/api/v1/keys", k.body(common), &made)
+		if err == nil && target != nil {
+			err = target.Call(cmd.Context(), http.MethodPost, "/api/v1/keys", k.body(common), &made)
 			switch answer, ok := errors.AsType[*apiError](err); {
 			case ok && answer.Status == http.StatusConflict && strings.HasPrefix(answer.Detail, admin.KeyExists):
 				existing++
@@ -102,23 +92,19 @@ func importKeys(cmd *cobra.Command, client *Client, keys []oldKey, common member
 		}
 		fmt.Fprintln(out, noControls(fmt.Sprintf("%-12s  %s  %s", orDash(made.ID), k.tenant, k.name)))
 	}
-	printImportSummary(notes, client == nil, done, existing, weak)
+	if target == nil {
+		fmt.Fprintf(notes, "%d found; nothing was imported\n", done)
+	} else {
+		fmt.Fprintf(notes, "%d imported, %d existed already\n", done, existing)
+	}
+	if weak > 0 {
+		fmt.Fprintf(notes, "%d can be guessed, with fewer than %d characters or a hash of 32 bits: rotate them soon\n",
+			weak, shortKey)
+	}
 	if refused > 0 {
 		return fmt.Errorf("%d of %d keys were not imported", refused, len(keys))
 	}
 	return nil
-}
-
-func printImportSummary(w io.Writer, dry bool, done, existing, weak int) {
-	if dry {
-		fmt.Fprintf(w, "%d found; nothing was imported\n", done)
-	} else {
-		fmt.Fprintf(w, "%d imported, %d existed already\n", done, existing)
-	}
-	if weak > 0 {
-		fmt.Fprintf(w, "%d can be guessed, with fewer than %d characters or a hash of 32 bits: rotate them soon\n",
-			weak, shortKey)
-	}
 }
 
 // check returns why the key must not be imported. owners has the tenants of the keys before it.

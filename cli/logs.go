@@ -100,13 +100,12 @@ type logSource interface {
 // openLog returns the lines of a file, or without one those of the gateway.
 func openLog(target *Target, log, file string, v url.Values) (logSource, error) {
 	if file == "" {
-		client, err := target.Client()
-		return gatewayLog{client, "/api/v1/logs/" + log, v.Encode()}, err
+		return gatewayLog{target, "/api/v1/logs/" + log, v.Encode()}, target.connect()
 	}
 	if _, err := os.Stat(file); err != nil {
 		return nil, err
 	}
-	q, faults := admin.ParseLogQuery(v, time.Now())
+	q, faults := admin.ParseLogQuery(v, time.Now(), nil)
 	if len(faults) > 0 {
 		return nil, Usagef("--%s: %s", strings.ReplaceAll(faults[0].Parameter, "_", "-"), faults[0].Detail)
 	}
@@ -141,13 +140,13 @@ func printLog(ctx context.Context, source logSource, print *logTable, follow boo
 
 // gatewayLog reads a log through a gateway's admin API.
 type gatewayLog struct {
-	*Client
+	*Target
 	resource, query string
 }
 
 func (l gatewayLog) search(ctx context.Context) ([]json.RawMessage, error) {
 	var page admin.LogPage
-	err := l.call(ctx, http.MethodGet, l.resource+"?"+l.query, nil, &page)
+	err := l.get(ctx, l.resource+"?"+l.query, &page)
 	if len(page.Missing) > 0 {
 		fmt.Fprintf(os.Stderr, "no answer from %s: their lines are missing\n", strings.Join(page.Missing, ", "))
 	}
@@ -155,11 +154,10 @@ func (l gatewayLog) search(ctx context.Context) ([]json.RawMessage, error) {
 }
 
 func (l gatewayLog) follow(ctx context.Context, emit func([]byte) error) error {
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, l.base+l.resource+"/follow?"+l.query, nil)
+	r, err := l.request(ctx, http.MethodGet, l.resource+"/follow?"+l.query, nil)
 	if err != nil {
 		return err
 	}
-	r.Header.Set("Authorization", "Bearer "+l.token.Reveal())
 	resp, err := l.http.Do(r)
 	if err != nil {
 		return fmt.Errorf("the gateway does not answer on %s (%w)", l.base, errors.Unwrap(err))

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"io"
 	"reflect"
 	"slices"
 	"strings"
@@ -85,14 +84,6 @@ func (k policyKind) strip(body map[string]any) {
 	for _, name := range []string{k.id, "revision", "source", "updated_at", "updated_by"} {
 		delete(body, name)
 	}
-}
-
-func readPolicies(stdin io.Reader, path string) (*policyFile, error) {
-	text, err := readText(stdin, path)
-	if err != nil {
-		return nil, err
-	}
-	return parsePolicies(path, text)
 }
 
 // policyFileTypes has the types of the values in a policy file.

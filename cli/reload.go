@@ -30,7 +30,7 @@ reload exits with 1.`,
 }
 
 func reload(ctx context.Context, w io.Writer, target *Target) error {
-	if _, err := target.Client(); err != nil {
+	if err := target.connect(); err != nil {
 		return err
 	}
 	var outcome admin.Reloaded

@@ -2,15 +2,15 @@ package cli
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 	"unicode"
 
 	"github.com/spf13/cobra"
@@ -23,10 +23,15 @@ import (
 // Target says which gateway a command calls, and with which token. The default is the gateway that runs on this
 // machine with the configuration that [FindConfig] finds.
 type Target struct {
-	Config       string // path of the gateway's configuration file; Client fills in the default
+	Config       string // path of the gateway's configuration file; the first call fills in the default
 	admin, token string
 	ca           string
-	connected    *Client // nil before the first call
+	timeout      time.Duration // of one call; 0: a minute
+
+	// The first call sets these.
+	base   string // without a trailing slash
+	secret conf.Secret
+	http   *http.Client
 }
 
 // AddTarget adds --config, --admin, --admin-ca and --token to cmd and its subcommands.
@@ -44,52 +49,43 @@ func AddTarget(cmd *cobra.Command) *Target {
 	return f
 }
 
-// Client returns a client for the gateway. It reads the configuration only for settings that the flags do
-// not give.
-func (t *Target) Client() (*Client, error) {
-	if t.connected != nil {
-		return t.connected, nil
+// connect finds the gateway, unless that is done.
+func (t *Target) connect() error {
+	if t.http != nil {
+		return nil
 	}
-	c, err := t.client()
-	if ca := cmp.Or(t.ca, os.Getenv("SLUICE_ADMIN_CA")); err == nil && ca != "" {
-		err = c.trust(ca)
-	}
-	if err == nil {
-		t.connected = c
-	}
-	return c, err
-}
-
-// Call calls the gateway's admin API, with body as JSON unless it is nil. It decodes a successful response into answer,
-// unless that is nil. Any other response is returned as an *apiError. header has pairs of a name and a value; those
-// with an empty value are left out.
-func (t *Target) Call(ctx context.Context, method, resource string, body, answer any, header ...string) error {
-	c, err := t.Client()
+	address, token, err := t.find()
 	if err != nil {
 		return err
 	}
-	return c.call(ctx, method, resource, body, answer, header...)
+	// People copy the address from the browser or from a call of the API.
+	t.base, t.secret = strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(address, "/"), "/api/v1"), "/ui"), token
+	if !strings.Contains(t.base, "://") {
+		t.base = "http://" + t.base
+	}
+	if u, err := url.Parse(t.base); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		return Usagef("%q is not the address of an admin listener, such as 127.0.0.1:9090", address)
+	}
+	t.http, err = clientTrusting(cmp.Or(t.ca, os.Getenv("SLUICE_ADMIN_CA")))
+	return err
 }
 
-func (t *Target) get(ctx context.Context, resource string, answer any) error {
-	return t.Call(ctx, http.MethodGet, resource, nil, answer)
-}
-
-func (t *Target) client() (*Client, error) {
+// find returns the address and the token. It reads the configuration only for settings that the flags do not give.
+func (t *Target) find() (string, conf.Secret, error) {
 	token, err := t.givenToken()
 	if err != nil {
-		return nil, err
+		return "", "", err
 	}
 	if t.Config == "" { // who names a configuration means its gateway
 		t.admin = cmp.Or(t.admin, os.Getenv("SLUICE_ADMIN"))
 	}
 	if t.admin != "" && token != "" {
 		t.Config = FindConfigQuietly(t.Config) // not needed here; sluice reload quotes it
-		return NewClient(t.admin, token)
+		return t.admin, token, nil
 	}
 	t.Config = FindConfig(t.Config)
 	if !exists(t.Config) {
-		return nil, fmt.Errorf("%s does not exist; use --config for the gateway's configuration file, "+
+		return "", "", fmt.Errorf("%s does not exist; use --config for the gateway's configuration file, "+
 			"or from another machine --admin and --token, or $SLUICE_ADMIN and $SLUICE_ADMIN_TOKEN", t.Config)
 	}
 	var needed []string
@@ -104,18 +100,18 @@ func (t *Target) client() (*Client, error) {
 		if errors.Is(err, ErrReported) {
 			fmt.Fprintln(os.Stderr, "With --admin and --token the file is not needed.")
 		}
-		return nil, err
+		return "", "", err
 	}
 	if token == "" {
 		if token, err = ReadToken(doc); err != nil {
-			return nil, err
+			return "", "", err
 		}
 		if token == "" {
-			return nil, fmt.Errorf("no operator token: admin.token is not set, and the gateway has not made one in %s",
+			return "", "", fmt.Errorf("no operator token: admin.token is not set, and the gateway has not made one in %s",
 				TokenFile(doc))
 		}
 	}
-	return NewClient(cmp.Or(t.admin, adminURL(&doc.Admin)), token)
+	return cmp.Or(t.admin, adminURL(&doc.Admin)), token, nil
 }
 
 func (t *Target) givenToken() (conf.Secret, error) {
@@ -158,15 +154,3 @@ const minToken = 20
 
 // TokenFile returns the path of the file in which the gateway keeps the token that it has created.
 func TokenFile(doc *conf.Document) string { return filepath.Join(doc.Node.DataDir, "admin.token") }
-
-// dialAddress converts an address to listen on into one to connect to.
-func dialAddress(address string) string {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return address
-	}
-	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
-		host = "127.0.0.1"
-	}
-	return net.JoinHostPort(host, port)
-}

@@ -55,12 +55,7 @@ func domainPath(verb string) pathOf {
 func domainAdd(a view[store.DomainReport]) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "add TENANT DOMAIN", Short: "Give a tenant a domain, and show the DNS record that it needs",
-		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) != 2 {
-				return Usagef("%s takes a TENANT and a DOMAIN, such as acme api.acme.com", cmd.CommandPath())
-			}
-			return nil
-		},
+		Args: argsFrom(2, 2, "a TENANT and a DOMAIN, such as acme api.acme.com"),
 	}
 	cmd.Flags().Bool("proxied", false, "it leads here through a CDN or another proxy; do not check its addresses")
 	cmd.Flags().Bool("wait", false, "show each new message until the domain is active")
@@ -161,8 +156,7 @@ func printDomains(w io.Writer, list []store.DomainReport) {
 	fmt.Fprintln(w, "DOMAIN\tTENANT\tSTATUS\tEXPIRES\tMESSAGE")
 	for _, d := range list {
 		first, _, _ := strings.Cut(d.Message, ". ")
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s.\n", d.Name, d.Tenant, d.Status, relativeTime(d.Expires),
-			strings.TrimSuffix(first, "."))
+		row(w, d.Name, d.Tenant, d.Status, relativeTime(d.Expires), strings.TrimSuffix(first, ".")+".")
 	}
 }
 

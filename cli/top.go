@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -148,14 +149,13 @@ func watchTop(ctx context.Context, w io.Writer, target *Target, o *topOptions, v
 	}
 }
 
-// nextWindow returns the next longer window that the key w offers, or the shortest.
+// topWindows are those that the key w offers.
+var topWindows = []time.Duration{10 * time.Second, time.Minute, 10 * time.Minute, time.Hour, 24 * time.Hour}
+
+// nextWindow returns the next longer window, or the shortest.
 func nextWindow(d time.Duration) time.Duration {
-	for _, next := range []time.Duration{10 * time.Second, time.Minute, 10 * time.Minute, time.Hour, 24 * time.Hour} {
-		if next > d {
-			return next
-		}
-	}
-	return 10 * time.Second
+	i := slices.IndexFunc(topWindows, func(next time.Duration) bool { return next > d })
+	return topWindows[max(i, 0)]
 }
 
 // readKeys returns a channel with the keys that are pressed, without waiting for the end of a line. It
@@ -241,15 +241,7 @@ func fetchTop(ctx context.Context, target *Target, o *topOptions) (*topView, err
 	return v, err
 }
 
-// curveTime returns the time span of the curve for a window.
+// curveTime returns the time span of the curve for a window: the next longer one, and at least a minute.
 func curveTime(window time.Duration) time.Duration {
-	switch {
-	case window < time.Minute:
-		return time.Minute
-	case window < 10*time.Minute:
-		return 10 * time.Minute
-	case window < time.Hour:
-		return time.Hour
-	}
-	return 24 * time.Hour
+	return max(nextWindow(window), window, time.Minute)
 }

@@ -257,8 +257,7 @@ func visibleWidth(line string) (n int) {
 
 // pad returns name with exactly width characters, padded or cut.
 func pad(name string, width int) string {
-	name = cut(name, width)
-	return name + strings.Repeat(" ", width-utf8.RuneCountInString(name))
+	return fmt.Sprintf("%-*s", width, cut(name, width))
 }
 
 func cut(text string, width int) string {
@@ -296,11 +295,11 @@ func millisText(v float64) string {
 	case v == 0:
 		return "-"
 	case v < 1:
-		return strconv.FormatFloat(v, 'f', 2, 64) + "ms"
+		return fmt.Sprintf("%.2fms", v)
 	case v < 10:
-		return strconv.FormatFloat(v, 'f', 1, 64) + "ms"
+		return fmt.Sprintf("%.1fms", v)
 	case v < 10_000:
-		return strconv.FormatFloat(v, 'f', 0, 64) + "ms"
+		return fmt.Sprintf("%.0fms", v)
 	}
-	return strconv.FormatFloat(v/1000, 'f', 0, 64) + "s"
+	return fmt.Sprintf("%.0fs", v/1000)
 }

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"time"
 
+	"sluice/conf"
+
 	"github.com/spf13/cobra"
 )
 
@@ -21,11 +23,7 @@ signed in with the role of your token. The link works once, and not after the ti
 	target := AddTarget(cmd)
 	lasts := cmd.Flags().Duration("for", 5*time.Minute, "how long the link is valid, at most 24h")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		client, err := target.Client()
-		if err != nil {
-			return err
-		}
-		address, err := client.SignInLink(cmd.Context(), *lasts)
+		address, err := target.signInLink(cmd.Context(), *lasts)
 		if err != nil {
 			return err
 		}
@@ -35,9 +33,13 @@ signed in with the role of your token. The link works once, and not after the ti
 	return cmd
 }
 
-// SignInLink returns an address that signs in its first visitor.
-func (c *Client) SignInLink(ctx context.Context, lasts time.Duration) (string, error) {
+// SignInLink returns an address that signs its first visitor in to the gateway whose admin listener has the URL base.
+func SignInLink(ctx context.Context, base string, token conf.Secret, lasts time.Duration) (string, error) {
+	return (&Target{base: base, secret: token, http: http.DefaultClient}).signInLink(ctx, lasts)
+}
+
+func (t *Target) signInLink(ctx context.Context, lasts time.Duration) (string, error) {
 	var made struct{ Path string }
-	err := c.call(ctx, http.MethodPost, "/api/v1/session:link", map[string]string{"for": lasts.String()}, &made)
-	return c.base + made.Path, err
+	err := t.Call(ctx, http.MethodPost, "/api/v1/session:link", members{"for": lasts.String()}, &made)
+	return t.base + made.Path, err
 }

@@ -50,13 +50,10 @@ standard error; in JSON and YAML it is under notes.`,
 		if f.Changed("tenant") && textOf(cmd, "tenant") == "" { // a variable of a script is not set
 			return Usagef("--tenant is empty; leave it out for the usage of all tenants")
 		}
-		client, err := target.Client()
-		if err != nil {
-			return err
-		}
-		client.timeout = usageTimeout
+		target.timeout = usageTimeout
 		report, path := new(usage.Report), withQuery("/api/v1/usage/report", "by", strings.Join(*by, ","))
-		if err := target.get(cmd.Context(), withFlags(path, cmd, parameters...), report); err != nil {
+		err := target.get(cmd.Context(), withFlags(path, cmd, parameters...), report)
+		if err != nil {
 			return err
 		}
 		if out.format == "csv" {

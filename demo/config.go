@@ -20,13 +20,13 @@ var demoConfig = template.Must(template.New("sluice.yaml").Parse(`# The configur
 # node-2.env and so on have the other nodes' values.
 node: {name: "demo-${NODE:-1}", data_dir: "{{.Dir}}/node-${NODE:-1}"}
 listeners:
-  - address: "127.0.0.1:${GATEWAY_PORT:-{{.First.Gateway}}}"
+  - address: "127.0.0.1:${GATEWAY_PORT:-{{.First.Ports.Gateway}}}"
 admin:
-  address: "127.0.0.1:${ADMIN_PORT:-{{.First.Admin}}}"        # the web page, the API, /metrics, /healthz, /readyz
-  oidc: {issuer: "http://127.0.0.1:{{.Issuer}}/", client_id: sluice-ui, audience: https://sluice.example/admin}
+  address: "127.0.0.1:${ADMIN_PORT:-{{.First.Ports.Admin}}}"        # the web page, the API, /metrics, /healthz, /readyz
+  oidc: {issuer: "{{.Issuer}}/", client_id: sluice-ui, audience: https://sluice.example/admin}
 cluster:
-  bind: "127.0.0.1:${GOSSIP_PORT:-{{.First.Gossip}}}"
-  join: [{{range $i, $n := .Nodes}}{{if $i}}, {{end}}"127.0.0.1:{{$n.Gossip}}"{{end}}]
+  bind: "127.0.0.1:${GOSSIP_PORT:-{{.First.Ports.Gossip}}}"
+  join: [{{range $i, $n := .Nodes}}{{if $i}}, {{end}}"127.0.0.1:{{$n.Ports.Gossip}}"{{end}}]
   secret: "{{.Secret}}"
   label: demo
   nodes: {{len .Nodes}}
@@ -36,16 +36,16 @@ redis: {addresses: ["{{.Redis}}"]}          # has the allocation tables of quota
 {{- else}}
 node: {name: demo, data_dir: "{{.Dir}}/data"}
 listeners:
-  - address: "127.0.0.1:{{.First.Gateway}}"
+  - address: "127.0.0.1:{{.First.Ports.Gateway}}"
 admin:
-  address: "127.0.0.1:{{.First.Admin}}"        # the web page, the API, /metrics, /healthz, /readyz
-  oidc: {issuer: "http://127.0.0.1:{{.Issuer}}/", client_id: sluice-ui, audience: https://sluice.example/admin}
+  address: "127.0.0.1:{{.First.Ports.Admin}}"        # the web page, the API, /metrics, /healthz, /readyz
+  oidc: {issuer: "{{.Issuer}}/", client_id: sluice-ui, audience: https://sluice.example/admin}
 {{- end}}
 store: {url: "sqlite://{{.Dir}}/sluice.db"}    # what sluice tenant, tier and key set; nodes on several machines share a PostgreSQL
 auth:
   api_keys: {}                              # sluice key create --tenant acme --name try
   issuers:
-    - issuer: "http://127.0.0.1:{{.Issuer}}/"
+    - issuer: "{{.Issuer}}/"
       audience: https://api.sluice.example
       tenant_claim: org_id
       tier_claim: https://sluice.example/tier
@@ -59,7 +59,7 @@ limits:
   anonymous: {requests: 1000, per: 1h}      # callers without a tenant, by address
 services:
   echo:
-    upstreams: ["http://127.0.0.1:{{.Upstream}}"]
+    upstreams: ["{{.Upstream}}"]
 routes:
   - {path: /api/*, service: echo}
   - {path: /api/admin/*, service: echo, require: [platform:admin]}
@@ -69,16 +69,11 @@ logs: {access: {file: "{{if .Cluster}}{{.Dir}}/node-${NODE:-1}/access.log{{else}
 
 // prepare writes what the nodes need to start: the configuration, and one operator token for all.
 func (d *demo) prepare() error {
-	abs, err := filepath.Abs(d.Dir)
-	if err != nil {
-		return err
-	}
-	d.Dir = abs
 	if err := os.MkdirAll(d.Dir, 0o755); err != nil {
 		return fmt.Errorf("make the demo's directory: %w", err)
 	}
 	d.token = rand.Text() + rand.Text()
-	if text, err := os.ReadFile(filepath.Join(d.First().data(d), "admin.token")); err == nil {
+	if text, err := os.ReadFile(d.Token); err == nil {
 		d.token = strings.TrimSpace(string(text))
 	}
 	for _, end := range []string{"", "-wal", "-shm"} { // remove the policies of an earlier demo
@@ -86,26 +81,26 @@ func (d *demo) prepare() error {
 			return err
 		}
 	}
-	for _, n := range d.Nodes {
-		if err := os.MkdirAll(n.data(d), 0o700); err != nil {
+	for i, n := range d.Nodes {
+		if err := os.MkdirAll(n.data, 0o700); err != nil {
 			return err
 		}
-		if err := os.WriteFile(filepath.Join(n.data(d), "admin.token"), []byte(d.token+"\n"), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(n.data, "admin.token"), []byte(d.token+"\n"), 0o600); err != nil {
 			return err
 		}
 		// Each start uses a new key for limits, so that quotas are unused even if Redis still has the old
 		// counts.
-		if err := os.Remove(filepath.Join(n.data(d), "limits.key")); err != nil && !os.IsNotExist(err) {
+		if err := os.Remove(filepath.Join(n.data, "limits.key")); err != nil && !os.IsNotExist(err) {
 			return err
 		}
-		if !d.Cluster() || n.Number == 1 {
+		if i == 0 {
 			continue
 		}
 		var env strings.Builder
 		for _, name := range []string{"NODE", "GATEWAY_PORT", "ADMIN_PORT", "GOSSIP_PORT"} {
-			fmt.Fprintf(&env, "%s=%s\n", name, n.env(d)[name])
+			fmt.Fprintf(&env, "%s=%s\n", name, n.Env[name])
 		}
-		if err := os.WriteFile(d.file(fmt.Sprintf("node-%d.env", n.Number)), []byte(env.String()), 0o644); err != nil {
+		if err := os.WriteFile(d.file(fmt.Sprintf("node-%d.env", i+1)), []byte(env.String()), 0o644); err != nil {
 			return err
 		}
 	}

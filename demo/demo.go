@@ -17,6 +17,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -30,23 +31,21 @@ import (
 
 // demo has the settings and state of the demo.
 type demo struct {
-	Dir              string
-	Issuer, Upstream int // ports
-	Nodes            []demoPorts
-	Redis            string  // host:port; empty: none
-	Secret           string  // the gossip key
-	Key              string  // last part of the address that signs in to the web page
-	Rate             float64 // generated requests per second
-	token            string  // of the operator, for all nodes
-	out              io.Writer
-	color            bool
+	demoFile
+	Dir                      string // absolute
+	Secret                   string // the gossip key
+	issuerPort, upstreamPort int
+	rate                     float64     // generated requests per second
+	token                    string      // of the operator, for all nodes
+	begun                    atomic.Bool // all nodes have been ready
+	out                      io.Writer
 }
 
 // Cluster reports whether there are several nodes.
 func (d *demo) Cluster() bool { return len(d.Nodes) > 1 }
 
 // First returns the node whose settings are the defaults in the configuration.
-func (d *demo) First() demoPorts { return d.Nodes[0] }
+func (d *demo) First() *demoNode { return d.Nodes[0] }
 
 // demoFile is demo.json: the demo's addresses and tokens, for scripts.
 type demoFile struct {
@@ -55,11 +54,11 @@ type demoFile struct {
 	Admin    string            `json:"admin"`
 	Issuer   string            `json:"issuer"`
 	Upstream string            `json:"upstream"`
-	Redis    string            `json:"redis,omitempty"`
+	Redis    string            `json:"redis,omitempty"` // host:port
 	Token    string            `json:"admin_token_file"`
 	Tokens   map[string]string `json:"tokens"`
 	Steps    []demoStep        `json:"steps"`
-	Nodes    []demoNode        `json:"nodes"`
+	Nodes    []*demoNode       `json:"nodes"`
 }
 
 // demoStep is one thing that the user can try.
@@ -93,7 +92,7 @@ If a Redis answers on 127.0.0.1:6379, the nodes use it, with keys that begin wit
 "sluice:demo". Otherwise they keep the allocation tables of quotas themselves.`,
 		Example: "  sluice demo\n  sluice demo --nodes 1\n  sluice demo --dir /tmp/demo --port-base 18000",
 		Args:    cli.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if nodes < 1 || nodes > maxDemoNodes {
 				return cli.Usagef("--nodes %d: must be from 1 to %d", nodes, maxDemoNodes)
 			}
@@ -102,13 +101,14 @@ If a Redis answers on 127.0.0.1:6379, the nodes use it, with keys that begin wit
 			} else if n := demoPortCount(nodes); base < 1 || base > 65536-n {
 				return cli.Usagef("--port-base %d: the %d ports must be within 1 to 65535", base, n)
 			}
-			if d.Rate < 0 || d.Rate > 1000 {
-				return cli.Usagef("--traffic %v: must be from 0 to 1000", d.Rate)
+			if d.rate < 0 || d.rate > 1000 {
+				return cli.Usagef("--traffic %v: must be from 0 to 1000", d.rate)
 			}
-			d.assignPorts(nodes, base)
-			d.out, d.color = cmd.OutOrStdout(), cli.IsTerminal(os.Stdout)
-			if d.Cluster() {
-				var err error
+			if d.Dir, err = filepath.Abs(d.Dir); err != nil {
+				return err
+			}
+			d.out = cmd.OutOrStdout()
+			if d.plan(nodes, base); d.Cluster() {
 				if d.Redis, err = findRedis(cmd.Context(), redis); err != nil {
 					return err
 				}
@@ -119,7 +119,7 @@ If a Redis answers on 127.0.0.1:6379, the nodes use it, with keys that begin wit
 	cmd.Flags().StringVar(&d.Dir, "dir", "demo-data", "directory for the demo's configuration, tokens and logs")
 	cmd.Flags().IntVar(&nodes, "nodes", 3, "how many gateway nodes")
 	cmd.Flags().IntVar(&base, "port-base", 0, "first of the ports to use instead of 8080, 9090, 7946 (and the following ones), 9099 and 9098")
-	cmd.Flags().Float64Var(&d.Rate, "traffic", 4, "generated requests per second, as data for the web page; 0: none")
+	cmd.Flags().Float64Var(&d.rate, "traffic", 4, "generated requests per second, as data for the web page; 0: none")
 	cmd.Flags().StringVar(&redis, "redis", "auto", "host:port of a Redis, off, or auto: 127.0.0.1:6379 if a Redis answers there")
 	return cmd
 }
@@ -127,7 +127,7 @@ If a Redis answers on 127.0.0.1:6379, the nodes use it, with keys that begin wit
 // run starts the parts in the order of their dependencies. It stops them when a signal arrives or one of
 // them fails.
 func (d *demo) run(ctx context.Context) error {
-	ctx, cancel := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	signalled, cancel := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer cancel()
 	if err := d.portsFree(); err != nil {
 		return err
@@ -135,78 +135,63 @@ func (d *demo) run(ctx context.Context) error {
 	if err := d.prepare(); err != nil {
 		return err
 	}
-	tokens, err := issuer.New(issuer.Options{URL: d.url(d.Issuer) + "/", Audience: demoAudience})
+	tokens, err := issuer.New(issuer.Options{URL: d.Issuer, Audience: demoAudience})
 	if err != nil {
 		return fmt.Errorf("make the issuer: %w", err)
 	}
-	failed := make(chan error, 3+len(d.Nodes)) // one for each part
-	d.Key = strings.ToLower(rand.Text()[:12])
+	ctx, fail := context.WithCancelCause(signalled)
+	uiPath := "/ui/" + strings.ToLower(rand.Text()[:12])
+	d.UI = d.Issuer + uiPath
 	mux := http.NewServeMux() // the issuer's paths
 	mux.Handle("/", tokens)
-	mux.HandleFunc("GET /ui/"+d.Key, d.openUI)
-	for port, handler := range map[int]http.Handler{d.Issuer: mux, d.Upstream: http.HandlerFunc(echo)} {
-		stop, err := d.serve(port, handler, failed)
+	mux.HandleFunc("GET "+uiPath, d.openUI)
+	for port, handler := range map[int]http.Handler{d.issuerPort: mux, d.upstreamPort: http.HandlerFunc(echo)} {
+		stop, err := serve(port, handler, fail)
 		if err != nil {
 			return err
 		}
 		defer stop()
 	}
-	nodes := &demoNodes{d: d, failed: failed}
-	defer nodes.stop()
-	if err := nodes.start(); err != nil {
-		return err
+	var parts sync.WaitGroup
+	defer parts.Wait()
+	defer fail(nil)
+	for _, n := range d.Nodes {
+		p, err := d.startNode(n)
+		if err != nil {
+			return err
+		}
+		parts.Go(func() { fail(d.supervise(ctx, n, p)) })
 	}
 	if d.Cluster() {
-		fmt.Fprintf(d.out, "Starting %d nodes. They find each other and choose the owners of quotas; this takes a few seconds.\n", len(d.Nodes))
+		fmt.Fprintf(d.out, "Starting %d nodes. They find each other and choose the owners of quotas; "+
+			"this takes a few seconds.\n", len(d.Nodes))
 	}
 	for _, n := range d.Nodes {
-		if err := d.awaitReady(ctx, n, failed); ctx.Err() != nil {
-			return d.stopped()
-		} else if err != nil {
+		d.awaitReady(ctx, n)
+	}
+	if ctx.Err() == nil {
+		d.begun.Store(true)
+		if err := d.write(tokens); err != nil {
+			return err
+		}
+		if d.rate > 0 {
+			parts.Go(func() { d.traffic(ctx, tokens) })
+		}
+		if err := d.guide(); err != nil {
 			return err
 		}
 	}
-	nodes.begun.Store(true)
-	file, err := d.write(tokens)
-	if err != nil {
-		return err
+	if <-ctx.Done(); signalled.Err() == nil {
+		return context.Cause(ctx)
 	}
-	if d.Rate > 0 {
-		var visits sync.WaitGroup
-		defer visits.Wait()
-		visiting, end := context.WithCancel(ctx)
-		defer end()
-		visits.Go(func() {
-			if err := d.traffic(visiting, file, tokens, d.Rate); err != nil {
-				failed <- err
-			}
-		})
-	}
-	if err := d.guide(file); err != nil {
-		return err
-	}
-	select {
-	case <-ctx.Done():
-		return d.stopped()
-	case err := <-failed:
-		return err
-	}
-}
-
-// stopped tells the user that Ctrl-C has arrived, because the nodes take a moment to stop.
-func (d *demo) stopped() error {
-	_, err := fmt.Fprintln(d.out, "\nStopping.")
+	_, err = fmt.Fprintln(d.out, "\nStopping.") // the nodes take a moment for that
 	return err
 }
 
 // openUI signs the visitor in to the web page of the first node. The address contains a random key, so that
 // other users of this machine do not know it.
 func (d *demo) openUI(w http.ResponseWriter, r *http.Request) {
-	var address string
-	client, err := cli.NewClient(d.url(d.First().Admin), conf.Secret(d.token))
-	if err == nil {
-		address, err = client.SignInLink(r.Context(), time.Minute)
-	}
+	address, err := cli.SignInLink(r.Context(), d.Admin, conf.Secret(d.token), time.Minute)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadGateway)
 		return
@@ -215,13 +200,19 @@ func (d *demo) openUI(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, address, http.StatusFound)
 }
 
-func (d *demo) url(port int) string { return "http://127.0.0.1:" + strconv.Itoa(port) }
+func loopback(port int) string { return "127.0.0.1:" + strconv.Itoa(port) }
 
 // portsFree checks every port before the start, so that the error names all that are in use.
 func (d *demo) portsFree() error {
 	var taken []string
-	for _, port := range d.ports() {
-		l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port))
+	ports := []int{d.issuerPort, d.upstreamPort}
+	for _, n := range d.Nodes {
+		if ports = append(ports, n.Ports.Gateway, n.Ports.Admin); d.Cluster() {
+			ports = append(ports, n.Ports.Gossip)
+		}
+	}
+	for _, port := range ports {
+		l, err := net.Listen("tcp", loopback(port))
 		if err != nil {
 			taken = append(taken, strconv.Itoa(port))
 			continue
@@ -235,8 +226,8 @@ func (d *demo) portsFree() error {
 }
 
 // serve runs handler on a loopback port until stop is called.
-func (d *demo) serve(port int, handler http.Handler, failed chan<- error) (stop func(), err error) {
-	l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port))
+func serve(port int, handler http.Handler, fail func(error)) (stop func(), err error) {
+	l, err := net.Listen("tcp", loopback(port))
 	if err != nil {
 		return nil, err
 	}
@@ -245,7 +236,7 @@ func (d *demo) serve(port int, handler http.Handler, failed chan<- error) (stop 
 	go func() {
 		defer close(done)
 		if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-			failed <- err
+			fail(err)
 		}
 	}()
 	return func() { s.Close(); <-done }, nil
@@ -254,38 +245,23 @@ func (d *demo) serve(port int, handler http.Handler, failed chan<- error) (stop 
 func (d *demo) file(name string) string { return filepath.Join(d.Dir, name) }
 
 // write creates the tokens and writes demo.json and tokens.env.
-func (d *demo) write(tokens *issuer.Issuer) (*demoFile, error) {
-	first := d.First()
-	f := &demoFile{
-		UI:      d.url(d.Issuer) + "/ui/" + d.Key,
-		Gateway: d.url(first.Gateway), Admin: d.url(first.Admin), Issuer: d.url(d.Issuer), Upstream: d.url(d.Upstream), Redis: d.Redis,
-		Token:  filepath.Join(first.data(d), "admin.token"),
-		Tokens: make(map[string]string),
-	}
-	for _, n := range d.Nodes {
-		f.Nodes = append(f.Nodes, demoNode{
-			Name: n.Name, Address: d.url(n.Gateway), Admin: d.url(n.Admin), PIDFile: n.pidFile(d), Log: n.log(d), Env: n.env(d),
-		})
-	}
+func (d *demo) write(tokens *issuer.Issuer) error {
+	d.Tokens = make(map[string]string)
 	for name, c := range map[string]issuer.Claims{
 		"standard":   {Tenant: "acme", Tier: "standard", Subject: "auth0|ann", TTL: tokenTTL},
 		"premium":    {Tenant: "globex", Tier: "premium", Subject: "auth0|bob", TTL: tokenTTL},
 		"enterprise": {Tenant: "initech", Tier: "enterprise", Subject: "auth0|eve", TTL: tokenTTL},
 		"admin":      {Tenant: "platform", Subject: "auth0|root", Permissions: []string{"platform:admin"}, TTL: tokenTTL},
 	} {
-		token, err := tokens.Token(c)
-		if err != nil {
-			return nil, err
-		}
-		f.Tokens[name] = token
+		d.Tokens[name] = must.Get(tokens.Token(c))
 	}
-	f.Steps = d.steps(f)
-	body := must.Get(json.MarshalIndent(f, "", "  "))
+	d.Steps = d.steps()
+	body := must.Get(json.MarshalIndent(&d.demoFile, "", "  "))
 	var env strings.Builder
 	for _, v := range demoVariables {
-		fmt.Fprintf(&env, "%s=%s\n", v.name, f.Tokens[v.token])
+		fmt.Fprintf(&env, "%s=%s\n", v.name, d.Tokens[v.token])
 	}
-	return f, errors.Join(
+	return errors.Join(
 		os.WriteFile(d.file("demo.json"), append(body, '\n'), 0o600),
 		os.WriteFile(d.file("tokens.env"), []byte(env.String()), 0o600))
 }

@@ -7,26 +7,37 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"sluice/cli"
 )
 
 // demoVariables are the shell variables in tokens.env, which the steps use.
 var demoVariables = []struct{ name, token string }{{"ACME", "standard"}, {"GLOBEX", "premium"}, {"ADMIN", "admin"}}
 
 // steps returns the things to try, for the guide and demo.json.
-func (d *demo) steps(f *demoFile) []demoStep {
+func (d *demo) steps() []demoStep {
 	as := func(who, path string) string {
-		return fmt.Sprintf(`curl -i -H "Authorization: Bearer $%s" %s%s`, who, f.Gateway, path)
+		return fmt.Sprintf(`curl -i -H "Authorization: Bearer $%s" %s%s`, who, d.Gateway, path)
 	}
-	last := f.Nodes[len(f.Nodes)-1]
+	last, atLast, applies := d.Nodes[len(d.Nodes)-1], "", "The new limit applies to the next request"
+	if d.Cluster() {
+		atLast, applies = ", at another node ("+last.Name+")", "The new limit applies on every node within a second"
+	}
+	var nodes []string
+	for _, n := range d.Nodes {
+		nodes = append(nodes, n.Address)
+	}
+	eachLimit := "sleep 1; for node in " + strings.Join(nodes, " ") + "; do curl -s -o /dev/null -D - " +
+		`-H "Authorization: Bearer $ACME" $node/api/items/42 | grep -i x-ratelimit-limit; done`
 	contained := os.Getpid() == 1 // the user's shell is outside the container and has no sluice
 	steps := []demoStep{
 		{First: true, Title: "A request of the tenant acme, which may send 1,000 an hour", Command: as("ACME", "/api/items/42"),
 			Expect: "200; the service saw X-Tenant-ID: acme, and X-RateLimit-Remaining counts down"},
 		{First: true, Title: "Another tenant, in another tier: 5,000 an hour", Command: as("GLOBEX", "/api/items/42"),
 			Expect: "200 with X-RateLimit-Limit: 5000"},
-		{Title: "No token", Command: "curl -i " + f.Gateway + "/api/items/42",
+		{Title: "No token", Command: "curl -i " + d.Gateway + "/api/items/42",
 			Expect: "401 with WWW-Authenticate"},
-		{Title: "No token needed", Command: "curl -i " + f.Gateway + "/public/hello",
+		{Title: "No token needed", Command: "curl -i " + d.Gateway + "/public/hello",
 			Expect: "200: /public/* has auth: none"},
 		{Title: "Forging a tenant", Command: as("ACME", "/api/items/42") + ` -H "X-Tenant-ID: globex"`,
 			Expect: "200; the service still saw acme"},
@@ -34,52 +45,27 @@ func (d *demo) steps(f *demoFile) []demoStep {
 			Expect: "403: the route requires platform:admin"},
 		{Title: "The platform's admin, who is exempt from limits", Command: as("ADMIN", "/api/admin/users"),
 			Expect: "200"},
-		{First: true, Title: "Spend acme's quota", Command: fmt.Sprintf(`curl -s -o /dev/null -H "Authorization: Bearer $ACME" "%s/api/items/[1-1000]"`, f.Gateway),
+		{First: true, Title: "Spend acme's quota", Command: fmt.Sprintf(`curl -s -o /dev/null -H "Authorization: Bearer $ACME" "%s/api/items/[1-1000]"`, d.Gateway),
 			Expect: "nothing to see, for a second or two"},
-		{First: true, Title: "Over the limit" + atNode(f, last), Command: fmt.Sprintf(`curl -i -H "Authorization: Bearer $ACME" %s/api/items/42`, last.Address),
+		{First: true, Title: "Over the limit" + atLast, Command: fmt.Sprintf(`curl -i -H "Authorization: Bearer $ACME" %s/api/items/42`, last.Address),
 			Expect: "429 with Retry-After; globex is not affected"},
 		{Title: "The nodes' shares of acme's quota", Command: fmt.Sprintf("%s cluster key acme -c %s", d.command(), d.file("sluice.yaml")),
 			Expect: "1000 = used + held + free, and each node's part"},
 		{First: !contained, Title: "Another limit for acme", Command: fmt.Sprintf("%s tenant set acme --requests 20000 -c %s", d.command(), d.file("sluice.yaml")),
 			Expect: "20000/1h; sluice audit shows who set it"},
-		{Title: eachLimitTitle(f), Command: eachLimit(f),
+		{Title: applies, Command: eachLimit,
 			Expect: "X-RateLimit-Limit: 20000 from each; what was used stays used"},
-		{First: contained, Title: "Another limit by the admin API", Command: fmt.Sprintf(`curl -s -X PATCH -H "Authorization: Bearer $(cat %s)" -d '{"limit": {"requests": 30000, "per": "1h"}}' %s/api/v1/tenants/acme`, f.Token, f.Admin),
-			Expect: "the changed tenant; the API's reference is at " + f.Admin + "/api/v1/reference"},
-		{Title: eachLimitTitle(f), Command: eachLimit(f),
+		{First: contained, Title: "Another limit by the admin API", Command: fmt.Sprintf(`curl -s -X PATCH -H "Authorization: Bearer $(cat %s)" -d '{"limit": {"requests": 30000, "per": "1h"}}' %s/api/v1/tenants/acme`, d.Token, d.Admin),
+			Expect: "the changed tenant; the API's reference is at " + d.Admin + "/api/v1/reference"},
+		{Title: applies, Command: eachLimit,
 			Expect: "X-RateLimit-Limit: 30000 from each"},
-		{Title: "A token for any tenant", Command: fmt.Sprintf(`curl -s -X POST "%s/token?tenant=umbrella&tier=enterprise"`, f.Issuer),
+		{Title: "A token for any tenant", Command: fmt.Sprintf(`curl -s -X POST "%s/token?tenant=umbrella&tier=enterprise"`, d.Issuer),
 			Expect: "access_token, token_type, expires_in"},
 	}
 	if !d.Cluster() {
 		steps = slices.DeleteFunc(steps, func(s demoStep) bool { return strings.Contains(s.Command, " cluster key ") })
 	}
 	return steps
-}
-
-// eachLimitTitle returns the title of the step that checks whether a new limit is in force.
-func eachLimitTitle(f *demoFile) string {
-	if len(f.Nodes) == 1 {
-		return "The new limit applies to the next request"
-	}
-	return "The new limit applies on every node within a second"
-}
-
-// eachLimit returns a command that shows acme's limit on each node.
-func eachLimit(f *demoFile) string {
-	var nodes []string
-	for _, n := range f.Nodes {
-		nodes = append(nodes, n.Address)
-	}
-	return fmt.Sprintf(`sleep 1; for node in %s; do curl -s -o /dev/null -D - -H "Authorization: Bearer $ACME" $node/api/items/42 | grep -i x-ratelimit-limit; done`, strings.Join(nodes, " "))
-}
-
-// atNode returns a text that names the node, when there are several.
-func atNode(f *demoFile, n demoNode) string {
-	if len(f.Nodes) == 1 {
-		return ""
-	}
-	return ", at another node (" + n.Name + ")"
 }
 
 // command returns how to call this binary.
@@ -102,18 +88,18 @@ func sameFile(path string) bool {
 }
 
 // guide prints the first steps, which fit on a screen, and writes all of them to guide.txt.
-func (d *demo) guide(f *demoFile) error {
-	if err := os.WriteFile(d.file("guide.txt"), []byte(d.everything(f)), 0o600); err != nil {
+func (d *demo) guide() error {
+	if err := os.WriteFile(d.file("guide.txt"), []byte(d.everything()), 0o600); err != nil {
 		return err
 	}
 	bold, dim, cyan, reset := "\x1b[1m", "\x1b[2m", "\x1b[36m", "\x1b[0m"
-	if !d.color {
+	if !cli.IsTerminal(os.Stdout) {
 		bold, dim, cyan, reset = "", "", "", ""
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "\n%sThe web page, signed in%s  %s%s%s\n", bold, reset, cyan, f.UI, reset)
+	fmt.Fprintf(&b, "\n%sThe web page, signed in%s  %s%s%s\n", bold, reset, cyan, d.UI, reset)
 	fmt.Fprintf(&b, "\n%sIn another terminal%s\n%s. %s%s\n", bold, reset, cyan, d.file("tokens.env"), reset)
-	for _, s := range f.Steps {
+	for _, s := range d.Steps {
 		if s.First {
 			fmt.Fprintf(&b, "%s# %s%s\n%s%s%s\n", dim, s.Title, reset, cyan, s.Command, reset)
 		}
@@ -124,14 +110,14 @@ func (d *demo) guide(f *demoFile) error {
 }
 
 // everything returns the addresses, all steps and where to look.
-func (d *demo) everything(f *demoFile) string {
+func (d *demo) everything() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "The web page, signed in\n%s\n", f.UI)
-	if d.Rate > 0 {
+	fmt.Fprintf(&b, "The web page, signed in\n%s\n", d.UI)
+	if d.rate > 0 {
 		fmt.Fprint(&b, "The tenants hooli, stark and wayne send generated requests.\n")
 	}
 	fmt.Fprintf(&b, "\n%-8s %-24s %s\n", "", "gateway", "admin")
-	for _, n := range f.Nodes {
+	for _, n := range d.Nodes {
 		fmt.Fprintf(&b, "%-8s %-24s %s\n", n.Name, n.Address, n.Admin)
 	}
 	if d.Cluster() {
@@ -142,26 +128,20 @@ func (d *demo) everything(f *demoFile) string {
 		fmt.Fprintln(&b, tables)
 	}
 	fmt.Fprintf(&b, "\nIn another terminal, load the tokens first\n. %s\n", d.file("tokens.env"))
-	for i, s := range f.Steps {
+	for i, s := range d.Steps {
 		fmt.Fprintf(&b, "\n%d. %s\n%s\n%s\n", i+1, s.Title, s.Command, s.Expect)
 	}
 	yaml, sluice := d.file("sluice.yaml"), d.command()
-	fmt.Fprintf(&b, "\nLook inside\ncurl -s %s/metrics | grep ^sluice_\n", f.Admin)
+	fmt.Fprintf(&b, "\nLook inside\ncurl -s %s/metrics | grep ^sluice_\n", d.Admin)
+	accessLog := d.file("access.log")
 	if d.Cluster() {
+		accessLog = filepath.Join(d.First().data, "access.log")
 		fmt.Fprintf(&b, "%s cluster status -c %s\n", sluice, yaml)
 	}
-	fmt.Fprintf(&b, "tail -f %s\n\n", d.accessLog())
+	fmt.Fprintf(&b, "tail -f %s\n\n", accessLog)
 	fmt.Fprintf(&b, "Edit %s and save: it is applied at once. %s upgrade -c with it replaces the process.\n", yaml, sluice)
 	if d.Cluster() {
-		fmt.Fprintf(&b, "kill -9 a node ($(cat %s)): the others continue, and it is started again.\n", f.Nodes[len(f.Nodes)-1].PIDFile)
+		fmt.Fprintf(&b, "kill -9 a node ($(cat %s)): the others continue, and it is started again.\n", d.Nodes[len(d.Nodes)-1].PIDFile)
 	}
 	return b.String()
-}
-
-// accessLog returns the path of the first node's access log.
-func (d *demo) accessLog() string {
-	if d.Cluster() {
-		return filepath.Join(d.First().data(d), "access.log")
-	}
-	return d.file("access.log")
 }

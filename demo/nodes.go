@@ -9,24 +9,18 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
+
+	"sluice/internal/wait"
 
 	"sluice/node/upgrade"
 )
 
 // maxDemoNodes is limited by the distance of the default ports.
 const maxDemoNodes = 8
-
-// demoPorts has a node of the demo and its ports.
-type demoPorts struct {
-	Number                 int
-	Name                   string
-	Gateway, Admin, Gossip int
-}
 
 // demoNode is one gateway process, in demo.json.
 type demoNode struct {
@@ -36,28 +30,42 @@ type demoNode struct {
 	PIDFile string            `json:"pid_file"`
 	Log     string            `json:"log"`
 	Env     map[string]string `json:"env,omitempty"` // the variables for sluice.yaml
+
+	Ports struct{ Gateway, Admin, Gossip int } `json:"-"`
+	data  string                               // its data directory
 }
 
-// assignPorts creates the nodes. base is the first port; 0 means the ports in the documentation.
-func (d *demo) assignPorts(nodes, base int) {
-	d.Issuer, d.Upstream = 9099, 9098
+// plan gives all parts their ports and files. base is the first port; 0 means the ports in the documentation.
+func (d *demo) plan(nodes, base int) {
+	url := func(port int) string { return "http://" + loopback(port) }
+	d.issuerPort, d.upstreamPort = 9099, 9098
 	if base > 0 {
-		d.Issuer, d.Upstream = base+2, base+3
+		d.issuerPort, d.upstreamPort = base+2, base+3
 	}
 	for i := range nodes {
-		n := demoPorts{Number: i + 1, Name: "demo", Gateway: 8080 + i, Admin: 9090 + i, Gossip: 7946 + i}
-		if base > 0 {
-			// The first four ports are the same with and without a cluster.
-			n.Gateway, n.Admin, n.Gossip = base+2+3*i, base+3+3*i, base+4+3*i
-			if i == 0 {
-				n.Gateway, n.Admin = base, base+1
+		n := &demoNode{Name: "demo", data: d.file("data"), Log: d.file("gateway.log")}
+		p := &n.Ports
+		switch {
+		case base == 0:
+			p.Gateway, p.Admin, p.Gossip = 8080+i, 9090+i, 7946+i
+		case i == 0: // the first four ports are the same with and without a cluster
+			p.Gateway, p.Admin, p.Gossip = base, base+1, base+4
+		default:
+			p.Gateway, p.Admin, p.Gossip = base+2+3*i, base+3+3*i, base+4+3*i
+		}
+		if number := strconv.Itoa(i + 1); nodes > 1 {
+			n.Name, n.data = "demo-"+number, d.file("node-"+number)
+			n.Log = filepath.Join(n.data, "gateway.log")
+			n.Env = map[string]string{
+				"NODE": number, "GATEWAY_PORT": fmt.Sprint(p.Gateway), "ADMIN_PORT": fmt.Sprint(p.Admin),
+				"GOSSIP_PORT": fmt.Sprint(p.Gossip),
 			}
 		}
-		if nodes > 1 {
-			n.Name = fmt.Sprintf("demo-%d", i+1)
-		}
+		n.Address, n.Admin, n.PIDFile = url(p.Gateway), url(p.Admin), filepath.Join(n.data, "sluice.pid")
 		d.Nodes = append(d.Nodes, n)
 	}
+	d.Issuer, d.Upstream = url(d.issuerPort), url(d.upstreamPort)
+	d.Gateway, d.Admin, d.Token = d.First().Address, d.First().Admin, filepath.Join(d.First().data, "admin.token")
 }
 
 // demoPortCount returns how many consecutive ports the demo needs.
@@ -68,124 +76,33 @@ func demoPortCount(nodes int) int {
 	return 2 + 3*nodes
 }
 
-// ports returns all ports of the demo.
-func (d *demo) ports() []int {
-	list := []int{d.Issuer, d.Upstream}
-	for _, n := range d.Nodes {
-		list = append(list, n.Gateway, n.Admin)
-		if d.Cluster() {
-			list = append(list, n.Gossip)
-		}
-	}
-	return list
-}
-
-// data returns the node's data directory.
-func (p demoPorts) data(d *demo) string {
-	if d.Cluster() {
-		return d.file(fmt.Sprintf("node-%d", p.Number))
-	}
-	return d.file("data")
-}
-
-func (p demoPorts) pidFile(d *demo) string { return filepath.Join(p.data(d), "sluice.pid") }
-
-func (p demoPorts) log(d *demo) string {
-	if d.Cluster() {
-		return filepath.Join(p.data(d), "gateway.log")
-	}
-	return d.file("gateway.log")
-}
-
-// env returns the node's variables for the configuration.
-func (p demoPorts) env(d *demo) map[string]string {
-	if !d.Cluster() {
-		return nil
-	}
-	return map[string]string{
-		"NODE": fmt.Sprint(p.Number), "GATEWAY_PORT": fmt.Sprint(p.Gateway), "ADMIN_PORT": fmt.Sprint(p.Admin), "GOSSIP_PORT": fmt.Sprint(p.Gossip),
-	}
-}
-
-// demoNodes are the gateway processes of a demo.
-type demoNodes struct {
-	d      *demo
-	failed chan<- error
-	begun  atomic.Bool // all nodes have been ready
-
-	mu          sync.Mutex // guards the fields below
-	children    []*gatewayProcess
-	stopping    bool
-	supervisors sync.WaitGroup
-}
-
 // restartDelay is how long a node that has ended stays down.
 const restartDelay = 5 * time.Second
 
-// start starts all nodes. In a cluster that has begun, a node that ends is started again. Otherwise it ends the demo.
-func (d *demoNodes) start() error {
-	for i, n := range d.d.Nodes {
-		c, err := d.d.startNode(n)
+// supervise stops a node when ctx ends. In a cluster that has begun, it starts a node again that ends before.
+// Otherwise it returns that end as an error.
+func (d *demo) supervise(ctx context.Context, n *demoNode, p *gatewayProcess) (err error) {
+	for err == nil {
+		select {
+		case <-ctx.Done():
+			p.stop()
+			return nil
+		case err = <-p.ended:
+			p.liveness.Close()
+		}
+		what := fmt.Errorf("the gateway %s ended; its log is %s", n.Name, n.Log)
 		if err != nil {
-			return err
+			what = fmt.Errorf("the gateway %s ended (%w); its log is %s", n.Name, err, n.Log)
 		}
-		d.mu.Lock()
-		d.children = append(d.children, c)
-		d.mu.Unlock()
-		d.supervisors.Go(func() { d.supervise(i, n, c) })
-	}
-	return nil
-}
-
-// supervise waits for a node to end and starts it again.
-func (d *demoNodes) supervise(i int, n demoPorts, c *gatewayProcess) {
-	for {
-		err := <-c.ended
-		d.mu.Lock()
-		stopping := d.stopping
-		d.mu.Unlock()
-		if stopping {
-			return
+		if !d.Cluster() || !d.begun.Load() {
+			return what
 		}
-		what := fmt.Errorf("the gateway %s ended; its log is %s", n.Name, n.log(d.d))
-		if err != nil {
-			what = fmt.Errorf("the gateway %s ended (%w); its log is %s", n.Name, err, n.log(d.d))
-		}
-		if !d.d.Cluster() || !d.begun.Load() {
-			d.failed <- what
-			return
-		}
-		fmt.Fprintf(d.d.out, "%v; it is started again in %v\n", what, restartDelay)
-		time.Sleep(restartDelay)
-		d.mu.Lock()
-		if d.stopping {
-			d.mu.Unlock()
-			return
-		}
-		c.liveness.Close()
-		if c, err = d.d.startNode(n); err == nil {
-			d.children[i] = c
-		}
-		d.mu.Unlock()
-		if err != nil {
-			d.failed <- err
-			return
+		fmt.Fprintf(d.out, "%v; it is started again in %v\n", what, restartDelay)
+		if err = wait.Sleep(ctx, restartDelay); err == nil {
+			p, err = d.startNode(n)
 		}
 	}
-}
-
-// stop stops all nodes at the same time.
-func (d *demoNodes) stop() {
-	d.mu.Lock()
-	d.stopping = true
-	children := d.children
-	d.mu.Unlock()
-	var all sync.WaitGroup
-	for _, c := range children {
-		all.Go(c.stop)
-	}
-	all.Wait()
-	d.supervisors.Wait()
+	return err
 }
 
 // gatewayProcess is one gateway: a process and, after upgrades, its successors. They all have one end of a
@@ -208,15 +125,16 @@ func (p *gatewayProcess) stop() {
 		}
 	}
 	p.liveness.Close()
+	<-p.ended
 }
 
 // startNode runs this binary as a gateway in its own process.
-func (d *demo) startNode(n demoPorts) (*gatewayProcess, error) {
+func (d *demo) startNode(n *demoNode) (*gatewayProcess, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	log, err := os.OpenFile(n.log(d), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	log, err := os.OpenFile(n.Log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return nil, err
 	}
@@ -231,14 +149,14 @@ func (d *demo) startNode(n demoPorts) (*gatewayProcess, error) {
 	// In its own process group, Ctrl-C in the terminal does not reach it before the demo has told it to drain.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Env = os.Environ()
-	for name, value := range n.env(d) {
+	for name, value := range n.Env {
 		cmd.Env = append(cmd.Env, name+"="+value)
 	}
 	if err := cmd.Start(); err != nil {
 		liveness.Close()
 		return nil, fmt.Errorf("start the gateway %s: %w", n.Name, err)
 	}
-	c := &gatewayProcess{liveness: liveness.(*net.UnixConn), ended: make(chan error, 1), pidFile: n.pidFile(d)}
+	c := &gatewayProcess{liveness: liveness.(*net.UnixConn), ended: make(chan error, 1), pidFile: n.PIDFile}
 	go func() {
 		err := cmd.Wait()
 		_, _ = io.Copy(io.Discard, c.liveness) // until no process has the other end
@@ -251,14 +169,11 @@ func (d *demo) startNode(n demoPorts) (*gatewayProcess, error) {
 // findRedis returns the address of a Redis that answers, or "".
 func findRedis(ctx context.Context, wanted string) (string, error) {
 	const usual = "127.0.0.1:6379"
-	switch wanted {
-	case "off":
-		return "", nil
-	case "auto":
-		if err := pingRedis(ctx, usual); err != nil {
-			return "", nil
-		}
+	switch {
+	case wanted == "auto" && pingRedis(ctx, usual) == nil:
 		return usual, nil
+	case wanted == "auto", wanted == "off":
+		return "", nil
 	}
 	if err := pingRedis(ctx, wanted); err != nil {
 		return "", fmt.Errorf("--redis %s: %w", wanted, err)

@@ -9,6 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"sluice/internal/must"
+	"sluice/internal/wait"
+
 	"sluice/telemetry"
 )
 
@@ -18,38 +21,27 @@ const (
 	readyAnswer = 5 * time.Second  // how long one answer may take
 )
 
-// awaitReady waits until a gateway reports that it is ready. It has no deadline, because a busy machine may need minutes.
-// A gateway that ends reports that in failed.
-func (d *demo) awaitReady(ctx context.Context, n demoPorts, failed <-chan error) error {
-	poll, report := time.NewTicker(readyPoll), time.NewTicker(readyReport)
-	defer poll.Stop()
-	defer report.Stop()
-	for {
-		missing := d.missing(ctx, n)
+// awaitReady waits until a gateway reports that it is ready, or ctx ends. It has no deadline, because a busy machine
+// may need minutes.
+func (d *demo) awaitReady(ctx context.Context, n *demoNode) {
+	reported := time.Now()
+	for range wait.Poll(ctx, readyPoll) {
+		missing := n.missing(ctx)
 		if missing == "" {
-			return nil
+			return
 		}
-		select {
-		case <-poll.C:
-		case <-report.C:
-			fmt.Fprintf(d.out, "Waiting for %s: %s. Its log is %s\n", n.Name, missing, n.log(d))
-		case err := <-failed:
-			return err
-		case <-ctx.Done():
-			return ctx.Err()
+		if time.Since(reported) >= readyReport {
+			reported = time.Now()
+			fmt.Fprintf(d.out, "Waiting for %s: %s. Its log is %s\n", n.Name, missing, n.Log)
 		}
 	}
 }
 
 // missing returns why a gateway is not ready, or "" when it is.
-func (d *demo) missing(ctx context.Context, n demoPorts) string {
+func (n *demoNode) missing(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, readyAnswer)
 	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, d.url(n.Admin)+"/readyz", nil)
-	if err != nil {
-		return err.Error()
-	}
-	resp, err := http.DefaultClient.Do(r)
+	resp, err := http.DefaultClient.Do(must.Get(http.NewRequestWithContext(ctx, http.MethodGet, n.Admin+"/readyz", nil)))
 	if err != nil {
 		return "it does not answer yet"
 	}

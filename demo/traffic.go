@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"sluice/internal/must"
+
 	"sluice/internal/issuer"
 	"sluice/internal/wait"
 )
@@ -31,23 +33,17 @@ var demoPaths = []string{
 	"/api/items/%d", "/api/items?page=%d", "/api/orders/%d?delay=40ms", "/api/orders/%d?delay=180ms", "/api/items/%d?status=404", "/api/orders/%d?status=500",
 }
 
-// traffic sends rate requests per second, spread over all nodes, until ctx ends.
-func (d *demo) traffic(ctx context.Context, f *demoFile, tokens *issuer.Issuer, rate float64) error {
+// traffic sends requests at the demo's rate, spread over all nodes, until ctx ends.
+func (d *demo) traffic(ctx context.Context, tokens *issuer.Issuer) {
 	credentials := map[string]string{}
 	for _, v := range demoTenants {
-		token, err := tokens.Token(issuer.Claims{Tenant: v.tenant, Tier: v.tier, Subject: "auth0|" + v.tenant, TTL: 30 * 24 * time.Hour})
-		if err != nil {
-			return err
-		}
-		credentials[v.tenant] = token
+		claims := issuer.Claims{Tenant: v.tenant, Tier: v.tier, Subject: "auth0|" + v.tenant, TTL: 30 * 24 * time.Hour}
+		credentials[v.tenant] = must.Get(tokens.Token(claims))
 	}
 	client := &http.Client{Timeout: 5 * time.Second}
 	send := func(v demoTenant, path string) {
-		node := f.Nodes[rand.IntN(len(f.Nodes))]
-		r, err := http.NewRequestWithContext(ctx, http.MethodGet, node.Address+fmt.Sprintf(path, rand.IntN(1000)), nil)
-		if err != nil {
-			return
-		}
+		address := d.Nodes[rand.IntN(len(d.Nodes))].Address + fmt.Sprintf(path, rand.IntN(1000))
+		r := must.Get(http.NewRequestWithContext(ctx, http.MethodGet, address, nil))
 		r.Header.Set("Authorization", "Bearer "+credentials[v.tenant])
 		answer, err := client.Do(r)
 		if err != nil {
@@ -65,7 +61,7 @@ func (d *demo) traffic(ctx context.Context, f *demoFile, tokens *issuer.Issuer, 
 			}
 		})
 	}
-	for range wait.Ticks(ctx, time.Duration(float64(time.Second)/rate)) {
+	for range wait.Ticks(ctx, time.Duration(float64(time.Second)/d.rate)) {
 		who, left := demoTenants[0], rand.Float64()
 		for _, v := range demoTenants {
 			if who = v; left < v.share {
@@ -75,5 +71,4 @@ func (d *demo) traffic(ctx context.Context, f *demoFile, tokens *issuer.Issuer, 
 		}
 		sending.Go(func() { send(who, demoPaths[min(int(rand.ExpFloat64()*1.3), len(demoPaths)-1)]) })
 	}
-	return nil
 }

@@ -36,16 +36,17 @@ func (a *app) startAdmin(context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", doc.Pos("admin.address"), err)
 	}
+	api := a.newAdmin()
 	a.adminSocket = socket
 	a.adminServer = &http.Server{
-		Handler:           a.newAdmin(),
+		Handler:           api,
 		ReadHeaderTimeout: 5 * time.Second,
 		IdleTimeout:       adminIdleTimeout,
 		ConnState:         (&idleConns{limit: adminMaxIdle}).observe,
 		MaxHeaderBytes:    32 << 10,
 		ErrorLog:          slog.NewLogLogger(a.log.Handler(), slog.LevelDebug),
 	}
-	a.adminServer.RegisterOnShutdown(a.endAdminStreams)
+	a.adminServer.RegisterOnShutdown(api.EndStreams)
 	if !a.chain.HasPredecessor() { // otherwise the predecessor still answers
 		a.serveAdmin()
 	}

@@ -76,10 +76,9 @@ type app struct {
 	banNodes     *view.BanNodes
 	cluster      *view.Cluster
 
-	adminSocket     net.Listener
-	adminTLS        *tls.Config // nil: none
-	adminServer     *http.Server
-	endAdminStreams func()
+	adminSocket net.Listener
+	adminTLS    *tls.Config // nil: none
+	adminServer *http.Server
 
 	chain          *upgrade.Chain
 	limitsHandover *limiter.Handover // in progress; nil: none
@@ -190,47 +189,47 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	a.collect()
 
 	a.components = []component{
-		a.background("logs", a.logs.Run, 5*time.Second),
-		a.background("metrics", a.metrics.Run, time.Second),
-		a.background("memory", followHeap, time.Second),
-		a.background("replicated entries", a.replicated.Run, 2*time.Second),
-		a.background("operators' keys", a.oidc.Run, time.Second),
-		a.background("policies", a.policies.Run, 3*time.Second),
-		a.background("keys", a.keys.Run, time.Second),
-		a.background("upstreams", a.upstreams.Run, time.Second),
-		a.background("certificates", a.certs.Run, time.Second),
+		background("logs", a.logs.Run, 5*time.Second),
+		background("metrics", a.metrics.Run, time.Second),
+		background("memory", followHeap, time.Second),
+		background("replicated entries", a.replicated.Run, 2*time.Second),
+		background("operators' keys", a.oidc.Run, time.Second),
+		background("policies", a.policies.Run, 3*time.Second),
+		background("keys", a.keys.Run, time.Second),
+		background("upstreams", a.upstreams.Run, time.Second),
+		background("certificates", a.certs.Run, time.Second),
 		{"cluster", func(context.Context) error { return a.gossip.Bind() }, a.gossip.Stop, 6 * time.Second},
 		{"sessions", a.logins.Store.Start, a.logins.Store.Stop, 5 * time.Second}, // a renewal under way tells the cluster
-		a.background("GeoIP", a.geo.Run, time.Second),
-		a.background("API descriptions", a.apiDocuments.Run, time.Second),
-		a.background("detector", a.detector.Run, time.Second),
-		a.background("limiter", a.runLimits, 5*time.Second), // stops before gossip, which it needs to return tokens
+		background("GeoIP", a.geo.Run, time.Second),
+		background("API descriptions", a.apiDocuments.Run, time.Second),
+		background("detector", a.detector.Run, time.Second),
+		background("limiter", a.runLimits, 5*time.Second), // stops before gossip, which it needs to return tokens
 		{"limits on disk", a.recoverLimits, nil, 0},
-		a.background("usage", a.runMeter, 5*time.Second), // stops after the last request
+		background("usage", a.runMeter, 5*time.Second), // stops after the last request
 		{"admin", a.startAdmin, a.stopAdmin, 2 * time.Second},
-		a.background("predecessor", func(ctx context.Context) error {
+		background("predecessor", func(ctx context.Context) error {
 			return chain.ServePredecessor(ctx, a.logins.Store.AnswerPredecessor(a.limits.Answer), a.parts(), log)
 		}, time.Second),
-		{"proxy", a.startProxy, a.drain, 0},                   // it has its own limit, node.drain_timeout
-		a.background("ACME", a.certs.ACME.Run, 2*time.Second), // the proxy answers challenges
-		a.background("keys of issuers", a.finishKeys, time.Second),
-		a.background("alerts", a.alerts.Run, time.Second),
-		a.background("configuration", a.reloader.Run, time.Second),
-		a.background("upgrades", a.upgrader.Run, time.Second),
-		a.background("limits' health", a.watchLimits, time.Second),
-		a.background("other health checks", a.watchTrouble, time.Second),
-		a.background("use of quotas", func(ctx context.Context) error {
+		{"proxy", a.startProxy, a.drain, 0},                 // it has its own limit, node.drain_timeout
+		background("ACME", a.certs.ACME.Run, 2*time.Second), // the proxy answers challenges
+		background("keys of issuers", a.finishKeys, time.Second),
+		background("alerts", a.alerts.Run, time.Second),
+		background("configuration", a.reloader.Run, time.Second),
+		background("upgrades", a.upgrader.Run, time.Second),
+		background("limits' health", a.watchLimits, time.Second),
+		background("other health checks", a.watchTrouble, time.Second),
+		background("use of quotas", func(ctx context.Context) error {
 			return a.tenancy.FollowQuotaUse(ctx, a.cluster, a.metrics.Live())
 		}, time.Second),
-		a.background("tenants", a.tenancy.Run, time.Second),
-		a.background("readiness", a.logReady, time.Second),
+		background("tenants", a.tenancy.Run, time.Second),
+		background("readiness", a.logReady, time.Second),
 	}
 	a.components = a.served.around(a.components)
 	return a, nil
 }
 
 // background returns a component that runs in its own goroutine.
-func (a *app) background(name string, run func(context.Context) error, grace time.Duration) component {
+func background(name string, run func(context.Context) error, grace time.Duration) component {
 	var r *task.Task
 	return component{name,
 		func(context.Context) error { r = task.Start(run); return nil },

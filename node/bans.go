@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"sluice/admin"
 	"sluice/conf"
 	"sluice/node/policies"
 	"sluice/node/view"
@@ -36,6 +35,7 @@ func (a *app) newSecurity(doc *conf.Document) {
 // it survives any end of this process. The detector's bans are written within a second.
 type durableBans struct {
 	*bans.Registry
+	*view.BanNodes
 	app *app
 }
 
@@ -113,16 +113,6 @@ func (b durableBans) Hits(ctx context.Context) map[string]uint64 {
 
 // GeoIP implements admin.Bans.
 func (b durableBans) GeoIP(a netip.Addr) (country, asn string) { return b.app.gateway.GeoIP(a) }
-
-// Nodes implements admin.Bans.
-func (b durableBans) Nodes(ctx context.Context, l bans.List, t bans.Target) admin.BanNodes {
-	return b.app.banNodes.NodesWith(ctx, l, t)
-}
-
-// Suspects implements admin.Bans.
-func (b durableBans) Suspects(ctx context.Context) (items []admin.Suspect, missing []string) {
-	return b.app.banNodes.Suspects(ctx)
-}
 
 // maxTargets is how many targets one node reports to another, so that they fit a message: those with the
 // most hits.

@@ -53,7 +53,7 @@ func (s *served) around(components []component) []component {
 	}
 	i := slices.IndexFunc(components, func(c component) bool { return c.name == "proxy" })
 	return slices.Replace(components, i, i+1,
-		s.app.background("Kubernetes", s.controller.Run, 3*time.Second),
+		background("Kubernetes", s.controller.Run, 3*time.Second),
 		component{"objects of Kubernetes", s.awaitObjects, nil, 0},
 		components[i],
 		component{"changes in Kubernetes", s.enter(running), s.enter(draining), 5 * time.Second},

@@ -16,21 +16,30 @@ import (
 
 // newAdmin builds the admin listener's handler and connects it with the other components.
 func (a *app) newAdmin() *admin.Server {
-	s := admin.New(admin.Deps{
-		Token: a.token, Hosts: a.adminHosts, Operators: a.oidc.OrNil(), Sessions: a.sessions(a.startConfig), Metrics: a.metrics, Health: a.health, Log: a.log, Audit: a.policies,
-		Status: a.status, Reload: a.reloader.Reload, Generations: a.chain, Cluster: a.cluster,
-		Captures: a.logs.captures,
-		Store:    a.policies.Store, Policies: a.policies, Bans: durableBans{a.bans, a}, FileBans: a.gateway.FileBans,
-		Firewall: firewall{a.gateway}, Live: a.traffic, Nodes: a.traffic.Nodes, Alerts: a.alerts,
+	own := &a.startConfig.Admin
+	deps := admin.Deps{
+		Token: a.token, Hosts: a.adminHosts, Audit: a.policies, Metrics: a.metrics, Health: a.health, Log: a.log,
+		Status: a.status, Reload: a.reloader.Reload, Generations: a.chain, Cluster: a.cluster, Routing: a.routing,
+		Store: a.policies.Store, Policies: a.policies, Tenancy: a.tenancy, Domains: a.certs.ACME,
+		Bans: durableBans{a.bans, a.banNodes, a}, FileBans: a.gateway.FileBans, Firewall: firewall{a.gateway},
+		Live: a.traffic, Nodes: a.traffic.Nodes, Alerts: a.alerts, Captures: a.logs.captures,
 		LogFile: a.logs.file, LogNodes: a.explainer.Logs.All, Explain: a.explainer.Explain, Replay: a.replays.Replay,
-		Usage: a.usageReports(), Tenancy: a.tenancy, Routing: a.routing, Domains: a.certs.ACME,
-		TLS:        a.startConfig.Admin.TLS != nil,
+		Sessions: admin.Sessions{
+			Store: a.logins.Store, Idle: own.Session.IdleTimeout.Std(), MaxAge: own.Session.MaxAge.Std(),
+		},
+		TLS:        own.TLS != nil,
 		Proxies:    func() []netip.Prefix { return conf.NetPrefixes(a.reloader.InForce().Admin.TrustedProxies) },
 		Config:     func() []byte { return must.Get(conf.Public(a.reloader.InForce())) },
 		CheckLimit: func(l conf.Limit) error { _, err := limiter.Compile("limit", l); return err },
-	})
+	}
+	if a.oidc != nil {
+		deps.Operators, deps.Sessions.Provider = a.oidc, signin.NewProvider(own.OIDC, a.oidc, a.clientAudiences)
+	}
+	if a.meter != nil {
+		deps.Usage = a.meter.Report
+	}
+	s := admin.New(deps)
 	a.metrics.Collect(s.Collect)
-	a.endAdminStreams = s.EndStreams
 	return s
 }
 
@@ -45,17 +54,6 @@ func (a *app) adminHosts() []string {
 		hosts = append(hosts, strings.ToLower(host))
 	}
 	return hosts
-}
-
-// sessions returns how operators sign in to the web page.
-func (a *app) sessions(doc *conf.Document) admin.Sessions {
-	s := admin.Sessions{
-		Idle: doc.Admin.Session.IdleTimeout.Std(), MaxAge: doc.Admin.Session.MaxAge.Std(), Store: a.logins.Store,
-	}
-	if a.oidc != nil {
-		s.Provider = signin.NewProvider(doc.Admin.OIDC, a.oidc, a.clientAudiences)
-	}
-	return s
 }
 
 // clientAudiences returns the audiences of clients' tokens that come from the operators' provider.

@@ -3,6 +3,8 @@ package node
 import (
 	"time"
 
+	"sluice/node/upgrade"
+
 	"sluice/admin"
 	"sluice/auth"
 	"sluice/limiter"
@@ -26,15 +28,8 @@ type status struct {
 	Limits    limiter.Stats            `json:"limits"`
 	Streams   map[string]int           `json:"streams"`
 
-	Generation  int           `json:"generation"`
-	Predecessor *formerStatus `json:"predecessor,omitempty"` // while it drains
-}
-
-// formerStatus has the state of the process that this one has replaced.
-type formerStatus struct {
-	PID     int            `json:"pid"`
-	Version string         `json:"version"`
-	Streams map[string]int `json:"streams"`
+	Generation  int                  `json:"generation"`
+	Predecessor *upgrade.Predecessor `json:"predecessor,omitempty"` // while it drains
 }
 
 // configStatus identifies the configuration in force.
@@ -47,12 +42,8 @@ type configStatus struct {
 func (a *app) status() any {
 	doc := a.reloader.InForce()
 	ready, reasons := a.health.Ready()
-	var former *formerStatus
-	if pid, version, drains := a.chain.Predecessor(); drains {
-		former = &formerStatus{pid, version, a.chain.PredecessorStreams()}
-	}
 	return status{
-		Generation: a.chain.Generation, Predecessor: former,
+		Generation: a.chain.Generation, Predecessor: a.chain.Predecessor(),
 		Node: a.startConfig.Node.Name, Build: telemetry.ReadBuild(a.version), Started: a.started, Uptime: time.Since(a.started).Round(time.Second).String(),
 		Config: configStatus{doc.File(), doc.Hash(), !a.reloader.Refused()},
 		Ready:  ready, Reasons: reasons, Degraded: a.health.Degraded(),

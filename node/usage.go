@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"sluice/admin"
 	"sluice/conf"
 	"sluice/node/accounting"
 	"sluice/node/member"
@@ -32,7 +31,9 @@ func (a *app) newMeter(doc *conf.Document) *usage.Counter {
 	}
 	if doc.Cluster != nil {
 		flush, report := a.meter.Topics()
-		a.meter.Join(accounting.Peers{Flush: member.AddTopic(a.gossip, flush), Report: member.AddTopic(a.gossip, report)})
+		a.meter.Join(accounting.Peers{
+			Flush: member.AddTopic(a.gossip, flush), Report: member.AddTopic(a.gossip, report),
+		})
 	}
 	a.metrics.Collect(a.meter.Collect)
 	return counter
@@ -43,12 +44,4 @@ func (a *app) runMeter(ctx context.Context) error {
 		return nil
 	}
 	return a.meter.Run(ctx, a.joined)
-}
-
-// usageReports returns what answers the admin API's calls for usage, or nil when usage is off.
-func (a *app) usageReports() admin.UsageReports {
-	if a.meter == nil {
-		return nil
-	}
-	return a.meter.Report
 }

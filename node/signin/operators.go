@@ -49,14 +49,6 @@ func compileOIDCVerifier(o *conf.AdminOIDC, audience string, keys *auth.KeyStore
 	}}, CacheTokens: 1000}, keys, auth.Options{})
 }
 
-// OrNil returns o, or a nil interface when o is nil.
-func (o *Operators) OrNil() admin.Operators {
-	if o == nil {
-		return nil
-	}
-	return o
-}
-
 // Run updates the provider's keys until ctx ends.
 func (o *Operators) Run(ctx context.Context) error {
 	if o == nil {

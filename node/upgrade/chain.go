@@ -117,10 +117,19 @@ func (c *Chain) ReportWaiting(what string) {
 // HasPredecessor reports whether this process was started to replace another one.
 func (c *Chain) HasPredecessor() bool { return c.wire != nil }
 
-// Predecessor identifies the process that this one has replaced. drains is false when it has ended, or when there was
-// none.
-func (c *Chain) Predecessor() (pid int, version string, drains bool) {
-	return c.predecessor.PID, c.predecessor.Version, c.PredecessorDrains()
+// Predecessor is the process that this one has replaced, as the admin API shows it.
+type Predecessor struct {
+	PID     int            `json:"pid"`
+	Version string         `json:"version"`
+	Streams map[string]int `json:"streams"`
+}
+
+// Predecessor returns nil when that process has ended, or when there was none.
+func (c *Chain) Predecessor() *Predecessor {
+	if !c.PredecessorDrains() {
+		return nil
+	}
+	return &Predecessor{c.predecessor.PID, c.predecessor.Version, c.PredecessorStreams()}
 }
 
 // Fds has the sockets that the predecessor has passed on. Those that are added to it are passed on to the successor.
