@@ -95,13 +95,12 @@ func fixedSegments(expression string) string {
 
 // expression compiles a regular expression (RE2) for a whole text.
 func (t *translation) expression(text string) (*regexp.Regexp, error) {
-	re := t.expressions.get(text, func() (p parsed[*regexp.Regexp]) {
-		if _, p.err = regexp.Compile(text); p.err == nil { // alone, so that it cannot close the group around it
-			p.value, p.err = regexp.Compile("^(?:" + text + ")$")
+	return t.expressions.get(text, func() (*regexp.Regexp, error) {
+		if _, err := regexp.Compile(text); err != nil { // alone, so that it cannot close the group around it
+			return nil, err
 		}
-		return p
+		return regexp.Compile("^(?:" + text + ")$")
 	})
-	return re.value, re.err
 }
 
 // matchers compiles conditions on headers or parameters. Of several with one name, the first counts.

@@ -27,9 +27,6 @@ type routePolicy struct {
 	invalid  error
 }
 
-// checkedPolicy is a route with the settings of policies, or why they are wrong.
-type checkedPolicy = parsed[conf.Route]
-
 var (
 	// callerKeys are the settings that need to know the caller.
 	callerKeys = []string{"require", "tenants", "tiers", "token_from"}
@@ -46,7 +43,7 @@ func (t *translation) readRoutePolicies() (all []*routePolicy) {
 			continue // its schema requires them, and without a target there is no place for a status
 		}
 		delete(p.settings, "targetRefs")
-		p.invalid = t.check(p.settings).err
+		_, p.invalid = t.check(p.settings)
 		for i := range p.refs {
 			if at, ok := p.target(&p.refs[i]); ok {
 				t.targets[at] = append(t.targets[at], p)
@@ -67,12 +64,12 @@ func (p *routePolicy) target(ref *object.Ref) (_ target, ok bool) {
 }
 
 // check reads settings as those of a route in the file.
-func (t *translation) check(settings map[string]json.RawMessage) checkedPolicy {
+func (t *translation) check(settings map[string]json.RawMessage) (conf.Route, error) {
 	text := []byte("{}")
 	if len(settings) > 0 {
 		text, _ = json.Marshal(settings) // they were JSON before
 	}
-	return t.policies.get(string(text), func() checkedPolicy {
+	return t.policies.get(string(text), func() (conf.Route, error) {
 		route, problems := t.file.PolicyRoute(text)
 		var wrong []string
 		for _, p := range problems {
@@ -89,16 +86,16 @@ func (t *translation) check(settings map[string]json.RawMessage) checkedPolicy {
 			}
 		}
 		if wrong != nil {
-			return checkedPolicy{err: errors.New(strings.Join(wrong, ". "))}
+			return conf.Route{}, errors.New(strings.Join(wrong, ". "))
 		}
-		return checkedPolicy{value: route}
+		return route, nil
 	})
 }
 
 // settingsOf returns a route with the settings of policies. For each key, the first policy that has it counts. An
 // invalid policy is left out, unless it may have kept callers out: then the error says why the route is closed.
 func (t *translation) settingsOf(policies []*routePolicy) (conf.Route, error) {
-	plain := t.check(nil).value
+	plain, _ := t.check(nil) // without settings, none is wrong
 	if len(policies) == 0 {
 		return plain, nil
 	}
@@ -119,11 +116,11 @@ func (t *translation) settingsOf(policies []*routePolicy) (conf.Route, error) {
 			settings["auth"] = json.RawMessage(`"required"`) // as it means alone, whatever wider policies say
 		}
 	}
-	all := t.check(settings)
-	if all.err != nil {
-		return plain, fmt.Errorf("its RoutePolicies do not fit together: %w", all.err)
+	route, err := t.check(settings)
+	if err != nil {
+		return plain, fmt.Errorf("its RoutePolicies do not fit together: %w", err)
 	}
-	return all.value, nil
+	return route, nil
 }
 
 // reportRoutePolicy sets the status of a policy at each target that is missing or sluice's.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"sluice/conf"
 	"sluice/kube/object"
@@ -93,7 +92,7 @@ func (r *routeTranslation) attach(p *parent, ref *object.Ref) (listeners []*list
 		}
 		allowed = true
 		if len(r.Spec.Hostnames) == 0 || slices.ContainsFunc(r.Spec.Hostnames, func(host string) bool {
-			return covers(l.Hostname, host) || covers(host, l.Hostname)
+			return conf.HostCovers(l.Hostname, host) || conf.HostCovers(host, l.Hostname)
 		}) {
 			listeners = append(listeners, l)
 		}
@@ -108,12 +107,6 @@ func (r *routeTranslation) attach(p *parent, ref *object.Ref) (listeners []*list
 		return nil, faultf("NoMatchingListenerHostname", "no listener of %s has one of the route's hostnames", p.key)
 	}
 	return listeners, nil
-}
-
-// covers reports whether a pattern matches all names that another one matches.
-func covers(pattern, other string) bool {
-	suffix, wildcard := strings.CutPrefix(pattern, "*")
-	return pattern == "" || pattern == other || wildcard && strings.HasSuffix(other, suffix)
 }
 
 // place groups the listeners that are served.

@@ -35,14 +35,14 @@ func (t *translation) keyPair(from object.Key, ref *object.Ref, invalid string) 
 	if secret == nil {
 		return nil, faultf(invalid, "there is no %s of the type kubernetes.io/tls", key)
 	}
-	pair := t.certificates.get(secret, func() parsed[*keyPair] {
+	pair, err := t.certificates.get(secret, func() (*keyPair, error) {
 		c, err := tls.X509KeyPair(secret.Data.Cert, secret.Data.Key)
-		return parsed[*keyPair]{&keyPair{secret, c}, err}
+		return &keyPair{secret, c}, err
 	})
-	if pair.err != nil {
-		return nil, faultf(invalid, "%s: %v", key, pair.err)
+	if err != nil {
+		return nil, faultf(invalid, "%s: %v", key, err)
 	}
-	return pair.value, nil
+	return pair, nil
 }
 
 // authorities returns the text of the valid authorities among refs, and the first fault. wrongKind is the reason for
@@ -132,25 +132,24 @@ var errNoListener = errors.New("no listener of the Gateway has this server name"
 
 // serverTLS returns the TLS settings of a port, and its configuration. The server name chooses the listener.
 func (p *port) serverTLS() (*conf.TLS, *tls.Config) {
-	var byName router.Hosts[*listener]
+	var byName router.Hosts[[]*tls.Certificate]
 	for host, l := range p.listeners {
 		if l.serves() {
-			// A copy, because the configuration must not keep the whole translation alive.
-			byName.Add(host, &listener{certificates: l.certificates})
+			byName.Add(host, l.certificates)
 		}
 	}
 	settings := new(conf.TLS)
 	config := tlsconfig.Server(*settings, func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-		l := byName.Find(strings.ToLower(hello.ServerName))
-		if l == nil {
+		certificates := byName.Find(strings.ToLower(hello.ServerName))
+		if certificates == nil {
 			return nil, errNoListener
 		}
-		for _, c := range l.certificates {
+		for _, c := range certificates {
 			if hello.SupportsCertificate(c) == nil {
 				return c, nil
 			}
 		}
-		return l.certificates[0], nil
+		return certificates[0], nil
 	})
 	switch c := &p.clients; {
 	case c.insecure: // and services get no Client-Cert, which they would take for verified

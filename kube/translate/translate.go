@@ -37,9 +37,9 @@ type Translator struct {
 	lastRoutes, lastBackends int // sizes of the last result, which the next one will be near
 
 	file         *conf.Document // against which policies were checked
-	policies     memo[string, checkedPolicy]
-	expressions  memo[string, parsed[*regexp.Regexp]]
-	certificates memo[*object.Secret, parsed[*keyPair]]
+	policies     memo[string, conf.Route]
+	expressions  memo[string, *regexp.Regexp]
+	certificates memo[*object.Secret, *keyPair]
 }
 
 // New returns a translator for an installation in a namespace.
@@ -81,7 +81,7 @@ type translation struct {
 // not open addresses of earlier results. The result refers to the store.
 func (t *Translator) Translate(store *object.Store, file *conf.Document, unopened map[string]string) *Result {
 	if t.file != file {
-		t.file, t.policies = file, memo[string, checkedPolicy]{}
+		t.file, t.policies = file, memo[string, conf.Route]{}
 	}
 	t.policies.turn()
 	t.expressions.turn()
@@ -179,7 +179,7 @@ func faultf(reason, format string, args ...any) *fault {
 }
 
 // memo keeps results for as long as each translation asks for them.
-type memo[K comparable, V any] struct{ before, now map[K]V }
+type memo[K comparable, V any] struct{ before, now map[K]parsed[V] }
 
 // parsed is a value, or why there is none.
 type parsed[T any] struct {
@@ -188,15 +188,15 @@ type parsed[T any] struct {
 }
 
 // turn begins a translation.
-func (m *memo[K, V]) turn() { m.before, m.now = m.now, make(map[K]V, len(m.now)) }
+func (m *memo[K, V]) turn() { m.before, m.now = m.now, make(map[K]parsed[V], len(m.now)) }
 
-func (m *memo[K, V]) get(key K, compute func() V) V {
+func (m *memo[K, V]) get(key K, compute func() (V, error)) (V, error) {
 	v, ok := m.now[key]
 	if !ok {
 		if v, ok = m.before[key]; !ok {
-			v = compute()
+			v.value, v.err = compute()
 		}
 		m.now[key] = v
 	}
-	return v
+	return v.value, v.err
 }
