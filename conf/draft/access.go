@@ -33,26 +33,6 @@ func AccessRules(allow bool, networks []string) (rules []AccessRule, wrong []str
 	return rules, wrong
 }
 
-// ipLists returns the lists that admit the same addresses as rules. An address that no rule has is admitted. It names
-// the admitted networks or the refused ones, whichever are fewer.
-func ipLists(rules []AccessRule) conf.IPLists {
-	var b netipx.IPSetBuilder
-	for _, r := range slices.Backward(rules) {
-		if r.Allow {
-			b.RemovePrefix(r.Network)
-		} else {
-			b.AddPrefix(r.Network)
-		}
-	}
-	refused, _ := b.IPSet() // the networks are valid
-	b.Complement()
-	admitted, _ := b.IPSet()
-	if deny, allow := refused.Prefixes(), admitted.Prefixes(); len(allow) < len(deny) {
-		return conf.IPLists{Deny: prefixes(Everybody), Allow: prefixes(allow)}
-	}
-	return conf.IPLists{Deny: prefixes(refused.Prefixes())}
-}
-
 func prefixes(list []netip.Prefix) []conf.Prefix {
 	var out []conf.Prefix // nil for none, so that there is no key
 	for _, p := range list {
@@ -66,19 +46,30 @@ func RefusesAll(lists conf.IPLists) bool {
 	return len(lists.Allow) == 0 && slices.Equal(lists.Deny, prefixes(Everybody))
 }
 
-// Restrict makes a route admit only those of its addresses that rules admit, too.
+// Restrict makes a route admit only those of its addresses that rules admit, too. An address that no rule has is
+// admitted. The route's lists name the admitted networks or the refused ones, whichever are fewer.
 func Restrict(r *conf.Route, rules []AccessRule) {
-	var before netipx.IPSetBuilder // refused so far
+	var before, b netipx.IPSetBuilder // refused so far, and from now on
 	for _, p := range r.IP.Deny {
 		before.AddPrefix(p.Prefix)
 	}
 	for _, p := range r.IP.Allow {
 		before.RemovePrefix(p.Prefix)
 	}
-	refused, _ := before.IPSet() // the networks are valid
-	var first []AccessRule
-	for _, p := range refused.Prefixes() {
-		first = append(first, AccessRule{Network: p})
+	for _, rule := range slices.Backward(rules) {
+		if rule.Allow {
+			b.RemovePrefix(rule.Network)
+		} else {
+			b.AddPrefix(rule.Network)
+		}
 	}
-	r.IP = ipLists(append(first, rules...))
+	refused, _ := before.IPSet() // the networks are valid
+	b.AddSet(refused)
+	refused, _ = b.IPSet()
+	b.Complement()
+	admitted, _ := b.IPSet()
+	r.IP = conf.IPLists{Deny: prefixes(refused.Prefixes())}
+	if allow := admitted.Prefixes(); len(allow) < len(r.IP.Deny) {
+		r.IP = conf.IPLists{Deny: prefixes(Everybody), Allow: prefixes(allow)}
+	}
 }

@@ -90,11 +90,12 @@ type Route = Element[conf.Route]
 // Remark adds the remarks that the element does not have. Copies of the element do not get them.
 func (e *Element[T]) Remark(remarks ...Remark) {
 	for _, r := range remarks {
-		if !slices.Contains(e.Remarks, r) {
-			e.Remarks = append(slices.Clip(e.Remarks), r)
-		}
+		Add(&e.Remarks, r)
 	}
 }
+
+// inForce reports whether the element is more than a comment.
+func (e *Element[T]) inForce() bool { return !e.Off && !e.Incomplete }
 
 // Note adds a remark about a part of the source.
 func (e *Element[T]) Note(from Source, why string) { e.Remark(Remark{Source: from, Why: why}) }
@@ -104,6 +105,12 @@ func (e *Element[T]) Warn(from Source, why string) { e.Remark(Remark{from, why, 
 
 // Remark adds remarks about no element.
 func (d *Draft) Remark(remarks ...Remark) { d.Remarks = append(d.Remarks, remarks...) }
+
+// Note adds a remark about a part of the source that belongs to no element.
+func (d *Draft) Note(from Source, why string) { d.Remark(Remark{Source: from, Why: why}) }
+
+// Warn is Note for a part that limits, refuses or authenticates callers.
+func (d *Draft) Warn(from Source, why string) { d.Remark(Remark{from, why, true}) }
 
 // Source is a part of the files that a draft is made from.
 type Source struct {
@@ -167,14 +174,13 @@ func (d *Draft) Service(wanted string, s conf.Service, remarks ...Remark) string
 		e.Remark(remarks...)
 		return e.Name
 	}
-	if d.byText == nil {
-		d.byText, d.byName = map[string]*Element[conf.Service]{}, map[string]*Element[conf.Service]{}
-	}
 	e := &Element[conf.Service]{Name: name(wanted), Value: s, Remarks: remarks}
 	for n := 2; d.byName[e.Name] != nil; n++ {
 		e.Name = fmt.Sprintf("%s-%d", name(wanted), n)
 	}
-	d.Services, d.byText[text], d.byName[e.Name] = append(d.Services, e), e, e
+	d.Services = append(d.Services, e)
+	Put(&d.byText, text, e)
+	Put(&d.byName, e.Name, e)
 	return e.Name
 }
 
@@ -202,11 +208,15 @@ func (d *Draft) Count() (services, routes int, remarks []Remark) {
 	}
 	for _, e := range d.Services {
 		remarks = append(remarks, e.Remarks...)
-		services += one(!e.Off)
+		if !e.Off {
+			services++
+		}
 	}
 	for _, e := range d.Routes {
 		remarks = append(remarks, e.Remarks...)
-		routes += one(!e.Off && !e.Incomplete)
+		if e.inForce() {
+			routes++
+		}
 	}
 	remarks = append(remarks, d.Remarks...)
 	said := map[string]bool{}
@@ -216,13 +226,6 @@ func (d *Draft) Count() (services, routes int, remarks []Remark) {
 		said[text] = true
 		return again
 	})
-}
-
-func one(yes bool) int {
-	if yes {
-		return 1
-	}
-	return 0
 }
 
 // AnswerAlone removes from a route without a service what only matters to one.
@@ -245,4 +248,25 @@ func Put[V any](table *map[string]V, name string, value V) {
 		*table = map[string]V{}
 	}
 	(*table)[name] = value
+}
+
+// Add appends an item to a list that does not have it. Copies of the list do not get it.
+func Add[S ~[]T, T comparable](list *S, item T) {
+	if !slices.Contains(*list, item) {
+		*list = append(slices.Clip(*list), item)
+	}
+}
+
+// Groups returns the items with the same key together. Groups and their items are in the order of the list.
+func Groups[T any](items []T, key func(T) string) (groups [][]T) {
+	places := map[string]int{}
+	for _, item := range items {
+		i, known := places[key(item)]
+		if !known {
+			i, places[key(item)] = len(groups), len(groups)
+			groups = append(groups, nil)
+		}
+		groups[i] = append(groups[i], item)
+	}
+	return groups
 }

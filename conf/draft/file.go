@@ -1,6 +1,11 @@
 package draft
 
 import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/charmap"
@@ -19,4 +24,26 @@ func ReadText(file string) ([]byte, error) {
 		return text, err
 	}
 	return charmap.Windows1252.NewDecoder().Bytes(text)
+}
+
+// IsFolder reports whether path names a folder.
+func IsFolder(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+// EachFile calls read for the files below a folder whose names have one of the endings. It leaves out hidden folders,
+// such as .git, and the second copy that Kubernetes has of each file.
+func EachFile(folder string, endings []string, read func(file string) error) error {
+	return filepath.WalkDir(folder, func(file string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && strings.HasPrefix(entry.Name(), ".") && file != folder:
+			return fs.SkipDir
+		case entry.IsDir() || !slices.Contains(endings, filepath.Ext(file)):
+			return nil
+		}
+		return read(file)
+	})
 }

@@ -20,11 +20,8 @@ func (d *Draft) Finish() {
 		used[a.Service] = true
 	}
 	for _, e := range d.Routes {
-		for _, name := range e.Value.Services() {
+		for _, name := range e.Value.Receivers() {
 			used[name] = true
-		}
-		for _, m := range e.Value.Mirror {
-			used[m.Service] = true
 		}
 	}
 	d.Services = slices.DeleteFunc(d.Services, func(s *Element[conf.Service]) bool {
@@ -57,9 +54,7 @@ func (d *Draft) joinHosts() {
 			first[k] = e
 			return false
 		}
-		if host := e.Value.Hosts.First(); !slices.Contains(other.Value.Hosts, host) {
-			other.Value.Hosts = append(slices.Clip(other.Value.Hosts), host)
-		}
+		Add(&other.Value.Hosts, e.Value.Hosts.First())
 		other.Remark(e.Remarks...)
 		return true
 	})

@@ -109,7 +109,7 @@ func responseOf(r *conf.Route, name string) (_ *conf.FieldChanges, why string) {
 func set(changes *conf.FieldChanges, name, value string) {
 	if value != "" {
 		Put(&changes.Set, name, value)
-	} else if !slices.Contains(changes.Remove, name) {
-		changes.Remove = append(changes.Remove, name)
+	} else {
+		Add(&changes.Remove, name)
 	}
 }

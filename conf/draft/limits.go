@@ -50,8 +50,7 @@ func Concurrent(l *conf.RouteLimit, most int64, by string) (_ *conf.RouteLimit, 
 // shareLimits makes routes that count together in the source do so here. A limit by address that all routes have
 // becomes limits.address. Of others it says that each route counts by itself.
 func (d *Draft) shareLimits() {
-	counters := map[string][]*Route{}
-	var names []string
+	var limited []*Route
 	answering := 0
 	for _, e := range d.Routes {
 		if e.Off || e.Value.Service == "" {
@@ -61,17 +60,12 @@ func (d *Draft) shareLimits() {
 		if l := e.Value.Limit; l != nil && l.By == "" && e.Value.Auth == "none" {
 			l.By = "address" // there is no tenant
 		}
-		if e.Counter == "" || e.Value.Limit == nil {
-			continue
+		if e.Counter != "" && e.Value.Limit != nil {
+			limited = append(limited, e)
 		}
-		if counters[e.Counter] == nil {
-			names = append(names, e.Counter)
-		}
-		counters[e.Counter] = append(counters[e.Counter], e)
 	}
-	for _, name := range names {
-		routes := counters[name]
-		first := routes[0].Value.Limit
+	for _, routes := range Groups(limited, func(e *Route) string { return e.Counter }) {
+		name, first := routes[0].Counter, routes[0].Value.Limit
 		switch {
 		case len(routes) == 1:
 		case len(routes) == answering && first.By == "address":

@@ -6,11 +6,10 @@ import (
 	"strings"
 	"unicode"
 
-	"sluice/internal/must"
-
 	"go.yaml.in/yaml/v3"
 
 	"sluice/conf"
+	"sluice/internal/must"
 )
 
 // width is the length of the longest line, where lines can be broken.
@@ -62,20 +61,18 @@ func (d *Draft) render() []byte {
 	f.folder = d.Folder
 	d.settings = nil
 	section(f, "listeners", d.Listeners, nil)
-	settings := conf.Part(d.Settings)
-	for i := 0; i+1 < len(settings.Content); i += 2 {
-		member := &yaml.Node{Kind: yaml.MappingNode, Content: settings.Content[i : i+2]}
+	for member := range slices.Chunk(conf.Part(d.Settings).Content, 2) {
+		key := member[0].Value
 		f.gap()
-		if key := member.Content[0].Value; d.Quotas != "" &&
-			(key == "tiers" || key == "limits" && d.Settings.Tiers == nil) {
+		if d.Quotas != "" && (key == "tiers" || key == "limits" && d.Settings.Tiers == nil) {
 			f.comment("", d.Quotas)
 		}
-		lines := block(member, width)
-		if why, off := d.without[settings.Content[i].Value]; off {
+		lines := block(&yaml.Node{Kind: yaml.MappingNode, Content: member}, width)
+		if why, off := d.without[key]; off {
 			f.comment("", "left out: "+why)
 			lines = strings.Split("# "+strings.Join(lines, "\n# "), "\n")
 		}
-		d.settings = append(d.settings, span{settings.Content[i].Value, f.lines + 1, f.lines + len(lines)})
+		d.settings = append(d.settings, span{key, f.lines + 1, f.lines + len(lines)})
 		f.write(strings.Join(lines, "\n") + "\n")
 	}
 	section(f, "services", d.Services, nil)
@@ -99,26 +96,17 @@ func (d *Draft) render() []byte {
 
 // unneeded lists the parts by file, each name once: nginx.conf: user (1), gzip_vary (4, 12).
 func (d *Draft) unneeded() string {
-	var files, names []string
-	lines := map[string][]string{}
-	for _, s := range d.Unneeded {
-		key := s.File + "\x00" + shorten(s.Text)
-		if lines[key] == nil {
-			names = append(names, key)
-		}
-		lines[key] = append(lines[key], strconv.Itoa(s.Line))
-		if !slices.Contains(files, s.File) {
-			files = append(files, s.File)
-		}
-	}
-	for i, file := range files {
+	var files []string
+	for _, inFile := range Groups(d.Unneeded, func(s Source) string { return s.File }) {
 		var parts []string
-		for _, key := range names {
-			if name, ok := strings.CutPrefix(key, file+"\x00"); ok {
-				parts = append(parts, name+" ("+strings.Join(lines[key], ", ")+")")
+		for _, same := range Groups(inFile, func(s Source) string { return shorten(s.Text) }) {
+			var lines []string
+			for _, s := range same {
+				lines = append(lines, strconv.Itoa(s.Line))
 			}
+			parts = append(parts, shorten(same[0].Text)+" ("+strings.Join(lines, ", ")+")")
 		}
-		files[i] = file + ": " + strings.Join(parts, ", ")
+		files = append(files, inFile[0].File+": "+strings.Join(parts, ", "))
 	}
 	return strings.Join(files, "; ")
 }
@@ -129,7 +117,7 @@ func section[T any](f *file, key string, elements []*Element[T], standIn func(*E
 		return
 	}
 	f.gap()
-	if !slices.ContainsFunc(elements, func(e *Element[T]) bool { return !e.Off && !e.Incomplete }) {
+	if !slices.ContainsFunc(elements, (*Element[T]).inForce) {
 		f.write("# ") // a key without a value would be an error
 	}
 	f.write(key + ":\n")
@@ -144,7 +132,7 @@ func section[T any](f *file, key string, elements []*Element[T], standIn func(*E
 			}
 		}
 		text := e.text()
-		if e.Off || e.Incomplete {
+		if !e.inForce() {
 			text = "  # " + strings.ReplaceAll(strings.TrimSuffix(text[2:], "\n"), "\n  ", "\n  # ") + "\n"
 		}
 		if e.Incomplete && !e.Off {
@@ -158,15 +146,11 @@ func section[T any](f *file, key string, elements []*Element[T], standIn func(*E
 
 // text returns the lines of the element, indented.
 func (e *Element[T]) text() string {
-	n := conf.Part(e.Value)
+	var in any = []T{e.Value}
 	if e.Name != "" {
-		key := new(yaml.Node)
-		key.SetString(e.Name)
-		n = &yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{key, n}}
-	} else {
-		n = &yaml.Node{Kind: yaml.SequenceNode, Content: []*yaml.Node{n}}
+		in = map[string]T{e.Name: e.Value}
 	}
-	return "  " + strings.Join(block(n, width-2), "\n  ") + "\n"
+	return "  " + strings.Join(block(conf.Part(in), width-2), "\n  ") + "\n"
 }
 
 // block returns the lines of a mapping or a sequence, with one or more for each member. A member is in one line if it

@@ -110,7 +110,7 @@ func (d *Draft) standIn(e *Route) string {
 	r := &e.Value
 	if !slices.ContainsFunc(d.Routes, func(other *Route) bool {
 		_, meets := MeetPaths(r.Path, other.Value.Path)
-		return meets && !other.Off && !other.Incomplete
+		return meets && other.inForce()
 	}) {
 		return ""
 	}

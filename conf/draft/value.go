@@ -46,6 +46,11 @@ func ReadFile(file string, expand func(text string) string) (Value, error) {
 		}
 		return NewValue(file, node), nil
 	}
+	return Parse(file, text)
+}
+
+// Parse returns the content of a file in YAML or JSON that has this text.
+func Parse(file string, text []byte) (Value, error) {
 	node, problems := conf.ParseTree(file, text)
 	if err := problems.Err(); err != nil {
 		return Value{}, err
@@ -240,11 +245,8 @@ func (v Value) Done() {
 		return
 	}
 	v.tree.read[v.node] = true
-	for _, m := range v.members() {
-		m.Done()
-	}
-	for _, e := range v.List() {
-		e.Done()
+	for _, part := range append(v.members(), v.List()...) {
+		part.Done()
 	}
 }
 

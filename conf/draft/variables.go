@@ -5,24 +5,25 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"sluice/conf"
 )
 
 // Variables are those of a source file. Their values come from the environment, or from the file .env beside it.
 type Variables struct {
-	Unset []string // names without a value, for which there is NAME.invalid
-
+	source    string // the name of the file
 	reference *regexp.Regexp
 	file      map[string]string
+	unset     []string // names without a value, for which there is NAME.invalid
 }
 
 // NewVariables returns the variables of a file. The groups name, name2 and otherwise of reference have the parts of a
 // variable in a text. A match without a name stands for its first character.
 func NewVariables(file string, reference *regexp.Regexp) *Variables {
-	v := &Variables{reference: reference, file: map[string]string{}}
+	v := &Variables{source: file, reference: reference, file: map[string]string{}}
 	text, err := ReadText(filepath.Join(filepath.Dir(file), ".env"))
 	if err != nil {
 		return v // there need not be one
@@ -57,33 +58,28 @@ func (v *Variables) Expand(text string) string {
 		if value := cmp.Or(os.Getenv(name), v.file[name], otherwise); value != "" {
 			return value
 		}
-		if !slices.Contains(v.Unset, name) {
-			v.Unset = append(v.Unset, name)
-		}
+		Add(&v.unset, name)
 		return strings.ToLower(strings.ReplaceAll(name, "_", "-")) + ".invalid"
 	}), "$1")
 }
 
 // ExpandAll replaces the variables in all texts of a value.
 func (v *Variables) ExpandAll(value Value) {
-	var walk func(n *yaml.Node)
-	walk = func(n *yaml.Node) {
+	if !value.Exists() {
+		return
+	}
+	conf.Walk(value.node, func(n *yaml.Node) {
 		if n.Kind == yaml.ScalarNode {
 			n.Value = v.Expand(n.Value)
 		}
-		for _, child := range n.Content {
-			walk(child)
-		}
-	}
-	if value.node != nil {
-		walk(value.node)
-	}
+	})
 }
 
 // Remarks returns a remark about the variables without a value.
-func (v *Variables) Remarks(file string) []Remark {
-	if len(v.Unset) == 0 {
+func (v *Variables) Remarks() []Remark {
+	if len(v.unset) == 0 {
 		return nil
 	}
-	return []Remark{{Source: Source{File: file}, Why: "the result has names that end with .invalid in place of " + strings.Join(v.Unset, ", ") + ": set these variables, here or in .env, and import the file again"}}
+	return []Remark{{Source: Source{File: v.source}, Why: "the result has names that end with .invalid in place of " +
+		strings.Join(v.unset, ", ") + ": set these variables, here or in .env, and import the file again"}}
 }

@@ -157,8 +157,9 @@ func (l *leaf) conflicts() (faults []error) {
 			}
 		}
 		if rival != nil {
-			faults = append(faults, &SpecError{Index: rt.index, Err: fmt.Errorf("matches the same requests as route %d: "+
-				"give them different hosts, paths, methods, headers, tenants or tiers", rival.index)})
+			faults = append(faults,
+				&SpecError{Index: rt.index, Err: fmt.Errorf("matches the same requests as route %d: "+
+					"give them different hosts, paths, methods, headers, tenants or tiers", rival.index)})
 		}
 	}
 	return faults

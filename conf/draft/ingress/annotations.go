@@ -170,7 +170,8 @@ func (b *block) authorizer() {
 	b.add("auth-url", "add_header", "Set-Cookie", "$auth_cookie")
 	for i, name := range in.list("auth-response-headers") {
 		variable := "$auth_header_" + strconv.Itoa(i)
-		b.add("auth-response-headers", "auth_request_set", variable, "$upstream_http_"+strings.ReplaceAll(name, "-", "_"))
+		b.add("auth-response-headers", "auth_request_set", variable,
+			"$upstream_http_"+strings.ReplaceAll(name, "-", "_"))
 		b.add("auth-response-headers", "proxy_set_header", name, variable)
 	}
 	to := strings.NewReplacer("$escaped_request_uri", "$request_uri", "$pass_access_scheme", "$scheme").

@@ -83,7 +83,7 @@ func Read(file string, classes []string) (*draft.Draft, error) {
 		m.server(m.hosts[name])
 	}
 	folder := file
-	if !isFolder(file) {
+	if !draft.IsFolder(file) {
 		folder = filepath.Dir(file)
 	}
 	d, err := nginx.Convert(append(everywhere, m.http...), folder, "")
@@ -143,9 +143,7 @@ func (m *migration) collect(in *ingress) {
 		if fallback.Exists() {
 			m.place(h, &location{in: in, from: fallback, backend: fallback, path: "/", kind: fallbackKind})
 		}
-		if !slices.Contains(h.ingresses, in) {
-			h.ingresses = append(h.ingresses, in)
-		}
+		draft.Add(&h.ingresses, in)
 		if h.certificate == "" {
 			h.certificate = m.certificate(in, h)
 		}
@@ -217,19 +215,17 @@ func (m *migration) secret(in *ingress, name string) string {
 // server writes the server of a host.
 func (m *migration) server(h *host) {
 	s := directive(h.from, "server")
-	add := func(from draft.Value, name string, args ...string) {
-		s.Block = append(s.Block, directive(from, name, args...))
-	}
+	add := func(name string, args ...string) { s.Block = append(s.Block, directive(h.from, name, args...)) }
 	var first []string
 	if h.name == "" {
 		first = []string{"default_server"}
 	}
-	add(h.from, "server_name", cmp.Or(h.name, "_"))
-	add(h.from, "listen", append([]string{"8080"}, first...)...)
-	add(h.from, "listen", append([]string{"8443", "ssl"}, first...)...) // also without a certificate of its own
+	add("server_name", cmp.Or(h.name, "_"))
+	add("listen", append([]string{"8080"}, first...)...)
+	add("listen", append([]string{"8443", "ssl"}, first...)...) // also without a certificate of its own
 	if h.certificate != "" {
-		add(h.from, "ssl_certificate", h.certificate+"tls.crt")
-		add(h.from, "ssl_certificate_key", h.certificate+"tls.key")
+		add("ssl_certificate", h.certificate+"tls.crt")
+		add("ssl_certificate_key", h.certificate+"tls.key")
 	}
 	sockets := slices.Clone(s.Block)
 	for _, in := range h.ingresses {
@@ -304,7 +300,5 @@ func directive(from draft.Value, name string, args ...string) *crossplane.Direct
 func (m *migration) remark(from draft.Value, why string) {
 	s := from.Source()
 	s.Text = strings.TrimPrefix(s.Text, prefix)
-	if r := (draft.Remark{Source: s, Why: why}); !slices.Contains(m.remarks, r) {
-		m.remarks = append(m.remarks, r)
-	}
+	draft.Add(&m.remarks, draft.Remark{Source: s, Why: why})
 }

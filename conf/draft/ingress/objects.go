@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -48,18 +46,10 @@ var otherControllers = regexp.MustCompile(`^[^/]*(?:ingress|nginx|haproxy|kong|t
 func readObjects(path string) (*objects, error) {
 	all, files := &objects{services: map[string]draft.Value{}}, 0
 	root, err := filepath.EvalSymlinks(path)
-	if err != nil || !isFolder(root) { // reading says what is wrong
+	if err != nil || !draft.IsFolder(root) { // reading says what is wrong
 		return all, all.readFile(path)
 	}
-	return all, filepath.WalkDir(root, func(file string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case entry.IsDir() && strings.HasPrefix(entry.Name(), ".") && file != root:
-			return fs.SkipDir
-		case entry.IsDir() || !slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(file)):
-			return nil
-		}
+	return all, draft.EachFile(root, []string{".yaml", ".yml", ".json"}, func(file string) error {
 		if files++; files > maxFiles {
 			return fmt.Errorf("%s has more than %d files", path, maxFiles)
 		}
@@ -88,20 +78,13 @@ func (o *objects) readFile(file string) error {
 				problems[0].Position.Line += before
 				return problems[0]
 			} else if node != nil {
-				moveDown(node, before)
+				conf.Walk(node, func(n *yaml.Node) { n.Line += before })
 				o.add(draft.NewValue(file, node))
 			}
 		}
 		before += strings.Count(document, "\n")
 	}
 	return nil
-}
-
-func moveDown(n *yaml.Node, lines int) {
-	n.Line += lines
-	for _, child := range n.Content {
-		moveDown(child, lines)
-	}
 }
 
 // add adds an object, or those of a list such as kubectl writes.
@@ -194,9 +177,4 @@ func (i *ingress) is(name string, otherwise bool) bool {
 // list returns the values of an annotation with commas.
 func (i *ingress) list(name string) []string {
 	return strings.FieldsFunc(i.text(name), func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
-}
-
-func isFolder(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && info.IsDir()
 }

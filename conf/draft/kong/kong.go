@@ -49,7 +49,7 @@ func Read(file string) (*draft.Draft, error) {
 		return nil, errors.New(file + " is not a declarative configuration of Kong: it has neither _format_version " +
 			"nor services")
 	}
-	m := &migration{draft: &draft.Draft{Folder: filepath.Dir(file), Remarks: variables.Remarks(file)}, root: root,
+	m := &migration{draft: &draft.Draft{Folder: filepath.Dir(file), Remarks: variables.Remarks()}, root: root,
 		upstreams: map[string]draft.Value{}, used: map[draft.Source]bool{}}
 	version, _ := strconv.ParseFloat(root.Get("_format_version").Text(), 64) // 0 without one
 	m.regexes = version < 3
@@ -58,17 +58,10 @@ func Read(file string) (*draft.Draft, error) {
 	}
 	m.draft.Listeners = []*draft.Element[conf.Listener]{{Value: conf.Listener{Address: ":8000"},
 		Heading: "Kong's default port for clients"}}
-	loose := root.Get("routes").List()
 	for _, s := range root.Get("services").List() {
-		routes := s.Get("routes").List()
-		for _, r := range loose {
-			if of := r.Get("service"); refers(of, s) {
-				routes = append(routes, r)
-			}
-		}
-		m.service(s, routes)
+		m.service(s, m.partsOf(s, "service", "routes"))
 	}
-	for _, r := range loose {
+	for _, r := range root.Get("routes").List() {
 		if !slices.ContainsFunc(root.Get("services").List(), func(s draft.Value) bool {
 			return refers(r.Get("service"), s)
 		}) {
@@ -122,7 +115,7 @@ func (m *migration) consumer(c draft.Value) {
 	}
 	name := c.Get("username", "custom_id", "name")
 	if name.Exists() && protects {
-		m.draft.Remark(draft.Remark{Source: name.Source(), Why: why, Protects: true})
+		m.draft.Warn(name.Source(), why)
 	}
 	c.Done()
 }
@@ -138,6 +131,13 @@ const newKeys = "make a key for each caller: sluice key create --tenant NAME --n
 // the file: $HOST and ${HOST}.
 var reference = regexp.MustCompile(`\$\{\{\s*env\s+["'](?<name>\w+)["']\s*\}\}|\$(?<name2>[A-Z][A-Z0-9_]+)\b|` +
 	`\$\{(?<name3>[A-Z][A-Z0-9_]+)\}`)
+
+// partsOf returns the routes, plugins or the like of an object: those in it, and those at the top of the file whose
+// member kind refers to it.
+func (m *migration) partsOf(object draft.Value, kind, list string) []draft.Value {
+	foreign := func(v draft.Value) bool { return !refers(v.Get(kind), object) }
+	return append(object.Get(list).List(), slices.DeleteFunc(m.root.Get(list).List(), foreign)...)
+}
 
 // refers reports whether of, which is a name, an id or a mapping with one of them, means the object.
 func refers(of, object draft.Value) bool {

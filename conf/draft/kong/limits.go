@@ -14,7 +14,9 @@ type window struct {
 }
 
 // periods are the windows of rate-limiting in seconds.
-var periods = map[string]int64{"second": 1, "minute": 60, "hour": 3600, "day": 86400, "month": 30 * 86400, "year": 365 * 86400}
+var periods = map[string]int64{
+	"second": 1, "minute": 60, "hour": 3600, "day": 86400, "month": 30 * 86400, "year": 365 * 86400,
+}
 
 // rateLimiting carries over the limits of both plugins. The longest window is the quota; the shortest one bounds how
 // fast it is used.
@@ -37,7 +39,8 @@ func rateLimiting(m *migration, config draft.Value, e *element) {
 	}
 	slices.SortFunc(windows, func(a, b window) int { return cmp.Compare(a.seconds, b.seconds) })
 	long, short := windows[len(windows)-1], windows[0]
-	l := &conf.RouteLimit{Limit: conf.Limit{Requests: min(long.requests, draft.Unlimited), Per: conf.Period(min(long.seconds, 366*86400) * 1e9)}}
+	l := new(conf.RouteLimit)
+	l.Requests, l.Per = min(long.requests, draft.Unlimited), conf.Period(min(long.seconds, 366*86400)*1e9)
 	if len(windows) > 1 {
 		l.Burst = &conf.Burst{Rate: conf.Rate(float64(short.requests) / float64(short.seconds)), Size: short.requests}
 	}

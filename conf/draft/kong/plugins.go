@@ -61,13 +61,10 @@ func limiting(name string) bool {
 
 // plugins carries over the plugins that apply to a route: its own, or else those of its service, or else global ones.
 func (m *migration) plugins(route, service draft.Value, e *element) {
-	loose := m.root.Get("plugins").List()
-	of := func(kind string, object draft.Value) []draft.Value {
-		return slices.DeleteFunc(slices.Clone(loose), func(p draft.Value) bool {
-			return !object.Exists() || !refers(p.Get(kind), object)
-		})
-	}
-	global := slices.DeleteFunc(slices.Clone(loose), func(p draft.Value) bool {
+	ofService := slices.DeleteFunc(m.partsOf(service, "service", "plugins"), func(p draft.Value) bool {
+		return p.Get("route").Exists() && !refers(p.Get("route"), route)
+	})
+	global := slices.DeleteFunc(m.root.Get("plugins").List(), func(p draft.Value) bool {
 		return p.Get("route").Exists() || p.Get("service").Exists()
 	})
 	seen := map[string]bool{}
@@ -75,11 +72,8 @@ func (m *migration) plugins(route, service draft.Value, e *element) {
 		name    string
 		plugins []draft.Value
 	}{
-		{"", append(route.Get("plugins").List(), of("route", route)...)},
-		{"service " + service.Get("name").Text(), slices.DeleteFunc(append(service.Get("plugins").List(),
-			of("service", service)...), func(p draft.Value) bool {
-			return p.Get("route").Exists() && !refers(p.Get("route"), route)
-		})},
+		{"", m.partsOf(route, "route", "plugins")},
+		{"service " + service.Get("name").Text(), ofService},
 		{"all routes", global},
 	} {
 		for _, p := range scope.plugins {
@@ -143,13 +137,15 @@ func source(p draft.Value) draft.Source {
 // lostPlugins says which plugins of no route and no service are lost.
 func (m *migration) lostPlugins() {
 	for _, p := range m.root.Get("plugins").List() {
-		remark := draft.Remark{Source: source(p), Why: "no route uses it"}
-		if forCallers(p) {
-			remark.Why, remark.Protects = "it is for single callers; see sluice tenant set", protects(p.Get("name").Text())
-		} else if m.used[remark.Source] {
+		switch {
+		case forCallers(p):
+			m.draft.Remark(draft.Remark{Source: source(p), Why: "it is for single callers; see sluice tenant set",
+				Protects: protects(p.Get("name").Text())})
+		case m.used[source(p)]:
 			continue
+		default:
+			m.draft.Note(source(p), "no route uses it")
 		}
-		m.draft.Remark(remark)
 		p.Done()
 	}
 }
@@ -205,15 +201,12 @@ func (m *migration) allIn(groups []string) (yes bool) {
 // keyAuth requires a key where Kong looks for it: in a header and, unless the settings say otherwise, in the query.
 func keyAuth(m *migration, config draft.Value, e *element) {
 	e.Value.Auth = "required"
-	name := "apikey"
-	if names := config.Get("key_names").Texts(); len(names) > 0 {
+	auth, names, name := &m.draft.Settings.Auth, config.Get("key_names").Texts(), "apikey"
+	if len(names) > 0 {
 		name = names[0]
 	}
-	if m.draft.Settings.Auth.APIKeys == nil {
-		m.draft.Settings.Auth.APIKeys = &conf.APIKeys{Header: name}
-	}
-	if header := m.draft.Settings.Auth.APIKeys.Header; !strings.EqualFold(header, name) ||
-		len(config.Get("key_names").Texts()) > 1 {
+	auth.APIKeys = cmp.Or(auth.APIKeys, &conf.APIKeys{Header: name})
+	if header := auth.APIKeys.Header; !strings.EqualFold(header, name) || len(names) > 1 {
 		e.Note(m.source, "sluice looks for keys in the headers "+header+" and Authorization only")
 	}
 	if config.Get("key_in_query").Bool(true) {
@@ -227,8 +220,7 @@ func keyAuth(m *migration, config draft.Value, e *element) {
 func tokens(m *migration, _ draft.Value, e *element) {
 	e.Value.Auth, e.Closed = "required", true
 	issuer := cmp.Or(m.issuer(), "the issuer of the tokens")
-	e.Warn(m.source, "name "+issuer+" and the audience in auth.issuers; without "+
-		"it, everybody gets 401")
+	e.Warn(m.source, "name "+issuer+" and the audience in auth.issuers; without it, everybody gets 401")
 }
 
 // issuer returns the identity provider whose tokens consumers have, or "". Kong finds a consumer by the token's iss.

@@ -20,8 +20,8 @@ const maxHeaders = 256
 
 // route carries over a route as one for each of its hosts and paths.
 func (m *migration) route(r, service draft.Value, name string) {
-	e := element{From: r.Source(), Heading: "route " + cmp.Or(r.Get("name").Text(),
-		"without a name") + ", " + r.Source().String(), Value: conf.Route{Service: name, Auth: "none"}}
+	e := element{From: r.Source(), Value: conf.Route{Service: name, Auth: "none"}}
+	e.Heading = "route " + cmp.Or(r.Get("name").Text(), "without a name") + ", " + e.From.String()
 	c, simple := parseExpression(r.Get("expression").Text())
 	if !simple {
 		c = conditions{r.Get("hosts").Texts(), r.Get("paths").Texts(), r.Get("methods").Texts()}
@@ -83,13 +83,10 @@ func (m *migration) route(r, service draft.Value, name string) {
 	if len(hosts) == 0 {
 		hosts = r.Get("snis").Texts() // clients name the same host in both places
 	}
-	if len(hosts) == 0 {
-		hosts = []string{""}
-	}
 	if len(paths) == 0 {
 		paths = []string{"/"}
 	}
-	for _, host := range hosts {
+	for _, host := range conf.OrAny(hosts) {
 		for _, path := range paths {
 			for _, e.Value.Headers = range headers {
 				m.add(e, r, host, path, slices.Clone(priority))

@@ -20,7 +20,8 @@ func (m *migration) service(v draft.Value, routes []draft.Value) {
 		v.Done()
 		return
 	}
-	scheme, host, port, path := v.Get("protocol").Text(), v.Get("host").Text(), v.Get("port").Text(), v.Get("path").Text()
+	scheme, host := v.Get("protocol").Text(), v.Get("host").Text()
+	port, path := v.Get("port").Text(), v.Get("path").Text()
 	if u, err := url.Parse(v.Get("url").Text()); err == nil && u.Host != "" {
 		scheme, host, port, path = u.Scheme, u.Hostname(), u.Port(), u.Path
 	}
@@ -105,14 +106,8 @@ func (m *migration) targets(scheme, host, port, base string, s *conf.Service) (r
 	}
 	m.used[u.Source()] = true
 	affinity(u, s)
-	targets := u.Get("targets").List()
-	for _, t := range m.root.Get("targets").List() {
-		if refers(t.Get("upstream"), u) {
-			targets = append(targets, t)
-		}
-	}
 	s.Upstreams = nil
-	for _, t := range targets {
+	for _, t := range m.partsOf(u, "upstream", "targets") {
 		host, port, err := net.SplitHostPort(t.Get("target").Text())
 		if err != nil {
 			host, port = t.Get("target").Text(), "8000" // Kong's default

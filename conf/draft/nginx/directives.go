@@ -121,8 +121,8 @@ func guard(d *crossplane.Directive) bool {
 		return false
 	}
 	return !slices.ContainsFunc([]crossplane.MatchFunc{
-		crossplane.MatchOssLatest, crossplane.MatchNginxPlusLatest, crossplane.MatchLuaLatest, crossplane.MatchNjsLatest,
-		crossplane.MatchHeadersMoreLatest, crossplane.MatchGeoip2Latest,
+		crossplane.MatchOssLatest, crossplane.MatchNginxPlusLatest, crossplane.MatchLuaLatest,
+		crossplane.MatchNjsLatest, crossplane.MatchHeadersMoreLatest, crossplane.MatchGeoip2Latest,
 	}, func(match crossplane.MatchFunc) bool {
 		_, known := match(name)
 		return known

@@ -45,8 +45,7 @@ func (m *migration) template(r *request, text string) (_ string, ok bool) {
 			}
 		}
 		switch {
-		case name == "server_name" && len(s.hosts) > 0 && s.hosts[0] == s.names[0] &&
-			!strings.Contains(s.hosts[0], "*"):
+		case name == "server_name" && s.plainlyNamed():
 			return s.names[0]
 		case name == "server_name":
 			word = "host"
@@ -135,10 +134,9 @@ func (m *migration) responses(r *request, e *element) {
 	c := &conf.Compress{Mode: "on", Types: []string{"text/html"}}
 	if types := s.one("gzip_types"); types != nil {
 		m.use(types)
-		if slices.Contains(types.Args, "*") {
-			types = &crossplane.Directive{Args: []string{"*/*"}}
+		if c.Types = append(c.Types, types.Args...); slices.Contains(types.Args, "*") {
+			c.Types = []string{"text/html", "*/*"}
 		}
-		c.Types = append(c.Types, types.Args...)
 		slices.Sort(c.Types)
 		c.Types = slices.Compact(c.Types)
 	}

@@ -65,8 +65,8 @@ func inherit(s *server, tables ...table) {
 		if other != nil && other != s && slices.ContainsFunc(services(s.block), func(to string) bool {
 			return slices.Contains(services(other.block), to)
 		}) {
-			why := "sluice has no pattern for these names, and without it the default server gets their requests"
-			other.doubts = append(other.doubts, draft.Remark{Source: source(s.scope.one("server_name")), Why: why})
+			other.doubt(s.scope.one("server_name"),
+				"sluice has no pattern for these names, and without it the default server gets their requests")
 		}
 	}
 }
@@ -205,8 +205,7 @@ func (m *migration) prepare(s *server) {
 	s.routes = map[string][]*element{}
 	if verify := s.scope.one("ssl_verify_client"); verify != nil && s.scope.one("ssl_client_certificate") == nil &&
 		slices.Equal(verify.Args, []string{"on"}) {
-		why := "sluice checks certificates of clients by ssl_client_certificate, which is not here"
-		s.doubts = append(s.doubts, draft.Remark{Source: source(verify), Why: why})
+		s.doubt(verify, "sluice checks certificates of clients by ssl_client_certificate, which is not here")
 	}
 	for _, name := range s.names {
 		lost := ""

@@ -28,12 +28,10 @@ func (m *migration) listeners(servers []*server, scheme *crossplane.Directive) {
 				l = new(listener)
 				all[sock.port], ports = l, append(ports, sock.port)
 			}
-			if !slices.Contains(l.hosts, sock.host) {
-				l.hosts = append(l.hosts, sock.host)
-			}
+			draft.Add(&l.hosts, sock.host)
 			l.ProxyProtocol = l.ProxyProtocol || sock.proxy
 			if sock.tls {
-				l.TLS = m.certificates(s, l.TLS)
+				m.certificates(s, draft.Ensure(&l.TLS))
 			}
 			l.servers = append(l.servers, s)
 		}
@@ -61,11 +59,8 @@ func (m *migration) listeners(servers []*server, scheme *crossplane.Directive) {
 }
 
 // certificates adds the certificates of a server to those of its listener.
-func (m *migration) certificates(srv *server, t *conf.TLS) *conf.TLS {
+func (m *migration) certificates(srv *server, t *conf.TLS) {
 	s := srv.scope
-	if t == nil {
-		t = new(conf.TLS)
-	}
 	certs, keys := s.all("ssl_certificate"), s.all("ssl_certificate_key")
 	m.use(certs...)
 	m.use(keys...)
@@ -73,10 +68,7 @@ func (m *migration) certificates(srv *server, t *conf.TLS) *conf.TLS {
 		if len(certs[i].Args) == 0 || len(keys[i].Args) == 0 {
 			continue
 		}
-		c := conf.Certificate{Cert: m.file(certs[i].Args[0]), Key: m.file(keys[i].Args[0])}
-		if !slices.Contains(t.Certificates, c) {
-			t.Certificates = append(t.Certificates, c)
-		}
+		draft.Add(&t.Certificates, conf.Certificate{Cert: m.file(certs[i].Args[0]), Key: m.file(keys[i].Args[0])})
 	}
 	if verify := s.value(m, "ssl_verify_client"); verify == "on" || verify == "optional" {
 		// Other servers on the port may need no certificate, so it is the routes that require one.
@@ -84,8 +76,8 @@ func (m *migration) certificates(srv *server, t *conf.TLS) *conf.TLS {
 			t.Client = &conf.ClientTLS{CA: ca, CRL: m.file(s.value(m, "ssl_crl")), Mode: "optional",
 				Subject: "common_name"}
 		} else if ca != "" && t.Client.CA != ca {
-			why := "a listener has one file with authorities, which is " + t.Client.CA
-			srv.doubts = append(srv.doubts, draft.Remark{Source: source(s.one("ssl_client_certificate")), Why: why})
+			srv.doubt(s.one("ssl_client_certificate"),
+				"a listener has one file with authorities, which is "+t.Client.CA)
 		}
 	}
 	if p := s.one("ssl_protocols"); p != nil {
@@ -94,7 +86,6 @@ func (m *migration) certificates(srv *server, t *conf.TLS) *conf.TLS {
 			t.MinVersion = "1.3"
 		}
 	}
-	return t
 }
 
 // trusted carries over from which load balancers the address of the client is taken.

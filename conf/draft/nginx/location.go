@@ -243,8 +243,7 @@ func (m *migration) vaguely(r request, l *location) []*element {
 	const why = "sluice has no pattern for these paths, so the other routes get their requests"
 	if l.hidesFiles() {
 		m.useAll(l.block)
-		remark := draft.Remark{Source: source(l.block), Why: why + "; let the services refuse them", Protects: true}
-		m.draft.Remark(remark)
+		m.draft.Warn(source(l.block), why+"; let the services refuse them")
 		return nil
 	}
 	routes := slices.DeleteFunc(m.enter(r, l), func(e *element) bool { return e.Absent })

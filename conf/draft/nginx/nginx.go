@@ -190,7 +190,7 @@ func (m *migration) leftovers(block crossplane.Directives) {
 		case m.done[originOf(d)]:
 			m.leftovers(d.Block)
 		case d.Directive == "include":
-			m.draft.Remark(draft.Remark{Source: source(d), Why: missing, Protects: true})
+			m.draft.Warn(source(d), missing)
 		case d.Directive == "location":
 			m.lose(m.draft, d, "no request comes here")
 		case guard(d) || d.Directive == "allow" || d.Directive == "deny" || limits(d): // no route with a service has it

@@ -55,7 +55,7 @@ func parse(file string) (crossplane.Directives, []draft.Remark, error) {
 	unescape(all)
 	variables := draft.NewVariables(file, environment)
 	substitute(flat(all), variables)
-	return all, variables.Remarks(file), nil
+	return all, variables.Remarks(), nil
 }
 
 // Snippet returns the directives in a text that stands below a line of a file. It reads no included files.

@@ -38,6 +38,16 @@ func (s *server) port(secure bool) string {
 	return ""
 }
 
+// doubt notes that a directive may refuse any request to the server.
+func (s *server) doubt(d *crossplane.Directive, why string) {
+	s.doubts = append(s.doubts, draft.Remark{Source: source(d), Why: why})
+}
+
+// plainlyNamed reports whether the first name of the server is neither a wildcard nor an expression.
+func (s *server) plainlyNamed() bool {
+	return len(s.hosts) > 0 && s.hosts[0] == s.names[0] && !strings.Contains(s.hosts[0], "*")
+}
+
 // socket is an address that a server listens on.
 type socket struct {
 	host, port string
@@ -122,40 +132,39 @@ func (s socket) group() string {
 // together returns the servers that can be reached together with the port, and says of each other one why it is not
 // there.
 func (m *migration) together(port string) (kept []*server, err error) {
-	groups := map[string]bool{}
+	var groups []string
 	switch {
 	case port != "":
 		for _, s := range m.servers {
 			for _, sock := range s.sockets {
 				if sock.port == port {
-					groups[sock.group()] = true
+					draft.Add(&groups, sock.group())
 				}
 			}
 		}
 		if len(groups) == 0 {
 			return nil, fmt.Errorf("no server listens on port %s", port)
 		}
-	case slices.ContainsFunc(m.servers, func(s *server) bool { return s.in(map[string]bool{web: true}) }):
-		groups[web] = true
+	case slices.ContainsFunc(m.servers, func(s *server) bool { return s.in(web) }):
+		groups = []string{web}
 	default:
-		groups[m.servers[0].sockets[0].group()] = true
+		groups = []string{m.servers[0].sockets[0].group()}
 	}
 	for _, s := range m.servers {
-		if s.in(groups) {
+		if s.in(groups...) {
 			kept = append(kept, s)
 			continue
 		}
 		why := fmt.Sprintf("it listens on port %s only, but routes of sluice answer on every listener; "+
 			"make a configuration of its own with: sluice import nginx --port %[1]s", s.sockets[0].port)
-		m.draft.Remark(draft.Remark{Source: source(s.block), Why: why})
-		m.useAll(s.block)
+		m.lose(m.draft, s.block, why)
 	}
 	m.confine(kept, groups)
 	return kept, nil
 }
 
 // confine sees to it that no server can be reached from further away than before.
-func (m *migration) confine(servers []*server, groups map[string]bool) {
+func (m *migration) confine(servers []*server, groups []string) {
 	secure, public := map[string]bool{}, false
 	isPublic := func(sock socket) bool { return !net.ParseIP(sock.host).IsPrivate() }
 	for _, s := range servers {
@@ -165,14 +174,11 @@ func (m *migration) confine(servers []*server, groups map[string]bool) {
 	}
 	for _, s := range servers {
 		s.sockets = slices.DeleteFunc(slices.Clone(s.sockets), func(sock socket) bool {
-			shared := groups[web] || groups[sock.group()] ||
-				!slices.ContainsFunc(servers, func(other *server) bool {
-					return !other.in(map[string]bool{sock.group(): true})
-				})
+			shared := slices.Contains(groups, web) || slices.Contains(groups, sock.group()) ||
+				!slices.ContainsFunc(servers, func(other *server) bool { return !other.in(sock.group()) })
 			if !shared {
-				why := "other servers do not listen on port " + sock.port + ", and routes answer on every " +
-					"listener; import it with --port"
-				m.draft.Remark(draft.Remark{Source: source(s.block), Why: why})
+				m.draft.Note(source(s.block), "other servers do not listen on port "+sock.port+
+					", and routes answer on every listener; import it with --port")
 			}
 			return !shared
 		})
@@ -182,12 +188,12 @@ func (m *migration) confine(servers []*server, groups map[string]bool) {
 			s.sockets[i].tls = secure[s.sockets[i].port]
 		}
 		if public && !slices.ContainsFunc(s.sockets, isPublic) {
-			why := "this is for a private network, but routes of sluice answer on every listener"
-			s.doubts = append(s.doubts, draft.Remark{Source: source(s.scope.one("listen")), Why: why})
+			s.doubt(s.scope.one("listen"),
+				"this is for a private network, but routes of sluice answer on every listener")
 		}
 	}
 }
 
-func (s *server) in(groups map[string]bool) bool {
-	return slices.ContainsFunc(s.sockets, func(sock socket) bool { return groups[sock.group()] })
+func (s *server) in(groups ...string) bool {
+	return slices.ContainsFunc(s.sockets, func(sock socket) bool { return slices.Contains(groups, sock.group()) })
 }

@@ -194,13 +194,11 @@ func (m *migration) host(r *request, host string, service *conf.Service, e *elem
 		m.use(d)
 		switch value := m.resolve(r, d.Args[1]); {
 		case slices.Contains([]string{"$proxy_host", "$proxy_host:$proxy_port"}, value):
-		case slices.Contains([]string{"$host", "$http_host", "$host:$server_port", "$host:$http_port"}, value):
+		case value == "$server_name" && r.server.plainlyNamed():
+			service.Host = r.server.names[0]
+		case value == "$server_name",
+			slices.Contains([]string{"$host", "$http_host", "$host:$server_port", "$host:$http_port"}, value):
 			service.Host = ""
-		case value == "$server_name":
-			if service.Host = ""; len(r.server.hosts) > 0 && r.server.hosts[0] == r.server.names[0] &&
-				!strings.Contains(r.server.hosts[0], "*") {
-				service.Host = r.server.hosts[0]
-			}
 		case strings.Contains(value, "$"):
 			service.Host = ""
 			e.Note(source(d), "the service gets the client's Host")

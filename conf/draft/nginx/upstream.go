@@ -10,6 +10,7 @@ import (
 	crossplane "github.com/nginxinc/nginx-go-crossplane"
 
 	"sluice/conf"
+	"sluice/conf/draft"
 )
 
 // upstreamsOf returns the upstreams of a host, which may be the name of an upstream block.
@@ -79,8 +80,8 @@ func (m *migration) hash(d *crossplane.Directive, s *conf.Service, e *element) {
 	s.Balance = "hash"
 	found := variable.FindAllString(strings.Join(d.Args, " "), -1)
 	for _, v := range found {
-		if key := hashKey(nameOf(v)); key != "" && !slices.Contains(s.HashOn, key) {
-			s.HashOn = append(s.HashOn, key)
+		if key := hashKey(nameOf(v)); key != "" {
+			draft.Add(&s.HashOn, key)
 		}
 	}
 	if len(found) != 1 || len(s.HashOn) != 1 {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -23,14 +24,13 @@ func Read(from string, text []byte) (*draft.Draft, error) {
 	if _, err := openapi.Parse(text); err != nil { // it has the better messages
 		return nil, fmt.Errorf("%s: %w", from, err)
 	}
-	node, problems := conf.ParseTree(from, text)
-	if err := problems.Err(); err != nil {
+	root, err := draft.Parse(from, text)
+	if err != nil {
 		return nil, err
 	}
-	root := draft.NewValue(from, node)
-	d := &draft.Draft{
-		Listeners: []*draft.Element[conf.Listener]{{Heading: `":8080" accepts requests from other machines`, Value: conf.Listener{Address: "127.0.0.1:8080"}}},
-		Quotas:    "For each address without a token; then the answer is 429.",
+	d := &draft.Draft{Quotas: "For each address without a token; then the answer is 429."}
+	d.Listeners = []*draft.Element[conf.Listener]{
+		{Heading: `":8080" accepts requests from other machines`, Value: conf.Listener{Address: "127.0.0.1:8080"}},
 	}
 	d.Settings.Limits.Anonymous = &conf.Limit{Requests: 100, Per: conf.Period(time.Hour)}
 	service, base := upstream(from, root)
@@ -40,21 +40,18 @@ func Read(from string, text []byte) (*draft.Draft, error) {
 		auths := map[string][]string{}
 		var order []string
 		for _, operation := range path.Members() {
-			if !slices.Contains(methods, operation.Key()) {
-				continue
+			if slices.Contains(methods, operation.Key()) {
+				auth := needs(operation.Get("security"), protected)
+				draft.Add(&order, auth)
+				auths[auth] = append(auths[auth], strings.ToUpper(operation.Key()))
 			}
-			auth := needs(operation.Get("security"), protected)
-			if auths[auth] == nil {
-				order = append(order, auth)
-			}
-			auths[auth] = append(auths[auth], strings.ToUpper(operation.Key()))
 		}
 		for _, auth := range order {
-			e := &draft.Element[conf.Route]{Value: conf.Route{Path: pattern(base + path.Key()), Service: name, Auth: auth}}
+			e := &draft.Route{Value: conf.Route{Path: pattern(base + path.Key()), Service: name, Auth: auth}}
 			if len(order) > 1 {
 				e.Value.Methods = auths[auth]
 			}
-			if !slices.ContainsFunc(d.Routes, func(other *draft.Element[conf.Route]) bool {
+			if !slices.ContainsFunc(d.Routes, func(other *draft.Route) bool {
 				return other.Value.Path == e.Value.Path && slices.Equal(other.Value.Methods, e.Value.Methods)
 			}) {
 				d.Routes = append(d.Routes, e)
@@ -103,22 +100,20 @@ func upstream(from string, root draft.Value) (s conf.Service, base string) {
 	return s, base
 }
 
+var notInName = regexp.MustCompile(`\W`)
+
 // pattern returns the pattern of a route for a path template. Parameters that are a part of a segment, or may have
 // slashes, become /*.
 func pattern(template string) string {
 	parts := strings.Split(template, "/")
 	for i, part := range parts {
 		whole := strings.HasPrefix(part, "{") && strings.HasSuffix(part, "}") && strings.Count(part, "{") == 1
-		if strings.ContainsAny(part, "{}*") && !whole || whole && i == len(parts)-1 && strings.Contains(strings.ToLower(part), "path") {
+		if strings.ContainsAny(part, "{}*") && !whole ||
+			whole && i == len(parts)-1 && strings.Contains(strings.ToLower(part), "path") {
 			return draft.Below(strings.Join(parts[:i], "/"))
 		}
 		if whole {
-			parts[i] = "{" + strings.Map(func(c rune) rune {
-				if c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '_' {
-					return c
-				}
-				return '_'
-			}, strings.Trim(part, "{}")) + "}"
+			parts[i] = "{" + notInName.ReplaceAllString(strings.Trim(part, "{}"), "_") + "}"
 		}
 	}
 	return strings.Join(parts, "/")

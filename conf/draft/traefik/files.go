@@ -3,8 +3,6 @@ package traefik
 import (
 	"bytes"
 	"errors"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -25,20 +23,14 @@ var own = regexp.MustCompile(`(?im)^(?:\[+)?(?:http|tcp|udp|tls|entryPoints|cert
 
 // read returns the configuration in a file, or in the files of a folder and of those in it, and the folder.
 func read(path string) (root draft.Value, folder string, remarks []draft.Remark, err error) {
-	if info, err := os.Stat(path); err != nil || !info.IsDir() {
+	if !draft.IsFolder(path) {
 		root, remarks, err = readFile(path)
 		return root, filepath.Dir(path), remarks, err
 	}
 	var parts []draft.Value
-	err = filepath.WalkDir(path+string(filepath.Separator), func(file string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case entry.IsDir() && strings.HasPrefix(entry.Name(), ".") && filepath.Clean(file) != path:
-			return fs.SkipDir // such as .git, and the second copy that Kubernetes has of each file
-		case entry.IsDir() || !slices.Contains([]string{".yml", ".yaml", ".toml"}, filepath.Ext(file)):
-			return nil
-		case len(parts) == maxFiles:
+	folder = path + string(filepath.Separator) // so that it may be a link
+	err = draft.EachFile(folder, []string{".yml", ".yaml", ".toml"}, func(file string) error {
+		if len(parts) == maxFiles {
 			return errors.New(path + " has more than 1000 files of Traefik")
 		}
 		text, err := draft.ReadText(file)
@@ -82,5 +74,5 @@ func readFile(file string) (draft.Value, []draft.Remark, error) {
 		root, remarks := fromLabels(file, root)
 		return root, remarks, nil
 	}
-	return root, variables.Remarks(file), nil
+	return root, variables.Remarks(), nil
 }

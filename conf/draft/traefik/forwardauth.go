@@ -19,8 +19,7 @@ const forwardAuthTimeout = conf.Duration(30 * time.Second)
 // forwardAuth carries over the service that decides about requests, or closes the route.
 func forwardAuth(c *chain, v draft.Value) {
 	if why := c.ask(v); why != "" {
-		draft.Close(c.element, v.Source(), why)
-		v.Done()
+		c.close(v, why)
 	}
 }
 

@@ -15,8 +15,7 @@ import (
 // fromLabels returns the configuration that a Compose file makes: the dynamic one in the labels of containers, and the
 // static one in the arguments and the environment of Traefik.
 func fromLabels(file string, root draft.Value) (draft.Value, []draft.Remark) {
-	c := compose{tree: draft.Mapping(1),
-		values: draft.NewVariables(file, reference), exposed: true}
+	c := compose{tree: draft.Mapping(1), values: draft.NewVariables(file, reference), exposed: true}
 	containers := root.Get("services").Members()
 	for _, container := range containers {
 		for _, argument := range append(container.Get("command").List(), container.Get("command")) {
@@ -40,7 +39,7 @@ func fromLabels(file string, root draft.Value) (draft.Value, []draft.Remark) {
 	for _, container := range containers {
 		c.labels(container)
 	}
-	return draft.NewValue(file, c.tree), append(c.remarks, c.values.Remarks(file)...)
+	return draft.NewValue(file, c.tree), append(c.remarks, c.values.Remarks()...)
 }
 
 // compose has the state of reading a Compose file.
@@ -110,11 +109,11 @@ func (c *compose) labels(container draft.Value) {
 		case !enabled:
 			return
 		}
-		switch kind := strings.ToLower(path[1] + "." + path[2]); {
-		case kind == "http.routers" && !slices.Contains(routers, path[3]):
-			routers = append(routers, path[3])
-		case kind == "http.services" && !slices.Contains(services, path[3]):
-			services = append(services, path[3])
+		switch strings.ToLower(path[1] + "." + path[2]) {
+		case "http.routers":
+			draft.Add(&routers, path[3])
+		case "http.services":
+			draft.Add(&services, path[3])
 		}
 		if len(path) == 7 && strings.EqualFold(path[1]+path[2]+path[5], "httpservicesserver") {
 			settings[path[3]+" "+strings.ToLower(path[6])] = c.values.Expand(l.value)

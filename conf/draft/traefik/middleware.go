@@ -23,7 +23,6 @@ type chain struct {
 	parts     []string // patterns of the paths that middlewares change or redirect, where those are not all
 	redirects []conversion
 	breaker   *conf.Breaker
-	depth     int
 
 	allowedHosts draft.Value
 }
@@ -31,56 +30,46 @@ type chain struct {
 // conversion changes a path, or the URL of a request. ok is false when it does not apply.
 type conversion func(text string) (_ string, ok bool)
 
-// middlewares says what becomes of each middleware. Others are not carried over.
-var middlewares map[string]func(c *chain, v draft.Value)
-
-func init() { // chain uses the others
-	middlewares = map[string]func(c *chain, v draft.Value){
-		"chain": useAll, "stripprefix": stripPrefix, "stripprefixregex": stripPrefixRegex, "addprefix": addPrefix,
-		"replacepath": replacePath, "replacepathregex": replacePathRegex,
-		"redirectscheme": redirectScheme, "redirectregex": redirectRegex, "headers": headers,
-		"ratelimit": rateLimit, "inflightreq": inFlight, "buffering": buffering, "ipallowlist": ipAllowList,
-		"ipwhitelist": ipAllowList,
-		"retry":       retry, "circuitbreaker": circuitBreaker, "compress": compress,
-		"basicauth": credentials, "digestauth": credentials, "forwardauth": forwardAuth, "jwt": credentials,
-		"oidc": credentials, "apikey": credentials, "ldap": credentials,
-		// sluice does these by itself.
-		"contenttype": handled, "grpcweb": handled, "passtlsclientcert": handled,
-	}
+// middlewares says what becomes of each middleware, apart from a chain. Others are not carried over.
+var middlewares = map[string]func(c *chain, v draft.Value){
+	"stripprefix": stripPrefix, "stripprefixregex": stripPrefixRegex, "addprefix": addPrefix,
+	"replacepath": replacePath, "replacepathregex": replacePathRegex,
+	"redirectscheme": redirectScheme, "redirectregex": redirectRegex, "headers": headers,
+	"ratelimit": rateLimit, "inflightreq": inFlight, "buffering": buffering,
+	"ipallowlist": ipAllowList, "ipwhitelist": ipAllowList,
+	"retry": retry, "circuitbreaker": circuitBreaker, "compress": compress,
+	"basicauth": credentials, "digestauth": credentials, "forwardauth": forwardAuth, "jwt": credentials,
+	"oidc": credentials, "apikey": credentials, "ldap": credentials,
+	// sluice does these by itself.
+	"contenttype": handled, "grpcweb": handled, "passtlsclientcert": handled,
 }
 
 func handled(_ *chain, v draft.Value) { v.Done() }
 
-// use carries over the middleware of a name.
-func (c *chain) use(name string, from draft.Value) {
+// use carries over the middleware of a name. depth counts the chains around it.
+func (c *chain) use(name string, from draft.Value, depth int) {
 	name, _, _ = strings.Cut(name, "@")
 	m := c.http.Get("middlewares").Get(name)
-	if !m.Exists() || c.depth > 10 {
+	if !m.Exists() || depth > 10 {
 		draft.Close(c.element, from.Source(), name+" is not here"+elsewhere+", and may refuse callers")
 		return
 	}
 	for _, kind := range m.Members() {
-		lower := strings.ToLower(kind.Key())
-		if carry, ok := middlewares[lower]; ok {
-			carry(c, kind)
+		switch lower := strings.ToLower(kind.Key()); {
+		case lower == "chain":
+			for _, name := range kind.Get("middlewares").Texts() {
+				c.use(name, kind.Get("middlewares"), depth+1)
+			}
 			c.element.Remark(kind.Unread(nil)...)
-			continue
-		}
-		if lower == "errors" {
+		case middlewares[lower] != nil:
+			middlewares[lower](c, kind)
+			c.element.Remark(kind.Unread(nil)...)
+		case lower == "errors":
 			c.lose(kind, "services' errors are passed on; for errors of sluice, name HTML files in error_pages")
-			continue
+		default:
+			c.close(kind, draft.NotKnown)
 		}
-		draft.Close(c.element, kind.Source(), draft.NotKnown)
-		kind.Done()
 	}
-}
-
-func useAll(c *chain, v draft.Value) {
-	c.depth++
-	for _, name := range v.Get("middlewares").Texts() {
-		c.use(name, v.Get("middlewares"))
-	}
-	c.depth--
 }
 
 // lose adds a remark that v is not carried over.
@@ -92,11 +81,14 @@ func (c *chain) protection(v draft.Value, why string) {
 	v.Done()
 }
 
-// credentials requires a credential where Traefik did, although sluice checks another one.
-func credentials(c *chain, v draft.Value) {
-	draft.Close(c.element, v.Source(), draft.NotChecked)
+// close makes the route require a credential in place of v.
+func (c *chain) close(v draft.Value, why string) {
+	draft.Close(c.element, v.Source(), why)
 	v.Done()
 }
+
+// credentials requires a credential where Traefik did, although sluice checks another one.
+func credentials(c *chain, v draft.Value) { c.close(v, draft.NotChecked) }
 
 func retry(c *chain, v draft.Value) {
 	c.element.Value.Retry = &conf.Retry{Attempts: int(min(max(v.Get("attempts").Int(), 1), 10))}

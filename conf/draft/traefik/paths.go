@@ -14,11 +14,9 @@ func stripPrefix(c *chain, v draft.Value) {
 	var prefixes []string
 	for _, p := range v.Get("prefixes").Texts() {
 		prefixes = append(prefixes, strings.TrimRight(p, "/"))
-	}
-	v.Done()
-	for _, p := range prefixes {
 		c.parts = append(c.parts, draft.Below(p))
 	}
+	v.Done()
 	c.changes = append(c.changes, func(path string) (string, bool) {
 		for _, p := range prefixes {
 			if rest, ok := strings.CutPrefix(path, p); ok {
@@ -143,8 +141,8 @@ func (c *chain) redirect(host, pattern string) (_ *conf.Redirect, ok bool) {
 			to, ok := draft.Template(draft.PathTemplate(pattern), func(path string) (string, bool) {
 				return convert(scheme + name + path)
 			})
-			switch _, matches := convert(scheme + name + strings.NewReplacer("*", "a", "{", "", "}",
-				"").Replace(pattern)); {
+			sample := strings.NewReplacer("*", "a", "{", "", "}", "").Replace(pattern)
+			switch _, matches := convert(scheme + name + sample); {
 			case ok && to[3:] == scheme+name+pattern:
 			case ok && !strings.Contains(to, any) &&
 				(scheme == "https://" || !strings.HasPrefix(to[3:], "https://"+name+"/")): // no circle

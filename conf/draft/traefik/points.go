@@ -159,9 +159,8 @@ func (m *migration) acme() *conf.ACME {
 	for _, e := range m.draft.Routes {
 		host := e.Value.Hosts.First()
 		if !e.Off && strings.Contains(host, ".") && !strings.HasPrefix(host, "*") &&
-			!strings.HasSuffix(host, ".invalid") &&
-			!strings.HasSuffix(host, ".localhost") && !slices.Contains(a.Domains, host) {
-			a.Domains = append(a.Domains, host)
+			!strings.HasSuffix(host, ".invalid") && !strings.HasSuffix(host, ".localhost") {
+			draft.Add(&a.Domains, host)
 		}
 	}
 	m.root.Get("certificatesResolvers").Done()

@@ -64,10 +64,7 @@ func Read(path string) (*draft.Draft, error) {
 
 // priority returns that of a router: its own, or the length of its rule.
 func priority(r draft.Value) int64 {
-	if n := r.Get("priority").Int(); n != 0 {
-		return n
-	}
-	return int64(len(r.Get("rule").Text()))
+	return cmp.Or(r.Get("priority").Int(), int64(len(r.Get("rule").Text())))
 }
 
 // reasons says why members are not carried over; "" when nothing is lost.
@@ -97,12 +94,12 @@ func (m *migration) router(r draft.Value) {
 		for _, name := range p.middlewares.Texts() {
 			if !seen[name] && !p.redirects {
 				seen[name] = true
-				c.use(name, p.middlewares)
+				c.use(name, p.middlewares, 0)
 			}
 		}
 	}
 	for _, name := range r.Get("middlewares").Texts() {
-		c.use(name, r.Get("middlewares"))
+		c.use(name, r.Get("middlewares"), 0)
 	}
 	if parents := r.Get("parentRefs"); parents.Exists() {
 		draft.Close(&e, parents.Source(), "the rules and middlewares of other routers are not carried over to this one")
@@ -187,8 +184,7 @@ func (m *migration) answer(e *element, services []part, c *chain) {
 	to, ok := c.redirect(e.Value.Hosts.First(), e.Value.Path)
 	if !ok {
 		e.Incomplete = true
-		e.Note(e.From, "sluice has no redirect like that of its redirectRegex; see "+
-			"redirect")
+		e.Note(e.From, "sluice has no redirect like that of its redirectRegex; see redirect")
 	}
 	if to != nil || len(services) == 0 && e.Value.Service == "" {
 		draft.AnswerAlone(&e.Value)
