@@ -586,3 +586,29 @@ func TestIPLists(t *testing.T) {
 		}
 	}
 }
+
+func TestAFileAlwaysGivesTheSameRemarks(t *testing.T) {
+	for _, text := range []string{
+		`server { location / { rewrite ^ /x?a=$p&b=$q&c=$r break; proxy_pass http://app; } }`,
+		kongApp + `  routes: [{paths: [/]}]
+  plugins:
+  - name: response-transformer
+    config: {add: {headers: ["Access-Control-A:1", "Access-Control-B:2", "Access-Control-C:3"]}}`,
+	} {
+		orders := map[string]bool{}
+		for range 30 {
+			d, err := imported(t, text)
+			if err != nil {
+				t.Fatal(err)
+			}
+			var reasons []string
+			for _, r := range d.Routes[0].Remarks {
+				reasons = append(reasons, r.Why)
+			}
+			orders[strings.Join(reasons, "\n")] = true
+		}
+		if len(orders) != 1 || orders[""] {
+			t.Errorf("%s\nhas these remarks, want some in one order: %v", text, orders)
+		}
+	}
+}

@@ -3,16 +3,16 @@ package kong
 import (
 	"cmp"
 	"encoding/json"
+	"maps"
 	"net/url"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
-	"sluice/internal/must"
-
 	"sluice/conf"
 	"sluice/conf/draft"
+	"sluice/internal/must"
 )
 
 // fromRequest matches a value from the request in a template: $(headers.x-user), $(query_params["id"]).
@@ -149,7 +149,7 @@ func responseTransformer(m *migration, config draft.Value, e *element) {
 	r := &conf.ResponseChanges{Headers: changes(m, config, e, "headers"), Body: body(m, config, e, "json")}
 	if r.Headers != nil {
 		for _, set := range []map[string]string{r.Headers.Set, r.Headers.Add, r.Headers.Append} {
-			for name := range set {
+			for _, name := range slices.Sorted(maps.Keys(set)) {
 				if strings.HasPrefix(strings.ToLower(name), "access-control-") {
 					delete(set, name)
 					e.Note(m.source, "see cors for "+name)

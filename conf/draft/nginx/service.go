@@ -2,6 +2,7 @@ package nginx
 
 import (
 	"cmp"
+	"maps"
 	"net"
 	"regexp"
 	"slices"
@@ -163,8 +164,8 @@ func (m *migration) change(r *request, pass *crossplane.Directive, uri string, e
 
 // parameters carries over those that rewrites have added to the query.
 func (m *migration) parameters(r *request, pass *crossplane.Directive, e *element) {
-	for name, value := range r.query {
-		text, ok := m.template(r, value)
+	for _, name := range slices.Sorted(maps.Keys(r.query)) {
+		text, ok := m.template(r, r.query[name])
 		if !ok {
 			e.Note(source(pass), "the service does not get the parameter "+name+"; see request.query")
 			continue

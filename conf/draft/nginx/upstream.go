@@ -15,17 +15,18 @@ import (
 
 // upstreamsOf returns the upstreams of a host, which may be the name of an upstream block.
 func (m *migration) upstreamsOf(scheme, host, base string, s *conf.Service, e *element) (list []conf.Upstream) {
-	add := func(address string, weight int) {
+	add := func(address string, weight int, backup bool) {
 		address = scheme + "://" + address + base
 		if i := slices.IndexFunc(list, func(u conf.Upstream) bool { return u.URL == address }); i >= 0 {
 			list[i].Weight = max(list[i].Weight, 1) + max(weight, 1)
+			list[i].Backup = list[i].Backup && backup
 			return
 		}
-		list = append(list, conf.Upstream{URL: address, Weight: weight})
+		list = append(list, conf.Upstream{URL: address, Weight: weight, Backup: backup})
 	}
 	block := m.upstreams[host]
 	if block == nil {
-		add(host, 0)
+		add(host, 0, false)
 		return list
 	}
 	m.use(block)
@@ -48,10 +49,7 @@ func (m *migration) upstreamsOf(scheme, host, base string, s *conf.Service, e *e
 			if u, err := url.Parse(scheme + "://" + address); err == nil && u.Port() == "" {
 				address += map[string]string{"http": ":80", "https": ":443"}[scheme] // nginx's default is 80 for both
 			}
-			add(address, weight)
-			if slices.Contains(d.Args, "backup") {
-				list[len(list)-1].Backup = true
-			}
+			add(address, weight, slices.Contains(d.Args, "backup"))
 			m.ejection(d, s)
 			if most, err := strconv.Atoi(option(d.Args, "max_conns")); err == nil && most > 0 {
 				s.MaxConns = most
@@ -69,7 +67,7 @@ func (m *migration) upstreamsOf(scheme, host, base string, s *conf.Service, e *e
 	}
 	if len(list) == 0 {
 		e.Incomplete = true
-		add("name-the-service", 0)
+		add("name-the-service", 0, false)
 	}
 	return list
 }
@@ -134,7 +132,7 @@ func (m *migration) mirrors(r *request, e *element) {
 			continue
 		}
 		// A location with conditions copies some requests only.
-		if l == nil || pass(l.scope) == nil || len(l.scope.own("if")) > 0 {
+		if len(d.Args) == 0 || l == nil || pass(l.scope) == nil || len(l.scope.own("if")) > 0 {
 			m.lose(e, d, reasons["mirror"])
 			continue
 		}
