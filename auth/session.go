@@ -42,8 +42,8 @@ func (v *Verifier) VerifyLogout(token string, now time.Time) (Logout, error) {
 	if authErr != nil {
 		return Logout{}, authErr
 	}
-	if typ, _ := t.header["typ"].(string); strings.HasSuffix(strings.ToLower(typ), "logout+jwt") {
-		delete(t.header, "typ")
+	if typ, _ := t.header.typ.(string); strings.HasSuffix(strings.ToLower(typ), "logout+jwt") {
+		t.header.typ = nil
 	}
 	issued, err := t.claims.GetIssuedAt()
 	if err != nil || issued == nil {

@@ -17,7 +17,7 @@ import (
 
 // signedToken is a token whose signature has not been checked yet.
 type signedToken struct {
-	header    map[string]any
+	header    tokenHeader
 	claims    jwt.MapClaims
 	method    jwt.SigningMethod
 	signed    string // header and claims, as they were sent
@@ -42,10 +42,10 @@ func decodeToken(text string) (*signedToken, *Error) {
 	if t.signature, err = segments.DecodeString(signature); err != nil {
 		return nil, unreadable(fmt.Errorf("signature: %w", err))
 	}
-	algorithm, _ := t.header["alg"].(string)
+	algorithm, _ := t.header.alg.(string)
 	if !slices.Contains(acceptable, algorithm) { // never none, never HS*: RFC 8725 §3.1
 		return nil, invalidToken(ReasonAlgorithm, "The token's signature algorithm is not accepted",
-			fmt.Errorf("alg is %s", shown(t.header["alg"])))
+			fmt.Errorf("alg is %s", shown(t.header.alg)))
 	}
 	t.method = jwt.GetSigningMethod(algorithm)
 	return t, nil
@@ -58,23 +58,32 @@ func unreadable(cause error) *Error {
 // segments is the encoding of a token's parts. It is strict, so a token has one spelling.
 var segments = base64.RawURLEncoding.Strict()
 
+// tokenHeader has the members of a token's header that count (RFC 7515 §4.1), of whatever type the token gives them.
+type tokenHeader struct {
+	alg, kid, typ any
+	critical      bool // it has crit
+}
+
 // lastHeader is the header of the last token. All tokens of one key have the same.
 var lastHeader atomic.Pointer[decodedHeader]
 
 type decodedHeader struct {
 	segment string
-	members map[string]any // never changed
+	tokenHeader
 }
 
-func decodeHeader(segment string) (map[string]any, error) {
+func decodeHeader(segment string) (tokenHeader, error) {
 	if last := lastHeader.Load(); last != nil && last.segment == segment {
-		return last.members, nil
+		return last.tokenHeader, nil
 	}
 	members, err := decodeObject(segment)
-	if err == nil {
-		lastHeader.Store(&decodedHeader{strings.Clone(segment), members})
+	if err != nil {
+		return tokenHeader{}, err
 	}
-	return members, err
+	_, critical := members["crit"]
+	h := tokenHeader{members["alg"], members["kid"], members["typ"], critical}
+	lastHeader.Store(&decodedHeader{strings.Clone(segment), h})
+	return h, nil
 }
 
 // decodeObject decodes a part that holds a JSON object. null is one without members.
@@ -97,8 +106,8 @@ func decodeObject(segment string) (map[string]any, error) {
 // signer returns the key of the issuer that has signed t. From the header it uses only alg and kid. It ignores keys and
 // addresses of keys in the token (jwk, jku, x5u, x5c; RFC 8725 §3.10).
 func (v *Verifier) signer(t *signedToken, is *trustedIssuer, now time.Time) (key *publicKey, refused *Error) {
-	kid, text := t.header["kid"].(string)
-	if !text && t.header["kid"] != nil || len(kid) > maxKeyID {
+	kid, text := t.header.kid.(string)
+	if !text && t.header.kid != nil || len(kid) > maxKeyID {
 		return nil, malformed("The token's kid is not a short text")
 	}
 	source := (*v.keys.live.Load())[is.keys]
@@ -144,7 +153,7 @@ func (is *trustedIssuer) firstSigner(t *signedToken, keys []*publicKey) (*public
 			is.badSignature(t.claims, err))
 	}
 	if refused == nil {
-		refused = invalidToken(ReasonUnknownKey, "The token's key is not known", is.unknownKey(t.header["kid"]))
+		refused = invalidToken(ReasonUnknownKey, "The token's key is not known", is.unknownKey(t.header.kid))
 	}
 	return nil, refused
 }

@@ -131,11 +131,11 @@ func (v *Verifier) identityOf(claims jwt.MapClaims, is *trustedIssuer) (*Identit
 
 // choose finds the issuer of a token, and checks that the header fits it. With an error, the issuer may be nil.
 func (v *Verifier) choose(t *signedToken) (*trustedIssuer, *Error) {
-	if _, critical := t.header["crit"]; critical {
+	if t.header.critical {
 		// RFC 7515 §4.1.11: a token with an unsupported extension must be refused. The gateway supports none.
 		return nil, invalidToken(ReasonCritical, "The token needs a header extension that is not supported", nil)
 	}
-	if typ := t.header["typ"]; !tokenType(typ) {
+	if typ := t.header.typ; !tokenType(typ) {
 		return nil, invalidToken(ReasonTokenType, "The token is not an access token", fmt.Errorf("typ is %s", shown(typ)))
 	}
 	candidates := v.issuersOf(t.claims)
