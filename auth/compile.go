@@ -135,7 +135,7 @@ func compileIssuer(c conf.Issuer, fault func(key, format string, args ...any)) *
 		audience:         c.Audience,
 		keys:             c.JWKSURL,
 		algorithms:       slices.Clone(c.Algorithms),
-		tenantClaim:      c.TenantClaim,
+		tenantClaim:      cmp.Or(c.TenantClaim, defaultTenantClaim),
 		tierClaim:        c.TierClaim,
 		permissionClaims: c.PermissionsClaim,
 		leeway:           c.Leeway.Std(),
@@ -156,18 +156,12 @@ func compileIssuer(c conf.Issuer, fault func(key, format string, args ...any)) *
 	if is.algorithms == nil {
 		is.algorithms = slices.Clone(defaultAlgorithms)
 	}
-	for _, algorithm := range is.algorithms {
-		if !slices.Contains(acceptable, canonicalAlgorithm(algorithm)) {
+	for i, algorithm := range is.algorithms {
+		if is.algorithms[i] = canonicalAlgorithm(algorithm); !slices.Contains(acceptable, is.algorithms[i]) {
 			fault("algorithms", "%q is not accepted; one of %s is", algorithm, strings.Join(acceptable, ", "))
 		}
 	}
-	for i, algorithm := range is.algorithms {
-		is.algorithms[i] = canonicalAlgorithm(algorithm)
-	}
 	is.rsaAlgorithm = defaultRSAAlgorithm(is.algorithms)
-	if is.tenantClaim == "" {
-		is.tenantClaim = defaultTenantClaim
-	}
 	if len(is.permissionClaims) == 0 {
 		is.permissionClaims = []string{defaultPermissionsClaim}
 	}
@@ -192,10 +186,7 @@ func defaultRSAAlgorithm(algorithms []string) string {
 			sole = algorithm
 		}
 	}
-	if sole == "" {
-		return "RS256"
-	}
-	return sole
+	return cmp.Or(sole, "RS256")
 }
 
 func checkKeysURL(address string) error {

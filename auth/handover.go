@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"sluice/internal/must"
 )
 
 // handoverVersion is the version of the format. A successor ignores versions that it does not know.
@@ -38,11 +40,7 @@ func (ks *KeyStore) Export() []byte {
 		}
 		s.mu.Unlock()
 	}
-	text, err := json.Marshal(h)
-	if err != nil {
-		panic("BUG: cannot encode the handover: " + err.Error())
-	}
-	return text
+	return must.JSON(h)
 }
 
 // Import reads what a predecessor exported. It must be called before the first Use, which takes the key sets

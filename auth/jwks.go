@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"math/big"
 	"slices"
+	"strings"
 	"sync/atomic"
 )
 
@@ -116,7 +117,7 @@ func parseKeySet(body []byte) (*keySet, error) {
 		}
 	}
 	if len(set.keys) == 0 && expected {
-		return nil, fmt.Errorf("no usable key among %d: %w", len(listed), errors.Join(asErrors(set.refused)...))
+		return nil, fmt.Errorf("no usable key among %d: %s", len(listed), strings.Join(set.refused, "\n"))
 	}
 	return set, nil
 }
@@ -276,12 +277,4 @@ func decodeMember(name, text string) ([]byte, error) {
 
 func digest(kind string, parts ...[]byte) [sha256.Size]byte {
 	return sha256.Sum256(append([]byte(kind+":"), bytes.Join(parts, []byte{':'})...))
-}
-
-func asErrors(texts []string) []error {
-	errs := make([]error, len(texts))
-	for i, text := range texts {
-		errs[i] = errors.New(text)
-	}
-	return errs
 }

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/internal/wait"
 	"sluice/internal/weburl"
 	"sluice/telemetry"
 )
@@ -32,7 +33,7 @@ type keySource struct {
 	set     atomic.Pointer[keySet] // the last good keys; nil until the first success
 	tried   chan struct{}          // closed after the first attempt, successful or not
 	loaded  chan struct{}          // closed when there are keys
-	wake    chan struct{}          // makes run check the fields that mu guards; has room for one value
+	wake    wait.Signal            // makes run check the fields that mu guards
 	waiters atomic.Int32
 	unknown atomic.Uint64
 
@@ -59,7 +60,7 @@ func newKeySource(ks *KeyStore, address string) *keySource {
 		url: address, name: weburl.Public(address), store: ks,
 		tried:  make(chan struct{}),
 		loaded: make(chan struct{}),
-		wake:   make(chan struct{}, 1),
+		wake:   wait.NewSignal(),
 		missed: map[string]uint64{},
 	}
 }
@@ -73,20 +74,13 @@ func (s *keySource) setUsed(used bool) {
 	}
 	s.used = used
 	s.mu.Unlock()
-	s.wakeRun()
+	s.wake.Send()
 }
 
 func (s *keySource) inUse() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.used
-}
-
-func (s *keySource) wakeRun() {
-	select {
-	case s.wake <- struct{}{}:
-	default: // run has not received the last value yet, and will see this change, too
-	}
 }
 
 // start allows requests for a fetch, until run ends.

@@ -139,7 +139,7 @@ func (s *keySource) scheduleFetch(now time.Time) {
 	s.askedFor = s.paidUntil.Add(-(fetchBurst - 1) * s.cooldown())
 	s.paidUntil = s.paidUntil.Add(s.cooldown())
 	s.fetchDone = make(chan struct{})
-	s.wakeRun()
+	s.wake.Send()
 }
 
 func (s *keySource) cooldown() time.Duration {

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -47,23 +48,13 @@ type KeyStoreOptions struct {
 }
 
 func (o KeyStoreOptions) withDefaults() KeyStoreOptions {
-	set := func(d *time.Duration, otherwise time.Duration) {
-		if *d == 0 {
-			*d = otherwise
-		}
-	}
-	set(&o.Cooldown, 5*time.Second)
-	set(&o.Wait, 2*time.Second)
-	set(&o.Timeout, 5*time.Second)
-	set(&o.MinRefresh, time.Minute)
-	set(&o.MaxRefresh, time.Hour)
-	set(&o.FilePoll, 5*time.Second)
-	set(&o.Grace, 5*time.Minute)
+	o.Cooldown, o.Wait = cmp.Or(o.Cooldown, 5*time.Second), cmp.Or(o.Wait, 2*time.Second)
+	o.Timeout, o.FilePoll = cmp.Or(o.Timeout, 5*time.Second), cmp.Or(o.FilePoll, 5*time.Second)
+	o.MinRefresh, o.MaxRefresh = cmp.Or(o.MinRefresh, time.Minute), cmp.Or(o.MaxRefresh, time.Hour)
+	o.Grace = cmp.Or(o.Grace, 5*time.Minute)
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.Client == nil {
 		o.Client = newClient()
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	if o.Now == nil {
 		o.Now = time.Now

@@ -21,14 +21,8 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"sluice/internal/issuer"
+	"sluice/internal/must"
 )
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
 
 // signWith returns a valid token of the default issuer with further members in its header.
 func signWith(key crypto.Signer, header map[string]any) string {
@@ -40,17 +34,17 @@ func signWith(key crypto.Signer, header map[string]any) string {
 		"iss": issuer.DefaultURL, "aud": issuer.DefaultAudience, "exp": time.Now().Add(time.Hour).Unix(), "jti": rand.Text(),
 	})
 	maps.Copy(token.Header, header)
-	return must(token.SignedString(key))
+	return must.Get(token.SignedString(key))
 }
 
-func newEC() *ecdsa.PrivateKey { return must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)) }
+func newEC() *ecdsa.PrivateKey { return must.Get(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)) }
 
 func ecJWK(key *ecdsa.PrivateKey, kid any) map[string]any {
-	point := must(key.PublicKey.Bytes())
+	point := must.Get(key.PublicKey.Bytes())
 	return with(map[string]any{"kty": "EC", "crv": "P-256", "x": b64(point[1:33]), "y": b64(point[33:])}, map[string]any{"kid": kid})
 }
 
-func setOf(keys ...any) string { return string(must(json.Marshal(map[string]any{"keys": keys}))) }
+func setOf(keys ...any) string { return string(must.Get(json.Marshal(map[string]any{"keys": keys}))) }
 
 // publishing returns a verifier whose issuer answers with the text that the pointer has.
 func publishing(t *testing.T, text string) (*Verifier, *atomic.Pointer[string]) {
@@ -107,14 +101,14 @@ func TestATokenIsNotTriedWithKeysOfOtherIDs(t *testing.T) {
 }
 
 func TestKeysAreReadAsIssuersPublishThem(t *testing.T) {
-	r, ec := must(rsa.GenerateKey(rand.Reader, 2048)), newEC()
-	for must(ec.PublicKey.Bytes())[1] != 0 { // x begins with a zero
+	r, ec := must.Get(rsa.GenerateKey(rand.Reader, 2048)), newEC()
+	for must.Get(ec.PublicKey.Bytes())[1] != 0 { // x begins with a zero
 		ec = newEC()
 	}
-	point := must(ec.PublicKey.Bytes())
+	point := must.Get(ec.PublicKey.Bytes())
 	certificate := func(key crypto.Signer) []byte {
 		c := &x509.Certificate{SerialNumber: big.NewInt(1)}
-		return must(x509.CreateCertificate(rand.Reader, c, c, key.Public(), key))
+		return must.Get(x509.CreateCertificate(rand.Reader, c, c, key.Public(), key))
 	}
 	inPEM := func(kind string, der []byte) string {
 		return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
@@ -134,11 +128,11 @@ func TestKeysAreReadAsIssuersPublishThem(t *testing.T) {
 		"only x5c":                  {r, setOf(map[string]any{"kty": "RSA", "kid": "k", "x5c": []string{std(certificate(r))}})},
 		"a short coordinate":        {ec, setOf(with(ecJWK(ec, "k"), map[string]any{"x": b64(point[2:33])}))},
 		"a sign before one":         {ec, setOf(with(ecJWK(ec, "k"), map[string]any{"y": b64(append([]byte{0}, point[33:]...))}))},
-		"a single key":              {ec, string(must(json.Marshal(ecJWK(ec, "k"))))},
-		"certificates by id":        {r, string(must(json.Marshal(map[string]string{"k": inPEM("CERTIFICATE", certificate(r))})))},
+		"a single key":              {ec, string(must.Get(json.Marshal(ecJWK(ec, "k"))))},
+		"certificates by id":        {r, string(must.Get(json.Marshal(map[string]string{"k": inPEM("CERTIFICATE", certificate(r))})))},
 		"a certificate":             {ec, inPEM("CERTIFICATE", certificate(ec))},
 		"public keys": {ec, "\ufeff" + inPEM("RSA PUBLIC KEY", x509.MarshalPKCS1PublicKey(&r.PublicKey)) +
-			inPEM("PUBLIC KEY", must(x509.MarshalPKIXPublicKey(ec.Public())))},
+			inPEM("PUBLIC KEY", must.Get(x509.MarshalPKIXPublicKey(ec.Public())))},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			v, _ := publishing(t, c.text)
@@ -152,9 +146,9 @@ func TestKeysAreReadAsIssuersPublishThem(t *testing.T) {
 		t.Errorf("a certificate with its chain: %+v, %v", set, err)
 	}
 	for name, text := range map[string]string{
-		"a private key":            inPEM("PRIVATE KEY", must(x509.MarshalPKCS8PrivateKey(ec))),
+		"a private key":            inPEM("PRIVATE KEY", must.Get(x509.MarshalPKCS8PrivateKey(ec))),
 		"a page that quotes one":   "<html>\n" + leaf,
-		"an error that quotes one": string(must(json.Marshal(map[string]string{"error": "untrusted", "peer": leaf}))),
+		"an error that quotes one": string(must.Get(json.Marshal(map[string]string{"error": "untrusted", "peer": leaf}))),
 	} {
 		if _, err := parseKeySet([]byte(text)); err == nil {
 			t.Errorf("%s is taken for a key set", name)
