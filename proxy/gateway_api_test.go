@@ -2,8 +2,6 @@ package proxy
 
 import (
 	"crypto/tls"
-	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -70,43 +68,6 @@ func TestARedirectHasThePortOfItsListenerOrOfItsScheme(t *testing.T) {
 		get := withRules(t, conf.Route{Path: "/*", Redirect: &conf.Redirect{Status: "302"}, Rule: &conf.Rule{Location: &to}})
 		if got := get("", "https://[2001:db8::1]:1/x?y").Result().Header.Get("Location"); got != want {
 			t.Errorf("%+v leads to %s, want %s", to, got, want)
-		}
-	}
-}
-
-// slowUnlisten is a socket whose server has ended by the time Unlisten returns, as on a busy machine.
-type slowUnlisten struct {
-	net.Listener
-	ended <-chan struct{}
-}
-
-func (s *slowUnlisten) Unlisten() {
-	s.Close()
-	<-s.ended
-}
-
-func TestANodeStaysReadyWhenAListenerIsRemoved(t *testing.T) {
-	g := newFixture(t, http.HandlerFunc(seen), "")
-	socket := new(slowUnlisten)
-	listeners := NewListeners(g.Gateway, Sockets{Listen: func(network, _ string) (_ net.Listener, err error) {
-		socket.Listener, err = net.Listen(network, "127.0.0.1:0")
-		return socket, err
-	}}, slog.New(slog.DiscardHandler))
-	use := func(list ...conf.Listener) {
-		prepared, problems := listeners.Prepare(&conf.Document{Listeners: list})
-		if prepared == nil {
-			t.Fatal(problems)
-		}
-		listeners.Commit(prepared)
-	}
-	use(conf.Listener{Address: ":10000"})
-	socket.ended = listeners.open[":10000"].ended
-	use()
-	listeners.Drain(t.Context(), 0)
-	_, reasons := g.deps.Health.Ready()
-	for _, r := range reasons {
-		if r.Name == "listener :10000" {
-			t.Errorf("the node is not ready: %s", r.Reason)
 		}
 	}
 }

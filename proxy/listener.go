@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -130,26 +131,22 @@ func (l *Listeners) Commit(p *Prepared) {
 			continue
 		}
 		named[c.Address] = true
-		o, fresh := p.opened[c.Address]
-		if !fresh {
-			o = l.open[c.Address]
-			o.tls.Store(p.tls[c.Address])
-			o.limiter.Use(connRules(&c, len(p.doc.Listeners)))
-			if !needsNewServer(o.conf, c) {
-				o.conf = c
+		o := cmp.Or(p.opened[c.Address], l.open[c.Address])
+		if needsNewServer(o.conf, c) { // the old one keeps its settings for the connections that it has
+			var err error
+			if o, err = l.renew(o, c); err != nil {
+				l.log.Error("listener keeps its previous settings",
+					telemetry.KeyListener, c.Address, telemetry.KeyError, err)
 				continue
 			}
-			renewed, err := l.renew(o, c)
-			if err != nil {
-				l.log.Error("listener keeps its previous settings", telemetry.KeyListener, c.Address, telemetry.KeyError, err)
-				continue
-			}
-			o = renewed
 		}
+		o.conf = c
 		o.tls.Store(p.tls[c.Address])
 		o.limiter.Use(connRules(&c, len(p.doc.Listeners)))
-		l.open[c.Address] = o
-		l.serve(o)
+		if o.server == nil {
+			l.open[c.Address] = o
+			l.serve(o)
+		}
 	}
 	for address, o := range l.open {
 		if !named[address] {
