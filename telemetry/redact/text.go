@@ -179,15 +179,16 @@ func (r *Redactor) at(src []byte, i int, on kinds, known *scanCache) (m match) {
 		return match{}
 	}
 	word, token := skip(src, i+1, cWord), run(src, i, cWord|cToken, &known.token)
+	goesOn := word < len(src) && src[word] != ' ' // most words do not, and so begin no mailbox
 	switch {
 	case m.take(r.named(src, i, word, on, known)),
-		on.has(Email) && m.take(match{Email, i, mailbox(src, i, run(src, i, cWord|cLocal, &known.local))}),
+		on.has(Email) && goesOn && m.take(match{Email, i, mailbox(src, i, run(src, i, cWord|cLocal, &known.local))}),
 		on.has(JWT) && m.take(match{JWT, i, jwt(src, i, token)}),
 		on.has(Key) && m.take(key(src, i, word, token)),
 		on.has(IBAN) && m.take(match{IBAN, i, iban(src, i)}),
 		on.has(Card) && word-i >= 13 && m.take(cardWithin(src, i, word)),
 		on.has(ID) && m.take(match{ID, i, idWord(src, i, word)}),
-		on.has(IP) && word < len(src) && src[word] == ':' && m.take(match{IP, i, ipv6(src, i)}):
+		on.has(IP) && goesOn && src[word] == ':' && m.take(match{IP, i, ipv6(src, i)}):
 		return m
 	case on.has(Entropy), on.has(ident):
 		if i >= known.randomSeen {

@@ -2,7 +2,6 @@ package redact
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 
 	"sluice/internal/hexdigit"
@@ -65,8 +64,15 @@ func IsCredential(word string) bool {
 	return len(w) >= 14 && (key(w, 0, len(w), len(w)).end > 0 || jwt(w, 0, len(w)) > 0)
 }
 
-// schemes are authentication schemes, which a credential follows (RFC 9110 §11.1).
-var schemes = [...]string{"bearer", "basic", "digest", "token", "apikey", "negotiate", "ntlm", "hawk", "dpop"}
+// isScheme reports whether a word is an authentication scheme, which a credential follows (RFC 9110 §11.1).
+func isScheme(word []byte) bool {
+	var low [9]byte
+	switch string(fold(low[:0], word)) {
+	case "bearer", "basic", "digest", "token", "apikey", "negotiate", "ntlm", "hawk", "dpop":
+		return !bytes.ContainsAny(word, "_-") // which fold leaves out
+	}
+	return false
+}
 
 // key finds a credential that begins at i or follows the word at i.
 func key(src []byte, i, word, token int) (m match) {
@@ -89,7 +95,7 @@ func key(src []byte, i, word, token int) (m match) {
 	const pem = "PRIVATE KEY-----"
 	switch {
 	case word-i <= 9 && word < len(src) && (src[word] == ' ' || src[word] == '+' || src[word] == '%') &&
-		m.take(credential(src, i, word)):
+		isScheme(src[i:word]) && m.take(credential(src, word)):
 	case src[i] == 'P' && bytes.HasPrefix(src[i:], []byte(pem)):
 		content, _, _ := bytes.Cut(src[i+len(pem):], []byte("-----"))
 		m = match{Key, i + len(pem), i + len(pem) + len(content)}
@@ -97,16 +103,8 @@ func key(src []byte, i, word, token int) (m match) {
 	return m
 }
 
-// credential finds the credential after the scheme src[i:word].
-func credential(src []byte, i, word int) match {
-	var low [9]byte
-	name := low[:copy(low[:], src[i:word])]
-	for n := range name {
-		name[n] |= 0x20
-	}
-	if !slices.Contains(schemes[:], string(name)) {
-		return match{}
-	}
+// credential finds the credential after the scheme that ends at word.
+func credential(src []byte, word int) match {
 	from := word + 1
 	if src[word] == '%' { // %20
 		from = min(word+3, len(src))
