@@ -237,7 +237,8 @@ func (a *attribution) attribute(r Rule, kind bans.Kind, sinceNS, nowNS int64, so
 // customers banned by the other nodes.
 func (a *attribution) shareable(r Rule, kind bans.Kind, w *window, nowNS int64) (n uint32) {
 	v := causeCaller
-	if known, _ := a.knownCallers.lookup(w.lastFault.address, 0, minuteBefore(a.second(nowNS), knownFor)); known || w.lastFault.credential != 0 {
+	known, _ := a.knownCallers.lookup(w.lastFault.address, 0, minuteBefore(a.second(nowNS), knownFor))
+	if known || w.lastFault.credential != 0 {
 		v = a.attribute(r, kind, w.firstNS, nowNS, &w.lastFault)
 	}
 	switch v {

@@ -103,14 +103,10 @@ type tracked struct {
 
 // New returns a detector that is off until [Detector.Use].
 func New(o Options) *Detector {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
+	d := &Detector{
+		bans: o.Bans, reportFunc: o.Report, log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)), nextCounts: new(sketch),
+		tracked: map[uint64]*tracked{}, waiting: map[waiting]Observation{},
 	}
-	if o.Report == nil {
-		o.Report = func(*Finding) {}
-	}
-	d := &Detector{bans: o.Bans, reportFunc: o.Report, log: o.Log, nextCounts: new(sketch), tracked: make(map[uint64]*tracked)}
-	d.waiting = make(map[waiting]Observation)
 	d.windows.seed = maphash.MakeSeed()
 	d.blame.began = time.Now().Add(-2 * knownFor).Unix()
 	d.windows.limit = max(1, cmp.Or(o.Clients, 1<<16)/shards)
@@ -136,10 +132,7 @@ func (d *Detector) Observe(o *Observation) {
 	}
 	d.offenders.add(o, d.windows.seed)
 	for r := range numWindows {
-		if o.Signals&ruleInputs[r].signals == 0 {
-			continue
-		}
-		if r == Stuffing && o.Credential == "" {
+		if o.Signals&ruleInputs[r].signals == 0 || r == Stuffing && o.Credential == "" {
 			continue
 		}
 		for _, kind := range ruleInputs[r].kinds {
@@ -162,10 +155,7 @@ func (o *Observation) value(kind bans.Kind) string {
 // hashOf returns the hash under which the sender of o is counted for kind.
 func (d *Detector) hashOf(kind bans.Kind, o *Observation) (hash uint64, ok bool) {
 	if kind == bans.Address {
-		if !o.Address.IsValid() {
-			return 0, false
-		}
-		return d.windows.hashAddr(o.Address), true
+		return d.windows.hashAddr(o.Address), o.Address.IsValid()
 	}
 	v := o.value(kind)
 	return d.windows.hash(kind, v), v != ""
@@ -214,7 +204,7 @@ func (d *Detector) count(s *Settings, r Rule, kind bans.Kind, o *Observation, so
 		d.sharing.add(sharedCount{r, kind, o.target(kind).Value}, toShare)
 	}
 	if verdict != causeUnknown {
-		d.reportCount(s, l, r, kind, n, o, verdict)
+		d.reportCount(s, r, kind, n, o, verdict)
 	} else if n >= l.threshold(source) {
 		d.judgeLater(r, kind, o)
 	}
@@ -224,19 +214,17 @@ func (d *Detector) count(s *Settings, r Rule, kind bans.Kind, o *Observation, so
 func (d *Detector) judgeLater(r Rule, kind bans.Kind, o *Observation) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	w := waiting{r, o.target(kind)}
-	if _, known := d.waiting[w]; known || len(d.waiting) >= maxWaiting {
-		return
+	if _, known := d.waiting[waiting{r, o.target(kind)}]; !known && len(d.waiting) < maxWaiting {
+		last := o.detached()
+		d.waiting[waiting{r, last.target(kind)}] = last
 	}
-	w.target.Value = strings.Clone(w.target.Value) // it may be part of the request's buffers
-	d.waiting[w] = o.detached()
 }
 
 // detached returns what a finding needs of o, without references to the request's buffers.
 func (o *Observation) detached() Observation {
 	return Observation{
-		Time: o.Time, Address: o.Address, Subject: strings.Clone(o.Subject), Key: strings.Clone(o.Key), Tenant: strings.Clone(o.Tenant),
-		Route: o.Route, RequestID: strings.Clone(o.RequestID),
+		Time: o.Time, Address: o.Address, Subject: strings.Clone(o.Subject), Key: strings.Clone(o.Key),
+		Tenant: strings.Clone(o.Tenant), Route: o.Route, RequestID: strings.Clone(o.RequestID),
 	}
 }
 
@@ -252,23 +240,31 @@ func (d *Detector) judgeWaiting(now time.Time) {
 		}
 	}
 	d.mu.Unlock()
-	for w, last := range due {
-		o, l, verdict, n := &last, &s.rules[w.rule], causeUnknown, 0.0
+	for w, o := range due {
 		o.Time = now
-		hash, ok := d.hashOf(w.target.Kind, o)
-		if s.off || !ok || l.count == 0 {
-			continue
-		}
-		d.windows.with(hash, now.UnixNano(), func(c *client) {
-			if c := c.windows[w.rule]; c != nil && c.lastFault.outcomes != nil {
-				n = c.addSome(now.UnixNano(), l.per, 0)
-				verdict = d.verdict(l, w.rule, w.target.Kind, c, n, now.UnixNano())
-			}
-		})
-		if verdict != causeUnknown {
-			d.reportCount(s, l, w.rule, w.target.Kind, n, o, verdict)
+		if n, verdict := d.recount(s, w.rule, w.target.Kind, &o, 0); verdict != causeUnknown {
+			d.reportCount(s, w.rule, w.target.Kind, n, &o, verdict)
 		}
 	}
+}
+
+// recount adds faults that other nodes saw, if any, and judges the caller again. A node that saw no fault of the caller
+// leaves the verdict to the others.
+func (d *Detector) recount(s *Settings, r Rule, kind bans.Kind, o *Observation, more float64) (n float64, v cause) {
+	hash, ok := d.hashOf(kind, o)
+	l, now, v := &s.rules[r], o.Time.UnixNano(), causeUnknown
+	if s.off || !ok || l.count == 0 {
+		return 0, v
+	}
+	d.windows.with(hash, now, func(c *client) {
+		if more > 0 || c.windows[r] != nil {
+			w := c.window(r, now)
+			if n = w.addSome(now, l.per, more); w.lastFault.outcomes != nil {
+				v = d.verdict(l, r, kind, w, n, now)
+			}
+		}
+	})
+	return n, v
 }
 
 // threshold returns how many faults are too many for a caller whose last fault had the given source.

@@ -24,31 +24,27 @@ type Finding struct {
 	Route     string
 	RequestID string
 	Address   netip.Addr
-
-	notBanned bool // Reason tells why
 }
 
 // reportCount reports that a rule counted n faults.
-func (d *Detector) reportCount(s *Settings, l *limits, r Rule, kind bans.Kind, n float64, o *Observation, v cause) {
+func (d *Detector) reportCount(s *Settings, r Rule, kind bans.Kind, n float64, o *Observation, v cause) {
+	l := s.rules[r]
 	f := &Finding{
 		Rule: r, Target: o.target(kind), Count: n, Limit: l.count,
 		Reason: fmt.Sprintf("%s: %.0f %s within %s", r, n, countedThings[r], l.per),
 	}
 	if v != causeCaller {
 		f.Reason += "; " + notBannedReason[v]
-		f.notBanned = true
+		l.ban = false
 	}
-	d.report(s, l, f, o)
+	d.report(s, &l, f, o)
 }
 
 // report completes a finding, bans its target when the settings say so, and reports it.
 func (d *Detector) report(s *Settings, l *limits, f *Finding, o *Observation) {
 	f.Time, f.Tenant, f.Route, f.RequestID, f.Address = o.Time, o.Tenant, o.Route, o.RequestID, o.Address
 	banned := 0
-	switch {
-	case !l.ban || f.notBanned || f.Target.Kind == bans.Tenant:
-		f.Action = "observe"
-	default:
+	if f.Action = "observe"; l.ban && f.Target.Kind != bans.Tenant {
 		f.Action = l.action.String()
 		d.setBanDuration(s, l, f)
 		if !s.enforce {
@@ -58,7 +54,9 @@ func (d *Detector) report(s *Settings, l *limits, f *Finding, o *Observation) {
 		}
 	}
 	d.findings[f.Rule][banned].Add(1)
-	d.reportFunc(f)
+	if d.reportFunc != nil {
+		d.reportFunc(f)
+	}
 }
 
 // setBanDuration sets the strikes and the end of a ban.
@@ -85,7 +83,8 @@ func (d *Detector) ban(l *limits, f *Finding) bool {
 		return false // banned by another node, or by a request that ended at the same time
 	}
 	e := bans.Entry{
-		Target: f.Target, List: bans.Detected, Action: l.action, Reason: f.Reason, By: "detector", Until: f.Until, Strikes: f.Strikes,
+		Target: f.Target, List: bans.Detected, Action: l.action, Reason: f.Reason, By: "detector",
+		Until: f.Until, Strikes: f.Strikes,
 	}
 	if _, err := d.bans.Add(e); err != nil {
 		d.log.Warn("a ban of the detector cannot be added", "target", f.Target.String(), telemetry.KeyError, err)

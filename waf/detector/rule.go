@@ -24,7 +24,9 @@ const (
 	numRules
 )
 
-var ruleWords = [numRules]string{"brute_force", "credential_stuffing", "scanning", "attacks", "throttled", "malformed", "surge", "anomaly"}
+var ruleWords = [numRules]string{
+	"brute_force", "credential_stuffing", "scanning", "attacks", "throttled", "malformed", "surge", "anomaly",
+}
 
 func (r Rule) String() string { return ruleWords[r] }
 
@@ -69,18 +71,19 @@ type Settings struct {
 
 // Compile returns the settings for a valid configuration.
 func Compile(c conf.Detector) *Settings {
-	s := &Settings{off: c.Mode == "off", enforce: c.Mode == "enforce", maxFor: c.MaxFor.Std(), factor: float64(c.Surge.Factor)}
-	for i, r := range [numWindows]conf.DetectorRule{c.BruteForce, c.CredentialStuffing, c.Scanning, c.Attacks, c.Throttled, c.Malformed} {
-		s.rules[i] = limits{count: float64(r.Count), per: r.Per.Std(), duration: r.For.Std()}
-		s.rules[i].act(r.Action)
+	s := &Settings{off: c.Mode == "off", enforce: c.Mode == "enforce", maxFor: c.MaxFor.Std()}
+	rules := [numWindows]conf.DetectorRule{
+		c.BruteForce, c.CredentialStuffing, c.Scanning, c.Attacks, c.Throttled, c.Malformed,
 	}
-	s.surge = limits{count: c.Surge.Floor.PerSecond() * Tick.Seconds(), per: Tick, duration: c.Surge.For.Std()}
-	s.surge.act(c.Surge.Action)
+	for i, r := range rules {
+		s.rules[i] = newLimits(float64(r.Count), r.Per.Std(), r.Action, r.For.Std())
+	}
+	s.surge = newLimits(c.Surge.Floor.PerSecond()*Tick.Seconds(), Tick, c.Surge.Action, c.Surge.For.Std())
+	s.factor = float64(c.Surge.Factor)
 	return s
 }
 
-func (l *limits) act(word string) {
-	if action, err := bans.ParseAction(word); err == nil {
-		l.ban, l.action = true, action
-	}
+func newLimits(count float64, per time.Duration, word string, duration time.Duration) limits {
+	action, err := bans.ParseAction(word)
+	return limits{count: count, per: per, ban: err == nil, action: action, duration: duration}
 }

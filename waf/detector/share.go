@@ -140,53 +140,30 @@ func (c sharedCount) isShared() bool {
 // has had faults on this node, too.
 func (d *Detector) Receive(message []byte, now time.Time) {
 	s := d.settings.Load()
-	if s.off {
-		return
-	}
-	eachSharedCount(message, func(t sharedCount, n uint32) {
+	eachSharedCount(message, func(t sharedCount, more uint32) {
 		o := Observation{Time: now}
 		switch t.kind {
 		case bans.Address:
-			var ok bool
-			if o.Address, ok = addressOf(t.value); !ok {
-				return
-			}
+			o.Address = addressOf(t.value)
 		case bans.Subject:
 			o.Subject = t.value
 		case bans.Key:
 			o.Key = t.value
 		}
-		d.countShared(s, t, &o, float64(n))
-	})
-}
-
-// countShared adds n faults from another node. A node that saw no fault of the client leaves the finding to the
-// others.
-func (d *Detector) countShared(s *Settings, t sharedCount, o *Observation, n float64) {
-	hash, ok := d.hashOf(t.kind, o)
-	l := &s.rules[t.rule]
-	if !ok || l.count == 0 {
-		return
-	}
-	now := o.Time.UnixNano()
-	verdict := causeUnknown
-	d.windows.with(hash, now, func(c *client) {
-		w := c.window(t.rule, now)
-		n = w.addSome(now, l.per, n)
-		if w.lastFault.outcomes != nil {
-			verdict = d.verdict(l, t.rule, t.kind, w, n, now)
+		n, verdict := d.recount(s, t.rule, t.kind, &o, float64(more))
+		if verdict != causeUnknown && d.bans.Find(bans.Detected, o.target(t.kind)) == nil {
+			d.reportCount(s, t.rule, t.kind, n, &o, verdict)
 		}
 	})
-	if verdict != causeUnknown && d.bans.Find(bans.Detected, o.target(t.kind)) == nil {
-		d.reportCount(s, l, t.rule, t.kind, n, o, verdict)
-	}
 }
 
-// addressOf parses an address in the form of targetOf.
-func addressOf(value string) (netip.Addr, bool) {
-	if p, err := netip.ParsePrefix(value); err == nil {
-		return p.Addr(), p.Addr().Is6() && p.Bits() == 64
+// addressOf parses an address in the form of targetOf. It returns the zero Addr for any other text.
+func addressOf(value string) netip.Addr {
+	if p, err := netip.ParsePrefix(value); err == nil && p.Addr().Is6() && p.Bits() == 64 {
+		return p.Addr()
 	}
-	a, err := netip.ParseAddr(value)
-	return a, err == nil && a.Is4()
+	if a, _ := netip.ParseAddr(value); a.Is4() {
+		return a
+	}
+	return netip.Addr{}
 }

@@ -2,7 +2,6 @@ package detector
 
 import (
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -56,17 +55,16 @@ func (d *Detector) countRequest(s *Settings, o *Observation) (by [len(surgeKinds
 func (d *Detector) track(hash uint64, o *Observation, kind bans.Kind) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	t := d.tracked[hash]
+	t, last := d.tracked[hash], o.detached()
 	if t == nil {
 		if len(d.tracked) >= maxTracked {
 			return
 		}
-		t = &tracked{target: o.target(kind)}
-		t.target.Value = strings.Clone(t.target.Value)
-		t.usual.ticks = warmUp // earlier ticks were below the minimum, which is enough to know
+		// Earlier ticks were below the minimum, which is enough to know.
+		t = &tracked{target: last.target(kind), usual: baseline{ticks: warmUp}}
 		d.tracked[hash] = t
 	}
-	t.last = o.detached()
+	t.last = last
 }
 
 // forgetAfterTicks is after how many ticks without a request a tenant or a client is removed: one hour.
@@ -129,7 +127,9 @@ func surge(target bans.Target, x, usual float64) *Finding {
 }
 
 // signalWords describe a tenant's failures, in the order of the signals.
-var signalWords = [numSignals]string{"failed authentications", "refusals", "requests over a limit", "attacks", "malformed requests"}
+var signalWords = [numSignals]string{
+	"failed authentications", "refusals", "requests over a limit", "attacks", "malformed requests",
+}
 
 // anomalyShare is the minimum of an anomaly, as a share of that of a surge.
 const anomalyShare = 0.1
@@ -151,11 +151,9 @@ func (d *Detector) tickTenants(s *Settings, now time.Time) {
 				}, &o)
 			}
 		}
-		if x > 0 {
+		if t.idleTicks++; x > 0 {
 			t.idleTicks = 0
-		} else if t.idleTicks++; t.idleTicks > forgetAfterTicks {
-			return false
 		}
-		return true
+		return t.idleTicks <= forgetAfterTicks
 	})
 }

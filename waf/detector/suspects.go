@@ -57,7 +57,8 @@ func (c *client) appendSuspects(list []Suspect, s *Settings, nowNS int64) []Susp
 		seen := *w // a copy, because addSome changes the window
 		seen.distinct = nil
 		if n := seen.addSome(nowNS, l.per, 0); n >= suspectFrom {
-			list = append(list, Suspect{c.target, Rule(r), countedThings[r], n, l.threshold(&w.lastFault), time.Unix(0, c.lastNS)})
+			limit := l.threshold(&w.lastFault)
+			list = append(list, Suspect{c.target, Rule(r), countedThings[r], n, limit, time.Unix(0, c.lastNS)})
 		}
 	}
 	return list

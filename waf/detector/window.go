@@ -29,23 +29,17 @@ const distinctBits = 512
 // add counts one. A window of distinct things counts the thing with the given hash only if it was not seen in
 // either bucket. add returns the approximate count over the last per.
 func (w *window) add(nowNS int64, per time.Duration, hash uint64) float64 {
-	w.roll(nowNS, int64(per))
-	weight := 1.0
-	if d := w.distinct; d != nil {
-		weight = d.add(hash)
+	if w.distinct == nil {
+		return w.addSome(nowNS, per, 1)
 	}
-	w.cur += weight
-	return w.count(nowNS, per)
+	w.roll(nowNS, int64(per))
+	return w.addSome(nowNS, per, w.distinct.add(hash))
 }
 
-// addSome counts n faults that another node saw, and returns the count.
+// addSome counts n faults, and returns the count.
 func (w *window) addSome(nowNS int64, per time.Duration, n float64) float64 {
 	w.roll(nowNS, int64(per))
 	w.cur += n
-	return w.count(nowNS, per)
-}
-
-func (w *window) count(nowNS int64, per time.Duration) float64 {
 	gone := float64(nowNS-w.startNS) / float64(per)
 	return w.prev*max(0, 1-gone) + w.cur
 }
