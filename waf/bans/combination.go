@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"sluice/internal/must"
 )
 
 // and stands between the conditions of a target of the kind All.
@@ -62,11 +64,7 @@ func (t Target) Parts() (parts []Target) {
 		return []Target{t}
 	}
 	for _, text := range splitConditions(t.Value) {
-		part, err := parseSingle(text)
-		if err != nil {
-			panic("BUG: a target is not in its normal form: " + err.Error())
-		}
-		parts = append(parts, part)
+		parts = append(parts, must.Get(parseSingle(text))) // a target is in its normal form
 	}
 	return parts
 }

@@ -35,9 +35,8 @@ func newComparison(e *Entry) comparison {
 
 func (c comparison) needsGeoIP() bool { return c.names[Country] != "" || c.names[ASN] != "" }
 
-// compare returns the first entry that matches, a tarpit only if no other does. Each entry is judged at one stage, so
-// that a tarpit delays once.
-func (s *Set) compare(id *Identity, afterAuth bool, nowNS int64) (tarpit *Entry) {
+// compare is [refusing] for the entries that match. Each entry is judged at one stage, so that a tarpit delays once.
+func (s *Set) compare(id *Identity, afterAuth bool, nowNS int64, tarpit **Entry) *Entry {
 	var buffer [1024]byte
 	texts := appendLower(append(buffer[:0], id.Path...), id.Agent)
 	path, agent := texts[:len(id.Path)], texts[len(id.Path):]
@@ -48,11 +47,11 @@ func (s *Set) compare(id *Identity, afterAuth bool, nowNS int64) (tarpit *Entry)
 			(!c.network.IsValid() || c.network.Contains(id.Address.Unmap())) &&
 			is(Country, id.Country) && is(ASN, id.ASN) &&
 			is(Tenant, id.Tenant) && is(Subject, id.Subject) && is(Key, id.Key) && is(Route, id.Route) &&
-			c.entry.live(nowNS) && refuses(c.entry, &tarpit) {
+			c.entry.live(nowNS) && refusing(tarpit, c.entry) != nil {
 			return c.entry
 		}
 	}
-	return tarpit
+	return nil
 }
 
 // glob is a pattern in which * stands for any bytes, split at the stars. The zero glob matches everything.

@@ -12,6 +12,8 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"sluice/internal/must"
 )
 
 // Action is what happens to a banned request.
@@ -72,7 +74,7 @@ func (l List) StoreKind() string { return [...]string{"ban", "ban-auto", "allow"
 
 // Source returns the author of the list's entries.
 func (l List) Source() string {
-	return [...]string{Banned: "operator", Detected: "detector", Allowed: "operator", RecentlyBanned: "detector", numLists: "", configured: "file"}[l]
+	return [...]string{"operator", "detector", "operator", "detector", configured: "file"}[l]
 }
 
 // StoreKinds returns the kinds of all lists in the store, for its watcher.
@@ -174,13 +176,8 @@ func (e *Entry) check(now time.Time) error {
 		return bad("the end, %s, is more than %d days away", e.Until.UTC().Format(time.RFC3339), int(MaxFor.Hours()/24))
 	case e.Action >= numActions:
 		return bad("there is no such action")
-	}
-	if e.List == Allowed {
-		switch e.Kind {
-		case Address, Tenant, Subject, Key:
-		default:
-			return bad("%s cannot be allowed: only address, tenant, subject and key can", e.Kind)
-		}
+	case e.List == Allowed && !slices.Contains([]Kind{Address, Tenant, Subject, Key}, e.Kind):
+		return bad("%s cannot be allowed: only address, tenant, subject and key can", e.Kind)
 	}
 	if len(e.By) > maxBy {
 		e.By = strings.ToValidUTF8(e.By[:maxBy], "")
@@ -206,9 +203,7 @@ func (e *Entry) encode() []byte {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false) // escaped, < would take six bytes
-	if err := enc.Encode(v); err != nil {
-		panic("BUG: " + err.Error())
-	}
+	must.Do(enc.Encode(v))
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n"))
 }
 

@@ -1,6 +1,7 @@
 package bans
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,9 +40,7 @@ type Registry struct {
 
 // NewRegistry returns an empty registry. Connect it with [Registry.Apply] before use.
 func NewRegistry(store ReplicatedStore, log *slog.Logger) *Registry {
-	if log == nil {
-		log = slog.New(slog.DiscardHandler)
-	}
+	log = cmp.Or(log, slog.New(slog.DiscardHandler))
 	b := &Registry{store: store, log: log, now: time.Now, hits: make(map[Target]*Hits)}
 	b.current.Store(new(lists))
 	return b
@@ -68,14 +67,9 @@ func (r *Registry) Apply(changes []StoredEntry) {
 		if l >= numLists {
 			continue
 		}
-		e, err := decode(l, f)
 		if f.Gone {
-			// The deletion concerns the key, whatever the value was.
-			t, keyErr := parseKey(f.Key)
-			if keyErr != nil {
-				continue
-			}
-			if e = next[l].find(t); e != nil {
+			t, err := parseKey(f.Key) // the deletion concerns the key, whatever the value was
+			if e := next[l].find(t); err == nil && e != nil {
 				next[l] = next[l].changed(t, nil)
 				if !slices.ContainsFunc(next[:], func(s *Set) bool { return s.find(t) != nil }) {
 					delete(r.hits, t)
@@ -84,17 +78,17 @@ func (r *Registry) Apply(changes []StoredEntry) {
 			}
 			continue
 		}
+		e, err := decode(l, f)
 		if err == nil && next[l].find(e.Target) == nil && next[l].compared(e.Kind) >= 2*maxPatterns {
 			err = fmt.Errorf("too many patterns")
 		}
 		if err != nil {
-			r.warn.Warn(r.log, "a ban from another node cannot be read and does not apply here", slog.String("key", f.Key), slog.Any(telemetry.KeyError, err))
+			r.warn.Warn(r.log, "a ban from another node cannot be read and does not apply here",
+				slog.String("key", f.Key), slog.Any(telemetry.KeyError, err))
 			continue
 		}
-		if e.hits = r.hits[e.Target]; e.hits == nil {
-			e.hits = new(Hits)
-			r.hits[e.Target] = e.hits
-		}
+		e.hits = cmp.Or(r.hits[e.Target], new(Hits))
+		r.hits[e.Target] = e.hits
 		next[l] = next[l].changed(e.Target, e)
 		updates = append(updates, change{e, false})
 	}
@@ -125,7 +119,8 @@ func (r *Registry) Check(e Entry) (Entry, error) {
 		return e, err
 	}
 	if r.Find(e.List, e.Target) == nil && r.current.Load()[e.List].compared(e.Kind) >= maxPatterns {
-		return e, fmt.Errorf("%w: it holds %d patterns of kind %s, and every request is compared with each", ErrFull, maxPatterns, e.Kind)
+		return e, fmt.Errorf("%w: it holds %d patterns of kind %s, and every request is compared with each",
+			ErrFull, maxPatterns, e.Kind)
 	}
 	e.Since = now.UTC().Truncate(time.Second)
 	// The store keeps whole milliseconds.
@@ -186,5 +181,8 @@ func (r *Registry) Hits(context.Context) map[string]uint64 {
 
 // FromConfig returns an entry of the configuration, which applies until its end.
 func FromConfig(t Target, action Action, reason string, until time.Time) *Entry {
-	return &Entry{Target: t, Action: action, Reason: reason, By: "configuration", Until: until, List: configured, untilNS: endNS(until), hits: new(Hits)}
+	return &Entry{
+		Target: t, Action: action, Reason: reason, By: "configuration", Until: until, List: configured,
+		untilNS: endNS(until), hits: new(Hits),
+	}
 }

@@ -49,7 +49,8 @@ func (s *Set) changed(t Target, e *Entry) *Set {
 		delete(names, t.Value)
 	}
 	if t.Kind.isCompared() {
-		list := slices.DeleteFunc(slices.Clone(next.comparisons), func(c comparison) bool { return c.entry.Target == t })
+		replaced := func(c comparison) bool { return c.entry.Target == t }
+		list := slices.DeleteFunc(slices.Clone(next.comparisons), replaced)
 		if e != nil {
 			list = append(list, newComparison(e))
 			slices.SortStableFunc(list, func(a, b comparison) int { return cmp.Compare(a.entry.Kind, b.entry.Kind) })
@@ -61,21 +62,15 @@ func (s *Set) changed(t Target, e *Entry) *Set {
 
 // find returns the entry for exactly that target.
 func (s *Set) find(t Target) *Entry {
-	if s == nil {
+	switch {
+	case s == nil:
 		return nil
+	case t.Kind != Address || s.networks == nil:
+		return s.names[t.Kind][t.Value]
 	}
-	if t.Kind == Address {
-		if s.networks == nil {
-			return nil
-		}
-		p, err := parseNetwork(t.Value)
-		if err != nil {
-			return nil
-		}
-		e, _ := s.networks.Get(p)
-		return e
-	}
-	return s.names[t.Kind][t.Value]
+	p, _ := parseNetwork(t.Value) // the table has no entry for the zero Prefix
+	e, _ := s.networks.Get(p)
+	return e
 }
 
 // Entries returns all entries, sorted by kind and value.
@@ -106,11 +101,7 @@ func (s *Set) address(a netip.Addr, nowNS int64) *Entry {
 		return nil
 	}
 	a = a.Unmap()
-	e, ok := s.networks.Lookup(a)
-	if !ok {
-		return nil
-	}
-	if e.live(nowNS) {
+	if e, ok := s.networks.Lookup(a); !ok || e.live(nowNS) {
 		return e
 	}
 	// The entry has ended and is not removed yet. A wider network may contain a, too.

@@ -98,7 +98,9 @@ func NewTarget(kind Kind, value string) (Target, error) {
 		if err != nil {
 			return Target{}, err
 		}
-		value = networkText(p)
+		if value = p.String(); p.IsSingleIP() {
+			value = p.Addr().String()
+		}
 	case Country:
 		value = strings.ToUpper(value)
 		if len(value) != 2 || strings.Trim(value, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != "" {
@@ -108,7 +110,8 @@ func NewTarget(kind Kind, value string) (Target, error) {
 		digits := strings.TrimPrefix(strings.ToUpper(value), "AS")
 		n, err := strconv.ParseUint(digits, 10, 32)
 		if err != nil || n == 0 {
-			return Target{}, fmt.Errorf("asn: %q is not the number of an autonomous system; write it as 64496 or AS64496", value)
+			return Target{}, fmt.Errorf(
+				"asn: %q is not the number of an autonomous system; write it as 64496 or AS64496", value)
 		}
 		value = strconv.FormatUint(n, 10)
 	case Path:
@@ -158,18 +161,11 @@ func (t Target) Contains(a netip.Addr) bool {
 }
 
 func parseNetwork(text string) (netip.Prefix, error) {
-	wrong := fmt.Errorf("%q is not an address; write it as 203.0.113.7, 203.0.113.0/24 or 2001:db8::/32", text)
-	if !strings.Contains(text, "/") {
-		a, err := netip.ParseAddr(text)
-		if err != nil || a.Zone() != "" {
-			return netip.Prefix{}, wrong
-		}
-		a = a.Unmap()
-		return netip.PrefixFrom(a, a.BitLen()), nil
-	}
 	p, err := netip.ParsePrefix(text)
-	if err != nil {
-		return netip.Prefix{}, wrong
+	if a, notAddress := netip.ParseAddr(text); notAddress == nil && a.Zone() == "" {
+		p = netip.PrefixFrom(a, a.BitLen())
+	} else if err != nil {
+		return p, fmt.Errorf("%q is not an address; write it as 203.0.113.7, 203.0.113.0/24 or 2001:db8::/32", text)
 	}
 	if a := p.Addr(); a.Is4In6() {
 		if p.Bits() < 96 {
@@ -178,14 +174,6 @@ func parseNetwork(text string) (netip.Prefix, error) {
 		p = netip.PrefixFrom(a.Unmap(), p.Bits()-96)
 	}
 	return p.Masked(), nil
-}
-
-// networkText returns the text of p; for a single address, that is the address alone.
-func networkText(p netip.Prefix) string {
-	if p.IsSingleIP() {
-		return p.Addr().String()
-	}
-	return p.String()
 }
 
 // key returns the target's key in the store.

@@ -1,6 +1,7 @@
 package bans
 
 import (
+	"cmp"
 	"net/netip"
 	"time"
 )
@@ -69,16 +70,16 @@ func (v *View) skips(s *Set, tarpit *Entry) bool {
 	return s == nil || tarpit != nil && s == v.lists[Detected]
 }
 
-// refuses reports whether e is a ban that refuses requests. A tarpit does not, so the search goes on after it; the
-// first one is kept in tarpit.
-func refuses(e *Entry, tarpit **Entry) bool {
-	if e == nil || e.Action != Tarpit {
-		return e != nil
+// refusing returns the first of the entries that is a ban which refuses requests, or nil. A tarpit does not, so the
+// search goes on after it; the first one is kept in tarpit.
+func refusing(tarpit **Entry, entries ...*Entry) *Entry {
+	for _, e := range entries {
+		if e != nil && e.Action != Tarpit {
+			return e
+		}
+		*tarpit = cmp.Or(*tarpit, e)
 	}
-	if *tarpit == nil {
-		*tarpit = e
-	}
-	return false
+	return nil
 }
 
 // BeforeAuth returns the ban that applies to a caller before its credential is checked, or nil. It does not
@@ -90,19 +91,12 @@ func (v *View) BeforeAuth(c *Caller, now time.Time) *Entry {
 		if v.skips(s, tarpit) {
 			continue
 		}
-		if e := s.address(c.Address, ns); refuses(e, &tarpit) {
-			return e
+		e := refusing(&tarpit, s.address(c.Address, ns), s.name(Country, c.Country, ns), s.name(ASN, c.ASN, ns))
+		if e == nil && len(s.comparisons) > 0 {
+			e = s.compare(&Identity{Caller: *c}, false, ns, &tarpit)
 		}
-		if e := s.name(Country, c.Country, ns); refuses(e, &tarpit) {
+		if e != nil {
 			return e
-		}
-		if e := s.name(ASN, c.ASN, ns); refuses(e, &tarpit) {
-			return e
-		}
-		if len(s.comparisons) > 0 {
-			if e := s.compare(&Identity{Caller: *c}, false, ns); refuses(e, &tarpit) {
-				return e
-			}
 		}
 	}
 	return tarpit
@@ -117,7 +111,7 @@ type Identity struct {
 // AllowsIdentity reports whether the allowlist contains the identity.
 func (v *View) AllowsIdentity(id *Identity, now time.Time) bool {
 	s, ns := v.lists[Allowed], now.UnixNano()
-	return s.name(Tenant, id.Tenant, ns) != nil || s.name(Subject, id.Subject, ns) != nil || s.name(Key, id.Key, ns) != nil
+	return cmp.Or(s.name(Tenant, id.Tenant, ns), s.name(Subject, id.Subject, ns), s.name(Key, id.Key, ns)) != nil
 }
 
 // AfterAuth returns the ban that applies to an identity or its route, or nil. It does not look at the
@@ -129,22 +123,13 @@ func (v *View) AfterAuth(id *Identity, now time.Time) *Entry {
 		if v.skips(s, tarpit) {
 			continue
 		}
-		if e := s.name(Tenant, id.Tenant, ns); refuses(e, &tarpit) {
-			return e
+		e := refusing(&tarpit, s.name(Tenant, id.Tenant, ns), s.name(Subject, id.Subject, ns),
+			s.name(Key, id.Key, ns), s.name(Route, id.Route, ns))
+		if e == nil && s.has(All) {
+			e = s.compare(id, true, ns, &tarpit)
 		}
-		if e := s.name(Subject, id.Subject, ns); refuses(e, &tarpit) {
+		if e != nil {
 			return e
-		}
-		if e := s.name(Key, id.Key, ns); refuses(e, &tarpit) {
-			return e
-		}
-		if e := s.name(Route, id.Route, ns); refuses(e, &tarpit) {
-			return e
-		}
-		if s.has(All) {
-			if e := s.compare(id, true, ns); refuses(e, &tarpit) {
-				return e
-			}
 		}
 	}
 	return tarpit

@@ -10,6 +10,7 @@
 package geo
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io/fs"
@@ -24,6 +25,7 @@ import (
 
 	"github.com/oschwald/maxminddb-golang/v2"
 
+	"sluice/internal/wait"
 	"sluice/telemetry"
 )
 
@@ -42,10 +44,7 @@ type Files struct {
 
 // NewFiles returns an empty Files.
 func NewFiles(log *slog.Logger) *Files {
-	if log == nil {
-		log = slog.New(slog.DiscardHandler)
-	}
-	return &Files{log: log, all: make(map[string]*Database)}
+	return &Files{log: cmp.Or(log, slog.New(slog.DiscardHandler)), all: make(map[string]*Database)}
 }
 
 // Database is one file. While it is in use, it is read again when the file is replaced.
@@ -113,16 +112,10 @@ func (d *Database) loadLocked() error {
 
 // Run reads replaced files again until ctx is done.
 func (f *Files) Run(ctx context.Context) error {
-	t := time.NewTicker(Poll)
-	defer t.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-t.C:
-			f.reload()
-		}
+	for range wait.Ticks(ctx, Poll) {
+		f.reload()
 	}
+	return nil
 }
 
 // reload reads the files that have changed.
@@ -135,7 +128,8 @@ func (f *Files) reload() {
 			continue // the file is being replaced, or was removed: keep the data in memory
 		}
 		if err := d.loadLocked(); err != nil {
-			f.log.Warn("a replaced database cannot be read; the previous one stays in use", telemetry.KeyFile, d.path, telemetry.KeyError, err)
+			f.log.Warn("a replaced database cannot be read; the previous one stays in use",
+				telemetry.KeyFile, d.path, telemetry.KeyError, err)
 			d.stamp = versionOf(info) // log it once
 			continue
 		}
