@@ -16,6 +16,7 @@ type body struct {
 	required          bool
 	otherTypesAllowed bool     // a type that is not listed may be valid, too
 	media             []*media // exact types first, then ranges
+	names             []string // of media
 }
 
 // media is one type that a body may have.
@@ -76,11 +77,15 @@ func (c *compiler) body(value any, at string) *body {
 		case JSON:
 			b.otherTypesAllowed = b.otherTypesAllowed || t.schema.takes(scalarTypes, make(map[*schema]bool))
 		case Form, Multipart:
-			b.otherTypesAllowed = b.otherTypesAllowed || len(c.doc.validate(t.schema, "body", "", map[string]any{}, 0)) == 0
+			faults := c.doc.validate(t.schema, "body", "", map[string]any{}, 0)
+			b.otherTypesAllowed = b.otherTypesAllowed || len(faults) == 0
 		}
 	}
 	stars := func(t *media) int { return strings.Count(t.name, "*") }
 	slices.SortStableFunc(b.media, func(x, y *media) int { return stars(x) - stars(y) })
+	for _, t := range b.media {
+		b.names = append(b.names, t.name)
+	}
 	return b
 }
 
@@ -103,15 +108,6 @@ func (b *body) accepts(name string) *media {
 		return &media{name: name, kind: kind, schema: related.schema}
 	}
 	return related
-}
-
-// list returns the media types.
-func (b *body) list() string {
-	names := make([]string, len(b.media))
-	for i, t := range b.media {
-		names[i] = t.name
-	}
-	return strings.Join(names, ", ")
 }
 
 // check validates a body against its schema.

@@ -64,12 +64,18 @@ func (b *builder) sub(word string) *schema {
 	return b.c.enqueue(b.queue, b.object[word], b.at+"/"+word)
 }
 
+// valueAs returns the value of a keyword if it has the type T. It warns of any other value but null.
+func valueAs[T any](b *builder, word string, value any) (T, bool) {
+	typed, ok := value.(T)
+	if !ok && value != nil {
+		b.warnValue(word)
+	}
+	return typed, ok
+}
+
 func (b *builder) list(word string) []*schema {
-	list, ok := b.object[word].([]any)
+	list, ok := valueAs[[]any](b, word, b.object[word])
 	if !ok {
-		if b.object[word] != nil {
-			b.warnValue(word)
-		}
 		return nil
 	}
 	out := make([]*schema, len(list))
@@ -80,11 +86,8 @@ func (b *builder) list(word string) []*schema {
 }
 
 func (b *builder) members(word string) map[string]*schema {
-	object, ok := b.object[word].(map[string]any)
+	object, ok := valueAs[map[string]any](b, word, b.object[word])
 	if !ok {
-		if b.object[word] != nil {
-			b.warnValue(word)
-		}
 		return nil
 	}
 	out := make(map[string]*schema, len(object))
@@ -96,36 +99,27 @@ func (b *builder) members(word string) map[string]*schema {
 
 // float reads a number, also in quotes; NaN means none.
 func (b *builder) float(word string) float64 {
-	value := b.object[word]
-	if value == nil {
-		return math.NaN()
-	}
-	n, ok := number(scalar(value))
-	if !ok || math.IsNaN(n) {
+	if value := b.object[word]; value != nil {
+		if n, ok := number(scalar(value)); ok && !math.IsNaN(n) {
+			return n
+		}
 		b.warnValue(word)
-		return math.NaN()
 	}
-	return n
+	return math.NaN()
 }
 
 // count reads a number that is not negative; -1 means none.
 func (b *builder) count(word string) int {
-	n := b.float(word)
-	switch {
-	case math.IsNaN(n):
-		return -1
-	case n < 0:
+	if n := b.float(word); n >= 0 {
+		return int(min(n, math.MaxInt32))
+	} else if n < 0 { // and not NaN
 		b.warnValue(word)
-		return -1
 	}
-	return int(min(n, math.MaxInt32))
+	return -1
 }
 
 func (b *builder) texts(word string, value any) []string {
-	list, ok := value.([]any)
-	if !ok && value != nil {
-		b.warnValue(word)
-	}
+	list, _ := valueAs[[]any](b, word, value)
 	var out []string
 	for _, item := range list {
 		if text := scalar(item); text != "" {

@@ -92,8 +92,8 @@ func (f *Found) check(op *Operation, r *Request) []Fault {
 		case t != nil:
 			faults = append(faults, t.check(f.document, r.Body, r.Boundary)...)
 		case !b.otherTypesAllowed:
-			f := wholeFault("header", "Content-Type", Unsupported, "must be one of "+b.list())
-			faults = append(faults, f)
+			detail := "must be one of " + strings.Join(b.names, ", ")
+			faults = append(faults, wholeFault("header", "Content-Type", Unsupported, detail))
 		}
 	}
 	// Undecided is only reported when there is no real fault.

@@ -31,14 +31,12 @@ func (v *validation) typed(s *schema, value any) (any, bool) {
 			read, ok = readAs(t, value, s.free)
 		}
 		if !ok {
-			v.report("type", "must be "+t.String())
-			return nil, false
+			return nil, v.report("type", "must be "+t.String())
 		}
 	}
 	fits := func(option any) bool { return equal(option, value, v.exact) || equal(option, read, v.exact) }
 	if s.options != nil && !slices.ContainsFunc(s.options, fits) && (is != nullType || t&nullType == 0 || v.exact) {
-		v.report("enum", "must be "+list(s.options))
-		return nil, false
+		return nil, v.report("enum", "must be "+list(s.options))
 	}
 	return read, true
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"net/url"
 	"reflect"
 	"slices"
@@ -75,7 +74,8 @@ func Parse(text []byte) (*Document, error) {
 	case strings.HasPrefix(c.doc.Version, "3."):
 		c.siblings = !strings.HasPrefix(c.doc.Version, "3.0")
 	case c.doc.Version != "":
-		return nil, fmt.Errorf("version %q of OpenAPI is not supported; the supported versions are 3.0, 3.1 and 3.2", c.doc.Version)
+		return nil, fmt.Errorf("version %q of OpenAPI is not supported; the supported versions are 3.0, 3.1 and 3.2",
+			c.doc.Version)
 	case tree["swagger"] != nil:
 		return nil, errors.New("this is a Swagger 2.0 document: convert it to OpenAPI 3")
 	default:
@@ -178,11 +178,8 @@ func (c *compiler) servers() {
 	slices.SortFunc(c.doc.bases, func(a, b string) int { return len(b) - len(a) })
 }
 
-var methods = map[string]string{
-	"get": http.MethodGet, "put": http.MethodPut, "post": http.MethodPost, "delete": http.MethodDelete,
-	"options": http.MethodOptions, "head": http.MethodHead, "patch": http.MethodPatch, "trace": http.MethodTrace,
-	"query": "QUERY", // since 3.2
-}
+// methods are in the order of their words. QUERY is new in 3.2.
+var methods = []string{"DELETE", "GET", "HEAD", "OPTIONS", "PATCH", "POST", "PUT", "QUERY", "TRACE"}
 
 // path compiles the operations of one path.
 func (c *compiler) path(template string, value any) error {
@@ -200,7 +197,8 @@ func (c *compiler) path(template string, value any) error {
 		c.doc.paths.add(&Operation{Name: template, Template: template}, "")
 		return nil
 	}
-	for _, word := range slices.Sorted(maps.Keys(methods)) {
+	for _, method := range methods {
+		word := strings.ToLower(method)
 		value, ok := item[word]
 		if !ok {
 			continue
@@ -208,14 +206,14 @@ func (c *compiler) path(template string, value any) error {
 		if c.doc.operations++; c.doc.operations > maxOperations {
 			return fmt.Errorf("the document has more than %d operations", maxOperations)
 		}
-		op := &Operation{Name: methods[word] + " " + template, Template: template}
+		op := &Operation{Name: method + " " + template, Template: template}
 		operation, _ := value.(map[string]any)
 		c.parameters(op, item["parameters"], at+"/parameters")
 		c.parameters(op, operation["parameters"], at+"/"+word+"/parameters")
 		if raw := operation["requestBody"]; raw != nil {
 			op.body = c.body(raw, at+"/"+word+"/requestBody")
 		}
-		c.doc.paths.add(op, methods[word])
+		c.doc.paths.add(op, method)
 	}
 	return nil
 }
@@ -266,9 +264,7 @@ func (c *compiler) target(ref, at string) (any, string) {
 		c.warnf(at, "a reference leads outside of the document; it is not read, and everything is valid there")
 		return nil, at
 	}
-	if p, err := url.PathUnescape(inside); err == nil {
-		inside = p
-	}
+	inside = decoded(inside)
 	value := c.lookup(inside)
 	if value == nil || inside == "" {
 		c.warnf(at, "the reference to %.200q leads to nothing, and everything is valid there", ref)

@@ -52,16 +52,10 @@ func (b *builder) optional(s *schema) {
 func (b *builder) types(s *schema) {
 	value, ok := b.object["type"]
 	if !ok {
-		if b.object["nullable"] == true {
-			b.c.doc.nulls = true
-		}
+		b.c.doc.nulls = b.c.doc.nulls || b.object["nullable"] == true
 		return
 	}
-	list, ok := value.([]any)
-	if !ok {
-		list = []any{value}
-	}
-	for _, item := range list {
+	for _, item := range asList(value) {
 		name, _ := item.(string)
 		if item == nil { // null without quotes
 			name = "null"
@@ -77,25 +71,17 @@ func (b *builder) types(s *schema) {
 	if b.object["nullable"] == true {
 		s.types |= nullType
 	}
-	if s.types&nullType != 0 {
-		b.c.doc.nulls = true
-	}
-	if s.types&(integerType|numberType) != 0 {
-		switch format := scalar(b.object["format"]); format {
-		case "duration", "time-delta", "date", "time", "date-time":
-			s.free = true
-		}
-	}
+	b.c.doc.nulls = b.c.doc.nulls || s.types&nullType != 0
+	s.free = s.types&(integerType|numberType) != 0 &&
+		slices.Contains([]string{"duration", "time-delta", "date", "time", "date-time"}, scalar(b.object["format"]))
 }
 
 func (b *builder) options(s *schema) {
 	word := "enum"
 	if value, ok := b.object["const"]; ok {
 		word, s.options = "const", []any{value}
-	} else if list, ok := b.object["enum"].([]any); ok {
-		s.options = list
-	} else if b.object["enum"] != nil {
-		b.warnValue("enum")
+	} else {
+		s.options, _ = valueAs[[]any](b, word, b.object[word])
 	}
 	if !fits(s.options, maxOptions, new(maxOptions)) {
 		b.warnValue(word)
@@ -105,12 +91,8 @@ func (b *builder) options(s *schema) {
 
 func (b *builder) text(s *schema) {
 	r := textRules{min: b.count("minLength"), max: b.count("maxLength")}
-	if value, ok := b.object["pattern"]; ok {
-		if text, ok := value.(string); ok {
-			r.pattern = b.pattern(text, "pattern")
-		} else if value != nil {
-			b.warnValue("pattern")
-		}
+	if text, ok := valueAs[string](b, "pattern", b.object["pattern"]); ok {
+		r.pattern = b.pattern(text, "pattern")
 	}
 	if r.min > 0 || r.max >= 0 || r.pattern != nil {
 		s.text = &r
@@ -118,23 +100,9 @@ func (b *builder) text(s *schema) {
 }
 
 func (b *builder) number(s *schema) {
-	none := math.NaN()
-	r := numberRules{b.float("minimum"), b.float("maximum"), none, none, b.float("multipleOf")}
-	// exclusiveMinimum is a boolean in 3.0 and a number in 3.1, and services mix them up.
-	switch b.object["exclusiveMinimum"] {
-	case true:
-		r.above, r.min = r.min, math.NaN()
-	case false:
-	default:
-		r.above = b.float("exclusiveMinimum")
-	}
-	switch b.object["exclusiveMaximum"] {
-	case true:
-		r.below, r.max = r.max, math.NaN()
-	case false:
-	default:
-		r.below = b.float("exclusiveMaximum")
-	}
+	r := numberRules{min: b.float("minimum"), max: b.float("maximum"), multiple: b.float("multipleOf")}
+	r.min, r.above = b.bounds(r.min, "exclusiveMinimum")
+	r.max, r.below = b.bounds(r.max, "exclusiveMaximum")
 	if r.multiple <= 0 {
 		b.warnValue("multipleOf")
 		r.multiple = math.NaN()
@@ -144,6 +112,18 @@ func (b *builder) number(s *schema) {
 			s.number = &r
 		}
 	}
+}
+
+// bounds returns the inclusive and the exclusive bound of one side. The keyword for the latter is a boolean in 3.0 and
+// a number in 3.1, and services mix them up.
+func (b *builder) bounds(given float64, word string) (inclusive, exclusive float64) {
+	switch b.object[word] {
+	case true:
+		return math.NaN(), given
+	case false:
+		return given, math.NaN()
+	}
+	return given, b.float(word)
 }
 
 func (b *builder) array(s *schema) {

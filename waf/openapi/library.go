@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"sluice/internal/atomicfile"
+	"sluice/internal/wait"
 	"sluice/telemetry"
 )
 
@@ -77,10 +78,7 @@ type Library struct {
 // NewLibrary returns a library. It saves copies of fetched documents in dir, for a start while a service is down.
 // With an empty dir it saves none. Run fetches the documents.
 func NewLibrary(dir string, log *slog.Logger) *Library {
-	if log == nil {
-		log = slog.New(slog.DiscardHandler)
-	}
-	return &Library{log: log, dir: dir, sources: make(map[string]*Source)}
+	return &Library{log: cmp.Or(log, slog.New(slog.DiscardHandler)), dir: dir, sources: make(map[string]*Source)}
 }
 
 // Open returns the document of a service. If the location has not changed, it returns the source in use. It reads a
@@ -138,33 +136,23 @@ func (l *Library) Use(inUse ...*Source) {
 
 // Run keeps the documents current until ctx is done.
 func (l *Library) Run(ctx context.Context) error {
-	t := time.NewTicker(poll)
-	defer t.Stop()
-	for {
+	for range wait.Poll(ctx, poll) {
 		l.refresh(ctx, time.Now())
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-t.C:
-		}
 	}
+	return nil
 }
 
 // refresh reads the sources that are due, all at the same time, so that a service that does not answer delays no
 // other.
 func (l *Library) refresh(ctx context.Context, now time.Time) {
+	var all sync.WaitGroup
 	l.mu.Lock()
-	var due []*Source
 	for _, s := range l.sources {
 		if !now.Before(s.due) {
-			due = append(due, s)
+			all.Go(func() { l.refreshSource(ctx, s) })
 		}
 	}
 	l.mu.Unlock()
-	var all sync.WaitGroup
-	for _, s := range due {
-		all.Go(func() { l.refreshSource(ctx, s) })
-	}
 	all.Wait()
 }
 
@@ -187,31 +175,26 @@ func (l *Library) refreshSource(ctx context.Context, s *Source) {
 		l.parsing.Lock()
 		d, err = Parse(text)
 		l.parsing.Unlock()
-		if err != nil { // remember it, so that it is not compiled again
-			l.mu.Lock()
-			s.sum, s.refused = sum, err
-			l.mu.Unlock()
-		}
+		before, refused = sum, err // so that a text which is refused is not compiled again
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s.due = time.Now().Add(s.location.Interval)
+	s.sum, s.refused, s.due = before, refused, time.Now().Add(s.location.Interval)
 	service := s.location.Service
 	switch {
 	case err == nil:
 		l.use(s, text, d)
 		s.tag = tag
-		l.log.Info("a new OpenAPI document of a service is in use", telemetry.KeyService, service, "operations", d.operations, "version", d.Version)
+		l.log.Info("a new OpenAPI document of a service is in use",
+			telemetry.KeyService, service, "operations", d.operations, "version", d.Version)
 		if l.dir != "" && s.location.File == "" {
 			if err := saveCopy(l.copyOf(service), text); err != nil {
-				l.log.Warn("a copy of an OpenAPI document cannot be saved", telemetry.KeyService, service, telemetry.KeyError, err)
+				l.log.Warn("a copy of an OpenAPI document cannot be saved",
+					telemetry.KeyService, service, telemetry.KeyError, err)
 			}
 		}
 	case errors.Is(err, errUnchanged):
-		if tag != "" {
-			s.tag = tag
-		}
-		s.lastError = ""
+		s.tag, s.lastError = cmp.Or(tag, s.tag), ""
 	case ctx.Err() != nil:
 	default:
 		if s.live.Load() == nil {
@@ -219,7 +202,8 @@ func (l *Library) refreshSource(ctx context.Context, s *Source) {
 		}
 		if text := err.Error(); text != s.lastError { // log it once
 			s.lastError = text
-			l.log.Warn("the OpenAPI document of a service cannot be read; the previous one stays in use, if there is one", telemetry.KeyService, service, telemetry.KeyError, err)
+			l.log.Warn("the OpenAPI document of a service cannot be read; the previous one stays in use, if there is one",
+				telemetry.KeyService, service, telemetry.KeyError, err)
 		}
 	}
 }

@@ -9,12 +9,10 @@ import (
 func (v *validation) array(rules *arrayRules, list []any) bool {
 	ok := true
 	if len(list) < rules.min {
-		ok = false
-		v.report("minItems", "must have at least "+plural(rules.min, "item"))
+		ok = v.report("minItems", "must have at least "+plural(rules.min, "item"))
 	}
 	if rules.max >= 0 && len(list) > rules.max && !rules.unique { // services remove equal items from a set
-		ok = false
-		v.report("maxItems", "must have at most "+plural(rules.max, "item"))
+		ok = v.report("maxItems", "must have at most "+plural(rules.max, "item"))
 	}
 	if rules.unique && !v.unique(rules, list) {
 		ok = false
@@ -37,8 +35,7 @@ func (v *validation) array(rules *arrayRules, list []any) bool {
 			}
 		}
 		if found < rules.atLeast || rules.atMost >= 0 && found > rules.atMost {
-			ok = false
-			v.report("contains", "does not have the items that it must have")
+			ok = v.report("contains", "does not have the items that it must have")
 		}
 	}
 	return ok
@@ -59,17 +56,14 @@ func (v *validation) object(rules *objectRules, outer *schema, object map[string
 	ok := true
 	for _, name := range rules.required {
 		if _, there := object[name]; !there && !v.mayBeMissing(rules, object, name) {
-			ok = false
-			v.report("missing", "is missing", name)
+			ok = v.report("missing", "is missing", name)
 		}
 	}
 	if len(object) < rules.min {
-		ok = false
-		v.report("minProperties", "must have at least "+plural(rules.min, "member"))
+		ok = v.report("minProperties", "must have at least "+plural(rules.min, "member"))
 	}
 	if rules.max >= 0 && len(object) > rules.max {
-		ok = false
-		v.report("maxProperties", "must have at most "+plural(rules.max, "member"))
+		ok = v.report("maxProperties", "must have at most "+plural(rules.max, "member"))
 	}
 	if !ok && !v.reportsFaults {
 		return false
@@ -94,8 +88,7 @@ func (v *validation) object(rules *objectRules, outer *schema, object map[string
 		for _, other := range others {
 			_, there := object[name]
 			if _, with := object[other]; there && !with {
-				ok = false
-				v.report("missing", "is missing", other)
+				ok = v.report("missing", "is missing", other)
 			}
 		}
 	}
@@ -162,8 +155,7 @@ func (v *validation) property(rules *objectRules, outer *schema, name string, va
 		if _, form := value.(texts); form && strings.Contains(name, "[") || v.knows(outer, name, 0) {
 			break // a[b]=c is part of a
 		}
-		ok = false
-		v.report("extra_forbidden", "is not a member that is known here", name)
+		ok = v.report("extra_forbidden", "is not a member that is known here", name)
 	}
 	return ok
 }

@@ -168,17 +168,13 @@ func (p *parameter) check(r *Request, d *Document, path pathValues, query map[st
 	if p.split && p.list {
 		readings[0], readings[1] = readings[1], readings[0]
 	}
-	var first []Fault
-	for i, reading := range readings {
-		faults := validate(reading, size)
-		if len(faults) == 0 {
+	faults := validate(readings[0], size)
+	for _, reading := range readings[1:] {
+		if len(faults) == 0 || len(validate(reading, size)) == 0 {
 			return nil
 		}
-		if i == 0 {
-			first = faults
-		}
 	}
-	return first
+	return faults
 }
 
 // members returns an object with the values whose names begin with a prefix, such as filter[price].

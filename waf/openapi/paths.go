@@ -1,6 +1,8 @@
 package openapi
 
 import (
+	"cmp"
+	"maps"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -30,18 +32,11 @@ func (n *node) add(op *Operation, method string) {
 	for segment := range strings.SplitSeq(op.Template[1:], "/") {
 		parameters := braces.FindAllStringSubmatchIndex(segment, -1)
 		if len(parameters) == 0 {
-			if text, err := url.PathUnescape(segment); err == nil {
-				segment = text
+			if segment = decoded(segment); n.fixed == nil {
+				n.fixed = make(map[string]*node)
 			}
-			next := n.fixed[segment]
-			if next == nil {
-				next = new(node)
-				if n.fixed == nil {
-					n.fixed = make(map[string]*node)
-				}
-				n.fixed[segment] = next
-			}
-			n = next
+			n.fixed[segment] = cmp.Or(n.fixed[segment], new(node))
+			n = n.fixed[segment]
 			continue
 		}
 		v := &variable{text: braces.ReplaceAllString(segment, "{}"), fixed: len(segment)}
@@ -88,9 +83,6 @@ type search struct {
 
 // at returns the operation of a node.
 func (s *search) at(n *node, spanned int) *Operation {
-	if n.ops == nil {
-		return nil
-	}
 	op := n.ops[s.method]
 	if op == nil && s.method == http.MethodHead {
 		op = n.ops[http.MethodGet]
@@ -102,9 +94,7 @@ func (s *search) at(n *node, spanned int) *Operation {
 	case op != nil && (spanned < 0 || op.wide[spanned]):
 		return op
 	case op == nil && spanned < 0:
-		for method := range n.ops {
-			s.others = append(s.others, method)
-		}
+		s.others = slices.AppendSeq(s.others, maps.Keys(n.ops))
 	}
 	return nil
 }
@@ -116,11 +106,8 @@ func (n *node) find(path string, values []string, s *search, spanned int) (*Oper
 	if path == "" {
 		return s.at(n, spanned), values
 	}
-	segment, rest, more := strings.Cut(path[1:], "/")
-	if more {
-		rest = path[1+len(segment):]
-	}
-	text := decoded(segment)
+	segment, _, _ := strings.Cut(path[1:], "/")
+	text, rest := decoded(segment), path[1+len(segment):]
 	if next := n.fixed[text]; next != nil {
 		if found, v := next.find(rest, values, s, spanned); found != nil {
 			return found, v
@@ -185,10 +172,7 @@ func (d *Document) Find(method, path string) Found {
 	look := func(path string) (Found, bool) {
 		op, values := d.paths.find(path, nil, &s, -1)
 		for _, base := range d.bases {
-			if op != nil {
-				break
-			}
-			if rest, ok := strings.CutPrefix(path, base); ok && strings.HasPrefix(rest, "/") {
+			if rest, ok := strings.CutPrefix(path, base); op == nil && ok && strings.HasPrefix(rest, "/") {
 				op, values = d.paths.find(rest, nil, &s, -1)
 			}
 		}

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
+	"sluice/internal/jsonedit"
 	"sluice/internal/textfile"
 )
 
@@ -51,30 +52,21 @@ func decodeJSON(text []byte) (value any, err error) {
 // quoteNumbers puts NaN, Infinity and -Infinity into quotes, outside of strings.
 func quoteNumbers(text []byte) []byte {
 	var out []byte
-	for i := 0; i < len(text); {
-		begin := i
-		switch c := text[i]; {
-		case c == '"':
-			for i++; i < len(text) && text[i] != '"'; i++ {
-				if text[i] == '\\' {
-					i++
+	for len(text) > 0 {
+		n, quote := 1, ""
+		switch text[0] {
+		case '"':
+			if n = jsonedit.StringEnd(text, 0); n < 0 {
+				n = len(text)
+			}
+		case 'N', 'I', '-':
+			for _, word := range []string{"NaN", "Infinity", "-Infinity"} {
+				if bytes.HasPrefix(text, []byte(word)) {
+					n, quote = len(word), `"`
 				}
 			}
-			i = min(i+1, len(text))
-		case c == 'N' || c == 'I' || c == '-':
-			for i++; i < len(text) && 'A' <= text[i]&^0x20 && text[i]&^0x20 <= 'Z'; i++ {
-			}
-			switch word := string(text[begin:i]); word {
-			case "NaN", "Infinity", "-Infinity":
-				out = append(out, '"')
-				out = append(out, word...)
-				out = append(out, '"')
-				continue
-			}
-		default:
-			i++
 		}
-		out = append(out, text[begin:i]...)
+		out, text = append(append(append(out, quote...), text[:n]...), quote...), text[n:]
 	}
 	return out
 }
@@ -130,7 +122,7 @@ func fits(value any, depth int, parts *int) bool {
 
 // fromYAML returns a YAML value as JSON would have it. Keys such as 200, and dates, stay strings. An alias is the
 // same value as its anchor, not a copy.
-func fromYAML(n *yaml.Node, anchored map[*yaml.Node]any, left int) (any, error) {
+func fromYAML(n *yaml.Node, anchored map[*yaml.Node]any, left int) (value any, err error) {
 	if left == 0 {
 		return nil, errDeep
 	}
@@ -144,49 +136,55 @@ func fromYAML(n *yaml.Node, anchored map[*yaml.Node]any, left int) (any, error) 
 		}
 		return value, nil
 	case yaml.SequenceNode:
-		list := make([]any, len(n.Content))
-		for i, item := range n.Content {
-			value, err := fromYAML(item, anchored, left-1)
-			if err != nil {
-				return nil, err
-			}
-			list[i] = value
-		}
-		return remember(n, anchored, list), nil
+		value, err = yamlList(n, anchored, left)
 	case yaml.MappingNode:
-		object := make(map[string]any, len(n.Content)/2)
-		for i := 0; i+1 < len(n.Content); i += 2 {
-			value, err := fromYAML(n.Content[i+1], anchored, left-1)
-			if err != nil {
-				return nil, err
-			}
-			if n.Content[i].ShortTag() != "!!merge" {
-				object[n.Content[i].Value] = value
-				continue
-			}
-			merged, ok := value.([]any)
-			if !ok {
-				merged = []any{value}
-			}
-			for _, m := range merged {
-				from, _ := m.(map[string]any)
-				for name, value := range from {
-					if _, own := object[name]; !own {
-						object[name] = value
-					}
-				}
-			}
-		}
-		return remember(n, anchored, object), nil
+		value, err = yamlObject(n, anchored, left)
+	default:
+		value = yamlScalar(n)
 	}
-	return remember(n, anchored, yamlScalar(n)), nil
-}
-
-func remember(n *yaml.Node, anchored map[*yaml.Node]any, value any) any {
 	if n.Anchor != "" {
 		anchored[n] = value
 	}
-	return value
+	return value, err
+}
+
+func yamlList(n *yaml.Node, anchored map[*yaml.Node]any, left int) (list []any, err error) {
+	list = make([]any, len(n.Content))
+	for i := 0; i < len(list) && err == nil; i++ {
+		list[i], err = fromYAML(n.Content[i], anchored, left-1)
+	}
+	return list, err
+}
+
+func yamlObject(n *yaml.Node, anchored map[*yaml.Node]any, left int) (map[string]any, error) {
+	object := make(map[string]any, len(n.Content)/2)
+	for i := 0; i+1 < len(n.Content); i += 2 {
+		value, err := fromYAML(n.Content[i+1], anchored, left-1)
+		if err != nil {
+			return nil, err
+		}
+		if n.Content[i].ShortTag() != "!!merge" {
+			object[n.Content[i].Value] = value
+			continue
+		}
+		for _, m := range asList(value) {
+			from, _ := m.(map[string]any)
+			for name, value := range from {
+				if _, own := object[name]; !own {
+					object[name] = value
+				}
+			}
+		}
+	}
+	return object, nil
+}
+
+// asList returns a value for which a list may stand, as a list.
+func asList(value any) []any {
+	if list, ok := value.([]any); ok {
+		return list
+	}
+	return []any{value}
 }
 
 func yamlScalar(n *yaml.Node) any {

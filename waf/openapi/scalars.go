@@ -17,16 +17,13 @@ func (v *validation) text(rules *textRules, text string) bool {
 	}
 	// Languages count characters in different units: code points or bytes.
 	if rules.min > 0 && len(text) < rules.min {
-		ok = false
-		v.report("minLength", "must have at least "+plural(rules.min, "character"))
+		ok = v.report("minLength", "must have at least "+plural(rules.min, "character"))
 	}
 	if rules.max >= 0 && len(trimmed) > rules.max && utf8.RuneCountInString(trimmed) > rules.max {
-		ok = false
-		v.report("maxLength", "must have at most "+plural(rules.max, "character"))
+		ok = v.report("maxLength", "must have at most "+plural(rules.max, "character"))
 	}
 	if rules.pattern != nil && !rules.pattern.fits(text) && !rules.pattern.fits(trimmed) {
-		ok = false
-		v.report("pattern", "must match the pattern "+rules.pattern.text)
+		ok = v.report("pattern", "must match the pattern "+rules.pattern.text)
 	}
 	return ok
 }
@@ -41,8 +38,7 @@ func (p *pattern) fits(text string) bool {
 func (v *validation) number(rules *numberRules, n float64) bool {
 	ok := true
 	wrong := func(word, detail string, limit float64) {
-		ok = false
-		v.report(word, "must be "+detail+" "+strconv.FormatFloat(limit, 'f', -1, 64))
+		ok = v.report(word, "must be "+detail+" "+strconv.FormatFloat(limit, 'f', -1, 64))
 	}
 	if n < rules.min {
 		wrong("minimum", "at least", rules.min)

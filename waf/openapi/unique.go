@@ -25,14 +25,10 @@ func (v *validation) unique(rules *arrayRules, list []any) bool {
 			return true
 		}
 	}
-	switch {
-	case v.exact:
+	if v.exact {
 		return len(seen) == len(list)
-	case len(seen) < rules.min:
-		v.report("minItems", "must have at least "+plural(rules.min, "different item"))
-		return false
 	}
-	return true
+	return len(seen) >= rules.min || v.report("minItems", "must have at least "+plural(rules.min, "different item"))
 }
 
 // spell appends a text that is the same for equal values. In JSON Schema, 1 and 1.0 are equal; a service that keeps

@@ -67,10 +67,11 @@ func comparePaths(a, b any) int {
 	return cmp.Compare(a.(string), b.(string))
 }
 
-// report adds a fault at the current place, or at a member of it. Its text contains no part of the value.
-func (v *validation) report(word, detail string, member ...any) {
+// report adds a fault at the current place, or at a member of it. Its text contains no part of the value. The result is
+// that of the check: false.
+func (v *validation) report(word, detail string, member ...any) (valid bool) {
 	if !v.reportsFaults || len(v.faults) >= maxFaults {
-		return
+		return false
 	}
 	f := Fault{In: v.in, Name: v.name, Type: word, Detail: detail}
 	at := slices.Concat(v.path, member)
@@ -89,6 +90,7 @@ func (v *validation) report(word, detail string, member ...any) {
 	if !slices.ContainsFunc(v.faults, same) {
 		v.faults = append(v.faults, f)
 	}
+	return false
 }
 
 // valid reports whether a value is valid against s. outer is the schema at which the check of this value began: a
@@ -102,8 +104,7 @@ func (v *validation) valid(s, outer *schema, value any, chain int) bool {
 		return true
 	}
 	if s.never {
-		v.report("value", "is not allowed here")
-		return false
+		return v.report("value", "is not allowed here")
 	}
 	ok := true
 	own := value
@@ -152,8 +153,7 @@ func (v *validation) parts(s, outer *schema, value any, chain int) bool {
 		ok = v.anyOf(branches, value, chain) && ok
 	}
 	if s.not != nil && v.exactly(s.not, value, chain) {
-		v.report("not", "is not allowed here")
-		ok = false
+		ok = v.report("not", "is not allowed here")
 	}
 	if s.cond != nil {
 		next := s.cond.no
