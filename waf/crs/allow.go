@@ -36,10 +36,10 @@ const longestArgument = 500
 
 // argumentOf returns the [Exception.Argument] for a match, or "" if there is none.
 func argumentOf(variable string, d types.MatchData) string {
-	if prefilter.VarsOf(variable) == nil || len(d.Key()) > longestArgument-len(variable)-1 || !utf8.ValidString(d.Key()) {
+	switch key := d.Key(); {
+	case prefilter.VarsOf(variable) == nil, len(variable)+1+len(key) > longestArgument, !utf8.ValidString(key):
 		return ""
-	}
-	if d.Key() == "" {
+	case key == "":
 		return ArgumentOf(variable)
 	}
 	return ArgumentOf(variable + ":" + d.Key())

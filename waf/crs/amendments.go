@@ -13,9 +13,7 @@ import (
 // amends reports whether a directive changes existing rules. The engine applies it when it reads it, and the
 // operator's files come before the rules that they change. So it is removed from the file and repeated after all
 // rules.
-func amends(d seclang.Directive) bool {
-	return amending[d.Name]
-}
+func amends(d seclang.Directive) bool { return amending[d.Name] }
 
 var amending = set("secruleremovebyid secruleremovebytag secruleremovebymsg secruleupdatetargetbyid")
 
@@ -42,7 +40,7 @@ func parseAmendment(d seclang.Directive) (a amendment, err error) {
 		i := strings.LastIndexByte(args, ' ')
 		args, a.targets = args[:max(i, 0)], strings.Trim(args[i+1:], `"`)
 		targets, err := seclang.ParseTargets(a.targets)
-		if err != nil || len(targets) == 0 || slices.ContainsFunc(targets, func(t seclang.Target) bool { return !t.Exclude }) {
+		if err != nil || slices.ContainsFunc(targets, func(t seclang.Target) bool { return !t.Exclude }) {
 			return a, fmt.Errorf("%s:%d: %s may only exclude variables (!ARGS:x), not add them", d.File, d.Line, d.Name)
 		}
 	}

@@ -47,7 +47,7 @@ func (in *inspection) read(r *Request, limits *Limits) limitName {
 		p.post = p.appendFileNames(p.post)
 		p.numAlternatives = len(p.post)
 	}
-	if !in.e.secondOpinion {
+	if !in.e.profile.Second {
 		return ""
 	}
 	var x limitName

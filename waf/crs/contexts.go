@@ -61,7 +61,8 @@ func (s *setting) contextOf(a *pair, data bool) int {
 func contextOfMember(name, value string) int {
 	isText := reads(value, manyWords)
 	switch {
-	case isYAML(value), isText && hasCodeBlock(value), codeNames[name] && isProgram(value), name == "query" && isGraphQL(value):
+	case isYAML(value), isText && hasCodeBlock(value), codeNames[name] && isProgram(value),
+		name == "query" && isGraphQL(value):
 		return inCode
 	case isText, isPassage(value), isStatement(value) && !isNameName(name):
 		return inText
@@ -125,11 +126,12 @@ func contextOfParameter(name string, a *pair, data bool) int {
 // contextOfName returns the context of an argument's name.
 func contextOfName(a *pair, data bool) int {
 	name := a.name
-	if len(name) > 1 && (name[0] == '{' || name[0] == '[') { // JSON sent as a form; alternativeParsings lists its content
-		return inCode
+	if len(name) > 1 && (name[0] == '{' || name[0] == '[') {
+		return inCode // JSON sent as a form; alternativeParsings lists its content
 	}
 	// curl -d calls any text a form, such as the lines of InfluxDB.
-	if len(name) > 2*manyWords && (reads(name, manyWords) || strings.Contains(name, "\n") && strings.Count(name, " ") > 1) {
+	if len(name) > 2*manyWords &&
+		(reads(name, manyWords) || strings.Contains(name, "\n") && strings.Count(name, " ") > 1) {
 		return inText
 	}
 	if strings.IndexByte(name, '$') >= 0 {
@@ -181,7 +183,8 @@ func rootOf(name string) string {
 // isBound reports whether an argument is a numeric bound: price[$lt]=10.
 func isBound(name, value string) bool {
 	operator := strings.Trim(name[strings.LastIndexByte(name, '$'):], "]")
-	return value != "" && '0' <= value[0] && value[0] <= '9' && (operator == "$lt" || operator == "$lte" || operator == "$gt" || operator == "$gte")
+	return value != "" && '0' <= value[0] && value[0] <= '9' &&
+		(operator == "$lt" || operator == "$lte" || operator == "$gt" || operator == "$gte")
 }
 
 // lastName returns the name of a member without its path, in lower case.
@@ -231,7 +234,8 @@ func isRedirect(name string) bool {
 // isIdentifierName reports whether a member of this name identifies a record. Services put it into statements and
 // paths, and it is never a text.
 func isIdentifierName(name string) bool {
-	return name == "id" || name == "ids" || name == "uuid" || strings.HasSuffix(name, "_id") || strings.HasSuffix(name, "_ids")
+	return name == "id" || name == "ids" || name == "uuid" ||
+		strings.HasSuffix(name, "_id") || strings.HasSuffix(name, "_ids")
 }
 
 // isNameName reports whether a member of this name has the name of a person or an account.

@@ -118,7 +118,8 @@ func (c *Copy) appendPart(out, part []byte, whole bool) []byte {
 		stays = len(c.border) + 1
 	}
 	content := part[max(begin, len("\r\n\r\n")):]
-	if begin < len("\r\n\r\n") || len(content) <= stays || len(content) <= smallFile && MayBeJSON(content) || !isFilePart(text(part[len(c.border):begin])) {
+	if begin < len("\r\n\r\n") || len(content) <= stays || len(content) <= smallFile && MayBeJSON(content) ||
+		!isFilePart(text(part[len(c.border):begin])) {
 		return append(out, part...)
 	}
 	out = append(out, part[:begin]...)
@@ -132,9 +133,6 @@ func (c *Copy) appendPart(out, part []byte, whole bool) []byte {
 // isFilePart reports whether all services take a part with this head for a file.
 func isFilePart(head string) bool {
 	head, found := strings.CutPrefix(head, "\r\n")
-	if !found {
-		return false
-	}
 	p, state := readPart(head + "\r\n")
-	return state == formClear && p.filename != ""
+	return found && state == formClear && p.filename != ""
 }

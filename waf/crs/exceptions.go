@@ -8,6 +8,7 @@ import (
 
 	"github.com/corazawaf/coraza/v3/types/variables"
 
+	"sluice/internal/must"
 	"sluice/waf/prefilter"
 )
 
@@ -53,9 +54,11 @@ func (s *RuleSet) Except(list []Exception) *Exceptions {
 			rules = x.everywhere
 		case in == nil:
 			in = arguments
-			if strings.HasPrefix(key, "json.") && slices.Contains(strings.Split(key, "."), "*") && utf8.ValidString(key) {
+			wild := strings.HasPrefix(key, "json.") && slices.Contains(strings.Split(key, "."), "*")
+			if wild && utf8.ValidString(key) {
 				key, x.wildcards = withWildcards(key), true
-				keys = regexp.MustCompile(`(?i)^` + strings.ReplaceAll(regexp.QuoteMeta(key), `\.\*`, `\.(?:[0-9]+|\*)`) + `$`)
+				anyIndex := strings.ReplaceAll(regexp.QuoteMeta(key), `\.\*`, `\.(?:[0-9]+|\*)`)
+				keys = regexp.MustCompile(`(?i)^` + anyIndex + `$`)
 			}
 			if rules = x.byArgument[strings.ToLower(key)]; rules == nil {
 				rules = none()
@@ -91,16 +94,13 @@ func partOf(argument string) (in []variables.RuleVariable, key string) {
 	case name == "XML":
 		key = "" // the key selects texts or attributes, not an element
 	}
-	v, err := variables.Parse(name)
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
-	return []variables.RuleVariable{v}, key
+	return []variables.RuleVariable{must.Get(variables.Parse(name))}, key
 }
 
 // arguments are the variables with arguments and their names.
 var arguments = []variables.RuleVariable{
-	variables.Args, variables.ArgsGet, variables.ArgsPost, variables.ArgsNames, variables.ArgsGetNames, variables.ArgsPostNames,
+	variables.Args, variables.ArgsGet, variables.ArgsPost,
+	variables.ArgsNames, variables.ArgsGetNames, variables.ArgsPostNames,
 }
 
 // rule reports whether a rule, by index, is disabled everywhere.

@@ -1,6 +1,7 @@
 package crs
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/corazawaf/coraza/v3/types"
@@ -21,11 +22,7 @@ type Finding struct {
 // Form reports whether the rule concerns the form of a request, not its content: the files 911 to 922 of the Core
 // Rule Set without 913 and 921, and unreadable bodies.
 func (f *Finding) Form() bool {
-	switch f.Rule / 1000 {
-	case 911, 920, 922, 200:
-		return true
-	}
-	return false
+	return slices.Contains([]int{911, 920, 922, 200}, f.Rule/1000)
 }
 
 // maxFindings bounds the findings for one request.
@@ -121,7 +118,7 @@ func Mask(s string) string {
 	for i := 0; i < len(s) && b.Len() < longest; i++ {
 		c := s[i]
 		switch {
-		case c|0x20 >= 'a' && c|0x20 <= 'z', c >= 0x80:
+		case isLetter(c), c >= 0x80:
 			c = 'a'
 		case '0' <= c && c <= '9':
 			c = '9'

@@ -62,9 +62,10 @@ func (in *inspection) reset() {
 	}
 	clear(p.parts)
 	p.texts.reset()
-	*p = parsed{get: p.get, post: p.post, header: p.header, cookies: p.cookies, parts: p.parts[:0], data: p.data[:0], texts: p.texts}
-	in.keep, in.work, in.entries, in.setting = in.keep[:0], 0, [prefilter.NumVars]amount{}, setting{}
-	in.gate, in.deadline, in.hasSlot, in.timedOut = nil, time.Time{}, false, false
+	*in = inspection{e: in.e, scan: in.scan, keep: in.keep[:0], parsed: parsed{
+		get: p.get, post: p.post, header: p.header, cookies: p.cookies,
+		parts: p.parts[:0], data: p.data[:0], texts: p.texts,
+	}}
 	in.scan.Reset()
 }
 
@@ -113,7 +114,7 @@ func (in *inspection) inspect(r *Request, set *Settings) Verdict {
 	if p.contentType = r.Header.Get("Content-Type"); len(r.Body) > 0 {
 		p.kind = KindOf(p.contentType)
 	}
-	if p.kind == KindNone && r.Header["Content-Encoding"] != nil && !in.e.profile.Web { // there is no inspected body to decode
+	if p.kind == KindNone && r.Header["Content-Encoding"] != nil && !in.e.profile.Web { // no inspected body has it
 		plain := *r
 		plain.Header = maps.Clone(r.Header)
 		delete(plain.Header, "Content-Encoding")
@@ -136,8 +137,8 @@ func (in *inspection) inspect(r *Request, set *Settings) Verdict {
 	}
 	in.setting = settingOf(r, set, p)
 	if set.Whole || p.failed || p.ambiguity != "" {
-		if !in.e.profile.Web && !p.failed && p.ambiguity == "" && p.kind != KindNone { // for the contexts of the arguments that the engine reads
-			_, _ = in.readBody(r, set)
+		if !in.e.profile.Web && !p.failed && p.ambiguity == "" && p.kind != KindNone {
+			_, _ = in.readBody(r, set) // for the contexts of the arguments that the engine reads
 		}
 		return in.run(r, set, nil)
 	}

@@ -151,21 +151,17 @@ func repairSurrogates(b []byte) []byte {
 			continue
 		}
 		high, low := half(i)
-		if high {
-			if _, second := half(i + 6); second {
-				i += 11
-				continue
-			}
-		}
-		if high || low {
+		switch _, second := half(i + 6); {
+		case high && second:
+			i += 11
+		case high || low:
 			if !copied {
 				b, copied = bytes.Clone(b), true
 			}
-			copy(b[i:], `\ufffd`)
-			i += 5
-			continue
+			i += copy(b[i:], `\ufffd`) - 1
+		default:
+			i++
 		}
-		i++
 	}
 	return b
 }
@@ -215,8 +211,7 @@ func IsDocument(b []byte) bool {
 		return bytes.HasPrefix(bytes.TrimLeft(asUTF8(b), " \t\r\n"), []byte("<"))
 	}
 	b = asUTF8(b)
-	_, deep := measureJSON(b, DefaultLimits.Depth, true)
-	if deep != nil {
+	if _, deep := measureJSON(b, DefaultLimits.Depth, true); deep != nil {
 		b = deep
 	}
 	return gjson.ValidBytes(repairJSON(b))

@@ -27,20 +27,17 @@ func (s *RuleSet) fingerprintOf(r *Request, l *Limits) (f prefilter.Fingerprint)
 // match the same inputs. It reports whether any are left.
 func (in *inspection) dropKnown(candidates []bool, set *Settings) (any bool) {
 	for i, c := range candidates {
-		if !c || in.e.remove[i] == 0 {
-			continue
+		if c && in.e.remove[i] != 0 {
+			candidates[i] = !set.Exceptions.rule(i) && !in.isKnownMiss(i)
+			any = any || candidates[i]
 		}
-		if set.Exceptions.rule(i) {
-			candidates[i] = false
-			continue
-		}
-		if f, ok := in.fingerprint(i); ok && in.e.prefilter.Cache.Has(f) {
-			candidates[i] = false
-			continue
-		}
-		any = true
 	}
 	return any
+}
+
+func (in *inspection) isKnownMiss(rule int) bool {
+	f, ok := in.fingerprint(rule)
+	return ok && in.e.prefilter.Cache.Has(f)
 }
 
 // fingerprint hashes all inputs of a rule. It returns false if they are unknown or not in the head.
@@ -80,9 +77,9 @@ func (in *inspection) fingerprint(rule int) (f prefilter.Fingerprint, ok bool) {
 
 // wasInfluenced reports whether a rule may have kept others from matching. Then the missing matches prove nothing.
 func (in *inspection) wasInfluenced(tx state, candidates []bool) bool {
-	e := in.e
-	return slices.ContainsFunc(tx.MatchedRules(), func(m types.MatchedRule) bool { return e.rules[m.Rule().ID()].influences }) ||
-		slices.ContainsFunc(e.influencing, func(i int) bool { return candidates[i] })
+	influences := func(m types.MatchedRule) bool { return in.e.rules[m.Rule().ID()].influences }
+	return slices.ContainsFunc(tx.MatchedRules(), influences) ||
+		slices.ContainsFunc(in.e.influencing, func(i int) bool { return candidates[i] })
 }
 
 // rememberMisses keeps for dropKnown which candidates the engine has not matched.

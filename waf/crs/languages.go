@@ -106,10 +106,10 @@ func hasSQL(s string) bool {
 			c = s[i]
 		}
 		switch {
-		case c|0x20 >= 'a' && c|0x20 <= 'z':
+		case isLetter(c):
 			continue
-		case strings.IndexByte("'\"`;=|\\", c) >= 0, c == '(' && i > begin, i > 0 && (c == '&' || c == '@') && s[i-1] == c,
-			c == '!' && strings.HasSuffix(s[:i], "/*"), isAmong(ofConditions, s[begin:i]):
+		case strings.IndexByte("'\"`;=|\\", c) >= 0, c == '(' && i > begin, isAmong(ofConditions, s[begin:i]),
+			i > 0 && (c == '&' || c == '@') && s[i-1] == c, c == '!' && strings.HasSuffix(s[:i], "/*"):
 			return true
 		}
 		begin = i + 1
@@ -123,7 +123,8 @@ var ofConditions = set("and or xor union select having where like rlike regexp b
 
 // askForSQLWords gives rule 942100 the operator for APIs.
 func (f rootFS) askForSQLWords() {
-	const rules, operator = "@owasp_crs/REQUEST-942-APPLICATION-ATTACK-SQLI.conf", `"@detectSQLi" \` + "\n    \"id:942100,"
+	const rules = "@owasp_crs/REQUEST-942-APPLICATION-ATTACK-SQLI.conf"
+	const operator = `"@detectSQLi" \` + "\n    \"id:942100,"
 	f.replace(rules, operator, strings.Replace(operator, "detectSQLi", sqlOperator, 1))
 }
 

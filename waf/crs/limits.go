@@ -31,7 +31,9 @@ func (l *Limits) WorkFor(received, unpacked int) int {
 }
 
 // DefaultLimits are the limits that the configuration can change.
-var DefaultLimits = Limits{Body: 1 << 20, Arguments: 100_000, NameLength: 512, Depth: 32, Parts: 1000, Work: DefaultWork}
+var DefaultLimits = Limits{
+	Body: 1 << 20, Arguments: 100_000, NameLength: 512, Depth: 32, Parts: 1000, Work: DefaultWork,
+}
 
 // DefaultWork is the default budget of a request with a small body, see [Limits.WorkFor]. Work is the sum of the prices
 // of all steps, in nanoseconds of one reference core, so that the verdict is the same on every machine. Prices are

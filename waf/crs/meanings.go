@@ -31,8 +31,8 @@ type setting struct {
 }
 
 func settingOf(r *Request, set *Settings, p *parsed) setting {
-	s := setting{expected: set.Expects != "", sql: set.Expects == "sql" || set.Expects == "influxql", formats: r.Formats}
-	s.file = storesFile(r, p)
+	s := setting{expected: set.Expects != "", file: storesFile(r, p), formats: r.Formats}
+	s.sql = set.Expects == "sql" || set.Expects == "influxql"
 	path := strings.TrimSuffix(p.filename, "/")
 	for range 2 { // /login, /password/reset
 		i := strings.LastIndexByte(path, '/')
@@ -98,7 +98,8 @@ func (s *setting) meaningOf(name, value string) meaning {
 		return meansQuery
 	case (sqlNames[name] || s.queries && carriesQuery(name)) && isScript(value):
 		return meansQuery // an injection is no statement, because it must first end what stands before it
-	case s.expected && carriesQuery(name) && !strings.Contains(value, "'"), (s.expected || carriesQuery(name)) && isSeriesQuery(value):
+	case s.expected && carriesQuery(name) && !strings.Contains(value, "'"),
+		(s.expected || carriesQuery(name)) && isSeriesQuery(value):
 		return meansSeries
 	}
 	return meansAnything
@@ -107,12 +108,8 @@ func (s *setting) meaningOf(name, value string) meaning {
 // isSecretName reports whether a name is that of a password: new_password, passwordConfirmation, client_secret. The
 // name of something else about one is not: password_hint, secret_name.
 func isSecretName(name string) bool {
-	for _, word := range [...]string{"pass", "pw", "secret", "psk"} {
-		if strings.Contains(name, word) {
-			return secretName().MatchString(name)
-		}
-	}
-	return slices.ContainsFunc(passwordWords, func(word string) bool { return strings.Contains(name, word) }) &&
+	has := func(word string) bool { return strings.Contains(name, word) }
+	return (has("pass") || has("pw") || has("secret") || has("psk") || slices.ContainsFunc(passwordWords, has)) &&
 		secretName().MatchString(name)
 }
 
@@ -127,7 +124,8 @@ var secretName = expression(`^(?:[\w.$:-]*(?:pass(?:words?|wd|phrase|code|w?ort|
 
 // hasSecretParent reports whether an argument is a part of a password: password[first], credentials.0.value.
 func hasSecretParent(name string) bool {
-	parts := strings.FieldsFunc(strings.ToLower(name), func(c rune) bool { return strings.ContainsRune(".[]0123456789", c) })
+	separates := func(c rune) bool { return strings.ContainsRune(".[]0123456789", c) }
+	parts := strings.FieldsFunc(strings.ToLower(name), separates)
 	return len(parts) > 1 && (isSecretName(parts[len(parts)-2]) || parts[len(parts)-2] == "credentials")
 }
 

@@ -21,7 +21,7 @@ type formState uint8
 
 const (
 	formClear    formState = iota // all services read it in the same way
-	formDoubtful                  // the parts are certain, but what is a field for one service may be a file for another
+	formDoubtful                  // the parts are certain, but a field for one service may be a file for another
 	formBroken                    // the parts are uncertain
 )
 
@@ -31,18 +31,15 @@ const (
 // readForm stops after most+1 parts.
 func readForm(out []part, body, contentType string, most int) ([]part, formState) {
 	border, ok := boundary(contentType)
-	if !ok {
-		return out, formBroken
-	}
-	body = strings.TrimLeft(body, "\r\n")
-	if !strings.HasPrefix(body, border) {
-		return out, formBroken // a preamble, which some services do not skip
+	if body = strings.TrimLeft(body, "\r\n"); !ok || !strings.HasPrefix(body, border) {
+		return out, formBroken // or a preamble, which some services do not skip
 	}
 	state := formClear
 	for body = body[len(border):]; ; {
 		switch {
 		case strings.HasPrefix(body, "--"):
-			if _, more := nextDelimiter(body, border); more || len(body) > 2 && !strings.HasPrefix(body[2:], "\r\n") {
+			_, more := nextDelimiter(body, border)
+			if more || len(body) > 2 && !strings.HasPrefix(body[2:], "\r\n") {
 				return out, formBroken // parts after the end, which some services read
 			}
 			return out, state
@@ -89,7 +86,8 @@ func boundary(contentType string) (string, bool) {
 			b = value
 		}
 	})
-	return "--" + b, sure && b != "" && len(b) <= 70 && !strings.ContainsAny(b, "\\\"\r\n;*") && b == strings.TrimSpace(b)
+	plain := !strings.ContainsAny(b, "\\\"\r\n;*") && b == strings.TrimSpace(b)
+	return "--" + b, sure && plain && b != "" && len(b) <= 70
 }
 
 // parameters calls f with the parameters of a header field. It returns false when services may read others, because
@@ -101,10 +99,8 @@ func parameters(s string, f func(key, value string)) (sure bool) {
 			return true
 		}
 		key, rest, ok := strings.Cut(s, "=")
-		if !ok || n == len(seen) {
-			return false
-		}
-		if strings.Trim(key, "abcdefghijklmnopqrstuvwxyz-") != "" || slices.Contains(seen[:n], key) {
+		known := slices.Contains(seen[:n], key)
+		if !ok || n == len(seen) || known || strings.Trim(key, "abcdefghijklmnopqrstuvwxyz-") != "" {
 			return false
 		}
 		seen[n] = key

@@ -33,7 +33,7 @@ func (in *inspection) contextOfText(i int) int {
 // each candidate on all arguments. It returns a function with the remaining matches of a rule.
 func (in *inspection) dropOverlooked(tx state, it *types.Interruption, v *Verdict, set *Settings) found {
 	if !in.e.byContext || len(tx.MatchedRules()) == 0 {
-		return everything
+		return types.MatchedRule.MatchedDatas
 	}
 	rest := in.contextFilter().remaining
 	back := 0
@@ -99,14 +99,14 @@ func (f *contextFilter) add(a *pair, data bool) {
 func (f contextFilter) remaining(m types.MatchedRule) []types.MatchData {
 	all := m.MatchedDatas()
 	id := m.Rule().ID()
-	if !slices.ContainsFunc(all, func(d types.MatchData) bool { return f.overlooks(id, d) }) {
+	out := slices.DeleteFunc(slices.Clone(all), func(d types.MatchData) bool { return f.overlooks(id, d) })
+	if len(out) == len(all) {
 		return all
 	}
-	out := slices.DeleteFunc(slices.Clone(all), func(d types.MatchData) bool { return f.overlooks(id, d) })
 	if !slices.ContainsFunc(out, func(d types.MatchData) bool { return d.ChainLevel() == 0 }) {
 		return nil // the chained rules depend on matches of the first
 	}
-	if len(out) < len(all) && slices.ContainsFunc(all, func(d types.MatchData) bool { return d.ChainLevel() > 0 }) {
+	if slices.ContainsFunc(all, func(d types.MatchData) bool { return d.ChainLevel() > 0 }) {
 		return all // it is unknown which matches of the chain belong together
 	}
 	return out
@@ -150,8 +150,6 @@ func (f contextFilter) contextsOf(d types.MatchData) uint {
 
 // found returns the matches of a rule.
 type found func(types.MatchedRule) []types.MatchData
-
-func everything(m types.MatchedRule) []types.MatchData { return m.MatchedDatas() }
 
 // scoring returns how many matches add to the score: those of the last rule of a chain.
 func scoring(list []types.MatchData) (n int) {

@@ -2,6 +2,7 @@ package crs
 
 import (
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -89,12 +90,8 @@ func (p *parsed) alternativeParsings(out []pair, r *Request, limits *Limits, tex
 
 // hasInner reports whether a value of a form may be a JSON document.
 func hasInner(form string) bool {
-	for _, begin := range []string{"=%7B", "=%7b", "=%5B", "=%5b", "={", "=["} {
-		if strings.Contains(form, begin) {
-			return true
-		}
-	}
-	return false
+	has := func(begin string) bool { return strings.Contains(form, begin) }
+	return slices.ContainsFunc([]string{"=%7B", "=%7b", "=%5B", "=%5b", "={", "=["}, has)
 }
 
 // appendInner appends the strings of JSON documents in arguments, under the arguments' names: payload={"text":…}.
@@ -144,7 +141,7 @@ func appendSegments(out []pair, target string, most int) []pair {
 // plainSegment reports whether s has only characters without a special meaning.
 func plainSegment(s string) bool {
 	for i := range len(s) {
-		if c := s[i]; (c|0x20 < 'a' || c|0x20 > 'z') && (c < '0' || c > '9') && c != '-' && c != '_' && c != '.' && c != '~' {
+		if c := s[i]; !isLetter(c) && (c < '0' || c > '9') && c != '-' && c != '_' && c != '.' && c != '~' {
 			return false
 		}
 	}
@@ -192,7 +189,7 @@ func (t *texts) appendRivals(out []pair, body string) []pair {
 		names[key] = a.name
 	}
 	for _, a := range args {
-		if len(rivals) > 0 && rivals[strings.ToLower(a.name)] {
+		if rivals[strings.ToLower(a.name)] {
 			out = append(out, a)
 		}
 	}

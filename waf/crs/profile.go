@@ -9,11 +9,13 @@ import (
 	"os"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	coreruleset "github.com/corazawaf/coraza-coreruleset/v4"
 	"github.com/corazawaf/coraza/v3"
 
+	"sluice/internal/must"
 	"sluice/internal/textfile"
 	"sluice/waf/prefilter"
 	"sluice/waf/seclang"
@@ -96,20 +98,21 @@ SecAuditEngine Off
 
 // setup returns the directives that come before all rules.
 func (p Profile) setup() string {
+	level := `SecAction "id:900990,phase:1,pass,t:none,nolog,setvar:tx.crs_setup_version=4250,` +
+		"setvar:tx.blocking_paranoia_level=" + strconv.Itoa(p.Paranoia)
 	if p.Responses {
 		// The engine gets the body as a variable, so that it does not copy it.
 		return "SecRuleEngine On\nSecResponseBodyAccess Off\nSecAuditEngine Off\n" +
 			"SecDefaultAction \"phase:3,log,auditlog,pass\"\nSecDefaultAction \"phase:4,log,auditlog,pass\"\n" +
-			fmt.Sprintf(`SecAction "id:900990,phase:1,pass,t:none,nolog,setvar:tx.crs_setup_version=4250,setvar:tx.blocking_paranoia_level=%d"`+"\n", p.Paranoia)
+			level + "\"\n"
 	}
 	headers, more := apiHeaders, ",setvar:'tx.allowed_request_content_type_charset="+charsets+"'"
 	if p.Web {
 		headers, more = webHeaders, ""
 	}
-	return requestSettings +
-		fmt.Sprintf(`SecAction "id:900990,phase:1,pass,t:none,nolog,setvar:tx.crs_setup_version=4250,`+
-			`setvar:tx.blocking_paranoia_level=%d,setvar:'tx.allowed_methods=%s',setvar:'tx.allowed_request_content_type=%s',`+
-			`setvar:'tx.restricted_headers_basic=%s',setvar:'tx.restricted_extensions=%s'%s"`+"\n", p.Paranoia, methods, mediaTypes, headers, extensions(), more)
+	return requestSettings + level + fmt.Sprintf(`,setvar:'tx.allowed_methods=%s',`+
+		`setvar:'tx.allowed_request_content_type=%s',setvar:'tx.restricted_headers_basic=%s',`+
+		`setvar:'tx.restricted_extensions=%s'%s"`+"\n", methods, mediaTypes, headers, extensions(), more)
 }
 
 // loaded has the loaded files of a profile.
@@ -124,15 +127,12 @@ type loaded struct {
 const setupFile, lastFile = "sluice/setup.conf", "sluice/last.conf"
 
 // names returns the files in order: setup, the operator's rules, the rules with findings, and scoring.
-func (p Profile) names(root rootFS) ([]string, error) {
+func (p Profile) names(root rootFS) []string {
 	pattern, own, begin, end := "REQUEST-*", "second.conf", "REQUEST-911", "REQUEST-949"
 	if p.Responses {
 		pattern, own, begin, end = "RESPONSE-*", "leaks.conf", "RESPONSE-950", "RESPONSE-959"
 	}
-	crs, err := fs.Glob(coreruleset.FS, "@owasp_crs/"+pattern+".conf")
-	if err != nil {
-		return nil, err
-	}
+	crs := must.Get(fs.Glob(coreruleset.FS, "@owasp_crs/"+pattern+".conf"))
 	slices.Sort(crs)
 	at := func(prefix string) int {
 		return slices.IndexFunc(crs, func(n string) bool { return path.Base(n) >= prefix })
@@ -150,7 +150,7 @@ func (p Profile) names(root rootFS) ([]string, error) {
 	if p.Second {
 		names = append(names, root.own(own))
 	}
-	return append(names, crs[scoring:]...), nil
+	return append(names, crs[scoring:]...)
 }
 
 // load reads all files of the profile.
@@ -165,10 +165,8 @@ func (p Profile) load() (*loaded, error) {
 			l.root.nameRestrictedHeaders()
 		}
 	}
+	l.files = p.names(l.root)
 	var err error
-	if l.files, err = p.names(l.root); err != nil {
-		return nil, err
-	}
 	var own []seclang.Directive
 	byFile := make(map[string][]seclang.Directive)
 	for _, name := range l.files {
@@ -256,7 +254,8 @@ func (p Profile) unique(rules []*seclang.Rule) error {
 		case first == nil:
 			seen[r.ID] = r
 		case slices.Contains(p.Rules, first.File):
-			return fmt.Errorf("%s:%d: the id %d is also that of a rule in %s:%d", first.File, first.Line, r.ID, r.File, r.Line)
+			return fmt.Errorf("%s:%d: the id %d is also that of a rule in %s:%d",
+				first.File, first.Line, r.ID, r.File, r.Line)
 		}
 	}
 	return nil
@@ -273,7 +272,8 @@ func (p Profile) findBadRule(l *loaded, err error) error {
 		for _, link := range r.Links() {
 			root[r.File] += link.Raw + "\n"
 		}
-		if _, err := coraza.NewWAF(coraza.NewWAFConfig().WithRootFS(root).WithDirectivesFromFile(r.File)); err != nil {
+		alone := coraza.NewWAFConfig().WithRootFS(root).WithDirectivesFromFile(r.File)
+		if _, err := coraza.NewWAF(alone); err != nil {
 			_, why, _ := strings.Cut(err.Error(), `the directive "secrule": `)
 			return fmt.Errorf("%s:%d: rule %d: %s", r.File, r.Line, r.ID, cmp.Or(why, err.Error()))
 		}
@@ -283,34 +283,26 @@ func (p Profile) findBadRule(l *loaded, err error) error {
 
 // isSetupOrScoring reports whether a rule only initialises variables or adds up the scores of others.
 func isSetupOrScoring(r *seclang.Rule) bool {
-	if r.File == setupFile {
-		return true
-	}
-	base := path.Base(r.File)
-	for _, prefix := range []string{"REQUEST-901-", "REQUEST-905-", "REQUEST-949-", "REQUEST-999-", "RESPONSE-959-", "RESPONSE-980-", "RESPONSE-999-"} {
-		if strings.HasPrefix(r.File, "@owasp_crs/") && strings.HasPrefix(base, prefix) {
-			return true
-		}
-	}
-	return false
+	isOf := func(prefix string) bool { return strings.HasPrefix(r.File, "@owasp_crs/"+prefix) }
+	return r.File == setupFile || slices.ContainsFunc([]string{
+		"REQUEST-901-", "REQUEST-905-", "REQUEST-949-", "REQUEST-999-",
+		"RESPONSE-959-", "RESPONSE-980-", "RESPONSE-999-",
+	}, isOf)
 }
 
 // influences reports whether a rule keeps others from matching in some requests, on conditions that the others do
 // not have. Rules of the operator may do so, and those of the Core Rule Set that disable all rules for the server's
 // own requests.
 func (p Profile) influences(r *seclang.Rule) bool {
-	return (slices.Contains(p.Rules, r.File) || strings.HasPrefix(r.File, "@owasp_crs/REQUEST-905-")) && prefilter.Influences(r)
+	may := slices.Contains(p.Rules, r.File) || strings.HasPrefix(r.File, "@owasp_crs/REQUEST-905-")
+	return may && prefilter.Influences(r)
 }
 
 // rootFS has the rule set, our own rules, and the operator's files by their paths.
 type rootFS map[string]string
 
 func (f rootFS) own(name string) string {
-	text, err := ownRules.ReadFile("rules/" + name)
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
-	f["sluice/"+name] = string(text)
+	f["sluice/"+name] = string(must.Get(ownRules.ReadFile("rules/" + name)))
 	return "sluice/" + name
 }
 

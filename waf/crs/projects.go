@@ -2,6 +2,8 @@ package crs
 
 import (
 	"strings"
+
+	"sluice/internal/must"
 )
 
 // keepProjects removes common project files from the lists of files that no path and no argument may contain. On a web
@@ -11,10 +13,7 @@ import (
 func (f rootFS) keepProjects() {
 	const dir = "@owasp_crs/"
 	for list, ofPaths := range map[string]bool{"restricted-files.data": true, "lfi-os-files.data": false} {
-		names, err := f.ReadFile(dir + list)
-		if err != nil {
-			panic("BUG: " + err.Error())
-		}
+		names := must.Get(f.ReadFile(dir + list))
 		var kept strings.Builder
 		for line := range strings.Lines(string(names)) {
 			if ofProjects().MatchString(strings.TrimSpace(line)) {

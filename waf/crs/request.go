@@ -54,8 +54,9 @@ func KindOf(contentType string) Kind {
 		return KindXML
 	case media == "", major == "text", textTypes[minor]:
 		return KindText
-	case major == "image", major == "audio", major == "video", major == "font", major == "application" && binaryTypes[minor],
-		strings.HasPrefix(minor, "grpc"), strings.HasPrefix(minor, "connect+"), binarySuffixes[minor[strings.LastIndexByte(minor, '+')+1:]]:
+	case major == "image", major == "audio", major == "video", major == "font",
+		strings.HasPrefix(minor, "grpc"), strings.HasPrefix(minor, "connect+"),
+		major == "application" && binaryTypes[minor], binarySuffixes[minor[strings.LastIndexByte(minor, '+')+1:]]:
 		return KindNone
 	}
 	return KindText // an unknown type may be read as anything
@@ -85,7 +86,7 @@ func (s *RuleSet) Reads(contentType string, begin []byte) bool {
 	case contentType == "", s.ReadsAll(contentType):
 		return true
 	case KindOf(contentType) == KindNone:
-		return s.secondOpinion && MayBeJSON(begin)
+		return s.profile.Second && MayBeJSON(begin)
 	}
 	return MayBeJSON(begin) || mayBeMarkupOrForm().Match(begin[:min(len(begin), 512)])
 }
@@ -102,4 +103,6 @@ var binaryTypes = set("x-protobuf msgpack x-msgpack pdf x-gzip x-tar wasm avro v
 var binarySuffixes = set("octet-stream proto protobuf cbor zip gzip zstd der")
 
 // processors are the engine's names for the kinds.
-var processors = [...]string{KindJSON: "JSON", KindForm: "URLENCODED", KindMultipart: "MULTIPART", KindXML: "XML", KindText: "URLENCODED"}
+var processors = [...]string{
+	KindJSON: "JSON", KindForm: "URLENCODED", KindMultipart: "MULTIPART", KindXML: "XML", KindText: "URLENCODED",
+}

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/corazawaf/coraza/v3/types"
+
 	"sluice/waf/prefilter"
 )
 
@@ -15,6 +17,17 @@ type Response struct {
 	Status  int
 	Header  http.Header // Content-Encoding is ignored, because Body is decoded
 	Body    []byte      // complete; empty when its type is not inspected
+}
+
+// fields yields the fields of the header that the rules see.
+func (r *Response) fields(yield func(name, value string) bool) {
+	for name, values := range r.Header {
+		for _, value := range values {
+			if name != "Content-Encoding" && !yield(name, value) {
+				return
+			}
+		}
+	}
 }
 
 // ReadsResponse reports whether bodies of these types are inspected: texts that may reveal internals of a service.
@@ -58,15 +71,10 @@ func (in *inspection) inspectResponse(a *Response, set *Settings) Verdict {
 	s.Limit = set.Limits.Work
 	s.Value(prefilter.ResponseStatus, "", in.parsed.texts.number(a.Status))
 	s.Value(prefilter.ResponseProtocol, "", a.Request.Proto)
-	for name, values := range a.Header {
-		if name == "Content-Encoding" {
-			continue
-		}
+	for name, value := range a.fields {
 		key := in.parsed.texts.lower(name)
-		for _, v := range values {
-			s.Value(prefilter.ResponseHeader, key, v)
-			s.Value(prefilter.ResponseHeaderName, key, name)
-		}
+		s.Value(prefilter.ResponseHeader, key, value)
+		s.Value(prefilter.ResponseHeaderName, key, name)
 	}
 	s.Value(prefilter.ResponseType, "", mediaType(a.Header))
 	s.Value(prefilter.ResponseLength, "", in.parsed.texts.number(len(body)))
@@ -114,13 +122,8 @@ func (in *inspection) runResponse(a *Response, body string, set *Settings, candi
 	defer func() { _ = tx.Close() }()
 	vars := tx.Variables()
 	tx.ProcessRequestHeaders() // prepares the scores
-	for name, values := range a.Header {
-		if name == "Content-Encoding" {
-			continue
-		}
-		for _, value := range values {
-			tx.AddResponseHeader(name, value)
-		}
+	for name, value := range a.fields {
+		tx.AddResponseHeader(name, value)
 	}
 	v.Engine = true
 	it := tx.ProcessResponseHeaders(a.Status, r.Proto)
@@ -132,7 +135,7 @@ func (in *inspection) runResponse(a *Response, body string, set *Settings, candi
 	if v.Refused = it != nil; v.Refused {
 		v.Exceeded = ""
 	}
-	v.Score, v.Findings = number(tx, "blocking_outbound_anomaly_score"), e.findings(tx, everything)
+	v.Score, v.Findings = number(tx, "blocking_outbound_anomaly_score"), e.findings(tx, types.MatchedRule.MatchedDatas)
 	return v
 }
 

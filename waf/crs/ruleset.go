@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"github.com/corazawaf/coraza/v3/experimental"
 	"github.com/corazawaf/coraza/v3/types"
 
+	"sluice/internal/must"
 	"sluice/waf/prefilter"
 	"sluice/waf/seclang"
 )
@@ -25,19 +27,18 @@ import (
 // RuleSet is one set of rules, ready for use with requests or with responses. It is safe for concurrent use. It
 // uses only memory, and requests in progress keep it alive.
 type RuleSet struct {
-	waf           coraza.WAF
-	parser        coraza.WAF // without rules, to read doubtful forms; nil for responses
-	prefilter     *prefilter.Program
-	remove        []int // by index in the program: the id of a rule with findings, or 0 if it has none or is removed
-	rules         map[int]Rule
-	influencing   []int // rules, by index, whose first conditions alone may keep others from matching
-	tags          map[string][]int
-	otherNames    func() map[string]bool // ids and tags of the rules for responses if this is for requests, and the reverse
-	scans         sync.Pool              // of *inspection
-	whole         bool                   // a rule needs variables that only the engine can fill
-	secondOpinion bool                   // the alternative parsings are inspected, too
-	profile       Profile
-	byContext     bool // rules are selected by an argument's context
+	waf         coraza.WAF
+	parser      coraza.WAF // without rules, to read doubtful forms; nil for responses
+	prefilter   *prefilter.Program
+	remove      []int // by index in the program: the id of a rule with findings, or 0 if it has none or is removed
+	rules       map[int]Rule
+	influencing []int // rules, by index, whose first conditions alone may keep others from matching
+	tags        map[string][]int
+	otherNames  func() map[string]bool // see [Profile.otherNames]
+	scans       sync.Pool              // of *inspection
+	whole       bool                   // a rule needs variables that only the engine can fill
+	profile     Profile
+	byContext   bool // rules are selected by an argument's context
 	// textsOnly: no rule checks numbers in arrays, see flattenJSON.
 	textsOnly bool
 }
@@ -63,7 +64,10 @@ func NewRuleSet(p Profile) (*RuleSet, error) {
 }
 
 func (p Profile) build(text *loaded) (_ *RuleSet, err error) {
-	e := &RuleSet{rules: make(map[int]Rule), tags: make(map[string][]int), secondOpinion: p.Second, profile: p, byContext: p.views() != nil, textsOnly: !p.Web && len(p.Rules) == 0}
+	e := &RuleSet{
+		rules: make(map[int]Rule), tags: make(map[string][]int), otherNames: sync.OnceValue(p.otherNames),
+		profile: p, byContext: p.views() != nil, textsOnly: !p.Web && len(p.Rules) == 0,
+	}
 	e.scans.New = func() any { return &inspection{e: e, scan: e.prefilter.NewScan()} }
 	var ids []int
 	var failed error
@@ -88,7 +92,6 @@ func (p Profile) build(text *loaded) (_ *RuleSet, err error) {
 			Header: http.Header{"Accept": {"*/*"}, "Content-Type": {"application/json; charset=utf-8"}},
 		}, &Settings{Threshold: 5, Limits: DefaultLimits})
 	}
-	e.otherNames = sync.OnceValue(p.otherNames)
 	return e, e.checkAmendments(text.amendments)
 }
 
@@ -106,11 +109,8 @@ func (s *RuleSet) buildEngine(text *loaded) (ids []int, err error) {
 	if s.waf, err = coraza.NewWAF(cfg); err != nil {
 		return nil, s.profile.findBadRule(text, err)
 	}
-	if s.profile.Responses {
-		return ids, nil
-	}
-	if s.parser, err = coraza.NewWAF(coraza.NewWAFConfig().WithDirectives(requestSettings)); err != nil {
-		return nil, fmt.Errorf("build the parser: %w", err)
+	if !s.profile.Responses {
+		s.parser = must.Get(coraza.NewWAF(coraza.NewWAFConfig().WithDirectives(requestSettings)))
 	}
 	return ids, nil
 }
@@ -126,11 +126,8 @@ func (p Profile) source(text *loaded, patterns prefilter.Patterns) prefilter.Sou
 }
 
 // compilePrefilter compiles the prefilter of the rules.
-func (s *RuleSet) compilePrefilter(text *loaded) error {
-	patterns, err := prefilter.ReadPatterns(preparedPatterns)
-	if err != nil {
-		panic("BUG: " + err.Error())
-	}
+func (s *RuleSet) compilePrefilter(text *loaded) (err error) {
+	patterns := must.Get(prefilter.ReadPatterns(preparedPatterns))
 	if s.prefilter, err = prefilter.Compile(s.profile.source(text, patterns)); err != nil {
 		return fmt.Errorf("read the rules: %w", err)
 	}
@@ -148,7 +145,8 @@ func (s *RuleSet) warm() {
 	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
 	scan := s.prefilter.NewScan()
 	for _, text := range []string{ordinaryText, base64.StdEncoding.EncodeToString(noise)} {
-		for _, v := range []prefilter.Var{prefilter.ArgPost, prefilter.Header, prefilter.ResponseBody} { // these cover nearly all patterns
+		// These cover nearly all patterns.
+		for _, v := range []prefilter.Var{prefilter.ArgPost, prefilter.Header, prefilter.ResponseBody} {
 			scan.Value(v, "", text)
 		}
 	}
@@ -158,12 +156,8 @@ func (s *RuleSet) warm() {
 // Exclusions and the operator's files may name rules of both kinds.
 func (p Profile) otherNames() map[string]bool {
 	p.Responses, p.Rules = !p.Responses, nil
-	text, err := p.load()
-	if err != nil {
-		panic("BUG: the built-in rules: " + err.Error())
-	}
 	names := make(map[string]bool)
-	for _, r := range text.rules {
+	for _, r := range must.Get(p.load()).rules {
 		if isSetupOrScoring(r) {
 			continue
 		}
@@ -248,24 +242,19 @@ func (s *RuleSet) Unfiltered() []prefilter.Unfiltered { return s.prefilter.Unfil
 
 // Rules returns the ids of the rules with this id or this tag.
 func (s *RuleSet) Rules(id int, tag string) []int {
-	if id != 0 {
-		if _, ok := s.rules[id]; ok {
-			return []int{id}
-		}
-		return nil
+	if id == 0 {
+		return s.tags[tag]
+	} else if _, ok := s.rules[id]; ok {
+		return []int{id}
 	}
-	return s.tags[tag]
+	return nil
 }
 
 // Finding returns the active rules that have findings, in no order.
 func (s *RuleSet) Finding() []Rule {
-	var out []Rule
-	for _, r := range s.rules {
-		if r.finds && r.Message != "" {
-			out = append(out, r)
-		}
-	}
-	return out
+	return slices.DeleteFunc(slices.Collect(maps.Values(s.rules)), func(r Rule) bool {
+		return !r.finds || r.Message == ""
+	})
 }
 
 // Family returns the rule's part of the rule set, for metrics: sqli, xss, rce…, or "own".

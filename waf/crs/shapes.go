@@ -52,7 +52,8 @@ var openTag = expression(`<[A-Za-z]+[\s/>]`)
 
 // isPicture reports whether a value is a picture as an address, in Base64 or in SVG.
 func isPicture(s string) bool {
-	return strings.HasPrefix(s, "data:image/svg") || strings.HasPrefix(s, "data:image/") && !strings.ContainsAny(s, "<'\"")
+	rest, is := strings.CutPrefix(s, "data:image/")
+	return is && (strings.HasPrefix(rest, "svg") || !strings.ContainsAny(rest, "<'\""))
 }
 
 // isProgram reports whether a value has the size of a program: several lines, a line with blocks, or a long one.
@@ -124,7 +125,7 @@ func isName(s string) bool {
 	quotes, ats, digits, spaces := 0, 0, false, false
 	for i := range len(s) {
 		switch c := s[i]; {
-		case c|0x20 >= 'a' && c|0x20 <= 'z', c >= 0x80, c == '_', c == '.', c == ',', c == '-' && (i == 0 || s[i-1] != '-'):
+		case isLetter(c), c >= 0x80, c == '_', c == '.', c == ',', c == '-' && (i == 0 || s[i-1] != '-'):
 		case '0' <= c && c <= '9':
 			digits = true
 		case c == ' ':
@@ -167,7 +168,7 @@ func isToken(s string) bool {
 
 // ofBase64 reports whether Base64 has the character, in the usual form or in that for URLs.
 func ofBase64(c byte) bool {
-	return c|0x20 >= 'a' && c|0x20 <= 'z' || '0' <= c && c <= '9' || strings.IndexByte("+/=-_", c) >= 0
+	return isLetter(c) || '0' <= c && c <= '9' || strings.IndexByte("+/=-_", c) >= 0
 }
 
 // Lengths in an encoded file that ends a value.
@@ -207,8 +208,8 @@ const manyWords = 6
 const someWords = 3
 
 // reads reports whether a value has at least so many words: letters with white space before them, and white space
-// or punctuation after them, or a remark in parentheses. Words of SQL do not count. In Chinese and similar scripts, two characters count as a
-// word.
+// or punctuation after them, or a remark in parentheses. Words of SQL do not count. In Chinese and similar scripts,
+// two characters count as a word.
 func reads(s string, enough int) bool {
 	words, start, characters := 0, 0, 0
 	for i := 0; i <= len(s) && words < enough; i++ {
@@ -217,7 +218,7 @@ func reads(s string, enough int) bool {
 			c = s[i]
 		}
 		switch {
-		case c|0x20 >= 'a' && c|0x20 <= 'z', c >= 0x80:
+		case isLetter(c), c >= 0x80:
 			if 0xe3 <= c && c <= 0xed { // the first byte of such a character
 				if characters++; characters%2 == 0 {
 					words++
@@ -235,7 +236,7 @@ func reads(s string, enough int) bool {
 				words++
 			}
 			start = -1
-		case (c == '-' || c == '\'') && start >= 0 && i > start && i+1 < len(s) && s[i+1]|0x20 >= 'a' && s[i+1]|0x20 <= 'z':
+		case (c == '-' || c == '\'') && start >= 0 && i > start && i+1 < len(s) && isLetter(s[i+1]):
 		case c == '(' && start == i && i > 0 && isRemark(s[i:]):
 			words++
 			start = -1
@@ -258,7 +259,8 @@ func endsWord(s string) bool {
 // isRemark reports whether s begins with a word or a number in parentheses.
 func isRemark(s string) bool {
 	inner, _, closed := strings.Cut(s[1:min(len(s), 40)], ")")
-	return closed && inner != "" && strings.Trim(strings.ToLower(inner), "abcdefghijklmnopqrstuvwxyz0123456789.:+~-") == ""
+	const plain = "abcdefghijklmnopqrstuvwxyz0123456789.:+~-"
+	return closed && inner != "" && strings.Trim(strings.ToLower(inner), plain) == ""
 }
 
 // ofSQL are the words that SQL injections use.

@@ -18,20 +18,20 @@ type pair struct{ name, value string }
 type parsed struct {
 	method, proto, contentType                string
 	line, uri, raw, filename, basename, query string
-	get, post                                 []pair
-	header, cookies                           []pair
-	kind                                      Kind
-	numAlternatives                           int    // how many of post are from alternativeParsings
-	parts                                     []part // of a multipart form
-	form                                      formState
-	xml                                       document
-	ambiguity                                 limitName // why the request is refused without inspection: its content is ambiguous
-	body                                      string    // for forms and text
-	texts                                     texts
-	failed                                    bool   // the engine must read the target or the body itself
-	ownParsing                                bool   // the body is parsed differently from the engine, which does not get it
-	numbers                                   int    // how many of post are numbers, see flattenJSON
-	data                                      []span // parts of post that are from JSON, see contextOf
+	get, post, header, cookies                []pair
+
+	kind            Kind
+	numAlternatives int    // how many of post are from alternativeParsings
+	parts           []part // of a multipart form
+	form            formState
+	xml             document
+	ambiguity       limitName // why the request is refused without inspection: its content is ambiguous
+	body            string    // for forms and text
+	texts           texts
+	failed          bool   // the engine must read the target or the body itself
+	ownParsing      bool   // the body is parsed differently from the engine, which does not get it
+	numbers         int    // how many of post are numbers, see flattenJSON
+	data            []span // parts of post that are from JSON, see contextOf
 }
 
 // span is a part of a list: the first index, and the one after the last.
@@ -41,6 +41,8 @@ type span [2]int
 func (p *parsed) isData(i int) bool {
 	return slices.ContainsFunc(p.data, func(s span) bool { return s[0] <= i && i < s[1] })
 }
+
+func isLetter(c byte) bool { return c|0x20 >= 'a' && c|0x20 <= 'z' }
 
 // text returns b as a string without a copy. b must not be written to afterwards.
 func text(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
@@ -94,7 +96,7 @@ func plainTarget(uri string) (path, query string, ok bool) {
 	}
 	path, query, _ = strings.Cut(uri, "?")
 	for i := range len(path) {
-		if c := path[i]; (c|0x20 < 'a' || c|0x20 > 'z') && (c < '-' || c > '9') && c != '_' && c != '~' && c != ':' && c != '@' {
+		if c := path[i]; !isLetter(c) && (c < '-' || c > '9') && c != '_' && c != '~' && c != ':' && c != '@' {
 			return "", "", false
 		}
 	}
@@ -108,14 +110,10 @@ func plainTarget(uri string) (path, query string, ok bool) {
 
 // appendQuery reads name=value pairs separated by &. Invalid escapes stay as they are.
 func (t *texts) appendQuery(out []pair, query string) []pair {
-	for query != "" {
-		var one string
-		one, query, _ = strings.Cut(query, "&")
-		if one == "" {
-			continue
+	for one := range strings.SplitSeq(query, "&") {
+		if name, value, _ := strings.Cut(one, "="); one != "" {
+			out = append(out, pair{t.unescape(name), t.unescape(value)})
 		}
-		name, value, _ := strings.Cut(one, "=")
-		out = append(out, pair{t.unescape(name), t.unescape(value)})
 	}
 	return out
 }
@@ -125,10 +123,7 @@ func appendCookies(out []pair, line string) []pair {
 	trim := func(s string) string {
 		return strings.TrimFunc(s, func(r rune) bool { return r <= ' ' || r == 0x7f })
 	}
-	for part := range strings.SplitSeq(trim(line), ";") {
-		if part = trim(part); part == "" {
-			continue
-		}
+	for part := range strings.SplitSeq(line, ";") {
 		name, value, _ := strings.Cut(part, "=")
 		if name, value = trim(name), trim(value); name != "" || value != "" {
 			out = append(out, pair{name, value})
@@ -141,7 +136,9 @@ func appendCookies(out []pair, line string) []pair {
 // has the array's path. It stops when a path is too long, or when the list gets much larger than the text; the
 // engine has the same limits. Vectors and coordinates have thousands of numbers, in which none of our rules finds
 // anything. So numbers, booleans and nulls in arrays are counted in numbers or, with textsOnly, left out.
-func (t *texts) flattenJSON(out []pair, body string, limits *Limits, textsOnly bool) (all []pair, numbers int, x limitName) {
+func (t *texts) flattenJSON(
+	out []pair, body string, limits *Limits, textsOnly bool,
+) (all []pair, numbers int, x limitName) {
 	f := flattener{
 		texts: t, out: out, path: append(t.path[:0], "json"...),
 		budget: max(8*len(body), 4096), longest: limits.NameLength, textsOnly: textsOnly,

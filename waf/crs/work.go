@@ -88,7 +88,9 @@ func (a *amount) add(text string) {
 // amounts returns how much of each part of the request the engine gets.
 func (in *inspection) amounts() [prefilter.NumVars]amount {
 	p, out := &in.parsed, in.entries
-	for _, v := range []prefilter.Var{prefilter.URI, prefilter.URIRaw, prefilter.Filename, prefilter.Basename, prefilter.Line, prefilter.Query} {
+	for _, v := range []prefilter.Var{
+		prefilter.URI, prefilter.URIRaw, prefilter.Filename, prefilter.Basename, prefilter.Line, prefilter.Query,
+	} {
 		out[v].add(p.raw)
 	}
 	list := func(name, value prefilter.Var, pairs []pair) {

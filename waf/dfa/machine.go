@@ -83,10 +83,7 @@ func (m *Machine) Match(s string, most int) (matched bool, cost int) {
 	c := m.cache.Load()
 	st := c.start
 	built, positions := 0, 0
-	for i := 0; i < len(s); {
-		if st.final {
-			break
-		}
+	for i := 0; i < len(s) && !st.final; {
 		class := 0
 		if b := s[i]; b < utf8.RuneSelf {
 			class = int(m.ascii[b])

@@ -144,10 +144,7 @@ func (c *cache) build(m *Machine, from *state, class int) *state {
 		return failed
 	}
 	for _, pc := range b.now.dense {
-		if !m.takes(pc, class) {
-			continue
-		}
-		if b.follow(m, &b.then, m.Out[pc], 0, false) {
+		if m.takes(pc, class) && b.follow(m, &b.then, m.Out[pc], 0, false) {
 			return matched
 		}
 	}
@@ -162,12 +159,8 @@ func (c *cache) intern(m *Machine, b *builder, before uint8) *state {
 	kept := b.stack[:0]
 	conditions := false
 	for _, pc := range b.then.dense {
-		switch m.op(pc) {
-		case syntax.InstEmptyWidth:
-			conditions = true
-			kept = append(kept, pc)
-		case syntax.InstRune:
-			kept = append(kept, pc)
+		if op := m.op(pc); op == syntax.InstEmptyWidth || op == syntax.InstRune {
+			kept, conditions = append(kept, pc), conditions || op == syntax.InstEmptyWidth
 		}
 	}
 	if b.stack = kept; len(kept) == 0 {

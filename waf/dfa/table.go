@@ -14,7 +14,7 @@ type Table struct {
 	Pattern  string
 	Anchored bool // matches begin only at the beginning of the text
 
-	// The program, as in package syntax. All instructions that read a rune are InstRune, and Arg is their index in Sets.
+	// The program, as in package syntax. All instructions that read a rune are InstRune, with Arg as index in Sets.
 	Start    uint32
 	Op       []byte
 	Out, Arg []uint32

@@ -98,7 +98,8 @@ func newAutomaton(literals []literal) (*automaton, error) {
 		outputs[s] = append(outputs[s], literal{l.text[lengths[i]:], l.mean})
 	}
 	fail := make([]uint16, states)
-	queue := slices.DeleteFunc(append(make([]uint16, 0, states+a.classes), a.row(0)...), func(s uint16) bool { return s == 0 })
+	queue := append(make([]uint16, 0, states+a.classes), a.row(0)...)
+	queue = slices.DeleteFunc(queue, func(s uint16) bool { return s == 0 })
 	for i := 0; i < len(queue); i++ {
 		s := queue[i]
 		outputs[s] = append(outputs[s], outputs[fail[s]]...)
@@ -147,7 +148,7 @@ func (a *automaton) acceptLast(outputs [][]literal) {
 
 // scan appends the meanings of the literals in s to found, each once. seen has a bit for each meaning. Before the
 // call all bits must be zero; after it, the bits of found are set.
-func (a *automaton) scan(s string, seen []uint64, found []uint16) []uint16 {
+func (a *automaton) scan(s string, seen bitSet, found []uint16) []uint16 {
 	classes, next, accept := a.classes, a.next, a.accept
 	var state uint16
 	if len(s) >= max(longText, 4*a.longest) {
@@ -181,10 +182,10 @@ func (a *automaton) scan(s string, seen []uint64, found []uint16) []uint16 {
 }
 
 // note appends the meanings of an accepting state to found, if the text goes on as their literals do.
-func (a *automaton) note(state uint16, rest string, seen []uint64, found []uint16) []uint16 {
+func (a *automaton) note(state uint16, rest string, seen bitSet, found []uint16) []uint16 {
 	for _, l := range a.outputs[state-a.accept] {
-		if m := l.mean; seen[m>>6]&(1<<(m&63)) == 0 && beginsWith(rest, l.text) {
-			seen[m>>6] |= 1 << (m & 63)
+		if m := l.mean; !seen.has(m) && beginsWith(rest, l.text) {
+			seen.add(m)
 			found = append(found, m)
 		}
 	}

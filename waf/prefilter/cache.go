@@ -105,11 +105,10 @@ func listOf(links []uint16) (l linkList, few bool) {
 	return l, true
 }
 
-func (l linkList) addTo(set []uint64) {
+func (l linkList) addTo(set bitSet) {
 	for _, links := range l {
 		for ; links != 0; links >>= 16 {
-			n := uint16(links) - 1
-			set[n>>6] |= 1 << (n & 63)
+			set.add(uint16(links) - 1)
 		}
 	}
 }

@@ -11,10 +11,8 @@ import (
 // loaded reports whether the program needs a rule: it checks requests, or responses, its paranoia level is loaded,
 // and it does more than prepare.
 func (c *compiler) loaded(r *seclang.Rule) bool {
-	if p := Phase(r); p > 4 || (p > 2) != c.src.Responses || c.frame(r) || skipsLevel(r) {
-		return false
-	}
-	return Level(r) <= c.src.Paranoia
+	p := Phase(r)
+	return p <= 4 && (p > 2) == c.src.Responses && !c.frame(r) && !skipsLevel(r) && Level(r) <= c.src.Paranoia
 }
 
 // Level returns the paranoia level from which a rule applies, or 0 if it has none.
@@ -31,7 +29,8 @@ func Level(r *seclang.Rule) (level int) {
 // skipsLevel reports whether r only skips the rules of higher paranoia levels, by a condition on transaction
 // variables.
 func skipsLevel(r *seclang.Rule) bool {
-	return r.Has("skipafter") && !finds(r) && !slices.ContainsFunc(r.Targets, func(t seclang.Target) bool { return t.Name != "TX" })
+	ofRequest := func(t seclang.Target) bool { return t.Name != "TX" }
+	return r.Has("skipafter") && !finds(r) && !slices.ContainsFunc(r.Targets, ofRequest)
 }
 
 // Influences reports whether a rule decides, for some requests, which other rules run or what they check.
@@ -41,9 +40,9 @@ func Influences(r *seclang.Rule) bool {
 }
 
 func influences(link *seclang.Rule) bool {
-	return link.Has("skip") || link.Has("skipafter") || link.Has("allow") || slices.ContainsFunc(link.Values("ctl"), func(v string) bool {
-		return strings.HasPrefix(strings.ToLower(v), "rule") // ruleEngine, ruleRemoveById…
-	})
+	ofRules := func(v string) bool { return strings.HasPrefix(strings.ToLower(v), "rule") } // ruleEngine and others
+	return link.Has("skip") || link.Has("skipafter") || link.Has("allow") ||
+		slices.ContainsFunc(link.Values("ctl"), ofRules)
 }
 
 // idle reports whether r has no effect: it finds nothing, does not control other rules, and no rule reads what it
@@ -65,25 +64,13 @@ func (c *compiler) acts(r, link *seclang.Rule) bool {
 func (c *compiler) informs(r, part *seclang.Rule) bool {
 	one := compiler{src: c.src}
 	one.collectSetters(part, 0)
-	if len(one.settersOf) == 0 {
-		return false
+	isSet := func(t seclang.Target) bool { return t.Name == "TX" && len(one.settersFor(t)) > 0 }
+	reads := func(l *seclang.Rule) bool {
+		return readsByMacro(l.Raw, one.settersOf) || slices.ContainsFunc(l.Targets, isSet)
 	}
-	for _, other := range c.rules {
-		if other == r {
-			continue
-		}
-		for _, l := range other.Links() {
-			if readsByMacro(l.Raw, one.settersOf) {
-				return true
-			}
-			for _, t := range l.Targets {
-				if t.Name == "TX" && len(one.settersFor(t)) > 0 {
-					return true
-				}
-			}
-		}
-	}
-	return false
+	return len(one.settersOf) > 0 && slices.ContainsFunc(c.rules, func(other *seclang.Rule) bool {
+		return other != r && slices.ContainsFunc(other.Links(), reads)
+	})
 }
 
 // readsByMacro reports whether the text of a rule expands a variable that one of the setters sets.

@@ -1,6 +1,7 @@
 package prefilter
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -21,6 +22,7 @@ type compiler struct {
 	classes   map[string]*class // by the set of links
 	keyTests  map[string]test
 	list      []literal
+	always    []uint16 // links without needs
 	targets   []linkTarget
 	phase     int // of the current rule
 }
@@ -47,9 +49,9 @@ func Compile(src Source) (*Program, error) {
 		src.Patterns = Patterns{}
 	}
 	c := &compiler{
-		src: src, constants: constants(rules, src), literals: make(map[string]uint16), bytes: make(map[byteSet]uint16),
-		classes: make(map[string]*class), keyTests: make(map[string]test),
-		p: &Program{ids: make(map[int]int), Cache: newCache()},
+		src: src, constants: constants(rules, src), p: &Program{ids: map[int]int{}, Cache: newCache()},
+		literals: map[string]uint16{}, bytes: map[byteSet]uint16{},
+		classes: map[string]*class{}, keyTests: map[string]test{},
 	}
 	c.rules = slices.DeleteFunc(slices.Clone(rules), func(r *seclang.Rule) bool { return !c.loaded(r) })
 	loaded := slices.DeleteFunc(slices.Clone(c.rules), c.idle)
@@ -74,10 +76,10 @@ func (c *compiler) rule(index int, r *seclang.Rule) error {
 	c.phase = Phase(r)
 	out := rule{id: r.ID, finds: finds(r)}
 	impossible := false
-	why := ""
+	why := "it has no condition"
 	inputs, known := []Input{}, true
-	var reads []string // transaction variables
-	done := false      // the links so far have an effect, even if the rest of the chain does not match
+	var reads []seclang.Target // transaction variables
+	done := false              // the links so far have an effect, even if the rest of the chain does not match
 	for _, l := range r.Links() {
 		if len(l.Targets) == 0 {
 			continue // always matches
@@ -85,8 +87,8 @@ func (c *compiler) rule(index int, r *seclang.Rule) error {
 		out.looks |= c.looks(l)
 		ins, tx, ok := c.inputs(l)
 		inputs, reads, known = append(inputs, ins...), append(reads, tx...), known && ok
-		n, setters, verdict, reason := c.link(index, l)
-		if !impossible && (verdict == unknown && slices.ContainsFunc(l.Targets, aboutArguments) ||
+		n, setters, unknown := c.link(index, l)
+		if !impossible && (unknown != nil && slices.ContainsFunc(l.Targets, aboutArguments) ||
 			slices.ContainsFunc(l.Targets, func(t seclang.Target) bool { return t.Count && aboutArguments(t) })) {
 			c.p.argumentsMatter = true
 		}
@@ -94,32 +96,20 @@ func (c *compiler) rule(index int, r *seclang.Rule) error {
 			continue
 		}
 		done = len(r.Chain) > 0 && c.acts(r, l)
-		switch verdict {
-		case never:
-			impossible = true
-		case sometimes:
-			if setters != nil {
-				if !slices.Contains(setters, index) {
-					out.setters = append(out.setters, setters)
-				}
-			} else {
-				out.links = append(out.links, n)
-				out.size = max(out.size, c.p.links[n].size)
-			}
-		case unknown:
-			why = reason
+		switch {
+		case unknown != nil:
+			why = unknown.Error()
+		case setters == nil:
+			out.links, out.size = append(out.links, n), max(out.size, c.p.links[n].size)
+		case !slices.Contains(setters, index):
+			out.setters = append(out.setters, setters)
+			impossible = impossible || len(setters) == 0
 		}
-	}
-	if impossible {
-		out.setters = append(out.setters, []int{}) // no rule sets it, so this is never a candidate
 	}
 	if known && c.closed(index, reads) {
 		out.inputs = inputs
 	}
-	if !impossible && len(out.links) == 0 && len(out.setters) == 0 && out.finds {
-		if why == "" {
-			why = "it has no condition"
-		}
+	if len(out.links) == 0 && len(out.setters) == 0 && out.finds {
 		c.p.opaque = append(c.p.opaque, Unfiltered{r.ID, why})
 	}
 	c.p.waiting = c.p.waiting || len(out.setters) > 0
@@ -135,7 +125,8 @@ func (c *compiler) rule(index int, r *seclang.Rule) error {
 func (c *compiler) looks(l *seclang.Rule) (v Vars) {
 	for _, t := range l.Targets {
 		switch {
-		case t.Exclude, t.Count, t.Name == "TX", strings.HasPrefix(t.Name, "MATCHED_VAR"): // MATCHED_VAR is what an earlier link checked
+		case t.Exclude, t.Count, t.Name == "TX":
+		case strings.HasPrefix(t.Name, "MATCHED_VAR"): // what an earlier link checked
 		case c.varsOf(t.Name) == nil:
 			return ^Vars(0)
 		default:
@@ -149,18 +140,9 @@ func (c *compiler) looks(l *seclang.Rule) (v Vars) {
 
 func aboutArguments(t seclang.Target) bool { return !t.Exclude && strings.HasPrefix(t.Name, "ARGS") }
 
-// verdict is what is known of a link at compile time.
-type verdict uint8
-
-const (
-	unknown   verdict = iota // may always match
-	never                    // cannot match, whatever the request
-	sometimes                // depends on the request
-)
-
-// link compiles one condition. It returns the link against which values are tested, or the rules that must match
-// first.
-func (c *compiler) link(index int, l *seclang.Rule) (n uint16, setters []int, v verdict, why string) {
+// link compiles one condition. It returns the link against which values are tested or, unless setters is nil, the rules
+// of which one must match first; without any, the condition never holds. An error says why it may always hold.
+func (c *compiler) link(index int, l *seclang.Rule) (n uint16, setters []int, err error) {
 	var include, except []seclang.Target
 	for _, t := range l.Targets {
 		if t.Exclude {
@@ -170,31 +152,33 @@ func (c *compiler) link(index int, l *seclang.Rule) (n uint16, setters []int, v 
 		}
 	}
 	if slices.ContainsFunc(include, func(t seclang.Target) bool { return t.Name == "TX" }) {
-		return c.transactionLink(include, l)
+		setters, err = c.transactionLink(include, l)
+		return 0, setters, err
 	}
 	for _, t := range include {
 		switch vars := c.varsOf(t.Name); {
 		case vars == nil:
-			return 0, nil, unknown, errUnknown("the variable", t.Name).Error()
+			return 0, nil, errUnknown("the variable", t.Name)
 		case t.Count && c.phase == 1 && slices.ContainsFunc(vars, Var.inBody):
-			return 0, nil, unknown, "it counts before a body is read"
+			return 0, nil, errors.New("it counts before a body is read")
 		case t.Count && slices.ContainsFunc(except, func(e seclang.Target) bool { return e.Name == t.Name }):
-			return 0, nil, unknown, "it counts all but some"
+			return 0, nil, errors.New("it counts all but some")
 		}
 	}
 	chain, err := chainOf(l)
 	if err != nil {
-		return 0, nil, unknown, err.Error()
+		return 0, nil, err
 	}
 	op, ok := c.operator(l)
 	if !ok {
-		return 0, nil, unknown, errUnknown("the operator", l.Op.Name+" "+l.Op.Arg).Error()
+		return 0, nil, errUnknown("the operator", l.Op.Name+" "+l.Op.Arg)
 	}
 	n = uint16(len(c.p.links))
 	if len(c.p.links) >= 1<<15 {
-		return 0, nil, unknown, "there are too many rules"
+		return 0, nil, errors.New("there are too many rules")
 	}
-	c.p.links = append(c.p.links, link{rule: index, test: op.test, size: op.size, chain: chain, each: l.Has("multimatch")})
+	each := l.Has("multimatch")
+	c.p.links = append(c.p.links, link{rule: index, test: op.test, size: op.size, chain: chain, each: each})
 	c.needs(n, op.alternatives)
 	for _, t := range include {
 		target := linkTarget{link: n, target: t}
@@ -206,38 +190,39 @@ func (c *compiler) link(index int, l *seclang.Rule) (n uint16, setters []int, v 
 		if t.Name == "XML" { // its key has selected the part
 			target.target.Key = ""
 		} else {
-			target.except = slices.DeleteFunc(slices.Clone(except), func(e seclang.Target) bool { return e.Name != t.Name })
+			ofOthers := func(e seclang.Target) bool { return e.Name != t.Name }
+			target.except = slices.DeleteFunc(slices.Clone(except), ofOthers)
 		}
 		c.targets = append(c.targets, target)
 	}
-	return n, nil, sometimes, ""
+	return n, nil, nil
 }
 
-// transactionLink compiles a condition on transaction variables only.
-func (c *compiler) transactionLink(include []seclang.Target, l *seclang.Rule) (n uint16, setters []int, v verdict, why string) {
+// transactionLink returns the setters for a condition on transaction variables only.
+func (c *compiler) transactionLink(include []seclang.Target, l *seclang.Rule) (setters []int, _ error) {
 	chain, err := chainOf(l)
 	op, known := c.operator(l)
 	setters = []int{}
 	for _, t := range include {
 		if t.Name != "TX" {
-			return 0, nil, unknown, "it looks at transaction variables and others"
+			return nil, errors.New("it looks at transaction variables and others")
 		}
 		if isCapture(t.Key) {
-			return 0, nil, unknown, "it looks at what another rule captured" // from its own chain
+			return nil, errors.New("it looks at what another rule captured") // from its own chain
 		}
 		key := strings.ToLower(t.Key)
-		if slices.Contains(c.src.Overridden, key) || strings.HasPrefix(key, "json_re") { // the engine's copies of bodies
-			return 0, nil, unknown, "it looks at the transaction variable " + t.Key
+		if slices.Contains(c.src.Overridden, key) || strings.HasPrefix(key, "json_re") { // its copies of bodies
+			return nil, errors.New("it looks at the transaction variable " + t.Key)
 		}
 		value, fixed := c.constants[key]
 		set := c.settersFor(t)
 		if slices.Contains(set, -1) && (t.Regex || !fixed) {
-			return 0, nil, unknown, "it looks at a transaction variable of the scoring"
+			return nil, errors.New("it looks at a transaction variable of the scoring")
 		}
 		switch {
 		case t.Regex || !fixed && len(set) > 0:
 			if t.Count {
-				return 0, nil, unknown, "it counts transaction variables"
+				return nil, errors.New("it counts transaction variables")
 			}
 			setters = append(setters, set...)
 			continue
@@ -249,7 +234,7 @@ func (c *compiler) transactionLink(include []seclang.Target, l *seclang.Rule) (n
 			continue // no rule sets it, so there is no value to match
 		}
 		if !known || err != nil || op.test == nil {
-			return 0, nil, unknown, "it looks at the transaction variable " + t.Key
+			return nil, errors.New("it looks at the transaction variable " + t.Key)
 		}
 		for _, step := range chain {
 			if out, _, err := step.apply(value); err == nil {
@@ -257,13 +242,10 @@ func (c *compiler) transactionLink(include []seclang.Target, l *seclang.Rule) (n
 			}
 		}
 		if matched, _ := op.test(value, math.MaxInt); matched {
-			return 0, nil, unknown, "it looks at the transaction variable " + t.Key + ", which is " + value
+			return nil, errors.New("it looks at the transaction variable " + t.Key + ", which is " + value)
 		}
 	}
-	if len(setters) == 0 {
-		return 0, nil, never, ""
-	}
-	return 0, setters, sometimes, ""
+	return setters, nil
 }
 
 func chainOf(l *seclang.Rule) ([]*transformation, error) {
@@ -281,10 +263,7 @@ func chainOf(l *seclang.Rule) ([]*transformation, error) {
 // needs registers the literals or bytes by which a link is found.
 func (c *compiler) needs(n uint16, alternatives [][]need) {
 	if alternatives == nil {
-		for int(n)>>6 >= len(c.p.always) {
-			c.p.always = append(c.p.always, 0)
-		}
-		c.p.always[n>>6] |= 1 << (n & 63)
+		c.always = append(c.always, n)
 		return
 	}
 	for _, needs := range alternatives {
@@ -292,35 +271,13 @@ func (c *compiler) needs(n uint16, alternatives [][]need) {
 		slices.SortStableFunc(needs, func(a, b need) int { return b.strength() - a.strength() })
 		alt := alternative{link: n}
 		for i, need := range needs {
-			if len(need.Literals) == 0 {
-				b, ok := c.bytes[need.Bytes]
-				if !ok {
-					b = uint16(len(c.p.byteOf))
-					c.bytes[need.Bytes] = b
-					c.p.byteOf = append(c.p.byteOf, need.Bytes)
-				}
-				if i == 0 {
-					alt.trigger = b
-				} else {
-					alt.bytes = append(alt.bytes, b)
-				}
-				continue
-			}
-			key := strings.Join(need.Literals, "\x00")
-			l, ok := c.literals[key]
-			if !ok {
-				l = uint16(c.p.terms)
-				c.literals[key] = l
-				c.p.terms++
-				for _, text := range need.Literals {
-					c.list = append(c.list, literal{text, l})
-				}
-				c.p.byNeed = append(c.p.byNeed, nil)
-			}
-			if i == 0 {
-				alt.trigger = l
-			} else {
-				alt.literals = append(alt.literals, l)
+			switch number := c.numberOf(need); {
+			case i == 0:
+				alt.trigger = number
+			case len(need.Literals) == 0:
+				alt.bytes = append(alt.bytes, number)
+			default:
+				alt.literals = append(alt.literals, number)
 			}
 		}
 		if len(needs[0].Literals) == 0 {
@@ -331,11 +288,33 @@ func (c *compiler) needs(n uint16, alternatives [][]need) {
 	}
 }
 
+// numberOf returns the number of a need among those for bytes, or among those for literals. It registers a new one.
+func (c *compiler) numberOf(n need) uint16 {
+	p := c.p
+	if len(n.Literals) == 0 {
+		if _, known := c.bytes[n.Bytes]; !known {
+			c.bytes[n.Bytes], p.byteOf = uint16(len(p.byteOf)), append(p.byteOf, n.Bytes)
+		}
+		return c.bytes[n.Bytes]
+	}
+	key := strings.Join(n.Literals, "\x00")
+	number, known := c.literals[key]
+	if !known {
+		number = uint16(len(p.byNeed))
+		c.literals[key], p.byNeed = number, append(p.byNeed, nil)
+		for _, text := range n.Literals {
+			c.list = append(c.list, literal{text, number})
+		}
+	}
+	return number
+}
+
 func (c *compiler) finish() error {
 	p := c.p
 	p.words = (len(p.links) + 63) / 64
-	for len(p.always) < p.words {
-		p.always = append(p.always, 0)
+	p.always = make(bitSet, p.words)
+	for _, n := range c.always {
+		p.always.add(n)
 	}
 	var err error
 	if p.auto, err = newAutomaton(c.list); err != nil {

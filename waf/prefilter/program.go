@@ -10,11 +10,11 @@ import (
 // Source is the input of a program: the rules in the order of the engine.
 type Source struct {
 	Rules            []*seclang.Rule
-	Files            fs.FS                    // where @pmFromFile finds its lists, relative to the directory of the rule's file
+	Files            fs.FS                    // has the lists of @pmFromFile, relative to the rule's file
 	Paranoia         int                      // rules of higher levels are not loaded
 	Overridden       []string                 // transaction variables that are set for each request, in lower case
 	Responses        bool                     // use the rules for responses, not those for requests
-	IsSetupOrScoring func(*seclang.Rule) bool // rules that only prepare or add up scores, and find nothing by themselves
+	IsSetupOrScoring func(*seclang.Rule) bool // rules that only prepare or add up scores, and find nothing
 	// Views are additional selections of rules for arguments, beside the one with all rules. Each reports the ids
 	// of the rules that do not apply. See [Scan.View].
 	Views []func(id int) bool
@@ -32,12 +32,11 @@ type Program struct {
 	unlinked []int // rules without links, by index
 	links    []link
 	words    int // length of a set of links
-	terms    int // number of different needs for literals
 	auto     *automaton
 	byNeed   [][]alternative // by the need for literals
 
-	always  []uint64 // links without needs, which are always tested
-	atStart []uint64 // links that match the initial values of a request, see [initial]
+	always  bitSet // links without needs, which are always tested
+	atStart bitSet // links that match the initial values of a request, see [initial]
 	byBytes []alternative
 	byteOf  []byteSet
 
@@ -51,6 +50,13 @@ type Program struct {
 	argumentsMatter bool
 	opaque          []Unfiltered
 }
+
+// bitSet is a set of the numbers of links, or of needs.
+type bitSet []uint64
+
+func (s bitSet) add(n uint16)      { s[n>>6] |= 1 << (n & 63) }
+func (s bitSet) remove(n uint16)   { s[n>>6] &^= 1 << (n & 63) }
+func (s bitSet) has(n uint16) bool { return s[n>>6]&(1<<(n&63)) != 0 }
 
 // Unfiltered is a rule that cannot be excluded, and the reason. While it is loaded, the engine checks every
 // request.

@@ -191,9 +191,7 @@ func analyseClass(ranges []rune) patternFacts {
 				if r == 0x17f || r == 0x212a { // see foldHazard
 					continue
 				}
-				for c := 0x80; c < 0x100; c++ {
-					n.Bytes.add(byte(c))
-				}
+				n = n.or(highBytes())
 				spelt = false
 				break
 			}

@@ -12,14 +12,14 @@ import (
 type Scan struct {
 	p      *Program
 	view   int
-	hit    []uint64 // links that some value matched
+	hit    bitSet // links that some value matched
 	counts []int
 	cand   []bool // rules, after Candidates
 
 	// Buffers of matchLinks and Known.
 	texts   []textState
 	at      []int // node → text
-	seen    []uint64
+	seen    bitSet
 	found   []uint16
 	matches []uint16 // links that the value matched, may have duplicates
 	entry   []byte   // an argument's name and value
@@ -43,8 +43,8 @@ func (s *Scan) spend(n int) bool {
 // NewScan returns a scan for the program.
 func (p *Program) NewScan() *Scan {
 	s := &Scan{
-		p: p, hit: make([]uint64, p.words), counts: make([]int, len(p.counts)+1), cand: make([]bool, len(p.rules)),
-		seen: make([]uint64, (p.terms+63)/64),
+		p: p, hit: make(bitSet, p.words), counts: make([]int, len(p.counts)+1), cand: make([]bool, len(p.rules)),
+		seen: make(bitSet, (len(p.byNeed)+63)/64),
 	}
 	s.Reset()
 	return s
@@ -102,26 +102,22 @@ func (s *Scan) ValueExcept(v Var, key, value string, except []bool) (clear bool)
 	if except == nil {
 		return s.Value(v, key, value)
 	}
-	before := append([]uint64(nil), s.hit...)
+	before := append(bitSet(nil), s.hit...)
 	if s.Value(v, key, value) {
 		return true
 	}
 	clear = true
 	for w := range s.hit {
 		for rest := s.hit[w] &^ before[w]; rest != 0; rest &= rest - 1 {
-			n := w<<6 + bits.TrailingZeros64(rest)
-			if except[s.p.links[n].rule] {
-				s.hit[w] &^= 1 << (n & 63)
+			if n := uint16(w<<6 + bits.TrailingZeros64(rest)); except[s.p.links[n].rule] {
+				s.hit.remove(n)
 			} else {
 				clear = false
 			}
 		}
 	}
 	// This value may also fulfil conditions that an earlier value fulfilled.
-	for w := range before {
-		clear = clear && before[w] == 0
-	}
-	return clear
+	return clear && !slices.ContainsFunc(before, func(links uint64) bool { return links != 0 })
 }
 
 // Known reports whether an argument is cached as one that no rule matches. kind distinguishes arguments whose view
@@ -166,7 +162,7 @@ func (s *Scan) matchLinks(c *class, value string) (clear bool) {
 	}
 	clear = true
 	match := func(n uint16) {
-		s.hit[n>>6] |= 1 << (n & 63)
+		s.hit.add(n)
 		s.matches = append(s.matches, n)
 		clear = false
 	}
@@ -201,7 +197,7 @@ func (s *Scan) matchLinks(c *class, value string) (clear bool) {
 			}
 		}
 		for _, f := range s.found {
-			s.seen[f>>6] &^= 1 << (f & 63)
+			s.seen.remove(f)
 		}
 	}
 	return clear
@@ -242,11 +238,11 @@ var (
 
 // fulfilled reports whether the link of an alternative checks a text, and the text fulfils all its needs.
 func (s *Scan) fulfilled(a *alternative, t *textState) bool {
-	if t.links[a.link>>6]&(1<<(a.link&63)) == 0 {
+	if !t.links.has(a.link) {
 		return false
 	}
 	for _, n := range a.literals {
-		if s.seen[n>>6]&(1<<(n&63)) == 0 {
+		if !s.seen.has(n) {
 			return false
 		}
 	}
@@ -266,7 +262,7 @@ func (s *Scan) Candidates() (rules []bool, any bool) {
 		t := &p.counts[i]
 		if n := s.counts[i]; n < len(t.small) {
 			for _, l := range t.small[n] {
-				s.hit[l>>6] |= 1 << (l & 63)
+				s.hit.add(l)
 			}
 		} else {
 			s.matchLinks(t.class, strconv.Itoa(n))
@@ -299,7 +295,7 @@ func (s *Scan) Candidates() (rules []bool, any bool) {
 
 func (s *Scan) candidate(r *rule) bool {
 	for _, l := range r.links {
-		if s.hit[l>>6]&(1<<(l&63)) == 0 {
+		if !s.hit.has(l) {
 			return false
 		}
 	}

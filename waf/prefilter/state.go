@@ -29,7 +29,10 @@ func constants(rules []*seclang.Rule, src Source) map[string]string {
 				fixed := len(r.Chain) == 0 && i == 0 && (len(l.Targets) == 0 || def) &&
 					value != "" && value[0] != '+' && value[0] != '-' && !strings.Contains(name, "%{")
 				if fixed {
-					value, fixed = expand(value, func(n string) (string, bool) { v, ok := out[n]; return v, ok && !changing[n] })
+					value, fixed = expand(value, func(n string) (string, bool) {
+						v, ok := out[n]
+						return v, ok && !changing[n]
+					})
 				}
 				switch _, set := out[name]; {
 				case !fixed:
@@ -74,7 +77,8 @@ func (c *compiler) settersFor(t seclang.Target) []int {
 	}
 	var out []int
 	for _, s := range c.settersOf {
-		if key == "" || s.name == key || s.prefix && strings.HasPrefix(key, s.name) || open && (strings.HasPrefix(s.name, key) || strings.HasPrefix(key, s.name)) {
+		if key == "" || s.name == key || (s.prefix || open) && strings.HasPrefix(key, s.name) ||
+			open && strings.HasPrefix(s.name, key) {
 			out = append(out, s.index)
 		}
 	}
@@ -85,16 +89,12 @@ func (c *compiler) settersFor(t seclang.Target) []int {
 func isCapture(name string) bool { return name != "" && strings.Trim(name, "0123456789") == "" }
 
 // inputs returns the variables of the request on which a link depends, and the transaction variables that it reads.
-func (c *compiler) inputs(l *seclang.Rule) (out []Input, reads []string, ok bool) {
+func (c *compiler) inputs(l *seclang.Rule) (out []Input, reads []seclang.Target, ok bool) {
 	for _, t := range l.Targets {
 		switch {
 		case t.Exclude:
 		case t.Name == "TX":
-			if t.Regex {
-				reads = append(reads, "/"+strings.ToLower(t.Key))
-			} else {
-				reads = append(reads, strings.ToLower(t.Key))
-			}
+			reads = append(reads, t)
 		case strings.HasPrefix(t.Name, "MATCHED_VAR"): // of this chain
 		case c.varsOf(t.Name) == nil || t.Regex:
 			return nil, nil, false
@@ -107,7 +107,7 @@ func (c *compiler) inputs(l *seclang.Rule) (out []Input, reads []string, ok bool
 		if !isTX {
 			return nil, nil, false
 		}
-		reads = append(reads, name)
+		reads = append(reads, seclang.Target{Name: "TX", Key: name})
 	}
 	return out, reads, true
 }
@@ -127,24 +127,15 @@ func macrosOf(s string) iter.Seq[string] {
 
 // closed reports whether a rule depends on no other rule: the transaction variables that it reads are constants,
 // its own captures, or set only by itself.
-func (c *compiler) closed(index int, reads []string) bool {
-	for _, name := range reads {
-		if isCapture(name) {
+func (c *compiler) closed(index int, reads []seclang.Target) bool {
+	for _, t := range reads {
+		name := strings.ToLower(t.Key)
+		if _, fixed := c.constants[name]; !t.Regex && (fixed || isCapture(name)) {
 			continue
 		}
-		t := seclang.Target{Name: "TX", Key: name}
-		if key, isRegex := strings.CutPrefix(name, "/"); isRegex {
-			t.Key, t.Regex = key, true
-		} else if _, fixed := c.constants[name]; fixed {
-			continue
-		}
-		if slices.Contains(c.src.Overridden, name) {
+		byOthers := slices.ContainsFunc(c.settersFor(t), func(setter int) bool { return setter != index })
+		if byOthers || !t.Regex && slices.Contains(c.src.Overridden, name) {
 			return false
-		}
-		for _, s := range c.settersFor(t) {
-			if s != index {
-				return false
-			}
 		}
 	}
 	return true

@@ -4,6 +4,8 @@ import (
 	"strings"
 	_ "unsafe" // for go:linkname
 
+	"sluice/internal/must"
+
 	_ "github.com/corazawaf/coraza/v3/experimental/plugins" // links the transformations
 	"github.com/corazawaf/coraza/v3/experimental/plugins/plugintypes"
 )
@@ -88,11 +90,7 @@ var transformations = func() map[string]*transformation {
 	m := make(map[string]*transformation)
 	for traits, names := range minds {
 		for name := range strings.FieldsSeq(names) {
-			apply, err := engineTransformation(name)
-			if err != nil {
-				panic("BUG: " + err.Error())
-			}
-			m[name] = &transformation{apply, traits}
+			m[name] = &transformation{must.Get(engineTransformation(name)), traits}
 		}
 	}
 	return m

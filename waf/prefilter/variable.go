@@ -67,11 +67,9 @@ const inViews Vars = 1<<ArgGet | 1<<ArgGetName | 1<<ArgPost | 1<<ArgPostName | 1
 
 // inBody reports whether v has entries from a request's body.
 func (v Var) inBody() bool {
-	switch v {
-	case ArgPost, ArgPostName, File, FileName, PartHeader, XMLText, XMLAttribute, MultipartFilename, MultipartName:
-		return true
-	}
-	return false
+	return slices.Contains([]Var{
+		ArgPost, ArgPostName, File, FileName, PartHeader, XMLText, XMLAttribute, MultipartFilename, MultipartName,
+	}, v)
 }
 
 // variables has the parts for each variable of the rule language.
@@ -82,7 +80,8 @@ var variables = map[string][]Var{
 	"REQUEST_HEADERS": {Header}, "REQUEST_HEADERS_NAMES": {HeaderName},
 	"REQUEST_URI": {URI}, "REQUEST_URI_RAW": {URIRaw}, "REQUEST_FILENAME": {Filename}, "REQUEST_BASENAME": {Basename},
 	"REQUEST_LINE": {Line}, "REQUEST_METHOD": {Method}, "REQUEST_PROTOCOL": {Protocol}, "QUERY_STRING": {Query},
-	"REQUEST_BODY": {Body}, "REQUEST_BODY_LENGTH": {BodyLength}, "REQBODY_PROCESSOR": {BodyProcessor}, "REQBODY_ERROR": {BodyError},
+	"REQUEST_BODY": {Body}, "REQUEST_BODY_LENGTH": {BodyLength},
+	"REQBODY_PROCESSOR": {BodyProcessor}, "REQBODY_ERROR": {BodyError},
 	"FILES": {File}, "FILES_NAMES": {FileName}, "MULTIPART_PART_HEADERS": {PartHeader},
 	"XML": {XMLText, XMLAttribute}, "MULTIPART_STRICT_ERROR": {StrictError},
 	"MULTIPART_FILENAME": {MultipartFilename}, "MULTIPART_NAME": {MultipartName},
@@ -136,8 +135,8 @@ type class struct {
 type node struct {
 	parent int
 	step   *transformation
-	each   bool     // of multiMatch, with which the engine goes on with the old text unless the step reports a change
-	links  []uint64 // links that check this text
+	each   bool   // of multiMatch, with which the engine goes on with the old text unless the step reports a change
+	links  bitSet // links that check this text
 }
 
 // assignLinks adds every link to the parts that its targets name, in each view.
@@ -155,7 +154,8 @@ func (c *compiler) assignLinks() {
 			targets = targets[:0]
 			for i := range c.targets {
 				t := &c.targets[i]
-				if t.vars.Has(v) && !t.target.Count && (view == 0 || !c.src.Views[view-1](p.rules[p.links[t.link].rule].id)) {
+				id := p.rules[p.links[t.link].rule].id
+				if t.vars.Has(v) && !t.target.Count && (view == 0 || !c.src.Views[view-1](id)) {
 					targets = append(targets, t)
 				}
 			}
@@ -236,16 +236,17 @@ func (c *compiler) class(links []uint16) *class {
 		at := 0
 		look := func(at int) {
 			if k.nodes[at].links == nil {
-				k.nodes[at].links = make([]uint64, p.words)
+				k.nodes[at].links = make(bitSet, p.words)
 			}
-			k.nodes[at].links[l>>6] |= 1 << (l & 63)
+			k.nodes[at].links.add(l)
 		}
 		each := p.links[l].each
 		for _, t := range p.links[l].chain {
 			if each {
 				look(at)
 			}
-			next := slices.IndexFunc(k.nodes, func(n node) bool { return n.parent == at && n.step == t && n.each == each })
+			same := func(n node) bool { return n.parent == at && n.step == t && n.each == each }
+			next := slices.IndexFunc(k.nodes, same)
 			if next < 0 {
 				next = len(k.nodes)
 				k.nodes = append(k.nodes, node{parent: at, step: t, each: each})
@@ -271,7 +272,7 @@ func (c *compiler) assignCount(t linkTarget) {
 	for i := range target.small {
 		s.Reset()
 		s.matchLinks(target.class, string(rune('0'+i)))
-		if s.hit[t.link>>6]&(1<<(t.link&63)) != 0 {
+		if s.hit.has(t.link) {
 			target.small[i] = []uint16{t.link}
 		}
 	}

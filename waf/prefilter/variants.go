@@ -7,7 +7,7 @@ type textState struct {
 	s       string
 	traits  trait
 	present byteSet
-	links   []uint64
+	links   bitSet
 	weight  int // priced length; invalid UTF-8 counts twice
 	became  []outcome
 }
@@ -80,7 +80,7 @@ func (s *Scan) addText(text string) {
 	}
 	t := &s.texts[n]
 	if len(t.links) != s.p.words {
-		t.links = make([]uint64, s.p.words)
+		t.links = make(bitSet, s.p.words)
 	} else {
 		clear(t.links)
 	}

@@ -106,21 +106,16 @@ func Rules(ds []Directive) ([]*Rule, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s:%d: %w", d.File, d.Line, err)
 		}
-		chained := r.Has("chain")
 		switch {
 		case open != nil:
 			open.Chain = append(open.Chain, r)
-			if !chained {
-				open = nil
-			}
+		case r.ID == 0:
+			return nil, fmt.Errorf("%s:%d: the rule has no id", d.File, d.Line)
 		default:
-			if r.ID == 0 {
-				return nil, fmt.Errorf("%s:%d: the rule has no id", d.File, d.Line)
-			}
-			out = append(out, r)
-			if chained {
-				open = r
-			}
+			out, open = append(out, r), r
+		}
+		if !r.Has("chain") {
+			open = nil
 		}
 	}
 	if open != nil {
@@ -147,12 +142,7 @@ func parseRule(d Directive) (*Rule, error) {
 		r.Op = parseOperator(strings.ReplaceAll(op, `\"`, `"`))
 		actions = strings.TrimLeft(rest, " ")
 	}
-	if n := len(actions); n >= 2 && actions[0] == '"' && actions[n-1] == '"' {
-		actions = actions[1 : n-1]
-	}
-	if actions != "" {
-		r.Actions = parseActions(actions)
-	}
+	r.Actions = parseActions(unquoted(actions, '"'))
 	if id, ok := r.Value("id"); ok {
 		n, err := strconv.Atoi(id)
 		if err != nil {
@@ -161,6 +151,14 @@ func parseRule(d Directive) (*Rule, error) {
 		r.ID = n
 	}
 	return r, nil
+}
+
+// unquoted returns s without the quotes around it, if it has them.
+func unquoted(s string, quote byte) string {
+	if n := len(s); n >= 2 && s[0] == quote && s[n-1] == quote {
+		return s[1 : n-1]
+	}
+	return s
 }
 
 // quoted splits off the string in double quotes at the beginning of s.
@@ -176,15 +174,12 @@ func quoted(s string) (inner, rest string, err error) {
 }
 
 func parseOperator(s string) Operator {
-	var op Operator
-	s, op.Negated = strings.CutPrefix(s, "!")
-	if !strings.HasPrefix(s, "@") {
-		op.Name, op.Arg = "rx", strings.TrimSpace(s)
-		return op
+	s, negated := strings.CutPrefix(s, "!")
+	name, arg := "rx", s
+	if named, ok := strings.CutPrefix(s, "@"); ok {
+		name, arg, _ = strings.Cut(named, " ")
 	}
-	name, arg, _ := strings.Cut(s[1:], " ")
-	op.Name, op.Arg = strings.TrimSpace(name), strings.TrimSpace(arg)
-	return op
+	return Operator{strings.TrimSpace(name), strings.TrimSpace(arg), negated}
 }
 
 // ParseTargets parses VARIABLE|!VARIABLE:key|&VARIABLE:/regex/.
@@ -223,13 +218,10 @@ func ParseTargets(s string) ([]Target, error) {
 			}
 		}
 		out = append(out, t)
-		if s == "" {
-			break
-		}
-		if s[0] != '|' {
+		if s != "" && s[0] != '|' {
 			return nil, fmt.Errorf("unexpected %q after the variable %s", s, t.Name)
 		}
-		s = s[1:]
+		s = strings.TrimPrefix(s, "|")
 	}
 	if len(out) == 0 {
 		return nil, fmt.Errorf("a rule without variables")
@@ -256,19 +248,13 @@ func parseActions(s string) []Action {
 	begin, inQuotes := 0, false
 	add := func(part string) {
 		name, value, _ := strings.Cut(part, ":")
-		value = strings.TrimSpace(value)
-		if n := len(value); n >= 2 && value[0] == '\'' && value[n-1] == '\'' {
-			value = value[1 : n-1]
-		}
 		if name = strings.ToLower(strings.TrimSpace(name)); name != "" {
-			out = append(out, Action{name, value})
+			out = append(out, Action{name, unquoted(strings.TrimSpace(value), '\'')})
 		}
 	}
 	for i := 0; i < len(s); i++ {
-		if i > 0 && s[i-1] == '\\' {
-			continue
-		}
 		switch {
+		case i > 0 && s[i-1] == '\\':
 		case s[i] == '\'':
 			inQuotes = !inQuotes
 		case s[i] == ',' && !inQuotes:
