@@ -31,7 +31,7 @@ var denylisted = bans.FromConfig(bans.Target{}, bans.Block, "the address is on a
 
 // isAllowlisted reports whether an allowlist has the address. Then no ban applies to it.
 func (s *snapshot) isAllowlisted(v *bans.View, client netip.Addr, now time.Time) bool {
-	return s.security.addressLists.Allowed(client) || v.AllowsAddress(client, now)
+	return s.security.addressLists.allow.Contains(client) || v.AllowsAddress(client, now)
 }
 
 // addressBan returns what refuses or delays a request before its credential is known, or nil: an address list, a

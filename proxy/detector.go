@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"net/http"
 	"net/netip"
 	"time"
@@ -63,8 +64,9 @@ func (g *Gateway) feedDetector(req *request) {
 // nor does the address of a trusted proxy, because many clients share it.
 func (g *Gateway) detectorObservation(req *request) detector.Observation {
 	o := detector.Observation{
-		Time: req.start, Tenant: req.tenant, Route: req.record.Route, RequestID: req.record.RequestID, Path: req.path, Signals: req.detectorSignals(),
-		Good: req.record.Status > 0 && req.record.Status < http.StatusBadRequest, Failed: req.record.Status >= http.StatusInternalServerError,
+		Time: req.start, Tenant: req.tenant, Route: req.record.Route, RequestID: req.record.RequestID, Path: req.path,
+		Signals: req.detectorSignals(), Good: req.record.Status > 0 && req.record.Status < http.StatusBadRequest,
+		Failed: req.record.Status >= http.StatusInternalServerError,
 	}
 	if req.identity.Anonymous() { // visitors of a domain must not get its tenant banned
 		o.Tenant = ""
@@ -83,9 +85,7 @@ func (g *Gateway) detectorObservation(req *request) detector.Observation {
 	}
 	if o.Signals&detector.AuthFailure != 0 {
 		o.Agent = req.record.UserAgent
-		if o.Credential = req.credential.Text; o.Credential == "" {
-			o.Credential = single(req.r.Header["Authorization"])
-		}
+		o.Credential = cmp.Or(req.credential.Text, single(req.r.Header["Authorization"]))
 	}
 	return o
 }
@@ -110,7 +110,9 @@ func (g *Gateway) feedDetectorUnparsed(l *listenerHandler, rec *telemetry.Record
 	if snap.listeners[l.address].proxies.networks.Contains(rec.Client) || g.isAllowlisted(snap, rec.Client, rec.Time) {
 		return
 	}
-	g.deps.Detector.Observe(&detector.Observation{Time: rec.Time, Address: rec.Client, RequestID: rec.RequestID, Signals: detector.Malformed})
+	g.deps.Detector.Observe(&detector.Observation{
+		Time: rec.Time, Address: rec.Client, RequestID: rec.RequestID, Signals: detector.Malformed,
+	})
 }
 
 // isAllowlisted reports whether an allowlist has the address now, for requests that were refused before the ban check.
@@ -121,8 +123,8 @@ func (g *Gateway) isAllowlisted(snap *snapshot, client netip.Addr, now time.Time
 
 // logBanHit writes an event for a request to which a ban applies.
 func (g *Gateway) logBanHit(req *request, ban *bans.Entry) {
-	status := map[bans.Action]int{bans.Block: http.StatusForbidden, bans.Challenge: http.StatusTooManyRequests}[ban.Action]
-	ev := req.event(event.Ban, ban.Action.String(), status)
+	statuses := [...]int{bans.Block: http.StatusForbidden, bans.Challenge: http.StatusTooManyRequests, bans.Tarpit: 0}
+	ev := req.event(event.Ban, ban.Action.String(), statuses[ban.Action])
 	ev.Reason, ev.By = ban.Reason, ban.By
 	if ban.Value != "" {
 		ev.Target = ban.Target.String()
@@ -149,8 +151,8 @@ func BanEvents(log *event.Log) func(e *bans.Entry, gone bool) {
 			return
 		}
 		ev := event.Event{
-			Time: time.Now(), Kind: event.BanMade, Action: e.Action.String(), Target: e.Target.String(), Reason: e.Reason, By: e.By,
-			Until: e.Until, Strikes: e.Strikes,
+			Time: time.Now(), Kind: event.BanMade, Action: e.Action.String(), Target: e.Target.String(),
+			Reason: e.Reason, By: e.By, Until: e.Until, Strikes: e.Strikes,
 		}
 		if e.List == bans.Allowed {
 			ev.Action = "allow"

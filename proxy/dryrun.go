@@ -50,14 +50,15 @@ func (g *Gateway) DryRunFirewall(r *crs.Request, tenant string) (DryRun, error) 
 		return DryRun{}, ErrNoRoute
 	}
 	t := DryRun{Route: snap.routes[i].name, Mode: "off"}
-	p := snap.security.routes[i].inspectionFor(tenant)
+	p := snap.security.routes[i].of(tenant).requests
 	if p == nil {
 		return t, nil
 	}
 	if t.Mode = "detect"; p.blocks {
 		t.Mode = "block"
 	}
-	req := request{r: &http.Request{Method: r.Method}, path: path, route: snap.routes[i], service: snap.routes[i].service}
+	route := snap.routes[i]
+	req := request{r: &http.Request{Method: r.Method}, path: path, route: route, service: route.service}
 	r.Formats = req.declaredFormats()
 	t.Threshold, t.Paranoia = p.settings.Threshold, p.paranoia
 	if isCall(r.Header) {

@@ -36,12 +36,13 @@ type keptRequests struct {
 // add keeps the request of a verdict, in place of the oldest ones.
 func (k *keptRequests) add(req *request, v *crs.Verdict) {
 	r := v.Request
-	if !slices.ContainsFunc(v.Findings, func(f crs.Finding) bool { return strings.EqualFold(f.Argument, "REQUEST_HEADERS:Authorization") }) {
+	inCredential := func(f crs.Finding) bool { return strings.EqualFold(f.Argument, "REQUEST_HEADERS:Authorization") }
+	if !slices.ContainsFunc(v.Findings, inCredential) {
 		delete(r.Header, "Authorization")
 	}
 	one := &keptRequest{
-		id: strings.Clone(req.record.RequestID), route: req.record.Route, tenant: strings.Clone(req.tenant), at: req.start,
-		request: r, findings: v.Findings, size: len(r.Target) + len(r.Body) + len(v.Findings)<<10,
+		id: strings.Clone(req.record.RequestID), route: req.record.Route, tenant: strings.Clone(req.tenant),
+		at: req.start, request: r, findings: v.Findings, size: len(r.Target) + len(r.Body) + len(v.Findings)<<10,
 	}
 	for name, values := range r.Header {
 		for _, value := range values {
@@ -97,11 +98,11 @@ func (g *Gateway) ReplayRefused(id string) *Replay {
 	x := &Replay{Route: kept.route, Tenant: kept.tenant, Findings: slices.Clone(kept.findings), Passes: true}
 	for i := range x.Findings {
 		f := &x.Findings[i]
-		f.Part, f.Text = g.withoutSecrets(f.Part), g.shownText(f)
+		f.Part, f.Text = g.deps.AccessLog.Redactor().SafeText(f.Part), g.shownText(f)
 	}
 	snap := g.current.Load()
 	for i, r := range snap.routes {
-		if p := snap.security.routes[i].inspectionFor(kept.tenant); r.name == kept.route && p != nil {
+		if p := snap.security.routes[i].of(kept.tenant).requests; r.name == kept.route && p != nil {
 			var v crs.Verdict
 			x.Needed, v = p.ruleSet.ExceptionsFor(kept.request, p.settings, p.exceptions)
 			x.Passes, x.Limit = !v.Refused, v.Exceeded

@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"net/http"
 	"slices"
 	"strconv"
 
@@ -25,7 +24,7 @@ func (g *Gateway) firewallRecord(action string, v *crs.Verdict) *telemetry.WAFRe
 	rec := &telemetry.WAFRecord{Action: action, Score: v.Score, Limit: v.Exceeded}
 	for _, f := range v.Findings {
 		rec.Rules = append(rec.Rules, f.Rule)
-		rec.Parts = append(rec.Parts, g.withoutSecrets(f.Part))
+		rec.Parts = append(rec.Parts, g.deps.AccessLog.Redactor().SafeText(f.Part)) // even a name may be a secret
 		rec.MaskedMatches = append(rec.MaskedMatches, f.Match)
 		g.deps.Metrics.RuleHit(f.Rule)
 	}
@@ -48,7 +47,8 @@ func (g *Gateway) recordFindings(req *request, p *inspection, v *crs.Verdict, ac
 	}
 	req.record.WAF = g.firewallRecord(action, v)
 	req.record.WAF.Attack = p.modeGiven && v.Refused && isAttack(v.Findings)
-	if !v.Refused && len(v.Findings) == 0 || !p.blocks && (v.Overload || !v.Refused || len(v.Findings) == 0 && !p.modeGiven) {
+	if !v.Refused && len(v.Findings) == 0 ||
+		!p.blocks && (v.Overload || !v.Refused || len(v.Findings) == 0 && !p.modeGiven) {
 		return // only the access log has it, because people read the security log
 	}
 	ev := req.event(event.Firewall, action, 0)
@@ -61,13 +61,7 @@ func (g *Gateway) recordFindings(req *request, p *inspection, v *crs.Verdict, ac
 		ev.Rule, ev.Target, ev.Reason = ruleIDs(v.Findings), v.Findings[0].Part, family
 	}
 	if action == telemetry.WAFBlock {
-		ev.Status = http.StatusForbidden
-		switch {
-		case v.Overload:
-			ev.Status = http.StatusServiceUnavailable
-		case v.Exceeded == "body":
-			ev.Status = http.StatusRequestEntityTooLarge
-		}
+		ev.Status = refusalOf(v).code.status
 	}
 	g.deps.SecurityLog.Write(&ev)
 }
@@ -106,20 +100,8 @@ func isAttack(findings []crs.Finding) bool {
 // ruleIDs lists the rules of findings, as many as fit in a line of the log.
 func ruleIDs(findings []crs.Finding) string {
 	var b []byte
-	for i, f := range findings[:min(len(findings), 8)] {
-		if i > 0 {
-			b = append(b, ' ')
-		}
-		b = strconv.AppendInt(b, int64(f.Rule), 10)
+	for _, f := range findings[:min(len(findings), 8)] {
+		b = strconv.AppendInt(append(b, ' '), int64(f.Rule), 10)
 	}
-	return string(b)
-}
-
-// withoutSecrets redacts a text of the client for logs, because even a parameter's name may be a secret.
-func (g *Gateway) withoutSecrets(text string) string {
-	red := g.deps.AccessLog.Redactor()
-	if red == nil {
-		return text
-	}
-	return string(red.Secrets(nil, []byte(text)))
+	return string(b[1:])
 }

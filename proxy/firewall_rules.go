@@ -16,12 +16,8 @@ type FirewallRule struct {
 
 // FirewallRules returns the rules of all current rule sets, sorted by id.
 func (g *Gateway) FirewallRules() []FirewallRule {
-	snap := g.current.Load()
-	if snap == nil {
-		return nil
-	}
 	all := map[int]FirewallRule{}
-	for _, e := range snap.ruleSets {
+	for _, e := range g.live().ruleSets {
 		if e == nil {
 			continue
 		}

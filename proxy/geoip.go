@@ -1,9 +1,10 @@
 package proxy
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"net/netip"
-	"strconv"
 	"time"
 
 	"sluice/waf/bans"
@@ -14,12 +15,13 @@ import (
 type geoRules struct {
 	countryDB, asnDB *geo.Database
 	refusesAny       bool
-	deny, allow      map[string]*bans.Entry // by country; a nil allow means every country
+	deny, allow      map[string]*bans.Entry // by country; an empty allow means every country
 	denyASN          map[string]*bans.Entry
 }
 
 // countryNotServed stands in for a ban when a country is not on the list of allowed ones.
-var countryNotServed = bans.FromConfig(bans.Target{}, bans.Block, "the country is not one of those that are served", endOfTime)
+var countryNotServed = bans.FromConfig(bans.Target{}, bans.Block, "the country is not one of those that are served",
+	endOfTime)
 
 // endOfTime is the end of bans and credentials that do not expire.
 var endOfTime = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -29,16 +31,11 @@ func (r *geoRules) banFor(c *bans.Caller) *bans.Entry {
 	if r == nil || !r.refusesAny {
 		return nil
 	}
-	if e := r.deny[c.Country]; e != nil {
-		return e
-	}
-	if e := r.denyASN[c.ASN]; e != nil {
-		return e
-	}
-	if r.allow != nil && r.allow[c.Country] == nil {
+	e := cmp.Or(r.deny[c.Country], r.denyASN[c.ASN])
+	if e == nil && len(r.allow) > 0 && r.allow[c.Country] == nil {
 		return countryNotServed
 	}
-	return nil
+	return e
 }
 
 // GeoIP returns the country and the autonomous system of an address from the current databases, "" if unknown.
@@ -69,22 +66,15 @@ func (c *compiler) compileGeoIP() {
 		p.asnDB, err = c.g.deps.GeoIP.Open(conf.ASN)
 		c.fault("waf.geo.asn", err)
 	}
-	p.deny = geoBans(bans.Country, conf.Deny)
-	p.allow = geoBans(bans.Country, conf.Allow)
-	var numbers []string
-	for _, n := range conf.DenyASN {
-		numbers = append(numbers, strconv.Itoa(n))
-	}
-	p.denyASN = geoBans(bans.ASN, numbers)
+	p.deny, p.allow = geoBans(bans.Country, conf.Deny), geoBans(bans.Country, conf.Allow)
+	p.denyASN = geoBans(bans.ASN, conf.DenyASN)
 	c.out.geoIP = p
 }
 
-func geoBans(kind bans.Kind, values []string) map[string]*bans.Entry {
-	if len(values) == 0 {
-		return nil
-	}
+func geoBans[T string | int](kind bans.Kind, values []T) map[string]*bans.Entry {
 	m := make(map[string]*bans.Entry, len(values))
-	for _, v := range values {
+	for _, value := range values {
+		v := fmt.Sprint(value)
 		m[v] = bans.FromConfig(bans.Target{Kind: kind, Value: v}, bans.Block, "refused by waf.geo", endOfTime)
 	}
 	return m

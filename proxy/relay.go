@@ -24,7 +24,7 @@ func (g *Gateway) relay(req *request) {
 	defer in.Close()
 	defer req.abortOnPanic()
 	var body heldResponse
-	p := req.snapshot.security.routes[req.route.index].responsesFor(req.tenant)
+	p := req.inspections().responses
 	if p != nil || req.route.response != nil {
 		defer body.release(g)
 	}

@@ -39,7 +39,7 @@ func (g *Gateway) prepareRequest(req *request) *refusal {
 	for _, f := range rt.setHeaders {
 		(*requestHeader)(req).set(f.Name, f.Value) // in place of what the gateway would say
 	}
-	if accepted := r.Header["Accept-Encoding"]; accepted != nil && req.snapshot.security.routes[rt.index].responsesFor(req.tenant) != nil {
+	if accepted := r.Header["Accept-Encoding"]; accepted != nil && req.inspections().responses != nil {
 		(*requestHeader)(req).set("Accept-Encoding", readableCoding(accepted))
 	}
 

@@ -5,50 +5,58 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 
 	"sluice/conf"
+	"sluice/internal/netset"
 	"sluice/store"
 	"sluice/telemetry"
-	"sluice/waf/addresslist"
 	"sluice/waf/crs"
 )
 
 // security has the address lists and says how requests are inspected, by the configuration and the operators'
 // policies. It is part of the snapshot.
 type security struct {
-	addressLists addresslist.Lists // of all routes
-	routes       []routeSecurity   // by the route's index
+	addressLists addressLists    // of all routes
+	routes       []routeSecurity // by the route's index
 }
+
+// addressLists are networks that are denied, and networks that are never denied, however many lists deny them.
+type addressLists struct{ deny, allow netset.Set }
+
+func newAddressLists(deny, allow []netip.Prefix) addressLists {
+	return addressLists{netset.New(deny), netset.New(allow)}
+}
+
+// Denied reports whether requests from a are refused.
+func (l addressLists) Denied(a netip.Addr) bool { return l.deny.Contains(a) && !l.allow.Contains(a) }
 
 // routeSecurity is the part of security for one route.
 type routeSecurity struct {
-	addressLists      addresslist.Lists
-	inspection        *inspection            // nil: not inspected
-	tenantInspections map[string]*inspection // by tenant, where it differs
-
-	responses       *responseInspection            // nil: answers are not inspected
-	tenantResponses map[string]*responseInspection // by tenant, where it differs
+	addressLists addressLists
+	all          inspections
+	byTenant     map[string]inspections // where they differ
 }
 
-// responsesFor returns how answers to a tenant are inspected, or nil if they are not.
-func (s *routeSecurity) responsesFor(tenant string) *responseInspection {
-	if tenant != "" && s.tenantResponses != nil {
-		if p, ok := s.tenantResponses[tenant]; ok {
-			return p
-		}
-	}
-	return s.responses
+// inspections say how requests and answers are inspected; nil means that they are not.
+type inspections struct {
+	requests  *inspection
+	responses *responseInspection
 }
 
-// inspectionFor returns how requests of a tenant are inspected, or nil if they are not.
-func (s *routeSecurity) inspectionFor(tenant string) *inspection {
-	if tenant != "" && s.tenantInspections != nil {
-		if p, ok := s.tenantInspections[tenant]; ok {
-			return p
+func (s *routeSecurity) of(tenant string) inspections {
+	if len(s.byTenant) > 0 && tenant != "" {
+		if own, ok := s.byTenant[tenant]; ok {
+			return own
 		}
 	}
-	return s.inspection
+	return s.all
+}
+
+// inspections returns those of the request's route and tenant.
+func (req *request) inspections() inspections {
+	return req.snapshot.security.routes[req.route.index].of(req.tenant)
 }
 
 // securityPolicies are the operators' address lists and security rules, by name. Maps are immutable.
@@ -115,11 +123,11 @@ func (g *Gateway) compileSecurityPolicies(snap *snapshot) {
 // compileSecurity compiles the address lists and how each route is inspected. If d is nil, it uses only the
 // configuration.
 func (c *compiler) compileSecurity(d *securityPolicies) {
-	if d == nil {
-		d = new(securityPolicies)
-	}
-	lists := slices.SortedFunc(maps.Values(d.lists), func(a, b store.AddressList) int { return cmp.Compare(a.Name, b.Name) })
-	rules := slices.SortedFunc(maps.Values(d.rules), func(a, b store.SecurityRule) int { return cmp.Compare(a.Name, b.Name) })
+	d = cmp.Or(d, new(securityPolicies))
+	lists := slices.Collect(maps.Values(d.lists))
+	rules := slices.SortedFunc(maps.Values(d.rules), func(a, b store.SecurityRule) int {
+		return cmp.Or(cmp.Compare(specificity(a), specificity(b)), cmp.Compare(a.Name, b.Name))
+	})
 	if c.out.ruleSets == nil {
 		c.out.ruleSets, c.out.ruleSetsByProfile = make(map[string]*crs.RuleSet), make(map[string]*crs.RuleSet)
 	}
@@ -129,18 +137,18 @@ func (c *compiler) compileSecurity(d *securityPolicies) {
 	if w := &c.doc.WAF; c.doc.Kubernetes != nil && w.Mode != "off" {
 		c.ruleSet(requestProfile(w, w.Paranoia)) // also without routes, so that the next one need not wait for it
 	}
-	s := security{addressLists: addressListsOf(c.doc.WAF.IP, lists, nil), routes: make([]routeSecurity, len(c.out.routes))}
+	s := security{addressLists: addressListsOf(c.doc.WAF.IP, lists, nil)}
 	for i, r := range c.out.routes {
 		route := &c.doc.Routes[i]
-		s.routes[i] = routeSecurity{addressLists: addressListsOf(route.IP, lists, r)}
-		c.compileInspections(&s.routes[i], r, route, rules)
+		all, byTenant := c.compileInspections(r, route, rules)
+		s.routes = append(s.routes, routeSecurity{addressListsOf(route.IP, lists, r), all, byTenant})
 	}
 	c.out.security = s
 }
 
 // addressListsOf returns the networks of the configuration and of the operators' lists for r. If r is nil, these
 // are the lists for all routes.
-func addressListsOf(file conf.IPLists, lists []store.AddressList, r *route) addresslist.Lists {
+func addressListsOf(file conf.IPLists, lists []store.AddressList, r *route) addressLists {
 	deny, allow := conf.NetPrefixes(file.Deny), conf.NetPrefixes(file.Allow)
 	for _, l := range lists {
 		switch {
@@ -151,91 +159,85 @@ func addressListsOf(file conf.IPLists, lists []store.AddressList, r *route) addr
 			deny = append(deny, l.Networks...)
 		}
 	}
-	return addresslist.New(deny, allow)
+	return newAddressLists(deny, allow)
 }
 
 // isNamed reports whether name is the name or the path of the route.
 func (r *route) isNamed(name string) bool { return r.name == name || r.path == name }
 
-// compileInspections compiles how one route is inspected.
-func (c *compiler) compileInspections(s *routeSecurity, r *route, route *conf.Route, rules []store.SecurityRule) {
-	w, route, excluded := withSecurityRules(&c.doc.WAF, r, route, rules)
-	s.inspection, s.responses = c.inspection(w, route, excluded, ""), c.responseInspection(w, route, excluded, "")
-	tenants := make(map[string]bool)
-	for name := range w.Tenants {
-		tenants[name] = true
+// compileInspections compiles how one route is inspected: in general, and for the tenants with settings of their own.
+func (c *compiler) compileInspections(
+	r *route, route *conf.Route, rules []store.SecurityRule,
+) (all inspections, byTenant map[string]inspections) {
+	f := c.firewallOf(r, route, rules)
+	compile := func(tenant string) inspections {
+		return inspections{c.inspection(f, tenant), c.responseInspection(f, tenant)}
 	}
-	for _, x := range w.Exclude {
-		if x.Tenant != "" && exclusionHolds(x, route) {
-			tenants[x.Tenant] = true
+	all, byTenant = compile(""), map[string]inspections{}
+	tenants := slices.Collect(maps.Keys(f.Tenants))
+	for _, x := range f.exclusions {
+		tenants = append(tenants, x.tenant)
+	}
+	for _, name := range tenants {
+		if _, done := byTenant[name]; !done && name != "" {
+			byTenant[name] = compile(name)
 		}
 	}
-	for _, x := range excluded {
-		if x.Tenant != "" {
-			tenants[x.Tenant] = true
-		}
-	}
-	for name := range tenants {
-		if s.tenantInspections == nil {
-			s.tenantInspections, s.tenantResponses = make(map[string]*inspection, len(tenants)), make(map[string]*responseInspection, len(tenants))
-		}
-		s.tenantInspections[name], s.tenantResponses[name] = c.inspection(w, route, excluded, name), c.responseInspection(w, route, excluded, name)
-	}
+	return all, byTenant
 }
 
-// withSecurityRules returns the firewall's settings for a route, changed by the operators' rules, and the
-// exclusions among these rules. Rules for everybody are applied first, then those for the route, then those for
-// tenants, so that the more specific one wins.
-func withSecurityRules(w *conf.WAF, r *route, route *conf.Route, rules []store.SecurityRule) (*conf.WAF, *conf.Route, []store.SecurityRule) {
-	var own, excluded []store.SecurityRule
+// routeFirewall has the firewall's settings for one route, with the operators' rules.
+type routeFirewall struct {
+	conf.WAF
+	route      conf.RouteWAF // takes precedence where it is not zero
+	exclusions []exclusion
+}
+
+// exclusion is an exception for a tenant, or for all if that is empty.
+type exclusion struct {
+	crs.Exception
+	tenant  string
+	path    string // where a fault is reported
+	unknown error  // the fault when no rule has its id or tag
+}
+
+// specificity orders the operators' rules: those for everybody come first, then those for a route, then those for
+// tenants, so that the more specific one wins. Exclusions add up, and stay in the order of their names.
+func specificity(x store.SecurityRule) int {
+	if x.Excludes() {
+		return 0
+	}
+	return min(len(x.Route), 1) + 2*min(len(x.Tenant), 1)
+}
+
+// firewallOf returns the settings of a route. The rules are in the order of their specificity.
+func (c *compiler) firewallOf(r *route, route *conf.Route, rules []store.SecurityRule) *routeFirewall {
+	f := &routeFirewall{WAF: c.doc.WAF, route: *cmp.Or(route.WAF, new(conf.RouteWAF))}
+	f.Tenants = map[string]conf.WAFTenant{}
+	maps.Copy(f.Tenants, c.doc.WAF.Tenants)
+	for i, x := range f.Exclude {
+		if x.Route == "" || x.Route == route.Path || x.Route == route.Name {
+			f.exclusions = append(f.exclusions, exclusion{crs.Exception{Rule: x.Rule, Tag: x.Tag, Argument: x.Argument},
+				x.Tenant, fmt.Sprintf("waf.exclude[%d]", i), errors.New("no rule has this id or tag")})
+		}
+	}
 	for _, x := range rules {
 		switch {
 		case x.Route != "" && !r.isNamed(x.Route):
 		case x.Excludes():
-			excluded = append(excluded, x)
-		default:
-			own = append(own, x)
-		}
-	}
-	if len(own) == 0 {
-		return w, route, excluded
-	}
-	waf, at := *w, *route
-	waf.Tenants = maps.Clone(w.Tenants)
-	if waf.Tenants == nil {
-		waf.Tenants = map[string]conf.WAFTenant{}
-	}
-	if at.WAF != nil {
-		copied := *at.WAF
-		at.WAF = &copied
-	}
-	special := func(x store.SecurityRule) int {
-		n := 0
-		if x.Route != "" {
-			n++
-		}
-		if x.Tenant != "" {
-			n += 2
-		}
-		return n
-	}
-	slices.SortStableFunc(own, func(a, b store.SecurityRule) int { return special(a) - special(b) })
-	for _, x := range own {
-		switch {
+			f.exclusions = append(f.exclusions, exclusion{crs.Exception{Rule: x.Rule, Tag: x.Tag, Argument: x.Argument},
+				x.Tenant, "waf", fmt.Errorf("security rule %s: no rule of the firewall has this id or tag", x.Name)})
 		case x.Tenant != "":
-			of := waf.Tenants[x.Tenant]
+			of := f.Tenants[x.Tenant]
 			of.Mode, of.Threshold = cmp.Or(x.Mode, of.Mode), cmp.Or(x.Threshold, of.Threshold)
-			waf.Tenants[x.Tenant] = of
+			f.Tenants[x.Tenant] = of
 		case x.Route != "":
-			if at.WAF == nil {
-				at.WAF = new(conf.RouteWAF)
-			}
-			at.WAF.Mode, at.WAF.Threshold = cmp.Or(x.Mode, at.WAF.Mode), cmp.Or(x.Threshold, at.WAF.Threshold)
+			f.route.Mode, f.route.Threshold = cmp.Or(x.Mode, f.route.Mode), cmp.Or(x.Threshold, f.route.Threshold)
 		default:
-			waf.Mode, waf.Threshold = cmp.Or(x.Mode, waf.Mode), cmp.Or(x.Threshold, waf.Threshold)
+			f.Mode, f.Threshold = cmp.Or(x.Mode, f.Mode), cmp.Or(x.Threshold, f.Threshold)
 		}
 	}
-	return &waf, &at, excluded
+	return f
 }
 
 // CountSecurityPolicies counts the operators' address lists and security rules.
@@ -248,12 +250,8 @@ func (g *Gateway) CountSecurityPolicies() (lists, rules int) {
 // CheckExclusion returns an error if no current rule set has the rule, or a rule with the tag. It returns nil if
 // there is no rule set, because nothing is inspected.
 func (g *Gateway) CheckExclusion(rule int, tag string) error {
-	snap := g.current.Load()
-	if snap == nil {
-		return nil
-	}
 	asked := false
-	for _, e := range snap.ruleSets {
+	for _, e := range g.live().ruleSets {
 		if e == nil {
 			continue
 		}
@@ -267,7 +265,5 @@ func (g *Gateway) CheckExclusion(rule int, tag string) error {
 	case tag != "":
 		return fmt.Errorf("no rule of the firewall has the tag %s", tag)
 	}
-	return errNoRule
+	return errors.New("the firewall has no rule with this id")
 }
-
-var errNoRule = errors.New("the firewall has no rule with this id")

@@ -1,7 +1,7 @@
 package proxy
 
 import (
-	"crypto/tls"
+	"cmp"
 	"fmt"
 	"mime"
 	"net/http"
@@ -49,14 +49,14 @@ func (g *Gateway) validate(req *request) *refusal {
 		return ref
 	}
 	r := openapi.Request{
-		Query: req.serviceQuery(), Host: req.r.Host, Header: req.r.Header, IsGatewayField: req.route.written.Has, HasBody: body, Media: media,
-		Unread: unread,
+		Query: req.serviceQuery(), Host: req.r.Host, Header: req.r.Header, IsGatewayField: req.route.written.Has,
+		HasBody: body, Media: media, Unread: unread,
 	}
 	if reads && !unread {
 		r.Body = req.buffered.text()
 		if media == "multipart/form-data" {
-			_, parameters, _ := mime.ParseMediaType(single(req.r.Header["Content-Type"])) // without a boundary it is not a form
-			r.Boundary = parameters["boundary"]
+			_, parameters, _ := mime.ParseMediaType(single(req.r.Header["Content-Type"]))
+			r.Boundary = parameters["boundary"] // without one it is not a form
 		}
 	}
 	return g.judgeFaults(req, rules, found.Check(&r), unread)
@@ -137,14 +137,16 @@ func (g *Gateway) judgeFaults(req *request, rules *openAPIRules, faults []openap
 // undocumented handles a path or method that the document does not mention. WebSockets and CORS preflights pass,
 // because documents do not describe them.
 func (g *Gateway) undocumented(req *request, c *openAPIRules, found *openapi.Found) *refusal {
-	if !c.strict || req.r.Method == http.MethodOptions || req.r.Method == http.MethodGet && strings.EqualFold(upgradeOf(req.r), "websocket") {
+	if !c.strict || req.r.Method == http.MethodOptions ||
+		req.r.Method == http.MethodGet && strings.EqualFold(upgradeOf(req.r), "websocket") {
 		return nil
 	}
 	kind, ref := "path", refuse(codeNoOperation)
 	if found.Allow != "" {
 		kind, ref = "method", refusedMethod
 	}
-	g.recordInvalid(req, c, []openapi.Fault{{In: kind, Type: "undocumented", Detail: "is not in the service's document"}})
+	fault := openapi.Fault{In: kind, Type: "undocumented", Detail: "is not in the service's document"}
+	g.recordInvalid(req, c, []openapi.Fault{fault})
 	if !c.refuses {
 		return nil
 	}
@@ -160,18 +162,12 @@ func (g *Gateway) recordInvalid(req *request, c *openAPIRules, faults []openapi.
 	if c.refuses {
 		action, status = "refuse", http.StatusUnprocessableEntity
 	}
-	operation := req.record.Operation
-	if operation == "" {
-		operation = "none"
-	}
+	operation := cmp.Or(req.record.Operation, "none")
 	g.deps.Metrics.Invalid(req.service.Name(), operation, action)
 	f := faults[0]
 	target := f.In
-	switch {
-	case f.Pointer != "":
-		target += " " + f.Pointer
-	case f.Name != "":
-		target += " " + f.Name
+	if place := cmp.Or(f.Pointer, f.Name); place != "" {
+		target += " " + place
 	}
 	ev := req.event(event.Validation, action, status)
 	ev.Rule, ev.Target, ev.Reason = f.Type, target, "not as the document says: "+operation
@@ -187,7 +183,6 @@ func (c *compiler) compileOpenAPI(name string, s *conf.Service) *openAPIRules {
 	}
 	from := openapi.Location{Service: name, File: o.File, Interval: o.Refresh.Std()}
 	path := "services." + name + ".openapi"
-	address := o.URL
 	switch {
 	case o.File != "":
 	case o.URL == "auto":
@@ -195,24 +190,16 @@ func (c *compiler) compileOpenAPI(name string, s *conf.Service) *openAPIRules {
 			from.URLs = append(from.URLs, strings.TrimSuffix(u.URL, "/")+"/openapi.json")
 		}
 		from.Host = s.Host
-		if len(s.Upstreams) > 0 {
-			address = s.Upstreams[0].URL
-		}
 	default:
 		from.URLs = []string{o.URL}
 	}
-	if make := c.g.deps.UpstreamTLS; make != nil && o.URL == "auto" && strings.HasPrefix(address, "https://") {
-		var settings conf.UpstreamTLS
-		if s.TLS != nil {
-			settings = *s.TLS
-		}
-		var config *tls.Config
-		config, err := make(settings, "")
-		if err != nil {
+	secure := o.URL == "auto" && len(from.URLs) > 0 && strings.HasPrefix(from.URLs[0], "https://")
+	if secure && c.g.deps.UpstreamTLS != nil {
+		var err error
+		if from.TLS, err = c.g.deps.UpstreamTLS(*cmp.Or(s.TLS, new(conf.UpstreamTLS)), ""); err != nil {
 			c.fault(path, err)
 			return nil
 		}
-		from.TLS = config
 	}
 	source, err := c.g.deps.OpenAPI.Open(from)
 	if err != nil {
@@ -228,7 +215,8 @@ func (c *compiler) compileOpenAPI(name string, s *conf.Service) *openAPIRules {
 		}
 	}
 	return &openAPIRules{
-		source: source, checks: o.Validate != "off", refuses: o.Validate == "enforce" || o.Validate == "requests", strict: o.Undocumented != "pass",
+		source: source, checks: o.Validate != "off", strict: o.Undocumented != "pass",
+		refuses: o.Validate == "enforce" || o.Validate == "requests",
 	}
 }
 

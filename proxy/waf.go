@@ -25,15 +25,12 @@ type inspection struct {
 // inspect passes the request to the firewall. Where that blocks, a body that is inspected is read into a buffer, up
 // to the limit, and forwarded from there, so that there is only one copy. The answer names no rule.
 func (g *Gateway) inspect(req *request) *refusal {
-	p := req.snapshot.security.routes[req.route.index].inspectionFor(req.tenant)
+	p := req.inspections().requests
 	if p == nil {
 		return nil
 	}
-	r := crs.Request{
-		Client: req.origin.client, Method: req.r.Method, Target: req.inspectedTarget(), Proto: req.r.Proto,
-		Host: req.r.Host, Header: req.r.Header, Waiter: req.r,
-		Formats: req.declaredFormats(),
-	}
+	r := req.inspectedHead()
+	r.Formats = req.declaredFormats()
 	switch {
 	case !hasBody(req.r):
 		return g.inspectHead(req, p, &r)
@@ -110,7 +107,8 @@ func (g *Gateway) inspectWithBody(req *request, p *inspection, r *crs.Request) (
 		return nil
 	}
 	ref = g.actOnVerdict(req, p, &v)
-	if ref != nil && ref.code == codeBlocked && whole && held.decoded == nil && inspectedCodings(h).compression != noCoding {
+	if ref != nil && ref.code == codeBlocked && whole && held.decoded == nil &&
+		inspectedCodings(h).compression != noCoding {
 		return refusedCoding
 	}
 	return ref
@@ -208,13 +206,17 @@ func (i *inspection) refuses(v *crs.Verdict) bool {
 	return v.Refused && i.blocks && !(v.Overload && i.forwardsOnOverload)
 }
 
-// inspectedTarget returns the request-target in origin form as it came, because rules look at what the client
-// wrote, before normalisation.
-func (req *request) inspectedTarget() string {
-	if uri := req.r.RequestURI; strings.HasPrefix(uri, "/") {
-		return uri
+// inspectedHead returns the request without its body. Its target is in origin form as it came, because rules look at
+// what the client wrote, before normalisation.
+func (req *request) inspectedHead() crs.Request {
+	r, target := req.r, req.r.RequestURI
+	if !strings.HasPrefix(target, "/") {
+		target = r.URL.RequestURI()
 	}
-	return req.r.URL.RequestURI()
+	return crs.Request{
+		Client: req.origin.client, Method: r.Method, Target: target, Proto: r.Proto, Host: r.Host, Header: r.Header,
+		Waiter: r,
+	}
 }
 
 // alwaysReads reports whether a body with this header is inspected, whatever its content.

@@ -122,7 +122,8 @@ func (a *asyncInspection) keep(b []byte) (full, keeps bool) {
 		size = len(a.call.kept)
 		full = size > a.p.settings.Limits.Body+envelope
 	} else {
-		if sniffs && !a.p.mayRead(a.r.Header, append(slices.Clip(a.copied.Text(true)), b[:min(len(b), sniffBytes)]...)) {
+		begin := b[:min(len(b), sniffBytes)]
+		if sniffs && !a.p.mayRead(a.r.Header, append(slices.Clip(a.copied.Text(true)), begin...)) {
 			return false, false
 		}
 		_, _ = a.copied.Write(b)

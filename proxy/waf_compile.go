@@ -1,63 +1,25 @@
 package proxy
 
 import (
-	"errors"
-	"fmt"
+	"cmp"
 	"runtime"
 	"slices"
 	"time"
 
 	"sluice/conf"
-	"sluice/store"
 	"sluice/telemetry"
 	"sluice/waf/crs"
 )
 
-// exclusionHolds reports whether an exclusion applies to a route.
-func exclusionHolds(x conf.WAFExclusion, r *conf.Route) bool {
-	return x.Route == "" || x.Route == r.Path || x.Route == r.Name && r.Name != ""
-}
-
 // inspection compiles how one route's requests are inspected: for one tenant, or for all others if tenant is
-// empty. The more specific setting wins. excluded are the operators' exclusions for the route.
-func (c *compiler) inspection(w *conf.WAF, r *conf.Route, excluded []store.SecurityRule, tenant string) *inspection {
-	mode, threshold, paranoia := w.Mode, w.Threshold, w.Paranoia
-	asked := mode == "block" || c.doc.Given("waf.mode")
-	limits := crs.Limits{
-		Body: int(w.Limits.Body), Arguments: w.Limits.Arguments, NameLength: int(w.Limits.NameLength), Depth: w.Limits.Depth, Parts: w.Limits.Parts,
-		DTD: w.Limits.DTD == "pass", Work: int(w.Limits.CPU),
-	}
-	over, expects := w.Limits.Over, ""
-	if x := r.WAF; x != nil {
-		expects = x.Expects
-		if x.Mode != "" {
-			mode, asked = x.Mode, true
-		}
-		if x.Threshold > 0 {
-			threshold = x.Threshold
-		}
-		if x.Paranoia > 0 {
-			paranoia = x.Paranoia
-		}
-		if x.Body > 0 {
-			limits.Body = int(x.Body)
-		}
-		if x.Over != "" {
-			over = x.Over
-		}
-	}
-	if t, ok := w.Tenants[tenant]; ok && tenant != "" {
-		if t.Mode != "" {
-			mode, asked = t.Mode, true
-		}
-		if t.Threshold > 0 {
-			threshold = t.Threshold
-		}
-	}
+// empty. The more specific setting wins.
+func (c *compiler) inspection(f *routeFirewall, tenant string) *inspection {
+	route, own := &f.route, f.of(tenant)
+	mode, paranoia := cmp.Or(own.Mode, route.Mode, f.Mode), cmp.Or(route.Paranoia, f.Paranoia)
 	if mode != "detect" && mode != "block" {
 		return nil
 	}
-	e := c.ruleSet(requestProfile(w, paranoia))
+	e := c.ruleSet(requestProfile(&f.WAF, paranoia))
 	if e == nil {
 		return nil
 	}
@@ -65,39 +27,41 @@ func (c *compiler) inspection(w *conf.WAF, r *conf.Route, excluded []store.Secur
 	if mode == "detect" {
 		gate = gate.NonBlocking()
 	}
-	exceptions := c.exceptions(e, w, r, excluded, tenant)
+	l, exceptions := &f.Limits, c.exceptions(e, f, tenant)
 	return &inspection{
-		ruleSet: e, paranoia: paranoia, modeGiven: asked, blocks: mode == "block", forwardsLarge: over == "pass", forwardsOnOverload: w.Engine.Overload == "pass",
-		settings:   crs.Settings{Threshold: threshold, Limits: limits, Exceptions: e.Except(exceptions), Gate: gate, Expects: expects},
-		exceptions: exceptions,
+		ruleSet: e, paranoia: paranoia, blocks: mode == "block", exceptions: exceptions,
+		modeGiven:     mode == "block" || own.Mode != "" || route.Mode != "" || c.doc.Given("waf.mode"),
+		forwardsLarge: cmp.Or(route.Over, l.Over) == "pass", forwardsOnOverload: f.Engine.Overload == "pass",
+		settings: crs.Settings{
+			Threshold:  cmp.Or(own.Threshold, route.Threshold, f.Threshold),
+			Exceptions: e.Except(exceptions), Gate: gate, Expects: route.Expects,
+			Limits: crs.Limits{
+				Body: int(cmp.Or(route.Body, l.Body)), Arguments: l.Arguments, NameLength: int(l.NameLength),
+				Depth: l.Depth, Parts: l.Parts, DTD: l.DTD == "pass", Work: int(l.CPU),
+			},
+		},
 	}
+}
+
+// of returns the settings of a tenant. The empty name, which stands for all others, has none.
+func (f *routeFirewall) of(tenant string) (own conf.WAFTenant) {
+	if tenant != "" {
+		own = f.Tenants[tenant]
+	}
+	return own
 }
 
 // exceptions returns the rules that do not apply on a route for a tenant.
-func (c *compiler) exceptions(e *crs.RuleSet, w *conf.WAF, r *conf.Route, excluded []store.SecurityRule, tenant string) (except []crs.Exception) {
-	for i, x := range w.Exclude {
-		if !exclusionHolds(x, r) || x.Tenant != "" && x.Tenant != tenant {
-			continue
+func (c *compiler) exceptions(e *crs.RuleSet, f *routeFirewall, tenant string) (except []crs.Exception) {
+	for _, x := range f.exclusions {
+		if x.tenant == "" || x.tenant == tenant {
+			if except = append(except, x.Exception); !e.Knows(x.Rule, x.Tag) {
+				c.fault(x.path, x.unknown)
+			}
 		}
-		if !e.Knows(x.Rule, x.Tag) {
-			c.fault(fmt.Sprintf("waf.exclude[%d]", i), errNoRuleOrTag)
-		}
-		except = append(except, crs.Exception{Rule: x.Rule, Tag: x.Tag, Argument: x.Argument})
-	}
-	for _, x := range excluded {
-		if x.Tenant != "" && x.Tenant != tenant {
-			continue
-		}
-		if !e.Knows(x.Rule, x.Tag) {
-			c.fault("waf", fmt.Errorf("security rule %s: no rule of the firewall has this id or tag", x.Name))
-		}
-		except = append(except, crs.Exception{Rule: x.Rule, Tag: x.Tag, Argument: x.Argument})
 	}
 	return except
 }
-
-// errNoRuleOrTag refuses an exclusion that matches no rule.
-var errNoRuleOrTag = errors.New("no rule has this id or tag")
 
 // inspectionGate limits concurrent inspections. It has the settings that it was made from.
 type inspectionGate struct {
@@ -107,13 +71,10 @@ type inspectionGate struct {
 
 // gate returns the current gate if its settings are the same, or else a new one.
 func (c *compiler) gate(w *conf.WAFEngine) *inspectionGate {
-	if live := c.g.current.Load(); live != nil && live.gate != nil && live.gate.settings == *w {
-		return live.gate
+	if live := c.g.live().gate; live != nil && live.settings == *w {
+		return live
 	}
-	slots := w.Concurrency
-	if slots == 0 {
-		slots = max(1, runtime.GOMAXPROCS(0)/2)
-	}
+	slots := cmp.Or(w.Concurrency, max(1, runtime.GOMAXPROCS(0)/2))
 	return &inspectionGate{crs.NewGate(slots, time.Duration(w.Time)), *w}
 }
 
@@ -131,7 +92,8 @@ type EarlyRuleSet struct {
 // waits for it. It returns nil if there is none, or if it depends on files.
 func BeginRuleSet(doc *conf.Document) *EarlyRuleSet {
 	w := &doc.WAF
-	if w.Mode == "off" || len(w.Rules) > 0 || !slices.ContainsFunc(doc.Routes, func(r conf.Route) bool { return r.WAF == nil }) {
+	isPlain := func(r conf.Route) bool { return r.WAF == nil }
+	if w.Mode == "off" || len(w.Rules) > 0 || !slices.ContainsFunc(doc.Routes, isPlain) {
 		return nil
 	}
 	early := &EarlyRuleSet{requestProfile(w, w.Paranoia), make(chan *crs.RuleSet, 1)}
@@ -166,20 +128,15 @@ func (c *compiler) ruleSet(p crs.Profile) (e *crs.RuleSet) {
 	if e, ok := c.out.ruleSets[key]; ok {
 		return e
 	}
-	if live := c.g.current.Load(); live != nil && live.ruleSets[key] != nil {
-		c.out.ruleSets[key] = live.ruleSets[key]
-		return c.out.ruleSets[key]
+	defer func() { c.out.ruleSets[key] = e }()
+	if e := c.g.live().ruleSets[key]; e != nil {
+		return e
 	}
 	if e = c.g.deps.RuleSet.take(p); e == nil {
-		e, err = crs.NewRuleSet(p)
-	}
-	c.fault("waf.rules", err)
-	if err != nil {
-		e = nil
-	}
-	c.out.ruleSets[key] = e
-	if e == nil {
-		return nil
+		if e, err = crs.NewRuleSet(p); err != nil {
+			c.fault("waf.rules", err)
+			return nil
+		}
 	}
 	for _, o := range e.Unfiltered() {
 		c.g.deps.Log.Warn("a firewall rule sends every request to the engine", "rule", o.ID, telemetry.KeyError, o.Why)

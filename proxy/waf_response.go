@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"sluice/conf"
-	"sluice/store"
 	"sluice/waf/crs"
 )
 
@@ -87,11 +86,9 @@ func (g *Gateway) inspectResponse(req *request, p *responseInspection, h *heldRe
 	if why != "" {
 		body = nil // a part of the body would look like all of it
 	}
-	r := crs.Request{
-		Client: req.origin.client, Method: req.r.Method, Target: req.inspectedTarget(), Proto: req.r.Proto, Host: req.r.Host, Header: req.r.Header, Waiter: req.r,
-	}
-	begin := time.Now()
-	v := p.ruleSet.InspectResponse(&crs.Response{Request: &r, Status: in.Status, Header: in.Header, Body: body}, &p.settings)
+	r, begin := req.inspectedHead(), time.Now()
+	answer := crs.Response{Request: &r, Status: in.Status, Header: in.Header, Body: body}
+	v := p.ruleSet.InspectResponse(&answer, &p.settings)
 	g.deps.Metrics.InspectedResponse(time.Since(begin))
 	switch {
 	case v.Overload && req.r.Context().Err() != nil:
@@ -102,7 +99,7 @@ func (g *Gateway) inspectResponse(req *request, p *responseInspection, h *heldRe
 	case why != "":
 		v.Exceeded = why
 	}
-	if !v.Refused && v.Exceeded == "" && len(v.Findings) == 0 {
+	if !isNotable(&v) {
 		return nil, nil
 	}
 	withheld := p.blocks && (v.Refused || v.Exceeded != "" && p.blocksUninspected)
@@ -127,10 +124,9 @@ func (h *heldResponse) fill(g *Gateway, from io.Reader, length int64, p *respons
 		h.buf = make([]byte, 0, n+1)
 	}
 	for {
-		if len(h.buf) == cap(h.buf) {
-			if size := max(2*len(h.buf), 4<<10); size > maxPooledBody && h.reserved == 0 && !h.reserve(g, 2*p.maxBody, p.maxMemory) {
-				return uninspectedMemory, nil
-			}
+		outgrowsPool := len(h.buf) == cap(h.buf) && max(2*len(h.buf), 4<<10) > maxPooledBody
+		if outgrowsPool && h.reserved == 0 && !h.reserve(g, 2*p.maxBody, p.maxMemory) {
+			return uninspectedMemory, nil
 		}
 		err := h.readOnce(from.Read)
 		switch {
@@ -194,33 +190,29 @@ func (req *request) writeResponse(h *heldResponse) (n int64, err error) {
 
 // responseInspection compiles how one route's answers are inspected: for one tenant, or for all others if tenant
 // is empty. Exclusions of an argument concern only requests.
-func (c *compiler) responseInspection(w *conf.WAF, r *conf.Route, excluded []store.SecurityRule, tenant string) *responseInspection {
-	s := w.Responses
-	paranoia := w.Paranoia
-	take := func(x *conf.RouteResponses) {
+func (c *compiler) responseInspection(f *routeFirewall, tenant string) *responseInspection {
+	s := f.Responses
+	for _, x := range []*conf.RouteResponses{f.route.Responses, f.of(tenant).Responses} {
 		if x != nil {
-			s.Mode, s.Threshold, s.Body, s.Over = cmp.Or(x.Mode, s.Mode), cmp.Or(x.Threshold, s.Threshold), cmp.Or(x.Body, s.Body), cmp.Or(x.Over, s.Over)
+			s.Mode, s.Threshold = cmp.Or(x.Mode, s.Mode), cmp.Or(x.Threshold, s.Threshold)
+			s.Body, s.Over = cmp.Or(x.Body, s.Body), cmp.Or(x.Over, s.Over)
 		}
-	}
-	if r.WAF != nil {
-		paranoia = cmp.Or(r.WAF.Paranoia, paranoia)
-		take(r.WAF.Responses)
-	}
-	if tenant != "" {
-		take(w.Tenants[tenant].Responses)
 	}
 	if s.Mode != "detect" && s.Mode != "block" {
 		return nil
 	}
-	e := c.ruleSet(crs.Profile{Paranoia: paranoia, Second: w.Second, Rules: w.Rules, Responses: true})
+	paranoia := cmp.Or(f.route.Paranoia, f.Paranoia)
+	e := c.ruleSet(crs.Profile{Paranoia: paranoia, Second: f.Second, Rules: f.Rules, Responses: true})
 	if e == nil {
 		return nil
 	}
+	exceptions := slices.DeleteFunc(c.exceptions(e, f, tenant), func(x crs.Exception) bool { return x.Argument != "" })
 	return &responseInspection{
-		ruleSet: e, blocks: s.Mode == "block", blocksUninspected: s.Over == "block", maxBody: int(s.Body), maxMemory: int64(s.Memory),
+		ruleSet: e, blocks: s.Mode == "block", blocksUninspected: s.Over == "block",
+		maxBody: int(s.Body), maxMemory: int64(s.Memory),
 		settings: crs.Settings{
 			Threshold: s.Threshold, Limits: crs.Limits{Work: crs.ResponseWork(int(s.Body))}, Gate: c.out.gate.Gate,
-			Exceptions: e.Except(slices.DeleteFunc(c.exceptions(e, w, r, excluded, tenant), func(x crs.Exception) bool { return x.Argument != "" })),
+			Exceptions: e.Except(exceptions),
 		},
 	}
 }

@@ -1,7 +1,6 @@
 // Package waf has no code. The packages below it decide whether a request is safe. They know nothing of package proxy,
 // which calls them in the stages ban, waf and validate.
 //
-//	addresslist   networks that are denied, and networks that are never denied
 //	geo           the country and the autonomous system of an address
 //	bans          bans and allowances, shared by all nodes
 //	detector      finds callers who attack, and bans them

@@ -40,7 +40,8 @@ func New(c *conf.Cost) *Meter {
 	for model, p := range c.Prices {
 		t := tokens{
 			input: float64(p.Input), output: float64(p.Output),
-			cacheRead: float64(*cmp.Or(p.CacheRead, &p.Input)), cacheWrite: float64(*cmp.Or(p.CacheWrite, &p.Input)),
+			cacheRead:  float64(*cmp.Or(p.CacheRead, &p.Input)),
+			cacheWrite: float64(*cmp.Or(p.CacheWrite, &p.Input)),
 		}
 		m.models[model] = t
 		m.price = m.price.max(t)
@@ -66,7 +67,8 @@ func (m *Meter) pricesOf(names ...string) tokens {
 	found, longest := m.price, -1
 	for _, name := range names {
 		for pattern, p := range m.models {
-			if prefix, ok := strings.CutSuffix(pattern, "*"); ok && len(prefix) > longest && strings.HasPrefix(name, prefix) {
+			prefix, ok := strings.CutSuffix(pattern, "*")
+			if ok && len(prefix) > longest && strings.HasPrefix(name, prefix) {
 				found, longest = p, len(prefix)
 			}
 		}

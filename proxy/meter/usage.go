@@ -13,7 +13,9 @@ type tokens struct{ input, cacheRead, cacheWrite, output float64 }
 
 // max returns the larger of each number.
 func (t tokens) max(o tokens) tokens {
-	return tokens{max(t.input, o.input), max(t.cacheRead, o.cacheRead), max(t.cacheWrite, o.cacheWrite), max(t.output, o.output)}
+	return tokens{
+		max(t.input, o.input), max(t.cacheRead, o.cacheRead), max(t.cacheWrite, o.cacheWrite), max(t.output, o.output),
+	}
 }
 
 // prompt is what a request to a language model says about its cost.
@@ -188,7 +190,8 @@ func (u *usage) tokens(p *prompt, complete bool) (t tokens, estimated bool) {
 	t.output = max(t.output, u.total-all) // some services have reasoning only in the total
 	var sum tokens
 	for _, one := range u.iterations {
-		sum = tokens{sum.input + one.input, sum.cacheRead + one.cacheRead, sum.cacheWrite + one.cacheWrite, sum.output + one.output}
+		sum.input, sum.output = sum.input+one.input, sum.output+one.output
+		sum.cacheRead, sum.cacheWrite = sum.cacheRead+one.cacheRead, sum.cacheWrite+one.cacheWrite
 	}
 	t = t.max(sum)
 	if u.reported && (complete || !u.behind) {

@@ -1,14 +1,14 @@
-package addresslist
+package proxy
 
 import (
 	"net/netip"
 	"testing"
 )
 
-// Invariant 1: allow wins, whichever of the two networks is narrower.
+// Allow wins, whichever of the two networks is narrower.
 func TestAllowWinsOverDeny(t *testing.T) {
 	prefix := netip.MustParsePrefix
-	l := New(
+	l := newAddressLists(
 		[]netip.Prefix{prefix("203.0.113.0/24"), prefix("198.51.100.7/32")},
 		[]netip.Prefix{prefix("203.0.113.9/32"), prefix("198.51.100.0/24")},
 	)
@@ -20,7 +20,7 @@ func TestAllowWinsOverDeny(t *testing.T) {
 			t.Errorf("Denied(%s) = %v, want %v", addr, got, want)
 		}
 	}
-	if (Lists{}).Denied(netip.MustParseAddr("203.0.113.1")) {
-		t.Error("the zero Lists deny an address")
+	if (addressLists{}).Denied(netip.MustParseAddr("203.0.113.1")) {
+		t.Error("the zero lists deny an address")
 	}
 }
