@@ -121,10 +121,9 @@ func (s *Server) matchRoute(c *call) error {
 	if !strings.HasPrefix(text, "/") && !strings.Contains(text, "://") {
 		text = "http://" + text
 	}
-	switch u, err := url.Parse(text); {
-	case given.Get("url") == "" || err != nil:
+	if u, err := url.Parse(text); given.Get("url") == "" || err != nil {
 		faults.parameter("url", "is not a URL: write https://api.example.com/items/7, or the path alone")
-	default:
+	} else {
 		q.Host, q.Path, q.Query = u.Host, cmp.Or(u.EscapedPath(), "/"), u.RawQuery
 	}
 	if strings.ContainsAny(q.Method, " \t/") {

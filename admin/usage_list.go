@@ -155,9 +155,11 @@ func (s *Server) listTenantUsages(c *call) error {
 	if err != nil {
 		return err
 	}
-	after, err := p.usageCursor()
-	if err != nil {
-		return err
+	var afterKey float64 // of the last tenant of the page before, whose id follows it in the cursor
+	if p.after != nil {
+		if afterKey, err = strconv.ParseFloat(p.after[0], 64); err != nil || len(p.after) != 2 {
+			return badParameter("after", notNext)
+		}
 	}
 	all, err := s.deps.Tenancy.Uses(c.r.Context())
 	if err != nil {
@@ -177,7 +179,8 @@ func (s *Server) listTenantUsages(c *call) error {
 		}
 		answer.Total++
 		switch {
-		case !after.before(t, &p):
+		case p.after != nil &&
+			p.compareUsage(cmp.Compare(afterKey, t.key(p.sort)), cmp.Compare(p.after[1], t.Tenant)) >= 0:
 		case len(answer.Items) < p.limit:
 			answer.Items = append(answer.Items, *t)
 		case answer.Next == "":
@@ -186,29 +189,6 @@ func (s *Server) listTenantUsages(c *call) error {
 		}
 	}
 	return c.ok(answer)
-}
-
-// usageCursor is the last tenant of the page before; nil: there was none.
-type usageCursor struct {
-	key    float64
-	tenant string
-}
-
-func (p *page) usageCursor() (*usageCursor, error) {
-	if p.after == nil {
-		return nil, nil //nolint:nilnil // from the beginning
-	}
-	if len(p.after) == 2 {
-		if key, err := strconv.ParseFloat(p.after[0], 64); err == nil {
-			return &usageCursor{key, p.after[1]}, nil
-		}
-	}
-	return nil, badParameter("after", notNext)
-}
-
-// before reports whether the cursor is before t.
-func (u *usageCursor) before(t *TenantUsage, p *page) bool {
-	return u == nil || p.compareUsage(cmp.Compare(u.key, t.key(p.sort)), strings.Compare(u.tenant, t.Tenant)) < 0
 }
 
 // compareUsage combines the comparisons of two tenants by their sort keys and by their ids.

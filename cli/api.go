@@ -24,10 +24,15 @@ func newAPI(cmd *cobra.Command) api { return api{AddTarget(cmd), addOutputFlag(c
 
 // send calls the API for a command, as a dry run if that has --dry-run.
 func (a api) send(cmd *cobra.Command, method, path string, body, answer any, header ...string) error {
-	if isSet(cmd, "dry-run") {
-		path = withQuery(path, "dry_run", "true")
+	return a.Call(cmd.Context(), method, dryRun(path, isSet(cmd, "dry-run")), body, answer, header...)
+}
+
+// dryRun returns the path of a call that only checks, if dry is set.
+func dryRun(path string, dry bool) string {
+	if dry {
+		return withQuery(path, "dry_run", "true")
 	}
-	return a.Call(cmd.Context(), method, path, body, answer, header...)
+	return path
 }
 
 // withQuery returns a path with further parameters: pairs of a name and a value. It leaves out those with an empty

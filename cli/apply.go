@@ -210,8 +210,6 @@ func (c change) write(ctx context.Context, t *Target, dry bool, want *policyFile
 		return nil
 	case c.is == nil:
 		return t.Call(ctx, http.MethodDelete, c.path, nil, nil, header...)
-	case dry:
-		return t.Call(ctx, http.MethodPut, c.path+"?dry_run=true", c.checked(want), nil, header...)
 	}
-	return t.Call(ctx, http.MethodPut, c.path, c.is, nil, header...)
+	return t.Call(ctx, http.MethodPut, dryRun(c.path, dry), c.body(dry, want), nil, header...)
 }

@@ -39,32 +39,23 @@ func writeTenants(ctx context.Context, t *Target, batch []change, dry bool, want
 	if len(batch) < 2 {
 		return false
 	}
-	items := make([]map[string]any, len(batch))
+	items := make([]members, len(batch))
 	for i, c := range batch {
 		id, _ := c.tenant()
-		switch items[i] = (map[string]any{"id": id}); {
-		case c.is == nil:
-			items[i]["delete"] = true
-		case dry:
-			items[i]["tenant"] = c.checked(want)
-		default:
-			items[i]["tenant"] = c.is
+		if items[i] = (members{"id": id, "tenant": c.body(dry, want)}); c.is == nil {
+			items[i] = members{"id": id, "delete": true}
 		}
 		if c.etag != "" {
 			items[i]["revision"] = json.Number(strings.Trim(c.etag, `"`))
 		}
 	}
-	path := "/api/v1/tenants:change"
-	if dry {
-		path += "?dry_run=true"
-	}
-	return t.Call(ctx, http.MethodPost, path, members{"items": items}, nil) == nil
+	return t.Call(ctx, http.MethodPost, dryRun("/api/v1/tenants:change", dry), members{"items": items}, nil) == nil
 }
 
-// checked returns the body for a dry run: without a tier that an earlier change may create.
-func (c change) checked(want *policyFile) map[string]any {
+// body returns the new object. For a dry run, it leaves out a tier that an earlier change may create.
+func (c change) body(dry bool, want *policyFile) map[string]any {
 	body := c.is
-	if tier, _ := body["tier"].(string); want.Tiers[tier] != nil {
+	if tier, _ := body["tier"].(string); dry && want.Tiers[tier] != nil {
 		body = maps.Clone(body)
 		delete(body, "tier")
 	}

@@ -35,11 +35,9 @@ func firewallTest(a view[admin.FirewallVerdict]) *cobra.Command {
 	var t admin.FirewallRequest
 	var headers []string
 	var data string
-	cmd := &cobra.Command{
-		Use: "test URL", Short: "Show what the firewall would do with a request, without sending it", Args: exactlyOne("URL"),
-		Long: `test describes a request with curl's options. URL is a path and a query as in a request. It
-exits with 1 when the request would be refused. Nothing is forwarded or counted.`,
-	}
+	cmd := newCommand("test URL", "Show what the firewall would do with a request, without sending it")
+	cmd.Long = `test describes a request with curl's options. URL is a path and a query as in a request. It
+exits with 1 when the request would be refused. Nothing is forwarded or counted.`
 	f := cmd.Flags()
 	f.StringVarP(&t.Method, "request", "X", "", "method (default GET, or POST with -d)")
 	f.StringArrayVarP(&headers, "header", "H", nil, "header, such as 'Name: value'; can be repeated")
@@ -117,11 +115,9 @@ func printVerdict(w io.Writer, v *admin.FirewallVerdict) {
 }
 
 func firewallExclude(a view[store.SecurityRule]) *cobra.Command {
-	cmd := &cobra.Command{
-		Use: "exclude RULE|TAG", Short: "Exclude a rule, or all with a tag, for a route, a tenant or an argument", Args: exactlyOne("RULE|TAG"),
-		Long: `exclude creates a security rule on every node. sluice rule list shows it, and sluice rule delete
-removes it. Without --name, its name is made from its conditions.`,
-	}
+	cmd := newCommand("exclude RULE|TAG", "Exclude a rule, or all with a tag, for a route, a tenant or an argument")
+	cmd.Long = `exclude creates a security rule on every node. sluice rule list shows it, and sluice rule delete
+removes it. Without --name, its name is made from its conditions.`
 	f := cmd.Flags()
 	name := f.String("name", "", "name of the exclusion")
 	route := f.String("route", "", "only on the route with this name")

@@ -10,12 +10,10 @@ import (
 )
 
 func firewallAllow(a api) *cobra.Command {
-	cmd := &cobra.Command{
-		Use: "allow REQUEST_ID", Short: "Let a request pass that the firewall took for an attack", Args: exactlyOne("REQUEST_ID"),
-		Long: `allow excludes all rules that match the request, on its route and only for the parts in which they
+	cmd := newCommand("allow REQUEST_ID", "Let a request pass that the firewall took for an attack")
+	cmd.Long = `allow excludes all rules that match the request, on its route and only for the parts in which they
 match. It tries them against the same request first, and shows which other requests of the last 24
-hours they would have let pass. sluice rule delete takes an exclusion back.`,
-	}
+hours they would have let pass. sluice rule delete takes an exclusion back.`
 	f := cmd.Flags()
 	f.String("reason", "", "reason, for other operators (required without --dry-run)")
 	f.Bool("tenant-only", false, "only for the tenant of the request")

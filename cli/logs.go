@@ -93,8 +93,8 @@ no gateway runs.`,
 type logSource interface {
 	// search returns lines, newest first.
 	search(context.Context) ([]json.RawMessage, error)
-	// follow calls emit with lines, oldest first, until ctx ends.
-	follow(context.Context, func([]byte) error) error
+	// follow calls emit with lines, oldest first, until it returns false or ctx ends.
+	follow(context.Context, func([]byte) bool) error
 }
 
 // openLog returns the lines of a file, or without one those of the gateway.
@@ -123,7 +123,7 @@ func printLog(ctx context.Context, source logSource, print *logTable, follow boo
 		if ctx.Err() != nil {
 			return nil // the user has ended it
 		}
-		return err
+		return cmp.Or(err, print.err)
 	}
 	lines, err := source.search(ctx)
 	if err != nil {
@@ -131,8 +131,8 @@ func printLog(ctx context.Context, source logSource, print *logTable, follow boo
 	}
 	print.hideEmptyColumns(lines)
 	for _, line := range slices.Backward(lines) {
-		if err := print.line(line); err != nil {
-			return err
+		if !print.line(line) {
+			break
 		}
 	}
 	return print.end()
@@ -153,7 +153,7 @@ func (l gatewayLog) search(ctx context.Context) ([]json.RawMessage, error) {
 	return page.Items, err
 }
 
-func (l gatewayLog) follow(ctx context.Context, emit func([]byte) error) error {
+func (l gatewayLog) follow(ctx context.Context, emit func([]byte) bool) error {
 	r, err := l.request(ctx, http.MethodGet, l.resource+"/follow?"+l.query, nil)
 	if err != nil {
 		return err
@@ -171,11 +171,8 @@ func (l gatewayLog) follow(ctx context.Context, emit func([]byte) error) error {
 	lines := bufio.NewScanner(resp.Body)
 	lines.Buffer(make([]byte, 64<<10), 16<<20) // lines of the payload log are long
 	for lines.Scan() {
-		if len(lines.Bytes()) == 0 {
-			continue // an empty line keeps the connection alive
-		}
-		if err := emit(lines.Bytes()); err != nil {
-			return err
+		if len(lines.Bytes()) > 0 && !emit(lines.Bytes()) { // an empty line keeps the connection alive
+			return nil
 		}
 	}
 	return cmp.Or(lines.Err(), errors.New("the gateway has ended the stream"))
@@ -195,11 +192,6 @@ func (f fileLog) search(ctx context.Context) (lines []json.RawMessage, err error
 	return lines, err
 }
 
-func (f fileLog) follow(ctx context.Context, emit func([]byte) error) error {
-	var failed error
-	err := segment.Follow(ctx, f.path, f.query, admin.InLog, func(line []byte) bool {
-		failed = emit(line)
-		return failed == nil
-	})
-	return cmp.Or(err, failed)
+func (f fileLog) follow(ctx context.Context, emit func([]byte) bool) error {
+	return segment.Follow(ctx, f.path, f.query, admin.InLog, emit)
 }

@@ -21,6 +21,7 @@ type logTable struct {
 	raw       bool
 	t         *tabwriter.Writer // nil: lines are printed one by one, in columns of fixed width
 	hasHeader bool
+	err       error // of a write
 }
 
 type logColumn struct {
@@ -80,30 +81,24 @@ func (l *logTable) hideEmptyColumns(lines []json.RawMessage) {
 	l.columns = slices.DeleteFunc(slices.Clone(l.columns), hidden)
 }
 
-func (l *logTable) line(line []byte) error {
-	if l.raw {
-		var one bytes.Buffer // the admin API indents its JSON
-		if json.Compact(&one, line) != nil {
-			return nil // the line is being written
-		}
-		one.WriteByte('\n')
-		_, err := l.w.Write(one.Bytes())
-		return err
-	}
+// line prints a line, unless it is no JSON because it is being written. It returns false when a write has failed.
+func (l *logTable) line(line []byte) bool {
+	var one bytes.Buffer // the admin API indents its JSON
 	var fields map[string]any
-	if json.Unmarshal(line, &fields) != nil {
-		return nil // the line is being written
-	}
-	if !l.hasHeader {
-		l.hasHeader = true
-		if err := l.row(func(c logColumn) string { return c.title }); err != nil {
-			return err
+	switch {
+	case l.raw && json.Compact(&one, line) == nil:
+		_, l.err = fmt.Fprintln(l.w, &one)
+	case !l.raw && json.Unmarshal(line, &fields) == nil:
+		if !l.hasHeader {
+			l.hasHeader = true
+			l.row(func(c logColumn) string { return c.title })
 		}
+		l.row(func(c logColumn) string { return c.text(fields) })
 	}
-	return l.row(func(c logColumn) string { return c.text(fields) })
+	return l.err == nil
 }
 
-func (l *logTable) row(text func(logColumn) string) error {
+func (l *logTable) row(text func(logColumn) string) {
 	var b strings.Builder
 	for i, c := range l.columns {
 		t := text(c)
@@ -116,13 +111,12 @@ func (l *logTable) row(text func(logColumn) string) error {
 			fmt.Fprintf(&b, "%-*s  ", c.width, t)
 		}
 	}
-	_, err := io.WriteString(l.w, strings.TrimRight(b.String(), " ")+"\n")
-	return err
+	_, l.err = io.WriteString(l.w, strings.TrimRight(b.String(), " ")+"\n")
 }
 
 func (l *logTable) end() error {
-	if l.t == nil {
-		return nil
+	if l.t == nil || l.err != nil {
+		return l.err
 	}
 	return l.t.Flush()
 }

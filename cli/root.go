@@ -80,30 +80,22 @@ your services. It is configured in one YAML file:
 	}
 	Group(root).SetVersionTemplate("{{.Version}}\n")
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
-	for _, g := range c.groups() {
-		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title + ":"})
-		for _, cmd := range g.commands {
-			cmd.GroupID = g.title
+	group := func(title string, commands ...*cobra.Command) {
+		root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
+		for _, cmd := range commands {
+			cmd.GroupID = title
 			root.AddCommand(cmd)
 		}
 	}
+	group("Run a gateway", c.Demo, newInit(c.Compile), newImport(c.Compile), newCheck(c.Compile), newConfig(), c.Serve,
+		newReload(), c.Upgrade, c.Drain, newRoute(), newService(), newCluster(), c.Database)
+	group("Tenants and their limits", newTenant(), newTier(), newKey(), newUsage(), newSession(), newBypass(),
+		newExport(), newApply(), newAudit())
+	group("Stop attacks", newBan(), newAllow(), newAddressList(), newFirewall(), newRule())
+	group("See what happens", newStatus(), newUI(), newTop(), newLogs(), newExplain(), newCapture(), newAlertCommands(),
+		newAlertRule())
 	root.AddCommand(newVersion(c.Build), newManual())
 	return root
-}
-
-type commandGroup struct {
-	title    string
-	commands []*cobra.Command
-}
-
-// groups returns all commands, grouped by task.
-func (c *Commands) groups() []commandGroup {
-	return []commandGroup{
-		{"Run a gateway", []*cobra.Command{c.Demo, newInit(c.Compile), newImport(c.Compile), newCheck(c.Compile), newConfig(), c.Serve, newReload(), c.Upgrade, c.Drain, newRoute(), newService(), newCluster(), c.Database}},
-		{"Tenants and their limits", []*cobra.Command{newTenant(), newTier(), newKey(), newUsage(), newSession(), newBypass(), newExport(), newApply(), newAudit()}},
-		{"Stop attacks", []*cobra.Command{newBan(), newAllow(), newAddressList(), newFirewall(), newRule()}},
-		{"See what happens", []*cobra.Command{newStatus(), newUI(), newTop(), newLogs(), newExplain(), newCapture(), newAlertCommands(), newAlertRule()}},
-	}
 }
 
 // Group makes cmd a command that only has subcommands, and returns it.

@@ -26,11 +26,9 @@ func newRoute() *cobra.Command {
 }
 
 func routeMatch(a view[admin.RouteAnswer]) *cobra.Command {
-	cmd := &cobra.Command{
-		Use: "match URL", Short: "Show which route and service would answer a request, without sending it", Args: exactlyOne("URL"),
-		Long: `match describes a request with curl's options. URL is a URL or a path. With -o json it also says which
-conditions of the other routes the request does not meet.`,
-	}
+	cmd := newCommand("match URL", "Show which route and service would answer a request, without sending it")
+	cmd.Long = `match describes a request with curl's options. URL is a URL or a path. With -o json it also says which
+conditions of the other routes the request does not meet.`
 	f := cmd.Flags()
 	method := f.StringP("request", "X", "", "method (default GET)")
 	headers := f.StringArrayP("header", "H", nil, "header, such as 'Name: value'; can be repeated")

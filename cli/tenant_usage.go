@@ -16,17 +16,15 @@ import (
 )
 
 func tenantUsage(a api) *cobra.Command {
-	cmd := &cobra.Command{
-		Use: "usage TENANT", Short: "Show how much of its limits a tenant has used, in the cluster and by node", Args: exactlyOne("TENANT"),
-		Long: `usage shows how much of its quota and of its limits on routes a tenant has used in the whole
+	cmd := newCommand("usage TENANT", "Show how much of its limits a tenant has used, in the cluster and by node")
+	cmd.Long = `usage shows how much of its quota and of its limits on routes a tenant has used in the whole
 cluster, and on each node. It includes what nodes have not reported yet. VIEW is "node" when
 the numbers are only those of the node that is called: it is in no cluster, or cannot read the
 allocation tables at the moment.
 
 With --by it also counts the window's requests in the access logs of all nodes: by key,
-route, subject, address, agent (the client's software) or node.`,
-		Example: "  sluice tenant usage acme\n  sluice tenant usage acme --by key,route",
-	}
+route, subject, address, agent (the client's software) or node.`
+	cmd.Example = "  sluice tenant usage acme\n  sluice tenant usage acme --by key,route"
 	addTierFlag(cmd)
 	cmd.Flags().String("by", "", "break the window down, such as by key,route")
 	return oneOf(a, func(w io.Writer, l *admin.TenantLimits) {

@@ -118,14 +118,16 @@ func (s *topScreen) lines(v *topView) []string {
 	if n := len(v.Alerts); n > 0 {
 		lines = append(lines, s.paint(bold, cut(plural(n, "alert"), s.width)))
 		for _, a := range v.Alerts[:min(n, maxListed)] {
-			lines = append(lines, s.paint(red, cut(fmt.Sprintf("%s  %s %s since %s", singleLine(a.Summary), a.Rule, a.State, a.Since.Local().Format(time.TimeOnly)), s.width)))
+			text := fmt.Sprintf("%s  %s %s since %s", a.Summary, a.Rule, a.State, a.Since.Local().Format(time.TimeOnly))
+			lines = append(lines, s.paint(red, cut(singleLine(text), s.width)))
 		}
 		lines = append(lines, "")
 	}
 	if n := len(v.Bans); n > 0 {
 		lines = append(lines, s.paint(bold, cut(plural(n, "ban"), s.width)))
 		for _, b := range v.Bans[:min(n, maxListed)] {
-			lines = append(lines, cut(fmt.Sprintf("%s  until %s  %s", singleLine(b.Target), b.Until.Local().Format(time.DateTime), singleLine(b.Reason)), s.width))
+			text := fmt.Sprintf("%s  until %s  %s", b.Target, b.Until.Local().Format(time.DateTime), b.Reason)
+			lines = append(lines, cut(singleLine(text), s.width))
 		}
 	}
 	return lines

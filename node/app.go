@@ -142,11 +142,12 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 
 	// The request pipeline.
 	a.gateway = proxy.New(proxy.Deps{
-		Usage:   a.newMeter(doc),
-		Limiter: a.limits, Keys: a.keys, Logins: a.logins, Upstreams: a.upstreams, RuleSet: ruleSet,
-		Metrics: a.metrics, AccessLog: a.logs.access, Payloads: a.logs.captures.recorder, Health: a.health, LastSeen: a.lastSeen, Traces: a.explainer.Memory, Tracer: a.logs.tracer,
-		Bans: a.bans, GeoIP: a.geo, Detector: a.detector, SecurityLog: a.events, OpenAPI: a.apiDocuments, UpstreamTLS: a.certs.Service, Challenge: a.certs.ACME.AnswerHTTP, Log: log, LimitsRevision: revision.New(doc, a.replicated, log).Of,
-		Domains: &a.certs.ACME.Domains,
+		Usage: a.newMeter(doc), Limiter: a.limits, LimitsRevision: revision.New(doc, a.replicated, log).Of,
+		Keys: a.keys, Logins: a.logins, Domains: &a.certs.ACME.Domains, Challenge: a.certs.ACME.AnswerHTTP,
+		Upstreams: a.upstreams, UpstreamTLS: a.certs.Service, OpenAPI: a.apiDocuments,
+		RuleSet: ruleSet, Bans: a.bans, GeoIP: a.geo, Detector: a.detector, SecurityLog: a.events,
+		Log: log, AccessLog: a.logs.access, Payloads: a.logs.captures.recorder, Tracer: a.logs.tracer,
+		Metrics: a.metrics, Health: a.health, LastSeen: a.lastSeen, Traces: a.explainer.Memory,
 	})
 	a.explainer.GeoIP = a.gateway.GeoIP
 	a.replays = view.NewReplays(a.gateway, a.gossip)

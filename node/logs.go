@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"sync"
 
-	"sluice/admin"
 	"sluice/conf"
 	"sluice/telemetry"
 	"sluice/telemetry/payload"
@@ -29,47 +28,38 @@ type logs struct {
 
 // openLogs opens the files, so that the start fails when one of them cannot be written.
 func openLogs(doc *conf.Document, version string, generation int, log *slog.Logger) (l *logs, err error) {
-	l = new(logs)
+	l = &logs{files: map[string]string{}}
 	if l.redactor, err = newRedactor(&doc.Logs.Redact); err != nil {
 		return nil, fmt.Errorf("%s: logs.redact: %w", doc.Pos("logs.redact"), err)
 	}
-	sinks := map[string][]telemetry.Sink{}
-	for _, stream := range admin.LogNames {
-		if sinks[stream], err = openOutputs(doc, version, stream, log); err != nil {
+	access, security, bodies := &doc.Logs.Access, &doc.Logs.Security, &doc.Logs.Payload
+	streams := map[string]*telemetry.Stream{}
+	for _, o := range []telemetry.StreamOptions{
+		{Name: "access", File: access.File, Keep: access.Keep.Std(), MaxSize: int64(access.MaxSize)},
+		{
+			Name: "security", File: security.File, Keep: security.Keep.Std(), MaxSize: int64(security.MaxSize),
+			Buffer: 4 << 20,
+		},
+		{
+			Name: "payload", File: bodies.File, Keep: bodies.Keep.Std(), MaxSize: int64(bodies.MaxSize),
+			Buffer: 16 << 20, Mode: 0o600, MaxLine: payload.MaxLine(int(bodies.MaxBody)),
+		},
+	} {
+		if o.Sinks, err = openOutputs(doc, version, o.Name, log); err != nil {
 			return nil, err
 		}
+		o.Logger = log
+		if streams[o.Name], err = telemetry.OpenStream(o); err != nil {
+			return nil, err
+		}
+		if o.File != "stdout" && o.File != "off" {
+			l.files[o.Name] = o.File
+		}
 	}
-	access, security, bodies := &doc.Logs.Access, &doc.Logs.Security, &doc.Logs.Payload
-	requests, err := telemetry.OpenStream(telemetry.StreamOptions{
-		Name: "access", File: access.File, Keep: access.Keep.Std(), MaxSize: int64(access.MaxSize),
-		Sinks: sinks["access"], Logger: log,
-	})
-	if err != nil {
-		return nil, err
-	}
-	l.access = telemetry.NewAccessLog(requests, doc.Node.Name, generation, l.redactor)
-	l.security, err = telemetry.OpenStream(telemetry.StreamOptions{
-		Name: "security", File: security.File, Keep: security.Keep.Std(), MaxSize: int64(security.MaxSize),
-		Buffer: 4 << 20, Sinks: sinks["security"], Logger: log,
-	})
-	if err != nil {
-		return nil, err
-	}
-	l.payload, err = telemetry.OpenStream(telemetry.StreamOptions{
-		Name: "payload", Mode: 0o600, File: bodies.File, Keep: bodies.Keep.Std(), MaxSize: int64(bodies.MaxSize),
-		MaxLine: payload.MaxLine(int(bodies.MaxBody)), Buffer: 16 << 20, Sinks: sinks["payload"], Logger: log,
-	})
-	if err != nil {
-		return nil, err
-	}
+	l.access = telemetry.NewAccessLog(streams["access"], doc.Node.Name, generation, l.redactor)
+	l.security, l.payload = streams["security"], streams["payload"]
 	if l.traces, l.tracer, err = openTraces(doc, l.redactor, log); err != nil {
 		return nil, err
-	}
-	l.files = map[string]string{}
-	for name, file := range map[string]string{"access": access.File, "security": security.File, "payload": bodies.File} {
-		if file != "stdout" && file != "off" {
-			l.files[name] = file
-		}
 	}
 	l.captures = newCaptures(payload.Options{Writer: l.payload, Redact: l.redactor, MaxBody: int(bodies.MaxBody)}, log)
 	return l, nil

@@ -272,7 +272,8 @@ func TestANewerSchemaMayAdmitOlderNodes(t *testing.T) {
 	onEachDatabase(t, func(t *testing.T, another func() *Store) {
 		s := another()
 		put(t, s, "acme", `1`)
-		if needs, err := s.minVersion(t.Context()); needs != 6 || err != nil {
+		var needs int
+		if err := s.queryRow(t.Context(), "SELECT MAX(needs) FROM sluice_schema", nil, &needs); needs != 6 || err != nil {
 			t.Errorf("nodes that know version 6 must work with this schema, but it needs %d: %v", needs, err)
 		}
 		if _, err := s.db.ExecContext(t.Context(), "INSERT INTO sluice_schema VALUES (8, 7)"); err != nil {

@@ -242,8 +242,7 @@ func (s *Store) changesSince(ctx context.Context, n int64) (list []Object, all b
 // lastNumber returns the last number of the sequence, and checks whether the schema is still the accepted one.
 func (s *Store) lastNumber(ctx context.Context) (now int64, err error) {
 	version := int64(0)
-	err = s.queryRow(ctx, "SELECT n, (SELECT COALESCE(MAX(version), 0) FROM sluice_schema) FROM sequence", nil,
-		&now, &version)
+	err = s.queryRow(ctx, "SELECT n, ("+versionQuery+") FROM sequence", nil, &now, &version)
 	switch {
 	case err != nil:
 		return 0, err

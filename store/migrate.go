@@ -2,11 +2,8 @@ package store
 
 import (
 	"context"
-	"database/sql"
 	"embed"
-	"errors"
 	"fmt"
-	"io/fs"
 	"strings"
 )
 
@@ -36,14 +33,16 @@ func (s *Store) ensureSchema(ctx context.Context, changes bool) error {
 	if seen >= schemaVersion || seen >= schemaReadable && !changes {
 		return nil
 	}
-	have, err := s.version(ctx)
+	tx := &txn{ctx: ctx, db: s.db}
+	have := s.version(tx)
 	switch {
-	case err != nil:
-		return err
+	case tx.err != nil:
+		return tx.err
 	case have == 0 && s.schemaSeen.Load(): // for example while a backup is being restored
 		return &databaseError{"its tables are gone; restore them, or start this node again to make new ones", nil}
 	case have > schemaVersion:
-		if needs, err := s.minVersion(ctx); err != nil || needs > schemaVersion {
+		var needs int64 // the lowest version that it requires of nodes
+		if tx.row("SELECT MAX(needs) FROM sluice_schema", nil, &needs); tx.err != nil || needs > schemaVersion {
 			text := "its schema has version %d, and this sluice knows %d; upgrade this node"
 			return &databaseError{fmt.Sprintf(text, have, schemaVersion), nil}
 		}
@@ -61,72 +60,55 @@ func (s *Store) ensureSchema(ctx context.Context, changes bool) error {
 }
 
 // version returns the version of the schema; 0: there is none yet.
-func (s *Store) version(ctx context.Context) (have int64, err error) {
+func (s *Store) version(tx *txn) (have int64) {
 	there := s.pick("SELECT COUNT(*) FROM sqlite_master WHERE name = 'sluice_schema'",
 		"SELECT COUNT(to_regclass('sluice_schema'))")
-	if err = s.db.QueryRowContext(ctx, there).Scan(&have); err != nil || have == 0 {
-		return 0, err
+	if tx.row(there, nil, &have); have > 0 {
+		tx.row(versionQuery, nil, &have)
 	}
-	err = s.db.QueryRowContext(ctx, "SELECT COALESCE(MAX(version), 0) FROM sluice_schema").Scan(&have)
-	return have, err
+	return have
 }
 
-// minVersion returns the lowest version that a newer schema requires of nodes.
-func (s *Store) minVersion(ctx context.Context) (version int64, err error) {
-	err = s.db.QueryRowContext(ctx, "SELECT MAX(needs) FROM sluice_schema").Scan(&version)
-	return version, err
-}
+const versionQuery = "SELECT COALESCE(MAX(version), 0) FROM sluice_schema"
 
 // migrate updates the schema, one node at a time. anew says that there was none.
 func (s *Store) migrate(ctx context.Context, anew bool) error {
-	tx, err := s.db.BeginTx(ctx, nil)
+	begun, err := s.db.BeginTx(ctx, nil)
 	if err != nil {
 		return err
 	}
-	defer tx.Rollback() //nolint:errcheck // after Commit it does nothing
+	defer begun.Rollback() //nolint:errcheck // after Commit it does nothing
+	tx := &txn{ctx: ctx, db: begun}
 	if s.postgres {
-		if _, err := tx.ExecContext(ctx, "SELECT pg_advisory_xact_lock($1)", migrationLock); err != nil {
-			return err
-		}
+		tx.exec("SELECT pg_advisory_xact_lock($1)", migrationLock)
 	}
-	if anew {
-		if _, err := tx.ExecContext(ctx, "CREATE TABLE IF NOT EXISTS sluice_schema (version BIGINT NOT NULL)"); err != nil {
-			return &databaseError{"its tables cannot be made", err}
+	if anew && tx.err == nil {
+		if tx.exec("CREATE TABLE IF NOT EXISTS sluice_schema (version BIGINT NOT NULL)"); tx.err != nil {
+			return &databaseError{"its tables cannot be made", tx.err}
 		}
 	}
 	var have int
-	if err := tx.QueryRowContext(ctx, "SELECT COALESCE(MAX(version), 0) FROM sluice_schema").Scan(&have); err != nil {
-		return err
-	}
-	for next := have + 1; next <= schemaVersion; next++ {
-		if err := s.step(ctx, tx, next); err != nil {
-			return &databaseError{fmt.Sprintf("its schema cannot be brought from version %d to %d", have, next), err}
+	tx.row(versionQuery, nil, &have)
+	for next := have + 1; next <= schemaVersion && tx.err == nil; next++ {
+		if s.step(tx, next); tx.err != nil {
+			return &databaseError{fmt.Sprintf("its schema cannot be brought from version %d to %d", have, next), tx.err}
 		}
-		if _, err := tx.ExecContext(ctx, "INSERT INTO sluice_schema (version) VALUES ($1)", next); err != nil {
-			return err
-		}
+		tx.exec("INSERT INTO sluice_schema (version) VALUES ($1)", next)
 	}
-	return tx.Commit()
+	if tx.err != nil {
+		return tx.err
+	}
+	return begun.Commit()
 }
 
 // step runs migration n.
-func (s *Store) step(ctx context.Context, tx *sql.Tx, n int) error {
+func (s *Store) step(tx *txn, n int) {
 	for _, name := range []string{fmt.Sprint(n), fmt.Sprint(n, ".", s.Dialect())} {
-		text, err := fs.ReadFile(migrations, "migrations/"+name+".sql")
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if err != nil {
-			return err
-		}
+		text, _ := migrations.ReadFile("migrations/" + name + ".sql") // either may be absent
 		for statement := range strings.SplitSeq(string(text), ";\n") {
-			if strings.TrimSpace(statement) == "" {
-				continue
-			}
-			if _, err := tx.ExecContext(ctx, statement); err != nil {
-				return err
+			if strings.TrimSpace(statement) != "" {
+				tx.exec(statement)
 			}
 		}
 	}
-	return nil
 }

@@ -276,8 +276,9 @@ func makeSchema(t *testing.T, s *Store, version int, statements ...string) {
 		t.Fatal(err)
 	}
 	for n := 1; n <= version; n++ {
-		if err := s.step(ctx, tx, n); err != nil {
-			t.Fatal(err)
+		steps := &txn{ctx: ctx, db: tx}
+		if s.step(steps, n); steps.err != nil {
+			t.Fatal(steps.err)
 		}
 	}
 	for _, statement := range append(statements,

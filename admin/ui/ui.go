@@ -27,8 +27,9 @@ var dist embed.FS
 // contentSecurityPolicy lets the page run its own script and call its own gateway, and nothing else. A user's
 // text can never become a script, because the browser refuses to turn strings into markup. %s is the digest of
 // the page's style.
-const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self' 'sha256-%s'; img-src 'self' data:; connect-src 'self'; " +
-	"base-uri 'none'; form-action 'self'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
+const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self' 'sha256-%s'; " +
+	"img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'; " +
+	"require-trusted-types-for 'script'; trusted-types 'none'"
 
 // types replace the content types of the machine, which may be wrong. A browser would then refuse the script.
 var types = map[string]string{

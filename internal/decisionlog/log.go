@@ -39,22 +39,26 @@ func (r *Record) AfterNS() int64 {
 const (
 	magic      = 0x736c64656373_0001 // includes the version
 	headBytes  = 64
-	slotBytes  = 40
+	slotBytes  = 40 // the size of a slot
 	atCapacity = 8
 	atCount    = 16 // slots reserved, including those beyond capacity
-
-	slotBefore = 0 // stored last; 0: the record is incomplete
-	slotTook   = 8
-	slotCost   = 12
-	slotKey    = 16
-	slotLimit  = 24
-	slotWindow = 28
-	slotFlags  = 32
-	slotWait   = 36
 
 	flagAdmitted = 1
 	zoneShift    = 1
 )
+
+// slot is a record as the file has it.
+type slot struct {
+	beforeNS        atomic.Int64 // stored last; 0: the record is incomplete
+	tookNS, cost    uint32
+	key             uint64
+	limit, windowMS uint32
+	flags           uint8
+	waitNS          uint32
+}
+
+// slotAt returns slot n of a mapping.
+func slotAt(data []byte, n int) *slot { return (*slot)(unsafe.Pointer(&data[headBytes+n*slotBytes])) }
 
 // Writer appends records to a file.
 type Writer struct {
@@ -95,19 +99,12 @@ func (w *Writer) Add(r Record) {
 	if n >= w.capacity {
 		return
 	}
-	at := headBytes + int(n)*slotBytes
-	slot := w.data[at : at+slotBytes]
-	binary.NativeEndian.PutUint32(slot[slotTook:], r.TookNS)
-	binary.NativeEndian.PutUint32(slot[slotCost:], r.Cost)
-	binary.NativeEndian.PutUint64(slot[slotKey:], r.Key)
-	binary.NativeEndian.PutUint32(slot[slotLimit:], r.Limit)
-	binary.NativeEndian.PutUint32(slot[slotWindow:], r.WindowMS)
-	binary.NativeEndian.PutUint32(slot[slotWait:], r.WaitNS)
-	slot[slotFlags] = r.Zone << zoneShift
-	if r.Admitted {
-		slot[slotFlags] |= flagAdmitted
+	s := slotAt(w.data, int(n))
+	s.tookNS, s.waitNS, s.cost, s.key, s.limit, s.windowMS = r.TookNS, r.WaitNS, r.Cost, r.Key, r.Limit, r.WindowMS
+	if s.flags = r.Zone << zoneShift; r.Admitted {
+		s.flags |= flagAdmitted
 	}
-	word(w.data, at+slotBefore).Store(uint64(r.BeforeNS))
+	s.beforeNS.Store(r.BeforeNS)
 }
 
 var errFormat = errors.New("decision log: not a log of this version")
@@ -174,23 +171,13 @@ func parse(data []byte, from int) (records []Record, slots int, lost uint64, err
 	slots = int(count)
 	records = make([]Record, 0, max(0, slots-from))
 	for n := from; n < slots; n++ {
-		at := headBytes + n*slotBytes
-		slot := data[at : at+slotBytes]
-		before := word(data, at+slotBefore).Load()
-		if before == 0 {
-			continue // its process was killed while it wrote
+		s := slotAt(data, n)
+		if before := s.beforeNS.Load(); before != 0 { // otherwise its process was killed while it wrote
+			records = append(records, Record{
+				BeforeNS: before, TookNS: s.tookNS, WaitNS: s.waitNS, Cost: s.cost, Key: s.key, Limit: s.limit,
+				WindowMS: s.windowMS, Admitted: s.flags&flagAdmitted != 0, Zone: s.flags >> zoneShift,
+			})
 		}
-		records = append(records, Record{
-			BeforeNS: int64(before),
-			TookNS:   binary.NativeEndian.Uint32(slot[slotTook:]),
-			WaitNS:   binary.NativeEndian.Uint32(slot[slotWait:]),
-			Cost:     binary.NativeEndian.Uint32(slot[slotCost:]),
-			Key:      binary.NativeEndian.Uint64(slot[slotKey:]),
-			Limit:    binary.NativeEndian.Uint32(slot[slotLimit:]),
-			WindowMS: binary.NativeEndian.Uint32(slot[slotWindow:]),
-			Admitted: slot[slotFlags]&flagAdmitted != 0,
-			Zone:     slot[slotFlags] >> zoneShift,
-		})
 	}
 	return records, slots, lost, nil
 }

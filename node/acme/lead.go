@@ -149,7 +149,7 @@ func (l *leader) startLooksLocked(ctx context.Context, now time.Time, withTenant
 			}
 		}
 	} else {
-		for n := range l.namesLocked() {
+		for n := range l.namesLocked {
 			v := n.view()
 			switch at := earliest(v.checkAt(now), v.adviceAt(now)); {
 			case !at.After(now):

@@ -2,7 +2,6 @@ package acme
 
 import (
 	"context"
-	"iter"
 	"log/slog"
 	"maps"
 	"slices"
@@ -151,17 +150,15 @@ func (m *Manager) tenants() *setup {
 }
 
 // namesLocked yields the own names, and then the domains of tenants.
-func (m *Manager) namesLocked() iter.Seq[*name] {
-	return func(yield func(*name) bool) {
-		for _, n := range m.own {
-			if !yield(n) {
-				return
-			}
+func (m *Manager) namesLocked(yield func(*name) bool) {
+	for _, n := range m.own {
+		if !yield(n) {
+			return
 		}
-		for _, n := range m.domains {
-			if n.tenant != "" && !yield(n) {
-				return
-			}
+	}
+	for _, n := range m.domains {
+		if n.tenant != "" && !yield(n) {
+			return
 		}
 	}
 }

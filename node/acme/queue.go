@@ -26,7 +26,7 @@ const (
 func (m *Manager) queueLocked(now time.Time) (queue []*waiting, next time.Time) {
 	next = now.Add(idleRound)
 	served := make(map[string]time.Time)
-	for n := range m.namesLocked() {
+	for n := range m.namesLocked {
 		v := n.view()
 		last := latest(served[v.tenant], v.cert.At)
 		if f := v.state.Failure; f != nil {

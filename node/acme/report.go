@@ -32,7 +32,7 @@ func (m *Manager) Admit(d store.Domain) error {
 			return fmt.Errorf("would give the gateway's own name %s to one tenant", s.Target)
 		}
 	}
-	for n := range m.namesLocked() {
+	for n := range m.namesLocked {
 		switch {
 		case n.own() && (n.domain == d.Name || covers(d.Name, n.domain)):
 			return fmt.Errorf("would give %s, which is in acme.domains, to one tenant; remove it there first", n.domain)

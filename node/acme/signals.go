@@ -29,7 +29,7 @@ func (m *Manager) Signals() (failures []Failure, givenUp []string) {
 	defer m.mu.Unlock()
 	now := time.Now()
 	var ofTenants []Failure
-	for n := range m.namesLocked() {
+	for n := range m.namesLocked {
 		v := n.view()
 		switch _, wanted := v.due(now); {
 		case wanted && v.failing() && v.own():
@@ -83,7 +83,7 @@ func (m *Manager) count(now time.Time) map[string]int {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for n := range m.namesLocked() {
+	for n := range m.namesLocked {
 		if v := n.view(); !v.own() {
 			counts[v.status(now)]++
 		}

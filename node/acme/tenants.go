@@ -230,7 +230,7 @@ func (m *Manager) tidy() {
 		return
 	}
 	var domains []string
-	for n := range m.namesLocked() {
+	for n := range m.namesLocked {
 		domains = append(domains, n.domain)
 	}
 	m.untidy = false

@@ -13,9 +13,9 @@ import (
 // Record writes an operator's action to the log and, if there is a database, to the audit log there. It implements
 // [admin.Audit].
 func (p *Policies) Record(ctx context.Context, e store.Entry) {
-	logCall(p.log, &e)
+	logCall(p.o.Log, &e)
 	if err := p.Store.Record(ctx, e); isUnexpected(err) {
-		p.log.Error("an operator's call is only in this log, not in the audit", telemetry.KeyError, err, telemetry.KeyRequestID, e.RequestID)
+		p.o.Log.Error("an operator's call is only in this log, not in the audit", telemetry.KeyError, err, telemetry.KeyRequestID, e.RequestID)
 	}
 }
 
@@ -33,7 +33,7 @@ func (p *Policies) RecordFile(ctx context.Context, e store.Entry) {
 	ctx, cancel := context.WithTimeout(ctx, auditTimeout)
 	defer cancel()
 	if err := p.Store.Record(ctx, e); isUnexpected(err) {
-		p.log.Error("a change of the configuration file is only in this log, not in the audit", telemetry.KeyError, err)
+		p.o.Log.Error("a change of the configuration file is only in this log, not in the audit", telemetry.KeyError, err)
 	}
 }
 

@@ -26,19 +26,14 @@ import (
 // Policies are the settings of tenants, tiers and keys that operators change at run time. The store keeps
 // them, the gateway applies them, and the admin API changes them.
 type Policies struct {
-	Store      *store.Store // without a database, its calls fail with [store.ErrNoDatabase]
-	gateway    *proxy.Gateway
-	config     func() *conf.Document
-	replicated *replicated.Store
-	log        *slog.Logger
+	Store *store.Store // without a database, its calls fail with [store.ErrNoDatabase]
+	o     Options
 
 	alertRules alertRules
 	mirror     mirror
-	domains    func([]store.Object, bool)
 
 	loaded     chan struct{} // closed when the policies are in force, or could not be loaded in time
 	loadedOnce sync.Once
-	onLoad     func() // called when the policies are in force
 }
 
 // Kinds of replicated entries: bypasses, and the announcement of changes in the store, which reaches other
@@ -78,8 +73,7 @@ type Options struct {
 
 // New opens the database of doc, if there is one.
 func New(doc *conf.Document, o Options) (*Policies, error) {
-	p := &Policies{gateway: o.Gateway, config: o.Config, replicated: o.Replicated, log: o.Log, loaded: make(chan struct{}), onLoad: func() {}}
-	p.alertRules.onChange, p.domains = o.AlertRules, o.Domains
+	p := &Policies{o: o, alertRules: alertRules{onChange: o.AlertRules}, loaded: make(chan struct{})}
 	p.followBypasses()
 	var err error
 	p.Store, err = store.Open(store.Options{
@@ -94,7 +88,6 @@ func New(doc *conf.Document, o Options) (*Policies, error) {
 	o.Health.Degrade("store", errors.New("the database has not answered yet"))
 	if o.Successor {
 		o.Health.Set("policies", errors.New("the policies are neither in the database nor on the disk to be read"))
-		p.onLoad = func() { o.Health.Set("policies", nil) }
 	}
 	o.Replicated.Watch(storeKind, func([]replicated.Change) { p.Store.Wake() })
 	p.mirror.store, p.mirror.replicated, p.mirror.log = p.Store, o.Replicated, o.Log
@@ -120,13 +113,15 @@ func (p *Policies) Run(ctx context.Context) error {
 	background.Go(func() { p.mirror.Run(ctx) })
 	defer time.AfterFunc(policyTimeout, p.markLoaded).Stop()
 	return p.Store.Follow(ctx, func(objects []store.Object, all bool) {
-		p.gateway.UsePolicies(objects, all)
+		p.o.Gateway.UsePolicies(objects, all)
 		for _, err := range p.alertRules.update(objects, all) {
-			p.log.Error("a policy cannot be used; the previous one stays", telemetry.KeyError, err)
+			p.o.Log.Error("a policy cannot be used; the previous one stays", telemetry.KeyError, err)
 		}
-		p.domains(objects, all)
+		p.o.Domains(objects, all)
 		p.mirror.merge(objects, all)
-		p.onLoad()
+		if p.o.Successor {
+			p.o.Health.Set("policies", nil)
+		}
 		p.markLoaded()
 	})
 }
@@ -136,12 +131,12 @@ const pruneInterval = time.Hour
 
 func (p *Policies) prune(ctx context.Context) {
 	for range wait.Poll(ctx, pruneInterval) {
-		rows, err := p.Store.Prune(ctx, p.config().Admin.Audit.Keep.Std())
+		rows, err := p.Store.Prune(ctx, p.o.Config().Admin.Audit.Keep.Std())
 		switch {
 		case err != nil:
-			p.log.Debug("old audit entries cannot be deleted at the moment", telemetry.KeyError, err)
+			p.o.Log.Debug("old audit entries cannot be deleted at the moment", telemetry.KeyError, err)
 		case rows > 0:
-			p.log.Info("old audit entries deleted", "rows", rows)
+			p.o.Log.Info("old audit entries deleted", "rows", rows)
 		}
 	}
 }
@@ -153,7 +148,7 @@ func (p *Policies) saveKeyUses(ctx context.Context) {
 	saved := map[string]time.Time{}
 	save := func(ctx context.Context) {
 		fresh := map[string]time.Time{}
-		for id, at := range p.gateway.KeysUsed() {
+		for id, at := range p.o.Gateway.KeysUsed() {
 			if at.After(saved[id]) {
 				fresh[id] = at
 			}
@@ -175,11 +170,11 @@ func (p *Policies) AwaitLoaded(ctx context.Context) error { return wait.For(ctx,
 
 // Collect emits metrics of the policies and the database.
 func (p *Policies) Collect(emit telemetry.Emit) {
-	tenants, tiers, keys := p.gateway.CountPolicies()
+	tenants, tiers, keys := p.o.Gateway.CountPolicies()
 	emit("sluice_policies", float64(tenants), "tenant")
 	emit("sluice_policies", float64(tiers), "tier")
 	emit("sluice_policies", float64(keys), "key")
-	lists, rules := p.gateway.CountSecurityPolicies()
+	lists, rules := p.o.Gateway.CountSecurityPolicies()
 	emit("sluice_policies", float64(lists), "address_list")
 	emit("sluice_policies", float64(rules), "security_rule")
 	emit("sluice_policies", float64(p.alertRules.count.Load()), "alert_rule")
@@ -198,20 +193,20 @@ func (p *Policies) Collect(emit telemetry.Emit) {
 // announce announces a change to the other nodes and logs it.
 func (p *Policies) announce(by store.Entry, objects []store.Object) {
 	now := time.Now()
-	if err := p.replicated.Set(storeKind, "changed", []byte(now.UTC().Format(time.RFC3339Nano)), now.Add(time.Minute)); err != nil {
+	if err := p.o.Replicated.Set(storeKind, "changed", []byte(now.UTC().Format(time.RFC3339Nano)), now.Add(time.Minute)); err != nil {
 		// The other nodes still see it in the database.
-		p.log.Debug("a change was not announced by gossip", telemetry.KeyError, err)
+		p.o.Log.Debug("a change was not announced by gossip", telemetry.KeyError, err)
 	}
 	for _, o := range objects {
 		by.Kind, by.ID = o.Kind, o.ID
-		logCall(p.log, &by)
+		logCall(p.o.Log, &by)
 	}
 }
 
 // Used returns when keys were last used on any node. It and the methods below implement [admin.Policies].
 func (p *Policies) Used(ctx context.Context, ids []string) map[string]time.Time {
 	used, _ := p.Store.Used(ctx, ids) // without the database, return what this node knows
-	here := p.gateway.KeysUsed()
+	here := p.o.Gateway.KeysUsed()
 	for _, id := range ids {
 		if at, ok := here[id]; ok && at.After(used[id]) {
 			used[id] = at
@@ -221,19 +216,19 @@ func (p *Policies) Used(ctx context.Context, ids []string) map[string]time.Time 
 }
 
 // Tiers returns the limits of the configuration's tiers.
-func (p *Policies) Tiers() map[string]conf.Limit { return p.config().Tiers }
+func (p *Policies) Tiers() map[string]conf.Limit { return p.o.Config().Tiers }
 
 // Routes returns the names of the routes in force, with their paths.
-func (p *Policies) Routes() map[string]string { return p.gateway.Routes() }
+func (p *Policies) Routes() map[string]string { return p.o.Gateway.Routes() }
 
 // CheckExclusion returns an error when the firewall has no such rule, or no rule with the tag.
 func (p *Policies) CheckExclusion(rule int, tag string) error {
-	return p.gateway.CheckExclusion(rule, tag)
+	return p.o.Gateway.CheckExclusion(rule, tag)
 }
 
 // KeyPrefix returns the prefix of API keys, or "" when none are accepted.
 func (p *Policies) KeyPrefix() string {
-	if k := p.config().Auth.APIKeys; k != nil {
+	if k := p.o.Config().Auth.APIKeys; k != nil {
 		return k.Prefix
 	}
 	return ""
@@ -241,16 +236,16 @@ func (p *Policies) KeyPrefix() string {
 
 // followBypasses applies the bypasses that operators start on any node to the gateway.
 func (p *Policies) followBypasses() {
-	p.replicated.Watch(bypassKind, func([]replicated.Change) {
+	p.o.Replicated.Watch(bypassKind, func([]replicated.Change) {
 		var list []proxy.Bypass
 		for _, b := range p.Bypasses() {
 			list = append(list, proxy.Bypass{Tenant: b.Tenant, Route: b.Route, Until: b.Until})
 		}
-		p.gateway.UseBypasses(list)
+		p.o.Gateway.UseBypasses(list)
 		if len(list) > 0 {
-			p.log.Warn("limits are bypassed", "bypasses", len(list))
+			p.o.Log.Warn("limits are bypassed", "bypasses", len(list))
 		} else {
-			p.log.Info("no limit is bypassed any more")
+			p.o.Log.Info("no limit is bypassed any more")
 		}
 	})
 }
@@ -258,10 +253,10 @@ func (p *Policies) followBypasses() {
 // Bypasses returns the bypasses in force.
 func (p *Policies) Bypasses() []admin.Bypass {
 	list := []admin.Bypass{}
-	for _, f := range p.replicated.List(bypassKind) {
+	for _, f := range p.o.Replicated.List(bypassKind) {
 		var b admin.Bypass
 		if err := json.Unmarshal(f.Value, &b); err != nil || b.ID != f.Key {
-			p.log.Warn("a bypass of another node cannot be read", telemetry.KeyName, f.Key)
+			p.o.Log.Warn("a bypass of another node cannot be read", telemetry.KeyName, f.Key)
 			continue
 		}
 		list = append(list, b)
@@ -272,13 +267,13 @@ func (p *Policies) Bypasses() []admin.Bypass {
 
 // StartBypass starts a bypass on every node.
 func (p *Policies) StartBypass(b admin.Bypass) error {
-	return p.replicated.Set(bypassKind, b.ID, must.JSON(b), b.Until)
+	return p.o.Replicated.Set(bypassKind, b.ID, must.JSON(b), b.Until)
 }
 
 // EndBypass ends a bypass on every node. It returns false when there is none.
 func (p *Policies) EndBypass(id string) (bool, error) {
-	if _, ok := p.replicated.Get(bypassKind, id); !ok {
+	if _, ok := p.o.Replicated.Get(bypassKind, id); !ok {
 		return false, nil
 	}
-	return true, p.replicated.Delete(bypassKind, id)
+	return true, p.o.Replicated.Delete(bypassKind, id)
 }

@@ -52,24 +52,29 @@ func New(doc *conf.Document, entries *replicated.Store, log *slog.Logger) *Store
 	return s
 }
 
-// refresh is called when an authority has issued certificates.
-func (s *Store) refresh() {
+// stores yields the stores of certificates by their keys, and holds mu meanwhile.
+func (s *Store) stores(yield func(string, *certs.Store) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, files := range s.watched {
-		if store, ok := files.reloader.(*certs.Store); ok {
-			store.Refresh()
+	for key, files := range s.watched {
+		if store, ok := files.reloader.(*certs.Store); ok && !yield(key, store) {
+			return
 		}
+	}
+}
+
+// refresh is called when an authority has issued certificates.
+func (s *Store) refresh() {
+	for _, store := range s.stores {
+		store.Refresh()
 	}
 }
 
 // served returns the names that listeners have certificates for, and when those expire.
 func (s *Store) served() map[string]time.Time {
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	names := make(map[string]time.Time)
-	for key, files := range s.watched {
-		if store, ok := files.reloader.(*certs.Store); ok && !strings.HasPrefix(key, "client ") {
+	for key, store := range s.stores {
+		if !strings.HasPrefix(key, "client ") {
 			for _, e := range store.NotAfter() {
 				names[e.Name] = e.NotAfter
 			}
@@ -271,12 +276,8 @@ func (s *Store) Run(ctx context.Context) error {
 
 // Collect emits when the certificate of each name expires.
 func (s *Store) Collect(emit telemetry.Emit) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, files := range s.watched {
-		if store, ok := files.reloader.(*certs.Store); ok {
-			store.Collect(emit)
-		}
+	for _, store := range s.stores {
+		store.Collect(emit)
 	}
 }
 

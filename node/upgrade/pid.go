@@ -41,22 +41,19 @@ func runningPID(doc *conf.Document) (int, error) {
 
 // signalGateway sends sig to a gateway. When that is not permitted, the error says which user may do it.
 func signalGateway(pid int, sig syscall.Signal) error {
-	err := syscall.Kill(pid, sig)
-	if !errors.Is(err, syscall.EPERM) {
-		if err != nil {
-			err = fmt.Errorf("signal process %d: %w", pid, err)
-		}
-		return err
+	switch err := syscall.Kill(pid, sig); {
+	case err == nil:
+		return nil
+	case !errors.Is(err, syscall.EPERM):
+		return fmt.Errorf("signal process %d: %w", pid, err)
 	}
 	as := "as its user, or as root"
-	if info, err := os.Stat(fmt.Sprintf("/proc/%d", pid)); err == nil {
-		if s, ok := info.Sys().(*syscall.Stat_t); ok {
-			if u, err := user.LookupId(strconv.Itoa(int(s.Uid))); err == nil {
-				as = strings.Replace(as, "its user", u.Username, 1)
-			}
-			if s.Uid == 0 {
-				as = "as root"
-			}
+	var process syscall.Stat_t
+	if syscall.Stat(fmt.Sprintf("/proc/%d", pid), &process) == nil {
+		if process.Uid == 0 {
+			as = "as root"
+		} else if u, err := user.LookupId(strconv.Itoa(int(process.Uid))); err == nil {
+			as = "as " + u.Username + ", or as root"
 		}
 	}
 	return fmt.Errorf("process %d is that of another user: run this %s", pid, as)
