@@ -71,7 +71,8 @@ func (s *Server) listAlerts(c *call) error {
 func (s *Server) listAlertRules(c *call) error {
 	items := []AlertRule{}
 	for _, r := range s.deps.Alerts.Rules() {
-		items = append(items, AlertRule{Name: r.Name, Kind: r.Kind, Condition: r.Text, Severity: r.Severity, Source: r.Source})
+		items = append(items,
+			AlertRule{Name: r.Name, Kind: r.Kind, Condition: r.Text, Severity: r.Severity, Source: r.Source})
 	}
 	return answerPage(c, items, "name", func(r AlertRule) []string { return []string{r.Name} })
 }

@@ -45,8 +45,9 @@ type Ban struct {
 
 func banOf(e *bans.Entry) Ban {
 	b := Ban{
-		Target: e.Target.String(), Kind: e.Kind, Action: e.Action.String(), Reason: e.Reason, By: e.By, Source: e.List.Source(),
-		Since: e.Since, Until: e.Until, Strikes: e.Strikes, Bans: e.Bans, Hits: e.Count(),
+		Target: e.Target.String(), Kind: e.Kind, Action: e.Action.String(), Reason: e.Reason, By: e.By,
+		Source: e.List.Source(),
+		Since:  e.Since, Until: e.Until, Strikes: e.Strikes, Bans: e.Bans, Hits: e.Count(),
 	}
 	if e.List == bans.Allowed {
 		b.Action = ""

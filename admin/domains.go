@@ -95,8 +95,8 @@ func (c *call) domain(name string) (store.Domain, error) {
 	return store.Parse[store.Domain](o)
 }
 
-// pathDomain returns the domain in the path, if it is that of the tenant in the query. With orOwn, it may also be a name
-// of the configuration.
+// pathDomain returns the domain in the path, if it is that of the tenant in the query. With orOwn, it may also be a
+// name of the configuration.
 func (c *call) pathDomain(orOwn bool) (store.Domain, error) {
 	name, err := conf.DomainName(c.path("name"))
 	if err != nil {

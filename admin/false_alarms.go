@@ -121,7 +121,8 @@ func (s *Server) allowRequest(c *call) error {
 // falseAlarm finds the exclusions for a request: by trying them, or else by its line in the access log.
 func (s *Server) falseAlarm(c *call, id string) (*FalseAlarm, error) {
 	if r := s.deps.Replay(c.r.Context(), id); r != nil {
-		return &FalseAlarm{Route: r.Route, Tenant: r.Tenant, Exclusions: append([]Exclusion{}, r.Needed...), Tried: true, Passes: r.Passes, Limit: r.Limit}, nil
+		return &FalseAlarm{Route: r.Route, Tenant: r.Tenant, Exclusions: append([]Exclusion{}, r.Needed...),
+			Tried: true, Passes: r.Passes, Limit: r.Limit}, nil
 	}
 	explained, _, err := s.explanationOf(c, id)
 	if err != nil {
@@ -132,7 +133,8 @@ func (s *Server) falseAlarm(c *call, id string) (*FalseAlarm, error) {
 		return nil, conflict("The firewall found nothing in this request.")
 	}
 	x := &FalseAlarm{Route: line.Route, Tenant: line.Tenant, Exclusions: []Exclusion{}, Limit: line.WAF.Limit}
-	if argument := crs.ArgumentOf(line.WAF.Part); argument != "" { // of the first rule; mostly, the others match there, too
+	// This is the argument of the first rule. Mostly, the others match there, too.
+	if argument := crs.ArgumentOf(line.WAF.Part); argument != "" {
 		for _, rule := range line.WAF.Rules {
 			x.Exclusions = append(x.Exclusions, Exclusion{Rule: rule, Argument: argument})
 		}
@@ -154,13 +156,15 @@ func (a *FalseAlarm) nameOf(e Exclusion) string {
 func (s *Server) writeExclusions(c *call, x *FalseAlarm, reason string) error {
 	switch {
 	case x.Limit != "" && !x.Passes && (x.Tried || len(x.Exclusions) == 0):
-		return conflict("The request is beyond the limit " + x.Limit + " of the firewall. No exclusion changes that: see waf.limits.")
+		return conflict("The request is beyond the limit " + x.Limit + " of the firewall. " +
+			"No exclusion changes that: see waf.limits.")
 	case x.Tried && !x.Passes, !x.Tried && len(x.Exclusions) == 0:
 		return conflict("Exclusions for single parts do not let this request pass. Exclude its rules for the whole route.")
 	}
 	all, err := s.deps.Store.List(c.r.Context(), store.Query{Kind: store.KindSecurityRule, Limit: maxSecurityRules})
 	if err == nil && len(all)+len(x.Exclusions) > maxSecurityRules {
-		return conflict(fmt.Sprintf("There may be %d security rules. There are %d, and this needs %d.", maxSecurityRules, len(all), len(x.Exclusions)))
+		return conflict(fmt.Sprintf("There may be %d security rules. There are %d, and this needs %d.",
+			maxSecurityRules, len(all), len(x.Exclusions)))
 	}
 	rules := make([]store.SecurityRule, len(x.Exclusions))
 	for i, e := range x.Exclusions {
@@ -188,7 +192,8 @@ func (s *Server) othersOf(ctx context.Context, x *FalseAlarm, id string) (Others
 		return others, nil
 	}
 	q := LogQuery{Log: "access", Conditions: url.Values{
-		"route": {x.Route}, "kind": {"attack"}, "memory": {"true"}, "since": {time.Now().Add(-othersSpan).UTC().Format(time.RFC3339)},
+		"route": {x.Route}, "kind": {"attack"}, "memory": {"true"},
+		"since": {time.Now().Add(-othersSpan).UTC().Format(time.RFC3339)},
 	}}
 	if x.Tenant != "" {
 		q.Conditions.Set("tenant", x.Tenant)

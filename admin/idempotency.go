@@ -18,7 +18,8 @@ func (c *call) once() (sum [sha256.Size]byte, ok bool) {
 // object is the one that this call asks for.
 func (c *call) answerRepeated(made any, same bool) error {
 	if !same {
-		return conflict("This Idempotency-Key was used for something else, which still exists. Nothing was created; use another key.")
+		return conflict("This Idempotency-Key was used for something else, which still exists. " +
+			"Nothing was created; use another key.")
 	}
 	return c.ok(made)
 }

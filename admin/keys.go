@@ -80,7 +80,8 @@ type keyBody struct {
 }
 
 func keyBodyOf(k *store.Key) keyBody {
-	b := keyBody{Name: k.Name, Tenant: k.Tenant, Permissions: k.Permissions, Routes: k.Routes, Addresses: k.Addresses, Limit: k.Limit, Notes: k.Notes}
+	b := keyBody{Name: k.Name, Tenant: k.Tenant, Permissions: k.Permissions, Routes: k.Routes, Addresses: k.Addresses,
+		Limit: k.Limit, Notes: k.Notes}
 	if !k.Expires.IsZero() {
 		b.Expires = &k.Expires
 	}
@@ -114,7 +115,8 @@ func (s *Server) applyKeyBody(k *store.Key, b *keyBody) faultList {
 			faults.member(strings.Replace(f.Pointer, "until", "expires", 1), f.Detail)
 		}
 	}
-	k.Name, k.Tenant, k.Permissions, k.Routes, k.Addresses, k.Limit, k.Notes = b.Name, b.Tenant, b.Permissions, b.Routes, b.Addresses, b.Limit, b.Notes
+	k.Name, k.Tenant, k.Limit, k.Notes = b.Name, b.Tenant, b.Limit, b.Notes
+	k.Permissions, k.Routes, k.Addresses = b.Permissions, b.Routes, b.Addresses
 	return faults
 }
 
@@ -156,7 +158,8 @@ func (s *Server) createKey(c *call) error {
 	k.Hash = hash[:]
 	err = keyShowing(text).write(c, id, store.NoRevision, http.StatusCreated, &k)
 	if hasStatus(err, http.StatusPreconditionFailed) {
-		return conflict(fmt.Sprintf("A call with this Idempotency-Key has already created the key %s. Its text was shown only then; rotate the key to get a new one.", id))
+		return conflict("A call with this Idempotency-Key has already created the key " + id + ". " +
+			"Its text was shown only then; rotate the key to get a new one.")
 	}
 	return err
 }
@@ -241,7 +244,8 @@ func (s *Server) rotateKey(c *call) error {
 		hash := auth.HashKey(text)
 		k.Rotated = nil
 		if overlap > 0 {
-			k.Rotated = &store.Rotated{Hash: slices.Clone(k.Hash), Until: time.Now().Add(overlap.Std()).UTC().Truncate(time.Second)}
+			until := time.Now().Add(overlap.Std()).UTC().Truncate(time.Second)
+			k.Rotated = &store.Rotated{Hash: slices.Clone(k.Hash), Until: until}
 		}
 		k.Hash = hash[:]
 		return nil

@@ -56,7 +56,8 @@ func traffic(name string, p *series.Point, covered time.Duration) Traffic {
 	n := p.Requests()
 	t := Traffic{
 		Name: name, Requests: n, Status: map[string]uint64{},
-		Limited: p.Limited, Unauthenticated: p.Unauthenticated, Forbidden: p.Forbidden, BytesIn: p.BytesIn, BytesOut: p.BytesOut,
+		Limited: p.Limited, Unauthenticated: p.Unauthenticated, Forbidden: p.Forbidden, BytesIn: p.BytesIn,
+		BytesOut: p.BytesOut,
 	}
 	for i, c := range p.Classes {
 		if c > 0 {

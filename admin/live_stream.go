@@ -72,7 +72,8 @@ func (e *liveEvent) since(last int64, now time.Time) int64 {
 }
 
 func (s *Server) liveStream(c *call) error {
-	last, _ := strconv.ParseInt(cmp.Or(c.r.Header.Get("Last-Event-ID"), c.query("after")), 10, 64) // 0 when the id is not from this stream
+	// last is 0 when the id is not from this stream.
+	last, _ := strconv.ParseInt(cmp.Or(c.r.Header.Get("Last-Event-ID"), c.query("after")), 10, 64)
 
 	c.w.Header().Set("X-Accel-Buffering", "no") // otherwise nginx would buffer the stream
 	ctx, cancel := c.stream("text/event-stream")

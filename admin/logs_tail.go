@@ -105,7 +105,9 @@ func (s *Server) followNodes(ctx context.Context, q LogQuery, emit func(line []b
 
 // follow passes on the new lines of a log: those of this node or, with scope=cluster, of all nodes. Past lines
 // come first, as many as limit says.
-func (s *Server) follow(ctx context.Context, c *call, name, path string, q segment.Query, emit func([]byte) bool) error {
+func (s *Server) follow(
+	ctx context.Context, c *call, name, path string, q segment.Query, emit func(line []byte) bool,
+) error {
 	if c.query("scope") != "cluster" {
 		return segment.Follow(ctx, path, q, InLog, emit)
 	}

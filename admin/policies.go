@@ -87,7 +87,8 @@ func storeError(kind string, now store.Object, id string, err error) error {
 	case errors.Is(err, store.ErrDown):
 		return unavailable(store.Explain(err))
 	case errors.Is(err, store.ErrNoDatabase):
-		return unavailable("This node has no database. Set store.url to one that all nodes of the cluster share, such as PostgreSQL.")
+		return unavailable("This node has no database. " +
+			"Set store.url to one that all nodes of the cluster share, such as PostgreSQL.")
 	}
 	return err
 }

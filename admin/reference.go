@@ -77,10 +77,11 @@ var referencePage = sync.OnceValue(func() []byte {
 })
 
 func (d *document) show(o operation) shown {
+	anchor := strings.NewReplacer("/", "-", "{", "", "}", "", ":", "-", ".", "-").Replace(o.method + o.path)
 	v := shown{
-		Anchor: strings.Trim(strings.NewReplacer("/", "-", "{", "", "}", "", ":", "-", ".", "-").Replace(o.method+o.path), "-"),
-		Method: strings.ToUpper(o.method), Path: o.path, Summary: o.tree.text("summary"),
-		Description: o.tree.text("description"), Role: o.tree.text("x-role"), Body: valueOf(o.body()),
+		Anchor: strings.Trim(anchor, "-"), Method: strings.ToUpper(o.method), Path: o.path,
+		Summary: o.tree.text("summary"), Description: o.tree.text("description"), Role: o.tree.text("x-role"),
+		Body: valueOf(o.body()),
 	}
 	for _, p := range o.tree.list("parameters") {
 		p := d.resolve(p)

@@ -23,8 +23,8 @@ type Usage struct {
 	Remaining int64         `json:"remaining"`
 	Window    conf.Duration `json:"window"`
 	Per       string        `json:"per,omitempty"`    // day, week or month, whose length Window is; otherwise absent
-	Reset     time.Time     `json:"reset,omitzero"`   // when some of it becomes free again; absent: nothing is used, or the node does not know
-	Nodes     []NodeUsage   `json:"nodes"`            // of the cluster; a node that was restarted is listed once for each incarnation
+	Reset     time.Time     `json:"reset,omitzero"`   // when some becomes free; absent: none is used, or it is not known
+	Nodes     []NodeUsage   `json:"nodes"`            // of the cluster, each once for each of its incarnations
 	Silent    []string      `json:"silent,omitempty"` // nodes that did not report their latest use
 
 	Unit     string `json:"unit,omitempty"`     // what the limit counts; absent: requests

@@ -70,7 +70,9 @@ it into every node's configuration, and remove the old one.`,
 				members{"secret": strings.TrimSpace(string(text))})
 		},
 	})
-	for action, short := range map[string]string{"use": "Make every member encrypt with an installed key", "remove": "Make every member forget a key"} {
+	for action, short := range map[string]string{
+		"use": "Make every member encrypt with an installed key", "remove": "Make every member forget a key",
+	} {
 		keyring.AddCommand(&cobra.Command{
 			Use: action + " FINGERPRINT", Short: short,
 			Args: func(_ *cobra.Command, args []string) error {
@@ -133,13 +135,15 @@ func printLimits(w io.Writer, l *admin.LimitsStatus) {
 	}
 	fmt.Fprintf(w, "\nlimits\t%s, epoch %d, %s\n", l.Authority, l.Epoch, state)
 	fmt.Fprintf(w, "keys here\t%d, allocation tables %d\n", l.Keys, l.Tables)
-	fmt.Fprintf(w, "asked\t%d for tokens, %d to report; %d recalls, %d reclaims\n", l.Takes, l.Reports, l.Recalls, l.Reclaims)
+	fmt.Fprintf(w, "asked\t%d for tokens, %d to report; %d recalls, %d reclaims\n", l.Takes, l.Reports, l.Recalls,
+		l.Reclaims)
 	if r := l.Redis; r != nil {
 		up := "answers"
 		if !r.Up {
 			up = "does not work"
 		}
-		fmt.Fprintf(w, "redis\t%s %s, last in %.1f ms, %d errors\n", strings.Join(r.Addresses, " "), up, r.LatencyMS, r.Errors)
+		fmt.Fprintf(w, "redis\t%s %s, last in %.1f ms, %d errors\n", strings.Join(r.Addresses, " "), up, r.LatencyMS,
+			r.Errors)
 		if r.Trouble != "" {
 			fmt.Fprintf(w, "\t%s\n", r.Trouble)
 		}

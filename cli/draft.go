@@ -131,13 +131,15 @@ func (f *newFile) draft(cmd *cobra.Command, d *draft.Draft, compile func(*conf.D
 	out := cmd.ErrOrStderr()
 	fmt.Fprintf(out, "%s: %s, %s\n", f.path, plural(services, "service"), plural(routes, "route"))
 	if len(remarks) > 0 {
-		fmt.Fprintf(out, "Read its comments: they have %s about what is different, or could not be carried over.\n", plural(len(remarks), "remark"))
+		fmt.Fprintf(out, "Read its comments: they have %s about what is different, or could not be carried over.\n",
+			plural(len(remarks), "remark"))
 	}
 	remarks = slices.DeleteFunc(remarks, func(r draft.Remark) bool { return !r.Protects })
 	if len(remarks) == 0 {
 		return nil
 	}
-	fmt.Fprintf(out, "\nLimits, refusals and credentials that are missing or different. Look for %s in the file:\n", draft.Protection)
+	fmt.Fprintf(out, "\nLimits, refusals and credentials that are missing or different. Look for %s in the file:\n",
+		draft.Protection)
 	for _, r := range remarks {
 		r.Protects = false // the headline says it
 		fmt.Fprintf(out, "  %s\n", strings.ReplaceAll(r.String(), d.Folder+"/", ""))

@@ -65,7 +65,8 @@ func (f *newFile) fromDocument(cmd *cobra.Command, from string, compile func(*co
 		}
 	}
 	if closed > 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "A token is needed for %s: name its issuer below auth in the file.\n", plural(closed, "route"))
+		fmt.Fprintf(cmd.ErrOrStderr(), "A token is needed for %s: name its issuer below auth in the file.\n",
+			plural(closed, "route"))
 	}
 	return nil
 }
@@ -99,7 +100,8 @@ func readDocument(ctx context.Context, from string, served bool) ([]byte, error)
 		}
 		if resp.StatusCode != http.StatusOK {
 			resp.Body.Close()
-			return nil, fmt.Errorf("%s answered %s; name the URL of the document itself, such as FastAPI's %s", from, resp.Status, usualDocument)
+			return nil, fmt.Errorf("%s answered %s; name the URL of the document itself, such as FastAPI's %s", from,
+				resp.Status, usualDocument)
 		}
 		source = resp.Body
 	} else {

@@ -55,7 +55,8 @@ func printFalseAlarm(w io.Writer, x *admin.FalseAlarm, dry bool) {
 	if !x.Others.Complete {
 		atLeast = "at least "
 	}
-	fmt.Fprintf(w, "other requests of the last 24 hours that would have passed: %s%d, addresses: %d\n", atLeast, x.Others.Requests, x.Others.Clients)
+	fmt.Fprintf(w, "other requests of the last 24 hours that would have passed: %s%d, addresses: %d\n", atLeast,
+		x.Others.Requests, x.Others.Clients)
 	for _, r := range x.Others.Latest {
 		row(w, r.ID, relativeTime(r.Time), r.Client, orDash(r.Tenant), r.Path)
 	}

@@ -26,7 +26,8 @@ type outputFlag struct {
 // addOutputFlag adds -o to cmd and its subcommands.
 func addOutputFlag(cmd *cobra.Command, more ...string) *outputFlag {
 	o := &outputFlag{format: "table", more: more}
-	cmd.PersistentFlags().VarP(o, "output", "o", "output format: "+strings.Join(slices.Concat([]string{"table"}, more), ", ")+", json or yaml")
+	own := strings.Join(append([]string{"table"}, more...), ", ")
+	cmd.PersistentFlags().VarP(o, "output", "o", "output format: "+own+", json or yaml")
 	complete := cobra.FixedCompletions(o.formats(), cobra.ShellCompDirectiveNoFileComp)
 	must.Do(cmd.RegisterFlagCompletionFunc("output", complete))
 	return o

@@ -115,6 +115,7 @@ func printUsage(w io.Writer, items []admin.Usage) {
 	}
 	if len(items) > 0 && len(items[0].Silent) > 0 && items[0].Limit > 0 {
 		u := items[0]
-		fmt.Fprintf(w, "\nwithout %s, at least %d %% of the quota is used\n", strings.Join(u.Silent, ", "), 100*u.Used/u.Limit)
+		fmt.Fprintf(w, "\nwithout %s, at least %d %% of the quota is used\n", strings.Join(u.Silent, ", "),
+			100*u.Used/u.Limit)
 	}
 }

@@ -34,24 +34,30 @@ var topOrders = []struct {
 	{"p99", func(t *admin.Traffic) float64 { return t.P99 }},
 }
 
+// topRow is the traffic of a route or a tenant, or all traffic, in so many seconds.
+type topRow struct {
+	*admin.Traffic
+	seconds float64
+}
+
 // topColumn is a column of the tables of routes and tenants.
 type topColumn struct {
 	title string
-	text  func(t *admin.Traffic, seconds float64) string
-	alarm func(*admin.Traffic) bool // nil: never
+	text  func(topRow) string
+	alarm func(topRow) bool // nil: never
 }
 
 // The least important columns are last: a narrow terminal does not show them.
 var topColumns = []topColumn{
-	{"REQ/S", func(t *admin.Traffic, _ float64) string { return perSecond(t.Rate) }, nil},
-	{"5XX", func(t *admin.Traffic, _ float64) string { return percent(t.ErrorRatio) }, func(t *admin.Traffic) bool { return t.ErrorRatio >= .01 }},
-	{"P99", func(t *admin.Traffic, _ float64) string { return millisText(t.P99) }, nil},
-	{"LIMITED", func(t *admin.Traffic, _ float64) string { return shareOf(t.Limited, t.Requests) }, func(t *admin.Traffic) bool { return t.Limited > 0 }},
-	{"4XX", func(t *admin.Traffic, _ float64) string { return shareOf(t.Status["4xx"], t.Requests) }, nil},
-	{"P50", func(t *admin.Traffic, _ float64) string { return millisText(t.P50) }, nil},
-	{"P95", func(t *admin.Traffic, _ float64) string { return millisText(t.P95) }, nil},
-	{"OUT/S", func(t *admin.Traffic, seconds float64) string { return humanize.Bytes(float64(t.BytesOut) / seconds) }, nil},
-	{"IN/S", func(t *admin.Traffic, seconds float64) string { return humanize.Bytes(float64(t.BytesIn) / seconds) }, nil},
+	{"REQ/S", func(r topRow) string { return perSecond(r.Rate) }, nil},
+	{"5XX", func(r topRow) string { return percent(r.ErrorRatio) }, func(r topRow) bool { return r.ErrorRatio >= .01 }},
+	{"P99", func(r topRow) string { return millisText(r.P99) }, nil},
+	{"LIMITED", func(r topRow) string { return r.share(r.Limited) }, func(r topRow) bool { return r.Limited > 0 }},
+	{"4XX", func(r topRow) string { return r.share(r.Status["4xx"]) }, nil},
+	{"P50", func(r topRow) string { return millisText(r.P50) }, nil},
+	{"P95", func(r topRow) string { return millisText(r.P95) }, nil},
+	{"OUT/S", func(r topRow) string { return humanize.Bytes(float64(r.BytesOut) / r.seconds) }, nil},
+	{"IN/S", func(r topRow) string { return humanize.Bytes(float64(r.BytesIn) / r.seconds) }, nil},
 }
 
 // Text attributes, with the numbers of ECMA-48 §8.3.117.
@@ -87,10 +93,10 @@ func listHeight(n int) int {
 
 func (s *topScreen) lines(v *topView) []string {
 	lines := []string{s.head(v), ""}
-	t := &v.Total
+	t := topRow{&v.Total, max(v.Seconds, 1)}
 	all := []string{s.paint(bold, perSecond(t.Rate)+" req/s")}
 	for _, c := range topColumns[1:] {
-		text := strings.ToLower(c.title) + " " + c.text(t, max(v.Seconds, 1))
+		text := strings.ToLower(c.title) + " " + c.text(t)
 		if c.alarm != nil && c.alarm(t) {
 			text = s.paint(red, text)
 		}
@@ -140,7 +146,8 @@ func (s *topScreen) head(v *topView) string {
 		nodes = plural(len(v.Nodes), "node")
 	}
 	parts := []string{
-		s.paint(bold, nodes), "last " + shortDuration(time.Duration(v.Seconds)*time.Second), v.Time.Local().Format(time.TimeOnly),
+		s.paint(bold, nodes), "last " + shortDuration(time.Duration(v.Seconds)*time.Second),
+		v.Time.Local().Format(time.TimeOnly),
 	}
 	if len(v.Missing) > 0 {
 		parts = append(parts, s.paint(red, "no answer from "+strings.Join(v.Missing, " ")))
@@ -152,7 +159,8 @@ func (s *topScreen) head(v *topView) string {
 		parts = append(parts, s.paint(yellow, "held"))
 	}
 	if s.keys {
-		parts = append(parts, s.paint(faint, "by "+topOrders[s.order].name), s.paint(faint, "[s]ort [w]indow [space] hold [q]uit"))
+		parts = append(parts, s.paint(faint, "by "+topOrders[s.order].name),
+			s.paint(faint, "[s]ort [w]indow [space] hold [q]uit"))
 	}
 	return joinFitting(parts, "   ", s.width)
 }
@@ -172,7 +180,8 @@ func (s *topScreen) curve(v *topView) string {
 		}
 		b.WriteRune(bars[i])
 	}
-	return joinFitting([]string{s.paint(cyan, b.String()), s.paint(faint, "last "+shortDuration(v.curveTime)+", at most "+perSecond(most)+" req/s")}, " ", s.width)
+	legend := "last " + shortDuration(v.curveTime) + ", at most " + perSecond(most) + " req/s"
+	return joinFitting([]string{s.paint(cyan, b.String()), s.paint(faint, legend)}, " ", s.width)
 }
 
 // visibleRows returns the routes or tenants that fit the screen, in order.
@@ -202,10 +211,10 @@ func (s *topScreen) traffic(title string, shown []admin.Traffic, all, name int, 
 	}
 	lines := []string{s.paint(bold, head)}
 	for i := range shown {
-		t := &shown[i]
+		t := topRow{&shown[i], max(seconds, 1)}
 		line := pad(t.Name, name)
 		for _, c := range columns {
-			text := fmt.Sprintf("%*s", cell, c.text(t, max(seconds, 1)))
+			text := fmt.Sprintf("%*s", cell, c.text(t))
 			if c.alarm != nil && c.alarm(t) {
 				text = s.paint(red, text)
 			}
@@ -289,7 +298,9 @@ func perSecond(rate float64) string {
 
 func percent(ratio float64) string { return strconv.FormatFloat(100*ratio, 'f', 1, 64) + "%" }
 
-func shareOf(part, all uint64) string { return percent(float64(part) / float64(max(all, 1))) }
+func (r topRow) share(part uint64) string {
+	return percent(float64(part) / float64(max(r.Requests, 1)))
+}
 
 // millisText prints milliseconds with as many digits as the measurement has.
 func millisText(v float64) string {

@@ -118,9 +118,11 @@ If a Redis answers on 127.0.0.1:6379, the nodes use it, with keys that begin wit
 	}
 	cmd.Flags().StringVar(&d.Dir, "dir", "demo-data", "directory for the demo's configuration, tokens and logs")
 	cmd.Flags().IntVar(&nodes, "nodes", 3, "how many gateway nodes")
-	cmd.Flags().IntVar(&base, "port-base", 0, "first of the ports to use instead of 8080, 9090, 7946 (and the following ones), 9099 and 9098")
+	cmd.Flags().IntVar(&base, "port-base", 0,
+		"first of the ports to use instead of 8080, 9090, 7946 (and the following ones), 9099 and 9098")
 	cmd.Flags().Float64Var(&d.rate, "traffic", 4, "generated requests per second, as data for the web page; 0: none")
-	cmd.Flags().StringVar(&redis, "redis", "auto", "host:port of a Redis, off, or auto: 127.0.0.1:6379 if a Redis answers there")
+	cmd.Flags().StringVar(&redis, "redis", "auto",
+		"host:port of a Redis, off, or auto: 127.0.0.1:6379 if a Redis answers there")
 	return cmd
 }
 
@@ -220,7 +222,8 @@ func (d *demo) portsFree() error {
 		l.Close()
 	}
 	if len(taken) > 0 {
-		return fmt.Errorf("in use on 127.0.0.1: port %s; choose others with --port-base, such as: sluice demo --port-base 18000", strings.Join(taken, ", "))
+		return fmt.Errorf("in use on 127.0.0.1: port %s; choose others with --port-base, "+
+			"such as: sluice demo --port-base 18000", strings.Join(taken, ", "))
 	}
 	return nil
 }
@@ -231,7 +234,8 @@ func serve(port int, handler http.Handler, fail func(error)) (stop func(), err e
 	if err != nil {
 		return nil, err
 	}
-	s := &http.Server{Handler: handler, ReadHeaderTimeout: 5 * time.Second, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, 0)}
+	s := &http.Server{Handler: handler, ReadHeaderTimeout: 5 * time.Second,
+		ErrorLog: slog.NewLogLogger(slog.DiscardHandler, 0)}
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

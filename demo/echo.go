@@ -41,7 +41,8 @@ func echo(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
-	if status, err := strconv.Atoi(r.URL.Query().Get("status")); err == nil && status >= 200 && status < 600 && status != http.StatusNoContent && status != http.StatusNotModified {
+	if status, err := strconv.Atoi(r.URL.Query().Get("status")); err == nil && status >= 200 && status < 600 &&
+		status != http.StatusNoContent && status != http.StatusNotModified {
 		w.WriteHeader(status)
 	}
 	enc := json.NewEncoder(w)

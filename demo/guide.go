@@ -31,8 +31,9 @@ func (d *demo) steps() []demoStep {
 		`-H "Authorization: Bearer $ACME" $node/api/items/42 | grep -i x-ratelimit-limit; done`
 	contained := os.Getpid() == 1 // the user's shell is outside the container and has no sluice
 	steps := []demoStep{
-		{First: true, Title: "A request of the tenant acme, which may send 1,000 an hour", Command: as("ACME", "/api/items/42"),
-			Expect: "200; the service saw X-Tenant-ID: acme, and X-RateLimit-Remaining counts down"},
+		{First: true, Title: "A request of the tenant acme, which may send 1,000 an hour",
+			Command: as("ACME", "/api/items/42"),
+			Expect:  "200; the service saw X-Tenant-ID: acme, and X-RateLimit-Remaining counts down"},
 		{First: true, Title: "Another tenant, in another tier: 5,000 an hour", Command: as("GLOBEX", "/api/items/42"),
 			Expect: "200 with X-RateLimit-Limit: 5000"},
 		{Title: "No token", Command: "curl -i " + d.Gateway + "/api/items/42",
@@ -45,22 +46,29 @@ func (d *demo) steps() []demoStep {
 			Expect: "403: the route requires platform:admin"},
 		{Title: "The platform's admin, who is exempt from limits", Command: as("ADMIN", "/api/admin/users"),
 			Expect: "200"},
-		{First: true, Title: "Spend acme's quota", Command: fmt.Sprintf(`curl -s -o /dev/null -H "Authorization: Bearer $ACME" "%s/api/items/[1-1000]"`, d.Gateway),
-			Expect: "nothing to see, for a second or two"},
-		{First: true, Title: "Over the limit" + atLast, Command: fmt.Sprintf(`curl -i -H "Authorization: Bearer $ACME" %s/api/items/42`, last.Address),
-			Expect: "429 with Retry-After; globex is not affected"},
-		{Title: "The nodes' shares of acme's quota", Command: fmt.Sprintf("%s cluster key acme -c %s", d.command(), d.file("sluice.yaml")),
-			Expect: "1000 = used + held + free, and each node's part"},
-		{First: !contained, Title: "Another limit for acme", Command: fmt.Sprintf("%s tenant set acme --requests 20000 -c %s", d.command(), d.file("sluice.yaml")),
-			Expect: "20000/1h; sluice audit shows who set it"},
+		{First: true, Title: "Spend acme's quota",
+			Command: fmt.Sprintf(`curl -s -o /dev/null -H "Authorization: Bearer $ACME" "%s/api/items/[1-1000]"`, d.Gateway),
+			Expect:  "nothing to see, for a second or two"},
+		{First: true, Title: "Over the limit" + atLast,
+			Command: fmt.Sprintf(`curl -i -H "Authorization: Bearer $ACME" %s/api/items/42`, last.Address),
+			Expect:  "429 with Retry-After; globex is not affected"},
+		{Title: "The nodes' shares of acme's quota",
+			Command: fmt.Sprintf("%s cluster key acme -c %s", d.command(), d.file("sluice.yaml")),
+			Expect:  "1000 = used + held + free, and each node's part"},
+		{First: !contained, Title: "Another limit for acme",
+			Command: fmt.Sprintf("%s tenant set acme --requests 20000 -c %s", d.command(), d.file("sluice.yaml")),
+			Expect:  "20000/1h; sluice audit shows who set it"},
 		{Title: applies, Command: eachLimit,
 			Expect: "X-RateLimit-Limit: 20000 from each; what was used stays used"},
-		{First: contained, Title: "Another limit by the admin API", Command: fmt.Sprintf(`curl -s -X PATCH -H "Authorization: Bearer $(cat %s)" -d '{"limit": {"requests": 30000, "per": "1h"}}' %s/api/v1/tenants/acme`, d.Token, d.Admin),
+		{First: contained, Title: "Another limit by the admin API",
+			Command: fmt.Sprintf(`curl -s -X PATCH -H "Authorization: Bearer $(cat %s)" `+
+				`-d '{"limit": {"requests": 30000, "per": "1h"}}' %s/api/v1/tenants/acme`, d.Token, d.Admin),
 			Expect: "the changed tenant; the API's reference is at " + d.Admin + "/api/v1/reference"},
 		{Title: applies, Command: eachLimit,
 			Expect: "X-RateLimit-Limit: 30000 from each"},
-		{Title: "A token for any tenant", Command: fmt.Sprintf(`curl -s -X POST "%s/token?tenant=umbrella&tier=enterprise"`, d.Issuer),
-			Expect: "access_token, token_type, expires_in"},
+		{Title: "A token for any tenant",
+			Command: fmt.Sprintf(`curl -s -X POST "%s/token?tenant=umbrella&tier=enterprise"`, d.Issuer),
+			Expect:  "access_token, token_type, expires_in"},
 	}
 	if !d.Cluster() {
 		steps = slices.DeleteFunc(steps, func(s demoStep) bool { return strings.Contains(s.Command, " cluster key ") })
@@ -141,7 +149,8 @@ func (d *demo) everything() string {
 	fmt.Fprintf(&b, "tail -f %s\n\n", accessLog)
 	fmt.Fprintf(&b, "Edit %s and save: it is applied at once. %s upgrade -c with it replaces the process.\n", yaml, sluice)
 	if d.Cluster() {
-		fmt.Fprintf(&b, "kill -9 a node ($(cat %s)): the others continue, and it is started again.\n", d.Nodes[len(d.Nodes)-1].PIDFile)
+		fmt.Fprintf(&b, "kill -9 a node ($(cat %s)): the others continue, and it is started again.\n",
+			d.Nodes[len(d.Nodes)-1].PIDFile)
 	}
 	return b.String()
 }

@@ -30,7 +30,8 @@ var demoTenants = []demoTenant{
 
 // demoPaths are the requested paths, the most frequent first.
 var demoPaths = []string{
-	"/api/items/%d", "/api/items?page=%d", "/api/orders/%d?delay=40ms", "/api/orders/%d?delay=180ms", "/api/items/%d?status=404", "/api/orders/%d?status=500",
+	"/api/items/%d", "/api/items?page=%d", "/api/orders/%d?delay=40ms", "/api/orders/%d?delay=180ms",
+	"/api/items/%d?status=404", "/api/orders/%d?status=500",
 }
 
 // traffic sends requests at the demo's rate, spread over all nodes, until ctx ends.

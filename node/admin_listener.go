@@ -55,7 +55,8 @@ func (a *app) startAdmin(context.Context) error {
 
 func (a *app) serveAdmin() {
 	bounds := connlimit.New(new(connlimit.Table), func(r connlimit.Report) {
-		a.log.Warn("the admin listener refuses connections", telemetry.KeyClient, r.Client.String(), telemetry.KeyCount, r.Count, "limit", r.Limit, "reason", r.Reason.String())
+		a.log.Warn("the admin listener refuses connections", telemetry.KeyClient, r.Client.String(),
+			telemetry.KeyCount, r.Count, "limit", r.Limit, "reason", r.Reason.String())
 	})
 	bounds.Use(connlimit.Rules{Max: adminMaxConns, PerAddress: adminMaxPerAddress, Loopback: true})
 	socket := net.Listener(bounds.Listen(a.adminSocket))

@@ -36,7 +36,8 @@ type alerts struct {
 func newAlerts(a *app, doc *conf.Document) *alerts {
 	al := &alerts{app: a}
 	al.Evaluator = alert.New(alert.Options{
-		Replicated: alertState{a.replicated}, IsLeader: al.isLeader, Measure: al.measure, HourRate: al.hourRate, Node: doc.Node.Name, Log: a.log,
+		Replicated: alertState{a.replicated}, IsLeader: al.isLeader, Measure: al.measure, HourRate: al.hourRate,
+		Node: doc.Node.Name, Log: a.log,
 	})
 	a.traffic.Signals, a.traffic.Hits = al.signals, a.localHits
 	a.traffic.State = a.localNode
@@ -109,7 +110,8 @@ func (a *alerts) measure(ctx context.Context, over []time.Duration) *alert.Measu
 	}
 	l.Signals = dropAlive(alert.MergeSignals(lists...), a.members(cluster.Alive))
 	if errors, refused, known := compareWithDay(&totals[0], &totals[1]); known {
-		l.Signals = append(l.Signals, alert.Signal{Kind: alert.ClientErrors, Value: errors}, alert.Signal{Kind: alert.AuthRise, Value: refused})
+		l.Signals = append(l.Signals, alert.Signal{Kind: alert.ClientErrors, Value: errors},
+			alert.Signal{Kind: alert.AuthRise, Value: refused})
 	}
 	for _, d := range over {
 		l.Reports[d] = a.app.traffic.Window(ctx, d, true).Report
@@ -146,7 +148,8 @@ func compareWithDay(minute, day *series.Point) (errors, refused float64, known b
 func (a *alerts) hourRate(ctx context.Context, began time.Time) (float64, bool) {
 	now := time.Now()
 	back := now.Sub(began)
-	if back > 24*time.Hour || a.app.traffic.Store.Window(new(series.Point), series.Key{Kind: series.Total}, now, back) < back {
+	if back > 24*time.Hour ||
+		a.app.traffic.Store.Window(new(series.Point), series.Key{Kind: series.Total}, now, back) < back {
 		return 0, false
 	}
 	h := a.app.traffic.History(ctx, series.Key{Kind: series.Total}, 24*time.Hour, true)

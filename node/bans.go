@@ -62,7 +62,8 @@ func checkTarget(doc *conf.Document, t bans.Target) error {
 			names[i] = doc.Routes[i].Name
 		}
 		if !slices.Contains(names, t.Value) {
-			return &bans.BadEntry{Message: fmt.Sprintf("no route is called %q; %s", t.Value, conf.DidYouMean(t.Value, "routes", names))}
+			return &bans.BadEntry{Message: fmt.Sprintf("no route is called %q; %s", t.Value,
+				conf.DidYouMean(t.Value, "routes", names))}
 		}
 	case bans.Country, bans.ASN:
 		if doc.WAF.Geo == nil {

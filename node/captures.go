@@ -50,7 +50,8 @@ func (c *captures) apply(doc *conf.Document) {
 	for _, name := range slices.Sorted(maps.Keys(p.Capture)) {
 		r := p.Capture[name]
 		rules = append(rules, payload.Rule{
-			Name: name, Routes: routeNames(doc, r.Route), Tenant: r.Tenant, Status: r.Status, Sample: float64(r.Sample), Until: r.Until.Time,
+			Name: name, Routes: routeNames(doc, r.Route), Tenant: r.Tenant, Status: r.Status, Sample: float64(r.Sample),
+			Until: r.Until.Time,
 		})
 	}
 	c.recorder.Use(rules)

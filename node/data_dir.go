@@ -22,7 +22,8 @@ func openDataDir(dir string, log *slog.Logger) error {
 	}
 	findTempDir(dir)
 	if info, err := os.Stat(dir); err == nil && info.Mode().Perm()&0o007 != 0 {
-		log.Warn("all users of this machine can read the data directory; chmod o-rwx prevents it", "dir", dir, "mode", info.Mode().Perm().String())
+		log.Warn("all users of this machine can read the data directory; chmod o-rwx prevents it", "dir", dir,
+			"mode", info.Mode().Perm().String())
 	}
 	return nil
 }

@@ -18,7 +18,8 @@ type firewall struct{ gateway *proxy.Gateway }
 // DryRun implements admin.Firewall.
 func (f firewall) DryRun(t admin.FirewallRequest) (admin.FirewallVerdict, error) {
 	r := crs.Request{
-		Client: netip.IPv4Unspecified(), Method: t.Method, Target: t.URL, Proto: "HTTP/1.1", Host: cmp.Or(t.Host, "api.example.com"),
+		Client: netip.IPv4Unspecified(), Method: t.Method, Target: t.URL, Proto: "HTTP/1.1",
+		Host:   cmp.Or(t.Host, "api.example.com"),
 		Header: http.Header{"User-Agent": {"sluice"}, "Accept": {"*/*"}}, Body: []byte(t.Body),
 	}
 	for name, value := range t.Headers {
@@ -32,7 +33,8 @@ func (f firewall) DryRun(t admin.FirewallRequest) (admin.FirewallVerdict, error)
 		return admin.FirewallVerdict{}, admin.InvalidFirewallRequest(err)
 	}
 	v := admin.FirewallVerdict{
-		Route: found.Route, Mode: found.Mode, Paranoia: found.Paranoia, Threshold: found.Threshold, Score: found.Verdict.Score,
+		Route: found.Route, Mode: found.Mode, Paranoia: found.Paranoia, Threshold: found.Threshold,
+		Score:  found.Verdict.Score,
 		Attack: found.Verdict.Refused, Refused: found.Refused, Limit: found.Verdict.Exceeded,
 		Findings: []admin.FirewallFinding{},
 	}

@@ -59,8 +59,10 @@ func (a *app) fullMemory() error {
 			requests += int(e.Inflight)
 		}
 	}
-	return fmt.Errorf("%s of %s are in use, with %.0f connections, %d requests at services, %d WebSockets and other streams, and %s of log lines that wait",
-		humanize.Bytes(float64(used)), humanize.Bytes(float64(available)), sums["sluice_connections"], requests, streams, humanize.Bytes(sums["sluice_log_queue_bytes"]))
+	return fmt.Errorf("%s of %s are in use, with %.0f connections, %d requests at services, "+
+		"%d WebSockets and other streams, and %s of log lines that wait",
+		humanize.Bytes(float64(used)), humanize.Bytes(float64(available)), sums["sluice_connections"], requests,
+		streams, humanize.Bytes(sums["sluice_log_queue_bytes"]))
 }
 
 // droppedReportTime is how long dropped lines are reported.

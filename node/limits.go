@@ -127,7 +127,8 @@ func (a *app) watchLimits(ctx context.Context) error {
 			}
 			a.health.Set("limits", err)
 			if started = err == nil; started && !s.Ready {
-				a.log.Warn("no authority grants quotas yet; until one does, limits.partition decides about requests that need one", telemetry.KeyReason, fmt.Sprint(limitsTrouble(s)))
+				a.log.Warn("no authority grants quotas yet; until one does, limits.partition decides about requests that need one",
+					telemetry.KeyReason, fmt.Sprint(limitsTrouble(s)))
 			}
 		}
 	}

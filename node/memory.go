@@ -15,9 +15,9 @@ import (
 )
 
 // The garbage collector runs when the heap has grown by a percentage of the live heap. Garbage comes at a rate that
-// grows with the processors, so each processor gets gcHeadroom for it: the collector then runs about as often on a large
-// machine as on a small one. The percentage is never below Go's default, so a large live heap is not collected more
-// often than elsewhere. Near the memory limit, the collector runs as often as necessary in any case.
+// grows with the processors, so each processor gets gcHeadroom for it: the collector then runs about as often on a
+// large machine as on a small one. The percentage is never below Go's default, so a large live heap is not collected
+// more often than elsewhere. Near the memory limit, the collector runs as often as necessary in any case.
 const (
 	maxGCPercent = 400
 	minGCPercent = 100

@@ -22,8 +22,8 @@ func (a *app) awaitKeys(ctx context.Context) {
 	}
 }
 
-// finishKeys waits for the keys of issuers after a first start. The node accepts connections already, and a request with
-// a token waits for its key by itself.
+// finishKeys waits for the keys of issuers after a first start. The node accepts connections already, and a request
+// with a token waits for its key by itself.
 func (a *app) finishKeys(ctx context.Context) error {
 	if a.keysLater {
 		a.awaitKeys(ctx)

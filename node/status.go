@@ -44,7 +44,8 @@ func (a *app) status() any {
 	ready, reasons := a.health.Ready()
 	return status{
 		Generation: a.chain.Generation, Predecessor: a.chain.Predecessor(),
-		Node: a.startConfig.Node.Name, Build: telemetry.ReadBuild(a.version), Started: a.started, Uptime: time.Since(a.started).Round(time.Second).String(),
+		Node: a.startConfig.Node.Name, Build: telemetry.ReadBuild(a.version), Started: a.started,
+		Uptime: time.Since(a.started).Round(time.Second).String(),
 		Config: configStatus{doc.File(), doc.Hash(), !a.reloader.Refused()},
 		Ready:  ready, Reasons: reasons, Degraded: a.health.Degraded(),
 		Listeners: a.listeners.Addresses(),

@@ -232,7 +232,8 @@ func (s *Store) changesSince(ctx context.Context, n int64) (list []Object, all b
 		if err != nil {
 			return nil, false, 0, err
 		}
-		if list = append(list, part...); len(part) < pageSize { // an object that changes meanwhile is returned twice, the newer version last
+		// An object that changes meanwhile is returned twice, the newer version last.
+		if list = append(list, part...); len(part) < pageSize {
 			return list, all, now, nil
 		}
 		n = part[len(part)-1].Revision

@@ -15,7 +15,7 @@ type Object struct {
 	Body      json.RawMessage `json:"body,omitempty"` // nil: deleted
 	UpdatedMS int64           `json:"updated_ms"`     // Unix milliseconds
 	UpdatedBy string          `json:"updated_by"`
-	ExpiresMS int64           `json:"expires_ms,omitempty"` // Unix milliseconds; 0: never. Afterwards the object is no longer reported
+	ExpiresMS int64           `json:"expires_ms,omitempty"` // Unix milliseconds; 0: never. Then it is no longer reported
 }
 
 // columns are those of an object, in the order of its fields.

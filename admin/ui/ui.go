@@ -86,7 +86,8 @@ func HandlerOf(files func() map[string][]byte) http.Handler {
 }
 
 func handler(files func() map[string]file) http.Handler {
-	return http.StripPrefix("/ui/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { serve(files(), w, r) }))
+	return http.StripPrefix("/ui/",
+		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { serve(files(), w, r) }))
 }
 
 func serve(files map[string]file, w http.ResponseWriter, r *http.Request) {

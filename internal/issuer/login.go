@@ -73,8 +73,10 @@ func (i *Issuer) serveAuthorize(w http.ResponseWriter, r *http.Request) {
 		back.RawQuery = add.Encode()
 		http.Redirect(w, r, back.String(), http.StatusFound)
 	}
-	if q.Get("response_type") != "code" || q.Get("code_challenge_method") != "S256" || q.Get("code_challenge") == "" || q.Get("client_id") == "" {
-		answer(url.Values{"error": {"invalid_request"}, "error_description": {"a client_id, response_type=code and a code_challenge with S256 are needed"}})
+	if q.Get("response_type") != "code" || q.Get("code_challenge_method") != "S256" || q.Get("code_challenge") == "" ||
+		q.Get("client_id") == "" {
+		answer(url.Values{"error": {"invalid_request"},
+			"error_description": {"a client_id, response_type=code and a code_challenge with S256 are needed"}})
 		return
 	}
 	at := slices.IndexFunc(people, func(p person) bool { return p.Name == q.Get("login_hint") })
@@ -118,7 +120,8 @@ func (i *Issuer) serveLogout(w http.ResponseWriter, r *http.Request) {
 // loopback reports whether the URL leads to this machine.
 func loopback(u *url.URL) bool {
 	address, err := netip.ParseAddr(u.Hostname())
-	return (u.Scheme == "http" || u.Scheme == "https") && (u.Hostname() == "localhost" || err == nil && address.IsLoopback())
+	return (u.Scheme == "http" || u.Scheme == "https") &&
+		(u.Hostname() == "localhost" || err == nil && address.IsLoopback())
 }
 
 // redeem exchanges a code for tokens (RFC 6749 §4.1.3, RFC 7636 §4.6). A code works once.
@@ -129,13 +132,17 @@ func (i *Issuer) redeem(w http.ResponseWriter, r *http.Request) {
 	i.mu.Unlock()
 	sum := sha256.Sum256([]byte(r.Form.Get("code_verifier")))
 	client, _, _ := r.BasicAuth()
-	if !known || time.Now().After(g.until) || cmp.Or(r.Form.Get("client_id"), client) != g.client || r.Form.Get("redirect_uri") != g.redirect ||
+	if !known || time.Now().After(g.until) ||
+		cmp.Or(r.Form.Get("client_id"), client) != g.client || r.Form.Get("redirect_uri") != g.redirect ||
 		subtle.ConstantTimeCompare([]byte(base64.RawURLEncoding.EncodeToString(sum[:])), []byte(g.challenge)) != 1 {
-		answer(w, http.StatusBadRequest, map[string]string{"error": "invalid_grant", "error_description": "the code is not one for this client and verifier"})
+		answer(w, http.StatusBadRequest, map[string]string{
+			"error": "invalid_grant", "error_description": "the code is not one for this client and verifier",
+		})
 		return
 	}
 	about := map[string]any{"name": g.person.Name, "email": g.person.Email, "email_verified": true, "azp": g.client}
-	access := Claims{Subject: "demo|" + g.person.Name, Permissions: g.person.Permissions, Extra: map[string]any{"azp": g.client}}
+	access := Claims{Subject: "demo|" + g.person.Name, Permissions: g.person.Permissions,
+		Extra: map[string]any{"azp": g.client}}
 	if g.audience != "" {
 		access.Audience = []string{g.audience, i.opts.URL + "userinfo"}
 	}

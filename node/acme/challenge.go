@@ -22,8 +22,8 @@ const ALPN = acmez.ACMETLS1Protocol
 // challengeLife is how long a challenge is answered if the node that has caused it ends.
 const challengeLife = orderTimeout
 
-// present gives the answer to a challenge to all nodes or to DNS, and waits until they have it. The caller calls remove,
-// also after an error.
+// present gives the answer to a challenge to all nodes or to DNS, and waits until they have it. The caller calls
+// remove, also after an error.
 func (m *Manager) present(ctx context.Context, s *setup, c acme.Challenge, r request) (remove func(), err error) {
 	if c.Type == acme.ChallengeTypeDNS01 {
 		p := acmedns.Publisher{Settings: *s.DNS, Resolver: s.resolver()}

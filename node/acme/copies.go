@@ -128,8 +128,8 @@ func (c *copies) forget(domain string) {
 	c.drop(domain)
 }
 
-// expect says that the database has the certificate that arrived at a time. Unless that is the copy, handshakes read the
-// database until fetch has copied it.
+// expect says that the database has the certificate that arrived at a time. Unless that is the copy, handshakes read
+// the database until fetch has copied it.
 func (c *copies) expect(domain string, at time.Time) {
 	if info, err := os.Stat(c.file(domain)); err == nil && info.ModTime().Equal(at) && info.Size() > 0 {
 		c.outdated.Delete(domain)

@@ -137,8 +137,8 @@ func (l *leader) startOrdersLocked(ctx context.Context, now time.Time, withTenan
 	return next
 }
 
-// startLooksLocked starts the looks that an operator has asked for, or else those that are due. It returns when the next
-// one is due.
+// startLooksLocked starts the looks that an operator has asked for, or else those that are due. It returns when the
+// next one is due.
 func (l *leader) startLooksLocked(ctx context.Context, now time.Time, withTenants, asked bool) time.Time {
 	next := now.Add(idleRound)
 	var due []*name

@@ -30,8 +30,8 @@ func (n *name) failures() bucket {
 	return bucket{"failures " + n.setup.account + " " + strings.TrimPrefix(n.domain, "*."), n.setup.Limits.Failures}
 }
 
-// ledger mirrors the buckets of the authority, and knows its pauses. It is in the replicated entries, so the next leader
-// goes on where this one has ended.
+// ledger mirrors the buckets of the authority, and knows its pauses. It is in the replicated entries, so the next
+// leader goes on where this one has ended.
 //
 // The authority takes a token at some moment of an order. Here it is held from before the order and taken after it, so
 // a bucket here never has more tokens than the one there.

@@ -14,8 +14,8 @@ import (
 // never is later than all times that matter.
 var never = time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// checkEvery returns how often DNS is asked. While somebody is expected to change a record, that is every few seconds at
-// first, and less often the longer it takes.
+// checkEvery returns how often DNS is asked. While somebody is expected to change a record, that is every few seconds
+// at first, and less often the longer it takes.
 func (n *name) checkEvery(now time.Time) time.Duration {
 	w, f := &n.state.Watch, n.state.Failure
 	every := 6 * time.Hour

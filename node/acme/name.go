@@ -225,7 +225,8 @@ func (n *name) delegate() string {
 }
 
 // After a failure the next try follows after firstWait, then after twice as long, up to longestWait. Let's Encrypt
-// pauses a name after about a thousand failed challenges in a row, so after manyTries of those it follows after rareWait.
+// pauses a name after about a thousand failed challenges in a row, so after manyTries of those it follows after
+// rareWait.
 const (
 	firstWait   = 2 * time.Minute
 	longestWait = time.Hour

@@ -22,7 +22,8 @@ const (
 	classNew
 )
 
-// queueLocked returns the names that are due, in the order in which they are served, and when the next other one is due.
+// queueLocked returns the names that are due, in the order in which they are served, and when the next other one is
+// due.
 func (m *Manager) queueLocked(now time.Time) (queue []*waiting, next time.Time) {
 	next = now.Add(idleRound)
 	served := make(map[string]time.Time)

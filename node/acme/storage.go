@@ -26,8 +26,9 @@ const (
 	changeKind    = "acme.change"    // set anew when a row in the database has changed
 )
 
-// storage keeps the account key and the certificates of own names as files in the replicated entries. An entry is small,
-// so the content of a file is in several, under its hash. A file counts as missing until all of them have arrived.
+// storage keeps the account key and the certificates of own names as files in the replicated entries. An entry is
+// small, so the content of a file is in several, under its hash. A file counts as missing until all of them have
+// arrived.
 type storage struct{ entries *replicated.Store }
 
 // file is what an entry says about a file.

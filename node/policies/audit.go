@@ -15,7 +15,8 @@ import (
 func (p *Policies) Record(ctx context.Context, e store.Entry) {
 	logCall(p.o.Log, &e)
 	if err := p.Store.Record(ctx, e); isUnexpected(err) {
-		p.o.Log.Error("an operator's call is only in this log, not in the audit", telemetry.KeyError, err, telemetry.KeyRequestID, e.RequestID)
+		p.o.Log.Error("an operator's call is only in this log, not in the audit", telemetry.KeyError, err,
+			telemetry.KeyRequestID, e.RequestID)
 	}
 }
 

@@ -65,7 +65,8 @@ func (m *mirror) merge(objects []store.Object, all bool) {
 		}
 		e, _, err := replicated.ParseVersion(f.Entry)
 		if err != nil || e.Kind != o.Kind || e.Key != o.ID {
-			m.log.Warn("a ban or bypass in the database is not an entry of that name", "kind", o.Kind, "object", o.ID, telemetry.KeyError, err)
+			m.log.Warn("a ban or bypass in the database is not an entry of that name", "kind", o.Kind, "object", o.ID,
+				telemetry.KeyError, err)
 			continue
 		}
 		m.inDatabase[[2]string{o.Kind, o.ID}] = mirroredVersion{e.Stamp, o.ExpiresMS}
@@ -106,7 +107,8 @@ func (m *mirror) missing(now time.Time) (list []store.Object) {
 	for _, kind := range mirroredKinds {
 		for _, e := range m.replicated.VersionsOf(kind) {
 			endless := !e.Deleted && e.Expires().IsZero() // entries of these kinds always end
-			if h, ok := m.inDatabase[[2]string{kind, e.Key}]; !endless && !e.Forgettable(now) && (!ok || h.stamp.Compare(e.Stamp) < 0) {
+			if h, ok := m.inDatabase[[2]string{kind, e.Key}]; !endless && !e.Forgettable(now) &&
+				(!ok || h.stamp.Compare(e.Stamp) < 0) {
 				list = append(list, objectOf(e))
 			}
 		}

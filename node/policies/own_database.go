@@ -79,7 +79,8 @@ func CheckOwnDatabase(doc *conf.Document) conf.Problems {
 	}
 	return conf.Problems{{
 		Position: doc.Pos("cluster"), Path: "cluster", Severity: severity,
-		Message: fmt.Sprintf("the API keys, tenants or other policies in %s (%d) would be lost: nodes of a cluster need a common database", file, count),
+		Message: fmt.Sprintf("the API keys, tenants or other policies in %s (%d) would be lost: "+
+			"nodes of a cluster need a common database", file, count),
 		Hint: fmt.Sprintf(`add store: {url: "postgres://…"} and run sluice database copy; for nodes on one machine, `+
 			`add store: {url: "sqlite://%s"}; if you do not need them, move the file away`, file),
 	}}

@@ -193,7 +193,8 @@ func (p *Policies) Collect(emit telemetry.Emit) {
 // announce announces a change to the other nodes and logs it.
 func (p *Policies) announce(by store.Entry, objects []store.Object) {
 	now := time.Now()
-	if err := p.o.Replicated.Set(storeKind, "changed", []byte(now.UTC().Format(time.RFC3339Nano)), now.Add(time.Minute)); err != nil {
+	text := []byte(now.UTC().Format(time.RFC3339Nano))
+	if err := p.o.Replicated.Set(storeKind, "changed", text, now.Add(time.Minute)); err != nil {
 		// The other nodes still see it in the database.
 		p.o.Log.Debug("a change was not announced by gossip", telemetry.KeyError, err)
 	}

@@ -42,7 +42,8 @@ func Join(version string, upgradeTimeout time.Duration) (*Chain, error) {
 	if err != nil {
 		return nil, fmt.Errorf("prepare for upgrades: %w", err)
 	}
-	c := &Chain{upgrades: upgrades, version: version, Generation: 1, early: make(map[string][]byte), tookOver: make(chan struct{})}
+	c := &Chain{upgrades: upgrades, version: version, Generation: 1, early: make(map[string][]byte),
+		tookOver: make(chan struct{})}
 	if !upgrades.HasParent() {
 		return c, nil
 	}
@@ -81,7 +82,8 @@ func (c *Chain) CheckDataDir(dataDir string) error {
 	if was == "" || is == was || err != nil {
 		return err
 	}
-	return fmt.Errorf("node.data_dir is %s now, but the running process has its data in %s: stop it, move the data, and start again", is, was)
+	return fmt.Errorf("node.data_dir is %s now, but the running process has its data in %s: "+
+		"stop it, move the data, and start again", is, was)
 }
 
 // Fail reports to the predecessor why this process ends, and returns err.
@@ -204,7 +206,9 @@ func (c *Chain) ReportServing() {
 
 // ServePredecessor answers the predecessor while it drains, and restores what follows of its state, starting when this
 // process has taken over. It returns when the predecessor has ended.
-func (c *Chain) ServePredecessor(ctx context.Context, answer func([]byte) ([]byte, error), parts []Part, log *slog.Logger) error {
+func (c *Chain) ServePredecessor(
+	ctx context.Context, answer func([]byte) ([]byte, error), parts []Part, log *slog.Logger,
+) error {
 	if c.wire == nil || wait.For(ctx, c.tookOver) != nil {
 		return nil
 	}

@@ -34,7 +34,8 @@ func runningPID(doc *conf.Document) (int, error) {
 		return 0, fmt.Errorf("no gateway runs with this configuration: process %d of %s has ended", pid, PIDFile(doc))
 	}
 	if other := otherProgram(pid); other != "" {
-		return 0, fmt.Errorf("no gateway runs with this configuration: process %d of %s has ended, and the id is now that of %s", pid, PIDFile(doc), other)
+		return 0, fmt.Errorf("no gateway runs with this configuration: process %d of %s has ended, "+
+			"and the id is now that of %s", pid, PIDFile(doc), other)
 	}
 	return pid, nil
 }

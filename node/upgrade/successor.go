@@ -225,13 +225,15 @@ func (s *Successor) commit() error {
 		_ = s.wire.send(msgAbort, nil)
 		s.wire.conn.Close()
 		s.state = handoverAborted
-		return errors.Join(errors.New("the new process broke the protocol; upgrades need a restart from now on"), s.reason, s.resume())
+		return errors.Join(errors.New("the new process broke the protocol; upgrades need a restart from now on"),
+			s.reason, s.resume())
 	}
 	s.pauseTimer.Stop()
 	if err := s.wire.sendJSON(msgGo, s.upgrader.handOverHistory(s.intro)); err != nil {
 		// It has ended, and has admitted nothing.
 		s.state = handoverAborted
-		return errors.Join(fmt.Errorf("the new process ended when it should take over: %w; upgrades need a restart from now on", err), s.resume())
+		return errors.Join(fmt.Errorf("the new process ended when it should take over: %w; "+
+			"upgrades need a restart from now on", err), s.resume())
 	}
 	s.state = handoverDone
 	go s.listen() // until the wire is closed when this process ends

@@ -79,7 +79,8 @@ func (u *Upgrader) Begin(past *History) {
 		if u.history.waiting() { // the requested upgrade is the one that has just happened
 			u.history.add(attempt{
 				Covers: u.history.Requested, OK: true, From: u.o.Chain.predecessor.PID, To: u.pid,
-				FromVersion: u.o.Chain.predecessor.Version, ToVersion: u.o.Chain.version, Generation: u.o.Chain.Generation, Began: u.o.Started,
+				FromVersion: u.o.Chain.predecessor.Version, ToVersion: u.o.Chain.version,
+				Generation: u.o.Chain.Generation, Began: u.o.Started,
 			})
 		}
 	}
@@ -145,7 +146,8 @@ func (u *Upgrader) Stop() *Successor {
 const reasonStopping = "this process is stopping"
 
 func (u *Upgrader) refuseLocked() {
-	a := attempt{Covers: u.history.Requested, From: u.pid, FromVersion: u.o.Chain.version, Began: time.Now(), Reason: reasonStopping}
+	a := attempt{Covers: u.history.Requested, From: u.pid, FromVersion: u.o.Chain.version, Began: time.Now(),
+		Reason: reasonStopping}
 	u.history.Queued = ""
 	u.history.add(a)
 	u.writeLocked()

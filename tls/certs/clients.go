@@ -131,11 +131,13 @@ func (c *Clients) parseLists(data []byte, authorities []*x509.Certificate) (list
 	for i, der := range all {
 		list, err := x509.ParseRevocationList(der)
 		if err != nil {
-			return nil, fmt.Errorf("revocation lists: %s: list %d is neither PEM (X509 CRL) nor DER: %w", c.settings.CRL, i+1, err)
+			return nil, fmt.Errorf("revocation lists: %s: list %d is neither PEM (X509 CRL) nor DER: %w",
+				c.settings.CRL, i+1, err)
 		}
 		signed := func(by *x509.Certificate) bool { return list.CheckSignatureFrom(by) == nil }
 		if !slices.ContainsFunc(authorities, signed) {
-			return nil, fmt.Errorf("revocation lists: %s: list %d of %s is signed by no authority in %s", c.settings.CRL, i+1, list.Issuer, c.settings.CA)
+			return nil, fmt.Errorf("revocation lists: %s: list %d of %s is signed by no authority in %s",
+				c.settings.CRL, i+1, list.Issuer, c.settings.CA)
 		}
 		lists = append(lists, list)
 	}

@@ -38,7 +38,8 @@ func suites(legacy bool) []uint16 {
 
 // groups returns the key exchanges: hybrid post-quantum ones, and common curves for clients without them.
 func groups() []tls.CurveID {
-	return []tls.CurveID{tls.X25519MLKEM768, tls.SecP256r1MLKEM768, tls.X25519, tls.CurveP256, tls.CurveP384, tls.CurveP521}
+	return []tls.CurveID{tls.X25519MLKEM768, tls.SecP256r1MLKEM768, tls.X25519, tls.CurveP256, tls.CurveP384,
+		tls.CurveP521}
 }
 
 // Server returns the TLS configuration of a listener, which offers HTTP/2 and HTTP/1.1 by ALPN. certificate
@@ -59,11 +60,14 @@ func Server(t conf.TLS, certificate func(*tls.ClientHelloInfo) (*tls.Certificate
 
 // WithProtocol returns c for all clients except those that offer only the given protocol. They get the certificate of
 // that protocol, and are not asked for one. That is how an ACME authority checks a domain (RFC 8737 §3).
-func WithProtocol(c *tls.Config, protocol string, certificate func(*tls.ClientHelloInfo) (*tls.Certificate, error)) *tls.Config {
+func WithProtocol(
+	c *tls.Config, protocol string, certificate func(*tls.ClientHelloInfo) (*tls.Certificate, error),
+) *tls.Config {
 	other := &tls.Config{
-		MinVersion: tls.VersionTLS12, NextProtos: []string{protocol}, GetCertificate: certificate, SessionTicketsDisabled: true,
+		MinVersion: tls.VersionTLS12, NextProtos: []string{protocol}, GetCertificate: certificate,
+		SessionTicketsDisabled: true,
 	}
-	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+	choose := func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		switch {
 		case len(hello.SupportedProtos) == 1 && hello.SupportedProtos[0] == protocol:
 			return other, nil
@@ -71,7 +75,8 @@ func WithProtocol(c *tls.Config, protocol string, certificate func(*tls.ClientHe
 			return c.GetConfigForClient(hello)
 		}
 		return c, nil
-	}}
+	}
+	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: choose}
 }
 
 // sessions is how many TLS sessions with an upstream are kept, so that new connections can resume them.

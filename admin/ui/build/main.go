@@ -119,7 +119,8 @@ func bundle() (map[string][]byte, error) {
 		return nil, errors.New("the bundle was not made")
 	}
 	files := map[string][]byte{}
-	var script, style string // the script's name, and the style itself: the page is painted without waiting for another file
+	// The script's name, and the style itself: the page is painted without waiting for another file.
+	var script, style string
 	for _, f := range result.OutputFiles {
 		name := must.Get(filepath.Rel(must.Get(filepath.Abs(dist)), f.Path))
 		if filepath.Ext(name) == ".css" {

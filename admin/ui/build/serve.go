@@ -31,7 +31,8 @@ func serve(listen, gateway string) error {
 		last = files
 		return files
 	}))
-	mux.Handle("/", &httputil.ReverseProxy{FlushInterval: -1, Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) }})
+	mux.Handle("/",
+		&httputil.ReverseProxy{FlushInterval: -1, Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) }})
 	fmt.Printf("http://%s/ui/\n", listen)
 	return http.ListenAndServe(listen, mux)
 }
