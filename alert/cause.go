@@ -1,20 +1,20 @@
 package alert
 
-import "time"
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+)
 
 // assignCauses sets the cause of each alert that another one explains, so that one failure leads to one
 // message. An alert of lower severity is not a cause, because it may have other receivers.
 func assignCauses(alerts map[string]*Alert, services map[string]string) {
+	all := slices.DeleteFunc(slices.Collect(maps.Values(alerts)), func(a *Alert) bool { return a == nil })
 	tenants := map[string]int{} // number of tenants with failing requests, by service
-	for _, a := range alerts {
+	for _, a := range all {
 		if a.isOpen() && a.Kind == ErrorRate && a.Labels["tenant"] != "" {
 			tenants[serviceOf(a, services)]++
-		}
-	}
-	var all []*Alert
-	for _, a := range alerts {
-		if a != nil {
-			all = append(all, a)
 		}
 	}
 	for id, a := range alerts {
@@ -53,10 +53,7 @@ func (a *Alert) startedAt() time.Time {
 }
 
 func serviceOf(a *Alert, services map[string]string) string {
-	if s := a.Labels["service"]; s != "" {
-		return s
-	}
-	return services[a.Labels["route"]]
+	return cmp.Or(a.Labels["service"], services[a.Labels["route"]])
 }
 
 // fewTenants is the largest number of failing tenants for which the tenants are the cause, and not the

@@ -154,24 +154,23 @@ func (e *Evaluator) notification(
 		Version: 1, Status: "resolved", Rule: all[0].alert.Rule, Node: e.o.Node, Time: now,
 		id: r.messageID(all), until: now.Add(3*r.repeat(c) + c.Interval),
 	}
+	add := func(alerts []*Alert) {
+		byLabels := func(a, b *Alert) int { return strings.Compare(labelsText(a.Labels), labelsText(b.Labels)) }
+		for _, a := range slices.SortedFunc(slices.Values(alerts), byLabels) {
+			n.Alerts = append(n.Alerts, e.view(c, a, silences))
+		}
+	}
+	var ended []*Alert
 	for _, ch := range all {
 		if !ch.alert.isFiring() {
-			n.Alerts = append(n.Alerts, e.view(c, ch.alert, silences))
+			ended = append(ended, ch.alert)
 		}
 	}
-	for _, a := range firing {
+	if len(firing) > 0 {
 		n.Status = "firing"
-		n.Alerts = append(n.Alerts, e.view(c, a, silences))
 	}
-	slices.SortFunc(n.Alerts, func(a, b View) int {
-		if a.isFiring() != b.isFiring() {
-			if a.isFiring() {
-				return -1
-			}
-			return 1
-		}
-		return strings.Compare(labelsText(a.Labels), labelsText(b.Labels))
-	})
+	add(firing)
+	add(ended)
 	n.Severity, n.Condition, n.Summary = n.Alerts[0].Severity, n.Alerts[0].Condition, n.summary()
 	return n
 }
@@ -208,7 +207,8 @@ func (e *Evaluator) Test(ctx context.Context) []Delivery {
 		}
 		n := Notification{
 			Version: 1, Status: "resolved", Rule: "test", Severity: "info", Condition: "requested by an operator",
-			Summary: "a test of sluice's alerts: nothing is wrong", Node: e.o.Node, Time: now, id: r.messageID([]change{{alert: &a, since: now}}), until: now,
+			Summary: "a test of sluice's alerts: nothing is wrong", Node: e.o.Node, Time: now,
+			id: r.messageID([]change{{alert: &a, since: now}}), until: now,
 		}
 		n.Alerts = []View{{Alert: a, Condition: n.Condition, Summary: n.Summary}}
 		bounded, cancel := context.WithTimeout(ctx, r.timeout)

@@ -108,44 +108,20 @@ func heloName(host string, local net.Addr) string {
 func (m *mailer) auth(ctx context.Context, c *smtp.Client, host string, from *mail.Address) (smtp.Auth, error) {
 	ok, offered := c.Extension("AUTH")
 	ways := strings.Fields(strings.ToUpper(offered))
+	plain := smtp.PlainAuth("", m.Username, m.Password.Reveal(), host)
 	switch {
 	case !ok:
 		return nil, errors.New("the server offers no log-in; it may require TLS")
 	case m.OAuth != nil && slices.Contains(ways, "XOAUTH2"):
-		return newTokenAuth(ctx, m.OAuth, cmp.Or(m.Username, from.Address), host)
+		return newTokenAuth(ctx, m.OAuth, cmp.Or(m.Username, from.Address), plain)
 	case m.OAuth != nil:
 		return nil, fmt.Errorf("the server offers the log-in methods %s, but not XOAUTH2", offered)
 	case slices.Contains(ways, "PLAIN"):
-		return smtp.PlainAuth("", m.Username, m.Password.Reveal(), host), nil
+		return plain, nil
 	case slices.Contains(ways, "LOGIN"):
-		plain := smtp.PlainAuth("", m.Username, m.Password.Reveal(), host)
-		return &loginAuth{plain: plain, answers: []string{m.Username, m.Password.Reveal()}}, nil
+		return newLoginAuth(m.Username, m.Password.Reveal(), plain), nil
 	}
 	return nil, fmt.Errorf("the server offers the log-in methods %s, but neither PLAIN nor LOGIN", offered)
-}
-
-// loginAuth implements LOGIN, the only method for passwords that Microsoft's servers offer. The server asks for the
-// user and then for the password; the texts of its questions vary.
-type loginAuth struct {
-	plain   smtp.Auth // checks whether the password may be sent to this server
-	answers []string  // the remaining ones
-}
-
-func (l *loginAuth) Start(server *smtp.ServerInfo) (string, []byte, error) {
-	_, _, err := l.plain.Start(server)
-	return "LOGIN", nil, err
-}
-
-func (l *loginAuth) Next(_ []byte, more bool) ([]byte, error) {
-	if !more {
-		return nil, nil
-	}
-	if len(l.answers) == 0 {
-		return nil, errors.New("the server asks for more than user and password")
-	}
-	answer := l.answers[0]
-	l.answers = l.answers[1:]
-	return []byte(answer), nil
 }
 
 // submit sends the text to all recipients that the server accepts. Those refused temporarily, for example

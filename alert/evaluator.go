@@ -12,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"sluice/internal/wait"
 )
 
 // Replicated is the replicated state: small entries with a lifetime that all nodes share. Its methods do not
@@ -81,26 +83,16 @@ func (e *Evaluator) Run(ctx context.Context) error {
 	var sending sync.WaitGroup
 	defer sending.Wait()
 	tries := map[string]*retry{} // by receiver
-	timer := time.NewTimer(e.config.Load().Interval)
-	defer timer.Stop()
 	last := e.o.Now()
 	var paused time.Time // when a pause of this process was last detected
-	for {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-timer.C:
-		}
-		c, now := e.config.Load(), e.o.Now()
+	for c := e.config.Load(); wait.Sleep(ctx, c.Interval) == nil; {
+		c = e.config.Load()
+		now := e.o.Now()
 		if now.Sub(last) > 2*c.Interval+minPause {
 			paused = now
 		}
 		last = now
-		if now.Sub(paused) < catchUpTime {
-			timer.Reset(c.Interval)
-			continue
-		}
-		if e.o.IsLeader() {
+		if now.Sub(paused) >= catchUpTime && e.o.IsLeader() {
 			e.evaluate(ctx, c)
 			for _, r := range c.Receivers {
 				t := tries[r.key]
@@ -113,8 +105,8 @@ func (e *Evaluator) Run(ctx context.Context) error {
 				}
 			}
 		}
-		timer.Reset(c.Interval)
 	}
+	return ctx.Err()
 }
 
 // After a pause, such as one of a virtual machine, a process has old state and regards the other nodes as
@@ -231,15 +223,8 @@ func (e *Evaluator) write(id string, was, next *Alert, now time.Time, c *Config)
 		}
 	}
 	if err != nil {
-		e.o.Log.Warn("an alert could not be stored", "rule", idRule(was, next), "error", err)
+		e.o.Log.Warn("an alert could not be stored", "rule", cmp.Or(was, next).Rule, "error", err)
 	}
-}
-
-func idRule(a, b *Alert) string {
-	if a == nil {
-		a = b
-	}
-	return a.Rule
 }
 
 func (e *Evaluator) set(kind, key string, v any, until time.Time) error {

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -189,9 +190,7 @@ func alertmanagerAlerts(n *Notification) []alertmanagerAlert {
 		if a.Runbook != "" {
 			m.Annotations["runbook"] = a.Runbook
 		}
-		for name, value := range a.Labels {
-			m.Labels[name] = value
-		}
+		maps.Copy(m.Labels, a.Labels)
 		if a.State == Resolved {
 			m.EndsAt = a.Ended
 		}

@@ -129,7 +129,9 @@ func (r *Rule) covers(k series.Key) bool {
 
 // rise compares the requests of the rule's period, or else those of its long period, with the past. was is the open
 // alert of the series, or nil.
-func (r *Rule) rise(key series.Key, period, longPeriod *series.Report, before *series.Point, was *Alert) (s Sample, ok bool) {
+func (r *Rule) rise(
+	key series.Key, period, longPeriod *series.Report, before *series.Point, was *Alert,
+) (s Sample, ok bool) {
 	short, long := pointOf(period, key), pointOf(longPeriod, key)
 	switch {
 	case was != nil:

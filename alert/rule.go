@@ -145,23 +145,18 @@ func (r *Rule) samples(l *Measurements, baselineRate float64) (samples []Sample)
 	if report == nil || report.Covered <= 0 {
 		return nil
 	}
-	by := seriesOf[r.By]
-	if by == series.Total {
-		p := report.Series[series.Key{Kind: series.Total}]
-		if p == nil {
-			p = new(series.Point)
-		}
+	add := func(p *series.Point, labels map[string]string) {
 		if v, ok := r.value(p, report.Covered, baselineRate); ok {
-			samples = append(samples, Sample{Value: v, Covered: report.Covered})
+			samples = append(samples, Sample{Labels: clipped(labels), Value: v, Covered: report.Covered})
 		}
+	}
+	if seriesOf[r.By] == series.Total {
+		add(pointOf(report, series.Key{Kind: series.Total}), nil)
 		return samples
 	}
 	for k, p := range report.Series {
-		if k.Kind != by || r.Only != "" && r.Only != k.Name {
-			continue
-		}
-		if v, ok := r.value(p, report.Covered, baselineRate); ok {
-			samples = append(samples, Sample{Labels: clipped(labelsOf(k)), Value: v, Covered: report.Covered})
+		if r.covers(k) {
+			add(p, labelsOf(k))
 		}
 	}
 	return samples

@@ -1,0 +1,161 @@
+package alert
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"regexp"
+	"strings"
+	"time"
+
+	"sluice/internal/must"
+)
+
+// guide says where an operator finds the cause of an alert.
+type guide struct {
+	page    string // of the web UI, with its filter; "": the list of alerts
+	status  string // of the requests that sluice logs shows for it
+	command string // if sluice logs does not help, and the command is the same for all alerts of the kind
+}
+
+// guides has the guide of each kind of alert.
+var guides = map[string]guide{
+	ErrorRate:        {page: "requests?status=5xx", status: "5xx"},
+	ErrorRise:        {page: "requests?status=5xx", status: "5xx"},
+	ClientErrors:     {page: "requests?status=4xx", status: "4xx"},
+	P50:              {page: "requests"},
+	P90:              {page: "requests"},
+	P95:              {page: "requests"},
+	P99:              {page: "requests"},
+	Traffic:          {command: "sluice top --window 5m"},
+	AuthFailures:     {page: "security?kind=auth", status: "401"},
+	AuthRise:         {page: "security?kind=auth", status: "401"},
+	LimitViolations:  {page: "security?kind=limit", status: "429"},
+	Budget:           {status: "429"},
+	Bypass:           {command: "sluice bypass list"},
+	Attacks:          {page: "security?kind=attack", command: "sluice logs security --since 15m"},
+	Bans:             {page: "security?kind=ban", command: "sluice ban list --source detector"},
+	CredentialBanned: {page: "security?kind=ban", command: "sluice ban lift --last 15m"},
+	UpstreamDown:     {page: "routes", status: ">=502"},
+	DomainGivenUp:    {page: "domains?status=given_up", command: "sluice tenant domain list --status given_up"},
+	NodeLost:         {page: "cluster", command: "sluice cluster status"},
+	RedisDown:        {page: "cluster", command: "sluice cluster status"},
+	LimitsAlone:      {page: "cluster", command: "sluice cluster status"},
+	StoreDown:        {page: "cluster", command: "sluice status"},
+	ConfigRefused:    {page: "cluster", command: "sluice status"},
+	LogsDropped:      {page: "cluster", command: "sluice status"},
+	Memory:           {page: "cluster", command: "sluice status"},
+	ACME:             {page: "cluster", command: "sluice status"},
+	Certificate:      {page: "cluster", command: "sluice check"},
+	OpenFiles:        {page: "cluster", command: "sluice top --window 5m"},
+	Disk:             {page: "cluster"},
+}
+
+// pageLead is how much earlier than the alert the page begins, because the fault began before the rule's
+// "for" was over.
+const pageLead = 15 * time.Minute
+
+// Page returns the path of the web page with more details about the alert, on the admin listener.
+func (a *Alert) Page() string {
+	since := a.Since
+	if !a.Fired.IsZero() && a.Fired.Before(since) {
+		since = a.Fired
+	}
+	page, filter, _ := strings.Cut(cmp.Or(guides[a.Kind].page, "alerts"), "?")
+	q := must.Get(url.ParseQuery(filter))
+	q.Set("since", since.Add(-pageLead).UTC().Format(time.RFC3339))
+	for _, label := range []string{"tenant", "route"} {
+		if v := a.filter(label); v != "" {
+			q.Set(label, v)
+		}
+	}
+	if a.Kind == LatencyRise {
+		page = "" // the overview has the endpoints of all routes
+		if route := a.filter("route"); route != "" {
+			page = "routes/" + url.PathEscape(route)
+		}
+	}
+	return "/ui/" + page + "?" + q.Encode()
+}
+
+// pageURL returns the full address of the page, or "" when the admin listener's address is not known.
+func (c *Config) pageURL(a *Alert) string {
+	if c.AdminURL == "" {
+		return ""
+	}
+	return strings.TrimSuffix(c.AdminURL, "/") + a.Page()
+}
+
+// manual is the page that explains each kind and what to do about it.
+const manual = "docs/alerts.md#"
+
+// Runbook returns the section of the manual about the alert.
+func (a *Alert) Runbook() string {
+	if quantiles[a.Kind] > 0 {
+		return manual + "p50-p90-p95-p99"
+	}
+	return manual + a.Kind
+}
+
+// Command returns the command that helps to find the cause, or "".
+func (a *Alert) Command() string {
+	logs := "sluice logs --since 15m"
+	for _, label := range []string{"tenant", "route"} {
+		if v := a.filter(label); v != "" {
+			logs += " --" + label + " " + shellQuoted(v)
+		}
+	}
+	if path := pathOf(a.Labels["operation"]); path != "" {
+		logs += " --grep " + shellQuoted(regexp.QuoteMeta(path))
+	}
+	switch g := guides[a.Kind]; {
+	case quantiles[a.Kind] > 0:
+		return fmt.Sprintf("%s --slower-than %dms", logs, int(a.Value*800)) // includes requests that are nearly as slow
+	case a.Kind == LatencyRise:
+		return fmt.Sprintf("%s --slower-than %dms", logs, int(a.Value*usualLevel(a.Kind, a.Usual)*800))
+	case a.Kind == Disk:
+		return "df -h " + argument(a.Labels["path"])
+	case g.status == "429" && a.filter("tenant") != "":
+		return "sluice tenant usage " + argument(a.filter("tenant"))
+	case g.status != "":
+		return logs + " --status " + shellQuoted(g.status)
+	default:
+		return g.command
+	}
+}
+
+// noRoute is the label of requests that no route matched. It cannot be used as a filter.
+const noRoute = "none"
+
+// filter returns the value of a label if requests can be filtered by it, else "".
+func (a *Alert) filter(label string) string {
+	if v := a.Labels[label]; v != noRoute {
+		return v
+	}
+	return ""
+}
+
+var shellSafe = regexp.MustCompile(`^[A-Za-z0-9_./:@%+=,-]+$`)
+
+// shellQuoted quotes text, which may come from a customer, as one word for a shell.
+func shellQuoted(text string) string {
+	if shellSafe.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
+
+// argument quotes text so that it is not taken as a flag.
+func argument(text string) string {
+	if strings.HasPrefix(text, "-") {
+		return "-- " + shellQuoted(text)
+	}
+	return shellQuoted(text)
+}
+
+// pathOf returns the fixed beginning of the path of an operation such as GET /items/{id}.
+func pathOf(operation string) string {
+	_, path, _ := strings.Cut(operation, " ")
+	path, _, _ = strings.Cut(path, "{")
+	return path
+}
