@@ -3,7 +3,6 @@ package cluster
 import (
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/hashicorp/memberlist"
@@ -32,13 +31,10 @@ type broadcasts struct {
 	seq    atomic.Uint64 // of this node's own broadcasts
 	pruned atomic.Uint64 // dropped from the queue
 
-	mu     sync.Mutex
-	queued map[string]*namedBroadcast // those with a name, by name
 }
 
 func (b *broadcasts) init(n *Node) {
 	b.n = n
-	b.queued = map[string]*namedBroadcast{}
 	b.queue.RetransmitMult = retransmitFactor
 	b.queue.NumNodes = func() int { return len(n.members.others()) + 1 }
 }
@@ -53,9 +49,7 @@ func (unnamedBroadcast) UniqueBroadcast()                      {}
 
 // namedBroadcast is a frame in the queue that replaces the frame with the same name.
 type namedBroadcast struct {
-	b    *broadcasts
 	name string
-	seq  uint64
 	msg  []byte
 }
 
@@ -65,30 +59,14 @@ func (b *namedBroadcast) Invalidates(other memberlist.Broadcast) bool {
 }
 func (b *namedBroadcast) Name() string    { return b.name }
 func (b *namedBroadcast) Message() []byte { return b.msg }
+func (*namedBroadcast) Finished()         {}
 
-// Finished is called with the queue's lock held, so mu is taken after that lock.
-func (b *namedBroadcast) Finished() {
-	b.b.mu.Lock()
-	if b.b.queued[b.name] == b {
-		delete(b.b.queued, b.name)
-	}
-	b.b.mu.Unlock()
-}
-
-// enqueue puts a frame into the queue, in place of an older one with the same name.
-func (b *broadcasts) enqueue(name string, seq uint64, msg []byte) {
+// enqueue puts a frame into the queue, in place of one with the same name.
+func (b *broadcasts) enqueue(name string, msg []byte) {
 	if name == "" {
 		b.queue.QueueBroadcast(unnamedBroadcast(msg))
 	} else {
-		r := &namedBroadcast{b, name, seq, msg}
-		b.mu.Lock()
-		if old := b.queued[name]; old != nil && old.seq > seq {
-			b.mu.Unlock()
-			return // a newer one is queued already
-		}
-		b.queued[name] = r
-		b.mu.Unlock()
-		b.queue.QueueBroadcast(r)
+		b.queue.QueueBroadcast(&namedBroadcast{name, msg})
 	}
 	if over := b.queue.NumQueued() - maxBroadcasts; over > 0 {
 		b.pruned.Add(uint64(over))
@@ -97,12 +75,12 @@ func (b *broadcasts) enqueue(name string, seq uint64, msg []byte) {
 }
 
 // frame encodes f as a broadcast of this node.
-func (b *broadcasts) frame(f frame) (msg []byte, seq uint64) {
+func (b *broadcasts) frame(f frame) []byte {
 	f.from, f.to = b.n.self, 0
 	f.flags |= flagBroadcast
 	f.seq = b.seq.Add(1)
 	f.sent = b.n.o.Now().UnixMilli()
-	return f.append(make([]byte, 0, maxHeader+len(f.payload))), f.seq
+	return f.append(make([]byte, 0, maxHeader+len(f.payload)))
 }
 
 // sendNow sends a frame to the nodes that get broadcasts at once.
@@ -130,14 +108,14 @@ func sample[T any](list []T, n int) (some []T) {
 
 // spread sends f to all nodes: at once, and by gossip in place of an older frame with the same name.
 func (b *broadcasts) spread(name string, f frame) {
-	msg, seq := b.frame(f)
+	msg := b.frame(f)
 	b.sendNow(msg)
-	b.enqueue(name, seq, msg)
+	b.enqueue(name, msg)
 }
 
 // forward repeats another node's broadcast: the library repeats only messages of its own node.
 func (b *broadcasts) forward(msg []byte) {
 	if len(msg) <= b.n.budget {
-		b.enqueue("", 0, slices.Clone(msg))
+		b.enqueue("", slices.Clone(msg))
 	}
 }

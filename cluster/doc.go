@@ -32,9 +32,9 @@
 // # Concurrency
 //
 // A [Node] is safe for concurrent use, except that topics and subscribers are registered before Run.
-// Subscribers of one topic are called one at a time, and so are watchers of entries; different ones run at
-// once. Locks are taken in this order, and none is held
-// while calling out: the library's, memberList.mu, those of a peer, of broadcasts, of counters.
+// The subscriber of a topic gets one message at a time, and watchers of entries are called one at a time; different
+// topics run at once. Locks are taken in this order, and none is held
+// while calling out: the library's, memberList.mu, those of a peer, Node.mu.
 //
 // # Failure
 //

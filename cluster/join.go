@@ -8,7 +8,6 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"sluice/internal/wait"
@@ -65,7 +64,7 @@ func (n *Node) missing() (all []netip.AddrPort) {
 	for _, target := range n.o.Config.Join {
 		all = append(all, n.resolve(target)...)
 	}
-	return slices.DeleteFunc(append(all, n.failed.sample()...), func(a netip.AddrPort) bool {
+	return slices.DeleteFunc(append(all, n.members.someFailed()...), func(a netip.AddrPort) bool {
 		known := seen[a]
 		seen[a] = true
 		return known
@@ -122,33 +121,4 @@ func (n *Node) joinFailed(message string, err error) {
 		return
 	}
 	n.counters.joinLog.Warn(n.log, message, attrError(err))
-}
-
-// failedPeers are addresses of members that failed. They are kept longer than the library keeps its dead
-// members.
-type failedPeers struct {
-	mu    sync.Mutex
-	addrs []netip.AddrPort
-}
-
-func (p *failedPeers) add(a netip.AddrPort) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if !slices.Contains(p.addrs, a) {
-		p.addrs = append(p.addrs, a)
-		p.addrs = p.addrs[max(0, len(p.addrs)-maxFailedPeers):]
-	}
-}
-
-func (p *failedPeers) forget(a netip.AddrPort) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.addrs = slices.DeleteFunc(p.addrs, func(x netip.AddrPort) bool { return x == a })
-}
-
-// sample returns some of the addresses, at random.
-func (p *failedPeers) sample() []netip.AddrPort {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return sample(p.addrs, failedPeersTried)
 }

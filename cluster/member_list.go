@@ -35,6 +35,7 @@ type memberList struct {
 	mu        sync.Mutex
 	records   map[string]*record // by name
 	ids       map[uint32]string  // names by stable half
+	failed    []netip.AddrPort   // of members that failed; kept longer than the library keeps its dead ones
 	inherited map[NodeID]inheritedPeer
 	// Peers known from the predecessor, used until they are members again; not changed after New.
 	inheritedPeers map[NodeID]*peer
@@ -81,7 +82,7 @@ func (l *memberList) restore(h *handover) {
 		if i.name == l.n.id.name || !i.addr.IsValid() {
 			continue
 		}
-		l.n.failed.add(i.addr) // forgotten when it is a member again
+		l.noteFailed(i.addr) // forgotten when it is a member again
 		// Packets that arrived during the handover are waiting to be read. They can be answered before the
 		// first exchange of members.
 		p := newPeer(l.n, id, i)
@@ -105,19 +106,12 @@ func (l *memberList) byID(id NodeID) *peer {
 	if p == nil || time.Since(l.n.startedAt) > inheritedPeersTTL {
 		return nil
 	}
-	if l.hasRecord(id) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if _, recorded := l.ids[id.Stable()]; recorded { // the record counts, and not what the predecessor knew
 		return l.view.Load().peers[id] // it may have become a member just now
 	}
 	return p
-}
-
-// hasRecord reports whether there is a record for the id's name. If so, the record counts and not what the
-// predecessor knew.
-func (l *memberList) hasRecord(id NodeID) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	_, ok := l.ids[id.Stable()]
-	return ok
 }
 
 func (l *memberList) suspectTimeout() time.Duration {
@@ -192,7 +186,7 @@ func (l *memberList) NotifyJoin(node *memberlist.Node) {
 	rec.member = m
 	l.rebuild()
 	l.n.emit(kind, m)
-	l.n.failed.forget(m.Address)
+	l.failed = slices.DeleteFunc(l.failed, func(a netip.AddrPort) bool { return a == m.Address })
 }
 
 // NotifyLeave records that the library considers a node dead, or that the node has left.
@@ -207,11 +201,26 @@ func (l *memberList) NotifyLeave(node *memberlist.Node) {
 	if rec.leaving || rec.member.Self {
 		rec.member.State = Left
 	} else {
-		l.n.failed.add(rec.member.Address)
+		l.noteFailed(rec.member.Address)
 	}
 	rec.member.Since = time.Now()
 	l.rebuild()
 	l.n.emit("gone", rec.member)
+}
+
+// noteFailed adds an address to those that joinLoop tries. The caller holds mu, or the node does not run yet.
+func (l *memberList) noteFailed(a netip.AddrPort) {
+	if !slices.Contains(l.failed, a) {
+		l.failed = append(l.failed, a)
+		l.failed = l.failed[max(0, len(l.failed)-maxFailedPeers):]
+	}
+}
+
+// someFailed returns some addresses of members that failed, at random.
+func (l *memberList) someFailed() []netip.AddrPort {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return sample(l.failed, failedPeersTried)
 }
 
 // markLeaving records that an incarnation is about to leave.
@@ -248,7 +257,8 @@ func (l *memberList) NotifyConflict(existing, other *memberlist.Node) {
 }
 
 // rebuild replaces the view. It forgets members that left or failed a day ago, and further ones, the longest gone
-// first, until the list is within its limit. The library bounds the number of those that are alive. The caller holds mu.
+// first, until the list is within its limit. The library bounds the number of those that are alive. The caller holds
+// mu.
 func (l *memberList) rebuild() {
 	v := &view{peers: map[NodeID]*peer{}, byName: map[string]*peer{}}
 	oldestFirst := func(a, b *record) int { return a.member.Since.Compare(b.member.Since) }

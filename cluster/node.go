@@ -42,7 +42,6 @@ type Node struct {
 	keyAnswers sync.Map // keyRequest → chan KeyStatus, while the request waits
 	lag        lag
 	syncs      chan syncJob
-	failed     failedPeers
 	savedPeers []savedPeer // of an earlier run; not changed after New
 
 	mu      sync.Mutex        // guards topics and started, and orders spawn and the end of ctx

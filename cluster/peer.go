@@ -29,18 +29,19 @@ func (f *frame) space() int {
 
 // peer is this node's state for one other incarnation.
 type peer struct {
-	n           *Node
-	id          NodeID
-	node        atomic.Pointer[memberlist.Node] // where to send; replaced when the node changes
-	seq         [2]atomic.Uint64                // last numbers sent to it, by datagram and by stream
-	heard       atomic.Int64                    // nanoseconds since Node.startedAt: a monotonic clock in one word
-	clockOffset clockFilter
+	n     *Node
+	id    NodeID
+	node  atomic.Pointer[memberlist.Node] // where to send; replaced when the node changes
+	seq   [2]atomic.Uint64                // last numbers sent to it, by datagram and by stream
+	heard atomic.Int64                    // nanoseconds since Node.startedAt: a monotonic clock in one word
 
 	mu      sync.Mutex // guards the fields below, which receiving uses
 	windows [numSpaces]window
 	parts   assembly
 
-	rootMu   sync.Mutex
+	// Of the answers to our probes.
+	samples  [8]clockSample // the last ones
+	echoes   int
 	rootMiss int       // consecutive answers whose entries differed from ours
 	synced   time.Time // when we last asked it to compare entries
 

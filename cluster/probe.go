@@ -3,7 +3,6 @@ package cluster
 import (
 	"encoding/binary"
 	"log/slog"
-	"sync"
 	"time"
 
 	"sluice/cluster/replicated"
@@ -75,37 +74,39 @@ func (n *Node) handleEcho(p *peer, b []byte) (reason int) {
 		return notDropped // our clock was set in the meantime
 	}
 	skew := time.Duration(peerTime-ourTime) - rtt/2
-	p.clockOffset.add(rtt, skew)
 	if skew.Abs() > replicated.MaxAhead/2 {
 		n.counters.skewLog.Warn(n.log, "clocks differ: replicated entries from the one that is ahead will be refused",
 			attrNode(p), slog.Duration("ahead", skew))
 	}
-	n.compareRoot(p, binary.LittleEndian.Uint64(b[16:]))
+	if p.noteEcho(clockSample{max(rtt, 1), skew}, binary.LittleEndian.Uint64(b[16:]) == n.replicated.Root()) {
+		n.send(p.id, frame{kind: kindDigest}, n.replicated.Digest().Append(nil), true)
+	}
 	return notDropped
-}
-
-// clockFilter keeps the last measurements and uses the one with the shortest round trip, because it has the
-// smallest error (RFC 5905 §10).
-type clockFilter struct {
-	mu      sync.Mutex
-	samples [8]clockSample
-	next    int
 }
 
 type clockSample struct{ rtt, skew time.Duration }
 
-func (c *clockFilter) add(rtt, skew time.Duration) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.samples[c.next%len(c.samples)] = clockSample{max(rtt, 1), skew}
-	c.next++
+// noteEcho records the answer to a probe, and reports whether the peer should get our digest: when the root hash of
+// its entries differs from ours twice in a row, gossip has not spread the difference.
+func (p *peer) noteEcho(s clockSample, sameRoot bool) (compare bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.samples[p.echoes%len(p.samples)] = s
+	p.echoes++
+	if p.rootMiss++; sameRoot {
+		p.rootMiss = 0
+	}
+	if compare = p.rootMiss >= 2 && time.Since(p.synced) >= syncInterval; compare {
+		p.synced = time.Now()
+	}
+	return compare
 }
 
-// best returns the best measurement.
-func (c *clockFilter) best() (s clockSample) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, x := range c.samples {
+// bestSample returns the measurement with the shortest round trip, because it has the smallest error (RFC 5905 §10).
+func (p *peer) bestSample() (s clockSample) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, x := range p.samples {
 		if x.rtt != 0 && (s.rtt == 0 || x.rtt < s.rtt) {
 			s = x
 		}

@@ -49,8 +49,7 @@ func (n *Node) gossipEntries() {
 	for wait.For(n.ctx, n.pending.wake) == nil {
 		entries := n.pending.take()
 		for b := range packed(entries, n.budget-maxHeader) {
-			msg, _ := n.broadcasts.frame(frame{kind: kindEntries, payload: b})
-			n.broadcasts.sendNow(msg)
+			n.broadcasts.sendNow(n.broadcasts.frame(frame{kind: kindEntries, payload: b}))
 		}
 		for _, e := range entries {
 			n.repeatEntry(e)
@@ -79,8 +78,8 @@ func packed(entries []*replicated.Version, size int) iter.Seq[[]byte] {
 
 // repeatEntry makes the gossip repeat a version until a newer one replaces it.
 func (n *Node) repeatEntry(e *replicated.Version) {
-	msg, seq := n.broadcasts.frame(frame{kind: kindEntries, payload: e.Append(nil)})
-	n.broadcasts.enqueue("f"+e.Kind+"\x00"+e.Key, seq, msg)
+	msg := n.broadcasts.frame(frame{kind: kindEntries, payload: e.Append(nil)})
+	n.broadcasts.enqueue("f"+e.Kind+"\x00"+e.Key, msg)
 }
 
 // syncJob is a message about entries that waits for syncLoop.
@@ -104,52 +103,46 @@ func (n *Node) syncLoop() {
 	for {
 		select {
 		case j := <-n.syncs:
-			n.handleSync(j)
+			if n.handleSync(j) != nil {
+				n.drop(dropMalformed)
+			}
 		case <-n.ctx.Done():
 			return
 		}
 	}
 }
 
-func (n *Node) handleSync(j syncJob) {
+// handleSync returns an error for a malformed message.
+func (n *Node) handleSync(j syncJob) error {
 	switch j.kind {
 	case kindEntries:
 		entries, err := replicated.ParseVersions(j.payload)
 		if err != nil {
-			n.drop(dropMalformed)
-			return
+			return err
 		}
-		changed := n.replicated.Merge(entries)
-		for _, e := range changed {
+		for _, e := range n.replicated.Merge(entries) {
 			if j.gossip {
 				n.lag.add(n.o.Now().Sub(e.Stamp.Wall()))
 			}
 			n.repeatEntry(e)
 		}
 	case kindDigest:
-		digest, err := replicated.ParseDigest(j.payload)
+		theirs, err := replicated.ParseDigest(j.payload)
 		if err != nil {
-			n.drop(dropMalformed)
-			return
+			return err
 		}
-		n.compare(j.from, digest)
+		// Where the peer's entries differ from ours, ask for its versions and send ours.
+		if set, differ := n.replicated.Digest().Differ(theirs); differ > 0 {
+			n.send(j.from, frame{kind: kindWant}, set[:], true) // the next comparison repeats it after a failure
+			n.pushEntries(j.from, &set)
+		}
 	case kindWant:
 		if len(j.payload) != len(replicated.RangeSet{}) {
-			n.drop(dropMalformed)
-			return
+			return errMalformed
 		}
 		n.pushEntries(j.from, (*replicated.RangeSet)(j.payload))
 	}
-}
-
-// compare finds where a peer's entries differ from ours, asks for its versions there and sends ours.
-func (n *Node) compare(with NodeID, digest *replicated.Digest) {
-	set, differ := n.replicated.Digest().Differ(digest)
-	if differ == 0 {
-		return
-	}
-	n.send(with, frame{kind: kindWant}, set[:], true) // the next comparison repeats it after a failure
-	n.pushEntries(with, &set)
+	return nil
 }
 
 func (n *Node) pushEntries(to NodeID, set *replicated.RangeSet) {
@@ -157,26 +150,6 @@ func (n *Node) pushEntries(to NodeID, set *replicated.RangeSet) {
 		if n.send(to, frame{kind: kindEntries}, b, true) != nil {
 			return
 		}
-	}
-}
-
-// compareRoot gets the root hash of a peer's entries from a clock answer. When it differs from ours twice
-// in a row, gossip has not spread the difference, and we send our digest.
-func (n *Node) compareRoot(p *peer, root uint64) {
-	same := root == n.replicated.Root()
-	p.rootMu.Lock()
-	if same {
-		p.rootMiss = 0
-	} else {
-		p.rootMiss++
-	}
-	due := p.rootMiss >= 2 && time.Since(p.synced) >= syncInterval
-	if due {
-		p.synced = time.Now()
-	}
-	p.rootMu.Unlock()
-	if due {
-		n.send(p.id, frame{kind: kindDigest}, n.replicated.Digest().Append(nil), true)
 	}
 }
 

@@ -76,7 +76,7 @@ func (n *Node) loadPeers() {
 			continue
 		}
 		n.savedPeers = append(n.savedPeers, p)
-		n.failed.add(p.Address)
+		n.members.noteFailed(p.Address)
 	}
 }
 

@@ -86,7 +86,7 @@ func (n *Node) Stats() Stats {
 		s.BytesIn, s.BytesOut, s.Dropped["stream_refused"] = t.bytesIn.Load(), t.bytesOut.Load(), t.refused.Load()
 	}
 	for _, p := range n.members.others() {
-		best := p.clockOffset.best()
+		best := p.bestSample()
 		s.Peers = append(s.Peers, PeerStats{Name: p.node.Load().Name, Skew: best.skew, RTT: best.rtt})
 	}
 	return s

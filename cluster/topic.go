@@ -18,8 +18,8 @@ type Topic struct {
 	name string
 	id   uint32
 
-	subscribers []func(from NodeID, payload []byte)
-	queue       chan delivery
+	subscriber func(from NodeID, payload []byte) // nil: messages are ignored
+	queue      chan delivery
 }
 
 type delivery struct {
@@ -27,7 +27,7 @@ type delivery struct {
 	payload []byte
 }
 
-// TopicQueue is how many messages of one topic wait for its subscribers. More are dropped and counted.
+// TopicQueue is how many messages of one topic wait for its subscriber. More are dropped and counted.
 const TopicQueue = 1024
 
 // Largest messages, in bytes. [Topic.Send] splits what does not fit one datagram, and uses a stream for
@@ -60,12 +60,9 @@ func (n *Node) Topic(name string) *Topic {
 	return t
 }
 
-// Subscribe registers f, which is called with every message, one at a time. It must be called before
-// [Node.Run]. f must copy what it keeps of payload, and return soon: other messages of the topic wait for
-// it.
-func (t *Topic) Subscribe(f func(from NodeID, payload []byte)) {
-	t.subscribers = append(t.subscribers, f)
-}
+// Subscribe makes f the subscriber, which is called with every message, one at a time. It must be called before
+// [Node.Run]. f must copy what it keeps of payload, and return soon: other messages of the topic wait for it.
+func (t *Topic) Subscribe(f func(from NodeID, payload []byte)) { t.subscriber = f }
 
 // Send sends payload to one incarnation by datagrams, or by a stream when it is
 // large. It does not block and keeps nothing of payload. The errors are
@@ -237,7 +234,7 @@ func (n *Node) dispatch(p *peer, f *frame, whole, payload []byte) (reason int) {
 // deliver copies payload into the queue. It never blocks, because the gossip library calls it from the loop
 // that reads the network.
 func (t *Topic) deliver(from NodeID, payload []byte) (reason int) {
-	if len(t.subscribers) == 0 {
+	if t.subscriber == nil {
 		return notDropped
 	}
 	b := append(getBuffer(len(payload)), payload...)
@@ -250,7 +247,7 @@ func (t *Topic) deliver(from NodeID, payload []byte) (reason int) {
 	}
 }
 
-// run calls the subscribers until the node ends, and then once more for each queued message.
+// run calls the subscriber until the node ends, and then once more for each queued message.
 func (t *Topic) run() {
 	for {
 		select {
@@ -266,9 +263,7 @@ func (t *Topic) run() {
 }
 
 func (t *Topic) call(d delivery) {
-	for _, f := range t.subscribers {
-		f(d.from, d.payload)
-	}
+	t.subscriber(d.from, d.payload)
 	putBuffer(d.payload)
 }
 

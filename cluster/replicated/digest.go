@@ -3,6 +3,8 @@ package replicated
 import (
 	"encoding/binary"
 	"errors"
+
+	"sluice/internal/must"
 )
 
 const (
@@ -36,10 +38,7 @@ func (s *Store) Digest() *Digest {
 
 // Append appends the hashes, eight bytes each, little-endian.
 func (d *Digest) Append(b []byte) []byte {
-	for _, h := range d {
-		b = binary.LittleEndian.AppendUint64(b, h)
-	}
-	return b
+	return must.Get(binary.Append(b, binary.LittleEndian, d[:]))
 }
 
 var errDigest = errors.New("replicated: malformed digest")
@@ -49,11 +48,9 @@ func ParseDigest(b []byte) (*Digest, error) {
 	if len(b) != DigestSize {
 		return nil, errDigest
 	}
-	var d Digest
-	for i := range d {
-		d[i] = binary.LittleEndian.Uint64(b[8*i:])
-	}
-	return &d, nil
+	d := new(Digest)
+	_, err := binary.Decode(b, binary.LittleEndian, d[:])
+	return d, err
 }
 
 // RangeSet is a set of ranges, with one bit for each.

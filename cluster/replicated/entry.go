@@ -73,16 +73,8 @@ func (v *Version) Forgettable(now time.Time) bool { return v.forgetAt() <= now.U
 // compare orders versions of one entry by their stamps. The other fields only make the order total, in case
 // two versions have the same stamp.
 func compare(a, b *Version) int {
-	if c := a.Stamp.Compare(b.Stamp); c != 0 {
-		return c
-	}
-	if a.Deleted != b.Deleted {
-		if a.Deleted {
-			return 1
-		}
-		return -1
-	}
-	return cmp.Or(cmp.Compare(a.expires, b.expires), bytes.Compare(a.Value, b.Value))
+	return cmp.Or(a.Stamp.Compare(b.Stamp), cmp.Compare(fields.Flag(a.Deleted), fields.Flag(b.Deleted)),
+		cmp.Compare(a.expires, b.expires), bytes.Compare(a.Value, b.Value))
 }
 
 // mergeVersions merges two versions of one entry: the newer version, with the later retainUntil. It returns
@@ -115,16 +107,8 @@ var errMalformed = errors.New("replicated: malformed version")
 // Append appends the encoded version: flags, kind, key, stamp, expires, retainUntil, value. Lengths and
 // times are varints.
 func (v *Version) Append(b []byte) []byte {
-	var flags byte
-	if v.Deleted {
-		flags |= flagDeleted
-	}
-	if v.expires == never {
-		flags |= flagNoExpiry
-	}
-	if v.retainUntil == never {
-		flags |= flagRetainForever
-	}
+	flags := fields.Flag(v.Deleted)*flagDeleted | fields.Flag(v.expires == never)*flagNoExpiry |
+		fields.Flag(v.retainUntil == never)*flagRetainForever
 	b = fields.AppendText(append(b, flags), v.Kind)
 	b = fields.AppendText(b, v.Key)
 	b = binary.LittleEndian.AppendUint64(b, v.Stamp.Time)

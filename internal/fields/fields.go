@@ -89,3 +89,11 @@ func (r *Reader) Text() string { return string(r.Bytes(int(r.Byte()))) }
 
 // AppendText appends what [Reader.Text] reads. s has at most 255 bytes.
 func AppendText(b []byte, s string) []byte { return append(append(b, byte(len(s))), s...) }
+
+// Flag is 1 for true and 0 for false.
+func Flag(b bool) byte {
+	if b {
+		return 1
+	}
+	return 0
+}
