@@ -22,18 +22,12 @@ import (
 //
 // The bucket's mu guards it.
 type burstLimiter struct {
+	lessee
 	waitQueue
-	b      *bucket
-	client *leaseClient
 
-	share      int64 // size of this node's part
-	full       int64 // when the part will be full again, MonoNS
-	debt       int64 // size that was given up while it was spent
-	lastUsedNS int64 // when it was last needed
-	retryNS    int64 // before then, asking makes no sense
-	registered bool  // the lease client has a lease of it
-	asked      bool  // the lease client was asked and will answer
-	unanswered bool  // no authority that grants has answered the last time
+	share int64 // size of this node's part
+	full  int64 // when the part will be full again, MonoNS
+	debt  int64 // size that was given up while it was spent
 }
 
 // burstKey is the key under which nodes lease the burst of k.
@@ -105,7 +99,7 @@ func (l *burstLimiter) resize(r *Rule, now Instant, c, paid int64) {
 // has none. mu is held.
 func (s *remoteSource) ensureBurst(now Instant) *burstLimiter {
 	if s.burst == nil {
-		s.burst = &burstLimiter{b: s.b, client: s.client}
+		s.burst = &burstLimiter{lessee: lessee{b: s.b, client: s.client}}
 	}
 	if s.burst.lastUsedNS = now.MonoNS; s.burst.share == 0 {
 		s.burst.ask()
@@ -113,12 +107,7 @@ func (s *remoteSource) ensureBurst(now Instant) *burstLimiter {
 	return s.burst
 }
 
-func (l *burstLimiter) ask() {
-	if !l.asked {
-		l.asked, l.registered = true, true
-		l.client.ask(burstKey(l.b.key), l)
-	}
-}
+func (l *burstLimiter) ask() { l.askFor(burstKey(l.b.key), l) }
 
 // idle reports whether the part can be forgotten; a nil one can. mu is held.
 func (l *burstLimiter) idle() bool {
@@ -144,7 +133,7 @@ func (b *bucket) takeRemoteBurst(r *Rule, now Instant, n int64, d *Decision) (le
 	}
 	x := p.push(p.client, n)
 	p.ask()
-	ok, d.waited = p.client.await(b, &p.waitQueue, x, &p.unanswered, d.waited)
+	ok, d.waited = p.await(&p.waitQueue, x, d.waited)
 	return 0, ok, true
 }
 
@@ -249,13 +238,6 @@ func (l *burstLimiter) Withdraw(n int64) int64 {
 
 // Reusable implements lease.LocalBucket.
 func (l *burstLimiter) Reusable() bool { return true }
-
-// IdleFor implements lease.LocalBucket.
-func (l *burstLimiter) IdleFor(lease.Instant) time.Duration {
-	l.b.mu.Lock()
-	defer l.b.mu.Unlock()
-	return time.Duration(l.client.clock().MonoNS - l.lastUsedNS)
-}
 
 // Release implements lease.LocalBucket.
 func (l *burstLimiter) Release() bool {

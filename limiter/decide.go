@@ -3,6 +3,8 @@ package limiter
 import (
 	"math/bits"
 	"time"
+
+	"sluice/internal/fields"
 )
 
 // step is the progress of one charge.
@@ -95,11 +97,7 @@ func (l *Limiter) decide(now Instant, charges []Charge, d *Decision, onlyRefuse 
 	}
 	d.summarize(now, charges)
 
-	admitted := 0
-	if d.Admitted {
-		admitted = 1
-	}
-	count.decisions[d.Zone][admitted].Add(1)
+	count.decisions[d.Zone][fields.Flag(d.Admitted)].Add(1)
 	if d.WouldRefuse != 0 {
 		count.wouldRefuse.Add(uint64(bits.OnesCount8(d.WouldRefuse)))
 	}

@@ -76,8 +76,9 @@ func (l *Limiter) drillRecord(now Instant, began int64, charges []Charge, d *Dec
 			continue
 		}
 		w.Add(decisionlog.Record{
-			BeforeNS: now.MonoNS + drillOrigin(), TookNS: uint32(took), WaitNS: uint32(wait), Cost: uint32(min(ch.Cost, math.MaxUint32)), Key: ch.Key[0],
-			Limit: uint32(ch.Rule.limit.Tokens), WindowMS: uint32(min(ch.Rule.window/time.Millisecond, math.MaxUint32)),
+			BeforeNS: now.MonoNS + drillOrigin(), TookNS: uint32(took), WaitNS: uint32(wait),
+			Cost: uint32(min(ch.Cost, math.MaxUint32)), Key: ch.Key[0], Limit: uint32(ch.Rule.limit.Tokens),
+			WindowMS: uint32(min(ch.Rule.window/time.Millisecond, math.MaxUint32)),
 			Admitted: admitted, Zone: uint8(d.Zone),
 		})
 	}

@@ -45,7 +45,7 @@ func thisMachine() machine {
 func (k *durableStore) head() []byte {
 	now, m := k.l.clock(), k.machine() // in this order: see recovery.head
 	b := binary.LittleEndian.AppendUint64(k.l.appendHead(nil, durableVersion, now.MonoNS, m.clockNS), uint64(now.UnixNS))
-	return append(append(b, flag(k.l.keys.wasFull.Load())), m.boot...)
+	return append(append(b, fields.Flag(k.l.keys.wasFull.Load())), m.boot...)
 }
 
 // record appends what has changed in b since its last record. mu is held.

@@ -6,6 +6,8 @@ import (
 	"runtime"
 	"slices"
 	"time"
+
+	"sluice/internal/fields"
 )
 
 const (
@@ -33,7 +35,7 @@ type exporter struct {
 // chunk makes a chunk of the records that fill appends to x.b.
 func (x *exporter) chunk(fill func()) {
 	x.b, x.rules = x.l.appendHead(make([]byte, 0, 4096), chunkVersion, x.now.MonoNS, x.clockNS), ruleNumbers{}
-	x.b = append(x.b, flag(x.l.keys.wasFull.Load()))
+	x.b = append(x.b, fields.Flag(x.l.keys.wasFull.Load()))
 	if fill(); len(x.b) == chunkHead && len(x.chunks) > 0 {
 		return // it has only a head, and the first chunk had the same one
 	}

@@ -102,7 +102,7 @@ func appendRule(b []byte, r *Rule) []byte {
 func (r *Rule) appendDefinition(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(len(r.id)))
 	b = append(b, r.id...)
-	b = append(b, flag(r.fixed))
+	b = append(b, fields.Flag(r.fixed))
 	for _, n := range []int64{int64(r.window), r.limit.Tokens, r.intervalNS, r.burst} {
 		b = binary.AppendUvarint(b, uint64(n))
 	}
@@ -174,11 +174,4 @@ func monotonicNS() int64 {
 		return 0
 	}
 	return t.Nano()
-}
-
-func flag(b bool) byte {
-	if b {
-		return 1
-	}
-	return 0
 }

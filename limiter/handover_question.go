@@ -17,13 +17,13 @@ func appendQuestion(b []byte, charges []Charge) []byte {
 	for i := range charges {
 		c := &charges[i]
 		b = appendKey(appendRule(b, c.Rule), c.Key)
-		b = append(binary.AppendUvarint(b, uint64(max(0, c.Cost))), flag(c.Shadow))
+		b = append(binary.AppendUvarint(b, uint64(max(0, c.Cost))), fields.Flag(c.Shadow))
 	}
 	if slices.ContainsFunc(charges, func(c Charge) bool { return c.Hold.ID != 0 }) {
 		b = append(b, questionHolds)
 		for i := range charges {
 			h := &charges[i].Hold
-			b = append(binary.AppendUvarint(binary.AppendUvarint(b, h.ID), uint64(h.Tokens)), flag(h.Whole))
+			b = append(binary.AppendUvarint(binary.AppendUvarint(b, h.ID), uint64(h.Tokens)), fields.Flag(h.Whole))
 		}
 	}
 	return b
@@ -77,7 +77,7 @@ func (l *Limiter) Answer(question []byte) ([]byte, error) {
 // append appends the decision as an answer. After the quotas, a byte has bit i set when no authority has answered about
 // charge i, and then comes what is held for each, if anything is. Older processes neither write nor read these.
 func (d *Decision) append(b []byte) []byte {
-	b = append(b, flag(d.Admitted), byte(d.Zone), byte(d.Tightest), d.WouldRefuse)
+	b = append(b, fields.Flag(d.Admitted), byte(d.Zone), byte(d.Tightest), d.WouldRefuse)
 	for _, n := range []int64{d.Limit, d.Remaining, d.ResetUnixSec, int64(d.RetryAfter)} {
 		b = binary.AppendVarint(b, n)
 	}
@@ -86,11 +86,11 @@ func (d *Decision) append(b []byte) []byte {
 		for _, n := range []int64{q.Limit, q.Remaining, int64(q.ResetAfter), int64(q.Wait), q.BurstLimit, q.BurstRemaining} {
 			b = binary.AppendVarint(b, n)
 		}
-		b = append(b, flag(q.BurstRefused)|byte(q.Zone)<<1)
+		b = append(b, fields.Flag(q.BurstRefused)|byte(q.Zone)<<1)
 	}
 	unanswered := byte(0)
 	for i := range d.Quotas[:d.N] {
-		unanswered |= flag(d.Quotas[i].Unanswered) << i
+		unanswered |= fields.Flag(d.Quotas[i].Unanswered) << i
 	}
 	b = append(b, unanswered)
 	if slices.ContainsFunc(d.Quotas[:d.N], func(q Quota) bool { return q.Held > 0 }) {
@@ -103,7 +103,8 @@ func (d *Decision) append(b []byte) []byte {
 
 func parseAnswer(b []byte, charges int, d *Decision) error {
 	r := reader{fields.Of(b)}
-	*d = Decision{N: charges, Admitted: r.Byte() == 1, Zone: Zone(r.Byte()), Tightest: int(r.Byte()), WouldRefuse: r.Byte()}
+	*d = Decision{N: charges, Admitted: r.Byte() == 1, Zone: Zone(r.Byte()), Tightest: int(r.Byte())}
+	d.WouldRefuse = r.Byte()
 	d.Limit, d.Remaining, d.ResetUnixSec, d.RetryAfter = r.Varint(), r.Varint(), r.Varint(), time.Duration(r.Varint())
 	for i := range d.Quotas[:charges] {
 		d.Quotas[i] = Quota{

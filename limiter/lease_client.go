@@ -55,14 +55,6 @@ type tokenRequest struct {
 	bucket lease.LocalBucket
 }
 
-// ask queues a tokenRequest. The bucket's mutex is held.
-func (c *leaseClient) ask(k Key, b lease.LocalBucket) {
-	c.mu.Lock()
-	c.requests = append(c.requests, tokenRequest{k, b})
-	c.mu.Unlock()
-	c.wake.Send()
-}
-
 // pipeline is one round trip to Redis.
 type pipeline struct {
 	calls   []lease.Call

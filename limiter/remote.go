@@ -7,6 +7,18 @@ import (
 	"sluice/limiter/lease"
 )
 
+// lessee is what each lease.LocalBucket has, that of a quota and that of a burst. The bucket's mutex guards it.
+type lessee struct {
+	b      *bucket
+	client *leaseClient
+
+	lastUsedNS int64 // when tokens were last spent or wanted
+	retryNS    int64 // before then, asking makes no sense
+	registered bool  // the lease client has a lease of the key
+	asked      bool  // the lease client was asked and will answer
+	unanswered bool  // no authority that grants has answered the last time
+}
+
 // remoteSource is an authority that other nodes ask, too. The tokens that it has granted are in the bucket:
 // account.Held is what this node holds, and account.Log has the uses that lease.Node has not taken over yet.
 //
@@ -14,22 +26,15 @@ import (
 // guards it.
 type remoteSource struct {
 	drillRemote
-	b      *bucket
-	client *leaseClient
+	lessee
 
+	returning   int64  // tokens that may not be spent, and go back
+	extra       int64  // local tokens that are not in the word
+	pool        int64  // of the authority, as last heard
+	resetNS     int64  // when the next used token comes back, MonoNS; 0: none is used
+	refillAt    int64  // with so few local tokens left, more are asked for
 	incarnation uint32 // to which the tokens in the word belong
-	registered  bool   // the lease client has a lease of the key
-	asked       bool   // the lease client was asked and will answer
-	unanswered  bool   // no authority that grants has answered the last time
-
-	returning  int64 // tokens that may not be spent, and go back
-	extra      int64 // local tokens that are not in the word
-	pool       int64 // of the authority, as last heard
-	resetNS    int64 // when the next used token comes back, MonoNS; 0: none is used
-	refillAt   int64 // with so few local tokens left, more are asked for
-	lastUsedNS int64 // when tokens were last spent or wanted
-	retryNS    int64 // before then, asking makes no sense
-	retryCost  int32 // except for costs below this one
+	retryCost   int32  // retryNS does not hold for costs below this one
 
 	overdraft *overdraft // nil: none
 
@@ -102,7 +107,7 @@ func (s *remoteSource) get(b *bucket, r *Rule, now Instant, c int64, waited time
 	if r.intervalNS > 0 {
 		s.ensureBurst(now) // the request will need it next
 	}
-	served, waited := s.client.await(b, queue, x, &s.unanswered, waited)
+	served, waited := s.await(queue, x, waited)
 	if !served {
 		return gotNone, waited
 	}
@@ -110,11 +115,18 @@ func (s *remoteSource) get(b *bucket, r *Rule, now Instant, c int64, waited time
 }
 
 // ask tells the lease client that the bucket lacks tokens, or soon will.
-func (s *remoteSource) ask() {
-	if !s.asked {
-		s.asked, s.registered = true, true
-		s.client.ask(s.b.key, s)
+func (s *remoteSource) ask() { s.askFor(s.b.key, s) }
+
+// askFor queues a request for the lease client, unless that has yet to answer one.
+func (l *lessee) askFor(k Key, b lease.LocalBucket) {
+	if l.asked {
+		return
 	}
+	l.asked, l.registered = true, true
+	l.client.mu.Lock()
+	l.client.requests = append(l.client.requests, tokenRequest{k, b})
+	l.client.mu.Unlock()
+	l.client.wake.Send()
 }
 
 // Limit implements lease.LocalBucket.
@@ -279,9 +291,8 @@ func (s *remoteSource) refuses(now Instant, c int64) bool {
 // await waits until x has been served, or the request may not wait any longer. Then it sets unanswered. waited is
 // how long the request has waited before, and is returned with what this call adds. b.mu is held, but not during
 // the wait.
-func (c *leaseClient) await(
-	b *bucket, q *waitQueue, x *waiter, unanswered *bool, waited time.Duration,
-) (served bool, _ time.Duration) {
+func (l *lessee) await(q *waitQueue, x *waiter, waited time.Duration) (served bool, _ time.Duration) {
+	b, c := l.b, l.client
 	b.mu.Unlock()
 	began, late := time.Now(), false
 	x.timer.Reset(c.budget - waited)
@@ -297,7 +308,7 @@ func (c *leaseClient) await(
 	switch {
 	case late && x.queued:
 		q.remove(x)
-		*unanswered = true
+		l.unanswered = true
 	case late:
 		served = <-x.served // it was served just now
 	}

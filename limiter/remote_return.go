@@ -62,10 +62,10 @@ func (s *remoteSource) Withdraw(n int64) int64 {
 func (s *remoteSource) Reusable() bool { return false }
 
 // IdleFor implements lease.LocalBucket.
-func (s *remoteSource) IdleFor(lease.Instant) time.Duration {
-	s.b.mu.Lock()
-	defer s.b.mu.Unlock()
-	return time.Duration(s.client.clock().MonoNS - s.lastUsedNS)
+func (l *lessee) IdleFor(lease.Instant) time.Duration {
+	l.b.mu.Lock()
+	defer l.b.mu.Unlock()
+	return time.Duration(l.client.clock().MonoNS - l.lastUsedNS)
 }
 
 // Release implements lease.LocalBucket.

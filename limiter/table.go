@@ -229,7 +229,7 @@ func (t *table) newBucket(k Key, r *Rule, now Instant) *bucket {
 	b := &bucket{source: localSource{}}
 	switch {
 	case t.leases != nil:
-		b.source = &remoteSource{b: b, client: t.leases, waitQueue: &emptyQueue}
+		b.source = &remoteSource{lessee: lessee{b: b, client: t.leases}, waitQueue: &emptyQueue}
 	case t.durable != nil:
 		b.source = &durableSource{store: t.durable}
 	}

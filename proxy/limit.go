@@ -104,7 +104,8 @@ func (req *request) routeKey(lim *limiter.Limiter, rule *limiter.Rule, by string
 }
 
 func (req *request) charge(p *rateLimit, rule *limiter.Rule, key limiter.Key, cost int64) {
-	req.charges[req.numCharges] = limiter.Charge{Rule: rule, Key: key, Cost: cost, Shadow: req.snapshot.shadow || req.isBypassed()}
+	shadow := req.snapshot.shadow || req.isBypassed()
+	req.charges[req.numCharges] = limiter.Charge{Rule: rule, Key: key, Cost: cost, Shadow: shadow}
 	req.limits[req.numCharges] = p
 	req.numCharges++
 }

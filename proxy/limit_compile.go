@@ -21,7 +21,7 @@ type rateLimit struct {
 	rule            *limiter.Rule
 	metrics         *telemetry.LimitMetrics
 	limitHeader     []string // X-RateLimit-Limit
-	policyField     string   // its element of RateLimit-Policy: "tenant";q=1000;w=3600; for a calendar period only up to w
+	policyField     string   // in RateLimit-Policy: "tenant";q=1000;w=3600; for a calendar period only up to w
 	policyFieldRest string   // for a calendar period: what comes after w
 	fieldName       string   // its name as a String of a structured field: "tenant"
 	burstFieldName  string   // the burst's: "tenant-burst"

@@ -91,7 +91,8 @@ func (req *request) describeQuota(p *problem.Problem) {
 func (req *request) quotaDetail(used *rateLimit, d *limiter.Decision) string {
 	wait := "; try again in " + itoa(ceilSeconds(d.RetryAfter)) + " s."
 	if used.period.Calendar() && !d.Quotas[d.Tightest].BurstRefused {
-		wait = "; the next " + used.windowText + " begins at " + time.Unix(d.ResetUnixSec, 0).UTC().Format(time.RFC3339) + "."
+		begins := time.Unix(d.ResetUnixSec, 0).UTC().Format(time.RFC3339)
+		wait = "; the next " + used.windowText + " begins at " + begins + "."
 	}
 	amount := used.limitHeader[0] + " requests per " + used.windowText
 	if used.unit.Name != "" {

@@ -16,8 +16,8 @@ type Bucket struct {
 	Tier string // of a tenant's quota
 	Per  conf.Period
 	Unit conf.Unit
-	Rule *limiter.Rule // for a calendar period, the rule for the current day, week or month
-	Key  limiter.Key
+	// For a calendar period, it has the rule for the current day, week or month.
+	limiter.RuleKey
 
 	Concurrent int64 // most requests under way at this node; 0: any number
 	UnderWay   int64 // those of now
@@ -34,10 +34,18 @@ func (g *Gateway) requestOf(tenant, tier string) *request {
 // newBucket returns the bucket of the limit p for a name.
 func (g *Gateway) newBucket(req *request, p *rateLimit, name string) Bucket {
 	rule := p.rule.In(limiter.Now())
-	b := Bucket{Name: p.name, Per: p.period, Unit: p.unit, Rule: rule, Key: g.deps.Limiter.KeyString(rule, name)}
+	b := Bucket{Name: p.name, Per: p.period, Unit: p.unit}
+	b.Rule, b.Key = rule, g.deps.Limiter.KeyString(rule, name)
 	if l := req.concurrencyOf(p); l != nil {
 		b.Concurrent, b.UnderWay = l.most, g.underWay.UnderWay(b.Key[0])
 	}
+	return b
+}
+
+// quotaBucket returns the bucket of the tenant's quota. The request has a tier.
+func (g *Gateway) quotaBucket(req *request, tenant string) Bucket {
+	b := g.newBucket(req, req.quota(), tenant)
+	b.Tier = req.tier.name
 	return b
 }
 
@@ -48,8 +56,7 @@ func (g *Gateway) Buckets(tenant, tier string) []Bucket {
 	if req.tier == nil {
 		return nil
 	}
-	list := []Bucket{g.newBucket(req, req.quota(), tenant)}
-	list[0].Tier = req.tier.name
+	list := []Bucket{g.quotaBucket(req, tenant)}
 	for _, rt := range req.snapshot.routes {
 		if l := req.limitOf(rt); l != nil && l.countBy == "tenant" {
 			list = append(list, g.newBucket(req, l.rateLimit, tenant))
@@ -69,7 +76,7 @@ func (g *Gateway) Bucket(tenant, tier, route string) (Bucket, error) {
 		return Bucket{}, errors.New("no configuration is in force, or no tenant is named")
 	}
 	if route == "" {
-		return g.newBucket(req, req.quota(), tenant), nil
+		return g.quotaBucket(req, tenant), nil
 	}
 	for _, r := range req.snapshot.routes {
 		switch l := req.limitOf(r); {
@@ -87,29 +94,16 @@ func (g *Gateway) Bucket(tenant, tier, route string) (Bucket, error) {
 	return Bucket{}, fmt.Errorf("there is no route %s", route)
 }
 
-// TenantQuota is the quota that applies to a tenant now, and where it is counted.
-type TenantQuota struct {
-	Tier  string
-	Limit int64
-	Per   string // the window: 1h0m0s, or day, week or month
-	limiter.RuleKey
-}
-
 // TenantQuotas returns a function that finds the quota of a tenant, for use with many tenants. tier is the tier of
 // its credentials. The function is for one goroutine, and uses the configuration of this moment.
-func (g *Gateway) TenantQuotas() func(tenant, tier string) (TenantQuota, bool) {
+func (g *Gateway) TenantQuotas() func(tenant, tier string) (Bucket, bool) {
 	req := g.requestOf("", "")
-	return func(tenant, tier string) (TenantQuota, bool) {
+	return func(tenant, tier string) (Bucket, bool) {
 		req.identity.Tenant, req.identity.Tier, req.tier = tenant, tier, nil
 		req.setTenant()
 		if req.tier == nil {
-			return TenantQuota{}, false
+			return Bucket{}, false
 		}
-		p := req.quota()
-		rule := p.rule.In(limiter.Now())
-		return TenantQuota{
-			Tier: req.tier.name, Limit: rule.Limit(), Per: p.period.String(),
-			RuleKey: limiter.RuleKey{Rule: rule, Key: g.deps.Limiter.KeyString(rule, tenant)},
-		}, true
+		return g.quotaBucket(req, tenant), true
 	}
 }

@@ -29,7 +29,7 @@ func TestTenantQuotasAreThoseThatHold(t *testing.T) {
 		{"own", "premium", "premium", 30}, {"premium", "standard", "premium", 50}, {"raised", "", "standard", 70},
 	} {
 		s, ok := standing(c.tenant, c.tokenTier)
-		if !ok || s.Tier != c.tier || s.Limit != c.limit || s.Per != "1h" {
+		if !ok || s.Tier != c.tier || s.Rule.Limit() != c.limit || s.Per.String() != "1h" {
 			t.Errorf("%+v: %+v", c, s)
 		}
 		header := "Authorization: " + g.token(issuer.Claims{Tenant: c.tenant, Tier: c.tokenTier})

@@ -32,7 +32,7 @@ var errNoSegment = errors.New("this is not a lease file of a known version")
 
 // scan calls each with every frame of a segment. It stops at the first incomplete frame. The error is errTorn
 // when nothing follows that frame; otherwise it says where the damage is.
-func scan(text []byte, each func(content []byte) error) error {
+func scan(text []byte, each func(first bool, content []byte) error) error {
 	if !bytes.HasPrefix(text, []byte(magic)) {
 		if len(text) < len(magic) && bytes.HasPrefix([]byte(magic), text) {
 			return errTorn
@@ -54,7 +54,7 @@ func scan(text []byte, each func(content []byte) error) error {
 			}
 			return fmt.Errorf("damaged at byte %d; what follows is not used", at)
 		}
-		if err := each(content); err != nil {
+		if err := each(at == len(magic), content); err != nil {
 			return fmt.Errorf("byte %d: %w", at, err)
 		}
 		at += frameHead + n

@@ -114,12 +114,7 @@ func (j *Journal) Replay(each func(first bool, content []byte) error) error {
 			errs = append(errs, err)
 			continue
 		}
-		first := true
-		err = scan(text, func(content []byte) error {
-			defer func() { first = false }()
-			return each(first, content)
-		})
-		if err != nil && !errors.Is(err, errTorn) {
+		if err := scan(text, each); err != nil && !errors.Is(err, errTorn) {
 			errs = append(errs, fmt.Errorf("%s: %w", path, err))
 		}
 	}

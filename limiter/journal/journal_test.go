@@ -144,7 +144,7 @@ func TestInvariant4_TornTail(t *testing.T) {
 	for cut := range len(whole) + 1 {
 		for _, tail := range [][]byte{nil, make([]byte, 64)} {
 			n := 0
-			err := scan(append(bytes.Clone(whole[:cut]), tail...), func(content []byte) error {
+			err := scan(append(bytes.Clone(whole[:cut]), tail...), func(_ bool, content []byte) error {
 				if content[0] != byte('a'+n) || len(content) != 5+n {
 					return fmt.Errorf("frame %d is %q", n, content)
 				}
@@ -368,7 +368,7 @@ func FuzzScan(f *testing.F) {
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, text []byte) {
 		var all []byte
-		err := scan(text, func(content []byte) error {
+		err := scan(text, func(_ bool, content []byte) error {
 			frame := append(make([]byte, frameHead), content...)
 			seal(frame)
 			all = append(all, frame...)

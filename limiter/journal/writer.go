@@ -45,7 +45,7 @@ func (j *Journal) Run(ctx context.Context) error {
 	for {
 		var more <-chan time.Time // ready at once while the checkpoint is incomplete
 		if j.file != nil && j.next >= 0 && j.Stats().Active {
-			more = always
+			more = time.After(0)
 		}
 		select {
 		case <-ctx.Done():
@@ -69,13 +69,6 @@ func (j *Journal) Run(ctx context.Context) error {
 		}
 	}
 }
-
-// always is a channel that can be received from at any time.
-var always = func() <-chan time.Time {
-	c := make(chan time.Time)
-	close(c)
-	return c
-}()
 
 // begin starts a segment after all existing ones, and a new epoch.
 func (j *Journal) begin() {

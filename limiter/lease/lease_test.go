@@ -8,6 +8,11 @@ import (
 	"sluice/limiter/core"
 )
 
+// After returns the instant that is d later.
+func (i Instant) After(d time.Duration) Instant {
+	return Instant{i.MonoNS + int64(d), i.UnixNS + int64(d)}
+}
+
 // loneNode returns a node that is alone and owns all allocation tables.
 func loneNode(t *testing.T) (*Node, Instant) {
 	now := Instant{MonoNS: int64(time.Hour), UnixNS: int64(time.Hour)}

@@ -17,11 +17,6 @@ type Instant struct {
 	UnixNS int64
 }
 
-// After returns the instant that is d later.
-func (i Instant) After(d time.Duration) Instant {
-	return Instant{i.MonoNS + int64(d), i.UnixNS + int64(d)}
-}
-
 // since is the time since a moment on the clock of MonoNS.
 func (i Instant) since(monoNS int64) time.Duration { return time.Duration(i.MonoNS - monoNS) }
 
@@ -80,20 +75,12 @@ func (l Limit) core(now Instant) core.Limit {
 		Recent: core.Stamp(int64(time.Minute) / tick),
 	}
 	if l.Fixed {
-		into := now.UnixNS % int64(l.Window)
-		present := now.MonoNS / tick
-		c.Span = core.Stamp(present - floorDiv(now.MonoNS-into, tick))
-		c.Ends = core.Stamp(max(1, floorDiv(now.MonoNS-into+int64(l.Window)+tick-1, tick)-present))
+		beganNS := now.MonoNS - now.UnixNS%int64(l.Window) // below 0 on a machine that has just started
+		present, first := now.MonoNS/tick, -core.CeilDiv(-beganNS, tick)
+		c.Span = core.Stamp(present - first)
+		c.Ends = core.Stamp(max(1, core.CeilDiv(beganNS+int64(l.Window), tick)-present))
 	}
 	return c
-}
-
-func floorDiv(a, b int64) int64 {
-	q := a / b
-	if a%b < 0 {
-		q--
-	}
-	return q
 }
 
 // duration is n ticks.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"sluice/internal/fields"
 	"sluice/limiter/core"
 )
 
@@ -52,7 +53,7 @@ func (l *losses) missingOwners() []Member {
 
 // tablesLost reports whether so many owners are missing that all copies of a table may be gone.
 func (l *losses) tablesLost() bool {
-	return len(l.missingOwners()) >= 2+int(bit(l.term.CompleteWitnessed))
+	return len(l.missingOwners()) >= 2+int(fields.Flag(l.term.CompleteWitnessed))
 }
 
 // note remembers which owners are missing when an epoch begins to grant.

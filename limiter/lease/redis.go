@@ -209,7 +209,7 @@ func (r *redisClient) failed(now Instant, calls []Call) {
 		r.pingNS, r.redis.downNS = 0, now.MonoNS
 	}
 	r.backoff = min(max(backoffMin, 2*r.backoff), backoffMax)
-	r.redis.down, r.redis.retryNS, r.probation.sinceNS = true, now.MonoNS+int64(r.backoff), 0
+	r.redis.down, r.redis.retryNS, r.probation.works = true, now.MonoNS+int64(r.backoff), 0
 	for _, call := range calls {
 		if l := call.lease; l != nil && !r.ownersRule() {
 			l.inFlight = false
@@ -233,7 +233,7 @@ func (r *redisClient) failed(now Instant, calls []Call) {
 type probation struct {
 	byOwners bool  // owners keep the allocation tables
 	hadNS    int64 // when Redis last got the allocation tables back from the owners
-	sinceNS  int64 // since when it works; 0: it does not
+	works    streak
 	lasts    time.Duration
 }
 
@@ -255,13 +255,10 @@ func (p *probation) moved(now Instant, byOwners bool) {
 	default:
 		p.lasts = 0
 	}
-	p.byOwners, p.sinceNS = byOwners, 0
+	p.byOwners, p.works = byOwners, 0
 }
 
 // over reports whether Redis, which has just worked, may get the allocation tables.
 func (p *probation) over(now Instant) bool {
-	if p.sinceNS == 0 {
-		p.sinceNS = now.MonoNS
-	}
-	return !p.byOwners || now.MonoNS-p.sinceNS >= int64(p.lasts)
+	return p.works.observe(now, true) >= p.lasts || !p.byOwners
 }

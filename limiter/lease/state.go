@@ -115,7 +115,7 @@ func (n *Node) appendHead(b, term []byte, transferred bool) []byte {
 	b = le.AppendUint64(b, uint64(n.o.Self))
 	b = binary.AppendUvarint(b, uint64(len(term)))
 	b = append(b, term...)
-	b = append(b, bit(transferred))
+	b = append(b, fields.Flag(transferred))
 	b = binary.AppendUvarint(b, n.takeover.completeEpoch)
 	b = binary.AppendUvarint(b, n.redis.maxEpoch)
 	contactNS := n.contactNS
@@ -140,7 +140,7 @@ func (n *Node) appendHead(b, term []byte, transferred bool) []byte {
 			b = binary.AppendVarint(b, at)
 		}
 		b = binary.AppendUvarint(b, p.transferred)
-		b = append(b, bit(p.redisUp)*flagRedisUp|bit(p.mayVote)*flagMayVote|bit(!p.plain)*flagExtended)
+		b = append(b, fields.Flag(p.redisUp)*flagRedisUp|fields.Flag(p.mayVote)*flagMayVote|fields.Flag(!p.plain)*flagExtended)
 	}
 	for _, moments := range []map[core.Incarnation]int64{n.heard, n.takeover.losses.partitionedNS} {
 		b = binary.AppendUvarint(b, uint64(len(moments)))
@@ -170,7 +170,7 @@ func appendTable(b []byte, k *keyTable) []byte {
 		b = binary.AppendUvarint(b, r.Seq)
 		b = appendReply(b, &r.Reply, 0, &core.Take{})
 		b = binary.AppendUvarint(b, uint64(r.Seen))
-		b = append(b, bit(r.Reclaimed))
+		b = append(b, fields.Flag(r.Reclaimed))
 		b = appendRuns(b, r.Log)
 	}
 	return b

@@ -59,10 +59,11 @@ var ErrMessage = errors.New("limiter: not a message of this version")
 
 // Append appends the message to b.
 func (m *Message) Append(b []byte) []byte {
-	flags := bit(m.RedisUp)*flagRedisUp | bit(m.MayVote)*flagMayVote | bit(m.Transferred)*flagTransferred |
-		bit(m.Presented)*flagPresented | bit(m.Extended)*flagExtended | bit(m.Witnessed)*flagWitnessed
+	flags := fields.Flag(m.RedisUp)*flagRedisUp | fields.Flag(m.MayVote)*flagMayVote |
+		fields.Flag(m.Transferred)*flagTransferred | fields.Flag(m.Presented)*flagPresented |
+		fields.Flag(m.Extended)*flagExtended | fields.Flag(m.Witnessed)*flagWitnessed
 	if m.Kind == MsgTerm {
-		flags = bit(m.Term.Witnessed)*flagWitnessed | bit(m.Term.CompleteWitnessed)*flagCompleteWitnessed
+		flags = fields.Flag(m.Term.Witnessed)*flagWitnessed | fields.Flag(m.Term.CompleteWitnessed)*flagCompleteWitnessed
 	}
 	b = append(b, wireVersion, byte(m.Kind), flags)
 	b = binary.AppendUvarint(b, m.Epoch)
@@ -113,7 +114,7 @@ func (m *Message) Append(b []byte) []byte {
 				b = binary.LittleEndian.AppendUint64(b, uint64(r.Incarnation))
 				b = appendRow(b, r.Row)
 				b = binary.AppendUvarint(b, r.Seq)
-				b = append(b, bit(r.Reclaimed))
+				b = append(b, fields.Flag(r.Reclaimed))
 				b = appendUses(b, r.Uses)
 			}
 		}
@@ -123,13 +124,6 @@ func (m *Message) Append(b []byte) []byte {
 
 func appendKey(b []byte, k Key) []byte {
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, k[0]), k[1])
-}
-
-func bit(v bool) byte {
-	if v {
-		return 1
-	}
-	return 0
 }
 
 // Flags of a window: whether it is fixed, and whether it is in nanoseconds instead of milliseconds.
@@ -146,10 +140,7 @@ func appendLimit(b []byte, l Limit) []byte {
 	if l.Window%time.Millisecond != 0 {
 		window = uint64(l.Window)<<windowShift | windowFine
 	}
-	if l.Fixed {
-		window |= windowFixed
-	}
-	return binary.AppendUvarint(b, window)
+	return binary.AppendUvarint(b, window|uint64(fields.Flag(l.Fixed))*windowFixed)
 }
 
 func appendRow(b []byte, r core.Row) []byte {
@@ -174,7 +165,7 @@ func appendTake(b []byte, t *core.Take, epoch uint64) []byte {
 	b = binary.AppendVarint(b, int64(t.Epoch-epoch))
 	b = binary.AppendUvarint(b, t.Seq)
 	b = appendRow(b, t.Row)
-	b = binary.AppendUvarint(b, uint64(t.Want-core.ReportOnly)<<1|uint64(bit(t.Complete)))
+	b = binary.AppendUvarint(b, uint64(t.Want-core.ReportOnly)<<1|uint64(fields.Flag(t.Complete)))
 	if t.Most > 0 {
 		return appendUses(b, append(slices.Clip(t.Uses), core.Uses{Age: core.Stamp(t.Most)}))
 	}

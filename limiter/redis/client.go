@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -32,8 +31,7 @@ type Client struct {
 	evicts      atomic.Pointer[string]
 	dialFailure atomic.Pointer[dialFailure]
 
-	mu  sync.Mutex // guards rdb, which renew replaces
-	rdb goredis.UniversalClient
+	rdb atomic.Pointer[goredis.UniversalClient] // renew replaces it
 
 	// Of the goroutine that calls Execute.
 	connected bool // the last pipeline was answered
@@ -49,18 +47,15 @@ func New(settings conf.Redis, o Options) *Client {
 	if settings.Cluster {
 		c.tags = clusterTags
 	}
-	c.rdb = c.connect()
+	c.rdb.Store(new(c.connect()))
+	c.evicts.Store(new(""))
 	return c
 }
 
 // Close ends the connections.
 func (c *Client) Close() error { return c.client().Close() }
 
-func (c *Client) client() goredis.UniversalClient {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.rdb
-}
+func (c *Client) client() goredis.UniversalClient { return *c.rdb.Load() }
 
 // renewEvery is the least time between two renewals of the connections.
 const renewEvery = 2 * time.Second
@@ -72,11 +67,7 @@ func (c *Client) renew() {
 		return
 	}
 	c.renewed = time.Now()
-	next := c.connect()
-	c.mu.Lock()
-	old := c.rdb
-	c.rdb = next
-	c.mu.Unlock()
+	old := *c.rdb.Swap(new(c.connect()))
 	old.Close()
 }
 
@@ -86,12 +77,7 @@ func (c *Client) Trouble() *Trouble { return c.trouble.Load() }
 // Evicts is the policy by which the server evicts keys when its memory is full; empty when it does not, or
 // does not say. Keys of quotas have an expiry, so volatile-lru, the usual policy of managed services, evicts
 // them first.
-func (c *Client) Evicts() string {
-	if p := c.evicts.Load(); p != nil {
-		return *p
-	}
-	return ""
-}
+func (c *Client) Evicts() string { return *c.evicts.Load() }
 
 // readEviction reads what Evicts returns, from one server of a cluster. INFO is available where CONFIG is
 // not. A user without permission for it gets no warning.

@@ -9,6 +9,7 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
+	"sluice/internal/fields"
 	"sluice/limiter/core"
 	"sluice/limiter/lease"
 	"sluice/limiter/script"
@@ -45,15 +46,13 @@ func (c *Client) bucket(k lease.Key) (bucket, register string) {
 
 func incarnation(r core.Incarnation) string { return fmt.Sprintf("%016x", uint64(r)) }
 
-func flag(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
-}
-
 // commands appends the commands of one call.
 func (c *Client) commands(to []command, i int, call *lease.Call) []command {
+	toRegisters := func(program *goredis.Script, args ...any) {
+		for tag := range c.tags {
+			to = append(to, command{program, []string{c.register(tag)}, args, i, nil})
+		}
+	}
 	switch call.Kind {
 	case lease.CallTake:
 		bucket, register := c.bucket(call.Key)
@@ -67,11 +66,8 @@ func (c *Client) commands(to []command, i int, call *lease.Call) []command {
 		if call.Voters == nil && !call.Alone {
 			list = "-"
 		}
-		args := []any{incarnation(call.Self), call.Beat, call.Presented, list, lease.QuorumFor.Milliseconds(),
-			call.VotersOf, flag(call.Votes)}
-		for tag := range c.tags {
-			to = append(to, command{beat, []string{c.register(tag)}, args, i, nil})
-		}
+		toRegisters(beat, incarnation(call.Self), call.Beat, call.Presented, list, lease.QuorumFor.Milliseconds(),
+			call.VotersOf, fields.Flag(call.Votes))
 	case lease.CallProbe:
 		for tag := range c.tags {
 			to = append(to, command{probe, []string{c.register(tag), c.tagged(tag, "probe")}, nil, i, nil})
@@ -81,11 +77,8 @@ func (c *Client) commands(to []command, i int, call *lease.Call) []command {
 		for i, r := range call.Expect {
 			expect[i] = incarnation(r)
 		}
-		args := []any{call.New, lease.HoldDown.Milliseconds(), lease.FenceDown.Milliseconds(),
-			strings.Join(expect, ",")}
-		for tag := range c.tags {
-			to = append(to, command{claim, []string{c.register(tag)}, args, i, nil})
-		}
+		toRegisters(claim, call.New, lease.HoldDown.Milliseconds(), lease.FenceDown.Milliseconds(),
+			strings.Join(expect, ","))
 	}
 	return to
 }
@@ -94,8 +87,8 @@ func takeArgs(call *lease.Call) []any {
 	t, l := &call.Take, &call.Limit
 	args := make([]any, 0, 17+2*len(t.Uses))
 	args = append(args, t.Epoch, incarnation(t.From), t.Seq, t.Row.Granted, t.Row.Used, t.Row.Returned, t.Want,
-		flag(t.Complete), l.Version, l.Tokens, l.Window.Microseconds(), l.Tick().Microseconds(),
-		flag(l.Fixed), flag(call.Lenient), core.MaxRuns, t.Most, len(t.Uses))
+		fields.Flag(t.Complete), l.Version, l.Tokens, l.Window.Microseconds(), l.Tick().Microseconds(),
+		fields.Flag(l.Fixed), fields.Flag(call.Lenient), core.MaxRuns, t.Most, len(t.Uses))
 	for _, u := range t.Uses {
 		args = append(args, uint32(u.Age), u.N)
 	}

@@ -47,6 +47,7 @@ type limitsRevision struct {
 	Number uint64 `json:"number"`
 }
 
+// New returns the numbers of this node.
 func New(doc *conf.Document, store *replicated.Store, log *slog.Logger) *Numbers {
 	return &Numbers{replicated: store, path: filepath.Join(doc.Node.DataDir, limitsRevisionFile), log: log}
 }

@@ -61,7 +61,7 @@ func (t *Tenancy) updateBudgetUse(ctx context.Context) {
 			if b.Unit.Name != "" {
 				size := decimal.String(b.Rule.Limit(), b.Unit.Decimals) + " " + b.Unit.Name
 				all = append(all, BudgetUse{Tenant: tenant, Limit: b.Name, Budget: size, tier: tier})
-				buckets = append(buckets, limiter.RuleKey{Rule: b.Rule, Key: b.Key})
+				buckets = append(buckets, b.RuleKey)
 			}
 		}
 	}

@@ -20,6 +20,9 @@ func notNil[T any](list []T) []T {
 	return list
 }
 
+// distinct returns each of the names once, sorted.
+func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
+
 // Nodes returns the state of every node of the cluster, sorted by name.
 func (t *Traffic) Nodes(ctx context.Context) []admin.Node {
 	answers, answering, _ := t.Ask(ctx, &TrafficQuestion{Node: true}, true)

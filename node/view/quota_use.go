@@ -47,8 +47,7 @@ func (t *Tenancy) used(
 		}
 		used = append(used, sumCounts(len(keys), all)...)
 	}
-	slices.Sort(missing)
-	return used, slices.Compact(missing), older, ctx.Err()
+	return used, distinct(missing), older, ctx.Err()
 }
 
 // deadMissingFor is how long the numbers name a dead member as missing. It may only be cut off, and spend its own
@@ -110,8 +109,8 @@ func (t *Tenancy) updateQuotaUse(ctx context.Context, v *Cluster, live *telemetr
 		return
 	}
 	for i, c := range tenants {
-		if quotas := t.gateway.Buckets(c.Tenant, c.Tier); older && len(quotas) > 0 {
-			used[i] = max(used[i], v.usage(ctx, quotas[0]).Used)
+		if q, ok := quotaOf(c.Tenant, c.Tier); older && ok {
+			used[i] = max(used[i], v.usage(ctx, q).Used)
 		}
 		if ctx.Err() == nil {
 			live.SetQuotaUsed(c.Tenant, used[i], buckets[i].Rule.Limit())

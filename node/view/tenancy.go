@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -107,7 +106,7 @@ func (t *Tenancy) local(ctx context.Context, q *tenancyQuestion) *tenancyAnswer 
 }
 
 // tenantQuotas returns the quota of a tenant whose credentials name this tier.
-type tenantQuotas = func(tenant, tier string) (proxy.TenantQuota, bool)
+type tenantQuotas = func(tenant, tier string) (proxy.Bucket, bool)
 
 func (t *Tenancy) localUses(ctx context.Context, part int, quotaOf tenantQuotas) []localTenantUse {
 	tenants := t.seen.Part(part, time.Now())
@@ -195,23 +194,19 @@ func (t *Tenancy) Run(ctx context.Context) error {
 func (t *Tenancy) build(ctx context.Context, overrides shardmap.Map[store.Object]) *admin.TenantUsages {
 	began := time.Now()
 	all := map[string]*localTenantUse{}
-	nodes, missing := map[string]bool{}, map[string]bool{}
+	var nodes, missing []string
 	for from := 0; from < lastseen.Parts && ctx.Err() == nil; {
 		answers, silent := t.topic.Ask(ctx, &tenancyQuestion{Uses: &from})
-		for _, name := range silent {
-			missing[name] = true
-		}
+		missing = append(missing, silent...)
 		parts := lastseen.Parts
 		for name, a := range answers {
 			if len(a.Uses) == 0 { // the node has another version
-				missing[name] = true
-				delete(answers, name)
-				continue
+				missing = append(missing, name)
+			} else {
+				nodes, parts = append(nodes, name), min(parts, len(a.Uses))
 			}
-			parts = min(parts, len(a.Uses))
 		}
-		for name, a := range answers {
-			nodes[name] = true
+		for _, a := range answers {
 			for _, part := range a.Uses[:min(parts, len(a.Uses))] {
 				for i := range part {
 					merge(all, &part[i])
@@ -220,10 +215,8 @@ func (t *Tenancy) build(ctx context.Context, overrides shardmap.Map[store.Object
 		}
 		from += parts
 	}
-	maps.DeleteFunc(nodes, func(name string, _ bool) bool { return missing[name] })
-	u := &admin.TenantUsages{
-		At: began, Nodes: slices.Sorted(maps.Keys(nodes)), Missing: slices.Sorted(maps.Keys(missing)),
-	}
+	nodes = slices.DeleteFunc(nodes, func(name string) bool { return slices.Contains(missing, name) })
+	u := &admin.TenantUsages{At: began, Nodes: distinct(nodes), Missing: missing}
 	t.readOverrides(overrides)
 	t.fill(ctx, u, all)
 	return u
@@ -294,7 +287,7 @@ func (t *Tenancy) fill(ctx context.Context, u *admin.TenantUsages, all map[strin
 			one.LastSeen = time.Unix(here.LastSec, 0).UTC()
 		}
 		if s, ok := quotaOf(id, one.TokenTier); ok {
-			one.Tier, one.Limit, one.Per = s.Tier, s.Limit, s.Per
+			one.Tier, one.Limit, one.Per = s.Tier, s.Rule.Limit(), s.Per.String()
 			if here == nil || t.limits.Shared() {
 				counted, buckets = append(counted, len(u.Tenants)), append(buckets, s.RuleKey)
 			}
@@ -318,7 +311,7 @@ func (t *Tenancy) fill(ctx context.Context, u *admin.TenantUsages, all map[strin
 		one := &u.Tenants[counted[i]]
 		one.Used = max(one.Used, n)
 	}
-	u.Missing = slices.Compact(slices.Sorted(slices.Values(append(u.Missing, missing...))))
+	u.Missing = distinct(append(u.Missing, missing...))
 	for i := range u.Tenants {
 		if one := &u.Tenants[i]; one.Limit > 0 {
 			one.UsedRatio = float64(one.Used) / float64(one.Limit)

@@ -133,7 +133,8 @@ func (s *Server) Open(prefix string, epoch uint64) {
 	s.t.Helper()
 	rdb := redis.NewClient(&redis.Options{Addr: s.Address})
 	defer rdb.Close()
-	if err := rdb.HSet(context.Background(), prefix+":{0}:register", "epoch", epoch, "open", 0, "early", 0, "since", 0).Err(); err != nil {
+	register := []any{"epoch", epoch, "open", 0, "early", 0, "since", 0}
+	if err := rdb.HSet(context.Background(), prefix+":{0}:register", register...).Err(); err != nil {
 		s.t.Fatal(err)
 	}
 }

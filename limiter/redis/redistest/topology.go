@@ -100,7 +100,8 @@ func StartSharded(t testing.TB, n int) *Sharded {
 		_, bus, _ := net.SplitHostPort(free(t))
 		buses = append(buses, bus)
 		// When a slot is not served, the others still are, as is usual in production.
-		c.Servers = append(c.Servers, start(t, "--cluster-enabled", "yes", "--cluster-port", bus, "--cluster-node-timeout", "1000"))
+		c.Servers = append(c.Servers, start(t, "--cluster-enabled", "yes", "--cluster-port", bus,
+			"--cluster-node-timeout", "1000"))
 	}
 	for i, s := range c.Servers {
 		do(t, s, "cluster", "addslotsrange", i*slots/n, (i+1)*slots/n-1)
@@ -115,7 +116,8 @@ func StartSharded(t testing.TB, n int) *Sharded {
 			rdb := redis.NewClient(&redis.Options{Addr: s.Address})
 			defer rdb.Close()
 			text, err := rdb.ClusterInfo(ctx).Result()
-			if err == nil && (!strings.Contains(text, "cluster_state:ok") || !strings.Contains(text, fmt.Sprintf("cluster_known_nodes:%d", n))) {
+			if err == nil && (!strings.Contains(text, "cluster_state:ok") ||
+				!strings.Contains(text, fmt.Sprintf("cluster_known_nodes:%d", n))) {
 				err = fmt.Errorf("%s", text)
 			}
 			return err
