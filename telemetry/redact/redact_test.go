@@ -144,6 +144,8 @@ func TestQueriesPathsHeadersAndForms(t *testing.T) {
 		{"path", got(r.Path), "/token/AbCdEfGhIjK/x", "/token/[redacted:field]/x"},
 		{"path", got(r.Path), "/token/ab_cdefghijk", "/token/[redacted:field]"},
 		{"path", got(r.Path), "/hook/" + testJWT, "/hook/[redacted:jwt]"},
+		{"path", got(r.Path), "/keys/sk_live_AbCdEfGhIjKlMnOpQrStUvWx", "/keys/[redacted:key]"},
+		{"path", got(r.Path), "/share/aBcDeFgHiJ-kLmNoPqRsTuVwXyZ", "/share/[redacted:entropy]"},
 		{"path", got(r.Path), "/card/4111111111111111", "/card/[redacted:card]"},
 		{"path", got(r.Path), "/id/123-45-6789", "/id/[redacted:id]"},
 		{"url", got(r.URL), "https://u:p@h/a?sig=abcdef12&b=1#access_token=zz", "https://u:[redacted:password]@h/a?sig=[redacted:field]&b=1#access_token=[redacted:field]"},

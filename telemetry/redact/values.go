@@ -171,13 +171,14 @@ func (r *Redactor) CleanPath(p []byte) bool {
 	}
 	run, digits, dots, letters, start, before := 0, 0, 0, 0, 0, 0
 	mixes := false // the segment may be something else than a word
+	capital := false
 	for i := 0; i <= len(p); i++ {
 		if i == len(p) || p[i] == '/' {
 			// A segment after a name such as token must be checked, unless it is a word.
 			if mixes && start > before+1 && r.names.of(p[before:start-1]) == secret {
 				return false
 			}
-			before, start, mixes = start, i+1, false
+			before, start, mixes, capital = start, i+1, false, false
 			run, digits, dots, letters = 0, 0, 0, 0
 			continue
 		}
@@ -188,7 +189,8 @@ func (r *Redactor) CleanPath(p []byte) bool {
 			mixes = true
 		case k&cLetter != 0:
 			letters++
-			mixes = mixes || k&cUpper != 0
+			capital = capital || k&cUpper != 0
+			mixes = mixes || capital
 		case p[i] == '.':
 			dots++
 		case p[i] == '_':
@@ -197,7 +199,7 @@ func (r *Redactor) CleanPath(p []byte) bool {
 			return false
 		}
 		switch {
-		case run >= 15 && (digits > 0 || run >= minRandom && letters == run): // keys and account numbers
+		case run >= 15 && digits > 0, run >= minRandom && (letters == run || capital): // keys and account numbers
 			return false
 		case digits >= 9, dots >= 3 && digits > 3: // numbers and addresses
 			return false
