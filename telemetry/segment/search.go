@@ -245,7 +245,7 @@ func (s *search) whole(o *opened) error {
 		offset += int64(len(line))
 		return s.ctx.Err() == nil
 	})
-	if err != nil {
+	if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) { // a file that is cut short still has its first lines
 		return fmt.Errorf("decompress %s: %w", o.Name(), err)
 	}
 	s.Blocks, s.Bytes = s.Blocks+1, s.Bytes+offset

@@ -334,3 +334,17 @@ func TestFollowGoesOnInTheNextFile(t *testing.T) {
 		}
 	})
 }
+
+func TestACompressedFileThatIsCutShortDoesNotEndASearch(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "access.log")
+	write(t, path, []byte("older\n"))
+	rotate(t, path, day, true)
+	var z bytes.Buffer
+	if _, err := Write(&z, strings.NewReader("kept\n")); err != nil {
+		t.Fatal(err)
+	}
+	write(t, Name(path, day.Add(time.Hour))+Compressed, append(z.Bytes(), z.Bytes()[:z.Len()/2]...))
+	if found, _ := look(t, path, Query{}); !slices.Equal(found, []string{"kept", "older"}) {
+		t.Errorf("found %q", found)
+	}
+}
