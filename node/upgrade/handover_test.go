@@ -177,6 +177,26 @@ func TestPredecessorGoesOnWhenTheSuccessorReadsNoMore(t *testing.T) {
 	}
 }
 
+func TestSuccessorThatTakesOverTooLateIsRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ours, theirs := net.Pipe()
+		defer theirs.Close()
+		h := &fakeSuccessor{t: t, other: &wire{conn: theirs}}
+		h.Successor = newSuccessor(newTestUpgrader(t, 3), &wire{conn: ours}, nil)
+		go h.handOver()
+		go func() {
+			_, _ = io.Copy(io.Discard, theirs) // until the predecessor closes its end
+		}()
+		if err := h.other.sendJSON(msgReady, introduction{PID: 1 << 30}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(pauseTimeout + time.Millisecond)
+		if err := h.commit(); err == nil || !strings.Contains(err.Error(), "did not take over within 5s") {
+			t.Errorf("got %v, want that it was too late", err)
+		}
+	})
+}
+
 func TestSuccessorThatIsReadyTooEarlyIsRefused(t *testing.T) {
 	h := newFakeSuccessor(t)
 	h.begin()

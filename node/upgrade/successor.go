@@ -1,7 +1,6 @@
 package upgrade
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -33,25 +32,15 @@ type Successor struct {
 
 	serving chan struct{} // closed when the successor serves, or the connection to it has ended
 
-	mu         sync.Mutex    // guards the fields below
-	state      handoverState //
-	intro      introduction  // valid after ready
-	waitingFor string        // what the successor last waited for
-	reason     error         // why the successor or handOver failed
-	pauseTimer *time.Timer   // ends the pause of decisions; nil: they are not paused
-	pausedAt   time.Time     // when the pause began
-	pausedFor  time.Duration // how long the pause was; valid after the handover
+	// handOver writes these, and others use them only after done.
+	intro      introduction // valid after ready
+	waitingFor string       // what the successor last waited for
+	reason     error        // why the successor or handOver failed
+	pauseTimer *time.Timer  // kills a successor that is late; nil: decisions were never paused
+	pausedAt   time.Time    // when the pause began
+
+	pausedFor time.Duration // how long the pause was; valid after commit
 }
-
-// handoverState is the progress of a handover.
-type handoverState uint8
-
-const (
-	handoverStarting handoverState = iota // the successor is starting
-	handoverPaused                        // decisions wait; the state is being sent or has arrived
-	handoverDone                          // the successor has taken over
-	handoverAborted                       // this process continues
-)
 
 func newSuccessor(u *Upgrader, w *wire, parts []Part) *Successor {
 	return &Successor{
@@ -74,14 +63,13 @@ func (u *Upgrader) startSuccessor() (*Successor, error) {
 	}
 	s := newSuccessor(u, &wire{conn: conn}, u.o.Parts())
 	go s.handOver()
-	upgradeErr := u.o.Chain.upgrade()
-	if upgradeErr == nil {
-		if err := s.commit(); err != nil {
-			return nil, err
-		}
-		return s, nil
+	if err := u.o.Chain.upgrade(); err != nil {
+		return nil, s.giveUp(err)
 	}
-	return nil, s.giveUp(upgradeErr)
+	if err := s.commit(); err != nil {
+		return nil, err
+	}
+	return s, nil
 }
 
 // failureWait is how long handOver may go on after the successor has ended.
@@ -93,17 +81,14 @@ func (s *Successor) giveUp(upgradeErr error) error {
 	_ = s.wire.conn.SetDeadline(time.Now().Add(failureWait))
 	<-s.done
 	_ = s.wire.conn.SetDeadline(time.Now().Add(failureWait / 10)) // what it sent last is there, if anything
-	err := s.failure(upgradeErr)
-	resumed := s.abort()
-	s.wire.conn.Close()
-	return errors.Join(err, resumed)
+	defer s.wire.conn.Close()
+	return errors.Join(s.failure(upgradeErr), s.abort())
 }
 
 // failure returns the most precise reason why the successor ended.
 func (s *Successor) failure(otherwise error) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.state == handoverPaused {
+	paused := s.endPause()
+	if paused {
 		if kind, content, err := s.wire.receive(); err == nil && kind == msgFailed {
 			s.reason = errors.New(string(content))
 		}
@@ -111,7 +96,7 @@ func (s *Successor) failure(otherwise error) error {
 	switch {
 	case s.reason != nil:
 		return s.reason
-	case s.state == handoverStarting && s.waitingFor != "":
+	case !paused && s.waitingFor != "":
 		return fmt.Errorf("%w; it waited for %s", otherwise, s.waitingFor)
 	}
 	return otherwise
@@ -132,11 +117,7 @@ func (c *Chain) upgrade() error {
 // handOver runs the predecessor's side until the successor has the whole state.
 func (s *Successor) handOver() {
 	defer close(s.done)
-	if err := s.sendState(); err != nil {
-		s.mu.Lock()
-		s.reason = cmp.Or(s.reason, err)
-		s.mu.Unlock()
-	}
+	s.reason = s.sendState()
 }
 
 func (s *Successor) sendState() error {
@@ -156,9 +137,7 @@ func (s *Successor) sendState() error {
 	}
 	kind, content, err := s.wire.receive()
 	for ; err == nil && kind == msgWaits; kind, content, err = s.wire.receive() {
-		s.mu.Lock()
 		s.waitingFor = string(content)
-		s.mu.Unlock()
 	}
 	switch {
 	case err != nil:
@@ -168,9 +147,7 @@ func (s *Successor) sendState() error {
 	case kind != msgReady || json.Unmarshal(content, &s.intro) != nil:
 		return fmt.Errorf("unexpected message %q from the successor instead of ready", kind)
 	}
-	if !s.pauseDecisions() {
-		return errors.New("it was ready too late")
-	}
+	s.pausedAt, s.pauseTimer = time.Now(), time.AfterFunc(pauseTimeout, s.kill)
 	for _, p := range s.parts {
 		if p.Early {
 			continue
@@ -186,56 +163,34 @@ func (s *Successor) sendState() error {
 	return nil
 }
 
-// pauseDecisions begins the time in which decisions wait. It returns false when the handover has been
-// aborted.
-func (s *Successor) pauseDecisions() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.state != handoverStarting {
-		return false
-	}
-	s.state, s.pausedAt = handoverPaused, time.Now()
-	s.pauseTimer = time.AfterFunc(pauseTimeout, func() {
-		s.mu.Lock()
-		if s.state == handoverPaused {
-			s.reason = fmt.Errorf("the new process did not take over within %v", pauseTimeout)
-		}
-		s.mu.Unlock()
-		s.kill()
-	})
-	return true
-}
-
 // kill kills a successor that misbehaves after it was ready. tableflip then reports its end.
 func (s *Successor) kill() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.state == handoverPaused {
-		_ = syscall.Kill(s.intro.PID, syscall.SIGKILL) // a child that nobody has waited for, so its pid is still valid
+	_ = syscall.Kill(s.intro.PID, syscall.SIGKILL) // a child that nobody has waited for, so its pid is still valid
+}
+
+// endPause stops the timer of the pause, and reports whether decisions were paused. It is called once, after done.
+func (s *Successor) endPause() (paused bool) {
+	if s.pauseTimer != nil && !s.pauseTimer.Stop() {
+		s.reason = fmt.Errorf("the new process did not take over within %v", pauseTimeout)
 	}
+	return s.pauseTimer != nil
 }
 
 // commit makes the successor take over, which has reported that it is ready.
 func (s *Successor) commit() error {
 	<-s.done
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.state != handoverPaused || s.reason != nil {
+	if !s.endPause() || s.reason != nil {
 		// It reported to tableflip but not to us, or too late. Its state is out of date.
 		_ = s.wire.send(msgAbort, nil)
 		s.wire.conn.Close()
-		s.state = handoverAborted
 		return errors.Join(errors.New("the new process broke the protocol; upgrades need a restart from now on"),
-			s.reason, s.resume())
+			s.reason, s.abort())
 	}
-	s.pauseTimer.Stop()
 	if err := s.wire.sendJSON(msgGo, s.upgrader.handOverHistory(s.intro)); err != nil {
 		// It has ended, and has admitted nothing.
-		s.state = handoverAborted
 		return errors.Join(fmt.Errorf("the new process ended when it should take over: %w; "+
-			"upgrades need a restart from now on", err), s.resume())
+			"upgrades need a restart from now on", err), s.abort())
 	}
-	s.state = handoverDone
 	go s.listen() // until the wire is closed when this process ends
 	for _, p := range s.parts {
 		switch {
@@ -352,16 +307,6 @@ func (s *Successor) ask(question []byte) ([]byte, error) {
 
 // abort makes this process continue.
 func (s *Successor) abort() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.pauseTimer != nil {
-		s.pauseTimer.Stop()
-	}
-	s.state = handoverAborted
-	return s.resume()
-}
-
-func (s *Successor) resume() error {
 	var errs []error
 	for _, p := range s.parts {
 		if p.Resume != nil {
