@@ -6,7 +6,6 @@ import (
 
 	"sluice/conf"
 	"sluice/node/accounting"
-	"sluice/node/member"
 	"sluice/node/policies"
 	"sluice/telemetry"
 	"sluice/telemetry/usage"
@@ -30,10 +29,7 @@ func (a *app) newMeter(doc *conf.Document) *usage.Counter {
 		return nil
 	}
 	if doc.Cluster != nil {
-		flush, report := a.meter.Topics()
-		a.meter.Join(accounting.Peers{
-			Flush: member.AddTopic(a.gossip, flush), Report: member.AddTopic(a.gossip, report),
-		})
+		a.meter.Join(a.gossip)
 	}
 	a.metrics.Collect(a.meter.Collect)
 	return counter

@@ -58,7 +58,7 @@ type Meter struct {
 	store   *store.Store // with connections of its own, so that long reports do not delay changes of policies
 	spool   *spool
 	exports *billing.Exports
-	peers   *Peers // nil: the node is in no cluster
+	peers   *peers // nil: the node is in no cluster
 
 	collecting sync.Mutex          // held from the counter to the spool, so that batches are in the order of time
 	writing    *semaphore.Weighted // held while batches are written

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"time"
 
+	"sluice/node/member"
+
 	"sluice/cluster"
 	"sluice/cluster/query"
 	"sluice/store"
@@ -30,32 +32,34 @@ const (
 	peerTimeout = time.Minute
 )
 
-// Peers are the topics on which a meter asks the other nodes. [Meter.Topics] describes them.
-type Peers struct {
-	Flush  *query.Topic[struct{}, Flushed]
-	Report *query.Topic[usage.Query, Partial]
+// peers are the topics on which a meter asks the other nodes.
+type peers struct {
+	flush  *query.Topic[struct{}, flushed]
+	report *query.Topic[usage.Query, partial]
 }
 
-// Flushed is the answer of a node that was asked to write its counts now.
-type Flushed struct {
+// flushed is the answer of a node that was asked to write its counts now.
+type flushed struct {
 	Database string `json:"database"` // its id; "": the node cannot write to it
 }
 
-// Partial is the report of one database.
-type Partial struct {
+// partial is the report of one database.
+type partial struct {
 	Deflated []byte `json:"deflated,omitempty"` // JSON of usage.Report
 	TooLarge bool   `json:"too_large,omitempty"`
 }
 
-// Topics returns the options of the topics in [Peers].
-func (m *Meter) Topics() (query.Options[struct{}, Flushed], query.Options[usage.Query, Partial]) {
-	const timeout = flushTimeout + time.Second
-	return query.Options[struct{}, Flushed]{Name: "usage-flush", Local: m.answerFlush, Timeout: timeout},
-		query.Options[usage.Query, Partial]{Name: "usage-report", Local: m.answerReport, Timeout: peerTimeout}
-}
-
 // Join makes reports include the other nodes of a cluster. It must be called before the first report.
-func (m *Meter) Join(p Peers) { m.peers = &p }
+func (m *Meter) Join(g *member.Membership) {
+	m.peers = &peers{
+		flush: member.AddTopic(g, query.Options[struct{}, flushed]{
+			Name: "usage-flush", Local: m.answerFlush, Timeout: flushTimeout + time.Second,
+		}),
+		report: member.AddTopic(g, query.Options[usage.Query, partial]{
+			Name: "usage-report", Local: m.answerReport, Timeout: peerTimeout,
+		}),
+	}
+}
 
 // flush writes the counts of this node now, so that a report has the requests that have just ended.
 func (m *Meter) flush(ctx context.Context) error {
@@ -65,28 +69,28 @@ func (m *Meter) flush(ctx context.Context) error {
 	return errors.Join(m.write(ctx, time.Now()), m.writeOrphans(ctx))
 }
 
-func (m *Meter) answerFlush(ctx context.Context, _ *struct{}) *Flushed {
+func (m *Meter) answerFlush(ctx context.Context, _ *struct{}) *flushed {
 	if m.flush(ctx) != nil {
-		return &Flushed{}
+		return &flushed{}
 	}
 	id, _ := m.store.UsageID(ctx) // "" after an error
-	return &Flushed{id}
+	return &flushed{id}
 }
 
-func (m *Meter) answerReport(ctx context.Context, q *usage.Query) *Partial {
+func (m *Meter) answerReport(ctx context.Context, q *usage.Query) *partial {
 	tally, err := m.read(ctx, q)
 	if err != nil {
-		return &Partial{TooLarge: errors.Is(err, usage.ErrTooLarge)}
+		return &partial{TooLarge: errors.Is(err, usage.ErrTooLarge)}
 	}
 	var b bytes.Buffer
 	w, _ := flate.NewWriter(&b, flate.DefaultCompression) // the level is valid
 	if errors.Join(json.NewEncoder(w).Encode(tally.Report()), w.Close()) != nil {
-		return &Partial{}
+		return &partial{}
 	}
 	if b.Len() > cluster.MaxMessage*3/4-1024 { // JSON has it in base64
-		return &Partial{TooLarge: true}
+		return &partial{TooLarge: true}
 	}
-	return &Partial{Deflated: b.Bytes()}
+	return &partial{Deflated: b.Bytes()}
 }
 
 // read reads a report from this node's database.
@@ -114,10 +118,10 @@ func (m *Meter) Report(ctx context.Context, parameters url.Values) (*usage.Repor
 	if err != nil {
 		return nil, err
 	}
-	var others map[string]*Flushed
+	var others map[string]*flushed
 	var silent []string
 	if m.peers != nil {
-		others, silent = m.peers.Flush.AskOthers(ctx, &struct{}{})
+		others, silent = m.peers.flush.AskOthers(ctx, &struct{}{})
 	}
 	if m.flush(ctx) != nil {
 		silent = append(silent, m.o.Node.Name)
@@ -148,7 +152,7 @@ func (m *Meter) Report(ctx context.Context, parameters url.Values) (*usage.Repor
 
 // addReportOf adds the report of another node's database, and reports whether that node has answered.
 func (m *Meter) addReportOf(ctx context.Context, node string, q *usage.Query, tally *usage.Tally) (bool, error) {
-	answer, err := m.peers.Report.AskByName(ctx, node, q)
+	answer, err := m.peers.report.AskByName(ctx, node, q)
 	if err != nil {
 		return false, nil //nolint:nilerr // the report names the node
 	}
