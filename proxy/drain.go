@@ -43,10 +43,7 @@ func (l *Listeners) drain(ctx context.Context, o *listener, idle time.Duration) 
 	o.server.Leave()
 	patience, cancel := context.WithTimeout(ctx, idle)
 	defer cancel()
-	await(patience, func() bool {
-		open := o.server.Stats()
-		return open.Connections+open.HTTP2 == 0
-	})
+	await(patience, func() bool { return o.server.Connections() == 0 })
 	err := o.server.Shutdown(ctx)
 	if err != nil && ctx.Err() != nil {
 		err = ErrCut

@@ -143,14 +143,13 @@ func newFixtureWithout(t testing.TB, up *httptest.Server, sections string, liste
 	}
 	g.server.URL = "http://" + socket.Addr().String()
 	// Overwritten requests show whether anything keeps one for too long.
-	_, benchmark := t.(*testing.B)
 	handler := g.listenerHandler(":0")
 	counted := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		g.serving.Add(1)
 		defer g.serving.Add(-1)
 		handler.ServeHTTP(w, r)
 	})
-	server := &httpserver.Server{Handler: counted, BadRequest: g.listenerHandler(":0").refuseUnparsed, Poison: !benchmark, H2C: true}
+	server := &httpserver.Server{Handler: counted, BadRequest: g.listenerHandler(":0").refuseUnparsed, H2C: true}
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(socket) }()
 	t.Cleanup(func() {

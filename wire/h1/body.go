@@ -103,7 +103,7 @@ func (b *Body) Remaining() int64 {
 }
 
 // Trailer returns the trailer section of a Chunked body after Done, or nil. Fields that are forbidden there
-// have been dropped ([TrailerAllowed]). The map belongs to b: Reset clears it.
+// have been dropped ([TrailerAllowed]). The caller may keep the map.
 func (b *Body) Trailer() http.Header { return b.trailer }
 
 // Direct returns the rest of a Sized body, for a caller that reads the connection itself: the buffered bytes, and how

@@ -3,7 +3,6 @@ package httpserver
 import (
 	"io"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 )
@@ -88,17 +87,10 @@ func (e *exchange) read(p []byte) (int, error) {
 	return n, err
 }
 
-// takeTrailer copies the trailer fields after the body into the request.
+// takeTrailer gives the request the trailer fields after its body, if there are any.
 func (e *exchange) takeTrailer() {
-	trailer := e.body.Trailer()
-	if len(trailer) == 0 {
-		return
-	}
-	if e.HTTP.Trailer == nil {
-		e.HTTP.Trailer = make(http.Header, len(trailer))
-	}
-	for name, values := range trailer {
-		e.HTTP.Trailer[name] = slices.Clone(values) // copied, because the body's storage is reused
+	if trailer := e.body.Trailer(); len(trailer) > 0 {
+		e.HTTP.Trailer = trailer
 	}
 }
 

@@ -253,10 +253,11 @@ func (c *conn) trySend(fd uintptr) {
 
 // exchange serves one request, whose first byte has arrived. It reports whether another request may follow.
 func (c *conn) exchange() bool {
-	x := getExchange()
+	x := exchanges.Get().(*exchange)
 	keep := c.receive(x)
 	if !x.held {
-		putExchange(x, c.server.Poison)
+		x.wipe()
+		exchanges.Put(x)
 	}
 	return keep
 }

@@ -131,12 +131,12 @@ func TestCancelIfMeansOneRequest(t *testing.T) {
 }
 
 // A handler that keeps a request finds it overwritten, and the body closed.
-func TestWhatIsKeptIsPoisoned(t *testing.T) {
+func TestWhatIsKeptIsOverwritten(t *testing.T) {
 	var kept *http.Request
 	var body io.ReadCloser
 	var method atomic.Value
 	done := make(chan struct{})
-	s := &Server{Poison: true, Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	s := &Server{Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/after" {
 			return
 		}
@@ -155,7 +155,7 @@ func TestWhatIsKeptIsPoisoned(t *testing.T) {
 	if err := s.Shutdown(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if kept.Method == "POST" || kept.Host == "a" || kept.Header.Get("Poisoned") == "" {
+	if kept.Method == "POST" || kept.Host == "a" || kept.Header != nil {
 		t.Errorf("kept request: %+v", kept)
 	}
 	if method.Load() != "POST" {
@@ -173,7 +173,7 @@ func TestWhatIsKeptIsPoisoned(t *testing.T) {
 func TestReadingBeyondTheHandlerEnds(t *testing.T) {
 	reading := make(chan struct{})
 	result := make(chan error, 1)
-	s := &Server{Poison: true, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	s := &Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body := r.Body
 		go func() {
 			_, _ = io.ReadFull(body, make([]byte, 1))

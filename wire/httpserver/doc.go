@@ -22,9 +22,9 @@
 //  2. Responses leave a connection in the order of its requests. The connection ends after a response whose end
 //     the client cannot detect, and after a request that was not read to its end.
 //  3. An exchange is reused only when its handler has returned normally and has not hijacked the connection. A
-//     handler that keeps a request breaks the contract of [Server.Handler]; Poison exposes that. Three things
-//     may be kept: strings, the body (a new handle for each request), and contexts derived from the request's,
-//     which end with it.
+//     handler that keeps a request breaks the contract of [Server.Handler]. The request is overwritten at once,
+//     so the race detector finds such a handler. Three things may be kept: strings, the body (a new handle for each
+//     request), and contexts derived from the request's, which end with it.
 //  4. An idle connection holds a goroutine, its structs and no buffer: less than 6 KB.
 //  5. A small response takes one system call, and so does each part of a large one.
 //  6. Everything that a client can make the server store or wait for has a limit: head, fields, trailer, header

@@ -15,8 +15,7 @@ type exchange struct {
 	coding [1]string    // backs the request's TransferEncoding
 	handle *requestBody // the handler's access to body; nil without a body
 
-	held     bool // after a panic or a hijack, other code may still hold parts of the exchange, so it is not reused
-	poisoned bool
+	held bool // after a panic or a hijack, other code may still hold parts of the exchange, so it is not reused
 
 	*storage
 }
@@ -34,23 +33,6 @@ var exchanges = sync.Pool{New: func() any {
 	x.wipe()
 	return x
 }}
-
-func getExchange() *exchange {
-	x := exchanges.Get().(*exchange)
-	if x.poisoned {
-		x.wipe()
-	}
-	return x
-}
-
-// putExchange clears x and returns it to the pool, so that no data of a request stays in memory there.
-func putExchange(x *exchange, poison bool) {
-	x.wipe()
-	if poison {
-		x.poison()
-	}
-	exchanges.Put(x)
-}
 
 // wipe overwrites everything but the storage, so that no field can carry one request's data into another.
 func (e *exchange) wipe() {
@@ -136,17 +118,4 @@ func (e *exchange) end() {
 	if c.ownRead.Load() || c.ownWrite.Load() || c.noRate.Load() {
 		c.restoreDeadlines()
 	}
-}
-
-// poison overwrites the request, so that code that kept it reads wrong data. The race detector then also
-// reports such code.
-func (e *exchange) poison() {
-	const word = "poisoned: the handler has returned"
-	e.poisoned = true
-	for _, h := range []http.Header{e.Head.Header, e.w.Header()} {
-		h["Poisoned"] = []string{word}
-	}
-	e.Head.URL.Host, e.Head.URL.Path, e.Head.URL.RawPath, e.Head.URL.RawQuery = word, word, word, word
-	e.HTTP = http.Request{Method: word, RequestURI: word, Host: word, RemoteAddr: word, ContentLength: -2,
-		URL: &e.Head.URL, Header: e.Head.Header}
 }

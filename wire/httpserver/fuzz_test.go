@@ -37,7 +37,7 @@ func FuzzConnection(f *testing.F) {
 	f.Add([]byte("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\nExpect: 100-continue\r\n\r\nabc"+head), uint16(12))
 	f.Fuzz(func(t *testing.T, in []byte, behaviour uint16) {
 		var methods []string
-		s := &Server{Poison: true, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		s := &Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			methods = append(methods, r.Method)
 			scriptStep(w, r, behaviour)
 		})}

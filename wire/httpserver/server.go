@@ -71,10 +71,6 @@ type Server struct {
 	// HandshakeFailed, if not nil, is called for each TLS handshake that fails.
 	HandshakeFailed func(remote string, err error)
 
-	// Poison overwrites each request and its header after the handler has returned, so that tests find handlers
-	// that keep one.
-	Poison bool
-
 	start    sync.Once
 	settings serving.Settings // the fields above, with their defaults
 	tls      *tls.Config
@@ -87,14 +83,6 @@ type Server struct {
 
 	registry   registry
 	background sync.WaitGroup // the sweeper
-}
-
-// Stats counts the current connections of a Server, without hijacked ones.
-type Stats struct {
-	Connections int // open, without HTTP/2
-	Idle        int // waiting for a request, also for the first one
-	Active      int // receiving a head or being served
-	HTTP2       int // open HTTP/2 connections
 }
 
 func (s *Server) init() {
@@ -205,22 +193,7 @@ func (s *Server) Close() error {
 	return nil
 }
 
-// Stats returns the number of connections by state.
-func (s *Server) Stats() (n Stats) {
-	for _, e := range s.registry.all() {
-		switch e.conn.state() {
-		case stateNew, stateIdle:
-			n.Idle++
-		case stateHead, stateServing:
-			n.Active++
-		case stateHTTP2:
-			n.HTTP2++
-			continue
-		case stateClosed:
-		}
-		n.Connections++
-	}
-	return n
-}
+// Connections returns the number of open connections, without hijacked ones.
+func (s *Server) Connections() int { return len(s.registry.all()) }
 
 const logPrefix = "httpserver: "

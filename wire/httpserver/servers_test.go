@@ -65,9 +65,9 @@ func listen(t testing.TB) net.Listener {
 	return l
 }
 
-// runOurs starts a Server that poisons its requests.
+// runOurs starts a Server.
 func runOurs(t testing.TB, h http.Handler, o options) *running {
-	s := &Server{Handler: h, Poison: true, TLSConfig: o.tls, HeaderTimeout: o.header, IdleTimeout: o.idle}
+	s := &Server{Handler: h, TLSConfig: o.tls, HeaderTimeout: o.header, IdleTimeout: o.idle}
 	s.Limits.HeadBytes = o.maxHead
 	if o.log != nil {
 		s.ErrorLog = log.New(o.log, "", 0)
@@ -249,4 +249,30 @@ func describe(r *http.Request) string {
 		r.Trailer, r.TLS != nil, strings.HasPrefix(r.RemoteAddr, "127.0.0.1:"), r.Pattern, r.PathValue("x"))
 	_ = r.Header.WriteSubset(&b, nil)
 	return b.String()
+}
+
+// Stats counts the current connections of a Server, without hijacked ones.
+type Stats struct {
+	Connections int // open, without HTTP/2
+	Idle        int // waiting for a request, also for the first one
+	Active      int // receiving a head or being served
+	HTTP2       int // open HTTP/2 connections
+}
+
+// Stats returns the number of connections by state.
+func (s *Server) Stats() (n Stats) {
+	for _, e := range s.registry.all() {
+		switch e.conn.state() {
+		case stateNew, stateIdle:
+			n.Idle++
+		case stateHead, stateServing:
+			n.Active++
+		case stateHTTP2:
+			n.HTTP2++
+			continue
+		case stateClosed:
+		}
+		n.Connections++
+	}
+	return n
 }

@@ -41,7 +41,7 @@ var http2Servers = map[string]func(t *testing.T, p Timeouts, h http.HandlerFunc)
 	"ours": func(t *testing.T, p Timeouts, h http.HandlerFunc) string {
 		cert, _ := certificate(t)
 		return start(t, &Server{
-			Handler: h, TLSConfig: &tls.Config{Certificates: []tls.Certificate{cert}}, Poison: true,
+			Handler: h, TLSConfig: &tls.Config{Certificates: []tls.Certificate{cert}},
 			IdleTimeout: p.IdleTimeout, BodyRate: p.BodyRate, BodyGrace: p.BodyGrace, WriteTimeout: p.WriteTimeout,
 		}).addr
 	},

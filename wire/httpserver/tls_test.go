@@ -102,7 +102,7 @@ func TestShutdownWithTLS(t *testing.T) {
 
 func TestH2C(t *testing.T) {
 	for _, on := range []bool{true, false} {
-		s := &Server{Handler: http.HandlerFunc(protocol), H2C: on, Poison: true}
+		s := &Server{Handler: http.HandlerFunc(protocol), H2C: on}
 		r := start(t, s)
 		protocols := new(http.Protocols)
 		protocols.SetUnencryptedHTTP2(true)
