@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"time"
 
 	"sluice/conf"
@@ -19,17 +20,11 @@ const defaultPerAddress = 4096
 // quarters of the process's descriptors, so that a flood on one leaves the others their share. The last quarter is
 // for upstreams, logs, operators and the cluster.
 func connRules(c *conf.Listener, listeners int) connlimit.Rules {
-	r := connlimit.Rules{
-		Max: c.Connections.Max, PerAddress: c.Connections.PerAddress, Loopback: c.Connections.PerAddress > 0,
+	return connlimit.Rules{
+		Max:        cmp.Or(c.Connections.Max, resources.MaxOpenFiles()/4*3/max(1, listeners)),
+		PerAddress: cmp.Or(c.Connections.PerAddress, defaultPerAddress), Loopback: c.Connections.PerAddress > 0,
 		Trusted: netset.New(conf.NetPrefixes(c.TrustedProxies)), ProxyProtocol: c.ProxyProtocol,
 	}
-	if r.Max == 0 {
-		r.Max = resources.MaxOpenFiles() / 4 * 3 / max(1, listeners)
-	}
-	if r.PerAddress == 0 {
-		r.PerAddress = defaultPerAddress
-	}
-	return r
 }
 
 // newConnLimiter makes the connection limiter of a listener, which logs the connections that it refuses.

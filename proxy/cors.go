@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"sluice/proxy/router"
+	"sluice/wire/h1"
 )
 
 // isPreflight reports whether r is a CORS preflight, which the browser sends on its own before the page's request.
@@ -158,26 +159,17 @@ var varyPreflight = []string{"Origin", "Access-Control-Request-Method", "Access-
 func (c *cors) allowsRequest(asked http.Header) bool {
 	method := asked["Access-Control-Request-Method"][0]
 	simple := method == http.MethodGet || method == http.MethodHead || method == http.MethodPost
-	if !c.allows(asked["Origin"][0]) || !simple && c.methods != "*" && !inList(c.methods, method, false) {
+	listed := c.methods == "*" || slices.Contains(strings.Split(c.methods, ", "), method)
+	if !c.allows(asked["Origin"][0]) || !simple && !listed {
 		return false
 	}
 	for _, line := range asked["Access-Control-Request-Headers"] {
 		for name := range strings.SplitSeq(line, ",") {
 			name = strings.TrimSpace(name)
-			if c.noHeaders || c.headers != "" && !inList(c.headers, name, true) {
+			if c.noHeaders || c.headers != "" && !h1.HasToken([]string{c.headers}, name) {
 				return false
 			}
 		}
 	}
 	return true
-}
-
-// inList reports whether a list of a compiled policy has a word.
-func inList(list, word string, fold bool) bool {
-	for w := range strings.SplitSeq(list, ", ") {
-		if w == word || fold && strings.EqualFold(w, word) {
-			return true
-		}
-	}
-	return false
 }

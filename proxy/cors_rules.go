@@ -12,7 +12,7 @@ import (
 type cors struct {
 	any         bool
 	exact       map[string]bool
-	suffixes    []string // of "https://*.example.com": scheme "https://" + NUL + ".example.com"
+	wildcards   []string // such as "https://*.example.com"
 	methods     string
 	headers     string // "" allows what the browser asks for
 	expose      string
@@ -43,12 +43,11 @@ func compileCORS(c *conf.CORS) *cors {
 	}
 	for _, o := range c.Origins {
 		o = strings.ToLower(o)
-		scheme, host, _ := strings.Cut(o, "://")
 		switch {
 		case o == "*":
 			p.any = true
-		case strings.HasPrefix(host, "*"):
-			p.suffixes = append(p.suffixes, scheme+"://\x00"+host[1:])
+		case strings.Contains(o, "://*"):
+			p.wildcards = append(p.wildcards, o)
 		default:
 			p.exact[o] = true
 		}
@@ -58,20 +57,11 @@ func compileCORS(c *conf.CORS) *cors {
 
 // allows reports whether scripts of origin may read answers.
 func (c *cors) allows(origin string) bool {
-	if c.any {
-		return true
-	}
 	origin = strings.ToLower(origin)
-	if c.exact[origin] {
-		return true
-	}
-	for _, s := range c.suffixes {
-		scheme, suffix, _ := strings.Cut(s, "\x00")
-		if strings.HasPrefix(origin, scheme) && strings.HasSuffix(origin, suffix) && len(origin) > len(scheme)+len(suffix) {
-			return true
-		}
-	}
-	return false
+	return c.any || c.exact[origin] || slices.ContainsFunc(c.wildcards, func(pattern string) bool {
+		scheme, suffix, _ := strings.Cut(pattern, "*")
+		return len(origin) >= len(pattern) && strings.HasPrefix(origin, scheme) && strings.HasSuffix(origin, suffix)
+	})
 }
 
 // answer sets the CORS headers of an ordinary answer. They replace the upstream's, so that only one policy
