@@ -67,29 +67,17 @@ func (s scrape) add(name string, x sample) {
 	s[name] = append(s[name], x)
 }
 
-// nonzero emits a counter unless it is zero, for families that would otherwise
-// have a series for every combination of their labels.
-func (s scrape) nonzero(name string, n uint64, labels ...string) {
-	if n > 0 {
-		s.emit(name, float64(n), labels...)
-	}
-}
-
 // byClass emits counters by status class, which is the last label. It emits 5xx even when it is 0, once there
 // are any requests: an error ratio needs data before the first error.
 func (s scrape) byClass(name string, count func(class int) uint64, labels ...string) (total uint64) {
-	var failed uint64
 	for i, class := range classes {
 		n := count(i)
-		total += n
-		if i == series.Class5xx {
-			failed = n
-			continue
+		if total += n; n > 0 {
+			s.emit(name, float64(n), append(slices.Clip(labels), class)...)
 		}
-		s.nonzero(name, n, append(slices.Clip(labels), class)...)
 	}
-	if total > 0 {
-		s.emit(name, float64(failed), append(slices.Clip(labels), classes[series.Class5xx])...)
+	if total > 0 { // samples of a counter are added
+		s.emit(name, 0, append(slices.Clip(labels), classes[series.Class5xx])...)
 	}
 	return total
 }
@@ -138,7 +126,9 @@ func (m *Metrics) gather(s scrape) {
 	for p := range m.limits.all {
 		for i, result := range limitResults {
 			for j, zone := range zones {
-				s.nonzero("sluice_limit_decisions_total", p.cells.sum(i*len(zones)+j), p.name, result, zone)
+				if n := p.cells.sum(i*len(zones) + j); n > 0 { // most combinations never occur
+					s.emit("sluice_limit_decisions_total", float64(n), p.name, result, zone)
+				}
 			}
 		}
 	}

@@ -353,11 +353,3 @@ func (t *TenantMetrics) requests() (n uint64) {
 	}
 	return n
 }
-
-// tenantLive links a tenant to its blocks.
-type tenantLive struct {
-	live         atomic.Pointer[liveBlock]
-	pairs        atomic.Pointer[map[*routeCells]*liveBlock] // by route; replaced under Live's lock
-	tier         atomic.Pointer[string]
-	seen, recent uint64 // used only by the collecting goroutine: all requests, and those since its last look
-}

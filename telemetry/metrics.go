@@ -153,7 +153,11 @@ type ListenerMetrics struct {
 type TenantMetrics struct {
 	name  string
 	cells cells // by class
-	tenantLive
+
+	live         atomic.Pointer[liveBlock]
+	pairs        atomic.Pointer[map[*routeCells]*liveBlock] // by route; replaced under Live's lock
+	tier         atomic.Pointer[string]
+	seen, recent uint64 // used only by the collecting goroutine: all requests, and those since its last look
 }
 
 // LimitMetrics counts the decisions of one limit.

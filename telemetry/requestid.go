@@ -18,14 +18,7 @@ const requestIDLen = 26
 // millisecond. Two ids of one millisecond are equal with probability 2⁻⁸⁰. It makes one allocation, the
 // string.
 func NewRequestID(now time.Time) string {
-	var b [requestIDLen]byte
-	return string(AppendRequestID(b[:0], now))
-}
-
-// AppendRequestID appends what NewRequestID would return. It allocates nothing
-// when dst has room.
-func AppendRequestID(dst []byte, now time.Time) []byte {
-	ms := uint64(now.UnixMilli())
+	dst, ms := make([]byte, 0, requestIDLen), uint64(now.UnixMilli())
 	for shift := 45; shift >= 0; shift -= 5 {
 		dst = append(dst, crockford[ms>>shift&31])
 	}
@@ -36,7 +29,7 @@ func AppendRequestID(dst []byte, now time.Time) []byte {
 			r >>= 5
 		}
 	}
-	return dst
+	return string(dst)
 }
 
 // maxRequestID is the longest id taken from a client.

@@ -44,6 +44,9 @@ func (o StreamOptions) withDefaults() StreamOptions {
 	return o
 }
 
+// Writer takes lines. Write copies the line and never waits. [Stream] is one.
+type Writer interface{ Write(line []byte) }
+
 // Sink sends the lines of a stream to another place than its file, such as a collector in the network.
 type Sink interface {
 	// Offer passes whole lines. One goroutine calls it. It must never wait and must not keep a reference to
@@ -77,11 +80,8 @@ const (
 // The output has its own goroutine, so that a disk that hangs does not keep lines from the sinks. When there
 // are sinks, a few batches are reserved for them and never wait for the disk.
 type Stream struct {
-	name        string
+	o           StreamOptions
 	out         output // nil: no file
-	sinks       []Sink
-	maxLine     int
-	log         *slog.Logger
 	stripes     *striper
 	shards      []shard
 	full        chan []byte
@@ -141,11 +141,8 @@ func newStream(o StreamOptions, out output) *Stream {
 	size := max(batchSize, 2*o.MaxLine)
 	batches := max(o.Buffer/size, 2)
 	s := &Stream{
-		name:       o.Name,
+		o:          o,
 		out:        out,
-		sinks:      o.Sinks,
-		maxLine:    o.MaxLine,
-		log:        o.Logger,
 		stripes:    stripes,
 		shards:     make([]shard, shards),
 		full:       make(chan []byte, batches),
@@ -162,7 +159,7 @@ func newStream(o StreamOptions, out output) *Stream {
 }
 
 // disabled reports whether there is neither a file nor a sink.
-func (s *Stream) disabled() bool { return s.out == nil && len(s.sinks) == 0 }
+func (s *Stream) disabled() bool { return s.out == nil && len(s.o.Sinks) == 0 }
 
 // Write appends a line, which has no line feed. It never waits for the disk, allocates nothing and keeps no
 // reference to line. The line is written about a tenth of a second later. A line that is too long, or comes
@@ -171,7 +168,7 @@ func (s *Stream) Write(line []byte) {
 	if s.disabled() {
 		return
 	}
-	if len(line) >= s.maxLine {
+	if len(line) >= s.o.MaxLine {
 		s.dropped.Add(1)
 		return
 	}
@@ -209,7 +206,7 @@ func (s *Stream) batchLocked(sh *shard) []byte {
 // end takes back the batch of shard i, with its line, and unlocks the shard.
 func (s *Stream) end(i int, batch []byte) {
 	sh := &s.shards[i]
-	if sh.batch = batch; batch != nil && len(batch)+s.maxLine > cap(batch) {
+	if sh.batch = batch; batch != nil && len(batch)+s.o.MaxLine > cap(batch) {
 		s.full <- batch // never waits, see Stream
 		sh.batch = nil
 	}
@@ -238,16 +235,16 @@ func (s *Stream) Run(ctx context.Context) error {
 		<-ctx.Done()
 		return nil
 	}
-	errs := make([]error, len(s.sinks)+1)
+	errs := make([]error, len(s.o.Sinks)+1)
 	var running sync.WaitGroup
 	// The sinks run a little longer than ctx, until the last line has been offered.
 	sinking, endSinks := context.WithCancel(context.WithoutCancel(ctx))
 	defer endSinks()
-	for i, sink := range s.sinks {
+	for i, sink := range s.o.Sinks {
 		running.Go(func() { errs[i] = sink.Run(sinking) })
 	}
 	if s.out != nil {
-		running.Go(func() { errs[len(s.sinks)] = s.runDisk(ctx) })
+		running.Go(func() { errs[len(s.o.Sinks)] = s.runDisk(ctx) })
 	}
 
 	tick := time.NewTicker(flushEvery)
@@ -279,13 +276,11 @@ func (s *Stream) flush(final bool) {
 		sh.batch = nil
 		sh.closed = sh.closed || final
 		sh.mu.Unlock()
-		if batch == nil {
-			continue
+		if batch != nil {
+			// Batches that filled up before go first, so that the lines of one connection mostly stay in order.
+			s.dispatchFull()
+			s.dispatch(batch)
 		}
-		// Batches that filled up before this one go first, so that the lines of
-		// one connection mostly stay in order.
-		s.dispatchFull()
-		s.dispatch(batch)
 	}
 	s.dispatchFull()
 }
@@ -300,7 +295,7 @@ func (s *Stream) dispatchFull() {
 
 // dispatch offers the batch to the sinks and passes it on to the disk.
 func (s *Stream) dispatch(batch []byte) {
-	for _, sink := range s.sinks {
+	for _, sink := range s.o.Sinks {
 		sink.Offer(batch)
 	}
 	switch {
@@ -354,7 +349,7 @@ func (s *Stream) drop(lines []byte, err error) {
 
 func (s *Stream) report(err error, lost int) {
 	if err != nil {
-		s.failing.Warn(s.log, s.name+" log cannot be written",
+		s.failing.Warn(s.o.Logger, s.o.Name+" log cannot be written",
 			slog.String(KeyError, err.Error()), slog.Int(KeyCount, lost))
 	}
 }
@@ -365,8 +360,8 @@ func (s *Stream) Dropped() uint64 { return s.dropped.Load() }
 
 // Collect emits the stream's metrics and its sinks'; pass it to [Metrics.Collect].
 func (s *Stream) Collect(emit Emit) {
-	emit("sluice_log_dropped_total", float64(s.Dropped()), s.name)
-	for _, sink := range s.sinks {
-		sink.Collect(s.name, emit)
+	emit("sluice_log_dropped_total", float64(s.Dropped()), s.o.Name)
+	for _, sink := range s.o.Sinks {
+		sink.Collect(s.o.Name, emit)
 	}
 }

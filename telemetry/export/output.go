@@ -136,8 +136,7 @@ func (o *Output) send(ctx context.Context) {
 		case ctx.Err() != nil:
 			return
 		}
-		o.failing.Warn(o.o.Logger, "log output does not accept lines; they are kept and will be sent again",
-			slog.String(telemetry.KeyName, o.o.Name), slog.String(telemetry.KeyError, err.Error()))
+		o.warn("log output does not accept lines; they are kept and will be sent again", err)
 		if wait.Sleep(ctx, max(pause/2+rand.N(pause), time.Until(o.notBefore))) != nil {
 			return
 		}
@@ -184,25 +183,19 @@ func (o *Output) sendOne(ctx context.Context) error {
 		o.down.Store(true)
 		return err
 	}
-	if ok {
-		refused := uint64(part.Refused)
-		n -= min(refused+countLines(part.Retry), n)
-		if refused > 0 {
-			o.dropped.Add(refused)
-			o.failing.Warn(o.o.Logger, "log output refuses lines, which are dropped",
-				slog.String(telemetry.KeyName, o.o.Name), slog.String(telemetry.KeyError, err.Error()),
-				slog.Uint64(telemetry.KeyCount, refused))
-		}
-		if len(part.Retry) > 0 {
-			o.sent.Add(n)
-			o.down.Store(true)
-			o.notBefore = time.Now().Add(part.RetryAfter)
-			o.keep(part.Retry)
-			return err
-		}
+	part = cmp.Or(part, new(Undelivered))
+	refused := uint64(part.Refused)
+	n -= min(refused+countLines(part.Retry), n)
+	if refused > 0 {
+		o.dropped.Add(refused)
+		o.warn("log output refuses lines, which are dropped", err, slog.Uint64(telemetry.KeyCount, refused))
 	}
 	o.sent.Add(n)
-	o.keep(nil)
+	if o.keep(part.Retry); len(part.Retry) > 0 {
+		o.down.Store(true)
+		o.notBefore = time.Now().Add(part.RetryAfter)
+		return err
+	}
 	// A receiver that refuses every line counts as down, although no lines wait for it.
 	if down := n == 0; o.down.Swap(down) && !down {
 		o.o.Logger.Info("log output accepts lines again", telemetry.KeyName, o.o.Name)
@@ -273,9 +266,13 @@ func (o *Output) spillRemaining() error {
 
 func (o *Output) report(err error) {
 	if err != nil {
-		o.failing.Warn(o.o.Logger, "log output cannot keep lines on disk",
-			slog.String(telemetry.KeyName, o.o.Name), slog.String(telemetry.KeyError, err.Error()))
+		o.warn("log output cannot keep lines on disk", err)
 	}
+}
+
+func (o *Output) warn(message string, err error, more ...slog.Attr) {
+	about := []slog.Attr{slog.String(telemetry.KeyName, o.o.Name), slog.String(telemetry.KeyError, err.Error())}
+	o.failing.Warn(o.o.Logger, message, append(about, more...)...)
 }
 
 // Stats are an output's counts.

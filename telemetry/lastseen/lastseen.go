@@ -94,8 +94,12 @@ func (c *counts) lastHour(now int64) (n int64) {
 
 var seed = maphash.MakeSeed()
 
-func (t *Tenants) part(name string) *atomic.Pointer[map[string]*tenant] {
-	return &t.parts[maphash.String(seed, name)%Parts]
+// load returns the tenants of part i.
+func (t *Tenants) load(i int) map[string]*tenant {
+	if m := t.parts[i].Load(); m != nil {
+		return *m
+	}
+	return nil
 }
 
 // Note records a request of the tenant at this time. tier is the tier in its token. An empty tier leaves the
@@ -130,29 +134,22 @@ func (t *tenant) refused() *counts {
 
 // find returns the tenant and creates it if necessary. It returns nil when there is no room.
 func (t *Tenants) find(name string, now int64) *tenant {
-	part := t.part(name)
-	if m := part.Load(); m != nil {
-		if known := (*m)[name]; known != nil {
-			return known
-		}
+	i := int(maphash.String(seed, name) % Parts)
+	if known := t.load(i)[name]; known != nil {
+		return known
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.count >= MaxTenants && !t.makeRoomLocked(now) {
-		return nil
-	}
-	next := map[string]*tenant{}
-	if m := part.Load(); m != nil {
-		if known := (*m)[name]; known != nil {
-			return known
+	if t.load(i)[name] == nil && (t.count < MaxTenants || t.makeRoomLocked(now)) {
+		next := maps.Clone(t.load(i))
+		if next == nil {
+			next = map[string]*tenant{}
 		}
-		next = maps.Clone(*m)
+		next[name] = new(tenant)
+		t.parts[i].Store(&next)
+		t.count++
 	}
-	fresh := new(tenant)
-	next[name] = fresh
-	part.Store(&next)
-	t.count++
-	return fresh
+	return t.load(i)[name]
 }
 
 // makeRoomLocked removes idle tenants, at most once a minute, and reports whether there is room.
@@ -162,28 +159,19 @@ func (t *Tenants) makeRoomLocked(now int64) bool {
 	}
 	t.swept = now
 	for i := range t.parts {
-		m := t.parts[i].Load()
-		if m == nil {
-			continue
-		}
-		next := maps.Clone(*m)
+		next := maps.Clone(t.load(i))
 		maps.DeleteFunc(next, func(_ string, one *tenant) bool {
 			return now-one.last.Load() > int64(idleTime/time.Second)
 		})
-		t.count -= len(*m) - len(next)
+		t.count -= len(t.load(i)) - len(next)
 		t.parts[i].Store(&next)
 	}
 	return t.count < MaxTenants
 }
 
 // Part returns the tenants of part i, from 0 to Parts-1, in no order.
-func (t *Tenants) Part(i int, now time.Time) []Tenant {
-	m := t.parts[i].Load()
-	if m == nil {
-		return nil
-	}
-	list := make([]Tenant, 0, len(*m))
-	for name, one := range *m {
+func (t *Tenants) Part(i int, now time.Time) (list []Tenant) {
+	for name, one := range t.load(i) {
 		s := Tenant{Name: name, LastSec: one.last.Load()}
 		if tier := one.tier.Load(); tier != nil {
 			s.Tier = *tier

@@ -51,12 +51,9 @@ func (r *Rule) wants(route, tenant string, now time.Time) bool {
 		(r.Routes == nil || slices.Contains(r.Routes, route)) && (r.Sample >= 1 || rand.Float64() < r.Sample)
 }
 
-// Writer accepts lines. [telemetry.Stream] implements it.
-type Writer interface{ Write(line []byte) }
-
 // Options of a [Recorder]. Writer and Redact are required.
 type Options struct {
-	Writer  Writer
+	Writer  telemetry.Writer
 	Redact  *redact.Redactor
 	MaxBody int // maximum length of each body after redaction, in bytes. Default: 16 KiB
 }
@@ -111,21 +108,17 @@ func (r *Recorder) Begin(route, tenant string, now time.Time) *Capture {
 		return nil
 	}
 	var c *Capture
-	ended := 0
+	active := false
 	for i := range *rules {
 		rule := &(*rules)[i]
-		if !now.Before(rule.Until) {
-			ended++
-			continue
-		}
-		if rule.wants(route, tenant, now) {
+		if active = active || now.Before(rule.Until); rule.wants(route, tenant, now) {
 			if c == nil {
 				c = &Capture{r: r}
 			}
 			c.rules = append(c.rules, rule)
 		}
 	}
-	if ended == len(*rules) {
+	if !active {
 		r.rules.CompareAndSwap(rules, nil)
 	}
 	return c
@@ -237,16 +230,15 @@ func (c *Capture) appendSide(b []byte, what string, h http.Header, body *body) [
 		return b
 	}
 	text, size, all := body.s.Finish(body.whole)
+	member := func(suffix string) []byte { return append(append(append(b, `,"`...), what...), suffix...) }
 	if body.encoded != "" {
-		b = append(append(append(b, `,"`...), what...), `_encoding":"`...)
-		b = append(telemetry.AppendText(b, string(c.r.o.Redact.Text(nil, []byte(body.encoded))), 64), '"')
+		encoding := c.r.o.Redact.Text(nil, []byte(body.encoded))
+		b = append(telemetry.AppendText(member(`_encoding":"`), string(encoding), 64), '"')
 	}
-	b = append(append(append(b, `,"`...), what...), `_body":"`...)
-	b = append(telemetry.AppendText(b, string(text), c.r.o.MaxBody), '"')
-	b = append(append(append(b, `,"`...), what...), `_bytes":`...)
-	b = strconv.AppendInt(b, size, 10)
+	b = append(telemetry.AppendText(member(`_body":"`), string(text), c.r.o.MaxBody), '"')
+	b = strconv.AppendInt(member(`_bytes":`), size, 10)
 	if !all {
-		b = append(append(append(b, `,"`...), what...), `_cut":true`...)
+		b = member(`_cut":true`)
 	}
 	return b
 }

@@ -33,9 +33,7 @@ func Members(line []byte) iter.Seq2[[]byte, []byte] {
 				at = endOfNested(line, at)
 				value = line[begin:at]
 			default:
-				for at < len(line) && line[at] != ',' && line[at] != '}' {
-					at++
-				}
+				at = endOfScalar(line, at)
 				value = line[begin:at]
 			}
 			if !yield(name, value) {
@@ -43,6 +41,14 @@ func Members(line []byte) iter.Seq2[[]byte, []byte] {
 			}
 		}
 	}
+}
+
+// endOfScalar returns the index after the end of a number or a literal.
+func endOfScalar(line []byte, at int) int {
+	for at < len(line) && line[at] != ',' && line[at] != '}' {
+		at++
+	}
+	return at
 }
 
 // endOfNested returns the index after the end of an object or array.
@@ -101,11 +107,7 @@ func Number(line []byte, field string) (n float64, ok bool) {
 	if at < 0 {
 		return 0, false
 	}
-	end := at
-	for end < len(line) && line[end] != ',' && line[end] != '}' {
-		end++
-	}
-	n, err := strconv.ParseFloat(string(line[at:end]), 64)
+	n, err := strconv.ParseFloat(string(line[at:endOfScalar(line, at)]), 64)
 	return n, err == nil
 }
 
@@ -120,17 +122,10 @@ func Status(line []byte) int {
 
 // statusOf returns the number of three digits at the beginning of text, or 0.
 func statusOf(text []byte) int {
-	if len(text) < 3 {
-		return 0
+	if n, err := strconv.ParseUint(string(text[:min(len(text), 3)]), 10, 16); err == nil && len(text) >= 3 {
+		return int(n)
 	}
-	n := 0
-	for _, c := range text[:3] {
-		if c < '0' || c > '9' {
-			return 0
-		}
-		n = n*10 + int(c-'0')
-	}
-	return n
+	return 0
 }
 
 // Time returns a line's time in Unix milliseconds; ok is false when the line does not begin with a time.

@@ -3,7 +3,7 @@
 //
 //	a second's Point ── Add ──► Store ──► Window   the traffic of the last d, merged
 //	                              │  └──► History  the same, in steps
-//	                              └─────► Encode   for a successor
+//	                              └─────► HandOver for a successor
 //
 // A [Point] counts requests by outcome and keeps their durations in a [Sketch]. Points of different routes,
 // seconds and nodes are merged by addition. Percentiles of merged points are as accurate as those of single

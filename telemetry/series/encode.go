@@ -34,7 +34,7 @@ func (s *Store) Later() []byte {
 	}
 	later := s.later
 	s.later = New(s.o)
-	return later.Encode()
+	return later.encodeLocked() // the lock of s guards it
 }
 
 // Resume ends a handover that failed.
@@ -42,13 +42,6 @@ func (s *Store) Resume() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.later = nil
-}
-
-// Encode returns the whole content of the store, for [Store.Restore].
-func (s *Store) Encode() []byte {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.encodeLocked()
 }
 
 func (s *Store) encodeLocked() []byte {

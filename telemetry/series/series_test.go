@@ -234,7 +234,7 @@ func TestASuccessorHasSeriesOfEachKind(t *testing.T) {
 			old.Add(at, Key{k, name}, one(time.Millisecond))
 		}
 	}
-	encoded := old.Encode()
+	encoded := old.HandOver()
 	if err := young.Restore(encoded); err != nil {
 		t.Fatal(err)
 	}
@@ -289,7 +289,7 @@ func TestASuccessorKnowsWhatItsPredecessorKnew(t *testing.T) {
 	// The new process has already counted two seconds, one of them at the same time as the old one.
 	young.Add(now.Unix()-1, k, one(time.Second))
 	young.Add(now.Unix(), k, one(time.Second))
-	if err := young.Restore(old.Encode()); err != nil {
+	if err := young.Restore(old.HandOver()); err != nil {
 		t.Fatal(err)
 	}
 	now = now.Add(time.Second)
@@ -305,7 +305,7 @@ func TestASuccessorKnowsWhatItsPredecessorKnew(t *testing.T) {
 		t.Errorf("covers %v", covered)
 	}
 	again := New(Options{})
-	if err := again.Restore(young.Encode()); err != nil {
+	if err := again.Restore(young.HandOver()); err != nil {
 		t.Fatal(err)
 	}
 	for window := range map[time.Duration]bool{time.Minute: true, 24 * time.Hour: true} {
@@ -327,7 +327,7 @@ func FuzzRestore(f *testing.F) {
 	for i := range 3 {
 		s.Add(1_800_000_000+int64(i), Key{Route, "/a"}, one(time.Millisecond))
 	}
-	f.Add(s.Encode())
+	f.Add(s.HandOver())
 	f.Add([]byte{version})
 	f.Add([]byte{version, 2, 'r', 1, 'x', 1, 2, 200})
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -336,7 +336,7 @@ func FuzzRestore(f *testing.F) {
 			return
 		}
 		again := New(Options{MaxRoutes: 4, MaxTenants: 4})
-		if err := again.Restore(s.Encode()); err != nil {
+		if err := again.Restore(s.HandOver()); err != nil {
 			t.Fatalf("what was restored does not survive: %v", err)
 		}
 	})
@@ -393,7 +393,7 @@ func BenchmarkWindow(b *testing.B) {
 		var p Point
 		s.Window(&p, k, now, 24*time.Hour)
 	}
-	b.ReportMetric(float64(len(s.Encode())), "bytes/day")
+	b.ReportMetric(float64(len(s.HandOver())), "bytes/day")
 }
 
 func TestReportsOfNodesMerge(t *testing.T) {

@@ -103,26 +103,16 @@ func (s *Store) ringsLocked(k Key) *rings {
 	if l := s.series[k]; l != nil {
 		return l
 	}
-	limit := s.o.MaxJoined
-	switch k.Kind {
-	case Total:
-		limit = 1
-	case Route:
-		limit = s.o.MaxRoutes
-	case Tenant:
-		limit = s.o.MaxTenants
-	}
+	limit := cmp.Or(map[Kind]int{Total: 1, Route: s.o.MaxRoutes, Tenant: s.o.MaxTenants}[k.Kind], s.o.MaxJoined)
 	if s.count[k.Kind] >= limit {
 		k.Name = other
-		if l := s.series[k]; l != nil {
-			return l
-		}
 	} else if k.Name != other {
 		s.count[k.Kind]++
 	}
-	l := new(rings)
-	s.series[k] = l
-	return l
+	if s.series[k] == nil {
+		s.series[k] = new(rings)
+	}
+	return s.series[k]
 }
 
 // Forget removes a series.

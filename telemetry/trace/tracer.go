@@ -19,23 +19,20 @@ import (
 // MaxLine is the maximum length of the line with a request's spans, in bytes.
 const MaxLine = 32 << 10
 
-// Writer accepts lines and never waits. [telemetry.Stream] implements it.
-type Writer interface{ Write(line []byte) }
-
 // Tracer writes the spans of sampled requests in the JSON encoding of OTLP, one line per request. A nil
 // Tracer samples nothing. It is safe for concurrent use.
 //
 // A trace from a client is sampled when its flag says so, a new trace by the ratio. A request that ends with
 // 5xx is always written; if it was not sampled from the start, it has no spans of stages.
 type Tracer struct {
-	out       Writer
+	out       telemetry.Writer
 	redact    *redact.Redactor
 	threshold atomic.Uint64 // a trace is sampled when the low half of its id is below this
 	lines     sync.Pool
 }
 
 // NewTracer returns a tracer that samples no new trace yet.
-func NewTracer(to Writer, r *redact.Redactor) *Tracer {
+func NewTracer(to telemetry.Writer, r *redact.Redactor) *Tracer {
 	return &Tracer{out: to, redact: r, lines: sync.Pool{New: func() any { b := make([]byte, 0, 8<<10); return &b }}}
 }
 

@@ -54,12 +54,9 @@ type Event struct {
 	Agent   string
 }
 
-// Writer takes lines; *telemetry.Stream is one. Write copies the line and does not block.
-type Writer interface{ Write(line []byte) }
-
 // Log writes events. It is safe for concurrent use. A nil Log writes nothing.
 type Log struct {
-	to     Writer
+	to     telemetry.Writer
 	redact *redact.Redactor
 
 	mu      sync.Mutex
@@ -68,7 +65,7 @@ type Log struct {
 }
 
 // New returns a log that writes to w.
-func New(w Writer, r *redact.Redactor) *Log {
+func New(w telemetry.Writer, r *redact.Redactor) *Log {
 	return &Log{to: w, redact: r, counts: make(map[[3]string]uint64)}
 }
 
