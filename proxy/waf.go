@@ -226,7 +226,8 @@ func (i *inspection) alwaysReads(h http.Header) bool {
 		return len(types) > 1
 	}
 	kind := crs.KindOf(types[0])
-	return kind == crs.KindForm || kind == crs.KindMultipart || i.ruleSet.ReadsAll(types[0]) && !bodyCodingsOf(h).foreign
+	return kind == crs.KindForm || kind == crs.KindMultipart ||
+		i.ruleSet.ReadsAll(types[0]) && !bodyCodingsOf(h).foreign
 }
 
 // reads reports whether a body that begins so is inspected. Its media type is only the sender's word, and some

@@ -29,12 +29,7 @@ const (
 
 var actionWords = [numActions]string{"block", "challenge", "tarpit"}
 
-func (a Action) String() string {
-	if a < numActions {
-		return actionWords[a]
-	}
-	return "unknown"
-}
+func (a Action) String() string { return actionWords[a] }
 
 // ParseAction reads an action's name; "" is block.
 func ParseAction(word string) (Action, error) {

@@ -32,12 +32,7 @@ var kindWords = [numKinds]string{
 	"address", "country", "asn", "tenant", "subject", "key", "route", "path", "agent", "all",
 }
 
-func (k Kind) String() string {
-	if k < numKinds {
-		return kindWords[k]
-	}
-	return "unknown"
-}
+func (k Kind) String() string { return kindWords[k] }
 
 // isCompared reports whether every request is compared with each entry of the kind.
 func (k Kind) isCompared() bool { return k == Path || k == Agent || k == All }

@@ -43,7 +43,6 @@ func (in *inspection) readByEngine(r *Request) (complete bool) {
 	if _, err := tx.ProcessRequestBody(); err != nil {
 		return false
 	}
-	single := func(v prefilter.Var, c collection.Single) { in.value(v, "", c.Get()) }
 	each := func(v prefilter.Var, c collection.Collection) {
 		for _, m := range c.FindAll() {
 			in.value(v, strings.ToLower(m.Key()), m.Value())
@@ -52,8 +51,8 @@ func (in *inspection) readByEngine(r *Request) (complete bool) {
 	if e := vars.RequestBodyError().Get(); e != "" && e != "0" {
 		return false
 	}
-	single(prefilter.StrictError, vars.MultipartStrictError())
-	single(prefilter.BodyLength, vars.RequestBodyLength())
+	in.value(prefilter.StrictError, "", vars.MultipartStrictError().Get())
+	in.value(prefilter.BodyLength, "", vars.RequestBodyLength().Get())
 	each(prefilter.ArgPost, vars.ArgsPost())
 	each(prefilter.ArgPostName, vars.ArgsPostNames())
 	each(prefilter.File, vars.Files())

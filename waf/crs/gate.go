@@ -51,9 +51,7 @@ func (g *Gate) enter(deadline time.Time, w Waiter) bool {
 	}
 	var late <-chan time.Time
 	if !deadline.IsZero() {
-		t := time.NewTimer(time.Until(deadline))
-		defer t.Stop()
-		late = t.C
+		late = time.After(time.Until(deadline))
 	}
 	var gone <-chan struct{}
 	if w != nil {
@@ -63,10 +61,9 @@ func (g *Gate) enter(deadline time.Time, w Waiter) bool {
 	case g.slots <- struct{}{}:
 		return true
 	case <-late:
-		return false
 	case <-gone:
-		return false
 	}
+	return false
 }
 
 // enter takes a slot if necessary, and reports whether the inspection may go on.

@@ -54,12 +54,12 @@ func (in *inspection) fingerprint(rule int) (f prefilter.Fingerprint, ok bool) {
 		switch input.Name {
 		case "REQUEST_HEADERS", "REQUEST_HEADERS_NAMES":
 			for _, h := range p.header {
-				if key := p.texts.lower(h.name); input.Key == "" || input.Key == key {
-					if input.Name == "REQUEST_HEADERS_NAMES" {
-						add(key, h.name)
-					} else {
-						add(key, h.value)
-					}
+				switch key := p.texts.lower(h.name); {
+				case input.Key != "" && input.Key != key:
+				case input.Name == "REQUEST_HEADERS_NAMES":
+					add(key, h.name)
+				default:
+					add(key, h.value)
 				}
 			}
 		case "REQUEST_LINE":

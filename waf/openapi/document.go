@@ -27,7 +27,6 @@ const (
 
 // Document is a compiled OpenAPI document.
 type Document struct {
-	Title    string   // info.title
 	Version  string   // of OpenAPI: 3.1.0
 	Warnings []string // parts that are not understood and not checked
 
@@ -132,9 +131,6 @@ func (c *compiler) warnings() []string {
 }
 
 func (c *compiler) compile() error {
-	if info, ok := c.tree["info"].(map[string]any); ok {
-		c.doc.Title = scalar(info["title"])
-	}
 	c.servers()
 	paths, ok := c.tree["paths"].(map[string]any)
 	if !ok {

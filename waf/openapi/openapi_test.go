@@ -97,8 +97,8 @@ func TestPathsAreFoundAsTheDocumentWritesThem(t *testing.T) {
 			t.Errorf("%s is %q, want %q", target, got, want)
 		}
 	}
-	if d.Operations() != 7 || d.Title != "Shop" {
-		t.Errorf("%d operations of %s", d.Operations(), d.Title)
+	if d.Operations() != 7 {
+		t.Errorf("%d operations", d.Operations())
 	}
 }
 

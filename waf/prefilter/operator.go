@@ -122,13 +122,10 @@ func (c *compiler) operator(l *seclang.Rule) (operator, bool) {
 		holds, ok = compare(strings.ToLower(op.Name), arg)
 		o.test = plain(holds)
 	}
-	if !ok {
+	switch {
+	case !ok, op.Negated && o.test == nil:
 		return operator{}, false
-	}
-	if op.Negated {
-		if o.test == nil {
-			return operator{}, false
-		}
+	case op.Negated:
 		return operator{test: o.test.not()}, true
 	}
 	return o, true
@@ -158,29 +155,20 @@ func expand(arg string, constant func(string) (string, bool)) (string, bool) {
 func compare(name, arg string) (func(string) bool, bool) {
 	n, _ := strconv.Atoi(arg) // like the engine: what is not a number is 0
 	number := func(s string) int { v, _ := strconv.Atoi(s); return v }
-	switch name {
-	case "streq":
-		return func(s string) bool { return s == arg }, true
-	case "contains", "strmatch":
-		return func(s string) bool { return strings.Contains(s, arg) }, true
-	case "beginswith":
-		return func(s string) bool { return strings.HasPrefix(s, arg) }, true
-	case "endswith":
-		return func(s string) bool { return strings.HasSuffix(s, arg) }, true
-	case "within":
-		return func(s string) bool { return strings.Contains(arg, s) }, true
-	case "eq":
-		return func(s string) bool { return number(s) == n }, true
-	case "gt":
-		return func(s string) bool { return number(s) > n }, true
-	case "ge":
-		return func(s string) bool { return number(s) >= n }, true
-	case "lt":
-		return func(s string) bool { return number(s) < n }, true
-	case "le":
-		return func(s string) bool { return number(s) <= n }, true
-	}
-	return nil, false
+	holds, known := map[string]func(string) bool{
+		"streq":      func(s string) bool { return s == arg },
+		"contains":   func(s string) bool { return strings.Contains(s, arg) },
+		"strmatch":   func(s string) bool { return strings.Contains(s, arg) },
+		"beginswith": func(s string) bool { return strings.HasPrefix(s, arg) },
+		"endswith":   func(s string) bool { return strings.HasSuffix(s, arg) },
+		"within":     func(s string) bool { return strings.Contains(arg, s) },
+		"eq":         func(s string) bool { return number(s) == n },
+		"gt":         func(s string) bool { return number(s) > n },
+		"ge":         func(s string) bool { return number(s) >= n },
+		"lt":         func(s string) bool { return number(s) < n },
+		"le":         func(s string) bool { return number(s) <= n },
+	}[name]
+	return holds, known
 }
 
 // compilePhrases returns the operator that looks for one of the phrases, ignoring the case of ASCII letters.
@@ -219,12 +207,7 @@ func byteRange(arg string) (func(string) bool, bool) {
 		}
 	}
 	return func(s string) bool {
-		for i := 0; i < len(s); i++ {
-			if !valid.has(s[i]) {
-				return true
-			}
-		}
-		return false
+		return slices.ContainsFunc(bytesOf(s), func(c byte) bool { return !valid.has(c) })
 	}, true
 }
 
