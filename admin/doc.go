@@ -13,6 +13,7 @@
 //
 // Put its handlers into a file of their own, its routes into routes.go, and its part of the document into a file in
 // openapi/. The contract tests fail when routes and document differ, or when an answer does not match the document.
+// The schema of a request's body can use the keywords that schema.go knows.
 //
 // # Invariants
 //
