@@ -18,7 +18,7 @@ import (
 //	seq                           varint, see window
 //	topic                         4 bytes, when kind is message
 //	sent                          varint, Unix ms, when flags has broadcast
-//	name                          length and bytes, when flags has broadcast
+//	name                          length and bytes, when flags has broadcast; empty so far
 //	part                          index and count, 1 byte each, first seq as a varint, when flags has part
 //	payload                       the rest
 const (

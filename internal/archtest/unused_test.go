@@ -17,8 +17,9 @@ var forTests = regexp.MustCompile(`/(testkit|issuer|simnet|loadtest/sim|testdata
 // calledByLibraries matches the methods that the standard library and others call through their interfaces.
 var calledByLibraries = regexp.MustCompile(`^(` + strings.Join([]string{
 	`(Un)?[mM]arshal\w+|AppendText|GoString|LogValue|Unwrap|Less|WithAttrs|WithGroup|ReadFrom|ReadByte|EnableFullDuplex`,
-	`Invalidates|Finished|UniqueBroadcast|NodeMeta|Notify\w+|LocalState|MergeRemoteState|AckPayload|PacketCh|StreamCh`, // memberlist
-	`ResolveName`, // cel-go
+	`Invalidates|Finished|UniqueBroadcast|NodeMeta|Notify\w+|LocalState|MergeRemoteState|AckPayload`, // memberlist
+	`PacketCh|StreamCh|FinalAdvertiseAddr`, // memberlist, of its transport
+	`ResolveName`,                          // cel-go
 }, "|") + `)$`)
 
 // deadcode takes every exported method for used whose type may be reached by reflection. This test looks at names
