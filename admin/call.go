@@ -82,8 +82,8 @@ func (s *Server) admit(c *call, needed Role) error {
 
 // isTrue reports whether a valid boolean parameter is true.
 func isTrue(text string) bool {
-	yes, err := strconv.ParseBool(text)
-	return yes && err == nil
+	yes, _ := strconv.ParseBool(text) // false for any other text
+	return yes
 }
 
 func mutates(method string) bool { return method != http.MethodGet && method != http.MethodHead }

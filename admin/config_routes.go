@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"net/http"
 	"net/url"
 	"strings"
@@ -15,7 +16,12 @@ type Routing interface {
 	Routes() []Route // in order of precedence
 	// Which returns the route that would answer a request, and which conditions the others miss.
 	Which(*RouteQuery) RouteAnswer
-	Services
+	// Services returns the services of the configuration, with the state of their endpoints on each node that
+	// answers.
+	Services(context.Context) (all []Service, nodes, missing []string)
+	Drains() []Drain
+	StartDrain(Drain) error
+	EndDrain(id string) (bool, error) // false: there is no such drain
 }
 
 // Route is a route of the current configuration.

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"slices"
@@ -9,16 +8,6 @@ import (
 
 	"sluice/conf"
 )
-
-// Services gives access to services and their endpoints.
-type Services interface {
-	// Services returns the services of the configuration, with the state of their endpoints on each node that
-	// answers.
-	Services(context.Context) (all []Service, nodes, missing []string)
-	Drains() []Drain
-	StartDrain(Drain) error
-	EndDrain(id string) (bool, error) // false: there is no such drain
-}
 
 // Service is a service with its endpoints.
 type Service struct {

@@ -8,7 +8,10 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"sync"
 	"time"
+
+	"sluice/internal/wait"
 
 	"sluice/conf"
 	"sluice/telemetry"
@@ -175,46 +178,35 @@ func (s *Server) followLog(c *call) error {
 		q.Limit = 0
 	}
 	ctx, cancel := c.stream("application/x-ndjson")
+	var helpers sync.WaitGroup
+	defer helpers.Wait()
 	defer cancel()
 	out := http.NewResponseController(c.w)
-	// The lines come from one goroutine and the heartbeats from another.
-	lines := make(chan []byte)
-	followed := make(chan error, 1)
-	go func() {
-		followed <- s.follow(ctx, c, name, path, q, func(line []byte) bool {
-			select {
-			case lines <- append(slices.Clone(line), '\n'):
-				return true
-			case <-ctx.Done():
-				return false
-			}
-		})
-	}()
-	beat := time.NewTicker(heartbeat)
-	defer beat.Stop()
-	login := time.NewTicker(loginEvery)
-	defer login.Stop()
-	send := func(b []byte) {
+	var sending sync.Mutex // the lines come from one goroutine and the heartbeats from another
+	send := func(b []byte) bool {
+		sending.Lock()
+		defer sending.Unlock()
 		if _, err := c.w.Write(b); err != nil || out.Flush() != nil {
 			cancel()
 		}
+		return ctx.Err() == nil
 	}
 	send(nil)
-	for {
-		select {
-		case line := <-lines:
-			send(line)
-		case <-beat.C:
+	helpers.Go(func() {
+		for range wait.Ticks(ctx, heartbeat) {
 			send([]byte{'\n'})
-		case <-login.C:
+		}
+	})
+	helpers.Go(func() {
+		for range wait.Ticks(ctx, loginEvery) {
 			if !s.mayGoOn(c, "the stream of a log has ended") {
 				cancel()
 			}
-		case err := <-followed:
-			if err != nil {
-				s.deps.Log.Warn("log cannot be followed", telemetry.KeyFile, path, telemetry.KeyError, err)
-			}
-			return nil
 		}
+	})
+	err = s.follow(ctx, c, name, path, q, func(line []byte) bool { return send(append(slices.Clip(line), '\n')) })
+	if err != nil {
+		s.deps.Log.Warn("log cannot be followed", telemetry.KeyFile, path, telemetry.KeyError, err)
 	}
+	return nil
 }

@@ -15,8 +15,10 @@ import (
 
 // openOutputs opens the outputs of a log stream, in addition to its file.
 func openOutputs(doc *conf.Document, version, stream string, log *slog.Logger) (sinks []telemetry.Sink, err error) {
+	hasOTLP := false
 	for _, name := range slices.Sorted(maps.Keys(doc.Logs.Outputs)) {
 		o := doc.Logs.Outputs[name]
+		hasOTLP = hasOTLP || o.Type == "otlp"
 		if !slices.Contains(o.Streams, stream) {
 			continue
 		}
@@ -36,12 +38,7 @@ func openOutputs(doc *conf.Document, version, stream string, log *slog.Logger) (
 		}
 		sinks = append(sinks, out)
 	}
-	for _, o := range doc.Logs.Outputs {
-		if o.Type == "otlp" {
-			return sinks, nil // the file takes precedence over the environment
-		}
-	}
-	if stream == "payload" {
+	if hasOTLP || stream == "payload" { // the file takes precedence over the environment
 		return sinks, nil
 	}
 	c := otelCollector("LOGS", log)

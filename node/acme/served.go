@@ -69,7 +69,7 @@ const keepExpired = 30 * 24 * time.Hour
 func (s *storage) clean() error {
 	for _, files := range s.served() {
 		for _, f := range files {
-			cert := s.latest([]file{f})
+			cert := parse(s.read(f))
 			if cert == nil || time.Since(cert.Leaf.NotAfter) < keepExpired {
 				continue
 			}
@@ -97,7 +97,7 @@ func (s *storage) latest(files []file) (latest *tls.Certificate) {
 // loadLocked reads a certificate if it has changed. While the new one is incomplete, it returns the one before, or nil.
 func (m *Manager) loadLocked(path string) *tls.Certificate {
 	if f, ok := m.storage.file(path); ok && !slices.Equal(f.Contents, m.loaded[path].from) {
-		if cert := m.storage.latest([]file{f}); cert != nil {
+		if cert := parse(m.storage.read(f)); cert != nil {
 			m.loaded[path] = loaded{f.Contents, cert}
 		}
 	}

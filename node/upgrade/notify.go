@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 
+	"sluice/internal/must"
+
 	"golang.org/x/sys/unix"
 
 	"sluice/telemetry"
@@ -43,10 +45,7 @@ func NotifyStopping(log *slog.Logger) { notify(log, "STOPPING=1\nSTATUS=draining
 // in this one, reports the result. A unit of the type notify-reload waits for that.
 func notifyUpgrading(log *slog.Logger) {
 	var now unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &now); err != nil {
-		log.Warn("service manager not notified", telemetry.KeyError, err)
-		return
-	}
+	must.Do(unix.ClockGettime(unix.CLOCK_MONOTONIC, &now)) // every Linux has this clock
 	notify(log, fmt.Sprintf("RELOADING=1\nMONOTONIC_USEC=%d\nSTATUS=upgrading\n", now.Nano()/1000))
 }
 

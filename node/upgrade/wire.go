@@ -64,13 +64,8 @@ type wire struct {
 
 // SocketPair returns a connection, and its other end for a child process.
 func SocketPair() (net.Conn, *os.File, error) {
-	syscall.ForkLock.RLock() // no child process may inherit a copy, which would keep the socket open
-	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
-	if err == nil {
-		syscall.CloseOnExec(fds[0])
-		syscall.CloseOnExec(fds[1])
-	}
-	syscall.ForkLock.RUnlock()
+	// No child process may inherit a copy, which would keep the socket open.
+	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return nil, nil, fmt.Errorf("make a socket pair: %w", err)
 	}
