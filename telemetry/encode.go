@@ -221,7 +221,7 @@ func appendOptional(b []byte, key, s string, limit int) []byte {
 	if s == "" {
 		return b
 	}
-	return appendString(b, key, s, limit)
+	return append(AppendText(append(b, key...), s, limit), '"') // not appendString, so that this is inlined
 }
 
 // AppendMember appends a comma and a member of a JSON object, or nothing when its text is empty.

@@ -3,6 +3,7 @@ package segment
 import (
 	"bytes"
 	"io"
+	"maps"
 	"math"
 	"slices"
 
@@ -22,7 +23,7 @@ func Write(dst io.Writer, src io.Reader) (encodedIndex []byte, err error) {
 		return nil, err
 	}
 	defer z.Close()
-	w := writer{dst: dst, z: z}
+	w := writer{dst: dst, z: z, keys: map[uint64]bool{}}
 	blocks := newScanner(src, BlockSize)
 	for blocks.Scan() {
 		if err := w.block(blocks.Bytes()); err != nil {
@@ -38,7 +39,7 @@ type writer struct {
 	x    index
 	at   int64
 	out  bytes.Buffer
-	keys []uint64
+	keys map[uint64]bool // of the current block
 	pace wait.Pacer
 }
 
@@ -48,7 +49,7 @@ func (w *writer) block(lines []byte) (err error) {
 	}
 	k := block{offset: w.at, rawOffset: w.x.raw, rawSize: int64(len(lines))}
 	k.minTime, k.maxTime = math.MaxInt64, math.MinInt64
-	w.keys = w.keys[:0]
+	clear(w.keys)
 	for line := range bytes.Lines(lines) {
 		w.pace.Step()
 		ms, ok := Time(line)
@@ -56,11 +57,11 @@ func (w *writer) block(lines []byte) (err error) {
 			k.minTime, k.maxTime = math.MinInt64, math.MaxInt64
 		}
 		k.minTime, k.maxTime = min(k.minTime, ms), max(k.maxTime, ms)
-		w.keys = keysOf(w.keys, line)
+		for _, key := range keysOf(make([]uint64, 0, 8), line) {
+			w.keys[key] = true
+		}
 	}
-	slices.Sort(w.keys)
-	w.keys = slices.Compact(w.keys)
-	k.filter = newFilter(w.keys)
+	k.filter = newFilter(slices.Collect(maps.Keys(w.keys)))
 	// A frame is compressed in pieces, so that requests need not wait for all of it.
 	w.z.ResetContentSize(&w.out, k.rawSize)
 	for piece := range slices.Chunk(lines, 16<<10) {

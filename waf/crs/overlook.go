@@ -99,10 +99,11 @@ func (f *contextFilter) add(a *pair, data bool) {
 func (f contextFilter) remaining(m types.MatchedRule) []types.MatchData {
 	all := m.MatchedDatas()
 	id := m.Rule().ID()
-	out := slices.DeleteFunc(slices.Clone(all), func(d types.MatchData) bool { return f.overlooks(id, d) })
-	if len(out) == len(all) {
+	overlooked := func(d types.MatchData) bool { return f.overlooks(id, d) }
+	if !slices.ContainsFunc(all, overlooked) {
 		return all
 	}
+	out := slices.DeleteFunc(slices.Clone(all), overlooked)
 	if !slices.ContainsFunc(out, func(d types.MatchData) bool { return d.ChainLevel() == 0 }) {
 		return nil // the chained rules depend on matches of the first
 	}
