@@ -42,7 +42,8 @@ func writeTenants(ctx context.Context, t *Target, batch []change, dry bool, want
 	items := make([]members, len(batch))
 	for i, c := range batch {
 		id, _ := c.tenant()
-		if items[i] = (members{"id": id, "tenant": c.body(dry, want)}); c.is == nil {
+		items[i] = members{"id": id, "tenant": c.body(dry, want)}
+		if c.is == nil {
 			items[i] = members{"id": id, "delete": true}
 		}
 		if c.etag != "" {

@@ -270,7 +270,8 @@ func (l *memberList) rebuild() {
 	}
 	for _, name := range slices.Sorted(maps.Keys(l.records)) {
 		m, p := l.records[name].member, l.records[name].peer
-		if v.members = append(v.members, m); m.State != Alive {
+		v.members = append(v.members, m)
+		if m.State != Alive {
 			continue
 		}
 		if v.peers[m.ID], v.byName[name] = p, p; !m.Self {

@@ -108,7 +108,8 @@ If a Redis answers on 127.0.0.1:6379, the nodes use it, with keys that begin wit
 				return err
 			}
 			d.out = cmd.OutOrStdout()
-			if d.plan(nodes, base); d.Cluster() {
+			d.plan(nodes, base)
+			if d.Cluster() {
 				if d.Redis, err = findRedis(cmd.Context(), redis); err != nil {
 					return err
 				}
@@ -183,7 +184,8 @@ func (d *demo) run(ctx context.Context) error {
 			return err
 		}
 	}
-	if <-ctx.Done(); signalled.Err() == nil {
+	<-ctx.Done()
+	if signalled.Err() == nil {
 		return context.Cause(ctx)
 	}
 	_, err = fmt.Fprintln(d.out, "\nStopping.") // the nodes take a moment for that

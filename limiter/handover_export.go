@@ -36,7 +36,8 @@ type exporter struct {
 func (x *exporter) chunk(fill func()) {
 	x.b, x.rules = x.l.appendHead(make([]byte, 0, 4096), chunkVersion, x.now.MonoNS, x.clockNS), ruleNumbers{}
 	x.b = append(x.b, fields.Flag(x.l.keys.wasFull.Load()))
-	if fill(); len(x.b) == chunkHead && len(x.chunks) > 0 {
+	fill()
+	if len(x.b) == chunkHead && len(x.chunks) > 0 {
 		return // it has only a head, and the first chunk had the same one
 	}
 	if x.chunks = append(x.chunks, x.b); x.err == nil {

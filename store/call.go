@@ -28,7 +28,8 @@ func (s *Store) call(caller context.Context, changes bool, f func(*txn)) error {
 			return err
 		}
 		tx := &txn{ctx: ctx, db: s.db}
-		if f(tx); isReadOnly(tx.err) {
+		f(tx)
+		if isReadOnly(tx.err) {
 			s.closeIdleConns()
 		}
 		return tx.err
@@ -47,7 +48,8 @@ func (s *Store) inTransaction(ctx context.Context, f func(*txn)) error {
 			return
 		}
 		defer begun.Rollback() //nolint:errcheck // after Commit it does nothing
-		if f(tx); tx.err != nil {
+		f(tx)
+		if tx.err != nil {
 			return
 		}
 		if tx.err = begun.Commit(); tx.err != nil && publicText(tx.err) == noAnswer {

@@ -90,7 +90,8 @@ func (s *Store) migrate(ctx context.Context, anew bool) error {
 	var have int
 	tx.row(versionQuery, nil, &have)
 	for next := have + 1; next <= schemaVersion && tx.err == nil; next++ {
-		if s.step(tx, next); tx.err != nil {
+		s.step(tx, next)
+		if tx.err != nil {
 			return &databaseError{fmt.Sprintf("its schema cannot be brought from version %d to %d", have, next), tx.err}
 		}
 		tx.exec("INSERT INTO sluice_schema (version) VALUES ($1)", next)

@@ -75,7 +75,8 @@ func (s *Store) Put(
 // change calls f in a transaction that changes objects, and tells Follow on all nodes when it commits.
 func (s *Store) change(ctx context.Context, f func(*txn)) error {
 	err := s.inTransaction(ctx, func(tx *txn) {
-		if f(tx); s.postgres {
+		f(tx)
+		if s.postgres {
 			tx.exec("SELECT pg_notify($1, '')", channel)
 		}
 	})

@@ -170,7 +170,10 @@ func (v *Cluster) addUnreported(
 		defer mu.Unlock()
 		if err != nil {
 			silent = append(silent, node)
-		} else if h.AddUnreported(own); own.Reset > 0 && (reset == 0 || own.Reset < reset) {
+			return
+		}
+		h.AddUnreported(own)
+		if own.Reset > 0 && (reset == 0 || own.Reset < reset) {
 			reset = own.Reset
 		}
 	}
