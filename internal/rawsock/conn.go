@@ -23,11 +23,10 @@ type Conn struct {
 	writeErr error
 }
 
-// Wrap returns a Conn that reads and writes the socket of c, or c itself if that is no socket or this system is not
-// supported.
+// Wrap returns a Conn that reads and writes the socket of c, or c itself if that is no socket.
 func Wrap(c net.Conn) net.Conn {
 	socket, ok := c.(syscall.Conn)
-	if !ok || !Supported {
+	if !ok {
 		return c
 	}
 	raw, err := socket.SyscallConn()

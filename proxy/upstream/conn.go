@@ -62,7 +62,7 @@ func newConn(p *pool, nc, sock net.Conn) *conn {
 	if s, ok := sock.(syscall.Conn); ok {
 		c.raw, _ = s.SyscallConn()
 	}
-	c.plain = c.raw != nil && nc == sock && rawsock.Supported
+	c.plain = c.raw != nil && nc == sock
 	c.stepFunc = c.doStep
 	c.watchdog.abort = func() { c.sock.Close() }
 	return c
@@ -167,7 +167,7 @@ func (c *conn) write(b []byte) error {
 // With TLS they are a close notification, without TLS the rest of a response that was longer than declared.
 // probe consumes nothing.
 func (c *conn) probe() error {
-	if !c.reused || c.raw == nil || !rawsock.Supported {
+	if !c.reused || c.raw == nil {
 		return nil
 	}
 	alive := false

@@ -86,7 +86,7 @@ func newConn(s *Server, sock net.Conn) *conn {
 		if raw, err := sc.SyscallConn(); err == nil {
 			c.Socket = raw
 			_ = raw.Control(func(fd uintptr) { c.fd.Store(int64(fd) + 1) }) // fails when it is closed already
-			if s.tls == nil && rawsock.Supported {
+			if s.tls == nil {
 				c.raw, c.try, c.send = raw, c.tryRead, c.trySend
 			}
 		}

@@ -14,9 +14,6 @@ import (
 	"unsafe"
 )
 
-// Supported reports whether Recv and Send work on this system.
-const Supported = true
-
 // Recv reads what has arrived on the socket into p. It returns 0 and no error at the end of the stream or
 // for an empty p, and EAGAIN when nothing has arrived.
 func Recv(fd uintptr, p []byte) (int, error) {
