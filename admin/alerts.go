@@ -10,10 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"sluice/alert"
 	"sluice/conf"
 	"sluice/store"
-
-	"sluice/alert"
 )
 
 // Alerts gives access to the alerts of the whole cluster. They and their silences are replicated state and not in the

@@ -11,9 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"sluice/internal/wait"
-
 	"sluice/conf"
+	"sluice/internal/wait"
 	"sluice/telemetry"
 	"sluice/telemetry/segment"
 )

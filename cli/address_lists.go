@@ -9,11 +9,10 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/textfile"
-
 	"github.com/spf13/cobra"
 
 	"sluice/internal/netset"
+	"sluice/internal/textfile"
 	"sluice/store"
 )
 

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/textfile"
-
 	"github.com/spf13/cobra"
+
+	"sluice/internal/textfile"
 )
 
 func newExport() *cobra.Command {

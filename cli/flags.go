@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"strings"
 
-	"sluice/internal/must"
-
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"sluice/internal/must"
 )
 
 // members are those of a JSON object for the API.

@@ -11,10 +11,10 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"sluice/internal/must"
-
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
+
+	"sluice/internal/must"
 )
 
 // outputFlag is the flag -o, the format of a command's output: table, json or yaml.

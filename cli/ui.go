@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"time"
 
-	"sluice/conf"
-
 	"github.com/spf13/cobra"
+
+	"sluice/conf"
 )
 
 func newUI() *cobra.Command {

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"sluice/internal/wait"
-
 	"github.com/coder/websocket"
+
+	"sluice/internal/wait"
 )
 
 // echo is the demo's service. It returns what it received, after a delay if the query has one, as in

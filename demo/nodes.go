@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"sluice/internal/wait"
-
 	"sluice/node/upgrade"
 )
 

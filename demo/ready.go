@@ -11,7 +11,6 @@ import (
 
 	"sluice/internal/must"
 	"sluice/internal/wait"
-
 	"sluice/telemetry"
 )
 

@@ -9,9 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"sluice/internal/must"
-
 	"sluice/internal/issuer"
+	"sluice/internal/must"
 	"sluice/internal/wait"
 )
 

@@ -3,11 +3,10 @@ package node
 import (
 	"time"
 
-	"sluice/node/upgrade"
-
 	"sluice/admin"
 	"sluice/auth"
 	"sluice/limiter"
+	"sluice/node/upgrade"
 	"sluice/proxy/upstream"
 	"sluice/telemetry"
 )

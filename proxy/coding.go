@@ -8,13 +8,13 @@ import (
 	"strings"
 	"sync"
 
-	"sluice/internal/must"
-
 	"github.com/andybalholm/brotli"
 	"github.com/klauspost/compress/flate"
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zlib"
 	"github.com/klauspost/compress/zstd"
+
+	"sluice/internal/must"
 )
 
 // coding is how a body is compressed (RFC 9110 §8.4.1).

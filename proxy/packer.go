@@ -5,10 +5,10 @@ import (
 	"net/http"
 	"sync"
 
-	"sluice/internal/must"
-
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
+
+	"sluice/internal/must"
 )
 
 // packer compresses the body of one answer on its way to the client.

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"sluice/internal/wait"
-
 	"github.com/jackc/pgx/v5"
+
+	"sluice/internal/wait"
 )
 
 // pollInterval is how often the database is checked for changes. A change by this process wakes Follow at once,

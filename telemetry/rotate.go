@@ -10,10 +10,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"sluice/internal/wait"
-
 	"golang.org/x/sys/unix"
 
+	"sluice/internal/wait"
 	"sluice/telemetry/segment"
 )
 

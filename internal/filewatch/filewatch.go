@@ -13,9 +13,9 @@ import (
 	"sync"
 	"syscall"
 
-	"sluice/internal/wait"
-
 	"golang.org/x/sys/unix"
+
+	"sluice/internal/wait"
 )
 
 // Paths returns the files to watch, and the folders in which it may find further files later. A watcher calls it

@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/internal/must"
-
 	"github.com/golang-jwt/jwt/v5"
+
+	"sluice/internal/must"
 )
 
 // Defaults of [Options] and [Claims].

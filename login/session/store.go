@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/internal/wait"
-
 	"github.com/cespare/xxhash/v2"
 	"golang.org/x/sync/singleflight"
+
+	"sluice/internal/wait"
 )
 
 // Limits of a store.

@@ -13,10 +13,9 @@ import (
 	"slices"
 	"time"
 
-	"sluice/node/member"
-
 	"sluice/cluster"
 	"sluice/cluster/query"
+	"sluice/node/member"
 	"sluice/store"
 	"sluice/telemetry/usage"
 )

@@ -19,9 +19,9 @@ import (
 	"strings"
 	"time"
 
-	"sluice/internal/must"
-
 	"github.com/mholt/acmez/v3/acme"
+
+	"sluice/internal/must"
 )
 
 // authority issues certificates. The jobs of the leader call it, several at a time.

@@ -7,10 +7,9 @@ import (
 	"os"
 	"strings"
 
-	"sluice/internal/must"
-
 	"golang.org/x/sys/unix"
 
+	"sluice/internal/must"
 	"sluice/telemetry"
 )
 

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"sync"
 
-	"sluice/internal/must"
-
 	"cel.dev/cel-go/checker"
 	"cel.dev/cel-go/common/containers"
 	"cel.dev/cel-go/common/decls"
@@ -16,6 +14,8 @@ import (
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/interpreter"
 	"cel.dev/cel-go/parser"
+
+	"sluice/internal/must"
 )
 
 // language is standard CEL with the variables of an [Input], and split and lowerAscii of the extension for strings.

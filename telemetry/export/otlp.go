@@ -13,14 +13,13 @@ import (
 	"strings"
 
 	"github.com/tidwall/gjson"
-
-	"sluice/internal/must"
-
 	common "go.opentelemetry.io/proto/otlp/common/v1"
 	logs "go.opentelemetry.io/proto/otlp/logs/v1"
 	resource "go.opentelemetry.io/proto/otlp/resource/v1"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
+
+	"sluice/internal/must"
 )
 
 // NewOTLP pushes log records to a collector. The line is the record's body, its fields are attributes.

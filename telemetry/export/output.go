@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"sluice/internal/wait"
-
 	"sluice/telemetry"
 )
 

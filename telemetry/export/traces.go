@@ -4,7 +4,6 @@ import (
 	"encoding/hex"
 
 	"github.com/tidwall/gjson"
-
 	common "go.opentelemetry.io/proto/otlp/common/v1"
 	trace "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"

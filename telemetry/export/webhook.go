@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"sluice/internal/must"
-
 	"sluice/internal/webhook"
 )
 

@@ -27,10 +27,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/telemetry/segment"
-
 	"sluice/telemetry"
 	"sluice/telemetry/redact"
+	"sluice/telemetry/segment"
 )
 
 // MaxFor is the longest lifetime of a rule.

@@ -7,9 +7,9 @@ import (
 	"math"
 	"strconv"
 
-	"sluice/internal/fields"
-
 	"github.com/cespare/xxhash/v2"
+
+	"sluice/internal/fields"
 )
 
 // BlockSize is the approximate size of a block's lines in bytes.

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"sluice/internal/must"
-
 	"github.com/klauspost/compress/zstd"
+
+	"sluice/internal/must"
 )
 
 // Result has the statistics of a search and the cursor for the next page.

@@ -7,10 +7,10 @@ import (
 	"math"
 	"slices"
 
+	"github.com/klauspost/compress/zstd"
+
 	"sluice/internal/must"
 	"sluice/internal/wait"
-
-	"github.com/klauspost/compress/zstd"
 )
 
 // Write compresses the lines of src into dst and returns the encoded index.

@@ -6,9 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"sluice/telemetry"
-
 	"sluice/internal/pemtext"
+	"sluice/telemetry"
 )
 
 // bundle follows files with authorities and revocation lists. While their content cannot be used, what was made of the

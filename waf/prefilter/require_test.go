@@ -8,9 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"rsc.io/binaryregexp"
-
 	coreruleset "github.com/corazawaf/coraza-coreruleset/v4"
+	"rsc.io/binaryregexp"
 
 	"sluice/waf/seclang"
 )

@@ -4,10 +4,10 @@ import (
 	"strings"
 	_ "unsafe" // for go:linkname
 
-	"sluice/internal/must"
-
 	_ "github.com/corazawaf/coraza/v3/experimental/plugins" // links the transformations
 	"github.com/corazawaf/coraza/v3/experimental/plugins/plugintypes"
+
+	"sluice/internal/must"
 )
 
 // trait is a property of a text that decides whether a transformation can change it.

@@ -6,9 +6,9 @@ import (
 	"hash/maphash"
 	"slices"
 
-	"sluice/internal/must"
-
 	"golang.org/x/net/http2/hpack"
+
+	"sluice/internal/must"
 )
 
 // decoder decodes header blocks (RFC 7541). Unlike that of x/net it makes no string of a value, because its caller
