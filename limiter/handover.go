@@ -115,7 +115,7 @@ func (c *leaseClient) returnAll() (state [][]byte) {
 		step = func(n *lease.Node) {
 			if done = n.Flushed() || time.Now().After(end); done {
 				c.paused.Store(true)
-				n.ExportState(c.now(), true, func(part []byte) { state = append(state, part) })
+				n.ExportState(c.now(), func(part []byte) { state = append(state, part) })
 			}
 		}
 	}

@@ -49,20 +49,16 @@ const chunkSize = 256 << 10
 
 var errState = errors.New("limiter: what the predecessor left cannot be read")
 
-// ExportState calls leave with the state for the successor's ImportState, in parts and in order. sameClock
-// says that Instant.MonoNS is the same in the successor.
+// ExportState calls leave with the state for the successor's ImportState, in parts and in order. Instant.MonoNS
+// must be the same in the successor.
 //
 // The node must not be used afterwards, unless the successor has failed. The successor would not know what it
 // does.
-func (n *Node) ExportState(now Instant, sameClock bool, leave func(part []byte)) {
+func (n *Node) ExportState(now Instant, leave func(part []byte)) {
 	if !n.mayVote || n.epoch == 0 || !n.knowsTerm() {
 		return
 	}
 	term := (&Message{Kind: MsgTerm, Term: &n.term}).Append(nil)
-	if !sameClock {
-		leave(term)
-		return
-	}
 	transferred := n.transfer.done()
 	for _, l := range n.leases.list {
 		transferred = n.exportLease(now, l) && transferred

@@ -36,7 +36,7 @@ func owningNode() *Node {
 }
 
 func exported(n *Node) (parts [][]byte) {
-	n.ExportState(Instant{MonoNS: int64(time.Hour)}, true, func(p []byte) { parts = append(parts, p) })
+	n.ExportState(Instant{MonoNS: int64(time.Hour)}, func(p []byte) { parts = append(parts, p) })
 	return parts
 }
 

@@ -37,7 +37,7 @@ func (n *node) upgrade() {
 		n.name = lease.Member(uint64(n.id+1)<<32 | uint64(n.nonce))
 		n.buckets = map[int]*bucket{}
 		n.node = n.newNode()
-		before.ExportState(n.clock(), true, func(part []byte) {
+		before.ExportState(n.clock(), func(part []byte) {
 			if err := n.node.ImportState(part); err != nil {
 				panic("BUG: " + err.Error())
 			}
