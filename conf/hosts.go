@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"net/netip"
 	"net/url"
 	"reflect"
 	"slices"
@@ -28,6 +29,17 @@ func (h Hosts) String() string { return strings.Join(h, ",") }
 
 // First returns the first name, or "" for any host.
 func (h Hosts) First() string { return OrAny(h)[0] }
+
+// CanonicalHost returns the one spelling of a route's host: "" for any, and an IPv6 address without brackets.
+func CanonicalHost(pattern string) string {
+	if address, err := netip.ParseAddr(strings.Trim(pattern, "[]")); err == nil {
+		return address.String()
+	}
+	if pattern == "*" {
+		return ""
+	}
+	return strings.ToLower(pattern)
+}
 
 // HostCovers reports whether a pattern matches every name that host does. "" stands for any.
 func HostCovers(pattern, host string) bool {

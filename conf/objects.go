@@ -40,6 +40,22 @@ func (d *Document) With(o *Objects) *Document {
 	return &all
 }
 
+// CheckConditions returns what is wrong with the hosts, the path or the methods of a route that is not from a file.
+func (r *Route) CheckConditions() error {
+	var first error
+	check := func(syntax func(string) *valueError, texts ...string) {
+		for _, text := range texts {
+			if err := syntax(text); err != nil && first == nil {
+				first = wrongText(text, err.Message, err.Hint)
+			}
+		}
+	}
+	check(hostPattern, r.Hosts...)
+	check(routePath, r.Path)
+	check(methodName, r.Methods...)
+	return first
+}
+
 // GatewayPort is one port of a Gateway. It serves only the routes that are attached to its listeners.
 type GatewayPort struct {
 	Port   int               // to which clients connect; the Service maps it to the listener's address

@@ -93,7 +93,7 @@ func shareHost(a, b Hosts) bool {
 // shareMethod reports whether other has one of the methods that are meant. One that is not standard may mean any.
 func shareMethod(meant, other []string) bool {
 	return len(meant) == 0 || len(other) == 0 || slices.ContainsFunc(meant, func(m string) bool {
-		return slices.Contains(other, m) || !slices.Contains(StandardMethods, m)
+		return slices.Contains(other, m) || !slices.Contains(standardMethods, m)
 	})
 }
 

@@ -108,14 +108,26 @@ func fieldValue(s string) bool {
 
 // The limits of a path pattern.
 const (
-	MaxSegments = 64  // bounds the depth of the router's trees, and with it the recursion
+	maxSegments = 64  // bounds the depth of the router's trees, and with it the recursion
 	MaxSegment  = 256 // bytes of a literal segment, so that the router can decode a request's on the stack
-	MaxParams   = 16  // parameters; for the router, a closing * is one of them
+	maxParams   = 16  // a closing * is one of them
 )
 
 var regexpClass = regexp.MustCompile(`\\[dws.]`)
 
-// pathPattern checks the path of a route: /exact, /prefix/* or with {segments}.
+// encodedControl matches the escape of a control character.
+var encodedControl = regexp.MustCompile(`%([01].|7[fF])`)
+
+// routePath checks the path of a route. Unlike a path for a service, it has no encoded control character.
+func routePath(path string) *valueError {
+	err := pathPattern(path)
+	if err == nil && encodedControl.MatchString(path) {
+		return &valueError{"holds an encoded control character", "remove it, or write {name} for its segment"}
+	}
+	return err
+}
+
+// pathPattern checks a path: /exact, /prefix/* or with {segments}.
 func pathPattern(path string) *valueError {
 	const patterns = "write /exact, /prefix/* for everything below, or {name} for one segment"
 	switch {
@@ -132,8 +144,8 @@ func pathPattern(path string) *valueError {
 	}
 	names := map[string]bool{}
 	segments := strings.Split(path[1:], "/")
-	if len(segments) > MaxSegments {
-		return &valueError{fmt.Sprintf("has more than %d segments", MaxSegments),
+	if len(segments) > maxSegments {
+		return &valueError{fmt.Sprintf("has more than %d segments", maxSegments),
 			"write /prefix/* for everything below"}
 	}
 	for i, s := range segments {
@@ -142,6 +154,7 @@ func pathPattern(path string) *valueError {
 		case s == "" && !last:
 			return &valueError{"has an empty segment", "write one slash instead of two"}
 		case s == "*" && last:
+			names[s] = true
 		case strings.Contains(s, "*"):
 			return &valueError{"has a * that is not its last segment",
 				"write /prefix/* for everything below, or {name} for one segment"}
@@ -157,10 +170,7 @@ func pathPattern(path string) *valueError {
 			if names[name] {
 				return &valueError{"names a segment twice", "give each segment its own name"}
 			}
-			if names[name] = true; len(names) > MaxParams {
-				return &valueError{fmt.Sprintf("has more than %d {segments}", MaxParams),
-					"write /prefix/* for everything below"}
-			}
+			names[name] = true
 		case strings.ContainsAny(s, "{}"):
 			return &valueError{"has braces that are not a whole segment", "write /{name}/ between two slashes"}
 		default:
@@ -172,6 +182,9 @@ func pathPattern(path string) *valueError {
 				return &valueError{fmt.Sprintf("has a segment longer than %d bytes", MaxSegment), "shorten it"}
 			}
 		}
+	}
+	if len(names) > maxParams {
+		return &valueError{fmt.Sprintf("has more than %d {segments}", maxParams), "write /prefix/* for everything below"}
 	}
 	return nil
 }
@@ -205,6 +218,17 @@ func hostPattern(host string) *valueError {
 		return &valueError{"is not a host name", "write it as api.example.com or *.example.com"}
 	case strings.ToLower(host) != host:
 		return &valueError{"has capital letters", "write it in small letters"}
+	}
+	return nil
+}
+
+// methodName checks a method. Its case matters (RFC 9110 §9.1).
+func methodName(m string) *valueError {
+	switch upper := strings.ToUpper(m); {
+	case !token(m):
+		return &valueError{"is not a method", "write a method, such as GET"}
+	case upper != m && slices.Contains(standardMethods, upper):
+		return &valueError{"is not the method " + upper + ": case counts", "write " + upper}
 	}
 	return nil
 }

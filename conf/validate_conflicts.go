@@ -1,6 +1,7 @@
 package conf
 
 import (
+	"fmt"
 	"net/textproto"
 	"slices"
 	"strings"
@@ -55,10 +56,10 @@ func (v *validator) sameRequests() {
 		}
 		rival, dissent := -1, -1
 		var requests []request
-		path, headers := PathShape(rt.Path), headerShape(rt.Headers)
+		path, headers := fmt.Sprintf("%#v", SplitPath(rt.Path)), headerShape(rt.Headers)
 		for _, host := range OrAny(rt.Hosts) {
 			for _, method := range OrAny(rt.Methods) {
-				requests = append(requests, request{routeHost(host), path, headers, method})
+				requests = append(requests, request{CanonicalHost(host), path, headers, method})
 			}
 		}
 		for _, r := range requests {
@@ -102,24 +103,6 @@ func OrAny(words []string) []string {
 		return []string{""}
 	}
 	return words
-}
-
-func routeHost(host string) string {
-	if host == "*" {
-		return ""
-	}
-	return strings.ToLower(host)
-}
-
-// PathShape returns path without the names of its parameters, so that equal results match the same paths.
-func PathShape(path string) string {
-	segments := strings.Split(path, "/")
-	for i, s := range segments {
-		if strings.HasPrefix(s, "{") {
-			segments[i] = "{}"
-		}
-	}
-	return strings.Join(segments, "/")
 }
 
 func headerShape(headers map[string]string) string {

@@ -28,7 +28,7 @@ func (v *validator) misreadRoutes() {
 		for _, d := range v.doubts(at, rt, index) {
 			open := index.moreOpen(rt, cmp.Or(d.request, samplePath(rt.Path)))
 			switch {
-			case open >= 0 && d.same != "" && pathPattern(d.same) == nil && !protectsMore(&v.doc.Routes[open], rt):
+			case open >= 0 && d.same != "" && routePath(d.same) == nil && !protectsMore(&v.doc.Routes[open], rt):
 				v.warnf(d.at, d.hint, "%s has the syntax of another router; it is read as a parameter, "+
 					"because otherwise %s would serve these requests without this route's protection",
 					v.quote(d.at, rt.Path), v.routeAt(open, d.at))

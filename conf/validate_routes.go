@@ -88,7 +88,7 @@ func (v *validator) unreachable() {
 // match checks the conditions of a route.
 func (v *validator) match(path string, rt *Route) {
 	if rt.Path != "" {
-		v.syntax(path+".path", rt.Path, pathPattern(rt.Path))
+		v.syntax(path+".path", rt.Path, routePath(rt.Path))
 	}
 	for at, host := range v.texts(path+".host", rt.Hosts) {
 		v.syntax(at, host, hostPattern(host))
@@ -118,8 +118,8 @@ func (v *validator) headerConditions(path string, headers map[string]string) {
 	}
 }
 
-// StandardMethods are those that a route may not spell in another case.
-var StandardMethods = []string{
+// standardMethods are those that a route may not spell in another case.
+var standardMethods = []string{
 	http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch,
 	http.MethodDelete, http.MethodOptions, http.MethodTrace, http.MethodConnect,
 }
@@ -132,17 +132,12 @@ func (v *validator) methods(path string, methods []string) {
 	v.unique(path, methods, same)
 }
 
-// method checks a method. Its case matters (RFC 9110 §9.1).
 func (v *validator) method(at, m string) {
-	switch upper := strings.ToUpper(m); {
-	case !token(m):
-		v.invalid(at, m, "is not a method", "write a method, such as GET")
-	case m == "*":
+	v.syntax(at, m, methodName(m))
+	if m == "*" {
 		v.errorf(at, "remove methods: without it every method matches", "* is not a method")
-	case upper != m && slices.Contains(StandardMethods, upper):
-		v.errorf(at, "write "+upper, "%s is not the method %s: case counts", v.quote(at, m), upper)
-	case !slices.Contains(StandardMethods, upper):
-		if s := suggest(m, StandardMethods); s != "" {
+	} else if !slices.Contains(standardMethods, m) {
+		if s := suggest(m, standardMethods); s != "" {
 			v.warnf(at, "did you mean "+s+"?", "%s is not a standard method", v.quote(at, m))
 		}
 	}

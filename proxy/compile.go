@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -201,32 +200,10 @@ func (c *compiler) services() {
 }
 
 func (c *compiler) routes() {
-	specs := make([]router.Spec, len(c.doc.Routes))
 	for i := range c.doc.Routes {
-		r := &c.doc.Routes[i]
-		specs[i] = router.Spec{Path: r.Path, Methods: r.Methods, Headers: r.Headers, Tenants: r.Tenants, Tiers: r.Tiers}
-		specs[i].Rule = r.Rule
-		if len(r.Hosts) > 0 {
-			specs[i].Host, specs[i].Aliases = r.Hosts[0], r.Hosts[1:]
-		}
-		c.out.routes = append(c.out.routes, c.routeOrClosed(i, r))
+		c.out.routes = append(c.out.routes, c.routeOrClosed(i, &c.doc.Routes[i]))
 	}
-	compiled, err := router.Compile(specs)
-	c.out.router = compiled
-	c.routeFaults(err)
-}
-
-// routeFaults reports each fault that the router has found, at its place.
-func (c *compiler) routeFaults(err error) {
-	if joined, ok := err.(interface{ Unwrap() []error }); ok {
-		for _, err := range joined.Unwrap() {
-			c.routeFaults(err)
-		}
-	} else if spec, ok := errors.AsType[*router.SpecError](err); ok {
-		c.fault(strings.TrimSuffix(fmt.Sprintf("routes[%d].%s", spec.Index, spec.Field), "."), spec.Err)
-	} else {
-		c.fault("routes", err)
-	}
+	c.out.router = router.Compile(c.doc.Routes)
 }
 
 func (c *compiler) route(i int, r *conf.Route) *route {

@@ -3,7 +3,6 @@ package proxy
 import (
 	"cmp"
 	"net/http"
-	"slices"
 	"time"
 
 	"sluice/auth"
@@ -68,12 +67,7 @@ func (g *Gateway) FindRoute(q *RouteQuery) RouteResult {
 	out.Tier = req.tierName()
 	tenant, tier := req.provenTenant()
 	for _, i := range snap.router.Order(q.Host, method) {
-		misses := snap.router.FailedConditions(i, q.Host, path, method, q.Header, tenant, tier)
-		for _, more := range snap.router.FailedRule(i, path, q.Header, &req.match) {
-			if !slices.Contains(misses, more) {
-				misses = append(misses, more)
-			}
-		}
+		misses := snap.router.FailedConditions(i, q.Host, path, method, q.Header, &req.match, tenant, tier)
 		out.Verdicts = append(out.Verdicts, RouteCheck{i, misses})
 	}
 	switch outcome {

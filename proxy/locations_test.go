@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/conf"
 	"sluice/proxy/router"
 	"sluice/proxy/upstream"
 )
@@ -13,10 +14,7 @@ import (
 // The cases with the upstream's own address are what nginx 1.22 answers with proxy_pass and without
 // proxy_redirect.
 func TestRedirectsOfAServiceLeadBackToIt(t *testing.T) {
-	r, err := router.Compile([]router.Spec{{Path: "/api/*"}, {Path: "/login"}, {Path: "/api/items/export"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	r := router.Compile([]conf.Route{{Path: "/api/*"}, {Path: "/login"}, {Path: "/api/items/export"}})
 	for _, tt := range []struct {
 		what            string
 		strip, upstream string // the upstream's URL

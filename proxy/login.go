@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sluice/auth"
+	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/internal/problem"
 	"sluice/login"
@@ -53,13 +54,11 @@ func (c *compiler) compileLogins(o auth.Options) {
 				}
 			}
 		}
-		var specs []router.Spec
+		var everywhere []conf.Route
 		for host := range hosts {
-			specs = append(specs, router.Spec{Host: host, Path: "/*"})
+			everywhere = append(everywhere, conf.Route{Hosts: conf.OneHost(host), Path: "/*"})
 		}
-		if app.hosts, err = router.Compile(specs); err != nil {
-			continue // the route with that host has the fault
-		}
+		app.hosts = router.Compile(everywhere)
 		if hosts[""] { // after those that name their hosts
 			c.out.logins = append(c.out.logins, app)
 		} else {

@@ -36,10 +36,7 @@ func (c *compiler) splits(path string, list []conf.Split) (out []split) {
 	rest := 1.0
 	for i, s := range list {
 		at := fmt.Sprintf("%s.split[%d]", path, i)
-		one := split{service: c.serviceNamed(at+".service", s.Service)}
-		headers, err := router.ParseHeaders(s.Headers)
-		c.fault(at+".headers", err)
-		one.headers = headers
+		one := split{service: c.serviceNamed(at+".service", s.Service), headers: router.CompileHeaders(s.Headers)}
 		one.byHead = fmt.Sprintf("split[%d] names a header of the request", i)
 		one.byShare = fmt.Sprintf("split[%d] has %v of the callers, this one included", i, s.Weight)
 		if s.Weight > 0 && rest > 0 {

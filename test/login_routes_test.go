@@ -34,6 +34,7 @@ routes:
   - {path: /public/*, service: app, auth: none}
   - {path: /maybe/*, strip: /maybe, service: app, auth: optional}
   - {path: /admin/*, service: app, require: [admin]}
+  - {host: "*", path: /anywhere/*, service: app} # any host in its other spelling
   - {name: staff, host: staff.example, path: /*, service: app}
 logs: {access: {file: "{{.Dir}}/access.log"}, payload: {sample: 100%, until: "{{.Until}}"}}
 `

@@ -38,24 +38,13 @@ func fate(t *testing.T, text, request string) string {
 	if err := problems.Err(); err != nil {
 		t.Fatal(err)
 	}
-	var specs []router.Spec
-	var routes []conf.Route
-	for _, r := range doc.Routes {
-		for i := range max(len(r.Hosts), 1) {
-			specs = append(specs, router.Spec{Host: r.Hosts[min(i, len(r.Hosts)):].First(), Path: r.Path, Methods: r.Methods, Headers: r.Headers})
-			routes = append(routes, r)
-		}
-	}
-	all, err := router.Compile(specs)
-	if err != nil {
-		t.Fatal(err)
-	}
+	all := router.Compile(doc.Routes)
 	host, path, _ := strings.Cut(request, "/")
 	var m router.Match
 	if all.Match(host, "/"+path, "GET", http.Header{}, &m) != router.Found {
 		return "404"
 	}
-	r, prefix := routes[m.Candidates()[0]], ""
+	r, prefix := doc.Routes[m.Candidates()[0]], ""
 	if r.HTTPSOnly || !slices.ContainsFunc(doc.Listeners, func(l conf.Listener) bool { return l.Redirect == "" && l.TLS == nil }) {
 		prefix = "https "
 	}

@@ -12,12 +12,15 @@ import (
 	"testing"
 	"unicode/utf16"
 
+	"go.yaml.in/yaml/v3"
+
 	"sluice/conf"
 	"sluice/conf/draft"
 	"sluice/conf/draft/kong"
 	"sluice/conf/draft/nginx"
 	"sluice/conf/draft/openapi"
 	"sluice/conf/draft/traefik"
+	"sluice/internal/must"
 	"sluice/proxy/router"
 )
 
@@ -469,7 +472,7 @@ func TestArrange(t *testing.T) {
 	one := func(of ...string) string { return of[random.IntN(len(of))] }
 	for range 500 {
 		var elements []*draft.Element[conf.Route]
-		var first []router.Spec
+		var first []conf.Route
 		for i := range 2 + random.IntN(4) {
 			e := &draft.Element[conf.Route]{Value: conf.Route{Hosts: conf.OneHost(one("", "", "a.x", "*.x")), Path: one("/*", "/a/*", "/a", "/{p}", "/{p}/b", "/a/b/*", "/{p}/*"), Name: strconv.Itoa(i)}}
 			if random.IntN(4) == 0 {
@@ -479,17 +482,22 @@ func TestArrange(t *testing.T) {
 				e.Value.Headers = map[string]string{one("X-A", "X-B"): one("1", "*")}
 			}
 			elements = append(elements, e)
-			first = append(first, spec(e))
+			first = append(first, e.Value)
 		}
 		arranged, _ := draft.Arrange(elements)
-		var specs []router.Spec
+		var specs []conf.Route
 		for _, e := range arranged {
-			specs = append(specs, spec(e))
+			specs = append(specs, e.Value)
 		}
-		chosen, err := router.Compile(specs)
-		if err != nil {
-			t.Fatalf("%v, from %v", err, first)
+		var file conf.Document
+		for _, r := range specs {
+			r.Name, r.Respond = "", &conf.Respond{Status: 204}
+			file.Routes = append(file.Routes, r)
 		}
+		if _, problems := conf.LoadText("f", must.Get(yaml.Marshal(conf.Part(file))), nil); problems.Err() != nil {
+			t.Fatalf("%v, from %v", problems.Err(), first)
+		}
+		chosen := router.Compile(specs)
 		for range 20 {
 			host, path, method := one("a.x", "b.x", "other"), one("/", "/a", "/a/b", "/c", "/c/b", "/a/b/c"), one("GET", "PUT", "POST")
 			h := http.Header{}
@@ -500,11 +508,7 @@ func TestArrange(t *testing.T) {
 			}
 			want := ""
 			for i, s := range first {
-				single, err := router.Compile([]router.Spec{s})
-				if err != nil {
-					t.Fatal(err)
-				}
-				if single.Match(host, path, method, h, new(router.Match)) == router.Found {
+				if router.Compile([]conf.Route{s}).Match(host, path, method, h, new(router.Match)) == router.Found {
 					want = strconv.Itoa(i)
 					break
 				}
@@ -519,10 +523,6 @@ func TestArrange(t *testing.T) {
 			}
 		}
 	}
-}
-
-func spec(e *draft.Element[conf.Route]) router.Spec {
-	return router.Spec{Host: e.Value.Hosts.First(), Path: e.Value.Path, Methods: e.Value.Methods, Headers: e.Value.Headers}
 }
 
 func TestOpenAPI(t *testing.T) {

@@ -117,28 +117,8 @@ func MeetPaths(a, b string) (string, bool) {
 func specific(a, b *conf.Route) int {
 	return cmp.Or(
 		cmp.Compare(conf.HostPrecision(b.Hosts.First()), conf.HostPrecision(a.Hosts.First())),
-		specificPath(a.Path, b.Path),
+		conf.SplitPath(a.Path).Compare(conf.SplitPath(b.Path)),
 		cmp.Compare(len(b.Headers), len(a.Headers)),
 		cmp.Compare(min(len(b.Methods), 1), min(len(a.Methods), 1)),
 	)
-}
-
-func specificPath(a, b string) int {
-	as, bs := strings.Split(a, "/"), strings.Split(b, "/")
-	rank := func(parts []string, i int) int {
-		switch {
-		case i == len(parts):
-			return 0
-		case parts[i] == "*":
-			return 3
-		case strings.HasPrefix(parts[i], "{"):
-			return 2
-		}
-		return 1
-	}
-	for i := 0; ; i++ {
-		if c := rank(as, i) - rank(bs, i); c != 0 || i == len(as) || i == len(bs) {
-			return c
-		}
-	}
 }

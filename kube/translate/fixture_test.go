@@ -189,17 +189,12 @@ func (c *cluster) wantStatus(name, want string) {
 // route returns the route for a request such as "GET example.com/path?query" at port 80 of the oldest Gateway, or nil.
 func (c *cluster) route(request string, header ...string) *conf.Route {
 	c.t.Helper()
-	specs := make([]router.Spec, len(c.Objects.Routes))
-	for i, r := range c.Objects.Routes {
-		specs[i] = router.Spec{Path: r.Path, Methods: r.Methods, Rule: r.Rule}
-		if len(r.Hosts) > 0 {
-			specs[i].Host, specs[i].Aliases = r.Hosts[0], r.Hosts[1:]
+	for _, r := range c.Objects.Routes {
+		if err := r.CheckConditions(); err != nil {
+			c.t.Fatal(err)
 		}
 	}
-	all, err := router.Compile(specs)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	all := router.Compile(c.Objects.Routes)
 	method, target, _ := strings.Cut(request, " ")
 	u, _ := url.Parse("http://" + target)
 	var scopes router.Hosts[string]

@@ -11,7 +11,6 @@ import (
 
 	"sluice/conf"
 	"sluice/kube/object"
-	"sluice/proxy/router"
 )
 
 // literalPath escapes what a pattern of the router would not take literally.
@@ -50,9 +49,7 @@ func (t *translation) match(out *conf.Route, m *object.Match) (err error) {
 	if out.Rule.Query, err = t.matchers(m.QueryParams, func(name string) string { return name }); err != nil {
 		return err
 	}
-	return router.Check(&router.Spec{
-		Aliases: out.Hosts, Path: out.Path, Methods: out.Methods, Tenants: out.Tenants, Tiers: out.Tiers,
-	})
+	return out.CheckConditions()
 }
 
 // grpcPath returns the condition on the path /service/method.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/conf"
 	"sluice/wire/h1"
 )
 
@@ -165,8 +166,8 @@ var readings = [...]func(path string) string{
 // service reads it.
 func (r *Router) hasParameterPattern(m *Match) bool {
 	return slices.ContainsFunc(m.candidates, func(i int) bool {
-		return slices.ContainsFunc(r.routes[i].path.segments, func(s segment) bool {
-			return !s.param && strings.Contains(s.text, ";")
+		return slices.ContainsFunc(r.routes[i].path.Segments, func(s conf.Segment) bool {
+			return strings.Contains(s.Text, ";")
 		})
 	})
 }

@@ -4,10 +4,12 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"sluice/conf"
 )
 
 func TestAMethodIsMatchedAsServicesReadIt(t *testing.T) {
-	r := mustCompile(t, []Spec{{Path: "/*"}, {Path: "/x", Methods: []string{"DELETE", "baseline-control"}}})
+	r := Compile([]conf.Route{{Path: "/*"}, {Path: "/x", Methods: []string{"DELETE", "baseline-control"}}})
 	for came, want := range map[string]string{
 		"GET": "GET", "delete": "DELETE", "Patch": "PATCH", "purge": "PURGE", "M-SEARCH": "M-SEARCH",
 		"baseline-control": "baseline-control", // a route names this spelling
@@ -21,7 +23,7 @@ func TestAMethodIsMatchedAsServicesReadIt(t *testing.T) {
 
 // A request that services can read in two ways passes only if both lead to the same routes.
 func TestARequestThatOtherRoutesCouldAnswerIsAmbiguous(t *testing.T) {
-	r := mustCompile(t, []Spec{
+	r := Compile([]conf.Route{
 		{Path: "/api/*"},
 		{Path: "/api/admin/*"},
 		{Path: "/api/orgs/{org}/*"},
@@ -79,7 +81,7 @@ func TestARequestThatOtherRoutesCouldAnswerIsAmbiguous(t *testing.T) {
 }
 
 func TestEverySpellingOfAnAddressIsTheSameHost(t *testing.T) {
-	r := mustCompile(t, []Spec{{Path: "/*"}, {Host: "[::1]", Path: "/*"}})
+	r := Compile([]conf.Route{{Path: "/*"}, {Hosts: conf.Hosts{"[::1]"}, Path: "/*"}})
 	for host, want := range map[string]string{"[::1]": "1", "[0:0::1]:80": "1", "[0000:0000:0000:0000:0000:0000:0000:0001]": "1", "[::2]": "0"} {
 		if got := match(r, host, "/x", "GET", nil); got != want {
 			t.Errorf("%s goes to %s, want %s", host, got, want)

@@ -5,31 +5,32 @@ import (
 	"net/http"
 	"testing"
 
+	"sluice/conf"
 	"sluice/internal/testkit/race"
 )
 
 // testRoutes returns routes like those of a platform with many services: mostly a version, a service and a
 // resource, some with parameters, a few by host, header or method.
-func testRoutes(n int) []Spec {
-	specs := []Spec{{Path: "/*"}}
+func testRoutes(n int) []conf.Route {
+	specs := []conf.Route{{Path: "/*"}}
 	for i := 1; len(specs) < n; i++ {
 		service := fmt.Sprintf("/api/v1/service-%d", i/4)
 		switch i % 4 {
 		case 0:
-			specs = append(specs, Spec{Path: service + "/*"})
+			specs = append(specs, conf.Route{Path: service + "/*"})
 		case 1:
-			specs = append(specs, Spec{Path: service + "/orgs/{org}/items/*", Methods: []string{"GET", "POST"}})
+			specs = append(specs, conf.Route{Path: service + "/orgs/{org}/items/*", Methods: []string{"GET", "POST"}})
 		case 2:
-			specs = append(specs, Spec{Path: service + "/export", Methods: []string{"GET"}})
+			specs = append(specs, conf.Route{Path: service + "/export", Methods: []string{"GET"}})
 		case 3:
-			specs = append(specs, Spec{Host: fmt.Sprintf("tenant-%d.example.com", i), Path: "/api/*"})
+			specs = append(specs, conf.Route{Hosts: conf.Hosts{fmt.Sprintf("tenant-%d.example.com", i)}, Path: "/api/*"})
 		}
 	}
 	return specs
 }
 
 func benchmarkMatch(b *testing.B, n int, host, path string) {
-	r := mustCompile(b, testRoutes(n))
+	r := Compile(testRoutes(n))
 	h := http.Header{"Accept": {"*/*"}}
 	var m Match
 	b.ReportAllocs()
@@ -101,10 +102,10 @@ func TestInvariant3_MatchDoesNotAllocate(t *testing.T) {
 		return // the race detector allocates
 	}
 	specs := append(testRoutes(1000),
-		Spec{Path: "/x/*", Tenants: []string{"acme"}}, Spec{Path: "/x/*", Tiers: []string{"premium"}}, Spec{Path: "/x/{a}/{b}"},
-		Spec{Path: "/only", Host: "h", Methods: []string{"POST"}}, Spec{Path: "/y", Headers: map[string]string{"X": "1"}})
+		conf.Route{Path: "/x/*", Tenants: []string{"acme"}}, conf.Route{Path: "/x/*", Tiers: []string{"premium"}}, conf.Route{Path: "/x/{a}/{b}"},
+		conf.Route{Path: "/only", Hosts: conf.Hosts{"h"}, Methods: []string{"POST"}}, conf.Route{Path: "/y", Headers: map[string]string{"X": "1"}})
 	specs[0].Methods = []string{"GET"}
-	r := mustCompile(t, specs)
+	r := Compile(specs)
 	h := http.Header{"X": {"1"}}
 	var m Match
 	for _, q := range []struct{ host, path, method string }{

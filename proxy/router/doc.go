@@ -1,7 +1,7 @@
 // Package router finds the route of a request. Host, path, method and header select the candidates, the routes
 // that could answer. Tenant and tier select one of them when the caller is known.
 //
-//	specs ──Compile──► Router (immutable)
+//	routes ──Compile──► Router (immutable)
 //
 //	host "api.example.com:443"          path /orgs/7/items/3
 //	  │                                   │
@@ -37,8 +37,8 @@
 //  3. the larger number of headers
 //  4. method: named, then GET in place of HEAD, then any
 //  5. tenants and tiers, tenants alone, tiers alone, neither
-//  6. the order of definition. It only decides between routes with different headers, because Compile refuses two
-//     routes that no request could tell apart.
+//  6. the order of definition. It only decides between routes with different headers, because package conf refuses
+//     two routes that no request could tell apart.
 //
 // # Scopes
 //
@@ -84,7 +84,7 @@
 //
 // # What it does not do
 //
-// It does not redirect (for example to add a slash), or check that a Host is well formed.
+// It does not redirect (for example to add a slash), or check that a Host is well formed. Package conf checks routes.
 // It does not answer requests either: 404, 405 and OPTIONS are up to the caller.
 //
 // # Sources

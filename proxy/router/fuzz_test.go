@@ -2,13 +2,14 @@ package router
 
 import (
 	"cmp"
-	"errors"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 	"testing"
+
+	"sluice/conf"
 )
 
 // The oracle scans all routes by the rules of the package documentation. It shares no code with the router, and is
@@ -82,11 +83,11 @@ func oracleHeaders(want map[string]string, h http.Header) bool {
 	return true
 }
 
-func oracleAudience(s *Spec) int {
+func oracleAudience(s *conf.Route) int {
 	return 2*min(1, len(s.Tenants)) + min(1, len(s.Tiers))
 }
 
-func oracleServes(s *Spec, tenant, tier string) bool {
+func oracleServes(s *conf.Route, tenant, tier string) bool {
 	return (len(s.Tenants) == 0 || slices.Contains(s.Tenants, tenant)) && (len(s.Tiers) == 0 || slices.Contains(s.Tiers, tier))
 }
 
@@ -96,11 +97,11 @@ type request struct {
 }
 
 // oracle returns the routes that match for any caller, best first.
-func oracle(specs []Spec, q request) []int {
+func oracle(specs []conf.Route, q request) []int {
 	var found []int
 	for i := range specs {
 		s := &specs[i]
-		if oracleHost(s.Host, q.host) > 0 && oraclePath(s.Path, q.path) != "" &&
+		if oracleHost(s.Hosts.First(), q.host) > 0 && oraclePath(s.Path, q.path) != "" &&
 			oracleMethod(s.Methods, q.method) > 0 && oracleHeaders(s.Headers, q.header) {
 			found = append(found, i)
 		}
@@ -108,7 +109,7 @@ func oracle(specs []Spec, q request) []int {
 	slices.SortFunc(found, func(i, j int) int {
 		a, b := &specs[i], &specs[j]
 		return cmp.Or(
-			cmp.Compare(oracleHost(b.Host, q.host), oracleHost(a.Host, q.host)),
+			cmp.Compare(oracleHost(b.Hosts.First(), q.host), oracleHost(a.Hosts.First(), q.host)),
 			cmp.Compare(oraclePath(a.Path, q.path), oraclePath(b.Path, q.path)),
 			cmp.Compare(len(b.Headers), len(a.Headers)),
 			cmp.Compare(oracleMethod(b.Methods, q.method), oracleMethod(a.Methods, q.method)),
@@ -134,16 +135,16 @@ func (g generator) subset(from ...string) []string {
 	return s
 }
 
-func (g generator) spec() Spec {
+func (g generator) spec() conf.Route {
 	var path strings.Builder
 	names := []string{"{x}", "{y}", "{z}", "{w}"}
 	for i := range g.IntN(4) {
 		path.WriteString("/" + pick(g, "a", "b", "@", "c%C3%A9", names[i]))
 	}
 	path.WriteString(pick(g, "/*", "/", "/a", "/{end}"))
-	s := Spec{
-		Host: pick(g, "", "", "", "a.com", "b.a.com", "*.a.com", "*.b.a.com"),
-		Path: path.String(),
+	s := conf.Route{
+		Hosts: conf.OneHost(pick(g, "", "", "", "a.com", "b.a.com", "*.a.com", "*.b.a.com")),
+		Path:  path.String(),
 	}
 	if g.IntN(2) == 0 {
 		s.Methods = g.subset("GET", "HEAD", "POST", "PURGE")
@@ -188,30 +189,7 @@ func (g generator) request() request {
 	return q
 }
 
-// compileDistinct compiles specs without those that conflict with others.
-func compileDistinct(t *testing.T, specs []Spec) (*Router, []Spec) {
-	r, err := Compile(specs)
-	if err == nil {
-		return r, specs
-	}
-	refused := make(map[int]bool)
-	for _, err := range err.(interface{ Unwrap() []error }).Unwrap() {
-		var fault *SpecError
-		if !errors.As(err, &fault) {
-			t.Fatalf("%v is not a SpecError", err)
-		}
-		refused[fault.Index] = true
-	}
-	var rest []Spec
-	for i := range specs {
-		if !refused[i] {
-			rest = append(rest, specs[i])
-		}
-	}
-	return mustCompile(t, rest), rest
-}
-
-func checkAgainstOracle(t *testing.T, r *Router, specs []Spec, q request, m *Match) {
+func checkAgainstOracle(t *testing.T, r *Router, specs []conf.Route, q request, m *Match) {
 	t.Helper()
 	var want []int
 	for _, i := range oracle(specs, q) {
@@ -259,11 +237,11 @@ func FuzzRouter(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, seed uint64, size uint8, path, method string) {
 		g := generator{rand.New(rand.NewPCG(seed, 0))}
-		specs := make([]Spec, size%64)
+		specs := make([]conf.Route, size%64)
 		for i := range specs {
 			specs[i] = g.spec()
 		}
-		r, specs := compileDistinct(t, specs)
+		r := Compile(specs)
 		var m Match
 		for range 50 {
 			checkAgainstOracle(t, r, specs, g.request(), &m)
@@ -279,11 +257,11 @@ func FuzzRouter(f *testing.F) {
 func TestInvariant1_AgreesWithOracle(t *testing.T) {
 	for seed := range uint64(300) {
 		g := generator{rand.New(rand.NewPCG(seed, 1))}
-		specs := make([]Spec, 1+g.IntN(60))
+		specs := make([]conf.Route, 1+g.IntN(60))
 		for i := range specs {
 			specs[i] = g.spec()
 		}
-		r, specs := compileDistinct(t, specs)
+		r := Compile(specs)
 		var m Match
 		for range 100 {
 			checkAgainstOracle(t, r, specs, g.request(), &m)

@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"sluice/conf"
 )
 
 // The order of the routes and their failed conditions lead to the route that answers.
@@ -11,11 +13,11 @@ func TestOrderAndMissesAgreeWithMatch(t *testing.T) {
 	found := 0
 	for seed := range uint64(100) {
 		g := generator{rand.New(rand.NewPCG(seed, 2))}
-		specs := make([]Spec, 1+g.IntN(40))
+		specs := make([]conf.Route, 1+g.IntN(40))
 		for i := range specs {
 			specs[i] = g.spec()
 		}
-		r, specs := compileDistinct(t, specs)
+		r := Compile(specs)
 		var m Match
 		for range 50 {
 			q := g.request()
@@ -27,7 +29,7 @@ func TestOrderAndMissesAgreeWithMatch(t *testing.T) {
 			}
 			order := r.Order(q.host, q.method)
 			at := slices.IndexFunc(order, func(i int) bool {
-				return len(r.FailedConditions(i, q.host, q.path, q.method, q.header, q.tenant, q.tier)) == 0
+				return len(r.FailedConditions(i, q.host, q.path, q.method, q.header, &m, q.tenant, q.tier)) == 0
 			})
 			got := -1
 			if at >= 0 {
@@ -44,9 +46,9 @@ func TestOrderAndMissesAgreeWithMatch(t *testing.T) {
 }
 
 func TestOrderWithoutAMethod(t *testing.T) {
-	r := mustCompile(t, []Spec{
-		{Path: "/*"}, {Path: "/a/{id}"}, {Path: "/a/b"}, {Host: "*.example.com", Path: "/*"}, {Host: "api.example.com", Path: "/*"},
-		{Host: "*.eu.example.com", Path: "/*"}, {Path: "/a/{id}", Methods: []string{"GET"}}, {Path: "/a/*"},
+	r := Compile([]conf.Route{
+		{Path: "/*"}, {Path: "/a/{id}"}, {Path: "/a/b"}, {Hosts: conf.Hosts{"*.example.com"}, Path: "/*"}, {Hosts: conf.Hosts{"api.example.com"}, Path: "/*"},
+		{Hosts: conf.Hosts{"*.eu.example.com"}, Path: "/*"}, {Path: "/a/{id}", Methods: []string{"GET"}}, {Path: "/a/*"},
 	})
 	if got, want := r.Order("", ""), []int{4, 5, 3, 2, 6, 1, 7, 0}; !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
@@ -55,26 +57,20 @@ func TestOrderWithoutAMethod(t *testing.T) {
 
 // Each host of a route ranks by itself.
 func TestARouteWithSeveralHosts(t *testing.T) {
-	r, err := Compile([]Spec{
-		{Host: "a.example", Aliases: []string{"*.example", "b.test", "B.test"}, Path: "/*"},
-		{Host: "c.example", Path: "/*"},
+	r := Compile([]conf.Route{
+		{Hosts: conf.Hosts{"a.example", "*.example", "b.test", "B.test"}, Path: "/*"},
+		{Hosts: conf.Hosts{"c.example"}, Path: "/*"},
 		{Path: "/*"},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	for host, want := range map[string]int{"a.example": 0, "b.test:8080": 0, "x.example": 0, "c.example": 1, "a.test": 2} {
 		var m Match
 		if r.Match(host, "/x", "GET", nil, &m); !slices.Equal(m.Candidates(), []int{want}) {
 			t.Errorf("%s: the routes are %v, want %d", host, m.Candidates(), want)
 		}
 		order := r.Order(host, "GET")
-		matches := func(i int) bool { return r.FailedConditions(i, host, "/x", "GET", nil, "", "") == nil }
+		matches := func(i int) bool { return r.FailedConditions(i, host, "/x", "GET", nil, &m, "", "") == nil }
 		if first := order[slices.IndexFunc(order, matches)]; first != want {
 			t.Errorf("%s: route %d is the first of %v that matches, want %d", host, first, order, want)
 		}
-	}
-	if _, err := Compile([]Spec{{Host: "a", Aliases: []string{"b"}, Path: "/"}, {Host: "b", Path: "/"}}); err == nil {
-		t.Error("two routes for one host and path are accepted")
 	}
 }

@@ -1,42 +1,12 @@
 package router
 
 import (
-	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 
 	"sluice/conf"
 )
-
-// Spec is one route as it was configured. The zero value of any field but Path means any.
-type Spec struct {
-	Host    string            // name, *.name, or empty for any
-	Aliases []string          // further hosts
-	Path    string            // /exact, /prefix/*, with {name} for single segments
-	Methods []string          // in capitals, unless an extension method is spelt otherwise
-	Headers map[string]string // field name to value; * for any value
-	Tenants []string
-	Tiers   []string
-	Rule    *conf.Rule // nil: the route is in no scope
-}
-
-// SpecError is a fault in one spec.
-type SpecError struct {
-	Index int    // position in the argument of Compile
-	Field string // "host", "path", "methods", "headers", "tenants", "tiers"; empty for the spec as a whole
-	Err   error
-}
-
-func (e *SpecError) Error() string {
-	if e.Field == "" {
-		return fmt.Sprintf("route %d: %v", e.Index, e.Err)
-	}
-	return fmt.Sprintf("route %d: %s: %v", e.Index, e.Field, e.Err)
-}
-
-func (e *SpecError) Unwrap() error { return e.Err }
 
 // Router is a compiled set of routes.
 type Router struct {
@@ -47,18 +17,13 @@ type Router struct {
 	lowerCaseMethods []string // methods that routes name with lower-case letters
 }
 
-// Compile builds a Router. The indexes that matching returns are positions in specs. The error joins all faults,
-// each a [*SpecError].
-func Compile(specs []Spec) (*Router, error) {
-	r := &Router{routes: make([]*route, len(specs)), unscoped: newTrees(), scoped: make(map[string]*trees)}
-	var faults []error
+// Compile builds a Router for routes that package conf has checked. The indexes that matching returns are positions
+// in routes.
+func Compile(routes []conf.Route) *Router {
+	r := &Router{routes: make([]*route, len(routes)), unscoped: newTrees(), scoped: make(map[string]*trees)}
 	var leaves []*leaf
-	for i := range specs {
-		rt, wrong := parseRoute(i, &specs[i])
-		if len(wrong) > 0 {
-			faults = append(faults, wrong...)
-			continue
-		}
+	for i := range routes {
+		rt := compileRoute(i, &routes[i])
 		r.routes[i] = rt
 		r.anyMethods = r.anyMethods || rt.methods != nil
 		for _, method := range rt.methods {
@@ -77,29 +42,24 @@ func Compile(specs []Spec) (*Router, error) {
 		}
 	}
 	for _, l := range leaves {
-		faults = append(faults, l.compile()...)
+		l.compile()
 	}
-	if err := errors.Join(faults...); err != nil {
-		return nil, err
-	}
-	return r, nil
+	return r
 }
 
 // tree returns the tree of a host pattern. It creates the tree if there is none.
-func (t *trees) tree(h hostPattern) *node {
-	if h.name == "" {
+func (t *trees) tree(host string) *node {
+	if host == "" {
 		return t.any
 	}
 	byName := t.exact
-	if h.wildcard {
-		byName = t.wildcard
+	if below, wildcard := strings.CutPrefix(host, "*."); wildcard {
+		byName, host = t.wildcard, below
 	}
-	n := byName[h.name]
-	if n == nil {
-		n = new(node)
-		byName[h.name] = n
+	if byName[host] == nil {
+		byName[host] = new(node)
 	}
-	return n
+	return byName[host]
 }
 
 // Outcome is the answer of [Router.Match].
@@ -174,11 +134,11 @@ func (t *trees) matchHost(host string, s *search) (done bool) {
 	return false
 }
 
-// route is a compiled Spec.
+// route is a compiled [conf.Route].
 type route struct {
 	index   int
-	hosts   []hostPattern // the most specific first, each once
-	path    pathPattern
+	hosts   []string // canonical; the most specific first, each once
+	path    conf.PathPattern
 	methods []string // sorted, each once; nil for any
 	headers Headers
 	tenants names

@@ -1,26 +1,18 @@
 package router
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"testing"
+
+	"sluice/conf"
 )
 
-func mustCompile(t testing.TB, specs []Spec) *Router {
-	t.Helper()
-	r, err := Compile(specs)
-	if err != nil {
-		t.Fatalf("Compile: %v", err)
-	}
-	return r
-}
-
 // paths makes specs that differ only in their path.
-func paths(patterns ...string) []Spec {
-	specs := make([]Spec, len(patterns))
+func paths(patterns ...string) []conf.Route {
+	specs := make([]conf.Route, len(patterns))
 	for i, p := range patterns {
 		specs[i].Path = p
 	}
@@ -80,7 +72,7 @@ func TestPathPatterns(t *testing.T) {
 			if reversed {
 				slices.Reverse(specs)
 			}
-			r := mustCompile(t, specs)
+			r := Compile(specs)
 			for path, want := range tt.want {
 				got := match(r, "h", path, "GET", nil)
 				if reversed && len(got) == 1 {
@@ -95,14 +87,14 @@ func TestPathPatterns(t *testing.T) {
 }
 
 func TestHosts(t *testing.T) {
-	r := mustCompile(t, []Spec{
-		{Host: "*", Path: "/*"},
-		{Host: "*.example.com", Path: "/*"},
-		{Host: "*.eu.example.com", Path: "/*"},
-		{Host: "API.example.com.", Path: "/*"},
-		{Host: "[::1]", Path: "/*"},
-		{Host: "127.0.0.1", Path: "/*"},
-		{Host: "api.example.com", Path: "/only"},
+	r := Compile([]conf.Route{
+		{Hosts: conf.Hosts{"*"}, Path: "/*"},
+		{Hosts: conf.Hosts{"*.example.com"}, Path: "/*"},
+		{Hosts: conf.Hosts{"*.eu.example.com"}, Path: "/*"},
+		{Hosts: conf.Hosts{"api.example.com"}, Path: "/*"},
+		{Hosts: conf.Hosts{"[::1]"}, Path: "/*"},
+		{Hosts: conf.Hosts{"127.0.0.1"}, Path: "/*"},
+		{Hosts: conf.Hosts{"api.example.com"}, Path: "/only"},
 	})
 	for host, want := range map[string]string{
 		"api.example.com":        "3",
@@ -137,9 +129,9 @@ func TestHosts(t *testing.T) {
 }
 
 func TestHostFallsBackWhenItsTreeHasNoMatch(t *testing.T) {
-	r := mustCompile(t, []Spec{
-		{Host: "api.example.com", Path: "/v1/*", Methods: []string{"GET"}},
-		{Host: "*.example.com", Path: "/v2/*"},
+	r := Compile([]conf.Route{
+		{Hosts: conf.Hosts{"api.example.com"}, Path: "/v1/*", Methods: []string{"GET"}},
+		{Hosts: conf.Hosts{"*.example.com"}, Path: "/v2/*"},
 		{Path: "/*", Methods: []string{"GET", "POST"}},
 	})
 	for _, tt := range []struct{ method, path, want string }{
@@ -152,7 +144,7 @@ func TestHostFallsBackWhenItsTreeHasNoMatch(t *testing.T) {
 }
 
 func TestMethods(t *testing.T) {
-	r := mustCompile(t, []Spec{
+	r := Compile([]conf.Route{
 		{Path: "/items"},
 		{Path: "/items", Methods: []string{"GET"}},
 		{Path: "/items", Methods: []string{"POST", "PURGE"}},
@@ -174,7 +166,7 @@ func TestMethods(t *testing.T) {
 }
 
 func TestAllowListsMethodsOfEveryPatternThatMatches(t *testing.T) {
-	r := mustCompile(t, []Spec{
+	r := Compile([]conf.Route{
 		{Path: "/a/b", Methods: []string{"GET"}},
 		{Path: "/a/*", Methods: []string{"POST", "GET"}},
 		{Path: "/a/{x}", Methods: []string{"DELETE"}, Headers: map[string]string{"X-Confirm": "*"}},
@@ -198,7 +190,7 @@ func TestAllowListsMethodsOfEveryPatternThatMatches(t *testing.T) {
 }
 
 func TestHeaders(t *testing.T) {
-	r := mustCompile(t, []Spec{
+	r := Compile([]conf.Route{
 		{Path: "/"},
 		{Path: "/", Headers: map[string]string{"x-version": "2"}},
 		{Path: "/", Headers: map[string]string{"X-Version": "2", "X-Beta": "*"}},
@@ -222,13 +214,13 @@ func TestHeaders(t *testing.T) {
 }
 
 func TestSelectPrefersTenantThenTierThenNeither(t *testing.T) {
-	r := mustCompile(t, []Spec{
+	r := Compile([]conf.Route{
 		{Path: "/*"},
 		{Path: "/*", Tiers: []string{"premium", "enterprise"}},
 		{Path: "/*", Tenants: []string{"acme"}},
 		{Path: "/*", Tenants: []string{"acme", "bolt"}, Tiers: []string{"premium"}},
 		{Path: "/only", Tenants: []string{"acme"}},
-		{Path: "/closed", Host: "closed", Tenants: []string{"acme"}},
+		{Path: "/closed", Hosts: conf.Hosts{"closed"}, Tenants: []string{"acme"}},
 	})
 	for _, tt := range []struct {
 		path, tenant, tier string
@@ -256,7 +248,7 @@ func TestSelectPrefersTenantThenTierThenNeither(t *testing.T) {
 	if want := []int{4, 3, 2, 1, 0}; !slices.Equal(m.Candidates(), want) {
 		t.Errorf("candidates %v, want %v", m.Candidates(), want)
 	}
-	closed := mustCompile(t, []Spec{{Path: "/", Tenants: []string{"acme"}}})
+	closed := Compile([]conf.Route{{Path: "/", Tenants: []string{"acme"}}})
 	if outcome := closed.Match("h", "/", "GET", nil, &m); outcome != Found {
 		t.Fatalf("%v", outcome)
 	}
@@ -268,102 +260,10 @@ func TestSelectPrefersTenantThenTierThenNeither(t *testing.T) {
 // A pooled Match must not keep a retired Router alive.
 func TestResetLetsGoOfTheRouter(t *testing.T) {
 	var m Match
-	mustCompile(t, paths("/orgs/{org}")).Match("h", "/orgs/7", "GET", nil, &m)
+	Compile(paths("/orgs/{org}")).Match("h", "/orgs/7", "GET", nil, &m)
 	m.Reset()
 	if len(m.Candidates()) != 0 || m.router != nil {
 		t.Errorf("a reset match still holds %+v", m)
-	}
-}
-
-func TestCompileNamesTheFault(t *testing.T) {
-	ok := Spec{Path: "/ok"}
-	for _, tt := range []struct {
-		spec  Spec
-		field string
-		word  string
-	}{
-		{Spec{Path: ""}, "path", "begin with /"},
-		{Spec{Path: "a"}, "path", "begin with /"},
-		{Spec{Path: "/a//b"}, "path", "empty segment"},
-		{Spec{Path: "/a/../b"}, "path", "dot segments"},
-		{Spec{Path: "/%2E/b"}, "path", "dot segments"},
-		{Spec{Path: "/*/b"}, "path", "last segment"},
-		{Spec{Path: "/a*"}, "path", "whole segments"},
-		{Spec{Path: "/a{b}"}, "path", "whole segments"},
-		{Spec{Path: "/{}"}, "path", "not a parameter"},
-		{Spec{Path: "/{a-b}"}, "path", "not a parameter"},
-		{Spec{Path: "/{a"}, "path", "not a parameter"},
-		{Spec{Path: "/{1}"}, "path", "not a parameter"},
-		{Spec{Path: "/{a}/{a}"}, "path", "twice"},
-		{Spec{Path: "/%4"}, "path", "malformed"},
-		{Spec{Path: "/%00"}, "path", "control"},
-		{Spec{Path: "/a?b"}, "path", "query"},
-		{Spec{Path: "/" + strings.Repeat("a", 300)}, "path", "longer than"},
-		{Spec{Path: strings.Repeat("/a", 65)}, "path", "segments"},
-		{Spec{Path: "/{a}/{b}/{c}/{d}/{e}/{f}/{g}/{h}/{i}/{j}/{k}/{l}/{m}/{n}/{o}/{p}/*"}, "path", "parameters"},
-		{Spec{Path: "/", Host: "a.com:80"}, "host", "without port"},
-		{Spec{Path: "/", Host: "*.*.com"}, "host", "first label"},
-		{Spec{Path: "/", Host: "a..com"}, "host", "not a host name"},
-		{Spec{Path: "/", Host: "*."}, "host", "not a host name"},
-		{Spec{Path: "/", Host: "bücher.example"}, "host", "xn--"},
-		{Spec{Path: "/", Host: "[1.2.3]"}, "host", "IPv6"},
-		{Spec{Path: "/", Host: strings.Repeat("a.", 150) + "com"}, "host", "longer"},
-		{Spec{Path: "/", Methods: []string{"get"}}, "methods", "write GET"},
-		{Spec{Path: "/", Methods: []string{"GE T"}}, "methods", "not a method"},
-		{Spec{Path: "/", Methods: []string{""}}, "methods", "not a method"},
-		{Spec{Path: "/", Headers: map[string]string{"a b": ""}}, "headers", "not a field name"},
-		{Spec{Path: "/", Headers: map[string]string{"host": "x"}}, "headers", "matched by host"},
-		{Spec{Path: "/", Headers: map[string]string{"x-a": "1", "X-A": "2"}}, "headers", "twice"},
-		{Spec{Path: "/", Tenants: []string{""}}, "tenants", "empty"},
-		{Spec{Path: "/", Tiers: []string{"a", ""}}, "tiers", "empty"},
-	} {
-		_, err := Compile([]Spec{ok, tt.spec})
-		var fault *SpecError
-		if !errors.As(err, &fault) || fault.Index != 1 || fault.Field != tt.field || !strings.Contains(err.Error(), tt.word) {
-			t.Errorf("%+v: %v; want %s of route 1, with %q", tt.spec, err, tt.field, tt.word)
-		}
-	}
-}
-
-func TestCompileReportsEveryFaultOnItsOwn(t *testing.T) {
-	_, err := Compile([]Spec{{Path: "a", Host: ":"}, {Path: "/"}, {Path: "/", Methods: []string{"get"}}})
-	var got []string
-	for _, fault := range err.(interface{ Unwrap() []error }).Unwrap() {
-		fault := fault.(*SpecError)
-		got = append(got, fmt.Sprint(fault.Index, fault.Field))
-	}
-	if want := []string{"0host", "0path", "2methods"}; !slices.Equal(got, want) {
-		t.Errorf("faults %q, want %q", got, want)
-	}
-}
-
-func TestCompileRefusesRoutesThatNoRequestTellsApart(t *testing.T) {
-	for _, tt := range []struct {
-		a, b Spec
-		same bool
-	}{
-		{Spec{Path: "/a"}, Spec{Path: "/a"}, true},
-		{Spec{Path: "/{a}"}, Spec{Path: "/{b}"}, true},
-		{Spec{Path: "/a", Host: "x.COM"}, Spec{Path: "/a", Host: "X.com."}, true},
-		{Spec{Path: "/@"}, Spec{Path: "/%40"}, true},
-		{Spec{Path: "/a", Methods: []string{"GET", "PUT"}}, Spec{Path: "/a", Methods: []string{"POST", "GET"}}, true},
-		{Spec{Path: "/a", Tenants: []string{"x", "y"}}, Spec{Path: "/a", Tenants: []string{"y", "z"}}, true},
-		{Spec{Path: "/a", Headers: map[string]string{"x": "1"}}, Spec{Path: "/a", Headers: map[string]string{"X": "1"}}, true},
-
-		{Spec{Path: "/a"}, Spec{Path: "/a/"}, false},
-		{Spec{Path: "/a"}, Spec{Path: "/a", Host: "x"}, false},
-		{Spec{Path: "/a"}, Spec{Path: "/a", Methods: []string{"GET"}}, false},
-		{Spec{Path: "/a", Methods: []string{"HEAD"}}, Spec{Path: "/a", Methods: []string{"GET"}}, false},
-		{Spec{Path: "/a", Tenants: []string{"x"}}, Spec{Path: "/a", Tenants: []string{"y"}}, false},
-		{Spec{Path: "/a", Tenants: []string{"x"}}, Spec{Path: "/a", Tiers: []string{"x"}}, false},
-		{Spec{Path: "/a", Tenants: []string{"x"}, Tiers: []string{"s"}}, Spec{Path: "/a", Tenants: []string{"x"}, Tiers: []string{"p"}}, false},
-		{Spec{Path: "/a", Headers: map[string]string{"x": "1"}}, Spec{Path: "/a", Headers: map[string]string{"x": "*"}}, false},
-	} {
-		_, err := Compile([]Spec{tt.a, tt.b})
-		var fault *SpecError
-		if got := errors.As(err, &fault); got != tt.same || got && fault.Index != 1 {
-			t.Errorf("%+v and %+v: %v, want refused %t", tt.a, tt.b, err, tt.same)
-		}
 	}
 }
 
@@ -371,7 +271,7 @@ func TestCompileRefusesRoutesThatNoRequestTellsApart(t *testing.T) {
 func TestInvariant2_ASearchVisitsEachNodeOnce(t *testing.T) {
 	// All paths of a's and parameters are the worst case for backtracking.
 	const depth = 9
-	var specs []Spec
+	var specs []conf.Route
 	for bits := range 1 << depth {
 		var b strings.Builder
 		for i := range depth {
@@ -381,9 +281,9 @@ func TestInvariant2_ASearchVisitsEachNodeOnce(t *testing.T) {
 				fmt.Fprintf(&b, "/{p%d}", i)
 			}
 		}
-		specs = append(specs, Spec{Path: b.String() + "/end"})
+		specs = append(specs, conf.Route{Path: b.String() + "/end"})
 	}
-	r := mustCompile(t, specs)
+	r := Compile(specs)
 	seen := make(map[*node]bool)
 	var visit func(n *node)
 	visit = func(n *node) {
@@ -415,13 +315,10 @@ func TestInvariant2_ASearchVisitsEachNodeOnce(t *testing.T) {
 }
 
 func ExampleRouter() {
-	r, err := Compile([]Spec{
+	r := Compile([]conf.Route{
 		{Path: "/api/items/*"},
 		{Path: "/api/items/{id}/history", Tiers: []string{"enterprise"}},
 	})
-	if err != nil {
-		panic(err)
-	}
 	var m Match // reused from request to request
 	fmt.Println(r.Match("api.example.com", "/api/items/7/history", http.MethodGet, nil, &m), m.Candidates())
 	i, ok := m.Select("acme", "enterprise") // once the caller is known

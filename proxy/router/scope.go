@@ -71,14 +71,6 @@ func (r *Router) treesOf(rt *route) []*trees {
 	return all
 }
 
-// Check returns the first fault of a spec, apart from conflicts with others, or nil.
-func Check(s *Spec) error {
-	if _, faults := parseRoute(0, s); len(faults) > 0 {
-		return faults[0].(*SpecError).Err
-	}
-	return nil
-}
-
 // compareRules orders two routes with the same host and path as the Gateway API does. It leaves the place of regular
 // expressions to the implementation; here they come before the prefix with which they begin.
 func compareRules(a, b *route) int {

@@ -1,8 +1,6 @@
 package router
 
 import (
-	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -20,10 +18,10 @@ type node struct {
 }
 
 // leaf returns the leaf of a pattern below n. It creates the leaf if there is none.
-func (n *node) leaf(p pathPattern) *leaf {
-	for _, seg := range p.segments {
-		if !seg.param {
-			n = n.literals.add(seg.text)
+func (n *node) leaf(p conf.PathPattern) *leaf {
+	for _, seg := range p.Segments {
+		if !seg.Param {
+			n = n.literals.add(seg.Text)
 			continue
 		}
 		if n.param == nil {
@@ -32,7 +30,7 @@ func (n *node) leaf(p pathPattern) *leaf {
 		n = n.param
 	}
 	l := &n.end
-	if p.rest {
+	if p.Rest {
 		l = &n.rest
 	}
 	if *l == nil {
@@ -102,8 +100,8 @@ type methodRoutes struct {
 	routes []*route // best first
 }
 
-// compile sorts the leaf's routes and returns the conflicts among them.
-func (l *leaf) compile() (faults []error) {
+// compile sorts the leaf's routes.
+func (l *leaf) compile() {
 	var methods []string
 	for _, rt := range l.routes {
 		methods = append(methods, rt.methods...)
@@ -116,10 +114,6 @@ func (l *leaf) compile() (faults []error) {
 		l.named = append(l.named, methodRoutes{method, l.serving(method)})
 	}
 	l.others = l.serving("")
-	if l.routes[0].rule != nil {
-		return nil // of two equal rules, the first applies
-	}
-	return l.conflicts()
 }
 
 // serving returns the routes that serve a method, best first.
@@ -132,37 +126,6 @@ func (l *leaf) serving(method string) []*route {
 	}
 	slices.SortFunc(routes, func(a, b *route) int { return a.compare(b, method) })
 	return routes
-}
-
-// conflicts finds routes that some request matches equally: they have the same headers, and a method and callers
-// in common. Only the order of definition would decide between them, and one could never be reached by those
-// callers. That is a mistake, so it is refused.
-func (l *leaf) conflicts() (faults []error) {
-	type condition struct{ headers, method, tenant, tier string }
-	seen := make(map[condition]*route)
-	for _, rt := range l.routes {
-		headers := fmt.Sprintf("%#v", rt.headers) // they are sorted
-		tenants, tiers := slices.Collect(maps.Keys(rt.tenants)), slices.Collect(maps.Keys(rt.tiers))
-		var rival *route
-		for _, method := range conf.OrAny(rt.methods) {
-			for _, tenant := range conf.OrAny(tenants) {
-				for _, tier := range conf.OrAny(tiers) {
-					c := condition{headers, method, tenant, tier}
-					if other := seen[c]; other == nil {
-						seen[c] = rt
-					} else if rival == nil || other.index < rival.index {
-						rival = other
-					}
-				}
-			}
-		}
-		if rival != nil {
-			faults = append(faults,
-				&SpecError{Index: rt.index, Err: fmt.Errorf("matches the same requests as route %d: "+
-					"give them different hosts, paths, methods, headers, tenants or tiers", rival.index)})
-		}
-	}
-	return faults
 }
 
 // search is one run through the trees.

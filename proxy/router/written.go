@@ -28,13 +28,13 @@ const (
 // the first of these, except those that a ".." can remove. If no route needs more than these segments to match, all
 // readings have the same route.
 func (r *Router) Compare(host, written string, index int) Spelling {
-	pattern := r.routes[index].path.segments
+	pattern := r.routes[index].path.Segments
 	var fixed []string // the segments that every reading keeps
 	regular, odd, depth, n := true, false, 0, 0
 	for rest, more := strings.CutPrefix(written, "/"); more; n++ {
 		var text string
 		text, rest, more = strings.Cut(rest, "/")
-		if n < len(pattern) && !pattern[n].param && escapesUnreserved(text) {
+		if n < len(pattern) && !pattern[n].Param && escapesUnreserved(text) {
 			return OtherMeaning // Express and others match before they decode
 		}
 		normal, slash, _ := appendSegment(nil, text)
@@ -62,7 +62,7 @@ func (r *Router) Compare(host, written string, index int) Spelling {
 		return OtherEscapes
 	case slices.ContainsFunc(r.routes, func(rt *route) bool {
 		byRegexp := rt.rule != nil && rt.rule.PathRegexp != nil
-		return (byRegexp || rt.path.decidesBelow(fixed)) && rt.hostFor(host).matches(host)
+		return (byRegexp || decidesBelow(rt.path, fixed)) && hostMatches(rt.hostFor(host), host)
 	}):
 		return OtherMeaning
 	}
@@ -83,13 +83,13 @@ func escapesUnreserved(segment string) bool {
 }
 
 // decidesBelow reports whether the pattern matches some of the paths that begin with these segments, but not all.
-func (p pathPattern) decidesBelow(segments []string) bool {
-	if len(p.segments) < len(segments) || len(p.segments) == len(segments) && p.rest {
+func decidesBelow(p conf.PathPattern, segments []string) bool {
+	if len(p.Segments) < len(segments) || len(p.Segments) == len(segments) && p.Rest {
 		return false
 	}
 	for i, text := range segments {
 		var buf [conf.MaxSegment]byte
-		if decoded, _ := decodeSegment(text, &buf); !p.segments[i].param && string(decoded) != p.segments[i].text {
+		if decoded, _ := decodeSegment(text, &buf); !p.Segments[i].Param && string(decoded) != p.Segments[i].Text {
 			return false
 		}
 	}
