@@ -32,7 +32,7 @@ func (m *Match) Candidates() []int { return m.candidates }
 // candidate is meant for the caller.
 func (m *Match) Select(tenant, tier string) (index int, ok bool) {
 	for _, i := range m.candidates {
-		if m.router.routes[i].serves(tenant, tier) {
+		if rt := m.router.routes[i]; rt.tenants.admit(tenant) && rt.tiers.admit(tier) {
 			return i, true
 		}
 	}

@@ -130,23 +130,16 @@ func rewrite(raw string) (string, error) {
 	var stack [512]byte
 	out := stack[:0]
 	var slash bool
-	for pos := 0; pos < len(raw); {
-		pos++ // the slash
-		end := strings.IndexByte(raw[pos:], '/')
-		if end < 0 {
-			end = len(raw)
-		} else {
-			end += pos
-		}
-		last := end == len(raw)
+	for rest, more := raw[1:], true; more; {
+		var text string
+		text, rest, more = strings.Cut(rest, "/")
 		start := len(out)
 		var report bool
 		var err error
-		out, report, err = appendSegment(append(out, '/'), raw[pos:end])
+		out, report, err = appendSegment(append(out, '/'), text)
 		if err != nil {
 			return "", err
 		}
-		pos = end
 		segment := out[start+1:]
 		switch {
 		case string(segment) == ".." || string(segment) == "." || len(segment) == 0:
@@ -154,7 +147,7 @@ func rewrite(raw string) (string, error) {
 				start = max(0, bytes.LastIndexByte(out[:start], '/'))
 			}
 			out = out[:start]
-			if last {
+			if !more {
 				out = append(out, '/')
 			}
 		case (segment[0] == '.' || segment[0] == '%' || report) && hidesDots(withoutControls(string(segment)), report):

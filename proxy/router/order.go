@@ -66,20 +66,17 @@ func (r *Router) FailedConditions(i int, host, path, method string, h http.Heade
 ) {
 	rt := r.routes[i]
 	miss := func(condition string, holds bool) {
-		if !holds && !slices.Contains(conditions, condition) {
+		if !holds {
 			conditions = append(conditions, condition)
 		}
 	}
-	miss("host", hostMatches(rt.hostFor(host), host))
-	miss("path", pathMatches(rt.path, path))
+	inScope := m.Scope == "" || rt.rule != nil && slices.Contains(rt.rule.Scopes, m.Scope)
+	miss("host", inScope && hostMatches(rt.hostFor(host), host))
+	miss("path", pathMatches(rt.path, path) && meetsRule(rt.rule, path, m.Query))
 	miss("methods", rt.methodRank(method) > 0)
 	miss("headers", rt.headers.Match(h))
 	miss("tenants", rt.tenants.admit(tenant))
 	miss("tiers", rt.tiers.admit(tier))
-	rule := cmp.Or(rt.rule, new(conf.Rule))
-	miss("host", m.Scope == "" || slices.Contains(rule.Scopes, m.Scope))
-	miss("path", pathMeets(rule, path) && queryMeets(rule, m.Query))
-	miss("headers", headersMeet(rule, h))
 	return conditions
 }
 

@@ -28,6 +28,11 @@ func compileRoute(index int, c *conf.Route) *route {
 		index: index, path: conf.SplitPath(c.Path), methods: slices.Compact(slices.Sorted(slices.Values(c.Methods))),
 		headers: CompileHeaders(c.Headers), tenants: namesOf(c.Tenants), tiers: namesOf(c.Tiers), rule: c.Rule,
 	}
+	if c.Rule != nil {
+		for _, m := range c.Rule.Headers {
+			rt.headers = append(rt.headers, headerMatcher{Matcher: m})
+		}
+	}
 	for _, host := range conf.OrAny(c.Hosts) {
 		rt.hosts = append(rt.hosts, conf.CanonicalHost(host))
 	}
@@ -73,7 +78,8 @@ func canonicalHost(host string, buf *[maxHost]byte) []byte {
 // value.
 func CompileHeaders(headers map[string]string) (matchers Headers) {
 	for name, value := range headers {
-		matchers = append(matchers, headerMatcher{textproto.CanonicalMIMEHeaderKey(name), value, value == "*"})
+		m := conf.Matcher{Name: textproto.CanonicalMIMEHeaderKey(name), Value: value}
+		matchers = append(matchers, headerMatcher{m, value == "*"})
 	}
 	return matchers
 }

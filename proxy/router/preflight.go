@@ -29,9 +29,9 @@ func (r *PreflightRequest) mayMatch(rt *route, h http.Header) (possible, certain
 	for i := range rt.headers {
 		hm := &rt.headers[i]
 		switch {
-		case r.names(hm.name):
+		case r.names(hm.Name):
 			certain = certain && hm.present
-		case needsNoPreflight(hm.name) || len(h[hm.name]) > 0: // or a proxy before the gateway adds it
+		case needsNoPreflight(hm.Name) || len(h[hm.Name]) > 0: // or a proxy before the gateway adds it
 			certain = false
 		default:
 			return false, false

@@ -11,16 +11,28 @@ import (
 // Router is a compiled set of routes.
 type Router struct {
 	routes           []*route
-	unscoped         *trees
-	scoped           map[string]*trees
-	anyMethods       bool     // some route names methods
-	lowerCaseMethods []string // methods that routes name with lower-case letters
+	scoped           map[string]*Hosts[*node] // the tree of each host, by scope
+	unscoped         *Hosts[*node]            // scoped[""], which saves a look-up
+	anyMethods       bool                     // some route names methods
+	lowerCaseMethods []string                 // methods that routes name with lower-case letters
 }
 
 // Compile builds a Router for routes that package conf has checked. The indexes that matching returns are positions
 // in routes.
 func Compile(routes []conf.Route) *Router {
-	r := &Router{routes: make([]*route, len(routes)), unscoped: newTrees(), scoped: make(map[string]*trees)}
+	r := &Router{routes: make([]*route, len(routes)), scoped: make(map[string]*Hosts[*node])}
+	trees := make(map[[2]string]*node)
+	tree := func(scope, host string) *node {
+		if r.scoped[scope] == nil {
+			r.scoped[scope] = new(Hosts[*node])
+		}
+		key := [2]string{scope, host}
+		if trees[key] == nil {
+			trees[key] = new(node)
+			r.scoped[scope].Add(host, trees[key])
+		}
+		return trees[key]
+	}
 	var leaves []*leaf
 	for i := range routes {
 		rt := compileRoute(i, &routes[i])
@@ -31,9 +43,13 @@ func Compile(routes []conf.Route) *Router {
 				r.lowerCaseMethods = append(r.lowerCaseMethods, method)
 			}
 		}
-		for _, t := range r.treesOf(rt) {
+		scopes := []string{""}
+		if rt.rule != nil {
+			scopes = rt.rule.Scopes
+		}
+		for _, scope := range scopes {
 			for _, host := range rt.hosts {
-				l := t.tree(host).leaf(rt.path)
+				l := tree(scope, host).leaf(rt.path)
 				if len(l.routes) == 0 {
 					leaves = append(leaves, l)
 				}
@@ -44,22 +60,8 @@ func Compile(routes []conf.Route) *Router {
 	for _, l := range leaves {
 		l.compile()
 	}
+	r.unscoped = r.scoped[""]
 	return r
-}
-
-// tree returns the tree of a host pattern. It creates the tree if there is none.
-func (t *trees) tree(host string) *node {
-	if host == "" {
-		return t.any
-	}
-	byName := t.exact
-	if below, wildcard := strings.CutPrefix(host, "*."); wildcard {
-		byName, host = t.wildcard, below
-	}
-	if byName[host] == nil {
-		byName[host] = new(node)
-	}
-	return byName[host]
 }
 
 // Outcome is the answer of [Router.Match].
@@ -95,9 +97,7 @@ func (r *Router) match(host string, s *search) Outcome {
 	if t == nil || s.path == "" || s.path[0] != '/' {
 		return NotFound
 	}
-	if !t.matchHost(host, s) {
-		s.walk(t.any, 1)
-	}
+	t.search(host, func(n *node) bool { return n != nil && s.walk(n, 1) })
 	switch {
 	case len(m.candidates) > 0:
 		return Found
@@ -105,33 +105,6 @@ func (r *Router) match(host string, s *search) Outcome {
 		return MethodNotAllowed
 	}
 	return NotFound
-}
-
-// matchHost searches the trees for this host, the most specific first. It reports whether the search is over.
-func (t *trees) matchHost(host string, s *search) (done bool) {
-	if len(t.exact)+len(t.wildcard) == 0 {
-		return false
-	}
-	var buf [maxHost]byte
-	name := canonicalHost(host, &buf)
-	if len(name) == 0 {
-		return false
-	}
-	if n := t.exact[string(name)]; n != nil && s.walk(n, 1) {
-		return true
-	}
-	if len(t.wildcard) == 0 {
-		return false
-	}
-	for i, c := range name {
-		if c != '.' || i == 0 {
-			continue
-		}
-		if n := t.wildcard[string(name[i+1:])]; n != nil && s.walk(n, 1) {
-			return true
-		}
-	}
-	return false
 }
 
 // route is a compiled [conf.Route].
@@ -163,11 +136,6 @@ func (r *route) audience() int {
 	return rank
 }
 
-// serves reports whether the route is meant for callers of this tenant and tier.
-func (r *route) serves(tenant, tier string) bool {
-	return r.tenants.admit(tenant) && r.tiers.admit(tier)
-}
-
 // methodRank ranks how closely the route names a method: 0 not at all, 1 any method, 2 GET in place of HEAD, 3 by
 // name.
 func (r *route) methodRank(method string) int {
@@ -184,8 +152,7 @@ func (r *route) methodRank(method string) int {
 
 // headerMatcher is a condition on one field.
 type headerMatcher struct {
-	name    string // canonical
-	value   string
+	conf.Matcher
 	present bool // any value will do
 }
 
@@ -196,8 +163,8 @@ type Headers []headerMatcher
 func (h Headers) Match(header http.Header) bool {
 	for i := range h {
 		hm := &h[i]
-		values := header[hm.name]
-		if len(values) == 0 || !hm.present && !slices.Contains(values, hm.value) {
+		met := func(value string) bool { return hm.present || meets(&hm.Matcher, value) }
+		if !slices.ContainsFunc(header[hm.Name], met) {
 			return false
 		}
 	}

@@ -2,9 +2,7 @@ package router
 
 import (
 	"cmp"
-	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 
 	"sluice/conf"
@@ -33,42 +31,32 @@ func (h *Hosts[T]) Add(pattern string, value T) {
 }
 
 // Find returns the value for a host, which may have a port, or the zero value.
-func (h *Hosts[T]) Find(host string) T {
-	var buf [maxHost]byte
-	name := canonicalHost(host, &buf)
-	if value, ok := h.exact[string(name)]; ok {
-		return value
-	}
-	for i, c := range name {
-		if c == '.' && i > 0 {
-			if value, ok := h.wildcard[string(name[i+1:])]; ok {
-				return value
+func (h *Hosts[T]) Find(host string) (found T) {
+	h.search(host, func(value T) bool {
+		found = value
+		return true
+	})
+	return found
+}
+
+// search visits the values of the patterns that match a host, the most specific first, until visit is done. The last
+// is that for any host, or the zero value.
+func (h *Hosts[T]) search(host string, visit func(T) (done bool)) {
+	if len(h.exact)+len(h.wildcard) > 0 {
+		var buf [maxHost]byte
+		name := canonicalHost(host, &buf)
+		if value, ok := h.exact[string(name)]; ok && visit(value) {
+			return
+		}
+		for i := 1; i < len(name) && len(h.wildcard) > 0; i++ {
+			if name[i] == '.' {
+				if value, ok := h.wildcard[string(name[i+1:])]; ok && visit(value) {
+					return
+				}
 			}
 		}
 	}
-	return h.any
-}
-
-// trees are the routes of one scope.
-type trees Hosts[*node]
-
-func newTrees() *trees {
-	return &trees{exact: make(map[string]*node), wildcard: make(map[string]*node), any: new(node)}
-}
-
-// treesOf returns the trees to which a route belongs. It creates those that are missing.
-func (r *Router) treesOf(rt *route) []*trees {
-	if rt.rule == nil {
-		return []*trees{r.unscoped}
-	}
-	all := make([]*trees, len(rt.rule.Scopes))
-	for i, name := range rt.rule.Scopes {
-		if r.scoped[name] == nil {
-			r.scoped[name] = newTrees()
-		}
-		all[i] = r.scoped[name]
-	}
-	return all
+	visit(h.any)
 }
 
 // compareRules orders two routes with the same host and path as the Gateway API does. It leaves the place of regular
@@ -86,29 +74,14 @@ func compareRules(a, b *route) int {
 	return cmp.Or(
 		cmp.Compare(length(b.rule), length(a.rule)),
 		cmp.Compare(len(b.methods), len(a.methods)),
-		cmp.Compare(len(b.rule.Headers), len(a.rule.Headers)),
+		cmp.Compare(len(b.headers), len(a.headers)),
 		cmp.Compare(len(b.rule.Query), len(a.rule.Query)),
 	)
 }
 
-// meetsRule reports whether the request may meet the conditions of a rule, and whether that is certain.
-func (s *search) meetsRule(r *conf.Rule) (possible, certain bool) {
-	if !pathMeets(r, s.path) || !queryMeets(r, s.m.Query) {
-		return false, false
-	}
-	if s.preflight == nil {
-		return headersMeet(r, s.header), true
-	}
-	for _, m := range r.Headers {
-		if !s.preflight.names(m.Name) && !needsNoPreflight(m.Name) && len(s.header[m.Name]) == 0 {
-			return false, false
-		}
-	}
-	return true, len(r.Headers) == 0
-}
-
-func pathMeets(r *conf.Rule, path string) bool {
-	return r.PathRegexp == nil || r.PathRegexp.MatchString(path)
+// meetsRule reports whether path and query meet the further conditions of a rule, which may be nil.
+func meetsRule(r *conf.Rule, path, query string) bool {
+	return r == nil || (r.PathRegexp == nil || r.PathRegexp.MatchString(path)) && queryMeets(r, query)
 }
 
 func meets(m *conf.Matcher, value string) bool {
@@ -116,16 +89,6 @@ func meets(m *conf.Matcher, value string) bool {
 		return m.Regexp.MatchString(value)
 	}
 	return value == m.Value
-}
-
-func headersMeet(r *conf.Rule, h http.Header) bool {
-	for i := range r.Headers {
-		m := &r.Headers[i]
-		if !slices.ContainsFunc(h[m.Name], func(value string) bool { return meets(m, value) }) {
-			return false
-		}
-	}
-	return true
 }
 
 // queryMeets compares the first value of each parameter, as the Gateway API recommends.

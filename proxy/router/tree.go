@@ -212,11 +212,11 @@ func (s *search) collect(l *leaf) (done bool) {
 	return false
 }
 
-// headers reports whether the route's conditions on headers may hold, and
-// whether that is certain.
+// headers reports whether the route's conditions on headers, and those of its rule, may hold, and whether that is
+// certain.
 func (s *search) headers(rt *route) (possible, certain bool) {
-	if rt.rule != nil {
-		return s.meetsRule(rt.rule)
+	if !meetsRule(rt.rule, s.path, s.m.Query) {
+		return false, false
 	}
 	if s.preflight != nil {
 		return s.preflight.mayMatch(rt, s.header)
