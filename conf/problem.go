@@ -73,10 +73,10 @@ type Problem struct {
 }
 
 // Error returns "file:line:column: path: what is wrong; what would be right".
-func (p Problem) Error() string { return p.Position.String() + ": " + p.headline() + p.advice() }
+func (p Problem) Error() string { return p.Position.String() + ": " + p.headline() + p.Advice() }
 
-// advice returns the hint as the end of a sentence, or "".
-func (p Problem) advice() string {
+// Advice returns the hint as the end of a sentence, or "".
+func (p Problem) Advice() string {
 	if p.Hint == "" {
 		return ""
 	}

@@ -19,7 +19,12 @@ const excerptWidth = 100
 func (p Problems) Render(w io.Writer, source func(file string) []byte, color bool) error {
 	var masks map[int][]span
 	var lines []string
-	paint := painter(color)
+	paint := func(code, text string) string {
+		if !color {
+			return text
+		}
+		return "\x1b[" + code + "m" + text + "\x1b[0m"
+	}
 	var b strings.Builder
 	for i, problem := range p {
 		if i == 0 || problem.Position.File != p[i-1].Position.File {
@@ -33,7 +38,7 @@ func (p Problems) Render(w io.Writer, source func(file string) []byte, color boo
 		fmt.Fprintf(&b, "%s: %s: %s", paint(ansiBold, problem.Position.String()), word, problem.headline())
 		line := problem.Position.Line
 		if line < 1 || line > len(lines) || strings.TrimSpace(lines[line-1]) == "" {
-			fmt.Fprintln(&b, problem.advice())
+			fmt.Fprintln(&b, problem.Advice())
 			continue
 		}
 		e := newExcerpt(strings.TrimSuffix(lines[line-1], "\r"), problem.Position.Column, masks[line])
@@ -57,13 +62,6 @@ const (
 	ansiGreen  = "32"
 	ansiYellow = "1;33"
 )
-
-func painter(color bool) func(code, text string) string {
-	if !color {
-		return func(_, text string) string { return text }
-	}
-	return func(code, text string) string { return "\x1b[" + code + "m" + text + "\x1b[0m" }
-}
 
 // excerpt is one line of source in the form in which it is shown.
 type excerpt struct {

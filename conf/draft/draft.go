@@ -20,10 +20,13 @@ package draft
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"go.yaml.in/yaml/v3"
 
 	"sluice/conf"
 )
@@ -43,9 +46,8 @@ type Draft struct {
 
 	byText, byName map[string]*Element[conf.Service]
 
-	prefix   string            // of a route whose source matched longer segments, too
-	settings []span            // where the settings are in the text
-	without  map[string]string // settings with an error, which are only comments, and the error
+	prefix   string                   // of a route whose source matched longer segments, too
+	settings []*Element[[]*yaml.Node] // each key of Settings with its value
 }
 
 // Element is a listener, a service or a route with the remarks about what it was made from.
@@ -250,6 +252,13 @@ func Put[V any](table *map[string]V, name string, value V) {
 	(*table)[name] = value
 }
 
+// With returns a copy of a table with a further member.
+func With[V any](table map[string]V, name string, value V) map[string]V {
+	table = maps.Clone(table)
+	Put(&table, name, value)
+	return table
+}
+
 // Add appends an item to a list that does not have it. Copies of the list do not get it.
 func Add[S ~[]T, T comparable](list *S, item T) {
 	if !slices.Contains(*list, item) {
@@ -269,4 +278,14 @@ func Groups[T any](items []T, key func(T) string) (groups [][]T) {
 		groups[i] = append(groups[i], item)
 	}
 	return groups
+}
+
+// Pairs returns what join makes of each item of a with each item of b.
+func Pairs[A, B any](a []A, b []B, join func(A, B) A) (all []A) {
+	for _, one := range a {
+		for _, other := range b {
+			all = append(all, join(one, other))
+		}
+	}
+	return all
 }

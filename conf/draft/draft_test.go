@@ -290,6 +290,14 @@ spec:
 		"- {path: /api/*, host: shop.example.com, service: api-80, split: [{service: next-80, weight: 10%}], auth: none}")
 }
 
+func TestTraefikObjectsWithAnAnchorInItself(t *testing.T) {
+	file := write(t, "routes.yaml", "apiVersion: traefik.io/v1alpha1\nkind: IngressRoute\nmetadata: {name: shop}\n"+
+		"spec: {routes: [{match: 'Path(`/`)'}], tls: &a {again: *a}}\n")
+	if _, err := traefik.Read(file); err == nil || !strings.Contains(err.Error(), "contains itself") {
+		t.Errorf("%v, want an error about the anchor", err)
+	}
+}
+
 // TestNginx has what the comparison with a running nginx does not: what is not carried over, and protection that must
 // not be lost.
 func TestNginx(t *testing.T) {

@@ -1,15 +1,19 @@
 package draft
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
+	"go.yaml.in/yaml/v3"
 	"golang.org/x/text/encoding/charmap"
 
+	"sluice/conf"
 	"sluice/internal/textfile"
 )
 
@@ -24,6 +28,14 @@ func ReadText(file string) ([]byte, error) {
 		return text, err
 	}
 	return charmap.Windows1252.NewDecoder().Bytes(text)
+}
+
+// FolderOf returns path if it names a folder, and otherwise the folder that it is in.
+func FolderOf(path string) string {
+	if IsFolder(path) {
+		return path
+	}
+	return filepath.Dir(path)
 }
 
 // IsFolder reports whether path names a folder.
@@ -46,4 +58,31 @@ func EachFile(folder string, endings []string, read func(file string) error) err
 		}
 		return read(file)
 	})
+}
+
+var (
+	separator = regexp.MustCompile(`(?m)^---(?:[ \t].*)?$`)
+	template  = regexp.MustCompile(`(?m)^\s*\{\{|\{\{-?\s*(?:\.Values|\.Release|include)\b`)
+)
+
+// EachObject calls add for the documents in the text of a file that may have an object of Kubernetes whose kind matches
+// an expression.
+func EachObject(file string, text []byte, kinds string, add func(*yaml.Node)) error {
+	wanted := regexp.MustCompile(`\bkind["']?\s*:\s*["']?(?:` + kinds + `)\b`)
+	before := 0 // lines
+	for _, document := range separator.Split(string(text), -1) {
+		if wanted.MatchString(document) {
+			node, problems := conf.ParseTree(file, []byte(document))
+			if node == nil && template.MatchString(document) {
+				return errors.New(file + " is a template; import the output of: helm template")
+			} else if node == nil {
+				problems[0].Position.Line += before
+				return problems[0]
+			}
+			conf.Walk(node, func(n *yaml.Node) { n.Line += before })
+			add(node)
+		}
+		before += strings.Count(document, "\n")
+	}
+	return nil
 }

@@ -230,13 +230,7 @@ func (e *expansion) sequence(parts []*syntax.Regexp) []string {
 		if len(texts)*len(ends) > maxAlternatives {
 			e.lost, ends = true, []string{rest}
 		}
-		var longer []string
-		for _, text := range texts {
-			for _, next := range ends {
-				longer = append(longer, text+next)
-			}
-		}
-		texts = longer
+		texts = Pairs(texts, ends, func(text, next string) string { return text + next })
 	}
 	return texts
 }

@@ -59,21 +59,18 @@ func (d *Draft) render() []byte {
 		f.comment("", line)
 	}
 	f.folder = d.Folder
-	d.settings = nil
 	section(f, "listeners", d.Listeners, nil)
-	for member := range slices.Chunk(conf.Part(d.Settings).Content, 2) {
-		key := member[0].Value
+	for _, e := range d.settings {
 		f.gap()
-		if d.Quotas != "" && (key == "tiers" || key == "limits" && d.Settings.Tiers == nil) {
+		if d.Quotas != "" && (e.Name == "tiers" || e.Name == "limits" && d.Settings.Tiers == nil) {
 			f.comment("", d.Quotas)
 		}
-		lines := block(&yaml.Node{Kind: yaml.MappingNode, Content: member}, width)
-		if why, off := d.without[key]; off {
-			f.comment("", "left out: "+why)
-			lines = strings.Split("# "+strings.Join(lines, "\n# "), "\n")
+		text := strings.Join(block(&yaml.Node{Kind: yaml.MappingNode, Content: e.Value}, width), "\n")
+		if e.Off {
+			f.comment("", e.Remarks[0].Why)
+			text = "# " + strings.ReplaceAll(text, "\n", "\n# ")
 		}
-		d.settings = append(d.settings, span{key, f.lines + 1, f.lines + len(lines)})
-		f.write(strings.Join(lines, "\n") + "\n")
+		e.write(f, text+"\n")
 	}
 	section(f, "services", d.Services, nil)
 	section(f, "routes", d.Routes, d.standIn)
@@ -138,10 +135,15 @@ func section[T any](f *file, key string, elements []*Element[T], standIn func(*E
 		if e.Incomplete && !e.Off {
 			text += standIn(e)
 		}
-		e.line = f.lines + 1
-		f.write(text)
-		e.end = f.lines + 1
+		e.write(f, text)
 	}
+}
+
+// write writes the text of the element, and notes where it is.
+func (e *Element[T]) write(f *file, text string) {
+	e.line = f.lines + 1
+	f.write(text)
+	e.end = f.lines + 1
 }
 
 // text returns the lines of the element, indented.

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"go.yaml.in/yaml/v3"
+
 	"sluice/conf"
 )
 
@@ -15,6 +17,10 @@ import (
 // names of other files count.
 func (d *Draft) Text(path string, check func(*conf.Document) conf.Problems) ([]byte, error) {
 	d.chooseAdminPort()
+	d.settings = nil
+	for member := range slices.Chunk(conf.Part(d.Settings).Content, 2) {
+		d.settings = append(d.settings, &Element[[]*yaml.Node]{Name: member[0].Value, Value: member})
+	}
 	for {
 		text := d.render()
 		doc, problems := conf.LoadText(path, text, os.LookupEnv)
@@ -41,33 +47,13 @@ func (d *Draft) turnOff(problems conf.Problems) bool {
 		if p.Severity != conf.SeverityError {
 			continue
 		}
-		why := p.Message
-		if p.Hint != "" {
-			why += "; " + p.Hint
-		}
-		line := p.Position.Line
+		line, why := p.Position.Line, "left out: "+p.Message+p.Advice()
 		if turnOff(d.Listeners, line, why) || turnOff(d.Services, line, why) || d.turnOffRoute(line, why) ||
-			d.turnOffSetting(line, why) {
+			turnOff(d.settings, line, why) {
 			found = true
 		}
 	}
 	return found
-}
-
-// span is the place of a setting in the text.
-type span struct {
-	key      string
-	from, to int // lines
-}
-
-func (d *Draft) turnOffSetting(line int, why string) bool {
-	for _, s := range d.settings {
-		if _, off := d.without[s.key]; s.from <= line && line <= s.to && !off {
-			Put(&d.without, s.key, why)
-			return true
-		}
-	}
-	return false
 }
 
 // at returns the element that has a line of the text and is in force, or nil.
@@ -84,7 +70,7 @@ func turnOff[T any](elements []*Element[T], line int, why string) bool {
 	e := at(elements, line)
 	if e != nil {
 		e.Off = true
-		e.Note(e.From, "left out: "+why)
+		e.Note(e.From, why)
 	}
 	return e != nil
 }
@@ -100,7 +86,7 @@ func (d *Draft) turnOffRoute(line int, why string) bool {
 		d.closeAround(e)
 	}
 	e.Incomplete, e.end = true, 0 // further errors in these lines are no news
-	e.Remark(Remark{Source: e.From, Why: "left out: " + why, Protects: guarded(e)})
+	e.Remark(Remark{Source: e.From, Why: why, Protects: guarded(e)})
 	return true
 }
 

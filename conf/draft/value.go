@@ -29,16 +29,8 @@ type tree struct {
 	read  map[*yaml.Node]bool
 }
 
-// ReadFile returns the content of a file in YAML, JSON or TOML. expand, which may be nil, changes its text
-// first.
-func ReadFile(file string, expand func(text string) string) (Value, error) {
-	text, err := ReadText(file)
-	if err != nil {
-		return Value{}, err
-	}
-	if expand != nil {
-		text = []byte(expand(string(text)))
-	}
+// Parse returns the content of a file in YAML, JSON or TOML that has this text.
+func Parse(file string, text []byte) (Value, error) {
 	if strings.HasSuffix(file, ".toml") {
 		node, err := parseTOML(text)
 		if err != nil {
@@ -46,11 +38,6 @@ func ReadFile(file string, expand func(text string) string) (Value, error) {
 		}
 		return NewValue(file, node), nil
 	}
-	return Parse(file, text)
-}
-
-// Parse returns the content of a file in YAML or JSON that has this text.
-func Parse(file string, text []byte) (Value, error) {
 	node, problems := conf.ParseTree(file, text)
 	if err := problems.Err(); err != nil {
 		return Value{}, err

@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -82,11 +81,7 @@ func Read(file string, classes []string) (*draft.Draft, error) {
 	for _, name := range slices.Sorted(maps.Keys(m.hosts)) {
 		m.server(m.hosts[name])
 	}
-	folder := file
-	if !draft.IsFolder(file) {
-		folder = filepath.Dir(file)
-	}
-	d, err := nginx.Convert(append(everywhere, m.http...), folder, "")
+	d, err := nginx.Convert(append(everywhere, m.http...), file, "")
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package ingress
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -14,7 +13,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"sluice/conf"
 	"sluice/conf/draft"
 )
 
@@ -57,34 +55,14 @@ func readObjects(path string) (*objects, error) {
 	})
 }
 
-var (
-	separator = regexp.MustCompile(`(?m)^---(?:[ \t].*)?$`)
-	wanted    = regexp.MustCompile(`\bkind["']?\s*:\s*["']?(?:Ingress|Service|ConfigMap)\b`)
-	template  = regexp.MustCompile(`(?m)^\s*\{\{|\{\{-?\s*(?:\.Values|\.Release|include)\b`)
-)
-
 func (o *objects) readFile(file string) error {
 	text, err := draft.ReadText(file)
 	if err != nil {
 		return err
 	}
-	before := 0 // lines
-	for _, document := range separator.Split(string(text), -1) {
-		if wanted.MatchString(document) {
-			node, problems := conf.ParseTree(file, []byte(document))
-			if problems.Err() != nil && template.MatchString(document) {
-				return errors.New(file + " is a template; import the output of: helm template")
-			} else if problems.Err() != nil {
-				problems[0].Position.Line += before
-				return problems[0]
-			} else if node != nil {
-				conf.Walk(node, func(n *yaml.Node) { n.Line += before })
-				o.add(draft.NewValue(file, node))
-			}
-		}
-		before += strings.Count(document, "\n")
-	}
-	return nil
+	return draft.EachObject(file, text, "Ingress|Service|ConfigMap", func(n *yaml.Node) {
+		o.add(draft.NewValue(file, n))
+	})
 }
 
 // add adds an object, or those of a list such as kubectl writes.

@@ -37,7 +37,11 @@ type candidate struct {
 
 // Read returns a draft for the services and routes in the file.
 func Read(file string) (*draft.Draft, error) {
-	root, err := draft.ReadFile(file, nil)
+	text, err := draft.ReadText(file)
+	if err != nil {
+		return nil, err
+	}
+	root, err := draft.Parse(file, text)
 	if err != nil {
 		return nil, err
 	}
@@ -103,18 +107,17 @@ func Read(file string) (*draft.Draft, error) {
 
 // consumer says what is lost with a consumer: its credentials, and plugins that hold for it alone.
 func (m *migration) consumer(c draft.Value) {
-	why, protects := "callers of this name are not known to sluice", false
+	why := ""
 	for _, member := range c.Members() {
-		if name := member.Key(); strings.HasSuffix(name, "credentials") || strings.HasSuffix(name, "secrets") ||
-			name == "plugins" {
-			protects = protects || len(member.List()) > 0
-			if len(member.List()) > 0 && why != keys {
-				why = cmp.Or(map[string]string{"keyauth_credentials": keys}[name], newKeys)
-			}
+		switch name := member.Key(); {
+		case len(member.List()) == 0:
+		case name == "keyauth_credentials":
+			why = keys
+		case strings.HasSuffix(name, "credentials"), strings.HasSuffix(name, "secrets"), name == "plugins":
+			why = cmp.Or(why, newKeys)
 		}
 	}
-	name := c.Get("username", "custom_id", "name")
-	if name.Exists() && protects {
+	if name := c.Get("username", "custom_id", "name"); name.Exists() && why != "" {
 		m.draft.Warn(name.Source(), why)
 	}
 	c.Done()
@@ -142,12 +145,8 @@ func (m *migration) partsOf(object draft.Value, kind, list string) []draft.Value
 // refers reports whether of, which is a name, an id or a mapping with one of them, means the object.
 func refers(of, object draft.Value) bool {
 	name, id := object.Get("name").Text(), object.Get("id").Text()
-	for _, text := range []string{of.Text(), of.Get("name").Text(), of.Get("id").Text()} {
-		if text != "" && (text == name || text == id) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc([]string{of.Text(), of.Get("name").Text(), of.Get("id").Text()},
+		func(text string) bool { return text != "" && (text == name || text == id) })
 }
 
 // reasons says why members are not carried over; "" when nothing is lost.

@@ -2,7 +2,6 @@ package kong
 
 import (
 	"cmp"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -37,15 +36,9 @@ func (m *migration) route(r, service draft.Value, name string) {
 			e.Remark(h.Lost("write a route for each value of the header")...)
 			continue
 		}
-		var all []map[string]string
-		for _, before := range headers {
-			for _, value := range values {
-				one := map[string]string{h.Key(): value}
-				maps.Copy(one, before)
-				all = append(all, one)
-			}
-		}
-		headers = all
+		headers = draft.Pairs(headers, values, func(before map[string]string, value string) map[string]string {
+			return draft.With(before, h.Key(), cmp.Or(before[h.Key()], value))
+		})
 	}
 	if protocols := r.Get("protocols").Texts(); len(protocols) > 0 && !slices.ContainsFunc(protocols, withoutTLS) {
 		e.Value.HTTPSOnly = true

@@ -91,13 +91,7 @@ const usualWeight = 100
 func (m *migration) targets(scheme, host, port, base string, s *conf.Service) (remarks []draft.Remark) {
 	standard := map[string]string{"http": "80", "https": "443"}[scheme]
 	address := func(host, port string) string {
-		if port = cmp.Or(port, standard); port != standard {
-			return scheme + "://" + net.JoinHostPort(host, port) + base
-		}
-		if strings.Contains(host, ":") {
-			host = "[" + host + "]"
-		}
-		return scheme + "://" + host + base
+		return scheme + "://" + strings.TrimSuffix(net.JoinHostPort(host, cmp.Or(port, standard)), ":"+standard) + base
 	}
 	u, ok := m.upstreams[host]
 	if !ok {

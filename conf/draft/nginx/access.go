@@ -1,7 +1,6 @@
 package nginx
 
 import (
-	"net/netip"
 	"strconv"
 	"strings"
 
@@ -46,23 +45,17 @@ func admitsEverybody(rules []draft.AccessRule) bool {
 func (m *migration) accessRules(s *scope, e *element) (rules []draft.AccessRule) {
 	for _, d := range s.all("allow", "deny") {
 		m.use(d)
-		networks := draft.Everybody
-		if text := strings.Join(d.Args, " "); text != "all" {
-			p, err := conf.ParsePrefix(text)
-			switch {
-			case text == "unix:":
-				continue
-			case err != nil && d.Directive == "deny":
-				draft.Close(e, source(d), "this is not a network")
-				continue
-			case err != nil:
-				m.lose(e, d, "this is not a network")
-				continue
-			}
-			networks = []netip.Prefix{p.Prefix}
+		networks := []string{strings.Join(d.Args, " ")}
+		if networks[0] == "all" {
+			networks = []string{"0.0.0.0/0", "::/0"}
 		}
-		for _, n := range networks {
-			rules = append(rules, draft.AccessRule{Allow: d.Directive == "allow", Network: n})
+		switch found, wrong := draft.AccessRules(d.Directive == "allow", networks); {
+		case wrong == nil || wrong[0] == "unix:":
+			rules = append(rules, found...)
+		case d.Directive == "deny":
+			draft.Close(e, source(d), "this is not a network")
+		default:
+			m.lose(e, d, "this is not a network")
 		}
 	}
 	return rules

@@ -135,7 +135,7 @@ func (m *migration) questionHeaders(r *request, a *conf.Authorizer) (why string)
 		case !ok || strings.Contains(text, "{path."):
 			return "the authorizer gets " + d.Args[0] + " from a variable that sluice has not"
 		default:
-			a.SetHeaders = with(a.SetHeaders, d.Args[0], text)
+			a.SetHeaders = draft.With(a.SetHeaders, d.Args[0], text)
 		}
 	}
 	return ""
@@ -168,14 +168,14 @@ func (m *migration) answerVariables(r *request, s *scope, a *conf.Authorizer) (w
 		field = strings.ToLower(field)
 		switch headers := using("proxy_set_header", name); {
 		case field == "set_cookie" && using("add_header", name) != nil:
-			a.Cookies, r.variables = []string{"*"}, with(r.variables, name, "")
+			a.Cookies, r.variables = []string{"*"}, draft.With(r.variables, name, "")
 		case field == "location":
-			r.variables = with(r.variables, name, atLocation)
+			r.variables = draft.With(r.variables, name, atLocation)
 		case slices.ContainsFunc(headers, func(d *crossplane.Directive) bool { return draft.Identity(d.Args[0]) }):
 			return "sluice writes the headers that name the caller itself, and takes them from no authorizer"
 		case headers != nil:
 			draft.CopyHeader(a, headerName(field))
-			r.variables = with(r.variables, name, "${http_"+field+"}")
+			r.variables = draft.With(r.variables, name, "${http_"+field+"}")
 		}
 	}
 	return ""

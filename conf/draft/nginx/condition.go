@@ -174,7 +174,7 @@ func (c condition) byHeader(r request, name string) (v division, ok bool) {
 	}
 	for _, value := range values {
 		part := r
-		part.route.Headers = with(r.route.Headers, name, value)
+		part.route.Headers = draft.With(r.route.Headers, name, value)
 		v.meet = append(v.meet, part)
 	}
 	return v, true
@@ -188,7 +188,7 @@ func (m *migration) cases(r request, name string) (all []request, ok bool) {
 		return nil, false
 	}
 	set := func(r request, value string) request {
-		r.variables = with(r.variables, name, "") // for a map that refers to itself
+		r.variables = draft.With(r.variables, name, "") // for a map that refers to itself
 		r.variables[name] = m.resolve(&r, value)
 		return r
 	}

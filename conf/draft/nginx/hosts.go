@@ -73,11 +73,10 @@ func inherit(s *server, tables ...table) {
 
 // services returns the hosts in the proxy_pass directives within a block.
 func services(d *crossplane.Directive) (all []string) {
-	if parts := strings.Split(strings.Join(d.Args, ""), "/"); d.Directive == "proxy_pass" {
-		return parts[min(2, len(parts)-1):][:1]
-	}
-	for _, inner := range d.Block {
-		all = append(all, services(inner)...)
+	for _, d := range flat(d.Block) {
+		if parts := strings.Split(strings.Join(d.Args, ""), "/"); d.Directive == "proxy_pass" {
+			all = append(all, parts[min(2, len(parts)-1)])
+		}
 	}
 	return all
 }

@@ -4,7 +4,6 @@ package nginx
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -52,10 +51,8 @@ func Read(file, port string) (*draft.Draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	d, err := Convert(directives, filepath.Dir(file), port)
-	if errors.Is(err, errNoServer) {
-		return nil, fmt.Errorf("%w in %s", err, file)
-	} else if err != nil {
+	d, err := Convert(directives, file, port)
+	if err != nil {
 		return nil, err
 	}
 	d.Remarks = append(failed, d.Remarks...)
@@ -63,20 +60,18 @@ func Read(file, port string) (*draft.Draft, error) {
 	return d, nil
 }
 
-var errNoServer = errors.New("there is no server")
-
 // Convert is [Read] for directives that another program would write, and leaves [draft.Draft.Finish] to its caller.
-// Remarks call a directive by its comment, if it has one.
-func Convert(directives crossplane.Directives, folder, port string) (*draft.Draft, error) {
+// path is the file or the folder that they are from. Remarks call a directive by its comment, if it has one.
+func Convert(directives crossplane.Directives, path, port string) (*draft.Draft, error) {
 	m := &migration{
-		draft: &draft.Draft{Folder: folder}, done: map[origin]bool{},
+		draft: &draft.Draft{Folder: draft.FolderOf(path)}, done: map[origin]bool{},
 		shown: map[draft.Source]bool{}, active: map[*crossplane.Directive]int{},
 		upstreams: map[string]*crossplane.Directive{}, variables: map[string]*crossplane.Directive{},
 		zones: map[string]*crossplane.Directive{},
 	}
 	m.collect(&scope{block: directives})
 	if len(m.servers) == 0 {
-		return nil, errNoServer
+		return nil, errors.New("there is no server in " + path)
 	}
 	kept, err := m.together(port)
 	if err != nil {

@@ -60,11 +60,8 @@ func parse(file string) (crossplane.Directives, []draft.Remark, error) {
 
 // Snippet returns the directives in a text that stands below a line of a file. It reads no included files.
 func Snippet(text, file string, line int) (directives crossplane.Directives, err error) {
-	if depth([]byte(text)) > maxDepth {
-		return nil, fmt.Errorf("there are more than %d blocks in each other", maxDepth)
-	}
 	payload, err := parseWith(file, crossplane.ParseOptions{SingleFile: true, StopParsingOnError: true,
-		Open: func(string) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(text)), nil }})
+		Open: func(string) (io.ReadCloser, error) { return reader(file, []byte(text)) }})
 	if err != nil {
 		return nil, err
 	}
@@ -182,25 +179,23 @@ func open(folder, name string) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, err
 	}
-	if depth(text) > maxDepth {
-		return nil, fmt.Errorf("%s has more than %d blocks in each other", name, maxDepth)
-	}
-	return io.NopCloser(bytes.NewReader(text)), nil
+	return reader(name, text)
 }
 
-// depth returns the greatest number of braces that are open at once.
-func depth(text []byte) (greatest int) {
-	now := 0
+// reader gives the parser the text of a file, unless too many braces are open at once in it.
+func reader(name string, text []byte) (io.ReadCloser, error) {
+	depth := 0
 	for _, c := range text {
 		switch c {
 		case '{':
-			now++
-			greatest = max(greatest, now)
+			if depth++; depth > maxDepth {
+				return nil, fmt.Errorf("%s has more than %d blocks in each other", name, maxDepth)
+			}
 		case '}':
-			now--
+			depth--
 		}
 	}
-	return greatest
+	return io.NopCloser(bytes.NewReader(text)), nil
 }
 
 // glob returns the files that a pattern matches. absent gets it when there is not even a folder for them.

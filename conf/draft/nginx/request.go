@@ -60,14 +60,6 @@ func constant(text string) bool {
 	return !variable.MatchString(text) && !draft.PathPart.MatchString(text)
 }
 
-// with returns a copy of a map with a further member.
-func with[V any](m map[string]V, name string, value V) map[string]V {
-	out := make(map[string]V, len(m)+1)
-	maps.Copy(out, m)
-	out[name] = value
-	return out
-}
-
 // note returns r with a remark about a directive.
 func (r request) note(d *crossplane.Directive, why string) request {
 	r.remarks = append(slices.Clip(r.remarks), draft.Remark{Source: source(d), Why: why})
@@ -143,7 +135,7 @@ func (r request) capture(expression *regexp.Regexp, text string) (_ request, ok 
 	}
 	groups := strings.Split(all, separator)
 	for i, name := range expression.SubexpNames()[1:] {
-		r.variables = with(r.variables, strconv.Itoa(i+1), groups[i])
+		r.variables = draft.With(r.variables, strconv.Itoa(i+1), groups[i])
 		if name != "" {
 			r.variables[name] = groups[i]
 		}

@@ -41,9 +41,9 @@ func (m *migration) set(r request, d *crossplane.Directive) request {
 	}
 	m.use(d)
 	name := nameOf(d.Args[0])
-	r.variables = with(r.variables, name, m.resolve(&r, d.Args[1]))
+	r.variables = draft.With(r.variables, name, m.resolve(&r, d.Args[1]))
 	if asks, unsure := r.isUnsure(d.Args[1]); unsure {
-		r.unsure = with(r.unsure, name, asks)
+		r.unsure = draft.With(r.unsure, name, asks)
 	}
 	return r
 }
@@ -144,7 +144,7 @@ func (m *migration) unknown(r request, d *crossplane.Directive, c condition) req
 		switch {
 		case len(inner.Args) == 0:
 		case inner.Directive == "set":
-			r.unsure = with(r.unsure, nameOf(inner.Args[0]), asks)
+			r.unsure = draft.With(r.unsure, nameOf(inner.Args[0]), asks)
 		case inner.Directive == "return" || inner.Directive == "rewrite":
 			refuses = refuses || asks || turnsAway(r.server, inner) || strings.Contains(c.subject, "$cookie_")
 		case strings.HasSuffix(inner.Directive, "_pass"):
@@ -238,7 +238,7 @@ func (m *migration) moved(r request, d *crossplane.Directive, target string) req
 	for parameter := range strings.SplitSeq(query, "&") {
 		name, value, _ := strings.Cut(parameter, "=")
 		if plain, err := url.QueryUnescape(value); err == nil && value != "" && constant(name) {
-			r.query = with(r.query, name, plain)
+			r.query = draft.With(r.query, name, plain)
 		} else if parameter != "" {
 			r = r.note(d, "the service does not get "+parameter+"; see request.query")
 		}

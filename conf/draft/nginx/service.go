@@ -124,7 +124,7 @@ func (m *migration) service(r *request, pass *crossplane.Directive, address stri
 	m.parameters(r, pass, e)
 	scope := r.scope
 	s.Upstreams = m.upstreamsOf(scheme, host, c.Base, &s, e)
-	m.host(r, host, &s, e)
+	m.host(r, scheme, host, &s, e)
 	m.timeouts(scope, &s, e)
 	if scheme == "https" {
 		m.upstreamTLS(scope, &s)
@@ -177,17 +177,11 @@ func (m *migration) parameters(r *request, pass *crossplane.Directive, e *elemen
 // beginsPath matches where the path begins in an address: at a slash, or a variable that has one.
 var beginsPath = regexp.MustCompile(`/|\$\{?(?:request_uri|[0-9])`)
 
+var usualPorts = map[string]string{"http": ":80", "https": ":443"}
+
 // host carries over the Host of requests to the service. Without a word about it, nginx sends the name in proxy_pass.
-func (m *migration) host(r *request, host string, service *conf.Service, e *element) {
-	if service.Host = host; len(service.Upstreams) == 0 {
-		return
-	}
-	for _, port := range []string{"http:80", "https:443"} { // nginx leaves them out
-		scheme, port, _ := strings.Cut(port, ":")
-		if strings.HasPrefix(service.Upstreams[0].URL, scheme+"://") {
-			service.Host = strings.TrimSuffix(service.Host, ":"+port)
-		}
-	}
+func (m *migration) host(r *request, scheme, host string, service *conf.Service, e *element) {
+	service.Host = strings.TrimSuffix(host, usualPorts[scheme]) // nginx leaves them out
 	for _, d := range r.scope.all("proxy_set_header", "grpc_set_header") {
 		if len(d.Args) != 2 || !strings.EqualFold(d.Args[0], "host") {
 			continue

@@ -47,7 +47,7 @@ func (m *migration) upstreamsOf(scheme, host, base string, s *conf.Service, e *e
 			weight, _ := strconv.Atoi(option(d.Args, "weight")) // 0: the default
 			address := d.Args[0]
 			if u, err := url.Parse(scheme + "://" + address); err == nil && u.Port() == "" {
-				address += map[string]string{"http": ":80", "https": ":443"}[scheme] // nginx's default is 80 for both
+				address += usualPorts[scheme] // nginx's default is 80 for both
 			}
 			add(address, weight, slices.Contains(d.Args, "backup"))
 			m.ejection(d, s)

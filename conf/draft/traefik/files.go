@@ -21,14 +21,13 @@ var template = regexp.MustCompile("{{-?\\s*env\\s+[\"`](?<name>\\w+)[\"`]\\s*-?}
 var own = regexp.MustCompile(`(?im)^(?:\[+)?(?:http|tcp|udp|tls|entryPoints|certificatesResolvers)[:.\]]|` +
 	`traefik\.(?:http\.|io/|containo\.us/)|--entrypoints\.|TRAEFIK_ENTRYPOINTS_`)
 
-// read returns the configuration in a file, or in the files of a folder and of those in it, and the folder.
-func read(path string) (root draft.Value, folder string, remarks []draft.Remark, err error) {
+// read returns the configuration in a file, or in the files of a folder and of those in it.
+func read(path string) (root draft.Value, remarks []draft.Remark, err error) {
 	if !draft.IsFolder(path) {
-		root, remarks, err = readFile(path)
-		return root, filepath.Dir(path), remarks, err
+		return readFile(path)
 	}
 	var parts []draft.Value
-	folder = path + string(filepath.Separator) // so that it may be a link
+	folder := path + string(filepath.Separator) // so that it may be a link
 	err = draft.EachFile(folder, []string{".yml", ".yaml", ".toml"}, func(file string) error {
 		if len(parts) == maxFiles {
 			return errors.New(path + " has more than 1000 files of Traefik")
@@ -42,7 +41,7 @@ func read(path string) (root draft.Value, folder string, remarks []draft.Remark,
 		return err
 	})
 	if err != nil {
-		return root, "", nil, err
+		return root, nil, err
 	}
 	root, ignored := draft.Merge(parts)
 	for _, v := range ignored {
@@ -51,7 +50,7 @@ func read(path string) (root draft.Value, folder string, remarks []draft.Remark,
 		why := "an earlier file says something else under the same name, and that counts"
 		remarks = append(remarks, draft.Remark{Source: v.Source(), Why: why, Protects: protects})
 	}
-	return root, path, remarks, nil
+	return root, remarks, nil
 }
 
 // readFile returns the configuration in a file of any kind.
@@ -66,7 +65,7 @@ func readFile(file string) (draft.Value, []draft.Remark, error) {
 		return root, nil, err
 	}
 	variables := draft.NewVariables(file, template)
-	root, err := draft.ReadFile(file, variables.Expand)
+	root, err := draft.Parse(file, []byte(variables.Expand(string(text))))
 	if err != nil {
 		return root, nil, err
 	}

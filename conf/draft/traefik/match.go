@@ -2,7 +2,6 @@ package traefik
 
 import (
 	"cmp"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -72,9 +71,7 @@ func (m *match) apply(c matcher, rt *conf.Route) (why string) {
 			m.vague = true
 			return "a header needs a name and a value"
 		}
-		headers := map[string]string{c.args[0]: c.args[1]}
-		maps.Copy(headers, rt.Headers)
-		rt.Headers = headers
+		rt.Headers = draft.With(rt.Headers, c.args[0], cmp.Or(rt.Headers[c.args[0]], c.args[1]))
 	case "clientip":
 		rules, _ := draft.AccessRules(true, c.args)
 		draft.Restrict(rt, append(rules, draft.Nobody...))

@@ -1,11 +1,7 @@
 package traefik
 
 import (
-	"bytes"
 	"cmp"
-	"errors"
-	"fmt"
-	"io"
 	"strconv"
 	"strings"
 
@@ -17,18 +13,11 @@ import (
 // fromObjects returns the dynamic configuration that the Kubernetes objects in a file make.
 func fromObjects(file string, content []byte) (draft.Value, error) {
 	tree := draft.Mapping(1)
-	documents := yaml.NewDecoder(bytes.NewReader(content))
-	for {
-		var document yaml.Node
-		if err := documents.Decode(&document); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			return draft.Value{}, fmt.Errorf("%s: %w", file, err)
-		}
-		object := document.Content[0]
+	const kinds = "IngressRoute|Middleware|TraefikService|ServersTransport|TLSOption"
+	return draft.NewValue(file, tree), draft.EachObject(file, content, kinds, func(object *yaml.Node) {
 		name, spec := find(object, "metadata", "name"), find(object, "spec")
 		if name == nil || spec == nil || spec.Kind != yaml.MappingNode {
-			continue
+			return
 		}
 		switch text(object, "kind") {
 		case "IngressRoute":
@@ -45,8 +34,7 @@ func fromObjects(file string, content []byte) (draft.Value, error) {
 		case "TLSOption":
 			put(tree, spec, "tls", "options", name.Value)
 		}
-	}
-	return draft.NewValue(file, tree), nil
+	})
 }
 
 // ingress adds a router for each route of an IngressRoute.

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"sluice/conf/draft"
 )
 
 // matcher is one condition of a rule, such as Host(`api.example.com`).
@@ -71,13 +73,7 @@ func (p *ruleParser) both(depth int) [][]matcher {
 		if len(all)*len(part) > maxAlternatives {
 			return p.fail("the rule has too many alternatives")
 		}
-		var next [][]matcher
-		for _, one := range all {
-			for _, other := range part {
-				next = append(next, slices.Concat(one, other))
-			}
-		}
-		all = next
+		all = draft.Pairs(all, part, func(one, other []matcher) []matcher { return slices.Concat(one, other) })
 	}
 	return all
 }

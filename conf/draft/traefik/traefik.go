@@ -32,17 +32,17 @@ type element = draft.Route
 
 // Read returns a draft for the routers in a file, or in the files of a folder.
 func Read(path string) (*draft.Draft, error) {
-	root, folder, remarks, err := read(path)
+	root, remarks, err := read(path)
 	if err != nil {
 		return nil, err
 	}
-	m := &migration{draft: &draft.Draft{Folder: folder, Remarks: remarks}, root: root, http: root.Get("http")}
+	m := &migration{draft: &draft.Draft{Folder: draft.FolderOf(path), Remarks: remarks}, root: root,
+		http: root.Get("http"), order: map[draft.Source]int{}}
 	routers := m.http.Get("routers").Members()
 	if len(routers) == 0 {
 		return nil, errors.New(path + " has no http.routers; name the dynamic configuration, a Compose file with " +
 			"labels, a file with IngressRoutes, or their folder")
 	}
-	m.order = map[draft.Source]int{}
 	for i, r := range routers {
 		m.order[r.Source()] = i
 	}
