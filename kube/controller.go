@@ -115,7 +115,7 @@ func New(doc *conf.Document, node Node, log *slog.Logger) (*Controller, error) {
 		state: newStateFile(doc), client: client, translator: translate.New(doc.Kubernetes, client.Namespace), log: log,
 		refresh: wait.NewSignal(), started: make(chan struct{}),
 		store: object.NewStore(), kinds: map[*object.Kind]*kindState{}, moved: map[object.Key]bool{}, stale: true,
-		writer: newWriter(client, log),
+		writer: writer{client: client, log: log, done: make(chan error, 1), sent: map[object.Key]string{}},
 	}
 	for _, k := range object.Kinds {
 		c.kinds[k] = new(kindState)
@@ -176,8 +176,8 @@ func (c *Controller) Run(ctx context.Context) error {
 			}
 		case l := <-leases:
 			c.writer.lead(l)
-		case outcomes := <-c.writer.done:
-			c.writer.finish(outcomes)
+		case err := <-c.writer.done:
+			c.writer.finish(err)
 		case <-c.refresh:
 			c.stale = true
 		case <-retry.C:

@@ -28,18 +28,12 @@ type leadership struct {
 	err     error
 }
 
-// outcome is what became of a write.
-type outcome struct {
-	key object.Key
-	err error
-}
-
 // writer writes status and Services while this node leads, one batch at a time. It belongs to the controller's
 // goroutine, which never waits for the API server.
 type writer struct {
 	client *apiserver.Client
 	log    *slog.Logger
-	done   chan []outcome
+	done   chan error // gets the first error of a batch, or nil
 
 	leading  bool
 	due      bool                  // something may have to be written
@@ -48,10 +42,6 @@ type writer struct {
 	failed   bool                  // since the last retry
 	err      error
 	leaseErr error
-}
-
-func newWriter(client *apiserver.Client, log *slog.Logger) writer {
-	return writer{client: client, log: log, done: make(chan []outcome, 1), sent: map[object.Key]string{}}
 }
 
 func (w *writer) lead(l leadership) {
@@ -79,7 +69,7 @@ func (w *writer) retry() {
 	clear(w.sent)
 }
 
-// start sends the next batch, if there is one. Its outcomes arrive in w.done.
+// start sends the next batch, if there is one. Its outcome arrives in w.done.
 func (w *writer) start(ctx context.Context, workers *sync.WaitGroup, result *translate.Result) {
 	if !w.leading || !w.due || w.busy {
 		return
@@ -98,27 +88,24 @@ func (w *writer) start(ctx context.Context, workers *sync.WaitGroup, result *tra
 		return
 	}
 	workers.Go(func() {
-		outcomes := make([]outcome, len(batch))
 		var group errgroup.Group
 		group.SetLimit(parallelWrites)
-		for i, write := range batch {
+		for _, write := range batch {
 			group.Go(func() error {
-				outcomes[i] = outcome{write.Key, w.client.Do(ctx, write.Request, nil)}
-				return nil
+				// After a conflict or a deletion, the newer object arrives by its watch.
+				err := w.client.Do(ctx, write.Request, nil)
+				if s := apiserver.Status(err); err == nil || s == http.StatusConflict || s == http.StatusNotFound {
+					return nil
+				}
+				return fmt.Errorf("write %s: %w", write.Key, err)
 			})
 		}
-		_ = group.Wait() // the outcomes have the errors
-		w.done <- outcomes
+		w.done <- group.Wait()
 	})
 }
 
-func (w *writer) finish(outcomes []outcome) {
-	w.busy = false
-	for _, o := range outcomes {
-		// After a conflict or a deletion, the newer object arrives by its watch.
-		status := apiserver.Status(o.err)
-		if o.err != nil && status != http.StatusConflict && status != http.StatusNotFound {
-			w.err, w.failed = fmt.Errorf("write %s: %w", o.key, o.err), true
-		}
+func (w *writer) finish(err error) {
+	if w.busy = false; err != nil {
+		w.err, w.failed = err, true
 	}
 }

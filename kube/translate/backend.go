@@ -101,7 +101,8 @@ func (t *translation) addBackend(key backendKey, s *object.Service, port *object
 		b.scheme, c.TLS = "https", new(policy.settings)
 		if g := key.client; g != nil {
 			b.name += "+" + g.Name + "." + g.Namespace
-			c.TLS.Backend.Cert, c.TLS.Backend.Key = string(g.clientCert.Data.Cert), conf.Secret(g.clientCert.Data.Key)
+			pem := g.clientCert.secret.Data
+			c.TLS.Backend.Cert, c.TLS.Backend.Key = string(pem.Cert), conf.Secret(pem.Key)
 		}
 	case key.grpc || port.AppProtocol == "kubernetes.io/h2c":
 		c.Protocol = "h2c"

@@ -16,7 +16,7 @@ type gateway struct {
 	ports map[int]*port // of its listeners that conflict with none
 
 	refused    *fault // why it is not served at all
-	clientCert *object.Secret
+	clientCert *keyPair
 	badCert    *fault // why it has no certificate for backends, although it names one
 
 	addresses   []object.Address
@@ -101,10 +101,7 @@ func (t *translation) readGateway(o *object.Gateway, wrongClass *fault) {
 		}
 	}
 	if ref := o.Spec.TLS.Backend.ClientCertificateRef; ref != nil {
-		var pair *keyPair
-		if pair, g.badCert = t.keyPair(key, ref, "InvalidClientCertificateRef"); pair != nil {
-			g.clientCert = pair.secret
-		}
+		g.clientCert, g.badCert = t.keyPair(key, ref, "InvalidClientCertificateRef")
 	}
 	g.own = t.addParent(g, key, o.Spec.Listeners)
 	t.gateways = append(t.gateways, g)

@@ -74,7 +74,7 @@ func (t *translation) check(settings map[string]json.RawMessage) (conf.Route, er
 		var wrong []string
 		for _, p := range problems {
 			if p.Severity == conf.SeverityError {
-				wrong = append(wrong, strings.TrimSuffix(p.Path+": "+p.Message+"; "+p.Hint, "; "))
+				wrong = append(wrong, p.Path+": "+p.Message+p.Advice())
 			}
 		}
 		if route.Allow != "" {

@@ -102,9 +102,7 @@ func (t *translation) clientValidation(g *gateway, port int) clientValidation {
 		asked: true, insecure: v.Mode == "AllowInsecureFallback", unresolved: unresolved,
 		digest: fmt.Sprintf("%x", sha256.Sum256([]byte(text))),
 	}
-	if pool, err := pemtext.Pool("ca.crt", []byte(text)); err == nil {
-		c.pool = pool
-	}
+	c.pool, _ = pemtext.Pool("ca.crt", []byte(text)) // unresolved says why there is none
 	return c
 }
 

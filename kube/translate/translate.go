@@ -23,6 +23,7 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
+	"sync"
 
 	"sluice/conf"
 	"sluice/kube/object"
@@ -179,24 +180,16 @@ func faultf(reason, format string, args ...any) *fault {
 }
 
 // memo keeps results for as long as each translation asks for them.
-type memo[K comparable, V any] struct{ before, now map[K]parsed[V] }
-
-// parsed is a value, or why there is none.
-type parsed[T any] struct {
-	value T
-	err   error
-}
+type memo[K comparable, V any] struct{ before, now map[K]func() (V, error) }
 
 // turn begins a translation.
-func (m *memo[K, V]) turn() { m.before, m.now = m.now, make(map[K]parsed[V], len(m.now)) }
+func (m *memo[K, V]) turn() { m.before, m.now = m.now, make(map[K]func() (V, error), len(m.now)) }
 
 func (m *memo[K, V]) get(key K, compute func() (V, error)) (V, error) {
-	v, ok := m.now[key]
-	if !ok {
-		if v, ok = m.before[key]; !ok {
-			v.value, v.err = compute()
+	if m.now[key] == nil {
+		if m.now[key] = m.before[key]; m.now[key] == nil {
+			m.now[key] = sync.OnceValues(compute)
 		}
-		m.now[key] = v
 	}
-	return v.value, v.err
+	return m.now[key]()
 }
