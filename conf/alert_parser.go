@@ -171,12 +171,11 @@ func (p *alertParser) bound() (b AlertBound, share bool) {
 	if !slices.Contains([]string{">", ">=", "<", "<="}, op) {
 		p.fail("write >, >=, < or <=", "has %q where a comparison is due", word)
 	}
-	b.Below, b.Equal = strings.HasPrefix(op, "<"), len(op) == 2
-	number, ok := leadingNumber(value)
+	number, amount, ok := leadingNumber(value)
+	b = AlertBound{Below: strings.HasPrefix(op, "<"), Equal: len(op) == 2, Value: amount}
 	if !ok {
 		p.fail(alertHint, "has no number after %s", op)
 	}
-	b.Value, _ = strconv.ParseFloat(number, 64) // a rule is too short for a number that is out of range
 	d, notDuration := ParseDuration(value)
 	switch unit, units := value[len(number):], p.kind.units; {
 	case units == "" && unit == "", unit == "/s" && strings.Contains(units, "/s"):

@@ -216,17 +216,10 @@ func (d *Document) secretHeader(name, path string) bool {
 
 // setsHeaders reports whether f maps names of headers to the values that are sent.
 func (f field) setsHeaders() bool {
-	switch f.owner {
-	case "Route", "Authorizer":
-		return f.key == "set_headers"
-	case "Headers":
-		return f.key == "set"
-	case "LogOutput":
-		return f.key == "headers"
-	case "FieldChanges":
-		return f.key == "set" || f.key == "add" || f.key == "append"
-	}
-	return false
+	return slices.Contains([]string{
+		"Route.set_headers", "Authorizer.set_headers", "Headers.set", "LogOutput.headers",
+		"FieldChanges.set", "FieldChanges.add", "FieldChanges.append",
+	}, f.owner+"."+f.key)
 }
 
 // goesToService reports whether f, which is at path, maps names to values that only a service gets.

@@ -46,7 +46,7 @@ func secretSpans(source []byte) map[int][]span {
 		return m.spans
 	}
 	for _, doc := range docs {
-		m.starts(doc, 0)
+		Walk(doc, func(n *yaml.Node) { m.begin = append(m.begin, [2]int{n.Line, n.Column}) })
 	}
 	slices.SortFunc(m.begin, byPlace)
 	for _, doc := range docs {
@@ -78,16 +78,6 @@ func (m *masker) first(n *yaml.Node, t reflect.Type) bool {
 }
 
 func (m *masker) add(line, start, end int) { m.spans[line] = append(m.spans[line], span{start, end}) }
-
-func (m *masker) starts(n *yaml.Node, depth int) {
-	m.begin = append(m.begin, [2]int{n.Line, n.Column})
-	if depth > maxDepth {
-		return
-	}
-	for _, c := range n.Content {
-		m.starts(c, depth+1)
-	}
-}
 
 // typed walks n together with its expected type and masks what is a secret by type or by name. It tolerates
 // errors: for a secret in the wrong place it assumes the type that was probably meant.

@@ -45,7 +45,7 @@ func ParsePeriod(text string) (Period, error) {
 
 // periodHint says how to write a period that somebody wrote in another common form.
 func periodHint(text string) string {
-	number, ok := leadingNumber(text)
+	number, _, ok := leadingNumber(text)
 	unit := strings.ToLower(strings.TrimSpace(text[len(number):]))
 	word := strings.TrimSuffix(unit, "s")
 	switch word {

@@ -33,10 +33,6 @@ func parseSyntax(r *report, file string, data []byte, maxNodes int) *yaml.Node {
 	}
 	docs, err := parseYAML(withoutComments(data))
 	if err != nil {
-		if pos, message, ok := locateInJSON(file, data); ok {
-			r.at(pos, "", message, "put names and texts in double quotes, and commas between values")
-			return nil
-		}
 		pos, message, hint := locateSyntax(file, data, err)
 		r.at(pos, "", message, hint)
 		return nil

@@ -36,6 +36,9 @@ func locateInJSON(file string, data []byte) (pos Position, message string, ok bo
 //   - An error that it finds only later (a bracket that is never closed) is at the end of the
 //     longest prefix that still parses.
 func locateSyntax(file string, data []byte, err error) (Position, string, string) {
+	if pos, message, ok := locateInJSON(file, data); ok {
+		return pos, message, "put names and texts in double quotes, and commas between values"
+	}
 	l := locator{lines: bytes.SplitAfter(data, []byte("\n")), err: err, budget: searchBytes}
 	message := strings.TrimPrefix(err.Error(), "yaml: ")
 	if rest, ok := strings.CutPrefix(message, "line "); ok {

@@ -62,7 +62,7 @@ func ParseDuration(text string) (Duration, error) {
 	if text == "0" {
 		return 0, nil
 	}
-	if number, ok := leadingNumber(text); ok && number == text {
+	if number, _, ok := leadingNumber(text); ok && number == text {
 		return 0, wrongText(text, "has no unit",
 			fmt.Sprintf("write %ss, %[1]sm or %[1]sh for seconds, minutes or hours", text))
 	}
@@ -72,7 +72,7 @@ func ParseDuration(text string) (Duration, error) {
 	}
 	var total float64
 	for rest := text; ; {
-		number, ok := leadingNumber(rest)
+		number, value, ok := leadingNumber(rest)
 		if !ok {
 			return 0, wrong
 		}
@@ -86,10 +86,6 @@ func ParseDuration(text string) (Duration, error) {
 			if short := durationWord(rest[:end]); short != "" && end == len(rest) {
 				wrong.Hint = "write " + text[:len(text)-len(rest)] + short
 			}
-			return 0, wrong
-		}
-		value, err := strconv.ParseFloat(number, 64)
-		if err != nil {
 			return 0, wrong
 		}
 		total += value * size
@@ -119,10 +115,11 @@ func durationWord(word string) string {
 	return ""
 }
 
-// leadingNumber returns the decimal number at the start of text.
-func leadingNumber(text string) (string, bool) {
-	number := text[:len(text)-len(strings.TrimLeft(text, digits+"."))]
-	return number, strings.ContainsAny(number, digits) && strings.Count(number, ".") <= 1
+// leadingNumber returns the decimal number at the start of text, and its value.
+func leadingNumber(text string) (number string, value float64, ok bool) {
+	number = text[:len(text)-len(strings.TrimLeft(text, digits+"."))]
+	value, err := strconv.ParseFloat(number, 64)
+	return number, value, err == nil
 }
 
 // Std returns d as a time.Duration.
@@ -182,17 +179,13 @@ func ParseSize(text string) (Size, error) {
 	if strings.HasPrefix(text, "-") {
 		return 0, wrongText(text, "is negative", "write a size of 0B or more")
 	}
-	number, ok := leadingNumber(text)
+	number, value, ok := leadingNumber(text)
 	if !ok {
 		return 0, wrong
 	}
 	name := text[len(number):]
 	if name == "" {
 		return 0, wrongText(text, "has no unit", fmt.Sprintf("write %sB, %[1]sKiB or %[1]sMiB", text))
-	}
-	value, err := strconv.ParseFloat(number, 64)
-	if err != nil {
-		return 0, wrong
 	}
 	size, letter := sizeOf(sizeUnits, name), strings.ToUpper(name)
 	bytes := value * size
@@ -245,16 +238,15 @@ const (
 // ParseRate reads a number of events per s, m, h or d.
 func ParseRate(text string) (Rate, error) {
 	number, unit, found := strings.Cut(text, "/")
-	leading, ok := leadingNumber(number)
+	leading, value, ok := leadingNumber(number)
 	if !ok || leading != number || found && unit == "" {
 		return 0, wrongText(text, "is not a rate", "write a number per unit of time, such as 50/s, 600/m or 1000/h")
 	}
 	if !found {
 		return 0, wrongText(text, "has no unit", fmt.Sprintf("write %s/s, %[1]s/m or %[1]s/h", text))
 	}
-	value, err := strconv.ParseFloat(number, 64)
 	seconds := sizeOf(rateUnits, unit)
-	if seconds == 0 || err != nil {
+	if seconds == 0 {
 		return 0, wrongText(text, "is not a rate", "write the unit as s, m, h or d, such as 50/s")
 	}
 	if r := value / seconds; minRate <= r && r <= maxRate {
@@ -293,9 +285,8 @@ type Percent float64
 // ParsePercent reads a number from 0% to 100%, or from 0 to 1.
 func ParsePercent(text string) (Percent, error) {
 	number, percent := strings.CutSuffix(text, "%")
-	leading, ok := leadingNumber(number)
-	value, err := strconv.ParseFloat(number, 64)
-	if !ok || leading != number || err != nil {
+	leading, value, ok := leadingNumber(number)
+	if !ok || leading != number {
 		return 0, wrongText(text, "is not a share", "write it from 0% to 100%, or from 0 to 1")
 	}
 	if percent {
@@ -377,23 +368,18 @@ func NetPrefixes(list []Prefix) []netip.Prefix {
 // Time is a point in time written as 2026-11-26T12:00:00Z (RFC 3339).
 type Time struct{ time.Time }
 
-// ParseTime reads a time with its zone.
-func ParseTime(text string) (Time, error) {
-	t, err := time.Parse(time.RFC3339, text)
-	if err != nil {
-		return Time{}, wrongText(text, "is not a time", "write it with its zone, as 2026-11-26T12:00:00Z")
-	}
-	return Time{t.UTC()}, nil
-}
-
 // String returns t in UTC.
 func (t Time) String() string { return t.UTC().Format(time.RFC3339) }
 
 // MarshalText is [Time.String], for JSON and YAML.
 func (t Time) MarshalText() ([]byte, error) { return []byte(t.String()), nil }
 
-// UnmarshalText is [ParseTime].
-func (t *Time) UnmarshalText(text []byte) (err error) {
-	*t, err = ParseTime(string(text))
-	return err
+// UnmarshalText reads a time with its zone.
+func (t *Time) UnmarshalText(text []byte) error {
+	at, err := time.Parse(time.RFC3339, string(text))
+	if err != nil {
+		return wrongText(string(text), "is not a time", "write it with its zone, as 2026-11-26T12:00:00Z")
+	}
+	t.Time = at.UTC()
+	return nil
 }

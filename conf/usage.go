@@ -1,9 +1,5 @@
 package conf
 
-import (
-	"slices"
-)
-
 // Usage says how long the usage of tenants is kept, and which billing systems get it.
 type Usage struct {
 	Mode      string                 `yaml:"mode" short:"true" enum:"on|off" doc:"off: nothing is counted, reported or exported. Read at the start." default:"on" why:"nobody can count last month's requests afterwards"`
@@ -61,11 +57,7 @@ func (v *validator) usageExport(at string, e UsageExport) {
 	if e.Event == "" || len(e.Event) > maxEventName {
 		v.errorf(at+".event", "write the name that the receiver's meter has", "must have 1 to %d bytes", maxEventName)
 	}
-	for i, name := range e.By {
-		if slices.Index(e.By, name) < i && !v.broken(indexPath(at+".by", i)) {
-			v.errorf(indexPath(at+".by", i), "remove one", "%s is named twice", name)
-		}
-	}
+	v.unique(at+".by", e.By, same)
 }
 
 // timeZone checks the name of a time zone.

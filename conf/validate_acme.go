@@ -14,9 +14,7 @@ func (v *validator) acme(path string, a *ACME) {
 	if parsed, err := mail.ParseAddress(a.Email); a.Email != "" && (err != nil || parsed.Address != a.Email) {
 		v.invalid(path+".email", a.Email, "is not an e-mail address", "write it as ops@example.com")
 	}
-	if u := v.url(path+".url", a.URL, "https"); u != nil && u.User != nil {
-		v.invalid(path+".url", a.URL, "holds a user or a password", "leave them out")
-	}
+	v.withoutUser(path+".url", v.url(path+".url", a.URL, "https"), "leave user and password out")
 	if key, err := a.EAB.Key(); a.EAB.MACKey != "" && (err != nil || len(key) == 0) {
 		v.errorf(path+".eab.mac_key", "copy the HMAC key that the authority shows with the key identifier",
 			"the key is not base64url")
@@ -77,9 +75,7 @@ func (v *validator) acmeDNS(path string, d *ACMEDNS) {
 		}
 	}
 	if at, w := path+".webhook.url", d.Webhook; w != nil {
-		if u := v.url(at, w.URL, "http", "https"); u != nil && u.User != nil {
-			v.invalid(at, w.URL, "holds a user or a password", "use username and password")
-		}
+		v.withoutUser(at, v.url(at, w.URL, "http", "https"), "use username and password")
 	}
 	zone := strings.TrimSuffix(d.Delegation, ".")
 	if at := path + ".delegation"; zone != "" && (!isHostName(zone) || !validHost(zone)) {

@@ -43,14 +43,11 @@ func (v *validator) auth() {
 	if strings.EqualFold(a.TenantHeader.Name, "Authorization") {
 		v.errorf("auth.tenant_header.name", "write X-Tenant-ID", "the header carries credentials")
 	}
-	if a.TenantHeader.Trust == "trusted_proxies" && !v.anyTrusted() {
+	if a.TenantHeader.Trust == "trusted_proxies" &&
+		!slices.ContainsFunc(v.doc.Listeners, func(l Listener) bool { return len(l.TrustedProxies) > 0 }) {
 		v.warnf("auth.tenant_header.trust", "name networks in a listener's trusted_proxies",
 			"no listener trusts a proxy, so no tenant header is believed")
 	}
-}
-
-func (v *validator) anyTrusted() bool {
-	return slices.ContainsFunc(v.doc.Listeners, func(l Listener) bool { return len(l.TrustedProxies) > 0 })
 }
 
 func (v *validator) issuer(path string, is *Issuer) {
@@ -127,11 +124,9 @@ func loopback(host string) bool {
 }
 
 // headerName checks the name of a header.
-func (v *validator) headerName(path, name string) bool {
-	if name == "" || v.broken(path) || token(name) {
-		return true
+func (v *validator) headerName(path, name string) {
+	if name != "" && !token(name) {
+		v.keyErrorf(path, "write letters, digits and dashes, such as X-Tenant-ID",
+			"%s is not a header name", v.quote(path, name))
 	}
-	v.keyErrorf(path, "write letters, digits and dashes, such as X-Tenant-ID",
-		"%s is not a header name", v.quote(path, name))
-	return false
 }

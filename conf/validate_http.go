@@ -21,9 +21,8 @@ func (v *validator) setHeaders(path string, headers map[string]string, framing [
 	seen := map[string]string{}
 	for at, name := range members(path, headers) {
 		canonical := textproto.CanonicalMIMEHeaderKey(name)
-		value := headers[name]
+		v.headerName(at, name)
 		switch {
-		case v.broken(at) || !v.headerName(at, name):
 		case canonical == "Host":
 			v.keyErrorf(at, "write the service's host", "the Host header is set by the service")
 		case slices.Contains(framing, canonical):
@@ -33,7 +32,7 @@ func (v *validator) setHeaders(path string, headers map[string]string, framing [
 			v.keyErrorf(at, "remove it", "the header tells services the tenant and is set from the credential alone")
 		case seen[canonical] != "":
 			v.keyErrorf(at, "remove one of them", "the header is already set as %s", seen[canonical])
-		case !fieldValue(value):
+		case !fieldValue(headers[name]):
 			v.errorf(at, "write it without control characters and outer spaces", "this is not a header value")
 		}
 		seen[canonical] = name

@@ -93,34 +93,28 @@ func (v *validator) period(path string, l *Limit) {
 
 // fixedCost checks that each limit that applies to the route can admit at least one request.
 func (v *validator) fixedCost(path string, rt *Route) {
-	if v.broken(path+".cost") || rt.Cost.Each <= 1 {
+	if rt.Cost.Each <= 1 {
 		return
 	}
-	fits := func(name string, l *Limit) bool {
+	check := func(name string, l Limit) {
 		switch {
 		case l.Requests == 0:
-			return true
 		case l.Requests < rt.Cost.Each:
 			v.errorf(path+".cost", "write a smaller cost, or raise the limit",
 				"one request costs %d, but %s admits %d in %s", rt.Cost.Each, name, l.Requests, l.Per.article())
-			return false
 		case l.Burst != nil && l.Burst.Size < rt.Cost.Each:
 			v.errorf(path+".cost", "write a smaller cost, or raise burst.size",
 				"one request costs %d, but %s admits bursts of %d", rt.Cost.Each, name, l.Burst.Size)
-			return false
 		}
-		return true
 	}
-	if rt.Limit != nil && rt.Limit.Cost == nil && !fits("the route's limit", &rt.Limit.Limit) {
-		return
+	if rt.Limit != nil && rt.Limit.Cost == nil {
+		check("the route's limit", rt.Limit.Limit)
 	}
 	tiers := rt.Tiers
 	if len(tiers) == 0 {
 		tiers = sortedKeys(v.doc.Tiers)
 	}
 	for _, name := range tiers {
-		if l, ok := v.doc.Tiers[name]; ok && !fits("tier "+name, &l) {
-			return
-		}
+		check("tier "+name, v.doc.Tiers[name])
 	}
 }

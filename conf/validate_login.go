@@ -7,10 +7,7 @@ import (
 	"sync"
 )
 
-var (
-	loginName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[A-Za-z0-9_-]{1,32}$`) })
-	loginPath = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(/\.?[A-Za-z0-9_~-][\w.~-]*)+$`) })
-)
+var loginPath = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(/\.?[A-Za-z0-9_~-][\w.~-]*)+$`) })
 
 // ownParameters are the parameters of a log-in that the gateway sets.
 var ownParameters = []string{
@@ -23,7 +20,7 @@ func (v *validator) logins() {
 	names := sortedKeys(a.Logins)
 	for i, name := range names {
 		l, path := a.Logins[name], keyPath("auth.logins", name)
-		if !loginName().MatchString(name) {
+		if !consistsOf(name, letters+digits+"_-") || len(name) > 32 {
 			v.keyErrorf(path, "write up to 32 letters, digits, - and _", "%q cannot be part of a cookie's name", name)
 		}
 		v.login(path, &l)

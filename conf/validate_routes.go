@@ -103,13 +103,13 @@ func (v *validator) headerConditions(path string, headers map[string]string) {
 	seen := map[string]string{}
 	for at, name := range members(path, headers) {
 		canonical := textproto.CanonicalMIMEHeaderKey(name)
+		v.headerName(at, name)
 		switch value := headers[name]; {
-		case !v.headerName(at, name):
 		case canonical == "Host":
 			v.keyErrorf(at, "write the route's host", "the Host header is matched by host")
 		case seen[canonical] != "":
 			v.keyErrorf(at, "remove one of them", "the header is already named as %s", seen[canonical])
-		case value == "" && !v.broken(at):
+		case value == "":
 			v.errorf(at, "write the value, or * for any", "there is no value")
 		case !fieldValue(value):
 			v.invalid(at, value, "is not a header value", "write it without control characters and outer spaces")

@@ -141,8 +141,7 @@ func (v *validator) requestHeaders(path string, c *FieldChanges, rt *Route) {
 	if c == nil || v.broken(path) {
 		return
 	}
-	v.headerNames(path, c, requestFraming)
-	v.values(path, c, rt)
+	v.headerChanges(path, c, rt, requestFraming)
 	tenant := textproto.CanonicalMIMEHeaderKey(v.doc.Auth.TenantHeader.Name)
 	written := func(at, name string) (canonical string) {
 		canonical = textproto.CanonicalMIMEHeaderKey(name)
@@ -178,8 +177,7 @@ func (v *validator) responseHeaders(path string, c *FieldChanges, rt *Route) {
 	if c == nil || v.broken(path) {
 		return
 	}
-	v.headerNames(path, c, responseFraming)
-	v.values(path, c, rt)
+	v.headerChanges(path, c, rt, responseFraming)
 	own := func(at, name string) {
 		canonical := textproto.CanonicalMIMEHeaderKey(name)
 		if slices.ContainsFunc(ownAnswerFields, func(own string) bool { return strings.HasPrefix(canonical, own) }) {
@@ -204,31 +202,27 @@ func (v *validator) responseHeaders(path string, c *FieldChanges, rt *Route) {
 	}
 }
 
-// headerNames checks the names in changes to headers. The rules are those of set_headers.
-func (v *validator) headerNames(path string, c *FieldChanges, framing []string) {
+// headerChanges checks what holds for changes to the headers of requests and of answers. The rules for names are those
+// of set_headers.
+func (v *validator) headerChanges(path string, c *FieldChanges, rt *Route, framing []string) {
+	changeable := func(at, name string) {
+		v.headerName(at, name)
+		if slices.Contains(framing, textproto.CanonicalMIMEHeaderKey(name)) {
+			v.errorf(at, "remove it",
+				"the header %s says where a message ends or goes, or belongs to one connection", name)
+		}
+	}
 	for i, name := range c.Remove {
-		v.changeable(indexPath(path+".remove", i), name, framing)
+		changeable(indexPath(path+".remove", i), name)
 	}
 	for at, name := range members(path+".rename", c.Rename) {
-		if v.changeable(at, name, framing) {
-			v.changeable(at, c.Rename[name], framing)
-		}
+		changeable(at, name)
+		changeable(at, c.Rename[name])
 	}
 	v.setHeaders(path+".set", c.Set, framing)
 	v.setHeaders(path+".add", c.Add, framing)
 	v.setHeaders(path+".append", c.Append, framing)
-}
-
-func (v *validator) changeable(path, name string, framing []string) bool {
-	switch {
-	case v.broken(path) || !v.headerName(path, name):
-		return false
-	case slices.Contains(framing, textproto.CanonicalMIMEHeaderKey(name)):
-		v.errorf(path, "remove it",
-			"the header %s says where a message ends or goes, or belongs to one connection", name)
-		return false
-	}
-	return true
+	v.values(path, c, rt)
 }
 
 // body checks changes to a JSON body.
