@@ -40,6 +40,7 @@ func TestCapturesAreMadeAndEnd(t *testing.T) {
 	for _, body := range []string{
 		`{"name":"x","for":"169h","reason":"r"}`, `{"name":"x","for":"7d","reason":"r","route":"nowhere"}`, `{"name":"x","for":"soon","reason":"r"}`, `{"name":"x","for":"1h"}`,
 		`{"name":"x","for":"1h","reason":"r","status":"bad"}`, `{"name":"","for":"1h","reason":"r"}`, `{"name":"x","for":"1h","reason":"r","sample":0}`,
+		`{"name":"x","for":"1h","reason":"r","sample":1e-400}`, // it is decoded as 0
 	} {
 		if w := send(t, s, http.MethodPost, "/api/v1/captures", "Bearer oidc-operator", body); w.Code != http.StatusUnprocessableEntity {
 			t.Errorf("%s: %d", body, w.Code)

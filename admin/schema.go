@@ -171,8 +171,8 @@ func (v *validation) number(at string, s object, text json.Number) {
 	if most := exact(s["maximum"]); most != nil && n.Cmp(most) > 0 {
 		v.fault(at, "Is %s; it has to be %s at most.", decimals(n), decimals(most))
 	}
-	if above := exact(s["exclusiveMinimum"]); above != nil && n.Cmp(above) <= 0 {
-		got, _ := n.Float64()
+	got, _ := n.Float64() // as it is decoded: 1e-400 is more than 0, but becomes 0
+	if above := exact(s["exclusiveMinimum"]); above != nil && big.NewFloat(got).Cmp(new(big.Float).SetRat(above)) <= 0 {
 		v.fault(at, "ExclusiveMinimum: got %v, want %s.", got, decimals(above))
 	}
 }
