@@ -177,7 +177,7 @@ func TestRefreshes_FollowCacheControlWithinBounds(t *testing.T) {
 			}
 			time.Sleep(c.to)
 			synctest.Wait()
-			if n := i.Requests().JWKS; n != 2 {
+			if n := i.Fetches(); n != 2 {
 				t.Errorf("%q: %d fetches after %v, want 2", c.header, n, c.to)
 			}
 		})
@@ -231,7 +231,7 @@ func TestARefresh_ForgetsNothingThatStillHolds(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Minute)
-		if n := i.Requests().JWKS; n < 10 {
+		if n := i.Fetches(); n < 10 {
 			t.Fatalf("%d fetches in ten minutes", n)
 		}
 		if again, err := v.Verify(token, time.Now()); err != nil || again != first {
@@ -259,7 +259,7 @@ func TestKeySetsOutOfUse_AreForgottenAfterAGrace(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		synctest.Wait()
 		good("in use again")
-		if n := i.Requests().JWKS; n != 1 {
+		if n := i.Fetches(); n != 1 {
 			t.Errorf("%d fetches, want the first alone", n)
 		}
 		ks.Use()

@@ -17,7 +17,7 @@ func TestRotation_LosesNoRequest(t *testing.T) {
 	w := newFixture(t, KeyStoreOptions{Wait: 10 * time.Second}, nil) // a slow machine must not make requests fail
 	before := w.token(t, issuer.Claims{Tenant: "acme"})
 	w.accept(t, before)
-	fetched := w.issuer.Requests().JWKS
+	fetched := w.issuer.Fetches()
 	if err := w.issuer.Rotate(); err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +37,7 @@ func TestRotation_LosesNoRequest(t *testing.T) {
 	}
 	all.Wait()
 	w.accept(t, before) // still listed
-	if n := w.issuer.Requests().JWKS - fetched; n != 1 {
+	if n := w.issuer.Fetches() - fetched; n != 1 {
 		t.Errorf("the rotation cost the issuer %d fetches, want 1", n)
 	}
 }
@@ -127,7 +127,7 @@ func TestAFloodOfUnknownKeys_SparesTheIssuerAndSignsNobodyOut(t *testing.T) {
 		if refusals > 3 {
 			t.Errorf("the new key was not available for %d s, want at most the cool-down less the wait", refusals)
 		}
-		if n := i.Requests().JWKS - 1; n > fetchBurst+13 {
+		if n := i.Fetches() - 1; n > fetchBurst+13 {
 			t.Errorf("%d fetches, want a burst and one per cool-down", n)
 		}
 		s := (*ks.live.Load())[v.KeySets()[0]]
@@ -150,7 +150,7 @@ func TestAKeyIDThatTheIssuerDoesNotList_IsNotAskedForAgainSoon(t *testing.T) {
 		}{{0, 1}, {time.Second, 1}, {8 * time.Second, 1}, {time.Second, 2}} {
 			time.Sleep(c.after)
 			refused(t, v, stale, time.Now(), ReasonUnknownKey)
-			if n := i.Requests().JWKS - 1; n != c.want {
+			if n := i.Fetches() - 1; n != c.want {
 				t.Errorf("%v later: %d fetches, want %d", c.after, n, c.want)
 			}
 		}

@@ -10,17 +10,8 @@ import (
 	"sluice/internal/wait"
 )
 
-// Requests counts the requests to an issuer, including those that failed.
-type Requests struct {
-	JWKS      int64
-	Discovery int64
-	Token     int64
-}
-
-// Requests returns the counts since New.
-func (i *Issuer) Requests() Requests {
-	return Requests{JWKS: i.jwks.Load(), Discovery: i.discovery.Load(), Token: i.tokens.Load()}
-}
+// Fetches returns how often the key set was asked for, also in vain.
+func (i *Issuer) Fetches() int64 { return i.fetches.Load() }
 
 // SetDown makes every request fail with 503, or ends that.
 func (i *Issuer) SetDown(down bool) { i.down.Store(down) }
@@ -32,10 +23,8 @@ func (i *Issuer) SetDelay(d time.Duration) { i.delay.Store(int64(d)) }
 // endpoint takes its parameters from the query or a form: tenant, tier, permissions (separated by commas or
 // spaces), subject, audience, alg, ttl (such as 60s).
 func (i *Issuer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	serve, method := i.handlerOf(r.URL.Path)
-	if serve == nil {
-		http.NotFound(w, r)
-		return
+	if r.URL.Path == "/"+jwksPath {
+		i.fetches.Add(1)
 	}
 	if d := time.Duration(i.delay.Load()); d > 0 && wait.Sleep(r.Context(), d) != nil {
 		return
@@ -44,32 +33,18 @@ func (i *Issuer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the issuer is down", http.StatusServiceUnavailable)
 		return
 	}
-	if r.Method != method && !(method == http.MethodGet && r.Method == http.MethodHead) {
-		w.Header().Set("Allow", method)
-		http.Error(w, "use "+method, http.StatusMethodNotAllowed)
-		return
-	}
-	serve(w, r)
+	i.mux.ServeHTTP(w, r)
 }
 
-// handlerOf returns the handler of a path, and counts the request.
-func (i *Issuer) handlerOf(path string) (serve http.HandlerFunc, method string) {
-	switch path {
-	case "/.well-known/jwks.json":
-		i.jwks.Add(1)
-		return i.serveJWKS, http.MethodGet
-	case "/.well-known/openid-configuration":
-		i.discovery.Add(1)
-		return i.serveDiscovery, http.MethodGet
-	case "/authorize":
-		return i.serveAuthorize, http.MethodGet
-	case "/logout":
-		return i.serveLogout, http.MethodGet
-	case "/token", "/oauth/token": // the latter is Auth0's
-		i.tokens.Add(1)
-		return i.serveToken, http.MethodPost
-	}
-	return nil, ""
+const jwksPath = ".well-known/jwks.json"
+
+func (i *Issuer) route() {
+	i.mux.HandleFunc("GET /"+jwksPath, i.serveJWKS)
+	i.mux.HandleFunc("GET /.well-known/openid-configuration", i.serveDiscovery)
+	i.mux.HandleFunc("GET /authorize", i.serveAuthorize)
+	i.mux.HandleFunc("GET /logout", i.serveLogout)
+	i.mux.HandleFunc("POST /token", i.serveToken)
+	i.mux.HandleFunc("POST /oauth/token", i.serveToken) // Auth0's
 }
 
 func (i *Issuer) serveJWKS(w http.ResponseWriter, _ *http.Request) {
@@ -131,21 +106,15 @@ func (i *Issuer) serveToken(w http.ResponseWriter, r *http.Request) {
 
 // answerTokens responds with an access token and, after a log-in, an ID token.
 func (i *Issuer) answerTokens(w http.ResponseWriter, access Claims, identity *Claims) {
-	var body struct {
-		AccessToken string `json:"access_token"`
-		IDToken     string `json:"id_token,omitempty"`
-		TokenType   string `json:"token_type"`
-		ExpiresIn   int    `json:"expires_in"` // seconds
-	}
+	body := map[string]any{"token_type": "Bearer", "expires_in": int(access.ttl().Seconds())}
 	var err error
-	if body.AccessToken, err = i.Token(access); err == nil && identity != nil {
-		body.IDToken, err = i.Token(*identity)
+	if body["access_token"], err = i.Token(access); err == nil && identity != nil {
+		body["id_token"], err = i.Token(*identity)
 	}
 	if err != nil {
 		refuse(w, err.Error())
 		return
 	}
-	body.TokenType, body.ExpiresIn = "Bearer", int(access.ttl().Seconds())
 	w.Header().Set("Cache-Control", "no-store") // RFC 6749 §5.1
 	answer(w, http.StatusOK, body)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -49,10 +50,11 @@ type Options struct {
 // Issuer signs tokens and publishes its keys; it is an http.Handler.
 type Issuer struct {
 	opts Options
+	mux  http.ServeMux
 
-	jwks, discovery, tokens atomic.Int64 // requests, including those that failed
-	down                    atomic.Bool
-	delay                   atomic.Int64 // nanoseconds
+	fetches atomic.Int64 // of the key set
+	down    atomic.Bool
+	delay   atomic.Int64 // nanoseconds
 
 	mu         sync.RWMutex // guards the fields below
 	keys       []Key        // current signing keys
@@ -68,6 +70,7 @@ func New(o Options) (*Issuer, error) {
 		o.Generate = Generate
 	}
 	i := &Issuer{opts: o, keys: slices.Clone(o.Keys), codes: map[string]authCode{}}
+	i.route()
 	if len(i.keys) == 0 {
 		for _, algorithm := range []string{RS256, ES256, EdDSA} {
 			key, err := i.generate(algorithm)
@@ -95,7 +98,7 @@ func (i *Issuer) URL() string { return i.opts.URL }
 func (i *Issuer) Audience() string { return i.opts.Audience }
 
 // JWKSURL returns the address of the key set.
-func (i *Issuer) JWKSURL() string { return i.opts.URL + ".well-known/jwks.json" }
+func (i *Issuer) JWKSURL() string { return i.opts.URL + jwksPath }
 
 // Keys returns the current signing keys.
 func (i *Issuer) Keys() []Key {

@@ -147,8 +147,8 @@ func TestDiscovery_LeadsToTheKeys(t *testing.T) {
 	if status != 200 || keys != string(i.JWKS()) || strings.Contains(keys, `"d"`) {
 		t.Errorf("%s answers %d %s", document.JWKSURI, status, keys)
 	}
-	if got, want := i.Requests(), (issuer.Requests{JWKS: 1, Discovery: 1}); got != want {
-		t.Errorf("requests %+v, want %+v", got, want)
+	if n := i.Fetches(); n != 1 {
+		t.Errorf("%d fetches, want 1", n)
 	}
 }
 
@@ -212,7 +212,7 @@ func TestSwitches_MakeTheIssuerFailOrWait(t *testing.T) {
 	if status, _ := ask(t, http.MethodGet, i.JWKSURL(), nil); status != 200 {
 		t.Errorf("up again: %d, want 200", status)
 	}
-	if n := i.Requests().JWKS; n != 3 {
+	if n := i.Fetches(); n != 3 {
 		t.Errorf("%d requests counted, want 3", n)
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
-	"maps"
 	"math/big"
 
 	"sluice/internal/must"
@@ -33,17 +32,7 @@ type Key struct {
 }
 
 // jwk is the public key in the format of RFC 7517.
-type jwk struct {
-	KeyType   string `json:"kty"`
-	KeyID     string `json:"kid"`
-	Use       string `json:"use"`
-	Algorithm string `json:"alg"`
-	Curve     string `json:"crv,omitempty"`
-	N         string `json:"n,omitempty"`
-	E         string `json:"e,omitempty"`
-	X         string `json:"x,omitempty"`
-	Y         string `json:"y,omitempty"`
-}
+type jwk map[string]string
 
 // Generate makes a private key for RS256, ES256 or EdDSA. An RSA key takes some tens of milliseconds, the
 // others much less.
@@ -66,7 +55,7 @@ func NewKey(private crypto.Signer) (Key, error) {
 	switch public := private.Public().(type) {
 	case *rsa.PublicKey:
 		k.Algorithm = RS256
-		k.jwk = jwk{KeyType: "RSA", N: encode(public.N.Bytes()), E: encode(big.NewInt(int64(public.E)).Bytes())}
+		k.jwk = jwk{"kty": "RSA", "n": encode(public.N.Bytes()), "e": encode(big.NewInt(int64(public.E)).Bytes())}
 	case *ecdsa.PublicKey:
 		if public.Curve != elliptic.P256() {
 			return Key{}, fmt.Errorf("issuer: curve %s is not supported, only P-256", public.Curve.Params().Name)
@@ -76,24 +65,18 @@ func NewKey(private crypto.Signer) (Key, error) {
 			return Key{}, fmt.Errorf("issuer: encode key: %w", err)
 		}
 		k.Algorithm = ES256
-		k.jwk = jwk{KeyType: "EC", Curve: "P-256", X: encode(point[1:33]), Y: encode(point[33:])}
+		k.jwk = jwk{"kty": "EC", "crv": "P-256", "x": encode(point[1:33]), "y": encode(point[33:])}
 	case ed25519.PublicKey:
 		k.Algorithm = EdDSA
-		k.jwk = jwk{KeyType: "OKP", Curve: "Ed25519", X: encode(public)}
+		k.jwk = jwk{"kty": "OKP", "crv": "Ed25519", "x": encode(public)}
 	default:
 		return Key{}, fmt.Errorf("issuer: cannot sign with a key of type %T", public)
 	}
-	k.ID = thumbprint(k.jwk)
-	k.jwk.KeyID, k.jwk.Use, k.jwk.Algorithm = k.ID, "sig", k.Algorithm
+	// So far it has only the required members, which JSON puts into lexicographic order (RFC 7638 §3.2).
+	thumbprint := sha256.Sum256(must.JSON(k.jwk))
+	k.ID = encode(thumbprint[:])
+	k.jwk["kid"], k.jwk["use"], k.jwk["alg"] = k.ID, "sig", k.Algorithm
 	return k, nil
-}
-
-// thumbprint hashes the required members in lexicographic order (RFC 7638 §3.2).
-func thumbprint(k jwk) string {
-	members := map[string]string{"kty": k.KeyType, "crv": k.Curve, "e": k.E, "n": k.N, "x": k.X, "y": k.Y}
-	maps.DeleteFunc(members, func(_, value string) bool { return value == "" })
-	sum := sha256.Sum256(must.JSON(members))
-	return encode(sum[:])
 }
 
 func encode(b []byte) string { return base64.RawURLEncoding.EncodeToString(b) }
