@@ -1,7 +1,6 @@
 package decisionlog
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
@@ -15,10 +14,10 @@ import (
 // Record is one charge of a decision.
 type Record struct {
 	BeforeNS int64  // CLOCK_MONOTONIC when the request arrived; the decision is not earlier
+	Key      uint64 // the first half of the bucket's name
 	TookNS   uint32 // until it was decided; saturates at 4.29 s
 	WaitNS   uint32 // the part of it spent in the limiter
 	Cost     uint32
-	Key      uint64 // the first half of the bucket's name
 	Limit    uint32
 	WindowMS uint32
 	Admitted bool
@@ -34,37 +33,29 @@ func (r *Record) AfterNS() int64 {
 	return r.BeforeNS + int64(r.TookNS)
 }
 
-// The file has a header and then slots. Integers have the machine's byte order, because the file is read on
-// the machine that wrote it.
-const (
-	magic      = 0x736c64656373_0001 // includes the version
-	headBytes  = 64
-	slotBytes  = 40 // the size of a slot
-	atCapacity = 8
-	atCount    = 16 // slots reserved, including those beyond capacity
-
-	flagAdmitted = 1
-	zoneShift    = 1
-)
-
-// slot is a record as the file has it.
-type slot struct {
-	beforeNS        atomic.Int64 // stored last; 0: the record is incomplete
-	tookNS, cost    uint32
-	key             uint64
-	limit, windowMS uint32
-	flags           uint8
-	waitNS          uint32
+// header begins the file, and a slot for each record follows. Both are stored as they are in memory, because the file
+// is read on the machine that wrote it. BeforeNS is stored last; while it is 0, the record is incomplete.
+type header struct {
+	magic    uint64
+	capacity uint64
+	count    atomic.Uint64 // slots reserved, including those beyond capacity
 }
 
-// slotAt returns slot n of a mapping.
-func slotAt(data []byte, n int) *slot { return (*slot)(unsafe.Pointer(&data[headBytes+n*slotBytes])) }
+const (
+	magic     = 0x736c64656373_0002 // includes the version
+	headBytes = 64
+	slotBytes = int(unsafe.Sizeof(Record{}))
+)
+
+// layOut returns the header of a mapping, and the slots for which it has room.
+func layOut(data []byte) (*header, []Record) {
+	start := unsafe.Pointer(&data[0])
+	return (*header)(start), unsafe.Slice((*Record)(unsafe.Add(start, headBytes)), (len(data)-headBytes)/slotBytes)
+}
 
 // Writer appends records to a file.
 type Writer struct {
-	data     []byte
-	count    *atomic.Uint64
-	capacity uint64
+	data []byte // the mapping
 }
 
 // Create creates a file for up to capacity records. On most file systems it uses disk space only for the
@@ -83,28 +74,20 @@ func Create(path string, capacity int) (*Writer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("decision log: map %s: %w", path, err)
 	}
-	binary.NativeEndian.PutUint64(data[atCapacity:], uint64(capacity))
-	binary.NativeEndian.PutUint64(data, magic)
-	return &Writer{data: data, count: word(data, atCount), capacity: uint64(capacity)}, nil
-}
-
-// word returns the 8 bytes at an aligned offset of a mapping.
-func word(data []byte, at int) *atomic.Uint64 {
-	return (*atomic.Uint64)(unsafe.Pointer(&data[at]))
+	head, _ := layOut(data)
+	head.capacity, head.magic = uint64(capacity), magic
+	return &Writer{data}, nil
 }
 
 // Add appends a record.
 func (w *Writer) Add(r Record) {
-	n := w.count.Add(1) - 1
-	if n >= w.capacity {
-		return
+	head, slots := layOut(w.data)
+	if n := head.count.Add(1) - 1; n < uint64(len(slots)) {
+		before := r.BeforeNS
+		r.BeforeNS = 0
+		slots[n] = r
+		atomic.StoreInt64(&slots[n].BeforeNS, before)
 	}
-	s := slotAt(w.data, int(n))
-	s.tookNS, s.waitNS, s.cost, s.key, s.limit, s.windowMS = r.TookNS, r.WaitNS, r.Cost, r.Key, r.Limit, r.WindowMS
-	if s.flags = r.Zone << zoneShift; r.Admitted {
-		s.flags |= flagAdmitted
-	}
-	s.beforeNS.Store(r.BeforeNS)
 }
 
 var errFormat = errors.New("decision log: not a log of this version")
@@ -129,11 +112,19 @@ func Read(path string, from int) (records []Record, slots int, lost uint64, err 
 		return nil, 0, 0, fmt.Errorf("decision log: map %s: %w", path, err)
 	}
 	defer unix.Munmap(data)
-	records, slots, lost, err = parse(data, from)
-	if err != nil {
-		err = fmt.Errorf("%s: %w", path, err)
+	head, all := layOut(data)
+	if head.magic != magic || head.capacity > uint64(len(all)) {
+		return nil, 0, 0, fmt.Errorf("%s: %w", path, errFormat)
 	}
-	return records, slots, lost, err
+	count := head.count.Load()
+	slots = int(min(count, head.capacity))
+	records = make([]Record, 0, max(0, slots-from))
+	for n := from; n < slots; n++ {
+		if atomic.LoadInt64(&all[n].BeforeNS) != 0 { // otherwise its process was killed while it wrote
+			records = append(records, all[n])
+		}
+	}
+	return records, slots, count - uint64(slots), nil
 }
 
 // Forget returns the disk space of the first slots to the file system, if that supports it. They must have
@@ -154,32 +145,6 @@ func Forget(path string, slots int) error {
 		return nil
 	}
 	return err
-}
-
-func parse(data []byte, from int) (records []Record, slots int, lost uint64, err error) {
-	if len(data) < headBytes || binary.NativeEndian.Uint64(data) != magic {
-		return nil, 0, 0, errFormat
-	}
-	capacity := binary.NativeEndian.Uint64(data[atCapacity:])
-	if capacity > uint64(len(data)-headBytes)/slotBytes {
-		return nil, 0, 0, errFormat
-	}
-	count := word(data, atCount).Load()
-	if count > capacity {
-		count, lost = capacity, count-capacity
-	}
-	slots = int(count)
-	records = make([]Record, 0, max(0, slots-from))
-	for n := from; n < slots; n++ {
-		s := slotAt(data, n)
-		if before := s.beforeNS.Load(); before != 0 { // otherwise its process was killed while it wrote
-			records = append(records, Record{
-				BeforeNS: before, TookNS: s.tookNS, WaitNS: s.waitNS, Cost: s.cost, Key: s.key, Limit: s.limit,
-				WindowMS: s.windowMS, Admitted: s.flags&flagAdmitted != 0, Zone: s.flags >> zoneShift,
-			})
-		}
-	}
-	return records, slots, lost, nil
 }
 
 // NowNS reads CLOCK_MONOTONIC.

@@ -112,7 +112,7 @@ func TestWhatIsForgottenTakesNoRoom(t *testing.T) {
 		t.Errorf("%d records of %d slots, lost %d, %v", len(got), slots, lost, err)
 	}
 	var s unix.Stat_t
-	if err := unix.Stat(path, &s); err != nil || s.Blocks*512 > old*slotBytes/4 {
+	if err := unix.Stat(path, &s); err != nil || s.Blocks*512 > int64(old*slotBytes/4) {
 		t.Errorf("%d bytes of disk, %v", s.Blocks*512, err)
 	}
 }
