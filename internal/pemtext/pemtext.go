@@ -59,8 +59,10 @@ func fromDER(data []byte) (blocks []byte) {
 	if len(data) < 2 || data[0] != sequence {
 		return nil
 	}
-	if kind := keyKind(data); kind != "" {
-		return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: data})
+	for kind, parse := range KeyParsers {
+		if _, err := parse(data); err == nil {
+			return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: data})
+		}
 	}
 	for len(data) > 4 {
 		n := 0
@@ -82,18 +84,11 @@ func fromDER(data []byte) (blocks []byte) {
 	return blocks
 }
 
-// keyKind returns the type of the block for a private key in DER, or "".
-func keyKind(der []byte) string {
-	if _, err := x509.ParsePKCS8PrivateKey(der); err == nil {
-		return "PRIVATE KEY"
-	}
-	if _, err := x509.ParsePKCS1PrivateKey(der); err == nil {
-		return "RSA PRIVATE KEY"
-	}
-	if _, err := x509.ParseECPrivateKey(der); err == nil {
-		return "EC PRIVATE KEY"
-	}
-	return ""
+// KeyParsers has the parser for each type of block with a private key.
+var KeyParsers = map[string]func(der []byte) (any, error){
+	"PRIVATE KEY":     x509.ParsePKCS8PrivateKey,
+	"RSA PRIVATE KEY": func(der []byte) (any, error) { return x509.ParsePKCS1PrivateKey(der) },
+	"EC PRIVATE KEY":  func(der []byte) (any, error) { return x509.ParseECPrivateKey(der) },
 }
 
 // Advice says how to convert a file in which [Clean] finds nothing. It returns "" for a file of no known kind.

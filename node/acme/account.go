@@ -165,7 +165,7 @@ func Check(settings conf.ACME) error {
 }
 
 func transportTo(settings conf.ACME) (*http.Transport, error) {
-	config, err := tlsconfig.Client(&conf.UpstreamTLS{CA: settings.CA}, "authority")
+	config, err := tlsconfig.Client(conf.UpstreamTLS{CA: settings.CA}, "authority")
 	if err != nil {
 		return nil, err
 	}

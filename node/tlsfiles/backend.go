@@ -11,6 +11,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/pemtext"
+	"sluice/tls/tlsconfig"
 )
 
 // useBackendTLS adds to a configuration what objects of the Gateway API say about connections to a backend.
@@ -29,24 +30,16 @@ func useBackendTLS(c *tls.Config, b conf.BackendTLS) (err error) {
 	}
 	if b.Names != "" {
 		roots, names := c.RootCAs, strings.Split(b.Names, "\n")
-		c.InsecureSkipVerify = true // VerifyConnection does it, without the server name
-		c.VerifyConnection = func(state tls.ConnectionState) error {
-			if err := verifyNames(state.PeerCertificates, roots, names); err != nil {
-				return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
-			}
-			return nil
-		}
+		tlsconfig.VerifyBy(c, func(leaf x509.Certificate, intermediates *x509.CertPool) error {
+			return verifyNames(&leaf, x509.VerifyOptions{Roots: roots, Intermediates: intermediates}, names)
+		})
 	}
 	return nil
 }
 
 // verifyNames checks that a chain leads to one of the roots, and is for one of the DNS names or URIs.
-func verifyNames(chain []*x509.Certificate, roots *x509.CertPool, names []string) error {
-	leaf, intermediates := chain[0], x509.NewCertPool()
-	for _, c := range chain[1:] {
-		intermediates.AddCert(c)
-	}
-	if _, err := leaf.Verify(x509.VerifyOptions{Roots: roots, Intermediates: intermediates}); err != nil {
+func verifyNames(leaf *x509.Certificate, chain x509.VerifyOptions, names []string) error {
+	if _, err := leaf.Verify(chain); err != nil {
 		return err
 	}
 	for _, name := range names {

@@ -159,7 +159,7 @@ func (s *Store) Admin(own conf.Certificate) (*tls.Config, error) {
 func (s *Store) Service(t conf.UpstreamTLS, host string) (*tls.Config, error) {
 	file := t.CA
 	t.CA = "" // tlsconfig would read the file only once
-	config, err := tlsconfig.Client(&t, host)
+	config, err := tlsconfig.Client(t, host)
 	if err == nil {
 		err = useBackendTLS(config, t.Backend)
 	}

@@ -166,20 +166,11 @@ func parseKey(path string, data []byte) (crypto.Signer, error) {
 }
 
 func parseKeyBlock(path string, block *pem.Block) (crypto.Signer, error) {
-	var (
-		key any
-		err error
-	)
-	switch block.Type {
-	case "PRIVATE KEY":
-		key, err = x509.ParsePKCS8PrivateKey(block.Bytes)
-	case "RSA PRIVATE KEY":
-		key, err = x509.ParsePKCS1PrivateKey(block.Bytes)
-	case "EC PRIVATE KEY":
-		key, err = x509.ParseECPrivateKey(block.Bytes)
-	default:
+	parse := pemtext.KeyParsers[block.Type]
+	if parse == nil {
 		return nil, fmt.Errorf("key: %s holds a %s, which TLS has no use for", path, block.Type)
 	}
+	key, err := parse(block.Bytes)
 	if err != nil {
 		return nil, fmt.Errorf("key: %s: %w", path, err)
 	}

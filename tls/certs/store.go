@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"log/slog"
@@ -29,12 +30,7 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	if o.Poll <= 0 {
-		o.Poll = 400 * time.Millisecond
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Poll, o.Logger = cmp.Or(o.Poll, 400*time.Millisecond), cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return o
 }
 

@@ -3,7 +3,6 @@ package certs
 import (
 	"context"
 	"os"
-	"slices"
 	"time"
 
 	"sluice/internal/wait"
@@ -27,28 +26,22 @@ func (s *Store) Run(ctx context.Context) error {
 // up in the path changes. A certificate and its key are written one after the other, and do not match in between.
 // So they are checked when they have stayed the same from one look to the next.
 func follow(ctx context.Context, poll time.Duration, paths []string, check func()) error {
-	var last []os.FileInfo
+	last := make([]os.FileInfo, len(paths))
 	var checked time.Time // zero: check at once, because the files may have changed since they were opened
 	changed := false
 	for range wait.Poll(ctx, poll) {
-		now := states(paths)
-		steady := slices.EqualFunc(now, last, sameState)
-		last, changed = now, changed || !steady
+		steady := true
+		for i, path := range paths {
+			now, _ := os.Stat(path) // nil for a missing file
+			steady, last[i] = steady && sameState(now, last[i]), now
+		}
+		changed = changed || !steady
 		if changed && steady || time.Since(checked) >= recheckAfter {
 			check()
 			checked, changed = time.Now(), !steady
 		}
 	}
 	return nil
-}
-
-// states returns the state of each file, nil for a missing one.
-func states(paths []string) []os.FileInfo {
-	states := make([]os.FileInfo, len(paths))
-	for i, path := range paths {
-		states[i], _ = os.Stat(path)
-	}
-	return states
 }
 
 // sameState reports whether a file has not been written or replaced between two looks.

@@ -1,6 +1,7 @@
 package tlsconfig
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
@@ -10,6 +11,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strings"
 
 	"sluice/conf"
 	"sluice/internal/pemtext"
@@ -83,33 +85,27 @@ func WithProtocol(
 const sessions = 64
 
 // Client returns the TLS configuration for the upstream at host, which is a name or address with or without a
-// port. protocols are offered by ALPN, in order of preference. If there are none, ALPN is not used. A nil t
-// means the defaults: the system's certificate authorities and the name in host.
-func Client(t *conf.UpstreamTLS, host string, protocols ...string) (*tls.Config, error) {
-	if t == nil {
-		t = &conf.UpstreamTLS{}
-	}
+// port. The zero t means the system's certificate authorities and the name in host.
+func Client(t conf.UpstreamTLS, host string) (*tls.Config, error) {
 	c := &tls.Config{
 		MinVersion:         tls.VersionTLS12,
 		CipherSuites:       suites(t.Legacy),
 		CurvePreferences:   groups(),
-		NextProtos:         protocols,
-		ServerName:         t.ServerName,
+		ServerName:         cmp.Or(t.ServerName, hostname(host)),
 		InsecureSkipVerify: t.InsecureSkipVerify, // only if the configuration says so; for tests
 		ClientSessionCache: tls.NewLRUClientSessionCache(sessions),
-	}
-	if c.ServerName == "" {
-		c.ServerName = hostname(host)
 	}
 	if c.ServerName == "" {
 		return nil, errors.New("an https upstream needs a host name to verify")
 	}
 	if t.CA != "" {
-		roots, err := authorities(t.CA)
+		text, err := os.ReadFile(t.CA)
 		if err != nil {
+			return nil, fmt.Errorf("authorities: %w", err)
+		}
+		if c.RootCAs, err = pemtext.Pool(t.CA, text); err != nil {
 			return nil, err
 		}
-		c.RootCAs = roots
 	}
 	if t.Legacy {
 		c.Renegotiation = tls.RenegotiateFreelyAsClient // IIS asks for a client's certificate in this way
@@ -125,9 +121,7 @@ func Client(t *conf.UpstreamTLS, host string, protocols ...string) (*tls.Config,
 // (RFC 6125 §6.4.4).
 func Verify(c *tls.Config, roots func() *x509.CertPool, legacy bool) {
 	name := c.ServerName
-	c.InsecureSkipVerify = true // VerifyConnection does it
-	c.VerifyConnection = func(state tls.ConnectionState) error {
-		leaf := *state.PeerCertificates[0]
+	VerifyBy(c, func(leaf x509.Certificate, intermediates *x509.CertPool) error {
 		if legacy && len(leaf.DNSNames)+len(leaf.IPAddresses)+len(leaf.URIs) == 0 {
 			// As an alternative name, it is also checked against the name constraints of the authorities.
 			if ip := net.ParseIP(leaf.Subject.CommonName); ip != nil {
@@ -137,11 +131,20 @@ func Verify(c *tls.Config, roots func() *x509.CertPool, legacy bool) {
 			}
 			leaf.Extensions = append(slices.Clone(leaf.Extensions), pkix.Extension{Id: alternativeNames})
 		}
-		chain := x509.NewCertPool()
+		_, err := leaf.Verify(x509.VerifyOptions{Roots: roots(), Intermediates: intermediates, DNSName: name})
+		return err
+	})
+}
+
+// VerifyBy makes verify the only check of the server's certificates in connections with c.
+func VerifyBy(c *tls.Config, verify func(leaf x509.Certificate, intermediates *x509.CertPool) error) {
+	c.InsecureSkipVerify = true // VerifyConnection does it
+	c.VerifyConnection = func(state tls.ConnectionState) error {
+		intermediates := x509.NewCertPool()
 		for _, x := range state.PeerCertificates[1:] {
-			chain.AddCert(x)
+			intermediates.AddCert(x)
 		}
-		if _, err := leaf.Verify(x509.VerifyOptions{Roots: roots(), Intermediates: chain, DNSName: name}); err != nil {
+		if err := verify(*state.PeerCertificates[0], intermediates); err != nil {
 			return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
 		}
 		return nil
@@ -156,16 +159,5 @@ func hostname(host string) string {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		return name
 	}
-	if len(host) > 1 && host[0] == '[' && host[len(host)-1] == ']' {
-		return host[1 : len(host)-1]
-	}
-	return host
-}
-
-func authorities(path string) (*x509.CertPool, error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fmt.Errorf("authorities: %w", err)
-	}
-	return pemtext.Pool(path, text)
+	return strings.Trim(host, "[]")
 }

@@ -139,7 +139,7 @@ func TestSessionsAreResumed(t *testing.T) {
 	server := Server(conf.TLS{}, get(cert))
 	ca := filepath.Join(t.TempDir(), "ca.pem")
 	writePEM(t, ca, cert)
-	client, err := Client(&conf.UpstreamTLS{CA: ca}, "localhost:443")
+	client, err := Client(conf.UpstreamTLS{CA: ca}, "localhost:443")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -165,20 +165,20 @@ func TestUpstreamsAreVerified(t *testing.T) {
 	writePEM(t, ca, cert)
 	current := Server(conf.TLS{}, get(cert))
 	for name, c := range map[string]struct {
-		tls    *conf.UpstreamTLS
+		tls    conf.UpstreamTLS
 		host   string
 		server *tls.Config
 		want   string // in the error; empty: none
 	}{
-		"by name":             {&conf.UpstreamTLS{CA: ca}, "localhost:8443", current, ""},
-		"by address":          {&conf.UpstreamTLS{CA: ca}, "127.0.0.1", current, ""},
-		"by another name":     {&conf.UpstreamTLS{CA: ca, ServerName: "localhost"}, "10.0.0.1:8443", current, ""},
-		"name does not match": {&conf.UpstreamTLS{CA: ca}, "items.example", current, "items.example"},
-		"unknown authority":   {nil, "localhost:8443", current, "unknown authority"},
-		"not verified":        {&conf.UpstreamTLS{InsecureSkipVerify: true}, "items.example", current, ""},
-		"TLS 1.1 alone": {&conf.UpstreamTLS{CA: ca}, "localhost", &tls.Config{Certificates: []tls.Certificate{cert}, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS11},
+		"by name":             {conf.UpstreamTLS{CA: ca}, "localhost:8443", current, ""},
+		"by address":          {conf.UpstreamTLS{CA: ca}, "127.0.0.1", current, ""},
+		"by another name":     {conf.UpstreamTLS{CA: ca, ServerName: "localhost"}, "10.0.0.1:8443", current, ""},
+		"name does not match": {conf.UpstreamTLS{CA: ca}, "items.example", current, "items.example"},
+		"unknown authority":   {conf.UpstreamTLS{}, "localhost:8443", current, "unknown authority"},
+		"not verified":        {conf.UpstreamTLS{InsecureSkipVerify: true}, "items.example", current, ""},
+		"TLS 1.1 alone": {conf.UpstreamTLS{CA: ca}, "localhost", &tls.Config{Certificates: []tls.Certificate{cert}, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS11},
 			"protocol version"},
-		"CBC alone": {&conf.UpstreamTLS{CA: ca}, "localhost", &tls.Config{Certificates: []tls.Certificate{cert}, MaxVersion: tls.VersionTLS12, CipherSuites: []uint16{tls.TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA}},
+		"CBC alone": {conf.UpstreamTLS{CA: ca}, "localhost", &tls.Config{Certificates: []tls.Certificate{cert}, MaxVersion: tls.VersionTLS12, CipherSuites: []uint16{tls.TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA}},
 			"handshake failure"},
 	} {
 		client, err := Client(c.tls, c.host)
@@ -193,29 +193,17 @@ func TestUpstreamsAreVerified(t *testing.T) {
 	}
 }
 
-func TestClientOffersProtocols(t *testing.T) {
-	cert := certificate(t)
-	client, err := Client(&conf.UpstreamTLS{InsecureSkipVerify: true}, "localhost", "h2", "http/1.1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	state, err := shake(t, Server(conf.TLS{}, get(cert)), client)
-	if err != nil || state.NegotiatedProtocol != "h2" {
-		t.Errorf("%q, %v", state.NegotiatedProtocol, err)
-	}
-}
-
 func TestClientNamesTheHost(t *testing.T) {
 	for host, want := range map[string]string{
 		"items.example": "items.example", "items.example:8443": "items.example", "127.0.0.1:80": "127.0.0.1",
 		"[::1]:443": "::1", "[::1]": "::1", "::1": "::1",
 	} {
-		c, err := Client(nil, host)
+		c, err := Client(conf.UpstreamTLS{}, host)
 		if err != nil || c.ServerName != want {
 			t.Errorf("%s: %v, want %s", host, err, want)
 		}
 	}
-	if _, err := Client(nil, ":443"); err == nil {
+	if _, err := Client(conf.UpstreamTLS{}, ":443"); err == nil {
 		t.Error("no error without a name to verify")
 	}
 }
@@ -227,7 +215,7 @@ func TestAuthoritiesThatCannotBeRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, path := range []string{filepath.Join(dir, "missing.pem"), empty} {
-		if _, err := Client(&conf.UpstreamTLS{CA: path}, "a"); err == nil || !strings.Contains(err.Error(), path) {
+		if _, err := Client(conf.UpstreamTLS{CA: path}, "a"); err == nil || !strings.Contains(err.Error(), path) {
 			t.Errorf("%v, want an error that names %s", err, path)
 		}
 	}

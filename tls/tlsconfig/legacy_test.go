@@ -49,7 +49,7 @@ func TestLegacyAcceptsOldPeersAndNoWrongOnes(t *testing.T) {
 		writePEM(t, ca, c.cert)
 		server := &tls.Config{Certificates: []tls.Certificate{c.cert}, CipherSuites: c.suites, MaxVersion: tls.VersionTLS12}
 		for _, legacy := range []bool{false, true} {
-			client, err := Client(&conf.UpstreamTLS{CA: ca, Legacy: legacy}, c.host)
+			client, err := Client(conf.UpstreamTLS{CA: ca, Legacy: legacy}, c.host)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -58,7 +58,7 @@ func TestLegacyAcceptsOldPeersAndNoWrongOnes(t *testing.T) {
 			}
 		}
 	}
-	unknown, err := Client(&conf.UpstreamTLS{Legacy: true}, "items.corp")
+	unknown, err := Client(conf.UpstreamTLS{Legacy: true}, "items.corp")
 	if err != nil {
 		t.Fatal(err)
 	}

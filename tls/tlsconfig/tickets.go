@@ -82,13 +82,8 @@ func (t *Tickets) Rotate(now time.Time) {
 	if now.Sub(t.secrets[0].made) < ticketRotation {
 		return
 	}
-	kept := []ticketSecret{newTicketSecret(now)}
-	for _, s := range t.secrets {
-		if now.Sub(s.made) < ticketLife && len(kept) < maxSecrets {
-			kept = append(kept, s)
-		}
-	}
-	t.secrets = kept
+	kept := slices.DeleteFunc(t.secrets, func(s ticketSecret) bool { return now.Sub(s.made) >= ticketLife })
+	t.secrets = slices.Insert(kept[:min(len(kept), maxSecrets-1)], 0, newTicketSecret(now))
 	t.setAllLocked()
 }
 
