@@ -114,11 +114,9 @@ func (e *Evaluator) dueNotifications(c *Config, r *Receiver, now time.Time) (lis
 	}
 	for id, t := range notifiedBefore {
 		if alerts[id] == nil { // it expired while no node evaluated
-			a := *t.Alert
-			a.State, a.Ended, a.Since = Resolved, now, now
 			// The last notification's time makes the message id the same at each try, and different for each
 			// end.
-			changes[a.Rule] = append(changes[a.Rule], change{alert: &a, since: t.At})
+			changes[t.Alert.Rule] = append(changes[t.Alert.Rule], change{alert: t.Alert.end(now), since: t.At})
 		}
 	}
 	for rule, all := range changes {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"sluice/internal/humanize"
 )
 
 // ReceiverStatus is a receiver with its last notification of each rule.
@@ -30,9 +32,9 @@ const (
 
 // saveDelivered saves the result of a notification.
 func (e *Evaluator) saveDelivered(receiver string, n *Notification, err error) {
-	d := Delivered{Time: n.Time, Summary: truncate(n.Summary)}
+	d := Delivered{Time: n.Time, Summary: humanize.Shorten(n.Summary, maxDeliveredText)}
 	if err != nil {
-		d.Error = truncate(err.Error())
+		d.Error = humanize.Shorten(err.Error(), maxDeliveredText)
 	}
 	// It fails, for example, while another process takes over. The notification was sent all the same.
 	if err := e.set(deliveredKind, receiver+"/"+n.Rule, d, e.o.Now().Add(keepDelivered)); err != nil {
@@ -40,32 +42,20 @@ func (e *Evaluator) saveDelivered(receiver string, n *Notification, err error) {
 	}
 }
 
-func truncate(text string) string {
-	if len(text) <= maxDeliveredText {
-		return text
-	}
-	return strings.ToValidUTF8(text[:maxDeliveredText], "") + "…"
-}
-
 // Receivers returns the receivers in force.
 func (e *Evaluator) Receivers() []ReceiverStatus {
 	list := []ReceiverStatus{}
+	all := decode[Delivered](e.o.Replicated.All(deliveredKind))
 	for _, r := range e.config.Load().Receivers {
-		list = append(list, ReceiverStatus{Name: r.Name, Deliveries: []Delivered{}})
-	}
-	for key, d := range decode[Delivered](e.o.Replicated.All(deliveredKind)) {
-		end := strings.LastIndexByte(key, '/') // rule names have no slash
-		at := slices.IndexFunc(list, func(r ReceiverStatus) bool { return r.Name == key[:max(end, 0)] })
-		if at < 0 {
-			continue
+		own := []Delivered{}
+		for key, d := range all {
+			if rule, ok := strings.CutPrefix(key, r.Name+"/"); ok && !strings.Contains(rule, "/") { // no rule has a slash
+				d.Rule = rule
+				own = append(own, *d)
+			}
 		}
-		d.Rule = key[end+1:]
-		list[at].Deliveries = append(list[at].Deliveries, *d)
-	}
-	for i := range list {
-		slices.SortFunc(list[i].Deliveries, func(a, b Delivered) int {
-			return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(a.Rule, b.Rule))
-		})
+		slices.SortFunc(own, func(a, b Delivered) int { return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(a.Rule, b.Rule)) })
+		list = append(list, ReceiverStatus{r.Name, own})
 	}
 	return list
 }

@@ -11,6 +11,8 @@ import (
 	"golang.org/x/oauth2/clientcredentials"
 
 	"sluice/conf"
+	"sluice/internal/humanize"
+	"sluice/internal/webhook"
 )
 
 // mechanism is a log-in method that net/smtp lacks.
@@ -55,10 +57,10 @@ func newTokenAuth(ctx context.Context, o *conf.MailOAuth, user string, plain smt
 		TokenURL: o.TokenURL, ClientID: o.ClientID, ClientSecret: o.ClientSecret.Reveal(),
 		Scopes: strings.Fields(o.Scope),
 	}
-	token, err := grant.Token(context.WithValue(ctx, oauth2.HTTPClient, client))
+	token, err := grant.Token(context.WithValue(ctx, oauth2.HTTPClient, webhook.Client(nil)))
 	if refusal, ok := errors.AsType[*oauth2.RetrieveError](err); ok { // its text may have the whole answer
 		why, _, _ := strings.Cut(refusal.ErrorCode+" "+refusal.ErrorDescription, "\n")
-		err = fmt.Errorf("answered %d %s", refusal.Response.StatusCode, shortened(strings.TrimSpace(why), 300))
+		err = fmt.Errorf("answered %d %s", refusal.Response.StatusCode, humanize.Shorten(strings.TrimSpace(why), 300))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("get an access token: %w", err)

@@ -82,7 +82,7 @@ func (e *Evaluator) SetConfig(c *Config) { e.config.Store(c) }
 func (e *Evaluator) Run(ctx context.Context) error {
 	var sending sync.WaitGroup
 	defer sending.Wait()
-	tries := map[string]*retry{} // by receiver
+	senders := map[string]*sender{} // by receiver
 	last := e.o.Now()
 	var paused time.Time // when a pause of this process was last detected
 	for c := e.config.Load(); wait.Sleep(ctx, c.Interval) == nil; {
@@ -95,13 +95,9 @@ func (e *Evaluator) Run(ctx context.Context) error {
 		if now.Sub(paused) >= catchUpTime && e.o.IsLeader() {
 			e.evaluate(ctx, c)
 			for _, r := range c.Receivers {
-				t := tries[r.key]
-				if t == nil {
-					t = new(retry)
-					tries[r.key] = t
-				}
-				if t.begin(e.o.Now()) {
-					sending.Go(func() { t.end(e.o.Now(), e.deliver(ctx, c, r)) })
+				s := cmp.Or(senders[r.key], new(sender))
+				if senders[r.key] = s; s.busy.CompareAndSwap(false, true) {
+					sending.Go(func() { s.done(ctx, e.deliver(ctx, c, r)) })
 				}
 			}
 		}
@@ -116,12 +112,10 @@ const (
 	catchUpTime = 5 * time.Second
 )
 
-// retry delays further tries of a receiver that fails.
-type retry struct {
-	mu    sync.Mutex
-	busy  bool
-	next  time.Time
-	pause time.Duration
+// sender is the state of the deliveries to one receiver.
+type sender struct {
+	busy  atomic.Bool   // a delivery, or the delay after its failure, is under way
+	delay time.Duration // belongs to the goroutine that has set busy
 }
 
 // The delay doubles from the minimum to the maximum.
@@ -130,26 +124,15 @@ const (
 	maxRetryDelay = time.Minute
 )
 
-func (r *retry) begin(now time.Time) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.busy || now.Before(r.next) {
-		return false
-	}
-	r.busy = true
-	return true
-}
-
-func (r *retry) end(now time.Time, err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.busy = false
+// done allows the next delivery, after a delay if this one has failed.
+func (s *sender) done(ctx context.Context, err error) {
+	defer s.busy.Store(false)
 	if err == nil {
-		r.pause, r.next = 0, time.Time{}
+		s.delay = 0
 		return
 	}
-	r.pause = min(max(2*r.pause, minRetryDelay), maxRetryDelay)
-	r.next = now.Add(r.pause)
+	s.delay = min(max(2*s.delay, minRetryDelay), maxRetryDelay)
+	_ = wait.Sleep(ctx, s.delay) // Run notices the end of ctx
 }
 
 // How many alerts are kept, and for how long.
@@ -339,11 +322,10 @@ func (e *Evaluator) Collect(emit func(name string, value float64, labels ...stri
 		emit("sluice_alerts", float64(n), k.rule, k.state)
 	}
 	emit("sluice_alert_evaluations_total", float64(e.evaluated.Load()))
-	e.counts.Range(func(key, n any) bool {
+	for key, n := range e.counts.Range {
 		k := key.([2]string)
 		emit("sluice_alert_notifications_total", float64(n.(*atomic.Uint64).Load()), k[0], k[1])
-		return true
-	})
+	}
 }
 
 func (e *Evaluator) count(receiver, result string) {

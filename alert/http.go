@@ -1,55 +1,26 @@
 package alert
 
 import (
-	"bytes"
 	"context"
-	"encoding/base64"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
-	"net/url"
 	"strings"
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/must"
 	"sluice/internal/webhook"
 )
 
-// client follows no redirects, so that alerts go only to the configured address.
-var client = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-
-// post sends body as JSON. The error contains neither the address nor the body, as both may be secret.
-func post(ctx context.Context, address string, body any, set func(http.Header, []byte)) error {
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false) // conditions have < and >
-	if err := e.Encode(body); err != nil {
-		return err
+// post sends JSON. The error contains neither the address nor the body, as both may be secret.
+func post(ctx context.Context, p webhook.Post) error {
+	p.ContentType = "application/json"
+	answer, err := p.Send(ctx, nil, 64<<10) // it is read so that the connection can be used again
+	if err == nil && answer.StatusCode/100 != 2 {
+		return fmt.Errorf("answered %d%s", answer.StatusCode, webhook.Hint(p.Header, answer.StatusCode))
 	}
-	text := bytes.TrimSpace(b.Bytes())
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(text))
-	if err != nil {
-		return errors.New("the address is invalid")
-	}
-	request.Header.Set("Content-Type", "application/json")
-	request.Header.Set("User-Agent", "sluice")
-	set(request.Header, text)
-	response, err := client.Do(request)
-	if err != nil {
-		if failed, ok := errors.AsType[*url.Error](err); ok {
-			err = failed.Err
-		}
-		return err
-	}
-	defer response.Body.Close()
-	_, _ = io.CopyN(io.Discard, response.Body, 64<<10) // so that the connection can be used again
-	if response.StatusCode/100 != 2 {
-		return fmt.Errorf("answered %d%s", response.StatusCode, webhook.Hint(request.Header, response.StatusCode))
-	}
-	return nil
+	return err
 }
 
 // newWebhook returns a receiver that gets POST requests with a [Notification], or in the format of its service.
@@ -57,11 +28,7 @@ func newWebhook(w conf.Webhook) *Receiver {
 	if service, ok := onCallServices[w.Format]; ok {
 		return newOnCall(w, service)
 	}
-	address := w.URL.Reveal()
-	key, err := conf.SigningKey(w.Secret)
-	if err != nil {
-		panic("BUG: a webhook that was not validated: " + err.Error())
-	}
+	address, key := w.URL.Reveal(), must.Get(conf.SigningKey(w.Secret)) // conf has checked it
 	return newReceiver(w.Name, w.Severity, w.Timeout, address, func(ctx context.Context, n *Notification) error {
 		var body any = n
 		switch w.Format {
@@ -70,27 +37,12 @@ func newWebhook(w conf.Webhook) *Receiver {
 		case "teams":
 			body = teamsOf(n)
 		}
-		return post(ctx, address, body, func(h http.Header, text []byte) {
-			if len(key) > 0 {
-				webhook.Sign(h, key, n.id, n.Time, text)
-			}
-		})
+		p := webhook.Post{URL: address, Body: must.PlainJSON(body), Header: http.Header{}}
+		if len(key) > 0 {
+			webhook.Sign(p.Header, key, n.id, n.Time, p.Body)
+		}
+		return post(ctx, p)
 	})
-}
-
-// slackMessage is the body of an incoming webhook of Slack. Mattermost, Rocket.Chat and Discord (at /slack)
-// accept it as well.
-type slackMessage struct {
-	Text        string            `json:"text"`
-	Attachments []slackAttachment `json:"attachments"`
-}
-
-type slackAttachment struct {
-	Color    string `json:"color"`
-	Fallback string `json:"fallback"`
-	Text     string `json:"text"`
-	Footer   string `json:"footer"`
-	Time     int64  `json:"ts"`
 }
 
 var slackEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
@@ -98,7 +50,9 @@ var slackEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
 // maxShown is how many alerts a mail or chat message lists.
 const maxShown = 20
 
-func slackOf(n *Notification) slackMessage {
+// slackOf returns the body for an incoming webhook of Slack. Mattermost, Rocket.Chat and Discord (at /slack) accept it
+// as well.
+func slackOf(n *Notification) object {
 	color := map[string]string{"firing": "danger", "resolved": "good"}[n.Status]
 	if n.Status == "firing" && n.Severity == "info" {
 		color = "warning"
@@ -107,14 +61,15 @@ func slackOf(n *Notification) slackMessage {
 	for i, line := range lines {
 		lines[i] = "• " + slackEscaper.Replace(line)
 	}
-	return slackMessage{
-		Text: slackEscaper.Replace(n.title()),
-		Attachments: []slackAttachment{{
-			Color: color, Fallback: slackEscaper.Replace(n.title()), Text: strings.Join(lines, "\n"),
-			Footer: slackEscaper.Replace(fmt.Sprintf("%s · %s · %s", n.Severity, n.Condition, n.Node)), Time: n.Time.Unix(),
-		}},
-	}
+	title := slackEscaper.Replace(n.title())
+	return object{"text": title, "attachments": []object{{
+		"color": color, "fallback": title, "text": strings.Join(lines, "\n"), "ts": n.Time.Unix(),
+		"footer": slackEscaper.Replace(n.footer()),
+	}}}
 }
+
+// footer returns the small print of a chat message.
+func (n *Notification) footer() string { return n.Severity + " · " + n.Condition + " · " + n.Node }
 
 // title returns the notification's title in mail and chat messages.
 func (n *Notification) title() string {
@@ -152,14 +107,9 @@ const alertmanagerRepeat = time.Minute
 func newAlertmanager(m conf.Alertmanager) *Receiver {
 	address := strings.TrimSuffix(m.URL, "/") + "/api/v2/alerts"
 	r := newReceiver(m.Name, m.Severity, m.Timeout, m.URL, func(ctx context.Context, n *Notification) error {
-		return post(ctx, address, alertmanagerAlerts(n), func(h http.Header, _ []byte) {
-			switch {
-			case m.Token != "":
-				h.Set("Authorization", "Bearer "+m.Token.Reveal())
-			case m.Username != "":
-				credentials := m.Username + ":" + m.Password.Reveal()
-				h.Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(credentials)))
-			}
+		return post(ctx, webhook.Post{
+			URL: address, Body: must.PlainJSON(alertmanagerAlerts(n)),
+			Token: m.Token.Reveal(), Username: m.Username, Password: m.Password.Reveal(),
 		})
 	})
 	r.expiresSilently = true

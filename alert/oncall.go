@@ -10,6 +10,9 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/humanize"
+	"sluice/internal/must"
+	"sluice/internal/webhook"
 )
 
 // onCallService calls people, and keeps an incident for each alert from its first event to its last.
@@ -63,7 +66,7 @@ func sendPagerDuty(ctx context.Context, address, key string, e *event) error {
 	if e.opens {
 		body["event_action"], body["client"] = "trigger", "sluice"
 		body["payload"] = object{
-			"summary": shortened(e.Summary, 1024), "source": e.node, "class": e.Rule,
+			"summary": humanize.Shorten(e.Summary, 1024), "source": e.node, "class": e.Rule,
 			"severity":  map[string]string{"page": "critical", "ticket": "warning", "info": "info"}[e.Severity],
 			"timestamp": e.Fired.UTC().Format(time.RFC3339), "custom_details": e.details(),
 		}
@@ -71,33 +74,24 @@ func sendPagerDuty(ctx context.Context, address, key string, e *event) error {
 			body["client_url"] = e.URL
 		}
 	}
-	return post(ctx, address, body, func(http.Header, []byte) {})
+	return post(ctx, webhook.Post{URL: address, Body: must.PlainJSON(body)})
 }
 
 // sendOpsgenie uses the Alert API v2, which Jira Service Management has as well.
 func sendOpsgenie(ctx context.Context, address, key string, e *event) error {
-	authorize := func(h http.Header, _ []byte) { h.Set("Authorization", "GenieKey "+key) }
 	for _, end := range []string{"/", "/alerts", "/v2"} { // manuals give the address with or without these
 		address = strings.TrimSuffix(address, end)
 	}
 	address += "/v2/alerts"
-	source := shortened(e.node, 100)
-	if !e.opens {
+	body := object{"source": humanize.Shorten(e.node, 100)}
+	if e.opens {
+		body["alias"], body["message"] = e.incident, humanize.Shorten(e.Summary, 130)
+		body["description"] = strings.TrimSpace(e.Summary + "\n" + e.Command + "\n" + e.URL)
+		body["priority"] = map[string]string{"page": "P1", "ticket": "P3", "info": "P5"}[e.Severity]
+		body["tags"], body["details"] = []string{"sluice", humanize.Shorten(e.Rule, 50)}, e.details()
+	} else {
 		address += "/" + url.PathEscape(e.incident) + "/close?identifierType=alias"
-		return post(ctx, address, object{"source": source}, authorize)
 	}
-	return post(ctx, address, object{
-		"alias": e.incident, "message": shortened(e.Summary, 130), "source": source,
-		"description": strings.TrimSpace(e.Summary + "\n" + e.Command + "\n" + e.URL),
-		"priority":    map[string]string{"page": "P1", "ticket": "P3", "info": "P5"}[e.Severity],
-		"tags":        []string{"sluice", shortened(e.Rule, 50)}, "details": e.details(),
-	}, authorize)
-}
-
-// shortened returns text with at most n bytes, and so with at most n characters however they are counted.
-func shortened(text string, n int) string {
-	if len(text) <= n {
-		return text
-	}
-	return strings.ToValidUTF8(text[:n-len("…")], "") + "…"
+	h := http.Header{"Authorization": {"GenieKey " + key}}
+	return post(ctx, webhook.Post{URL: address, Body: must.PlainJSON(body), Header: h})
 }

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/must"
 	"sluice/internal/testkit"
 )
 
@@ -115,9 +116,8 @@ func TestWhatASlackMessageNamesCannotMention(t *testing.T) {
 	n := example()
 	n.Alerts[0].Summary = "p99 of tenant <!channel> & <https://evil.example|x> is 1s"
 	n.Summary = n.Alerts[0].Summary
-	text, err := json.Marshal(slackOf(n).Attachments[0].Text + slackOf(n).Text)
-	if err != nil || bytes.ContainsAny(bytes.ReplaceAll(text, []byte(`\u0026`), nil), "<>") {
-		t.Errorf("%s, %v", text, err)
+	if text := must.PlainJSON(slackOf(n)); bytes.ContainsAny(text, "<>") || !bytes.Contains(text, []byte("&lt;!channel")) {
+		t.Errorf("%s", text)
 	}
 }
 

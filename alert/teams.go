@@ -1,9 +1,6 @@
 package alert
 
-import (
-	"fmt"
-	"strings"
-)
+import "fmt"
 
 // object is a JSON object of a receiver's format.
 type object = map[string]any
@@ -32,11 +29,10 @@ func teamsOf(n *Notification) object {
 		}
 		body = append(body, paragraph(object{"text": line}))
 	}
-	footer := strings.Join([]string{n.Severity, n.Condition, n.Node}, " · ")
 	card := object{
 		"$schema": "http://adaptivecards.io/schemas/adaptive-card.json", "type": "AdaptiveCard", "version": "1.2",
 		"msteams": object{"width": "Full"},
-		"body":    append(body, paragraph(object{"text": footer, "size": "Small", "isSubtle": true})),
+		"body":    append(body, paragraph(object{"text": n.footer(), "size": "Small", "isSubtle": true})),
 	}
 	if link := n.Alerts[0].URL; link != "" {
 		card["actions"] = []object{{"type": "Action.OpenUrl", "title": "Open in sluice", "url": link}}

@@ -1,7 +1,10 @@
-// Package humanize writes numbers for people.
+// Package humanize writes numbers and texts for people.
 package humanize
 
-import "strconv"
+import (
+	"strconv"
+	"strings"
+)
 
 // Bytes returns a number of bytes with a unit, in powers of 1024, such as 1.5MiB.
 func Bytes(n float64) string {
@@ -15,4 +18,12 @@ func Bytes(n float64) string {
 		return strconv.FormatFloat(n, 'f', 0, 64) + units[i]
 	}
 	return strconv.FormatFloat(n, 'f', 1, 64) + units[i]
+}
+
+// Shorten returns text with at most n bytes, and so with at most n characters however they are counted.
+func Shorten(text string, n int) string {
+	if len(text) <= n {
+		return text
+	}
+	return strings.ToValidUTF8(text[:max(0, n-len("…"))], "") + "…"
 }

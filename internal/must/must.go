@@ -1,7 +1,10 @@
 // Package must is for calls that can fail only by a bug of this program, never by its input. Such a failure panics.
 package must
 
-import "encoding/json"
+import (
+	"bytes"
+	"encoding/json"
+)
 
 // Do panics if there is an error.
 func Do(err error) {
@@ -18,3 +21,12 @@ func Get[T any](value T, err error) T {
 
 // JSON returns the JSON of a value whose type always has one.
 func JSON(value any) []byte { return Get(json.Marshal(value)) }
+
+// PlainJSON is [JSON] that leaves <, > and & as they are.
+func PlainJSON(value any) []byte {
+	var b bytes.Buffer
+	e := json.NewEncoder(&b)
+	e.SetEscapeHTML(false)
+	Do(e.Encode(value))
+	return bytes.TrimSuffix(b.Bytes(), []byte("\n"))
+}

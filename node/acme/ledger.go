@@ -9,6 +9,7 @@ import (
 
 	"sluice/cluster/replicated"
 	"sluice/conf"
+	"sluice/internal/humanize"
 )
 
 // bucket is a token bucket of the authority. Its whole state is the time at which it is full again (GCRA).
@@ -108,7 +109,7 @@ func (l *ledger) change(b bucket, held int, take bool) error {
 
 // pause stops the orders of a scope for a while.
 func (l *ledger) pause(scope string, until time.Time, why string) error {
-	return l.write(hashOf("pause "+scope), until, shorten(why, replicated.MaxValueLen/2))
+	return l.write(hashOf("pause "+scope), until, humanize.Shorten(why, replicated.MaxValueLen/2))
 }
 
 // paused returns until when the orders of a scope are stopped, and why.
@@ -131,12 +132,4 @@ func (l *ledger) write(key string, at time.Time, text string) error {
 		return l.entries.Delete(limitKind, key)
 	}
 	return l.entries.Set(limitKind, key, fmt.Appendf(nil, "%d %s", at.UnixNano(), text), at.Add(time.Second))
-}
-
-// shorten returns at most about n bytes of a text.
-func shorten(text string, n int) string {
-	if len(text) <= n {
-		return text
-	}
-	return strings.ToValidUTF8(text[:n], "") + "…"
 }

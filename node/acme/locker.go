@@ -25,9 +25,7 @@ type locker struct {
 	entries *replicated.Store
 	node    string        // the name of this node
 	arrival time.Duration // 0 for a single node
-
-	mu   sync.Mutex
-	held map[string]bool // guarded by mu; also while the lock is being taken
+	held    sync.Map      // the names that a goroutine of this process holds, or is taking
 }
 
 // lock waits until this caller holds the lock. held ends when another node has it, as after a partition.
@@ -38,11 +36,11 @@ func (l *locker) lock(ctx context.Context, name string) (held context.Context, u
 		}
 	}
 	if l.arrival == 0 {
-		return ctx, func() { l.release(name) }, nil
+		return ctx, func() { l.held.Delete(name) }, nil
 	}
 	c := claim{l.entries, hashOf(name), l.node + " " + rand.Text()}
 	if err := l.take(ctx, c); err != nil {
-		l.release(name)
+		l.held.Delete(name)
 		return nil, nil, err
 	}
 	held, cancel := context.WithCancel(ctx)
@@ -57,7 +55,7 @@ func (l *locker) lock(ctx context.Context, name string) (held context.Context, u
 		if c.holder() == c.token {
 			_ = l.entries.Delete(lockKind, c.key) // otherwise it expires
 		}
-		l.release(name)
+		l.held.Delete(name)
 	}, nil
 }
 
@@ -81,17 +79,8 @@ func (l *locker) take(ctx context.Context, c claim) error {
 
 // reserve keeps the other goroutines of this process from taking the lock.
 func (l *locker) reserve(name string) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	busy := l.held[name]
-	l.held[name] = true
+	_, busy := l.held.LoadOrStore(name, true)
 	return !busy
-}
-
-func (l *locker) release(name string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	delete(l.held, name)
 }
 
 // claim is the entry by which one caller holds a lock.

@@ -75,7 +75,7 @@ type Manager struct {
 func New(o Options) *Manager {
 	m := &Manager{
 		o: o, storage: &storage{o.Entries}, ledger: &ledger{entries: o.Entries, open: make(map[string]tab)},
-		locker:       &locker{entries: o.Entries, node: o.Node, held: make(map[string]bool)},
+		locker:       &locker{entries: o.Entries, node: o.Node},
 		copies:       &copies{dir: o.Dir, reading: semaphore.NewWeighted(2)},
 		wakeFollower: wait.NewSignal(), wakeLeader: wait.NewSignal(),
 		domains: make(map[string]*name), loaded: make(map[string]loaded),
@@ -212,8 +212,7 @@ func (m *Manager) followEntries(ctx context.Context) {
 		defer m.o.Entries.Watch(kind, func([]replicated.Change) { arrived.Send() })()
 	}
 	arrived.Send()
-	clean := time.NewTicker(24 * time.Hour)
-	defer clean.Stop()
+	clean := time.Tick(24 * time.Hour)
 	for {
 		select {
 		case <-arrived:
@@ -225,7 +224,7 @@ func (m *Manager) followEntries(ctx context.Context) {
 			m.o.Changed()
 			m.wakeFollower.Send() // a new wildcard may cover domains of tenants
 			m.wakeLeader.Send()
-		case <-clean.C:
+		case <-clean:
 			if err := m.storage.clean(); err != nil {
 				m.o.Log.Warn("expired certificates not removed", telemetry.KeyError, err)
 			}

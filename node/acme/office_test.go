@@ -179,7 +179,6 @@ func (n *node) serial() int64 {
 
 // holds reports whether a node has the lock of the domain.
 func (n *node) holds() bool {
-	n.locker.mu.Lock()
-	defer n.locker.mu.Unlock()
-	return n.locker.held["issue_cert_api.example.com"]
+	_, held := n.locker.held.Load("issue_cert_api.example.com")
+	return held
 }

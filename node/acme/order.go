@@ -11,6 +11,7 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 
 	"sluice/cluster/replicated"
+	"sluice/internal/humanize"
 	"sluice/internal/must"
 	"sluice/internal/wait"
 	"sluice/telemetry"
@@ -113,7 +114,7 @@ func (n *name) attrs(more ...any) []any {
 
 // fail records that an order has failed, and pauses the other orders that would fail likewise.
 func (l *leader) fail(ctx context.Context, n, v *name, r request, out outcome, cause error) {
-	now, reason, challenge := time.Now(), shorten(reasonOf(cause), 1000), ""
+	now, reason, challenge := time.Now(), humanize.Shorten(reasonOf(cause), 1000), ""
 	p, answered := errors.AsType[acme.Problem](cause)
 	var scope string
 	until := out.retryAfter
@@ -143,7 +144,7 @@ func (l *leader) fail(ctx context.Context, n, v *name, r request, out outcome, c
 		return // the try goes on with the next challenge
 	}
 	if reason = f.reason(); before == nil || len(before.Refused) == 0 {
-		reason = shorten(reasonOf(cause), 1000)
+		reason = humanize.Shorten(reasonOf(cause), 1000)
 	}
 	served := "none for this name"
 	if v.cert.ID != "" {

@@ -12,6 +12,7 @@ import (
 
 	"sluice/cluster/replicated"
 	"sluice/conf"
+	"sluice/internal/humanize"
 	"sluice/internal/must"
 )
 
@@ -121,7 +122,7 @@ func (m *Manager) saveOwnState(n *name) error {
 	s := n.state
 	for most := room; s.Failure != nil && most > 0 && len(must.JSON(s)) > room; most -= 16 {
 		f := *s.Failure
-		f.First, f.Last = shorten(f.First, most), shorten(f.Last, most/2)
+		f.First, f.Last = humanize.Shorten(f.First, most), humanize.Shorten(f.Last, most/2)
 		s.Failure = &f
 	}
 	return m.o.Entries.Set(stateKind, hashOf(n.path), must.JSON(s),

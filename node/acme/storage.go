@@ -81,21 +81,15 @@ func (s *storage) store(path string, data []byte) error {
 	return nil
 }
 
-// expire lets contents end soon that no file has any more.
+// expire lets contents end soon that no file has any more. It changes its argument.
 func (s *storage) expire(contents []content) {
 	if len(contents) == 0 {
 		return
 	}
-	used := make(map[content]bool)
 	for _, f := range s.files() {
-		for _, c := range f.Contents {
-			used[c] = true
-		}
+		contents = slices.DeleteFunc(contents, func(c content) bool { return slices.Contains(f.Contents, c) })
 	}
 	for _, c := range contents {
-		if used[c] {
-			continue
-		}
 		for _, key := range c.keys() {
 			if e, ok := s.entries.Get(partKind, key); ok {
 				_ = s.entries.Set(partKind, key, e.Value, time.Now().Add(oldContents)) // otherwise it takes up a little memory

@@ -2,6 +2,7 @@ package export
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/netip"
 	"strconv"
 	"strings"
@@ -93,12 +94,9 @@ var (
 )
 
 func cefHeader(dst []byte, version, id, name string, severity int) []byte {
-	dst = append(dst, "CEF:0|sluice|sluice"...)
-	for _, part := range []string{version, id, name} {
-		dst = append(append(dst, '|'), cefHeaderEscaper.Replace(part)...)
-	}
-	dst = strconv.AppendInt(append(dst, '|'), int64(severity), 10)
-	return append(dst, "|cat=security"...)
+	escaped := cefHeaderEscaper.Replace
+	return fmt.Appendf(dst, "CEF:0|sluice|sluice|%s|%s|%s|%d|cat=security", escaped(version), escaped(id), escaped(name),
+		severity)
 }
 
 // cefField appends an extension field, unless its value is empty.

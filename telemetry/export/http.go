@@ -4,11 +4,8 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
-	"io"
 	"net/http"
-	"net/url"
 	"strconv"
 	"time"
 
@@ -54,28 +51,24 @@ type encoding struct {
 
 // httpPush delivers by POST.
 type httpPush struct {
-	o        HTTPOptions
-	encoding encoding
-	client   *http.Client
-	maxBytes int // maximum of lines in one request, in bytes; 0: not known
+	o         HTTPOptions
+	encoding  encoding
+	transport *http.Transport
+	maxBytes  int // maximum of lines in one request, in bytes; 0: not known
 }
 
 func newHTTPPush(o HTTPOptions, form encoding) *httpPush {
 	if form.isRefusal == nil {
 		form.isRefusal = refusesLines
 	}
-	return &httpPush{o: o, encoding: form, client: &http.Client{
-		Transport: &http.Transport{
-			Proxy:               http.ProxyFromEnvironment,
-			TLSClientConfig:     o.TLS,
-			Protocols:           form.protocols,
-			MaxIdleConnsPerHost: 1,
-			IdleConnTimeout:     90 * time.Second,
-			TLSHandshakeTimeout: 10 * time.Second,
-			ForceAttemptHTTP2:   true,
-		},
-		// A redirect would send the credentials to another server.
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	return &httpPush{o: o, encoding: form, transport: &http.Transport{
+		Proxy:               http.ProxyFromEnvironment,
+		TLSClientConfig:     o.TLS,
+		Protocols:           form.protocols,
+		MaxIdleConnsPerHost: 1,
+		IdleConnTimeout:     90 * time.Second,
+		TLSHandshakeTimeout: 10 * time.Second,
+		ForceAttemptHTTP2:   true,
 	}}
 }
 
@@ -183,40 +176,27 @@ const maxAnswer = 32 << 20
 func (p *httpPush) post(ctx context.Context, lines []byte) (*response, error) {
 	// Not a buffer that is used again: a receiver that answers early is still being sent the rest.
 	body := p.encoding.encode(make([]byte, 0, len(lines)+len(lines)/4), lines)
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, p.o.URL, bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	r.Header.Set("Content-Type", p.encoding.contentType)
-	r.Header.Set("User-Agent", "sluice")
+	h := http.Header{}
 	for name, value := range p.o.Headers {
-		r.Header.Set(name, value)
-	}
-	switch {
-	case p.o.Token != "":
-		r.Header.Set("Authorization", "Bearer "+p.o.Token)
-	case p.o.Username != "":
-		r.SetBasicAuth(p.o.Username, p.o.Password)
+		h.Set(name, value)
 	}
 	if p.encoding.prepare != nil {
-		p.encoding.prepare(r.Header, body)
+		p.encoding.prepare(h, body)
 	}
-	got, err := p.client.Do(r)
+	got, err := webhook.Post{
+		URL: p.o.URL, ContentType: p.encoding.contentType, Body: body, Header: h,
+		Token: p.o.Token, Username: p.o.Username, Password: p.o.Password,
+	}.Send(ctx, p.transport, maxAnswer)
 	if err != nil {
-		if failed, ok := errors.AsType[*url.Error](err); ok {
-			err = failed.Err // the address may be a secret
-		}
 		return nil, err
 	}
-	defer got.Body.Close()
-	a := &response{status: got.StatusCode, retryAfter: retryAfter(got.Header.Get("Retry-After"), time.Now())}
-	a.hint = webhook.Hint(r.Header, a.status)
-	a.body, err = io.ReadAll(io.LimitReader(got.Body, maxAnswer))
-	if a.status/100 == 2 && err != nil {
-		return nil, err
+	if got.StatusCode/100 == 2 && got.Cut != nil {
+		return nil, got.Cut
 	}
+	a := &response{status: got.StatusCode, hint: webhook.Hint(h, got.StatusCode), body: got.Body}
+	a.retryAfter = retryAfter(got.Header.Get("Retry-After"), time.Now())
 	if p.encoding.translate != nil {
-		p.encoding.translate(got, a)
+		p.encoding.translate(got.Response, a)
 	}
 	return a, nil
 }
@@ -236,6 +216,6 @@ func retryAfter(field string, now time.Time) time.Duration {
 }
 
 func (p *httpPush) Close() error {
-	p.client.CloseIdleConnections()
+	p.transport.CloseIdleConnections()
 	return nil
 }

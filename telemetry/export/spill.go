@@ -2,6 +2,7 @@ package export
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -111,7 +112,7 @@ func (s *spill) moveFrom(dir string) error {
 	if err != nil {
 		return err
 	}
-	slices.SortFunc(names, func(a, b string) int { return number(a) - number(b) })
+	slices.SortFunc(names, func(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) }) // by number
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.closeOpenLocked(); err != nil {
@@ -130,11 +131,6 @@ func (s *spill) moveFrom(dir string) error {
 		s.bytes += info.Size()
 	}
 	return nil
-}
-
-func number(path string) int {
-	n, _ := strconv.Atoi(strings.TrimSuffix(filepath.Base(path), spillExt))
-	return n
 }
 
 func (s *spill) pathLocked() string {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"os/exec"
@@ -20,6 +19,7 @@ import (
 	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/internal/wait"
+	"sluice/internal/webhook"
 )
 
 const (
@@ -171,28 +171,16 @@ func (t *tail) Write(p []byte) (int, error) {
 }
 
 func post(ctx context.Context, w *conf.DNSWebhook, action string, r record) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, w.URL, bytes.NewReader(must.JSON(r)))
+	address, _ := url.JoinPath(w.URL, action) // conf has checked it
+	answer, err := webhook.Post{
+		URL: address, ContentType: "application/json", Body: must.JSON(r), Header: http.Header{"Connection": {"close"}},
+		Token: w.Token.Reveal(), Username: w.Username, Password: w.Password.Reveal(),
+	}.Send(ctx, nil, maxOutput)
 	if err != nil {
-		return err
+		return fmt.Errorf("the webhook: %w", err)
 	}
-	req.URL.Path, req.Close = strings.TrimSuffix(req.URL.Path, "/")+"/"+action, true
-	req.Header.Set("Content-Type", "application/json")
-	if w.Token != "" {
-		req.Header.Set("Authorization", "Bearer "+w.Token.Reveal())
-	} else if w.Username != "" {
-		req.SetBasicAuth(w.Username, w.Password.Reveal())
-	}
-	client := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	resp, err := client.Do(req)
-	if failed, ok := errors.AsType[*url.Error](err); ok {
-		return fmt.Errorf("the webhook: %w", failed.Err) // without the URL, which may hold a secret
-	} else if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode/100 != 2 {
-		text, _ := io.ReadAll(io.LimitReader(resp.Body, maxOutput))
-		return fmt.Errorf("the webhook answers %s: %s", resp.Status, bytes.TrimSpace(text))
+	if answer.StatusCode/100 != 2 {
+		return fmt.Errorf("the webhook answers %s: %s", answer.Status, bytes.TrimSpace(answer.Body))
 	}
 	return nil
 }
