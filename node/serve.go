@@ -162,10 +162,10 @@ func (a *app) stop(signals <-chan os.Signal) error {
 
 // drainReplaced drains this process after a successor has taken over.
 func (a *app) drainReplaced(signals <-chan os.Signal, s *upgrade.Successor) error {
-	a.log.Info("replaced: requests under way may finish", "successor", s.PID(),
-		telemetry.KeyGeneration, a.chain.Generation+1, telemetry.KeyVersion, s.Version(),
-		"decisions_paused", s.PausedFor().String())
-	a.health.Set("draining", fmt.Errorf("process %d has taken over", s.PID()))
+	a.log.Info("replaced: requests under way may finish", "successor", s.PID,
+		telemetry.KeyGeneration, a.chain.Generation+1, telemetry.KeyVersion, s.Version,
+		"decisions_paused", s.PausedFor.String())
+	a.health.Set("draining", fmt.Errorf("process %d has taken over", s.PID))
 	a.idleGrace = upgradeIdleGrace
 	ctx, cancel := context.WithCancel(context.Background())
 	reports := task.Start(func(context.Context) error { s.ReportStreams(ctx); return nil })

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -162,12 +163,9 @@ func (c *Chain) TakeOver(parts []Part, log *slog.Logger) (past *History, err err
 			log.Debug("part of the predecessor not known", "part", name)
 			return nil
 		}
-		err := p.Restore(content)
-		switch {
-		case err != nil && p.Optional:
+		if err := p.Restore(content); err != nil && p.Optional {
 			log.Warn("state of the predecessor not used", "part", name, telemetry.KeyError, err)
-			return nil
-		case err != nil:
+		} else if err != nil {
 			return fmt.Errorf("take over %s from version %s: %w", name, c.predecessor.Version, err)
 		}
 		return nil
@@ -212,9 +210,14 @@ func (c *Chain) ServePredecessor(
 	if c.wire == nil || wait.For(ctx, c.tookOver) != nil {
 		return nil
 	}
-	stop := context.AfterFunc(ctx, func() { c.wire.conn.Close() })
-	defer stop()
+	defer context.AfterFunc(ctx, func() { c.wire.conn.Close() })()
 	defer c.wire.conn.Close()
+	restoreMore := func(name string, piece []byte) error { // what the predecessor sends after it has handed over
+		if i := slices.IndexFunc(parts, func(p Part) bool { return p.Name == name && p.Follow != nil }); i >= 0 {
+			return parts[i].Restore(piece)
+		}
+		return nil // of a newer version, to which this is a way back
+	}
 	for {
 		kind, content, err := c.wire.receive()
 		if err != nil {
@@ -232,7 +235,7 @@ func (c *Chain) ServePredecessor(
 				c.streamCounts.Store(&n)
 			}
 		case msgPart:
-			err = restoreMore(parts, content)
+			err = takePart(content, restoreMore)
 		case msgAgain:
 			c.requestUpgrade()
 		}
@@ -244,20 +247,6 @@ func (c *Chain) ServePredecessor(
 	c.streamCounts.Store(nil)
 	log.Info("the predecessor has ended", "predecessor", c.predecessor.PID)
 	return nil
-}
-
-// restoreMore restores a piece that the predecessor sent after it had handed over.
-func restoreMore(parts []Part, content []byte) error {
-	name, piece, err := splitPart(content)
-	if err != nil {
-		return err
-	}
-	for _, p := range parts {
-		if p.Name == name && p.Follow != nil {
-			return p.Restore(piece)
-		}
-	}
-	return nil // of a newer version, to which this is a way back
 }
 
 // PredecessorDrains reports whether the process that this one replaced still runs.

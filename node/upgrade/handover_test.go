@@ -343,7 +343,7 @@ func TestTermIsPassedOnUntilTheSuccessorServes(t *testing.T) {
 	}
 	u := newTestUpgrader(t, 1)
 	s := newSuccessor(u, nil, nil)
-	s.intro.PID = next.Process.Pid
+	s.PID = next.Process.Pid
 	u.next = s
 	if u.Stop() != s {
 		t.Fatal("it stops as if there were no successor")
@@ -352,7 +352,7 @@ func TestTermIsPassedOnUntilTheSuccessorServes(t *testing.T) {
 	if err := next.Wait(); err == nil || err.Error() != "signal: terminated" {
 		t.Errorf("the successor ended with %v", err)
 	}
-	s.intro.PID = os.Getpid() // TERM would end the test
+	s.PID = os.Getpid() // TERM would end the test
 	close(s.serving)
 	s.ForwardTERM()
 }

@@ -22,6 +22,9 @@ const pauseTimeout = 5 * time.Second
 
 // Successor is the predecessor's side of one attempt to hand over.
 type Successor struct {
+	introduction               // valid after ready; handOver writes it
+	PausedFor    time.Duration // how long decisions waited for the successor to take over; valid after commit
+
 	upgrader *Upgrader
 	parts    []Part
 	wire     *wire
@@ -33,13 +36,10 @@ type Successor struct {
 	serving chan struct{} // closed when the successor serves, or the connection to it has ended
 
 	// handOver writes these, and others use them only after done.
-	intro      introduction // valid after ready
-	waitingFor string       // what the successor last waited for
-	reason     error        // why the successor or handOver failed
-	pauseTimer *time.Timer  // kills a successor that is late; nil: decisions were never paused
-	pausedAt   time.Time    // when the pause began
-
-	pausedFor time.Duration // how long the pause was; valid after commit
+	waitingFor string      // what the successor last waited for
+	reason     error       // why the successor or handOver failed
+	pauseTimer *time.Timer // kills a successor that is late; nil: decisions were never paused
+	pausedAt   time.Time   // when the pause began
 }
 
 func newSuccessor(u *Upgrader, w *wire, parts []Part) *Successor {
@@ -144,7 +144,7 @@ func (s *Successor) sendState() error {
 		return nil
 	case kind == msgFailed:
 		return errors.New(string(content))
-	case kind != msgReady || json.Unmarshal(content, &s.intro) != nil:
+	case kind != msgReady || json.Unmarshal(content, &s.introduction) != nil:
 		return fmt.Errorf("unexpected message %q from the successor instead of ready", kind)
 	}
 	s.pausedAt, s.pauseTimer = time.Now(), time.AfterFunc(pauseTimeout, s.kill)
@@ -165,7 +165,7 @@ func (s *Successor) sendState() error {
 
 // kill kills a successor that misbehaves after it was ready. tableflip then reports its end.
 func (s *Successor) kill() {
-	_ = syscall.Kill(s.intro.PID, syscall.SIGKILL) // a child that nobody has waited for, so its pid is still valid
+	_ = syscall.Kill(s.PID, syscall.SIGKILL) // a child that nobody has waited for, so its pid is still valid
 }
 
 // endPause stops the timer of the pause, and reports whether decisions were paused. It is called once, after done.
@@ -186,7 +186,7 @@ func (s *Successor) commit() error {
 		return errors.Join(errors.New("the new process broke the protocol; upgrades need a restart from now on"),
 			s.reason, s.abort())
 	}
-	if err := s.wire.sendJSON(msgGo, s.upgrader.handOverHistory(s.intro)); err != nil {
+	if err := s.wire.sendJSON(msgGo, s.upgrader.handOverHistory(s.introduction)); err != nil {
 		// It has ended, and has admitted nothing.
 		return errors.Join(fmt.Errorf("the new process ended when it should take over: %w; "+
 			"upgrades need a restart from now on", err), s.abort())
@@ -195,7 +195,7 @@ func (s *Successor) commit() error {
 	for _, p := range s.parts {
 		switch {
 		case p.HandedOver == nil:
-		case p.Optional && !slices.Contains(s.intro.Parts, p.Name):
+		case p.Optional && !slices.Contains(s.introduction.Parts, p.Name):
 			p.HandedOver(nil)
 		default:
 			p.HandedOver(s.ask)
@@ -204,7 +204,7 @@ func (s *Successor) commit() error {
 			p.Follow(func(piece []byte) error { return s.wire.sendPart(p.Name, piece) })
 		}
 	}
-	s.pausedFor = time.Since(s.pausedAt)
+	s.PausedFor = time.Since(s.pausedAt)
 	return nil
 }
 
@@ -233,15 +233,6 @@ func (s *Successor) listen() {
 		}
 	}
 }
-
-// PID returns the process id of the successor.
-func (s *Successor) PID() int { return s.intro.PID }
-
-// Version returns the version of the successor's binary.
-func (s *Successor) Version() string { return s.intro.Version }
-
-// PausedFor returns how long decisions waited for the successor to take over.
-func (s *Successor) PausedFor() time.Duration { return s.pausedFor }
 
 // servesTimeout bounds how long a process that has finished waits for its successor to report that it
 // serves. That takes milliseconds.
@@ -272,8 +263,8 @@ func (s *Successor) ForwardTERM() {
 		return
 	default:
 	}
-	if err := syscall.Kill(s.intro.PID, syscall.SIGTERM); err != nil {
-		s.upgrader.o.Log.Warn("the new process could not be told to stop", "successor", s.intro.PID, telemetry.KeyError, err)
+	if err := syscall.Kill(s.PID, syscall.SIGTERM); err != nil {
+		s.upgrader.o.Log.Warn("the new process could not be told to stop", "successor", s.PID, telemetry.KeyError, err)
 	}
 }
 

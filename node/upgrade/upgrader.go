@@ -123,7 +123,7 @@ func (u *Upgrader) Request() {
 // passOnLocked passes a request to the successor.
 func (u *Upgrader) passOnLocked() {
 	if err := u.next.wire.send(msgAgain, nil); err != nil {
-		u.o.Log.Error("upgrade refused: this process has been replaced", "successor", u.next.intro.PID)
+		u.o.Log.Error("upgrade refused: this process has been replaced", "successor", u.next.PID)
 	}
 }
 

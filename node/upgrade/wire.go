@@ -10,6 +10,7 @@ import (
 	"sync"
 	"syscall"
 
+	"sluice/internal/fields"
 	"sluice/internal/must"
 )
 
@@ -101,7 +102,7 @@ func (w *wire) sendJSON(kind byte, v any) error { return w.send(kind, must.JSON(
 
 // sendPart sends a piece of the part called name.
 func (w *wire) sendPart(name string, content []byte) error {
-	return w.send(msgPart, append(append([]byte{byte(len(name))}, name...), content...))
+	return w.send(msgPart, append(fields.AppendText(nil, name), content...))
 }
 
 func (w *wire) receive() (kind byte, content []byte, err error) {
@@ -119,10 +120,9 @@ func (w *wire) receive() (kind byte, content []byte, err error) {
 }
 
 // parts reads messages until ready, and calls take for each part.
-func (w *wire) parts(take func(name string, content []byte) error) error {
+func (w *wire) parts(take func(name string, piece []byte) error) error {
 	for {
-		kind, content, err := w.receive()
-		switch {
+		switch kind, content, err := w.receive(); {
 		case err != nil:
 			return fmt.Errorf("read from the predecessor: %w", err)
 		case kind == msgReady:
@@ -131,22 +131,19 @@ func (w *wire) parts(take func(name string, content []byte) error) error {
 			return errAborted
 		case kind != msgPart:
 			return fmt.Errorf("unexpected message %q from the predecessor", kind)
-		}
-		name, piece, err := splitPart(content)
-		if err != nil {
-			return err
-		}
-		if err := take(name, piece); err != nil {
-			return err
+		default:
+			if err := takePart(content, take); err != nil {
+				return err
+			}
 		}
 	}
 }
 
-// splitPart returns the parts of a message from sendPart.
-func splitPart(content []byte) (name string, piece []byte, err error) {
-	if len(content) == 0 || len(content) < 1+int(content[0]) {
-		return "", nil, errors.New("malformed part of the predecessor's state")
+// takePart calls take with what sendPart has sent.
+func takePart(content []byte, take func(name string, piece []byte) error) error {
+	r := fields.Of(content)
+	if name := r.Text(); !r.Bad() {
+		return take(name, r.Rest())
 	}
-	n := 1 + int(content[0])
-	return string(content[1:n]), content[n:], nil
+	return errors.New("malformed part of the predecessor's state")
 }
