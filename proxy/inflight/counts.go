@@ -31,8 +31,8 @@ type Count struct {
 	n atomic.Int64
 
 	// Only in Places, whose lock guards them:
-	first, last *waiter // its waiting requests, in their order
-	lastTurn    uint64
+	queue    []*waiter // its waiting requests, in their order
+	lastTurn uint64
 
 	_ [24]byte // two callers share no cache line
 }

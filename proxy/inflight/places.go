@@ -47,9 +47,8 @@ func fits(has, free int64) bool { return has < share*free }
 
 // waiter is a request that waits for a place.
 type waiter struct {
-	caller     *Count
-	prev, next *waiter
-	answer     chan error // gets nil with a place, or the refusal; has room for it
+	caller *Count
+	answer chan error // gets nil with a place, or the refusal; has room for it
 }
 
 // NewPlaces returns the given number of places.
@@ -107,14 +106,11 @@ func (p *Places) join(key uint64) (*waiter, error) {
 		p.full.Add(1)
 		return nil, ErrQueueFull
 	}
-	w := &waiter{caller: c, prev: c.last, answer: make(chan error, 1)}
-	if c.last == nil {
-		c.first = w
+	w := &waiter{caller: c, answer: make(chan error, 1)}
+	if len(c.queue) == 0 {
 		p.waiting = append(p.waiting, c)
-	} else {
-		c.last.next = w
 	}
-	c.last = w
+	c.queue = append(c.queue, w)
 	p.state.Add(oneWaiting)
 	p.fill(0)
 	return w, nil
@@ -131,7 +127,7 @@ func (p *Places) refuseLast(n int64) bool {
 	if most == nil {
 		return false
 	}
-	w := most.last
+	w := most.queue[len(most.queue)-1]
 	p.remove(w)
 	p.drop(w)
 	p.full.Add(1)
@@ -164,7 +160,8 @@ func (p *Places) await(ctx context.Context, w *waiter, most, longest time.Durati
 			return answer
 		default:
 		}
-		if _, fewest := p.next(); err == ErrTooLong && most < longest && w.prev == nil && w.caller.has() == fewest {
+		c := w.caller
+		if _, fewest := p.next(); err == ErrTooLong && most < longest && c.queue[0] == w && c.has() == fewest {
 			p.mu.Unlock()
 			late.Reset(longest - most)
 			most = longest
@@ -183,20 +180,9 @@ func (p *Places) await(ctx context.Context, w *waiter, most, longest time.Durati
 // remove takes w out of its caller's queue. p.mu is held.
 func (p *Places) remove(w *waiter) {
 	c := w.caller
-	if w.prev == nil {
-		c.first = w.next
-	} else {
-		w.prev.next = w.next
-	}
-	if w.next == nil {
-		c.last = w.prev
-	} else {
-		w.next.prev = w.prev
-	}
-	if c.first == nil {
-		i, last := slices.Index(p.waiting, c), len(p.waiting)-1
-		p.waiting[i], p.waiting[last] = p.waiting[last], nil
-		p.waiting = p.waiting[:last]
+	at := slices.Index(c.queue, w)
+	if c.queue = slices.Delete(c.queue, at, at+1); len(c.queue) == 0 {
+		p.waiting = slices.DeleteFunc(p.waiting, func(other *Count) bool { return other == c })
 	}
 }
 
@@ -248,7 +234,7 @@ func (p *Places) fill(freed uint64) {
 			continue
 		}
 		freed = 0
-		w := c.first
+		w := c.queue[0]
 		p.remove(w)
 		c.n.Add(1 - oneWaiting)
 		p.turns++
