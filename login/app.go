@@ -3,6 +3,7 @@ package login
 import (
 	"cmp"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -30,11 +31,9 @@ type event struct{ app, what string }
 
 // Collect emits the metrics of sessions.
 func (s *Service) Collect(emit telemetry.Emit) {
+	counts := map[string]int{}
 	for e, n := range s.events.Range {
 		emit("sluice_session_events_total", float64(n.(*atomic.Uint64).Load()), e.(event).app, e.(event).what)
-	}
-	counts := map[string]int{}
-	for e := range s.events.Range {
 		counts[e.(event).app] = 0
 	}
 	for _, r := range s.Store.List((*session.Record).OfUser) {
@@ -145,21 +144,15 @@ const (
 
 // loginURL returns the address that begins a log-in and leads to a path.
 func (a *App) loginURL(to string, with url.Values) string {
-	q := firstValues(with)
+	q := copyOf(with)
 	if cmp.Or(to, "/") != "/" {
 		q.Set("return_to", to)
 	}
 	return strings.TrimSuffix(a.conf.Path+"/login?"+q.Encode(), "?")
 }
 
-// firstValues returns a copy with only the first value of each parameter.
-func firstValues(v url.Values) url.Values {
-	first := url.Values{}
-	for name := range v {
-		first.Set(name, v.Get(name))
-	}
-	return first
-}
+// copyOf returns a copy of parameters that is never nil. Each has one value.
+func copyOf(v url.Values) url.Values { return maps.Collect(maps.All(v)) }
 
 // Demand answers a request that needs a session and has none. A person goes to the provider; others learn where to
 // send one.

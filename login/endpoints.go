@@ -135,7 +135,7 @@ func (a *App) callbackURL(r *Request) string { return r.absolute(a.conf.Path + "
 
 // parameters returns the further parameters of an attempt. The browser cannot replace those of the configuration.
 func (a *App) parameters(r *Request, at *Attempt) url.Values {
-	all := firstValues(at.Parameters)
+	all := copyOf(at.Parameters)
 	if strings.HasPrefix(r.Tenant, "org_") { // a tenant's domain logs in to its organization of Auth0
 		all.Set("organization", r.Tenant)
 	}
@@ -147,7 +147,7 @@ func (a *App) parameters(r *Request, at *Attempt) url.Values {
 
 // failure returns a page from which the person can try again.
 func (a *App) failure(kind Kind, at *Attempt, detail string, cause error) *Reply {
-	with := firstValues(at.Parameters)
+	with := copyOf(at.Parameters)
 	with.Del("prompt") // none would fail again
 	return &Reply{Kind: kind, Detail: detail, Cause: cause, URL: a.loginURL(at.To, with), LinkText: "Try again"}
 }

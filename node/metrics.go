@@ -6,7 +6,6 @@ import (
 	"sluice/admin"
 	"sluice/limiter"
 	"sluice/limiter/redis"
-	"sluice/proxy"
 	"sluice/telemetry"
 )
 
@@ -17,8 +16,7 @@ func (a *app) collect() {
 		a.logins.Collect, a.collectTraffic, a.collectDurable, a.gateway.CollectCapacities, a.certs.Collect,
 		a.certs.ACME.Collect, a.gossip.Collect, a.served.collect, a.collectLimits, a.policies.Collect,
 		func(emit telemetry.Emit) { collectBans(a.bans, emit) },
-		func(emit telemetry.Emit) { proxy.CollectOpenAPI(a.apiDocuments, emit) },
-		a.detector.Collect, a.events.Collect, a.alerts.collect,
+		a.apiDocuments.Collect, a.detector.Collect, a.events.Collect, a.alerts.collect,
 	} {
 		a.metrics.Collect(collect)
 	}

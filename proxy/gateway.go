@@ -105,10 +105,10 @@ func (g *Gateway) Apply(r *Revision) {
 	} else {
 		g.compileOverrides(r.snapshot, live)
 	}
-	old := g.current.Swap(r.snapshot)
+	old := cmp.Or(g.current.Swap(r.snapshot), noSnapshot)
 	g.policyMu.Unlock()
 	old.closeUnusedRuleSets(r.snapshot)
-	r.snapshot.useCapacities(cmp.Or(old, noSnapshot))
+	r.snapshot.useCapacities(old)
 	g.useSecurity(r.snapshot)
 	g.useOpenAPI(r.snapshot)
 	g.deps.Upstreams.Use(groups)

@@ -132,7 +132,7 @@ func (c *compiler) compileLimitCountedAs(id, count string, l conf.Limit, u conf.
 		ofRoute:        ofRoute,
 		fieldName:      name,
 		burstFieldName: burst,
-		windowText:     periodText(l.Per),
+		windowText:     cmp.Or(periodWords[l.Per.Std()], l.Per.String()),
 		period:         l.Per,
 		policyField:    name + ";q=" + strconv.FormatInt(l.Requests, 10),
 	}
@@ -167,33 +167,20 @@ const burstSuffix = "-burst"
 // ASCII. A name with other characters is percent-encoded, in UTF-8.
 func fieldString(name string) string {
 	plain := !strings.ContainsFunc(name, func(c rune) bool { return c < ' ' || c > '~' })
-	b := []byte{'"'}
-	for i := range len(name) {
-		switch c := name[i]; {
-		case !plain && (c <= ' ' || c > '~' || c == '%'):
+	var b []byte
+	for _, c := range []byte(name) {
+		if !plain && (c <= ' ' || c > '~' || c == '%') {
 			b = fmt.Appendf(b, "%%%02X", c)
-		case c == '"' || c == '\\':
-			b = append(b, '\\', c)
-		default:
+		} else {
 			b = append(b, c)
 		}
 	}
-	return string(append(b, '"'))
+	return strconv.Quote(string(b)) // of printable ASCII, it escapes only " and \
 }
 
-// periodText returns the length of a window in words.
-func periodText(p conf.Period) string {
-	switch p.Std() {
-	case time.Second:
-		return "second"
-	case time.Minute:
-		return "minute"
-	case time.Hour:
-		return "hour"
-	case 24 * time.Hour:
-		return "day"
-	}
-	return p.String()
+// periodWords has the windows whose length is said in one word.
+var periodWords = map[time.Duration]string{
+	time.Second: "second", time.Minute: "minute", time.Hour: "hour", 24 * time.Hour: "day",
 }
 
 func itoa(n int64) string { return strconv.FormatInt(n, 10) }

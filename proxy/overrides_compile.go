@@ -40,27 +40,23 @@ func (c *overrideCompiler) asOf(atMS int64) *compiler {
 // tiers compiles the tiers: those of the configuration, and the operators', which replace them.
 func (c *overrideCompiler) tiers() {
 	c.w.tiers = maps.Clone(c.w.fileTiers)
-	for name, o := range c.g.policies.tiers {
+	for name, o := range c.g.policies.tiers.All() {
 		c.tier(name, o)
 	}
 	c.w.defaultTier = c.w.tiers[c.w.doc.Limits.DefaultTier]
 }
 
 func (c *overrideCompiler) tier(name string, o store.Object) {
-	var l conf.Limit
-	if o.Body == nil {
-		of, ok := c.w.doc.Tiers[name]
-		if !ok {
-			return
-		}
-		l = of // the configuration's limit again, as newer than the deleted one
-	} else {
+	l, inFile := c.w.doc.Tiers[name] // after a deletion it applies again, as newer than the deleted one
+	if o.Body != nil {
 		t, err := store.Parse[store.Tier](o)
 		if err != nil {
 			c.g.logUnusable(o, err)
 			return
 		}
 		l = t.Limit.Conf()
+	} else if !inFile {
+		return
 	}
 	p, err := c.limit(tenantLimitName, l, o.UpdatedMS)
 	if err != nil {
@@ -77,21 +73,19 @@ func (c *overrideCompiler) tenants(objects map[string]store.Object) {
 	set := make(map[string]*override, len(objects))
 	var gone []string
 	for id, o := range objects {
-		made, err := c.tenant(o)
-		if err != nil {
+		switch made, err := c.tenant(o); {
+		case err != nil:
 			c.g.logUnusable(o, err)
 			if c.before != nil {
 				if was, ok := c.before.overrides.tenants.Get(id); ok {
 					set[id] = was
 				}
 			}
-			continue
-		}
-		if made == nil {
+		case made == nil:
 			gone = append(gone, id)
-			continue
+		default:
+			set[id] = made
 		}
-		set[id] = made
 	}
 	c.w.overrides.tenants = c.w.overrides.tenants.With(set, gone...)
 }

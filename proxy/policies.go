@@ -12,7 +12,7 @@ import (
 // policies are the objects that operators keep in the database, uncompiled. Each new configuration compiles them
 // again, because it may have other tiers, routes and prefixes. Maps are immutable.
 type policies struct {
-	tiers    map[string]store.Object
+	tiers    shardmap.Map[store.Object]
 	tenants  shardmap.Map[store.Object]
 	keys     shardmap.Map[store.Object]
 	bypasses []Bypass
@@ -74,11 +74,7 @@ func (g *Gateway) UsePolicies(objects []store.Object, all bool) {
 	protects := g.updateSecurityPolicies(&d.security, objects)
 	d.tenants = d.tenants.With(changed[store.KindTenant]) // deleted tenants still count: see override.byTier
 	d.keys = d.keys.With(changed[store.KindKey])
-	d.tiers = maps.Clone(d.tiers)
-	if d.tiers == nil {
-		d.tiers = map[string]store.Object{}
-	}
-	maps.Copy(d.tiers, changed[store.KindTier])
+	d.tiers = d.tiers.With(changed[store.KindTier])
 	d.pending = false
 	g.policies = d
 

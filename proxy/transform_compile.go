@@ -114,10 +114,8 @@ func (f *fieldChanges) writtenFields() (names []string) {
 	for _, r := range f.rename {
 		names = append(names, r.to)
 	}
-	for _, list := range [][]fieldTemplate{f.set, f.add, f.append} {
-		for _, t := range list {
-			names = append(names, t.name)
-		}
+	for _, t := range slices.Concat(f.set, f.add, f.append) {
+		names = append(names, t.name)
 	}
 	return names
 }

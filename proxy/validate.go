@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"sluice/conf"
+	"sluice/internal/must"
 	"sluice/internal/problem"
-	"sluice/telemetry"
 	"sluice/waf/event"
 	"sluice/waf/openapi"
 )
@@ -128,7 +128,7 @@ func (g *Gateway) judgeFaults(req *request, rules *openAPIRules, faults []openap
 		}
 		ref.faults[i] = problem.Fault{
 			Detail: f.Detail, Pointer: f.Pointer, Parameter: f.Name, Type: f.Type,
-			Location: problem.Location(append([]any{f.In}, f.Location...)...),
+			Location: string(must.JSON(append([]any{f.In}, f.Location...))),
 		}
 	}
 	return ref
@@ -232,16 +232,4 @@ func (g *Gateway) useOpenAPI(snap *snapshot) {
 		}
 	}
 	g.deps.OpenAPI.Use(inUse...)
-}
-
-// CollectOpenAPI emits the metrics of the services' documents.
-func CollectOpenAPI(l *openapi.Library, emit telemetry.Emit) {
-	for _, s := range l.States() {
-		failing := 0.0
-		if s.Error != "" {
-			failing = 1
-		}
-		emit("sluice_openapi_operations", float64(s.Operations), s.Service)
-		emit("sluice_openapi_failing", failing, s.Service)
-	}
 }

@@ -170,7 +170,7 @@ func TestWhatIsFoundIsReportedAndCounted(t *testing.T) {
 	if err != nil || !strings.Contains(string(log), `"operation":"GET /items"`) {
 		t.Errorf("%v, log %s", err, log)
 	}
-	CollectOpenAPI(g.deps.OpenAPI, func(name string, value float64, _ ...string) {
+	g.deps.OpenAPI.Collect(func(name string, value float64, _ ...string) {
 		if name == "sluice_openapi_operations" && value != 3 || name == "sluice_openapi_failing" && value != 0 {
 			t.Errorf("%s is %v", name, value)
 		}

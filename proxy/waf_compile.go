@@ -146,9 +146,6 @@ func (c *compiler) ruleSet(p crs.Profile) (e *crs.RuleSet) {
 
 // closeUnusedRuleSets closes the rule sets of old that next does not use.
 func (s *snapshot) closeUnusedRuleSets(next *snapshot) {
-	if s == nil {
-		return
-	}
 	for key, e := range s.ruleSets {
 		if e != nil && next.ruleSets[key] != e {
 			e.Close()

@@ -40,7 +40,7 @@ type Fault struct {
 	Detail    string // what is wrong and what is expected
 
 	// Location and Type are FastAPI's loc and type. Location has names and indices, starting with body or
-	// query, as [Location] renders them. When it is set, Detail is also sent as msg, so that clients which
+	// query, as an array in JSON. When it is set, Detail is also sent as msg, so that clients which
 	// read FastAPI's errors can read these, too.
 	Location string
 	Type     string
@@ -160,23 +160,4 @@ func AppendString(b []byte, s string) []byte {
 		}
 	}
 	return append(b, '"')
-}
-
-// Location renders names (string) and indices (int) for [Fault.Location].
-func Location(elements ...any) string {
-	b := []byte{'['}
-	for i, x := range elements {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		switch x := x.(type) {
-		case int:
-			b = strconv.AppendInt(b, int64(x), 10)
-		case string:
-			b = AppendString(b, x)
-		default:
-			panic("BUG: a location of names and indices has something else")
-		}
-	}
-	return string(append(b, ']'))
 }

@@ -1,4 +1,5 @@
-// Package weburl removes the secrets from URLs: user, password and query, which may contain a token.
+// Package weburl removes the secrets from URLs: user, password and query, which may contain a token. It also
+// reads queries as services do.
 package weburl
 
 import (
@@ -86,4 +87,23 @@ func Error(err error) error {
 		return err
 	}
 	return fmt.Errorf("%s: %w", Public(failed.URL), failed.Err)
+}
+
+// Query splits a query at & only, as services do (WHATWG URL §5.1). Unlike [url.ParseQuery] it drops no pair, because
+// the service may read it: a malformed escape stays as it is, as in Python and PHP.
+func Query(query string) url.Values {
+	all := url.Values{}
+	for pair := range strings.SplitSeq(query, "&") {
+		if name, value, _ := strings.Cut(pair, "="); pair != "" {
+			all.Add(unescaped(name), unescaped(value))
+		}
+	}
+	return all
+}
+
+func unescaped(text string) string {
+	if plain, err := url.QueryUnescape(text); err == nil {
+		return plain
+	}
+	return strings.ReplaceAll(text, "+", " ")
 }

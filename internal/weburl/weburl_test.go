@@ -56,3 +56,11 @@ func TestEscaped_TakesAPasswordAsItIs(t *testing.T) {
 		}
 	}
 }
+
+// The values are those of Python's urllib.parse.parse_qs.
+func TestQueryDropsNoPair(t *testing.T) {
+	got := Query("a=1;b=2&&a=%41+b&c=x+%zz&d").Encode()
+	if want := "a=1%3Bb%3D2&a=A+b&c=x+%25zz&d="; got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
+}

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -67,9 +68,7 @@ type person struct{ app, subject string }
 
 // New returns a store with the sessions in its file. [Store.Stop] ends it.
 func New(o Options) (*Store, error) {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	s := &Store{
 		o: o, journal: journal{path: o.Path, log: o.Log, frozen: true}, started: time.Now(),
 		wake: wait.NewSignal(), people: map[person][]*Session{}, route: &route{peers: o.Peers},

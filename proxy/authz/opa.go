@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
+	"sluice/internal/weburl"
 	"sluice/telemetry"
 )
 
@@ -34,7 +35,7 @@ func (p *Protocol) opaQuestion(r *Request, h http.Header) (Question, error) {
 			"request": object{"http": request},
 			"source":  object{"address": object{"socketAddress": object{"address": r.Client}}},
 		},
-		"parsed_path": segments, "parsed_query": parameters(r.Query),
+		"parsed_path": segments, "parsed_query": weburl.Query(r.Query),
 	}
 	if r.Caller != nil {
 		input["caller"] = r.Caller
@@ -42,7 +43,7 @@ func (p *Protocol) opaQuestion(r *Request, h http.Header) (Question, error) {
 	if len(r.Body) > 0 {
 		request["body"] = string(r.Body)
 		if strings.HasPrefix(strings.ToLower(headers["content-type"]), "application/x-www-form-urlencoded") {
-			input["parsed_body"] = parameters(string(r.Body))
+			input["parsed_body"] = weburl.Query(string(r.Body))
 		} else if json.Valid(r.Body) { // whatever it is called, because services read it whatever it is called
 			input["parsed_body"] = json.RawMessage(r.Body)
 		}
@@ -54,24 +55,6 @@ func (p *Protocol) opaQuestion(r *Request, h http.Header) (Question, error) {
 		own[name] = h[name]
 	}
 	return Question{Method: http.MethodPost, Target: p.Path, Header: own, Body: body}, err
-}
-
-// parameters decodes a query. Unlike [url.ParseQuery] it drops no pair, because the service may read it: a malformed
-// escape stays as it is, as in Python and PHP.
-func parameters(query string) url.Values {
-	decode := func(s string) string {
-		if text, err := url.QueryUnescape(s); err == nil {
-			return text
-		}
-		return s
-	}
-	all := url.Values{}
-	for pair := range strings.SplitSeq(query, "&") {
-		if name, value, _ := strings.Cut(pair, "="); pair != "" {
-			all.Add(decode(name), decode(value))
-		}
-	}
-	return all
 }
 
 // opaResult is a decision that says more than true or false.

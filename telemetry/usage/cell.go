@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"sluice/internal/fields"
 )
 
 // Names say whose requests a cell counts, and for what.
@@ -65,13 +67,7 @@ func compare(a, b *Cell) int {
 			return order
 		}
 	}
-	switch {
-	case a.Start != b.Start || a.Late == b.Late:
-		return cmp.Compare(a.Start, b.Start)
-	case a.Late:
-		return 1
-	}
-	return -1
+	return cmp.Or(cmp.Compare(a.Start, b.Start), cmp.Compare(fields.Flag(a.Late), fields.Flag(b.Late)))
 }
 
 // Merge returns the cells in order, with one cell for all that differ only in their numbers. It does not change its

@@ -1,7 +1,6 @@
 package bans
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -182,7 +181,7 @@ func (e *Entry) check(now time.Time) error {
 
 // value is the value of an entry in the store. The target is the key there, and the end is the expiry.
 type value struct {
-	Action  string   `json:"a,omitempty"`
+	Action  Action   `json:"a,omitempty"`
 	Reason  string   `json:"r"`
 	By      string   `json:"b,omitempty"`
 	Since   int64    `json:"s"` // Unix seconds
@@ -191,15 +190,7 @@ type value struct {
 }
 
 func (e *Entry) encode() []byte {
-	v := value{Reason: e.Reason, By: e.By, Since: e.Since.Unix(), Strikes: e.Strikes, Bans: e.Bans}
-	if e.Action != Block {
-		v.Action = e.Action.String()
-	}
-	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false) // escaped, < would take six bytes
-	must.Do(enc.Encode(v))
-	return bytes.TrimSuffix(b.Bytes(), []byte("\n"))
+	return must.PlainJSON(value{e.Action, e.Reason, e.By, e.Since.Unix(), e.Strikes, e.Bans}) // escaped, < has six bytes
 }
 
 // StoredEntry is an entry in the form of the replicated state.
@@ -222,15 +213,11 @@ func decode(l List, f StoredEntry) (*Entry, error) {
 	if err := json.Unmarshal(f.Value, &v); err != nil {
 		return nil, fmt.Errorf("%w: %w", errStoredEntry, err)
 	}
-	action, err := ParseAction(v.Action)
-	if err != nil {
-		return nil, err
-	}
 	if f.Expires.IsZero() || v.Strikes < 0 {
 		return nil, errStoredEntry
 	}
 	return &Entry{
-		Target: t, Action: action, Reason: v.Reason, By: v.By, Since: time.Unix(v.Since, 0).UTC(),
+		Target: t, Action: v.Action, Reason: v.Reason, By: v.By, Since: time.Unix(v.Since, 0).UTC(),
 		Until: f.Expires.UTC(), Strikes: v.Strikes, Bans: v.Bans, List: l, untilNS: endNS(f.Expires),
 	}, nil
 }

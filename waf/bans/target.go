@@ -8,6 +8,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"sluice/conf"
 )
 
 // Kind tells what a target names.
@@ -156,29 +158,18 @@ func (t Target) Contains(a netip.Addr) bool {
 }
 
 func parseNetwork(text string) (netip.Prefix, error) {
-	p, err := netip.ParsePrefix(text)
-	if a, notAddress := netip.ParseAddr(text); notAddress == nil && a.Zone() == "" {
-		p = netip.PrefixFrom(a, a.BitLen())
-	} else if err != nil {
-		return p, fmt.Errorf("%q is not an address; write it as 203.0.113.7, 203.0.113.0/24 or 2001:db8::/32", text)
+	p, err := conf.ParsePrefix(text)
+	if _, malformed := netip.ParsePrefix(text); err != nil && malformed != nil { // most bans are of single addresses
+		err = fmt.Errorf("%q is not an address; write it as 203.0.113.7, 203.0.113.0/24 or 2001:db8::/32", text)
 	}
-	if a := p.Addr(); a.Is4In6() {
-		if p.Bits() < 96 {
-			return netip.Prefix{}, fmt.Errorf("%q mixes IPv4 and IPv6; write IPv4 networks as 10.0.0.0/8", text)
-		}
-		p = netip.PrefixFrom(a.Unmap(), p.Bits()-96)
-	}
-	return p.Masked(), nil
+	return p.Prefix, err
 }
 
 // key returns the target's key in the store.
 func (t Target) key() string { return t.Kind.String() + ":" + t.Value }
 
 func parseKey(key string) (Target, error) {
-	word, value, found := strings.Cut(key, ":")
-	if !found {
-		return Target{}, fmt.Errorf("bans: %q is not a key", key)
-	}
+	word, value, _ := strings.Cut(key, ":") // without a colon, the value is empty, which no target has
 	kind, err := ParseKind(word)
 	if err != nil {
 		return Target{}, err

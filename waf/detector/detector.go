@@ -305,14 +305,10 @@ func (c *client) window(r Rule, nowNS int64) *window {
 
 // Run makes the ticks, sends counts to the other nodes and judges waiting callers, until ctx is done.
 func (d *Detector) Run(ctx context.Context) error {
-	t, late := time.NewTicker(Tick), time.NewTicker(time.Second)
-	defer t.Stop()
-	defer late.Stop()
+	ticks, late := time.Tick(Tick), time.Tick(time.Second)
 	var share <-chan time.Time
 	if d.sharing.send != nil {
-		each := time.NewTicker(shareTick)
-		defer each.Stop()
-		share = each.C
+		share = time.Tick(shareTick)
 	}
 	for {
 		select {
@@ -320,9 +316,9 @@ func (d *Detector) Run(ctx context.Context) error {
 			return nil
 		case <-share:
 			d.sharing.flush()
-		case now := <-late.C:
+		case now := <-late:
 			d.judgeWaiting(now)
-		case now := <-t.C:
+		case now := <-ticks:
 			d.tick(now)
 		}
 	}
@@ -339,6 +335,6 @@ func (d *Detector) Collect(emit telemetry.Emit) {
 	}
 	emit("sluice_detector_clients", float64(d.windows.size.Load()))
 	if d.sharing.send != nil {
-		emit("sluice_detector_untold_total", float64(d.sharing.numDropped()))
+		emit("sluice_detector_untold_total", float64(d.sharing.dropped.Load()))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"sluice/internal/fields"
@@ -35,11 +36,11 @@ type sharedCount struct {
 
 // sharer has the counts that this node has not sent yet.
 type sharer struct {
-	send func(message []byte) // nil: there are no other nodes
+	send    func(message []byte) // nil: there are no other nodes
+	dropped atomic.Uint64        // faults that were not sent
 
 	mu      sync.Mutex
 	waiting map[sharedCount]uint32 // guarded by mu
-	dropped uint64                 // faults that were not sent; guarded by mu
 }
 
 // SetSender makes [Detector.Run] share this node's counts through send. send must not block. It gets messages of at
@@ -52,7 +53,7 @@ func (s *sharer) add(t sharedCount, n uint32) {
 	defer s.mu.Unlock()
 	if _, known := s.waiting[t]; !known {
 		if len(s.waiting) >= shareWaiting {
-			s.dropped += uint64(n)
+			s.dropped.Add(uint64(n))
 			return
 		}
 		if s.waiting == nil {
@@ -61,13 +62,6 @@ func (s *sharer) add(t sharedCount, n uint32) {
 		t.value = strings.Clone(t.value) // it may be part of the request's buffers
 	}
 	s.waiting[t] += n
-}
-
-// numDropped returns how many faults were not sent.
-func (s *sharer) numDropped() uint64 {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.dropped
 }
 
 // flush sends the waiting counts. What exceeds the limit of a tick is sent in the next one.
@@ -98,7 +92,7 @@ func (s *sharer) nextMessage() (message []byte) {
 				break
 			}
 			delete(s.waiting, t) // too long for any message: an absurd subject
-			s.dropped += uint64(n)
+			s.dropped.Add(uint64(n))
 			continue
 		}
 		message = append(message, byte(t.rule), byte(t.kind))

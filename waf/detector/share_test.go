@@ -116,8 +116,8 @@ func TestAFloodOfFaultsIsBounded(t *testing.T) {
 		r.see(AuthFailure, at)
 	}
 	r.sharing.flush()
-	if n := len(r.sharing.waiting); messages != shareAtOnce || n > shareWaiting || r.sharing.dropped != 2*2*shareWaiting {
-		t.Errorf("%d messages, %d waiting, %d dropped", messages, n, r.sharing.dropped)
+	if n := len(r.sharing.waiting); messages != shareAtOnce || n > shareWaiting || r.sharing.dropped.Load() != 2*2*shareWaiting {
+		t.Errorf("%d messages, %d waiting, %d dropped", messages, n, r.sharing.dropped.Load())
 	}
 }
 

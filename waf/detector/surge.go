@@ -74,10 +74,8 @@ const forgetAfterTicks = int(time.Hour / Tick)
 func (d *Detector) tick(now time.Time) {
 	s := d.settings.Load()
 	past := d.counts.Swap(d.nextCounts)
-	defer func() {
-		past.clear()
-		d.nextCounts = past
-	}()
+	d.nextCounts = past // only the next tick uses it
+	defer past.clear()
 	d.windows.sweep(now.Add(-2 * s.longest()).UnixNano())
 	d.offenders.tick()
 	if s.off {

@@ -9,6 +9,8 @@ import (
 	"mime/multipart"
 	"slices"
 	"strings"
+
+	"sluice/internal/weburl"
 )
 
 // body is a compiled requestBody.
@@ -123,7 +125,7 @@ func (m *media) check(d *Document, text []byte, boundary string) []Fault {
 			return []Fault{wholeFault("body", "", "json_invalid", "is not JSON")}
 		}
 	case Form:
-		value = form(parseQuery(string(text)))
+		value = form(weburl.Query(string(text)))
 	case Multipart:
 		parts, err := parts(text, boundary)
 		if err != nil {

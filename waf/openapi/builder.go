@@ -10,11 +10,10 @@ import (
 
 // schema compiles a schema and all schemas to which it leads, each once.
 func (c *compiler) schema(value any, at string) *schema {
-	var queue []builder
-	s := c.enqueue(&queue, value, at)
-	for len(queue) > 0 {
-		b := queue[len(queue)-1]
-		queue = queue[:len(queue)-1]
+	s := c.enqueue(value, at)
+	for len(c.queue) > 0 {
+		b := c.queue[len(c.queue)-1]
+		c.queue = c.queue[:len(c.queue)-1]
 		b.build(b.s)
 		b.s.format = formatOf(b.object)
 		c.doc.hasFormats = c.doc.hasFormats || b.s.format != ""
@@ -22,7 +21,7 @@ func (c *compiler) schema(value any, at string) *schema {
 	return s
 }
 
-func (c *compiler) enqueue(queue *[]builder, value any, at string) *schema {
+func (c *compiler) enqueue(value any, at string) *schema {
 	switch v := value.(type) {
 	case map[string]any:
 		if len(v) == 0 {
@@ -33,7 +32,7 @@ func (c *compiler) enqueue(queue *[]builder, value any, at string) *schema {
 		if s == nil && len(c.schemas) <= maxSchemas {
 			s = new(schema)
 			c.schemas[id] = s
-			*queue = append(*queue, builder{c, queue, s, v, at})
+			c.queue = append(c.queue, builder{c, s, v, at})
 		}
 		return s
 	case bool:
@@ -50,7 +49,6 @@ func (c *compiler) enqueue(queue *[]builder, value any, at string) *schema {
 // builder compiles the keywords of one schema. It reports and ignores a keyword with an invalid value.
 type builder struct {
 	c      *compiler
-	queue  *[]builder // of the schemas that are not compiled yet
 	s      *schema
 	object map[string]any
 	at     string
@@ -61,7 +59,7 @@ func (b *builder) warnValue(word string) {
 }
 
 func (b *builder) sub(word string) *schema {
-	return b.c.enqueue(b.queue, b.object[word], b.at+"/"+word)
+	return b.c.enqueue(b.object[word], b.at+"/"+word)
 }
 
 // valueAs returns the value of a keyword if it has the type T. It warns of any other value but null.
@@ -80,7 +78,7 @@ func (b *builder) list(word string) []*schema {
 	}
 	out := make([]*schema, len(list))
 	for i, value := range list {
-		out[i] = b.c.enqueue(b.queue, value, fmt.Sprintf("%s/%s/%d", b.at, word, i))
+		out[i] = b.c.enqueue(value, fmt.Sprintf("%s/%s/%d", b.at, word, i))
 	}
 	return out
 }
@@ -92,7 +90,7 @@ func (b *builder) members(word string) map[string]*schema {
 	}
 	out := make(map[string]*schema, len(object))
 	for name, value := range object {
-		out[name] = b.c.enqueue(b.queue, value, b.at+"/"+word+"/"+escape(name))
+		out[name] = b.c.enqueue(value, b.at+"/"+word+"/"+escape(name))
 	}
 	return out
 }

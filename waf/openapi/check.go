@@ -2,9 +2,10 @@ package openapi
 
 import (
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
+
+	"sluice/internal/weburl"
 )
 
 // Request is the part of a request that is checked.
@@ -78,7 +79,7 @@ func (f *Found) check(op *Operation, r *Request) []Fault {
 	var query map[string][]string
 	for _, p := range op.parameters {
 		if p.in == "query" && query == nil {
-			query = parseQuery(r.Query)
+			query = weburl.Query(r.Query)
 		}
 		faults = append(faults, p.check(r, f.document, pathValues{op.names, f.values}, query)...)
 	}
@@ -101,25 +102,4 @@ func (f *Found) check(op *Operation, r *Request) []Fault {
 		faults = slices.DeleteFunc(faults, func(f Fault) bool { return f.Type == Undecided })
 	}
 	return faults[:min(len(faults), maxFaults)]
-}
-
-// parseQuery splits a query at & only, as services do (WHATWG URL §5.1). It keeps malformed escapes as they are.
-func parseQuery(query string) map[string][]string {
-	out := make(map[string][]string)
-	for pair := range strings.SplitSeq(query, "&") {
-		if pair == "" {
-			continue
-		}
-		name, value, _ := strings.Cut(pair, "=")
-		name, value = plain(name), plain(value)
-		out[name] = append(out[name], value)
-	}
-	return out
-}
-
-func plain(text string) string {
-	if decoded, err := url.QueryUnescape(text); err == nil {
-		return decoded
-	}
-	return strings.ReplaceAll(text, "+", " ")
 }

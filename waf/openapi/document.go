@@ -27,18 +27,15 @@ const (
 
 // Document is a compiled OpenAPI document.
 type Document struct {
-	Version  string   // of OpenAPI: 3.1.0
-	Warnings []string // parts that are not understood and not checked
+	Version    string   // of OpenAPI: 3.1.0
+	Operations int      // their number
+	Warnings   []string // parts that are not understood and not checked
 
 	paths      node
 	bases      []string // path prefixes of servers, longest first, without the closing slash
-	operations int
-	hasFormats bool // a schema has a format, see formatOf
-	nulls      bool // the document tells where null is valid; otherwise it is valid everywhere
+	hasFormats bool     // a schema has a format, see formatOf
+	nulls      bool     // the document tells where null is valid; otherwise it is valid everywhere
 }
-
-// Operations returns the number of operations.
-func (d *Document) Operations() int { return d.operations }
 
 // Operation is one method of one path.
 type Operation struct {
@@ -95,6 +92,7 @@ type compiler struct {
 	patterns map[string]*pattern // by their text; nil: not checked
 	states   int                 // states of all patterns
 	schemas  map[uintptr]*schema // by the identity of the schema's object in the tree
+	queue    []builder           // of the schemas that are not compiled yet
 	siblings bool                // keywords beside $ref apply, as they do since 3.1
 	reported map[string]*warning
 }
@@ -145,7 +143,7 @@ func (c *compiler) compile() error {
 		}
 	}
 	switch {
-	case c.doc.operations == 0:
+	case c.doc.Operations == 0:
 		return errors.New("the document has no operations")
 	case len(c.schemas) > maxSchemas:
 		return fmt.Errorf("the document has more than %d schemas for requests", maxSchemas)
@@ -189,7 +187,7 @@ func (c *compiler) path(template string, value any) error {
 	template, _, _ = strings.Cut(template, "?")
 	item, at := c.resolve(value, at)
 	if item == nil {
-		c.doc.operations++
+		c.doc.Operations++
 		c.doc.paths.add(&Operation{Name: template, Template: template}, "")
 		return nil
 	}
@@ -199,7 +197,7 @@ func (c *compiler) path(template string, value any) error {
 		if !ok {
 			continue
 		}
-		if c.doc.operations++; c.doc.operations > maxOperations {
+		if c.doc.Operations++; c.doc.Operations > maxOperations {
 			return fmt.Errorf("the document has more than %d operations", maxOperations)
 		}
 		op := &Operation{Name: method + " " + template, Template: template}

@@ -1,6 +1,9 @@
 package openapi
 
-import "strings"
+import (
+	"maps"
+	"strings"
+)
 
 // formatOf returns what a schema says about a text that the firewall reads differently: "password", or a query
 // language. Pydantic writes format: password for a SecretStr; type: password is a common mistake for it.
@@ -80,11 +83,7 @@ func (op *Operation) collectFormats() (formats map[string]string) {
 			}
 		}
 	}
-	for name := range formats {
-		if mixed[name] {
-			delete(formats, name)
-		}
-	}
+	maps.DeleteFunc(formats, func(name, _ string) bool { return mixed[name] })
 	return formats
 }
 

@@ -9,7 +9,7 @@ func (b *builder) build(s *schema) {
 	o := b.object
 	if ref := scalar(o["$ref"]); ref != "" {
 		value, at := b.c.target(ref, b.at)
-		s.ref = b.c.enqueue(b.queue, value, at)
+		s.ref = b.c.enqueue(value, at)
 		if !b.c.siblings {
 			b.optional(s)
 			return

@@ -19,6 +19,7 @@ import (
 
 	"sluice/internal/atomicfile"
 	"sluice/internal/wait"
+	"sluice/internal/webhook"
 	"sluice/telemetry"
 )
 
@@ -54,9 +55,8 @@ type Source struct {
 	due       time.Time
 	sum       [sha256.Size]byte // of the last text that was read
 	tag       string            // ETag
-	changed   time.Time
-	refused   error  // why that text is not a valid document; nil: it is valid
-	lastError string // the error of the last fetch, "" for none
+	refused   error             // why that text is not a valid document; nil: it is valid
+	lastError string            // the error of the last fetch, "" for none
 }
 
 // Document returns the document, or nil while there is none.
@@ -117,7 +117,7 @@ func (l *Library) Open(o Location) (*Source, error) {
 func (l *Library) copyOf(service string) string { return filepath.Join(l.dir, service+".openapi") }
 
 func (l *Library) use(s *Source, text []byte, d *Document) {
-	s.sum, s.refused, s.lastError, s.changed = sha256.Sum256(text), nil, "", time.Now()
+	s.sum, s.refused, s.lastError = sha256.Sum256(text), nil, ""
 	s.live.Store(d)
 	for _, w := range d.Warnings {
 		l.log.Warn(ignoredPartMessage, telemetry.KeyService, s.location.Service, telemetry.KeyError, w)
@@ -186,7 +186,7 @@ func (l *Library) refreshSource(ctx context.Context, s *Source) {
 		l.use(s, text, d)
 		s.tag = tag
 		l.log.Info("a new OpenAPI document of a service is in use",
-			telemetry.KeyService, service, "operations", d.operations, "version", d.Version)
+			telemetry.KeyService, service, "operations", d.Operations, "version", d.Version)
 		if l.dir != "" && s.location.File == "" {
 			if err := saveCopy(l.copyOf(service), text); err != nil {
 				l.log.Warn("a copy of an OpenAPI document cannot be saved",
@@ -224,11 +224,8 @@ func (l *Location) fetch(ctx context.Context, tag string) (text []byte, newTag s
 	}
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	client := &http.Client{
-		Transport: &http.Transport{TLSClientConfig: l.TLS, DisableKeepAlives: true, ForceAttemptHTTP2: true},
-		// Do not follow redirects: a service must not send the gateway to another host.
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
+	// It follows no redirects: a service must not send the gateway to another host.
+	client := webhook.Client(&http.Transport{TLSClientConfig: l.TLS, DisableKeepAlives: true, ForceAttemptHTTP2: true})
 	var faults []error
 	for _, url := range l.URLs {
 		text, newTag, err = l.get(ctx, client, url, tag)
@@ -265,26 +262,19 @@ func (l *Location) get(ctx context.Context, client *http.Client, url, tag string
 	return text, a.Header.Get("ETag"), err
 }
 
-// State is the state of one source.
-type State struct {
-	Service    string
-	Operations int       // 0: there is no document
-	Changed    time.Time // when the document in use was read
-	Error      string    // the error of the last fetch, "" for none
-}
-
-// States returns the states of the sources in use, sorted by service.
-func (l *Library) States() []State {
+// Collect emits the metrics of the sources in use.
+func (l *Library) Collect(emit telemetry.Emit) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	out := make([]State, 0, len(l.sources))
-	for _, s := range l.sources {
-		state := State{Service: s.location.Service, Changed: s.changed, Error: s.lastError}
+	for service, s := range l.sources {
+		operations, failing := 0, 0.0
 		if d := s.live.Load(); d != nil {
-			state.Operations = d.operations
+			operations = d.Operations
 		}
-		out = append(out, state)
+		if s.lastError != "" {
+			failing = 1
+		}
+		emit("sluice_openapi_operations", float64(operations), service)
+		emit("sluice_openapi_failing", failing, service)
 	}
-	slices.SortFunc(out, func(a, b State) int { return cmp.Compare(a.Service, b.Service) })
-	return out
 }

@@ -97,8 +97,8 @@ func TestPathsAreFoundAsTheDocumentWritesThem(t *testing.T) {
 			t.Errorf("%s is %q, want %q", target, got, want)
 		}
 	}
-	if d.Operations() != 7 {
-		t.Errorf("%d operations", d.Operations())
+	if d.Operations != 7 {
+		t.Errorf("%d operations", d.Operations)
 	}
 }
 
@@ -238,7 +238,7 @@ func TestWhatIsNoDocumentIsRefused(t *testing.T) {
 		"schemas":          operation(`{"allOf":[` + strings.Repeat(`{"a":1},`, maxSchemas) + `{}]}`),
 	} {
 		if d, err := Parse([]byte(text)); err == nil {
-			t.Errorf("%s: %d operations", name, d.Operations())
+			t.Errorf("%s: %d operations", name, d.Operations)
 		}
 	}
 }
@@ -303,7 +303,7 @@ func TestALibraryKeepsDocumentsCurrent(t *testing.T) {
 	now := time.Now()
 	refresh := func(after time.Duration) { l.refresh(context.Background(), now.Add(after)) }
 	refresh(time.Second)
-	if d := s.Document(); d == nil || d.Operations() != 1 {
+	if d := s.Document(); d == nil || d.Operations != 1 {
 		t.Fatal("no document after a refresh")
 	}
 	if again, _ := l.Open(from); again != s {
@@ -316,22 +316,22 @@ func TestALibraryKeepsDocumentsCurrent(t *testing.T) {
 	}
 	text.Store(`{"openapi":"3.1.0","paths":{"/a":{"get":{},"put":{}}}}`)
 	refresh(time.Hour)
-	if n := s.Document().Operations(); n != 2 {
+	if n := s.Document().Operations; n != 2 {
 		t.Errorf("%d operations of a new document", n)
 	}
 	right := text.Swap("<html>")
 	for hours := range 2 { // the second time, the text is known
 		refresh(time.Duration(2+hours) * time.Hour)
-		if n := s.Document().Operations(); n != 2 {
+		if n := s.Document().Operations; n != 2 {
 			t.Errorf("%d operations after an invalid document", n)
 		}
-		if states := l.States(); len(states) != 1 || states[0].Error == "" || states[0].Operations != 2 {
+		if states := metricsOf(l); states != "operations 2, failing 1, " {
 			t.Errorf("%+v", states)
 		}
 	}
 	text.Store(right)
 	refresh(5 * time.Hour)
-	if states := l.States(); len(states) != 1 || states[0].Error != "" || states[0].Operations != 2 {
+	if states := metricsOf(l); states != "operations 2, failing 0, " {
 		t.Errorf("%+v after the valid document is back", states)
 	}
 	status.Store(http.StatusFound)
@@ -340,7 +340,7 @@ func TestALibraryKeepsDocumentsCurrent(t *testing.T) {
 	// A new process starts while the service is down.
 	service.Close()
 	later, err := NewLibrary(dir, nil).Open(from)
-	if err != nil || later.Document() == nil || later.Document().Operations() != 2 {
+	if err != nil || later.Document() == nil || later.Document().Operations != 2 {
 		t.Errorf("the copy of an earlier run is not used: %v", err)
 	}
 }
@@ -363,17 +363,17 @@ func TestAFileIsReadAtOnceAndAgain(t *testing.T) {
 	}
 	write("openapi: 3.1.0\npaths: {/a: {get: {}}}")
 	s, err := l.Open(from)
-	if err != nil || s.Document().Operations() != 1 {
+	if err != nil || s.Document().Operations != 1 {
 		t.Fatal(err)
 	}
 	l.Use(s)
 	write("openapi: 3.1.0\npaths: {/a: {get: {}, put: {}}}")
 	l.refresh(context.Background(), time.Now().Add(time.Hour))
-	if n := s.Document().Operations(); n != 2 {
+	if n := s.Document().Operations; n != 2 {
 		t.Errorf("%d operations", n)
 	}
 	l.Use()
-	if len(l.States()) != 0 {
+	if metricsOf(l) != "" {
 		t.Error("an unused source is kept")
 	}
 }
@@ -400,4 +400,11 @@ func BenchmarkCheck(b *testing.B) {
 			}
 		})
 	}
+}
+
+func metricsOf(l *Library) (text string) {
+	l.Collect(func(name string, value float64, _ ...string) {
+		text += fmt.Sprintf("%s %v, ", strings.TrimPrefix(name, "sluice_openapi_"), value)
+	})
+	return text
 }

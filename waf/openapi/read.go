@@ -136,7 +136,11 @@ func fromYAML(n *yaml.Node, anchored map[*yaml.Node]any, left int) (value any, e
 		}
 		return value, nil
 	case yaml.SequenceNode:
-		value, err = yamlList(n, anchored, left)
+		list := make([]any, len(n.Content))
+		for i := 0; i < len(list) && err == nil; i++ {
+			list[i], err = fromYAML(n.Content[i], anchored, left-1)
+		}
+		value = list
 	case yaml.MappingNode:
 		value, err = yamlObject(n, anchored, left)
 	default:
@@ -146,14 +150,6 @@ func fromYAML(n *yaml.Node, anchored map[*yaml.Node]any, left int) (value any, e
 		anchored[n] = value
 	}
 	return value, err
-}
-
-func yamlList(n *yaml.Node, anchored map[*yaml.Node]any, left int) (list []any, err error) {
-	list = make([]any, len(n.Content))
-	for i := 0; i < len(list) && err == nil; i++ {
-		list[i], err = fromYAML(n.Content[i], anchored, left-1)
-	}
-	return list, err
 }
 
 func yamlObject(n *yaml.Node, anchored map[*yaml.Node]any, left int) (map[string]any, error) {
