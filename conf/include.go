@@ -81,7 +81,7 @@ func (i *includer) filesOf(item *yaml.Node, folder string) []string {
 		name = filepath.Join(folder, name)
 	}
 	pattern := filePattern{filepath.Dir(name), []string{base}}
-	if base == "" || isFolder(name) {
+	if base == "" || IsFolder(name) {
 		pattern = filePattern{filepath.Clean(name), settingsFiles}
 	} else if !strings.ContainsAny(base, "*?[") {
 		return []string{name}

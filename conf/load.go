@@ -71,7 +71,7 @@ func parseFile(sources *Sources, env func(string) (string, bool)) (*Document, Pr
 			p.Message, p.Hint = "there is no such file", "name another file, or write one with: sluice init"
 		case errors.Is(err, fs.ErrPermission):
 			p.Hint = "run this as the gateway's user, or as root"
-		case isFolder(sources.main):
+		case IsFolder(sources.main):
 			p.Hint = "name a file; one with the line include: FOLDER has the settings of all files in a folder"
 		}
 		return nil, Problems{p}

@@ -126,14 +126,15 @@ func (p filePattern) files() ([]string, error) {
 			ok, _ := filepath.Match(pattern, e.Name()) // the pattern was checked
 			return ok
 		})
-		if matches && !strings.HasPrefix(e.Name(), ".") && !strings.HasSuffix(e.Name(), "~") && !isFolder(file) {
+		if matches && !strings.HasPrefix(e.Name(), ".") && !strings.HasSuffix(e.Name(), "~") && !IsFolder(file) {
 			files = append(files, file)
 		}
 	}
 	return files, nil
 }
 
-func isFolder(path string) bool {
+// IsFolder reports whether path names a folder.
+func IsFolder(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.IsDir()
 }

@@ -3,7 +3,6 @@ package draft
 import (
 	"errors"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -32,16 +31,10 @@ func ReadText(file string) ([]byte, error) {
 
 // FolderOf returns path if it names a folder, and otherwise the folder that it is in.
 func FolderOf(path string) string {
-	if IsFolder(path) {
+	if conf.IsFolder(path) {
 		return path
 	}
 	return filepath.Dir(path)
-}
-
-// IsFolder reports whether path names a folder.
-func IsFolder(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && info.IsDir()
 }
 
 // EachFile calls read for the files below a folder whose names have one of the endings. It leaves out hidden folders,

@@ -205,6 +205,20 @@ func (v Value) Duration(unit time.Duration) conf.Duration {
 	return conf.Duration(time.Duration(min(max(v.Int(), 0), 1<<31)) * unit)
 }
 
+// Duration reads a time such as 30s, 1m, 500ms or 2w. A number without a unit is in seconds. 0 stands for none.
+func Duration(text string) conf.Duration {
+	if strings.Trim(text, "0123456789") == "" {
+		text += "s"
+	}
+	for unit, days := range map[string]int{"w": 7, "M": 30, "y": 365} {
+		if n, err := strconv.Atoi(strings.TrimSuffix(text, unit)); err == nil && strings.HasSuffix(text, unit) {
+			text = strconv.Itoa(n*days) + "d"
+		}
+	}
+	d, _ := conf.ParseDuration(strings.ReplaceAll(text, " ", ""))
+	return d
+}
+
 // Bool returns whether the value is true, or otherwise when there is none.
 func (v Value) Bool(otherwise bool) bool {
 	switch strings.ToLower(v.Text()) {

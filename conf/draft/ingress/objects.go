@@ -13,6 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"sluice/conf"
 	"sluice/conf/draft"
 )
 
@@ -44,7 +45,7 @@ var otherControllers = regexp.MustCompile(`^[^/]*(?:ingress|nginx|haproxy|kong|t
 func readObjects(path string) (*objects, error) {
 	all, files := &objects{services: map[string]draft.Value{}}, 0
 	root, err := filepath.EvalSymlinks(path)
-	if err != nil || !draft.IsFolder(root) { // reading says what is wrong
+	if err != nil || !conf.IsFolder(root) { // reading says what is wrong
 		return all, all.readFile(path)
 	}
 	return all, draft.EachFile(root, []string{".yaml", ".yml", ".json"}, func(file string) error {

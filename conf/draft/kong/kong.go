@@ -26,12 +26,9 @@ type migration struct {
 	used      map[draft.Source]bool // plugins that a route has, and upstreams that a service has
 }
 
-// element is a route in the making.
-type element = draft.Route
-
 // candidate is a route with what decides when several match a request: the greatest list wins.
 type candidate struct {
-	*element
+	*draft.Route
 	priority []int64
 }
 
@@ -73,9 +70,9 @@ func Read(file string) (*draft.Draft, error) {
 		}
 	}
 	slices.SortStableFunc(m.routes, func(a, b candidate) int { return slices.Compare(b.priority, a.priority) })
-	ordered := make([]*element, len(m.routes))
+	ordered := make([]*draft.Route, len(m.routes))
 	for i, r := range m.routes {
-		ordered[i] = r.element
+		ordered[i] = r.Route
 	}
 	ordered = m.draft.Guard(ordered)
 	for _, e := range ordered { // only now, because Guard asks which service a refusal protects

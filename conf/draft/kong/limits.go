@@ -20,7 +20,7 @@ var periods = map[string]int64{
 
 // rateLimiting carries over the limits of both plugins. The longest window is the quota; the shortest one bounds how
 // fast it is used.
-func rateLimiting(m *migration, config draft.Value, e *element) {
+func rateLimiting(m *migration, config draft.Value, e *draft.Route) {
 	var windows []window
 	for name, seconds := range periods {
 		if n := config.Get(name).Int(); n > 0 {
@@ -60,7 +60,7 @@ func rateLimiting(m *migration, config draft.Value, e *element) {
 	e.Value.Limit = l // callers without a tenant count by address, as in Kong
 }
 
-func requestSize(_ *migration, config draft.Value, e *element) {
+func requestSize(_ *migration, config draft.Value, e *draft.Route) {
 	n := cmp.Or(config.Get("allowed_payload_size").Int(), 128) // Kong's default
 	unit := map[string]conf.Size{"kilobytes": 1 << 10, "bytes": 1}[config.Get("size_unit").Text()]
 	e.Value.MaxBody = conf.Size(min(n, 1<<30)) * cmp.Or(unit, 1<<20)

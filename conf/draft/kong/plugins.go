@@ -11,7 +11,7 @@ import (
 )
 
 // plugin carries over the settings of a plugin to a route.
-type plugin func(im *migration, config draft.Value, e *element)
+type plugin func(im *migration, config draft.Value, e *draft.Route)
 
 // plugins says what becomes of each plugin. Others are not carried over.
 var plugins = map[string]plugin{
@@ -54,13 +54,8 @@ var filters = map[string]string{
 	"request-validator": "services.NAME.openapi", "oas-validation": "services.NAME.openapi",
 }
 
-// limiting reports whether a plugin limits how much callers may send.
-func limiting(name string) bool {
-	return strings.Contains(name, "limit") || name == "service-protection"
-}
-
 // plugins carries over the plugins that apply to a route: its own, or else those of its service, or else global ones.
-func (m *migration) plugins(route, service draft.Value, e *element) {
+func (m *migration) plugins(route, service draft.Value, e *draft.Route) {
 	ofService := slices.DeleteFunc(m.partsOf(service, "service", "plugins"), func(p draft.Value) bool {
 		return p.Get("route").Exists() && !refers(p.Get("route"), route)
 	})
@@ -100,13 +95,14 @@ func forCallers(p draft.Value) bool {
 	return p.Get("consumer").Exists() || p.Get("consumer_group").Exists()
 }
 
-func (m *migration) plugin(name string, p draft.Value, e *element) {
+func (m *migration) plugin(name string, p draft.Value, e *draft.Route) {
 	defer p.Done()
 	carry, known := plugins[name]
 	switch {
 	case !known:
+		limits := strings.Contains(name, "limit") || name == "service-protection"
 		switch why, ok := harmless[name]; {
-		case ok || limiting(name) && !strings.Contains(name, "auth"):
+		case ok || limits && !strings.Contains(name, "auth"):
 			e.Remark(draft.Remark{Source: source(p), Why: cmp.Or(why, "sluice has no plugin like it"), Protects: !ok})
 		case filters[name] != "":
 			draft.Close(e, source(p), "this is not carried over (see "+filters[name]+")")
@@ -160,11 +156,11 @@ func protects(name string) bool {
 }
 
 // closed requires a credential where Kong did, although sluice checks another one.
-func closed(m *migration, _ draft.Value, e *element) { draft.Close(e, m.source, draft.NotChecked) }
+func closed(m *migration, _ draft.Value, e *draft.Route) { draft.Close(e, m.source, draft.NotChecked) }
 
 // acl carries over a group that callers must be in. sluice key import gives keys the groups of their consumer as
 // permissions. A route can require several of them, but not one of several.
-func acl(m *migration, config draft.Value, e *element) {
+func acl(m *migration, config draft.Value, e *draft.Route) {
 	allow := config.Get("allow", "whitelist").Texts()
 	switch {
 	case len(allow) == 1:
@@ -199,7 +195,7 @@ func (m *migration) allIn(groups []string) (yes bool) {
 }
 
 // keyAuth requires a key where Kong looks for it: in a header and, unless the settings say otherwise, in the query.
-func keyAuth(m *migration, config draft.Value, e *element) {
+func keyAuth(m *migration, config draft.Value, e *draft.Route) {
 	e.Value.Auth = "required"
 	auth, names, name := &m.draft.Settings.Auth, config.Get("key_names").Texts(), "apikey"
 	if len(names) > 0 {
@@ -217,7 +213,7 @@ func keyAuth(m *migration, config draft.Value, e *element) {
 	}
 }
 
-func tokens(m *migration, _ draft.Value, e *element) {
+func tokens(m *migration, _ draft.Value, e *draft.Route) {
 	e.Value.Auth, e.Closed = "required", true
 	issuer := cmp.Or(m.issuer(), "the issuer of the tokens")
 	e.Warn(m.source, "name "+issuer+" and the audience in auth.issuers; without it, everybody gets 401")
@@ -237,7 +233,7 @@ func (m *migration) issuer() string {
 	return ""
 }
 
-func openID(m *migration, config draft.Value, e *element) {
+func openID(m *migration, config draft.Value, e *draft.Route) {
 	issuer, audience := config.Get("issuer").Text(), append(config.Get("audience_required").Texts(),
 		config.Get("client_id").Texts()...)
 	issuer = strings.TrimSuffix(issuer, ".well-known/openid-configuration")
@@ -266,7 +262,7 @@ func openID(m *migration, config draft.Value, e *element) {
 	}
 }
 
-func ipRestriction(_ *migration, config draft.Value, e *element) {
+func ipRestriction(_ *migration, config draft.Value, e *draft.Route) {
 	rulesOf := func(list draft.Value, allow bool) []draft.AccessRule {
 		rules, wrong := draft.AccessRules(allow, list.Texts())
 		for _, text := range wrong {
@@ -282,7 +278,7 @@ func ipRestriction(_ *migration, config draft.Value, e *element) {
 }
 
 // correlation carries over the id of a request, which sluice sends as X-Request-ID.
-func correlation(_ *migration, config draft.Value, e *element) {
+func correlation(_ *migration, config draft.Value, e *draft.Route) {
 	name := cmp.Or(config.Get("header_name").Text(), "Kong-Request-ID")
 	if !strings.EqualFold(name, "X-Request-ID") {
 		draft.SetRequest(&e.Value, name, "{request_id}")
@@ -292,7 +288,7 @@ func correlation(_ *migration, config draft.Value, e *element) {
 	}
 }
 
-func cors(_ *migration, config draft.Value, e *element) {
+func cors(_ *migration, config draft.Value, e *draft.Route) {
 	c := conf.CORS{
 		Origins: config.Get("origins").Texts(), Methods: config.Get("methods").Texts(),
 		Headers: config.Get("headers").Texts(),

@@ -19,7 +19,7 @@ const maxHeaders = 256
 
 // route carries over a route as one for each of its hosts and paths.
 func (m *migration) route(r, service draft.Value, name string) {
-	e := element{From: r.Source(), Value: conf.Route{Service: name, Auth: "none"}}
+	e := draft.Route{From: r.Source(), Value: conf.Route{Service: name, Auth: "none"}}
 	e.Heading = "route " + cmp.Or(r.Get("name").Text(), "without a name") + ", " + e.From.String()
 	c, simple := parseExpression(r.Get("expression").Text())
 	if !simple {
@@ -40,6 +40,7 @@ func (m *migration) route(r, service draft.Value, name string) {
 			return draft.With(before, h.Key(), cmp.Or(before[h.Key()], value))
 		})
 	}
+	withoutTLS := func(protocol string) bool { return protocol == "http" || protocol == "ws" || protocol == "grpc" }
 	if protocols := r.Get("protocols").Texts(); len(protocols) > 0 && !slices.ContainsFunc(protocols, withoutTLS) {
 		e.Value.HTTPSOnly = true
 		e.Note(r.Get("protocols").Source(),
@@ -89,12 +90,8 @@ func (m *migration) route(r, service draft.Value, name string) {
 	}
 }
 
-func withoutTLS(protocol string) bool {
-	return protocol == "http" || protocol == "ws" || protocol == "grpc"
-}
-
 // add adds the routes for one host and one path.
-func (m *migration) add(e element, r draft.Value, host, path string, priority []int64) {
+func (m *migration) add(e draft.Route, r draft.Value, host, path string, priority []int64) {
 	e.Value.Hosts = conf.OneHost(strings.ToLower(strings.Split(host, ":")[0]))
 	if strings.HasSuffix(host, "*") {
 		e.Off, e.Vague, e.Value.Hosts = true, true, nil

@@ -37,7 +37,7 @@ func template(text string) (_ string, ok bool) {
 
 // changes returns what a transformer says about headers, parameters or members of a body. Kong's order is that of
 // sluice: remove, rename, replace, add, append.
-func changes(m *migration, config draft.Value, e *element, kind string) *conf.FieldChanges {
+func changes(m *migration, config draft.Value, e *draft.Route, kind string) *conf.FieldChanges {
 	c := new(conf.FieldChanges)
 	c.Remove = config.Get("remove").Get(kind).Texts()
 	for _, action := range []struct {
@@ -84,7 +84,7 @@ func changes(m *migration, config draft.Value, e *element, kind string) *conf.Fi
 }
 
 // body returns what a transformer says about the members of a JSON body.
-func body(m *migration, config draft.Value, e *element, kind string) *conf.BodyChanges {
+func body(m *migration, config draft.Value, e *draft.Route, kind string) *conf.BodyChanges {
 	c := changes(m, config, e, kind)
 	if c == nil {
 		return nil
@@ -106,7 +106,7 @@ func body(m *migration, config draft.Value, e *element, kind string) *conf.BodyC
 	return out
 }
 
-func requestTransformer(m *migration, config draft.Value, e *element) {
+func requestTransformer(m *migration, config draft.Value, e *draft.Route) {
 	r := &conf.RequestChanges{
 		Method: strings.ToUpper(config.Get("http_method").Text()), Headers: changes(m, config, e, "headers"),
 		Query: changes(m, config, e, "querystring"),
@@ -145,7 +145,7 @@ func requestTransformer(m *migration, config draft.Value, e *element) {
 	}
 }
 
-func responseTransformer(m *migration, config draft.Value, e *element) {
+func responseTransformer(m *migration, config draft.Value, e *draft.Route) {
 	r := &conf.ResponseChanges{Headers: changes(m, config, e, "headers"), Body: body(m, config, e, "json")}
 	if r.Headers != nil {
 		for _, set := range []map[string]string{r.Headers.Set, r.Headers.Add, r.Headers.Append} {
@@ -163,7 +163,7 @@ func responseTransformer(m *migration, config draft.Value, e *element) {
 }
 
 // termination carries over an answer that needs no service.
-func termination(m *migration, config draft.Value, e *element) {
+func termination(m *migration, config draft.Value, e *draft.Route) {
 	if trigger := config.Get("trigger"); trigger.Text() != "" {
 		e.Warn(trigger.Source(), "write a route with this header that responds")
 		return
@@ -179,7 +179,7 @@ func termination(m *migration, config draft.Value, e *element) {
 	e.Value.Respond = a
 }
 
-func redirect(_ *migration, config draft.Value, e *element) {
+func redirect(_ *migration, config draft.Value, e *draft.Route) {
 	e.Value.Redirect = &conf.Redirect{To: draft.Plain(config.Get("location").Text()),
 		Status: cmp.Or(config.Get("status_code").Text(), "301")}
 	if config.Get("keep_incoming_path").Bool(false) {
@@ -188,7 +188,7 @@ func redirect(_ *migration, config draft.Value, e *element) {
 }
 
 // withoutPath sends the requests of a route to the same service without the path in its URL.
-func (m *migration) withoutPath(e *element) {
+func (m *migration) withoutPath(e *draft.Route) {
 	s, ok := m.draft.ServiceOf(e)
 	if !ok {
 		return
@@ -203,7 +203,7 @@ func (m *migration) withoutPath(e *element) {
 }
 
 // canary sends a part of the callers to another host.
-func canary(m *migration, config draft.Value, e *element) {
+func canary(m *migration, config draft.Value, e *draft.Route) {
 	share := config.Get("percentage").Int()
 	next, ok := m.draft.ServiceOf(e)
 	host, port := config.Get("upstream_host").Text(), config.Get("upstream_port").Text()

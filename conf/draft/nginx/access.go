@@ -11,7 +11,7 @@ import (
 )
 
 // access carries over who may use a location, and those that the request has passed.
-func (m *migration) access(r *request, e *element) {
+func (m *migration) access(r *request, e *draft.Route) {
 	e.Value.IP = r.route.IP
 	for _, s := range r.scopes() {
 		rules := m.accessRules(s, e)
@@ -42,7 +42,7 @@ func admitsEverybody(rules []draft.AccessRule) bool {
 }
 
 // accessRules returns what allow and deny say.
-func (m *migration) accessRules(s *scope, e *element) (rules []draft.AccessRule) {
+func (m *migration) accessRules(s *scope, e *draft.Route) (rules []draft.AccessRule) {
 	for _, d := range s.all("allow", "deny") {
 		m.use(d)
 		networks := []string{strings.Join(d.Args, " ")}
@@ -80,7 +80,7 @@ func guards(s *scope) (found crossplane.Directives) {
 
 // limits carries over limits of requests, at once and in a time. nginx counts a request in the first location that has
 // some.
-func (m *migration) limits(r *request, e *element) {
+func (m *migration) limits(r *request, e *draft.Route) {
 	var all crossplane.Directives
 	for _, name := range []string{"limit_req", "limit_conn"} {
 		for _, s := range r.scopes() {

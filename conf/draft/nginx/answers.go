@@ -17,8 +17,8 @@ import (
 
 // respond returns the route of a request that gets a status and nothing else. Without one for 404, another route could
 // match the requests.
-func (m *migration) respond(r request, status int) []*element {
-	return []*element{m.finish(r, &element{Value: conf.Route{Respond: &conf.Respond{Status: status}}})}
+func (m *migration) respond(r request, status int) []*draft.Route {
+	return []*draft.Route{m.finish(r, &draft.Route{Value: conf.Route{Respond: &conf.Respond{Status: status}}})}
 }
 
 // statusOf returns the status of a return, or 0 for another directive.
@@ -34,7 +34,7 @@ func statusOf(d *crossplane.Directive) int {
 }
 
 // answer returns the routes of a request at a return. nginx answers before it checks allow, deny, passwords and limits.
-func (m *migration) answer(r request, d *crossplane.Directive) []*element {
+func (m *migration) answer(r request, d *crossplane.Directive) []*draft.Route {
 	m.use(d)
 	status, text := statusOf(d), d.Args[len(d.Args)-1]
 	if text == strconv.Itoa(status) {
@@ -60,12 +60,12 @@ func (m *migration) answer(r request, d *crossplane.Directive) []*element {
 	if status == 204 || status == 304 {
 		text = ""
 	}
-	e := &element{Value: conf.Route{Respond: &conf.Respond{Status: status, Text: text}}}
+	e := &draft.Route{Value: conf.Route{Respond: &conf.Respond{Status: status, Text: text}}}
 	e.Absent = status == 404 && r.route.Path == "/*" && len(r.route.Headers) == 0 && (r.at == nil || r.at.path == "/")
 	if status < 400 || text != "" {
 		m.answerHeaders(r.scope, e.Value.Respond)
 	}
-	return []*element{m.finish(r, e)}
+	return []*draft.Route{m.finish(r, e)}
 }
 
 // errorPages carries over the pages of a server for errors of its own, when their files are here.
@@ -125,7 +125,7 @@ func (m *migration) answerHeaders(s *scope, r *conf.Respond) {
 var upgrade = regexp.MustCompile(`^https://([^/:]+?)(?::\d+)?\{path\}$`)
 
 // redirect returns the route of a request that is sent to a target.
-func (m *migration) redirect(r request, d *crossplane.Directive, status int, target string) []*element {
+func (m *migration) redirect(r request, d *crossplane.Directive, status int, target string) []*draft.Route {
 	to := withoutArguments(replaceVariable(m.resolve(&r, target), "scheme", r.scheme))
 	address, query, hasQuery := strings.Cut(to, "?")
 	if hasQuery {
@@ -142,7 +142,7 @@ func (m *migration) redirect(r request, d *crossplane.Directive, status int, tar
 		(strings.HasPrefix(path, "/") || strings.HasPrefix(path, "{path}")) {
 		to = path
 	}
-	e := &element{Value: conf.Route{Redirect: &conf.Redirect{To: to, Status: strconv.Itoa(status)}}}
+	e := &draft.Route{Value: conf.Route{Redirect: &conf.Redirect{To: to, Status: strconv.Itoa(status)}}}
 	if !ok {
 		e.Incomplete = true
 		e.Note(source(d), "sluice has no such variable; see redirect")
@@ -156,5 +156,5 @@ func (m *migration) redirect(r request, d *crossplane.Directive, status int, tar
 		e.Value.HTTPSOnly = found[1] == "{host}" || found[1] == r.host ||
 			r.host == "" && slices.Contains(r.server.hosts, found[1])
 	}
-	return []*element{m.finish(r, e)}
+	return []*draft.Route{m.finish(r, e)}
 }

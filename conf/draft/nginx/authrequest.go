@@ -15,13 +15,13 @@ import (
 
 // authRequest carries over the service that decides about a request. What it cannot carry over stays a guard, which
 // closes the route.
-func (m *migration) authRequest(r *request, e *element) {
+func (m *migration) authRequest(r *request, e *draft.Route) {
 	for _, s := range slices.Backward(r.scopes()) {
 		d := s.one("auth_request")
 		if d == nil || len(d.Args) != 1 || m.resolve(r, d.Args[0]) == "off" {
 			continue
 		}
-		if rules := m.accessRules(s, new(element)); s.value(m, "satisfy") == "any" && admitsEverybody(rules) {
+		if rules := m.accessRules(s, new(draft.Route)); s.value(m, "satisfy") == "any" && admitsEverybody(rules) {
 			return
 		}
 		asking := *r
@@ -90,10 +90,10 @@ func (m *migration) authorizer(r request, target string) (a conf.Authorizer, why
 	if !constant(a.Path) || to.Directive != "proxy_pass" {
 		return a, "the path of the question has a variable"
 	}
-	if a.Service, why = m.service(&r, to, scheme+"://"+host, new(element)); why != "" {
+	if a.Service, why = m.service(&r, to, scheme+"://"+host, new(draft.Route)); why != "" {
 		return a, why
 	}
-	wait, _ := duration(l.scope.value(m, "proxy_read_timeout"))
+	wait := draft.Duration(l.scope.value(m, "proxy_read_timeout"))
 	a.Protocol, a.Timeout = conf.AuthRequest, min(cmp.Or(wait, defaultWait), conf.Duration(10*time.Minute))
 	switch l.scope.value(m, "proxy_method") {
 	case "", "GET":
@@ -182,7 +182,7 @@ func (m *migration) answerVariables(r *request, s *scope, a *conf.Authorizer) (w
 }
 
 // renamedAnswers keeps from the service those headers of the answer that nginx gives it under other names only.
-func (m *migration) renamedAnswers(r *request, a *conf.Authorizer, e *element) {
+func (m *migration) renamedAnswers(r *request, a *conf.Authorizer, e *draft.Route) {
 	for _, name := range a.CopyHeaders {
 		if !slices.ContainsFunc(r.scope.all("proxy_set_header"), func(d *crossplane.Directive) bool {
 			return len(d.Args) > 0 && strings.EqualFold(d.Args[0], name)
@@ -193,7 +193,7 @@ func (m *migration) renamedAnswers(r *request, a *conf.Authorizer, e *element) {
 }
 
 // signIn carries over where error_page sends callers whom the authorizer does not know.
-func (m *migration) signIn(r *request, s *scope, a *conf.Authorizer, e *element) {
+func (m *migration) signIn(r *request, s *scope, a *conf.Authorizer, e *draft.Route) {
 	for _, d := range s.all("error_page") {
 		last := len(d.Args) - 1
 		if last < 1 || !slices.Contains(d.Args[:last], "401") {

@@ -243,16 +243,16 @@ func entriesOf(d *crossplane.Directive) (conditions []condition, values []string
 }
 
 // eachCase returns the routes that then makes of requests, after it has divided them by the maps in a text.
-func (m *migration) eachCase(r request, text string, then func(request) []*element) []*element {
+func (m *migration) eachCase(r request, text string, then func(request) []*draft.Route) []*draft.Route {
 	for _, v := range variable.FindAllString(m.resolve(&r, text), -1) {
 		cases, ok := m.cases(r, nameOf(v))
 		if !ok || len(cases) < 2 {
 			continue
 		}
 		m.useAll(m.variables[nameOf(v)])
-		next := func(r request) []*element { return m.eachCase(r, text, then) }
+		next := func(r request) []*draft.Route { return m.eachCase(r, text, then) }
 		last := len(cases) - 1
-		return divide(division{meet: cases[:last]}, next, func() []*element { return next(cases[last]) })
+		return divide(division{meet: cases[:last]}, next, func() []*draft.Route { return next(cases[last]) })
 	}
 	return then(r)
 }

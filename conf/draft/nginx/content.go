@@ -14,8 +14,8 @@ import (
 
 // content returns the routes of a request that has found its location: nginx checks the caller, looks for files, and
 // then asks the service.
-func (m *migration) content(r request) []*element {
-	checked := new(element)
+func (m *migration) content(r request) []*draft.Route {
+	checked := new(draft.Route)
 	if m.access(&r, checked); draft.RefusesAll(checked.Value.IP) {
 		if r.scope == r.at.scope && r.at.block != r.server.block {
 			m.hidden = append(m.hidden, r.at.block)
@@ -27,12 +27,12 @@ func (m *migration) content(r request) []*element {
 		return routes
 	}
 	if to == nil {
-		return []*element{m.unserved(r)}
+		return []*draft.Route{m.unserved(r)}
 	}
 	if len(m.targets(&r, to.Args[0])) > 1 { // a split
-		return []*element{m.serve(r, to)}
+		return []*draft.Route{m.serve(r, to)}
 	}
-	return m.eachCase(r, to.Args[0], func(r request) []*element { return []*element{m.serve(r, to)} })
+	return m.eachCase(r, to.Args[0], func(r request) []*draft.Route { return []*draft.Route{m.serve(r, to)} })
 }
 
 // pass returns the directive that sends the requests of a location to a service, or nil. An if and a limit_except have
@@ -51,7 +51,7 @@ func pass(s *scope) *crossplane.Directive {
 
 // withoutFile returns the routes to which a request goes when nginx finds no file for it, or nil if none of them has a
 // service or redirects.
-func (m *migration) withoutFile(r request, proxies bool) []*element {
+func (m *migration) withoutFile(r request, proxies bool) []*draft.Route {
 	d, target := (*crossplane.Directive)(nil), ""
 	if files := r.at.scope.own("try_files"); len(files) > 0 && len(files[0].Args) > 1 {
 		d, target = files[0], files[0].Args[len(files[0].Args)-1]
@@ -66,7 +66,8 @@ func (m *migration) withoutFile(r request, proxies bool) []*element {
 	defer func() { m.active[d]-- }()
 	r.passed = r.scopes()
 	routes := m.jump(r.note(d, "sluice serves no files, so the requests for them take this way, too"), d, target)
-	if !slices.ContainsFunc(routes, func(e *element) bool { return e.Value.Service != "" || e.Value.Redirect != nil }) {
+	leadsOn := func(e *draft.Route) bool { return e.Value.Service != "" || e.Value.Redirect != nil }
+	if !slices.ContainsFunc(routes, leadsOn) {
 		return nil
 	}
 	return routes
@@ -96,8 +97,8 @@ func handler(s *scope) *crossplane.Directive {
 }
 
 // unserved returns the answer for a location without a service. Without this route, another one could answer.
-func (m *migration) unserved(r request) *element {
-	e := &element{Value: conf.Route{Respond: &conf.Respond{Status: 404}}, Absent: true}
+func (m *migration) unserved(r request) *draft.Route {
+	e := &draft.Route{Value: conf.Route{Respond: &conf.Respond{Status: 404}}, Absent: true}
 	if r.at.block == r.server.block {
 		return m.finish(r, e)
 	}
@@ -119,8 +120,8 @@ const renewal = "certbot cannot renew certificates through it, and they will exp
 	"in the listener in place of certificates, and sluice obtains and renews them"
 
 // serve returns the route of a request that goes to a service.
-func (m *migration) serve(r request, to *crossplane.Directive) *element {
-	e := &element{Value: conf.Route{Path: r.route.Path, Auth: "none"}}
+func (m *migration) serve(r request, to *crossplane.Directive) *draft.Route {
+	e := &draft.Route{Value: conf.Route{Path: r.route.Path, Auth: "none"}}
 	if asks, _ := r.isUnsure(to.Args[0]); asks {
 		r = r.doubt(to, "the service depends on who calls, by a condition that sluice has not")
 	}

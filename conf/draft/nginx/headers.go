@@ -63,7 +63,7 @@ func (m *migration) template(r *request, text string) (_ string, ok bool) {
 }
 
 // requestHeaders carries over what is set on requests to the service.
-func (m *migration) requestHeaders(r *request, e *element) {
+func (m *migration) requestHeaders(r *request, e *draft.Route) {
 	within := r.scope
 	for _, d := range within.all("proxy_set_header", "grpc_set_header") {
 		if len(d.Args) != 2 || strings.EqualFold(d.Args[0], "host") {
@@ -98,7 +98,7 @@ func (m *migration) requestHeaders(r *request, e *element) {
 }
 
 // responses carries over changes to the headers of responses, and their compression.
-func (m *migration) responses(r *request, e *element) {
+func (m *migration) responses(r *request, e *draft.Route) {
 	s := r.scope
 	m.cors(r, e)
 	for _, d := range s.all("add_header") {
@@ -148,7 +148,7 @@ func (m *migration) responses(r *request, e *element) {
 
 // moreHeaders carries over more_set_headers, unless it is for some statuses or types only. Unlike other directives, it
 // adds to those of the blocks around it.
-func (m *migration) moreHeaders(r *request, e *element) {
+func (m *migration) moreHeaders(r *request, e *draft.Route) {
 	var all crossplane.Directives
 	for s := r.scope; s != nil; s = s.around {
 		all = append(s.own("more_set_headers"), all...)
@@ -173,19 +173,19 @@ func (m *migration) moreHeaders(r *request, e *element) {
 const cachedErrors = "errors of the service get this, too, so clients may keep them"
 
 // expires carries over how long clients may keep answers.
-func (m *migration) expires(s *scope, e *element) {
+func (m *migration) expires(s *scope, e *draft.Route) {
 	d := s.one("expires")
 	if d == nil || len(d.Args) == 0 {
 		return
 	}
 	value := ""
-	switch wait, ok := duration(strings.Join(d.Args, "")); {
+	switch wait := draft.Duration(strings.Join(d.Args, "")); {
 	case d.Args[0] == "off":
 	case d.Args[0] == "epoch" || strings.HasPrefix(d.Args[0], "-"):
 		value = "no-cache"
 	case d.Args[0] == "max":
 		value = "max-age=315360000"
-	case ok || d.Args[0] == "0":
+	case wait > 0 || d.Args[0] == "0":
 		value = "max-age=" + strconv.Itoa(int(wait.Std().Seconds()))
 		if wait > 0 {
 			m.lose(e, d, cachedErrors)
@@ -200,23 +200,23 @@ func (m *migration) expires(s *scope, e *element) {
 
 // cors carries over the headers that tell browsers which pages may read an answer. They may also stand in an if for
 // preflights.
-func (m *migration) cors(r *request, e *element) {
+func (m *migration) cors(r *request, e *draft.Route) {
 	s := r.scope
-	found := map[string]*crossplane.Directive{}
-	collect := func(all crossplane.Directives) {
-		for _, d := range all {
-			if name, ok := strings.CutPrefix(strings.ToLower(slices.Concat(d.Args, []string{""})[0]),
-				"access-control-"); ok && len(d.Args) > 1 && found[name] == nil {
-				found[name] = d
-			}
-		}
-	}
+	var headers, used crossplane.Directives
 	for _, d := range r.at.scope.own("if") {
 		if slices.Equal(d.Args, []string{"$request_method", "=", "OPTIONS"}) {
-			collect(s.inner(d).own("add_header"))
+			headers = append(headers, s.inner(d).own("add_header")...)
 		}
 	}
-	collect(s.all("add_header"))
+	found := map[string]*crossplane.Directive{} // the first of each name
+	for _, d := range append(headers, s.all("add_header")...) {
+		if len(d.Args) < 2 {
+			continue
+		}
+		if name, ok := strings.CutPrefix(strings.ToLower(d.Args[0]), "access-control-"); ok {
+			found[name], used = cmp.Or(found[name], d), append(used, d)
+		}
+	}
 	if found["allow-origin"] == nil {
 		return
 	}
@@ -230,20 +230,13 @@ func (m *migration) cors(r *request, e *element) {
 		Methods: strings.Split(value("allow-methods"), ","), Headers: strings.Split(value("allow-headers"), ","),
 		Expose: strings.Split(value("expose-headers"), ","), Credentials: value("allow-credentials") == "true",
 	}
-	c.MaxAge, _ = duration(value("max-age"))
+	c.MaxAge = draft.Duration(value("max-age"))
 	c.Origins = m.origins(value("allow-origin"))
 	origin := source(found["allow-origin"])
 	if e.Value.CORS = draft.CORS(e, origin, c); e.Value.CORS == nil {
 		e.Note(origin, "name the origins in cors")
 	}
-	for _, d := range found {
-		m.use(d)
-	}
-	for _, d := range s.all("add_header") { // the same as in the if for preflights
-		if len(d.Args) > 1 && found[strings.TrimPrefix(strings.ToLower(d.Args[0]), "access-control-")] != nil {
-			m.use(d)
-		}
-	}
+	m.use(used...)
 }
 
 // origins returns the origins that a value stands for: a text, the client's own, or those in a map.

@@ -16,7 +16,7 @@ import (
 type site struct {
 	host   string
 	server *server // that says most about it
-	routes []*element
+	routes []*draft.Route
 }
 
 // routes makes the routes of the servers. A host gets its own where nginx treats it differently from those around it.
@@ -33,7 +33,7 @@ func (m *migration) routes(servers []*server, config crossplane.Directives) {
 	hosts = append(hosts, mentionedHosts(config)...)
 	slices.SortStableFunc(hosts, func(a, b string) int { return conf.HostPrecision(a) - conf.HostPrecision(b) })
 	var sites []site
-	routes := map[string][]*element{} // of the sites
+	routes := map[string][]*draft.Route{} // of the sites
 	seen := map[string]bool{}
 	for _, host := range hosts {
 		if seen[host] {
@@ -98,8 +98,8 @@ func (m *migration) site(withTLS, without table, host string) site {
 	secure, secureNamed := withTLS.find(host)
 	plain, plainNamed := without.find(host)
 	https, http := m.routesOf(secure, host, "https"), m.routesOf(plain, host, "http")
-	upgrades := slices.ContainsFunc(http, func(e *element) bool { return e.Value.HTTPSOnly })
-	serves := slices.ContainsFunc(http, func(e *element) bool { return e.Value.Service != "" })
+	upgrades := slices.ContainsFunc(http, func(e *draft.Route) bool { return e.Value.HTTPSOnly })
+	serves := slices.ContainsFunc(http, func(e *draft.Route) bool { return e.Value.Service != "" })
 	switch {
 	case secure == nil, !secureNamed && !upgrades && (plainNamed || serves && len(secure.hosts) > 0 && secure != plain):
 		return site{host, plain, m.draft.Schemes(nil, http)}
@@ -141,7 +141,7 @@ func (t table) find(host string) (s *server, named bool) {
 }
 
 // routesOf returns the routes of a server, which may be nil, for a host and a scheme.
-func (m *migration) routesOf(s *server, host, scheme string) []*element {
+func (m *migration) routesOf(s *server, host, scheme string) []*draft.Route {
 	if s == nil {
 		return nil
 	}
@@ -164,7 +164,7 @@ func (m *migration) routesOf(s *server, host, scheme string) []*element {
 
 // add adds the routes of a site to the draft.
 func (m *migration) add(s site) {
-	var own []*element
+	var own []*draft.Route
 	for _, e := range s.routes {
 		one := *e
 		one.Value.Hosts = conf.OneHost(s.host)
@@ -178,7 +178,7 @@ func (m *migration) add(s site) {
 	}
 	own, remarks := draft.Arrange(own)
 	m.draft.Remark(remarks...)
-	own = slices.DeleteFunc(own, func(e *element) bool {
+	own = slices.DeleteFunc(own, func(e *draft.Route) bool {
 		nothing := s.host == "" && e.Absent && e.Value.Path == "/*" && len(e.Remarks) == 0 &&
 			len(e.Value.Methods)+len(e.Value.Headers) == 0
 		if e.Vague && e.Value.Service == "" || e.Vague && m.shown[e.From] {
@@ -201,7 +201,7 @@ func (m *migration) prepare(s *server) {
 	m.errorPages(s)
 	s.locations = locationsOf(s.scope)
 	s.entries = entries(s.locations, "/*", nil, false)
-	s.routes = map[string][]*element{}
+	s.routes = map[string][]*draft.Route{}
 	if verify := s.scope.one("ssl_verify_client"); verify != nil && s.scope.one("ssl_client_certificate") == nil &&
 		slices.Equal(verify.Args, []string{"on"}) {
 		s.doubt(verify, "sluice checks certificates of clients by ssl_client_certificate, which is not here")

@@ -11,9 +11,6 @@ import (
 	"sluice/conf/draft"
 )
 
-// element is a route in the making.
-type element = draft.Route
-
 // maxJumps is how often nginx lets a request go to another location.
 const maxJumps = 10
 
@@ -178,7 +175,7 @@ func (l *location) hidesFiles() bool {
 func (l *location) protects() bool { return slices.ContainsFunc(l.block.Block, protects) }
 
 // locate returns the routes of a request for which nginx looks for a location.
-func (m *migration) locate(r request) (routes []*element) {
+func (m *migration) locate(r request) (routes []*draft.Route) {
 	if r.jumps++; r.jumps > maxJumps {
 		return m.respond(r, 500)
 	}
@@ -213,7 +210,7 @@ func (m *migration) locate(r request) (routes []*element) {
 }
 
 // within returns the routes of those requests that have a pattern of a location, and for which nginx takes it.
-func (m *migration) within(r request, l *location) (routes []*element) {
+func (m *migration) within(r request, l *location) (routes []*draft.Route) {
 	m.use(l.block)
 	switch {
 	case constant(r.path) && !l.vague:
@@ -239,14 +236,14 @@ func (m *migration) within(r request, l *location) (routes []*element) {
 
 // vaguely returns the routes of a location for whose paths sluice has no pattern. They are comments, which close other
 // routes if they protect something.
-func (m *migration) vaguely(r request, l *location) []*element {
+func (m *migration) vaguely(r request, l *location) []*draft.Route {
 	const why = "sluice has no pattern for these paths, so the other routes get their requests"
 	if l.hidesFiles() {
 		m.useAll(l.block)
 		m.draft.Warn(source(l.block), why+"; let the services refuse them")
 		return nil
 	}
-	routes := slices.DeleteFunc(m.enter(r, l), func(e *element) bool { return e.Absent })
+	routes := slices.DeleteFunc(m.enter(r, l), func(e *draft.Route) bool { return e.Absent })
 	for _, e := range routes {
 		e.Off, e.Vague, e.From = true, true, source(l.block)
 		e.Remarks = []draft.Remark{{Source: e.From, Why: why + "; write a path such as /files/*"}}
@@ -259,7 +256,7 @@ func (m *migration) vaguely(r request, l *location) []*element {
 
 // withoutSlash returns routes for /a, where the location is for /a/ only and the difference matters: the pattern /a/*
 // has that path, too.
-func (m *migration) withoutSlash(r request, l *location, own []*element) []*element {
+func (m *migration) withoutSlash(r request, l *location, own []*draft.Route) []*draft.Route {
 	path, below := strings.CutSuffix(r.route.Path, "/*")
 	if !below || path == "" || len(own) == 0 || r.path != r.original() || !constant(draft.PathTemplate(path)) ||
 		l.matches(path) {
@@ -293,7 +290,7 @@ func (m *migration) withoutSlash(r request, l *location, own []*element) []*elem
 }
 
 // enter returns the routes of a request in a location. Without one, the settings of the server hold.
-func (m *migration) enter(r request, l *location) []*element {
+func (m *migration) enter(r request, l *location) []*draft.Route {
 	outside := r.at == nil && !r.rewritten && !r.stopped
 	r.rewritten, r.stopped = false, false
 	if l == nil {
@@ -320,14 +317,14 @@ func (m *migration) enter(r request, l *location) []*element {
 	}
 	m.use(except[0])
 	v, _ := condition{operator: "~", value: "(?i)^(?:" + strings.Join(except[0].Args, "|") + ")$"}.byMethod(r)
-	return divide(v, func(r request) []*element { return m.run(r, l.block.Block) }, func() []*element {
+	return divide(v, func(r request) []*draft.Route { return m.run(r, l.block.Block) }, func() []*draft.Route {
 		r.scope = l.scope.inner(except[0]) // which has no script
 		return m.content(r)
 	})
 }
 
 // jump returns the routes of a request that try_files or error_page send to a named location or to a path.
-func (m *migration) jump(r request, d *crossplane.Directive, target string) []*element {
+func (m *migration) jump(r request, d *crossplane.Directive, target string) []*draft.Route {
 	m.use(d)
 	if !strings.HasPrefix(target, "@") {
 		return m.locate(m.moved(r, d, target))

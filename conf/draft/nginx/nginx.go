@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	crossplane "github.com/nginxinc/nginx-go-crossplane"
@@ -150,7 +149,7 @@ func (m *migration) lose(to remarker, d *crossplane.Directive, why string) {
 }
 
 // carry marks d as carried over, unless why says what is lost.
-func (m *migration) carry(e *element, d *crossplane.Directive, why string) {
+func (m *migration) carry(e *draft.Route, d *crossplane.Directive, why string) {
 	if m.use(d); why != "" {
 		m.lose(e, d, why)
 	}
@@ -231,20 +230,6 @@ func option(args []string, name string) string {
 		}
 	}
 	return ""
-}
-
-// duration reads a time such as 30s, 1m or 500ms. A number without a unit is in seconds.
-func duration(text string) (conf.Duration, bool) {
-	if strings.Trim(text, "0123456789") == "" && text != "" {
-		text += "s"
-	}
-	for unit, days := range map[string]int{"w": 7, "M": 30, "y": 365} {
-		if n, err := strconv.Atoi(strings.TrimSuffix(text, unit)); err == nil {
-			text = strconv.Itoa(n*days) + "d"
-		}
-	}
-	d, err := conf.ParseDuration(strings.ReplaceAll(text, " ", ""))
-	return d, err == nil && d > 0
 }
 
 // size reads a size such as 8k, 1m or 1g.

@@ -52,7 +52,6 @@ func parse(file string) (crossplane.Directives, []draft.Remark, error) {
 		return nil, nil, fmt.Errorf("%s has more than %d directives with the files that it includes", file,
 			maxDirectives)
 	}
-	unescape(all)
 	variables := draft.NewVariables(file, environment)
 	substitute(flat(all), variables)
 	return all, variables.Remarks(), nil
@@ -69,11 +68,10 @@ func Snippet(text, file string, line int) (directives crossplane.Directives, err
 	for _, d := range flat(directives) {
 		d.Line += line
 	}
-	unescape(directives)
 	return directives, nil
 }
 
-// combiner puts the directives of included files in the place of their include.
+// combiner puts the directives of included files in the place of their include, and resolves escapes.
 type combiner struct {
 	files  []crossplane.Config
 	folder string
@@ -88,6 +86,11 @@ func (c *combiner) combine(block crossplane.Directives, file string) (all crossp
 		}
 		d := *original
 		d.File, d.Args = file, slices.Clone(d.Args)
+		for i, arg := range d.Args {
+			if !strings.HasSuffix(d.Directive, "_by_lua_block") { // its argument is code
+				d.Args[i] = escapes.Replace(arg)
+			}
+		}
 		if d.Directive != "include" || len(d.Args) == 0 {
 			if d.Block != nil {
 				d.Block = append(crossplane.Directives{}, c.combine(d.Block, file)...)
@@ -98,7 +101,7 @@ func (c *combiner) combine(block crossplane.Directives, file string) (all crossp
 		for _, i := range d.Includes {
 			all = append(all, c.combine(c.files[i].Parsed, c.files[i].File)...)
 		}
-		name := d.Args[0]
+		name := original.Args[0]
 		empty := strings.ContainsAny(name, "*?[") && !c.absent[name] && !c.absent[filepath.Join(c.folder, name)]
 		if len(d.Includes) > 0 || empty || harmlessFiles.MatchString(name) {
 			continue
@@ -142,17 +145,6 @@ func defines(d *crossplane.Directive, name string) bool {
 
 // escapes are those of nginx in arguments. The parser leaves them as they are, but for quotes.
 var escapes = strings.NewReplacer(`\\`, `\`, `\n`, "\n", `\r`, "\r", `\t`, "\t", `\"`, `"`, `\'`, "'")
-
-func unescape(block crossplane.Directives) {
-	for _, d := range flat(block) {
-		if strings.HasSuffix(d.Directive, "_by_lua_block") {
-			continue // its argument is code
-		}
-		for i, arg := range d.Args {
-			d.Args[i] = escapes.Replace(arg)
-		}
-	}
-}
 
 // parseWith runs the parser. It turns a panic of it, which has had some, into an error.
 func parseWith(file string, options crossplane.ParseOptions) (payload *crossplane.Payload, err error) {

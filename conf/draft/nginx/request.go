@@ -161,7 +161,10 @@ func (r request) matching(text string) (v division, ok bool) {
 	own, whole := r.pattern()
 	patterns, fit, ok := draft.Paths(text)
 	if !ok || !whole || err != nil {
-		return v, !slices.ContainsFunc(patterns, func(bound string) bool { return meet(own, bound) })
+		return v, !slices.ContainsFunc(patterns, func(bound string) bool {
+			_, meets := draft.MeetPaths(own, bound)
+			return meets
+		})
 	}
 	for _, pattern := range patterns {
 		if part, ok := r.below(pattern); ok {
@@ -199,11 +202,6 @@ func either(r request, meets bool) division {
 	return division{}
 }
 
-func meet(a, b string) bool {
-	_, ok := draft.MeetPaths(a, b)
-	return ok
-}
-
 // resolve replaces the variables in text whose values are the same for all of r.
 func (m *migration) resolve(r *request, text string) string {
 	if !strings.Contains(text, "$") || m.depth > 8 { // maps may refer to each other
@@ -231,7 +229,7 @@ func (m *migration) resolve(r *request, text string) string {
 var bare = regexp.MustCompile(`\$\{(\w+)\}([^\w$]|$)`)
 
 // finish returns the route of a request with what is known about its callers.
-func (m *migration) finish(r request, e *element) *element {
+func (m *migration) finish(r request, e *draft.Route) *draft.Route {
 	e.Value.Path, e.Value.Methods, e.Value.Headers = r.route.Path, r.route.Methods, r.route.Headers
 	e.From, e.Fit, e.Matches = source(r.from), r.fit, r.matches
 	e.Remarks, e.Order = slices.Concat(r.remarks, e.Remarks), r.server.order[r.from]

@@ -14,7 +14,7 @@ import (
 
 // run returns the routes of a request that has the directives of a script before it: set, if, rewrite, break and
 // return, which nginx obeys in their order. The first route that matches a request answers, and one always does.
-func (m *migration) run(r request, script crossplane.Directives) []*element {
+func (m *migration) run(r request, script crossplane.Directives) []*draft.Route {
 	for i, d := range script {
 		switch {
 		case d.Directive == "set":
@@ -24,7 +24,7 @@ func (m *migration) run(r request, script crossplane.Directives) []*element {
 		case d.Directive == "rewrite" && len(d.Args) > 1:
 			return m.rewrite(r, d, script[i+1:])
 		case d.Directive == "return" && len(d.Args) > 0:
-			return m.eachCase(r, d.Args[len(d.Args)-1], func(r request) []*element { return m.answer(r, d) })
+			return m.eachCase(r, d.Args[len(d.Args)-1], func(r request) []*draft.Route { return m.answer(r, d) })
 		case d.Directive == "break":
 			m.use(d)
 			r.rewritten, r.stopped = false, r.rewritten
@@ -49,7 +49,7 @@ func (m *migration) set(r request, d *crossplane.Directive) request {
 }
 
 // proceed returns the routes of a request at the end of a script.
-func (m *migration) proceed(r request) []*element {
+func (m *migration) proceed(r request) []*draft.Route {
 	if r.at == nil || r.rewritten {
 		return m.locate(r)
 	}
@@ -57,8 +57,8 @@ func (m *migration) proceed(r request) []*element {
 }
 
 // divide returns the routes of the requests that meet a condition, and then those of all others.
-func divide(v division, meeting func(request) []*element, others func() []*element) []*element {
-	var routes []*element
+func divide(v division, meeting func(request) []*draft.Route, others func() []*draft.Route) []*draft.Route {
+	var routes []*draft.Route
 	for _, part := range v.meet {
 		routes = append(routes, meeting(part)...)
 	}
@@ -69,7 +69,7 @@ func divide(v division, meeting func(request) []*element, others func() []*eleme
 }
 
 // branch returns the routes of a request at an if.
-func (m *migration) branch(r request, d *crossplane.Directive, rest crossplane.Directives) []*element {
+func (m *migration) branch(r request, d *crossplane.Directive, rest crossplane.Directives) []*draft.Route {
 	m.use(d)
 	c := parseCondition(d.Args)
 	if refusal(d.Block) != nil {
@@ -82,7 +82,7 @@ func (m *migration) branch(r request, d *crossplane.Directive, rest crossplane.D
 			return m.run(guarded, rest)
 		}
 	}
-	return m.eachCase(r, c.subject, func(r request) []*element {
+	return m.eachCase(r, c.subject, func(r request) []*draft.Route {
 		c := c
 		if c.operator == "=" && c.value == "" && strings.HasPrefix(m.resolve(&r, c.subject), "$http_") {
 			c.operator, c.not = "", !c.not // routes can ask for a header, but not for its absence
@@ -95,8 +95,8 @@ func (m *migration) branch(r request, d *crossplane.Directive, rest crossplane.D
 			r = r.note(d, "sluice serves no files, so the route is that for when there is none")
 			v = either(r, false)
 		}
-		skip := func(r request) []*element { return m.run(r, rest) }
-		enter := func(r request) []*element {
+		skip := func(r request) []*draft.Route { return m.run(r, rest) }
+		enter := func(r request) []*draft.Route {
 			if r.at != nil {
 				r.scope = r.at.scope.inner(d)
 			}
@@ -107,7 +107,7 @@ func (m *migration) branch(r request, d *crossplane.Directive, rest crossplane.D
 		if c.not {
 			skip, enter = enter, skip
 		}
-		return divide(v, enter, func() []*element { return skip(r) })
+		return divide(v, enter, func() []*draft.Route { return skip(r) })
 	})
 }
 
@@ -172,7 +172,7 @@ func turnsAway(s *server, d *crossplane.Directive) bool {
 }
 
 // rewrite returns the routes of a request at a rewrite.
-func (m *migration) rewrite(r request, d *crossplane.Directive, rest crossplane.Directives) []*element {
+func (m *migration) rewrite(r request, d *crossplane.Directive, rest crossplane.Directives) []*draft.Route {
 	m.use(d)
 	v, ok := r.matching(d.Args[0])
 	flag := strings.Join(d.Args[2:], " ")
@@ -183,7 +183,7 @@ func (m *migration) rewrite(r request, d *crossplane.Directive, rest crossplane.
 	if !ok {
 		return m.run(m.unknownRewrite(r, d, flag == "break" && status == 0), rest)
 	}
-	return divide(v, func(part request) []*element {
+	return divide(v, func(part request) []*draft.Route {
 		if why := v.fit.Difference([]string{part.route.Path}); why != "" {
 			part = part.note(d, why)
 		}
@@ -202,7 +202,7 @@ func (m *migration) rewrite(r request, d *crossplane.Directive, rest crossplane.
 			return m.proceed(part)
 		}
 		return m.run(part, rest)
-	}, func() []*element { return m.run(r, rest) })
+	}, func() []*draft.Route { return m.run(r, rest) })
 }
 
 // unknownRewrite returns r after a rewrite for paths that sluice has no pattern for. last says whether it only changes

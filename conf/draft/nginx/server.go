@@ -24,7 +24,7 @@ type server struct {
 
 	locations []*location
 	entries   []entry
-	routes    map[string][]*element         // by scheme, where they are the same for all hosts
+	routes    map[string][]*draft.Route     // by scheme, where they are the same for all hosts
 	order     map[*crossplane.Directive]int // the place of a directive's routes: that in the files
 	doubts    []draft.Remark                // about what may refuse any request
 	remarks   []draft.Remark

@@ -16,7 +16,7 @@ import (
 )
 
 // forward carries over where a request goes, and how.
-func (m *migration) forward(r *request, pass *crossplane.Directive, e *element) {
+func (m *migration) forward(r *request, pass *crossplane.Directive, e *draft.Route) {
 	m.use(pass)
 	for i, t := range m.targets(r, pass.Args[0]) {
 		name, incomplete := m.service(r, pass, t.address, e)
@@ -92,7 +92,7 @@ func (m *migration) targets(r *request, address string) []target {
 }
 
 // service returns the name of the service for an address in proxy_pass, and why it cannot be used.
-func (m *migration) service(r *request, pass *crossplane.Directive, address string, e *element) (name, off string) {
+func (m *migration) service(r *request, pass *crossplane.Directive, address string, e *draft.Route) (name, off string) {
 	scheme, rest, found := strings.Cut(address, "://")
 	if !found { // grpc_pass needs no scheme
 		scheme, rest = "grpc", address
@@ -138,7 +138,7 @@ func (m *migration) service(r *request, pass *crossplane.Directive, address stri
 }
 
 // change returns how the path changes on the way to the service: by rewrites, and by uri, the path in proxy_pass.
-func (m *migration) change(r *request, pass *crossplane.Directive, uri string, e *element) (draft.Change, bool) {
+func (m *migration) change(r *request, pass *crossplane.Directive, uri string, e *draft.Route) (draft.Change, bool) {
 	path := r.path
 	switch rest, below := strings.CutPrefix(r.path, r.at.path); {
 	case uri == "":
@@ -163,7 +163,7 @@ func (m *migration) change(r *request, pass *crossplane.Directive, uri string, e
 }
 
 // parameters carries over those that rewrites have added to the query.
-func (m *migration) parameters(r *request, pass *crossplane.Directive, e *element) {
+func (m *migration) parameters(r *request, pass *crossplane.Directive, e *draft.Route) {
 	for _, name := range slices.Sorted(maps.Keys(r.query)) {
 		text, ok := m.template(r, r.query[name])
 		if !ok {
@@ -180,7 +180,7 @@ var beginsPath = regexp.MustCompile(`/|\$\{?(?:request_uri|[0-9])`)
 var usualPorts = map[string]string{"http": ":80", "https": ":443"}
 
 // host carries over the Host of requests to the service. Without a word about it, nginx sends the name in proxy_pass.
-func (m *migration) host(r *request, scheme, host string, service *conf.Service, e *element) {
+func (m *migration) host(r *request, scheme, host string, service *conf.Service, e *draft.Route) {
 	service.Host = strings.TrimSuffix(host, usualPorts[scheme]) // nginx leaves them out
 	for _, d := range r.scope.all("proxy_set_header", "grpc_set_header") {
 		if len(d.Args) != 2 || !strings.EqualFold(d.Args[0], "host") {
@@ -211,17 +211,12 @@ func (m *migration) upstreamSetting(s *scope, name string) string {
 // defaultWait is how long nginx waits for a service.
 const defaultWait = 60 * 1e9
 
-func (m *migration) timeouts(s *scope, service *conf.Service, e *element) {
-	service.Timeout.Request = defaultWait
-	if d, ok := duration(m.upstreamSetting(s, "read_timeout")); ok {
-		service.Timeout.Request = d
-		if d != defaultWait {
-			service.Timeout.Idle = d
-		}
+func (m *migration) timeouts(s *scope, service *conf.Service, e *draft.Route) {
+	t := &service.Timeout
+	if t.Request = cmp.Or(draft.Duration(m.upstreamSetting(s, "read_timeout")), defaultWait); t.Request != defaultWait {
+		t.Idle = t.Request
 	}
-	if d, ok := duration(m.upstreamSetting(s, "connect_timeout")); ok {
-		service.Timeout.Connect = min(d, service.Timeout.Request)
-	}
+	t.Connect = min(draft.Duration(m.upstreamSetting(s, "connect_timeout")), t.Request)
 	for _, name := range []string{"proxy_next_upstream", "grpc_next_upstream"} {
 		d := s.one(name)
 		if d == nil {
@@ -269,7 +264,7 @@ func (m *migration) upstreamTLS(s *scope, service *conf.Service) {
 }
 
 // addresses carries over how the service's own addresses in its answers are changed.
-func (m *migration) addresses(s *scope, e *element) {
+func (m *migration) addresses(s *scope, e *draft.Route) {
 	response := draft.Ensure(&e.Value.Response)
 	for _, d := range s.all("proxy_redirect") {
 		switch {

@@ -14,7 +14,7 @@ import (
 )
 
 // upstreamsOf returns the upstreams of a host, which may be the name of an upstream block.
-func (m *migration) upstreamsOf(scheme, host, base string, s *conf.Service, e *element) (list []conf.Upstream) {
+func (m *migration) upstreamsOf(scheme, host, base string, s *conf.Service, e *draft.Route) (list []conf.Upstream) {
 	add := func(address string, weight int, backup bool) {
 		address = scheme + "://" + address + base
 		if i := slices.IndexFunc(list, func(u conf.Upstream) bool { return u.URL == address }); i >= 0 {
@@ -73,7 +73,7 @@ func (m *migration) upstreamsOf(scheme, host, base string, s *conf.Service, e *e
 }
 
 // hash carries over by what requests stay at one upstream.
-func (m *migration) hash(d *crossplane.Directive, s *conf.Service, e *element) {
+func (m *migration) hash(d *crossplane.Directive, s *conf.Service, e *draft.Route) {
 	m.use(d)
 	s.Balance = "hash"
 	found := variable.FindAllString(strings.Join(d.Args, " "), -1)
@@ -108,13 +108,13 @@ func hashKey(name string) string {
 }
 
 // sticky carries over the cookie of nginx, or of the module of this name, that keeps a client at one upstream.
-func (m *migration) sticky(d *crossplane.Directive, s *conf.Service, e *element) {
+func (m *migration) sticky(d *crossplane.Directive, s *conf.Service, e *draft.Route) {
 	m.use(d)
 	s.Sticky = &conf.Sticky{
 		Cookie: cmp.Or(option(d.Args, "name"), "route"), Path: option(d.Args, "path"), Domain: option(d.Args, "domain"),
 		SameSite: strings.ToLower(option(d.Args, "samesite")), Secure: slices.Contains(d.Args, "secure"),
 	}
-	s.Sticky.For, _ = duration(option(d.Args, "expires"))
+	s.Sticky.For = draft.Duration(option(d.Args, "expires"))
 	switch {
 	case len(d.Args) > 1 && d.Args[0] == "cookie":
 		s.Sticky.Cookie = d.Args[1]
@@ -125,7 +125,7 @@ func (m *migration) sticky(d *crossplane.Directive, s *conf.Service, e *element)
 }
 
 // mirrors carries over the services that get copies of a request.
-func (m *migration) mirrors(r *request, e *element) {
+func (m *migration) mirrors(r *request, e *draft.Route) {
 	for _, d := range r.scope.all("mirror") {
 		l := find(r.server.locations, strings.Join(d.Args, ""))
 		if m.use(d); isOff(d) {
@@ -136,7 +136,7 @@ func (m *migration) mirrors(r *request, e *element) {
 			m.lose(e, d, reasons["mirror"])
 			continue
 		}
-		copied, to := *r, &element{Value: conf.Route{Path: r.route.Path}}
+		copied, to := *r, &draft.Route{Value: conf.Route{Path: r.route.Path}}
 		copied.at, copied.scope, copied.path, copied.query, copied.partial = l, l.scope, d.Args[0], nil, nil
 		for _, set := range l.scope.own("set") {
 			copied = m.set(copied, set)
@@ -159,12 +159,9 @@ func (m *migration) mirrors(r *request, e *element) {
 
 // ejection carries over after how many errors an upstream is left out.
 func (m *migration) ejection(d *crossplane.Directive, s *conf.Service) {
-	errors, _ := strconv.Atoi(option(d.Args, "max_fails"))
-	if errors == 0 {
-		return
+	if errors, _ := strconv.Atoi(option(d.Args, "max_fails")); errors != 0 {
+		s.Eject = &conf.Eject{Errors: errors, For: draft.Duration(option(d.Args, "fail_timeout"))}
 	}
-	s.Eject = &conf.Eject{Errors: errors}
-	s.Eject.For, _ = duration(option(d.Args, "fail_timeout"))
 }
 
 // health carries over the active checks of nginx Plus.
@@ -172,7 +169,7 @@ func (m *migration) health(s *scope, service *conf.Service) {
 	for _, d := range s.own("health_check") {
 		m.use(d)
 		h := &conf.Health{Path: cmp.Or(option(d.Args, "uri"), "/")}
-		h.Interval, _ = duration(option(d.Args, "interval"))
+		h.Interval = draft.Duration(option(d.Args, "interval"))
 		h.Unhealthy, _ = strconv.Atoi(option(d.Args, "fails"))
 		h.Healthy, _ = strconv.Atoi(option(d.Args, "passes"))
 		service.Health = h

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/conf"
 	"sluice/conf/draft"
 )
 
@@ -23,7 +24,7 @@ var own = regexp.MustCompile(`(?im)^(?:\[+)?(?:http|tcp|udp|tls|entryPoints|cert
 
 // read returns the configuration in a file, or in the files of a folder and of those in it.
 func read(path string) (root draft.Value, remarks []draft.Remark, err error) {
-	if !draft.IsFolder(path) {
+	if !conf.IsFolder(path) {
 		return readFile(path)
 	}
 	var parts []draft.Value

@@ -16,7 +16,7 @@ import (
 // chain carries over the middlewares of a router to its routes and their service.
 type chain struct {
 	*migration
-	element   *element
+	element   *draft.Route
 	upgrades  bool // redirects to HTTPS
 	changes   []conversion
 	stripped  string   // the expression of the last stripPrefixRegex

@@ -77,7 +77,7 @@ func (p *point) site() bool {
 
 // reach returns the entry points on which a router answers with TLS and without. The routes of sluice answer on every
 // listener, so a router that only answers on another port than those of the web is a comment.
-func (m *migration) reach(r draft.Value, e *element) (secure, plain []*point) {
+func (m *migration) reach(r draft.Value, e *draft.Route) (secure, plain []*point) {
 	var points []*point
 	for _, name := range r.Get("entryPoints").Texts() {
 		points = append(points, m.points[strings.ToLower(name)])
@@ -187,7 +187,7 @@ func (m *migration) certificates() (list []conf.Certificate) {
 
 // certificate carries over that a router asks clients for certificates. The listener makes a credential of them, which
 // its routes require.
-func (m *migration) certificate(r draft.Value, points []*point, e *element) {
+func (m *migration) certificate(r draft.Value, points []*point, e *draft.Route) {
 	named := r.Get("tls").Get("options")
 	for _, p := range points {
 		if !named.Exists() {

@@ -159,12 +159,4 @@ func (m *migration) balancer(v draft.Value, s *conf.Service) (list []conf.Upstre
 	return list
 }
 
-// duration reads a time such as 10s. A number without a unit is in seconds.
-func duration(v draft.Value) conf.Duration {
-	text := v.Text()
-	if strings.Trim(text, "0123456789") == "" && text != "" {
-		text += "s"
-	}
-	d, _ := conf.ParseDuration(text) // 0 is the default
-	return d
-}
+func duration(v draft.Value) conf.Duration { return draft.Duration(v.Text()) }

@@ -21,14 +21,11 @@ type migration struct {
 	main   []*point             // those whose routers are carried over
 	order  map[draft.Source]int // of the routers in the files
 	// The routes that answer with TLS and without, in order of priority.
-	secure, plain []*element
+	secure, plain []*draft.Route
 	client        *conf.ClientTLS // the certificates that clients must show
 	// resolver is the name of Traefik's settings by which it obtains certificates, "" without any.
 	resolver string
 }
-
-// element is a route in the making.
-type element = draft.Route
 
 // Read returns a draft for the routers in a file, or in the files of a folder.
 func Read(path string) (*draft.Draft, error) {
@@ -84,7 +81,7 @@ var reasons = map[string]string{
 // router carries over a router as one or more routes.
 func (m *migration) router(r draft.Value) {
 	defer r.Done()
-	e := element{From: r.Source(), Order: m.order[r.Source()],
+	e := draft.Route{From: r.Source(), Order: m.order[r.Source()],
 		Heading: "router " + r.Key() + ", " + r.Source().String(), Value: conf.Route{Auth: "none"}}
 	name := r.Get("service").Text()
 	secure, plain := m.reach(r, &e)
@@ -147,8 +144,8 @@ func (m *migration) router(r draft.Value) {
 const elsewhere = " (import the folder with all files of Traefik)"
 
 // add returns the routes for conditions that hold together.
-func (m *migration) add(e element, conditions []matcher, rule draft.Value, services []part,
-	c *chain) (routes []*element) {
+func (m *migration) add(e draft.Route, conditions []matcher, rule draft.Value, services []part,
+	c *chain) (routes []*draft.Route) {
 	where := match{hosts: []string{""}, paths: []string{"/*"}}
 	for _, condition := range conditions {
 		if why := where.apply(condition, &e.Value); why != "" {
@@ -180,7 +177,7 @@ func (m *migration) add(e element, conditions []matcher, rule draft.Value, servi
 }
 
 // answer says where the requests of a route go.
-func (m *migration) answer(e *element, services []part, c *chain) {
+func (m *migration) answer(e *draft.Route, services []part, c *chain) {
 	to, ok := c.redirect(e.Value.Hosts.First(), e.Value.Path)
 	if !ok {
 		e.Incomplete = true
