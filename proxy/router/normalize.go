@@ -56,6 +56,15 @@ var classes = func() (t [256]byteClass) {
 
 func isControl(c byte) bool { return c < 0x20 || c == 0x7f }
 
+// escapeAt decodes the two digits after the % at i. ok is false if there are none.
+func escapeAt(text string, i int) (c byte, ok bool) {
+	if i+2 >= len(text) {
+		return 0, false
+	}
+	hi, lo := hexdigit.Value(text[i+1]), hexdigit.Value(text[i+2])
+	return hi<<4 | lo, hi <= 15 && lo <= 15
+}
+
 // Normalize returns the one form of a request's escaped path by which routes and rules are chosen
 // (RFC 3986 §6.2.2). It decodes unreserved characters,
 // writes other escapes with upper-case digits, encodes bytes that do not belong in a path, resolves dot segments
@@ -95,14 +104,11 @@ func isNormal(path string) bool {
 				}
 			}
 		case percentByte:
-			if i+2 >= len(path) {
+			c, ok := escapeAt(path, i)
+			if !ok || path[i+1] >= 'a' || path[i+2] >= 'a' {
 				return false
 			}
-			hi, lo := hexdigit.Value(path[i+1]), hexdigit.Value(path[i+2])
-			if hi > 15 || lo > 15 || path[i+1] >= 'a' || path[i+2] >= 'a' {
-				return false
-			}
-			switch classes[hi<<4|lo] {
+			switch classes[c] {
 			case unreserved, controlByte, backslash, slashByte:
 				return false
 			}
@@ -168,14 +174,10 @@ func appendSegment(out []byte, raw string) (_ []byte, slash bool, err error) {
 	for i := 0; i < len(raw); i++ {
 		c, escaped := raw[i], raw[i] == '%'
 		if escaped {
-			if i+2 >= len(raw) {
+			var ok bool
+			if c, ok = escapeAt(raw, i); !ok {
 				return nil, false, ErrMalformedEscape
 			}
-			hi, lo := hexdigit.Value(raw[i+1]), hexdigit.Value(raw[i+2])
-			if hi > 15 || lo > 15 {
-				return nil, false, ErrMalformedEscape
-			}
-			c = hi<<4 | lo
 			i += 2
 		}
 		class := classes[c]
@@ -259,14 +261,9 @@ func decodeSegment(segment string, buf *[conf.MaxSegment]byte) (decoded []byte, 
 	for i := 0; i < len(segment); i++ {
 		c := segment[i]
 		if c == '%' {
-			if i+2 >= len(segment) {
+			if c, ok = escapeAt(segment, i); !ok {
 				return nil, false
 			}
-			hi, lo := hexdigit.Value(segment[i+1]), hexdigit.Value(segment[i+2])
-			if hi > 15 || lo > 15 {
-				return nil, false
-			}
-			c = hi<<4 | lo
 			i += 2
 		}
 		if n == len(buf) {

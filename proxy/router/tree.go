@@ -118,12 +118,7 @@ func (l *leaf) compile() {
 
 // serving returns the routes that serve a method, best first.
 func (l *leaf) serving(method string) []*route {
-	var routes []*route
-	for _, rt := range l.routes {
-		if rt.methodRank(method) > 0 {
-			routes = append(routes, rt)
-		}
-	}
+	routes := slices.DeleteFunc(slices.Clone(l.routes), func(rt *route) bool { return rt.methodRank(method) == 0 })
 	slices.SortFunc(routes, func(a, b *route) int { return a.compare(b, method) })
 	return routes
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"sluice/conf"
-	"sluice/internal/hexdigit"
 )
 
 // Spelling says how a path, as a client wrote it, differs from its normal form.
@@ -75,7 +74,7 @@ func isOdd(c rune) bool { return c == '\\' || c >= 0x80 }
 // escapesUnreserved reports whether a well-formed segment has an escape that normalisation decodes.
 func escapesUnreserved(segment string) bool {
 	for i := range len(segment) - 2 {
-		if segment[i] == '%' && classes[hexdigit.Value(segment[i+1])<<4|hexdigit.Value(segment[i+2])] == unreserved {
+		if c, _ := escapeAt(segment, i); segment[i] == '%' && classes[c] == unreserved {
 			return true
 		}
 	}
