@@ -80,8 +80,8 @@ func (d *decoder) list(n *yaml.Node, v reflect.Value, path string, f field) bool
 			add(d.part(item, "", e.fromFile))
 		}
 	}
-	if t == hostsType && v.Len() == 0 {
-		d.at(d.pos(n), path, "the list is empty", "name a host, or remove the key for any host")
+	if f.empty != "" && v.Len() == 0 {
+		d.at(d.pos(n), path, "the list is empty", f.empty)
 	}
 	return true
 }

@@ -12,10 +12,11 @@ package conf
 // description says so, and check and serve warn when it is used. `min` and `max` bound a number, a duration or
 // a size. `lines:"true"` lets a text have several lines. `file:"true"` marks names of files: see [fileFinder].
 // `short:"true"` is the key that a plain text stands for, in place of a mapping. `default` is written as in a file, and
-// `why` is its reason; the description ends with it, unless it has its own "Default:" or "Absent:".
+// `why` is its reason; the description ends with it, unless it has its own "Default:" or "Absent:". `empty` refuses a
+// list without items, and is the hint.
 type Document struct {
 	Node      Node               `yaml:"node" doc:"This process: its name, its data, and how it stops."`
-	Listeners []Listener         `yaml:"listeners" doc:"The addresses that accept client traffic. Absent: one plain listener on :8080." default:"[{address: \":8080\"}]" why:"a first try needs no privileged port and no certificate"`
+	Listeners []Listener         `yaml:"listeners" empty:"add one, such as {address: \":8080\"}" doc:"The addresses that accept client traffic. Absent: one plain listener on :8080." default:"[{address: \":8080\"}]" why:"a first try needs no privileged port and no certificate"`
 	Admin     Admin              `yaml:"admin" doc:"The private listener: metrics, health checks and control."`
 	Store     *Store             `yaml:"store" doc:"The database of tenants, keys and policies. Absent: SQLite in node.data_dir; with a cluster, none."`
 	Redis     *Redis             `yaml:"redis" doc:"The authority that makes quotas exact across nodes."`
@@ -183,7 +184,7 @@ type Issuer struct {
 	Issuer           string    `yaml:"issuer" need:"true" doc:"Exact value of the iss claim, including the final slash of Auth0's. {tenantid} in an issuer of Entra ID stands for every organization."`
 	Audience         string    `yaml:"audience" need:"true" doc:"Value that must be in the aud claim, or, in a token without aud such as those of Cognito, in client_id or azp."`
 	JWKSURL          string    `yaml:"jwks_url" doc:"URL of the keys: https, http or file:///… Absent: the one in the issuer's .well-known/openid-configuration, or else its .well-known/jwks.json."`
-	Algorithms       []string  `yaml:"algorithms" doc:"Accepted signature algorithms." default:"[RS256, ES256, EdDSA]" why:"what identity providers sign with; add others only when you know why"`
+	Algorithms       []string  `yaml:"algorithms" empty:"remove the key for RS256, ES256 and EdDSA" doc:"Accepted signature algorithms." default:"[RS256, ES256, EdDSA]" why:"what identity providers sign with; add others only when you know why"`
 	TenantClaim      string    `yaml:"tenant_claim" doc:"Claim with the tenant. It is first looked up as a literal name, then as a dotted path, in which * is the only member of an object." default:"org_id" why:"where Auth0 puts the organization"`
 	TierClaim        string    `yaml:"tier_claim" doc:"Claim with the tier. Absent: the default tier."`
 	PermissionsClaim OneOrMore `yaml:"permissions_claim" doc:"Claim with the permissions, a list or a space-separated text. The permissions of several claims, such as [scp, roles], are combined." default:"permissions" why:"where Auth0 puts the permissions"`

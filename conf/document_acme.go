@@ -38,7 +38,7 @@ type ACMELimit struct {
 // ACMEDNS says how TXT records are set. It has one of RFC2136, Command and Webhook.
 type ACMEDNS struct {
 	RFC2136    *DNSUpdate  `yaml:"rfc2136" doc:"Send dynamic updates to a name server, such as BIND, Knot or PowerDNS."`
-	Command    []string    `yaml:"command" doc:"Run a program with these arguments and three more: present or cleanup, the record's name, and its value."`
+	Command    []string    `yaml:"command" empty:"write it as [/usr/local/bin/set-txt]" doc:"Run a program with these arguments and three more: present or cleanup, the record's name, and its value."`
 	Webhook    *DNSWebhook `yaml:"webhook" doc:"Send the record to URL/present and URL/cleanup."`
 	Wait       Duration    `yaml:"wait" min:"1s" max:"1h" doc:"Longest wait until the name servers have the record." default:"2m" why:"most providers publish a record within a minute"`
 	Always     bool        `yaml:"always" doc:"Use the DNS challenge for all names in domains, not only for wildcards. The authority then need not reach the gateway."`

@@ -11,7 +11,7 @@ type Login struct {
 	Issuer           string            `yaml:"issuer" need:"true" doc:"The OpenID Connect provider, as in auth.issuers. If it is listed there, its settings hold here, too."`
 	ClientID         string            `yaml:"client_id" need:"true" doc:"Id of the application at the provider, which must know https://HOST/oauth2/callback as a redirect (callback) URL."`
 	ClientSecret     Secret            `yaml:"client_secret" doc:"Secret of the application. Absent: it is a public client, which the provider verifies by PKCE alone."`
-	Routes           OneOrMore         `yaml:"routes" doc:"Names or paths of the routes that accept a session. Absent: all that no other application names."`
+	Routes           OneOrMore         `yaml:"routes" empty:"remove the key for all routes" doc:"Names or paths of the routes that accept a session. Absent: all that no other application names."`
 	Audience         string            `yaml:"audience" doc:"The API that access tokens must be for; tenant, tier and permissions then come from the access token. Absent: the first audience of the issuer in auth.issuers. Without any, they come from the ID token."`
 	Scopes           OneOrMore         `yaml:"scopes" doc:"Scopes to ask for in addition to openid. Absent: profile and email, and offline_access where the provider needs it for refresh tokens."`
 	Parameters       map[string]string `yaml:"parameters" doc:"Further parameters of every log-in at the provider, such as organization, connection or prompt."`

@@ -2,7 +2,7 @@ package conf
 
 // Redis is the authority that has the allocation tables of quotas.
 type Redis struct {
-	Addresses        []string  `yaml:"addresses" need:"true" doc:"host:port of a single server, of the sentinels, or of the cluster's nodes."`
+	Addresses        []string  `yaml:"addresses" need:"true" empty:"add one, such as \"127.0.0.1:6379\"" doc:"host:port of a single server, of the sentinels, or of the cluster's nodes."`
 	Master           string    `yaml:"master" doc:"Name of the primary, when the addresses are sentinels."`
 	Cluster          bool      `yaml:"cluster" doc:"The addresses are nodes of a Redis Cluster, or its configuration endpoint."`
 	Username         string    `yaml:"username" doc:"ACL user."`

@@ -47,7 +47,7 @@ type Limits struct {
 
 // Service is a named group of upstreams that can serve the same requests.
 type Service struct {
-	Upstreams []Upstream      `yaml:"upstreams" need:"true" doc:"Base URLs."`
+	Upstreams []Upstream      `yaml:"upstreams" need:"true" empty:"add one, such as \"http://127.0.0.1:8000\"" doc:"Base URLs."`
 	Protocol  string          `yaml:"protocol" enum:"auto|h2c" doc:"auto: HTTP/1.1, or what TLS negotiates; h2c: HTTP/2 without TLS, for gRPC." default:"auto" why:"nearly every service supports it"`
 	Balance   string          `yaml:"balance" enum:"round_robin|least_request|two_choices|hash" doc:"How an upstream is chosen. hash keeps requests with the same hash_on at one upstream." default:"least_request" why:"a slow upstream gets fewer requests automatically"`
 	HashOn    OneOrMore       `yaml:"hash_on" doc:"What balance: hash looks at: tenant, subject, address, host, path, uri (path and query), header:NAME, cookie:NAME or query:NAME. Of a list, the first that the request has counts; without any, the client's address. Absent: tenant."`
@@ -149,7 +149,7 @@ type OpenAPI struct {
 type Route struct {
 	Name       string            `yaml:"name" doc:"Name in logs and metrics. Default: its methods, host and path."`
 	Path       string            `yaml:"path" need:"true" doc:"/exact, /prefix/*, or with {segments}: /orgs/{org}/items/*."`
-	Hosts      Hosts             `yaml:"host" doc:"Host name, *.example.com for every name below, or a list of them. Absent: any."`
+	Hosts      Hosts             `yaml:"host" empty:"name a host, or remove the key for any host" doc:"Host name, *.example.com for every name below, or a list of them. Absent: any."`
 	Methods    []string          `yaml:"methods" doc:"Methods. Absent: any."`
 	Headers    map[string]string `yaml:"headers" doc:"Headers that must have these values; * means any value."`
 	Tenants    []string          `yaml:"tenants" doc:"Only for these tenants. Needs auth required or optional."`

@@ -24,6 +24,7 @@ type field struct {
 	lines bool // a text that may have several lines
 	file  bool // the name of a file
 	soon  string
+	empty string // the hint for a list without items; "": it may have none
 	min   string
 	max   string
 	index []int
@@ -65,7 +66,8 @@ func fieldsOf(t reflect.Type) []field {
 		f := field{
 			owner: t.Name(), key: key, index: sf.Index, typ: sf.Type,
 			doc: tag("doc"), or: tag("or"), soon: tag("soon"), min: tag("min"), max: tag("max"), why: tag("why"),
-			need: tag("need") != "", short: tag("short") != "", lines: tag("lines") != "", file: tag("file") != "",
+			empty: tag("empty"),
+			need:  tag("need") != "", short: tag("short") != "", lines: tag("lines") != "", file: tag("file") != "",
 		}
 		if words := tag("enum"); words != "" {
 			f.enum = strings.Split(words, "|")

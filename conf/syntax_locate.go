@@ -47,7 +47,8 @@ func locateSyntax(file string, data []byte, err error) (Position, string, string
 	if len(data) > maxLocateBytes {
 		return Position{file, 1, 1}, "this is not YAML: " + message, syntaxHint(message)
 	}
-	line := l.sameFault()
+	// The line, from 0, at the end of the shortest prefix of lines with the error.
+	line := max(sort.Search(len(l.lines), func(n int) bool { return l.same(l.prefix(n, 0)) })-1, 0)
 	var column int
 	if foundWhileReading.MatchString(message) {
 		column = l.firstFault(line)
@@ -121,12 +122,6 @@ func (l *locator) good(text []byte) bool { return l.parse(text) == nil }
 func (l *locator) same(text []byte) bool {
 	err := l.parse(text)
 	return err != nil && err.Error() == l.err.Error()
-}
-
-// sameFault returns the line, from 0, at the end of the shortest prefix of lines with the error.
-func (l *locator) sameFault() int {
-	n := sort.Search(len(l.lines), func(n int) bool { return l.same(l.prefix(n, 0)) })
-	return max(n-1, 0)
 }
 
 // firstFault returns the column in line at which the error appears.

@@ -60,11 +60,8 @@ func (v *validator) acmeDNS(path string, d *ACMEDNS) {
 			ways++
 		}
 	}
-	switch at := path + ".command"; {
-	case ways != 1:
+	if ways != 1 {
 		v.errorf(path, "write one of rfc2136, command and webhook", "has %d ways to set records", ways)
-	case d.RFC2136 == nil && d.Webhook == nil && len(d.Command) == 0 && v.given(at) && !v.broken(at):
-		v.errorf(at, "write it as [/usr/local/bin/set-txt]", "there is no program")
 	}
 	if u := d.RFC2136; u != nil {
 		if _, err := base64.StdEncoding.DecodeString(u.Key.Reveal()); err != nil {

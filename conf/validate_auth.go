@@ -62,9 +62,6 @@ func (v *validator) issuer(path string, is *Issuer) {
 	if keys != nil && keys.Scheme == "http" && !loopback(keys.Hostname()) {
 		v.warnf(path+".jwks_url", "use https", "keys fetched without TLS can be replaced on the way")
 	}
-	if v.given(path+".algorithms") && len(is.Algorithms) == 0 {
-		v.errorf(path+".algorithms", "remove the key for RS256, ES256 and EdDSA", "no algorithm is accepted")
-	}
 	for at, name := range v.texts(path+".algorithms", is.Algorithms) {
 		v.algorithm(at, name)
 	}

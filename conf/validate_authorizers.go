@@ -9,8 +9,7 @@ import (
 func (v *validator) authorizers() {
 	names, services := sortedKeys(v.doc.Authorizers), sortedKeys(v.doc.Services)
 	used, verified := map[string]bool{}, map[string]bool{}
-	for i, rt := range v.doc.Routes {
-		v.reference(indexPath("routes", i)+".authorizer", rt.Authorizer, "authorizer", names)
+	for _, rt := range v.doc.Routes {
 		used[rt.Authorizer] = true
 		verified[rt.Authorizer] = verified[rt.Authorizer] || rt.Auth != "none"
 	}

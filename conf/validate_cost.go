@@ -9,7 +9,7 @@ import (
 	"sluice/internal/decimal"
 )
 
-// costs checks the costs of a route, and the budgets of its limit.
+// costs checks the costs of a route, and the window and the budgets of its limit.
 func (v *validator) costs(path string, rt *Route, tiers []string) {
 	if v.cost(path+".cost", &rt.Cost, rt) {
 		v.quotaUnit(path+".cost", rt)
@@ -18,6 +18,7 @@ func (v *validator) costs(path string, rt *Route, tiers []string) {
 	if path += ".limit"; l == nil || v.broken(path) {
 		return
 	}
+	v.period(path, &l.Limit)
 	if l.Cost != nil && v.cost(path+".cost", l.Cost, rt) && rt.Cost.From != "" {
 		v.errorf(path+".cost.from", "remove one of them; a number may stand in its place",
 			"the route's cost comes from the answer already")

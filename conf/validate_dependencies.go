@@ -91,8 +91,6 @@ func (v *validator) redis() {
 	}
 	v.dialAddresses("redis.addresses", r.Addresses)
 	switch {
-	case len(r.Addresses) == 0:
-		v.errorf("redis.addresses", `add one, such as "127.0.0.1:6379"`, "there is no address")
 	case r.Master != "" && r.Cluster:
 		v.errorf("redis.master", "remove master for a Redis Cluster, or cluster for sentinels",
 			"sentinels and a Redis Cluster are two different things")

@@ -21,11 +21,6 @@ func (v *validator) limits() {
 	}
 	v.limit("limits.anonymous", l.Anonymous)
 	v.limit("limits.address", l.Address)
-	for i := range v.doc.Routes {
-		if l := v.doc.Routes[i].Limit; l != nil {
-			v.period(indexPath("routes", i)+".limit", &l.Limit)
-		}
-	}
 	if v.given("tiers") && !v.given("limits.default_tier") {
 		// The default tier is standard. Without a tier of that name, the file must choose one.
 		if _, ok := v.doc.Tiers[l.DefaultTier]; !ok && !v.broken("tiers") && !v.broken("limits.default_tier") {

@@ -14,9 +14,6 @@ type binding struct {
 }
 
 func (v *validator) listeners() {
-	if v.given("listeners") && len(v.doc.Listeners) == 0 {
-		v.errorf("listeners", `add one, such as {address: ":8080"}`, "there is no listener")
-	}
 	for i := range v.doc.Listeners {
 		l := &v.doc.Listeners[i]
 		path := indexPath("listeners", i)

@@ -62,9 +62,6 @@ func (v *validator) login(path string, l *Login) {
 	for i, name := range l.Routes {
 		v.routeReference(indexPath(path+".routes", i), name)
 	}
-	if v.given(path+".routes") && len(l.Routes) == 0 {
-		v.errorf(path+".routes", "remove the key for all routes", "the list is empty")
-	}
 	if !loginPath().MatchString(l.Path) {
 		v.invalid(path+".path", l.Path, "is not a plain path", "write it as /oauth2, without a slash at the end")
 	}

@@ -8,11 +8,12 @@ import (
 )
 
 func (v *validator) routes() {
-	services, tiers := sortedKeys(v.doc.Services), sortedKeys(v.doc.Tiers)
+	services, tiers, authorizers := sortedKeys(v.doc.Services), sortedKeys(v.doc.Tiers), sortedKeys(v.doc.Authorizers)
 	for i := range v.doc.Routes {
 		rt := &v.doc.Routes[i]
 		path := indexPath("routes", i)
 		v.reference(path+".service", rt.Service, "service", services)
+		v.reference(path+".authorizer", rt.Authorizer, "authorizer", authorizers)
 		for at, tenant := range members(path+".service_for.tenants", rt.ServiceFor.Tenants) {
 			v.reference(at, rt.ServiceFor.Tenants[tenant], "service", services)
 		}

@@ -57,9 +57,6 @@ func (v *validator) usedServices() map[string]bool {
 
 func (v *validator) upstreams(path string, s *Service) {
 	list := path + ".upstreams"
-	if len(s.Upstreams) == 0 && v.given(list) {
-		v.errorf(list, `add one, such as "http://127.0.0.1:8000"`, "there is no upstream")
-	}
 	seen := map[string]int{}
 	anyTLS := false
 	for i, up := range s.Upstreams {
