@@ -1,0 +1,132 @@
+package rawsock
+
+import (
+	"runtime"
+	"sync"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	// maxBatch bounds how many writes one waits for, and the age of the look at an idle socket.
+	maxBatch = 16
+	// A batch of fewer than minBatch writes shows that the processor is not busy. Its next directWrites do not wait.
+	minBatch     = 3
+	directWrites = 32
+	// maxBatchedBytes is the size above which a write costs much more than waking its receiver.
+	maxBatchedBytes = 16 << 10
+)
+
+// Sender makes the writes to one socket. While its processor is busy, a write waits until the goroutines that are
+// ready have run, and is then made together with theirs, as in one turn of an event loop. So a receiver is woken once
+// for many messages, and one system call looks at all idle sockets. docs/performance.md has the gain.
+//
+// The zero value is ready to use. One goroutine at a time uses a Sender.
+type Sender struct {
+	fd    uintptr
+	later func(silent bool) // nil: the batch writes data
+	sent  sync.WaitGroup
+
+	data []byte
+	n    int
+	err  error
+}
+
+// Send is like the function [Send], and may wait for a batch.
+func (s *Sender) Send(fd uintptr, p []byte) (int, error) {
+	if len(p) > maxBatchedBytes {
+		return Send(fd, p)
+	}
+	s.fd, s.later, s.data = fd, nil, p
+	if !s.join() {
+		s.n, s.err = Send(fd, p)
+	}
+	s.Wait()
+	s.data = nil
+	return s.n, s.err
+}
+
+// Later has a batch call send, so that the caller can go straight on to wait for an answer. It returns false if there
+// is no batch, and the caller has to write itself.
+//
+// send runs in any goroutine and must not block. fd may have been closed by then, so send must obtain it again. silent
+// says that a moment ago, and after the call of Later, the socket was open and had nothing to read.
+func (s *Sender) Later(fd uintptr, send func(silent bool)) bool {
+	s.fd, s.later = fd, send
+	return s.join()
+}
+
+// Wait returns when the function that Later has accepted has returned.
+func (s *Sender) Wait() { s.sent.Wait() }
+
+// batch has the writes that wait on one processor.
+type batch struct {
+	mu      sync.Mutex // guards the following; another processor takes it only if the first writer has moved there
+	waiting [maxBatch]*Sender
+	n       int
+	direct  int  // how many more writes do not wait
+	wasFull bool // the previous batch was, so this one may only be its rest
+}
+
+// batches gives each processor its own batch, because a pool returns an item to the processor that stored it.
+var batches = sync.Pool{New: func() any { return new(batch) }}
+
+// join adds s to its processor's batch, unless that is not busy. The writer that fills a batch sends it. Otherwise the
+// first one does, after the others have had their turn.
+func (s *Sender) join() bool {
+	b := batches.Get().(*batch)
+	batches.Put(b)
+	b.mu.Lock()
+	if b.direct > 0 {
+		b.direct--
+		b.mu.Unlock()
+		return false
+	}
+	s.sent.Add(1)
+	b.waiting[b.n] = s
+	b.n++
+	due := b.n == maxBatch
+	if b.n == 1 {
+		b.mu.Unlock()
+		runtime.Gosched()
+		b.mu.Lock()
+		due = b.waiting[0] == s
+	}
+	if !due {
+		b.mu.Unlock()
+		return true
+	}
+	waiting, n := b.waiting, b.n
+	b.waiting, b.n = [maxBatch]*Sender{}, 0
+	if n < minBatch && !b.wasFull {
+		b.direct = directWrites
+	}
+	b.wasFull = n == maxBatch
+	b.mu.Unlock()
+	sendAll(waiting[:n])
+	return true
+}
+
+// sendAll makes the writes of a batch.
+func sendAll(waiting []*Sender) {
+	var polls [maxBatch]unix.PollFd
+	looks := 0
+	for i, s := range waiting {
+		polls[i].Fd = -1 // is ignored
+		if s.later != nil {
+			polls[i], looks = unix.PollFd{Fd: int32(s.fd), Events: unix.POLLIN}, i+1
+		}
+	}
+	var err error
+	for again := looks > 0; again; again = err == unix.EINTR {
+		_, err = unix.Poll(polls[:looks], 0)
+	}
+	for i, s := range waiting {
+		if s.later != nil {
+			s.later(err == nil && polls[i].Revents == 0)
+		} else {
+			s.n, s.err = Send(s.fd, s.data)
+		}
+		s.sent.Done()
+	}
+}
