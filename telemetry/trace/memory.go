@@ -2,16 +2,18 @@ package trace
 
 import (
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"sluice/internal/fields"
 	"sluice/telemetry"
 )
 
-// Memory holds 4,096 requests in about 6 MiB.
+// Memory holds 4,096 requests in about 2 MiB.
 const (
 	shards = 64
 	slots  = 64
@@ -33,31 +35,30 @@ type Memory struct{ shards [shards]shard }
 type shard struct {
 	nextFree atomic.Int64 // from when a successful request may use the next slot, in Unix nanoseconds
 	mu       sync.Mutex
-	next     int          // guarded by mu
-	requests [slots]*slot // guarded by mu; allocated as needed
-	_        [64]byte     // keeps the next shard's lock on another cache line
+	next     int      // guarded by mu
+	requests []slot   // guarded by mu; grows to slots
+	packer   packer   // guarded by mu
+	_        [64]byte // keeps the next shard's lock on another cache line
 }
 
-// slot is one request. The client's texts are stored one after another in text.
+// slot is one request.
 type slot struct {
-	record telemetry.Record
-	ends   [9]int // end of each of clientTexts in text
-	text   []byte
-	trace  Request // without what only spans need
+	time             time.Time
+	traceID          telemetry.TraceID
+	spanID           telemetry.SpanID
+	client, peer     netip.Addr
+	amount, held     float64
+	waf, wafResponse *telemetry.WAFRecord
+	rule             string // may be long, and is shared with the configuration
+	packed           []byte // the rest, see [packer.request]
 }
 
 // NewMemory returns an empty memory.
 func NewMemory() *Memory { return new(Memory) }
 
-// clientTexts returns the fields of a record that may point into the request's buffers.
-func clientTexts(r *telemetry.Record) [9]*string {
-	return [...]*string{
-		&r.RequestID, &r.ServiceID, &r.Method, &r.Host, &r.Path, &r.UserAgent, &r.Tenant, &r.Subject, &r.Error,
-	}
-}
-
 // Add stores a request that has ended, unless it is unremarkable and there are too many. It keeps no
-// reference to r and j. It allocates only until the memory is full, and for findings of the firewall.
+// reference to r and j. Once the memory is full, it allocates only for a request that has findings of the firewall,
+// or a size that does not suit its slot.
 func (m *Memory) Add(r *telemetry.Record, j *Request) {
 	sh := &m.shards[rand.Uint32()%shards]
 	if unremarkable(r, j) {
@@ -68,25 +69,24 @@ func (m *Memory) Add(r *telemetry.Record, j *Request) {
 	}
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	s := sh.requests[sh.next]
-	if s == nil {
-		s = new(slot)
-		sh.requests[sh.next] = s
+	if sh.next == len(sh.requests) {
+		sh.requests = append(slices.Grow(sh.requests, slots-sh.next), slot{})
 	}
+	s := &sh.requests[sh.next]
 	sh.next = (sh.next + 1) % slots
-	s.record, s.text = *r, s.text[:0]
-	s.record.WAF, s.record.WAFResponse = cloneWAF(r.WAF), cloneWAF(r.WAFResponse)
-	for i, field := range clientTexts(&s.record) {
-		text := *field
-		s.text = append(s.text, text[:min(len(text), 2<<10)]...)
-		s.ends[i], *field = len(s.text), ""
+	p := &sh.packer
+	p.out = p.out[:0]
+	p.request(r, j)
+	if room := cap(s.packed); room < len(p.out) || room > len(p.out)+maxText {
+		s.packed = nil // append would double a small buffer, and keep a large one
 	}
-	s.trace = Request{
-		Charges: append(s.trace.Charges[:0], j.Charges...), Tries: append(s.trace.Tries[:0], j.Tries...),
-		ServiceReason: j.ServiceReason, UnknownTier: j.UnknownTier, Queued: j.Queued, Decision: j.Decision,
+	*s = slot{
+		time: r.Time, traceID: r.TraceID, spanID: r.SpanID, client: r.Client, peer: r.Peer, amount: r.Amount,
+		held: r.Held, waf: cloneWAF(r.WAF), wafResponse: cloneWAF(r.WAFResponse), rule: j.Decision.Rule,
+		packed: append(s.packed[:0], p.out...),
 	}
-	if oldest := sh.requests[sh.next]; oldest != nil {
-		sh.nextFree.Store(oldest.record.Time.Add(minRetention).UnixNano())
+	if len(sh.requests) == slots {
+		sh.nextFree.Store(sh.requests[sh.next].time.Add(minRetention).UnixNano())
 	}
 }
 
@@ -114,8 +114,9 @@ func cloneWAF(w *telemetry.WAFRecord) *telemetry.WAFRecord {
 func (m *Memory) Find(id string) (r *telemetry.Record, j *Request, ok bool) {
 	for i := range m.shards {
 		for _, s := range m.shards[i].copies(func(s *slot) bool { return s.has(id) }) {
-			if !ok || !s.record.Time.Before(r.Time) {
-				r, j, ok = &s.record, &s.trace, true
+			if !ok || !s.time.Before(r.Time) {
+				r, j = s.unpack()
+				ok = true
 			}
 		}
 	}
@@ -126,30 +127,39 @@ func (m *Memory) Find(id string) (r *telemetry.Record, j *Request, ok bool) {
 func (m *Memory) Each(f func(*telemetry.Record)) {
 	for i := range m.shards {
 		for _, s := range m.shards[i].copies(func(*slot) bool { return true }) {
-			f(&s.record)
+			r, _ := s.unpack()
+			f(r)
 		}
 	}
 }
 
-// copies returns copies of the wanted requests, with the client's texts in their records.
-func (s *shard) copies(wanted func(*slot) bool) (list []*slot) {
+// copies returns copies of the wanted requests.
+func (s *shard) copies(wanted func(*slot) bool) (list []slot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, one := range s.requests {
-		if one == nil || !wanted(one) {
-			continue
+	for i := range s.requests {
+		if one := &s.requests[i]; wanted(one) {
+			c := *one
+			c.packed = slices.Clone(c.packed)
+			list = append(list, c)
 		}
-		c, begin := &slot{record: one.record, trace: one.trace}, 0
-		c.trace.Charges, c.trace.Tries = slices.Clone(c.trace.Charges), slices.Clone(c.trace.Tries)
-		for i, field := range clientTexts(&c.record) {
-			*field, begin = string(one.text[begin:one.ends[i]]), one.ends[i]
-		}
-		list = append(list, c)
 	}
 	return list
 }
 
-// has reports whether the slot's request has this id.
+func (s *slot) unpack() (*telemetry.Record, *Request) {
+	r := &telemetry.Record{
+		Time: s.time, TraceID: s.traceID, SpanID: s.spanID, Client: s.client, Peer: s.peer, Amount: s.amount,
+		Held: s.held, WAF: s.waf, WAFResponse: s.wafResponse,
+	}
+	j, p := &Request{Decision: Decision{Rule: s.rule}}, packer{in: fields.Of(s.packed), unpacking: true}
+	p.request(r, j)
+	return r, j
+}
+
+// has reports whether the slot's request has this id, as the gateway's or the service's.
 func (s *slot) has(id string) bool {
-	return id != "" && (string(s.text[:s.ends[0]]) == id || string(s.text[s.ends[0]:s.ends[1]]) == id)
+	p := packer{in: fields.Of(s.packed)}
+	own, service := p.nextText(), p.nextText()
+	return id != "" && (string(own) == id || string(service) == id)
 }

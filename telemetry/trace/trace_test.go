@@ -3,6 +3,8 @@ package trace
 import (
 	"encoding/json"
 	"fmt"
+	"net/netip"
+	"reflect"
 	"strings"
 	"sync"
 	"testing"
@@ -54,6 +56,60 @@ func TestMemoryHasTheLastRequestsAndNothingOfTheirBuffers(t *testing.T) {
 	}
 	if _, _, ok := m.Find(fmt.Sprint("later-", 40*shards*slots-1)); !ok {
 		t.Error("the last request is forgotten")
+	}
+}
+
+// fill gives every field of v a value of its own.
+func fill(v reflect.Value, n *int) {
+	switch *n++; {
+	case v.Type() == reflect.TypeFor[time.Time]():
+		v.Set(reflect.ValueOf(time.Unix(int64(*n), 0)))
+	case v.Type() == reflect.TypeFor[netip.Addr]():
+		v.Set(reflect.ValueOf(netip.AddrFrom4([4]byte{10, 0, 0, byte(*n)})))
+	case v.CanInt():
+		v.SetInt(-1000 * int64(*n))
+	case v.CanUint():
+		v.SetUint(uint64(*n))
+	case v.CanFloat():
+		v.SetFloat(float64(*n) / 3)
+	case v.Kind() == reflect.Bool:
+		v.SetBool(true)
+	case v.Kind() == reflect.String:
+		v.SetString(strings.Repeat("x", *n))
+	case v.Kind() == reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		fill(v.Elem(), n)
+	case v.Kind() == reflect.Struct:
+		for _, field := range v.Fields() {
+			fill(field, n)
+		}
+	default:
+		if v.Kind() == reflect.Slice {
+			v.Set(reflect.MakeSlice(v.Type(), 2, 2))
+		}
+		for i := range v.Len() {
+			fill(v.Index(i), n)
+		}
+	}
+}
+
+// A new field of a record or a trace fails here until the memory keeps it.
+func TestMemoryKeepsEveryField(t *testing.T) {
+	var r telemetry.Record
+	var j Request
+	n := 0
+	fill(reflect.ValueOf(&r).Elem(), &n)
+	fill(reflect.ValueOf(&j).Elem(), &n)
+	m := NewMemory()
+	m.Add(&r, &j)
+	j.Scheme, j.SentPath, j.Stages, j.Marks = "", "", nil, nil // only for spans
+	for i := range j.Tries {
+		j.Tries[i].Span, j.Tries[i].Kind = telemetry.SpanID{}, ""
+	}
+	for _, id := range []string{r.RequestID, r.ServiceID} {
+		if got, trace, _ := m.Find(id); !reflect.DeepEqual(got, &r) || !reflect.DeepEqual(trace, &j) {
+			t.Errorf("got\n%+v\n%+v\nwant\n%+v\n%+v", got, trace, r, j)
+		}
 	}
 }
 
