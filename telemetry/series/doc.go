@@ -24,9 +24,8 @@
 //	step      1 s     10 s     1 min    10 min
 //	reaches   1 min   10 min   1 h      24 h
 //
-// A point is added to every level. The current slot of a level is an array; earlier ones are kept in the
-// short form, with 40 to 150 bytes each (700 at most). A new series takes 6 KB, one with traffic all day 20
-// to 60 KB.
+// A point is added to every level. Slots with traffic are kept in the short form, with 40 to 150 bytes each (700 at
+// most). A series with traffic all day takes 20 to 60 KB.
 //
 // # Concurrency
 //

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"sluice/internal/fields"
-	"sluice/internal/must"
 )
 
 // version is the first byte of an encoded store.
@@ -50,11 +49,9 @@ func (s *Store) encodeLocked() []byte {
 		return slices.Index(kinds[:], a.Kind) - slices.Index(kinds[:], b.Kind)
 	})
 	for _, k := range keys {
-		l := s.series[k]
 		b = append(b, byte(k.Kind))
 		b = appendBytes(b, []byte(k.Name))
-		for i := range l {
-			steps := slices.Collect(l[i].steps(i, 0))
+		for _, steps := range s.series[k] {
 			b = binary.AppendUvarint(b, uint64(len(steps)))
 			for _, step := range steps {
 				b = appendBytes(binary.AppendVarint(b, step.Start), step.Point)
@@ -90,9 +87,11 @@ func (s *Store) Restore(encoded []byte) error {
 				if r.Bad() || start <= 0 {
 					return errStore
 				}
-				if err := l[i].restore(i, start, short); err != nil {
+				var p Point
+				if err := p.Add(short); err != nil {
 					return err
 				}
+				l[i].add(i, start, p)
 			}
 		}
 	}
@@ -102,28 +101,5 @@ func (s *Store) Restore(encoded []byte) error {
 	if since > 0 {
 		s.beginLocked(since)
 	}
-	return nil
-}
-
-// restore adds an encoded slot, which may be older than the open one.
-func (r *ring) restore(level int, start int64, short []byte) error {
-	l := levels[level]
-	start -= start % l.step
-	var p Point
-	if err := p.Add(short); err != nil {
-		return err
-	}
-	if start >= r.start {
-		r.add(level, start, &p)
-		return nil
-	}
-	at := r.slot(level, start)
-	switch {
-	case at.Start > start, start <= r.start-l.step*int64(l.slots):
-		return nil // too old for this level
-	case at.Point != nil && at.Start == start:
-		must.Do(p.Add(at.Point))
-	}
-	*at = Step{start, p.Append(nil)}
 	return nil
 }

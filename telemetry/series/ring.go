@@ -1,9 +1,11 @@
 package series
 
 import (
-	"iter"
+	"cmp"
 	"slices"
 	"time"
+
+	"sluice/internal/must"
 )
 
 // levels are the resolutions of a series, finest first: the length of a slot in seconds and the number of
@@ -26,62 +28,52 @@ func levelFor(d time.Duration) int {
 // rings is one series: a ring for each level.
 type rings [len(levels)]ring
 
+// add adds the traffic of the second t. A t before the last one counts as the last.
 func (r *rings) add(t int64, p *Point) {
 	for i := range r {
-		r[i].add(i, t, p)
+		r[i].add(i, max(t, r[i].latest()), *p)
 	}
 }
 
-// ring has the last slots of a level. The current slot is open.
-type ring struct {
-	start  int64 // start of open, in Unix seconds; 0: nothing has been added
-	open   Point
-	closed []Step // a ring buffer, in which empty slots have no point; nil until the first slot is closed
-}
+// ring has the last slots of a level that have traffic, oldest first. Their points are never modified, so they can be
+// shared.
+type ring []Step
 
-func (r *ring) add(level int, t int64, p *Point) {
-	step := levels[level].step
-	if start := t - t%step; start > r.start {
-		r.close(level)
-		r.start = start
+// latest returns the start of the last slot, or 0.
+func (r ring) latest() int64 {
+	if len(r) == 0 {
+		return 0
 	}
-	r.open.Merge(p)
+	return r[len(r)-1].Start
 }
 
-// close moves the open slot to the closed ones, in its short form.
-func (r *ring) close(level int) {
-	if r.start == 0 {
-		return
+// add adds p to the slot with the second t, and drops the slots that are too old for the level.
+func (r *ring) add(level int, t int64, p Point) {
+	l := levels[level]
+	start := t - t%l.step
+	at, found := r.search(start)
+	if found {
+		must.Do(p.Add((*r)[at].Point))
+	} else {
+		*r = slices.Insert(*r, at, Step{Start: start})
 	}
 	var buf [maxShort]byte
-	*r.slot(level, r.start) = Step{r.start, slices.Clone(r.open.Append(buf[:0]))}
-	r.open = Point{}
-}
-
-// slot returns the place of the closed slot that begins at start.
-func (r *ring) slot(level int, start int64) *Step {
-	l := levels[level]
-	if r.closed == nil {
-		r.closed = make([]Step, l.slots)
-	}
-	return &r.closed[int(start/l.step)%l.slots]
+	(*r)[at].Point = slices.Clone(p.Append(buf[:0]))
+	old, _ := r.search(r.latest() - l.step*int64(l.slots-1))
+	*r = slices.Delete(*r, 0, old)
 }
 
 // maxShort is the size of the buffer for a point's short form. A longer form is very unlikely and costs an
 // allocation.
 const maxShort = 1024
 
-// steps yields the slots that end after from, in no order. Their points are never modified, so they can be shared.
-func (r *ring) steps(level int, from int64) iter.Seq[Step] {
-	l := levels[level]
-	return func(yield func(Step) bool) {
-		for _, s := range r.closed {
-			if s.Point != nil && s.Start+l.step > from && s.Start > r.start-l.step*int64(l.slots) && !yield(s) {
-				return
-			}
-		}
-		if r.start != 0 && r.start+l.step > from {
-			yield(Step{r.start, r.open.Append(nil)})
-		}
-	}
+// search returns the index of the first slot that begins at start or later, and whether it begins at start.
+func (r ring) search(start int64) (int, bool) {
+	return slices.BinarySearchFunc(r, start, func(s Step, start int64) int { return cmp.Compare(s.Start, start) })
+}
+
+// since returns the slots that end after from.
+func (r ring) since(level int, from int64) []Step {
+	at, _ := r.search(from - levels[level].step + 1)
+	return r[at:]
 }

@@ -153,7 +153,7 @@ func (s *Store) window(p *Point, k Key, now time.Time, d, skip time.Duration) ti
 	if l := s.series[k]; l != nil {
 		level := levelFor(d)
 		from, until := now.Add(-d).Unix(), now.Add(-skip).Unix()
-		for step := range l[level].steps(level, from) {
+		for _, step := range l[level].since(level, from) {
 			if skip <= 0 || step.Start < until {
 				must.Do(p.Add(step.Point))
 			}
@@ -189,6 +189,5 @@ func (s *Store) History(k Key, now time.Time, d time.Duration) []Step {
 	if l == nil {
 		return nil
 	}
-	steps := l[levelFor(d)].steps(levelFor(d), now.Add(-d).Unix())
-	return slices.SortedFunc(steps, func(a, b Step) int { return cmp.Compare(a.Start, b.Start) })
+	return slices.Clone(l[levelFor(d)].since(levelFor(d), now.Add(-d).Unix()))
 }
