@@ -36,9 +36,12 @@ import (
 // lock. A hit writes only the CLOCK bit, and only when it is clear, so a frequent token is never written.
 // Writers lock one of 64 stripes of sets. They are rare, because each insert follows a signature check.
 //
+// The table begins with one set, and doubles whenever a set is full, up to maxSets. So few tokens take little memory.
+//
 // Only verified tokens are inserted, so a flood of invalid ones evicts nothing.
 type tokenCache struct {
 	capacity int64
+	maxSets  int
 	mac      cipher.AEAD
 	scratch  sync.Pool // of *scratch
 	stripes  atomic.Uint32
@@ -47,8 +50,8 @@ type tokenCache struct {
 	hand  atomic.Uint64 // the set where the next sweep continues
 	locks [64]sync.Mutex
 
-	once sync.Once // allocates sets at the first insert, so that a gateway without tokens needs no memory
-	sets atomic.Pointer[[]cacheSet]
+	growing sync.RWMutex // held by writers for reading, so that sets is not replaced meanwhile
+	sets    atomic.Pointer[[]cacheSet]
 }
 
 const (
@@ -111,7 +114,9 @@ func newTokenCache(capacity int) *tokenCache {
 	if err != nil {
 		panic("BUG: AES refuses 16 bytes: " + err.Error())
 	}
-	c := &tokenCache{capacity: int64(capacity)}
+	// With at least twice as many slots as entries, at most 1 set in 37 overflows (Poisson, mean 3.5).
+	c := &tokenCache{capacity: int64(capacity), maxSets: 1 << bits.Len(uint(max(2*capacity-1, 0)/ways))}
+	c.sets.Store(&[]cacheSet{{}})
 	if c.mac, err = cipher.NewGCM(block); err != nil {
 		panic("BUG: GCM refuses AES: " + err.Error())
 	}
@@ -129,12 +134,9 @@ func (c *tokenCache) hash(s *scratch, token string) {
 
 // lookup returns the entry of a hashed token, or nil. now is in Unix seconds.
 func (c *tokenCache) lookup(sum *[tagSize]byte, now int64) *cacheEntry {
-	sets := c.sets.Load()
-	if sets == nil {
-		return nil
-	}
-	index, tag := cachePosition(*sets, sum)
-	set := &(*sets)[index]
+	sets := *c.sets.Load()
+	index, tag := cachePosition(sets, sum)
+	set := &sets[index]
 	for found := set.matchTag(tag); found != 0; found &= found - 1 {
 		e := set.entries[bits.TrailingZeros64(found)/8].Load()
 		if e == nil || e.sum != *sum {
@@ -169,7 +171,15 @@ func (c *tokenCache) insert(e *cacheEntry, now int64) {
 	if c.capacity == 0 || !e.live(now) {
 		return
 	}
-	c.once.Do(c.allocate)
+	for sets := c.sets.Load(); !c.place(e, now); sets = c.sets.Load() {
+		c.grow(sets)
+	}
+}
+
+// place puts e into its set, unless that is full and the table may still grow.
+func (c *tokenCache) place(e *cacheEntry, now int64) bool {
+	c.growing.RLock()
+	defer c.growing.RUnlock()
 	sets := *c.sets.Load()
 	if c.count.Load() >= c.capacity {
 		c.sweep(sets, now)
@@ -179,10 +189,13 @@ func (c *tokenCache) insert(e *cacheEntry, now int64) {
 	lock.Lock()
 	defer lock.Unlock()
 	i := c.slotLocked(set, e, now)
-	if set.entries[i].Load() == nil {
+	if held := set.entries[i].Load(); held == nil {
 		c.count.Add(1)
+	} else if len(sets) < c.maxSets && held.sum != e.sum && held.live(now) {
+		return false
 	}
 	set.put(i, tag, e)
+	return true
 }
 
 // slotLocked chooses the slot for e: that of its own previous entry, a free one, one with an invalid entry, or
@@ -239,14 +252,23 @@ func (c *tokenCache) sweep(sets []cacheSet, now int64) {
 	}
 }
 
-// allocate makes a table with at least twice as many slots as entries. Then at most 1 set in 37 overflows
-// (Poisson, mean 3.5).
-func (c *tokenCache) allocate() {
-	n := 1
-	for int64(n*ways) < 2*c.capacity {
-		n *= 2
+// grow replaces the table by one of twice the size, unless another writer has replaced it. The entries of a set are
+// divided between two, so each finds its slot there free.
+func (c *tokenCache) grow(old *[]cacheSet) {
+	c.growing.Lock()
+	defer c.growing.Unlock()
+	if c.sets.Load() != old {
+		return
 	}
-	sets := make([]cacheSet, n)
+	sets := make([]cacheSet, 2*len(*old))
+	for n := range *old {
+		for i := range ways {
+			if e := (*old)[n].entries[i].Load(); e != nil {
+				index, tag := cachePosition(sets, &e.sum)
+				sets[index].put(i, tag, e)
+			}
+		}
+	}
 	c.sets.Store(&sets)
 }
 

@@ -207,10 +207,32 @@ func TestTheCache_HoldsAsManyTokensAsItIsFor(t *testing.T) {
 	}
 }
 
+func TestTheCache_GrowsWithItsTokensAndLosesNone(t *testing.T) {
+	const writers, each = 4, 250
+	c := newTokenCache(100_000)
+	key := new(publicKey)
+	var running sync.WaitGroup
+	for w := range writers {
+		running.Go(func() {
+			for i := range each {
+				c.insert(c.entry(fmt.Sprint(w*each+i), key, 1000), 0)
+			}
+		})
+	}
+	running.Wait()
+	for i := range writers * each {
+		if c.find(fmt.Sprint(i), 0) == nil {
+			t.Errorf("token %d is not cached", i)
+		}
+	}
+	if n := len(*c.sets.Load()); n > c.maxSets/4 || c.count.Load() != writers*each {
+		t.Errorf("%d of %d sets hold %d tokens, want few with %d", n, c.maxSets, c.count.Load(), writers*each)
+	}
+}
+
 func TestAFullSetOfUsedTokens_MakesRoomForANewOne(t *testing.T) {
 	c := newTokenCache(3) // one set of seven slots
-	c.once.Do(c.allocate)
-	c.capacity = 100 // the set is full before the cache is
+	c.capacity = 100      // the set is full before the cache is
 	key := new(publicKey)
 	for i := range 20 {
 		name := fmt.Sprint(i)
