@@ -18,10 +18,20 @@ import (
 type automaton struct {
 	class   [256]uint8 // of each byte; bytes that are in no literal have class 0
 	classes int
-	next    []uint16    // state*classes + class → state
-	accept  uint16      // first state that completes a literal
-	outputs [][]literal // the rests of the literals whose beginnings end in a state
-	longest int         // length of the longest beginning, in bytes
+	next    []uint16 // state*classes + class → state
+	accept  uint16   // first state that completes a literal
+	longest int      // length of the longest beginning, in bytes
+
+	// The rests of the literals whose beginnings end in a state. They have no pointers for the garbage collector.
+	first   []int32 // state-accept → its first output; one more ends the last state's
+	outputs []output
+	rests   string
+}
+
+// output is a literal whose text is in rests.
+type output struct {
+	from, to int32
+	mean     uint16
 }
 
 // longText is the length in bytes from which faster methods for long texts pay off.
@@ -84,7 +94,8 @@ func newAutomaton(literals []literal) (*automaton, error) {
 
 	// The trie, then its failure links in order of depth.
 	a.next = make([]uint16, states*a.classes)
-	outputs := make([][]literal, states)
+	outputs := make([][]output, states)
+	var rests []byte
 	made := uint16(1)
 	for i, l := range literals {
 		s := uint16(0)
@@ -95,8 +106,11 @@ func newAutomaton(literals []literal) (*automaton, error) {
 			}
 			s = *to
 		}
-		outputs[s] = append(outputs[s], literal{l.text[lengths[i]:], l.mean})
+		from := len(rests)
+		rests = append(rests, l.text[lengths[i]:]...)
+		outputs[s] = append(outputs[s], output{int32(from), int32(len(rests)), l.mean})
 	}
+	a.rests = string(rests)
 	fail := make([]uint16, states)
 	queue := append(make([]uint16, 0, states+a.classes), a.row(0)...)
 	queue = slices.DeleteFunc(queue, func(s uint16) bool { return s == 0 })
@@ -120,7 +134,7 @@ func newAutomaton(literals []literal) (*automaton, error) {
 func (a *automaton) row(state uint16) []uint16 { return a.next[int(state)*a.classes:][:a.classes] }
 
 // acceptLast swaps states until those with outputs have the highest numbers.
-func (a *automaton) acceptLast(outputs [][]literal) {
+func (a *automaton) acceptLast(outputs [][]output) {
 	number := make([]uint16, len(outputs))
 	for s := range number {
 		number[s] = uint16(s)
@@ -143,7 +157,10 @@ func (a *automaton) acceptLast(outputs [][]literal) {
 	for i, t := range a.next {
 		a.next[i] = number[t]
 	}
-	a.outputs = slices.Clone(outputs[a.accept:])
+	a.outputs, a.first = slices.Concat(outputs...), []int32{0}
+	for i, list := range outputs[a.accept:] {
+		a.first = append(a.first, a.first[i]+int32(len(list)))
+	}
 }
 
 // scan appends the meanings of the literals in s to found, each once. seen has a bit for each meaning. Before the
@@ -183,8 +200,8 @@ func (a *automaton) scan(s string, seen bitSet, found []uint16) []uint16 {
 
 // note appends the meanings of an accepting state to found, if the text goes on as their literals do.
 func (a *automaton) note(state uint16, rest string, seen bitSet, found []uint16) []uint16 {
-	for _, l := range a.outputs[state-a.accept] {
-		if m := l.mean; !seen.has(m) && beginsWith(rest, l.text) {
+	for _, o := range a.outputs[a.first[state-a.accept]:a.first[state-a.accept+1]] {
+		if m := o.mean; !seen.has(m) && beginsWith(rest, a.rests[o.from:o.to]) {
 			seen.add(m)
 			found = append(found, m)
 		}

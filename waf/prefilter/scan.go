@@ -191,7 +191,8 @@ func (s *Scan) matchLinks(c *class, value string) (clear bool) {
 				}
 			}
 		}
-		for _, a := range c.byBytes {
+		for _, j := range c.byBytes {
+			a := &p.byBytes[j]
 			if p.byteOf[a.trigger].meets(&t.present) && s.fulfilled(a, t) && s.test(a.link, t) {
 				match(a.link)
 			}

@@ -128,7 +128,7 @@ type countTarget struct {
 type class struct {
 	id      uint64
 	nodes   []node
-	byBytes []*alternative // of these links
+	byBytes []uint32 // the alternatives of these links, by index in those of the program
 }
 
 // node is one step in the tree of transformations that the links of a class use. The first is the value itself.
@@ -257,7 +257,7 @@ func (c *compiler) class(links []uint16) *class {
 	}
 	for i := range p.byBytes {
 		if _, has := slices.BinarySearch(links, p.byBytes[i].link); has {
-			k.byBytes = append(k.byBytes, &p.byBytes[i])
+			k.byBytes = append(k.byBytes, uint32(i))
 		}
 	}
 	c.classes[string(key)] = k
