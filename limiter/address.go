@@ -26,7 +26,7 @@ const (
 //
 // Each set has a mutex, so two processors wait for each other only when they serve addresses of the same set.
 type addresses struct {
-	sets []atomic.Pointer[addressSet]
+	sets func() []atomic.Pointer[addressSet] // a gateway without limits by address needs no memory for them
 	held atomic.Int64
 
 	// closed is set while the addresses are in another process. None is charged then.
@@ -51,17 +51,20 @@ type address struct {
 }
 
 func newAddresses(limit int) *addresses {
-	return &addresses{sets: make([]atomic.Pointer[addressSet], (limit+addressWays-1)/addressWays)}
+	return &addresses{sets: sync.OnceValue(func() []atomic.Pointer[addressSet] {
+		return make([]atomic.Pointer[addressSet], (limit+addressWays-1)/addressWays)
+	})}
 }
 
 // set returns the set of k; nil when it was not needed before and make is false.
 func (t *addresses) set(k Key, make bool) *addressSet {
-	i, _ := bits.Mul64(k[0], uint64(len(t.sets)))
-	s := t.sets[i].Load()
+	sets := t.sets()
+	i, _ := bits.Mul64(k[0], uint64(len(sets)))
+	s := sets[i].Load()
 	if s == nil && make {
 		s = new(addressSet)
-		if !t.sets[i].CompareAndSwap(nil, s) {
-			s = t.sets[i].Load()
+		if !sets[i].CompareAndSwap(nil, s) {
+			s = sets[i].Load()
 		}
 	}
 	return s

@@ -119,11 +119,11 @@ func (b *bucket) export(now Instant, to *exporter) bool {
 
 // addresses takes every address out of its table.
 func (x *exporter) addresses() {
-	t := x.l.addresses
-	for from := 0; from < len(t.sets) && x.err == nil; from += setsPerChunk {
+	sets := x.l.addresses.sets()
+	for from := 0; from < len(sets) && x.err == nil; from += setsPerChunk {
 		x.chunk(func() {
-			for i := from; i < min(from+setsPerChunk, len(t.sets)); i++ {
-				if s := t.sets[i].Load(); s != nil {
+			for i := from; i < min(from+setsPerChunk, len(sets)); i++ {
+				if s := sets[i].Load(); s != nil {
 					x.addressSet(s)
 				}
 			}
