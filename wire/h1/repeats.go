@@ -14,9 +14,9 @@ const (
 	maxRepeat = 2 << 10
 )
 
-// repeats has the latest long values, in two places for each hash. It holds at most 8 MiB. A value that is found
+// repeats has the latest long values, in four places for each hash. It holds at most 8 MiB. A value that is found
 // writes nothing, so processors share the table without waiting for each other.
-type repeats [2048][2]atomic.Pointer[repeat]
+type repeats [1024][4]atomic.Pointer[repeat]
 
 type repeat struct {
 	hash  uint64
@@ -50,6 +50,7 @@ func repeated(b []byte) string {
 		// The hash comes first, so the time does not tell how much b has in common with another client's secret.
 		if r := places[i].Load(); r == nil {
 			free = i
+			break // places are filled in order
 		} else if r.hash == hash && r.value == string(b) {
 			return r.value
 		}
