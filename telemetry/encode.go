@@ -43,7 +43,7 @@ type encoder struct {
 const numCachedTexts = 256
 
 type cachedText struct {
-	text  string
+	text  []byte
 	limit int
 	line  []byte // the inside of a JSON string
 }
@@ -175,8 +175,8 @@ func (e *encoder) appendCached(b []byte, text string, limit int) []byte {
 	}
 	h := uint(limit) + uint(n)*31 + uint(text[0])*7 + uint(text[n-1])*131 + uint(text[n/2])*17 + uint(text[n/3])*257
 	s := &e.cache[h%numCachedTexts]
-	if s.text != text || s.limit != limit {
-		s.text, s.limit = strings.Clone(text), limit
+	if string(s.text) != text || s.limit != limit {
+		s.text, s.limit = append(s.text[:0], text...), limit
 		s.line = e.appendRedacted(s.line[:0], text, limit)
 	}
 	return append(b, s.line...)

@@ -56,9 +56,9 @@ const (
 	probes     = 8
 )
 
-func newFilter(keys []uint64) filter {
+func newFilter(keys map[uint64]bool) filter {
 	f := make(filter, (len(keys)*bitsPerKey+7)/8+1)
-	for _, h := range keys {
+	for h := range keys {
 		for n := range uint64(probes) {
 			i := f.bit(h, n)
 			f[i/8] |= 1 << (i % 8)

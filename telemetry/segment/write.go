@@ -3,7 +3,6 @@ package segment
 import (
 	"bytes"
 	"io"
-	"maps"
 	"math"
 	"slices"
 
@@ -17,7 +16,7 @@ import (
 func Write(dst io.Writer, src io.Reader) (encodedIndex []byte, err error) {
 	// Use one goroutine and the fastest level: access logs still shrink to a tenth, and requests need the
 	// processor more.
-	z, err := zstd.NewWriter(nil,
+	z, err := zstd.NewWriter(nil, zstd.WithLowerEncoderMem(true),
 		zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(BlockSize))
 	if err != nil {
 		return nil, err
@@ -61,7 +60,7 @@ func (w *writer) block(lines []byte) (err error) {
 			w.keys[key] = true
 		}
 	}
-	k.filter = newFilter(slices.Collect(maps.Keys(w.keys)))
+	k.filter = newFilter(w.keys)
 	// A frame is compressed in pieces, so that requests need not wait for all of it.
 	w.z.ResetContentSize(&w.out, k.rawSize)
 	for piece := range slices.Chunk(lines, 16<<10) {
