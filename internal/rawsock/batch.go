@@ -3,6 +3,7 @@ package rawsock
 import (
 	"runtime"
 	"sync"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -117,16 +118,26 @@ func sendAll(waiting []*Sender) {
 			polls[i], looks = unix.PollFd{Fd: int32(s.fd), Events: unix.POLLIN}, i+1
 		}
 	}
-	var err error
-	for again := looks > 0; again; again = err == unix.EINTR {
-		_, err = unix.Poll(polls[:looks], 0)
-	}
+	looked := looks == 0 || poll(polls[:looks])
 	for i, s := range waiting {
 		if s.later != nil {
-			s.later(err == nil && polls[i].Revents == 0)
+			s.later(looked && polls[i].Revents == 0)
 		} else {
 			s.n, s.err = Send(s.fd, s.data)
 		}
 		s.sent.Done()
+	}
+}
+
+// poll is poll(2) without waiting. Like call, it does not inform Go's scheduler, whose monitor would then wake every
+// 20 µs for a while.
+func poll(fds []unix.PollFd) (ok bool) {
+	for {
+		var now unix.Timespec
+		_, _, errno := unix.RawSyscall6(unix.SYS_PPOLL,
+			uintptr(unsafe.Pointer(&fds[0])), uintptr(len(fds)), uintptr(unsafe.Pointer(&now)), 0, 0, 0)
+		if errno != unix.EINTR {
+			return errno == 0
+		}
 	}
 }
