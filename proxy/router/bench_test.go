@@ -71,12 +71,12 @@ func BenchmarkChildren(b *testing.B) {
 		}
 		b.Run(fmt.Sprintf("few=%d", n), func(b *testing.B) {
 			for b.Loop() {
-				few.get(last)
+				childOf(&few, last)
 			}
 		})
 		b.Run(fmt.Sprintf("many=%d", n), func(b *testing.B) {
 			for b.Loop() {
-				many.get(last)
+				childOf(&many, last)
 			}
 		})
 	}
@@ -112,6 +112,7 @@ func TestInvariant3_MatchDoesNotAllocate(t *testing.T) {
 		{"API.example.com:443", "/api/v1/service-1/orgs/acme/items/7", "GET"},
 		{"tenant-3.example.com", "/api/v1", "GET"},
 		{"h", "/%78/%61/b%20c", "GET"},
+		{"h", "/%61-literal-of-more-bytes-than-a-conversion-keeps-on-the-stack", "GET"},
 		{"h", "/y", "PUT"},
 		{"h", "/only", "PUT"},
 	} {

@@ -54,12 +54,13 @@ type child struct {
 // different lengths it could be more than with equal ones (BenchmarkChildren).
 const fewChildren = 4
 
-func (c *children) get(text string) *node {
+// childOf returns the child with this text, or nil. Bytes are compared without a copy.
+func childOf[T string | []byte](c *children, text T) *node {
 	if c.many != nil {
-		return c.many[text]
+		return c.many[string(text)]
 	}
 	for i := range c.few {
-		if c.few[i].text == text {
+		if c.few[i].text == string(text) {
 			return c.few[i].node
 		}
 	}
@@ -67,7 +68,7 @@ func (c *children) get(text string) *node {
 }
 
 func (c *children) add(text string) *node {
-	if n := c.get(text); n != nil {
+	if n := childOf(c, text); n != nil {
 		return n
 	}
 	n := new(node)
@@ -158,19 +159,11 @@ func (s *search) walk(n *node, pos int) (done bool) {
 // literal returns the child for an escaped segment, which is compared decoded.
 func (n *node) literal(segment string) *node {
 	if strings.IndexByte(segment, '%') < 0 {
-		return n.literals.get(segment)
+		return childOf(&n.literals, segment)
 	}
 	var buf [conf.MaxSegment]byte
 	if decoded, ok := decodeSegment(segment, &buf); ok {
-		// Calling get would make the conversion allocate.
-		if n.literals.many != nil {
-			return n.literals.many[string(decoded)]
-		}
-		for i := range n.literals.few {
-			if n.literals.few[i].text == string(decoded) {
-				return n.literals.few[i].node
-			}
-		}
+		return childOf(&n.literals, decoded)
 	}
 	return nil
 }
