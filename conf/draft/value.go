@@ -221,13 +221,8 @@ func Duration(text string) conf.Duration {
 
 // Bool returns whether the value is true, or otherwise when there is none.
 func (v Value) Bool(otherwise bool) bool {
-	switch strings.ToLower(v.Text()) {
-	case "true":
-		return true
-	case "false":
-		return false
-	}
-	return otherwise
+	text := strings.ToLower(v.Text())
+	return text == "true" || otherwise && text != "false"
 }
 
 // Unused returns a remark for every member of v that was not read.

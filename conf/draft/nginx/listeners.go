@@ -14,46 +14,38 @@ import (
 
 // listeners makes the listeners of the servers. scheme is a directive that reads X-Forwarded-Proto, or nil.
 func (m *migration) listeners(servers []*server, scheme *crossplane.Directive) {
-	type listener struct {
-		hosts []string
-		conf.Listener
-		servers []*server
+	type place struct {
+		socket
+		server *server
 	}
-	var ports []string
-	all := map[string]*listener{}
+	var all []place
 	for _, s := range servers {
 		for _, sock := range s.sockets {
-			l := all[sock.port]
-			if l == nil {
-				l = new(listener)
-				all[sock.port], ports = l, append(ports, sock.port)
-			}
-			draft.Add(&l.hosts, sock.host)
-			l.ProxyProtocol = l.ProxyProtocol || sock.proxy
-			if sock.tls {
-				m.certificates(s, draft.Ensure(&l.TLS))
-			}
-			l.servers = append(l.servers, s)
+			all = append(all, place{sock, s})
 		}
 	}
-	for _, port := range ports {
-		l := all[port]
-		trusting := max(slices.IndexFunc(l.servers, func(s *server) bool {
-			return s.scope.one("set_real_ip_from") != nil
-		}), 0)
-		remarks := m.trusted(l.servers[trusting].scope, scheme, &l.Listener)
+	for _, places := range draft.Groups(all, func(p place) string { return p.port }) {
+		var l conf.Listener
+		var hosts []string
+		for _, p := range places {
+			draft.Add(&hosts, p.host)
+			if l.ProxyProtocol = l.ProxyProtocol || p.proxy; p.tls {
+				m.certificates(p.server, draft.Ensure(&l.TLS))
+			}
+		}
+		trusts := func(p place) bool { return p.server.scope.one("set_real_ip_from") != nil }
+		remarks := m.trusted(places[max(slices.IndexFunc(places, trusts), 0)].server.scope, scheme, &l)
 		if l.TLS != nil && slices.ContainsFunc(l.TLS.Certificates, func(c conf.Certificate) bool {
 			return strings.Contains(c.Cert, "letsencrypt/")
 		}) {
 			remarks = append(remarks, draft.Remark{Why: "sluice is neither nginx nor a web root, so " + renewal})
 		}
-		if slices.Contains(l.hosts, "") {
-			l.hosts = []string{""}
+		if slices.Contains(hosts, "") {
+			hosts = []string{""}
 		}
-		for _, host := range l.hosts {
-			one := l.Listener
-			one.Address = net.JoinHostPort(host, port)
-			m.draft.Listeners = append(m.draft.Listeners, &draft.Element[conf.Listener]{Value: one, Remarks: remarks})
+		for _, host := range hosts {
+			l.Address = net.JoinHostPort(host, places[0].port)
+			m.draft.Listeners = append(m.draft.Listeners, &draft.Element[conf.Listener]{Value: l, Remarks: remarks})
 		}
 	}
 }

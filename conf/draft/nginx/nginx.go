@@ -202,10 +202,7 @@ func (m *migration) file(name string) string {
 	if name == "" || filepath.IsAbs(name) {
 		return name
 	}
-	path, err := filepath.Abs(filepath.Join(m.draft.Folder, name))
-	if err != nil {
-		return name
-	}
+	path, _ := filepath.Abs(filepath.Join(m.draft.Folder, name)) // or "", which names no file
 	if _, err := os.Stat(path); err != nil {
 		return name // check says that it is missing
 	}

@@ -1,6 +1,7 @@
 package traefik
 
 import (
+	"cmp"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -54,19 +55,11 @@ func put(n, value *yaml.Node, path ...string) {
 }
 
 // text returns the text at a path, or "".
-func text(n *yaml.Node, path ...string) string {
-	if n = find(n, path...); n == nil {
-		return ""
-	}
-	return n.Value
-}
+func text(n *yaml.Node, path ...string) string { return cmp.Or(find(n, path...), new(yaml.Node)).Value }
 
 // items returns the elements of the list at a path.
 func items(n *yaml.Node, path ...string) []*yaml.Node {
-	if n = find(n, path...); n == nil {
-		return nil
-	}
-	return n.Content
+	return cmp.Or(find(n, path...), new(yaml.Node)).Content
 }
 
 // server returns a server of a load balancer.
