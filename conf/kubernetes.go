@@ -1,8 +1,6 @@
 package conf
 
 import (
-	"net/netip"
-	"net/url"
 	"reflect"
 	"regexp"
 	"slices"
@@ -44,10 +42,8 @@ func (v *validator) kubernetes() {
 		v.invalid(at, k.Controller, "is not the name of a controller",
 			"write a domain and a path in lower case, such as example.com/sluice")
 	}
-	if u, err := url.Parse(k.URL); k.URL != "" && (err != nil || u.Scheme != "https" || u.Host == "") {
-		v.invalid("kubernetes.url", k.URL, "is not an https URL", "write https://HOST:PORT")
-	}
-	if _, err := netip.ParseAddr(k.Bind); k.Bind != "" && err != nil {
+	v.url("kubernetes.url", k.URL, "https")
+	if k.Bind != "" && !isAddress(k.Bind) {
 		v.invalid("kubernetes.bind", k.Bind, "is not an IP address",
 			"write an address without a port, such as 10.0.0.7")
 	}

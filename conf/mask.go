@@ -70,11 +70,13 @@ type visit struct {
 	typ  reflect.Type
 }
 
-func (m *masker) first(n *yaml.Node, t reflect.Type) bool {
-	v := visit{n, t}
-	first := !m.seen[v]
-	m.seen[v] = true
-	return first
+// first reports whether n is visited as a t for the first time. It is false for a node that is nested too deeply.
+func (m *masker) first(n *yaml.Node, t reflect.Type, depth int) bool {
+	if depth > maxDepth || m.seen[visit{n, t}] {
+		return false
+	}
+	m.seen[visit{n, t}] = true
+	return true
 }
 
 func (m *masker) add(line, start, end int) { m.spans[line] = append(m.spans[line], span{start, end}) }
@@ -82,10 +84,7 @@ func (m *masker) add(line, start, end int) { m.spans[line] = append(m.spans[line
 // typed walks n together with its expected type and masks what is a secret by type or by name. It tolerates
 // errors: for a secret in the wrong place it assumes the type that was probably meant.
 func (m *masker) typed(n *yaml.Node, t reflect.Type, depth int) {
-	if depth > maxDepth {
-		return
-	}
-	if n = resolved(n); !m.first(n, t) {
+	if n = resolved(n); !m.first(n, t, depth) {
 		return
 	}
 	for t.Kind() == reflect.Pointer ||
@@ -130,17 +129,13 @@ func holdsSecret(t reflect.Type) bool {
 
 // hide masks n and everything in it.
 func (m *masker) hide(n *yaml.Node, depth int) {
-	if n = resolved(n); !m.first(n, nil) {
+	if n = resolved(n); !m.first(n, nil, depth) {
 		return
 	}
-	if n.Kind != yaml.ScalarNode {
-		if depth < maxDepth {
-			for _, c := range n.Content {
-				m.hide(c, depth+1)
-			}
-		}
-		return
+	for _, c := range n.Content {
+		m.hide(c, depth+1)
 	}
+	// Only a scalar has a value.
 	if n.Value == "" || onlyVariable.MatchString(n.Value) || n.Line < 1 || n.Line > len(m.lines) {
 		return
 	}

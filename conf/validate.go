@@ -27,7 +27,6 @@ func validate(d *Document, dec *decoder) {
 	v.browser()
 	v.waf()
 	v.logs()
-	v.traces()
 	v.alerts()
 	v.usage()
 	v.misreadRoutes()

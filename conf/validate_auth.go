@@ -99,10 +99,9 @@ func ofOneOrganization(issuer string) string {
 // issuerURL checks an OpenID Connect issuer (OpenID Connect Discovery 1.0 §3).
 func (v *validator) issuerURL(path, issuer string) {
 	u := v.url(path, issuer, "https", "http")
+	v.withoutUser(path, u, "leave user and password out")
 	switch {
 	case u == nil:
-	case u.User != nil:
-		v.withoutUser(path, u, "leave user and password out")
 	case u.RawQuery != "" || u.Fragment != "":
 		v.invalid(path, issuer, "has a query or a fragment", "write the value of the tokens' iss claim")
 	case strings.ContainsAny(u.Path, "{}"):

@@ -86,7 +86,6 @@ func (v *validator) bindings() {
 			if a.includes(b) || b.includes(a) {
 				v.errorf(b.path, "choose another port", "%s is already taken by %s (%s)", v.quote(b.path, b.text),
 					a.path, strings.Trim(v.quote(a.path, a.text), `"`))
-				break
 			}
 		}
 	}

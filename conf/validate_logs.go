@@ -14,7 +14,7 @@ var statusFilter = regexp.MustCompile(`^([1-5][0-9][0-9]|[1-5]xx|[<>]=?[1-5][0-9
 // forgotten.
 const MaxCapture = 7 * 24 * time.Hour
 
-// logs checks captures, redaction and the destinations of logs.
+// logs checks captures, redaction and the destinations of logs and traces.
 func (v *validator) logs() {
 	l := &v.doc.Logs
 	p := &l.Payload
@@ -44,9 +44,6 @@ func (v *validator) logs() {
 	for at, name := range members("logs.outputs", l.Outputs) {
 		v.output(at, l.Outputs[name])
 	}
-}
-
-func (v *validator) traces() {
 	if t := v.doc.Traces; t != nil {
 		v.withoutUser("traces.otlp", v.url("traces.otlp", t.OTLP, "http", "https"), "leave user and password out")
 	}

@@ -92,12 +92,6 @@ func (v *validator) doubts(at string, rt *Route, index *routeIndex) (all []doubt
 	return all
 }
 
-// foreignSegment is a segment of a path in the syntax of another router.
-type foreignSegment struct {
-	pattern *regexp.Regexp // its group is the parameter's name
-	kind    segmentKind
-}
-
 type segmentKind int
 
 const (
@@ -107,7 +101,11 @@ const (
 	maybeParameter                    // or the text itself
 )
 
-var foreignSegments = []foreignSegment{
+// foreignSegments are segments of a path in the syntax of other routers.
+var foreignSegments = []struct {
+	pattern *regexp.Regexp // its group is the parameter's name
+	kind    segmentKind
+}{
 	{regexp.MustCompile(`^(?:<path:\w+>|<\w+\.\.>|\[+\.\.\.\w+\]+|:\w+\+|\.\.\.)$()`), restParameter},
 	{regexp.MustCompile(`^:([A-Za-z_]\w*)$`), parameter},           // Express, Rails, Gin, KrakenD
 	{regexp.MustCompile(`^<(?:\w+:)?([A-Za-z_]\w*)>$`), parameter}, // Flask, Django

@@ -96,9 +96,8 @@ func (v *validator) upstreams(path string, s *Service) {
 }
 
 func (v *validator) upstreamURL(path, text string, u *url.URL) {
+	v.withoutUser(path, u, "set the header in the route: set_headers: {Authorization: ${…}}")
 	switch {
-	case u.User != nil:
-		v.withoutUser(path, u, "set the header in the route: set_headers: {Authorization: ${…}}")
 	case u.RawQuery != "" || u.ForceQuery:
 		v.invalid(path, text, "has a query", "write scheme, host, port and path alone")
 	case u.Fragment != "" || strings.HasSuffix(text, "#"):
