@@ -27,13 +27,6 @@ type Alerts interface {
 	Receivers() []alert.ReceiverStatus
 }
 
-// The answers about alerts. Programs that decode them need not import the evaluator.
-type (
-	Alert         = alert.View
-	AlertSilence  = alert.Silence
-	AlertDelivery = alert.Delivery // the result of a test notification
-)
-
 // AlertRule is an active condition.
 type AlertRule struct {
 	Name      string `json:"name"`

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"net/netip"
 	"slices"
 	"strconv"
 	"time"
@@ -24,7 +23,6 @@ type Bans interface {
 	Hits(context.Context) map[string]uint64 // by target, on all nodes that answer
 	NodesWith(context.Context, bans.List, bans.Target) BanNodes
 	Suspects(context.Context) (items []Suspect, missing []string) // of all nodes that answer
-	GeoIP(netip.Addr) (country, asn string)
 }
 
 // Ban is a ban or an allowlist entry in the API.
@@ -57,7 +55,7 @@ func banOf(e *bans.Entry) Ban {
 
 func (s *Server) listBans(c *call) error {
 	b := s.deps.Bans
-	return s.listEntries(c, slices.Concat(b.Entries(bans.Banned), b.Entries(bans.Detected), s.deps.FileBans()))
+	return s.listEntries(c, slices.Concat(b.Entries(bans.Banned), b.Entries(bans.Detected), s.deps.Gateway.FileBans()))
 }
 
 func (s *Server) listAllowances(c *call) error {
@@ -194,7 +192,7 @@ func (s *Server) remove(kind string, lists ...bans.List) handler {
 		}
 		if before == nil {
 			same := func(e *bans.Entry) bool { return e.Target == t }
-			if kind == "ban" && slices.ContainsFunc(s.deps.FileBans(), same) {
+			if kind == "ban" && slices.ContainsFunc(s.deps.Gateway.FileBans(), same) {
 				return conflict("This ban is in the configuration file. Remove it there and reload.")
 			}
 			return notFound(kind, t.String())

@@ -17,7 +17,7 @@ func (s *Server) findBan(target string) (last *bans.Entry) {
 		return nil
 	}
 	made := []*bans.Entry{s.deps.Bans.Find(bans.Banned, t), s.deps.Bans.Find(bans.Detected, t)}
-	for _, e := range append(made, s.deps.FileBans()...) {
+	for _, e := range append(made, s.deps.Gateway.FileBans()...) {
 		if e != nil && e.Target == t && e.Until.After(time.Now()) && (last == nil || e.Until.After(last.Until)) {
 			last = e
 		}

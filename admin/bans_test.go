@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
-	"net/netip"
 	"net/url"
 	"strings"
 	"testing"
@@ -41,8 +40,6 @@ func (b fakeBans) NodesWith(_ context.Context, l bans.List, t bans.Target) BanNo
 	}
 	return BanNodes{Nodes: []string{"gw-1"}, Waiting: []string{}, Missing: []string{"gw-2"}}
 }
-
-func (fakeBans) GeoIP(a netip.Addr) (country, asn string) { return where(a) }
 
 func (fakeBans) Suspects(context.Context) ([]Suspect, []string) {
 	at := time.Date(2026, 12, 20, 3, 0, 0, 0, time.UTC)

@@ -1,14 +1,12 @@
 package admin
 
 import (
-	"net/http"
 	"time"
 
 	"sluice/auth"
 )
 
-// Bypass is an emergency exemption from limits: for a tenant, a route, a tenant on a route, or everybody. It is
-// replicated state of the cluster and not in the database, because the database may be down in an emergency.
+// Bypass is an emergency exemption from limits: for a tenant, a route, a tenant on a route, or everybody.
 type Bypass struct {
 	ID     string    `json:"id"`
 	Tenant string    `json:"tenant,omitempty"`
@@ -24,7 +22,7 @@ const maxBypass = 24 * time.Hour
 
 func (s *Server) listBypasses(c *call) error {
 	key := func(b Bypass) []string { return []string{sortable(b.Until), b.ID} }
-	return answerPage(c, s.deps.Policies.Bypasses(), "until", key)
+	return answerPage(c, s.deps.Bypasses.List(), "until", key)
 }
 
 func (s *Server) startBypass(c *call) error {
@@ -50,26 +48,13 @@ func (s *Server) startBypass(c *call) error {
 		return invalid(faults...)
 	}
 	id := c.newID()
-	if made, there := s.bypass(id).(Bypass); there {
+	if made, there := s.deps.Bypasses.find(id).(Bypass); there {
 		return c.answerRepeated(made, made.Tenant == body.Tenant && made.Route == body.Route)
 	}
-	b := Bypass{
+	return s.deps.Bypasses.start(c, Bypass{
 		ID: id, Tenant: body.Tenant, Route: body.Route, Reason: body.Reason, By: c.by.Name,
 		Since: time.Now().UTC().Truncate(time.Second), Until: until,
-	}
-	if err := s.deps.Policies.StartBypass(b); err != nil {
-		return unavailable(asSentence(err))
-	}
-	c.recordChange("bypass", b.ID, nil, b)
-	return c.answer(http.StatusCreated, b)
+	}, until)
 }
 
-func (s *Server) endBypass(c *call) error {
-	id := c.path("id")
-	return c.endTemporary("bypass", id, s.bypass(id), s.deps.Policies.EndBypass)
-}
-
-// bypass returns the bypass with that id, or nil.
-func (s *Server) bypass(id string) any {
-	return first(s.deps.Policies.Bypasses(), func(b Bypass) bool { return b.ID == id })
-}
+func (s *Server) endBypass(c *call) error { return s.deps.Bypasses.end(c, c.path("id")) }

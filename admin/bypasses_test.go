@@ -35,7 +35,7 @@ func TestBypassesAreMadeOnceAndEnded(t *testing.T) {
 	}
 	const bypass, silence = `{"tenant":"acme","for":"15m","reason":"incident 8"}`, `{"rule":"disk","for":"1h","reason":"x"}`
 	first := again(asOperator, "/api/v1/bypasses", bypass, 201)
-	if second := again(asOperator, "/api/v1/bypasses", bypass, 200); second != first || len(s.deps.Policies.Bypasses()) != 1 {
+	if second := again(asOperator, "/api/v1/bypasses", bypass, 200); second != first || len(s.deps.Bypasses.List()) != 1 {
 		t.Errorf("the same call makes %v after %v", second, first)
 	}
 	if other := again(asAdmin, "/api/v1/bypasses", bypass, 201); other == first {

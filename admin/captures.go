@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"net/http"
 	"time"
 
 	"sluice/conf"
@@ -20,19 +19,9 @@ type Capture struct {
 	Reason string    `json:"reason,omitempty"`
 }
 
-// Captures gives access to the payload log. All methods are safe for concurrent use.
-type Captures interface {
-	// Captures returns the active rules.
-	Captures() []Capture
-	// StartCapture starts a rule on every node, or replaces the one with the same name.
-	StartCapture(Capture) error
-	// StopCapture ends a rule of StartCapture. It returns false when there is none.
-	StopCapture(name string) (bool, error)
-}
-
 func (s *Server) listCaptures(c *call) error {
 	key := func(r Capture) []string { return []string{r.Name, r.Source} }
-	return answerPage(c, s.deps.Captures.Captures(), "name", key)
+	return answerPage(c, s.deps.ActiveCaptures(), "name", key)
 }
 
 func (s *Server) startCapture(c *call) error {
@@ -48,19 +37,10 @@ func (s *Server) startCapture(c *call) error {
 	if s.checkOptionalRoute(&faults, body.Route); len(faults) > 0 {
 		return invalid(faults...)
 	}
-	rule := Capture{
+	return s.deps.Captures.start(c, Capture{
 		Name: body.Name, Route: body.Route, Tenant: body.Tenant, Status: body.Status, Sample: body.Sample,
 		Until: until, Source: "api", By: c.by.Name, Reason: body.Reason,
-	}
-	if err := s.deps.Captures.StartCapture(rule); err != nil {
-		return unavailable(err.Error())
-	}
-	c.recordChange("capture", rule.Name, nil, rule)
-	return c.answer(http.StatusCreated, rule)
+	}, until)
 }
 
-func (s *Server) stopCapture(c *call) error {
-	name := c.path("name")
-	was := first(s.deps.Captures.Captures(), func(r Capture) bool { return r.Name == name && r.Source == "api" })
-	return c.endTemporary("capture", name, was, s.deps.Captures.StopCapture)
-}
+func (s *Server) stopCapture(c *call) error { return s.deps.Captures.end(c, c.path("name")) }

@@ -3,26 +3,9 @@ package admin
 import (
 	"encoding/json"
 	"net/http"
-	"slices"
 	"testing"
 	"time"
 )
-
-// rules is a payload log with its rules in memory.
-type rules struct{ made []Capture }
-
-func (r *rules) Captures() []Capture { return r.made }
-
-func (r *rules) StartCapture(c Capture) error {
-	r.made = append(r.made, c)
-	return nil
-}
-
-func (r *rules) StopCapture(name string) (bool, error) {
-	n := len(r.made)
-	r.made = slices.DeleteFunc(r.made, func(c Capture) bool { return c.Name == name })
-	return len(r.made) < n, nil
-}
 
 func TestCapturesAreMadeAndEnd(t *testing.T) {
 	s, _ := newServer(t, new(bool))

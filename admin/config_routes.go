@@ -19,9 +19,6 @@ type Routing interface {
 	// Services returns the services of the configuration, with the state of their endpoints on each node that
 	// answers.
 	Services(context.Context) (all []Service, nodes, missing []string)
-	Drains() []Drain
-	StartDrain(Drain) error
-	EndDrain(id string) (bool, error) // false: there is no such drain
 }
 
 // Route is a route of the current configuration.

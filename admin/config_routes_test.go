@@ -10,7 +10,7 @@ import (
 )
 
 // oneRoute is a gateway with one route to a service with two endpoints.
-type oneRoute struct{ drains []Drain }
+type oneRoute struct{ drains Temporary[Drain] }
 
 func (*oneRoute) Routes() []Route {
 	return []Route{{
@@ -40,28 +40,14 @@ func (o *oneRoute) Services(context.Context) (all []Service, nodes, missing []st
 	s := Service{Name: "items", Location: "sluice.yaml:3", Balance: "least_request", Routes: []string{"/items/*"}}
 	for _, url := range []string{"http://a", "http://b"} {
 		e := Endpoint{URL: url, Weight: 1, Nodes: []EndpointSeen{{Node: "gw-1", State: "healthy"}}}
-		for i := range o.drains {
-			if o.drains[i].Endpoint == url {
-				e.Drain = &o.drains[i]
+		for _, d := range o.drains.List() {
+			if d.Endpoint == url {
+				e.Drain = &d
 			}
 		}
 		s.Endpoints = append(s.Endpoints, e)
 	}
 	return []Service{s}, []string{"gw-1"}, nil
-}
-
-func (o *oneRoute) Drains() []Drain { return o.drains }
-
-func (o *oneRoute) StartDrain(d Drain) error {
-	d.ID = "d1"
-	o.drains = []Drain{d}
-	return nil
-}
-
-func (o *oneRoute) EndDrain(id string) (bool, error) {
-	there := len(o.drains) > 0 && o.drains[0].ID == id
-	o.drains = nil
-	return there, nil
 }
 
 func TestRoutesAndWhichWouldAnswer(t *testing.T) {
@@ -107,16 +93,16 @@ func TestEndpointsAreDrainedAndUndrained(t *testing.T) {
 	}
 	post(`{"service":"items","endpoint":"http://a","reason":"for an hour","for":"1h"}`, `"until":"2`, 201)
 	post(`{"service":"items","endpoint":"http://b","reason":"the other one"}`, `the last endpoint`, 409)
-	if got := compact(t, ask(t, s, "GET", "/api/v1/drains", "Bearer oidc-viewer")); !strings.Contains(got, `"id":"d1"`) {
+	if got := compact(t, ask(t, s, "GET", "/api/v1/drains", "Bearer oidc-viewer")); !strings.Contains(got, `"id":"cdwq3vmfwh"`) {
 		t.Errorf("%s", got)
 	}
-	if w := ask(t, s, "DELETE", "/api/v1/drains/d1?reason=done", "Bearer oidc-operator"); w.Code != 204 {
+	if w := ask(t, s, "DELETE", "/api/v1/drains/cdwq3vmfwh?reason=done", "Bearer oidc-operator"); w.Code != 204 {
 		t.Errorf("%d %s", w.Code, w.Body)
 	}
 	if e := audit.last(t); e.ID != "items http://a" || e.Reason != "done" || e.Before == nil || e.After != nil {
 		t.Errorf("the audit says %+v", e)
 	}
-	if w := ask(t, s, "DELETE", "/api/v1/drains/d1", "Bearer oidc-operator"); w.Code != 404 {
+	if w := ask(t, s, "DELETE", "/api/v1/drains/cdwq3vmfwh", "Bearer oidc-operator"); w.Code != 404 {
 		t.Errorf("again: %d", w.Code)
 	}
 }

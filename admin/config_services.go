@@ -1,9 +1,11 @@
 package admin
 
 import (
+	"crypto/sha256"
+	"encoding/base32"
 	"fmt"
-	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"sluice/conf"
@@ -55,8 +57,7 @@ type EndpointSeen struct {
 	Addresses    []string  `json:"addresses,omitempty"` // healthy addresses of its host name
 }
 
-// Drain stops new requests to an endpoint on every node. It is replicated state of the cluster and not in the
-// database, because the database may be down when a machine must be taken out.
+// Drain stops new requests to an endpoint on every node.
 type Drain struct {
 	ID       string    `json:"id"`
 	Service  string    `json:"service"`
@@ -78,7 +79,7 @@ func (s *Server) listServices(c *call) error {
 
 func (s *Server) listDrains(c *call) error {
 	key := func(d Drain) []string { return []string{sortable(d.Since), d.ID} }
-	return answerPage(c, s.deps.Routing.Drains(), "since", key)
+	return answerPage(c, s.deps.Drains.List(), "since", key)
 }
 
 // maxDrain is how long a drain with an end can last.
@@ -114,20 +115,16 @@ func (s *Server) startDrain(c *call) error {
 	if c.dry {
 		return c.ok(d)
 	}
-	was := first(s.deps.Routing.Drains(), d.same)
-	if err := s.deps.Routing.StartDrain(d); err != nil {
-		return unavailable(asSentence(err))
+	// An endpoint has at most one drain, because the id depends only on service and endpoint.
+	sum := sha256.Sum256([]byte(d.Service + "\x00" + d.Endpoint))
+	d.ID = strings.ToLower(base32.StdEncoding.EncodeToString(sum[:])[:10])
+	was := s.deps.Drains.find(d.ID)
+	err := s.deps.Drains.start(c, d, d.Until)
+	if err == nil {
+		c.recordChange("drain", d.Service+" "+d.Endpoint, was, d)
 	}
-	made, ok := first(s.deps.Routing.Drains(), d.same).(Drain)
-	if !ok { // it has already ended
-		made = d
-	}
-	c.recordChange("drain", d.Service+" "+d.Endpoint, was, made)
-	return c.answer(http.StatusCreated, made)
+	return err
 }
-
-// same reports whether o drains the same endpoint.
-func (d *Drain) same(o Drain) bool { return o.Service == d.Service && o.Endpoint == d.Endpoint }
 
 // undrained returns how many endpoints of the service still get requests when d applies, too, or what is wrong
 // with d.
@@ -156,12 +153,8 @@ func undrained(all []Service, d *Drain) (left int, faults []Fault) {
 }
 
 func (s *Server) endDrain(c *call) error {
-	id := c.path("id")
-	was := first(s.deps.Routing.Drains(), func(d Drain) bool { return d.ID == id })
-	about := id
-	if d, ok := was.(Drain); ok {
-		about = d.Service + " " + d.Endpoint
+	if d, ok := s.deps.Drains.find(c.path("id")).(Drain); ok {
+		defer c.setSubject("drain", d.Service+" "+d.Endpoint) // in place of its id, which says nothing later
 	}
-	defer c.setSubject("drain", about) // in place of its id, which says nothing later
-	return c.endTemporary("drain", id, was, s.deps.Routing.EndDrain)
+	return s.deps.Drains.end(c, c.path("id"))
 }

@@ -130,7 +130,7 @@ func checkNetworks(faults *faultList, pointer string, networks []netip.Prefix) {
 
 // checkRoute adds a fault when there is no route with that name or, if orPath is set, with that path.
 func (s *Server) checkRoute(faults *faultList, pointer, name string, orPath bool) {
-	routes := s.deps.Policies.Routes()
+	routes := s.deps.Gateway.Routes()
 	if _, ok := routes[name]; !ok && !(orPath && slices.Contains(slices.Collect(maps.Values(routes)), name)) {
 		instead := conf.DidYouMean(name, "routes", slices.Sorted(maps.Keys(routes)))
 		faults.member(pointer, fmt.Sprintf("There is no route %q; %s.", name, instead))

@@ -3,6 +3,7 @@ package admin
 import (
 	"net"
 	"net/netip"
+	"net/url"
 	"slices"
 	"strings"
 )
@@ -27,7 +28,14 @@ func (s *Server) allowsHost(host string) bool {
 	if slices.ContainsFunc(privateNames, func(end string) bool { return strings.HasSuffix(host, end) }) {
 		return true
 	}
-	return slices.ContainsFunc(s.deps.Hosts(), func(name string) bool {
+	own := &s.deps.InForce().Admin
+	if page, err := url.Parse(own.URL); err == nil && strings.ToLower(page.Hostname()) == host {
+		return true
+	}
+	if name, _, _ := net.SplitHostPort(own.Address); strings.ToLower(name) == host {
+		return true
+	}
+	return slices.ContainsFunc(own.Hosts, func(name string) bool {
 		below, wild := strings.CutPrefix(name, "*")
 		return name == host || wild && strings.HasSuffix(host, below)
 	})

@@ -154,7 +154,7 @@ func (twoServices) Routes() []Route {
 	return []Route{{Name: "shop", Service: "shop"}, {Name: "login", Service: "accounts"}}
 }
 
-func (twoServices) Past(_ context.Context, d, skip time.Duration, _ bool) LiveWindow {
+func (twoServices) Window(_ context.Context, d, skip time.Duration, _ bool) LiveWindow {
 	r := &series.Report{Covered: d - skip.Round(time.Minute), Series: map[series.Key]*series.Point{}}
 	for i, k := range []series.Key{
 		{Kind: series.Route, Name: "none"}, {Kind: series.Route, Name: "login"}, {Kind: series.Route, Name: "shop"},

@@ -50,18 +50,30 @@ func (s *Server) listKeys(c *call) error {
 	for i := range page.Items {
 		ids[i] = page.Items[i].ID
 	}
-	used := s.deps.Policies.Used(c.r.Context(), ids)
+	used := c.keysUsed(ids...)
 	for i, id := range ids {
 		page.Items[i].LastUsed = used[id]
 	}
 	return c.ok(page)
 }
 
+// keysUsed returns when keys were last used on any node. Keys that were never used are left out.
+func (c *call) keysUsed(ids ...string) map[string]time.Time {
+	used, _ := c.s.deps.Store.Used(c.r.Context(), ids) // without the database, return what this node knows
+	here := c.s.deps.Gateway.KeysUsed()
+	for _, id := range ids {
+		if here[id].After(used[id]) {
+			used[id] = here[id]
+		}
+	}
+	return used
+}
+
 // keyShowing shows a key with its last use, and with its text unless that is empty.
 func keyShowing(text string) stored[Key] {
 	return stored[Key]{store.KindKey, func(c *call, o store.Object) (Key, error) {
 		k, err := keyOf(o)
-		k.LastUsed, k.Text = c.s.deps.Policies.Used(c.r.Context(), []string{k.ID})[k.ID], text
+		k.LastUsed, k.Text = c.keysUsed(k.ID)[k.ID], text
 		return k, err
 	}}
 }
@@ -122,11 +134,11 @@ func (s *Server) applyKeyBody(k *store.Key, b *keyBody) faultList {
 
 // keyPrefix returns the prefix of new keys.
 func (s *Server) keyPrefix() (string, error) {
-	prefix := s.deps.Policies.KeyPrefix()
-	if prefix == "" {
+	keys := s.deps.InForce().Auth.APIKeys
+	if keys == nil || keys.Prefix == "" {
 		return "", conflict("The gateway accepts no API keys: add api_keys: {} to auth in the configuration first.")
 	}
-	return prefix, nil
+	return keys.Prefix, nil
 }
 
 func (s *Server) createKey(c *call) error {

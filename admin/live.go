@@ -13,9 +13,8 @@ import (
 // Live gives access to the traffic of the last day. With cluster, it covers every node that answers within a
 // second; the others are returned as missing.
 type Live interface {
-	Window(ctx context.Context, d time.Duration, cluster bool) LiveWindow
-	// Past is Window without the last part of the time, whose length is skip.
-	Past(ctx context.Context, d, skip time.Duration, cluster bool) LiveWindow
+	// Window covers the time d up to now, without its last part, whose length is skip.
+	Window(ctx context.Context, d, skip time.Duration, cluster bool) LiveWindow
 	History(ctx context.Context, k series.Key, d time.Duration, cluster bool) LiveHistory
 }
 
@@ -125,7 +124,7 @@ func (c *call) liveReport() (LiveWindow, error) {
 		}
 		skip = max(0, time.Since(until))
 	}
-	return c.s.deps.Live.Past(c.r.Context(), d, skip, cluster), nil
+	return c.s.deps.Live.Window(c.r.Context(), d, skip, cluster), nil
 }
 
 func (s *Server) liveWindow(c *call) error {

@@ -47,7 +47,7 @@ func (f *liveFeed) at(ctx context.Context, second int64, deps *Deps) liveEvent {
 	var asked sync.WaitGroup
 	var h LiveHistory
 	asked.Go(func() { h = deps.Live.History(ctx, series.Key{Kind: series.Total}, liveSpan, true) })
-	f.now = liveEvent{LiveTraffic: liveOf(deps.Live.Window(ctx, liveSpan, true), liveTop)}
+	f.now = liveEvent{LiveTraffic: liveOf(deps.Live.Window(ctx, liveSpan, 0, true), liveTop)}
 	asked.Wait()
 	f.now.Steps = stepsOf(h, series.StepFor(liveSpan))
 	for _, a := range deps.Alerts.List() {

@@ -15,24 +15,20 @@ import (
 // noTraffic is a gateway with two routes, one of which has an error.
 type noTraffic struct{}
 
-func (noTraffic) Window(_ context.Context, d time.Duration, cluster bool) LiveWindow {
+func (noTraffic) Window(_ context.Context, d, skip time.Duration, cluster bool) LiveWindow {
 	a, b := new(series.Point), new(series.Point)
 	a.Classes[series.Class2xx], a.Latency[series.Index(time.Second)] = 3, 3
 	b.Classes[series.Class5xx], b.Latency[series.Index(time.Millisecond)], b.Limited = 1, 1, 1
 	total := new(series.Point)
 	total.Merge(a)
 	total.Merge(b)
-	w := LiveWindow{Report: &series.Report{Covered: d, Series: map[series.Key]*series.Point{
+	w := LiveWindow{Report: &series.Report{Covered: d - skip, Series: map[series.Key]*series.Point{
 		{Kind: series.Total}: total, {Kind: series.Route, Name: "/a"}: a, {Kind: series.Route, Name: "/b"}: b, {Kind: series.Tenant, Name: "acme"}: a,
 	}}, Nodes: []string{"gw-1"}}
 	if cluster {
 		w.Missing = []string{"gw-2"}
 	}
 	return w
-}
-
-func (n noTraffic) Past(ctx context.Context, d, skip time.Duration, cluster bool) LiveWindow {
-	return n.Window(ctx, d-skip, cluster)
 }
 
 func (noTraffic) History(_ context.Context, k series.Key, _ time.Duration, _ bool) LiveHistory {

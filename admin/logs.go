@@ -76,7 +76,7 @@ func (c *call) logQuery(conditions url.Values) (name string, q segment.Query, er
 	if name == "payload" && c.by.Role < RoleOperator {
 		return "", q, forbidden(c.by, RoleOperator)
 	}
-	q, faults := ParseLogQuery(conditions, time.Now(), c.s.deps.Bans.GeoIP)
+	q, faults := ParseLogQuery(conditions, time.Now(), c.s.deps.Gateway.GeoIP)
 	faults.scope(conditions)
 	return name, q, faults.err()
 }

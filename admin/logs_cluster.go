@@ -15,11 +15,11 @@ import (
 	"sluice/telemetry/segment"
 )
 
-// LogNode searches the log of a node, this one or another one.
-type LogNode interface {
-	Name() string
-	// Search searches for a short time. An error means that the node does not answer.
-	Search(context.Context, LogQuery) (*LogSlice, error)
+// LogNode reads the logs of a node, this one or another one. An error means that the node does not answer.
+type LogNode struct {
+	Name   string
+	Search func(context.Context, LogQuery) (*LogSlice, error) // for a short time
+	Tail   func(context.Context, TailQuery) (*TailSlice, error)
 }
 
 // LogQuery is the query that one node sends to another: a log, the parameters of GET /api/v1/logs/{log}, and,
@@ -201,7 +201,7 @@ func SearchNodes(ctx context.Context, nodes []LogNode, q LogQuery, limit int, af
 	page := &LogPage{Items: []json.RawMessage{}, Nodes: []string{}, Missing: []string{}}
 	var sources []*source
 	for _, n := range nodes {
-		next, there := positions[n.Name()]
+		next, there := positions[n.Name]
 		if after == "" || there {
 			sources = append(sources, &source{LogNode: n, query: q, next: next})
 		}
@@ -234,13 +234,13 @@ func SearchNodes(ctx context.Context, nodes []LogNode, q LogQuery, limit int, af
 	left, notInFileAnywhere := map[string]string{}, true
 	for _, s := range sources {
 		if s.err != nil {
-			page.Missing = append(page.Missing, s.Name())
+			page.Missing = append(page.Missing, s.Name)
 			continue
 		}
-		page.Nodes = append(page.Nodes, s.Name())
+		page.Nodes = append(page.Nodes, s.Name)
 		notInFileAnywhere, page.Sample = notInFileAnywhere && s.notInFile, page.Sample || s.sampled
 		if len(s.lines) > 0 || !s.exhausted {
-			left[s.Name()] = s.next
+			left[s.Name] = s.next
 		}
 	}
 	if notInFileAnywhere && len(page.Nodes) > 0 {

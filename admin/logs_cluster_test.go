@@ -14,18 +14,16 @@ import (
 	"time"
 )
 
-// loggedNode is a node whose log is in a file. Without a file, the node does not answer.
-type loggedNode struct{ name, file string }
+func logNodes() []LogNode { return []LogNode{loggedNode("gw-1", logFile("access"))} }
 
-func logNodes() []LogNode { return []LogNode{loggedNode{"gw-1", logFile("access")}} }
-
-func (n loggedNode) Name() string { return n.name }
-
-func (n loggedNode) Search(ctx context.Context, q LogQuery) (*LogSlice, error) {
-	if n.file == "" {
-		return nil, errors.New("no answer")
-	}
-	return SearchSlice(ctx, LogSource{File: n.file, GeoIP: where}, q)
+// loggedNode returns a node whose log is in a file. Without a file, the node does not answer.
+func loggedNode(name, file string) LogNode {
+	return LogNode{Name: name, Search: func(ctx context.Context, q LogQuery) (*LogSlice, error) {
+		if file == "" {
+			return nil, errors.New("no answer")
+		}
+		return SearchSlice(ctx, LogSource{File: file, GeoIP: where}, q)
+	}, Tail: func(context.Context, TailQuery) (*TailSlice, error) { return new(TailSlice), nil }}
 }
 
 func TestLogsOfAllNodesAreMergedByTimeInPages(t *testing.T) {
@@ -40,13 +38,13 @@ func TestLogsOfAllNodesAreMergedByTimeInPages(t *testing.T) {
 		want = append(want, fmt.Sprint("r-", i))
 	}
 	slices.Reverse(want)
-	nodes := []LogNode{loggedNode{name: "gone"}}
+	nodes := []LogNode{loggedNode("gone", "")}
 	for i := range logs {
 		file := filepath.Join(dir, fmt.Sprint("gw-", i))
 		if err := os.WriteFile(file, []byte(logs[i].String()), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		nodes = append(nodes, loggedNode{fmt.Sprint("gw-", i), file})
+		nodes = append(nodes, loggedNode(fmt.Sprint("gw-", i), file))
 	}
 	q := LogQuery{Log: "access", Conditions: url.Values{"limit": {"700"}}}
 	var got []string

@@ -247,7 +247,7 @@ func stepFor(d time.Duration) time.Duration {
 func (s *Server) countRequests(c *call) error {
 	conditions := c.r.URL.Query()
 	now := time.Now()
-	q, faults := ParseLogQuery(conditions, now, s.deps.Bans.GeoIP)
+	q, faults := ParseLogQuery(conditions, now, s.deps.Gateway.GeoIP)
 	top, by := faults.wholeNumber(conditions, "top", countTop, 1, maxCount), faults.words(conditions, "by",
 		dimensionNames)
 	order := conditions.Get("order")

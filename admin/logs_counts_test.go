@@ -30,7 +30,7 @@ type memoryNode struct {
 	old        bool
 }
 
-func (n memoryNode) Name() string { return n.name }
+func (n memoryNode) node() LogNode { return LogNode{Name: n.name, Search: n.Search} }
 
 func (n memoryNode) Search(ctx context.Context, q LogQuery) (*LogSlice, error) {
 	if n.old { // it does not know the new conditions, and returns all lines
@@ -78,8 +78,8 @@ func attacked(t *testing.T) *Server {
 	}
 	s, _ := newServer(t, new(bool))
 	nodes := []LogNode{
-		loggedNode{"gw-1", filepath.Join(dir, "gw-1")}, loggedNode{name: "gone"}, memoryNode{name: "gw-old", text: dir, old: true},
-		memoryNode{name: "gw-2", text: accessLine(time.Minute, "203.0.113.7", 429, `,"origin":"quota-exceeded","tenant":"globex"`)},
+		loggedNode("gw-1", filepath.Join(dir, "gw-1")), loggedNode("gone", ""), memoryNode{name: "gw-old", text: dir, old: true}.node(),
+		memoryNode{name: "gw-2", text: accessLine(time.Minute, "203.0.113.7", 429, `,"origin":"quota-exceeded","tenant":"globex"`)}.node(),
 	}
 	s.deps.LogNodes = func() []LogNode { return nodes }
 	return s
@@ -204,8 +204,6 @@ var errTooSlow = errors.New("no answer in time")
 // slowNode has more lines than it can search in the time.
 type slowNode struct{ asked int }
 
-func (*slowNode) Name() string { return "slow" }
-
 func (n *slowNode) Search(ctx context.Context, _ LogQuery) (*LogSlice, error) {
 	if n.asked++; n.asked > 2 {
 		<-ctx.Done()
@@ -219,7 +217,7 @@ func (n *slowNode) Search(ctx context.Context, _ LogQuery) (*LogSlice, error) {
 
 func TestACountSaysHowFarItCame(t *testing.T) {
 	now := time.Now()
-	got := countNodes(t.Context(), []LogNode{new(slowNode)}, url.Values{}, CountQuery{StepMS: 15000}, now.Add(-15*time.Minute), now, 1, 50*time.Millisecond)
+	got := countNodes(t.Context(), []LogNode{{Name: "slow", Search: new(slowNode).Search}}, url.Values{}, CountQuery{StepMS: 15000}, now.Add(-15*time.Minute), now, 1, 50*time.Millisecond)
 	if got.Complete || got.Total.Good != 2 || now.Sub(got.Since) > 3*time.Minute {
 		t.Errorf("%+v", got)
 	}

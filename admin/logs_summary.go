@@ -108,10 +108,10 @@ func countNodes(
 	all, query := newLogCounts(), LogQuery{Log: "access", Conditions: conditions, Count: &q}
 	for i, a := range askNodes(nodes, func(n LogNode) counted { return countLines(ctx, n, query) }) {
 		if !a.answered {
-			s.Missing = append(s.Missing, nodes[i].Name())
+			s.Missing = append(s.Missing, nodes[i].Name)
 			continue
 		}
-		s.Nodes, s.Sample = append(s.Nodes, nodes[i].Name()), s.Sample || a.sampled
+		s.Nodes, s.Sample = append(s.Nodes, nodes[i].Name), s.Sample || a.sampled
 		if a.from > 0 {
 			s.Complete = false
 			if from := time.UnixMilli(a.from).UTC(); from.After(s.Since) {

@@ -11,12 +11,6 @@ import (
 	"sluice/telemetry/segment"
 )
 
-// LogTailer is a [LogNode] whose log can be read from a position on.
-type LogTailer interface {
-	LogNode
-	Tail(context.Context, TailQuery) (*TailSlice, error)
-}
-
 // TailQuery asks a node for the lines after a position. "" is the end of its log. Fields may be added, but
 // never removed or changed.
 type TailQuery struct {
@@ -64,11 +58,10 @@ type tailedNode struct {
 
 // next returns the lines that the node has written since the last call.
 func (t *tailedNode) next(ctx context.Context, n LogNode, q LogQuery) []json.RawMessage {
-	node, ok := n.(LogTailer)
-	if !ok || time.Now().Before(t.notBefore) {
+	if time.Now().Before(t.notBefore) {
 		return nil
 	}
-	slice, err := node.Tail(ctx, TailQuery{q, t.position})
+	slice, err := n.Tail(ctx, TailQuery{q, t.position})
 	if err != nil {
 		t.notBefore = time.Now().Add(tailRetry)
 		return nil
@@ -85,9 +78,9 @@ func (s *Server) followNodes(ctx context.Context, q LogQuery, emit func(line []b
 	for range wait.Poll(ctx, tailInterval) {
 		all := s.deps.LogNodes()
 		for _, n := range all {
-			nodes[n.Name()] = cmp.Or(nodes[n.Name()], new(tailedNode))
+			nodes[n.Name] = cmp.Or(nodes[n.Name], new(tailedNode))
 		}
-		next := func(n LogNode) []json.RawMessage { return nodes[n.Name()].next(ctx, n, q) }
+		next := func(n LogNode) []json.RawMessage { return nodes[n.Name].next(ctx, n, q) }
 		lines := slices.Concat(askNodes(all, next)...)
 		slices.SortStableFunc(lines, func(a, b json.RawMessage) int {
 			x, _ := segment.Time(a)

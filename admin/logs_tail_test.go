@@ -20,7 +20,7 @@ type written struct {
 	silent     atomic.Bool
 }
 
-func (w *written) Name() string { return w.name }
+func (w *written) node() LogNode { return LogNode{w.name, w.Search, w.Tail} }
 
 func (w *written) Search(ctx context.Context, q LogQuery) (*LogSlice, error) {
 	return SearchSlice(ctx, LogSource{File: w.file}, q)
@@ -53,7 +53,7 @@ func TestTheLogsOfAllNodesAreFollowed(t *testing.T) {
 		a := &written{name: "gw-1", file: filepath.Join(t.TempDir(), "access.log")}
 		b := &written{name: "gw-2", file: filepath.Join(t.TempDir(), "access.log")}
 		var nodes atomic.Pointer[[]LogNode]
-		nodes.Store(&[]LogNode{a, b})
+		nodes.Store(&[]LogNode{a.node(), b.node()})
 		a.add(t, line(0, "before"))
 		s := &Server{deps: Deps{LogNodes: func() []LogNode { return *nodes.Load() }}}
 		ctx, cancel := context.WithCancel(t.Context())
@@ -73,7 +73,7 @@ func TestTheLogsOfAllNodesAreFollowed(t *testing.T) {
 		time.Sleep(tailRetry + tailInterval)
 		step(func() { // a new node
 			c := &written{name: "gw-3", file: filepath.Join(t.TempDir(), "access.log")}
-			nodes.Store(&[]LogNode{a, b, c})
+			nodes.Store(&[]LogNode{a.node(), b.node(), c.node()})
 			time.Sleep(tailInterval * 2)
 			c.add(t, line(5, "fifth"))
 		})

@@ -6,16 +6,15 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"sluice/conf"
 )
 
 // addressOf returns the address of the caller: that of the connection's other end, or behind trusted proxies the last
 // one in X-Forwarded-For that is not theirs. What stands before that may be the caller's own invention.
 func (s *Server) addressOf(r *http.Request) netip.Addr {
 	from := parseAddress(r.RemoteAddr)
-	if s.deps.Proxies == nil {
-		return from
-	}
-	proxies := s.deps.Proxies()
+	proxies := conf.NetPrefixes(s.deps.InForce().Admin.TrustedProxies)
 	for _, hop := range slices.Backward(strings.Split(strings.Join(r.Header["X-Forwarded-For"], ","), ",")) {
 		next := parseAddress(strings.TrimSpace(hop))
 		if !next.IsValid() || !slices.ContainsFunc(proxies, func(p netip.Prefix) bool { return p.Contains(from) }) {

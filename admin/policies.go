@@ -2,7 +2,6 @@ package admin
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"iter"
 	"net/http"
@@ -10,26 +9,8 @@ import (
 	"strconv"
 	"time"
 
-	"sluice/conf"
 	"sluice/store"
 )
-
-// Policies has what is known about policies beside the database, and the bypasses. All methods are safe for concurrent
-// use.
-type Policies interface {
-	// Used returns when keys were last used. Keys that were never used are left out.
-	Used(ctx context.Context, ids []string) map[string]time.Time
-
-	Tiers() map[string]conf.Limit // of the configuration, by name
-	Routes() map[string]string    // the current ones: names with their paths
-	KeyPrefix() string            // of API keys; "": none are accepted
-	// CheckExclusion reports an error when the firewall has no such rule, or no rule with the tag.
-	CheckExclusion(rule int, tag string) error
-
-	Bypasses() []Bypass
-	StartBypass(Bypass) error
-	EndBypass(id string) (bool, error) // false: there is no such bypass
-}
 
 // put writes an object and the call's entry in the audit log in one transaction. status is the status of the
 // answer. A nil body deletes the object.

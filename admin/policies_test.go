@@ -1,28 +1,24 @@
 package admin
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/internal/testkit/pgtest"
 	"sluice/store"
+	"sluice/waf/bans"
 )
 
-// fakePolicies are the policies of a test: fixed answers of the gateway, and bypasses.
-type fakePolicies struct {
-	mu       sync.Mutex
-	bypasses []Bypass
-}
+// fakeGateway gives fixed answers.
+type fakeGateway struct{}
 
 func openStore(t testing.TB, url string) *store.Store {
 	s, err := store.Open(store.Options{URL: url})
@@ -33,44 +29,19 @@ func openStore(t testing.TB, url string) *store.Store {
 	return s
 }
 
-func (p *fakePolicies) Used(context.Context, []string) map[string]time.Time { return nil }
+func (fakeGateway) KeysUsed() map[string]time.Time           { return nil }
+func (fakeGateway) FileBans() []*bans.Entry                  { return fileBans() }
+func (fakeGateway) GeoIP(a netip.Addr) (country, asn string) { return where(a) }
 
-func (p *fakePolicies) Tiers() map[string]conf.Limit {
-	return map[string]conf.Limit{"standard": {Requests: 1000, Per: conf.Period(time.Hour)}, "premium": {Requests: 5000, Per: conf.Period(time.Hour)}}
-}
-func (p *fakePolicies) Routes() map[string]string {
+func (fakeGateway) Routes() map[string]string {
 	return map[string]string{"export": "/export/*", "/api/*": "/api/*"}
 }
-func (p *fakePolicies) KeyPrefix() string { return "slc" }
-func (p *fakePolicies) CheckExclusion(rule int, tag string) error {
+
+func (fakeGateway) CheckExclusion(rule int, tag string) error {
 	if rule == 4711 {
 		return errors.New("the firewall has no rule with this id")
 	}
 	return nil
-}
-func (p *fakePolicies) Bypasses() []Bypass {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return append([]Bypass{}, p.bypasses...)
-}
-
-func (p *fakePolicies) StartBypass(b Bypass) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.bypasses = append(p.bypasses, b)
-	return nil
-}
-
-func (p *fakePolicies) EndBypass(id string) (bool, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for i, b := range p.bypasses {
-		if b.ID == id {
-			p.bypasses = append(p.bypasses[:i], p.bypasses[i+1:]...)
-			return true, nil
-		}
-	}
-	return false, nil
 }
 
 const asAdmin, asOperator, asViewer = "Bearer oidc-admin", "Bearer oidc-operator", "Bearer oidc-viewer"

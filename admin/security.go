@@ -32,7 +32,7 @@ func (s *Server) checkRule(_ *call, _ string, r *store.SecurityRule) []Fault {
 		faults.member("#/mode",
 			"A rule either excludes (rule or tag, with argument) or sets (mode, threshold). Make two rules.")
 	case r.Excludes():
-		if err := s.deps.Policies.CheckExclusion(r.Rule, r.Tag); err != nil {
+		if err := s.deps.Gateway.CheckExclusion(r.Rule, r.Tag); err != nil {
 			pointer := "#/rule"
 			if r.Tag != "" {
 				pointer = "#/tag"

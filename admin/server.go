@@ -21,41 +21,50 @@ import (
 // Deps are the functions and interfaces that connect admin to the rest of the process. All are required except
 // Operators.
 type Deps struct {
-	Token       conf.Secret
-	Hosts       func() []string       // names that the listener answers to, in addition to addresses and private names
-	Proxies     func() []netip.Prefix // whose X-Forwarded-For counts; nil: none
-	TLS         bool                  // other machines must use it
-	Operators   Operators             // nil: only the bootstrap token is accepted
-	Sessions    Sessions              // of the web page
-	Audit       Audit
-	Metrics     io.WriterTo
-	Health      *telemetry.Health
-	Status      func() any                             // sent as JSON; must not block
-	Config      func() []byte                          // the effective configuration, redacted
-	Reload      func(context.Context) (Reloaded, bool) // false: refused, and the old one still applies
-	Cluster     Cluster
-	Generations Generations
-	Captures    Captures
-	Bans        Bans
-	Store       *store.Store
-	Policies    Policies
-	CheckLimit  func(conf.Limit) error // joins all faults of a limit
-	FileBans    func() []*bans.Entry   // those of the current configuration
-	Live        Live
-	Nodes       func(context.Context) []Node // every node of the cluster
-	Tenancy     Tenancy
-	Routing     Routing
-	Alerts      Alerts
-	Domains     Domains
-	Usage       UsageReports            // nil: usage is off
-	LogFile     func(log string) string // the file of one of LogNames; "": none
-	LogNodes    func() []LogNode        // this node, and the others of its cluster
+	Shared
+	Token          conf.Secret
+	InForce        func() *conf.Document
+	Gateway        Gateway
+	TLS            bool      // other machines must use it
+	Operators      Operators // nil: only the bootstrap token is accepted
+	Sessions       Sessions  // of the web page
+	Audit          Audit
+	Metrics        io.WriterTo
+	Health         *telemetry.Health
+	Status         func() any                             // sent as JSON; must not block
+	Config         func() []byte                          // the effective configuration, redacted
+	Reload         func(context.Context) (Reloaded, bool) // false: refused, and the old one still applies
+	Cluster        Cluster
+	Generations    Generations
+	ActiveCaptures func() []Capture // including those of the configuration
+	Bans           Bans
+	Store          *store.Store
+	CheckLimit     func(conf.Limit) error // joins all faults of a limit
+	Live           Live
+	Nodes          func(context.Context) []Node // every node of the cluster
+	Tenancy        Tenancy
+	Routing        Routing
+	Alerts         Alerts
+	Domains        Domains
+	Usage          UsageReports            // nil: usage is off
+	LogFile        func(log string) string // the file of one of LogNames; "": none
+	LogNodes       func() []LogNode        // this node, and the others of its cluster
 	// Explain returns how a request came to its answer; nil: no node knows the request.
 	Explain func(ctx context.Context, requestID string) (x *trace.Explanation, missing []string, err error)
 	// Replay inspects a refused request again; nil: no node has it.
 	Replay   func(ctx context.Context, requestID string) *Replay
 	Firewall Firewall
 	Log      *slog.Logger
+}
+
+// Gateway is the request pipeline. All methods are safe for concurrent use.
+type Gateway interface {
+	Routes() map[string]string      // the current ones: names with their paths
+	KeysUsed() map[string]time.Time // when each was last used on this node
+	FileBans() []*bans.Entry        // those of the current configuration
+	GeoIP(netip.Addr) (country, asn string)
+	// CheckExclusion reports an error when the firewall has no such rule, or no rule with the tag.
+	CheckExclusion(rule int, tag string) error
 }
 
 // Server answers the requests to the private listener. It is an http.Handler and safe for concurrent use.

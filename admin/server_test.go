@@ -16,7 +16,9 @@ import (
 	"testing"
 	"time"
 
+	"sluice/cluster/replicated"
 	"sluice/conf"
+	"sluice/internal/must"
 	"sluice/limiter"
 	"sluice/store"
 	"sluice/telemetry"
@@ -35,10 +37,14 @@ func (t textWriter) WriteTo(w io.Writer) (int64, error) {
 func newServer(t *testing.T, refused *bool) (*Server, *telemetry.Health) {
 	t.Helper()
 	health := new(telemetry.Health)
+	log := slog.New(slog.DiscardHandler)
+	shared, doc := NewShared(must.Get(replicated.Open(replicated.Options{})), log), new(conf.Document)
+	doc.Admin.Hosts, doc.Auth.APIKeys = []string{"example.com", "*.ops.example.org"}, &conf.APIKeys{Prefix: "slc"}
+	doc.Tiers = map[string]conf.Limit{"standard": {Requests: 1000, Per: conf.Period(time.Hour)}, "premium": {Requests: 5000, Per: conf.Period(time.Hour)}}
 	return New(Deps{
 		Sessions: Sessions{Store: newSessionStore(t)}, Domains: waitingDomains{},
-		Token: token, Hosts: func() []string { return []string{"example.com", "*.ops.example.org"} }, Metrics: textWriter("sluice_x 1\n"), Health: health, Log: slog.New(slog.DiscardHandler),
-		Audit: new(journal), Cluster: oneNode{}, Generations: oldGeneration{}, Operators: fakeOperators{}, Captures: &rules{}, Live: noTraffic{}, Nodes: threeNodes, Tenancy: fewTenants{}, Routing: new(oneRoute), Alerts: new(fakeAlerts), Bans: newFakeBans(), FileBans: fileBans, LogFile: logFile, LogNodes: logNodes, Explain: explain, Replay: replay, Policies: new(fakePolicies), Store: openStore(t, "sqlite://"+filepath.Join(t.TempDir(), "s.db")), Firewall: oneRule{},
+		Token: token, InForce: func() *conf.Document { return doc }, Metrics: textWriter("sluice_x 1\n"), Health: health, Log: log,
+		Audit: new(journal), Cluster: oneNode{}, Generations: oldGeneration{}, Operators: fakeOperators{}, Shared: shared, ActiveCaptures: shared.Captures.List, Live: noTraffic{}, Nodes: threeNodes, Tenancy: fewTenants{}, Routing: &oneRoute{shared.Drains}, Alerts: new(fakeAlerts), Bans: newFakeBans(), LogFile: logFile, LogNodes: logNodes, Explain: explain, Replay: replay, Gateway: fakeGateway{}, Store: openStore(t, "sqlite://"+filepath.Join(t.TempDir(), "s.db")), Firewall: oneRule{},
 		CheckLimit: func(l conf.Limit) error { _, err := limiter.Compile("limit", l); return err },
 		Status: func() any {
 			return map[string]any{

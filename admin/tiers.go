@@ -25,7 +25,7 @@ var tiers = stored[Tier]{store.KindTier, func(_ *call, o store.Object) (Tier, er
 // tiersNow returns the tiers in the database, and those of the configuration that they do not replace.
 func (c *call) tiersNow() (map[string]Tier, error) {
 	out := map[string]Tier{}
-	for name, l := range c.s.deps.Policies.Tiers() {
+	for name, l := range c.s.deps.InForce().Tiers {
 		t := Tier{Source: "file"}
 		t.Name, t.Limit = name, LimitOf(l)
 		out[name] = t
@@ -110,7 +110,7 @@ func (s *Server) deleteTier(c *call) error {
 		return err
 	}
 	c.setSubject(store.KindTier, name)
-	_, inFile := s.deps.Policies.Tiers()[name]
+	_, inFile := s.deps.InForce().Tiers[name]
 	switch o, err := s.deps.Store.Get(c.r.Context(), store.KindTier, name); {
 	case errors.Is(err, store.ErrAbsent) && inFile:
 		return conflict("This tier is in the configuration file. Remove it there and reload.")

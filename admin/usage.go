@@ -132,7 +132,7 @@ func (s *Server) usageParts(ctx context.Context, tenant string, by []string, sin
 	all, nodes := tally{}, s.deps.LogNodes()
 	for i, parts := range askNodes(nodes, func(n LogNode) []UsagePart { return countNode(ctx, n, q) }) {
 		if all.add(parts); parts == nil {
-			u.Missing = append(u.Missing, nodes[i].Name())
+			u.Missing = append(u.Missing, nodes[i].Name)
 		}
 	}
 	slices.Sort(u.Missing)

@@ -31,13 +31,13 @@ func TestAQuotaIsBrokenDownByTheLogsOfAllNodes(t *testing.T) {
 			`","status":401,"tenant":"acme","tier":"premium","auth":"jwt","route":"/a"}` + "\n" +
 			line(0, "acme", "k1", "/a", "refuse", 1),
 	}
-	nodes := []LogNode{loggedNode{name: "gone"}}
+	nodes := []LogNode{loggedNode("gone", "")}
 	for i, text := range logs {
 		file := filepath.Join(dir, fmt.Sprint(i))
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		nodes = append(nodes, loggedNode{fmt.Sprint("gw-", i), file})
+		nodes = append(nodes, loggedNode(fmt.Sprint("gw-", i), file))
 	}
 	s, _ := newServer(t, new(bool))
 	s.deps.LogNodes = func() []LogNode { return nodes }

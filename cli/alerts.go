@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/admin"
+	"sluice/alert"
 )
 
 func newAlertCommands() *cobra.Command {
@@ -25,16 +26,16 @@ alerts, but the alerts are still shown.`,
   sluice alerts test`,
 	}
 	a := newAPI(Group(cmd))
-	silences, rules := view[admin.AlertSilence]{a, printSilences}, view[admin.AlertRule]{a, printAlertRules}
-	cmd.AddCommand(alertsList(view[admin.Alert]{a, printAlerts}), alertsSilence(silences),
+	silences, rules := view[alert.Silence]{a, printSilences}, view[admin.AlertRule]{a, printAlertRules}
+	cmd.AddCommand(alertsList(view[alert.View]{a, printAlerts}), alertsSilence(silences),
 		a.deleting(newCommand("unsilence SILENCE", "End a silence"), itemIn("silences"), saying("no longer silenced")),
 		silences.listing(newCommand("silences", "The silences in force"), "silences"),
 		rules.listing(newCommand("rules", "The rules in force and their sources"), "alerts/rules"),
-		alertsTest(view[admin.AlertDelivery]{a, printDeliveries}))
+		alertsTest(view[alert.Delivery]{a, printDeliveries}))
 	return cmd
 }
 
-func alertsList(a view[admin.Alert]) *cobra.Command {
+func alertsList(a view[alert.View]) *cobra.Command {
 	cmd := newCommand("list", "List alerts", "ls")
 	state := cmd.Flags().String("state", "", "only alerts in this state: pending, firing, recovering, resolved")
 	cmd.Flags().String("rule", "", "only alerts of this rule")
@@ -59,7 +60,7 @@ func alertsList(a view[admin.Alert]) *cobra.Command {
 	return cmd
 }
 
-func alertsSilence(a view[admin.AlertSilence]) *cobra.Command {
+func alertsSilence(a view[alert.Silence]) *cobra.Command {
 	cmd := newCommand("silence", "Stop notifications of some alerts for a while")
 	f := cmd.Flags()
 	f.String("rule", "", "alerts of this rule")
@@ -81,10 +82,10 @@ func alertsSilence(a view[admin.AlertSilence]) *cobra.Command {
 }
 
 // alertsTest returns the test command, which fails when a receiver was not reached.
-func alertsTest(a view[admin.AlertDelivery]) *cobra.Command {
+func alertsTest(a view[alert.Delivery]) *cobra.Command {
 	cmd := newCommand("test", "Send a test to every receiver")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		var answer struct{ Deliveries []admin.AlertDelivery }
+		var answer struct{ Deliveries []alert.Delivery }
 		if err := a.send(cmd, http.MethodPost, "/api/v1/alerts:test", nil, &answer); err != nil {
 			return err
 		}
@@ -92,7 +93,7 @@ func alertsTest(a view[admin.AlertDelivery]) *cobra.Command {
 			fmt.Fprintln(cmd.ErrOrStderr(), "There is no receiver: add one to alerts in the configuration.")
 			return nil
 		}
-		failed := slices.ContainsFunc(answer.Deliveries, func(d admin.AlertDelivery) bool { return d.Error != "" })
+		failed := slices.ContainsFunc(answer.Deliveries, func(d alert.Delivery) bool { return d.Error != "" })
 		if err := a.printAll(cmd, answer.Deliveries); err != nil || !failed {
 			return err
 		}
@@ -101,14 +102,14 @@ func alertsTest(a view[admin.AlertDelivery]) *cobra.Command {
 	return cmd
 }
 
-func printDeliveries(w io.Writer, list []admin.AlertDelivery) {
+func printDeliveries(w io.Writer, list []alert.Delivery) {
 	fmt.Fprintln(w, "RECEIVER\tRESULT")
 	for _, d := range list {
 		row(w, d.Receiver, cmp.Or(d.Error, "sent"))
 	}
 }
 
-func printAlerts(w io.Writer, list []admin.Alert) {
+func printAlerts(w io.Writer, list []alert.View) {
 	fmt.Fprintln(w, "RULE\tSEVERITY\tSTATE\tSINCE\tSUMMARY\tNEXT")
 	for _, a := range list {
 		state := string(a.State)
@@ -122,7 +123,7 @@ func printAlerts(w io.Writer, list []admin.Alert) {
 	}
 }
 
-func printSilences(w io.Writer, list []admin.AlertSilence) {
+func printSilences(w io.Writer, list []alert.Silence) {
 	fmt.Fprintln(w, "SILENCE\tRULE\tLABELS\tLEFT\tBY\tREASON")
 	for _, s := range list {
 		var labels []string

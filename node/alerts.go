@@ -114,7 +114,7 @@ func (a *alerts) measure(ctx context.Context, over []time.Duration) *alert.Measu
 			alert.Signal{Kind: alert.AuthRise, Value: refused})
 	}
 	for _, d := range over {
-		l.Reports[d] = a.app.traffic.Window(ctx, d, true).Report
+		l.Reports[d] = a.app.traffic.Window(ctx, d, 0, true).Report
 	}
 	return l
 }

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"time"
 
+	"sluice/admin"
 	"sluice/auth"
 	"sluice/cluster/replicated"
 	"sluice/conf"
@@ -49,6 +50,8 @@ type app struct {
 	lastSeen     *lastseen.Tenants
 	logs         *logs
 	replicated   *replicated.Store
+	shared       admin.Shared
+	captures     *captures
 	bans         *bans.Registry
 	detector     *detector.Detector
 	events       *event.Log
@@ -72,7 +75,7 @@ type app struct {
 	routing      *view.Routing
 	alerts       *alerts
 	explainer    *view.Explainer
-	replays      *view.Replays
+	replay       func(context.Context, string) *admin.Replay
 	banNodes     *view.BanNodes
 	cluster      *view.Cluster
 
@@ -120,6 +123,8 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	if a.replicated, err = openReplicated(doc, chain, log); err != nil {
 		return nil, err
 	}
+	a.shared = admin.NewShared(a.replicated, log)
+	a.captures = newCaptures(doc, a.logs, a.shared.Captures)
 	a.newSecurity(doc)
 	a.keys = auth.NewKeyStore(auth.KeyStoreOptions{Logger: log})
 	a.gossip = member.New(doc, a.replicated, chain, version, log)
@@ -146,11 +151,11 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		Keys: a.keys, Logins: a.logins, Domains: &a.certs.ACME.Domains, Challenge: a.certs.ACME.AnswerHTTP,
 		Upstreams: a.upstreams, UpstreamTLS: a.certs.Service, OpenAPI: a.apiDocuments,
 		RuleSet: ruleSet, Bans: a.bans, GeoIP: a.geo, Detector: a.detector, SecurityLog: a.events,
-		Log: log, AccessLog: a.logs.access, Payloads: a.logs.captures.recorder, Tracer: a.logs.tracer,
+		Log: log, AccessLog: a.logs.access, Payloads: a.captures.recorder, Tracer: a.logs.tracer,
 		Metrics: a.metrics, Health: a.health, LastSeen: a.lastSeen, Traces: a.explainer.Memory,
 	})
 	a.explainer.GeoIP = a.gateway.GeoIP
-	a.replays = view.NewReplays(a.gateway, a.gossip)
+	a.replay = view.NewReplay(a.gateway, a.gossip)
 	a.listeners = proxy.NewListeners(a.gateway, proxy.Sockets{Listen: chain.Listen, TLS: a.certs.Listener}, log)
 	if a.served, err = newServed(a, doc); err != nil {
 		return nil, err
@@ -160,7 +165,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		Audit: func(ctx context.Context, e store.Entry) { a.policies.RecordFile(ctx, e) },
 	})
 	a.policies, err = policies.New(doc, policies.Options{
-		Config:  a.inForce,
+		Config: a.inForce, Bypasses: a.shared.Bypasses,
 		Gateway: a.gateway, Replicated: a.replicated, Health: a.health, Metrics: a.metrics, Log: log,
 		Successor:  chain.HasPredecessor(),
 		AlertRules: func(rules map[string]string) { a.alerts.Use(rules) },
@@ -173,8 +178,8 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		a.certs.ACME.UseDatabase(a.policies.Store)
 	}
 	shown := &view.Deps{
-		Config: doc, Member: a.gossip, Gateway: a.gateway, Limits: a.limits, Upstreams: a.upstreams, Replicated: a.replicated,
-		LastSeen: a.lastSeen, Traffic: a.traffic, Log: log,
+		Config: doc, Member: a.gossip, Gateway: a.gateway, Limits: a.limits, Upstreams: a.upstreams,
+		Drains: a.shared.Drains, LastSeen: a.lastSeen, Traffic: a.traffic, Log: log,
 	}
 	a.cluster, a.tenancy, a.routing = view.NewCluster(shown), view.NewTenancy(shown), view.NewRouting(shown)
 	if a.oidc, err = signin.New(doc.Admin.OIDC, auth.KeyStoreOptions{Logger: log}); err != nil {
@@ -186,7 +191,6 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		Parts: a.parts, Pause: a.reloader.Pause, Streams: a.gateway.Streams, EndStreams: a.gateway.EndStreams,
 	})
 	chain.ImportEarly(a.parts(), log)
-	a.logs.captures.follow(a.replicated)
 	a.collect()
 
 	a.components = []component{

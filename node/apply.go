@@ -21,7 +21,10 @@ func (a *app) use(doc *conf.Document) (_ *proxy.Prepared, problems conf.Problems
 	}
 	a.level.Set(logLevel(doc.Logs.Level))
 	a.gateway.Apply(compiled)
-	a.logs.apply(doc)
+	a.captures.apply(doc)
+	if doc.Traces != nil {
+		a.logs.tracer.Sample(float64(doc.Traces.Sample))
+	}
 	a.served.file = doc
 	a.served.refresh()
 	return prepared, nil

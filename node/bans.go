@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/netip"
 	"path/filepath"
 	"slices"
 
@@ -111,9 +110,6 @@ func (b durableBans) Hits(ctx context.Context) map[string]uint64 {
 	}
 	return all
 }
-
-// GeoIP implements admin.Bans.
-func (b durableBans) GeoIP(a netip.Addr) (country, asn string) { return b.app.gateway.GeoIP(a) }
 
 // maxTargets is how many targets one node reports to another, so that they fit a message: those with the
 // most hits.

@@ -1,9 +1,6 @@
 package node
 
 import (
-	"encoding/json"
-	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -11,30 +8,29 @@ import (
 	"time"
 
 	"sluice/admin"
-	"sluice/cluster/replicated"
 	"sluice/conf"
-	"sluice/internal/must"
-	"sluice/telemetry"
 	"sluice/telemetry/payload"
 )
-
-// captureKind is the kind of the replicated entries that have captures.
-const captureKind = "capture"
 
 // captures are the rules that decide which payloads are logged. Rules come from the configuration and from
 // operators; the latter are replicated to every node.
 type captures struct {
-	recorder   *payload.Recorder
-	log        *slog.Logger
-	replicated *replicated.Store
+	recorder    *payload.Recorder
+	byOperators admin.Temporary[admin.Capture]
 
-	mu          sync.Mutex
-	doc         *conf.Document           // guarded by mu; the current configuration
-	byOperators map[string]admin.Capture // guarded by mu; by name
+	mu  sync.Mutex
+	doc *conf.Document // guarded by mu; the current configuration
 }
 
-func newCaptures(o payload.Options, log *slog.Logger) *captures {
-	return &captures{recorder: payload.New(o), log: log, byOperators: map[string]admin.Capture{}}
+func newCaptures(doc *conf.Document, l *logs, byOperators admin.Temporary[admin.Capture]) *captures {
+	o := payload.Options{Writer: l.payload, Redact: l.redactor, MaxBody: int(doc.Logs.Payload.MaxBody)}
+	c := &captures{recorder: payload.New(o), byOperators: byOperators, doc: doc}
+	byOperators.Watch(func(all []admin.Capture) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.useOperatorRulesLocked(all)
+	})
+	return c
 }
 
 // apply uses the rules of doc.
@@ -55,12 +51,12 @@ func (c *captures) apply(doc *conf.Document) {
 		})
 	}
 	c.recorder.Use(rules)
-	c.useOperatorRulesLocked() // a route's name may have changed
+	c.useOperatorRulesLocked(c.byOperators.List()) // a route's name may have changed
 }
 
 // routeNames returns the names of the routes with that name or path, or nil for any route.
 func routeNames(doc *conf.Document, route string) []string {
-	if route == "" || doc == nil {
+	if route == "" {
 		return nil
 	}
 	names := []string{route}
@@ -72,47 +68,24 @@ func routeNames(doc *conf.Document, route string) []string {
 	return names
 }
 
-func (c *captures) useOperatorRulesLocked() {
+func (c *captures) useOperatorRulesLocked(all []admin.Capture) {
 	var rules []payload.Rule
-	for _, name := range slices.Sorted(maps.Keys(c.byOperators)) {
-		m := c.byOperators[name]
+	for _, m := range all {
 		rules = append(rules, payload.Rule{
-			Name: name, Routes: routeNames(c.doc, m.Route), Tenant: m.Tenant, Status: m.Status, Sample: m.Sample, Until: m.Until,
+			Name: m.Name, Routes: routeNames(c.doc, m.Route), Tenant: m.Tenant, Status: m.Status, Sample: m.Sample,
+			Until: m.Until,
 		})
 	}
 	c.recorder.UseOperatorRules(rules)
 }
 
-// follow uses the rules that operators create on any node.
-func (c *captures) follow(store *replicated.Store) {
-	c.replicated = store
-	store.Watch(captureKind, func(changes []replicated.Change) {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		for _, change := range changes {
-			if change.Removed {
-				delete(c.byOperators, change.Key)
-				continue
-			}
-			var m admin.Capture
-			if err := json.Unmarshal(change.Value, &m); err != nil {
-				c.log.Warn("a capture of another node cannot be read", telemetry.KeyName, change.Key, telemetry.KeyError, err)
-				continue
-			}
-			c.byOperators[change.Key] = m
-		}
-		c.useOperatorRulesLocked()
-	})
-}
-
-// Captures returns the rules in force; see [admin.Captures].
-func (c *captures) Captures() []admin.Capture {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	var all []admin.Capture
+// active returns the rules in force.
+func (c *captures) active() (all []admin.Capture) {
+	made := c.byOperators.List()
 	for _, r := range c.recorder.Active(time.Now()) {
-		if m, ok := c.byOperators[r.Name]; ok && m.Until.Equal(r.Until) {
-			all = append(all, m)
+		same := func(m admin.Capture) bool { return m.Name == r.Name && m.Until.Equal(r.Until) }
+		if i := slices.IndexFunc(made, same); i >= 0 {
+			all = append(all, made[i])
 			continue
 		}
 		all = append(all, admin.Capture{
@@ -121,22 +94,6 @@ func (c *captures) Captures() []admin.Capture {
 		})
 	}
 	return all
-}
-
-// StartCapture creates a rule on every node.
-func (c *captures) StartCapture(m admin.Capture) error {
-	if err := c.replicated.Set(captureKind, m.Name, must.JSON(m), m.Until); err != nil {
-		return fmt.Errorf("save the capture: %w", err)
-	}
-	return nil
-}
-
-// StopCapture ends a rule on every node. It returns false when there is none.
-func (c *captures) StopCapture(name string) (bool, error) {
-	if _, ok := c.replicated.Get(captureKind, name); !ok {
-		return false, nil
-	}
-	return true, c.replicated.Delete(captureKind, name)
 }
 
 // samePayloadFile reports whether the settings that need a restart are the same.

@@ -20,7 +20,6 @@ type logs struct {
 	access   *telemetry.AccessLog
 	security *telemetry.Stream
 	payload  *telemetry.Stream
-	captures *captures
 	traces   *telemetry.Stream
 	tracer   *trace.Tracer     // nil: no spans
 	files    map[string]string // the files by stream, for streams that are written to files; read only
@@ -61,7 +60,6 @@ func openLogs(doc *conf.Document, version string, generation int, log *slog.Logg
 	if l.traces, l.tracer, err = openTraces(doc, l.redactor, log); err != nil {
 		return nil, err
 	}
-	l.captures = newCaptures(payload.Options{Writer: l.payload, Redact: l.redactor, MaxBody: int(bodies.MaxBody)}, log)
 	return l, nil
 }
 
@@ -103,12 +101,4 @@ type redisLog struct{ *slog.Logger }
 // Printf implements the client's logger.
 func (l redisLog) Printf(_ context.Context, format string, v ...any) {
 	l.Debug("message of the redis client", telemetry.KeyReason, fmt.Sprintf(format, v...))
-}
-
-// apply applies the settings of doc that need no restart.
-func (l *logs) apply(doc *conf.Document) {
-	l.captures.apply(doc)
-	if doc.Traces != nil {
-		l.tracer.Sample(float64(doc.Traces.Sample))
-	}
 }

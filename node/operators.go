@@ -1,12 +1,6 @@
 package node
 
 import (
-	"net"
-	"net/netip"
-	"net/url"
-	"slices"
-	"strings"
-
 	"sluice/admin"
 	"sluice/conf"
 	"sluice/internal/must"
@@ -18,17 +12,16 @@ import (
 func (a *app) newAdmin() *admin.Server {
 	own := &a.startConfig.Admin
 	deps := admin.Deps{
-		Token: a.token, Hosts: a.adminHosts, Audit: a.policies, Metrics: a.metrics, Health: a.health, Log: a.log,
+		Token: a.token, InForce: a.inForce, Audit: a.policies, Metrics: a.metrics, Health: a.health, Log: a.log,
 		Status: a.status, Reload: a.reloader.Reload, Generations: a.chain, Cluster: a.cluster, Routing: a.routing,
-		Store: a.policies.Store, Policies: a.policies, Tenancy: a.tenancy, Domains: a.certs.ACME,
-		Bans: durableBans{a.bans, a.banNodes, a}, FileBans: a.gateway.FileBans, Firewall: firewall{a.gateway},
-		Live: a.traffic, Nodes: a.traffic.Nodes, Alerts: a.alerts, Captures: a.logs.captures,
-		LogFile: a.logs.file, LogNodes: a.explainer.Logs.All, Explain: a.explainer.Explain, Replay: a.replays.Replay,
+		Store: a.policies.Store, Shared: a.shared, Gateway: a.gateway, Tenancy: a.tenancy, Domains: a.certs.ACME,
+		Bans: durableBans{a.bans, a.banNodes, a}, Firewall: firewall{a.gateway},
+		Live: a.traffic, Nodes: a.traffic.Nodes, Alerts: a.alerts, ActiveCaptures: a.captures.active,
+		LogFile: a.logs.file, LogNodes: a.explainer.LogNodes, Explain: a.explainer.Explain, Replay: a.replay,
 		Sessions: admin.Sessions{
 			Store: a.logins.Store, Idle: own.Session.IdleTimeout.Std(), MaxAge: own.Session.MaxAge.Std(),
 		},
 		TLS:        own.TLS != nil,
-		Proxies:    func() []netip.Prefix { return conf.NetPrefixes(a.reloader.InForce().Admin.TrustedProxies) },
 		Config:     func() []byte { return must.Get(conf.Public(a.reloader.InForce())) },
 		CheckLimit: func(l conf.Limit) error { _, err := limiter.Compile("limit", l); return err },
 	}
@@ -41,19 +34,6 @@ func (a *app) newAdmin() *admin.Server {
 	s := admin.New(deps)
 	a.metrics.Collect(s.Collect)
 	return s
-}
-
-// adminHosts returns the host names under which operators and monitoring reach the admin listener.
-func (a *app) adminHosts() []string {
-	doc := a.reloader.InForce()
-	hosts := slices.Clip(doc.Admin.Hosts)
-	if page, err := url.Parse(doc.Admin.URL); err == nil && page.Host != "" {
-		hosts = append(hosts, strings.ToLower(page.Hostname()))
-	}
-	if host, _, err := net.SplitHostPort(doc.Admin.Address); err == nil && host != "" {
-		hosts = append(hosts, strings.ToLower(host))
-	}
-	return hosts
 }
 
 // clientAudiences returns the audiences of clients' tokens that come from the operators' provider.

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"sluice/admin"
 	"sluice/cluster/replicated"
 	"sluice/internal/must"
 	"sluice/internal/wait"
@@ -37,7 +38,9 @@ type mirroredVersion struct {
 }
 
 // mirroredKinds are the kinds of entries that are copied to the database.
-var mirroredKinds = []string{bans.Banned.StoreKind(), bans.Detected.StoreKind(), bans.Allowed.StoreKind(), bypassKind}
+var mirroredKinds = []string{
+	bans.Banned.StoreKind(), bans.Detected.StoreKind(), bans.Allowed.StoreKind(), admin.BypassKind,
+}
 
 // mirroredEntry is the body of an entry's object. Value is for people and their queries, and absent when
 // the entry was deleted. Entry is the encoded version, which nodes merge.

@@ -3,20 +3,16 @@ package policies
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"log/slog"
 	"maps"
 	"path/filepath"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"sluice/admin"
 	"sluice/cluster/replicated"
 	"sluice/conf"
-	"sluice/internal/must"
 	"sluice/internal/wait"
 	"sluice/proxy"
 	"sluice/store"
@@ -36,12 +32,9 @@ type Policies struct {
 	loadedOnce sync.Once
 }
 
-// Kinds of replicated entries: bypasses, and the announcement of changes in the store, which reaches other
-// nodes faster than the database.
-const (
-	bypassKind = "bypass"
-	storeKind  = "store"
-)
+// storeKind is the kind of the replicated entry that announces changes in the store. It reaches other nodes faster than
+// the database.
+const storeKind = "store"
 
 // storeURL returns the URL of doc's database. A node without a cluster has its own database by default. The
 // nodes of a cluster must share one, so they have no default.
@@ -60,6 +53,7 @@ type Options struct {
 	Config     func() *conf.Document // the configuration in force
 	Gateway    *proxy.Gateway
 	Replicated *replicated.Store
+	Bypasses   admin.Temporary[admin.Bypass]
 	Health     *telemetry.Health
 	Metrics    *telemetry.Metrics
 	Log        *slog.Logger
@@ -74,7 +68,7 @@ type Options struct {
 // New opens the database of doc, if there is one.
 func New(doc *conf.Document, o Options) (*Policies, error) {
 	p := &Policies{o: o, alertRules: alertRules{onChange: o.AlertRules}, loaded: make(chan struct{})}
-	p.followBypasses()
+	o.Bypasses.Watch(p.useBypasses)
 	var err error
 	p.Store, err = store.Open(store.Options{
 		URL: storeURL(doc), File: filepath.Join(doc.Node.DataDir, "policies.json"), Log: o.Log, Changed: p.announce,
@@ -178,7 +172,7 @@ func (p *Policies) Collect(emit telemetry.Emit) {
 	emit("sluice_policies", float64(lists), "address_list")
 	emit("sluice_policies", float64(rules), "security_rule")
 	emit("sluice_policies", float64(p.alertRules.count.Load()), "alert_rule")
-	emit("sluice_emergency_active", float64(len(p.Bypasses())), "bypass")
+	emit("sluice_emergency_active", float64(len(p.o.Bypasses.List())), "bypass")
 	if !p.Store.Configured() {
 		return
 	}
@@ -204,77 +198,16 @@ func (p *Policies) announce(by store.Entry, objects []store.Object) {
 	}
 }
 
-// Used returns when keys were last used on any node. It and the methods below implement [admin.Policies].
-func (p *Policies) Used(ctx context.Context, ids []string) map[string]time.Time {
-	used, _ := p.Store.Used(ctx, ids) // without the database, return what this node knows
-	here := p.o.Gateway.KeysUsed()
-	for _, id := range ids {
-		if at, ok := here[id]; ok && at.After(used[id]) {
-			used[id] = at
-		}
+// useBypasses applies the bypasses that operators have started on any node to the gateway.
+func (p *Policies) useBypasses(all []admin.Bypass) {
+	var list []proxy.Bypass
+	for _, b := range all {
+		list = append(list, proxy.Bypass{Tenant: b.Tenant, Route: b.Route, Until: b.Until})
 	}
-	return used
-}
-
-// Tiers returns the limits of the configuration's tiers.
-func (p *Policies) Tiers() map[string]conf.Limit { return p.o.Config().Tiers }
-
-// Routes returns the names of the routes in force, with their paths.
-func (p *Policies) Routes() map[string]string { return p.o.Gateway.Routes() }
-
-// CheckExclusion returns an error when the firewall has no such rule, or no rule with the tag.
-func (p *Policies) CheckExclusion(rule int, tag string) error {
-	return p.o.Gateway.CheckExclusion(rule, tag)
-}
-
-// KeyPrefix returns the prefix of API keys, or "" when none are accepted.
-func (p *Policies) KeyPrefix() string {
-	if k := p.o.Config().Auth.APIKeys; k != nil {
-		return k.Prefix
+	p.o.Gateway.UseBypasses(list)
+	if len(list) > 0 {
+		p.o.Log.Warn("limits are bypassed", "bypasses", len(list))
+	} else {
+		p.o.Log.Info("no limit is bypassed any more")
 	}
-	return ""
-}
-
-// followBypasses applies the bypasses that operators start on any node to the gateway.
-func (p *Policies) followBypasses() {
-	p.o.Replicated.Watch(bypassKind, func([]replicated.Change) {
-		var list []proxy.Bypass
-		for _, b := range p.Bypasses() {
-			list = append(list, proxy.Bypass{Tenant: b.Tenant, Route: b.Route, Until: b.Until})
-		}
-		p.o.Gateway.UseBypasses(list)
-		if len(list) > 0 {
-			p.o.Log.Warn("limits are bypassed", "bypasses", len(list))
-		} else {
-			p.o.Log.Info("no limit is bypassed any more")
-		}
-	})
-}
-
-// Bypasses returns the bypasses in force.
-func (p *Policies) Bypasses() []admin.Bypass {
-	list := []admin.Bypass{}
-	for _, f := range p.o.Replicated.List(bypassKind) {
-		var b admin.Bypass
-		if err := json.Unmarshal(f.Value, &b); err != nil || b.ID != f.Key {
-			p.o.Log.Warn("a bypass of another node cannot be read", telemetry.KeyName, f.Key)
-			continue
-		}
-		list = append(list, b)
-	}
-	slices.SortFunc(list, func(a, b admin.Bypass) int { return strings.Compare(a.ID, b.ID) })
-	return list
-}
-
-// StartBypass starts a bypass on every node.
-func (p *Policies) StartBypass(b admin.Bypass) error {
-	return p.o.Replicated.Set(bypassKind, b.ID, must.JSON(b), b.Until)
-}
-
-// EndBypass ends a bypass on every node. It returns false when there is none.
-func (p *Policies) EndBypass(id string) (bool, error) {
-	if _, ok := p.o.Replicated.Get(bypassKind, id); !ok {
-		return false, nil
-	}
-	return true, p.o.Replicated.Delete(bypassKind, id)
 }

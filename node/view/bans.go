@@ -66,7 +66,7 @@ func (n *BanNodes) local(_ context.Context, q *banQuestion) *banAnswer {
 // NodesWith returns the nodes on which a target is on a list.
 func (n *BanNodes) NodesWith(ctx context.Context, l bans.List, t bans.Target) admin.BanNodes {
 	answers, missing := n.topic.Ask(ctx, &banQuestion{List: l, Target: &t})
-	b := admin.BanNodes{Nodes: []string{}, Waiting: []string{}, Missing: notNil(missing)}
+	b := admin.BanNodes{Nodes: []string{}, Waiting: []string{}, Missing: admin.NotNil(missing)}
 	for name, a := range answers {
 		if a.InForce {
 			b.Nodes = append(b.Nodes, name)

@@ -38,7 +38,7 @@ func (t *Tenancy) BudgetUse() []BudgetUse {
 // updateBudgetUse reads the fullest budgets again, and those of the next tenants that this node has seen. When that
 // fails, the last numbers stay.
 func (t *Tenancy) updateBudgetUse(ctx context.Context) {
-	if !t.gateway.HasBudgets() {
+	if !t.d.Gateway.HasBudgets() {
 		t.budgets.Store(nil)
 		return
 	}
@@ -50,14 +50,14 @@ func (t *Tenancy) updateBudgetUse(ctx context.Context) {
 	}
 	for n := 0; n < lastseen.Parts && len(tiers) < tenantsPerUpdate; n++ {
 		t.budgetPart = (t.budgetPart + 1) % lastseen.Parts
-		for _, seen := range t.seen.Part(t.budgetPart, time.Now()) {
+		for _, seen := range t.d.LastSeen.Part(t.budgetPart, time.Now()) {
 			tiers[seen.Name] = seen.Tier
 		}
 	}
 	var all []BudgetUse
 	var buckets []limiter.RuleKey
 	for tenant, tier := range tiers {
-		for _, b := range t.gateway.Buckets(tenant, tier) {
+		for _, b := range t.d.Gateway.Buckets(tenant, tier) {
 			if b.Unit.Name != "" {
 				size := decimal.String(b.Rule.Limit(), b.Unit.Decimals) + " " + b.Unit.Name
 				all = append(all, BudgetUse{Tenant: tenant, Limit: b.Name, Budget: size, tier: tier})

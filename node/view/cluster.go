@@ -12,7 +12,6 @@ import (
 	"sluice/admin"
 	"sluice/cluster"
 	"sluice/cluster/query"
-	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/limiter"
 	"sluice/node/member"
@@ -30,15 +29,15 @@ type Cluster struct {
 
 // Deps are the components whose state operators see.
 type Deps struct {
-	Config     *conf.Document // at the start
-	Member     *member.Membership
-	Gateway    *proxy.Gateway
-	Limits     *limiter.Limiter
-	Upstreams  *upstream.Registry
-	Replicated *replicated.Store
-	LastSeen   *lastseen.Tenants
-	Traffic    *Traffic
-	Log        *slog.Logger
+	Config    *conf.Document // at the start
+	Member    *member.Membership
+	Gateway   *proxy.Gateway
+	Limits    *limiter.Limiter
+	Upstreams *upstream.Registry
+	Drains    admin.Temporary[admin.Drain]
+	LastSeen  *lastseen.Tenants
+	Traffic   *Traffic
+	Log       *slog.Logger
 }
 
 // NewCluster returns the view of the cluster.

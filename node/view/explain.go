@@ -22,12 +22,12 @@ const explainTopic = "explain"
 // Explainer finds out why a request got its response. It uses this node's memory, that of the other nodes,
 // or the access logs.
 type Explainer struct {
-	node   string
-	Memory *trace.Memory // of recent requests
-	o      LogOptions
-	Logs   *Logs
-	topic  *query.Topic[string, json.RawMessage] // the question is the id of a request
-	GeoIP  admin.GeoIP                           // set before the first question
+	node     string
+	Memory   *trace.Memory // of recent requests
+	o        LogOptions
+	LogNodes func() []admin.LogNode                // this node and the others
+	topic    *query.Topic[string, json.RawMessage] // the question is the id of a request
+	GeoIP    admin.GeoIP                           // set before the first question
 }
 
 // LogOptions give access to the logs of this node.
@@ -40,7 +40,7 @@ type LogOptions struct {
 // NewExplainer returns the explainer of this node.
 func NewExplainer(node string, o LogOptions, g *member.Membership) *Explainer {
 	x := &Explainer{node: node, Memory: trace.NewMemory(), o: o}
-	x.Logs = newLogNodes(node, x.source, g)
+	x.LogNodes = newLogNodes(node, x.source, g)
 	x.topic = member.AddTopic(g, query.Options[string, json.RawMessage]{
 		Name: explainTopic, Local: x.answer, AnswerKind: query.Answer,
 		// The id is sent as it is, not as JSON.
@@ -106,7 +106,7 @@ func (x *Explainer) Explain(ctx context.Context, id string) (e *trace.Explanatio
 // fromLogs looks for a request in the access logs of all nodes.
 func (x *Explainer) fromLogs(ctx context.Context, id string) (e *trace.Explanation, missing []string, err error) {
 	q := admin.LogQuery{Log: "access", Conditions: url.Values{"request_id": {id}, "limit": {"1"}}}
-	page, err := admin.SearchNodes(ctx, x.Logs.All(), q, 1, "")
+	page, err := admin.SearchNodes(ctx, x.LogNodes(), q, 1, "")
 	if _, ok := errors.AsType[*admin.APIError](err); ok {
 		return nil, nil, nil // no node writes the log to a file
 	} else if err != nil {

@@ -20,23 +20,32 @@ const (
 // second.
 const logQueryTimeout = 3 * time.Second
 
-// Logs searches the logs of this node and of the others.
-type Logs struct {
-	node   string
-	source func(log string) admin.LogSource
-	search *query.Topic[admin.LogQuery, admin.LogSlice]
-	tail   *query.Topic[admin.TailQuery, admin.TailSlice]
-}
-
-func newLogNodes(node string, source func(log string) admin.LogSource, g *member.Membership) *Logs {
-	l := &Logs{node: node, source: source}
-	l.search = member.AddTopic(g, query.Options[admin.LogQuery, admin.LogSlice]{
-		Name: logsTopic, Timeout: logQueryTimeout, Local: answerBy(localLog{l}.Search),
+// newLogNodes returns a function that returns this node, whose logs are in source, and the others.
+func newLogNodes(node string, source func(log string) admin.LogSource, g *member.Membership) func() []admin.LogNode {
+	own := admin.LogNode{
+		Name: node,
+		Search: func(ctx context.Context, q admin.LogQuery) (*admin.LogSlice, error) {
+			return admin.SearchSlice(ctx, source(q.Log), q)
+		},
+		Tail: func(_ context.Context, q admin.TailQuery) (*admin.TailSlice, error) {
+			return admin.ReadTail(source(q.Log).File, q)
+		},
+	}
+	search := member.AddTopic(g, query.Options[admin.LogQuery, admin.LogSlice]{
+		Name: logsTopic, Timeout: logQueryTimeout, Local: answerBy(own.Search),
 	})
-	l.tail = member.AddTopic(g, query.Options[admin.TailQuery, admin.TailSlice]{
-		Name: logTailTopic, Local: answerBy(localLog{l}.Tail),
+	tail := member.AddTopic(g, query.Options[admin.TailQuery, admin.TailSlice]{
+		Name: logTailTopic, Local: answerBy(own.Tail),
 	})
-	return l
+	return func() []admin.LogNode {
+		nodes := []admin.LogNode{own}
+		for _, m := range search.Others() {
+			if m.Name != node { // during an upgrade, two processes have the same files
+				nodes = append(nodes, admin.LogNode{Name: m.Name, Search: asking(search, m), Tail: asking(tail, m)})
+			}
+		}
+		return nodes
+	}
 }
 
 // answerBy answers other nodes with read. A question that it cannot answer comes from another version.
@@ -49,42 +58,7 @@ func answerBy[Q, A any](read func(context.Context, Q) (*A, error)) func(context.
 	}
 }
 
-// All returns this node and the others.
-func (l *Logs) All() []admin.LogNode {
-	nodes := []admin.LogNode{localLog{l}}
-	for _, m := range l.search.Others() {
-		if m.Name != l.node { // during an upgrade, two processes have the same files
-			nodes = append(nodes, remoteLog{l, m})
-		}
-	}
-	return nodes
-}
-
-// localLog has the logs of this node. It implements [admin.LogTailer].
-type localLog struct{ nodes *Logs }
-
-func (l localLog) Name() string { return l.nodes.node }
-
-func (l localLog) Search(ctx context.Context, q admin.LogQuery) (*admin.LogSlice, error) {
-	return admin.SearchSlice(ctx, l.nodes.source(q.Log), q)
-}
-
-func (l localLog) Tail(_ context.Context, q admin.TailQuery) (*admin.TailSlice, error) {
-	return admin.ReadTail(l.nodes.source(q.Log).File, q)
-}
-
-// remoteLog has the logs of another node. It implements [admin.LogTailer].
-type remoteLog struct {
-	nodes  *Logs
-	member cluster.Member
-}
-
-func (l remoteLog) Name() string { return l.member.Name }
-
-func (l remoteLog) Search(ctx context.Context, q admin.LogQuery) (*admin.LogSlice, error) {
-	return l.nodes.search.AskOne(ctx, l.member, &q)
-}
-
-func (l remoteLog) Tail(ctx context.Context, q admin.TailQuery) (*admin.TailSlice, error) {
-	return l.nodes.tail.AskOne(ctx, l.member, &q)
+// asking returns a function that asks one member.
+func asking[Q, A any](topic *query.Topic[Q, A], m cluster.Member) func(context.Context, Q) (*A, error) {
+	return func(ctx context.Context, q Q) (*A, error) { return topic.AskOne(ctx, m, &q) }
 }

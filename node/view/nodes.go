@@ -12,14 +12,6 @@ import (
 	"sluice/telemetry"
 )
 
-// notNil returns an empty list for nil, so that JSON has [] instead of null.
-func notNil[T any](list []T) []T {
-	if list == nil {
-		return []T{}
-	}
-	return list
-}
-
 // distinct returns each of the names once, sorted.
 func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
 
@@ -72,7 +64,7 @@ func nodeOf(m *cluster.Member, reported *admin.Node, answered bool) admin.Node {
 		because("no member reaches it: it has died, hangs, or is cut off")
 	case reported != nil:
 		n.State, n.Since, n.Config = reported.State, reported.Since, reported.Config
-		n.Reasons, n.Degraded = notNil(reported.Reasons), notNil(reported.Degraded)
+		n.Reasons, n.Degraded = admin.NotNil(reported.Reasons), admin.NotNil(reported.Degraded)
 	case answered:
 		n.State = admin.NodeAlive
 	default:

@@ -24,18 +24,18 @@ const countsEach = 8192
 func (t *Tenancy) used(
 	ctx context.Context, buckets []limiter.RuleKey,
 ) (used []int64, missing []string, older bool, err error) {
-	if !t.limits.Shared() {
-		used, err = t.limits.Uses(ctx, buckets)
+	if !t.d.Limits.Shared() {
+		used, err = t.d.Limits.Uses(ctx, buckets)
 		return used, nil, false, err
 	}
-	missing = recentlyDead(t.members)
+	missing = recentlyDead(t.d.Member)
 	for part := range slices.Chunk(buckets, countsEach) {
 		keys := make([]limiter.Key, len(part))
 		for i, b := range part {
 			keys[i] = b.Key
 		}
 		// Redis comes first, so that no use counts as reported and as unreported.
-		inRedis, err := t.limits.CountsInRedis(ctx, keys)
+		inRedis, err := t.d.Limits.CountsInRedis(ctx, keys)
 		if err != nil {
 			return nil, nil, false, err
 		}
@@ -96,7 +96,7 @@ func (t *Tenancy) FollowQuotaUse(ctx context.Context, v *Cluster, live *telemetr
 func (t *Tenancy) updateQuotaUse(ctx context.Context, v *Cluster, live *telemetry.Live) {
 	ctx, cancel := context.WithTimeout(ctx, quotaUseInterval)
 	defer cancel()
-	quotaOf := t.gateway.TenantQuotas()
+	quotaOf := t.d.Gateway.TenantQuotas()
 	var tenants []telemetry.ActiveTenant
 	var buckets []limiter.RuleKey
 	for _, c := range live.ActiveTenants() {

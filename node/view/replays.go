@@ -13,12 +13,6 @@ import (
 // replayTopic is the topic for questions between nodes about requests that the firewall refused.
 const replayTopic = "replay"
 
-// Replays has a refused request inspected again by the node that keeps it.
-type Replays struct {
-	gateway *proxy.Gateway
-	topic   *query.Topic[replayQuestion, replayAnswer]
-}
-
 // replayQuestion and replayAnswer go between nodes. Fields can be added, but never changed or removed.
 type (
 	replayQuestion struct {
@@ -29,17 +23,30 @@ type (
 	}
 )
 
-// NewReplays returns the replays of this node's cluster.
-func NewReplays(gateway *proxy.Gateway, g *member.Membership) *Replays {
-	r := &Replays{gateway: gateway}
-	r.topic = member.AddTopic(g, query.Options[replayQuestion, replayAnswer]{Name: replayTopic, Local: r.local})
-	return r
+// NewReplay returns a function that has a refused request inspected again by the node that keeps it, for [admin.Deps].
+func NewReplay(gateway *proxy.Gateway, g *member.Membership) func(ctx context.Context, id string) *admin.Replay {
+	topic := member.AddTopic(g, query.Options[replayQuestion, replayAnswer]{
+		Name:  replayTopic,
+		Local: func(_ context.Context, q *replayQuestion) *replayAnswer { return &replayAnswer{replay(gateway, q.ID)} },
+	})
+	return func(ctx context.Context, id string) *admin.Replay {
+		if own := replay(gateway, id); own != nil {
+			return own
+		}
+		answers, _ := topic.AskOthers(ctx, &replayQuestion{id})
+		for _, a := range answers {
+			if a.Replay != nil {
+				return a.Replay
+			}
+		}
+		return nil
+	}
 }
 
-func (r *Replays) local(_ context.Context, q *replayQuestion) *replayAnswer {
-	found := r.gateway.ReplayRefused(q.ID)
+func replay(gateway *proxy.Gateway, id string) *admin.Replay {
+	found := gateway.ReplayRefused(id)
 	if found == nil {
-		return &replayAnswer{}
+		return nil
 	}
 	x := &admin.Replay{Route: found.Route, Tenant: found.Tenant, Passes: found.Passes, Limit: found.Limit}
 	for _, f := range found.Findings {
@@ -48,20 +55,5 @@ func (r *Replays) local(_ context.Context, q *replayQuestion) *replayAnswer {
 	for _, needed := range found.Needed {
 		x.Needed = append(x.Needed, admin.Exclusion{Rule: needed.Rule, Argument: needed.Argument})
 	}
-	return &replayAnswer{x}
-}
-
-// Replay implements [admin.Deps].
-func (r *Replays) Replay(ctx context.Context, id string) *admin.Replay {
-	q := &replayQuestion{id}
-	if own := r.local(ctx, q); own.Replay != nil {
-		return own.Replay
-	}
-	answers, _ := r.topic.AskOthers(ctx, q)
-	for _, a := range answers {
-		if a.Replay != nil {
-			return a.Replay
-		}
-	}
-	return nil
+	return x
 }

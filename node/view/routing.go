@@ -3,9 +3,6 @@ package view
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/base32"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"math"
@@ -13,11 +10,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 
 	"sluice/admin"
 	"sluice/cluster/query"
-	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/node/member"
 	"sluice/proxy"
@@ -50,9 +45,9 @@ func NewRouting(d *Deps) *Routing {
 			return &servicesAnswer{d.Upstreams.Status(), d.Gateway.Capacities()}
 		},
 	})
-	d.Replicated.Watch(drainKind, func([]replicated.Change) {
+	d.Drains.Watch(func(drains []admin.Drain) {
 		var list []upstream.EndpointName
-		for _, d := range r.Drains() {
+		for _, d := range drains {
 			list = append(list, upstream.EndpointName{Service: d.Service, URL: d.Endpoint})
 		}
 		d.Upstreams.Drain(list)
@@ -132,11 +127,8 @@ func routeOf(doc *conf.Document, i int) admin.Route {
 	if c.WAF != nil {
 		out.Firewall = cmp.Or(c.WAF.Mode, out.Firewall)
 	}
-	switch {
-	case c.CORS != nil:
-		out.Origins = c.CORS.Origins
-	case doc.CORS != nil:
-		out.Origins = doc.CORS.Origins
+	if cors := cmp.Or(c.CORS, doc.CORS); cors != nil {
+		out.Origins = cors.Origins
 	}
 	return out
 }
@@ -183,9 +175,7 @@ func prefixTexts(list []conf.Prefix) (out []string) {
 
 // Which implements admin.Routing.
 func (r *Routing) Which(q *admin.RouteQuery) admin.RouteAnswer {
-	w := r.d.Gateway.FindRoute(&proxy.RouteQuery{
-		Method: q.Method, Host: q.Host, Path: q.Path, Query: q.Query, Header: q.Header, Tenant: q.Tenant, Tier: q.Tier,
-	})
+	w := r.d.Gateway.FindRoute((*proxy.RouteQuery)(q))
 	doc := w.Document
 	a := admin.RouteAnswer{
 		Path: w.Path, Tier: w.Tier, Service: w.Service, ServiceReason: w.Because, Status: w.Status, Reason: w.Reason,
@@ -199,7 +189,7 @@ func (r *Routing) Which(q *admin.RouteQuery) admin.RouteAnswer {
 	}
 	for _, v := range w.Verdicts {
 		a.Items = append(a.Items, admin.RouteVerdict{
-			Route: doc.Routes[v.Index].Name, Misses: notNil(v.Misses), Location: routeLocation(doc, v.Index),
+			Route: doc.Routes[v.Index].Name, Misses: admin.NotNil(v.Misses), Location: routeLocation(doc, v.Index),
 		})
 	}
 	return a
@@ -210,7 +200,7 @@ func (r *Routing) Services(ctx context.Context) (all []admin.Service, nodes, mis
 	doc, order := r.d.Gateway.RoutesInOrder()
 	answers, missing := r.topic.Ask(ctx, new(servicesQuestion))
 	nodes = slices.Sorted(maps.Keys(answers))
-	drains := r.Drains()
+	drains := r.d.Drains.List()
 	users := map[string][]string{}
 	for _, i := range order {
 		names := doc.Routes[i].Services()
@@ -228,7 +218,7 @@ func (r *Routing) Services(ctx context.Context) (all []admin.Service, nodes, mis
 		one := admin.Service{
 			Name: name, Location: configLocation(doc, "services."+name),
 			Balance: cmp.Or(s.Balance, "least_request"), Checked: s.Health != nil,
-			Routes: notNil(users[name]), Endpoints: []admin.Endpoint{},
+			Routes: admin.NotNil(users[name]), Endpoints: []admin.Endpoint{},
 		}
 		if s.Discovered {
 			one.Location = "EndpointSlices"
@@ -274,42 +264,4 @@ func addEndpointView(s *admin.Service, node string, e *upstream.EndpointStatus, 
 		}
 	}
 	s.Endpoints[i].Nodes = append(s.Endpoints[i].Nodes, one)
-}
-
-// drainKind is the kind of the replicated entries with drains.
-const drainKind = "drain"
-
-// Drains implements admin.Services.
-func (r *Routing) Drains() []admin.Drain {
-	list := []admin.Drain{}
-	for _, f := range r.d.Replicated.List(drainKind) {
-		var d admin.Drain
-		if err := json.Unmarshal(f.Value, &d); err != nil || d.ID != f.Key {
-			r.d.Log.Warn("a drain of another node cannot be read", telemetry.KeyName, f.Key)
-			continue
-		}
-		list = append(list, d)
-	}
-	slices.SortFunc(list, func(a, b admin.Drain) int { return strings.Compare(a.ID, b.ID) })
-	return list
-}
-
-// StartDrain implements admin.Services. An endpoint has at most one drain, because its id depends only on
-// service and endpoint.
-func (r *Routing) StartDrain(d admin.Drain) error {
-	sum := sha256.Sum256([]byte(d.Service + "\x00" + d.Endpoint))
-	d.ID = strings.ToLower(base32.StdEncoding.EncodeToString(sum[:])[:10])
-	value, err := json.Marshal(d)
-	if err != nil {
-		return err
-	}
-	return r.d.Replicated.Set(drainKind, d.ID, value, d.Until)
-}
-
-// EndDrain implements admin.Services.
-func (r *Routing) EndDrain(id string) (bool, error) {
-	if _, ok := r.d.Replicated.Get(drainKind, id); !ok {
-		return false, nil
-	}
-	return true, r.d.Replicated.Delete(drainKind, id)
 }

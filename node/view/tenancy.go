@@ -25,12 +25,8 @@ import (
 // Tenancy lists all tenants with their usage in the cluster, when they were last seen, and their settings.
 // It updates the list only while somebody requests it.
 type Tenancy struct {
-	members *member.Membership
-	gateway *proxy.Gateway
-	limits  *limiter.Limiter
-	seen    *lastseen.Tenants
-	series  *series.Store
-	topic   *query.Topic[tenancyQuestion, tenancyAnswer]
+	d     *Deps
+	topic *query.Topic[tenancyQuestion, tenancyAnswer]
 
 	budgets    atomic.Pointer[[]BudgetUse] // nil: there are none
 	budgetPart int                         // of seen, which updateBudgetUse has read last
@@ -78,10 +74,7 @@ const maxUsesBytes = 600 << 10
 
 // NewTenancy returns the list of this node.
 func NewTenancy(d *Deps) *Tenancy {
-	t := &Tenancy{
-		members: d.Member, gateway: d.Gateway, limits: d.Limits, seen: d.LastSeen, series: d.Traffic.Store,
-		wanted: wait.NewSignal(), built: make(chan struct{}),
-	}
+	t := &Tenancy{d: d, wanted: wait.NewSignal(), built: make(chan struct{})}
 	t.topic = member.AddTopic(d.Member, query.Options[tenancyQuestion, tenancyAnswer]{Name: "tenancy", Local: t.local})
 	return t
 }
@@ -89,7 +82,7 @@ func NewTenancy(d *Deps) *Tenancy {
 func (t *Tenancy) local(ctx context.Context, q *tenancyQuestion) *tenancyAnswer {
 	a := new(tenancyAnswer)
 	if q.Uses != nil {
-		quotaOf, size := t.gateway.TenantQuotas(), 0
+		quotaOf, size := t.d.Gateway.TenantQuotas(), 0
 		for i := max(0, *q.Uses); i < lastseen.Parts && size < maxUsesBytes; i++ {
 			part := t.localUses(ctx, i, quotaOf)
 			for j := range part {
@@ -98,7 +91,7 @@ func (t *Tenancy) local(ctx context.Context, q *tenancyQuestion) *tenancyAnswer 
 			a.Uses = append(a.Uses, part)
 		}
 	}
-	a.Counts, _ = t.limits.Counts(ctx, q.Counts) // none while the limiter stops
+	a.Counts, _ = t.d.Limits.Counts(ctx, q.Counts) // none while the limiter stops
 	if q.History != nil {
 		a.History = t.localHistory(q.History)
 	}
@@ -109,7 +102,7 @@ func (t *Tenancy) local(ctx context.Context, q *tenancyQuestion) *tenancyAnswer 
 type tenantQuotas = func(tenant, tier string) (proxy.Bucket, bool)
 
 func (t *Tenancy) localUses(ctx context.Context, part int, quotaOf tenantQuotas) []localTenantUse {
-	tenants := t.seen.Part(part, time.Now())
+	tenants := t.d.LastSeen.Part(part, time.Now())
 	list, buckets := make([]localTenantUse, len(tenants)), make([]limiter.RuleKey, 0, len(tenants))
 	for i, one := range tenants {
 		list[i].Tenant = one
@@ -117,7 +110,7 @@ func (t *Tenancy) localUses(ctx context.Context, part int, quotaOf tenantQuotas)
 			buckets = append(buckets, s.RuleKey)
 		}
 	}
-	uses, err := t.limits.Uses(ctx, buckets)
+	uses, err := t.d.Limits.Uses(ctx, buckets)
 	if err != nil || len(uses) != len(list) { // the limiter is stopping, or there is no configuration yet
 		return list
 	}
@@ -140,7 +133,7 @@ func (t *Tenancy) Uses(ctx context.Context) (*admin.TenantUsages, error) {
 	timeout := time.NewTimer(tenantListTimeout)
 	defer timeout.Stop()
 	for began, waiting := time.Now(), true; ; {
-		overrides := t.gateway.TenantPolicies()
+		overrides := t.d.Gateway.TenantPolicies()
 		t.mu.Lock()
 		t.lastAsked = time.Now()
 		latest, made, same := t.latest, t.built, t.latestOverrides == overrides
@@ -180,7 +173,7 @@ func (t *Tenancy) Run(ctx context.Context) error {
 				continue
 			}
 		}
-		overrides := t.gateway.TenantPolicies()
+		overrides := t.d.Gateway.TenantPolicies()
 		fresh := t.build(ctx, overrides)
 		t.mu.Lock()
 		t.latest, t.latestOverrides = fresh, overrides
@@ -272,7 +265,7 @@ func (t *Tenancy) readOverrides(objects shardmap.Map[store.Object]) {
 }
 
 func (t *Tenancy) fill(ctx context.Context, u *admin.TenantUsages, all map[string]*localTenantUse) {
-	quotaOf, now := t.gateway.TenantQuotas(), time.Now()
+	quotaOf, now := t.d.Gateway.TenantQuotas(), time.Now()
 	u.Tenants = make([]admin.TenantUsage, 0, len(all)+len(t.overrides))
 	var counted []int // indices of the tenants in buckets
 	var buckets []limiter.RuleKey
@@ -288,7 +281,7 @@ func (t *Tenancy) fill(ctx context.Context, u *admin.TenantUsages, all map[strin
 		}
 		if s, ok := quotaOf(id, one.TokenTier); ok {
 			one.Tier, one.Limit, one.Per = s.Tier, s.Rule.Limit(), s.Per.String()
-			if here == nil || t.limits.Shared() {
+			if here == nil || t.d.Limits.Shared() {
 				counted, buckets = append(counted, len(u.Tenants)), append(buckets, s.RuleKey)
 			}
 		}
@@ -324,12 +317,13 @@ func (t *Tenancy) fill(ctx context.Context, u *admin.TenantUsages, all map[strin
 func (t *Tenancy) localHistory(q *tenantQuestion) map[string][]series.Step {
 	now, out := time.Now().Truncate(time.Second), map[string][]series.Step{}
 	if q.Whole {
-		out[""] = t.series.History(series.Key{Kind: series.Tenant, Name: q.Tenant}, now, q.Window)
+		out[""] = t.d.Traffic.Store.History(series.Key{Kind: series.Tenant, Name: q.Tenant}, now, q.Window)
 		return out
 	}
-	for _, name := range t.series.Keys(series.TenantRoute) {
+	for _, name := range t.d.Traffic.Store.Keys(series.TenantRoute) {
 		if tenant, route := series.Parts(name); tenant == q.Tenant {
-			if steps := t.series.History(series.Key{Kind: series.TenantRoute, Name: name}, now, q.Window); steps != nil {
+			key := series.Key{Kind: series.TenantRoute, Name: name}
+			if steps := t.d.Traffic.Store.History(key, now, q.Window); steps != nil {
 				out[route] = steps
 			}
 		}

@@ -113,12 +113,7 @@ func (t *Traffic) Ask(
 }
 
 // Window implements [admin.Live].
-func (t *Traffic) Window(ctx context.Context, d time.Duration, others bool) admin.LiveWindow {
-	return t.Past(ctx, d, 0, others)
-}
-
-// Past implements [admin.Live].
-func (t *Traffic) Past(ctx context.Context, d, skip time.Duration, others bool) admin.LiveWindow {
+func (t *Traffic) Window(ctx context.Context, d, skip time.Duration, others bool) admin.LiveWindow {
 	answers, nodes, missing := t.Ask(ctx, &TrafficQuestion{Windows: []time.Duration{d}, Skip: skip}, others)
 	w := admin.LiveWindow{Report: new(series.Report), Nodes: nodes, Missing: missing}
 	for _, a := range answers {
