@@ -136,17 +136,14 @@ func readNetworks(stdin io.Reader, words []string, action string) ([]netip.Prefi
 	}), nil
 }
 
-func printAddressLists(w io.Writer, lists []store.AddressList) {
-	fmt.Fprintln(w, "NAME\tACTION\tROUTE\tNETWORKS\tREASON\tCHANGED\tBY")
-	for _, l := range lists {
-		var nets []string
-		for _, p := range l.Networks[:min(3, len(l.Networks))] {
-			nets = append(nets, p.String())
-		}
-		if n := len(l.Networks) - len(nets); n > 0 {
-			nets = append(nets, fmt.Sprintf("and %d more", n))
-		}
-		row(w, l.Name, l.Action, orDash(l.Route), strings.Join(nets, " "), l.Reason, relativeTime(l.UpdatedAt),
-			orDash(l.UpdatedBy))
+var printAddressLists = tableOf("NAME\tACTION\tROUTE\tNETWORKS\tREASON\tCHANGED\tBY", func(l store.AddressList) []any {
+	var nets []string
+	for _, p := range l.Networks[:min(3, len(l.Networks))] {
+		nets = append(nets, p.String())
 	}
-}
+	if n := len(l.Networks) - len(nets); n > 0 {
+		nets = append(nets, fmt.Sprintf("and %d more", n))
+	}
+	return []any{l.Name, l.Action, orDash(l.Route), strings.Join(nets, " "), l.Reason, relativeTime(l.UpdatedAt),
+		orDash(l.UpdatedBy)}
+})

@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"fmt"
-	"io"
 	"math"
 	"strings"
 
@@ -38,9 +36,6 @@ func alertRuleSet(a view[store.AlertRule]) *cobra.Command {
 	return cmd
 }
 
-func printStoredAlertRules(w io.Writer, rules []store.AlertRule) {
-	fmt.Fprintln(w, "NAME\tCONDITION\tREASON\tCHANGED\tBY")
-	for _, r := range rules {
-		row(w, r.Name, r.Condition, r.Reason, relativeTime(r.UpdatedAt), orDash(r.UpdatedBy))
-	}
-}
+var printStoredAlertRules = tableOf("NAME\tCONDITION\tREASON\tCHANGED\tBY", func(r store.AlertRule) []any {
+	return []any{r.Name, r.Condition, r.Reason, relativeTime(r.UpdatedAt), orDash(r.UpdatedBy)}
+})

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"slices"
@@ -102,42 +101,30 @@ func alertsTest(a view[alert.Delivery]) *cobra.Command {
 	return cmd
 }
 
-func printDeliveries(w io.Writer, list []alert.Delivery) {
-	fmt.Fprintln(w, "RECEIVER\tRESULT")
-	for _, d := range list {
-		row(w, d.Receiver, cmp.Or(d.Error, "sent"))
-	}
-}
+var printDeliveries = tableOf("RECEIVER\tRESULT", func(d alert.Delivery) []any {
+	return []any{d.Receiver, cmp.Or(d.Error, "sent")}
+})
 
-func printAlerts(w io.Writer, list []alert.View) {
-	fmt.Fprintln(w, "RULE\tSEVERITY\tSTATE\tSINCE\tSUMMARY\tNEXT")
-	for _, a := range list {
-		state := string(a.State)
-		if a.Silenced {
-			state += ", silenced"
-		}
-		if a.Cause != "" {
-			state += ", by " + a.Cause
-		}
-		row(w, a.Rule, a.Severity, state, relativeTime(a.Since.Local()), a.Summary, orDash(a.Command))
+var printAlerts = tableOf("RULE\tSEVERITY\tSTATE\tSINCE\tSUMMARY\tNEXT", func(a alert.View) []any {
+	state := string(a.State)
+	if a.Silenced {
+		state += ", silenced"
 	}
-}
+	if a.Cause != "" {
+		state += ", by " + a.Cause
+	}
+	return []any{a.Rule, a.Severity, state, relativeTime(a.Since.Local()), a.Summary, orDash(a.Command)}
+})
 
-func printSilences(w io.Writer, list []alert.Silence) {
-	fmt.Fprintln(w, "SILENCE\tRULE\tLABELS\tLEFT\tBY\tREASON")
-	for _, s := range list {
-		var labels []string
-		for _, name := range slices.Sorted(maps.Keys(s.Labels)) {
-			labels = append(labels, name+"="+s.Labels[name])
-		}
-		row(w, s.ID, orDash(s.Rule), orDash(strings.Join(labels, ",")), time.Until(s.Until).Round(time.Second), s.By,
-			s.Reason)
+var printSilences = tableOf("SILENCE\tRULE\tLABELS\tLEFT\tBY\tREASON", func(s alert.Silence) []any {
+	var labels []string
+	for _, name := range slices.Sorted(maps.Keys(s.Labels)) {
+		labels = append(labels, name+"="+s.Labels[name])
 	}
-}
+	return []any{s.ID, orDash(s.Rule), orDash(strings.Join(labels, ",")), time.Until(s.Until).Round(time.Second), s.By,
+		s.Reason}
+})
 
-func printAlertRules(w io.Writer, list []admin.AlertRule) {
-	fmt.Fprintln(w, "RULE\tSEVERITY\tFROM\tCONDITION")
-	for _, r := range list {
-		row(w, r.Name, r.Severity, r.Source, r.Condition)
-	}
-}
+var printAlertRules = tableOf("RULE\tSEVERITY\tFROM\tCONDITION", func(r admin.AlertRule) []any {
+	return []any{r.Name, r.Severity, r.Source, r.Condition}
+})

@@ -21,7 +21,7 @@ type banCommand struct {
 }
 
 func newBan() *cobra.Command {
-	cmd := newEntryList(banCommand{"ban", "bans", true})
+	cmd := newEntryList(banCommand{"ban", "bans", true}, printBans)
 	cmd.Short = "Ban addresses, countries, tenants, keys, routes and more, on every node, for a time"
 	cmd.Long = `A ban is in force on every node within a second, survives restarts and expires.
 TARGET is an address or a network, or one of
@@ -40,7 +40,7 @@ An allowance has priority over every ban; see sluice allow.`
 }
 
 func newAllow() *cobra.Command {
-	cmd := newEntryList(banCommand{"allow", "allowances", false})
+	cmd := newEntryList(banCommand{"allow", "allowances", false}, printAllowances)
 	cmd.Short = "Allow an address, a network, a tenant, a subject or a key in spite of all bans"
 	cmd.Long = `An allowance has priority over every ban and denylist. An allowance for an identity, such as
 tenant=acme, subject=auth0|7 or key=PUBLIC_PART, applies once the credential has been verified,
@@ -50,13 +50,13 @@ even to requests from a banned address.`
 	return cmd
 }
 
-func newEntryList(l banCommand) *cobra.Command {
+func newEntryList(l banCommand, table func(io.Writer, []admin.Ban)) *cobra.Command {
 	cmd := Group(&cobra.Command{Use: l.word})
-	a := view[admin.Ban]{newAPI(cmd), l.table}
+	a := view[admin.Ban]{newAPI(cmd), table}
 	remove := newCommand("remove TARGET", "Remove an entry before it expires", "rm")
 	cmd.AddCommand(l.add(a), l.list(a), a.deleting(remove, itemIn(l.collection), saying("%s: it has ended")))
 	if l.bans {
-		cmd.AddCommand(banLift(oneOf(a.api, func(w io.Writer, all *liftedBans) { l.table(w, all.Lifted) })))
+		cmd.AddCommand(banLift(oneOf(a.api, func(w io.Writer, all *liftedBans) { table(w, all.Lifted) })))
 	}
 	return cmd
 }
@@ -152,18 +152,10 @@ func (c banCommand) list(a view[admin.Ban]) *cobra.Command {
 	return a.listing(cmd, c.collection, "kind", "source")
 }
 
-func (c banCommand) table(w io.Writer, all []admin.Ban) {
-	if c.bans {
-		fmt.Fprintln(w, "TARGET\tACTION\tLEFT\tHITS\tBY\tREASON")
-	} else {
-		fmt.Fprintln(w, "TARGET\tLEFT\tBY\tREASON")
-	}
-	for _, b := range all {
-		left := time.Until(b.Until).Round(time.Second)
-		if c.bans {
-			row(w, b.Target, b.Action, left, b.Hits, cmp.Or(b.By, b.Source), b.Reason)
-		} else {
-			row(w, b.Target, left, cmp.Or(b.By, b.Source), b.Reason)
-		}
-	}
-}
+var printBans = tableOf("TARGET\tACTION\tLEFT\tHITS\tBY\tREASON", func(b admin.Ban) []any {
+	return []any{b.Target, b.Action, time.Until(b.Until).Round(time.Second), b.Hits, cmp.Or(b.By, b.Source), b.Reason}
+})
+
+var printAllowances = tableOf("TARGET\tLEFT\tBY\tREASON", func(b admin.Ban) []any {
+	return []any{b.Target, time.Until(b.Until).Round(time.Second), cmp.Or(b.By, b.Source), b.Reason}
+})

@@ -2,8 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"fmt"
-	"io"
 	"net/http"
 
 	"github.com/spf13/cobra"
@@ -44,9 +42,6 @@ func bypassOn(a view[admin.Bypass]) *cobra.Command {
 	return cmd
 }
 
-func printBypasses(w io.Writer, list []admin.Bypass) {
-	fmt.Fprintln(w, "BYPASS\tTENANT\tROUTE\tENDS\tBY\tREASON")
-	for _, b := range list {
-		row(w, b.ID, cmp.Or(b.Tenant, "all"), cmp.Or(b.Route, "all"), relativeTime(b.Until), b.By, b.Reason)
-	}
-}
+var printBypasses = tableOf("BYPASS\tTENANT\tROUTE\tENDS\tBY\tREASON", func(b admin.Bypass) []any {
+	return []any{b.ID, cmp.Or(b.Tenant, "all"), cmp.Or(b.Route, "all"), relativeTime(b.Until), b.By, b.Reason}
+})

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"net/http"
 
 	"github.com/spf13/cobra"
@@ -47,10 +46,8 @@ func captureStart(a view[admin.Capture]) *cobra.Command {
 	return cmd
 }
 
-func printCaptures(w io.Writer, list []admin.Capture) {
-	fmt.Fprintln(w, "CAPTURE\tTENANT\tROUTE\tSTATUS\tSAMPLE\tENDS\tSOURCE\tBY\tREASON")
-	for _, c := range list {
-		row(w, c.Name, cmp.Or(c.Tenant, "any"), cmp.Or(c.Route, "any"), cmp.Or(c.Status, "any"),
-			fmt.Sprint(c.Sample*100, "%"), relativeTime(c.Until), c.Source, c.By, c.Reason)
-	}
-}
+var printCaptures = tableOf("CAPTURE\tTENANT\tROUTE\tSTATUS\tSAMPLE\tENDS\tSOURCE\tBY\tREASON",
+	func(c admin.Capture) []any {
+		return []any{c.Name, cmp.Or(c.Tenant, "any"), cmp.Or(c.Route, "any"), cmp.Or(c.Status, "any"),
+			fmt.Sprint(c.Sample*100, "%"), relativeTime(c.Until), c.Source, c.By, c.Reason}
+	})

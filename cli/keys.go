@@ -138,13 +138,10 @@ func keyRotate(a view[admin.Key]) *cobra.Command {
 	return a.posting(cmd, keyPath("/rotate"), "overlap", "reason")
 }
 
-func printKeys(w io.Writer, list []admin.Key) {
-	fmt.Fprintln(w, "KEY\tTENANT\tNAME\tROUTES\tLIMIT\tEXPIRES\tLAST USED")
-	for _, k := range list {
-		row(w, k.ID, k.Tenant, k.Name, orAll(k.Routes), limitText(k.Limit), expiryText(k.Expires),
-			relativeTime(k.LastUsed))
-	}
-}
+var printKeys = tableOf("KEY\tTENANT\tNAME\tROUTES\tLIMIT\tEXPIRES\tLAST USED", func(k admin.Key) []any {
+	return []any{k.ID, k.Tenant, k.Name, orAll(k.Routes), limitText(k.Limit), expiryText(k.Expires),
+		relativeTime(k.LastUsed)}
+})
 
 func expiryText(t time.Time) string {
 	if t.IsZero() {

@@ -42,20 +42,16 @@ conditions of the other routes the request does not meet.`
 	return cmd
 }
 
-func printRoutes(w io.Writer, list []admin.Route) {
-	fmt.Fprintln(w, "ROUTE\tANSWERED BY\tCHANGES\tCONFIGURED AT")
-	for i := range list {
-		r := &list[i]
-		var changes []string
-		for _, part := range r.RequestChanges {
-			changes = append(changes, "request "+part)
-		}
-		for _, part := range r.ResponseChanges {
-			changes = append(changes, "response "+part)
-		}
-		row(w, r.Name, answeredBy(r), orDash(strings.Join(changes, ", ")), r.Location)
+var printRoutes = tableOf("ROUTE\tANSWERED BY\tCHANGES\tCONFIGURED AT", func(r admin.Route) []any {
+	var changes []string
+	for _, part := range r.RequestChanges {
+		changes = append(changes, "request "+part)
 	}
-}
+	for _, part := range r.ResponseChanges {
+		changes = append(changes, "response "+part)
+	}
+	return []any{r.Name, answeredBy(&r), orDash(strings.Join(changes, ", ")), r.Location}
+})
 
 // answeredBy returns the services of a route with their shares, or the gateway's own answer.
 func answeredBy(r *admin.Route) string {

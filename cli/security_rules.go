@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -45,26 +44,23 @@ func ruleSet(a view[store.SecurityRule]) *cobra.Command {
 	return cmd
 }
 
-func printSecurityRules(w io.Writer, rules []store.SecurityRule) {
-	fmt.Fprintln(w, "NAME\tROUTE\tTENANT\tSAYS\tREASON\tCHANGED\tBY")
-	for _, r := range rules {
-		var says []string
-		switch {
-		case r.Rule != 0:
-			says = append(says, fmt.Sprintf("exclude rule %d", r.Rule))
-		case r.Tag != "":
-			says = append(says, "exclude tag "+r.Tag)
-		}
-		if r.Argument != "" {
-			says = append(says, "of "+r.Argument)
-		}
-		if r.Mode != "" {
-			says = append(says, "mode "+r.Mode)
-		}
-		if r.Threshold != 0 {
-			says = append(says, fmt.Sprintf("threshold %d", r.Threshold))
-		}
-		row(w, r.Name, orDash(r.Route), orDash(r.Tenant), strings.Join(says, " "), r.Reason, relativeTime(r.UpdatedAt),
-			orDash(r.UpdatedBy))
+var printSecurityRules = tableOf("NAME\tROUTE\tTENANT\tSAYS\tREASON\tCHANGED\tBY", func(r store.SecurityRule) []any {
+	var says []string
+	switch {
+	case r.Rule != 0:
+		says = append(says, fmt.Sprintf("exclude rule %d", r.Rule))
+	case r.Tag != "":
+		says = append(says, "exclude tag "+r.Tag)
 	}
-}
+	if r.Argument != "" {
+		says = append(says, "of "+r.Argument)
+	}
+	if r.Mode != "" {
+		says = append(says, "mode "+r.Mode)
+	}
+	if r.Threshold != 0 {
+		says = append(says, fmt.Sprintf("threshold %d", r.Threshold))
+	}
+	return []any{r.Name, orDash(r.Route), orDash(r.Tenant), strings.Join(says, " "), r.Reason,
+		relativeTime(r.UpdatedAt), orDash(r.UpdatedBy)}
+})

@@ -84,9 +84,6 @@ func printServices(w io.Writer, list []admin.Service) {
 	}
 }
 
-func printDrains(w io.Writer, list []admin.Drain) {
-	fmt.Fprintln(w, "DRAIN\tSERVICE\tENDPOINT\tENDS\tBY\tREASON")
-	for _, d := range list {
-		row(w, d.ID, d.Service, d.Endpoint, relativeTime(d.Until), d.By, d.Reason)
-	}
-}
+var printDrains = tableOf("DRAIN\tSERVICE\tENDPOINT\tENDS\tBY\tREASON", func(d admin.Drain) []any {
+	return []any{d.ID, d.Service, d.Endpoint, relativeTime(d.Until), d.By, d.Reason}
+})

@@ -152,13 +152,10 @@ func ordersTake(a *conf.ACME, domains int) string {
 	return text
 }
 
-func printDomains(w io.Writer, list []store.DomainReport) {
-	fmt.Fprintln(w, "DOMAIN\tTENANT\tSTATUS\tEXPIRES\tMESSAGE")
-	for _, d := range list {
-		first, _, _ := strings.Cut(d.Message, ". ")
-		row(w, d.Name, d.Tenant, d.Status, relativeTime(d.Expires), strings.TrimSuffix(first, ".")+".")
-	}
-}
+var printDomains = tableOf("DOMAIN\tTENANT\tSTATUS\tEXPIRES\tMESSAGE", func(d store.DomainReport) []any {
+	first, _, _ := strings.Cut(d.Message, ". ")
+	return []any{d.Name, d.Tenant, d.Status, relativeTime(d.Expires), strings.TrimSuffix(first, ".") + "."}
+})
 
 func printDomain(w io.Writer, d *store.DomainReport) {
 	printField(w, "domain", strings.TrimSpace(d.Name+" "+d.Unicode))

@@ -100,29 +100,26 @@ func tenantRaise(a view[store.Tenant]) *cobra.Command {
 	return cmd
 }
 
-func printTenants(w io.Writer, list []store.Tenant) {
-	fmt.Fprintln(w, "TENANT\tNAME\tTIER\tLIMIT\tSTATUS\tCHANGED")
-	for _, t := range list {
-		limits := []string{}
-		switch {
-		case isRaised(&t):
-			limits = append(limits, raiseText(*t.Raise))
-		case t.Limit != nil:
-			limits = append(limits, limitText(t.Limit))
-		}
-		for _, name := range slices.Sorted(maps.Keys(t.Routes)) {
-			limits = append(limits, name+" "+limitText(new(t.Routes[name])))
-		}
-		for _, name := range slices.Sorted(maps.Keys(t.RouteRaises)) {
-			limits = append(limits, name+" "+raiseText(t.RouteRaises[name]))
-		}
-		if n := len(limits); n > 3 {
-			limits = append(limits[:2], fmt.Sprintf("%d more routes", n-2))
-		}
-		row(w, t.ID, orDash(t.Name), orDash(t.Tier), orDash(strings.Join(limits, ", ")), tenantStatus(&t),
-			relativeTimeBy(t.UpdatedAt, t.UpdatedBy))
+var printTenants = tableOf("TENANT\tNAME\tTIER\tLIMIT\tSTATUS\tCHANGED", func(t store.Tenant) []any {
+	limits := []string{}
+	switch {
+	case isRaised(&t):
+		limits = append(limits, raiseText(*t.Raise))
+	case t.Limit != nil:
+		limits = append(limits, limitText(t.Limit))
 	}
-}
+	for _, name := range slices.Sorted(maps.Keys(t.Routes)) {
+		limits = append(limits, name+" "+limitText(new(t.Routes[name])))
+	}
+	for _, name := range slices.Sorted(maps.Keys(t.RouteRaises)) {
+		limits = append(limits, name+" "+raiseText(t.RouteRaises[name]))
+	}
+	if n := len(limits); n > 3 {
+		limits = append(limits[:2], fmt.Sprintf("%d more routes", n-2))
+	}
+	return []any{t.ID, orDash(t.Name), orDash(t.Tier), orDash(strings.Join(limits, ", ")), tenantStatus(&t),
+		relativeTimeBy(t.UpdatedAt, t.UpdatedBy)}
+})
 
 func raiseText(r store.Raise) string {
 	return limitText(&r.Limit) + " for " + roundedDuration(time.Until(r.Until))

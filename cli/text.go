@@ -79,6 +79,16 @@ func row(w io.Writer, cells ...any) {
 	fmt.Fprintf(w, strings.Repeat("\t%v", len(cells))[1:]+"\n", cells...)
 }
 
+// tableOf returns a function that prints a head, and then a row for each item of a list.
+func tableOf[T any](head string, cells func(T) []any) func(io.Writer, []T) {
+	return func(w io.Writer, list []T) {
+		fmt.Fprintln(w, head)
+		for _, item := range list {
+			row(w, cells(item)...)
+		}
+	}
+}
+
 // oneCell returns a text without tabs and line ends, which would start a new column or row.
 var oneCell = strings.NewReplacer("\t", " ", "\n", " ").Replace
 

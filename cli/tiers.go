@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"fmt"
-	"io"
 	"maps"
 
 	"github.com/spf13/cobra"
@@ -43,9 +41,6 @@ func tierSet(a view[admin.Tier]) *cobra.Command {
 	return cmd
 }
 
-func printTiers(w io.Writer, list []admin.Tier) {
-	fmt.Fprintln(w, "TIER\tLIMIT\tSOURCE\tCHANGED\tBY")
-	for _, t := range list {
-		row(w, t.Name, limitText(&t.Limit), t.Source, relativeTime(t.UpdatedAt), orDash(t.UpdatedBy))
-	}
-}
+var printTiers = tableOf("TIER\tLIMIT\tSOURCE\tCHANGED\tBY", func(t admin.Tier) []any {
+	return []any{t.Name, limitText(&t.Limit), t.Source, relativeTime(t.UpdatedAt), orDash(t.UpdatedBy)}
+})

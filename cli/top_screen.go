@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -250,21 +251,11 @@ func joinFitting(parts []string, between string, width int) string {
 	return line
 }
 
+// colours matches the escape sequences of paint.
+var colours = regexp.MustCompile("\x1b[^m]*m")
+
 // visibleWidth returns how many characters of a line are visible.
-func visibleWidth(line string) (n int) {
-	escape := false
-	for _, r := range line {
-		switch {
-		case r == '\x1b':
-			escape = true
-		case escape:
-			escape = r != 'm'
-		default:
-			n++
-		}
-	}
-	return n
-}
+func visibleWidth(line string) int { return utf8.RuneCountInString(colours.ReplaceAllString(line, "")) }
 
 // pad returns name with exactly width characters, padded or cut.
 func pad(name string, width int) string {
