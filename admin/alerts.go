@@ -91,7 +91,6 @@ func (s *Server) startSilence(c *call) error {
 	if err := c.decode(&body); err != nil {
 		return err
 	}
-	c.entry.Reason = body.Reason
 	until, faults := parseEnd(body.For, body.Until, maxSilence)
 	var names []string
 	for _, r := range s.deps.Alerts.Rules() {

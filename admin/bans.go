@@ -109,7 +109,6 @@ func (s *Server) add(kind string, l bans.List) handler {
 		if err := c.decode(&body); err != nil {
 			return err
 		}
-		c.entry.Reason = body.Reason
 		e := bans.Entry{Reason: body.Reason, By: c.by.Name, List: l}
 		var faults faultList
 		var ban *bans.Entry
@@ -214,7 +213,6 @@ func (s *Server) liftBans(c *call) error {
 	if err := c.decode(&body); err != nil {
 		return err
 	}
-	c.entry.Reason = body.Reason
 	last, err := conf.ParseDuration(body.Last)
 	if err != nil || last <= 0 {
 		return badMember("#/last", "Say how far back, such as 15m or 2h.")

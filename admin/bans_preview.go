@@ -111,18 +111,18 @@ func (s *Server) listSuspects(c *call) error {
 	return c.ok(struct {
 		Items   []Suspect `json:"items"`
 		Missing []string  `json:"missing"`
-	}{MergeSuspects(items), NotNil(missing)})
+	}{mergeSuspects(items), NotNil(missing)})
 }
 
 // maxSuspects limits the list.
 const maxSuspects = 100
 
-// MergeSuspects combines the lists of several nodes. For the same target and rule it takes the highest count,
+// mergeSuspects combines the lists of several nodes. For the same target and rule it takes the highest count,
 // because nodes share their faults.
-func MergeSuspects(lists ...[]Suspect) []Suspect {
+func mergeSuspects(items []Suspect) []Suspect {
 	type who struct{ target, rule string }
 	all := map[who]Suspect{}
-	for _, x := range slices.Concat(lists...) {
+	for _, x := range items {
 		key := who{x.Target, x.Rule}
 		if was, ok := all[key]; ok {
 			x.Count, x.Banned = max(x.Count, was.Count), x.Banned || was.Banned

@@ -34,7 +34,6 @@ func (s *Server) startBypass(c *call) error {
 	if err := c.decode(&body); err != nil {
 		return err
 	}
-	c.entry.Reason = body.Reason
 	until, faults := parseEnd(body.For, body.Until, maxBypass)
 	switch {
 	case body.All == (body.Tenant+body.Route != ""):

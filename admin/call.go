@@ -159,7 +159,7 @@ func (c *call) decode(v any) error {
 	return c.decodeAs(c.pattern, body, v)
 }
 
-// decodeAs reads body into v by the schema of the operation with this pattern.
+// decodeAs reads body into v by the schema of the operation with this pattern. It keeps the reason for the audit log.
 func (c *call) decodeAs(pattern string, body []byte, v any) error {
 	body, err := readable(body)
 	if err != nil {
@@ -177,6 +177,10 @@ func (c *call) decodeAs(pattern string, body []byte, v any) error {
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(v); err != nil {
 		return malformedError(err)
+	}
+	var given struct{ Reason string }
+	if c.r.Method == http.MethodPost && json.Unmarshal(body, &given) == nil { // that of a PUT is part of its object
+		c.entry.Reason = given.Reason
 	}
 	return nil
 }

@@ -32,7 +32,6 @@ func (s *Server) startCapture(c *call) error {
 	if err := c.decode(&body); err != nil {
 		return err
 	}
-	c.entry.Reason = body.Reason
 	until, faults := parseEnd(body.For, nil, conf.MaxCapture)
 	if s.checkOptionalRoute(&faults, body.Route); len(faults) > 0 {
 		return invalid(faults...)

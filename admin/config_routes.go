@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"strings"
 
@@ -48,8 +49,8 @@ type Route struct {
 	Strip      string            `json:"strip,omitempty"`
 	Firewall   string            `json:"firewall"` // off, detect or block
 	Origins    []string          `json:"cors_origins,omitempty"`
-	Deny       []string          `json:"deny,omitempty"`
-	Allow      []string          `json:"allow,omitempty"`
+	Deny       []netip.Prefix    `json:"deny,omitempty"`
+	Allow      []netip.Prefix    `json:"allow,omitempty"`
 
 	RequestChanges  []string `json:"request_changes,omitempty"`  // the changed parts, such as path or body
 	ResponseChanges []string `json:"response_changes,omitempty"` // likewise

@@ -93,7 +93,6 @@ func (s *Server) startDrain(c *call) error {
 	if err := c.decode(&body); err != nil {
 		return err
 	}
-	c.entry.Reason = body.Reason
 	c.setSubject("drain", body.Service+" "+body.Endpoint)
 	d := Drain{
 		Service: body.Service, Endpoint: body.Endpoint, Reason: body.Reason, By: c.by.Name,

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -60,13 +59,13 @@ func (s *Server) addDomain(c *call) error {
 		return badMember("#/name", err.Error())
 	}
 	match, status := int64(store.NoRevision), http.StatusCreated
-	switch was, err := c.domain(name); {
-	case errors.Is(err, store.ErrAbsent):
+	switch was, err := load[store.Domain](c, store.KindDomain, name); {
+	case hasStatus(err, http.StatusNotFound):
 		if err := s.deps.Domains.Admit(d); err != nil {
 			return badMember("#/name", err.Error())
 		}
 	case err != nil:
-		return storeError(store.KindDomain, store.Object{}, name, err)
+		return err
 	case was.Tenant == d.Tenant && (body.Proxied == nil || was.Proxied == d.Proxied):
 		return c.answerDomain(http.StatusOK, was)
 	case was.Tenant != d.Tenant && s.deps.Domains.Status(was) != store.DomainGivenUp:
@@ -86,15 +85,6 @@ func (s *Server) addDomain(c *call) error {
 	return c.answerDomain(status, d)
 }
 
-// domain reads a domain. Its errors are those of the store.
-func (c *call) domain(name string) (store.Domain, error) {
-	o, err := c.s.deps.Store.Get(c.r.Context(), store.KindDomain, name)
-	if err != nil {
-		return store.Domain{}, err
-	}
-	return store.Parse[store.Domain](o)
-}
-
 // pathDomain returns the domain in the path, if it is that of the tenant in the query. With orOwn, it may also be a
 // name of the configuration.
 func (c *call) pathDomain(orOwn bool) (store.Domain, error) {
@@ -103,14 +93,14 @@ func (c *call) pathDomain(orOwn bool) (store.Domain, error) {
 		name = strings.ToLower(c.path("name"))
 	}
 	c.setSubject(store.KindDomain, name)
-	d, err := c.domain(name)
+	d, err := load[store.Domain](c, store.KindDomain, name)
 	if err != nil && orOwn && c.s.deps.Domains.Owns(name) {
 		d, err = store.Domain{Name: name}, nil
 	}
 	if tenant := c.query("tenant"); err == nil && tenant != "" && tenant != d.Tenant {
 		return d, notFound("domain of the tenant "+tenant+" called", name)
 	}
-	return d, storeError(store.KindDomain, store.Object{}, name, err)
+	return d, err
 }
 
 func (c *call) answerDomain(status int, d store.Domain) error {

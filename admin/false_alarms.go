@@ -110,7 +110,6 @@ func (s *Server) allowRequest(c *call) error {
 		return err
 	}
 	if !c.dry {
-		c.entry.Reason = given.Reason
 		if err := s.writeExclusions(c, x, given.Reason); err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -14,7 +15,7 @@ import (
 type Firewall interface {
 	// DryRun inspects a request without sending it. An [*APIError] says why it cannot.
 	DryRun(FirewallRequest) (FirewallVerdict, error)
-	Rules() []FirewallRule // by their ids
+	Rules() []FirewallRule // by their ids; the list belongs to the caller
 }
 
 // FirewallRule is a rule that detects attacks.
@@ -64,14 +65,10 @@ type FirewallFinding struct {
 // listFirewallRules lists the rules that apply to at least one route.
 func (s *Server) listFirewallRules(c *call) error {
 	q, family := strings.ToLower(c.query("q")), c.query("family")
-	rules := s.deps.Firewall.Rules()
-	found := make([]FirewallRule, 0, len(rules))
-	for _, r := range rules {
+	found := slices.DeleteFunc(s.deps.Firewall.Rules(), func(r FirewallRule) bool {
 		text := strings.ToLower(strconv.Itoa(r.ID) + " " + r.Message + " " + strings.Join(r.Tags, " "))
-		if (family == "" || r.Family == family) && strings.Contains(text, q) {
-			found = append(found, r)
-		}
-	}
+		return family != "" && r.Family != family || !strings.Contains(text, q)
+	})
 	return answerPage(c, found, "id", func(r FirewallRule) []string { return []string{fmt.Sprintf("%010d", r.ID), ""} })
 }
 

@@ -12,13 +12,6 @@ type Drained struct {
 	Streams    map[string]int `json:"streams"` // the number that it had, by kind
 }
 
-// Generations gives access to the processes that a node has during an upgrade. It is safe for concurrent use.
-type Generations interface {
-	// EndStreams tells the draining process of that generation to end its streams now. It returns false when no
-	// such process drains.
-	EndStreams(generation int) (Drained, bool, error)
-}
-
 func (s *Server) drainGeneration(c *call) error {
 	text := c.path("generation")
 	n, err := strconv.Atoi(text)
@@ -26,7 +19,7 @@ func (s *Server) drainGeneration(c *call) error {
 		return notFound("generation", text)
 	}
 	c.setSubject("generation", text)
-	switch drained, there, err := s.deps.Generations.EndStreams(n); {
+	switch drained, there, err := s.deps.EndGeneration(n); {
 	case err != nil:
 		return unavailable(err.Error())
 	case !there:

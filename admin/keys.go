@@ -176,29 +176,32 @@ func (s *Server) createKey(c *call) error {
 	return err
 }
 
-// updateKey reads a key, calls change and writes the key.
-func (c *call) updateKey(change func(*store.Key) error) (store.Object, error) {
+// updateKey reads a key, calls change, writes the key and answers with it, unless the call is a DELETE. text is its new
+// text, or "".
+func (c *call) updateKey(text string, change func(*store.Key) error) error {
 	id := c.path("id")
 	match, err := c.ifMatchOrAny()
 	if err != nil {
-		return store.Object{}, err
+		return err
 	}
 	c.setSubject(store.KindKey, id)
-	o, err := c.get(store.KindKey, id)
+	k, err := load[store.Key](c, store.KindKey, id)
 	if err != nil {
-		return o, err
-	}
-	k, err := store.Parse[store.Key](o)
-	if err != nil {
-		return o, err
+		return err
 	}
 	if match == anyRevision {
-		match = o.Revision // of two rotations at once only one may succeed
+		match = k.Revision // of two rotations at once only one may succeed
 	}
 	if err := change(&k); err != nil {
-		return o, err
+		return err
 	}
-	return c.put(store.KindKey, id, match, http.StatusOK, store.Body(k))
+	if c.r.Method != http.MethodDelete {
+		return keyShowing(text).write(c, id, match, http.StatusOK, store.Body(k))
+	}
+	if _, err := c.put(store.KindKey, id, match, http.StatusOK, store.Body(k)); err != nil {
+		return err
+	}
+	return c.noContent()
 }
 
 // patchKey changes the members that the body names, as a merge patch (RFC 7396). null removes one.
@@ -214,7 +217,7 @@ func (s *Server) patchKey(c *call) error {
 			return badMember("#/"+name, "Only a rotation changes the text of a key.")
 		}
 	}
-	o, err := c.updateKey(func(k *store.Key) error {
+	return c.updateKey("", func(k *store.Key) error {
 		was, body := keyBodyOf(k), keyBody{}
 		if patch["for"] != nil { // replaces the old expires
 			was.Expires = nil
@@ -227,10 +230,6 @@ func (s *Server) patchKey(c *call) error {
 		}
 		return s.applyKeyBody(k, &body).err()
 	})
-	if err != nil {
-		return err
-	}
-	return keyShowing("").answer(c, http.StatusOK, o)
 }
 
 // maxOverlap is how long the old text of a rotated key can stay valid.
@@ -241,7 +240,6 @@ func (s *Server) rotateKey(c *call) error {
 	if err := c.decode(&body); err != nil {
 		return err
 	}
-	c.entry.Reason = body.Reason
 	overlap, err := conf.ParseDuration(cmp.Or(body.Overlap, "0s"))
 	if err != nil || overlap < 0 || overlap.Std() > maxOverlap {
 		return badMember("#/overlap", "Write a duration of at most 30d, such as 24h; 0s ends the old text at once.")
@@ -250,9 +248,8 @@ func (s *Server) rotateKey(c *call) error {
 	if err != nil {
 		return err
 	}
-	var text string
-	o, err := c.updateKey(func(k *store.Key) error {
-		text = auth.NewKey(prefix, c.path("id"))
+	text := auth.NewKey(prefix, c.path("id"))
+	return c.updateKey(text, func(k *store.Key) error {
 		hash := auth.HashKey(text)
 		k.Rotated = nil
 		if overlap > 0 {
@@ -262,8 +259,4 @@ func (s *Server) rotateKey(c *call) error {
 		k.Hash = hash[:]
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	return keyShowing(text).answer(c, http.StatusOK, o)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -61,14 +62,10 @@ func (f *liveFeed) at(ctx context.Context, second int64, deps *Deps) liveEvent {
 
 // since removes the seconds that a page already has, and those that are not complete.
 func (e *liveEvent) since(last int64, now time.Time) int64 {
-	steps := []historyStep{}
-	for _, s := range e.Steps {
-		if at := s.Time.Unix(); at > last && at <= now.Add(-liveDelay).Unix() {
-			steps = append(steps, s)
-		}
-	}
-	e.Steps = steps
-	return max(last, now.Add(-liveDelay).Unix())
+	complete := now.Add(-liveDelay).Unix()
+	unwanted := func(s historyStep) bool { return s.Time.Unix() <= last || s.Time.Unix() > complete }
+	e.Steps = slices.DeleteFunc(slices.Clone(e.Steps), unwanted)
+	return max(last, complete)
 }
 
 func (s *Server) liveStream(c *call) error {

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -94,10 +93,10 @@ func (c *call) putRevision(kind, id string) (match int64, status int, err error)
 	if match, err = c.ifMatch(); err != nil {
 		return 0, 0, err
 	}
-	now, err := c.s.deps.Store.Get(c.r.Context(), kind, id)
+	now, err := c.get(kind, id)
 	switch there := err == nil; {
-	case err != nil && !errors.Is(err, store.ErrAbsent):
-		return 0, 0, storeError(kind, now, id, err)
+	case err != nil && !hasStatus(err, http.StatusNotFound):
+		return 0, 0, err
 	case there && c.mustNotExist():
 		return 0, 0, stale(kind, id, now.Revision)
 	case !there && (match == noIfMatch || c.mustNotExist()):

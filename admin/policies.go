@@ -56,6 +56,15 @@ func (c *call) get(kind, id string) (store.Object, error) {
 	return o, storeError(kind, o, id, err)
 }
 
+// load reads a policy.
+func load[T any, P store.Policy[T]](c *call, kind, id string) (policy T, _ error) {
+	o, err := c.get(kind, id)
+	if err != nil {
+		return policy, err
+	}
+	return store.Parse[T, P](o)
+}
+
 // storeError turns an error of the store into one of the API.
 func storeError(kind string, now store.Object, id string, err error) error {
 	switch {

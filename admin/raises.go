@@ -2,7 +2,6 @@ package admin
 
 import (
 	"cmp"
-	"net/http"
 	"time"
 
 	"sluice/store"
@@ -40,7 +39,6 @@ func (s *Server) raiseTenant(c *call, id string) error {
 	if err := c.decode(&body); err != nil {
 		return err
 	}
-	c.entry.Reason = body.Reason
 	return c.updateTenant(id, func(t *store.Tenant) (err error) {
 		if body.Route == "" {
 			t.Raise, err = s.raise(&body, nil)
@@ -99,23 +97,15 @@ func (s *Server) raiseKey(c *call) error {
 	if err := c.decode(&body); err != nil {
 		return err
 	}
-	c.entry.Reason = body.Reason
-	o, err := c.updateKey(func(k *store.Key) (err error) {
+	return c.updateKey("", func(k *store.Key) (err error) {
 		if k.Limit == nil {
 			return conflict("This key has no limit of its own; raise the quota of its tenant instead.")
 		}
 		k.Raise, err = s.raise(&body, k.Limit)
 		return err
 	})
-	if err != nil {
-		return err
-	}
-	return keyShowing("").answer(c, http.StatusOK, o)
 }
 
 func (s *Server) endKeyRaise(c *call) error {
-	if _, err := c.updateKey(func(k *store.Key) error { k.Raise = nil; return nil }); err != nil {
-		return err
-	}
-	return c.noContent()
+	return c.updateKey("", func(k *store.Key) error { k.Raise = nil; return nil })
 }

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"slices"
 	"time"
 )
 
@@ -21,14 +22,7 @@ var roleWords = [...]string{"none", "viewer", "operator", "admin"}
 func (r Role) String() string { return roleWords[min(int(r), len(roleWords)-1)] }
 
 // ParseRole returns the role of that name, or RoleNone.
-func ParseRole(word string) Role {
-	for r := RoleViewer; r <= RoleAdmin; r++ {
-		if roleWords[r] == word {
-			return r
-		}
-	}
-	return RoleNone
-}
+func ParseRole(word string) Role { return Role(max(0, slices.Index(roleWords[:], word))) }
 
 // Operator is the person or tool that makes a call.
 type Operator struct {

@@ -38,8 +38,7 @@ func (d *document) check(pattern string, body []byte) ([]Fault, error) {
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
 		return nil, errors.New("invalid character after top-level value")
 	}
-	// The bodies for the firewall contain attacks.
-	if faults := unprintableTexts(nil, value); len(faults) > 0 && !strings.Contains(pattern, "/firewall/") {
+	if faults := unprintableTexts(nil, value); len(faults) > 0 {
 		return faults, nil
 	}
 	v := validation{d: d}

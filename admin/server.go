@@ -35,7 +35,6 @@ type Deps struct {
 	Config         func() []byte                          // the effective configuration, redacted
 	Reload         func(context.Context) (Reloaded, bool) // false: refused, and the old one still applies
 	Cluster        Cluster
-	Generations    Generations
 	ActiveCaptures func() []Capture // including those of the configuration
 	Bans           Bans
 	Store          *store.Store
@@ -49,6 +48,8 @@ type Deps struct {
 	Usage          UsageReports            // nil: usage is off
 	LogFile        func(log string) string // the file of one of LogNames; "": none
 	LogNodes       func() []LogNode        // this node, and the others of its cluster
+	// EndGeneration tells the draining process of a generation to end its streams now; false: no such process drains.
+	EndGeneration func(generation int) (Drained, bool, error)
 	// Explain returns how a request came to its answer; nil: no node knows the request.
 	Explain func(ctx context.Context, requestID string) (x *trace.Explanation, missing []string, err error)
 	// Replay inspects a refused request again; nil: no node has it.

@@ -112,7 +112,6 @@ func (k sessionKind) endSome(c *call) error {
 	if err := c.decode(&body); err != nil {
 		return err
 	}
-	c.entry.Reason = body.Reason
 	if body.All == (body.sessionFilter != sessionFilter{}) {
 		return badMember("#/all", "Say whose sessions to end, or set all: true for everybody's.")
 	}
@@ -127,7 +126,6 @@ func (s *Server) renewSessionSecret(c *call) error {
 	if err := c.decode(&body); err != nil {
 		return err
 	}
-	c.entry.Reason = body.Reason
 	all := sessionKind{has: func(*session.Record) bool { return true }}.find(c, sessionFilter{})
 	result := EndedSessions{len(all), s.deps.Sessions.Store.RenewSecret(c.r.Context())}
 	c.recordChange("session-secret", "", nil, result)

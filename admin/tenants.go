@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -85,14 +84,12 @@ func (c *call) tenantFaults(t *store.Tenant) ([]Fault, error) {
 	var faults faultList
 	c.s.checkLimit(&faults, "#/limit", t.Limit)
 	if t.Tier != "" {
-		if c.tiers == nil {
-			var err error
-			if c.tiers, err = c.tiersNow(); err != nil {
-				return nil, err
-			}
+		all, err := c.tiersNow()
+		if err != nil {
+			return nil, err
 		}
-		if _, there := c.tiers[t.Tier]; !there {
-			instead := conf.DidYouMean(t.Tier, "tiers", slices.Sorted(maps.Keys(c.tiers)))
+		if _, there := all[t.Tier]; !there {
+			instead := conf.DidYouMean(t.Tier, "tiers", slices.Sorted(maps.Keys(all)))
 			faults.member("#/tier", fmt.Sprintf("There is no tier %q; %s.", t.Tier, instead))
 		}
 	}
@@ -182,7 +179,7 @@ func (c *call) updateTenant(id string, change func(*store.Tenant) error) error {
 		return err
 	}
 	for try := 0; ; try++ {
-		o, err := c.s.deps.Store.Get(c.r.Context(), store.KindTenant, id)
+		o, err := c.get(store.KindTenant, id)
 		t, at, status := store.Tenant{}, int64(store.NoRevision), http.StatusCreated
 		switch {
 		case err == nil:
@@ -190,8 +187,8 @@ func (c *call) updateTenant(id string, change func(*store.Tenant) error) error {
 				return err
 			}
 			t, at, status = store.Body(t), o.Revision, http.StatusOK
-		case !errors.Is(err, store.ErrAbsent):
-			return storeError(store.KindTenant, o, id, err)
+		case !hasStatus(err, http.StatusNotFound):
+			return err
 		}
 		if match != anyRevision {
 			at = match
@@ -223,14 +220,11 @@ func (s *Server) suspendTenant(c *call, id string) error {
 	if err := c.decode(&body); err != nil {
 		return err
 	}
-	c.entry.Reason = body.Reason
 	return c.updateTenant(id, func(t *store.Tenant) error { t.Suspended = body.Reason; return nil })
 }
 
 func (s *Server) resumeTenant(c *call, id string) error {
-	if o, err := c.get(store.KindTenant, id); err != nil {
-		return err
-	} else if t, err := store.Parse[store.Tenant](o); err != nil {
+	if t, err := load[store.Tenant](c, store.KindTenant, id); err != nil {
 		return err
 	} else if t.Suspended == "" {
 		return conflict("The tenant is not suspended.")

@@ -24,11 +24,12 @@ var tiers = stored[Tier]{store.KindTier, func(_ *call, o store.Object) (Tier, er
 
 // tiersNow returns the tiers in the database, and those of the configuration that they do not replace.
 func (c *call) tiersNow() (map[string]Tier, error) {
+	if c.tiers != nil {
+		return c.tiers, nil
+	}
 	out := map[string]Tier{}
 	for name, l := range c.s.deps.InForce().Tiers {
-		t := Tier{Source: "file"}
-		t.Name, t.Limit = name, LimitOf(l)
-		out[name] = t
+		out[name] = Tier{store.Tier{Name: name, Limit: LimitOf(l)}, "file"}
 	}
 	if !c.s.deps.Store.Configured() {
 		return out, nil
@@ -41,16 +42,14 @@ func (c *call) tiersNow() (map[string]Tier, error) {
 			return nil, err
 		}
 	}
+	c.tiers = out
 	return out, nil
 }
 
 // LimitOf returns a limit of the configuration in the form of the API.
 func LimitOf(l conf.Limit) store.Limit {
-	out := store.Limit{Requests: l.Requests, Per: l.Per, TimeZone: l.TimeZone, Window: l.Window, Concurrent: l.Concurrent}
-	if l.Burst != nil {
-		out.Burst = &store.Burst{Rate: l.Burst.Rate, Size: l.Burst.Size}
-	}
-	return out
+	return store.Limit{Requests: l.Requests, Per: l.Per, TimeZone: l.TimeZone, Window: l.Window,
+		Burst: (*store.Burst)(l.Burst), Concurrent: l.Concurrent}
 }
 
 func (s *Server) listTiers(c *call) error {

@@ -78,21 +78,13 @@ func (d *demo) steps() []demoStep {
 
 // command returns how to call this binary.
 func (d *demo) command() string {
-	if path, err := exec.LookPath("sluice"); err == nil && sameFile(path) {
+	path, err := exec.LookPath("sluice")
+	found, _ := os.Stat(path) // SameFile is false for nil
+	self, _ := os.Stat("/proc/self/exe")
+	if err == nil && os.SameFile(found, self) {
 		return "sluice"
 	}
 	return os.Args[0]
-}
-
-// sameFile reports whether path is this binary.
-func sameFile(path string) bool {
-	self, err := os.Executable()
-	if err != nil {
-		return false
-	}
-	one, err1 := os.Stat(self)
-	two, err2 := os.Stat(path)
-	return err1 == nil && err2 == nil && os.SameFile(one, two)
 }
 
 // guide prints the first steps, which fit on a screen, and writes all of them to guide.txt.

@@ -152,7 +152,7 @@ func (a *alerts) signals() (list []alert.Signal) {
 		add(alert.Budget, b.Share, map[string]string{"tenant": b.Tenant, "limit": b.Limit, "budget": b.Budget})
 	}
 	seen := map[uint64]bool{}
-	for _, dir := range *a.mounts.Load() {
+	for _, dir := range a.mounts {
 		if d, ok := diskUse(dir); ok && !seen[d.device] {
 			seen[d.device] = true
 			add(alert.Disk, d.used, map[string]string{"node": app.startConfig.Node.Name, "path": dir})

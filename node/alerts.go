@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"sluice/admin"
@@ -24,7 +23,7 @@ import (
 type alerts struct {
 	*alert.Evaluator
 	app    *app
-	mounts atomic.Pointer[[]string] // directories that are written to
+	mounts []string // directories that are written to
 
 	counters counterWindow
 
@@ -34,7 +33,12 @@ type alerts struct {
 }
 
 func newAlerts(a *app, doc *conf.Document) *alerts {
-	al := &alerts{app: a}
+	al := &alerts{app: a, mounts: []string{doc.Node.DataDir}}
+	for _, log := range admin.LogNames {
+		if file := a.logs.file(log); file != "" {
+			al.mounts = append(al.mounts, filepath.Dir(file))
+		}
+	}
 	al.Evaluator = alert.New(alert.Options{
 		Replicated: alertState{a.replicated}, IsLeader: al.isLeader, Measure: al.measure, HourRate: al.hourRate,
 		Node: doc.Node.Name, Log: a.log,
@@ -49,13 +53,6 @@ func newAlerts(a *app, doc *conf.Document) *alerts {
 func (a *alerts) apply(doc *conf.Document) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	dirs := []string{doc.Node.DataDir}
-	for _, log := range admin.LogNames {
-		if file := a.app.logs.file(log); file != "" {
-			dirs = append(dirs, filepath.Dir(file))
-		}
-	}
-	a.mounts.Store(&dirs)
 	a.doc = doc
 	a.compileLocked()
 }
@@ -197,7 +194,7 @@ func (a *alerts) collect(emit telemetry.Emit) {
 			emit("sluice_alert_signal", value, kind, about)
 		}
 	})
-	for _, dir := range *a.mounts.Load() {
+	for _, dir := range a.mounts {
 		if d, ok := diskUse(dir); ok {
 			emit("sluice_disk_used_ratio", d.used, dir)
 			emit("sluice_disk_free_bytes", d.free, dir)

@@ -182,7 +182,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		Drains: a.shared.Drains, LastSeen: a.lastSeen, Traffic: a.traffic, Log: log,
 	}
 	a.cluster, a.tenancy, a.routing = view.NewCluster(shown), view.NewTenancy(shown), view.NewRouting(shown)
-	if a.oidc, err = signin.New(doc.Admin.OIDC, auth.KeyStoreOptions{Logger: log}); err != nil {
+	if a.oidc, err = signin.New(doc.Admin.OIDC, auth.KeyStoreOptions{Logger: log}, a.clientAudiences); err != nil {
 		return nil, err
 	}
 	a.alerts = newAlerts(a, doc)

@@ -14,6 +14,7 @@ func (a *app) parts() []upgrade.Part {
 	whole := func(export func() []byte) func(func([]byte) error) error {
 		return func(send func([]byte) error) error { return send(export()) }
 	}
+	sessions, live := a.logins.Store, a.metrics.Live()
 	return []upgrade.Part{
 		{Name: "keys", Early: true, Export: whole(a.keys.Export), Restore: a.keys.Import},
 		{Name: "upstreams", Early: true, Export: whole(a.upstreams.Export), Restore: a.upstreams.Import},
@@ -22,21 +23,16 @@ func (a *app) parts() []upgrade.Part {
 		a.limitsPart(), // before gossip, which is needed to return tokens
 		a.clusterLimitsPart(),
 		{Name: "limiters", Export: whole(a.gossip.Limiters), Restore: a.gossip.Inherit},
-		sessionsPart(a.logins.Store), // before gossip, so that no question of it is lost
+		{ // before gossip, so that no question of it is lost
+			Name: "sessions", Optional: true, Export: whole(sessions.Pause), Restore: sessions.Restore,
+			Resume: sessions.Resume, HandedOver: sessions.HandedOver,
+		},
 		a.gossip.Part(),
 		replicatedPart(a.replicated), // after gossip, which adds entries
-		seriesPart(a.metrics.Live()),
-	}
-}
-
-// seriesPart is the traffic of the last day, and then what the predecessor counts until its end.
-func seriesPart(l *telemetry.Live) upgrade.Part {
-	return upgrade.Part{
-		Name: "series", Optional: true,
-		Export:  func(send func([]byte) error) error { return send(l.Store().HandOver()) },
-		Restore: l.Store().Restore,
-		Resume:  func() error { l.Store().Resume(); return nil },
-		Follow:  l.Follow,
+		{ // the traffic of the last day, and then what the predecessor counts until its end
+			Name: "series", Optional: true, Export: whole(live.Store().HandOver), Restore: live.Store().Restore,
+			Resume: func() error { live.Store().Resume(); return nil }, Follow: live.Follow,
+		},
 	}
 }
 

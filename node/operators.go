@@ -5,7 +5,6 @@ import (
 	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/limiter"
-	"sluice/node/signin"
 )
 
 // newAdmin builds the admin listener's handler and connects it with the other components.
@@ -13,9 +12,9 @@ func (a *app) newAdmin() *admin.Server {
 	own := &a.startConfig.Admin
 	deps := admin.Deps{
 		Token: a.token, InForce: a.inForce, Audit: a.policies, Metrics: a.metrics, Health: a.health, Log: a.log,
-		Status: a.status, Reload: a.reloader.Reload, Generations: a.chain, Cluster: a.cluster, Routing: a.routing,
+		Status: a.status, Reload: a.reloader.Reload, Cluster: a.cluster, Routing: a.routing,
 		Store: a.policies.Store, Shared: a.shared, Gateway: a.gateway, Tenancy: a.tenancy, Domains: a.certs.ACME,
-		Bans: durableBans{a.bans, a.banNodes, a}, Firewall: firewall{a.gateway},
+		Bans: durableBans{a.bans, a.banNodes, a}, Firewall: firewall{a.gateway}, EndGeneration: a.chain.EndStreams,
 		Live: a.traffic, Nodes: a.traffic.Nodes, Alerts: a.alerts, ActiveCaptures: a.captures.active,
 		LogFile: a.logs.file, LogNodes: a.explainer.LogNodes, Explain: a.explainer.Explain, Replay: a.replay,
 		Sessions: admin.Sessions{
@@ -26,7 +25,7 @@ func (a *app) newAdmin() *admin.Server {
 		CheckLimit: func(l conf.Limit) error { _, err := limiter.Compile("limit", l); return err },
 	}
 	if a.oidc != nil {
-		deps.Operators, deps.Sessions.Provider = a.oidc, signin.NewProvider(own.OIDC, a.oidc, a.clientAudiences)
+		deps.Operators, deps.Sessions.Provider = a.oidc, a.oidc
 	}
 	if a.meter != nil {
 		deps.Usage = a.meter.Report

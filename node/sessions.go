@@ -10,7 +10,6 @@ import (
 	"sluice/login"
 	"sluice/login/session"
 	"sluice/node/member"
-	"sluice/node/upgrade"
 )
 
 // newLogins opens the sessions of browsers, those of users and of operators, and connects them with the cluster.
@@ -45,12 +44,4 @@ func (p sessionPeers) Names() (names []string) {
 func (p sessionPeers) Ask(ctx context.Context, name string, q *session.Question) *session.Answer {
 	a, _ := p.topic.AskByName(ctx, name, q) // its only error is that there is no answer
 	return a
-}
-
-func sessionsPart(s *session.Store) upgrade.Part {
-	return upgrade.Part{
-		Name: "sessions", Optional: true,
-		Export:  func(send func([]byte) error) error { return send(s.Pause()) },
-		Restore: s.Restore, Resume: s.Resume, HandedOver: s.HandedOver,
-	}
 }

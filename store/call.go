@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"sluice/telemetry/usage"
+
 	"github.com/jackc/pgx/v5/pgconn"
 	"modernc.org/sqlite"
 	sqlite3 "modernc.org/sqlite/lib"
@@ -97,7 +99,7 @@ func (s *Store) queryRow(ctx context.Context, text string, args []any, columns .
 // nothing about the database.
 func (s *Store) classify(caller context.Context, err error) error {
 	switch {
-	case err == nil, errors.Is(err, ErrChanged), errors.Is(err, ErrAbsent):
+	case err == nil, isCallersFault(err):
 		return err
 	case caller.Err() != nil:
 		return caller.Err()
@@ -109,6 +111,11 @@ func (s *Store) classify(caller context.Context, err error) error {
 		err = urlError(quotes)
 	}
 	return fmt.Errorf("%w: %w", ErrDown, err)
+}
+
+// isCallersFault reports whether a call has failed because of what it asked for.
+func isCallersFault(err error) bool {
+	return errors.Is(err, ErrChanged) || errors.Is(err, ErrAbsent) || errors.Is(err, usage.ErrTooLarge)
 }
 
 // maxTries is how often a call that had no effect is tried. Each connection of the pool may have died with the
@@ -144,7 +151,7 @@ var errUncertain = errors.New("the commit was not confirmed")
 
 // isFinal reports whether trying again at once would not help.
 func isFinal(err error) bool {
-	if errors.Is(err, ErrChanged) || errors.Is(err, ErrAbsent) || errors.Is(err, errUncertain) {
+	if isCallersFault(err) || errors.Is(err, errUncertain) {
 		return true
 	}
 	_, own := errors.AsType[*databaseError](err)

@@ -72,11 +72,8 @@ func (s *Store) save() (err error) {
 
 // load reads the file. ok is false when there is no valid one.
 func (s *Store) load() (objects []Object, ok bool) {
-	if s.file == "" {
-		return nil, false
-	}
 	file, err := os.Open(s.file)
-	if errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) { // also without a name
 		return nil, false
 	}
 	if err == nil {

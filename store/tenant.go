@@ -61,11 +61,8 @@ type Raise struct {
 
 // Conf returns the limit as a value of the configuration.
 func (l *Limit) Conf() conf.Limit {
-	out := conf.Limit{Requests: l.Requests, Per: l.Per, TimeZone: l.TimeZone, Window: l.Window, Concurrent: l.Concurrent}
-	if l.Burst != nil {
-		out.Burst = &conf.Burst{Rate: l.Burst.Rate, Size: l.Burst.Size}
-	}
-	return out
+	return conf.Limit{Requests: l.Requests, Per: l.Per, TimeZone: l.TimeZone, Window: l.Window,
+		Burst: (*conf.Burst)(l.Burst), Concurrent: l.Concurrent}
 }
 
 func (t *Tenant) setHead(h head) {

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -17,18 +16,11 @@ func (s *Store) Usage(ctx context.Context, q *usage.Query, now time.Time) (*usag
 		return nil, err
 	}
 	var r usageReader
-	tooLarge := false
 	err := s.inReadTransaction(ctx, func(tx *txn) {
 		r = usageReader{tx: tx, q: q}
 		r.tally, _ = usage.NewTally(q)
 		r.read(now.Unix())
-		if tooLarge = errors.Is(tx.err, usage.ErrTooLarge); tooLarge {
-			tx.err = nil // it is no fault of the database
-		}
 	})
-	if tooLarge {
-		return nil, usage.ErrTooLarge
-	}
 	return r.tally, err
 }
 

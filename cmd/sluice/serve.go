@@ -10,6 +10,7 @@ import (
 
 	"sluice/cli"
 	"sluice/conf"
+	"sluice/internal/must"
 	"sluice/node"
 	"sluice/node/policies"
 	"sluice/node/upgrade"
@@ -35,9 +36,7 @@ sluice upgrade does the same and shows the result.`,
 	}
 	cli.ConfigFlag(cmd, &path)
 	cmd.Flags().BoolVar(&withStdin, "stop-with-stdin", false, "stop when standard input ends, as after TERM")
-	if err := cmd.Flags().MarkHidden("stop-with-stdin"); err != nil {
-		panic("BUG: " + err.Error())
-	}
+	must.Do(cmd.Flags().MarkHidden("stop-with-stdin"))
 	return cmd
 }
 
@@ -61,10 +60,8 @@ func serve(ctx context.Context, path string, withStdin bool) error {
 	if err != nil {
 		return err
 	}
-	if len(problems) > 0 {
-		if err := cli.PrintProblems(os.Stderr, path, problems); err != nil {
-			return chain.Fail(err)
-		}
+	if err := cli.PrintProblems(os.Stderr, path, problems); err != nil {
+		return chain.Fail(err)
 	}
 	if err := problems.Err(); err != nil {
 		chain.Fail(fmt.Errorf("the configuration has errors: %w", err)) //nolint:errcheck // explained above

@@ -29,7 +29,7 @@ type Policies struct {
 	mirror     mirror
 
 	loaded     chan struct{} // closed when the policies are in force, or could not be loaded in time
-	loadedOnce sync.Once
+	markLoaded func()        // closes loaded, once
 }
 
 // storeKind is the kind of the replicated entry that announces changes in the store. It reaches other nodes faster than
@@ -68,6 +68,7 @@ type Options struct {
 // New opens the database of doc, if there is one.
 func New(doc *conf.Document, o Options) (*Policies, error) {
 	p := &Policies{o: o, alertRules: alertRules{onChange: o.AlertRules}, loaded: make(chan struct{})}
+	p.markLoaded = sync.OnceFunc(func() { close(p.loaded) })
 	o.Bypasses.Watch(p.useBypasses)
 	var err error
 	p.Store, err = store.Open(store.Options{
@@ -87,8 +88,6 @@ func New(doc *conf.Document, o Options) (*Policies, error) {
 	p.mirror.store, p.mirror.replicated, p.mirror.log = p.Store, o.Replicated, o.Log
 	return p, nil
 }
-
-func (p *Policies) markLoaded() { p.loadedOnce.Do(func() { close(p.loaded) }) }
 
 // policyTimeout is how long the start waits for the database when no policies are on the disk. A node that
 // is ready should know the API keys, but it must also start when the database is down.

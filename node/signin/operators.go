@@ -13,22 +13,26 @@ import (
 	"sluice/auth"
 	"sluice/conf"
 	"sluice/login"
+	"sluice/login/oidc"
 )
 
-// Operators authenticates operators with an identity provider.
+// Operators authenticates operators with an identity provider, by their tokens or by a log-in. It implements
+// [admin.Operators] and [admin.Provider].
 type Operators struct {
+	*oidc.Provider
+	clients  func() []string
 	conf     *conf.AdminOIDC
 	keys     *auth.KeyStore // separate from the clients' keys, which change with the configuration
 	verifier *auth.Verifier // of bearer tokens
 	idTokens *auth.Verifier
 }
 
-// New returns nil when the configuration has no provider.
-func New(o *conf.AdminOIDC, options auth.KeyStoreOptions) (*Operators, error) {
+// New returns nil when the configuration has no provider. clients returns the audiences of its tokens for clients.
+func New(o *conf.AdminOIDC, options auth.KeyStoreOptions, clients func() []string) (*Operators, error) {
 	if o == nil {
 		return nil, nil
 	}
-	s := &Operators{conf: o, keys: auth.NewKeyStore(options)}
+	s := &Operators{conf: o, clients: clients, keys: auth.NewKeyStore(options)}
 	var err error
 	if s.verifier, err = compileOIDCVerifier(o, cmp.Or(o.Audience, o.ClientID), s.keys); err == nil {
 		s.idTokens, err = compileOIDCVerifier(o, o.ClientID, s.keys)
@@ -36,6 +40,10 @@ func New(o *conf.AdminOIDC, options auth.KeyStoreOptions) (*Operators, error) {
 	if err != nil {
 		return nil, fmt.Errorf("admin.oidc: %w", err)
 	}
+	s.Provider = oidc.New(oidc.Options{
+		Issuer: o.Issuer, ClientID: o.ClientID, ClientSecret: o.ClientSecret, Audience: o.Audience, Scopes: o.Scopes,
+		IDTokens: s.idTokens,
+	})
 	s.keys.Use(s.verifier.KeySets()...)
 	return s, nil
 }

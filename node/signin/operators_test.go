@@ -14,9 +14,9 @@ import (
 )
 
 // start returns the operators of a provider, whose keys have been read. It fetches keys until the test ends.
-func start(t *testing.T, o *conf.AdminOIDC) *Operators {
+func start(t *testing.T, o *conf.AdminOIDC, clients ...string) *Operators {
 	t.Helper()
-	s, err := New(o, auth.KeyStoreOptions{})
+	s, err := New(o, auth.KeyStoreOptions{}, func() []string { return clients })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +64,7 @@ func TestOperatorsOfAnIdentityProvider(t *testing.T) {
 	if by, err := s.Operator(ctx, other); err == nil {
 		t.Errorf("a token for another audience was accepted for %+v", by)
 	}
-	away, err := New(&conf.AdminOIDC{Issuer: "http://127.0.0.1:9/", ClientID: "sluice-admin"}, auth.KeyStoreOptions{})
+	away, err := New(&conf.AdminOIDC{Issuer: "http://127.0.0.1:9/", ClientID: "sluice-admin"}, auth.KeyStoreOptions{}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

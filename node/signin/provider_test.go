@@ -41,8 +41,7 @@ func logIn(t *testing.T, o conf.AdminOIDC, clients []string, tokens func(i *issu
 	server.Start()
 	defer server.Close()
 
-	s, ctx := start(t, &o), t.Context()
-	p := NewProvider(&o, s, func() []string { return clients })
+	p, ctx := start(t, &o, clients...), t.Context()
 	address, err := p.Authorize(ctx, a)
 	if err != nil {
 		t.Fatal(err)
@@ -68,7 +67,7 @@ func logIn(t *testing.T, o conf.AdminOIDC, clients []string, tokens func(i *issu
 	if hint := auth.UnverifiedClaims(u.Query().Get("id_token_hint")); !strings.HasPrefix(logout, o.Issuer+"logout?") || u.Query().Get("client_id") != o.ClientID || hint["nonce"] != a.Nonce {
 		t.Errorf("the operator logs out at %s", logout)
 	}
-	if again, err := s.Operator(ctx, u.Query().Get("id_token_hint")); err == nil {
+	if again, err := p.Operator(ctx, u.Query().Get("id_token_hint")); err == nil {
 		t.Errorf("the ID token in the URL of the log-out is a bearer token of %+v", again)
 	}
 	return by, nil

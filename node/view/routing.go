@@ -93,7 +93,7 @@ func routeOf(doc *conf.Document, i int) admin.Route {
 		Tenants: c.Tenants, Tiers: c.Tiers, Service: c.Service, Auth: cmp.Or(c.Auth, "required"),
 		Require: c.Require, Cost: c.Cost.Each, MaxBody: int64(c.MaxBody), Strip: c.Strip, Firewall: doc.WAF.Mode,
 		Authorizer: c.Authorizer, Rule: doc.Written(fmt.Sprintf("routes[%d].allow", i), c.Allow),
-		Deny: prefixTexts(c.IP.Deny), Allow: prefixTexts(c.IP.Allow),
+		Deny: conf.NetPrefixes(c.IP.Deny), Allow: conf.NetPrefixes(c.IP.Allow),
 		TimeoutMS: milliseconds(cmp.Or(c.Timeout, doc.Services[c.Service].Timeout.Request).Std()),
 	}
 	if out.Answer = ownAnswer(c); c.RefusesEverybody() {
@@ -164,13 +164,6 @@ func changedParts(c *conf.Route) (request, response []string) {
 func used(names map[string]bool) []string {
 	maps.DeleteFunc(names, func(_ string, is bool) bool { return !is })
 	return slices.Sorted(maps.Keys(names))
-}
-
-func prefixTexts(list []conf.Prefix) (out []string) {
-	for _, p := range list {
-		out = append(out, p.String())
-	}
-	return out
 }
 
 // Which implements admin.Routing.
