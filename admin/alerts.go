@@ -82,15 +82,13 @@ func (s *Server) listSilences(c *call) error {
 	return answerPage(c, s.deps.Alerts.Silences(), "until", key)
 }
 
-func (s *Server) startSilence(c *call) error {
-	var body struct {
-		Rule, For, Reason string
-		Labels            map[string]string
-		Until             *time.Time
-	}
-	if err := c.decode(&body); err != nil {
-		return err
-	}
+type silenceBody struct {
+	Rule, For, Reason string
+	Labels            map[string]string
+	Until             *time.Time
+}
+
+func (s *Server) startSilence(c *call, body silenceBody) error {
 	until, faults := parseEnd(body.For, body.Until, maxSilence)
 	var names []string
 	for _, r := range s.deps.Alerts.Rules() {
@@ -146,10 +144,8 @@ func (s *Server) checkAlertRule(c *call, name string, r *store.AlertRule) []Faul
 		return nil
 	}
 	// Without this check, a misspelt name would leave the intended rule enabled.
-	if _, known := conf.DefaultAlertRules[name]; known {
-		return nil
-	}
-	if slices.ContainsFunc(s.deps.Alerts.Rules(), func(r alert.Rule) bool { return r.Name == name }) {
+	_, known := conf.DefaultAlertRules[name]
+	if known || slices.ContainsFunc(s.deps.Alerts.Rules(), func(r alert.Rule) bool { return r.Name == name }) {
 		return nil
 	}
 	if _, err := s.deps.Store.Get(c.r.Context(), store.KindAlertRule, name); err == nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -13,13 +14,8 @@ import (
 	"sluice/waf/bans"
 )
 
-// Bans gives access to bans and to the allowlist. All methods are safe for concurrent use.
-type Bans interface {
-	Entries(bans.List) []*bans.Entry
-	Find(bans.List, bans.Target) *bans.Entry
-	Check(bans.Entry) (bans.Entry, error)
-	Add(bans.Entry) (bans.Entry, error)
-	Remove(bans.List, bans.Target) (bool, error)
+// ClusterBans asks all nodes about bans. All methods are safe for concurrent use.
+type ClusterBans interface {
 	Hits(context.Context) map[string]uint64 // by target, on all nodes that answer
 	NodesWith(context.Context, bans.List, bans.Target) BanNodes
 	Suspects(context.Context) (items []Suspect, missing []string) // of all nodes that answer
@@ -72,7 +68,7 @@ func (s *Server) listEntries(c *call, entries []*bans.Entry) error {
 		return badParameter("kind", err.Error()+".")
 	}
 	items := make([]Ban, 0, len(entries))
-	now, hits := time.Now(), s.deps.Bans.Hits(c.r.Context())
+	now, hits := time.Now(), s.deps.ClusterBans.Hits(c.r.Context())
 	exceptions := s.exceptions()
 	for _, e := range entries {
 		b := banOf(e)
@@ -98,17 +94,15 @@ func (s *Server) listEntries(c *call, entries []*bans.Entry) error {
 	}))
 }
 
+type banBody struct {
+	Target, Action, Reason, For, Ban string
+	Except                           []string
+	Until                            *time.Time
+}
+
 // add writes an entry to a list on every node, and replaces an existing entry of the target.
 func (s *Server) add(kind string, l bans.List) handler {
-	return func(c *call) error {
-		var body struct {
-			Target, Action, Reason, For, Ban string
-			Except                           []string
-			Until                            *time.Time
-		}
-		if err := c.decode(&body); err != nil {
-			return err
-		}
+	return withBody(func(c *call, body banBody) error {
 		e := bans.Entry{Reason: body.Reason, By: c.by.Name, List: l}
 		var faults faultList
 		var ban *bans.Entry
@@ -142,7 +136,7 @@ func (s *Server) add(kind string, l bans.List) handler {
 		if c.dry {
 			write, status = s.deps.Bans.Check, http.StatusOK
 		}
-		if _, err = s.deps.Bans.Check(e); err == nil {
+		if err = s.checkBan(e); err == nil {
 			for i := 0; i < len(exceptions) && err == nil; i++ { // first, so that the ban never refuses them
 				_, err = write(exceptions[i])
 			}
@@ -152,6 +146,9 @@ func (s *Server) add(kind string, l bans.List) handler {
 		}
 		if err == nil && !c.dry && l == bans.Banned {
 			err = s.followBan(e.Target, &e)
+		}
+		if err == nil && !c.dry {
+			err = s.saveBans()
 		}
 		switch _, bad := errors.AsType[*bans.BadEntry](err); {
 		case bad:
@@ -169,7 +166,7 @@ func (s *Server) add(kind string, l bans.List) handler {
 			c.recordChange(kind, e.Target.String(), before, answer)
 		}
 		return c.answer(status, answer)
-	}
+	})
 }
 
 // remove removes a target from lists on every node. Removing it from those recently banned resets its strikes.
@@ -198,9 +195,10 @@ func (s *Server) remove(kind string, lists ...bans.List) handler {
 		}
 		c.recordChange(kind, t.String(), before, nil)
 		if kind == "ban" {
-			if err := s.followBan(t, nil); err != nil {
-				return unavailable(asSentence(err))
-			}
+			err = s.followBan(t, nil)
+		}
+		if err = cmp.Or(err, s.saveBans()); err != nil {
+			return unavailable(asSentence(err))
 		}
 		return c.noContent()
 	}
@@ -208,11 +206,7 @@ func (s *Server) remove(kind string, lists ...bans.List) handler {
 
 // liftBans ends the detector's recent bans on every node, for example after a deployment that made customers
 // look like attackers.
-func (s *Server) liftBans(c *call) error {
-	var body struct{ Last, Reason string }
-	if err := c.decode(&body); err != nil {
-		return err
-	}
+func (s *Server) liftBans(c *call, body struct{ Last, Reason string }) error {
 	last, err := conf.ParseDuration(body.Last)
 	if err != nil || last <= 0 {
 		return badMember("#/last", "Say how far back, such as 15m or 2h.")
@@ -235,9 +229,54 @@ func (s *Server) liftBans(c *call) error {
 	}
 	if len(lifted) > 0 && !c.dry {
 		c.recordChange("ban", "of the detector, last "+body.Last, lifted[:min(len(lifted), maxLiftedAudited)], nil)
+		if err := s.saveBans(); err != nil {
+			return unavailable(asSentence(err))
+		}
 	}
 	return c.ok(map[string]any{"lifted": lifted})
 }
 
 // maxLiftedAudited limits the bans that one entry of the audit log contains.
 const maxLiftedAudited = 100
+
+// saveBans puts an operator's change on disk before it is acknowledged, so that it survives any end of this process.
+// The detector's bans are written within a second.
+func (s *Server) saveBans() error {
+	if err := s.deps.entries.Save(); err != nil {
+		return fmt.Errorf("the change is in force, but is not saved and would be lost by a restart: %w", err)
+	}
+	return nil
+}
+
+// checkBan returns why an entry cannot be added, or would stop no request.
+func (s *Server) checkBan(e bans.Entry) error {
+	_, err := s.deps.Bans.Check(e)
+	return cmp.Or(checkTarget(s.deps.InForce(), e.Target), err)
+}
+
+// checkTarget returns why a ban of t would stop no request, or nil.
+func checkTarget(doc *conf.Document, t bans.Target) error {
+	switch t.Kind {
+	case bans.All:
+		for _, part := range t.Parts() {
+			if err := checkTarget(doc, part); err != nil {
+				return err
+			}
+		}
+	case bans.Route:
+		names := make([]string, len(doc.Routes))
+		for i := range doc.Routes {
+			names[i] = doc.Routes[i].Name
+		}
+		if !slices.Contains(names, t.Value) {
+			return &bans.BadEntry{Message: fmt.Sprintf("no route is called %q; %s", t.Value,
+				conf.DidYouMean(t.Value, "routes", names))}
+		}
+	case bans.Country, bans.ASN:
+		if doc.WAF.Geo == nil {
+			return &bans.BadEntry{Message: "the location of addresses is not known, so this ban would have " +
+				"no effect: set waf.geo.database first"}
+		}
+	}
+	return nil
+}

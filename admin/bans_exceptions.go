@@ -77,7 +77,7 @@ func (s *Server) newExceptions(ban *bans.Entry, targets []string) (list []bans.E
 		e := bans.Entry{Target: t, List: bans.Allowed, By: ban.By, Until: time.Now().Add(time.Hour)}
 		e.Reason = "excepted from the ban of " + ban.Target.String()
 		if err == nil { // with any end: the ban's is checked with the ban
-			_, err = s.deps.Bans.Check(e)
+			err = s.checkBan(e)
 		}
 		if err != nil {
 			faults = append(faults, Fault{Pointer: "#/except/" + strconv.Itoa(i), Detail: asSentence(err)})

@@ -94,11 +94,11 @@ func (s *Server) showBan(kind string, lists ...bans.List) handler {
 				continue
 			}
 			b := banOf(e)
-			b.Hits = max(b.Hits, s.deps.Bans.Hits(c.r.Context())[b.Target])
+			b.Hits = max(b.Hits, s.deps.ClusterBans.Hits(c.r.Context())[b.Target])
 			return c.ok(struct {
 				Ban
 				BanNodes
-			}{b, s.deps.Bans.NodesWith(c.r.Context(), l, t)})
+			}{b, s.deps.ClusterBans.NodesWith(c.r.Context(), l, t)})
 		}
 		return notFound(kind, t.String())
 	}
@@ -107,7 +107,7 @@ func (s *Server) showBan(kind string, lists ...bans.List) handler {
 // listSuspects returns the targets that the detectors of all nodes watch. The target nearest to a ban comes
 // first.
 func (s *Server) listSuspects(c *call) error {
-	items, missing := s.deps.Bans.Suspects(c.r.Context())
+	items, missing := s.deps.ClusterBans.Suspects(c.r.Context())
 	return c.ok(struct {
 		Items   []Suspect `json:"items"`
 		Missing []string  `json:"missing"`

@@ -58,7 +58,7 @@ func TestBansAreMadeListedAndEnded(t *testing.T) {
 	s, _ := newServer(t, new(bool))
 	const asOperator, asViewer = "Bearer oidc-operator", "Bearer oidc-viewer"
 	journal := s.deps.Audit.(*journal)
-	book := s.deps.Bans.(fakeBans)
+	book := s.deps.Bans
 
 	w := send(t, s, "POST", "/api/v1/bans?dry_run=true", asOperator, `{"target":"203.0.113.77/24","for":"1h","reason":"scan"}`)
 	if w.Code != http.StatusOK || len(book.Entries(bans.Banned)) != 0 {
@@ -117,7 +117,7 @@ func TestBansAreMadeListedAndEnded(t *testing.T) {
 func TestBansOfTheDetectorAreLiftedTogether(t *testing.T) {
 	s, _ := newServer(t, new(bool))
 	const asOperator = "Bearer oidc-operator"
-	book := s.deps.Bans.(fakeBans)
+	book := s.deps.Bans
 	now := time.Now()
 	for target, list := range map[string]bans.List{"key=k1": bans.Detected, "203.0.113.7": bans.Detected, "203.0.113.8": bans.Banned} {
 		at, err := bans.ParseTarget(target)

@@ -25,15 +25,13 @@ func (s *Server) listBypasses(c *call) error {
 	return answerPage(c, s.deps.Bypasses.List(), "until", key)
 }
 
-func (s *Server) startBypass(c *call) error {
-	var body struct {
-		Tenant, Route, For, Reason string
-		All                        bool
-		Until                      *time.Time
-	}
-	if err := c.decode(&body); err != nil {
-		return err
-	}
+type bypassBody struct {
+	Tenant, Route, For, Reason string
+	All                        bool
+	Until                      *time.Time
+}
+
+func (s *Server) startBypass(c *call, body bypassBody) error {
 	until, faults := parseEnd(body.For, body.Until, maxBypass)
 	switch {
 	case body.All == (body.Tenant+body.Route != ""):

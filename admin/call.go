@@ -159,6 +159,17 @@ func (c *call) decode(v any) error {
 	return c.decodeAs(c.pattern, body, v)
 }
 
+// withBody returns a handler that calls [call.decode] for h.
+func withBody[T any](h func(*call, T) error) handler {
+	return func(c *call) error {
+		var body T
+		if err := c.decode(&body); err != nil {
+			return err
+		}
+		return h(c, body)
+	}
+}
+
 // decodeAs reads body into v by the schema of the operation with this pattern. It keeps the reason for the audit log.
 func (c *call) decodeAs(pattern string, body []byte, v any) error {
 	body, err := readable(body)

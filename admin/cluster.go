@@ -52,14 +52,10 @@ func (s *Server) installKey(c *call) error {
 }
 
 func (s *Server) changeKey(action string) handler {
-	return func(c *call) error {
-		var body struct{ Fingerprint string }
-		if err := c.decode(&body); err != nil {
-			return err
-		}
+	return withBody(func(c *call, body struct{ Fingerprint string }) error {
 		c.setSubject("gossip-key", body.Fingerprint)
 		return c.gossipKeys(KeyChange{Action: action, Fingerprint: body.Fingerprint})
-	}
+	})
 }
 
 // okOrConflict answers with value, or with err as a conflict.

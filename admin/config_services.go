@@ -85,14 +85,12 @@ func (s *Server) listDrains(c *call) error {
 // maxDrain is how long a drain with an end can last.
 const maxDrain = 90 * 24 * time.Hour
 
-func (s *Server) startDrain(c *call) error {
-	var body struct {
-		Service, Endpoint, For, Reason string
-		Until                          *time.Time
-	}
-	if err := c.decode(&body); err != nil {
-		return err
-	}
+type drainBody struct {
+	Service, Endpoint, For, Reason string
+	Until                          *time.Time
+}
+
+func (s *Server) startDrain(c *call, body drainBody) error {
 	c.setSubject("drain", body.Service+" "+body.Endpoint)
 	d := Drain{
 		Service: body.Service, Endpoint: body.Endpoint, Reason: body.Reason, By: c.by.Name,

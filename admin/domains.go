@@ -41,14 +41,12 @@ func (s *Server) listDomains(c *call) error {
 	return c.ok(list[store.DomainReport]{Items: s.deps.Domains.Reports(c.r.Context(), page.Items), Next: page.Next})
 }
 
-func (s *Server) addDomain(c *call) error {
-	var body struct {
-		Name, Tenant string
-		Proxied      *bool
-	}
-	if err := c.decode(&body); err != nil {
-		return err
-	}
+type domainBody struct {
+	Name, Tenant string
+	Proxied      *bool
+}
+
+func (s *Server) addDomain(c *call, body domainBody) error {
 	name, err := conf.DomainName(body.Name)
 	c.setSubject(store.KindDomain, name)
 	d := store.Domain{Name: name, Tenant: body.Tenant, Proxied: body.Proxied != nil && *body.Proxied}

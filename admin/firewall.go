@@ -72,11 +72,7 @@ func (s *Server) listFirewallRules(c *call) error {
 	return answerPage(c, found, "id", func(r FirewallRule) []string { return []string{fmt.Sprintf("%010d", r.ID), ""} })
 }
 
-func (s *Server) dryRunFirewall(c *call) error {
-	var t FirewallRequest
-	if err := c.decode(&t); err != nil {
-		return err
-	}
+func (s *Server) dryRunFirewall(c *call, t FirewallRequest) error {
 	if t.Base64 {
 		body, err := base64.StdEncoding.DecodeString(t.Body)
 		if err != nil {

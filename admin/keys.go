@@ -235,11 +235,7 @@ func (s *Server) patchKey(c *call) error {
 // maxOverlap is how long the old text of a rotated key can stay valid.
 const maxOverlap = 30 * 24 * time.Hour
 
-func (s *Server) rotateKey(c *call) error {
-	var body struct{ Overlap, Reason string }
-	if err := c.decode(&body); err != nil {
-		return err
-	}
+func (s *Server) rotateKey(c *call, body struct{ Overlap, Reason string }) error {
 	overlap, err := conf.ParseDuration(cmp.Or(body.Overlap, "0s"))
 	if err != nil || overlap < 0 || overlap.Std() > maxOverlap {
 		return badMember("#/overlap", "Write a duration of at most 30d, such as 24h; 0s ends the old text at once.")

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"maps"
@@ -11,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"sluice/internal/must"
 	"sluice/telemetry/segment"
 )
 
@@ -194,9 +192,9 @@ func (s *source) fill(ctx context.Context, scanned *segment.Result, mu *sync.Mut
 // SearchNodes merges the newest lines of all nodes. Each time it takes the newest line of any node, as far as
 // the order in each log allows.
 func SearchNodes(ctx context.Context, nodes []LogNode, q LogQuery, limit int, after string) (*LogPage, error) {
-	positions, err := parsePositions(after)
-	if err != nil {
-		return nil, err
+	var positions map[string]string // of each node
+	if after != "" && !decodeCursor(after, &positions) {
+		return nil, badParameter("after", "is not the next of a page with this scope")
 	}
 	page := &LogPage{Items: []json.RawMessage{}, Nodes: []string{}, Missing: []string{}}
 	var sources []*source
@@ -249,22 +247,7 @@ func SearchNodes(ctx context.Context, nodes []LogNode, q LogQuery, limit int, af
 	slices.Sort(page.Nodes)
 	slices.Sort(page.Missing)
 	if len(left) > 0 {
-		page.Next = base64.RawURLEncoding.EncodeToString(must.JSON(left))
+		page.Next = encodeCursor(left)
 	}
 	return page, ctx.Err()
-}
-
-// parsePositions reads the cursor of a page: the position of each node.
-func parsePositions(after string) (positions map[string]string, err error) {
-	if after == "" {
-		return nil, nil //nolint:nilnil // start with the newest
-	}
-	text, err := base64.RawURLEncoding.DecodeString(after)
-	if err == nil {
-		err = json.Unmarshal(text, &positions)
-	}
-	if err != nil {
-		return nil, badParameter("after", "is not the next of a page with this scope")
-	}
-	return positions, nil
 }

@@ -15,16 +15,9 @@ import (
 // GeoIP returns the country and the autonomous system of an address, "" when unknown. It may be nil.
 type GeoIP func(netip.Addr) (country, asn string)
 
-// lineTargets are the parameters of a search for the targets of bans, so that a filter and a ban made from it
+// lineTargets are the kinds of bans' targets that are parameters of a search, so that a filter and a ban made from it
 // apply to the same requests.
-var lineTargets = []struct {
-	parameter string
-	kind      bans.Kind
-}{
-	{"address", bans.Address}, {"country", bans.Country}, {"asn", bans.ASN},
-	{"subject", bans.Subject}, {"key", bans.Key},
-	{"path", bans.Path}, {"agent", bans.Agent},
-}
+var lineTargets = []bans.Kind{bans.Address, bans.Country, bans.ASN, bans.Subject, bans.Key, bans.Path, bans.Agent}
 
 // lineFilter selects the lines of a log that match targets, an outcome and a rule.
 type lineFilter struct {
@@ -38,15 +31,15 @@ type lineFilter struct {
 // filterLines adds the conditions to q that [segment.Query] does not have.
 func filterLines(q *segment.Query, v url.Values, geoIP GeoIP, fault func(parameter, detail string)) {
 	f := &lineFilter{geoIP: geoIP}
-	for _, t := range lineTargets {
-		if text := v.Get(t.parameter); text != "" {
-			target, err := bans.NewTarget(t.kind, text)
+	for _, kind := range lineTargets {
+		if text := v.Get(kind.String()); text != "" {
+			target, err := bans.NewTarget(kind, text)
 			if err != nil {
-				fault(t.parameter, err.Error())
+				fault(kind.String(), err.Error())
 				continue
 			}
 			f.add(target)
-			if t.kind == bans.Address && !strings.Contains(target.Value, "/") {
+			if kind == bans.Address && !strings.Contains(target.Value, "/") {
 				q.Texts = append(q.Texts, `"client_ip":"`+target.Value+`"`)
 			}
 		}

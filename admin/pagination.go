@@ -55,15 +55,21 @@ func (p *page) order() string {
 
 // next returns the cursor after an item with these values.
 func (p *page) next(values ...string) string {
-	return base64.RawURLEncoding.EncodeToString(must.JSON(append([]string{p.order()}, values...)))
+	return encodeCursor(append([]string{p.order()}, values...))
 }
 
 func parseCursor(text, order string) (values []string, ok bool) {
-	raw, err := base64.RawURLEncoding.DecodeString(text)
-	if err != nil || json.Unmarshal(raw, &values) != nil || len(values) < 2 || values[0] != order {
+	if !decodeCursor(text, &values) || len(values) < 2 || values[0] != order {
 		return nil, false
 	}
 	return values[1:], true
+}
+
+func encodeCursor(v any) string { return base64.RawURLEncoding.EncodeToString(must.JSON(v)) }
+
+func decodeCursor(text string, v any) bool {
+	raw, err := base64.RawURLEncoding.DecodeString(text)
+	return err == nil && json.Unmarshal(raw, v) == nil
 }
 
 // list is one page of an answer.

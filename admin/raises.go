@@ -92,11 +92,7 @@ func keepEndedRaises(t *store.Tenant, stored store.Object) {
 	}
 }
 
-func (s *Server) raiseKey(c *call) error {
-	var body raiseBody
-	if err := c.decode(&body); err != nil {
-		return err
-	}
+func (s *Server) raiseKey(c *call, body raiseBody) error {
 	return c.updateKey("", func(k *store.Key) (err error) {
 		if k.Limit == nil {
 			return conflict("This key has no limit of its own; raise the quota of its tenant instead.")

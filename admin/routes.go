@@ -30,7 +30,7 @@ func (s *Server) nodeRoutes() {
 	s.viewer("GET /api/v1/routes/match", s.matchRoute)
 	s.viewer("GET /api/v1/services", s.listServices)
 	s.viewer("GET /api/v1/drains", s.listDrains)
-	s.operator("POST /api/v1/drains", s.startDrain)
+	s.operator("POST /api/v1/drains", withBody(s.startDrain))
 	s.operator("DELETE /api/v1/drains/{id}", s.endDrain)
 
 	s.viewer("GET /api/v1/cluster", func(c *call) error { return c.okOrConflict(s.deps.Cluster.Status()) })
@@ -55,11 +55,11 @@ func (s *Server) operatorRoutes() {
 
 	s.viewer("GET /api/v1/sessions", userSessions.list)
 	s.operator("DELETE /api/v1/sessions/{id}", userSessions.endOne)
-	s.operator("POST /api/v1/sessions:end", userSessions.endSome)
+	s.operator("POST /api/v1/sessions:end", withBody(userSessions.endSome))
 	s.viewer("GET /api/v1/operator-sessions", operatorSessions.list)
 	s.admin("DELETE /api/v1/operator-sessions/{id}", operatorSessions.endOne)
-	s.admin("POST /api/v1/operator-sessions:end", operatorSessions.endSome)
-	s.admin("POST /api/v1/sessions:renew-secret", s.renewSessionSecret)
+	s.admin("POST /api/v1/operator-sessions:end", withBody(operatorSessions.endSome))
+	s.admin("POST /api/v1/sessions:renew-secret", withBody(s.renewSessionSecret))
 
 	s.viewer("GET /api/v1/audit", s.listAudit)
 	s.viewer("GET /api/v1/operators", s.listOperators)
@@ -98,20 +98,20 @@ func (s *Server) tenantRoutes() {
 	s.admin("POST /api/v1/keys", s.createKey)
 	s.viewer("GET /api/v1/keys/{id}", keyShowing("").get("id"))
 	s.admin("PATCH /api/v1/keys/{id}", s.patchKey)
-	s.admin("POST /api/v1/keys/{id}/rotate", s.rotateKey)
-	s.operator("POST /api/v1/keys/{id}/raise", s.raiseKey)
+	s.admin("POST /api/v1/keys/{id}/rotate", withBody(s.rotateKey))
+	s.operator("POST /api/v1/keys/{id}/raise", withBody(s.raiseKey))
 	s.operator("DELETE /api/v1/keys/{id}/raise", s.endKeyRaise)
 	s.admin("DELETE /api/v1/keys/{id}", deleteObject(store.KindKey, "id"))
 
 	s.viewer("GET /api/v1/domains", s.listDomains)
-	s.admin("POST /api/v1/domains", s.addDomain)
+	s.admin("POST /api/v1/domains", withBody(s.addDomain))
 	s.viewer("GET /api/v1/domains/{name}", s.getDomain)
 	s.admin("DELETE /api/v1/domains/{name}", s.removeDomain)
 	s.operator("POST /api/v1/domains/{name}/check", s.checkDomain)
 	s.viewer("GET /api/v1/domain-queue", s.domainQueue)
 
 	s.viewer("GET /api/v1/bypasses", s.listBypasses)
-	s.operator("POST /api/v1/bypasses", s.startBypass)
+	s.operator("POST /api/v1/bypasses", withBody(s.startBypass))
 	s.operator("DELETE /api/v1/bypasses/{id}", s.endBypass)
 }
 
@@ -122,7 +122,7 @@ func (s *Server) securityRoutes() {
 	s.viewer("GET /api/v1/bans/{target}", s.showBan("ban", bans.Banned, bans.Detected))
 	s.viewer("GET /api/v1/bans:preview", s.previewBan)
 	s.viewer("GET /api/v1/suspects", s.listSuspects)
-	s.operator("POST /api/v1/bans:lift", s.liftBans)
+	s.operator("POST /api/v1/bans:lift", withBody(s.liftBans))
 	s.operator("DELETE /api/v1/bans/{target}", s.remove("ban", bans.Banned, bans.Detected, bans.RecentlyBanned))
 	s.viewer("GET /api/v1/allowances", s.listAllowances)
 	s.viewer("GET /api/v1/allowances/{target}", s.showBan("allowance", bans.Allowed))
@@ -130,7 +130,7 @@ func (s *Server) securityRoutes() {
 	s.operator("DELETE /api/v1/allowances/{target}", s.remove("allowance", bans.Allowed))
 
 	s.viewer("GET /api/v1/firewall-rules", s.listFirewallRules)
-	s.operator("POST /api/v1/waf:test", s.dryRunFirewall)
+	s.operator("POST /api/v1/waf:test", withBody(s.dryRunFirewall))
 	namedRoutes(s, "address-lists", store.KindAddressList, maxAddressLists, s.checkAddressList)
 	namedRoutes(s, "security-rules", store.KindSecurityRule, maxSecurityRules, s.checkRule)
 }
@@ -157,7 +157,7 @@ func (s *Server) trafficRoutes() {
 	s.viewer("GET /api/v1/alerts/receivers", s.listReceivers)
 	s.operator("POST /api/v1/alerts:test", s.testAlerts)
 	s.viewer("GET /api/v1/silences", s.listSilences)
-	s.operator("POST /api/v1/silences", s.startSilence)
+	s.operator("POST /api/v1/silences", withBody(s.startSilence))
 	s.operator("DELETE /api/v1/silences/{id}", s.endSilence)
 	namedRoutes(s, "alert-rules", store.KindAlertRule, maxAlertRules, s.checkAlertRule)
 }

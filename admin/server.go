@@ -36,7 +36,8 @@ type Deps struct {
 	Reload         func(context.Context) (Reloaded, bool) // false: refused, and the old one still applies
 	Cluster        Cluster
 	ActiveCaptures func() []Capture // including those of the configuration
-	Bans           Bans
+	Bans           *bans.Registry
+	ClusterBans    ClusterBans
 	Store          *store.Store
 	CheckLimit     func(conf.Limit) error // joins all faults of a limit
 	Live           Live

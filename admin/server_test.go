@@ -37,14 +37,14 @@ func (t textWriter) WriteTo(w io.Writer) (int64, error) {
 func newServer(t *testing.T, refused *bool) (*Server, *telemetry.Health) {
 	t.Helper()
 	health := new(telemetry.Health)
-	log := slog.New(slog.DiscardHandler)
+	log, book := slog.New(slog.DiscardHandler), newFakeBans()
 	shared, doc := NewShared(must.Get(replicated.Open(replicated.Options{})), log), new(conf.Document)
 	doc.Admin.Hosts, doc.Auth.APIKeys = []string{"example.com", "*.ops.example.org"}, &conf.APIKeys{Prefix: "slc"}
 	doc.Tiers = map[string]conf.Limit{"standard": {Requests: 1000, Per: conf.Period(time.Hour)}, "premium": {Requests: 5000, Per: conf.Period(time.Hour)}}
 	return New(Deps{
 		Sessions: Sessions{Store: newSessionStore(t)}, Domains: waitingDomains{},
 		Token: token, InForce: func() *conf.Document { return doc }, Metrics: textWriter("sluice_x 1\n"), Health: health, Log: log,
-		Audit: new(journal), Cluster: oneNode{}, EndGeneration: oldGeneration{}.EndStreams, Operators: fakeOperators{}, Shared: shared, ActiveCaptures: shared.Captures.List, Live: noTraffic{}, Nodes: threeNodes, Tenancy: fewTenants{}, Routing: &oneRoute{shared.Drains}, Alerts: new(fakeAlerts), Bans: newFakeBans(), LogFile: logFile, LogNodes: logNodes, Explain: explain, Replay: replay, Gateway: fakeGateway{}, Store: openStore(t, "sqlite://"+filepath.Join(t.TempDir(), "s.db")), Firewall: oneRule{},
+		Audit: new(journal), Cluster: oneNode{}, EndGeneration: oldGeneration{}.EndStreams, Operators: fakeOperators{}, Shared: shared, ActiveCaptures: shared.Captures.List, Live: noTraffic{}, Nodes: threeNodes, Tenancy: fewTenants{}, Routing: &oneRoute{shared.Drains}, Alerts: new(fakeAlerts), Bans: book.Registry, ClusterBans: book, LogFile: logFile, LogNodes: logNodes, Explain: explain, Replay: replay, Gateway: fakeGateway{}, Store: openStore(t, "sqlite://"+filepath.Join(t.TempDir(), "s.db")), Firewall: oneRule{},
 		CheckLimit: func(l conf.Limit) error { _, err := limiter.Compile("limit", l); return err },
 		Status: func() any {
 			return map[string]any{

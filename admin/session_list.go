@@ -103,15 +103,13 @@ func (k sessionKind) endOne(c *call) error {
 	return c.noContent()
 }
 
-func (k sessionKind) endSome(c *call) error {
-	var body struct {
-		sessionFilter
-		All    bool
-		Reason string
-	}
-	if err := c.decode(&body); err != nil {
-		return err
-	}
+type endSessionsBody struct {
+	sessionFilter
+	All    bool
+	Reason string
+}
+
+func (k sessionKind) endSome(c *call, body endSessionsBody) error {
 	if body.All == (body.sessionFilter != sessionFilter{}) {
 		return badMember("#/all", "Say whose sessions to end, or set all: true for everybody's.")
 	}
@@ -121,11 +119,7 @@ func (k sessionKind) endSome(c *call) error {
 	return c.ok(result)
 }
 
-func (s *Server) renewSessionSecret(c *call) error {
-	var body struct{ Reason string }
-	if err := c.decode(&body); err != nil {
-		return err
-	}
+func (s *Server) renewSessionSecret(c *call, _ struct{ Reason string }) error {
 	all := sessionKind{has: func(*session.Record) bool { return true }}.find(c, sessionFilter{})
 	result := EndedSessions{len(all), s.deps.Sessions.Store.RenewSecret(c.r.Context())}
 	c.recordChange("session-secret", "", nil, result)

@@ -17,6 +17,7 @@ type Shared struct {
 	Bypasses Temporary[Bypass]
 	Drains   Temporary[Drain]
 	Captures Temporary[Capture] // without those of the configuration
+	entries  *replicated.Store  // also has the bans
 }
 
 // BypassKind is the kind of the replicated entries with bypasses.
@@ -28,6 +29,7 @@ func NewShared(entries *replicated.Store, log *slog.Logger) Shared {
 		Temporary[Bypass]{BypassKind, entries, log, func(b Bypass) string { return b.ID }},
 		Temporary[Drain]{"drain", entries, log, func(d Drain) string { return d.ID }},
 		Temporary[Capture]{"capture", entries, log, func(c Capture) string { return c.Name }},
+		entries,
 	}
 }
 

@@ -108,11 +108,11 @@ func (u *TenantUsages) order(p *page) []int32 {
 type usageFilter struct {
 	q, tier, tenant               string
 	above                         float64 // below 0: all
-	configured, suspended, raised *bool
+	configured, suspended, raised string  // booleans; "": all
 }
 
 func (f *usageFilter) takes(t *TenantUsage) bool {
-	is := func(wanted *bool, yes bool) bool { return wanted == nil || *wanted == yes }
+	is := func(wanted string, yes bool) bool { return wanted == "" || isTrue(wanted) == yes }
 	return (f.tenant == "" || t.Tenant == f.tenant) && (f.tier == "" || t.Tier == f.tier) && t.UsedRatio > f.above &&
 		is(f.configured, t.Configured) && is(f.suspended, t.Suspended != "") && is(f.raised, !t.RaisedUntil.IsZero()) &&
 		(f.q == "" || containsFold(t.Tenant, f.q) || containsFold(t.Name, f.q))
@@ -135,13 +135,7 @@ func (c *call) usageFilter() (f usageFilter, err error) {
 			return f, badParameter("above", "is not a share of the quota, such as 0.8")
 		}
 	}
-	for name, wanted := range map[string]**bool{
-		"configured": &f.configured, "suspended": &f.suspended, "raised": &f.raised,
-	} {
-		if text := c.query(name); text != "" {
-			*wanted = new(isTrue(text))
-		}
-	}
+	f.configured, f.suspended, f.raised = c.query("configured"), c.query("suspended"), c.query("raised")
 	return f, nil
 }
 

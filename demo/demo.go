@@ -110,7 +110,7 @@ If a Redis answers on 127.0.0.1:6379, the nodes use it, with keys that begin wit
 			d.out = cmd.OutOrStdout()
 			d.plan(nodes, base)
 			if d.Cluster() {
-				if d.Redis, err = findRedis(cmd.Context(), redis); err != nil {
+				if d.Redis, err = findRedis(redis); err != nil {
 					return err
 				}
 			}

@@ -166,31 +166,28 @@ func (d *demo) startNode(n *demoNode) (*gatewayProcess, error) {
 }
 
 // findRedis returns the address of a Redis that answers, or "".
-func findRedis(ctx context.Context, wanted string) (string, error) {
+func findRedis(wanted string) (string, error) {
 	const usual = "127.0.0.1:6379"
 	switch {
-	case wanted == "auto" && pingRedis(ctx, usual) == nil:
+	case wanted == "auto" && pingRedis(usual) == nil:
 		return usual, nil
 	case wanted == "auto", wanted == "off":
 		return "", nil
 	}
-	if err := pingRedis(ctx, wanted); err != nil {
+	if err := pingRedis(wanted); err != nil {
 		return "", fmt.Errorf("--redis %s: %w", wanted, err)
 	}
 	return wanted, nil
 }
 
 // pingRedis returns an error unless a Redis answers without a password.
-func pingRedis(ctx context.Context, address string) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	c, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+func pingRedis(address string) error {
+	c, err := net.DialTimeout("tcp", address, time.Second)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	deadline, _ := ctx.Deadline()
-	if err := c.SetDeadline(deadline); err != nil {
+	if err := c.SetDeadline(time.Now().Add(time.Second)); err != nil {
 		return err
 	}
 	if _, err := io.WriteString(c, "PING\r\n"); err != nil {

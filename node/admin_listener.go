@@ -24,7 +24,9 @@ const (
 
 func (a *app) startAdmin(context.Context) error {
 	a.health.Set("starting", errors.New("the node is starting"))
-	a.limitsPending()
+	if a.limits.Shared() && !a.chain.HasPredecessor() { // unready at once, before watchLimits checks for the first time
+		a.health.Set("limits", limitsTrouble(a.limits.Stats().Cluster))
+	}
 	doc := a.startConfig
 	if own := doc.Admin.TLS; own != nil {
 		var err error

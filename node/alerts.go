@@ -43,8 +43,7 @@ func newAlerts(a *app, doc *conf.Document) *alerts {
 		Replicated: alertState{a.replicated}, IsLeader: al.isLeader, Measure: al.measure, HourRate: al.hourRate,
 		Node: doc.Node.Name, Log: a.log,
 	})
-	a.traffic.Signals, a.traffic.Hits = al.signals, a.localHits
-	a.traffic.State = a.localNode
+	a.traffic.Signals, a.traffic.State = al.signals, a.localNode
 	al.apply(doc)
 	return al
 }
@@ -161,11 +160,9 @@ func (a *alerts) hourRate(ctx context.Context, began time.Time) (float64, bool) 
 
 // members returns the names of the members in a state.
 func (a *alerts) members(state cluster.State) (names []string) {
-	if n := a.app.gossip.Current(); n != nil {
-		for _, m := range n.Members() {
-			if m.State == state {
-				names = append(names, m.Name)
-			}
+	for _, m := range a.app.gossip.Members() {
+		if m.State == state {
+			names = append(names, m.Name)
 		}
 	}
 	return names

@@ -133,7 +133,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	a.explainer = view.NewExplainer(doc.Node.Name, view.LogOptions{
 		File: a.logs.file, Line: a.logs.access.Line, Redactor: a.logs.redactor,
 	}, a.gossip)
-	a.banNodes = view.NewBanNodes(a.bans, a.detector, a.gossip)
+	a.banNodes = view.NewBanNodes(a.bans, a.detector, a.traffic, a.gossip)
 	a.certs = tlsfiles.New(doc, a.replicated, log)
 	if a.limits, err = a.newLimits(doc); err != nil {
 		return nil, err

@@ -83,14 +83,6 @@ const (
 	limitsReadyTimeout = 15 * time.Second
 )
 
-// limitsPending makes a starting node unready at once, before watchLimits checks for the first time. A
-// successor continues with its predecessor's state.
-func (a *app) limitsPending() {
-	if a.limits.Shared() && !a.chain.HasPredecessor() {
-		a.health.Set("limits", limitsTrouble(a.limits.Stats().Cluster))
-	}
-}
-
 // watchLimits reports the state of the limits' authority to health.
 //
 // Once a node has been ready, limits do not make it unready again. Other nodes would have the same problem,
@@ -102,7 +94,7 @@ func (a *app) watchLimits(ctx context.Context) error {
 		return nil
 	}
 	began := time.Now()
-	started := a.chain.HasPredecessor() // see limitsPending
+	started := a.chain.HasPredecessor() // it continues with its predecessor's state
 	var shares shareWatch
 	for range wait.Poll(ctx, limitsPoll) {
 		s := a.limits.Stats().Cluster

@@ -1,7 +1,9 @@
 package view
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -21,12 +23,14 @@ const bansTopic = "bans"
 type BanNodes struct {
 	registry *bans.Registry
 	detector *detector.Detector
+	traffic  *Traffic
 	topic    *query.Topic[banQuestion, banAnswer]
 }
 
 // NewBanNodes returns the view of the bans on all nodes.
-func NewBanNodes(b *bans.Registry, d *detector.Detector, g *member.Membership) *BanNodes {
-	n := &BanNodes{registry: b, detector: d}
+func NewBanNodes(b *bans.Registry, d *detector.Detector, t *Traffic, g *member.Membership) *BanNodes {
+	n := &BanNodes{registry: b, detector: d, traffic: t}
+	t.hits = n.localHits
 	n.topic = member.AddTopic(g, query.Options[banQuestion, banAnswer]{Name: bansTopic, Local: n.local})
 	return n
 }
@@ -86,4 +90,32 @@ func (n *BanNodes) Suspects(ctx context.Context) (items []admin.Suspect, missing
 		items = append(items, a.Suspects...)
 	}
 	return items, missing
+}
+
+// Hits returns the hits of bans on all nodes that answer, by target.
+func (n *BanNodes) Hits(ctx context.Context) map[string]uint64 {
+	answers, _, _ := n.traffic.Ask(ctx, &TrafficQuestion{Hits: true}, true)
+	all := map[string]uint64{}
+	for _, a := range answers {
+		for target, hits := range a.Hits {
+			all[target] += hits
+		}
+	}
+	return all
+}
+
+// maxTargets is how many targets one node reports to another, so that they fit a message: those with the
+// most hits.
+const maxTargets = 2000
+
+func (n *BanNodes) localHits() map[string]uint64 {
+	hits := n.registry.Hits(context.Background())
+	if len(hits) <= maxTargets {
+		return hits
+	}
+	targets := slices.SortedFunc(maps.Keys(hits), func(x, y string) int { return cmp.Compare(hits[y], hits[x]) })
+	for _, t := range targets[maxTargets:] {
+		delete(hits, t)
+	}
+	return hits
 }

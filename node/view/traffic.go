@@ -24,7 +24,7 @@ type Traffic struct {
 
 	// Signals returns this node's state for alerts, except its requests.
 	Signals func() []alert.Signal
-	Hits    func() map[string]uint64 // of bans, by target
+	hits    func() map[string]uint64 // of bans, by target
 	State   func() *admin.Node       // returns the state of this node
 }
 
@@ -83,7 +83,7 @@ func (t *Traffic) local(_ context.Context, q *TrafficQuestion) *TrafficAnswer {
 		a.Signals = t.Signals()
 	}
 	if q.Hits {
-		a.Hits = t.Hits()
+		a.Hits = t.hits()
 	}
 	if q.Node {
 		a.Node, a.Lost = t.State(), deadNodes(t.member)
