@@ -61,23 +61,23 @@ func TestEveryRouteIsInTheDocumentAndNothingElse(t *testing.T) {
 	for o := range openAPI().operations {
 		documented[o.pattern()], _ = o.tree["x-role"].(string)
 	}
-	for _, r := range s.routes {
-		if strings.Contains(r.pattern, " /debug/") {
+	for pattern, needed := range s.routes {
+		if strings.Contains(pattern, " /debug/") {
 			continue
 		}
-		role, ok := documented[r.pattern]
+		role, ok := documented[pattern]
 		if !ok {
-			t.Errorf("%s is not in the document", r.pattern)
+			t.Errorf("%s is not in the document", pattern)
 			continue
 		}
-		want := r.role.String()
-		if r.role == RoleNone {
+		want := needed.String()
+		if needed == RoleNone {
 			want = ""
 		}
 		if role != want {
-			t.Errorf("%s needs the role %s; the document says x-role: %s", r.pattern, r.role, role)
+			t.Errorf("%s needs the role %s; the document says x-role: %s", pattern, needed, role)
 		}
-		delete(documented, r.pattern)
+		delete(documented, pattern)
 	}
 	for pattern := range documented {
 		t.Errorf("%s is in the document, but the server does not have it", pattern)

@@ -58,7 +58,7 @@ func newDocument() *document {
 	for _, name := range must.Get(fs.Glob(fragments, "openapi/*.yaml")) {
 		var part map[string]any
 		must.Do(yaml.Unmarshal(must.Get(fragments.ReadFile(name)), &part))
-		must.Do(mergeInto(d.tree, part, 0))
+		mergeInto(d.tree, part, nil)
 	}
 	d.addImplied()
 	d.json = must.JSON(d.tree)
@@ -69,8 +69,8 @@ func newDocument() *document {
 }
 
 // mergeInto adds part to tree. Maps are merged down to the level of names: paths, and schemas and other
-// components by their kind. It is an error when both define the same thing.
-func mergeInto(tree, part map[string]any, depth int) error {
+// components by their kind. Both must not define the same thing. at has the keys that lead to them.
+func mergeInto(tree, part map[string]any, at []string) {
 	for key, value := range part {
 		a, isMap := tree[key].(map[string]any)
 		b, getsMap := value.(map[string]any)
@@ -81,15 +81,12 @@ func mergeInto(tree, part map[string]any, depth int) error {
 			tree[key] = value
 		case isList && getsList:
 			tree[key] = append(list, more...)
-		case !isMap || !getsMap || depth > 2:
-			return fmt.Errorf("%s is there twice", key)
+		case !isMap || !getsMap || len(at) > 2:
+			panic(fmt.Sprintf("BUG: the OpenAPI document has %s twice in %v", key, at))
 		default:
-			if err := mergeInto(a, b, depth+1); err != nil {
-				return fmt.Errorf("%s: %w", key, err)
-			}
+			mergeInto(a, b, append(at, key))
 		}
 	}
-	return nil
 }
 
 // operation is one method of one path.

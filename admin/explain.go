@@ -5,6 +5,12 @@ import (
 	"sluice/telemetry/trace"
 )
 
+// Explained is the answer to GET /api/v1/requests/{id}.
+type Explained struct {
+	trace.Explanation
+	Missing []string `json:"missing"`
+}
+
 func (s *Server) explainRequest(c *call) error {
 	id := c.path("id")
 	x, missing, err := s.explanationOf(c, id)
@@ -12,10 +18,7 @@ func (s *Server) explainRequest(c *call) error {
 		return err
 	}
 	s.addFindings(c, id, x)
-	return c.ok(struct {
-		*trace.Explanation
-		Missing []string `json:"missing"`
-	}{x, NotNil(missing)})
+	return c.ok(Explained{*x, NotNil(missing)})
 }
 
 // explanationOf returns the explanation of a request, and the nodes that did not answer.

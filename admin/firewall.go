@@ -13,7 +13,7 @@ import (
 
 // Firewall gives access to the firewall. Its methods are safe for concurrent use.
 type Firewall interface {
-	// DryRun inspects a request without sending it. An [*APIError] says why it cannot.
+	// DryRun inspects a request without sending it. An error says why it cannot.
 	DryRun(FirewallRequest) (FirewallVerdict, error)
 	Rules() []FirewallRule // by their ids; the list belongs to the caller
 }
@@ -90,10 +90,9 @@ func (s *Server) dryRunFirewall(c *call, t FirewallRequest) error {
 	}
 	path, _, _ := strings.Cut(t.URL, "?")
 	c.setSubject("firewall trial", t.Method+" "+path)
-	return c.result(s.deps.Firewall.DryRun(t))
-}
-
-// InvalidFirewallRequest is the error for a request that the dry run cannot use.
-func InvalidFirewallRequest(cause error) error {
-	return badMember("#/url", asSentence(cause))
+	verdict, err := s.deps.Firewall.DryRun(t)
+	if err != nil {
+		return badMember("#/url", asSentence(err))
+	}
+	return c.ok(verdict)
 }

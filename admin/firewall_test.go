@@ -14,7 +14,7 @@ type oneRule struct{}
 
 func (oneRule) DryRun(t FirewallRequest) (FirewallVerdict, error) {
 	if !strings.HasPrefix(t.URL, "/api/") {
-		return FirewallVerdict{}, InvalidFirewallRequest(errors.New("no route matches this method and URL"))
+		return FirewallVerdict{}, errors.New("no route matches this method and URL")
 	}
 	v := FirewallVerdict{Route: "/api/*", Mode: "block", Paranoia: 1, Threshold: 5, Findings: []FirewallFinding{}}
 	if strings.Contains(t.URL+t.Body, "attack") {

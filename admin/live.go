@@ -171,7 +171,8 @@ var liveKinds = map[string]series.Kind{
 	"total": series.Total, "route": series.Route, "tenant": series.Tenant, "operation": series.Operation,
 }
 
-type historyAnswer struct {
+// TrafficHistory is the answer to GET /api/v1/live/history.
+type TrafficHistory struct {
 	Seconds float64       `json:"step_seconds"`
 	Nodes   []string      `json:"nodes"`
 	Missing []string      `json:"missing"`
@@ -208,7 +209,7 @@ func (s *Server) liveHistory(c *call) error {
 	}
 	h := s.deps.Live.History(c.r.Context(), series.Key{Kind: kind, Name: name}, d, cluster)
 	step := series.StepFor(d)
-	return c.ok(historyAnswer{Seconds: step.Seconds(), Nodes: h.Nodes, Missing: NotNil(h.Missing),
+	return c.ok(TrafficHistory{Seconds: step.Seconds(), Nodes: h.Nodes, Missing: NotNil(h.Missing),
 		Steps: stepsOf(h, step)})
 }
 

@@ -47,8 +47,7 @@ func (s *Server) liveEndpoints(c *call) error {
 		}
 	}
 	tenant, route, service := c.query("tenant"), c.query("route"), c.query("service")
-	items := []endpointTraffic{}
-	for _, e := range all {
+	items := slices.DeleteFunc(NotNil(all), func(e endpointTraffic) bool {
 		var wanted bool
 		switch {
 		case tenant != "":
@@ -58,10 +57,8 @@ func (s *Server) liveEndpoints(c *call) error {
 		default:
 			wanted = e.Tenant == "" && (e.Operation != "" || !described[e.Service])
 		}
-		if wanted && (service == "" || e.Service == service) {
-			items = append(items, e)
-		}
-	}
+		return !wanted || service != "" && e.Service != service
+	})
 	slices.SortFunc(items, func(a, b endpointTraffic) int {
 		return cmp.Or(cmp.Compare(b.P95, a.P95), cmp.Compare(a.Service, b.Service), cmp.Compare(a.Operation, b.Operation),
 			cmp.Compare(a.Route, b.Route), cmp.Compare(a.Tenant, b.Tenant))

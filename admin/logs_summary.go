@@ -61,6 +61,7 @@ type TalliedItem struct {
 // counted is the complete result of one node.
 type counted struct {
 	LogCounts
+	parts    tally
 	from     int64 // Unix milliseconds; 0: the whole log was read
 	sampled  bool
 	answered bool
@@ -68,20 +69,21 @@ type counted struct {
 
 // countLines queries a node until it has counted everything, or ctx is done.
 func countLines(ctx context.Context, n LogNode, q LogQuery) (c counted) {
-	c.LogCounts = newLogCounts()
+	c.LogCounts, c.parts = newLogCounts(), tally{}
 	for {
 		slice, err := n.Search(ctx, q)
 		switch {
 		case ctx.Err() != nil && c.answered:
 			c.from = c.First
 			return c
-		case err != nil || slice.NotInFile || slice.Gone || slice.Counts == nil:
+		case err != nil || slice.NotInFile || q.Count != nil && (slice.Gone || slice.Counts == nil):
 			// The node does not answer, has no log, or has another version.
 			c.answered = false
 			return c
 		}
 		c.answered, c.sampled = true, c.sampled || slice.Sample
-		c.add(slice.Counts)
+		c.add(cmp.Or(slice.Counts, new(LogCounts)))
+		c.parts.add(slice.Parts)
 		if slice.Scanned.Next == "" {
 			return c
 		}

@@ -65,16 +65,21 @@ func (n named[T, P]) put(c *call) error {
 	return n.write(c, name, match, status, store.Body[T, P](given))
 }
 
-// deleteObject returns the handler that deletes the object which a wildcard of the path names.
-func deleteObject(kind, wildcard string) handler {
+// ofObject returns a handler that passes on the id in a wildcard of the path, and the revision that the call is for.
+func ofObject(kind, wildcard string, h func(c *call, id string, match int64) error) handler {
 	return func(c *call) error {
 		c.setSubject(kind, c.path(wildcard))
 		match, err := c.ifMatchOrAny()
 		if err != nil {
 			return err
 		}
-		return c.remove(kind, c.path(wildcard), match)
+		return h(c, c.path(wildcard), match)
 	}
+}
+
+// deleteObject returns the handler that deletes the object which a wildcard of the path names.
+func deleteObject(kind, wildcard string) handler {
+	return ofObject(kind, wildcard, func(c *call, id string, match int64) error { return c.remove(kind, id, match) })
 }
 
 // objectName returns the name in the path, if it is valid.

@@ -85,19 +85,14 @@ func paginate[T any](items []T, p page, key func(T) []string) list[T] {
 		direction = -1
 	}
 	compare := func(a, b []string) int { return slices.Compare(a, b) * direction }
-	page := make([]T, 0, min(len(items), p.limit))
-	for _, it := range items {
-		if p.after == nil || compare(key(it), p.after) > 0 {
-			page = append(page, it)
-		}
+	wanted := slices.DeleteFunc(append([]T{}, items...), func(it T) bool {
+		return p.after != nil && compare(key(it), p.after) <= 0
+	})
+	slices.SortFunc(wanted, func(a, b T) int { return compare(key(a), key(b)) })
+	if len(wanted) <= p.limit {
+		return list[T]{Items: wanted}
 	}
-	slices.SortFunc(page, func(a, b T) int { return compare(key(a), key(b)) })
-	out := list[T]{Items: page}
-	if len(page) > p.limit {
-		out.Items = page[:p.limit]
-		out.Next = p.next(key(page[p.limit-1])...)
-	}
-	return out
+	return list[T]{wanted[:p.limit], p.next(key(wanted[p.limit-1])...)}
 }
 
 // answerPage answers with the page that the call asks for, of a list with one sort key. key is that of [paginate].

@@ -79,7 +79,7 @@ func (s *Server) tenantRoutes() {
 	s.operator("PUT /api/v1/tenants/{id}", ofTenant(s.putTenant))
 	s.operator("PATCH /api/v1/tenants/{id}", ofTenant(s.patchTenant))
 	s.operator("POST /api/v1/tenants:change", s.changeTenants)
-	s.admin("DELETE /api/v1/tenants/{id}", s.deleteTenant)
+	s.admin("DELETE /api/v1/tenants/{id}", ofObject(store.KindTenant, "id", s.deleteTenant))
 	s.operator("POST /api/v1/tenants/{id}/suspend", ofTenant(s.suspendTenant))
 	s.operator("POST /api/v1/tenants/{id}/resume", ofTenant(s.resumeTenant))
 	s.operator("POST /api/v1/tenants/{id}/raise", ofTenant(s.raiseTenant))
@@ -92,7 +92,7 @@ func (s *Server) tenantRoutes() {
 	s.viewer("GET /api/v1/tiers", s.listTiers)
 	s.viewer("GET /api/v1/tiers/{name}", s.getTier)
 	s.admin("PUT /api/v1/tiers/{name}", s.putTier)
-	s.admin("DELETE /api/v1/tiers/{name}", s.deleteTier)
+	s.admin("DELETE /api/v1/tiers/{name}", ofObject(store.KindTier, "name", s.deleteTier))
 
 	s.viewer("GET /api/v1/keys", s.listKeys)
 	s.admin("POST /api/v1/keys", s.createKey)

@@ -74,7 +74,7 @@ type Server struct {
 	deps     Deps
 	token    [sha256.Size]byte
 	mux      *http.ServeMux
-	routes   []route
+	routes   map[string]Role // who may use them, by pattern; RoleNone: everybody
 	throttle *loginThrottle
 	refusals *loginThrottle // bounds the entries in the audit log about callers who are not signed in
 	live     liveFeed
@@ -84,17 +84,11 @@ type Server struct {
 	endStreams context.CancelFunc
 }
 
-// route is one method of one path, and who may use it.
-type route struct {
-	pattern string
-	role    Role // RoleNone: everybody
-}
-
 // New returns the handler.
 func New(deps Deps) *Server {
 	s := &Server{
 		deps: deps, token: sha256.Sum256([]byte(deps.Token.Reveal())), mux: http.NewServeMux(),
-		throttle: newLoginThrottle(time.Now), refusals: newLoginThrottle(time.Now),
+		throttle: newLoginThrottle(time.Now), refusals: newLoginThrottle(time.Now), routes: map[string]Role{},
 	}
 	s.streaming, s.endStreams = context.WithCancel(context.Background())
 	s.nodeRoutes()
@@ -114,7 +108,7 @@ func (s *Server) operator(pattern string, h handler) { s.route(pattern, RoleOper
 func (s *Server) admin(pattern string, h handler)    { s.route(pattern, RoleAdmin, h) }
 
 func (s *Server) route(pattern string, needed Role, h handler) {
-	s.routes = append(s.routes, route{pattern, needed})
+	s.routes[pattern] = needed
 	s.mux.Handle(pattern, s.serve(pattern, needed, h))
 }
 

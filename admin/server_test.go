@@ -239,16 +239,16 @@ func TestReloadReportsItsResult(t *testing.T) {
 func TestRolesLimitOperators(t *testing.T) {
 	s, _ := newServer(t, new(bool))
 	s.EndStreams() // otherwise streams would never end
-	for _, r := range s.routes {
-		method, path, _ := strings.Cut(r.pattern, " ")
+	for pattern, needed := range s.routes {
+		method, path, _ := strings.Cut(pattern, " ")
 		if strings.HasPrefix(path, "/debug/pprof/profile") || strings.HasPrefix(path, "/debug/pprof/trace") {
 			continue // they take too long
 		}
 		path = strings.NewReplacer("{", "", "}", "").Replace(path)
 		for role := RoleNone; role <= RoleAdmin; role++ {
 			w := ask(t, s, method, path, "Bearer oidc-"+role.String())
-			if forbidden := w.Code == http.StatusForbidden; forbidden != (role < r.role) {
-				t.Errorf("%s as %s: %d %s", r.pattern, role, w.Code, w.Body)
+			if forbidden := w.Code == http.StatusForbidden; forbidden != (role < needed) {
+				t.Errorf("%s as %s: %d %s", pattern, role, w.Code, w.Body)
 			}
 		}
 	}

@@ -205,13 +205,7 @@ func (c *call) updateTenant(id string, change func(*store.Tenant) error) error {
 }
 
 // deleteTenant deletes all settings of a tenant, its API keys and its domains.
-func (s *Server) deleteTenant(c *call) error {
-	id := c.path("id")
-	c.setSubject(store.KindTenant, id)
-	match, err := c.ifMatchOrAny()
-	if err != nil {
-		return err
-	}
+func (s *Server) deleteTenant(c *call, id string, match int64) error {
 	return c.changeTenants([]store.TenantChange{{ID: id, Match: match}})
 }
 

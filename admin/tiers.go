@@ -102,13 +102,7 @@ func (s *Server) putTier(c *call) error {
 
 // deleteTier deletes a tier in the database, so that the one in the configuration applies again. If there is
 // none, no tenant may still have the tier.
-func (s *Server) deleteTier(c *call) error {
-	name := c.path("name")
-	match, err := c.ifMatchOrAny()
-	if err != nil {
-		return err
-	}
-	c.setSubject(store.KindTier, name)
+func (s *Server) deleteTier(c *call, name string, match int64) error {
 	_, inFile := s.deps.InForce().Tiers[name]
 	switch o, err := s.deps.Store.Get(c.r.Context(), store.KindTier, name); {
 	case errors.Is(err, store.ErrAbsent) && inFile:

@@ -130,29 +130,16 @@ func (s *Server) usageParts(ctx context.Context, tenant string, by []string, sin
 	q := LogQuery{Log: "access", By: by,
 		Conditions: url.Values{"tenant": {tenant}, "since": {u.Since.Format(time.RFC3339)}}}
 	all, nodes := tally{}, s.deps.LogNodes()
-	for i, parts := range askNodes(nodes, func(n LogNode) []UsagePart { return countNode(ctx, n, q) }) {
-		if all.add(parts); parts == nil {
+	for i, a := range askNodes(nodes, func(n LogNode) counted { return countLines(ctx, n, q) }) {
+		if a.answered {
+			all.add(a.parts.largest(len(a.parts)))
+		} else {
 			u.Missing = append(u.Missing, nodes[i].Name)
 		}
 	}
 	slices.Sort(u.Missing)
 	u.Parts = all.largest(maxParts)
 	return u, ctx.Err()
-}
-
-// countNode queries a node until it has counted everything. It returns nil if the node does not answer, or writes no
-// access log to a file.
-func countNode(ctx context.Context, n LogNode, q LogQuery) []UsagePart {
-	for all := (tally{}); ; {
-		slice, err := n.Search(ctx, q)
-		if err != nil || slice.NotInFile {
-			return nil
-		}
-		if all.add(slice.Parts); slice.Scanned.Next == "" {
-			return all.largest(len(all))
-		}
-		q = q.from(slice.Scanned.Next)
-	}
 }
 
 // tally counts requests with equal properties.

@@ -198,14 +198,8 @@ func (p *page) compareUsage(keys, ids int) int {
 
 // TenantHistory is a tenant's traffic by the names of routes or nodes.
 type TenantHistory struct {
-	Series         map[string]Steps
+	Series         map[string]LiveHistory // without nodes
 	Nodes, Missing []string
-}
-
-// Steps are the steps of a history that have traffic, with the oldest first.
-type Steps struct {
-	Starts []int64 // Unix seconds
-	Points []*series.Point
 }
 
 func (s *Server) tenantHistory(c *call, id string) error {

@@ -39,8 +39,8 @@ func (fewTenants) History(_ context.Context, tenant string, _ time.Duration, byN
 	p := new(series.Point)
 	p.Classes[series.Class2xx], p.Classes[series.Class5xx], p.Limited = 7, 1, 2
 	name := map[bool]string{true: "gw-1", false: "/items/*"}[byNode]
-	steps := Steps{[]int64{seenAt.Unix()}, []*series.Point{p}}
-	h := TenantHistory{Series: map[string]Steps{name: steps}, Nodes: []string{"gw-1"}}
+	steps := LiveHistory{Starts: []int64{seenAt.Unix()}, Points: []*series.Point{p}}
+	h := TenantHistory{Series: map[string]LiveHistory{name: steps}, Nodes: []string{"gw-1"}}
 	if tenant == "nobody" {
 		h.Series = nil
 	}

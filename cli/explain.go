@@ -9,15 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"sluice/admin"
 	"sluice/internal/decimal"
 	"sluice/telemetry/trace"
 )
-
-// explained is what sluice explain prints.
-type explained struct {
-	trace.Explanation
-	Missing []string `json:"missing"`
-}
 
 func newExplain() *cobra.Command {
 	cmd := &cobra.Command{
@@ -38,7 +33,7 @@ older requests it shows the line in the access log.`,
 }
 
 // printExplained prints what happened to the request, in order.
-func printExplained(w io.Writer, x *explained) {
+func printExplained(w io.Writer, x *admin.Explained) {
 	var line map[string]any
 	_ = json.Unmarshal(x.Request, &line) // without a line, its rows are left out
 	fieldsRow := func(title string, fields ...string) {

@@ -208,18 +208,12 @@ func fetchTop(ctx context.Context, target *Target, o *topOptions) (*topView, err
 	if err := target.get(ctx, "/api/v1/live?"+q.Encode(), v); err != nil {
 		return nil, err
 	}
-	var past struct {
-		Step  float64 `json:"step_seconds"`
-		Steps []struct {
-			Time time.Time
-			Rate float64
-		}
-	}
+	var past admin.TrafficHistory
 	q = url.Values{"window": {v.curveTime.String()}, "scope": {scope}}
 	if err := target.get(ctx, "/api/v1/live/history?"+q.Encode(), &past); err != nil {
 		return nil, err
 	}
-	if step := time.Duration(past.Step * float64(time.Second)); step > 0 {
+	if step := time.Duration(past.Seconds * float64(time.Second)); step > 0 {
 		v.rates = make([]float64, v.curveTime/step)
 		last := v.Time.Truncate(step) // this step is not over yet
 		for _, s := range past.Steps {

@@ -233,20 +233,14 @@ func (s *topScreen) traffic(title string, shown []admin.Traffic, all, name int, 
 func singleLine(text string) string { return noControls(oneCell(text)) }
 
 // joinFitting joins the parts that fit a line of that width. Escape sequences for colours do not count.
-func joinFitting(parts []string, between string, width int) string {
-	line, taken := "", 0
+func joinFitting(parts []string, between string, width int) (line string) {
 	for i, p := range parts {
-		size := visibleWidth(p)
 		if i > 0 {
-			size += len(between)
+			p = between + p
 		}
-		if taken+size > width {
-			continue
+		if visibleWidth(line+p) <= width {
+			line += p
 		}
-		if i > 0 {
-			line += between
-		}
-		line, taken = line+p, taken+size
 	}
 	return line
 }

@@ -14,6 +14,7 @@ import (
 	"sluice/cluster/replicated"
 	"sluice/conf"
 	"sluice/node/view"
+	"sluice/store"
 	"sluice/telemetry"
 	"sluice/telemetry/series"
 )
@@ -56,12 +57,18 @@ func (a *alerts) apply(doc *conf.Document) {
 	a.compileLocked()
 }
 
-// Use applies the rules of the database, which replace those of the file with the same names.
-func (a *alerts) Use(rules map[string]string) {
+// useObjects applies the rules of the database, which replace those of the file with the same names.
+func (a *alerts) useObjects(objects []store.Object, all bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.databaseRules = maps.Clone(rules)
-	a.compileLocked()
+	rules, faults := changedRules(a.databaseRules, objects, all)
+	for _, err := range faults {
+		a.app.log.Error("a policy cannot be used; the previous one stays", telemetry.KeyError, err)
+	}
+	if !maps.Equal(rules, a.databaseRules) {
+		a.databaseRules = rules
+		a.compileLocked()
+	}
 }
 
 func (a *alerts) compileLocked() {
@@ -179,6 +186,9 @@ func dropAlive(signals []alert.Signal, alive []string) []alert.Signal {
 // collect emits metrics of alerts and of disk space.
 func (a *alerts) collect(emit telemetry.Emit) {
 	a.Collect(emit)
+	a.mu.Lock()
+	emit("sluice_policies", float64(len(a.databaseRules)), "alert_rule")
+	a.mu.Unlock()
 	for _, b := range a.app.tenancy.BudgetUse() {
 		emit("sluice_budget_used_ratio", b.Share, b.Tenant, b.Limit)
 	}

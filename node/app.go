@@ -167,9 +167,11 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	a.policies, err = policies.New(doc, policies.Options{
 		Config: a.inForce, Bypasses: a.shared.Bypasses,
 		Gateway: a.gateway, Replicated: a.replicated, Health: a.health, Metrics: a.metrics, Log: log,
-		Successor:  chain.HasPredecessor(),
-		AlertRules: func(rules map[string]string) { a.alerts.Use(rules) },
-		Domains:    a.certs.ACME.UseObjects,
+		Successor: chain.HasPredecessor(),
+		Follow: func(objects []store.Object, all bool) {
+			a.alerts.useObjects(objects, all)
+			a.certs.ACME.UseObjects(objects, all)
+		},
 	})
 	if err != nil {
 		return nil, err

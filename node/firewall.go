@@ -30,7 +30,7 @@ func (f firewall) DryRun(t admin.FirewallRequest) (admin.FirewallVerdict, error)
 	}
 	found, err := f.gateway.DryRunFirewall(&r, t.Tenant)
 	if err != nil {
-		return admin.FirewallVerdict{}, admin.InvalidFirewallRequest(err)
+		return admin.FirewallVerdict{}, err
 	}
 	v := admin.FirewallVerdict{
 		Route: found.Route, Mode: found.Mode, Paranoia: found.Paranoia, Threshold: found.Threshold,

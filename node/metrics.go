@@ -4,7 +4,6 @@ import (
 	"strconv"
 
 	"sluice/admin"
-	"sluice/limiter"
 	"sluice/limiter/redis"
 	"sluice/telemetry"
 )
@@ -103,14 +102,10 @@ func (a *app) collectLimits(emit telemetry.Emit) {
 	emit("sluice_limit_messages_dropped_total", float64(s.Garbled), "garbled")
 	emit("sluice_limit_messages_dropped_total", float64(s.Dropped), "full")
 	if a.startConfig.Redis != nil {
-		a.collectRedis(emit, &s)
-	}
-}
-
-func (a *app) collectRedis(emit telemetry.Emit, s *limiter.ClusterStats) {
-	emit("sluice_redis_up", number(s.RedisUp))
-	emit("sluice_redis_errors_total", float64(s.RedisFails))
-	for _, p := range redis.Problems {
-		emit("sluice_redis_problem", number(s.RedisTrouble != nil && s.RedisTrouble.Problem == p), string(p))
+		emit("sluice_redis_up", number(s.RedisUp))
+		emit("sluice_redis_errors_total", float64(s.RedisFails))
+		for _, p := range redis.Problems {
+			emit("sluice_redis_problem", number(s.RedisTrouble != nil && s.RedisTrouble.Problem == p), string(p))
+		}
 	}
 }

@@ -15,22 +15,21 @@ import (
 func openTraces(doc *conf.Document, r *redact.Redactor, log *slog.Logger) (*telemetry.Stream, *trace.Tracer, error) {
 	o := telemetry.StreamOptions{Name: "traces", File: "off", MaxLine: trace.MaxLine, Buffer: 4 << 20, Logger: log}
 	c := traceCollector(doc, log)
-	if c == nil {
-		s, err := telemetry.OpenStream(o)
-		return s, nil, err
+	if c != nil {
+		c.Node, c.Labels = doc.Node.Name, otelResource(nil, log)
+		// Spans are not buffered on disk: what the collector does not accept in time is dropped.
+		out, err := export.Open(export.Options{
+			Name: "otlp", Protocol: export.NewOTLPTraces(c.HTTPOptions), Timeout: c.Timeout, Buffer: 4 << 20,
+			Logger: log,
+		})
+		if err != nil {
+			return nil, nil, err
+		}
+		o.Sinks = []telemetry.Sink{out}
 	}
-	c.Node, c.Labels = doc.Node.Name, otelResource(nil, log)
-	// Spans are not buffered on disk: what the collector does not accept in time is dropped.
-	out, err := export.Open(export.Options{
-		Name: "otlp", Protocol: export.NewOTLPTraces(c.HTTPOptions), Timeout: c.Timeout, Buffer: 4 << 20, Logger: log,
-	})
-	if err != nil {
-		return nil, nil, err
-	}
-	o.Sinks = []telemetry.Sink{out}
 	s, err := telemetry.OpenStream(o)
-	if err != nil {
-		return nil, nil, err
+	if err != nil || c == nil {
+		return s, nil, err
 	}
 	tracer := trace.NewTracer(s, r)
 	if doc.Traces == nil {

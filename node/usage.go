@@ -20,16 +20,13 @@ func (a *app) newMeter(doc *conf.Document) *usage.Counter {
 	counter := usage.NewCounter(a.metrics.Stripes())
 	var err error
 	a.meter, err = accounting.New(accounting.Options{
-		Counter: counter, Node: doc.Node, URL: policies.UsageURL(doc), Health: a.health, Log: a.log,
+		Counter: counter, Node: doc.Node, URL: policies.UsageURL(doc), Member: a.gossip, Health: a.health, Log: a.log,
 		Config: func() *conf.Document { return a.reloader.InForce() }, // the reloader is made later
 	})
 	if err != nil {
 		a.log.Warn("usage is not counted", telemetry.KeyError, err)
 		a.health.Degrade("usage", fmt.Errorf("usage is not counted: %w", err))
 		return nil
-	}
-	if doc.Cluster != nil {
-		a.meter.Join(a.gossip)
 	}
 	a.metrics.Collect(a.meter.Collect)
 	return counter

@@ -44,20 +44,7 @@ func (s *Store) call(caller context.Context, changes bool, f func(*txn)) error {
 
 // inTransaction calls f in a transaction, which is committed when f succeeds.
 func (s *Store) inTransaction(ctx context.Context, f func(*txn)) error {
-	return s.call(ctx, true, func(tx *txn) {
-		begun, err := s.db.BeginTx(tx.ctx, nil)
-		if tx.db, tx.err = begun, err; err != nil {
-			return
-		}
-		defer begun.Rollback() //nolint:errcheck // after Commit it does nothing
-		f(tx)
-		if tx.err != nil {
-			return
-		}
-		if tx.err = begun.Commit(); tx.err != nil && publicText(tx.err) == noAnswer {
-			tx.err = fmt.Errorf("%w: %w", errUncertain, tx.err)
-		}
-	})
+	return s.transact(ctx, &sql.TxOptions{}, f)
 }
 
 // inReadTransaction calls f in a transaction that only reads, and sees no later changes. f may be called
@@ -67,11 +54,22 @@ func (s *Store) inReadTransaction(ctx context.Context, f func(*txn)) error {
 	if s.postgres {
 		options.Isolation = sql.LevelRepeatableRead
 	}
-	return s.call(ctx, false, func(tx *txn) {
+	return s.transact(ctx, options, f)
+}
+
+func (s *Store) transact(ctx context.Context, options *sql.TxOptions, f func(*txn)) error {
+	return s.call(ctx, !options.ReadOnly, func(tx *txn) {
 		begun, err := s.db.BeginTx(tx.ctx, options)
-		if tx.db, tx.err = begun, err; err == nil {
-			defer begun.Rollback() //nolint:errcheck // it has changed nothing
-			f(tx)
+		if tx.db, tx.err = begun, err; err != nil {
+			return
+		}
+		defer begun.Rollback() //nolint:errcheck // after Commit it does nothing
+		f(tx)
+		if tx.err != nil || options.ReadOnly {
+			return
+		}
+		if tx.err = begun.Commit(); tx.err != nil && publicText(tx.err) == noAnswer {
+			tx.err = fmt.Errorf("%w: %w", errUncertain, tx.err)
 		}
 	})
 }

@@ -14,10 +14,12 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"sluice/cluster/query"
 	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/internal/wait"
 	"sluice/node/accounting/billing"
+	"sluice/node/member"
 	"sluice/store"
 	"sluice/telemetry"
 	"sluice/telemetry/usage"
@@ -48,6 +50,7 @@ type Options struct {
 	Node    conf.Node
 	URL     string                // of the database
 	Config  func() *conf.Document // the configuration in force
+	Member  *member.Membership
 	Health  *telemetry.Health
 	Log     *slog.Logger
 }
@@ -58,7 +61,8 @@ type Meter struct {
 	store   *store.Store // with connections of its own, so that long reports do not delay changes of policies
 	spool   *spool
 	exports *billing.Exports
-	peers   *peers // nil: the node is in no cluster
+	flushes *query.Topic[struct{}, flushed]
+	reports *query.Topic[usage.Query, partial]
 
 	collecting sync.Mutex          // held from the counter to the spool, so that batches are in the order of time
 	writing    *semaphore.Weighted // held while batches are written
@@ -78,6 +82,12 @@ func New(o Options) (*Meter, error) {
 	}
 	m.exports = billing.New(billing.Options{
 		Store: s, Owner: m.spool.writer(), Zone: m.zone, Health: o.Health, Log: o.Log,
+	})
+	m.flushes = member.AddTopic(o.Member, query.Options[struct{}, flushed]{
+		Name: "usage-flush", Local: m.answerFlush, Timeout: flushTimeout + time.Second,
+	})
+	m.reports = member.AddTopic(o.Member, query.Options[usage.Query, partial]{
+		Name: "usage-report", Local: m.answerReport, Timeout: peerTimeout,
 	})
 	return m, nil
 }

@@ -14,6 +14,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/testkit/pgtest"
+	"sluice/node/member"
 	"sluice/store"
 	"sluice/telemetry"
 	"sluice/telemetry/usage"
@@ -38,6 +39,7 @@ func newProcess(t *testing.T, database, name, dataDir string) *Meter {
 		Usage: conf.Usage{TimeZone: "Europe/Berlin", KeepHours: keepHoursDays * day, KeepDays: 762 * day},
 	}
 	m, err := New(Options{
+		Member:  new(member.Membership),
 		Counter: usage.NewCounter(1, func() int { return 0 }), URL: database, Config: func() *conf.Document { return doc },
 		Node: conf.Node{Name: name, DataDir: dataDir}, Health: new(telemetry.Health), Log: slog.New(slog.DiscardHandler),
 	})

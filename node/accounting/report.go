@@ -14,8 +14,6 @@ import (
 	"time"
 
 	"sluice/cluster"
-	"sluice/cluster/query"
-	"sluice/node/member"
 	"sluice/store"
 	"sluice/telemetry/usage"
 )
@@ -31,12 +29,6 @@ const (
 	peerTimeout = time.Minute
 )
 
-// peers are the topics on which a meter asks the other nodes.
-type peers struct {
-	flush  *query.Topic[struct{}, flushed]
-	report *query.Topic[usage.Query, partial]
-}
-
 // flushed is the answer of a node that was asked to write its counts now.
 type flushed struct {
 	Database string `json:"database"` // its id; "": the node cannot write to it
@@ -46,18 +38,6 @@ type flushed struct {
 type partial struct {
 	Deflated []byte `json:"deflated,omitempty"` // JSON of usage.Report
 	TooLarge bool   `json:"too_large,omitempty"`
-}
-
-// Join makes reports include the other nodes of a cluster. It must be called before the first report.
-func (m *Meter) Join(g *member.Membership) {
-	m.peers = &peers{
-		flush: member.AddTopic(g, query.Options[struct{}, flushed]{
-			Name: "usage-flush", Local: m.answerFlush, Timeout: flushTimeout + time.Second,
-		}),
-		report: member.AddTopic(g, query.Options[usage.Query, partial]{
-			Name: "usage-report", Local: m.answerReport, Timeout: peerTimeout,
-		}),
-	}
 }
 
 // flush writes the counts of this node now, so that a report has the requests that have just ended.
@@ -117,11 +97,7 @@ func (m *Meter) Report(ctx context.Context, parameters url.Values) (*usage.Repor
 	if err != nil {
 		return nil, err
 	}
-	var others map[string]*flushed
-	var silent []string
-	if m.peers != nil {
-		others, silent = m.peers.flush.AskOthers(ctx, &struct{}{})
-	}
+	others, silent := m.flushes.AskOthers(ctx, &struct{}{})
 	if m.flush(ctx) != nil {
 		silent = append(silent, m.o.Node.Name)
 	}
@@ -129,7 +105,7 @@ func (m *Meter) Report(ctx context.Context, parameters url.Values) (*usage.Repor
 	if err != nil {
 		return nil, err
 	}
-	separate := m.peers != nil && m.o.Config().Store == nil
+	separate := m.o.Member.Configured() && m.o.Config().Store == nil
 	read := map[string]bool{own: true}
 	for _, name := range slices.Sorted(maps.Keys(others)) {
 		switch id := others[name].Database; {
@@ -151,7 +127,7 @@ func (m *Meter) Report(ctx context.Context, parameters url.Values) (*usage.Repor
 
 // addReportOf adds the report of another node's database, and reports whether that node has answered.
 func (m *Meter) addReportOf(ctx context.Context, node string, q *usage.Query, tally *usage.Tally) (bool, error) {
-	answer, err := m.peers.report.AskByName(ctx, node, q)
+	answer, err := m.reports.AskByName(ctx, node, q)
 	if err != nil {
 		return false, nil //nolint:nilerr // the report names the node
 	}

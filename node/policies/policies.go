@@ -25,8 +25,7 @@ type Policies struct {
 	Store *store.Store // without a database, its calls fail with [store.ErrNoDatabase]
 	o     Options
 
-	alertRules alertRules
-	mirror     mirror
+	mirror mirror
 
 	loaded     chan struct{} // closed when the policies are in force, or could not be loaded in time
 	markLoaded func()        // closes loaded, once
@@ -59,15 +58,13 @@ type Options struct {
 	Log        *slog.Logger
 	// Successor is true when a predecessor may have policies that this process cannot load.
 	Successor bool
-	// AlertRules is called with all conditions in the database, by the name of their rule.
-	AlertRules func(map[string]string)
-	// Domains is called with the objects that have changed, or with all.
-	Domains func(objects []store.Object, all bool)
+	// Follow is called with the objects that have changed, or with all, for those that the gateway does not apply.
+	Follow func(objects []store.Object, all bool)
 }
 
 // New opens the database of doc, if there is one.
 func New(doc *conf.Document, o Options) (*Policies, error) {
-	p := &Policies{o: o, alertRules: alertRules{onChange: o.AlertRules}, loaded: make(chan struct{})}
+	p := &Policies{o: o, loaded: make(chan struct{})}
 	p.markLoaded = sync.OnceFunc(func() { close(p.loaded) })
 	o.Bypasses.Watch(p.useBypasses)
 	var err error
@@ -107,10 +104,7 @@ func (p *Policies) Run(ctx context.Context) error {
 	defer time.AfterFunc(policyTimeout, p.markLoaded).Stop()
 	return p.Store.Follow(ctx, func(objects []store.Object, all bool) {
 		p.o.Gateway.UsePolicies(objects, all)
-		for _, err := range p.alertRules.update(objects, all) {
-			p.o.Log.Error("a policy cannot be used; the previous one stays", telemetry.KeyError, err)
-		}
-		p.o.Domains(objects, all)
+		p.o.Follow(objects, all)
 		p.mirror.merge(objects, all)
 		if p.o.Successor {
 			p.o.Health.Set("policies", nil)
@@ -170,7 +164,6 @@ func (p *Policies) Collect(emit telemetry.Emit) {
 	lists, rules := p.o.Gateway.CountSecurityPolicies()
 	emit("sluice_policies", float64(lists), "address_list")
 	emit("sluice_policies", float64(rules), "security_rule")
-	emit("sluice_policies", float64(p.alertRules.count.Load()), "alert_rule")
 	emit("sluice_emergency_active", float64(len(p.o.Bypasses.List())), "bypass")
 	if !p.Store.Configured() {
 		return

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"sluice/admin"
 	"sluice/cluster"
 	"sluice/conf"
@@ -89,16 +91,12 @@ func (v *Cluster) Usage(ctx context.Context, tenant, tier string) []admin.Usage 
 	defer cancel()
 	quotas := v.d.Gateway.Buckets(tenant, tier)
 	list := make([]admin.Usage, len(quotas))
-	slots := make(chan struct{}, maxUsageQueries)
-	var asking sync.WaitGroup
+	var asking errgroup.Group
+	asking.SetLimit(maxUsageQueries)
 	for i, q := range quotas {
-		slots <- struct{}{}
-		asking.Go(func() {
-			list[i] = v.usage(ctx, q)
-			<-slots
-		})
+		asking.Go(func() error { list[i] = v.usage(ctx, q); return nil })
 	}
-	asking.Wait()
+	_ = asking.Wait() // none fails
 	return list
 }
 

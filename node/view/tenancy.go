@@ -335,7 +335,7 @@ func (t *Tenancy) localHistory(q *tenantQuestion) map[string][]series.Step {
 func (t *Tenancy) History(ctx context.Context, tenant string, d time.Duration, byNode bool) admin.TenantHistory {
 	q := &tenantQuestion{Tenant: tenant, Window: d, Whole: byNode}
 	answers, missing := t.topic.Ask(ctx, &tenancyQuestion{History: q})
-	h := admin.TenantHistory{Series: map[string]admin.Steps{}, Missing: missing}
+	h := admin.TenantHistory{Series: map[string]admin.LiveHistory{}, Missing: missing}
 	parts := map[string][][]series.Step{}
 	for node, a := range answers {
 		h.Nodes = append(h.Nodes, node)
@@ -352,7 +352,7 @@ func (t *Tenancy) History(ctx context.Context, tenant string, d time.Duration, b
 		if err != nil { // a node has another version: show the data of the others
 			continue
 		}
-		h.Series[name] = admin.Steps{Starts: starts, Points: points}
+		h.Series[name] = admin.LiveHistory{Starts: starts, Points: points}
 	}
 	return h
 }

@@ -1,16 +1,16 @@
-package policies
+package node
 
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"testing"
 
 	"sluice/store"
 )
 
 func TestAlertRulesArePassedOnWhole(t *testing.T) {
-	var passedOn []string
-	r := alertRules{onChange: func(rules map[string]string) { passedOn = append(passedOn, fmt.Sprint(rules)) }}
+	var rules map[string]string
 	rule := func(kind, id, body string) store.Object {
 		o := store.Object{Kind: kind, ID: id}
 		if body != "" {
@@ -21,7 +21,7 @@ func TestAlertRulesArePassedOnWhole(t *testing.T) {
 	for _, step := range []struct {
 		objects []store.Object
 		all     bool
-		want    string // "": no call
+		want    string // "": no change
 		faults  int
 	}{
 		{[]store.Object{rule(store.KindTenant, "acme", `{}`)}, true, "", 0},
@@ -32,12 +32,12 @@ func TestAlertRulesArePassedOnWhole(t *testing.T) {
 		{[]store.Object{rule(store.KindAlertRule, "p99", `{"condition":2}`), rule(store.KindAlertRule, "disk", `{"condition":"off"}`)}, true, "map[disk:off p99:> 2s]", 1},
 		{nil, true, "map[]", 0},
 	} {
-		passedOn = nil
-		faults := r.update(step.objects, step.all)
+		next, faults := changedRules(rules, step.objects, step.all)
 		got := ""
-		if len(passedOn) > 0 {
-			got = passedOn[0]
+		if !maps.Equal(next, rules) {
+			got = fmt.Sprint(next)
 		}
+		rules = next
 		if got != step.want || len(faults) != step.faults {
 			t.Errorf("%+v: passed on %q, faults %v; want %q and %d", step.objects, got, faults, step.want, step.faults)
 		}
