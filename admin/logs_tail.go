@@ -30,17 +30,17 @@ const (
 	tailRetry    = 5 * time.Second // for a node that did not answer, such as one of an earlier version
 )
 
-// ReadTail answers a query from the log in file; "" means that there is no file.
-func ReadTail(file string, q TailQuery) (*TailSlice, error) {
+// ReadTail answers a query from the file of a log.
+func ReadTail(log LogSource, q TailQuery) (*TailSlice, error) {
 	s := &TailSlice{Lines: []json.RawMessage{}}
-	if file == "" {
+	if log.File == "" {
 		return s, nil
 	}
-	query, faults := ParseLogQuery(q.Conditions, time.Now(), nil)
+	query, faults := ParseLogQuery(q.Conditions, time.Now(), log.GeoIP)
 	if len(faults) > 0 {
 		return nil, invalid(faults...)
 	}
-	lines, next, err := segment.Tail(file, query, InLog, q.Position, sliceBytes)
+	lines, next, err := segment.Tail(log.File, query, InLog, q.Position, sliceBytes)
 	for _, line := range lines {
 		if json.Valid(line) {
 			s.Lines = append(s.Lines, line)

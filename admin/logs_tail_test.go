@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sluice/internal/must"
 )
 
 // written is a node whose log is in a file, and that can stop answering.
@@ -30,7 +32,7 @@ func (w *written) Tail(_ context.Context, q TailQuery) (*TailSlice, error) {
 	if w.silent.Load() {
 		return nil, errors.New("no answer")
 	}
-	return ReadTail(w.file, q)
+	return ReadTail(LogSource{File: w.file, GeoIP: where}, q)
 }
 
 func (w *written) add(t *testing.T, lines ...string) {
@@ -86,4 +88,18 @@ func TestTheLogsOfAllNodesAreFollowed(t *testing.T) {
 			t.Errorf("followed %q\nwant %q", got, want)
 		}
 	})
+}
+
+func TestFollowedLinesAreSelectedByTheirLocation(t *testing.T) {
+	for name, value := range map[string]string{"country": "KP", "asn": "64496"} {
+		w := &written{file: filepath.Join(t.TempDir(), "access.log")}
+		w.add(t, `{"time":"2026-03-01T03:00:00.000Z"}`)
+		q := TailQuery{LogQuery: LogQuery{Log: "access", Conditions: url.Values{name: {value}}}}
+		q.Position = must.Get(w.Tail(t.Context(), q)).Position
+		const wanted = `{"time":"2026-03-01T03:00:01.000Z","client_ip":"203.0.113.7"}`
+		w.add(t, wanted, `{"time":"2026-03-01T03:00:02.000Z","client_ip":"192.0.2.1"}`)
+		if got := must.Get(w.Tail(t.Context(), q)).Lines; len(got) != 1 || string(got[0]) != wanted {
+			t.Errorf("%s=%s: got %s, want %s", name, value, got, wanted)
+		}
+	}
 }

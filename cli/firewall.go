@@ -9,6 +9,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -61,7 +62,9 @@ exits with 1 when the request would be refused. Nothing is forwarded or counted.
 		if err != nil {
 			return err
 		}
-		if t.Body = string(body); !utf8.Valid(body) {
+		// The API refuses such characters in a text.
+		unprintable := func(r rune) bool { return !unicode.IsPrint(r) && !strings.ContainsRune("\t\r\n", r) }
+		if t.Body = string(body); !utf8.Valid(body) || strings.ContainsFunc(t.Body, unprintable) {
 			t.Body, t.Base64 = base64.StdEncoding.EncodeToString(body), true
 		}
 		var v admin.FirewallVerdict

@@ -28,7 +28,7 @@ func newLogNodes(node string, source func(log string) admin.LogSource, g *member
 			return admin.SearchSlice(ctx, source(q.Log), q)
 		},
 		Tail: func(_ context.Context, q admin.TailQuery) (*admin.TailSlice, error) {
-			return admin.ReadTail(source(q.Log).File, q)
+			return admin.ReadTail(source(q.Log), q)
 		},
 	}
 	search := member.AddTopic(g, query.Options[admin.LogQuery, admin.LogSlice]{
