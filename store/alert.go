@@ -1,23 +1,16 @@
 package store
 
-import (
-	"time"
-)
-
 // KindAlertRule is the kind of alert rules.
 const KindAlertRule = "alert-rule"
 
 // AlertRule is a condition that raises an alert. It replaces the rule of the same name in the configuration,
 // and the default rule of that name.
 type AlertRule struct {
-	Name      string    `json:"name"`
-	Revision  int64     `json:"revision,omitempty"`
-	Condition string    `json:"condition"` // for conf.ParseAlertRule, or off
-	Reason    string    `json:"reason"`
-	UpdatedAt time.Time `json:"updated_at,omitzero"`
-	UpdatedBy string    `json:"updated_by,omitempty"`
+	Name      string `json:"name"`
+	Revision  int64  `json:"revision,omitempty"`
+	Condition string `json:"condition"` // for conf.ParseAlertRule, or off
+	Reason    string `json:"reason"`
+	Update
 }
 
-func (r *AlertRule) setHead(h head) {
-	r.Name, r.Revision, r.UpdatedAt, r.UpdatedBy = h.id, h.revision, h.at, h.by
-}
+func (r *AlertRule) setID(id string, revision int64) { r.Name, r.Revision = id, revision }

@@ -9,17 +9,14 @@ const KindDomain = "domain"
 
 // Domain is a host name or wildcard whose requests are those of a tenant.
 type Domain struct {
-	Name      string    `json:"name,omitempty"` // in lower case and ASCII
-	Tenant    string    `json:"tenant"`
-	Proxied   bool      `json:"proxied,omitempty"` // it leads here through another proxy, so its addresses say nothing
-	Revision  int64     `json:"revision,omitempty"`
-	UpdatedAt time.Time `json:"updated_at,omitzero"`
-	UpdatedBy string    `json:"updated_by,omitempty"`
+	Name     string `json:"name,omitempty"` // in lower case and ASCII
+	Tenant   string `json:"tenant"`
+	Proxied  bool   `json:"proxied,omitempty"` // it leads here through another proxy, so its addresses say nothing
+	Revision int64  `json:"revision,omitempty"`
+	Update
 }
 
-func (d *Domain) setHead(h head) {
-	d.Name, d.Revision, d.UpdatedAt, d.UpdatedBy = h.id, h.revision, h.at, h.by
-}
+func (d *Domain) setID(id string, revision int64) { d.Name, d.Revision = id, revision }
 
 // The statuses of a domain.
 const (

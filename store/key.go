@@ -30,8 +30,7 @@ type Key struct {
 	Rotated     *Rotated       `json:"rotated,omitempty"`
 	CreatedAt   time.Time      `json:"created_at,omitzero"`
 	CreatedBy   string         `json:"created_by,omitempty"`
-	UpdatedAt   time.Time      `json:"updated_at,omitzero"`
-	UpdatedBy   string         `json:"updated_by,omitempty"`
+	Update
 }
 
 // Rotated is the text before the last rotation. It is accepted until a set time.
@@ -40,9 +39,7 @@ type Rotated struct {
 	Until time.Time `json:"until"`
 }
 
-func (k *Key) setHead(h head) {
-	k.ID, k.Revision, k.UpdatedAt, k.UpdatedBy = h.id, h.revision, h.at, h.by
-}
+func (k *Key) setID(id string, revision int64) { k.ID, k.Revision = id, revision }
 
 // Touch stores when keys were last used, unless a later time is stored.
 func (s *Store) Touch(ctx context.Context, used map[string]time.Time) error {

@@ -28,28 +28,32 @@ func (o *Object) fields() []any {
 // Policy is a pointer to one of the kinds of objects that operators write, such as [Tenant].
 type Policy[T any] interface {
 	*T
-	setHead(head)
+	// An object keeps these properties of a policy outside the body.
+	setID(id string, revision int64)
+	setUpdate(Update)
 }
 
-// head has the properties of a policy that its object keeps outside the body.
-type head struct {
-	id       string
-	revision int64
-	at       time.Time
-	by       string
+// Update says when a policy was last changed, and by whom.
+type Update struct {
+	UpdatedAt time.Time `json:"updated_at,omitzero"`
+	UpdatedBy string    `json:"updated_by,omitempty"`
 }
+
+func (u *Update) setUpdate(to Update) { *u = to }
 
 // Parse reads a policy from its object.
 func Parse[T any, P Policy[T]](o Object) (policy T, err error) {
 	if err = json.Unmarshal(o.Body, &policy); err == nil {
-		P(&policy).setHead(head{o.ID, o.Revision, time.UnixMilli(o.UpdatedMS).UTC(), o.UpdatedBy})
+		P(&policy).setID(o.ID, o.Revision)
+		P(&policy).setUpdate(Update{time.UnixMilli(o.UpdatedMS).UTC(), o.UpdatedBy})
 	}
 	return policy, err
 }
 
 // Body returns a policy without the properties that its object keeps outside the body.
 func Body[T any, P Policy[T]](policy T) T {
-	P(&policy).setHead(head{})
+	P(&policy).setID("", 0)
+	P(&policy).setUpdate(Update{})
 	return policy
 }
 

@@ -23,8 +23,7 @@ type Tenant struct {
 	Suspended   string           `json:"suspended,omitempty"`    // the reason; empty: not suspended
 	Notes       string           `json:"notes,omitempty"`
 	BillingID   string           `json:"billing_id,omitempty"` // its name in the billing system; empty: ID
-	UpdatedAt   time.Time        `json:"updated_at,omitzero"`
-	UpdatedBy   string           `json:"updated_by,omitempty"`
+	Update
 }
 
 // SetRouteRaise sets the raise on a route.
@@ -65,6 +64,4 @@ func (l *Limit) Conf() conf.Limit {
 		Burst: (*conf.Burst)(l.Burst), Concurrent: l.Concurrent}
 }
 
-func (t *Tenant) setHead(h head) {
-	t.ID, t.Revision, t.UpdatedAt, t.UpdatedBy = h.id, h.revision, h.at, h.by
-}
+func (t *Tenant) setID(id string, revision int64) { t.ID, t.Revision = id, revision }

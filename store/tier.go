@@ -1,9 +1,5 @@
 package store
 
-import (
-	"time"
-)
-
 // KindTier is the kind of tiers.
 const KindTier = "tier"
 
@@ -12,11 +8,8 @@ type Tier struct {
 	Name     string `json:"name"`
 	Revision int64  `json:"revision,omitempty"`
 	Limit
-	Notes     string    `json:"notes,omitempty"`
-	UpdatedAt time.Time `json:"updated_at,omitzero"`
-	UpdatedBy string    `json:"updated_by,omitempty"`
+	Notes string `json:"notes,omitempty"`
+	Update
 }
 
-func (t *Tier) setHead(h head) {
-	t.Name, t.Revision, t.UpdatedAt, t.UpdatedBy = h.id, h.revision, h.at, h.by
-}
+func (t *Tier) setID(id string, revision int64) { t.Name, t.Revision = id, revision }
