@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"sluice/conf"
 	"sluice/waf/bans"
 )
 
@@ -200,6 +201,19 @@ func TestAllowancesAreForWhoCanBeVerified(t *testing.T) {
 	for _, want := range []int{204, 404} {
 		if w := ask(t, s, "DELETE", "/api/v1/allowances/tenant=acme", asOperator); w.Code != want {
 			t.Errorf("%d, want %d", w.Code, want)
+		}
+	}
+}
+
+func TestABanThatWouldStopNoRequestIsRefused(t *testing.T) {
+	s, _ := newServer(t, new(bool))
+	s.deps.InForce().Routes = []conf.Route{{Name: "export"}}
+	for target, want := range map[string]int{
+		"route=export": 201, "route=exprot": 422, "route=exprot and agent=curl": 422, "country=KP": 422, "asn=64496": 422,
+	} {
+		body := `{"target":"` + target + `","for":"1h","reason":"x"}`
+		if w := send(t, s, "POST", "/api/v1/bans", asOperator, body); w.Code != want {
+			t.Errorf("%s: %d %s, want %d", target, w.Code, w.Body, want)
 		}
 	}
 }

@@ -83,49 +83,39 @@ func (s *Server) addDomain(c *call, body domainBody) error {
 	return c.answerDomain(status, d)
 }
 
-// pathDomain returns the domain in the path, if it is that of the tenant in the query. With orOwn, it may also be a
-// name of the configuration.
-func (c *call) pathDomain(orOwn bool) (store.Domain, error) {
-	name, err := conf.DomainName(c.path("name"))
-	if err != nil {
-		name = strings.ToLower(c.path("name"))
+// ofDomain returns a handler that passes on the domain in the path, if it is that of the tenant in the query. With
+// orOwn, it may also be a name of the configuration.
+func ofDomain(orOwn bool, h func(*call, store.Domain) error) handler {
+	return func(c *call) error {
+		name, err := conf.DomainName(c.path("name"))
+		if err != nil {
+			name = strings.ToLower(c.path("name"))
+		}
+		c.setSubject(store.KindDomain, name)
+		d, err := load[store.Domain](c, store.KindDomain, name)
+		if err != nil && orOwn && c.s.deps.Domains.Owns(name) {
+			d = store.Domain{Name: name}
+		} else if err != nil {
+			return err
+		}
+		if tenant := c.query("tenant"); tenant != "" && tenant != d.Tenant {
+			return notFound("domain of the tenant "+tenant+" called", name)
+		}
+		return h(c, d)
 	}
-	c.setSubject(store.KindDomain, name)
-	d, err := load[store.Domain](c, store.KindDomain, name)
-	if err != nil && orOwn && c.s.deps.Domains.Owns(name) {
-		d, err = store.Domain{Name: name}, nil
-	}
-	if tenant := c.query("tenant"); err == nil && tenant != "" && tenant != d.Tenant {
-		return d, notFound("domain of the tenant "+tenant+" called", name)
-	}
-	return d, err
 }
 
 func (c *call) answerDomain(status int, d store.Domain) error {
 	return c.answer(status, c.s.deps.Domains.Reports(c.r.Context(), []store.Domain{d})[0])
 }
 
-func (s *Server) getDomain(c *call) error {
-	d, err := c.pathDomain(true)
-	if err != nil {
-		return err
-	}
-	return c.answerDomain(http.StatusOK, d)
-}
+func (s *Server) getDomain(c *call, d store.Domain) error { return c.answerDomain(http.StatusOK, d) }
 
-func (s *Server) removeDomain(c *call) error {
-	d, err := c.pathDomain(false)
-	if err != nil {
-		return err
-	}
+func (s *Server) removeDomain(c *call, d store.Domain) error {
 	return c.remove(store.KindDomain, d.Name, d.Revision)
 }
 
-func (s *Server) checkDomain(c *call) error {
-	d, err := c.pathDomain(true)
-	if err != nil {
-		return err
-	}
+func (s *Server) checkDomain(c *call, d store.Domain) error {
 	if err := s.deps.Domains.Recheck(c.r.Context(), d.Name); err != nil {
 		return unavailable(asSentence(err))
 	}

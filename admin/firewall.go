@@ -11,13 +11,6 @@ import (
 	"sluice/auth"
 )
 
-// Firewall gives access to the firewall. Its methods are safe for concurrent use.
-type Firewall interface {
-	// DryRun inspects a request without sending it. An error says why it cannot.
-	DryRun(FirewallRequest) (FirewallVerdict, error)
-	Rules() []FirewallRule // by their ids; the list belongs to the caller
-}
-
 // FirewallRule is a rule that detects attacks.
 type FirewallRule struct {
 	ID       int      `json:"id"`
@@ -65,7 +58,7 @@ type FirewallFinding struct {
 // listFirewallRules lists the rules that apply to at least one route.
 func (s *Server) listFirewallRules(c *call) error {
 	q, family := strings.ToLower(c.query("q")), c.query("family")
-	found := slices.DeleteFunc(s.deps.Firewall.Rules(), func(r FirewallRule) bool {
+	found := slices.DeleteFunc(s.deps.FirewallRules(), func(r FirewallRule) bool {
 		text := strings.ToLower(strconv.Itoa(r.ID) + " " + r.Message + " " + strings.Join(r.Tags, " "))
 		return family != "" && r.Family != family || !strings.Contains(text, q)
 	})
@@ -90,7 +83,7 @@ func (s *Server) dryRunFirewall(c *call, t FirewallRequest) error {
 	}
 	path, _, _ := strings.Cut(t.URL, "?")
 	c.setSubject("firewall trial", t.Method+" "+path)
-	verdict, err := s.deps.Firewall.DryRun(t)
+	verdict, err := s.deps.DryRun(t)
 	if err != nil {
 		return badMember("#/url", asSentence(err))
 	}

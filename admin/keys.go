@@ -46,35 +46,31 @@ func (s *Server) listKeys(c *call) error {
 	if err != nil {
 		return err
 	}
-	ids := make([]string, len(page.Items))
-	for i := range page.Items {
-		ids[i] = page.Items[i].ID
-	}
-	used := c.keysUsed(ids...)
-	for i, id := range ids {
-		page.Items[i].LastUsed = used[id]
-	}
+	c.addLastUse(page.Items)
 	return c.ok(page)
 }
 
-// keysUsed returns when keys were last used on any node. Keys that were never used are left out.
-func (c *call) keysUsed(ids ...string) map[string]time.Time {
-	used, _ := c.s.deps.Store.Used(c.r.Context(), ids) // without the database, return what this node knows
-	here := c.s.deps.Gateway.KeysUsed()
-	for _, id := range ids {
-		if here[id].After(used[id]) {
-			used[id] = here[id]
-		}
+// addLastUse sets when keys were last used on any node.
+func (c *call) addLastUse(keys []Key) {
+	ids := make([]string, len(keys))
+	for i := range keys {
+		ids[i] = keys[i].ID
 	}
-	return used
+	used, _ := c.s.deps.Store.Used(c.r.Context(), ids) // without the database, show what this node knows
+	here := c.s.deps.Gateway.KeysUsed()
+	for i, id := range ids {
+		keys[i].LastUsed = slices.MaxFunc([]time.Time{used[id], here[id]}, time.Time.Compare)
+	}
 }
 
 // keyShowing shows a key with its last use, and with its text unless that is empty.
 func keyShowing(text string) stored[Key] {
 	return stored[Key]{store.KindKey, func(c *call, o store.Object) (Key, error) {
 		k, err := keyOf(o)
-		k.LastUsed, k.Text = c.keysUsed(k.ID)[k.ID], text
-		return k, err
+		k.Text = text
+		one := []Key{k}
+		c.addLastUse(one)
+		return one[0], err
 	}}
 }
 

@@ -48,9 +48,9 @@ func (s *Server) nodeRoutes() {
 // operatorRoutes adds the calls to sign in, for sessions and for the audit log, and the pages for operators.
 func (s *Server) operatorRoutes() {
 	s.public("GET /api/v1/session", s.whoAmI)
-	s.public("POST /api/v1/session", s.signIn)
-	s.public("DELETE /api/v1/session", s.signOut)
-	s.public("POST /api/v1/session:authorize", s.authorize)
+	s.public("POST /api/v1/session", fromOwnPage(withBody(s.signIn)))
+	s.public("DELETE /api/v1/session", fromOwnPage(s.signOut))
+	s.public("POST /api/v1/session:authorize", fromOwnPage(s.authorize))
 	s.viewer("POST /api/v1/session:link", s.makeLink)
 
 	s.viewer("GET /api/v1/sessions", userSessions.list)
@@ -105,9 +105,9 @@ func (s *Server) tenantRoutes() {
 
 	s.viewer("GET /api/v1/domains", s.listDomains)
 	s.admin("POST /api/v1/domains", withBody(s.addDomain))
-	s.viewer("GET /api/v1/domains/{name}", s.getDomain)
-	s.admin("DELETE /api/v1/domains/{name}", s.removeDomain)
-	s.operator("POST /api/v1/domains/{name}/check", s.checkDomain)
+	s.viewer("GET /api/v1/domains/{name}", ofDomain(true, s.getDomain))
+	s.admin("DELETE /api/v1/domains/{name}", ofDomain(false, s.removeDomain))
+	s.operator("POST /api/v1/domains/{name}/check", ofDomain(true, s.checkDomain))
 	s.viewer("GET /api/v1/domain-queue", s.domainQueue)
 
 	s.viewer("GET /api/v1/bypasses", s.listBypasses)

@@ -54,9 +54,11 @@ type Deps struct {
 	// Explain returns how a request came to its answer; nil: no node knows the request.
 	Explain func(ctx context.Context, requestID string) (x *trace.Explanation, missing []string, err error)
 	// Replay inspects a refused request again; nil: no node has it.
-	Replay   func(ctx context.Context, requestID string) *Replay
-	Firewall Firewall
-	Log      *slog.Logger
+	Replay func(ctx context.Context, requestID string) *Replay
+	// DryRun has the firewall inspect a request without sending it. An error says why it cannot.
+	DryRun        func(FirewallRequest) (FirewallVerdict, error)
+	FirewallRules func() []FirewallRule // by their ids; the list belongs to the caller
+	Log           *slog.Logger
 }
 
 // Gateway is the request pipeline. All methods are safe for concurrent use.

@@ -44,7 +44,7 @@ func newServer(t *testing.T, refused *bool) (*Server, *telemetry.Health) {
 	return New(Deps{
 		Sessions: Sessions{Store: newSessionStore(t)}, Domains: waitingDomains{},
 		Token: token, InForce: func() *conf.Document { return doc }, Metrics: textWriter("sluice_x 1\n"), Health: health, Log: log,
-		Audit: new(journal), Cluster: oneNode{}, EndGeneration: oldGeneration{}.EndStreams, Operators: fakeOperators{}, Shared: shared, ActiveCaptures: shared.Captures.List, Live: noTraffic{}, Nodes: threeNodes, Tenancy: fewTenants{}, Routing: &oneRoute{shared.Drains}, Alerts: new(fakeAlerts), Bans: book.Registry, ClusterBans: book, LogFile: logFile, LogNodes: logNodes, Explain: explain, Replay: replay, Gateway: fakeGateway{}, Store: openStore(t, "sqlite://"+filepath.Join(t.TempDir(), "s.db")), Firewall: oneRule{},
+		Audit: new(journal), Cluster: oneNode{}, EndGeneration: oldGeneration{}.EndStreams, Operators: fakeOperators{}, Shared: shared, ActiveCaptures: shared.Captures.List, Live: noTraffic{}, Nodes: threeNodes, Tenancy: fewTenants{}, Routing: &oneRoute{shared.Drains}, Alerts: new(fakeAlerts), Bans: book.Registry, ClusterBans: book, LogFile: logFile, LogNodes: logNodes, Explain: explain, Replay: replay, Gateway: fakeGateway{}, Store: openStore(t, "sqlite://"+filepath.Join(t.TempDir(), "s.db")), DryRun: oneRule{}.DryRun, FirewallRules: oneRule{}.Rules,
 		CheckLimit: func(l conf.Limit) error { _, err := limiter.Compile("limit", l); return err },
 		Status: func() any {
 			return map[string]any{

@@ -77,15 +77,18 @@ func (s *Server) whoAmI(c *call) error {
 	return c.ok(s.sessionInfo(c))
 }
 
+// fromOwnPage refuses calls of other sites' pages, which could sign their visitor in as another operator.
+func fromOwnPage(h handler) handler {
+	return func(c *call) error {
+		if err := sameOrigin(c.r); err != nil {
+			return err
+		}
+		return h(c)
+	}
+}
+
 // signIn begins a session in one of three ways.
-func (s *Server) signIn(c *call) error {
-	if err := sameOrigin(c.r); err != nil { // otherwise another site could sign its visitor in as another operator
-		return err
-	}
-	var body struct{ Token, Link, Code, State string }
-	if err := c.decode(&body); err != nil {
-		return err
-	}
+func (s *Server) signIn(c *call, body struct{ Token, Link, Code, State string }) error {
 	var g grant
 	var err error
 	switch {
@@ -128,9 +131,6 @@ func displayName(by Operator) string { return cmp.Or(by.Display, by.Name) }
 // signOut ends the session on every node. If the operator has logged in at the provider, it answers where to end the
 // session there. It does not depend on the provider, which may be down.
 func (s *Server) signOut(c *call) error {
-	if err := sameOrigin(c.r); err != nil {
-		return err
-	}
 	x := s.endSession(c)
 	if x == nil {
 		return c.noContent()
@@ -176,9 +176,6 @@ func browserKey(r *http.Request) string {
 // API, because a browser does not send a strict cookie with a redirect from another site, but does with a call
 // of the page.
 func (s *Server) authorize(c *call) error {
-	if err := sameOrigin(c.r); err != nil {
-		return err
-	}
 	o, ctx := &s.deps.Sessions, c.r.Context()
 	if o.Provider == nil {
 		return errNoProvider

@@ -29,6 +29,7 @@ import (
 	"sluice/store"
 	"sluice/telemetry"
 	"sluice/telemetry/lastseen"
+	"sluice/telemetry/trace"
 	"sluice/waf/bans"
 	"sluice/waf/detector"
 	"sluice/waf/event"
@@ -130,10 +131,6 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	a.gossip = member.New(doc, a.replicated, chain, version, log)
 	a.gossip.ShareCounts(a.detector)
 	a.traffic = view.NewTraffic(doc.Node.Name, a.metrics.Live().Store(), a.gossip)
-	a.explainer = view.NewExplainer(doc.Node.Name, view.LogOptions{
-		File: a.logs.file, Line: a.logs.access.Line, Redactor: a.logs.redactor,
-	}, a.gossip)
-	a.banNodes = view.NewBanNodes(a.bans, a.detector, a.traffic, a.gossip)
 	a.certs = tlsfiles.New(doc, a.replicated, log)
 	if a.limits, err = a.newLimits(doc); err != nil {
 		return nil, err
@@ -146,15 +143,15 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	}
 
 	// The request pipeline.
+	traces := trace.NewMemory()
 	a.gateway = proxy.New(proxy.Deps{
 		Usage: a.newMeter(doc), Limiter: a.limits, LimitsRevision: revision.New(doc, a.replicated, log).Of,
 		Keys: a.keys, Logins: a.logins, Domains: &a.certs.ACME.Domains, Challenge: a.certs.ACME.AnswerHTTP,
 		Upstreams: a.upstreams, UpstreamTLS: a.certs.Service, OpenAPI: a.apiDocuments,
 		RuleSet: ruleSet, Bans: a.bans, GeoIP: a.geo, Detector: a.detector, SecurityLog: a.events,
 		Log: log, AccessLog: a.logs.access, Payloads: a.captures.recorder, Tracer: a.logs.tracer,
-		Metrics: a.metrics, Health: a.health, LastSeen: a.lastSeen, Traces: a.explainer.Memory,
+		Metrics: a.metrics, Health: a.health, LastSeen: a.lastSeen, Traces: traces,
 	})
-	a.explainer.GeoIP = a.gateway.GeoIP
 	a.replay = view.NewReplay(a.gateway, a.gossip)
 	a.listeners = proxy.NewListeners(a.gateway, proxy.Sockets{Listen: chain.Listen, TLS: a.certs.Listener}, log)
 	if a.served, err = newServed(a, doc); err != nil {
@@ -181,9 +178,11 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	}
 	shown := &view.Deps{
 		Config: doc, Member: a.gossip, Gateway: a.gateway, Limits: a.limits, Upstreams: a.upstreams,
-		Drains: a.shared.Drains, LastSeen: a.lastSeen, Traffic: a.traffic, Log: log,
+		Drains: a.shared.Drains, LastSeen: a.lastSeen, Traffic: a.traffic, Bans: a.bans, Detector: a.detector,
+		Traces: traces, AccessLog: a.logs.access, LogFile: a.logs.file, Log: log,
 	}
 	a.cluster, a.tenancy, a.routing = view.NewCluster(shown), view.NewTenancy(shown), view.NewRouting(shown)
+	a.explainer, a.banNodes = view.NewExplainer(shown), view.NewBanNodes(shown)
 	if a.oidc, err = signin.New(doc.Admin.OIDC, auth.KeyStoreOptions{Logger: log}, a.clientAudiences); err != nil {
 		return nil, err
 	}

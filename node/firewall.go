@@ -8,15 +8,11 @@ import (
 	"strings"
 
 	"sluice/admin"
-	"sluice/proxy"
 	"sluice/waf/crs"
 )
 
-// firewall gives operators access to the gateway's firewall. It implements admin.Firewall.
-type firewall struct{ gateway *proxy.Gateway }
-
-// DryRun implements admin.Firewall.
-func (f firewall) DryRun(t admin.FirewallRequest) (admin.FirewallVerdict, error) {
+// dryRunFirewall inspects a request that an operator describes.
+func (a *app) dryRunFirewall(t admin.FirewallRequest) (admin.FirewallVerdict, error) {
 	r := crs.Request{
 		Client: netip.IPv4Unspecified(), Method: t.Method, Target: t.URL, Proto: "HTTP/1.1",
 		Host:   cmp.Or(t.Host, "api.example.com"),
@@ -28,7 +24,7 @@ func (f firewall) DryRun(t admin.FirewallRequest) (admin.FirewallVerdict, error)
 	if t.Body != "" {
 		r.Header.Set("Content-Length", strconv.Itoa(len(t.Body)))
 	}
-	found, err := f.gateway.DryRunFirewall(&r, t.Tenant)
+	found, err := a.gateway.DryRunFirewall(&r, t.Tenant)
 	if err != nil {
 		return admin.FirewallVerdict{}, err
 	}
@@ -49,9 +45,9 @@ func (f firewall) DryRun(t admin.FirewallRequest) (admin.FirewallVerdict, error)
 	return v, nil
 }
 
-// Rules implements admin.Firewall.
-func (f firewall) Rules() []admin.FirewallRule {
-	rules := f.gateway.FirewallRules()
+// firewallRules returns the rules in force, for operators.
+func (a *app) firewallRules() []admin.FirewallRule {
+	rules := a.gateway.FirewallRules()
 	out := make([]admin.FirewallRule, len(rules))
 	for i, r := range rules {
 		out[i] = admin.FirewallRule{ID: r.ID, Message: r.Message, Family: r.Family, Severity: r.Severity, Tags: r.Tags}

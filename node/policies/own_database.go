@@ -56,21 +56,19 @@ func CheckOwnDatabase(doc *conf.Document) conf.Problems {
 		return nil
 	}
 	file := ownDatabase(doc)
+	what, them := fmt.Sprintf("API keys, tenants or other policies (%d)", count), "them"
 	if count == 0 {
 		if used, _ := own.HasUsage(context.Background()); !used || doc.Store == nil {
 			return nil
 		}
-		return conf.Problems{{
-			Position: doc.Pos("store.url"), Path: "store.url", Severity: conf.SeverityWarning,
-			Message: file + " has usage for invoices, and is not the database in use",
-			Hint:    "sluice database copy adds it to this one; afterwards, or if you do not need it, move the file away",
-		}}
+		what, them = "usage for invoices", "it"
 	}
 	if doc.Store != nil {
 		return conf.Problems{{
 			Position: doc.Pos("store.url"), Path: "store.url", Severity: conf.SeverityWarning,
-			Message: fmt.Sprintf("%s has API keys, tenants or other policies (%d), and is not the database in use", file, count),
-			Hint:    "sluice database copy adds them to this one; afterwards, or if you do not need them, move the file away",
+			Message: file + " has " + what + ", and is not the database in use",
+			Hint: fmt.Sprintf("sluice database copy adds %s to this one; afterwards, or if you do not need %[1]s, "+
+				"move the file away", them),
 		}}
 	}
 	severity := conf.SeverityError

@@ -41,17 +41,11 @@ func changedSections(was, now *conf.Document) []string {
 		return all
 	}
 	before, after := sections(was), sections(now)
-	var changed []string
-	names := maps.Clone(before)
-	maps.Copy(names, after)
-	for name := range names {
-		if !reflect.DeepEqual(before[name], after[name]) {
-			changed = append(changed, name)
-		}
-	}
-	if changed == nil {
+	names := slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))
+	names = slices.DeleteFunc(names, func(name string) bool { return reflect.DeepEqual(before[name], after[name]) })
+	if len(names) == 0 {
 		return []string{"secrets"}
 	}
-	slices.Sort(changed)
-	return changed
+	slices.Sort(names)
+	return slices.Compact(names)
 }

@@ -12,7 +12,6 @@ import (
 	"sluice/cluster/query"
 	"sluice/node/member"
 	"sluice/waf/bans"
-	"sluice/waf/detector"
 )
 
 // bansTopic is the topic for questions between nodes about bans in force and suspects of the detector.
@@ -21,17 +20,15 @@ const bansTopic = "bans"
 
 // BanNodes finds out on which nodes a ban is in force, and collects the suspects of all detectors.
 type BanNodes struct {
-	registry *bans.Registry
-	detector *detector.Detector
-	traffic  *Traffic
-	topic    *query.Topic[banQuestion, banAnswer]
+	d     *Deps
+	topic *query.Topic[banQuestion, banAnswer]
 }
 
 // NewBanNodes returns the view of the bans on all nodes.
-func NewBanNodes(b *bans.Registry, d *detector.Detector, t *Traffic, g *member.Membership) *BanNodes {
-	n := &BanNodes{registry: b, detector: d, traffic: t}
-	t.hits = n.localHits
-	n.topic = member.AddTopic(g, query.Options[banQuestion, banAnswer]{Name: bansTopic, Local: n.local})
+func NewBanNodes(d *Deps) *BanNodes {
+	n := &BanNodes{d: d}
+	d.Traffic.hits = n.localHits
+	n.topic = member.AddTopic(d.Member, query.Options[banQuestion, banAnswer]{Name: bansTopic, Local: n.local})
 	return n
 }
 
@@ -53,14 +50,14 @@ const nodeSuspects = 100
 func (n *BanNodes) local(_ context.Context, q *banQuestion) *banAnswer {
 	a := new(banAnswer)
 	if q.Target != nil {
-		a.InForce = n.registry.Find(q.List, *q.Target) != nil
+		a.InForce = n.d.Bans.Find(q.List, *q.Target) != nil
 	}
 	if q.Suspects {
-		for _, s := range n.detector.Suspects(time.Now(), nodeSuspects) {
+		for _, s := range n.d.Detector.Suspects(time.Now(), nodeSuspects) {
 			a.Suspects = append(a.Suspects, admin.Suspect{
 				Target: s.Target.String(), Kind: s.Target.Kind, Rule: s.Rule.String(), What: s.What,
 				Count: math.Round(s.Count), Limit: s.Limit, Seen: s.Seen.UTC(),
-				Banned: n.registry.Find(bans.Detected, s.Target) != nil || n.registry.Find(bans.Banned, s.Target) != nil,
+				Banned: n.d.Bans.Find(bans.Detected, s.Target) != nil || n.d.Bans.Find(bans.Banned, s.Target) != nil,
 			})
 		}
 	}
@@ -94,7 +91,7 @@ func (n *BanNodes) Suspects(ctx context.Context) (items []admin.Suspect, missing
 
 // Hits returns the hits of bans on all nodes that answer, by target.
 func (n *BanNodes) Hits(ctx context.Context) map[string]uint64 {
-	answers, _, _ := n.traffic.Ask(ctx, &TrafficQuestion{Hits: true}, true)
+	answers, _, _ := n.d.Traffic.Ask(ctx, &TrafficQuestion{Hits: true}, true)
 	all := map[string]uint64{}
 	for _, a := range answers {
 		for target, hits := range a.Hits {
@@ -109,7 +106,7 @@ func (n *BanNodes) Hits(ctx context.Context) map[string]uint64 {
 const maxTargets = 2000
 
 func (n *BanNodes) localHits() map[string]uint64 {
-	hits := n.registry.Hits(context.Background())
+	hits := n.d.Bans.Hits(context.Background())
 	if len(hits) <= maxTargets {
 		return hits
 	}

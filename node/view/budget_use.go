@@ -28,12 +28,7 @@ const (
 )
 
 // BudgetUse returns the budgets of which the largest shares are spent.
-func (t *Tenancy) BudgetUse() []BudgetUse {
-	if list := t.budgets.Load(); list != nil {
-		return *list
-	}
-	return nil
-}
+func (t *Tenancy) BudgetUse() []BudgetUse { return *cmp.Or(t.budgets.Load(), new([]BudgetUse)) }
 
 // updateBudgetUse reads the fullest budgets again, and those of the next tenants that this node has seen. When that
 // fails, the last numbers stay.

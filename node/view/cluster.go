@@ -17,7 +17,11 @@ import (
 	"sluice/node/member"
 	"sluice/proxy"
 	"sluice/proxy/upstream"
+	"sluice/telemetry"
 	"sluice/telemetry/lastseen"
+	"sluice/telemetry/trace"
+	"sluice/waf/bans"
+	"sluice/waf/detector"
 )
 
 // Cluster returns information about the cluster to operators. It implements admin.Cluster.
@@ -37,6 +41,11 @@ type Deps struct {
 	Drains    admin.Temporary[admin.Drain]
 	LastSeen  *lastseen.Tenants
 	Traffic   *Traffic
+	Bans      *bans.Registry
+	Detector  *detector.Detector
+	Traces    *trace.Memory // of recent requests
+	AccessLog *telemetry.AccessLog
+	LogFile   func(log string) string // "": it is in no file
 	Log       *slog.Logger
 }
 

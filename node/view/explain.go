@@ -12,7 +12,6 @@ import (
 	"sluice/cluster/query"
 	"sluice/node/member"
 	"sluice/telemetry"
-	"sluice/telemetry/redact"
 	"sluice/telemetry/trace"
 )
 
@@ -22,26 +21,16 @@ const explainTopic = "explain"
 // Explainer finds out why a request got its response. It uses this node's memory, that of the other nodes,
 // or the access logs.
 type Explainer struct {
-	node     string
-	Memory   *trace.Memory // of recent requests
-	o        LogOptions
+	d        *Deps
 	LogNodes func() []admin.LogNode                // this node and the others
 	topic    *query.Topic[string, json.RawMessage] // the question is the id of a request
-	GeoIP    admin.GeoIP                           // set before the first question
-}
-
-// LogOptions give access to the logs of this node.
-type LogOptions struct {
-	File     func(log string) string        // "": it is in no file
-	Line     func(*telemetry.Record) []byte // of the access log
-	Redactor *redact.Redactor
 }
 
 // NewExplainer returns the explainer of this node.
-func NewExplainer(node string, o LogOptions, g *member.Membership) *Explainer {
-	x := &Explainer{node: node, Memory: trace.NewMemory(), o: o}
-	x.LogNodes = newLogNodes(node, x.source, g)
-	x.topic = member.AddTopic(g, query.Options[string, json.RawMessage]{
+func NewExplainer(d *Deps) *Explainer {
+	x := &Explainer{d: d}
+	x.LogNodes = newLogNodes(d.Config.Node.Name, x.source, d.Member)
+	x.topic = member.AddTopic(d.Member, query.Options[string, json.RawMessage]{
 		Name: explainTopic, Local: x.answer, AnswerKind: query.Answer,
 		// The id is sent as it is, not as JSON.
 		Encode: func(id *string) (kind byte, text []byte) { return query.Question, []byte(*id) },
@@ -58,10 +47,10 @@ func NewExplainer(node string, o LogOptions, g *member.Membership) *Explainer {
 // source returns where to find a log's lines on this node. For the access log, this includes the requests
 // in memory.
 func (x *Explainer) source(log string) admin.LogSource {
-	s := admin.LogSource{File: x.o.File(log), GeoIP: x.GeoIP}
+	s := admin.LogSource{File: x.d.LogFile(log), GeoIP: x.d.Gateway.GeoIP}
 	if log == "access" {
 		s.Recent = func(each func(time.Time, []byte)) {
-			x.Memory.Each(func(r *telemetry.Record) { each(r.Time.Add(r.Duration), x.o.Line(r)) })
+			x.d.Traces.Each(func(r *telemetry.Record) { each(r.Time.Add(r.Duration), x.d.AccessLog.Line(r)) })
 		}
 	}
 	return s
@@ -69,12 +58,12 @@ func (x *Explainer) source(log string) admin.LogSource {
 
 // local looks for a request in this node's memory.
 func (x *Explainer) local(id string) *trace.Explanation {
-	r, j, ok := x.Memory.Find(id)
+	r, j, ok := x.d.Traces.Find(id)
 	if !ok {
 		return nil
 	}
-	e := trace.Explain(r, j, x.o.Redactor)
-	e.Node, e.Request = x.node, x.o.Line(r)
+	e := trace.Explain(r, j, x.d.AccessLog.Redactor())
+	e.Node, e.Request = x.d.Config.Node.Name, x.d.AccessLog.Line(r)
 	return e
 }
 
@@ -115,7 +104,7 @@ func (x *Explainer) fromLogs(ctx context.Context, id string) (e *trace.Explanati
 	if len(page.Items) > 0 {
 		var line struct{ Node string }
 		if json.Unmarshal(page.Items[0], &line) != nil || line.Node == "" {
-			line.Node = x.node
+			line.Node = x.d.Config.Node.Name
 		}
 		e = &trace.Explanation{Node: line.Node, Source: "log", Request: page.Items[0]}
 	}
