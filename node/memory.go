@@ -18,32 +18,42 @@ import (
 // grows with the processors, so each processor gets gcHeadroom for it: the collector then runs about as often on a
 // large machine as on a small one. The percentage is never below Go's default, so a large live heap is not collected
 // more often than elsewhere. Near the memory limit, the collector runs as often as necessary in any case.
+//
+// While there is little garbage, half of that percentage is enough. A collection takes about 0.5 ms for each live MiB,
+// so with one percent for each garbagePerPercent, the collector needs about 1 % of one processor.
 const (
 	maxGCPercent = 400
 	minGCPercent = 100
-	gcHeadroom   = 16 << 20 // bytes of garbage between two collections, while the percentage is between its limits
+	gcHeadroom   = 20 << 20 // bytes of garbage between two collections, while the percentage is between its limits
 	memoryShare  = 0.8
+
+	garbagePerPercent = 256 << 10 // bytes in a heapInterval
 )
 
 // heapInterval is how often the percentage is adjusted.
 const heapInterval = time.Second
 
-// gcPercent returns the percentage for a live heap of that many bytes.
-func gcPercent(live uint64, processors int) int {
-	return int(min(maxGCPercent, max(minGCPercent, gcHeadroom*uint64(processors)*100/max(live, 1))))
+// gcPercent returns the percentage for the bytes of the live heap, and of the garbage in a heapInterval.
+func gcPercent(live, garbage uint64, processors int) int {
+	most := min(maxGCPercent, max(minGCPercent, gcHeadroom*uint64(processors)*100/max(live, 1)))
+	return int(min(most, max(most/2, garbage/garbagePerPercent)))
 }
 
-// followHeap adjusts the garbage collector to the live heap until ctx ends. It does nothing when the
+// followHeap adjusts the garbage collector to the heap until ctx ends. It does nothing when the
 // operator has set GOGC.
 func followHeap(ctx context.Context) error {
 	if os.Getenv("GOGC") != "" {
 		return nil
 	}
-	live, set := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}, maxGCPercent
+	heap, set := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}, maxGCPercent
+	metrics.Read(heap)
+	var garbage uint64 // rises at once and falls slowly, for load that comes in bursts
 	for range wait.Ticks(ctx, heapInterval) {
-		metrics.Read(live)
-		// Each change stops the world, so ignore small differences.
-		if want := gcPercent(live[0].Value.Uint64(), runtime.GOMAXPROCS(0)); want < set-set/10 || want > set+set/10 {
+		before := heap[1].Value.Uint64()
+		metrics.Read(heap)
+		garbage = max(heap[1].Value.Uint64()-before, garbage-garbage/16)
+		want := gcPercent(heap[0].Value.Uint64(), garbage, runtime.GOMAXPROCS(0))
+		if want < set-set/10 || want > set+set/10 { // each change stops the world, so ignore small differences
 			debug.SetGCPercent(want)
 			set = want
 		}

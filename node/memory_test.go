@@ -6,9 +6,20 @@ func TestTheCollectorsRoomFollowsTheProcessors(t *testing.T) {
 	for _, c := range []struct {
 		liveMiB          uint64
 		processors, want int
-	}{{0, 1, 400}, {8, 1, 200}, {32, 1, 100}, {32, 4, 200}, {32, 64, 400}, {128, 16, 200}, {1 << 20, 16, 100}} {
-		if got := gcPercent(c.liveMiB<<20, c.processors); got != c.want {
+	}{{0, 1, 400}, {10, 1, 200}, {32, 1, 100}, {40, 4, 200}, {32, 64, 400}, {160, 16, 200}, {1 << 20, 16, 100}} {
+		if got := gcPercent(c.liveMiB<<20, 1<<30, c.processors); got != c.want {
 			t.Errorf("%d MiB live on %d processors: %d %%, want %d", c.liveMiB, c.processors, got, c.want)
+		}
+	}
+}
+
+func TestLittleGarbageGetsHalfTheRoom(t *testing.T) {
+	for _, c := range []struct {
+		liveMiB, garbageMiB uint64
+		want                int
+	}{{32, 0, 50}, {32, 12, 50}, {32, 20, 80}, {32, 26, 100}, {10, 12, 100}, {10, 40, 160}, {1, 0, 200}} {
+		if got := gcPercent(c.liveMiB<<20, c.garbageMiB<<20, 1); got != c.want {
+			t.Errorf("%d MiB live, %d MiB of garbage: %d %%, want %d", c.liveMiB, c.garbageMiB, got, c.want)
 		}
 	}
 }
