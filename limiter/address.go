@@ -26,12 +26,16 @@ const (
 //
 // Each set has a mutex, so two processors wait for each other only when they serve addresses of the same set.
 type addresses struct {
-	sets func() []atomic.Pointer[addressSet] // a gateway without limits by address needs no memory for them
-	held atomic.Int64
+	sets  int
+	pages []atomic.Pointer[addressPage]
+	held  atomic.Int64
 
 	// closed is set while the addresses are in another process. None is charged then.
 	closed atomic.Bool
 }
+
+// addressPage has the places of some sets. Like a set, it is allocated when it is first needed.
+type addressPage [setsPerChunk]atomic.Pointer[addressSet]
 
 type addressSet struct {
 	mu   sync.Mutex
@@ -51,23 +55,24 @@ type address struct {
 }
 
 func newAddresses(limit int) *addresses {
-	return &addresses{sets: sync.OnceValue(func() []atomic.Pointer[addressSet] {
-		return make([]atomic.Pointer[addressSet], (limit+addressWays-1)/addressWays)
-	})}
+	sets := (limit + addressWays - 1) / addressWays
+	return &addresses{sets: sets, pages: make([]atomic.Pointer[addressPage], sets/setsPerChunk+1)}
 }
 
 // set returns the set of k; nil when it was not needed before and make is false.
 func (t *addresses) set(k Key, make bool) *addressSet {
-	sets := t.sets()
-	i, _ := bits.Mul64(k[0], uint64(len(sets)))
-	s := sets[i].Load()
-	if s == nil && make {
-		s = new(addressSet)
-		if !sets[i].CompareAndSwap(nil, s) {
-			s = sets[i].Load()
-		}
+	i, _ := bits.Mul64(k[0], uint64(t.sets))
+	if page := loadOrMake(&t.pages[i/setsPerChunk], make); page != nil {
+		return loadOrMake(&page[i%setsPerChunk], make)
 	}
-	return s
+	return nil
+}
+
+func loadOrMake[T any](p *atomic.Pointer[T], make bool) *T {
+	if make && p.Load() == nil {
+		p.CompareAndSwap(nil, new(T))
+	}
+	return p.Load()
 }
 
 // find returns the way of k, or nil. mu is held.

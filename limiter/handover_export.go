@@ -119,11 +119,15 @@ func (b *bucket) export(now Instant, to *exporter) bool {
 
 // addresses takes every address out of its table.
 func (x *exporter) addresses() {
-	sets := x.l.addresses.sets()
-	for from := 0; from < len(sets) && x.err == nil; from += setsPerChunk {
+	pages := x.l.addresses.pages
+	for n := 0; n < len(pages) && x.err == nil; n++ {
+		page := pages[n].Load()
+		if page == nil {
+			continue
+		}
 		x.chunk(func() {
-			for i := from; i < min(from+setsPerChunk, len(sets)); i++ {
-				if s := sets[i].Load(); s != nil {
+			for i := range page {
+				if s := page[i].Load(); s != nil {
 					x.addressSet(s)
 				}
 			}
