@@ -16,11 +16,11 @@ import (
 
 // The garbage collector runs when the heap has grown by a percentage of the live heap. Garbage comes at a rate that
 // grows with the processors, so each processor gets gcHeadroom for it: the collector then runs about as often on a
-// large machine as on a small one. The percentage is never below Go's default, so a large live heap is not collected
-// more often than elsewhere. Near the memory limit, the collector runs as often as necessary in any case.
+// large machine as on a small one. A large live heap gets Go's default, so it is not collected more often than
+// elsewhere. Near the memory limit, the collector runs as often as necessary in any case.
 //
-// While there is little garbage, half of that percentage is enough. A collection takes about 0.5 ms for each live MiB,
-// so with one percent for each garbagePerPercent, the collector needs about 1 % of one processor.
+// With little garbage, the percentage falls to half of that. A collection takes about 0.5 ms for each live MiB, so
+// with one percent for each garbagePerPercent, the collector needs about 1 % of one processor.
 const (
 	maxGCPercent = 400
 	minGCPercent = 100
