@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -389,4 +390,49 @@ func BenchmarkAppendAndSync(b *testing.B) {
 	for range b.N {
 		r.Wait(r.set(1, 1))
 	}
+}
+
+// outgrow appends so much that the segment is due to be replaced.
+func outgrow(b []byte, _ bool, _ uint32) []byte { return append(b, make([]byte, 2*slackBytes)...) }
+
+func TestASegmentThatCannotBeReplacedIsTriedAfterAPause(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		const failures = 50
+		var tries atomic.Int32
+		r := start(t, dir, func(path string) (File, error) {
+			if n := tries.Add(1); n > 1 && n <= 1+failures {
+				return nil, syscall.ENOSPC
+			}
+			return createQuick(path)
+		})
+		time.Sleep(time.Millisecond) // for the checkpoint
+		r.Wait(r.Append(outgrow))
+		synctest.Wait()
+		if n := r.Stats().Failures; n != 1 {
+			t.Errorf("%d failures before any time has passed, want 1", n)
+		}
+		time.Sleep(failures * retryLast)
+		if s := r.Stats(); !s.Active {
+			t.Errorf("the journal stays inactive: %+v", s)
+		}
+	})
+}
+
+func TestAClosedJournalBeginsNoSegment(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		r := start(t, dir, createQuick)
+		time.Sleep(time.Millisecond) // for the checkpoint
+		// What Close does when its write is the one that fills the segment.
+		if err := r.do(t.Context(), func() { r.Append(outgrow); r.commit(); r.release() }); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		lock, err := lockDir(dir)
+		if err != nil {
+			t.Fatalf("the successor cannot go on: %v", err)
+		}
+		lock.Close()
+	})
 }

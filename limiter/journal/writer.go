@@ -64,7 +64,7 @@ func (j *Journal) Run(ctx context.Context) error {
 		if j.file != nil && !j.Stats().Active { // a write failed, or Wait took too long
 			j.abandon()
 		}
-		if j.next < 0 && j.written-j.base > max(slackBytes, 2*j.base) {
+		if j.file != nil && j.next < 0 && j.written-j.base > max(slackBytes, 2*j.base) {
 			j.rotate()
 		}
 	}
