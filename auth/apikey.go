@@ -241,7 +241,7 @@ func (r *Keyring) Check(prefix, text string, from netip.Addr, now time.Time) (*K
 	case !k.Expires.IsZero() && !now.Before(k.Expires):
 		return nil, invalidToken(ReasonExpired, "The API key has expired", nil)
 	case !k.networks.Empty() && !k.networks.Contains(from):
-		return nil, &Error{Code: CodeInsufficientScope, Description: "The API key may not be used from this address", Reason: ReasonAddress}
+		return nil, forbidden(ReasonAddress, "The API key may not be used from this address")
 	}
 	return k, nil
 }

@@ -37,7 +37,7 @@ func FindCredential(h http.Header, header, prefix string, tokens bool) (Credenti
 	}
 	key := strings.Trim(values[0], " ")
 	if len(values) > 1 || c.Key && c.Text != key || !c.Key && tokens && strings.Count(c.Text, ".") == 2 {
-		return Credential{}, &Error{Code: CodeInvalidRequest, Description: "More than one credential", Reason: ReasonManyCredentials}
+		return Credential{}, invalidRequest(ReasonManyCredentials, "More than one credential")
 	}
 	return Credential{key, true}, nil
 }

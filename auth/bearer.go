@@ -23,11 +23,7 @@ func BearerToken(h http.Header) (token string, present bool, err error) {
 	if len(values) > 1 {
 		// No rule says which of two credentials counts, and the service may choose the other one (RFC 9110
 		// §5.3: the field is not a list).
-		return "", true, &Error{
-			Code:        CodeInvalidRequest,
-			Description: "More than one Authorization header",
-			Reason:      ReasonManyCredentials,
-		}
+		return "", true, invalidRequest(ReasonManyCredentials, "More than one Authorization header")
 	}
 	const scheme = "bearer"
 	value := values[0]
@@ -41,11 +37,7 @@ func BearerToken(h http.Header) (token string, present bool, err error) {
 	// RFC 9110 §11.4: one or more spaces after the scheme.
 	token = strings.Trim(rest, " ")
 	if token == "" || strings.IndexByte(token, ' ') >= 0 || strings.IndexByte(token, ',') >= 0 {
-		return "", true, &Error{
-			Code:        CodeInvalidRequest,
-			Description: "The Authorization header is not Bearer and one token",
-			Reason:      ReasonMalformed,
-		}
+		return "", true, invalidRequest(ReasonMalformed, "The Authorization header is not Bearer and one token")
 	}
 	return token, true, nil
 }

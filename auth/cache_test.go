@@ -41,7 +41,7 @@ func TestARememberedToken_IsVerifiedOnce(t *testing.T) {
 	if second := w.accept(t, strings.Clone(token)); second != first {
 		t.Error("the second call returned another identity")
 	}
-	if st := w.Stats(); st.Cached != 1 || st.Issuers[0].Hits != 1 || st.Issuers[0].Misses != 1 {
+	if st := w.Stats(); w.cache.count.Load() != 1 || st[0].Hits != 1 || st[0].Misses != 1 {
 		t.Errorf("stats %+v; want 1 cached, 1 hit, 1 miss", st)
 	}
 }
@@ -102,7 +102,7 @@ func TestZero_IsNoDefault(t *testing.T) {
 	if _, err := v.Verify(token, id.Expires.Add(time.Second)); Reason(err) != ReasonExpired {
 		t.Errorf("a second after exp: %v", err)
 	}
-	if n := v.Stats().Cached; n != 0 {
+	if n := v.cache.count.Load(); n != 0 {
 		t.Errorf("%d tokens are cached", n)
 	}
 }
@@ -120,8 +120,8 @@ func TestANewConfiguration_KeepsRememberedTokensOnlyWhenNothingChanged(t *testin
 	if id, err := next.Verify(token, time.Now()); err != nil || id != first {
 		t.Errorf("the same issuers: %+v, %v; want the cached identity", id, err)
 	}
-	if st := next.Stats(); st.Issuers[0].Hits != 1 {
-		t.Errorf("%d hits after a reload, want 1", st.Issuers[0].Hits)
+	if st := next.Stats(); st[0].Hits != 1 {
+		t.Errorf("%d hits after a reload, want 1", st[0].Hits)
 	}
 
 	changed := w.conf
@@ -131,12 +131,12 @@ func TestANewConfiguration_KeepsRememberedTokensOnlyWhenNothingChanged(t *testin
 	if id, err := next.Verify(token, time.Now()); err != nil || id.Tenant != "rival" {
 		t.Errorf("another tenant claim: %+v, %v; want tenant rival", id, err)
 	}
-	if st := next.Stats(); st.Issuers[0].Hits != 1 || st.Issuers[0].Misses != 2 {
-		t.Errorf("counters %+v do not continue", st.Issuers[0])
+	if st := next.Stats(); st[0].Hits != 1 || st[0].Misses != 2 {
+		t.Errorf("counters %+v do not continue", st[0])
 	}
 
 	changed.SuperAdminPermission = "other"
-	if next = compile(t, changed, w.store, next); next.Stats().Cached != 0 {
+	if next = compile(t, changed, w.store, next); next.cache.count.Load() != 0 {
 		t.Error("another super admin permission kept the cached tokens")
 	}
 	if compile(t, w.conf, NewKeyStore(KeyStoreOptions{}), w.Verifier).cache == w.cache {

@@ -2,10 +2,7 @@ package auth
 
 import (
 	"crypto/x509"
-	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 )
 
 // CertificateFields says which fields of a client's certificate name its tenant and its subject, by the words of the
@@ -25,7 +22,7 @@ func (f CertificateFields) Identify(cert *x509.Certificate, now time.Time) (*Ide
 		id.Tenant, id.TenantSource = names[0], TenantFromCertificate
 	}
 	if names := fieldOf(cert, f.Subject); len(names) > 0 {
-		if !validSubject(names[0]) {
+		if !printable(names[0], maxSubject) {
 			return nil, malformed("The field %s of the client certificate is not 1 to %d printable bytes", f.Subject, maxSubject)
 		}
 		id.Subject = names[0]
@@ -67,19 +64,10 @@ func (id *Identity) Join(certificate *Identity) (*Identity, error) {
 	case certificate.Tenant == "" || certificate.Tenant == id.Tenant:
 		return id, nil
 	case id.Tenant != "":
-		return nil, &Error{
-			Code:        CodeInsufficientScope,
-			Description: "The credential belongs to another tenant than the client certificate",
-			Reason:      ReasonTenantMismatch,
-		}
+		return nil, forbidden(ReasonTenantMismatch,
+			"The credential belongs to another tenant than the client certificate")
 	}
 	joined := *id
 	joined.Tenant, joined.TenantSource = certificate.Tenant, certificate.TenantSource
 	return &joined, nil
-}
-
-// validSubject reports whether text is short and has no character that could end a header or a log line.
-func validSubject(text string) bool {
-	return text != "" && len(text) <= maxSubject && utf8.ValidString(text) && strings.TrimSpace(text) == text &&
-		!strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsGraphic(r) })
 }

@@ -117,7 +117,7 @@ func subjectClaim(claims map[string]any) (string, *Error) {
 	if !ok {
 		return "", malformed("The claim %q is not text", "sub")
 	}
-	if !validSubject(text) {
+	if !printable(text, maxSubject) {
 		return "", malformed("The claim %q is not 1 to %d printable bytes", "sub", maxSubject)
 	}
 	return text, nil
@@ -129,7 +129,7 @@ func subjectClaim(claims map[string]any) (string, *Error) {
 func permissionsOf(claims map[string]any, names []string) []string {
 	var permissions []string
 	add := func(text string) {
-		if validPermission(text) && !slices.Contains(permissions, text) {
+		if printable(text, maxPermission) && !slices.Contains(permissions, text) {
 			permissions = append(permissions, text)
 		}
 	}
@@ -192,10 +192,10 @@ func claimText(value any) string {
 	return ""
 }
 
-// validPermission reports whether s is printable and not too long. Names of roles may contain spaces, unlike
-// the entries of a scope.
-func validPermission(s string) bool {
-	return s != "" && len(s) <= maxPermission && utf8.ValidString(s) && strings.TrimSpace(s) == s &&
+// printable reports whether s has 1 to limit bytes, and no character that could end a header or a log line. It may
+// contain inner spaces, as names of roles do, unlike the entries of a scope.
+func printable(s string, limit int) bool {
+	return s != "" && len(s) <= limit && utf8.ValidString(s) && strings.TrimSpace(s) == s &&
 		!strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsGraphic(r) })
 }
 

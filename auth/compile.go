@@ -72,21 +72,15 @@ type trustedIssuer struct {
 // and changes nothing. The key sets are fetched after [KeyStore.Use].
 func Compile(a conf.Auth, keys *KeyStore, o Options) (*Verifier, error) {
 	v := &Verifier{
-		keys:     keys,
-		settings: settings{a.Issuers, a.SuperAdminPermission, a.CacheTokens, o.Claims, o.AllClaims},
-		issuers:  map[string][]*trustedIssuer{},
-		header:   http.CanonicalHeaderKey(cmp.Or(a.TenantHeader.Name, defaultTenantHeader)),
+		keys:        keys,
+		settings:    settings{a.Issuers, a.SuperAdminPermission, a.CacheTokens, o.Claims, o.AllClaims},
+		issuers:     map[string][]*trustedIssuer{},
+		header:      http.CanonicalHeaderKey(cmp.Or(a.TenantHeader.Name, defaultTenantHeader)),
+		trustHeader: a.TenantHeader.Trust == "trusted_proxies",
 	}
 	var faults []error
 	fault := func(path, format string, args ...any) {
 		faults = append(faults, fmt.Errorf("auth."+path+": "+format, args...))
-	}
-	switch a.TenantHeader.Trust {
-	case "", "never":
-	case "trusted_proxies":
-		v.trustHeader = true
-	default:
-		fault("tenant_header.trust", "%q is neither never nor trusted_proxies", a.TenantHeader.Trust)
 	}
 	if a.CacheTokens < 0 || a.CacheTokens > maxEntries {
 		fault("cache_tokens", "%d is not between 0 and %d", a.CacheTokens, maxEntries)
@@ -177,16 +171,11 @@ func compileIssuer(c conf.Issuer, fault func(key, format string, args ...any)) *
 // defaultRSAAlgorithm returns the algorithm of RSA keys that name none: the only RSA algorithm in the list, or
 // else RS256. A key is never used with two algorithms.
 func defaultRSAAlgorithm(algorithms []string) string {
-	var sole string
-	for _, algorithm := range algorithms {
-		if slices.Contains(rsaAlgorithms, algorithm) {
-			if sole != "" && sole != algorithm {
-				return "RS256"
-			}
-			sole = algorithm
-		}
+	rsa := slices.DeleteFunc(slices.Clone(rsaAlgorithms), func(a string) bool { return !slices.Contains(algorithms, a) })
+	if len(rsa) == 1 {
+		return rsa[0]
 	}
-	return cmp.Or(sole, "RS256")
+	return "RS256"
 }
 
 func checkKeysURL(address string) error {

@@ -58,7 +58,7 @@ func TestKeys_AreWhereTheDiscoveryDocumentSays(t *testing.T) {
 			run(t, ks)
 			ks.Use(v.KeySets()...)
 			synctest.Wait()
-			st := ks.Stats()[0]
+			st := v.Stats()[0].Keys
 			if c.wrong != "" {
 				if !strings.Contains(st.Error, c.wrong) {
 					t.Errorf("%s: error %q, want one that says %q", name, st.Error, c.wrong)

@@ -52,7 +52,7 @@
 //
 // # Failure
 //
-//   - Issuer unreachable: the last good keys stay in use, and [KeyStore.Stats] has their age. The interval
+//   - Issuer unreachable: the last good keys stay in use, and [Verifier.Stats] has their age. The interval
 //     between attempts grows to one minute.
 //   - Issuer never reached: its tokens are refused with [ReasonKeysUnavailable]. The status is 503 and not 401,
 //     because nothing is wrong with them.

@@ -59,11 +59,7 @@ func (d *Domains) Find(host string) (Domain, bool) {
 }
 
 // errOtherDomain refuses a caller at the domain of another tenant.
-var errOtherDomain = &Error{
-	Code:        CodeInsufficientScope,
-	Description: "The credential belongs to another tenant than this domain",
-	Reason:      ReasonTenantMismatch,
-}
+var errOtherDomain = forbidden(ReasonTenantMismatch, "The credential belongs to another tenant than this domain")
 
 // Admit returns the identity of a caller at the domain. An anonymous caller is a visitor of the domain's tenant, and one
 // of another tenant is refused. A credential without a tenant gets none, because clients choose the host. With an

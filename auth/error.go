@@ -79,6 +79,18 @@ func Reason(err error) string {
 	return ReasonUnknown
 }
 
+func invalidToken(reason, description string, cause error) *Error {
+	return &Error{Code: CodeInvalidToken, Description: description, Reason: reason, Cause: cause}
+}
+
+func invalidRequest(reason, description string) *Error {
+	return &Error{Code: CodeInvalidRequest, Description: description, Reason: reason}
+}
+
+func forbidden(reason, description string) *Error {
+	return &Error{Code: CodeInsufficientScope, Description: description, Reason: reason}
+}
+
 // Insufficient returns the error for an identity that lacks one of the permissions.
 func Insufficient(required []string) *Error {
 	return &Error{

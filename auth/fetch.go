@@ -53,8 +53,7 @@ func keySetAt(address string) string {
 	return ""
 }
 
-// fetch gets the key set once. maxAge is how long the issuer allows caching it: 0 if not at all, and a value
-// between the configured bounds if the issuer does not say.
+// fetch gets the key set once. maxAge is how long the issuer allows caching it: see freshness.
 func (s *keySource) fetch(ctx context.Context) (body []byte, maxAge time.Duration, err error) {
 	u, err := url.Parse(s.url)
 	if err != nil {
@@ -69,7 +68,7 @@ func (s *keySource) fetch(ctx context.Context) (body []byte, maxAge time.Duratio
 		body, err = readBounded(f)
 		return textfile.Decode(body), 0, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.store.opts.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	if s.discovered != "" && s.store.opts.Now().Before(s.discoverAt) {
 		if body, maxAge, err = s.get(ctx, s.discovered); err == nil {
@@ -83,7 +82,7 @@ func (s *keySource) fetch(ctx context.Context) (body []byte, maxAge time.Duratio
 			return body, maxAge, nil // the address is that of the key set itself
 		}
 		if err == nil {
-			s.discovered, s.discoverAt = keys, s.store.opts.Now().Add(s.store.opts.MaxRefresh)
+			s.discovered, s.discoverAt = keys, s.store.opts.Now().Add(maxRefresh)
 			return s.get(ctx, keys)
 		}
 	}
@@ -120,7 +119,6 @@ func discover(from *url.URL, body []byte) (string, error) {
 
 // get fetches one document of the issuer.
 func (s *keySource) get(ctx context.Context, address string) (body []byte, maxAge time.Duration, err error) {
-	o := &s.store.opts
 	name := weburl.Public(address)
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
@@ -128,7 +126,7 @@ func (s *keySource) get(ctx context.Context, address string) (body []byte, maxAg
 	}
 	request.Header.Set("Accept", "application/json, application/jwk-set+json")
 	request.Header.Set("User-Agent", "sluice")
-	response, err := o.Client.Do(request)
+	response, err := s.store.opts.Client.Do(request)
 	if err != nil {
 		return nil, 0, weburl.Error(err)
 	}
@@ -140,11 +138,7 @@ func (s *keySource) get(ctx context.Context, address string) (body []byte, maxAg
 	if err != nil {
 		return nil, 0, fmt.Errorf("%s: %w", name, err)
 	}
-	maxAge, said := freshness(response.Header)
-	if !said {
-		maxAge = geometricMean(o.MinRefresh, o.MaxRefresh)
-	}
-	return body, maxAge, nil
+	return body, freshness(response.Header), nil
 }
 
 func readBounded(r io.Reader) ([]byte, error) {
@@ -155,31 +149,24 @@ func readBounded(r io.Reader) ([]byte, error) {
 	return body, err
 }
 
-// freshness returns how long Cache-Control (RFC 9111 §5.2.2) allows caching the response. said is false when it
-// does not say.
-func freshness(h http.Header) (maxAge time.Duration, said bool) {
+// freshness returns how long Cache-Control (RFC 9111 §5.2.2) allows caching the response. If it does not say, the
+// result is usualRefresh.
+func freshness(h http.Header) time.Duration {
+	maxAge := usualRefresh
 	for _, line := range h["Cache-Control"] {
 		for directive := range strings.SplitSeq(line, ",") {
 			name, value, _ := strings.Cut(strings.TrimSpace(directive), "=")
 			switch strings.ToLower(name) {
 			case "no-store", "no-cache":
-				return 0, true
+				return 0
 			case "max-age":
 				// RFC 9111 §1.2.2: a number that is too large means a very long time.
 				seconds, err := strconv.ParseUint(strings.Trim(value, `"`), 10, 64)
 				if err == nil || errors.Is(err, strconv.ErrRange) {
-					maxAge, said = time.Duration(min(seconds, 365*24*3600))*time.Second, true
+					maxAge = time.Duration(min(seconds, 365*24*3600)) * time.Second
 				}
 			}
 		}
 	}
-	return maxAge, said
-}
-
-// geometricMean returns the approximate geometric mean, to about a quarter: 8m for 1m and 1h.
-func geometricMean(low, high time.Duration) time.Duration {
-	for low < high/2 {
-		low, high = low*2, high/2
-	}
-	return low
+	return maxAge
 }

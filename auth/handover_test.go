@@ -27,7 +27,7 @@ func TestASuccessor_VerifiesWithHandedOverKeys(t *testing.T) {
 	}
 	run(t, successor)
 	await(t, successor)
-	if st := successor.Stats()[0]; st.Keys != 3 || !st.LastSuccess.Equal(w.store.Stats()[0].LastSuccess) {
+	if st := v.Stats()[0].Keys; st.Keys != 3 || !st.LastSuccess.Equal(w.Stats()[0].Keys.LastSuccess) {
 		t.Errorf("stats %+v; want 3 keys as old as the predecessor's", st)
 	}
 	if again := successor.Export(); !bytes.Equal(again, exported) {
@@ -68,8 +68,8 @@ func FuzzImport(f *testing.F) {
 			urls = append(urls, url)
 		}
 		successor.Use(urls...)
-		for _, st := range successor.Stats() {
-			if st.Keys == 0 {
+		for _, s := range *successor.live.Load() {
+			if st := s.stats(); st.Keys == 0 {
 				t.Errorf("%q is imported without keys", st.URL)
 			}
 		}

@@ -2,6 +2,7 @@ package auth
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/ed25519"
 	"crypto/elliptic"
@@ -160,21 +161,15 @@ func (j jwk) publicKey() (*publicKey, error) {
 	}
 	key := &publicKey{id: j.KeyID}
 	key.issuer, _ = j.Issuer.(string)
-	var err error
 	switch j.KeyType {
 	case "RSA":
-		err = key.setRSA(j)
+		return key, key.setRSA(j)
 	case "EC":
-		err = key.setEC(j)
+		return key, key.setEC(j)
 	case "OKP":
-		err = key.setOKP(j)
-	default:
-		err = fmt.Errorf("kty %q is not known", j.KeyType)
+		return key, key.setOKP(j)
 	}
-	if err != nil {
-		return nil, err
-	}
-	return key, nil
+	return nil, fmt.Errorf("kty %q is not known", j.KeyType)
 }
 
 var rsaAlgorithms = []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512"}
@@ -183,11 +178,9 @@ func (k *publicKey) setRSA(j jwk) error {
 	if j.Algorithm != "" && !slices.Contains(rsaAlgorithms, j.Algorithm) {
 		return fmt.Errorf("alg %q is not one of an RSA key", j.Algorithm)
 	}
-	n, err := decodeMember("n", j.N)
-	if err != nil {
-		return err
-	}
-	e, err := decodeMember("e", j.E)
+	n, errN := decodeMember("n", j.N)
+	e, errE := decodeMember("e", j.E)
+	err := cmp.Or(errN, errE)
 	if err != nil {
 		return err
 	}
@@ -219,12 +212,9 @@ func (k *publicKey) setEC(j jwk) error {
 	if j.Algorithm != "" && j.Algorithm != k.algorithm {
 		return fmt.Errorf("alg %q does not belong to curve %s", j.Algorithm, j.Curve)
 	}
-	x, err := decodeMember("x", j.X)
-	if err != nil {
-		return err
-	}
-	y, err := decodeMember("y", j.Y)
-	if err != nil {
+	x, errX := decodeMember("x", j.X)
+	y, errY := decodeMember("y", j.Y)
+	if err := cmp.Or(errX, errY); err != nil {
 		return err
 	}
 	// RFC 7518 §6.2.1.2 gives a coordinate its full size. Issuers that encode a number leave out leading zeros, and

@@ -2,7 +2,6 @@ package auth
 
 import (
 	"context"
-	"log/slog"
 	"math/bits"
 	"math/rand/v2"
 	"slices"
@@ -16,7 +15,7 @@ import (
 	"sluice/telemetry"
 )
 
-const firstRetry = time.Second // doubles with each failure, up to MinRefresh
+const firstRetry = time.Second // doubles with each failure, up to minRefresh
 
 // keySource has the last good keys of one JWKS URL, and a goroutine that refreshes them. Requests only read
 // set, unless a key is missing.
@@ -83,13 +82,6 @@ func (s *keySource) inUse() bool {
 	return s.used
 }
 
-// start allows requests for a fetch, until run ends.
-func (s *keySource) start() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.running = true
-}
-
 // run makes fetches when they are due or requested, until ctx or the grace period ends.
 func (s *keySource) run(ctx context.Context) {
 	defer s.stop()
@@ -148,7 +140,7 @@ func (s *keySource) untilNext() time.Duration {
 	if s.fetchDone != nil && s.askedFor.Before(next) {
 		next = s.askedFor
 	}
-	if end := s.unusedAt.Add(s.store.opts.Grace); !s.used && end.Before(next) {
+	if end := s.unusedAt.Add(grace); !s.used && end.Before(next) {
 		next = end
 	}
 	return max(0, next.Sub(s.store.opts.Now()))
@@ -157,7 +149,7 @@ func (s *keySource) untilNext() time.Duration {
 func (s *keySource) graceOver() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !s.used && !s.store.opts.Now().Before(s.unusedAt.Add(s.store.opts.Grace))
+	return !s.used && !s.store.opts.Now().Before(s.unusedAt.Add(grace))
 }
 
 // begin reports whether to fetch now. If so, it marks the fetch as in progress.
@@ -214,23 +206,16 @@ func (s *keySource) install(set *keySet) (changed bool) {
 		close(s.loaded)
 		return false
 	}
-	known := set.keepKnown(old)
+	known := 0
+	for i, key := range set.keys {
+		if at := slices.IndexFunc(old.keys, key.same); at >= 0 {
+			set.keys[i] = old.keys[at]
+			known++
+		}
+	}
 	s.set.Store(set)
 	old.retireMissing(set)
 	return known != len(set.keys) || known != len(old.keys)
-}
-
-// keepKnown replaces the keys of s that are also in old by those of old, and returns their number.
-func (s *keySet) keepKnown(old *keySet) (known int) {
-	for i, key := range s.keys {
-		for _, former := range old.keys {
-			if former.same(key) {
-				known++
-				s.keys[i] = former
-			}
-		}
-	}
-	return known
 }
 
 // retireMissing retires the keys of s that are not in next, which may be nil.
@@ -244,20 +229,18 @@ func (s *keySet) retireMissing(next *keySet) {
 
 // interval returns the time until the next refresh after a success.
 func (s *keySource) interval(maxAge time.Duration) time.Duration {
-	o := &s.store.opts
 	if s.isFile() {
-		return o.FilePoll
+		return filePoll
 	}
-	return jitter(min(max(maxAge, o.MinRefresh), o.MaxRefresh))
+	return jitter(min(max(maxAge, minRefresh), maxRefresh))
 }
 
 // backoff returns the time until the next attempt after a failure.
 func (s *keySource) backoff() time.Duration {
-	o := &s.store.opts
 	if s.isFile() {
-		return o.FilePoll
+		return filePoll
 	}
-	return min(firstRetry<<min(s.failuresInARow-1, 16), max(o.MinRefresh, firstRetry))
+	return min(firstRetry<<min(s.failuresInARow-1, 16), minRefresh)
 }
 
 // jitter shortens d by up to a tenth, so that nodes that started together do not keep fetching at the same
@@ -269,34 +252,30 @@ func jitter(d time.Duration) time.Duration {
 // report logs changes; first means that there were no keys before. It logs a failure when the number of consecutive
 // failures reaches a power of two.
 func (s *keySource) report(set *keySet, changed, first bool, err error, before, streak uint) {
-	log := s.store.opts.Logger
+	log := s.store.opts.Logger.With(telemetry.KeyAddress, s.name)
 	if err != nil {
 		if bits.OnesCount(streak) == 1 {
 			message := "key set cannot be refreshed; the last good keys stay in use"
 			if first {
 				message = "key set cannot be obtained; tokens of its issuer get status 503 until it is"
 			}
-			log.Warn(message,
-				slog.String(telemetry.KeyAddress, s.name), slog.Uint64(telemetry.KeyCount, uint64(streak)),
-				slog.Any(telemetry.KeyError, err))
+			log.Warn(message, telemetry.KeyCount, streak, telemetry.KeyError, err)
 		}
 		return
 	}
 	if len(set.keys) == 0 && (changed || before > 0) {
-		log.Warn("the issuer lists no keys; its tokens are refused", slog.String(telemetry.KeyAddress, s.name))
+		log.Warn("the issuer lists no keys; its tokens are refused")
 		return
 	}
 	if changed {
-		log.Info("the issuer changed its keys", slog.String(telemetry.KeyAddress, s.name),
-			slog.Int(telemetry.KeyCount, len(set.keys)))
+		log.Info("the issuer changed its keys", telemetry.KeyCount, len(set.keys))
 	}
 	if before > 0 {
 		message := "key set is refreshed again"
 		if first {
 			message = "key set is there now; tokens of its issuer are accepted"
 		}
-		log.Info(message, slog.String(telemetry.KeyAddress, s.name),
-			slog.Int(telemetry.KeyCount, len(set.keys)))
+		log.Info(message, telemetry.KeyCount, len(set.keys))
 	}
 }
 

@@ -31,36 +31,20 @@ type KeyStoreOptions struct {
 	// Wait is how long a request waits for a fetch at most: see the package's section on rotation.
 	// Default: 2s.
 	Wait time.Duration
-
-	// Timeout bounds one fetch. Default: 5s.
-	Timeout time.Duration
-
-	// A key set is refreshed when its Cache-Control max-age has passed, but not earlier than MinRefresh and not
-	// later than MaxRefresh. Without max-age it is refreshed after their geometric mean. Defaults: 1m and 1h.
-	MinRefresh, MaxRefresh time.Duration
-
-	// FilePoll is how often a file:// key set is read. Default: 5s.
-	FilePoll time.Duration
-
-	// Grace is how long an unused key set is kept, for requests with the previous configuration and in case
-	// that configuration returns. Default: 5m.
-	Grace time.Duration
 }
 
-func (o KeyStoreOptions) withDefaults() KeyStoreOptions {
-	o.Cooldown, o.Wait = cmp.Or(o.Cooldown, 5*time.Second), cmp.Or(o.Wait, 2*time.Second)
-	o.Timeout, o.FilePoll = cmp.Or(o.Timeout, 5*time.Second), cmp.Or(o.FilePoll, 5*time.Second)
-	o.MinRefresh, o.MaxRefresh = cmp.Or(o.MinRefresh, time.Minute), cmp.Or(o.MaxRefresh, time.Hour)
-	o.Grace = cmp.Or(o.Grace, 5*time.Minute)
-	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
-	if o.Client == nil {
-		o.Client = newClient()
-	}
-	if o.Now == nil {
-		o.Now = time.Now
-	}
-	return o
-}
+const (
+	// fetchTimeout bounds one fetch.
+	fetchTimeout = 5 * time.Second
+	// A key set is refreshed when its Cache-Control max-age has passed, but not earlier than minRefresh and not
+	// later than maxRefresh. Without max-age it is refreshed after usualRefresh.
+	minRefresh, usualRefresh, maxRefresh = time.Minute, 8 * time.Minute, time.Hour
+	// filePoll is how often a file:// key set is read.
+	filePoll = 5 * time.Second
+	// grace is how long an unused key set is kept, for requests with the previous configuration and in case that
+	// configuration returns.
+	grace = 5 * time.Minute
+)
 
 // KeyStore has the key sets of issuers, one for each JWKS URL, and refreshes them. It lives as long as the
 // process, across configurations. It is safe for concurrent use.
@@ -79,7 +63,15 @@ type KeyStore struct {
 
 // NewKeyStore returns a key store. It fetches nothing before Run.
 func NewKeyStore(o KeyStoreOptions) *KeyStore {
-	ks := &KeyStore{opts: o.withDefaults(), imported: map[string]keySetRecord{}}
+	o.Cooldown, o.Wait = cmp.Or(o.Cooldown, 5*time.Second), cmp.Or(o.Wait, 2*time.Second)
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	if o.Client == nil {
+		o.Client = newClient()
+	}
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	ks := &KeyStore{opts: o, imported: map[string]keySetRecord{}}
 	ks.live.Store(&map[string]*keySource{})
 	return ks
 }
@@ -110,7 +102,9 @@ func (ks *KeyStore) Run(ctx context.Context) error {
 
 func (ks *KeyStore) startLocked(s *keySource) {
 	ctx := ks.running
-	s.start()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.running = true
 	ks.sources.Go(func() { s.run(ctx) })
 }
 
@@ -193,14 +187,4 @@ type KeySetStats struct {
 	Failures    uint64        // failed attempts
 	Unknown     uint64        // tokens that named a key which is not in the set
 	Error       string        // of the last attempt; empty when it succeeded
-}
-
-// Stats returns the state of every key set, sorted by URL.
-func (ks *KeyStore) Stats() []KeySetStats {
-	live := *ks.live.Load()
-	stats := make([]KeySetStats, 0, len(live))
-	for _, url := range slices.Sorted(maps.Keys(live)) {
-		stats = append(stats, live[url].stats())
-	}
-	return stats
 }

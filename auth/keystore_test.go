@@ -39,7 +39,7 @@ func TestLastGoodKeys_StayWhileTheIssuerIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		i := issuertest.New(t, issuer.Options{MaxAge: 10 * time.Minute})
-		v, ks := inBubble(t, i, KeyStoreOptions{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		v, _ := inBubble(t, i, KeyStoreOptions{Logger: slog.New(slog.NewTextHandler(&log, nil))})
 		token := issuertest.Token(t, i, issuer.Claims{Tenant: "acme", TTL: 24 * time.Hour})
 		i.SetDown(true)
 		time.Sleep(3 * time.Hour)
@@ -47,7 +47,7 @@ func TestLastGoodKeys_StayWhileTheIssuerIsDown(t *testing.T) {
 		if _, err := v.Verify(token, time.Now()); err != nil {
 			t.Fatalf("after three hours of outage: %v", err)
 		}
-		st := ks.Stats()[0]
+		st := v.Stats()[0].Keys
 		if st.Age != 3*time.Hour || st.Failures == 0 || st.Error == "" || st.Keys != 3 {
 			t.Errorf("stats %+v; want an age of 3h, failures and 3 keys", st)
 		}
@@ -61,7 +61,7 @@ func TestLastGoodKeys_StayWhileTheIssuerIsDown(t *testing.T) {
 		i.SetDown(false)
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		if st := ks.Stats()[0]; st.Age > time.Minute || st.Error != "" {
+		if st := v.Stats()[0].Keys; st.Age > time.Minute || st.Error != "" {
 			t.Errorf("after the outage: %+v", st)
 		}
 		if !strings.Contains(log.String(), "refreshed again") {
@@ -198,7 +198,7 @@ func TestBadAnswers_LeaveTheKeysAsTheyAre(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			i := issuertest.New(t, issuer.Options{MaxAge: time.Minute})
 			var bad atomic.Bool
-			v, ks := inBubble(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			v, _ := inBubble(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				if bad.Load() {
 					answer(w, r)
 				} else {
@@ -208,7 +208,7 @@ func TestBadAnswers_LeaveTheKeysAsTheyAre(t *testing.T) {
 			bad.Store(true)
 			time.Sleep(2 * time.Minute)
 			synctest.Wait()
-			if st := ks.Stats()[0]; st.Failures == 0 || st.Keys != 3 {
+			if st := v.Stats()[0].Keys; st.Failures == 0 || st.Keys != 3 {
 				t.Errorf("%s: stats %+v, want failures and 3 keys", name, st)
 			}
 			if _, err := v.Verify(issuertest.Token(t, i, issuer.Claims{}), time.Now()); err != nil {
@@ -265,7 +265,7 @@ func TestKeySetsOutOfUse_AreForgottenAfterAGrace(t *testing.T) {
 		ks.Use()
 		time.Sleep(5*time.Minute + time.Second)
 		synctest.Wait()
-		if n := len(ks.Stats()); n != 0 {
+		if n := len(*ks.live.Load()); n != 0 {
 			t.Errorf("%d key sets after the grace period", n)
 		}
 		refused(t, v, token, time.Now(), ReasonKeysUnavailable) // the cached token is invalid, too
@@ -345,7 +345,7 @@ func TestRun_RefusesASecondOneAndCanRunAgain(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		if st := ks.Stats()[0]; st.Keys != 3 || st.Fetches != 1 {
+		if st := (*ks.live.Load())[i.JWKSURL()].stats(); st.Keys != 3 || st.Fetches != 1 {
 			t.Errorf("stats %+v; want the keys of one fetch", st)
 		}
 	})
@@ -356,7 +356,7 @@ func TestStats_NameNoPassword(t *testing.T) {
 	const address = "https://user:hunter2@keys.example/jwks.json"
 	v := compile(t, conf.Auth{Issuers: []conf.Issuer{{Issuer: "https://i/", Audience: "a", JWKSURL: address}}}, ks, nil)
 	check := func(when string) {
-		if text := fmt.Sprintf("%+v %+v", v.Stats(), ks.Stats()); strings.Contains(text, "hunter2") {
+		if text := fmt.Sprintf("%+v", v.Stats()); strings.Contains(text, "hunter2") {
 			t.Errorf("%s: %s", when, text)
 		}
 	}

@@ -142,7 +142,7 @@ func TestAFloodOfUnknownKeys_SparesTheIssuerAndSignsNobodyOut(t *testing.T) {
 func TestAKeyIDThatTheIssuerDoesNotList_IsNotAskedForAgainSoon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		i := issuertest.New(t, issuer.Options{MaxAge: time.Hour})
-		v, ks := inBubble(t, i, KeyStoreOptions{})
+		v, _ := inBubble(t, i, KeyStoreOptions{})
 		stale := stray(t, i, "long-gone")
 		for _, c := range []struct {
 			after time.Duration
@@ -154,7 +154,7 @@ func TestAKeyIDThatTheIssuerDoesNotList_IsNotAskedForAgainSoon(t *testing.T) {
 				t.Errorf("%v later: %d fetches, want %d", c.after, n, c.want)
 			}
 		}
-		if n := ks.Stats()[0].Unknown; n != 4 {
+		if n := v.Stats()[0].Keys.Unknown; n != 4 {
 			t.Errorf("%d tokens of unknown keys counted, want 4", n)
 		}
 	})

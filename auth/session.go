@@ -9,19 +9,20 @@ import (
 // Identify returns the identity in a token that a session holds. The token was verified when the issuer gave it, and
 // is not verified again: the session decides how long the identity lasts.
 func (v *Verifier) Identify(token string) (*Identity, error) {
-	var result verification
-	t, authErr := decodeToken(token)
-	if authErr == nil {
-		result.issuer, authErr = v.choose(t)
+	t, err := decodeToken(token)
+	if err != nil {
+		return nil, err
 	}
-	if authErr == nil {
-		result.identity, authErr = v.identityOf(t.claims, result.issuer)
+	is, err := v.choose(t)
+	if err != nil {
+		return nil, err
 	}
-	if authErr != nil {
-		return nil, authErr
+	id, err := v.identityOf(t.claims, is)
+	if err != nil {
+		return nil, err
 	}
-	result.identity.Method, result.identity.Expires = MethodSession, time.Time{}
-	return result.identity, nil
+	id.Method, id.Expires = MethodSession, time.Time{}
+	return id, nil
 }
 
 // Logout names the sessions that an issuer has ended.
@@ -52,14 +53,7 @@ func (v *Verifier) VerifyLogout(token string, now time.Time) (Logout, error) {
 	if t.claims["exp"] == nil {
 		t.claims["exp"] = float64(issued.Add(maxLogoutAge).Unix())
 	}
-	is, authErr := v.choose(t)
-	if authErr == nil {
-		_, authErr = v.signer(t, is, now)
-	}
-	if authErr == nil {
-		authErr = is.check(t.claims, now)
-	}
-	if authErr != nil {
+	if _, _, authErr := v.authenticate(t, now); authErr != nil {
 		return Logout{}, authErr
 	}
 	l := Logout{Issued: issued.Time}

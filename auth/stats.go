@@ -2,14 +2,6 @@ package auth
 
 import "sluice/internal/weburl"
 
-// Stats is the state of a verifier, for metrics. The counters continue across configurations if each is
-// compiled with the previous verifier as Previous.
-type Stats struct {
-	Issuers  []IssuerStats // in the order of the configuration
-	Cached   int           // cached tokens, some of which may have expired
-	Capacity int           // maximum number of cached tokens
-}
-
 // IssuerStats is the state of one configured issuer.
 type IssuerStats struct {
 	Issuer   string // iss
@@ -19,9 +11,9 @@ type IssuerStats struct {
 	Keys     KeySetStats // only the URL is set while the key set is not in use
 }
 
-// Stats returns the current state. It is too slow for the request path.
-func (v *Verifier) Stats() Stats {
-	st := Stats{Cached: int(v.cache.count.Load()), Capacity: int(v.cache.capacity)}
+// Stats returns the state of the issuers, in the order of the configuration. The counters continue across
+// configurations if each is compiled with the previous verifier as Previous. It is too slow for the request path.
+func (v *Verifier) Stats() (all []IssuerStats) {
 	live := *v.keys.live.Load()
 	for _, is := range v.order {
 		one := IssuerStats{Issuer: is.name, Audience: is.audience}
@@ -31,7 +23,7 @@ func (v *Verifier) Stats() Stats {
 		} else {
 			one.Keys.URL = weburl.Public(is.keys)
 		}
-		st.Issuers = append(st.Issuers, one)
+		all = append(all, one)
 	}
-	return st
+	return all
 }

@@ -1,6 +1,9 @@
 package auth
 
-import "net/http"
+import (
+	"net/http"
+	"slices"
+)
 
 // ResolveTenant determines the tenant of a request whose header may name one, as tenant_header of the
 // configuration says. trusted says that the peer that sent the header is one of the listener's trusted proxies.
@@ -20,14 +23,9 @@ func (v *Verifier) ResolveTenant(id *Identity, h http.Header, trusted bool) (*Id
 		return id, nil
 	}
 	if id != nil && id.Tenant != "" {
-		for _, value := range values {
-			if value != id.Tenant {
-				return nil, &Error{
-					Code:        CodeInsufficientScope,
-					Description: "The credential belongs to another tenant than the tenant header names",
-					Reason:      ReasonTenantMismatch,
-				}
-			}
+		if slices.ContainsFunc(values, func(value string) bool { return value != id.Tenant }) {
+			return nil, forbidden(ReasonTenantMismatch,
+				"The credential belongs to another tenant than the tenant header names")
 		}
 		return id, nil
 	}
@@ -35,11 +33,7 @@ func (v *Verifier) ResolveTenant(id *Identity, h http.Header, trusted bool) (*Id
 		return id, nil
 	}
 	if len(values) > 1 || !ValidTenant(values[0]) {
-		return nil, &Error{
-			Code:        CodeInvalidRequest,
-			Description: "The tenant header does not name one tenant",
-			Reason:      ReasonMalformed,
-		}
+		return nil, invalidRequest(ReasonMalformed, "The tenant header does not name one tenant")
 	}
 	named := Identity{Method: MethodProxy}
 	if id != nil {

@@ -56,77 +56,90 @@ func (v *Verifier) Verify(token string, now time.Time) (*Identity, error) {
 	sum, stripe := s.sum, s.stripe
 	v.cache.scratch.Put(s)
 
-	result, err := v.verify(token, now)
-	if result.issuer != nil {
-		result.issuer.counter.miss(stripe)
+	id, is, err := v.verify(token, now)
+	if is != nil {
+		is.counter.miss(stripe)
 	}
 	if err != nil {
 		return nil, err
 	}
 	v.cache.insert(&cacheEntry{
 		sum:      sum,
-		until:    cacheUntil(result.identity.Expires, result.issuer.leeway),
-		key:      result.key,
-		identity: result.identity,
-		counter:  result.issuer.counter,
+		until:    cacheUntil(id.Expires, is.leeway),
+		key:      id.signer,
+		identity: id,
+		counter:  is.counter,
 	}, seconds)
-	return result.identity, nil
-}
-
-// verification is the state of a verification.
-type verification struct {
-	issuer   *trustedIssuer // the issuer that the token names
-	key      *publicKey     // the key that has signed it
-	identity *Identity
+	return id, nil
 }
 
 // verify verifies a token without the cache. It checks the form, algorithm, issuer, key, signature and claims,
 // in this order. Until the signature has been checked, the content is untrusted and only serves to find the
-// key.
-func (v *Verifier) verify(token string, now time.Time) (result verification, err error) {
+// key. With an error, it still returns the issuer that the token names, if that is known.
+func (v *Verifier) verify(token string, now time.Time) (*Identity, *trustedIssuer, *Error) {
 	if !b64token(token) {
-		return result, &Error{Code: CodeInvalidRequest, Description: "The token has characters that none may have", Reason: ReasonMalformed}
+		return nil, nil, invalidRequest(ReasonMalformed, "The token has characters that none may have")
 	}
 	if strings.Count(token, ".") != 2 {
 		// Auth0 issues such tokens to clients that name no audience.
-		return result, malformed("The token is opaque or encrypted, not a signed JSON Web Token")
+		return nil, nil, malformed("The token is opaque or encrypted, not a signed JSON Web Token")
 	}
-	t, authErr := decodeToken(token)
-	if authErr == nil {
-		result.issuer, authErr = v.choose(t)
+	t, err := decodeToken(token)
+	if err != nil {
+		return nil, nil, err
 	}
-	if authErr == nil {
-		result.key, authErr = v.signer(t, result.issuer, now)
+	is, key, err := v.authenticate(t, now)
+	if err != nil {
+		return nil, is, err
 	}
-	if authErr != nil {
-		return result, authErr
+	id, err := v.identityOf(t.claims, is)
+	if err == nil {
+		id.signer = key
 	}
-	claims := t.claims
-	if authErr := result.issuer.check(claims, now); authErr != nil {
-		return result, authErr
+	return id, is, err
+}
+
+// authenticate checks the header, the signature and the registered claims of t. With an error, the issuer may be nil.
+func (v *Verifier) authenticate(t *signedToken, now time.Time) (is *trustedIssuer, key *publicKey, err *Error) {
+	if is, err = v.choose(t); err != nil {
+		return is, nil, err
 	}
-	if result.identity, authErr = v.identityOf(claims, result.issuer); authErr != nil {
-		return result, authErr
+	if key, err = v.signer(t, is, now); err != nil {
+		return is, nil, err
 	}
-	result.identity.signer = result.key
-	return result, nil
+	return is, key, is.check(t.claims, now)
 }
 
 // identityOf returns the identity in the verified claims of an issuer's token.
 func (v *Verifier) identityOf(claims jwt.MapClaims, is *trustedIssuer) (*Identity, *Error) {
-	identity, authErr := is.identify(claims)
-	if authErr != nil {
+	id := &Identity{Method: MethodJWT}
+	id.Issuer, _ = claims["iss"].(string)
+	var authErr *Error
+	if id.Tenant, authErr = tenantClaim(claims, is.tenantClaim); authErr != nil {
 		return nil, authErr
 	}
+	if id.Tenant != "" {
+		id.TenantSource = TenantFromClaim
+	}
+	id.Tier = tierClaim(claims, is.tierClaim)
+	if id.Subject, authErr = subjectClaim(claims); authErr != nil {
+		return nil, authErr
+	}
+	id.Permissions = permissionsOf(claims, is.permissionClaims)
+	expires, err := claims.GetExpirationTime()
+	if err != nil || expires == nil {
+		panic("BUG: a token without exp passed the validator")
+	}
+	id.Expires = expires.Time
 	if admin := v.settings.superAdmin; admin != "" {
 		// Each organization gives permissions to its own users.
-		identity.SuperAdmin = identity.Has(admin) && !is.ofAllOrganizations()
+		id.SuperAdmin = id.Has(admin) && !is.ofAllOrganizations()
 	}
-	identity.claims = claimTexts(claims, v.settings.claims)
+	id.claims = claimTexts(claims, v.settings.claims)
 	if v.settings.allClaims {
-		identity.all = claims
+		id.all = claims
 	}
-	return identity, nil
+	return id, nil
 }
 
 // choose finds the issuer of a token, and checks that the header fits it. With an error, the issuer may be nil.
@@ -158,15 +171,9 @@ func (v *Verifier) choose(t *signedToken) (*trustedIssuer, *Error) {
 // tokenType accepts JWT and at+jwt (RFC 9068 §2.1), with or without application/, in any case (RFC 7515
 // §4.1.9), and a missing typ. Other types are not access tokens, for example logout tokens and DPoP proofs.
 func tokenType(typ any) bool {
-	if typ == nil {
-		return true
-	}
-	text, ok := typ.(string)
-	if !ok {
-		return false
-	}
+	text, _ := typ.(string)
 	text = strings.TrimPrefix(strings.ToLower(text), "application/")
-	return text == "jwt" || text == "at+jwt"
+	return typ == nil || text == "jwt" || text == "at+jwt"
 }
 
 // isFor reports whether a token is for an audience. A token without aud is for the client to which it was
@@ -176,12 +183,7 @@ func isFor(claims jwt.MapClaims, audience string) bool {
 		list, err := claims.GetAudience()
 		return err == nil && slices.Contains(list, audience)
 	}
-	for _, name := range [...]string{"client_id", "azp"} {
-		if client, _ := claims[name].(string); client == audience {
-			return true
-		}
-	}
-	return false
+	return claims["client_id"] == audience || claims["azp"] == audience
 }
 
 // check validates the registered claims of a token with a valid signature.
@@ -196,7 +198,7 @@ func (is *trustedIssuer) check(claims jwt.MapClaims, now time.Time) *Error {
 	}
 	switch {
 	case errors.Is(err, jwt.ErrInvalidType):
-		return &Error{CodeInvalidToken, "A registered claim has the wrong type", ReasonMalformed, nil, err}
+		return invalidToken(ReasonMalformed, "A registered claim has the wrong type", err)
 	case !isFor(claims, is.audience):
 		return invalidToken(ReasonWrongAudience, "The token is for another audience", is.wrongAudience(claims))
 	case err == nil:
@@ -206,35 +208,7 @@ func (is *trustedIssuer) check(claims jwt.MapClaims, now time.Time) *Error {
 	case errors.Is(err, jwt.ErrTokenNotValidYet):
 		return invalidToken(ReasonNotYetValid, "The token is not valid yet", offBy("nbf", claims, now))
 	}
-	return &Error{CodeInvalidToken, "The token lacks a required claim", ReasonMalformed, nil, err}
-}
-
-// identify returns the identity in verified claims.
-func (is *trustedIssuer) identify(claims jwt.MapClaims) (*Identity, *Error) {
-	id := &Identity{Method: MethodJWT}
-	id.Issuer, _ = claims["iss"].(string)
-	var authErr *Error
-	if id.Tenant, authErr = tenantClaim(claims, is.tenantClaim); authErr != nil {
-		return nil, authErr
-	}
-	if id.Tenant != "" {
-		id.TenantSource = TenantFromClaim
-	}
-	id.Tier = tierClaim(claims, is.tierClaim)
-	if id.Subject, authErr = subjectClaim(claims); authErr != nil {
-		return nil, authErr
-	}
-	id.Permissions = permissionsOf(claims, is.permissionClaims)
-	expires, err := claims.GetExpirationTime()
-	if err != nil || expires == nil {
-		panic("BUG: a token without exp passed the validator")
-	}
-	id.Expires = expires.Time
-	return id, nil
-}
-
-func invalidToken(reason, description string, cause error) *Error {
-	return &Error{Code: CodeInvalidToken, Description: description, Reason: reason, Cause: cause}
+	return invalidToken(ReasonMalformed, "The token lacks a required claim", err)
 }
 
 func keysUnavailable(cause error) *Error {

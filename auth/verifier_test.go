@@ -111,7 +111,7 @@ func TestBadTokens_AreRefusedWithTheirReason(t *testing.T) {
 			}
 		})
 	}
-	if n := w.Stats().Cached; n != 0 {
+	if n := w.cache.count.Load(); n != 0 {
 		t.Errorf("%d refused tokens are cached", n)
 	}
 }
@@ -397,8 +397,7 @@ func TestConfiguredClaims_GiveTenantTierAndPermissions(t *testing.T) {
 
 func TestCompile_JoinsEveryFault(t *testing.T) {
 	_, err := Compile(conf.Auth{
-		CacheTokens:  -1,
-		TenantHeader: conf.TenantHeader{Trust: "always"},
+		CacheTokens: -1,
 		Issuers: []conf.Issuer{
 			{},
 			{Issuer: "https://i/", Audience: "a", JWKSURL: "ftp://i/", Algorithms: []string{"HS256"}, Leeway: conf.Duration(time.Hour)},
@@ -410,7 +409,7 @@ func TestCompile_JoinsEveryFault(t *testing.T) {
 		t.Fatal("compiled")
 	}
 	for _, want := range []string{
-		"auth.cache_tokens:", "auth.tenant_header.trust:", "auth.issuers[0].issuer:", "auth.issuers[0].audience:",
+		"auth.cache_tokens:", "auth.issuers[0].issuer:", "auth.issuers[0].audience:",
 		"auth.issuers[1].jwks_url:", `auth.issuers[1].algorithms: "HS256"`, "auth.issuers[1].leeway:",
 		"auth.issuers[2].jwks_url:", "auth.issuers[3].issuer:", `auth.issuers[3].algorithms: "none"`,
 	} {
@@ -434,7 +433,7 @@ func TestTheKeySetOfAnIssuer_IsAtItsWellKnownPlace(t *testing.T) {
 	if diff := cmp.Diff(want, v.KeySets()); diff != "" {
 		t.Errorf("key sets (-want +got):\n%s", diff)
 	}
-	if len(ks.Stats()) != 0 {
+	if len(*ks.live.Load()) != 0 {
 		t.Error("Compile changed the key store")
 	}
 }

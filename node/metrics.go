@@ -57,7 +57,7 @@ func (a *app) collectUpstreams(emit telemetry.Emit) {
 
 func (a *app) collectAuth(emit telemetry.Emit) {
 	reported := map[string]bool{}
-	for _, i := range a.gateway.AuthStats().Issuers {
+	for _, i := range a.gateway.AuthStats() {
 		if !i.Keys.LastSuccess.IsZero() && !reported[i.Issuer] { // one issuer may have several audiences
 			reported[i.Issuer] = true
 			emit("sluice_jwks_refreshed_timestamp_seconds", float64(i.Keys.LastSuccess.Unix()), i.Issuer)

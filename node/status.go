@@ -49,7 +49,7 @@ func (a *app) status() any {
 		Ready:  ready, Reasons: reasons, Degraded: a.health.Degraded(),
 		Listeners: a.listeners.Addresses(),
 		Services:  a.upstreams.Status(),
-		Issuers:   a.gateway.AuthStats().Issuers,
+		Issuers:   a.gateway.AuthStats(),
 		Limits:    a.limits.Stats(),
 		Streams:   a.gateway.Streams(),
 	}

@@ -135,4 +135,4 @@ var noSnapshot = new(snapshot)
 func (g *Gateway) Document() *conf.Document { return g.live().doc }
 
 // AuthStats returns the state of the current verifier.
-func (g *Gateway) AuthStats() auth.Stats { return g.current.Load().verifier.Stats() }
+func (g *Gateway) AuthStats() []auth.IssuerStats { return g.current.Load().verifier.Stats() }
