@@ -47,26 +47,21 @@ func (b unnamedBroadcast) Message() []byte                     { return b }
 func (unnamedBroadcast) Finished()                             {}
 func (unnamedBroadcast) UniqueBroadcast()                      {}
 
-// namedBroadcast is a frame in the queue that replaces the frame with the same name.
+// namedBroadcast is a frame in the queue that replaces the frame with the same name. The library looks for
+// Name first, and then does not treat the frame as unique.
 type namedBroadcast struct {
+	unnamedBroadcast
 	name string
-	msg  []byte
 }
 
-func (b *namedBroadcast) Invalidates(other memberlist.Broadcast) bool {
-	o, ok := other.(*namedBroadcast)
-	return ok && b.name == o.name
-}
-func (b *namedBroadcast) Name() string    { return b.name }
-func (b *namedBroadcast) Message() []byte { return b.msg }
-func (*namedBroadcast) Finished()         {}
+func (b *namedBroadcast) Name() string { return b.name }
 
 // enqueue puts a frame into the queue, in place of one with the same name.
 func (b *broadcasts) enqueue(name string, msg []byte) {
 	if name == "" {
 		b.queue.QueueBroadcast(unnamedBroadcast(msg))
 	} else {
-		b.queue.QueueBroadcast(&namedBroadcast{name, msg})
+		b.queue.QueueBroadcast(&namedBroadcast{msg, name})
 	}
 	if over := b.queue.NumQueued() - maxBroadcasts; over > 0 {
 		b.pruned.Add(uint64(over))
@@ -83,17 +78,10 @@ func (b *broadcasts) frame(f frame) []byte {
 	return f.append(make([]byte, 0, maxHeader+len(f.payload)))
 }
 
-// sendNow sends a frame to the nodes that get broadcasts at once.
+// sendNow sends a frame to the nodes that get broadcasts at once. The node has started.
 func (b *broadcasts) sendNow(msg []byte) {
 	list := b.n.list.Load()
-	if list == nil {
-		return
-	}
-	peers := b.n.members.others()
-	if len(peers) > fanout {
-		peers = sample(peers, fanout)
-	}
-	for _, p := range peers {
+	for _, p := range sample(b.n.members.others(), fanout) {
 		list.SendBestEffort(p.node.Load(), msg) // gossip repeats it
 	}
 }

@@ -227,10 +227,8 @@ func (l *memberList) someFailed() []netip.AddrPort {
 func (l *memberList) markLeaving(id NodeID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, rec := range l.records {
-		if rec.member.ID == id {
-			rec.leaving = true
-		}
+	if rec := l.records[l.ids[id.Stable()]]; rec != nil && rec.member.ID == id {
+		rec.leaving = true
 	}
 }
 

@@ -182,6 +182,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.spawn(n.logEvents)
 	n.spawn(n.joinLoop)
 	n.spawn(n.probeLoop)
+	n.spawn(n.silenceLoop)
 	n.spawn(n.gossipEntries)
 	n.spawn(n.syncLoop)
 	if n.successor {
@@ -246,12 +247,12 @@ func (n *Node) Close() {
 // Leave tells the peers that this node leaves. It returns when the message has spread, or after a second:
 // when all nodes end together, none is left to receive it. Peers that miss the message notice the silence.
 // Run continues: end its context afterwards.
-func (n *Node) Leave(ctx context.Context) error {
+func (n *Node) Leave(ctx context.Context) {
 	n.endMu.Lock()
 	defer n.endMu.Unlock()
 	list := n.list.Load()
 	if n.ended || list == nil {
-		return nil
+		return
 	}
 	// The library does not say which members have left and which have failed.
 	n.broadcasts.spread("leaving", frame{kind: kindLeaving})
@@ -262,7 +263,6 @@ func (n *Node) Leave(ctx context.Context) error {
 	if err := list.Leave(timeout); err != nil {
 		n.log.Info("no other node has confirmed that this one leaves", "error", err)
 	}
-	return nil
 }
 
 // profile returns the gossip library's configuration: LAN timing, and safe values in place of the defaults

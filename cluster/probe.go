@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sluice/cluster/replicated"
+	"sluice/internal/wait"
 )
 
 // Every second a node asks some of its peers for the time. The answer shows that the peer is alive, how its
@@ -15,26 +16,22 @@ const (
 	probesPerRound = 16
 )
 
-// probeLoop probes the peers in turn, and checks for silent ones.
+// probeLoop probes the peers in turn.
 func (n *Node) probeLoop() {
-	probes := time.NewTicker(probeInterval)
-	defer probes.Stop()
-	silence := time.NewTicker(probeInterval / 4)
-	defer silence.Stop()
 	next := 0
-	for {
-		select {
-		case <-probes.C:
-			peers := n.members.others()
-			for range min(len(peers), probesPerRound) {
-				n.probe(peers[next%len(peers)])
-				next++
-			}
-		case <-silence.C:
-			n.members.checkSilence()
-		case <-n.ctx.Done():
-			return
+	for range wait.Ticks(n.ctx, probeInterval) {
+		peers := n.members.others()
+		for range min(len(peers), probesPerRound) {
+			n.probe(peers[next%len(peers)])
+			next++
 		}
+	}
+}
+
+// silenceLoop checks for silent peers.
+func (n *Node) silenceLoop() {
+	for range wait.Ticks(n.ctx, probeInterval/4) {
+		n.members.checkSilence()
 	}
 }
 

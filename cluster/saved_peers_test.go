@@ -30,9 +30,7 @@ func TestASeedThatWasKilledFindsTheOthersAgain(t *testing.T) {
 		eventually(t, 2*time.Second, "the seed sees the others", func() bool { return again.Stats().Members[Alive] == 3 })
 
 		// The file contains the members, without those that have left.
-		if err := s.nodes[0].Leave(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		s.nodes[0].Leave(t.Context())
 		eventually(t, 5*time.Second, "the node that left is removed from the file", func() bool {
 			list, err := readPeers(file)
 			return err == nil && len(list) == 1 && list[0].Name == "gw-2"

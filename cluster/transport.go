@@ -89,17 +89,15 @@ type socketTransport struct {
 	stop   atomic.Bool // tells the readers to end
 	loops  sync.WaitGroup
 
-	mu      sync.Mutex
-	conns   map[*stream]struct{}
-	in, out int
-	sources map[netip.Addr]int
+	mu    sync.Mutex
+	conns map[*stream]struct{}
 }
 
 func newSocketTransport(s *Sockets, advertise netip.AddrPort, log *slog.Logger) *socketTransport {
 	t := &socketTransport{
 		sockets: s, advertise: advertise, log: log,
 		packets: make(chan *memberlist.Packet), streams: make(chan net.Conn),
-		conns: map[*stream]struct{}{}, sources: map[netip.Addr]int{},
+		conns: map[*stream]struct{}{},
 	}
 	s.UDP.SetReadBuffer(receiveBytes) // a smaller buffer will do, too
 	t.ctx, t.cancel = context.WithCancel(context.Background())
@@ -267,15 +265,9 @@ func (t *socketTransport) Shutdown() error {
 func (t *socketTransport) track(c net.Conn, incoming bool) *stream {
 	s := &stream{Conn: c, t: t, incoming: incoming, source: c.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()}
 	t.mu.Lock()
-	full := t.ctx.Err() != nil
-	if incoming {
-		full = full || t.in >= maxStreams || t.sources[s.source] >= maxPerSource
-	} else {
-		full = full || t.out >= maxStreams
-	}
+	full := t.ctx.Err() != nil || !t.hasRoom(s)
 	if !full {
 		t.conns[s] = struct{}{}
-		t.count(s, 1)
 	}
 	t.mu.Unlock()
 	if full {
@@ -287,16 +279,18 @@ func (t *socketTransport) track(c net.Conn, incoming bool) *stream {
 	return s
 }
 
-// count adds n to the counts of open streams. The caller holds mu.
-func (t *socketTransport) count(s *stream, n int) {
-	if !s.incoming {
-		t.out += n
-		return
+// hasRoom reports whether s is within the limits of open streams. The caller holds mu.
+func (t *socketTransport) hasRoom(s *stream) bool {
+	sameWay, sameSource := 0, 0
+	for open := range t.conns {
+		if open.incoming == s.incoming {
+			sameWay++
+			if open.source == s.source {
+				sameSource++
+			}
+		}
 	}
-	t.in += n
-	if t.sources[s.source] += n; t.sources[s.source] == 0 {
-		delete(t.sources, s.source)
-	}
+	return sameWay < maxStreams && (!s.incoming || sameSource < maxPerSource)
 }
 
 type stream struct {
@@ -320,10 +314,7 @@ func (s *stream) Write(b []byte) (int, error) {
 
 func (s *stream) Close() error {
 	s.t.mu.Lock()
-	if _, open := s.t.conns[s]; open {
-		delete(s.t.conns, s)
-		s.t.count(s, -1)
-	}
+	delete(s.t.conns, s)
 	s.t.mu.Unlock()
 	return s.Conn.Close()
 }

@@ -104,17 +104,12 @@ func (t *Topic[Q, A]) Attach(member *cluster.Node) {
 }
 
 // Others returns the other members that are alive or suspect.
-func (t *Topic[Q, A]) Others() (list []cluster.Member) {
+func (t *Topic[Q, A]) Others() []cluster.Member {
 	node := t.node.Load()
 	if node == nil {
 		return nil
 	}
-	for _, m := range node.Members() {
-		if !m.Self && m.Present() {
-			list = append(list, m)
-		}
-	}
-	return list
+	return slices.DeleteFunc(node.Members(), func(m cluster.Member) bool { return m.Self || !m.Present() })
 }
 
 // Ask returns the answers of this node and of all others by name, and the sorted names of the members that did not
@@ -144,9 +139,7 @@ func (t *Topic[Q, A]) AskOne(ctx context.Context, m cluster.Member, q *Q) (*A, e
 func (t *Topic[Q, A]) AskByName(ctx context.Context, name string, q *Q) (*A, error) {
 	for _, m := range t.Others() {
 		if m.Name == name {
-			if a, err := t.AskOne(ctx, m, q); err == nil {
-				return a, nil
-			}
+			return t.AskOne(ctx, m, q)
 		}
 	}
 	return nil, ErrNoAnswer

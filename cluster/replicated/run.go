@@ -42,11 +42,7 @@ func (s *Store) Run(ctx context.Context) error {
 func (s *Store) untilSweep() time.Duration {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	if s.due == never {
-		return maxSweepInterval
-	}
-	wait := time.Duration(s.due-s.nowMS()) * time.Millisecond
-	return min(max(wait, time.Millisecond), maxSweepInterval)
+	return time.Duration(min(max(s.due-s.nowMS(), 1), maxSweepInterval.Milliseconds())) * time.Millisecond
 }
 
 // Freeze makes the store refuse Set and Delete, and stop writing the file, because another process of this

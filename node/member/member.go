@@ -210,9 +210,9 @@ func (g *Membership) Stop(ctx context.Context) error {
 	if member == nil {
 		return nil
 	}
-	err := member.Leave(ctx)
+	member.Leave(ctx)
 	g.peers.detach()
-	err = errors.Join(err, g.run.Stop(ctx))
+	err := g.run.Stop(ctx)
 	g.member.Store(nil)
 	return err
 }

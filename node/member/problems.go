@@ -25,7 +25,6 @@ func (g *Membership) DeadMembers() error {
 	if len(lost) == 0 {
 		return nil
 	}
-	slices.Sort(lost)
 	return errors.New("dead: " + strings.Join(lost, ", "))
 }
 
