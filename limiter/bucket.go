@@ -67,16 +67,6 @@ func wordOf(tokens, pending int64, tick core.Stamp) uint64 {
 	return uint64(tokens)<<tokenShift | uint64(pending)<<pendingShift | uint64(tick)&tickMask
 }
 
-// init makes a new bucket the empty bucket of k. It has its source.
-func (b *bucket) init(k Key, r *Rule, now Instant) {
-	tick, _ := r.at(now)
-	b.key = k
-	b.account.Log = core.NewLog(b.inlineRuns[:])
-	b.word.Store(wordOf(0, 0, tick))
-	b.rule.Store(r)
-	b.publish(r.limit.Tokens, 0)
-}
-
 // spend takes c local tokens without the mutex: a green decision. When commit is false they are reserved, and
 // the caller must commit them or put them back. It returns the new word, or false when the mutex is needed.
 func (b *bucket) spend(r *Rule, tick core.Stamp, c int64, commit bool) (uint64, bool) {

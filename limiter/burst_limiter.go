@@ -86,11 +86,8 @@ func (l *burstLimiter) resize(r *Rule, now Instant, c, paid int64) {
 	if was > 0 && was != c {
 		// The same number of requests, at the new interval, rounded up.
 		hi, lo := bits.Mul64(uint64(lacks), uint64(was))
-		if q, rest := bits.Div64(hi%uint64(c), lo, uint64(c)); rest > 0 {
-			lacks = int64(q) + 1
-		} else {
-			lacks = int64(q)
-		}
+		q, rest := bits.Div64(hi%uint64(c), lo, uint64(c))
+		lacks = int64(q + min(rest, 1))
 	}
 	l.full = now.MonoNS + lacks
 }

@@ -333,8 +333,7 @@ func (l *Limiter) rollBack(now Instant, charges []Charge, steps []step) {
 			// longer contains our charge. Taking it out could then admit too much. If it stays, it is gone
 			// after one interval for each request.
 			s.bucket.burstFullNS.CompareAndSwap(s.fullAfter, s.fullBefore)
-			s.bucket.putBack(now, s.cost)
-			s.state = idle
+			fallthrough
 		case reserved:
 			s.bucket.putBack(now, s.cost)
 			s.state = idle

@@ -43,16 +43,7 @@ const (
 )
 
 // String returns green, amber or red.
-func (z Zone) String() string {
-	switch z {
-	case Green:
-		return "green"
-	case Amber:
-		return "amber"
-	default:
-		return "red"
-	}
-}
+func (z Zone) String() string { return [...]string{"green", "amber", "red"}[min(z, Red)] }
 
 // Quota is the state of one charge after a decision.
 type Quota struct {

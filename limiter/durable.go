@@ -3,6 +3,7 @@ package limiter
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"time"
 
@@ -59,7 +60,14 @@ func (l *Limiter) Recover() error {
 	if l.durable == nil {
 		return nil
 	}
-	return l.durable.recover()
+	// Read the machine's clock first, so that the present is never too early.
+	r := recovery{l: l, machine: l.durable.machine(), buckets: make(map[Key]*recovered)}
+	r.now = l.clock()
+	err := l.durable.journal.Replay(r.frame)
+	if !errors.Is(err, ErrInUse) {
+		r.apply()
+	}
+	return err
 }
 
 // Persist makes uses durable from now on. Run must be running. While the disk fails, decisions go on without
@@ -182,8 +190,7 @@ func (s *durableSource) get(b *bucket, r *Rule, now Instant, c int64, waited tim
 	if s.reserved == 0 {
 		s.reserve(b, r, tick, min(pool, max(lack+s.wanted, r.chunk(pool))))
 	}
-	st := s.status(b, r, now, noCost, false)
-	b.publish(st.free, st.oldest) // other requests read it while this one waits
+	b.publishStatus(r, now) // other requests read it while this one waits
 	s.await(b, c)
 	return gotMore, waited
 }
@@ -296,24 +303,6 @@ func (s *durableSource) recordIdle(b *bucket, r *Rule, tick core.Stamp) {
 
 // DurableStats is the state of the storage on disk. The admin API shows it under these names.
 type DurableStats struct {
-	// Enabled says that uses should be kept on disk, Active that they are.
-	Enabled, Active bool
-	// Reason is why they are not, and Since from when on. Both are empty while Active, and before Persist.
-	Reason string    `json:",omitempty"`
-	Since  time.Time `json:",omitzero"`
-	// Bytes is the size on disk.
-	Bytes int64
-	// Syncs and Failures count since New.
-	Syncs, Failures uint64
-}
-
-func (k *durableStore) stats() DurableStats {
-	s := k.journal.Stats()
-	d := DurableStats{
-		Enabled: true, Active: s.Active, Since: s.Since, Bytes: s.Bytes, Syncs: s.Syncs, Failures: s.Failures,
-	}
-	if s.Err != nil {
-		d.Reason = s.Err.Error()
-	}
-	return d
+	Enabled bool // uses should be kept on disk
+	journal.Stats
 }

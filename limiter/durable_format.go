@@ -2,7 +2,6 @@ package limiter
 
 import (
 	"encoding/binary"
-	"errors"
 	"os"
 	"strings"
 
@@ -105,19 +104,6 @@ type recovery struct {
 	secretKnown bool
 }
 
-func (k *durableStore) recover() error {
-	r := recovery{l: k.l, buckets: make(map[Key]*recovered)}
-	// Read the machine's clock first, so that the present is never too early.
-	r.machine = k.machine()
-	r.now = k.l.clock()
-	err := k.journal.Replay(r.frame)
-	if errors.Is(err, ErrInUse) {
-		return err
-	}
-	r.apply()
-	return err
-}
-
 func (r *recovery) frame(first bool, content []byte) error {
 	if first {
 		return r.head(content)
@@ -156,11 +142,7 @@ func (r *recovery) records(b []byte) error {
 	for !in.Bad() && len(in.Rest()) > 0 {
 		kind := in.Byte()
 		if kind == recordRule {
-			rule, err := r.l.readRule(&in)
-			if err != nil {
-				return err
-			}
-			rules = append(rules, rule)
+			rules = append(rules, r.l.readRule(&in))
 			continue
 		}
 		n := in.Uvarint()

@@ -2,7 +2,6 @@ package limiter
 
 import (
 	"encoding/binary"
-	"fmt"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -75,20 +74,22 @@ func (r *Rule) stampShift(shiftNS int64) core.Stamp {
 	return core.Stamp(core.CeilDiv(shiftNS, r.unitNS))
 }
 
-// readRule reads what appendRule has written. Equal definitions give the same rule.
-func (l *Limiter) readRule(from *reader) (*Rule, error) {
+// readRule reads what appendRule has written. Equal definitions give the same rule. If the rule makes no sense, the
+// result is nil and from has failed.
+func (l *Limiter) readRule(from *reader) *Rule {
 	definition := from.Bytes(int(from.Uvarint()))
 	l.importedMu.Lock()
 	defer l.importedMu.Unlock()
 	if r := l.importedRules[string(definition)]; r != nil {
-		return r, nil
+		return r
 	}
-	r, err := parseDefinition(definition)
-	if err != nil {
-		return nil, err
+	r := parseDefinition(definition)
+	if r == nil {
+		from.Fail()
+		return nil
 	}
 	l.importedRules[string(definition)] = r
-	return r, nil
+	return r
 }
 
 // appendRule appends the length and the definition of a rule.
@@ -112,7 +113,8 @@ func (r *Rule) appendDefinition(b []byte) []byte {
 	return b
 }
 
-func parseDefinition(b []byte) (*Rule, error) {
+// parseDefinition returns nil for a rule that makes no sense.
+func parseDefinition(b []byte) *Rule {
 	p := reader{fields.Of(b)}
 	r := &Rule{id: string(p.Bytes(int(p.Uvarint()))), fixed: p.Byte() == 1}
 	r.window = time.Duration(p.Uvarint())
@@ -127,11 +129,11 @@ func parseDefinition(b []byte) (*Rule, error) {
 		r.limit.Tokens < 1 || r.limit.Tokens > MaxRequests,
 		r.intervalNS < 0 || r.burst < 0 || r.burst > MaxRequests,
 		r.intervalNS > 0 && r.burst > int64(MaxWindow)/r.intervalNS:
-		return nil, fmt.Errorf("%w: a rule makes no sense", errFormat)
+		return nil
 	}
 	r.digest, r.toleranceNS = digest(r.id), r.intervalNS*r.burst
 	r.finish()
-	return r, nil
+	return r
 }
 
 // reader reads the fields of chunks, questions and records on disk.

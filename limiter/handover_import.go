@@ -29,11 +29,7 @@ func (l *Limiter) Import(chunk []byte) error {
 	for !r.Bad() && len(r.Rest()) > 0 {
 		switch r.Byte() {
 		case recordRule:
-			rule, err := l.readRule(&r)
-			if err != nil {
-				return err
-			}
-			rules = append(rules, rule)
+			rules = append(rules, l.readRule(&r))
 		case recordBucket:
 			n := r.Uvarint()
 			if n >= uint64(len(rules)) {
@@ -54,9 +50,7 @@ func (l *Limiter) Import(chunk []byte) error {
 				l.addresses.importAddress(key.asAddress(), unit, full, log)
 			}
 		case recordHold:
-			if err := l.importHold(&r, now, shift); err != nil {
-				return err
-			}
+			l.importHold(&r, now, shift)
 		default:
 			return errFormat
 		}
@@ -127,12 +121,8 @@ func (t *addresses) importAddress(k Key, unitNS, full int64, runs []core.Run) {
 }
 
 // importHold reads a hold of another process, whose moments are shift earlier, and reserves its tokens.
-func (l *Limiter) importHold(r *reader, now Instant, shift int64) error {
-	rule, err := l.readRule(r)
-	if err != nil {
-		return err
-	}
-	key, id, tokens := r.key(), r.Uvarint(), r.Uvarint()
+func (l *Limiter) importHold(r *reader, now Instant, shift int64) {
+	rule, key, id, tokens := l.readRule(r), r.key(), r.Uvarint(), r.Uvarint()
 	o := openHold{
 		rule: rule, key: key, tokens: int64(tokens), at: Instant{MonoNS: r.Varint() + shift, UnixNS: r.Varint()},
 		inherited: l.handover.Load() == nil, // else it has come back to its own process
@@ -141,7 +131,8 @@ func (l *Limiter) importHold(r *reader, now Instant, shift int64) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if _, twice := h.open[id]; r.Bad() || twice || tokens == 0 || tokens > MaxRequests {
-		return errFormat
+		r.Fail()
+		return
 	}
 	if !key.ofAddress() {
 		b := l.keys.ensure(key, rule, now)
@@ -153,5 +144,4 @@ func (l *Limiter) importHold(r *reader, now Instant, shift int64) error {
 		b.mu.Unlock()
 	}
 	h.add(id, o)
-	return nil
 }

@@ -43,11 +43,7 @@ func (l *Limiter) Answer(question []byte) ([]byte, error) {
 		return nil, errFormat
 	}
 	for i := range charges[:n] {
-		rule, err := l.readRule(&r)
-		if err != nil {
-			return nil, err
-		}
-		charges[i] = Charge{Rule: rule, Key: r.key(), Cost: int64(r.Uvarint()), Shadow: r.Byte() == 1}
+		charges[i] = Charge{Rule: l.readRule(&r), Key: r.key(), Cost: int64(r.Uvarint()), Shadow: r.Byte() == 1}
 	}
 	var kind byte
 	if len(r.Rest()) > 0 {

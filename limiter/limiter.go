@@ -1,6 +1,7 @@
 package limiter
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -55,12 +56,6 @@ func New(o Options) *Limiter {
 	if o.Secret == ([16]byte{}) {
 		rand.Read(o.Secret[:]) // never fails: the process ends instead
 	}
-	if o.MaxKeys <= 0 {
-		o.MaxKeys = 1 << 21
-	}
-	if o.MaxAddresses <= 0 {
-		o.MaxAddresses = 1 << 20
-	}
 	if o.Clock == nil {
 		o.Clock = Now
 	}
@@ -70,8 +65,8 @@ func New(o Options) *Limiter {
 			binary.LittleEndian.Uint64(o.Secret[8:]),
 		},
 		clock:         o.Clock,
-		keys:          newTable(o.MaxKeys),
-		addresses:     newAddresses(o.MaxAddresses),
+		keys:          newTable(cmp.Or(o.MaxKeys, 1<<21)),
+		addresses:     newAddresses(cmp.Or(o.MaxAddresses, 1<<20)),
 		importedRules: map[string]*Rule{},
 	}
 	if o.Cluster.any() {
@@ -154,7 +149,7 @@ func (l *Limiter) Stats() Stats {
 		s.Cluster = *l.leases.state.Load()
 	}
 	if l.durable != nil {
-		s.Durable = l.durable.stats()
+		s.Durable = DurableStats{Enabled: true, Stats: l.durable.journal.Stats()}
 	}
 	for i := range l.keys.shards {
 		c := &l.keys.shards[i].count

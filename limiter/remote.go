@@ -232,8 +232,7 @@ func (s *remoteSource) Answer(then lease.Instant, a lease.Answer) {
 		s.retryNS = 0 // a smaller request has asked, and there is enough for the larger ones again
 		b.refusedUntil.Store(0)
 	}
-	st := s.status(b, r, now, noCost, false)
-	b.publish(st.free, st.oldest)
+	b.publishStatus(r, now)
 	if s.waiting > 0 {
 		s.ask() // they came while this answer was on its way
 	} else {

@@ -226,14 +226,18 @@ func (s *shard) insert(e *bucket) {
 
 // newBucket returns the empty bucket of k, with the source of this table's tokens.
 func (t *table) newBucket(k Key, r *Rule, now Instant) *bucket {
-	b := &bucket{source: localSource{}}
+	b := &bucket{key: k, source: localSource{}}
 	switch {
 	case t.leases != nil:
 		b.source = &remoteSource{lessee: lessee{b: b, client: t.leases}, waitQueue: &emptyQueue}
 	case t.durable != nil:
 		b.source = &durableSource{store: t.durable}
 	}
-	b.init(k, r, now)
+	tick, _ := r.at(now)
+	b.account.Log = core.NewLog(b.inlineRuns[:])
+	b.word.Store(wordOf(0, 0, tick))
+	b.rule.Store(r)
+	b.publish(r.limit.Tokens, 0)
 	return b
 }
 

@@ -29,9 +29,6 @@ func segmentPath(dir string, n uint64) string {
 // segments lists the numbers of the segments in dir, in rising order.
 func segments(dir string) ([]uint64, error) {
 	entries, err := os.ReadDir(dir)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil, nil
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -50,10 +50,9 @@ type Journal struct {
 	written int64 // bytes of the present segment
 	base    int64 // value of written when the checkpoint was complete
 	older   []uint64
-	next    int // of the checkpoint; negative: it is complete
-	wanted  bool
-	retry   *time.Timer
-	pause   time.Duration // until the next try
+	next    int              // of the checkpoint; negative: it is complete
+	retry   <-chan time.Time // nil: no try is planned
+	pause   time.Duration    // until the next try
 	nextBuf []byte
 
 	mu     sync.Mutex // guards the fields below
@@ -71,13 +70,14 @@ type Batch struct{ done chan struct{} }
 // inactive.
 func (b *Batch) Done() <-chan struct{} { return b.done }
 
-// Stats describe a journal.
+// Stats describe a journal. The admin API shows them under these names.
 type Stats struct {
 	// Active says that appended records will be durable.
 	Active bool
-	// Err is why they are not, and Since from when on. Err is nil while active, and before Begin.
-	Err   error
-	Since time.Time
+	// Err is why they are not, Reason its text, and Since from when on. All are empty while active, and before Begin.
+	Err    error     `json:"-"`
+	Reason string    `json:",omitempty"`
+	Since  time.Time `json:",omitzero"`
 	// Bytes is the size of all segments, without those that are about to be removed.
 	Bytes int64
 	// Syncs and Failures count since New.
@@ -89,9 +89,7 @@ func New(o Options) *Journal {
 	if o.Create == nil {
 		o.Create = create
 	}
-	j := &Journal{o: o, wake: wait.NewSignal(), control: make(chan func()), retry: time.NewTimer(time.Hour)}
-	j.retry.Stop()
-	return j
+	return &Journal{o: o, wake: wait.NewSignal(), control: make(chan func())}
 }
 
 // Replay reads what is in the directory, and keeps other processes from writing to it. It calls each with
@@ -148,11 +146,9 @@ func (j *Journal) Wait(b *Batch) {
 		return
 	default:
 	}
-	timer := time.NewTimer(Patience)
-	defer timer.Stop()
 	select {
 	case <-b.done:
-	case <-timer.C:
+	case <-time.After(Patience):
 		j.fail(fmt.Errorf("the disk has not answered for %v", Patience))
 	}
 }
@@ -169,7 +165,7 @@ func (j *Journal) fail(err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.stats.Err == nil {
-		j.stats.Err, j.stats.Since = err, time.Now()
+		j.stats.Err, j.stats.Reason, j.stats.Since = err, err.Error(), time.Now()
 		j.o.Logger.Error("limits are not kept on disk: after a crash quotas would begin anew",
 			"error", err, "dir", j.o.Dir)
 	}

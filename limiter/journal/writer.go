@@ -13,10 +13,7 @@ import (
 // Begin makes the journal active, with a new segment. Run must be running. Begin may be called again after
 // Close.
 func (j *Journal) Begin(ctx context.Context) error {
-	return j.do(ctx, func() {
-		j.wanted = true
-		j.begin()
-	})
+	return j.do(ctx, j.begin)
 }
 
 // Close writes what was appended, unlocks the directory and ends the journal without a checkpoint. Another
@@ -56,8 +53,8 @@ func (j *Journal) Run(ctx context.Context) error {
 			j.commit()
 		case <-more:
 			j.step()
-		case <-j.retry.C:
-			if j.wanted && !j.Stats().Active {
+		case <-j.retry:
+			if !j.Stats().Active {
 				j.begin()
 			}
 		}
@@ -81,7 +78,7 @@ func (j *Journal) begin() {
 		j.o.Logger.Info("limits are kept on disk again", "dir", j.o.Dir,
 			"after", time.Since(j.stats.Since).Round(time.Millisecond))
 	}
-	j.stats.Err, j.stats.Since = nil, time.Time{}
+	j.stats.Err, j.stats.Reason, j.stats.Since = nil, "", time.Time{}
 	j.stats.Active = true
 	j.epoch++
 }
@@ -140,7 +137,7 @@ func (j *Journal) abandon() {
 		j.file = nil
 	}
 	j.pause = min(max(retryFirst, 2*j.pause), retryLast)
-	j.retry.Reset(j.pause)
+	j.retry = time.After(j.pause)
 }
 
 // release ends the journal for this process.
@@ -154,8 +151,7 @@ func (j *Journal) release() {
 	if j.lock != nil {
 		j.lock.Close()
 	}
-	j.file, j.lock, j.wanted = nil, nil, false
-	j.retry.Stop()
+	j.file, j.lock, j.retry = nil, nil, nil
 }
 
 // commit writes what was appended.

@@ -51,15 +51,12 @@ func (c *Client) connect() goredis.UniversalClient {
 
 // dial connects to a server or a sentinel. It reads the TLS files each time, so a renewed file needs no
 // restart.
-func (c *Client) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := c.dialTLS(ctx, network, address)
-	if err != nil {
-		c.dialFailure.Store(&dialFailure{err, time.Now()})
-	}
-	return conn, err
-}
-
-func (c *Client) dialTLS(ctx context.Context, network, address string) (net.Conn, error) {
+func (c *Client) dial(ctx context.Context, network, address string) (_ net.Conn, err error) {
+	defer func() {
+		if err != nil {
+			c.dialFailure.Store(&dialFailure{err, time.Now()})
+		}
+	}()
 	d := net.Dialer{KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 30 * time.Second,
 		Interval: 10 * time.Second, Count: 3}}
 	conn, err := d.DialContext(ctx, network, address)
