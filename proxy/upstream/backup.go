@@ -4,17 +4,15 @@ import "slices"
 
 // preferPrimaries moves the backups out of the members, unless there are no others. They stay in the table for
 // requests that have failed at every member, and get no trial requests.
-func (t *table) preferPrimaries(all []member) {
-	if !slices.ContainsFunc(t.members, func(m member) bool { return !m.backup }) {
+func (t *table) preferPrimaries() {
+	primaries := slices.DeleteFunc(slices.Clone(t.members), member.isBackup)
+	if len(primaries) == 0 {
 		return
 	}
-	backups := &table{members: slices.DeleteFunc(slices.Clone(t.members), func(m member) bool { return !m.backup })}
-	if len(backups.members) > 0 {
-		backups.turns = turns(backups.members)
-		t.backups = backups
-		t.members = slices.DeleteFunc(slices.Clone(t.members), func(m member) bool { return m.backup })
+	if backups := slices.DeleteFunc(slices.Clone(t.members), member.isPrimary); len(backups) > 0 {
+		t.members, t.backups = primaries, &table{members: backups, turns: turns(backups)}
 	}
-	t.trials = slices.DeleteFunc(t.trials, func(e *Endpoint) bool { return isBackup(e, all) })
+	t.trials = slices.DeleteFunc(t.trials, member.isBackup)
 }
 
 // allTried reports whether tried has every member and every backup.
@@ -22,11 +20,11 @@ func (t *table) allTried(tried *Tried) bool {
 	return tried.all(t.members) && (t.backups == nil || tried.all(t.backups.members))
 }
 
-func isBackup(e *Endpoint, all []member) bool {
-	return slices.ContainsFunc(all, func(m member) bool { return m.Endpoint == e && m.backup })
-}
+func (m member) isBackup() bool  { return m.backup }
+func (m member) isPrimary() bool { return !m.backup }
 
 // hasBackupFor reports whether a backup can take the requests of e, which is none itself.
 func hasBackupFor(e *Endpoint, all []member) bool {
-	return !isBackup(e, all) && slices.ContainsFunc(all, func(m member) bool { return m.backup && m.state.available() })
+	return !slices.ContainsFunc(all, func(m member) bool { return m.backup && m.Endpoint == e }) &&
+		slices.ContainsFunc(all, func(m member) bool { return m.backup && m.state.rank() == available })
 }

@@ -25,6 +25,8 @@ type healthState struct {
 	circuit     atomic.Uint32 // a circuit; written under mu
 	unreachable atomic.Bool   // the last attempt to connect failed; written under mu
 	permits     atomic.Int32  // how many more requests the trial admits
+	openings    atomic.Uint64
+	owner       atomic.Pointer[Service] // whose table is rebuilt on changes; nil: not in use
 
 	mu         sync.Mutex
 	healthy    bool // by the health checks; true before the first
@@ -32,26 +34,33 @@ type healthState struct {
 	good, bad  int  // consecutive checks
 	openUntil  time.Time
 	openFor    time.Duration // how long the circuit was last open
-	openings   uint64
-	trialAfter uint64 // exchanges up to this number began before the trial
-	passed     int    // good answers during the trial
+	trialAfter uint64        // exchanges up to this number began before the trial
+	passed     int           // good answers during the trial
 	connectAt  time.Time
 	lastError  string
-	owner      *Service // whose table is rebuilt on changes; nil: not in use
 }
 
 func (s *healthState) is(c circuit) bool { return circuit(s.circuit.Load()) == c }
 
-func (s *healthState) available() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.healthy && s.is(circuitClosed) && !s.unreachable.Load()
-}
+// rank orders endpoints by their health, the best first.
+type rank int
 
-func (s *healthState) reachable() bool {
+const (
+	available rank = iota // healthy, not ejected, and accepts connections
+	reachable             // accepts connections, and has answered its last health check
+	down
+)
+
+func (s *healthState) rank() rank {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return (s.healthy || s.answered) && !s.unreachable.Load()
+	switch {
+	case s.unreachable.Load() || !s.healthy && !s.answered:
+		return down
+	case s.healthy && s.is(circuitClosed):
+		return available
+	}
+	return reachable
 }
 
 // answers reports whether the last health check got a response.
@@ -59,19 +68,6 @@ func (s *healthState) answers() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.healthy || s.answered
-}
-
-func (s *healthState) service() *Service {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.owner
-}
-
-// setOwner sets the service whose table is rebuilt when the state changes; nil: none.
-func (s *healthState) setOwner(service *Service) {
-	s.mu.Lock()
-	s.owner = service
-	s.mu.Unlock()
 }
 
 // maxOpenFactor bounds the time that a circuit is open to this many times the configured one.
@@ -151,7 +147,7 @@ func (s *healthState) open(c *circuitRules, now time.Time, e *Endpoint) bool {
 	}
 	s.openUntil = now.Add(s.openFor)
 	if s.is(circuitClosed) {
-		s.openings++
+		s.openings.Add(1)
 		e.log().Warn("upstream ejected", "for", s.openFor, "error", s.lastError)
 	}
 	s.permits.Store(0)
@@ -164,7 +160,7 @@ func (s *healthState) open(c *circuitRules, now time.Time, e *Endpoint) bool {
 // it.
 func (e *Endpoint) checkCircuit(now time.Time) {
 	s := &e.state
-	owner := s.service()
+	owner := s.owner.Load()
 	trial := owner.hasBreaker()
 	if s.is(circuitClosed) {
 		if trial && e.history.tick(now, e.counts(), owner.circuit.breaker.window) {
@@ -232,7 +228,7 @@ func (s *healthState) admit() bool {
 // would be failures to open the circuit close it.
 func (e *Endpoint) noteTrial(number uint64, v verdict) {
 	s := &e.state
-	owner := s.service()
+	owner := s.owner.Load()
 	if !s.is(circuitOnTrial) || !owner.hasBreaker() {
 		return
 	}

@@ -10,8 +10,7 @@ type EndpointName struct{ Service, URL string }
 func (r *Registry) Drain(list []EndpointName) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	drained := slices.Clone(list)
-	r.drained.Store(&drained)
+	r.drained.Store(new(slices.Clone(list)))
 	for _, s := range r.services {
 		s.rebuild()
 	}

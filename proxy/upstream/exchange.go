@@ -105,7 +105,7 @@ func (in *Response) try(ctx context.Context, c *conn, out *Request, message *buf
 
 // maySendAgain takes a retry from the service's budget.
 func (e *Endpoint) maySendAgain() bool {
-	owner := e.state.service()
+	owner := e.state.owner.Load()
 	return owner == nil || owner.group.budget.Take(time.Now(), MaxRetryShare)
 }
 

@@ -44,7 +44,9 @@ func (r *Registry) Export() []byte {
 				h.Endpoints = append(h.Endpoints, x.health())
 			}
 		}
-		h.Endpoints = append(h.Endpoints, e.bestHealth())
+		whole := e.bestAddress().health()
+		whole.Address = ""
+		h.Endpoints = append(h.Endpoints, whole)
 	}
 	return must.JSON(h)
 }
@@ -66,23 +68,9 @@ func (e *Endpoint) health() healthRecord {
 	return f
 }
 
-// bestHealth returns the health of the best address of e, as that of the whole URL.
-func (e *Endpoint) bestHealth() healthRecord {
-	list := e.addressEndpoints()
-	best := slices.MinFunc(list, func(a, b *Endpoint) int { return a.state.rank() - b.state.rank() }).health()
-	best.Address = ""
-	return best
-}
-
-// rank orders endpoints by their health, the best first.
-func (s *healthState) rank() int {
-	switch {
-	case s.available():
-		return 0
-	case s.reachable():
-		return 1
-	}
-	return 2
+// bestAddress returns the endpoint of the healthiest address of e, whose state counts for the whole URL.
+func (e *Endpoint) bestAddress() *Endpoint {
+	return slices.MinFunc(e.addressEndpoints(), func(a, b *Endpoint) int { return int(a.state.rank() - b.state.rank()) })
 }
 
 // Import reads what a predecessor exported. It must be called before the first Service, whose endpoints start

@@ -94,7 +94,7 @@ func (e *Endpoint) noteCheck(c conf.Health, status int, err error) {
 			s.healthy = true
 			// The endpoint works again, so its ejection ends now. With a breaker that is so only if the checks had
 			// failed, too: else they do not see what is wrong.
-			if s.is(circuitOpen) && (!was || !s.owner.hasBreaker()) {
+			if s.is(circuitOpen) && (!was || !s.owner.Load().hasBreaker()) {
 				s.openUntil = time.Time{}
 			}
 		}
@@ -108,15 +108,13 @@ func (e *Endpoint) noteCheck(c conf.Health, status int, err error) {
 			s.healthy = false
 		}
 	}
-	is, changed, owner := s.healthy, s.healthy != was || s.answered != wasReachable, s.owner
+	is, changed, owner := s.healthy, s.healthy != was || s.answered != wasReachable, s.owner.Load()
 	reason := s.lastError
 	s.mu.Unlock()
-	if is != was {
-		if is {
-			e.log().Info("upstream healthy")
-		} else {
-			e.log().Warn("upstream unhealthy", "error", reason)
-		}
+	if is && !was {
+		e.log().Info("upstream healthy")
+	} else if was && !is {
+		e.log().Warn("upstream unhealthy", "error", reason)
 	}
 	if changed && owner != nil {
 		owner.rebuild()

@@ -59,7 +59,7 @@ func (s *Service) breaks(e *Endpoint, all []member, now time.Time) bool {
 // is held.
 func (s *Service) bestOther(e *Endpoint, all []member) (best record, others int) {
 	for _, m := range all {
-		if m.Endpoint == e || !m.state.available() || m.isDrained() {
+		if m.Endpoint == e || m.state.rank() != available || m.isDrained() {
 			continue
 		}
 		if r, _ := m.history.record(m.counts()); others == 0 || r.usual() < best.usual() {

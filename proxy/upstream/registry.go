@@ -131,7 +131,7 @@ func (r *Registry) add(m member, s *Service) {
 	for _, e := range m.addressEndpoints() {
 		r.startUsing(e, s)
 	}
-	m.state.setOwner(s)
+	m.state.owner.Store(s)
 	r.startFollowing(m.Endpoint)
 }
 
@@ -152,13 +152,13 @@ func (r *Registry) startUsing(e *Endpoint, s *Service) {
 		r.activate(e)
 	}
 	e.pool.limit(s.conns, s.idle, s.keep)
-	e.state.setOwner(s)
+	e.state.owner.Store(s)
 	r.setHealthCheck(e, s.health, s.host)
 }
 
 // stopUsing retires e, which gets no more requests. r.mu is held.
 func (r *Registry) stopUsing(e *Endpoint) {
-	e.state.setOwner(nil)
+	e.state.owner.Store(nil)
 	r.setHealthCheck(e, nil, "")
 	e.retire()
 }

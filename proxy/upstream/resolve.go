@@ -89,7 +89,7 @@ func (r *Registry) lookup(ctx context.Context, network, name string, known []net
 func (r *Registry) resolved(e *Endpoint, addresses []netip.Addr) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	s := e.state.service()
+	s := e.state.owner.Load()
 	if r.inUse[e.id] != e || s == nil {
 		return
 	}
@@ -119,7 +119,7 @@ func (r *Registry) resolved(e *Endpoint, addresses []netip.Addr) {
 		if !slices.Contains(list, x) {
 			r.stopUsing(x)
 			if x == e {
-				e.state.setOwner(s) // e stays as the endpoint of the name
+				e.state.owner.Store(s) // e stays as the endpoint of the name
 			} else {
 				e.inheritCounts(x)
 			}
@@ -163,12 +163,7 @@ func (e *Endpoint) Address() string {
 func (e *Endpoint) inheritCounts(gone *Endpoint) {
 	e.load.Add(gone.load.Load() >> loadBits << loadBits)
 	e.failures.Add(gone.failures.Load())
-	gone.state.mu.Lock()
-	n := gone.state.openings
-	gone.state.mu.Unlock()
-	e.state.mu.Lock()
-	e.state.openings += n
-	e.state.mu.Unlock()
+	e.state.openings.Add(gone.state.openings.Load())
 }
 
 // lookupSoon requests a lookup of e's name, because a connection to one of its addresses failed.

@@ -51,13 +51,13 @@ type group struct {
 // table is what Pick chooses from. It is rebuilt whenever an endpoint comes, goes or changes its state.
 type table struct {
 	members        []member
-	turns          []uint16    // indexes into members, in smooth weighted order
-	backups        *table      // for requests that have tried all members; nil: none, or they are the members
-	trials         []*Endpoint // get a few requests, before any member does
-	panic          bool        // no endpoint was available
-	allOpen        bool        // there are no members: no endpoint is listed, or a breaker has opened all circuits
-	retryAt        time.Time   // with allOpen: when the next trial begins
-	allUnreachable bool        // no endpoint answered its last health check
+	turns          []uint16  // indexes into members, in smooth weighted order
+	backups        *table    // for requests that have tried all members; nil: none, or they are the members
+	trials         []member  // get a few requests, before any member does
+	panic          bool      // no endpoint was available
+	allOpen        bool      // there are no members: no endpoint is listed, or a breaker has opened all circuits
+	retryAt        time.Time // with allOpen: when the next trial begins
+	allUnreachable bool      // no endpoint answered its last health check
 }
 
 func newService(name string, c conf.Service, g *group, endpoint func(identity) (*Endpoint, error)) (*Service, error) {
@@ -101,17 +101,12 @@ func (s *Service) endpoints() []member {
 		return listed
 	}
 	var all []member
-	divisor := 0
 	for _, m := range listed {
 		list := m.addressEndpoints()
 		weight := max(1, m.weight*commonMultiple/len(list))
-		divisor = gcd(weight, divisor)
 		for _, e := range list {
 			all = append(all, member{e, weight, m.backup})
 		}
-	}
-	for i := range all {
-		all[i].weight /= divisor
 	}
 	return all
 }
@@ -131,8 +126,7 @@ func (s *Service) rebuild() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t := new(table)
-	listed := s.withoutDrained(s.endpoints())
-	all := listed
+	all := s.withoutDrained(s.endpoints())
 	if len(all) == 0 {
 		s.table.Store(&table{allOpen: true})
 		return
@@ -143,22 +137,19 @@ func (s *Service) rebuild() {
 			return
 		}
 	}
-	for _, fit := range []func(*healthState) bool{(*healthState).available, (*healthState).reachable} {
-		for _, m := range all {
-			if fit(&m.state) {
-				t.members = append(t.members, m)
-			}
-		}
-		if len(t.members) > 0 {
-			break
-		}
-		t.panic = true
+	var ranked [down + 1][]member
+	for _, m := range all {
+		r := m.state.rank()
+		ranked[r] = append(ranked[r], m)
+	}
+	if t.members = ranked[available]; len(t.members) == 0 {
+		t.members, t.panic = ranked[reachable], true
 	}
 	if len(t.members) == 0 {
 		t.members = all
 		t.allUnreachable = !slices.ContainsFunc(all, func(m member) bool { return m.state.answers() })
 	}
-	t.preferPrimaries(listed)
+	t.preferPrimaries()
 	t.turns = turns(t.members)
 	s.table.Store(t)
 }
@@ -170,7 +161,7 @@ func (s *Service) withClosedCircuit(all []member, t *table) []member {
 		if m.state.is(circuitClosed) {
 			fit = append(fit, m)
 		} else if m.state.is(circuitOnTrial) {
-			t.trials = append(t.trials, m.Endpoint)
+			t.trials = append(t.trials, m)
 		}
 	}
 	if len(fit) > 0 {
@@ -196,9 +187,9 @@ func (s *Service) withClosedCircuit(all []member, t *table) []member {
 // all endpoints are open; RetryAfter then says for how long. The caller must call Do with the result.
 func (s *Service) Pick(hash uint64, tried *Tried) *Endpoint {
 	t := s.table.Load()
-	for _, e := range t.trials {
-		if !tried.has(e) && e.state.admit() {
-			return e
+	for _, m := range t.trials {
+		if !tried.has(m.Endpoint) && m.state.admit() {
+			return m.Endpoint
 		}
 	}
 	if t.allOpen {

@@ -74,8 +74,8 @@ func (r *Registry) Status() []ServiceStatus {
 // withAddresses returns the status of e with that of its addresses.
 func (e *Endpoint) withAddresses(weight int) EndpointStatus {
 	sum := e.status(weight)
-	best := 0
-	for i, x := range e.addressEndpoints() {
+	best := e.bestAddress()
+	for _, x := range e.addressEndpoints() {
 		if x == e {
 			return sum
 		}
@@ -87,8 +87,7 @@ func (e *Endpoint) withAddresses(weight int) EndpointStatus {
 		sum.Exchanges += s.Exchanges
 		sum.Failures += s.Failures
 		sum.Ejections += s.Ejections
-		if rank := x.state.rank(); i == 0 || rank < best {
-			best = rank
+		if x == best {
 			sum.State, sum.EjectedUntil, sum.LastError = s.State, s.EjectedUntil, s.LastError
 		}
 		sum.Addresses = append(sum.Addresses, AddressStatus{
@@ -109,7 +108,7 @@ func (e *Endpoint) status(weight int) EndpointStatus {
 	}
 	e.state.mu.Lock()
 	defer e.state.mu.Unlock()
-	s.Ejections, s.LastError = e.state.openings, e.state.lastError
+	s.Ejections, s.LastError = e.state.openings.Load(), e.state.lastError
 	switch {
 	case !e.state.is(circuitClosed):
 		s.State = Ejected

@@ -18,7 +18,7 @@ func (e *Endpoint) noteUnreachable() {
 	s.mu.Lock()
 	was := s.unreachable.Swap(true)
 	s.connectAt = time.Now().Add(retryConnect)
-	owner, reason := s.owner, s.lastError
+	owner, reason := s.owner.Load(), s.lastError
 	s.mu.Unlock()
 	e.lookupSoon()
 	if !was && owner != nil {
@@ -35,7 +35,7 @@ func (e *Endpoint) noteConnected() {
 	}
 	s.mu.Lock()
 	was := s.unreachable.Swap(false)
-	owner := s.owner
+	owner := s.owner.Load()
 	if was && s.is(circuitOpen) && owner.hasBreaker() {
 		s.openUntil = time.Time{} // it may work again, so its trial begins now
 	}
@@ -54,7 +54,7 @@ func (e *Endpoint) connectDue(now time.Time) bool {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.owner == nil || now.Before(s.connectAt) {
+	if s.owner.Load() == nil || now.Before(s.connectAt) {
 		return false
 	}
 	s.connectAt = now.Add(time.Hour) // reconnect sets the real time

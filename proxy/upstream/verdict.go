@@ -67,7 +67,7 @@ func (e *Endpoint) addFailure(number uint64, reason string) {
 // addFault counts a bad answer that only a breaker takes into account: how an endpoint compares with others shows
 // whether it is at fault. With a hash or a cookie it shows nothing, because others get other callers' requests.
 func (e *Endpoint) addFault(number uint64, reason string, n uint64, v verdict) {
-	owner := e.state.service()
+	owner := e.state.owner.Load()
 	if !owner.hasBreaker() || v == verdictFaulty && owner.affine {
 		if v == verdictFaulty && !e.streak.none() {
 			e.noteGood(number)
@@ -100,5 +100,5 @@ func (e *Endpoint) noteError(reason string) *Service {
 	e.state.mu.Lock()
 	defer e.state.mu.Unlock()
 	e.state.lastError = reason
-	return e.state.owner
+	return e.state.owner.Load()
 }
