@@ -171,8 +171,8 @@ func compileIssuer(c conf.Issuer, fault func(key, format string, args ...any)) *
 // defaultRSAAlgorithm returns the algorithm of RSA keys that name none: the only RSA algorithm in the list, or
 // else RS256. A key is never used with two algorithms.
 func defaultRSAAlgorithm(algorithms []string) string {
-	rsa := slices.DeleteFunc(slices.Clone(rsaAlgorithms), func(a string) bool { return !slices.Contains(algorithms, a) })
-	if len(rsa) == 1 {
+	unlisted := func(a string) bool { return !slices.Contains(algorithms, a) }
+	if rsa := slices.DeleteFunc(slices.Clone(rsaAlgorithms), unlisted); len(rsa) == 1 {
 		return rsa[0]
 	}
 	return "RS256"
