@@ -1,6 +1,7 @@
 package upstream
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/netip"
@@ -70,7 +71,8 @@ func (e *Endpoint) health() healthRecord {
 
 // bestAddress returns the endpoint of the healthiest address of e, whose state counts for the whole URL.
 func (e *Endpoint) bestAddress() *Endpoint {
-	return slices.MinFunc(e.addressEndpoints(), func(a, b *Endpoint) int { return int(a.state.rank() - b.state.rank()) })
+	byRank := func(a, b *Endpoint) int { return cmp.Compare(a.state.rank(), b.state.rank()) }
+	return slices.MinFunc(e.addressEndpoints(), byRank)
 }
 
 // Import reads what a predecessor exported. It must be called before the first Service, whose endpoints start

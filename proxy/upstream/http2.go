@@ -252,13 +252,7 @@ func (in *Response) http2Failed(err error) *Error {
 	s := in.h2
 	slow := s.body != nil && in.watchdog.client.Load()
 	cause, why := in.http2End()
-	s.cancel(errAborted)
-	var clientErr error
-	if s.body != nil {
-		clientErr = s.body.stop()
-	}
-	in.h2 = nil
-	in.e.h2.end(s)
+	clientErr := s.close(in)
 	var dial errDial
 	if cause == 0 && errors.As(err, &dial) {
 		return connectFailure(context.Background(), dial.error)
@@ -303,16 +297,17 @@ func (s *stream) read(in *Response, p []byte) (int, error) {
 }
 
 // close ends the exchange. It cuts off a request body that is still being sent: the response is complete or not
-// wanted.
-func (s *stream) close(in *Response) {
+// wanted. It returns the error of the client's body, if that has failed.
+func (s *stream) close(in *Response) (clientErr error) {
 	in.http2End()
 	s.cancel(errAborted)
 	if s.answer != nil {
 		s.answer.Body.Close()
 	}
 	if s.body != nil {
-		s.body.stop()
+		clientErr = s.body.stop()
 	}
 	in.h2 = nil
 	in.e.h2.end(s)
+	return clientErr
 }

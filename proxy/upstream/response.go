@@ -102,7 +102,7 @@ func (in *Response) Close() error {
 		return nil
 	}
 	if in.h2 != nil {
-		in.h2.close(in)
+		_ = in.h2.close(in)
 	} else {
 		in.releaseConn(false)
 		in.releaseReader()
