@@ -70,7 +70,7 @@ func attacked(t *testing.T) *Server {
 		accessLine(time.Minute, "198.51.100.1", 403, `,"origin":"blocked","waf":{"action":"block","score":5,"rules":[942100,942200]}`) +
 		accessLine(time.Minute, "198.51.100.1", 200, `,"origin":"upstream","waf":{"action":"detect","score":3,"rules":[920300]}`) +
 		accessLine(time.Minute, "198.51.100.2", 403, `,"origin":"blocked"`) +
-		accessLine(time.Second, "198.51.100.2", 404, `,"origin":"no-route"`) + accessLine(0, "198.51.100.2", 502, `,"origin":"connect-failed"`)
+		accessLine(time.Second, "198.51.100.2", 404, `,"origin":"no-route"`) + accessLine(time.Millisecond, "198.51.100.2", 502, `,"origin":"connect-failed"`)
 	for name, text := range map[string]string{"gw-1": text, "old": strings.Replace(accessLine(time.Second, "192.0.2.1", 500, ""), "/api/items", "/old", 1)} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)

@@ -159,7 +159,7 @@ func TestDemoSaysWhichPortsAreTaken(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	out, err := exec.Command(testkit.Sluice(t), "demo", "--dir", t.TempDir(), "--port-base", strconv.Itoa(base)).CombinedOutput()
+	out, err := exec.Command(testkit.Sluice(t), "demo", "--dir", t.TempDir(), "--redis", "off", "--port-base", strconv.Itoa(base)).CombinedOutput()
 	if err == nil || !strings.Contains(string(out), "port "+strconv.Itoa(base+1)) || !strings.Contains(string(out), "--port-base") {
 		t.Errorf("%v: %s", err, out)
 	}

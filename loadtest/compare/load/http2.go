@@ -13,8 +13,8 @@ import (
 // streamsPerConn is how many requests a client of HTTP/2 has under way on each connection.
 const streamsPerConn = 8
 
-// runHTTP2 runs h2load, which sends one of the tokens with every request. Its connections are fewer than wrk's, so that
-// as many requests are under way.
+// runHTTP2 runs h2load, which sends one of the tokens with every request. It has half of wrk's connections, and so
+// four times as many requests under way.
 func (s *Saturator) runHTTP2(ctx context.Context, d time.Duration) (Result, error) {
 	cmd := exec.CommandContext(ctx, s.program,
 		"--threads", "1", "--clients", strconv.Itoa(max(1, s.target.Conns/2)), "--max-concurrent-streams", strconv.Itoa(streamsPerConn),
