@@ -106,10 +106,15 @@ func (i *Issuer) serveToken(w http.ResponseWriter, r *http.Request) {
 
 // answerTokens responds with an access token and, after a log-in, an ID token.
 func (i *Issuer) answerTokens(w http.ResponseWriter, access Claims, identity *Claims) {
-	body := map[string]any{"token_type": "Bearer", "expires_in": int(access.ttl().Seconds())}
+	body := struct {
+		AccessToken string `json:"access_token"`
+		IDToken     string `json:"id_token,omitempty"`
+		TokenType   string `json:"token_type"`
+		ExpiresIn   int    `json:"expires_in"` // seconds
+	}{TokenType: "Bearer", ExpiresIn: int(access.ttl().Seconds())}
 	var err error
-	if body["access_token"], err = i.Token(access); err == nil && identity != nil {
-		body["id_token"], err = i.Token(*identity)
+	if body.AccessToken, err = i.Token(access); err == nil && identity != nil {
+		body.IDToken, err = i.Token(*identity)
 	}
 	if err != nil {
 		refuse(w, err.Error())
