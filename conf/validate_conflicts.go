@@ -39,7 +39,8 @@ func (v *validator) routeNames() {
 }
 
 // sameRequests reports routes that match the same requests. It also reports routes that differ only in tenant
-// or tier but not in auth: whether a credential is required must be known before the tenant is.
+// or tier but not in auth: whether a credential is required must be known before the tenant is. That check goes by the
+// spelling, because released configurations may have /@ and /%40 with different auth.
 func (v *validator) sameRequests() {
 	type request struct{ host, path, headers, method string }
 	type audience struct {
@@ -59,12 +60,17 @@ func (v *validator) sameRequests() {
 		path, headers := fmt.Sprintf("%#v", SplitPath(rt.Path)), headerShape(rt.Headers)
 		for _, host := range OrAny(rt.Hosts) {
 			for _, method := range OrAny(rt.Methods) {
-				requests = append(requests, request{CanonicalHost(host), path, headers, method})
+				requests = append(requests, request{strings.ToLower(host), path, headers, method})
 			}
 		}
 		for _, r := range requests {
-			if j, ok := wants[r]; !ok {
-				wants[r] = i
+			spelt := request{r.host, PathShape(rt.Path), headers, r.method}
+			if r.host == "*" {
+				spelt.host = ""
+			}
+			r.host = CanonicalHost(r.host)
+			if j, ok := wants[spelt]; !ok {
+				wants[spelt] = i
 			} else if v.doc.Routes[j].Auth != rt.Auth && dissent < 0 {
 				dissent = j
 			}

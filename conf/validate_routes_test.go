@@ -106,3 +106,18 @@ func TestRoutesThatNoRequestTellsApartAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestRoutesThatAreSpeltDifferentlyMayDifferInAuth(t *testing.T) {
+	const start = "services: {a: {upstreams: ['http://127.0.0.1:1']}}\n" +
+		"auth: {issuers: [{issuer: 'https://i.example/', audience: x}]}\n" +
+		"routes:\n- {host: '[::1]', path: /@, service: a, tenants: [acme]}\n"
+	for second, accepted := range map[string]bool{
+		"host: '[::1]', path: /%40": true, "host: '[0::1]', path: /@": true, "host: '[::1]', path: /@": false,
+	} {
+		text := start + "- {" + second + ", service: a, auth: none}\n"
+		_, problems := Parse("sluice.yaml", []byte(text), func(string) (string, bool) { return "", false })
+		if err := problems.Err(); (err == nil) != accepted {
+			t.Errorf("%s: %v, want accepted: %t", second, err, accepted)
+		}
+	}
+}
