@@ -19,7 +19,7 @@ import (
 // large machine as on a small one. A large live heap gets Go's default, so it is not collected more often than
 // elsewhere. Near the memory limit, the collector runs as often as necessary in any case.
 //
-// With little garbage, the percentage falls to half of that. A collection takes about 0.5 ms for each live MiB, so
+// With little garbage, the percentage falls to a quarter of that. A collection takes about 0.5 ms for each live MiB, so
 // with one percent for each garbagePerPercent, the collector needs about 1 % of one processor.
 const (
 	maxGCPercent = 400
@@ -36,7 +36,7 @@ const heapInterval = time.Second
 // gcPercent returns the percentage for the bytes of the live heap, and of the garbage in a heapInterval.
 func gcPercent(live, garbage uint64, processors int) int {
 	most := min(maxGCPercent, max(minGCPercent, gcHeadroom*uint64(processors)*100/max(live, 1)))
-	return int(min(most, max(most/2, garbage/garbagePerPercent)))
+	return int(min(most, max(most/4, garbage/garbagePerPercent)))
 }
 
 // followHeap adjusts the garbage collector to the heap until ctx ends. It does nothing when the

@@ -13,11 +13,11 @@ func TestTheCollectorsRoomFollowsTheProcessors(t *testing.T) {
 	}
 }
 
-func TestLittleGarbageGetsHalfTheRoom(t *testing.T) {
+func TestLittleGarbageGetsAQuarterOfTheRoom(t *testing.T) {
 	for _, c := range []struct {
 		liveMiB, garbageMiB uint64
 		want                int
-	}{{32, 0, 50}, {32, 12, 50}, {32, 20, 80}, {32, 26, 100}, {10, 12, 100}, {10, 40, 160}, {1, 0, 200}} {
+	}{{32, 0, 25}, {32, 12, 48}, {32, 20, 80}, {32, 26, 100}, {10, 12, 50}, {10, 40, 160}, {1, 0, 100}} {
 		if got := gcPercent(c.liveMiB<<20, c.garbageMiB<<20, 1); got != c.want {
 			t.Errorf("%d MiB live, %d MiB of garbage: %d %%, want %d", c.liveMiB, c.garbageMiB, got, c.want)
 		}
