@@ -34,14 +34,14 @@ func stageNames() (names []string) {
 	return names
 }
 
-// recordTry remembers a try at an upstream.
-func (req *request) recordTry(url string, span telemetry.SpanID, sent time.Time, took time.Duration, err error) {
+// recordTry remembers a try at an upstream. sent counts from the start of the request.
+func (req *request) recordTry(url string, span telemetry.SpanID, sent, took time.Duration, err error) {
 	if req.numTries == len(req.tries) {
 		return // the number of attempts shows that there were more
 	}
 	t := &req.tries[req.numTries]
 	req.numTries++
-	*t = trace.Try{Upstream: url, Span: span, Start: sent.Sub(req.start), Duration: took}
+	*t = trace.Try{Upstream: url, Span: span, Start: sent, Duration: took}
 	if c := req.route.request; c != nil {
 		if t.Path = req.sent.path; req.out.Method == c.method {
 			t.Method = c.method

@@ -36,10 +36,10 @@ func (g *Gateway) forward(req *request) {
 		req.record.Upstream, req.record.Address, req.record.Attempts = ep.URL(), ep.Address(), attempt
 		req.tried.Add(ep)
 		req.setDestination()
-		span, sent := g.setTrace(req), time.Now()
+		span, sent := g.setTrace(req), time.Since(req.start) // reads one clock, and time.Now two
 		req.setConnectTimeout(sent)
 		err := ep.Do(req.r.Context(), &req.out, &req.in)
-		took := time.Since(sent)
+		took := time.Since(req.start) - sent
 		req.upstreamWait += took
 		req.recordTry(ep.URL(), span, sent, took, err)
 		if !req.tryAgain(attempt, err) {
@@ -80,12 +80,12 @@ func (req *request) setAnswerTimeout() {
 const quickConnect = time.Second
 
 // setConnectTimeout lets a connection take as long as the answer may, unless the service has a timeout for it.
-func (req *request) setConnectTimeout(now time.Time) {
+func (req *request) setConnectTimeout(elapsed time.Duration) {
 	if req.service.timeouts.Connect > 0 {
 		return
 	}
 	t, rules := &req.out.Timeouts, req.retryRules()
-	t.Connect, t.Reach = max(quickConnect, req.out.Deadline.Sub(now)), 0
+	t.Connect, t.Reach = max(quickConnect, req.out.Deadline.Sub(req.start)-elapsed), 0
 	if rules.attempts > 1 && rules.kinds&(1<<upstream.ConnectTimeout) != 0 && !req.service.AllTried(&req.tried) {
 		t.Reach = quickConnect
 	}

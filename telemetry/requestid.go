@@ -18,18 +18,14 @@ const requestIDLen = 26
 // millisecond. Two ids of one millisecond are equal with probability 2⁻⁸⁰. It makes one allocation, the
 // string.
 func NewRequestID(now time.Time) string {
-	dst, ms := make([]byte, 0, requestIDLen), uint64(now.UnixMilli())
-	for shift := 45; shift >= 0; shift -= 5 {
-		dst = append(dst, crockford[ms>>shift&31])
+	var id [requestIDLen]byte
+	ms, a, b := uint64(now.UnixMilli()), rand.Uint64(), rand.Uint64()
+	id[0], id[1] = crockford[ms>>45&31], crockford[ms>>40&31]
+	for i := 7; i >= 0; i-- { // 8 characters of 5 bits from each number
+		id[2+i], id[10+i], id[18+i] = crockford[ms&31], crockford[a&31], crockford[b&31]
+		ms, a, b = ms>>5, a>>5, b>>5
 	}
-	for range 2 { // 8 characters of 5 bits from each number
-		r := rand.Uint64()
-		for range 8 {
-			dst = append(dst, crockford[r&31])
-			r >>= 5
-		}
-	}
-	return string(dst)
+	return string(id[:])
 }
 
 // maxRequestID is the longest id taken from a client.

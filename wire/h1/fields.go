@@ -321,6 +321,9 @@ func (f *Fields) add(name, spelling, value string, first bool) {
 
 // connOptions parses the options of one Connection value.
 func connOptions(value string) (o ConnOption) {
+	if value == "keep-alive" { // nearly always
+		return ConnKeepAlive
+	}
 	for token := range Tokens(value) {
 		switch {
 		case equalFold(token, "close"):
