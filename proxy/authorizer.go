@@ -127,7 +127,7 @@ func (req *request) bodyFor(a *authorizer) ([]byte, *refusal) {
 	if a.Authorizer.Protocol != conf.OPA {
 		return held.buf, nil
 	}
-	coding := req.r.Header["Content-Encoding"]
+	coding := req.field("Content-Encoding")
 	switch text, err := decodeBody(req.r.Header, held.buf, limit); {
 	case err != nil:
 		return nil, &refusal{code: codeBodyTooLarge, cause: err,
@@ -151,7 +151,7 @@ func (g *Gateway) answerOf(req *request, a *authorizer, about *authz.Request) (a
 	var key authz.Key
 	keeps := a.kept != nil && about.Caller != nil
 	if keeps {
-		key = a.Key(about, x.header, req.route.name, req.credential.Text, single(req.r.Header["Authorization"]),
+		key = a.Key(about, x.header, req.route.name, req.credential.Text, single(req.field("Authorization")),
 			req.clientCertificate(), req.identity.Issuer, req.identity.Subject, req.tenant, about.Caller.Tier)
 		if answer = a.kept.Get(key, req.start); answer != nil {
 			d.Kept = true

@@ -31,7 +31,7 @@ func (req *request) joinCertificate(id *auth.Identity) (*auth.Identity, error) {
 func (req *request) setCertificate() {
 	if req.origin.trusted {
 		for _, name := range [...]string{clientCert, clientCertChain} {
-			if value := single(req.r.Header[name]); value != "" {
+			if value := single(req.field(name)); value != "" {
 				req.setField(name, value)
 			}
 		}

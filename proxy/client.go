@@ -16,17 +16,15 @@ import (
 
 // resolveClient finds the client's address, the trace context and the normalised path.
 func (g *Gateway) resolveClient(req *request) *refusal {
-	r := req.r
-	peer := parsePeer(r.RemoteAddr)
-	req.origin = resolveOrigin(r, peer, &req.listener.proxies)
-	rec := &req.record
+	req.findOrigin()
+	rec, peer := &req.record, req.origin.peer
 	rec.Client = req.origin.client
 	if req.origin.client != peer {
 		rec.Peer = peer
 	}
 
 	g.beginTrace(req)
-	rec.Misfit, req.namedClient = findMisfit(r.Header, &req.origin, &req.listener.proxies)
+	rec.Misfit, req.namedClient = req.findMisfit(&req.listener.proxies)
 	if rec.Misfit.Kind == telemetry.UndeclaredProxy {
 		g.undeclaredProxies.observe(g.deps.Log, req.handler.address, peer, req.namedClient)
 	}
@@ -78,7 +76,7 @@ func resolveOrigin(r *http.Request, peer netip.Addr, trust *proxyTrust) clientOr
 	}
 	for _, h := range trust.addressHeaders {
 		// A trusted address there is that of a further proxy, behind which a list may lead.
-		if addr, ok := h.address(r.Header); ok && (o.client == peer || !trust.networks.Contains(addr)) {
+		if addr, ok := h.address(r.Header[h.key]); ok && (o.client == peer || !trust.networks.Contains(addr)) {
 			o.client, o.beyond, o.inForwardedFor = addr, netip.Addr{}, o.inForwardedFor && addr == o.client
 			break
 		}

@@ -58,10 +58,10 @@ func compileProxyTrust(l *conf.Listener) proxyTrust {
 	}
 }
 
-// address returns the address in the header. Of several it takes the last, because HAProxy adds its own line after
-// those of the client.
-func (p proxyHeader) address(h http.Header) (netip.Addr, bool) {
-	value := lastElement(h[p.key])
+// address returns the address in the header's values. Of several it takes the last, because HAProxy adds its own line
+// after those of the client.
+func (p proxyHeader) address(values []string) (netip.Addr, bool) {
+	value := lastElement(values)
 	if value == "" {
 		return netip.Addr{}, false
 	}

@@ -144,8 +144,8 @@ func trusting(headers []string, hops int) *proxyTrust {
 
 func TestFindingTheClientAllocatesNothing(t *testing.T) {
 	r := &http.Request{Header: http.Header{"X-Forwarded-For": {"6.6.6.6, 192.0.2.1, 10.0.0.2"}, "X-Forwarded-Proto": {"https"}}}
-	peer, trust := netip.MustParseAddr("10.0.0.1"), trusting(nil, 0)
-	if n := testing.AllocsPerRun(10, func() { o := resolveOrigin(r, peer, trust); findMisfit(r.Header, &o, trust) }); n != 0 {
+	req, peer, trust := &request{r: r}, netip.MustParseAddr("10.0.0.1"), trusting(nil, 0)
+	if n := testing.AllocsPerRun(10, func() { req.origin = resolveOrigin(r, peer, trust); req.findMisfit(trust) }); n != 0 {
 		t.Errorf("%v allocations", n)
 	}
 }

@@ -28,11 +28,11 @@ func compileCompression(c *conf.Compress) *compression {
 // req.packer. It comes after everything else that changes the answer. length is that of the body, or -1.
 func (g *Gateway) compressAnswer(req *request, status int, h http.Header, length int64) {
 	c := req.route.compression
-	if c == nil || !mayCompress(status, h) || h1.HasToken(req.r.Header["Cache-Control"], "no-transform") {
+	if c == nil || !mayCompress(status, h) || h1.HasToken(req.field("Cache-Control"), "no-transform") {
 		return
 	}
 	if status == http.StatusNotModified {
-		c.revalidate(h, req.r.Header["If-None-Match"])
+		c.revalidate(h, req.field("If-None-Match"))
 		return
 	}
 	head := req.r.Method == http.MethodHead
@@ -42,14 +42,14 @@ func (g *Gateway) compressAnswer(req *request, status int, h http.Header, length
 			length = n
 		}
 	}
-	accepted := parseAccepted(req.r.Header["Accept-Encoding"])
+	accepted := parseAccepted(req.field("Accept-Encoding"))
 	suitable := (length < 0 || length >= c.minSize) && c.includes(mediaType(h))
 	if length == 0 || !suitable && !accepted.refusesIdentity() {
 		return
 	}
 	varyBy(h, "Accept-Encoding")
 	as := accepted.best()
-	if as == noCoding || req.r.Header["Cookie"] != nil && req.isForeignPage(req.cors) {
+	if as == noCoding || req.field("Cookie") != nil && req.isForeignPage(req.cors) {
 		// A page that makes its visitor's browser ask, and sees how long the encrypted answers are, could guess
 		// what is in them (BREACH).
 		return

@@ -76,7 +76,7 @@ const exposedRefusal = "X-RateLimit-Limit, X-RateLimit-Remaining, X-RateLimit-Re
 
 // setRefusalCORS finds the CORS policy for a refusal, which may come before the route is known.
 func (req *request) setRefusalCORS() {
-	origin := req.r.Header["Origin"]
+	origin := req.field("Origin")
 	if len(origin) != 1 || req.path == "" || req.preflight {
 		return
 	}
@@ -104,7 +104,7 @@ func (req *request) setCORS(h http.Header) {
 		req.cors.answer(h, req.r.Header)
 		return
 	}
-	if origin := req.r.Header["Origin"]; len(origin) == 1 && req.in.Status != 0 && req.in.Status < http.StatusInternalServerError {
+	if origin := req.field("Origin"); len(origin) == 1 && req.in.Status != 0 && req.in.Status < http.StatusInternalServerError {
 		req.service.learnedCORS.learn(origin[0], h, req.preflight)
 	}
 }

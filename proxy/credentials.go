@@ -69,7 +69,7 @@ func (req *request) refuseAnonymous() *refusal {
 	}
 	ref := refuseAuth(nil)
 	switch {
-	case len(req.r.Header["Authorization"]) > 0:
+	case len(req.field("Authorization")) > 0:
 		ref.detail = "The Authorization header has no bearer token. It must have the word Bearer, a space and the token."
 	case strings.Contains(req.r.URL.RawQuery, "access_token="):
 		ref.detail = "This route does not accept a token in the address. It must be in the Authorization header."
@@ -111,11 +111,11 @@ var errTokenLocation = &auth.Error{
 // isForeignPage reports whether the request comes from a page that may not use the visitor's cookies. Browsers
 // send cookies whichever page asks, and CORS does not apply to WebSockets (RFC 6455 §10.2).
 func (req *request) isForeignPage(p *cors) bool {
-	origins := req.r.Header["Origin"]
+	origins := req.field("Origin")
 	if len(origins) == 0 {
 		// Browsers send no Origin when a page loads something from its own host, or only shows something, such as
 		// an image.
-		site := single(req.r.Header["Sec-Fetch-Site"])
+		site := single(req.field("Sec-Fetch-Site"))
 		return site != "" && site != "same-origin" && site != "none"
 	}
 	origin := single(origins)
@@ -154,10 +154,10 @@ func (req *request) stripCredentials() {
 			req.setQuery(auth.WithoutPairs(q, '&', func(_, value string) bool { return auth.ContainsKey(value, prefix) }))
 		}
 	}
-	if from := single(req.r.Header["Referer"]); req.snapshot.tokensInRequests && strings.Contains(from, "?") {
+	if from := single(req.field("Referer")); req.snapshot.tokensInRequests && strings.Contains(from, "?") {
 		page, query, _ := strings.Cut(from, "?") // the page itself may have been requested with a token
 		if public := req.snapshot.publicQuery(query); public != query {
-			req.r.Header["Referer"] = []string{page + "?" + public}
+			req.setClientField("Referer", []string{page + "?" + public})
 		}
 	}
 	if req.route == nil || req.route.auth == authNone {
@@ -213,7 +213,7 @@ func (req *request) stripKey(name, prefix string) {
 }
 
 func (req *request) dropCookies(drop func(name, value string) bool) {
-	lines := req.r.Header["Cookie"]
+	lines := req.field("Cookie")
 	var rest []string
 	for _, line := range lines {
 		if line = auth.WithoutPairs(line, ';', drop); line != "" {
@@ -224,7 +224,7 @@ func (req *request) dropCookies(drop func(name, value string) bool) {
 		delete(req.r.Header, "Cookie")
 		return
 	}
-	req.r.Header["Cookie"] = rest
+	req.setClientField("Cookie", rest)
 }
 
 // setQuery replaces the request's query.
@@ -245,7 +245,7 @@ func (req *request) answerSubprotocol(h http.Header) {
 		return
 	}
 	chosen := single(h["Sec-Websocket-Protocol"])
-	for _, line := range req.r.Header["Sec-Websocket-Protocol"] {
+	for _, line := range req.field("Sec-Websocket-Protocol") {
 		for offer := range h1.Tokens(line) {
 			if offer == chosen {
 				return
@@ -265,7 +265,7 @@ func (req *request) mayHaveCredential() bool {
 
 // hadCredential reports whether an answered request had a credential, or something in its place.
 func (req *request) hadCredential() bool {
-	return req.credential.Text != "" || len(req.r.Header["Authorization"]) > 0 || len(req.r.Header[req.snapshot.keyHeader]) > 0
+	return req.credential.Text != "" || len(req.field("Authorization")) > 0 || len(req.field(req.snapshot.keyHeader)) > 0
 }
 
 // publicTarget returns a path with the request's query, without credentials.

@@ -104,7 +104,7 @@ func (g *Gateway) decide(req *request) *refusal {
 	if a := req.decided.answer; a != nil {
 		for name, values := range a.Copied {
 			if !d.own.Has(name) {
-				req.r.Header[name] = slices.Clone(values) // for the rule, and for placeholders
+				req.setClientField(name, slices.Clone(values)) // for the rule, and for placeholders
 			}
 		}
 	}

@@ -85,7 +85,7 @@ func (g *Gateway) detectorObservation(req *request) detector.Observation {
 	}
 	if o.Signals&detector.AuthFailure != 0 {
 		o.Agent = req.record.UserAgent
-		o.Credential = cmp.Or(req.credential.Text, single(req.r.Header["Authorization"]))
+		o.Credential = cmp.Or(req.credential.Text, single(req.field("Authorization")))
 	}
 	return o
 }

@@ -90,7 +90,7 @@ func (c *compiler) compileErrorPages() {
 // errorPage returns the page for a status if the client is a browser that shows it to a person, else nil. own is
 // that of the refusal itself, if it has one.
 func (req *request) errorPage(status int, own *errorPage) *errorPage {
-	if !prefersHTML(req.r.Header["Accept"]) {
+	if !prefersHTML(req.field("Accept")) {
 		return nil
 	}
 	code, pages := strconv.Itoa(status), req.snapshot.errorPages

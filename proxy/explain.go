@@ -98,7 +98,7 @@ func (g *Gateway) storeTrace(req *request) {
 // explain adds the explanation to the answer, if the caller asked for it and may see it.
 func (req *request) explain(h http.Header, log *telemetry.AccessLog) {
 	delete(h, explainHeader) // the service's own header is not an explanation
-	if single(req.r.Header[explainHeader]) != "1" || req.identity == nil || !req.identity.SuperAdmin {
+	if single(req.field(explainHeader)) != "1" || req.identity == nil || !req.identity.SuperAdmin {
 		return
 	}
 	j := req.trace()

@@ -115,7 +115,7 @@ func (req *request) setDestination() {
 		req.route.written.Has("Destination") || req.sent.path != "" {
 		return
 	}
-	_, authority, path := splitLocation(single(req.r.Header["Destination"]))
+	_, authority, path := splitLocation(single(req.field("Destination")))
 	up, err := url.Parse(req.record.Upstream)
 	if err != nil || path == "" || authority != "" && !sameAuthority(authority, req.origin.host) || !below(path, req.route.strip) {
 		return

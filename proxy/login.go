@@ -113,7 +113,7 @@ func (g *Gateway) answerLogin(req *request) *refusal {
 	if refused := g.applyBan(req, req.banCheck.pendingBan); refused != nil {
 		return refused
 	}
-	v.request.Page, v.request.Foreign = prefersHTML(req.r.Header["Accept"]), req.isFromOtherSite()
+	v.request.Page, v.request.Foreign = prefersHTML(req.field("Accept")), req.isFromOtherSite()
 	var barred *refusal
 	reply := v.app.Serve(&v.request, v.endpoint, func(id *auth.Identity) bool {
 		req.record.Subject, req.record.Tenant = id.Subject, id.Tenant
@@ -130,7 +130,7 @@ func (g *Gateway) answerLogin(req *request) *refusal {
 // isFromOtherSite reports whether a page has sent the request that may not act for the visitor. A form of the host's
 // own page has the origin null under Referrer-Policy: no-referrer.
 func (req *request) isFromOtherSite() bool {
-	return single(req.r.Header["Sec-Fetch-Site"]) != "same-origin" && req.isForeignPage(req.cors)
+	return single(req.field("Sec-Fetch-Site")) != "same-origin" && req.isForeignPage(req.cors)
 }
 
 // resumeSession identifies a request without a credential by its session, if a candidate route accepts one.
@@ -167,11 +167,11 @@ func (req *request) useSession() error {
 		return errTokenLocation
 	}
 	reads := req.r.Method == http.MethodGet || req.r.Method == http.MethodHead || req.r.Method == http.MethodOptions
-	if (!reads || req.r.Header["Upgrade"] != nil) && req.isFromOtherSite() {
+	if (!reads || req.field("Upgrade") != nil) && req.isFromOtherSite() {
 		return errForeignPage
 	}
 	if v.grant.Authorization != nil {
-		req.r.Header["Authorization"] = v.grant.Authorization[:1:1]
+		req.setClientField("Authorization", v.grant.Authorization[:1:1])
 	}
 	return nil
 }
@@ -192,14 +192,14 @@ func (req *request) nextStep(ref *refusal) link {
 // demandLogin answers a request without a credential for a route that accepts sessions.
 func (req *request) demandLogin() *refusal {
 	v := req.beginVisit(req.route.login)
-	v.request.Page = prefersHTML(req.r.Header["Accept"])
+	v.request.Page = prefersHTML(req.field("Accept"))
 	v.request.Request = req.withOwnCookies()
 	return req.sendReply(v.app.Demand(&v.request, req.publicTarget(req.path)))
 }
 
 // stripOwnCookies removes the gateway's cookies, on every route.
 func (req *request) stripOwnCookies() {
-	lines := req.r.Header["Cookie"]
+	lines := req.field("Cookie")
 	if slices.ContainsFunc(lines, func(line string) bool { return strings.Contains(line, "sluice-") }) {
 		req.clientCookies = lines
 		req.dropCookies(func(name, _ string) bool { return login.IsOwnCookie(name) })

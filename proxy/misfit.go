@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
@@ -17,10 +16,10 @@ import (
 
 // findMisfit returns how the headers of a request differ from what its listener expects of a proxy, and the client
 // that they name.
-func findMisfit(h http.Header, o *clientOrigin, trust *proxyTrust) (telemetry.Misfit, netip.Addr) {
-	switch {
+func (req *request) findMisfit(trust *proxyTrust) (telemetry.Misfit, netip.Addr) {
+	switch o := &req.origin; {
 	case !o.trusted:
-		if _, client, ok := namedClient(h, usualAddressHeaders); ok {
+		if _, client, ok := req.clientInHeaders(usualAddressHeaders); ok {
 			return telemetry.Misfit{Kind: telemetry.UndeclaredProxy}, client
 		}
 	case o.beyond.IsValid():
@@ -29,7 +28,7 @@ func findMisfit(h http.Header, o *clientOrigin, trust *proxyTrust) (telemetry.Mi
 			return telemetry.Misfit{Kind: telemetry.FurtherHop}, o.beyond
 		}
 	case o.client == o.peer && !trust.proxyProtocol:
-		name, client, ok := namedClient(h, addressHeaders)
+		name, client, ok := req.clientInHeaders(addressHeaders)
 		if !ok {
 			return telemetry.Misfit{Kind: telemetry.NoAddress}, netip.Addr{}
 		}
@@ -43,19 +42,19 @@ func findMisfit(h http.Header, o *clientOrigin, trust *proxyTrust) (telemetry.Mi
 // usualAddressHeaders are those that are looked for in the requests of everybody.
 var usualAddressHeaders = proxyHeaders("X-Real-IP")
 
-// namedClient returns the client that a peer names in X-Forwarded-For, Forwarded or one of others, and in which.
-func namedClient(h http.Header, others []proxyHeader) (header string, client netip.Addr, ok bool) {
-	if list := h["X-Forwarded-For"]; len(list) > 0 {
+// clientInHeaders returns the client that a peer names in X-Forwarded-For, Forwarded or one of others, and in which.
+func (req *request) clientInHeaders(others []proxyHeader) (header string, client netip.Addr, ok bool) {
+	if list := req.field("X-Forwarded-For"); len(list) > 0 {
 		client, ok = parseHop(lastElement(list))
 		return "X-Forwarded-For", client, ok
 	}
-	if list := h["Forwarded"]; len(list) > 0 {
+	if list := req.field("Forwarded"); len(list) > 0 {
 		hop, _ := parseForwarded(lastElement(list))
 		client, ok = parseHop(hop.node)
 		return "Forwarded", client, ok
 	}
 	for _, p := range others {
-		if client, ok = p.address(h); ok {
+		if client, ok = p.address(req.field(p.key)); ok {
 			return p.name, client, true
 		}
 	}

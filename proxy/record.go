@@ -16,7 +16,9 @@ import (
 func (g *Gateway) begin(l *listenerHandler, w http.ResponseWriter, r *http.Request) *request {
 	req := g.requests.Get().(*request)
 	req.w, req.r, req.handler = w, r, l
-	req.wire, _ = w.(wire)
+	if req.wire, _ = w.(wire); req.wire != nil {
+		req.layout = req.wire.RequestLayout()
+	}
 	req.snapshot = g.current.Load()
 	req.cors = req.snapshot.cors
 	req.listener = req.snapshot.listeners[l.address]
@@ -29,8 +31,8 @@ func (g *Gateway) begin(l *listenerHandler, w http.ResponseWriter, r *http.Reque
 	if r.TLS != nil {
 		rec.TLS = tls.VersionName(r.TLS.Version)
 	}
-	rec.UserAgent = single(r.Header["User-Agent"])
-	if id := single(r.Header["X-Request-Id"]); telemetry.ValidRequestID(id) {
+	rec.UserAgent = single(req.field("User-Agent"))
+	if id := single(req.field("X-Request-Id")); telemetry.ValidRequestID(id) {
 		rec.RequestID = id
 	} else {
 		rec.RequestID = telemetry.NewRequestID(req.start)

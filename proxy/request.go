@@ -13,6 +13,7 @@ import (
 	"sluice/telemetry"
 	"sluice/telemetry/payload"
 	"sluice/telemetry/trace"
+	"sluice/wire/h1"
 )
 
 // request is the state of one request in the gateway. Every stage gets a pointer to it. It belongs to the
@@ -23,6 +24,7 @@ type request struct {
 	w        http.ResponseWriter
 	wire     wire // w; nil if the server is another one
 	r        *http.Request
+	layout   *h1.Layout // of r; nil without wire
 	handler  *listenerHandler
 	snapshot *snapshot // loaded once, so that a request sees one configuration
 	listener *listenerSettings
@@ -30,6 +32,7 @@ type request struct {
 	now      limiter.Instant
 
 	// client
+	conn         *clientConn // nil without wire
 	origin       clientOrigin
 	namedClient  netip.Addr // the client that the headers name, if record.Misfit says that they are not believed
 	path         string     // normalised, still escaped
@@ -165,6 +168,14 @@ func (req *request) reset() {
 	req.match.Reset()
 	req.in.Header, req.in.Trailer, req.in.Status, req.in.BodyLength, req.in.Tap = nil, nil, 0, 0, nil
 	*req = request{storage: req.storage}
+}
+
+// field returns the values of a field of the client's request. name is canonical.
+func (req *request) field(name string) []string { return req.layout.Values(req.r.Header, name) }
+
+// setClientField changes the client's request, as if the client had sent a field so. Nothing else may add one.
+func (req *request) setClientField(name string, values []string) {
+	req.layout.Set(req.r.Header, name, values)
 }
 
 // tierName returns the name of the tenant's tier, "" without a tenant.

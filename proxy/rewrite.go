@@ -14,7 +14,7 @@ import (
 func (g *Gateway) prepareRequest(req *request) *refusal {
 	r, rt := req.r, req.route
 	out := &req.out
-	if hasLooped(r.Header) {
+	if req.hasLooped() {
 		return refuse(codeLoop)
 	}
 	out.Method = req.serviceMethod()
@@ -22,10 +22,7 @@ func (g *Gateway) prepareRequest(req *request) *refusal {
 	// A client that asks for the prefix without a slash behind it gets what the upstream has at its own path.
 	out.Bare = rt.strip != "" && req.sent.path == "" && strings.Count(req.path, "/") == strings.Count(rt.strip, "/")
 	out.Host = cmp.Or(req.sent.host, req.service.host, req.origin.host)
-	out.Header = r.Header
-	if req.wire != nil {
-		out.Layout = req.wire.RequestLayout()
-	}
+	out.Header, out.Layout = r.Header, req.layout
 	out.Drop = rt.drop
 	out.Set = req.setFields[:0]
 	req.setForwarded()
@@ -39,7 +36,7 @@ func (g *Gateway) prepareRequest(req *request) *refusal {
 	for _, f := range rt.setHeaders {
 		(*requestHeader)(req).set(f.Name, f.Value) // in place of what the gateway would say
 	}
-	if accepted := r.Header["Accept-Encoding"]; accepted != nil && req.inspections().responses != nil {
+	if accepted := req.field("Accept-Encoding"); accepted != nil && req.inspections().responses != nil {
 		(*requestHeader)(req).set("Accept-Encoding", readableCoding(accepted))
 	}
 
@@ -77,7 +74,7 @@ func (g *Gateway) prepareRequest(req *request) *refusal {
 		out.Completes = r.ProtoMajor == 1 // in HTTP/2, the client would not see the end of the answer meanwhile
 	}
 	out.Expect = out.BodyLength != 0 && !req.sent.bodyChanged && strings.EqualFold(single(r.Header["Expect"]), "100-continue")
-	out.Upgrade = upgradeOf(r)
+	out.Upgrade = req.upgrade()
 	return nil
 }
 
@@ -102,13 +99,16 @@ func (req *request) target() string {
 	return path
 }
 
-// setForwarded writes the forwarding fields (RFC 7239 and the older X- fields). It continues the list in which a
-// trusted proxy named the client; everything else is what the gateway found out itself.
-func (req *request) setForwarded() {
+// forwardedValues are the values of X-Forwarded-For, X-Real-IP and Forwarded.
+type forwardedValues struct{ hops, client, forwarded string }
+
+// composeForwarded continues the list in which a trusted proxy named the client. Everything else is what the gateway
+// found out itself.
+func (req *request) composeForwarded() forwardedValues {
 	o := &req.origin
 	b := req.scratch[:0]
 	if o.inForwardedFor {
-		b = appendList(b, req.r.Header["X-Forwarded-For"])
+		b = appendList(b, req.field("X-Forwarded-For"))
 	} else if o.client != o.peer {
 		b = append(o.client.AppendTo(b), ", "...)
 	}
@@ -120,19 +120,24 @@ func (req *request) setForwarded() {
 	clientEnd := len(b)
 	b = o.appendForwarded(b)
 	text := string(b) // one allocation for all of them
+	return forwardedValues{text[:forEnd], text[forEnd:clientEnd], text[clientEnd:]}
+}
 
-	req.setField("X-Forwarded-For", text[:forEnd])
+// setForwarded writes the forwarding fields: that of RFC 7239, and the older ones.
+func (req *request) setForwarded() {
+	o, values := &req.origin, req.forwarded()
+	req.setField("X-Forwarded-For", values.hops)
 	req.setField("X-Forwarded-Proto", o.scheme)
 	req.setField("X-Forwarded-Host", o.host)
-	req.setField("X-Real-Ip", text[forEnd:clientEnd]) // for services that do not read lists
-	req.setField("Forwarded", text[clientEnd:])
+	req.setField("X-Real-Ip", values.client) // for services that do not read lists
+	req.setField("Forwarded", values.forwarded)
 	if req.route.strip != "" {
 		req.setField("X-Forwarded-Prefix", req.route.strip)
 	}
 	if req.service.via {
 		req.setField("Via", viaOf(req.r))
 	}
-	if port := req.r.Header["X-Forwarded-Port"]; port != nil && !o.trusted && !isUsualPort(single(port), o.host) {
+	if port := req.field("X-Forwarded-Port"); port != nil && !o.trusted && !isUsualPort(single(port), o.host) {
 		req.setField("X-Forwarded-Port", "") // services put it into the links that they send to others
 	}
 	req.markLoop()
@@ -187,12 +192,12 @@ func appendList(b []byte, lines []string) []byte {
 	return b
 }
 
-// upgradeOf returns the protocols that r offers to switch to, "" for none. The Upgrade field counts only if
-// Connection names it (RFC 9110 §7.8), and not in HTTP/2, which has no upgrades. Another HTTP version and TLS do
+// upgrade returns the protocols that the request offers to switch to, "" for none. The Upgrade field counts only
+// if Connection names it (RFC 9110 §7.8), and not in HTTP/2, which has no upgrades. Another HTTP version and TLS do
 // not count either: in such a tunnel, requests would reach the service without passing the pipeline.
-func upgradeOf(r *http.Request) string {
-	lines := r.Header["Upgrade"]
-	if len(lines) == 0 || r.ProtoMajor != 1 || !h1.HasToken(r.Header["Connection"], "upgrade") {
+func (req *request) upgrade() string {
+	lines := req.field("Upgrade")
+	if len(lines) == 0 || req.r.ProtoMajor != 1 || !h1.HasToken(req.field("Connection"), "upgrade") {
 		return ""
 	}
 	asked := strings.Join(lines, ", ")

@@ -24,11 +24,11 @@ func TestAnUpgradeIsOfferedAsTheClientOffersIt(t *testing.T) {
 		{[]string{"h2c, websocket"}, ""},
 	} {
 		r := &http.Request{ProtoMajor: 1, Header: http.Header{"Connection": {"Upgrade"}, "Upgrade": tt.upgrade}}
-		if got := upgradeOf(r); got != tt.want {
+		if got := (&request{r: r}).upgrade(); got != tt.want {
 			t.Errorf("%q: %q, want %q", tt.upgrade, got, tt.want)
 		}
 		r.Header.Del("Connection")
-		if got := upgradeOf(r); got != "" {
+		if got := (&request{r: r}).upgrade(); got != "" {
 			t.Errorf("%q, not in Connection: %q", tt.upgrade, got)
 		}
 	}

@@ -254,10 +254,10 @@ func valueOf(source, name string) func(*request) string {
 		return func(req *request) string { return firstParameter(req.r.URL.RawQuery, name) }
 	case "header":
 		canonical := http.CanonicalHeaderKey(name)
-		return func(req *request) string { return strings.Join(req.r.Header[canonical], ", ") }
+		return func(req *request) string { return strings.Join(req.field(canonical), ", ") }
 	case "cookie":
 		return func(req *request) string {
-			for _, line := range req.r.Header["Cookie"] {
+			for _, line := range req.field("Cookie") {
 				for pair := range strings.SplitSeq(line, ";") {
 					if key, value, ok := strings.Cut(strings.Trim(pair, " \t"), "="); ok && key == name {
 						return value

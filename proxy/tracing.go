@@ -4,7 +4,7 @@ import "sluice/telemetry"
 
 // beginTrace finds the trace of a request. Its ids are in the log even if no span is exported.
 func (g *Gateway) beginTrace(req *request) {
-	trace, valid := telemetry.ParseTraceparent(single(req.r.Header["Traceparent"]))
+	trace, valid := telemetry.ParseTraceparent(single(req.field("Traceparent")))
 	if valid {
 		req.parent = trace.SpanID
 		trace = trace.Child()

@@ -24,13 +24,13 @@ func (c *responseChanges) prepareRequest(req *request) {
 		return
 	}
 	h := (*requestHeader)(req)
-	if accepted := req.r.Header["Accept-Encoding"]; accepted != nil {
+	if accepted := req.field("Accept-Encoding"); accepted != nil {
 		h.set("Accept-Encoding", readableCoding(accepted))
 	}
 	h.set("Range", "") // a part of a JSON text cannot be changed
 	h.set("If-Range", "")
 	for _, name := range [...]string{"If-Match", "If-None-Match"} {
-		if tags := strings.Join(req.r.Header[name], ", "); strings.Contains(tags, c.body.tag) {
+		if tags := strings.Join(req.field(name), ", "); strings.Contains(tags, c.body.tag) {
 			h.set(name, strings.ReplaceAll(tags, c.body.tag+`"`, `"`))
 		}
 	}

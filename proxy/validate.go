@@ -55,7 +55,7 @@ func (g *Gateway) validate(req *request) *refusal {
 	if reads && !unread {
 		r.Body = req.buffered.text()
 		if media == "multipart/form-data" {
-			_, parameters, _ := mime.ParseMediaType(single(req.r.Header["Content-Type"]))
+			_, parameters, _ := mime.ParseMediaType(single(req.field("Content-Type")))
 			r.Boundary = parameters["boundary"] // without one it is not a form
 		}
 	}
@@ -138,7 +138,7 @@ func (g *Gateway) judgeFaults(req *request, rules *openAPIRules, faults []openap
 // because documents do not describe them.
 func (g *Gateway) undocumented(req *request, c *openAPIRules, found *openapi.Found) *refusal {
 	if !c.strict || req.r.Method == http.MethodOptions ||
-		req.r.Method == http.MethodGet && strings.EqualFold(upgradeOf(req.r), "websocket") {
+		req.r.Method == http.MethodGet && strings.EqualFold(req.upgrade(), "websocket") {
 		return nil
 	}
 	kind, ref := "path", refuse(codeNoOperation)

@@ -1,10 +1,7 @@
 package proxy
 
 import (
-	"strings"
-
 	"sluice/internal/prefetch"
-	"sluice/proxy/upstream"
 	"sluice/wire/h1"
 	"sluice/wire/serving"
 )
@@ -31,28 +28,4 @@ func (req *request) relayHead() {
 	if req.wire != nil {
 		req.wire.Relay(req.in.Head())
 	}
-}
-
-// findLogin returns the endpoint at which the caller has logged in a connection, or nil. It lets the request use that
-// connection, or keep the one that it logs in. A load balancer sends requests of many callers on one connection, so
-// address and identity must be the same, too.
-func (req *request) findLogin() *upstream.Endpoint {
-	if req.wire == nil {
-		return nil
-	}
-	slot, logsIn := req.wire.Slot(), req.out.LogsIn()
-	kept := slot.Get()
-	if kept == nil && !logsIn {
-		return nil
-	}
-	if kept == nil {
-		kept = slot.Fill(new(upstream.Logins))
-	}
-	logins := kept.(*upstream.Logins)
-	caller := strings.Join([]string{req.origin.client.String(), req.tenant, req.record.Subject}, "\n")
-	at := logins.Endpoint(req.service.Service, caller)
-	if at != nil || logsIn {
-		req.out.Logins, req.out.Caller = logins, caller
-	}
-	return at
 }

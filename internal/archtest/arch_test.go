@@ -9,6 +9,7 @@ import (
 	"io"
 	"os/exec"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -137,5 +138,13 @@ func TestViolationsAreSeen(t *testing.T) {
 		if got := violation(c.from, c.to); (got != "") != c.bad {
 			t.Errorf("%s importing %s: got %q, want a violation: %v", c.from, c.to, got, c.bad)
 		}
+	}
+}
+
+// The pipeline does not see a field that was put into the client's header in another way.
+func TestOnlySetClientFieldAddsToAClientsHeader(t *testing.T) {
+	adds := regexp.MustCompile(`.*(\breq\.(r|out)\.Header(\[.*\] = |\.Set\(|\.Add\()|Copy\(req\.r\.Header).*`)
+	for _, line := range adds.FindAllString(strings.Join(contents(t, "proxy/*.go", ":!*_test.go"), ""), -1) {
+		t.Errorf("use setClientField: %s", strings.TrimSpace(line))
 	}
 }

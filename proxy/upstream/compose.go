@@ -38,9 +38,9 @@ func newHeaderFilter(out *Request) headerFilter {
 		p.filter |= out.Drop.filter
 	}
 	for i := range out.Set {
-		p.filter |= nameBit(out.Set[i].Name)
+		p.filter |= h1.NameBit(out.Set[i].Name)
 	}
-	for _, v := range out.Header["Connection"] {
+	for _, v := range out.field("Connection") {
 		switch v {
 		case "close", "keep-alive", "Keep-Alive", "Upgrade", "upgrade":
 		default:
@@ -52,7 +52,7 @@ func newHeaderFilter(out *Request) headerFilter {
 }
 
 func (f *headerFilter) passes(name string) bool {
-	if f.filter&nameBit(name) == 0 {
+	if f.filter&h1.NameBit(name) == 0 {
 		return true
 	}
 	if f.nominated != nil && h1.HasToken(f.nominated, name) {
@@ -160,7 +160,7 @@ func appendFraming(b []byte, out *Request) (_ []byte, lines int) {
 		b = append(b, "Transfer-Encoding: chunked\r\n"...)
 		lines++
 	case out.Method == http.MethodPost || out.Method == http.MethodPut || out.Method == http.MethodPatch, // RFC 9110 §8.6
-		out.Header["Content-Length"] != nil:
+		out.field("Content-Length") != nil:
 		b = append(b, "Content-Length: 0\r\n"...)
 		lines++
 	}
@@ -187,7 +187,7 @@ func appendFraming(b []byte, out *Request) (_ []byte, lines int) {
 }
 
 // wantsTrailers reports whether the client accepts trailers.
-func (r *Request) wantsTrailers() bool { return h1.HasToken(r.Header["Te"], "trailers") }
+func (r *Request) wantsTrailers() bool { return h1.HasToken(r.field("Te"), "trailers") }
 
 // Idempotent reports whether a request with this method may be repeated automatically (RFC 9110 §9.2.2).
 func Idempotent(method string) bool {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 )
 
 // LogsIn reports whether the request has a credential of a scheme that logs in its connection: NTLM, or Negotiate
@@ -14,12 +15,13 @@ func (r *Request) LogsIn() bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(r.Header["Authorization"], isLogin)
+	return slices.ContainsFunc(r.field("Authorization"), isLogin)
 }
 
 func isLogin(credential string) bool {
 	scheme := credential[:min(4, len(credential))]
-	return strings.EqualFold(scheme, "NTLM") || strings.EqualFold(scheme, "Nego") || strings.EqualFold(scheme, "Kerb")
+	return scheme != "Bear" &&
+		(strings.EqualFold(scheme, "NTLM") || strings.EqualFold(scheme, "Nego") || strings.EqualFold(scheme, "Kerb"))
 }
 
 // maxLogins bounds the connections that are kept for one connection of a client, which may be a load balancer's. The
@@ -30,6 +32,7 @@ const maxLogins = 64
 // returns to its pool, and does not count for the pool's limit while it is kept here. The zero value is empty. It is
 // safe for concurrent use.
 type Logins struct {
+	used atomic.Bool
 	mu   sync.Mutex
 	idle []*conn // guarded by mu; the oldest first
 }
@@ -40,6 +43,9 @@ type login struct {
 	caller   string
 	endpoint *Endpoint
 }
+
+// Used reports whether a connection was ever kept.
+func (l *Logins) Used() bool { return l.used.Load() }
 
 // Endpoint returns the endpoint of s at which the caller is logged in, or nil. An endpoint that has left the service's
 // choice does not count.
@@ -83,6 +89,7 @@ func (l *Logins) keep(c *conn) {
 		oldest.pool.drop(oldest)
 	}
 	l.idle = append(l.idle, c)
+	l.used.Store(true)
 	c.pool.releasePermit()
 }
 

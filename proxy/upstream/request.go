@@ -48,7 +48,7 @@ type Request struct {
 	// fields for one hop (RFC 9110 §7.6.1, with those that Connection names) are not forwarded; "TE: trailers"
 	// is.
 	Header http.Header
-	// Layout, if not nil, has the order and spelling in which HTTP/1.1 writes the fields of Header.
+	// Layout, if not nil, is that of Header: the order and spelling in which HTTP/1.1 writes its fields.
 	Layout *h1.Layout
 	// Drop has further fields of Header that are not forwarded. It may be nil.
 	Drop *NameSet
@@ -93,6 +93,9 @@ type Request struct {
 	bodyRead     bool // Body was read and is not buffered
 }
 
+// field returns the values of one of the client's fields.
+func (r *Request) field(name string) []string { return r.Layout.Values(r.Header, name) }
+
 // Release frees the request's buffer and clears the request for another use. No further try may follow.
 func (r *Request) Release() {
 	if r.buffered != nil {
@@ -114,14 +117,14 @@ func NewNameSet(names ...string) *NameSet {
 	for _, name := range names {
 		name = hyphened(textproto.CanonicalMIMEHeaderKey(name))
 		s.names[name] = struct{}{}
-		s.filter |= nameBit(name)
+		s.filter |= h1.NameBit(name)
 	}
 	return s
 }
 
 // Has reports whether the canonical name is in the set. A nil set is empty.
 func (s *NameSet) Has(name string) bool {
-	if s == nil || s.filter&nameBit(name) == 0 {
+	if s == nil || s.filter&h1.NameBit(name) == 0 {
 		return false
 	}
 	_, ok := s.names[hyphened(name)]
@@ -135,14 +138,4 @@ func hyphened(name string) string {
 		return name
 	}
 	return textproto.CanonicalMIMEHeaderKey(strings.ReplaceAll(name, "_", "-"))
-}
-
-// nameBit maps a name to one of 64 bits, with _ and - as the same character. One comparison then excludes most
-// names that are not in a set.
-func nameBit(name string) uint64 {
-	n := len(name)
-	if n == 0 {
-		return 1
-	}
-	return 1 << ((uint(n)*7 + uint(name[0])*3 + uint(name[n-1]|0x20)) & 63)
 }

@@ -15,6 +15,33 @@ type Line struct {
 type Layout struct {
 	lines []Line // those of the head, then those that the last Arrange has added
 	sent  int    // lines of the head
+	names uint64 // the [NameBit] of each, and of those that Set has added
+}
+
+// NameBit maps a name to one of 64 bits, with _ and - as the same character. One comparison then excludes most
+// names that are not in a set. For a constant name, the compiler computes it.
+func NameBit(name string) uint64 {
+	n := len(name)
+	if n == 0 {
+		return 1
+	}
+	return 1 << ((uint(n)*7 + uint(name[0])*3 + uint(name[n-1]|0x20)) & 63)
+}
+
+// Values returns h[name], and is faster for a field that the head did not have. A request is asked for some twenty of
+// those. h is the header of l's head, to which only Set has added fields. l may be nil.
+func (l *Layout) Values(h http.Header, name string) []string {
+	if l != nil && l.names&NameBit(name) == 0 {
+		return nil
+	}
+	return h[name]
+}
+
+// Set sets h[name], so that Values finds it. l may be nil.
+func (l *Layout) Set(h http.Header, name string, values []string) {
+	if h[name] = values; l != nil {
+		l.names |= NameBit(name)
+	}
 }
 
 // Arrange returns the fields of h, which may have been changed since it was parsed. Those that the head had are in
@@ -65,7 +92,7 @@ func (l *Layout) Reset() {
 		l.lines = nil
 	}
 	clear(l.lines)
-	l.lines, l.sent = l.lines[:0], 0
+	l.lines, l.sent, l.names = l.lines[:0], 0, 0
 }
 
 // add adds the next line of the head.
@@ -73,4 +100,5 @@ func (l *Layout) add(name, spelling string) {
 	l.lines = append(l.lines, Line{})
 	l.lines[l.sent].Name, l.lines[l.sent].Spelling = name, spelling // in place, like a span
 	l.sent++
+	l.names |= NameBit(name)
 }

@@ -1,7 +1,9 @@
 package h1
 
 import (
+	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -43,4 +45,30 @@ func written(l *Layout, h http.Header) string {
 		}
 	}
 	return strings.Join(fields, " ")
+}
+
+func TestValuesAgreesWithTheHeader(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	all := slices.Concat(names[2:], spellings[:], []string{"x_y", "X-y", "a"})
+	all = slices.DeleteFunc(all, func(name string) bool { return name == "Transfer-Encoding" })
+	pick := func() string { return all[random.IntN(len(all))] }
+	var m Request
+	for range 2000 {
+		head := "GET / HTTP/1.1\r\nHost: a\r\n"
+		for range random.IntN(12) {
+			head += []func(string) string{strings.ToLower, strings.ToUpper, strings.Clone}[random.IntN(3)](pick()) + ": 1\r\n"
+		}
+		m.Reset()
+		if err := ParseRequest([]byte(head+"\r\n"), &m, Limits{}); err != nil {
+			t.Fatal(err)
+		}
+		m.Header.Del(pick())
+		m.Layout.Set(m.Header, http.CanonicalHeaderKey(pick()), []string{"2"})
+		for _, name := range all {
+			name = http.CanonicalHeaderKey(name)
+			if got, want := m.Layout.Values(m.Header, name), m.Header[name]; !slices.Equal(got, want) {
+				t.Fatalf("%s of %q: got %q, want %q", name, head, got, want)
+			}
+		}
+	}
 }

@@ -7,25 +7,20 @@ import (
 
 // Slot holds what a handler keeps for as long as a client's connection lasts. The zero value is empty. It is safe
 // for concurrent use.
-type Slot struct{ value atomic.Pointer[io.Closer] }
+type Slot struct{ value atomic.Value }
 
 // Get returns what the slot holds, or nil.
-func (s *Slot) Get() io.Closer {
-	if p := s.value.Load(); p != nil {
-		return *p
-	}
-	return nil
-}
+func (s *Slot) Get() any { return s.value.Load() }
 
 // Fill puts c into the slot, unless another request has filled it. It returns what the slot holds then.
-func (s *Slot) Fill(c io.Closer) io.Closer {
-	s.value.CompareAndSwap(nil, &c)
+func (s *Slot) Fill(c io.Closer) any {
+	s.value.CompareAndSwap(nil, c)
 	return s.Get()
 }
 
 // Close closes what the slot holds. The server calls it after the last handler of the connection has returned.
 func (s *Slot) Close() {
-	if p := s.value.Swap(nil); p != nil {
-		_ = (*p).Close() // an error concerns nobody any more
+	if c, ok := s.Get().(io.Closer); ok {
+		_ = c.Close() // an error concerns nobody any more
 	}
 }
