@@ -27,8 +27,8 @@ type StreamOptions struct {
 	// Mode is the mode of the first file; each later file gets the mode of the one before. Default: readable
 	// by the group, for log shippers
 	Mode os.FileMode
-	// Buffer bounds the memory for lines that are not yet on disk, in bytes. It is allocated as needed.
-	// Default: 32 MiB
+	// Buffer bounds the memory for lines that are not yet on disk, in bytes. It is allocated as needed, and
+	// freed slowly afterwards. Default: 32 MiB
 	Buffer int
 	// Sinks get the lines as well as the file.
 	Sinks []Sink
@@ -227,6 +227,18 @@ func (s *Stream) takeFree() []byte {
 	return nil
 }
 
+// shrink frees one batch if more are free than a disk that keeps up needs.
+func (s *Stream) shrink() {
+	if len(s.free) <= 2*len(s.shards) {
+		return
+	}
+	select {
+	case <-s.free:
+		s.unallocated.Add(1)
+	default: // requests have taken them meanwhile
+	}
+}
+
 // Run writes the lines until ctx is done, then the remaining ones, and closes the file. When it returns, none
 // of its goroutines is left. Call it once. Stop it after the last request has ended, as later lines are
 // dropped.
@@ -255,6 +267,7 @@ func (s *Stream) Run(ctx context.Context) error {
 			s.dispatch(batch)
 		case <-tick.C:
 			s.flush(false)
+			s.shrink()
 		case <-ctx.Done():
 			s.flush(true)
 			open = false

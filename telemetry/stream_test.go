@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 // recorder is a sink that stores what it was offered.
@@ -91,6 +93,29 @@ func TestHangingDiskLeavesTheSinksAlone(t *testing.T) {
 	if got := out.count() + int(s.Dropped()); got < written {
 		t.Errorf("%d lines written or counted as dropped, of %d", got, written)
 	}
+}
+
+func TestBuffersOfAStallAreFreedAndServeTheNextOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		out := &memory{gate: make(chan struct{})}
+		s := newStream(StreamOptions{}.withDefaults(), out)
+		defer runStream(t, s)()
+		defer close(out.gate)
+		for stall := 1; stall <= 2; stall++ {
+			const lines = 20_000 // 20 MB of the 32
+			for range lines {
+				s.Write(bytes.Repeat([]byte("x"), 1000))
+			}
+			time.Sleep(time.Second)
+			for synctest.Wait(); out.count() < stall*lines && s.Dropped() == 0; synctest.Wait() {
+				out.gate <- struct{}{}
+			}
+			time.Sleep(time.Minute)
+			if kept := len(s.free); kept > 2*len(s.shards) || s.Dropped() != 0 {
+				t.Fatalf("a minute after stall %d, %d batches are kept; %d lines were dropped", stall, kept, s.Dropped())
+			}
+		}
+	})
 }
 
 func TestTooLongALineIsCounted(t *testing.T) {
