@@ -248,7 +248,7 @@ storm: ## Repeated faults on clusters that decide 150,000 times a second; checks
 	$(GO) run ./loadtest/limits -storm $(DECISIONS) -partition $(PARTITION)
 
 .PHONY: pgo
-pgo: build ## Record the profile that optimises builds, under the load of the comparison.
+pgo: build ## Record the profile that optimises builds, under the load of the comparison (about 8 minutes).
 	$(GO) run ./loadtest/compare --only sluice-full,sluice-plain,sluice-tls,sluice-h2,sluice-default,sluice-default-h2,sluice-newtokens --pgo cmd/sluice/default.pgo
 
 .PHONY: fuzz

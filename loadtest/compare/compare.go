@@ -145,7 +145,7 @@ func compare(ctx context.Context, args []string) error {
 	}
 	c.judgeLogs()
 	if o.profiles != "" {
-		if _, err := c.profile(ctx, o.profiles); err != nil {
+		if _, err := c.profile(ctx, o.profiles, profileLength); err != nil {
 			return err
 		}
 	}

@@ -12,12 +12,16 @@ import (
 	"sluice/loadtest/compare/load"
 )
 
-// profileLength is how long each gateway is profiled. It gives thousands of samples.
-const profileLength = 10 * time.Second
+// How long each gateway is profiled, at 100 samples a second. The compiler inlines only calls in which samples fell,
+// and a request makes hundreds of short ones.
+const (
+	profileLength = 10 * time.Second
+	pgoLength     = 60 * time.Second
+)
 
 // profile writes a CPU profile and an allocation profile of each sluice entry under its own load to dir. It returns
 // the files of the CPU profiles.
-func (c *comparison) profile(ctx context.Context, dir string) ([]string, error) {
+func (c *comparison) profile(ctx context.Context, dir string, length time.Duration) ([]string, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
@@ -30,7 +34,7 @@ func (c *comparison) profile(ctx context.Context, dir string) ([]string, error) 
 		loaded := make(chan error, 1)
 		go func() {
 			s, err := c.measure(ctx, e, func() (load.Result, error) {
-				return e.small.Run(ctx, profileLength+2*time.Second) // outlasts the profile
+				return e.small.Run(ctx, length+2*time.Second) // outlasts the profile
 			})
 			if err == nil {
 				say("%s: %.1f µs of CPU per request; a function costs its share of that", e.name, s.CPU)
@@ -38,7 +42,7 @@ func (c *comparison) profile(ctx context.Context, dir string) ([]string, error) 
 			loaded <- err
 		}()
 		time.Sleep(time.Second) // wait for the steady state
-		data, err := e.adminGet(ctx, fmt.Sprintf("/debug/pprof/profile?seconds=%d", int(profileLength.Seconds())))
+		data, err := e.adminGet(ctx, fmt.Sprintf("/debug/pprof/profile?seconds=%d", int(length.Seconds())))
 		if err = errors.Join(err, <-loaded); err != nil {
 			return nil, fmt.Errorf("profile %s: %w", e.name, err)
 		}
@@ -63,7 +67,7 @@ func (c *comparison) profile(ctx context.Context, dir string) ([]string, error) 
 
 // writePGO merges the profiles of all sluice entries into one file.
 func (c *comparison) writePGO(ctx context.Context, path string) error {
-	files, err := c.profile(ctx, c.rig.dir)
+	files, err := c.profile(ctx, c.rig.dir, pgoLength)
 	if err != nil {
 		return err
 	}
