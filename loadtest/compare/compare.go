@@ -311,7 +311,9 @@ func (c *comparison) usage(e *entry) (u usage, err error) {
 		}
 		u.busy += busy
 	}
-	return u, nil
+	awake, err := c.rig.awakeTime()
+	u.busy -= awake
+	return u, err
 }
 
 // report returns the results of the run.

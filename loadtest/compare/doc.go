@@ -23,6 +23,5 @@
 //
 // The configurations are in configs/, one file for each program.
 //
-// Compare does not measure TLS, HTTP/2 or many cores. It does not test limits: quotas are so high that no request
-// is refused.
+// Compare does not measure many cores. It does not test limits: quotas are so high that no request is refused.
 package main

@@ -38,6 +38,8 @@ func run(ctx context.Context, args []string) error {
 		return idle(ctx, args)
 	case responderCommand:
 		return runResponder(ctx, args)
+	case awakeCommand:
+		return stayAwake(ctx)
 	case relayCommand:
 		return runRelay(ctx, args)
 	case reverseProxyCommand:

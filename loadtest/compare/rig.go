@@ -64,7 +64,8 @@ type rig struct {
 	proxyCPUs   []int // empty: not pinned
 	loadCPUs    []int
 	started     []*proc.Process
-	reniced     bool // undo Renice, because the session's task group outlives this process
+	awake       []*proc.Process // those of them that keep proxyCPUs awake, then loadCPUs
+	reniced     bool            // undo Renice, because the session's task group outlives this process
 }
 
 // running is a running contestant.
@@ -79,12 +80,14 @@ type running struct {
 type machineOptions struct {
 	sluice string
 	pin    bool
+	awake  bool
 	nice   int
 }
 
 func (o *machineOptions) flags(f *flag.FlagSet) {
 	f.StringVar(&o.sluice, "sluice", "", "gateway `binary` (default: built from this module)")
 	f.BoolVar(&o.pin, "pin", true, "bind the proxies to the first CPU and everything else to others")
+	f.BoolVar(&o.awake, "awake", false, "keep the CPUs from going idle, for steady figures in a virtual machine")
 	f.IntVar(&o.nice, "nice", 0, "nice `value` of everything measured; a negative one, as root, shields it from other work on the machine")
 }
 
@@ -149,6 +152,11 @@ func newRig(ctx context.Context, chosen []contestant, o machineOptions) (_ *rig,
 			return nil, err
 		}
 		r.reniced = true
+	}
+	if o.awake {
+		if err := r.keepAwake(); err != nil {
+			return nil, err
+		}
 	}
 	return r, r.startUpstream(ctx)
 }

@@ -3,12 +3,14 @@ package proc
 import (
 	"bufio"
 	"os"
+	"os/exec"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"golang.org/x/sys/unix"
 
 	"sluice/internal/testkit"
 )
@@ -111,5 +113,28 @@ func TestUsageOfSelfGrows(t *testing.T) {
 	}
 	if d := after.CPU - before.CPU; d <= 0 || d > time.Minute {
 		t.Errorf("CPU time grew by %v", d)
+	}
+}
+
+func TestRunWhenIdleAppliesToEveryThread(t *testing.T) {
+	if os.Getenv("PROC_TEST_IDLE") == "" { // in a process of its own, because it may not be undone
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+		child.Env = append(os.Environ(), "PROC_TEST_IDLE=1")
+		if out, err := child.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		return
+	}
+	if err := RunWhenIdle(); err != nil {
+		t.Fatal(err)
+	}
+	if err := everyThread("read scheduling policy", func(tid int) error {
+		attr, err := unix.SchedGetAttr(tid, 0)
+		if err == nil && attr.Policy != unix.SCHED_IDLE {
+			t.Errorf("thread %d has policy %d", tid, attr.Policy)
+		}
+		return err
+	}); err != nil {
+		t.Fatal(err)
 	}
 }

@@ -124,6 +124,13 @@ func Renice(nice int) error {
 	return nil
 }
 
+// RunWhenIdle lets this process run only when no other wants its CPU (sched(7), SCHED_IDLE).
+func RunWhenIdle() error {
+	return everyThread("set scheduling policy", func(tid int) error {
+		return unix.SchedSetAttr(tid, &unix.SchedAttr{Policy: unix.SCHED_IDLE}, 0)
+	})
+}
+
 // everyThread calls set for every thread of this process. New threads inherit from the thread that clones them. The
 // second pass catches those that were cloned by a thread that the first pass had not reached.
 func everyThread(what string, set func(tid int) error) error {

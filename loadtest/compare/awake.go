@@ -1,0 +1,54 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"sluice/loadtest/compare/proc"
+)
+
+// awakeCommand runs this program as a child process that uses a CPU whenever nothing else does.
+const awakeCommand = "awake"
+
+// keepAwake keeps the CPUs of the measurement from going idle, like Linux's idle=poll. A virtual machine gives an idle
+// CPU back to its host, and on a busy host waits milliseconds to get it again. That would decide latencies.
+func (r *rig) keepAwake() error {
+	if len(r.proxyCPUs) == 0 {
+		return errors.New("--awake needs --pin and two CPUs")
+	}
+	for _, cpu := range slices.Concat(r.proxyCPUs, r.loadCPUs) {
+		p, err := proc.Start(proc.Spec{Args: []string{r.programs["self"].path, awakeCommand}, CPUs: []int{cpu}})
+		if err != nil {
+			return err
+		}
+		r.started = append(r.started, p)
+		r.awake = append(r.awake, p)
+	}
+	return nil
+}
+
+// awakeTime returns how long the proxies' CPUs were only kept awake.
+func (r *rig) awakeTime() (total time.Duration, err error) {
+	for _, p := range r.awake[:min(len(r.awake), len(r.proxyCPUs))] {
+		u, err := p.Usage()
+		if err != nil {
+			return 0, fmt.Errorf("keep a CPU awake: %w", err)
+		}
+		total += u.CPU
+	}
+	return total, nil
+}
+
+// stayAwake computes until ctx is done.
+func stayAwake(ctx context.Context) error {
+	if err := proc.RunWhenIdle(); err != nil {
+		return err
+	}
+	for ctx.Err() == nil {
+		_ = time.Now() // a slow instruction, which leaves the core to its other thread
+	}
+	return nil
+}
