@@ -30,7 +30,9 @@ help: ## List these targets.
 build: ## Build bin/sluice (static, with the recorded profile).
 	$(RELEASE) -o $(BIN)/sluice ./cmd/sluice
 
-RELEASE = CGO_ENABLED=0 GOFLAGS= $(GO) build -trimpath -ldflags '$(LDFLAGS)'
+# Inlines all calls of the profile, but only of short functions: see docs/performance.md.
+INLINING = -gcflags=all=-d=pgoinlinecdfthreshold=99.99,pgoinlinebudget=400
+RELEASE = CGO_ENABLED=0 GOFLAGS= $(GO) build -trimpath $(INLINING) -ldflags '$(LDFLAGS)'
 
 $(BIN)/sluice:
 	$(MAKE) build
