@@ -73,6 +73,7 @@ type Conn struct {
 	queue   []*stream // wait for a handler
 	work    sync.Cond // signalled when queue has got a stream
 	parked  int       // goroutines that wait for work and are not signalled
+	waking  bool      // a goroutine was signalled or started, and has not looked at the queue yet
 	workers int
 
 	out      []byte    // frames to write

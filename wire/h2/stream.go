@@ -92,18 +92,26 @@ func (s *stream) reset() {
 func (c *Conn) start(s *stream) error {
 	c.idle = false
 	s.Ctx.Begin(c.Conn)
-	c.queue = append(c.queue, s)
-	switch {
-	case c.parked > 0:
-		c.parked--
-		c.work.Signal()
-	case c.workers < maxStreams:
-		c.workers++
-		c.goroutines.Go(c.serveStreams)
-	case len(c.queue) > maxQueued:
+	if c.queue = append(c.queue, s); len(c.queue) > maxQueued {
 		return &connError{codeEnhanceYourCalm, "too many cancelled requests"}
 	}
+	c.wakeWorker()
 	return nil
+}
+
+// wakeWorker finds a goroutine for the first stream of the queue. That one wakes the next. The scheduler runs the last
+// goroutine that was woken before all others, so streams that arrive together begin at once, while their heads are in
+// the processor's cache. The caller holds c.mu.
+func (c *Conn) wakeWorker() {
+	switch {
+	case c.waking || len(c.queue) == 0:
+	case c.parked > 0:
+		c.parked, c.waking = c.parked-1, true
+		c.work.Signal()
+	case c.workers < maxStreams:
+		c.workers, c.waking = c.workers+1, true
+		c.goroutines.Go(c.serveStreams)
+	}
 }
 
 // serveStreams serves one stream after another. Goroutines are kept while the connection is busy, because the
@@ -111,6 +119,7 @@ func (c *Conn) start(s *stream) error {
 func (c *Conn) serveStreams() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.waking = false
 	for {
 		for len(c.queue) == 0 {
 			if c.idle {
@@ -119,15 +128,16 @@ func (c *Conn) serveStreams() {
 			}
 			c.parked++
 			c.work.Wait()
+			c.waking = false
 		}
 		s := c.queue[0]
 		c.queue = slices.Delete(c.queue, 0, 1)
+		c.wakeWorker()
 		cancelled := s.err != nil // before it began
 		c.mu.Unlock()
-		// Under load, the reader has taken many other heads since this one.
+		// Under load, many other requests have run since this goroutine and this storage were used.
 		prefetch.Stack(0, 3<<10)
 		s.w.Prefetch()
-		prefetch.Slice(s.raw, len(s.raw))
 		if cancelled {
 			s.finish()
 		} else {

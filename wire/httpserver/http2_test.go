@@ -1,6 +1,7 @@
 package httpserver
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"crypto/tls"
@@ -324,6 +325,37 @@ type signalling chan<- struct{}
 func (s signalling) Read([]byte) (int, error) {
 	s <- struct{}{}
 	return 0, io.EOF
+}
+
+// The second time, the streams find goroutines that wait for work.
+func TestStreamsThatArriveTogetherRunTogether(t *testing.T) {
+	t.Parallel()
+	const streams = 100
+	began, release := make(chan struct{}, streams), make(chan struct{}, streams)
+	defer close(release)
+	c := dialHTTP2(t, http2Servers["ours"](t, Timeouts{}, func(http.ResponseWriter, *http.Request) {
+		began <- struct{}{}
+		<-release
+	}))
+	together := bufio.NewWriterSize(c.conn, 16<<10)
+	c.framer = http2.NewFramer(together, c.conn)
+	for round := range uint32(2) {
+		for i := range uint32(streams) {
+			c.request(2*(round*streams+i)+1, "GET", true)
+		}
+		c.must(together.Flush())
+		testkit.Await(t, "all handlers have begun", func() bool { return len(began) == streams })
+		for range streams {
+			release <- <-began
+		}
+		for answers := 0; answers < streams; {
+			f, err := c.framer.ReadFrame()
+			c.must(err)
+			if _, ok := f.(*http2.HeadersFrame); ok {
+				answers++
+			}
+		}
+	}
 }
 
 // A client that cancels its requests at once never has more handlers running than one that waits.
