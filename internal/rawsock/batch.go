@@ -2,6 +2,7 @@ package rawsock
 
 import (
 	"runtime"
+	"slices"
 	"sync"
 	"unsafe"
 
@@ -9,8 +10,9 @@ import (
 )
 
 const (
-	// maxBatch bounds how many writes one waits for, and the age of the look at an idle socket.
-	maxBatch = 16
+	// maxBatch bounds how many writes one waits for, and maxLook how many follow a look at the idle sockets among them.
+	maxBatch = 64
+	maxLook  = 16
 	// A batch of fewer than minBatch writes shows that the processor is not busy. Its next directWrites do not wait.
 	minBatch     = 3
 	directWrites = 32
@@ -20,7 +22,7 @@ const (
 
 // Sender makes the writes to one socket. While its processor is busy, a write waits until the goroutines that are
 // ready have run, and is then made together with theirs, as in one turn of an event loop. So a receiver is woken once
-// for many messages, and one system call looks at all idle sockets. docs/performance.md has the gain.
+// for many messages, and one system call looks at many idle sockets. docs/performance.md has the gain.
 //
 // The zero value is ready to use. One goroutine at a time uses a Sender.
 type Sender struct {
@@ -104,13 +106,15 @@ func (s *Sender) join() bool {
 	}
 	b.wasFull = n == maxBatch
 	b.mu.Unlock()
-	sendAll(waiting[:n])
+	for part := range slices.Chunk(waiting[:n], maxLook) {
+		sendAll(part)
+	}
 	return true
 }
 
-// sendAll makes the writes of a batch.
+// sendAll looks at the idle sockets of up to maxLook writes, and makes these.
 func sendAll(waiting []*Sender) {
-	var polls [maxBatch]unix.PollFd
+	var polls [maxLook]unix.PollFd
 	looks := 0
 	for i, s := range waiting {
 		polls[i].Fd = -1 // is ignored

@@ -23,7 +23,7 @@ func atOnce(n int, f func(i int)) {
 	all.Wait()
 }
 
-const manyWrites = directWrites + 5*maxBatch + 1
+const manyWrites = directWrites + 2*maxBatch + maxLook + 1
 
 func TestEachWriteOfABatchReachesItsSocketAndGetsItsResult(t *testing.T) {
 	var raws [manyWrites]syscall.RawConn
