@@ -10,7 +10,12 @@ import (
 const turn, pause = 80 * time.Microsecond, 40 * time.Microsecond
 
 // Pacer divides long work in the background into turns. The zero value is ready for one goroutine.
-type Pacer struct{ began time.Time }
+type Pacer struct {
+	// Until ends the pauses, for work whose result somebody awaits. The zero value never does.
+	Until time.Time
+
+	began time.Time // the turn
+}
 
 // Step is called before each small step of the work, without a lock that requests need. At the end of a turn it lets
 // requests run, unless they have another processor. It sleeps for that: after [runtime.Gosched], the scheduler would
@@ -19,7 +24,7 @@ func (p *Pacer) Step() {
 	if time.Since(p.began) < turn {
 		return
 	}
-	if !p.began.IsZero() && runtime.GOMAXPROCS(0) == 1 {
+	if !p.began.IsZero() && runtime.GOMAXPROCS(0) == 1 && (p.Until.IsZero() || time.Now().Before(p.Until)) {
 		time.Sleep(pause)
 	}
 	p.began = time.Now()

@@ -24,3 +24,18 @@ func TestPacerPausesAfterEachTurnOnOneProcessor(t *testing.T) {
 		})
 	}
 }
+
+func TestPacerMakesNoPauseAfterItsTime(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		p := Pacer{Until: began.Add(2 * (turn + pause))}
+		for range 8 {
+			p.Step()
+			time.Sleep(turn) // the work
+		}
+		if paused := time.Since(began) - 8*turn; paused != 2*pause {
+			t.Errorf("paused for %s, want %s", paused, 2*pause)
+		}
+	})
+}

@@ -6,7 +6,12 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"sluice/internal/wait"
 )
+
+// maxDelay is how long a report gives way to requests. Other nodes wait a second for it.
+const maxDelay = 200 * time.Millisecond
 
 // Report is the traffic of a window, by series. Reports of several nodes can be merged.
 type Report struct {
@@ -21,7 +26,9 @@ func (s *Store) Past(now time.Time, d, skip time.Duration) *Report {
 	keys := slices.Collect(maps.Keys(s.series))
 	r.Covered = max(0, s.coveredLocked(now, d)-skip)
 	s.mu.Unlock()
+	pace := wait.Pacer{Until: time.Now().Add(maxDelay)}
 	for _, k := range keys {
+		pace.Step()
 		p := new(Point)
 		if s.window(p, k, now, d, skip); p.Requests() > 0 {
 			r.Series[k] = p
