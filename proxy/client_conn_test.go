@@ -10,7 +10,8 @@ import (
 func TestEachRequestOfAConnectionIsForwardedWithItsOwnOrigin(t *testing.T) {
 	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, r.Header["X-Forwarded-For"], r.Header["X-Real-Ip"], r.Header["Forwarded"])
-	}), "limits: {anonymous: {requests: 1000}}\nroutes: [{path: /*, service: app, auth: none}]\n", "trusted_proxies: [127.0.0.1]")
+	}), "limits: {anonymous: {requests: 1000}}\nroutes: [{path: /*, service: app, auth: none}]\n",
+		"trusted_proxies: [127.0.0.1]")
 	const behind = `[192.0.2.1] [for=192.0.2.1;host="a";proto=http, for=127.0.0.1]`
 	cases := []struct{ host, name, value, want string }{
 		{"a", "Accept", "*/*", `[127.0.0.1] [127.0.0.1] [for=127.0.0.1;host="a";proto=http]`},

@@ -145,7 +145,11 @@ func trusting(headers []string, hops int) *proxyTrust {
 func TestFindingTheClientAllocatesNothing(t *testing.T) {
 	r := &http.Request{Header: http.Header{"X-Forwarded-For": {"6.6.6.6, 192.0.2.1, 10.0.0.2"}, "X-Forwarded-Proto": {"https"}}}
 	req, peer, trust := &request{r: r}, netip.MustParseAddr("10.0.0.1"), trusting(nil, 0)
-	if n := testing.AllocsPerRun(10, func() { req.origin = resolveOrigin(r, peer, trust); req.findMisfit(trust) }); n != 0 {
+	find := func() {
+		req.origin = resolveOrigin(r, peer, trust)
+		req.findMisfit(trust)
+	}
+	if n := testing.AllocsPerRun(10, find); n != 0 {
 		t.Errorf("%v allocations", n)
 	}
 }

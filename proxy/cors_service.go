@@ -104,7 +104,8 @@ func (req *request) setCORS(h http.Header) {
 		req.cors.answer(h, req.r.Header)
 		return
 	}
-	if origin := req.field("Origin"); len(origin) == 1 && req.in.Status != 0 && req.in.Status < http.StatusInternalServerError {
+	answered := req.in.Status != 0 && req.in.Status < http.StatusInternalServerError
+	if origin := req.field("Origin"); answered && len(origin) == 1 {
 		req.service.learnedCORS.learn(origin[0], h, req.preflight)
 	}
 }

@@ -56,7 +56,8 @@ func TestValuesAgreesWithTheHeader(t *testing.T) {
 	for range 2000 {
 		head := "GET / HTTP/1.1\r\nHost: a\r\n"
 		for range random.IntN(12) {
-			head += []func(string) string{strings.ToLower, strings.ToUpper, strings.Clone}[random.IntN(3)](pick()) + ": 1\r\n"
+			spell := []func(string) string{strings.ToLower, strings.ToUpper, strings.Clone}[random.IntN(3)]
+			head += spell(pick()) + ": 1\r\n"
 		}
 		m.Reset()
 		if err := ParseRequest([]byte(head+"\r\n"), &m, Limits{}); err != nil {
