@@ -1,12 +1,13 @@
 package rawsock
 
 import (
-	"runtime"
 	"slices"
 	"sync"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"sluice/internal/wait"
 )
 
 const (
@@ -91,7 +92,7 @@ func (s *Sender) join() bool {
 	due := b.n == maxBatch
 	if b.n == 1 {
 		b.mu.Unlock()
-		runtime.Gosched()
+		wait.Yield()
 		b.mu.Lock()
 		due = b.waiting[0] == s
 	}

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"io"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"sluice/internal/wait"
 	"sluice/wire/serving"
 )
 
@@ -198,7 +198,7 @@ func (c *Conn) need(n int) error {
 	if c.from == c.to && c.to > 0 {
 		// Under load, more has arrived after other goroutines have run. The read then succeeds at once.
 		c.from, c.to = 0, 0
-		runtime.Gosched()
+		wait.Yield()
 	}
 	for c.to-c.from < n {
 		if c.in == nil || c.to == 0 && c.isIdle() {

@@ -2,8 +2,9 @@ package h2
 
 import (
 	"encoding/binary"
-	"runtime"
 	"sync"
+
+	"sluice/internal/wait"
 )
 
 const (
@@ -64,7 +65,7 @@ func (c *Conn) write() {
 		c.mu.Unlock()
 		// Other streams whose answers are there add their frames. One TLS record and one system call then serve
 		// all of them.
-		runtime.Gosched()
+		wait.Yield()
 		c.mu.Lock()
 		out := c.out
 		c.out, c.pending = nil, 0

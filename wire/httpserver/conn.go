@@ -8,12 +8,12 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"runtime"
 	"sync/atomic"
 	"syscall"
 	"time"
 
 	"sluice/internal/rawsock"
+	"sluice/internal/wait"
 	"sluice/wire/h1"
 	"sluice/wire/h2"
 	"sluice/wire/serving"
@@ -183,7 +183,7 @@ func (c *conn) await() bool {
 		// Under load, the next request has often arrived after other goroutines have run. The first read then
 		// succeeds, which saves an unsuccessful system call and a visit to the poller. Measured at saturation:
 		// 0.95 of the whole gateway's CPU per request. Without load it costs 0.1 µs.
-		runtime.Gosched()
+		wait.Yield()
 	}
 	return c.wait() == nil && c.enter(stateHead)
 }
