@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -332,7 +333,8 @@ func (c *comparison) report(started time.Time) report.Report {
 		}
 	}
 	if p := c.rig.programs["caddy"].path; p != "" {
-		rep.Machine.Versions["caddy"] = report.ModuleVersion(p, "github.com/caddyserver/caddy/v2")
+		rep.Machine.Versions["caddy"] = cmp.Or(report.ProgramVersion(p, "version"),
+			report.ModuleVersion(p, "github.com/caddyserver/caddy/v2")) // not every build knows both
 	}
 	for _, e := range c.entries {
 		if e.over != load.Plain {
