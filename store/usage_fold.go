@@ -63,10 +63,11 @@ func (s *Store) drain(ctx context.Context, export string, f func(tx *txn, part i
 	return nil
 }
 
-// yield lets other writers of SQLite in after a transaction that took so long. They poll for the lock, at most
-// every 100 ms, and would not get it between transactions that follow each other at once.
+// yield pauses after a transaction of SQLite that took so long. Other writers poll for the lock, at most every
+// 100 ms, and would not get it between transactions that follow each other at once. Nor would requests get the
+// processor, if there is only one.
 func (s *Store) yield(ctx context.Context, took time.Duration) {
-	if !s.postgres && took >= 10*time.Millisecond {
+	if !s.postgres {
 		_ = wait.Sleep(ctx, min(took, 110*time.Millisecond)) // the next transaction reports that ctx has ended
 	}
 }
