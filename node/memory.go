@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"log/slog"
+	"math"
 	"os"
 	"runtime"
 	"runtime/debug"
@@ -45,20 +46,40 @@ func followHeap(ctx context.Context) error {
 	if os.Getenv("GOGC") != "" {
 		return nil
 	}
+	tick, collected := time.NewTicker(heapInterval), wait.NewSignal()
+	defer tick.Stop()
+	sendAfterCollection(collected)
 	heap, set := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}, maxGCPercent
-	metrics.Read(heap)
-	var garbage uint64 // rises at once and falls slowly, for load that comes in bursts
-	for range wait.Ticks(ctx, heapInterval) {
-		before := heap[1].Value.Uint64()
-		metrics.Read(heap)
-		garbage = max(heap[1].Value.Uint64()-before, garbage-garbage/16)
+	adjust := func(garbage uint64) {
 		want := gcPercent(heap[0].Value.Uint64(), garbage, runtime.GOMAXPROCS(0))
 		if want < set-set/10 || want > set+set/10 { // each change stops the world, so ignore small differences
 			debug.SetGCPercent(want)
 			set = want
 		}
 	}
-	return nil
+	metrics.Read(heap)
+	var garbage uint64 // rises at once and falls slowly, for load that comes in bursts
+	for collections := 0; ; {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-collected:
+			sendAfterCollection(collected)
+			if collections++; collections == 2 { // a burst has begun; it gets all room until it is measured
+				adjust(math.MaxUint64)
+			}
+		case <-tick.C:
+			before := heap[1].Value.Uint64()
+			metrics.Read(heap)
+			garbage, collections = max(heap[1].Value.Uint64()-before, garbage-garbage/16), 0
+			adjust(garbage)
+		}
+	}
+}
+
+// sendAfterCollection sends a signal once, after the next collection.
+func sendAfterCollection(s wait.Signal) {
+	runtime.AddCleanup(new(*byte), wait.Signal.Send, s) // a pointer, because small values without one share a block
 }
 
 // tuneMemory sets the garbage collector's parameters for the machine or container, unless the operator has

@@ -1,6 +1,11 @@
 package node
 
-import "testing"
+import (
+	"runtime"
+	"testing"
+
+	"sluice/internal/wait"
+)
 
 func TestTheCollectorsRoomFollowsTheProcessors(t *testing.T) {
 	for _, c := range []struct {
@@ -22,4 +27,11 @@ func TestLittleGarbageGetsAQuarterOfTheRoom(t *testing.T) {
 			t.Errorf("%d MiB live, %d MiB of garbage: %d %%, want %d", c.liveMiB, c.garbageMiB, got, c.want)
 		}
 	}
+}
+
+func TestASignalFollowsACollection(t *testing.T) {
+	collected := wait.NewSignal()
+	sendAfterCollection(collected)
+	runtime.GC()
+	<-collected
 }
