@@ -14,7 +14,9 @@ const (
 	// maxBatch bounds how many writes one waits for, and maxLook how many follow a look at the idle sockets among them.
 	maxBatch = 64
 	maxLook  = 16
-	// A batch of fewer than minBatch writes shows that the processor is not busy. Its next directWrites do not wait.
+	// Batches of fewer than minBatch writes in a row show that the processor is not busy. After each, twice as many
+	// writes do not wait, up to directWrites. A single one shows nothing: it may be the rest of a full batch, or another
+	// processor has taken over the goroutines that were ready.
 	minBatch     = 3
 	directWrites = 32
 	// maxBatchedBytes is the size above which a write costs much more than waking its receiver.
@@ -68,8 +70,8 @@ type batch struct {
 	mu      sync.Mutex // guards the following; another processor takes it only if the first writer has moved there
 	waiting [maxBatch]*Sender
 	n       int
-	direct  int  // how many more writes do not wait
-	wasFull bool // the previous batch was, so this one may only be its rest
+	direct  int // how many more writes do not wait
+	backoff int // the same after the next small batch
 }
 
 // batches gives each processor its own batch, because a pool returns an item to the processor that stored it.
@@ -102,10 +104,11 @@ func (s *Sender) join() bool {
 	}
 	waiting, n := b.waiting, b.n
 	b.waiting, b.n = [maxBatch]*Sender{}, 0
-	if n < minBatch && !b.wasFull {
-		b.direct = directWrites
+	if n < minBatch {
+		b.direct, b.backoff = b.backoff, min(max(1, 2*b.backoff), directWrites)
+	} else {
+		b.backoff = 0
 	}
-	b.wasFull = n == maxBatch
 	b.mu.Unlock()
 	for part := range slices.Chunk(waiting[:n], maxLook) {
 		sendAll(part)
