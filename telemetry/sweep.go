@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"sluice/internal/wait"
 	"sluice/telemetry/segment"
 )
 
@@ -53,7 +54,7 @@ func (l *logFile) sweepOnce(ctx context.Context, now time.Time) error {
 	var errs []error
 	for i, s := range segments {
 		if !s.compressed && now.Sub(s.at) <= l.Keep {
-			errs = append(errs, compress(ctx, &segments[i]))
+			errs = append(errs, compress(ctx, &segments[i], wait.Pacer{Urgent: i < len(segments)-1}))
 		}
 	}
 	total := sizeOf(l.File)
@@ -102,7 +103,7 @@ func (l *logFile) segments() ([]rotated, error) {
 
 // compress replaces the segment by a compressed one and updates s. It does nothing while a writer has the
 // segment open or another process compresses it.
-func compress(ctx context.Context, s *rotated) (err error) {
+func compress(ctx context.Context, s *rotated, pace wait.Pacer) (err error) {
 	src, err := os.Open(s.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -133,7 +134,7 @@ func compress(ctx context.Context, s *rotated) (err error) {
 			_ = os.Remove(part + segment.IndexExt)
 		}
 	}()
-	index, err := segment.Write(dst, contextReader{ctx, src})
+	index, err := segment.Write(dst, contextReader{ctx, src}, pace)
 	if err == nil {
 		err = dst.Sync()
 	}

@@ -6,13 +6,19 @@ import (
 )
 
 // Work in the background may keep the only processor for a turn, and then leaves it to requests for a pause. It gets
-// the larger share, so that logs keep up with a saturated gateway.
-const turn, pause = 80 * time.Microsecond, 40 * time.Microsecond
+// a quarter of the time: with more, a gateway at half load cannot keep up with its requests while the work lasts.
+const (
+	turn        = 80 * time.Microsecond
+	pause       = 3 * turn
+	urgentPause = turn / 2
+)
 
 // Pacer divides long work in the background into turns. The zero value is ready for one goroutine.
 type Pacer struct {
 	// Until ends the pauses, for work whose result somebody awaits. The zero value never does.
 	Until time.Time
+	// Urgent gives the work the larger share, because more of it piles up while it lasts.
+	Urgent bool
 
 	began time.Time // the turn
 }
@@ -25,7 +31,11 @@ func (p *Pacer) Step() {
 		return
 	}
 	if !p.began.IsZero() && runtime.GOMAXPROCS(0) == 1 && (p.Until.IsZero() || time.Now().Before(p.Until)) {
-		time.Sleep(pause)
+		if p.Urgent {
+			time.Sleep(urgentPause)
+		} else {
+			time.Sleep(pause)
+		}
 	}
 	p.began = time.Now()
 }

@@ -9,17 +9,21 @@ import (
 
 func TestPacerPausesAfterEachTurnOnOneProcessor(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
-	for processors, want := range map[int]time.Duration{1: 3 * pause, 2: 0} {
-		runtime.GOMAXPROCS(processors)
+	for _, c := range []struct {
+		processors int
+		urgent     bool
+		want       time.Duration
+	}{{1, false, 3 * pause}, {1, true, 3 * urgentPause}, {2, false, 0}, {2, true, 0}} {
+		runtime.GOMAXPROCS(c.processors)
 		synctest.Test(t, func(t *testing.T) {
-			var p Pacer
+			p := Pacer{Urgent: c.urgent}
 			began := time.Now()
 			for range 8 {
 				p.Step()
 				time.Sleep(turn / 2) // the work
 			}
-			if paused := time.Since(began) - 4*turn; paused != want {
-				t.Errorf("%d processors: four turns paused for %s, want %s", processors, paused, want)
+			if paused := time.Since(began) - 4*turn; paused != c.want {
+				t.Errorf("%+v: four turns paused for %s", c, paused)
 			}
 		})
 	}

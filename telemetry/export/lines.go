@@ -14,7 +14,7 @@ import (
 // each yields the number of each line and the line without its line feed. Requests may run between two lines.
 func each(lines []byte) iter.Seq2[int, []byte] {
 	return func(yield func(int, []byte) bool) {
-		var pace wait.Pacer
+		pace := wait.Pacer{Urgent: true} // an export must keep up with a saturated gateway
 		for i := 0; len(lines) > 0; i++ {
 			pace.Step()
 			line, rest, _ := bytes.Cut(lines, []byte{'\n'})

@@ -6,13 +6,16 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"sluice/internal/wait"
 )
 
 // FuzzIndex checks that a damaged index never causes a panic, and that an accepted one is encoded to the same
 // bytes.
 func FuzzIndex(f *testing.F) {
 	var z bytes.Buffer
-	x, err := Write(&z, bytes.NewReader([]byte(`{"time":"2026-11-25T08:00:00.000Z","tenant":"acme","status":503}`+"\n")))
+	line := []byte(`{"time":"2026-11-25T08:00:00.000Z","tenant":"acme","status":503}` + "\n")
+	x, err := Write(&z, bytes.NewReader(line), wait.Pacer{})
 	if err != nil {
 		f.Fatal(err)
 	}

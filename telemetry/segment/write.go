@@ -12,8 +12,8 @@ import (
 	"sluice/internal/wait"
 )
 
-// Write compresses the lines of src into dst and returns the encoded index.
-func Write(dst io.Writer, src io.Reader) (encodedIndex []byte, err error) {
+// Write compresses the lines of src into dst and returns the encoded index. It gives way to requests at this pace.
+func Write(dst io.Writer, src io.Reader, pace wait.Pacer) (encodedIndex []byte, err error) {
 	// Use one goroutine and the fastest level: access logs still shrink to a tenth, and requests need the
 	// processor more.
 	z, err := zstd.NewWriter(nil, zstd.WithLowerEncoderMem(true),
@@ -22,7 +22,7 @@ func Write(dst io.Writer, src io.Reader) (encodedIndex []byte, err error) {
 		return nil, err
 	}
 	defer z.Close()
-	w := writer{dst: dst, z: z, keys: map[uint64]bool{}}
+	w := writer{dst: dst, z: z, keys: map[uint64]bool{}, pace: pace}
 	blocks := newScanner(src, BlockSize)
 	for blocks.Scan() {
 		if err := w.block(blocks.Bytes()); err != nil {
