@@ -52,7 +52,7 @@ func rawUpstream(b *testing.B) *httptest.Server {
 // BenchmarkPipeline sends one request over loopback through the HTTP server, the pipeline and an upstream
 // connection, and back. full verifies a token (from the cache), charges a quota, sets the headers, counts and
 // logs; plain does only what no configuration can leave out. changed is plain with a new path and two new headers.
-// Each processor has one connection, so -cpu 1,2,4,8 shows what they share.
+// Client and upstream run in the same process. All processors are busy, so -cpu 1,2,4,8 shows what they share.
 func BenchmarkPipeline(b *testing.B) {
 	for _, c := range []struct {
 		name, path string
@@ -79,6 +79,7 @@ limits: {anonymous: {requests: 2000000000, per: 1h}}
 			left := 6000
 			sendWhile(b, address, request, func() bool { left--; return left >= 0 })
 			b.ReportAllocs()
+			b.SetParallelism(64) // with fewer connections, a processor waits for wake-ups more than it works
 			b.ResetTimer()
 			b.RunParallel(func(pb *testing.PB) { sendWhile(b, address, request, pb.Next) })
 		})
