@@ -373,6 +373,7 @@ func TestARestoredBackupIsReadAnew(t *testing.T) {
 		s := another()
 		put(t, s, "old", `1`)
 		f := follow(t, s)
+		f.await(t, "map[old:1]") // or the first read may get the old number with the new object
 		put(t, s, "new", `2`)
 		f.await(t, "map[new:2 old:1]")
 		for _, statement := range []string{"DELETE FROM objects WHERE id = 'new'", "UPDATE sequence SET n = n - 1"} {
