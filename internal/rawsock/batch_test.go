@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"sluice/internal/testkit"
+	"sluice/internal/testkit/race"
 )
 
 // atOnce makes f ready n times on one processor, which is then busy, and waits for all.
@@ -106,8 +107,11 @@ func TestFewWritesWaitWithoutLoad(t *testing.T) {
 			}
 		})
 	})
-	// The race detector makes a pool forget every fourth item, and a new batch does not know the load.
-	if batched == 0 || batched > 500 {
+	most := 100
+	if race.Enabled { // a pool then forgets every fourth item, and a new batch does not know the load
+		most = 750
+	}
+	if batched == 0 || batched > most {
 		t.Errorf("%d of 1000 writes in a row were in a batch", batched)
 	}
 }
