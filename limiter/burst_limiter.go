@@ -79,7 +79,8 @@ func (l *burstLimiter) resize(r *Rule, now Instant, c, paid int64) {
 		lacks = max(0, lacks-paid*interval)
 	}
 	was := l.share
-	if l.share = c; c == 0 {
+	l.share = c
+	if c == 0 {
 		l.full = 0
 		return
 	}
@@ -98,7 +99,8 @@ func (s *remoteSource) ensureBurst(now Instant) *burstLimiter {
 	if s.burst == nil {
 		s.burst = &burstLimiter{lessee: lessee{b: s.b, client: s.client}}
 	}
-	if s.burst.lastUsedNS = now.MonoNS; s.burst.share == 0 {
+	s.burst.lastUsedNS = now.MonoNS
+	if s.burst.share == 0 {
 		s.burst.ask()
 	}
 	return s.burst
@@ -190,11 +192,13 @@ func (l *burstLimiter) Wanted() int64 {
 	l.b.mu.Lock()
 	defer l.b.mu.Unlock()
 	now, r := l.client.clock(), l.rule()
-	if r.intervalNS == 0 || l.wanted == 0 && (l.share > 0 || now.MonoNS-l.lastUsedNS > int64(time.Second)) {
+	firstPart := l.share == 0 && l.asked // see ensureBurst
+	if r.intervalNS == 0 || (l.wanted == 0 && !firstPart) {
 		return core.ReportOnly
 	}
 	if lack := l.wanted - l.remaining(r, now); lack > 0 || l.wanted == 0 {
-		return max(1, min(max(lack, l.evenShare(r)-l.share), r.burst-l.share))
+		even := r.burst / int64(max(1, l.client.members)) // rounded down, so that every node can have it
+		return max(1, min(max(lack, even-l.share), r.burst-l.share))
 	}
 	return 0
 }
@@ -236,6 +240,9 @@ func (l *burstLimiter) Withdraw(n int64) int64 {
 // Reusable implements lease.LocalBucket.
 func (l *burstLimiter) Reusable() bool { return true }
 
+// SetFree implements lease.LocalBucket. Clients see only this node's part of a burst.
+func (l *burstLimiter) SetFree(int64, time.Duration) {}
+
 // Release implements lease.LocalBucket.
 func (l *burstLimiter) Release() bool {
 	l.b.mu.Lock()
@@ -251,7 +258,8 @@ func (l *burstLimiter) Release() bool {
 func (l *burstLimiter) Answer(_ lease.Instant, a lease.Answer) {
 	l.b.mu.Lock()
 	defer l.b.mu.Unlock()
-	if l.asked = a.Outcome == lease.Recalling; a.Outcome == lease.Enough {
+	l.asked = a.Outcome == lease.Recalling
+	if a.Outcome == lease.Enough {
 		return
 	}
 	l.unanswered = a.Outcome > lease.Recalling

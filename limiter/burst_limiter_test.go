@@ -208,7 +208,8 @@ func TestABurstWithoutAnAnswerIsNotCalledUsed(t *testing.T) {
 		cluster.mu.Lock()
 		cluster.slow = time.Hour
 		cluster.mu.Unlock()
-		if ask(20); d.Admitted || !d.Quotas[0].BurstRefused || !d.Quotas[0].Unanswered {
+		ask(40) // more than the node has of the burst, also after it has waited
+		if d.Admitted || !d.Quotas[0].BurstRefused || !d.Quotas[0].Unanswered {
 			t.Errorf("%+v", d)
 		}
 	})

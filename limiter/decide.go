@@ -86,6 +86,9 @@ func (l *Limiter) decide(now Instant, charges []Charge, d *Decision, onlyRefuse 
 	}
 	if d.Admitted {
 		commitAll(now, charges, steps[:len(charges)], d)
+		if l.leases != nil {
+			noteUses(steps[:len(charges)])
+		}
 	} else {
 		l.rollBack(now, charges, steps[:len(charges)])
 		l.fillRefused(now, charges, steps[:len(charges)], d)
@@ -319,6 +322,15 @@ func commitAll(now Instant, charges []Charge, steps []step, d *Decision) {
 		if s.state == burstTaken {
 			q.BurstLimit = ch.Rule.burst
 			q.BurstRemaining = s.burstLeft
+		}
+	}
+}
+
+// noteUses tells the leases of an admitted request that it has spent their tokens.
+func noteUses(steps []step) {
+	for i := range steps {
+		if s := &steps[i]; s.state == reserved || s.state == burstTaken || s.state == done {
+			s.bucket.remote().noteUse()
 		}
 	}
 }

@@ -121,6 +121,14 @@ func (c *leaseClient) returnAll() (state [][]byte) {
 	}
 }
 
+// stay undoes returnAll.
+func (c *leaseClient) stay() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	_ = c.withNode(ctx, (*lease.Node).Stay) // fails only when Run has ended
+	c.paused.Store(false)
+}
+
 // ImportClusterState loads a part of a predecessor's state. Call it before Run. It returns the incarnation as
 // which this limiter goes on, and Peers must use that name from then on. After an error other than
 // lease.ErrMessage, the limiter cannot be used.
@@ -152,7 +160,7 @@ func (h *Handover) Resume() error {
 		errs = append(errs, h.l.Import(chunk))
 	}
 	if h.l.leases != nil {
-		h.l.leases.paused.Store(false)
+		h.l.leases.stay()
 	}
 	h.chunks = nil
 	h.l.keys.closed.Store(false)

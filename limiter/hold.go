@@ -175,6 +175,7 @@ func (b *bucket) settleHold(now Instant, held, cost int64) bool {
 	}
 	if s := b.remote(); s != nil {
 		s.lastUsedNS = now.MonoNS
+		s.noteUse()
 	}
 	tick = b.source.refresh(b, r, now, 0) // takes away local tokens that may not be spent now
 	if s := b.durable(); s != nil {

@@ -35,8 +35,9 @@ type leaseClient struct {
 	garbled, dropped atomic.Uint64 // messages
 
 	// Inputs of the goroutine.
-	mu       sync.Mutex // guards requests; taken after a bucket's
+	mu       sync.Mutex // guards requests and used; taken after a bucket's
 	requests []tokenRequest
+	used     []Key // of buckets with new uses
 	wake     wait.Signal
 	inbox    chan incoming
 	inspect  chan func(*lease.Node) // see withNode
@@ -47,6 +48,9 @@ type leaseClient struct {
 	redisLog redisLog
 	members  int    // of the cluster
 	wire     []byte // reused
+
+	spareRequests []tokenRequest // see readBuckets
+	spareUsed     []Key
 }
 
 // tokenRequest says that a local bucket lacks tokens of a key.
@@ -83,6 +87,9 @@ func (c *leaseClient) run(ctx context.Context) {
 			in <- p
 		}
 	})
+	if c.redis != nil && c.options.Peers != nil {
+		worker.Go(func() { c.restore(ctx) })
+	}
 	defer func() {
 		close(out)
 		worker.Wait()
@@ -102,7 +109,6 @@ func (c *leaseClient) run(ctx context.Context) {
 	var againNS int64 // when the timer will go off
 	stopping := ctx.Done()
 	var deadline <-chan time.Time
-	var asks []tokenRequest
 	ticks := 0
 	for {
 		select {
@@ -117,21 +123,16 @@ func (c *leaseClient) run(ctx context.Context) {
 			if c.handedOver.Load() {
 				c.node.Leave(c.now())
 			}
-			c.mu.Lock()
-			asks, c.requests = c.requests, asks[:0]
-			c.mu.Unlock()
-			now := c.now()
-			for _, q := range asks {
-				c.node.Ask(now, lease.Key(q.key), q.bucket)
-			}
-			clear(asks)
+			c.readBuckets()
 		case <-tick.C:
 			if c.paused.Load() {
 				break // its successor would not know what it does now
 			}
-			if ticks++; ticks%membershipTicks == 0 {
+			ticks++
+			if ticks%membershipTicks == 0 {
 				c.updateMembers()
 			}
+			c.readBuckets()
 			c.node.Tick(c.now())
 		case <-again.C:
 			againNS = 0
@@ -158,6 +159,23 @@ func (c *leaseClient) run(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// readBuckets passes on which local buckets lack tokens, and which have new uses.
+func (c *leaseClient) readBuckets() {
+	c.mu.Lock()
+	requests, used := c.requests, c.used
+	c.requests, c.used = c.spareRequests, c.spareUsed
+	c.mu.Unlock()
+	now := c.now()
+	for _, q := range requests {
+		c.node.Ask(now, lease.Key(q.key), q.bucket)
+	}
+	for _, k := range used {
+		c.node.Used(now, lease.Key(k))
+	}
+	clear(requests)
+	c.spareRequests, c.spareUsed = requests[:0], used[:0]
 }
 
 // returnWithin bounds how long the end of the process waits for the authority.
@@ -207,7 +225,7 @@ func (c *leaseClient) publish() {
 	here, now := c.clock(), c.now()
 	c.clocks.Store(&clocks{
 		bootMinusMono: now.MonoNS - here.MonoNS, unixMinusMono: here.UnixNS - here.MonoNS,
-		fenceNS: c.node.FenceNS(),
+		fenceNS: c.node.FenceNS(), roundTrip: c.node.RoundTrip(),
 	})
 	s := &ClusterStats{
 		Authority: c.node.Authority(), Epoch: c.node.Epoch(), Ready: c.node.Ready(now), Joined: c.node.Joined(),
@@ -237,9 +255,10 @@ func (c *leaseClient) updateMembers() {
 
 // clocks is what the lease client last read from the clocks, and the fence. Moments are on the clock bootNS.
 type clocks struct {
-	bootMinusMono int64 // bootNS minus Instant.MonoNS
-	unixMinusMono int64 // Instant.UnixNS minus Instant.MonoNS
-	fenceNS       int64 // from when tokens of the authority may not be spent
+	bootMinusMono int64         // bootNS minus Instant.MonoNS
+	unixMinusMono int64         // Instant.UnixNS minus Instant.MonoNS
+	fenceNS       int64         // from when tokens of the authority may not be spent
+	roundTrip     time.Duration // to the farthest authority
 }
 
 // fenced reports whether tokens of the authority may not be spent. Reading bootNS takes a system call, which is needed

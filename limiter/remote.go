@@ -1,6 +1,7 @@
 package limiter
 
 import (
+	"sync/atomic"
 	"time"
 
 	"sluice/limiter/core"
@@ -30,11 +31,14 @@ type remoteSource struct {
 
 	returning   int64  // tokens that may not be spent, and go back
 	extra       int64  // local tokens that are not in the word
-	pool        int64  // of the authority, as last heard
+	free        int64  // tokens that are left beside the local ones, as last heard
 	resetNS     int64  // when the next used token comes back, MonoNS; 0: none is used
-	refillAt    int64  // with so few local tokens left, more are asked for
 	incarnation uint32 // to which the tokens in the word belong
 	retryCost   int32  // retryNS does not hold for costs below this one
+
+	// Requests use these two without the mutex: see noteUse.
+	noted       atomic.Bool  // the lease client knows that there are new uses
+	refillBelow atomic.Int32 // with fewer tokens in the word, it must hear of them at once
 
 	overdraft *overdraft // nil: none
 
@@ -58,9 +62,13 @@ func (s *remoteSource) refresh(b *bucket, r *Rule, now Instant, _ int64) core.St
 		// The local tokens were granted under the former limit. They may be more than the new one has.
 		s.voidTokens()
 	}
+	if r.fixed && s.resetNS != 0 && now.MonoNS >= s.resetNS { // another window has begun
+		s.setFree(now, old.limit.Tokens-tokensIn(b.word.Load())-s.extra, 0)
+	}
 	tick, used, _ := b.advance(r, now, true)
 	if old != r {
 		s.retryNS = 0 // the authority may have free tokens under the new limit
+		s.free += r.limit.Tokens - old.limit.Tokens
 	}
 	if lowered {
 		s.ask()
@@ -72,10 +80,22 @@ func (s *remoteSource) refresh(b *bucket, r *Rule, now Instant, _ int64) core.St
 	if tokensIn(b.word.Load()) <= maxTokens/2 {
 		s.extra = b.deposit(s.extra)
 	}
-	if !s.asked && s.refillAt > 0 && s.extra == 0 && tokensIn(b.word.Load()) <= s.refillAt && now.MonoNS >= s.retryNS {
-		s.ask()
-	}
 	return tick
+}
+
+// noteUse tells the lease client that a request has spent tokens. It looks at the key with its next tick, or at once
+// when the tokens run low.
+func (s *remoteSource) noteUse() {
+	c := s.client
+	if !s.noted.Load() && s.noted.CompareAndSwap(false, true) {
+		c.mu.Lock()
+		c.used = append(c.used, s.b.key)
+		c.mu.Unlock()
+	}
+	mark := s.refillBelow.Load()
+	if tokensIn(s.b.word.Load()) < int64(mark) && s.refillBelow.CompareAndSwap(mark, 0) {
+		c.wake.Send()
+	}
 }
 
 // voidExpired takes the local tokens out of the word if they may not be spent any more.
@@ -143,8 +163,9 @@ func (s *remoteSource) TakeUses(now lease.Instant, use func(at core.Stamp, n int
 	b := s.b
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	s.noted.Store(false) // first, so that no use is missed
 	r := b.rule.Load()
-	if r == nil || b.account.Log.Used() == 0 && pendingIn(b.word.Load()) == 0 {
+	if r == nil || (b.account.Log.Used() == 0 && pendingIn(b.word.Load()) == 0) {
 		return now
 	}
 	// The lease client's goroutine may have waited for a processor since it read now, while requests went on.
@@ -175,14 +196,10 @@ func (s *remoteSource) Wanted() int64 {
 	b := s.b
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	tokens := tokensIn(b.word.Load()) + s.extra
-	switch {
-	case s.wanted > tokens:
-		return s.wanted - tokens
-	case s.wanted > 0 || s.refillAt > 0 && tokens <= s.refillAt:
-		return 0
+	if s.wanted == 0 {
+		return core.ReportOnly
 	}
-	return core.ReportOnly
+	return max(0, s.wanted-tokensIn(b.word.Load())-s.extra)
 }
 
 // Answer implements lease.LocalBucket.
@@ -194,7 +211,8 @@ func (s *remoteSource) Answer(then lease.Instant, a lease.Answer) {
 	if r == nil {
 		return // nothing was granted: a bucket with a lease is not dropped
 	}
-	if s.asked = a.Outcome == lease.Recalling; a.Outcome == lease.Enough {
+	s.asked = a.Outcome == lease.Recalling
+	if a.Outcome == lease.Enough {
 		return
 	}
 	now := s.client.clock()
@@ -210,20 +228,15 @@ func (s *remoteSource) Answer(then lease.Instant, a lease.Answer) {
 	}
 	s.unanswered = a.Outcome > lease.Recalling
 	if a.Outcome <= lease.Recalling {
-		s.pool, s.resetNS = a.Pool, 0
-		if a.Reset > 0 {
-			s.resetNS = now.MonoNS + int64(a.Reset)
-		}
-		if a.Granted > 0 || a.Outcome != lease.Recalling && !a.Report {
-			s.refillAt = min(a.Granted, maxTokens) / 4
-		}
-		if a.Outcome == lease.Exhausted {
-			s.refillAt = 0
-		}
+		s.setFree(now, a.Free, a.Reset)
 	}
 	tokens := a.Granted + s.extra
 	s.extra = 0
 	refuses := a.Outcome != lease.Served && a.Outcome != lease.Recalling
+	if a.RefillAfter > 0 {
+		local := min(tokensIn(b.word.Load())+tokens, maxTokens)
+		s.refillBelow.Store(int32(max(0, local-a.RefillAfter+1)))
+	}
 	least := s.serve(refuses, func(cost int64) bool { return s.reserve(&tokens, cost) })
 	s.extra = b.deposit(tokens)
 	if refuses {
@@ -237,6 +250,26 @@ func (s *remoteSource) Answer(then lease.Instant, a lease.Answer) {
 		s.ask() // they came while this answer was on its way
 	} else {
 		s.waitQueue = &emptyQueue
+	}
+}
+
+// SetFree implements lease.LocalBucket.
+func (s *remoteSource) SetFree(free int64, reset time.Duration) {
+	b := s.b
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	r, now := b.rule.Load(), s.client.clock()
+	if r == nil || now.MonoNS < s.retryNS {
+		return // a refusal stands
+	}
+	s.setFree(now, free, reset)
+	b.publishStatus(r, now)
+}
+
+func (s *remoteSource) setFree(now Instant, free int64, reset time.Duration) {
+	s.free, s.resetNS = free, 0
+	if reset > 0 {
+		s.resetNS = now.MonoNS + int64(reset)
 	}
 }
 
@@ -258,8 +291,9 @@ func (s *remoteSource) use(b *bucket, at core.Stamp, n int64) {
 
 func (s *remoteSource) status(b *bucket, r *Rule, now Instant, c int64, tried bool) (st status) {
 	tokens := tokensIn(b.word.Load())
-	if st.free = r.limit.Tokens - tokens; s.registered {
-		st.free = s.pool + s.extra
+	st.free = r.limit.Tokens - tokens
+	if s.registered {
+		st.free = s.free + s.extra
 	}
 	if s.resetNS != 0 {
 		st.reset = time.Duration(max(0, s.resetNS-now.MonoNS))
@@ -294,7 +328,7 @@ func (l *lessee) await(q *waitQueue, x *waiter, waited time.Duration) (served bo
 	b, c := l.b, l.client
 	b.mu.Unlock()
 	began, late := time.Now(), false
-	x.timer.Reset(c.budget - waited)
+	x.timer.Reset(c.budget + 4*c.clocks.Load().roundTrip - waited)
 	select {
 	case served = <-x.served:
 		x.timer.Stop()
@@ -336,8 +370,8 @@ type waiter struct {
 
 const (
 	maxWaiters = 1024
-	// waitBudget is the time that a request may wait, for all its limits together. The lease client answers sooner,
-	// also when no authority does, unless it gets no processor.
+	// waitBudget is the time that a request may wait, for all its limits together, beyond four round trips. The
+	// lease client answers sooner, also when no authority does, unless it gets no processor.
 	waitBudget = time.Second
 )
 

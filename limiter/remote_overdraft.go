@@ -33,7 +33,7 @@ func (s *remoteSource) overdraw(b *bucket, tick core.Stamp, n int64, spent bool)
 		s.overdraft.reserved += n
 		b.account.Held += n
 	}
-	s.pool = max(0, s.pool-n)
+	s.free = max(0, s.free-n)
 	s.ask()
 }
 

@@ -24,7 +24,7 @@ func (s *remoteSource) idle(b *bucket, _ *Rule, _ Instant) bool {
 // voidTokens takes the local tokens out of the word, to return them to the authority.
 func (s *remoteSource) voidTokens() {
 	s.returning += s.b.withdraw(maxTokens) + s.extra
-	s.refillAt, s.extra = 0, 0
+	s.extra = 0
 }
 
 // Tokens implements lease.LocalBucket.
@@ -32,7 +32,7 @@ func (s *remoteSource) Tokens() int64 {
 	b := s.b
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return min(b.account.Held, tokensIn(b.word.Load())+s.returning+s.extra)
+	return min(b.account.Held, tokensIn(b.word.Load())+s.extra)
 }
 
 // Withdraw implements lease.LocalBucket.
@@ -43,17 +43,16 @@ func (s *remoteSource) Withdraw(n int64) int64 {
 	if drill {
 		n = s.drillWithdraw(n)
 	}
-	n = min(n, b.account.Held) // only tokens that the authority has granted
-	k := min(n, s.returning)
-	s.returning -= k
-	extra := min(n-k, s.extra)
+	// Only tokens that the authority has granted can go back.
+	void := min(s.returning, b.account.Held)
+	s.returning -= void
+	n = min(n, b.account.Held-void)
+	extra := min(n, s.extra)
 	s.extra -= extra
-	k += extra
-	k += b.withdraw(n - k)
+	k := void + extra + b.withdraw(n-extra)
 	if drill {
 		s.drillWithdrawn(k)
 	}
-	s.refillAt = 0 // do not ask again for what was given back
 	b.account.Return(k)
 	return k
 }
@@ -82,7 +81,8 @@ func (s *remoteSource) Release() bool {
 		s.extra = b.deposit(s.extra) // requests have reserved the others
 		return false
 	}
-	s.registered, s.extra, b.account.Held, s.refillAt = false, 0, 0, 0
+	s.registered = false
+	s.extra, b.account.Held = 0, 0
 	return true
 }
 

@@ -84,8 +84,11 @@ type Reply struct {
 	Epoch   uint64
 	Seq     uint64
 	Verdict Verdict
-	Granted int64         // the new Row.Granted
-	Pool    int64         // left in the pool
+	Granted int64 // the new Row.Granted
+	Pool    int64 // left in the pool
+	// Held is what all incarnations hold now; 0 when the authority does not say. Serve leaves it to its caller,
+	// because the stored reply to a repeated take would have an old number.
+	Held    int64
 	Holders []Incarnation // others that hold tokens, at most maxHolders; when less was granted than wanted, or no share
 	// Wait is the ticks until Want fits if nobody returns tokens. It is 0 when Want was granted, and when
 	// only returned tokens can help.

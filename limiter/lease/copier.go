@@ -16,9 +16,10 @@ type copier struct {
 	tables *tables
 	leases *keyMap[*lease]
 
-	queue      queue // leases whose copies may be behind
-	uncopiedNS int64 // when Redis was last told something that no copy has
-	toHandOn   int   // allocation tables that a leaving node has yet to copy to others: see Node.Depart
+	unsent     batches // see flush
+	queue      queue   // leases whose copies may be behind
+	uncopiedNS int64   // when Redis was last told something that no copy has
+	toHandOn   int     // allocation tables that a leaving node has yet to copy to others: see Node.Depart
 }
 
 // copyUpdate is the last take of a lease that Redis has answered and the copies may lack.
@@ -64,9 +65,19 @@ func (c *copier) sendUpdate(now Instant, l *lease) {
 	l.uncopied.sentNS = now.MonoNS
 	for _, m := range l.uncopied.to {
 		if m != 0 {
-			c.send(m, Message{Kind: MsgCopy, Items: []Item{copyItem(l.key, l.limit(), l.uncopied.take)}})
+			c.unsent.add(m, copyItem(l.key, l.limit(), l.uncopied.take))
 		}
 	}
+}
+
+// flush sends the updates, in one message for each member as far as they fit.
+func (c *copier) flush() {
+	for _, m := range c.members {
+		for items := range slices.Chunk(c.unsent[m], itemsEach) {
+			c.send(m, Message{Kind: MsgCopy, Items: items})
+		}
+	}
+	clear(c.unsent)
 }
 
 // store stores copies of what another node has told Redis, and confirms them.
@@ -94,8 +105,9 @@ func (c *copier) confirmed(from Member, stored []Item) {
 
 // resend repeats unconfirmed copies.
 func (c *copier) resend(now Instant) {
+	defer c.flush()
 	for range min(copiesPerTick, len(c.queue)) {
-		if l := c.queue[0]; l.copiesLack() && now.since(l.uncopied.sentNS) < copyEvery {
+		if l := c.queue[0]; l.copiesLack() && now.since(l.uncopied.sentNS) < copyEvery+c.roundTrip {
 			return // the rest of the queue is about as young
 		}
 		l := c.queue.pop()

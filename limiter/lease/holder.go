@@ -9,6 +9,8 @@ import (
 
 // holder gets tokens for the local buckets of this node. A take of a lease goes through these states:
 //
+//	  ┌──Used──▶ in the batch
+//	  │             ▼
 //	idle ──Ask──▶ queued ──nextTake──▶ in flight ──answered──▶ idle, and the bucket has its Answer
 //	                ▲                      │
 //	                └──────────────────────┘ the take was lost, or its reply asks for another one
@@ -17,26 +19,31 @@ type holder struct {
 	owner    *owner // of the keys that this node owns itself
 	takeover *takeover
 	transfer *transfer
+	tallies  tallies
 
-	// Patience is how long a local bucket waits for an authority. It may be changed before the node is used.
+	// Patience is how long a local bucket waits for an authority that is near. It may be changed before the node is
+	// used.
 	Patience time.Duration
 
 	fence
 	leases   keyMap[*lease]
 	sweptTo  int   // position in leases
 	closedNS int64 // until when Redis is known to grant nothing
+	batchNS  int64 // when the last batch was sent
+	leaving  bool  // see Leave
 	counts   Counts
 
 	urgent    queue          // with a take to send that requests wait for
 	later     queue          // with another take to send
+	batch     queue          // with a take that can wait: see refill.go
 	sent      queue          // with a take in flight to an owner, oldest first
-	resends   queue          // whose take may have to be sent to its owner again
 	recalling queue          // that have recalled tokens, and will send another take
 	waiting   []waitingLease // whose local buckets wait for an answer, oldest first
 }
 
 func newHolder(v *view, owner *owner, takeover *takeover, transfer *transfer) *holder {
 	h := &holder{view: v, owner: owner, takeover: takeover, transfer: transfer, Patience: patienceStrict}
+	h.tallies.view = v
 	if v.o.Available {
 		h.Patience, h.onOwnShare = patienceAvailable, true
 	}
@@ -53,21 +60,26 @@ func (h *holder) Ask(now Instant, k Key, b LocalBucket) {
 		h.leases.add(l)
 	}
 	l.bucket = b // the lease may have been idle
-	if l.sync(now); b.Wanted() == core.ReportOnly && !l.lowered && !l.overdrawn() {
+	l.usedNS = now.MonoNS
+	l.sync(now)
+	wanted := b.Wanted()
+	if wanted == core.ReportOnly && !l.lowered && !l.overdrawn() {
 		l.answer(now, Answer{Outcome: Enough}) // tokens have come in the meantime
 		return
 	}
 	// In the strict mode, a bucket that does not lack tokens yet gets no refusal, because it would then
 	// refuse requests.
 	a, refuses := h.refusal(now)
-	if refuses && !h.answersSoon(now) && (b.Wanted() > 0 || h.o.Available && b.Wanted() == 0) {
+	answerable := wanted > 0 || (h.o.Available && wanted == 0)
+	if refuses && answerable && !h.answersSoon(now) {
 		h.unanswered(now, l, a)
 		return
 	}
 	if l.retakeNS() == 0 {
 		h.push(l, true)
 	}
-	if h.await(now, l); l.unanswered {
+	h.await(now, l)
+	if l.unanswered {
 		h.unanswered(now, l, Answer{Outcome: Unavailable}) // earlier requests have waited without an answer
 	}
 }
@@ -83,11 +95,13 @@ func (l *lease) sync(now Instant) Instant {
 		l.account.Use(at, n, core.MaxRuns)
 		l.share.spend(at, n)
 		l.pace.add(now, n)
+		l.usedNS = now.MonoNS
 	})
 	l.pace.add(now, 0)
 	tick, limit := l.at(now)
 	if s := l.share; s != nil {
-		if s.Expire(tick, limit); s.Held == 0 && s.Log.Used() == 0 {
+		s.Expire(tick, limit)
+		if s.Held == 0 && s.Log.Used() == 0 {
 			l.share = nil
 		}
 	}
@@ -118,18 +132,21 @@ func (h *holder) refusal(now Instant) (_ Answer, refuses bool) {
 		return Answer{}, false // Redis has not answered yet; a process that has just started waits for it
 	}
 	wait := max(time.Second, -now.since(h.redis.retryNS))
-	return Answer{Outcome: Unavailable, Wait: wait}, h.epoch == 0 || h.o.Redis && h.redis.down
+	return Answer{Outcome: Unavailable, Wait: wait}, h.epoch == 0 || (h.o.Redis && h.redis.down)
 }
 
 // push queues a lease once. Urgent ones are taken first.
 func (h *holder) push(l *lease, urgent bool) {
-	switch {
-	case l.inFlight || l.queued && (l.urgent || !urgent):
+	queuedAlready := l.queued && (l.urgent || !urgent)
+	if l.inFlight || queuedAlready {
 		l.urgent = l.urgent || urgent
-	case urgent:
-		l.queued, l.urgent, h.urgent = true, true, append(h.urgent, l)
-	default:
-		l.queued, l.urgent, h.later = true, false, append(h.later, l)
+		return
+	}
+	l.queued, l.urgent = true, urgent
+	if urgent {
+		h.urgent = append(h.urgent, l)
+	} else {
+		h.later = append(h.later, l)
 	}
 }
 
@@ -138,7 +155,8 @@ func (h *holder) pop() *lease {
 	for _, q := range [...]*queue{&h.urgent, &h.later} {
 		for len(*q) > 0 {
 			if l := q.pop(); l.queued && !l.inFlight { // it may have been in both queues
-				l.queued, l.urgent, l.inFlight = false, false, true
+				l.queued, l.urgent = false, false
+				l.batched, l.inFlight = false, true
 				return l
 			}
 		}
@@ -160,11 +178,9 @@ func (h *holder) Dispatch(now Instant) {
 		}
 		var t core.Take
 		t, now = h.nextTake(now, l) // a take to this node itself is served as of that moment
-		l.take, h.sent = &openTake{Take: t, sentNS: now.MonoNS}, append(h.sent, l)
+		l.take = &openTake{from: t.From, seq: t.Seq, want: t.Want, sentNS: now.MonoNS}
+		h.sent = append(h.sent, l)
 		owner, _ := place(h.term.Owners, l.key)
-		if t.Want != core.ReportOnly && owner != h.o.Self {
-			h.resendSoon(now, l)
-		}
 		takes.add(owner, Item{Key: l.key, Limit: l.limit(), Take: t})
 	}
 	for _, m := range h.term.Owners {
@@ -180,13 +196,10 @@ func (h *holder) Dispatch(now Instant) {
 
 // openTake is a take that is in flight to an owner.
 type openTake struct {
-	core.Take
-	sentNS  int64
-	againNS int64 // when it is sent again, if requests wait for the reply; 0: not soon
-}
-
-func (h *holder) resendSoon(now Instant, l *lease) {
-	l.take.againNS, h.resends = now.MonoNS+int64(resendWait), append(h.resends, l)
+	from   core.Incarnation
+	seq    uint64
+	want   int64
+	sentNS int64
 }
 
 // nextTake makes the next take, and returns the moment that it describes: see sync.
@@ -207,14 +220,35 @@ func (h *holder) nextTake(now Instant, l *lease) (core.Take, Instant) {
 	if l.sendComplete {
 		take = l.account.FullTake
 	}
-	t := take(tick, l.bucket.Wanted())
-	if t.Want == core.ReportOnly {
+	want, most := h.demand(now, l)
+	t := take(tick, want)
+	t.Most = most
+	if want == core.ReportOnly {
 		h.counts.Reports++
 	} else {
 		h.counts.Takes++
-		t.Most = max(1, l.stock())
 	}
 	return t, now
+}
+
+// demand returns Want and Most of the next take: what requests wait for, and beyond that what the stock lacks.
+func (h *holder) demand(now Instant, l *lease) (want, most int64) {
+	want = l.bucket.Wanted()
+	refill := l.refill
+	l.refill = false
+	stock := h.stock(now, l)
+	if h.leaving || stock < 2 {
+		stock = 0
+	}
+	switch missing := stock - l.bucket.Tokens(); {
+	case want != core.ReportOnly && l.bucket.Reusable() && l.account.Tokens() == 0:
+		return want, max(1, want) // the other nodes will want their parts, too
+	case want != core.ReportOnly:
+		return want, max(1, want+max(0, missing))
+	case refill && missing > 0:
+		return 0, missing
+	}
+	return core.ReportOnly, 0
 }
 
 // receiveReplies processes replies that a keeper of their keys has sent. It ignores those that are late or
@@ -222,24 +256,25 @@ func (h *holder) nextTake(now Instant, l *lease) (core.Take, Instant) {
 func (h *holder) receiveReplies(now Instant, from Member, replies []Item) {
 	for i := range replies {
 		l, r := h.leases.get(replies[i].Key), replies[i].Reply
-		if l == nil || !l.inFlight || l.take == nil || r.Seq != l.take.Seq || r.To != l.take.From {
+		if l == nil || !l.inFlight || l.take == nil || r.Seq != l.take.seq || r.To != l.take.from {
 			continue
 		}
 		if top := rank(h.term.Owners, l.key); slices.Contains(top[:], from) {
-			h.answered(now, l, r, l.take.Want)
+			h.answered(now, l, r, l.take.want)
 		}
 	}
 }
 
 // answered processes the reply to the take of a lease, and queues another take unless the reply is final.
 func (h *holder) answered(now Instant, l *lease, r core.Reply, wanted int64) {
-	l.inFlight, l.unanswered, l.take = false, false, nil
+	l.inFlight, l.unanswered = false, false
+	l.take = nil
 	switch former := l.former.next(); {
 	case former != nil && r.Epoch == h.epoch && r.To == former.Self:
 		if former.ApplyEnded(r) {
 			l.former.due--
 		}
-	case r.To != l.account.Self || r.Verdict != core.OtherEpoch && r.Epoch != h.epoch:
+	case r.To != l.account.Self, r.Verdict != core.OtherEpoch && r.Epoch != h.epoch:
 		// The reply is to an earlier incarnation or epoch.
 	case r.Verdict == core.OtherEpoch:
 		if r.Epoch > h.epoch {
@@ -259,19 +294,37 @@ func (h *holder) answered(now Instant, l *lease, r core.Reply, wanted int64) {
 	default:
 		l.sendComplete = false
 		h.presented(l)
-		if h.apply(now, l, r, wanted); l.recallPending {
+		h.apply(now, l, r, wanted)
+		if l.recallPending {
 			h.answerRecall(now, l)
 		}
-		if r.Verdict != core.Served || l.bucket.Wanted() <= 0 || !l.urgent {
-			return // no further requests wait
+		if r.Verdict != core.Served {
+			return
+		}
+		if l.bucket.Wanted() <= 0 || !l.urgent { // no further requests wait
+			h.followUp(now, l)
+			return
 		}
 	}
 	h.push(l, true)
 }
 
+// followUp queues another take for what has happened while the last one was in flight.
+func (h *holder) followUp(now Instant, l *lease) {
+	if h.leaving {
+		h.returnAll(now, l)
+		return
+	}
+	if l.tally != nil && !l.exhausted { // a refused request may come back for the rest
+		h.returnSurplus(now, l)
+	}
+	h.schedule(now, l)
+}
+
 // apply passes on what a reply grants, unless the node is fenced. The reply may then have been on its way for
 // long.
 func (h *holder) apply(now Instant, l *lease, r core.Reply, wanted int64) {
+	l.sync(now)
 	recalling := h.recall(now, l, r, wanted) // if so, the take is repeated without another Ask
 	before := l.account.Tokens()
 	l.account.Apply(r)
@@ -281,12 +334,21 @@ func (h *holder) apply(now Instant, l *lease, r core.Reply, wanted int64) {
 	// has taken of its own share in the meantime counts as a part of the grant.
 	short := granted < wanted && r.Pool == 0
 	if r.Verdict == core.Served {
-		l.pool, l.heardNS, l.served = r.Pool, now.MonoNS, true
-		l.exhausted = short || l.exhausted && wanted == core.ReportOnly
+		l.pool, l.heardNS = r.Pool, now.MonoNS
+		l.served = true
+		l.exhausted = short || (l.exhausted && wanted == core.ReportOnly)
+		h.count(now, l, r)
 	}
 	a := Answer{
-		Granted: granted, Pool: r.Pool, Reset: l.limit().duration(r.Reset),
-		HeldElsewhere: len(r.Holders) > 0, Report: wanted == core.ReportOnly,
+		Granted: granted, Pool: r.Pool, Free: r.Pool, Reset: l.limit().duration(r.Reset),
+		HeldElsewhere: len(r.Holders) > 0,
+	}
+	// At the end of a quota, what other nodes hold is about to be spent.
+	if l.tally != nil && !short && l.free() > l.limit().end() {
+		a.Free = l.free() - l.account.Tokens()
+	}
+	if stock := h.stock(now, l); stock >= 2 {
+		a.RefillAfter = max(1, h.step(l, stock)-l.account.Unreported())
 	}
 	switch {
 	case h.onOwnShare || now.MonoNS >= h.FenceNS():
@@ -301,7 +363,8 @@ func (h *holder) apply(now Instant, l *lease, r core.Reply, wanted int64) {
 		a.Outcome = Recalling
 		h.await(now, l) // the bucket expects another answer, even if it had stopped waiting
 	case short:
-		a.Outcome, a.Wait, a.Recall = Exhausted, l.limit().duration(r.Wait), l.recall.untilNext(now)
+		a.Outcome, a.Wait = Exhausted, l.limit().duration(r.Wait)
+		a.Recall = l.recall.untilNext(now)
 	}
 	if a.Outcome >= Closed {
 		h.unanswered(now, l, a)
@@ -330,13 +393,25 @@ func (h *holder) giveBack(l *lease, most int64) int64 {
 	return back
 }
 
-// Leave gives back everything that is not reserved, because the node is about to stop.
+// Leave gives back everything that is not reserved, because the node is about to stop. Until Stay is called, the node
+// asks only for tokens that requests wait for, and gives back those that were on their way.
 func (h *holder) Leave(now Instant) {
+	h.leaving = true
 	for _, l := range h.leases.list {
-		l.sync(now)
-		if h.giveBack(l, allTokens) > 0 || l.account.Unreported() > 0 || l.overdrawn() {
-			h.push(l, false)
-		}
+		h.returnAll(now, l)
+	}
+	h.tallies.gossip(now)
+}
+
+// Stay says that the node goes on after Leave.
+func (h *holder) Stay() { h.leaving = false }
+
+// returnAll gives back the tokens of a lease, and reports its uses.
+func (h *holder) returnAll(now Instant, l *lease) {
+	back := h.giveBack(l, allTokens)
+	l.sync(now) // afterwards, because reusable tokens that are spent become uses when they go back
+	if back > 0 || l.account.Unreported() > 0 || l.overdrawn() {
+		h.push(l, false)
 	}
 }
 

@@ -16,7 +16,9 @@ type lease struct {
 
 	queued        bool
 	urgent        bool   // in the queue of leases that requests wait for
-	inFlight      bool   // a take is under way
+	batched       bool   // in the next batch
+	inFlight      bool   // a take is in flight
+	refill        bool   // the next take asks for what the stock lacks
 	unanswered    bool   // a request has waited in vain for the take that is queued or in flight
 	sendComplete  bool   // the next take carries the whole log
 	presenting    bool   // counted in transfer.presenting
@@ -27,8 +29,10 @@ type lease struct {
 	askedMS       uint32 // since when the local bucket waits for an answer, MonoNS in ms; 0: it does not wait
 	pace          pace
 
-	pool    int64 // of the authority, as last heard
-	heardNS int64 // when an authority that grants last answered
+	pool    int64  // of the authority, as last heard
+	heardNS int64  // when an authority that grants last answered
+	usedNS  int64  // when tokens were last spent or wanted
+	tally   *tally // nil: the nodes do not gossip about the key
 
 	// There may be millions of leases, and few need any of these.
 	former   *formerAccounts
@@ -43,8 +47,12 @@ func (l *lease) name() Key { return l.key }
 // changeLimit gives the lease another limit, and converts its logs to the ticks of that one.
 func (l *lease) changeLimit(now Instant, limit Limit) {
 	was := l.limit()
-	if l.setLimit(limit); was.Window == 0 {
+	l.setLimit(limit)
+	if was.Window == 0 {
 		return
+	}
+	if l.tally != nil {
+		l.tally.reportedNS = 0
 	}
 	l.lowered = l.lowered || limit.Tokens < was.Tokens || limit.Window > was.Window
 	if was.Tick() == limit.Tick() {

@@ -51,33 +51,50 @@ func TestUsesDuringATurnAreNotCountedEarlier(t *testing.T) {
 	}
 }
 
-// A node leases what it has used lately, within a small part of the limit, and gives it back when requests end.
+// A node holds a standing lease, or what it has used lately within a small part of the limit. When requests end, only
+// the standing lease stays, and that for a window.
 func TestWhatANodeHoldsFollowsWhatItSpends(t *testing.T) {
 	for _, c := range []struct {
-		limit Limit
-		most  int64
+		limit          Limit
+		standing, most int64
 	}{
-		{Limit{Tokens: 200, Window: time.Hour}, 1},
-		{Limit{Tokens: 10_000, Window: time.Hour}, 50},
-		{Limit{Tokens: 10_000, Window: time.Second}, 500},
+		{Limit{Tokens: 200, Window: 10 * time.Minute}, 0, 0},
+		{Limit{Tokens: 1000, Window: 10 * time.Minute}, 30, 30},
+		{Limit{Tokens: 10_000, Window: 10 * time.Minute}, 124, 124},
+		{Limit{Tokens: 10_000, Window: time.Second}, 124, 500},
+		{Limit{Tokens: 1_000_000, Window: 10 * time.Minute}, 1024, 5000},
 	} {
 		n, now := loneNode(t)
 		k, p := Key{1, 2}, &fakeBucket{limit: c.limit}
-		var leases []int64
+		var spare []int64 // beside the token of the request that waits
 		for range 12 {
-			p.lack, p.used, p.tokens = 1, p.tokens, 0
+			p.used, p.tokens = p.tokens, 0
+			p.lack = 1
 			n.Ask(now, k, p)
 			n.Dispatch(now)
-			leases = append(leases, p.tokens)
+			spare = append(spare, p.tokens-1)
 		}
-		if leases[0] != 1 || !slices.IsSorted(leases) || slices.Max(leases) != c.most {
-			t.Errorf("%+v: leases of %v, want them to grow from 1 to %d", c.limit, leases, c.most)
+		if spare[0] != c.standing || !slices.IsSorted(spare) || slices.Max(spare) != c.most {
+			t.Errorf("%+v: leases of %v, want them to grow from %d to %d", c.limit, spare, c.standing, c.most)
 		}
-		p.lack, now = core.ReportOnly, now.After(2*time.Second)
-		n.Tick(now)
-		n.Dispatch(now)
-		if held := n.Describe(now, k).Held; p.tokens != 0 || held != 0 {
-			t.Errorf("%+v: %d local tokens and %d held, two seconds after the last use", c.limit, p.tokens, held)
+		p.lack, p.used = core.ReportOnly, 1
+		p.tokens--
+		heldAfter := func(d time.Duration) int64 {
+			for end := now.After(d); now.MonoNS < end.MonoNS; {
+				now = now.After(time.Second)
+				n.Tick(now)
+				n.Dispatch(now)
+			}
+			if held := n.Describe(now, k).Held; held != p.tokens {
+				t.Errorf("%+v: %d local tokens, and %d held", c.limit, p.tokens, held)
+			}
+			return p.tokens
+		}
+		if held := heldAfter(2 * time.Minute); held != c.standing {
+			t.Errorf("%+v: %d tokens two minutes after the last use, want %d", c.limit, held, c.standing)
+		}
+		if held := heldAfter(9 * time.Minute); held != 0 {
+			t.Errorf("%+v: %d tokens a window after the last use", c.limit, held)
 		}
 	}
 }
@@ -164,7 +181,10 @@ func TestTheUseOfASmallQuotaIsReportedSoon(t *testing.T) {
 	k, p := Key{1, 2}, &fakeBucket{limit: Limit{Tokens: 200, Window: time.Hour}, lack: 1}
 	n.Ask(now, k, p)
 	n.Dispatch(now)
-	p.lack, p.tokens, p.used, now = core.ReportOnly, 0, 1, now.After(150*time.Millisecond)
+	p.lack = core.ReportOnly
+	p.tokens, p.used = 0, 1
+	now = now.After(20 * time.Millisecond)
+	n.Used(now, k)
 	n.Tick(now)
 	n.Dispatch(now)
 	if used := n.Describe(now, k).Used; used != 1 {

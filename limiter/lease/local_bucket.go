@@ -19,15 +19,16 @@ type LocalBucket interface {
 	// later than now when the machine has stood still since now was read. No authority may record the uses as
 	// of an earlier moment.
 	TakeUses(now Instant, use func(at core.Stamp, n int64)) Instant
-	// Wanted is the number of tokens that requests wait for. It is 0 when more tokens would soon be useful,
-	// and core.ReportOnly when not.
+	// Wanted is the number of tokens that waiting requests lack. It is core.ReportOnly when no request waits.
 	Wanted() int64
 	// Tokens is the number of unspent local tokens.
 	Tokens() int64
-	// Withdraw takes out up to n unspent tokens, and returns how many.
+	// Withdraw takes out the tokens that may no longer be spent and up to n unspent ones, and returns how many.
 	Withdraw(n int64) int64
 	// Answer adds the granted tokens and ends the wait of requests.
 	Answer(now Instant, a Answer)
+	// SetFree replaces Free and Reset of the last Answer.
+	SetFree(free int64, reset time.Duration)
 	// IdleFor is the time since tokens were last spent or wanted.
 	IdleFor(now Instant) time.Duration
 	// Release takes out all unspent tokens, and ends the use of the local bucket. When requests need it now,
@@ -35,19 +36,20 @@ type LocalBucket interface {
 	Release() bool
 }
 
-// Answer is the result of Node.Ask.
+// Answer is the result of Node.Ask, or of a take in the background.
 type Answer struct {
 	Outcome Outcome
 	Granted int64         // tokens to put in
 	Pool    int64         // free at the authority
+	Free    int64         // to be shown as left beside the local tokens: the pool, and what other nodes have not spent
 	Wait    time.Duration // until another Ask makes sense, when less was granted than wanted
 	Reset   time.Duration // until the next used token comes back; 0: none is used
+	// RefillAfter is the number of uses after which Node.Used must not wait for a tick; 0: it may.
+	RefillAfter int64
 	// HeldElsewhere says that other nodes hold tokens, which may come back at any time. Recall is the time
 	// until they may be asked again.
 	HeldElsewhere bool
 	Recall        time.Duration
-	// Report says that the node has not asked for tokens, so the answer does not say whether there are any.
-	Report bool
 }
 
 // Outcome is the kind of an answer.

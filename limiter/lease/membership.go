@@ -35,13 +35,15 @@ type peer struct {
 	anyNS, echoNS, directNS, viaNS int64
 	via                            Member // 0: the direct way works, or there is no other
 
-	epoch       uint64
-	presented   uint64 // the epoch in which it has presented its own rows
-	transferred uint64 // the epoch in which it has sent all that it knows
-	witnessed   uint64 // the epoch in which it uses witnesses
-	plain       bool   // its version knows neither relays nor witnesses
-	redisUp     bool
-	mayVote     bool
+	epoch        uint64
+	presented    uint64 // the epoch in which it has presented its own rows
+	transferred  uint64 // the epoch in which it has sent all that it knows
+	witnessed    uint64 // the epoch in which it uses witnesses
+	plain        bool   // its version knows neither relays nor witnesses
+	lacksTallies bool   // its version knows neither tallies nor core.Reply.Held
+	roundTrip    distance
+	redisUp      bool
+	mayVote      bool
 }
 
 // inTouch reports whether the member has answered a recent ping.

@@ -1,23 +1,28 @@
 package lease
 
-import "sluice/limiter/core"
+import (
+	"time"
+
+	"sluice/limiter/core"
+)
 
 // MessageKind is the kind of a Message between nodes.
 type MessageKind uint8
 
 // The kinds.
 const (
-	MsgPing   MessageKind = iota + 1 // a sign of life, with the sender's epoch
-	MsgPong                          // the answer to a ping, with the time of the ping
-	MsgTerm                          // who is the authority
-	MsgTake                          // takes, to the owner of the keys
-	MsgGrant                         // the replies; the replica sends them, once it has the copy
-	MsgCopy                          // a take and its reply, from owner to replica; or what Redis was told, to a copy
-	MsgCopied                        // the copy has been stored
-	MsgRecall                        // other nodes lack tokens of these keys
-	MsgRows                          // rows that their incarnations cannot present, to an owner or replica
-	MsgMerged                        // the rows have been merged
-	MsgRelay                         // another message, on its way through a third node
+	MsgPing    MessageKind = iota + 1 // a sign of life, with the sender's epoch
+	MsgPong                           // the answer to a ping, with the time of the ping
+	MsgTerm                           // who is the authority
+	MsgTake                           // takes, to the owner of the keys
+	MsgGrant                          // the replies; the replica sends them, once it has the copy
+	MsgCopy                           // a take and its reply, from owner to replica; or what Redis was told, to a copy
+	MsgCopied                         // the copy has been stored
+	MsgRecall                         // other nodes lack tokens of these keys
+	MsgRows                           // rows that their incarnations cannot present, to an owner or replica
+	MsgMerged                         // the rows have been merged
+	MsgRelay                          // another message, on its way through a third node
+	MsgTallies                        // what the sender knows of the uses of keys
 )
 
 // Message is what nodes send each other. Each one may be lost, repeated, late or overtaken.
@@ -26,18 +31,20 @@ type Message struct {
 	Epoch uint64 // the sender's
 
 	// Of pings and pongs.
-	SentNS      int64            // when the ping was sent, on the clock of its sender
-	Incarnation core.Incarnation // the one that spends at the sender
-	RedisUp     bool             // Redis answers the sender
-	MayVote     bool             // the sender would know of a newer epoch, so it may vote
-	Presented   bool             // in this epoch, the sender has presented its own rows
-	Transferred bool             // in this epoch, the sender has sent all that it knows
-	Extended    bool             // the sender knows relays and witnesses
-	Witnessed   bool             // in this epoch, the sender uses witnesses
+	SentNS       int64            // when the ping was sent, on the clock of its sender
+	Incarnation  core.Incarnation // the one that spends at the sender
+	RedisUp      bool             // Redis answers the sender
+	MayVote      bool             // the sender would know of a newer epoch, so it may vote
+	Presented    bool             // in this epoch, the sender has presented its own rows
+	Transferred  bool             // in this epoch, the sender has sent all that it knows
+	Extended     bool             // the sender knows relays and witnesses
+	KnowsTallies bool             // the sender knows MsgTallies and core.Reply.Held
+	Witnessed    bool             // in this epoch, the sender uses witnesses
 
-	Term  *Term  // of MsgTerm
-	Relay *Relay // of MsgRelay
-	Items []Item // of the other kinds
+	Term    *Term         // of MsgTerm
+	Relay   *Relay        // of MsgRelay
+	Tallies []TallyUpdate // of MsgTallies
+	Items   []Item        // of the other kinds
 }
 
 // Relay is a message between two members that do not reach each other.
@@ -53,6 +60,18 @@ type Item struct {
 	Take  core.Take          // of takes and copies
 	Reply core.Reply         // of grants and copies; of copied, To and Seq only
 	Rows  []core.PortableRow // of MsgRows
+}
+
+// TallyUpdate is what a node knows of the uses of one key: see tally.go.
+type TallyUpdate struct {
+	Tag        uint64 // tagBytes of the key
+	Unreported int64  // uses of the sender that the authority lacks
+
+	// FromAuthority says that the authority has answered the sender since its last update, Age ago. It had Reported
+	// uses inside the window then, of which the oldest was to leave after Reset.
+	FromAuthority bool
+	Reported      int64
+	Age, Reset    time.Duration
 }
 
 // itemsEach is the number of items in a message, so that it fits into a datagram.

@@ -95,6 +95,8 @@ func (n *Node) receive(now Instant, from, via Member, m *Message) {
 		n.holder.receiveReplies(now, from, m.Items)
 	case kind == MsgRecall:
 		n.holder.recalled(now, m.Items)
+	case kind == MsgTallies:
+		n.holder.receiveTallies(now, p.incarnation, m.Tallies)
 
 	case kind == MsgCopy && current:
 		n.copier.store(now, from, m.Items)
@@ -108,6 +110,11 @@ func (n *Node) receive(now Instant, from, via Member, m *Message) {
 
 	case kind == MsgPing || kind == MsgPong:
 		n.receivePing(now, p, via, m, n.transfer.progress())
+		p.lacksTallies = !m.KnowsTallies
+		if kind == MsgPong {
+			p.roundTrip.observe(now.since(m.SentNS))
+		}
+		n.survey()
 	case kind == MsgTake && m.Epoch < n.epoch && byOwners:
 		n.sendTerm(from)
 	case kind == MsgTerm && m.Term != nil:
@@ -166,6 +173,7 @@ func (n *Node) receiveTerm(now Instant, t Term) {
 
 // Tick does what is due without input. Call it every 20 to 50 ms.
 func (n *Node) Tick(now Instant) {
+	n.survey()
 	n.holder.fallBack(now)
 	n.holder.answerOverdue(now)
 	n.holder.askWaiting(now)
@@ -185,8 +193,10 @@ func (n *Node) Tick(now Instant) {
 		n.copier.resend(now)
 		n.copier.handOn(now)
 		n.tables.collectGarbage(now)
+		n.holder.tallies.tick(now)
 	}
 	n.holder.sweep(now)
+	n.holder.sendBatch(now)
 }
 
 // Depart is Leave for a node without a successor. While Redis keeps the allocation tables, the node also

@@ -36,13 +36,23 @@ const marginPart = 6
 func (h *holder) unanswered(now Instant, l *lease, a Answer) {
 	if lack := l.bucket.Wanted(); h.o.Available {
 		if lack > 0 {
-			a.Granted += h.lend(now, l, max(lack, l.stock()))
+			a.Granted += h.lend(now, l, max(lack, h.pacedStock(l)))
 		}
 		if a.Granted >= lack {
-			a.Outcome, a.Pool, a.Reset = Served, l.pool, l.resetAfter(now)
+			a.Outcome, a.Reset = Served, l.resetAfter(now)
+			a.Pool, a.Free = l.pool, l.pool
 		}
 	}
 	l.answer(now, a)
+}
+
+// pacedStock is the stock of a key while no authority answers: what its requests will use soon, and no more.
+func (h *holder) pacedStock(l *lease) int64 {
+	limit := l.limit()
+	if l.bucket.Reusable() {
+		return limit.Tokens
+	}
+	return min(l.pace.recent(), max(limit.Tokens/pacedPart, h.usesPerRefill(limit)))
 }
 
 // lend takes up to want tokens of the node's own share.

@@ -74,7 +74,11 @@ func (o *owner) grant(now Instant, t *keyTable, take core.Take) (_ core.Reply, o
 	}
 	t.Dead = func(r core.Incarnation) bool { return o.dead(now, r) }
 	defer func() { t.Dead = nil }() // there may be millions of tables
-	return t.Serve(tick, limit, take, core.MaxRuns)
+	r, ok := t.Serve(tick, limit, take, core.MaxRuns)
+	if o.standing {
+		r.Held = t.Held
+	}
+	return r, ok
 }
 
 // storeCopies stores copies of what an owner has done. It passes them on to the witness, or sends the owner's
@@ -195,7 +199,7 @@ func (t *tables) collectGarbage(now Instant) {
 	if t.transferredTo < len(t.list) {
 		return // the transfer needs the list in its order
 	}
-	for range min(len(t.list), 16+len(t.list)/256) {
+	for range sweepPerTick(len(t.list)) {
 		if t.collectedTo++; t.collectedTo >= len(t.list) {
 			t.collectedTo, t.overadmission = 0, [2]float64{0, t.overadmission[0]}
 		}

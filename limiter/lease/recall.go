@@ -58,7 +58,7 @@ func (h *holder) recall(now Instant, l *lease, r core.Reply, wanted int64) (agai
 	}
 	c, granted := l.recall, r.Granted-l.account.Row().Granted
 	switch {
-	case h.o.Alone || wanted == core.ReportOnly || r.Verdict != core.Served:
+	case h.o.Alone || wanted <= 0 || r.Verdict != core.Served:
 	case granted > 0 && granted >= wanted:
 		if c.tries > 0 {
 			c.gap = 0 // the recall has helped
@@ -67,8 +67,9 @@ func (h *holder) recall(now Instant, l *lease, r core.Reply, wanted int64) (agai
 		if c.tries > 0 {
 			c.gap = min(max(2*c.gap, recallGapMin), recallGapMax)
 		}
-	case c.tries > 0 || now.since(c.sentNS) >= c.gap && h.askHolders(now, l, r.Holders):
-		c.againNS, h.recalling = now.MonoNS+int64(recallWait)<<c.tries, append(h.recalling, l)
+	case c.tries > 0 || (now.since(c.sentNS) >= c.gap && h.askHolders(now, l, r.Holders)):
+		c.againNS = now.MonoNS + int64(recallWait<<c.tries+h.roundTrip/2)
+		h.recalling = append(h.recalling, l)
 		c.tries++
 		return true
 	}
@@ -91,9 +92,27 @@ func (h *holder) askHolders(now Instant, l *lease, holders []core.Incarnation) (
 	return asked
 }
 
+// AgainNS is when Dispatch has a take to repeat after a recall, on the clock of Instant.MonoNS; 0: never.
+func (h *holder) AgainNS() int64 {
+	for ; len(h.recalling) > 0; h.recalling.pop() {
+		if at := h.recalling[0].retakeNS(); at != 0 {
+			return at
+		}
+	}
+	return 0
+}
+
+// askAgain repeats the takes that are due.
+func (h *holder) askAgain(now Instant) {
+	for at := h.AgainNS(); at != 0 && at <= now.MonoNS; at = h.AgainNS() {
+		h.retake(now, h.recalling.pop())
+	}
+}
+
 // retake asks the authority again after a recall, unless no request waits any more.
 func (h *holder) retake(now Instant, l *lease) {
-	if l.recall.againNS = 0; l.bucket.Wanted() != core.ReportOnly {
+	l.recall.againNS = 0
+	if l.bucket.Wanted() != core.ReportOnly {
 		h.push(l, true)
 		return
 	}
@@ -117,7 +136,7 @@ func (h *holder) recalled(now Instant, items []Item) {
 // answerRecall gives back all tokens of an idle key, otherwise half of them. In any case it reports the uses,
 // because unreported uses look like held tokens.
 func (h *holder) answerRecall(now Instant, l *lease) {
-	l.recallPending = false
+	l.recallPending, l.refill = false, false
 	l.sync(now)
 	tokens := l.bucket.Tokens()
 	if l.bucket.IdleFor(now) < time.Second {

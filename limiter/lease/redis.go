@@ -18,6 +18,8 @@ type redisState struct {
 	claim    bool   // Redis has no epoch or an old one, so a new one must be claimed
 	alive    []Heartbeat
 	aliveNS  int64
+
+	roundTrip distance
 }
 
 // RedisUp reports whether Redis may keep the allocation tables: it has answered the last pipeline, and has
@@ -141,6 +143,7 @@ func (r *redisClient) Done(now Instant, sentNS int64, calls []Call, results []Re
 	}
 	r.holder.counts.RedisOKs++
 	r.backoff, r.redis.retryNS = 0, 0
+	r.redis.roundTrip.observe(now.since(sentNS))
 	if r.redis.down && r.probation.over(now) {
 		r.redis.down, r.pingNS = false, 0 // tell the other nodes at once
 	}
@@ -156,6 +159,7 @@ func (r *redisClient) Done(now Instant, sentNS int64, calls []Call, results []Re
 			r.takeDone(now, call, got)
 		}
 	}
+	r.copier.flush()
 }
 
 func (r *redisClient) takeDone(now Instant, call *Call, got *Result) {
@@ -213,6 +217,7 @@ func (r *redisClient) failed(now Instant, calls []Call) {
 	for _, call := range calls {
 		if l := call.lease; l != nil && !r.ownersRule() {
 			l.inFlight = false
+			l.refill = l.refill || call.Take.Want != core.ReportOnly
 			r.holder.push(l, l.askedMS != 0)
 		} else if l == nil && call.Kind == CallTake {
 			if r.transfer.orphansInFlight--; call.Take.Epoch == r.epoch {

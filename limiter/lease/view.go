@@ -24,6 +24,9 @@ type view struct {
 	startNS int64
 	mayVote bool
 	told    progress // in the last pings
+
+	roundTrip time.Duration // see survey
+	standing  bool
 }
 
 const pingEvery = 500 * time.Millisecond
@@ -92,7 +95,7 @@ func (v *view) pingMessage(kind MessageKind, sentNS int64, own progress) Message
 	return Message{
 		Kind: kind, Epoch: v.epoch, SentNS: sentNS, Incarnation: v.incarnation, RedisUp: v.RedisUp(),
 		MayVote: v.mayVote, Presented: own.presented, Transferred: own.transferred,
-		Extended: true, Witnessed: v.ownersRule() && v.term.Witnessed,
+		Extended: true, KnowsTallies: true, Witnessed: v.ownersRule() && v.term.Witnessed,
 	}
 }
 

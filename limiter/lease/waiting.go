@@ -2,6 +2,8 @@ package lease
 
 import (
 	"time"
+
+	"sluice/limiter/core"
 )
 
 // How long a local bucket waits for an authority. One that works answers within a millisecond, but processors may
@@ -12,11 +14,12 @@ const (
 	patienceStrict    = 750 * time.Millisecond
 )
 
-const (
-	resendWait = 10 * time.Millisecond  // an owner that has not replied by then gets the same take again
-	resendFor  = 25 * time.Millisecond  // until so long after the first time
-	lostAfter  = 100 * time.Millisecond // a take without a reply is replaced by a new one
-)
+// lostAfter is how long, beyond the time that messages take, a take without a reply counts as in flight.
+const lostAfter = 100 * time.Millisecond
+
+// patience is how long a local bucket waits for an authority. A reply may come through two copies of the allocation
+// table, and a take may have to be repeated.
+func (h *holder) patience() time.Duration { return h.Patience + 4*h.roundTrip }
 
 // waitingLease is a lease whose local bucket waits for an answer, and since when.
 type waitingLease struct {
@@ -28,7 +31,7 @@ type waitingLease struct {
 func (h *holder) answerOverdue(now Instant) {
 	for ; len(h.waiting) > 0; h.waiting = h.waiting[1:] {
 		if w := h.waiting[0]; w.askedMS == w.atMS {
-			if time.Duration(uint32(now.MonoNS/1e6)-w.atMS)*time.Millisecond < h.Patience {
+			if time.Duration(uint32(now.MonoNS/1e6)-w.atMS)*time.Millisecond < h.patience() {
 				return
 			}
 			w.unanswered = w.inFlight || w.queued // only the reply to that take ends this state
@@ -41,14 +44,14 @@ func (h *holder) answerOverdue(now Instant) {
 // missing, owners begin a moment after their epoch. Redis may have been late only once.
 func (h *holder) answersSoon(now Instant) bool {
 	if h.ownersRule() {
-		return now.since(h.epochNS) < h.Patience
+		return now.since(h.epochNS) < h.patience()
 	}
-	return h.redis.down && now.since(h.redis.downNS) < h.Patience
+	return h.redis.down && now.since(h.redis.downNS) < h.patience()
 }
 
 // askWaiting asks again for local buckets that wait for owners to begin.
 func (h *holder) askWaiting(now Instant) {
-	if !h.ownersRule() || now.since(h.epochNS) > 2*h.Patience {
+	if !h.ownersRule() || now.since(h.epochNS) > 2*h.patience() {
 		return
 	}
 	for _, w := range h.waiting {
@@ -58,58 +61,16 @@ func (h *holder) askWaiting(now Instant) {
 	}
 }
 
-// resendNS is when the take in flight is sent again; 0: there is none, or not soon.
-func (l *lease) resendNS() int64 {
-	if l.take == nil {
-		return 0
-	}
-	return l.take.againNS
-}
-
-// AgainNS is when Dispatch has a take to repeat, on the clock of Instant.MonoNS; 0: never.
-func (h *holder) AgainNS() int64 {
-	retake, resend := h.recalling.first((*lease).retakeNS), h.resends.first((*lease).resendNS)
-	if retake == 0 || resend == 0 {
-		return retake + resend
-	}
-	return min(retake, resend)
-}
-
-// first removes leases without a moment from the head of the queue, and returns the moment of the first one
-// that has one, or 0.
-func (q *queue) first(at func(*lease) int64) int64 {
-	for ; len(*q) > 0; q.pop() {
-		if t := at((*q)[0]); t != 0 {
-			return t
-		}
-	}
-	return 0
-}
-
-// askAgain repeats the takes that are due.
-func (h *holder) askAgain(now Instant) {
-	due := func(atNS int64) bool { return atNS != 0 && atNS <= now.MonoNS }
-	for due(h.resends.first((*lease).resendNS)) {
-		l := h.resends.pop()
-		if l.take.againNS = 0; !l.inFlight || !h.ownersRule() {
-			continue
-		}
-		// The same take: the owner serves it only once, however often it arrives.
-		owner, _ := place(h.term.Owners, l.key)
-		h.send(owner, Message{Kind: MsgTake, Items: []Item{{Key: l.key, Limit: l.limit(), Take: l.take.Take}}})
-		if now.since(l.take.sentNS) < resendFor {
-			h.resendSoon(now, l)
-		}
-	}
-	for due(h.recalling.first((*lease).retakeNS)) {
-		h.retake(now, h.recalling.pop())
-	}
-}
-
 // replaceLostTakes queues new takes for those that got no reply.
 func (h *holder) replaceLostTakes(now Instant) {
-	for len(h.sent) > 0 && (h.sent[0].take == nil || now.since(h.sent[0].take.sentNS) >= lostAfter) {
-		if l := h.sent.pop(); l.take != nil {
+	for len(h.sent) > 0 {
+		l := h.sent[0]
+		if l.take != nil && now.since(l.take.sentNS) < lostAfter+2*h.roundTrip {
+			return
+		}
+		h.sent.pop()
+		if l.take != nil {
+			l.refill = l.refill || l.take.want != core.ReportOnly
 			l.inFlight, l.take = false, nil
 			h.push(l, l.askedMS != 0)
 		}

@@ -16,6 +16,7 @@ import (
 //	pings and pongs: sentNS  incarnation (8)
 //	term:            epoch  by (1)  voters  previous voters  owners  complete owners
 //	relay:           from (8)  to (8)  a message of another kind
+//	tallies:         count, and of each: tag (6)  unreported and whether from the authority  [reported  age  reset]
 //	items:           count, and of each: key (16), and by kind
 //	  takes, copies: limit  take  [reply of copies]
 //	  grants:        reply
@@ -25,7 +26,7 @@ import (
 //	limit:           tokens  version  window and whether it is fixed
 //	take:            from (8)  epoch  seq  row  want and whether complete  uses
 //	reply:           verdict and whether it goes to the sender of the take (1)  [to (8)]  epoch
-//	                 seq  granted  pool  wait  reset  holders
+//	                 seq  granted  pool  wait  reset  holders  [held]
 //	uses:            count, and of each: age  n
 //
 // Most numbers are written as differences, to take one byte: epochs from the message's epoch, the reply in a
@@ -33,7 +34,8 @@ import (
 //
 // A reader drops a message of another version or of an unknown kind, and ignores unknown flags. Relays go only to
 // nodes whose pings have flagExtended. core.Take.Most is written as the age of a last entry with no uses, which
-// changes nothing for a reader that does not know it.
+// changes nothing for a reader that does not know it. Tallies, and replies with held, go only to nodes whose pings have
+// flagTallies.
 const wireVersion = 1
 
 const (
@@ -44,6 +46,7 @@ const (
 	flagExtended
 	flagWitnessed // of pings, pongs and terms
 	flagCompleteWitnessed
+	flagTallies
 )
 
 // Bounds of what is read, since a peer may run other software.
@@ -61,7 +64,8 @@ var ErrMessage = errors.New("limiter: not a message of this version")
 func (m *Message) Append(b []byte) []byte {
 	flags := fields.Flag(m.RedisUp)*flagRedisUp | fields.Flag(m.MayVote)*flagMayVote |
 		fields.Flag(m.Transferred)*flagTransferred | fields.Flag(m.Presented)*flagPresented |
-		fields.Flag(m.Extended)*flagExtended | fields.Flag(m.Witnessed)*flagWitnessed
+		fields.Flag(m.Extended)*flagExtended | fields.Flag(m.Witnessed)*flagWitnessed |
+		fields.Flag(m.KnowsTallies)*flagTallies
 	if m.Kind == MsgTerm {
 		flags = fields.Flag(m.Term.Witnessed)*flagWitnessed | fields.Flag(m.Term.CompleteWitnessed)*flagCompleteWitnessed
 	}
@@ -71,6 +75,8 @@ func (m *Message) Append(b []byte) []byte {
 	case MsgPing, MsgPong:
 		b = binary.AppendVarint(b, m.SentNS)
 		return binary.LittleEndian.AppendUint64(b, uint64(m.Incarnation))
+	case MsgTallies:
+		return appendTallies(b, m.Tallies)
 	case MsgRelay:
 		b = binary.LittleEndian.AppendUint64(b, uint64(m.Relay.From))
 		return m.Relay.Append(binary.LittleEndian.AppendUint64(b, uint64(m.Relay.To)))
@@ -172,14 +178,18 @@ func appendTake(b []byte, t *core.Take, epoch uint64) []byte {
 	return appendUses(b, t.Uses)
 }
 
-// replyToTake is added to the verdict when the reply goes to the sender of the take.
-const replyToTake = 0x80
+// Flags that are added to the verdict.
+const (
+	replyToTake  = 0x80 // the reply goes to the sender of the take
+	replyHasHeld = 0x40
+)
 
 func appendReply(b []byte, r *core.Reply, epoch uint64, t *core.Take) []byte {
+	verdict := byte(r.Verdict) | fields.Flag(r.Held > 0)*replyHasHeld
 	if r.To == t.From {
-		b = append(b, byte(r.Verdict)|replyToTake)
+		b = append(b, verdict|replyToTake)
 	} else {
-		b = binary.LittleEndian.AppendUint64(append(b, byte(r.Verdict)), uint64(r.To))
+		b = binary.LittleEndian.AppendUint64(append(b, verdict), uint64(r.To))
 	}
 	for _, n := range []int64{int64(r.Epoch - epoch), int64(r.Seq - t.Seq), r.Granted - t.Row.Granted} {
 		b = binary.AppendVarint(b, n)
@@ -189,6 +199,9 @@ func appendReply(b []byte, r *core.Reply, epoch uint64, t *core.Take) []byte {
 	}
 	for _, h := range r.Holders {
 		b = binary.LittleEndian.AppendUint64(b, uint64(h))
+	}
+	if r.Held > 0 {
+		b = binary.AppendUvarint(b, uint64(r.Held))
 	}
 	return b
 }
@@ -207,12 +220,15 @@ func Parse(b []byte) (m Message, err error) {
 	switch {
 	case m.Kind == MsgPing || m.Kind == MsgPong:
 		m.Extended, m.Witnessed = flags&flagExtended != 0, flags&flagWitnessed != 0
+		m.KnowsTallies = flags&flagTallies != 0
 		m.SentNS, m.Incarnation = r.Varint(), core.Incarnation(r.Uint64())
 	case m.Kind == MsgTerm:
 		m.Term = r.term()
 		m.Term.Witnessed, m.Term.CompleteWitnessed = flags&flagWitnessed != 0, flags&flagCompleteWitnessed != 0
 	case m.Kind == MsgRelay:
 		m.Relay = r.relay()
+	case m.Kind == MsgTallies:
+		m.Tallies = r.tallies()
 	case m.Kind < MsgTake || m.Kind > MsgMerged:
 		return m, ErrMessage
 	default:
@@ -364,10 +380,12 @@ func (r *wireReader) take(epoch uint64) (t core.Take) {
 
 func (r *wireReader) reply(epoch uint64, t *core.Take) (p core.Reply) {
 	verdict := r.Byte()
-	if p.To = t.From; verdict&replyToTake == 0 {
+	p.To = t.From
+	if verdict&replyToTake == 0 {
 		p.To = core.Incarnation(r.Uint64())
 	}
-	if p.Verdict = core.Verdict(verdict &^ replyToTake); p.Verdict > core.Reclaimed {
+	p.Verdict = core.Verdict(verdict &^ (replyToTake | replyHasHeld))
+	if p.Verdict > core.Reclaimed {
 		r.Fail()
 	}
 	p.Epoch, p.Seq = r.above(epoch, 1<<62), r.above(t.Seq, 1<<62)
@@ -377,5 +395,8 @@ func (r *wireReader) reply(epoch uint64, t *core.Take) (p core.Reply) {
 		p.Holders = append(p.Holders, core.Incarnation(r.Uint64()))
 	}
 	slices.Sort(p.Holders)
+	if verdict&replyHasHeld != 0 {
+		p.Held = r.tokens()
+	}
 	return p
 }

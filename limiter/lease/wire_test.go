@@ -18,7 +18,15 @@ func messages() []Message {
 	k := Key{1, 1 << 63}
 	bounded := take
 	bounded.Want, bounded.Most = 1, 50
+	withHeld := reply
+	withHeld.Held = 90
 	return []Message{
+		{Kind: MsgPing, KnowsTallies: true},
+		{Kind: MsgGrant, Items: []Item{{Key: k, Reply: withHeld}}},
+		{Kind: MsgTallies, Tallies: []TallyUpdate{
+			{Tag: tagMask, Unreported: 7},
+			{Tag: 1, FromAuthority: true, Reported: 800, Age: time.Second, Reset: time.Hour},
+		}},
 		{Kind: MsgPing, Epoch: 5, SentNS: -3, Incarnation: 1 << 40, RedisUp: true},
 		{Kind: MsgPing, Extended: true, Witnessed: true},
 		{Kind: MsgTerm, Term: &Term{Epoch: 9, By: ByOwners, Witnessed: true, CompleteWitnessed: true}},
@@ -121,6 +129,7 @@ func (b *fakeBucket) Withdraw(n int64) int64 { k := min(n, b.tokens); b.tokens -
 func (b *fakeBucket) Answer(_ Instant, a Answer) {
 	b.tokens, b.outcomes = b.tokens+a.Granted, append(b.outcomes, a.Outcome)
 }
+func (b *fakeBucket) SetFree(int64, time.Duration)          {}
 func (b *fakeBucket) Reusable() bool                        { return false }
 func (b *fakeBucket) IdleFor(Instant) (quiet time.Duration) { return b.idle }
 func (b *fakeBucket) Release() bool                         { b.tokens = 0; return true }

@@ -130,10 +130,7 @@ func (c *Client) execute(ctx context.Context, calls []lease.Call) ([]lease.Resul
 	}
 	ctx, cancel := context.WithTimeout(ctx, budget)
 	defer cancel()
-	var commands []command
-	for i := range calls {
-		commands = c.commands(commands, i, &calls[i])
-	}
+	commands := c.commands(calls)
 	start := time.Now()
 	if err := c.run(ctx, commands); err != nil {
 		return nil, err
@@ -141,26 +138,9 @@ func (c *Client) execute(ctx context.Context, calls []lease.Call) ([]lease.Resul
 	c.latency.Store(int64(time.Since(start)))
 	results := make([]lease.Result, len(calls))
 	for i := range commands {
-		cmd := &commands[i]
-		var r lease.Result
-		var err error
-		switch call := &calls[cmd.call]; call.Kind {
-		case lease.CallTake:
-			r, err = parseTake(cmd.reply, call)
-		case lease.CallBeat:
-			r, err = parseBeat(cmd.reply)
-		case lease.CallClaim, lease.CallProbe:
-			var text string
-			text, err = cmd.reply.Text()
-			r.Epoch = number(text)
-		}
-		if err != nil {
+		again := i > 0 && commands[i-1].calls[0] == commands[i].calls[0]
+		if err := commands[i].parse(calls, results, again); err != nil {
 			return nil, err
-		}
-		if i == 0 || commands[i-1].call != cmd.call {
-			results[cmd.call] = r
-		} else {
-			join(&results[cmd.call], r)
 		}
 	}
 	return results, nil
@@ -200,23 +180,4 @@ func join(a *lease.Result, b lease.Result) {
 	a.OpensMS = max(a.OpensMS, b.OpensMS)
 	a.Before = min(a.Before, b.Before)
 	a.Quorate = a.Quorate && b.Quorate
-}
-
-// Inspect returns the allocation table of each key. Any goroutine may call it.
-func (c *Client) Inspect(ctx context.Context, keys ...lease.Key) (tables []lease.Allocations, err error) {
-	commands := make([]command, len(keys))
-	for i, k := range keys {
-		bucket, _ := c.bucket(k)
-		commands[i] = command{program: inspect, keys: []string{bucket}}
-	}
-	if err := c.run(ctx, commands); err != nil {
-		return nil, fmt.Errorf("redis: %s", c.explain(err))
-	}
-	tables = make([]lease.Allocations, len(keys))
-	for i := range commands {
-		if tables[i], err = parseInspect(commands[i].reply); err != nil {
-			return nil, fmt.Errorf("redis: inspect: %w", err)
-		}
-	}
-	return tables, nil
 }

@@ -1,7 +1,6 @@
 package redis
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -24,13 +23,22 @@ var (
 	inspect = goredis.NewScript(script.Inspect)
 )
 
-// command is one call of a script. Each lease.Call becomes one command, or one for each tag.
+// command is one call of a script.
 type command struct {
 	program *goredis.Script
 	keys    []string
 	args    []any
-	call    int
+	calls   []int // positions of the calls, or of the keys, that it answers
 	reply   *goredis.Cmd
+}
+
+// answers returns the reply of a script that answers for several keys.
+func (cmd *command) answers() ([]any, error) {
+	list, err := cmd.reply.Slice()
+	if err == nil && len(list) != len(cmd.calls) {
+		err = fmt.Errorf("answer %q", list)
+	}
+	return list, err
 }
 
 func (c *Client) tagged(tag int, name string) string {
@@ -39,24 +47,56 @@ func (c *Client) tagged(tag int, name string) string {
 
 func (c *Client) register(tag int) string { return c.tagged(tag, "register") }
 
-func (c *Client) bucket(k lease.Key) (bucket, register string) {
-	tag := int(k[0] % uint64(c.tags))
-	return fmt.Sprintf("%s:{%d}:%016x%016x", c.name, tag, k[0], k[1]), c.register(tag)
+func (c *Client) tag(k lease.Key) int { return int(k[0] % uint64(c.tags)) }
+
+func (c *Client) bucket(k lease.Key) string {
+	return fmt.Sprintf("%s:{%d}:%016x%016x", c.name, c.tag(k), k[0], k[1])
 }
 
 func incarnation(r core.Incarnation) string { return fmt.Sprintf("%016x", uint64(r)) }
 
-// commands appends the commands of one call.
-func (c *Client) commands(to []command, i int, call *lease.Call) []command {
+// keysEach is the greatest number of buckets in one call of a script. The server does nothing else during a call.
+const keysEach = 48
+
+// groups returns the positions from 0 to n that have a key, in groups for one call of a script each.
+func (c *Client) groups(n int, keyAt func(i int) (_ lease.Key, has bool)) (groups [][]int) {
+	byTag := make([][]int, c.tags)
+	for i := range n {
+		if k, has := keyAt(i); has {
+			byTag[c.tag(k)] = append(byTag[c.tag(k)], i)
+		}
+	}
+	for _, positions := range byTag {
+		groups = slices.AppendSeq(groups, slices.Chunk(positions, keysEach))
+	}
+	return groups
+}
+
+// commands returns the commands of a pipeline. Takes share commands, and come last.
+func (c *Client) commands(calls []lease.Call) (commands []command) {
+	for i := range calls {
+		commands = c.appendRegisterCommands(commands, i, &calls[i])
+	}
+	keyOfTake := func(i int) (lease.Key, bool) { return calls[i].Key, calls[i].Kind == lease.CallTake }
+	for _, group := range c.groups(len(calls), keyOfTake) {
+		cmd := command{program: take, keys: []string{c.register(c.tag(calls[group[0]].Key))}, calls: group}
+		for _, i := range group {
+			cmd.keys = append(cmd.keys, c.bucket(calls[i].Key))
+			cmd.args = appendTakeArgs(cmd.args, &calls[i])
+		}
+		commands = append(commands, cmd)
+	}
+	return commands
+}
+
+// appendRegisterCommands appends the commands of a call that is not a take: one for the register of each tag.
+func (c *Client) appendRegisterCommands(to []command, i int, call *lease.Call) []command {
 	toRegisters := func(program *goredis.Script, args ...any) {
 		for tag := range c.tags {
-			to = append(to, command{program, []string{c.register(tag)}, args, i, nil})
+			to = append(to, command{program: program, keys: []string{c.register(tag)}, args: args, calls: []int{i}})
 		}
 	}
 	switch call.Kind {
-	case lease.CallTake:
-		bucket, register := c.bucket(call.Key)
-		return append(to, command{take, []string{bucket, register}, takeArgs(call), i, nil})
 	case lease.CallBeat:
 		voters := make([]string, len(call.Voters))
 		for i, v := range call.Voters {
@@ -70,7 +110,8 @@ func (c *Client) commands(to []command, i int, call *lease.Call) []command {
 			call.VotersOf, fields.Flag(call.Votes))
 	case lease.CallProbe:
 		for tag := range c.tags {
-			to = append(to, command{probe, []string{c.register(tag), c.tagged(tag, "probe")}, nil, i, nil})
+			keys := []string{c.register(tag), c.tagged(tag, "probe")}
+			to = append(to, command{program: probe, keys: keys, calls: []int{i}})
 		}
 	case lease.CallClaim:
 		expect := make([]string, len(call.Expect))
@@ -83,9 +124,8 @@ func (c *Client) commands(to []command, i int, call *lease.Call) []command {
 	return to
 }
 
-func takeArgs(call *lease.Call) []any {
+func appendTakeArgs(args []any, call *lease.Call) []any {
 	t, l := &call.Take, &call.Limit
-	args := make([]any, 0, 17+2*len(t.Uses))
 	args = append(args, t.Epoch, incarnation(t.From), t.Seq, t.Row.Granted, t.Row.Used, t.Row.Returned, t.Want,
 		fields.Flag(t.Complete), l.Version, l.Tokens, l.Window.Microseconds(), l.Tick().Microseconds(),
 		fields.Flag(l.Fixed), fields.Flag(call.Lenient), core.MaxRuns, t.Most, len(t.Uses))
@@ -95,12 +135,47 @@ func takeArgs(call *lease.Call) []any {
 	return args
 }
 
-// parseTake reads the answer of take.lua.
-func parseTake(cmd *goredis.Cmd, call *lease.Call) (r lease.Result, err error) {
-	text, err := cmd.Text()
-	if err != nil {
-		return r, err
+// parse stores what a command has answered in the results of its calls. again says that an earlier command has
+// answered the same call for another register.
+func (cmd *command) parse(calls []lease.Call, results []lease.Result, again bool) error {
+	first := cmd.calls[0]
+	var r lease.Result
+	var err error
+	switch calls[first].Kind {
+	case lease.CallTake:
+		return cmd.parseTakes(calls, results)
+	case lease.CallBeat:
+		r, err = parseBeat(cmd.reply)
+	case lease.CallClaim, lease.CallProbe:
+		var text string
+		text, err = cmd.reply.Text()
+		r.Epoch = number(text)
 	}
+	if again {
+		join(&results[first], r)
+	} else {
+		results[first] = r
+	}
+	return err
+}
+
+func (cmd *command) parseTakes(calls []lease.Call, results []lease.Result) error {
+	answers, err := cmd.answers()
+	if err != nil {
+		return err
+	}
+	for j, i := range cmd.calls {
+		text, _ := answers[j].(string)
+		results[i], err = parseTake(text, &calls[i])
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// parseTake reads the answer of take.lua for one key.
+func parseTake(text string, call *lease.Call) (r lease.Result, err error) {
 	f := strings.Split(text, " ")
 	reply := core.Reply{To: call.Take.From, Epoch: call.Take.Epoch, Seq: call.Take.Seq}
 	switch f[0] {
@@ -118,7 +193,7 @@ func parseTake(cmd *goredis.Cmd, call *lease.Call) (r lease.Result, err error) {
 			reply.Epoch = number(f[1])
 		}
 	case "served", "closed":
-		if len(f) != 8 {
+		if len(f) != 9 {
 			return r, fmt.Errorf("answer %q", text)
 		}
 		if f[0] == "closed" {
@@ -126,6 +201,7 @@ func parseTake(cmd *goredis.Cmd, call *lease.Call) (r lease.Result, err error) {
 		}
 		reply.Granted, reply.Pool = int64(number(f[1])), int64(number(f[2]))
 		reply.Wait, reply.Reset = core.Stamp(number(f[3])), core.Stamp(number(f[4]))
+		reply.Held = int64(number(f[8]))
 		if f[7] != "" {
 			for id := range strings.SplitSeq(f[7], ",") {
 				reply.Holders = append(reply.Holders, parseIncarnation(id))
@@ -153,31 +229,6 @@ func parseBeat(cmd *goredis.Cmd) (r lease.Result, err error) {
 		r.Alive = append(r.Alive, lease.Heartbeat{Incarnation: parseIncarnation(list[i]), AgeMS: int64(number(list[i+1]))})
 	}
 	return r, nil
-}
-
-// parseInspect reads the answer of inspect.lua.
-func parseInspect(cmd *goredis.Cmd) (lease.Allocations, error) {
-	a := lease.Allocations{Authority: "redis", Nodes: []lease.Allocation{}}
-	list, err := cmd.StringSlice()
-	if err != nil {
-		return a, err
-	}
-	if len(list) < 3 {
-		return a, fmt.Errorf("answer %q", list)
-	}
-	at := func(i int) int64 { return int64(number(list[i])) }
-	if at(2) == 0 {
-		return a, nil // the key has no table, as before its first use
-	}
-	a.Known, a.Held, a.Used, a.Limit = true, at(0), at(1), at(2)
-	for i := 3; i+4 < len(list); i += 5 {
-		row := core.Row{Granted: at(i + 1), Used: at(i + 2), Returned: at(i + 3)}
-		a.Nodes = append(a.Nodes, lease.Allocation{
-			Incarnation: uint64(parseIncarnation(list[i])), Held: row.Held(), Used: row.Used, Reclaimed: list[i+4] == "1",
-		})
-	}
-	slices.SortFunc(a.Nodes, func(a, b lease.Allocation) int { return cmp.Compare(a.Incarnation, b.Incarnation) })
-	return a, nil
 }
 
 func number(s string) uint64 {

@@ -185,6 +185,9 @@ func (h *history) serve(t core.Take, to *core.Holder) {
 		h.t.Fatalf("seed %d: old is %v, but the table answers: %v", h.seed, got.Old, ok)
 	}
 	if ok {
+		if want.Verdict <= core.Closed {
+			want.Held = h.table.Held
+		}
 		if diff := cmp.Diff(want, got.Reply); diff != "" {
 			h.t.Fatalf("seed %d: %+v\ntable, script: %s", h.seed, t, diff)
 		}
@@ -196,7 +199,7 @@ func (h *history) serve(t core.Take, to *core.Holder) {
 }
 
 func (h *history) compare(stamp core.Stamp, l core.Limit) {
-	bucket, _ := h.c.bucket(lease.Key{1, 2})
+	bucket := h.c.bucket(lease.Key{1, 2})
 	text, err := state.Run(h.ctx, h.c.client(), []string{bucket}).Text()
 	if err != nil {
 		h.t.Fatal(err)
@@ -294,14 +297,15 @@ func TestTheRegister(t *testing.T) {
 
 // A proxy between sluice and the server may answer with something else than the script.
 func TestAShortAllocationTableIsAnError(t *testing.T) {
-	for _, answer := range [][]any{{}, {"1", "2"}} {
-		b, err := parseInspect(goredis.NewCmdResult(answer, nil))
-		if b.Known || err == nil || !strings.Contains(err.Error(), "answer") {
+	tooFewRuns := []any{"0", "5", "10", "1", "1000", "0", "2", "7", "5"}
+	for _, answer := range []any{"OK", []any{"1", "2"}, tooFewRuns} {
+		b, err := parseTable(answer)
+		if b.Allocations().Known || err == nil || !strings.Contains(err.Error(), "answer") {
 			t.Errorf("%v: %+v, %v", answer, b, err)
 		}
 	}
-	b, err := parseInspect(goredis.NewCmdResult([]any{"0", "0", "0"}, nil))
-	if b.Known || err != nil {
+	b, err := parseTable([]any{})
+	if b.Allocations().Known || err != nil {
 		t.Errorf("a key without an allocation table: %+v, %v", b, err)
 	}
 }

@@ -199,7 +199,7 @@ func TestScriptsUseWhatAllServersHave(t *testing.T) {
 			if m[1] != "call" || !slices.Contains(shared, m[3]) {
 				t.Errorf("%s: %s is not among %v", name, m[0], shared)
 			}
-			if m[3] != "TIME" && !regexp.MustCompile(`^KEYS\[[12]\]$`).MatchString(strings.TrimSpace(m[5])) {
+			if m[3] != "TIME" && !regexp.MustCompile(`^KEYS\[(1|2|bucket)\]$`).MatchString(strings.TrimSpace(m[5])) {
 				t.Errorf("%s: %s has a key that was not declared", name, m[0])
 			}
 		}

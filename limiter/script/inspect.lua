@@ -1,24 +1,49 @@
--- Returns the content of a bucket, for operators. It changes nothing.
+-- Returns the content of buckets. It changes nothing.
 --
--- KEYS  1 bucket
--- Answer: held, used, tokens, then incarnation, granted, used, returned and reclaimed of each
-local answer = {'0', '0', '0'}
+-- KEYS  buckets
+-- ARGV  1 whether the logs are wanted
+-- Answer: a list for each bucket, empty if there is none:
+--   held, used, tokens, version, window in microseconds, fixed,
+--   number of runs, then age in microseconds and count of each,
+--   then of each incarnation: name, granted, used, returned, seq, microseconds since its last take, reclaimed
 local t = redis.call('TIME')
 local us = tonumber(t[1]) * 1000000 + tonumber(t[2])
-local all = redis.call('HGETALL', KEYS[1])
-for i = 1, #all, 2 do
-  local r = cmsgpack.unpack(all[i + 1])
-  if all[i] == '0' then
-    local unit, window, used = r[1], r[4], 0
-    local now, span = math.floor(us / unit), math.ceil(window / unit)
-    if r[5] == 1 then span = now - math.floor((us - us % window) / unit) end
-    for k = 1, #r[7], 2 do
-      if r[7][k] + span > now then used = used + r[7][k + 1] end
-    end
-    answer[1], answer[2], answer[3] = string.format('%.0f', r[6]), string.format('%.0f', used), string.format('%.0f', r[3])
-  else
-    answer[#answer + 1] = all[i]
-    for _, k in ipairs({1, 2, 3, 6}) do answer[#answer + 1] = string.format('%.0f', r[k]) end
+local function int(x) return string.format('%.0f', x) end
+
+local function read(bucket)
+  local all, head = redis.call('HGETALL', KEYS[bucket]), nil
+  for i = 1, #all, 2 do
+    if all[i] == '0' then head = cmsgpack.unpack(all[i + 1]) end
   end
+  if not head then return {} end
+  local unit, window, log = head[1], head[4], head[7]
+  local now, span = math.floor(us / unit), math.ceil(window / unit)
+  if head[5] == 1 then span = now - math.floor((us - us % window) / unit) end
+  local function age(at) return int(math.max(0, now - at) * unit) end
+
+  local answer, used = {int(head[6]), '', int(head[3]), int(head[2]), int(window), int(head[5]), ''}, 0
+  for i = 1, #log, 2 do
+    if log[i] + span > now then
+      used = used + log[i + 1]
+      if ARGV[1] == '1' then
+        answer[#answer + 1] = age(log[i])
+        answer[#answer + 1] = int(log[i + 1])
+      end
+    end
+  end
+  answer[2], answer[7] = int(used), int((#answer - 7) / 2)
+  for i = 1, #all, 2 do
+    if all[i] ~= '0' then
+      local row = cmsgpack.unpack(all[i + 1])
+      answer[#answer + 1] = all[i]
+      for k = 1, 4 do answer[#answer + 1] = int(row[k]) end
+      answer[#answer + 1] = age(row[5])
+      answer[#answer + 1] = int(row[6])
+    end
+  end
+  return answer
 end
-return answer
+
+local answers = {}
+for i = 1, #KEYS do answers[i] = read(i) end
+return answers

@@ -1,6 +1,6 @@
-// Package script has the Lua scripts that run in Redis: core.Table.Serve for one key (take), and the register
-// of epochs and incarnations (beat, claim, probe). They use the server's clock, and at most two keys, of one
-// slot.
+// Package script has the Lua scripts that run in Redis: core.Table.Serve for a batch of keys (take), the content of
+// tables (inspect), and the register of epochs and incarnations (beat, claim, probe). They use the server's clock, and
+// the keys of one call are in one slot.
 package script
 
 import _ "embed"

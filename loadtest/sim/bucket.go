@@ -9,18 +9,19 @@ import (
 
 // bucket has a node's tokens of one key. It does what limiter's bucket does in production, without atomics.
 type bucket struct {
-	n            *node
-	key          int
-	limit        lease.Limit
-	incarnations uint32
-	tokens       int64
-	runs         []core.Run
-	overdraft    int64
-	waiting      []request
-	refillAt     int64
-	lastUsedNS   int64
-	retryNS      int64
-	asked        bool
+	n           *node
+	key         int
+	limit       lease.Limit
+	tokens      int64
+	runs        []core.Run
+	overdraft   int64
+	waiting     []request
+	free        int64 // beside the local tokens, as clients are shown
+	noted       bool  // in node.used
+	refillBelow int64
+	lastUsedNS  int64
+	retryNS     int64
+	asked       bool
 }
 
 // request waits for a token until its deadline.
@@ -32,29 +33,25 @@ func (b *bucket) TakeUses(now lease.Instant, use func(core.Stamp, int64)) lease.
 	for _, r := range b.runs {
 		use(r.At, int64(r.N))
 	}
-	b.runs = b.runs[:0]
+	b.runs, b.noted = b.runs[:0], false
 	return now
 }
 
 func (b *bucket) Wanted() int64 {
 	b.expire()
-	switch lack := int64(len(b.waiting)) - b.tokens; {
-	case lack > 0:
-		return lack
-	case len(b.waiting) > 0 || b.refillAt > 0 && b.tokens <= b.refillAt:
-		return 0
+	if len(b.waiting) == 0 {
+		return core.ReportOnly
 	}
-	return core.ReportOnly
+	return max(0, int64(len(b.waiting))-b.tokens)
 }
 
 func (b *bucket) Tokens() int64 { return b.tokens }
 
 func (b *bucket) Withdraw(n int64) int64 {
 	k := min(n, b.tokens)
-	if b.tokens -= k; b.n.w.Bugs.DoubleReturn {
-		b.tokens += k
+	if !b.n.w.Bugs.DoubleReturn {
+		b.tokens -= k
 	}
-	b.refillAt = 0
 	return k
 }
 
@@ -75,29 +72,33 @@ func (b *bucket) Release() bool {
 	if len(b.waiting) > 0 || len(b.runs) > 0 || b.overdraft > 0 {
 		return false
 	}
-	b.tokens, b.refillAt = 0, 0
+	b.tokens = 0
 	return true
 }
 
 func (b *bucket) Answer(now lease.Instant, a lease.Answer) {
-	if b.asked = a.Outcome == lease.Recalling; a.Outcome == lease.Enough {
+	b.asked = a.Outcome == lease.Recalling
+	if a.Outcome == lease.Enough {
 		return
 	}
 	b.tokens += a.Granted
+	if a.Outcome <= lease.Recalling {
+		b.free = a.Free
+	}
+	if a.RefillAfter > 0 {
+		b.refillBelow = b.tokens - a.RefillAfter + 1
+	}
 	b.expire()
 	for len(b.waiting) > 0 && b.spend(now) {
 		b.waiting = b.waiting[1:]
 	}
-	if a.Outcome == lease.Served && !a.Report || a.Granted > 0 {
-		b.refillAt = a.Granted / 4
-	}
 	if a.Outcome != lease.Served && a.Outcome != lease.Recalling {
-		b.refillAt = 0
 		b.n.w.refused(len(b.waiting))
 		b.waiting = b.waiting[:0]
 		wait := 50 * time.Millisecond
 		if a.Outcome == lease.Exhausted {
-			if wait = a.Reset; wait == 0 || a.HeldElsewhere && a.Recall < wait {
+			wait = a.Reset
+			if wait == 0 || (a.HeldElsewhere && a.Recall < wait) {
 				wait = min(max(a.Recall, 10*time.Millisecond), 500*time.Millisecond)
 			}
 		}
@@ -116,6 +117,8 @@ func (b *bucket) Answer(now lease.Instant, a lease.Answer) {
 	}
 }
 
+func (b *bucket) SetFree(free int64, _ time.Duration) { b.free = free }
+
 // expire refuses requests that have waited too long.
 func (b *bucket) expire() {
 	for len(b.waiting) > 0 && b.waiting[0].deadline <= b.n.w.now {
@@ -127,10 +130,7 @@ func (b *bucket) expire() {
 // spend admits one request if there is a token for it, and the node may spend.
 func (b *bucket) spend(now lease.Instant) bool {
 	n := b.n
-	if b.incarnations != n.node.Incarnations() {
-		b.incarnations = n.node.Incarnations()
-	}
-	if b.tokens == 0 || now.MonoNS >= n.node.FenceNS() && !n.w.Bugs.NoFence {
+	if b.tokens == 0 || (now.MonoNS >= n.node.FenceNS() && !n.w.Bugs.NoFence) {
 		return false
 	}
 	local := min(b.tokens, 1+n.w.Overdraw)
@@ -145,7 +145,12 @@ func (b *bucket) spend(now lease.Instant) bool {
 		b.runs = append(b.runs, core.Run{At: at, N: uint32(local)})
 	}
 	b.lastUsedNS = now.MonoNS
+	if !b.noted {
+		b.noted = true
+		n.used = append(n.used, b.key)
+	}
 	n.w.admitted(b.key)
+	n.w.shown(b.key, b.tokens+b.free)
 	return true
 }
 
@@ -153,9 +158,9 @@ func (b *bucket) spend(now lease.Instant) bool {
 func (b *bucket) request() {
 	now := b.n.clock()
 	if len(b.waiting) == 0 && b.spend(now) {
-		if b.refillAt > 0 && b.tokens <= b.refillAt && !b.asked {
-			b.asked = true
-			b.n.node.Ask(now, key(b.key), b)
+		if b.tokens < b.refillBelow {
+			b.refillBelow = 0
+			b.n.readUses()
 		}
 		return
 	}
@@ -164,7 +169,11 @@ func (b *bucket) request() {
 		return
 	}
 	b.lastUsedNS = now.MonoNS
-	b.waiting = append(b.waiting, request{b.n.w.now + int64(time.Second)})
+	budget := time.Second + 4*b.n.node.RoundTrip()
+	b.waiting = append(b.waiting, request{b.n.w.now + int64(budget)})
+	if b.n.w.counts() {
+		b.n.w.Waited++
+	}
 	b.asked = true
 	b.n.node.Ask(now, key(b.key), b)
 }

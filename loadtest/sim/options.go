@@ -25,6 +25,7 @@ type Options struct {
 	Loss      float64       // share of messages that are lost
 	Calm      bool          // no message is seconds late
 	Busy      time.Duration // average delay of a message by busy processors
+	Distance  time.Duration // round trip between two nodes, and to Redis
 	Drift     float64       // difference between the fastest and the slowest clock, as a share
 	Spread    Spread        // how requests are distributed over the nodes
 	// Burst replaces Rate: once a window, this many times the limit comes for each key within 100 ms. 0:
@@ -33,9 +34,11 @@ type Options struct {
 	Pause time.Duration // between a window and the next burst
 	// Steady replaces Rate: the requests of each key come at even intervals, for this share of its limit.
 	Steady []float64
+	// Day replaces Limit and Rate.
+	Day *Day
 	// Overdraw is how many tokens each admitted request turns out to cost beyond its own.
 	Overdraw int64
-	// Plain are nodes that know no relays, witnesses and bounded leases, like earlier versions, until they are
+	// Plain are nodes that know no relays, witnesses, tallies and bounded leases, like earlier versions, until they are
 	// upgraded.
 	Plain []int
 	// Grace is the time from the start of the run in which requests and refusals are not counted.
@@ -100,11 +103,18 @@ func (k FaultKind) String() string {
 // Result is the result of a run.
 type Result struct {
 	Admitted, Refused, Requests, Takes, Messages int64
-	Questions                                    int64 // takes sent to Redis or to owners
-	QuotaMessages, Bytes                         int64 // between nodes, without pings and terms: see frameBytes
-	Epochs                                       int   // since requests began
-	Exact                                        int64 // what an exact log would have admitted
-	Peak                                         int64 // most admissions in a window
-	Worst                                        int64 // most admissions above the bound
-	Err                                          error // the first violation
+	Waited                                       int64 // requests that waited for the authority
+	Datagrams, Pipelines                         int64 // between nodes, and to Redis
+	// Lag is the greatest difference between the remaining tokens that an admitted request was shown and any true number
+	// of the last lagAllowed, as a share of the limit. Inexact is how often it was not the present one in the last
+	// fiftieth of a quota. Both are counted only for a Day.
+	Lag                  float64
+	Inexact              int64
+	Questions            int64 // takes sent to Redis or to owners
+	QuotaMessages, Bytes int64 // between nodes, without pings and terms: see frameBytes
+	Epochs               int   // since requests began
+	Exact                int64 // what an exact log would have admitted
+	Peak                 int64 // most admissions in a window
+	Worst                int64 // most admissions above the bound
+	Err                  error // the first violation
 }

@@ -3,6 +3,7 @@ package sim
 import (
 	"math"
 	"slices"
+	"time"
 
 	"sluice/limiter/core"
 	"sluice/limiter/lease"
@@ -23,10 +24,15 @@ type redis struct {
 	numbers     map[core.Incarnation]uint64
 	votes       map[uint32]int64
 	buckets     map[lease.Key]*core.Table
+	limits      map[lease.Key]lease.Limit
 }
 
 func (r *redis) forget() {
-	*r = redis{w: r.w, up: r.up, presented: map[core.Incarnation]uint64{}, beats: map[core.Incarnation]int64{}, numbers: map[core.Incarnation]uint64{}, votes: map[uint32]int64{}, buckets: map[lease.Key]*core.Table{}}
+	*r = redis{
+		w: r.w, up: r.up, presented: map[core.Incarnation]uint64{}, beats: map[core.Incarnation]int64{},
+		numbers: map[core.Incarnation]uint64{}, votes: map[uint32]int64{}, buckets: map[lease.Key]*core.Table{},
+		limits: map[lease.Key]lease.Limit{},
+	}
 }
 
 // clock is the clock of the server.
@@ -114,15 +120,54 @@ func (r *redis) take(c *lease.Call) (out lease.Result) {
 		g = &core.Table{}
 		r.buckets[c.Key] = g
 	}
-	g.Epoch, g.Lenient, g.Closed = r.epoch, c.Lenient, 0
+	r.limits[c.Key] = c.Limit
+	g.Epoch, g.Lenient = r.epoch, c.Lenient
+	g.Closed = 0
 	if wait := max(r.open-ms, 100); ms < r.open || ms >= r.quorate {
 		g.Closed = core.Stamp(math.Ceil(float64(wait) * 1e6 / float64(c.Limit.Tick())))
 	}
 	g.Dead = func(id core.Incarnation) bool { return ms-r.since > 25000 && ms-r.beats[id] > 25000 }
 	l := limitOf(c.Limit)
 	reply, ok := g.Serve(c.Limit.Stamp(now), l, c.Take, core.MaxRuns)
+	reply.Held = g.Held
 	out.Reply, out.Old = reply, !ok
 	return out
+}
+
+// stored returns the table of a key, or false.
+func (r *redis) stored(k lease.Key) (t lease.StoredTable, found bool) {
+	g, limit := r.buckets[k], r.limits[k]
+	if g == nil {
+		return t, false
+	}
+	now := limit.Stamp(r.clock())
+	age := func(at core.Stamp) time.Duration { return time.Duration(max(0, int32(now-at))) * limit.Tick() }
+	g.Expire(now, limitOf(limit))
+	t = lease.StoredTable{Key: k, Limit: limit, Held: g.Held, Used: g.Log.Used()}
+	state := g.State()
+	for _, run := range state.Log {
+		t.Log = append(t.Log, lease.StoredRun{Age: age(run.At), N: int64(run.N)})
+	}
+	for _, row := range state.Rows {
+		t.Rows = append(t.Rows, lease.StoredRow{
+			Incarnation: row.Incarnation, Row: row.Row, Seq: row.Seq, Silent: age(row.Seen), Reclaimed: row.Reclaimed,
+		})
+	}
+	return t, true
+}
+
+// restore reads the node's copies from Redis, once for each process.
+func (n *node) restore() {
+	r := &n.w.redis
+	if n.restored == n.node || !r.up || n.noRedis || !n.node.MayRestore(n.clock()) {
+		return
+	}
+	n.restored = n.node
+	for k := range n.w.admits {
+		if t, found := r.stored(key(k)); found && n.node.KeepsCopy(key(k)) {
+			n.node.Restore(n.clock(), t)
+		}
+	}
 }
 
 func limitOf(l lease.Limit) core.Limit {

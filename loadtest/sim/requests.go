@@ -71,8 +71,10 @@ func (s *Simulation) spread() int {
 }
 
 // send sends one request for a key.
-func (s *Simulation) send(k int) {
-	n := s.nodes[s.spread()]
+func (s *Simulation) send(k int) { s.sendTo(s.nodes[s.spread()], k) }
+
+// sendTo sends one request for a key to a node.
+func (s *Simulation) sendTo(n *node, k int) {
 	if n.held && n.alive && !n.paused {
 		s.after(10*time.Millisecond, func() { s.send(k) })
 		return
@@ -83,7 +85,7 @@ func (s *Simulation) send(k int) {
 	if s.counts() {
 		s.Requests++
 	}
-	limit := lease.Limit{Tokens: s.Limit, Window: s.Window}
+	limit := lease.Limit{Tokens: s.limit(k), Window: s.Window}
 	if s.Calendar {
 		// Nodes whose clocks are slow still count in the last period.
 		k, limit.Window = n.periodKey(k), s.Window+time.Second
@@ -111,7 +113,7 @@ func (s *Simulation) expect(k int) {
 	for !s.Calendar && s.firstX[k] < len(list) && list[s.firstX[k]] <= s.now-int64(s.Window) {
 		s.firstX[k]++
 	}
-	if int64(len(list)-s.firstX[k]) < s.Limit {
+	if int64(len(list)-s.firstX[k]) < s.limit(k) {
 		s.exact[k] = append(list, s.now)
 		s.Exact++
 	}
@@ -126,12 +128,12 @@ func (s *Simulation) admitted(k int) {
 	for !s.Calendar && list[s.first[k]] <= s.now-int64(float64(s.Window)*(1-s.Drift)) {
 		s.first[k]++
 	}
-	most := s.Limit
+	most := s.limit(k)
 	if s.Available {
 		most *= 2
 		for _, at := range s.restartedNS {
 			if at > s.now-int64(s.Window) {
-				most += s.Limit / int64(s.Nodes)
+				most += s.limit(k) / int64(s.Nodes)
 			}
 		}
 	}
@@ -139,6 +141,6 @@ func (s *Simulation) admitted(k int) {
 	if over := int64(len(list)-s.first[k]) - most; over > 0 {
 		s.Worst = max(s.Worst, over)
 		s.Err = fmt.Errorf("seed %d, %v: key %d has %d admissions in a window of %v, the limit is %d",
-			s.Seed, time.Duration(s.now-int64(time.Hour)), k, int64(len(list)-s.first[k]), s.Window, s.Limit)
+			s.Seed, time.Duration(s.now-int64(time.Hour)), k, int64(len(list)-s.first[k]), s.Window, s.limit(k))
 	}
 }

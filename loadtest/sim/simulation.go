@@ -30,31 +30,33 @@ type Simulation struct {
 
 // node is one gateway.
 type node struct {
-	w       *Simulation
-	id      int
-	name    lease.Member
-	node    *lease.Node
-	buckets map[int]*bucket
-	alive   bool
-	paused  bool
-	held    bool // about to be upgraded: requests wait
-	leaving bool // it will not come back by itself
-	ticks   int
-	lent    int64        // tokens of its own shares that the process has spent
-	lentNS  int64        // when it last did
-	ready   bool         // it gets requests
-	left    map[int]bool // other nodes that have left
-	offset  int64
-	drift   float64
-	stepNS  int64         // of the wall clock
-	seen    map[int]int64 // when another node was last reachable
-	nonce   uint32
-	cut     bool // cut off from the other nodes
-	noRedis bool
-	plain   bool // see Options.Plain
-	oneWay  map[int]bool
-	bornNS  int64
-	againNS int64 // when the next take must be repeated
+	w        *Simulation
+	id       int
+	name     lease.Member
+	node     *lease.Node
+	buckets  map[int]*bucket
+	used     []int       // keys with new uses
+	restored *lease.Node // the process that has read its copies from Redis
+	alive    bool
+	paused   bool
+	held     bool // about to be upgraded: requests wait
+	leaving  bool // it will not come back by itself
+	ticks    int
+	lent     int64        // tokens of its own shares that the process has spent
+	lentNS   int64        // when it last did
+	ready    bool         // it gets requests
+	left     map[int]bool // other nodes that have left
+	offset   int64
+	drift    float64
+	stepNS   int64         // of the wall clock
+	seen     map[int]int64 // when another node was last reachable
+	nonce    uint32
+	cut      bool // cut off from the other nodes
+	noRedis  bool
+	plain    bool // see Options.Plain
+	oneWay   map[int]bool
+	bornNS   int64
+	againNS  int64 // when the next take must be repeated
 }
 
 func (n *node) clock() lease.Instant {
@@ -110,6 +112,8 @@ func Run(o Options) Result {
 		}
 	}
 	switch {
+	case o.Day != nil:
+		w.beginDay()
 	case o.Steady != nil:
 		for k, load := range o.Steady {
 			every := time.Duration(float64(o.Window) / (load * float64(o.Limit)))
@@ -211,8 +215,10 @@ func (n *node) tick() {
 		if n.ticks++; n.ticks%5 == 0 {
 			n.gossip()
 		}
+		n.readUses()
 		n.node.Tick(n.clock())
 		n.flush()
+		n.restore()
 		if lent := n.node.Counts().Lent; lent != n.lent {
 			n.lent, n.lentNS = lent, n.w.now
 		}
@@ -223,12 +229,24 @@ func (n *node) tick() {
 	n.w.after(20*time.Millisecond, n.tick)
 }
 
+// readUses tells the node which keys have new uses.
+func (n *node) readUses() {
+	used := n.used
+	n.used = nil
+	for _, k := range used {
+		n.node.Used(n.clock(), key(k))
+	}
+}
+
 // flush sends the node's messages and calls.
 func (n *node) flush() {
 	w := n.w
 	n.node.Dispatch(n.clock())
 	for _, e := range n.node.Outbox() {
-		w.Messages++
+		if w.counts() {
+			w.Messages++
+			w.Datagrams += int64(1 + len(e.Append(nil))/datagramBytes)
+		}
 		if w.Calm && e.Kind >= lease.MsgTake {
 			w.QuotaMessages++
 			w.Bytes += int64(len(e.Append(nil))) + frameBytes
@@ -247,7 +265,7 @@ func (n *node) flush() {
 				copies = 0
 			}
 			for range copies {
-				delay := 100*time.Microsecond + time.Duration(w.rnd.ExpFloat64()*float64(300*time.Microsecond))
+				delay := w.Distance/2 + 100*time.Microsecond + time.Duration(w.rnd.ExpFloat64()*float64(300*time.Microsecond))
 				if w.Busy > 0 {
 					delay += time.Duration(w.rnd.ExpFloat64() * float64(w.Busy))
 				}
@@ -286,7 +304,10 @@ func (n *node) flush() {
 // call sends a pipeline to Redis. Redis may execute it and its answer may get lost.
 func (n *node) call(calls []lease.Call) {
 	w, node, sent := n.w, n.node, n.clock().MonoNS
-	there := 150*time.Microsecond + time.Duration(w.rnd.ExpFloat64()*float64(100*time.Microsecond))
+	if w.counts() {
+		w.Pipelines++
+	}
+	there := w.Distance/2 + 150*time.Microsecond + time.Duration(w.rnd.ExpFloat64()*float64(100*time.Microsecond))
 	var results []lease.Result
 	done := false
 	finish := func(err error) {
@@ -322,12 +343,15 @@ func (n *node) call(calls []lease.Call) {
 		}
 		finish(errors.New("timeout"))
 	}
-	w.after(50*time.Millisecond, timeout)
+	w.after(50*time.Millisecond+w.Distance, timeout)
 }
 
 // frameBytes is what package cluster and the gossip library add to a message: header, nonce and tag of the
 // encryption, checksum and label.
 const frameBytes = 70
+
+// datagramBytes is the size of the messages that fit into one datagram.
+const datagramBytes = 1300
 
 // warmUp is when requests begin. The cluster has an authority by then.
 const warmUp = 12 * time.Second

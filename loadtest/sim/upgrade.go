@@ -24,6 +24,7 @@ func (n *node) upgrade() {
 		}
 		n.held = false
 		if !n.alive || n.paused {
+			n.node.Stay()
 			return // the upgrade is given up
 		}
 		c := n.node.Counts()
@@ -64,10 +65,12 @@ func (n *node) upgrade() {
 
 // plain returns what a node of Options.Plain understands of a message, or nil.
 func plain(m lease.Message) *lease.Message {
-	if m.Kind == lease.MsgRelay {
+	if m.Kind == lease.MsgRelay || m.Kind == lease.MsgTallies {
 		return nil
 	}
-	m.Extended, m.Witnessed, m.Items = false, false, slices.Clone(m.Items)
+	m.Extended, m.Witnessed = false, false
+	m.KnowsTallies = false
+	m.Items = slices.Clone(m.Items)
 	for i := range m.Items {
 		m.Items[i].Take.Most = 0
 	}

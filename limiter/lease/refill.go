@@ -1,0 +1,151 @@
+package lease
+
+import (
+	"time"
+)
+
+// Leases are refilled in the background. A take reports the uses and asks for as many new tokens. Most takes can wait,
+// and go out together in a batch: one message for each owner, or one call of Redis. So the number of messages depends
+// on time and nodes, not on requests.
+
+const (
+	batchEvery = 2 * gossipEvery
+	// Uses stay unreported for at most a 16th of the window, within these bounds.
+	reportMin = time.Second
+	reportMax = 5 * time.Minute
+
+	renewAfter  = 30 * time.Minute // how long a node that holds tokens stays silent; Redis forgets it much later
+	forgetAfter = 3 * time.Minute  // beyond the window: when a lease without tokens and uses is dropped
+)
+
+// Used says that requests have spent local tokens of a key. Call it within a tick of the first use after
+// LocalBucket.TakeUses, and at once when Answer.RefillAfter tokens are spent.
+func (h *holder) Used(now Instant, k Key) {
+	l := h.leases.get(k)
+	if l == nil {
+		return
+	}
+	l.sync(now)
+	l.refill = true
+	h.tallies.changed(l.tally)
+	h.schedule(now, l)
+}
+
+// schedule queues the take that a lease needs because of its uses: at once, in the next batch, or not yet.
+func (h *holder) schedule(now Instant, l *lease) {
+	unreported := l.account.Unreported()
+	if unreported == 0 || l.queued || l.inFlight || l.bucket.Reusable() {
+		return
+	}
+	stock := h.stock(now, l)
+	if stock < 2 {
+		// Each request asks. The single tokens of a few nodes that die together are more than 1 % of a small quota.
+		if limit := l.limit(); limit.Tokens < smallQuota && limit.Window >= time.Minute {
+			h.push(l, false)
+		} else {
+			h.addToBatch(l)
+		}
+		return
+	}
+	step := h.step(l, stock)
+	missing := stock - l.bucket.Tokens()
+	switch {
+	case unreported >= step || 2*missing > stock:
+		h.push(l, false)
+	case 4*max(unreported, missing) >= 3*step:
+		h.addToBatch(l)
+	}
+}
+
+// addToBatch queues a take for the next batch, unless the lease sends one before.
+func (h *holder) addToBatch(l *lease) {
+	if !l.batched {
+		l.batched = true
+		h.batch = append(h.batch, l)
+	}
+}
+
+// sendBatch queues the takes of the batch, if that is due.
+func (h *holder) sendBatch(now Instant) {
+	if now.since(h.batchNS) < batchEvery || !h.Ready(now) {
+		return
+	}
+	h.batchNS = now.MonoNS
+	h.tallies.gossipAfterReplies(now)
+	for _, l := range h.batch {
+		if l.batched {
+			l.batched = false
+			h.push(l, false)
+		}
+	}
+	clear(h.batch)
+	h.batch = h.batch[:0]
+}
+
+// returnSurplus gives back what the node holds beyond its stock.
+func (h *holder) returnSurplus(now Instant, l *lease) {
+	if h.giveBack(l, h.surplus(now, l)) > 0 {
+		l.refill = false
+		l.showFree(now)
+		h.push(l, false)
+	}
+}
+
+// sweepPerTick is how many of so many entries a tick looks at: all of them within 512 ticks.
+func sweepPerTick(entries int) int { return min(entries, 8+entries/512) }
+
+// sweep looks at a few leases. It drops those that are finished, frees the local buckets of idle ones, and does what is
+// due for the others.
+func (h *holder) sweep(now Instant) {
+	ready := h.Ready(now)
+	for range sweepPerTick(len(h.leases.list)) {
+		h.sweptTo = (h.sweptTo + 1) % len(h.leases.list)
+		l := h.leases.list[h.sweptTo]
+		if l.queued || l.inFlight || l.batched {
+			continue
+		}
+		l.sync(now)
+		if l.recall != nil && l.recall.over(now) {
+			l.recall = nil
+		}
+		switch {
+		case l.finished(now) && l.bucket.Release():
+			h.tallies.detach(l)
+			h.leases.drop(h.sweptTo)
+		case l.mayIdle(now) && l.bucket.Release():
+			l.bucket = (*idleBucket)(l)
+		case ready:
+			h.maintain(now, l)
+		}
+	}
+}
+
+// maintain does what a lease needs although no request has come.
+func (h *holder) maintain(now Instant, l *lease) {
+	if l.share.held() > 0 || l.overdrawn() {
+		h.push(l, false) // tokens of the share go back when the authority has answered
+		return
+	}
+	h.returnSurplus(now, l)
+	h.schedule(now, l)
+	if l.account.Unreported() > 0 {
+		h.tallies.repeat(l.tally)
+	}
+	silent := now.since(l.heardNS)
+	reportDue := l.account.Unreported() > 0 && silent > min(max(l.limit().Window/16, reportMin), reportMax)
+	renewalDue := l.account.Tokens() > 0 && (silent > renewAfter || h.tallies.outdated(now, l))
+	if !l.queued && (reportDue || renewalDue) {
+		h.addToBatch(l)
+	}
+}
+
+// finished reports whether neither the node nor the authority needs the lease any more.
+func (l *lease) finished(now Instant) bool {
+	window := l.limit().Window
+	if l.limit().Fixed {
+		window *= 2
+	}
+	return l.share == nil && len(l.former.all()) == 0 &&
+		l.account.Tokens() == 0 && l.account.Unreported() == 0 && l.account.Used() == 0 &&
+		now.since(l.heardNS) > window+forgetAfter
+}

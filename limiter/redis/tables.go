@@ -1,0 +1,149 @@
+package redis
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	goredis "github.com/redis/go-redis/v9"
+
+	"sluice/internal/fields"
+	"sluice/limiter/core"
+	"sluice/limiter/lease"
+)
+
+// This file reads allocation tables without changing them. Any goroutine may do so.
+
+// Inspect returns the allocation table of each key, for operators.
+func (c *Client) Inspect(ctx context.Context, keys ...lease.Key) ([]lease.Allocations, error) {
+	tables, err := c.read(ctx, keys, false)
+	if err != nil {
+		return nil, err
+	}
+	allocations := make([]lease.Allocations, len(tables))
+	for i := range tables {
+		allocations[i] = tables[i].Allocations()
+	}
+	return allocations, nil
+}
+
+// Tables returns the allocation table of each key with its log. That of an unknown key has no limit.
+func (c *Client) Tables(ctx context.Context, keys []lease.Key) ([]lease.StoredTable, error) {
+	return c.read(ctx, keys, true)
+}
+
+func (c *Client) read(ctx context.Context, keys []lease.Key, withLogs bool) ([]lease.StoredTable, error) {
+	var commands []command
+	for _, group := range c.groups(len(keys), func(i int) (lease.Key, bool) { return keys[i], true }) {
+		cmd := command{program: inspect, args: []any{fields.Flag(withLogs)}, calls: group}
+		for _, i := range group {
+			cmd.keys = append(cmd.keys, c.bucket(keys[i]))
+		}
+		commands = append(commands, cmd)
+	}
+	if err := c.run(ctx, commands); err != nil {
+		return nil, fmt.Errorf("redis: %s", c.explain(err))
+	}
+	tables := make([]lease.StoredTable, len(keys))
+	for _, cmd := range commands {
+		answers, err := cmd.answers()
+		if err != nil {
+			return nil, fmt.Errorf("redis: inspect: %w", err)
+		}
+		for j, i := range cmd.calls {
+			tables[i], err = parseTable(answers[j])
+			if err != nil {
+				return nil, fmt.Errorf("redis: inspect: %w", err)
+			}
+			tables[i].Key = keys[i]
+		}
+	}
+	return tables, nil
+}
+
+// parseTable reads the answer of inspect.lua for one key.
+func parseTable(answer any) (t lease.StoredTable, err error) {
+	const headFields, runFields, rowFields = 7, 2, 7
+	list, ok := answer.([]any)
+	if ok && len(list) == 0 {
+		return t, nil // the key has no table, as before its first use
+	}
+	text := func(i int) string {
+		s, _ := list[i].(string)
+		return s
+	}
+	at := func(i int) int64 { return int64(number(text(i))) }
+	microseconds := func(i int) time.Duration { return time.Duration(at(i)) * time.Microsecond }
+	if len(list) < headFields || number(text(6)) > uint64(len(list)-headFields)/runFields {
+		return t, fmt.Errorf("answer %q", answer)
+	}
+	t.Held, t.Used = at(0), at(1)
+	t.Limit = lease.Limit{Tokens: at(2), Version: uint64(at(3)), Window: microseconds(4), Fixed: at(5) == 1}
+	rows := headFields + runFields*int(at(6))
+	for i := headFields; i < rows; i += runFields {
+		t.Log = append(t.Log, lease.StoredRun{Age: microseconds(i), N: at(i + 1)})
+	}
+	for i := rows; i+rowFields <= len(list); i += rowFields {
+		t.Rows = append(t.Rows, lease.StoredRow{
+			Incarnation: parseIncarnation(text(i)),
+			Row:         core.Row{Granted: at(i + 1), Used: at(i + 2), Returned: at(i + 3)},
+			Seq:         uint64(at(i + 4)),
+			Silent:      microseconds(i + 5),
+			Reclaimed:   at(i+6) == 1,
+		})
+	}
+	return t, nil
+}
+
+// ErrNoScan says that the server does not let this user list keys.
+var ErrNoScan = errors.New("redis: the command SCAN is not permitted")
+
+// scanCount is how many keys the server looks at in one step of a scan.
+const scanCount = 512
+
+// Keys calls found with the keys that have allocation tables, some at a time, until it returns an error. A key may
+// come twice. In a Redis Cluster, several goroutines call found.
+func (c *Client) Keys(ctx context.Context, found func([]lease.Key) error) error {
+	scan := func(ctx context.Context, server goredis.Cmdable) error {
+		for cursor := uint64(0); ; {
+			names, next, err := server.Scan(ctx, cursor, globEscaper.Replace(c.name)+":{*}:*", scanCount).Result()
+			if goredis.HasErrorPrefix(err, "NOPERM") || goredis.HasErrorPrefix(err, "unknown command") {
+				return ErrNoScan
+			}
+			if err != nil {
+				return fmt.Errorf("redis: %s", c.explain(err))
+			}
+			if err := found(parseKeys(names)); err != nil || next == 0 {
+				return err
+			}
+			cursor = next
+		}
+	}
+	if cluster, ok := c.client().(*goredis.ClusterClient); ok {
+		return cluster.ForEachMaster(ctx, func(ctx context.Context, server *goredis.Client) error {
+			return scan(ctx, server)
+		})
+	}
+	return scan(ctx, c.client())
+}
+
+var globEscaper = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`)
+
+// parseKeys returns the keys of those names that Client.bucket has made.
+func parseKeys(names []string) (keys []lease.Key) {
+	for _, name := range names {
+		digits := name[strings.LastIndexByte(name, ':')+1:]
+		if len(digits) != 32 {
+			continue
+		}
+		first, err1 := strconv.ParseUint(digits[:16], 16, 64)
+		second, err2 := strconv.ParseUint(digits[16:], 16, 64)
+		if err1 == nil && err2 == nil {
+			keys = append(keys, lease.Key{first, second})
+		}
+	}
+	return keys
+}

@@ -1,0 +1,36 @@
+package sim
+
+import (
+	"fmt"
+	"testing"
+	"time"
+)
+
+// All nodes end together while Redis lives, and Redis fails later. What was used before stays used for its window, and
+// no longer.
+func TestUsesOutlastAllNodesAndThenRedis(t *testing.T) {
+	for _, end := range []FaultKind{Die, Leave} {
+		for _, later := range []FaultKind{Forget, RedisOff} {
+			for _, nodes := range []int{3, 5} {
+				t.Run(fmt.Sprintf("%d nodes %v, %v", nodes, end, later), func(t *testing.T) {
+					t.Parallel()
+					o := Options{
+						Seed: 1, Nodes: nodes, Keys: 8, Limit: 600, Window: 2 * time.Minute, Redis: true, Calm: true,
+						For: 5 * time.Minute, Grace: 190 * time.Second, Faults: []Fault{{Kind: later, At: 175 * time.Second}},
+					}
+					for i := range nodes {
+						o.Faults = append(o.Faults, Fault{Kind: end, Node: i, At: 150 * time.Second, Until: 155 * time.Second})
+					}
+					o.Steady = []float64{3, 3, 3, 3, 3, 3, 3, 3}
+					if r := Run(o); r.Err != nil {
+						t.Error(r.Err)
+					}
+					o.Steady = []float64{.8, .8, .8, .8, .8, .8, .8, .8}
+					if r := Run(o); r.Err != nil || r.Refused > 0 {
+						t.Errorf("tenants at 80 %% of their quota: %d of %d refused, %v", r.Refused, r.Requests, r.Err)
+					}
+				})
+			}
+		}
+	}
+}
