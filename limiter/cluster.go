@@ -98,6 +98,7 @@ func newLeaseClient(clock func() Instant, o *ClusterOptions) *leaseClient {
 	self := lease.Member(cmp.Or(o.Self, rand.Uint64()))
 	if o.Redis != nil {
 		c.redis = redis.New(*o.Redis, redis.Options{Prefix: o.Prefix, TLS: o.RedisTLS})
+		c.pipelineKeys = c.redis.PipelineSize()
 	}
 	if o.Peers != nil {
 		self = o.Peers.Self()

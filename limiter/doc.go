@@ -14,7 +14,8 @@
 //
 // Most decisions end here, without a lock and without allocating. Otherwise the bucket asks its source: its own
 // account on a node that is alone (source.go), which the disk may have to record first (durable.go), or an
-// authority that other nodes ask, too. Say that node B owns the key, and that C is its replica:
+// authority that other nodes ask, too. That is rare, because leases are refilled in the background. Say that A has
+// its first request of a key, that node B owns the key, and that C is its replica:
 //
 //	remote.go        get           A queues the request, which waits
 //	lease_client.go  run           A's goroutine for leases takes over
@@ -54,7 +55,8 @@
 //  2. A refused request is free: it takes nothing under any of its limits.
 //  3. RetryAfter is true: after it, the request fits all its limits, unless others have used the same
 //     keys in the meantime.
-//  4. 0 ≤ Remaining ≤ Limit, and Remaining is never more than an exact log has left.
+//  4. 0 ≤ Remaining ≤ Limit, and Remaining is never more than an exact log has left. In a cluster it may
+//     lack the uses of the last second at other nodes, except at the end of a quota.
 //  5. A refusal for a cost says nothing about smaller costs.
 //  6. What is used survives a change of rule, of limit and of window. Each request is judged by the rule
 //     that it carries. A raised limit ends marks, and a lowered one takes back local tokens.
@@ -102,11 +104,11 @@
 // # Clusters
 //
 // With [Options].Cluster, the authority of a key is elsewhere: Redis or an owner node. A decision with a
-// local token costs the same. Without one, the request waits in the bucket's queue for the authority, for at
-// most a second. The lease client, one goroutine, asks for all keys that lack
-// tokens in one pipeline; keys that come in the meantime are in the next. It asks early when a quarter of the
-// last grant is left. A refusal marks the key until used quota comes back, or for half a second when other
-// nodes hold tokens. Package lease has the state machine for this, and package redis the client.
+// local token costs the same, and notes the key for the lease client. That is one goroutine, which keeps a standing
+// lease of each key and refills the leases in batches. Without a token, the request waits in the bucket's queue for
+// the authority, for at most a second and four round trips. A refusal marks the key until used quota comes back, or
+// for half a second when other nodes hold tokens. Package lease has the state machine for this, and package redis
+// the client.
 //
 // Each node leases a part of a burst limit, see burst_limiter.go. Client addresses are counted by each node
 // for itself.

@@ -43,11 +43,12 @@ type leaseClient struct {
 	inspect  chan func(*lease.Node) // see withNode
 
 	// Owned by the goroutine.
-	node     *lease.Node
-	redis    *redis.Client
-	redisLog redisLog
-	members  int    // of the cluster
-	wire     []byte // reused
+	node         *lease.Node
+	redis        *redis.Client
+	redisLog     redisLog
+	pipelineKeys int    // see redis.Client.PipelineSize
+	members      int    // of the cluster
+	wire         []byte // reused
 
 	spareRequests []tokenRequest // see readBuckets
 	spareUsed     []Key
@@ -68,7 +69,6 @@ type pipeline struct {
 }
 
 const (
-	pipelineKeys    = 128
 	tickEvery       = 20 * time.Millisecond
 	membershipTicks = 5 // between two updates of the members
 )
@@ -109,6 +109,7 @@ func (c *leaseClient) run(ctx context.Context) {
 	var againNS int64 // when the timer will go off
 	stopping := ctx.Done()
 	var deadline <-chan time.Time
+	var backlog int // when the deadline was set
 	ticks := 0
 	for {
 		select {
@@ -116,9 +117,12 @@ func (c *leaseClient) run(ctx context.Context) {
 			// Local tokens go back, so that other nodes can use them at once.
 			stopping = nil
 			c.node.Depart(c.now())
-			deadline = time.After(returnWithin)
+			backlog, deadline = c.node.Backlog(), time.After(returnWithin)
 		case <-deadline:
-			return
+			if c.node.Backlog() >= backlog-backlog/8 {
+				return
+			}
+			backlog, deadline = c.node.Backlog(), time.After(returnWithin)
 		case <-c.wake:
 			if c.handedOver.Load() {
 				c.node.Leave(c.now())
@@ -153,7 +157,7 @@ func (c *leaseClient) run(ctx context.Context) {
 			again.Reset(time.Duration(max(0, at-c.bootClock())))
 			againNS = at
 		}
-		if calls := c.node.Calls(c.now(), pipelineKeys); calls != nil {
+		if calls := c.node.Calls(c.now(), c.pipelineKeys); calls != nil {
 			out <- &pipeline{calls: calls}
 		} else if stopping == nil && c.node.Flushed() {
 			return
@@ -178,7 +182,8 @@ func (c *leaseClient) readBuckets() {
 	c.spareRequests, c.spareUsed = requests[:0], used[:0]
 }
 
-// returnWithin bounds how long the end of the process waits for the authority.
+// returnWithin is how long the end of the process waits for the authority. It waits again as long as more than an
+// eighth of the remaining leases has gone back in that time.
 const returnWithin = time.Second
 
 // send empties the outbox.

@@ -90,7 +90,7 @@ const sweepLag = int64(time.Second)
 // key until the table is full.
 //
 // In a cluster, Run also talks to the authority; without it nothing is granted. When ctx ends, it gives back
-// what this node holds, for a second at most. With Options.Durable, it writes to disk, and leaves everything
+// what this node holds, as long as the authority answers. With Options.Durable, it writes to disk, and leaves everything
 // there when ctx ends.
 func (l *Limiter) Run(ctx context.Context) error {
 	var sources sync.WaitGroup

@@ -28,7 +28,11 @@ func (c *leaseClient) restore(ctx context.Context) {
 			continue
 		}
 		err := c.redis.Keys(ctx, func(keys []lease.Key) error { return c.restoreKeys(ctx, keys) })
-		if err == nil || ctx.Err() != nil {
+		if ctx.Err() != nil {
+			return
+		}
+		if err == nil {
+			c.options.Logger.Info("quotas have been read from redis")
 			return
 		}
 		if !logged {

@@ -17,10 +17,11 @@
 // calls only those below it:
 //
 //	redisClient  pipelines to Redis and their results (redis.go)
-//	copier       copies of what Redis was told
+//	copier       copies of what Redis was told; restore.go reads them from Redis after a start
 //	holder       gets tokens for local buckets, one lease for each key (lease.go). It spends until its fence
-//	             (fence.go), leases what it uses (pace.go), lets requests wait (waiting.go), asks others for
-//	             their tokens (recall.go), and goes on without an authority (own_share.go)
+//	             (fence.go), keeps a stock (stock.go) and refills it (refill.go), lets requests wait (waiting.go),
+//	             asks others for their tokens (recall.go), and goes on without an authority (own_share.go)
+//	tallies      gossips how much of each limit is used (tally.go)
 //	owner        serves takes, and stores copies as a replica or witness
 //	proposer     proposes the next term
 //	takeover     says when the owners of a new term begin to grant
@@ -84,8 +85,8 @@
 // node dies and Redis loses its memory, too, the grants of the node's last unacknowledged copy are forgotten:
 // those of a fraction of a second, at most one for each key. If the node had lost contact to the other nodes,
 // but not to Redis, what it used in the 1.5 seconds until they noticed is forgotten as well. When all keepers
-// of a table die together in the available mode, the uses of dead incarnations are forgotten. When all nodes and
-// Redis end together, everything is.
+// of a table die together in the available mode, the uses of dead incarnations are forgotten. When all nodes end,
+// and Redis before the next ones have read their copies from it, everything is.
 //
 // # Concurrency
 //

@@ -62,7 +62,7 @@ func TestWhatANodeHoldsFollowsWhatItSpends(t *testing.T) {
 		{Limit{Tokens: 1000, Window: 10 * time.Minute}, 30, 30},
 		{Limit{Tokens: 10_000, Window: 10 * time.Minute}, 124, 124},
 		{Limit{Tokens: 10_000, Window: time.Second}, 124, 500},
-		{Limit{Tokens: 1_000_000, Window: 10 * time.Minute}, 1024, 5000},
+		{Limit{Tokens: 1_000_000, Window: 10 * time.Minute}, 10_024, 10_024},
 	} {
 		n, now := loneNode(t)
 		k, p := Key{1, 2}, &fakeBucket{limit: c.limit}

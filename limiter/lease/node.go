@@ -209,6 +209,9 @@ func (n *Node) Depart(now Instant) {
 	}
 }
 
+// Backlog is the number of takes that are queued, or in flight to owners.
+func (n *Node) Backlog() int { return len(n.urgent) + len(n.later) + len(n.sent) }
+
 // Flushed reports whether the authority and the copies know all that Leave had to say, or the authority does
 // not answer.
 func (n *Node) Flushed() bool {

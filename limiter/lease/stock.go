@@ -7,14 +7,13 @@ import (
 
 // The stock of a lease is how many tokens the node holds in advance, so that requests do not wait for the authority.
 //
-// It is a standing lease of about 1 % of the limit, which stays while the key is idle. A busy key has what it has used
-// in the last one or two seconds, if that is more. Towards the end of the quota the stock shrinks to nothing, and each
-// request asks the authority. So does each request of a small quota.
+// It is a standing lease of about 1 % of the limit, which stays while the key is idle. Where other nodes cannot recall
+// that, it is what the node has used in the last one or two seconds. Towards the end of the quota the stock shrinks to
+// nothing, and each request asks the authority. So does each request of a small quota.
 
 const (
-	// A standing lease is a 100th of the limit, up to standingMost, and room for the requests of one page load.
+	// A standing lease is a 100th of the limit, and room for the requests of one page load.
 	standingPart = 100
-	standingMost = 1000
 	pageLoad     = 24
 	pageLoadPart = 50 // the room is at most a 50th of the limit
 
@@ -25,8 +24,8 @@ const (
 	reusableStands = time.Hour
 	reusableStays  = 10 * time.Second
 
-	// A busy key has at most a 200th of the limit, or what the limit allows in refillTakes and a round trip if that
-	// is more. With less, the tokens of a short window would run out before the next ones arrive.
+	// Without a standing lease, a busy key has at most a 200th of the limit. It may always have what the limit allows
+	// in refillTakes and a round trip. With less, the tokens of a short window would run out before the next ones arrive.
 	pacedPart   = 200
 	refillTakes = 50 * time.Millisecond
 
@@ -73,8 +72,7 @@ func (h *holder) stock(now Instant, l *lease) int64 {
 	}
 	wanted := min(l.pace.recent(), limit.Tokens/pacedPart)
 	if h.standing && now.since(l.usedNS) < min(max(limit.Window, standsMin), standsMax) {
-		standing := min(limit.Tokens/standingPart, standingMost) + min(pageLoad, limit.Tokens/pageLoadPart)
-		wanted = max(wanted, standing)
+		wanted = limit.Tokens/standingPart + min(pageLoad, limit.Tokens/pageLoadPart)
 	}
 	return max(min(wanted, h.fairPart(l)), min(l.pace.recent(), h.usesPerRefill(limit)))
 }

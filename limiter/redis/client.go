@@ -103,6 +103,13 @@ func (c *Client) readEviction(ctx context.Context) {
 // Latency is the time that the last pipeline took.
 func (c *Client) Latency() time.Duration { return time.Duration(c.latency.Load()) }
 
+// PipelineSize is the number of calls that the server can execute well within the timeout. A server in another region
+// has a longer timeout, and so needs fewer round trips.
+func (c *Client) PipelineSize() int {
+	const timeEach = 400 * time.Microsecond
+	return min(max(128, int(c.timeout/timeEach)), 1024)
+}
+
 // Execute sends the calls in one pipeline.
 func (c *Client) Execute(ctx context.Context, calls []lease.Call) ([]lease.Result, error) {
 	results, err := c.execute(ctx, calls)

@@ -3,6 +3,7 @@ package redis
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -177,6 +178,11 @@ func TestTheUserOfTheManual(t *testing.T) {
 			Password: password})
 		b.open()
 		b.spend()
+
+		s.Do("acl", "setuser", "sluice", "-scan")
+		if err := b.c.Keys(t.Context(), nil); !errors.Is(err, ErrNoScan) {
+			t.Errorf("without the permission to scan: %v", err)
+		}
 	}
 }
 

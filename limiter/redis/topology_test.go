@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -120,6 +121,28 @@ func (t *tableTest) check() {
 		}
 		if got, err := t.c.Inspect(t.t.Context(), key(i)); err != nil || !got[0].Known || got[0].Held != testTokens || len(got[0].Nodes) != 2 {
 			t.t.Errorf("key %d: the allocation table is %+v, %v", i, got, err)
+		}
+	}
+	t.checkKeys()
+}
+
+// checkKeys checks that a new process would find the table of every key, on whichever server it is.
+func (t *tableTest) checkKeys() {
+	t.t.Helper()
+	var found sync.Map
+	err := t.c.Keys(t.t.Context(), func(keys []lease.Key) error {
+		tables, err := t.c.Tables(t.t.Context(), keys)
+		for _, table := range tables {
+			found.Store(table.Key, table.Limit.Tokens)
+		}
+		return err
+	})
+	if err != nil {
+		t.t.Fatal(err)
+	}
+	for i := range testKeys {
+		if limit, _ := found.Load(key(i)); limit != int64(testTokens) {
+			t.t.Errorf("key %d was listed with the limit %v", i, limit)
 		}
 	}
 }

@@ -54,7 +54,7 @@ var Problems = []Problem{Unreachable, Timeout, Insecure, Credentials, Permission
 
 // commands are those that an ACL must allow, in addition to what the client library needs for a cluster or
 // sentinels.
-const commands = "EVAL, EVALSHA, HDEL, HGET, HGETALL, HMGET, HSET, PEXPIRE and TIME"
+const commands = "EVAL, EVALSHA, HDEL, HGET, HGETALL, HMGET, HSET, PEXPIRE, SCAN and TIME"
 
 // errorPatterns map texts in server answers to problems. The first match counts.
 var errorPatterns = []struct {

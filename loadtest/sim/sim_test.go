@@ -169,6 +169,12 @@ func schedule(seed uint64) Options {
 	if rnd.IntN(4) == 0 {
 		o.Plain = rnd.Perm(o.Nodes + 1)[:1+rnd.IntN(2)] // one of them may join later
 	}
+	if o.Limit < 400 && rnd.IntN(3) == 0 {
+		o.Limit, o.Rate = o.Limit+400, o.Rate*float64(o.Limit+400)/float64(o.Limit) // so that leases stand
+	}
+	if rnd.IntN(5) == 0 {
+		o.Distance = time.Duration(rnd.Int64N(int64(300 * time.Millisecond)))
+	}
 	return o
 }
 
