@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -16,10 +15,15 @@ const awakeCommand = "awake"
 // keepAwake keeps the CPUs of the measurement from going idle, like Linux's idle=poll. A virtual machine gives an idle
 // CPU back to its host, and on a busy host waits milliseconds to get it again. That would decide latencies.
 func (r *rig) keepAwake() error {
-	if len(r.proxyCPUs) == 0 {
-		return errors.New("--awake needs --pin and two CPUs")
+	cpus := slices.Concat(r.proxyCPUs, r.loadCPUs)
+	if len(cpus) == 0 { // nothing is pinned
+		all, err := proc.CPUs()
+		if err != nil {
+			return err
+		}
+		cpus = all
 	}
-	for _, cpu := range slices.Concat(r.proxyCPUs, r.loadCPUs) {
+	for _, cpu := range cpus {
 		p, err := proc.Start(proc.Spec{Args: []string{r.programs["self"].path, awakeCommand}, CPUs: []int{cpu}})
 		if err != nil {
 			return err

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"sluice/loadtest/compare/day"
 	"sluice/loadtest/compare/responder"
 )
 
@@ -38,7 +39,9 @@ func runResponder(ctx context.Context, args []string) error {
 	if len(args) != 1 {
 		return errors.New("responder: want an address")
 	}
-	s, err := responder.Listen(args[0], bodies())
+	responses := bodies()
+	responses[day.Route] = responses[smallPath]
+	s, err := responder.Listen(args[0], responses)
 	if err != nil {
 		return err
 	}

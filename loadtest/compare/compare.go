@@ -1,71 +1,18 @@
 package main
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"math"
 	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"sluice/loadtest/compare/load"
 	"sluice/loadtest/compare/proc"
 	"sluice/loadtest/compare/report"
 )
-
-// options of the comparison.
-type options struct {
-	rounds      int
-	slice       time.Duration
-	rate        float64
-	connections int
-	only        string
-	machine     machineOptions
-	before      string
-	json, doc   string
-	profiles    string
-	pgo         string
-
-	given []string // the given flags that affect the measurement
-}
-
-// command returns the command line that repeats the measurement, without output files.
-func (o options) command() string {
-	return strings.Join(append([]string{"go run ./loadtest/compare"}, o.given...), " ")
-}
-
-func parseOptions(args []string) (o options, err error) {
-	f := flag.NewFlagSet("compare", flag.ContinueOnError)
-	f.IntVar(&o.rounds, "rounds", 5, "interleaved `rounds`")
-	f.DurationVar(&o.slice, "slice", 2*time.Second, "`length` of a saturated slice, in whole seconds; the other slices are half as long")
-	f.Float64Var(&o.rate, "rate", 0, "requests per `second` of the latency slices (default: half of what the slowest proxy answers)")
-	f.IntVar(&o.connections, "connections", 64, "keep-alive `connections`")
-	f.StringVar(&o.only, "only", "", "`names` of the rows to measure, separated by commas: "+strings.Join(names(contestants), ", "))
-	o.machine.flags(f)
-	f.StringVar(&o.before, "before", "", "another gateway `binary`, measured in the same rounds to show the effect of a change")
-	f.StringVar(&o.json, "json", "", "write every sample to this `file`")
-	f.StringVar(&o.doc, "doc", "", "put the tables between the compare marks of this Markdown `file`")
-	f.StringVar(&o.profiles, "profile", "", "after the rounds, write CPU profiles of sluice under its load to this `directory`")
-	f.StringVar(&o.pgo, "pgo", "", "instead of rounds, write one merged CPU profile of sluice to this `file`, for go build -pgo")
-	if err := f.Parse(args); err != nil {
-		return o, err
-	}
-	if f.NArg() > 0 || o.rounds < 1 || o.slice < time.Second || o.connections < 1 || o.rate < 0 {
-		return o, errors.New("compare: want no arguments, at least one round and one connection, slices of at least a second")
-	}
-	f.Visit(func(given *flag.Flag) {
-		if !slices.Contains([]string{"json", "doc", "profile", "pgo", "sluice", "before"}, given.Name) {
-			o.given = append(o.given, "--"+given.Name+"="+given.Value.String())
-		}
-	})
-	return o, nil
-}
 
 func names(list []contestant) (names []string) {
 	for _, c := range list {
@@ -74,12 +21,11 @@ func names(list []contestant) (names []string) {
 	return names
 }
 
-// comparison is one run.
+// comparison is one run of the saturated tables.
 type comparison struct {
 	options
 	rig     *rig
 	entries []*entry
-	goals   []report.Goal
 	rate    float64
 	missing []string
 }
@@ -94,63 +40,40 @@ type entry struct {
 	logged        int64 // lines of the access log
 }
 
-func compare(ctx context.Context, args []string) error {
-	o, err := parseOptions(args)
-	if err != nil {
-		return err
-	}
-	chosen, unknown := choose(contestants, o.only)
-	if len(unknown) > 0 {
-		return fmt.Errorf("no such rows: %s; there are %s", strings.Join(unknown, ", "), strings.Join(names(contestants), ", "))
-	}
-	judged := goals
-	if o.before != "" {
-		var twins []report.Goal
-		chosen, twins = withBefore(chosen)
-		judged = append(twins, goals...)
-	}
-	started := time.Now()
-	say("building, signing %d tokens", distinctTokens)
+// runSaturated measures the contestants and puts their tables into rep. With --pgo it only records their profiles.
+func runSaturated(ctx context.Context, o options, chosen []contestant, rep *report.Report) ([]cpuProfile, error) {
 	r, err := newRig(ctx, chosen, o.machine)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer r.close()
-	if o.before != "" {
-		before, err := filepath.Abs(o.before)
-		if err != nil {
-			return err
-		}
-		r.programs[beforeProgram] = program{path: before}
-	}
-	c := &comparison{options: o, rig: r, rate: o.rate, goals: judged}
+	c := &comparison{options: o, rig: r, rate: o.rate}
 	for _, one := range chosen {
 		if err := c.enter(ctx, one); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	if err := c.warmUp(ctx); err != nil {
-		return err
+		return nil, err
 	}
 	if o.pgo != "" {
-		return c.writePGO(ctx, o.pgo)
+		return c.profile(ctx, pgoLength)
 	}
 	for round := range o.rounds {
 		say("round %d of %d", round+1, o.rounds)
 		if err := c.round(ctx, round); err != nil {
-			return err
+			return nil, err
 		}
 		if err := c.collectLogs(); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	c.judgeLogs()
-	if o.profiles != "" {
-		if _, err := c.profile(ctx, o.profiles, profileLength); err != nil {
-			return err
-		}
+	c.report(rep)
+	if o.profileDir == "" {
+		return nil, nil
 	}
-	return c.publish(c.report(started))
+	return c.profile(ctx, profileLength)
 }
 
 // enter starts and checks a contestant. It skips one that is not installed.
@@ -317,24 +240,12 @@ func (c *comparison) usage(e *entry) (u usage, err error) {
 	return u, err
 }
 
-// report returns the results of the run.
-func (c *comparison) report(started time.Time) report.Report {
-	rep := report.Report{
-		Command: c.command(),
-		Started: started, Machine: report.ThisMachine(), Missing: c.missing,
-		Settings: report.Settings{
-			Rounds: c.rounds, Slice: c.slice, Connections: c.connections, Rate: c.rate,
-			TokenBytes: len(c.rig.credentials.known[0]), ProxyCPUs: c.rig.proxyCPUs, LoadCPUs: c.rig.loadCPUs,
-		},
-	}
-	for name, argument := range map[string]string{"nginx": "-v", "haproxy": "-v", "wrk": "-v", "h2load": "--version"} {
-		if p := c.rig.programs[name].path; p != "" {
-			rep.Machine.Versions[name] = report.ProgramVersion(p, argument)
-		}
-	}
-	if p := c.rig.programs["caddy"].path; p != "" {
-		rep.Machine.Versions["caddy"] = cmp.Or(report.ProgramVersion(p, "version"),
-			report.ModuleVersion(p, "github.com/caddyserver/caddy/v2")) // not every build knows both
+// report puts the results of the run into rep.
+func (c *comparison) report(rep *report.Report) {
+	rep.Missing = c.missing
+	rep.Settings = report.Settings{
+		Rounds: c.rounds, Slice: c.slice, Connections: c.connections, Rate: c.rate,
+		TokenBytes: len(c.rig.credentials.known[0]), ProxyCPUs: c.rig.proxyCPUs, LoadCPUs: c.rig.loadCPUs,
 	}
 	for _, e := range c.entries {
 		if e.over != load.Plain {
@@ -346,7 +257,6 @@ func (c *comparison) report(started time.Time) report.Report {
 			rep.Large = append(rep.Large, annotate(e.row))
 		}
 	}
-	return rep
 }
 
 // annotate adds notes that readers of a row need.
@@ -356,44 +266,6 @@ func annotate(row report.Row) report.Row {
 		row.Notes = append(slices.Clone(row.Notes), fmt.Sprintf("something else used %.0f%% of the proxy's CPU", 100*foreign))
 	}
 	return row
-}
-
-// publish prints the tables and writes the requested files.
-func (c *comparison) publish(rep report.Report) error {
-	if err := rep.Markdown(os.Stdout, bases, c.goals); err != nil {
-		return err
-	}
-	if c.json != "" {
-		data, err := json.MarshalIndent(rep, "", "  ")
-		if err != nil {
-			return err
-		}
-		if err := os.WriteFile(c.json, append(data, '\n'), 0o644); err != nil {
-			return err
-		}
-	}
-	var text strings.Builder
-	if err := rep.Markdown(&text, bases, nil); err != nil { // the goals are for developers, not for the manual
-		return err
-	}
-	return replaceInDocument(c.doc, "compare", text.String())
-}
-
-// replaceInDocument replaces the text between the marks of that name in a Markdown file. Without a file it does
-// nothing.
-func replaceInDocument(file, mark, text string) error {
-	if file == "" {
-		return nil
-	}
-	document, err := os.ReadFile(file)
-	if err != nil {
-		return err
-	}
-	updated, err := report.ReplaceSection(string(document), "<!-- "+mark+":begin -->", "<!-- "+mark+":end -->", text)
-	if err != nil {
-		return fmt.Errorf("%s: %w", file, err)
-	}
-	return os.WriteFile(file, []byte(updated), 0o644)
 }
 
 func micros(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }

@@ -99,8 +99,6 @@ var goals = []report.Goal{
 		Remark: "what all the gateway's work adds to a bare proxy"},
 	{What: "sluice full, every token new / HAProxy full", Rows: "small", Name: "sluice-newtokens", Base: "haproxy-full", AtMost: 1.15,
 		Remark: "both verify each request's signature"},
-	{What: "sluice full, two CPUs / one", Rows: "small", Name: "sluice-two", Base: "sluice-full", AtMost: 1.05,
-		Remark: "the second CPU is shared with the load"},
 	{What: "p99: sluice full / HAProxy full", Rows: "small", Name: "sluice-full", Base: "haproxy-full", Figure: report.P99, AtMost: 1.0},
 	{What: "sluice full, observed / nothing observed", Rows: "small", Name: "sluice-observed", Base: "sluice-unobserved", AtMost: 1.2,
 		Remark: "what logs, metrics, live series and traces of 1 % cost"},

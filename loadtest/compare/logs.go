@@ -9,10 +9,13 @@ import (
 	"time"
 )
 
+// logDelay is longer than any program buffers its access log.
+const logDelay = 1200 * time.Millisecond
+
 // collectLogs counts the lines of the access logs and empties them, so that a
 // run needs little disk and no log is rotated in the middle of a slice.
 func (c *comparison) collectLogs() error {
-	time.Sleep(1200 * time.Millisecond) // longer than any program buffers
+	time.Sleep(logDelay)
 	for _, e := range c.entries {
 		if !e.logs {
 			continue

@@ -34,13 +34,13 @@ func probe(ctx context.Context, run *running, refused map[string]string) error {
 	}
 	for what, token := range refused {
 		if run.verifies || run.identifies && what != forgedToken {
-			if err := p.refuses(what, token); err != nil {
+			if err := p.refuses(smallPath, what, token); err != nil {
 				return err
 			}
 		}
 	}
 	if run.identifies {
-		if err := p.refuses("missing", ""); err != nil {
+		if err := p.refuses(smallPath, "missing", ""); err != nil {
 			return err
 		}
 	}
@@ -53,6 +53,17 @@ func probe(ctx context.Context, run *running, refused map[string]string) error {
 		return p.writesLog()
 	}
 	return nil
+}
+
+// probeDay checks that a node of the ordinary day verifies tokens. The day itself shows that it limits and logs.
+func probeDay(ctx context.Context, node *running, refused map[string]string) error {
+	p := prober{ctx: ctx, run: node, client: &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{}}}
+	defer p.client.CloseIdleConnections()
+	const path = "/api/items"
+	return errors.Join(
+		p.refuses(path, "missing", ""),
+		p.refuses(path, expiredToken, refused[expiredToken]),
+		p.refuses(path, forgedToken, refused[forgedToken]))
 }
 
 type prober struct {
@@ -86,8 +97,8 @@ func (p *prober) get(path, token string) (answer, error) {
 }
 
 // refuses checks that an invalid token is answered with 401.
-func (p *prober) refuses(what, token string) error {
-	got, err := p.get(smallPath, token)
+func (p *prober) refuses(path, what, token string) error {
+	got, err := p.get(path, token)
 	if err != nil {
 		return err
 	}

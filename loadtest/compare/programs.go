@@ -6,6 +6,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+
+	"sluice/loadtest/compare/report"
 )
 
 // program is an executable of the comparison.
@@ -16,11 +18,12 @@ type program struct {
 
 // hints has the installation commands of the programs that are not part of this module.
 var hints = map[string]string{
-	"nginx":   "apt-get install nginx-light",
-	"haproxy": "apt-get install haproxy",
-	"wrk":     "apt-get install wrk",
-	"h2load":  "apt-get install nghttp2-client",
-	"caddy":   "GOBIN=$PWD/bin go install github.com/caddyserver/caddy/v2/cmd/caddy@v2.11.9",
+	"nginx":        "apt-get install nginx-light",
+	"haproxy":      "apt-get install haproxy",
+	"redis-server": "apt-get install redis-server",
+	"wrk":          "apt-get install wrk",
+	"h2load":       "apt-get install nghttp2-client",
+	"caddy":        "GOBIN=$PWD/bin go install github.com/caddyserver/caddy/v2/cmd/caddy@v2.11.9",
 }
 
 // findProgram searches the module's bin/, PATH, and the usual directories for servers, which may not be in PATH.
@@ -35,11 +38,31 @@ func findProgram(name string) program {
 	return program{hint: hints[name]}
 }
 
+// versions returns the versions of the installed programs.
+func versions() map[string]string {
+	found := map[string]string{}
+	arguments := map[string]string{
+		"nginx": "-v", "haproxy": "-v", "wrk": "-v", "h2load": "--version", "redis-server": "--version", "caddy": "version",
+	}
+	for name, argument := range arguments {
+		path := findProgram(name).path
+		if path == "" {
+			continue
+		}
+		found[name] = report.ProgramVersion(path, argument)
+		if name == "caddy" && found[name] == "" { // not every build knows it
+			found[name] = report.ModuleVersion(path, "github.com/caddyserver/caddy/v2")
+		}
+	}
+	return found
+}
+
 // inlining is INLINING of the Makefile.
 const inlining = "-gcflags=all=-d=pgoinlinecdfthreshold=99.99,pgoinlinebudget=400"
 
 // buildSluice builds the gateway from this tree as make build does. Call it from inside the module.
 func buildSluice(ctx context.Context, dir, name string, flags ...string) (string, error) {
+	say("building %s", name)
 	path := filepath.Join(dir, name)
 	args := append([]string{"build", "-trimpath", inlining, "-o", path}, flags...)
 	cmd := exec.CommandContext(ctx, "go", append(args, "sluice/cmd/sluice")...)

@@ -49,6 +49,7 @@ type site struct {
 	Certificate string // file with a certificate and its key; empty: no TLS
 	Firewall    bool
 	TwoCPUs     bool
+	Day         daySite
 
 	config string // the rendered file
 }
@@ -79,6 +80,7 @@ type running struct {
 // machineOptions are the flags of all commands for the use of the machine.
 type machineOptions struct {
 	sluice string
+	before string // another gateway binary; only the comparison has a flag for it
 	pin    bool
 	awake  bool
 	nice   int
@@ -107,36 +109,20 @@ func newRig(ctx context.Context, chosen []contestant, o machineOptions) (_ *rig,
 	for name := range hints {
 		r.programs[name] = findProgram(name)
 	}
-	if r.programs["wrk"].path == "" {
-		return nil, errors.New("wrk makes the load and is missing: " + hints["wrk"])
+	if err := r.addPrograms(ctx, chosen, o); err != nil {
+		return nil, err
 	}
-	self, err := os.Executable()
+	r.credentials, err = newCredentials(dir)
 	if err != nil {
 		return nil, err
 	}
-	r.programs["self"] = program{path: self}
-	wanted := slices.ContainsFunc(chosen, func(c contestant) bool { return c.program == "sluice" })
-	sluice := o.sluice
-	if sluice == "" && wanted {
-		if sluice, err = buildSluice(ctx, dir, "sluice"); err != nil {
+	if len(chosen) > 0 {
+		if err := r.credentials.signMany(); err != nil {
 			return nil, err
 		}
 	}
-	if sluice, err = filepath.Abs(sluice); err != nil {
-		return nil, err
-	}
-	r.programs["sluice"] = program{path: sluice}
-	if slices.ContainsFunc(chosen, func(c contestant) bool { return c.program == unobservedProgram }) {
-		unobserved, err := buildSluice(ctx, dir, unobservedProgram, "-tags", "unobserved")
-		if err != nil {
-			return nil, err
-		}
-		r.programs[unobservedProgram] = program{path: unobserved}
-	}
-	if r.credentials, err = newCredentials(dir); err != nil {
-		return nil, err
-	}
-	if r.certificate, err = writeCertificate(dir); err != nil {
+	r.certificate, err = writeCertificate(dir)
+	if err != nil {
 		return nil, err
 	}
 	if err := configureOpenSSL(dir); err != nil {
@@ -159,6 +145,40 @@ func newRig(ctx context.Context, chosen []contestant, o machineOptions) (_ *rig,
 		}
 	}
 	return r, r.startUpstream(ctx)
+}
+
+// addPrograms adds this program and the gateways.
+func (r *rig) addPrograms(ctx context.Context, chosen []contestant, o machineOptions) error {
+	if len(chosen) > 0 && r.programs["wrk"].path == "" {
+		return errors.New("wrk makes the load and is missing: " + hints["wrk"])
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	paths := map[string]string{"self": self, "sluice": o.sluice, beforeProgram: o.before}
+	buildFlags := map[string][]string{"sluice": nil, unobservedProgram: {"-tags", "unobserved"}}
+	for name, flags := range buildFlags {
+		wanted := slices.ContainsFunc(chosen, func(c contestant) bool { return c.program == name })
+		if !wanted || paths[name] != "" {
+			continue
+		}
+		paths[name], err = buildSluice(ctx, r.dir, name, flags...)
+		if err != nil {
+			return err
+		}
+	}
+	for name, path := range paths {
+		if path == "" {
+			continue
+		}
+		absolute, err := filepath.Abs(path)
+		if err != nil {
+			return err
+		}
+		r.programs[name] = program{path: absolute}
+	}
+	return nil
 }
 
 // scratch returns the directory for the run's files. It is in memory if there is room, so that no log waits for a
@@ -196,7 +216,7 @@ func (r *rig) startUpstream(ctx context.Context) error {
 	return err
 }
 
-// start renders a contestant's configuration, starts it and waits until it answers.
+// start starts a contestant and waits until it accepts connections.
 func (r *rig) start(ctx context.Context, c contestant) (*running, error) {
 	run := &running{contestant: c, tokens: r.credentials.known}
 	if c.distinct {
@@ -210,11 +230,18 @@ func (r *rig) start(ctx context.Context, c contestant) (*running, error) {
 		return nil, fmt.Errorf("%w: %s", errMissing, p.hint)
 	}
 	var err error
-	if run.site, err = r.site(c); err != nil {
+	run.site, err = r.site(c)
+	if err != nil {
 		return nil, err
 	}
+	return run, r.run(ctx, run)
+}
+
+// run renders the configuration of a contestant that has its site, and starts its process.
+func (r *rig) run(ctx context.Context, run *running) (err error) {
+	c := run.contestant
 	if err := run.site.render(c.config); err != nil {
-		return nil, err
+		return err
 	}
 	spec := proc.Spec{
 		Args: append([]string{r.programs[c.program].path}, c.arguments(run.site)...),
@@ -227,15 +254,13 @@ func (r *rig) start(ctx context.Context, c contestant) (*running, error) {
 	if c.program == "haproxy" && c.logs { // HAProxy logs to its standard output
 		file, err := os.OpenFile(run.site.Log, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600) // append, because the file is truncated between rounds
 		if err != nil {
-			return nil, err
+			return err
 		}
 		defer file.Close()
 		spec.Stdout = file
 	}
-	if run.process, err = r.launch(ctx, c.name, run.site.Address, spec); err != nil {
-		return nil, err
-	}
-	return run, nil
+	run.process, err = r.launch(ctx, c.name, run.site.Address, spec)
+	return err
 }
 
 // errMissing means that a program is not installed on this machine.

@@ -28,13 +28,14 @@ const (
 
 // credentials are the tokens of a run and the keys to verify them.
 type credentials struct {
+	signer           *issuer.Issuer
 	issuer, audience string
 	jwks, publicKey  string // files
 	known, distinct  []string
 	refused          map[string]string // tokens that must be refused, by the reason
 }
 
-// newCredentials makes an RSA key, signs the tokens and saves the public key in dir.
+// newCredentials makes an RSA key, signs the tokens that must be refused, and saves the public key in dir.
 func newCredentials(dir string) (*credentials, error) {
 	private, err := issuer.Generate(issuer.RS256)
 	if err != nil {
@@ -49,7 +50,7 @@ func newCredentials(dir string) (*credentials, error) {
 		return nil, err
 	}
 	c := &credentials{
-		issuer: from.URL(), audience: from.Audience(),
+		signer: from, issuer: from.URL(), audience: from.Audience(),
 		jwks: filepath.Join(dir, "jwks.json"), publicKey: filepath.Join(dir, "issuer.pem"),
 	}
 	der, err := x509.MarshalPKIXPublicKey(private.Public())
@@ -62,20 +63,23 @@ func newCredentials(dir string) (*credentials, error) {
 	if err := os.WriteFile(c.jwks, from.JWKS(), 0o644); err != nil {
 		return nil, err
 	}
+	return c, c.addRefused(from)
+}
+
+// signMany signs the known and the distinct tokens.
+func (c *credentials) signMany() error {
+	say("signing %d tokens", distinctTokens)
 	c.distinct = make([]string, distinctTokens)
+	c.known = c.distinct[:knownTokens]
 	signers := new(errgroup.Group)
 	signers.SetLimit(runtime.NumCPU())
 	for i := range c.distinct {
 		signers.Go(func() (err error) {
-			c.distinct[i], err = from.Token(claims(i))
+			c.distinct[i], err = c.signer.Token(claims(i))
 			return err
 		})
 	}
-	if err := signers.Wait(); err != nil {
-		return nil, err
-	}
-	c.known = c.distinct[:knownTokens]
-	return c, c.addRefused(from)
+	return signers.Wait()
 }
 
 func claims(i int) issuer.Claims {
@@ -91,15 +95,19 @@ func (c *credentials) addRefused(from *issuer.Issuer) error {
 	expired.TTL = -time.Hour
 	other.Audience = []string{"https://elsewhere.example"}
 	c.refused = map[string]string{}
-	for what, with := range map[string]issuer.Claims{"expired": expired, "for another audience": other} {
+	for what, with := range map[string]issuer.Claims{expiredToken: expired, "for another audience": other} {
 		token, err := from.Token(with)
 		if err != nil {
 			return err
 		}
 		c.refused[what] = token
 	}
+	valid, err := from.Token(claims(0))
+	if err != nil {
+		return err
+	}
 	// Change one character of the signature, so that it is still valid base64 of the right length.
-	forged := []byte(c.known[0])
+	forged := []byte(valid)
 	at := len(forged) - 100
 	if forged[at] == 'A' {
 		forged[at] = 'B'
@@ -110,5 +118,8 @@ func (c *credentials) addRefused(from *issuer.Issuer) error {
 	return nil
 }
 
-// forgedToken is the key in credentials.refused of the token with a wrong signature.
-const forgedToken = "forged"
+// Keys in credentials.refused.
+const (
+	forgedToken  = "forged" // with a wrong signature
+	expiredToken = "expired"
+)

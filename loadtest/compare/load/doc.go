@@ -1,17 +1,18 @@
-// Package load sends HTTP requests in the two ways of the comparison.
+// Package load sends HTTP requests in the three ways of the comparison.
 //
 //	Saturator  wrk or h2load, closed loop: as many requests as the proxy can answer;
 //	           measures throughput and CPU time per request
 //	Rate       constant rate, open loop: each request starts at its time,
 //	           whether or not earlier ones are answered; measures latency
+//	Player     the open loop under Rate, for any plan of requests to several nodes
 //
-// At a constant rate, latency is measured from the time at which a request should have started. So a stall of the
+// In an open loop, latency is measured from the time at which a request should have started. So a stall of the
 // proxy counts for every request that had to wait. A closed loop would not send these requests ("coordinated
 // omission").
 //
 // # Invariants
 //
-//  1. Both send the same bytes over keep-alive connections: a GET with one of the bearer tokens in turn.
+//  1. Saturator and Rate send the same bytes over keep-alive connections: a GET with one of the bearer tokens in turn.
 //  2. Every answer that is not 2xx, and every failed connection, is counted.
 package load
 
@@ -68,8 +69,8 @@ func percentile(sorted []time.Duration, p float64) time.Duration {
 	return sorted[min(max(i, 0), len(sorted)-1)]
 }
 
-// summarize fills in the percentiles; it sorts latencies.
-func (r *Result) summarize(latencies []time.Duration) {
+// Percentiles returns the median and the 99th percentile; it sorts latencies.
+func Percentiles(latencies []time.Duration) (p50, p99 time.Duration) {
 	slices.Sort(latencies)
-	r.P50, r.P99 = percentile(latencies, 0.50), percentile(latencies, 0.99)
+	return percentile(latencies, 0.50), percentile(latencies, 0.99)
 }

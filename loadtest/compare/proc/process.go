@@ -65,6 +65,16 @@ func (p *Process) Err() error { return p.err }
 // Usage returns what the process and its descendants have used.
 func (p *Process) Usage() (Usage, error) { return UsageOf(p.PID()) }
 
+// CPUTime returns the CPU time of the process without its descendants. Unlike Usage it is one system call, so it does
+// not disturb a load.
+func (p *Process) CPUTime() (time.Duration, error) {
+	used, err := cpuTime(p.PID())
+	if err != nil {
+		return 0, fmt.Errorf("read CPU clock of process %d: %w", p.PID(), err)
+	}
+	return used, nil
+}
+
 // Stop sends SIGTERM, and SIGKILL after the grace period, and waits for the end. It does nothing if the process has
 // ended.
 func (p *Process) Stop(grace time.Duration) {

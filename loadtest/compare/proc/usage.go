@@ -38,22 +38,27 @@ func UsageOf(pid int) (Usage, error) {
 	}
 	var u Usage
 	for _, s := range tree {
-		var t unix.Timespec
-		// The CPU clock of a process: its PID inverted, shifted, with the
-		// "scheduler time of the whole process" selector (CPUCLOCK_SCHED).
-		err := unix.ClockGettime(int32(^s.PID<<3|2), &t)
+		cpu, err := cpuTime(s.PID)
 		if err == unix.EINVAL && s.PID != pid {
 			continue // it ended after it was listed
 		}
 		if err != nil {
 			return Usage{}, fmt.Errorf("read CPU clock of process %d: %w", s.PID, err)
 		}
-		u.CPU += time.Duration(t.Nano())
+		u.CPU += cpu
 		u.Kernel += time.Duration(s.Kernel) * tick
 		u.RSS += s.RSSPages * int64(os.Getpagesize())
 		u.Own += ownPages(s.PID) * int64(os.Getpagesize())
 	}
 	return u, nil
+}
+
+// cpuTime reads the CPU clock of a process: its PID inverted, shifted, with the "scheduler time of the whole process"
+// selector (CPUCLOCK_SCHED).
+func cpuTime(pid int) (time.Duration, error) {
+	var t unix.Timespec
+	err := unix.ClockGettime(int32(^pid<<3|2), &t)
+	return time.Duration(t.Nano()), err
 }
 
 // ownPages returns the anonymous pages of a process, or 0 if it has ended (proc_pid_statm(5)).

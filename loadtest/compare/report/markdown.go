@@ -45,13 +45,19 @@ func (r Report) Markdown(w io.Writer, bases Bases, goals []Goal) error {
 	return err
 }
 
-func (r Report) writeFacts(b *strings.Builder) {
-	s := r.Settings
-	fmt.Fprintf(b, "`%s`, %s. %s, %d cores, %s, %s", r.Command, r.Started.UTC().Format(time.DateOnly), r.Machine.CPU, r.Machine.Cores, r.Machine.Kernel, r.Machine.Go)
-	for _, name := range slices.Sorted(maps.Keys(r.Machine.Versions)) {
-		fmt.Fprintf(b, ", %s %s", name, r.Machine.Versions[name])
+func (r Report) writeMachine(b *strings.Builder) {
+	m := r.Machine
+	fmt.Fprintf(b, "`%s`, %s. ", r.Command, r.Started.UTC().Format(time.DateOnly))
+	fmt.Fprintf(b, "%s, %d cores, %s, %s", m.CPU, m.Cores, m.Kernel, m.Go)
+	for _, name := range slices.Sorted(maps.Keys(m.Versions)) {
+		fmt.Fprintf(b, ", %s %s", name, m.Versions[name])
 	}
 	b.WriteString(". ")
+}
+
+func (r Report) writeFacts(b *strings.Builder) {
+	s := r.Settings
+	r.writeMachine(b)
 	if len(s.ProxyCPUs) > 0 {
 		fmt.Fprintf(b, "Proxy on CPU %s, load and upstream on CPU %s. ", join(s.ProxyCPUs), join(s.LoadCPUs))
 	} else {
@@ -130,11 +136,8 @@ func (r Report) writeGoals(b *strings.Builder, goals []Goal) {
 		if !ok {
 			continue
 		}
-		verdict := "reached"
-		if ratio.Median > g.AtMost {
-			verdict = "**missed**"
-		}
-		lines = append(lines, fmt.Sprintf("| %s | %.2f (%.2f–%.2f) | %.2f | %s | %s |\n", g.What, ratio.Median, ratio.Min, ratio.Max, g.AtMost, verdict, g.Remark))
+		lines = append(lines, fmt.Sprintf("| %s | %.2f (%.2f–%.2f) | %.2f | %s | %s |\n",
+			g.What, ratio.Median, ratio.Min, ratio.Max, g.AtMost, verdict(ratio.Median, g.AtMost), g.Remark))
 	}
 	if len(lines) == 0 {
 		return
@@ -143,6 +146,13 @@ func (r Report) writeGoals(b *strings.Builder, goals []Goal) {
 	for _, line := range lines {
 		b.WriteString(line)
 	}
+}
+
+func verdict(figure, atMost float64) string {
+	if figure <= atMost {
+		return "reached"
+	}
+	return "**missed**"
 }
 
 func (r Report) writeNotes(b *strings.Builder) {
@@ -160,6 +170,10 @@ func (r Report) writeNotes(b *strings.Builder) {
 	for _, m := range r.Missing {
 		notes = append(notes, "Left out: "+m)
 	}
+	writeList(b, notes)
+}
+
+func writeList(b *strings.Builder, notes []string) {
 	if len(notes) == 0 {
 		return
 	}

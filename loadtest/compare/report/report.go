@@ -6,6 +6,8 @@
 //   - a measured value is the median of the rounds, with the lowest and highest
 //   - a ratio of two proxies is the median of their ratios within each round, never the ratio of two medians
 //
+// CPU time on the ordinary day is the exception: see [CPURatio].
+//
 // A row with a failed request, or with a slice without an answer, is invalid. It shows the reason in place of
 // figures.
 package report
@@ -21,6 +23,7 @@ type Report struct {
 	Command  string    `json:"command"`
 	Started  time.Time `json:"started"`
 	Machine  Machine   `json:"machine"`
+	Day      *Day      `json:"day,omitempty"`
 	Settings Settings  `json:"settings"`
 	Small    []Row     `json:"small"`   // 1 KB bodies
 	Large    []Row     `json:"large"`   // 100 KB bodies

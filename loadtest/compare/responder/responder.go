@@ -1,8 +1,9 @@
-// Package responder is the upstream of the comparison. It answers every GET with one of a few prepared responses,
+// Package responder is the upstream of the comparison. It answers every request with one of a few prepared responses,
 // so that only the proxy is measured.
 //
 // One goroutine serves all connections with one epoll loop: a request costs one read and one write. It supports
-// keep-alive requests without a body, also split and pipelined. It is not a complete HTTP server.
+// keep-alive requests, also split and pipelined, and small bodies with a Content-Length. It is not a complete HTTP
+// server.
 package responder
 
 import (
@@ -14,32 +15,39 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
 	"sluice/loadtest/compare/poll"
 )
 
-// maxHead is the largest request head; a longer one closes the connection.
+// maxHead is the largest request, with its body; a longer one closes the connection.
 const maxHead = 16 << 10
 
 // Server answers on one listener.
 type Server struct {
 	responses map[string][]byte // by path
+	subtrees  map[string][]byte // by the first segment of the path
 	listener  *net.TCPListener
 	stop      [2]int // pipe: closing the second end wakes the loop
 }
 
 // Listen returns a Server on address (host:port) that answers GET path with
-// bodies[path] as application/json and anything else with 404. Run serves.
+// bodies[path] as application/json. A key such as /api/* stands for every method and every path with this first
+// segment. Anything else gets 404. Run serves.
 func Listen(address string, bodies map[string][]byte) (*Server, error) {
 	l, err := net.Listen("tcp4", address)
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{responses: make(map[string][]byte, len(bodies)), listener: l.(*net.TCPListener)}
+	s := &Server{responses: map[string][]byte{}, subtrees: map[string][]byte{}, listener: l.(*net.TCPListener)}
 	for path, body := range bodies {
-		s.responses[path] = response("200 OK", body)
+		if prefix, ok := strings.CutSuffix(path, "/*"); ok {
+			s.subtrees[strings.TrimPrefix(prefix, "/")] = response("200 OK", body)
+		} else {
+			s.responses[path] = response("200 OK", body)
+		}
 	}
 	if err := unix.Pipe2(s.stop[:], unix.O_CLOEXEC|unix.O_NONBLOCK); err != nil {
 		return nil, errors.Join(fmt.Errorf("pipe: %w", err), l.Close())
@@ -178,6 +186,10 @@ func (l *loop) serve(fd int) bool {
 		if end < 0 {
 			break
 		}
+		size := end + 4 + bodySize(in[:end])
+		if size > len(in) {
+			break
+		}
 		// Responses have no spare capacity, so the append of a pipelined
 		// request's response copies and the shared bytes stay as they are.
 		if r := l.answer(in[:end]); len(c.out) == 0 {
@@ -185,7 +197,7 @@ func (l *loop) serve(fd int) bool {
 		} else {
 			c.out = append(c.out, r...)
 		}
-		in = in[end+4:]
+		in = in[size:]
 	}
 	if len(in) > maxHead {
 		return false
@@ -194,14 +206,30 @@ func (l *loop) serve(fd int) bool {
 	return l.flush(fd, c)
 }
 
+// bodySize returns the Content-Length of a request head. It does not search the head of a GET, which has no body.
+func bodySize(head []byte) int {
+	if bytes.HasPrefix(head, []byte("GET ")) {
+		return 0
+	}
+	for line := range bytes.Lines(head) {
+		name, value, _ := bytes.Cut(line, []byte(":"))
+		if bytes.EqualFold(name, []byte("Content-Length")) {
+			size, _ := strconv.ParseUint(string(bytes.TrimSpace(value)), 10, 30)
+			return int(size)
+		}
+	}
+	return 0
+}
+
 // answer returns the response for a request head by its path.
 func (l *loop) answer(head []byte) []byte {
-	rest, ok := bytes.CutPrefix(head, []byte("GET "))
-	if !ok {
-		return l.notFound
-	}
+	method, rest, _ := bytes.Cut(head, []byte(" "))
 	path, _, _ := bytes.Cut(rest, []byte(" "))
-	if r := l.server.responses[string(path)]; r != nil {
+	if r := l.server.responses[string(path)]; r != nil && string(method) == "GET" {
+		return r
+	}
+	segment, _, _ := bytes.Cut(bytes.TrimPrefix(path, []byte("/")), []byte("/"))
+	if r := l.server.subtrees[string(segment)]; r != nil {
 		return r
 	}
 	return l.notFound

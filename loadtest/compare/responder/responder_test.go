@@ -14,7 +14,9 @@ import (
 // serve starts a server with a small and a large body and returns its address.
 func serve(t *testing.T) string {
 	t.Helper()
-	s, err := Listen("127.0.0.1:0", map[string][]byte{"/small": []byte(`{"a":1}`), "/large": bytes.Repeat([]byte("x"), 4<<20)})
+	s, err := Listen("127.0.0.1:0", map[string][]byte{
+		"/small": []byte(`{"a":1}`), "/large": bytes.Repeat([]byte("x"), 4<<20), "/api/*": []byte(`{"a":1}`),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,6 +44,8 @@ func TestAnswersByPath(t *testing.T) {
 		{"/large", 200, 4 << 20}, // more than the socket takes at once
 		{"/small", 200, 7},
 		{"/other", 404, 0},
+		{"/api/items/7?page=2", 200, 7},
+		{"/apiary/7", 404, 0},
 	} {
 		res, err := client.Get(base + c.path)
 		if err != nil {
@@ -62,13 +66,14 @@ func TestPipelinedAndSplitRequests(t *testing.T) {
 	}
 	defer nc.Close()
 	one := "GET /small HTTP/1.1\r\nHost: a\r\n\r\n"
-	for _, piece := range []string{one + one + one[:9], one[9:22], one[22:]} {
+	post := "POST /api/orders HTTP/1.1\r\ncontent-length: 10\r\n\r\nabc\r\n\r\ndef" // a body that looks like a head
+	for _, piece := range []string{one + post + one + one[:9], one[9:22], one[22:] + post[:len(post)-2], "ef" + one} {
 		if _, err := io.WriteString(nc, piece); err != nil {
 			t.Fatal(err)
 		}
 	}
 	r := bufio.NewReader(nc)
-	for i := range 3 {
+	for i := range 6 {
 		res, err := http.ReadResponse(r, nil)
 		if err != nil {
 			t.Fatalf("response %d: %v", i, err)

@@ -1,0 +1,131 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"sluice/internal/wait"
+	"sluice/loadtest/compare/day"
+	"sluice/loadtest/compare/load"
+	"sluice/loadtest/compare/report"
+)
+
+// dayEntry is a row with its processes and results.
+type dayEntry struct {
+	*deployment
+	result         report.DayRow
+	logged         day.Logged
+	greedyRejected int64
+	greedyAdmitted map[string]int64 // by tenant
+}
+
+// dayPatience is how long the last responses of a plan may take.
+const dayPatience = 5 * time.Second
+
+// play sends a plan to the nodes. Meanwhile it calls during with the time at which the plan starts.
+func (d *deployment) play(ctx context.Context, plan day.Plan, during func(time.Time) error) ([]load.Outcome, error) {
+	// A page load finds its connections open. There are enough for requests that wait for the farthest node.
+	pools := load.Pools{Conns: 32, MaxConns: 512, Patience: dayPatience}
+	for _, node := range d.nodes {
+		pools.Addresses = append(pools.Addresses, node.site.Address)
+	}
+	player, err := load.NewPlayer(pools)
+	if err != nil {
+		return nil, err
+	}
+	defer player.Close()
+	runtime.GC() // now, and not during the load
+	start := time.Now()
+	var observer errgroup.Group
+	observer.Go(func() error { return during(start) })
+	outcomes, err := player.Play(ctx, start, plan.Requests)
+	return outcomes, errors.Join(err, observer.Wait())
+}
+
+// warmUp plays a plan without measuring it.
+func (e *dayEntry) warmUp(ctx context.Context, plan day.Plan) error {
+	outcomes, err := e.play(ctx, plan, func(time.Time) error { return nil })
+	if err != nil {
+		return fmt.Errorf("warm up %s: %w", e.row.name, err)
+	}
+	tally := plan.Tally(outcomes, 0, 0)
+	e.countAdmitted(tally)
+	if tally.Rejected > 0 || tally.Failed > 0 {
+		e.note("in the warm-up, %d of %d requests below quota were rejected, and %d requests failed",
+			tally.Rejected, tally.Ordinary, tally.Failed)
+	}
+	return nil
+}
+
+// turn plays a plan, and measures the slice after its lead-in.
+func (e *dayEntry) turn(ctx context.Context, plan day.Plan, slice time.Duration) (report.DaySample, error) {
+	var start time.Time
+	var before, after counters
+	outcomes, err := e.play(ctx, plan, func(at time.Time) (err error) {
+		start = at
+		before, err = e.countersAt(ctx, start.Add(leadIn))
+		if err != nil {
+			return err
+		}
+		after, err = e.countersAt(ctx, start.Add(leadIn+slice))
+		return err
+	})
+	if err != nil {
+		return report.DaySample{}, err
+	}
+	tally := plan.Tally(outcomes, before.at.Sub(start), after.at.Sub(start))
+	e.countAdmitted(tally)
+	e.greedyRejected += tally.GreedyRejected
+	return report.DaySample{
+		Responses: tally.Responses, CPU: micros(after.cpu - before.cpu), P50: micros(tally.P50), P99: micros(tally.P99),
+		Messages:        after.messages - before.messages,
+		RedisRoundTrips: after.redis.roundTrips - before.redis.roundTrips,
+		RedisScripts:    after.redis.scripts - before.redis.scripts,
+		RedisCommands:   after.redis.commands - before.redis.commands,
+		Ordinary:        tally.Ordinary, Rejected: tally.Rejected, Failed: tally.Failed,
+	}, nil
+}
+
+func (d *deployment) countersAt(ctx context.Context, at time.Time) (counters, error) {
+	if err := wait.Sleep(ctx, time.Until(at)); err != nil {
+		return counters{}, err
+	}
+	return d.counters(ctx)
+}
+
+func (e *dayEntry) countAdmitted(tally day.Tally) {
+	for tenant, admitted := range tally.GreedyAdmitted {
+		e.greedyAdmitted[tenant] += admitted
+	}
+}
+
+func (e *dayEntry) note(format string, args ...any) {
+	e.result.Notes = append(e.result.Notes, fmt.Sprintf(format, args...))
+}
+
+// judge returns the row of the table, with notes where it did not do all that it claims.
+func (e *dayEntry) judge() report.DayRow {
+	e.result.Logged = e.logged.Requests
+	if e.row.cluster { // a node alone is also amber when it refills its bucket
+		e.result.Waited = e.logged.Amber
+	}
+	if sent := e.result.Total().Ordinary; e.logged.Requests != sent {
+		e.note("the access logs have %d lines for %d requests", e.logged.Requests, sent)
+	}
+	if e.greedyRejected == 0 {
+		e.note("no request over a quota was rejected")
+	}
+	most := int64(0)
+	for _, admitted := range e.greedyAdmitted {
+		most = max(most, admitted)
+	}
+	if quota := int64(day.Tiers[0].PerHour); e.row.cluster && most > quota {
+		e.note("**a tenant with a quota of %d was admitted %d times**", quota, most)
+	}
+	return e.result
+}

@@ -1,0 +1,258 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"path/filepath"
+	"time"
+
+	"sluice/internal/wait"
+	"sluice/loadtest/compare/day"
+	"sluice/loadtest/compare/proc"
+	"sluice/loadtest/compare/wan"
+)
+
+// daySite has the values that only the templates of the day need.
+type daySite struct {
+	Tiers  []day.Tier
+	Strict bool
+
+	Bind, Advertise, Join string // empty: no cluster
+	Secret, Store         string
+
+	Redis        string        // empty: none
+	RedisTimeout time.Duration // 0: the default
+}
+
+// deployment is the running nodes of a dayRow, with their network and Redis.
+type deployment struct {
+	row   dayRow
+	dir   string
+	nodes []*running
+
+	logRead [day.Nodes]int64 // bytes of each access log that readLogs has seen
+
+	gossip   *wan.Network // between the nodes; also without delay, because it counts the messages
+	redis    *redisServer // nil: none
+	farRedis *wan.Network // from the far nodes to Redis
+}
+
+// deploy starts the processes of a row. They may not be ready yet. stop ends them.
+func (r *rig) deploy(ctx context.Context, row dayRow) (_ *deployment, err error) {
+	if p := r.programs[row.program]; p.path == "" {
+		return nil, fmt.Errorf("%w: %s", errMissing, p.hint)
+	}
+	d := &deployment{row: row, dir: filepath.Join(r.dir, row.name), gossip: wan.New(row.rtt), farRedis: wan.New(row.rtt)}
+	defer func() {
+		if err != nil {
+			d.stop()
+		}
+	}()
+	if err := os.Mkdir(d.dir, 0o700); err != nil {
+		return nil, err
+	}
+	if row.redis {
+		d.redis, err = r.startRedis(ctx, row.name, d.dir)
+		if err != nil {
+			return nil, err
+		}
+	}
+	secret := base64.StdEncoding.EncodeToString([]byte(rand.Text()[:24]))
+	for i := range day.Nodes {
+		settings := daySite{Tiers: day.Tiers, Strict: row.strict, Secret: secret, Store: filepath.Join(d.dir, "store.db")}
+		if err := d.connect(i, &settings); err != nil {
+			return nil, err
+		}
+		node, err := r.startDayNode(ctx, d, i, settings)
+		if err != nil {
+			return nil, err
+		}
+		d.nodes = append(d.nodes, node)
+	}
+	return d, nil
+}
+
+// connect starts the relays of node i, and puts their addresses into its settings.
+func (d *deployment) connect(i int, s *daySite) (err error) {
+	if !d.row.cluster {
+		return nil
+	}
+	s.Bind, err = freeAddress()
+	if err != nil {
+		return err
+	}
+	s.Advertise, err = relayTo(d.gossip, s.Bind)
+	if err != nil {
+		return err
+	}
+	s.Join = s.Advertise
+	if i > 0 {
+		s.Join = d.nodes[0].site.Day.Advertise
+	}
+	if d.redis == nil {
+		return nil
+	}
+	s.Redis = d.redis.address
+	s.RedisTimeout = 3 * d.row.rtt // the default is shorter than the round trip, and the nodes would not use Redis
+	if i > 0 && d.row.rtt > 0 {
+		s.Redis, err = relayTo(d.farRedis, d.redis.address)
+	}
+	return err
+}
+
+// relayTo starts a relay on a free port and returns its address.
+func relayTo(network *wan.Network, server string) (string, error) {
+	for {
+		address, err := freeAddress()
+		if err != nil {
+			return "", err
+		}
+		if address != server { // its port is free until the server has started
+			return address, network.Relay(address, server)
+		}
+	}
+}
+
+func (r *rig) startDayNode(ctx context.Context, d *deployment, i int, settings daySite) (*running, error) {
+	c := contestant{
+		name: fmt.Sprintf("%s-%d", d.row.name, i+1), program: d.row.program,
+		config: "day-sluice.yaml", arguments: sluiceArguments, logs: true,
+	}
+	if c.program == "haproxy" {
+		c.config = "day-haproxy.cfg"
+		c.arguments = haproxyArguments
+	}
+	s, err := r.site(c)
+	if err != nil {
+		return nil, err
+	}
+	s.Dir = filepath.Join(d.dir, c.name)
+	s.Log = filepath.Join(s.Dir, "access.log")
+	s.Day = settings
+	if err := os.Mkdir(s.Dir, 0o700); err != nil {
+		return nil, err
+	}
+	run := &running{contestant: c, site: s}
+	return run, r.run(ctx, run)
+}
+
+// stop kills the processes, because nothing needs their state, and removes their files.
+func (d *deployment) stop() {
+	for _, p := range d.processes() {
+		p.Stop(0)
+	}
+	if d.redis != nil {
+		d.redis.client.Close()
+	}
+	d.gossip.Close()
+	d.farRedis.Close()
+	_ = os.RemoveAll(d.dir)
+}
+
+func (d *deployment) processes() []*proc.Process {
+	var all []*proc.Process
+	for _, node := range d.nodes {
+		all = append(all, node.process)
+	}
+	if d.redis != nil {
+		all = append(all, d.redis.process)
+	}
+	return all
+}
+
+// awaitReady waits until check passes.
+func (d *deployment) awaitReady(ctx context.Context) error {
+	deadline := time.Now().Add(time.Minute)
+	for {
+		err := d.check(ctx)
+		if err == nil || time.Now().After(deadline) {
+			return err
+		}
+		if err := wait.Sleep(ctx, 250*time.Millisecond); err != nil {
+			return err
+		}
+	}
+}
+
+// check returns an error unless every node is ready, sees the others, and has the authority that the row claims.
+func (d *deployment) check(ctx context.Context) error {
+	if d.row.program == "haproxy" {
+		return nil
+	}
+	var want []string
+	if d.row.cluster {
+		authority := "home"
+		if d.row.redis {
+			authority = "redis"
+		}
+		want = []string{
+			fmt.Sprintf(`sluice_cluster_members{state="alive"} %d`, day.Nodes),
+			fmt.Sprintf(`sluice_limit_authority{state=%q} 1`, authority),
+		}
+	}
+	for _, node := range d.nodes {
+		_, notReady := node.adminGet(ctx, "/readyz")
+		metrics, err := node.adminGet(ctx, "/metrics")
+		if err := errors.Join(notReady, err); err != nil {
+			return fmt.Errorf("%s: %w", node.name, err)
+		}
+		for _, line := range want {
+			if !bytes.Contains(metrics, []byte(line+"\n")) {
+				return fmt.Errorf("%s lacks the metric `%s`", node.name, line)
+			}
+		}
+	}
+	return nil
+}
+
+// counters is what a deployment has used until a time.
+type counters struct {
+	at       time.Time
+	cpu      time.Duration
+	messages int64
+	redis    redisCounters
+}
+
+// counters asks no node for anything, so that it costs them no time.
+func (d *deployment) counters(ctx context.Context) (c counters, err error) {
+	if d.redis != nil {
+		c.redis, err = d.redis.counters(ctx)
+		if err != nil {
+			return c, err
+		}
+	}
+	c.at = time.Now()
+	c.messages = d.gossip.Messages()
+	for _, p := range d.processes() {
+		used, err := p.CPUTime()
+		if err != nil {
+			return c, err
+		}
+		c.cpu += used
+	}
+	return c, nil
+}
+
+// readLogs adds the lines that the access logs have got since its last call to logged.
+func (d *deployment) readLogs(logged *day.Logged) error {
+	for i, node := range d.nodes {
+		file, err := os.Open(node.site.Log)
+		if err != nil {
+			return err
+		}
+		rest := io.NewSectionReader(file, d.logRead[i], math.MaxInt64-d.logRead[i])
+		if err := errors.Join(logged.Add(rest), file.Close()); err != nil {
+			return fmt.Errorf("%s: %w", node.name, err)
+		}
+		read, _ := rest.Seek(0, io.SeekCurrent)
+		d.logRead[i] += read
+	}
+	return nil
+}

@@ -1,0 +1,127 @@
+package main
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"sluice/conf"
+	"sluice/loadtest/compare/day"
+)
+
+func dayNames(rows []dayRow) (names []string) {
+	for _, row := range rows {
+		names = append(names, row.name)
+	}
+	return names
+}
+
+func TestSelectRows(t *testing.T) {
+	usual, _ := choose(contestants, "")
+	for _, c := range []struct {
+		only            string
+		days, saturated []string
+	}{
+		{"", dayNames(dayRows), names(usual)},
+		{"day", dayNames(dayRows), nil},
+		{"saturated", nil, names(usual)},
+		{"sluice-observed,day-redis,day-haproxy", []string{"day-haproxy", "day-redis"}, []string{"sluice-observed"}},
+	} {
+		days, saturated, err := selectRows(c.only)
+		if err != nil || !slices.Equal(dayNames(days), c.days) || !slices.Equal(names(saturated), c.saturated) {
+			t.Errorf("%q: got %v, %v, %v; want %v, %v", c.only, dayNames(days), names(saturated), err, c.days, c.saturated)
+		}
+	}
+	if _, _, err := selectRows("day,night"); err == nil {
+		t.Error("an unknown name was accepted")
+	}
+}
+
+func TestEachGroupHasHAProxyAndTheLoneNodesOfItsBinary(t *testing.T) {
+	for only, want := range map[string][][]string{
+		"day-haproxy,day-alone": {{"day-haproxy", "day-alone", "day-alone-before"}},
+		"day-haproxy,day-alone,day-cluster,day-redis,day-cluster-80": {
+			{"day-haproxy", "day-alone", "day-cluster", "day-cluster-80"},
+			{"day-haproxy", "day-alone", "day-redis"},
+			{"day-haproxy", "day-alone-before", "day-cluster-before", "day-cluster-80-before"},
+			{"day-haproxy", "day-alone-before", "day-redis-before"},
+		},
+	} {
+		rows, _, err := selectRows(only)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got [][]string
+		for _, group := range dayGroups(withDayBefore(rows)) {
+			got = append(got, dayNames(group))
+		}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("%s: %s", only, diff)
+		}
+	}
+}
+
+// A goal whose rows have no common rounds would be left out of the table.
+func TestTheRowsOfEachGoalOfTheDayTakeTurns(t *testing.T) {
+	for _, g := range dayGoals() {
+		together := slices.ContainsFunc(dayGroups(dayRows), func(group []dayRow) bool {
+			names := append(dayNames(group), "")
+			return slices.Contains(names, g.Name) && slices.Contains(names, g.Base)
+		})
+		if !together {
+			t.Errorf("%s: %s and %s are in no group together", g.What, g.Name, g.Base)
+		}
+	}
+}
+
+func TestTheConfigurationsOfTheDayAreValid(t *testing.T) {
+	for name, settings := range map[string]daySite{
+		"alone": {Tiers: day.Tiers},
+		"everything": {
+			Tiers: day.Tiers, Strict: true, Bind: "127.0.0.1:7946", Advertise: "127.0.0.1:7947", Join: "127.0.0.1:7948",
+			Secret: "TDNRN1pLMlY1WEo0TkJSNldZQ0hEUEZB", Store: "/tmp/store.db",
+			Redis: "127.0.0.1:6379", RedisTimeout: 900 * time.Millisecond,
+		},
+	} {
+		dir := t.TempDir()
+		s := site{
+			Name: name, Dir: dir, Address: "127.0.0.1:8081", Upstream: "127.0.0.1:8082", Log: dir + "/access.log",
+			Admin: "127.0.0.1:8083", AdminToken: "a-token-of-an-operator-0123456789", Day: settings,
+			Issuer: "https://issuer.example/", Audience: "https://api.example", JWKS: dir + "/jwks.json",
+		}
+		if err := s.render("day-sluice.yaml"); err != nil {
+			t.Fatal(err)
+		}
+		if _, problems := conf.Load(s.config); len(problems) > 0 {
+			t.Errorf("%s: %v", name, problems)
+		}
+	}
+}
+
+func TestParseRedisInfo(t *testing.T) {
+	got, err := parseRedisInfo("# Stats\r\ntotal_commands_processed:900\r\ntotal_reads_processed:41\r\n" +
+		"total_writes_processed:40\r\n\r\n# Commandstats\r\ncmdstat_eval:calls=2,usec=15,usec_per_call=7.50\r\n" +
+		"cmdstat_evalsha:calls=300,usec=9000\r\ncmdstat_get:calls=598,usec=1\r\n")
+	if want := (redisCounters{roundTrips: 40, scripts: 302, commands: 900}); err != nil || got != want {
+		t.Errorf("got %+v, %v; want %+v", got, err, want)
+	}
+}
+
+func TestTheDayHasHalfOfTheBuildProfile(t *testing.T) {
+	days := []cpuProfile{{"a", 6 * time.Second}, {"b", 4 * time.Second}}
+	saturated := []cpuProfile{{"x", 14 * time.Second}, {"y", 15 * time.Second}}
+	for _, c := range []struct {
+		days, saturated []cpuProfile
+		want            []string
+	}{
+		{days, saturated, []string{"a", "b", "a", "b", "a", "b", "x", "y"}},
+		{days, nil, []string{"a", "b"}},
+		{nil, saturated, []string{"x", "y"}},
+	} {
+		if got := weighted(c.days, c.saturated); !slices.Equal(got, c.want) {
+			t.Errorf("got %v, want %v", got, c.want)
+		}
+	}
+}

@@ -1,0 +1,78 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+
+	"sluice/loadtest/compare/proc"
+)
+
+// redisServer is a running Redis, with a client for its statistics.
+type redisServer struct {
+	address string
+	process *proc.Process
+	client  *redis.Client
+}
+
+// startRedis starts a Redis that writes nothing to disk. The caller stops the process and closes the client.
+func (r *rig) startRedis(ctx context.Context, name, dir string) (*redisServer, error) {
+	program := r.programs["redis-server"]
+	if program.path == "" {
+		return nil, fmt.Errorf("%w: %s", errMissing, program.hint)
+	}
+	address, err := freeAddress()
+	if err != nil {
+		return nil, err
+	}
+	host, port, _ := strings.Cut(address, ":")
+	spec := proc.Spec{Args: []string{program.path, "--bind", host, "--port", port, "--save", ""}, Dir: dir}
+	process, err := r.launch(ctx, name+"-redis", address, spec)
+	if err != nil {
+		return nil, err
+	}
+	return &redisServer{address: address, process: process, client: redis.NewClient(&redis.Options{Addr: address})}, nil
+}
+
+// redisCounters is what Redis has done since its start.
+type redisCounters struct {
+	roundTrips int64 // writes to clients: one for the replies to a pipeline, or more if that arrives in parts
+	scripts    int64
+	commands   int64 // with those that scripts call
+}
+
+func (s *redisServer) counters(ctx context.Context) (redisCounters, error) {
+	info, err := s.client.Info(ctx, "all").Result()
+	if err != nil {
+		return redisCounters{}, fmt.Errorf("read statistics of Redis: %w", err)
+	}
+	return parseRedisInfo(info)
+}
+
+// parseRedisInfo parses the reply to INFO ALL.
+func parseRedisInfo(info string) (redisCounters, error) {
+	var c redisCounters
+	fields := map[string]*int64{
+		"total_writes_processed":   &c.roundTrips,
+		"total_commands_processed": &c.commands,
+		"cmdstat_eval":             &c.scripts,
+		"cmdstat_evalsha":          &c.scripts,
+	}
+	for line := range strings.Lines(info) {
+		name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
+		counter := fields[name]
+		if counter == nil {
+			continue
+		}
+		first, _, _ := strings.Cut(value, ",")
+		n, err := strconv.ParseInt(strings.TrimPrefix(first, "calls="), 10, 64)
+		if err != nil {
+			return c, fmt.Errorf("parse %s of Redis: %w", name, err)
+		}
+		*counter += n
+	}
+	return c, nil
+}

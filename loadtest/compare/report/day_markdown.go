@@ -1,0 +1,91 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strings"
+)
+
+var dayColumns = []string{
+	"three nodes", "CPU µs per request", "× HAProxy", "× no cluster", "p50 µs", "p99 µs", "waited",
+	"rejected below quota", "messages per 1,000", "of them to Redis", "Redis scripts (commands) per 1,000",
+}
+
+// DayMarkdown writes the ordinary day as a document section: facts, table, goals, notes.
+func (r Report) DayMarkdown(w io.Writer, goals []DayGoal) error {
+	var b strings.Builder
+	r.writeMachine(&b)
+	fmt.Fprintf(&b, "Nothing pinned. %d rounds with slices of %v; in parentheses the lowest and highest round.\n",
+		r.Day.Rounds, r.Day.Slice)
+	b.WriteString("\n**An ordinary day**\n\n")
+	writeCells(&b, dayColumns)
+	b.WriteString(strings.Repeat("| --- ", len(dayColumns)) + "|\n")
+	var notes []string
+	for _, row := range r.Day.Rows {
+		writeCells(&b, r.Day.cells(row))
+		for _, note := range row.Notes {
+			notes = append(notes, row.Label+": "+note)
+		}
+	}
+	r.Day.writeGoals(&b, goals)
+	for _, missing := range r.Day.Missing {
+		notes = append(notes, "Left out: "+missing)
+	}
+	writeList(&b, notes)
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+func (d Day) cells(row DayRow) []string {
+	if reason := row.invalid(); reason != "" {
+		return append([]string{row.Label, reason}, make([]string, len(dayColumns)-2)...)
+	}
+	total := row.Total()
+	waited, messages, roundTrips, scripts := "–", "–", "–", "–"
+	if row.Cluster {
+		waited = fmt.Sprintf("%.2f %%", WaitedPercent(row, DayRow{}))
+		messages = fmt.Sprintf("%.0f", MessagesPerThousand(row, DayRow{}))
+	}
+	if row.Redis {
+		roundTrips = fmt.Sprintf("%.0f", total.perThousand(total.RedisRoundTrips))
+		scripts = fmt.Sprintf("%.0f (%.0f)", total.perThousand(total.RedisScripts), total.perThousand(total.RedisCommands))
+	}
+	return []string{
+		row.Label, fmt.Sprintf("%.0f", total.cpuPerRequest()),
+		d.ratioCell(row.Name, row.HAProxy), d.ratioCell(row.Name, row.Alone),
+		fmt.Sprintf("%.0f", SpreadOf(row.of(p50)).Median), spread(row.of(p99), "%.0f"),
+		waited, fmt.Sprintf("%d of %d", total.Rejected, total.Ordinary), messages, roundTrips, scripts,
+	}
+}
+
+func (d Day) ratioCell(name, baseName string) string {
+	if name == baseName {
+		return "1"
+	}
+	row, base, ok := d.pair(name, baseName)
+	if !ok {
+		return "–"
+	}
+	rounds := ratios(row, base, DaySample.cpuPerRequest)
+	return fmt.Sprintf("%.2f (%.2f–%.2f)", CPURatio(row, base), rounds.Min, rounds.Max)
+}
+
+// writeGoals leaves out the goals whose rows have no figures.
+func (d Day) writeGoals(b *strings.Builder, goals []DayGoal) {
+	var lines strings.Builder
+	for _, g := range goals {
+		row, base, ok := d.pair(g.Name, cmp.Or(g.Base, g.Name))
+		if !ok {
+			continue
+		}
+		figure := g.Figure(row, base)
+		label := strings.ReplaceAll(row.Label, "**", "")
+		fmt.Fprintf(&lines, "| %s | %s | %.2f | %g | %s |\n", label, g.What, figure, g.AtMost, verdict(figure, g.AtMost))
+	}
+	if lines.Len() == 0 {
+		return
+	}
+	b.WriteString("\n**Goals of the ordinary day**\n\n| row | figure | measured | at most | |\n")
+	b.WriteString("| --- | --- | --- | --- | --- |\n" + lines.String())
+}
