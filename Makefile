@@ -238,8 +238,8 @@ logs-size: ## Size of 10 million log lines on disk, and the time of searches (ab
 	$(GO) run ./loadtest/logs
 
 .PHONY: compare
-compare: build ## Compare with nginx, HAProxy, Caddy and ReverseProxy, as a Markdown table (about 5 minutes).
-	$(GO) run ./loadtest/compare
+compare: build ## An ordinary day beside HAProxy, then saturation beside nginx, HAProxy, Caddy and ReverseProxy, as Markdown tables (about 12 minutes).
+	$(GO) run ./loadtest/compare --sluice $(BIN)/sluice
 
 .PHONY: limits
 limits: ## How exactly sluice and others keep limits, with and without faults, as Markdown tables (about 6 minutes).
@@ -250,8 +250,8 @@ storm: ## Repeated faults on clusters that decide 150,000 times a second; checks
 	$(GO) run ./loadtest/limits -storm $(DECISIONS) -partition $(PARTITION)
 
 .PHONY: pgo
-pgo: build ## Record the profile that optimises builds, under the load of the comparison (about 8 minutes).
-	$(GO) run ./loadtest/compare --only sluice-full,sluice-plain,sluice-tls,sluice-h2,sluice-default,sluice-default-h2,sluice-newtokens --pgo cmd/sluice/default.pgo
+pgo: build ## Record the profile that optimises builds, half on the ordinary day and half under saturation (about 5 minutes).
+	$(GO) run ./loadtest/compare --sluice $(BIN)/sluice --only day-cluster,day-redis,sluice-full,sluice-plain,sluice-tls,sluice-h2,sluice-default,sluice-default-h2,sluice-newtokens --pgo cmd/sluice/default.pgo
 
 .PHONY: fuzz
 fuzz: ## Run every fuzz target for FUZZTIME (20s).

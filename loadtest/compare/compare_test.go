@@ -72,7 +72,10 @@ func TestGoalsAndBasesNameContestants(t *testing.T) {
 	all := names(contestants)
 	wanted := []string{bases.Plain, bases.Full}
 	for _, g := range goals {
-		wanted = append(wanted, g.Name, g.Base)
+		wanted = append(wanted, g.Name)
+		if g.Base != "" {
+			wanted = append(wanted, g.Base)
+		}
 	}
 	for _, name := range wanted {
 		if !slices.Contains(all, name) {

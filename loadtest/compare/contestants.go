@@ -85,7 +85,7 @@ const unobservedProgram = "sluice-unobserved"
 // bases are the rows with which the tables compare.
 var bases = report.Bases{Plain: "haproxy", Full: "haproxy-full"}
 
-// goals are the ratios that sluice must not exceed.
+// goals are the figures of the saturated tables that sluice must not exceed. Those of the day are in dayGoals.
 var goals = []report.Goal{
 	{What: "sluice / HAProxy", Rows: "small", Name: "sluice-plain", Base: "haproxy", AtMost: 1.2},
 	{What: "sluice, firewall reporting / HAProxy", Rows: "small", Name: "sluice-default", Base: "haproxy", AtMost: 1.25,
@@ -99,6 +99,8 @@ var goals = []report.Goal{
 		Remark: "what all the gateway's work adds to a bare proxy"},
 	{What: "sluice full, every token new / HAProxy full", Rows: "small", Name: "sluice-newtokens", Base: "haproxy-full", AtMost: 1.15,
 		Remark: "both verify each request's signature"},
+	{What: "MiB of its own: sluice full", Rows: "small", Name: "sluice-full", Figure: report.OwnMiB, AtMost: 70,
+		Remark: "without the pages of the program, which processes share"},
 	{What: "p99: sluice full / HAProxy full", Rows: "small", Name: "sluice-full", Base: "haproxy-full", Figure: report.P99, AtMost: 1.0},
 	{What: "sluice full, observed / nothing observed", Rows: "small", Name: "sluice-observed", Base: "sluice-unobserved", AtMost: 1.2,
 		Remark: "what logs, metrics, live series and traces of 1 % cost"},

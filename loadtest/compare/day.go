@@ -47,12 +47,19 @@ func runDay(ctx context.Context, o options, rows []dayRow) (*report.Day, []cpuPr
 			e.stop()
 		}
 	}()
-	for _, group := range dayGroups(rows) {
+	groups := dayGroups(rows)
+	for i, group := range groups {
 		if err := run.runGroup(ctx, group); err != nil {
 			return nil, nil, err
 		}
+		for _, row := range group {
+			neededAgain := slices.Contains(slices.Concat(groups[i+1:]...), row)
+			if e := run.entries[row.name]; e != nil && !neededAgain {
+				e.stop()
+			}
+		}
 	}
-	result := &report.Day{Rounds: o.dayRounds, Slice: o.daySlice, Missing: run.missing}
+	result := &report.Day{Slice: o.daySlice, Missing: run.missing}
 	for _, row := range rows {
 		if e := run.entries[row.name]; e != nil {
 			result.Rows = append(result.Rows, e.judge())
@@ -61,7 +68,7 @@ func runDay(ctx context.Context, o options, rows []dayRow) (*report.Day, []cpuPr
 	return result, run.recorded, nil
 }
 
-// runGroup starts and warms up the rows that do not run yet, lets all take turns, and stops those of the group.
+// runGroup starts and warms up the rows that do not run yet, and lets all take turns.
 func (r *dayRun) runGroup(ctx context.Context, rows []dayRow) error {
 	all, fresh, err := r.enter(ctx, rows)
 	if err != nil || len(all) == 0 {
@@ -75,17 +82,10 @@ func (r *dayRun) runGroup(ctx context.Context, rows []dayRow) error {
 			return err
 		}
 	}
-	if r.profileDir != "" {
-		if err := r.profile(ctx, fresh); err != nil {
-			return err
-		}
+	if r.profileDir == "" {
+		return nil
 	}
-	for _, e := range all {
-		if e.row.group != "" {
-			e.stop()
-		}
-	}
-	return nil
+	return r.profile(ctx, fresh)
 }
 
 // enter returns the entries of the rows, and those of them that it has started. It skips what is not installed.
@@ -106,8 +106,11 @@ func (r *dayRun) enter(ctx context.Context, rows []dayRow) (all, fresh []*dayEnt
 			return nil, nil, err
 		}
 		e := &dayEntry{deployment: d, greedyAdmitted: map[string]int64{}, result: report.DayRow{
-			Name: row.name, Label: row.label, HAProxy: dayHAProxy, Alone: row.alone, Cluster: row.cluster, Redis: row.redis,
+			Name: row.name, Label: row.label, HAProxy: row.sibling(dayHAProxy), Cluster: row.cluster, Redis: row.redis,
 		}}
+		if row.program != "haproxy" {
+			e.result.Alone = row.sibling(dayAlone)
+		}
 		r.entries[row.name] = e
 		all = append(all, e)
 		fresh = append(fresh, e)
@@ -173,13 +176,17 @@ func discardLogs(ctx context.Context, entries []*dayEntry) error {
 
 // measure runs the rounds. In each, all entries get the same requests.
 func (r *dayRun) measure(ctx context.Context, entries []*dayEntry) error {
-	for round := range r.dayRounds {
-		say("round %d of %d", round+1, r.dayRounds)
+	rounds := r.dayRounds
+	if entries[0].row.before { // it has more groups, and no goals
+		rounds = (rounds + 2) / 3
+	}
+	for round := range rounds {
+		say("round %d of %d", round+1, rounds)
 		if err := r.renew(len(entries), leadIn+r.daySlice); err != nil {
 			return err
 		}
 		plan := r.day.Next(leadIn + r.daySlice)
-		for _, e := range inRound(entries, round) {
+		for _, e := range inRound(entries, r.round) {
 			sample, err := e.turn(ctx, plan, r.daySlice)
 			if err != nil {
 				return fmt.Errorf("%s: %w", e.row.name, err)

@@ -7,8 +7,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"io"
-	"math"
 	"os"
 	"path/filepath"
 	"time"
@@ -36,8 +34,7 @@ type deployment struct {
 	row   dayRow
 	dir   string
 	nodes []*running
-
-	logRead [day.Nodes]int64 // bytes of each access log that readLogs has seen
+	logs  [day.Nodes]logTail
 
 	gossip   *wan.Network // between the nodes; also without delay, because it counts the messages
 	redis    *redisServer // nil: none
@@ -151,6 +148,9 @@ func (d *deployment) stop() {
 	if d.redis != nil {
 		d.redis.client.Close()
 	}
+	for _, log := range d.logs {
+		log.close()
+	}
 	d.gossip.Close()
 	d.farRedis.Close()
 	_ = os.RemoveAll(d.dir)
@@ -243,16 +243,9 @@ func (d *deployment) counters(ctx context.Context) (c counters, err error) {
 // readLogs adds the lines that the access logs have got since its last call to logged.
 func (d *deployment) readLogs(logged *day.Logged) error {
 	for i, node := range d.nodes {
-		file, err := os.Open(node.site.Log)
-		if err != nil {
-			return err
-		}
-		rest := io.NewSectionReader(file, d.logRead[i], math.MaxInt64-d.logRead[i])
-		if err := errors.Join(logged.Add(rest), file.Close()); err != nil {
+		if err := d.logs[i].readNew(node.site.Log, logged.Add); err != nil {
 			return fmt.Errorf("%s: %w", node.name, err)
 		}
-		read, _ := rest.Seek(0, io.SeekCurrent)
-		d.logRead[i] += read
 	}
 	return nil
 }

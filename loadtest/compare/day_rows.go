@@ -2,6 +2,7 @@ package main
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"sluice/loadtest/compare/report"
@@ -11,9 +12,10 @@ import (
 type dayRow struct {
 	name, label string
 	program     string // key in programs
-	alone       string // the row of the same binary without a cluster
+	before      bool   // a row of --before
 
-	// group names the rows that run at the same time and take turns. Rows without one take part in every group.
+	// group names the rows that run at the same time and take turns. Rows without one take part in every group of
+	// their binary.
 	group string
 
 	cluster, redis, strict bool
@@ -34,7 +36,7 @@ const (
 // dayRows in the order of the table.
 var dayRows = []dayRow{
 	{name: dayHAProxy, label: "HAProxy: verify, count locally, log", program: "haproxy"},
-	{name: dayAlone, label: "sluice, no cluster", program: "sluice", alone: dayAlone},
+	{name: dayAlone, label: "sluice, no cluster", program: "sluice"},
 	inCluster(dayRow{name: "day-cluster", label: "**sluice, cluster**", group: "owners"}),
 	inCluster(dayRow{name: "day-redis", label: "**sluice, cluster with Redis**", group: "redis", redis: true}),
 	inCluster(dayRow{name: "day-cluster-strict", label: "cluster, `strict`", group: "strict", strict: true}),
@@ -47,7 +49,6 @@ var dayRows = []dayRow{
 
 func inCluster(row dayRow) dayRow {
 	row.program = "sluice"
-	row.alone = dayAlone
 	row.cluster = true
 	return row
 }
@@ -81,28 +82,34 @@ func dayGoals() []report.DayGoal {
 	return goals
 }
 
-// withDayBefore appends a copy of each sluice row that runs the other binary. The copies have groups of their own, so
-// the first rows are measured as they are without them.
+// sibling returns the name of a row in the same half of the table.
+func (r dayRow) sibling(name string) string {
+	if r.before {
+		return name + "-before"
+	}
+	return name
+}
+
+// withDayBefore appends a copy of each row, in which sluice is the other binary. That binary may overload the machine,
+// so each of its clusters has a group of its own, and it disturbs no row of the first half.
 func withDayBefore(rows []dayRow) []dayRow {
 	all := slices.Clone(rows)
 	for _, twin := range rows {
-		if twin.program != "sluice" {
-			continue
+		twin.before = true
+		twin.name = twin.sibling(twin.name)
+		twin.label = "before: " + strings.ReplaceAll(twin.label, "**", "")
+		if twin.program == "sluice" {
+			twin.program = beforeProgram
 		}
-		twin.name += "-before"
-		twin.label = "before: " + twin.label
-		twin.program = beforeProgram
-		twin.alone += "-before"
 		if twin.group != "" {
-			twin.group += "-before"
+			twin.group = twin.name
 		}
 		all = append(all, twin)
 	}
 	return all
 }
 
-// dayGroups returns the rows that take turns with each other: each group with HAProxy, and with the nodes of its
-// binary that have no cluster.
+// dayGroups returns the rows that take turns with each other: each group, with HAProxy and the nodes without a cluster.
 func dayGroups(rows []dayRow) [][]dayRow {
 	var leaders []dayRow // the first row of each group
 	for _, row := range rows {
@@ -117,7 +124,8 @@ func dayGroups(rows []dayRow) [][]dayRow {
 	var groups [][]dayRow
 	for _, leader := range leaders {
 		groups = append(groups, slices.DeleteFunc(slices.Clone(rows), func(row dayRow) bool {
-			return row.group != leader.group && row.name != dayHAProxy && row.name != leader.alone
+			isBase := row.group == "" && row.before == leader.before
+			return row.group != leader.group && !isBase
 		}))
 	}
 	return groups

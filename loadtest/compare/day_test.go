@@ -1,6 +1,10 @@
 package main
 
 import (
+	"bytes"
+	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -41,12 +45,13 @@ func TestSelectRows(t *testing.T) {
 
 func TestEachGroupHasHAProxyAndTheLoneNodesOfItsBinary(t *testing.T) {
 	for only, want := range map[string][][]string{
-		"day-haproxy,day-alone": {{"day-haproxy", "day-alone", "day-alone-before"}},
+		"day-haproxy,day-alone": {{"day-haproxy", "day-alone", "day-haproxy-before", "day-alone-before"}},
 		"day-haproxy,day-alone,day-cluster,day-redis,day-cluster-80": {
 			{"day-haproxy", "day-alone", "day-cluster", "day-cluster-80"},
 			{"day-haproxy", "day-alone", "day-redis"},
-			{"day-haproxy", "day-alone-before", "day-cluster-before", "day-cluster-80-before"},
-			{"day-haproxy", "day-alone-before", "day-redis-before"},
+			{"day-haproxy-before", "day-alone-before", "day-cluster-before"},
+			{"day-haproxy-before", "day-alone-before", "day-redis-before"},
+			{"day-haproxy-before", "day-alone-before", "day-cluster-80-before"},
 		},
 	} {
 		rows, _, err := selectRows(only)
@@ -98,6 +103,40 @@ func TestTheConfigurationsOfTheDayAreValid(t *testing.T) {
 			t.Errorf("%s: %v", name, problems)
 		}
 	}
+}
+
+func TestLogTailReadsEachLineOnceAcrossARotation(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "access.log")
+	write := func(line string) {
+		file, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer file.Close()
+		file.WriteString(line)
+	}
+	var log logTail
+	defer log.close()
+	expect := func(want string) {
+		t.Helper()
+		var got bytes.Buffer
+		err := log.readNew(path, func(r io.Reader) error {
+			_, err := got.ReadFrom(r)
+			return err
+		})
+		if err != nil || got.String() != want {
+			t.Errorf("got %q, %v; want %q", &got, err, want)
+		}
+	}
+	write("1\n")
+	expect("1\n")
+	expect("")
+	write("2\n")
+	if err := os.Rename(path, path+".old"); err != nil {
+		t.Fatal(err)
+	}
+	write("3\n")
+	expect("2\n3\n")
 }
 
 func TestParseRedisInfo(t *testing.T) {

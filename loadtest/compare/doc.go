@@ -1,27 +1,34 @@
-// Compare measures sluice and other proxies on the same machine and prints a Markdown table: make compare.
+// Compare measures sluice and other proxies on the same machine and prints Markdown tables: make compare.
+//
+//	go run ./loadtest/compare              all tables
+//	go run ./loadtest/compare --only day   the ordinary day
+//	go run ./loadtest/compare soak         memory and goroutines under load over time
+//	go run ./loadtest/compare idle         memory of idle connections and of WebSockets
+//
+// The first table is an ordinary day (day*.go). Nothing is pinned:
+//
+//	3,000 tenants ──▶ three nodes ──▶ a responder that does nothing else
+//	                    │     └─ relays that delay and count ─▶ the other nodes
+//	                    └─▶ Redis
+//
+// The other tables saturate one proxy (compare.go), with quotas so high that no request is rejected:
 //
 //	           CPU 1                     CPU 0                  CPU 1
-//	wrk, or a constant rate ──▶ one proxy at a time ──▶ a responder that does nothing else
+//	wrk, or a constant rate ──▶ one proxy at a time ──▶ the same responder
 //
-//	go run ./loadtest/compare          the tables
-//	go run ./loadtest/compare soak     memory and goroutines under load over time
-//	go run ./loadtest/compare idle     memory of idle connections and of WebSockets
-//
-// The main figure is CPU time per request: user and system time of the proxy's whole process tree, divided by the
-// number of answered requests. It does not depend on the speed of the load, and it is what an operator pays for.
+// The main figure is CPU time per request: user and system time of the proxy's processes, divided by the number of
+// responses. It is what an operator pays for.
 //
 // # Invariants
 //
-//  1. Every proxy gets the same requests, has the same upstream, one CPU and one worker, and keeps connections
+//  1. The proxies of a table get the same requests, have the same upstream and the same CPUs, and keep connections
 //     alive on both sides.
-//  2. Before the measurement, each proxy must prove the features that the table claims: it refuses a missing, an
-//     expired and a forged token, counts the tenant's requests, and writes its log.
-//  3. Rounds are interleaved and their order changes. Ratios are taken within a round. A row with a failed request
+//  2. Each proxy must prove the features that the table claims: it rejects a missing, an expired and a forged token,
+//     counts the tenant's requests, and writes its log.
+//  3. Rounds are interleaved and their order changes. Ratios compare the same rounds. A row with a failed request
 //     shows no figures.
 //  4. Everything listens on free ports of loopback, with configurations in a temporary directory. Every process is
 //     stopped by its PID.
 //
-// The configurations are in configs/, one file for each program.
-//
-// Compare does not measure many cores. It does not test limits: quotas are so high that no request is refused.
+// The configurations are in configs/. Compare does not measure many cores.
 package main

@@ -41,6 +41,39 @@ func (c *comparison) judgeLogs() {
 	}
 }
 
+// logTail follows a log through its rotations. sluice rotates at midnight and at 256 MiB.
+type logTail struct{ file *os.File }
+
+// readNew passes what was written since its last call to read, which reads to the end.
+func (t *logTail) readNew(path string, read func(io.Reader) error) error {
+	if t.file != nil {
+		if err := read(t.file); err != nil {
+			return err
+		}
+		opened, openedErr := t.file.Stat()
+		current, err := os.Stat(path)
+		if err := errors.Join(openedErr, err); err != nil {
+			return err
+		}
+		if os.SameFile(opened, current) {
+			return nil
+		}
+		t.close()
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	t.file = file
+	return read(file)
+}
+
+func (t *logTail) close() {
+	if t.file != nil {
+		t.file.Close()
+	}
+}
+
 // countLines counts the lines of a file.
 func countLines(path string) (n int64, err error) {
 	file, err := os.Open(path)

@@ -33,7 +33,7 @@ func (o options) command() string {
 
 func parseOptions(args []string) (o options, err error) {
 	f := flag.NewFlagSet("compare", flag.ContinueOnError)
-	f.IntVar(&o.dayRounds, "day-rounds", 5, "interleaved `rounds` of the ordinary day")
+	f.IntVar(&o.dayRounds, "day-rounds", 5, "interleaved `rounds` of the ordinary day; a third as many for --before")
 	f.DurationVar(&o.daySlice, "day-slice", 2*time.Second, "`length` of a measured slice of the ordinary day")
 	f.DurationVar(&o.dayWarm, "day-warm", 0, "`length` of the ordinary day that each row gets after its short warm-up")
 	f.IntVar(&o.rounds, "rounds", 5, "interleaved `rounds` of the saturated tables")

@@ -8,7 +8,6 @@ import (
 
 // Day is the result of the ordinary day.
 type Day struct {
-	Rounds  int           `json:"rounds"`
 	Slice   time.Duration `json:"slice_ns"`
 	Rows    []DayRow      `json:"rows"`
 	Missing []string      `json:"missing"` // rows left out, with the reason

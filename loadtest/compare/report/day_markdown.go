@@ -16,8 +16,8 @@ var dayColumns = []string{
 func (r Report) DayMarkdown(w io.Writer, goals []DayGoal) error {
 	var b strings.Builder
 	r.writeMachine(&b)
-	fmt.Fprintf(&b, "Nothing pinned. %d rounds with slices of %v; in parentheses the lowest and highest round.\n",
-		r.Day.Rounds, r.Day.Slice)
+	fmt.Fprintf(&b, "Nothing pinned. Slices of %v in interleaved rounds; in parentheses the lowest and highest.\n",
+		r.Day.Slice)
 	b.WriteString("\n**An ordinary day**\n\n")
 	writeCells(&b, dayColumns)
 	b.WriteString(strings.Repeat("| --- ", len(dayColumns)) + "|\n")

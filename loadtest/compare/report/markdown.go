@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// Goal is a ratio that sluice must not exceed.
+// Goal is a ratio or a figure that sluice must not exceed.
 type Goal struct {
 	What   string               // the description in the table
 	Rows   string               // "small", "large" or "tls"
 	Name   string               // the row of the numerator
-	Base   string               // the row of the denominator
+	Base   string               // the row of the denominator; empty: the figure itself
 	Figure func(Sample) float64 // nil: CPU
 	AtMost float64              // the goal
 	Remark string               // what a reader should know
@@ -124,15 +124,7 @@ func (r Report) writeGoals(b *strings.Builder, goals []Goal) {
 		case "tls":
 			rows = r.TLS
 		}
-		row, ok := Find(rows, g.Name)
-		base, okBase := Find(rows, g.Base)
-		if !ok || !okBase {
-			continue
-		}
-		if g.Figure == nil {
-			g.Figure = CPU
-		}
-		ratio, ok := Ratio(row, base, g.Figure)
+		ratio, ok := g.measured(rows)
 		if !ok {
 			continue
 		}
@@ -146,6 +138,19 @@ func (r Report) writeGoals(b *strings.Builder, goals []Goal) {
 	for _, line := range lines {
 		b.WriteString(line)
 	}
+}
+
+// measured returns the goal's figure, or false if its rows have none.
+func (g Goal) measured(rows []Row) (Spread, bool) {
+	if g.Figure == nil {
+		g.Figure = CPU
+	}
+	row, ok := Find(rows, g.Name)
+	if g.Base == "" {
+		return SpreadOf(row.Of(g.Figure)), ok
+	}
+	base, _ := Find(rows, g.Base)
+	return Ratio(row, base, g.Figure)
 }
 
 func verdict(figure, atMost float64) string {

@@ -106,6 +106,9 @@ func (r Row) Of(value func(Sample) float64) []float64 {
 // CPU selects CPU time per request.
 func CPU(s Sample) float64 { return s.CPU }
 
+// OwnMiB selects the memory of the process itself, without the pages of files.
+func OwnMiB(s Sample) float64 { return float64(s.Own) / (1 << 20) }
+
 // P99 selects the 99th percentile of latency.
 func P99(s Sample) float64 { return s.P99 }
 

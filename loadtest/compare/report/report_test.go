@@ -152,3 +152,13 @@ func TestFirstVersion(t *testing.T) {
 		}
 	}
 }
+
+func TestAGoalWithoutABaseJudgesTheFigureItself(t *testing.T) {
+	goal := Goal{Name: "a", Figure: OwnMiB}
+	if got, ok := goal.measured([]Row{row("a", 10, 20)}); !ok || got != (Spread{7, 7, 7}) {
+		t.Errorf("got %v, %v; want 7 MiB", got, ok)
+	}
+	if got, ok := goal.measured([]Row{row("b", 10)}); ok {
+		t.Errorf("without its row: got %v", got)
+	}
+}
