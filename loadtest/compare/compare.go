@@ -94,7 +94,8 @@ func (c *comparison) enter(ctx context.Context, one contestant) error {
 	e.row = e.smallRow
 	generator := c.rig.programs["wrk"]
 	if one.over == load.HTTP2 {
-		if generator = c.rig.programs["h2load"]; generator.path == "" {
+		generator = c.rig.programs["h2load"]
+		if generator.path == "" {
 			run.process.Stop(time.Second)
 			c.missing = append(c.missing, fmt.Sprintf("%s (%s)", one.label, generator.hint))
 			return nil
@@ -165,7 +166,9 @@ func (c *comparison) round(ctx context.Context, round int) error {
 			return err
 		}
 		s := &e.smallRow.Samples[len(e.smallRow.Samples)-1]
-		s.RateCPU, s.P50, s.P99 = at.CPU, micros(res.P50), micros(res.P99)
+		s.RateCPU = at.CPU
+		s.P50 = micros(res.P50)
+		s.P99 = micros(res.P99)
 		s.Requests += at.Requests
 		s.Errors += at.Errors
 	}

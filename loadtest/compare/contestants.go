@@ -152,7 +152,9 @@ func withBefore(chosen []contestant) (all []contestant, ratios []report.Goal) {
 			continue
 		}
 		twin := c
-		twin.name, twin.label, twin.program = c.name+"-before", c.label+" before", beforeProgram
+		twin.name += "-before"
+		twin.label += " before"
+		twin.program = beforeProgram
 		all = append(all, twin)
 		rows := "small"
 		if c.over != load.Plain {

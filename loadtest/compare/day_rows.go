@@ -40,11 +40,14 @@ var dayRows = []dayRow{
 	inCluster(dayRow{name: "day-cluster", label: "**sluice, cluster**", group: "owners"}),
 	inCluster(dayRow{name: "day-redis", label: "**sluice, cluster with Redis**", group: "redis", redis: true}),
 	inCluster(dayRow{name: "day-cluster-strict", label: "cluster, `strict`", group: "strict", strict: true}),
-	inCluster(dayRow{name: "day-redis-strict", label: "with Redis, `strict`", group: "strict", redis: true, strict: true}),
+	inCluster(dayRow{name: "day-redis-strict", label: "with Redis, `strict`", group: "strict", redis: true,
+		strict: true}),
 	inCluster(dayRow{name: "day-cluster-80", label: "cluster, 80 ms apart", group: "owners", rtt: region}),
-	inCluster(dayRow{name: "day-redis-80", label: "with Redis, 80 ms apart", group: "redis", redis: true, rtt: region}),
+	inCluster(dayRow{name: "day-redis-80", label: "with Redis, 80 ms apart", group: "redis", redis: true,
+		rtt: region}),
 	inCluster(dayRow{name: "day-cluster-300", label: "cluster, 300 ms apart", group: "owners", rtt: continent}),
-	inCluster(dayRow{name: "day-redis-300", label: "with Redis, 300 ms apart", group: "redis", redis: true, rtt: continent}),
+	inCluster(dayRow{name: "day-redis-300", label: "with Redis, 300 ms apart", group: "redis", redis: true,
+		rtt: continent}),
 }
 
 func inCluster(row dayRow) dayRow {

@@ -37,16 +37,21 @@ func parseOptions(args []string) (o options, err error) {
 	f.DurationVar(&o.daySlice, "day-slice", 2*time.Second, "`length` of a measured slice of the ordinary day")
 	f.DurationVar(&o.dayWarm, "day-warm", 0, "`length` of the ordinary day that each row gets after its short warm-up")
 	f.IntVar(&o.rounds, "rounds", 5, "interleaved `rounds` of the saturated tables")
-	f.DurationVar(&o.slice, "slice", 2*time.Second, "`length` of a saturated slice, in whole seconds; the other slices are half as long")
-	f.Float64Var(&o.rate, "rate", 0, "requests per `second` of the latency slices (default: half of what the slowest proxy answers)")
+	f.DurationVar(&o.slice, "slice", 2*time.Second,
+		"`length` of a saturated slice, in whole seconds; the other slices are half as long")
+	f.Float64Var(&o.rate, "rate", 0,
+		"requests per `second` of the latency slices (default: half of what the slowest proxy answers)")
 	f.IntVar(&o.connections, "connections", 64, "keep-alive `connections`")
 	f.StringVar(&o.only, "only", "", "`names` of the tables or rows to measure, separated by commas: "+selectable())
 	o.machine.flags(f)
-	f.StringVar(&o.machine.before, "before", "", "another gateway `binary`, measured in the same rounds to show the effect of a change")
+	f.StringVar(&o.machine.before, "before", "",
+		"another gateway `binary`, measured in the same rounds to show the effect of a change")
 	f.StringVar(&o.json, "json", "", "write every sample to this `file`")
 	f.StringVar(&o.doc, "doc", "", "put the tables between the day marks and the compare marks of this Markdown `file`")
-	f.StringVar(&o.profileDir, "profile", "", "after the rounds, write CPU profiles of sluice under its load to this `directory`")
-	f.StringVar(&o.pgo, "pgo", "", "instead of rounds, write one merged CPU profile of sluice to this `file`, for go build -pgo")
+	f.StringVar(&o.profileDir, "profile", "",
+		"after the rounds, write CPU profiles of sluice under its load to this `directory`")
+	f.StringVar(&o.pgo, "pgo", "",
+		"instead of rounds, write one merged CPU profile of sluice to this `file`, for go build -pgo")
 	if err := f.Parse(args); err != nil {
 		return o, err
 	}

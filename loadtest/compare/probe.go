@@ -33,7 +33,8 @@ func probe(ctx context.Context, run *running, refused map[string]string) error {
 		}
 	}
 	for what, token := range refused {
-		if run.verifies || run.identifies && what != forgedToken {
+		mustRefuse := run.verifies || (run.identifies && what != forgedToken)
+		if mustRefuse {
 			if err := p.refuses(smallPath, what, token); err != nil {
 				return err
 			}

@@ -287,7 +287,9 @@ func (r *rig) site(c contestant) (site, error) {
 	if c.logs {
 		s.Log = filepath.Join(r.dir, c.name+".log")
 	}
-	s.Traces, s.Firewall, s.TwoCPUs = c.traces, c.firewall, c.twoCPUs
+	s.Traces = c.traces
+	s.Firewall = c.firewall
+	s.TwoCPUs = c.twoCPUs
 	if c.over != load.Plain {
 		s.Certificate = r.certificate
 	}

@@ -42,11 +42,12 @@ func (d Day) cells(row DayRow) []string {
 		return append([]string{row.Label, reason}, make([]string, len(dayColumns)-2)...)
 	}
 	total := row.Total()
-	waited, messages, roundTrips, scripts := "–", "–", "–", "–"
+	waited, messages := "–", "–"
 	if row.Cluster {
 		waited = fmt.Sprintf("%.2f %%", WaitedPercent(row, DayRow{}))
 		messages = fmt.Sprintf("%.0f", MessagesPerThousand(row, DayRow{}))
 	}
+	roundTrips, scripts := "–", "–"
 	if row.Redis {
 		roundTrips = fmt.Sprintf("%.0f", total.perThousand(total.RedisRoundTrips))
 		scripts = fmt.Sprintf("%.0f (%.0f)", total.perThousand(total.RedisScripts), total.perThousand(total.RedisCommands))

@@ -44,7 +44,8 @@ func TestDayFiguresAndGoals(t *testing.T) {
 	for _, want := range []string{
 		"| HAProxy | 433 | 1 | – | 300 | 2000 (1000–9000) | – | 0 of 9000 | – | – | – |\n",
 		"| alone | invalid: 3 requests failed |",
-		"| **cluster** | 210 | 1.40 (1.20–1.50) | – | 300 | 3250 (1500–5000) | 1.50 % | 2 of 6000 | 40 | 15 | 100 (500) |\n",
+		"| **cluster** | 210 | 1.40 (1.20–1.50) | – | 300 | 3250 (1500–5000) " +
+			"| 1.50 % | 2 of 6000 | 40 | 15 | 100 (500) |\n",
 		"| cluster | CPU | 1.40 | 1.5 | reached |\n",
 		"| cluster | p99 | 2.00 | 1.9 | **missed** |\n",
 		"| cluster | waited | 1.50 | 1 | **missed** |\n",
