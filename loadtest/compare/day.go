@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"time"
 
@@ -20,6 +21,9 @@ const (
 
 	// tokenUse is for how long of the day a client uses a token.
 	tokenUse = 5 * time.Minute
+
+	// relayProcs is how many goroutines the relays of a cluster keep busy at most: a reader and a writer for each node.
+	relayProcs = 2 * day.Nodes
 )
 
 // dayRun is one run of the ordinary day.
@@ -41,6 +45,9 @@ func runDay(ctx context.Context, o options, rows []dayRow) (*report.Day, []cpuPr
 		return nil, nil, err
 	}
 	defer r.close()
+	// The load's thread must find a free processor of Go after each system call, however busy the relays are.
+	runtime.GOMAXPROCS(runtime.NumCPU() + relayProcs)
+	defer runtime.SetDefaultGOMAXPROCS()
 	run := &dayRun{options: o, rig: r, day: day.New(), entries: map[string]*dayEntry{}}
 	defer func() {
 		for _, e := range run.entries {
@@ -190,6 +197,11 @@ func (r *dayRun) measure(ctx context.Context, entries []*dayEntry) error {
 			sample, err := e.turn(ctx, plan, r.daySlice)
 			if err != nil {
 				return fmt.Errorf("%s: %w", e.row.name, err)
+			}
+			// One cluster of the other binary that overloads the machine must not take the ratios of all others with it.
+			if e.row.before && !e.row.cluster && sample.Failed > 0 {
+				e.note("a round is left out, because %d requests failed", sample.Failed)
+				continue
 			}
 			sample.Round = r.round
 			e.result.Samples = append(e.result.Samples, sample)
