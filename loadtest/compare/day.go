@@ -19,6 +19,9 @@ const (
 	// such as logs and messages, reaches its steady state.
 	leadIn = time.Second
 
+	// settle is the pause after the nodes are ready. The authority changes once more when the last one counts.
+	settle = 2 * time.Second
+
 	// tokenUse is for how long of the day a client uses a token.
 	tokenUse = 5 * time.Minute
 
@@ -130,7 +133,7 @@ func (r *dayRun) enter(ctx context.Context, rows []dayRow) (all, fresh []*dayEnt
 func (r *dayRun) renew(rows int, length time.Duration) error {
 	return r.day.Renew(time.Now(), day.Renewal{
 		Every: time.Duration(rows) * tokenUse,
-		Ahead: time.Duration(rows)*(length+dayPatience) + time.Minute,
+		Ahead: time.Duration(rows)*(length+openLoop.Patience) + time.Minute,
 		Sign: func(tenant *day.Tenant, ttl time.Duration) (string, error) {
 			return r.rig.credentials.signer.Token(issuer.Claims{
 				Tenant: tenant.Name, Subject: "auth0|" + tenant.Name, TTL: ttl,
@@ -143,10 +146,15 @@ func (r *dayRun) renew(rows int, length time.Duration) error {
 // warmUp checks the entries, and brings them into the state of a node that has run for a while.
 func (r *dayRun) warmUp(ctx context.Context, fresh []*dayEntry, rows int) error {
 	for _, e := range fresh {
-		say("warming up %s", e.row.name)
 		if err := e.awaitReady(ctx); err != nil {
 			return err
 		}
+	}
+	if err := wait.Sleep(ctx, settle); err != nil {
+		return err
+	}
+	for _, e := range fresh {
+		say("warming up %s", e.row.name)
 		for _, node := range e.nodes {
 			if err := probeDay(ctx, node, r.rig.credentials.refused); err != nil {
 				return err

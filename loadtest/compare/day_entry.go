@@ -24,13 +24,21 @@ type dayEntry struct {
 	greedyAdmitted map[string]int64 // by tenant
 }
 
-// dayPatience is how long the last responses of a plan may take.
-const dayPatience = 5 * time.Second
+// openLoop are the connections of a measurement. A page load finds them open, and there can be enough for requests
+// that wait for the farthest node.
+var openLoop = load.Pools{Conns: 32, MaxConns: 512, Patience: 5 * time.Second}
+
+// gentle returns the connections of a warm-up. First requests cost more than others, and nodes that they overload
+// would begin the rounds in a fault. So requests queue in the load program, unless they wait for the network.
+func gentle(rtt time.Duration) load.Pools {
+	const conns, perSecPerNode = 8, 1000
+	return load.Pools{Conns: conns, MaxConns: conns + int(perSecPerNode*rtt.Seconds()), Patience: 45 * time.Second}
+}
 
 // play sends a plan to the nodes. Meanwhile it calls during with the time at which the plan starts.
-func (d *deployment) play(ctx context.Context, plan day.Plan, during func(time.Time) error) ([]load.Outcome, error) {
-	// A page load finds its connections open. There are enough for requests that wait for the farthest node.
-	pools := load.Pools{Conns: 32, MaxConns: 512, Patience: dayPatience}
+func (d *deployment) play(
+	ctx context.Context, pools load.Pools, plan day.Plan, during func(time.Time) error,
+) ([]load.Outcome, error) {
 	for _, node := range d.nodes {
 		pools.Addresses = append(pools.Addresses, node.site.Address)
 	}
@@ -49,7 +57,7 @@ func (d *deployment) play(ctx context.Context, plan day.Plan, during func(time.T
 
 // warmUp plays a plan without measuring it.
 func (e *dayEntry) warmUp(ctx context.Context, plan day.Plan) error {
-	outcomes, err := e.play(ctx, plan, func(time.Time) error { return nil })
+	outcomes, err := e.play(ctx, gentle(e.row.rtt), plan, func(time.Time) error { return nil })
 	if err != nil {
 		return fmt.Errorf("warm up %s: %w", e.row.name, err)
 	}
@@ -66,7 +74,7 @@ func (e *dayEntry) warmUp(ctx context.Context, plan day.Plan) error {
 func (e *dayEntry) turn(ctx context.Context, plan day.Plan, slice time.Duration) (report.DaySample, error) {
 	var start time.Time
 	var before, after counters
-	outcomes, err := e.play(ctx, plan, func(at time.Time) (err error) {
+	outcomes, err := e.play(ctx, openLoop, plan, func(at time.Time) (err error) {
 		start = at
 		before, err = e.countersAt(ctx, start.Add(leadIn))
 		if err != nil {

@@ -102,7 +102,7 @@ func (r *dayRun) profile(ctx context.Context, entries []*dayEntry) error {
 		}
 		profiles := make([]cpuProfile, len(e.nodes))
 		plan := r.day.Next(length)
-		outcomes, err := e.play(ctx, plan, func(time.Time) error {
+		outcomes, err := e.play(ctx, openLoop, plan, func(time.Time) error {
 			var recorders errgroup.Group
 			for i, node := range e.nodes {
 				recorders.Go(func() (err error) {
