@@ -178,3 +178,23 @@ func heldBy(t *testing.T, holder *node, nodes []*node, k Key) (held int64) {
 	t.Fatal("no node owns the key")
 	return 0
 }
+
+// A node that was cut off goes on as a new incarnation, and leases again without a request.
+func TestLeasesComeBackAfterAPartition(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, c *memoryCluster, nodes []*node) {
+		r := compile(t, "tenant", perHour(1000))
+		nodes[0].request(r)
+		for _, delay := range []time.Duration{time.Hour, 0} {
+			c.mu.Lock()
+			c.slow = delay
+			c.mu.Unlock()
+			time.Sleep(20 * time.Second)
+		}
+		if lives := nodes[0].Stats().Cluster.Lives; lives == 0 {
+			t.Fatal("the node was never fenced: the test proves nothing")
+		}
+		if d := nodes[0].request(r); !d.Admitted || d.Zone != Green || d.Remaining != 998 {
+			t.Errorf("%+v", d)
+		}
+	})
+}

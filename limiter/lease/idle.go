@@ -15,11 +15,15 @@ const (
 	idleMax = time.Minute
 )
 
+func (l *lease) idle() bool {
+	_, idle := l.bucket.(*idleBucket)
+	return idle
+}
+
 // mayIdle reports whether the lease may become idle. Without a local bucket, this node cannot say how much of
 // the quota is left until a request asks for tokens. So much of it must be left.
 func (l *lease) mayIdle(now Instant) bool {
-	_, already := l.bucket.(*idleBucket)
-	if already || l.lowered || l.presenting || l.former != nil || l.account.Tokens() > 0 {
+	if l.idle() || l.lowered || l.presenting || l.former != nil || l.account.Tokens() > 0 {
 		return false
 	}
 	limit := l.limit()

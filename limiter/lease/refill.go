@@ -14,8 +14,9 @@ const (
 	reportMin = time.Second
 	reportMax = 5 * time.Minute
 
-	renewAfter  = 30 * time.Minute // how long a node that holds tokens stays silent; Redis forgets it much later
-	forgetAfter = 3 * time.Minute  // beyond the window: when a lease without tokens and uses is dropped
+	restockAfter = 5 * time.Second  // how long a lease without requests goes without its stock
+	renewAfter   = 30 * time.Minute // how long a node that holds tokens stays silent; Redis forgets it much later
+	forgetAfter  = 3 * time.Minute  // beyond the window: when a lease without tokens and uses is dropped
 )
 
 // Used says that requests have spent local tokens of a key. Call it within a tick of the first use after
@@ -134,9 +135,21 @@ func (h *holder) maintain(now Instant, l *lease) {
 	silent := now.since(l.heardNS)
 	reportDue := l.account.Unreported() > 0 && silent > min(max(l.limit().Window/16, reportMin), reportMax)
 	renewalDue := l.account.Tokens() > 0 && (silent > renewAfter || h.tallies.outdated(now, l))
+	if silent > restockAfter && h.lacksStock(now, l) {
+		l.refill, renewalDue = true, true
+	}
 	if !l.queued && (reportDue || renewalDue) {
 		h.addToBatch(l)
 	}
+}
+
+// lacksStock reports whether a lease has less than half of its stock, as after a recall or the end of an incarnation.
+func (h *holder) lacksStock(now Instant, l *lease) bool {
+	if l.idle() || l.bucket.Reusable() {
+		return false
+	}
+	stock := h.stock(now, l)
+	return stock >= 2 && 2*l.account.Tokens() < stock
 }
 
 // finished reports whether neither the node nor the authority needs the lease any more.

@@ -7,9 +7,9 @@ import (
 
 // The stock of a lease is how many tokens the node holds in advance, so that requests do not wait for the authority.
 //
-// It is a standing lease of about 1 % of the limit, which stays while the key is idle. Where other nodes cannot recall
-// that, it is what the node has used in the last one or two seconds. Towards the end of the quota the stock shrinks to
-// nothing, and each request asks the authority. So does each request of a small quota.
+// It is a standing lease of about 1 % of the limit, which stays while the key is idle. It shrinks to nothing towards the
+// end of the quota. Then, and where other nodes cannot recall it, the stock is what the node has used in the last one
+// or two seconds. For the last tokens, and for a small quota, each request asks the authority.
 
 const (
 	// A standing lease is a 100th of the limit, and room for the requests of one page load.
@@ -29,10 +29,10 @@ const (
 	pacedPart   = 200
 	refillTakes = 50 * time.Millisecond
 
-	// The end of a quota is its last 20th, up to endMost tokens. A quota below smallQuota is all end: 1 % of it is too
-	// little for a lease.
+	// The end of a quota is its last 20th. Of that, a busy key may lease all but lastTokens. A quota below smallQuota is
+	// all end: 1 % of it is too little for a lease.
 	endPart    = 20
-	endMost    = 500
+	lastTokens = 500
 	smallQuota = 400
 )
 
@@ -56,12 +56,12 @@ func (p *pace) add(now Instant, n int64) {
 // recent is the number of uses in the last one or two seconds.
 func (p *pace) recent() int64 { return int64(p.present) + int64(p.before) }
 
-// end is the number of free tokens from which on each request asks the authority.
+// end is the number of free tokens from which on no lease stands.
 func (l Limit) end() int64 {
 	if l.Tokens < smallQuota {
 		return l.Tokens
 	}
-	return min(l.Tokens/endPart, endMost)
+	return l.Tokens / endPart
 }
 
 // stock is how many tokens the node should have in advance, as of the last sync.
@@ -70,26 +70,28 @@ func (h *holder) stock(now Instant, l *lease) int64 {
 	if l.bucket.Reusable() {
 		return limit.Tokens
 	}
-	wanted := min(l.pace.recent(), limit.Tokens/pacedPart)
+	paced := min(limit.Tokens/pacedPart, h.partOf(l, l.free()-min(limit.end(), lastTokens)))
+	stock := min(l.pace.recent(), max(paced, h.usesPerRefill(limit)))
 	if h.standing && now.since(l.usedNS) < min(max(limit.Window, standsMin), standsMax) {
-		wanted = limit.Tokens/standingPart + min(pageLoad, limit.Tokens/pageLoadPart)
+		standing := limit.Tokens/standingPart + min(pageLoad, limit.Tokens/pageLoadPart)
+		stock = max(stock, min(standing, h.partOf(l, l.spare())))
 	}
-	return max(min(wanted, h.fairPart(l)), min(l.pace.recent(), h.usesPerRefill(limit)))
+	return stock
 }
 
 // spare is the number of tokens that are free before the end of the quota.
 func (l *lease) spare() int64 { return max(0, l.free()-l.limit().end()) }
 
-// fairPart is this node's part of the spare tokens. A single one is no stock.
-func (h *holder) fairPart(l *lease) int64 {
-	sharers := 2 // this node, and one that it has not heard of
+// partOf is this node's part of so many tokens of a key. A single one is no stock.
+func (h *holder) partOf(l *lease, tokens int64) int64 {
+	sharers := int64(2) // this node, and one that it has not heard of
 	if l.tally != nil {
-		sharers = min(sharers+len(l.tally.others), len(h.members))
+		sharers = int64(max(1, min(2+len(l.tally.others), len(h.members))))
 	}
-	if part := l.spare() / int64(max(1, sharers)); part >= 2 {
-		return part
+	if tokens < 2*sharers {
+		return 0
 	}
-	return 0
+	return tokens / sharers
 }
 
 // usesPerRefill is how many uses a limit allows, on average, while a node waits for more tokens.
@@ -124,7 +126,7 @@ func (h *holder) surplus(now Instant, l *lease) int64 {
 		return 0
 	}
 	stock := h.stock(now, l)
-	nearEnd := stock == h.fairPart(l) // other nodes will soon need these tokens
+	nearEnd := stock == h.partOf(l, l.spare()) // other nodes will soon need these tokens
 	if tokens > 4*stock || (nearEnd && tokens > 2*stock) {
 		return tokens - stock
 	}
