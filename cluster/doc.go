@@ -42,7 +42,8 @@
 // member that does not answer is suspect to this node after four seconds of silence ([SuspectAfter]).
 // It is dead to all nodes when the library's members agree, after four seconds or more. No safety may
 // depend on that alone. Dead members are tried again until they are replaced. The name of a dead member
-// can move to another address. Two living nodes with one name are reported, and the first keeps it.
+// can move to another address: the node that waits for it applies every second. Two living nodes with one name are
+// reported, and the first keeps it.
 //
 // Datagrams are sometimes lost, broadcasts rarely. A lost entry is soon repaired: digests are compared
 // with every clock probe and at push/pull. A message by stream is tried three times.

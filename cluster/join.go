@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"sluice/internal/wait"
 )
 
@@ -21,6 +23,7 @@ const (
 	resolveTime       = 3 * time.Second
 	maxFailedPeers    = 256 // addresses of failed members that are tried again
 	failedPeersTried  = 3   // how many of them are tried at a time
+	joinsAtOnce       = 4
 )
 
 // joinLoop tries the join list until a member answers. Then it keeps trying each address of the list, and
@@ -32,9 +35,7 @@ const (
 func (n *Node) joinLoop() {
 	pause, syncs := joinFirstRetry, 2
 	for {
-		for _, a := range n.missing() {
-			n.join(a.String())
-		}
+		n.joinAll(n.missing())
 		switch others := n.members.others(); {
 		case len(others) > 0 && syncs > 0:
 			if pause == joinExchangePause {
@@ -99,17 +100,47 @@ func (n *Node) resolve(target string) []netip.AddrPort {
 	return all
 }
 
+// joinAll tries several addresses at a time. That of a dead machine takes seconds to fail, in which a new node would
+// take itself for the whole cluster.
+func (n *Node) joinAll(addresses []netip.AddrPort) {
+	var attempts errgroup.Group
+	attempts.SetLimit(joinsAtOnce)
+	failures := make([]error, len(addresses))
+	for i, a := range addresses {
+		attempts.Go(func() error {
+			failures[i] = n.exchangeMembers(a.String())
+			return nil
+		})
+	}
+	_ = attempts.Wait()            // the errors are in failures
+	for _, err := range failures { // only now is it known whether members are missing
+		if err != nil {
+			n.joinFailed(noMemberReached, err)
+		}
+	}
+}
+
+const noMemberReached = "no member reached, trying again"
+
 func (n *Node) join(address string) {
-	if n.ctx.Err() != nil {
-		return
+	if err := n.exchangeMembers(address); err != nil {
+		n.joinFailed(noMemberReached, err)
+	}
+}
+
+// exchangeMembers does a push/pull with the node at an address, unless this node is ending.
+func (n *Node) exchangeMembers(address string) error {
+	select {
+	case <-n.ctx.Done():
+		return nil
+	default:
 	}
 	n.counters.joins.Add(1)
-	if _, err := n.list.Load().Join([]string{address}); err != nil {
-		if list, ok := err.(interface{ WrappedErrors() []error }); ok { //nolint:errorlint // several lines
-			err = errors.Join(list.WrappedErrors()...) // a single error, for a single address
-		}
-		n.joinFailed("no member reached, trying again", err)
+	_, err := n.list.Load().Join([]string{address})
+	if list, ok := err.(interface{ WrappedErrors() []error }); ok { //nolint:errorlint // several lines
+		return errors.Join(list.WrappedErrors()...) // a single error, for a single address
 	}
+	return err
 }
 
 // joinFailed logs a failed attempt. It warns only while members are missing: addresses of the join list go out of

@@ -40,7 +40,8 @@ type memberList struct {
 	// Peers known from the predecessor, used until they are members again; not changed after New.
 	inheritedPeers map[NodeID]*peer
 
-	view atomic.Pointer[view]
+	view  atomic.Pointer[view]
+	rival atomic.Pointer[netip.AddrPort] // at which some member has this node's name; nil: none is known to
 }
 
 // record is what is known about one name. It is guarded by memberList.mu.
@@ -240,13 +241,15 @@ func addressOf(node *memberlist.Node) netip.AddrPort {
 // NotifyConflict reports that two nodes have one name.
 func (l *memberList) NotifyConflict(existing, other *memberlist.Node) {
 	l.n.counters.conflicts.Add(1)
-	if suppressed, ok := l.n.counters.conflictLog.Allow(); ok {
-		msg := "a node claims the name of another; it is let in when the other is dead"
-		if existing.Name == l.n.id.name {
-			msg = "another node has this node's name: give each its own node.name"
-		}
-		l.n.log.Error(msg, "node", existing.Name, "rival", addressOf(other).String(), "suppressed", suppressed)
+	suppressed, ok := l.n.counters.conflictLog.Allow()
+	if !ok {
+		return // the node that waits for the name applies every second
 	}
+	msg := "a node claims the name of another; it is let in when the other is dead"
+	if existing.Name == l.n.id.name {
+		msg = "another node has this node's name: give each its own node.name"
+	}
+	l.n.log.Error(msg, "node", existing.Name, "rival", addressOf(other).String(), "suppressed", suppressed)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if rec := l.records[existing.Name]; rec != nil {

@@ -122,24 +122,59 @@ func TestARestartIsANewIncarnation(t *testing.T) {
 	})
 }
 
+// The replacement starts while the old node is alive, suspect or dead to the others.
 func TestTheSameNameAtANewAddressIsLetInWhenTheOldOneIsDead(t *testing.T) {
+	for _, size := range []int{3, 20} {
+		for _, after := range []time.Duration{0, 3 * time.Second, 40 * time.Second} {
+			t.Run(fmt.Sprintf("%d nodes, after %v", size, after), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { replaceUnderItsName(t, size, after) })
+			})
+		}
+	}
+}
+
+func replaceUnderItsName(t *testing.T, size int, after time.Duration) {
+	s := newSim(t, 1)
+	defer s.stop()
+	for i := range size {
+		s.add(i)
+	}
+	s.converged(time.Minute)
+	old, rest := s.nodes[size-1], slices.Clone(s.nodes[:size-1])
+	old.kill()
+	s.nodes = s.nodes[:size-1]
+	time.Sleep(after)
+	listing := func(id NodeID) (count int) {
+		for _, n := range rest {
+			if _, ok := n.Member(id); ok {
+				count++
+			}
+		}
+		return count
+	}
+
+	fresh := s.add(100, func(o *Options) { o.Name = old.Name() })
+	eventually(t, time.Second, "the replacement has the members", func() bool { return len(fresh.members.others()) > 0 })
+	eventually(t, time.Minute, "the old node is dead", func() bool {
+		if listing(old.ID()) == len(rest) && fresh.NameTaken() == nil {
+			t.Fatal("no member has the replacement, and it does not say so")
+		}
+		return listing(old.ID()) == 0
+	})
+	took := eventually(t, 5*time.Second, "all have the replacement", func() bool { return listing(fresh.ID()) == len(rest) })
+	t.Logf("the name moved %v after the old node was dead", took)
+	eventually(t, 5*time.Second, "it knows", func() bool { return fresh.NameTaken() == nil })
+	eventually(t, 20*time.Second, "it stops applying", func() bool { return fresh.members.rival.Load() == nil })
+}
+
+func TestADeadMachineInTheJoinListDelaysNoJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSim(t, 1)
 		defer s.stop()
-		for i := range 3 {
-			s.add(i)
-		}
-		s.converged(20 * time.Second)
-		s.nodes[2].kill()
-		s.nodes = s.nodes[:2]
-		fresh := s.add(7, func(o *Options) { o.Name = "gw-2" })
-		took := eventually(t, 2*time.Minute, "all three see each other", func() bool {
-			return s.alive(s.nodes, 3) && !slices.ContainsFunc(s.nodes, func(n *simNode) bool {
-				m, ok := n.Member(fresh.ID())
-				return !ok || m.Address.String() != fresh.addr
-			})
-		})
-		t.Logf("the name moved after %v", took)
+		s.add(0)
+		s.net.Cut(simAddr(1), simAddr(9))
+		s.add(1, func(o *Options) { o.Config.Join = []string{simAddr(9), simAddr(0)} })
+		s.converged(time.Second)
 	})
 }
 
@@ -160,9 +195,21 @@ func TestTwoNodesOfOneNameAreReported(t *testing.T) {
 		second := s.add(2, func(o *Options) { o.Name = "gw-1" })
 		eventually(t, 10*time.Second, "the conflict is reported", func() bool { return rival.Load() == second.addr })
 		eventually(t, 10*time.Second, "the second knows it, too", func() bool { return second.counters.conflicts.Load() > 0 })
-		if _, ok := watched.Member(first.ID()); !ok {
-			t.Error("the first owner lost its name")
+		for range 120 {
+			time.Sleep(time.Second)
+			if m, _ := watched.Member(first.ID()); m.Name == "" || m.State != Alive || first.NameTaken() != nil {
+				t.Fatalf("the first owner lost its name: %+v, %v", m, first.NameTaken())
+			}
+			if err := second.NameTaken(); err == nil || !strings.Contains(err.Error(), first.addr) {
+				t.Fatalf("the second says %v, want the address of the first", err)
+			}
 		}
+		first.Leave(t.Context())
+		first.kill()
+		eventually(t, 3*time.Second, "the second gets the name", func() bool {
+			_, ok := watched.Member(second.ID())
+			return ok
+		})
 	})
 }
 

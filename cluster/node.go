@@ -181,6 +181,7 @@ func (n *Node) Run(ctx context.Context) error {
 	close(n.running)
 	n.spawn(n.logEvents)
 	n.spawn(n.joinLoop)
+	n.spawn(n.applyLoop)
 	n.spawn(n.probeLoop)
 	n.spawn(n.silenceLoop)
 	n.spawn(n.gossipEntries)
@@ -279,7 +280,8 @@ func (n *Node) profile() *memberlist.Config {
 	c.DeadNodeReclaimTime = time.Second // while the old node is alive or suspect it keeps its name
 	d := delegate{n}
 	c.Delegate, c.Ping = d, d
-	c.Events, c.Alive, c.Conflict = n.members, n.members, n.members
+	c.Events, c.Alive = n.members, n.members
+	c.Conflict, c.Merge = n.members, n.members
 	c.Logger = log.New(&logBridge{n: n}, "", 0)
 	if n.o.Profile != nil {
 		n.o.Profile(c)

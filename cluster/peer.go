@@ -34,6 +34,9 @@ type peer struct {
 	node  atomic.Pointer[memberlist.Node] // where to send; replaced when the node changes
 	seq   [2]atomic.Uint64                // last numbers sent to it, by datagram and by stream
 	heard atomic.Int64                    // nanoseconds since Node.startedAt: a monotonic clock in one word
+	// addressed is when its last frame for this incarnation arrived, like heard; 0: none has. It sends such frames only
+	// to its members.
+	addressed atomic.Int64
 
 	mu      sync.Mutex // guards the fields below, which receiving uses
 	windows [numSpaces]window
@@ -66,3 +69,11 @@ func newPeer(n *Node, id NodeID, old inheritedPeer) *peer {
 func (p *peer) noteHeard() { p.heard.Store(int64(time.Since(p.n.startedAt))) }
 
 func (p *peer) heardAt() time.Time { return p.n.startedAt.Add(time.Duration(p.heard.Load())) }
+
+// noteAddressed records that a frame of the peer was addressed to this incarnation.
+func (p *peer) noteAddressed() { p.addressed.Store(max(1, int64(time.Since(p.n.startedAt)))) }
+
+func (p *peer) addressedUsWithin(d time.Duration) bool {
+	at := time.Duration(p.addressed.Load())
+	return at != 0 && time.Since(p.n.startedAt)-at <= d
+}

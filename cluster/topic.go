@@ -178,6 +178,9 @@ func (n *Node) accept(b []byte) (reason int) {
 		return dropPart
 	}
 	p.noteHeard()
+	if !broadcast {
+		p.noteAddressed()
+	}
 	if f.flags&flagPart != 0 && payload == nil {
 		return notDropped // parts are missing
 	}

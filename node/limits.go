@@ -103,6 +103,8 @@ func (a *app) watchLimits(ctx context.Context) error {
 		a.health.Degrade("limits", limitsTrouble(s))
 		a.health.Degrade("limits key", strangers)
 		a.health.Degrade("versions", a.gossip.NewerMembers())
+		nameTaken := a.gossip.NameTaken()
+		a.health.Degrade("name", nameTaken)
 		if a.startConfig.Redis != nil {
 			a.health.Degrade("redis", view.RedisTrouble(s))
 		}
@@ -116,6 +118,10 @@ func (a *app) watchLimits(ctx context.Context) error {
 			}
 			if strangers != nil {
 				err = strangers
+			}
+			if nameTaken != nil {
+				err = nameTaken
+				began = time.Now() // the timeout counts from when the cluster has this node
 			}
 			a.health.Set("limits", err)
 			if started = err == nil; started && !s.Ready {

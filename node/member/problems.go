@@ -28,6 +28,14 @@ func (g *Membership) DeadMembers() error {
 	return errors.New("dead: " + strings.Join(lost, ", "))
 }
 
+// NameTaken returns an error while the cluster does not have this node, because it has its name at another address.
+func (g *Membership) NameTaken() error {
+	if n := g.Current(); n != nil {
+		return n.NameTaken()
+	}
+	return nil
+}
+
 // NewerMembers returns an error that names the members with which this node cannot share limits, because
 // their version uses a newer message format.
 func (g *Membership) NewerMembers() error { return newerAmong(g.Members()) }
