@@ -67,6 +67,7 @@ type app struct {
 	served       *served
 	reloader     *reload.Reloader
 	gossip       *member.Membership
+	databases    store.Pools // shared by policies and meter
 	policies     *policies.Policies
 	meter        *accounting.Meter // nil: usage is off
 	logins       *login.Service
@@ -162,6 +163,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		Audit: func(ctx context.Context, e store.Entry) { a.policies.RecordFile(ctx, e) },
 	})
 	a.policies, err = policies.New(doc, policies.Options{
+		Pools:  &a.databases,
 		Config: a.inForce, Bypasses: a.shared.Bypasses,
 		Gateway: a.gateway, Replicated: a.replicated, Health: a.health, Metrics: a.metrics, Log: log,
 		Successor: chain.HasPredecessor(),

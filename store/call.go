@@ -25,17 +25,19 @@ func (s *Store) call(caller context.Context, changes bool, f func(*txn)) error {
 	ctx, cancel := context.WithTimeout(caller, s.timeout)
 	defer cancel()
 	defer func(began time.Time) { s.took(time.Since(began)) }(time.Now())
-	err := s.classify(caller, retry(ctx, func() error {
+	attempt := func() error {
 		if err := s.ensureSchema(ctx, changes); err != nil {
 			return err
 		}
 		tx := &txn{ctx: ctx, db: s.db}
 		f(tx)
 		if isReadOnly(tx.err) {
-			s.closeIdleConns()
+			s.pool.closeIdleConns()
 		}
 		return tx.err
-	}))
+	}
+	err := s.pool.inTurn(ctx, func() error { return retry(ctx, attempt) })
+	err = s.classify(caller, err)
 	if changes && errors.Is(err, ErrDown) {
 		s.probeNow.Send()
 	}

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// maxConns limits the pool. Changes by people and one poll need no more.
+	// maxConns limits the connections for each store. Changes by people and one poll need no more.
 	maxConns = 4
 	// maxIdle is shorter than the time after which cloud firewalls and load balancers forget a silent
 	// connection (Azure: 4 minutes, AWS: 350 seconds).
@@ -27,8 +27,8 @@ const (
 	maxAge = 10 * time.Minute
 )
 
-// connector returns the pool of a database and, for PostgreSQL, the URL to connect to.
-func connector(address string) (db *sql.DB, postgres string, err error) {
+// connector returns the connections to a database, and whether it is PostgreSQL.
+func connector(address string) (db *sql.DB, postgres bool, err error) {
 	scheme, rest, _ := strings.Cut(address, "://")
 	switch scheme {
 	case "sqlite":
@@ -36,15 +36,14 @@ func connector(address string) (db *sql.DB, postgres string, err error) {
 	case "postgres", "postgresql":
 		// The URL is parsed again for each connection, and the files with certificates and passwords that it
 		// names are read again.
-		postgres = withDefaults(address)
-		db, err = sql.Open("pgx", postgres)
+		postgres = true
+		db, err = sql.Open("pgx", withDefaults(address))
 	default:
 		err = fmt.Errorf("store: %q is neither sqlite://FILE nor postgres://…", scheme)
 	}
 	if err != nil {
-		return nil, "", err
+		return nil, false, err
 	}
-	db.SetMaxOpenConns(maxConns)
 	db.SetConnMaxIdleTime(maxIdle)
 	db.SetConnMaxLifetime(maxAge)
 	return db, postgres, nil

@@ -20,6 +20,7 @@
 //     entry in the audit log.
 //  5. No request waits for the database. While it is down, changes fail with ErrDown and
 //     everything else continues.
+//  6. The stores of a process use one connection to PostgreSQL, and more only while a call is slow (pool.go).
 //
 // # Failure
 //

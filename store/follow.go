@@ -2,11 +2,8 @@ package store
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"time"
-
-	"github.com/jackc/pgx/v5"
 
 	"sluice/internal/wait"
 )
@@ -59,7 +56,8 @@ func (s *Store) Follow(ctx context.Context, f func(objects []Object, all bool)) 
 			s.probeNow.Send()
 		}
 		if err != nil {
-			if failed++; failed == 1 && !s.hasLastKnown() {
+			failed++
+			if failed == 1 && !s.hasLastKnown() {
 				if had, ok := s.load(); ok {
 					s.log.Warn("policies are those of the last snapshot until the database can be read",
 						"count", len(had))
@@ -67,19 +65,21 @@ func (s *Store) Follow(ctx context.Context, f func(objects []Object, all bool)) 
 				}
 			}
 			compared = time.Time{}
-			s.closeIdleConns()
+			s.pool.reconnect(ctx)
 		} else {
 			if all && len(fresh) == 0 && !s.hasLastKnown() {
 				s.warnIfEmptied()
 			}
-			n, at, failed = now, time.Now(), 0
+			n, at = now, time.Now()
+			failed = 0
 			if deliver(fresh, all) {
 				changed.Send() // a file that is still to be written includes this change
 			}
 			if all {
 				compared = time.Now()
 			} else if time.Since(compared) >= s.compareInterval {
-				if compared = time.Now(); !s.matchesDatabase(ctx, n) {
+				compared = time.Now()
+				if !s.matchesDatabase(ctx, n) {
 					n = 0 // a backup was restored and has been changed since, so read everything again
 					s.Wake()
 				}
@@ -91,13 +91,6 @@ func (s *Store) Follow(ctx context.Context, f func(objects []Object, all bool)) 
 		case <-s.wakeup:
 		}
 	}
-}
-
-// closeIdleConns closes idle connections. New ones open a file that has replaced another, and reach the server
-// that a host name now leads to.
-func (s *Store) closeIdleConns() {
-	s.db.SetMaxIdleConns(0)
-	s.db.SetMaxIdleConns(maxConns)
 }
 
 const (
@@ -139,9 +132,10 @@ func (s *Store) probeWrites(ctx context.Context) {
 			if ctx.Err() != nil {
 				return
 			}
-			if s.health.update(&s.health.changes, err); err != nil {
+			s.health.update(&s.health.changes, err)
+			if err != nil {
 				next = writeProbeRetry
-				s.closeIdleConns()
+				s.pool.reconnect(ctx)
 			}
 			select {
 			case <-s.probeNow: // caused by this probe itself
@@ -166,45 +160,6 @@ func (s *Store) matchesDatabase(ctx context.Context, n int64) bool {
 		sum -= o.Revision
 	}
 	return count == 0 && sum == 0
-}
-
-// channel is the PostgreSQL channel on which changes are announced.
-const channel = "sluice_changes"
-
-// errPooled reports a pooler such as PgBouncer. The connection that listens may belong to another client when a
-// change is announced.
-var errPooled = errors.New("the connection is one of a pooler")
-
-// listen wakes Follow when a node announces a change, until ctx ends. Where notifications are not available, as
-// on a standby or behind a pooler, only the poll finds changes.
-func (s *Store) listen(ctx context.Context) {
-	// The poll reports a database that is down.
-	for !errors.Is(s.listenOnce(ctx), errPooled) && wait.Sleep(ctx, maxRetryInterval) == nil {
-	}
-}
-
-func (s *Store) listenOnce(ctx context.Context) error {
-	conn, err := pgx.Connect(ctx, s.url)
-	if err != nil {
-		return err
-	}
-	defer conn.Close(context.WithoutCancel(ctx)) //nolint:errcheck // the connection is no longer needed
-	var pid uint32
-	if err := conn.QueryRow(ctx, "SELECT pg_backend_pid()").Scan(&pid); err != nil {
-		return err
-	}
-	if pid != conn.PgConn().PID() {
-		return errPooled
-	}
-	if _, err := conn.Exec(ctx, "LISTEN "+channel); err != nil {
-		return err
-	}
-	for {
-		s.Wake() // also at first, because earlier announcements were missed
-		if _, err := conn.WaitForNotification(ctx); err != nil {
-			return err
-		}
-	}
 }
 
 // Wake makes Follow check the database at once, after a report that something has changed.

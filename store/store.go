@@ -13,10 +13,11 @@ import (
 
 // Store is a database of objects. It is safe for concurrent use.
 type Store struct {
-	db         *sql.DB
+	pool       *pool
+	db         *sql.DB      // of the pool
+	release    func() error // gives the pool up, once
 	postgres   bool
 	log        *slog.Logger
-	url        string      // of PostgreSQL, for notifications
 	file       string      // with the last known objects; "": none
 	wakeup     wait.Signal // something has changed
 	probeNow   wait.Signal // a change has failed
@@ -38,6 +39,8 @@ type Store struct {
 type Options struct {
 	// URL is sqlite://FILE or postgres://…. Without one, every call fails with [ErrNoDatabase].
 	URL string
+	// Pools has the connections, which stores with the same URL share. Default: the store has its own.
+	Pools *Pools
 	// File keeps the last known objects, for a start without the database. Empty: none.
 	File string
 	// Changed is called after an operator's change, with its objects. It may be nil.
@@ -69,17 +72,20 @@ func Open(o Options) (*Store, error) {
 	if o.URL == "" {
 		return s, nil
 	}
-	var err error
-	if s.db, s.url, err = connector(o.URL); err != nil {
+	pools := cmp.Or(o.Pools, new(Pools))
+	p, err := pools.open(o.URL)
+	if err != nil {
 		return nil, err
 	}
-	s.postgres = s.url != ""
+	s.pool = p
+	s.db, s.postgres = p.db, p.postgres
+	s.release = sync.OnceValue(func() error { return pools.release(p) })
 	s.health.log, s.health.onChange = s.log.With("engine", s.Dialect()), o.State
 	return s, nil
 }
 
-// Close ends the connections.
-func (s *Store) Close() error { return s.db.Close() }
+// Close ends the connections, unless another store shares them.
+func (s *Store) Close() error { return s.release() }
 
 // Configured reports whether there is a database.
 func (s *Store) Configured() bool { return s.db != nil }

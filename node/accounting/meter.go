@@ -49,6 +49,7 @@ type Options struct {
 	Counter *usage.Counter
 	Node    conf.Node
 	URL     string                // of the database
+	Pools   *store.Pools          // the connections of this process
 	Config  func() *conf.Document // the configuration in force
 	Member  *member.Membership
 	Health  *telemetry.Health
@@ -58,7 +59,7 @@ type Options struct {
 // Meter keeps the usage of this process. It is safe for concurrent use.
 type Meter struct {
 	o       Options
-	store   *store.Store // with connections of its own, so that long reports do not delay changes of policies
+	store   *store.Store // not that of the policies, whose timeout is too short for reports
 	spool   *spool
 	exports *billing.Exports
 	flushes *query.Topic[struct{}, flushed]
@@ -72,7 +73,7 @@ type Meter struct {
 
 // New returns a meter. It does not connect to the database before Run.
 func New(o Options) (*Meter, error) {
-	s, err := store.Open(store.Options{URL: o.URL, Timeout: callTimeout})
+	s, err := store.Open(store.Options{URL: o.URL, Pools: o.Pools, Timeout: callTimeout})
 	if err != nil {
 		return nil, err
 	}

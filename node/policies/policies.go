@@ -50,6 +50,7 @@ func storeURL(doc *conf.Document) string {
 // Options connect policies with the other components.
 type Options struct {
 	Config     func() *conf.Document // the configuration in force
+	Pools      *store.Pools          // the connections of this process
 	Gateway    *proxy.Gateway
 	Replicated *replicated.Store
 	Bypasses   admin.Temporary[admin.Bypass]
@@ -70,6 +71,7 @@ func New(doc *conf.Document, o Options) (*Policies, error) {
 	var err error
 	p.Store, err = store.Open(store.Options{
 		URL: storeURL(doc), File: filepath.Join(doc.Node.DataDir, "policies.json"), Log: o.Log, Changed: p.announce,
+		Pools: o.Pools,
 		State: func(err error) { o.Health.Degrade("store", err) }, Took: o.Metrics.Timing("sluice_store_seconds"),
 	})
 	if err != nil || !p.Store.Configured() {
