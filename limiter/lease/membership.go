@@ -34,16 +34,19 @@ type peer struct {
 	// When the last ping was sent that the member has answered: at all, in our epoch, directly, and through via.
 	anyNS, echoNS, directNS, viaNS int64
 	via                            Member // 0: the direct way works, or there is no other
+	pingedNS                       int64  // when the last ping was sent
+	used                           bool   // other messages were sent to it since
 
-	epoch        uint64
-	presented    uint64 // the epoch in which it has presented its own rows
-	transferred  uint64 // the epoch in which it has sent all that it knows
-	witnessed    uint64 // the epoch in which it uses witnesses
-	plain        bool   // its version knows neither relays nor witnesses
-	lacksTallies bool   // its version knows neither tallies nor core.Reply.Held
-	roundTrip    distance
-	redisUp      bool
-	mayVote      bool
+	epoch          uint64
+	presented      uint64 // the epoch in which it has presented its own rows
+	transferred    uint64 // the epoch in which it has sent all that it knows
+	witnessed      uint64 // the epoch in which it uses witnesses
+	plain          bool   // its version knows neither relays nor witnesses
+	lacksTallies   bool   // its version knows neither tallies nor core.Reply.Held
+	knowsRollCalls bool   // its last ping has said so
+	roundTrip      distance
+	redisUp        bool
+	mayVote        bool
 }
 
 // inTouch reports whether the member has answered a recent ping.

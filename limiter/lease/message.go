@@ -11,18 +11,20 @@ type MessageKind uint8
 
 // The kinds.
 const (
-	MsgPing    MessageKind = iota + 1 // a sign of life, with the sender's epoch
-	MsgPong                           // the answer to a ping, with the time of the ping
-	MsgTerm                           // who is the authority
-	MsgTake                           // takes, to the owner of the keys
-	MsgGrant                          // the replies; the replica sends them, once it has the copy
-	MsgCopy                           // a take and its reply, from owner to replica; or what Redis was told, to a copy
-	MsgCopied                         // the copy has been stored
-	MsgRecall                         // other nodes lack tokens of these keys
-	MsgRows                           // rows that their incarnations cannot present, to an owner or replica
-	MsgMerged                         // the rows have been merged
-	MsgRelay                          // another message, on its way through a third node
-	MsgTallies                        // what the sender knows of the uses of keys
+	MsgPing       MessageKind = iota + 1 // a sign of life, with the sender's epoch
+	MsgPong                              // the answer to a ping, with the time of the ping
+	MsgTerm                              // who is the authority
+	MsgTake                              // takes, to the owner of the keys
+	MsgGrant                             // the replies; the replica sends them, once it has the copy
+	MsgCopy                              // a take and its reply, from owner to replica; or what Redis was told, to a copy
+	MsgCopied                            // the copy has been stored
+	MsgRecall                            // other nodes lack tokens of these keys
+	MsgRows                              // rows that their incarnations cannot present, to an owner or replica
+	MsgMerged                            // the rows have been merged
+	MsgRelay                             // another message, on its way through a third node
+	MsgTallies                           // what the sender knows of the uses of keys
+	MsgRollCall                          // from the hub of a large cluster, in place of pings between the others
+	MsgRollAnswer                        // the answer to it
 )
 
 // Message is what nodes send each other. Each one may be lost, repeated, late or overtaken.
@@ -38,13 +40,14 @@ type Message struct {
 	Presented    bool             // in this epoch, the sender has presented its own rows
 	Transferred  bool             // in this epoch, the sender has sent all that it knows
 	Extended     bool             // the sender knows relays and witnesses
-	KnowsTallies bool             // the sender knows MsgTallies and core.Reply.Held
+	KnowsTallies bool             // the sender knows MsgTallies, MsgRollCall and core.Reply.Held
 	Witnessed    bool             // in this epoch, the sender uses witnesses
 
-	Term    *Term         // of MsgTerm
-	Relay   *Relay        // of MsgRelay
-	Tallies []TallyUpdate // of MsgTallies
-	Items   []Item        // of the other kinds
+	Term     *Term         // of MsgTerm
+	Relay    *Relay        // of MsgRelay
+	Tallies  []TallyUpdate // of MsgTallies
+	RollCall *RollCall     // of MsgRollCall and MsgRollAnswer
+	Items    []Item        // of the other kinds
 }
 
 // Relay is a message between two members that do not reach each other.

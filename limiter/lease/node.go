@@ -115,6 +115,8 @@ func (n *Node) receive(now Instant, from, via Member, m *Message) {
 			p.roundTrip.observe(now.since(m.SentNS))
 		}
 		n.survey()
+	case kind == MsgRollCall || kind == MsgRollAnswer:
+		n.receiveRollCall(now, p, m, n.transfer.progress())
 	case kind == MsgTake && m.Epoch < n.epoch && byOwners:
 		n.sendTerm(from)
 	case kind == MsgTerm && m.Term != nil:
@@ -135,7 +137,12 @@ func (v *view) send(to Member, m Message) {
 // post puts a message into the outbox, for each way to its receiver.
 func (m *membership) post(e Envelope) {
 	m.postVia(0, e)
-	if p := m.peer(e.To); p != nil && p.via != 0 {
+	p := m.peer(e.To)
+	if p == nil {
+		return
+	}
+	p.used = true
+	if p.via != 0 {
 		m.postVia(p.via, e)
 	}
 }

@@ -12,6 +12,9 @@ import (
 // routeFor is how long a way counts as working after a ping went there and back: one ping may get lost.
 const routeFor = 2*pingEvery + 100*time.Millisecond
 
+// linkIsIdle reports whether the last ping to p was answered directly, and nothing was sent to it since.
+func (p *peer) linkIsIdle() bool { return !p.used && p.directNS >= p.pingedNS }
+
 // chooseRoute tries the next member as a relay to p while no way works. It is called before each ping.
 func (m *membership) chooseRoute(now Instant, p *peer) {
 	direct := p.plain || now.since(p.directNS) <= routeFor

@@ -27,6 +27,10 @@ type view struct {
 
 	roundTrip time.Duration // see survey
 	standing  bool
+
+	roll   rollCall
+	sparse bool // the last round of pings left peers to the roll call
+	rounds int  // of pings; says whose turn it is in a sparse one
 }
 
 const pingEvery = 500 * time.Millisecond
@@ -79,15 +83,32 @@ func (v *view) announceTerm() {
 	}
 }
 
-// ping sends a sign of life to every other node, twice a second. Owners wait for progress, so it is sent at once.
+// ping sends a sign of life to every other node, twice a second, unless roll calls stand in for it (roll_call.go).
+// Owners wait for progress, so it is sent at once.
 func (v *view) ping(now Instant, own progress) {
-	if now.since(v.pingNS) < pingEvery && own == v.told {
+	v.updateRoster(now, own)
+	v.callRoll(now)
+	hasNews := v.pingNS == 0 || own != v.told
+	echoed := v.echoedByAll(now)
+	echoLost := v.sparse && !echoed
+	if now.since(v.pingNS) < pingEvery && !hasNews && !echoLost {
 		return
 	}
 	v.pingNS, v.told = now.MonoNS, own
-	for _, p := range v.peers {
+	v.sparse = echoed && !hasNews
+	v.rounds++
+	turn := v.rounds + slices.Index(v.members, v.o.Self) // so that not all nodes ping the same one
+	for i, p := range v.peers {
+		if v.sparse && i != turn%len(v.peers) && p.linkIsIdle() {
+			p.directNS = now.MonoNS // it counts as working until a ping says otherwise
+			continue
+		}
+		if echoLost {
+			p.directNS = min(p.directNS, p.anyNS) // so a relay is found before the peer is out of touch
+		}
 		v.chooseRoute(now, p)
 		v.send(p.name, v.pingMessage(MsgPing, now.MonoNS, own))
+		p.pingedNS, p.used = now.MonoNS, false
 	}
 }
 
@@ -101,8 +122,11 @@ func (v *view) pingMessage(kind MessageKind, sentNS int64, own progress) Message
 
 // receivePing processes a ping or a pong of p. via is the member that has relayed it, or 0.
 func (v *view) receivePing(now Instant, p *peer, via Member, m *Message, own progress) {
-	p.heardNS, p.incarnation, p.epoch, p.redisUp, p.mayVote = now.MonoNS, m.Incarnation, m.Epoch, m.RedisUp, m.MayVote
-	v.heard[m.Incarnation], p.plain = now.MonoNS, !m.Extended
+	p.incarnation, p.epoch = m.Incarnation, m.Epoch
+	p.redisUp, p.mayVote = m.RedisUp, m.MayVote
+	p.plain, p.knowsRollCalls = !m.Extended, m.KnowsTallies
+	p.heardNS = now.MonoNS
+	v.heard[m.Incarnation] = now.MonoNS
 	raise(&p.witnessed, m.Epoch, m.Witnessed)
 	raise(&p.presented, m.Epoch, m.Presented)
 	raise(&p.transferred, m.Epoch, m.Transferred)

@@ -17,6 +17,7 @@ import (
 //	term:            epoch  by (1)  voters  previous voters  owners  complete owners
 //	relay:           from (8)  to (8)  a message of another kind
 //	tallies:         count, and of each: tag (6)  unreported and whether from the authority  [reported  age  reset]
+//	roll calls:      roster (8)  sentNS  sentNS − heardNS  echoNS
 //	items:           count, and of each: key (16), and by kind
 //	  takes, copies: limit  take  [reply of copies]
 //	  grants:        reply
@@ -34,8 +35,8 @@ import (
 //
 // A reader drops a message of another version or of an unknown kind, and ignores unknown flags. Relays go only to
 // nodes whose pings have flagExtended. core.Take.Most is written as the age of a last entry with no uses, which
-// changes nothing for a reader that does not know it. Tallies, and replies with held, go only to nodes whose pings have
-// flagTallies.
+// changes nothing for a reader that does not know it. Tallies, roll calls, and replies with held go only to nodes whose
+// pings have flagTallies.
 const wireVersion = 1
 
 const (
@@ -77,6 +78,12 @@ func (m *Message) Append(b []byte) []byte {
 		return binary.LittleEndian.AppendUint64(b, uint64(m.Incarnation))
 	case MsgTallies:
 		return appendTallies(b, m.Tallies)
+	case MsgRollCall, MsgRollAnswer:
+		c := m.RollCall
+		b = binary.LittleEndian.AppendUint64(b, c.Roster)
+		b = binary.AppendVarint(b, c.SentNS)
+		b = binary.AppendVarint(b, c.SentNS-c.HeardNS)
+		return binary.AppendVarint(b, c.EchoNS)
 	case MsgRelay:
 		b = binary.LittleEndian.AppendUint64(b, uint64(m.Relay.From))
 		return m.Relay.Append(binary.LittleEndian.AppendUint64(b, uint64(m.Relay.To)))
@@ -229,6 +236,8 @@ func Parse(b []byte) (m Message, err error) {
 		m.Relay = r.relay()
 	case m.Kind == MsgTallies:
 		m.Tallies = r.tallies()
+	case m.Kind == MsgRollCall || m.Kind == MsgRollAnswer:
+		m.RollCall = r.rollCall()
 	case m.Kind < MsgTake || m.Kind > MsgMerged:
 		return m, ErrMessage
 	default:
@@ -289,6 +298,13 @@ func (r *wireReader) term() *Term {
 		}
 	}
 	return d
+}
+
+func (r *wireReader) rollCall() *RollCall {
+	c := &RollCall{Roster: r.Uint64(), SentNS: r.Varint()}
+	c.HeardNS = c.SentNS - r.Varint()
+	c.EchoNS = r.Varint()
+	return c
 }
 
 // relay reads the rest of the message.

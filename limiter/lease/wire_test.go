@@ -29,6 +29,8 @@ func messages() []Message {
 		}},
 		{Kind: MsgPing, Epoch: 5, SentNS: -3, Incarnation: 1 << 40, RedisUp: true},
 		{Kind: MsgPing, Extended: true, Witnessed: true},
+		{Kind: MsgRollCall, Epoch: 5, RollCall: &RollCall{Roster: 1 << 63, SentNS: 9e15, HeardNS: 8e15, EchoNS: 7}},
+		{Kind: MsgRollAnswer, RollCall: &RollCall{Roster: 1, SentNS: 9e15}},
 		{Kind: MsgTerm, Term: &Term{Epoch: 9, By: ByOwners, Witnessed: true, CompleteWitnessed: true}},
 		{Kind: MsgTake, Items: []Item{{Key: k, Limit: limit, Take: bounded}}},
 		{Kind: MsgRelay, Relay: &Relay{From: 1 << 32, To: 2 << 32, Message: Message{Kind: MsgRecall, Items: []Item{{Key: k}}}}},

@@ -247,7 +247,7 @@ func (n *node) flush() {
 			w.Messages++
 			w.Datagrams += int64(1 + len(e.Append(nil))/datagramBytes)
 		}
-		if w.Calm && e.Kind >= lease.MsgTake {
+		if w.Calm && e.Kind >= lease.MsgTake && e.RollCall == nil {
 			w.QuotaMessages++
 			w.Bytes += int64(len(e.Append(nil))) + frameBytes
 		}
