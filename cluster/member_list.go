@@ -14,8 +14,12 @@ import (
 
 const (
 	// SuspectAfter is how long a member may be silent before it is suspect. In clusters of more than 17
-	// nodes it is longer, since each peer is probed less often.
+	// nodes it is longer, so that a node's probes do not grow with the cluster.
 	SuspectAfter = 4 * time.Second
+
+	// In those clusters, each peersPerStep peers add suspectStep.
+	peersPerStep = 16
+	suspectStep  = 3 * time.Second
 
 	// departedTTL is how long members that left or failed stay in the member list: their replay windows
 	// must last longer than a partition.
@@ -116,8 +120,8 @@ func (l *memberList) byID(id NodeID) *peer {
 }
 
 func (l *memberList) suspectTimeout() time.Duration {
-	rounds := (len(l.others()) + probesPerRound - 1) / probesPerRound
-	return max(SuspectAfter, time.Duration(rounds)*3*probeInterval)
+	steps := (len(l.others()) + peersPerStep - 1) / peersPerStep
+	return max(SuspectAfter, time.Duration(steps)*suspectStep)
 }
 
 var errSameHash = errors.New("its name has the same hash as another node's: rename it")

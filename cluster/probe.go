@@ -3,6 +3,7 @@ package cluster
 import (
 	"encoding/binary"
 	"log/slog"
+	"math/rand/v2"
 	"time"
 
 	"sluice/cluster/replicated"
@@ -12,20 +13,38 @@ import (
 // Every second a node asks some of its peers for the time. The answer shows that the peer is alive, how its
 // clock differs, and whether it has the same entries.
 const (
-	probeInterval  = time.Second
-	probesPerRound = 16
+	probeInterval = time.Second
+
+	// With up to probeAllUpTo peers, each round probes all. With more, it probes one in turn, and those for which there is
+	// a reason. Any frame shows that its sender is alive, so one probe serves both nodes.
+	probeAllUpTo = 6
+
+	// probesBeforeSuspect is in how many rounds a silent peer is probed before it is suspect.
+	probesBeforeSuspect = 3
 )
 
-// probeLoop probes the peers in turn.
+// probeLoop probes the peers.
 func (n *Node) probeLoop() {
-	next := 0
+	turn := rand.IntN(maxMembers) // so that not all nodes probe the same peer
 	for range wait.Ticks(n.ctx, probeInterval) {
+		turn++
 		peers := n.members.others()
-		for range min(len(peers), probesPerRound) {
-			n.probe(peers[next%len(peers)])
-			next++
+		maxSilence := n.members.suspectTimeout() - probesBeforeSuspect*probeInterval
+		for i, p := range peers {
+			hasTurn := len(peers) <= probeAllUpTo || i == turn%len(peers)
+			if hasTurn || time.Since(p.heardAt()) >= maxSilence || p.needsEcho() {
+				n.probe(p)
+			}
 		}
 	}
+}
+
+// needsEcho reports whether the peer has answered no probe yet, or its entries differed in the last answer for the
+// first time.
+func (p *peer) needsEcho() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.echoes == 0 || p.rootMiss == 1
 }
 
 // silenceLoop checks for silent peers.
