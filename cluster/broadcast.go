@@ -78,10 +78,10 @@ func (b *broadcasts) frame(f frame) []byte {
 	return f.append(make([]byte, 0, maxHeader+len(f.payload)))
 }
 
-// sendNow sends a frame to the nodes that get broadcasts at once. The node has started.
-func (b *broadcasts) sendNow(msg []byte) {
+// sendNow sends a frame to at most so many nodes. The node has started.
+func (b *broadcasts) sendNow(msg []byte, nodes int) {
 	list := b.n.list.Load()
-	for _, p := range sample(b.n.members.others(), fanout) {
+	for _, p := range sample(b.n.members.others(), nodes) {
 		list.SendBestEffort(p.node.Load(), msg) // gossip repeats it
 	}
 }
@@ -97,7 +97,7 @@ func sample[T any](list []T, n int) (some []T) {
 // spread sends f to all nodes: at once, and by gossip in place of an older frame with the same name.
 func (b *broadcasts) spread(name string, f frame) {
 	msg := b.frame(f)
-	b.sendNow(msg)
+	b.sendNow(msg, fanout)
 	b.enqueue(name, msg)
 }
 

@@ -10,7 +10,7 @@ import (
 	"sluice/internal/wait"
 )
 
-// Entries spread in three ways. A new version is sent at once to the nodes in reach of the fan-out, and
+// Entries spread in three ways. A new version is sent at once to all members, and
 // gossip repeats it. What both miss is found by comparing digests, with the clock probes of every second
 // and with the library's push/pull.
 
@@ -49,7 +49,7 @@ func (n *Node) gossipEntries() {
 	for wait.For(n.ctx, n.pending.wake) == nil {
 		entries := n.pending.take()
 		for b := range packed(entries, n.budget-maxHeader) {
-			n.broadcasts.sendNow(n.broadcasts.frame(frame{kind: kindEntries, payload: b}))
+			n.broadcasts.sendNow(n.broadcasts.frame(frame{kind: kindEntries, payload: b}), maxMembers)
 		}
 		for _, e := range entries {
 			n.repeatEntry(e)
