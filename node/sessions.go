@@ -45,3 +45,5 @@ func (p sessionPeers) Ask(ctx context.Context, name string, q *session.Question)
 	a, _ := p.topic.AskByName(ctx, name, q) // its only error is that there is no answer
 	return a
 }
+
+func (p sessionPeers) ExchangeTime(name string) time.Duration { return p.topic.ExchangeTime(name) }

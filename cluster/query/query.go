@@ -37,7 +37,7 @@ type Options[Q, A any] struct {
 	// Local answers for this node; nil sends no answer. It is called for one question of other nodes at a time, and
 	// should take milliseconds.
 	Local func(context.Context, *Q) *A
-	// Timeout is how long the members may take to answer. Default: 1 second
+	// Timeout is how long the members may take to answer, in addition to [cluster.Node.ExchangeTime]. Default: 1 second
 	Timeout time.Duration
 
 	// Encode and Decode are for topics that are older than questions in JSON. The kind is the first byte of the
@@ -145,6 +145,16 @@ func (t *Topic[Q, A]) AskByName(ctx context.Context, name string, q *Q) (*A, err
 	return nil, ErrNoAnswer
 }
 
+// ExchangeTime returns [cluster.Node.ExchangeTime] for the member with this name, or 0 if it is none of [Topic.Others].
+func (t *Topic[Q, A]) ExchangeTime(name string) time.Duration {
+	for _, m := range t.Others() {
+		if m.Name == name {
+			return t.node.Load().ExchangeTime(m.ID)
+		}
+	}
+	return 0
+}
+
 // ask sends a question and waits until all members have answered, or the time is over.
 func (t *Topic[Q, A]) ask(ctx context.Context, members []cluster.Member, q *Q) (map[string]*A, []string) {
 	answers, missing := map[string]*A{}, []string(nil)
@@ -152,8 +162,10 @@ func (t *Topic[Q, A]) ask(ctx context.Context, members []cluster.Member, q *Q) (
 		return answers, nil
 	}
 	p := &pending{waiting: map[cluster.NodeID]string{}, answers: map[string][]byte{}, done: make(chan struct{})}
+	var network time.Duration
 	for _, m := range members {
 		p.waiting[m.ID] = m.Name
+		network = max(network, t.node.Load().ExchangeTime(m.ID))
 	}
 	t.mu.Lock()
 	t.last++
@@ -161,7 +173,7 @@ func (t *Topic[Q, A]) ask(ctx context.Context, members []cluster.Member, q *Q) (
 	t.pending[number] = p
 	t.mu.Unlock()
 
-	ctx, cancel := context.WithTimeout(ctx, t.o.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, t.o.Timeout+network)
 	defer cancel()
 	kind, text := t.o.Encode(q)
 	message := append(binary.BigEndian.AppendUint64([]byte{kind}, number), text...)

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -88,7 +90,8 @@ func TestEveryMemberAnswersOrIsMissing(t *testing.T) {
 			t.Errorf("a long answer has %d bytes", len(answers["gw-2"]))
 		}
 		answers, missing, took = ask("silence")
-		if len(answers) != 3 || !slices.Equal(missing, []string{"gw-1"}) || took != 2*time.Second {
+		const timeout = 2*time.Second + 4*2*time.Millisecond // with four round trips for the network
+		if len(answers) != 3 || !slices.Equal(missing, []string{"gw-1"}) || took != timeout {
 			t.Errorf("%q, missing %v, after %v", answers, missing, took)
 		}
 		if len(nodes[0].pending) != 0 {
@@ -137,5 +140,39 @@ func TestTheMessagesOfReleasedVersions(t *testing.T) {
 	}
 	if topic.o.AnswerKind != 'a' {
 		t.Errorf("answers begin with %q", topic.o.AnswerKind)
+	}
+}
+
+// Forty questions a second go to a member in another region, with a timeout that is meant for one data center.
+func TestFarMembersAnswerInTime(t *testing.T) {
+	for _, rtt := range []time.Duration{80 * time.Millisecond, 300 * time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			net := simnet.New(1)
+			net.Shape(simnet.Link{Delay: rtt / 2})
+			near, far := start(t, net, 0), start(t, net, 1)
+			defer time.Sleep(time.Minute) // the library's last probes end
+			defer near.stop()
+			defer far.stop()
+			near.o.Timeout = 100 * time.Millisecond
+			time.Sleep(10 * time.Second)
+
+			var asking sync.WaitGroup
+			var unanswered atomic.Int64
+			for range 250 {
+				asking.Go(func() {
+					if _, err := near.AskByName(t.Context(), "gw-1", new("hello")); err != nil {
+						unanswered.Add(1)
+					}
+				})
+				time.Sleep(25 * time.Millisecond)
+			}
+			asking.Wait()
+			if got := unanswered.Load(); got != 0 {
+				t.Errorf("round trips of %v: %d of 250 questions got no answer", rtt, got)
+			}
+			if got := near.ExchangeTime("gw-1"); got < 3*rtt || got > 5*rtt {
+				t.Errorf("round trips of %v: an exchange is said to take %v", rtt, got)
+			}
+		})
 	}
 }

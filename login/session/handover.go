@@ -106,6 +106,8 @@ type successor func([]byte) ([]byte, error)
 
 func (successor) Names() []string { return []string{"successor"} }
 
+func (successor) ExchangeTime(string) time.Duration { return 0 }
+
 func (s successor) Ask(_ context.Context, _ string, q *Question) (a *Answer) {
 	text, err := s(append([]byte(questionMark), must.JSON(q)...))
 	if err != nil || json.Unmarshal(text, &a) != nil {

@@ -9,13 +9,15 @@ import (
 	"sluice/internal/wait"
 )
 
-// Peers are the other members of the cluster. Both methods are called concurrently.
+// Peers are the other members of the cluster. All methods are called concurrently.
 type Peers interface {
 	// Names returns the members that may answer. It does not block.
 	Names() []string
 	// Ask returns what the member's [Store.Answer] returns, or nil if it does not answer in time or ctx ends. The
 	// question is sent even then.
 	Ask(ctx context.Context, name string, q *Question) *Answer
+	// ExchangeTime returns how long the network takes for a question to the member and its answer. It does not block.
+	ExchangeTime(name string) time.Duration
 }
 
 // Question and Answer go between nodes as JSON. Members can be added, but never changed or removed.
@@ -49,8 +51,8 @@ func (d *digest) root() (root uint64) {
 }
 
 const (
-	confirmTime = 500 * time.Millisecond // that a change waits for the members
-	fetchTime   = time.Second            // that a request waits for a record
+	confirmTime = 500 * time.Millisecond // that a change waits for the members, beyond Peers.ExchangeTime
+	fetchTime   = time.Second            // that a request waits for a record, likewise
 	batchBytes  = 512 << 10              // of records in a message, about; a message may have 1 MiB
 	// At MaxSessions, the hashes of bucketsAtOnce buckets have 150 KiB.
 	bucketsAtOnce = 8
@@ -133,7 +135,7 @@ func (s *Store) send(ctx context.Context, list []*Record) (missing []string) {
 	return s.eachPeer(ctx, func(peers Peers, name string) bool {
 		for rest := list; len(rest) > 0; {
 			batch := firstBatch(rest)
-			soon, cancel := context.WithTimeout(ctx, confirmTime)
+			soon, cancel := context.WithTimeout(ctx, confirmTime+peers.ExchangeTime(name))
 			a := peers.Ask(soon, name, &Question{Put: batch})
 			cancel()
 			if a == nil {
@@ -168,7 +170,7 @@ func (s *Store) fetch(ctx context.Context, key string, q *Question) {
 	ctx = context.WithoutCancel(ctx)
 	_, _, _ = s.fetches.Do(key, func() (any, error) {
 		return s.eachPeer(ctx, func(peers Peers, name string) bool {
-			soon, cancel := context.WithTimeout(ctx, fetchTime)
+			soon, cancel := context.WithTimeout(ctx, fetchTime+peers.ExchangeTime(name))
 			defer cancel()
 			a := peers.Ask(soon, name, q)
 			if a != nil {

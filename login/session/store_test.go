@@ -67,6 +67,8 @@ func (l link) Names() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(l.stores)), func(name string) bool { return name == l.self })
 }
 
+func (link) ExchangeTime(string) time.Duration { return 0 }
+
 func viaJSON[T any](t *testing.T, v *T) (out *T) {
 	text, err := json.Marshal(v)
 	if err != nil || len(text) > 1<<20 || json.Unmarshal(text, &out) != nil {
