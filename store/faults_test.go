@@ -360,6 +360,20 @@ func TestAFailingNetworkReplacesNoPolicies(t *testing.T) {
 	if _, err := n.Put(t.Context(), by, AnyRevision, KindTenant, "acme", json.RawMessage(`10`)); err != nil {
 		t.Error(err)
 	}
+
+	// With a round trip for each, these would not end in time.
+	used := map[string]time.Time{}
+	var bans []Object
+	for i := range 40 {
+		used[fmt.Sprint("key", i)] = time.Now()
+		bans = append(bans, Object{Kind: "ban", ID: fmt.Sprint("ban", i), Body: json.RawMessage(`1`)})
+	}
+	if err := n.Touch(t.Context(), used); err != nil {
+		t.Errorf("the uses of 40 keys: %v", err)
+	}
+	if err := n.Mirror(t.Context(), bans); err != nil {
+		t.Errorf("40 bans: %v", err)
+	}
 }
 
 // Many objects are read in several parts.

@@ -46,13 +46,13 @@ func (s *Store) Touch(ctx context.Context, used map[string]time.Time) error {
 	if len(used) == 0 {
 		return nil
 	}
-	ids := slices.Sorted(maps.Keys(used)) // all nodes lock the rows in the same order
+	var values []any
+	for _, id := range slices.Sorted(maps.Keys(used)) { // all nodes lock the rows in the same order
+		values = append(values, id, used[id].UnixMilli())
+	}
 	return s.inTransaction(ctx, func(tx *txn) {
-		for _, id := range ids {
-			tx.exec(`INSERT INTO key_use (id, used_ms) VALUES ($1, $2)
-				ON CONFLICT (id) DO UPDATE SET used_ms = excluded.used_ms WHERE key_use.used_ms < excluded.used_ms`,
-				id, used[id].UnixMilli())
-		}
+		tx.insertRows("INSERT INTO key_use (id, used_ms)", 2, values,
+			"ON CONFLICT (id) DO UPDATE SET used_ms = excluded.used_ms WHERE key_use.used_ms < excluded.used_ms")
 		if tx.err != nil {
 			tx.err = fmt.Errorf("keep the last use of a key: %w", tx.err)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
+	"slices"
 	"time"
 )
 
@@ -110,27 +111,33 @@ func (t *txn) write(n int64, by Entry, was Object, body json.RawMessage) Object 
 	now := Object{
 		Kind: was.Kind, ID: was.ID, Revision: n, Body: body, UpdatedMS: by.Time.UnixMilli(), UpdatedBy: by.Operator,
 	}
-	t.replace(&now)
+	t.replace(now)
 	t.audit(&by)
 	return now
 }
 
-// replace writes an object over the one with the same id.
-func (t *txn) replace(o *Object) {
-	t.exec(`INSERT INTO objects (`+columns+`) VALUES ($1, $2, $3, $4, $5, $6, $7)
-		ON CONFLICT (kind, id) DO UPDATE SET revision = excluded.revision, body = excluded.body,
-			updated_ms = excluded.updated_ms, updated_by = excluded.updated_by, expires_ms = excluded.expires_ms`,
-		o.Kind, o.ID, o.Revision, text(o.Body), o.UpdatedMS, o.UpdatedBy, o.ExpiresMS)
+// replace writes objects over those with the same ids. No two of them have the same kind and id.
+func (t *txn) replace(objects ...Object) {
+	var values []any
+	for _, o := range objects {
+		values = append(values, o.Kind, o.ID, o.Revision, text(o.Body), o.UpdatedMS, o.UpdatedBy, o.ExpiresMS)
+	}
+	t.insertRows("INSERT INTO objects ("+columns+")", 7, values,
+		`ON CONFLICT (kind, id) DO UPDATE SET revision = excluded.revision, body = excluded.body,
+			updated_ms = excluded.updated_ms, updated_by = excluded.updated_by, expires_ms = excluded.expires_ms`)
 }
 
-// Mirror writes objects whose owner is another store and that are already in the audit log. It sets their
-// revisions.
+// Mirror writes distinct objects whose owner is another store and that are already in the audit log. It sets their
+// revisions. All other writers wait for it, so it needs few round trips.
 func (s *Store) Mirror(ctx context.Context, objects []Object) error {
+	numbered := slices.Clone(objects)
 	return s.change(ctx, func(tx *txn) {
-		for _, o := range objects {
-			o.Revision = tx.next()
-			tx.replace(&o)
+		var before int64
+		tx.row("UPDATE sequence SET n = n + $1 RETURNING n - $1", []any{len(numbered)}, &before)
+		for i := range numbered {
+			numbered[i].Revision = before + 1 + int64(i)
 		}
+		tx.replace(numbered...)
 	})
 }
 
