@@ -124,7 +124,8 @@ func (a *app) watchLimits(ctx context.Context) error {
 				began = time.Now() // the timeout counts from when the cluster has this node
 			}
 			a.health.Set("limits", err)
-			if started = err == nil; started && !s.Ready {
+			started = err == nil
+			if started && !s.Ready {
 				a.log.Warn("no authority grants quotas yet; until one does, limits.partition decides about requests that need one",
 					telemetry.KeyReason, fmt.Sprint(limitsTrouble(s)))
 			}

@@ -107,7 +107,9 @@ func (t *txn) set(by Entry, match int64, kind, id string, body json.RawMessage) 
 
 // write sets the body of the object was under number n, and adds the entry to the audit log.
 func (t *txn) write(n int64, by Entry, was Object, body json.RawMessage) Object {
-	by.N, by.Kind, by.ID, by.Before, by.After = n, was.Kind, was.ID, was.Body, body
+	by.N = n
+	by.Kind, by.ID = was.Kind, was.ID
+	by.Before, by.After = was.Body, body
 	now := Object{
 		Kind: was.Kind, ID: was.ID, Revision: n, Body: body, UpdatedMS: by.Time.UnixMilli(), UpdatedBy: by.Operator,
 	}
