@@ -24,6 +24,9 @@ func NewGate(slots int, within time.Duration) *Gate {
 // up.
 func (g *Gate) NonBlocking() *Gate { return &Gate{slots: g.slots, time: g.time, nonBlocking: true} }
 
+// ClosedGate has no slots. An inspection that needs the engine, or has a large body, is given up at once.
+var ClosedGate = &Gate{slots: make(chan struct{}), nonBlocking: true}
+
 // heavyBody is the size in bytes from which a body needs a slot for the prefilter, too. For smaller ones, that
 // takes a millisecond or two.
 const heavyBody = 16 << 10

@@ -48,17 +48,17 @@ type inspection struct {
 	entries  [prefilter.NumVars]amount // of a body, without arguments that we read ourselves
 }
 
-// mostPairs is the longest list that is kept for the next request, which must clear it.
+// mostPairs is the longest list that is kept for the next request.
 const mostPairs = 2000
 
 func (in *inspection) reset() {
 	p := &in.parsed
 	for _, list := range []*[]pair{&p.get, &p.post, &p.header, &p.cookies} {
-		if *list = (*list)[:cap(*list)]; len(*list) > mostPairs {
-			*list = nil
-		}
 		clear(*list)
 		*list = (*list)[:0]
+		if cap(*list) > mostPairs {
+			*list = nil
+		}
 	}
 	clear(p.parts)
 	p.texts.reset()
@@ -71,12 +71,9 @@ func (in *inspection) reset() {
 
 // Inspect inspects a request. It does not keep it.
 func (s *RuleSet) Inspect(r *Request, set *Settings) Verdict {
-	var head prefilter.Fingerprint
-	isHead := len(r.Body) == 0 && !set.Whole
-	if isHead {
-		if head = s.fingerprintOf(r, &set.Limits); s.prefilter.Cache.Has(head) {
-			return Verdict{}
-		}
+	head, mayRecur := s.recurringHead(r, set)
+	if mayRecur && s.prefilter.Cache.Has(head) {
+		return Verdict{}
 	}
 	v := s.guarded(set, func(in *inspection) Verdict {
 		v := in.inspect(r, set)
@@ -85,7 +82,7 @@ func (s *RuleSet) Inspect(r *Request, set *Settings) Verdict {
 		}
 		return v
 	})
-	if isHead && !v.Engine && !v.Refused && set.Exceptions == nil && set.Expects == "" && r.Formats == nil {
+	if mayRecur && !v.Engine && !v.Refused && set.Exceptions == nil && set.Expects == "" && r.Formats == nil {
 		s.prefilter.Cache.Put(head) // it is clean for every route
 	}
 	return v
@@ -142,7 +139,7 @@ func (in *inspection) inspect(r *Request, set *Settings) Verdict {
 		}
 		return in.run(r, set, nil)
 	}
-	p.prefilterHead(s, r, in.e.byContext)
+	in.prefilterHead(r)
 	in.prefilterArgs(prefilter.ArgGet, p.get, set, nil)
 	if p.kind != KindNone {
 		if x, complete := in.readBody(r, set); x != "" {
@@ -202,27 +199,40 @@ func (in *inspection) prefilterArgs(v prefilter.Var, args []pair, set *Settings,
 	}
 }
 
-// prefilterHead checks the values of the head with the prefilter.
-func (p *parsed) prefilterHead(s *prefilter.Scan, r *Request, byContext bool) {
-	s.Value(prefilter.Method, "", r.Method)
-	s.Value(prefilter.Protocol, "", r.Proto)
-	s.Value(prefilter.Line, "", p.line)
-	s.Value(prefilter.URI, "", p.uri)
-	s.Value(prefilter.URIRaw, "", p.raw)
-	s.Value(prefilter.Filename, "", p.filename)
-	s.Value(prefilter.Basename, "", p.basename)
-	s.Value(prefilter.Query, "", p.query)
+// prefilterHead checks the values of the head with the prefilter, in groups that change together.
+func (in *inspection) prefilterHead(r *Request) {
+	p, s := &in.parsed, in.scan
+	if f := in.e.groupOf(methodGroup, r.Method, r.Proto); !s.Recall(f, len(r.Method)) {
+		s.Value(prefilter.Method, "", r.Method)
+		s.Value(prefilter.Protocol, "", r.Proto)
+		s.Remember(f)
+	}
+	if f := in.e.lineOf(r); !s.Recall(f, len(p.line)) {
+		s.Value(prefilter.Line, "", p.line)
+		s.Value(prefilter.URI, "", p.uri)
+		s.Value(prefilter.URIRaw, "", p.raw)
+		s.Value(prefilter.Query, "", p.query)
+		s.Remember(f)
+	}
+	if f := in.e.groupOf(pathGroup, p.filename); !s.Recall(f, len(p.filename)) {
+		s.Value(prefilter.Filename, "", p.filename)
+		s.Value(prefilter.Basename, "", p.basename)
+		s.Remember(f)
+	}
 	for _, h := range p.header {
-		key := p.texts.lower(h.name)
-		s.Value(prefilter.Header, key, h.value)
-		s.Value(prefilter.HeaderName, key, h.name)
+		if f := in.e.groupOf(fieldGroup, h.name, h.value); !s.Recall(f, len(h.name)+len(h.value)) {
+			key := p.texts.lower(h.name)
+			s.Value(prefilter.Header, key, h.value)
+			s.Value(prefilter.HeaderName, key, h.name)
+			s.Remember(f)
+		}
 	}
 	if k := KindOf(p.contentType); p.kind == KindNone && (k == KindForm || k == KindMultipart) {
 		s.Value(prefilter.BodyProcessor, "", processors[k]) // the engine selects the processor by the type only
 	}
 	for _, c := range p.cookies {
 		key := p.texts.lower(c.name)
-		if byContext {
+		if in.e.byContext {
 			s.View(contextOfCookie(c.value))
 		}
 		s.Value(prefilter.Cookie, key, c.value)

@@ -11,16 +11,41 @@ import (
 
 // The cache of the prefilter also spares whole heads the prefilter, and single rules the engine.
 
-// fingerprintOf hashes all that the prefilter reads of a request without a body, and the limits for it.
-func (s *RuleSet) fingerprintOf(r *Request, l *Limits) (f prefilter.Fingerprint) {
-	f = s.prefilter.Cache.Add(f, -1-l.Work, r.Method, r.Target)
-	f = s.prefilter.Cache.Add(f, math.MinInt+l.Arguments+l.NameLength<<20, r.Proto, r.Host)
+// The kinds of groups in a head, for their fingerprints. See [prefilter.Scan.Recall].
+const (
+	lineGroup = 1<<30 + iota
+	pathGroup
+	methodGroup
+	fieldGroup
+)
+
+// groupOf hashes the texts from which the values of a group are made.
+func (s *RuleSet) groupOf(kind int, texts ...string) prefilter.Fingerprint {
+	return s.prefilter.Cache.Add(prefilter.Fingerprint{}, kind, texts...)
+}
+
+func (s *RuleSet) lineOf(r *Request) prefilter.Fingerprint {
+	return s.groupOf(lineGroup, r.Method, r.Target, r.Proto)
+}
+
+// recurringHead hashes all that the prefilter reads of a request without a body, and the limits for it. It returns
+// false for other requests, and for a request line that is new: most of those have an id that never comes again.
+func (s *RuleSet) recurringHead(r *Request, set *Settings) (f prefilter.Fingerprint, ok bool) {
+	if len(r.Body) > 0 || set.Whole {
+		return f, false
+	}
+	f = s.lineOf(r)
+	if !s.prefilter.Cache.Has(f) {
+		return f, false
+	}
+	f = s.prefilter.Cache.Add(f, -1-set.Limits.Work, "")
+	f = s.prefilter.Cache.Add(f, math.MinInt+set.Limits.Arguments+set.Limits.NameLength<<20, r.Host)
 	for name, values := range r.Header {
 		for i, v := range values {
 			f = s.prefilter.Cache.Add(f, i, name, v)
 		}
 	}
-	return f
+	return f, true
 }
 
 // dropKnown removes candidates that are excepted, and those for which the engine found before that they do not

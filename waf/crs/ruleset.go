@@ -120,7 +120,7 @@ func (p Profile) source(text *loaded, patterns prefilter.Patterns) prefilter.Sou
 	return prefilter.Source{
 		Rules: text.rules, Files: text.root, Paranoia: p.Paranoia, Patterns: patterns,
 		Overridden: []string{thresholdVariable, responseThreshold},
-		Responses:  p.Responses, IsSetupOrScoring: isSetupOrScoring, Views: p.views(),
+		Responses:  p.Responses, IsSetupOrScoring: isSetupOrScoring, Removed: text.removed, Views: p.views(),
 		Detectors: map[string]func(string) bool{sqlOperator: hasSQLInjection},
 	}
 }

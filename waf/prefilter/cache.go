@@ -1,9 +1,10 @@
 package prefilter
 
 import (
-	"crypto/rand"
+	cryptorand "crypto/rand"
 	"encoding/binary"
 	"math/bits"
+	"math/rand/v2"
 	"slices"
 	"sync/atomic"
 	"unsafe"
@@ -14,30 +15,36 @@ import (
 // Cache knows the few links, mostly none, that values have matched. Its callers also keep in it larger things that no
 // rule matches, such as the head of a request. It may forget an entry, but has none that was not put in.
 //
+// Most values, such as ids, never come again. So a new entry only replaces another new one, and gets a lasting slot
+// when it is found (segmented LRU, with chance in place of age).
+//
 // It is a table of fixed size under SipHash-128 with a secret key, so that a client cannot find a value that collides
 // with another. It has no locks: each word of a slot is written atomically, and a slot with words of two different
 // entries matches none.
 type Cache struct {
 	k0, k1 uint64
-	slots  *[cacheSlots]slot
+	sets   *[cacheSets]slotSet
 }
+
+// slotSet has the slots that one entry may use. The last is for new entries while no other is free.
+type slotSet [cacheWays]slot
 
 type slot struct {
 	mixed, second atomic.Uint64
-	links         [2]atomic.Uint64
+	effects       [2]atomic.Uint64
 }
 
 const (
-	cacheSlots = 1 << 14 // 512 KiB a program
-	cacheWays  = 4       // slots that one entry may use
+	cacheSets = 1 << 12 // 512 KiB a program
+	cacheWays = 4
 	// rememberBytes is the longest value that is cached. For longer ones, hashing costs as much as it saves.
 	rememberBytes = 4 << 10
 )
 
 func newCache() Cache {
 	var key [16]byte
-	_, _ = rand.Read(key[:]) // never fails, by its contract
-	return Cache{binary.LittleEndian.Uint64(key[:8]), binary.LittleEndian.Uint64(key[8:]), new([cacheSlots]slot)}
+	_, _ = cryptorand.Read(key[:]) // never fails, by its contract
+	return Cache{binary.LittleEndian.Uint64(key[:8]), binary.LittleEndian.Uint64(key[8:]), new([cacheSets]slotSet)}
 }
 
 // Fingerprint is the keyed hash of a value, or of a list of named values.
@@ -52,10 +59,13 @@ func (c *Cache) hash(class uint64, value []byte) Fingerprint {
 // bytesOf returns s as bytes without a copy. They must not be written to.
 func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
 
-// Add returns the fingerprint of a list with one more value. The order of calls does not matter; n tells values of the
-// same name apart, and lists for different purposes.
-func (c *Cache) Add(f Fingerprint, n int, name, value string) Fingerprint {
-	v := c.hash(c.hash(1<<63^uint64(n), bytesOf(name)).a, bytesOf(value))
+// Add returns the fingerprint of a list with one more entry, such as a name with its value. The order of calls does not
+// matter; n tells entries of the same name apart, and lists for different purposes.
+func (c *Cache) Add(f Fingerprint, n int, entry ...string) Fingerprint {
+	v := Fingerprint{a: 1<<63 ^ uint64(n)}
+	for _, text := range entry {
+		v = c.hash(v.a, bytesOf(text))
+	}
 	return Fingerprint{f.a + v.a, f.b + v.b}
 }
 
@@ -63,54 +73,74 @@ func (c *Cache) Add(f Fingerprint, n int, name, value string) Fingerprint {
 func (c *Cache) Has(f Fingerprint) bool { _, known := c.get(f); return known }
 
 // Put adds an entry.
-func (c *Cache) Put(f Fingerprint) { c.put(f, linkList{}) }
+func (c *Cache) Put(f Fingerprint) { c.put(f, effectList{}) }
 
-func (c *Cache) get(f Fingerprint) (links linkList, known bool) {
-	for way := range uint64(cacheWays) {
-		if s := &c.slots[(f.a+way)%cacheSlots]; s.second.Load() == f.b {
-			links = linkList{s.links[0].Load(), s.links[1].Load()}
-			return links, s.mixed.Load() == links.mix(f)
+func (c *Cache) get(f Fingerprint) (effects effectList, known bool) {
+	set := &c.sets[f.a%cacheSets]
+	for way := range set {
+		s := &set[way]
+		if s.second.Load() != f.b {
+			continue
 		}
+		effects = effectList{s.effects[0].Load(), s.effects[1].Load()}
+		if s.mixed.Load() != effects.mix(f) {
+			continue
+		}
+		if way == cacheWays-1 {
+			set[rand.N(cacheWays-1)].store(f, effects)
+		}
+		return effects, true
 	}
-	return links, false
+	return effectList{}, false
 }
 
-// put takes a free slot. Without one, the hash chooses, so that a frequent value is only replaced by chance.
-func (c *Cache) put(f Fingerprint, links linkList) {
-	s := &c.slots[(f.a+f.b>>62)%cacheSlots]
-	for way := range uint64(cacheWays) {
-		if other := &c.slots[(f.a+way)%cacheSlots]; other.second.Load() == 0 || other.second.Load() == f.b {
-			s = other
+func (c *Cache) put(f Fingerprint, effects effectList) {
+	set := &c.sets[f.a%cacheSets]
+	way := 0
+	for ; way < cacheWays-1; way++ {
+		if second := set[way].second.Load(); second == 0 || second == f.b {
 			break
 		}
 	}
-	s.links[0].Store(links[0])
-	s.links[1].Store(links[1])
-	s.mixed.Store(links.mix(f))
+	set[way].store(f, effects)
+}
+
+func (s *slot) store(f Fingerprint, effects effectList) {
+	s.effects[0].Store(effects[0])
+	s.effects[1].Store(effects[1])
+	s.mixed.Store(effects.mix(f))
 	s.second.Store(f.b)
 }
 
-// linkList has up to eight links, numbered from 1. Methods and hosts are values that match some.
-type linkList [2]uint64
+// effectList has up to eight effects of values, each plus one. An effect is the number of a link that matches, or that
+// of a count with countFlag. Methods and hosts are values that have some.
+type effectList [2]uint64
 
-// listOf returns the list of the links, if they are few.
-func listOf(links []uint16) (l linkList, few bool) {
-	slices.Sort(links)
-	if links = slices.Compact(links); len(links) > 8 {
+const countFlag = 1 << 15
+
+// listOf returns the list of the effects, if they are few.
+func listOf(effects []uint16) (l effectList, few bool) {
+	slices.Sort(effects)
+	effects = slices.CompactFunc(effects, func(a, b uint16) bool { return a == b && a < countFlag })
+	if len(effects) > 8 {
 		return l, false
 	}
-	for i, n := range links {
+	for i, n := range effects {
 		l[i/4] = l[i/4]<<16 | uint64(n+1)
 	}
 	return l, true
 }
 
-func (l linkList) addTo(set bitSet) {
-	for _, links := range l {
-		for ; links != 0; links >>= 16 {
-			set.add(uint16(links) - 1)
+func (l effectList) addTo(links bitSet, counts []int) {
+	for _, effects := range l {
+		for ; effects != 0; effects >>= 16 {
+			if n := uint16(effects) - 1; n < countFlag {
+				links.add(n)
+			} else {
+				counts[n-countFlag]++
+			}
 		}
 	}
 }
 
-func (l linkList) mix(f Fingerprint) uint64 { return f.a ^ f.b ^ l[0] ^ bits.RotateLeft64(l[1], 17) }
+func (l effectList) mix(f Fingerprint) uint64 { return f.a ^ f.b ^ l[0] ^ bits.RotateLeft64(l[1], 17) }

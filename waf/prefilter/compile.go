@@ -2,7 +2,6 @@ package prefilter
 
 import (
 	"errors"
-	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -17,14 +16,15 @@ type compiler struct {
 	rules     []*seclang.Rule // rules with a possible effect
 	constants map[string]string
 	settersOf []setter
-	literals  map[string]uint16 // joined literals → need
-	bytes     map[byteSet]uint16
 	classes   map[string]*class // by the set of links
 	keyTests  map[string]test
-	list      []literal
 	always    []uint16 // links without needs
 	targets   []linkTarget
 	phase     int // of the current rule
+
+	triggers, further literalList
+	byteTriggers      []byteTrigger
+	shortTriggers     []uint16 // links
 }
 
 // setter is a rule that sets a transaction variable.
@@ -50,7 +50,7 @@ func Compile(src Source) (*Program, error) {
 	}
 	c := &compiler{
 		src: src, constants: constants(rules, src), p: &Program{ids: map[int]int{}, Cache: newCache()},
-		literals: map[string]uint16{}, bytes: map[byteSet]uint16{},
+		triggers: literalList{numbers: map[string]uint16{}}, further: literalList{numbers: map[string]uint16{}},
 		classes: map[string]*class{}, keyTests: map[string]test{},
 	}
 	c.rules = slices.DeleteFunc(slices.Clone(rules), func(r *seclang.Rule) bool { return !c.loaded(r) })
@@ -74,7 +74,7 @@ func Compile(src Source) (*Program, error) {
 // rule compiles one chain.
 func (c *compiler) rule(index int, r *seclang.Rule) error {
 	c.phase = Phase(r)
-	out := rule{id: r.ID, finds: finds(r)}
+	out := rule{id: r.ID, finds: finds(r), removed: c.src.Removed[r.ID]}
 	impossible := false
 	why := "it has no condition"
 	inputs, known := []Input{}, true
@@ -174,7 +174,7 @@ func (c *compiler) link(index int, l *seclang.Rule) (n uint16, setters []int, er
 		return 0, nil, errUnknown("the operator", l.Op.Name+" "+l.Op.Arg)
 	}
 	n = uint16(len(c.p.links))
-	if len(c.p.links) >= 1<<15 {
+	if len(c.p.links) >= countFlag {
 		return 0, nil, errors.New("there are too many rules")
 	}
 	each := l.Has("multimatch")
@@ -260,66 +260,23 @@ func chainOf(l *seclang.Rule) ([]*transformation, error) {
 	return chain, nil
 }
 
-// needs registers the literals or bytes by which a link is found.
-func (c *compiler) needs(n uint16, alternatives [][]need) {
-	if alternatives == nil {
-		c.always = append(c.always, n)
-		return
+func (c *compiler) setOf(links []uint16) bitSet {
+	set := make(bitSet, c.p.words)
+	for _, n := range links {
+		set.add(n)
 	}
-	for _, needs := range alternatives {
-		needs = slices.Clone(needs)
-		slices.SortStableFunc(needs, func(a, b need) int { return b.strength() - a.strength() })
-		alt := alternative{link: n}
-		for i, need := range needs {
-			switch number := c.numberOf(need); {
-			case i == 0:
-				alt.trigger = number
-			case len(need.Literals) == 0:
-				alt.bytes = append(alt.bytes, number)
-			default:
-				alt.literals = append(alt.literals, number)
-			}
-		}
-		if len(needs[0].Literals) == 0 {
-			c.p.byBytes = append(c.p.byBytes, alt)
-		} else {
-			c.p.byNeed[alt.trigger] = append(c.p.byNeed[alt.trigger], alt)
-		}
-	}
-}
-
-// numberOf returns the number of a need among those for bytes, or among those for literals. It registers a new one.
-func (c *compiler) numberOf(n need) uint16 {
-	p := c.p
-	if len(n.Literals) == 0 {
-		if _, known := c.bytes[n.Bytes]; !known {
-			c.bytes[n.Bytes], p.byteOf = uint16(len(p.byteOf)), append(p.byteOf, n.Bytes)
-		}
-		return c.bytes[n.Bytes]
-	}
-	key := strings.Join(n.Literals, "\x00")
-	number, known := c.literals[key]
-	if !known {
-		number = uint16(len(p.byNeed))
-		c.literals[key], p.byNeed = number, append(p.byNeed, nil)
-		for _, text := range n.Literals {
-			c.list = append(c.list, literal{text, number})
-		}
-	}
-	return number
+	return set
 }
 
 func (c *compiler) finish() error {
 	p := c.p
 	p.words = (len(p.links) + 63) / 64
-	p.always = make(bitSet, p.words)
-	for _, n := range c.always {
-		p.always.add(n)
+	p.always, p.shortTriggers = c.setOf(c.always), c.setOf(c.shortTriggers)
+	p.needs = max(len(c.triggers.numbers), len(c.further.numbers))
+	if p.needs > math.MaxUint16 || len(c.targets) >= math.MaxUint16-countFlag {
+		return errors.New("the rules have too many conditions")
 	}
-	var err error
-	if p.auto, err = newAutomaton(c.list); err != nil {
-		return fmt.Errorf("the rules' literals: %w", err)
-	}
+	p.triggers, p.further = newFinder(c.triggers.literals), newFinder(c.further.literals)
 	c.assignLinks()
 	s := p.NewScan()
 	for v, value := range initial {

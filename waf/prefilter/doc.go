@@ -6,13 +6,16 @@
 //	value ─ in the cache: no rule matched it before ───────────────────── done
 //	      └ apply the rules' transformations: most change nothing,
 //	        so there are few different texts
-//	        └ one pass of an automaton over each text finds the rules' literals
-//	          └ run the operators of the rules whose literals are all there
+//	        └ the kinds of bytes in each text, and a small filter, find what the rules need
+//	          └ run the operators of the rules whose bytes and literals are all there
 //	            └ none matches ────────────────────────────────────────── done
 //	              one matches ─ the rule is a candidate
 //
 // A [Program] is compiled from the rules only. The literals that a pattern requires come from its syntax tree; the
 // lists of @pm are literals already. A chain of rules is excluded when one of its links is.
+//
+// A gateway with some hundred requests a second finds the processor's caches empty for each of them. So the tables
+// that an ordinary value touches are small, and the large ones are only reached through them.
 //
 // # Invariants
 //
@@ -22,6 +25,6 @@
 //  3. The cache knows a value only under a keyed 128-bit hash. Each program has its own cache.
 //  4. A program is immutable. A [Scan] belongs to one goroutine.
 //
-// Sources: Aho and Corasick, Efficient string matching, CACM 18(6), 1975. Cox, Regular expression matching with a
-// trigram index, 2012, for the literals that a pattern requires. Aumasson and Bernstein, SipHash, 2012.
+// Sources: Bloom, Space/time trade-offs in hash coding with allowable errors, CACM 13(7), 1970. Cox, Regular expression
+// matching with a trigram index, 2012, for the literals that a pattern requires. Aumasson and Bernstein, SipHash, 2012.
 package prefilter

@@ -101,14 +101,18 @@ func (c *compiler) operator(l *seclang.Rule) (operator, bool) {
 		o.test = slow(func(s string) bool { found, _ := libinjection.IsSQLi(s); return found }, tokenByToken)
 	case "detectxss":
 		o.test = slow(libinjection.IsXSS, tokenByToken)
+		o.alternatives = [][]need{{{Literals: []string{"<", "="}}}} // it finds tags, and attributes with a value
 	case "validatebyterange":
-		var invalid func(string) bool
-		invalid, ok = byteRange(arg)
-		o.test = plain(invalid)
+		var invalid byteSet
+		invalid, ok = outsideRange(arg)
+		o.test = plain(func(s string) bool { return slices.ContainsFunc(bytesOf(s), invalid.has) })
+		o.alternatives = anyByteOf(invalid)
 	case "validateurlencoding":
 		o.test = plain(badURLEncoding)
+		o.alternatives = [][]need{{{Literals: []string{"%"}}}}
 	case "validateutf8encoding":
 		o.test = plain(func(s string) bool { return !utf8.ValidString(s) })
+		o.alternatives = anyByteOf(highBytes().Bytes)
 	case "unconditionalmatch":
 		o.test = plain(func(string) bool { return true })
 	case "nomatch":
@@ -189,8 +193,8 @@ func Phrases(data []byte) (phrases []string) {
 	return phrases
 }
 
-// byteRange returns the operator that matches a value with a byte outside of the range.
-func byteRange(arg string) (func(string) bool, bool) {
+// outsideRange returns the bytes that the argument of @validateByteRange does not list.
+func outsideRange(arg string) (byteSet, bool) {
 	var valid byteSet
 	for part := range strings.SplitSeq(arg, ",") {
 		lo, hi, isRange := strings.Cut(strings.TrimSpace(part), "-")
@@ -200,15 +204,13 @@ func byteRange(arg string) (func(string) bool, bool) {
 		a, err := strconv.ParseUint(lo, 10, 8)
 		b, err2 := strconv.ParseUint(hi, 10, 8)
 		if err != nil || err2 != nil {
-			return nil, false
+			return byteSet{}, false
 		}
 		for c := a; c <= b; c++ {
 			valid.add(byte(c))
 		}
 	}
-	return func(s string) bool {
-		return slices.ContainsFunc(bytesOf(s), func(c byte) bool { return !valid.has(c) })
-	}, true
+	return byteSet{^valid[0], ^valid[1], ^valid[2], ^valid[3]}, true
 }
 
 func badURLEncoding(s string) bool {

@@ -15,6 +15,7 @@ type Source struct {
 	Overridden       []string                 // transaction variables that are set for each request, in lower case
 	Responses        bool                     // use the rules for responses, not those for requests
 	IsSetupOrScoring func(*seclang.Rule) bool // rules that only prepare or add up scores, and find nothing
+	Removed          map[int]bool             // rules, by id, that the engine does not run
 	// Views are additional selections of rules for arguments, beside the one with all rules. Each reports the ids
 	// of the rules that do not apply. See [Scan.View].
 	Views []func(id int) bool
@@ -32,13 +33,16 @@ type Program struct {
 	unlinked []int // rules without links, by index
 	links    []link
 	words    int // length of a set of links
-	auto     *automaton
-	byNeed   [][]alternative // by the need for literals
 
-	always  bitSet // links without needs, which are always tested
-	atStart bitSet // links that match the initial values of a request, see [initial]
-	byBytes []alternative
-	byteOf  []byteSet
+	triggers *finder         // of the literals by which alternatives are found
+	further  *finder         // of their other literals
+	needs    int             // how many needs a finder has at most
+	byNeed   [][]alternative // by the trigger
+	byBytes  []alternative   // see [byteTrigger]
+
+	always        bitSet // links without needs, which are always tested
+	shortTriggers bitSet // links with a trigger of two or three bytes
+	atStart       bitSet // links that match the initial values of a request, see [initial]
 
 	vars   [][NumVars]variable // one for each view
 	counts []countTarget
@@ -57,6 +61,16 @@ type bitSet []uint64
 func (s bitSet) add(n uint16)      { s[n>>6] |= 1 << (n & 63) }
 func (s bitSet) remove(n uint16)   { s[n>>6] &^= 1 << (n & 63) }
 func (s bitSet) has(n uint16) bool { return s[n>>6]&(1<<(n&63)) != 0 }
+
+// meets reports whether two sets of the same length have a number in common.
+func (s bitSet) meets(other bitSet) bool {
+	for w, set := range s {
+		if set&other[w] != 0 {
+			return true
+		}
+	}
+	return false
+}
 
 // Unfiltered is a rule that cannot be excluded, and the reason. While it is loaded, the engine checks every
 // request.
@@ -77,18 +91,11 @@ type link struct {
 	each  bool // multiMatch: tests the value before and after each transformation
 }
 
-// alternative is one way for a link to match: its needs, without the one by which it is found.
-type alternative struct {
-	link     uint16
-	literals []uint16 // further needs by literals
-	bytes    []uint16 // further needs by bytes
-	trigger  uint16   // in byBytes: the need for bytes by which it is found
-}
-
 // rule is a chain of links.
 type rule struct {
 	id      int
 	finds   bool     // a match is a finding
+	removed bool     // it is never a candidate
 	links   []uint16 // all must match
 	setters [][]int  // for each other condition, the rules of which one must be a candidate
 	inputs  []Input  // everything on which the rule depends, if known

@@ -12,9 +12,8 @@ import (
 // byteSet is a set of bytes.
 type byteSet [4]uint64
 
-func (s *byteSet) add(c byte)            { s[c>>6] |= 1 << (c & 63) }
-func (s *byteSet) has(c byte) bool       { return s[c>>6]&(1<<(c&63)) != 0 }
-func (s *byteSet) meets(o *byteSet) bool { return s[0]&o[0]|s[1]&o[1]|s[2]&o[2]|s[3]&o[3] != 0 }
+func (s *byteSet) add(c byte)      { s[c>>6] |= 1 << (c & 63) }
+func (s *byteSet) has(c byte) bool { return s[c>>6]&(1<<(c&63)) != 0 }
 func (s *byteSet) len() int {
 	return bits.OnesCount64(s[0]) + bits.OnesCount64(s[1]) + bits.OnesCount64(s[2]) + bits.OnesCount64(s[3])
 }
@@ -138,7 +137,7 @@ func (a analysis) of(re *syntax.Regexp) patternFacts {
 				return patternFacts{demands: []need{highBytes()}}
 			}
 			if r == utf8.RuneError || r >= utf8.RuneSelf && re.Flags&syntax.FoldCase != 0 {
-				return patternFacts{} // matches invalid UTF-8, or has cases that the automaton does not fold
+				return patternFacts{} // matches invalid UTF-8, or has cases that a finder does not fold
 			}
 			b = utf8.AppendRune(b, foldASCII(r))
 		}

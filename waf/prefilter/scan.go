@@ -1,6 +1,7 @@
 package prefilter
 
 import (
+	"encoding/binary"
 	"math"
 	"math/bits"
 	"slices"
@@ -17,12 +18,16 @@ type Scan struct {
 	cand   []bool // rules, after Candidates
 
 	// Buffers of matchLinks and Known.
-	texts   []textState
-	at      []int // node → text
-	seen    bitSet
-	found   []uint16
-	matches []uint16 // links that the value matched, may have duplicates
-	entry   []byte   // an argument's name and value
+	texts     []textState
+	usedTexts int        // the most that texts has had since Reset
+	triggers  foundNeeds // of the current text
+	further   foundNeeds // of the current text, once it is scanned for them
+	scanned   scans
+	entry     []byte // what is hashed
+
+	// effects are the links that values have matched, with duplicates, and within a group the counts, too.
+	effects []uint16
+	inGroup bool // see [Scan.Recall]
 
 	// Work is the cost so far, in nanoseconds of one reference core. Each step has a fixed price, so Work is the
 	// same on every machine.
@@ -44,7 +49,8 @@ func (s *Scan) spend(n int) bool {
 func (p *Program) NewScan() *Scan {
 	s := &Scan{
 		p: p, hit: make(bitSet, p.words), counts: make([]int, len(p.counts)+1), cand: make([]bool, len(p.rules)),
-		seen: make(bitSet, (len(p.byNeed)+63)/64),
+		triggers: foundNeeds{set: make(bitSet, (p.needs+63)/64)},
+		further:  foundNeeds{set: make(bitSet, (p.needs+63)/64)},
 	}
 	s.Reset()
 	return s
@@ -55,10 +61,13 @@ func (s *Scan) Reset() {
 	clear(s.hit)
 	copy(s.hit, s.p.atStart)
 	clear(s.counts)
-	s.Work, s.Limit, s.view = 0, math.MaxInt, 0
-	for i := range s.texts[:cap(s.texts)] {
-		s.texts[:cap(s.texts)][i].s = ""
+	s.Work, s.Limit = 0, math.MaxInt
+	s.view, s.inGroup = 0, false
+	used := s.texts[:s.usedTexts]
+	for i := range used {
+		used[i].s = ""
 	}
+	s.usedTexts = 0
 }
 
 // View selects the rules for the following values: 0 for all, n for those that [Source].Views[n-1] keeps.
@@ -72,29 +81,64 @@ func (s *Scan) Value(v Var, key, value string) (clear bool) {
 	}
 	clear = true
 	x := &s.p.vars[s.view][v]
-	c, named := x.byKey[key]
-	if !named {
-		c = x.any
+	c := x.any
+	if key != "" {
+		if named, is := x.byKey[key]; is {
+			c = named
+		}
+		s.count(x.keys[key]...)
 	}
 	if c != nil {
 		clear = s.remembered(c, value)
 	}
-	for _, n := range x.count {
-		s.counts[n]++
-	}
-	for _, n := range x.keys[key] {
-		s.counts[n]++
-	}
+	s.count(x.count...)
 	for _, r := range x.regex {
 		matched, cost := r.key(key, s.Limit-s.Work)
-		switch s.Work += cost; {
+		s.Work += cost
+		switch {
 		case matched && r.class == nil:
-			s.counts[r.count]++
+			s.count(r.count)
 		case matched:
 			clear = s.remembered(r.class, value) && clear
 		}
 	}
 	return clear
+}
+
+// count counts an entry.
+func (s *Scan) count(counts ...uint16) {
+	for _, n := range counts {
+		s.counts[n]++
+		if s.inGroup {
+			s.effects = append(s.effects, countFlag|n)
+		}
+	}
+}
+
+// Recall does what the calls of Value for a group of values did before, if the cache has that, and reports whether it
+// does. Otherwise the caller must make these calls, and then call Remember. The fingerprint must cover their
+// arguments and views, which have size bytes. A group costs one lookup, whatever the number of its values.
+func (s *Scan) Recall(f Fingerprint, size int) (known bool) {
+	effects, known := s.p.Cache.get(f)
+	if !known {
+		s.effects, s.inGroup = s.effects[:0], true
+		return false
+	}
+	s.Work += knownPrice + size
+	effects.addTo(s.hit, s.counts)
+	return true
+}
+
+// Remember ends a group that Recall did not know.
+func (s *Scan) Remember(f Fingerprint) {
+	s.inGroup = false
+	s.cacheEffects(f)
+}
+
+func (s *Scan) cacheEffects(f Fingerprint) {
+	if effects, few := listOf(s.effects); few && !s.Exceeded() {
+		s.p.Cache.put(f, effects)
+	}
 }
 
 // ValueExcept is Value without the rules in except, by index.
@@ -137,128 +181,52 @@ func (s *Scan) Known(v Var, kind uint8, name, value string) (f Fingerprint, know
 
 // remembered checks a value unless the result is cached.
 func (s *Scan) remembered(c *class, value string) (clear bool) {
-	if len(value) > rememberBytes || len(value) == 0 {
+	if s.inGroup {
+		return s.matchLinks(c, value)
+	}
+	s.effects = s.effects[:0]
+	if len(value) > rememberBytes {
 		return s.matchLinks(c, value)
 	}
 	f := s.p.Cache.hash(c.id, bytesOf(value))
-	if links, known := s.p.Cache.get(f); known {
+	if effects, known := s.p.Cache.get(f); known {
 		s.Work += knownPrice + len(value)
-		links.addTo(s.hit)
-		return links == linkList{}
+		effects.addTo(s.hit, s.counts)
+		return effects == effectList{}
 	}
-	s.matches = s.matches[:0]
 	clear = s.matchLinks(c, value)
-	if links, few := listOf(s.matches); few && !s.Exceeded() {
-		s.p.Cache.put(f, links)
-	}
+	s.cacheEffects(f)
 	return clear
 }
 
-// matchLinks records the links of c that value matches. It reports whether there are none.
-func (s *Scan) matchLinks(c *class, value string) (clear bool) {
-	p := s.p
-	if !s.spend(valuePrice) || !s.addVariants(c, value) {
-		return false
-	}
-	clear = true
-	match := func(n uint16) {
-		s.hit.add(n)
-		s.matches = append(s.matches, n)
-		clear = false
-	}
-	for i := range s.texts {
-		t := &s.texts[i]
-		if !s.spend(textPrice.of(t)) {
-			return false
-		}
-		hazard := t.traits&hasHigh != 0 && foldHazard(t.s) // needs do not apply then: test every operator
-		for w, set := range t.links {
-			if !hazard {
-				set &= p.always[w]
-			}
-			for ; set != 0; set &= set - 1 {
-				if n := uint16(w<<6 + bits.TrailingZeros64(set)); p.links[n].test != nil && s.test(n, t) {
-					match(n)
-				}
-			}
-		}
-		s.found = p.auto.scan(t.s, s.seen, s.found[:0])
-		s.Work += foundPrice * len(s.found)
-		for _, f := range s.found {
-			for j := range p.byNeed[f] {
-				if a := &p.byNeed[f][j]; s.fulfilled(a, t) && (p.links[a.link].test == nil || s.test(a.link, t)) {
-					match(a.link)
-				}
-			}
-		}
-		for _, j := range c.byBytes {
-			a := &p.byBytes[j]
-			if p.byteOf[a.trigger].meets(&t.present) && s.fulfilled(a, t) && s.test(a.link, t) {
-				match(a.link)
-			}
-		}
-		for _, f := range s.found {
-			s.seen.remove(f)
-		}
-	}
-	return clear
-}
-
-// test runs the operator of a link. Beyond the limit it returns true.
-func (s *Scan) test(n uint16, t *textState) bool {
-	l := &s.p.links[n]
-	if !s.spend(patternPrice.of(t)) {
-		return true
-	}
-	matched, cost := l.test(t.s, s.Limit-s.Work)
-	s.Work += cost
-	return matched
-}
-
-// The prices of steps, in nanoseconds, rounded up by a third. TestWorst in waf/crs looks for requests that cost
-// more than their price.
-const (
-	valuePrice         = 600 // for each value
-	knownPrice         = 150 // for a cached value
-	foundPrice         = 50  // for a literal, with the conditions that need it
-	slowBytePrice      = 40  // for a pattern that package dfa does not support
-	injectionBytePrice = 10  // libinjection
-	tokenPrice         = 80
-)
-
-// price is the fixed price of a step, and the price for each byte.
-type price struct{ step, byte int }
-
-func (p price) of(t *textState) int { return p.step + p.byte*t.weight }
-
-var (
-	textPrice           = price{200, 10}
-	transformationPrice = price{160, 5}
-	patternPrice        = price{160, 4}
-)
-
-// fulfilled reports whether the link of an alternative checks a text, and the text fulfils all its needs.
-func (s *Scan) fulfilled(a *alternative, t *textState) bool {
-	if !t.links.has(a.link) {
-		return false
-	}
-	for _, n := range a.literals {
-		if !s.seen.has(n) {
-			return false
-		}
-	}
-	for _, n := range a.bytes {
-		if !s.p.byteOf[n].meets(&t.present) {
-			return false
-		}
-	}
-	return true
-}
-
-// Candidates returns, by index, the rules that may match the request whose values have been checked, and whether a
-// match of any of them is a finding.
+// Candidates reports whether a rule with findings may match the request whose values have been checked. If so, it
+// returns all rules that may match, by index.
 func (s *Scan) Candidates() (rules []bool, any bool) {
+	// Ordinary requests fulfil the same few conditions, so the result for those is cached.
+	s.entry = s.entry[:0]
+	for _, set := range s.hit {
+		s.entry = binary.LittleEndian.AppendUint64(s.entry, set)
+	}
+	for _, n := range s.counts {
+		s.entry = binary.AppendUvarint(s.entry, uint64(n))
+	}
+	f := s.p.Cache.hash(1<<61, s.entry)
+	if s.p.Cache.Has(f) {
+		return nil, false
+	}
+	if s.findCandidates() {
+		return s.cand, true
+	}
+	if !s.Exceeded() {
+		s.p.Cache.Put(f)
+	}
+	return nil, false
+}
+
+// findCandidates fills cand, and reports whether a match of any candidate is a finding.
+func (s *Scan) findCandidates() (any bool) {
 	p := s.p
+	s.effects = s.effects[:0]
 	for i := range p.counts {
 		t := &p.counts[i]
 		if n := s.counts[i]; n < len(t.small) {
@@ -291,10 +259,13 @@ func (s *Scan) Candidates() (rules []bool, any bool) {
 			}
 		}
 	}
-	return s.cand, any
+	return any
 }
 
 func (s *Scan) candidate(r *rule) bool {
+	if r.removed {
+		return false
+	}
 	for _, l := range r.links {
 		if !s.hit.has(l) {
 			return false

@@ -1,25 +1,10 @@
 package prefilter
 
-import (
-	"testing"
-
-	"sluice/waf/seclang"
-)
+import "testing"
 
 // The initial values of a request can match a rule, also for the first request of a scan.
 func TestANewScanKnowsWhatEveryRequestHas(t *testing.T) {
-	rules, err := seclang.Split("own.conf", `SecRule MULTIPART_STRICT_ERROR "!@rx x" "id:1,phase:1,pass,log"`)
-	if err != nil {
-		t.Fatal(err)
-	}
-	parsed, err := seclang.Rules(rules)
-	if err != nil {
-		t.Fatal(err)
-	}
-	p, err := Compile(Source{Rules: parsed})
-	if err != nil {
-		t.Fatal(err)
-	}
+	p := programOf(t, `SecRule MULTIPART_STRICT_ERROR "!@rx x" "id:1,phase:1,pass,log"`)
 	s := p.NewScan()
 	for _, when := range []string{"new", "reset"} {
 		if _, any := s.Candidates(); !any {

@@ -2,6 +2,7 @@ package prefilter
 
 import (
 	"strings"
+	"unicode"
 	_ "unsafe" // for go:linkname
 
 	_ "github.com/corazawaf/coraza/v3/experimental/plugins" // links the transformations
@@ -9,49 +10,6 @@ import (
 
 	"sluice/internal/must"
 )
-
-// trait is a property of a text that decides whether a transformation can change it.
-type trait uint32
-
-const (
-	hasUpper trait = 1 << iota
-	hasSpace       // one of \t \n \v \f \r and space
-	hasPercent
-	hasPlus
-	hasAmp
-	hasBackslash
-	hasQuote // ' " ^
-	hasSlash
-	hasComma // , ;
-	hasStar
-	hasHash
-	hasDash
-	hasNUL
-	hasHigh // a byte outside ASCII
-	hasDot
-	hasColon
-	isText // every text has it
-)
-
-// traitOf has the traits of each byte; 0 if no transformation changes it.
-var traitOf = func() (t [256]trait) {
-	for c := 'A'; c <= 'Z'; c++ {
-		t[c] |= hasUpper
-	}
-	for c := 0x80; c < 0x100; c++ {
-		t[c] |= hasHigh
-	}
-	for set, f := range map[string]trait{
-		"\t\n\v\f\r ": hasSpace, "%": hasPercent, "+": hasPlus, "&": hasAmp, `\`: hasBackslash, `'"^`: hasQuote,
-		"/": hasSlash, ",;": hasComma, "*": hasStar, "#": hasHash, "-": hasDash,
-		"\x00": hasNUL, ".": hasDot, ":": hasColon,
-	} {
-		for i := range len(set) {
-			t[set[i]] |= f
-		}
-	}
-	return t
-}()
 
 // engineTransformation returns one of the engine's transformations. The engine has an interface to add one, but none
 // to get one, and copies could come to differ from them.
@@ -67,31 +25,58 @@ type transformation struct {
 
 // minds has the traits of the transformations whose cost is known, by their name in lower case. A rule with any other
 // is never excluded.
-var minds = map[trait]string{
-	hasUpper | hasHigh:   "lowercase",
-	hasPercent | hasPlus: "urldecodeuni urldecode",
-	hasAmp:               "htmlentitydecode",
-	hasBackslash:         "jsdecode cssdecode",
-	hasHigh:              "utf8tounicode",
-	hasNUL:               "removenulls",
-	hasSlash | hasDot:    "normalizepath normalisepath",
-	hasSpace | hasHigh:   "removewhitespace compresswhitespace",
-	hasStar:              "replacecomments",
-	hasSpace:             "trim trimleft trimright",
-	isText:               "base64decode length",
-
-	hasUpper | hasQuote | hasBackslash | hasSpace | hasComma: "cmdline",
-	hasSlash | hasBackslash | hasDot | hasColon | hasSpace:   "normalizepathwin normalisepathwin",
-	hasStar | hasDash | hasHash:                              "removecommentschar",
+var minds = map[string]trait{
+	"lowercase":                           hasUpper | hasHigh,
+	"urldecodeuni urldecode":              traitsOf("%+"),
+	"htmlentitydecode":                    traitsOf("&"),
+	"jsdecode cssdecode":                  traitsOf(`\`),
+	"utf8tounicode":                       hasHigh,
+	"removenulls":                         hasControl,
+	"normalizepath normalisepath":         traitsOf("/."),
+	"normalizepathwin normalisepathwin":   traitsOf(`/\.:`) | hasSpace,
+	"removewhitespace compresswhitespace": hasSpace | hasHigh,
+	"replacecomments":                     traitsOf("*"),
+	"removecommentschar":                  traitsOf("*-#"),
+	"trim trimleft trimright":             hasSpace,
+	"cmdline":                             traitsOf(`'"^\,;`) | hasUpper | hasSpace,
+	"base64decode length":                 isText,
 }
 
 // transformations has these by name.
 var transformations = func() map[string]*transformation {
 	m := make(map[string]*transformation)
-	for traits, names := range minds {
+	for names, traits := range minds {
 		for name := range strings.FieldsSeq(names) {
 			m[name] = &transformation{must.Get(engineTransformation(name)), traits}
 		}
 	}
 	return m
 }()
+
+var (
+	lowercase          = transformations["lowercase"]
+	removeWhitespace   = transformations["removewhitespace"]
+	compressWhitespace = transformations["compresswhitespace"]
+	removeCommentsChar = transformations["removecommentschar"]
+)
+
+// sparedBytes bounds the texts that spares reads. It does so for each chain, which the price of a value must cover.
+const sparedBytes = 512
+
+// spares reports whether the chain goes on with the same text, although that has traits which t minds. These are the
+// cases that ordinary texts meet, and in which the engine's function would copy them. each: the chain only takes a
+// result that is reported as a change.
+func (t *transformation) spares(text *textState, each bool) bool {
+	if len(text.s) > sparedBytes {
+		return false
+	}
+	switch t { // the case of letters matters to none of these
+	case removeWhitespace: // it replaces invalid UTF-8 too, but does not report that
+		return each && text.traits&hasSpace == 0 && !strings.ContainsFunc(text.s, unicode.IsSpace)
+	case compressWhitespace:
+		return text.traits&(hasOtherSpace|hasHigh) == 0 && !strings.Contains(text.s, "  ")
+	case removeCommentsChar:
+		return text.traits&(traitOf['*']|traitOf['#']) == 0 && !strings.Contains(text.s, "--")
+	}
+	return false
+}

@@ -124,21 +124,6 @@ type countTarget struct {
 	small [4][]uint16 // links that match the counts 0 to 3
 }
 
-// class is a set of links that check the same values.
-type class struct {
-	id      uint64
-	nodes   []node
-	byBytes []uint32 // the alternatives of these links, by index in those of the program
-}
-
-// node is one step in the tree of transformations that the links of a class use. The first is the value itself.
-type node struct {
-	parent int
-	step   *transformation
-	each   bool   // of multiMatch, with which the engine goes on with the old text unless the step reports a change
-	links  bitSet // links that check this text
-}
-
 // assignLinks adds every link to the parts that its targets name, in each view.
 func (c *compiler) assignLinks() {
 	p := c.p
@@ -154,8 +139,8 @@ func (c *compiler) assignLinks() {
 			targets = targets[:0]
 			for i := range c.targets {
 				t := &c.targets[i]
-				id := p.rules[p.links[t.link].rule].id
-				if t.vars.Has(v) && !t.target.Count && (view == 0 || !c.src.Views[view-1](id)) {
+				r := &p.rules[p.links[t.link].rule]
+				if t.vars.Has(v) && !t.target.Count && !r.removed && (view == 0 || !c.src.Views[view-1](r.id)) {
 					targets = append(targets, t)
 				}
 			}
@@ -216,52 +201,6 @@ func (c *compiler) classFor(targets []*linkTarget, key string) *class {
 		}
 	}
 	return c.class(slices.Compact(links))
-}
-
-// class returns the class of these ascending links, nil for none.
-func (c *compiler) class(links []uint16) *class {
-	if len(links) == 0 {
-		return nil
-	}
-	p := c.p
-	key := make([]byte, 0, 2*len(links))
-	for _, l := range links {
-		key = append(key, byte(l), byte(l>>8))
-	}
-	if k := c.classes[string(key)]; k != nil {
-		return k
-	}
-	k := &class{id: uint64(len(c.classes)), nodes: []node{{parent: -1}}}
-	for _, l := range links {
-		at := 0
-		look := func(at int) {
-			if k.nodes[at].links == nil {
-				k.nodes[at].links = make(bitSet, p.words)
-			}
-			k.nodes[at].links.add(l)
-		}
-		each := p.links[l].each
-		for _, t := range p.links[l].chain {
-			if each {
-				look(at)
-			}
-			same := func(n node) bool { return n.parent == at && n.step == t && n.each == each }
-			next := slices.IndexFunc(k.nodes, same)
-			if next < 0 {
-				next = len(k.nodes)
-				k.nodes = append(k.nodes, node{parent: at, step: t, each: each})
-			}
-			at = next
-		}
-		look(at)
-	}
-	for i := range p.byBytes {
-		if _, has := slices.BinarySearch(links, p.byBytes[i].link); has {
-			k.byBytes = append(k.byBytes, uint32(i))
-		}
-	}
-	c.classes[string(key)] = k
-	return k
 }
 
 // assignCount adds a count that a link checks.

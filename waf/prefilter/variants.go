@@ -1,15 +1,36 @@
 package prefilter
 
-import "unicode/utf8"
+import (
+	"slices"
+	"unicode/utf8"
+)
 
 // textState is one text that transformations make of a value.
 type textState struct {
 	s       string
+	pending *transformation // not yet applied to s, see text
 	traits  trait
-	present byteSet
 	links   bitSet
-	weight  int // priced length; invalid UTF-8 counts twice
+	checked bool // links is not empty
+	like    int  // the first text known to differ from it at most in case; they have the same literals
+	weight  int  // priced length; invalid UTF-8 counts twice
 	became  []outcome
+}
+
+// text returns the text itself. A text in lower case is only made when an operator or a transformation reads it.
+func (t *textState) text() string {
+	if t.pending != nil {
+		t.s, _, _ = t.pending.apply(t.s)
+		t.pending = nil
+	}
+	return t.s
+}
+
+func (t *textState) addLinks(links bitSet) {
+	for w, set := range links {
+		t.links[w] |= set
+		t.checked = true
+	}
 }
 
 // outcome is the text that a transformation has made of another.
@@ -23,24 +44,32 @@ type outcome struct {
 // nothing, and many chains lead to the same text, which is then checked once. It returns false when the limit is
 // exceeded.
 func (s *Scan) addVariants(c *class, value string) bool {
-	s.texts, s.at = s.texts[:0], s.at[:0]
-	s.addText(value)
-	for i := range c.nodes {
-		n, at := &c.nodes[i], 0
-		if i > 0 {
-			if at = s.at[n.parent]; n.step.minds&s.texts[at].traits != 0 {
-				o, within := s.transform(n.step, at)
-				if !within {
-					return false
-				}
-				if o.noticed || !n.each {
-					at = o.to
-				}
+	s.texts = s.texts[:0]
+	s.addText(value, traitsOf(value))
+	return s.descend(&c.root, 0)
+}
+
+// descend gives the links of a node to its text, and goes on with the steps that follow.
+func (s *Scan) descend(n *node, at int) bool {
+	traits := s.texts[at].traits
+	if n.mindedBelow&traits == 0 {
+		s.texts[at].addLinks(n.linksWithBelow)
+		return true
+	}
+	s.texts[at].addLinks(n.links)
+	for i := range n.next {
+		next, to := &n.next[i], at
+		if next.minds&traits != 0 && !next.step.spares(&s.texts[at], next.each) {
+			o, within := s.transform(next.step, at)
+			if !within {
+				return false
+			}
+			if o.noticed || !next.each {
+				to = o.to
 			}
 		}
-		s.at = append(s.at, at)
-		for w, set := range n.links {
-			s.texts[at].links[w] |= set
+		if !s.descend(next, to) {
+			return false
 		}
 	}
 	return true
@@ -49,52 +78,54 @@ func (s *Scan) addVariants(c *class, value string) bool {
 // transform applies a transformation to a text, unless that would exceed the limit. The result may be an existing
 // text. Many chains begin with the same effective steps, so results are reused.
 func (s *Scan) transform(t *transformation, from int) (o outcome, within bool) {
-	for _, o := range s.texts[from].became {
+	source := &s.texts[from]
+	for _, o := range source.became {
 		if o.by == t {
 			return o, true
 		}
 	}
-	if !s.spend(transformationPrice.of(&s.texts[from])) {
+	if !s.spend(transformationPrice.of(source)) {
 		return o, false
 	}
 	o = outcome{by: t, to: from}
-	if out, changed, err := t.apply(s.texts[from].s); err == nil { // the engine skips a step that fails
-		o.noticed = changed
-		for o.to = 0; o.to < len(s.texts) && s.texts[o.to].s != out; {
-			o.to++
-		}
-		if o.to == len(s.texts) {
-			s.addText(out)
-		}
+	if t == lowercase && source.traits&hasHigh == 0 { // so it has a capital of ASCII
+		o.to, o.noticed = len(s.texts), true
+		lower := s.addText(source.s, source.traits&^hasUpper)
+		lower.pending, lower.like = t, source.like
+	} else if out, changed, err := t.apply(source.text()); err == nil { // the engine skips a step that fails
+		o.to, o.noticed = s.indexOf(out, from), changed
 	}
 	s.texts[from].became = append(s.texts[from].became, o)
 	return o, true
 }
 
-func (s *Scan) addText(text string) {
-	n := len(s.texts)
-	if n < cap(s.texts) {
-		s.texts = s.texts[:n+1]
-	} else {
-		s.texts = append(s.texts, textState{})
-	}
-	t := &s.texts[n]
-	if len(t.links) != s.p.words {
-		t.links = make(bitSet, s.p.words)
-	} else {
-		clear(t.links)
-	}
-	t.s, t.traits, t.present, t.became = text, isText, byteSet{}, t.became[:0]
-	var seen [256]bool // adding to a set for each byte is slow
-	for _, c := range bytesOf(text) {
-		if !seen[c] {
-			seen[c] = true
-			t.traits |= traitOf[c]
-			t.present.add(c)
+// indexOf returns the index of a text that is made from another. It adds the text if it is new.
+func (s *Scan) indexOf(text string, from int) int {
+	for i := range s.texts {
+		if t := &s.texts[i]; len(t.s) == len(text) && t.text() == text {
+			return i
 		}
 	}
-	t.weight = len(text)
-	if t.traits&hasHigh != 0 && !utf8.ValidString(text) {
+	added := s.addText(text, traitsOf(text))
+	source := &s.texts[from]
+	if len(source.s) == len(text) && commonPrefix(source.s, text) == len(text) {
+		added.like = source.like
+	}
+	return len(s.texts) - 1
+}
+
+func (s *Scan) addText(text string, traits trait) *textState {
+	n := len(s.texts)
+	s.texts = slices.Grow(s.texts, 1)[:n+1]
+	s.usedTexts = max(s.usedTexts, n+1)
+	t := &s.texts[n]
+	if t.links == nil {
+		t.links = make(bitSet, s.p.words)
+	}
+	clear(t.links)
+	*t = textState{s: text, traits: traits | isText, links: t.links, like: n, weight: len(text), became: t.became[:0]}
+	if traits&hasHigh != 0 && !utf8.ValidString(text) {
 		t.weight *= 2
 	}
+	return t
 }

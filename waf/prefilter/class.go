@@ -1,0 +1,74 @@
+package prefilter
+
+import "slices"
+
+// class is a set of links that check the same values.
+type class struct {
+	id       uint64
+	root     node          // the value itself
+	byBytes  []byteTrigger // of these links
+	triggers trait         // the bytes of all of them
+}
+
+// node is one step in the tree of transformations that the links of a class use.
+type node struct {
+	minds          trait  // of step
+	mindedBelow    trait  // by the steps that follow; a text without these traits stays the same to the end
+	linksWithBelow bitSet // links, and those of the steps that follow
+	links          bitSet // links that check this text; nil: none
+	next           []node
+	step           *transformation
+	each           bool // of multiMatch, with which the engine goes on with the old text unless the step reports a change
+}
+
+// class returns the class of these ascending links, nil for none.
+func (c *compiler) class(links []uint16) *class {
+	if len(links) == 0 {
+		return nil
+	}
+	key := make([]byte, 0, 2*len(links))
+	for _, l := range links {
+		key = append(key, byte(l), byte(l>>8))
+	}
+	if k := c.classes[string(key)]; k != nil {
+		return k
+	}
+	k := &class{id: uint64(len(c.classes))}
+	for _, l := range links {
+		c.addChain(&k.root, l, c.p.links[l].chain)
+	}
+	for _, t := range c.byteTriggers {
+		if k.root.linksWithBelow.has(t.link) {
+			k.byBytes = append(k.byBytes, t)
+			k.triggers |= t.bytes
+		}
+	}
+	c.classes[string(key)] = k
+	return k
+}
+
+// addChain adds a link to the tree, with the steps of its chain that follow n.
+func (c *compiler) addChain(n *node, link uint16, steps []*transformation) {
+	add := func(set *bitSet) {
+		if *set == nil {
+			*set = make(bitSet, c.p.words)
+		}
+		set.add(link)
+	}
+	each := c.p.links[link].each
+	add(&n.linksWithBelow)
+	if each || len(steps) == 0 {
+		add(&n.links)
+	}
+	if len(steps) == 0 {
+		return
+	}
+	at := slices.IndexFunc(n.next, func(next node) bool { return next.step == steps[0] && next.each == each })
+	if at < 0 {
+		at = len(n.next)
+		n.next = append(n.next, node{minds: steps[0].minds, step: steps[0], each: each})
+	}
+	next := &n.next[at]
+	c.addChain(next, link, steps[1:])
+	n.mindedBelow |= next.minds | next.mindedBelow
+}
