@@ -196,7 +196,7 @@ func (i *inspection) run(r *crs.Request, plain []byte, excess string) (v crs.Ver
 		}
 	}
 	if v.Refused && len(v.Findings) > 0 {
-		v.Request = cloneRequest(*r)
+		v.Request = new(cloneRequest(*r))
 	}
 	return v
 }

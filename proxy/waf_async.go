@@ -16,7 +16,8 @@ import (
 
 // asyncInspection inspects a body while it is forwarded. It keeps a copy of what is inspected.
 //
-// In detect mode, it inspects the copy while the service works. Neither the request nor the answer waits for it.
+// In detect mode, it inspects the copy while the service works. Neither the request nor the answer waits for it. Only
+// a small body that does not need the engine is inspected at once, which costs less than to start a goroutine for it.
 //
 // In block mode, it is for the rest of a form with large files. The end of the body waits for the verdict (holds), so
 // the service gets no complete request with an attack.
@@ -44,6 +45,9 @@ type asyncInspection struct {
 // maxAsyncBytes bounds all copies together.
 const maxAsyncBytes = 64 << 20
 
+// inlineBytes is the largest body that is inspected at once in detect mode.
+const inlineBytes = 2 << 10
+
 // asyncBytes is the size of all copies now.
 var asyncBytes atomic.Int64
 
@@ -63,24 +67,39 @@ func (g *Gateway) inspectRest(req *request, p *inspection, r *crs.Request, headR
 }
 
 // detach copies the head of the request, because the inspection may outlive the exchange.
-func (a *asyncInspection) detach() { a.r = *cloneRequest(a.r) }
+func (a *asyncInspection) detach() { a.r = cloneRequest(a.r) }
 
 // cloneRequest returns a request that shares no memory with its connection, and that nobody waits for.
-func cloneRequest(r crs.Request) *crs.Request {
-	r.Method, r.Target, r.Proto = strings.Clone(r.Method), strings.Clone(r.Target), strings.Clone(r.Proto)
-	r.Host, r.Header, r.Body, r.Waiter = strings.Clone(r.Host), cloneHeader(r.Header), slices.Clone(r.Body), nil
-	return &r
+func cloneRequest(r crs.Request) crs.Request {
+	r.Method, r.Target = strings.Clone(r.Method), strings.Clone(r.Target)
+	r.Proto, r.Host = strings.Clone(r.Proto), strings.Clone(r.Host)
+	r.Header, r.Body = cloneHeader(r.Header), slices.Clone(r.Body)
+	r.Waiter = nil
+	return r
 }
 
-// cloneHeader copies a header and its strings.
+// cloneHeader copies a header and its strings, all of which share one allocation.
 func cloneHeader(h http.Header) http.Header {
-	out := make(http.Header, len(h))
+	size, count := 0, 0
 	for name, values := range h {
-		list := make([]string, len(values))
-		for i, v := range values {
-			list[i] = strings.Clone(v)
+		size += len(name)
+		count += len(values)
+		for _, v := range values {
+			size += len(v)
 		}
-		out[strings.Clone(name)] = list
+	}
+	var texts strings.Builder
+	texts.Grow(size)
+	clone := func(s string) string {
+		texts.WriteString(s)
+		return texts.String()[texts.Len()-len(s):]
+	}
+	out, all := make(http.Header, len(h)), make([]string, 0, count)
+	for name, values := range h {
+		for _, v := range values {
+			all = append(all, clone(v))
+		}
+		out[clone(name)] = slices.Clip(all[len(all)-len(values):])
 	}
 	return out
 }
@@ -96,10 +115,12 @@ func (a *asyncInspection) Read(b []byte) (int, error) {
 		a.drop()
 		return n, err
 	}
-	if a.ended = err == io.EOF || a.read == a.length; !a.ended && !full {
+	a.ended = err == io.EOF || a.read == a.length
+	if !a.ended && !full {
 		return n, err
 	}
-	if a.start(); !a.holds {
+	a.start()
+	if !a.holds {
 		return n, err
 	}
 	v := <-a.verdict
@@ -150,21 +171,49 @@ func (a *asyncInspection) start() {
 		a.inspect()
 		return
 	}
+	if a.inspectInline() {
+		return
+	}
 	if a.headRan {
 		a.detach()
 	}
 	a.g.asyncInspections.Go(a.inspect)
 }
 
+// inspectInline inspects a small body without the engine, and reports whether that has led to a verdict.
+func (a *asyncInspection) inspectInline() bool {
+	small := a.ended && a.read <= inlineBytes && a.r.Header["Content-Encoding"] == nil
+	if !small || a.isCall {
+		return false
+	}
+	begin := time.Now()
+	p, r := *a.p, a.r
+	p.settings.Gate = crs.ClosedGate
+	v := p.runCopy(&r, &a.copied, a.isLarge(), a.ended)
+	if v.Overload {
+		return false
+	}
+	a.finish(v, begin)
+	return true
+}
+
+// isLarge reports whether the body is above the limit.
+func (a *asyncInspection) isLarge() bool { return a.read > int64(a.p.settings.Limits.Body) }
+
 func (a *asyncInspection) inspect() {
-	defer asyncBytes.Add(-a.size)
 	begin := time.Now()
 	var v crs.Verdict
 	if a.isCall {
 		v = a.p.runCall(a.r, a.call.form, a.call.kept)
 	} else {
-		v = a.p.runCopy(&a.r, &a.copied, a.read > int64(a.p.settings.Limits.Body), a.ended)
+		v = a.p.runCopy(&a.r, &a.copied, a.isLarge(), a.ended)
 	}
+	a.finish(v, begin)
+}
+
+// finish hands over the verdict of an inspection, and gives back the memory of the copy.
+func (a *asyncInspection) finish(v crs.Verdict, begin time.Time) {
+	asyncBytes.Add(-a.size)
 	a.g.deps.Metrics.Inspected(time.Since(begin))
 	a.verdict <- v
 }

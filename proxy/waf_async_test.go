@@ -102,3 +102,50 @@ routes: [{path: /*, service: app, auth: none}]
 		t.Errorf("the access log has %d of 4 requests", seen)
 	}
 }
+
+// A small body is first inspected without the engine. Its record is the same as in block, whether that is enough or
+// not, and the service gets it either way.
+func TestDetectRecordsOfSmallBodiesWhatBlockDoes(t *testing.T) {
+	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		_, _ = w.Write(body)
+	}), `
+waf: {mode: detect, limits: {depth: 2}}
+routes:
+  - {path: /detect/*, service: app, auth: none}
+  - {path: /block/*, service: app, auth: none, waf: {mode: block}}
+`)
+	head := []string{"Content-Type: application/json", "Host: api.example.com", "Accept: */*", "User-Agent: curl/8.5.0"}
+	for _, c := range []struct {
+		name, query, body string
+		recorded          bool
+	}{
+		{"harmless", "", `{"id":"6f1c7a52","note":"Please call before noon."}`, false},
+		{"deep", "", `{"a":{"b":{"c":1}}}`, true},
+		{"attack", "", `{"id":"1' UNION SELECT password FROM users--"}`, true},
+		{"query", "?id=1%27%20UNION%20SELECT%20password%20FROM%20users--", `{"a":1}`, true},
+	} {
+		records := make(map[string]string)
+		for _, mode := range []string{"block", "detect"} {
+			path := "/" + mode + "/" + c.name
+			a := g.do("POST", path+c.query, strings.NewReader(c.body), head...)
+			if mode == "detect" && a.body != c.body {
+				t.Errorf("%s: status %d, the service got %q", path, a.StatusCode, a.body)
+			}
+			testkit.Eventually(t, testkit.Timeout, func() error {
+				for _, l := range g.lines() {
+					if l["path"] == path {
+						w, _ := l["waf"].(map[string]any)
+						delete(w, "action")
+						records[mode] = fmt.Sprint(w)
+						return nil
+					}
+				}
+				return fmt.Errorf("the access log has no line of %s", path)
+			})
+		}
+		if records["detect"] != records["block"] || (records["detect"] != "map[]") != c.recorded {
+			t.Errorf("%s: the access log has %v", c.name, records)
+		}
+	}
+}
