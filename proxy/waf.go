@@ -181,17 +181,21 @@ func (i *inspection) run(r *crs.Request, plain []byte, excess string) (v crs.Ver
 		r.Body, r.Packed = plain, len(r.Body)
 	}
 	if len(r.Body) > 0 && !i.reads(r.Header, r.Body, hidden) {
-		r.Body, r.Packed, excess = nil, 0, ""
+		r.Body, r.Packed = nil, 0
+		excess = ""
 	}
 	if excess != "" && !i.forwardsLarge && i.blocks {
 		return crs.Verdict{Refused: true, Exceeded: excess}
 	}
-	if coded && (!hidden || len(r.Body) == 0 && r.Header["Content-Type"] != nil && codings.compression.isReadable()) {
+	onlyHead := len(r.Body) == 0 && r.Header["Content-Type"] != nil && codings.compression.isReadable()
+	if coded && (!hidden || onlyHead) {
 		r.Header = maps.Clone(r.Header)
 		delete(r.Header, "Content-Encoding")
 	}
-	if v = i.ruleSet.Inspect(r, &i.settings); excess != "" && !v.Refused {
-		if v.Exceeded = excess; !i.forwardsLarge {
+	v = i.ruleSet.Inspect(r, &i.settings)
+	if excess != "" && !v.Refused {
+		v.Exceeded = excess
+		if !i.forwardsLarge {
 			v = crs.Verdict{Refused: true, Exceeded: excess}
 		}
 	}

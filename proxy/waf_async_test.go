@@ -116,7 +116,7 @@ routes:
   - {path: /block/*, service: app, auth: none, waf: {mode: block}}
 `)
 	head := []string{"Content-Type: application/json", "Host: api.example.com", "Accept: */*", "User-Agent: curl/8.5.0"}
-	for _, c := range []struct {
+	cases := []struct {
 		name, query, body string
 		recorded          bool
 	}{
@@ -124,28 +124,25 @@ routes:
 		{"deep", "", `{"a":{"b":{"c":1}}}`, true},
 		{"attack", "", `{"id":"1' UNION SELECT password FROM users--"}`, true},
 		{"query", "?id=1%27%20UNION%20SELECT%20password%20FROM%20users--", `{"a":1}`, true},
-	} {
-		records := make(map[string]string)
-		for _, mode := range []string{"block", "detect"} {
-			path := "/" + mode + "/" + c.name
-			a := g.do("POST", path+c.query, strings.NewReader(c.body), head...)
-			if mode == "detect" && a.body != c.body {
-				t.Errorf("%s: status %d, the service got %q", path, a.StatusCode, a.body)
-			}
-			testkit.Eventually(t, testkit.Timeout, func() error {
-				for _, l := range g.lines() {
-					if l["path"] == path {
-						w, _ := l["waf"].(map[string]any)
-						delete(w, "action")
-						records[mode] = fmt.Sprint(w)
-						return nil
-					}
-				}
-				return fmt.Errorf("the access log has no line of %s", path)
-			})
+	}
+	for _, c := range cases {
+		g.do("POST", "/block/"+c.name+c.query, strings.NewReader(c.body), head...)
+		if a := g.do("POST", "/detect/"+c.name+c.query, strings.NewReader(c.body), head...); a.body != c.body {
+			t.Errorf("%s: status %d, the service got %q", c.name, a.StatusCode, a.body)
 		}
-		if records["detect"] != records["block"] || (records["detect"] != "map[]") != c.recorded {
-			t.Errorf("%s: the access log has %v", c.name, records)
+		g.get("/") // is answered after the previous request on the connection has ended
+		g.AwaitInspections()
+	}
+	records := make(map[any]string)
+	for _, l := range g.lines() {
+		w, _ := l["waf"].(map[string]any)
+		delete(w, "action")
+		records[l["path"]] = fmt.Sprint(w)
+	}
+	for _, c := range cases {
+		got, want := records["/detect/"+c.name], records["/block/"+c.name]
+		if got != want || (got != "map[]") != c.recorded {
+			t.Errorf("%s: the access log has %q in detect and %q in block", c.name, got, want)
 		}
 	}
 }

@@ -24,7 +24,8 @@ func newDay(seed uint64) *day {
 	for range 3000 {
 		b := make([]byte, 360)
 		_, _ = random.Read(b)
-		claims, signature := base64.RawURLEncoding.EncodeToString(b[:104]), base64.RawURLEncoding.EncodeToString(b[104:])
+		claims := base64.RawURLEncoding.EncodeToString(b[:104])
+		signature := base64.RawURLEncoding.EncodeToString(b[104:])
 		d.tokens = append(d.tokens, "Bearer eyJhbGciOiJSUzI1NiIsInR5cCI6IkpXVCJ9."+claims+"."+signature)
 	}
 	return d
@@ -56,14 +57,11 @@ func (d *day) date() string {
 func (d *day) email() string { return fmt.Sprintf("anna.u%d@example.com", d.IntN(1e6)) }
 
 func (d *day) request(target, body string) *Request {
-	r := &Request{Method: http.MethodGet, Target: target, Proto: "HTTP/1.1", Host: "api.example.com", Header: http.Header{
-		"User-Agent": {"python-httpx/0.28.1"}, "Accept": {"application/json"},
-		"Authorization": {d.tokens[d.IntN(len(d.tokens))]},
-	}}
+	r := get(target)
+	r.Header.Set("Authorization", d.tokens[d.IntN(len(d.tokens))])
 	if body != "" {
-		r.Method, r.Body = http.MethodPost, []byte(body)
-		r.Header.Set("Content-Type", typeJSON)
-		r.Header.Set("Content-Length", fmt.Sprint(len(body)))
+		r.Method = http.MethodPost
+		r.give(typeJSON, body)
 	}
 	return r
 }
@@ -77,7 +75,9 @@ var dayKinds = []struct {
 		return d.request(fmt.Sprintf("/api/items/%x?page=%d&q=%s", d.Uint64(), d.IntN(500), dayWords[d.IntN(22)]), "")
 	}},
 	{"search", func(d *day) *Request {
-		query := url.Values{"since": {d.date()}, "owner": {d.email()}, "q": {d.word() + " " + d.word()}, "limit": {"50"}}
+		query := url.Values{
+			"since": {d.date()}, "owner": {d.email()}, "q": {d.word() + " " + d.word()}, "limit": {"50"},
+		}
 		r := d.request("/api/v2/projects/"+d.uuid()+"/tasks?"+query.Encode(), "")
 		r.Header.Set("X-Request-Id", d.uuid())
 		return r
@@ -128,11 +128,13 @@ func TestKnownPartsOfAHeadAreJudgedAnewInEachRequest(t *testing.T) {
 	for _, p := range []Profile{{Paranoia: 1, Second: true}, {Paranoia: 1, Web: true}} {
 		e, total, found := ruleSetOf(t, p), 400/sample(10), 0
 		for range total {
-			r := get(pick("/a", "/.env", "/a/.git/config", "/a.bak", "/a%00", "/%2e%2e/a") + pick("", "?a", "?/.env", "#a"))
+			path := pick("/a", "/.env", "/a/.git/config", "/a.bak", "/a%00", "/%2e%2e/a")
+			r := get(path + pick("", "?a", "?/.env", "#a"))
 			r.Method, r.Proto = pick("GET", "POST", "HEAD", "TRACE"), pick("HTTP/1.1", "HTTP/1.0", "HTTP/0.8")
 			r.Host = pick("api.example.com", "192.0.2.7", "")
 			for range g.IntN(3) {
-				name := pick("X-Note", "Content-Length", "Content-Type", "Transfer-Encoding", "Range", "Proxy", "User-Agent")
+				name := pick("X-Note", "Content-Length", "Content-Type", "Transfer-Encoding", "Range", "Proxy",
+					"User-Agent")
 				r.Header.Add(name, pick("1", "0", "", "sqlmap", "bytes=9-1", "chunked", typeJSON, attack))
 			}
 			r.Header.Del(pick("X-None", "Accept", "User-Agent"))

@@ -101,7 +101,8 @@ func (in *inspection) run(r *Request, set *Settings, candidates []bool) Verdict 
 func (s *RuleSet) begin(r *Request, set *Settings, candidates []bool) state {
 	tx := s.waf.NewTransaction().(state)
 	for i, id := range s.remove {
-		if id != 0 && (candidates != nil && !candidates[i] || set.Exceptions.rule(i)) {
+		excluded := candidates != nil && !candidates[i]
+		if id != 0 && (excluded || set.Exceptions.rule(i)) {
 			tx.RemoveRuleByID(id)
 		}
 	}

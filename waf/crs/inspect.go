@@ -108,7 +108,8 @@ func (in *inspection) inspect(r *Request, set *Settings) Verdict {
 	p, s := &in.parsed, in.scan
 	in.budget = set.Limits.WorkFor(cmp.Or(r.Packed, len(r.Body)), len(r.Body))
 	s.Limit = in.budget
-	if p.contentType = r.Header.Get("Content-Type"); len(r.Body) > 0 {
+	p.contentType = r.Header.Get("Content-Type")
+	if len(r.Body) > 0 {
 		p.kind = KindOf(p.contentType)
 	}
 	if p.kind == KindNone && r.Header["Content-Encoding"] != nil && !in.e.profile.Web { // no inspected body has it

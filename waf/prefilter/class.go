@@ -18,7 +18,7 @@ type node struct {
 	links          bitSet // links that check this text; nil: none
 	next           []node
 	step           *transformation
-	each           bool // of multiMatch, with which the engine goes on with the old text unless the step reports a change
+	each           bool // of multiMatch: the engine goes on with the old text unless the step reports a change
 }
 
 // class returns the class of these ascending links, nil for none.

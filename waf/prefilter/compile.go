@@ -86,10 +86,12 @@ func (c *compiler) rule(index int, r *seclang.Rule) error {
 		}
 		out.looks |= c.looks(l)
 		ins, tx, ok := c.inputs(l)
-		inputs, reads, known = append(inputs, ins...), append(reads, tx...), known && ok
+		inputs, reads = append(inputs, ins...), append(reads, tx...)
+		known = known && ok
 		n, setters, unknown := c.link(index, l)
-		if !impossible && (unknown != nil && slices.ContainsFunc(l.Targets, aboutArguments) ||
-			slices.ContainsFunc(l.Targets, func(t seclang.Target) bool { return t.Count && aboutArguments(t) })) {
+		checksAll := unknown != nil && slices.ContainsFunc(l.Targets, aboutArguments)
+		counts := slices.ContainsFunc(l.Targets, func(t seclang.Target) bool { return t.Count && aboutArguments(t) })
+		if !impossible && (checksAll || counts) {
 			c.p.argumentsMatter = true
 		}
 		if done {

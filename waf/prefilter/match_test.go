@@ -32,13 +32,15 @@ func TestShortcutsChangeNoMatch(t *testing.T) {
 	operators := []string{
 		"@detectXSS", "@detectSQLi", "@validateUrlEncoding", "@validateUtf8Encoding", "@validateByteRange 1-255",
 		"@validateByteRange 32-64,91-126", "@validateByteRange 0-93,95-255", "!@validateByteRange 32-126",
-		"@pm x ab", "@pm <! -- a/b", "@pm select onload", "@rx ab", "@rx AB", "@rx (?i)ab.*select", `@rx (?:x|onload)\s*=`,
-		"@rx (?:~|select).*(?:7|--)", "@rx a b", "@rx a-b", `@rx \^[0-6]`, "@rx (?i)sk", "@streq ab", "!@rx a",
+		"@pm x ab", "@pm <! -- a/b", "@pm select onload", "@rx ab", "@rx AB", "@rx (?i)ab.*select",
+		`@rx (?:x|onload)\s*=`, "@rx (?:~|select).*(?:7|--)", "@rx a b", "@rx a-b", `@rx \^[0-6]`, "@rx (?i)sk",
+		"@streq ab", "!@rx a",
 	}
 	pieces := []string{
-		"a", "b", "A", "B", "x", "7", "1", " ", "  ", "\t", "\x00", "\x01", "-", "--", "#", "/*", "*/", "/", ".", `\`, "%",
-		"%41", "+", "&lt;", "~", "^", "'", `"`, "`", "=", "<", ">", "!", ",", ":", "é", "\xff", "\u00a0", "\u2003", "\u017f",
-		"\u212a", "select", "SELECT", "onload", "style=a", "<script", "Sk", "\u017fk", " or ", "YWI", "YcKgYg",
+		"a", "b", "A", "B", "x", "7", "1", " ", "  ", "\t", "\x00", "\x01", "-", "--", "#", "/*", "*/", "/", ".", `\`,
+		"%", "%41", "+", "&lt;", "~", "^", "'", `"`, "`", "=", "<", ">", "!", ",", ":", "é", "\xff", "\u00a0",
+		"\u2003", "\u017f", "\u212a", "select", "SELECT", "onload", "style=a", "<script", "Sk", "\u017fk", " or ",
+		"YWI", "YcKgYg",
 	}
 	names := slices.Sorted(maps.Keys(transformations))
 	g := rand.New(rand.NewPCG(1, 2))
@@ -50,7 +52,8 @@ func TestShortcutsChangeNoMatch(t *testing.T) {
 			for range g.IntN(4) {
 				actions += ",t:" + []string{"lowercase", names[g.IntN(len(names))]}[min(1, g.IntN(5))]
 			}
-			fmt.Fprintf(&text, "SecRule ARGS \"%s\" \"id:%d,pass,log%s\"\n", operators[id%len(operators)], id+1, actions)
+			operator := operators[id%len(operators)]
+			fmt.Fprintf(&text, "SecRule ARGS \"%s\" \"id:%d,pass,log%s\"\n", operator, id+1, actions)
 		}
 		p := programOf(t, text.String())
 		s := p.NewScan()
@@ -110,8 +113,8 @@ func programOf(t *testing.T, text string) *Program {
 // The need of @detectXSS is not derived, so a new version of libinjection must be held against it.
 func TestLibinjectionFindsNoScriptWithoutItsNeeds(t *testing.T) {
 	l := &programOf(t, `SecRule ARGS "@detectXSS" "id:1,pass,log"`).links[0]
-	pieces := strings.Split("' \" ` > / ! ? % -- \x00 \t \n : & # ( ) onload style href xmlns javascript: data: script "+
-		"DOCTYPE [if xml import x", " ")
+	pieces := strings.Split("' \" ` > / ! ? % -- \x00 \t \n : & # ( ) onload style href xmlns javascript: "+
+		"data: script DOCTYPE [if xml import x", " ")
 	g := rand.New(rand.NewPCG(1, 2))
 	for range 100_000 {
 		value := ""

@@ -173,7 +173,8 @@ func (s *Scan) Known(v Var, kind uint8, name, value string) (f Fingerprint, know
 	}
 	s.entry = append(append(s.entry[:0], name...), value...)
 	f = s.p.Cache.hash(1<<62|uint64(len(name))<<16|uint64(v)<<8|uint64(kind), s.entry)
-	if known = s.p.Cache.Has(f); known {
+	known = s.p.Cache.Has(f)
+	if known {
 		s.Work += knownPrice + len(s.entry)
 	}
 	return f, known, true
