@@ -20,17 +20,20 @@ type Pacer struct {
 	// Urgent gives the work the larger share, because more of it piles up while it lasts.
 	Urgent bool
 
-	began time.Time // the turn
+	began    time.Time // the turn
+	parallel bool      // requests have another processor, so steps need not read the clock
 }
 
 // Step is called before each small step of the work, without a lock that requests need. At the end of a turn it lets
 // requests run, unless they have another processor. It sleeps for that: after [runtime.Gosched], the scheduler would
 // go on with this goroutine before it asks the network. In an idle process, such a sleep takes a millisecond.
 func (p *Pacer) Step() {
-	if time.Since(p.began) < turn {
+	if p.parallel || time.Since(p.began) < turn {
 		return
 	}
-	if !p.began.IsZero() && runtime.GOMAXPROCS(0) == 1 && (p.Until.IsZero() || time.Now().Before(p.Until)) {
+	if p.began.IsZero() {
+		p.parallel = runtime.GOMAXPROCS(0) > 1
+	} else if p.Until.IsZero() || time.Now().Before(p.Until) {
 		if p.Urgent {
 			time.Sleep(urgentPause)
 		} else {
