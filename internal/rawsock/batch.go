@@ -1,7 +1,6 @@
 package rawsock
 
 import (
-	"slices"
 	"sync"
 	"unsafe"
 
@@ -110,8 +109,8 @@ func (s *Sender) join() bool {
 		b.backoff = 0
 	}
 	b.mu.Unlock()
-	for part := range slices.Chunk(waiting[:n], maxLook) {
-		sendAll(part)
+	for from := 0; from < n; from += maxLook { // slices.Chunk would move waiting to the heap
+		sendAll(waiting[from:min(from+maxLook, n)])
 	}
 	return true
 }
