@@ -61,6 +61,9 @@ func (c *Cell) numbers() [7]*int64 {
 }
 
 func compare(a, b *Cell) int {
+	if order := strings.Compare(a.Tenant, b.Tenant); order != 0 { // decides nearly every comparison
+		return order
+	}
 	theirs := b.fields()
 	for i, name := range a.fields() {
 		if order := strings.Compare(*name, *theirs[i]); order != 0 {
