@@ -21,13 +21,14 @@ const troubleInterval = time.Second
 // other nodes to /readyz, the metrics and sluice top. None of them makes this node unready.
 func (a *app) watchTrouble(ctx context.Context) error {
 	var lost droppedLines
+	var memory cachedMemoryLimit
 	for range wait.Poll(ctx, troubleInterval) {
 		a.health.Degrade("configuration", a.reloader.Trouble())
 		a.health.Degrade("logs", lost.update(a.logs.collect, time.Now()))
 		a.health.Degrade("nodes", a.gossip.DeadMembers())
 		a.health.Degrade("certificates", a.certs.ACME.Trouble())
 		a.health.Degrade("kubernetes", a.served.trouble())
-		a.health.Degrade("memory", a.fullMemory())
+		a.health.Degrade("memory", a.fullMemory(memory.get(time.Now())))
 		a.health.Degrade("proxies", a.gateway.ProxyTrouble(time.Now()))
 		a.health.Degrade("authorizers", a.gateway.AuthorizerTrouble(time.Now()))
 	}
@@ -38,10 +39,27 @@ func (a *app) watchTrouble(ctx context.Context) error {
 // the same share.
 const memoryFull = 0.85
 
-// fullMemory returns what uses the memory when little is left, or nil when there is enough.
-func (a *app) fullMemory() error {
+// memoryLimitTTL is how long the memory limit is cached. It changes only when a container is resized, and reading it
+// parses the list of mounts and several files of control groups.
+const memoryLimitTTL = 30 * time.Second
+
+// cachedMemoryLimit caches [resources.MemoryLimit] for one goroutine.
+type cachedMemoryLimit struct {
+	bytes   uint64
+	expires time.Time
+}
+
+func (c *cachedMemoryLimit) get(now time.Time) uint64 {
+	if now.After(c.expires) {
+		c.bytes, _ = resources.MemoryLimit() // tuneMemory has logged the error
+		c.expires = now.Add(memoryLimitTTL)
+	}
+	return c.bytes
+}
+
+// fullMemory returns what uses the memory when few of the available bytes are left, or nil when there are enough.
+func (a *app) fullMemory(available uint64) error {
 	used, ok := resources.MemoryUsed()
-	available, _ := resources.MemoryLimit() // tuneMemory has logged the error
 	if !ok || available == 0 || float64(used) < memoryFull*float64(available) {
 		return nil
 	}
