@@ -21,10 +21,11 @@ import (
 
 // memory is an output that a test can block or make fail.
 type memory struct {
-	mu    sync.Mutex
-	lines bytes.Buffer
-	err   error
-	gate  chan struct{} // when set, each write waits for a value
+	mu     sync.Mutex
+	lines  bytes.Buffer
+	writes int
+	err    error
+	gate   chan struct{} // when set, each write waits for a value
 }
 
 func (m *memory) write(lines []byte) (int, error) {
@@ -36,6 +37,7 @@ func (m *memory) write(lines []byte) (int, error) {
 	if m.err != nil {
 		return 0, m.err
 	}
+	m.writes++
 	return m.lines.Write(lines)
 }
 func (m *memory) idle() error               { return nil }
@@ -83,6 +85,31 @@ func TestLinesAreWrittenWithinAFlush(t *testing.T) {
 			t.Errorf("%d lines after a flush, want 1", n)
 		}
 	})
+}
+
+func TestAFlushJoinsTheShardsThatFitOneBatch(t *testing.T) {
+	for _, c := range []struct{ bytesPerShard, writes int }{{100, 1}, {batchSize/2 + 1, 2}} {
+		synctest.Test(t, func(t *testing.T) {
+			out := &memory{}
+			a := newAccessLog(StreamOptions{}, out)
+			run(t, a)
+			want := ""
+			for i, letter := range []string{"a", "b"} {
+				line := strings.Repeat(letter, c.bytesPerShard-1) + "\n"
+				a.shards[i].mu.Lock()
+				a.end(i, append(a.batchLocked(&a.shards[i]), line...))
+				want += line
+			}
+			time.Sleep(flushEvery)
+			synctest.Wait()
+			if out.writes != c.writes || out.lines.String() != want {
+				t.Errorf("%+v: %d writes of %d bytes, want both lines in order", c, out.writes, out.lines.Len())
+			}
+			if len(a.free) != 2 {
+				t.Errorf("%+v: %d batches are free again, want 2", c, len(a.free))
+			}
+		})
+	}
 }
 
 // Invariant 3: accepted lines are written whole when Run returns.

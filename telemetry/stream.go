@@ -279,9 +279,10 @@ func (s *Stream) Run(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// flush dispatches the full batches and those in the shards. When final is set, the shards accept no more
-// lines.
+// flush dispatches the full batches and those in the shards. It joins the latter where they fit, because each batch
+// costs the output three system calls. When final is set, the shards accept no more lines.
 func (s *Stream) flush(final bool) {
+	var joined []byte
 	for i := range s.shards {
 		sh := &s.shards[i]
 		sh.mu.Lock()
@@ -289,13 +290,29 @@ func (s *Stream) flush(final bool) {
 		sh.batch = nil
 		sh.closed = sh.closed || final
 		sh.mu.Unlock()
-		if batch != nil {
-			// Batches that filled up before go first, so that the lines of one connection mostly stay in order.
-			s.dispatchFull()
-			s.dispatch(batch)
+		switch {
+		case batch == nil:
+		case joined == nil:
+			joined = batch
+		case len(joined)+len(batch) <= cap(joined):
+			joined = append(joined, batch...)
+			s.free <- batch[:0] // never waits, see Stream
+		default:
+			s.dispatchPartial(joined)
+			joined = batch
 		}
 	}
+	if joined != nil {
+		s.dispatchPartial(joined)
+	}
 	s.dispatchFull()
+}
+
+// dispatchPartial dispatches a batch that was taken from a shard. Batches that filled up before go first, so that the
+// lines of one connection mostly stay in order.
+func (s *Stream) dispatchPartial(batch []byte) {
+	s.dispatchFull()
+	s.dispatch(batch)
 }
 
 // dispatchFull dispatches the batches that were full when it was called. Batches that fill up meanwhile wait
