@@ -40,7 +40,7 @@ type Options struct {
 	IsLeader func() bool
 
 	// Measure asks the cluster for its signals, and for its requests within each of these periods.
-	Measure func(ctx context.Context, over []time.Duration) *Measurements
+	Measure func(ctx context.Context, periods Periods) *Measurements
 
 	// HourRate returns the requests per second in the hour that began then; false when they are not
 	// completely known.
@@ -63,6 +63,7 @@ type Evaluator struct {
 	// Used only by the evaluation loop:
 	truncated       bool                   // a warning about omitted alerts has been logged
 	pasts           map[time.Duration]past // by Rule.Over
+	pastsFor        *Config                // whose rules chose the series in pasts
 	nextBaselineTry time.Time              // when to query an hour's traffic again
 }
 

@@ -82,7 +82,7 @@ func (r *rig) set(node string, v float64) {
 func (r *rig) start(leads *atomic.Bool) (*Evaluator, func()) {
 	e := New(Options{
 		Replicated: r.replicated, IsLeader: leads.Load, Node: "gw-1", Log: slog.New(slog.DiscardHandler),
-		Measure: func(context.Context, []time.Duration) *Measurements {
+		Measure: func(context.Context, Periods) *Measurements {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			l := &Measurements{Reports: map[time.Duration]*series.Report{}}

@@ -38,20 +38,25 @@ type past struct {
 
 // periods returns the periods whose requests the rules need now. A day takes long to add up, so it is needed only
 // once in each rule's period.
-func (e *Evaluator) periods(c *Config, now time.Time) (list []time.Duration) {
+func (e *Evaluator) periods(c *Config, now time.Time) Periods {
+	periods := Periods{}
+	var riseKinds []series.Kind
+	pastDue := c != e.pastsFor
 	for i := range c.Rules {
 		r := &c.Rules[i]
 		if r.onRequests() {
-			list = append(list, r.Over)
+			periods.add(r.Over, r.seriesKinds())
 		}
 		if isRise(r.Kind) {
-			if list = append(list, r.long()); now.Sub(e.pasts[r.Over].at) >= r.Over {
-				list = append(list, pastSpan)
-			}
+			periods.add(r.long(), r.seriesKinds())
+			riseKinds = append(riseKinds, r.seriesKinds()...)
+			pastDue = pastDue || now.Sub(e.pasts[r.Over].at) >= r.Over
 		}
 	}
-	slices.Sort(list)
-	return slices.Compact(list)
+	if pastDue || periods[pastSpan] != nil { // any report of the day renews all pasts
+		periods.add(pastSpan, riseKinds)
+	}
+	return periods
 }
 
 // addPasts gives the measurements the past for each rise.
@@ -74,37 +79,44 @@ func (e *Evaluator) addPasts(c *Config, m *Measurements, now time.Time) {
 		}
 		kept[r.Over], m.pasts[r.Over] = p, p.report
 	}
-	e.pasts = kept
+	e.pasts, e.pastsFor = kept, c
 }
 
 func pointOf(r *series.Report, k series.Key) *series.Point {
 	if p := r.Series[k]; p != nil {
 		return p
 	}
-	return new(series.Point)
+	return &noTraffic
 }
+
+// noTraffic stands for a series that a report lacks. It is only read.
+var noTraffic series.Point
 
 // rises returns a sample for each series that has risen, or whose alert fires.
 func (r *Rule) rises(m *Measurements, known map[string]*Alert, now time.Time) (samples []Sample) {
-	short, long, before := m.Reports[r.Over], m.Reports[r.long()], m.pasts[r.Over]
+	short, long := m.Reports[r.Over], m.Reports[r.long()]
+	before := m.pasts[r.Over]
 	if short == nil || long == nil || before == nil {
 		return nil
 	}
 	tenants := map[string]int{} // that have a sample, by route
+	open := r.openRises(known, now)
 	for k := range long.Series {
 		if !r.covers(k) {
 			continue
 		}
-		labels := clipped(labelsOf(k))
-		was := known[identify(r.Name, labels)]
-		if !was.isOpen() || now.Sub(was.Began) > pastSpan {
-			was = nil
+		var was *Alert
+		if len(open) > 0 { // usually there is none, which spares hundreds of series their labels and ids
+			was = open[identify(r.Name, clipped(labelsOf(k)))]
 		}
-		if s, ok := r.rise(k, short, long, pointOf(before, k), was); ok {
-			s.Labels = labels
-			if samples = append(samples, s); k.Kind == series.TenantRoute {
-				tenants[labels["route"]]++
-			}
+		s, ok := r.rise(k, short, long, pointOf(before, k), was)
+		if !ok {
+			continue
+		}
+		s.Labels = clipped(labelsOf(k))
+		samples = append(samples, s)
+		if k.Kind == series.TenantRoute {
+			tenants[s.Labels["route"]]++
 		}
 	}
 	// What many tenants of a route have is a fault of the route. So is what a tenant has only after the route's alert
@@ -115,16 +127,25 @@ func (r *Rule) rises(m *Measurements, known map[string]*Alert, now time.Time) (s
 		}
 		route := known[identify(r.Name, map[string]string{"route": s.Labels["route"]})]
 		named := route != nil && route.isFiring() && (r.Kind == LatencyRise || route.Cause != r.Name)
-		return tenants[s.Labels["route"]] > fewTenants || named && !known[identify(r.Name, s.Labels)].isOpen()
+		afterRoute := named && !known[identify(r.Name, s.Labels)].isOpen()
+		return tenants[s.Labels["route"]] > fewTenants || afterRoute
 	})
 }
 
-// covers reports whether a rise looks at a series. Without by, it looks at routes, operations, and tenants on routes.
-func (r *Rule) covers(k series.Key) bool {
-	if r.By == "" {
-		return k.Kind == series.Route || k.Kind == series.Operation || k.Kind == series.TenantRoute
+// openRises returns the open alerts of the rule that still keep the past that they began with, by id.
+func (r *Rule) openRises(known map[string]*Alert, now time.Time) map[string]*Alert {
+	open := map[string]*Alert{}
+	for id, a := range known {
+		if a.Rule == r.Name && a.isOpen() && now.Sub(a.Began) <= pastSpan {
+			open[id] = a
+		}
 	}
-	return k.Kind == seriesOf[r.By] && (r.Only == "" || r.Only == k.Name)
+	return open
+}
+
+// covers reports whether a rule looks at a series.
+func (r *Rule) covers(k series.Key) bool {
+	return slices.Contains(r.seriesKinds(), k.Kind) && (r.Only == "" || r.Only == k.Name)
 }
 
 // rise compares the requests of the rule's period, or else those of its long period, with the past. was is the open

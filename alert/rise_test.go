@@ -38,10 +38,10 @@ func newPlatform(t *testing.T, seed uint64, flows ...*flow) *platform {
 	p.Evaluator = New(Options{
 		Replicated: newRig(t).replicated, Now: func() time.Time { return p.now }, Log: slog.New(slog.DiscardHandler),
 		HourRate: func(context.Context, time.Time) (float64, bool) { return 0, false },
-		Measure: func(_ context.Context, over []time.Duration) *Measurements {
+		Measure: func(_ context.Context, periods Periods) *Measurements {
 			m := &Measurements{Reports: map[time.Duration]*series.Report{}}
-			for _, d := range over {
-				m.Reports[d] = p.store.Past(p.now, d, 0)
+			for d, kinds := range periods {
+				m.Reports[d] = p.store.Past(p.now, d, 0, kinds...)
 			}
 			return m
 		},
@@ -159,4 +159,29 @@ func TestAnOutageIsNotAlsoARise(t *testing.T) {
 	p.expect(t, 6*time.Minute, "firing error_rate route=api")
 	busy.failing, quiet.failing = 0, 0
 	p.expect(t, 20*time.Minute, "resolved error_rate route=api")
+}
+
+func TestOnlyTheSeriesThatRulesNeedAreMeasured(t *testing.T) {
+	p := newPlatform(t, 1)
+	c := p.config.Load()
+	p.evaluate(t.Context(), c)
+	periods := p.periods(c, p.now)
+	if got := periods[5*time.Minute]; !slices.Equal(got, []series.Kind{series.Total}) {
+		t.Errorf("the rules on traffic need the kinds %q, want only the total", got)
+	}
+	if got := periods[10*time.Minute]; len(got) != 3 || slices.Contains(got, series.Tenant) {
+		t.Errorf("the long period of rises needs the kinds %q, want routes, operations and tenants on routes", got)
+	}
+	if got := periods[pastSpan]; got != nil {
+		t.Errorf("the day is measured again at once, with the kinds %q", got)
+	}
+
+	// Without its past, a tenant's usual errors would look like a rise.
+	c, invalid := Compile(&conf.Document{}, map[string]string{"tenant_rise": "error_rise by tenant > 500%"})
+	if len(invalid) > 0 {
+		t.Fatal(invalid)
+	}
+	if got := p.periods(c, p.now)[pastSpan]; !slices.Contains(got, series.Tenant) {
+		t.Errorf("after a new rule by tenant, the day is measured with the kinds %q", got)
+	}
 }

@@ -77,6 +77,26 @@ func (r *Rule) onRequests() bool {
 	return false
 }
 
+// seriesKinds returns the kinds of series that a rule on requests looks at. Without by, a rise looks at routes,
+// operations, and tenants on routes.
+func (r *Rule) seriesKinds() []series.Kind {
+	if isRise(r.Kind) && r.By == "" {
+		return []series.Kind{series.Route, series.Operation, series.TenantRoute}
+	}
+	return []series.Kind{seriesOf[r.By]}
+}
+
+// Periods has the kinds of series that are needed of the last requests, by the length of the period.
+type Periods map[time.Duration][]series.Kind
+
+func (p Periods) add(d time.Duration, kinds []series.Kind) {
+	for _, kind := range kinds {
+		if !slices.Contains(p[d], kind) {
+			p[d] = append(p[d], kind)
+		}
+	}
+}
+
 // Signal is a value that a node reports beside its requests, for the kinds from UpstreamDown on.
 type Signal struct {
 	Kind   string            `json:"k"`

@@ -96,7 +96,7 @@ func (a *alerts) isLeader() bool {
 
 // measure collects measurements from all nodes. It asks for each time span separately, so that an answer
 // fits a message.
-func (a *alerts) measure(ctx context.Context, over []time.Duration) *alert.Measurements {
+func (a *alerts) measure(ctx context.Context, periods alert.Periods) *alert.Measurements {
 	l := &alert.Measurements{Reports: map[time.Duration]*series.Report{}}
 	answers, _, missing := a.app.traffic.Ask(ctx, &view.TrafficQuestion{Signals: true, Totals: comparedWindows[:]},
 		true)
@@ -116,8 +116,8 @@ func (a *alerts) measure(ctx context.Context, over []time.Duration) *alert.Measu
 		l.Signals = append(l.Signals, alert.Signal{Kind: alert.ClientErrors, Value: errors},
 			alert.Signal{Kind: alert.AuthRise, Value: refused})
 	}
-	for _, d := range over {
-		l.Reports[d] = a.app.traffic.Window(ctx, d, 0, true).Report
+	for _, d := range slices.Sorted(maps.Keys(periods)) {
+		l.Reports[d] = a.app.traffic.Report(ctx, d, periods[d])
 	}
 	return l
 }

@@ -38,7 +38,8 @@ func NewTraffic(node string, store *series.Store, g *member.Membership) *Traffic
 // TrafficQuestion is a question to another node. Each node answers by its own clock.
 type TrafficQuestion struct {
 	Windows []time.Duration  `json:"windows,omitempty"`
-	Skip    time.Duration    `json:"skip,omitempty"` // the last part of each window, which is left out
+	Skip    time.Duration    `json:"skip,omitempty"`  // the last part of each window, which is left out
+	Kinds   []series.Kind    `json:"kinds,omitempty"` // of the series in Windows; none: all, which earlier versions send
 	History *historyQuestion `json:"history,omitempty"`
 	Signals bool             `json:"signals,omitempty"`
 	Hits    bool             `json:"hits,omitempty"`
@@ -69,7 +70,7 @@ func (t *Traffic) local(_ context.Context, q *TrafficQuestion) *TrafficAnswer {
 	now := time.Now().Truncate(time.Second) // the data up to this second is complete
 	a := &TrafficAnswer{Skip: q.Skip}
 	for _, d := range q.Windows {
-		a.Windows = append(a.Windows, t.Store.Past(now, d, q.Skip))
+		a.Windows = append(a.Windows, t.Store.Past(now, d, q.Skip, q.Kinds...))
 	}
 	for _, d := range q.Totals {
 		var p series.Point
@@ -114,7 +115,17 @@ func (t *Traffic) Ask(
 
 // Window implements [admin.Live].
 func (t *Traffic) Window(ctx context.Context, d, skip time.Duration, others bool) admin.LiveWindow {
-	answers, nodes, missing := t.Ask(ctx, &TrafficQuestion{Windows: []time.Duration{d}, Skip: skip}, others)
+	return t.window(ctx, &TrafficQuestion{Windows: []time.Duration{d}, Skip: skip}, others)
+}
+
+// Report returns the cluster's traffic of the last d. It has at least the series of these kinds.
+func (t *Traffic) Report(ctx context.Context, d time.Duration, kinds []series.Kind) *series.Report {
+	return t.window(ctx, &TrafficQuestion{Windows: []time.Duration{d}, Kinds: kinds}, true).Report
+}
+
+// window merges the reports of the one window in q.
+func (t *Traffic) window(ctx context.Context, q *TrafficQuestion, others bool) admin.LiveWindow {
+	answers, nodes, missing := t.Ask(ctx, q, others)
 	w := admin.LiveWindow{Report: new(series.Report), Nodes: nodes, Missing: missing}
 	for _, a := range answers {
 		w.Report.Merge(a.Windows[0])

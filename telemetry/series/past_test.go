@@ -22,3 +22,14 @@ func TestAPeriodThatEndsInThePast(t *testing.T) {
 		}
 	}
 }
+
+func TestPastHasOnlyTheKindsThatAreAskedFor(t *testing.T) {
+	s, now := New(Options{}), time.Now()
+	for _, k := range []Key{{Total, ""}, {Route, "api"}, {Tenant, "acme"}} {
+		s.Add(now.Unix(), k, &Point{Classes: [classes]uint64{Class2xx: 1}})
+	}
+	r := s.Past(now, time.Minute, 0, Total, Tenant)
+	if len(r.Series) != 2 || r.Series[Key{Route, "api"}] != nil {
+		t.Errorf("%d series, want the total and the tenant", len(r.Series))
+	}
+}

@@ -19,19 +19,25 @@ type Report struct {
 	Series  map[Key]*Point
 }
 
-// Past returns the traffic in the period d before now, without its last part, whose length is skip.
-func (s *Store) Past(now time.Time, d, skip time.Duration) *Report {
+// Past returns the traffic in the period d before now, without its last part, whose length is skip. If kinds are
+// given, it has only the series of these.
+func (s *Store) Past(now time.Time, d, skip time.Duration, kinds ...Kind) *Report {
 	r := &Report{Series: map[Key]*Point{}}
 	s.mu.Lock()
 	keys := slices.Collect(maps.Keys(s.series))
 	r.Covered = max(0, s.coveredLocked(now, d)-skip)
 	s.mu.Unlock()
 	pace := wait.Pacer{Until: time.Now().Add(maxDelay)}
+	p := new(Point)
 	for _, k := range keys {
+		if len(kinds) > 0 && !slices.Contains(kinds, k.Kind) {
+			continue
+		}
 		pace.Step()
-		p := new(Point)
-		if s.window(p, k, now, d, skip); p.Requests() > 0 {
+		s.window(p, k, now, d, skip)
+		if p.Requests() > 0 {
 			r.Series[k] = p
+			p = new(Point)
 		}
 	}
 	return r
