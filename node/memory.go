@@ -20,15 +20,16 @@ import (
 // large machine as on a small one. A large live heap gets Go's default, so it is not collected more often than
 // elsewhere. Near the memory limit, the collector runs as often as necessary in any case.
 //
-// With little garbage, the percentage falls to a quarter of that. A collection takes about 0.5 ms for each live MiB, so
-// with one percent for each garbagePerPercent, the collector needs about 1 % of one processor.
+// With little garbage, the percentage falls to a quarter of that. A collection takes up to 1.5 ms for each live MiB, and
+// delays the requests of that time. With one percent for each garbagePerPercent, that is about 0.5 % of the time, so it
+// does not decide the 99th percentile.
 const (
 	maxGCPercent = 400
 	minGCPercent = 100
 	gcHeadroom   = 20 << 20 // bytes of garbage between two collections, while the percentage is between its limits
 	memoryShare  = 0.8
 
-	garbagePerPercent = 256 << 10 // bytes in a heapInterval
+	garbagePerPercent = 32 << 10 // bytes in a heapInterval
 )
 
 // heapInterval is how often the percentage is adjusted.

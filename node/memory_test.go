@@ -20,11 +20,11 @@ func TestTheCollectorsRoomFollowsTheProcessors(t *testing.T) {
 
 func TestLittleGarbageGetsAQuarterOfTheRoom(t *testing.T) {
 	for _, c := range []struct {
-		liveMiB, garbageMiB uint64
+		liveMiB, garbageKiB uint64
 		want                int
-	}{{32, 0, 25}, {32, 12, 48}, {32, 20, 80}, {32, 26, 100}, {10, 12, 50}, {10, 40, 160}, {1, 0, 100}} {
-		if got := gcPercent(c.liveMiB<<20, c.garbageMiB<<20, 1); got != c.want {
-			t.Errorf("%d MiB live, %d MiB of garbage: %d %%, want %d", c.liveMiB, c.garbageMiB, got, c.want)
+	}{{32, 0, 25}, {32, 1536, 48}, {32, 2560, 80}, {32, 3328, 100}, {10, 1536, 50}, {10, 5120, 160}, {1, 0, 100}} {
+		if got := gcPercent(c.liveMiB<<20, c.garbageKiB<<10, 1); got != c.want {
+			t.Errorf("%d MiB live, %d KiB of garbage: %d %%, want %d", c.liveMiB, c.garbageKiB, got, c.want)
 		}
 	}
 }
