@@ -10,14 +10,11 @@ import (
 	"sluice/internal/wait"
 )
 
-// Every second a node asks some of its peers for the time. The answer shows that the peer is alive, how its
-// clock differs, and whether it has the same entries.
+// Every second a node asks one peer in turn for the time, and those for which there is a reason. The answer shows that
+// the peer is alive, how its clock differs, and whether it has the same entries. Any frame shows that its sender is
+// alive, so one probe serves both nodes.
 const (
 	probeInterval = time.Second
-
-	// With up to probeAllUpTo peers, each round probes all. With more, it probes one in turn, and those for which there is
-	// a reason. Any frame shows that its sender is alive, so one probe serves both nodes.
-	probeAllUpTo = 6
 
 	// probesBeforeSuspect is in how many rounds a silent peer is probed before it is suspect.
 	probesBeforeSuspect = 3
@@ -31,7 +28,7 @@ func (n *Node) probeLoop() {
 		peers := n.members.others()
 		maxSilence := n.members.suspectTimeout() - probesBeforeSuspect*probeInterval
 		for i, p := range peers {
-			hasTurn := len(peers) <= probeAllUpTo || i == turn%len(peers)
+			hasTurn := i == turn%len(peers)
 			if hasTurn || time.Since(p.heardAt()) >= maxSilence || p.needsEcho() {
 				n.probe(p)
 			}

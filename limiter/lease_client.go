@@ -69,8 +69,8 @@ type pipeline struct {
 }
 
 const (
-	tickEvery       = 20 * time.Millisecond
-	membershipTicks = 5 // between two updates of the members
+	tickEvery       = lease.TickEvery
+	membershipTicks = 3 // between two updates of the members
 )
 
 // run drives the node until ctx ends, and then gives back what it holds.

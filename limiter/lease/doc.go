@@ -28,7 +28,8 @@
 //	transfer     sends a new authority the rows that it lacks
 //	losses       remembers when rows may have been lost for good
 //	tables       the allocation tables at this node (owner.go)
-//	view         the term that this node follows, and its majority (voters.go)
+//	view         the term that this node follows, and its majority (voters.go); pings, or roll calls in a large
+//	             cluster (roll_call.go); the distance to the others (distance.go)
 //	membership   the other members, and the ways to them (relay.go)
 //
 // The documentation of package limiter follows one decision through holder.go, node.go and owner.go.
@@ -84,7 +85,7 @@
 // While Redis keeps the allocation tables, replicas learn of a grant after the node that asked. So when a
 // node dies and Redis loses its memory, too, the grants of the node's last unacknowledged copy are forgotten:
 // those of a fraction of a second, at most one for each key. If the node had lost contact to the other nodes,
-// but not to Redis, what it used in the 1.5 seconds until they noticed is forgotten as well. When all keepers
+// but not to Redis, what it used in the 1.5 seconds (3 with roll calls) until they noticed is forgotten as well. When all keepers
 // of a table die together in the available mode, the uses of dead incarnations are forgotten. When all nodes end,
 // and Redis before the next ones have read their copies from it, everything is.
 //

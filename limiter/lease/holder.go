@@ -171,7 +171,7 @@ func (h *holder) Dispatch(now Instant) {
 		return
 	}
 	var takes batches
-	for range 4 * itemsEach {
+	for range 3 * itemsEach {
 		l := h.pop()
 		if l == nil {
 			break

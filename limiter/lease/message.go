@@ -77,8 +77,9 @@ type TallyUpdate struct {
 	Age, Reset    time.Duration
 }
 
-// itemsEach is the number of items in a message, so that it fits into a datagram.
-const itemsEach = 24
+// itemsEach is the greatest number of items in a message. It is enough for a usual batch, and fits into the datagrams
+// of one message even when each item has a whole log.
+const itemsEach = 64
 
 // batches are items by their receiver.
 type batches map[Member][]Item

@@ -178,7 +178,10 @@ func (n *Node) receiveTerm(now Instant, t Term) {
 	}
 }
 
-// Tick does what is due without input. Call it every 20 to 50 ms.
+// TickEvery is how often Tick must be called. Each call wakes an idle process, which costs more than its work.
+const TickEvery = 40 * time.Millisecond
+
+// Tick does what is due without input.
 func (n *Node) Tick(now Instant) {
 	n.survey()
 	n.holder.fallBack(now)

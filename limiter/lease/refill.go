@@ -51,7 +51,7 @@ func (h *holder) schedule(now Instant, l *lease) {
 	step := h.step(l, stock)
 	missing := stock - l.bucket.Tokens()
 	switch {
-	case unreported >= step || 2*missing > stock:
+	case unreported >= step || missing > max(step, stock/2):
 		h.push(l, false)
 	case 4*max(unreported, missing) >= 3*step:
 		h.addToBatch(l)
@@ -68,6 +68,9 @@ func (h *holder) addToBatch(l *lease) {
 
 // sendBatch queues the takes of the batch, if that is due.
 func (h *holder) sendBatch(now Instant) {
+	if h.batchNS == 0 { // nodes that start together should not ask together
+		h.batchNS = now.MonoNS - int64(uint32(h.o.Self)*0x9e3779b9)%int64(batchEvery)
+	}
 	if now.since(h.batchNS) < batchEvery || !h.Ready(now) {
 		return
 	}

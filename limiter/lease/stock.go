@@ -101,11 +101,11 @@ func (h *holder) usesPerRefill(limit Limit) int64 {
 }
 
 // step is the number of unreported uses at which a lease with this stock is refilled at once. It is below 1 % of the
-// limit, because a node that dies takes these uses with it.
+// limit, because a node that dies takes these uses with it. Half of the stock is left then, or room for a page load.
 func (h *holder) step(l *lease, stock int64) int64 {
 	limit := l.limit()
 	most := max(limit.Tokens/standingPart*9/10, h.usesPerRefill(limit)/2)
-	return max(1, min(stock/2, most))
+	return max(1, min(max(stock/2, stock-pageLoad), most))
 }
 
 // surplus is how many local tokens should go back. The stock varies, so only a large excess counts. An owner that

@@ -95,7 +95,7 @@ func (t *transfer) advance(now Instant) {
 	for _, p := range t.peers {
 		if u := t.unconfirmed[p.name]; u != nil && len(u.keys) > 0 && now.since(u.sentNS) >= transferEvery {
 			u.sentNS = now.MonoNS
-			t.sendRows(now, p.name, u.keys[:min(len(u.keys), 64*itemsEach)])
+			t.sendRows(now, p.name, u.keys[:min(len(u.keys), 24*itemsEach)])
 		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/klauspost/compress/s2"
+
 	"sluice/limiter/lease"
 )
 
@@ -149,7 +151,7 @@ func (s *Simulation) join() *node {
 	n.plain = slices.Contains(s.Plain, n.id)
 	s.nodes = append(s.nodes, n)
 	n.boot()
-	s.after(time.Duration(s.rnd.Int64N(int64(20*time.Millisecond))), n.tick)
+	s.after(time.Duration(s.rnd.Int64N(int64(lease.TickEvery))), n.tick)
 	return n
 }
 
@@ -212,7 +214,8 @@ func (n *node) probes(o *node) bool {
 // tick is the node's timer. It does not run while the node is paused.
 func (n *node) tick() {
 	if n.alive && !n.paused {
-		if n.ticks++; n.ticks%5 == 0 {
+		n.ticks++
+		if n.ticks%3 == 0 {
 			n.gossip()
 		}
 		n.readUses()
@@ -226,7 +229,7 @@ func (n *node) tick() {
 		able := n.node.Ready(n.clock()) && n.node.Joined() || n.w.now-n.bornNS > int64(readyMost)
 		n.ready = n.ready || able && !n.leaving
 	}
-	n.w.after(20*time.Millisecond, n.tick)
+	n.w.after(lease.TickEvery, n.tick)
 }
 
 // readUses tells the node which keys have new uses.
@@ -245,7 +248,7 @@ func (n *node) flush() {
 	for _, e := range n.node.Outbox() {
 		if w.counts() {
 			w.Messages++
-			w.Datagrams += int64(1 + len(e.Append(nil))/datagramBytes)
+			w.Datagrams += datagrams(&e.Message)
 		}
 		if w.Calm && e.Kind >= lease.MsgTake && e.RollCall == nil {
 			w.QuotaMessages++
@@ -350,8 +353,16 @@ func (n *node) call(calls []lease.Call) {
 // encryption, checksum and label.
 const frameBytes = 70
 
-// datagramBytes is the size of the messages that fit into one datagram.
-const datagramBytes = 1300
+// datagrams is the number of datagrams in which package cluster sends a message.
+func datagrams(m *lease.Message) int64 {
+	const payloadBytes, compressAbove = 1300, 512
+	b := m.Append(nil)
+	size := len(b)
+	if size > compressAbove {
+		size = min(size, len(s2.Encode(nil, b)))
+	}
+	return int64((size + payloadBytes - 1) / payloadBytes)
+}
 
 // warmUp is when requests begin. The cluster has an authority by then.
 const warmUp = 12 * time.Second
