@@ -337,6 +337,7 @@ func (h *holder) apply(now Instant, l *lease, r core.Reply, wanted int64) {
 		l.pool, l.heardNS = r.Pool, now.MonoNS
 		l.served = true
 		l.exhausted = short || (l.exhausted && wanted == core.ReportOnly)
+		l.share.reported()
 		h.count(now, l, r)
 	}
 	a := Answer{

@@ -122,9 +122,16 @@ func (h *holder) endShare(now Instant, l *lease) {
 	if l.share == nil {
 		return
 	}
-	if l.share.lent = 0; l.share.Held > 0 {
+	if l.share.Held > 0 {
 		l.repay(now, h.giveBack(l, l.share.Held))
 		h.push(l, false)
+	}
+}
+
+// reported notes that an authority has answered, so that its pool lacks what was lent until now. s may be nil.
+func (s *share) reported() {
+	if s != nil {
+		s.lent = 0
 	}
 }
 
