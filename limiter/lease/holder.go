@@ -150,15 +150,13 @@ func (h *holder) push(l *lease, urgent bool) {
 	}
 }
 
-// pop returns the next lease that has a take to send, or nil. The take counts as in flight.
-func (h *holder) pop() *lease {
-	for _, q := range [...]*queue{&h.urgent, &h.later} {
-		for len(*q) > 0 {
-			if l := q.pop(); l.queued && !l.inFlight { // it may have been in both queues
-				l.queued, l.urgent = false, false
-				l.batched, l.inFlight = false, true
-				return l
-			}
+// next returns the next lease of a queue that has a take to send, or nil. The take counts as in flight.
+func (q *queue) next() *lease {
+	for len(*q) > 0 {
+		if l := q.pop(); l.queued && !l.inFlight { // it may have been in both queues
+			l.queued, l.urgent = false, false
+			l.batched, l.inFlight = false, true
+			return l
 		}
 	}
 	return nil
@@ -172,7 +170,10 @@ func (h *holder) Dispatch(now Instant) {
 	}
 	var takes batches
 	for range 3 * itemsEach {
-		l := h.pop()
+		l := h.urgent.next()
+		if l == nil {
+			l = h.later.next()
+		}
 		if l == nil {
 			break
 		}

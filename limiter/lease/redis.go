@@ -46,6 +46,10 @@ const (
 	beatEvery  = 500 * time.Millisecond
 	backoffMin = 100 * time.Millisecond
 	backoffMax = 2 * time.Second
+
+	// A pipeline has up to nearPipeline calls, and one more for each roundTripPerTake of the distance to Redis.
+	nearPipeline     = 128
+	roundTripPerTake = 300 * time.Microsecond
 )
 
 // Calls returns the next pipeline for Redis, with at most most calls. It returns nil while a pipeline is in
@@ -79,14 +83,22 @@ func (r *redisClient) Calls(now Instant, most int) (calls []Call) {
 	return calls
 }
 
+// appendTakes appends the takes that requests wait for, then those of other incarnations, then the rest.
 func (r *redisClient) appendTakes(now Instant, calls []Call, most int) []Call {
+	// Requests wait for the pipeline before theirs, so it is only as long as a distant server makes necessary.
+	most = min(most, nearPipeline+int(time.Duration(r.redis.roundTrip)/roundTripPerTake))
+	calls = r.appendQueued(now, calls, most, &r.holder.urgent)
 	for t := r.transfer; len(calls) < most && len(t.orphans) > 0; t.orphans = t.orphans[1:] {
 		it := t.orphans[0]
 		calls = append(calls, Call{Kind: CallTake, Key: it.Key, Limit: it.Limit, Take: it.Take, Lenient: r.o.Available})
 		t.orphansInFlight++
 	}
+	return r.appendQueued(now, calls, most, &r.holder.later)
+}
+
+func (r *redisClient) appendQueued(now Instant, calls []Call, most int, q *queue) []Call {
 	for len(calls) < most {
-		l := r.holder.pop()
+		l := q.next()
 		if l == nil {
 			break
 		}
