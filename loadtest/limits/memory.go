@@ -102,7 +102,7 @@ func sharedMemory(ctx context.Context, dir string, rule *limiter.Rule, row func(
 	if err != nil {
 		return err
 	}
-	row(fmt.Sprintf("tenants of a node of a cluster, %d uses", sharedUses), memoryShared, node)
+	row(fmt.Sprintf("tenants of a node that shares only Redis, %d uses", sharedUses), memoryShared, node)
 	row("the same, when idle", memoryShared, later)
 	used, err := server.Memory()
 	if err != nil {
@@ -119,7 +119,7 @@ func sharedMemory(ctx context.Context, dir string, rule *limiter.Rule, row func(
 		nodes[i] = limiter.ClusterOptions{Peers: &peer{&peers, i}, Nodes: len(nodes)}
 	}
 	all, _, err := served(ctx, rule, nodes, 0)
-	row("their allocation tables at the owner and the replica, without Redis, each", 2*memoryShared, all-node)
+	row(fmt.Sprintf("tenants of one node of a cluster, on all %d nodes together", tableNodes), memoryShared, all)
 	return err
 }
 
