@@ -44,7 +44,7 @@ func (c *Client) read(ctx context.Context, keys []lease.Key, withLogs bool) ([]l
 		}
 		commands = append(commands, cmd)
 	}
-	if err := c.run(ctx, commands); err != nil {
+	if err := retryTimeouts(ctx, func() error { return c.run(ctx, commands) }); err != nil {
 		return nil, fmt.Errorf("redis: %s", c.explain(err))
 	}
 	tables := make([]lease.StoredTable, len(keys))
@@ -62,6 +62,17 @@ func (c *Client) read(ctx context.Context, keys []lease.Key, withLogs bool) ([]l
 		}
 	}
 	return tables, nil
+}
+
+// retryTimeouts calls read up to three times while it times out. The timeout is meant for requests that wait, and one
+// late answer should not end a scan of many steps.
+func retryTimeouts(ctx context.Context, read func() error) error {
+	const tries = 3
+	err := read()
+	for try := 1; try < tries && err != nil && isTimeout(err) && ctx.Err() == nil; try++ {
+		err = read()
+	}
+	return err
 }
 
 // parseTable reads the answer of inspect.lua for one key.
@@ -109,7 +120,12 @@ const scanCount = 512
 func (c *Client) Keys(ctx context.Context, found func([]lease.Key) error) error {
 	scan := func(ctx context.Context, server goredis.Cmdable) error {
 		for cursor := uint64(0); ; {
-			names, next, err := server.Scan(ctx, cursor, globEscaper.Replace(c.name)+":{*}:*", scanCount).Result()
+			var names []string
+			var next uint64
+			err := retryTimeouts(ctx, func() (err error) {
+				names, next, err = server.Scan(ctx, cursor, globEscaper.Replace(c.name)+":{*}:*", scanCount).Result()
+				return err
+			})
 			if goredis.HasErrorPrefix(err, "NOPERM") || goredis.HasErrorPrefix(err, "unknown command") {
 				return ErrNoScan
 			}
