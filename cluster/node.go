@@ -277,6 +277,9 @@ func (n *Node) profile() *memberlist.Config {
 	c.GossipVerifyIncoming, c.GossipVerifyOutgoing = true, true
 	c.EnableCompression = false // LZW; frames are compressed with S2
 	c.UDPBufferSize = datagram
+	// After a lost packet, the rest of the interval must be enough for a probe through a third node. That is two round
+	// trips, of up to 300 ms between regions. Otherwise every loss makes a healthy member suspect, and some dead.
+	c.ProbeInterval, c.ProbeTimeout = 1100*time.Millisecond, 400*time.Millisecond
 	c.DeadNodeReclaimTime = time.Second // while the old node is alive or suspect it keeps its name
 	d := delegate{n}
 	c.Delegate, c.Ping = d, d

@@ -18,6 +18,8 @@ const (
 
 	// probesBeforeSuspect is in how many rounds a silent peer is probed before it is suspect.
 	probesBeforeSuspect = 3
+	// lastProbes is how long before that it is probed more often.
+	lastProbes = 3 * probeInterval / 2
 )
 
 // probeLoop probes the peers.
@@ -44,9 +46,16 @@ func (p *peer) needsEcho() bool {
 	return p.echoes == 0 || p.rootMiss == 1
 }
 
-// silenceLoop checks for silent peers.
+// silenceLoop checks for silent peers. It probes those again that are about to be suspect: over a long link, the
+// answer to the last round's probe comes too late, and two lost packets would be enough.
 func (n *Node) silenceLoop() {
 	for range wait.Ticks(n.ctx, probeInterval/4) {
+		timeout := n.members.suspectTimeout()
+		for _, p := range n.members.others() {
+			if left := timeout - time.Since(p.heardAt()); left > 0 && left < lastProbes {
+				n.probe(p)
+			}
+		}
 		n.members.checkSilence()
 	}
 }
