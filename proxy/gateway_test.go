@@ -260,16 +260,21 @@ func (f *fixture) get(path string, headers ...string) answer {
 	return f.do(http.MethodGet, path, nil, headers...)
 }
 
-// lines stops the access log and returns what was written. A client may get its answer before the line is written;
-// an open tunnel has no line yet.
-func (f *fixture) lines() []map[string]any {
-	f.t.Helper()
+// awaitVerdicts waits for the requests in flight, and for the inspections that their lines wait for.
+func (f *fixture) awaitVerdicts() {
 	for end := time.Now().Add(time.Second); f.serving.Load() > 0 && time.Now().Before(end); {
 		time.Sleep(time.Millisecond)
 	}
 	if f.serving.Load() == 0 {
-		f.AwaitInspections() // a line may wait for its verdict
+		f.AwaitInspections()
 	}
+}
+
+// lines stops the access log and returns what was written. A client may get its answer before the line is written;
+// an open tunnel has no line yet.
+func (f *fixture) lines() []map[string]any {
+	f.t.Helper()
+	f.awaitVerdicts()
 	f.stopLog()
 	data, err := os.ReadFile(f.logFile)
 	if err != nil {

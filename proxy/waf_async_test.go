@@ -130,8 +130,7 @@ routes:
 		if a := g.do("POST", "/detect/"+c.name+c.query, strings.NewReader(c.body), head...); a.body != c.body {
 			t.Errorf("%s: status %d, the service got %q", c.name, a.StatusCode, a.body)
 		}
-		g.get("/") // is answered after the previous request on the connection has ended
-		g.AwaitInspections()
+		g.awaitVerdicts()
 	}
 	records := make(map[any]string)
 	for _, l := range g.lines() {
