@@ -327,6 +327,12 @@ func TestARedisThatHangsDoesNotHoldRequests(t *testing.T) {
 	for range 10 {
 		n.await(t, func() bool { ok, _ := n.try(r, "acme", 1); return ok })
 	}
+	// The lease is refilled in the background, so the last request may have left it empty.
+	bucket := n.keys.find(n.KeyString(r, "acme"))
+	n.await(t, func() bool {
+		n.try(r, "acme", 1)
+		return tokensIn(bucket.word.Load()) > 0
+	})
 	s.Stop()
 	defer s.Continue()
 	var slow time.Duration
