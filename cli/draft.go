@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/conf"
-	"sluice/conf/draft"
+	"sluice/importer/draft"
 	"sluice/internal/atomicfile"
 	"sluice/internal/must"
 )

@@ -17,8 +17,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/conf"
-	"sluice/conf/draft"
-	"sluice/conf/draft/openapi"
+	"sluice/importer/draft"
+	"sluice/importer/openapi"
 	waf "sluice/waf/openapi"
 )
 

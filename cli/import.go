@@ -9,11 +9,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"sluice/conf"
-	"sluice/conf/draft"
-	"sluice/conf/draft/ingress"
-	"sluice/conf/draft/kong"
-	"sluice/conf/draft/nginx"
-	"sluice/conf/draft/traefik"
+	"sluice/importer/draft"
+	"sluice/importer/ingress"
+	"sluice/importer/kong"
+	"sluice/importer/nginx"
+	"sluice/importer/traefik"
 )
 
 func newImport(compile func(*conf.Document) conf.Problems) *cobra.Command {

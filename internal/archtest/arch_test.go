@@ -24,7 +24,7 @@ var layers = map[string]int{
 	"kube":         4,
 	"proxy":        4, "admin": 4,
 	"proxy/router": 3, "proxy/upstream": 3, "proxy/inflight": 3, "proxy/meter": 3, "proxy/authz": 3, "proxy/rule": 3,
-	"wire": 2, "login": 2, "conf/draft": 2,
+	"wire": 2, "login": 2, "importer": 2,
 	"alert": 1, "auth": 1, "limiter": 1, "cluster": 1, "waf": 1, "store": 1, "tls/acmedns": 1, "tls/certs": 1, "tls/tlsconfig": 1,
 	"conf": 0, "telemetry": 0, "internal": 0,
 }

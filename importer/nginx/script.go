@@ -1,0 +1,251 @@
+package nginx
+
+import (
+	"cmp"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	crossplane "github.com/nginxinc/nginx-go-crossplane"
+
+	"sluice/importer/draft"
+)
+
+// run returns the routes of a request that has the directives of a script before it: set, if, rewrite, break and
+// return, which nginx obeys in their order. The first route that matches a request answers, and one always does.
+func (m *migration) run(r request, script crossplane.Directives) []*draft.Route {
+	for i, d := range script {
+		switch {
+		case d.Directive == "set":
+			r = m.set(r, d)
+		case d.Directive == "if":
+			return m.branch(r, d, script[i+1:])
+		case d.Directive == "rewrite" && len(d.Args) > 1:
+			return m.rewrite(r, d, script[i+1:])
+		case d.Directive == "return" && len(d.Args) > 0:
+			return m.eachCase(r, d.Args[len(d.Args)-1], func(r request) []*draft.Route { return m.answer(r, d) })
+		case d.Directive == "break":
+			m.use(d)
+			r.rewritten, r.stopped = false, r.rewritten
+			return m.proceed(r)
+		}
+	}
+	return m.proceed(r)
+}
+
+// set returns r after a set.
+func (m *migration) set(r request, d *crossplane.Directive) request {
+	if len(d.Args) != 2 {
+		return r
+	}
+	m.use(d)
+	name := nameOf(d.Args[0])
+	r.variables = draft.With(r.variables, name, m.resolve(&r, d.Args[1]))
+	if asks, unsure := r.isUnsure(d.Args[1]); unsure {
+		r.unsure = draft.With(r.unsure, name, asks)
+	}
+	return r
+}
+
+// proceed returns the routes of a request at the end of a script.
+func (m *migration) proceed(r request) []*draft.Route {
+	if r.at == nil || r.rewritten {
+		return m.locate(r)
+	}
+	return m.content(r)
+}
+
+// divide returns the routes of the requests that meet a condition, and then those of all others.
+func divide(v division, meeting func(request) []*draft.Route, others func() []*draft.Route) []*draft.Route {
+	var routes []*draft.Route
+	for _, part := range v.meet {
+		routes = append(routes, meeting(part)...)
+	}
+	if v.all {
+		return routes
+	}
+	return draft.Before(routes, others())
+}
+
+// branch returns the routes of a request at an if.
+func (m *migration) branch(r request, d *crossplane.Directive, rest crossplane.Directives) []*draft.Route {
+	m.use(d)
+	c := parseCondition(d.Args)
+	if refusal(d.Block) != nil {
+		guarded, ok := m.byCaller(r, c)
+		if !ok {
+			guarded, ok = m.byKey(r, c)
+		}
+		if ok {
+			m.useAll(d)
+			return m.run(guarded, rest)
+		}
+	}
+	return m.eachCase(r, c.subject, func(r request) []*draft.Route {
+		c := c
+		if c.operator == "=" && c.value == "" && strings.HasPrefix(m.resolve(&r, c.subject), "$http_") {
+			c.operator, c.not = "", !c.not // routes can ask for a header, but not for its absence
+		}
+		v, ok := m.test(r, c)
+		if !ok || v.fit.Anywhere && !c.not && refusal(d.Block) != nil {
+			return m.run(m.unknown(r, d, c), rest)
+		}
+		if strings.HasPrefix(c.operator, "-") {
+			r = r.note(d, "sluice serves no files, so the route is that for when there is none")
+			v = either(r, false)
+		}
+		skip := func(r request) []*draft.Route { return m.run(r, rest) }
+		enter := func(r request) []*draft.Route {
+			if r.at != nil {
+				r.scope = r.at.scope.inner(d)
+			}
+			routes := m.run(r, slices.Concat(d.Block, rest))
+			m.passOver(d.Block)
+			return routes
+		}
+		if c.not {
+			skip, enter = enter, skip
+		}
+		return divide(v, enter, func() []*draft.Route { return skip(r) })
+	})
+}
+
+// passOver marks the directives of a script as carried over, because no request comes to those that are not.
+func (m *migration) passOver(script crossplane.Directives) {
+	for _, d := range script {
+		if scripted(d.Directive) {
+			m.useAll(d)
+		}
+	}
+}
+
+func scripted(name string) bool {
+	return slices.Contains([]string{"set", "if", "rewrite", "return", "break"}, name)
+}
+
+// refusal returns the return with which a script refuses requests, or nil. 410 is for what is gone, 418
+// leads to a named location, and 503 is for maintenance.
+func refusal(script crossplane.Directives) *crossplane.Directive {
+	for _, d := range script {
+		if status := statusOf(d); status >= 400 && !slices.Contains([]int{410, 418, 503}, status) {
+			return d
+		}
+	}
+	return nil
+}
+
+// unknown returns r after an if whose condition sluice has not. It goes on as if the block were not there.
+func (m *migration) unknown(r request, d *crossplane.Directive, c condition) request {
+	m.useAll(d)
+	asks := m.asksWhoCalls(&r, c.subject, 0)
+	refuses := false
+	for _, inner := range d.Block {
+		switch {
+		case len(inner.Args) == 0:
+		case inner.Directive == "set":
+			r.unsure = draft.With(r.unsure, nameOf(inner.Args[0]), asks)
+		case inner.Directive == "return" || inner.Directive == "rewrite":
+			refuses = refuses || asks || turnsAway(r.server, inner) || strings.Contains(c.subject, "$cookie_")
+		case strings.HasSuffix(inner.Directive, "_pass"):
+			refuses = refuses || asks
+		}
+	}
+	if refuses {
+		return r.doubt(d, "sluice has no condition like it")
+	}
+	return r.note(d, reasons["if"])
+}
+
+// signIn matches the addresses to which callers without a session are sent.
+var signIn = regexp.MustCompile(`(?i)log-?in|sign[-_]?in|auth|sso|denied|forbidden`)
+
+// turnsAway reports whether a return or a rewrite refuses requests, or leads to a place that does.
+func turnsAway(s *server, d *crossplane.Directive) bool {
+	target := d.Args[min(1, len(d.Args)-1)]
+	if page, _ := errorHandler(s.scope, statusOf(d)); statusOf(d) >= 400 {
+		return statusOf(d) != 418 || page != nil && signIn.MatchString(strings.Join(page.Args, " "))
+	}
+	path, _, _ := strings.Cut(variable.ReplaceAllString(target, "x"), "?")
+	l := find(s.locations, path)
+	return signIn.MatchString(target) || d.Directive == "rewrite" && l != nil && l.protects()
+}
+
+// rewrite returns the routes of a request at a rewrite.
+func (m *migration) rewrite(r request, d *crossplane.Directive, rest crossplane.Directives) []*draft.Route {
+	m.use(d)
+	v, ok := r.matching(d.Args[0])
+	flag := strings.Join(d.Args[2:], " ")
+	status := map[string]int{"permanent": 301, "redirect": 302}[flag]
+	if begins(d.Args[1], "http://", "https://", "$scheme") {
+		status = cmp.Or(status, 302)
+	}
+	if !ok {
+		return m.run(m.unknownRewrite(r, d, flag == "break" && status == 0), rest)
+	}
+	return divide(v, func(part request) []*draft.Route {
+		if why := v.fit.Difference([]string{part.route.Path}); why != "" {
+			part = part.note(d, why)
+		}
+		if r.at == nil {
+			part.from = d
+		}
+		if status != 0 {
+			return m.redirect(part, d, status, d.Args[1])
+		}
+		part = m.moved(part, d, d.Args[1])
+		switch flag {
+		case "last":
+			return m.locate(part)
+		case "break":
+			part.rewritten, part.stopped = false, true
+			return m.proceed(part)
+		}
+		return m.run(part, rest)
+	}, func() []*draft.Route { return m.run(r, rest) })
+}
+
+// unknownRewrite returns r after a rewrite for paths that sluice has no pattern for. last says whether it only changes
+// the path for the service.
+func (m *migration) unknownRewrite(r request, d *crossplane.Directive, last bool) request {
+	if last && r.at != nil && r.partial == nil && r.path == r.original() {
+		if rule, ok := draft.Rewrite(d.Args[0], withoutArguments(d.Args[1])); ok {
+			r.partial = rule
+			return r
+		}
+	}
+	target, _, _ := strings.Cut(variable.ReplaceAllString(d.Args[1], "x"), "?")
+	if l := find(r.server.locations, target); !last && l != nil && l != r.at && l.protects() {
+		return r.doubt(d, "sluice has no rule like it, and this one leads to a location that checks callers")
+	}
+	return r.note(d, reasons["rewrite"])
+}
+
+// withoutArguments returns a target without the client's query, which sluice always keeps.
+func withoutArguments(target string) string {
+	for _, arguments := range []string{"?", "$is_args$args", "${is_args}$args", "$is_args$query_string",
+		"${is_args}$query_string",
+		"?$args", "?$query_string", "&$args", "&$query_string"} {
+		target = strings.TrimSuffix(target, arguments)
+	}
+	return target
+}
+
+// moved returns r with the path and the parameters of a target.
+func (m *migration) moved(r request, d *crossplane.Directive, target string) request {
+	target = replaceVariable(withoutArguments(m.resolve(&r, target)), "request_uri", r.original())
+	path, query, _ := strings.Cut(target, "?")
+	for parameter := range strings.SplitSeq(query, "&") {
+		name, value, _ := strings.Cut(parameter, "=")
+		if plain, err := url.QueryUnescape(value); err == nil && value != "" && constant(name) {
+			r.query = draft.With(r.query, name, plain)
+		} else if parameter != "" {
+			r = r.note(d, "the service does not get "+parameter+"; see request.query")
+		}
+	}
+	if !strings.HasPrefix(path, "/") && !strings.HasPrefix(path, "$") {
+		path = "/" + path
+	}
+	r.path, r.rewritten = strings.ReplaceAll(path, "//", "/"), true
+	return r
+}
