@@ -24,8 +24,8 @@ func (g *Gateway) resolveClient(req *request) *refusal {
 	}
 
 	g.beginTrace(req)
-	rec.Misfit, req.namedClient = req.findMisfit(&req.listener.proxies)
-	if rec.Misfit.Kind == telemetry.UndeclaredProxy {
+	rec.ProxyMismatch, req.namedClient = req.findMisfit(&req.listener.proxies)
+	if rec.ProxyMismatch.Kind == telemetry.UndeclaredProxy {
 		g.undeclaredProxies.observe(g.deps.Log, req.handler.address, peer, req.namedClient)
 	}
 	return req.normalize()

@@ -16,27 +16,27 @@ import (
 
 // findMisfit returns how the headers of a request differ from what its listener expects of a proxy, and the client
 // that they name.
-func (req *request) findMisfit(trust *proxyTrust) (telemetry.Misfit, netip.Addr) {
+func (req *request) findMisfit(trust *proxyTrust) (telemetry.ProxyMismatch, netip.Addr) {
 	switch o := &req.origin; {
 	case !o.trusted:
 		if _, client, ok := req.clientInHeaders(usualAddressHeaders); ok {
-			return telemetry.Misfit{Kind: telemetry.UndeclaredProxy}, client
+			return telemetry.ProxyMismatch{Kind: telemetry.UndeclaredProxy}, client
 		}
 	case o.beyond.IsValid():
 		// A private address before a public one is a colleague behind the proxy of an office.
 		if !o.beyond.IsPrivate() && !o.beyond.IsLoopback() && o.beyond != o.client {
-			return telemetry.Misfit{Kind: telemetry.FurtherHop}, o.beyond
+			return telemetry.ProxyMismatch{Kind: telemetry.FurtherHop}, o.beyond
 		}
 	case o.client == o.peer && !trust.proxyProtocol:
 		name, client, ok := req.clientInHeaders(addressHeaders)
 		if !ok {
-			return telemetry.Misfit{Kind: telemetry.NoAddress}, netip.Addr{}
+			return telemetry.ProxyMismatch{Kind: telemetry.NoAddress}, netip.Addr{}
 		}
 		if client != o.peer {
-			return telemetry.Misfit{Kind: telemetry.UnreadAddress, Header: name}, client
+			return telemetry.ProxyMismatch{Kind: telemetry.UnreadAddress, Header: name}, client
 		}
 	}
-	return telemetry.Misfit{}, netip.Addr{}
+	return telemetry.ProxyMismatch{}, netip.Addr{}
 }
 
 // usualAddressHeaders are those that are looked for in the requests of everybody.
@@ -67,7 +67,7 @@ type misfitWatch struct {
 	inRow atomic.Int64 // requests that fit only read it, unless they end a series
 
 	mu        sync.Mutex // guards the following; a request that cannot lock it at once is not counted
-	misfit    telemetry.Misfit
+	misfit    telemetry.ProxyMismatch
 	clients   []netip.Addr // different ones that the series has named
 	advice    string       // for the last series that was long enough
 	confirmed time.Time    // when that series last grew
@@ -87,7 +87,7 @@ var misfitProof = [...]struct{ requests, clients int }{
 
 // observe counts a request that has ended. Health checks do not count, because a proxy sends them for nobody.
 func (w *misfitWatch) observe(req *request, log *slog.Logger) {
-	m := req.record.Misfit
+	m := req.record.ProxyMismatch
 	switch {
 	case req.record.Origin == "endpoint":
 		return

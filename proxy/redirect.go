@@ -33,7 +33,7 @@ func (req *request) requireHTTPS() *refusal {
 
 func (req *request) sendToHTTPS() *refusal {
 	if name := claimsHTTPS(req.r.Header); name != "" && req.origin.trusted {
-		req.record.Misfit = telemetry.Misfit{Kind: telemetry.UnreadScheme, Header: name}
+		req.record.ProxyMismatch = telemetry.ProxyMismatch{Kind: telemetry.UnreadScheme, Header: name}
 	}
 	host := req.origin.host
 	if host == "" { // HTTP/1.0

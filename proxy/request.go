@@ -34,7 +34,7 @@ type request struct {
 	// client
 	conn         *clientConn // nil without wire
 	origin       clientOrigin
-	namedClient  netip.Addr // the client that the headers name, if record.Misfit says that they are not believed
+	namedClient  netip.Addr // the client that the headers name, if record.ProxyMismatch says that they are not believed
 	path         string     // normalised, still escaped
 	writtenPath  string     // as the client sent it
 	traceContext telemetry.TraceContext
@@ -146,7 +146,6 @@ func newRequest() *request {
 	req := &request{storage: &storage{setFields: make([]upstream.Field, 0, 16)}}
 	req.interruptFunc = req.interruptBody
 	req.interimFunc = req.passInterim
-	req.in.Prefetch = req.prefetch
 	return req
 }
 

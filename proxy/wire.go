@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"sluice/internal/prefetch"
 	"sluice/wire/h1"
 	"sluice/wire/serving"
 )
@@ -12,15 +11,6 @@ type wire interface {
 	RequestLayout() *h1.Layout
 	Relay(head *h1.Response)
 	Slot() *serving.Slot
-	Prefetch()
-}
-
-// prefetch begins to load the request's state into the processor's cache, from which it has gone while it waited.
-func (req *request) prefetch() {
-	prefetch.Value(req)
-	if req.wire != nil {
-		req.wire.Prefetch()
-	}
 }
 
 // relayHead says that the next head for the client is the service's.

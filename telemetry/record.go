@@ -18,20 +18,20 @@ type Record struct {
 	TraceID   TraceID   // optional
 	SpanID    SpanID    // optional: the gateway's span of the request
 
-	Client    netip.Addr // client_ip: the client's address, behind trusted proxies
-	Peer      netip.Addr // peer_ip: the address at the other end of the socket; left out when it is the client's
-	Misfit    Misfit     // of the proxy in front; not in the line
-	Protocol  string     // HTTP/1.1, HTTP/1.0 or HTTP/2.0
-	TLS       string     // optional: TLS 1.2 or TLS 1.3
-	Method    string     // see [MethodName]
-	Host      string
-	Path      string // as received, without the query
-	Route     string // optional; empty when no route matched
-	Operation string // optional: from the service's OpenAPI document, such as GET /items/{id}
-	Service   string // optional: not forwarded
-	Upstream  string // optional: not forwarded
-	Address   string // upstream_address: the address used, of those that the upstream's name has; optional
-	Attempts  int    // optional: tries at upstreams
+	Client        netip.Addr    // client_ip: the client's address, behind trusted proxies
+	Peer          netip.Addr    // peer_ip: the address at the other end of the socket; left out when it is the client's
+	ProxyMismatch ProxyMismatch // of the proxy in front; not in the line
+	Protocol      string        // HTTP/1.1, HTTP/1.0 or HTTP/2.0
+	TLS           string        // optional: TLS 1.2 or TLS 1.3
+	Method        string        // see [MethodName]
+	Host          string
+	Path          string // as received, without the query
+	Route         string // optional; empty when no route matched
+	Operation     string // optional: from the service's OpenAPI document, such as GET /items/{id}
+	Service       string // optional: not forwarded
+	Upstream      string // optional: not forwarded
+	Address       string // upstream_address: the address used, of those that the upstream's name has; optional
+	Attempts      int    // optional: tries at upstreams
 
 	Status   int           // what the client was sent; 499 when it left first
 	Origin   string        // "upstream", or the stage that answered

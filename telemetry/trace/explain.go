@@ -71,7 +71,7 @@ type Finding struct {
 // Explain returns the redacted content of r and j. The caller adds the request's log line.
 func Explain(r *telemetry.Record, j *Request, red *redact.Redactor) *Explanation {
 	x := &Explanation{Source: "memory", Because: j.ServiceReason}
-	if advice := r.Misfit.Advice(r.Client); advice != "" {
+	if advice := r.ProxyMismatch.Advice(r.Client); advice != "" {
 		x.Notes = append(x.Notes, advice)
 	}
 	x.Notes = append(x.Notes, j.Decision.notes()...)

@@ -25,13 +25,13 @@ func (p *packer) request(r *telemetry.Record, j *Request) {
 	d := &j.Decision
 	p.texts(maxText, &r.RequestID, &r.ServiceID, &r.Method, &r.Host, &r.Path, &r.UserAgent, &r.Tenant, &r.Subject,
 		&r.Error)
-	p.texts(uncut, &r.Misfit.Header, &r.Protocol, &r.TLS, &r.Route, &r.Operation, &r.Service, &r.Upstream, &r.Address,
+	p.texts(uncut, &r.ProxyMismatch.Header, &r.Protocol, &r.TLS, &r.Route, &r.Operation, &r.Service, &r.Upstream, &r.Address,
 		&r.Origin, &r.TenantSource, &r.Tier, &r.Auth, &r.KeyID, &r.Limit, &r.LimitResult, &r.Zone, &r.EndedBy, &r.Unit,
 		&j.ServiceReason, &j.UnknownTier, &d.Authorizer, (*string)(&d.Answer))
 	numbers(p, &r.Attempts, &r.Status, &d.Status)
 	numbers(p, &r.Duration, &r.Wait, &r.Overhead, &j.Queued, &d.Took)
 	numbers(p, &r.BytesIn, &r.BytesOut, &r.Remaining, &r.Cost)
-	numbers(p, &r.Decimals, (*uint8)(&r.Misfit.Kind))
+	numbers(p, &r.Decimals, (*uint8)(&r.ProxyMismatch.Kind))
 	p.flags(&r.Estimated, &d.Kept, &d.RuleHolds)
 	for i := range length(p, &j.Charges) {
 		c := &j.Charges[i]

@@ -2,27 +2,27 @@ package telemetry
 
 import "net/netip"
 
-// Misfit says how the headers of a proxy in front of the gateway differ from what its listener expects. It is a
+// ProxyMismatch says how the headers of a proxy in front of the gateway differ from what its listener expects. It is a
 // suspicion: a client can send such headers, too. The zero value means that they fit.
-type Misfit struct {
-	Kind   MisfitKind
+type ProxyMismatch struct {
+	Kind   ProxyMismatchKind
 	Header string // the one that is not read; a constant
 }
 
-// MisfitKind is a way in which a proxy and a listener do not fit.
-type MisfitKind uint8
+// ProxyMismatchKind is a way in which a proxy and a listener do not fit.
+type ProxyMismatchKind uint8
 
 // The kinds of misfits.
 const (
-	UndeclaredProxy MisfitKind = iota + 1 // the peer names a client, but is not trusted
-	UnreadAddress                         // a trusted peer names the client only in a header that is not read
-	NoAddress                             // a trusted peer names no client
-	FurtherHop                            // X-Forwarded-For has another public address before the client's
-	UnreadScheme                          // a trusted peer says https in a header that is not read, and is redirected
+	UndeclaredProxy ProxyMismatchKind = iota + 1 // the peer names a client, but is not trusted
+	UnreadAddress                                // a trusted peer names the client only in a header that is not read
+	NoAddress                                    // a trusted peer names no client
+	FurtherHop                                   // X-Forwarded-For has another public address before the client's
+	UnreadScheme                                 // a trusted peer says https in a header that is not read, and is redirected
 )
 
 // Advice says what follows from the misfit for a request of this client, and which setting ends it.
-func (m Misfit) Advice(client netip.Addr) string {
+func (m ProxyMismatch) Advice(client netip.Addr) string {
 	const shared = "all clients behind it share its limits and bans"
 	who := client.String()
 	switch m.Kind {
