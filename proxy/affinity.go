@@ -12,6 +12,7 @@ import (
 
 	"sluice/auth"
 	"sluice/conf"
+	"sluice/proxy/transform"
 	"sluice/proxy/upstream"
 )
 
@@ -65,7 +66,8 @@ func compileHashKey(key string) hashKey {
 	case "tenant":
 		return func(req *request) string { return req.tenant }
 	case "subject", "host", "header":
-		return valueOf(kind, name)
+		value := transform.ValueOf(kind, name)
+		return func(req *request) string { return value(req.values()) }
 	case "path":
 		return func(req *request) string { return req.path }
 	case "uri":

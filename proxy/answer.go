@@ -12,19 +12,20 @@ import (
 	"sluice/proxy/upstream"
 )
 
-// ownAnswer answers a request in place of a service.
-type ownAnswer func(*Gateway, *request) *refusal
+// directResponse answers a request in place of a service.
+type directResponse func(*Gateway, *request) *refusal
 
-// answerRoute answers the requests of routes that need no service. They have passed the same checks as others.
-func (g *Gateway) answerRoute(req *request) *refusal {
-	if req.route.answer == nil || req.preflight && req.service != nil {
+// respondDirectly answers the requests of routes that need no service. They have passed the same checks as others.
+func (g *Gateway) respondDirectly(req *request) *refusal {
+	preflightForService := req.preflight && req.service != nil
+	if req.route.direct == nil || preflightForService {
 		return nil
 	}
-	return req.route.answer(g, req)
+	return req.route.direct(g, req)
 }
 
-// ownAnswer compiles the answer of a route. It returns nil if a service answers.
-func (c *compiler) ownAnswer(path string, r *conf.Route) ownAnswer {
+// directResponse compiles the response of a route. It returns nil if a service answers.
+func (c *compiler) directResponse(path string, r *conf.Route) directResponse {
 	switch {
 	case r.Rule != nil && r.Rule.Unusable != "":
 		return unusableRule(r.Rule)
@@ -35,12 +36,12 @@ func (c *compiler) ownAnswer(path string, r *conf.Route) ownAnswer {
 	case r.Redirect != nil:
 		return c.redirect(r)
 	case r.Respond != nil:
-		return c.fixedAnswer(path+".respond", r.Respond)
+		return c.fixedResponse(path+".respond", r.Respond)
 	}
 	return nil
 }
 
-func (c *compiler) maintenance(path string, m *conf.Maintenance) ownAnswer {
+func (c *compiler) maintenance(path string, m *conf.Maintenance) directResponse {
 	ref := &refusal{code: codeMaintenance, detail: m.Message, retry: m.RetryAfter.Std()}
 	if m.Page != "" {
 		file, err := newSentFile(m.Page, parsePage, c.g.deps.Log)
@@ -50,8 +51,8 @@ func (c *compiler) maintenance(path string, m *conf.Maintenance) ownAnswer {
 	return func(*Gateway, *request) *refusal { return ref }
 }
 
-// fixedAnswer compiles an answer from the configuration.
-func (c *compiler) fixedAnswer(path string, a *conf.Respond) ownAnswer {
+// fixedResponse compiles a response from the configuration.
+func (c *compiler) fixedResponse(path string, a *conf.Respond) directResponse {
 	body := func() []byte { return nil }
 	media := a.Type
 	switch {
@@ -60,9 +61,10 @@ func (c *compiler) fixedAnswer(path string, a *conf.Respond) ownAnswer {
 		c.fault(path+".file", err)
 		body = file.content
 		if media == "" {
-			if media = mime.TypeByExtension(filepath.Ext(a.File)); media == "" && err == nil {
-				media = http.DetectContentType(body())
-			}
+			media = mime.TypeByExtension(filepath.Ext(a.File))
+		}
+		if media == "" && err == nil {
+			media = http.DetectContentType(body())
 		}
 	case a.Text != "":
 		text := []byte(a.Text)
@@ -82,30 +84,30 @@ func (c *compiler) fixedAnswer(path string, a *conf.Respond) ownAnswer {
 		for _, f := range fields {
 			req.headerValues.set(req.w.Header(), f.Name, f.Value)
 		}
-		g.answer(req, a.Status, body())
-		return answered
+		g.sendDirect(req, a.Status, body())
+		return responded
 	}
 }
 
-// answer sends an answer of the gateway with the header in req.w.
-func (g *Gateway) answer(req *request, status int, body []byte) {
+// sendDirect sends a response of the gateway with the header in req.w.
+func (g *Gateway) sendDirect(req *request, status int, body []byte) {
 	h := req.w.Header()
 	req.setResponseHeaders(h)
 	if status != http.StatusNoContent && status != http.StatusNotModified {
 		h["Content-Length"] = []string{strconv.Itoa(len(body))}
 	}
-	g.compressAnswer(req, status, h, int64(len(body)))
-	req.respond(status, originAnswer)
+	g.compressResponse(req, status, h, int64(len(body)))
+	req.respond(status, originDirect)
 	if req.r.Method == http.MethodHead || len(body) == 0 {
 		return
 	}
 	n, _ := req.responseWriter().Write(body) // the server notices when a client has gone
 	req.bytesOut += int64(n)
-	if p := req.packer; p != nil {
-		_ = p.encoder.Close() // it fails only when the client has gone
-		req.bytesOut = p.sent
+	if z := req.compressor; z != nil {
+		_ = z.Close() // it fails only when the client has gone
+		req.bytesOut = z.Sent()
 	}
 }
 
-// originAnswer is the origin of a response that a route gives without a service.
-const originAnswer = "answer"
+// originDirect is the origin of a response that a route gives without a service.
+const originDirect = "answer"

@@ -38,31 +38,26 @@ func (g *Gateway) identify(req *request) *refusal {
 	if req.preflight {
 		return g.passPreflight(req)
 	}
-	var wrong error
+	var credentialErr error
 	if g.anyWantsIdentity(req) {
-		req.identity, wrong = g.authenticate(req)
+		req.identity, credentialErr = g.authenticate(req)
 	}
-	visitor, wrong := g.admitAtDomain(req, req.origin.host, wrong)
+	visitor, credentialErr := g.admitAtDomain(req, req.origin.host, credentialErr)
 	req.setTenant()
-	ok := req.selectRoute()
-	switch {
-	case wrong != nil:
-	case !ok:
+	hasRoute := req.selectRoute()
+	if credentialErr == nil && !hasRoute {
 		return refusedNoRoute
-	case req.route.auth != authNone:
-		if wrong = req.checkTokenLocation(); wrong == nil {
-			wrong = req.useSession()
-		}
+	}
+	if credentialErr == nil && req.route.auth != authNone {
+		credentialErr = req.acceptCredential()
 	}
 	req.stripCredentials()
 	switch {
-	case ok && req.route.auth == authNone: // the route ignores credentials
-		req.identity, req.tenant, req.tier, req.override, req.key = visitor, "", nil, nil, nil
-		req.record.KeyID = ""
-		req.setTenant()
-	case wrong != nil:
-		g.deps.Metrics.AuthFailed(req.credentialKind, auth.Reason(wrong))
-		return refuseAuth(wrong)
+	case hasRoute && req.route.auth == authNone:
+		req.ignoreCredential(visitor)
+	case credentialErr != nil:
+		g.deps.Metrics.AuthFailed(req.credentialKind, auth.Reason(credentialErr))
+		return refuseAuth(credentialErr)
 	case req.route.auth == authRequired && !req.identity.Authenticated(): // a tenant header is not a credential
 		return req.refuseAnonymous()
 	}
@@ -82,6 +77,24 @@ func (g *Gateway) identify(req *request) *refusal {
 		return req.override.suspended
 	}
 	return req.checkOtherRoute()
+}
+
+// acceptCredential returns an error if the selected route does not accept the credential or session from where it came.
+func (req *request) acceptCredential() error {
+	if err := req.checkTokenLocation(); err != nil {
+		return err
+	}
+	return req.useSession()
+}
+
+// ignoreCredential forgets what a credential has proved, for a route that looks at none. The caller is the visitor of a
+// tenant's domain, or nil.
+func (req *request) ignoreCredential(visitor *auth.Identity) {
+	req.identity = visitor
+	req.key, req.record.KeyID = nil, ""
+	req.tenant, req.tier = "", nil
+	req.override = nil
+	req.setTenant()
 }
 
 // selectRoute selects the final route for the tenant. It returns false if no candidate is meant for the tenant.
@@ -118,7 +131,8 @@ func (g *Gateway) authenticate(req *request) (*auth.Identity, error) {
 	case err != nil:
 	case c.Key:
 		req.credentialKind = telemetry.AuthKey
-		if req.key, err = snap.overrides.keys.Verify(snap.keyPrefix, c.Text, req.origin.client, req.start); err == nil {
+		req.key, err = snap.overrides.keys.Verify(snap.keyPrefix, c.Text, req.origin.client, req.start)
+		if err == nil {
 			id, req.record.KeyID = &req.key.Identity, req.key.ID
 		}
 	case c.Text != "":
@@ -138,11 +152,15 @@ func (g *Gateway) authenticate(req *request) (*auth.Identity, error) {
 
 // setTenant sets tenant, tier and override by the identity.
 func (req *request) setTenant() {
-	if id := req.identity; id != nil && id.Tenant != "" {
-		req.tenant, req.tier = id.Tenant, req.snapshot.tierOf(id.Tier)
-		if req.override, _ = req.snapshot.overrides.tenants.Get(req.tenant); req.override != nil && req.override.tier != nil {
-			req.tier = req.override.tier
-		}
+	id := req.identity
+	if id == nil || id.Tenant == "" {
+		return
+	}
+	req.tenant = id.Tenant
+	req.tier = req.snapshot.tierOf(id.Tier)
+	req.override, _ = req.snapshot.overrides.tenants.Get(id.Tenant)
+	if req.override != nil && req.override.tier != nil {
+		req.tier = req.override.tier
 	}
 }
 
@@ -154,7 +172,8 @@ func (g *Gateway) recordIdentity(req *request) {
 	if id := req.identity; id != nil {
 		rec.Auth, rec.Subject = id.Method, id.Subject
 		if req.tenant != "" {
-			rec.Tenant, rec.TenantSource, rec.Tier = req.tenant, id.TenantSource, req.tier.name
+			rec.Tenant, rec.TenantSource = req.tenant, id.TenantSource
+			rec.Tier = req.tier.name
 		}
 	}
 	g.deps.Metrics.Authenticated(rec.Auth)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"sluice/internal/issuer"
+	"sluice/proxy/authz"
 )
 
 // asking is a gateway with an authorizer. That answers with the status in X-Status, the headers in X-Answer, and the
@@ -268,7 +269,7 @@ func TestASilentAuthorizerRefusesAndIsReported(t *testing.T) {
 			t.Errorf("%q is not in %s", want, got)
 		}
 	}
-	if err := g.AuthorizerTrouble(time.Now().Add(authorizerTroubleTime)); err != nil {
+	if err := g.AuthorizerTrouble(time.Now().Add(authz.TroubleTime)); err != nil {
 		t.Errorf("later: %v", err)
 	}
 }

@@ -90,7 +90,9 @@ func (req *request) banIdentity(v *bans.View) bans.Identity {
 		id.Caller = req.snapshot.caller(v, req.origin.client, req.path, req.record.UserAgent)
 	}
 	if req.identity.Authenticated() {
-		id.Tenant, id.Subject, id.Key = req.tenant, req.identity.Subject, req.record.KeyID
+		id.Tenant = req.tenant
+		id.Subject = req.identity.Subject
+		id.Key = req.record.KeyID
 	}
 	return id
 }
@@ -107,8 +109,8 @@ func (g *Gateway) applyBan(req *request, ban *bans.Entry) *refusal {
 	case bans.Challenge:
 		return &refusal{code: codeAbnormalUsage, retry: min(ban.Remaining(req.start), time.Hour), cause: banned{ban}}
 	case bans.Tarpit:
-		if g.tarpits.take(1, maxTarpits) {
-			defer g.tarpits.Add(-1)
+		if g.tarpits.Take(1, maxTarpits) {
+			defer g.tarpits.Release(1)
 			_ = wait.Sleep(req.r.Context(), tarpitDelay) // or until the client has gone
 			return nil
 		}

@@ -127,11 +127,11 @@ func TestActionsOfABan(t *testing.T) {
 	if a := g.get("/public/x"); a.StatusCode != 200 || time.Since(began) < tarpitDelay {
 		t.Errorf("tarpit: %d after %v", a.StatusCode, time.Since(began))
 	}
-	g.tarpits.Store(maxTarpits)
+	g.tarpits.Take(maxTarpits, maxTarpits)
 	if a := g.get("/public/x"); a.StatusCode != 429 {
 		t.Errorf("a tarpit that is full: %d", a.StatusCode)
 	}
-	if n := g.tarpits.Load(); n != maxTarpits {
+	if n := g.tarpits.Used(); n != maxTarpits {
 		t.Errorf("%d requests in the tarpit, want %d", n, maxTarpits)
 	}
 	if n := registry.Find(bans.Banned, at).Count(); n != 3 {

@@ -86,7 +86,7 @@ limits: {anonymous: {requests: 2000000000, per: 1h}}
 	}
 }
 
-// sendWhile sends a request on one connection again and again, and reads the answers of rawUpstream.
+// sendWhile sends a request on one connection again and again, and reads the responses of rawUpstream.
 func sendWhile(b *testing.B, address, request string, more func() bool) {
 	conn, err := net.Dial("tcp", address)
 	if err != nil {

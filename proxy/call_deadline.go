@@ -7,14 +7,15 @@ import (
 	"time"
 
 	"sluice/proxy/upstream"
+	"sluice/wire/header"
 )
 
 // callTimeout returns the time that the client of an RPC gives it, 0 if it says none.
 func callTimeout(h http.Header) time.Duration {
-	if v := single(h["Connect-Timeout-Ms"]); v != "" {
+	if v := header.Single(h["Connect-Timeout-Ms"]); v != "" {
 		return parseCallTimeout(v + "m")
 	}
-	return parseCallTimeout(single(h["Grpc-Timeout"]))
+	return parseCallTimeout(header.Single(h["Grpc-Timeout"]))
 }
 
 // parseCallTimeout parses digits and a unit (gRPC over HTTP/2, "Requests"). It returns 0 for other texts.
@@ -50,7 +51,8 @@ func (req *request) failedCall(s *responseStream, err error) http.Header {
 	if s == nil || s.streamKind != StreamGRPC {
 		return nil
 	}
-	if ref := req.bodyRefusal(); ref != nil {
+	if rejection := req.bodyRejection(); rejection != nil {
+		ref := refuseRejected(rejection)
 		return grpcTrailer(rpcStatusOf(ref.code.status).number, ref.code.detail)
 	}
 	failed, ok := errors.AsType[*upstream.Error](err)

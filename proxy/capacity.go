@@ -3,7 +3,6 @@ package proxy
 import (
 	"errors"
 	"hash/maphash"
-	"io"
 	"math"
 	"time"
 
@@ -19,14 +18,15 @@ func (g *Gateway) enterService(req *request) *refusal {
 		return ref
 	}
 	svc, caller := req.service, req.queueKey()
-	if req.place = svc.places.TryEnter(caller); req.place != nil {
+	req.place = svc.places.TryEnter(caller)
+	if req.place != nil {
 		return nil
 	}
 	if ref := g.refuseSpent(req); ref != nil {
 		return ref
 	}
 	began := time.Now()
-	place, err := svc.places.Enter(req.r.Context(), caller, svc.queueTime, req.answerTimeout())
+	place, err := svc.places.Enter(req.r.Context(), caller, svc.queueTime, req.responseTimeout())
 	req.queued = time.Since(began)
 	req.upstreamWait += req.queued
 	g.queueWait(req.queued)
@@ -40,7 +40,7 @@ func (g *Gateway) enterService(req *request) *refusal {
 		return &refusal{code: codeServiceBusy, retry: time.Second, cause: err}
 	}
 	req.recordClientGone(err)
-	return answered
+	return responded
 }
 
 // refuseSpent refuses a request whose quota is known to be used up, so that it does not wait to learn that.
@@ -63,19 +63,13 @@ const smallBody = 32 << 10
 // readSmallBody reads a small body. So a client that sends it slowly does not hold a place meanwhile, and the server
 // notices when the client goes away while the request waits. A client that wants to be asked for its body is not.
 func (req *request) readSmallBody() *refusal {
-	r := req.r
-	if r.ContentLength <= 0 || r.ContentLength > smallBody || req.buffered.pooled != nil || r.Header["Expect"] != nil {
+	if req.r.ContentLength <= 0 || req.r.Header["Expect"] != nil {
 		return nil
 	}
-	req.buffered.open()
-	req.buffered.expect(int(r.ContentLength))
-	for waits := mayWait(r.Body); ; {
-		if err := req.readTimed(waits); err == io.EOF {
-			return nil
-		} else if err != nil {
-			return req.refuseBody(err)
-		}
+	if _, err := req.body.ReadAll(smallBody); err != nil {
+		return req.refuseBody(err)
 	}
+	return nil
 }
 
 var queueSeed = maphash.MakeSeed()
@@ -94,7 +88,7 @@ func (req *request) queueKey() uint64 {
 }
 
 // compilePlaces returns the places of a service. They are those of the configuration in force, if it has any, so
-// that requests under way still count after a reload.
+// that requests in flight still count after a reload.
 func (c *compiler) compilePlaces(name string, capacity int) *inflight.Places {
 	if s := c.g.live().services[name]; s != nil && s.places != nil {
 		return s.places

@@ -5,6 +5,7 @@ import (
 
 	"sluice/auth"
 	"sluice/telemetry"
+	"sluice/wire/header"
 )
 
 // Fields in which a proxy that ends TLS tells services about the client's certificate (RFC 9440).
@@ -31,7 +32,7 @@ func (req *request) joinCertificate(id *auth.Identity) (*auth.Identity, error) {
 func (req *request) setCertificate() {
 	if req.origin.trusted {
 		for _, name := range [...]string{clientCert, clientCertChain} {
-			if value := single(req.field(name)); value != "" {
+			if value := header.Single(req.field(name)); value != "" {
 				req.setField(name, value)
 			}
 		}

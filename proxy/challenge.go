@@ -5,12 +5,12 @@ import (
 	"strings"
 )
 
-// challengePath is where an ACME authority asks for an answer (RFC 8555 §8.3).
+// challengePath is where an ACME CA asks for a response (RFC 8555 §8.3).
 const challengePath = "/.well-known/acme-challenge/"
 
-// answerChallenge answers an ACME authority that checks whether a domain leads here. Other requests for such paths go
+// serveChallenge answers an ACME CA that checks whether a domain leads here. Other requests for such paths go
 // on to the routes, because a service may obtain certificates, too.
-func (g *Gateway) answerChallenge(req *request) *refusal {
+func (g *Gateway) serveChallenge(req *request) *refusal {
 	token, ok := strings.CutPrefix(req.path, challengePath)
 	if !ok || g.deps.Challenge == nil || req.r.TLS != nil || req.r.Method != http.MethodGet {
 		return nil
@@ -20,6 +20,6 @@ func (g *Gateway) answerChallenge(req *request) *refusal {
 		return nil
 	}
 	req.record.Route = challengePath + "*"
-	req.answerText(http.StatusOK, "application/octet-stream", []byte(answer))
-	return answered
+	req.respondWithText(http.StatusOK, "application/octet-stream", []byte(answer))
+	return responded
 }

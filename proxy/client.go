@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"sluice/internal/netset"
-	"sluice/telemetry"
 	"sluice/wire/connlimit"
 	"sluice/wire/h1"
 )
@@ -24,10 +23,7 @@ func (g *Gateway) resolveClient(req *request) *refusal {
 	}
 
 	g.beginTrace(req)
-	rec.ProxyMismatch, req.namedClient = req.findMisfit(&req.listener.proxies)
-	if rec.ProxyMismatch.Kind == telemetry.UndeclaredProxy {
-		g.undeclaredProxies.observe(g.deps.Log, req.handler.address, peer, req.namedClient)
-	}
+	rec.ProxyMismatch, req.namedClient = req.findProxyMismatch(&req.listener.proxies)
 	return req.normalize()
 }
 
@@ -59,7 +55,7 @@ type clientOrigin struct {
 // write. If the configuration does not name them, Forwarded is ignored when there is an X-Forwarded-For.
 func resolveOrigin(r *http.Request, peer netip.Addr, trust *proxyTrust) clientOrigin {
 	o := clientOrigin{peer: peer, client: peer, scheme: "http", host: r.Host}
-	if r.TLS != nil || trust.proxyProtocol && cameByTLS(r) {
+	if r.TLS != nil || (trust.proxyProtocol && cameByTLS(r)) {
 		o.scheme = "https"
 	}
 	if !trust.networks.Contains(peer) {
@@ -77,7 +73,9 @@ func resolveOrigin(r *http.Request, peer netip.Addr, trust *proxyTrust) clientOr
 	for _, h := range trust.addressHeaders {
 		// A trusted address there is that of a further proxy, behind which a list may lead.
 		if addr, ok := h.address(r.Header[h.key]); ok && (o.client == peer || !trust.networks.Contains(addr)) {
-			o.client, o.beyond, o.inForwardedFor = addr, netip.Addr{}, o.inForwardedFor && addr == o.client
+			o.inForwardedFor = o.inForwardedFor && addr == o.client
+			o.client = addr
+			o.beyond = netip.Addr{}
 			break
 		}
 	}
@@ -128,7 +126,8 @@ func (o *clientOrigin) readForwardedFor(list []string, trust *proxyTrust) (passe
 // it. Those that were passed on the way to the client may have done so.
 func outermostScheme(list []string, passed int) (scheme string) {
 	for proto := range fromLast(list) {
-		if scheme = webScheme(proto); passed == 0 || scheme == "" {
+		scheme = webScheme(proto)
+		if passed == 0 || scheme == "" {
 			break
 		}
 		passed--
@@ -142,7 +141,8 @@ func fromLast(list []string) iter.Seq[string] {
 		for _, rest := range slices.Backward(list) {
 			for rest != "" {
 				var element string
-				if rest, element = cutLast(rest); element != "" && !yield(element) {
+				rest, element = cutLast(rest)
+				if element != "" && !yield(element) {
 					return
 				}
 			}

@@ -147,7 +147,7 @@ func TestFindingTheClientAllocatesNothing(t *testing.T) {
 	req, peer, trust := &request{r: r}, netip.MustParseAddr("10.0.0.1"), trusting(nil, 0)
 	find := func() {
 		req.origin = resolveOrigin(r, peer, trust)
-		req.findMisfit(trust)
+		req.findProxyMismatch(trust)
 	}
 	if n := testing.AllocsPerRun(10, find); n != 0 {
 		t.Errorf("%v allocations", n)

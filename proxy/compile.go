@@ -12,6 +12,7 @@ import (
 	"sluice/auth"
 	"sluice/conf"
 	"sluice/proxy/router"
+	"sluice/proxy/transform"
 	"sluice/proxy/upstream"
 	"sluice/telemetry"
 )
@@ -26,8 +27,8 @@ type compiler struct {
 	limitsRevision uint64
 	stripped       []string // client fields that are never forwarded
 	strippedSet    *upstream.NameSet
-	claims         []string       // that placeholders name
-	allClaims      bool           // a rule or an authorizer reads them
+	transform      transform.Compiler
+	allClaims      bool           // a rule or an authorizer reads the claims of tokens
 	limited        map[string]int // number of routes with a limit, by name
 
 	reserved map[string][]string // headers that authorizers set, by the service that gets them
@@ -50,6 +51,7 @@ func (g *Gateway) Compile(doc *conf.Document) (*Revision, conf.Problems) {
 		headers:      compileHeaders(doc.Headers),
 		shadow:       doc.Limits.Mode == "shadow",
 	}}
+	c.transform.Problem = c.fault
 	if number := g.deps.LimitsRevision; number != nil {
 		c.limitsRevision = number(doc)
 	}
@@ -74,7 +76,9 @@ func (g *Gateway) Compile(doc *conf.Document) (*Revision, conf.Problems) {
 	c.auth()
 	c.compileErrorPages()
 	if c.problems.Err() == nil {
-		c.compileSecurity(nil) // Apply adds the operators' policies
+		rules, problems := g.firewall.Compile(doc, &g.live().firewall) // Apply adds the operators' policies
+		c.out.firewall = rules
+		c.problems = append(c.problems, problems...)
 	}
 	c.problems.Sort()
 	if c.problems.Err() != nil {
@@ -109,13 +113,14 @@ func (c *compiler) listeners() {
 			settings.asksCertificate = true
 			settings.certificate = auth.CertificateFields{Tenant: l.TLS.Client.Tenant, Subject: l.TLS.Client.Subject}
 		}
+		settings.proxyDetector = proxyDetectorFor(settings, c.out.listeners[l.Address])
 		c.out.listeners[l.Address] = settings
 	}
 }
 
 func (c *compiler) auth() {
-	slices.Sort(c.claims)
-	options := auth.Options{Previous: c.g.live().verifier, Claims: slices.Compact(c.claims), AllClaims: c.allClaims}
+	claims := slices.Compact(slices.Sorted(slices.Values(c.transform.Claims)))
+	options := auth.Options{Previous: c.g.live().verifier, Claims: claims, AllClaims: c.allClaims}
 	c.compileLogins(options)
 	v, err := auth.Compile(c.doc.Auth, c.g.deps.Keys, options)
 	c.fault("auth", err)
@@ -216,7 +221,7 @@ func (c *compiler) route(i int, r *conf.Route) *route {
 		maxBody: -1,
 		strip:   strings.TrimSuffix(r.Strip, "/"),
 		timeout: r.Timeout.Std(),
-		answer:  c.ownAnswer(path, r),
+		direct:  c.directResponse(path, r),
 	}
 	if r.Service != "" {
 		out.service = c.serviceNamed(path+".service", r.Service)
@@ -228,9 +233,10 @@ func (c *compiler) route(i int, r *conf.Route) *route {
 	case "none":
 		out.auth = authNone
 	}
-	if c.compileCost(r, out); r.RefusesEverybody() {
-		out.auth, out.require, out.cost, out.limitCost, out.meter = authNone, nil, routeCost{}, routeCost{}, nil
+	if r.RefusesEverybody() {
+		out.auth, out.require = authNone, nil
 	}
+	c.compileCost(r, out)
 	out.tokenLocations = tokenLocations(r)
 	c.out.tokensInRequests = c.out.tokensInRequests || len(out.tokenLocations.Query)+len(out.tokenLocations.Cookies) > 0
 	if len(r.Require) > 0 {
@@ -254,23 +260,8 @@ func (c *compiler) route(i int, r *conf.Route) *route {
 		out.limit, err = c.compileRouteLimit(r)
 		c.fault(path+".limit", err)
 	}
-	names := slices.Sorted(maps.Keys(r.SetHeaders))
-	out.ownFields = c.nameSet(c.stripped)
 	out.deciders = c.deciders(path, r)
-	out.request, out.response = c.requestChanges(path+".request", r.Request, out), c.responseChanges(path+".response", r.Response, out)
-	if out.response != nil && out.response.cookiePath != nil {
-		out.rewrites.cookies = false
-	}
-	dropped, written := slices.Concat(c.stripped, names), []string(nil)
-	if out.request != nil && out.request.headers != nil {
-		dropped, written = append(dropped, out.request.headers.droppedFields()...), out.request.headers.writtenFields()
-	}
-	out.drop = c.nameSet(dropped)
-	out.written = c.nameSet(append(dropped, written...))
-	out.setsTrace = out.written.Has("Traceparent")
-	for _, name := range names {
-		out.setHeaders = append(out.setHeaders, upstream.Field{Name: http.CanonicalHeaderKey(name), Value: r.SetHeaders[name]})
-	}
+	c.compileChanges(path, r, out)
 	out.byTenant = c.chosen(path+".service_for.tenants", r.ServiceFor.Tenants)
 	out.byTier = c.chosen(path+".service_for.tiers", r.ServiceFor.Tiers)
 	out.splits = c.splits(path, r.Split)
@@ -288,6 +279,35 @@ func (c *compiler) route(i int, r *conf.Route) *route {
 		}
 	}
 	return out
+}
+
+// compileChanges compiles what a route changes in requests and responses, and so which fields of clients it drops.
+func (c *compiler) compileChanges(path string, r *conf.Route, out *route) {
+	out.ownFields = c.nameSet(c.stripped)
+	rt := transform.Route{
+		Path:     r.Path,
+		Reserves: func(name string) bool { return out.ownFields.Has(name) || out.deciders.reserves(name) },
+	}
+	out.request = c.transform.Request(path+".request", r.Request, rt)
+	out.response = c.transform.Response(path+".response", r.Response, rt)
+	if out.response != nil && out.response.ChangesCookiePaths() {
+		out.rewrites.cookies = false
+	}
+
+	names := slices.Sorted(maps.Keys(r.SetHeaders))
+	for _, name := range names {
+		field := upstream.Field{Name: http.CanonicalHeaderKey(name), Value: r.SetHeaders[name]}
+		out.setHeaders = append(out.setHeaders, field)
+	}
+	dropped := slices.Concat(c.stripped, names)
+	var written []string
+	if out.request != nil && out.request.Headers != nil {
+		dropped = append(dropped, out.request.Headers.Dropped()...)
+		written = out.request.Headers.Written()
+	}
+	out.drop = c.nameSet(dropped)
+	out.written = c.nameSet(append(dropped, written...))
+	out.setsTrace = out.written.Has("Traceparent")
 }
 
 // nameSet returns the set of names, which begin with c.stripped. Most routes have no others, and share one set.

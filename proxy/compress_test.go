@@ -14,6 +14,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"sluice/telemetry/payload"
+	"sluice/wire/coding"
 )
 
 // asAsked answers with the status, header fields (h=Name:value) and size that the query says.
@@ -46,7 +47,7 @@ func asAsked(w http.ResponseWriter, r *http.Request) {
 
 func longText(size int) string { return strings.Repeat(`{"id":42},`, size/10+1)[:size] }
 
-// unpacked returns the body as it was before it was compressed.
+// decompressed returns the body as it was before it was compressed.
 func unpacked(t *testing.T, a answer) string {
 	t.Helper()
 	var r io.Reader = strings.NewReader(a.body)
@@ -268,7 +269,7 @@ func TestBrokenCompressedAnswersAreSeenAsBroken(t *testing.T) {
 		}
 		resp.Body.Close()
 	}
-	if n := g.packers.Load(); n != 0 {
+	if n := g.compressors.Used(); n != 0 {
 		t.Errorf("%d encoders are still in use", n)
 	}
 }
@@ -286,23 +287,21 @@ func TestLogsOfCompressedAnswers(t *testing.T) {
 	}
 }
 
-// BenchmarkCompress compresses an answer of 64 KiB in the gateway.
+// BenchmarkCompress compresses a response of 64 KiB in the gateway.
 func BenchmarkCompress(b *testing.B) {
 	text := []byte(longText(64 << 10))
-	g := new(Gateway)
-	for _, c := range []coding{gzipCoding, zstdCoding} {
+	for _, c := range []coding.Coding{coding.Gzip, coding.Zstd} {
 		b.Run(contentEncodings[c][0], func(b *testing.B) {
-			req := &request{handler: &listenerHandler{gateway: g}}
 			w := discarded{}
 			b.SetBytes(int64(len(text)))
 			b.ReportAllocs()
 			for b.Loop() {
-				req.packer = g.newPacker(c, w)
+				z := coding.NewCompressor(c, w)
 				for at := 0; at < len(text); at += 16 << 10 {
-					req.packer.Write(text[at : at+16<<10])
+					z.Write(text[at : at+16<<10])
 				}
-				req.packer.encoder.Close()
-				req.releasePacker()
+				z.Close()
+				z.Release()
 			}
 		})
 	}

@@ -7,7 +7,7 @@ import (
 	"sluice/telemetry"
 )
 
-// concurrencyLimit bounds how many requests that a limit counts together may be under way.
+// concurrencyLimit bounds how many requests that a limit counts together may be in flight.
 type concurrencyLimit struct {
 	most    int64
 	name    string // in logs and metrics
@@ -15,14 +15,14 @@ type concurrencyLimit struct {
 	refusal *refusal
 }
 
-// concurrentSuffix is added to the name of a limit to name its bound of requests under way.
+// concurrentSuffix is added to the name of a limit to name its bound of requests in flight.
 const concurrentSuffix = "-concurrent"
 
 func (c *compiler) compileConcurrency(id string, most int64) *concurrencyLimit {
 	c.out.concurrent = true
-	detail := fmt.Sprintf("The limit %s allows %d requests at once, and as many are under way; try again when one has ended.", id, most)
+	detail := fmt.Sprintf("The limit %s allows %d requests at once, and as many are in flight; try again when one has ended.", id, most)
 	if most == 1 {
-		detail = fmt.Sprintf("The limit %s allows one request at a time, and one is under way; try again when it has ended.", id)
+		detail = fmt.Sprintf("The limit %s allows one request at a time, and one is in flight; try again when it has ended.", id)
 	}
 	return &concurrencyLimit{
 		most: most, name: id + concurrentSuffix, metrics: c.g.deps.Metrics.Limit(id + concurrentSuffix),
@@ -30,36 +30,37 @@ func (c *compiler) compileConcurrency(id string, most int64) *concurrencyLimit {
 	}
 }
 
-// limitUnderWay counts the request among those under way, and takes a place for it at a service that has a capacity.
-// Streams count until their answer begins.
-func (g *Gateway) limitUnderWay(req *request) *refusal {
+// limitInFlight counts the request among those in flight, and takes a place for it at a service that has a capacity.
+// Streams count until their response begins.
+func (g *Gateway) limitInFlight(req *request) *refusal {
 	if req.snapshot.concurrent && !req.preflight && !req.isExempt() && !req.unlimited {
 		g.collectCharges(req)
-		if ref := g.countUnderWay(req); ref != nil {
+		if ref := g.countInFlight(req); ref != nil {
 			return ref
 		}
 	}
-	if req.route.answer != nil || req.service.places == nil { // a route that answers itself may have no service
+	if req.route.direct != nil || req.service.places == nil { // a route that answers itself may have no service
 		return nil
 	}
 	return g.enterService(req)
 }
 
-// countUnderWay counts the request for each of its limits that bounds the requests under way. When there are too many
+// countInFlight counts the request for each of its limits that bounds the requests in flight. When there are too many
 // for one of them, the request is refused, or in shadow mode set to be unlimited.
-func (g *Gateway) countUnderWay(req *request) *refusal {
+func (g *Gateway) countInFlight(req *request) *refusal {
 	for i := range req.numCharges {
 		l := req.concurrencyOf(req.limits[i])
 		if l == nil {
 			continue
 		}
-		if c := g.underWay.Take(req.charges[i].Key[0], l.most); c != nil {
+		if c := g.inFlight.Take(req.charges[i].Key[0], l.most); c != nil {
 			req.counted[req.numCounted] = c
 			req.numCounted++
 			continue
 		}
 		rec := &req.record
-		rec.Limit, rec.LimitResult, rec.Zone, rec.Remaining = l.name, telemetry.LimitRefuse, telemetry.ZoneRed, 0
+		rec.Limit, rec.Remaining = l.name, 0
+		rec.LimitResult, rec.Zone = telemetry.LimitRefuse, telemetry.ZoneRed
 		if req.charges[i].Shadow {
 			rec.LimitResult = telemetry.LimitShadow
 			if req.isBypassed() {
@@ -69,7 +70,7 @@ func (g *Gateway) countUnderWay(req *request) *refusal {
 		l.metrics.Decided(rec.LimitResult, rec.Zone)
 		req.unlimited = req.charges[i].Shadow
 		req.forgetCharges()
-		req.endUnderWay()
+		req.endInFlight()
 		if req.unlimited {
 			return nil
 		}
@@ -78,7 +79,7 @@ func (g *Gateway) countUnderWay(req *request) *refusal {
 	return nil
 }
 
-// concurrencyOf returns the bound of requests under way that belongs to the limit p. When a tenant has a limit of its
+// concurrencyOf returns the bound of requests in flight that belongs to the limit p. When a tenant has a limit of its
 // own without one, that of its tier applies, because it protects the others.
 func (req *request) concurrencyOf(p *rateLimit) *concurrencyLimit {
 	if p.concurrent == nil && p.name == tenantLimitName {
@@ -87,12 +88,12 @@ func (req *request) concurrencyOf(p *rateLimit) *concurrencyLimit {
 	return p.concurrent
 }
 
-// forgetCharges makes a later stage, or the answer's header, collect the charges again.
+// forgetCharges makes a later stage, or the response's header, collect the charges again.
 func (req *request) forgetCharges() { req.numCharges, req.limitsKnown = 0, false }
 
-// endUnderWay ends what limitUnderWay has counted, and gives the place at the service to the next request. It may be
+// endInFlight ends what limitInFlight has counted, and gives the place at the service to the next request. It may be
 // called more than once.
-func (req *request) endUnderWay() {
+func (req *request) endInFlight() {
 	for i := range req.numCounted {
 		req.counted[i].Release()
 		req.counted[i] = nil
@@ -104,13 +105,13 @@ func (req *request) endUnderWay() {
 	}
 }
 
-// endUnderWayEarly is endUnderWay before the answer is sent, if the service has finished or the answer is a stream. So
-// a client that reads slowly holds no place, and one that has its answer can send the next request at once.
-func (req *request) endUnderWayEarly() {
+// endInFlightEarly is endInFlight before the response is sent, if the service has finished or the response is a stream. So
+// a client that reads slowly holds no place, and one that has its response can send the next request at once.
+func (req *request) endInFlightEarly() {
 	if req.numCounted == 0 && req.place == nil {
 		return
 	}
 	if kind, _ := streamKind(req.in.Header); kind != "" || req.in.Arrived() {
-		req.endUnderWay()
+		req.endInFlight()
 	}
 }

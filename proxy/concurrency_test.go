@@ -15,7 +15,7 @@ import (
 
 // slowService answers requests to /slow one by one, when the test says so, and others at once.
 type slowService struct {
-	underWay atomic.Int64
+	inFlight atomic.Int64
 	last     atomic.Pointer[string] // tenant of the last request to /slow
 	finish   chan struct{}
 }
@@ -28,8 +28,8 @@ func (s *slowService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if strings.HasSuffix(r.URL.Path, "/slow") {
 		tenant := r.Header.Get("X-Tenant-Id")
 		s.last.Store(&tenant)
-		s.underWay.Add(1)
-		defer s.underWay.Add(-1)
+		s.inFlight.Add(1)
+		defer s.inFlight.Add(-1)
 		select {
 		case <-s.finish:
 		case <-r.Context().Done():
@@ -47,7 +47,7 @@ func (f *fixture) sendSlow(credential string) <-chan int {
 
 func (s *slowService) await(t *testing.T, n int64) {
 	t.Helper()
-	testkit.Await(t, "the service works on the requests", func() bool { return s.underWay.Load() == n })
+	testkit.Await(t, "the service works on the requests", func() bool { return s.inFlight.Load() == n })
 }
 
 func TestATenantHasABoundOfRequestsAtOnce(t *testing.T) {

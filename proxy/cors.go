@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"sluice/proxy/body"
 	"sluice/proxy/router"
 	"sluice/wire/h1"
 )
@@ -20,7 +21,7 @@ func isPreflight(r *http.Request) bool {
 // isPlainPreflight reports whether a preflight is as browsers send it. A request with a body or a credential is
 // meant for the service, and is authenticated like any other.
 func isPlainPreflight(r *http.Request) bool {
-	return r.Header["Authorization"] == nil && r.Header["Cookie"] == nil && !hasBody(r)
+	return r.Header["Authorization"] == nil && r.Header["Cookie"] == nil && !body.Exists(r)
 }
 
 // matchPreflight finds out who answers a preflight. The request that it announces has another method, and another
@@ -66,9 +67,9 @@ func (req *request) corsOfOtherMethods() *cors {
 	return snap.cors
 }
 
-// answerPreflight answers a preflight in the service's place. The route may depend on the tenant and on values of
+// servePreflight answers a preflight in the service's place. The route may depend on the tenant and on values of
 // headers, which a preflight does not have. Then the policies of all candidates must allow the request.
-func (g *Gateway) answerPreflight(req *request) *refusal {
+func (g *Gateway) servePreflight(req *request) *refusal {
 	if !req.ownPreflight {
 		return nil
 	}
@@ -87,13 +88,13 @@ func (g *Gateway) answerPreflight(req *request) *refusal {
 	}
 	h := req.w.Header()
 	if len(rules) == 1 {
-		rules[0].answerPreflight(h, req.r.Header)
+		rules[0].servePreflight(h, req.r.Header)
 	} else {
-		answerPreflight(rules, h, req.r.Header)
+		servePreflight(rules, h, req.r.Header)
 	}
 	req.setResponseHeaders(h)
 	req.respond(http.StatusNoContent, "cors")
-	return answered
+	return responded
 }
 
 // passPreflight chooses the route by which a service gets a preflight. A preflight has no tenant, so this is the
@@ -110,9 +111,9 @@ func (g *Gateway) passPreflight(req *request) *refusal {
 	return nil
 }
 
-// answerPreflight sets the headers of the answer to a preflight. An origin that is not allowed gets none, which
+// servePreflight sets the headers of the response to a preflight. An origin that is not allowed gets none, which
 // makes the browser refuse.
-func (c *cors) answerPreflight(h, asked http.Header) {
+func (c *cors) servePreflight(h, asked http.Header) {
 	h["Vary"] = varyPreflight
 	if !c.common(h, asked) {
 		return
@@ -133,9 +134,9 @@ func (c *cors) answerPreflight(h, asked http.Header) {
 	h.Set("Access-Control-Max-Age", strconv.FormatInt(c.maxAge, 10))
 }
 
-// answerPreflight allows the announced request if each of several policies does. It allows nothing else, because
+// servePreflight allows the announced request if each of several policies does. It allows nothing else, because
 // what only one policy allows does not apply to the routes of the others.
-func answerPreflight(rules []*cors, h, asked http.Header) {
+func servePreflight(rules []*cors, h, asked http.Header) {
 	h["Vary"] = varyPreflight
 	strictest := cors{any: true, credentials: true, maxAge: math.MaxInt64}
 	for _, p := range rules {
@@ -148,10 +149,10 @@ func answerPreflight(rules []*cors, h, asked http.Header) {
 	}
 	strictest.methods = asked["Access-Control-Request-Method"][0]
 	strictest.exact = map[string]bool{strings.ToLower(asked["Origin"][0]): true}
-	strictest.answerPreflight(h, asked)
+	strictest.servePreflight(h, asked)
 }
 
-// varyPreflight lists the fields on which the answer to a preflight depends, for caches.
+// varyPreflight lists the fields on which the response to a preflight depends, for caches.
 var varyPreflight = []string{"Origin", "Access-Control-Request-Method", "Access-Control-Request-Headers"}
 
 // allowsRequest reports whether a browser would send the announced request if c were the only policy (Fetch
@@ -160,13 +161,15 @@ func (c *cors) allowsRequest(asked http.Header) bool {
 	method := asked["Access-Control-Request-Method"][0]
 	simple := method == http.MethodGet || method == http.MethodHead || method == http.MethodPost
 	listed := c.methods == "*" || slices.Contains(strings.Split(c.methods, ", "), method)
-	if !c.allows(asked["Origin"][0]) || !simple && !listed {
+	allowsMethod := simple || listed
+	if !allowsMethod || !c.allows(asked["Origin"][0]) {
 		return false
 	}
 	for _, line := range asked["Access-Control-Request-Headers"] {
 		for name := range strings.SplitSeq(line, ",") {
 			name = strings.TrimSpace(name)
-			if c.noHeaders || c.headers != "" && !h1.HasToken([]string{c.headers}, name) {
+			unlisted := c.headers != "" && !h1.HasToken([]string{c.headers}, name)
+			if c.noHeaders || unlisted {
 				return false
 			}
 		}

@@ -37,7 +37,7 @@ func compileCORS(c *conf.CORS) *cors {
 		noHeaders:   c.Filter && len(c.Headers) == 0,
 		maxAge:      int64(c.MaxAge.Std().Seconds()),
 	}
-	// For browsers * does not cover Authorization (Fetch standard, §4.8), so the answer names what they ask for.
+	// For browsers * does not cover Authorization (Fetch standard, §4.8), so the response names what they ask for.
 	if slices.Contains(c.Headers, "*") {
 		p.headers = ""
 	}
@@ -64,21 +64,21 @@ func (c *cors) allows(origin string) bool {
 	})
 }
 
-// answer sets the CORS headers of an ordinary answer. They replace the upstream's, so that only one policy
+// setHeaders sets the CORS headers of an ordinary response. They replace the upstream's, so that only one policy
 // decides.
-func (c *cors) answer(h, asked http.Header) {
+func (c *cors) setHeaders(h, asked http.Header) {
 	h.Del("Access-Control-Allow-Origin")
 	h.Del("Access-Control-Allow-Credentials")
 	h.Del("Access-Control-Expose-Headers")
 	if !c.any || c.credentials {
-		h.Add("Vary", "Origin") // caches must keep the answers of different origins apart
+		h.Add("Vary", "Origin") // caches must keep the responses of different origins apart
 	}
 	if c.common(h, asked) && c.expose != "" {
 		h.Set("Access-Control-Expose-Headers", c.expose)
 	}
 }
 
-// common sets the headers that ordinary answers and answers to preflights share. It reports whether the origin is
+// common sets the headers that ordinary answers and responses to preflights share. It reports whether the origin is
 // allowed.
 func (c *cors) common(h, asked http.Header) bool {
 	origins := asked["Origin"]

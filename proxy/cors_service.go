@@ -7,18 +7,19 @@ import (
 	"sync/atomic"
 
 	"sluice/internal/shardmap"
+	"sluice/wire/header"
 )
 
-// learnedCORS remembers which origins may read the answers of a service that has no CORS policy in the gateway.
+// learnedCORS remembers which origins may read the responses of a service that has no CORS policy in the gateway.
 // These origins may then read the gateway's refusals, too: a page must see that its token has expired, and not a
 // CORS error.
 type learnedCORS struct {
-	byOrigin atomic.Pointer[shardmap.Map[corsAnswer]]
+	byOrigin atomic.Pointer[shardmap.Map[corsHeaders]]
 	mu       sync.Mutex // held to replace byOrigin
 }
 
-// corsAnswer is what the service said to an origin.
-type corsAnswer struct{ origin, credentials string }
+// corsHeaders is what the service said to an origin.
+type corsHeaders struct{ origin, credentials string }
 
 // maxLearnedOrigins bounds the remembered origins. When it is reached, all are forgotten and learnt again.
 const maxLearnedOrigins = 16 << 10
@@ -29,34 +30,36 @@ func (c *compiler) learnedCORS(name string) *learnedCORS {
 		return was.learnedCORS
 	}
 	l := new(learnedCORS)
-	l.byOrigin.Store(new(shardmap.Map[corsAnswer]))
+	l.byOrigin.Store(new(shardmap.Map[corsHeaders]))
 	return l
 }
 
-// learn remembers what an answer of the service allows to the page's origin. preflight says that it answers a
+// learn remembers what a response of the service allows to the page's origin. preflight says that it answers a
 // preflight.
 func (s *learnedCORS) learn(origin string, h http.Header, preflight bool) {
-	says := corsAnswer{single(h["Access-Control-Allow-Origin"]), single(h["Access-Control-Allow-Credentials"])}
+	says := corsHeaders{header.Single(h["Access-Control-Allow-Origin"]), header.Single(h["Access-Control-Allow-Credentials"])}
 	before, known := s.byOrigin.Load().Get(origin)
-	if before == says || says.origin == "" && !(known && preflight) { // errors often come without the header
+	// Errors often come without the header, so only a preflight withdraws an origin.
+	tellsSomething := says.origin != "" || (known && preflight)
+	if before == says || !tellsSomething {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	all := *s.byOrigin.Load()
 	if all.Len() >= maxLearnedOrigins {
-		all = shardmap.Map[corsAnswer]{}
+		all = shardmap.Map[corsHeaders]{}
 	}
 	if says.origin == "" {
 		all = all.With(nil, origin)
 	} else {
 		// The strings are parts of messages whose memory is reused.
-		all = all.With(map[string]corsAnswer{strings.Clone(origin): {strings.Clone(says.origin), strings.Clone(says.credentials)}})
+		all = all.With(map[string]corsHeaders{strings.Clone(origin): {strings.Clone(says.origin), strings.Clone(says.credentials)}})
 	}
 	s.byOrigin.Store(&all)
 }
 
-// setHeaders sets the headers by which the service would let the page read the answer, if they are known.
+// setHeaders sets the headers by which the service would let the page read the response, if they are known.
 func (s *learnedCORS) setHeaders(origin string, h http.Header) {
 	says, known := s.byOrigin.Load().Get(origin)
 	if !known {
@@ -95,13 +98,13 @@ func (req *request) setRefusalCORS() {
 	}
 }
 
-// setCORS sets the headers that say whether a page may read the answer, or learns them from the service's answer.
+// setCORS sets the headers that say whether a page may read the response, or learns them from the service's response.
 func (req *request) setCORS(h http.Header) {
 	if req.ownPreflight {
 		return
 	}
 	if req.cors != nil {
-		req.cors.answer(h, req.r.Header)
+		req.cors.setHeaders(h, req.r.Header)
 		return
 	}
 	answered := req.in.Status != 0 && req.in.Status < http.StatusInternalServerError

@@ -56,7 +56,7 @@ func TestAPreflightIsAnsweredByTheRouteThatTheRequestWouldMeet(t *testing.T) {
 		// The tenant is not known yet, so both routes must allow the request.
 		{"/api/report", "https://acme.example", "GET", "authorization", "204 none"},
 		{"/api/report", "https://app.example", "GET", "authorization", "204 none"},
-		// The request's own answer says that there is no such route, and the page may read it.
+		// The request's own response says that there is no such route, and the page may read it.
 		{"/nowhere", "https://app.example", "PUT", "", "204 https://app.example true GET, HEAD, POST, PUT, PATCH, DELETE [] 600"},
 		{"/nowhere", "https://evil.example", "PUT", "", "204 none"},
 	} {
@@ -83,7 +83,7 @@ func TestAPreflightIsAnsweredByTheRouteThatTheRequestWouldMeet(t *testing.T) {
 	}
 }
 
-// allowed returns what the answer to a preflight allows.
+// allowed returns what the response to a preflight allows.
 func allowed(a answer) string {
 	h := a.Header
 	origin := h.Get("Access-Control-Allow-Origin")
@@ -248,7 +248,7 @@ func TestAStarAllowsEveryHeaderByName(t *testing.T) {
 			"Access-Control-Request-Headers": {"authorization,x-page"},
 		}
 		p, h := compileCORS(&c), http.Header{}
-		p.answerPreflight(h, asked)
+		p.servePreflight(h, asked)
 		if got := h.Get("Access-Control-Allow-Headers"); got != "authorization,x-page" || !p.allowsRequest(asked) {
 			t.Errorf("%+v allows %q", c, got)
 		}

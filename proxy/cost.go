@@ -8,11 +8,14 @@ import (
 	"sluice/conf"
 	"sluice/internal/decimal"
 	"sluice/limiter"
+	"sluice/proxy/body"
 	"sluice/proxy/meter"
 	"sluice/telemetry"
+	"sluice/wire/coding"
+	"sluice/wire/envelope"
 )
 
-// routeMeter measures the cost of a route's requests in their answers.
+// routeMeter measures the cost of a route's requests in their responses.
 type routeMeter struct {
 	*meter.Meter
 	cost    *conf.Cost
@@ -20,7 +23,7 @@ type routeMeter struct {
 	missing telemetry.Throttle
 }
 
-// metering is the state of a request whose cost comes from its answer.
+// metering is the state of a request whose cost comes from its response.
 type metering struct {
 	*meter.Reading
 	admitted bool // the limits have admitted the request
@@ -32,7 +35,9 @@ func (c *compiler) compileUnits() {
 	for i := range c.doc.Routes {
 		r := &c.doc.Routes[i]
 		if u := r.Cost.Counts(); u.Name != "" {
-			c.out.units[tenantLimitName], c.out.units[keyLimitName], c.out.units[anonymousLimitName] = u, u, u
+			c.out.units[tenantLimitName] = u
+			c.out.units[keyLimitName] = u
+			c.out.units[anonymousLimitName] = u
 		}
 		if u := r.LimitCost().Counts(); u.Name != "" {
 			c.out.units[routeLimitPrefix+r.Name] = u
@@ -42,6 +47,9 @@ func (c *compiler) compileUnits() {
 
 // compileCost sets what the requests of a route cost. A meter that has not changed stays, with what it has learned.
 func (c *compiler) compileCost(r *conf.Route, out *route) {
+	if r.RefusesEverybody() {
+		return
+	}
 	out.cost, out.limitCost = compileCharge(&r.Cost), compileCharge(r.LimitCost())
 	cost := &r.Cost
 	if cost.From == "" {
@@ -62,7 +70,7 @@ func (c *compiler) compileCost(r *conf.Route, out *route) {
 // routeCost is what a request takes from a limit when it is admitted.
 type routeCost struct {
 	tokens  int64
-	metered bool // tokens is the least that must be left; the answer says the cost
+	metered bool // tokens is the least that must be left; the response says the cost
 }
 
 func compileCharge(c *conf.Cost) routeCost {
@@ -77,29 +85,39 @@ const maxPrompt = 4 << 20
 
 // beginMetering reads what a request says about its cost.
 func (req *request) beginMetering() *refusal {
-	r, held := req.r, &req.buffered
-	if req.route.meter.ReadsPrompt() && hasBody(r) && !isCall(r.Header) && !req.sent.bodyChanged &&
-		len(held.buf) <= maxPrompt {
-		held.notInspected = "" // the limit of an earlier stage was another one
-		while := mayBeObject
-		if codingOf(r.Header) != noCoding {
-			while = nil
-		}
-		if ref := req.readWhile(maxPrompt, while); ref != nil {
+	in := meter.Request{Caller: req.queueKey(), Method: req.serviceMethod()}
+	if req.route.meter.ReadsPrompt() && body.Exists(req.r) {
+		prompt, err := req.readPrompt()
+		if err != nil {
 			req.forgetCharges()
-			return ref
+			return req.refuseBody(err)
 		}
 		req.now = limiter.Now() // the client may have taken long
-	}
-	in := meter.Request{Caller: req.queueKey(), Method: req.serviceMethod()}
-	if text := held.text(); len(text) > 0 && mayBeObject(text) {
-		in.Body, in.Length = text, r.ContentLength
+		if len(prompt) > 0 && body.MayBeJSONObject(prompt) {
+			in.Body, in.Length = prompt, req.r.ContentLength
+		}
 	}
 	req.metering = &metering{Reading: req.route.meter.Begin(in)}
 	return nil
 }
 
-// addHolds makes the charges whose cost comes from the answer hold an estimate.
+// readPrompt returns the content of a body that may be JSON, or its beginning.
+func (req *request) readPrompt() ([]byte, error) {
+	if envelope.Declared(req.r.Header) { // its client may wait for a response before it sends anything
+		return req.body.Bytes(), nil
+	}
+	wanted := body.MayBeJSONObject
+	if coding.Of(req.r.Header) != coding.Identity {
+		wanted = nil
+	}
+	if _, err := req.body.ReadPrefix(maxPrompt, wanted); err != nil {
+		return nil, err
+	}
+	content, _ := req.body.Content(maxPrompt) // one that is too large when decompressed tells nothing
+	return content, nil
+}
+
+// addHolds makes the charges whose cost comes from the response hold an estimate.
 func (req *request) addHolds() {
 	for i := range req.numCharges {
 		cost, ch := req.route.cost, &req.charges[i]
@@ -112,8 +130,8 @@ func (req *request) addHolds() {
 	}
 }
 
-// meterAnswer shows the service's answer to the meter, before anything changes it.
-func (req *request) meterAnswer() {
+// meterResponse shows the service's response to the meter, before anything changes it.
+func (req *request) meterResponse() {
 	req.in.Tap = req.metering.Head(req.in.Status, req.in.Header)
 	if steps, ok := req.metering.Said(); ok {
 		req.showRemaining(steps)
@@ -143,7 +161,8 @@ func (g *Gateway) chargeCost(req *request) {
 		Sent: rec.Attempts > 0, Complete: rec.Origin == originUpstream && rec.Error == "" && !req.abort,
 		Left: rec.Status == statusClientClosed, Bytes: req.bytesOut, Trailer: req.in.Trailer,
 	})
-	rec.Amount, rec.Unit, rec.Estimated = cost.Amount, m.unit.Name, cost.Estimated
+	rec.Amount, rec.Unit = cost.Amount, m.unit.Name
+	rec.Estimated = cost.Estimated
 	if req.route.cost.metered {
 		rec.Cost = cost.Steps
 	}

@@ -9,6 +9,7 @@ import (
 	"sluice/auth"
 	"sluice/conf"
 	"sluice/wire/h1"
+	"sluice/wire/header"
 )
 
 // tokenLocations returns where a route accepts credentials besides the header. If a route requires a credential, a
@@ -50,18 +51,25 @@ func (req *request) findCredential() (c auth.Credential, err error) {
 		if rt.auth == authNone {
 			continue
 		}
-		if c.Text, req.tokenLocation = rt.tokenLocations.Find(req.r.Header, req.r.URL.RawQuery); req.tokenLocation != auth.LocationNone {
-			if req.tokenLocation == auth.LocationCookie && req.isForeignPage(rt.cors) {
-				return auth.Credential{}, errForeignPage // it is not verified, so this is not a guess
-			}
-			c.Key = snap.keyPrefix != "" && auth.ContainsKey(c.Text, snap.keyPrefix) || snap.isImportedKey(c.Text)
-			return c, nil
+		c.Text, req.tokenLocation = rt.tokenLocations.Find(req.r.Header, req.r.URL.RawQuery)
+		if req.tokenLocation == auth.LocationNone {
+			continue
 		}
+		if req.tokenLocation == auth.LocationCookie && req.isForeignPage(rt.cors) {
+			return auth.Credential{}, errForeignPage // it is not verified, so this is not a guess
+		}
+		c.Key = snap.containsKey(c.Text) || snap.isImportedKey(c.Text)
+		return c, nil
 	}
 	return c, nil
 }
 
-// refuseAnonymous refuses a request without a credential. The answer helps clients that sent one in a form or place
+// containsKey reports whether a text has an API key that this gateway may have made.
+func (s *snapshot) containsKey(text string) bool {
+	return s.keyPrefix != "" && auth.ContainsKey(text, s.keyPrefix)
+}
+
+// refuseAnonymous refuses a request without a credential. The response helps clients that sent one in a form or place
 // where it does not count.
 func (req *request) refuseAnonymous() *refusal {
 	if req.route.login != nil {
@@ -115,10 +123,10 @@ func (req *request) isForeignPage(p *cors) bool {
 	if len(origins) == 0 {
 		// Browsers send no Origin when a page loads something from its own host, or only shows something, such as
 		// an image.
-		site := single(req.field("Sec-Fetch-Site"))
+		site := header.Single(req.field("Sec-Fetch-Site"))
 		return site != "" && site != "same-origin" && site != "none"
 	}
-	origin := single(origins)
+	origin := header.Single(origins)
 	scheme, host, _ := strings.Cut(origin, "://")
 	if strings.EqualFold(host, req.origin.host) && (scheme == req.origin.scheme || req.origin.scheme == "http") {
 		return false // the host's own page; TLS may end in front of the gateway
@@ -154,7 +162,7 @@ func (req *request) stripCredentials() {
 			req.setQuery(auth.WithoutPairs(q, '&', func(_, value string) bool { return auth.ContainsKey(value, prefix) }))
 		}
 	}
-	if from := single(req.field("Referer")); req.snapshot.tokensInRequests && strings.Contains(from, "?") {
+	if from := header.Single(req.field("Referer")); req.snapshot.tokensInRequests && strings.Contains(from, "?") {
 		page, query, _ := strings.Cut(from, "?") // the page itself may have been requested with a token
 		if public := req.snapshot.publicQuery(query); public != query {
 			req.setClientField("Referer", []string{page + "?" + public})
@@ -182,7 +190,8 @@ func (req *request) stripKeysOfPath(prefix string) {
 	if path == req.path && (req.writtenPath == path || !auth.ContainsKey(req.writtenPath, prefix)) {
 		return
 	}
-	req.path, req.writtenPath, req.r.RequestURI = path, path, path
+	req.path, req.writtenPath = path, path
+	req.r.RequestURI = path
 	if u := req.r.URL; u.RawQuery != "" || u.ForceQuery {
 		req.r.RequestURI += "?" + u.RawQuery
 	}
@@ -216,8 +225,8 @@ func (req *request) dropCookies(drop func(name, value string) bool) {
 	lines := req.field("Cookie")
 	var rest []string
 	for _, line := range lines {
-		if line = auth.WithoutPairs(line, ';', drop); line != "" {
-			rest = append(rest, line)
+		if others := auth.WithoutPairs(line, ';', drop); others != "" {
+			rest = append(rest, others)
 		}
 	}
 	if rest == nil {
@@ -237,14 +246,14 @@ func (req *request) setQuery(q string) {
 	req.r.RequestURI = withQuery(target, q)
 }
 
-// answerSubprotocol accepts the subprotocol that came with the token, if the service chose no other offer of the
+// acceptSubprotocol accepts the subprotocol that came with the token, if the service chose no other offer of the
 // client. The service did not see this offer, but browsers close a connection on which none of their offers is
 // accepted.
-func (req *request) answerSubprotocol(h http.Header) {
+func (req *request) acceptSubprotocol(h http.Header) {
 	if req.tokenSubprotocol == "" {
 		return
 	}
-	chosen := single(h["Sec-Websocket-Protocol"])
+	chosen := header.Single(h["Sec-Websocket-Protocol"])
 	for _, line := range req.field("Sec-Websocket-Protocol") {
 		for offer := range h1.Tokens(line) {
 			if offer == chosen {
@@ -258,9 +267,13 @@ func (req *request) answerSubprotocol(h http.Header) {
 // mayHaveCredential reports whether the request might have a credential. Only its routes tell for certain.
 func (req *request) mayHaveCredential() bool {
 	h := req.r.Header
-	return req.hadCredential() || len(h["Sec-Websocket-Protocol"]) > 0 ||
-		req.snapshot.logins != nil && len(h["Cookie"]) > 0 ||
-		req.snapshot.tokensInRequests && (len(h["Cookie"]) > 0 || req.r.URL.RawQuery != "")
+	if req.hadCredential() || len(h["Sec-Websocket-Protocol"]) > 0 {
+		return true
+	}
+	hasCookies := len(h["Cookie"]) > 0
+	maySession := req.snapshot.logins != nil && hasCookies
+	mayToken := req.snapshot.tokensInRequests && (hasCookies || req.r.URL.RawQuery != "")
+	return maySession || mayToken
 }
 
 // hadCredential reports whether an answered request had a credential, or something in its place.
@@ -276,7 +289,7 @@ func (req *request) publicTarget(path string) string {
 // publicQuery returns a query without API keys and without the parameters in which any route accepts a credential.
 func (s *snapshot) publicQuery(q string) string {
 	return auth.WithoutPairs(q, '&', func(name, value string) bool {
-		return s.keyPrefix != "" && auth.ContainsKey(value, s.keyPrefix) ||
-			slices.ContainsFunc(s.routes, func(rt *route) bool { return slices.Contains(rt.tokenLocations.Query, name) })
+		readsTokenFrom := func(rt *route) bool { return slices.Contains(rt.tokenLocations.Query, name) }
+		return s.containsKey(value) || slices.ContainsFunc(s.routes, readsTokenFrom)
 	})
 }

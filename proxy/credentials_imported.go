@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"sluice/auth"
+	"sluice/wire/header"
 )
 
 // isImportedKey reports whether a credential that has not the form of an API key is one that was imported. What may be
@@ -25,7 +26,7 @@ func (s *snapshot) importedKeyIn(h http.Header) string {
 	}
 	text, bearer, _ := auth.BearerToken(h) // with an error there is no text
 	if !bearer {
-		text = single(h["Authorization"])
+		text = header.Single(h["Authorization"])
 	}
 	if strings.Contains(text, " ") || !s.isImportedKey(text) {
 		return ""

@@ -149,7 +149,7 @@ func TestAKeyBesideATokenOfOursIsRefused(t *testing.T) {
 	}
 }
 
-// dial requests a WebSocket, as a page does if it has an origin, and returns the answer.
+// dial requests a WebSocket, as a page does if it has an origin, and returns the response.
 func (f *fixture) dial(target string, headers ...string) answer {
 	f.t.Helper()
 	return f.get(target, append(headers, "Connection: Upgrade", "Upgrade: websocket",

@@ -11,6 +11,7 @@ import (
 	"sluice/internal/fieldname"
 	"sluice/proxy/authz"
 	"sluice/proxy/rule"
+	"sluice/proxy/transform"
 	"sluice/telemetry/trace"
 	"sluice/wire/h1"
 )
@@ -27,7 +28,7 @@ type deciders struct {
 // decided is what the deciders have said about a request.
 type decided struct {
 	trace.Decision
-	answer *authz.Answer // nil: no authorizer was asked
+	result *authz.Result // nil: no authorizer was asked
 	input  rule.Input
 }
 
@@ -46,7 +47,8 @@ func (c *compiler) deciders(path string, r *conf.Route) *deciders {
 	if r.Allow != "" {
 		c.rule(path+".allow", r, d)
 	}
-	if d.authorizer == nil && d.rule == nil && d.reserved == nil || r.RefusesEverybody() {
+	needed := d.authorizer != nil || d.rule != nil || d.reserved != nil
+	if !needed || r.RefusesEverybody() {
 		return nil
 	}
 	return d
@@ -58,7 +60,10 @@ func (c *compiler) rule(path string, r *conf.Route, d *deciders) {
 	d.ruleText = strings.Join(strings.Fields(c.doc.Written(path, r.Allow)), " ")
 	severity := conf.SeverityError
 	if d.rule != nil {
-		severity, c.allClaims = conf.SeverityWarning, c.allClaims || d.rule.UsesClaims()
+		severity = conf.SeverityWarning
+		if d.rule.UsesClaims() {
+			c.allClaims = true
+		}
 		if r.Auth == "none" && d.rule.UsesCaller() {
 			severity, problems = conf.SeverityError, []rule.Problem{{
 				Message: "with auth: none the caller is not known", Hint: "write auth: required or auth: optional",
@@ -101,7 +106,7 @@ func (g *Gateway) decide(req *request) *refusal {
 		}
 	}
 	req.dropReserved()
-	if a := req.decided.answer; a != nil {
+	if a := req.decided.result; a != nil {
 		for name, values := range a.Copied {
 			if !d.own.Has(name) {
 				req.setClientField(name, slices.Clone(values)) // for the rule, and for placeholders
@@ -129,7 +134,7 @@ type clientFields request
 // Hides reports whether the service does not get a field from the client: because the gateway writes it, or because
 // Connection says that it is for one hop.
 func (c *clientFields) Hides(name string) bool {
-	if a := c.decided.answer; a != nil && a.Copied[name] != nil && !c.route.deciders.own.Has(name) {
+	if a := c.decided.result; a != nil && a.Copied[name] != nil && !c.route.deciders.own.Has(name) {
 		return false
 	}
 	return c.route.deciders.own.Has(name) || h1.HasToken(c.r.Header["Connection"], name)
@@ -141,7 +146,8 @@ func (req *request) checkRule(readings []reading) *refusal {
 		Host: bareHost(req.origin.host), Header: req.r.Header, Hidden: (*clientFields)(req),
 	}
 	if id := req.identity; !id.Anonymous() { // a visitor of a tenant's domain has a tenant, but has not proved it
-		in.Tenant, in.Tier, in.Subject = req.tenant, req.tierName(), id.Subject
+		in.Tenant, in.Tier = req.tenant, req.tierName()
+		in.Subject = id.Subject
 		in.Permissions, in.Claims = id.Permissions, id.Claims()
 	}
 	req.decided.Rule = d.ruleText
@@ -178,22 +184,22 @@ func withoutPort(host string) string {
 
 // setHeaders gives the service the authorizer's fields as the gateway's own, which Connection cannot remove.
 func (d *decided) setHeaders(req *request) {
-	if d.answer == nil {
+	if d.result == nil {
 		return
 	}
-	for name, values := range d.answer.Copied {
+	for name, values := range d.result.Copied {
 		if !req.route.deciders.own.Has(name) {
-			replace((*requestHeader)(req), name, values)
+			transform.Replace((*requestHeader)(req), name, values)
 		}
 	}
 }
 
-// setCookies adds the authorizer's cookies to the answer for the client.
+// setCookies adds the authorizer's cookies to the response for the client.
 func (d *decided) setCookies(h http.Header) {
-	if d.answer == nil {
+	if d.result == nil {
 		return
 	}
-	for _, line := range d.answer.Cookies {
+	for _, line := range d.result.Cookies {
 		if lines := h["Set-Cookie"]; !slices.Contains(lines, line) {
 			h["Set-Cookie"] = append(slices.Clip(lines), line) // the storage behind lines is the upstream's
 		}

@@ -10,9 +10,10 @@ import (
 	"sluice/waf/bans"
 	"sluice/waf/detector"
 	"sluice/waf/event"
+	"sluice/wire/header"
 )
 
-// originUpstream is the origin of answers that come from the service.
+// originUpstream is the origin of responses that come from the service.
 const originUpstream = "upstream"
 
 // detectorSignals returns what a finished request says about its sender. A request that a ban refused says nothing
@@ -24,7 +25,7 @@ func (req *request) detectorSignals() (s detector.Signal) {
 	return s | req.responseSignals()
 }
 
-// responseSignals returns what the answer says about the sender.
+// responseSignals returns what the response says about the sender.
 func (req *request) responseSignals() detector.Signal {
 	rec := &req.record
 	switch rec.Origin {
@@ -85,16 +86,16 @@ func (g *Gateway) detectorObservation(req *request) detector.Observation {
 	}
 	if o.Signals&detector.AuthFailure != 0 {
 		o.Agent = req.record.UserAgent
-		o.Credential = cmp.Or(req.credential.Text, single(req.field("Authorization")))
+		o.Credential = cmp.Or(req.credential.Text, header.Single(req.field("Authorization")))
 	}
 	return o
 }
 
-// servedTime returns how long the request took, for metrics. A stream counts as served when its answer begins,
+// servedTime returns how long the request took, for metrics. A stream counts as served when its response begins,
 // however long it lasts.
 func (req *request) servedTime() time.Duration {
 	if req.isStream {
-		return max(0, req.record.Duration-req.transferTime)
+		return max(0, req.record.Duration-req.waitedForOthers())
 	}
 	return req.record.Duration
 }
@@ -124,7 +125,7 @@ func (g *Gateway) isAllowlisted(snap *snapshot, client netip.Addr, now time.Time
 // logBanHit writes an event for a request to which a ban applies.
 func (g *Gateway) logBanHit(req *request, ban *bans.Entry) {
 	statuses := [...]int{bans.Block: http.StatusForbidden, bans.Challenge: http.StatusTooManyRequests, bans.Tarpit: 0}
-	ev := req.event(event.Ban, ban.Action.String(), statuses[ban.Action])
+	ev := req.SecurityEvent(event.Ban, ban.Action.String(), statuses[ban.Action])
 	ev.Reason, ev.By = ban.Reason, ban.By
 	if ban.Value != "" {
 		ev.Target = ban.Target.String()

@@ -67,7 +67,7 @@ limits: {anonymous: {requests: 40, per: 1h}}
 	ann := "Authorization: " + g.token(issuer.Claims{Tenant: "acme", Subject: "auth0|ann"})
 
 	again(5, func(int) { g.get("/api/x", from("203.0.113.1"), bad) })
-	// The detector sees a request after its answer was sent, so the client may be faster.
+	// The detector sees a request after its response was sent, so the client may be faster.
 	testkit.Await(t, "five wrong tokens", func() bool { return banned("203.0.113.1") })
 	if a := g.get("/public/x", from("203.0.113.1")); a.StatusCode != 403 {
 		t.Errorf("after five wrong tokens: %d", a.StatusCode)
@@ -134,7 +134,7 @@ waf: {ip: {allow: [`+allow+`]}, detector: {mode: enforce, malformed: {count: 5}}
 				}
 			}
 			want := map[bool]string{true: "HTTP/1.1 200 ", false: "HTTP/1.1 403 "}[allow == "127.0.0.0/8"]
-			testkit.Eventually(t, testkit.Timeout, func() error { // the detector sees it after its answer was sent
+			testkit.Eventually(t, testkit.Timeout, func() error { // the detector sees it after its response was sent
 				if got := rawRequest(t, g, "GET /public/x HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"); !strings.HasPrefix(got, want) {
 					return fmt.Errorf("%s, allowed %s: %q", name, allow, got)
 				}

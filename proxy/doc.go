@@ -1,9 +1,9 @@
 // Package proxy is the request pipeline. It takes a request from a listener, finds its client, tenant and route,
-// checks it, forwards it to a service and returns the answer.
+// checks it, forwards it to a service and returns the response.
 //
 // pipeline.go lists the stages in their order, and each is in the file of its name. Stages do not call one another.
 // They write to the request state and return nil or a refusal. After the last one, forward.go chooses an upstream and
-// perhaps tries another, relay.go or tunnel.go returns the answer, and record.go writes the access line and metrics.
+// perhaps tries another, relay.go or tunnel.go returns the response, and record.go writes the access line and metrics.
 //
 // # Invariants
 //
@@ -13,7 +13,7 @@
 //  3. A refused request takes nothing from a quota. The exception is the address limit of the shield, which exists
 //     to count refused requests.
 //  4. Every request has exactly one access line and is counted once.
-//  5. An answer that cannot be completed is broken off, so that the client does not take it for complete.
+//  5. A response that cannot be completed is broken off, so that the client does not take it for complete.
 //  6. Nothing keeps a request state after ServeHTTP has returned.
 //  7. However a service reads host, method and path, the rules of their route were applied (readings.go). If the
 //     route itself changes them, the result is what its text describes, and no value from the client reaches beyond
@@ -23,12 +23,12 @@
 // # Configuration
 //
 // A document is compiled into an immutable snapshot behind an atomic pointer. Compiling starts nothing. Applying
-// replaces the pointer and tells the registries (key sets, upstreams) what is in use. Requests under way finish
+// replaces the pointer and tells the registries (key sets, upstreams) what is in use. Requests in flight finish
 // with the snapshot that they began with.
 //
 // # Failure
 //
-// A failure ends one request. The answer is problem+json from the table in refusal.go; the cause goes only to the
+// A failure ends one request. The response is problem+json from the table in refusal.go; the cause goes only to the
 // access log. A panic gives a 500 and a log line.
 //
 // # What it does not do

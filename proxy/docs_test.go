@@ -18,7 +18,7 @@ func TestErrorsDocIsTrue(t *testing.T) {
 	var b bytes.Buffer
 	b.WriteString(strings.ReplaceAll(`# Errors
 
-sluice answers its own errors with @application/problem+json@ (RFC 9457): @type@, @title@, @status@, @detail@ and
+sluice returns its own errors as @application/problem+json@ (RFC 9457): @type@, @title@, @status@, @detail@ and
 @request_id@. A 429 also has @violated-policies@, @tenant@, @tier@, @limit@, @remaining@ and @retry_after@. Callers of
 gRPC, gRPC-Web and Connect get the error [in their protocol](browsers.md#grpc-grpc-web-and-connect). A person who opens
 an address in a browser gets [a page](responses.md#error-pages).
@@ -28,9 +28,9 @@ not the address of a page: this page explains it. For 429 it is the registered
 @`+problem.QuotaExceeded+`@.
 
 In the access log, @origin@ is the word of the table, and @error@ is the private cause, which clients never see. When the
-service answered, @origin@ is @upstream@, also for an error. 499 means that the client left first.
+service responded, @origin@ is @upstream@, also for an error. 499 means that the client left first.
 
-The table has the usual @detail@. Many answers have a more exact one, so compare @type@, never @detail@.
+The table has the usual @detail@. Many responses have a more exact one, so compare @type@, never @detail@.
 
 | word | status | title | detail |
 | --- | --- | --- | --- |

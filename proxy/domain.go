@@ -25,7 +25,7 @@ func (g *Gateway) admitAtDomain(req *request, host string, wrong error) (visitor
 }
 
 // isForOtherDomain reports whether the connection was made to a tenant's domain, and the request is for a host that is not
-// that tenant's. The host alone names the tenant, so this only spares the client an answer that it would take for that
+// that tenant's. The host alone names the tenant, so this only spares the client a response that it would take for that
 // of the domain. Names with one parent pass, because browsers share a connection among the names of a wildcard.
 func (g *Gateway) isForOtherDomain(req *request) bool {
 	state, host := req.r.TLS, req.origin.host

@@ -22,7 +22,7 @@ import (
 // drainPoll is how often a drain checks whether anything is left.
 const drainPoll = 20 * time.Millisecond
 
-// closing is the Connection field of answers on a listener that drains.
+// closing is the Connection field of responses on a listener that drains.
 var closing = []string{"close"}
 
 // stopAccepting closes the socket and waits until the server has taken over every connection that was accepted.
@@ -82,7 +82,7 @@ func (l *Listeners) retire(o *listener) {
 	}()
 }
 
-// Drain stops accepting, tells clients to close their connections and waits for requests under way. Idle
+// Drain stops accepting, tells clients to close their connections and waits for requests in flight. Idle
 // connections may send a last request within idle. If ctx ends first, the rest is cut off and the error is ErrCut.
 func (l *Listeners) Drain(ctx context.Context, idle time.Duration) error {
 	l.mu.Lock()

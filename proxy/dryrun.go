@@ -5,19 +5,15 @@ import (
 	"net/http"
 	"net/url"
 
+	"sluice/proxy/firewall"
 	"sluice/proxy/router"
 	"sluice/waf/crs"
 )
 
 // DryRun is the result of the firewall for a request that is not sent.
 type DryRun struct {
-	Route     string
-	Mode      string // off, detect or block
-	Threshold int
-	Paranoia  int
-	Verdict   crs.Verdict
-	Families  []string // of the rules that matched
-	Refused   bool     // the request would not be forwarded
+	Route string
+	firewall.DryRun
 }
 
 // Reasons why a dry run cannot inspect a request.
@@ -49,28 +45,8 @@ func (g *Gateway) DryRunFirewall(r *crs.Request, tenant string) (DryRun, error) 
 	if !ok {
 		return DryRun{}, ErrNoRoute
 	}
-	t := DryRun{Route: snap.routes[i].name, Mode: "off"}
-	p := snap.security.routes[i].of(tenant).requests
-	if p == nil {
-		return t, nil
-	}
-	if t.Mode = "detect"; p.blocks {
-		t.Mode = "block"
-	}
 	route := snap.routes[i]
 	req := request{r: &http.Request{Method: r.Method}, path: path, route: route, service: route.service}
 	r.Formats = req.declaredFormats()
-	t.Threshold, t.Paranoia = p.settings.Threshold, p.paranoia
-	if isCall(r.Header) {
-		call := newMessages(r.Header)
-		call.add(r.Body)
-		t.Verdict = p.runCall(*r, call.form, call.kept)
-	} else {
-		t.Verdict = p.runBody(r, r.Body)
-	}
-	t.Refused = p.refuses(&t.Verdict)
-	for _, f := range t.Verdict.Findings {
-		t.Families = append(t.Families, p.ruleSet.Family(f.Rule))
-	}
-	return t, nil
+	return DryRun{Route: route.name, DryRun: snap.firewall.Policy(i, tenant).Requests.DryRun(r)}, nil
 }

@@ -6,15 +6,15 @@ import (
 	"sluice/proxy/router"
 )
 
-// answerHealthCheck answers /healthz and /readyz on the file's listeners, for load balancers that cannot reach the admin
+// serveHealthCheck answers /healthz and /readyz on the file's listeners, for load balancers that cannot reach the admin
 // listener. Only the admin listener gives reasons.
-func (g *Gateway) answerHealthCheck(req *request) *refusal {
+func (g *Gateway) serveHealthCheck(req *request) *refusal {
 	var ok bool
 	switch req.path {
 	case "*": // OPTIONS * asks about the server as a whole (RFC 9110 §9.3.7); there is nothing to say
 		req.setResponseHeaders(req.w.Header())
 		req.respond(http.StatusNoContent, "endpoint")
-		return answered
+		return responded
 	case "/healthz":
 		ok = true
 	case "/readyz":
@@ -31,17 +31,17 @@ func (g *Gateway) answerHealthCheck(req *request) *refusal {
 	}
 	req.record.Route = req.path
 	if ok {
-		req.answerText(http.StatusOK, "application/json", statusOK)
+		req.respondWithText(http.StatusOK, "application/json", statusOK)
 	} else {
-		req.answerText(http.StatusServiceUnavailable, "application/json", statusNotReady)
+		req.respondWithText(http.StatusServiceUnavailable, "application/json", statusNotReady)
 	}
-	return answered
+	return responded
 }
 
 var statusOK, statusNotReady = []byte(`{"status":"ok"}` + "\n"), []byte(`{"status":"not ready"}` + "\n")
 
-// answerText answers a request for an endpoint of the gateway itself.
-func (req *request) answerText(status int, contentType string, body []byte) {
+// respondWithText answers a request for an endpoint of the gateway itself.
+func (req *request) respondWithText(status int, contentType string, body []byte) {
 	h := req.w.Header()
 	h["Content-Type"] = []string{contentType}
 	h["Cache-Control"] = []string{"no-store"}

@@ -15,6 +15,7 @@ import (
 
 	"sluice/internal/must"
 	"sluice/internal/problem"
+	"sluice/wire/header"
 )
 
 // errorPage is a page for people, in place of problem+json.
@@ -100,10 +101,11 @@ func (req *request) errorPage(status int, own *errorPage) *errorPage {
 // prefersHTML reports whether a client would rather have HTML than JSON. Browsers say so when a page is opened;
 // their scripts, curl and others take anything.
 func prefersHTML(accepted []string) bool {
-	html, json, others := 0, -1, 0
+	var html, others int
+	json := -1
 	for _, line := range accepted {
 		for element := range strings.SplitSeq(line, ",") {
-			switch media, weight := splitWeight(element); strings.ToLower(media) {
+			switch media, weight := header.SplitWeight(element); strings.ToLower(media) {
 			case "text/html":
 				html = weight
 			case problem.ContentType, "application/json", "application/*":

@@ -9,9 +9,10 @@ import (
 	"sluice/proxy/upstream"
 	"sluice/telemetry"
 	"sluice/telemetry/trace"
+	"sluice/wire/header"
 )
 
-// explainHeader asks for the explanation of an answer, and contains it in the answer. Only callers with
+// explainHeader asks for the explanation of a response, and contains it in the response. Only callers with
 // auth.super_admin_permission get one.
 const explainHeader = "X-Sluice-Explain"
 
@@ -43,8 +44,9 @@ func (req *request) recordTry(url string, span telemetry.SpanID, sent, took time
 	req.numTries++
 	*t = trace.Try{Upstream: url, Span: span, Start: sent, Duration: took}
 	if c := req.route.request; c != nil {
-		if t.Path = req.sent.path; req.out.Method == c.method {
-			t.Method = c.method
+		t.Path = req.sent.Path
+		if req.out.Method == c.Method {
+			t.Method = c.Method
 		}
 	}
 	if err != nil {
@@ -95,10 +97,10 @@ func (g *Gateway) storeTrace(req *request) {
 	g.deps.Tracer.End(&req.record, &j, req.spansWanted, req.parent)
 }
 
-// explain adds the explanation to the answer, if the caller asked for it and may see it.
+// explain adds the explanation to the response, if the caller asked for it and may see it.
 func (req *request) explain(h http.Header, log *telemetry.AccessLog) {
 	delete(h, explainHeader) // the service's own header is not an explanation
-	if single(req.field(explainHeader)) != "1" || req.identity == nil || !req.identity.SuperAdmin {
+	if header.Single(req.field(explainHeader)) != "1" || req.identity == nil || !req.identity.SuperAdmin {
 		return
 	}
 	j := req.trace()

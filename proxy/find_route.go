@@ -85,7 +85,8 @@ func (g *Gateway) FindRoute(q *RouteQuery) RouteResult {
 	}
 	rt := snap.routes[i]
 	if rt.auth == authNone {
-		req.identity, req.tenant, req.tier = visitor, "", nil
+		req.identity = visitor
+		req.tenant, req.tier = "", nil
 		req.setTenant()
 	} else if foreign != nil {
 		return refuse(http.StatusForbidden, "The host is a domain of the tenant "+visitor.Tenant+".")

@@ -11,14 +11,14 @@ import (
 	"sluice/proxy/upstream"
 )
 
-// forward sends the request to an upstream, or again to another one if that is safe, and returns the answer to the
+// forward sends the request to an upstream, or again to another one if that is safe, and returns the response to the
 // client.
 func (g *Gateway) forward(req *request) {
 	svc := req.service
 	svc.Budget().Count(req.start)
 	req.in.Header = req.w.Header()
 	req.in.On1xx = req.interimFunc
-	req.setAnswerTimeout()
+	req.setResponseTimeout()
 	login := req.findLogin()
 	for attempt := 1; ; attempt++ {
 		ep := login
@@ -33,7 +33,8 @@ func (g *Gateway) forward(req *request) {
 			g.refuse(req, ref)
 			return
 		}
-		req.record.Upstream, req.record.Address, req.record.Attempts = ep.URL(), ep.Address(), attempt
+		req.record.Upstream, req.record.Address = ep.URL(), ep.Address()
+		req.record.Attempts = attempt
 		req.tried.Add(ep)
 		req.setDestination()
 		span, sent := g.setTrace(req), time.Since(req.start) // reads one clock, and time.Now two
@@ -61,10 +62,10 @@ var errAllOpen = errors.New("the circuits of all upstreams are open")
 // errNoEndpoint is the private cause of a refusal for a Service of Kubernetes without a pod.
 var errNoEndpoint = errors.New("the service has no ready endpoint")
 
-// setAnswerTimeout sets how long the service may take until the head of its answer, over all tries. The time in
+// setResponseTimeout sets how long the service may take until the head of its response, over all tries. The time in
 // which the client sent a body for inspection does not count, nor does the wait for a place at the service.
-func (req *request) setAnswerTimeout() {
-	most := req.answerTimeout()
+func (req *request) setResponseTimeout() {
+	most := req.responseTimeout()
 	req.out.Timeouts = req.service.timeouts
 	if h := &req.out.Timeouts.Header; *h == req.service.request || *h > most { // not configured, or longer than the whole
 		*h = most
@@ -72,14 +73,14 @@ func (req *request) setAnswerTimeout() {
 	if try := req.route.tryTimeout; try > 0 {
 		req.out.Timeouts.Header = min(try, most)
 	}
-	req.out.Deadline = req.start.Add(req.transferTime + req.queued + most)
+	req.out.Deadline = req.start.Add(req.waitedForOthers() + req.queued + most)
 }
 
 // quickConnect is how long a request waits for TCP when it can go to another endpoint. A lost SYN is repeated after
 // that time.
 const quickConnect = time.Second
 
-// setConnectTimeout lets a connection take as long as the answer may, unless the service has a timeout for it.
+// setConnectTimeout lets a connection take as long as the response may, unless the service has a timeout for it.
 func (req *request) setConnectTimeout(elapsed time.Duration) {
 	if req.service.timeouts.Connect > 0 {
 		return
@@ -91,8 +92,8 @@ func (req *request) setConnectTimeout(elapsed time.Duration) {
 	}
 }
 
-// answerTimeout returns the route's timeout, or else timeout.request of its service.
-func (req *request) answerTimeout() time.Duration {
+// responseTimeout returns the route's timeout, or else timeout.request of its service.
+func (req *request) responseTimeout() time.Duration {
 	return cmp.Or(req.route.timeout, req.service.request)
 }
 
@@ -118,18 +119,18 @@ func (g *Gateway) refuseFailed(req *request, err error) {
 	case upstream.Connect, upstream.ConnectTimeout, upstream.Exhausted:
 		g.refuse(req, unconnected(req.service, failed))
 	case upstream.Canceled:
-		if req.body.timedOut { // net/http then ends the context, too
+		if req.body.TimedOut() { // net/http then ends the context, too
 			g.refuse(req, refuseCause(codeClientTimeout, err))
 			return
 		}
 		req.recordClientGone(err)
 	case upstream.ClientBody:
-		switch ref := req.bodyRefusal(); {
-		case ref != nil:
-			g.refuse(req, ref)
-		case req.body.tooLarge:
+		switch rejection := req.bodyRejection(); {
+		case rejection != nil:
+			g.refuse(req, refuseRejected(rejection))
+		case req.body.ExceededMax():
 			g.refuse(req, refusedSize)
-		case req.body.timedOut:
+		case req.body.TimedOut():
 			g.refuse(req, refuseCause(codeClientTimeout, err))
 		case req.r.Context().Err() != nil || errors.Is(err, io.ErrUnexpectedEOF):
 			req.recordClientGone(err)
@@ -164,8 +165,9 @@ func unconnected(svc *service, err *upstream.Error) *refusal {
 	return refuseCause(failureCode(err.Kind), err)
 }
 
-// recordClientGone completes the record of a request whose client no longer waits for the answer.
+// recordClientGone completes the record of a request whose client no longer waits for the response.
 func (req *request) recordClientGone(err error) {
-	req.record.Status, req.record.Origin, req.record.Error = statusClientClosed, "client", err.Error()
+	req.record.Status, req.record.Origin = statusClientClosed, "client"
+	req.record.Error = err.Error()
 	req.abort = true
 }

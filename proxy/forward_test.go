@@ -235,7 +235,7 @@ accept: {depth: 3}
 		}
 		defer c.Close()
 		io.WriteString(c, request)
-		if rest == "" { // the answer has begun
+		if rest == "" { // the response has begun
 			if _, err := c.Read(make([]byte, 1)); err != nil {
 				t.Fatal(err)
 			}

@@ -10,8 +10,10 @@ import (
 
 	"sluice/auth"
 	"sluice/conf"
+	"sluice/internal/allowance"
 	"sluice/limiter"
 	"sluice/login"
+	"sluice/proxy/firewall"
 	"sluice/proxy/inflight"
 	"sluice/proxy/upstream"
 	"sluice/telemetry"
@@ -48,7 +50,7 @@ type Deps struct {
 	OpenAPI     *openapi.Library   // nil: services' OpenAPI documents are not used
 	// UpstreamTLS makes the TLS configuration for fetching documents from services. nil: the default one.
 	UpstreamTLS func(c conf.UpstreamTLS, host string) (*tls.Config, error)
-	// Challenge returns the answer to an ACME authority that asks for this token, or false. nil: there are none.
+	// Challenge returns the response to an ACME CA that asks for this token, or false. nil: there are none.
 	Challenge func(token string) (string, bool)
 	Domains   *auth.Domains // of tenants; nil: none
 	Log       *slog.Logger
@@ -56,41 +58,42 @@ type Deps struct {
 	// later one. nil: all have the same.
 	LimitsRevision func(*conf.Document) uint64
 
-	RuleSet *EarlyRuleSet // optional
+	RuleSet *firewall.EarlyRuleSet // optional
 }
 
 // Gateway serves requests by the current configuration. It is safe for concurrent use.
 type Gateway struct {
-	deps              Deps
-	current           atomic.Pointer[snapshot]
-	policyMu          sync.Mutex // held to replace current
-	policies          policies   // guarded by policyMu
-	requests          sync.Pool  // of *request
-	streams           streams
-	sessionsReviewed  reviewBasis // by the last EndBarredSessions
-	mirrors           *mirrors
-	tarpits           allowance // requests in a tarpit now
-	undeclaredProxies undeclaredProxies
-	keptRequests      keptRequests
-	asyncInspections  sync.WaitGroup      // inspections that run beside their requests
-	underWay          inflight.Counts     // requests that count for limits with concurrent
-	queueWait         func(time.Duration) // records how long a request waited for its service
-	heldBytes         allowance           // bytes of answers that are held for inspection
-	packers           allowance           // answers that are being compressed
-	stageNames        []string            // names of the pipeline's stages; constant
+	deps             Deps
+	current          atomic.Pointer[snapshot]
+	policyMu         sync.Mutex // held to replace current
+	policies         policies   // guarded by policyMu
+	requests         sync.Pool  // of *request
+	streams          streams
+	sessionsReviewed reviewBasis // by the last EndBarredSessions
+	mirrors          *mirrors
+	firewall         *firewall.Firewall
+	tarpits          allowance.Counter   // requests in a tarpit now
+	compressors      allowance.Counter   // responses that are being compressed
+	inFlight         inflight.Counts     // requests that count for limits with concurrent
+	queueWait        func(time.Duration) // records how long a request waited for its service
+	stageNames       []string            // names of the pipeline's stages; constant
 }
 
 // New returns a gateway without a configuration. It cannot serve requests before the first Apply.
 func New(deps Deps) *Gateway {
 	deps.Log = cmp.Or(deps.Log, slog.New(slog.DiscardHandler))
+	reports := firewall.Options{Metrics: deps.Metrics, SecurityLog: deps.SecurityLog, Log: deps.Log, Early: deps.RuleSet}
+	if deps.AccessLog != nil {
+		reports.Redactor = deps.AccessLog.Redactor()
+	}
 	return &Gateway{
-		deps: deps, stageNames: stageNames(), mirrors: newMirrors(),
+		deps: deps, stageNames: stageNames(), mirrors: newMirrors(), firewall: firewall.New(reports),
 		queueWait: deps.Metrics.Timing("sluice_capacity_wait_seconds"),
 		requests:  sync.Pool{New: func() any { return newRequest() }},
 	}
 }
 
-// Apply makes a revision the current one for new requests. Requests under way, including tunnels, finish with the
+// Apply makes a revision the current one for new requests. Requests in flight, including tunnels, finish with the
 // revision that they began with.
 func (g *Gateway) Apply(r *Revision) {
 	groups := make([]*upstream.Service, 0, len(r.snapshot.services))
@@ -100,14 +103,15 @@ func (g *Gateway) Apply(r *Revision) {
 	g.deps.Keys.Use(r.snapshot.keySets()...)
 	g.policyMu.Lock()
 	if live := g.current.Load(); r.snapshot.differsOnlyInObjects(live) {
-		r.snapshot.overrides, r.snapshot.tiers, r.snapshot.defaultTier = live.overrides, live.tiers, live.defaultTier
+		r.snapshot.overrides = live.overrides
+		r.snapshot.tiers, r.snapshot.defaultTier = live.tiers, live.defaultTier
 		g.compileSecurityPolicies(r.snapshot)
 	} else {
 		g.compileOverrides(r.snapshot, live)
 	}
 	old := cmp.Or(g.current.Swap(r.snapshot), noSnapshot)
 	g.policyMu.Unlock()
-	old.closeUnusedRuleSets(r.snapshot)
+	old.firewall.CloseUnused(&r.snapshot.firewall)
 	r.snapshot.useCapacities(old)
 	g.useSecurity(r.snapshot)
 	g.useOpenAPI(r.snapshot)

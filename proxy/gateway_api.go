@@ -127,8 +127,8 @@ func (r *route) drawn() *route {
 	return r.backends[i].route
 }
 
-// unusableRule compiles the answer of a rule or a backend that cannot be used: 500, or UNAVAILABLE for gRPC.
-func unusableRule(r *conf.Rule) ownAnswer {
+// unusableRule compiles the response of a rule or a backend that cannot be used: 500, or UNAVAILABLE for gRPC.
+func unusableRule(r *conf.Rule) directResponse {
 	ref := refuseCause(codeNoBackend, errors.New(r.Unusable))
 	if r.GRPC {
 		ref.code, ref.retry = codeNoUpstream, time.Second
@@ -139,11 +139,11 @@ func unusableRule(r *conf.Rule) ownAnswer {
 var schemePorts = map[string]string{"http": httpPort, "https": httpsPort}
 
 // ruleRedirect compiles a RequestRedirect filter.
-func (c *compiler) ruleRedirect(at string, r *conf.Route) ownAnswer {
+func (c *compiler) ruleRedirect(at string, r *conf.Route) directResponse {
 	to := r.Rule.Location
 	status, err := strconv.Atoi(r.Redirect.Status)
 	c.fault(at, err)
-	newPath := c.rewrite(at, to.Path, inPath, &route{path: r.Path})
+	newPath := c.transform.Path(at, to.Path, r.Path)
 	return func(g *Gateway, req *request) *refusal {
 		scheme := cmp.Or(to.Scheme, req.origin.scheme)
 		host := cmp.Or(to.Host, withoutPort(req.origin.host))
@@ -162,14 +162,14 @@ func (c *compiler) ruleRedirect(at string, r *conf.Route) ownAnswer {
 		}
 		path := req.path
 		if newPath != nil {
-			path, _ = newPath.path(req) // its only placeholder may be empty
+			path = newPath.Path(req.values()) // its only placeholder may be empty
 		}
 		req.in.Header = req.w.Header()
 		req.headerValues.set(req.in.Header, "Location", scheme+"://"+host+req.publicTarget(path))
-		if changes := req.route.response; changes != nil {
-			changes.headers.apply((*responseHeader)(req), req)
+		if changes := req.route.response; changes != nil && changes.Headers != nil {
+			changes.Headers.Apply((*responseHeader)(req), req.values())
 		}
-		g.answer(req, status, nil)
-		return answered
+		g.sendDirect(req, status, nil)
+		return responded
 	}
 }

@@ -270,7 +270,7 @@ func (f *fixture) awaitVerdicts() {
 	}
 }
 
-// lines stops the access log and returns what was written. A client may get its answer before the line is written;
+// lines stops the access log and returns what was written. A client may get its response before the line is written;
 // an open tunnel has no line yet.
 func (f *fixture) lines() []map[string]any {
 	f.t.Helper()

@@ -53,7 +53,7 @@ func compileHeaders(c conf.Headers) responseHeaders {
 	return p
 }
 
-// apply changes h, the header of an answer. Fields that the upstream set itself stay, because the service knows
+// apply changes h, the header of a response. Fields that the upstream set itself stay, because the service knows
 // its own pages better than a preset.
 func (r *responseHeaders) apply(h http.Header, overTLS bool) {
 	for _, name := range r.remove {

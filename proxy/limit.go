@@ -18,7 +18,8 @@ func (g *Gateway) chargeLimits(req *request) *refusal {
 		}
 	}
 	if req.isExempt() {
-		req.record.Limit, req.record.LimitResult, req.record.Zone = exemptName, telemetry.LimitExempt, telemetry.ZoneGreen
+		req.record.Limit = exemptName
+		req.record.LimitResult, req.record.Zone = telemetry.LimitExempt, telemetry.ZoneGreen
 		req.snapshot.exempt.Decided(telemetry.LimitExempt, telemetry.ZoneGreen)
 		return nil
 	}
@@ -46,7 +47,8 @@ func (req *request) isExempt() bool { return req.identity != nil && req.identity
 
 // collectCharges lists a charge for every limit that applies to the request.
 func (g *Gateway) collectCharges(req *request) {
-	snap, lim, cost := req.snapshot, g.deps.Limiter, req.route.cost.tokens
+	snap, lim := req.snapshot, g.deps.Limiter
+	cost := req.route.cost.tokens
 	req.limitsKnown = true
 	switch {
 	case cost == 0: // the route is free: no quota applies, and none is shown
@@ -119,12 +121,13 @@ func (g *Gateway) askLimiter(req *request) *refusal {
 	return req.recordDecision()
 }
 
-// recordDecision records the limiter's answer, and returns the refusal if it is one.
+// recordDecision records the limiter's response, and returns the refusal if it is one.
 func (req *request) recordDecision() *refusal {
 	d := &req.decision
 	p := req.limits[d.Tightest]
 	rec := &req.record
-	rec.Limit, rec.Zone, rec.Remaining = p.name, d.Zone.String(), d.Remaining
+	rec.Limit, rec.Remaining = p.name, d.Remaining
+	rec.Zone = d.Zone.String()
 	rec.Decimals = p.shownUnit(d).Decimals
 	switch {
 	case !d.Admitted:

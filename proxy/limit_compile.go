@@ -30,7 +30,7 @@ type rateLimit struct {
 	unit            conf.Unit // what it counts
 	unitHeader      []string  // X-RateLimit-Unit; nil: it counts requests
 	ofRoute         bool
-	concurrent      *concurrencyLimit // nil: any number of requests may be under way
+	concurrent      *concurrencyLimit // nil: any number of requests may be in flight
 }
 
 // tier is a named quota.

@@ -63,7 +63,7 @@ routes:
 	}
 }
 
-// A 429 is about one limit. All parts of the answer have its name and numbers.
+// A 429 is about one limit. All parts of the response have its name and numbers.
 func TestRefusalNamesTheLimitThatRefused(t *testing.T) {
 	g := newFixture(t, http.HandlerFunc(seen), `
 tiers: {standard: {requests: 100, per: 1h}}

@@ -121,7 +121,7 @@ func (p *Prepared) Close() {
 }
 
 // Commit begins to accept on new sockets, replaces servers whose settings have changed, and stops accepting on
-// sockets that the document no longer names. Requests under way there finish, however long they take.
+// sockets that the document no longer names. Requests in flight there finish, however long they take.
 func (l *Listeners) Commit(p *Prepared) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

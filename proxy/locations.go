@@ -7,13 +7,14 @@ import (
 	"strings"
 
 	"sluice/proxy/router"
-	"sluice/wire/h1"
+	"sluice/proxy/transform"
+	"sluice/wire/header"
 )
 
-// rewriting says which addresses in an answer are changed from the service's to those that clients use.
+// rewriting says which addresses in a response are changed from the service's to those that clients use.
 type rewriting struct{ redirects, cookies bool }
 
-// rewriteLocations changes the service's own addresses in an answer to those that the client sees, which may have
+// rewriteLocations changes the service's own addresses in a response to those that the client sees, which may have
 // another host, scheme or path. nginx does this by default for redirects (proxy_redirect), and as an option for
 // the paths of cookies (proxy_cookie_path).
 func (req *request) rewriteLocations(h http.Header) {
@@ -36,7 +37,7 @@ func (req *request) rewriteLocations(h http.Header) {
 // rewriteField rewrites the URL in a field, which begins after the text behind, if that is not empty. followed
 // says that the client only follows the URL, so that a relative reference is enough.
 func (req *request) rewriteField(h http.Header, name, behind string, followed bool) {
-	value := single(h[name])
+	value := header.Single(h[name])
 	if value == "" {
 		return
 	}
@@ -86,8 +87,9 @@ func (req *request) clientURL(location string, followed bool) string {
 	}
 	// A proxy that terminates TLS in front of the gateway knows the scheme better, so it is left out where
 	// possible. It cannot be left out if the path begins with two slashes, because they would begin a host.
-	plain := len(public) < 2 || public[1] != '/' && public[1] != '\\'
-	if req.origin.host == "" || followed && plain && scheme == req.origin.scheme {
+	beginsLikeHost := len(public) >= 2 && (public[1] == '/' || public[1] == '\\')
+	relativeSuffices := followed && !beginsLikeHost && scheme == req.origin.scheme
+	if req.origin.host == "" || relativeSuffices {
 		return public
 	}
 	return scheme + "://" + req.origin.host + public
@@ -111,13 +113,16 @@ func (req *request) namesService(scheme, authority string, up *url.URL) bool {
 // setDestination changes the target of WebDAV's COPY and MOVE to the address by which the service knows it
 // (RFC 4918 §10.3). It is the reverse of clientURL.
 func (req *request) setDestination() {
-	if method := req.out.Method; method != "COPY" && method != "MOVE" || !req.route.rewrites.redirects ||
-		req.route.written.Has("Destination") || req.sent.path != "" {
+	if req.out.Method != "COPY" && req.out.Method != "MOVE" {
 		return
 	}
-	_, authority, path := splitLocation(single(req.field("Destination")))
+	if !req.route.rewrites.redirects || req.route.written.Has("Destination") || req.sent.Path != "" {
+		return
+	}
+	_, authority, path := splitLocation(header.Single(req.field("Destination")))
 	up, err := url.Parse(req.record.Upstream)
-	if err != nil || path == "" || authority != "" && !sameAuthority(authority, req.origin.host) || !below(path, req.route.strip) {
+	otherHost := authority != "" && !sameAuthority(authority, req.origin.host)
+	if err != nil || path == "" || otherHost || !below(path, req.route.strip) {
 		return
 	}
 	own := strings.TrimRight(up.EscapedPath(), "/") + path[len(req.route.strip):]
@@ -127,7 +132,7 @@ func (req *request) setDestination() {
 	if authority != "" {
 		own = up.Scheme + "://" + cmp.Or(req.out.Host, up.Host) + own
 	}
-	(*requestHeader)(req).set("Destination", own)
+	(*requestHeader)(req).Set("Destination", own)
 }
 
 // splitLocation splits an http or https URL, or a reference without scheme or host. path includes query and
@@ -169,22 +174,24 @@ func sameAuthority(a, b string) bool {
 //
 // A path without a host, or with the client's, may also be meant as it is: an application sends users to /login, which another route
 // serves. It counts as the service's own only if no other route serves it, or if it is the requested path with the
-// closing slash added or removed. named says that it is the service's in any case.
+// trailing slash added or removed. named says that it is the service's in any case.
 func (req *request) clientPath(path string, named bool) (public string, ok bool) {
 	up, err := url.Parse(req.record.Upstream)
 	if err != nil {
 		return path, false
 	}
 	strip, prefix := req.route.strip, strings.TrimRight(up.EscapedPath(), "/")
-	if own := strings.TrimPrefix(path, prefix); req.sent.path != "" && req.isSamePath(own) {
-		// The service adds or removes the closing slash.
+	if own := strings.TrimPrefix(path, prefix); req.sent.Path != "" && req.isSamePath(own) {
+		// The service adds or removes the trailing slash.
 		public := strings.TrimSuffix(req.path, "/")
 		if strings.HasSuffix(pathAlone(own), "/") {
 			public += "/"
 		}
 		return public + own[len(pathAlone(own)):], true
 	}
-	if strip == "" && prefix == "" || strip != "" && below(path, strip) {
+	samePaths := strip == "" && prefix == ""
+	hasStripAlready := strip != "" && below(path, strip)
+	if samePaths || hasStripAlready {
 		return path, true
 	}
 	own := path
@@ -192,7 +199,7 @@ func (req *request) clientPath(path string, named bool) (public string, ok bool)
 		if !below(path, prefix) {
 			return path, false
 		}
-		own = localPath(path[len(prefix):])
+		own = transform.LocalPath(path[len(prefix):])
 	}
 	if !named && !req.isSamePath(own) && req.hasOtherRoute(path) {
 		return path, true
@@ -206,7 +213,7 @@ func below(path, prefix string) bool {
 	return ok && (rest == "" || strings.IndexByte("/?#", rest[0]) >= 0)
 }
 
-// isSamePath reports whether a path is the requested one, apart from the closing slash.
+// isSamePath reports whether a path is the requested one, apart from the trailing slash.
 func (req *request) isSamePath(path string) bool {
 	return strings.TrimSuffix(pathAlone(path), "/") == strings.TrimSuffix(pathAlone(req.out.Target), "/")
 }
@@ -227,9 +234,6 @@ func withQuery(path, query string) string {
 	return path + "?" + query
 }
 
-// localPath makes a path begin with one slash, because two would begin a host.
-func localPath(path string) string { return "/" + strings.TrimLeft(path, `/\`) }
-
 // pathAlone returns a path without query and fragment.
 func pathAlone(path string) string {
 	if end := strings.IndexAny(path, "?#"); end >= 0 {
@@ -240,7 +244,7 @@ func pathAlone(path string) string {
 
 // rewriteCookies rewrites the Path attributes (RFC 6265 §4.1.2.4).
 func (req *request) rewriteCookies(h http.Header) {
-	changeCookies(h, func(attribute, path string) (string, bool) {
+	header.ChangeCookies(h, func(attribute, path string) (string, bool) {
 		if !strings.EqualFold(attribute, "Path") || !strings.HasPrefix(path, "/") {
 			return "", false
 		}
@@ -250,18 +254,4 @@ func (req *request) rewriteCookies(h http.Header) {
 		}
 		return public, public != path
 	})
-}
-
-// changeCookies replaces the values of those attributes in Set-Cookie for which change returns true.
-func changeCookies(h http.Header, change func(attribute, value string) (string, bool)) {
-	for i, cookie := range h["Set-Cookie"] {
-		parts := strings.Split(cookie, ";")
-		for k, part := range parts[1:] {
-			name, value, _ := strings.Cut(part, "=")
-			if to, ok := change(h1.TrimValue(name), h1.TrimValue(value)); ok {
-				parts[k+1] = name + "=" + to
-			}
-		}
-		h["Set-Cookie"][i] = strings.Join(parts, ";") // the list belongs to this answer
-	}
 }

@@ -10,112 +10,88 @@ import (
 	"time"
 
 	"sluice/auth"
-	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/internal/problem"
 	"sluice/login"
 	"sluice/login/session"
-	"sluice/proxy/router"
+	"sluice/proxy/weblogin"
 	"sluice/waf/bans"
-	"sluice/wire/h1"
+	"sluice/wire/header"
 )
-
-// loginApp is an application whose users log in at the gateway.
-type loginApp struct {
-	*login.App
-	hosts *router.Router // has a route for every path of each host of the application
-}
-
-// visit is the part of a request that belongs to an application's log-in.
-type visit struct {
-	app      *loginApp
-	endpoint string           // "": the request is for a route
-	session  *session.Session // nil: none
-	grant    *login.Grant
-	request  login.Request
-}
 
 // compileLogins compiles the applications, and gives the routes theirs.
 func (c *compiler) compileLogins(o auth.Options) {
 	for _, name := range slices.Sorted(maps.Keys(c.doc.Auth.Logins)) {
 		compiled, err := c.g.deps.Logins.Compile(name, c.doc.Auth, c.g.deps.Keys, o)
-		if c.fault("auth.logins."+name, err); err != nil {
+		if err != nil {
+			c.fault("auth.logins."+name, err)
 			continue
 		}
-		app, hosts := &loginApp{App: compiled}, map[string]bool{}
+		var routes []*route
+		var hosts []string
 		for i, rt := range c.out.routes {
 			if r := &c.doc.Routes[i]; rt.auth != authNone && c.doc.Auth.LoginOf(r) == name {
-				rt.login, hosts[r.Hosts.First()] = app, true
-				for _, b := range rt.backends {
-					b.route.login = app
-				}
-				for _, host := range r.Hosts {
-					hosts[host] = true
-				}
+				routes = append(routes, rt)
+				hosts = append(hosts, r.Hosts.First())
+				hosts = append(hosts, r.Hosts...)
 			}
 		}
-		var everywhere []conf.Route
-		for host := range hosts {
-			everywhere = append(everywhere, conf.Route{Hosts: conf.OneHost(host), Path: "/*"})
-		}
-		app.hosts = router.Compile(everywhere)
-		if hosts[""] { // after those that name their hosts
-			c.out.logins = append(c.out.logins, app)
-		} else {
-			c.out.logins = slices.Insert(c.out.logins, 0, app)
+		app := c.out.logins.Add(compiled, hosts)
+		for _, rt := range routes {
+			rt.login = app
+			for _, b := range rt.backends {
+				b.route.login = app
+			}
 		}
 	}
 }
 
 // keySets returns the key sets that verify tokens.
 func (s *snapshot) keySets() []string {
-	urls := s.verifier.KeySets()
-	for _, app := range s.logins {
-		urls = append(urls, app.KeySets()...)
-	}
+	urls := append(s.verifier.KeySets(), s.logins.KeySets()...)
 	slices.Sort(urls)
 	return slices.Compact(urls)
 }
 
-func (req *request) beginVisit(app *loginApp) *visit {
-	req.visit = &req.visitStorage
-	*req.visit = visit{app: app, request: login.Request{
+// beginLogin makes the request one of an application.
+func (req *request) beginLogin(app *weblogin.App) *weblogin.State {
+	req.login = &req.loginStorage
+	*req.login = weblogin.State{App: app, Request: login.Request{
 		Request: req.r, Scheme: req.origin.scheme, Host: req.origin.host, Client: req.origin.client,
 	}}
 	if domains := req.handler.gateway.deps.Domains; !domains.Empty() {
 		if d, ok := domains.Find(req.origin.host); ok {
-			req.visit.request.Tenant = d.Visitor.Tenant
+			req.login.Request.Tenant = d.Visitor.Tenant
 		}
 	}
-	return req.visit
+	return req.login
 }
 
 // matchLogin reports whether the request is for an endpoint of an application's log-in.
 func (req *request) matchLogin() bool {
-	for _, app := range req.snapshot.logins {
-		endpoint := app.Endpoint(req.path)
-		// Not with req.match, which may be in the scope of a Gateway's listener.
-		if endpoint != "" && app.hosts.Match(req.origin.host, "/", http.MethodGet, nil, new(router.Match)) == router.Found {
-			req.beginVisit(app).endpoint, req.record.Route = endpoint, strings.Clone(req.path)
-			return true
-		}
+	app, endpoint := req.snapshot.logins.FindEndpoint(req.origin.host, req.path)
+	if app == nil {
+		return false
 	}
-	return false
+	req.beginLogin(app).Endpoint = endpoint
+	req.record.Route = strings.Clone(req.path)
+	return true
 }
 
-// answerLogin answers the endpoints of log-ins.
-func (g *Gateway) answerLogin(req *request) *refusal {
-	v := req.visit
-	if v == nil {
+// serveLogin answers the endpoints of log-ins.
+func (g *Gateway) serveLogin(req *request) *refusal {
+	state := req.login
+	if state == nil {
 		return nil
 	}
 	defer req.setQuery("") // the code reaches no log
 	if refused := g.applyBan(req, req.banCheck.pendingBan); refused != nil {
 		return refused
 	}
-	v.request.Page, v.request.Foreign = prefersHTML(req.field("Accept")), req.isFromOtherSite()
+	state.Request.Page = prefersHTML(req.field("Accept"))
+	state.Request.Foreign = req.isFromOtherSite()
 	var barred *refusal
-	reply := v.app.Serve(&v.request, v.endpoint, func(id *auth.Identity) bool {
+	reply := state.App.Serve(&state.Request, state.Endpoint, func(id *auth.Identity) bool {
 		req.record.Subject, req.record.Tenant = id.Subject, id.Tenant
 		basis := reviewBasis{snapshot: req.snapshot, bans: req.banCheck.bans}
 		barred = basis.barred(id.Tenant, id.Subject, req.origin.client, req.start)
@@ -130,7 +106,7 @@ func (g *Gateway) answerLogin(req *request) *refusal {
 // isFromOtherSite reports whether a page has sent the request that may not act for the visitor. A form of the host's
 // own page has the origin null under Referrer-Policy: no-referrer.
 func (req *request) isFromOtherSite() bool {
-	return single(req.field("Sec-Fetch-Site")) != "same-origin" && req.isForeignPage(req.cors)
+	return header.Single(req.field("Sec-Fetch-Site")) != "same-origin" && req.isForeignPage(req.cors)
 }
 
 // resumeSession identifies a request without a credential by its session, if a candidate route accepts one.
@@ -140,61 +116,58 @@ func (req *request) resumeSession() (*auth.Identity, error) {
 		if app == nil {
 			continue
 		}
-		v := req.beginVisit(app)
-		var err error
-		if v.session, v.grant, err = app.Identify(&v.request, req.start); err != nil {
-			return nil, &auth.Error{
-				Code: auth.CodeUnavailable, Reason: "not_renewed", Cause: err,
-				Description: "The log-in service cannot renew your session at the moment",
-			}
-		}
-		if v.session != nil {
-			return v.grant.Identity, nil
+		state := req.beginLogin(app)
+		id, err := state.Resume(req.start)
+		if err != nil || state.HasSession() {
+			return id, err
 		}
 	}
 	return nil, nil
 }
 
 // useSession lets the session count for the selected route, and gives the service its token. Other sites may read, as a
-// link does. The browser keeps the answer from their scripts, except on a WebSocket.
+// link does. The browser keeps the response from their scripts, except on a WebSocket.
 func (req *request) useSession() error {
-	v := req.visit
-	if v == nil || v.session == nil {
+	state := req.login
+	if !state.HasSession() {
 		return nil
 	}
-	other := req.otherRoute
-	if req.route.login != v.app || other != nil && other.auth != authNone && other.login != v.app {
+	if req.route.login != state.App {
 		return errTokenLocation
 	}
-	reads := req.r.Method == http.MethodGet || req.r.Method == http.MethodHead || req.r.Method == http.MethodOptions
-	if (!reads || req.field("Upgrade") != nil) && req.isFromOtherSite() {
+	if other := req.otherRoute; other != nil && other.auth != authNone && other.login != state.App {
+		return errTokenLocation
+	}
+	safeMethod := req.r.Method == http.MethodGet || req.r.Method == http.MethodHead || req.r.Method == http.MethodOptions
+	onlyReads := safeMethod && req.field("Upgrade") == nil
+	if !onlyReads && req.isFromOtherSite() {
 		return errForeignPage
 	}
-	if v.grant.Authorization != nil {
-		req.setClientField("Authorization", v.grant.Authorization[:1:1])
+	if token := state.Authorization(); token != nil {
+		req.setClientField("Authorization", token)
 	}
 	return nil
 }
 
 // hasSession reports whether the request has a session that counts for its route.
 func (req *request) hasSession() bool {
-	return req.visit != nil && req.visit.session != nil && req.route != nil && req.route.login == req.visit.app
+	return req.login.HasSession() && req.route != nil && req.route.login == req.login.App
 }
 
 // nextStep returns the link on the page of a refusal. A person who is logged in with the wrong account needs a way out.
 func (req *request) nextStep(ref *refusal) link {
 	if (ref.code == codeForbidden || ref.code == codeTenantMismatch) && req.hasSession() {
-		return link{req.visit.app.LogoutPath(), "Log out"}
+		return link{req.login.App.LogoutPath(), "Log out"}
 	}
 	return ref.link
 }
 
 // demandLogin answers a request without a credential for a route that accepts sessions.
 func (req *request) demandLogin() *refusal {
-	v := req.beginVisit(req.route.login)
-	v.request.Page = prefersHTML(req.field("Accept"))
-	v.request.Request = req.withOwnCookies()
-	return req.sendReply(v.app.Demand(&v.request, req.publicTarget(req.path)))
+	state := req.beginLogin(req.route.login)
+	state.Request.Page = prefersHTML(req.field("Accept"))
+	state.Request.Request = req.withOwnCookies()
+	return req.sendReply(state.App.Demand(&state.Request, req.publicTarget(req.path)))
 }
 
 // stripOwnCookies removes the gateway's cookies, on every route.
@@ -231,17 +204,17 @@ func (req *request) sendReply(reply *login.Reply) *refusal {
 			status = http.StatusSeeOther
 		}
 		req.respond(status, "login")
-		return answered
+		return responded
 	case login.Data:
-		req.answerText(http.StatusOK, "application/json", append(must.JSON(reply.JSON), '\n'))
-		return answered
+		req.respondWithText(http.StatusOK, "application/json", append(must.JSON(reply.JSON), '\n'))
+		return responded
 	case login.Notice:
 		h["Content-Security-Policy"] = builtinPage.policy
 		req.setResponseHeaders(h)
-		req.record.Status, req.record.Origin, req.wroteHead = http.StatusOK, "login", true
+		req.recordHead(http.StatusOK, "login")
 		p := problem.Problem{Status: http.StatusOK, Title: reply.Title, Detail: reply.Detail}
 		req.bytesOut += int64(builtinPage.write(req.w, &p, 0, ref.link, req.r.Method == http.MethodHead))
-		return answered
+		return responded
 	case login.Required:
 		ref.code, ref.challenge = codeUnauthenticated, auth.Challenge(nil)
 	case login.Failed:
@@ -257,24 +230,6 @@ func (req *request) sendReply(reply *login.Reply) *refusal {
 		return refusedMethod
 	}
 	return ref
-}
-
-// keepPrivate keeps shared caches from storing a service's answer to a session. They do not store answers to requests
-// with Authorization unless the service allows it (RFC 9111 §3.5), but have seen only a cookie.
-func (req *request) keepPrivate(h http.Header) {
-	if !req.hasSession() {
-		return
-	}
-	given := h["Cache-Control"]
-	for _, line := range given {
-		for directive := range h1.Tokens(line) {
-			name, _, _ := strings.Cut(strings.ToLower(directive), "=")
-			if name == "public" || name == "s-maxage" || name == "private" || name == "no-store" {
-				return
-			}
-		}
-	}
-	h["Cache-Control"] = []string{strings.Join(append(slices.Clip(given), "private"), ", ")}
 }
 
 // barred returns the refusal for a person who may have no session: one who is blocked everywhere, or whose tenant is.

@@ -18,8 +18,10 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/allowance"
 	"sluice/proxy/upstream"
 	"sluice/telemetry"
+	"sluice/wire/header"
 )
 
 // A mirror gets copies of a route's requests. No request ever waits for it: the body is recorded while it passes to
@@ -31,25 +33,25 @@ type mirror struct {
 	withBody   bool
 	maxBody    int64
 	concurrent int64
-	underWay   atomic.Int64
+	inFlight   atomic.Int64
 	metrics    *telemetry.MirrorMetrics
 }
 
 const (
 	// maxMirrorBytes bounds the memory of all copies of a node.
 	maxMirrorBytes = 64 << 20
-	// maxMirrorAnswer is how much of an answer is read to keep its connection. A longer one is broken off.
-	maxMirrorAnswer = 1 << 20
-	// mirrorGrace is how long a process that stops waits for copies under way.
+	// maxMirrorResponse is how much of a response is read to keep its connection. A longer one is broken off.
+	maxMirrorResponse = 1 << 20
+	// mirrorGrace is how long a process that stops waits for copies in flight.
 	mirrorGrace = time.Second
 )
 
-// mirrors owns the copies under way, which outlive their requests and configurations.
+// mirrors owns the copies in flight, which outlive their requests and configurations.
 type mirrors struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	senders sync.WaitGroup
-	bytes   allowance
+	bytes   allowance.Counter
 }
 
 func newMirrors() *mirrors {
@@ -58,7 +60,7 @@ func newMirrors() *mirrors {
 	return m
 }
 
-// EndMirrors waits briefly for the copies under way, and ends the rest. No request may be under way.
+// EndMirrors waits briefly for the copies in flight, and ends the rest. No request may be in flight.
 func (g *Gateway) EndMirrors() {
 	defer time.AfterFunc(mirrorGrace, g.mirrors.cancel).Stop()
 	g.mirrors.senders.Wait()
@@ -99,7 +101,9 @@ func (g *Gateway) beginCopies(req *request) (copies []*mirrorCopy) {
 		case out.BodyLength > m.maxBody:
 			c.dropped = telemetry.MirrorTooLarge
 		default:
-			c.src, c.complete, out.Body = out.Body, false, c
+			c.src = out.Body
+			c.complete = false
+			out.Body = c
 		}
 		copies = append(copies, c)
 	}
@@ -123,7 +127,7 @@ func (c *mirrorCopy) Read(p []byte) (int, error) {
 }
 
 func (c *mirrorCopy) reserve(n int) bool {
-	ok := c.all.bytes.take(int64(n), maxMirrorBytes)
+	ok := c.all.bytes.Take(int64(n), maxMirrorBytes)
 	if ok {
 		c.reserved += int64(n)
 	}
@@ -136,7 +140,7 @@ func (c *mirrorCopy) drop(why telemetry.MirrorResult) {
 }
 
 func (c *mirrorCopy) release() {
-	c.all.bytes.Add(-c.reserved)
+	c.all.bytes.Release(c.reserved)
 	c.body, c.reserved = nil, 0
 }
 
@@ -148,8 +152,8 @@ func (g *Gateway) sendCopies(req *request, copies []*mirrorCopy) {
 		case c.dropped != "":
 		case !c.complete && int64(len(c.body)) != req.out.BodyLength:
 			c.drop(telemetry.MirrorIncomplete)
-		case c.underWay.Add(1) > c.concurrent || !c.reserve(len(req.out.Target)+sizeOf(req.out.Header)):
-			c.underWay.Add(-1)
+		case c.inFlight.Add(1) > c.concurrent || !c.reserve(len(req.out.Target)+header.Size(req.out.Header)):
+			c.inFlight.Add(-1)
 			c.drop(telemetry.MirrorBusy)
 		default:
 			out, hash := c.requestLike(req), req.hashFor(c.service)
@@ -165,8 +169,8 @@ func (c *mirrorCopy) requestLike(req *request) *upstream.Request {
 	sent := &req.out
 	out := &upstream.Request{
 		Method: strings.Clone(sent.Method), Target: strings.Clone(sent.Target), Bare: sent.Bare,
-		Host:   strings.Clone(cmp.Or(req.sent.host, c.service.host, req.origin.host)),
-		Header: cloneHeader(sent.Header), Drop: sent.Drop, Set: slices.Clone(sent.Set), Timeouts: c.service.timeouts,
+		Host:   strings.Clone(cmp.Or(req.sent.Host, c.service.host, req.origin.host)),
+		Header: header.Clone(sent.Header), Drop: sent.Drop, Set: slices.Clone(sent.Set), Timeouts: c.service.timeouts,
 	}
 	for i, f := range out.Set {
 		out.Set[i] = upstream.Field{Name: strings.Clone(f.Name), Value: strings.Clone(f.Value)}
@@ -186,13 +190,13 @@ func (c *mirrorCopy) run(out *upstream.Request, hash uint64, log *slog.Logger) {
 				telemetry.KeyError, fmt.Sprint(cause), "stack", string(debug.Stack()))
 		}
 		c.release()
-		c.underWay.Add(-1)
+		c.inFlight.Add(-1)
 		c.metrics.Count(result)
 	}()
 	result = c.send(out, hash)
 }
 
-// send sends a copy once, and discards the answer. It tries another endpoint only if nothing was sent.
+// send sends a copy once, and discards the response. It tries another endpoint only if nothing was sent.
 func (c *mirrorCopy) send(out *upstream.Request, hash uint64) telemetry.MirrorResult {
 	defer out.Release()
 	ctx, cancel := context.WithTimeout(c.all.ctx, c.service.request)
@@ -208,13 +212,15 @@ func (c *mirrorCopy) send(out *upstream.Request, hash uint64) telemetry.MirrorRe
 		if err == nil {
 			break
 		}
-		if tried.Add(e); ctx.Err() != nil || !c.service.CanTryAnother(&tried, err) {
+		tried.Add(e)
+		if ctx.Err() != nil || !c.service.CanTryAnother(&tried, err) {
 			return telemetry.MirrorFailed
 		}
 	}
 	defer in.Close()
-	_, err := io.CopyN(io.Discard, &in, maxMirrorAnswer)
-	if in.Status >= http.StatusInternalServerError || err != nil && !errors.Is(err, io.EOF) {
+	_, err := io.CopyN(io.Discard, &in, maxMirrorResponse)
+	broken := err != nil && !errors.Is(err, io.EOF)
+	if broken || in.Status >= http.StatusInternalServerError {
 		return telemetry.MirrorFailed
 	}
 	return telemetry.MirrorAnswered

@@ -40,7 +40,7 @@ func recordingMirror(t *testing.T) (string, <-chan copied) {
 func (f *fixture) mirrorResults() string {
 	f.lines()
 	f.mirrors.senders.Wait()
-	if n := f.mirrors.bytes.Load(); n != 0 {
+	if n := f.mirrors.bytes.Used(); n != 0 {
 		f.t.Errorf("%d bytes are still reserved for copies", n)
 	}
 	var text strings.Builder
@@ -135,13 +135,13 @@ func TestCopiesNeedBoundedMemory(t *testing.T) {
 	url, _ := recordingMirror(t)
 	g := mirrorFixture(t, url, "")
 	const others = maxMirrorBytes - 1000
-	g.mirrors.bytes.take(others, maxMirrorBytes)
+	g.mirrors.bytes.Take(others, maxMirrorBytes)
 	body := strings.Repeat("x", 2000)
 	if a := g.do("POST", "/api/x", strings.NewReader(body)); a.body != body {
 		t.Errorf("the client got %d", a.StatusCode)
 	}
 	g.lines()
-	g.mirrors.bytes.Add(-others)
+	g.mirrors.bytes.Release(others)
 	if results := g.mirrorResults(); results != "busy 1" {
 		t.Error(results)
 	}

@@ -149,7 +149,9 @@ func (req *request) quota() *rateLimit {
 func (req *request) isBypassed() bool {
 	for i := range req.snapshot.overrides.bypasses {
 		b := &req.snapshot.overrides.bypasses[i]
-		if (b.Tenant == "" || b.Tenant == req.tenant) && (b.Route == "" || req.route != nil && b.Route == req.route.name) && req.start.Before(b.Until) {
+		forTenant := b.Tenant == "" || b.Tenant == req.tenant
+		forRoute := b.Route == "" || (req.route != nil && b.Route == req.route.name)
+		if forTenant && forRoute && req.start.Before(b.Until) {
 			return true
 		}
 	}

@@ -19,7 +19,7 @@ type Bucket struct {
 	// For a calendar period, it has the rule for the current day, week or month.
 	limiter.RuleKey
 
-	Concurrent int64 // most requests under way at this node; 0: any number
+	Concurrent int64 // most requests in flight at this node; 0: any number
 	UnderWay   int64 // those of now
 }
 
@@ -37,7 +37,7 @@ func (g *Gateway) newBucket(req *request, p *rateLimit, name string) Bucket {
 	b := Bucket{Name: p.name, Per: p.period, Unit: p.unit}
 	b.Rule, b.Key = rule, g.deps.Limiter.KeyString(rule, name)
 	if l := req.concurrencyOf(p); l != nil {
-		b.Concurrent, b.UnderWay = l.most, g.underWay.UnderWay(b.Key[0])
+		b.Concurrent, b.UnderWay = l.most, g.inFlight.UnderWay(b.Key[0])
 	}
 	return b
 }
@@ -99,7 +99,8 @@ func (g *Gateway) Bucket(tenant, tier, route string) (Bucket, error) {
 func (g *Gateway) TenantQuotas() func(tenant, tier string) (Bucket, bool) {
 	req := g.requestOf("", "")
 	return func(tenant, tier string) (Bucket, bool) {
-		req.identity.Tenant, req.identity.Tier, req.tier = tenant, tier, nil
+		req.identity.Tenant, req.identity.Tier = tenant, tier
+		req.tier = nil
 		req.setTenant()
 		if req.tier == nil {
 			return Bucket{}, false

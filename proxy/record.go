@@ -10,14 +10,17 @@ import (
 
 	"sluice/limiter"
 	"sluice/telemetry"
+	"sluice/wire/header"
 )
 
 // begin prepares the state and the record of a request.
 func (g *Gateway) begin(l *listenerHandler, w http.ResponseWriter, r *http.Request) *request {
 	req := g.requests.Get().(*request)
-	req.w, req.r, req.handler = w, r, l
-	if req.wire, _ = w.(wire); req.wire != nil {
-		req.layout = req.wire.RequestLayout()
+	req.w, req.r = w, r
+	req.handler = l
+	req.body.Open(r)
+	if own, ok := w.(wire); ok {
+		req.wire, req.layout = own, own.RequestLayout()
 	}
 	req.snapshot = g.current.Load()
 	req.cors = req.snapshot.cors
@@ -31,8 +34,8 @@ func (g *Gateway) begin(l *listenerHandler, w http.ResponseWriter, r *http.Reque
 	if r.TLS != nil {
 		rec.TLS = tls.VersionName(r.TLS.Version)
 	}
-	rec.UserAgent = single(req.field("User-Agent"))
-	if id := single(req.field("X-Request-Id")); telemetry.ValidRequestID(id) {
+	rec.UserAgent = header.Single(req.field("User-Agent"))
+	if id := header.Single(req.field("X-Request-Id")); telemetry.ValidRequestID(id) {
 		rec.RequestID = id
 	} else {
 		rec.RequestID = telemetry.NewRequestID(req.start)
@@ -46,20 +49,22 @@ func (g *Gateway) end(req *request) {
 	if cause := recover(); cause != nil {
 		g.recoverFrom(req, cause)
 	}
-	req.endUnderWay()
+	req.endInFlight()
 	rec := &req.record
 	rec.Duration = time.Since(req.start)
 	rec.Wait = req.upstreamWait
-	rec.Overhead = max(0, rec.Duration-req.upstreamWait-req.transferTime)
-	rec.BytesIn, rec.BytesOut = req.body.read, req.bytesOut
+	rec.Overhead = max(0, rec.Duration-req.upstreamWait-req.waitedForOthers())
+	rec.BytesIn, rec.BytesOut = req.body.Received()+req.bytesTunneled, req.bytesOut
 	if req.limitsKnown && rec.LimitResult != "" {
 		rec.Cost = req.route.cost.tokens
 	}
 	if req.metering != nil {
 		g.chargeCost(req)
 	}
-	req.listener.misfits.observe(req, g.deps.Log)
-	if !g.recordLater(req) {
+	req.listener.proxyDetector.observe(req, g.deps.Log)
+	if req.pendingVerdict != nil {
+		g.recordAfterVerdict(req)
+	} else {
 		g.deps.AccessLog.Write(rec)
 		g.feedDetector(req)
 		g.storeTrace(req)
@@ -81,7 +86,7 @@ func (g *Gateway) end(req *request) {
 	req.reset()
 	g.requests.Put(req)
 	if abort {
-		// The server breaks the connection off, which is the only way left to show that the answer is incomplete.
+		// The server breaks the connection off, which is the only way left to show that the response is incomplete.
 		panic(http.ErrAbortHandler)
 	}
 }

@@ -14,7 +14,8 @@ const httpPort, httpsPort = "80", "443" // what a URL without a port means
 // redirectToHTTPS sends the client to the same URL over TLS (308 keeps method and body, RFC 9110 §15.4.9), unless it
 // has come that way to a trusted proxy.
 func (g *Gateway) redirectToHTTPS(req *request) *refusal {
-	if !req.listener.redirect || req.origin.scheme == "https" && req.listener.servesHTTPS {
+	cameByHTTPS := req.origin.scheme == "https" && req.listener.servesHTTPS
+	if !req.listener.redirect || cameByHTTPS {
 		return nil
 	}
 	return req.sendToHTTPS()
@@ -44,7 +45,7 @@ func (req *request) sendToHTTPS() *refusal {
 	h["Location"] = []string{target}
 	req.setResponseHeaders(h)
 	req.respond(http.StatusPermanentRedirect, "redirect")
-	return answered
+	return responded
 }
 
 // believesScheme reports whether a listener that redirects takes the word of its proxies for https. Where a listener

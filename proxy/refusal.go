@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"cmp"
-	"errors"
 	"net/http"
 	"time"
 
@@ -40,10 +39,10 @@ var (
 	codeTenantMismatch    = newCode("tenant-mismatch", 403, "Tenant contradicts the credential", "The tenant header or the domain names another tenant than the credential.")
 	codeSuspended         = newCode("tenant-suspended", 403, "Tenant suspended", "The tenant is suspended.")
 	codeDenied            = newCode("denied", 403, "Access denied", "The route's rule or its authorizer does not allow this request.")
-	codeNoDecision        = newCode("authorizer-unavailable", 503, "Access cannot be checked", "The service that decides about access gave no answer; try again.")
+	codeNoDecision        = newCode("authorizer-unavailable", 503, "Access cannot be checked", "The service that decides about access did not respond; try again.")
 	codeQuotaExceeded     = newCode("quota-exceeded", 429, "Request quota exceeded", "The quota is used up for now.")
 	codeQuotaUnknown      = newCode("quota-unknown", 429, "Quota cannot be checked", "The gateway cannot check this quota at the moment; try again.")
-	codeConcurrency       = newCode("too-many-at-once", 429, "Too many requests at once", "As many requests are under way as the limit allows at once; try again when one has ended.")
+	codeConcurrency       = newCode("too-many-at-once", 429, "Too many requests at once", "As many requests are in flight as the limit allows at once; try again when one has ended.")
 	codeServiceBusy       = newCode("service-busy", 503, "Service is busy", "The service has as many requests as it can work on; try again.")
 	codeAbnormalUsage     = newCode("abnormal-usage", 429, "Abnormal usage detected", "Requests from this caller are held back for a time; see the Retry-After header.")
 	codeBodyTooLarge      = newCode("body-too-large", 413, "Request body too large", "The request body is larger than this route accepts.")
@@ -55,10 +54,10 @@ var (
 	codeClientTimeout     = newCode("client-timeout", 408, "Request not received in time", "The request was not received in time.")
 	codeNoUpstream        = newCode("no-upstream", 503, "No upstream available", "No upstream of this service can take the request now.")
 	codeConnectFailed     = newCode("connect-failed", 502, "Upstream unreachable", "No connection to the upstream could be made.")
-	codeUpstreamReset     = newCode("upstream-reset", 502, "Upstream closed the connection", "The upstream closed the connection before it answered.")
-	codeUpstreamMalformed = newCode("upstream-malformed", 502, "Upstream answered wrongly", "The upstream's answer was not valid HTTP.")
-	codeUpstreamTimeout   = newCode("upstream-timeout", 504, "Upstream timed out", "The upstream did not answer in time.")
-	codeWithheld          = newCode("response-withheld", 502, "Response withheld", "The service's answer was withheld by a security rule. Quote the request id to support.")
+	codeUpstreamReset     = newCode("upstream-reset", 502, "Upstream closed the connection", "The upstream closed the connection before it responded.")
+	codeUpstreamMalformed = newCode("upstream-malformed", 502, "Upstream answered wrongly", "The upstream's response was not valid HTTP.")
+	codeUpstreamTimeout   = newCode("upstream-timeout", 504, "Upstream timed out", "The upstream did not respond in time.")
+	codeWithheld          = newCode("response-withheld", 502, "Response withheld", "The service's response was withheld by a security rule. Quote the request id to support.")
 	codeMaintenance       = newCode("maintenance", 503, "Down for maintenance", "This service is being worked on.")
 	codeLoop              = newCode("loop", 508, "Request in a loop", "The request has passed the gateway too often: a service sends it back there.")
 	codeMisdirected       = newCode("misdirected", 421, "Misdirected request", "This connection was made for another host; make a new one.")
@@ -74,11 +73,11 @@ func (c *code) problem(detail, requestID string) problem.Problem {
 	}
 }
 
-// statusClientClosed is the status in the access log if the client went away before an answer. Nobody receives it
+// statusClientClosed is the status in the access log if the client went away before a response. Nobody receives it
 // (nginx's convention).
 const statusClientClosed = 499
 
-// refusal is the gateway's own error answer. Detail and challenge are public; cause is only for the log.
+// refusal is the gateway's own error response. Detail and challenge are public; cause is only for the log.
 type refusal struct {
 	code      *code
 	detail    string        // replaces the table's sentence
@@ -88,7 +87,7 @@ type refusal struct {
 	link      link          // where a browser logs in
 	faults    []problem.Fault
 	cause     error
-	notCall   bool // the body is no call of gRPC or Connect, whatever its media type says
+	notRPC    bool // the body is no call of gRPC or Connect, whatever its media type says
 }
 
 func refuse(c *code) *refusal { return &refusal{code: c} }
@@ -102,11 +101,7 @@ var (
 	refusedQuotaUnknown = refuse(codeQuotaUnknown)
 	refusedSize         = refuse(codeBodyTooLarge)
 	refusedMethod       = refuse(codeMethodNotAllowed)
-	refusedCoding       = &refusal{code: codeBlocked, detail: "The request body is not what its Content-Encoding says."}
 )
-
-// errBodyTooLarge is the error of reading a request body beyond the route's limit.
-var errBodyTooLarge = errors.New("request body is larger than the route's max_body")
 
 // refuse sends ref as the response and records it. Headers that stages have set before (rate limits, CORS, request
 // id) stay.
@@ -132,20 +127,21 @@ func (g *Gateway) refuse(req *request, ref *refusal) {
 		h.Set("Retry-After", itoa(seconds))
 	}
 	protocol, media := rpcOf(req.r)
-	if ref.notCall {
+	if ref.notRPC {
 		protocol = notRPC
 	}
 	var page *errorPage
 	if protocol == notRPC {
 		varyBy(h, "Accept")
-		if page = req.errorPage(row.status, ref.page); page != nil && page.policy != nil {
+		page = req.errorPage(row.status, ref.page)
+		if page != nil && page.policy != nil {
 			h["Content-Security-Policy"] = page.policy
 		}
 	}
 	req.setRefusalCORS()
 	req.setResponseHeaders(h)
 	// For a gRPC call, the log has the status that others get, and not the 200 that carries the gRPC status.
-	req.record.Status, req.record.Origin, req.wroteHead = row.status, row.word, true
+	req.recordHead(row.status, row.word)
 	head := req.r.Method == http.MethodHead
 	switch {
 	case protocol != notRPC:

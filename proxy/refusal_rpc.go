@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"encoding/binary"
+	"fmt"
 	"net/http"
 	"strings"
 
@@ -105,6 +106,14 @@ func grpcTrailer(status, message string) http.Header {
 }
 
 // grpcMessage escapes a text for Grpc-Message (gRPC over HTTP/2, "Responses").
-func grpcMessage(s string) string { return string(inGRPCMessage.append(make([]byte, 0, len(s)), s)) }
-
-var inGRPCMessage = newCharset(func(c byte) bool { return c >= ' ' && c <= '~' && c != '%' })
+func grpcMessage(s string) string {
+	b := make([]byte, 0, len(s))
+	for _, c := range []byte(s) {
+		if c >= ' ' && c <= '~' && c != '%' {
+			b = append(b, c)
+		} else {
+			b = fmt.Appendf(b, "%%%02X", c)
+		}
+	}
+	return string(b)
+}

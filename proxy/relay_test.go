@@ -75,7 +75,7 @@ func (t toHost) RoundTrip(r *http.Request) (*http.Response, error) {
 	return t.RoundTripper.RoundTrip(r)
 }
 
-// A client must see that an answer was broken off. If the connection were closed without a byte, it would look
+// A client must see that a response was broken off. If the connection were closed without a byte, it would look
 // like an idle one, and the client would send the request again.
 func TestBrokenAnswersAreSeenAsBroken(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -253,13 +253,13 @@ routes:
 	}
 }
 
-// exchange sends a request whose answer ends the connection, and returns that answer.
+// exchange sends a request whose response ends the connection, and returns that answer.
 func (f *fixture) exchange(request string) string {
 	f.t.Helper()
 	return testkit.Raw(f.t, strings.TrimPrefix(f.server.URL, "http://"), request, testkit.Timeout)
 }
 
-// An answer that is still coming is never cut off: timeout.request and a route's timeout only limit the wait for
+// A response that is still coming is never cut off: timeout.request and a route's timeout only limit the wait for
 // its head.
 func TestTransfersThatFlowOutlastTheTimeout(t *testing.T) {
 	const timeout, lasts = 2 * time.Second, 3 * time.Second

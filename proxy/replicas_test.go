@@ -18,7 +18,7 @@ import (
 )
 
 func sendBack(w http.ResponseWriter, r *http.Request) {
-	body, _ := io.ReadAll(r.Body) // completely: HTTP/1.1 servers drop what comes after the answer has begun
+	body, _ := io.ReadAll(r.Body) // completely: HTTP/1.1 servers drop what comes after the response has begun
 	w.Write(body)
 }
 

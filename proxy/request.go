@@ -7,12 +7,17 @@ import (
 
 	"sluice/auth"
 	"sluice/limiter"
+	"sluice/proxy/body"
+	"sluice/proxy/firewall"
 	"sluice/proxy/inflight"
 	"sluice/proxy/router"
+	"sluice/proxy/transform"
 	"sluice/proxy/upstream"
+	"sluice/proxy/weblogin"
 	"sluice/telemetry"
 	"sluice/telemetry/payload"
 	"sluice/telemetry/trace"
+	"sluice/wire/coding"
 	"sluice/wire/h1"
 )
 
@@ -30,6 +35,8 @@ type request struct {
 	listener *listenerSettings
 	start    time.Time
 	now      limiter.Instant
+
+	body body.Request // stages read ahead in it, and it is forwarded from there
 
 	// client
 	conn         *clientConn // nil without wire
@@ -68,18 +75,18 @@ type request struct {
 	serviceReason    string // why it is this one, if the route has several
 	splitCookie      string // new, and not sent to the caller yet; "": none
 
-	visit *visit // nil: no route of the request accepts sessions
+	login *weblogin.State // nil: no route of the request accepts sessions
 
 	// capture
 	capture      *payload.Capture // nil: the payload is not logged
 	captureAsked bool
 
 	// concurrency
-	counted    [limiter.MaxCharges + 1]*inflight.Count // where the request counts as under way
+	counted    [limiter.MaxCharges + 1]*inflight.Count // where the request counts as in flight
 	numCounted int
 	place      *inflight.Count // nil: it has no place at the service
 	queued     time.Duration   // time of waiting for the place
-	unlimited  bool            // over a limit of requests under way in shadow mode, so it takes nothing from the quotas
+	unlimited  bool            // over a limit of requests in flight in shadow mode, so it takes nothing from the quotas
 
 	// shield, then limit
 	charges     [limiter.MaxCharges]limiter.Charge
@@ -87,35 +94,36 @@ type request struct {
 	numCharges  int
 	limitsKnown bool // the charges are known, even if there are none
 	decision    limiter.Decision
-	metering    *metering // nil: the cost does not come from the answer
+	metering    *metering // nil: the cost does not come from the response
 
 	// validate
 	operation *telemetry.OperationMetrics // nil: no document, or it does not mention the request
 
 	// waf
-	buffered bufferedBody // the part of the body that was read
+	inspection     firewall.BodyInspection  // nil: the body is not inspected while it passes
+	pendingVerdict *firewall.PendingVerdict // nil: the record is complete when the request ends
 
 	decided *decided // decide; nil: the route has neither an authorizer nor a rule
 
-	sent sentRequest // transform
+	sent transform.Target // transform
 
 	// rewrite, then forward
-	body         countedBody
 	out          upstream.Request
 	tried        upstream.Tried
 	stickTo      *upstream.Endpoint // for the client's sticky cookie; nil: it needs none
 	upstreamWait time.Duration      // time of waiting for upstreams, over all tries
-	transferTime time.Duration      // time of transferring bodies, at the pace of the client and the upstream
-	isStream     bool               // the answer is or was a stream
+	transferTime time.Duration      // see waitedForOthers
+	isStream     bool               // the response is or was a stream
 	numTries     int
 
-	packer *packer // nil: the answer is not compressed
+	compressor *coding.Compressor // nil: the response is not compressed
 
 	// what has been sent to the client
-	wroteHead    bool
-	wroteInterim bool
-	abort        bool  // the answer cannot be completed: break the connection
-	bytesOut     int64 // response body bytes
+	wroteHead     bool
+	wroteInterim  bool
+	abort         bool  // the response cannot be completed: break the connection
+	bytesOut      int64 // response body bytes
+	bytesTunneled int64 // from the client, after 101
 
 	record telemetry.Record
 
@@ -130,7 +138,8 @@ type storage struct {
 	in            upstream.Response
 	setFields     []upstream.Field // empty; used as out.Set
 	scratch       [512]byte
-	visitStorage  visit
+	loginStorage  weblogin.State
+	placeholders  transform.Values
 	clientCookies []string // the Cookie field with the gateway's own cookies; nil: it had none
 	interruptFunc func()
 	interimFunc   func(int, http.Header)
@@ -156,16 +165,21 @@ func (req *request) reset() {
 		clear(req.out.Set)
 		req.setFields = req.out.Set[:0]
 	}
-	if req.packer != nil {
-		req.releasePacker()
+	if req.compressor != nil {
+		req.handler.gateway.releaseCompressor(req.compressor)
 	}
 	if req.snapshot != nil && req.snapshot.logins != nil {
-		req.visitStorage, req.clientCookies = visit{}, nil
+		req.loginStorage, req.clientCookies = weblogin.State{}, nil
+	}
+	if req.placeholders.HTTP != nil {
+		req.placeholders = transform.Values{}
 	}
 	req.out.Release()
-	req.buffered.free()
+	req.body.Free()
 	req.match.Reset()
-	req.in.Header, req.in.Trailer, req.in.Status, req.in.BodyLength, req.in.Tap = nil, nil, 0, 0, nil
+	req.in.Header, req.in.Trailer = nil, nil
+	req.in.Status, req.in.BodyLength = 0, 0
+	req.in.Tap = nil
 	*req = request{storage: req.storage}
 }
 
@@ -185,9 +199,6 @@ func (req *request) tierName() string {
 	return req.tier.name
 }
 
-// interruptBody interrupts a read of the request's body that waits for the client, because the exchange with the
-// upstream is over.
-func (req *request) interruptBody() {
-	// A server that does not support this waits for the client, within its own time-outs.
-	_ = http.NewResponseController(req.w).SetReadDeadline(time.Unix(1, 0))
-}
+// waitedForOthers returns the time that is neither the gateway's own nor the wait for the service: that of transferring
+// bodies, at the pace of the client and the upstream, and that of authorizers.
+func (req *request) waitedForOthers() time.Duration { return req.transferTime + req.body.Waited() }

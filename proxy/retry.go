@@ -3,12 +3,13 @@ package proxy
 import (
 	"cmp"
 	"errors"
-	"math/rand/v2"
+	"net/http"
 	"slices"
 	"strconv"
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/backoff"
 	"sluice/internal/wait"
 	"sluice/proxy/upstream"
 )
@@ -53,33 +54,32 @@ func compileRetry(c *conf.Retry) retryRules {
 
 func (r *retryRules) onStatus(status int) bool { return slices.Contains(r.statuses, status) }
 
-// pause returns how long to wait before try attempt+1: twice as long as before the last, and shorter by chance, so
-// that requests that failed together do not come back together.
+// pause returns how long to wait before try attempt+1: exponential backoff with jitter.
 func (r *retryRules) pause(attempt int) time.Duration {
-	most := min(r.backoff<<min(attempt-1, 20), maxBackoff)
-	return most/2 + rand.N(most/2+1)
+	return backoff.Jitter(backoff.Exponential{Min: r.backoff, Max: maxBackoff}.After(attempt))
 }
 
 // retryRules returns the rules of the route, or else of the service.
 func (req *request) retryRules() *retryRules { return cmp.Or(req.route.retry, &req.service.retry) }
 
-// tryAgain reports whether the request should be sent again after a try that ended with err or has an answer. It
-// closes the answer then, and waits before a request goes to an upstream that has failed already.
+// tryAgain reports whether the request should be sent again after a try that ended with err or has a response. It
+// closes the response then, and waits before a request goes to an upstream that has failed already.
 func (req *request) tryAgain(attempt int, err error) bool {
 	rules, svc := req.retryRules(), req.service
-	if err == nil && !rules.onStatus(req.in.Status) || req.r.Context().Err() != nil {
+	failed := err != nil || rules.onStatus(req.in.Status)
+	if !failed || req.r.Context().Err() != nil {
 		return false
 	}
 	sent := true // perhaps, so that it counts as a request to the service
 	if err != nil {
-		var failed *upstream.Error
-		if !errors.As(err, &failed) || !req.mayRepeat(rules, failed) {
+		failure, ok := errors.AsType[*upstream.Error](err)
+		if !ok || !req.mayRepeat(rules, failure) {
 			return false
 		}
 		if svc.CanTryAnother(&req.tried, err) {
 			return true
 		}
-		sent = failed.Kind != upstream.Connect
+		sent = failure.Kind != upstream.Connect
 	} else if !upstream.Idempotent(req.out.Method) || req.out.BodyLength != 0 {
 		return false
 	}
@@ -105,13 +105,12 @@ func (req *request) tryAgain(attempt int, err error) bool {
 	return pause == 0 || req.rest(pause)
 }
 
-// retryAfter returns the seconds that a 503 asks to wait.
+// retryAfter returns how long a 503 asks to wait.
 func (req *request) retryAfter() time.Duration {
-	seconds, err := strconv.ParseUint(single(req.in.Header["Retry-After"]), 10, 32)
-	if err != nil || req.in.Status != 503 {
+	if req.in.Status != http.StatusServiceUnavailable {
 		return 0
 	}
-	return time.Duration(seconds) * time.Second
+	return backoff.RetryAfter(req.in.Header, time.Now())
 }
 
 // rest waits for d. It returns false when the client has gone.

@@ -5,9 +5,12 @@ import (
 	"net/http"
 	"strings"
 
+	"sluice/proxy/body"
 	"sluice/proxy/router"
 	"sluice/proxy/upstream"
+	"sluice/wire/coding"
 	"sluice/wire/h1"
+	"sluice/wire/header"
 )
 
 // prepareRequest builds what is sent to the upstream. This is a new request, not the client's with changes.
@@ -20,8 +23,8 @@ func (g *Gateway) prepareRequest(req *request) *refusal {
 	out.Method = req.serviceMethod()
 	out.Target = req.target()
 	// A client that asks for the prefix without a slash behind it gets what the upstream has at its own path.
-	out.Bare = rt.strip != "" && req.sent.path == "" && strings.Count(req.path, "/") == strings.Count(rt.strip, "/")
-	out.Host = cmp.Or(req.sent.host, req.service.host, req.origin.host)
+	out.Bare = rt.strip != "" && req.sent.Path == "" && strings.Count(req.path, "/") == strings.Count(rt.strip, "/")
+	out.Host = cmp.Or(req.sent.Host, req.service.host, req.origin.host)
 	out.Header, out.Layout = r.Header, req.layout
 	out.Drop = rt.drop
 	out.Set = req.setFields[:0]
@@ -34,60 +37,34 @@ func (g *Gateway) prepareRequest(req *request) *refusal {
 		req.decided.setHeaders(req)
 	}
 	for _, f := range rt.setHeaders {
-		(*requestHeader)(req).set(f.Name, f.Value) // in place of what the gateway would say
+		(*requestHeader)(req).Set(f.Name, f.Value) // in place of what the gateway would say
 	}
-	if accepted := req.field("Accept-Encoding"); accepted != nil && req.inspections().responses != nil {
-		(*requestHeader)(req).set("Accept-Encoding", readableCoding(accepted))
+	if accepted := req.field("Accept-Encoding"); accepted != nil && req.firewallPolicy().Responses != nil {
+		(*requestHeader)(req).Set("Accept-Encoding", coding.AcceptDecodable(accepted))
 	}
-
-	if rt.request != nil && rt.request.headers != nil {
-		rt.request.headers.apply((*requestHeader)(req), req)
+	if rt.request != nil && rt.request.Headers != nil {
+		rt.request.Headers.Apply((*requestHeader)(req), req.values())
 	}
 	if rt.response != nil {
-		rt.response.prepareRequest(req)
+		rt.response.PrepareRequest(r.Header, (*requestHeader)(req))
 	}
-
-	switch {
-	case req.sent.bodyChanged:
-		for _, name := range goneWithBody {
-			req.setField(name, "")
-		}
-		out.BodyLength = int64(len(req.buffered.buf))
-		req.body = countedBody{src: &req.buffered, limit: -1, read: req.sent.clientBytes, counted: true}
-		if out.BodyLength > 0 {
-			out.Body = &req.body
-		}
-	case hasBody(r):
-		if out.BodyLength = r.ContentLength; out.BodyLength < 0 {
-			var ref *refusal
-			if out.BodyLength, ref = req.measureBody(); ref != nil {
-				return ref
-			}
-		}
-		req.body = countedBody{src: req.clientBody(), limit: rt.maxBody, trailer: &r.Trailer, route: rt}
-		if req.sent.mustBeCall {
-			req.body.src = &callBody{src: req.body.src}
-		}
-		out.Body = &req.body
-		out.Trailer = &r.Trailer
-		out.Interrupt = req.interruptFunc
-		out.Completes = r.ProtoMajor == 1 // in HTTP/2, the client would not see the end of the answer meanwhile
-	}
-	out.Expect = out.BodyLength != 0 && !req.sent.bodyChanged && strings.EqualFold(single(r.Header["Expect"]), "100-continue")
 	out.Upgrade = req.upgrade()
-	return nil
+	if !body.Exists(r) {
+		return nil
+	}
+	return req.setBody()
 }
 
 // target returns the request-target for the upstream: the path without the route's prefix, and the query.
 func (req *request) target() string {
-	path := req.sent.path
+	path := req.sent.Path
 	whole := path
 	if path == "" {
 		whole = req.forwardedPath()
 		path = router.Strip(whole, req.route.strip)
 	}
-	if req.sent.hasQuery {
-		return withQuery(path, req.sent.query)
+	if req.sent.HasQuery {
+		return withQuery(path, req.sent.Query)
 	}
 	if q := req.r.URL.RawQuery; q != "" || req.r.URL.ForceQuery {
 		// If the path is unchanged, the target is a part of the request line and needs no new string.
@@ -137,7 +114,7 @@ func (req *request) setForwarded() {
 	if req.service.via {
 		req.setField("Via", viaOf(req.r))
 	}
-	if port := req.field("X-Forwarded-Port"); port != nil && !o.trusted && !isUsualPort(single(port), o.host) {
+	if port := req.field("X-Forwarded-Port"); port != nil && !o.trusted && !isUsualPort(header.Single(port), o.host) {
 		req.setField("X-Forwarded-Port", "") // services put it into the links that they send to others
 	}
 	req.markLoop()
@@ -145,7 +122,10 @@ func (req *request) setForwarded() {
 
 // isUsualPort reports whether a port is one at which the host is reached anyway.
 func isUsualPort(port, host string) bool {
-	return port == "80" || port == "443" || port != "" && strings.HasSuffix(host, ":"+port)
+	if port == "80" || port == "443" {
+		return true
+	}
+	return port != "" && strings.HasSuffix(host, ":"+port)
 }
 
 // viaOf returns the Via field with this hop (RFC 9110 §7.6.3): the protocol version of the request, and a name
@@ -185,8 +165,8 @@ func (req *request) setField(name, value string) {
 // appendList appends the lines of a list header, each followed by a comma.
 func appendList(b []byte, lines []string) []byte {
 	for _, l := range lines {
-		if l = strings.Trim(l, " \t,"); l != "" {
-			b = append(append(b, l...), ", "...)
+		if elements := strings.Trim(l, " \t,"); elements != "" {
+			b = append(append(b, elements...), ", "...)
 		}
 	}
 	return b

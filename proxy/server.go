@@ -36,7 +36,7 @@ func (l *Listeners) newServer(o *listener) *httpserver.Server {
 }
 
 // reportOldClients returns a function that warns, at most once an hour, of clients that have only old cipher suites.
-// They get no answer that could say so.
+// They get no response that could say so.
 func (l *Listeners) reportOldClients(address string) func(remote string, err error) {
 	warnings := &telemetry.Throttle{Every: time.Hour}
 	return func(remote string, err error) {

@@ -9,12 +9,12 @@ func (g *Gateway) limitAddress(req *request) *refusal {
 	}
 	rule := p.rule.In(req.now)
 	req.charge(p, rule, g.deps.Limiter.KeyAddr(rule, req.origin.client), 1)
-	if ref := g.countUnderWay(req); ref != nil || req.unlimited {
+	if ref := g.countInFlight(req); ref != nil || req.unlimited {
 		return ref
 	}
 	ref := g.askLimiter(req)
 	if ref == nil {
-		req.numCharges = 0 // the answer shows the numbers of the quota
+		req.numCharges = 0 // the response shows the numbers of the quota
 	}
 	return ref
 }

@@ -7,6 +7,8 @@ import (
 	"unicode/utf8"
 
 	"sluice/conf"
+	"sluice/proxy/body"
+	"sluice/wire/header"
 )
 
 // checkSize refuses a request whose head the route does not accept, or that declares too large a body.
@@ -16,6 +18,7 @@ func (g *Gateway) checkSize(req *request) *refusal {
 			return ref
 		}
 	}
+	req.body.SetMax(req.route.maxBody)
 	if limit := req.route.maxBody; limit >= 0 && req.r.ContentLength > limit {
 		return refusedSize
 	}
@@ -53,7 +56,8 @@ func compileMediaTypes(list []string) (types mediaTypes) {
 
 func (m mediaTypes) has(media string) bool {
 	for _, t := range m {
-		if t == media || strings.HasSuffix(t, "/") && strings.HasPrefix(media, t) {
+		isWildcard := strings.HasSuffix(t, "/")
+		if t == media || (isWildcard && strings.HasPrefix(media, t)) {
 			return true
 		}
 	}
@@ -76,9 +80,9 @@ func (a *accept) checkHead(r *http.Request) *refusal {
 	switch {
 	case a.url > 0 && len(r.RequestURI) > a.url:
 		return refusedTarget
-	case a.header > 0 && sizeOf(r.Header) > a.header:
+	case a.header > 0 && header.Size(r.Header) > a.header:
 		return refusedHeader
-	case a.types != nil && hasBody(r) && !a.types.has(mediaType(r.Header)):
+	case a.types != nil && body.Exists(r) && !a.types.has(header.MediaType(r.Header)):
 		return refusedType
 	case r.URL.RawQuery == "":
 		return nil
@@ -103,18 +107,11 @@ func (a *accept) checkBody(text []byte) *refusal {
 
 // readsBody reports whether a body of this type must be read to be checked.
 func (a *accept) readsBody(media string) bool {
-	return a != nil && (a.depth > 0 || a.utf8) && isJSON(media)
+	return a.limitsBodies() && header.IsJSON(media)
 }
 
-// sizeOf returns the total length of the names and values of all fields.
-func sizeOf(h http.Header) (n int) {
-	for name, values := range h {
-		for _, v := range values {
-			n += len(name) + len(v)
-		}
-	}
-	return n
-}
+// limitsBodies reports whether there is a rule about the content of bodies. a may be nil.
+func (a *accept) limitsBodies() bool { return a != nil && (a.depth > 0 || a.utf8) }
 
 // saneQuery reports whether every parser reads a query alike: it has well-formed escapes of UTF-8 and no control
 // characters.
@@ -134,8 +131,10 @@ func saneQuery(query string) bool {
 		return false
 	}
 	for i := range len(text) {
-		// Text areas of forms send line feeds and tabs.
-		if c := text[i]; c < 0x20 && c != '\n' && c != '\r' && c != '\t' || c == 0x7f {
+		c := text[i]
+		isControl := c < 0x20 || c == 0x7f
+		isSpace := c == '\n' || c == '\r' || c == '\t' // text areas of forms send these
+		if isControl && !isSpace {
 			return false
 		}
 	}

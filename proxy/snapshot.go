@@ -5,12 +5,14 @@ import (
 
 	"sluice/auth"
 	"sluice/conf"
+	"sluice/proxy/firewall"
 	"sluice/proxy/inflight"
 	"sluice/proxy/router"
+	"sluice/proxy/transform"
 	"sluice/proxy/upstream"
+	"sluice/proxy/weblogin"
 	"sluice/telemetry"
 	"sluice/waf/bans"
-	"sluice/waf/crs"
 	"sluice/waf/detector"
 )
 
@@ -29,7 +31,7 @@ type snapshot struct {
 	routes    []*route // in the router's order
 	services  map[string]*service
 	verifier  *auth.Verifier
-	logins    []*loginApp // nil: browsers do not log in
+	logins    weblogin.Apps // nil: browsers do not log in
 
 	authorizers map[string]*authorizer
 
@@ -44,22 +46,19 @@ type snapshot struct {
 	tiers            map[string]*tier // those, and the operators' tiers, which replace them
 	anonymous        *rateLimit       // nil: no limit
 	perAddress       *rateLimit       // nil: no limit
-	concurrent       bool             // some limit also bounds the requests under way
+	concurrent       bool             // some limit also bounds the requests in flight
 	exempt           *telemetry.LimitMetrics
 	shadow           bool
 
 	limitsRevision uint64
 	overrides      overrides
 	security       security
+	firewall       firewall.Rules
 
-	cors     *cors                   // for routes that have no policy of their own; nil: none
-	ruleSets map[string]*crs.RuleSet // of the firewall, by the fingerprint of their profiles
-	gate     *inspectionGate         // limits concurrent inspections
-	headers  responseHeaders
+	cors    *cors // for routes that have no policy of their own; nil: none
+	headers responseHeaders
 
 	errorPages map[string]*errorPage // by status or class; others get the built-in one
-
-	ruleSetsByProfile map[string]*crs.RuleSet // the same rule sets, by the keys of their profiles
 }
 
 // tierOf returns the tier that a token names, or the default tier if there is no such tier.
@@ -76,8 +75,8 @@ type listenerSettings struct {
 	port, tlsPort string // of this listener, and of the one that redirects lead to
 	servesHTTPS   bool   // requests that came to a trusted proxy by https are not redirected
 	proxies       proxyTrust
-	misfits       misfitWatch // the only part that changes
-	encodedSlash  string      // same_route, refuse or keep
+	proxyDetector *proxyDetector
+	encodedSlash  string // same_route, refuse or keep
 	metrics       *telemetry.ListenerMetrics
 	gateway       *gatewayPort // nil: a listener of the file
 
@@ -102,32 +101,32 @@ type route struct {
 	httpsOnly      bool
 	auth           authMode
 	tokenLocations auth.TokenLocations // where credentials may be, besides the header
-	login          *loginApp           // whose sessions count; nil: none
+	login          *weblogin.App       // whose sessions count; nil: none
 	require        []string
 	insufficient   *auth.Error // refuses a caller without require
 	deciders       *deciders   // nil: none
 	limit          *routeLimit // nil: none
 	cost           routeCost   // under the quotas
 	limitCost      routeCost   // under the route's limit
-	meter          *routeMeter // nil: neither comes from the answer
+	meter          *routeMeter // nil: neither comes from the response
 	maxBody        int64       // -1: no limit
 	accept         *accept     // nil: anything
 	cors           *cors       // nil: the service's own CORS headers stay
 	strip          string
-	rewrites       rewriting     // of answers
+	rewrites       rewriting     // of responses
 	timeout        time.Duration // 0: the service's
 	retry          *retryRules   // nil: the service's
 	setHeaders     []upstream.Field
-	setsTrace      bool              // the route says what traceparent is
-	ownFields      *upstream.NameSet // client fields that no route forwards, because only the gateway may write them
-	drop           *upstream.NameSet // those, and others that the route writes or removes
-	written        *upstream.NameSet // those, and others that the route may write
-	request        *requestChanges   // nil: no changes
-	response       *responseChanges  // nil: no changes
-	compression    *compression      // nil: answers are not compressed
+	setsTrace      bool                // the route says what traceparent is
+	ownFields      *upstream.NameSet   // client fields that no route forwards, because only the gateway may write them
+	drop           *upstream.NameSet   // those, and others that the route writes or removes
+	written        *upstream.NameSet   // those, and others that the route may write
+	request        *transform.Request  // nil: no changes
+	response       *transform.Response // nil: no changes
+	compression    *compression        // nil: answers are not compressed
 
-	answer   ownAnswer // nil: a service answers
-	service  *service  // nil: only answer
+	direct   directResponse // nil: a service answers
+	service  *service       // nil: only direct
 	byTenant map[string]*service
 	byTier   map[string]*service
 	splits   []split // nil: none

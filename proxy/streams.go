@@ -14,8 +14,8 @@ import (
 // Kinds of streams, as metrics show them.
 const (
 	StreamWebSocket = "websocket"
-	StreamEvents    = "events" // Server-Sent Events, and other answers whose parts come one by one
-	StreamGRPC      = "grpc"   // gRPC calls whose answer has begun
+	StreamEvents    = "events" // Server-Sent Events, and other responses whose parts come one by one
+	StreamGRPC      = "grpc"   // gRPC calls whose response has begun
 	StreamTunnel    = "tunnel" // any other protocol after 101
 )
 
@@ -70,7 +70,7 @@ func (g *Gateway) addStream(one stream, req *request) bool {
 		s.open = make(map[stream]*request)
 	}
 	s.open[one] = req
-	if req.snapshot != s.lastReview.snapshot || req.banCheck.bans != s.lastReview.bans || req.visit != nil {
+	if req.snapshot != s.lastReview.snapshot || req.banCheck.bans != s.lastReview.bans || req.login != nil {
 		s.nextReview = req.start // something was decided after it was admitted, or may have been
 	} else if at := req.expires(); at.Before(s.nextReview) {
 		s.nextReview = at
@@ -120,7 +120,7 @@ func (g *Gateway) AwaitStreams(ctx context.Context) {
 	})
 }
 
-// responseStream is an answer that may never end by itself: events, or the messages of a gRPC call.
+// responseStream is a response that may never end by itself: events, or the messages of a gRPC call.
 type responseStream struct {
 	streamKind  string
 	abortsOnEnd bool            // its client cannot recognise an early end, so it is broken off, but not by a drain
@@ -129,7 +129,7 @@ type responseStream struct {
 	reason      atomic.Pointer[streamEnd] // nil: end was not called
 }
 
-// beginResponseStream registers the answer if it is a stream. It returns nil if it is none.
+// beginResponseStream registers the response if it is a stream. It returns nil if it is none.
 func (g *Gateway) beginResponseStream(req *request) *responseStream {
 	kind, breaks := streamKind(req.in.Header)
 	if kind == "" {
@@ -144,7 +144,7 @@ func (g *Gateway) beginResponseStream(req *request) *responseStream {
 	return s
 }
 
-// endResponseStream completes the record when the answer is over. s may be nil.
+// endResponseStream completes the record when the response is over. s may be nil.
 func (g *Gateway) endResponseStream(req *request, s *responseStream) {
 	if s == nil {
 		return
@@ -178,10 +178,10 @@ func (s *responseStream) end(why *streamEnd) {
 	s.cancel()
 }
 
-// ended reports whether the gateway ended the answer as its service would have.
+// ended reports whether the gateway ended the response as its service would have.
 func (s *responseStream) ended() bool { return s != nil && !s.abortsOnEnd && s.reason.Load() != nil }
 
-// endTrailer returns the trailer of an answer that the gateway ended, as its service would have sent it.
+// endTrailer returns the trailer of a response that the gateway ended, as its service would have sent it.
 func (s *responseStream) endTrailer() http.Header {
 	if s.streamKind != StreamGRPC {
 		return nil
@@ -190,8 +190,8 @@ func (s *responseStream) endTrailer() http.Header {
 	return grpcTrailer(why.grpc, why.text)
 }
 
-// streamKind returns the kind of stream for an answer with the header h, "" for none. breaks reports whether the
-// client could take an early end for the complete answer.
+// streamKind returns the kind of stream for a response with the header h, "" for none. breaks reports whether the
+// client could take an early end for the complete response.
 func streamKind(h http.Header) (kind string, breaks bool) {
 	v := h["Content-Type"]
 	if len(v) == 0 {

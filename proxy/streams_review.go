@@ -3,7 +3,7 @@ package proxy
 import (
 	"time"
 
-	"sluice/login"
+	"sluice/auth"
 	"sluice/waf/bans"
 )
 
@@ -77,9 +77,10 @@ func (b *reviewBasis) endReason(req *request, now time.Time) (why *streamEnd, un
 			until = k.PreviousUntil // the stream may use the key from before the rotation
 		}
 	}
-	if v := req.visit; req.hasSession() {
-		var grant *login.Grant
-		if grant, until = v.app.Keep(v.session, now); grant == nil || !grant.Identity.HasAll(req.route.require) {
+	if req.hasSession() {
+		var id *auth.Identity
+		id, until = req.login.Review(now)
+		if id == nil || !id.HasAll(req.route.require) {
 			return endSession, until
 		}
 	}

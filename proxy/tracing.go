@@ -1,10 +1,13 @@
 package proxy
 
-import "sluice/telemetry"
+import (
+	"sluice/telemetry"
+	"sluice/wire/header"
+)
 
 // beginTrace finds the trace of a request. Its ids are in the log even if no span is exported.
 func (g *Gateway) beginTrace(req *request) {
-	trace, valid := telemetry.ParseTraceparent(single(req.field("Traceparent")))
+	trace, valid := telemetry.ParseTraceparent(header.Single(req.field("Traceparent")))
 	if valid {
 		req.parent = trace.SpanID
 		trace = trace.Child()
@@ -28,9 +31,9 @@ func (g *Gateway) setTrace(req *request) telemetry.SpanID {
 		span = span.Child()
 	}
 	h := (*requestHeader)(req)
-	h.set("Traceparent", span.String())
+	h.Set("Traceparent", span.String())
 	if !req.clientTrace {
-		h.set("Tracestate", "") // without a valid traceparent it belongs to no trace
+		h.Set("Tracestate", "") // without a valid traceparent it belongs to no trace
 	}
 	return span.SpanID
 }

@@ -18,7 +18,7 @@ import (
 func (g *Gateway) tunnel(req *request) {
 	h := req.in.Header
 	req.setRelayedHeaders(h)
-	req.answerSubprotocol(h)
+	req.acceptSubprotocol(h)
 	webSocket := strings.EqualFold(h.Get("Upgrade"), "websocket")
 	upstream, err := req.in.Hijack()
 	if err != nil {
@@ -27,7 +27,7 @@ func (g *Gateway) tunnel(req *request) {
 		return
 	}
 	defer upstream.Close()
-	req.endUnderWay() // the tunnel may last for hours, and costs the service little
+	req.endInFlight() // the tunnel may last for hours, and costs the service little
 	// The server writes the 101, because it knows how to write a head. Afterwards the connection is the gateway's.
 	req.relayHead()
 	req.respond(http.StatusSwitchingProtocols, originUpstream)
@@ -56,7 +56,7 @@ func (g *Gateway) tunnel(req *request) {
 		req.record.EndedBy = *t.endedBySide.Load()
 	}
 	req.transferTime += time.Since(began)
-	req.body.read += up
+	req.bytesTunneled = up
 	req.bytesOut += down
 }
 

@@ -22,7 +22,7 @@ func (g *Gateway) countUsage(req *request) {
 	case rec.Status >= 500:
 		c.Errors = 1
 	case rec.Status >= 400 && rec.Status != statusClientClosed &&
-		rec.Origin != originUpstream && rec.Origin != originAnswer:
+		rec.Origin != originUpstream && rec.Origin != originDirect:
 		c.Refused = 1
 	}
 	switch {

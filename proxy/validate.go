@@ -10,8 +10,10 @@ import (
 	"sluice/conf"
 	"sluice/internal/must"
 	"sluice/internal/problem"
+	"sluice/proxy/body"
 	"sluice/waf/event"
 	"sluice/waf/openapi"
+	"sluice/wire/header"
 )
 
 // openAPIRules says how requests to one service are checked against its OpenAPI document.
@@ -28,8 +30,8 @@ func (g *Gateway) validate(req *request) *refusal {
 	if req.service == nil {
 		return nil
 	}
-	rules, a := req.service.openAPI, req.route.accept
-	if rules == nil && (a == nil || !a.utf8 && a.depth == 0) {
+	rules := req.service.openAPI
+	if rules == nil && !req.route.accept.limitsBodies() {
 		return nil
 	}
 	found, checks := g.findOperation(req)
@@ -39,23 +41,23 @@ func (g *Gateway) validate(req *request) *refusal {
 		}
 		checks = false
 	}
-	body, media := hasBody(req.r), ""
-	if body {
-		media = mediaType(req.r.Header)
+	hasBody, media := body.Exists(req.r), ""
+	if hasBody {
+		media = header.MediaType(req.r.Header)
 	}
-	reads := body && checks && found.Reads(media)
-	unread, ref := req.readForValidation(media, reads)
+	reads := hasBody && checks && found.Reads(media)
+	content, unread, ref := req.readForValidation(media, reads)
 	if ref != nil || !checks {
 		return ref
 	}
 	r := openapi.Request{
 		Query: req.serviceQuery(), Host: req.r.Host, Header: req.r.Header, IsGatewayField: req.route.written.Has,
-		HasBody: body, Media: media, Unread: unread,
+		HasBody: hasBody, Media: media, Unread: unread,
 	}
 	if reads && !unread {
-		r.Body = req.buffered.text()
+		r.Body = content
 		if media == "multipart/form-data" {
-			_, parameters, _ := mime.ParseMediaType(single(req.field("Content-Type")))
+			_, parameters, _ := mime.ParseMediaType(header.Single(req.field("Content-Type")))
 			r.Boundary = parameters["boundary"] // without one it is not a form
 		}
 	}
@@ -83,23 +85,26 @@ func (g *Gateway) findOperation(req *request) (found openapi.Found, checks bool)
 
 // readForValidation reads the body if the document describes it (reads) or the route limits its form, and checks
 // that form. unread reports that the body is too large to be checked against the document.
-func (req *request) readForValidation(media string, reads bool) (unread bool, ref *refusal) {
+func (req *request) readForValidation(media string, reads bool) (content []byte, unread bool, ref *refusal) {
 	a := req.route.accept
 	limitsForm := a.readsBody(media)
 	if !reads && !limitsForm {
-		return false, nil
+		return nil, false, nil
 	}
-	if ref = req.readBody(int(req.snapshot.doc.WAF.Limits.Body)); ref != nil {
-		return false, ref
+	limit := int(req.snapshot.doc.WAF.Limits.Body)
+	result, err := req.body.ReadAll(limit)
+	if err != nil {
+		return nil, false, req.refuseBody(err)
 	}
-	unread = req.buffered.notInspected != ""
+	content, err = req.body.Content(limit)
+	unread = result != body.Complete || err != nil
 	switch {
 	case !limitsForm:
-		return unread, nil
+		return content, unread, nil
 	case unread:
-		return true, refusedSize
+		return nil, true, refusedSize
 	}
-	return false, a.checkBody(req.buffered.text())
+	return content, false, a.checkBody(content)
 }
 
 // judgeFaults records the faults of a request, and refuses it if the document decides that it is invalid.
@@ -137,8 +142,8 @@ func (g *Gateway) judgeFaults(req *request, rules *openAPIRules, faults []openap
 // undocumented handles a path or method that the document does not mention. WebSockets and CORS preflights pass,
 // because documents do not describe them.
 func (g *Gateway) undocumented(req *request, c *openAPIRules, found *openapi.Found) *refusal {
-	if !c.strict || req.r.Method == http.MethodOptions ||
-		req.r.Method == http.MethodGet && strings.EqualFold(req.upgrade(), "websocket") {
+	isWebSocket := req.r.Method == http.MethodGet && strings.EqualFold(req.upgrade(), "websocket")
+	if !c.strict || req.r.Method == http.MethodOptions || isWebSocket {
 		return nil
 	}
 	kind, ref := "path", refuse(codeNoOperation)
@@ -169,8 +174,9 @@ func (g *Gateway) recordInvalid(req *request, c *openAPIRules, faults []openapi.
 	if place := cmp.Or(f.Pointer, f.Name); place != "" {
 		target += " " + place
 	}
-	ev := req.event(event.Validation, action, status)
-	ev.Rule, ev.Target, ev.Reason = f.Type, target, "not as the document says: "+operation
+	ev := req.SecurityEvent(event.Validation, action, status)
+	ev.Rule, ev.Target = f.Type, target
+	ev.Reason = "not as the document says: " + operation
 	ev.Count, ev.Limit = float64(len(faults)), 1
 	g.deps.SecurityLog.Write(&ev)
 }

@@ -50,7 +50,7 @@ routes:
 	return g
 }
 
-// echoBody reads the whole body and answers with it. net/http discards what is left of a body when the answer
+// echoBody reads the whole body and answers with it. net/http discards what is left of a body when the response
 // begins.
 func echoBody(w http.ResponseWriter, r *http.Request) {
 	text, err := io.ReadAll(r.Body)

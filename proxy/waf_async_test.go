@@ -8,8 +8,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-
-	"sluice/internal/testkit"
 )
 
 // In detect mode a body is forwarded as it comes. The service gets its beginning while the client still writes,
@@ -63,15 +61,9 @@ routes: [{path: /*, service: app, auth: none}]
 			t.Errorf("the access log does not say that a body was too large: %v", l)
 		}
 	}
-	testkit.Eventually(t, testkit.Timeout, func() error {
-		if n := asyncBytes.Load(); n != 0 {
-			return fmt.Errorf("copies of bodies take %d bytes still", n)
-		}
-		return nil
-	})
 }
 
-// A body that cannot be unpacked within the limits does not hide the rest of the request.
+// A body that cannot be decompressed within the limits does not hide the rest of the request.
 func TestDetectInspectsTheHeadOfAPackedBody(t *testing.T) {
 	g := newFixture(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)

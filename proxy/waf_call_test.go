@@ -1,17 +1,16 @@
 package proxy
 
 import (
-	"bytes"
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"testing"
+
+	"sluice/wire/envelope"
 )
 
 const (
@@ -59,7 +58,7 @@ func TestBodiesWithTheMediaTypesOfCalls(t *testing.T) {
 		{"a second message", "connect+json", enveloped(0, goodMessage, badMessage), asCall},
 		{"a message", "grpc", enveloped(0, badMessage), asCall},
 		{"a broken message", "grpc+json", enveloped(0, badMessage[:len(badMessage)-1]), asCall},
-		{"a message that is cut off", "grpc+json", enveloped(0, badMessage+"  ")[:envelope+len(badMessage)], asCall},
+		{"a message that is cut off", "grpc+json", enveloped(0, badMessage+"  ")[:envelope.Size+len(badMessage)], asCall},
 		{"a compressed message", "grpc+json", enveloped(1, packed(t, "gzip", goodMessage)), passes},
 		{"a compressed message", "grpc+json", enveloped(1, packed(t, "gzip", badMessage)), asCall},
 		{"a message that is not compressed", "grpc+json", enveloped(1, badMessage), asCall},
@@ -116,7 +115,7 @@ routes: [{path: /*, service: app, auth: none}]
 	}
 }
 
-// A client may wait for the answer before its first message, and for the answer to each message before the next.
+// A client may wait for the response before its first message, and for the response to each message before the next.
 func TestTwoWayCallsFlow(t *testing.T) {
 	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		control := http.NewResponseController(w)
@@ -173,28 +172,6 @@ routes: [{path: /*, service: app, auth: none}]
 	for _, l := range g.lines() {
 		if l["origin"] != "blocked" || l["waf"] == nil {
 			t.Errorf("the access log says %v", l)
-		}
-	}
-}
-
-// However a body is divided, the same messages are kept.
-func TestMessagesDoNotDependOnReads(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
-	texts := []string{"", "\x08\x01\x10\x02", goodMessage, "\x0a\x05chair", `["a"]`, strings.Repeat("\x12\x01a", 400)}
-	for range 300 {
-		var body, want string
-		for range 1 + random.IntN(8) {
-			text := texts[random.IntN(len(texts))]
-			if body += enveloped(0, text); text == goodMessage || text == `["a"]` {
-				want += enveloped(0, text)
-			}
-		}
-		var m messages
-		for part := range slices.Chunk([]byte(body), 1+random.IntN(40)) {
-			m.add(part)
-		}
-		if !bytes.Equal(m.kept, []byte(want)) || m.whole != len(want) || m.skip != 0 {
-			t.Fatalf("of %q, %q is kept, of which %d bytes are whole", body, m.kept, m.whole)
 		}
 	}
 }

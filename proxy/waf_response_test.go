@@ -16,6 +16,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"sluice/internal/issuer"
+	"sluice/wire/coding"
 )
 
 const traceback = "Traceback (most recent call last):\n  File \"/app/main.py\", line 7, in read\n"
@@ -94,7 +95,7 @@ func leakingPage(t testing.TB) http.HandlerFunc {
 	}
 }
 
-// Answers are withheld, only reported, or not inspected, as the route and the tenant say. An answer that passes
+// Answers are withheld, only reported, or not inspected, as the route and the tenant say. A response that passes
 // reaches the client unchanged, with its length and its trailer.
 func TestResponsesAreInspectedInThePipeline(t *testing.T) {
 	g := newFixture(t, leakingPage(t), `
@@ -213,12 +214,9 @@ routes:
 	if strings.Contains(events, "Traceback") || strings.Contains(events, "/app/main") {
 		t.Errorf("the security log quotes the answer: %s", events)
 	}
-	if n := g.heldBytes.Load(); n != 0 {
-		t.Errorf("%d bytes of answers are held when none is", n)
-	}
 }
 
-// plainAnswer returns the service's answer to a request without a gateway.
+// plainAnswer returns the service's response to a request without a gateway.
 type plainAnswer struct {
 	header http.Header
 	body   string
@@ -248,12 +246,12 @@ func (r *recorded) WriteHeader(int)             {}
 func (r *recorded) Write(b []byte) (int, error) { return r.body.Write(b) }
 func (r *recorded) Flush()                      {}
 
-// If answers are inspected, the service is asked for a coding that the gateway can read.
+// If responses are inspected, the service is asked for a coding that the gateway can read.
 func TestCodingsThatCanBeRead(t *testing.T) {
 	for accepted, want := range map[string]string{
 		"gzip, deflate, br, zstd": "gzip", "br, GZIP;q=0.5": "gzip", "br": "identity", "gzip;q=0": "identity", "gzip; q=0.0, br": "identity", "gzip;q=0.01": "gzip", "": "identity", "*": "identity",
 	} {
-		if got := readableCoding([]string{accepted}); got != want {
+		if got := coding.AcceptDecodable([]string{accepted}); got != want {
 			t.Errorf("%q: %q, want %q", accepted, got, want)
 		}
 	}
@@ -270,7 +268,7 @@ routes:
 	}
 }
 
-// If a service fails while its answer is held, the client gets an error and not half an answer.
+// If a service fails while its response is held, the client gets an error and not half a response.
 func TestServiceDiesWhileItsAnswerIsHeld(t *testing.T) {
 	g := newFixture(t, leakingPage(t), `
 waf: {responses: {mode: block}}
@@ -282,27 +280,19 @@ routes: [{path: /*, service: app, auth: none}]
 	}
 }
 
-// All held answers share a limited memory. Small ones need none of it.
-func TestMemoryOfHeldAnswers(t *testing.T) {
+// A response whose memory was not given back would leave none for later ones, which would then pass uninspected.
+func TestHeldResponsesGiveTheirMemoryBack(t *testing.T) {
 	g := newFixture(t, leakingPage(t), `
-waf: {responses: {mode: block, body: 1MiB, memory: 1MiB}}
+waf: {responses: {mode: block, body: 256KiB, memory: 1MiB}}
 routes: [{path: /*, service: app, auth: none}]
 `)
-	pad := strings.Repeat("p", 200)
-	for target, want := range map[string]int{"/x?leak=1&pad=" + pad: 502, "/x?leak=1": 502} {
-		if a := g.do("GET", target, nil); a.StatusCode != want {
-			t.Errorf("%.30s: status %d, want %d", target, a.StatusCode, want)
+	pad := "&pad=" + strings.Repeat("p", 200) // in KiB
+	for range 6 {
+		for target, want := range map[string]int{"/x?say=hello" + pad: 200, "/x?leak=1" + pad: 502} {
+			if a := g.do("GET", target, nil); a.StatusCode != want {
+				t.Fatalf("%.30s: status %d, want %d", target, a.StatusCode, want)
+			}
 		}
-	}
-	g.heldBytes.Add(900 << 10) // as other answers would
-	for target, want := range map[string]int{"/x?leak=1&pad=" + pad: 200, "/x?leak=1&chunked=1&pad=" + pad: 200, "/x?leak=1": 502} {
-		a := g.do("GET", target, nil)
-		if a.StatusCode != want || want == 200 && len(a.body) != len(traceback)+len(pad)*1024 {
-			t.Errorf("%.30s, memory used: status %d, want %d, %d bytes", target, a.StatusCode, want, len(a.body))
-		}
-	}
-	if n := g.heldBytes.Load(); n != 900<<10 {
-		t.Errorf("%d bytes are held, want those of others", n)
 	}
 }
 

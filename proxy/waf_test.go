@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"sluice/internal/issuer"
+	"sluice/proxy/firewall"
 	"sluice/waf/openapi"
 )
 
@@ -217,5 +218,13 @@ routes: [{path: /*, service: app, auth: none}]
 				g.inspect(req)
 			}
 		})
+	}
+}
+
+func TestTheSecurityLogHasTheStatusThatClientsGet(t *testing.T) {
+	for reason, ref := range rejections {
+		if got, want := firewall.Reason(reason).Status(), ref.code.status; got != want {
+			t.Errorf("%s: the firewall logs %d, and clients get %d", ref.code.word, got, want)
+		}
 	}
 }

@@ -38,7 +38,9 @@ func (f *frameParser) take(p []byte) (n int) {
 		if f.have < f.headLength() {
 			continue
 		}
-		f.opcode, f.left, f.have = f.head[0]&0xf, f.payload(), 0
+		f.opcode = f.head[0] & 0xf
+		f.left = f.payload()
+		f.have = 0
 		if f.left == 0 {
 			return n
 		}
@@ -104,7 +106,7 @@ type frameWriter struct {
 func (w *frameWriter) write(p []byte) (closes bool, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	// p may be the other side's answer to its own close frame, which must not overtake the one of this side.
+	// p may be the other side's response to its own close frame, which must not overtake the one of this side.
 	err = w.endIfDue()
 	from := 0 // what is before it has been written or dropped
 	for to := 0; to < len(p) && err == nil; {
@@ -130,7 +132,7 @@ func (w *frameWriter) end() {
 	_ = w.endIfDue() // a side that does not accept it is cut off soon
 }
 
-// endIfDue ends the direction if a close frame is set and no frame is under way. The caller holds w.mu.
+// endIfDue ends the direction if a close frame is set and no frame is in flight. The caller holds w.mu.
 func (w *frameWriter) endIfDue() (err error) {
 	frame := w.closeFrame.Load()
 	if frame == nil || w.ended || !w.frames.boundary() {

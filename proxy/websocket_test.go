@@ -130,9 +130,9 @@ func TestTheSideThatEndsATunnelIsNoted(t *testing.T) {
 	}
 }
 
-// TestEndingATunnelWaitsForTheFrameUnderWay ends a WebSocket in the middle of a frame. Both sides get 1001 where
+// TestEndingATunnelWaitsForTheFrameInFlight ends a WebSocket in the middle of a frame. Both sides get 1001 where
 // the next frame could begin.
-func TestEndingATunnelWaitsForTheFrameUnderWay(t *testing.T) {
+func TestEndingATunnelWaitsForTheFrameInFlight(t *testing.T) {
 	testkit.CheckLeaks(t)
 	client, front := net.Pipe()
 	server, back := net.Pipe()
@@ -165,7 +165,7 @@ func TestEndingATunnelWaitsForTheFrameUnderWay(t *testing.T) {
 	go send(server, append(message[50:], frame(1, 10, false)...)) // a second frame comes too late
 	read(client, message[50:])
 	read(client, append([]byte{0x88, 35, 0x03, 0xf0}, "the API key is not valid any more"...)) // 1008
-	go send(client, frame(8, 2, true))                                                         // the client's answer
+	go send(client, frame(8, 2, true))                                                         // the client's response
 	<-done
 	if _, err := client.Read(make([]byte, 1)); err == nil {
 		t.Error("the connection is open after the answer")
@@ -206,7 +206,7 @@ func TestAClientGetsOneCloseFrame(t *testing.T) {
 	}
 }
 
-// A client that offers another protocol and does not complete its body gets an ordinary answer. The rest of the
+// A client that offers another protocol and does not complete its body gets an ordinary response. The rest of the
 // body must not reach the service as that protocol.
 func TestUpgradeWithAnUnfinishedBody(t *testing.T) {
 	g := newFixture(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

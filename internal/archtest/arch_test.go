@@ -17,13 +17,13 @@ import (
 
 // layers has the layer of every package. Sub-packages without an entry belong to the package above them.
 var layers = map[string]int{
-	"cmd": 8, "test": 8, "loadtest": 8, "examples": 8, "deploy": 8,
-	"demo": 7, "node": 7,
-	"node/upgrade": 6,
-	"cli":          5,
-	"kube":         4,
-	"proxy":        4, "admin": 4,
-	"proxy/router": 3, "proxy/upstream": 3, "proxy/inflight": 3, "proxy/meter": 3, "proxy/authz": 3, "proxy/rule": 3,
+	"cmd": 9, "test": 9, "loadtest": 9, "examples": 9, "deploy": 9,
+	"demo": 8, "node": 8,
+	"node/upgrade": 7,
+	"cli":          6,
+	"kube":         5, "proxy": 5, "admin": 5,
+	"proxy/firewall": 4, "proxy/transform": 4, "proxy/weblogin": 4, "proxy/authz": 4, "proxy/meter": 4,
+	"proxy/router": 3, "proxy/upstream": 3, "proxy/inflight": 3, "proxy/rule": 3, "proxy/body": 3,
 	"wire": 2, "login": 2, "importer": 2,
 	"alert": 1, "auth": 1, "limiter": 1, "cluster": 1, "waf": 1, "store": 1, "tls/acmedns": 1, "tls/certs": 1, "tls/tlsconfig": 1,
 	"conf": 0, "telemetry": 0, "internal": 0,
@@ -52,9 +52,9 @@ func violation(from, to string) string {
 		return "is in no layer: add it to layers"
 	case a == b:
 		return ""
-	case layers[b] == 8:
+	case layers[b] == 9:
 		return "nothing imports cmd, test, loadtest, examples or deploy"
-	case layers[b] >= 5 && layers[a] == 8 && a != "cmd":
+	case layers[b] >= 6 && layers[a] == 9 && a != "cmd":
 		return "tests and tools run the binary, and do not import its parts"
 	case layers[b] > layers[a]:
 		return "imports go down only"
@@ -126,6 +126,9 @@ func TestViolationsAreSeen(t *testing.T) {
 		{"sluice/proxy", "sluice/admin", true},
 		{"sluice/conf", "sluice/telemetry", true},
 		{"sluice/proxy/router", "sluice/proxy/upstream", true},
+		{"sluice/proxy/firewall", "sluice/proxy/body", false},
+		{"sluice/proxy/firewall", "sluice/proxy/transform", true},
+		{"sluice/proxy/transform", "sluice/proxy", true},
 		{"sluice/proxy", "sluice/cmd/sluice", true},
 		{"sluice/proxy", "sluice/nowhere", true},
 		{"sluice/cmd/sluice", "sluice/cli", false},

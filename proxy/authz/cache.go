@@ -14,24 +14,24 @@ import (
 
 // Bounds of a cache.
 const (
-	cacheSets = 8 << 10
-	cacheWays = 4
-	maxKept   = 4 << 10 // bytes of the headers and the body of one answer
+	cacheSets      = 8 << 10
+	cacheWays      = 4
+	maxCachedBytes = 4 << 10 // bytes of the headers and the body of one result
 )
 
-// Cache keeps the answers of one authorizer. It is safe for concurrent use and takes no lock. A key selects a set of
-// slots; a new answer replaces the one in its set that ends first.
+// Cache has the results of one authorizer. It is safe for concurrent use and takes no lock. A key selects a set of
+// slots; a new result replaces the one in its set that ends first.
 type Cache struct {
 	sets [cacheSets][cacheWays]atomic.Pointer[entry]
 }
 
 type entry struct {
 	key    Key
-	answer *Answer
+	result *Result
 	until  time.Time
 }
 
-// Key identifies the requests for which an answer holds. It is a SHA-256, so no client can find another's.
+// Key identifies the requests for which a result holds. It is a SHA-256, so no client can find another's.
 type Key [sha256.Size]byte
 
 // changing are fields that differ in each request, and say nothing about it.
@@ -40,7 +40,7 @@ var changing = fieldname.Patterns{
 	"X-Cloud-Trace-Context", "X-Datadog-*", "Cf-Ray",
 }
 
-// Key returns the key for a question about r with the header h. caller has the texts that identify the verified
+// Key returns the key for a subrequest about r with the header h. caller has the texts that identify the verified
 // caller and the route.
 func (p *Protocol) Key(r *Request, h http.Header, caller ...string) Key {
 	b := make([]byte, 0, 4<<10)
@@ -50,7 +50,8 @@ func (p *Protocol) Key(r *Request, h http.Header, caller ...string) Key {
 			b = append(binary.AppendUvarint(b, uint64(len(text))), text...)
 		}
 	}
-	if add(caller...); p.Cache.By == "caller" {
+	add(caller...)
+	if p.Cache.By == "caller" {
 		return sha256.Sum256(b)
 	}
 	body := sha256.Sum256(r.Body)
@@ -73,20 +74,20 @@ func (c *Cache) set(key *Key) *[cacheWays]atomic.Pointer[entry] {
 	return &c.sets[binary.LittleEndian.Uint32(key[:])%cacheSets]
 }
 
-// Get returns the answer that is kept for the key, or nil.
-func (c *Cache) Get(key Key, now time.Time) *Answer {
+// Get returns the result that is cached for the key, or nil.
+func (c *Cache) Get(key Key, now time.Time) *Result {
 	set := c.set(&key)
 	for i := range set {
 		if e := set[i].Load(); e != nil && e.key == key && now.Before(e.until) {
-			return e.answer
+			return e.result
 		}
 	}
 	return nil
 }
 
-// Put keeps an answer, unless it is a failure, is large, sets a cookie or forbids it.
-func (c *Cache) Put(key Key, a *Answer, until time.Time) {
-	if a.Verdict == telemetry.Failed || a.private || a.size() > maxKept {
+// Put caches a result, unless it is a failure, is large, sets a cookie or forbids it.
+func (c *Cache) Put(key Key, r *Result, until time.Time) {
+	if r.Verdict == telemetry.Failed || r.uncacheable || r.size() > maxCachedBytes {
 		return
 	}
 	set := c.set(&key)
@@ -102,13 +103,14 @@ func (c *Cache) Put(key Key, a *Answer, until time.Time) {
 			slot, first = &set[i], e.until
 		}
 	}
-	slot.Store(&entry{key, a, until})
+	slot.Store(&entry{key, r, until})
 }
 
-func (a *Answer) size() (n int) {
-	headers := []http.Header{a.Copied}
-	if r := a.Response; r != nil {
-		n, headers = len(r.Body), append(headers, r.Header)
+func (r *Result) size() (n int) {
+	headers := []http.Header{r.Copied}
+	if d := r.Denial; d != nil {
+		n = len(d.Body)
+		headers = append(headers, d.Header)
 	}
 	for _, h := range headers {
 		for name, values := range h {

@@ -22,10 +22,10 @@ func TestCacheKeepsAnAnswerForItsTime(t *testing.T) {
 	if c.Get(Key{31: 1}, now.Add(2*time.Second)) != nil {
 		t.Error("an answer outlasted its time")
 	}
-	for name, a := range map[string]*Answer{
-		"no-store": p.Read(200, http.Header{"Cache-Control": {"private, no-store"}}, nil),
+	for name, a := range map[string]*Result{
+		"no-store": p.Read(200, http.Header{"Cache-Control": {"uncacheable, no-store"}}, nil),
 		"429":      p.Read(429, nil, nil),
-		"large":    p.Read(403, nil, []byte(strings.Repeat("x", maxKept+1))),
+		"large":    p.Read(403, nil, []byte(strings.Repeat("x", maxCachedBytes+1))),
 	} {
 		if c.Put(Key{1}, a, now.Add(time.Hour)); c.Get(Key{1}, now) != nil {
 			t.Errorf("%s was kept", name)

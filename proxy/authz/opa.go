@@ -18,9 +18,9 @@ import (
 // object is a JSON object.
 type object = map[string]any
 
-// opaQuestion returns a question for OPA's data API. The input has the form that OPA's plugin for Envoy gives it, so
+// opaSubrequest returns a subrequest for OPA's data API. The input has the form that OPA's plugin for Envoy gives it, so
 // that policies for that work unchanged, and the verified caller besides.
-func (p *Protocol) opaQuestion(r *Request, h http.Header) (Question, error) {
+func (p *Protocol) opaSubrequest(r *Request, h http.Header) (Subrequest, error) {
 	headers := make(map[string]string, len(h))
 	for name, values := range h {
 		headers[strings.ToLower(name)] = strings.Join(values, ",")
@@ -54,7 +54,7 @@ func (p *Protocol) opaQuestion(r *Request, h http.Header) (Question, error) {
 		name = http.CanonicalHeaderKey(name)
 		own[name] = h[name]
 	}
-	return Question{Method: http.MethodPost, Target: p.Path, Header: own, Body: body}, err
+	return Subrequest{Method: http.MethodPost, Target: p.Path, Header: own, Body: body}, err
 }
 
 // opaResult is a decision that says more than true or false.
@@ -78,44 +78,45 @@ func (v *values) UnmarshalJSON(text []byte) error {
 
 var errUndefined = errors.New("the decision is undefined: no rule has matched, or there is none at this path")
 
-func (p *Protocol) readOPA(a *Answer, body []byte) {
-	if a.Status != http.StatusOK {
-		a.fail("it answered %d", a.Status)
+func (p *Protocol) readOPA(r *Result, body []byte) {
+	if r.Status != http.StatusOK {
+		r.fail("it answered %d", r.Status)
 		return
 	}
-	result, h, err := parseOPA(body)
+	decision, h, err := parseOPA(body)
 	switch {
 	case errors.Is(err, errUndefined):
-		a.Verdict, a.Cause = telemetry.Refused, err
+		r.Verdict, r.Cause = telemetry.Refused, err
 	case err != nil:
-		a.fail("%w", err)
-	case *result.Allowed:
-		p.allow(a, h)
+		r.fail("%w", err)
+	case *decision.Allowed:
+		p.allow(r, h)
 	default:
-		status := cmp.Or(result.Status, http.StatusForbidden)
-		if p.refuse(a, status, h); result.Status != 0 || result.Body != "" || len(h) > 0 {
+		status := cmp.Or(decision.Status, http.StatusForbidden)
+		p.deny(r, status, h)
+		if decision.Status != 0 || decision.Body != "" || len(h) > 0 {
 			if h["Content-Type"] == nil {
 				h.Set("Content-Type", "text/plain; charset=utf-8") // so that no browser takes it for a page
 			}
-			a.Response = response(status, h, []byte(result.Body))
+			r.Denial = newDenial(status, h, []byte(decision.Body))
 		}
 	}
-	a.private = h["Set-Cookie"] != nil
+	r.uncacheable = h["Set-Cookie"] != nil
 }
 
 func parseOPA(body []byte) (result opaResult, h http.Header, err error) {
-	var answer struct{ Result json.RawMessage }
-	if err := json.Unmarshal(body, &answer); err != nil {
-		return result, nil, fmt.Errorf("its answer is not that of OPA's data API: %w", err)
+	var response struct{ Result json.RawMessage }
+	if err := json.Unmarshal(body, &response); err != nil {
+		return result, nil, fmt.Errorf("its response is not that of OPA's data API: %w", err)
 	}
-	if answer.Result == nil {
+	if response.Result == nil {
 		return result, nil, errUndefined
 	}
 	var into any = &result.Allowed
-	if answer.Result[0] == '{' {
+	if response.Result[0] == '{' {
 		into = &result
 	}
-	if err := json.Unmarshal(answer.Result, into); err != nil {
+	if err := json.Unmarshal(response.Result, into); err != nil {
 		return result, nil, fmt.Errorf("its result is no decision: %w", err)
 	}
 	if result.Allowed == nil {

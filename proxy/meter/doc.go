@@ -1,10 +1,10 @@
-// Package meter finds out what an answer costs while it passes, and estimates that before it comes.
+// Package meter finds out what a response costs while it passes, and estimates that before it comes.
 //
 //	Meter.Begin ──▶ Reading.Hold ──▶ Reading.Head ──▶ its writer … ─────▶ Reading.End
 //	the request     the estimate     status, header   parts of the body   the cost
 //
-// meter.go has the prices and the rules for answers that do not say their cost, usage.go the tokens of language
-// models, and recent.go what requests have cost of late. unpack.go, events.go and json.go read a body, in this order.
+// meter.go has the prices and the rules for responses that do not say their cost, usage.go the tokens of language
+// models, and recent.go what requests have cost of late. decompress.go, events.go and json.go read a body, in this order.
 //
 // # Invariants
 //

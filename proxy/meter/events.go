@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// body finds the JSON in an answer: the whole of it, or the data of its events (HTML, "Server-sent events", §9.2.6).
+// body finds the JSON in a response: the whole of it, or the data of its events (HTML, "Server-sent events", §9.2.6).
 // The first character tells which, since services are careless about the type of a stream.
 type body struct {
 	scanner

@@ -11,10 +11,10 @@ const (
 	maxToken = 128 // of longer names and values, only the length is known
 )
 
-// scanner reads JSON in parts of any size, and calls visit with each string, number and literal. It reads one value
+// scanner reads JSON in parts of any size, and calls onValue with each string, number and literal. It reads one value
 // after the other, as in NDJSON, and passes over what is not JSON.
 type scanner struct {
-	visit func(*scanner)
+	onValue func(*scanner)
 
 	depth  int
 	levels [maxDepth]level
@@ -42,7 +42,18 @@ type level struct {
 }
 
 // reset forgets a value that has not ended.
-func (s *scanner) reset() { s.depth, s.state, s.escaped = 0, between, false }
+func (s *scanner) reset() {
+	s.depth = 0
+	s.state = between
+	s.escaped = false
+}
+
+// beginToken begins a string or a literal.
+func (s *scanner) beginToken(in state) {
+	s.state = in
+	s.token = s.token[:0]
+	s.length = 0
+}
 
 func (s *scanner) write(p []byte) {
 	for len(p) > 0 {
@@ -60,7 +71,7 @@ func (s *scanner) write(p []byte) {
 			p = p[end:]
 		default:
 			if isLiteral(p[0]) {
-				s.state, s.token, s.length = inLiteral, s.token[:0], 0
+				s.beginToken(inLiteral)
 				continue
 			}
 			s.punctuation(p[0])
@@ -70,13 +81,15 @@ func (s *scanner) write(p []byte) {
 }
 
 func isLiteral(c byte) bool {
-	return '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || c == '.' || c == '-' || c == '+' || c == 'E'
+	digit := '0' <= c && c <= '9'
+	lower := 'a' <= c && c <= 'z'
+	return digit || lower || c == '.' || c == '-' || c == '+' || c == 'E'
 }
 
 func (s *scanner) punctuation(c byte) {
 	switch c {
 	case '"':
-		s.state, s.token, s.length = inString, s.token[:0], 0
+		s.beginToken(inString)
 	case '{', '[':
 		s.depth++
 		if l := s.level(); l != nil {
@@ -126,7 +139,7 @@ func (s *scanner) endToken() {
 	switch l := s.level(); {
 	case l == nil:
 	case l.array || l.named:
-		s.visit(s)
+		s.onValue(s)
 	default:
 		l.name, l.named = append(l.name[:0], s.text()...), true
 	}

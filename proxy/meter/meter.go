@@ -9,6 +9,7 @@ import (
 
 	"sluice/conf"
 	"sluice/internal/decimal"
+	"sluice/wire/coding"
 )
 
 // Meter measures the cost of the requests of one route. Any goroutine may use it.
@@ -26,7 +27,7 @@ type Meter struct {
 	recent   recent
 }
 
-// New compiles a valid cost that comes from the answer.
+// New compiles a valid cost that comes from the response.
 func New(c *conf.Cost) *Meter {
 	kind, name := c.Source()
 	m := &Meter{
@@ -56,7 +57,7 @@ func New(c *conf.Cost) *Meter {
 // ReadsPrompt reports whether Begin has a use for the request's body.
 func (m *Meter) ReadsPrompt() bool { return m.kind == conf.FromUsage }
 
-// pricesOf returns the prices of a model that the answer and the request may call by different names. An exact name
+// pricesOf returns the prices of a model that the response and the request may call by different names. An exact name
 // comes before patterns, and a longer pattern before a shorter one.
 func (m *Meter) pricesOf(names ...string) tokens {
 	for _, name := range names {
@@ -84,7 +85,7 @@ func (m *Meter) amount(t, p tokens) float64 {
 	return (t.input*p.input + t.cacheRead*p.cacheRead + t.cacheWrite*p.cacheWrite + t.output*p.output) / m.per
 }
 
-// Request is what is known of a request before its answer.
+// Request is what is known of a request before its response.
 type Request struct {
 	Caller uint64 // a hash of who sends it
 	Method string
@@ -97,14 +98,14 @@ type Reading struct {
 	m      *Meter
 	caller uint64
 	prompt prompt
-	free   bool // it fetches an answer that was paid for when it was made
+	free   bool // it fetches a response that was paid for when it was made
 
-	status   int // 0: the service has not answered
-	body     body
-	unpacker *unpacker // nil: the body is not compressed
-	usage    usage
-	quantity float64
-	said     bool // the answer has said quantity
+	status       int // 0: the service has not answered
+	body         body
+	decompressor *decompressor // nil: the body is not compressed
+	usage        usage
+	quantity     float64
+	said         bool // the response has said quantity
 }
 
 // Begin begins to follow a request.
@@ -120,7 +121,7 @@ func (m *Meter) Begin(req Request) *Reading {
 const (
 	// firstPart is the part of a limit that a request holds while nothing is known of its route.
 	firstPart = 100
-	// firstOutput is the tokens of an answer that are expected then.
+	// firstOutput is the tokens of a response that are expected then.
 	firstOutput = 1024
 	// assumedMaxTokens stands for a max_tokens that a request does not have.
 	assumedMaxTokens = 4096
@@ -167,7 +168,7 @@ func (r *Reading) most(maxTokens float64) float64 {
 	return r.m.amount(tokens{input: r.prompt.bytes, output: maxTokens * r.prompt.choices}, p)
 }
 
-// Head takes the head of the service's answer. It returns the writer for the body as the service sends it, or nil
+// Head takes the head of the service's response. It returns the writer for the body as the service sends it, or nil
 // when that is of no interest. The writer never fails, and keeps nothing.
 func (r *Reading) Head(status int, h http.Header) io.Writer {
 	r.status = status
@@ -176,16 +177,16 @@ func (r *Reading) Head(status int, h http.Header) io.Writer {
 		r.readField(h)
 		return nil
 	case conf.FromJSON:
-		r.body.visit = r.visitMember
+		r.body.onValue = r.readMember
 	case conf.FromUsage:
-		r.body.visit = func(s *scanner) { r.usage.visit(s, r.body.form == events) }
+		r.body.onValue = func(s *scanner) { r.usage.readMember(s, r.body.form == events) }
 	}
-	if r.body.visit == nil || r.free {
+	if r.body.onValue == nil || r.free {
 		return nil
 	}
-	if coding := strings.TrimSpace(h.Get("Content-Encoding")); coding != "" && !strings.EqualFold(coding, "identity") {
-		r.unpacker = newUnpacker(coding, &r.body)
-		return r.unpacker
+	if c := coding.Named(h.Get("Content-Encoding")); c != coding.Identity {
+		r.decompressor = newDecompressor(c, &r.body)
+		return r.decompressor
 	}
 	return &r.body
 }
@@ -198,7 +199,7 @@ func (r *Reading) readField(h http.Header) {
 	}
 }
 
-func (r *Reading) visitMember(s *scanner) {
+func (r *Reading) readMember(s *scanner) {
 	if s.at(r.m.path...) {
 		if n, ok := s.number(); ok {
 			r.quantity, r.said = n, true
@@ -206,7 +207,7 @@ func (r *Reading) visitMember(s *scanner) {
 	}
 }
 
-// Said returns the cost in steps of the unit, rounded down, if the answer has said it already.
+// Said returns the cost in steps of the unit, rounded down, if the response has said it already.
 func (r *Reading) Said() (steps int64, ok bool) {
 	amount := r.m.each + r.m.amount(tokens{input: r.quantity}, r.m.price)
 	return int64(min(decimal.Steps(amount, r.m.decimals), maxQuantity)), r.said
@@ -215,7 +216,7 @@ func (r *Reading) Said() (steps int64, ok bool) {
 // Outcome is how a request has ended.
 type Outcome struct {
 	Sent     bool // to a service, or that was tried
-	Complete bool // the whole answer has passed
+	Complete bool // the whole response has passed
 	Left     bool // the client has not waited for that
 	Bytes    int64
 	Trailer  http.Header
@@ -226,20 +227,22 @@ type Cost struct {
 	Amount    float64 // in the unit
 	Steps     int64   // for limits
 	Estimated bool
-	Missing   bool // a complete and successful answer did not say it
+	Missing   bool // a complete and successful response did not say it
 }
 
 // End returns the cost.
 func (r *Reading) End(o Outcome) (c Cost) {
-	if r.unpacker != nil {
-		r.unpacker.end()
+	if r.decompressor != nil {
+		r.decompressor.end()
 	}
 	m := r.m
 	if !o.Sent {
 		return c
 	}
 	// Errors and redirects cost only what they say. So does a service that fails to answer.
-	worked := r.status > 0 && r.status < 300 || r.status == 0 && o.Left
+	succeeded := r.status > 0 && r.status < 300
+	abandoned := r.status == 0 && o.Left
+	worked := succeeded || abandoned
 	if m.kind == conf.FromHeader {
 		r.readField(o.Trailer)
 	}

@@ -106,7 +106,7 @@ func pack(coding, text string, broken bool) []byte {
 	return b.Bytes()
 }
 
-// read passes an answer through m in parts of random sizes up to most.
+// read passes a response through m in parts of random sizes up to most.
 func read(m *Meter, coding string, body []byte, broken bool, most int) Cost {
 	r := m.Begin(Request{Method: http.MethodPost, Body: []byte(question)})
 	w := r.Head(http.StatusOK, http.Header{"Content-Encoding": {coding}})
@@ -245,7 +245,7 @@ func TestPricesByModel(t *testing.T) {
 	}
 }
 
-// declared passes a complete answer whose header says a quantity.
+// declared passes a complete response whose header says a quantity.
 func declared(m *Meter, caller uint64, quantity string) Cost {
 	r := m.Begin(Request{Caller: caller})
 	r.Head(200, http.Header{"X-Cost": {quantity}})

@@ -33,12 +33,12 @@ const mediaBytes = 4 << 10
 // readPrompt reads a request's body of the given length, of which text is the beginning, or all.
 func readPrompt(text []byte, length int64) prompt {
 	p := prompt{bytes: float64(max(length, int64(len(text)))), choices: 1}
-	s := scanner{visit: p.visit}
+	s := scanner{onValue: p.readMember}
 	s.write(text)
 	return p
 }
 
-func (p *prompt) visit(s *scanner) {
+func (p *prompt) readMember(s *scanner) {
 	if s.length > mediaBytes && (string(s.name()) == "data" || isDataURL(s.token)) {
 		p.bytes -= float64(s.length - mediaBytes)
 	}
@@ -53,7 +53,9 @@ func (p *prompt) visit(s *scanner) {
 	case "max_tokens", "max_completion_tokens", "max_output_tokens":
 		p.maxTokens = max(p.maxTokens, n)
 	case "background":
-		p.background = p.background || string(s.token) != "false" && string(s.token) != "null"
+		if string(s.token) != "false" && string(s.token) != "null" {
+			p.background = true
+		}
 	case "n", "best_of":
 		p.choices = max(p.choices, n)
 	}
@@ -63,7 +65,7 @@ func isDataURL(text []byte) bool {
 	return bytes.HasPrefix(text, []byte("data:")) && bytes.Contains(text, []byte(";base64,"))
 }
 
-// usage is what the answer of a language model has said about its tokens so far. Streams repeat their numbers as they
+// usage is what the response of a language model has said about its tokens so far. Streams repeat their numbers as they
 // grow, so the largest counts.
 type usage struct {
 	model string
@@ -76,14 +78,14 @@ type usage struct {
 	// advise the model are not in the other numbers.
 	iterations []tokens
 
-	reported bool // the answer has numbers other than those with which a message begins
+	reported bool // the response has numbers other than those with which a message begins
 	behind   bool // text has come since
 
 	pieces, textBytes float64 // of the generated text
 }
 
-func (u *usage) visit(s *scanner, stream bool) {
-	// A stream has the whole answer under one of these names in some events. Groq's has its usage there.
+func (u *usage) readMember(s *scanner, stream bool) {
+	// A stream has the whole response under one of these names in some events. Groq's has its usage there.
 	top := 0
 	if s.depth > 1 && (s.is(0, "message") || s.is(0, "response") || s.is(0, "x_groq")) {
 		top = 1
@@ -98,7 +100,9 @@ func (u *usage) visit(s *scanner, stream bool) {
 			u.note(s, top+1, n)
 		}
 	case s.isString() && s.length > 0 && isGenerated(s, stream):
-		u.pieces, u.textBytes, u.behind = u.pieces+1, u.textBytes+float64(s.length), true
+		u.pieces++
+		u.textBytes += float64(s.length)
+		u.behind = true
 	}
 }
 
@@ -131,7 +135,8 @@ func (u *usage) note(s *scanner, first int, n float64) {
 	if to == nil {
 		return
 	}
-	if *to = max(*to, n); !s.is(0, "message") {
+	*to = max(*to, n)
+	if !s.is(0, "message") {
 		u.reported, u.behind = true, false
 	}
 }
@@ -172,7 +177,7 @@ func isGenerated(s *scanner, stream bool) bool {
 	return false
 }
 
-// tokens returns the tokens of the answer. For what it has not said, it estimates from the prompt and the text.
+// tokens returns the tokens of the response. For what it has not said, it estimates from the prompt and the text.
 func (u *usage) tokens(p *prompt, complete bool) (t tokens, estimated bool) {
 	t = tokens{cacheRead: max(u.cacheRead, u.cachedPart), cacheWrite: u.cacheWrite, output: u.output}
 	all := u.prompt // of the prompt

@@ -1,0 +1,15 @@
+// Package body owns the body of a request, and of its response, while they pass the gateway.
+//
+// Several stages may need the body of a request before it is forwarded, each up to a limit of its own. They ask a
+// [Request] to read ahead, and get a result that depends only on their limit and on the body, never on what an earlier
+// stage concluded. Nothing is read twice, and the service gets the body from the same memory:
+//
+//	client ─▶ source filter ─▶ read ahead ─▶ filters ─▶ count and bound ─▶ service
+//	          FilterSource     ReadAll …     Filter     Forward
+//
+// # Invariants
+//
+//  1. The service gets the bytes that the client sent, however much was read ahead, unless [Request.Replace] is called.
+//  2. Filters see what the client sent, also of a body that is replaced.
+//  3. Memory from the pool belongs to one body until Free.
+package body

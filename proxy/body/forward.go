@@ -1,0 +1,117 @@
+package body
+
+import (
+	"errors"
+	"io"
+	"os"
+)
+
+// forwarding is the state of a request body on its way to the service.
+type forwarding struct {
+	filtered io.Reader // the last filter
+	offset   int       // in what was read ahead
+	replaced bool
+	reserved ReservedFields
+
+	received int64 // bytes of the client's body that have passed
+	tooLarge bool
+	timedOut bool
+}
+
+// A Filter sees a body on its way. Its Read reads from the source and may end the body with an error. It is called by
+// the goroutine that sends the request to the service, which need not be the one of the request.
+type Filter interface {
+	io.Reader
+	SetSource(io.Reader)
+}
+
+// Filter puts f after the earlier filters. It sees the body when that is forwarded.
+func (b *Request) Filter(f Filter) {
+	f.SetSource(b.filtered)
+	b.filtered = f
+}
+
+// FilterSource puts f before everything else, so that stages read ahead only what it has passed. Nothing may have been
+// read yet.
+func (b *Request) FilterSource(f Filter) {
+	f.SetSource(b.source)
+	b.source = f
+}
+
+// Replace makes the service get content, without any coding, in place of a complete body. It takes over content.
+func (b *Request) Replace(content []byte) {
+	b.received, _ = io.Copy(io.Discard, b.filtered) // for the filters; from memory, so it never fails
+	b.filtered = (*unfiltered)(b)
+	b.ahead.data = content
+	b.offset = 0
+	b.decoded = nil
+	b.replaced = true
+}
+
+// Replaced reports whether Replace was called.
+func (b *Request) Replaced() bool { return b.replaced }
+
+// ReservedFields are the fields that a client may not send to a service.
+type ReservedFields interface {
+	Reserves(name string) bool
+}
+
+// Forward returns the reader for the service. At the end of the body, it removes the reserved fields from the request's
+// trailer, because a service that merges trailers into the header would believe them.
+func (b *Request) Forward(reserved ReservedFields) io.Reader {
+	if b.replaced {
+		return b.filtered
+	}
+	b.reserved = reserved
+	return (*counted)(b)
+}
+
+// Received returns how many bytes of the client's body have been forwarded or replaced.
+func (b *Request) Received() int64 { return b.received }
+
+// ExceededMax reports whether forwarding has ended with ErrMaxBody.
+func (b *Request) ExceededMax() bool { return b.tooLarge }
+
+// TimedOut reports whether forwarding has ended at a deadline: the client was too slow, or the exchange with the
+// service was over.
+func (b *Request) TimedOut() bool { return b.timedOut }
+
+// unfiltered reads what was read ahead, and then the rest.
+type unfiltered Request
+
+func (b *unfiltered) Read(p []byte) (int, error) {
+	ahead := b.ahead.data[b.offset:]
+	if len(ahead) == 0 && !b.complete {
+		return b.source.Read(p)
+	}
+	n := copy(p, ahead)
+	b.offset += n
+	if n == len(ahead) && b.complete {
+		return n, io.EOF // at once, because a reader that knows the length does not read again
+	}
+	return n, nil
+}
+
+// counted reads from the last filter, and counts and bounds what passes.
+type counted Request
+
+func (b *counted) Read(p []byte) (int, error) {
+	n, err := b.filtered.Read(p)
+	b.received += int64(n)
+	if b.maxSize >= 0 && b.received > b.maxSize {
+		b.tooLarge = true
+		excess := int(b.received - b.maxSize)
+		return max(0, n-excess), ErrMaxBody
+	}
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		b.timedOut = true
+	}
+	if err == io.EOF {
+		for name := range b.r.Trailer {
+			if b.reserved.Reserves(name) {
+				delete(b.r.Trailer, name)
+			}
+		}
+	}
+	return n, err
+}

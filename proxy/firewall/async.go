@@ -1,0 +1,255 @@
+package firewall
+
+import (
+	"errors"
+	"io"
+	"math"
+	"slices"
+	"time"
+
+	"sluice/proxy/body"
+	"sluice/telemetry"
+	"sluice/waf/crs"
+	"sluice/wire/envelope"
+)
+
+// asyncInspection copies a body while it is forwarded, and inspects the copy.
+//
+// In detect mode, it inspects the copy while the service works. Neither the request nor the response waits for it. Only
+// a small body that does not need the engine is inspected at once, which costs less than to start a goroutine for it.
+//
+// In block mode, it is for the rest of a form with large files. The end of the body waits for the verdict, so the
+// service gets no complete request with an attack.
+type asyncInspection struct {
+	firewall *Firewall
+	policy   *RequestPolicy
+	request  crs.Request
+	// headInspected says that the head is inspected already, and that request is not a copy yet: most such bodies turn
+	// out to have no text.
+	headInspected bool
+
+	source io.Reader
+	length int64 // -1: not known
+	read   int64
+
+	isRPC    bool
+	copied   crs.Copy
+	messages messages // in place of copied
+	size     int64    // of the copy, as counted in Firewall.requestCopies
+
+	started   bool // the copy has all that is inspected
+	ended     bool // and the body has ended
+	dropped   bool // the copy was dropped, because it has no text or there is no memory for it
+	rejection *Rejection
+	verdict   chan crs.Verdict
+}
+
+const (
+	// maxCopyBytes bounds the copies of detect mode together.
+	maxCopyBytes = 64 << 20
+	// inlineBytes is the largest body that is inspected at once in detect mode.
+	inlineBytes = 2 << 10
+)
+
+// errRejectedBody ends a body whose rest is not forwarded.
+var errRejectedBody = errors.New("the firewall refuses the body")
+
+// inspectAsync has the body inspected from now on, while it is forwarded.
+func (f *Firewall) inspectAsync(p *RequestPolicy, req *Request, headInspected bool) *asyncInspection {
+	h := req.HTTP.Header
+	a := &asyncInspection{
+		firewall: f, policy: p, request: req.head(), headInspected: headInspected,
+		length: req.Body.Length(), isRPC: envelope.Declared(h), copied: crs.NewCopy(h, p.bodyLimit()),
+	}
+	if a.isRPC {
+		a.messages = newMessages(h)
+	}
+	if !p.blocks && !headInspected {
+		a.detach()
+	}
+	req.Body.Filter(a)
+	return a
+}
+
+// detach copies the head of the request, because the inspection may outlive the exchange.
+func (a *asyncInspection) detach() { a.request = cloneRequest(a.request) }
+
+// SetSource implements [body.Filter].
+func (a *asyncInspection) SetSource(r io.Reader) { a.source = r }
+
+// Read implements [body.Filter].
+func (a *asyncInspection) Read(b []byte) (int, error) {
+	n, err := a.source.Read(b)
+	if a.started || a.dropped {
+		return n, err
+	}
+	full, wanted := a.copy(b[:n])
+	if !wanted {
+		a.drop()
+		return n, err
+	}
+	a.ended = err == io.EOF || a.read == a.length
+	if !a.ended && !full {
+		return n, err
+	}
+	a.start()
+	if !a.policy.blocks {
+		return n, err
+	}
+	v := <-a.verdict
+	a.verdict <- v // for End
+	if a.policy.rejects(&v) {
+		a.rejection = &Rejection{Reason: reasonOf(&v)}
+		return 0, errRejectedBody
+	}
+	return n, err
+}
+
+// copy adds the next bytes of the body to the copy. It reports whether that has all that is inspected, and whether it
+// is still wanted.
+func (a *asyncInspection) copy(b []byte) (full, wanted bool) {
+	sniffing := a.headInspected && a.read < body.SniffBytes
+	a.read += int64(len(b))
+	if a.isRPC {
+		a.messages.add(b)
+		size := len(a.messages.copied)
+		return size > a.policy.bodyLimit()+envelope.Size, a.reserve(size)
+	}
+	if sniffing {
+		begin := append(slices.Clip(a.copied.Text(true)), b[:min(len(b), body.SniffBytes)]...)
+		if !a.policy.mayRead(a.request.Header, begin) {
+			return false, false
+		}
+	}
+	_, _ = a.copied.Write(b)
+	return a.copied.Cut(), a.reserve(a.copied.Len())
+}
+
+// reserve counts the copy with a new size, and reports whether there is memory for it. Block mode cannot do without.
+func (a *asyncInspection) reserve(size int) bool {
+	limit := int64(maxCopyBytes)
+	if a.policy.blocks {
+		limit = math.MaxInt64
+	}
+	if !a.firewall.requestCopies.Take(int64(size)-a.size, limit) {
+		return false
+	}
+	a.size = int64(size)
+	return true
+}
+
+func (a *asyncInspection) drop() {
+	a.firewall.requestCopies.Release(a.size)
+	a.copied = crs.Copy{}
+	a.messages = messages{}
+	a.size = 0
+	a.read = 0
+	a.dropped = true
+}
+
+// start inspects the copy, unless there is nothing new in it.
+func (a *asyncInspection) start() {
+	if a.headInspected && a.size == 0 {
+		a.dropped = true
+		return
+	}
+	a.started = true
+	a.verdict = make(chan crs.Verdict, 1)
+	if a.policy.blocks {
+		a.inspect()
+		return
+	}
+	if a.inspectInline() {
+		return
+	}
+	if a.headInspected {
+		a.detach()
+	}
+	a.firewall.background.Go(a.inspect)
+}
+
+// inspectInline inspects a small body without the engine, and reports whether that has led to a verdict.
+func (a *asyncInspection) inspectInline() bool {
+	small := a.ended && a.read <= inlineBytes && a.request.Header["Content-Encoding"] == nil
+	if !small || a.isRPC {
+		return false
+	}
+	began := time.Now()
+	p, r := *a.policy, a.request
+	p.settings.Gate = crs.ClosedGate
+	v := p.runCopy(&r, &a.copied, a.isLarge(), a.ended)
+	if v.Overload {
+		return false
+	}
+	a.finish(v, began)
+	return true
+}
+
+// isLarge reports whether the body is above the limit.
+func (a *asyncInspection) isLarge() bool { return a.read > int64(a.policy.bodyLimit()) }
+
+func (a *asyncInspection) inspect() {
+	began := time.Now()
+	var v crs.Verdict
+	if a.isRPC {
+		v = a.policy.runMessages(a.request, a.messages.form, a.messages.copied)
+	} else {
+		v = a.policy.runCopy(&a.request, &a.copied, a.isLarge(), a.ended)
+	}
+	a.finish(v, began)
+}
+
+// finish hands over the verdict of an inspection, and gives back the memory of the copy.
+func (a *asyncInspection) finish(v crs.Verdict, began time.Time) {
+	a.firewall.requestCopies.Release(a.size)
+	a.firewall.Metrics.Inspected(time.Since(began))
+	a.verdict <- v
+}
+
+// Rejection implements [BodyInspection].
+func (a *asyncInspection) Rejection() *Rejection { return a.rejection }
+
+// End implements [BodyInspection].
+func (a *asyncInspection) End(x Exchange) *PendingVerdict {
+	if !a.started { // the service has not read all of the body
+		if !a.isRPC {
+			a.drop() // only the head is inspected
+		}
+		if !a.policy.blocks {
+			a.start()
+		}
+	}
+	if !a.started {
+		return nil
+	}
+	select {
+	case v := <-a.verdict:
+		a.record(x, &v)
+		return nil
+	default:
+		return (*PendingVerdict)(a)
+	}
+}
+
+func (a *asyncInspection) record(x Exchange, v *crs.Verdict) {
+	action := telemetry.WAFDetect
+	if a.rejection != nil {
+		action = telemetry.WAFBlock
+	}
+	if isNotable(v) {
+		a.firewall.recordFindings(x, a.policy, v, action)
+	}
+}
+
+// PendingVerdict is the verdict of detect mode about a request that has ended before it.
+type PendingVerdict asyncInspection
+
+// Then records the verdict in x when it comes, and calls done. It returns at once. x must outlive the request.
+func (p *PendingVerdict) Then(x Exchange, done func()) {
+	a := (*asyncInspection)(p)
+	a.firewall.background.Go(func() {
+		v := <-a.verdict
+		a.record(x, &v)
+		done()
+	})
+}

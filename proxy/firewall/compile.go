@@ -1,0 +1,209 @@
+package firewall
+
+import (
+	"cmp"
+	"maps"
+	"runtime"
+	"slices"
+	"time"
+
+	"sluice/conf"
+	"sluice/store"
+	"sluice/telemetry"
+	"sluice/waf/crs"
+)
+
+// compiler turns a document into rules and collects the problems.
+type compiler struct {
+	*Firewall
+	doc      *conf.Document
+	live     *Rules
+	out      Rules
+	problems conf.Problems
+}
+
+// Compile compiles a configuration without the operators' security rules. Rule sets take long to build, so it reuses
+// those of the live rules that are the same.
+func (f *Firewall) Compile(doc *conf.Document, live *Rules) (Rules, conf.Problems) {
+	return f.Recompile(doc, &Rules{gate: gateFor(&doc.WAF.Engine, live.gate)}, nil, live)
+}
+
+// Recompile compiles a configuration again with the operators' security rules. before is an earlier result for the
+// same document; the files of its rule sets are not read again, because they may have changed meanwhile.
+func (f *Firewall) Recompile(
+	doc *conf.Document, before *Rules, rules []store.SecurityRule, live *Rules,
+) (Rules, conf.Problems) {
+	c := compiler{Firewall: f, doc: doc, live: live, out: Rules{
+		byFingerprint: map[string]*crs.RuleSet{}, byProfile: map[string]*crs.RuleSet{}, gate: before.gate,
+	}}
+	maps.Copy(c.out.byFingerprint, before.byFingerprint)
+	maps.Copy(c.out.byProfile, before.byProfile)
+	if w := &doc.WAF; doc.Kubernetes != nil && w.Mode != "off" {
+		c.ruleSet(requestProfile(w, w.Paranoia)) // also without routes, so that the next one need not wait for it
+	}
+	rules = slices.SortedFunc(slices.Values(rules), bySpecificity)
+	for i := range doc.Routes {
+		route := &doc.Routes[i]
+		s := settingsOf(&doc.WAF, route, rules)
+		policies := routePolicies{name: route.Name, all: c.policy(s, ""), byTenant: map[string]Policy{}}
+		for _, tenant := range s.tenants() {
+			policies.byTenant[tenant] = c.policy(s, tenant)
+		}
+		c.out.routes = append(c.out.routes, policies)
+	}
+	return c.out, c.problems
+}
+
+func (c *compiler) problem(path string, err error) {
+	c.problems = append(c.problems, conf.Problem{Position: c.doc.Pos(path), Path: path, Message: err.Error()})
+}
+
+// policy compiles the policy of a route for one tenant, or for all others if tenant is empty. The more specific setting
+// wins.
+func (c *compiler) policy(s *routeSettings, tenant string) Policy {
+	return Policy{Requests: c.requestPolicy(s, tenant), Responses: c.responsePolicy(s, tenant)}
+}
+
+func (c *compiler) requestPolicy(s *routeSettings, tenant string) *RequestPolicy {
+	route, own := &s.route, s.ofTenant(tenant)
+	mode := cmp.Or(own.Mode, route.Mode, s.Mode)
+	if mode != "detect" && mode != "block" {
+		return nil
+	}
+	paranoia := cmp.Or(route.Paranoia, s.Paranoia)
+	set := c.ruleSet(requestProfile(&s.WAF, paranoia))
+	if set == nil {
+		return nil
+	}
+	gate := c.out.gate.Gate
+	if mode == "detect" {
+		gate = gate.NonBlocking()
+	}
+	l := &s.Limits
+	exceptions := c.exceptions(set, s, tenant)
+	return &RequestPolicy{
+		ruleSet:            set,
+		paranoia:           paranoia,
+		blocks:             mode == "block",
+		forwardsLarge:      cmp.Or(route.Over, l.Over) == "pass",
+		forwardsOnOverload: s.Engine.Overload == "pass",
+		modeGiven:          mode == "block" || own.Mode != "" || route.Mode != "" || c.doc.Given("waf.mode"),
+		exceptions:         exceptions,
+		settings: crs.Settings{
+			Threshold:  cmp.Or(own.Threshold, route.Threshold, s.Threshold),
+			Exceptions: set.Except(exceptions), Gate: gate, Expects: route.Expects,
+			Limits: crs.Limits{
+				Body: int(cmp.Or(route.Body, l.Body)), Arguments: l.Arguments, NameLength: int(l.NameLength),
+				Depth: l.Depth, Parts: l.Parts, DTD: l.DTD == "pass", Work: int(l.CPU),
+			},
+		},
+	}
+}
+
+func (c *compiler) responsePolicy(s *routeSettings, tenant string) *ResponsePolicy {
+	r := s.Responses
+	for _, specific := range []*conf.RouteResponses{s.route.Responses, s.ofTenant(tenant).Responses} {
+		if specific != nil {
+			r.Mode = cmp.Or(specific.Mode, r.Mode)
+			r.Threshold = cmp.Or(specific.Threshold, r.Threshold)
+			r.Body = cmp.Or(specific.Body, r.Body)
+			r.Over = cmp.Or(specific.Over, r.Over)
+		}
+	}
+	if r.Mode != "detect" && r.Mode != "block" {
+		return nil
+	}
+	paranoia := cmp.Or(s.route.Paranoia, s.Paranoia)
+	set := c.ruleSet(crs.Profile{Paranoia: paranoia, Second: s.Second, Rules: s.Rules, Responses: true})
+	if set == nil {
+		return nil
+	}
+	onlyForRequests := func(x crs.Exception) bool { return x.Argument != "" }
+	exceptions := slices.DeleteFunc(c.exceptions(set, s, tenant), onlyForRequests)
+	return &ResponsePolicy{
+		ruleSet: set, blocks: r.Mode == "block", blocksUninspected: r.Over == "block",
+		maxBody: int(r.Body), maxMemory: int64(r.Memory),
+		settings: crs.Settings{
+			Threshold: r.Threshold, Limits: crs.Limits{Work: crs.ResponseWork(int(r.Body))}, Gate: c.out.gate.Gate,
+			Exceptions: set.Except(exceptions),
+		},
+	}
+}
+
+// exceptions returns the rules that do not apply on a route for a tenant.
+func (c *compiler) exceptions(set *crs.RuleSet, s *routeSettings, tenant string) (except []crs.Exception) {
+	for _, x := range s.exclusions {
+		if x.tenant != "" && x.tenant != tenant {
+			continue
+		}
+		except = append(except, x.Exception)
+		if !set.Knows(x.Rule, x.Tag) {
+			c.problem(x.path, x.unknown)
+		}
+	}
+	return except
+}
+
+// gate limits concurrent inspections. It has the settings that it was made from.
+type gate struct {
+	*crs.Gate
+	settings conf.WAFEngine
+}
+
+// gateFor returns the live gate if its settings are the same, or else a new one.
+func gateFor(w *conf.WAFEngine, live *gate) *gate {
+	if live != nil && live.settings == *w {
+		return live
+	}
+	slots := cmp.Or(w.Concurrency, max(1, runtime.GOMAXPROCS(0)/2))
+	return &gate{crs.NewGate(slots, time.Duration(w.Time)), *w}
+}
+
+func requestProfile(w *conf.WAF, paranoia int) crs.Profile {
+	return crs.Profile{Paranoia: paranoia, Web: w.Profile == "web", Second: w.Second, Rules: w.Rules}
+}
+
+// ruleSet returns the rule set of a profile, or nil after a problem. It reads the files of each profile once.
+func (c *compiler) ruleSet(p crs.Profile) *crs.RuleSet {
+	set, known := c.out.byProfile[p.Key()]
+	if !known {
+		set = c.loadRuleSet(p)
+		c.out.byProfile[p.Key()] = set
+	}
+	return set
+}
+
+// loadRuleSet returns the live rule set if the profile and its files are the same, or else a new one.
+func (c *compiler) loadRuleSet(p crs.Profile) *crs.RuleSet {
+	fingerprint, err := p.Fingerprint()
+	if err != nil {
+		c.problem("waf.rules", err)
+		return nil
+	}
+	set, known := c.out.byFingerprint[fingerprint]
+	if known {
+		return set
+	}
+	set = c.live.byFingerprint[fingerprint]
+	if set == nil {
+		set = c.buildRuleSet(p)
+	}
+	c.out.byFingerprint[fingerprint] = set
+	return set
+}
+
+func (c *compiler) buildRuleSet(p crs.Profile) *crs.RuleSet {
+	set := c.Early.take(p)
+	if set == nil {
+		var err error
+		set, err = crs.NewRuleSet(p)
+		if err != nil {
+			c.problem("waf.rules", err)
+			return nil
+		}
+	}
+	for _, o := range set.Unfiltered() {
+		c.Log.Warn("a firewall rule sends every request to the engine", "rule", o.ID, telemetry.KeyError, o.Why)
+	}
+	return set
+}

@@ -1,0 +1,96 @@
+package firewall
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/base64"
+	"errors"
+	"net/http"
+	"strings"
+
+	"github.com/tidwall/gjson"
+
+	"sluice/waf/crs"
+	"sluice/wire/coding"
+	"sluice/wire/envelope"
+	"sluice/wire/header"
+)
+
+// messageTexts collects the texts in the messages of a call, as the rules get them.
+type messageTexts struct {
+	declaredJSON bool
+	coding       coding.Coding // of messages that are compressed
+	limit        int
+
+	sequence    []byte // see [crs.AppendToSequence]
+	compressed  bool   // a message was
+	undecodable bool   // a message is not in its coding, or that has no decoder
+	truncated   bool   // a part is missing because of the limit
+}
+
+func newMessageTexts(h http.Header, limit int) messageTexts {
+	name := cmp.Or(header.Single(h["Grpc-Encoding"]), header.Single(h["Connect-Content-Encoding"]))
+	return messageTexts{declaredJSON: declaresJSON(h), coding: coding.Named(name), limit: limit}
+}
+
+// add adds a message, or the beginning of one.
+func (t *messageTexts) add(flags byte, message []byte, complete bool) {
+	switch {
+	case flags&envelope.Compressed == 0:
+	case t.coding.CanDecode():
+		message, complete = t.decompress(message, complete)
+	case isFile(message):
+		if t.coding == coding.Undecodable {
+			t.undecodable = true
+		}
+		return
+	}
+	large := false
+	if room := t.limit - len(t.sequence); !complete || len(message) > room {
+		prefix := crs.NewCopy(nil, max(room, 1<<10))
+		_, _ = prefix.Write(message)
+		large = prefix.Cut() || t.compressed
+		message = prefix.Text(false)
+	}
+	if !t.declaredJSON && !gjson.ValidBytes(message) { // Protobuf may begin like JSON
+		return
+	}
+	if large {
+		t.truncated = true
+	}
+	t.sequence = crs.AppendToSequence(t.sequence, message)
+}
+
+// decompress returns the content of a message, or its beginning, and whether that is all of it.
+func (t *messageTexts) decompress(message []byte, complete bool) ([]byte, bool) {
+	t.compressed = true
+	plain, err := t.coding.Decompress(message, t.limit)
+	if errors.Is(err, coding.ErrTooLarge) || !complete {
+		plain = t.coding.DecompressPrefix(message, t.limit)
+		complete = false
+	}
+	if plain == nil {
+		t.undecodable = true
+	}
+	return plain, complete
+}
+
+// fromWebText returns the messages in a body of gRPC-Web in Base64, or nil if it is none. Each message may have its
+// own padding.
+func fromWebText(h http.Header, text []byte) (plain []byte) {
+	if !strings.HasPrefix(crs.MediaOf(header.Single(h["Content-Type"])), "application/grpc-web-text") {
+		return nil
+	}
+	for len(text) > 0 {
+		end := len(text)
+		if i := bytes.IndexByte(text, '='); i >= 0 {
+			end -= len(bytes.TrimLeft(text[i:], "="))
+		}
+		plain, _ = base64.RawStdEncoding.AppendDecode(plain, bytes.TrimRight(text[:end], "=")) // as far as it goes
+		if envelope.FormOf(plain) != envelope.Messages {
+			return nil
+		}
+		text = text[end:]
+	}
+	return plain
+}

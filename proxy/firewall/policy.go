@@ -1,0 +1,171 @@
+package firewall
+
+import (
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"sluice/proxy/body"
+	"sluice/waf/crs"
+	"sluice/wire/coding"
+	"sluice/wire/header"
+)
+
+// Policy says how the firewall inspects one route, or one tenant on it. nil means not at all.
+type Policy struct {
+	Requests  *RequestPolicy
+	Responses *ResponsePolicy
+}
+
+// RequestPolicy says how requests are inspected. Its methods decide, and record nothing.
+type RequestPolicy struct {
+	ruleSet            *crs.RuleSet
+	paranoia           int
+	blocks             bool // false: it only logs
+	forwardsLarge      bool // a body above the limit is forwarded when nothing is found in the part that is inspected
+	forwardsOnOverload bool // a request that could not be inspected in time is forwarded
+	modeGiven          bool // the mode is configured, so findings count for the detector
+	settings           crs.Settings
+	exceptions         []crs.Exception // of settings
+}
+
+// exceededBody is the [crs.Verdict.Exceeded] of a body above the limit.
+const exceededBody = "body"
+
+// bodyLimit returns how much of a body is inspected, in bytes.
+func (p *RequestPolicy) bodyLimit() int { return p.settings.Limits.Body }
+
+// rejects reports whether the verdict stops the request from being forwarded.
+func (p *RequestPolicy) rejects(v *crs.Verdict) bool {
+	if v.Overload && p.forwardsOnOverload {
+		return false
+	}
+	return v.Refused && p.blocks
+}
+
+// runBody passes a request to the engine with a whole body of any size.
+func (p *RequestPolicy) runBody(r *crs.Request, content []byte) crs.Verdict {
+	c := crs.NewCopy(r.Header, p.bodyLimit())
+	_, _ = c.Write(content)
+	return p.runCopy(r, &c, len(content) > p.bodyLimit(), true)
+}
+
+// runCopy passes a request to the engine with a copy of its body. large: the body is above the limit. ended: it has
+// ended.
+func (p *RequestPolicy) runCopy(r *crs.Request, c *crs.Copy, large, ended bool) crs.Verdict {
+	truncated := c.Cut() || (large && !p.forwardsLarge)
+	r.Body = c.Text(ended)
+	if !truncated {
+		if decoded, err := body.Decode(r.Header, r.Body, p.bodyLimit()); err == nil {
+			return p.run(r, decoded, false)
+		}
+	}
+	return p.run(r, p.decodePrefix(r), true)
+}
+
+// decodePrefix decodes the beginning of a body, and completes the result like a whole one. It may return nil.
+func (p *RequestPolicy) decodePrefix(r *crs.Request) []byte {
+	decoded := body.DecodePrefix(r.Header, r.Body, p.bodyLimit())
+	if decoded == nil {
+		return nil
+	}
+	c := crs.NewCopy(r.Header, p.bodyLimit())
+	_, _ = c.Write(decoded)
+	return c.Text(false)
+}
+
+// run passes a request to the engine, with decoded as its body unless that is nil. truncated says that a part of the
+// body is missing. Such a request is rejected, or forwarded after the inspection of the rest; either is always recorded.
+// In detect mode, the verdict is that of block mode, so that operators see beforehand what that would reject.
+func (p *RequestPolicy) run(r *crs.Request, decoded []byte, truncated bool) crs.Verdict {
+	compression := coding.Identity
+	hasEncoding := r.Header["Content-Encoding"] != nil
+	if hasEncoding {
+		compression = body.DeclaredCodings(r.Header).Compression
+	}
+	// A rule rejects such a body because of its header.
+	stillCompressed := compression != coding.Identity && decoded == nil
+	if decoded != nil {
+		r.Packed = len(r.Body)
+		r.Body = decoded
+	}
+	if len(r.Body) > 0 && !p.reads(r.Header, r.Body, stillCompressed) {
+		r.Body, r.Packed = nil, 0
+		truncated = false
+	}
+	tooLarge := truncated && !p.forwardsLarge
+	if tooLarge && p.blocks {
+		return crs.Verdict{Refused: true, Exceeded: exceededBody}
+	}
+	onlyHead := len(r.Body) == 0 && r.Header["Content-Type"] != nil && compression.CanDecode()
+	if hasEncoding && (!stillCompressed || onlyHead) {
+		r.Header = maps.Clone(r.Header)
+		delete(r.Header, "Content-Encoding")
+	}
+
+	v := p.ruleSet.Inspect(r, &p.settings)
+	switch {
+	case v.Refused && len(v.Findings) > 0:
+		v.Request = new(cloneRequest(*r))
+	case v.Refused:
+	case tooLarge:
+		return crs.Verdict{Refused: true, Exceeded: exceededBody}
+	case truncated:
+		v.Exceeded = exceededBody
+	}
+	return v
+}
+
+// cloneRequest returns a request that shares no memory with its connection, and that nobody waits for.
+func cloneRequest(r crs.Request) crs.Request {
+	r.Method = strings.Clone(r.Method)
+	r.Target = strings.Clone(r.Target)
+	r.Proto = strings.Clone(r.Proto)
+	r.Host = strings.Clone(r.Host)
+	r.Header = header.Clone(r.Header)
+	r.Body = slices.Clone(r.Body)
+	r.Waiter = nil
+	return r
+}
+
+// alwaysReads reports whether a body with this header is inspected, whatever its content.
+func (p *RequestPolicy) alwaysReads(h http.Header) bool {
+	types := h["Content-Type"]
+	if len(types) != 1 {
+		return len(types) > 1
+	}
+	if kind := crs.KindOf(types[0]); kind == crs.KindForm || kind == crs.KindMultipart {
+		return true
+	}
+	return p.ruleSet.ReadsAll(types[0]) && !body.DeclaredCodings(h).Unknown
+}
+
+// reads reports whether a body that begins so is inspected. Its media type is only the sender's word, and some
+// services ignore it.
+func (p *RequestPolicy) reads(h http.Header, begin []byte, compressed bool) bool {
+	media := header.Single(h["Content-Type"])
+	switch {
+	case p.alwaysReads(h):
+		return true
+	case media == "", p.ruleSet.ReadsAll(media): // or with an unknown coding
+		return compressed || !isFile(begin)
+	}
+	return p.ruleSet.Reads(media, begin)
+}
+
+// mayRead is reads for the beginning of a body as it was sent.
+func (p *RequestPolicy) mayRead(h http.Header, begin []byte) bool {
+	compressed := body.DeclaredCodings(h).Compression != coding.Identity
+	if p.reads(h, begin, compressed) {
+		return true
+	}
+	c := body.DecodedCodings(h).Compression
+	return c != coding.Identity && p.reads(h, c.DecompressPrefix(begin, body.SniffBytes), false)
+}
+
+// isFile reports whether a body begins like a picture, an archive or another file whose type is not inspected. Most
+// clients send files without a type unless they are told one, for example curl -T.
+func isFile(b []byte) bool {
+	return !crs.MayBeJSON(b) && !strings.HasPrefix(http.DetectContentType(b), "text/")
+}

@@ -1,0 +1,159 @@
+package firewall
+
+import (
+	"net/http"
+	"net/netip"
+	"strings"
+	"time"
+
+	"sluice/proxy/body"
+	"sluice/telemetry"
+	"sluice/waf/crs"
+	"sluice/wire/coding"
+	"sluice/wire/envelope"
+)
+
+// Request is what the firewall inspects.
+type Request struct {
+	HTTP    *http.Request
+	Body    *body.Request // nothing of it has been read
+	Client  netip.Addr
+	Formats crs.Formats // what the service's OpenAPI document says about the request; may be nil
+	Start   time.Time   // of the request
+}
+
+// head returns the request without its body. Its target is in origin form as it came, because rules look at what the
+// client wrote, before normalisation.
+func (req *Request) head() crs.Request {
+	r := req.HTTP
+	target := r.RequestURI
+	if !strings.HasPrefix(target, "/") {
+		target = r.URL.RequestURI()
+	}
+	return crs.Request{
+		Client: req.Client, Method: r.Method, Target: target, Proto: r.Proto, Host: r.Host, Header: r.Header,
+		Formats: req.Formats, Waiter: r,
+	}
+}
+
+// BodyInspection inspects a body while it is forwarded.
+type BodyInspection interface {
+	// Rejection returns why the inspection has ended the body with an error, or nil.
+	Rejection() *Rejection
+	// End records the findings when nothing reads the body any more. If the verdict is still to come, it returns that.
+	End(Exchange) *PendingVerdict
+}
+
+// InspectRequest inspects as much of a request as must be known before it is forwarded. If it returns an inspection for
+// the rest, the caller must end that. The error is a [*Rejection], that of reading the body, or that of the request's
+// context.
+func (f *Firewall) InspectRequest(p *RequestPolicy, req *Request, x Exchange) (BodyInspection, error) {
+	if !body.Exists(req.HTTP) {
+		return nil, f.inspectHead(p, req, x)
+	}
+	isRPC := envelope.Declared(req.HTTP.Header)
+	switch {
+	case p.blocks && isRPC:
+		if err := f.inspectHead(p, req, x); err != nil {
+			return nil, err
+		}
+		return f.inspectMessages(p, req), nil
+	case p.blocks:
+		return f.inspectWithBody(p, req, x)
+	case !isRPC && p.alwaysReads(req.HTTP.Header):
+		return f.inspectAsync(p, req, false), nil
+	}
+	if err := f.inspectHead(p, req, x); err != nil {
+		return nil, err
+	}
+	if x.AccessRecord().WAF != nil { // one request has one record of findings
+		return nil, nil
+	}
+	return f.inspectAsync(p, req, true), nil
+}
+
+// inspectHead inspects a request without its body.
+func (f *Firewall) inspectHead(p *RequestPolicy, req *Request, x Exchange) error {
+	began := time.Since(req.Start) // reads one clock where time.Now reads two
+	r := req.head()
+	v := p.run(&r, nil, false)
+	f.Metrics.Inspected(time.Since(req.Start) - began)
+	return f.conclude(p, req, x, &v)
+}
+
+// inspectWithBody reads the body if it is inspected, and inspects the request.
+func (f *Firewall) inspectWithBody(p *RequestPolicy, req *Request, x Exchange) (BodyInspection, error) {
+	h := req.HTTP.Header
+	if !p.mayRead(h, nil) {
+		return nil, f.inspectHead(p, req, x)
+	}
+	result, err := p.readBody(h, req.Body)
+	if err != nil {
+		return nil, err
+	}
+	decoded, err := req.Body.Decode(p.bodyLimit())
+	if result == body.TooLarge || err != nil {
+		return f.inspectLarge(p, req, x)
+	}
+
+	began := time.Now()
+	r := req.head()
+	if result == body.Complete {
+		r.Body = req.Body.Bytes()
+	}
+	v := p.run(&r, decoded, false)
+	f.Metrics.Inspected(time.Since(began))
+	err = f.conclude(p, req, x, &v)
+	if rejection, ok := err.(*Rejection); ok && rejection.Reason == Attack {
+		compressed := body.DecodedCodings(h).Compression != coding.Identity
+		if compressed && result == body.Complete && decoded == nil {
+			rejection.Reason = WrongCoding
+		}
+	}
+	return nil, err
+}
+
+// readBody reads as much of a body as the policy needs. Of a body above the limit, that is the beginning, or nothing if
+// such a body is rejected anyway.
+func (p *RequestPolicy) readBody(h http.Header, b *body.Request) (body.Result, error) {
+	switch {
+	case !p.alwaysReads(h):
+		return b.ReadPrefix(p.bodyLimit(), func(begin []byte) bool { return p.mayRead(h, begin) })
+	case p.forwardsLarge:
+		return b.ReadPrefix(p.bodyLimit(), nil)
+	}
+	return b.ReadAll(p.bodyLimit())
+}
+
+// inspectLarge inspects a request with the beginning of a body above the limit. Files in a form do not count for the
+// limit, so the fields behind them are inspected while the form is forwarded.
+func (f *Firewall) inspectLarge(p *RequestPolicy, req *Request, x Exchange) (BodyInspection, error) {
+	began := time.Now()
+	r := req.head()
+	prefix := crs.NewCopy(r.Header, p.bodyLimit())
+	_, _ = prefix.Write(req.Body.Bytes())
+	v := p.runCopy(&r, &prefix, true, false)
+	f.Metrics.Inspected(time.Since(began))
+	if prefix.HasFiles() && !p.rejects(&v) {
+		return f.inspectAsync(p, req, false), nil
+	}
+	return nil, f.conclude(p, req, x, &v)
+}
+
+// conclude records a verdict, and returns the error that follows from it.
+func (f *Firewall) conclude(p *RequestPolicy, req *Request, x Exchange, v *crs.Verdict) error {
+	if v.Overload {
+		if err := req.HTTP.Context().Err(); err != nil {
+			return err // the client has gone while it waited for the engine
+		}
+	}
+	switch {
+	case !isNotable(v):
+		return nil
+	case !p.rejects(v):
+		f.recordFindings(x, p, v, telemetry.WAFDetect)
+		return nil
+	}
+	f.recordFindings(x, p, v, telemetry.WAFBlock)
+	return &Rejection{Reason: reasonOf(v)}
+}

@@ -1,0 +1,106 @@
+package firewall
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"sluice/conf"
+	"sluice/store"
+	"sluice/waf/crs"
+)
+
+// routeSettings are the settings for one route, from the configuration and the operators' security rules.
+type routeSettings struct {
+	conf.WAF
+	route      conf.RouteWAF // takes precedence where it is not zero
+	exclusions []exclusion
+}
+
+// exclusion is an exception for a tenant, or for all if that is empty.
+type exclusion struct {
+	crs.Exception
+	tenant  string
+	path    string // where a problem is reported
+	unknown error  // the problem when no rule has its id or tag
+}
+
+// bySpecificity orders the operators' rules: those for everybody come first, then those for a route, then those for
+// tenants, so that the more specific one wins. Exclusions add up, and stay in the order of their names.
+func bySpecificity(a, b store.SecurityRule) int {
+	specificity := func(x store.SecurityRule) int {
+		if x.Excludes() {
+			return 0
+		}
+		return min(len(x.Route), 1) + 2*min(len(x.Tenant), 1)
+	}
+	return cmp.Or(cmp.Compare(specificity(a), specificity(b)), cmp.Compare(a.Name, b.Name))
+}
+
+// settingsOf returns the settings of a route. The rules are sorted by bySpecificity.
+func settingsOf(global *conf.WAF, route *conf.Route, rules []store.SecurityRule) *routeSettings {
+	s := &routeSettings{WAF: *global}
+	if route.WAF != nil {
+		s.route = *route.WAF
+	}
+	s.Tenants = map[string]conf.WAFTenant{}
+	maps.Copy(s.Tenants, global.Tenants)
+	applies := func(name string) bool { return name == "" || name == route.Path || name == route.Name }
+	for i, x := range global.Exclude {
+		if applies(x.Route) {
+			s.exclusions = append(s.exclusions, exclusion{
+				Exception: crs.Exception{Rule: x.Rule, Tag: x.Tag, Argument: x.Argument}, tenant: x.Tenant,
+				path: fmt.Sprintf("waf.exclude[%d]", i), unknown: errors.New("no rule has this id or tag"),
+			})
+		}
+	}
+	for _, x := range rules {
+		if applies(x.Route) {
+			s.apply(x)
+		}
+	}
+	return s
+}
+
+func (s *routeSettings) apply(x store.SecurityRule) {
+	override := func(mode *string, threshold *int) {
+		*mode = cmp.Or(x.Mode, *mode)
+		*threshold = cmp.Or(x.Threshold, *threshold)
+	}
+	switch {
+	case x.Excludes():
+		s.exclusions = append(s.exclusions, exclusion{
+			Exception: crs.Exception{Rule: x.Rule, Tag: x.Tag, Argument: x.Argument}, tenant: x.Tenant,
+			path: "waf", unknown: fmt.Errorf("security rule %s: no rule of the firewall has this id or tag", x.Name),
+		})
+	case x.Tenant != "":
+		own := s.Tenants[x.Tenant]
+		override(&own.Mode, &own.Threshold)
+		s.Tenants[x.Tenant] = own
+	case x.Route != "":
+		override(&s.route.Mode, &s.route.Threshold)
+	default:
+		override(&s.Mode, &s.Threshold)
+	}
+}
+
+// ofTenant returns the settings of a tenant. The empty name, which stands for all others, has none.
+func (s *routeSettings) ofTenant(tenant string) conf.WAFTenant {
+	if tenant == "" {
+		return conf.WAFTenant{}
+	}
+	return s.Tenants[tenant]
+}
+
+// tenants returns the tenants that have settings or exclusions of their own.
+func (s *routeSettings) tenants() []string {
+	names := slices.Collect(maps.Keys(s.Tenants))
+	for _, x := range s.exclusions {
+		names = append(names, x.tenant)
+	}
+	names = slices.DeleteFunc(names, func(name string) bool { return name == "" })
+	slices.Sort(names)
+	return slices.Compact(names)
+}

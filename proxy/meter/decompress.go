@@ -1,0 +1,53 @@
+package meter
+
+import (
+	"io"
+	"iter"
+
+	"sluice/wire/coding"
+)
+
+// maxDecompressed bounds the work for one compressed response, in bytes.
+const maxDecompressed = 1 << 30
+
+// decompressor decompresses a body whose parts are written to it. Decoders read their input, so each runs in a
+// coroutine, which pauses when a part is used up.
+type decompressor struct {
+	part   []byte
+	pause  func(struct{}) bool
+	resume func() (struct{}, bool)
+	end    func() // lets the decoder write what it has left, and ends the coroutine
+}
+
+func newDecompressor(c coding.Coding, to io.Writer) *decompressor {
+	d := new(decompressor)
+	d.resume, d.end = iter.Pull(func(pause func(struct{}) bool) {
+		d.pause = pause
+		// What could be read counts. After an error, the response is one that did not say its cost.
+		_ = c.DecodeStream(d, func(r io.Reader) error {
+			_, err := io.CopyBuffer(to, io.LimitReader(r, maxDecompressed), make([]byte, 4<<10))
+			return err
+		})
+	})
+	return d
+}
+
+// Write implements io.Writer. It never fails.
+func (d *decompressor) Write(p []byte) (int, error) {
+	d.part = p
+	d.resume()
+	d.part = nil
+	return len(p), nil
+}
+
+// Read is for the decoder.
+func (d *decompressor) Read(p []byte) (int, error) {
+	for len(d.part) == 0 {
+		if !d.pause(struct{}{}) {
+			return 0, io.EOF
+		}
+	}
+	n := copy(p, d.part)
+	d.part = d.part[n:]
+	return n, nil
+}

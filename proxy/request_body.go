@@ -1,0 +1,110 @@
+package proxy
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+
+	"sluice/proxy/body"
+	"sluice/proxy/transform"
+	"sluice/wire/header"
+)
+
+// refuseBody returns the refusal for a body that could not be read ahead.
+func (req *request) refuseBody(err error) *refusal {
+	if r := req.bodyRejection(); r != nil {
+		return refuseRejected(r)
+	}
+	switch {
+	case errors.Is(err, body.ErrMaxBody):
+		return refusedSize
+	case errors.Is(err, os.ErrDeadlineExceeded): // net/http then ends the context, too
+		return refuseCause(codeClientTimeout, err)
+	case req.r.Context().Err() != nil || errors.Is(err, io.ErrUnexpectedEOF):
+		req.recordClientGone(err)
+		return responded
+	}
+	return refuseCause(codeBadRequest, fmt.Errorf("read the body: %w", err))
+}
+
+// setBody gives the request to the service its body.
+func (req *request) setBody() *refusal {
+	r, out := req.r, &req.out
+	if req.body.Replaced() {
+		for _, name := range transform.BodyFields {
+			req.setField(name, "")
+		}
+		out.BodyLength = int64(len(req.body.Bytes()))
+		if out.BodyLength > 0 {
+			out.Body = req.body.Forward(req.route)
+		}
+		return nil
+	}
+	length, err := req.bodyLength()
+	if err != nil {
+		return req.refuseBody(err)
+	}
+	out.Body = req.body.Forward(req.route)
+	out.BodyLength = length
+	out.Trailer = &r.Trailer
+	out.Interrupt = req.interruptFunc
+	out.Completes = r.ProtoMajor == 1 // in HTTP/2, the client would not see the end of the response meanwhile
+	out.Expect = length != 0 && strings.EqualFold(header.Single(r.Header["Expect"]), "100-continue")
+	return nil
+}
+
+// Reserves implements [body.ReservedFields].
+func (r *route) Reserves(name string) bool { return r.drop.Has(name) || r.deciders.reserves(name) }
+
+// interruptBody interrupts a read of the request's body that waits for the client, because the exchange with the
+// upstream is over.
+func (req *request) interruptBody() {
+	// A server that does not support this waits for the client, within its own time-outs.
+	_ = http.NewResponseController(req.w).SetReadDeadline(time.Unix(1, 0))
+}
+
+// Bounds of the wait for the end of a body whose length was not declared.
+const (
+	maxMeasuredBody = 1 << 20
+	documentWait    = time.Second            // for what is of no use in parts
+	otherWait       = 100 * time.Millisecond // the client may wait for a response to the first part
+)
+
+// bodyLength returns the length of the body: the declared one, or that of a small body which ends soon, and else -1.
+// WSGI services read no chunks, and many others reject a GET with chunks, which is what a client of HTTP/2 would cause
+// by ending its request in a frame of its own.
+func (req *request) bodyLength() (int64, error) {
+	r := req.r
+	if r.ContentLength >= 0 {
+		return r.ContentLength, nil
+	}
+	wait := measuringTime(r)
+	if wait == 0 || req.service.h2c || r.Header["Expect"] != nil || r.Header["Trailer"] != nil {
+		return -1, nil
+	}
+	complete, err := req.body.ReadFor(wait, maxMeasuredBody)
+	if !complete || len(r.Trailer) > 0 {
+		return -1, err
+	}
+	return int64(len(req.body.Bytes())), nil
+}
+
+// measuringTime returns how long the head of a request may wait for the end of its body.
+func measuringTime(r *http.Request) time.Duration {
+	media := header.MediaType(r.Header)
+	if kind, _ := streamKind(r.Header); kind != "" && !strings.HasPrefix(media, "application/grpc-web") {
+		return 0
+	}
+	switch r.Method {
+	case http.MethodGet, http.MethodHead, http.MethodDelete, http.MethodOptions:
+		return documentWait
+	}
+	if header.IsJSON(media) || strings.HasSuffix(media, "xml") || strings.Contains(media, "form") {
+		return documentWait
+	}
+	return otherWait
+}

@@ -1,0 +1,57 @@
+package weblogin
+
+import (
+	"time"
+
+	"sluice/auth"
+	"sluice/login"
+	"sluice/login/session"
+)
+
+// State is the part of a request that belongs to the log-in of an application.
+type State struct {
+	App      *App
+	Endpoint string // "": the request is for a route
+	Request  login.Request
+
+	session *session.Session // nil: none
+	grant   *login.Grant
+}
+
+// Resume returns the identity of the request's session, or nil if it has none. The error is an [*auth.Error].
+func (s *State) Resume(now time.Time) (*auth.Identity, error) {
+	found, grant, err := s.App.Identify(&s.Request, now)
+	s.session, s.grant = found, grant
+	if err != nil {
+		return nil, &auth.Error{
+			Code: auth.CodeUnavailable, Reason: "not_renewed", Cause: err,
+			Description: "The log-in service cannot renew your session at the moment",
+		}
+	}
+	if found == nil {
+		return nil, nil
+	}
+	return grant.Identity, nil
+}
+
+// HasSession reports whether Resume has found a session. s may be nil.
+func (s *State) HasSession() bool { return s != nil && s.session != nil }
+
+// Authorization returns the value of that field for the service, or nil if the application passes no token on. The
+// request must have a session.
+func (s *State) Authorization() []string {
+	if s.grant.Authorization == nil {
+		return nil
+	}
+	return s.grant.Authorization[:1:1] // other requests share it
+}
+
+// Review checks the session of an open stream again. It returns its present identity, or nil if it has ended, and when
+// to check next. Any goroutine may call it.
+func (s *State) Review(now time.Time) (id *auth.Identity, until time.Time) {
+	grant, until := s.App.Keep(s.session, now)
+	if grant == nil {
+		return nil, until
+	}
+	return grant.Identity, until
+}

@@ -1,0 +1,60 @@
+package coding
+
+import (
+	"bytes"
+	"compress/flate"
+	"compress/gzip"
+	"compress/zlib"
+	"errors"
+	"io"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	"github.com/andybalholm/brotli"
+	"github.com/klauspost/compress/zstd"
+
+	"sluice/internal/must"
+)
+
+func TestEveryCodingIsReadAlikeFromMemoryAndFromAStream(t *testing.T) {
+	content := strings.Repeat(`{"note":"a garden chair"}`, 100)
+	for _, c := range []struct {
+		what, name string
+		writer     func(io.Writer) io.WriteCloser
+	}{
+		{"gzip", "X-GZIP", func(w io.Writer) io.WriteCloser { return gzip.NewWriter(w) }},
+		{"deflate", "deflate", func(w io.Writer) io.WriteCloser { return zlib.NewWriter(w) }},
+		{"raw deflate", "deflate", func(w io.Writer) io.WriteCloser { return must.Get(flate.NewWriter(w, 5)) }},
+		{"zstd", " zstd", func(w io.Writer) io.WriteCloser { return must.Get(zstd.NewWriter(w)) }},
+		{"brotli", "br", func(w io.Writer) io.WriteCloser { return brotli.NewWriter(w) }},
+	} {
+		var buffer bytes.Buffer
+		w := c.writer(&buffer)
+		if _, err := io.WriteString(w, content); err != nil || w.Close() != nil {
+			t.Fatal(c.what, err)
+		}
+		in, compressed := Named(c.name), buffer.Bytes()
+
+		if got, err := in.Decompress(compressed, len(content)); string(got) != content || err != nil {
+			t.Errorf("%s: got %d bytes and %v", c.what, len(got), err)
+		}
+		if _, err := in.Decompress(compressed, len(content)-1); !errors.Is(err, ErrTooLarge) {
+			t.Errorf("%s above the limit: got %v, want ErrTooLarge", c.what, err)
+		}
+		if _, err := in.Decompress(append(bytes.Clone(compressed), "more"...), len(content)); !errors.Is(err, ErrMalformed) {
+			t.Errorf("%s with more behind it: got %v, want ErrMalformed", c.what, err)
+		}
+		if got := in.DecompressPrefix(compressed, 10); string(got) != content[:10] {
+			t.Errorf("%s: the prefix is %q", c.what, got)
+		}
+		var streamed bytes.Buffer
+		err := in.DecodeStream(iotest.OneByteReader(bytes.NewReader(compressed)), func(r io.Reader) error {
+			_, err := streamed.ReadFrom(r)
+			return err
+		})
+		if streamed.String() != content || err != nil {
+			t.Errorf("%s as a stream: got %d bytes and %v", c.what, streamed.Len(), err)
+		}
+	}
+}
