@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"text/template"
 	"time"
 
@@ -368,14 +369,23 @@ func (r *rig) close() {
 	_ = os.RemoveAll(r.dir)
 }
 
-// freeAddress returns a loopback address with a free port.
+// givenAddresses has the results of freeAddress. Their ports are free until a program listens on them, so the kernel
+// may offer them again.
+var givenAddresses sync.Map
+
+// freeAddress returns a loopback address with a free port that it has not returned before.
 func freeAddress() (string, error) {
-	l, err := net.Listen("tcp4", "127.0.0.1:0")
-	if err != nil {
-		return "", err
+	for {
+		l, err := net.Listen("tcp4", "127.0.0.1:0")
+		if err != nil {
+			return "", err
+		}
+		defer l.Close() // not before the end, so that the kernel offers another port
+		address := l.Addr().String()
+		if _, given := givenAddresses.LoadOrStore(address, true); !given {
+			return address, nil
+		}
 	}
-	defer l.Close()
-	return l.Addr().String(), nil
 }
 
 // tail returns the end of a text.
