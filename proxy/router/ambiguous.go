@@ -37,8 +37,9 @@ func (r *Router) Overrides(method string, h http.Header) iter.Seq[string] {
 			return
 		}
 		for _, name := range &methodOverrideFields {
-			for _, other := range h[name] {
-				if other = r.Method(strings.TrimSpace(other)); h1.IsToken(other) && !yield(other) {
+			for _, value := range h[name] {
+				override := r.Method(strings.TrimSpace(value))
+				if h1.IsToken(override) && !yield(override) {
 					return
 				}
 			}
@@ -46,83 +47,111 @@ func (r *Router) Overrides(method string, h http.Header) iter.Seq[string] {
 	}
 }
 
-// ambiguous reports whether a service could read the request as one for other routes. Some services decode slashes
-// before they split the path, as WSGI and ASGI require. Servlet containers drop path parameters (RFC 3986 §3.3).
-// Some drop control characters, and some frameworks let a field override the method. s is the search that found a
-// route.
+// ambiguous reports whether a service could read the request as one for other routes: because it reads the path in
+// another way, or lets a field override the method. s is the search that found a route.
 func (r *Router) ambiguous(host string, s *search) bool {
-	overridden := s.method == http.MethodPost && r.anyMethods
-	if !overridden && strings.IndexByte(s.path, '%') < 0 && strings.IndexByte(s.path, ';') < 0 {
+	mayOverride := s.method == http.MethodPost && r.anyMethods
+	plainPath := strings.IndexByte(s.path, '%') < 0 && strings.IndexByte(s.path, ';') < 0
+	if plainPath && !mayOverride {
 		return false
 	}
-	paths := append(make([]string, 0, 12), s.path) // as services may read it
-	add := func(path string) bool {
-		path, err := Normalize(path)
-		if !slices.Contains(paths, path) {
-			paths = append(paths, path)
-		}
-		return err == nil || errors.Is(err, ErrEncodedSlash)
-	}
-	valid := true
-	if !s.m.AsWritten {
-		if slash := strings.ReplaceAll(s.path, "%2F", "/"); slash != s.path {
-			valid = add(slash)
-		}
-		if strings.Contains(s.path, "%5C") {
-			valid = add(slashes.Replace(s.path)) && valid
-		}
-	}
-	for _, path := range paths {
-		if plain := withoutControls(path); plain != path {
-			valid = add(plain) && valid
-		}
-	}
-	onlyParameters := len(paths) == 1
-	if hasParameters(s.path) && !r.hasParameterPattern(s.m) {
-		for _, path := range paths {
-			valid = valid && add(withoutParameters(path))
-		}
-	}
+	var buf [maxReadings]string
+	paths, onlyParameters, valid := r.pathReadings(s, buf[:0])
 	if !valid {
 		return true
 	}
-	found := others{route: -1}
+	found := otherRoutes{route: -1}
 	for _, path := range paths[1:] {
 		found.add(r, host, path, s.method, s)
 	}
-	onlyParameters = onlyParameters && found.route >= 0
-	if overridden {
+	byParameters := onlyParameters && found.route >= 0
+	if mayOverride {
 		for method := range r.Overrides(s.method, s.header) {
 			for _, path := range paths {
 				found.add(r, host, path, method, s)
 			}
 		}
 	}
-	if found.route >= 0 && !found.unclear {
-		s.m.other, s.m.hasOther, s.m.byParameters = found.route, true, onlyParameters
+	if found.unclear {
+		return true
 	}
-	return found.route >= 0 || found.unclear
+	if found.route < 0 {
+		return false
+	}
+	s.m.other = found.route
+	s.m.hasOther = true
+	s.m.byParameters = byParameters
+	return true
+}
+
+// maxReadings is the most paths that pathReadings finds: three ways to read slashes, each with and without control
+// characters, and each of these with and without parameters.
+const maxReadings = 3 * 2 * 2
+
+// pathReadings returns the path of s, followed by the other paths that services may read for it, in the memory of buf.
+// Some services decode slashes before they split the path, as WSGI and ASGI require. Some drop control characters.
+// Servlet containers drop path parameters (RFC 3986 §3.3).
+//
+// onlyParameters says that the paths differ in nothing but their parameters. valid is false if one of the readings
+// cannot be normalised.
+func (r *Router) pathReadings(s *search, buf []string) (paths []string, onlyParameters, valid bool) {
+	paths = append(buf, s.path)
+	valid = true
+	add := func(reading string) {
+		path, err := Normalize(reading)
+		switch {
+		case err != nil && !errors.Is(err, ErrEncodedSlash):
+			valid = false
+		case !slices.Contains(paths, path):
+			paths = append(paths, path)
+		}
+	}
+	if !s.m.AsWritten {
+		if decoded := strings.ReplaceAll(s.path, "%2F", "/"); decoded != s.path {
+			add(decoded)
+		}
+		if strings.Contains(s.path, "%5C") {
+			add(slashes.Replace(s.path))
+		}
+	}
+	for _, path := range paths {
+		if plain := withoutControls(path); plain != path {
+			add(plain)
+		}
+	}
+	onlyParameters = len(paths) == 1
+	if hasParameters(s.path) && !r.hasParameterPattern(s.m) {
+		for _, path := range paths {
+			add(withoutParameters(path))
+		}
+	}
+	return paths, onlyParameters, valid
 }
 
 var slashes = strings.NewReplacer("%2F", "/", "%5C", "/")
 
-// others collects where the other readings of a request lead.
-type others struct {
-	route   int  // one that s has not found; -1: none
+// otherRoutes collects where the other readings of a request lead.
+type otherRoutes struct {
+	route   int  // one that the request's own search has not found; -1: none
 	unclear bool // they lead to no route, to several, or to one that depends on the caller
 }
 
-// add looks for the routes of a request with this path and method.
-func (o *others) add(r *Router, host, path, method string, s *search) {
+// add searches for the routes of a request with this path and method, and compares them with those that s has found.
+func (o *otherRoutes) add(r *Router, host, path, method string, s *search) {
 	m := s.m.Fresh()
 	r.match(host, &search{path: path, method: method, header: s.header, m: &m})
-	switch {
-	case slices.Equal(m.candidates, s.m.candidates):
-	case r.isCertain(&m) && r.isCertain(s.m) && (o.route < 0 || o.route == m.candidates[0]):
-		o.route = m.candidates[0]
-	default:
-		o.unclear = true
+	if slices.Equal(m.candidates, s.m.candidates) {
+		return
 	}
+	if !r.isCertain(&m) || !r.isCertain(s.m) {
+		o.unclear = true
+		return
+	}
+	if o.route >= 0 && o.route != m.candidates[0] {
+		o.unclear = true
+		return
+	}
+	o.route = m.candidates[0]
 }
 
 // isCertain reports whether a match has the same route for every caller.
@@ -175,7 +204,10 @@ func (r *Router) hasParameterPattern(m *Match) bool {
 // hasParameters reports whether a normalised path has a semicolon. An encoded one counts, because a proxy between
 // the gateway and the service may decode it.
 func hasParameters(path string) bool {
-	return strings.IndexByte(path, ';') >= 0 || strings.IndexByte(path, '%') >= 0 && strings.Contains(path, "%3B")
+	if strings.IndexByte(path, ';') >= 0 {
+		return true
+	}
+	return strings.IndexByte(path, '%') >= 0 && strings.Contains(path, "%3B")
 }
 
 // withoutParameters cuts each segment of a normalised path at its first semicolon.

@@ -22,7 +22,7 @@ func TestAMethodIsMatchedAsServicesReadIt(t *testing.T) {
 }
 
 // A request that services can read in two ways passes only if both lead to the same routes.
-func TestARequestThatOtherRoutesCouldAnswerIsAmbiguous(t *testing.T) {
+func TestARequestThatOtherRoutesCouldServeIsAmbiguous(t *testing.T) {
 	r := Compile([]conf.Route{
 		{Path: "/api/*"},
 		{Path: "/api/admin/*"},

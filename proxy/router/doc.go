@@ -1,5 +1,5 @@
 // Package router finds the route of a request. Host, path, method and header select the candidates, the routes
-// that could answer. Tenant and tier select one of them when the caller is known.
+// that could serve it. Tenant and tier select one of them when the caller is known.
 //
 //	routes ──Compile──► Router (immutable)
 //
@@ -11,15 +11,15 @@
 //
 // # Patterns
 //
-// Host: a name, compared without case, port and closing dot; *.example.com for every name below example.com at any
+// Host: a name, compared without case, port and trailing dot; *.example.com for every name below example.com at any
 // depth, but not example.com itself; empty or * for any.
 //
 // Path: segments between slashes. A literal segment is compared after percent-decoding, as upstreams do, so /@me
-// also matches /%40me. {name} stands for one segment that is not empty. A closing /* stands for everything below
+// also matches /%40me. {name} stands for one segment that is not empty. A trailing /* stands for everything below
 // the prefix and for the prefix itself: /docs/* matches /docs, /docs/ and /docs/a/b, because a service mounted at
-// a prefix answers there, too. Without it a pattern is exact: /docs does not match /docs/.
+// a prefix responds there, too. Without it a pattern is exact: /docs does not match /docs/.
 //
-// Methods: names; none for any. A route that names GET also answers HEAD (RFC 9110 §9.3.2). Requests are matched
+// Methods: names; none for any. A route that names GET also serves HEAD (RFC 9110 §9.3.2). Requests are matched
 // and forwarded with the method in capitals ([Router.Method]), because many services read it that way.
 //
 // Headers: each must be present. If its value is not *, one of its field lines must be equal to it.
@@ -29,7 +29,7 @@
 //
 // # Precedence
 //
-// A route answers only if all its conditions hold. If several routes match, these criteria decide, in this order:
+// A route matches only if all its conditions hold. If several routes match, these criteria decide, in this order:
 //
 //  1. host: exact, then the longer wildcard, then any
 //  2. path, segment by segment from the left: literal (or the end of an exact pattern), then {name}, then *; so
@@ -37,14 +37,14 @@
 //  3. the larger number of headers
 //  4. method: named, then GET in place of HEAD, then any
 //  5. tenants and tiers, tenants alone, tiers alone, neither
-//  6. the order of definition. It only decides between routes with different headers, because package conf refuses
+//  6. the order of definition. It only decides between routes with different headers, because package conf rejects
 //     two routes that no request could tell apart.
 //
 // # Scopes
 //
 // A route that comes from a rule of the Gateway API is in the scopes of the listeners to which it is attached, and a
 // search sees one scope ([Match.Scope]). There that API's rules hold: after host and path come the method, the number
-// of headers and the number of parameters of the query; GET does not answer HEAD; another method is NotFound; and of
+// of headers and the number of parameters of the query; GET does not serve HEAD; another method is NotFound; and of
 // two equal routes the first applies.
 //
 // # Before and after identity
@@ -85,7 +85,7 @@
 // # What it does not do
 //
 // It does not redirect (for example to add a slash), or check that a Host is well formed. Package conf checks routes.
-// It does not answer requests either: 404, 405 and OPTIONS are up to the caller.
+// It does not write responses either: 404, 405 and OPTIONS are up to the caller.
 //
 // # Sources
 //

@@ -17,13 +17,13 @@ type Match struct {
 
 	router     *Router
 	candidates []int    // best first
-	allow      []string // methods of the routes that refuse only this request's method; each once
+	allow      []string // methods of the routes that reject only this request's method; each once
 
 	other                  int // see Other
 	hasOther, byParameters bool
 }
 
-// Candidates returns the indexes of all routes that could still answer, best first. Only the last may be open to
+// Candidates returns the indexes of all routes that could still win, best first. Only the last may be open to
 // every caller. The others name tenants or tiers or, after [Router.MatchPreflight], headers whose values are not
 // known. The caller must not change the slice.
 func (m *Match) Candidates() []int { return m.candidates }

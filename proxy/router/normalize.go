@@ -33,7 +33,7 @@ const (
 	encodeByte  byteClass = iota // not allowed in a path (RFC 3986 §3.3): percent-encoded
 	plainByte                    // sub-delims, ":" and "@": kept as they are, plain or encoded
 	unreserved                   // always decoded (RFC 3986 §6.2.2.2)
-	controlByte                  // refused unless it is encoded
+	controlByte                  // rejected unless it is encoded
 	backslash                    // reported as ErrEncodedSlash
 	percentByte
 	slashByte
@@ -50,7 +50,9 @@ var classes = func() (t [256]byteClass) {
 			t[c] = plainByte
 		}
 	}
-	t['\\'], t['%'], t['/'] = backslash, percentByte, slashByte
+	t['\\'] = backslash
+	t['%'] = percentByte
+	t['/'] = slashByte
 	return t
 }()
 
@@ -65,11 +67,10 @@ func escapeAt(text string, i int) (c byte, ok bool) {
 	return hi<<4 | lo, hi <= 15 && lo <= 15
 }
 
-// Normalize returns the one form of a request's escaped path by which routes and rules are chosen
-// (RFC 3986 §6.2.2). It decodes unreserved characters,
-// writes other escapes with upper-case digits, encodes bytes that do not belong in a path, resolves dot segments
-// (%2e too) and merges repeated slashes. An empty path becomes "/". Reserved characters keep the spelling in which
-// they came; the router compares segments decoded.
+// Normalize returns the one form of a request's escaped path by which routes and rules are chosen (RFC 3986 §6.2.2).
+// It decodes unreserved characters, writes other escapes with upper-case digits, encodes bytes that do not belong in a
+// path, resolves dot segments (%2e too) and merges repeated slashes. An empty path becomes "/". Reserved characters
+// keep the spelling in which they came; the router compares segments decoded.
 //
 // A path that is already normalised is returned as it is, without allocation.
 func Normalize(rawPath string) (path string, err error) {
@@ -127,7 +128,10 @@ func isDots(text string) bool {
 	for dots < len(text) && text[dots] == '.' {
 		dots++
 	}
-	return dots <= 2 && (dots == len(text) || text[dots] == '/' || text[dots] == ';' || text[dots] == '%')
+	if dots > 2 {
+		return false
+	}
+	return dots == len(text) || text[dots] == '/' || text[dots] == ';' || text[dots] == '%'
 }
 
 // rewrite is Normalize for paths that are not normalised.
@@ -135,33 +139,35 @@ func rewrite(raw string) (string, error) {
 	// Most paths fit on the stack, although encoding makes three bytes of one.
 	var stack [512]byte
 	out := stack[:0]
-	var slash bool
+	var anySlash bool // some segment has an encoded slash or a backslash
 	for rest, more := raw[1:], true; more; {
 		var text string
 		text, rest, more = strings.Cut(rest, "/")
 		start := len(out)
-		var report bool
-		var err error
-		out, report, err = appendSegment(append(out, '/'), text)
+		extended, slash, err := appendSegment(append(out, '/'), text)
 		if err != nil {
 			return "", err
 		}
-		segment := out[start+1:]
-		switch {
-		case string(segment) == ".." || string(segment) == "." || len(segment) == 0:
-			if len(segment) == 2 {
-				start = max(0, bytes.LastIndexByte(out[:start], '/'))
-			}
+		out = extended
+		anySlash = anySlash || slash
+
+		switch segment := out[start+1:]; string(segment) {
+		case "..": // removes the segment before it, too
+			start = max(0, bytes.LastIndexByte(out[:start], '/'))
+			fallthrough
+		case ".", "":
 			out = out[:start]
 			if !more {
 				out = append(out, '/')
 			}
-		case (segment[0] == '.' || segment[0] == '%' || report) && hidesDots(withoutControls(string(segment)), report):
-			return "", ErrHiddenDotSegment
+		default:
+			mayHideDots := segment[0] == '.' || segment[0] == '%' || slash
+			if mayHideDots && hidesDots(withoutControls(string(segment)), slash) {
+				return "", ErrHiddenDotSegment
+			}
 		}
-		slash = slash || report
 	}
-	if slash {
+	if anySlash {
 		return string(out), ErrEncodedSlash
 	}
 	return string(out), nil
@@ -172,10 +178,12 @@ func rewrite(raw string) (string, error) {
 func appendSegment(out []byte, raw string) (_ []byte, slash bool, err error) {
 	const upperHex = "0123456789ABCDEF"
 	for i := 0; i < len(raw); i++ {
-		c, escaped := raw[i], raw[i] == '%'
+		c := raw[i]
+		escaped := c == '%'
 		if escaped {
 			var ok bool
-			if c, ok = escapeAt(raw, i); !ok {
+			c, ok = escapeAt(raw, i)
+			if !ok {
 				return nil, false, ErrMalformedEscape
 			}
 			i += 2
@@ -221,7 +229,11 @@ func HasControls(path string) bool { return withoutControls(path) != path }
 func withoutControls(path string) string {
 	for at := 0; ; {
 		next := strings.IndexByte(path[at:], '%')
-		if at += next; next < 0 || at+2 >= len(path) {
+		if next < 0 {
+			return path
+		}
+		at += next
+		if at+2 >= len(path) {
 			return path
 		}
 		if isControl(hexdigit.Value(path[at+1])<<4 | hexdigit.Value(path[at+2])) {
@@ -241,7 +253,7 @@ var controls = func() *strings.Replacer {
 
 // Strip removes as many segments from the front of a path as prefix has. It returns "/" if nothing is
 // left. It counts segments and not bytes, because a literal of a pattern matches all its spellings: /@me also
-// matches /%40me. prefix has no closing slash, and the path must match a pattern that begins with it.
+// matches /%40me. prefix has no trailing slash, and the path must match a pattern that begins with it.
 func Strip(path, prefix string) string {
 	pos := 0
 	for range strings.Count(prefix, "/") {
@@ -261,7 +273,8 @@ func decodeSegment(segment string, buf *[conf.MaxSegment]byte) (decoded []byte, 
 	for i := 0; i < len(segment); i++ {
 		c := segment[i]
 		if c == '%' {
-			if c, ok = escapeAt(segment, i); !ok {
+			c, ok = escapeAt(segment, i)
+			if !ok {
 				return nil, false
 			}
 			i += 2

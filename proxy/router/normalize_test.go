@@ -115,7 +115,7 @@ func TestNormalizeReturnsNormalPathsWithoutAllocation(t *testing.T) {
 	}
 }
 
-// clean is path.Clean over decoded segments, with the closing slash kept. An upstream that decodes after splitting
+// clean is path.Clean over decoded segments, with the trailing slash kept. An upstream that decodes after splitting
 // reads the path this way.
 func clean(raw string) (segments []string, ok bool) {
 	parts := strings.Split(raw, "/")[1:]

@@ -36,7 +36,12 @@ func (r *route) compare(o *route, method string) int {
 
 // hostFor returns the most specific of the route's hosts that matches host, or else its most specific one.
 func (r *route) hostFor(host string) string {
-	return r.hosts[max(0, slices.IndexFunc(r.hosts, func(pattern string) bool { return hostMatches(pattern, host) }))]
+	for _, pattern := range r.hosts {
+		if hostMatches(pattern, host) {
+			return pattern
+		}
+	}
+	return r.hosts[0]
 }
 
 // named is methodRank. Without a method, it ranks routes that name methods above the others.
@@ -59,24 +64,24 @@ func compareHosts(a, b string) int {
 }
 
 // FailedConditions returns the conditions of route i that the request of a caller does not meet, as the configuration
-// calls them. If there are none, the route could answer. Another scope than that of m counts as another host, and the
+// calls them. If there are none, the route could serve it. Another scope than that of m counts as another host, and the
 // query as a part of the path. For the other parameters, see [Router.Match] and [Match.Select].
 func (r *Router) FailedConditions(i int, host, path, method string, h http.Header, m *Match, tenant, tier string) (
 	conditions []string,
 ) {
 	rt := r.routes[i]
-	miss := func(condition string, holds bool) {
+	check := func(condition string, holds bool) {
 		if !holds {
 			conditions = append(conditions, condition)
 		}
 	}
-	inScope := m.Scope == "" || rt.rule != nil && slices.Contains(rt.rule.Scopes, m.Scope)
-	miss("host", inScope && hostMatches(rt.hostFor(host), host))
-	miss("path", pathMatches(rt.path, path) && meetsRule(rt.rule, path, m.Query))
-	miss("methods", rt.methodRank(method) > 0)
-	miss("headers", rt.headers.Match(h))
-	miss("tenants", rt.tenants.admit(tenant))
-	miss("tiers", rt.tiers.admit(tier))
+	inScope := m.Scope == "" || (rt.rule != nil && slices.Contains(rt.rule.Scopes, m.Scope))
+	check("host", inScope && hostMatches(rt.hostFor(host), host))
+	check("path", pathMatches(rt.path, path) && meetsRule(rt.rule, path, m.Query))
+	check("methods", rt.methodRank(method) > 0)
+	check("headers", rt.headers.Match(h))
+	check("tenants", rt.tenants.admit(tenant))
+	check("tiers", rt.tiers.admit(tier))
 	return conditions
 }
 
@@ -93,7 +98,8 @@ func pathMatches(p conf.PathPattern, path string) bool {
 			return false
 		}
 		var text string
-		if text, rest, more = strings.Cut(rest, "/"); !segmentMatches(seg, text) {
+		text, rest, more = strings.Cut(rest, "/")
+		if !segmentMatches(seg, text) {
 			return false
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"sluice/conf"
 )
 
-// The order of the routes and their failed conditions lead to the route that answers.
+// The order of the routes and their failed conditions lead to the route that wins.
 func TestOrderAndMissesAgreeWithMatch(t *testing.T) {
 	found := 0
 	for seed := range uint64(100) {
@@ -36,7 +36,7 @@ func TestOrderAndMissesAgreeWithMatch(t *testing.T) {
 				got = order[at]
 			}
 			if got != want {
-				t.Fatalf("%+v is answered by %d, but the order says %d of %+v", q, want, got, specs)
+				t.Fatalf("%+v is served by %d, but the order says %d of %+v", q, want, got, specs)
 			}
 		}
 	}

@@ -25,8 +25,13 @@ func segmentMatches(s conf.Segment, text string) bool {
 
 func compileRoute(index int, c *conf.Route) *route {
 	rt := &route{
-		index: index, path: conf.SplitPath(c.Path), methods: slices.Compact(slices.Sorted(slices.Values(c.Methods))),
-		headers: CompileHeaders(c.Headers), tenants: namesOf(c.Tenants), tiers: namesOf(c.Tiers), rule: c.Rule,
+		index:   index,
+		path:    conf.SplitPath(c.Path),
+		methods: slices.Compact(slices.Sorted(slices.Values(c.Methods))),
+		headers: CompileHeaders(c.Headers),
+		tenants: namesOf(c.Tenants),
+		tiers:   namesOf(c.Tiers),
+		rule:    c.Rule,
 	}
 	if c.Rule != nil {
 		for _, m := range c.Rule.Headers {
@@ -42,14 +47,17 @@ func compileRoute(index int, c *conf.Route) *route {
 }
 
 // canonicalHost writes the name in a Host field to buf in the form of [conf.CanonicalHost]: lower case, without port,
-// brackets and closing dot. It returns nil for a value that no pattern can match.
+// brackets and trailing dot. It returns nil for a value that no pattern can match.
 func canonicalHost(host string, buf *[maxHost]byte) []byte {
 	if host == "" {
 		return nil
 	}
 	if host[0] == '[' {
 		end := strings.IndexByte(host, ']')
-		if end < 0 || len(host) > end+1 && host[end+1] != ':' {
+		if end < 0 {
+			return nil
+		}
+		if port := host[end+1:]; port != "" && port[0] != ':' {
 			return nil
 		}
 		if addr, err := netip.ParseAddr(host[1:end]); err == nil { // [::1] and [0:0:0:0:0:0:0:1] are the same

@@ -15,11 +15,12 @@ type PreflightRequest struct {
 	Fields []string // the lines of Access-Control-Request-Headers
 }
 
-// MatchPreflight finds the routes that could answer the request that a preflight announces, as [Router.Match] does
+// MatchPreflight finds the routes that could serve the request that a preflight announces, as [Router.Match] does
 // for the preflight itself. h is the header of the preflight. If a condition depends on the unknown value of a
-// header, its route is a candidate, and so is the route that would answer without it.
-func (r *Router) MatchPreflight(host, path string, asked *PreflightRequest, h http.Header, m *Match) Outcome {
-	return r.match(host, &search{path: path, method: r.Method(asked.Method), header: h, preflight: asked, m: m})
+// header, its route is a candidate, and so is the route that would win without it.
+func (r *Router) MatchPreflight(host, path string, announced *PreflightRequest, h http.Header, m *Match) Outcome {
+	s := search{path: path, method: r.Method(announced.Method), header: h, preflight: announced, m: m}
+	return r.match(host, &s)
 }
 
 // mayMatch reports whether the route's conditions on headers may hold for the announced request, and whether they

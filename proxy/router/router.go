@@ -64,7 +64,7 @@ func Compile(routes []conf.Route) *Router {
 	return r
 }
 
-// Outcome is the answer of [Router.Match].
+// Outcome is the result of [Router.Match].
 type Outcome int
 
 const (
@@ -74,7 +74,7 @@ const (
 	Ambiguous                       // there are, but a service could read the request as one for other routes
 )
 
-// Match finds the routes that could answer a request and writes them to m, which loses its previous content. host
+// Match finds the routes that could serve a request and writes them to m, which loses its previous content. host
 // may have a port. path is escaped and normalised (see [Normalize]), but any bytes are safe. method is spelt as
 // [Router.Method] returns it. h has canonical keys and may be nil. m must not be nil; it keeps nothing of path and h.
 func (r *Router) Match(host, path, method string, h http.Header, m *Match) Outcome {
@@ -89,7 +89,9 @@ func (r *Router) Match(host, path, method string, h http.Header, m *Match) Outco
 func (r *Router) match(host string, s *search) Outcome {
 	m := s.m
 	m.router = r
-	m.candidates, m.allow, m.hasOther = m.candidates[:0], m.allow[:0], false
+	m.candidates = m.candidates[:0]
+	m.allow = m.allow[:0]
+	m.hasOther = false
 	t := r.unscoped
 	if m.Scope != "" {
 		t = r.scoped[m.Scope]

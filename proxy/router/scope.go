@@ -39,24 +39,24 @@ func (h *Hosts[T]) Find(host string) (found T) {
 	return found
 }
 
-// search visits the values of the patterns that match a host, the most specific first, until visit is done. The last
-// is that for any host, or the zero value.
-func (h *Hosts[T]) search(host string, visit func(T) (done bool)) {
+// search calls try with the values of the patterns that match a host, the most specific first, until try is done. The
+// last is that for any host, or the zero value.
+func (h *Hosts[T]) search(host string, try func(T) (done bool)) {
 	if len(h.exact)+len(h.wildcard) > 0 {
 		var buf [maxHost]byte
 		name := canonicalHost(host, &buf)
-		if value, ok := h.exact[string(name)]; ok && visit(value) {
+		if value, ok := h.exact[string(name)]; ok && try(value) {
 			return
 		}
 		for i := 1; i < len(name) && len(h.wildcard) > 0; i++ {
 			if name[i] == '.' {
-				if value, ok := h.wildcard[string(name[i+1:])]; ok && visit(value) {
+				if value, ok := h.wildcard[string(name[i+1:])]; ok && try(value) {
 					return
 				}
 			}
 		}
 	}
-	visit(h.any)
+	try(h.any)
 }
 
 // compareRules orders two routes with the same host and path as the Gateway API does. It leaves the place of regular
@@ -81,7 +81,13 @@ func compareRules(a, b *route) int {
 
 // meetsRule reports whether path and query meet the further conditions of a rule, which may be nil.
 func meetsRule(r *conf.Rule, path, query string) bool {
-	return r == nil || (r.PathRegexp == nil || r.PathRegexp.MatchString(path)) && queryMeets(r, query)
+	if r == nil {
+		return true
+	}
+	if r.PathRegexp != nil && !r.PathRegexp.MatchString(path) {
+		return false
+	}
+	return queryMeets(r, query)
 }
 
 func meets(m *conf.Matcher, value string) bool {
@@ -94,18 +100,24 @@ func meets(m *conf.Matcher, value string) bool {
 // queryMeets compares the first value of each parameter, as the Gateway API recommends.
 func queryMeets(r *conf.Rule, query string) bool {
 	for i := range r.Query {
-		m, met := &r.Query[i], false
-		for pair := range strings.SplitSeq(query, "&") {
-			if name, value, _ := strings.Cut(pair, "="); unescaped(name) == m.Name {
-				met = meets(m, unescaped(value))
-				break
-			}
-		}
-		if !met {
+		m := &r.Query[i]
+		value, ok := firstValue(query, m.Name)
+		if !ok || !meets(m, value) {
 			return false
 		}
 	}
 	return true
+}
+
+// firstValue returns the first value that a query has for a parameter.
+func firstValue(query, parameter string) (_ string, ok bool) {
+	for pair := range strings.SplitSeq(query, "&") {
+		name, value, _ := strings.Cut(pair, "=")
+		if unescaped(name) == parameter {
+			return unescaped(value), true
+		}
+	}
+	return "", false
 }
 
 func unescaped(text string) string {

@@ -185,7 +185,8 @@ func (s *search) collect(l *leaf) (done bool) {
 		certain := true
 		if len(rt.headers) > 0 || rt.rule != nil {
 			var possible bool
-			if possible, certain = s.headers(rt); !possible {
+			possible, certain = s.headers(rt)
+			if !possible {
 				continue
 			}
 		}

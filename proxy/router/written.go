@@ -1,7 +1,6 @@
 package router
 
 import (
-	"slices"
 	"strings"
 
 	"sluice/conf"
@@ -28,48 +27,69 @@ const (
 // readings have the same route.
 func (r *Router) Compare(host, written string, index int) Spelling {
 	pattern := r.routes[index].path.Segments
-	var fixed []string // the segments that every reading keeps
-	regular, odd, depth, n := true, false, 0, 0
-	for rest, more := strings.CutPrefix(written, "/"); more; n++ {
+	var (
+		fixed     []string // the segments that every reading keeps
+		depth     int      // the segments that every service counts
+		diverged  bool     // services differ about an earlier segment, so no later one is fixed
+		irregular bool     // the path has a segment that normalisation resolves, merges or escapes
+	)
+	rest, more := strings.CutPrefix(written, "/")
+	for n := 0; more; n++ {
 		var text string
 		text, rest, more = strings.Cut(rest, "/")
-		if n < len(pattern) && !pattern[n].Param && escapesUnreserved(text) {
+		matchedLiteral := n < len(pattern) && !pattern[n].Param
+		if matchedLiteral && escapesUnreserved(text) {
 			return OtherMeaning // Express and others match before they decode
 		}
 		normal, slash, _ := appendSegment(nil, text)
 		segment := string(normal)
+		repeatedSlash := segment == "" && more
 		switch {
 		case segment == "..":
-			if regular, odd, depth = false, true, depth-1; depth < 0 {
+			if depth == 0 {
 				return OtherMeaning
 			}
+			depth--
 			fixed = fixed[:min(depth, len(fixed))]
-		case segment == "." || segment == "" && more || strings.ContainsFunc(text, isOdd):
-			if regular, odd = false, true; strings.Contains(segment, "..") {
+			diverged = true
+			irregular = true
+		case segment == "." || repeatedSlash || strings.ContainsFunc(text, mayBeSlashOrSpace):
+			if strings.Contains(segment, "..") {
 				return OtherMeaning
 			}
+			diverged = true
+			irregular = true
 		case slash || hasParameters(segment) || HasControls(segment):
-			regular = false // it may be no segment, or several
+			diverged = true // it may be no segment, or several
 		default:
-			if depth++; regular {
+			depth++
+			if !diverged {
 				fixed = append(fixed, segment)
 			}
 		}
 	}
-	switch {
-	case !odd:
+	if !irregular {
 		return OtherEscapes
-	case slices.ContainsFunc(r.routes, func(rt *route) bool {
-		byRegexp := rt.rule != nil && rt.rule.PathRegexp != nil
-		return (byRegexp || decidesBelow(rt.path, fixed)) && hostMatches(rt.hostFor(host), host)
-	}):
+	}
+	if r.anyRouteDecidesBelow(host, fixed) {
 		return OtherMeaning
 	}
 	return OtherSegments
 }
 
-// isOdd reports whether a character is a slash or white space for some services when it is not escaped.
-func isOdd(c rune) bool { return c == '\\' || c >= 0x80 }
+// anyRouteDecidesBelow reports whether a route of the host needs more of a path than these first segments to match.
+func (r *Router) anyRouteDecidesBelow(host string, segments []string) bool {
+	for _, rt := range r.routes {
+		byRegexp := rt.rule != nil && rt.rule.PathRegexp != nil
+		if (byRegexp || decidesBelow(rt.path, segments)) && hostMatches(rt.hostFor(host), host) {
+			return true
+		}
+	}
+	return false
+}
+
+// mayBeSlashOrSpace reports whether a character is a slash or white space for some services when it is not escaped.
+func mayBeSlashOrSpace(c rune) bool { return c == '\\' || c >= 0x80 }
 
 // escapesUnreserved reports whether a well-formed segment has an escape that normalisation decodes.
 func escapesUnreserved(segment string) bool {
@@ -83,12 +103,18 @@ func escapesUnreserved(segment string) bool {
 
 // decidesBelow reports whether the pattern matches some of the paths that begin with these segments, but not all.
 func decidesBelow(p conf.PathPattern, segments []string) bool {
-	if len(p.Segments) < len(segments) || len(p.Segments) == len(segments) && p.Rest {
-		return false
+	shorter := len(p.Segments) < len(segments)
+	prefixOfSameLength := len(p.Segments) == len(segments) && p.Rest
+	if shorter || prefixOfSameLength {
+		return false // it matches all of these paths or none
 	}
 	for i, text := range segments {
+		if p.Segments[i].Param {
+			continue
+		}
 		var buf [conf.MaxSegment]byte
-		if decoded, _ := decodeSegment(text, &buf); !p.Segments[i].Param && string(decoded) != p.Segments[i].Text {
+		decoded, _ := decodeSegment(text, &buf)
+		if string(decoded) != p.Segments[i].Text {
 			return false
 		}
 	}
