@@ -9,7 +9,7 @@ import (
 // the chains longer, and nothing else.
 const numBuckets = 4096
 
-// Counts has the number of requests under way of each caller. Callers without any are forgotten when another one
+// Counts has the number of requests in flight of each caller. Callers without any are forgotten when another one
 // needs their bucket. The zero value is ready to use.
 type Counts struct {
 	buckets [numBuckets]struct {
@@ -27,7 +27,7 @@ type entry struct {
 
 // Count is the number of requests of one caller.
 type Count struct {
-	// n has the requests under way in its lower half and, in Places, those that wait in its upper half; or forgotten.
+	// n has the requests in flight in its lower half and, in Places, those that wait in its upper half; or forgotten.
 	n atomic.Int64
 
 	// Only in Places, whose lock guards them:
@@ -40,15 +40,15 @@ type Count struct {
 // forgotten marks a count that is no longer in the table.
 const forgotten = -1
 
-// Take counts one more request of the caller. It returns nil if the caller has most requests already.
-func (c *Counts) Take(key uint64, most int64) *Count { return c.add(key, 1, most) }
+// Take counts one more request of the caller. It returns nil if the caller has reached the limit.
+func (c *Counts) Take(key uint64, limit int64) *Count { return c.add(key, 1, limit) }
 
-// add adds to the count of a caller, unless that is at least most.
-func (c *Counts) add(key uint64, more, most int64) *Count {
+// add adds to the count of a caller, unless that has reached the limit.
+func (c *Counts) add(key uint64, more, limit int64) *Count {
 	for {
 		count := c.find(key)
 		for n := count.n.Load(); n != forgotten; n = count.n.Load() {
-			if n >= most {
+			if n >= limit {
 				return nil
 			}
 			if count.n.CompareAndSwap(n, n+more) {

@@ -17,14 +17,14 @@ func TestACallerHasAtMostItsLimit(t *testing.T) {
 		t.Error("a third request was admitted")
 	}
 	if c := counts.Take(1+numBuckets, 2); c == nil {
-		t.Error("another caller in the same bucket was refused")
+		t.Error("another caller in the same bucket was rejected")
 	}
 	a.Release()
 	if n := counts.UnderWay(1); n != 1 {
-		t.Errorf("%d requests are under way; want 1", n)
+		t.Errorf("%d requests are in flight; want 1", n)
 	}
 	if c := counts.Take(1, 2); c == nil {
-		t.Error("a request was refused after another one had ended")
+		t.Error("a request was rejected after another one had ended")
 	}
 }
 
@@ -59,7 +59,7 @@ func TestCountsHoldUnderRaces(t *testing.T) {
 					continue
 				}
 				if n := running[k].Add(1); n > most {
-					t.Errorf("caller %d has %d requests under way; want at most %d", k, n, most)
+					t.Errorf("caller %d has %d requests in flight; want at most %d", k, n, most)
 				}
 				running[k].Add(-1)
 				c.Release()

@@ -1,4 +1,4 @@
-// Package inflight counts the requests that are under way, and bounds them: those of one caller, and those at one
+// Package inflight counts the requests that are in flight, and bounds them: those of one caller, and those at one
 // service. When a service is full, its callers get its places in turn.
 //
 //	Counts ── Take ──▶ Count ── Release       the requests of one caller, up to a limit
@@ -20,9 +20,9 @@
 //
 //  1. There are never more requests at a service than it has places, except after the number was lowered.
 //  2. Nobody waits who may have one of the free places.
-//  3. When the queue is full, the caller with the most requests loses its last one. A caller is never refused in
+//  3. When the queue is full, the caller with the most requests loses its last one. A caller is never rejected in
 //     favour of one that has more.
-//  4. A request that has waited for its time is refused, unless it is the first of a caller that has the fewest
+//  4. A request that has waited for its time is rejected, unless it is the first of a caller that has the fewest
 //     requests at the service. It then waits up to a second, longer time.
 //
 // # Concurrency

@@ -10,11 +10,11 @@ import (
 	"time"
 )
 
-// MaxWaiting is the most requests that wait for the places of one service. At a service that answers 1,000 requests
+// MaxWaiting is the most requests that wait for the places of one service. At a service that serves 1,000 requests
 // a second, the last of them would wait a second.
 const MaxWaiting = 1000
 
-// Refusals of Enter.
+// Errors of Enter.
 var (
 	ErrQueueFull = errors.New("too many requests wait for the service, and most of them are this caller's")
 	ErrTooLong   = errors.New("no place at the service was free in time")
@@ -28,7 +28,7 @@ type Places struct {
 	// upper half changes only under mu. While it is 0, places are freed without the lock.
 	state atomic.Uint64
 
-	full, late atomic.Uint64 // refused requests
+	full, late atomic.Uint64 // rejected requests
 
 	mu      sync.Mutex // guards what follows, and the queues in callers
 	waiting []*Count   // callers with waiting requests, in no order
@@ -48,7 +48,7 @@ func fits(has, free int64) bool { return has < share*free }
 // waiter is a request that waits for a place.
 type waiter struct {
 	caller *Count
-	answer chan error // gets nil with a place, or the refusal; has room for it
+	result chan error // receives nil with a place, or the error; has room for it
 }
 
 // NewPlaces returns the given number of places.
@@ -84,16 +84,16 @@ func (p *Places) TryEnter(key uint64) *Count {
 // freeIn returns the number of free places in a value of p.state. It is negative after the capacity was lowered.
 func (p *Places) freeIn(s uint64) int64 { return int64(p.capacity.Load()) - int64(uint32(s)) }
 
-// Enter takes a place for a request of the caller, and waits for it if necessary. After the time most, the request
-// is refused, unless it is the first of a caller that has the fewest requests at the service; then it may wait for the
-// time longest. The error is that of ctx when it ends, ErrQueueFull or ErrTooLong. Without an error, the request must
+// Enter takes a place for a request of the caller, and waits for it if necessary. After timeout, the request is
+// rejected, unless it is the first of a caller that has the fewest requests at the service; then it may wait until
+// maxTimeout. The error is that of ctx when it ends, ErrQueueFull or ErrTooLong. Without an error, the request must
 // Leave.
-func (p *Places) Enter(ctx context.Context, key uint64, most, longest time.Duration) (*Count, error) {
+func (p *Places) Enter(ctx context.Context, key uint64, timeout, maxTimeout time.Duration) (*Count, error) {
 	w, err := p.join(key)
 	if err != nil {
 		return nil, err
 	}
-	return w.caller, p.await(ctx, w, min(most, longest), longest)
+	return w.caller, p.await(ctx, w, min(timeout, maxTimeout), maxTimeout)
 }
 
 // join puts a request of the caller into the queue, and perhaps gives it a place at once.
@@ -101,12 +101,13 @@ func (p *Places) join(key uint64) (*waiter, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := p.callers.add(key, oneWaiting, math.MaxInt64)
-	if p.state.Load() >= MaxWaiting*oneWaiting && !p.refuseLast(c.all()) {
+	queueFull := p.state.Load() >= MaxWaiting*oneWaiting
+	if queueFull && !p.rejectLast(c.all()) {
 		c.n.Add(-oneWaiting)
 		p.full.Add(1)
 		return nil, ErrQueueFull
 	}
-	w := &waiter{caller: c, answer: make(chan error, 1)}
+	w := &waiter{caller: c, result: make(chan error, 1)}
 	if len(c.queue) == 0 {
 		p.waiting = append(p.waiting, c)
 	}
@@ -116,55 +117,54 @@ func (p *Places) join(key uint64) (*waiter, error) {
 	return w, nil
 }
 
-// refuseLast refuses the last waiting request of the caller that has the most requests, if these are more than n.
-func (p *Places) refuseLast(n int64) bool {
-	var most *Count
+// rejectLast rejects the last waiting request of the caller that has the most requests, if these are more than n.
+func (p *Places) rejectLast(n int64) bool {
+	var busiest *Count
 	for _, c := range p.waiting {
 		if all := c.all(); all > n {
-			most, n = c, all
+			busiest, n = c, all
 		}
 	}
-	if most == nil {
+	if busiest == nil {
 		return false
 	}
-	w := most.queue[len(most.queue)-1]
+	w := busiest.queue[len(busiest.queue)-1]
 	p.remove(w)
 	p.drop(w)
 	p.full.Add(1)
-	w.answer <- ErrQueueFull
+	w.result <- ErrQueueFull
 	return true
 }
 
-// await waits for the answer to w.
-func (p *Places) await(ctx context.Context, w *waiter, most, longest time.Duration) error {
-	late := time.NewTimer(most)
-	defer late.Stop()
+// await waits until w has a place or is rejected. For timeout and maxTimeout, see Enter.
+func (p *Places) await(ctx context.Context, w *waiter, timeout, maxTimeout time.Duration) error {
+	timer := time.NewTimer(timeout)
+	defer timer.Stop()
 	for {
 		var err error
 		select {
-		case err = <-w.answer:
+		case err = <-w.result:
 			return err
 		case <-ctx.Done():
 			err = context.Cause(ctx)
-		case <-late.C:
+		case <-timer.C:
 			err = ErrTooLong
 		}
 		p.mu.Lock()
 		select {
-		case answer := <-w.answer: // it came first
+		case result := <-w.result: // it came first
 			p.mu.Unlock()
-			if answer == nil && err != ErrTooLong {
+			if result == nil && err != ErrTooLong {
 				p.Leave(w.caller)
 				return err
 			}
-			return answer
+			return result
 		default:
 		}
-		c := w.caller
-		if _, fewest := p.next(); err == ErrTooLong && most < longest && c.queue[0] == w && c.has() == fewest {
+		if err == ErrTooLong && timeout < maxTimeout && p.mayWaitLonger(w) {
 			p.mu.Unlock()
-			late.Reset(longest - most)
-			most = longest
+			timer.Reset(maxTimeout - timeout)
+			timeout = maxTimeout
 			continue
 		}
 		p.remove(w)
@@ -177,11 +177,18 @@ func (p *Places) await(ctx context.Context, w *waiter, most, longest time.Durati
 	}
 }
 
+// mayWaitLonger reports whether w is the first request of a caller that has the fewest places. p.mu is held.
+func (p *Places) mayWaitLonger(w *waiter) bool {
+	_, fewest := p.next()
+	return w.caller.queue[0] == w && w.caller.has() == fewest
+}
+
 // remove takes w out of its caller's queue. p.mu is held.
 func (p *Places) remove(w *waiter) {
 	c := w.caller
 	at := slices.Index(c.queue, w)
-	if c.queue = slices.Delete(c.queue, at, at+1); len(c.queue) == 0 {
+	c.queue = slices.Delete(c.queue, at, at+1)
+	if len(c.queue) == 0 {
 		p.waiting = slices.DeleteFunc(p.waiting, func(other *Count) bool { return other == c })
 	}
 }
@@ -211,7 +218,7 @@ func (c *Count) all() int64 {
 func (p *Places) next() (next *Count, fewest int64) {
 	for _, c := range p.waiting {
 		has := c.has()
-		if next == nil || has < fewest || has == fewest && c.lastTurn < next.lastTurn {
+		if next == nil || has < fewest || (has == fewest && c.lastTurn < next.lastTurn) {
 			next, fewest = c, has
 		}
 	}
@@ -239,7 +246,7 @@ func (p *Places) fill(freed uint64) {
 		c.n.Add(1 - oneWaiting)
 		p.turns++
 		c.lastTurn = p.turns
-		w.answer <- nil
+		w.result <- nil
 	}
 }
 
@@ -265,7 +272,7 @@ type Stats struct {
 	Capacity int `json:"capacity"`
 	UnderWay int `json:"under_way"`
 	Waiting  int `json:"waiting"`
-	// Refused requests, since the places were made: because the queue was full, and after their time.
+	// Rejected requests, since the places were made: because the queue was full, and after their time.
 	Full uint64 `json:"full"`
 	Late uint64 `json:"late"`
 }
@@ -273,5 +280,11 @@ type Stats struct {
 // Stats returns the current state.
 func (p *Places) Stats() Stats {
 	s := p.state.Load()
-	return Stats{int(p.capacity.Load()), int(uint32(s)), int(s >> 32), p.full.Load(), p.late.Load()}
+	return Stats{
+		Capacity: int(p.capacity.Load()),
+		UnderWay: int(uint32(s)),
+		Waiting:  int(s >> 32),
+		Full:     p.full.Load(),
+		Late:     p.late.Load(),
+	}
 }

@@ -22,16 +22,16 @@ type service struct {
 	*Places
 	mu       sync.Mutex // guards what follows
 	order    []uint64   // callers, as they got places
-	refused  map[uint64]int
+	rejected map[uint64]int
 	leaving  map[uint64][]*Count // requests that have a place, by caller
 	canceled int
 }
 
 func newService(t *testing.T, places int) *service {
-	return &service{t: t, Places: NewPlaces(places), refused: map[uint64]int{}, leaving: map[uint64][]*Count{}}
+	return &service{t: t, Places: NewPlaces(places), rejected: map[uint64]int{}, leaving: map[uint64][]*Count{}}
 }
 
-// ask sends a request that stays until end, and returns when it has a place, waits or was refused.
+// ask sends a request that stays until end, and returns when it has a place, waits or was rejected.
 func (s *service) ask(ctx context.Context, caller uint64) {
 	go func() {
 		c := s.TryEnter(caller)
@@ -48,7 +48,7 @@ func (s *service) ask(ctx context.Context, caller uint64) {
 		case errors.Is(err, context.Canceled):
 			s.canceled++
 		default:
-			s.refused[caller]++
+			s.rejected[caller]++
 		}
 	}()
 	synctest.Wait()
@@ -68,10 +68,10 @@ func (s *service) end(caller uint64) {
 	synctest.Wait()
 }
 
-func (s *service) want(underWay, waiting int) {
+func (s *service) want(inFlight, waiting int) {
 	s.t.Helper()
-	if is := s.Stats(); is.UnderWay != underWay || is.Waiting != waiting {
-		s.t.Errorf("%d requests are under way and %d wait; want %d and %d", is.UnderWay, is.Waiting, underWay, waiting)
+	if is := s.Stats(); is.UnderWay != inFlight || is.Waiting != waiting {
+		s.t.Errorf("%d requests are in flight and %d wait; want %d and %d", is.UnderWay, is.Waiting, inFlight, waiting)
 	}
 }
 
@@ -137,7 +137,7 @@ func TestASinglePlaceGoesRound(t *testing.T) {
 	})
 }
 
-func TestAFullQueueRefusesTheCallerWithTheMost(t *testing.T) {
+func TestAFullQueueRejectsTheCallerWithTheMost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newService(t, 2)
 		for range 2 + MaxWaiting {
@@ -145,16 +145,16 @@ func TestAFullQueueRefusesTheCallerWithTheMost(t *testing.T) {
 		}
 		s.want(2, MaxWaiting)
 		s.ask(t.Context(), 1)
-		if s.refused[1] != 1 {
-			t.Errorf("%d requests of the caller that fills the queue were refused; want its last", s.refused[1])
+		if s.rejected[1] != 1 {
+			t.Errorf("%d requests of the caller that fills the queue were rejected; want its last", s.rejected[1])
 		}
 		s.ask(t.Context(), 2)
-		if s.refused[1] != 2 || s.refused[2] != 0 {
-			t.Errorf("refused requests by caller: %v; want another one of caller 1 only", s.refused)
+		if s.rejected[1] != 2 || s.rejected[2] != 0 {
+			t.Errorf("rejected requests by caller: %v; want another one of caller 1 only", s.rejected)
 		}
 		s.want(2, MaxWaiting)
 		if full := s.Stats().Full; full != 2 {
-			t.Errorf("%d refusals are counted; want 2", full)
+			t.Errorf("%d rejections are counted; want 2", full)
 		}
 		s.end(1)
 		if last := s.order[len(s.order)-1]; last != 2 {
@@ -174,19 +174,21 @@ func TestWaitingEnds(t *testing.T) {
 		s.want(2, 5)
 		time.Sleep(wait)
 		synctest.Wait()
-		if s.refused[1] != 3 || s.refused[2]+s.refused[3] != 0 {
-			t.Errorf("refused after %v, by caller: %v; want the 3 of caller 1, since the others have no place", wait, s.refused)
+		if s.rejected[1] != 3 || s.rejected[2]+s.rejected[3] != 0 {
+			t.Errorf("rejected after %v, by caller: %v; want the 3 of caller 1, since the others have no place",
+				wait, s.rejected)
 		}
 		s.end(1)
 		s.want(2, 1)
 		time.Sleep(longest - wait)
 		synctest.Wait()
-		if n := s.refused[2] + s.refused[3]; n != 1 {
-			t.Errorf("%d requests of the callers 2 and 3 were refused after %v; want the one that still waited", n, longest)
+		if n := s.rejected[2] + s.rejected[3]; n != 1 {
+			t.Errorf("%d requests of the callers 2 and 3 were rejected after %v; want the one that still waited",
+				n, longest)
 		}
 		s.want(2, 0)
 		if late := s.Stats().Late; late != 4 {
-			t.Errorf("%d refusals are counted; want 4", late)
+			t.Errorf("%d rejections are counted; want 4", late)
 		}
 	})
 }
@@ -292,8 +294,8 @@ func count(list []uint64, one uint64) (n int) {
 func TestPlacesHoldUnderRaces(t *testing.T) {
 	const places = 4
 	p := NewPlaces(places)
-	var underWay, mostSeen int
-	var mu sync.Mutex // guards underWay and mostSeen
+	var inFlight, mostSeen int
+	var mu sync.Mutex // guards inFlight and mostSeen
 	var wg sync.WaitGroup
 	for i := range 32 {
 		wg.Go(func() {
@@ -314,14 +316,14 @@ func TestPlacesHoldUnderRaces(t *testing.T) {
 					}
 				}
 				mu.Lock()
-				underWay++
-				mostSeen = max(mostSeen, underWay)
+				inFlight++
+				mostSeen = max(mostSeen, inFlight)
 				mu.Unlock()
 				if r.IntN(8) == 0 {
 					time.Sleep(time.Microsecond)
 				}
 				mu.Lock()
-				underWay--
+				inFlight--
 				mu.Unlock()
 				p.Leave(c)
 			}
@@ -329,9 +331,9 @@ func TestPlacesHoldUnderRaces(t *testing.T) {
 	}
 	wg.Wait()
 	if mostSeen > places {
-		t.Errorf("%d requests were under way at once; want at most %d", mostSeen, places)
+		t.Errorf("%d requests were in flight at once; want at most %d", mostSeen, places)
 	}
 	if is := p.Stats(); is.UnderWay != 0 || is.Waiting != 0 || len(p.waiting) != 0 {
-		t.Errorf("at the end, %d requests are under way and %d wait; want none", is.UnderWay, is.Waiting)
+		t.Errorf("at the end, %d requests are in flight and %d wait; want none", is.UnderWay, is.Waiting)
 	}
 }
