@@ -77,14 +77,15 @@ func (h *headers) Find(key ref.Val) (ref.Val, bool) {
 	}
 	var found []string
 	for name, values := range h.Header {
-		switch {
-		case !fieldname.Same(name, string(wanted)) || !h.visible(name):
-		case found == nil:
-			found = values
-		default:
-			found = slices.Concat(found, values)
-			slices.Sort(found) // a map has no order
+		if !fieldname.Same(name, string(wanted)) || !h.visible(name) {
+			continue
 		}
+		if found == nil {
+			found = values
+			continue
+		}
+		found = slices.Concat(found, values)
+		slices.Sort(found) // a map has no order
 	}
 	if found == nil {
 		return nil, false

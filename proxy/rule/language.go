@@ -1,7 +1,6 @@
 package rule
 
 import (
-	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -26,42 +25,53 @@ type language struct {
 }
 
 var theLanguage = sync.OnceValue(func() *language {
-	registry, names := must.Get(types.NewRegistry()), containers.DefaultContainer
-	declarations := must.Get(checker.NewEnv(names, registry, checker.CrossTypeNumericComparisons(true)))
+	registry := must.Get(types.NewRegistry())
+	names := containers.DefaultContainer
 	functions := slices.Concat(stdlib.Functions(), stringFunctions())
-	err := errors.Join(declarations.AddIdents(stdlib.Types()...), declarations.AddFunctions(functions...))
+
+	declarations := must.Get(checker.NewEnv(names, registry, checker.CrossTypeNumericComparisons(true)))
+	must.Do(declarations.AddIdents(stdlib.Types()...))
+	must.Do(declarations.AddFunctions(functions...))
 	for _, v := range variables {
-		err = errors.Join(err, declarations.AddIdents(decls.NewVariable(v.name, v.typ)))
+		must.Do(declarations.AddIdents(decls.NewVariable(v.name, v.typ)))
 	}
+
 	dispatcher := interpreter.NewDispatcher()
 	for _, f := range functions {
-		err = errors.Join(err, dispatcher.Add(must.Get(f.Bindings())...))
+		bindings := must.Get(f.Bindings())
+		must.Do(dispatcher.Add(bindings...))
 	}
-	return must.Get(&language{
+	attributes := interpreter.NewAttributeFactory(names, registry, registry)
+	return &language{
 		parser:       must.Get(parser.NewParser(parser.Macros(parser.AllMacros...))),
 		declarations: declarations,
-		interpreter: interpreter.NewInterpreter(dispatcher, names, registry, registry,
-			interpreter.NewAttributeFactory(names, registry, registry)),
-	}, err)
+		interpreter:  interpreter.NewInterpreter(dispatcher, names, registry, registry, attributes),
+	}
 })
 
 func stringFunctions() []*decls.FunctionDecl {
 	text := types.StringType
+	splitOverload := decls.MemberOverload("string_split_string", []*types.Type{text, text}, types.NewListType(text),
+		decls.BinaryBinding(split))
+	lowerOverload := decls.MemberOverload("string_lower_ascii", []*types.Type{text}, text,
+		decls.UnaryBinding(lowerASCII))
 	return []*decls.FunctionDecl{
-		must.Get(decls.NewFunction("split", decls.MemberOverload("string_split_string", []*types.Type{text, text},
-			types.NewListType(text), decls.BinaryBinding(func(s, separator ref.Val) ref.Val {
-				parts := strings.Split(string(s.(types.String)), string(separator.(types.String)))
-				return types.NewStringList(types.DefaultTypeAdapter, parts)
-			})))),
-		must.Get(decls.NewFunction("lowerAscii", decls.MemberOverload("string_lower_ascii", []*types.Type{text},
-			text, decls.UnaryBinding(func(s ref.Val) ref.Val {
-				lower := []byte(s.(types.String))
-				for i, c := range lower {
-					if 'A' <= c && c <= 'Z' {
-						lower[i] = c | 0x20
-					}
-				}
-				return types.String(lower)
-			})))),
+		must.Get(decls.NewFunction("split", splitOverload)),
+		must.Get(decls.NewFunction("lowerAscii", lowerOverload)),
 	}
+}
+
+func split(s, separator ref.Val) ref.Val {
+	parts := strings.Split(string(s.(types.String)), string(separator.(types.String)))
+	return types.NewStringList(types.DefaultTypeAdapter, parts)
+}
+
+func lowerASCII(s ref.Val) ref.Val {
+	lower := []byte(s.(types.String))
+	for i, c := range lower {
+		if 'A' <= c && c <= 'Z' {
+			lower[i] = c | 0x20
+		}
+	}
+	return types.String(lower)
 }

@@ -3,7 +3,7 @@
 //
 // # Invariants
 //
-//  1. Only true allows. A rule that cannot be evaluated refuses.
+//  1. Only true allows. A rule that cannot be evaluated rejects the request.
 //  2. A value that the caller does not have is missing, not empty: "/orgs/" + tenant is an error without a tenant.
 //  3. Nothing is built before the first rule is compiled.
 //
@@ -40,7 +40,8 @@ type Problem struct {
 
 // Compile returns the rule with warnings, or nil and the errors.
 func Compile(text string) (*Rule, []Problem) {
-	l, source := theLanguage(), common.NewTextSource(text)
+	l := theLanguage()
+	source := common.NewTextSource(text)
 	tree, errs := l.parser.Parse(source)
 	if len(errs.GetErrors()) == 0 {
 		tree, errs = checker.Check(tree, source, l.declarations)
@@ -123,10 +124,12 @@ func explain(message string, offset int) Problem {
 // offsetOf returns the offset in bytes of a location, which counts characters.
 func offsetOf(source common.Source, at common.Location) int {
 	characters, ok := source.LocationOffset(at)
-	if text := []rune(source.Content()); ok && characters > 0 {
-		return len(string(text[:min(int(characters), len(text))]))
+	if !ok || characters <= 0 {
+		return 0
 	}
-	return 0
+	text := []rune(source.Content())
+	before := text[:min(int(characters), len(text))]
+	return len(string(before))
 }
 
 // openPrefixes warns of prefixes that end with the name of the caller, which is the beginning of other names.
