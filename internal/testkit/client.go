@@ -13,7 +13,7 @@ import (
 )
 
 // requestTimeout limits one request of a Client. It is longer than sluice's own time-outs, so that a test sees the
-// gateway's answer.
+// gateway's response.
 const requestTimeout = 60 * time.Second
 
 // Client sends requests and fails the test if there is no response. It follows no redirects, keeps no cookies and
@@ -194,7 +194,7 @@ func Raw(t testing.TB, addr, request string, silence time.Duration) string {
 		}
 		n, err := conn.Read(buf)
 		response.Write(buf[:n])
-		if err != nil { // closed, reset or silent: the answer is complete
+		if err != nil { // closed, reset or silent: the response is complete
 			return response.String()
 		}
 	}

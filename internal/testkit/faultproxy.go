@@ -231,12 +231,12 @@ type piece struct {
 }
 
 // pump forwards from src to dst until one of them is closed.
-func (p *FaultProxy) pump(dst, src net.Conn, source netip.Addr, answers bool) {
+func (p *FaultProxy) pump(dst, src net.Conn, source netip.Addr, fromTarget bool) {
 	pieces := make(chan piece, 64)
 	var writer sync.WaitGroup
 	writer.Go(func() {
 		for x := range pieces {
-			if p.pass(source, dst) && (!answers || p.late(x.at, dst)) {
+			if p.pass(source, dst) && (!fromTarget || p.awaitDelay(x.at, dst)) {
 				if _, err := dst.Write(x.data); err == nil {
 					continue
 				}
@@ -264,12 +264,15 @@ func (p *FaultProxy) pump(dst, src net.Conn, source netip.Addr, answers bool) {
 	writer.Wait()
 }
 
+// isCut reports whether Cut drops the traffic of source. p.mu is held.
+func (p *FaultProxy) isCut(source netip.Addr) bool { return p.cut != nil && p.cut(source) }
+
 // pass waits while traffic from source is held back. It returns false if c was closed meanwhile.
 func (p *FaultProxy) pass(source netip.Addr, c net.Conn) bool {
 	for {
 		p.mu.Lock()
 		_, open := p.conns[c]
-		held := p.fault == Blackhole || p.cut != nil && p.cut(source)
+		held := p.fault == Blackhole || p.isCut(source)
 		change, ended := p.change, p.ended
 		p.mu.Unlock()
 		if !open || ended {
@@ -282,8 +285,8 @@ func (p *FaultProxy) pass(source netip.Addr, c net.Conn) bool {
 	}
 }
 
-// late waits until data that was read at the time at is due. It returns false if c was closed meanwhile.
-func (p *FaultProxy) late(at time.Time, c net.Conn) bool {
+// awaitDelay waits until data that was read at the time at is due. It returns false if c was closed meanwhile.
+func (p *FaultProxy) awaitDelay(at time.Time, c net.Conn) bool {
 	for {
 		p.mu.Lock()
 		_, open := p.conns[c]
@@ -303,7 +306,7 @@ func (p *FaultProxy) late(at time.Time, c net.Conn) bool {
 	}
 }
 
-// datagrams forwards datagrams. Each source has its own socket, so that answers can be sent back to it.
+// datagrams forwards datagrams. Each source has its own socket, so that responses can be sent back to it.
 func (p *FaultProxy) datagrams() {
 	buf := make([]byte, 1<<16)
 	for {
@@ -322,7 +325,7 @@ func (p *FaultProxy) datagram(from netip.AddrPort, data []byte) {
 	source := from.Addr().Unmap()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.ended || p.fault != Pass || p.cut != nil && p.cut(source) {
+	if p.ended || p.fault != Pass || p.isCut(source) {
 		return
 	}
 	out := p.sources[from]
@@ -333,7 +336,7 @@ func (p *FaultProxy) datagram(from netip.AddrPort, data []byte) {
 		}
 		out = c.(*net.UDPConn)
 		p.sources[from] = out
-		p.loops.Go(func() { p.answers(out, from) })
+		p.loops.Go(func() { p.returnDatagrams(out, from) })
 	}
 	if p.delay == 0 {
 		_, _ = out.Write(data) // datagrams may be lost
@@ -342,8 +345,8 @@ func (p *FaultProxy) datagram(from netip.AddrPort, data []byte) {
 	time.AfterFunc(p.delay, func() { _, _ = out.Write(data) })
 }
 
-// answers sends the target's datagrams back to their source.
-func (p *FaultProxy) answers(c *net.UDPConn, to netip.AddrPort) {
+// returnDatagrams sends the target's datagrams back to their source.
+func (p *FaultProxy) returnDatagrams(c *net.UDPConn, to netip.AddrPort) {
 	buf := make([]byte, 1<<16)
 	for {
 		n, err := c.Read(buf)
@@ -351,7 +354,7 @@ func (p *FaultProxy) answers(c *net.UDPConn, to netip.AddrPort) {
 			return
 		}
 		p.mu.Lock()
-		drop := p.fault != Pass || p.cut != nil && p.cut(to.Addr().Unmap())
+		drop := p.fault != Pass || p.isCut(to.Addr().Unmap())
 		p.mu.Unlock()
 		if err == nil && !drop {
 			_, _ = p.udp.WriteToUDPAddrPort(buf[:n], to)

@@ -137,7 +137,8 @@ func (p *Process) Wait(within time.Duration) (code int) {
 	case <-deadline.C:
 		p.t.Fatalf("testkit: %s still runs after %v", p.name, within)
 	}
-	if p.collect(); errors.Is(syscall.Kill(-p.pid, 0), syscall.ESRCH) { // no process is left that could write more
+	p.collect()
+	if errors.Is(syscall.Kill(-p.pid, 0), syscall.ESRCH) { // no process is left that could write more
 		p.allRead(10 * time.Second)
 	}
 	var exit *exec.ExitError
@@ -240,7 +241,8 @@ func (p *Process) WaitOutput(pattern string, within time.Duration) []string {
 	expression := regexp.MustCompile(pattern)
 	var match []string
 	p.Eventually(within, func() error {
-		if match = expression.FindStringSubmatch(p.Output()); match == nil {
+		match = expression.FindStringSubmatch(p.Output())
+		if match == nil {
 			return fmt.Errorf("no output matches %q", pattern)
 		}
 		return nil
@@ -282,7 +284,11 @@ func (p *Process) Eventually(within time.Duration, condition func() error) {
 func Eventually(t testing.TB, within time.Duration, condition func() error) {
 	t.Helper()
 	var err error
-	if !poll(within, func() bool { err = condition(); return err == nil }) {
+	holds := func() bool {
+		err = condition()
+		return err == nil
+	}
+	if !poll(within, holds) {
 		t.Fatalf("testkit: after %v: %v", within, err)
 	}
 }
@@ -312,11 +318,11 @@ func poll(within time.Duration, condition func() bool) bool {
 	deadline := time.NewTimer(within)
 	defer deadline.Stop()
 	for began := time.Now(); ; {
-		asked := time.Now()
+		checked := time.Now()
 		if condition() {
 			return true
 		}
-		pause := max(minPollInterval, time.Since(began)/20, 4*time.Since(asked))
+		pause := max(minPollInterval, time.Since(began)/20, 4*time.Since(checked))
 		select {
 		case <-time.After(min(pause, maxPollInterval)):
 		case <-deadline.C:

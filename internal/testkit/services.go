@@ -96,7 +96,7 @@ func (p *Process) WaitReady(url string) {
 // Service is a process that serves HTTP.
 type Service struct {
 	*Process
-	URL string // base URL, without a closing slash
+	URL string // base URL, without a trailing slash
 }
 
 // Client returns a client of the service.

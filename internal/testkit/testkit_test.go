@@ -195,7 +195,7 @@ func TestFreeAddrGivesEachPortOnce(t *testing.T) {
 	}
 }
 
-func TestWriteTemplateRefusesMissingVariables(t *testing.T) {
+func TestWriteTemplateRejectsMissingVariables(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "f")
 	WriteTemplate(t, path, "a {{.X}}", map[string]any{"X": 1})
 	got := failure(t, func(tb testing.TB) { WriteTemplate(tb, path, "b {{.Y}}", map[string]any{"X": 1}) })

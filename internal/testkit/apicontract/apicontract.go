@@ -1,4 +1,4 @@
-// Package apicontract checks in tests that the answers of an HTTP API match its OpenAPI 3.1 document.
+// Package apicontract checks in tests that the responses of an HTTP API match its OpenAPI 3.1 document.
 package apicontract
 
 import (
@@ -12,7 +12,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 
-// Contract is a document that answers are checked against. It is not safe for concurrent use.
+// Contract is a document that responses are checked against. It is not safe for concurrent use.
 type Contract struct {
 	paths    map[string]any
 	root     map[string]any
@@ -39,11 +39,11 @@ func New(document []byte) (*Contract, error) {
 	return &Contract{paths, root, c, map[string]bool{}}, nil
 }
 
-// Seen reports whether an answer of the operation has been checked.
+// Seen reports whether a response of the operation has been checked.
 func (c *Contract) Seen(pattern string) bool { return c.seen[pattern] }
 
-// Check returns an error if an answer differs from the document. path is the escaped path of the request, without a
-// query.
+// Check returns an error if a response differs from the document. path is the escaped path of the request, without
+// a query.
 func (c *Contract) Check(method, path string, status int, contentType string, body []byte) error {
 	template := c.find(path)
 	if template == "" {
@@ -56,7 +56,7 @@ func (c *Contract) Check(method, path string, status int, contentType string, bo
 		if status == 405 || status == 404 {
 			return nil
 		}
-		return fmt.Errorf("%s %s is not in the document, but the answer is %d", method, template, status)
+		return fmt.Errorf("%s %s is not in the document, but the response is %d", method, template, status)
 	}
 	c.seen[method+" "+template] = true
 	responses, _ := op["responses"].(map[string]any)

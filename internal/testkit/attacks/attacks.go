@@ -67,7 +67,7 @@ func insert(where, value string) *Request {
 		get.Target += "?q=" + url.QueryEscape(value)
 	case "path":
 		if strings.ContainsAny(value, "\x00\r\n\t\v\f\\") {
-			return nil // servers refuse these in a path
+			return nil // servers reject these in a path
 		}
 		segments := strings.Split(value, "/")
 		for i := range segments {

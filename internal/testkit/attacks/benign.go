@@ -84,7 +84,8 @@ func (g *generator) read() error {
 				}
 				comment = comment[:0]
 			}
-			if code = append(code, line); len(code) == 8 {
+			code = append(code, line)
+			if len(code) == 8 {
 				g.code = append(g.code, strings.Join(code, "\n"))
 				code = code[:0]
 			}

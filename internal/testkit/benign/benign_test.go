@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// Malformed requests would not measure the firewall, which may be right to refuse them.
+// Malformed requests would not measure the firewall, which may be right to reject them.
 func TestRequestsAreWellFormed(t *testing.T) {
 	requests, err := Load()
 	if err != nil {

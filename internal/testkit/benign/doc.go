@@ -1,5 +1,5 @@
 // Package benign has harmless requests, as real products send them. Tests measure with them how many of such requests
-// a firewall refuses.
+// a firewall rejects.
 //
 //	requests, err := benign.Load()
 //	for _, r := range requests { … r.Group, r.Name, r.HTTP() … }

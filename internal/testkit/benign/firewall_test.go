@@ -21,28 +21,28 @@ var (
 	part     = flag.String("part", "", "test only the seen or the unseen part")
 	rule     = flag.Int("rule", 0, "print only this rule")
 	causes   = flag.Int("causes", 8, "number of causes to print for each group")
-	examples = flag.Int("examples", 0, "number of refused requests to print for each rule")
+	examples = flag.Int("examples", 0, "number of rejected requests to print for each rule")
 )
 
-// mostRefused is the percentage of a group that the firewall may refuse.
-const mostRefused = 0.5
+// maxRejectedPercent is the percentage of a group that the firewall may reject.
+const maxRejectedPercent = 0.5
 
-// cause is the reason of a refusal: a rule, and the part of the request that it matched.
+// cause is the reason of a rejection: a rule, and the part of the request that it matched.
 type cause struct{ rule, part string }
 
-// tally counts the results of a group, or the refusals by a rule.
+// tally counts the results of a group, or the rejections by a rule.
 type tally struct {
-	requests, refused int
-	alone             int // refused by this rule only
-	by                map[cause]int
-	examples          []string
+	requests, rejected int
+	alone              int // rejected by this rule only
+	by                 map[cause]int
+	examples           []string
 }
 
-// share returns the percentage of refused requests.
-func (t *tally) share() float64 { return 100 * float64(t.refused) / float64(max(1, t.requests)) }
+// share returns the percentage of rejected requests.
+func (t *tally) share() float64 { return 100 * float64(t.rejected) / float64(max(1, t.requests)) }
 
 func (t *tally) String() string {
-	return fmt.Sprintf("%5d requests, %4d refused, %5.1f %%", t.requests, t.refused, t.share())
+	return fmt.Sprintf("%5d requests, %4d rejected, %5.1f %%", t.requests, t.rejected, t.share())
 }
 
 // The firewall accepts harmless requests with its default settings in mode block.
@@ -79,12 +79,12 @@ func TestFirewallLetsHarmlessRequestsPass(t *testing.T) {
 		if !v.Refused {
 			continue
 		}
-		g.refused++
+		g.rejected++
 		found := causesOf(&v)
 		for _, c := range found {
 			g.by[c]++
 			byRule := of(rules, c.rule)
-			byRule.refused++
+			byRule.rejected++
 			byRule.by[cause{r.Group, c.part}]++
 			if len(found) == 1 {
 				byRule.alone++
@@ -97,8 +97,9 @@ func TestFirewallLetsHarmlessRequestsPass(t *testing.T) {
 	}
 	report(t, groups, rules)
 	for name, g := range groups {
-		if g.share() > mostRefused && *group == "" && *part == "" && !race.Enabled { // a part is too small for a percentage
-			t.Errorf("%s: %s; want %.1f %% at most", name, g, mostRefused)
+		whole := *group == "" && *part == "" && !race.Enabled // a part is too small for a percentage
+		if whole && g.share() > maxRejectedPercent {
+			t.Errorf("%s: %s; want %.1f %% at most", name, g, maxRejectedPercent)
 		}
 	}
 }
@@ -108,7 +109,8 @@ func report(t *testing.T, groups, rules map[string]*tally) {
 	all := new(tally)
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
 		g := groups[name]
-		all.requests, all.refused = all.requests+g.requests, all.refused+g.refused
+		all.requests += g.requests
+		all.rejected += g.rejected
 		t.Logf("%-20s %s", name, g)
 		for _, c := range ranked(g.by, *causes) {
 			t.Logf("%26d × %s in %s", g.by[c], c.rule, c.part)
@@ -116,14 +118,14 @@ func report(t *testing.T, groups, rules map[string]*tally) {
 	}
 	t.Logf("%-20s %s", "all", all)
 	names := slices.SortedFunc(maps.Keys(rules), func(a, b string) int {
-		return cmp.Or(rules[b].alone-rules[a].alone, rules[b].refused-rules[a].refused, strings.Compare(a, b))
+		return cmp.Or(rules[b].alone-rules[a].alone, rules[b].rejected-rules[a].rejected, strings.Compare(a, b))
 	})
 	for _, name := range names {
 		r := rules[name]
 		if *rule != 0 && !strings.HasPrefix(name, fmt.Sprint(*rule)) {
 			continue
 		}
-		t.Logf("%s: %d refused, %d by this rule only", name, r.refused, r.alone)
+		t.Logf("%s: %d rejected, %d by this rule only", name, r.rejected, r.alone)
 		for _, c := range ranked(r.by, 4) {
 			t.Logf("%26d × %s: %s", r.by[c], c.rule, c.part)
 		}

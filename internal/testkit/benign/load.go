@@ -64,18 +64,18 @@ var Load = sync.OnceValues(func() ([]*Request, error) {
 // parse reads a file. "== " begins a shape, ":: " a list with one entry on each line, and "::: " a list whose
 // entries have several lines and are separated by %%.
 func parse(group, text string, lists map[string][]string) (shapes []template, err error) {
-	const starts = "\n== \n:: \n::: "
 	for line, rest := 1, text; rest != ""; {
 		end := len(rest)
-		for start := range strings.SplitSeq(starts[1:], "\n") {
-			if i := strings.Index(rest[1:], "\n"+start); i >= 0 {
+		for _, start := range []string{"\n== ", "\n:: ", "\n::: "} {
+			if i := strings.Index(rest[1:], start); i >= 0 {
 				end = min(end, i+2)
 			}
 		}
 		block := rest[:end]
 		title, content, _ := strings.Cut(block, "\n")
 		kind, name, _ := strings.Cut(title, " ")
-		switch content = strings.TrimRight(content, "\n"); kind {
+		content = strings.TrimRight(content, "\n")
+		switch kind {
 		case "==":
 			s := template{group: group, name: name, line: line, times: 1}
 			if i := strings.LastIndex(name, " ×"); i > 0 {
@@ -116,7 +116,8 @@ func isHeldOut(text string) bool { return hash(text)%5 == 0 }
 // holdOut marks shapes as unseen, in the order of their hashes, until they have a fifth of the requests of a
 // group.
 func holdOut(shapes []template) {
-	order, all := make([]*template, len(shapes)), 0
+	order := make([]*template, len(shapes))
+	all := 0
 	for i := range shapes {
 		order[i] = &shapes[i]
 		all += shapes[i].times

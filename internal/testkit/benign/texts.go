@@ -73,11 +73,14 @@ var document = regexp.MustCompile(`(?i)\.(?:md|rst)$|^(?:licen[cs]e|copying|noti
 // textsOfModule returns the texts that are not seen yet, and adds them to those.
 func textsOfModule(dir string, seen map[string]bool) (documents, comments []Text, err error) {
 	err = filepath.WalkDir(dir, func(name string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			if err == nil && (d.Name() == "testdata" || d.Name() == "internal") {
+		if err != nil {
+			return err
+		}
+		if d.IsDir() {
+			if d.Name() == "testdata" || d.Name() == "internal" {
 				return fs.SkipDir
 			}
-			return err
+			return nil
 		}
 		to, paragraphs := &documents, paragraphsOfDocument
 		if strings.HasSuffix(name, ".go") && filepath.Dir(name) == dir && !strings.HasSuffix(name, "_test.go") {
@@ -92,8 +95,11 @@ func textsOfModule(dir string, seen map[string]bool) (documents, comments []Text
 		module, _, _ := strings.Cut(filepath.Base(dir), "@")
 		source := module + strings.TrimPrefix(name, dir)
 		for p := range strings.SplitSeq(paragraphs(string(content)), "\n\n") {
-			if p = strings.TrimSpace(p); shortestText <= len(p) && len(p) <= longestText && utf8.ValidString(p) && !seen[p] {
-				seen[p], *to = true, append(*to, Text{p, source, hash(source)>>8&1 == 1})
+			p = strings.TrimSpace(p)
+			usable := shortestText <= len(p) && len(p) <= longestText && utf8.ValidString(p)
+			if usable && !seen[p] {
+				seen[p] = true
+				*to = append(*to, Text{Text: p, Source: source, Unseen: hash(source)>>8&1 == 1})
 			}
 		}
 		return err
@@ -104,13 +110,17 @@ func textsOfModule(dir string, seen map[string]bool) (documents, comments []Text
 // paragraphsOfDocument returns a document without its fenced and indented blocks of code.
 func paragraphsOfDocument(content string) string {
 	var b strings.Builder
-	fenced, indented, last := false, false, ""
+	var fenced, indented bool
+	var last string
 	for line := range strings.Lines(strings.ReplaceAll(content, "\r\n", "\n")) {
 		bare := strings.TrimSpace(line)
 		fence := strings.HasPrefix(bare, "```") || strings.HasPrefix(bare, "~~~")
-		fenced = fenced != fence
+		if fence {
+			fenced = !fenced
+		}
 		indented = (indented || last == "") && (line[0] == '\t' || strings.HasPrefix(line, "    "))
-		if last = bare; fence || fenced || indented || bare == "" {
+		last = bare
+		if fence || fenced || indented || bare == "" {
 			line = "\n"
 		}
 		b.WriteString(line)

@@ -38,7 +38,8 @@ func (f *filler) fields(r *Request, text string, quote quoting) {
 			if !found {
 				f.fail("%q is not a header field", line)
 			}
-			if value = strings.TrimSpace(f.fill(value, plain)); name == "Host" {
+			value = strings.TrimSpace(f.fill(value, plain))
+			if name == "Host" {
 				r.Host = value
 			} else {
 				r.Header.Set(name, value)

@@ -47,7 +47,7 @@ func (p *Page) Click(name string) {
 	})
 }
 
-// A page may change between the look at it and the click: a dialog opens, or a table grows and moves the button.
+// A page may change between finding an element and clicking it: a dialog opens, or a table grows and moves the button.
 // guardClick keeps such a click from acting on another element, and checkClick reports it, so that it is repeated.
 const (
 	guardClick = `function() {
@@ -133,7 +133,7 @@ func (p *Page) Has(name string) {
 func (p *Page) with(name string, roles []string, do func(context.Context, cdp.BackendNodeID) error) {
 	p.t.Helper()
 	testkit.Eventually(p.t, testkit.Timeout, func() error {
-		ctx, cancel := context.WithTimeout(p.ctx, 5*time.Second) // a page does not answer while the browser leaves it
+		ctx, cancel := context.WithTimeout(p.ctx, 5*time.Second) // a page does not respond while the browser leaves it
 		defer cancel()
 		node, err := find(ctx, name, roles)
 		if err != nil {

@@ -18,7 +18,7 @@ type Response struct {
 	Body         []byte
 }
 
-// Responses reads the suite's tests of responses, once. Their requests tell a special server what to answer. Tests
+// Responses reads the suite's tests of responses, once. Their requests tell a special server what to return. Tests
 // that need another server are left out.
 var Responses = sync.OnceValues(func() ([]Response, error) {
 	var out []Response

@@ -5,6 +5,7 @@ package crssuite
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"io/fs"
@@ -102,8 +103,12 @@ var Load = sync.OnceValues(func() ([]Case, error) {
 // each calls f with every stage of the tests of requests, or of responses.
 func each(responses bool, f func(*Case, *stage)) error {
 	return fs.WalkDir(crstests.FS, ".", func(name string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || !strings.HasSuffix(name, ".yaml") || strings.HasPrefix(name, "RESPONSE") != responses {
+		if err != nil {
 			return err
+		}
+		wanted := strings.HasSuffix(name, ".yaml") && strings.HasPrefix(name, "RESPONSE") == responses
+		if d.IsDir() || !wanted {
+			return nil
 		}
 		text, err := fs.ReadFile(crstests.FS, name)
 		if err != nil {
@@ -116,7 +121,13 @@ func each(responses bool, f func(*Case, *stage)) error {
 		for _, test := range tests.Tests {
 			for i := range test.Stages {
 				st := &test.Stages[i]
-				f(&Case{Rule: tests.RuleID, Want: st.Output.Log.Expect, Reject: st.Output.Log.Reject, Name: fmt.Sprintf("%s#%d.%d", name, test.ID, i)}, st)
+				c := &Case{
+					Name:   fmt.Sprintf("%s#%d.%d", name, test.ID, i),
+					Rule:   tests.RuleID,
+					Want:   st.Output.Log.Expect,
+					Reject: st.Output.Log.Reject,
+				}
+				f(c, st)
 			}
 		}
 		return nil
@@ -139,11 +150,20 @@ func (c *Case) read(st *stage) bool {
 		if _, err := body.ReadFrom(r.Body); err != nil {
 			return false
 		}
-		c.raw, c.Method, c.Target, c.Proto, c.Host, c.Header, c.Body = raw, r.Method, r.RequestURI, r.Proto, r.Host, r.Header, body.Bytes()
+		c.raw = raw
+		c.Method = r.Method
+		c.Target = r.RequestURI
+		c.Proto = r.Proto
+		c.Host = r.Host
+		c.Header = r.Header
+		c.Body = body.Bytes()
 		return true
 	}
-	c.Method, c.Target, c.Proto = or(in.Method, "GET"), or(in.URI, "/"), or(in.Version, "HTTP/1.1")
-	c.Header, c.Body = http.Header{}, []byte(in.Data)
+	c.Method = cmp.Or(in.Method, "GET")
+	c.Target = cmp.Or(in.URI, "/")
+	c.Proto = cmp.Or(in.Version, "HTTP/1.1")
+	c.Header = http.Header{}
+	c.Body = []byte(in.Data)
 	for k, v := range in.Headers {
 		if strings.EqualFold(k, "host") {
 			c.Host = v
@@ -161,13 +181,6 @@ func (c *Case) read(st *stage) bool {
 		}
 	}
 	return true
-}
-
-func or(s, otherwise string) string {
-	if s == "" {
-		return otherwise
-	}
-	return s
 }
 
 // Raw reports whether the suite has the bytes of the request.

@@ -131,7 +131,9 @@ func (s *Server) Run() {
 	s.t.Helper()
 	s.cmd = s.command("postgres", "-D", filepath.Join(s.dir, "data"), "-p", s.port, "-h", "127.0.0.1", "-k", s.dir, "-F")
 	s.cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL // the server must not outlive a test that is killed
-	started, ended, cmd := make(chan error, 1), make(chan struct{}), s.cmd
+	cmd := s.cmd
+	started := make(chan error, 1)
+	ended := make(chan struct{})
 	s.ended = ended
 	go func() {
 		// The kernel sends Pdeathsig when the thread that started the process ends.
