@@ -1,5 +1,5 @@
 // Package decisionlog records limit decisions in a file that survives the process, for load tests with
-// faults. A record has the time of a charge, its parameters and the answer.
+// faults. A record has the time of a charge, its parameters and the result.
 //
 //	node 1 ── Add ──▶ file, mapped ─┐
 //	node 2 ── Add ──▶ file, mapped ─┼── Read ──▶ loadtest/limits/oracle

@@ -50,7 +50,8 @@ const (
 // layOut returns the header of a mapping, and the slots for which it has room.
 func layOut(data []byte) (*header, []Record) {
 	start := unsafe.Pointer(&data[0])
-	return (*header)(start), unsafe.Slice((*Record)(unsafe.Add(start, headBytes)), (len(data)-headBytes)/slotBytes)
+	first := (*Record)(unsafe.Add(start, headBytes))
+	return (*header)(start), unsafe.Slice(first, (len(data)-headBytes)/slotBytes)
 }
 
 // Writer appends records to a file.
@@ -75,7 +76,8 @@ func Create(path string, capacity int) (*Writer, error) {
 		return nil, fmt.Errorf("decision log: map %s: %w", path, err)
 	}
 	head, _ := layOut(data)
-	head.capacity, head.magic = uint64(capacity), magic
+	head.capacity = uint64(capacity)
+	head.magic = magic
 	return &Writer{data}, nil
 }
 

@@ -67,7 +67,7 @@ func TestRecordsOfManyGoroutinesAreWhole(t *testing.T) {
 	}
 }
 
-func TestOtherFilesAreRefused(t *testing.T) {
+func TestOtherFilesAreRejected(t *testing.T) {
 	for name, text := range map[string]string{"empty": "", "short": "x", "other": string(make([]byte, 200))} {
 		path := filepath.Join(t.TempDir(), name)
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {

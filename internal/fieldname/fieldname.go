@@ -42,8 +42,11 @@ type Patterns []string
 // Has reports whether a pattern matches the name in any of its spellings.
 func (p Patterns) Has(name string) bool {
 	for _, pattern := range p {
-		if prefix, open := strings.CutSuffix(pattern, "*"); Same(pattern, name) ||
-			open && len(name) >= len(prefix) && Same(prefix, name[:len(prefix)]) {
+		if Same(pattern, name) {
+			return true
+		}
+		prefix, wildcard := strings.CutSuffix(pattern, "*")
+		if wildcard && len(name) >= len(prefix) && Same(prefix, name[:len(prefix)]) {
 			return true
 		}
 	}

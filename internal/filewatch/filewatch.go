@@ -62,12 +62,17 @@ func Open(paths Paths) (*Watcher, error) {
 	if err != nil {
 		return nil, fmt.Errorf("watch files: %w", err)
 	}
-	w := &Watcher{paths: paths, queue: os.NewFile(uintptr(fd), "inotify"), begun: map[string]bool{},
-		done: make(chan struct{})}
-	if w.conn, err = w.queue.SyscallConn(); err == nil {
+	w := &Watcher{
+		queue: os.NewFile(uintptr(fd), "inotify"),
+		saved: wait.NewSignal(),
+		done:  make(chan struct{}),
+		paths: paths,
+		begun: map[string]bool{},
+	}
+	w.conn, err = w.queue.SyscallConn()
+	if err == nil {
 		_, err = w.follow(fd)
 	}
-	w.saved = wait.NewSignal()
 	if err != nil {
 		w.queue.Close()
 		return nil, fmt.Errorf("watch files: %w", err)
@@ -75,7 +80,10 @@ func Open(paths Paths) (*Watcher, error) {
 	go func() {
 		defer close(w.done)
 		// Read returns when the queue is closed.
-		_ = w.conn.Read(func(fd uintptr) bool { w.readEvents(int(fd)); return false })
+		_ = w.conn.Read(func(fd uintptr) bool {
+			w.readEvents(int(fd))
+			return false
+		})
 	}()
 	return w, nil
 }
@@ -148,7 +156,9 @@ func (w *Watcher) readEvents(fd int) {
 			end := unix.SizeofInotifyEvent + int(binary.NativeEndian.Uint32(events[12:]))
 			name := unix.ByteSliceToString(events[unix.SizeofInotifyEvent:end])
 			events = events[end:]
-			moved = w.event(watch, mask, name) || moved
+			if w.event(watch, mask, name) {
+				moved = true
+			}
 		}
 		if moved {
 			if other, _ := w.follow(fd); other { // a missing folder is found again by callers that poll
@@ -170,10 +180,13 @@ func (w *Watcher) event(watch int, mask uint32, name string) (moved bool) {
 		w.changed()
 		return true
 	case f == nil:
-		if folder := w.folders[watch]; folder != "" && mask&unix.IN_MODIFY != 0 {
-			w.begun[filepath.Join(folder, name)] = true
-		} else if folder != "" {
-			delete(w.begun, filepath.Join(folder, name))
+		if folder := w.folders[watch]; folder != "" {
+			path := filepath.Join(folder, name)
+			if mask&unix.IN_MODIFY != 0 {
+				w.begun[path] = true
+			} else {
+				delete(w.begun, path)
+			}
 		}
 		return mask&writeEvents == 0
 	case mask&unix.IN_IGNORED != 0: // deleted
@@ -201,14 +214,16 @@ func (w *Watcher) changed() {
 // that is watched already keeps its watch, so that its events can be distinguished from those of other files.
 func (w *Watcher) follow(fd int) (other bool, err error) {
 	paths, growing := w.paths()
-	folders, asked := map[int]string{}, map[string]bool{}
+	folders := map[int]string{}
+	tried := map[string]bool{}
 	add := func(folder, name string, events uint32) {
-		if asked[folder] {
+		if tried[folder] {
 			return
 		}
-		asked[folder] = true
+		tried[folder] = true
 		var watch int
-		if watch, err = unix.InotifyAddWatch(fd, folder, events|unix.IN_MASK_ADD); err == nil && folders[watch] == "" {
+		watch, err = unix.InotifyAddWatch(fd, folder, events|unix.IN_MASK_ADD)
+		if err == nil && folders[watch] == "" {
 			folders[watch] = name
 		}
 	}

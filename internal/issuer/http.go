@@ -10,7 +10,7 @@ import (
 	"sluice/internal/wait"
 )
 
-// Fetches returns how often the key set was asked for, also in vain.
+// Fetches returns how often the key set was requested, with or without success.
 func (i *Issuer) Fetches() int64 { return i.fetches.Load() }
 
 // SetDown makes every request fail with 503, or ends that.
@@ -60,7 +60,7 @@ func (i *Issuer) serveDiscovery(w http.ResponseWriter, _ *http.Request) {
 	for _, key := range i.Keys() {
 		algorithms = append(algorithms, key.Algorithm)
 	}
-	answer(w, http.StatusOK, map[string]any{
+	writeJSON(w, http.StatusOK, map[string]any{
 		"issuer":                                i.opts.URL,
 		"jwks_uri":                              i.JWKSURL(),
 		"authorization_endpoint":                i.opts.URL + "authorize",
@@ -76,7 +76,7 @@ func (i *Issuer) serveDiscovery(w http.ResponseWriter, _ *http.Request) {
 func (i *Issuer) serveToken(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, 16<<10)
 	if err := r.ParseForm(); err != nil {
-		refuse(w, "the form cannot be read")
+		rejectRequest(w, "the form cannot be read")
 		return
 	}
 	if r.Form.Get("grant_type") == "authorization_code" {
@@ -96,16 +96,16 @@ func (i *Issuer) serveToken(w http.ResponseWriter, r *http.Request) {
 	if text := r.Form.Get("ttl"); text != "" {
 		ttl, err := time.ParseDuration(text)
 		if err != nil || ttl == 0 {
-			refuse(w, "ttl must be a duration such as 60s")
+			rejectRequest(w, "ttl must be a duration such as 60s")
 			return
 		}
 		c.TTL = ttl
 	}
-	i.answerTokens(w, c, nil)
+	i.writeTokens(w, c, nil)
 }
 
-// answerTokens responds with an access token and, after a log-in, an ID token.
-func (i *Issuer) answerTokens(w http.ResponseWriter, access Claims, identity *Claims) {
+// writeTokens responds with an access token and, after a log-in, an ID token.
+func (i *Issuer) writeTokens(w http.ResponseWriter, access Claims, identity *Claims) {
 	body := struct {
 		AccessToken string `json:"access_token"`
 		IDToken     string `json:"id_token,omitempty"`
@@ -113,23 +113,25 @@ func (i *Issuer) answerTokens(w http.ResponseWriter, access Claims, identity *Cl
 		ExpiresIn   int    `json:"expires_in"` // seconds
 	}{TokenType: "Bearer", ExpiresIn: int(access.ttl().Seconds())}
 	var err error
-	if body.AccessToken, err = i.Token(access); err == nil && identity != nil {
+	body.AccessToken, err = i.Token(access)
+	if err == nil && identity != nil {
 		body.IDToken, err = i.Token(*identity)
 	}
 	if err != nil {
-		refuse(w, err.Error())
+		rejectRequest(w, err.Error())
 		return
 	}
 	w.Header().Set("Cache-Control", "no-store") // RFC 6749 §5.1
-	answer(w, http.StatusOK, body)
+	writeJSON(w, http.StatusOK, body)
 }
 
-// refuse responds with an error of RFC 6749 §5.2.
-func refuse(w http.ResponseWriter, description string) {
-	answer(w, http.StatusBadRequest, map[string]string{"error": "invalid_request", "error_description": description})
+// rejectRequest responds with an error of RFC 6749 §5.2.
+func rejectRequest(w http.ResponseWriter, description string) {
+	body := map[string]string{"error": "invalid_request", "error_description": description}
+	writeJSON(w, http.StatusBadRequest, body)
 }
 
-func answer(w http.ResponseWriter, status int, body any) {
+func writeJSON(w http.ResponseWriter, status int, body any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	json.NewEncoder(w).Encode(body)

@@ -65,7 +65,8 @@ type Issuer struct {
 // New returns an issuer. It does not listen: serve it with an http.Server.
 func New(o Options) (*Issuer, error) {
 	o.URL = strings.TrimSuffix(cmp.Or(o.URL, DefaultURL), "/") + "/"
-	o.Audience, o.MaxAge = cmp.Or(o.Audience, DefaultAudience), cmp.Or(o.MaxAge, 15*time.Second)
+	o.Audience = cmp.Or(o.Audience, DefaultAudience)
+	o.MaxAge = cmp.Or(o.MaxAge, 15*time.Second)
 	if o.Generate == nil {
 		o.Generate = Generate
 	}

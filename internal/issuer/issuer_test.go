@@ -29,15 +29,15 @@ import (
 func tokenOf(t *testing.T, i *issuer.Issuer, query string) (token string, expiresIn int) {
 	t.Helper()
 	status, body := ask(t, http.MethodPost, i.URL()+"token?"+query, nil)
-	var answer struct {
+	var response struct {
 		AccessToken string `json:"access_token"`
 		TokenType   string `json:"token_type"`
 		ExpiresIn   int    `json:"expires_in"`
 	}
-	if err := json.Unmarshal([]byte(body), &answer); err != nil || status != 200 || answer.TokenType != "Bearer" {
-		t.Fatalf("POST /token?%s answers %d %s", query, status, body)
+	if err := json.Unmarshal([]byte(body), &response); err != nil || status != 200 || response.TokenType != "Bearer" {
+		t.Fatalf("POST /token?%s returns %d %s", query, status, body)
 	}
-	return answer.AccessToken, answer.ExpiresIn
+	return response.AccessToken, response.ExpiresIn
 }
 
 func ask(t *testing.T, method, address string, form url.Values) (status int, body string) {
@@ -101,7 +101,7 @@ func TestTheTokenPath_SignsWhatIsAskedFor(t *testing.T) {
 		t.Errorf("claims (-want +got):\n%s", diff)
 	}
 	if !strings.HasSuffix(i.URL(), "/") {
-		t.Errorf("iss %q has no closing slash", i.URL())
+		t.Errorf("iss %q has no trailing slash", i.URL())
 	}
 
 	token, seconds = tokenOf(t, i, "permissions=a+b&audience=https://x.example")
@@ -111,24 +111,24 @@ func TestTheTokenPath_SignsWhatIsAskedFor(t *testing.T) {
 	}
 }
 
-func TestTheTokenPath_TakesAFormAndRefusesNonsense(t *testing.T) {
+func TestTheTokenPath_TakesAFormAndRejectsNonsense(t *testing.T) {
 	i := issuertest.Start(t, issuer.Options{})
 	for _, path := range []string{"token", "oauth/token"} {
 		if status, body := ask(t, http.MethodPost, i.URL()+path, url.Values{"tenant": {"acme"}}); status != 200 {
-			t.Errorf("POST /%s answers %d %s", path, status, body)
+			t.Errorf("POST /%s returns %d %s", path, status, body)
 		}
 	}
 	for _, query := range []string{"ttl=soon", "ttl=0s", "alg=none", "alg=HS256", "tenant=%zz"} {
 		status, body := ask(t, http.MethodPost, i.URL()+"token?"+query, nil)
 		if status != 400 || !strings.Contains(body, "invalid_request") {
-			t.Errorf("%s answers %d %s", query, status, body)
+			t.Errorf("%s returns %d %s", query, status, body)
 		}
 	}
 	if status, _ := ask(t, http.MethodGet, i.URL()+"token", nil); status != 405 {
-		t.Errorf("GET /token answers %d, want 405", status)
+		t.Errorf("GET /token returns %d, want 405", status)
 	}
 	if status, _ := ask(t, http.MethodGet, i.URL()+"x", nil); status != 404 {
-		t.Errorf("GET /x answers %d, want 404", status)
+		t.Errorf("GET /x returns %d, want 404", status)
 	}
 }
 
@@ -145,7 +145,7 @@ func TestDiscovery_LeadsToTheKeys(t *testing.T) {
 	}
 	status, keys := ask(t, http.MethodGet, document.JWKSURI, nil)
 	if status != 200 || keys != string(i.JWKS()) || strings.Contains(keys, `"d"`) {
-		t.Errorf("%s answers %d %s", document.JWKSURI, status, keys)
+		t.Errorf("%s returns %d %s", document.JWKSURI, status, keys)
 	}
 	if n := i.Fetches(); n != 1 {
 		t.Errorf("%d fetches, want 1", n)
@@ -272,20 +272,20 @@ func TestALogIn_GivesACodeForOneToken(t *testing.T) {
 	browser := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	authorize := func(v url.Values) (status int, body string, back url.Values) {
 		t.Helper()
-		answer, err := browser.Get(i.URL() + "authorize?" + v.Encode())
+		response, err := browser.Get(i.URL() + "authorize?" + v.Encode())
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer answer.Body.Close()
-		text, err := io.ReadAll(answer.Body)
+		defer response.Body.Close()
+		text, err := io.ReadAll(response.Body)
 		if err != nil {
 			t.Fatal(err)
 		}
-		to, err := url.Parse(answer.Header.Get("Location"))
+		to, err := url.Parse(response.Header.Get("Location"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		return answer.StatusCode, string(text), to.Query()
+		return response.StatusCode, string(text), to.Query()
 	}
 	if status, page, _ := authorize(begin); status != 200 || !strings.Contains(page, "login_hint=ada") {
 		t.Errorf("without a hint: %d %s", status, page)

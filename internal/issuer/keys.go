@@ -75,7 +75,9 @@ func NewKey(private crypto.Signer) (Key, error) {
 	// So far it has only the required members, which JSON puts into lexicographic order (RFC 7638 §3.2).
 	thumbprint := sha256.Sum256(must.JSON(k.jwk))
 	k.ID = encode(thumbprint[:])
-	k.jwk["kid"], k.jwk["use"], k.jwk["alg"] = k.ID, "sig", k.Algorithm
+	k.jwk["kid"] = k.ID
+	k.jwk["use"] = "sig"
+	k.jwk["alg"] = k.Algorithm
 	return k, nil
 }
 

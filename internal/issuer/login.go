@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
-	"encoding/base64"
 	"html/template"
 	"io"
 	"maps"
@@ -64,18 +63,18 @@ func (i *Issuer) serveAuthorize(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	back, err := url.Parse(q.Get("redirect_uri"))
 	if err != nil || !loopback(back) {
-		refuse(w, "redirect_uri is not on this machine")
+		rejectRequest(w, "redirect_uri is not on this machine")
 		return
 	}
-	answer := func(add url.Values) {
+	redirectBack := func(add url.Values) {
 		add.Set("state", q.Get("state"))
 		add.Set("iss", i.opts.URL) // RFC 9207
 		back.RawQuery = add.Encode()
 		http.Redirect(w, r, back.String(), http.StatusFound)
 	}
-	if q.Get("response_type") != "code" || q.Get("code_challenge_method") != "S256" || q.Get("code_challenge") == "" ||
-		q.Get("client_id") == "" {
-		answer(url.Values{"error": {"invalid_request"},
+	hasChallenge := q.Get("code_challenge_method") == "S256" && q.Get("code_challenge") != ""
+	if q.Get("response_type") != "code" || !hasChallenge || q.Get("client_id") == "" {
+		redirectBack(url.Values{"error": {"invalid_request"},
 			"error_description": {"a client_id, response_type=code and a code_challenge with S256 are needed"}})
 		return
 	}
@@ -99,18 +98,23 @@ func (i *Issuer) serveAuthorize(w http.ResponseWriter, r *http.Request) {
 	now := time.Now()
 	maps.DeleteFunc(i.codes, func(_ string, g authCode) bool { return now.After(g.until) })
 	i.codes[code] = authCode{
-		person: people[at], client: q.Get("client_id"), redirect: q.Get("redirect_uri"), challenge: q.Get("code_challenge"),
-		nonce: q.Get("nonce"), audience: q.Get("audience"), until: now.Add(codeTTL),
+		person:    people[at],
+		client:    q.Get("client_id"),
+		redirect:  q.Get("redirect_uri"),
+		challenge: q.Get("code_challenge"),
+		nonce:     q.Get("nonce"),
+		audience:  q.Get("audience"),
+		until:     now.Add(codeTTL),
 	}
 	i.mu.Unlock()
-	answer(url.Values{"code": {code}})
+	redirectBack(url.Values{"code": {code}})
 }
 
 // serveLogout is the logout endpoint (OpenID Connect RP-Initiated Logout 1.0). There is no session to end, because the
 // chooser asks everybody.
 func (i *Issuer) serveLogout(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Query().Get("id_token_hint") == "" {
-		refuse(w, "id_token_hint is missing")
+		rejectRequest(w, "id_token_hint is missing")
 		return
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
@@ -119,9 +123,28 @@ func (i *Issuer) serveLogout(w http.ResponseWriter, r *http.Request) {
 
 // loopback reports whether the URL leads to this machine.
 func loopback(u *url.URL) bool {
+	if u.Scheme != "http" && u.Scheme != "https" {
+		return false
+	}
+	if u.Hostname() == "localhost" {
+		return true
+	}
 	address, err := netip.ParseAddr(u.Hostname())
-	return (u.Scheme == "http" || u.Scheme == "https") &&
-		(u.Hostname() == "localhost" || err == nil && address.IsLoopback())
+	return err == nil && address.IsLoopback()
+}
+
+// validFor reports whether a token request comes in time, from the client that got the code, with the same redirect URI
+// and the verifier of its challenge.
+func (c authCode) validFor(r *http.Request) bool {
+	if time.Now().After(c.until) {
+		return false
+	}
+	user, _, _ := r.BasicAuth()
+	if cmp.Or(r.Form.Get("client_id"), user) != c.client || r.Form.Get("redirect_uri") != c.redirect {
+		return false
+	}
+	sum := sha256.Sum256([]byte(r.Form.Get("code_verifier")))
+	return subtle.ConstantTimeCompare([]byte(encode(sum[:])), []byte(c.challenge)) == 1
 }
 
 // redeem exchanges a code for tokens (RFC 6749 §4.1.3, RFC 7636 §4.6). A code works once.
@@ -130,12 +153,8 @@ func (i *Issuer) redeem(w http.ResponseWriter, r *http.Request) {
 	g, known := i.codes[r.Form.Get("code")]
 	delete(i.codes, r.Form.Get("code"))
 	i.mu.Unlock()
-	sum := sha256.Sum256([]byte(r.Form.Get("code_verifier")))
-	client, _, _ := r.BasicAuth()
-	if !known || time.Now().After(g.until) ||
-		cmp.Or(r.Form.Get("client_id"), client) != g.client || r.Form.Get("redirect_uri") != g.redirect ||
-		subtle.ConstantTimeCompare([]byte(base64.RawURLEncoding.EncodeToString(sum[:])), []byte(g.challenge)) != 1 {
-		answer(w, http.StatusBadRequest, map[string]string{
+	if !known || !g.validFor(r) {
+		writeJSON(w, http.StatusBadRequest, map[string]string{
 			"error": "invalid_grant", "error_description": "the code is not one for this client and verifier",
 		})
 		return
@@ -151,5 +170,5 @@ func (i *Issuer) redeem(w http.ResponseWriter, r *http.Request) {
 	if g.nonce != "" {
 		about["nonce"] = g.nonce
 	}
-	i.answerTokens(w, access, &identity)
+	i.writeTokens(w, access, &identity)
 }

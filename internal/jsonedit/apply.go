@@ -23,7 +23,8 @@ func (e *Edit) Append(b, text []byte, values Values) ([]byte, error) {
 	}
 	copied := 0
 	for {
-		if run.space(); run.pos == len(text) {
+		run.space()
+		if run.pos == len(text) {
 			break
 		}
 		length := len(run.out)
@@ -147,20 +148,25 @@ func (e *editor) object(n *node) error {
 			return err
 		}
 		at, bit := n.find(name)
-		again := seen&bit != 0
+		repeated := seen&bit != 0
 		seen |= bit
+		kind := inner
+		if at != nil {
+			kind = at.kind
+		}
 		switch {
-		case at != nil && at.kind == Remove, at != nil && at.kind == Set && again, n.replaces(renamed, name):
+		case kind == Remove, kind == Set && repeated, n.replaces(renamed, name):
 			err = e.skip()
-		case at != nil && at.kind == Rename:
+		case kind == Rename:
 			e.keep(&it, lead)
 			e.out = append(append(e.out, at.key...), e.text[colon:e.pos]...)
 			err = e.value(nil)
-		case at != nil && at.kind == Set:
+		case kind == Set:
 			length, kept := len(e.out), it.kept
 			e.keep(&it, lead)
 			e.out = append(append(e.out, at.key...), e.text[colon:e.pos]...)
-			if e.out, ok = e.values(e.out, at.value); !ok {
+			e.out, ok = e.values(e.out, at.value)
+			if !ok {
 				e.out, it.kept = e.out[:length], kept
 			}
 			err = e.skip()
@@ -213,7 +219,8 @@ func (e *editor) findRenamed(n *node) (renamed uint64, err error) {
 func (e *editor) setMissing(n *node, seen uint64, kept int) bool {
 	written := false
 	for i, m := range n.named {
-		if seen&(1<<i) != 0 || m.kind != Set && m.kind != inner {
+		present := seen&(1<<i) != 0
+		if present || m.kind == Remove || m.kind == Rename {
 			continue
 		}
 		length := len(e.out)
@@ -254,7 +261,8 @@ func (e *editor) name() (name []byte, colon int, err error) {
 		return nil, 0, ErrSyntax
 	}
 	colon = e.pos
-	if name = e.text[begin+1 : colon-1]; bytes.IndexByte(name, '\\') >= 0 {
+	name = e.text[begin+1 : colon-1]
+	if bytes.IndexByte(name, '\\') >= 0 {
 		var decoded string
 		if json.Unmarshal(e.text[begin:colon], &decoded) != nil {
 			return nil, 0, ErrSyntax
@@ -284,9 +292,10 @@ func (e *editor) skip() error {
 			e.pos++
 			continue
 		case closing:
-			if depth--; depth < 0 {
+			if depth == 0 {
 				return ErrSyntax
 			}
+			depth--
 			e.pos++
 		case word:
 			for class[e.peek()] == word {

@@ -10,7 +10,7 @@
 //  1. After a change, every reader of the text sees it. So names match in any case, as Go and .NET read them, in any
 //     spelling of their characters, and all of several equal names are changed.
 //  2. The time is linear in the length of the text, and nesting in the text costs no stack.
-//  3. The result is JSON if the text was. A text that is not JSON is refused where a change applies; elsewhere
+//  3. The result is JSON if the text was. A text that is not JSON is rejected where a change applies; elsewhere
 //     it is copied.
 //
 // Sources: RFC 8259.

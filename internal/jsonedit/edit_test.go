@@ -92,7 +92,7 @@ func TestWithoutAValueAMemberIsRemoved(t *testing.T) {
 	}
 }
 
-func TestOtherTextIsRefused(t *testing.T) {
+func TestOtherTextIsRejected(t *testing.T) {
 	e := changes(t, "set a", "rename b c")
 	for _, text := range []string{
 		`{`, `}`, `{"a"}`, `{"a":}`, `{"a":1,}`, `{'a':1}`, `{a:1}`, `{"a":1 "b":2}`, `{"x":[1}`, `{"a":"1}`, `{/*"*/"a":1}`, `{"x":/**/1}`,
@@ -104,7 +104,7 @@ func TestOtherTextIsRefused(t *testing.T) {
 	}
 }
 
-func TestChangesThatContradictAreRefused(t *testing.T) {
+func TestChangesThatContradictAreRejected(t *testing.T) {
 	for _, lines := range [][]string{
 		{"set a", "remove a"}, {"set a", "set a.b"}, {"set a.b", "remove a"}, {"rename a b", "set b"}, {"set b.c", "rename a B"},
 		{"remove a..b"}, {"remove ."}, {"remove a.*"}, {"set A", "set a"}, {"remove " + strings.Repeat("a.", maxSteps) + "a"},
@@ -165,7 +165,7 @@ func TestRandomTexts(t *testing.T) {
 		if want := changed(before, a, b); !reflect.DeepEqual(after, want) {
 			t.Fatalf("%s\nbecame %s\nwant %v", text, got, want)
 		}
-		// A piece of a text is either refused or copied; it never makes the editor fail.
+		// A piece of a text is either rejected or copied; it never makes the editor fail.
 		for range 5 {
 			broken := slices.Clone(text)
 			broken[r.IntN(len(broken))] = "{}[]\",:\\ x\x00"[r.IntN(11)]

@@ -35,9 +35,10 @@ func (e *LineError) Error() string { return fmt.Sprintf("%.80q %s", e.Text, e.Wh
 // text is UTF-8, and its lines end with line feeds.
 func ParseList(text, action string) ([]netip.Prefix, *LineError) {
 	var all []netip.Prefix
-	number, offset := 0, 0
+	var number, offset int
 	for line := range strings.Lines(text) {
-		number, offset = number+1, offset+len(line)
+		number++
+		offset += len(line)
 		networks, err := parseLine(line, action)
 		if err != nil && len(all) == 0 {
 			if strings.HasPrefix(line, "sep=") { // of Excel
@@ -60,7 +61,9 @@ func parseLine(line, action string) ([]netip.Prefix, *LineError) {
 	line = strings.TrimSpace(strings.Map(visible, line))
 	if strings.HasPrefix(line, "{") {
 		var entry struct{ CIDR, Type string }
-		if json.Unmarshal([]byte(line), &entry) != nil || entry.CIDR == "" && entry.Type != "metadata" {
+		err := json.Unmarshal([]byte(line), &entry)
+		known := entry.CIDR != "" || entry.Type == "metadata"
+		if err != nil || !known {
 			return nil, &LineError{Text: line, Why: "is JSON without a cidr; write one network in each line"}
 		}
 		line = entry.CIDR
@@ -75,8 +78,9 @@ func parseLine(line, action string) ([]netip.Prefix, *LineError) {
 	var all []netip.Prefix
 	for i, word := range words {
 		networks, err := Parse(word)
+		isMask := i > 0 && strings.HasPrefix(word, "255.") && word != "255.255.255.255"
 		switch {
-		case err == nil && i > 0 && strings.HasPrefix(word, "255.") && word != "255.255.255.255":
+		case err == nil && isMask:
 			return nil, &LineError{Text: word, Why: "is a mask; write it behind a slash, as in 192.0.2.0/255.255.255.0"}
 		case err == nil:
 			all = append(all, networks...)
@@ -115,7 +119,8 @@ func wordsOf(line string) []string {
 		if end := strings.IndexAny(rest, ";, \t\""); end >= 0 {
 			rest = rest[:end]
 		}
-		if at == 0 || !looksLikeAddress(rest) && rest != "deny" && rest != "allow" {
+		entryFollows := looksLikeAddress(rest) || rest == "deny" || rest == "allow"
+		if at == 0 || !entryFollows {
 			line = line[:at]
 			break
 		}
@@ -139,9 +144,10 @@ next:
 	for len(words) > 0 {
 		for _, d := range directives {
 			n := strings.Count(d.words, " ") + 1
-			if len(words) <= n || !strings.EqualFold(words[0][:1], d.words[:1]) ||
-				!strings.EqualFold(strings.Join(words[:n], " "), d.words) ||
-				len(rest) > 0 && !looksLikeAddress(words[n]) {
+			if len(words) <= n || !spell(words[:n], d.words) {
+				continue
+			}
+			if len(rest) > 0 && !looksLikeAddress(words[n]) { // text in a further column
 				continue
 			}
 			if d.action != action {
@@ -151,9 +157,18 @@ next:
 			words = words[n:]
 			continue next
 		}
-		rest, words = append(rest, words[0]), words[1:]
+		rest = append(rest, words[0])
+		words = words[1:]
 	}
 	return rest, nil
+}
+
+// spell reports whether words are those of phrase, in any case.
+func spell(words []string, phrase string) bool {
+	if !strings.EqualFold(words[0][:1], phrase[:1]) { // saves the Join for addresses
+		return false
+	}
+	return strings.EqualFold(strings.Join(words, " "), phrase)
 }
 
 // looksLikeAddress reports whether word was meant as an address, unlike a count, a date or a time.

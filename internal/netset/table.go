@@ -16,7 +16,7 @@ type table struct {
 	first, last int // columns; they differ for a range
 }
 
-// The names of columns, in small letters.
+// The names of columns, in lower case.
 var (
 	networkColumn = regexp.MustCompile(`^(.*[ _-])?(ip(v[46])?|(ip[ _-]?)?address|cidr|network|prefix|subnet|range)(e?s)?$`)
 	firstColumn   = regexp.MustCompile(`^(ip[ _-]?)?(start|from|first)([ _-]?(ip|address))?$`)
@@ -37,18 +37,26 @@ func tableOf(header string) (t table, ok bool) {
 	for i, name := range names {
 		names[i] = strings.ToLower(strings.TrimSpace(strings.Map(visible, name)))
 	}
-	t.first, t.last = slices.IndexFunc(names, firstColumn.MatchString), slices.IndexFunc(names, lastColumn.MatchString)
+	t.first = slices.IndexFunc(names, firstColumn.MatchString)
+	t.last = slices.IndexFunc(names, lastColumn.MatchString)
 	if t.first >= 0 && t.last >= 0 {
 		return t, true
 	}
 	t.first = slices.IndexFunc(names, networkColumn.MatchString)
 	t.last = t.first
-	return t, t.first == 0 || t.first > 0 && !slices.ContainsFunc(names[t.first+1:], networkColumn.MatchString)
+	if t.first < 0 {
+		return t, false
+	}
+	only := !slices.ContainsFunc(names[t.first+1:], networkColumn.MatchString)
+	return t, t.first == 0 || only
 }
 
 func (t table) reader(text string) *csv.Reader {
 	r := csv.NewReader(strings.NewReader(text))
-	r.Comma, r.Comment, r.FieldsPerRecord, r.TrimLeadingSpace = t.comma, '#', -1, t.comma != '\t'
+	r.Comma = t.comma
+	r.Comment = '#'
+	r.FieldsPerRecord = -1
+	r.TrimLeadingSpace = t.comma != '\t'
 	return r
 }
 
@@ -59,7 +67,8 @@ func (t table) parse(rows string, header int) (all []netip.Prefix, _ *LineError)
 		if wrong, ok := errors.AsType[*csv.ParseError](err); ok {
 			return nil, &LineError{Line: header + wrong.StartLine, Text: `"`,
 				Why: "is not where CSV allows it; put the whole cell in quotes, and double those in it"}
-		} else if err == io.EOF {
+		}
+		if err == io.EOF {
 			return all, nil
 		}
 		if strings.TrimSpace(strings.Join(row, "")) == "" { // spreadsheets end with empty rows

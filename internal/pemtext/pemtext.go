@@ -47,7 +47,7 @@ func Clean(data []byte) []byte {
 
 var (
 	boundary = regexp.MustCompile(`-----(?:BEGIN|END) [ -,.-~]+-----[ \t]*`)
-	// signedData is a block of PKCS #7. Microsoft's authorities label it as a certificate; its content begins with its
+	// signedData is a block of PKCS #7. Microsoft's CAs label it as a certificate; its content begins with its
 	// own identifier behind the length.
 	signedData = regexp.MustCompile(`-----BEGIN (?:PKCS7|CMS|PKCS #7 SIGNED DATA)-----[^-]*-----END [^-]+-----|` +
 		`-----BEGIN CERTIFICATE-----\s*MI[I-L]..[AQgw]YJKoZIhvcNAQcC[^-]*-----END CERTIFICATE-----`)
@@ -104,7 +104,7 @@ func Advice(data []byte) string {
 	return ""
 }
 
-// Pool returns the certificates of the authorities in a file with this content. It leaves out those that cannot be
+// Pool returns the CA certificates in a file with this content. It leaves out those that cannot be
 // read, which bundles of operating systems have.
 func Pool(path string, data []byte) (*x509.CertPool, error) {
 	pool := x509.NewCertPool()
@@ -112,7 +112,7 @@ func Pool(path string, data []byte) (*x509.CertPool, error) {
 		return pool, nil
 	}
 	if advice := Advice(data); advice != "" {
-		return nil, fmt.Errorf("authorities: %s holds no PEM certificate; %s", path, advice)
+		return nil, fmt.Errorf("CA certificates: %s holds no PEM certificate; %s", path, advice)
 	}
-	return nil, fmt.Errorf("authorities: %s holds no PEM certificate", path)
+	return nil, fmt.Errorf("CA certificates: %s holds no PEM certificate", path)
 }

@@ -52,7 +52,7 @@ func TestEveryBlockIsFound(t *testing.T) {
 	}
 }
 
-// The files come from OpenSSL, as those of authorities do.
+// The files come from OpenSSL, as those of CAs do.
 func TestOtherFormatsBecomePEM(t *testing.T) {
 	dir := t.TempDir()
 	openssl := func(args string) []byte {
@@ -89,7 +89,7 @@ func TestOtherFormatsBecomePEM(t *testing.T) {
 			t.Errorf("%s: %d blocks, want %d", name, len(got), len(want))
 		}
 	}
-	// Neither may become a list of authorities: the first can say that a certificate is not trusted.
+	// Neither may become a list of CAs: the first can say that a certificate is not trusted.
 	for advice, file := range map[string][]byte{
 		"openssl x509":   openssl("x509 -in a.crt -addreject serverAuth"),
 		"openssl pkcs12": openssl("pkcs12 -export -in a.crt -inkey a.key -passout pass:x"),

@@ -132,7 +132,11 @@ func parsePart(inner string) (p Part, _ *Error) {
 	word, name, named := strings.Cut(inner, ".")
 	i := slices.IndexFunc(Sources, func(s Source) bool { return s.Word == word })
 	if i < 0 {
-		return p, &Error{Message: fmt.Sprintf("there is no placeholder {%s}", inner), Hint: "write {{ for a plain brace", Unknown: word}
+		return p, &Error{
+			Message: fmt.Sprintf("there is no placeholder {%s}", inner),
+			Hint:    "write {{ for a plain brace",
+			Unknown: word,
+		}
 	}
 	s := Sources[i]
 	switch {
@@ -141,7 +145,9 @@ func parsePart(inner string) (p Part, _ *Error) {
 	case s.Named == Always && name == "", named && name == "":
 		return p, &Error{Message: fmt.Sprintf("{%s} names no value", inner), Hint: fmt.Sprintf("write {%s.NAME}", word)}
 	}
-	p.Source, p.Name, p.Trust = word, name, s.Trust
+	p.Source = word
+	p.Name = name
+	p.Trust = s.Trust
 	if word == "path" && name != "" && name != "*" {
 		p.Trust = Free // one segment may be anything
 	}

@@ -35,8 +35,14 @@ func MemoryUsed() (uint64, bool) {
 		return 0, false
 	}
 	resident, err := strconv.ParseUint(string(fields[1]), 10, 64)
-	files, failed := strconv.ParseUint(string(fields[2]), 10, 64)
-	return (resident - files) * uint64(os.Getpagesize()), err == nil && failed == nil && files <= resident
+	if err != nil {
+		return 0, false
+	}
+	files, err := strconv.ParseUint(string(fields[2]), 10, 64)
+	if err != nil || files > resident {
+		return 0, false
+	}
+	return (resident - files) * uint64(os.Getpagesize()), true
 }
 
 // MaxOpenFiles returns how many files and sockets the process may have open, or 0 when that is not limited or not

@@ -61,7 +61,8 @@ func (m *Map[V]) With(set map[string]V, gone ...string) Map[V] {
 	touch := func(key string) map[string]V {
 		i := shard(key)
 		if !own[i] {
-			if own[i] = true; next[i] == nil {
+			own[i] = true
+			if next[i] == nil {
 				next[i] = make(map[string]V)
 			} else {
 				next[i] = maps.Clone(next[i])

@@ -10,7 +10,8 @@ import (
 // does not begin like an object of JSON. It does not check the rest.
 func PlainJSON(text []byte) []byte {
 	var plain []byte
-	comma, tokens := -1, 0 // where plain has a comma that no value has followed yet
+	tokens := 0
+	comma := -1 // where plain has a comma that no value has followed yet
 	for len(text) > 0 {
 		n, blank := 1, false
 		switch c := text[0]; {
@@ -36,7 +37,9 @@ func PlainJSON(text []byte) []byte {
 		if blank {
 			plain = appendBlanks(plain, text[:n])
 		} else {
-			if comma, tokens = -1, tokens+1; text[0] == ',' {
+			tokens++
+			comma = -1
+			if text[0] == ',' {
 				comma = len(plain)
 			}
 			plain = append(plain, text[:n]...)
@@ -63,7 +66,8 @@ func appendBlanks(b, text []byte) []byte {
 		if c != '\n' {
 			c = ' '
 		}
-		b, text = append(b, byte(c)), text[n:]
+		b = append(b, byte(c))
+		text = text[n:]
 	}
 	return b
 }

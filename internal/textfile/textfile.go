@@ -81,26 +81,35 @@ func Decode(data []byte) []byte {
 // wideEncoding returns the encoding of data and the bytes of its code unit, or nil for an encoding of single bytes.
 // Without a byte-order mark, the zeros of the first characters tell (YAML 1.2.2 §5.2).
 func wideEncoding(data []byte) (encoding.Encoding, int) {
-	begins := func(pattern string) bool { // a stands for a character of ASCII
-		for i := range len(pattern) {
-			if i >= len(data) || pattern[i] != 'a' && data[i] != pattern[i] ||
-				pattern[i] == 'a' && (data[i] < '\t' || data[i] >= utf8.RuneSelf) {
-				return false
-			}
-		}
-		return true
-	}
 	switch {
-	case begins("\xff\xfe\x00\x00"), begins("a\x00\x00\x00a\x00\x00\x00"):
+	case beginsLike(data, "\xff\xfe\x00\x00"), beginsLike(data, "a\x00\x00\x00a\x00\x00\x00"):
 		return utf32.UTF32(utf32.LittleEndian, utf32.IgnoreBOM), 4
-	case begins("\x00\x00\xfe\xff"), begins("\x00\x00\x00a\x00\x00\x00a"):
+	case beginsLike(data, "\x00\x00\xfe\xff"), beginsLike(data, "\x00\x00\x00a\x00\x00\x00a"):
 		return utf32.UTF32(utf32.BigEndian, utf32.IgnoreBOM), 4
-	case begins("\xff\xfe"), begins("a\x00a\x00"):
+	case beginsLike(data, "\xff\xfe"), beginsLike(data, "a\x00a\x00"):
 		return unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), 2
-	case begins("\xfe\xff"), begins("\x00a\x00a"):
+	case beginsLike(data, "\xfe\xff"), beginsLike(data, "\x00a\x00a"):
 		return unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM), 2
 	}
 	return nil, 1
+}
+
+// beginsLike reports whether data begins with the bytes of pattern, in which a stands for any character of ASCII from
+// the tab on.
+func beginsLike(data []byte, pattern string) bool {
+	if len(data) < len(pattern) {
+		return false
+	}
+	for i, c := range data[:len(pattern)] {
+		matches := c == pattern[i]
+		if pattern[i] == 'a' {
+			matches = '\t' <= c && c < utf8.RuneSelf
+		}
+		if !matches {
+			return false
+		}
+	}
+	return true
 }
 
 // maxValueBytes limits a file with one value. It is the limit of a Secret in Kubernetes.

@@ -35,16 +35,16 @@ type Post struct {
 	Username, Password string      // otherwise basic authentication, when not empty
 }
 
-// Answer is the response of a receiver.
-type Answer struct {
+// Response is the response of a receiver.
+type Response struct {
 	*http.Response
 	Body []byte // its beginning
 	Cut  error  // why that could not be read
 }
 
-// Send sends the request with a [Client], and reads at most so many bytes of the answer. The error does not contain
+// Send sends the request with a [Client], and reads at most maxBytes of the response. The error does not contain
 // the address, which may be secret.
-func (p Post) Send(ctx context.Context, transport http.RoundTripper, most int64) (*Answer, error) {
+func (p Post) Send(ctx context.Context, transport http.RoundTripper, maxBytes int64) (*Response, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, p.URL, bytes.NewReader(p.Body))
 	if err != nil {
 		return nil, errors.New("the address is invalid")
@@ -63,11 +63,11 @@ func (p Post) Send(ctx context.Context, transport http.RoundTripper, most int64)
 		return nil, errors.Unwrap(err) // it is always a *url.Error
 	}
 	defer got.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(got.Body, most))
-	return &Answer{got, body, err}, nil
+	body, err := io.ReadAll(io.LimitReader(got.Body, maxBytes))
+	return &Response{Response: got, Body: body, Cut: err}, nil
 }
 
-// Hint returns what may be wrong when a receiver refuses a signed request with this status, or "". The
+// Hint returns what may be wrong when a receiver rejects a signed request with this status, or "". The
 // libraries decode every secret as base64. For compatibility with its first version, sluice decodes only
 // secrets that begin with whsec_.
 func Hint(h http.Header, status int) string {

@@ -21,18 +21,18 @@ func Public(text string) string {
 	} else {
 		scheme += "://"
 	}
-	rest, query, asked := strings.Cut(rest, "?")
+	rest, query, _ := strings.Cut(rest, "?")
 	// Passwords in URLs are often not escaped, so everything up to the last @ is hidden.
-	authority, path, _ := strings.Cut(rest, "/")
+	host, path, _ := strings.Cut(rest, "/")
 	if at := strings.LastIndexByte(rest, '@'); scheme != "" && at >= 0 {
-		authority, path, _ = strings.Cut(rest[at+1:], "/")
-		authority = hidden + "@" + authority
+		host, path, _ = strings.Cut(rest[at+1:], "/")
+		host = hidden + "@" + host
 	}
-	text = scheme + authority
+	text = scheme + host
 	if strings.Contains(rest, "/") {
 		text += "/" + path
 	}
-	if asked && query != "" {
+	if query != "" {
 		text += "?" + hidden
 	}
 	return text
@@ -55,7 +55,7 @@ func Escaped(text string) string {
 }
 
 // endOfUser returns the position of the @ before the host in rest, which is text without its scheme, or -1.
-// A password may contain any character that ends an authority, and a query may contain an @.
+// A password may contain any character that ends a host, and a query may contain an @.
 func endOfUser(text, rest string) int {
 	u, err := url.Parse(text)
 	if err == nil && u.User == nil && (u.Port() == "" || strings.HasPrefix(u.Scheme, "http")) {

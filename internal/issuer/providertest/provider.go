@@ -32,10 +32,10 @@ const (
 // Settings are what a test may change while the provider runs.
 type Settings struct {
 	TTL       time.Duration  // of tokens
-	Down      bool           // the token endpoint answers 503
+	Down      bool           // the token endpoint returns 503
 	Opaque    bool           // access tokens are no JWT
 	NoRefresh bool           // there are no refresh tokens
-	Revoked   bool           // every refresh token is refused
+	Revoked   bool           // every refresh token is rejected
 	Metadata  map[string]any // replaces members of the metadata
 	Claims    map[string]any // replaces claims of both tokens
 }
@@ -56,7 +56,7 @@ type Provider struct {
 
 // grant is one log-in.
 type grant struct {
-	asked     url.Values
+	query     url.Values // of the authorization request
 	user, sid string
 	valid     string // the one code or refresh token that works
 }
@@ -98,7 +98,7 @@ func (p *Provider) Counts() Counts {
 	return p.counts
 }
 
-func answer(w http.ResponseWriter, status int, body map[string]any) {
+func writeJSON(w http.ResponseWriter, status int, body map[string]any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(body) // it fails when the client has gone
@@ -114,12 +114,13 @@ func (p *Provider) metadata(w http.ResponseWriter, _ *http.Request) {
 		"authorization_response_iss_parameter_supported": true,
 	}
 	maps.Copy(m, p.settings.Metadata)
-	answer(w, http.StatusOK, m)
+	writeJSON(w, http.StatusOK, m)
 }
 
 // authorize logs in the user that the form, the provider's cookie or the parameter username names.
 func (p *Provider) authorize(w http.ResponseWriter, r *http.Request) {
-	q, user := r.URL.Query(), r.FormValue("username")
+	q := r.URL.Query()
+	user := r.FormValue("username")
 	if cookie, err := r.Cookie("user"); err == nil && user == "" {
 		user = cookie.Value
 	}
@@ -130,7 +131,7 @@ func (p *Provider) authorize(w http.ResponseWriter, r *http.Request) {
 			html.EscapeString(r.RequestURI))
 		return
 	}
-	g := &grant{asked: q, user: user, sid: rand.Text(), valid: rand.Text()}
+	g := &grant{query: q, user: user, sid: rand.Text(), valid: rand.Text()}
 	back := url.Values{"code": {g.valid}, "state": {q.Get("state")}, "iss": {p.URL()}}
 	p.mu.Lock()
 	p.grants[g.valid] = g
@@ -142,30 +143,26 @@ func (p *Provider) authorize(w http.ResponseWriter, r *http.Request) {
 func (p *Provider) token(w http.ResponseWriter, r *http.Request) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	s, given := p.settings, cmp.Or(r.FormValue("code"), r.FormValue("refresh_token"))
-	g, refreshes := p.grants[given], r.FormValue("grant_type") == "refresh_token"
-	challenge := sha256.Sum256([]byte(r.FormValue("code_verifier")))
-	switch id, secret, _ := r.BasicAuth(); {
-	case s.Down:
-		answer(w, http.StatusServiceUnavailable, nil)
+	s := p.settings
+	if s.Down {
+		writeJSON(w, http.StatusServiceUnavailable, nil)
 		return
-	case id != ClientID || secret != ClientSecret:
-		answer(w, http.StatusUnauthorized, map[string]any{"error": "invalid_client"})
+	}
+	if id, secret, _ := r.BasicAuth(); id != ClientID || secret != ClientSecret {
+		writeJSON(w, http.StatusUnauthorized, map[string]any{"error": "invalid_client"})
 		return
-	case g != nil && g.valid != given:
-		p.counts.Reused++
-		g.valid = ""
-		fallthrough
-	case g == nil, refreshes && s.Revoked, !refreshes && (r.FormValue("redirect_uri") != g.asked.Get("redirect_uri") ||
-		base64.RawURLEncoding.EncodeToString(challenge[:]) != g.asked.Get("code_challenge")):
-		answer(w, http.StatusForbidden, map[string]any{"error": "invalid_grant"})
+	}
+	refreshes := r.FormValue("grant_type") == "refresh_token"
+	g := p.redeem(r, refreshes)
+	if g == nil {
+		writeJSON(w, http.StatusForbidden, map[string]any{"error": "invalid_grant"})
 		return
 	}
 	sign := func(audience string, extra map[string]any) string {
 		extra["azp"], extra["jti"] = ClientID, rand.Text()
 		maps.Copy(extra, s.Claims)
 		return issuertest.Token(p.t, p.Issuer, issuer.Claims{
-			Subject: g.user, Tenant: g.asked.Get("organization"), Audience: []string{audience},
+			Subject: g.user, Tenant: g.query.Get("organization"), Audience: []string{audience},
 			TTL: s.TTL, Extra: extra,
 		})
 	}
@@ -173,19 +170,47 @@ func (p *Provider) token(w http.ResponseWriter, r *http.Request) {
 	if refreshes {
 		p.counts.Refreshed++
 	} else {
-		about["nonce"] = g.asked.Get("nonce")
+		about["nonce"] = g.query.Get("nonce")
 	}
 	body := map[string]any{
 		"token_type": "Bearer", "expires_in": int(s.TTL.Seconds()), "id_token": sign(ClientID, about),
-		"access_token": sign(cmp.Or(g.asked.Get("audience"), ClientID), map[string]any{}),
+		"access_token": sign(cmp.Or(g.query.Get("audience"), ClientID), map[string]any{}),
 	}
 	if s.Opaque {
 		body["access_token"] = "opaque-" + rand.Text()
 	}
-	if g.valid = rand.Text(); !s.NoRefresh && strings.Contains(g.asked.Get("scope"), "offline_access") {
-		p.grants[g.valid], body["refresh_token"] = g, g.valid
+	g.valid = rand.Text()
+	if !s.NoRefresh && strings.Contains(g.query.Get("scope"), "offline_access") {
+		p.grants[g.valid] = g
+		body["refresh_token"] = g.valid
 	}
-	answer(w, http.StatusOK, body)
+	writeJSON(w, http.StatusOK, body)
+}
+
+// redeem returns the grant of the code or refresh token in a token request, or nil if that is not valid. p.mu is held.
+func (p *Provider) redeem(r *http.Request, refreshes bool) *grant {
+	given := cmp.Or(r.FormValue("code"), r.FormValue("refresh_token"))
+	g := p.grants[given]
+	if g == nil {
+		return nil
+	}
+	if g.valid != given {
+		p.counts.Reused++
+		g.valid = ""
+		return nil
+	}
+	if refreshes {
+		if p.settings.Revoked {
+			return nil
+		}
+		return g
+	}
+	sum := sha256.Sum256([]byte(r.FormValue("code_verifier")))
+	challenge := base64.RawURLEncoding.EncodeToString(sum[:])
+	if r.FormValue("redirect_uri") != g.query.Get("redirect_uri") || challenge != g.query.Get("code_challenge") {
+		return nil
+	}
+	return g
 }
 
 func (p *Provider) revoke(_ http.ResponseWriter, r *http.Request) {
