@@ -10,6 +10,18 @@ import (
 	"sluice/kube/object"
 )
 
+func appendText(t *testing.T, path, text string) {
+	t.Helper()
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	if _, err := file.WriteString(text); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func TestTheStateFileGrowsByWhatHasChanged(t *testing.T) {
 	f, store := newStateFile(&conf.Document{Node: conf.Node{DataDir: t.TempDir()}}), object.NewStore()
 	slice := func(i int, family string) object.Key {
@@ -40,12 +52,12 @@ func TestTheStateFileGrowsByWhatHasChanged(t *testing.T) {
 	if added, ok := bytes.CutPrefix(save(), whole); !ok || bytes.Count(added, []byte("\n")) != 2 {
 		t.Errorf("two changes added %s", added)
 	}
-	appendFile(f.path, []byte(`{"kind": "Endp`))
+	appendText(t, f.path, `{"kind": "Endp`)
 	read, err := f.read()
 	if err != nil || read.Get(deleted) != nil || read.Get(changed).(*object.EndpointSlice).AddressType != "IPv6" {
 		t.Errorf("after a crash within a write: %v; want both changes", err)
 	}
-	appendFile(f.path, []byte("\n"))
+	appendText(t, f.path, "\n")
 	if _, err := f.read(); err == nil {
 		t.Error("a damaged line is no error")
 	}

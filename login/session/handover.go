@@ -43,7 +43,7 @@ func (s *Store) setRoute(r *route) {
 // sessions from the file, so their number does not make the pause longer.
 func (s *Store) Pause() []byte {
 	s.setRoute(&route{handsOver: true, decided: make(chan struct{})})
-	s.journal.freeze()
+	s.journal.Freeze()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	claims, now := []claim{}, time.Now()
@@ -59,7 +59,7 @@ func (s *Store) Pause() []byte {
 
 // Resume continues after a handover that has failed.
 func (s *Store) Resume() error {
-	s.journal.thaw(true)
+	s.journal.Thaw(true)
 	s.setRoute(&route{peers: s.o.Peers})
 	s.sweep() // writes what has changed meanwhile
 	return nil
@@ -71,7 +71,7 @@ func (s *Store) Restore(text []byte) error {
 	if err := json.Unmarshal(text, &claims); err != nil {
 		return err
 	}
-	if err := s.journal.read(func(r *Record) { s.merge(r) }); err != nil {
+	if err := s.readJournal(); err != nil {
 		return err
 	}
 	s.mu.Lock()
@@ -86,7 +86,7 @@ func (s *Store) Restore(text []byte) error {
 }
 
 // TakeOver makes a successor write the file.
-func (s *Store) TakeOver() { s.journal.thaw(false) }
+func (s *Store) TakeOver() { s.journal.Thaw(false) }
 
 // questionMark begins the predecessor's questions about sessions. No question of the limiter begins with a zero.
 const questionMark = "\x00sessions"

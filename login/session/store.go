@@ -12,6 +12,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"golang.org/x/sync/singleflight"
 
+	"sluice/internal/journal"
 	"sluice/internal/wait"
 )
 
@@ -39,11 +40,12 @@ type Options struct {
 // Store has the sessions of a cluster. It is safe for concurrent use. Without sessions it keeps no goroutine.
 type Store struct {
 	o       Options
-	journal journal
+	journal *journal.Journal[*Record]
 	started time.Time
 
 	byID            sync.Map     // of *Session; changed under mu
 	caughtUp        atomic.Bool  // the records of the file have been compared with the cluster's
+	warnedUnsaved   atomic.Bool  // the log says that the file lacks changes
 	askedForSecrets atomic.Int64 // when, in Unix milliseconds
 	ends            atomic.Uint64
 	fetches         singleflight.Group
@@ -70,16 +72,17 @@ type person struct{ app, subject string }
 func New(o Options) (*Store, error) {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	s := &Store{
-		o: o, journal: journal{path: o.Path, log: o.Log, frozen: true}, started: time.Now(),
+		o: o, journal: journal.New[*Record](o.Path), started: time.Now(),
 		wake: wait.NewSignal(), people: map[person][]*Session{}, route: &route{peers: o.Peers},
 	}
 	s.life, s.stop = context.WithCancel(context.Background())
-	if err := s.journal.read(func(r *Record) { s.merge(r) }); err != nil {
+	s.journal.Freeze()
+	if err := s.readJournal(); err != nil {
 		return nil, err
 	}
 	s.caughtUp.Store(o.Peers == nil || s.count == 0)
 	if !o.Successor {
-		s.journal.thaw(false)
+		s.journal.Thaw(false)
 	}
 	return s, nil
 }
@@ -106,7 +109,7 @@ func (s *Store) Stop(ctx context.Context) error {
 		return err
 	}
 	s.sendUnsent(ctx)
-	return s.journal.close()
+	return s.closeJournal()
 }
 
 // Go runs f in a goroutine for which [Store.Stop] waits after it has ended the context.
@@ -133,7 +136,7 @@ func (s *Store) workLocked() {
 			s.sendUnsent(s.life)
 		}
 	})
-	s.every(time.Second, func(context.Context) { s.journal.sync() })
+	s.every(time.Second, func(context.Context) { s.journal.Sync() })
 	s.every(time.Minute, func(context.Context) { s.sweep() })
 	if s.o.Watch != nil {
 		s.every(time.Second/2, s.o.Watch)
@@ -201,7 +204,7 @@ func (s *Store) store(list []*Record) {
 	if len(list) == 0 {
 		return
 	}
-	s.journal.append(list)
+	s.appendToJournal(list)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.workLocked()
@@ -296,5 +299,5 @@ func (s *Store) sweep() {
 	}
 	count := s.count
 	s.mu.Unlock()
-	s.journal.compact(count, func() []*Record { return s.records(func(*Record) bool { return true }) })
+	s.compactJournal(count)
 }
