@@ -101,7 +101,7 @@ func (n *Node) handleEcho(p *peer, b []byte) (reason int) {
 			attrNode(p), slog.Duration("ahead", skew))
 	}
 	if p.noteEcho(clockSample{max(rtt, 1), skew}, binary.LittleEndian.Uint64(b[16:]) == n.replicated.Root()) {
-		n.send(p.id, frame{kind: kindDigest}, n.replicated.Digest().Append(nil), true)
+		n.send(p.id, frame{kind: kindDigest}, n.replicated.AppendDigest(nil), true)
 	}
 	return notDropped
 }

@@ -127,12 +127,12 @@ func (n *Node) handleSync(j syncJob) error {
 			n.repeatEntry(e)
 		}
 	case kindDigest:
-		theirs, err := replicated.ParseDigest(j.payload)
+		set, differing, err := n.replicated.Diff(j.payload)
 		if err != nil {
 			return err
 		}
 		// Where the peer's entries differ from ours, ask for its versions and send ours.
-		if set, differ := n.replicated.Digest().Differ(theirs); differ > 0 {
+		if differing > 0 {
 			n.send(j.from, frame{kind: kindWant}, set[:], true) // the next comparison repeats it after a failure
 			n.pushEntries(j.from, &set)
 		}
@@ -159,7 +159,7 @@ func (n *Node) localState() []byte {
 	b := make([]byte, 0, 9+replicated.DigestSize)
 	b = append(b, frameVersion)
 	b = binary.LittleEndian.AppendUint64(b, uint64(n.self))
-	return n.replicated.Digest().Append(b)
+	return n.replicated.AppendDigest(b)
 }
 
 // mergeState handles the other node's localState. Both nodes have both digests; the one with the smaller id

@@ -10,62 +10,51 @@ import (
 const (
 	rangeBits = 10
 
-	// Ranges is how many hashes a digest has.
+	// Ranges is how many buckets the digest has. Each is a range of the hashes of kind and key.
 	Ranges = 1 << rangeBits
+
+	// DigestSize is the encoded length of a digest, in bytes.
+	DigestSize = Ranges * 8
 )
-
-// Digest has one hash for each range of entries: the exclusive or of the hashes of its versions. Equal
-// entries have equal digests.
-type Digest [Ranges]uint64
-
-// DigestSize is the encoded length of a digest, in bytes.
-const DigestSize = Ranges * 8
 
 // Root returns a hash of the whole digest.
 func (s *Store) Root() uint64 {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.root
+	return s.digest.Root()
 }
 
-// Digest returns a copy of the store's digest.
-func (s *Store) Digest() *Digest {
+// AppendDigest appends the hashes of all ranges, eight bytes each, little-endian.
+func (s *Store) AppendDigest(b []byte) []byte {
 	s.mu.RLock()
-	defer s.mu.RUnlock()
-	d := s.digest
-	return &d
-}
-
-// Append appends the hashes, eight bytes each, little-endian.
-func (d *Digest) Append(b []byte) []byte {
-	return must.Get(binary.Append(b, binary.LittleEndian, d[:]))
+	hashes := s.digest.Buckets()
+	s.mu.RUnlock()
+	return must.Get(binary.Append(b, binary.LittleEndian, hashes))
 }
 
 var errDigest = errors.New("replicated: malformed digest")
 
-// ParseDigest reads what Append wrote. b must have exactly that length.
-func ParseDigest(b []byte) (*Digest, error) {
-	if len(b) != DigestSize {
-		return nil, errDigest
+// Diff reads what another store's AppendDigest wrote, and returns the ranges in which the stores differ, and their
+// number.
+func (s *Store) Diff(encoded []byte) (set RangeSet, n int, err error) {
+	if len(encoded) != DigestSize {
+		return set, 0, errDigest
 	}
-	d := new(Digest)
-	_, err := binary.Decode(b, binary.LittleEndian, d[:])
-	return d, err
+	var theirs [Ranges]uint64
+	if _, err := binary.Decode(encoded, binary.LittleEndian, theirs[:]); err != nil {
+		return set, 0, err
+	}
+	s.mu.RLock()
+	differing := s.digest.Diff(theirs[:])
+	s.mu.RUnlock()
+	for _, i := range differing {
+		set[i/8] |= 1 << (i % 8)
+	}
+	return set, len(differing), nil
 }
 
 // RangeSet is a set of ranges, with one bit for each.
 type RangeSet [Ranges / 8]byte
-
-// Differ returns the ranges in which two digests differ, and their number.
-func (d *Digest) Differ(other *Digest) (set RangeSet, n int) {
-	for i := range d {
-		if d[i] != other[i] {
-			set[i/8] |= 1 << (i % 8)
-			n++
-		}
-	}
-	return set, n
-}
 
 // Has reports whether the range is in the set.
 func (r *RangeSet) Has(i uint16) bool { return r[i/8]&(1<<(i%8)) != 0 }

@@ -66,15 +66,23 @@ func FuzzEntries(f *testing.F) {
 }
 
 func FuzzDigest(f *testing.F) {
-	f.Add(new(Digest).Append(nil))
+	empty, _ := Open(Options{})
+	f.Add(make([]byte, DigestSize))
+	f.Add(append(make([]byte, DigestSize-1), 1))
 	f.Add([]byte{1})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		d, err := ParseDigest(b)
+		set, _, err := empty.Diff(b)
+		if (err == nil) != (len(b) == DigestSize) {
+			t.Fatalf("a digest of %d bytes: %v", len(b), err)
+		}
 		if err != nil {
 			return
 		}
-		if !bytes.Equal(d.Append(nil), b) {
-			t.Fatal("the digest changed when it was encoded again")
+		for i := range uint16(Ranges) {
+			want := binary.LittleEndian.Uint64(b[8*i:]) != 0
+			if set.Has(i) != want {
+				t.Fatalf("range %d differs from an empty store: %v, want %v", i, set.Has(i), want)
+			}
 		}
 	})
 }

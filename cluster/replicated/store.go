@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"sluice/internal/digest"
 	"sluice/internal/wait"
 )
 
@@ -62,8 +63,7 @@ type Store struct {
 	mu      sync.RWMutex
 	clock   hlc
 	kinds   map[string]map[string]*record
-	digest  Digest
-	root    uint64
+	digest  *digest.Digest
 	live    int
 	total   int
 	due     int64 // when the next record expires or can be forgotten, in Unix milliseconds
@@ -97,7 +97,7 @@ func Open(o Options) (*Store, error) {
 	}
 	s := &Store{
 		o: o, log: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), kinds: map[string]map[string]*record{},
-		refused: map[string]uint64{}, due: never, dueSooner: wait.NewSignal(),
+		refused: map[string]uint64{}, due: never, dueSooner: wait.NewSignal(), digest: digest.New(Ranges),
 	}
 	if o.Path != "" {
 		if err := s.load(); err != nil {
@@ -243,10 +243,7 @@ func (s *Store) put(e *Version, now int64) {
 }
 
 // toggle adds a record's hash to the digest, or removes it.
-func (s *Store) toggle(r *record) {
-	s.digest[r.rangeIndex] ^= r.hash
-	s.root ^= r.hash
-}
+func (s *Store) toggle(r *record) { s.digest.Toggle(int(r.rangeIndex), r.hash) }
 
 func (r *record) changesAt() int64 {
 	if r.visible {

@@ -162,7 +162,7 @@ func TestMergeIsCommutativeAssociativeAndIdempotent(t *testing.T) {
 			half.Merge(one.all())
 		}
 		for name, other := range map[string]*Store{"another order, twice": two, "through a third": half} {
-			if one.Root() != other.Root() || *one.Digest() != *other.Digest() {
+			if one.Root() != other.Root() || !bytes.Equal(one.AppendDigest(nil), other.AppendDigest(nil)) {
 				t.Fatalf("seed %d, %s: digests differ", seed, name)
 			}
 			if !slices.EqualFunc(one.List("k"), other.List("k"), func(a, b Entry) bool {
@@ -344,18 +344,17 @@ func TestDigestsShowWhereStoresDiffer(t *testing.T) {
 		set(t, a, "ban", fmt.Sprint(i), "x", time.Time{})
 	}
 	b.Merge(a.all())
-	if _, n := a.Digest().Differ(b.Digest()); n != 0 || a.Root() != b.Root() {
-		t.Fatalf("%d ranges differ between equal stores", n)
+	if _, n, err := a.Diff(b.AppendDigest(nil)); err != nil || n != 0 || a.Root() != b.Root() {
+		t.Fatalf("%d ranges differ between equal stores (%v)", n, err)
 	}
 	c.add(time.Second)
 	set(t, a, "ban", "7", "y", time.Time{})
 	b.Delete("ban", "8")
 	set(t, b, "ban", "new", "z", time.Time{})
-	d, err := ParseDigest(b.Digest().Append(nil))
+	ranges, n, err := a.Diff(b.AppendDigest(nil))
 	if err != nil {
 		t.Fatal(err)
 	}
-	ranges, n := a.Digest().Differ(d)
 	if n == 0 || n > 3 || a.Root() == b.Root() {
 		t.Fatalf("%d ranges differ, want up to three", n)
 	}

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"sluice/internal/wait"
 )
 
 // Peers are the other members of the cluster. All methods are called concurrently.
@@ -31,31 +29,19 @@ type (
 		Buckets []byte    `json:"buckets,omitempty"` // asks for the hashes of the records in these
 	}
 	Answer struct {
-		Records []*Record         `json:"records,omitempty"`
-		Granted bool              `json:"granted,omitempty"`
-		Unknown bool              `json:"unknown,omitempty"` // the member lacks the record, so it cannot decide
-		Pending bool              `json:"pending,omitempty"` // the claim is not decided yet
-		Digest  *digest           `json:"digest,omitempty"`
-		Hashes  map[string]uint64 `json:"hashes,omitempty"` // by id
+		Records []*Record              `json:"records,omitempty"`
+		Granted bool                   `json:"granted,omitempty"`
+		Unknown bool                   `json:"unknown,omitempty"` // the member lacks the record, so it cannot decide
+		Pending bool                   `json:"pending,omitempty"` // the claim is not decided yet
+		Digest  *[digestBuckets]uint64 `json:"digest,omitempty"`
+		Hashes  map[string]uint64      `json:"hashes,omitempty"` // by id
 	}
 )
-
-// digest has the hashes of all records, combined by bucket.
-type digest [256]uint64
-
-func (d *digest) root() (root uint64) {
-	for _, h := range d {
-		root ^= h
-	}
-	return root
-}
 
 const (
 	confirmTime = 500 * time.Millisecond // that a change waits for the members, beyond Peers.ExchangeTime
 	fetchTime   = time.Second            // that a request waits for a record, likewise
 	batchBytes  = 512 << 10              // of records in a message, about; a message may have 1 MiB
-	// At MaxSessions, the hashes of bucketsAtOnce buckets have 150 KiB.
-	bucketsAtOnce = 8
 )
 
 // Answer answers a question of another member. It does not wait. It returns nil after [Store.Pause], because the
@@ -73,18 +59,15 @@ func (s *Store) Answer(_ context.Context, q *Question) *Answer {
 	}
 	a.Records = firstBatch(a.Records)
 	if len(q.Buckets) > 0 {
-		a.Hashes = map[string]uint64{}
-		for _, r := range s.records(func(r *Record) bool { return slices.Contains(q.Buckets, bucketOf(r.ID)) }) {
-			a.Hashes[r.ID] = r.hash()
-		}
+		a.Hashes = s.hashesIn(q.Buckets)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.route.handsOver {
 		return nil
 	}
-	if own := s.digest; q.Root != nil && *q.Root != own.root() {
-		a.Digest = &own
+	if q.Root != nil && *q.Root != s.digest.Root() {
+		a.Digest = (*[digestBuckets]uint64)(s.digest.Buckets())
 	}
 	if q.Claim != nil {
 		return s.grantLocked(q.Claim)
@@ -179,76 +162,4 @@ func (s *Store) fetch(ctx context.Context, key string, q *Question) {
 			return a != nil
 		}), nil
 	})
-}
-
-// CatchUp fetches what this node has missed from all members. It returns those that did not answer.
-func (s *Store) CatchUp(ctx context.Context) (missing []string) {
-	return s.eachPeer(ctx, func(peers Peers, name string) bool { return s.pull(ctx, peers, name) })
-}
-
-// compare fetches what this node has missed from the member whose turn it is.
-func (s *Store) compare(ctx context.Context, turn int) {
-	peers := s.currentRoute(ctx).peers
-	if peers == nil {
-		return
-	}
-	if names := peers.Names(); len(names) > 0 {
-		s.pull(ctx, peers, names[turn%len(names)])
-	}
-}
-
-// join fetches the sessions as soon as there are members. Otherwise replacing all nodes, one after the other, would
-// lose those that nobody has used meanwhile.
-func (s *Store) join(ctx context.Context) {
-	defer s.caughtUp.Store(true)
-	for len(s.o.Peers.Names()) == 0 {
-		waited := time.Since(s.started)
-		if waited > joinTime {
-			s.caughtUp.Store(true)
-		}
-		// After five minutes, the next change of a session tells this node.
-		if wait.Sleep(ctx, 100*time.Millisecond+waited/10) != nil || waited > 5*time.Minute {
-			return
-		}
-	}
-	s.CatchUp(ctx)
-}
-
-// pull fetches the records that a member has in another state, and reports whether it has answered.
-func (s *Store) pull(ctx context.Context, peers Peers, name string) bool {
-	s.mu.Lock()
-	own := s.digest
-	s.mu.Unlock()
-	a := peers.Ask(ctx, name, &Question{Root: new(own.root())})
-	if a == nil || a.Digest == nil {
-		return a != nil
-	}
-	var buckets []byte
-	for i, h := range a.Digest {
-		if h != own[i] {
-			buckets = append(buckets, byte(i))
-		}
-	}
-	for some := range slices.Chunk(buckets, bucketsAtOnce) {
-		if a = peers.Ask(ctx, name, &Question{Buckets: some}); a == nil {
-			return false
-		}
-		var ids []string
-		for id, h := range a.Hashes {
-			if x := s.session(id); x == nil || x.Record().hash() != h {
-				ids = append(ids, id)
-			}
-		}
-		for len(ids) > 0 {
-			if a = peers.Ask(ctx, name, &Question{IDs: ids}); a == nil {
-				return false
-			}
-			if len(a.Records) == 0 {
-				break
-			}
-			s.store(a.Records)
-			ids = ids[max(0, slices.Index(ids, a.Records[len(a.Records)-1].ID))+1:] // they come in order
-		}
-	}
-	return true
 }

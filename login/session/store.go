@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cespare/xxhash/v2"
 	"golang.org/x/sync/singleflight"
 
+	"sluice/internal/digest"
 	"sluice/internal/journal"
 	"sluice/internal/wait"
 )
@@ -58,7 +58,7 @@ type Store struct {
 
 	mu      sync.Mutex            // guards the fields below
 	people  map[person][]*Session // oldest first
-	digest  digest
+	digest  *digest.Digest
 	count   int // records
 	users   int // records of users' sessions that have not been ended
 	unsent  []*Record
@@ -74,6 +74,7 @@ func New(o Options) (*Store, error) {
 	s := &Store{
 		o: o, journal: journal.New[*Record](o.Path), started: time.Now(),
 		wake: wait.NewSignal(), people: map[person][]*Session{}, route: &route{peers: o.Peers},
+		digest: digest.New(digestBuckets),
 	}
 	s.life, s.stop = context.WithCancel(context.Background())
 	s.journal.Freeze()
@@ -265,13 +266,11 @@ func (s *Store) setLocked(x *Session, r *Record) {
 
 // accountLocked adds a record to the digest and the number of users' sessions, or takes it out.
 func (s *Store) accountLocked(r *Record, sign int) {
-	s.digest[bucketOf(r.ID)] ^= r.hash()
+	s.digest.Toggle(int(bucketOf(r.ID)), r.hash())
 	if r.OfUser() && !r.Ended {
 		s.users += sign
 	}
 }
-
-func bucketOf(id string) uint8 { return uint8(xxhash.Sum64String(id)) }
 
 // forgetLocked removes a session. Whoever still has it sees that it has ended.
 func (s *Store) forgetLocked(x *Session) {
