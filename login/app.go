@@ -32,9 +32,10 @@ type event struct{ app, what string }
 // Collect emits the metrics of sessions.
 func (s *Service) Collect(emit telemetry.Emit) {
 	counts := map[string]int{}
-	for e, n := range s.events.Range {
-		emit("sluice_session_events_total", float64(n.(*atomic.Uint64).Load()), e.(event).app, e.(event).what)
-		counts[e.(event).app] = 0
+	for key, value := range s.events.Range {
+		e, n := key.(event), value.(*atomic.Uint64)
+		emit("sluice_session_events_total", float64(n.Load()), e.app, e.what)
+		counts[e.app] = 0
 	}
 	for _, r := range s.Store.List((*session.Record).OfUser) {
 		counts[r.App]++
@@ -64,12 +65,11 @@ type App struct {
 func (s *Service) Compile(name string, a conf.Auth, keys *auth.KeyStore, o auth.Options) (*App, error) {
 	l := a.Logins[name]
 	is := a.IssuerOf(&l)
+	acceptsIDTokens := func(listed conf.Issuer) bool { return listed.Names(l.Issuer) && listed.Audience == l.ClientID }
 	app := &App{
 		name: name, conf: l, service: s, client: strings.Join([]string{l.Issuer, l.ClientID, is.Audience}, " "),
-		mayBeOpaque: is.Audience == l.ClientID,
-		idIsBearer: l.SendToken == "id" || slices.ContainsFunc(a.Issuers, func(listed conf.Issuer) bool {
-			return listed.Names(l.Issuer) && listed.Audience == l.ClientID
-		}),
+		mayBeOpaque:   is.Audience == l.ClientID,
+		idIsBearer:    l.SendToken == "id" || slices.ContainsFunc(a.Issuers, acceptsIDTokens),
 		sessionCookie: SessionCookie + "-" + name, browserCookie: BrowserCookie + "-" + name,
 		returnCookie: BrowserCookie + "-" + name + ".to",
 	}
@@ -80,7 +80,8 @@ func (s *Service) Compile(name string, a conf.Auth, keys *auth.KeyStore, o auth.
 	ids := is
 	ids.Audience = l.ClientID
 	var err error
-	if app.idTokens, err = verifier(ids); err != nil {
+	app.idTokens, err = verifier(ids)
+	if err != nil {
 		return nil, err
 	}
 	if is.Audience != "" {
@@ -88,7 +89,8 @@ func (s *Service) Compile(name string, a conf.Auth, keys *auth.KeyStore, o auth.
 		others := slices.DeleteFunc(slices.Clone(a.Issuers), func(other conf.Issuer) bool {
 			return other.Audience != is.Audience || other.Names(l.Issuer)
 		})
-		if app.accessTokens, err = verifier(append(others, is)...); err != nil {
+		app.accessTokens, err = verifier(append(others, is)...)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -115,7 +117,7 @@ func (a *App) warn(what, message string, err error) {
 	}
 }
 
-// Reply is the gateway's answer to a browser.
+// Reply is the gateway's response to a browser.
 type Reply struct {
 	Kind    Kind
 	Cookies []*http.Cookie
@@ -154,7 +156,7 @@ func (a *App) loginURL(to string, with url.Values) string {
 // copyOf returns a copy of parameters that is never nil. Each has one value.
 func copyOf(v url.Values) url.Values { return maps.Collect(maps.All(v)) }
 
-// Demand answers a request that needs a session and has none. A person goes to the provider; others learn where to
+// Demand responds to a request that needs a session and has none. A person goes to the provider; others learn where to
 // send one.
 func (a *App) Demand(r *Request, target string) *Reply {
 	if r.navigates() {

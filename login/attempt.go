@@ -63,7 +63,8 @@ func (a *Attempt) derive(key, purpose string) string {
 
 // Begin binds the attempt to a browser, and returns its request to the provider.
 func (a *Attempt) Begin(ctx context.Context, store *session.Store, app, key, redirect string) *oidc.Request {
-	a.ID, a.Until = rand.Text()[:16], time.Now().Add(attemptTime).Unix()
+	a.ID = rand.Text()[:16]
+	a.Until = time.Now().Add(attemptTime).Unix()
 	a.Browser = a.derive(key, "browser")[:22]
 	r := a.Request(key, redirect)
 	r.State = store.Seal(ctx, statePurpose+app, a)

@@ -52,7 +52,7 @@ func Cookie(name, value string, secure bool, sameSite http.SameSite, age time.Du
 // secure reports whether the browser uses TLS. That may end at a proxy which the configuration does not name. But
 // browsers send Sec-Fetch-Site only over TLS and to their own machine.
 func (r *Request) secure() bool {
-	if r.Scheme == "https" || r.Header["Upgrade"] != nil && r.Header.Get("Origin") == "https://"+r.Host {
+	if r.Scheme == "https" || r.upgradesFromSecurePage() {
 		return true
 	}
 	if r.Header["Sec-Fetch-Site"] == nil {
@@ -63,6 +63,10 @@ func (r *Request) secure() bool {
 		return !address.IsLoopback()
 	}
 	return host != "localhost" && !strings.HasSuffix(host, ".localhost")
+}
+
+func (r *Request) upgradesFromSecurePage() bool {
+	return r.Header["Upgrade"] != nil && r.Header.Get("Origin") == "https://"+r.Host
 }
 
 // absolute returns the URL of a path on the request's host. It does not change a URL or an empty text.
@@ -82,12 +86,14 @@ func (r *Request) cookie(name string) (value string) {
 	for _, line := range r.Header["Cookie"] {
 		for pair := range strings.SplitSeq(line, ";") {
 			pair, prefixed := strings.CutPrefix(strings.TrimLeft(pair, " "), SecurePrefix)
-			switch found, text, _ := strings.Cut(pair, "="); {
-			case found == name && prefixed:
-				return text
-			case found == name:
-				value = text
+			found, text, _ := strings.Cut(pair, "=")
+			if found != name {
+				continue
 			}
+			if prefixed {
+				return text
+			}
+			value = text
 		}
 	}
 	if value != "" && r.secure() {
@@ -109,28 +115,38 @@ func (r *Request) prefetches() bool {
 // navigates reports whether a person is opening a page, and so can follow a redirect to the provider. Scripts, icons,
 // frames and forms cannot, or would lose what they send.
 func (r *Request) navigates() bool {
-	h := r.Header
-	if r.Method != http.MethodGet && r.Method != http.MethodHead || !r.Page || r.prefetches() || h["Upgrade"] != nil ||
-		h.Get("X-Requested-With") == "XMLHttpRequest" {
+	if r.Method != http.MethodGet && r.Method != http.MethodHead {
+		return false
+	}
+	if !r.Page || r.prefetches() {
+		return false
+	}
+	fromScript := r.Header["Upgrade"] != nil || r.Header.Get("X-Requested-With") == "XMLHttpRequest"
+	if fromScript || r.embeds() {
 		return false
 	}
 	// A service worker passes a navigation on with the destination empty, and in some browsers the mode same-origin.
-	mode := h.Get("Sec-Fetch-Mode")
-	return (mode == "" || mode == "navigate" || mode == "same-origin") && !r.embeds()
+	mode := r.Header.Get("Sec-Fetch-Mode")
+	return mode == "" || mode == "navigate" || mode == "same-origin"
 }
 
-// embeds reports whether the answer is to be part of a page, such as an image or a frame.
+// embeds reports whether the response is to be part of a page, such as an image or a frame.
 func (r *Request) embeds() bool {
-	dest := r.Header.Get("Sec-Fetch-Dest")
-	return dest != "" && dest != "document" && dest != "empty" || strings.HasPrefix(r.Header.Get("Accept"), "image/")
+	switch r.Header.Get("Sec-Fetch-Dest") {
+	case "", "document", "empty":
+		return strings.HasPrefix(r.Header.Get("Accept"), "image/")
+	default:
+		return true
+	}
 }
 
 // localPath returns a path with its query if it stays on the host whatever a browser makes of it, and otherwise "/".
 // Browsers read a backslash as a slash, and drop tabs and line ends.
 func localPath(target string) string {
 	path, _, _ := strings.Cut(target, "?")
-	if !strings.HasPrefix(path, "/") || strings.HasPrefix(path, "//") || strings.Contains(path, `\`) ||
-		strings.ContainsFunc(target, func(c rune) bool { return c < ' ' || c == 0x7f }) {
+	rooted := strings.HasPrefix(path, "/") && !strings.HasPrefix(path, "//")
+	hasControl := strings.ContainsFunc(target, func(c rune) bool { return c < ' ' || c == 0x7f })
+	if !rooted || strings.Contains(path, `\`) || hasControl {
 		return "/"
 	}
 	return target

@@ -9,11 +9,11 @@
 // # Invariants
 //
 //  1. A browser has at most three cookies of an application, however many log-ins it begins. Only the gateway's own
-//     answers set them, which no cache keeps.
+//     responses set them, which are never cached.
 //  2. A code counts only from the browser that began the log-in.
 //  3. After a log-in, a browser goes to a path of the same host.
 //  4. A log-in that fails ends on a page. It begins again by itself at most once.
-//  5. A refresh token is used once, by the node that has claimed it. What the provider returns is kept even if the
-//     request that caused it has gone.
+//  5. A refresh token is used once, by the node that holds the session's lock. What the provider returns is stored
+//     even if the request that caused it has gone.
 //  6. An outage of the provider ends no session. Only its refusal of the refresh token does.
 package login

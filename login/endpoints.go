@@ -18,7 +18,7 @@ import (
 	"sluice/telemetry"
 )
 
-// endpoints are the last segments of the paths that the gateway answers for an application, with their methods.
+// endpoints are the last segments of the paths that the gateway serves for an application, with their methods.
 var endpoints = map[string][]string{
 	"login":              {http.MethodGet, http.MethodHead},
 	"callback":           {http.MethodGet},
@@ -42,14 +42,18 @@ const (
 
 // Endpoint returns the endpoint that a normalised path names, or "".
 func (a *App) Endpoint(path string) string {
-	name, below := strings.CutPrefix(path, a.conf.Path)
-	if name, slash := strings.CutPrefix(name, "/"); below && slash && endpoints[name] != nil {
-		return name
+	rest, ok := strings.CutPrefix(path, a.conf.Path)
+	if !ok {
+		return ""
 	}
-	return ""
+	name, ok := strings.CutPrefix(rest, "/")
+	if !ok || endpoints[name] == nil {
+		return ""
+	}
+	return name
 }
 
-// Serve answers a request for an endpoint. admits is asked before a session begins; if it says no, the reply is nil.
+// Serve handles a request for an endpoint. admits is asked before a session begins; if it says no, the reply is nil.
 func (a *App) Serve(r *Request, endpoint string, admits func(*auth.Identity) bool) *Reply {
 	if methods := endpoints[endpoint]; !slices.Contains(methods, r.Method) {
 		return &Reply{Kind: WrongMethod, Detail: strings.Join(methods, ", ")}
@@ -110,16 +114,9 @@ func (a *App) begin(r *Request, at *Attempt) *Reply {
 	}
 	key := BrowserKey(r.cookie(a.browserCookie))
 	cookies := []*http.Cookie{r.newCookie(a.browserCookie, key, BrowserTime)}
-	to := a.target(r, at.To)
-	if at.To, at.Long = to, ""; len(to) > maxToInState {
-		if at.To, _, _ = strings.Cut(to, "?"); len(at.To) > maxToInState {
-			at.To = "/"
-		}
-		if len(to) <= maxToInCookie {
-			at.Long = new(Attempt).derive(key, to)[:22]
-			text := base64.RawURLEncoding.EncodeToString([]byte(to))
-			cookies = append(cookies, r.newCookie(a.returnCookie, text, attemptTime))
-		}
+	if long := at.setTarget(key, a.target(r, at.To)); long != "" {
+		text := base64.RawURLEncoding.EncodeToString([]byte(long))
+		cookies = append(cookies, r.newCookie(a.returnCookie, text, attemptTime))
 	}
 	request := at.Begin(r.Context(), a.service.Store, a.name, key, a.callbackURL(r))
 	request.Parameters = a.parameters(r, at)
@@ -129,6 +126,40 @@ func (a *App) begin(r *Request, at *Attempt) *Reply {
 		return a.failure(Unavailable, at, "The log-in service cannot be reached at the moment.", err)
 	}
 	return &Reply{Kind: Redirect, URL: address, Cookies: cookies}
+}
+
+// setTarget stores where the browser goes after the log-in. If that is too long for the state, the attempt has only the
+// path, or "/". The whole target is returned then, if it fits into a cookie.
+func (a *Attempt) setTarget(key, to string) (forCookie string) {
+	a.To = to
+	a.Long = ""
+	if len(to) <= maxToInState {
+		return ""
+	}
+	a.To, _, _ = strings.Cut(to, "?")
+	if len(a.To) > maxToInState {
+		a.To = "/"
+	}
+	if len(to) > maxToInCookie {
+		return ""
+	}
+	a.Long = targetMAC(key, to)
+	return to
+}
+
+// targetMAC binds the target in a cookie to the attempt that has set it.
+func targetMAC(key, to string) string { return new(Attempt).derive(key, to)[:22] }
+
+// longTarget returns the target in the browser's cookie, if it is that of the attempt.
+func (a *App) longTarget(r *Request, at *Attempt, key string) (to string, ok bool) {
+	if at.Long == "" {
+		return "", false
+	}
+	long, _ := base64.RawURLEncoding.DecodeString(r.cookie(a.returnCookie))
+	if at.Long != targetMAC(key, string(long)) {
+		return "", false
+	}
+	return a.target(r, string(long)), true
 }
 
 func (a *App) callbackURL(r *Request) string { return r.absolute(a.conf.Path + "/callback") }
@@ -157,22 +188,24 @@ func (a *App) callback(r *Request, admits func(*auth.Identity) bool) *Reply {
 	q, key := r.URL.Query(), r.cookie(a.browserCookie)
 	at, err := ResumeAttempt(r.Context(), a.service.Store, a.name, key, q.Get("state"))
 	var cookies []*http.Cookie
-	if long, _ := base64.RawURLEncoding.DecodeString(r.cookie(a.returnCookie)); at.Long != "" &&
-		at.Long == new(Attempt).derive(key, string(long))[:22] {
-		at.To, cookies = a.target(r, string(long)), append(cookies, r.newCookie(a.returnCookie, "", 0))
+	if to, ok := a.longTarget(r, at, key); ok {
+		at.To = to
+		cookies = append(cookies, r.newCookie(a.returnCookie, "", 0))
 	}
 	former, g := a.find(r, time.Now())
 	fail := func(detail string, cause error) *Reply {
 		a.count("login_failed")
 		return a.failure(Failed, at, detail, cause)
 	}
+	// A valid attempt with parameters, such as another organization, replaces a session that it has not begun itself.
+	replacesFormer := former != nil && err == nil && len(at.Parameters) > 0 && g.Attempt != at.ID
 	switch {
-	case former != nil && (err != nil || len(at.Parameters) == 0 || g.Attempt == at.ID):
-		// Another tab has logged in, or this is the back button. Providers answer a code that is used again by revoking
-		// its tokens.
+	case former != nil && !replacesFormer:
+		// Another tab has logged in, or this is the back button. Providers revoke the tokens of a code that is used
+		// again.
 		return &Reply{Kind: Redirect, URL: cmp.Or(at.To, "/"), Cookies: cookies}
 	case errors.Is(err, ErrNoAttempt):
-		return fail("This address belongs to no log-in that is under way. It may be an old bookmark.", err)
+		return fail("This address belongs to no log-in that is in progress. It may be an old bookmark.", err)
 	case errors.Is(err, ErrTooLate):
 		return fail("The log-in was begun too long ago.", err)
 	case err != nil && key != "" && !at.Again:
@@ -184,7 +217,7 @@ func (a *App) callback(r *Request, admits func(*auth.Identity) bool) *Reply {
 			"and finish the log-in in the browser in which you begin it.", err)
 	case q.Has("error"):
 		said := fmt.Sprintf("%.300s", cmp.Or(q.Get("error_description"), q.Get("error")))
-		cause := fmt.Errorf("the provider answers %.64q: %q", q.Get("error"), said)
+		cause := fmt.Errorf("the provider returns %.64q: %q", q.Get("error"), said)
 		return fail("The log-in service says: "+said, cause)
 	}
 
@@ -194,7 +227,7 @@ func (a *App) callback(r *Request, admits func(*auth.Identity) bool) *Reply {
 	}
 	if err != nil {
 		a.warn("login_failed", "a browser's log-in has failed", err)
-		return a.failure(Failed, at, "The answer of the log-in service could not be used. If that happens again, "+
+		return a.failure(Failed, at, "The response of the log-in service could not be used. If that happens again, "+
 			"the cause is not on your side.", err)
 	}
 	if !admits(id) {
@@ -237,8 +270,8 @@ func (a *App) record(r *Request, c *content, id *auth.Identity) session.Record {
 		Idle: a.conf.IdleTimeout.Std(), Until: time.Now().Add(a.conf.MaxAge.Std()),
 	}
 	rec.IssuerSubject, _ = claims["sub"].(string)
-	rec.Subject = cmp.Or(rec.Subject, rec.IssuerSubject)
 	rec.IssuerSession, _ = claims["sid"].(string)
+	rec.Subject = cmp.Or(rec.Subject, rec.IssuerSubject)
 	if c.Refresh == "" && a.conf.SendToken != "none" && c.Expires.Before(rec.Until) {
 		rec.Until = c.Expires
 		if a.count("login_without_refresh") == 1 {

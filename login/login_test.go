@@ -94,12 +94,12 @@ func (b *browser) atProvider(reply *Reply) string {
 		b.t.Fatalf("%+v, want a redirect to the provider", reply)
 	}
 	client := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	answer, err := client.Get(reply.URL + "&username=ada")
+	response, err := client.Get(reply.URL + "&username=ada")
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	answer.Body.Close()
-	return answer.Header.Get("Location")
+	response.Body.Close()
+	return response.Header.Get("Location")
 }
 
 func (b *browser) logIn(target string) *Reply { return b.open(b.atProvider(b.open(target))) }
@@ -327,7 +327,7 @@ func TestTokensAreRenewedOnceAndOnlyARefusalEndsTheSession(t *testing.T) {
 		}
 	}
 	b.provider.Change(func(s *providertest.Settings) { s.Opaque = false })
-	if g, err := b.grant(retryPause); g == nil || b.provider.Counts().Reused > 0 {
+	if g, err := b.grant(retryDelay); g == nil || b.provider.Counts().Reused > 0 {
 		t.Errorf("after the outage: %v, %+v", err, b.provider.Counts())
 	}
 

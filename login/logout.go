@@ -18,7 +18,7 @@ const revocationTime = 3 * time.Second
 // LogoutPath returns the path that logs out.
 func (a *App) LogoutPath() string { return a.conf.Path + "/logout" }
 
-// logout ends the session here, whether or not the provider answers.
+// logout ends the session here, whether or not the provider responds.
 func (a *App) logout(r *Request) *Reply {
 	script := !r.Page && (r.Method == http.MethodPost || r.Header.Get("Sec-Fetch-Dest") == "empty")
 	if r.Foreign || r.embeds() { // an image in a comment must not log its readers out
@@ -42,14 +42,15 @@ func (a *App) logout(r *Request) *Reply {
 	after, own := r.absolute(a.conf.AfterLogout), r.absolute(a.conf.Path+"/logged-out")
 	next := cmp.Or(after, own)
 	if a.conf.Logout == "issuer" {
-		if script { // it can read the answer
+		if script { // it can read the response
 			hint = ""
 		}
 		next = cmp.Or(a.provider.LogoutURL(r.Context(), hint, after, own), next)
 	}
 	reply := &Reply{Kind: Redirect, URL: next, Cookies: []*http.Cookie{r.newCookie(a.sessionCookie, "", 0)}}
 	if script {
-		reply.Kind, reply.JSON = Data, map[string]string{"url": next}
+		reply.Kind = Data
+		reply.JSON = map[string]string{"url": next}
 	}
 	return reply
 }
@@ -79,16 +80,20 @@ func (a *App) backchannelLogout(r *Request) *Reply {
 	}
 	store := a.service.Store
 	store.CatchUp(r.Context())
-	store.End(r.Context(), store.List(func(x *session.Record) bool {
-		if x.App != a.name || l.Subject != "" && x.IssuerSubject != l.Subject {
-			return false
-		}
-		if l.Session != "" && x.IssuerSession != "" {
-			return x.IssuerSession == l.Session
-		}
-		// A token that is sent again must not end a later session. iat is cut to seconds, and clocks differ.
-		return l.Subject != "" && x.Began.Before(l.Issued.Add(5*time.Second))
-	}))
+	named := store.List(func(x *session.Record) bool { return x.App == a.name && isLoggedOutBy(x, l) })
+	store.End(r.Context(), named)
 	a.count("backchannel_logout")
 	return &Reply{Kind: Data, JSON: struct{}{}}
+}
+
+// isLoggedOutBy reports whether a logout token names a session, by its sid or else by its sub.
+func isLoggedOutBy(x *session.Record, l auth.Logout) bool {
+	if l.Subject != "" && x.IssuerSubject != l.Subject {
+		return false
+	}
+	if l.Session != "" && x.IssuerSession != "" {
+		return x.IssuerSession == l.Session
+	}
+	// A token that is sent again must not end a later session. iat is cut to seconds, and clocks differ.
+	return l.Subject != "" && x.Began.Before(l.Issued.Add(5*time.Second))
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sluice/auth"
+	"sluice/internal/backoff"
 	"sluice/internal/wait"
 	"sluice/login/oidc"
 	"sluice/login/session"
@@ -46,9 +47,13 @@ const (
 	maxRenewAhead = 5 * time.Minute
 	maxWaitAhead  = 10 * time.Second
 	// A request waits for new tokens this long if its own have expired, and otherwise for a short time.
-	longWait, shortWait = 12 * time.Second, time.Second
-	retryPause          = 2 * time.Second // after the provider has failed
+	longWait   = 12 * time.Second
+	shortWait  = time.Second
+	retryDelay = 2 * time.Second // after the provider has failed
 )
+
+// lockBackoff is the delay between attempts to lock a session that another node renews.
+var lockBackoff = backoff.Exponential{Min: 10 * time.Millisecond, Max: 250 * time.Millisecond}
 
 // ErrNotRenewed is returned for a session whose tokens have expired while the provider gives no new ones.
 var ErrNotRenewed = errors.New("the session's tokens have expired, and the provider has not renewed them")
@@ -65,17 +70,11 @@ func (a *App) Identify(r *Request, now time.Time) (*session.Session, *Grant, err
 	}
 	x.Touch(now)
 	for g.renewIfDue(x, now) && !now.Before(g.WaitAt) {
-		patience := longWait
-		if g.Expires.Sub(now) > 2*shortWait {
-			patience = shortWait
-		}
-		select {
-		case <-g.renewed:
-		case <-time.After(patience):
-		case <-r.Context().Done():
-		}
+		g.awaitRenewal(r.Context(), now)
 		was := g.version
-		if g, now = a.grant(x), time.Now(); g == nil {
+		g = a.grant(x)
+		now = time.Now()
+		if g == nil {
 			return nil, nil, nil
 		}
 		if g.version == was {
@@ -86,6 +85,19 @@ func (a *App) Identify(r *Request, now time.Time) (*session.Session, *Grant, err
 		return nil, nil, ErrNotRenewed
 	}
 	return x, g, nil
+}
+
+// awaitRenewal waits until the renewal has ended, but only briefly while the old tokens can still be used.
+func (g *Grant) awaitRenewal(ctx context.Context, now time.Time) {
+	timeout := longWait
+	if g.Expires.Sub(now) > 2*shortWait {
+		timeout = shortWait
+	}
+	select {
+	case <-g.renewed:
+	case <-time.After(timeout):
+	case <-ctx.Done():
+	}
 }
 
 // Keep counts an open stream as use of its session, and renews the tokens, by which the provider can end the session.
@@ -113,15 +125,27 @@ func (a *App) grant(x *session.Session) *Grant {
 	if !x.Read(r, &g.content) || g.Client != a.client {
 		return nil
 	}
-	var err error
-	if g.Identity, err = a.identity(&g.content); err != nil {
+	id, err := a.identity(&g.content)
+	if err != nil {
 		return nil // a reload has changed which claims count
 	}
-	if token := map[string]string{"access": g.Access, "id": g.ID}[a.conf.SendToken]; token != "" {
+	g.Identity = id
+	if token := a.tokenToSend(&g.content); token != "" {
 		g.Authorization = []string{"Bearer " + token}
 	}
 	x.Memo.Store(g)
 	return g
+}
+
+// tokenToSend returns the token that services get, or "".
+func (a *App) tokenToSend(c *content) string {
+	switch a.conf.SendToken {
+	case "access":
+		return c.Access
+	case "id":
+		return c.ID
+	}
+	return ""
 }
 
 func (a *App) identity(c *content) (*auth.Identity, error) {
@@ -134,25 +158,38 @@ func (a *App) identity(c *content) (*auth.Identity, error) {
 // accept puts new tokens into c, whose ID token has been verified, and returns whose they are.
 func (a *App) accept(c *content, t *oidc.Tokens) (*auth.Identity, error) {
 	now := time.Now()
-	c.Access, c.ByID = t.Access, a.accessTokens == nil || a.mayBeOpaque && !auth.LooksLikeToken(t.Access)
-	ends := []time.Time{t.Expires, expiryOf(t.Access)}
+	c.Access = t.Access
+	opaque := a.mayBeOpaque && !auth.LooksLikeToken(t.Access)
+	c.ByID = a.accessTokens == nil || opaque
 	if !c.ByID {
 		if _, err := a.accessTokens.Verify(t.Access, now); err != nil {
 			return nil, fmt.Errorf("the access token is not valid; check audience and scopes: %w", err)
 		}
 	}
+	ends := []time.Time{t.Expires, expiryOf(t.Access)}
 	if a.conf.SendToken == "id" || cmp.Or(ends...).IsZero() {
 		ends = append(ends, expiryOf(c.ID))
 	}
-	var lifetime time.Duration
+	lifetime := shortestLifetime(ends, now)
+	c.Expires = now.Add(lifetime)
+	c.RenewAt = c.Expires.Add(-min(lifetime/3, maxRenewAhead))
+	c.WaitAt = c.Expires.Add(-min(lifetime/6, maxWaitAhead))
+	return a.identity(c)
+}
+
+// shortestLifetime returns the time until the first of the ends that are not zero, and at least a second. Without such
+// an end it is 0.
+func shortestLifetime(ends []time.Time, now time.Time) (shortest time.Duration) {
 	for _, end := range ends {
-		if left := max(end.Sub(now), time.Second); !end.IsZero() && (lifetime == 0 || left < lifetime) {
-			lifetime = left
+		if end.IsZero() {
+			continue
+		}
+		left := max(end.Sub(now), time.Second)
+		if shortest == 0 || left < shortest {
+			shortest = left
 		}
 	}
-	c.Expires = now.Add(lifetime)
-	c.RenewAt, c.WaitAt = c.Expires.Add(-min(lifetime/3, maxRenewAhead)), c.Expires.Add(-min(lifetime/6, maxWaitAhead))
-	return a.identity(c)
+	return shortest
 }
 
 // expiryOf returns when a token expires, or zero if it does not say.
@@ -171,7 +208,7 @@ func (g *Grant) renewIfDue(x *session.Session, now time.Time) bool {
 	g.renewal.Do(func() {
 		started := g.app.service.Store.Go(func(ctx context.Context) {
 			defer close(g.renewed)
-			g.claimAndRenew(ctx, x)
+			g.lockAndRenew(ctx, x)
 		})
 		if !started {
 			close(g.renewed)
@@ -180,25 +217,25 @@ func (g *Grant) renewIfDue(x *session.Session, now time.Time) bool {
 	return true
 }
 
-// claimAndRenew returns when this node or another one has written the next version. If the holder of the claim dies,
-// the claim expires.
-func (g *Grant) claimAndRenew(ctx context.Context, x *session.Session) {
+// lockAndRenew returns when this node or another one has written the next version. If the holder of the lock dies,
+// the lock expires.
+func (g *Grant) lockAndRenew(ctx context.Context, x *session.Session) {
 	holder := session.NewHolder()
-	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 250*time.Millisecond) {
+	for attempt := 1; ; attempt++ {
 		if r := x.Record(); r.Version != g.version || !r.Live(time.Now()) {
 			return
 		}
-		if x.Claim(ctx, g.version, holder) {
+		if x.TryLock(ctx, g.version, holder) {
 			g.app.renew(context.WithoutCancel(ctx), x, g)
 			return
 		}
-		if wait.Sleep(ctx, pause) != nil {
+		if wait.Sleep(ctx, lockBackoff.After(attempt)) != nil {
 			return
 		}
 	}
 }
 
-// renew uses the refresh token. It always writes the next version, which ends the claim.
+// renew uses the refresh token. It always writes the next version, which releases the lock.
 func (a *App) renew(ctx context.Context, x *session.Session, g *Grant) {
 	rec, c := *x.Record(), g.content
 	t, err := a.provider.Refresh(ctx, c.Refresh)
@@ -206,8 +243,10 @@ func (a *App) renew(ctx context.Context, x *session.Session, g *Grant) {
 		c.Refresh = cmp.Or(t.Refresh, c.Refresh)
 		next := c
 		var id *auth.Identity
-		if id, err = a.acceptRenewed(&next, t, &rec); err == nil {
-			c, rec.Tenant = next, id.Tenant
+		id, err = a.acceptRenewed(&next, t, &rec)
+		if err == nil {
+			c = next
+			rec.Tenant = id.Tenant
 		}
 	}
 	switch {
@@ -217,7 +256,7 @@ func (a *App) renew(ctx context.Context, x *session.Session, g *Grant) {
 		return
 	case err != nil:
 		a.warn("renewal_failed", "the tokens of a browser's session were not renewed", err)
-		c.RenewAt = time.Now().Add(retryPause)
+		c.RenewAt = time.Now().Add(retryDelay)
 	default:
 		a.count("renewed")
 	}

@@ -22,13 +22,18 @@ func (p *Provider) LogoutURL(ctx context.Context, idToken, back, fallback string
 	if err != nil {
 		return ""
 	}
-	endpoint, backName := m.End, "post_logout_redirect_uri" // OpenID Connect RP-Initiated Logout 1.0 §2
+	endpoint := m.End
+	backName := "post_logout_redirect_uri" // OpenID Connect RP-Initiated Logout 1.0 §2
 	switch {
 	case m.vendor == cognito:
 		endpoint = cmp.Or(endpoint, strings.TrimSuffix(m.Authorize, "/oauth2/authorize")+"/logout")
-		backName, back, idToken = "logout_uri", cmp.Or(back, fallback), ""
+		backName = "logout_uri"
+		back = cmp.Or(back, fallback)
+		idToken = ""
 	case m.vendor == auth0 && endpoint == "": // older tenants do not announce the standard one
-		endpoint, backName, idToken = strings.TrimSuffix(m.Authorize, "/authorize")+"/v2/logout", "returnTo", ""
+		endpoint = strings.TrimSuffix(m.Authorize, "/authorize") + "/v2/logout"
+		backName = "returnTo"
+		idToken = ""
 	}
 	u, err := url.Parse(endpoint)
 	if err != nil || endpoint == "" {
@@ -67,13 +72,13 @@ func (p *Provider) Revoke(ctx context.Context, token string) error {
 	if p.usesBasic(m) {
 		r.SetBasicAuth(url.QueryEscape(p.o.ClientID), url.QueryEscape(p.o.ClientSecret.Reveal())) // RFC 6749 §2.3.1
 	}
-	answer, err := p.client.Do(r)
+	resp, err := p.client.Do(r)
 	if err != nil {
 		return weburl.Error(err)
 	}
-	answer.Body.Close()
-	if answer.StatusCode >= http.StatusBadRequest {
-		return fmt.Errorf("the identity provider answers %d", answer.StatusCode)
+	resp.Body.Close()
+	if resp.StatusCode >= http.StatusBadRequest {
+		return fmt.Errorf("the identity provider returns %d", resp.StatusCode)
 	}
 	return nil
 }

@@ -40,7 +40,7 @@ type Options struct {
 type Provider struct {
 	o       Options
 	client  *http.Client
-	known   atomic.Pointer[metadata]
+	cached  atomic.Pointer[metadata]
 	reading singleflight.Group
 }
 
@@ -73,10 +73,10 @@ const (
 )
 
 const (
-	timeout       = 10 * time.Second
-	metadataTTL   = 10 * time.Minute
-	metadataRetry = 2 * time.Second // after a failure, so that visitors cannot flood a provider in trouble
-	maxAnswer     = 1 << 20         // bytes
+	timeout          = 10 * time.Second
+	metadataTTL      = 10 * time.Minute
+	metadataRetry    = 2 * time.Second // after a failure, so that visitors cannot flood a provider in trouble
+	maxMetadataBytes = 1 << 20
 )
 
 // New returns a client.
@@ -84,23 +84,32 @@ func New(o Options) *Provider { return &Provider{o: o, client: &http.Client{Time
 
 // discover returns the provider's metadata. The last good one stays in use while the provider gives none.
 func (p *Provider) discover(ctx context.Context) (*metadata, error) {
-	m := p.known.Load()
+	m := p.cached.Load()
 	if m == nil || time.Now().After(m.until) {
+		last := m
 		read, _, _ := p.reading.Do("", func() (any, error) {
-			next, err := p.readMetadata(context.WithoutCancel(ctx))
-			ttl := metadataTTL
-			if err != nil {
-				if next, ttl = (&metadata{err: err}), metadataRetry; m != nil && m.err == nil {
-					*next = *m
-				}
-			}
-			next.until = time.Now().Add(ttl)
-			p.known.Store(next)
-			return next, nil
+			return p.refreshMetadata(context.WithoutCancel(ctx), last), nil
 		})
 		m = read.(*metadata)
 	}
 	return m, m.err
+}
+
+// refreshMetadata fetches the metadata and caches it. After a failure it caches last for a short time if that is good,
+// and otherwise the error. last may be nil.
+func (p *Provider) refreshMetadata(ctx context.Context, last *metadata) *metadata {
+	next, err := p.readMetadata(ctx)
+	ttl := metadataTTL
+	if err != nil {
+		ttl = metadataRetry
+		next = &metadata{err: err}
+		if last != nil && last.err == nil {
+			*next = *last
+		}
+	}
+	next.until = time.Now().Add(ttl)
+	p.cached.Store(next)
+	return next
 }
 
 func (p *Provider) readMetadata(ctx context.Context) (*metadata, error) {
@@ -111,27 +120,26 @@ func (p *Provider) readMetadata(ctx context.Context) (*metadata, error) {
 	if err != nil {
 		return nil, weburl.Error(err)
 	}
-	answer, err := p.client.Do(r)
+	resp, err := p.client.Do(r)
 	if err != nil {
 		return nil, fmt.Errorf("the identity provider does not answer: %w", weburl.Error(err))
 	}
-	defer answer.Body.Close()
+	defer resp.Body.Close()
 	fault := func(format string, args ...any) error {
 		return fmt.Errorf("the identity provider's %s %s", weburl.Public(address), fmt.Sprintf(format, args...))
 	}
-	if answer.StatusCode != http.StatusOK {
-		return nil, fault("answers %d; check the setting issuer", answer.StatusCode)
+	if resp.StatusCode != http.StatusOK {
+		return nil, fault("returns %d; check the setting issuer", resp.StatusCode)
 	}
 	m := new(metadata)
-	if err := json.NewDecoder(io.LimitReader(answer.Body, maxAnswer)).Decode(m); err != nil {
+	if err := json.NewDecoder(io.LimitReader(resp.Body, maxMetadataBytes)).Decode(m); err != nil {
 		return nil, fault("is not the metadata of an OpenID Connect provider: %v", err)
 	}
 	if m.Issuer != p.o.Issuer { // Discovery §4.3
 		return nil, fault("names the issuer %q, and the configuration %q", m.Issuer, p.o.Issuer)
 	}
 	for _, endpoint := range []*string{&m.Authorize, &m.Token, &m.End, &m.Revoke} {
-		u, err := url.Parse(*endpoint)
-		if err != nil || u.Host == "" || u.Scheme != "https" && (u.Scheme != "http" || r.URL.Scheme == "https") {
+		if !usableEndpoint(*endpoint, r.URL.Scheme) {
 			*endpoint = ""
 		}
 	}
@@ -140,6 +148,19 @@ func (p *Provider) readMetadata(ctx context.Context) (*metadata, error) {
 	}
 	m.vendor = vendorOf(m)
 	return m, nil
+}
+
+// usableEndpoint reports whether an endpoint is an absolute HTTP URL. Metadata that came over TLS must not lead to
+// plain HTTP.
+func usableEndpoint(endpoint, metadataScheme string) bool {
+	u, err := url.Parse(endpoint)
+	if err != nil || u.Host == "" {
+		return false
+	}
+	if u.Scheme == "http" {
+		return metadataScheme != "https"
+	}
+	return u.Scheme == "https"
 }
 
 // vendorOf recognises a provider, also under a custom domain.

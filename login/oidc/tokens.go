@@ -87,22 +87,40 @@ func (p *Provider) Authorize(ctx context.Context, r *Request) (string, error) {
 		options = append(options, oauth2.AccessTypeOffline)
 	}
 	for name := range r.Parameters {
-		if value := r.Parameters.Get(name); name != "organization" || m.vendor != keycloak {
-			options = append(options, oauth2.SetAuthURLParam(name, value))
-		} else if !strings.ContainsAny(value, " *") {
-			c.Scopes = append(slices.DeleteFunc(c.Scopes, func(s string) bool { return s == name }), name+":"+value)
+		value := r.Parameters.Get(name)
+		if name == "organization" && m.vendor == keycloak {
+			c.Scopes = withOrganization(c.Scopes, value)
+			continue
 		}
+		options = append(options, oauth2.SetAuthURLParam(name, value))
 	}
 	return c.AuthCodeURL(r.State, options...), nil
 }
 
-// CheckIssuer checks the parameter iss of the provider's answer (RFC 9207 §2.4).
+// withOrganization adds the scope by which Keycloak selects an organization. It ignores a name that would add further
+// scopes, or select all organizations.
+func withOrganization(scopes []string, name string) []string {
+	if strings.ContainsAny(name, " *") {
+		return scopes
+	}
+	scopes = slices.DeleteFunc(scopes, func(s string) bool { return s == "organization" })
+	return append(scopes, "organization:"+name)
+}
+
+// CheckIssuer checks the parameter iss of the provider's response (RFC 9207 §2.4).
 func (p *Provider) CheckIssuer(ctx context.Context, iss string) error {
 	m, err := p.discover(ctx)
-	if err == nil && (iss != "" || m.SendsIss) && !(&conf.Issuer{Issuer: p.o.Issuer}).Names(iss) {
-		return fmt.Errorf("the answer names the issuer %q, not %q", iss, p.o.Issuer)
+	if err != nil {
+		return err
 	}
-	return err
+	if iss == "" && !m.SendsIss {
+		return nil
+	}
+	configured := conf.Issuer{Issuer: p.o.Issuer}
+	if !configured.Names(iss) {
+		return fmt.Errorf("the response names the issuer %q, not %q", iss, p.o.Issuer)
+	}
+	return nil
 }
 
 // Redeem exchanges the code with which the provider has sent the browser back. It verifies the ID token.
@@ -127,11 +145,16 @@ func (p *Provider) Redeem(ctx context.Context, r *Request, code string) (*Tokens
 		return nil, errors.New("the ID token belongs to another log-in")
 	}
 	// The browser can change the parameter on its way to Auth0.
-	if asked := r.Parameters.Get("organization"); asked != "" && m.vendor == auth0 &&
-		claims["org_id"] != asked && claims["org_name"] != strings.ToLower(asked) {
+	asked := r.Parameters.Get("organization")
+	if asked != "" && m.vendor == auth0 && !isForOrganization(claims, asked) {
 		return nil, fmt.Errorf("the ID token is not for the organization %q", asked)
 	}
 	return t, nil
+}
+
+// isForOrganization reports whether the claims are for the organization of Auth0 with this id or name.
+func isForOrganization(claims map[string]any, organization string) bool {
+	return claims["org_id"] == organization || claims["org_name"] == strings.ToLower(organization)
 }
 
 // VerifyID returns the claims of a valid ID token (OpenID Connect Core 1.0 §3.1.3.7).
@@ -142,7 +165,9 @@ func (p *Provider) VerifyID(token string) (map[string]any, error) {
 	}
 	claims := auth.UnverifiedClaims(token)
 	audiences, _ := claims["aud"].([]any)
-	if party, named := claims["azp"]; named && len(audiences) > 1 && party != p.o.ClientID || id.Subject == "" {
+	party, hasParty := claims["azp"]
+	forOtherClient := len(audiences) > 1 && hasParty && party != p.o.ClientID
+	if forOtherClient || id.Subject == "" {
 		return nil, errors.New("the ID token is for another client, or has no subject")
 	}
 	return claims, nil

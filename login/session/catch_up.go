@@ -27,7 +27,7 @@ func (s *Store) hashesIn(buckets []byte) map[string]uint64 {
 	return hashes
 }
 
-// CatchUp fetches what this node has missed from all members. It returns those that did not answer.
+// CatchUp fetches what this node has missed from all members. It returns those that did not respond.
 func (s *Store) CatchUp(ctx context.Context) (missing []string) {
 	return s.eachPeer(ctx, func(peers Peers, name string) bool { return s.pull(ctx, peers, name) })
 }
@@ -60,26 +60,26 @@ func (s *Store) join(ctx context.Context) {
 	s.CatchUp(ctx)
 }
 
-// pull fetches the records that a member has in another state, and reports whether it has answered. It narrows them
+// pull fetches the records that a member has in another state, and reports whether it has responded. It narrows them
 // down from the root of the digest to its buckets, and then to the hashes of single records.
 func (s *Store) pull(ctx context.Context, peers Peers, name string) bool {
-	ask := func(q *Question) *Answer { return peers.Ask(ctx, name, q) }
+	ask := func(req *Request) *Response { return peers.Ask(ctx, name, req) }
 	s.mu.Lock()
 	root := s.digest.Root()
 	s.mu.Unlock()
-	a := ask(&Question{Root: &root})
-	if a == nil {
+	resp := ask(&Request{Root: &root})
+	if resp == nil {
 		return false
 	}
-	if a.Digest == nil {
+	if resp.Digest == nil {
 		return true // the roots are equal
 	}
-	for buckets := range slices.Chunk(s.differingBuckets(a.Digest), bucketsAtOnce) {
-		a := ask(&Question{Buckets: buckets})
-		if a == nil {
+	for buckets := range slices.Chunk(s.differingBuckets(resp.Digest), bucketsAtOnce) {
+		resp := ask(&Request{Buckets: buckets})
+		if resp == nil {
 			return false
 		}
-		if !s.pullRecords(ask, s.differingIDs(a.Hashes)) {
+		if !s.pullRecords(ask, s.differingIDs(resp.Hashes)) {
 			return false
 		}
 	}
@@ -104,18 +104,18 @@ func (s *Store) differingIDs(theirs map[string]uint64) (ids []string) {
 	return ids
 }
 
-// pullRecords fetches records in as many messages as they need, and reports whether the member has answered.
-func (s *Store) pullRecords(ask func(*Question) *Answer, ids []string) bool {
+// pullRecords fetches records in as many messages as they need, and reports whether the member has responded.
+func (s *Store) pullRecords(ask func(*Request) *Response, ids []string) bool {
 	for len(ids) > 0 {
-		a := ask(&Question{IDs: ids})
-		if a == nil {
+		resp := ask(&Request{IDs: ids})
+		if resp == nil {
 			return false
 		}
-		if len(a.Records) == 0 {
+		if len(resp.Records) == 0 {
 			break
 		}
-		s.store(a.Records)
-		last := a.Records[len(a.Records)-1] // they come in the order of ids
+		s.store(resp.Records)
+		last := resp.Records[len(resp.Records)-1] // they come in the order of ids
 		done := max(0, slices.Index(ids, last.ID)) + 1
 		ids = ids[done:]
 	}

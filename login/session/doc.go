@@ -14,13 +14,13 @@
 //
 //  1. Merging records is commutative, associative and idempotent. An end wins over everything else.
 //  2. Ending a session needs no room, because the end replaces the record.
-//  3. [Session.Claim] succeeds once for each version of a record, among nodes that reach each other.
+//  3. [Session.TryLock] succeeds once for each version of a record, among nodes that reach each other.
 //  4. Memory is bounded: by [MaxPerPerson] records of one person, and by [MaxSessions] sessions of users.
-//  5. [Store.Find] takes no lock for a known session.
+//  5. [Store.Find] takes no mutex for a known session.
 //  6. One process of a node writes the file. After a handover, the predecessor has the successor as its only peer.
 //
 // # Failure
 //
-// A member that does not answer is left out. So each side of a partition serves the sessions that it knows, and may
-// claim the same version. A node that was away learns of an end within seconds of its return.
+// A member that does not respond is left out. So each side of a partition serves the sessions that it knows, and may
+// lock the same version. A node that was away learns of an end within seconds of its return.
 package session

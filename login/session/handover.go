@@ -14,10 +14,10 @@ import (
 type route struct {
 	peers     Peers         // nil: nobody
 	handsOver bool          // another process is, or is about to be, the member
-	decided   chan struct{} // closed when the handover has succeeded or failed; nil: none is under way
+	decided   chan struct{} // closed when the handover has succeeded or failed; nil: none is in progress
 }
 
-// currentRoute waits for the result of a handover that is under way. If ctx ends first, the route has no peers.
+// currentRoute waits for the result of a handover that is in progress. If ctx ends first, the route has no peers.
 func (s *Store) currentRoute(ctx context.Context) *route {
 	for {
 		s.mu.Lock()
@@ -39,22 +39,22 @@ func (s *Store) setRoute(r *route) {
 }
 
 // Pause begins a handover: the store leaves the file to the successor, and changes wait for [Store.Resume] or
-// [Store.HandedOver]. It returns the argument of [Store.Restore], which has only the claims. The successor has read the
+// [Store.HandedOver]. It returns the argument of [Store.Restore], which has only the locks. The successor has read the
 // sessions from the file, so their number does not make the pause longer.
 func (s *Store) Pause() []byte {
 	s.setRoute(&route{handsOver: true, decided: make(chan struct{})})
 	s.journal.Freeze()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	claims, now := []claim{}, time.Now()
+	locks, now := []lock{}, time.Now()
 	for _, own := range s.people {
 		for _, x := range own {
-			if now.Before(x.claim.Until) {
-				claims = append(claims, x.claim)
+			if now.Before(x.lock.Until) {
+				locks = append(locks, x.lock)
 			}
 		}
 	}
-	return must.JSON(claims)
+	return must.JSON(locks)
 }
 
 // Resume continues after a handover that has failed.
@@ -67,8 +67,8 @@ func (s *Store) Resume() error {
 
 // Restore reads the result of the predecessor's Pause, and what it has added to the file since [New].
 func (s *Store) Restore(text []byte) error {
-	var claims []claim
-	if err := json.Unmarshal(text, &claims); err != nil {
+	var locks []lock
+	if err := json.Unmarshal(text, &locks); err != nil {
 		return err
 	}
 	if err := s.readJournal(); err != nil {
@@ -76,9 +76,9 @@ func (s *Store) Restore(text []byte) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, c := range claims {
-		if x := s.session(c.ID); x != nil {
-			x.claim = c
+	for _, l := range locks {
+		if x := s.session(l.ID); x != nil {
+			x.lock = l
 		}
 	}
 	s.workLocked()
@@ -88,8 +88,8 @@ func (s *Store) Restore(text []byte) error {
 // TakeOver makes a successor write the file.
 func (s *Store) TakeOver() { s.journal.Thaw(false) }
 
-// questionMark begins the predecessor's questions about sessions. No question of the limiter begins with a zero.
-const questionMark = "\x00sessions"
+// requestPrefix begins the predecessor's requests about sessions. No request of the limiter begins with a zero.
+const requestPrefix = "\x00sessions"
 
 // HandedOver makes the successor this process's only peer while it drains. ask is nil if the successor is of a version
 // without such sessions.
@@ -101,30 +101,31 @@ func (s *Store) HandedOver(ask func([]byte) ([]byte, error)) {
 	s.setRoute(r)
 }
 
-// successor implements [Peers] with a function that reaches [Store.AnswerPredecessor].
+// successor implements [Peers] with a function that reaches [Store.HandlePredecessor].
 type successor func([]byte) ([]byte, error)
 
 func (successor) Names() []string { return []string{"successor"} }
 
 func (successor) ExchangeTime(string) time.Duration { return 0 }
 
-func (s successor) Ask(_ context.Context, _ string, q *Question) (a *Answer) {
-	text, err := s(append([]byte(questionMark), must.JSON(q)...))
-	if err != nil || json.Unmarshal(text, &a) != nil {
+func (s successor) Ask(_ context.Context, _ string, req *Request) (resp *Response) {
+	text, err := s(append([]byte(requestPrefix), must.JSON(req)...))
+	if err != nil || json.Unmarshal(text, &resp) != nil {
 		return nil
 	}
-	return a
+	return resp
 }
 
-// claimAtSuccessor has the successor claim in the cluster.
-func (s *Store) claimAtSuccessor(ctx context.Context, peers Peers, c *claim) bool {
+// lockAtSuccessor has the successor take the lock in the cluster.
+func (s *Store) lockAtSuccessor(ctx context.Context, peers Peers, l *lock) bool {
 	for {
-		a := peers.Ask(ctx, "", &Question{Claim: c})
-		if a == nil {
+		resp := peers.Ask(ctx, "", &Request{Lock: l})
+		if resp == nil {
 			return false
 		}
-		if s.store(a.Records); !a.Pending {
-			return a.Granted
+		s.store(resp.Records)
+		if !resp.Pending {
+			return resp.Granted
 		}
 		if wait.Sleep(ctx, 5*time.Millisecond) != nil {
 			return false
@@ -132,41 +133,41 @@ func (s *Store) claimAtSuccessor(ctx context.Context, peers Peers, c *claim) boo
 	}
 }
 
-// AnswerPredecessor returns a function that answers the predecessor's questions about sessions, and leaves the rest to
-// others. It never waits for the cluster, because questions about limits would wait behind it.
-func (s *Store) AnswerPredecessor(others func([]byte) ([]byte, error)) func([]byte) ([]byte, error) {
+// HandlePredecessor returns a function that handles the predecessor's requests about sessions, and leaves the rest to
+// others. It never waits for the cluster, because requests about limits would wait behind it.
+func (s *Store) HandlePredecessor(others func([]byte) ([]byte, error)) func([]byte) ([]byte, error) {
 	return func(text []byte) ([]byte, error) {
-		own, ok := bytes.CutPrefix(text, []byte(questionMark))
+		own, ok := bytes.CutPrefix(text, []byte(requestPrefix))
 		if !ok {
 			return others(text)
 		}
-		q := new(Question)
-		if err := json.Unmarshal(own, q); err != nil {
+		req := new(Request)
+		if err := json.Unmarshal(own, req); err != nil {
 			return nil, err
 		}
-		if q.Claim != nil {
-			return json.Marshal(s.relayClaim(q.Claim))
+		if req.Lock != nil {
+			return json.Marshal(s.relayLock(req.Lock))
 		}
-		s.putLater(q.Put...)
-		return json.Marshal(s.Answer(s.life, q))
+		s.putLater(req.Put...)
+		return json.Marshal(s.Handle(s.life, req))
 	}
 }
 
-// relayClaim begins to claim for the predecessor, or returns the result once there is one.
-func (s *Store) relayClaim(c *claim) *Answer {
-	result, known := s.relayed.LoadOrStore(c.Holder, &Answer{Pending: true})
-	a := result.(*Answer)
-	if !a.Pending {
-		s.relayed.Delete(c.Holder)
+// relayLock begins to take a lock for the predecessor, or returns the result once there is one.
+func (s *Store) relayLock(l *lock) *Response {
+	result, known := s.relayed.LoadOrStore(l.Holder, &Response{Pending: true})
+	resp := result.(*Response)
+	if !resp.Pending {
+		s.relayed.Delete(l.Holder)
 	}
 	if !known {
 		s.Go(func(ctx context.Context) {
-			a := &Answer{Granted: s.claimEverywhere(ctx, c)}
-			if x := s.session(c.ID); x != nil {
-				a.Records = []*Record{x.Record()}
+			resp := &Response{Granted: s.lockEverywhere(ctx, l)}
+			if x := s.session(l.ID); x != nil {
+				resp.Records = []*Record{x.Record()}
 			}
-			s.relayed.Store(c.Holder, a)
+			s.relayed.Store(l.Holder, resp)
 		})
 	}
-	return a
+	return resp
 }

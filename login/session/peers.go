@@ -9,30 +9,30 @@ import (
 
 // Peers are the other members of the cluster. All methods are called concurrently.
 type Peers interface {
-	// Names returns the members that may answer. It does not block.
+	// Names returns the members that may respond. It does not block.
 	Names() []string
-	// Ask returns what the member's [Store.Answer] returns, or nil if it does not answer in time or ctx ends. The
-	// question is sent even then.
-	Ask(ctx context.Context, name string, q *Question) *Answer
-	// ExchangeTime returns how long the network takes for a question to the member and its answer. It does not block.
+	// Ask returns what the member's [Store.Handle] returns, or nil if it does not respond in time or ctx ends. The
+	// request is sent even then.
+	Ask(ctx context.Context, name string, req *Request) *Response
+	// ExchangeTime returns how long the network takes for a request to the member and its response. It does not block.
 	ExchangeTime(name string) time.Duration
 }
 
-// Question and Answer go between nodes as JSON. Members can be added, but never changed or removed.
+// Request and Response go between nodes as JSON. Members can be added, but never changed or removed.
 type (
-	Question struct {
+	Request struct {
 		Put     []*Record `json:"put,omitempty"`
 		IDs     []string  `json:"ids,omitempty"`     // asks for these records
 		Secrets bool      `json:"secrets,omitempty"` // asks for those of the secrets
-		Claim   *claim    `json:"claim,omitempty"`
+		Lock    *lock     `json:"claim,omitempty"`
 		Root    *uint64   `json:"root,omitempty"`    // asks for the digest, if it has another root
 		Buckets []byte    `json:"buckets,omitempty"` // asks for the hashes of the records in these
 	}
-	Answer struct {
+	Response struct {
 		Records []*Record              `json:"records,omitempty"`
 		Granted bool                   `json:"granted,omitempty"`
 		Unknown bool                   `json:"unknown,omitempty"` // the member lacks the record, so it cannot decide
-		Pending bool                   `json:"pending,omitempty"` // the claim is not decided yet
+		Pending bool                   `json:"pending,omitempty"` // the lock is not decided yet
 		Digest  *[digestBuckets]uint64 `json:"digest,omitempty"`
 		Hashes  map[string]uint64      `json:"hashes,omitempty"` // by id
 	}
@@ -44,42 +44,43 @@ const (
 	batchBytes  = 512 << 10              // of records in a message, about; a message may have 1 MiB
 )
 
-// Answer answers a question of another member. It does not wait. It returns nil after [Store.Pause], because the
+// Handle responds to a request of another member. It does not wait. It returns nil after [Store.Pause], because the
 // successor would not know what this process has confirmed.
-func (s *Store) Answer(_ context.Context, q *Question) *Answer {
-	s.store(q.Put)
-	a := new(Answer)
-	for _, id := range q.IDs {
+func (s *Store) Handle(_ context.Context, req *Request) *Response {
+	s.store(req.Put)
+	resp := new(Response)
+	for _, id := range req.IDs {
 		if x := s.session(id); x != nil {
-			a.Records = append(a.Records, x.Record())
+			resp.Records = append(resp.Records, x.Record())
 		}
 	}
-	if q.Secrets {
-		a.Records = s.secretRecords()
+	if req.Secrets {
+		resp.Records = s.secretRecords()
 	}
-	a.Records = firstBatch(a.Records)
-	if len(q.Buckets) > 0 {
-		a.Hashes = s.hashesIn(q.Buckets)
+	resp.Records = firstBatch(resp.Records)
+	if len(req.Buckets) > 0 {
+		resp.Hashes = s.hashesIn(req.Buckets)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.route.handsOver {
 		return nil
 	}
-	if q.Root != nil && *q.Root != s.digest.Root() {
-		a.Digest = (*[digestBuckets]uint64)(s.digest.Buckets())
+	if req.Root != nil && *req.Root != s.digest.Root() {
+		resp.Digest = (*[digestBuckets]uint64)(s.digest.Buckets())
 	}
-	if q.Claim != nil {
-		return s.grantLocked(q.Claim)
+	if req.Lock != nil {
+		return s.grantLocked(req.Lock)
 	}
-	return a
+	return resp
 }
 
 // firstBatch returns as many records as fit into a message.
 func firstBatch(list []*Record) []*Record {
 	size := 0
 	for i, r := range list {
-		if size += 1024 + len(r.Sealed)*4/3; size > batchBytes && i > 0 {
+		size += 1024 + len(r.Sealed)*4/3 // in base64
+		if size > batchBytes && i > 0 {
 			return list[:i]
 		}
 	}
@@ -119,9 +120,9 @@ func (s *Store) send(ctx context.Context, list []*Record) (missing []string) {
 		for rest := list; len(rest) > 0; {
 			batch := firstBatch(rest)
 			soon, cancel := context.WithTimeout(ctx, confirmTime+peers.ExchangeTime(name))
-			a := peers.Ask(soon, name, &Question{Put: batch})
+			resp := peers.Ask(soon, name, &Request{Put: batch})
 			cancel()
-			if a == nil {
+			if resp == nil {
 				return false // it fetches the rest when it compares
 			}
 			rest = rest[len(batch):]
@@ -147,19 +148,19 @@ func (s *Store) sendUnsent(ctx context.Context) {
 	s.send(ctx, list)
 }
 
-// fetch stores the records with which the members answer a question. Callers with the same key share one question,
+// fetch stores the records that the members return for a request. Callers with the same key share one request,
 // which goes on when they have gone.
-func (s *Store) fetch(ctx context.Context, key string, q *Question) {
+func (s *Store) fetch(ctx context.Context, key string, req *Request) {
 	ctx = context.WithoutCancel(ctx)
 	_, _, _ = s.fetches.Do(key, func() (any, error) {
 		return s.eachPeer(ctx, func(peers Peers, name string) bool {
 			soon, cancel := context.WithTimeout(ctx, fetchTime+peers.ExchangeTime(name))
 			defer cancel()
-			a := peers.Ask(soon, name, q)
-			if a != nil {
-				s.store(a.Records)
+			resp := peers.Ask(soon, name, req)
+			if resp != nil {
+				s.store(resp.Records)
 			}
-			return a != nil
+			return resp != nil
 		}), nil
 	})
 }

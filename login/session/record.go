@@ -11,7 +11,7 @@ import (
 
 // Applications that no configuration can name.
 const (
-	Operators = ":operators" // sessions of the web page
+	Operators = ":operators" // sessions of the admin UI
 	Links     = ":links"     // one-time links to it
 	secrets   = ":secrets"   // the secrets that seal cookies
 )
@@ -73,7 +73,8 @@ func merged(have, got *Record) *Record {
 		return got
 	}
 	winner, loser := have, got
-	if cmp.Or(cmp.Compare(got.Version, have.Version), bytes.Compare(got.Sealed, have.Sealed)) > 0 {
+	order := cmp.Or(cmp.Compare(got.Version, have.Version), bytes.Compare(got.Sealed, have.Sealed))
+	if order > 0 {
 		winner, loser = got, have
 	}
 	if !loser.Seen.After(winner.Seen) {

@@ -10,7 +10,7 @@ import (
 	"sluice/internal/wait"
 )
 
-// farLink is a link to other regions. A question and its answer each take a round trip and a half.
+// farLink is a link to other regions. A request and its response each take a round trip and a half.
 type farLink struct {
 	link
 	rtt time.Duration
@@ -18,7 +18,7 @@ type farLink struct {
 
 func (l farLink) ExchangeTime(string) time.Duration { return 4 * l.rtt }
 
-func (l farLink) Ask(ctx context.Context, name string, q *Question) *Answer {
+func (l farLink) Ask(ctx context.Context, name string, q *Request) *Response {
 	if q.Root != nil || wait.Sleep(ctx, l.rtt*3/2) != nil { // without comparisons, nothing is repaired later
 		return nil
 	}
@@ -54,12 +54,12 @@ func TestSessionsWorkOverRegions(t *testing.T) {
 			}
 			atC := want(t, c, cookie, "first") // it has missed the login, and asks the others
 
-			claims := make(chan bool)
-			for _, claimant := range []*Session{x, atC} {
-				go func() { claims <- claimant.Claim(t.Context(), 1, NewHolder()) }()
+			locks := make(chan bool)
+			for _, contender := range []*Session{x, atC} {
+				go func() { locks <- contender.TryLock(t.Context(), 1, NewHolder()) }()
 			}
-			if first, second := <-claims, <-claims; first == second {
-				t.Errorf("round trips of %v: the claims got %v and %v, want one of them granted", rtt, first, second)
+			if first, second := <-locks, <-locks; first == second {
+				t.Errorf("round trips of %v: the locks got %v and %v, want one of them granted", rtt, first, second)
 			}
 
 			if missing := a.put(t.Context(), x.Record().ended()); len(missing) > 0 {

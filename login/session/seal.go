@@ -70,7 +70,7 @@ func (s *Store) Open(ctx context.Context, purpose, text string, v any) bool {
 }
 
 // fetchSecrets asks the other members for their secrets.
-func (s *Store) fetchSecrets(ctx context.Context) { s.fetch(ctx, secrets, &Question{Secrets: true}) }
+func (s *Store) fetchSecrets(ctx context.Context) { s.fetch(ctx, secrets, &Request{Secrets: true}) }
 
 // newestSecret returns the secret that seals. The first node that needs one makes it.
 func (s *Store) newestSecret(ctx context.Context) *Record {
@@ -112,7 +112,7 @@ func (s *Store) secretRecords() (list []*Record) {
 	return list
 }
 
-// RenewSecret replaces the secret that seals cookies. That ends all sessions and links, and log-ins that are under way.
+// RenewSecret replaces the secret that seals cookies. That ends all sessions and links, and log-ins in progress.
 // It returns the members that did not confirm it; they follow when they are back.
 func (s *Store) RenewSecret(ctx context.Context) (missing []string) {
 	s.fetchSecrets(ctx)

@@ -30,9 +30,9 @@ type Session struct {
 	store  *Store
 	record atomic.Pointer[Record]
 	key    atomic.Pointer[[]byte] // of the content; nil until this process has seen the cookie
-	claim  claim                  // guarded by store.mu
+	lock   lock                   // guarded by store.mu
 
-	// Memo is for the application, to keep what it has made of the content.
+	// Memo is for the application, to cache what it has made of the content.
 	Memo atomic.Value
 }
 
@@ -55,12 +55,18 @@ func (s *Store) Begin(ctx context.Context, r Record, content any) (x *Session, c
 	}
 	cookie = s.Seal(ctx, cookiePurpose+r.App, rand.Text())
 	key := keyOf(cookie)
-	r.ID, r.Version, r.Secret, r.Sealed = idOf(cookie), 1, SecretOf(cookie), seal(key, r.App, content)
-	r.Name, r.Agent = shortened(r.Name), shortened(r.Agent)
-	r.Began, r.Until = wallNow(), r.Until.UTC()
+	r.ID = idOf(cookie)
+	r.Version = 1
+	r.Secret = SecretOf(cookie)
+	r.Sealed = seal(key, r.App, content)
+	r.Name = shortened(r.Name)
+	r.Agent = shortened(r.Agent)
+	r.Until = r.Until.UTC()
+	r.Began = wallNow()
 	r.Seen = r.Began
 	s.put(ctx, &r)
-	if x = s.session(r.ID); x == nil || x.Record().Ended {
+	x = s.session(r.ID)
+	if x == nil || x.Record().Ended {
 		return nil, "", errors.New("the session has ended before it began")
 	}
 	x.key.Store(&key)
@@ -79,8 +85,10 @@ func (s *Store) Find(ctx context.Context, app, cookie string, now time.Time) *Se
 	}
 	id := idOf(cookie)
 	x := s.session(id)
-	if x == nil && s.Open(ctx, cookiePurpose+app, cookie, new(string)) || x != nil && !s.caughtUp.Load() {
-		s.fetch(ctx, id, &Question{IDs: []string{id}})
+	missed := x == nil && s.Open(ctx, cookiePurpose+app, cookie, new(string)) // the cookie is genuine
+	mayBeOutdated := x != nil && !s.caughtUp.Load()
+	if missed || mayBeOutdated {
+		s.fetch(ctx, id, &Request{IDs: []string{id}})
 		x = s.session(id)
 	}
 	if x == nil {
@@ -108,9 +116,10 @@ func (s *Session) Touch(now time.Time) {
 	}
 }
 
-// Replace stores the version after r, with another content. The caller has claimed r's version.
+// Replace stores the version after r, with another content. The caller has locked r's version.
 func (s *Session) Replace(ctx context.Context, r Record, content any) {
-	r.Version, r.Sealed = r.Version+1, seal(*s.key.Load(), r.App, content)
+	r.Version++
+	r.Sealed = seal(*s.key.Load(), r.App, content)
 	s.store.put(ctx, &r)
 }
 

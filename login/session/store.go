@@ -49,7 +49,7 @@ type Store struct {
 	askedForSecrets atomic.Int64 // when, in Unix milliseconds
 	ends            atomic.Uint64
 	fetches         singleflight.Group
-	relayed         sync.Map    // of *Answer, by holder: claims of the predecessor
+	relayed         sync.Map    // of *Response, by holder: locks of the predecessor
 	wake            wait.Signal // there is something in unsent
 
 	life    context.Context
@@ -72,9 +72,13 @@ type person struct{ app, subject string }
 func New(o Options) (*Store, error) {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	s := &Store{
-		o: o, journal: journal.New[*Record](o.Path), started: time.Now(),
-		wake: wait.NewSignal(), people: map[person][]*Session{}, route: &route{peers: o.Peers},
-		digest: digest.New(digestBuckets),
+		o:       o,
+		journal: journal.New[*Record](o.Path),
+		started: time.Now(),
+		wake:    wait.NewSignal(),
+		people:  map[person][]*Session{},
+		digest:  digest.New(digestBuckets),
+		route:   &route{peers: o.Peers},
 	}
 	s.life, s.stop = context.WithCancel(context.Background())
 	s.journal.Freeze()
@@ -105,7 +109,10 @@ func (s *Store) Stop(ctx context.Context) error {
 	s.stop()
 	s.mu.Unlock()
 	done := make(chan struct{})
-	go func() { s.workers.Wait(); close(done) }()
+	go func() {
+		s.workers.Wait()
+		close(done)
+	}()
 	if err := wait.For(ctx, done); err != nil {
 		return err
 	}
@@ -118,10 +125,11 @@ func (s *Store) Stop(ctx context.Context) error {
 func (s *Store) Go(f func(context.Context)) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.life.Err() == nil {
-		s.workers.Go(func() { f(s.life) })
+	if s.life.Err() != nil {
+		return false
 	}
-	return s.life.Err() == nil
+	s.workers.Go(func() { f(s.life) })
+	return true
 }
 
 // workLocked starts the goroutines, once there is something for them to do.
@@ -131,7 +139,10 @@ func (s *Store) workLocked() {
 	}
 	s.working = true
 	turn := 0
-	s.every(time.Second, func(ctx context.Context) { turn++; s.compare(ctx, turn) })
+	s.every(time.Second, func(ctx context.Context) {
+		turn++
+		s.compare(ctx, turn)
+	})
 	s.workers.Go(func() {
 		for wait.For(s.life, s.wake) == nil {
 			s.sendUnsent(s.life)
@@ -188,15 +199,18 @@ func (s *Store) Ends() uint64 { return s.ends.Load() }
 
 // makeRoom reports whether a further user can have a session. If need be, it ends those that are idle.
 func (s *Store) makeRoom(ctx context.Context) bool {
-	room := func() bool {
+	hasRoom := func() bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		return s.users < MaxSessions
 	}
-	if now := time.Now(); !room() {
-		s.End(ctx, s.records(func(r *Record) bool { return r.OfUser() && !r.Ended && !r.Live(now) }))
+	if hasRoom() {
+		return true
 	}
-	return room()
+	now := time.Now()
+	idle := s.records(func(r *Record) bool { return r.OfUser() && !r.Ended && !r.Live(now) })
+	s.End(ctx, idle)
+	return hasRoom()
 }
 
 // store merges records and writes those that are news to the file.
@@ -215,14 +229,7 @@ func (s *Store) store(list []*Record) {
 func (s *Store) merge(r *Record) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	x := s.session(r.ID)
-	if x == nil {
-		if r.Version == 0 || !time.Now().Before(r.Until) || !s.addLocked(r) {
-			return false
-		}
-	} else if now := merged(x.Record(), r); now != x.Record() {
-		s.setLocked(x, now)
-	} else {
+	if !s.mergeLocked(r) {
 		return false
 	}
 	if r.App == secrets && r.Ended {
@@ -233,21 +240,41 @@ func (s *Store) merge(r *Record) bool {
 	return true
 }
 
+func (s *Store) mergeLocked(r *Record) bool {
+	x := s.session(r.ID)
+	if x == nil {
+		return s.addLocked(r)
+	}
+	next := merged(x.Record(), r)
+	if next == x.Record() {
+		return false
+	}
+	s.setLocked(x, next)
+	return true
+}
+
+// addLocked adds the record of an unknown session, and reports whether it has kept it.
 func (s *Store) addLocked(r *Record) bool {
+	onlyReportsUse := r.Version == 0
+	if onlyReportsUse || !time.Now().Before(r.Until) {
+		return false
+	}
 	if secret := s.session(r.Secret); secret != nil && secret.Record().Ended {
 		r = r.ended()
 	}
 	who := person{r.App, r.Subject}
 	own := s.people[who]
 	at, _ := slices.BinarySearchFunc(own, r, func(x *Session, r *Record) int { return byAge(x.Record(), r) })
-	if len(own) >= MaxPerPerson && at == 0 {
-		return false
+	full := len(own) >= MaxPerPerson
+	if full && at == 0 {
+		return false // it is the oldest, which would be forgotten
 	}
 	x := &Session{store: s}
 	s.setLocked(x, r)
 	s.byID.Store(r.ID, x)
 	s.count++
-	if s.people[who] = slices.Insert(own, at, x); len(own) >= MaxPerPerson {
+	s.people[who] = slices.Insert(own, at, x)
+	if full {
 		s.forgetLocked(s.people[who][0])
 	}
 	return true

@@ -77,7 +77,7 @@ func viaJSON[T any](t *testing.T, v *T) (out *T) {
 	return out
 }
 
-func (l link) Ask(ctx context.Context, name string, q *Question) *Answer {
+func (l link) Ask(ctx context.Context, name string, q *Request) *Response {
 	time.Sleep(rand.N(time.Millisecond))
 	l.mu.Lock()
 	to, lost := l.stores[name], l.cut[name] || l.cut[l.self]
@@ -85,7 +85,7 @@ func (l link) Ask(ctx context.Context, name string, q *Question) *Answer {
 	if lost {
 		return nil
 	}
-	return viaJSON(l.t, to.Answer(ctx, viaJSON(l.t, q)))
+	return viaJSON(l.t, to.Handle(ctx, viaJSON(l.t, q)))
 }
 
 func begin(t *testing.T, s *Store, subject, content string) (*Session, string) {
@@ -199,7 +199,7 @@ func TestSessionsOutliveEveryNode(t *testing.T) {
 	})
 }
 
-func TestOneNodeGetsEachClaim(t *testing.T) {
+func TestOneNodeGetsEachLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t, "a", "b", "c", "d", "e", "gone")
 		_, cookie := begin(t, n.stores["a"], "ada", "1")
@@ -213,7 +213,7 @@ func TestOneNodeGetsEachClaim(t *testing.T) {
 			var granted atomic.Int32
 			for _, x := range slices.Concat(sessions, sessions) {
 				all.Go(func() {
-					if x.Claim(t.Context(), version, NewHolder()) {
+					if x.TryLock(t.Context(), version, NewHolder()) {
 						granted.Add(1)
 						x.Replace(t.Context(), *x.Record(), "next")
 					}
@@ -223,17 +223,17 @@ func TestOneNodeGetsEachClaim(t *testing.T) {
 				t.Fatalf("version %d was granted %d times", version, granted.Load())
 			}
 		}
-		if !sessions[0].Claim(t.Context(), 40, "dies") || sessions[1].Claim(t.Context(), 40, "waits") {
-			t.Fatal("the claim is not the first one's")
+		if !sessions[0].TryLock(t.Context(), 40, "dies") || sessions[1].TryLock(t.Context(), 40, "waits") {
+			t.Fatal("the lock is not the first one's")
 		}
-		time.Sleep(ClaimTime)
-		if !sessions[1].Claim(t.Context(), 40, "waits") {
-			t.Error("the claim of a node that has died does not expire")
+		time.Sleep(LockTTL)
+		if !sessions[1].TryLock(t.Context(), 40, "waits") {
+			t.Error("the lock of a node that has died does not expire")
 		}
 	})
 }
 
-func TestARenewalUnderWaySurvivesAHandover(t *testing.T) {
+func TestARenewalInFlightSurvivesAHandover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t, "a", "b")
 		old := n.stores["a"]
@@ -241,14 +241,14 @@ func TestARenewalUnderWaySurvivesAHandover(t *testing.T) {
 		next := n.open("a", true)
 		x, cookie := begin(t, old, "ada", "1") // after the successor has read the file
 		n.cutOff("b", true)                    // so that only the handover can tell it
-		if !x.Claim(t.Context(), 1, "old") {
-			t.Fatal("no claim")
+		if !x.TryLock(t.Context(), 1, "old") {
+			t.Fatal("no lock")
 		}
 		if err := next.Restore(old.Pause()); err != nil {
 			t.Fatal(err)
 		}
-		if want(t, next, cookie, "1").Claim(t.Context(), 1, "new") {
-			t.Error("both processes have the claim")
+		if want(t, next, cookie, "1").TryLock(t.Context(), 1, "new") {
+			t.Error("both processes have the lock")
 		}
 		n.cutOff("b", false)
 		var renewal sync.WaitGroup
@@ -256,12 +256,12 @@ func TestARenewalUnderWaySurvivesAHandover(t *testing.T) {
 		synctest.Wait()
 		next.TakeOver()
 		n.join("a", next)
-		old.HandedOver(next.AnswerPredecessor(nil))
+		old.HandedOver(next.HandlePredecessor(nil))
 		renewal.Wait()
 		time.Sleep(10 * time.Millisecond)
 		other := want(t, n.stores["b"], cookie, "2")
-		if !x.Claim(t.Context(), 2, "old") || other.Claim(t.Context(), 2, "b") {
-			t.Error("the predecessor's claim does not hold in the cluster")
+		if !x.TryLock(t.Context(), 2, "old") || other.TryLock(t.Context(), 2, "b") {
+			t.Error("the predecessor's lock does not hold in the cluster")
 		}
 		_, later := begin(t, next, "cy", "later")
 		want(t, old, later, "later")
