@@ -39,7 +39,7 @@
 // # Failure
 //
 // A node that finds no other node is a cluster of one and keeps trying, at least four times a minute. A
-// member that does not answer is suspect to this node after four seconds of silence ([SuspectAfter]).
+// member that does not respond is suspect to this node after four seconds of silence ([SuspectAfter]).
 // It is dead to all nodes when the library's members agree, after four seconds or more. No safety may
 // depend on that alone. Dead members are tried again until they are replaced. The name of a dead member
 // can move to another address: the node that waits for it applies every second. Two living nodes with one name are

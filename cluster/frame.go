@@ -36,10 +36,10 @@ const (
 	kindEntries                 // entries
 	kindDigest                  // of entries
 	kindWant                    // ranges of entries
-	kindProbe                   // clock question
-	kindEcho                    // clock answer
+	kindProbe                   // clock request
+	kindEcho                    // clock response
 	kindKeyRequest
-	kindKeyAnswer
+	kindKeyResponse
 	kindLeaving
 	kindEnd
 )
@@ -116,16 +116,28 @@ func parseFrame(b []byte) (f frame, err error) {
 	if f.flags&flagPart != 0 {
 		f.index, f.of = r.Byte(), r.Byte()
 		f.first = r.Uvarint()
-		if f.of < 2 || f.of > MaxDatagrams || f.index >= f.of || f.first+uint64(f.index) != f.seq ||
-			f.flags&flagBroadcast != 0 {
+		if !f.validPart() {
 			return f, errMalformed
 		}
 	}
-	if r.Bad() || (f.to == 0) != (f.flags&flagBroadcast != 0) {
+	addressed := f.to != 0
+	broadcast := f.flags&flagBroadcast != 0
+	if r.Bad() || addressed == broadcast { // a frame is exactly one of the two
 		return f, errMalformed
 	}
 	f.payload = r.Rest()
 	return f, nil
+}
+
+// validPart reports whether the fields of a part agree with each other. Broadcasts are never split.
+func (f *frame) validPart() bool {
+	if f.flags&flagBroadcast != 0 {
+		return false
+	}
+	if f.of < 2 || f.of > MaxDatagrams {
+		return false
+	}
+	return f.index < f.of && f.first+uint64(f.index) == f.seq
 }
 
 const (

@@ -159,10 +159,10 @@ func FuzzHandover(f *testing.F) {
 	})
 }
 
-func FuzzKeyAnswer(f *testing.F) {
+func FuzzKeyResponse(f *testing.F) {
 	f.Add(append(make([]byte, 8), 2, 'n', 'o', 1, 1, 2, 3, 4, 5, 6, 7, 8))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if _, s, ok := parseKeyAnswer(b); ok && (len(s.Keys) == 0 || s.Primary != s.Keys[0]) {
+		if _, s, ok := parseKeyResponse(b); ok && (len(s.Keys) == 0 || s.Primary != s.Keys[0]) {
 			t.Fatalf("%+v", s)
 		}
 	})

@@ -26,7 +26,7 @@ const (
 	joinsAtOnce       = 4
 )
 
-// joinLoop tries the join list until a member answers. Then it keeps trying each address of the list, and
+// joinLoop tries the join list until a member responds. Then it keeps trying each address of the list, and
 // of a failed member, whose node is not a member. So the sides of a partition find each other after the
 // library has given up (it tries dead members for 30 s), and a node that started alone finds the others.
 //
@@ -46,7 +46,7 @@ func (n *Node) joinLoop() {
 		case len(others) > 0:
 			pause = joinMaxPause
 		}
-		// Random, so that nodes that start together do not join at the same moment.
+		// Jitter, so that nodes that start together do not join at the same moment.
 		if wait.Sleep(n.ctx, pause/2+rand.N(pause)) != nil {
 			return
 		}

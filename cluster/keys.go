@@ -21,13 +21,13 @@ import (
 // Keys are changed in three steps, each of which reaches every member before the
 // next begins: install the new one, use it, remove the old one.
 
-// KeyStatus is one member's answer about its keys.
+// KeyStatus is one member's report of its keys.
 type KeyStatus struct {
 	Name    string
 	ID      NodeID
 	Primary string   // fingerprint of the key it encrypts with
 	Keys    []string // fingerprints of all keys that it accepts, the primary first
-	Err     error    // the member did not answer, or refused
+	Err     error    // the member did not respond, or refused
 }
 
 type keyOp byte
@@ -42,7 +42,7 @@ const (
 // keyTimeout bounds one step when the context has no deadline.
 const keyTimeout = 10 * time.Second
 
-// Keys asks every member which keys it has. The answers include this node's and are sorted by name.
+// Keys asks every member which keys it has. The responses include this node's and are sorted by name.
 func (n *Node) Keys(ctx context.Context) []KeyStatus { return n.requestKeys(ctx, keyList, nil) }
 
 // InstallKey gives every member another key to accept: 16, 24 or 32 bytes in base64. The key is not used
@@ -56,7 +56,7 @@ func (n *Node) InstallKey(ctx context.Context, secret conf.Secret) ([]KeyStatus,
 }
 
 // UseKey makes every member encrypt with an installed key. It returns ErrKeyMissing while a member does not
-// have the key, or does not answer. Then write the key into every node's configuration before the old one
+// have the key, or does not respond. Then write the key into every node's configuration before the old one
 // is removed, because a restart reads it from there.
 func (n *Node) UseKey(ctx context.Context, fingerprint string) ([]KeyStatus, error) {
 	lacks := func(s KeyStatus) bool { return !slices.Contains(s.Keys, fingerprint) }
@@ -64,13 +64,13 @@ func (n *Node) UseKey(ctx context.Context, fingerprint string) ([]KeyStatus, err
 }
 
 // RemoveKey makes every member forget a key. It returns ErrKeyInUse while a member encrypts with it, or
-// does not answer.
+// does not respond.
 func (n *Node) RemoveKey(ctx context.Context, fingerprint string) ([]KeyStatus, error) {
 	uses := func(s KeyStatus) bool { return s.Primary == fingerprint }
 	return n.changeKey(ctx, keyRemove, fingerprint, uses, ErrKeyInUse)
 }
 
-// changeKey does op on every member. It returns refusal instead if a member objects, or does not answer.
+// changeKey does op on every member. It returns refusal instead if a member objects, or does not respond.
 func (n *Node) changeKey(
 	ctx context.Context, op keyOp, fingerprint string, objects func(KeyStatus) bool, refusal error,
 ) ([]KeyStatus, error) {
@@ -97,13 +97,13 @@ func joinErrors(all []KeyStatus) ([]KeyStatus, error) {
 	return all, errors.Join(errs...)
 }
 
-// keyRequest names a request that waits for its answer.
+// keyRequest names a request that waits for its response.
 type keyRequest struct {
 	of NodeID
 	id uint64
 }
 
-// requestKeys does op here and on every member, and collects the answers.
+// requestKeys does op here and on every member, and collects the responses.
 func (n *Node) requestKeys(ctx context.Context, op keyOp, arg []byte) []KeyStatus {
 	ctx, cancel := context.WithTimeout(ctx, keyTimeout)
 	defer cancel()
@@ -116,7 +116,8 @@ func (n *Node) requestKeys(ctx context.Context, op keyOp, arg []byte) []KeyStatu
 	for i, p := range others {
 		asking.Go(func() {
 			all[i] = n.requestKey(ctx, p, op, arg)
-			all[i].Name, all[i].ID = p.node.Load().Name, p.id
+			all[i].Name = p.node.Load().Name
+			all[i].ID = p.id
 		})
 	}
 	asking.Wait()
@@ -125,15 +126,16 @@ func (n *Node) requestKeys(ctx context.Context, op keyOp, arg []byte) []KeyStatu
 }
 
 func (n *Node) requestKey(ctx context.Context, p *peer, op keyOp, arg []byte) KeyStatus {
-	request, answer := keyRequest{p.id, rand.Uint64()}, make(chan KeyStatus, 1)
-	n.keyAnswers.Store(request, answer)
-	defer n.keyAnswers.Delete(request)
+	request := keyRequest{of: p.id, id: rand.Uint64()}
+	response := make(chan KeyStatus, 1)
+	n.keyResponses.Store(request, response)
+	defer n.keyResponses.Delete(request)
 	b := append(binary.LittleEndian.AppendUint64([]byte{byte(op)}, request.id), arg...)
 	if err := n.send(p.id, frame{kind: kindKeyRequest}, b, true); err != nil {
 		return KeyStatus{Err: err}
 	}
 	select {
-	case s := <-answer:
+	case s := <-response:
 		return s
 	case <-ctx.Done():
 		return KeyStatus{Err: ctx.Err()}
@@ -143,18 +145,24 @@ func (n *Node) requestKey(ctx context.Context, p *peer, op keyOp, arg []byte) Ke
 }
 
 func (n *Node) applyKeyOp(op keyOp, arg []byte) (err error) {
-	done, fingerprint := "", hex.EncodeToString(arg)
+	var done string
+	fingerprint := hex.EncodeToString(arg)
 	switch op {
 	case keyList:
 		return nil
 	case keyInstall:
-		if done, fingerprint, err = "installed", Fingerprint(arg), memberlist.ValidateKey(arg); err == nil {
-			err = n.keyring.add(slices.Clone(arg))
+		if err := memberlist.ValidateKey(arg); err != nil {
+			return err
 		}
+		done = "installed"
+		fingerprint = Fingerprint(arg)
+		err = n.keyring.add(slices.Clone(arg))
 	case keyUse:
-		done, err = "in use", n.keyring.use(fingerprint)
+		done = "in use"
+		err = n.keyring.use(fingerprint)
 	case keyRemove:
-		done, err = "removed", n.keyring.remove(fingerprint)
+		done = "removed"
+		err = n.keyring.remove(fingerprint)
 	default:
 		return errors.New("unknown operation: the asking node is newer")
 	}
@@ -164,11 +172,11 @@ func (n *Node) applyKeyOp(op keyOp, arg []byte) (err error) {
 	return err
 }
 
-// answerKeys does what a peer requests. Every node that has the key of the cluster may request it.
+// handleKeyRequest does what a peer requests. Every node that has the key of the cluster may request it.
 //
-//	request: operation, id (8), key or fingerprint
-//	answer:  id (8), error text, count, fingerprints (8 each), the primary first
-func (n *Node) answerKeys(p *peer, b []byte) (reason int) {
+//	request:  operation, id (8), key or fingerprint
+//	response: id (8), error text, count, fingerprints (8 each), the primary first
+func (n *Node) handleKeyRequest(p *peer, b []byte) (reason int) {
 	r := fields.Of(b)
 	op, id := keyOp(r.Byte()), r.Uint64()
 	if r.Bad() {
@@ -184,11 +192,11 @@ func (n *Node) answerKeys(p *peer, b []byte) (reason int) {
 	for _, fp := range fps {
 		out, _ = hex.AppendDecode(out, []byte(fp)) // Fingerprint has encoded it
 	}
-	n.send(p.id, frame{kind: kindKeyAnswer}, out, true) // after a failure the requesting node times out
+	n.send(p.id, frame{kind: kindKeyResponse}, out, true) // after a failure the requesting node times out
 	return notDropped
 }
 
-func parseKeyAnswer(b []byte) (id uint64, s KeyStatus, ok bool) {
+func parseKeyResponse(b []byte) (id uint64, s KeyStatus, ok bool) {
 	r := fields.Of(b)
 	id = r.Uint64()
 	if text := r.Text(); text != "" {
@@ -206,13 +214,13 @@ func parseKeyAnswer(b []byte) (id uint64, s KeyStatus, ok bool) {
 	return id, s, true
 }
 
-func (n *Node) handleKeyAnswer(p *peer, b []byte) (reason int) {
-	id, s, ok := parseKeyAnswer(b)
+func (n *Node) handleKeyResponse(p *peer, b []byte) (reason int) {
+	id, s, ok := parseKeyResponse(b)
 	if !ok {
 		return dropMalformed
 	}
-	if answer, waits := n.keyAnswers.LoadAndDelete(keyRequest{p.id, id}); waits { // else it came too late
-		answer.(chan KeyStatus) <- s
+	if response, waits := n.keyResponses.LoadAndDelete(keyRequest{p.id, id}); waits { // else it came too late
+		response.(chan KeyStatus) <- s
 	}
 	return notDropped
 }

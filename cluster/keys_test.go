@@ -115,7 +115,7 @@ func TestARollingRestartChangesKeys(t *testing.T) {
 	})
 }
 
-func TestKeysThatAMemberCannotAnswerForAreNotChanged(t *testing.T) {
+func TestKeysAreNotChangedWhileAMemberDoesNotRespond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSim(t, 1)
 		defer s.stop()

@@ -68,20 +68,20 @@ func (l *logBridge) Write(line []byte) (int, error) {
 
 // throttle returns the throttle for a line's kind: its first words, which contain no node name.
 func (l *logBridge) throttle(text string) *telemetry.Throttle {
-	sort := text
+	kind := text
 	if i := strings.IndexAny(text, ":%'\""); i > 0 {
-		sort = text[:i]
+		kind = text[:i]
 	}
-	sort = sort[:min(len(sort), 24)]
+	kind = kind[:min(len(kind), 24)]
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.throttles == nil || len(l.throttles) > maxThrottles {
 		l.throttles = map[string]*telemetry.Throttle{}
 	}
-	t := l.throttles[sort]
+	t := l.throttles[kind]
 	if t == nil {
 		t = &telemetry.Throttle{}
-		l.throttles[sort] = t
+		l.throttles[kind] = t
 	}
 	return t
 }

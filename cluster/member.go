@@ -40,9 +40,9 @@ type State uint8
 
 // The states of a member.
 const (
-	Alive   State = iota // answers
+	Alive   State = iota // responds
 	Suspect              // counts as a member, but has been silent for SuspectAfter
-	Dead                 // failed: the other members agreed that it does not answer
+	Dead                 // failed: the other members agreed that it does not respond
 	Left                 // announced that it leaves
 )
 

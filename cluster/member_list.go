@@ -135,7 +135,10 @@ func (l *memberList) NotifyAlive(node *memberlist.Node) error {
 	name, hash := node.Name, nameHash(node.Name)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if owner, ok := l.ids[hash]; ok && owner != name || name != l.n.id.name && hash == l.n.self.Stable() {
+	owner, known := l.ids[hash]
+	collidesWithMember := known && owner != name
+	collidesWithSelf := hash == l.n.self.Stable() && name != l.n.id.name
+	if collidesWithMember || collidesWithSelf {
 		return errSameHash
 	}
 	return nil
@@ -176,17 +179,20 @@ func (l *memberList) NotifyJoin(node *memberlist.Node) {
 			before.State = Dead
 			l.n.emit("gone", before)
 		}
-		if rec.peer = l.inheritedPeers[m.ID]; rec.peer == nil {
+		rec.peer = l.inheritedPeers[m.ID]
+		if rec.peer == nil {
 			rec.peer = newPeer(l.n, m.ID, inheritedPeer{})
 		}
 		before = Member{State: Dead}
 	}
 	rec.peer.node.Store(&to)
 	rec.peer.noteHeard()
-	rec.leaving, rec.suspect = false, false
+	rec.leaving = false
+	rec.suspect = false
 	kind := "joined"
 	if before.State == Alive {
-		kind, m.Since = "updated", before.Since
+		kind = "updated"
+		m.Since = before.Since
 	}
 	rec.member = m
 	l.rebuild()
@@ -249,7 +255,7 @@ func (l *memberList) NotifyConflict(existing, other *memberlist.Node) {
 	if !ok {
 		return // the node that waits for the name applies every second
 	}
-	msg := "a node claims the name of another; it is let in when the other is dead"
+	msg := "a node wants the name of another; it is let in when the other is dead"
 	if existing.Name == l.n.id.name {
 		msg = "another node has this node's name: give each its own node.name"
 	}
@@ -268,7 +274,11 @@ func (l *memberList) rebuild() {
 	v := &view{peers: map[NodeID]*peer{}, byName: map[string]*peer{}}
 	oldestFirst := func(a, b *record) int { return a.member.Since.Compare(b.member.Since) }
 	for _, rec := range slices.SortedFunc(maps.Values(l.records), oldestFirst) {
-		if m := rec.member; m.State != Alive && (time.Since(m.Since) > departedTTL || len(l.records) > maxMembers) {
+		m := rec.member
+		if m.State == Alive {
+			continue
+		}
+		if time.Since(m.Since) > departedTTL || len(l.records) > maxMembers {
 			delete(l.records, m.Name)
 			delete(l.ids, m.ID.Stable())
 		}
@@ -279,7 +289,9 @@ func (l *memberList) rebuild() {
 		if m.State != Alive {
 			continue
 		}
-		if v.peers[m.ID], v.byName[name] = p, p; !m.Self {
+		v.peers[m.ID] = p
+		v.byName[name] = p
+		if !m.Self {
 			v.others = append(v.others, p)
 		}
 	}
@@ -295,15 +307,18 @@ func (l *memberList) checkSilence() {
 		if rec.member.State != Alive || rec.member.Self {
 			continue
 		}
-		if silent := now.Sub(rec.peer.heardAt()) > limit; silent != rec.suspect {
-			rec.suspect = silent
-			m := rec.member
-			kind := "cleared"
-			if silent {
-				kind, m.State = "suspected", Suspect
-			}
-			l.n.emit(kind, m)
+		silent := now.Sub(rec.peer.heardAt()) > limit
+		if silent == rec.suspect {
+			continue
 		}
+		rec.suspect = silent
+		m := rec.member
+		kind := "cleared"
+		if silent {
+			kind = "suspected"
+			m.State = Suspect
+		}
+		l.n.emit(kind, m)
 	}
 }
 

@@ -34,15 +34,15 @@ type Node struct {
 	keyring   *keyring
 	budget    int // largest frame that fits a datagram, in bytes
 
-	members    *memberList
-	events     chan event
-	counters   counters
-	broadcasts broadcasts
-	pending    pendingEntries
-	keyAnswers sync.Map // keyRequest → chan KeyStatus, while the request waits
-	lag        lag
-	syncs      chan syncJob
-	savedPeers []savedPeer // of an earlier run; not changed after New
+	members      *memberList
+	events       chan event
+	counters     counters
+	broadcasts   broadcasts
+	pending      pendingEntries
+	keyResponses sync.Map // keyRequest → chan KeyStatus, while the request waits
+	lag          lag
+	syncs        chan syncJob
+	savedPeers   []savedPeer // of an earlier run; not changed after New
 
 	mu      sync.Mutex        // guards topics and started, and orders spawn and the end of ctx
 	topics  map[uint32]*Topic // not changed after Run has started
@@ -79,7 +79,8 @@ func New(o Options) (*Node, error) {
 	var h *handover
 	if o.Handover != nil {
 		var err error
-		if h, err = parseHandover(o.Handover); err != nil {
+		h, err = parseHandover(o.Handover)
+		if err != nil {
 			return nil, fmt.Errorf("cluster: %w", err)
 		}
 	}
@@ -103,7 +104,8 @@ func New(o Options) (*Node, error) {
 	n.members = newMemberList(n)
 	n.broadcasts.init(n)
 	n.pending.wake = wait.NewSignal()
-	if n.keyring, err = newKeyring(id.keys); err != nil {
+	n.keyring, err = newKeyring(id.keys)
+	if err != nil {
 		return nil, fmt.Errorf("cluster: %w", err)
 	}
 	if h != nil {
@@ -118,7 +120,8 @@ func New(o Options) (*Node, error) {
 	n.transport = o.Transport
 	if n.transport == nil {
 		if o.Sockets == nil {
-			if o.Sockets, err = Listen(id.bind); err != nil {
+			o.Sockets, err = Listen(id.bind)
+			if err != nil {
 				return nil, err
 			}
 		}

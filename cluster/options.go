@@ -141,7 +141,8 @@ func (o *Options) identity(h *handover) (identity, error) {
 	if h.name != id.name {
 		errs = append(errs, fmt.Errorf("cluster: the predecessor is called %q, this node %q", h.name, id.name))
 	}
-	id.nonce, id.generation = h.nonce, h.generation+1
+	id.nonce = h.nonce
+	id.generation = h.generation + 1
 	if h.configured == id.configured {
 		// The configured keys have not changed, so key changes made through the cluster since then remain
 		// in force. Otherwise the new configuration counts.

@@ -42,10 +42,10 @@ type peer struct {
 	windows [numSpaces]window
 	parts   assembly
 
-	// Of the answers to our probes.
+	// Of the responses to our probes.
 	samples  [8]clockSample // the last ones
 	echoes   int
-	rootMiss int       // consecutive answers whose entries differed from ours
+	rootMiss int       // consecutive responses whose entries differed from ours
 	synced   time.Time // when we last asked it to compare entries
 
 	reliable reliable

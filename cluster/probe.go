@@ -10,9 +10,9 @@ import (
 	"sluice/internal/wait"
 )
 
-// Every second a node asks one peer in turn for the time, and those for which there is a reason. The answer shows that
-// the peer is alive, how its clock differs, and whether it has the same entries. Any frame shows that its sender is
-// alive, so one probe serves both nodes.
+// Every second a node asks one peer in turn for the time, and those for which there is a reason. The response shows
+// that the peer is alive, how its clock differs, and whether it has the same entries. Any frame shows that its sender
+// is alive, so one probe serves both nodes.
 const (
 	probeInterval = time.Second
 
@@ -38,8 +38,8 @@ func (n *Node) probeLoop() {
 	}
 }
 
-// needsEcho reports whether the peer has answered no probe yet, or its entries differed in the last answer for the
-// first time.
+// needsEcho reports whether the peer has responded to no probe yet, or its entries differed in the last response for
+// the first time.
 func (p *peer) needsEcho() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -47,7 +47,7 @@ func (p *peer) needsEcho() bool {
 }
 
 // silenceLoop checks for silent peers. It probes those again that are about to be suspect: over a long link, the
-// answer to the last round's probe comes too late, and two lost packets would be enough.
+// response to the last round's probe comes too late, and two lost packets would be enough.
 func (n *Node) silenceLoop() {
 	for range wait.Ticks(n.ctx, probeInterval/4) {
 		timeout := n.members.suspectTimeout()
@@ -70,9 +70,9 @@ func (n *Node) probe(p *peer) {
 	n.send(p.id, frame{kind: kindProbe}, b[:], false) // the next probe follows in a second
 }
 
-// answerProbe returns the sender's time, our time, and the root hash of our entries. NTP has two times of
-// the answering side, for receiving and sending; here they are the same.
-func (n *Node) answerProbe(p *peer, b []byte) (reason int) {
+// handleProbe returns the sender's time, our time, and the root hash of our entries. NTP has two times of
+// the responding side, for receiving and sending; here they are the same.
+func (n *Node) handleProbe(p *peer, b []byte) (reason int) {
 	if len(b) != 16 {
 		return dropMalformed
 	}
@@ -100,7 +100,8 @@ func (n *Node) handleEcho(p *peer, b []byte) (reason int) {
 		n.counters.skewLog.Warn(n.log, "clocks differ: replicated entries from the one that is ahead will be refused",
 			attrNode(p), slog.Duration("ahead", skew))
 	}
-	if p.noteEcho(clockSample{max(rtt, 1), skew}, binary.LittleEndian.Uint64(b[16:]) == n.replicated.Root()) {
+	sameRoot := binary.LittleEndian.Uint64(b[16:]) == n.replicated.Root()
+	if p.noteEcho(clockSample{rtt: max(rtt, 1), skew: skew}, sameRoot) {
 		n.send(p.id, frame{kind: kindDigest}, n.replicated.AppendDigest(nil), true)
 	}
 	return notDropped
@@ -108,20 +109,23 @@ func (n *Node) handleEcho(p *peer, b []byte) (reason int) {
 
 type clockSample struct{ rtt, skew time.Duration }
 
-// noteEcho records the answer to a probe, and reports whether the peer should get our digest: when the root hash of
+// noteEcho records the response to a probe, and reports whether the peer should get our digest: when the root hash of
 // its entries differs from ours twice in a row, gossip has not spread the difference.
 func (p *peer) noteEcho(s clockSample, sameRoot bool) (compare bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.samples[p.echoes%len(p.samples)] = s
 	p.echoes++
-	if p.rootMiss++; sameRoot {
+	if sameRoot {
 		p.rootMiss = 0
+		return false
 	}
-	if compare = p.rootMiss >= 2 && time.Since(p.synced) >= syncInterval; compare {
-		p.synced = time.Now()
+	p.rootMiss++
+	if p.rootMiss < 2 || time.Since(p.synced) < syncInterval {
+		return false
 	}
-	return compare
+	p.synced = time.Now()
+	return true
 }
 
 // bestSample returns the measurement with the shortest round trip, because it has the smallest error (RFC 5905 §10).

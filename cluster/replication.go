@@ -48,7 +48,7 @@ func (p *pendingEntries) take() []*replicated.Version {
 func (n *Node) gossipEntries() {
 	for wait.For(n.ctx, n.pending.wake) == nil {
 		entries := n.pending.take()
-		for b := range packed(entries, n.budget-maxHeader) {
+		for b := range payloadsOf(entries, n.budget-maxHeader) {
 			n.broadcasts.sendNow(n.broadcasts.frame(frame{kind: kindEntries, payload: b}), maxMembers)
 		}
 		for _, e := range entries {
@@ -57,13 +57,14 @@ func (n *Node) gossipEntries() {
 	}
 }
 
-// packed yields the encoded versions in as few payloads of at most size bytes as their order allows.
-func packed(entries []*replicated.Version, size int) iter.Seq[[]byte] {
+// payloadsOf yields the encoded versions in as few payloads of at most size bytes as their order allows.
+func payloadsOf(entries []*replicated.Version, size int) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		var b []byte
 		for _, e := range entries {
 			before := len(b)
-			if b = e.Append(b); len(b) > size && before > 0 {
+			b = e.Append(b)
+			if len(b) > size && before > 0 {
 				if !yield(b[:before:before]) {
 					return
 				}
@@ -146,7 +147,7 @@ func (n *Node) handleSync(j syncJob) error {
 }
 
 func (n *Node) pushEntries(to NodeID, set *replicated.RangeSet) {
-	for b := range packed(n.replicated.VersionsIn(set), entryChunk) {
+	for b := range payloadsOf(n.replicated.VersionsIn(set), entryChunk) {
 		if n.send(to, frame{kind: kindEntries}, b, true) != nil {
 			return
 		}
@@ -208,7 +209,8 @@ func (l *lag) rotate() {
 	default:
 		l.last = 0
 	}
-	l.max, l.rotatedAt = 0, time.Now()
+	l.max = 0
+	l.rotatedAt = time.Now()
 }
 
 func (l *lag) maxRecent() time.Duration {

@@ -60,7 +60,7 @@ func (n *Node) drop(reason int) { n.counters.dropped[reason].Add(1) }
 type counters struct {
 	accepted            atomic.Uint64 // frames
 	dropped             [dropReasons]atomic.Uint64
-	conflicts           atomic.Uint64 // two addresses claimed one name
+	conflicts           atomic.Uint64 // two addresses had one name
 	joins, joinFailures atomic.Uint64
 	reliableFailed      atomic.Uint64
 
@@ -83,7 +83,9 @@ func (n *Node) Stats() Stats {
 		s.Dropped[name] = n.counters.dropped[i].Load()
 	}
 	if t := n.sockets; t != nil {
-		s.BytesIn, s.BytesOut, s.Dropped["stream_refused"] = t.bytesIn.Load(), t.bytesOut.Load(), t.refused.Load()
+		s.BytesIn = t.bytesIn.Load()
+		s.BytesOut = t.bytesOut.Load()
+		s.Dropped["stream_refused"] = t.refused.Load()
 	}
 	for _, p := range n.members.others() {
 		best := p.bestSample()

@@ -30,7 +30,7 @@ type reliable struct {
 }
 
 // stream queues a frame for the goroutines that open streams to this peer, and starts one if there may be more. So a
-// peer that does not answer delays no other, and a peer without messages costs nothing.
+// peer that does not respond delays no other, and a peer without messages costs nothing.
 func (p *peer) stream(b []byte) error {
 	maxSenders := p.maxSenders()
 	r := &p.reliable
@@ -90,11 +90,14 @@ func (p *peer) sendStreams() {
 }
 
 // sendStream makes three attempts.
-func (p *peer) sendStream(b []byte) (err error) {
-	for pause := 100 * time.Millisecond; ; pause *= 4 {
-		err = p.n.list.Load().SendReliable(p.node.Load(), b)
-		if err == nil || pause > time.Second || wait.Sleep(p.n.ctx, pause) != nil {
-			return err
+func (p *peer) sendStream(b []byte) error {
+	send := func() error { return p.n.list.Load().SendReliable(p.node.Load(), b) }
+	err := send()
+	for _, delay := range []time.Duration{100 * time.Millisecond, 400 * time.Millisecond} {
+		if err == nil || wait.Sleep(p.n.ctx, delay) != nil {
+			break
 		}
+		err = send()
 	}
+	return err
 }

@@ -107,23 +107,28 @@ func (n *Node) send(to NodeID, f frame, payload []byte, reliable bool) error {
 	if len(payload) > MaxMessage {
 		return ErrTooLarge
 	}
-	f.from, f.to = n.self, to
+	f.from = n.self
+	f.to = to
 	body, flag := compressed(payload)
 	f.flags |= flag
 	maxPayload := n.budget - maxHeader
-	count := (len(body) + maxPayload - 1) / maxPayload
+	count := max(1, (len(body)+maxPayload-1)/maxPayload) // of datagrams
 	if reliable || count > MaxDatagrams {
-		f.flags, f.seq, f.payload = f.flags|flagStream, p.seq[byStream].Add(1), body
+		f.flags |= flagStream
+		f.seq = p.seq[byStream].Add(1)
+		f.payload = body
 		return p.stream(f.append(make([]byte, 0, maxHeader+len(body))))
 	}
 	buf := getBuffer(n.budget)
 	defer func() { putBuffer(buf) }()
-	if count = max(count, 1); count > 1 {
-		f.flags, f.of = f.flags|flagPart, byte(count)
+	if count > 1 {
+		f.flags |= flagPart
+		f.of = byte(count)
 	}
 	f.first = p.seq[byDatagram].Add(uint64(count)) - uint64(count) + 1
 	for i := range count {
-		f.index, f.seq = byte(i), f.first+uint64(i)
+		f.index = byte(i)
+		f.seq = f.first + uint64(i)
 		f.payload = body[i*maxPayload : min((i+1)*maxPayload, len(body))]
 		buf = f.append(buf[:0])
 		if err := list.SendBestEffort(p.node.Load(), buf); err != nil {
@@ -154,7 +159,8 @@ func (n *Node) accept(b []byte) (reason int) {
 	case f.to != 0 && f.to != n.self:
 		return dropMisdirected
 	}
-	p, broadcast := n.members.byID(f.from), f.flags&flagBroadcast != 0
+	p := n.members.byID(f.from)
+	broadcast := f.flags&flagBroadcast != 0
 	switch {
 	case p == nil:
 		return dropStranger
@@ -162,11 +168,11 @@ func (n *Node) accept(b []byte) (reason int) {
 		return dropStale
 	}
 	n.counters.accepted.Add(1)
-	payload, fits := f.payload, true
+	payload, partOK := f.payload, true
 	p.mu.Lock()
 	fresh := p.windows[f.space()].accept(f.seq)
 	if fresh && f.flags&flagPart != 0 {
-		payload, fits = p.parts.add(&f, time.Now())
+		payload, partOK = p.parts.add(&f, time.Now())
 	}
 	p.mu.Unlock()
 	switch {
@@ -174,7 +180,7 @@ func (n *Node) accept(b []byte) (reason int) {
 		return dropDuplicate
 	case !fresh:
 		return dropReplayed
-	case !fits:
+	case !partOK:
 		return dropPart
 	}
 	p.noteHeard()
@@ -191,7 +197,8 @@ func (n *Node) accept(b []byte) (reason int) {
 		}
 		buf := getBuffer(size)
 		defer putBuffer(buf)
-		if payload, err = s2.Decode(buf[:cap(buf)], payload); err != nil {
+		payload, err = s2.Decode(buf[:cap(buf)], payload)
+		if err != nil {
 			return dropMalformed
 		}
 	}
@@ -217,15 +224,16 @@ func (n *Node) dispatch(p *peer, f *frame, whole, payload []byte) (reason int) {
 		}
 		return dropTopic
 	case kindEntries, kindDigest, kindWant:
-		n.queueSync(syncJob{f.kind, p.id, f.flags&flagBroadcast != 0, slices.Clone(payload)})
+		broadcast := f.flags&flagBroadcast != 0
+		n.queueSync(syncJob{kind: f.kind, from: p.id, gossip: broadcast, payload: slices.Clone(payload)})
 	case kindProbe:
-		return n.answerProbe(p, payload)
+		return n.handleProbe(p, payload)
 	case kindEcho:
 		return n.handleEcho(p, payload)
 	case kindKeyRequest:
-		return n.answerKeys(p, payload)
-	case kindKeyAnswer:
-		return n.handleKeyAnswer(p, payload)
+		return n.handleKeyRequest(p, payload)
+	case kindKeyResponse:
+		return n.handleKeyResponse(p, payload)
 	case kindLeaving:
 		n.members.markLeaving(f.from)
 	default:

@@ -211,7 +211,8 @@ func (t *socketTransport) WriteToAddress(b []byte, a memberlist.Address) (time.T
 	if err != nil {
 		return time.Time{}, err
 	}
-	if _, err = t.sockets.UDP.WriteToUDPAddrPort(b, to); err == nil {
+	_, err = t.sockets.UDP.WriteToUDPAddrPort(b, to)
+	if err == nil {
 		t.bytesOut.Add(uint64(len(b)))
 	}
 	return time.Now(), err

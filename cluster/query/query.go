@@ -1,15 +1,15 @@
-// Package query asks the other members of the cluster a question and collects the answers.
+// Package query sends a request to the other members of the cluster and collects the responses.
 //
-//	Ask ── question ──► each member ── answer ──► Ask
+//	Ask ── request ──► each member ── response ──► Ask
 //
-// Questions and answers are sent by stream, as JSON. Fields can be added to them, but never changed or removed, because
-// nodes of other versions answer, too. A member that has not answered in time is reported as missing, so that callers
-// know that the answers are incomplete.
+// Requests and responses are sent by stream, as JSON. Fields can be added to them, but never changed or removed,
+// because nodes of other versions respond, too. A member that has not responded in time is reported as missing, so that
+// callers know that the responses are incomplete.
 //
-// Invariants: an answer counts only from a member that was asked, and once; a call returns in time, whatever the
+// Invariants: a response counts only from a member that was asked, and once; a call returns in time, whatever the
 // members do. This includes members that leave while they are asked.
 //
-// An answer must be a few bytes shorter than [cluster.MaxMessage], or it does not arrive. Options.Local has to keep to
+// A response must be a few bytes shorter than [cluster.MaxMessage], or it does not arrive. Options.Local has to keep to
 // that.
 package query
 
@@ -34,20 +34,20 @@ type Options[Q, A any] struct {
 	Name string // of the topic, the same on all nodes
 	Node string // this node's name
 
-	// Local answers for this node; nil sends no answer. It is called for one question of other nodes at a time, and
+	// Local responds for this node; nil sends no response. It is called for one request of other nodes at a time, and
 	// should take milliseconds.
 	Local func(context.Context, *Q) *A
-	// Timeout is how long the members may take to answer, in addition to [cluster.Node.ExchangeTime]. Default: 1 second
+	// Timeout is how long the members may take to respond, in addition to [cluster.Node.ExchangeTime]. Default: 1 second
 	Timeout time.Duration
 
-	// Encode and Decode are for topics that are older than questions in JSON. The kind is the first byte of the
-	// message. Decode returns nil for what is not a question. AnswerKind is the kind of answers.
+	// Encode and Decode are for topics that are older than requests in JSON. The kind is the first byte of the
+	// message. Decode returns nil for what is not a request. AnswerKind is the kind of responses.
 	Encode     func(*Q) (kind byte, text []byte)
 	Decode     func(kind byte, text []byte) *Q
 	AnswerKind byte
 }
 
-// These are the usual first bytes of a message. The number of the question follows.
+// These are the usual first bytes of a message. The number of the request follows.
 const (
 	Question = 'q'
 	Answer   = 'a'
@@ -55,10 +55,10 @@ const (
 	head = 9
 )
 
-// ErrNoAnswer is returned when a member has not answered in time.
+// ErrNoAnswer is returned when a member has not responded in time.
 var ErrNoAnswer = errors.New("no answer")
 
-// Topic lets nodes ask each other a question Q, with an answer A. It has no goroutine of its own and is safe for
+// Topic lets nodes send each other a request Q, with a response A. It has no goroutine of its own and is safe for
 // concurrent use. Until it is attached to a member, it knows only this node.
 type Topic[Q, A any] struct {
 	o Options[Q, A]
@@ -66,22 +66,24 @@ type Topic[Q, A any] struct {
 	node atomic.Pointer[cluster.Node]
 
 	mu      sync.Mutex          // guards the fields below
-	last    uint64              // number of the last question
+	last    uint64              // number of the last request
 	pending map[uint64]*pending // by number
 }
 
-// pending is a question that waits for answers.
+// pending is a request that waits for responses.
 type pending struct {
-	waiting map[cluster.NodeID]string // names of the members that have not answered
-	answers map[string][]byte
-	done    chan struct{} // closed when waiting is empty
+	waiting   map[cluster.NodeID]string // names of the members that have not responded
+	responses map[string][]byte
+	done      chan struct{} // closed when waiting is empty
 }
 
 // New returns a topic.
 func New[Q, A any](o Options[Q, A]) *Topic[Q, A] {
 	o.Timeout = cmp.Or(o.Timeout, time.Second)
 	if o.Encode == nil {
-		o.Encode, o.Decode, o.AnswerKind = encodeJSON[Q], decodeJSON[Q], Answer
+		o.Encode = encodeJSON[Q]
+		o.Decode = decodeJSON[Q]
+		o.AnswerKind = Answer
 	}
 	return &Topic[Q, A]{o: o, pending: map[uint64]*pending{}}
 }
@@ -96,7 +98,7 @@ func decodeJSON[Q any](kind byte, text []byte) *Q {
 	return q
 }
 
-// Attach uses a new member of the cluster to ask and answer. It must be called before the member's Run.
+// Attach uses a new member of the cluster to ask and respond. It must be called before the member's Run.
 func (t *Topic[Q, A]) Attach(member *cluster.Node) {
 	topic := member.Topic(t.o.Name)
 	topic.Subscribe(func(from cluster.NodeID, message []byte) { t.receive(topic, from, message) })
@@ -112,24 +114,24 @@ func (t *Topic[Q, A]) Others() []cluster.Member {
 	return slices.DeleteFunc(node.Members(), func(m cluster.Member) bool { return m.Self || !m.Present() })
 }
 
-// Ask returns the answers of this node and of all others by name, and the sorted names of the members that did not
-// answer.
-func (t *Topic[Q, A]) Ask(ctx context.Context, q *Q) (answers map[string]*A, missing []string) {
+// Ask returns the responses of this node and of all others by name, and the sorted names of the members that did not
+// respond.
+func (t *Topic[Q, A]) Ask(ctx context.Context, q *Q) (responses map[string]*A, missing []string) {
 	own := t.o.Local(ctx, q)
-	answers, missing = t.AskOthers(ctx, q)
-	answers[t.o.Node] = own
-	return answers, missing
+	responses, missing = t.AskOthers(ctx, q)
+	responses[t.o.Node] = own
+	return responses, missing
 }
 
 // AskOthers is Ask without this node.
-func (t *Topic[Q, A]) AskOthers(ctx context.Context, q *Q) (answers map[string]*A, missing []string) {
+func (t *Topic[Q, A]) AskOthers(ctx context.Context, q *Q) (responses map[string]*A, missing []string) {
 	return t.ask(ctx, t.Others(), q)
 }
 
-// AskOne returns the answer of one member.
+// AskOne returns the response of one member.
 func (t *Topic[Q, A]) AskOne(ctx context.Context, m cluster.Member, q *Q) (*A, error) {
-	answers, _ := t.ask(ctx, []cluster.Member{m}, q)
-	if a := answers[m.Name]; a != nil {
+	responses, _ := t.ask(ctx, []cluster.Member{m}, q)
+	if a := responses[m.Name]; a != nil {
 		return a, nil
 	}
 	return nil, ErrNoAnswer
@@ -155,13 +157,13 @@ func (t *Topic[Q, A]) ExchangeTime(name string) time.Duration {
 	return 0
 }
 
-// ask sends a question and waits until all members have answered, or the time is over.
+// ask sends a request and waits until all members have responded, or the time is over.
 func (t *Topic[Q, A]) ask(ctx context.Context, members []cluster.Member, q *Q) (map[string]*A, []string) {
-	answers, missing := map[string]*A{}, []string(nil)
+	responses, missing := map[string]*A{}, []string(nil)
 	if len(members) == 0 {
-		return answers, nil
+		return responses, nil
 	}
-	p := &pending{waiting: map[cluster.NodeID]string{}, answers: map[string][]byte{}, done: make(chan struct{})}
+	p := &pending{waiting: map[cluster.NodeID]string{}, responses: map[string][]byte{}, done: make(chan struct{})}
 	var network time.Duration
 	for _, m := range members {
 		p.waiting[m.ID] = m.Name
@@ -169,14 +171,15 @@ func (t *Topic[Q, A]) ask(ctx context.Context, members []cluster.Member, q *Q) (
 	}
 	t.mu.Lock()
 	t.last++
-	number, topic := t.last, t.node.Load().Topic(t.o.Name)
+	number := t.last
+	topic := t.node.Load().Topic(t.o.Name)
 	t.pending[number] = p
 	t.mu.Unlock()
 
 	ctx, cancel := context.WithTimeout(ctx, t.o.Timeout+network)
 	defer cancel()
 	kind, text := t.o.Encode(q)
-	message := append(binary.BigEndian.AppendUint64([]byte{kind}, number), text...)
+	message := encodeMessage(kind, number, text)
 	sent := 0
 	for _, m := range members {
 		if topic.SendReliable(m.ID, message) == nil { // otherwise the member is reported as missing
@@ -194,16 +197,16 @@ func (t *Topic[Q, A]) ask(ctx context.Context, members []cluster.Member, q *Q) (
 	delete(t.pending, number) // from now on, p does not change
 	t.mu.Unlock()
 	missing = slices.Collect(maps.Values(p.waiting))
-	for name, text := range p.answers {
+	for name, text := range p.responses {
 		a := new(A)
 		if json.Unmarshal(text, a) != nil { // it comes from another version
 			missing = append(missing, name)
 			continue
 		}
-		answers[name] = a
+		responses[name] = a
 	}
 	slices.Sort(missing)
-	return answers, missing
+	return responses, missing
 }
 
 // receive handles a message from another member.
@@ -226,13 +229,18 @@ func (t *Topic[Q, A]) receive(topic *cluster.Topic, from cluster.NodeID, message
 	if a == nil {
 		return
 	}
-	if answer, err := json.Marshal(a); err == nil {
+	if response, err := json.Marshal(a); err == nil {
 		// After a failure the asking node reports this one as missing.
-		_ = topic.SendReliable(from, append(binary.BigEndian.AppendUint64([]byte{t.o.AnswerKind}, number), answer...))
+		_ = topic.SendReliable(from, encodeMessage(t.o.AnswerKind, number, response))
 	}
 }
 
-// take passes an answer to the call that waits for it.
+func encodeMessage(kind byte, number uint64, text []byte) []byte {
+	message := binary.BigEndian.AppendUint64([]byte{kind}, number)
+	return append(message, text...)
+}
+
+// take passes a response to the call that waits for it.
 func (t *Topic[Q, A]) take(number uint64, from cluster.NodeID, text []byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -245,7 +253,7 @@ func (t *Topic[Q, A]) take(number uint64, from cluster.NodeID, text []byte) {
 		return
 	}
 	delete(p.waiting, from)
-	p.answers[name] = slices.Clone(text)
+	p.responses[name] = slices.Clone(text)
 	if len(p.waiting) == 0 {
 		close(p.done)
 	}

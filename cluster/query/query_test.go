@@ -18,7 +18,7 @@ import (
 	"sluice/conf"
 )
 
-// member is a node that answers with its name and the question.
+// member is a node that responds with its name and the request.
 type member struct {
 	*Topic[string, string]
 	stop func()
@@ -44,14 +44,14 @@ func start(t *testing.T, net *simnet.Network, i int) member {
 		t.Fatal(err)
 	}
 	local := func(_ context.Context, q *string) *string {
-		answer := n.Name() + " " + *q
+		response := n.Name() + " " + *q
 		switch {
 		case *q == "silence" && i == 1:
 			return nil
 		case *q == "long":
-			answer = strings.Repeat(n.Name(), 50_000)
+			response = strings.Repeat(n.Name(), 50_000)
 		}
-		return &answer
+		return &response
 	}
 	topic := New(Options[string, string]{Name: "test", Node: n.Name(), Timeout: 2 * time.Second, Local: local})
 	topic.Attach(n)
@@ -61,7 +61,7 @@ func start(t *testing.T, net *simnet.Network, i int) member {
 	return member{topic, func() { cancel(); <-done }}
 }
 
-func TestEveryMemberAnswersOrIsMissing(t *testing.T) {
+func TestEveryMemberRespondsOrIsMissing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := simnet.New(1)
 		net.Shape(simnet.Link{Delay: time.Millisecond})
@@ -74,30 +74,30 @@ func TestEveryMemberAnswersOrIsMissing(t *testing.T) {
 
 		ask := func(q string) (map[string]string, []string, time.Duration) {
 			began := time.Now()
-			answers, missing := nodes[0].Ask(t.Context(), &q)
+			responses, missing := nodes[0].Ask(t.Context(), &q)
 			took, texts := time.Since(began), map[string]string{}
-			for name, a := range answers {
+			for name, a := range responses {
 				texts[name] = *a
 			}
 			return texts, missing, took
 		}
-		answers, missing, took := ask("hello")
-		if len(answers) != 4 || answers["gw-0"] != "gw-0 hello" || answers["gw-3"] != "gw-3 hello" ||
+		responses, missing, took := ask("hello")
+		if len(responses) != 4 || responses["gw-0"] != "gw-0 hello" || responses["gw-3"] != "gw-3 hello" ||
 			len(missing) != 0 || took >= 2*time.Second {
-			t.Errorf("%q, missing %v, after %v", answers, missing, took)
+			t.Errorf("%q, missing %v, after %v", responses, missing, took)
 		}
-		if answers, _, _ := ask("long"); len(answers["gw-2"]) != 200_000 {
-			t.Errorf("a long answer has %d bytes", len(answers["gw-2"]))
+		if responses, _, _ := ask("long"); len(responses["gw-2"]) != 200_000 {
+			t.Errorf("a long response has %d bytes", len(responses["gw-2"]))
 		}
-		answers, missing, took = ask("silence")
+		responses, missing, took = ask("silence")
 		const timeout = 2*time.Second + 4*2*time.Millisecond // with four round trips for the network
-		if len(answers) != 3 || !slices.Equal(missing, []string{"gw-1"}) || took != timeout {
-			t.Errorf("%q, missing %v, after %v", answers, missing, took)
+		if len(responses) != 3 || !slices.Equal(missing, []string{"gw-1"}) || took != timeout {
+			t.Errorf("%q, missing %v, after %v", responses, missing, took)
 		}
 		if len(nodes[0].pending) != 0 {
-			t.Errorf("%d questions are still pending", len(nodes[0].pending))
+			t.Errorf("%d requests are still pending", len(nodes[0].pending))
 		}
-		// An answer from a node that was not asked, a question in another format, and an empty message are ignored.
+		// A response from a node that was not asked, a request in another format, and an empty message are ignored.
 		nodes[0].receive(nil, 7, []byte("a\x00\x00\x00\x00\x00\x00\x00\x01x"))
 		nodes[0].receive(nil, 7, []byte("q\x00\x00\x00\x00\x00\x00\x00\x01x"))
 		nodes[0].receive(nil, 7, nil)
@@ -117,12 +117,12 @@ func TestANodeAloneAsksNobody(t *testing.T) {
 		defer n.stop()
 		time.Sleep(time.Second)
 		hello := "hello"
-		if answers, missing := n.AskOthers(t.Context(), &hello); len(answers)+len(missing) != 0 {
-			t.Errorf("%v, missing %v", answers, missing)
+		if responses, missing := n.AskOthers(t.Context(), &hello); len(responses)+len(missing) != 0 {
+			t.Errorf("%v, missing %v", responses, missing)
 		}
-		answers, missing := n.Ask(t.Context(), &hello)
-		if len(answers) != 1 || *answers["gw-0"] != "gw-0 hello" || len(missing) != 0 {
-			t.Errorf("%v, missing %v", answers, missing)
+		responses, missing := n.Ask(t.Context(), &hello)
+		if len(responses) != 1 || *responses["gw-0"] != "gw-0 hello" || len(missing) != 0 {
+			t.Errorf("%v, missing %v", responses, missing)
 		}
 	})
 }
@@ -130,21 +130,21 @@ func TestANodeAloneAsksNobody(t *testing.T) {
 // TestTheMessagesOfReleasedVersions holds the bytes on the wire: during an upgrade, nodes of two versions ask each
 // other.
 func TestTheMessagesOfReleasedVersions(t *testing.T) {
-	type question struct{ Window int }
-	topic := New(Options[question, question]{Name: "test"})
-	if kind, text := topic.o.Encode(&question{7}); kind != 'q' || string(text) != `{"Window":7}` {
+	type request struct{ Window int }
+	topic := New(Options[request, request]{Name: "test"})
+	if kind, text := topic.o.Encode(&request{7}); kind != 'q' || string(text) != `{"Window":7}` {
 		t.Errorf("%q %s", kind, text)
 	}
 	if q := topic.o.Decode('q', []byte(`{"Window":7,"Later":true}`)); q == nil || q.Window != 7 {
-		t.Errorf("a question with a new field: %v", q)
+		t.Errorf("a request with a new field: %v", q)
 	}
 	if topic.o.AnswerKind != 'a' {
-		t.Errorf("answers begin with %q", topic.o.AnswerKind)
+		t.Errorf("responses begin with %q", topic.o.AnswerKind)
 	}
 }
 
-// Forty questions a second go to a member in another region, with a timeout that is meant for one data center.
-func TestFarMembersAnswerInTime(t *testing.T) {
+// Forty requests a second go to a member in another region, with a timeout that is meant for one data center.
+func TestFarMembersRespondInTime(t *testing.T) {
 	for _, rtt := range []time.Duration{80 * time.Millisecond, 300 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
 			net := simnet.New(1)
@@ -168,7 +168,7 @@ func TestFarMembersAnswerInTime(t *testing.T) {
 			}
 			asking.Wait()
 			if got := unanswered.Load(); got != 0 {
-				t.Errorf("round trips of %v: %d of 250 questions got no answer", rtt, got)
+				t.Errorf("round trips of %v: %d of 250 requests got no response", rtt, got)
 			}
 			if got := near.ExchangeTime("gw-1"); got < 3*rtt || got > 5*rtt {
 				t.Errorf("round trips of %v: an exchange is said to take %v", rtt, got)

@@ -55,6 +55,14 @@ func (v *Version) fits() bool {
 	return len(v.Kind) > 0 && len(v.Kind) <= MaxKindLen && len(v.Key) <= MaxKeyLen && len(v.Value) <= MaxValueLen
 }
 
+// consistent reports whether a tombstone has no value, and any other version is retained at least until it expires.
+func (v *Version) consistent() bool {
+	if v.Deleted {
+		return len(v.Value) == 0
+	}
+	return v.retainUntil >= v.expires
+}
+
 // forgetAt returns when the version can be forgotten, in Unix milliseconds.
 func (v *Version) forgetAt() int64 {
 	ended := v.expires
@@ -137,8 +145,8 @@ func ParseVersion(b []byte) (e *Version, rest []byte, err error) {
 		e.retainUntil = readMillis(&r)
 	}
 	e.Value = bytes.Clone(r.Bytes(int(r.Uvarint())))
-	if r.Bad() || !e.fits() || flags&^(flagDeleted|flagNoExpiry|flagRetainForever) != 0 ||
-		e.retainUntil < e.expires && !e.Deleted || e.Deleted && len(e.Value) > 0 {
+	unknownFlags := flags &^ (flagDeleted | flagNoExpiry | flagRetainForever)
+	if r.Bad() || unknownFlags != 0 || !e.fits() || !e.consistent() {
 		return nil, nil, errMalformed
 	}
 	return e, r.Rest(), nil
@@ -152,7 +160,8 @@ func ParseVersions(b []byte) ([]*Version, error) {
 		if err != nil {
 			return nil, err
 		}
-		all, b = append(all, e), rest
+		all = append(all, e)
+		b = rest
 	}
 	return all, nil
 }

@@ -73,7 +73,8 @@ func decode(b []byte) (clock hlc, entries []*Version, err error) {
 	if crc32.Checksum(body, castagnoli) != sum {
 		return 0, nil, errDamaged
 	}
-	if entries, err = ParseVersions(body[headerSize:]); err != nil {
+	entries, err = ParseVersions(body[headerSize:])
+	if err != nil {
 		return 0, nil, fmt.Errorf("%w: %w", errDamaged, err)
 	}
 	return hlc(binary.LittleEndian.Uint64(body[len(magic):])), entries, nil

@@ -202,7 +202,10 @@ func (s *Store) Merge(entries []*Version) (changed []*Version) {
 // full reports whether a new key would exceed the limits. The caller holds mu.
 func (s *Store) full(kind string, factor int) bool {
 	k := s.kinds[kind]
-	return k == nil && len(s.kinds) >= s.o.MaxKinds*factor || len(k) >= s.o.MaxPerKind*factor
+	if k == nil && len(s.kinds) >= s.o.MaxKinds*factor {
+		return true
+	}
+	return len(k) >= s.o.MaxPerKind*factor
 }
 
 // put stores e, which is newer than the stored version. It queues the change for the watchers. The caller
@@ -230,14 +233,15 @@ func (s *Store) put(e *Version, now int64) {
 		s.dueSooner.Send()
 	}
 
-	was := old != nil && old.visible
-	if was {
+	wasVisible := old != nil && old.visible
+	if wasVisible {
 		s.live--
 	}
 	if r.visible {
 		s.live++
 	}
-	if r.visible != was || was && compare(old.Version, e) != 0 {
+	replaced := wasVisible && compare(old.Version, e) != 0
+	if r.visible != wasVisible || replaced {
 		s.enqueue(Change{Entry: e.entry(), Removed: !r.visible})
 	}
 }

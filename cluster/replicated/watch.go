@@ -80,7 +80,8 @@ func (s *Store) dueCalls() (calls []func()) {
 	s.written = nil
 	for _, w := range s.watchers {
 		if changes := w.changes; changes != nil {
-			calls, w.changes = append(calls, func() { w.f(changes) }), nil
+			calls = append(calls, func() { w.f(changes) })
+			w.changes = nil
 		}
 	}
 	return calls
