@@ -55,8 +55,8 @@ const (
 	// forgetAfter is how long a kind must be unknown until its objects are dropped. An API server that starts may
 	// deny a kind for a moment.
 	forgetAfter = 30 * time.Second
-	// maxRest bounds the pause between two translations.
-	maxRest = 300 * time.Millisecond
+	// maxCooldown bounds the pause between two translations.
+	maxCooldown = 300 * time.Millisecond
 )
 
 // Controller serves the objects of one cluster.
@@ -110,12 +110,20 @@ func New(doc *conf.Document, node Node, log *slog.Logger) (*Controller, error) {
 		return nil, err
 	}
 	c := &Controller{
-		node: node, name: doc.Node.Name,
-		lease: strings.NewReplacer("/", "-", ".", "-").Replace(doc.Kubernetes.Controller),
-		state: newStateFile(doc), client: client, translator: translate.New(doc.Kubernetes, client.Namespace), log: log,
-		refresh: wait.NewSignal(), started: make(chan struct{}),
-		store: object.NewStore(), kinds: map[*object.Kind]*kindState{}, moved: map[object.Key]bool{}, stale: true,
-		writer: writer{client: client, log: log, done: make(chan error, 1), sent: map[object.Key]string{}},
+		node:       node,
+		name:       doc.Node.Name,
+		lease:      strings.NewReplacer("/", "-", ".", "-").Replace(doc.Kubernetes.Controller),
+		client:     client,
+		translator: translate.New(doc.Kubernetes, client.Namespace),
+		log:        log,
+		refresh:    wait.NewSignal(),
+		started:    make(chan struct{}),
+		store:      object.NewStore(),
+		kinds:      map[*object.Kind]*kindState{},
+		stale:      true,
+		moved:      map[object.Key]bool{},
+		state:      newStateFile(doc),
+		writer:     writer{client: client, log: log, done: make(chan error, 1), sent: map[object.Key]string{}},
 	}
 	for _, k := range object.Kinds {
 		c.kinds[k] = new(kindState)
@@ -135,7 +143,8 @@ func (c *Controller) Refresh() { c.refresh.Send() }
 
 // Collect emits the metrics.
 func (c *Controller) Collect(emit telemetry.Emit) {
-	s, number := c.Status(), map[bool]float64{true: 1}
+	s := c.Status()
+	number := map[bool]float64{true: 1}
 	emit("sluice_kubernetes_connected", number[s.Connected])
 	emit("sluice_kubernetes_leader", number[s.Leading])
 	emit("sluice_kubernetes_routes", float64(s.Routes))
@@ -150,7 +159,8 @@ func (c *Controller) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // or a panic would wait for the workers, and never show
 	c.restore()
-	events, leases := make(chan apiserver.Event, 1024), make(chan leadership)
+	events := make(chan apiserver.Event, 1024)
+	leases := make(chan leadership)
 	for _, k := range object.Kinds {
 		workers.Go(func() { c.client.Follow(ctx, k, func(e apiserver.Event) { send(ctx, events, e) }) })
 	}
@@ -162,8 +172,8 @@ func (c *Controller) Run(ctx context.Context) error {
 	retry := time.NewTicker(retryPeriod)
 	defer retry.Stop()
 	start := sync.OnceFunc(func() { close(c.started) })
-	patience := time.After(startWait) // nil when it is over
-	var rest <-chan time.Time         // nil: a translation may begin
+	startTimer := time.After(startWait) // nil when it is over
+	var cooldown <-chan time.Time       // nil: a translation may begin
 	for {
 		select {
 		case <-ctx.Done():
@@ -184,24 +194,26 @@ func (c *Controller) Run(ctx context.Context) error {
 			c.stale = c.stale || c.applyErr != nil || len(c.unopened) > 0
 			c.writer.retry()
 			c.save()
-		case <-patience:
-			patience = nil
-		case <-rest:
-			rest = nil
+		case <-startTimer:
+			startTimer = nil
+		case <-cooldown:
+			cooldown = nil
 		}
 		listed, connected := c.known()
-		if c.stale && rest == nil && (listed || c.restored && patience == nil) {
+		useLastKnown := c.restored && startTimer == nil
+		haveObjects := listed || useLastKnown
+		if c.stale && cooldown == nil && haveObjects {
 			// Changes that come in quick succession share a translation, so that requests keep most of a processor.
 			began := time.Now()
 			c.apply()
-			rest = time.After(min(4*time.Since(began), maxRest))
+			cooldown = time.After(min(4*time.Since(began), maxCooldown))
 		}
 		c.updateEndpoints()
 		if connected && !c.stale && c.applyErr == nil {
 			c.writer.start(ctx, &workers, c.result)
 		}
 		c.show(connected)
-		if c.result != nil || patience == nil {
+		if c.result != nil || startTimer == nil {
 			start()
 		}
 	}
@@ -216,18 +228,24 @@ func send[T any](ctx context.Context, to chan<- T, v T) {
 
 // known reports whether the API server has said what it has of every kind, and whether all changes arrive.
 func (c *Controller) known() (listed, connected bool) {
-	listed, connected = true, true
+	connected = true
 	for _, k := range c.kinds {
-		listed, connected = listed && k.listed, connected && k.listed && k.err == nil
+		if !k.listed {
+			return false, false
+		}
+		if k.err != nil {
+			connected = false
+		}
 	}
-	return listed, connected
+	return true, connected
 }
 
 func (c *Controller) handle(e apiserver.Event) {
 	k := c.kinds[e.Kind]
 	switch e.Type {
 	case apiserver.Listed:
-		k.listed, k.unknown = true, time.Time{}
+		k.listed = true
+		k.unknown = time.Time{}
 		c.replace(e.Kind, e.Objects)
 	case apiserver.Changed:
 		c.put(e.Objects[0].Metadata().Key(e.Kind), e.Objects[0])
@@ -238,7 +256,9 @@ func (c *Controller) handle(e apiserver.Event) {
 	case apiserver.Skipped:
 		c.log.Warn("an object of Kubernetes cannot be read, and counts as absent", telemetry.KeyError, e.Err)
 	case apiserver.Unknown:
-		if k.listed, k.err = true, nil; k.unknown.IsZero() {
+		k.listed = true
+		k.err = nil
+		if k.unknown.IsZero() {
 			k.unknown = time.Now()
 			c.log.Warn("the cluster lacks a CustomResourceDefinition", "kind", e.Kind.Name)
 		} else if time.Since(k.unknown) > forgetAfter {
@@ -265,7 +285,7 @@ func (c *Controller) replace(kind *object.Kind, list []object.Object) {
 // put stores an object, or deletes it if o is nil, and notes what has to be done about it.
 func (c *Controller) put(key object.Key, o object.Object) {
 	old := c.store.Get(key)
-	if old == nil && o == nil || old != nil && o != nil && reflect.DeepEqual(old.Metadata(), o.Metadata()) {
+	if sameVersion(old, o) {
 		return
 	}
 	c.store.Put(key, o)
@@ -276,7 +296,8 @@ func (c *Controller) put(key object.Key, o object.Object) {
 		switch v := version.(type) {
 		case *object.EndpointSlice:
 			if c.result.Uses(v.Service()) {
-				c.moved[v.Service()], c.state.slices[key] = true, true
+				c.moved[v.Service()] = true
+				c.state.slices[key] = true
 			}
 		case *object.Service:
 			c.stale = c.stale || c.translator.Owns(v)
@@ -285,28 +306,49 @@ func (c *Controller) put(key object.Key, o object.Object) {
 	if !c.result.Uses(key) {
 		return
 	}
-	c.writer.note(key)
-	onlyStatus := key.Kind.IsCustom() && old != nil && o != nil &&
-		old.Metadata().UID == o.Metadata().UID && old.Metadata().Generation == o.Metadata().Generation
-	c.stale = c.stale || !onlyStatus
+	c.writer.objectChanged(key)
+	onlyStatus := key.Kind.IsCustom() && sameGeneration(old, o)
+	if !onlyStatus {
+		c.stale = true
+	}
+}
+
+// sameVersion reports whether nothing has changed between two states of an object. nil is an absent one.
+func sameVersion(a, b object.Object) bool {
+	if a == nil || b == nil {
+		return a == nil && b == nil
+	}
+	return reflect.DeepEqual(a.Metadata(), b.Metadata())
+}
+
+// sameGeneration reports whether an object exists in both states, and its spec has not changed between them.
+func sameGeneration(a, b object.Object) bool {
+	if a == nil || b == nil {
+		return false
+	}
+	return a.Metadata().UID == b.Metadata().UID && a.Metadata().Generation == b.Metadata().Generation
 }
 
 // apply translates the store, and gives the result to the node.
 func (c *Controller) apply() {
 	if listed, _ := c.known(); !listed && c.result == nil {
-		c.log.Warn("the API server has not answered; serving the last known objects", telemetry.KeyFile, c.state.path)
+		c.log.Warn("the API server has not responded; serving the last known objects", telemetry.KeyFile, c.state.path)
 	}
 	result := c.translator.Translate(c.store, c.node.File(), c.unopened)
 	c.applies.Add(1)
 	unopened, err := c.node.Apply(result.Objects)
-	c.stale, c.applyErr = false, err
+	c.stale = false
+	c.applyErr = err
 	if err != nil {
 		return // the endpoints of the previous result are still followed
 	}
-	c.result, c.state.outdated, c.writer.due = result, true, true
+	c.result = result
+	c.state.outdated = true
+	c.writer.due = true
 	clear(c.moved)
 	if !maps.Equal(unopened, c.unopened) {
-		c.unopened, c.stale = unopened, true // for the status
+		c.unopened = unopened
+		c.stale = true // for the status
 	}
 }
 
@@ -326,7 +368,8 @@ func (c *Controller) restore() {
 		c.log.Warn("the last known objects of Kubernetes cannot be read",
 			telemetry.KeyFile, c.state.path, telemetry.KeyError, err)
 	} else if store != nil {
-		c.store, c.restored = store, true
+		c.store = store
+		c.restored = true
 	}
 }
 
@@ -344,7 +387,8 @@ func (c *Controller) show(connected bool) {
 		s.Routes = len(c.result.Objects.Routes)
 	}
 	s.Trouble = c.trouble()
-	switch was := c.shown.Swap(&s); {
+	was := c.shown.Swap(&s)
+	switch {
 	case s.Trouble != nil && was.Trouble == nil:
 		c.log.Warn("trouble with Kubernetes", telemetry.KeyError, s.Trouble)
 	case s.Trouble == nil && was.Trouble != nil:

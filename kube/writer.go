@@ -18,7 +18,7 @@ import (
 const (
 	// batchSize is how many writes are sent before the rest is computed again, from newer objects.
 	batchSize = 128
-	// parallelWrites is how many are under way at once.
+	// parallelWrites is how many are in flight at once.
 	parallelWrites = 4
 )
 
@@ -37,7 +37,7 @@ type writer struct {
 
 	leading  bool
 	due      bool                  // something may have to be written
-	busy     bool                  // a batch is under way
+	busy     bool                  // a batch is in flight
 	sent     map[object.Key]string // versions for which a write was sent; it is not repeated before the next retry
 	failed   bool                  // since the last retry
 	err      error
@@ -45,17 +45,20 @@ type writer struct {
 }
 
 func (w *writer) lead(l leadership) {
-	if w.leaseErr = nil; l.err != nil {
+	w.leaseErr = nil
+	if l.err != nil {
 		w.leaseErr = fmt.Errorf("the Lease: %w", l.err)
 	}
 	if l.leading != w.leading {
-		w.leading, w.due, w.err = l.leading, true, nil
+		w.leading = l.leading
+		w.due = true
+		w.err = nil
 		w.log.Info("the writer of status in Kubernetes has changed", "this_node", l.leading)
 	}
 }
 
-// note is called when an object has changed.
-func (w *writer) note(key object.Key) {
+// objectChanged allows a new write of the object.
+func (w *writer) objectChanged(key object.Key) {
 	delete(w.sent, key)
 	w.due = true
 }
@@ -65,7 +68,10 @@ func (w *writer) retry() {
 	if !w.failed {
 		w.err = nil
 	}
-	w.due, w.failed = w.due || len(w.sent) > 0, false
+	w.failed = false
+	if len(w.sent) > 0 {
+		w.due = true
+	}
 	clear(w.sent)
 }
 
@@ -74,38 +80,53 @@ func (w *writer) start(ctx context.Context, workers *sync.WaitGroup, result *tra
 	if !w.leading || !w.due || w.busy {
 		return
 	}
+	batch := w.nextBatch(result)
+	w.due = len(batch) == batchSize
+	if len(batch) == 0 {
+		return
+	}
+	w.busy = true
+	workers.Go(func() { w.done <- sendBatch(ctx, w.client, batch) })
+}
+
+// nextBatch returns writes that were not sent yet, and marks them as sent.
+func (w *writer) nextBatch(result *translate.Result) []translate.Write {
 	var batch []translate.Write
 	for write := range result.Writes(time.Now()) {
 		if version, sent := w.sent[write.Key]; sent && version == write.Version {
 			continue
 		}
 		w.sent[write.Key] = write.Version
-		if batch = append(batch, write); len(batch) == batchSize {
+		batch = append(batch, write)
+		if len(batch) == batchSize {
 			break
 		}
 	}
-	if w.due, w.busy = len(batch) == batchSize, len(batch) > 0; !w.busy {
-		return
+	return batch
+}
+
+// sendBatch sends all writes, and returns the first error.
+func sendBatch(ctx context.Context, client *apiserver.Client, batch []translate.Write) error {
+	var group errgroup.Group
+	group.SetLimit(parallelWrites)
+	for _, write := range batch {
+		group.Go(func() error {
+			err := client.Do(ctx, write.Request, nil)
+			status := apiserver.Status(err)
+			// After a conflict or a deletion, the newer object arrives by its watch.
+			if err == nil || status == http.StatusConflict || status == http.StatusNotFound {
+				return nil
+			}
+			return fmt.Errorf("write %s: %w", write.Key, err)
+		})
 	}
-	workers.Go(func() {
-		var group errgroup.Group
-		group.SetLimit(parallelWrites)
-		for _, write := range batch {
-			group.Go(func() error {
-				// After a conflict or a deletion, the newer object arrives by its watch.
-				err := w.client.Do(ctx, write.Request, nil)
-				if s := apiserver.Status(err); err == nil || s == http.StatusConflict || s == http.StatusNotFound {
-					return nil
-				}
-				return fmt.Errorf("write %s: %w", write.Key, err)
-			})
-		}
-		w.done <- group.Wait()
-	})
+	return group.Wait()
 }
 
 func (w *writer) finish(err error) {
-	if w.busy = false; err != nil {
-		w.err, w.failed = err, true
+	w.busy = false
+	if err != nil {
+		w.err = err
+		w.failed = true
 	}
 }

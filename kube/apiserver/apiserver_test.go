@@ -20,10 +20,10 @@ import (
 	"sluice/kube/object"
 )
 
-// answers is a transport without a network. The status 0 is a failure to connect.
-type answers func(*http.Request) (status int, body string)
+// responder is a transport without a network. The status 0 is a failure to connect.
+type responder func(*http.Request) (status int, body string)
 
-func (a answers) RoundTrip(r *http.Request) (*http.Response, error) {
+func (a responder) RoundTrip(r *http.Request) (*http.Response, error) {
 	status, body := a(r)
 	if status == 0 {
 		return nil, errors.New("connection refused")
@@ -34,7 +34,7 @@ func (a answers) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-func clientOf(a answers) *Client {
+func clientOf(a responder) *Client {
 	return &Client{Namespace: "system", url: "https://api.test", tokenFile: os.DevNull, http: &http.Client{Transport: a}}
 }
 
@@ -93,7 +93,7 @@ type leaseServer struct {
 	text    []byte
 }
 
-func (s *leaseServer) answer(r *http.Request) (int, string) {
+func (s *leaseServer) respond(r *http.Request) (int, string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if r.Method != http.MethodGet {
@@ -128,7 +128,7 @@ func TestOneNodeLeadsAtATime(t *testing.T) {
 				if n.cutOff.Load() {
 					return 0, ""
 				}
-				return server.answer(r)
+				return server.respond(r)
 			}).Lead(ctx, "lease", fmt.Sprint("node-", i), func(leading bool, _ error) { n.leads.Store(leading) })
 		}
 		leaderAfter := func(d time.Duration) int {

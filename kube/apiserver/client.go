@@ -91,7 +91,7 @@ type statusError struct {
 }
 
 func (e *statusError) Error() string {
-	return fmt.Sprintf("the API server answers %d: %s", e.Code, cmp.Or(e.Message, http.StatusText(e.Code)))
+	return fmt.Sprintf("the API server returns %d: %s", e.Code, cmp.Or(e.Message, http.StatusText(e.Code)))
 }
 
 // Status returns the HTTP status of a refusal by the API server, and 0 for any other error.
@@ -109,7 +109,7 @@ type Request struct {
 	Body         any    // nil: none
 }
 
-// open sends a request, and returns the body of a successful answer.
+// open sends a request, and returns the body of a successful response.
 func (c *Client) open(ctx context.Context, r Request) (io.ReadCloser, error) {
 	token, err := os.ReadFile(c.tokenFile) // the kubelet replaces it before it expires
 	if err != nil {
@@ -117,7 +117,8 @@ func (c *Client) open(ctx context.Context, r Request) (io.ReadCloser, error) {
 	}
 	var body []byte
 	if r.Body != nil {
-		if body, err = json.Marshal(r.Body); err != nil {
+		body, err = json.Marshal(r.Body)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -143,7 +144,7 @@ func (c *Client) open(ctx context.Context, r Request) (io.ReadCloser, error) {
 	return nil, refusal
 }
 
-// Do sends a request, and decodes the answer into result unless that is nil.
+// Do sends a request, and decodes the response into result unless that is nil.
 func (c *Client) Do(ctx context.Context, r Request, result any) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"time"
 
+	"sluice/internal/backoff"
 	"sluice/internal/wait"
 	"sluice/kube/object"
 )
@@ -40,28 +41,26 @@ const (
 	pageSize = 500
 	// watchTime is the least time after which a watch is renewed.
 	watchTime = 5 * time.Minute
-	// The pause after a failure doubles from minPause to maxPause. It stays short, because pods come and go meanwhile.
-	minPause, maxPause = 100 * time.Millisecond, 2 * time.Second
-	// unknownPause is how often a missing kind is asked for.
-	unknownPause = 5 * time.Second
+	// unknownInterval is how often a missing kind is asked for.
+	unknownInterval = 5 * time.Second
+	// saturatedFailures is a number of failures after which retryBackoff is at its maximum.
+	saturatedFailures = 6
 )
+
+// retryBackoff is the delay after a failure. It stays short, because pods come and go meanwhile.
+var retryBackoff = backoff.Exponential{Min: 100 * time.Millisecond, Max: 2 * time.Second}
 
 // Follow lists the objects of a kind and then watches them, until ctx ends. After a failure it goes on where it was,
 // or lists again if the API server has forgotten that point. report may block.
 func (c *Client) Follow(ctx context.Context, k *object.Kind, report func(Event)) {
-	f := follower{c, k, report, ""}
-	for pause := minPause; ; pause = min(2*pause, maxPause) {
+	f := follower{client: c, kind: k, report: report}
+	for failures := 1; ; failures++ {
 		began := time.Now()
-		var err error
-		if f.version == "" {
-			err = f.list(ctx)
+		err := f.listAndWatch(ctx)
+		if time.Since(began) > retryBackoff.Max {
+			failures = 1
 		}
-		if err == nil {
-			err = f.watch(ctx)
-		}
-		if time.Since(began) > maxPause {
-			pause = minPause
-		}
+		delay := retryBackoff.After(failures)
 		switch status := Status(err); {
 		case ctx.Err() != nil:
 			return
@@ -69,12 +68,14 @@ func (c *Client) Follow(ctx context.Context, k *object.Kind, report func(Event))
 		case status == http.StatusGone, status == http.StatusGatewayTimeout: // the version is too old, or too new
 			f.version = ""
 		case status == http.StatusNotFound:
-			f.version, pause = "", unknownPause
+			f.version = ""
+			delay = unknownInterval
+			failures = saturatedFailures
 			report(Event{Kind: k, Type: Unknown})
 		default:
 			report(Event{Kind: k, Type: Failed, Err: err})
 		}
-		if wait.Sleep(ctx, pause/2+rand.N(pause/2)) != nil {
+		if wait.Sleep(ctx, backoff.Jitter(delay)) != nil {
 			return
 		}
 	}
@@ -89,6 +90,15 @@ type follower struct {
 
 func (f *follower) get(query string) Request {
 	return Request{Method: http.MethodGet, Path: f.kind.Path() + "?" + query + "&" + f.kind.Query}
+}
+
+func (f *follower) listAndWatch(ctx context.Context) error {
+	if f.version == "" {
+		if err := f.list(ctx); err != nil {
+			return err
+		}
+	}
+	return f.watch(ctx)
 }
 
 func (f *follower) list(ctx context.Context) error {
@@ -107,7 +117,8 @@ func (f *follower) list(ctx context.Context) error {
 				all = append(all, o)
 			}
 		}
-		if next = page.Metadata.Continue; next == "" {
+		next = page.Metadata.Continue
+		if next == "" {
 			f.version = page.Metadata.ResourceVersion
 			f.report(Event{Kind: f.kind, Type: Listed, Objects: all})
 			return nil
@@ -143,9 +154,11 @@ func (f *follower) watch(ctx context.Context) error {
 			Type   string
 			Object json.RawMessage
 		}
-		if err := events.Decode(&e); errors.Is(err, io.EOF) {
+		err := events.Decode(&e)
+		if errors.Is(err, io.EOF) {
 			return nil
-		} else if err != nil {
+		}
+		if err != nil {
 			return err
 		}
 		if e.Type == "ERROR" {

@@ -73,30 +73,38 @@ func (c *candidate) path() string {
 func (c *candidate) try(ctx context.Context) (held bool, _ error) {
 	var l lease
 	write := Request{Method: http.MethodPut, Path: c.path() + "/" + c.name, Body: &l}
-	switch err := c.client.Do(ctx, Request{Method: http.MethodGet, Path: write.Path}, &l); {
+	err := c.client.Do(ctx, Request{Method: http.MethodGet, Path: write.Path}, &l)
+	switch {
 	case Status(err) == http.StatusNotFound:
-		write.Method, write.Path, l.Metadata = http.MethodPost, c.path(), map[string]any{"name": c.name}
+		write.Method = http.MethodPost
+		write.Path = c.path()
+		l.Metadata = map[string]any{"name": c.name}
 	case err != nil:
 		return false, err
 	}
 	if l.Spec != c.last.Spec {
-		c.last, c.changed = l, time.Now()
+		c.last = l
+		c.changed = time.Now()
 	}
 	now := time.Now().UTC().Format("2006-01-02T15:04:05.000000Z")
 	if l.Spec.Holder != c.identity {
 		if l.Spec.Holder != "" && time.Since(c.changed) < leaseDuration {
 			return false, nil
 		}
-		l.Spec.Holder, l.Spec.Acquired = c.identity, now
+		l.Spec.Holder = c.identity
+		l.Spec.Acquired = now
 	}
-	l.Spec.Seconds, l.Spec.Renewed = int(leaseDuration.Seconds()), now
+	l.Spec.Seconds = int(leaseDuration.Seconds())
+	l.Spec.Renewed = now
 	var written lease
-	switch err := c.client.Do(ctx, write, &written); {
+	err = c.client.Do(ctx, write, &written)
+	switch {
 	case Status(err) == http.StatusConflict: // another node was faster
 		return false, nil
 	case err != nil:
 		return false, err
 	}
-	c.last, c.changed = written, time.Now()
+	c.last = written
+	c.changed = time.Now()
 	return true, nil
 }
