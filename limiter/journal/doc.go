@@ -1,5 +1,8 @@
-// Package journal keeps small records on disk. A record that was reported as durable survives a killed
+// Package journal is the limiter's write-ahead log. A record that was reported as durable survives a killed
 // process and a power cut. The package does not know what the records mean.
+//
+// Requests wait for the sync, so writes are group commits, and a checkpoint is written in steps between them.
+// Where no request waits for a sync, there is the simpler [sluice/internal/journal].
 //
 //	Append ──▶ buffer ──▶ frame ──▶ write, sync ──▶ Batch is done
 //	Append ──┘  (records that come while one frame is synced are in the next)
@@ -21,10 +24,10 @@
 //
 // # Failure
 //
-// When the disk is full or broken, or does not answer for [Patience], the journal becomes inactive: batches
-// are done without being on disk. The owner reports that ([Journal.Stats]). After a second, and then after
-// twice as long each time up to a minute, the journal tries to begin a new segment with a new checkpoint. Once
-// that succeeds it is active again. A segment is never written again after a write or sync has failed,
+// When the disk is full or broken, or does not respond for [Patience], the journal becomes inactive: batches
+// are done without being on disk. The owner reports that ([Journal.Stats]). With an exponential backoff from a
+// second to a minute, the journal tries to begin a new segment with a new checkpoint. Once that succeeds it is
+// active again. A segment is never written again after a write or sync has failed,
 // because after a failed fsync nobody knows what is on disk (Rebello et al., "Can applications recover from
 // fsync failures?", USENIX ATC 2020).
 //

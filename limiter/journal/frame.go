@@ -27,6 +27,9 @@ func seal(frame []byte) {
 // errTorn says that the process or the machine ended while the segment was being written.
 var errTorn = errors.New("the last frame is incomplete")
 
+// errDamaged says that a frame is invalid in a way that a crash cannot explain.
+var errDamaged = errors.New("damaged")
+
 // errNoSegment says that a file does not begin like a segment.
 var errNoSegment = errors.New("this is not a lease file of a known version")
 
@@ -40,24 +43,42 @@ func scan(text []byte, each func(first bool, content []byte) error) error {
 		return errNoSegment
 	}
 	for at := len(magic); at < len(text); {
-		rest := text[at:]
-		if len(rest) < frameHead {
-			return errTorn
+		content, err := firstFrame(text[at:])
+		if errors.Is(err, errDamaged) {
+			return fmt.Errorf("%w at byte %d; what follows is not used", err, at)
 		}
-		n := int(binary.LittleEndian.Uint32(rest))
-		// After a crash, a part of the last frame is missing or is replaced by zeros.
-		end := min(frameHead+n, len(rest))
-		content, sum := rest[frameHead:end], binary.LittleEndian.Uint32(rest[4:])
-		if n == 0 || n > maxFrame || len(content) < n || crc32.Checksum(content, castagnoli) != sum {
-			if n <= maxFrame && (frameHead+n >= len(rest) || len(bytes.Trim(rest[end:], "\x00")) == 0) {
-				return errTorn
-			}
-			return fmt.Errorf("damaged at byte %d; what follows is not used", at)
+		if err != nil {
+			return err
 		}
 		if err := each(at == len(magic), content); err != nil {
 			return fmt.Errorf("byte %d: %w", at, err)
 		}
-		at += frameHead + n
+		at += frameHead + len(content)
 	}
 	return nil
+}
+
+// firstFrame returns the content of the frame at the start of text. The errors are errTorn and errDamaged.
+func firstFrame(text []byte) (content []byte, err error) {
+	if len(text) < frameHead {
+		return nil, errTorn
+	}
+	length := int(binary.LittleEndian.Uint32(text))
+	sum := binary.LittleEndian.Uint32(text[4:])
+	if length > maxFrame {
+		return nil, errDamaged
+	}
+	end := frameHead + length
+	if end > len(text) {
+		return nil, errTorn
+	}
+	content = text[frameHead:end]
+	if length > 0 && crc32.Checksum(content, castagnoli) == sum {
+		return content, nil
+	}
+	// After a crash, a part of the last frame may be replaced by zeros, and zeros may follow it.
+	if len(bytes.Trim(text[end:], "\x00")) == 0 {
+		return nil, errTorn
+	}
+	return nil, errDamaged
 }

@@ -8,19 +8,19 @@ import (
 	"sync"
 	"time"
 
+	"sluice/internal/backoff"
 	"sluice/internal/wait"
 )
 
 const (
 	// Patience is how long the disk may take for one write. After that the journal goes on without it.
 	Patience = time.Second
-	// retryFirst is how long an inactive journal waits before it tries again. It waits twice as long each
-	// time, up to retryLast.
-	retryFirst = time.Second
-	retryLast  = time.Minute
 	// slackBytes is how much a segment may always grow beyond its checkpoint.
 	slackBytes = 1 << 20
 )
+
+// retryBackoff is how long an inactive journal waits before it tries again.
+var retryBackoff = backoff.Exponential{Min: time.Second, Max: time.Minute}
 
 // Options configure a Journal. Only Create is optional.
 type Options struct {
@@ -51,16 +51,16 @@ type Journal struct {
 	base    int64 // value of written when the checkpoint was complete
 	older   []uint64
 	next    int              // of the checkpoint; negative: it is complete
-	retry   <-chan time.Time // nil: no try is planned
-	pause   time.Duration    // until the next try
+	retry   <-chan time.Time // nil: no retry is scheduled
+	retries int              // scheduled since the last complete checkpoint
 	nextBuf []byte
 
-	mu     sync.Mutex // guards the fields below
-	epoch  uint32
-	buf    []byte
-	open   *Batch // of buf
-	flight *Batch // being written
-	stats  Stats
+	mu         sync.Mutex // guards the fields below
+	activation uint32     // counts how often the journal has become active
+	buf        []byte
+	open       *Batch // of buf
+	inFlight   *Batch // being written
+	stats      Stats
 }
 
 // Batch is a set of records that become durable with one write.
@@ -96,10 +96,11 @@ func New(o Options) *Journal {
 // every frame; first is true for heads. It returns an error for damage that a crash cannot explain, after all
 // frames that could be read. Call it before Run.
 func (j *Journal) Replay(each func(first bool, content []byte) error) error {
-	var err error
-	if j.lock, err = lockDir(j.o.Dir); err != nil {
+	lock, err := lockDir(j.o.Dir)
+	if err != nil {
 		return err
 	}
+	j.lock = lock
 	list, err := segments(j.o.Dir)
 	if err != nil {
 		return err
@@ -121,9 +122,9 @@ func (j *Journal) Replay(each func(first bool, content []byte) error) error {
 
 // Append calls add to append records to a frame. It returns the batch with which they become durable. While
 // the journal is inactive, it returns nil and does not call add. fresh is true for the first records of a
-// frame. epoch changes whenever records may have been lost: what was appended in another epoch is not on
-// disk.
-func (j *Journal) Append(add func(b []byte, fresh bool, epoch uint32) []byte) *Batch {
+// frame. activation changes whenever records may have been lost: what was appended under another value is not
+// on disk.
+func (j *Journal) Append(add func(b []byte, fresh bool, activation uint32) []byte) *Batch {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if !j.stats.Active {
@@ -135,7 +136,7 @@ func (j *Journal) Append(add func(b []byte, fresh bool, epoch uint32) []byte) *B
 		j.buf = append(j.buf[:0], make([]byte, frameHead)...)
 		j.wake.Send()
 	}
-	j.buf = add(j.buf, fresh, j.epoch)
+	j.buf = add(j.buf, fresh, j.activation)
 	return j.open
 }
 
@@ -149,7 +150,7 @@ func (j *Journal) Wait(b *Batch) {
 	select {
 	case <-b.done:
 	case <-time.After(Patience):
-		j.fail(fmt.Errorf("the disk has not answered for %v", Patience))
+		j.fail(fmt.Errorf("the disk has not responded for %v", Patience))
 	}
 }
 
@@ -165,7 +166,9 @@ func (j *Journal) fail(err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.stats.Err == nil {
-		j.stats.Err, j.stats.Reason, j.stats.Since = err, err.Error(), time.Now()
+		j.stats.Err = err
+		j.stats.Reason = err.Error()
+		j.stats.Since = time.Now()
 		j.o.Logger.Error("limits are not kept on disk: after a crash quotas would begin anew",
 			"error", err, "dir", j.o.Dir)
 	}
@@ -177,10 +180,11 @@ func (j *Journal) fail(err error) {
 // endLocked makes the journal inactive, and ends all waits. mu is held.
 func (j *Journal) endLocked() {
 	j.stats.Active = false
-	for _, b := range []*Batch{j.open, j.flight} {
+	for _, b := range []*Batch{j.open, j.inFlight} {
 		if b != nil {
 			close(b.done)
 		}
 	}
-	j.open, j.flight = nil, nil
+	j.open = nil
+	j.inFlight = nil
 }

@@ -326,7 +326,7 @@ func TestAStuckDiskIsGivenUp(t *testing.T) {
 			t.Errorf("stats %+v", s)
 		}
 		close(gate)
-		time.Sleep(2 * retryFirst)
+		time.Sleep(2 * retryBackoff.Min)
 		synctest.Wait()
 		if s := r.Stats(); !s.Active || s.Err != nil {
 			t.Errorf("the journal stays inactive: %+v", s)
@@ -412,7 +412,7 @@ func TestASegmentThatCannotBeReplacedIsTriedAfterAPause(t *testing.T) {
 		if n := r.Stats().Failures; n != 1 {
 			t.Errorf("%d failures before any time has passed, want 1", n)
 		}
-		time.Sleep(failures * retryLast)
+		time.Sleep(failures * retryBackoff.Max)
 		if s := r.Stats(); !s.Active {
 			t.Errorf("the journal stays inactive: %+v", s)
 		}

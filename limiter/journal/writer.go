@@ -28,8 +28,12 @@ func (j *Journal) Close(ctx context.Context) error {
 // do runs what in the goroutine of Run, and waits for it.
 func (j *Journal) do(ctx context.Context, what func()) error {
 	done := make(chan struct{})
+	job := func() {
+		what()
+		close(done)
+	}
 	select {
-	case j.control <- func() { what(); close(done) }:
+	case j.control <- job:
 		return wait.For(ctx, done)
 	case <-ctx.Done():
 		return ctx.Err()
@@ -61,13 +65,18 @@ func (j *Journal) Run(ctx context.Context) error {
 		if j.file != nil && !j.Stats().Active { // a write failed, or Wait took too long
 			j.abandon()
 		}
-		if j.file != nil && j.next < 0 && j.written-j.base > max(slackBytes, 2*j.base) {
+		if j.file != nil && j.outgrown() {
 			j.rotate()
 		}
 	}
 }
 
-// begin starts a segment after all existing ones, and a new epoch.
+// outgrown reports whether the segment has grown so far beyond its complete checkpoint that a new one is due.
+func (j *Journal) outgrown() bool {
+	return j.next < 0 && j.written-j.base > max(slackBytes, 2*j.base)
+}
+
+// begin starts a segment after all existing ones, and a new activation.
 func (j *Journal) begin() {
 	if !j.rotate() {
 		return
@@ -78,9 +87,11 @@ func (j *Journal) begin() {
 		j.o.Logger.Info("limits are kept on disk again", "dir", j.o.Dir,
 			"after", time.Since(j.stats.Since).Round(time.Millisecond))
 	}
-	j.stats.Err, j.stats.Reason, j.stats.Since = nil, "", time.Time{}
+	j.stats.Err = nil
+	j.stats.Reason = ""
+	j.stats.Since = time.Time{}
 	j.stats.Active = true
-	j.epoch++
+	j.activation++
 }
 
 // start creates and syncs the next segment.
@@ -112,11 +123,13 @@ func (j *Journal) start() error {
 		os.Remove(segmentPath(j.o.Dir, number))
 		return err
 	}
-	if j.file != nil {
-		j.file.Close()
-	}
-	j.file, j.number, j.older = file, number, list
-	j.written, j.base, j.next = int64(len(text)), 0, 0
+	j.closeSegment()
+	j.file = file
+	j.number = number
+	j.older = list
+	j.written = int64(len(text))
+	j.base = 0
+	j.next = 0
 	return nil
 }
 
@@ -130,14 +143,18 @@ func (j *Journal) rotate() bool {
 	return err == nil
 }
 
-// abandon closes the segment, and schedules the next try.
+// abandon closes the segment, and schedules the next retry.
 func (j *Journal) abandon() {
+	j.closeSegment()
+	j.retries++
+	j.retry = time.After(retryBackoff.After(j.retries))
+}
+
+func (j *Journal) closeSegment() {
 	if j.file != nil {
 		j.file.Close()
 		j.file = nil
 	}
-	j.pause = min(max(retryFirst, 2*j.pause), retryLast)
-	j.retry = time.After(j.pause)
 }
 
 // release ends the journal for this process.
@@ -145,13 +162,12 @@ func (j *Journal) release() {
 	j.mu.Lock()
 	j.endLocked()
 	j.mu.Unlock()
-	if j.file != nil {
-		j.file.Close()
-	}
+	j.closeSegment()
 	if j.lock != nil {
 		j.lock.Close()
+		j.lock = nil
 	}
-	j.file, j.lock, j.retry = nil, nil, nil
+	j.retry = nil
 }
 
 // commit writes what was appended.
@@ -162,14 +178,16 @@ func (j *Journal) commit() {
 		j.mu.Unlock()
 		return
 	}
-	j.open, j.flight = nil, batch
+	j.open = nil
+	j.inFlight = batch
 	j.buf = j.nextBuf
 	j.mu.Unlock()
 
 	seal(frame)
 	err := writeSynced(j.file, frame)
 	j.written += int64(len(frame))
-	if j.nextBuf = frame[:0]; cap(frame) > slackBytes {
+	j.nextBuf = frame[:0]
+	if cap(frame) > slackBytes {
 		j.nextBuf = nil
 	}
 	if err != nil {
@@ -180,9 +198,9 @@ func (j *Journal) commit() {
 	defer j.mu.Unlock()
 	j.stats.Syncs++
 	j.stats.Bytes = j.written
-	if j.flight == batch { // otherwise Wait has given it up
+	if j.inFlight == batch { // otherwise Wait has given it up
 		close(batch.done)
-		j.flight = nil
+		j.inFlight = nil
 	}
 }
 
@@ -190,7 +208,9 @@ func (j *Journal) commit() {
 func (j *Journal) step() {
 	next, err := j.o.Checkpoint(j.next)
 	if err != nil {
-		j.next, j.base = -1, j.written // try again when the segment has grown further
+		// Try again when the segment has grown further.
+		j.next = -1
+		j.base = j.written
 		return
 	}
 	j.next = next
@@ -198,7 +218,8 @@ func (j *Journal) step() {
 	if next >= 0 || !j.Stats().Active {
 		return
 	}
-	j.base, j.pause = j.written, 0
+	j.base = j.written
+	j.retries = 0
 	for _, n := range j.older {
 		if err := os.Remove(segmentPath(j.o.Dir, n)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			j.o.Logger.Warn("old lease file stays", "error", err)
