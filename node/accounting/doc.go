@@ -5,7 +5,7 @@
 //
 // Each process is a writer with an id of its own, and numbers its batches. An upgrade therefore hands nothing over:
 // the old process writes until its last request has ended, beside the new one. A process holds a lock on its spool;
-// any process on the same data directory that gets the lock writes what is left there.
+// any process on the same data directory that gets the lock writes what is left there (package diskqueue).
 //
 // # Invariants
 //

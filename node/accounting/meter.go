@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -157,7 +156,7 @@ func (m *Meter) finish() {
 	err := m.write(ctx, time.Now())
 	if waiting, _ := m.spool.stats(); err != nil && waiting > 0 {
 		m.o.Log.Warn("usage stays on the disk until a process on this data directory reaches the database",
-			telemetry.KeyFile, m.spool.dir, telemetry.KeyError, err)
+			telemetry.KeyFile, m.spool.disk.Dir(), telemetry.KeyError, err)
 	}
 	m.spool.close(err == nil)
 }
@@ -197,17 +196,18 @@ func (m *Meter) write(ctx context.Context, now time.Time) error {
 
 // writeOrphans writes the spools of processes that have ended.
 func (m *Meter) writeOrphans(ctx context.Context) error {
-	root := filepath.Dir(m.spool.dir)
-	folders, _ := os.ReadDir(root) // collect reports a disk that fails
-	for _, f := range folders {
-		if f.Name() == m.spool.writer() {
+	for orphan, err := range m.spool.disk.Orphans() {
+		if err != nil {
+			continue // collect reports a disk that fails
+		}
+		s := adopt(orphan, m.o.Node.Name)
+		if s == nil {
 			continue
 		}
-		if s := adopt(filepath.Join(root, f.Name()), m.o.Node.Name); s != nil {
-			err := m.writeSpool(ctx, s)
-			if s.close(err == nil); err != nil {
-				return err
-			}
+		err = m.writeSpool(ctx, s)
+		s.close(err == nil)
+		if err != nil {
+			return err
 		}
 	}
 	return nil

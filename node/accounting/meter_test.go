@@ -147,7 +147,7 @@ func TestADamagedBatchIsReportedAndHoldsNothingUp(t *testing.T) {
 	}
 	m.collect(time.Now(), store.WriterEnded)
 	m.kill()
-	check(t, os.Truncate(m.spool.path(2), batchHead+1))
+	check(t, os.Truncate(m.spool.disk.Path(2), batchHead+1))
 	wantReport(t, newProcess(t, database, "gw-1", dir), 2, "could not keep the counts of some requests")
 }
 

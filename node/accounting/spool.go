@@ -10,46 +10,41 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
-	"strconv"
-	"strings"
 	"sync"
 
 	"golang.org/x/sys/unix"
 
 	"sluice/internal/atomicfile"
+	"sluice/internal/diskqueue"
 	"sluice/internal/must"
 	"sluice/store"
 	"sluice/telemetry/usage"
 )
 
-// Bounds of a spool in bytes. Memory is used while the disk refuses.
+// Bounds of a spool in bytes. Memory is used while writes to the disk fail.
 const (
 	maxOnDisk   = 1 << 30
 	maxInMemory = 64 << 20
 )
 
-// Files in the folder of a spool.
-const (
-	stateFile   = "state"
-	batchSuffix = ".batch" // after the number; the file has a checksum, the time Through, and the cells
-	batchHead   = 4 + 8
-	newSuffix   = ".new" // of a folder whose state is not locked yet
-)
+// spoolLayout has one file for each batch. The lock file contains the [writerState] as JSON.
+var spoolLayout = diskqueue.Layout{LockFile: "state", Ext: ".batch"}
+
+// batchHead is the size of what precedes the cells in a batch file: a checksum, and the time Through.
+const batchHead = 4 + 8
 
 // spool has the batches of one writer that the database has not confirmed. It is safe for concurrent use.
 type spool struct {
-	dir string // its last element is the writer's id
+	disk *diskqueue.Queue // its directory is named for the writer
 
-	mu               sync.Mutex // guards the fields below
-	file             *os.File   // stateFile, locked; nil: the folder is not made yet
+	mu sync.Mutex // guards the lock file of disk, and the fields below
 	state            writerState
 	waiting          []spooled // oldest first
 	last             int64     // number of the last batch
 	onDisk, inMemory int64     // bytes
 }
 
-// writerState is the content of stateFile.
+// writerState is the content of the lock file.
 type writerState struct {
 	Node    string
 	Through int64  // Unix seconds; all earlier counts are in batches
@@ -67,45 +62,13 @@ type spooled struct {
 
 // newSpool returns the spool of a new writer below root. It makes its folder with the first batch.
 func newSpool(root, node string) *spool {
-	return &spool{dir: filepath.Join(root, rand.Text()), state: writerState{Node: node, State: store.WriterRunning}}
+	return &spool{
+		disk:  diskqueue.New(filepath.Join(root, rand.Text()), spoolLayout),
+		state: writerState{Node: node, State: store.WriterRunning},
+	}
 }
 
-func (s *spool) writer() string { return filepath.Base(s.dir) }
-
-func (s *spool) path(number int64) string {
-	return filepath.Join(s.dir, strconv.FormatInt(number, 10)+batchSuffix)
-}
-
-// lockState opens and locks the state of the spool in dir. The lock ends with the process.
-func lockState(dir string, flag int) (*os.File, error) {
-	f, err := os.OpenFile(filepath.Join(dir, stateFile), os.O_RDWR|flag, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	return f, nil
-}
-
-// createLocked makes the folder, which other processes must not see before it is locked.
-func (s *spool) createLocked() error {
-	if s.file != nil {
-		return nil
-	}
-	if err := os.MkdirAll(s.dir+newSuffix, 0o700); err != nil {
-		return err
-	}
-	f, err := lockState(s.dir+newSuffix, os.O_CREATE)
-	if err != nil {
-		return err
-	}
-	if err := os.Rename(s.dir+newSuffix, s.dir); err != nil {
-		return errors.Join(err, f.Close())
-	}
-	s.file = f
-	return nil
-}
+func (s *spool) writer() string { return filepath.Base(s.disk.Dir()) }
 
 // add adds the cells that were counted until through, in Unix seconds. An error says why they are only in memory, or
 // lost.
@@ -116,25 +79,26 @@ func (s *spool) add(cells []usage.Cell, through int64, state string) error {
 	for i := range cells {
 		counts.Requests += cells[i].Requests
 	}
-	err := s.createLocked()
+	err := s.disk.Create()
 	if len(cells) > 0 {
-		err = s.keepLocked(encodeBatch(cells, through), counts, err)
+		err = s.enqueueLocked(encodeBatch(cells, through), counts, err)
 	}
-	s.state.Through, s.state.State = through, state
+	s.state.Through = through
+	s.state.State = state
 	return errors.Join(err, s.saveLocked())
 }
 
 var errFull = errors.New("the spool has reached 1 GiB")
 
-// keepLocked keeps a batch on the disk, unless that is known to fail with diskErr, or else in memory.
-func (s *spool) keepLocked(data []byte, counts store.UsageLoss, diskErr error) error {
+// enqueueLocked stores a batch on the disk, unless that is known to fail with diskErr, or else in memory.
+func (s *spool) enqueueLocked(data []byte, counts store.UsageLoss, diskErr error) error {
 	s.last++
 	b := spooled{number: s.last, size: int64(len(data)), counts: counts}
 	if diskErr == nil && s.onDisk+b.size > maxOnDisk {
 		diskErr = errFull
 	}
 	if diskErr == nil {
-		diskErr = atomicfile.WriteSynced(s.path(b.number), data, 0o600)
+		diskErr = atomicfile.WriteSynced(s.disk.Path(b.number), data, 0o600)
 	}
 	switch {
 	case diskErr == nil:
@@ -160,21 +124,26 @@ func joinLosses(a, b store.UsageLoss) store.UsageLoss {
 // saveLocked writes the state as it is if the process ends now: what is only in memory is then lost. It overwrites
 // the file, which also works on a full disk.
 func (s *spool) saveLocked() error {
-	if s.file == nil {
+	file := s.disk.LockFile()
+	if file == nil {
 		return nil
 	}
 	state := s.state
-	for i := 0; s.inMemory > 0 && i < len(s.waiting); i++ {
-		if s.waiting[i].memory != nil {
-			state.Lost = joinLosses(state.Lost, s.waiting[i].counts)
+	if s.inMemory > 0 {
+		for _, b := range s.waiting {
+			if b.memory != nil {
+				state.Lost = joinLosses(state.Lost, b.counts)
+			}
 		}
 	}
-	_, err := s.file.WriteAt(must.JSON(state), 0) // readers ignore what is left of a longer one
+	_, err := file.WriteAt(must.JSON(state), 0) // readers ignore what is left of a longer one
 	return err
 }
 
 func encodeBatch(cells []usage.Cell, through int64) []byte {
-	data := append(binary.BigEndian.AppendUint64(make([]byte, 4), uint64(through)), usage.Encode(cells)...)
+	data := make([]byte, batchHead)
+	binary.BigEndian.PutUint64(data[4:], uint64(through))
+	data = append(data, usage.Encode(cells)...)
 	binary.BigEndian.PutUint32(data, crc32.ChecksumIEEE(data[4:]))
 	return data
 }
@@ -194,27 +163,44 @@ func (s *spool) next() (*store.UsageBatch, error) {
 	for {
 		b := &store.UsageBatch{Writer: s.writer(), Node: s.state.Node, State: store.WriterRunning, Lost: s.state.Lost}
 		if len(s.waiting) == 0 {
-			b.Through, b.State = s.state.Through, s.state.State
+			b.Through = s.state.Through
+			b.State = s.state.State
 			return b, nil
 		}
 		first := s.waiting[0]
-		data, err := first.memory, error(nil)
-		if data == nil {
-			data, err = os.ReadFile(s.path(first.number))
+		data, err := s.read(first)
+		if err != nil && !isPermanent(err) {
+			return nil, err
 		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, unix.EIO) {
-			return nil, err // it may pass, as a lack of file descriptors does
-		}
-		if b.Cells, b.Through, err = decodeBatch(data); err == nil {
+		b.Cells, b.Through, err = decodeBatch(data)
+		if err == nil {
 			b.Number = first.number
 			return b, nil
 		}
-		if first.counts.To == 0 { // only its place among the batches of another process is known
-			first.counts.From, first.counts.To = s.state.Through-int64(len(s.waiting))*intervalSec, s.state.Through
-		}
-		s.state.Lost = joinLosses(s.state.Lost, first.counts)
-		s.dropLocked()
+		s.loseOldestLocked()
 	}
+}
+
+func (s *spool) read(b spooled) ([]byte, error) {
+	if b.memory != nil {
+		return b.memory, nil
+	}
+	return os.ReadFile(s.disk.Path(b.number))
+}
+
+// isPermanent reports whether a read error means that the batch is gone. Others may pass, as a lack of file
+// descriptors does.
+func isPermanent(err error) bool { return errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.EIO) }
+
+// loseOldestLocked removes the oldest batch, and records its counts as lost.
+func (s *spool) loseOldestLocked() {
+	lost := s.waiting[0].counts
+	if lost.To == 0 { // only its place among the batches of another process is known
+		lost.From = s.state.Through - int64(len(s.waiting))*intervalSec
+		lost.To = s.state.Through
+	}
+	s.state.Lost = joinLosses(s.state.Lost, lost)
+	s.dropLocked()
 }
 
 // drop removes the oldest batch.
@@ -226,12 +212,13 @@ func (s *spool) drop() {
 
 func (s *spool) dropLocked() {
 	first := s.waiting[0]
-	s.waiting[0], s.waiting = spooled{}, s.waiting[1:]
+	s.waiting[0] = spooled{} // frees its memory
+	s.waiting = s.waiting[1:]
 	if first.memory != nil {
 		s.inMemory -= first.size
 	} else {
 		s.onDisk -= first.size
-		_ = os.Remove(s.path(first.number)) // the database ignores a batch that comes again
+		_ = os.Remove(s.disk.Path(first.number)) // the database ignores a batch that comes again
 	}
 	_ = s.saveLocked() // the next add reports a disk that fails
 }
@@ -247,44 +234,27 @@ func (s *spool) stats() (bytes int64, state writerState) {
 func (s *spool) close(done bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.file == nil {
-		return
-	}
 	if done {
-		_ = os.RemoveAll(s.dir) // what stays is written again, without effect
+		_ = s.disk.Remove() // what stays is written again, without effect
+	} else {
+		_ = s.disk.Close()
 	}
-	_ = s.file.Close()
 }
 
-// adopt returns the spool in dir if its process has ended, and otherwise nil. node stands in for a name that cannot
-// be read.
-func adopt(dir, node string) *spool {
-	if strings.HasSuffix(dir, newSuffix) {
-		return nil
+// adopt returns the spool of a process that has ended. It removes one that has neither batches nor a state, and returns
+// nil. node stands in for a name that cannot be read.
+func adopt(orphan *diskqueue.Orphan, node string) *spool {
+	s := &spool{disk: orphan.Queue, state: writerState{Node: node}}
+	for _, number := range orphan.Numbers {
+		s.waiting = append(s.waiting, spooled{number: number})
 	}
-	f, err := lockState(dir, os.O_CREATE)
-	if err != nil {
-		return nil
-	}
-	s := &spool{dir: dir, file: f, state: writerState{Node: node}}
-	files, err := os.ReadDir(dir)
-	if err != nil {
-		s.close(false)
-		return nil
-	}
-	for _, file := range files {
-		name, isBatch := strings.CutSuffix(file.Name(), batchSuffix)
-		if number, err := strconv.ParseInt(name, 10, 64); isBatch && err == nil && number > 0 {
-			s.waiting = append(s.waiting, spooled{number: number})
-		}
-	}
-	slices.SortFunc(s.waiting, func(a, b spooled) int { return cmp.Compare(a.number, b.number) })
-	if json.NewDecoder(f).Decode(&s.state) != nil { // as after a power cut
+	if err := json.NewDecoder(orphan.LockFile()).Decode(&s.state); err != nil { // as after a power cut
 		if len(s.waiting) == 0 {
 			s.close(true)
 			return nil
 		}
-		if info, err := os.Stat(s.path(s.waiting[len(s.waiting)-1].number)); err == nil {
+		newest := s.waiting[len(s.waiting)-1]
+		if info, err := os.Stat(s.disk.Path(newest.number)); err == nil {
 			s.state.Through = info.ModTime().Unix()
 		}
 	}

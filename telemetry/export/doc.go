@@ -24,7 +24,7 @@
 // delivery that was interrupted may be repeated, so a receiver may get lines twice, but misses none.
 //
 // Several processes may use the same directory, as during an upgrade. Each writes into its own locked
-// subdirectory and takes over those that no process has locked.
+// subdirectory and takes over those that no process has locked (package diskqueue).
 //
 // # Sources
 //

@@ -144,7 +144,7 @@ func TestTwoProcessesDoNotShareADirectory(t *testing.T) {
 	if err := a.append(someLines(0, 10)); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Rename(a.dir, filepath.Join(dir, "1000-1")); err != nil {
+	if err := os.Rename(a.disk.Dir(), filepath.Join(dir, "1000-1")); err != nil {
 		t.Fatal(err)
 	}
 	b, err := openSpill(dir, 1<<20) // a still holds its lock
@@ -154,7 +154,7 @@ func TestTwoProcessesDoNotShareADirectory(t *testing.T) {
 	if b.size() != 0 {
 		t.Error("took over lines although their owner still runs")
 	}
-	_ = a.lock.Close()
+	_ = a.disk.Close()
 	if err := b.adoptOrphans(); err != nil || b.size() != int64(len(someLines(0, 10))) {
 		t.Errorf("%d bytes, %v", b.size(), err)
 	}

@@ -2,42 +2,49 @@ package export
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"sluice/internal/atomicfile"
+	"sluice/internal/diskqueue"
 )
 
 // spillSegment is the size in bytes at which the next file is begun.
 const spillSegment = 4 << 20
 
-const spillExt = ".lines"
+// spillLayout has files of whole lines. The directory of a process is named UNIXMILLI-PID.
+var spillLayout = diskqueue.Layout{
+	LockFile: "lock",
+	Ext:      ".lines",
+	Skip:     func(entry fs.DirEntry) bool { return !entry.IsDir() || isNew(entry.Name()) },
+}
 
-// spill keeps whole lines in files, oldest first: ROOT/OWNER/NUMBER.lines. OWNER is the directory of one
-// process, which holds a lock on the file "lock" in it.
+// isNew reports whether a directory was created less than a second ago. Earlier versions lock theirs only after it has
+// this name.
+func isNew(name string) bool {
+	made, _, _ := strings.Cut(name, "-")
+	ms, err := strconv.ParseInt(made, 10, 64)
+	return err == nil && time.Since(time.UnixMilli(ms)).Abs() < time.Second
+}
+
+// spill keeps whole lines on disk, oldest first.
 type spill struct {
-	root  string
-	dir   string
-	lock  *os.File
+	disk  *diskqueue.Queue
 	limit int64
 
-	mu    sync.Mutex
+	mu    sync.Mutex  // guards the fields below
 	files []spillFile // oldest first; the last one may be open for appending
 	open  *os.File
 	bytes int64 // not delivered yet
-	next  int   // number of the next file
+	last  int64 // number of the last file
 }
 
 type spillFile struct {
@@ -46,96 +53,64 @@ type spillFile struct {
 	delivered int64 // bytes
 }
 
+// pending returns how many bytes of the file are not delivered yet.
+func (f *spillFile) pending() int64 { return f.size - f.delivered }
+
 func openSpill(root string, limit int64) (*spill, error) {
-	s := &spill{root: root, limit: limit}
-	s.dir = filepath.Join(root, fmt.Sprintf("%d-%d", time.Now().UnixMilli(), os.Getpid()))
-	if err := os.MkdirAll(s.dir, 0o700); err != nil {
+	owner := fmt.Sprintf("%d-%d", time.Now().UnixMilli(), os.Getpid())
+	s := &spill{disk: diskqueue.New(filepath.Join(root, owner), spillLayout), limit: limit}
+	if err := s.disk.Create(); err != nil {
 		return nil, err
-	}
-	var err error
-	if s.lock, err = lockDir(s.dir); err != nil {
-		return nil, fmt.Errorf("lock %s: %w", s.dir, err)
 	}
 	return s, s.adoptOrphans()
 }
 
-// lockDir takes the lock of a process's directory, or fails when another process has it.
-func lockDir(dir string) (*os.File, error) {
-	f, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		_ = f.Close()
-		return nil, err
-	}
-	return f, nil
-}
-
 // adoptOrphans takes over the files of processes that have ended.
 func (s *spill) adoptOrphans() error {
-	entries, err := os.ReadDir(s.root)
-	if err != nil {
-		return err
-	}
 	var errs []error
-	for _, e := range entries {
-		dir := filepath.Join(s.root, e.Name())
-		if !e.IsDir() || dir == s.dir || isNew(e.Name()) {
-			continue
+	for orphan, err := range s.disk.Orphans() {
+		if err == nil {
+			err = s.adopt(orphan)
 		}
-		lock, err := lockDir(dir)
-		if err != nil {
-			continue // its owner still runs
-		}
-		if err := s.moveFrom(dir); err != nil {
-			errs = append(errs, err)
-		} else {
-			errs = append(errs, os.RemoveAll(dir))
-		}
-		_ = lock.Close()
+		errs = append(errs, err)
 	}
 	return errors.Join(errs...)
 }
 
-// isNew reports whether a directory was created less than a second ago, so that its owner may not have locked
-// it yet.
-func isNew(name string) bool {
-	made, _, _ := strings.Cut(name, "-")
-	ms, err := strconv.ParseInt(made, 10, 64)
-	return err == nil && time.Since(time.UnixMilli(ms)).Abs() < time.Second
-}
-
-// moveFrom appends the files of dir, oldest first, to those of this process.
-func (s *spill) moveFrom(dir string) error {
-	names, err := filepath.Glob(filepath.Join(dir, "*"+spillExt))
-	if err != nil {
-		return err
-	}
-	slices.SortFunc(names, func(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) }) // by number
+// adopt appends the files of an orphan, oldest first, to those of this process. After an error, the orphan keeps the
+// rest.
+func (s *spill) adopt(orphan *diskqueue.Orphan) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	for _, number := range orphan.Numbers {
+		if err := s.moveInLocked(orphan.Path(number)); err != nil {
+			return errors.Join(err, orphan.Close())
+		}
+	}
+	return orphan.Remove()
+}
+
+// moveInLocked makes the file at path the newest one.
+func (s *spill) moveInLocked(path string) error {
 	if err := s.closeOpenLocked(); err != nil {
 		return err
 	}
-	for _, name := range names {
-		info, err := os.Stat(name)
-		if err != nil {
-			return err
-		}
-		to := s.pathLocked()
-		if err := os.Rename(name, to); err != nil {
-			return err
-		}
-		s.files = append(s.files, spillFile{path: to, size: info.Size()})
-		s.bytes += info.Size()
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
 	}
+	to := s.nextPathLocked()
+	if err := os.Rename(path, to); err != nil {
+		return err
+	}
+	s.files = append(s.files, spillFile{path: to, size: info.Size()})
+	s.bytes += info.Size()
 	return nil
 }
 
-func (s *spill) pathLocked() string {
-	s.next++
-	return filepath.Join(s.dir, strconv.Itoa(s.next)+spillExt)
+func (s *spill) nextPathLocked() string {
+	s.last++
+	return s.disk.Path(s.last)
 }
 
 func (s *spill) size() int64 {
@@ -156,7 +131,7 @@ func (s *spill) append(lines []byte) error {
 		}
 	}
 	if s.open == nil {
-		path := s.pathLocked()
+		path := s.nextPathLocked()
 		f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 		if err != nil {
 			return err
@@ -186,32 +161,45 @@ func (s *spill) closeOpenLocked() error {
 func (s *spill) head(n int) (lines []byte, done func(), err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for len(s.files) > 0 && s.files[0].delivered >= s.files[0].size && (len(s.files) > 1 || s.open == nil) {
-		if gone := os.Remove(s.files[0].path); !errors.Is(gone, fs.ErrNotExist) {
-			err = errors.Join(err, gone) // continue with the other files
-		}
-		s.files = s.files[1:]
-	}
-	if len(s.files) == 0 || s.files[0].delivered >= s.files[0].size {
+	err = s.removeDeliveredLocked()
+	if len(s.files) == 0 || s.files[0].pending() <= 0 {
 		return nil, nil, err
 	}
 	first := &s.files[0]
-	lines, unread := readLines(first, n)
-	if unread != nil || len(lines) == 0 {
+	lines, readErr := readLines(first, n)
+	if readErr != nil || len(lines) == 0 {
 		// Skip a file that cannot be read, so that the others are still delivered.
-		s.bytes -= first.size - first.delivered
+		s.bytes -= first.pending()
 		first.delivered = first.size
-		return nil, nil, errors.Join(err, unread, fmt.Errorf("%s: its lines are lost", first.path))
+		return nil, nil, errors.Join(err, readErr, fmt.Errorf("%s: its lines are lost", first.path))
 	}
-	path, got := first.path, int64(len(lines))
-	return lines, func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if len(s.files) > 0 && s.files[0].path == path {
-			s.files[0].delivered += got
-			s.bytes -= got
+	path, size := first.path, int64(len(lines))
+	return lines, func() { s.markDelivered(path, size) }, err
+}
+
+// markDelivered records that size more bytes of the oldest file are delivered, if that is still the one at path.
+func (s *spill) markDelivered(path string, size int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.files) > 0 && s.files[0].path == path {
+		s.files[0].delivered += size
+		s.bytes -= size
+	}
+}
+
+// removeDeliveredLocked removes the oldest files whose lines are all delivered, except the one that is open.
+func (s *spill) removeDeliveredLocked() error {
+	var errs []error
+	for len(s.files) > 0 && s.files[0].pending() <= 0 {
+		if len(s.files) == 1 && s.open != nil {
+			break
 		}
-	}, err
+		if err := os.Remove(s.files[0].path); !errors.Is(err, fs.ErrNotExist) {
+			errs = append(errs, err) // continue with the other files
+		}
+		s.files = s.files[1:]
+	}
+	return errors.Join(errs...)
 }
 
 // readLines reads about n bytes of whole lines; more when one line is longer.
@@ -222,7 +210,7 @@ func readLines(f *spillFile, n int) ([]byte, error) {
 	}
 	defer file.Close()
 	for ; ; n *= 2 {
-		want := min(int64(n), f.size-f.delivered)
+		want := min(int64(n), f.pending())
 		b := make([]byte, want)
 		if _, err := file.ReadAt(b, f.delivered); err != nil && !errors.Is(err, io.EOF) {
 			return nil, err
@@ -230,7 +218,7 @@ func readLines(f *spillFile, n int) ([]byte, error) {
 		if end := bytes.LastIndexByte(b, '\n') + 1; end > 0 {
 			return b[:end], nil
 		}
-		if want == f.size-f.delivered {
+		if want == f.pending() {
 			return nil, errors.New("a line without an end")
 		}
 	}
@@ -244,16 +232,18 @@ func (s *spill) close() error {
 	errs := []error{s.closeOpenLocked()}
 	for _, f := range s.files {
 		switch {
-		case f.delivered >= f.size:
+		case f.pending() <= 0:
 			errs = append(errs, os.Remove(f.path))
 		case f.delivered > 0:
 			errs = append(errs, trimDelivered(f))
 		}
 	}
 	if s.bytes == 0 {
-		errs = append(errs, os.RemoveAll(s.dir))
+		errs = append(errs, s.disk.Remove())
+	} else {
+		errs = append(errs, s.disk.Close())
 	}
-	return errors.Join(append(errs, s.lock.Close())...)
+	return errors.Join(errs...)
 }
 
 func trimDelivered(f spillFile) error {
