@@ -10,7 +10,6 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"sluice/internal/wait"
 	"sluice/telemetry/series"
 )
 
@@ -110,9 +109,7 @@ func (m *Metrics) gather(s scrape) {
 	}
 	s.histogram("sluice_waf_response_seconds", wafSeconds, &m.waf.responseSeconds, 0)
 	s.histogram("sluice_waf_seconds", wafSeconds, &m.waf.seconds, 0)
-	var pace wait.Pacer
 	for t := range m.tenants.all {
-		pace.Step()
 		s.byClass("sluice_tenant_requests_total", t.cells.sum, t.name)
 	}
 	m.live.gatherTenants(s)
@@ -135,15 +132,13 @@ func (m *Metrics) gather(s scrape) {
 }
 
 func (s scrape) writeTo(b *bytes.Buffer) {
-	var pace wait.Pacer
 	for _, f := range families {
 		samples := s[f.Name]
 		if len(samples) > 0 {
 			fmt.Fprintf(b, "# HELP %s %s\n# TYPE %[1]s %[3]s\n", f.Name, helpEscaper.Replace(f.Help), f.Type)
 		}
-		slices.SortStableFunc(samples, func(x, y sample) int { pace.Step(); return slices.Compare(x.labels, y.labels) })
+		slices.SortStableFunc(samples, func(x, y sample) int { return slices.Compare(x.labels, y.labels) })
 		for i, x := range samples {
-			pace.Step()
 			if i+1 < len(samples) && slices.Equal(x.labels, samples[i+1].labels) {
 				if f.Type == typeCounter {
 					samples[i+1].value += x.value

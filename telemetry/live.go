@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/internal/wait"
 	"sluice/telemetry/series"
 )
 
@@ -279,9 +278,7 @@ func (m *Metrics) collectLive(t int64) {
 	l.mu.Unlock()
 
 	var total series.Point
-	var pace wait.Pacer
 	for _, b := range blocks {
-		pace.Step()
 		l.collect(t, b, &total)
 	}
 	crowded := l.collect(t, l.otherTenants, &total)
@@ -289,7 +286,6 @@ func (m *Metrics) collectLive(t int64) {
 		l.store.Add(t, series.Key{Kind: series.Total}, &total)
 	}
 	for o := range m.operations.all {
-		pace.Step()
 		o.collect(t, l.store)
 	}
 

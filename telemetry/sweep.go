@@ -13,7 +13,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"sluice/internal/wait"
 	"sluice/telemetry/segment"
 )
 
@@ -54,7 +53,7 @@ func (l *logFile) sweepOnce(ctx context.Context, now time.Time) error {
 	var errs []error
 	for i, s := range segments {
 		if !s.compressed && now.Sub(s.at) <= l.Keep {
-			errs = append(errs, compress(ctx, &segments[i], wait.Pacer{Urgent: i < len(segments)-1}))
+			errs = append(errs, compress(ctx, &segments[i]))
 		}
 	}
 	total := sizeOf(l.File)
@@ -103,7 +102,7 @@ func (l *logFile) segments() ([]rotated, error) {
 
 // compress replaces the segment by a compressed one and updates s. It does nothing while a writer has the
 // segment open or another process compresses it.
-func compress(ctx context.Context, s *rotated, pace wait.Pacer) (err error) {
+func compress(ctx context.Context, s *rotated) (err error) {
 	src, err := os.Open(s.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -134,7 +133,7 @@ func compress(ctx context.Context, s *rotated, pace wait.Pacer) (err error) {
 			_ = os.Remove(part + segment.IndexExt)
 		}
 	}()
-	index, err := segment.Write(dst, contextReader{ctx, src}, pace)
+	index, err := segment.Write(dst, contextReader{ctx, src})
 	if err == nil {
 		err = dst.Sync()
 	}

@@ -7,16 +7,13 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"sluice/internal/wait"
 	"sluice/telemetry/segment"
 )
 
-// each yields the number of each line and the line without its line feed. Requests may run between two lines.
+// each yields the number of each line and the line without its line feed.
 func each(lines []byte) iter.Seq2[int, []byte] {
 	return func(yield func(int, []byte) bool) {
-		pace := wait.Pacer{Urgent: true} // an export must keep up with a saturated gateway
 		for i := 0; len(lines) > 0; i++ {
-			pace.Step()
 			line, rest, _ := bytes.Cut(lines, []byte{'\n'})
 			if !yield(i, line) {
 				return

@@ -10,8 +10,6 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
-
-	"sluice/internal/wait"
 )
 
 // BenchmarkSearch searches 200,000 lines in one compressed file, with its index and without.
@@ -60,7 +58,7 @@ func BenchmarkWrite(b *testing.B) {
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := Write(io.Discard, bytes.NewReader(text), wait.Pacer{}); err != nil {
+		if _, err := Write(io.Discard, bytes.NewReader(text)); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -6,8 +6,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-
-	"sluice/internal/wait"
 )
 
 // FuzzIndex checks that a damaged index never causes a panic, and that an accepted one is encoded to the same
@@ -15,7 +13,7 @@ import (
 func FuzzIndex(f *testing.F) {
 	var z bytes.Buffer
 	line := []byte(`{"time":"2026-11-25T08:00:00.000Z","tenant":"acme","status":503}` + "\n")
-	x, err := Write(&z, bytes.NewReader(line), wait.Pacer{})
+	x, err := Write(&z, bytes.NewReader(line))
 	if err != nil {
 		f.Fatal(err)
 	}

@@ -16,8 +16,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"sluice/internal/wait"
 )
 
 var day = time.Date(2026, 11, 25, 8, 0, 0, 0, time.UTC)
@@ -114,7 +112,7 @@ func compress(t testing.TB, path string) {
 		t.Fatal(err)
 	}
 	var z bytes.Buffer
-	x, err := Write(&z, bytes.NewReader(text), wait.Pacer{})
+	x, err := Write(&z, bytes.NewReader(text))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -342,7 +340,7 @@ func TestACompressedFileThatIsCutShortDoesNotEndASearch(t *testing.T) {
 	write(t, path, []byte("older\n"))
 	rotate(t, path, day, true)
 	var z bytes.Buffer
-	if _, err := Write(&z, strings.NewReader("kept\n"), wait.Pacer{}); err != nil {
+	if _, err := Write(&z, strings.NewReader("kept\n")); err != nil {
 		t.Fatal(err)
 	}
 	write(t, Name(path, day.Add(time.Hour))+Compressed, append(z.Bytes(), z.Bytes()[:z.Len()/2]...))

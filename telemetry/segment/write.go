@@ -4,16 +4,12 @@ import (
 	"bytes"
 	"io"
 	"math"
-	"slices"
 
 	"github.com/klauspost/compress/zstd"
-
-	"sluice/internal/must"
-	"sluice/internal/wait"
 )
 
-// Write compresses the lines of src into dst and returns the encoded index. It gives way to requests at this pace.
-func Write(dst io.Writer, src io.Reader, pace wait.Pacer) (encodedIndex []byte, err error) {
+// Write compresses the lines of src into dst and returns the encoded index.
+func Write(dst io.Writer, src io.Reader) (encodedIndex []byte, err error) {
 	// Use one goroutine and the fastest level: access logs still shrink to a tenth, and requests need the
 	// processor more.
 	z, err := zstd.NewWriter(nil, zstd.WithLowerEncoderMem(true),
@@ -22,7 +18,7 @@ func Write(dst io.Writer, src io.Reader, pace wait.Pacer) (encodedIndex []byte, 
 		return nil, err
 	}
 	defer z.Close()
-	w := writer{dst: dst, z: z, keys: map[uint64]bool{}, pace: pace}
+	w := writer{dst: dst, z: z, keys: map[uint64]bool{}}
 	blocks := newScanner(src, BlockSize)
 	for blocks.Scan() {
 		if err := w.block(blocks.Bytes()); err != nil {
@@ -33,16 +29,15 @@ func Write(dst io.Writer, src io.Reader, pace wait.Pacer) (encodedIndex []byte, 
 }
 
 type writer struct {
-	dst  io.Writer
-	z    *zstd.Encoder
-	x    index
-	at   int64
-	out  bytes.Buffer
-	keys map[uint64]bool // of the current block
-	pace wait.Pacer
+	dst   io.Writer
+	z     *zstd.Encoder
+	x     index
+	at    int64
+	frame []byte          // of the current block
+	keys  map[uint64]bool // of the current block
 }
 
-func (w *writer) block(lines []byte) (err error) {
+func (w *writer) block(lines []byte) error {
 	if len(w.x.blocks) == 0 {
 		w.x.key = textKey(lines)
 	}
@@ -50,7 +45,6 @@ func (w *writer) block(lines []byte) (err error) {
 	k.minTime, k.maxTime = math.MaxInt64, math.MinInt64
 	clear(w.keys)
 	for line := range bytes.Lines(lines) {
-		w.pace.Step()
 		ms, ok := Time(line)
 		if !ok { // the line may have any time
 			k.minTime, k.maxTime = math.MinInt64, math.MaxInt64
@@ -61,17 +55,11 @@ func (w *writer) block(lines []byte) (err error) {
 		}
 	}
 	k.filter = newFilter(w.keys)
-	// A frame is compressed in pieces, so that requests need not wait for all of it.
-	w.z.ResetContentSize(&w.out, k.rawSize)
-	for piece := range slices.Chunk(lines, 16<<10) {
-		w.pace.Step()
-		must.Get(w.z.Write(piece)) // to memory
-		must.Do(w.z.Flush())
-	}
-	must.Do(w.z.Close())
-	if k.size, err = w.out.WriteTo(w.dst); err != nil {
+	w.frame = w.z.EncodeAll(lines, w.frame[:0])
+	if _, err := w.dst.Write(w.frame); err != nil {
 		return err
 	}
+	k.size = int64(len(w.frame))
 	w.at += k.size
 	w.x.raw += k.rawSize
 	w.x.blocks = append(w.x.blocks, k)

@@ -6,12 +6,7 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"sluice/internal/wait"
 )
-
-// maxDelay is how long a report gives way to requests. Other nodes wait a second for it.
-const maxDelay = 200 * time.Millisecond
 
 // Report is the traffic of a window, by series. Reports of several nodes can be merged.
 type Report struct {
@@ -27,13 +22,11 @@ func (s *Store) Past(now time.Time, d, skip time.Duration, kinds ...Kind) *Repor
 	keys := slices.Collect(maps.Keys(s.series))
 	r.Covered = max(0, s.coveredLocked(now, d)-skip)
 	s.mu.Unlock()
-	pace := wait.Pacer{Until: time.Now().Add(maxDelay)}
 	p := new(Point)
 	for _, k := range keys {
 		if len(kinds) > 0 && !slices.Contains(kinds, k.Kind) {
 			continue
 		}
-		pace.Step()
 		s.window(p, k, now, d, skip)
 		if p.Requests() > 0 {
 			r.Series[k] = p

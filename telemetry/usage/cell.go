@@ -75,9 +75,7 @@ func compare(a, b *Cell) int {
 
 // Merge returns the cells in order, with one cell for all that differ only in their numbers. It does not change its
 // argument.
-func Merge(cells []Cell) []Cell { return merge(cells, compare) }
-
-func merge(cells []Cell, compare func(a, b *Cell) int) []Cell {
+func Merge(cells []Cell) []Cell {
 	order := make([]*Cell, len(cells)) // cells are large, so pointers are sorted
 	for i := range cells {
 		order[i] = &cells[i]

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"sync"
 	"unsafe"
-
-	"sluice/internal/wait"
 )
 
 // Counter counts requests until they are collected. It is safe for concurrent use.
@@ -88,16 +86,13 @@ func (c *Counter) Collect() []Cell {
 		cells = full.appendCells(cells)
 		c.empty = full.emptied()
 	}
-	var pace wait.Pacer
-	return merge(cells, func(a, b *Cell) int { pace.Step(); return compare(a, b) })
+	return Merge(cells)
 }
 
 func (t *table) appendCells(cells []Cell) []Cell {
 	cells = slices.Grow(cells, len(t.values))
 	rest := string(t.keys) // one copy, which all names share
-	var pace wait.Pacer
 	for _, v := range t.values {
-		pace.Step()
 		c := Cell{Start: int64(binary.LittleEndian.Uint64([]byte(rest[:8]))), Counts: v.Counts, Cost: v.cost}
 		rest = rest[8:]
 		for _, name := range c.fields() {
