@@ -13,7 +13,7 @@
 //     start.
 //  3. Lines of one output arrive in the order in which they were offered, except those that another process
 //     left on disk.
-//  4. A receiver that is down is tried again with growing delays, and gets the waiting lines when it answers.
+//  4. A receiver that is down is retried with exponential backoff, and gets the waiting lines when it is back.
 //     Outputs are independent of each other.
 //
 // # Failure

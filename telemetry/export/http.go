@@ -6,9 +6,9 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net/http"
-	"strconv"
 	"time"
 
+	"sluice/internal/backoff"
 	"sluice/internal/webhook"
 )
 
@@ -194,7 +194,7 @@ func (p *httpPush) post(ctx context.Context, lines []byte) (*response, error) {
 		return nil, got.Cut
 	}
 	a := &response{status: got.StatusCode, hint: webhook.Hint(h, got.StatusCode), body: got.Body}
-	a.retryAfter = retryAfter(got.Header.Get("Retry-After"), time.Now())
+	a.retryAfter = retryAfter(got.Header, time.Now())
 	if p.encoding.translate != nil {
 		p.encoding.translate(got.Response, a)
 	}
@@ -204,15 +204,8 @@ func (p *httpPush) post(ctx context.Context, lines []byte) (*response, error) {
 // maxRetryAfter bounds the delay that a receiver may request by Retry-After.
 const maxRetryAfter = time.Hour
 
-// retryAfter parses the field, which contains seconds or a date (RFC 9110 §10.2.3).
-func retryAfter(field string, now time.Time) time.Duration {
-	var after time.Duration
-	if seconds, err := strconv.ParseUint(field, 10, 31); err == nil {
-		after = time.Duration(seconds) * time.Second
-	} else if at, err := http.ParseTime(field); err == nil {
-		after = at.Sub(now)
-	}
-	return min(max(after, 0), maxRetryAfter)
+func retryAfter(h http.Header, now time.Time) time.Duration {
+	return min(backoff.RetryAfter(h, now), maxRetryAfter)
 }
 
 func (p *httpPush) Close() error {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/internal/backoff"
 	"sluice/internal/wait"
 	"sluice/telemetry"
 )
@@ -57,11 +58,12 @@ const (
 	maxDelivery = 1 << 20
 	// batchDelay is how long lines wait for more, so that they are sent together.
 	batchDelay = 500 * time.Millisecond
-	// The delay after a failure doubles from the minimum to the maximum.
-	minRetryDelay, maxRetryDelay = 250 * time.Millisecond, 15 * time.Second
 	// shutdownGrace is how long the last deliveries may take when the process ends.
 	shutdownGrace = 2 * time.Second
 )
+
+// retryBackoff is the mean delay after a delivery has failed.
+var retryBackoff = backoff.Exponential{Min: 250 * time.Millisecond, Max: 15 * time.Second}
 
 // Output sends lines to one receiver. It is a [telemetry.Sink].
 type Output struct {
@@ -125,21 +127,23 @@ func (o *Output) Run(ctx context.Context) error {
 
 // send delivers until ctx is done.
 func (o *Output) send(ctx context.Context) {
-	pause := minRetryDelay
+	failures := 0
 	for o.waitForLines(ctx) {
 		err := o.sendOne(ctx)
 		switch {
 		case err == nil || errors.Is(err, errNothing):
-			pause = minRetryDelay
+			failures = 0
 			continue
 		case ctx.Err() != nil:
 			return
 		}
 		o.warn("log output does not accept lines; they are kept and will be sent again", err)
-		if wait.Sleep(ctx, max(pause/2+rand.N(pause), time.Until(o.notBefore))) != nil {
+		failures++
+		mean := retryBackoff.After(failures)
+		delay := mean/2 + rand.N(mean) // jitter of ±50 %
+		if wait.Sleep(ctx, max(delay, time.Until(o.notBefore))) != nil {
 			return
 		}
-		pause = min(2*pause, maxRetryDelay)
 	}
 }
 

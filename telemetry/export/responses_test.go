@@ -107,7 +107,7 @@ func TestRetryAfter(t *testing.T) {
 		"": 0, "0": 0, "120": 2 * time.Minute, "-5": 0, "soon": 0, "999999999": time.Hour,
 		"Sun, 20 Dec 2026 12:00:30 GMT": 30 * time.Second, "Sun, 20 Dec 2026 11:00:00 GMT": 0,
 	} {
-		if got := retryAfter(field, now); got != want {
+		if got := retryAfter(http.Header{"Retry-After": {field}}, now); got != want {
 			t.Errorf("%q: %v, want %v", field, got, want)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"sluice/conf"
+	"sluice/internal/backoff"
 	"sluice/internal/must"
 )
 
@@ -159,8 +160,11 @@ func (r *receiver) post(ctx context.Context, events []*event) error {
 	if token != "" {
 		text = strings.ReplaceAll(text, token, "[redacted]")
 	}
-	seconds, _ := strconv.ParseInt(response.Header.Get("Retry-After"), 10, 32) // 0 when it is absent
-	failure := &answerError{response.StatusCode, fmt.Sprintf("%.300s", text), time.Duration(seconds) * time.Second}
+	failure := &answerError{
+		status:     response.StatusCode,
+		text:       fmt.Sprintf("%.300s", text),
+		retryAfter: backoff.RetryAfter(response.Header, time.Now()),
+	}
 	for _, words := range r.repeated {
 		if len(events) == 1 && failure.isRefusal() && strings.Contains(text, words) {
 			return nil
