@@ -15,7 +15,8 @@ func luhn(d []byte) bool {
 	for i := range d {
 		n := int(d[len(d)-1-i])
 		if i%2 == 1 {
-			if n *= 2; n > 9 {
+			n *= 2
+			if n > 9 {
 				n -= 9
 			}
 		}
@@ -55,8 +56,15 @@ func weighted(d []byte, weights ...int) (sum int) {
 // hasForm reports whether w is like form, in which A is any capital, 0 any digit, and x any hexadecimal digit.
 func hasForm(w []byte, form string) bool {
 	return slices.EqualFunc(w, bytesOf(form), func(c, f byte) bool {
-		return c == f && f != 'x' || f == 'A' && class[c]&cUpper != 0 || f == '0' && class[c]&cDigit != 0 ||
-			f == 'x' && hexdigit.Value(c) < 16
+		switch f {
+		case 'A':
+			return class[c]&cUpper != 0
+		case '0':
+			return class[c]&cDigit != 0
+		case 'x':
+			return hexdigit.Value(c) < 16
+		}
+		return c == f
 	})
 }
 
@@ -132,7 +140,8 @@ func isSteuerID(d []byte) bool {
 	var count [10]int
 	repeated, p := 0, 10
 	for _, c := range d[:10] {
-		if count[c]++; count[c] == 2 {
+		count[c]++
+		if count[c] == 2 {
 			repeated++
 		}
 		p = cmp.Or((int(c)+p)%10, 10) * 2 % 11
@@ -168,6 +177,16 @@ func isBelgian(d []byte) bool {
 	n, key := numberOf(d[:9]), numberOf(d[9:])
 	return 97-n%97 == key || 97-(n+2_000_000_000)%97 == key
 }
+
+// isSwedish checks the last ten digits of Sweden's personal number: YYMMDD, and a check digit. Coordination numbers add
+// 60 to the day.
+func isSwedish(d []byte) bool {
+	month, day := two(d[2:]), two(d[4:])
+	return (isDate(month, day) || isDate(month, day-60)) && luhn(d)
+}
+
+// isDanish checks that ten digits begin with DDMM, as Denmark's CPR number does.
+func isDanish(d []byte) bool { return isDate(two(d[2:]), two(d)) }
 
 // isSSN checks for a social security number in a range that the United States issue.
 func isSSN(d []byte) bool {
@@ -219,7 +238,14 @@ func isNINO(w []byte) bool {
 
 // isHETU checks Finland's personal identity code, such as 131052-308T.
 func isHETU(w []byte) bool {
-	return len(w) == 11 && hasForm(w[:6], "000000") && hasForm(w[7:10], "000") &&
-		(w[6] == '-' || w[6] == '+' || 'A' <= w[6] && w[6] <= 'Y') &&
-		"0123456789ABCDEFHJKLMNPRSTUVWXY"[valueOf(valueOf(0, w[:6]), w[7:10])%31] == w[10]
+	if len(w) != 11 || !hasForm(w[:6], "000000") || !hasForm(w[7:10], "000") {
+		return false
+	}
+	century := w[6]
+	isCenturyLetter := 'A' <= century && century <= 'Y'
+	if century != '-' && century != '+' && !isCenturyLetter {
+		return false
+	}
+	n := valueOf(valueOf(0, w[:6]), w[7:10])
+	return "0123456789ABCDEFHJKLMNPRSTUVWXY"[n%31] == w[10]
 }

@@ -11,15 +11,22 @@ import (
 // in which letters and digits alternate as often as by chance. Joined words do not have that property. Ids of
 // known form (UUID, ULID, an object id of 24 hexadecimal digits) are ignored.
 func random(src []byte, i, token int, ident bool) (from, end int) {
-	if token-i < minRandom || ident && token-i < minIdent {
+	minLength := minRandom
+	if ident {
+		minLength = minIdent
+	}
+	if token-i < minLength {
 		return 0, 0
 	}
 	for from = i; from < token; from = end + 1 {
 		// The parts of a path or of a name with dots are checked one by one.
-		for end = from; end < token && src[end] != '/' && src[end] != '.' && src[end] != '='; end++ {
+		end = from
+		for end < token && src[end] != '/' && src[end] != '.' && src[end] != '=' {
+			end++
 		}
 		part := src[from:end]
-		if isRandom(part) && !(ident && (len(part) < minIdent || len(part) == minIdent && isHex(part))) {
+		mayBeID := ident && couldBeID(part)
+		if !mayBeID && isRandom(part) {
 			return from, grow(src, end, token)
 		}
 	}
@@ -45,6 +52,14 @@ const (
 	minRandom = 20
 	minIdent  = 32
 )
+
+// couldBeID reports whether w is short enough for an identifier, or is a UUID without its dashes.
+func couldBeID(w []byte) bool {
+	if len(w) == minIdent {
+		return isHex(w)
+	}
+	return len(w) < minIdent
+}
 
 func isHex(w []byte) bool {
 	return !slices.ContainsFunc(w, func(c byte) bool { return hexdigit.Value(c) > 15 })
@@ -80,7 +95,8 @@ func isRandom(w []byte) bool {
 			run = 1
 		}
 		// The capital that begins a word in camelCase is one change, not two.
-		if k != 0 && last != 0 && k != last && !(k == cLower && last == cUpper && before != cUpper) {
+		afterInitial := k == cLower && last == cUpper && before != cUpper
+		if k != 0 && last != 0 && k != last && !afterInitial {
 			changes++
 		}
 		before, last = last, k
@@ -107,7 +123,10 @@ func isRandom(w []byte) bool {
 	}
 	// In random base64, four of ten characters are of another class than the one before; in camelCase with a
 	// number, one of five. A long run of small letters is a word.
-	return changes*4 >= len(w) && longest <= 7 || changes*3 >= len(w)
+	if hasWord := longest > 7; hasWord {
+		return changes*3 >= len(w)
+	}
+	return changes*4 >= len(w)
 }
 
 // isUUID reports whether w has the form 8-4-4-4-12 (RFC 9562 §4).

@@ -45,9 +45,12 @@ func (s *Stream) stepJSON(dst, src []byte, final bool) ([]byte, int) {
 			if len(j.stack) == 0 {
 				return s.broken(dst, src, i, final)
 			}
-			j.stack, j.verdict, j.key = j.stack[:len(j.stack)-1], unknown, false
+			j.stack = j.stack[:len(j.stack)-1]
+			j.verdict = unknown
+			j.key = false
 			if len(j.stack) < j.dropping {
-				dst, j.dropping = s.r.quotedMark(dst, Field), 0
+				dst = s.r.quotedMark(dst, Field)
+				j.dropping = 0
 				i++
 				continue
 			}
@@ -64,7 +67,8 @@ func (s *Stream) stepJSON(dst, src []byte, final bool) ([]byte, int) {
 				}
 				return s.unterminated(dst, src, i)
 			}
-			dst, i = s.jsonString(dst, src[i+1:end-1]), end
+			dst = s.jsonString(dst, src[i+1:end-1])
+			i = end
 			continue
 		default:
 			end := i
@@ -78,7 +82,8 @@ func (s *Stream) stepJSON(dst, src []byte, final bool) ([]byte, int) {
 				return dst, i
 			}
 			var ok bool
-			if dst, ok = s.jsonScalar(dst, src[i:end]); !ok {
+			dst, ok = s.jsonScalar(dst, src[i:end])
+			if !ok {
 				return s.broken(dst, src, i, final)
 			}
 			i = end
@@ -128,7 +133,7 @@ func (s *Stream) unterminated(dst, src []byte, i int) ([]byte, int) {
 		return dst, len(src)
 	}
 	dst = append(dst, '"')
-	if v := s.json.verdict; !s.json.key && (v == secret || v == plural || v == doubtful) {
+	if v := s.json.verdict; !s.json.key && (v == secret || v == plural || v == ambiguous) {
 		return s.r.mark(dst, Field, src[i+1:]), len(src)
 	}
 	d := decoders.Get().(*decoder)
@@ -141,10 +146,12 @@ func (s *Stream) unterminated(dst, src []byte, i int) ([]byte, int) {
 func (s *Stream) jsonString(dst, raw []byte) []byte {
 	j := &s.json
 	isKey := j.key
-	if j.key = false; j.dropping > 0 {
+	j.key = false
+	if j.dropping > 0 {
 		return dst
 	}
-	text, d := raw, (*decoder)(nil)
+	text := raw
+	var d *decoder
 	if bytes.IndexByte(raw, '\\') >= 0 {
 		d = decoders.Get().(*decoder)
 		defer decoders.Put(d)
@@ -228,7 +235,8 @@ func (s *Stream) jsonScalar(dst, raw []byte) ([]byte, bool) {
 	if v == plural || v == opaque || v == identifier {
 		v = unknown
 	}
-	if dst = s.r.byName(append(dst, '"'), raw, v); bytes.Equal(dst[start+1:], raw) {
+	dst = s.r.byName(append(dst, '"'), raw, v)
+	if bytes.Equal(dst[start+1:], raw) {
 		return append(dst[:start], raw...), true
 	}
 	return append(dst, '"'), true

@@ -22,7 +22,7 @@ const (
 	partOpen partKind = iota // is redacted
 	partSecret
 	partBinary
-	partDoubtful
+	partAmbiguous
 )
 
 func (m *multipart) start(boundary string) {
@@ -43,7 +43,8 @@ func (s *Stream) stepMultipart(dst, src []byte, final bool) ([]byte, int) {
 		if !final && line[len(line)-1] != '\n' {
 			break
 		}
-		dst, done = s.partLine(dst, line), done+len(line)
+		dst = s.partLine(dst, line)
+		done += len(line)
 	}
 	if final {
 		dst = s.endPart(dst)
@@ -57,7 +58,10 @@ func (s *Stream) partLine(dst, line []byte) []byte {
 	switch {
 	case bytes.HasPrefix(text, m.delimiter) && len(bytes.Trim(text[len(m.delimiter):], "- \t")) == 0:
 		dst = s.endPart(dst)
-		m.inBody, m.kind, m.media, m.marked = false, partOpen, formText, false
+		m.inBody = false
+		m.kind = partOpen
+		m.media = formText
+		m.marked = false
 		return append(dst, line...)
 	case !m.inBody:
 		if len(text) > 0 && (text[0] == ' ' || text[0] == '\t') {
@@ -68,7 +72,7 @@ func (s *Stream) partLine(dst, line []byte) []byte {
 		}
 		m.inBody = len(text) == 0
 		return s.r.text(dst, line, s.r.on)
-	case m.kind == partOpen, m.kind == partDoubtful && !couldBeCredential(text):
+	case m.kind == partOpen, m.kind == partAmbiguous && !couldBeCredential(text):
 		if m.part == nil {
 			m.part = s.r.stream(m.media)
 			m.part.limit = 1 << 62
@@ -120,8 +124,8 @@ func (s *Stream) partHeader(field []byte) {
 			m.kind = partSecret
 		case err != nil, file:
 			m.kind = partBinary // unless its Content-Type is text
-		case v == doubtful:
-			m.kind = partDoubtful
+		case v == ambiguous:
+			m.kind = partAmbiguous
 		}
 	case "contenttype":
 		m.media = formOf(string(bytes.TrimSpace(value)))

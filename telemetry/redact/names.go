@@ -18,7 +18,7 @@ const (
 	unknown    verdict = iota
 	secret             // the value is redacted
 	plural             // plural of a secret's name: values are redacted, except numbers, which are counts
-	doubtful           // the value is redacted when it could be a credential
+	ambiguous          // the value is redacted when it could be a credential
 	safe               // detectors leave the value alone
 	opaque             // the value is random but no secret: no entropy detector
 	identifier         // as opaque, unless the value is very long
@@ -41,9 +41,9 @@ const secretParts = `password passwort passwd passphrase passcode motdepasse con
 const secretNames = `token jwt pwd pswd pw pass pin otp pan cvc csc cvn ssn bsn cpf dni pesel nino aadhaar passport
 	phone mobile telephone tel fax email mail dsn xauthtoken xapikey codeverifier samlresponse clientassertion`
 
-// doubtfulNames are used for secrets and for harmless values. The value is redacted when it looks like a
+// ambiguousNames are used for secrets and for harmless values. The value is redacted when it looks like a
 // credential.
-const doubtfulNames = `code state nonce key session sid sig signature xsignature xhubsignature256 assertion auth ticket
+const ambiguousNames = `code state nonce key session sid sig signature xsignature xhubsignature256 assertion auth ticket
 	cert pem salt hmac`
 
 // opaqueNames have values of high entropy that identify something but give no access.
@@ -56,7 +56,7 @@ const identifierNames = "id uid uuid guid revision version cursor after before k
 func compileNames(fields, safeNames []string) names {
 	n := names{exact: make(map[string]verdict)}
 	for v, list := range map[verdict]string{
-		opaque: opaqueNames, identifier: identifierNames, doubtful: doubtfulNames, secret: secretNames,
+		opaque: opaqueNames, identifier: identifierNames, ambiguous: ambiguousNames, secret: secretNames,
 	} {
 		for s := range strings.FieldsSeq(list) {
 			n.exact[s] = v
@@ -69,8 +69,8 @@ func compileNames(fields, safeNames []string) names {
 		n.exact[foldString(s)] = safe
 	}
 	for _, s := range fields {
-		if s = foldString(s); s != "" {
-			n.exact[s] = secret
+		if name := foldString(s); name != "" {
+			n.exact[name] = secret
 		}
 	}
 	return n
@@ -130,7 +130,7 @@ func (n *names) of(name []byte) verdict {
 
 // ofPair returns the verdict for a value whose name is the text of another, as in {"name": "password", "value": …}.
 func (n *names) ofPair(name []byte) verdict {
-	if v := n.of(name); v == secret || v == doubtful {
+	if v := n.of(name); v == secret || v == ambiguous {
 		return v
 	}
 	return unknown
@@ -147,7 +147,7 @@ func lastWordSecret(word []byte) bool {
 	return false
 }
 
-// couldBeCredential reports whether the value of a doubtful name is redacted.
+// couldBeCredential reports whether the value of an ambiguous name is redacted.
 func couldBeCredential(value []byte) bool {
 	return len(value) >= 8 && slices.Min(value) > ' ' && bytes.ContainsAny(value, "0123456789")
 }

@@ -33,7 +33,9 @@ func (n *number) parse(src []byte, i int) {
 			return
 		}
 		g := n.groups
-		n.sizes[g], n.ends[g], n.seps[g] = n.n-start, i, sep
+		n.sizes[g] = n.n - start
+		n.ends[g] = i
+		n.seps[g] = sep
 		n.groups++
 		if i+1 >= len(src) {
 			return
@@ -127,25 +129,38 @@ func (r *Redactor) number(src []byte, i int, on kinds) match {
 func (n *number) kind(g int, digits []byte, first, follows byte, on kinds) (Kind, bool) {
 	count := len(digits)
 	sep, same := n.uniform(g)
-	plain := g == 1 && first != '+' && first != '('
-	blanks := same && (sep == ' ' || sep == '-')
-	switch {
-	case count < 4:
+	if count < 4 {
 		return 0, false
-	case on.has(Card) && first != '+' && (plain || same && n.shape(4, 4, 4) || blanks && n.shape(4, 6)) &&
-		isCard(digits):
+	}
+	international := first == '+'
+	findsPhone := on.has(Phone) || (on.has(intl) && international)
+	switch {
+	case on.has(Card) && !international && n.isGroupedAsCard(g, first, sep, same) && isCard(digits):
 		return Card, true
-	case on.has(IP) && g == 4 && sep == '.' && same && first != '+' && n.isIPv4() &&
-		(g == n.groups || n.seps[g] != '.'):
+	case on.has(IP) && !international && g == 4 && sep == '.' && same && n.isIPv4() && !n.continuesWith(g, '.'):
 		return IP, true
-	case on.has(ID) && first != '+' && first != '(' && n.isID(g, digits, sep, same, follows):
+	case on.has(ID) && !international && first != '(' && n.isID(g, digits, sep, same, follows):
 		return ID, true
-	case on.has(Phone) && n.isPhone(g, count, first, sep, same),
-		on.has(intl) && first == '+' && n.isPhone(g, count, first, sep, same):
+	case findsPhone && n.isPhone(g, count, first, sep, same):
 		return Phone, true
 	}
 	return 0, false
 }
+
+// isGroupedAsCard reports whether the first g groups are written as card numbers are: in one piece, in groups of four,
+// or as 4-6-5.
+func (n *number) isGroupedAsCard(g int, first, sep byte, same bool) bool {
+	switch {
+	case g == 1 && first != '(':
+		return true
+	case n.shape(4, 6):
+		return same && (sep == ' ' || sep == '-')
+	}
+	return same && n.shape(4, 4, 4)
+}
+
+// continuesWith reports whether another group follows the first g, after this separator.
+func (n *number) continuesWith(g int, sep byte) bool { return g < n.groups && n.seps[g] == sep }
 
 func (n *number) isIPv4() bool {
 	at := 0
@@ -163,9 +178,7 @@ func (n *number) isID(g int, digits []byte, sep byte, same bool, follows byte) b
 	exactly := func(sizes ...int) bool { return g == len(sizes) && n.shape(sizes...) }
 	switch {
 	case g == 1:
-		return isPESEL(digits) || isSteuerID(digits) || isNIR(digits) || isAHV(digits) ||
-			len(digits) == 18 && isChinese(digits[:17], digits[17]+'0') ||
-			(follows == 'X' || follows == 'x') && isChinese(digits, 'X')
+		return isPESEL(digits) || isSteuerID(digits) || isNIR(digits) || isAHV(digits) || isChineseID(digits, follows)
 	case exactly(3, 2, 4):
 		return same && sep == '-' && isSSN(digits)
 	case exactly(3, 3, 3, 2):
@@ -183,12 +196,20 @@ func (n *number) isID(g int, digits []byte, sep byte, same bool, follows byte) b
 	case exactly(1, 2, 2, 2, 3, 3, 2):
 		return same && sep == ' ' && isNIR(digits)
 	case exactly(6, 4), exactly(8, 4):
-		s := digits[len(digits)-10:]
-		sweden := isDate(two(s[2:]), two(s[4:])) || isDate(two(s[2:]), two(s[4:])-60)
-		denmark := isDate(two(s[2:]), two(s))
-		return (sep == '-' || sep == '+') && sweden && luhn(s) || sep == '-' && denmark && g == 2 && n.sizes[0] == 6
+		last := digits[len(digits)-10:]
+		swedish := (sep == '-' || sep == '+') && isSwedish(last)
+		danish := sep == '-' && n.sizes[0] == 6 && isDanish(last)
+		return swedish || danish
 	}
 	return false
+}
+
+// isChineseID reports whether the digits are China's resident id, whose check digit may be an X that follows them.
+func isChineseID(digits []byte, follows byte) bool {
+	if len(digits) == 18 {
+		return isChinese(digits[:17], digits[17]+'0')
+	}
+	return (follows == 'X' || follows == 'x') && isChinese(digits, 'X')
 }
 
 // isPhone recognises international numbers (E.164), and national ones by their grouping. Ten digits without

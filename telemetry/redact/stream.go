@@ -48,7 +48,8 @@ func (r *Redactor) Stream(contentType string, limit int) *Stream {
 	s.limit = limit
 	if s.form == formMultipart {
 		_, params, err := mime.ParseMediaType(contentType)
-		if s.parts.start(params["boundary"]); err != nil || params["boundary"] == "" {
+		s.parts.start(params["boundary"])
+		if err != nil || params["boundary"] == "" {
 			s.form = formText
 		}
 	}
@@ -87,7 +88,9 @@ func formOf(contentType string) form {
 func (s *Stream) Write(p []byte) (int, error) {
 	s.size += int64(len(p))
 	if s.form != formMultipart && bytes.IndexByte(p, 0) >= 0 {
-		s.form, s.pending, s.out = formBinary, s.pending[:0], s.out[:0] // UTF-16 or binary data
+		s.form = formBinary // UTF-16 or binary data
+		s.pending = s.pending[:0]
+		s.out = s.out[:0]
 	}
 	if s.cut || s.form == formBinary {
 		return len(p), nil
@@ -104,7 +107,9 @@ func (s *Stream) Write(p []byte) (int, error) {
 
 func (s *Stream) enforceLimit() {
 	if len(s.out) >= s.limit {
-		s.out, s.cut, s.pending = s.out[:s.limit], true, s.pending[:0]
+		s.out = s.out[:s.limit]
+		s.cut = true
+		s.pending = s.pending[:0]
 	}
 }
 
@@ -112,7 +117,8 @@ func (s *Stream) enforceLimit() {
 func (s *Stream) step(src []byte, final bool) int {
 	done := 0
 	if !s.started {
-		if done = s.begin(src); !s.started {
+		done = s.begin(src)
+		if !s.started {
 			return done
 		}
 	}

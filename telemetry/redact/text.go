@@ -61,7 +61,8 @@ func (r *Redactor) SafeText(text string) string {
 	}
 	d := decoders.Get().(*decoder)
 	defer decoders.Put(d)
-	if d.out = r.Secrets(d.out[:0], bytesOf(text)); string(d.out) == text {
+	d.out = r.Secrets(d.out[:0], bytesOf(text))
+	if string(d.out) == text {
 		return text
 	}
 	return string(d.out)
@@ -159,38 +160,84 @@ type match struct {
 	from, end int
 }
 
-// take sets m if something was found, and reports whether.
-func (m *match) take(found match) bool {
-	if found.end > 0 {
-		*m = found
-	}
-	return found.end > 0
-}
+func (m match) found() bool { return m.end > 0 }
 
 // at runs the detectors for a match that begins at src[i], which does not follow a letter or digit. Without one, it
 // returns an empty match where the search goes on.
-func (r *Redactor) at(src []byte, i int, on kinds, known *scanCache) (m match) {
+func (r *Redactor) at(src []byte, i int, on kinds, known *scanCache) match {
 	switch c := src[i]; {
-	case (class[c]&cDigit != 0 || c == '+' || c == '(') && m.take(r.number(src, i, on)),
-		c == ':' && on.has(Password) && m.take(userinfo(src, i)),
-		c == ':' && on.has(IP) && m.take(match{IP, i, ipv6(src, i)}):
-		return m
-	case c == '+', c == '(', c == ':':
-		return match{}
+	case c == '+' || c == '(':
+		return r.number(src, i, on)
+	case c == ':':
+		return atColon(src, i, on)
+	case class[c]&cDigit != 0:
+		if m := r.number(src, i, on); m.found() {
+			return m
+		}
 	}
-	word, token := skip(src, i+1, cWord), run(src, i, cWord|cToken, &known.token)
+	return r.atWord(src, i, on, known)
+}
+
+// atColon is [Redactor.at] for a colon.
+func atColon(src []byte, i int, on kinds) match {
+	if on.has(Password) {
+		if m := userinfo(src, i); m.found() {
+			return m
+		}
+	}
+	if on.has(IP) {
+		if end := ipv6(src, i); end > 0 {
+			return match{IP, i, end}
+		}
+	}
+	return match{}
+}
+
+// atWord is [Redactor.at] for the beginning of a word. The first detector that finds something decides.
+func (r *Redactor) atWord(src []byte, i int, on kinds, known *scanCache) match {
+	word := skip(src, i+1, cWord)
+	token := run(src, i, cWord|cToken, &known.token)
 	goesOn := word < len(src) && src[word] != ' ' // most words do not, and so begin no mailbox
-	switch {
-	case m.take(r.named(src, i, word, on, known)),
-		on.has(Email) && goesOn && m.take(match{Email, i, mailbox(src, i, run(src, i, cWord|cLocal, &known.local))}),
-		on.has(JWT) && m.take(match{JWT, i, jwt(src, i, token)}),
-		on.has(Key) && m.take(key(src, i, word, token)),
-		on.has(IBAN) && m.take(match{IBAN, i, iban(src, i)}),
-		on.has(Card) && word-i >= 13 && m.take(cardWithin(src, i, word)),
-		on.has(ID) && m.take(match{ID, i, idWord(src, i, word)}),
-		on.has(IP) && goesOn && src[word] == ':' && m.take(match{IP, i, ipv6(src, i)}):
+	if m := r.named(src, i, word, on, known); m.found() {
 		return m
-	case on.has(Entropy), on.has(ident):
+	}
+	if on.has(Email) && goesOn {
+		local := run(src, i, cWord|cLocal, &known.local)
+		if end := mailbox(src, i, local); end > 0 {
+			return match{Email, i, end}
+		}
+	}
+	if on.has(JWT) {
+		if end := jwt(src, i, token); end > 0 {
+			return match{JWT, i, end}
+		}
+	}
+	if on.has(Key) {
+		if m := key(src, i, word, token); m.found() {
+			return m
+		}
+	}
+	if on.has(IBAN) {
+		if end := iban(src, i); end > 0 {
+			return match{IBAN, i, end}
+		}
+	}
+	if on.has(Card) && word-i >= 13 {
+		if m := cardWithin(src, i, word); m.found() {
+			return m
+		}
+	}
+	if on.has(ID) {
+		if end := idWord(src, i, word); end > 0 {
+			return match{ID, i, end}
+		}
+	}
+	if on.has(IP) && goesOn && src[word] == ':' {
+		if end := ipv6(src, i); end > 0 {
+			return match{IP, i, end}
+		}
+	}
+	if on.has(Entropy) || on.has(ident) {
 		if i >= known.randomSeen {
 			known.randomFrom, known.randomEnd = random(src, i, token, on.has(ident))
 			known.randomSeen = cmp.Or(known.randomEnd, token)
@@ -206,24 +253,27 @@ func (r *Redactor) at(src []byte, i int, on kinds, known *scanCache) (m match) {
 // Authorization: …, <secret>…, password is ….
 func (r *Redactor) named(src []byte, i, word int, on kinds, known *scanCache) (none match) {
 	at, sep := separator(src, word)
-	if sep == 0 || at >= len(src) || !on.has(Field) && !on.has(Password) {
+	enabled := on.has(Field) || on.has(Password)
+	if sep == 0 || at >= len(src) || !enabled {
 		return none
 	}
 	name := src[i:word]
 	v := r.names.of(name)
-	if v != secret && (v != doubtful || at < known.harmlessEnd) {
+	mayBeSecret := v == ambiguous && at >= known.harmlessEnd
+	if v != secret && !mayBeSecret {
 		return none
 	}
-	from, end := value(src, at, sep, wordy(name))
+	blanks := allowsBlanks(name)
+	from, end := value(src, at, sep, blanks)
 	switch text := src[from:end]; {
-	case v == doubtful && !couldBeCredential(text):
+	case v == ambiguous && !couldBeCredential(text):
 		if !bytes.ContainsAny(text, "0123456789") {
 			known.harmlessEnd = end
 		}
 	case len(text) == 0:
 	case v == secret && bytes.HasPrefix(src[from:], []byte("[redacted")): // it has been redacted already
-	case sep == 'i' && !(wordy(name) && mixed(text)): // "password is too short" contains no secret
-	case sep == ':' && !wordy(name) && v == secret && src[at-1] == ' ' && !mixed(text): // nor does "token: unexpected"
+	case sep == 'i' && !(blanks && mixed(text)): // "password is too short" contains no secret
+	case sep == ':' && !blanks && v == secret && src[at-1] == ' ' && !mixed(text): // nor does "token: unexpected"
 	default:
 		return match{Field, from, end}
 	}
@@ -233,7 +283,8 @@ func (r *Redactor) named(src []byte, i, word int, on kinds, known *scanCache) (n
 // mixed reports whether w is not an ordinary word: it has a digit, a capital after a small letter, or a symbol.
 func mixed(w []byte) bool {
 	for i, c := range w {
-		if class[c]&cDigit != 0 || class[c]&cUpper != 0 && i > 0 && class[w[i-1]]&cLower != 0 {
+		camelCase := class[c]&cUpper != 0 && i > 0 && class[w[i-1]]&cLower != 0
+		if class[c]&cDigit != 0 || camelCase {
 			return true
 		}
 		if c < 0x80 && class[c]&cAlnum == 0 && strings.IndexByte("-., '!?", c) < 0 {
@@ -243,9 +294,9 @@ func mixed(w []byte) bool {
 	return false
 }
 
-// wordy reports whether the value of this name may have several words, such as a passphrase or a header with
+// allowsBlanks reports whether the value of this name may have several words, such as a passphrase or a header with
 // a scheme.
-func wordy(name []byte) bool {
+func allowsBlanks(name []byte) bool {
 	return slices.ContainsFunc([]string{"pass", "pwd", "uthorization", "ookie", "mnemonic", "phrase", "PASS"},
 		func(part string) bool { return bytes.Contains(name, []byte(part)) })
 }
@@ -353,16 +404,21 @@ func mailbox(src []byte, i, at int) int {
 		at = i + p + 3
 	}
 	dot, end := 0, at
-	inLabel := func(i int) bool { return is(src, i, cAlnum) || i < len(src) && src[i] >= 0x80 }
 	for ; end < len(src) && end-at <= maxDomain; end++ {
-		if src[end] == '.' && end > at && inLabel(end+1) {
+		if src[end] == '.' && end > at && inLabel(src, end+1) {
 			dot = end
-		} else if !inLabel(end) && src[end] != '-' {
+		} else if !inLabel(src, end) && src[end] != '-' {
 			break
 		}
 	}
-	if dot == 0 || end-dot < 3 || class[src[dot+1]]&cLetter == 0 && src[dot+1] < 0x80 {
+	// The top-level domain has at least two characters, and does not begin with a digit.
+	if dot == 0 || end-dot < 3 || is(src, dot+1, cDigit) {
 		return 0
 	}
 	return end
+}
+
+// inLabel reports whether src[i] is a letter or digit of a domain name, which may be internationalized.
+func inLabel(src []byte, i int) bool {
+	return i < len(src) && (class[src[i]]&cAlnum != 0 || src[i] >= 0x80)
 }

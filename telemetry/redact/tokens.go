@@ -61,7 +61,7 @@ func isCapital(w []byte) bool {
 func IsCredential(word string) bool {
 	var buf [128]byte
 	w := buf[:copy(buf[:], word)]
-	return len(w) >= 14 && (key(w, 0, len(w), len(w)).end > 0 || jwt(w, 0, len(w)) > 0)
+	return len(w) >= 14 && (key(w, 0, len(w), len(w)).found() || jwt(w, 0, len(w)) > 0)
 }
 
 // isScheme reports whether a word is an authentication scheme, which a credential follows (RFC 9110 §11.1).
@@ -75,7 +75,7 @@ func isScheme(word []byte) bool {
 }
 
 // key finds a credential that begins at i or follows the word at i.
-func key(src []byte, i, word, token int) (m match) {
+func key(src []byte, i, word, token int) match {
 	for _, p := range keyPrefixes[src[i]] {
 		n := len(p.text)
 		if token-i < n+p.min || string(src[i:i+n]) != p.text {
@@ -88,19 +88,24 @@ func key(src []byte, i, word, token int) (m match) {
 			end++
 		}
 		// Ordinary words may begin with one of the shortest prefixes.
-		if end-i >= n+p.min && (digit || n >= 4 && p.text[n-1] == '_') {
+		distinctPrefix := n >= 4 && p.text[n-1] == '_'
+		if end-i >= n+p.min && (digit || distinctPrefix) {
 			return match{Key, i, end}
 		}
 	}
-	const pem = "PRIVATE KEY-----"
-	switch {
-	case word-i <= 9 && word < len(src) && (src[word] == ' ' || src[word] == '+' || src[word] == '%') &&
-		isScheme(src[i:word]) && m.take(credential(src, word)):
-	case src[i] == 'P' && bytes.HasPrefix(src[i:], []byte(pem)):
-		content, _, _ := bytes.Cut(src[i+len(pem):], []byte("-----"))
-		m = match{Key, i + len(pem), i + len(pem) + len(content)}
+	blankFollows := word < len(src) && (src[word] == ' ' || src[word] == '+' || src[word] == '%')
+	if word-i <= 9 && blankFollows && isScheme(src[i:word]) {
+		if m := credential(src, word); m.found() {
+			return m
+		}
 	}
-	return m
+	const pem = "PRIVATE KEY-----"
+	if src[i] == 'P' && bytes.HasPrefix(src[i:], []byte(pem)) {
+		from := i + len(pem)
+		content, _, _ := bytes.Cut(src[from:], []byte("-----"))
+		return match{Key, from, from + len(content)}
+	}
+	return match{}
 }
 
 // credential finds the credential after the scheme that ends at word.
@@ -171,13 +176,15 @@ func idWord(src []byte, i, word int) int {
 // ipv6 returns the end of the IPv6 address that begins at i (RFC 4291 §2.2), or 0. An address needs at least
 // two colons, and either :: or all eight groups.
 func ipv6(src []byte, i int) int {
-	groups, digits, colons, end := 0, 0, 0, i
+	var groups, digits, colons int
+	end := i
 	double := false
 	for end < len(src) {
 		c := src[end]
 		switch {
 		case hexdigit.Value(c) < 16:
-			if digits++; digits == 1 {
+			digits++
+			if digits == 1 {
 				groups++
 			}
 			if digits > 4 || groups > 8 {
@@ -203,10 +210,7 @@ func ipv6(src []byte, i int) int {
 			end++
 			continue
 		case c == '.' && digits > 0 && colons > 1: // ::ffff:192.0.2.1
-			for is(src, end, cDigit) || is(src, end+1, cDigit) && src[end] == '.' {
-				end++
-			}
-			return end
+			return dottedDigitsEnd(src, end)
 		}
 		break
 	}
@@ -214,4 +218,15 @@ func ipv6(src []byte, i int) int {
 		return 0
 	}
 	return end
+}
+
+// dottedDigitsEnd returns the end of the digits from src[i] on, and of the dots that a digit follows.
+func dottedDigitsEnd(src []byte, i int) int {
+	for ; i < len(src); i++ {
+		innerDot := src[i] == '.' && is(src, i+1, cDigit)
+		if !innerDot && !is(src, i, cDigit) {
+			break
+		}
+	}
+	return i
 }

@@ -16,7 +16,7 @@ func (r *Redactor) byName(dst, value []byte, v verdict) []byte {
 		if on.has(Field) {
 			return r.markField(dst, value)
 		}
-	case doubtful:
+	case ambiguous:
 		if on.has(Field) && couldBeCredential(value) {
 			return r.mark(dst, Field, value)
 		}
@@ -62,7 +62,9 @@ func (r *Redactor) URL(dst, src []byte) []byte {
 		return r.Path(dst, src)
 	}
 	query, fragment, found := bytes.Cut(src[end+1:], []byte("#"))
-	if dst = r.Query(append(r.Path(dst, src[:end]), src[end]), query); found {
+	dst = r.Path(dst, src[:end])
+	dst = r.Query(append(dst, src[end]), query)
+	if found {
 		dst = r.Query(append(dst, '#'), fragment)
 	}
 	return dst
@@ -116,8 +118,9 @@ func (r *Redactor) decoded(dst, src []byte, v verdict) []byte {
 		}
 		// A plus sign means a blank in a form, but people often type one before a phone number.
 		if bytes.IndexByte(src, '%') >= 0 && bytes.IndexByte(src, '+') >= 0 {
-			kept := d.unescape(bytes.ReplaceAll(src, []byte("+"), []byte("%2B")))
-			if d.out = r.scan(d.out[:0], kept, r.on&(1<<Phone)); !bytes.Equal(d.out, kept) {
+			withPlus := d.unescape(bytes.ReplaceAll(src, []byte("+"), []byte("%2B")))
+			d.out = r.scan(d.out[:0], withPlus, r.on&(1<<Phone))
+			if !bytes.Equal(d.out, withPlus) {
 				return append(dst, d.out...)
 			}
 		}
@@ -136,7 +139,8 @@ func (r *Redactor) Path(dst, src []byte) []byte {
 	for {
 		segment, rest, more := bytes.Cut(src, []byte("/"))
 		of := v
-		if of == secret && !mixed(segment) || of == doubtful {
+		wordAfterSecretName := v == secret && !mixed(segment)
+		if wordAfterSecretName || v == ambiguous {
 			of = unknown
 		}
 		if bytes.HasSuffix(segment, []byte(":")) && bytes.HasPrefix(rest, []byte("/")) {
@@ -145,7 +149,8 @@ func (r *Redactor) Path(dst, src []byte) []byte {
 			if n < 0 {
 				return r.text(dst, src, r.on)
 			}
-			dst, src = r.text(dst, src[:len(segment)+2+n], r.on), rest[1+n:]
+			dst = r.text(dst, src[:len(segment)+2+n], r.on)
+			src = rest[1+n:]
 			continue
 		}
 		if bytes.IndexByte(segment, '%') >= 0 {
@@ -156,7 +161,9 @@ func (r *Redactor) Path(dst, src []byte) []byte {
 		if !more {
 			return dst
 		}
-		dst, src, v = append(dst, '/'), rest, unknown
+		dst = append(dst, '/')
+		src = rest
+		v = unknown
 		if len(segment) > 0 {
 			v = r.names.of(segment)
 		}
@@ -169,45 +176,59 @@ func (r *Redactor) CleanPath(p []byte) bool {
 	if len(r.patterns) > 0 {
 		return false
 	}
-	run, digits, dots, letters, start, before := 0, 0, 0, 0, 0, 0
-	mixes := false // the segment may be something else than a word
-	capital := false
-	for i := 0; i <= len(p); i++ {
-		if i == len(p) || p[i] == '/' {
-			// A segment after a name such as token must be checked, unless it is a word.
-			if mixes && start > before+1 && r.names.of(p[before:start-1]) == secret {
-				return false
-			}
-			before, start, mixes, capital = start, i+1, false, false
-			run, digits, dots, letters = 0, 0, 0, 0
-			continue
+	previous := p[:0]
+	for {
+		length, mixes, clean := scanSegment(p)
+		if !clean {
+			return false
 		}
-		run++
-		switch k := class[p[i]]; {
+		// A segment after a name such as token must be checked, unless it is a word.
+		if mixes && len(previous) > 0 && r.names.of(previous) == secret {
+			return false
+		}
+		if length == len(p) {
+			return true
+		}
+		previous = p[:length]
+		p = p[length+1:]
+	}
+}
+
+// scanSegment reads the first segment of a path. mixes means that it may be something else than a word, and clean
+// that no detector would find anything in it. The other results are valid only for a clean segment.
+func scanSegment(p []byte) (length int, mixes, clean bool) {
+	var digits, dots, letters int
+	capital := false
+	for length < len(p) && p[length] != '/' {
+		c := p[length]
+		length++
+		switch k := class[c]; {
 		case k&cDigit != 0:
 			digits++
 			mixes = true
-		case k&cLetter != 0:
+		case k&cUpper != 0:
 			letters++
-			capital = capital || k&cUpper != 0
-			mixes = mixes || capital
-		case p[i] == '.':
-			dots++
-		case p[i] == '_':
+			capital = true
 			mixes = true
-		case p[i] != '-':
-			return false
+		case k&cLower != 0:
+			letters++
+		case c == '.':
+			dots++
+		case c == '_':
+			mixes = true
+		case c != '-':
+			return 0, false, false
 		}
 		switch {
-		case run >= 15 && digits > 0, run >= minRandom && (letters == run || capital): // keys and account numbers
-			return false
+		case length >= 15 && digits > 0, length >= minRandom && (letters == length || capital): // keys, account numbers
+			return 0, false, false
 		case digits >= 9, dots >= 3 && digits > 3: // numbers and addresses
-			return false
+			return 0, false, false
 		case digits >= 6 && letters > 0: // national ids
-			return false
+			return 0, false, false
 		}
 	}
-	return true
+	return length, mixes, true
 }
 
 // decoder has the buffers for decoded values.
@@ -224,7 +245,8 @@ func (d *decoder) unescape(src []byte) []byte {
 	}
 	for range maxEncodings {
 		was := len(d.plain)
-		if d.plain = unpercent(d.plain); len(d.plain) == was {
+		d.plain = unpercent(d.plain)
+		if len(d.plain) == was {
 			break
 		}
 	}

@@ -122,12 +122,14 @@ func (s *Stream) tag(dst, src []byte) []byte {
 	for name, value, next := attribute(src, end); next > 0; name, value, next = attribute(src, next) {
 		v := s.r.names.of(name)
 		if string(name) == "value" || string(name) == "content" {
-			if v = max(v, of); of == secret {
+			v = max(v, of)
+			if of == secret {
 				v = secret
 			}
 		}
 		dst = s.r.text(dst, src[done:next-1-len(value)], s.r.on)
-		dst, done = s.entities(dst, value, v), next-1
+		dst = s.entities(dst, value, v)
+		done = next - 1
 	}
 	return s.r.text(dst, src[done:], s.r.on)
 }
@@ -145,7 +147,8 @@ func isPairName(name []byte) bool {
 // closing quote, or 0 when there is none.
 func attribute(src []byte, at int) (name, value []byte, next int) {
 	for ; at < len(src); at++ {
-		if c := src[at]; c != '"' && c != '\'' || src[at-1] != '=' {
+		isQuote := src[at] == '"' || src[at] == '\''
+		if !isQuote || src[at-1] != '=' {
 			continue
 		}
 		end := bytes.IndexByte(src[at+1:], src[at])
@@ -198,7 +201,8 @@ func (s *Stream) entities(dst, src []byte, v verdict) []byte {
 	d := decoders.Get().(*decoder)
 	defer decoders.Put(d)
 	plain := d.unentity(src)
-	if d.out = s.r.byName(d.out[:0], plain, v); bytes.Equal(d.out, plain) {
+	d.out = s.r.byName(d.out[:0], plain, v)
+	if bytes.Equal(d.out, plain) {
 		return append(dst, src...)
 	}
 	for _, c := range d.out {
@@ -224,7 +228,8 @@ func (d *decoder) unentity(src []byte) []byte {
 		if src[i] == '&' {
 			name, _, closed := bytes.Cut(src[i+1:min(len(src), i+10)], []byte(";"))
 			if r, known := entity(string(name)); closed && known {
-				b, i = utf8.AppendRune(b, r), i+len(name)+1
+				b = utf8.AppendRune(b, r)
+				i += len(name) + 1
 				continue
 			}
 		}
