@@ -44,7 +44,7 @@ func (a *AccessLog) Write(r *Record) {
 	a.end(i, b)
 }
 
-// Line returns the line of r without writing it, for answers about a single request.
+// Line returns the line of r without writing it, for API responses about a single request.
 func (a *AccessLog) Line(r *Record) []byte {
 	e := newEncoder(a.node, a.generation, a.redact)
 	return bytes.TrimSuffix(e.append(nil, r), []byte{'\n'})

@@ -37,7 +37,7 @@ func (b *bounded[K, V]) insert(k K) *V {
 	if k == b.overflowKey {
 		return b.overflow // one series, not two of the same name
 	}
-	// A full map answers without the lock, so that requests of an attack with many keys do not queue here.
+	// A full map is read without the lock, so that requests of an attack with many keys do not queue here.
 	if len(*b.m.Load()) < b.limit {
 		b.mu.Lock()
 		defer b.mu.Unlock()

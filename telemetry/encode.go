@@ -28,7 +28,7 @@ const (
 	maxError = 224
 )
 
-// encoder appends records as JSON. It keeps the formatted date, as most lines have the same second as the
+// encoder appends records as JSON. It caches the formatted date, as most lines have the same second as the
 // line before. It is not safe for concurrent use; every shard has its own.
 type encoder struct {
 	redact  *redact.Redactor // nil: nothing is redacted
@@ -298,7 +298,7 @@ func appendEscaped(b []byte, s string, limit int) []byte {
 // maxAmount bounds what appendAmount writes: two numbers, a word, and the names.
 const maxAmount = 2*24 + maxWord + 48
 
-// appendAmount appends what the answer has cost.
+// appendAmount appends what the response has cost.
 func (r *Record) appendAmount(b []byte) []byte {
 	b = strconv.AppendFloat(append(b, `,"amount":`...), r.Amount, 'f', -1, 64)
 	b = appendOptional(b, `,"unit":"`, r.Unit, maxWord)

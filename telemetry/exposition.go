@@ -71,7 +71,8 @@ func (s scrape) add(name string, x sample) {
 func (s scrape) byClass(name string, count func(class int) uint64, labels ...string) (total uint64) {
 	for i, class := range classes {
 		n := count(i)
-		if total += n; n > 0 {
+		total += n
+		if n > 0 {
 			s.emit(name, float64(n), append(slices.Clip(labels), class)...)
 		}
 	}
@@ -156,7 +157,8 @@ func (s *sample) writeTo(b *bytes.Buffer, f Family) {
 		pairs[i] = name + `="` + labelEscaper.Replace(labelText(s.labels[i])) + `"`
 	}
 	line := func(suffix string, pairs []string, value string) {
-		if b.WriteString(f.Name + suffix); len(pairs) > 0 {
+		b.WriteString(f.Name + suffix)
+		if len(pairs) > 0 {
 			b.WriteString("{" + strings.Join(pairs, ",") + "}")
 		}
 		b.WriteString(" " + value + "\n")

@@ -89,14 +89,14 @@ func (h *Health) Ready() (bool, []Reason) {
 	return len(h.conditions) == 0, h.conditions.reasons()
 }
 
-// Since returns when Ready last changed its answer; zero when it never has.
+// Since returns when Ready last changed its result; zero when it never has.
 func (h *Health) Since() time.Time {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.changedAt.UTC().Truncate(time.Second)
 }
 
-// Readyz renders the answer of /readyz: status 200 and {"ready":true}, or 503 with the reasons. Reasons are
+// Readyz renders the response of /readyz: status 200 and {"ready":true}, or 503 with the reasons. Reasons are
 // texts of errors: send them to operators only.
 func (h *Health) Readyz() (status int, body []byte) {
 	ready, reasons := h.Ready()
@@ -112,7 +112,7 @@ func (h *Health) Readyz() (status int, body []byte) {
 	return status, append(body, '\n')
 }
 
-// Healthz renders the answer of /healthz, which only says that this process runs and answers. A node that is
+// Healthz renders the response of /healthz, which only says that this process runs and responds. A node that is
 // not ready must be drained, not killed.
 func (h *Health) Healthz() (status int, body []byte) {
 	return 200, []byte("{\"healthy\":true}\n")

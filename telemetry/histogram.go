@@ -70,7 +70,7 @@ func (b *buckets) read(c *cells, base int) *histogram {
 }
 
 var (
-	// Request times, from an answer out of a cache to an export of a minute. The bounds are close together
+	// Request times, from a cached response to an export of a minute. The bounds are close together
 	// where users notice a delay, so that a percentile is wrong by a third at most.
 	requestSeconds = newBuckets(1e9, .0005, .001, .0025, .005, .01, .025, .05, .1,
 		.15, .2, .25, .3, .4, .5, .75, 1, 1.25, 1.5, 2, 2.5, 3, 4, 5, 10, 30, 60)

@@ -114,7 +114,8 @@ func (l *Live) bindLocked(t *TenantMetrics) bool {
 	key := series.Key{Kind: series.Tenant, Name: t.name}
 	if len(l.tenants) < l.max.MaxTenants {
 		b := l.block(key)
-		b.owner, b.lastRequestSec = t, l.lastSec
+		b.owner = t
+		b.lastRequestSec = l.lastSec
 		l.tenants = append(l.tenants, b)
 		t.live.Store(b)
 		return true
@@ -127,7 +128,11 @@ func (l *Live) bindLocked(t *TenantMetrics) bool {
 		// that would need a lock.
 		b.owner.live.Store(l.otherTenants)
 		l.store.Forget(b.key)
-		b.key, b.owner, b.lastRequestSec, b.times, b.quota = key, t, l.lastSec, tenantTimes{}, -1
+		b.key = key
+		b.owner = t
+		b.lastRequestSec = l.lastSec
+		b.times = tenantTimes{}
+		b.quota = -1
 		b.responses.counts = [len(tenantStatuses)]uint64{}
 		t.live.Store(b)
 		return true
@@ -152,7 +157,9 @@ func (l *Live) pair(t *TenantMetrics, r *routeCells) *liveBlock {
 		return nil
 	}
 	b := l.block(series.Key{Kind: series.TenantRoute, Name: series.Joined(t.name, r.name)})
-	b.owner, b.route, b.lastRequestSec = t, r, l.lastSec
+	b.owner = t
+	b.route = r
+	b.lastRequestSec = l.lastSec
 	next[r] = b
 	l.pairs = append(l.pairs, b)
 	t.pairs.Store(&next)
@@ -215,8 +222,11 @@ func (b *liveBlock) collect(p *series.Point) {
 		for i := range p.Latency {
 			p.Latency[i] = b.take(i)
 		}
-		p.Unauthenticated, p.Forbidden = b.take(liveUnauthenticated), b.take(liveForbidden)
-		p.Limited, p.BytesIn, p.BytesOut = b.take(liveLimited), b.take(liveBytesIn), b.take(liveBytesOut)
+		p.Unauthenticated = b.take(liveUnauthenticated)
+		p.Forbidden = b.take(liveForbidden)
+		p.Limited = b.take(liveLimited)
+		p.BytesIn = b.take(liveBytesIn)
+		p.BytesOut = b.take(liveBytesOut)
 	}
 	if b.pairs != nil && b.pairs.Requests() > 0 {
 		p.Merge(b.pairs)
@@ -304,7 +314,8 @@ func (l *Live) collect(t int64, b *liveBlock, total *series.Point) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var p series.Point
-	if b.collect(&p); p.Requests() == 0 {
+	b.collect(&p)
+	if p.Requests() == 0 {
 		return false
 	}
 	b.lastRequestSec = t
@@ -330,7 +341,8 @@ func (l *Live) rebindLocked(m *Metrics) {
 	var waiting []*TenantMetrics
 	for t := range m.tenants.all {
 		if n := t.requests(); n > t.seen && t.name != other && t.live.Load() == l.otherTenants {
-			t.recent, t.seen = n-t.seen, n
+			t.recent = n - t.seen
+			t.seen = n
 			waiting = append(waiting, t)
 		}
 	}

@@ -24,7 +24,8 @@ type LogOptions struct {
 // secrets within messages and texts, so that a mistake in a log call does not leak them.
 func NewLogger(o LogOptions, w io.Writer) *slog.Logger {
 	h := &slog.HandlerOptions{Level: o.Level, ReplaceAttr: redactAttr(cmp.Or(o.Redact, redact.Default()))}
-	if o.Format == "text" || o.Format != "json" && isTerminal(w) {
+	auto := o.Format != "text" && o.Format != "json"
+	if o.Format == "text" || (auto && isTerminal(w)) {
 		return slog.New(slog.NewTextHandler(w, h))
 	}
 	return slog.New(slog.NewJSONHandler(w, h))

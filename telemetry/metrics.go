@@ -68,7 +68,8 @@ type Metrics struct {
 func NewMetrics(o MetricsOptions) *Metrics { return newMetrics(o, defaultStriper()) }
 
 func newMetrics(o MetricsOptions, stripes *striper) *Metrics {
-	o.MaxTenants, o.MaxNames = cmp.Or(o.MaxTenants, 1000), cmp.Or(o.MaxNames, 5000)
+	o.MaxTenants = cmp.Or(o.MaxTenants, 1000)
+	o.MaxNames = cmp.Or(o.MaxNames, 5000)
 	m := &Metrics{stripes: stripes, live: newLive(stripes.stripes)}
 	m.plain, m.timings = map[seriesKey]*atomic.Uint64{}, map[string]*cells{}
 	n := m.stripes.stripes
@@ -157,7 +158,7 @@ type TenantMetrics struct {
 	live         atomic.Pointer[liveBlock]
 	pairs        atomic.Pointer[map[*routeCells]*liveBlock] // by route; replaced under Live's lock
 	tier         atomic.Pointer[string]
-	seen, recent uint64 // used only by the collecting goroutine: all requests, and those since its last look
+	seen, recent uint64 // used only by the collecting goroutine: all requests, and those since the last check
 }
 
 // LimitMetrics counts the decisions of one limit.
@@ -240,7 +241,7 @@ type Observation struct {
 
 	Method   string
 	Status   int           // as sent; 499 when the client left first
-	Duration time.Duration // from the head read to the last byte written; for a stream to the head of its answer
+	Duration time.Duration // from the head read to the last byte written; for a stream to the head of its response
 	Upstream time.Duration // waiting for the service; not counted when Service is nil
 	Overhead time.Duration // Duration less waiting for client and upstream
 	BytesIn  int64         // request body
@@ -284,7 +285,7 @@ func (m *Metrics) Observe(o *Observation) {
 		r.route.live.observe(s, bucket, class, o)
 		tenant.observe(s, bucket, class, o)
 	}
-	o.Tenant.noteTier(o.Tier)
+	o.Tenant.recordTier(o.Tier)
 }
 
 // The closed sets of label values. Values outside a set count as its last one.

@@ -51,7 +51,8 @@ func (o *OperationMetrics) collect(t int64, to *series.Store) {
 	var p series.Point
 	for i := range o.read {
 		now := o.requests[i].Load()
-		p.Classes[i], o.read[i] = now-o.read[i], now
+		p.Classes[i] = now - o.read[i]
+		o.read[i] = now
 	}
 	if p.Requests() > 0 {
 		for i := range p.Latency {

@@ -12,7 +12,7 @@ type ProxyMismatch struct {
 // ProxyMismatchKind is a way in which a proxy and a listener do not fit.
 type ProxyMismatchKind uint8
 
-// The kinds of misfits.
+// The kinds of mismatches.
 const (
 	UndeclaredProxy ProxyMismatchKind = iota + 1 // the peer names a client, but is not trusted
 	UnreadAddress                                // a trusted peer names the client only in a header that is not read
@@ -21,7 +21,7 @@ const (
 	UnreadScheme                                 // a trusted peer says https in a header that is not read, and is redirected
 )
 
-// Advice says what follows from the misfit for a request of this client, and which setting ends it.
+// Advice says what follows from the mismatch for a request of this client, and which setting ends it.
 func (m ProxyMismatch) Advice(client netip.Addr) string {
 	const shared = "all clients behind it share its limits and bans"
 	who := client.String()

@@ -34,7 +34,7 @@ type Record struct {
 	Attempts      int    // optional: tries at upstreams
 
 	Status   int           // what the client was sent; 499 when it left first
-	Origin   string        // "upstream", or the stage that answered
+	Origin   string        // "upstream", or the stage that responded
 	Duration time.Duration // duration_ms: from Time to the end of the response
 	Wait     time.Duration // upstream_ms: waiting for the upstream's header, all tries; optional
 	Overhead time.Duration // overhead_ms: Duration less waiting for client and upstream
@@ -56,10 +56,10 @@ type Record struct {
 	Decimals    uint8  // Remaining is in so many decimal places of the limit's unit
 	EndedBy     string // who ended a stream, see [EndedByClient]; optional
 
-	Amount    float64 // what the answer has cost, in Unit
-	Unit      string  // optional: the route's cost comes from the answer; when empty, the others here are left out
-	Held      float64 // what was held for the request before its answer, in Unit; optional
-	Estimated bool    // the answer did not say all of Amount; optional
+	Amount    float64 // what the response has cost, in Unit
+	Unit      string  // optional: the route's cost comes from the response; when empty, the others here are left out
+	Held      float64 // what was held for the request before its response, in Unit; optional
+	Estimated bool    // the response did not say all of Amount; optional
 
 	WAF         *WAFRecord // optional: what the firewall found in the request
 	WAFResponse *WAFRecord // waf_response; optional: what it found in the response

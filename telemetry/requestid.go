@@ -19,13 +19,18 @@ const requestIDLen = 26
 // string.
 func NewRequestID(now time.Time) string {
 	var id [requestIDLen]byte
-	ms, a, b := uint64(now.UnixMilli()), rand.Uint64(), rand.Uint64()
-	id[0], id[1] = crockford[ms>>45&31], crockford[ms>>40&31]
-	for i := 7; i >= 0; i-- { // 8 characters of 5 bits from each number
-		id[2+i], id[10+i], id[18+i] = crockford[ms&31], crockford[a&31], crockford[b&31]
-		ms, a, b = ms>>5, a>>5, b>>5
-	}
+	putBase32(id[:10], uint64(now.UnixMilli()))
+	putBase32(id[10:18], rand.Uint64())
+	putBase32(id[18:], rand.Uint64())
 	return string(id[:])
+}
+
+// putBase32 fills dst with the low bits of n, 5 for each character.
+func putBase32(dst []byte, n uint64) {
+	for i := len(dst) - 1; i >= 0; i-- {
+		dst[i] = crockford[n&31]
+		n >>= 5
+	}
 }
 
 // maxRequestID is the longest id taken from a client.
@@ -52,8 +57,13 @@ func MethodName(m string) string {
 	if methodIndex(m) < len(methods)-1 {
 		return m
 	}
+	if len(m) > maxMethod {
+		return other
+	}
 	for i := range len(m) {
-		if c := m[i]; c != '-' && (c|0x20 < 'a' || c|0x20 > 'z') || i == maxMethod {
+		lower := m[i] | 0x20
+		isLetter := 'a' <= lower && lower <= 'z'
+		if !isLetter && m[i] != '-' {
 			return other
 		}
 	}

@@ -68,7 +68,9 @@ func (l *logFile) open() error {
 			_ = f.Close()
 			continue
 		}
-		l.f, l.regular, l.last = f, regular, info.ModTime()
+		l.f = f
+		l.regular = regular
+		l.last = info.ModTime()
 		if regular {
 			l.Mode = info.Mode().Perm() // an operator may have changed it
 		}

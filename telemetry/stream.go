@@ -37,9 +37,13 @@ type StreamOptions struct {
 }
 
 func (o StreamOptions) withDefaults() StreamOptions {
-	o.Name, o.File, o.Mode = cmp.Or(o.Name, "log"), cmp.Or(o.File, "stdout"), cmp.Or(o.Mode, 0o640)
-	o.Keep, o.MaxSize = cmp.Or(o.Keep, 14*24*time.Hour), cmp.Or(o.MaxSize, 10<<30)
-	o.MaxLine, o.Buffer = cmp.Or(o.MaxLine, MaxLine), cmp.Or(o.Buffer, 32<<20)
+	o.Name = cmp.Or(o.Name, "log")
+	o.File = cmp.Or(o.File, "stdout")
+	o.Mode = cmp.Or(o.Mode, 0o640)
+	o.Keep = cmp.Or(o.Keep, 14*24*time.Hour)
+	o.MaxSize = cmp.Or(o.MaxSize, 10<<30)
+	o.MaxLine = cmp.Or(o.MaxLine, MaxLine)
+	o.Buffer = cmp.Or(o.Buffer, 32<<20)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return o
 }
@@ -119,8 +123,9 @@ type shard struct {
 // OpenStream opens the file now, so that a wrong path or permission fails at startup. Nothing is written
 // before Run.
 func OpenStream(o StreamOptions) (_ *Stream, err error) {
+	o = o.withDefaults()
 	var out output
-	switch o = o.withDefaults(); o.File {
+	switch o.File {
 	case "off":
 	case "stdout":
 		out, err = openPipe(os.Stdout, o.MaxLine)
@@ -206,7 +211,8 @@ func (s *Stream) batchLocked(sh *shard) []byte {
 // end takes back the batch of shard i, with its line, and unlocks the shard.
 func (s *Stream) end(i int, batch []byte) {
 	sh := &s.shards[i]
-	if sh.batch = batch; batch != nil && len(batch)+s.o.MaxLine > cap(batch) {
+	sh.batch = batch
+	if batch != nil && len(batch)+s.o.MaxLine > cap(batch) {
 		s.full <- batch // never waits, see Stream
 		sh.batch = nil
 	}

@@ -152,7 +152,9 @@ func compress(ctx context.Context, s *rotated) (err error) {
 	if err := os.Remove(s.path); err != nil {
 		return err // the next sweep compresses it again
 	}
-	s.path, s.size, s.compressed = to, sizeOf(to)+int64(len(index)), true
+	s.path = to
+	s.size = sizeOf(to) + int64(len(index))
+	s.compressed = true
 	return nil
 }
 

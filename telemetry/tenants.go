@@ -44,9 +44,9 @@ func (l *Live) SetQuotaUsed(tenant string, used, limit int64) {
 	}
 }
 
-// noteTier stores the tier of a request. It writes only when the tier changes, so that processors do not
+// recordTier stores the tier of a request. It writes only when the tier changes, so that processors do not
 // contend for the cache line.
-func (t *TenantMetrics) noteTier(tier *string) {
+func (t *TenantMetrics) recordTier(tier *string) {
 	if tier != nil && t.tier.Load() != tier {
 		t.tier.Store(tier)
 	}
@@ -143,7 +143,8 @@ func (l *Live) gatherTenants(s scrape) {
 			s.add("sluice_tenant_seconds", sample{labels: []string{name}, hist: h})
 		}
 		for i, status := range tenantStatuses {
-			if n := b.responses.counts[i]; n > 0 || status == limitedStatus && name != other {
+			evenIfZero := status == limitedStatus && name != other
+			if n := b.responses.counts[i]; n > 0 || evenIfZero {
 				s.emit("sluice_tenant_responses_total", float64(n), name, status)
 			}
 		}

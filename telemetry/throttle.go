@@ -25,7 +25,8 @@ func (t *Throttle) Allow() (suppressed uint64, ok bool) {
 	next := t.next.Load()
 	// When the clock was set back by more than a period, warn at once instead of waiting until it has caught
 	// up.
-	if now < next && next-now <= int64(every) || !t.next.CompareAndSwap(next, now+int64(every)) {
+	tooSoon := now < next && next-now <= int64(every)
+	if tooSoon || !t.next.CompareAndSwap(next, now+int64(every)) {
 		t.suppressed.Add(1)
 		return 0, false
 	}

@@ -60,7 +60,8 @@ func ParseTraceparent(s string) (TraceContext, bool) {
 	var version, flags [1]byte
 	digits := decodeHex(version[:], s[0:2]) && decodeHex(c.TraceID[:], s[3:35]) &&
 		decodeHex(c.SpanID[:], s[36:52]) && decodeHex(flags[:], s[53:55])
-	ends := len(s) == traceparentLen || version[0] != 0 && s[traceparentLen] == '-'
+	hasLaterFields := len(s) > traceparentLen && version[0] != 0 && s[traceparentLen] == '-'
+	ends := len(s) == traceparentLen || hasLaterFields
 	if !digits || !ends || version[0] == 0xff || c.TraceID.IsZero() || c.SpanID.IsZero() {
 		return TraceContext{}, false
 	}

@@ -1,4 +1,4 @@
-// Package accounting brings what this process counts into the database, and answers reports for the whole cluster.
+// Package accounting brings what this process counts into the database, and makes reports for the whole cluster.
 //
 //	usage.Counter ── every 5 s ──► spool, DATA_DIR/usage/WRITER/ ──► database ──► Report
 //	                                                                    └───────► package billing

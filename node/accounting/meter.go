@@ -66,7 +66,7 @@ type Meter struct {
 
 	collecting sync.Mutex          // held from the counter to the spool, so that batches are in the order of time
 	writing    *semaphore.Weighted // held while batches are written
-	reporting  *semaphore.Weighted // a place for each report under way
+	reporting  *semaphore.Weighted // a slot for each report in flight
 	writesFrom atomic.Int64        // since when all writes have succeeded, in Unix seconds; 0: the last one failed
 }
 
@@ -84,10 +84,10 @@ func New(o Options) (*Meter, error) {
 		Store: s, Owner: m.spool.writer(), Zone: m.zone, Health: o.Health, Log: o.Log,
 	})
 	m.flushes = member.AddTopic(o.Member, query.Options[struct{}, flushed]{
-		Name: "usage-flush", Local: m.answerFlush, Timeout: flushTimeout + time.Second,
+		Name: "usage-flush", Local: m.serveFlush, Timeout: flushTimeout + time.Second,
 	})
 	m.reports = member.AddTopic(o.Member, query.Options[usage.Query, partial]{
-		Name: "usage-report", Local: m.answerReport, Timeout: peerTimeout,
+		Name: "usage-report", Local: m.serveReport, Timeout: peerTimeout,
 	})
 	return m, nil
 }
@@ -113,8 +113,8 @@ func (m *Meter) Run(ctx context.Context, serving <-chan struct{}) error {
 	}
 	collected := wait.NewSignal()
 	var background sync.WaitGroup
-	background.Go(func() { m.keepWriting(ctx, collected) })
-	background.Go(func() { m.keepUp(ctx) })
+	background.Go(func() { m.writeLoop(ctx, collected) })
+	background.Go(func() { m.upkeepLoop(ctx) })
 	for range wait.Poll(ctx, intervalSec*time.Second) {
 		m.collect(time.Now(), store.WriterRunning)
 		collected.Send()
@@ -161,21 +161,21 @@ func (m *Meter) finish() {
 	m.spool.close(err == nil)
 }
 
-// keepWriting writes the spool each time that counts were collected.
-func (m *Meter) keepWriting(ctx context.Context, collected <-chan struct{}) {
-	const patience = 60 / intervalSec // the store reports a database that is down; this is for longer outages
+// writeLoop writes the spool each time that counts were collected.
+func (m *Meter) writeLoop(ctx context.Context, collected <-chan struct{}) {
+	const warnAfter = 60 / intervalSec // the store reports a database that is down; this is for longer outages
 	for failures := 0; wait.For(ctx, collected) == nil; {
-		switch err := errors.Join(m.write(ctx, time.Now()), m.writeOrphans(ctx)); {
-		case err == nil && failures >= patience:
-			m.o.Log.Info("the database has all usage of this node again")
-			fallthrough
-		case err == nil:
-			failures = 0
-		default:
-			if failures++; failures == patience {
+		if err := errors.Join(m.write(ctx, time.Now()), m.writeOrphans(ctx)); err != nil {
+			failures++
+			if failures == warnAfter {
 				m.o.Log.Warn("usage waits on the disk until the database takes it", telemetry.KeyError, err)
 			}
+			continue
 		}
+		if failures >= warnAfter {
+			m.o.Log.Info("the database has all usage of this node again")
+		}
+		failures = 0
 	}
 }
 
@@ -234,8 +234,8 @@ func (m *Meter) writeSpool(ctx context.Context, s *spool) error {
 	}
 }
 
-// keepUp does the upkeep of the tables once a minute.
-func (m *Meter) keepUp(ctx context.Context) {
+// upkeepLoop does the upkeep of the tables once a minute.
+func (m *Meter) upkeepLoop(ctx context.Context) {
 	for range wait.Ticks(ctx, time.Minute) {
 		if err := m.upkeep(ctx, time.Now()); err != nil && ctx.Err() == nil {
 			m.o.Log.Warn("usage cannot be added up at the moment; reports stay right", telemetry.KeyError, err)

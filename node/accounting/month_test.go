@@ -78,7 +78,7 @@ func (s *simulation) upgradeNode(i int) {
 	s.upgrades++
 }
 
-// loseCommit makes a node write a batch again, as it does when the database's answer is lost.
+// loseCommit makes a node write a batch again, as it does when the database's response is lost.
 func (s *simulation) loseCommit(m *Meter) {
 	b, err := m.spool.next()
 	check(s.T, err)

@@ -23,13 +23,13 @@ const (
 	maxReports = 2
 	// flushTimeout is how long a report waits for the last counts of a node.
 	flushTimeout = 2 * time.Second
-	// probeTimeout is how long a report waits for the first answer of the database.
+	// probeTimeout is how long a report waits for the first response of the database.
 	probeTimeout = 5 * time.Second
 	// peerTimeout is how long a report waits for the database of another node.
 	peerTimeout = time.Minute
 )
 
-// flushed is the answer of a node that was asked to write its counts now.
+// flushed is the response of a node that was asked to write its counts now.
 type flushed struct {
 	Database string `json:"database"` // its id; "": the node cannot write to it
 }
@@ -48,7 +48,7 @@ func (m *Meter) flush(ctx context.Context) error {
 	return errors.Join(m.write(ctx, time.Now()), m.writeOrphans(ctx))
 }
 
-func (m *Meter) answerFlush(ctx context.Context, _ *struct{}) *flushed {
+func (m *Meter) serveFlush(ctx context.Context, _ *struct{}) *flushed {
 	if m.flush(ctx) != nil {
 		return &flushed{}
 	}
@@ -56,7 +56,7 @@ func (m *Meter) answerFlush(ctx context.Context, _ *struct{}) *flushed {
 	return &flushed{id}
 }
 
-func (m *Meter) answerReport(ctx context.Context, q *usage.Query) *partial {
+func (m *Meter) serveReport(ctx context.Context, q *usage.Query) *partial {
 	tally, err := m.read(ctx, q)
 	if err != nil {
 		return &partial{TooLarge: errors.Is(err, usage.ErrTooLarge)}
@@ -113,7 +113,8 @@ func (m *Meter) Report(ctx context.Context, parameters url.Values) (*usage.Repor
 			silent = append(silent, name)
 		case !read[id]:
 			separate = true
-			if read[id], err = m.addReportOf(ctx, name, q, tally); err != nil {
+			read[id], err = m.addReportOf(ctx, name, q, tally)
+			if err != nil {
 				return nil, err
 			}
 			if !read[id] {
@@ -125,24 +126,25 @@ func (m *Meter) Report(ctx context.Context, parameters url.Values) (*usage.Repor
 	return tally.Report(), nil
 }
 
-// addReportOf adds the report of another node's database, and reports whether that node has answered.
+// addReportOf adds the report of another node's database, and reports whether that node has responded.
 func (m *Meter) addReportOf(ctx context.Context, node string, q *usage.Query, tally *usage.Tally) (bool, error) {
-	answer, err := m.reports.AskByName(ctx, node, q)
+	response, err := m.reports.AskByName(ctx, node, q)
 	if err != nil {
 		return false, nil //nolint:nilerr // the report names the node
 	}
-	if answer.TooLarge {
+	if response.TooLarge {
 		return false, usage.ErrTooLarge
 	}
-	const mostBytes = 256 << 20
+	const maxBytes = 256 << 20
+	inflated := io.LimitReader(flate.NewReader(bytes.NewReader(response.Deflated)), maxBytes)
 	var r usage.Report
-	if json.NewDecoder(io.LimitReader(flate.NewReader(bytes.NewReader(answer.Deflated)), mostBytes)).Decode(&r) != nil {
+	if json.NewDecoder(inflated).Decode(&r) != nil {
 		return false, nil
 	}
 	return true, tally.AddReport(&r)
 }
 
-// noteAbsent says what is missing of nodes that did not answer. With a common database, that can only be their recent
+// noteAbsent says what is missing of nodes that did not respond. With a common database, that can only be their recent
 // counts: the database itself tells of nodes that have been silent for longer.
 func noteAbsent(tally *usage.Tally, silent []string, separate, recent bool) {
 	missing := "its latest counts may be missing"
@@ -153,7 +155,7 @@ func noteAbsent(tally *usage.Tally, silent []string, separate, recent bool) {
 	}
 	for _, node := range silent {
 		if separate || recent {
-			text := fmt.Sprintf("The node %s did not answer, or cannot write to its database: %s.", node, missing)
+			text := fmt.Sprintf("The node %s did not respond, or cannot write to its database: %s.", node, missing)
 			tally.Note(usage.Note{Kind: usage.NoteSilent, Node: node, Text: text})
 		}
 	}

@@ -37,7 +37,7 @@ const batchHead = 4 + 8
 type spool struct {
 	disk *diskqueue.Queue // its directory is named for the writer
 
-	mu sync.Mutex // guards the lock file of disk, and the fields below
+	mu               sync.Mutex // guards the lock file of disk, and the fields below
 	state            writerState
 	waiting          []spooled // oldest first
 	last             int64     // number of the last batch

@@ -18,6 +18,8 @@ const (
 	storedState = `{"Node":"gw-1","Through":1798000205,"State":"ended","Lost":{"Requests":0,"From":0,"To":0}}`
 )
 
+const storedThrough = 1798000205
+
 var storedCells = []usage.Cell{{
 	Names: usage.Names{Tenant: "acme"}, Start: 1798000200, Counts: usage.Counts{Requests: 3},
 }}
@@ -25,7 +27,7 @@ var storedCells = []usage.Cell{{
 func TestASpoolIsWrittenInTheReleasedFormat(t *testing.T) {
 	root := t.TempDir()
 	s := newSpool(root, "gw-1")
-	check(t, s.add(storedCells, 1798000205, store.WriterEnded))
+	check(t, s.add(storedCells, storedThrough, store.WriterEnded))
 	s.close(false)
 	for name, want := range map[string]string{"1.batch": storedBatch, "state": storedState} {
 		got, err := os.ReadFile(filepath.Join(root, s.writer(), name))
@@ -39,7 +41,8 @@ func TestASpoolIsWrittenInTheReleasedFormat(t *testing.T) {
 func TestAnAdoptedSpoolKeepsItsWriterAndNumbers(t *testing.T) {
 	root := t.TempDir()
 	check(t, os.Mkdir(filepath.Join(root, "WRITER"), 0o700))
-	for name, content := range map[string]string{"10.batch": storedBatch, "9.batch": storedBatch, "state": storedState} {
+	files := map[string]string{"10.batch": storedBatch, "9.batch": storedBatch, "state": storedState}
+	for name, content := range files {
 		check(t, os.WriteFile(filepath.Join(root, "WRITER", name), []byte(content), 0o600))
 	}
 	var got []store.UsageBatch
@@ -57,10 +60,15 @@ func TestAnAdoptedSpoolKeepsItsWriterAndNumbers(t *testing.T) {
 		}
 		s.close(true)
 	}
+	batch := func(number int64, state string, cells []usage.Cell) store.UsageBatch {
+		return store.UsageBatch{
+			Writer: "WRITER", Node: "gw-1", Number: number, Through: storedThrough, State: state, Cells: cells,
+		}
+	}
 	want := []store.UsageBatch{
-		{Writer: "WRITER", Node: "gw-1", Through: 1798000205, State: store.WriterRunning, Number: 9, Cells: storedCells},
-		{Writer: "WRITER", Node: "gw-1", Through: 1798000205, State: store.WriterRunning, Number: 10, Cells: storedCells},
-		{Writer: "WRITER", Node: "gw-1", Through: 1798000205, State: store.WriterEnded},
+		batch(9, store.WriterRunning, storedCells),
+		batch(10, store.WriterRunning, storedCells),
+		batch(0, store.WriterEnded, nil),
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("the batches are %+v, want %+v", got, want)

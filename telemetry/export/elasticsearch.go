@@ -26,7 +26,7 @@ func NewElasticsearch(o HTTPOptions) Protocol {
 	return newHTTPPush(o, encoding{contentType: "application/x-ndjson", encode: b.encode, inspect: b.inspect})
 }
 
-// bulk writes requests of the bulk API and reads their answers.
+// bulk writes requests of the bulk API and reads their responses.
 type bulk struct {
 	action  []byte          // the line before each document
 	objects map[string]bool // fields that the index has as objects, and that are sent under another name
@@ -47,7 +47,10 @@ func (b *bulk) encode(dst, lines []byte) []byte {
 			if b.objects[name.Str] {
 				key = `"` + cmp.Or(ecsNames[name.Str], "sluice."+name.Str) + `"`
 			}
-			dst = append(append(append(append(dst, ','), key...), ':'), v.Raw...)
+			dst = append(dst, ',')
+			dst = append(dst, key...)
+			dst = append(dst, ':')
+			dst = append(dst, v.Raw...)
 		}
 		dst = append(dst, "}\n"...)
 	}
@@ -58,10 +61,10 @@ var mappedAsObject = regexp.MustCompile(`^(?:\[\d+:\d+\] )?object mapping for \[
 
 var errFailureStore = errors.New("the document does not fit the mapping, and is in the failure store of the stream")
 
-// inspect finds the documents that a bulk request did not create. The status of the answer is 200 even when none
+// inspect finds the documents that a bulk request did not create. The status of the response is 200 even when none
 // was created.
 func (b *bulk) inspect(body, lines []byte) (again []byte, refused int, err error) {
-	var answer struct {
+	var result struct {
 		Errors bool `json:"errors"`
 		Items  []map[string]struct {
 			Status       int                           `json:"status"`
@@ -69,20 +72,21 @@ func (b *bulk) inspect(body, lines []byte) (again []byte, refused int, err error
 			Error        struct{ Type, Reason string } `json:"error"`
 		} `json:"items"`
 	}
-	if err := json.Unmarshal(body, &answer); err != nil {
-		return lines, 0, fmt.Errorf("the answer is not a bulk answer: %w", err)
+	if err := json.Unmarshal(body, &result); err != nil {
+		return lines, 0, fmt.Errorf("the response is not a bulk response: %w", err)
 	}
-	if !answer.Errors && !bytes.Contains(body, []byte(`"failure_store"`)) {
+	if !result.Errors && !bytes.Contains(body, []byte(`"failure_store"`)) {
 		return nil, 0, nil
 	}
 	var learnt []string
 	for i, line := range each(lines) {
-		if i >= len(answer.Items) {
+		if i >= len(result.Items) {
 			break
 		}
-		for _, item := range answer.Items[i] {
+		for _, item := range result.Items[i] {
 			if item.FailureStore == "used" {
-				refused, err = refused+1, errFailureStore
+				refused++
+				err = errFailureStore
 			}
 			if item.Status < 300 {
 				continue
@@ -108,17 +112,18 @@ func (b *bulk) inspect(body, lines []byte) (again []byte, refused int, err error
 
 // withPath returns the address with a path that ends in suffix. Its query stays.
 func withPath(address, suffix string) string {
-	base, query, asks := strings.Cut(address, "?")
-	if base = strings.TrimSuffix(base, "/"); !strings.HasSuffix(base, suffix) {
+	base, query, hasQuery := strings.Cut(address, "?")
+	base = strings.TrimSuffix(base, "/")
+	if !strings.HasSuffix(base, suffix) {
 		base += suffix
 	}
-	if asks {
+	if hasQuery {
 		return base + "?" + query
 	}
 	return base
 }
 
-// refusesDocument reports whether an error in a bulk answer is caused by the document. Errors of the index,
+// refusesDocument reports whether an error in a bulk response is caused by the document. Errors of the index,
 // the permissions or the cluster can be fixed, so those documents are sent again.
 func refusesDocument(status int, kind string) bool {
 	switch kind {

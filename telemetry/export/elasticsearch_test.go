@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// indexWithObjects answers as Elasticsearch does for an index that has these fields as objects. With failureStore, it
+// indexWithObjects responds as Elasticsearch does for an index that has these fields as objects. With failureStore, it
 // accepts the documents that do not fit.
 func indexWithObjects(t *testing.T, failureStore bool, objects ...string) (url string, created chan map[string]any) {
 	created = make(chan map[string]any, 10)

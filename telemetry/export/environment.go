@@ -29,71 +29,114 @@ type Collector struct {
 	Timeout time.Duration // 0: the default
 }
 
-// Collector returns the collector of a signal, TRACES or LOGS; nil when there is none. Traces need only an
-// endpoint. Logs also need OTEL_LOGS_EXPORTER=otlp, because they have personal data.
+const otlpPrefix = "OTEL_EXPORTER_OTLP_"
+
+// Collector returns the collector of a signal, TRACES or LOGS; nil when there is none.
 func (e Environment) Collector(signal string) (*Collector, error) {
-	const prefix = "OTEL_EXPORTER_OTLP_"
 	get := func(name string) (value, variable string) {
-		if variable = prefix + signal + "_" + name; e(variable) == "" {
-			variable = prefix + name
+		variable = otlpPrefix + signal + "_" + name
+		if e(variable) == "" {
+			variable = otlpPrefix + name
 		}
 		return strings.TrimSpace(e(variable)), variable
 	}
-	exporters := strings.FieldsFunc(strings.ToLower(e("OTEL_"+signal+"_EXPORTER")), func(c rune) bool {
-		return c == ',' || c == ' '
-	})
 	endpoint, endpointVariable := get("ENDPOINT")
-	implied := signal == "TRACES" && len(exporters) == 0 && endpoint != ""
-	if strings.EqualFold(e("OTEL_SDK_DISABLED"), "true") || !implied && !slices.Contains(exporters, "otlp") {
+	if !e.exportsOTLP(signal, endpoint) {
 		return nil, nil
 	}
-	c := &Collector{HTTPOptions: HTTPOptions{ExactURL: endpointVariable != prefix+"ENDPOINT"}}
-	var errs []error
-	protocol, variable := get("PROTOCOL")
-	switch c.Protocol = strings.ToLower(protocol); c.Protocol {
+
+	protocol, protocolErr := parseProtocol(get("PROTOCOL"))
+	insecure, _ := get("INSECURE")
+	address := collectorURL(endpoint, protocol, strings.EqualFold(insecure, "true"))
+	addressErr := checkURL(address, endpointVariable)
+	headers, headersErr := parseHeaders(get("HEADERS"))
+	timeout, timeoutErr := parseTimeout(get("TIMEOUT"))
+	tlsConfig, tlsErr := collectorTLS(get)
+	if err := errors.Join(protocolErr, addressErr, headersErr, timeoutErr, tlsErr); err != nil {
+		return nil, err
+	}
+
+	compression, _ := get("COMPRESSION")
+	return &Collector{
+		HTTPOptions: HTTPOptions{
+			URL:      address,
+			ExactURL: endpointVariable != otlpPrefix+"ENDPOINT",
+			Protocol: protocol,
+			Headers:  headers,
+			Gzip:     strings.EqualFold(compression, "gzip"),
+			TLS:      tlsConfig,
+		},
+		Timeout: timeout,
+	}, nil
+}
+
+// exportsOTLP reports whether a signal goes to a collector. Traces need only an endpoint. Logs also need
+// OTEL_LOGS_EXPORTER=otlp, because they have personal data.
+func (e Environment) exportsOTLP(signal, endpoint string) bool {
+	if strings.EqualFold(e("OTEL_SDK_DISABLED"), "true") {
+		return false
+	}
+	isSeparator := func(c rune) bool { return c == ',' || c == ' ' }
+	exporters := strings.FieldsFunc(strings.ToLower(e("OTEL_"+signal+"_EXPORTER")), isSeparator)
+	if len(exporters) == 0 {
+		return signal == "TRACES" && endpoint != ""
+	}
+	return slices.Contains(exporters, "otlp")
+}
+
+func parseProtocol(value, variable string) (string, error) {
+	switch protocol := strings.ToLower(value); protocol {
 	case "", "grpc", "http/protobuf":
+		return protocol, nil
 	case "http/json": // every receiver of OTLP/HTTP reads protobuf
-		c.Protocol = "http/protobuf"
-	default:
-		errs = append(errs, fmt.Errorf("%s is %q: write grpc or http/protobuf", variable, protocol))
+		return "http/protobuf", nil
 	}
-	switch insecure, _ := get("INSECURE"); {
-	case endpoint == "" && c.Protocol == "grpc":
-		c.URL = "http://localhost:4317"
+	return "", fmt.Errorf("%s is %q: write grpc or http/protobuf", variable, value)
+}
+
+// collectorURL completes an endpoint that is empty or has no scheme.
+func collectorURL(endpoint, protocol string, insecure bool) string {
+	switch {
+	case endpoint == "" && protocol == "grpc":
+		return "http://localhost:4317"
 	case endpoint == "":
-		c.URL = "http://localhost:4318"
+		return "http://localhost:4318"
 	case strings.Contains(endpoint, "://"):
-		c.URL = endpoint
-	case strings.EqualFold(insecure, "true"):
-		c.URL = "http://" + endpoint
-	default:
-		c.URL = "https://" + endpoint
+		return endpoint
+	case insecure:
+		return "http://" + endpoint
 	}
-	if u, err := url.Parse(c.URL); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		errs = append(errs, fmt.Errorf("%s is not an address: write it as http://collector:4318", endpointVariable))
+	return "https://" + endpoint
+}
+
+func checkURL(address, variable string) error {
+	u, err := url.Parse(address)
+	if err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https") {
+		return nil
 	}
-	headers, variable := get("HEADERS")
-	var err error
-	c.Headers, err = pairs(variable, headers)
-	errs = append(errs, err)
-	for name, value := range c.Headers {
+	return fmt.Errorf("%s is not an address: write it as http://collector:4318", variable)
+}
+
+func parseHeaders(text, variable string) (map[string]string, error) {
+	headers, err := pairs(variable, text)
+	errs := []error{err}
+	for name, value := range headers {
 		if !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(value) {
 			errs = append(errs, fmt.Errorf("%s has what is not a header field: write name=value,name=value", variable))
 		}
 	}
-	compression, _ := get("COMPRESSION")
-	c.Gzip = strings.EqualFold(compression, "gzip")
-	if timeout, variable := get("TIMEOUT"); timeout != "" {
-		ms, err := strconv.ParseUint(timeout, 10, 31)
-		if c.Timeout = time.Duration(ms) * time.Millisecond; err != nil {
-			errs = append(errs, fmt.Errorf("%s is %q: write a number of milliseconds", variable, timeout))
-		}
+	return headers, errors.Join(errs...)
+}
+
+func parseTimeout(value, variable string) (time.Duration, error) {
+	if value == "" {
+		return 0, nil
 	}
-	c.TLS, err = collectorTLS(get)
-	if err := errors.Join(append(errs, err)...); err != nil {
-		return nil, err
+	ms, err := strconv.ParseUint(value, 10, 31)
+	if err != nil {
+		return 0, fmt.Errorf("%s is %q: write a number of milliseconds", variable, value)
 	}
-	return c, nil
+	return time.Duration(ms) * time.Millisecond, nil
 }
 
 func collectorTLS(get func(name string) (value, variable string)) (*tls.Config, error) {
@@ -103,7 +146,8 @@ func collectorTLS(get func(name string) (value, variable string)) (*tls.Config, 
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", variable, err)
 		}
-		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(pemtext.Clean(data)) {
+		config.RootCAs = x509.NewCertPool()
+		if !config.RootCAs.AppendCertsFromPEM(pemtext.Clean(data)) {
 			return nil, fmt.Errorf("%s: %s holds no PEM certificate", variable, file)
 		}
 	}
@@ -162,7 +206,8 @@ func pairs(variable, text string) (map[string]string, error) {
 		}
 		name, value, ok := strings.Cut(pair, "=")
 		value, err := url.PathUnescape(strings.TrimSpace(value))
-		if name = strings.TrimSpace(name); !ok || name == "" || err != nil {
+		name = strings.TrimSpace(name)
+		if !ok || name == "" || err != nil {
 			clear(all)
 			return all, fmt.Errorf("%s cannot be read: write name=value,name=value, and %% as %%25", variable)
 		}

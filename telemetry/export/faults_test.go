@@ -20,7 +20,7 @@ import (
 )
 
 // Invariants 1, 2 and 4: a receiver that hangs does not delay Offer. What fits neither in memory nor on disk
-// is counted. When the receiver answers again, it gets the waiting lines in order.
+// is counted. When the receiver responds again, it gets the waiting lines in order.
 func TestAHangingReceiver(t *testing.T) {
 	r := newReceiver(t)
 	r.hang = make(chan struct{})
@@ -218,7 +218,7 @@ func TestStdoutThatNobodyReads(t *testing.T) {
 	stop()
 }
 
-// After a time-out, a write is still under way. The next call may have more lines after the same ones.
+// After a time-out, a write is still in flight. The next call may have more lines after the same ones.
 func TestStdoutThatWasSlowGetsWhatCameSince(t *testing.T) {
 	r, w, err := os.Pipe()
 	if err != nil {

@@ -19,7 +19,10 @@ import (
 // usesGRPC reports whether a collector gets OTLP by gRPC. Without a protocol, the registered port decides, because
 // the SDKs of some languages use gRPC by default and their users name no protocol.
 func usesGRPC(protocol string, u *url.URL) bool {
-	return protocol == "grpc" || protocol == "" && u.Port() == "4317"
+	if protocol == "" {
+		return u.Port() == "4317"
+	}
+	return protocol == "grpc"
 }
 
 // grpcPrefix is the length of what precedes a message: a flag for compression, and the message's length.
@@ -28,7 +31,8 @@ const grpcPrefix = 5
 // overGRPC makes each request of form a unary call of gRPC.
 func overGRPC(form encoding, compressed bool) encoding {
 	message := form.encode
-	form.contentType, form.translate = "application/grpc", translateGRPC
+	form.contentType = "application/grpc"
+	form.translate = translateGRPC
 	form.protocols = new(http.Protocols)
 	form.protocols.SetHTTP2(true)
 	form.protocols.SetUnencryptedHTTP2(true)
@@ -58,28 +62,30 @@ var httpStatuses = map[string]int{
 	"8": 413, // RESOURCE_EXHAUSTED without a time to try again: the message is too large
 }
 
-// translateGRPC turns the answer to a call into that of OTLP/HTTP.
-func translateGRPC(got *http.Response, a *response) {
-	// An answer without a message has its trailer in the header.
+// translateGRPC turns the response to a call into that of OTLP/HTTP.
+func translateGRPC(got *http.Response, resp *response) {
+	// A response without a message has its trailer in the header.
 	get := func(name string) string { return cmp.Or(got.Trailer.Get(name), got.Header.Get(name)) }
 	switch code := get("Grpc-Status"); {
 	case code == "0":
-		a.body = grpcMessage(a.body)
-	case code == "" && a.status == http.StatusOK:
-		a.status, a.body = http.StatusBadGateway, []byte("the answer has no status of gRPC")
+		resp.body = grpcMessage(resp.body)
+	case code == "" && resp.status == http.StatusOK:
+		resp.status = http.StatusBadGateway
+		resp.body = []byte("the response has no status of gRPC")
 	case code != "":
 		reason, _ := url.PathUnescape(get("Grpc-Message")) // it only explains the status
-		a.status = cmp.Or(httpStatuses[code], http.StatusInternalServerError)
-		a.body = fmt.Appendf(nil, "status %s of gRPC: %s", code, reason)
+		resp.status = cmp.Or(httpStatuses[code], http.StatusInternalServerError)
+		resp.body = fmt.Appendf(nil, "status %s of gRPC: %s", code, reason)
 		if delay, ok := retryDelay(get("Grpc-Status-Details-Bin")); ok {
-			if a.retryAfter = delay; a.status == http.StatusRequestEntityTooLarge {
-				a.status = http.StatusTooManyRequests
+			resp.retryAfter = delay
+			if resp.status == http.StatusRequestEntityTooLarge {
+				resp.status = http.StatusTooManyRequests
 			}
 		}
 	}
 }
 
-// grpcMessage returns the message in the body of an answer; nil when it cannot be read.
+// grpcMessage returns the message in the body of a response; nil when it cannot be read.
 func grpcMessage(body []byte) []byte {
 	if len(body) < grpcPrefix {
 		return nil
@@ -91,7 +97,7 @@ func grpcMessage(body []byte) []byte {
 	if err != nil {
 		return nil
 	}
-	message, _ := io.ReadAll(io.LimitReader(r, maxAnswer)) // the call has succeeded in any case
+	message, _ := io.ReadAll(io.LimitReader(r, maxResponse)) // the call has succeeded in any case
 	return message
 }
 
@@ -105,7 +111,8 @@ func retryDelay(details string) (delay time.Duration, ok bool) {
 			break
 		}
 		detail := field(status[:n], 3)
-		if status = status[n:]; !bytes.HasSuffix(field(detail, 1), []byte("/google.rpc.RetryInfo")) {
+		status = status[n:]
+		if !bytes.HasSuffix(field(detail, 1), []byte("/google.rpc.RetryInfo")) {
 			continue
 		}
 		duration := field(field(detail, 2), 1)

@@ -17,7 +17,7 @@ import (
 )
 
 // grpcCollector is a server of gRPC's own library. It appends the messages that it accepts to a file, and the
-// header field "answer" chooses its answer.
+// header field "response" chooses its response.
 const grpcCollector = `
 import sys, grpc
 from concurrent.futures import ThreadPoolExecutor
@@ -26,15 +26,15 @@ def field(number, value):
     return bytes([number << 3 | 2, len(value)]) + value
 
 def export(message, context):
-    answer = dict(context.invocation_metadata()).get("answer", "")
-    if answer == "partial":
+    response = dict(context.invocation_metadata()).get("response", "")
+    if response == "partial":
         return field(1, b"\x08\x01" + field(2, b"too old"))
-    if answer == "throttle":
+    if response == "throttle":
         info = field(1, b"type.googleapis.com/google.rpc.RetryInfo") + field(2, field(1, b"\x08\x07"))
         context.set_trailing_metadata([("grpc-status-details-bin", b"\x08\x08" + field(3, info))])
-        answer = "RESOURCE_EXHAUSTED"
-    if answer:
-        context.abort(grpc.StatusCode[answer], "not now")
+        response = "RESOURCE_EXHAUSTED"
+    if response:
+        context.abort(grpc.StatusCode[response], "not now")
     with open(sys.argv[2], "ab") as f:
         f.write(message)
     return b""
@@ -95,7 +95,7 @@ func TestOTLPOverGRPC(t *testing.T) {
 		t.Errorf("spans: %v", part)
 	}
 
-	for answer, want := range map[string]struct {
+	for response, want := range map[string]struct {
 		refused, again int
 		after          time.Duration
 		says           string
@@ -106,10 +106,10 @@ func TestOTLPOverGRPC(t *testing.T) {
 		"UNAUTHENTICATED":  {2, 0, 0, "status 16"},
 		"INVALID_ARGUMENT": {2, 0, 0, "status 3"},
 	} {
-		part := deliver(NewOTLP, HTTPOptions{Headers: map[string]string{"Answer": answer}}, someLines(0, 2))
+		part := deliver(NewOTLP, HTTPOptions{Headers: map[string]string{"Response": response}}, someLines(0, 2))
 		if part == nil || part.Refused != want.refused || int(countLines(part.Retry)) != want.again ||
 			part.RetryAfter != want.after || !strings.Contains(part.Error(), want.says) {
-			t.Errorf("%s: %#v, want %+v", answer, part, want)
+			t.Errorf("%s: %#v, want %+v", response, part, want)
 		}
 	}
 }

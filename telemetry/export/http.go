@@ -30,16 +30,16 @@ type HTTPOptions struct {
 	Key      []byte      // signs the requests of a webhook; empty: they are not signed
 }
 
-// encoding turns lines into the body of a request, and interprets the answer.
+// encoding turns lines into the body of a request, and interprets the response.
 type encoding struct {
 	contentType string
 	encode      func(dst []byte, lines []byte) []byte
 	protocols   *http.Protocols // nil: HTTP/1.1, or HTTP/2 where TLS agrees on it
-	// translate rewrites an answer whose status is not that of HTTP; nil: no change.
-	translate func(got *http.Response, a *response)
+	// translate rewrites a response whose status is not that of HTTP; nil: no change.
+	translate func(got *http.Response, resp *response)
 	// prepare changes the header of a request with this body; nil: no change.
 	prepare func(h http.Header, body []byte)
-	// inspect reads the body of an answer with 2xx. It returns the lines to send again, and how many were
+	// inspect reads the body of a response with 2xx. It returns the lines to send again, and how many were
 	// refused permanently.
 	inspect func(body []byte, lines []byte) (again []byte, refused int, err error)
 	// isRefusal reports whether a status from 3xx to 5xx refuses these lines permanently; nil: refusesLines.
@@ -109,6 +109,13 @@ func (p *httpPush) Deliver(ctx context.Context, lines []byte) error {
 	return &d.Undelivered
 }
 
+// stop ends the delivery, and keeps the lines for a retry.
+func (d *delivery) stop(lines []byte) {
+	d.Retry = append(d.Retry, lines...)
+	d.stopped = true
+}
+
+// send sends the lines in pieces of the size that the receiver accepts.
 func (p *httpPush) send(ctx context.Context, lines []byte, d *delivery) {
 	for len(lines) > 0 && !d.stopped {
 		piece := lines
@@ -116,47 +123,72 @@ func (p *httpPush) send(ctx context.Context, lines []byte, d *delivery) {
 			piece = firstLines(piece, p.maxBytes)
 		}
 		lines = lines[len(piece):]
-		half := firstLines(piece, len(piece)/2)
-		a, err := p.post(ctx, piece)
-		switch {
-		case err != nil:
-			d.Retry, d.Err, d.stopped = append(d.Retry, piece...), err, true
-		case a.status/100 == 2:
-			if p.encoding.inspect == nil {
-				continue
-			}
-			again, refused, why := p.encoding.inspect(a.body, piece)
-			d.Retry, d.Refused, d.stopped = append(d.Retry, again...), d.Refused+refused, len(again) > 0
-			if why != nil {
-				d.Err = why
-			}
-		case a.status == http.StatusRequestEntityTooLarge && len(half) < len(piece):
-			p.maxBytes = len(piece) / 2
-			p.send(ctx, piece, d)
-		case !p.encoding.isRefusal(a.status):
-			d.Retry, d.Err, d.RetryAfter, d.stopped = append(d.Retry, piece...), a.err(), a.retryAfter, true
-		default:
-			d.Err = a.err()
-			n, known := 0, false
-			if p.encoding.countIgnored != nil {
-				n, known = p.encoding.countIgnored(a.body)
-			}
-			switch {
-			case known:
-				d.Refused += min(n, int(countLines(piece)))
-			case len(half) < len(piece) && d.splitsLeft > 0 && refusesLines(a.status):
-				d.splitsLeft--
-				p.send(ctx, half, d)
-				p.send(ctx, piece[len(half):], d)
-			default:
-				d.Refused += int(countLines(piece))
-			}
-		}
+		p.sendPiece(ctx, piece, d)
 	}
 	d.Retry = append(d.Retry, lines...)
 }
 
-// response is the answer of a receiver.
+// sendPiece sends one request, and acts on its response.
+func (p *httpPush) sendPiece(ctx context.Context, piece []byte, d *delivery) {
+	resp, err := p.post(ctx, piece)
+	switch {
+	case err != nil:
+		d.Err = err
+		d.stop(piece)
+	case resp.status/100 == 2:
+		p.inspectSuccess(resp, piece, d)
+	case resp.status == http.StatusRequestEntityTooLarge && len(firstHalf(piece)) < len(piece):
+		p.maxBytes = len(piece) / 2
+		p.send(ctx, piece, d)
+	case p.encoding.isRefusal(resp.status):
+		d.Err = resp.err()
+		p.findRefused(ctx, resp, piece, d)
+	default:
+		d.Err = resp.err()
+		d.RetryAfter = resp.retryAfter
+		d.stop(piece)
+	}
+}
+
+// inspectSuccess finds the lines that did not arrive although the status is 2xx.
+func (p *httpPush) inspectSuccess(resp *response, piece []byte, d *delivery) {
+	if p.encoding.inspect == nil {
+		return
+	}
+	again, refused, err := p.encoding.inspect(resp.body, piece)
+	d.Refused += refused
+	if err != nil {
+		d.Err = err
+	}
+	if len(again) > 0 {
+		d.stop(again)
+	}
+}
+
+// findRefused counts the invalid lines of a refused piece. Unless the response has their number, it sends each half
+// again.
+func (p *httpPush) findRefused(ctx context.Context, resp *response, piece []byte, d *delivery) {
+	total := int(countLines(piece))
+	if p.encoding.countIgnored != nil {
+		if ignored, known := p.encoding.countIgnored(resp.body); known {
+			d.Refused += min(ignored, total)
+			return
+		}
+	}
+	half := firstHalf(piece)
+	if len(half) == len(piece) || d.splitsLeft == 0 || !refusesLines(resp.status) {
+		d.Refused += total
+		return
+	}
+	d.splitsLeft--
+	p.send(ctx, half, d)
+	p.send(ctx, piece[len(half):], d)
+}
+
+// firstHalf returns about half of the lines, but at least one.
+func firstHalf(lines []byte) []byte { return firstLines(lines, len(lines)/2) }
+
+// response is what a receiver returns for one request.
 type response struct {
 	status     int
 	hint       string // a possible cause
@@ -166,15 +198,15 @@ type response struct {
 
 func (r *response) err() error {
 	text := bytes.TrimSpace(r.body[:min(len(r.body), 200)])
-	return fmt.Errorf("the receiver answers %d: %s%s", r.status, text, r.hint)
+	return fmt.Errorf("the receiver returned %d: %s%s", r.status, text, r.hint)
 }
 
-// maxAnswer bounds how much of an answer is read, in bytes. Elasticsearch's has some hundred bytes for each
+// maxResponse bounds how much of a response is read, in bytes. Elasticsearch's has some hundred bytes for each
 // line.
-const maxAnswer = 32 << 20
+const maxResponse = 32 << 20
 
 func (p *httpPush) post(ctx context.Context, lines []byte) (*response, error) {
-	// Not a buffer that is used again: a receiver that answers early is still being sent the rest.
+	// Not a buffer that is used again: a receiver that responds early is still being sent the rest.
 	body := p.encoding.encode(make([]byte, 0, len(lines)+len(lines)/4), lines)
 	h := http.Header{}
 	for name, value := range p.o.Headers {
@@ -186,19 +218,19 @@ func (p *httpPush) post(ctx context.Context, lines []byte) (*response, error) {
 	got, err := webhook.Post{
 		URL: p.o.URL, ContentType: p.encoding.contentType, Body: body, Header: h,
 		Token: p.o.Token, Username: p.o.Username, Password: p.o.Password,
-	}.Send(ctx, p.transport, maxAnswer)
+	}.Send(ctx, p.transport, maxResponse)
 	if err != nil {
 		return nil, err
 	}
 	if got.StatusCode/100 == 2 && got.Cut != nil {
 		return nil, got.Cut
 	}
-	a := &response{status: got.StatusCode, hint: webhook.Hint(h, got.StatusCode), body: got.Body}
-	a.retryAfter = retryAfter(got.Header, time.Now())
+	resp := &response{status: got.StatusCode, hint: webhook.Hint(h, got.StatusCode), body: got.Body}
+	resp.retryAfter = retryAfter(got.Header, time.Now())
 	if p.encoding.translate != nil {
-		p.encoding.translate(got.Response, a)
+		p.encoding.translate(got.Response, resp)
 	}
-	return a, nil
+	return resp, nil
 }
 
 // maxRetryAfter bounds the delay that a receiver may request by Retry-After.

@@ -35,7 +35,7 @@ func NewLoki(o HTTPOptions) Protocol {
 
 var lokiIgnored = regexp.MustCompile(`total ignored: (\d+) out of \d+`)
 
-// ignoredByLoki returns how many lines Loki's ingester ignored. It answers 400 although it has kept the
+// ignoredByLoki returns how many lines Loki's ingester ignored. It returns 400 although it has kept the
 // others. Loki's distributor keeps them as well, but does not report a number.
 func ignoredByLoki(body []byte) (lines int, ok bool) {
 	m := lokiIgnored.FindSubmatch(body)

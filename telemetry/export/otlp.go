@@ -87,7 +87,7 @@ func refusesOTLP(status int) bool {
 	return status >= 400
 }
 
-// inspectOTLP returns how many records or spans a collector refused in a successful answer.
+// inspectOTLP returns how many records or spans a collector refused in a successful response.
 // ExportLogsServiceResponse and ExportTraceServiceResponse have the same partial_success = 1 {int64 rejected
 // = 1; string error_message = 2}.
 func inspectOTLP(body, lines []byte) (again []byte, refused int, err error) {

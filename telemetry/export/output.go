@@ -89,7 +89,8 @@ type batch struct {
 
 // Open returns an output, which opens no connection before Run. An error is about the spill directory.
 func Open(o Options) (*Output, error) {
-	o.Timeout, o.Buffer = cmp.Or(o.Timeout, 10*time.Second), cmp.Or(o.Buffer, 8<<20)
+	o.Timeout = cmp.Or(o.Timeout, 10*time.Second)
+	o.Buffer = cmp.Or(o.Buffer, 8<<20)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	out := &Output{o: o, queue: queue{limit: o.Buffer, wake: wait.NewSignal()}}
 	if o.Spill > 0 && o.SpillDir != "" {
@@ -120,7 +121,10 @@ func (o *Output) Run(ctx context.Context) error {
 	spilling.Wait()
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownGrace)
 	defer cancel()
-	for time.Now().After(o.notBefore) && o.sendOne(last) == nil {
+	for time.Now().After(o.notBefore) {
+		if err := o.sendOne(last); err != nil {
+			break
+		}
 	}
 	return errors.Join(o.spillRemaining(), o.o.Protocol.Close())
 }
@@ -151,7 +155,8 @@ func (o *Output) send(ctx context.Context) {
 // done.
 func (o *Output) waitForLines(ctx context.Context) bool {
 	for {
-		if o.disk != nil && o.disk.size() > 0 || o.queue.size() >= maxDelivery {
+		onDisk := o.disk != nil && o.disk.size() > 0
+		if onDisk || o.queue.size() >= maxDelivery {
 			return ctx.Err() == nil
 		}
 		if o.queue.size() > 0 {
@@ -194,13 +199,16 @@ func (o *Output) sendOne(ctx context.Context) error {
 		o.warn("log output refuses lines, which are dropped", err, slog.Uint64(telemetry.KeyCount, refused))
 	}
 	o.sent.Add(n)
-	if o.keep(part.Retry); len(part.Retry) > 0 {
+	o.keep(part.Retry)
+	if len(part.Retry) > 0 {
 		o.down.Store(true)
 		o.notBefore = time.Now().Add(part.RetryAfter)
 		return err
 	}
 	// A receiver that refuses every line counts as down, although no lines wait for it.
-	if down := n == 0; o.down.Swap(down) && !down {
+	down := n == 0
+	wasDown := o.down.Swap(down)
+	if wasDown && !down {
 		o.o.Logger.Info("log output accepts lines again", telemetry.KeyName, o.o.Name)
 	}
 	return nil
@@ -220,7 +228,8 @@ func (o *Output) keep(rest []byte) {
 func (o *Output) next() bool {
 	if o.disk != nil {
 		lines, done, err := o.disk.head(maxDelivery)
-		if o.report(err); len(lines) > 0 {
+		o.report(err)
+		if len(lines) > 0 {
 			o.current = batch{lines: lines, done: done}
 			return true
 		}
@@ -234,7 +243,10 @@ func (o *Output) spillLoop(ctx context.Context) {
 	for range wait.Ticks(ctx, 100*time.Millisecond) {
 		// The sender delivers the lines on disk before those in memory. Newer lines go to disk only while
 		// memory is more than half full.
-		for o.queue.size() > o.o.Buffer/2 && !o.disk.full() && o.spill(o.queue.take(maxDelivery)) {
+		for o.queue.size() > o.o.Buffer/2 && !o.disk.full() {
+			if !o.spill(o.queue.take(maxDelivery)) {
+				break
+			}
 		}
 	}
 }
@@ -245,7 +257,8 @@ func (o *Output) spill(lines []byte) bool {
 	o.queue.release(len(lines))
 	if len(lines) > 0 && o.disk != nil && !o.disk.full() {
 		err := o.disk.append(lines)
-		if o.report(err); err == nil {
+		o.report(err)
+		if err == nil {
 			return true
 		}
 	}

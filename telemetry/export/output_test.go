@@ -40,13 +40,13 @@ func someLines(from, to int) []byte {
 // receiver is a log server that a test can make hang or refuse requests.
 type receiver struct {
 	*httptest.Server
-	mu     sync.Mutex
-	bodies [][]byte
-	last   http.Header
-	path   string
-	status int           // when not 0
-	answer string        // body of the answer
-	hang   chan struct{} // requests wait until it is closed
+	mu       sync.Mutex
+	bodies   [][]byte
+	last     http.Header
+	path     string
+	status   int           // when not 0
+	response string        // body of the response
+	hang     chan struct{} // requests wait until it is closed
 }
 
 func newReceiver(t *testing.T) *receiver {
@@ -72,14 +72,14 @@ func newReceiver(t *testing.T) *receiver {
 		if err == nil {
 			r.bodies, r.last, r.path = append(r.bodies, body), q.Header.Clone(), q.URL.Path
 		}
-		io.WriteString(w, r.answer)
+		io.WriteString(w, r.response)
 	}))
 	t.Cleanup(r.Close)
 	return r
 }
 
 // all returns the received lines. When the next body begins with the same lines, they were sent again with
-// newer ones, because the answer came after the time-out. That may happen on a busy machine.
+// newer ones, because the response came after the time-out. That may happen on a busy machine.
 func (r *receiver) all() (lines []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -166,7 +166,7 @@ func TestLoki(t *testing.T) {
 
 func TestElasticsearch(t *testing.T) {
 	r := newReceiver(t)
-	r.answer = `{"errors":false,"items":[]}`
+	r.response = `{"errors":false,"items":[]}`
 	out, stop := start(t, Options{Protocol: NewElasticsearch(HTTPOptions{URL: r.URL, Stream: "access", Index: "gw", Username: "u", Password: "p"})})
 	out.Offer(someLines(0, 100))
 	stop()

@@ -19,7 +19,7 @@ import (
 	"sluice/internal/testkit"
 )
 
-// item is the result for one document in a bulk answer.
+// item is the result for one document in a bulk response.
 type item struct {
 	status       int
 	kind, reason string
@@ -52,7 +52,7 @@ func TestElasticsearchKeepsWhatOnlyTheIndexOrTheUserLacks(t *testing.T) {
 		kept := !slices.Contains([]string{"mapping", "fields", "twice"}, name)
 		t.Run(name, func(t *testing.T) {
 			r := newReceiver(t)
-			r.answer = fmt.Sprintf(`{"errors":true,"items":[%s,%s,%s]}`, item{status: 201}, problem, item{status: 201})
+			r.response = fmt.Sprintf(`{"errors":true,"items":[%s,%s,%s]}`, item{status: 201}, problem, item{status: 201})
 			o := HTTPOptions{URL: r.URL, Stream: "access", Index: "sluice"}
 			out, stop := start(t, Options{Protocol: NewElasticsearch(o)})
 			out.Offer(someLines(0, 3))
@@ -60,7 +60,7 @@ func TestElasticsearchKeepsWhatOnlyTheIndexOrTheUserLacks(t *testing.T) {
 				s := out.Stats()
 				return s.Sent == 2 && s.Down == kept && s.Dropped == 0 == kept
 			})
-			r.set(func() { r.bodies, r.answer = nil, `{"errors":false,"items":[]}` })
+			r.set(func() { r.bodies, r.response = nil, `{"errors":false,"items":[]}` })
 			out.Offer(someLines(3, 4))
 			stop()
 			want := 1
@@ -156,7 +156,7 @@ func TestAReceiverIsLeftAloneForAsLongAsItWants(t *testing.T) {
 	})
 }
 
-// Loki's distributor answers 400 for a line that is too long or too old. Its ingester does so for lines that
+// Loki's distributor returns 400 for a line that is too long or too old. Its ingester does so for lines that
 // are too far behind, and reports their number. In both cases the other lines must arrive.
 func TestARefusedLineCostsNoOther(t *testing.T) {
 	bad := func(s string) bool { return strings.Contains(s, `r-7\"`) || strings.Contains(s, `r-511\"`) }

@@ -64,11 +64,12 @@ func NewSyslog(o SyslogOptions) (Protocol, error) {
 	case "tls":
 		s.network = "tcp"
 		s.o.TLS = cmp.Or(o.TLS, &tls.Config{MinVersion: tls.VersionTLS12, ServerName: u.Hostname()})
+		s.counted = true
 	case "tcp":
+		s.counted = o.Protocol != rfc3164
 	default:
 		return nil, fmt.Errorf("%q is not a scheme of syslog", u.Scheme)
 	}
-	s.counted = u.Scheme == "tls" || u.Scheme == "tcp" && o.Protocol != rfc3164
 	return s, nil
 }
 
@@ -76,7 +77,11 @@ func NewSyslog(o SyslogOptions) (Protocol, error) {
 // socket expect what syslog(3) writes, as those behind the system's log do.
 func (s *syslog) chooseFormat() {
 	local := s.network == "unix"
-	s.bsd = s.o.Protocol == rfc3164 || s.o.Protocol == "" && local && (!s.datagram || isSystemLog(s.address))
+	if s.o.Protocol == "" {
+		s.bsd = local && (!s.datagram || isSystemLog(s.address))
+	} else {
+		s.bsd = s.o.Protocol == rfc3164
+	}
 	node, stream := printable(s.o.Node), printable(s.o.Stream)
 	switch {
 	case !s.bsd:
@@ -164,7 +169,8 @@ func (s *syslog) write(lines []byte) error {
 	s.buf = s.buf[:0]
 	var message []byte
 	for _, line := range each(lines) {
-		switch message = s.appendMessage(message[:0], line); {
+		message = s.appendMessage(message[:0], line)
+		switch {
 		case s.datagram:
 			if _, err := s.conn.Write(message[:min(len(message), maxDatagram)]); err != nil {
 				return err
@@ -189,7 +195,8 @@ func (s *syslog) connect(ctx context.Context) (net.Conn, error) {
 		return d.DialContext(ctx, s.network, s.address)
 	}
 	conn, err := d.DialContext(ctx, "unixgram", s.address)
-	if s.datagram = !errors.Is(err, syscall.EPROTOTYPE); s.datagram {
+	s.datagram = !errors.Is(err, syscall.EPROTOTYPE)
+	if s.datagram {
 		return conn, err
 	}
 	return d.DialContext(ctx, "unix", s.address)

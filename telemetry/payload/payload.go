@@ -110,7 +110,10 @@ func (r *Recorder) Begin(route, tenant string, now time.Time) *Capture {
 	active := false
 	for i := range *rules {
 		rule := &(*rules)[i]
-		if active = active || now.Before(rule.Until); rule.wants(route, tenant, now) {
+		if now.Before(rule.Until) {
+			active = true
+		}
+		if rule.wants(route, tenant, now) {
 			if c == nil {
 				c = &Capture{r: r}
 			}

@@ -82,7 +82,8 @@ type opened struct {
 func (f file) open() (*opened, error) {
 	o := &opened{file: f}
 	var err error
-	if o.File, err = os.Open(f.path); errors.Is(err, fs.ErrNotExist) && !f.rotated.IsZero() {
+	o.File, err = os.Open(f.path)
+	if errors.Is(err, fs.ErrNotExist) && !f.rotated.IsZero() {
 		o.File, err = os.Open(f.path + Compressed)
 		b, _ := os.ReadFile(f.path + Compressed + IndexExt) // a search can do without it
 		o.compressed, o.index = true, decodeIndex(b)
@@ -144,7 +145,10 @@ func (o *opened) scan(offset int64, each func(line []byte) bool) error {
 		r = z
 	}
 	lines := newScanner(r, 0)
-	for lines.Scan() && each(lines.Bytes()) {
+	for lines.Scan() {
+		if !each(lines.Bytes()) {
+			break
+		}
 	}
 	return lines.Err()
 }
@@ -174,6 +178,9 @@ func (o *opened) key() (key uint64, err error) {
 	if o.index != nil {
 		return o.index.key, nil
 	}
-	err = o.scan(0, func(first []byte) bool { key = textKey(first); return false })
+	err = o.scan(0, func(first []byte) bool {
+		key = textKey(first)
+		return false
+	})
 	return key, err
 }

@@ -37,7 +37,10 @@ func Follow(ctx context.Context, path string, q Query, quote func(string) string
 		if f != nil {
 			err = f.scan(offset, func(line []byte) bool {
 				if text, complete := bytes.CutSuffix(line, []byte("\n")); complete {
-					offset, goOn = offset+int64(len(line)), !m.matches(text) || emit(text)
+					offset += int64(len(line))
+					if m.matches(text) {
+						goOn = emit(text)
+					}
 				}
 				return goOn
 			})
@@ -46,7 +49,8 @@ func Follow(ctx context.Context, path string, q Query, quote func(string) string
 			if f != nil {
 				f.Close()
 			}
-			if f, err = current.open(); f != nil {
+			f, err = current.open()
+			if f != nil {
 				offset = 0
 				continue
 			}
@@ -73,8 +77,15 @@ func emitLast(
 		last = append(last, bytes.Clone(line))
 		return true
 	})
-	slices.Reverse(last)
-	return end, err == nil && !slices.ContainsFunc(last, func(line []byte) bool { return !emit(line) }), err
+	if err != nil {
+		return end, false, err
+	}
+	for _, line := range slices.Backward(last) {
+		if !emit(line) {
+			return end, false, nil
+		}
+	}
+	return end, true, nil
 }
 
 func isMoved(f *os.File, path string) bool {

@@ -45,7 +45,7 @@ func FuzzSearch(f *testing.F) {
 		}
 		path := filepath.Join(t.TempDir(), "access.log")
 		write(t, path, text)
-		plain, _ := look(t, path, q)
+		plain, _ := searchAll(t, path, q)
 		rotate(t, path, day, true)
 		packed, err := []string(nil), error(nil)
 		_, err = Search(context.Background(), path, q, quote, func(l []byte) bool { packed = append(packed, string(l)); return true })

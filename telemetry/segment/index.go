@@ -120,13 +120,15 @@ func keysOf(keys []uint64, line []byte) []uint64 {
 		default:
 			continue
 		}
-		if missing--; missing == 0 {
+		missing--
+		if missing == 0 {
 			break
 		}
 	}
 	if missing > 0 { // searches also find these fields in nested objects
 		id = orNested(id, line, "request_id")
-		tenant, route = orNested(tenant, line, "tenant"), orNested(route, line, "route")
+		tenant = orNested(tenant, line, "tenant")
+		route = orNested(route, line, "route")
 		if status == 0 {
 			status = Status(line)
 		}

@@ -19,13 +19,16 @@ func Members(line []byte) iter.Seq2[[]byte, []byte] {
 				return
 			}
 			name := line[at+1 : at+1+end]
-			if at += end + 3; at >= len(line) { // after the colon
+			at += end + 3 // after the colon
+			if at >= len(line) {
 				return
 			}
-			begin, value := at, []byte(nil)
+			begin := at
+			var value []byte
 			switch line[at] {
 			case '"':
-				if at = jsonedit.StringEnd(line, at); at < 0 {
+				at = jsonedit.StringEnd(line, at)
+				if at < 0 {
 					return
 				}
 				value = line[begin+1 : at-1]
@@ -56,13 +59,15 @@ func endOfNested(line []byte, at int) int {
 	for depth := 0; at < len(line); at++ {
 		switch line[at] {
 		case '"':
-			if at = jsonedit.StringEnd(line, at) - 1; at < 0 {
+			at = jsonedit.StringEnd(line, at) - 1
+			if at < 0 {
 				return len(line)
 			}
 		case '{', '[':
 			depth++
 		case '}', ']':
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return at + 1
 			}
 		}

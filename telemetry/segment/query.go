@@ -45,8 +45,11 @@ type statusRange struct{ min, max int }
 // MatchStatus reports whether a status matches a filter such as 503, 5xx or >=400. The empty filter matches every
 // status, and one that cannot be read none.
 func MatchStatus(filter string, status int) bool {
+	if filter == "" {
+		return true
+	}
 	r, err := parseStatus(filter)
-	return filter == "" || err == nil && r.min <= status && status <= r.max
+	return err == nil && r.min <= status && status <= r.max
 }
 
 func parseStatus(s string) (statusRange, error) {

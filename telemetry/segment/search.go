@@ -102,7 +102,8 @@ func (s *search) run(path string) error {
 		err = s.file(o)
 		return err == nil && !s.done
 	})
-	if err = cmp.Or(err, openErr); err == nil && s.seeking && len(recent) == len(files) {
+	err = cmp.Or(err, openErr)
+	if err == nil && s.seeking && len(recent) == len(files) {
 		return ErrGone
 	}
 	return err
@@ -248,7 +249,8 @@ func (s *search) whole(o *opened) error {
 	if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) { // a file that is cut short still has its first lines
 		return fmt.Errorf("decompress %s: %w", o.Name(), err)
 	}
-	s.Blocks, s.Bytes = s.Blocks+1, s.Bytes+offset
+	s.Blocks++
+	s.Bytes += offset
 	for i := len(last) - 1; i >= 0 && !s.done && s.ctx.Err() == nil; i-- {
 		s.emitLine(last[i].Text, last[i].At)
 	}
@@ -260,7 +262,8 @@ func (s *search) lines(text []byte, offset int64) {
 	s.Bytes += int64(len(text))
 	for _, h := range slices.Backward(s.find(text)) {
 		if at := offset + int64(h.from); at < s.before {
-			if s.emitLine(text[h.from:h.to], at); s.done {
+			s.emitLine(text[h.from:h.to], at)
+			if s.done {
 				return
 			}
 		}

@@ -154,7 +154,7 @@ func makeLog(t testing.TB, lines []line) (path string) {
 	return path
 }
 
-func look(t testing.TB, path string, q Query) (found []string, r Result) {
+func searchAll(t testing.TB, path string, q Query) (found []string, r Result) {
 	t.Helper()
 	r, err := Search(context.Background(), path, q, quote, func(l []byte) bool { found = append(found, string(l)); return true })
 	if err != nil {
@@ -193,7 +193,7 @@ func TestASearchFindsWhatAScanFinds(t *testing.T) {
 				want = append(want, lines[i].text())
 			}
 		}
-		got, result := look(t, path, q)
+		got, result := searchAll(t, path, q)
 		if !slices.Equal(got, want) {
 			t.Fatalf("seed %d, %+v: %d lines, want %d", seed, q, len(got), len(want))
 		}
@@ -204,13 +204,13 @@ func TestASearchFindsWhatAScanFinds(t *testing.T) {
 	}
 }
 
-// HTTP/2 upstreams may answer with any three digits.
+// HTTP/2 upstreams may return any three digits.
 func TestAnyStatusIsFound(t *testing.T) {
 	odd := someLines(rand.New(rand.NewPCG(1, 1)), 100)
 	for i := range odd {
 		odd[i].Status = 999
 	}
-	if got, _ := look(t, makeLog(t, odd), Query{Status: ">=400", Limit: len(odd)}); len(got) != len(odd) {
+	if got, _ := searchAll(t, makeLog(t, odd), Query{Status: ">=400", Limit: len(odd)}); len(got) != len(odd) {
 		t.Errorf("%d lines, want %d", len(got), len(odd))
 	}
 }
@@ -228,7 +228,7 @@ func TestPagesGoOnWhileFilesMove(t *testing.T) {
 	}
 	q := Query{Tenant: "acme", Limit: 97}
 	for pages := 1; ; pages++ {
-		found, result := look(t, path, q)
+		found, result := searchAll(t, path, q)
 		got = append(got, found...)
 		if q.After = result.Next; q.After == "" {
 			break
@@ -253,7 +253,7 @@ func TestPagesGoOnWhileFilesMove(t *testing.T) {
 
 func TestAPageWhoseFileIsGoneIsAnError(t *testing.T) {
 	path := makeLog(t, someLines(rand.New(rand.NewPCG(1, 2)), 1000))
-	_, result := look(t, path, Query{Limit: 1})
+	_, result := searchAll(t, path, Query{Limit: 1})
 	write(t, path, []byte("another\n"))
 	_, err := Search(context.Background(), path, Query{After: result.Next}, quote, func([]byte) bool { return true })
 	if !errors.Is(err, ErrGone) {
@@ -267,7 +267,7 @@ func TestQueriesThatMakeNoSenseAreErrors(t *testing.T) {
 			t.Errorf("%+v was taken", q)
 		}
 	}
-	if found, _ := look(t, filepath.Join(t.TempDir(), "access.log"), Query{}); found != nil {
+	if found, _ := searchAll(t, filepath.Join(t.TempDir(), "access.log"), Query{}); found != nil {
 		t.Errorf("found %q in nothing", found)
 	}
 }
@@ -281,7 +281,7 @@ func TestLongLinesAndAnUnfinishedOne(t *testing.T) {
 		if compressed {
 			rotate(t, path, time.Now(), true)
 		}
-		found, _ := look(t, path, Query{})
+		found, _ := searchAll(t, path, Query{})
 		want := strings.Split(text, "\n")
 		slices.Reverse(want)
 		if !slices.Equal(found, want) {
@@ -344,7 +344,7 @@ func TestACompressedFileThatIsCutShortDoesNotEndASearch(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(t, Name(path, day.Add(time.Hour))+Compressed, append(z.Bytes(), z.Bytes()[:z.Len()/2]...))
-	if found, _ := look(t, path, Query{}); !slices.Equal(found, []string{"kept", "older"}) {
+	if found, _ := searchAll(t, path, Query{}); !slices.Equal(found, []string{"kept", "older"}) {
 		t.Errorf("found %q", found)
 	}
 }

@@ -20,7 +20,10 @@ func Tail(
 		return nil, "", err
 	}
 	var files []*opened // four are enough, because clients poll every few seconds
-	err = openEach(all[:min(len(all), 4)], func(o *opened) bool { files = append(files, o); return true })
+	err = openEach(all[:min(len(all), 4)], func(o *opened) bool {
+		files = append(files, o)
+		return true
+	})
 	defer func() {
 		for _, f := range files {
 			f.Close()
@@ -57,7 +60,8 @@ func Tail(
 		err := f.scan(offset, func(line []byte) bool {
 			text, complete := bytes.CutSuffix(line, []byte("\n"))
 			if complete {
-				if read += int64(len(line)); m.matches(text) {
+				read += int64(len(line))
+				if m.matches(text) {
 					lines = append(lines, bytes.Clone(text))
 				}
 			}
@@ -66,7 +70,8 @@ func Tail(
 		if err != nil {
 			return lines, next, err
 		}
-		next, most = cursor(f.id, offset+read), most-read
+		next = cursor(f.id, offset+read)
+		most -= read
 	}
 	return lines, next, nil
 }

@@ -47,7 +47,7 @@ func (p *Point) Merge(o *Point) {
 	p.Latency.Merge(&o.Latency)
 }
 
-// Subtract removes the requests of o from p. No count falls below zero, though nodes may have answered for only one
+// Subtract removes the requests of o from p. No count falls below zero, though nodes may have responded for only one
 // of the two.
 func (p *Point) Subtract(o *Point) {
 	from, less := p.counters(), o.counters()
@@ -95,7 +95,8 @@ func (p *Point) Add(short []byte) error {
 	}
 	for at := -1; len(r.Rest()) > 0 && !r.Bad(); {
 		gap := r.Uvarint()
-		if at += int(min(gap, Buckets+1)); gap == 0 || at >= Buckets {
+		at += int(min(gap, Buckets+1))
+		if gap == 0 || at >= Buckets {
 			return errMalformed
 		}
 		p.Latency[at] += r.Uvarint()

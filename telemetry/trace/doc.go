@@ -1,4 +1,4 @@
-// Package trace keeps request traces: how a request came to its answer, with the decisions of the limits, the
+// Package trace keeps request traces: how a request came to its response, with the decisions of the limits, the
 // tries at upstreams, and the time of each stage.
 //
 //	Record + Request ──┬─> Memory   the last requests, for explain
@@ -44,8 +44,8 @@ type Charge struct {
 type Decision struct {
 	Authorizer string            // "": none was asked
 	Answer     telemetry.Verdict // of the authorizer
-	Status     int               // of its answer; 0: there was none
-	Kept       bool              // the answer came from the cache
+	Status     int               // of its response; 0: there was none
+	Kept       bool              // the response came from the cache
 	Took       time.Duration
 	Rule       string // as the configuration has it; "": none was evaluated
 	RuleHolds  bool

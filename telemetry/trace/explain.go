@@ -10,7 +10,7 @@ import (
 	"sluice/telemetry/redact"
 )
 
-// Explanation explains why a request got its answer.
+// Explanation explains why a request got its response.
 type Explanation struct {
 	Node     string          `json:"node"`
 	Source   string          `json:"source"` // memory or log

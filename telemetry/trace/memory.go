@@ -37,7 +37,7 @@ type shard struct {
 	mu       sync.Mutex
 	next     int      // guarded by mu
 	requests []slot   // guarded by mu; grows to slots
-	packer   packer   // guarded by mu
+	codec    codec    // guarded by mu
 	_        [64]byte // keeps the next shard's lock on another cache line
 }
 
@@ -50,7 +50,7 @@ type slot struct {
 	amount, held     float64
 	waf, wafResponse *telemetry.WAFRecord
 	rule             string // may be long, and is shared with the configuration
-	packed           []byte // the rest, see [packer.request]
+	encoded          []byte // the rest, see [codec.request]
 }
 
 // NewMemory returns an empty memory.
@@ -74,16 +74,16 @@ func (m *Memory) Add(r *telemetry.Record, j *Request) {
 	}
 	s := &sh.requests[sh.next]
 	sh.next = (sh.next + 1) % slots
-	p := &sh.packer
-	p.out = p.out[:0]
-	p.request(r, j)
-	if room := cap(s.packed); room < len(p.out) || room > len(p.out)+maxText {
-		s.packed = nil // append would double a small buffer, and keep a large one
+	c := &sh.codec
+	c.out = c.out[:0]
+	c.request(r, j)
+	if room := cap(s.encoded); room < len(c.out) || room > len(c.out)+maxText {
+		s.encoded = nil // append would double a small buffer, and keep a large one
 	}
 	*s = slot{
 		time: r.Time, traceID: r.TraceID, spanID: r.SpanID, client: r.Client, peer: r.Peer, amount: r.Amount,
 		held: r.Held, waf: cloneWAF(r.WAF), wafResponse: cloneWAF(r.WAFResponse), rule: j.Decision.Rule,
-		packed: append(s.packed[:0], p.out...),
+		encoded: append(s.encoded[:0], c.out...),
 	}
 	if len(sh.requests) == slots {
 		sh.nextFree.Store(sh.requests[sh.next].time.Add(minRetention).UnixNano())
@@ -101,7 +101,9 @@ func cloneWAF(w *telemetry.WAFRecord) *telemetry.WAFRecord {
 		return nil
 	}
 	c := *w
-	c.Rules, c.Parts, c.MaskedMatches = slices.Clone(w.Rules), slices.Clone(w.Parts), slices.Clone(w.MaskedMatches)
+	c.Rules = slices.Clone(w.Rules)
+	c.Parts = slices.Clone(w.Parts)
+	c.MaskedMatches = slices.Clone(w.MaskedMatches)
 	for _, texts := range [][]string{c.Parts, c.MaskedMatches} {
 		for i := range texts {
 			texts[i] = strings.Clone(texts[i])
@@ -115,7 +117,7 @@ func (m *Memory) Find(id string) (r *telemetry.Record, j *Request, ok bool) {
 	for i := range m.shards {
 		for _, s := range m.shards[i].copies(func(s *slot) bool { return s.has(id) }) {
 			if !ok || !s.time.Before(r.Time) {
-				r, j = s.unpack()
+				r, j = s.decode()
 				ok = true
 			}
 		}
@@ -127,7 +129,7 @@ func (m *Memory) Find(id string) (r *telemetry.Record, j *Request, ok bool) {
 func (m *Memory) Each(f func(*telemetry.Record)) {
 	for i := range m.shards {
 		for _, s := range m.shards[i].copies(func(*slot) bool { return true }) {
-			r, _ := s.unpack()
+			r, _ := s.decode()
 			f(r)
 		}
 	}
@@ -140,26 +142,27 @@ func (s *shard) copies(wanted func(*slot) bool) (list []slot) {
 	for i := range s.requests {
 		if one := &s.requests[i]; wanted(one) {
 			c := *one
-			c.packed = slices.Clone(c.packed)
+			c.encoded = slices.Clone(c.encoded)
 			list = append(list, c)
 		}
 	}
 	return list
 }
 
-func (s *slot) unpack() (*telemetry.Record, *Request) {
+func (s *slot) decode() (*telemetry.Record, *Request) {
 	r := &telemetry.Record{
 		Time: s.time, TraceID: s.traceID, SpanID: s.spanID, Client: s.client, Peer: s.peer, Amount: s.amount,
 		Held: s.held, WAF: s.waf, WAFResponse: s.wafResponse,
 	}
-	j, p := &Request{Decision: Decision{Rule: s.rule}}, packer{in: fields.Of(s.packed), unpacking: true}
-	p.request(r, j)
+	j := &Request{Decision: Decision{Rule: s.rule}}
+	c := codec{in: fields.Of(s.encoded), decoding: true}
+	c.request(r, j)
 	return r, j
 }
 
 // has reports whether the slot's request has this id, as the gateway's or the service's.
 func (s *slot) has(id string) bool {
-	p := packer{in: fields.Of(s.packed)}
-	own, service := p.nextText(), p.nextText()
+	c := codec{in: fields.Of(s.encoded)}
+	own, service := c.nextText(), c.nextText()
 	return id != "" && (string(own) == id || string(service) == id)
 }

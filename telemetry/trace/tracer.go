@@ -33,7 +33,8 @@ type Tracer struct {
 
 // NewTracer returns a tracer that samples no new trace yet.
 func NewTracer(to telemetry.Writer, r *redact.Redactor) *Tracer {
-	return &Tracer{out: to, redact: r, lines: sync.Pool{New: func() any { b := make([]byte, 0, 8<<10); return &b }}}
+	newBuffer := func() any { return new(make([]byte, 0, 8<<10)) }
+	return &Tracer{out: to, redact: r, lines: sync.Pool{New: newBuffer}}
 }
 
 // Sample sets the share of new traces that are sampled, from 0 to 1.
@@ -64,7 +65,8 @@ func (t *Tracer) Begin(c *telemetry.TraceContext, fromClient bool) bool {
 // End writes the spans of a request that has ended, if it is sampled or has failed. parent is the client's
 // span; zero when the trace begins here.
 func (t *Tracer) End(r *telemetry.Record, j *Request, sampled bool, parent telemetry.SpanID) {
-	if t == nil || !sampled && r.Status < 500 {
+	wanted := sampled || r.Status >= 500
+	if t == nil || !wanted {
 		return
 	}
 	buf := t.lines.Get().(*[]byte)
@@ -127,7 +129,8 @@ func (s *spans) address(u *url.URL) {
 	}
 	port, err := strconv.ParseInt(u.Port(), 10, 32)
 	if err != nil {
-		if port = 80; u.Scheme == "https" {
+		port = 80
+		if u.Scheme == "https" {
 			port = 443
 		}
 	}

@@ -33,9 +33,11 @@ func AmountOf(f float64) Amount {
 }
 
 func (a *Amount) add(more Amount) {
-	a.Whole, a.Nanos = sum(a.Whole, more.Whole), a.Nanos+more.Nanos
+	a.Whole = sum(a.Whole, more.Whole)
+	a.Nanos += more.Nanos
 	if a.Nanos >= billion {
-		a.Whole, a.Nanos = sum(a.Whole, 1), a.Nanos-billion
+		a.Whole = sum(a.Whole, 1)
+		a.Nanos -= billion
 	}
 }
 

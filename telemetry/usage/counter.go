@@ -64,7 +64,9 @@ func (c *Counter) Add(cell *Cell) {
 		t.keys = keys[:len(t.keys)]
 	} else {
 		i = int32(len(t.values))
-		t.index[key], t.keys, t.values = i, keys, append(t.values, value{})
+		t.index[key] = i
+		t.keys = keys
+		t.values = append(t.values, value{})
 	}
 	v := &t.values[i]
 	v.add(&cell.Counts)
@@ -97,7 +99,8 @@ func (t *table) appendCells(cells []Cell) []Cell {
 		rest = rest[8:]
 		for _, name := range c.fields() {
 			end := 2 + int(binary.LittleEndian.Uint16([]byte(rest[:2])))
-			*name, rest = storable(rest[2:end]), rest[end:]
+			*name = storable(rest[2:end])
+			rest = rest[end:]
 		}
 		cells = append(cells, c)
 	}

@@ -54,7 +54,8 @@ func (r *Report) WriteCSV(to io.Writer) error {
 	if len(names) > 0 {
 		for i := range r.Rows {
 			for j, name := range r.Rows[i].Of {
-				if names[j] = name; !slices.Contains(periods, r.By[j]) {
+				names[j] = name
+				if !slices.Contains(periods, r.By[j]) {
 					names[j] = csvText(name)
 				}
 			}

@@ -113,7 +113,8 @@ func Decode(cells []Cell, b []byte) ([]Cell, error) {
 		c.Late = flags&flagLate != 0
 		present := r.Byte()
 		for i, n := range c.numbers() {
-			if *n = 0; present&(1<<i) != 0 {
+			*n = 0
+			if present&(1<<i) != 0 {
 				*n = number(math.MaxInt64)
 			}
 		}

@@ -64,7 +64,8 @@ func ParseQuery(given url.Values, zone *time.Location, now time.Time) (*Query, e
 func parseBy(text string) ([]string, error) {
 	by := []string{}
 	for name := range strings.SplitSeq(text, ",") {
-		switch name = strings.TrimSpace(name); {
+		name = strings.TrimSpace(name)
+		switch {
 		case name == "" || slices.Contains(by, name):
 		case !slices.Contains(Dimensions, name):
 			return nil, &ParameterError{"by", fmt.Sprintf("%q is not one of %s", name, strings.Join(Dimensions, ", "))}
@@ -77,7 +78,8 @@ func parseBy(text string) ([]string, error) {
 
 // parseRange returns the range of a query, widened to whole hours.
 func parseRange(given url.Values, zone *time.Location, now time.Time) (from, to int64, err error) {
-	month, first, last := given.Get("month"), given.Get("from"), given.Get("to")
+	month := given.Get("month")
+	first, last := given.Get("from"), given.Get("to")
 	switch {
 	case month != "" && first+last != "":
 		return 0, 0, &ParameterError{"month", "stands for from and to: leave them out, or month"}

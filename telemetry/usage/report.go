@@ -2,7 +2,7 @@ package usage
 
 import "time"
 
-// Report is the answer to a [Query].
+// Report is the result of a [Query].
 type Report struct {
 	From     time.Time `json:"from"`
 	To       time.Time `json:"to"`
@@ -53,7 +53,7 @@ type Note struct {
 // Kinds of notes.
 const (
 	NoteKilled   = "killed"   // a node ended without writing its last seconds
-	NoteSilent   = "silent"   // a node has stopped writing, or does not answer
+	NoteSilent   = "silent"   // a node has stopped writing, or does not respond
 	NoteLost     = "lost"     // a node could not keep counts
 	NoteExpired  = "expired"  // the range begins before what is kept
 	NoteCoarse   = "coarse"   // what is kept does not begin and end where the report's periods do

@@ -113,7 +113,8 @@ func (t *Tally) Add(cells []Cell) error {
 			continue
 		}
 		if c.Late {
-			if t.report.Late = sum(t.report.Late, c.Requests); t.q.AsClosed {
+			t.report.Late = sum(t.report.Late, c.Requests)
+			if t.q.AsClosed {
 				continue
 			}
 		}
@@ -126,7 +127,7 @@ func (t *Tally) Add(cells []Cell) error {
 	return nil
 }
 
-// AddReport adds the answer of another database to the same query.
+// AddReport adds the report of another database for the same query.
 func (t *Tally) AddReport(r *Report) error {
 	for i := range r.Rows {
 		var k rowKey

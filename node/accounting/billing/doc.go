@@ -9,7 +9,7 @@
 //  1. A request is in one event of each export. The event gets its id and its numbers in the transaction that takes
 //     the request from the queue, and they never change.
 //  2. An event is deleted only after the receiver has taken it, or said that it has it, or has refused it for 35
-//     days. Only an event whose answer was lost is sent twice, and the receiver knows it by its id.
+//     days. Only an event whose response was lost is sent twice, and the receiver knows it by its id.
 //  3. Of the nodes that share a database, one at a time sends the events of an export.
 //  4. An event that the receiver refuses, or fails at, does not hold up the others.
 //

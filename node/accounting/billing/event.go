@@ -52,12 +52,14 @@ func seal(cells []usage.Cell, c *conf.UsageExport, zone *time.Location, now time
 	latest := map[group]int64{} // the end of the last quarter of an hour with requests
 	var wanted []usage.Cell
 	for _, cell := range cells {
-		if cell.Names = namesFor(cell.Names, c); cell.Tenant == "" {
+		cell.Names = namesFor(cell.Names, c)
+		if cell.Tenant == "" {
 			continue
 		}
 		g := group{cell.Names, usage.HourStart(cell.Start, zone)}
 		latest[g] = max(latest[g], cell.Start+usage.Quarter)
-		cell.Start, cell.Late = g.hour, false
+		cell.Start = g.hour
+		cell.Late = false
 		wanted = append(wanted, cell)
 	}
 	var events []store.UsageEvent
@@ -85,12 +87,14 @@ func namesFor(n usage.Names, c *conf.UsageExport) usage.Names {
 		return usage.Names{}
 	}
 	n.Unit = unit
-	by := func(name, value string) string {
-		if slices.Contains(c.By, name) {
-			return value
-		}
-		return ""
+	if !slices.Contains(c.By, "key") {
+		n.Key = ""
 	}
-	n.Key, n.Route, n.Endpoint = by("key", n.Key), by("route", n.Route), by("endpoint", n.Endpoint)
+	if !slices.Contains(c.By, "route") {
+		n.Route = ""
+	}
+	if !slices.Contains(c.By, "endpoint") {
+		n.Endpoint = ""
+	}
 	return n
 }

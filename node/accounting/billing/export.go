@@ -21,11 +21,11 @@ import (
 const (
 	// pollInterval is how often a node asks whether there is something to send.
 	pollInterval = 5 * time.Second
-	// ownership is how long a node keeps an export after it has last claimed it. It claims it again for each page.
-	ownership = time.Minute
+	// lockTTL is how long a node holds the lock on an export. It renews the lock for each page.
+	lockTTL = time.Minute
 	// pageSize is the number of events that are sent between two writes to the database.
 	pageSize = 200
-	// pageTimeout limits the time for a page, so that it ends within the ownership.
+	// pageTimeout limits the time for a page, so that it ends before the lock expires.
 	pageTimeout = 45 * time.Second
 	// sealDelay is how long after its end the events of an hour are made. The nodes have written it by then.
 	sealDelay = 2 * time.Minute
@@ -95,7 +95,8 @@ func (e *export) run(ctx context.Context) {
 	}
 }
 
-// backoffAfter returns how long to wait after a step, and logs the start and the end of a failure.
+// backoffAfter returns how long to wait after a step, and logs the start and the end of a failure. It doubles the last
+// delay, also one that Retry-After has set.
 func (e *export) backoffAfter(err error, last time.Duration) time.Duration {
 	switch {
 	case errors.Is(err, store.ErrDown):
@@ -109,8 +110,8 @@ func (e *export) backoffAfter(err error, last time.Duration) time.Duration {
 		e.Log.Warn("usage events wait in the database", telemetry.KeyName, e.name, telemetry.KeyError, err)
 	}
 	pause := min(max(2*last, time.Second), maxBackoff)
-	if answer, ok := errors.AsType[*answerError](err); ok {
-		pause = max(pause, min(answer.retryAfter, time.Hour))
+	if response, ok := errors.AsType[*responseError](err); ok {
+		pause = max(pause, min(response.retryAfter, time.Hour))
 	}
 	return pause
 }
@@ -121,7 +122,7 @@ func (e *export) release() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	if e.saveResults(ctx) == nil {
-		_, _, _ = e.Store.ClaimExport(ctx, e.name, e.Owner, e.now(), e.now()) // otherwise the ownership runs out
+		_, _, _ = e.Store.ClaimExport(ctx, e.name, e.Owner, e.now(), e.now()) // otherwise the lock expires
 	}
 }
 
@@ -132,7 +133,7 @@ func (e *export) step(ctx context.Context) error {
 			return err
 		}
 		now := e.now()
-		owns, sealed, err := e.Store.ClaimExport(ctx, e.name, e.Owner, now, now.Add(ownership))
+		owns, sealed, err := e.Store.ClaimExport(ctx, e.name, e.Owner, now, now.Add(lockTTL))
 		if err != nil || !owns {
 			e.waiting.Store(-1)
 			return err
@@ -209,14 +210,14 @@ func (e *export) sendPage(ctx context.Context, page []store.UsageEvent, now time
 		if err := json.Unmarshal([]byte(stored.Body), ev); err != nil {
 			return fmt.Errorf("read the event %s: %w", ev.id, err)
 		}
-		var known bool
-		if ev.customer, known = customers[ev.Tenant]; !known {
-			var err error
-			if ev.customer, err = e.customerOf(ctx, ev.Tenant); err != nil {
+		if _, known := customers[ev.Tenant]; !known {
+			customer, err := e.customerOf(ctx, ev.Tenant)
+			if err != nil {
 				return err
 			}
-			customers[ev.Tenant] = ev.customer
+			customers[ev.Tenant] = customer
 		}
+		ev.customer = customers[ev.Tenant]
 		if ev.customer == "" {
 			e.postpone(ev, resultNoCustomer, keepUnnamed, now)
 		} else {
@@ -236,7 +237,8 @@ func (e *export) sendPage(ctx context.Context, page []store.UsageEvent, now time
 		if now.Sub(e.refusedAt) > time.Minute {
 			e.Log.Warn("a usage event was refused", telemetry.KeyName, e.name, telemetry.KeyTenant, ev.Tenant,
 				telemetry.KeyError, refusal)
-			e.refusal, e.refusedAt = fmt.Errorf("an event of the tenant %q was refused: %w", ev.Tenant, refusal), now
+			e.refusal = fmt.Errorf("an event of the tenant %q was refused: %w", ev.Tenant, refusal)
+			e.refusedAt = now
 		}
 		e.postpone(ev, resultRefused, keepRefused, now)
 	}
@@ -258,7 +260,7 @@ func (e *export) postpone(ev *event, result int, keep time.Duration, now time.Ti
 	e.results[result].Add(1)
 }
 
-// customerOf returns the name of a tenant at the receiver, or "" if it has none. Stripe answers 200 to an event for a
+// customerOf returns the name of a tenant at the receiver, or "" if it has none. Stripe returns 200 to an event for a
 // customer that it does not know, and drops it later, so it gets only its own ids.
 func (e *export) customerOf(ctx context.Context, tenant string) (string, error) {
 	var t store.Tenant

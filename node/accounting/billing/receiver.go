@@ -49,13 +49,17 @@ func newReceiver(c conf.UsageExport) *receiver {
 		r.encode = r.cloudEvents
 	case "lago":
 		r.URL = base(c.URL, "https://api.getlago.com", "/api/v1/events/batch") + "/api/v1/events"
-		r.encode, r.repeated = r.lagoEvents, []string{"value_already_exist"}
+		r.encode = r.lagoEvents
+		r.repeated = []string{"value_already_exist"}
 	case "stripe":
 		// Stripe allows 1,000 calls a second, 25 in a sandbox, and one at a time for a customer and meter. The
 		// account may have other meters and other callers.
 		r.URL = base(c.URL, "https://api.stripe.com", "/v1/billing/meter_events") + "/v1/billing/meter_events"
-		r.encode, r.repeated = r.stripeEvent, []string{"already exists with identifier", "duplicate_meter_event"}
-		r.batch, r.callers, r.pause = 1, 32, time.Second/200
+		r.encode = r.stripeEvent
+		r.repeated = []string{"already exists with identifier", "duplicate_meter_event"}
+		r.batch = 1
+		r.callers = 32
+		r.pause = time.Second / 200
 		if strings.Contains(c.Token.Reveal(), "_test_") {
 			r.pause = time.Second / 20
 		}
@@ -117,19 +121,19 @@ func (r *receiver) stripeEvent(events []*event) (string, string, []byte) {
 	return r.URL, "application/x-www-form-urlencoded", []byte(form.Encode())
 }
 
-// answerError is an answer that reports no success.
-type answerError struct {
+// responseError is a response that reports no success.
+type responseError struct {
 	status     int
 	text       string
 	retryAfter time.Duration
 }
 
-func (e *answerError) Error() string {
-	return strings.TrimSpace(fmt.Sprintf("it answered %d %s", e.status, e.text))
+func (e *responseError) Error() string {
+	return strings.TrimSpace(fmt.Sprintf("it returned %d %s", e.status, e.text))
 }
 
 // isRefusal reports whether the receiver works, and does not want these events.
-func (e *answerError) isRefusal() bool {
+func (e *responseError) isRefusal() bool {
 	return e.status == http.StatusBadRequest || e.status == http.StatusRequestEntityTooLarge ||
 		e.status == http.StatusUnprocessableEntity
 }
@@ -152,15 +156,15 @@ func (r *receiver) post(ctx context.Context, events []*event) error {
 		return errors.Unwrap(err)
 	}
 	defer response.Body.Close()
-	answer, _ := io.ReadAll(io.LimitReader(response.Body, 256<<10)) // the status decides
+	content, _ := io.ReadAll(io.LimitReader(response.Body, 256<<10)) // the status decides
 	if response.StatusCode/100 == 2 {
 		return nil
 	}
-	text := strings.Join(strings.Fields(string(answer)), " ")
+	text := strings.Join(strings.Fields(string(content)), " ")
 	if token != "" {
 		text = strings.ReplaceAll(text, token, "[redacted]")
 	}
-	failure := &answerError{
+	failure := &responseError{
 		status:     response.StatusCode,
 		text:       fmt.Sprintf("%.300s", text),
 		retryAfter: backoff.RetryAfter(response.Header, time.Now()),

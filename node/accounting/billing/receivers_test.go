@@ -13,7 +13,7 @@ import (
 )
 
 // fake stands in for a billing system. It keeps to the vendor's documentation: paths, media types, required members,
-// the size of batches, and the answer to an event that it has.
+// the size of batches, and the response to an event that it has.
 type fake struct {
 	t   *testing.T
 	URL string
@@ -21,7 +21,7 @@ type fake struct {
 	mu       sync.Mutex
 	taken    map[string]taken // by id
 	arrivals int              // of events that it took or had
-	busy     map[string]bool  // customers with a call to Stripe under way
+	busy     map[string]bool  // customers with a call to Stripe in flight
 	// fault returns the status with which a call fails, or 0. With after, it has taken the events.
 	fault func() (status int, after bool)
 }
@@ -31,7 +31,7 @@ type taken struct {
 	time                        int64
 }
 
-// Customers whose events the fake refuses, and answers with 500.
+// Customers whose events the fake refuses, and for which it returns 500.
 const (
 	unknownCustomer  = "cus_unknown"
 	breakingCustomer = "cus_breaking"

@@ -51,9 +51,11 @@ func (d *delivery) send(ctx context.Context, batch []*event) {
 		return
 	}
 	err := d.to.post(ctx, batch)
-	answer, answered := errors.AsType[*answerError](err)
-	// Some versions of Lago answer 500 to a batch with an event that they have.
-	if answered && len(batch) > 1 && (answer.isRefusal() || answer.status == http.StatusInternalServerError) {
+	response, responded := errors.AsType[*responseError](err)
+	refused := responded && response.isRefusal()
+	// Some versions of Lago return 500 for a batch with an event that they have.
+	serverError := responded && response.status == http.StatusInternalServerError
+	if len(batch) > 1 && (refused || serverError) {
 		for one := range slices.Chunk(batch, 1) {
 			d.send(ctx, one)
 		}
@@ -61,9 +63,9 @@ func (d *delivery) send(ctx context.Context, batch []*event) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err != nil && (!answered || !answer.isRefusal()) {
+	if err != nil && !refused {
 		d.failure = cmp.Or(d.failure, err)
-		if answered && answer.status == http.StatusInternalServerError {
+		if serverError {
 			d.broke = append(d.broke, batch...)
 		}
 		return

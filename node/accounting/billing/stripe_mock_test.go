@@ -45,7 +45,7 @@ func TestStripeMockTakesTheEvents(t *testing.T) {
 		return address, media, bytes.Replace(body, []byte("identifier"), []byte("id"), 1)
 	}
 	err := e.to.post(t.Context(), []*event{{id: "1", customer: "cus_1"}})
-	if answer, ok := errors.AsType[*answerError](err); !ok || answer.status != http.StatusBadRequest {
+	if response, ok := errors.AsType[*responseError](err); !ok || response.status != http.StatusBadRequest {
 		t.Errorf("an event with a wrong parameter: %v, want a refusal", err)
 	}
 }

@@ -1,0 +1,100 @@
+package trace
+
+import (
+	"encoding/binary"
+	"math"
+
+	"sluice/internal/fields"
+	"sluice/telemetry"
+)
+
+// Where texts are cut, in bytes. What explain shows in full is never cut, because a part of a secret may not be found
+// for redaction.
+const maxText, uncut = 2 << 10, math.MaxInt
+
+// codec turns the texts and numbers of a request into bytes, or back. Most are short or empty, so the bytes take a
+// quarter of the room, and the garbage collector need not read them.
+type codec struct {
+	out      []byte
+	in       fields.Reader
+	decoding bool
+}
+
+// request encodes or decodes all that a [slot] has no field for, except what only spans need. The ids come first.
+func (c *codec) request(r *telemetry.Record, j *Request) {
+	d := &j.Decision
+	c.texts(maxText, &r.RequestID, &r.ServiceID, &r.Method, &r.Host, &r.Path, &r.UserAgent, &r.Tenant, &r.Subject,
+		&r.Error)
+	c.texts(uncut, &r.ProxyMismatch.Header, &r.Protocol, &r.TLS, &r.Route, &r.Operation)
+	c.texts(uncut, &r.Service, &r.Upstream, &r.Address, &r.Origin)
+	c.texts(uncut, &r.TenantSource, &r.Tier, &r.Auth, &r.KeyID)
+	c.texts(uncut, &r.Limit, &r.LimitResult, &r.Zone, &r.EndedBy, &r.Unit)
+	c.texts(uncut, &j.ServiceReason, &j.UnknownTier, &d.Authorizer, (*string)(&d.Answer))
+	numbers(c, &r.Attempts, &r.Status, &d.Status)
+	numbers(c, &r.Duration, &r.Wait, &r.Overhead, &j.Queued, &d.Took)
+	numbers(c, &r.BytesIn, &r.BytesOut, &r.Remaining, &r.Cost)
+	numbers(c, &r.Decimals, (*uint8)(&r.ProxyMismatch.Kind))
+	c.flags(&r.Estimated, &d.Kept, &d.RuleHolds)
+	for i := range length(c, &j.Charges) {
+		charge := &j.Charges[i]
+		c.texts(uncut, &charge.Name, &charge.Zone, &charge.Unit)
+		numbers(c, &charge.Limit, &charge.Remaining, &charge.BurstLimit, &charge.BurstRemaining)
+		numbers(c, &charge.ResetAfter, &charge.Wait)
+		numbers(c, &charge.Decimals)
+		c.flags(&charge.BurstRefused, &charge.Shadow, &charge.InHeaders)
+	}
+	for i := range length(c, &j.Tries) {
+		t := &j.Tries[i]
+		c.texts(uncut, &t.Upstream, &t.Method, &t.Path, &t.Error)
+		numbers(c, &t.Start, &t.Duration)
+		numbers(c, &t.Status)
+	}
+}
+
+func numbers[T ~int | ~int64 | ~uint8](c *codec, list ...*T) {
+	out := c.out
+	for _, n := range list {
+		if c.decoding {
+			*n = T(c.in.Uvarint())
+		} else {
+			out = binary.AppendUvarint(out, uint64(*n))
+		}
+	}
+	c.out = out
+}
+
+func (c *codec) texts(most int, list ...*string) {
+	out := c.out
+	for _, text := range list {
+		if c.decoding {
+			*text = string(c.nextText())
+		} else if n := min(len(*text), most); n > 0 {
+			out = append(binary.AppendUvarint(out, uint64(n)), (*text)[:n]...)
+		} else {
+			out = append(out, 0)
+		}
+	}
+	c.out = out
+}
+
+func (c *codec) nextText() []byte { return c.in.Bytes(int(c.in.Uvarint())) }
+
+func (c *codec) flags(list ...*bool) {
+	for _, f := range list {
+		if c.decoding {
+			*f = c.in.Byte() != 0
+		} else {
+			c.out = append(c.out, fields.Flag(*f))
+		}
+	}
+}
+
+// length encodes the length of a list, or makes a list of the decoded length.
+func length[T any](c *codec, list *[]T) int {
+	n := len(*list)
+	numbers(c, &n)
+	if c.decoding {
+		*list = make([]T, n)
+	}
+	return n
+}
