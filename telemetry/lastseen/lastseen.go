@@ -140,16 +140,21 @@ func (t *Tenants) find(name string, now int64) *tenant {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.load(i)[name] == nil && (t.count < MaxTenants || t.makeRoomLocked(now)) {
-		next := maps.Clone(t.load(i))
-		if next == nil {
-			next = map[string]*tenant{}
-		}
-		next[name] = new(tenant)
-		t.parts[i].Store(&next)
-		t.count++
+	if known := t.load(i)[name]; known != nil {
+		return known
 	}
-	return t.load(i)[name]
+	if t.count >= MaxTenants && !t.makeRoomLocked(now) {
+		return nil
+	}
+	next := maps.Clone(t.load(i))
+	if next == nil {
+		next = map[string]*tenant{}
+	}
+	added := new(tenant)
+	next[name] = added
+	t.parts[i].Store(&next)
+	t.count++
+	return added
 }
 
 // makeRoomLocked removes idle tenants, at most once a minute, and reports whether there is room.

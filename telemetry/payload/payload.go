@@ -46,8 +46,15 @@ type Rule struct {
 }
 
 func (r *Rule) wants(route, tenant string, now time.Time) bool {
-	return now.Before(r.Until) && (r.Tenant == "" || r.Tenant == tenant) &&
-		(r.Routes == nil || slices.Contains(r.Routes, route)) && (r.Sample >= 1 || rand.Float64() < r.Sample)
+	switch {
+	case !now.Before(r.Until):
+		return false
+	case r.Tenant != "" && r.Tenant != tenant:
+		return false
+	case r.Routes != nil && !slices.Contains(r.Routes, route):
+		return false
+	}
+	return r.Sample >= 1 || rand.Float64() < r.Sample
 }
 
 // Options of a [Recorder]. Writer and Redact are required.

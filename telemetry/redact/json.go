@@ -30,7 +30,7 @@ func (s *Stream) stepJSON(dst, src []byte, final bool) ([]byte, int) {
 		switch c := src[i]; c {
 		case ' ', '\t', '\n', '\r', ':':
 		case '{', '[':
-			if j.dropping == 0 && (j.verdict == secret || j.verdict == plural) && s.r.on.has(Field) {
+			if j.dropping == 0 && j.verdict.isSecret() && s.r.on.has(Field) {
 				j.dropping = len(j.stack) + 1
 			}
 			j.stack = append(j.stack, c)
@@ -111,7 +111,7 @@ func (s *Stream) keep(dst, b []byte) []byte {
 // broken handles the rest of the body as text. It first redacts a secret that has no quotes, because its key
 // has been read already and the text detectors would not see it.
 func (s *Stream) broken(dst, src []byte, i int, final bool) ([]byte, int) {
-	if v := s.json.verdict; s.json.dropping == 0 && !s.json.key && (v == secret || v == plural) && s.r.on.has(Field) {
+	if s.json.dropping == 0 && !s.json.key && s.json.verdict.isSecret() && s.r.on.has(Field) {
 		from, end := value(src, i, ':', true)
 		if end == len(src) && !final {
 			return dst, i
@@ -133,7 +133,7 @@ func (s *Stream) unterminated(dst, src []byte, i int) ([]byte, int) {
 		return dst, len(src)
 	}
 	dst = append(dst, '"')
-	if v := s.json.verdict; !s.json.key && (v == secret || v == plural || v == ambiguous) {
+	if v := s.json.verdict; !s.json.key && (v.isSecret() || v == ambiguous) {
 		return s.r.mark(dst, Field, src[i+1:]), len(src)
 	}
 	d := decoders.Get().(*decoder)
@@ -188,8 +188,9 @@ func (s *Stream) jsonString(dst, raw []byte) []byte {
 // quoted appends text, the decoded form of raw, in quotes. It appends raw when nothing is redacted.
 func (s *Stream) quoted(dst, raw, text []byte, d *decoder, v verdict) []byte {
 	dst = append(dst, '"')
+	looksLikeJSON := len(text) > 1 && (text[0] == '{' || text[0] == '[')
 	switch {
-	case s.json.nested < maxNested && len(text) > 1 && (text[0] == '{' || text[0] == '[') && v != secret && v != safe:
+	case looksLikeJSON && s.json.nested < maxNested && v != secret && v != safe:
 		dst = appendQuoted(dst, s.r.document(nil, text, s.json.nested+1))
 	case d == nil && bytes.IndexByte(text, '%') >= 0: // possibly a URL
 		dst = s.r.decoded(dst, text, v)

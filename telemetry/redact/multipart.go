@@ -120,7 +120,7 @@ func (s *Stream) partHeader(field []byte) {
 		_, params, err := mime.ParseMediaType(string(value))
 		_, file := params["filename"]
 		switch v := s.r.names.of([]byte(params["name"])); {
-		case v == secret, v == plural:
+		case v.isSecret():
 			m.kind = partSecret
 		case err != nil, file:
 			m.kind = partBinary // unless its Content-Type is text

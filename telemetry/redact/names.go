@@ -24,6 +24,8 @@ const (
 	identifier         // as opaque, unless the value is very long
 )
 
+func (v verdict) isSecret() bool { return v == secret || v == plural }
+
 // secretParts mark every name that contains one of them as a secret's, without regard to case, dashes, dots,
 // underscores and blanks. They are whole words that hardly mean anything else.
 const secretParts = `password passwort passwd passphrase passcode motdepasse contrasena wachtwoord

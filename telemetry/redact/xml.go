@@ -106,7 +106,7 @@ func (s *Stream) tag(dst, src []byte) []byte {
 		return append(dst, src...)
 	}
 	x.verdict, x.named = s.r.names.of(local), isPairName(local)
-	hidesContent := (x.verdict == secret || x.verdict == plural) && src[len(src)-2] != '/'
+	hidesContent := x.verdict.isSecret() && src[len(src)-2] != '/'
 	if hidesContent && x.length == 0 && len(local) <= maxName {
 		x.length = copy(x.secret[:], local)
 	}

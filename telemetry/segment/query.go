@@ -204,5 +204,8 @@ func (m *matcher) matches(line []byte) bool {
 			return false
 		}
 	}
-	return (m.grep == nil || m.grep.Match(line)) && (m.where == nil || m.where(line))
+	if m.grep != nil && !m.grep.Match(line) {
+		return false
+	}
+	return m.where == nil || m.where(line)
 }

@@ -109,7 +109,7 @@ func TestEachEventArrivesOnceThroughFailuresAndRestarts(t *testing.T) {
 				return max(status, -status), status < 0
 			})
 			for restarts := 0; p.process(fmt.Sprint(restarts)).step(t.Context()) != nil; restarts++ {
-				if p.pass(ownership); restarts > 10 {
+				if p.pass(lockTTL); restarts > 10 {
 					t.Fatal("it fails more often than the receiver")
 				}
 			}
