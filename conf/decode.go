@@ -102,7 +102,7 @@ func (d *decoder) section(n *yaml.Node, v reflect.Value, path string) {
 			at := keyPath(path, short.key)
 			d.given[at] = d.value(n, v.FieldByIndex(short.index), at, short) && !d.defaults
 			if !d.given[at] && short.need {
-				d.at(d.pos(n), at, "is empty", "write "+lowerFirst(strings.TrimSuffix(short.doc, ".")))
+				d.at(d.pos(n), at, "is empty", "write "+short.hint())
 			}
 			d.fill(v, path, map[string]bool{short.key: true})
 			return
@@ -132,7 +132,7 @@ func (d *decoder) section(n *yaml.Node, v reflect.Value, path string) {
 	}
 	for _, f := range fieldsOf(t) {
 		if f.need && !given[f.key] && !given[f.or] {
-			d.at(d.pos(n), keyPath(path, f.key), "is missing", "add it: "+lowerFirst(strings.TrimSuffix(f.doc, ".")))
+			d.at(d.pos(n), keyPath(path, f.key), "is missing", "add it: "+f.hint())
 		}
 	}
 	d.fill(v, path, given)

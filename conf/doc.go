@@ -6,8 +6,8 @@
 //	           └────────────────────┴──── Problems ◀─────────────────┘
 //	                                (all of them, with line, column and what would be right)
 //
-// The strict decoder, the JSON Schema ([Schema]) and docs/settings.md are generated from the struct tags
-// in the files document*.go. The tags also have every constant default with its reason; defaults.go derives the others.
+// The strict decoder, the JSON Schema ([Schema]) and docs/settings.md are generated from the tags and comments of the
+// fields in document*.go. These also have every constant default with its reason; defaults.go derives the others.
 //
 // # Invariants
 //

@@ -2,20 +2,49 @@ package conf
 
 // Sticky keeps a client at one endpoint of a service by a cookie.
 type Sticky struct {
-	Cookie   string   `yaml:"cookie" short:"true" doc:"Name of the cookie. Absent: sluice- and eight characters that differ from service to service."`
-	For      Duration `yaml:"for" min:"1s" max:"400d" doc:"How long the client keeps the cookie (Max-Age). Absent: until the browser is closed."`
-	Path     string   `yaml:"path" doc:"Path of the cookie." default:"/" why:"all routes to the service share the session"`
-	Domain   string   `yaml:"domain" doc:"Domain of the cookie. Absent: only the host that set it gets it."`
-	SameSite string   `yaml:"same_site" enum:"lax|strict|none" doc:"SameSite of the cookie; none is for pages of other sites." default:"lax" why:"a link from another site leads to the same session"`
-	Secure   bool     `yaml:"secure" doc:"Mark the cookie Secure even when the request is not known to have come by https."`
-	HTTPOnly bool     `yaml:"http_only" doc:"Hide the cookie from scripts." default:"true" why:"no script needs it"`
+	// Name of the cookie. Absent: sluice- and eight characters that differ from service to service.
+	Cookie string `yaml:"cookie" short:"true"`
+
+	// How long the client keeps the cookie (Max-Age). Absent: until the browser is closed.
+	For Duration `yaml:"for" min:"1s" max:"400d"`
+
+	// Path of the cookie.
+	// Reason for the default: all routes to the service share the session.
+	Path string `yaml:"path" default:"/"`
+
+	// Domain of the cookie. Absent: only the host that set it gets it.
+	Domain string `yaml:"domain"`
+
+	// SameSite of the cookie; none is for pages of other sites.
+	// Reason for the default: a link from another site leads to the same session.
+	SameSite string `yaml:"same_site" enum:"lax|strict|none" default:"lax"`
+
+	// Mark the cookie Secure even when the request is not known to have come by https.
+	Secure bool `yaml:"secure"`
+
+	// Hide the cookie from scripts.
+	// Reason for the default: no script needs it.
+	HTTPOnly bool `yaml:"http_only" default:"true"`
 }
 
 // Mirror sends copies of a route's requests to another service, whose answers nobody gets.
 type Mirror struct {
-	Service    string  `yaml:"service" need:"true" short:"true" doc:"The service that gets the copies."`
-	Sample     Percent `yaml:"sample" doc:"Share of the requests that are copied." default:"100%" why:"as in nginx and Envoy"`
-	Body       bool    `yaml:"body" doc:"Whether a copy has the body of the request." default:"true" why:"a service needs it to do the same work"`
-	MaxBody    Size    `yaml:"max_body" min:"1B" max:"16MiB" doc:"Requests with a larger body are not copied." default:"1MiB" why:"a copy is held in memory, and larger bodies are uploads"`
-	Concurrent int     `yaml:"concurrent" min:"1" max:"10000" doc:"Most copies under way at once, at each node; further requests are not copied." default:"256" why:"a mirror that hangs holds no more connections than that"`
+	// The service that gets the copies.
+	Service string `yaml:"service" need:"true" short:"true"`
+
+	// Share of the requests that are copied.
+	// Reason for the default: as in nginx and Envoy.
+	Sample Percent `yaml:"sample" default:"100%"`
+
+	// Whether a copy has the body of the request.
+	// Reason for the default: a service needs it to do the same work.
+	Body bool `yaml:"body" default:"true"`
+
+	// Requests with a larger body are not copied.
+	// Reason for the default: a copy is held in memory, and larger bodies are uploads.
+	MaxBody Size `yaml:"max_body" min:"1B" max:"16MiB" default:"1MiB"`
+
+	// Most copies under way at once, at each node; further requests are not copied.
+	// Reason for the default: a mirror that hangs holds no more connections than that.
+	Concurrent int `yaml:"concurrent" min:"1" max:"10000" default:"256"`
 }

@@ -12,22 +12,50 @@ import (
 
 // Cost is what a request costs: a fixed number, or what its answer says.
 type Cost struct {
-	Each     int64             `yaml:"each" short:"true" min:"0" max:"2147483647" doc:"What each request costs. With from, it is added to what the answer says. Absent: 0."`
-	From     string            `yaml:"from" doc:"What is counted in the answer: usage (the tokens of a language model, as OpenAI and Anthropic report them), header:NAME (a header or trailer), json:PATH (a member, such as json:meta.rows), or bytes (of the body that the client is sent). Absent: nothing."`
-	Unit     string            `yaml:"unit" doc:"Name of the unit of cost, such as credits or USD. Absent: tokens for usage, bytes for bytes, otherwise units."`
-	Decimals *int              `yaml:"decimals" min:"0" max:"9" doc:"Decimal places of the unit that a route's limit counts. With each place, the largest budget, 2147483647, is ten times smaller. Absent: 4 for a currency (three capital letters), otherwise 0."`
-	Price    *Amount           `yaml:"price" doc:"Price of what is counted, in the unit. With prices, it is for the models that are not listed. Absent: 1; with prices, the highest of them."`
-	Prices   map[string]Prices `yaml:"prices" doc:"With from: usage, the prices by model. A name may end in *."`
-	Per      int64             `yaml:"per" min:"1" max:"1000000000000" doc:"For how many tokens, bytes or other things the prices are, such as 1_000_000. Absent: 1."`
-	Hold     string            `yaml:"hold" doc:"What is held until the answer ends. recent: what the caller's requests have cost of late, or the rest of the budget. max_tokens: the most that the request can cost, with from: usage. A number: so much of the unit. With the last two, a request that does not fit is refused. Absent: recent."`
+	// What each request costs. With from, it is added to what the answer says. Absent: 0.
+	Each int64 `yaml:"each" short:"true" min:"0" max:"2147483647"`
+
+	// What is counted in the answer: usage (the tokens of a language model, as OpenAI and Anthropic report them),
+	// header:NAME (a header or trailer), json:PATH (a member, such as json:meta.rows), or bytes (of the body that the
+	// client is sent). Absent: nothing.
+	From string `yaml:"from"`
+
+	// Name of the unit of cost, such as credits or USD. Absent: tokens for usage, bytes for bytes, otherwise units.
+	Unit string `yaml:"unit"`
+
+	// Decimal places of the unit that a route's limit counts. With each place, the largest budget, 2147483647, is ten
+	// times smaller. Absent: 4 for a currency (three capital letters), otherwise 0.
+	Decimals *int `yaml:"decimals" min:"0" max:"9"`
+
+	// Price of what is counted, in the unit. With prices, it is for the models that are not listed. Absent: 1; with
+	// prices, the highest of them.
+	Price *Amount `yaml:"price"`
+
+	// With from: usage, the prices by model. A name may end in *.
+	Prices map[string]Prices `yaml:"prices"`
+
+	// For how many tokens, bytes or other things the prices are, such as 1_000_000. Absent: 1.
+	Per int64 `yaml:"per" min:"1" max:"1000000000000"`
+
+	// What is held until the answer ends. recent: what the caller's requests have cost of late, or the rest of the
+	// budget. max_tokens: the most that the request can cost, with from: usage. A number: so much of the unit. With the
+	// last two, a request that does not fit is refused. Absent: recent.
+	Hold string `yaml:"hold"`
 }
 
 // Prices are those of a language model.
 type Prices struct {
-	Input      Amount  `yaml:"input" need:"true" doc:"Price of tokens of the prompt."`
-	Output     Amount  `yaml:"output" doc:"Price of tokens of the answer, including reasoning. Absent: 0."`
-	CacheRead  *Amount `yaml:"cache_read" doc:"Price of tokens of the prompt that came from the cache. Absent: as input."`
-	CacheWrite *Amount `yaml:"cache_write" doc:"Price of tokens of the prompt that were written to the cache. Absent: as input."`
+	// Price of tokens of the prompt.
+	Input Amount `yaml:"input" need:"true"`
+
+	// Price of tokens of the answer, including reasoning. Absent: 0.
+	Output Amount `yaml:"output"`
+
+	// Price of tokens of the prompt that came from the cache. Absent: as input.
+	CacheRead *Amount `yaml:"cache_read"`
+
+	// Price of tokens of the prompt that were written to the cache. Absent: as input.
+	CacheWrite *Amount `yaml:"cache_write"`
 }
 
 // Kinds of Cost.From, and words of Cost.Hold.

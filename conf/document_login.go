@@ -8,23 +8,66 @@ import (
 
 // Login is an application whose users log in at the gateway with their browsers.
 type Login struct {
-	Issuer           string            `yaml:"issuer" need:"true" doc:"The OpenID Connect provider, as in auth.issuers. If it is listed there, its settings hold here, too."`
-	ClientID         string            `yaml:"client_id" need:"true" doc:"Id of the application at the provider, which must know https://HOST/oauth2/callback as a redirect (callback) URL."`
-	ClientSecret     Secret            `yaml:"client_secret" doc:"Secret of the application. Absent: it is a public client, which the provider verifies by PKCE alone."`
-	Routes           OneOrMore         `yaml:"routes" empty:"remove the key for all routes" doc:"Names or paths of the routes that accept a session. Absent: all that no other application names."`
-	Audience         string            `yaml:"audience" doc:"The API that access tokens must be for; tenant, tier and permissions then come from the access token. Absent: the first audience of the issuer in auth.issuers. Without any, they come from the ID token."`
-	Scopes           OneOrMore         `yaml:"scopes" doc:"Scopes to ask for in addition to openid. Absent: profile and email, and offline_access where the provider needs it for refresh tokens."`
-	Parameters       map[string]string `yaml:"parameters" doc:"Further parameters of every log-in at the provider, such as organization, connection or prompt."`
-	TenantClaim      string            `yaml:"tenant_claim" doc:"Claim with the tenant. Absent: as in auth.issuers, or org_id."`
-	TierClaim        string            `yaml:"tier_claim" doc:"Claim with the tier. Absent: as in auth.issuers, or none."`
-	PermissionsClaim OneOrMore         `yaml:"permissions_claim" doc:"Claim with the permissions. Absent: as in auth.issuers, or permissions."`
-	SendToken        string            `yaml:"send_token" enum:"access|id|none" doc:"Which token services get in Authorization: the access token, the ID token, or none." default:"access" why:"it is the token that is meant for services"`
-	Path             string            `yaml:"path" doc:"Prefix of the paths that the gateway answers itself on the hosts of the routes: login, callback, logout, logged-out, session and backchannel-logout." default:"/oauth2" why:"as oauth2-proxy, whose callback URL the provider may know already"`
-	Logout           string            `yaml:"logout" enum:"issuer|local" doc:"issuer: a log-out ends the session at the provider, too; local: only at the gateway." default:"issuer" why:"otherwise the next visit logs the same person in again without a question"`
-	AfterLogout      string            `yaml:"after_logout" doc:"Path or URL that a browser goes to after the log-out. The provider must know it as a log-out URL. Absent: the provider's own page, or else /oauth2/logged-out."`
-	IdleTimeout      Duration          `yaml:"idle_timeout" min:"1s" max:"30d" doc:"How long a session lasts without a request or an open stream." default:"2h" why:"longer than a meeting or a lunch"`
-	MaxAge           Duration          `yaml:"max_age" min:"1s" max:"30d" doc:"How long a session lasts at most." default:"24h" why:"the provider is asked again each day"`
-	DiscoveryURL     string            `yaml:"discovery_url" doc:"URL of the provider's metadata, if sluice reaches it by another address than browsers do. Absent: .well-known/openid-configuration below the issuer."`
+	// The OpenID Connect provider, as in auth.issuers. If it is listed there, its settings hold here, too.
+	Issuer string `yaml:"issuer" need:"true"`
+
+	// Id of the application at the provider, which must know https://HOST/oauth2/callback as a redirect (callback) URL.
+	ClientID string `yaml:"client_id" need:"true"`
+
+	// Secret of the application. Absent: it is a public client, which the provider verifies by PKCE alone.
+	ClientSecret Secret `yaml:"client_secret"`
+
+	// Names or paths of the routes that accept a session. Absent: all that no other application names.
+	Routes OneOrMore `yaml:"routes" empty:"remove the key for all routes"`
+
+	// The API that access tokens must be for; tenant, tier and permissions then come from the access token. Absent: the
+	// first audience of the issuer in auth.issuers. Without any, they come from the ID token.
+	Audience string `yaml:"audience"`
+
+	// Scopes to ask for in addition to openid. Absent: profile and email, and offline_access where the provider needs
+	// it for refresh tokens.
+	Scopes OneOrMore `yaml:"scopes"`
+
+	// Further parameters of every log-in at the provider, such as organization, connection or prompt.
+	Parameters map[string]string `yaml:"parameters"`
+
+	// Claim with the tenant. Absent: as in auth.issuers, or org_id.
+	TenantClaim string `yaml:"tenant_claim"`
+
+	// Claim with the tier. Absent: as in auth.issuers, or none.
+	TierClaim string `yaml:"tier_claim"`
+
+	// Claim with the permissions. Absent: as in auth.issuers, or permissions.
+	PermissionsClaim OneOrMore `yaml:"permissions_claim"`
+
+	// Which token services get in Authorization: the access token, the ID token, or none.
+	// Reason for the default: it is the token that is meant for services.
+	SendToken string `yaml:"send_token" enum:"access|id|none" default:"access"`
+
+	// Prefix of the paths that the gateway answers itself on the hosts of the routes: login, callback, logout,
+	// logged-out, session and backchannel-logout.
+	// Reason for the default: as oauth2-proxy, whose callback URL the provider may know already.
+	Path string `yaml:"path" default:"/oauth2"`
+
+	// issuer: a log-out ends the session at the provider, too; local: only at the gateway.
+	// Reason for the default: otherwise the next visit logs the same person in again without a question.
+	Logout string `yaml:"logout" enum:"issuer|local" default:"issuer"`
+
+	// Path or URL that a browser goes to after the log-out. The provider must know it as a log-out URL. Absent: the
+	// provider's own page, or else /oauth2/logged-out.
+	AfterLogout string `yaml:"after_logout"`
+
+	// How long a session lasts without a request or an open stream.
+	// Reason for the default: longer than a meeting or a lunch.
+	IdleTimeout Duration `yaml:"idle_timeout" min:"1s" max:"30d" default:"2h"`
+
+	// How long a session lasts at most.
+	// Reason for the default: the provider is asked again each day.
+	MaxAge Duration `yaml:"max_age" min:"1s" max:"30d" default:"24h"`
+
+	// URL of the provider's metadata, if sluice reaches it by another address than browsers do. Absent:
+	// .well-known/openid-configuration below the issuer.
+	DiscoveryURL string `yaml:"discovery_url"`
 }
 
 // LoginOf returns the name of the application whose sessions a route accepts, or "".

@@ -2,22 +2,51 @@ package conf
 
 // Redis is the authority that has the allocation tables of quotas.
 type Redis struct {
-	Addresses        []string  `yaml:"addresses" need:"true" empty:"add one, such as \"127.0.0.1:6379\"" doc:"host:port of a single server, of the sentinels, or of the cluster's nodes."`
-	Master           string    `yaml:"master" doc:"Name of the primary, when the addresses are sentinels."`
-	Cluster          bool      `yaml:"cluster" doc:"The addresses are nodes of a Redis Cluster, or its configuration endpoint."`
-	Username         string    `yaml:"username" doc:"ACL user."`
-	Password         Secret    `yaml:"password" doc:"Password."`
-	SentinelUsername string    `yaml:"sentinel_username" doc:"ACL user of the sentinels."`
-	SentinelPassword Secret    `yaml:"sentinel_password" doc:"Password of the sentinels; that of the servers is not used for them. Absent: they need none."`
-	TLS              *RedisTLS `yaml:"tls" doc:"Use TLS, also with the sentinels; {} is enough for a certificate of a public authority. Absent: no TLS."`
-	Timeout          Duration  `yaml:"timeout" min:"1ms" doc:"Longest wait for an answer; a new connection may take a second more." default:"50ms" why:"far above a healthy round trip, and too short for a client to notice"`
+	// host:port of a single server, of the sentinels, or of the cluster's nodes.
+	Addresses []string `yaml:"addresses" need:"true" empty:"add one, such as \"127.0.0.1:6379\""`
+
+	// Name of the primary, when the addresses are sentinels.
+	Master string `yaml:"master"`
+
+	// The addresses are nodes of a Redis Cluster, or its configuration endpoint.
+	Cluster bool `yaml:"cluster"`
+
+	// ACL user.
+	Username string `yaml:"username"`
+
+	// Password.
+	Password Secret `yaml:"password"`
+
+	// ACL user of the sentinels.
+	SentinelUsername string `yaml:"sentinel_username"`
+
+	// Password of the sentinels; that of the servers is not used for them. Absent: they need none.
+	SentinelPassword Secret `yaml:"sentinel_password"`
+
+	// Use TLS, also with the sentinels; {} is enough for a certificate of a public authority. Absent: no TLS.
+	TLS *RedisTLS `yaml:"tls"`
+
+	// Longest wait for an answer; a new connection may take a second more.
+	// Reason for the default: far above a healthy round trip, and too short for a client to notice.
+	Timeout Duration `yaml:"timeout" min:"1ms" default:"50ms"`
 }
 
 // RedisTLS says how Redis is verified, and which client certificate it gets.
 type RedisTLS struct {
-	CA                 string `yaml:"ca" file:"true" doc:"PEM file with the authorities to trust; reloaded when it changes. Default: the system's"`
-	ServerName         string `yaml:"server_name" doc:"Name to verify and to send as SNI, when the certificates do not contain the addresses. Default: the address's host"`
-	Cert               string `yaml:"cert" file:"true" doc:"PEM file with the client certificate, for servers that ask for one. redis-server does, unless tls-auth-clients is no."`
-	Key                string `yaml:"key" file:"true" doc:"PEM file with its private key."`
-	InsecureSkipVerify bool   `yaml:"insecure_skip_verify" doc:"Accept any certificate. For tests only."`
+	// PEM file with the authorities to trust; reloaded when it changes. Default: the system's
+	CA string `yaml:"ca" file:"true"`
+
+	// Name to verify and to send as SNI, when the certificates do not contain the addresses. Default: the address's
+	// host
+	ServerName string `yaml:"server_name"`
+
+	// PEM file with the client certificate, for servers that ask for one. redis-server does, unless tls-auth-clients is
+	// no.
+	Cert string `yaml:"cert" file:"true"`
+
+	// PEM file with its private key.
+	Key string `yaml:"key" file:"true"`
+
+	// Accept any certificate. For tests only.
+	InsecureSkipVerify bool `yaml:"insecure_skip_verify"`
 }

@@ -9,211 +9,535 @@ import (
 
 // Limit is a number of requests per window, with an optional burst limit.
 type Limit struct {
-	Requests int64  `yaml:"requests" need:"true" or:"budget" min:"1" max:"2147483647" doc:"Requests per window."`
-	Per      Period `yaml:"per" min:"1s" max:"366d" doc:"Length of the window; or day, week or month for a calendar window, whose count restarts at midnight, on Monday or on the 1st." default:"1h" why:"quotas are sold by the hour"`
-	TimeZone string `yaml:"time_zone" json:",omitempty" doc:"Time zone in which a calendar day, week or month begins: a name of the IANA database, such as Europe/Berlin. Absent: UTC."`
-	Window   string `yaml:"window" enum:"sliding|fixed" doc:"sliding: any trailing window holds at most the limit; fixed: the count restarts when the clock reaches a multiple of the window. A calendar window is always fixed." default:"sliding" why:"a fixed window admits twice the limit around its edge"`
-	Burst    *Burst `yaml:"burst" doc:"How fast the quota may be used. Absent: at any speed."`
+	// Requests per window.
+	Requests int64 `yaml:"requests" need:"true" or:"budget" min:"1" max:"2147483647"`
 
-	Concurrent int64 `yaml:"concurrent" json:",omitempty" min:"1" max:"1000000" doc:"Most requests under way at once, at each node; further ones get 429. WebSockets and other streams no longer count once their response has begun. Absent: any number."`
+	// Length of the window; or day, week or month for a calendar window, whose count restarts at midnight, on Monday or
+	// on the 1st.
+	// Reason for the default: quotas are sold by the hour.
+	Per Period `yaml:"per" min:"1s" max:"366d" default:"1h"`
+
+	// Time zone in which a calendar day, week or month begins: a name of the IANA database, such as Europe/Berlin.
+	// Absent: UTC.
+	TimeZone string `yaml:"time_zone" json:",omitempty"`
+
+	// sliding: any trailing window holds at most the limit; fixed: the count restarts when the clock reaches a multiple
+	// of the window. A calendar window is always fixed.
+	// Reason for the default: a fixed window admits twice the limit around its edge.
+	Window string `yaml:"window" enum:"sliding|fixed" default:"sliding"`
+
+	// How fast the quota may be used. Absent: at any speed.
+	Burst *Burst `yaml:"burst"`
+
+	// Most requests under way at once, at each node; further ones get 429. WebSockets and other streams no longer count
+	// once their response has begun. Absent: any number.
+	Concurrent int64 `yaml:"concurrent" json:",omitempty" min:"1" max:"1000000"`
 }
 
 // Burst is a rate with a tolerance: size requests at once, then rate.
 type Burst struct {
-	Rate Rate  `yaml:"rate" need:"true" doc:"Sustained rate, such as 50/s or 600/m."`
-	Size int64 `yaml:"size" min:"1" max:"2147483647" doc:"Requests that may come at once. Default: one second of the rate, at least 1."`
+	// Sustained rate, such as 50/s or 600/m.
+	Rate Rate `yaml:"rate" need:"true"`
+
+	// Requests that may come at once. Default: one second of the rate, at least 1.
+	Size int64 `yaml:"size" min:"1" max:"2147483647"`
 }
 
 // RouteLimit is a limit of one route, counted separately by By.
 type RouteLimit struct {
 	Limit `yaml:",inline"`
-	By    string `yaml:"by" enum:"tenant|subject|address|route" doc:"What is counted separately: each tenant (an anonymous caller counts by address), each subject, each client address, or the route as a whole." default:"tenant" why:"one tenant must not use up another's share"`
 
-	Budget Amount            `yaml:"budget" json:",omitempty" doc:"In place of requests: how much may be spent per window, in the unit of the cost."`
-	Tiers  map[string]Amount `yaml:"tiers" json:",omitempty" doc:"Another budget, or number of requests, for tenants of these tiers."`
-	Cost   *Cost             `yaml:"cost" json:",omitempty" doc:"What a request takes from this limit alone: a number, or where its answer says it. Absent: the route's cost."`
+	// What is counted separately: each tenant (an anonymous caller counts by address), each subject, each client
+	// address, or the route as a whole.
+	// Reason for the default: one tenant must not use up another's share.
+	By string `yaml:"by" enum:"tenant|subject|address|route" default:"tenant"`
+
+	// In place of requests: how much may be spent per window, in the unit of the cost.
+	Budget Amount `yaml:"budget" json:",omitempty"`
+
+	// Another budget, or number of requests, for tenants of these tiers.
+	Tiers map[string]Amount `yaml:"tiers" json:",omitempty"`
+
+	// What a request takes from this limit alone: a number, or where its answer says it. Absent: the route's cost.
+	Cost *Cost `yaml:"cost" json:",omitempty"`
 }
 
 // Limits says which limits apply to whom.
 type Limits struct {
-	DefaultTier string `yaml:"default_tier" doc:"Tier of a tenant whose token names none, or one that does not exist." default:"standard" why:"the smallest tier"`
-	Anonymous   *Limit `yaml:"anonymous" doc:"Limit of callers without a tenant, by client address. Default: 100 requests an hour" default:"{requests: 100}" why:"enough to try an API, too little to scrape it"`
-	Address     *Limit `yaml:"address" doc:"Limit by client address, applied before credentials are checked. Absent: none."`
-	Mode        string `yaml:"mode" enum:"enforce|shadow" doc:"enforce refuses requests above a limit; shadow only counts them." default:"enforce" why:"a limit that is not enforced protects nothing"`
-	Durable     bool   `yaml:"durable" doc:"Whether a node without cluster and redis keeps on disk what tenants, subjects and routes have used, so that no quota restarts after a crash or a restart. A crash loses at most 1 % of a quota. With a cluster or redis, the other nodes or Redis keep the counts." default:"true" why:"otherwise a client that can crash a node would get new quotas; the cost is a disk sync for every 300th part of a quota, which many tenants share"`
-	Partition   string `yaml:"partition" enum:"strict|available" doc:"What happens when nodes of a cluster fail or are cut off: available still serves callers that are below their quota, and meanwhile admits up to twice a limit in a window; strict never admits more than a limit, and refuses requests instead." default:"available" why:"a fault of the limiter must not refuse good traffic"`
-	Key         Secret `yaml:"key" doc:"Key that hashes the names under which nodes count: the same on all nodes, at least 16 characters. With another key, all counts restart. Absent: derived from the cluster's first secret and kept in limits.key in the data directory; required when nodes share Redis without a cluster section."`
+	// Tier of a tenant whose token names none, or one that does not exist.
+	// Reason for the default: the smallest tier.
+	DefaultTier string `yaml:"default_tier" default:"standard"`
+
+	// Limit of callers without a tenant, by client address. Default: 100 requests an hour
+	// Reason for the default: enough to try an API, too little to scrape it.
+	Anonymous *Limit `yaml:"anonymous" default:"{requests: 100}"`
+
+	// Limit by client address, applied before credentials are checked. Absent: none.
+	Address *Limit `yaml:"address"`
+
+	// enforce refuses requests above a limit; shadow only counts them.
+	// Reason for the default: a limit that is not enforced protects nothing.
+	Mode string `yaml:"mode" enum:"enforce|shadow" default:"enforce"`
+
+	// Whether a node without cluster and redis keeps on disk what tenants, subjects and routes have used, so that no
+	// quota restarts after a crash or a restart. A crash loses at most 1 % of a quota. With a cluster or redis, the
+	// other nodes or Redis keep the counts.
+	// Reason for the default: otherwise a client that can crash a node would get new quotas; the cost is a disk sync
+	// for every 300th part of a quota, which many tenants share.
+	Durable bool `yaml:"durable" default:"true"`
+
+	// What happens when nodes of a cluster fail or are cut off: available still serves callers that are below their
+	// quota, and meanwhile admits up to twice a limit in a window; strict never admits more than a limit, and refuses
+	// requests instead.
+	// Reason for the default: a fault of the limiter must not refuse good traffic.
+	Partition string `yaml:"partition" enum:"strict|available" default:"available"`
+
+	// Key that hashes the names under which nodes count: the same on all nodes, at least 16 characters. With another
+	// key, all counts restart. Absent: derived from the cluster's first secret and kept in limits.key in the data
+	// directory; required when nodes share Redis without a cluster section.
+	Key Secret `yaml:"key"`
 }
 
 // Service is a named group of upstreams that can serve the same requests.
 type Service struct {
-	Upstreams []Upstream      `yaml:"upstreams" need:"true" empty:"add one, such as \"http://127.0.0.1:8000\"" doc:"Base URLs."`
-	Protocol  string          `yaml:"protocol" enum:"auto|h2c" doc:"auto: HTTP/1.1, or what TLS negotiates; h2c: HTTP/2 without TLS, for gRPC." default:"auto" why:"nearly every service supports it"`
-	Balance   string          `yaml:"balance" enum:"round_robin|least_request|two_choices|hash" doc:"How an upstream is chosen. hash keeps requests with the same hash_on at one upstream." default:"least_request" why:"a slow upstream gets fewer requests automatically"`
-	HashOn    OneOrMore       `yaml:"hash_on" doc:"What balance: hash looks at: tenant, subject, address, host, path, uri (path and query), header:NAME, cookie:NAME or query:NAME. Of a list, the first that the request has counts; without any, the client's address. Absent: tenant."`
-	Sticky    *Sticky         `yaml:"sticky" doc:"Sticky sessions: a cookie keeps a client at the upstream that answered it first. Write {}, the name of the cookie, or a mapping. Absent: no cookie."`
-	Host      string          `yaml:"host" doc:"Host header that the upstream gets. Default: the client's."`
-	Via       bool            `yaml:"via" doc:"Whether requests get Via: 1.1 sluice, as RFC 9110 requires of gateways. Some servers, such as nginx, do not compress responses to requests that have it, unless gzip_proxied says so." default:"false" why:"nginx and HAProxy send none, and nginx as a service does not compress for requests that have it"`
-	Timeout   ServiceTimeouts `yaml:"timeout" doc:"How long the upstream may take."`
-	Retry     Retry           `yaml:"retry" doc:"When a failed request is tried again."`
-	Health    *Health         `yaml:"health" doc:"Active health checks. Absent: none."`
-	Eject     *Eject          `yaml:"eject" doc:"When an upstream is taken out of service after errors. Absent: never."`
-	Breaker   *Breaker        `yaml:"breaker" doc:"Circuit breaker of each upstream, in place of eject. When the circuits of all upstreams are open, requests get 503 at once. Absent: none."`
-	MaxConns  int             `yaml:"max_connections" min:"1" doc:"Most connections to each upstream, including those of streams and WebSockets; further requests wait for one. Absent: half of the files that the process may have open."`
-	Capacity  *Capacity       `yaml:"capacity" doc:"Requests that the service can work on at once. When there are more, they wait, and tenants get places in turn. Each node counts for itself. WebSockets and other streams no longer count once their response has begun. Absent: no bound."`
-	MaxIdle   int             `yaml:"max_idle" min:"1" doc:"Most idle connections that are kept to each upstream." default:"256" why:"a burst can reuse its connections; more would cost the upstream memory"`
-	TLS       *UpstreamTLS    `yaml:"tls" doc:"How the certificates of https upstreams are verified."`
-	OpenAPI   *OpenAPI        `yaml:"openapi" doc:"The service's OpenAPI document, against which requests are checked: auto, or a URL, or a mapping."`
+	// Base URLs.
+	Upstreams []Upstream `yaml:"upstreams" need:"true" empty:"add one, such as \"http://127.0.0.1:8000\""`
+
+	// auto: HTTP/1.1, or what TLS negotiates; h2c: HTTP/2 without TLS, for gRPC.
+	// Reason for the default: nearly every service supports it.
+	Protocol string `yaml:"protocol" enum:"auto|h2c" default:"auto"`
+
+	// How an upstream is chosen. hash keeps requests with the same hash_on at one upstream.
+	// Reason for the default: a slow upstream gets fewer requests automatically.
+	Balance string `yaml:"balance" enum:"round_robin|least_request|two_choices|hash" default:"least_request"`
+
+	// What balance: hash looks at: tenant, subject, address, host, path, uri (path and query), header:NAME, cookie:NAME
+	// or query:NAME. Of a list, the first that the request has counts; without any, the client's address. Absent:
+	// tenant.
+	HashOn OneOrMore `yaml:"hash_on"`
+
+	// Sticky sessions: a cookie keeps a client at the upstream that answered it first. Write {}, the name of the
+	// cookie, or a mapping. Absent: no cookie.
+	Sticky *Sticky `yaml:"sticky"`
+
+	// Host header that the upstream gets. Default: the client's.
+	Host string `yaml:"host"`
+
+	// Whether requests get Via: 1.1 sluice, as RFC 9110 requires of gateways. Some servers, such as nginx, do not
+	// compress responses to requests that have it, unless gzip_proxied says so.
+	// Reason for the default: nginx and HAProxy send none, and nginx as a service does not compress for requests that
+	// have it.
+	Via bool `yaml:"via" default:"false"`
+
+	// How long the upstream may take.
+	Timeout ServiceTimeouts `yaml:"timeout"`
+
+	// When a failed request is tried again.
+	Retry Retry `yaml:"retry"`
+
+	// Active health checks. Absent: none.
+	Health *Health `yaml:"health"`
+
+	// When an upstream is taken out of service after errors. Absent: never.
+	Eject *Eject `yaml:"eject"`
+
+	// Circuit breaker of each upstream, in place of eject. When the circuits of all upstreams are open, requests get
+	// 503 at once. Absent: none.
+	Breaker *Breaker `yaml:"breaker"`
+
+	// Most connections to each upstream, including those of streams and WebSockets; further requests wait for one.
+	// Absent: half of the files that the process may have open.
+	MaxConns int `yaml:"max_connections" min:"1"`
+
+	// Requests that the service can work on at once. When there are more, they wait, and tenants get places in turn.
+	// Each node counts for itself. WebSockets and other streams no longer count once their response has begun. Absent:
+	// no bound.
+	Capacity *Capacity `yaml:"capacity"`
+
+	// Most idle connections that are kept to each upstream.
+	// Reason for the default: a burst can reuse its connections; more would cost the upstream memory.
+	MaxIdle int `yaml:"max_idle" min:"1" default:"256"`
+
+	// How the certificates of https upstreams are verified.
+	TLS *UpstreamTLS `yaml:"tls"`
+
+	// The service's OpenAPI document, against which requests are checked: auto, or a URL, or a mapping.
+	OpenAPI *OpenAPI `yaml:"openapi"`
 
 	Discovered bool `json:"-"` // the upstreams are those of EndpointSlices, so there may be none
 }
 
 // Capacity is how much a service can do at once.
 type Capacity struct {
-	Requests int      `yaml:"requests" need:"true" short:"true" min:"1" max:"1000000" doc:"Most requests at the service at once, over all its upstreams."`
-	Wait     Duration `yaml:"wait" min:"1ms" max:"1h" doc:"How long a request waits for a place, before it gets 503. The first request of the tenant that has the fewest at the service waits up to the route's timeout." default:"1s" why:"an interactive client that waits longer has usually given up or tried again"`
+	// Most requests at the service at once, over all its upstreams.
+	Requests int `yaml:"requests" need:"true" short:"true" min:"1" max:"1000000"`
+
+	// How long a request waits for a place, before it gets 503. The first request of the tenant that has the fewest at
+	// the service waits up to the route's timeout.
+	// Reason for the default: an interactive client that waits longer has usually given up or tried again.
+	Wait Duration `yaml:"wait" min:"1ms" max:"1h" default:"1s"`
 }
 
 // Upstream is one address of a service: a URL, or a URL with a weight.
 type Upstream struct {
-	URL    string `yaml:"url" need:"true" short:"true" doc:"http:// or https:// with host, port and an optional path prefix."`
-	Weight int    `yaml:"weight" min:"1" max:"1000000" doc:"Share of the traffic relative to the others." default:"1" why:"equal shares"`
-	Backup bool   `yaml:"backup" doc:"It gets requests only while no other upstream is available, and those that have failed at all others."`
+	// http:// or https:// with host, port and an optional path prefix.
+	URL string `yaml:"url" need:"true" short:"true"`
+
+	// Share of the traffic relative to the others.
+	// Reason for the default: equal shares.
+	Weight int `yaml:"weight" min:"1" max:"1000000" default:"1"`
+
+	// It gets requests only while no other upstream is available, and those that have failed at all others.
+	Backup bool `yaml:"backup"`
 }
 
 // ServiceTimeouts limits the stages of one exchange with an upstream.
 type ServiceTimeouts struct {
-	Connect Duration `yaml:"connect" min:"1ms" doc:"Time to connect, TCP and TLS together. Absent: the same as request, but 1s for TCP while another upstream can be tried."`
-	Header  Duration `yaml:"header" min:"1ms" doc:"Time from the end of the request, including its body, to the end of the response's header. Default: the same as request"`
-	Request Duration `yaml:"request" min:"1ms" doc:"How long the service may take until the header of its response is complete, over all tries. Time in which the request's body is being sent does not count. What follows the header may last as long as data flows: see idle." default:"60s" why:"as long as nginx waits; long polls are made to end before that"`
-	Idle    Duration `yaml:"idle" min:"1ms" doc:"Longest silence of either side during a body or a tunnel, which may itself last any time." default:"60s" why:"event streams usually send something more often than that"`
+	// Time to connect, TCP and TLS together. Absent: the same as request, but 1s for TCP while another upstream can be
+	// tried.
+	Connect Duration `yaml:"connect" min:"1ms"`
 
-	Keepalive Duration `yaml:"keepalive" min:"1ms" doc:"How long an idle connection to the upstream may be reused. Set it below the time after which the service closes idle connections. Absent: one second less than its Keep-Alive header says; without that header 4s, and 750ms for requests that cannot be repeated, such as POST."`
+	// Time from the end of the request, including its body, to the end of the response's header. Default: the same as
+	// request
+	Header Duration `yaml:"header" min:"1ms"`
+
+	// How long the service may take until the header of its response is complete, over all tries. Time in which the
+	// request's body is being sent does not count. What follows the header may last as long as data flows: see idle.
+	// Reason for the default: as long as nginx waits; long polls are made to end before that.
+	Request Duration `yaml:"request" min:"1ms" default:"60s"`
+
+	// Longest silence of either side during a body or a tunnel, which may itself last any time.
+	// Reason for the default: event streams usually send something more often than that.
+	Idle Duration `yaml:"idle" min:"1ms" default:"60s"`
+
+	// How long an idle connection to the upstream may be reused. Set it below the time after which the service closes
+	// idle connections. Absent: one second less than its Keep-Alive header says; without that header 4s, and 750ms for
+	// requests that cannot be repeated, such as POST.
+	Keepalive Duration `yaml:"keepalive" min:"1ms"`
 }
 
 // Retry says when a failed try is repeated, on another upstream if there is one.
 type Retry struct {
-	Attempts int      `yaml:"attempts" min:"1" max:"10" doc:"Most tries in total. Default: 2; 1 means no retry." default:"2" why:"the second try finds another upstream; a third would add load to a service in trouble"`
-	Budget   Percent  `yaml:"budget" doc:"Most retries, as a share of the requests to the service; more than 20% counts as 20%. Tries that could not connect do not count." default:"20%" why:"a failing service must not get twice the load"`
-	Backoff  Duration `yaml:"backoff" min:"1ms" max:"1s" doc:"Pause before a request goes to an upstream at which it has failed already. It doubles with each try, up to 1s, and varies at random; Retry-After of a 503 extends it up to 2s. Another upstream is tried at once." default:"25ms" why:"long enough for a worker to restart its event loop, too short to notice"`
-	On       []string `yaml:"on" enum:"connect|500|502|503|504|reset|timeout" doc:"Which failures are retried: connect (nothing was sent) for every method, the others for idempotent methods whose body is still complete." default:"[connect, reset]" why:"in both cases the upstream has not answered"`
+	// Most tries in total. Default: 2; 1 means no retry.
+	// Reason for the default: the second try finds another upstream; a third would add load to a service in trouble.
+	Attempts int `yaml:"attempts" min:"1" max:"10" default:"2"`
+
+	// Most retries, as a share of the requests to the service; more than 20% counts as 20%. Tries that could not
+	// connect do not count.
+	// Reason for the default: a failing service must not get twice the load.
+	Budget Percent `yaml:"budget" default:"20%"`
+
+	// Pause before a request goes to an upstream at which it has failed already. It doubles with each try, up to 1s,
+	// and varies at random; Retry-After of a 503 extends it up to 2s. Another upstream is tried at once.
+	// Reason for the default: long enough for a worker to restart its event loop, too short to notice.
+	Backoff Duration `yaml:"backoff" min:"1ms" max:"1s" default:"25ms"`
+
+	// Which failures are retried: connect (nothing was sent) for every method, the others for idempotent methods whose
+	// body is still complete.
+	// Reason for the default: in both cases the upstream has not answered.
+	On []string `yaml:"on" enum:"connect|500|502|503|504|reset|timeout" default:"[connect, reset]"`
 }
 
 // Health is an active health check.
 type Health struct {
-	Path      string   `yaml:"path" doc:"Path that answers 2xx or 3xx when the upstream is healthy." default:"/health" why:"the usual path"`
-	Interval  Duration `yaml:"interval" min:"100ms" doc:"Time between checks." default:"5s" why:"an outage is noticed within ten seconds"`
-	Timeout   Duration `yaml:"timeout" min:"1ms" doc:"Longest wait for the answer to one check." default:"2s" why:"a healthy answer takes milliseconds"`
-	Unhealthy int      `yaml:"unhealthy" min:"1" doc:"Failures in a row that take the upstream out of service." default:"2" why:"one lost packet is not an outage"`
-	Healthy   int      `yaml:"healthy" min:"1" doc:"Successes in a row that bring it back." default:"1" why:"capacity comes back at once"`
+	// Path that answers 2xx or 3xx when the upstream is healthy.
+	// Reason for the default: the usual path.
+	Path string `yaml:"path" default:"/health"`
+
+	// Time between checks.
+	// Reason for the default: an outage is noticed within ten seconds.
+	Interval Duration `yaml:"interval" min:"100ms" default:"5s"`
+
+	// Longest wait for the answer to one check.
+	// Reason for the default: a healthy answer takes milliseconds.
+	Timeout Duration `yaml:"timeout" min:"1ms" default:"2s"`
+
+	// Failures in a row that take the upstream out of service.
+	// Reason for the default: one lost packet is not an outage.
+	Unhealthy int `yaml:"unhealthy" min:"1" default:"2"`
+
+	// Successes in a row that bring it back.
+	// Reason for the default: capacity comes back at once.
+	Healthy int `yaml:"healthy" min:"1" default:"1"`
 }
 
 // Eject is passive outlier detection.
 type Eject struct {
-	Errors int      `yaml:"errors" min:"1" doc:"Failures in a row (no connection, reset, timeout, 502, 503, 504) that eject an upstream." default:"5" why:"five failures in a row are not chance"`
-	For    Duration `yaml:"for" min:"1s" doc:"How long it stays ejected. The time doubles with each ejection, up to ten times this value." default:"30s" why:"about the time of a restart"`
-	Max    Percent  `yaml:"max" doc:"Largest share of the service's upstreams that may be ejected at once." default:"50%" why:"the other half must carry the load"`
+	// Failures in a row (no connection, reset, timeout, 502, 503, 504) that eject an upstream.
+	// Reason for the default: five failures in a row are not chance.
+	Errors int `yaml:"errors" min:"1" default:"5"`
+
+	// How long it stays ejected. The time doubles with each ejection, up to ten times this value.
+	// Reason for the default: about the time of a restart.
+	For Duration `yaml:"for" min:"1s" default:"30s"`
+
+	// Largest share of the service's upstreams that may be ejected at once.
+	// Reason for the default: the other half must carry the load.
+	Max Percent `yaml:"max" default:"50%"`
 }
 
 // Breaker opens the circuit of an upstream that fails, and closes it after trial requests.
 type Breaker struct {
-	Errors   int      `yaml:"errors" min:"1" doc:"Failures in a row (no connection, reset, timeout, 5xx) that open the circuit of an upstream, unless the others fail as often. As many good answers in a row close it." default:"5" why:"five failures in a row are not chance"`
-	Failures Percent  `yaml:"failures" doc:"Share of failed requests from which the circuit opens, unless the others fail as often." default:"25%" why:"an upstream that fails half of its requests is found within seconds"`
-	Requests int      `yaml:"requests" min:"1" doc:"Fewest requests of an upstream in the window by which failures is judged." default:"20" why:"fewer say little about a share"`
-	Window   Duration `yaml:"window" min:"1s" max:"10m" doc:"The time over which failures counts. An upstream that has not given one good answer for as long may lose its circuit even if it is the last." default:"10s" why:"long enough for a judgement, short enough to forget a hiccup"`
-	For      Duration `yaml:"for" min:"100ms" doc:"How long a circuit is open before it admits trial requests. The time doubles each time that a trial fails, up to ten times this value, but not when the circuits of all upstreams are open." default:"5s" why:"a trial costs at most one request, so it may come soon"`
+	// Failures in a row (no connection, reset, timeout, 5xx) that open the circuit of an upstream, unless the others
+	// fail as often. As many good answers in a row close it.
+	// Reason for the default: five failures in a row are not chance.
+	Errors int `yaml:"errors" min:"1" default:"5"`
+
+	// Share of failed requests from which the circuit opens, unless the others fail as often.
+	// Reason for the default: an upstream that fails half of its requests is found within seconds.
+	Failures Percent `yaml:"failures" default:"25%"`
+
+	// Fewest requests of an upstream in the window by which failures is judged.
+	// Reason for the default: fewer say little about a share.
+	Requests int `yaml:"requests" min:"1" default:"20"`
+
+	// The time over which failures counts. An upstream that has not given one good answer for as long may lose its
+	// circuit even if it is the last.
+	// Reason for the default: long enough for a judgement, short enough to forget a hiccup.
+	Window Duration `yaml:"window" min:"1s" max:"10m" default:"10s"`
+
+	// How long a circuit is open before it admits trial requests. The time doubles each time that a trial fails, up to
+	// ten times this value, but not when the circuits of all upstreams are open.
+	// Reason for the default: a trial costs at most one request, so it may come soon.
+	For Duration `yaml:"for" min:"100ms" default:"5s"`
 }
 
 // UpstreamTLS says how an https upstream is verified.
 type UpstreamTLS struct {
-	CA                 string `yaml:"ca" file:"true" doc:"PEM file with the authorities to trust; reloaded when it changes. Default: the system's"`
-	Cert               string `yaml:"cert" file:"true" doc:"PEM file with the certificate that sluice presents to the service, and its chain; reloaded when it changes."`
-	Key                string `yaml:"key" file:"true" doc:"PEM file with the private key of cert."`
-	ServerName         string `yaml:"server_name" doc:"Name to verify and to send as SNI. Default: the URL's host"`
-	Legacy             bool   `yaml:"legacy" doc:"Also accept old servers, as nginx does: a certificate that has its name in the common name alone, cipher suites with RSA key exchange or CBC when the server has no others, and renegotiation. With ca it is true unless you set it." default:"false" why:"servers with a public certificate have not needed it for years"`
-	InsecureSkipVerify bool   `yaml:"insecure_skip_verify" doc:"Accept any certificate. For tests only."`
+	// PEM file with the authorities to trust; reloaded when it changes. Default: the system's
+	CA string `yaml:"ca" file:"true"`
+
+	// PEM file with the certificate that sluice presents to the service, and its chain; reloaded when it changes.
+	Cert string `yaml:"cert" file:"true"`
+
+	// PEM file with the private key of cert.
+	Key string `yaml:"key" file:"true"`
+
+	// Name to verify and to send as SNI. Default: the URL's host
+	ServerName string `yaml:"server_name"`
+
+	// Also accept old servers, as nginx does: a certificate that has its name in the common name alone, cipher suites
+	// with RSA key exchange or CBC when the server has no others, and renegotiation. With ca it is true unless you set
+	// it.
+	// Reason for the default: servers with a public certificate have not needed it for years.
+	Legacy bool `yaml:"legacy" default:"false"`
+
+	// Accept any certificate. For tests only.
+	InsecureSkipVerify bool `yaml:"insecure_skip_verify"`
 
 	Backend BackendTLS `json:"-"` // zero for a service of the file
 }
 
 // OpenAPI is where a service's API description is.
 type OpenAPI struct {
-	URL          string   `yaml:"url" short:"true" doc:"URL of the document; auto: /openapi.json of the service's upstreams, as FastAPI serves it."`
-	File         string   `yaml:"file" file:"true" doc:"File with the document, in place of a URL, as JSON or YAML; read again when it is replaced."`
-	Validate     string   `yaml:"validate" enum:"off|report|enforce|requests" doc:"What happens to a request that does not match the document: report writes it to the security log and forwards it; enforce, or requests, also refuses it; off uses only the names of operations." default:"report" why:"a document may lag behind its service, so first read what would be refused"`
-	Undocumented string   `yaml:"undocumented" enum:"refuse|pass" doc:"What enforce does with a path or method that is not in the document: refuse answers 404 or 405; pass forwards it." default:"refuse" why:"a path that nobody documented may be open by mistake"`
-	Refresh      Duration `yaml:"refresh" min:"1s" max:"24h" doc:"How often sluice checks whether the document has changed." default:"30s" why:"the new document of a deployed service applies soon after"`
+	// URL of the document; auto: /openapi.json of the service's upstreams, as FastAPI serves it.
+	URL string `yaml:"url" short:"true"`
+
+	// File with the document, in place of a URL, as JSON or YAML; read again when it is replaced.
+	File string `yaml:"file" file:"true"`
+
+	// What happens to a request that does not match the document: report writes it to the security log and forwards it;
+	// enforce, or requests, also refuses it; off uses only the names of operations.
+	// Reason for the default: a document may lag behind its service, so first read what would be refused.
+	Validate string `yaml:"validate" enum:"off|report|enforce|requests" default:"report"`
+
+	// What enforce does with a path or method that is not in the document: refuse answers 404 or 405; pass forwards it.
+	// Reason for the default: a path that nobody documented may be open by mistake.
+	Undocumented string `yaml:"undocumented" enum:"refuse|pass" default:"refuse"`
+
+	// How often sluice checks whether the document has changed.
+	// Reason for the default: the new document of a deployed service applies soon after.
+	Refresh Duration `yaml:"refresh" min:"1s" max:"24h" default:"30s"`
 }
 
 // Route sends the requests that it matches to a service.
 type Route struct {
-	Name       string            `yaml:"name" doc:"Name in logs and metrics. Default: its methods, host and path."`
-	Path       string            `yaml:"path" need:"true" doc:"/exact, /prefix/*, or with {segments}: /orgs/{org}/items/*."`
-	Hosts      Hosts             `yaml:"host" empty:"name a host, or remove the key for any host" doc:"Host name, *.example.com for every name below, or a list of them. Absent: any."`
-	Methods    []string          `yaml:"methods" doc:"Methods. Absent: any."`
-	Headers    map[string]string `yaml:"headers" doc:"Headers that must have these values; * means any value."`
-	Tenants    []string          `yaml:"tenants" doc:"Only for these tenants. Needs auth required or optional."`
-	Tiers      []string          `yaml:"tiers" doc:"Only for tenants of these tiers."`
-	Service    string            `yaml:"service" doc:"The service that answers. Required, unless the route has redirect, respond or maintenance."`
-	Redirect   *Redirect         `yaml:"redirect" doc:"Sends clients to another path or URL."`
-	Respond    *Respond          `yaml:"respond" doc:"A fixed response."`
-	Maintained *Maintenance      `yaml:"maintenance" doc:"Answers 503 to everybody, as in maintenance: 30m. The service may stay in the route meanwhile."`
-	ServiceFor ServiceFor        `yaml:"service_for" doc:"Another service for some tenants or tiers."`
-	Split      []Split           `yaml:"split" doc:"Other services for a part of the callers, such as a new version. A caller stays at its service."`
-	Mirror     []Mirror          `yaml:"mirror" doc:"Services that get a copy of each request, after the real one. Their answers are discarded, and no client waits for them."`
-	Strip      string            `yaml:"strip" doc:"Prefix removed from the path; the service gets it in X-Forwarded-Prefix."`
-	Rewrites   []string          `yaml:"rewrite_response" enum:"redirects|cookies" doc:"Which of the service's own addresses in its responses are changed into those that clients use: redirects (Location, Content-Location, Refresh) by host, scheme and strip; cookies (their Path) by strip." default:"[redirects]" why:"a client that follows a redirect must reach the service again"`
-	HTTPSOnly  bool              `yaml:"https_only" json:",omitempty" doc:"Requests that did not come by HTTPS get a permanent redirect to it, as from a listener with redirect. For a listener on which other routes answer plain requests."`
-	Auth       string            `yaml:"auth" enum:"required|optional|none" doc:"required: 401 without a valid credential; optional: a missing credential is accepted, an invalid one gets 401; none: credentials are not checked. A route without a service and without conditions for callers has none." default:"required" why:"a route is open only by an explicit decision"`
-	TokenFrom  []string          `yaml:"token_from" doc:"Where a credential may be besides the header, because pages cannot set a header for a WebSocket or an EventSource: subprotocol, query or cookie, with a name as in query:token, or without one for access_token. Default: [subprotocol] with auth: required, else none."`
-	Require    []string          `yaml:"require" doc:"Permissions that the caller must have, all of them."`
-	Authorizer string            `yaml:"authorizer" json:",omitempty" doc:"The authorizer that is asked whether a request may pass."`
-	Allow      string            `yaml:"allow" json:",omitempty" lines:"true" doc:"Rule in CEL that must be true, or the request gets 403. It knows tenant, tier, subject, permissions, claims, request.method, request.host, request.path and request.headers."`
-	Limit      *RouteLimit       `yaml:"limit" doc:"A further limit for this route."`
-	Cost       Cost              `yaml:"cost" doc:"How much of the quota one request uses: a number, or where its answer says it. 0 uses nothing, which holds for routes without a service." default:"1" why:"one request counts as one"`
-	Timeout    Duration          `yaml:"timeout" min:"1ms" doc:"How long the service may take to answer. Default: the service's timeout.request"`
-	Retry      *Retry            `yaml:"retry" doc:"When a failed request of this route is tried again. It replaces the service's retry completely. Absent: as the service says."`
-	IP         IPLists           `yaml:"ip" doc:"Address lists of this route. Only the route's own allow list admits an address that is denied; to admit only some networks, deny 0.0.0.0/0 and ::/0."`
-	MaxBody    Size              `yaml:"max_body" min:"1B" doc:"Largest request body; larger ones get 413. Absent: any size."`
-	SetHeaders map[string]string `yaml:"set_headers" doc:"Headers set on the request to the service; an empty value removes one."`
-	Request    *RequestChanges   `yaml:"request" doc:"Changes to the request on its way to the service."`
-	Response   *ResponseChanges  `yaml:"response" doc:"Changes to the service's answer on its way to the client."`
-	WAF        *RouteWAF         `yaml:"waf" doc:"Firewall settings of this route."`
-	Accept     *Accept           `yaml:"accept" doc:"What a request may look like. Absent: the top-level accept."`
-	CORS       *CORS             `yaml:"cors" doc:"Cross-origin rules of this route, which replace the top-level ones completely. Absent: the top-level cors; origins: [] for none."`
-	Compress   *Compress         `yaml:"compress" doc:"Compression of this route's responses: on, off, or settings that replace the top-level ones completely. Absent: the top-level compress."`
+	// Name in logs and metrics. Default: its methods, host and path.
+	Name string `yaml:"name"`
+
+	// /exact, /prefix/*, or with {segments}: /orgs/{org}/items/*.
+	Path string `yaml:"path" need:"true"`
+
+	// Host name, *.example.com for every name below, or a list of them. Absent: any.
+	Hosts Hosts `yaml:"host" empty:"name a host, or remove the key for any host"`
+
+	// Methods. Absent: any.
+	Methods []string `yaml:"methods"`
+
+	// Headers that must have these values; * means any value.
+	Headers map[string]string `yaml:"headers"`
+
+	// Only for these tenants. Needs auth required or optional.
+	Tenants []string `yaml:"tenants"`
+
+	// Only for tenants of these tiers.
+	Tiers []string `yaml:"tiers"`
+
+	// The service that answers. Required, unless the route has redirect, respond or maintenance.
+	Service string `yaml:"service"`
+
+	// Sends clients to another path or URL.
+	Redirect *Redirect `yaml:"redirect"`
+
+	// A fixed response.
+	Respond *Respond `yaml:"respond"`
+
+	// Answers 503 to everybody, as in maintenance: 30m. The service may stay in the route meanwhile.
+	Maintained *Maintenance `yaml:"maintenance"`
+
+	// Another service for some tenants or tiers.
+	ServiceFor ServiceFor `yaml:"service_for"`
+
+	// Other services for a part of the callers, such as a new version. A caller stays at its service.
+	Split []Split `yaml:"split"`
+
+	// Services that get a copy of each request, after the real one. Their answers are discarded, and no client waits
+	// for them.
+	Mirror []Mirror `yaml:"mirror"`
+
+	// Prefix removed from the path; the service gets it in X-Forwarded-Prefix.
+	Strip string `yaml:"strip"`
+
+	// Which of the service's own addresses in its responses are changed into those that clients use: redirects
+	// (Location, Content-Location, Refresh) by host, scheme and strip; cookies (their Path) by strip.
+	// Reason for the default: a client that follows a redirect must reach the service again.
+	Rewrites []string `yaml:"rewrite_response" enum:"redirects|cookies" default:"[redirects]"`
+
+	// Requests that did not come by HTTPS get a permanent redirect to it, as from a listener with redirect. For a
+	// listener on which other routes answer plain requests.
+	HTTPSOnly bool `yaml:"https_only" json:",omitempty"`
+
+	// required: 401 without a valid credential; optional: a missing credential is accepted, an invalid one gets 401;
+	// none: credentials are not checked. A route without a service and without conditions for callers has none.
+	// Reason for the default: a route is open only by an explicit decision.
+	Auth string `yaml:"auth" enum:"required|optional|none" default:"required"`
+
+	// Where a credential may be besides the header, because pages cannot set a header for a WebSocket or an
+	// EventSource: subprotocol, query or cookie, with a name as in query:token, or without one for access_token.
+	// Default: [subprotocol] with auth: required, else none.
+	TokenFrom []string `yaml:"token_from"`
+
+	// Permissions that the caller must have, all of them.
+	Require []string `yaml:"require"`
+
+	// The authorizer that is asked whether a request may pass.
+	Authorizer string `yaml:"authorizer" json:",omitempty"`
+
+	// Rule in CEL that must be true, or the request gets 403. It knows tenant, tier, subject, permissions, claims,
+	// request.method, request.host, request.path and request.headers.
+	Allow string `yaml:"allow" json:",omitempty" lines:"true"`
+
+	// A further limit for this route.
+	Limit *RouteLimit `yaml:"limit"`
+
+	// How much of the quota one request uses: a number, or where its answer says it. 0 uses nothing, which holds for
+	// routes without a service.
+	// Reason for the default: one request counts as one.
+	Cost Cost `yaml:"cost" default:"1"`
+
+	// How long the service may take to answer. Default: the service's timeout.request
+	Timeout Duration `yaml:"timeout" min:"1ms"`
+
+	// When a failed request of this route is tried again. It replaces the service's retry completely. Absent: as the
+	// service says.
+	Retry *Retry `yaml:"retry"`
+
+	// Address lists of this route. Only the route's own allow list admits an address that is denied; to admit only some
+	// networks, deny 0.0.0.0/0 and ::/0.
+	IP IPLists `yaml:"ip"`
+
+	// Largest request body; larger ones get 413. Absent: any size.
+	MaxBody Size `yaml:"max_body" min:"1B"`
+
+	// Headers set on the request to the service; an empty value removes one.
+	SetHeaders map[string]string `yaml:"set_headers"`
+
+	// Changes to the request on its way to the service.
+	Request *RequestChanges `yaml:"request"`
+
+	// Changes to the service's answer on its way to the client.
+	Response *ResponseChanges `yaml:"response"`
+
+	// Firewall settings of this route.
+	WAF *RouteWAF `yaml:"waf"`
+
+	// What a request may look like. Absent: the top-level accept.
+	Accept *Accept `yaml:"accept"`
+
+	// Cross-origin rules of this route, which replace the top-level ones completely. Absent: the top-level cors;
+	// origins: [] for none.
+	CORS *CORS `yaml:"cors"`
+
+	// Compression of this route's responses: on, off, or settings that replace the top-level ones completely. Absent:
+	// the top-level compress.
+	Compress *Compress `yaml:"compress"`
 
 	Rule *Rule `json:"-"` // nil: a route of the file
 }
 
 // Compress says which responses are compressed.
 type Compress struct {
-	Mode    string   `yaml:"mode" short:"true" enum:"on|off" doc:"on: with gzip or zstd, as the client accepts; off: not at all." default:"on" why:"whoever writes the section wants it"`
-	Types   []string `yaml:"types" doc:"Media types that are compressed, such as application/json or text/*. application/json includes types that end with +json, and application/xml those with +xml." default:"[text/*, application/json, application/xml, application/javascript, application/wasm]" why:"other common types are compressed already"`
-	MinSize Size     `yaml:"min_size" min:"1B" doc:"Smallest response that is compressed; one whose size is not known before its end is compressed, too." default:"1KiB" why:"a smaller response fits in one packet either way"`
+	// on: with gzip or zstd, as the client accepts; off: not at all.
+	// Reason for the default: whoever writes the section wants it.
+	Mode string `yaml:"mode" short:"true" enum:"on|off" default:"on"`
+
+	// Media types that are compressed, such as application/json or text/*. application/json includes types that end
+	// with +json, and application/xml those with +xml.
+	// Reason for the default: other common types are compressed already.
+	Types []string `yaml:"types" default:"[text/*, application/json, application/xml, application/javascript, application/wasm]"`
+
+	// Smallest response that is compressed; one whose size is not known before its end is compressed, too.
+	// Reason for the default: a smaller response fits in one packet either way.
+	MinSize Size `yaml:"min_size" min:"1B" default:"1KiB"`
 }
 
 // Accept says what requests may look like, whoever sends them.
 type Accept struct {
-	ContentTypes []string `yaml:"content_types" doc:"Media types that a body may have, such as application/json or image/*. Bodies with another type or without one get 415. Absent: any."`
-	URL          Size     `yaml:"url" min:"16B" max:"1MiB" doc:"Longest request-target, path and query together; longer ones get 414. Absent: what the listener's max_header allows."`
-	Header       Size     `yaml:"header" min:"64B" max:"16MiB" doc:"Largest size of the names and values of all header fields together; larger ones get 431. Absent: the listener's max_header."`
-	Arguments    int      `yaml:"arguments" min:"1" max:"100000" doc:"Most arguments in the query; more get 400. Absent: any number."`
-	Depth        int      `yaml:"depth" min:"1" max:"512" doc:"Deepest nesting of a JSON body; deeper ones get 400. For this check the body is held in memory, up to waf.limits.body. Absent: any."`
-	Encoding     string   `yaml:"encoding" enum:"utf8|any" doc:"utf8: a query or JSON body that is not UTF-8 gets 400, and so does a query with a malformed escape or an encoded control character; any: no check." default:"utf8" why:"services interpret other bytes in different ways"`
+	// Media types that a body may have, such as application/json or image/*. Bodies with another type or without one
+	// get 415. Absent: any.
+	ContentTypes []string `yaml:"content_types"`
+
+	// Longest request-target, path and query together; longer ones get 414. Absent: what the listener's max_header
+	// allows.
+	URL Size `yaml:"url" min:"16B" max:"1MiB"`
+
+	// Largest size of the names and values of all header fields together; larger ones get 431. Absent: the listener's
+	// max_header.
+	Header Size `yaml:"header" min:"64B" max:"16MiB"`
+
+	// Most arguments in the query; more get 400. Absent: any number.
+	Arguments int `yaml:"arguments" min:"1" max:"100000"`
+
+	// Deepest nesting of a JSON body; deeper ones get 400. For this check the body is held in memory, up to
+	// waf.limits.body. Absent: any.
+	Depth int `yaml:"depth" min:"1" max:"512"`
+
+	// utf8: a query or JSON body that is not UTF-8 gets 400, and so does a query with a malformed escape or an encoded
+	// control character; any: no check.
+	// Reason for the default: services interpret other bytes in different ways.
+	Encoding string `yaml:"encoding" enum:"utf8|any" default:"utf8"`
 }
 
 // ServiceFor chooses another service by tenant, then by tier.
 type ServiceFor struct {
-	Tenants map[string]string `yaml:"tenants" doc:"Service by tenant."`
-	Tiers   map[string]string `yaml:"tiers" doc:"Service by tier."`
+	// Service by tenant.
+	Tenants map[string]string `yaml:"tenants"`
+
+	// Service by tier.
+	Tiers map[string]string `yaml:"tiers"`
 }
 
 // Split sends a part of a route's requests to another service. Callers that service_for names are not affected.
 type Split struct {
-	Service string            `yaml:"service" need:"true" doc:"The service that gets them."`
-	Weight  Percent           `yaml:"weight" doc:"Share of the callers: tenants, or subjects without a tenant, or anonymous browsers, which get a cookie. A larger share keeps all callers of the smaller one. Absent: none."`
-	Headers map[string]string `yaml:"headers" doc:"Requests with these headers get the service, too, whoever sends them; * means any value."`
+	// The service that gets them.
+	Service string `yaml:"service" need:"true"`
+
+	// Share of the callers: tenants, or subjects without a tenant, or anonymous browsers, which get a cookie. A larger
+	// share keeps all callers of the smaller one. Absent: none.
+	Weight Percent `yaml:"weight"`
+
+	// Requests with these headers get the service, too, whoever sends them; * means any value.
+	Headers map[string]string `yaml:"headers"`
 }
 
 // Services returns the names of all services that may get requests of the route.
@@ -247,18 +571,37 @@ func (r *Route) Receivers() []string {
 
 // CORS says what browsers on other origins may do.
 type CORS struct {
-	Origins     []string `yaml:"origins" need:"true" doc:"Exact origins, https://*.example.com for every name below, or * alone without credentials."`
-	Methods     []string `yaml:"methods" doc:"Methods." default:"[GET, HEAD, POST, PUT, PATCH, DELETE]" why:"what APIs use"`
-	Headers     []string `yaml:"headers" doc:"Request headers; * means all, including Authorization. Default: those that the browser asks for."`
-	Expose      []string `yaml:"expose" doc:"Response headers that scripts may read." default:"[X-RateLimit-Limit, X-RateLimit-Remaining, X-RateLimit-Reset, RateLimit, RateLimit-Policy, Retry-After, X-Request-ID]" why:"scripts need them to slow down and to report faults"`
-	Credentials bool     `yaml:"credentials" doc:"Whether cookies and credentials may be sent."`
-	MaxAge      Duration `yaml:"max_age" doc:"How long a browser caches these answers." default:"10m" why:"the most that some browsers allow"`
+	// Exact origins, https://*.example.com for every name below, or * alone without credentials.
+	Origins []string `yaml:"origins" need:"true"`
+
+	// Methods.
+	// Reason for the default: what APIs use.
+	Methods []string `yaml:"methods" default:"[GET, HEAD, POST, PUT, PATCH, DELETE]"`
+
+	// Request headers; * means all, including Authorization. Default: those that the browser asks for.
+	Headers []string `yaml:"headers"`
+
+	// Response headers that scripts may read.
+	// Reason for the default: scripts need them to slow down and to report faults.
+	Expose []string `yaml:"expose" default:"[X-RateLimit-Limit, X-RateLimit-Remaining, X-RateLimit-Reset, RateLimit, RateLimit-Policy, Retry-After, X-Request-ID]"`
+
+	// Whether cookies and credentials may be sent.
+	Credentials bool `yaml:"credentials"`
+
+	// How long a browser caches these answers.
+	// Reason for the default: the most that some browsers allow.
+	MaxAge Duration `yaml:"max_age" default:"10m"`
 
 	Filter bool `json:"-"` // of an HTTPRoute: no headers means none, and preflights name the exposed headers, too
 }
 
 // Headers are the security headers on responses.
 type Headers struct {
-	Preset string            `yaml:"preset" enum:"api|none" doc:"api: HSTS (on TLS), nosniff, frame-ancestors none, no-referrer, no camera, microphone, geolocation, payment or usb, and no Server header." default:"none" why:"services' responses are not changed"`
-	Set    map[string]string `yaml:"set" doc:"Headers to set; an empty value removes one."`
+	// api: HSTS (on TLS), nosniff, frame-ancestors none, no-referrer, no camera, microphone, geolocation, payment or
+	// usb, and no Server header.
+	// Reason for the default: services' responses are not changed.
+	Preset string `yaml:"preset" enum:"api|none" default:"none"`
+
+	// Headers to set; an empty value removes one.
+	Set map[string]string `yaml:"set"`
 }

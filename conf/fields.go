@@ -15,8 +15,8 @@ import (
 // field has the tags of one struct field.
 type field struct {
 	owner string // name of the struct
+	name  string // of the struct field
 	key   string
-	doc   string
 	enum  []string
 	need  bool
 	or    string // a key that may stand in place of a needed one
@@ -30,8 +30,8 @@ type field struct {
 	index []int
 	typ   reflect.Type
 
-	preset *yaml.Node // the default; nil: none
-	why    string     // the reason for it
+	preset     *yaml.Node // the default; nil: none
+	presetText string     // as the tag has it
 }
 
 // element returns the field for an item of a list or a table.
@@ -51,8 +51,7 @@ func fieldsOf(t reflect.Type) []field {
 	}
 	var fs []field
 	for sf := range t.Fields() {
-		tag := sf.Tag.Get
-		key, option, _ := strings.Cut(tag("yaml"), ",")
+		key, option, _ := strings.Cut(sf.Tag.Get("yaml"), ",")
 		if option == "inline" {
 			for _, f := range fieldsOf(sf.Type) {
 				f.index = slices.Concat(sf.Index, f.index)
@@ -63,25 +62,38 @@ func fieldsOf(t reflect.Type) []field {
 		if key == "" {
 			continue
 		}
-		f := field{
-			owner: t.Name(), key: key, index: sf.Index, typ: sf.Type,
-			doc: tag("doc"), or: tag("or"), soon: tag("soon"), min: tag("min"), max: tag("max"), why: tag("why"),
-			empty: tag("empty"),
-			need:  tag("need") != "", short: tag("short") != "", lines: tag("lines") != "", file: tag("file") != "",
-		}
-		if words := tag("enum"); words != "" {
-			f.enum = strings.Split(words, "|")
-		}
-		if value := tag("default"); value != "" {
-			f.preset = must.Get(parseYAML([]byte(value)))[0].Content[0]
-			if !strings.Contains(f.doc, "Default: ") && !strings.Contains(f.doc, "Absent: ") {
-				f.doc += " Default: " + strings.Trim(value, `"`)
-			}
-		}
-		fs = append(fs, f)
+		fs = append(fs, newField(t, sf, key))
 	}
 	fieldCache.Store(t, fs)
 	return fs
+}
+
+func newField(owner reflect.Type, sf reflect.StructField, key string) field {
+	tag := sf.Tag.Get
+	f := field{
+		owner:      owner.Name(),
+		name:       sf.Name,
+		key:        key,
+		index:      sf.Index,
+		typ:        sf.Type,
+		need:       tag("need") != "",
+		or:         tag("or"),
+		short:      tag("short") != "",
+		lines:      tag("lines") != "",
+		file:       tag("file") != "",
+		soon:       tag("soon"),
+		empty:      tag("empty"),
+		min:        tag("min"),
+		max:        tag("max"),
+		presetText: tag("default"),
+	}
+	if words := tag("enum"); words != "" {
+		f.enum = strings.Split(words, "|")
+	}
+	if f.presetText != "" {
+		f.preset = must.Get(parseYAML([]byte(f.presetText)))[0].Content[0]
+	}
+	return f
 }
 
 // fieldOf returns the setting of struct t named key.

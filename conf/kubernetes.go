@@ -9,25 +9,6 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Kubernetes makes sluice a controller of the Gateway API.
-type Kubernetes struct {
-	Pods       map[string]string `yaml:"pods" need:"true" doc:"Labels of sluice's own pods, by which the Service of each Gateway selects them."`
-	Controller string            `yaml:"controller" doc:"The controllerName of the GatewayClasses that sluice serves. Each installation in a cluster needs its own." default:"sluice.dev/gateway-controller" why:"the name in the chart's GatewayClass"`
-	Namespace  string            `yaml:"namespace" doc:"Namespace of sluice's pods, in which it keeps a Lease and a Service for each Gateway. Absent: that of the service account."`
-	URL        string            `yaml:"url" doc:"The API server. Absent: that of the cluster in which the pod runs."`
-	TokenFile  string            `yaml:"token_file" file:"true" doc:"File with the token for the API server; read again for each request. Absent: that of the service account."`
-	CA         string            `yaml:"ca" file:"true" doc:"PEM file with the authorities that verify the API server. Absent: that of the service account."`
-	Bind       string            `yaml:"bind" doc:"IP address on which the ports of Gateways are opened. Absent: every address."`
-	Service    GatewayService    `yaml:"service" doc:"The Service that sluice makes for each Gateway."`
-}
-
-// GatewayService says how Gateways are reached.
-type GatewayService struct {
-	Type                  string            `yaml:"type" enum:"LoadBalancer|NodePort|ClusterIP" doc:"Type of the Service. The Gateway's address is that of the load balancer, or else the cluster IP." default:"LoadBalancer" why:"a Gateway is for clients outside the cluster"`
-	ExternalTrafficPolicy string            `yaml:"external_traffic_policy" enum:"Cluster|Local" doc:"Local keeps the addresses of clients, and sends connections only to machines with a pod of sluice." default:"Cluster" why:"it works with every load balancer"`
-	Annotations           map[string]string `yaml:"annotations" doc:"Annotations of the Service, such as those for a cloud's load balancer. A Gateway cannot replace them."`
-}
-
 var controllerName = regexp.MustCompile(`^[a-z0-9]([-a-z0-9.]*[a-z0-9])?/[-a-z0-9./]*[a-z0-9]$`)
 
 func (v *validator) kubernetes() {

@@ -205,7 +205,8 @@ func (r *reference) typeName(t reflect.Type, f field) string {
 
 // defaultAndMeaning splits the description of f into the texts of two columns.
 func defaultAndMeaning(f field) (value, meaning string) {
-	meaning = literal(f.doc)
+	description, reason := f.comment()
+	meaning = literal(description)
 	if before, after, ok := strings.Cut(meaning, "Default: "); ok {
 		meaning = strings.TrimSpace(before)
 		var more string
@@ -216,7 +217,7 @@ func defaultAndMeaning(f field) (value, meaning string) {
 		}
 	}
 	if f.preset != nil {
-		value = "`" + presetOf(f) + "`: " + literal(f.why)
+		value = "`" + presetOf(f) + "`: " + literal(reason)
 	}
 	if f.need {
 		value = "required"
@@ -283,13 +284,14 @@ func TestSentencesAgreeWithDefaults(t *testing.T) {
 				continue
 			}
 			seen[name] = true
-			if f.doc == "" || !strings.HasSuffix(strings.TrimSuffix(f.doc, "…"), ".") && !strings.Contains(f.doc, "Default: ") && !strings.HasSuffix(f.doc, "…") {
-				t.Errorf("%s has no sentence: %q", name, f.doc)
-			}
+			description, reason := f.comment()
 			tagged := f.preset != nil
-			_, said, inDoc := strings.Cut(f.doc, "Default: ")
+			_, said, inDoc := strings.Cut(description, "Default: ")
+			if !strings.HasSuffix(description, ".") && !strings.HasSuffix(description, "…") && !inDoc {
+				t.Errorf("%s has no sentence in a comment of the files document*.go: %q", name, description)
+			}
 			switch {
-			case tagged && f.why == "":
+			case tagged && reason == "":
 				t.Errorf("%s: the default has no reason", name)
 			case tagged && composite(f.typ):
 				// These are described in words; TestEmptyDocumentIsUsable checks them.

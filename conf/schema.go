@@ -12,8 +12,8 @@ import (
 // schemaID identifies the schema; nothing is loaded from there.
 const schemaID = "https://docs.sluice.example/configuration.schema.json"
 
-// Schema returns the JSON Schema (2020-12) of the configuration for editors, generated from the tags of
-// document.go. It describes single values. What depends on other values is checked only by [Load].
+// Schema returns the JSON Schema (2020-12) of the configuration for editors, generated from the declaration of
+// [Document]. It describes single values. What depends on other values is checked only by [Load].
 func Schema() []byte {
 	s := schemaWriter{defs: object{}}
 	s.defs["Variable"] = object{
@@ -38,10 +38,11 @@ func (s *schemaWriter) section(t reflect.Type) object {
 	properties, required := object{}, []string{}
 	for _, f := range fieldsOf(t) {
 		p := s.value(f.typ, f)
-		p["description"] = f.doc
+		description, _ := f.comment()
 		if f.soon != "" {
-			p["description"] = f.doc + " Accepted, but in this version " + f.soon + "."
+			description += " Accepted, but in this version " + f.soon + "."
 		}
+		p["description"] = description
 		if f.preset != nil {
 			var value any
 			must.Do(f.preset.Decode(&value))

@@ -1,0 +1,44 @@
+package conf
+
+// Kubernetes makes sluice a controller of the Gateway API.
+type Kubernetes struct {
+	// Labels of sluice's own pods, by which the Service of each Gateway selects them.
+	Pods map[string]string `yaml:"pods" need:"true"`
+
+	// The controllerName of the GatewayClasses that sluice serves. Each installation in a cluster needs its own.
+	// Reason for the default: the name in the chart's GatewayClass.
+	Controller string `yaml:"controller" default:"sluice.dev/gateway-controller"`
+
+	// Namespace of sluice's pods, in which it keeps a Lease and a Service for each Gateway. Absent: that of the service
+	// account.
+	Namespace string `yaml:"namespace"`
+
+	// The API server. Absent: that of the cluster in which the pod runs.
+	URL string `yaml:"url"`
+
+	// File with the token for the API server; read again for each request. Absent: that of the service account.
+	TokenFile string `yaml:"token_file" file:"true"`
+
+	// PEM file with the authorities that verify the API server. Absent: that of the service account.
+	CA string `yaml:"ca" file:"true"`
+
+	// IP address on which the ports of Gateways are opened. Absent: every address.
+	Bind string `yaml:"bind"`
+
+	// The Service that sluice makes for each Gateway.
+	Service GatewayService `yaml:"service"`
+}
+
+// GatewayService says how Gateways are reached.
+type GatewayService struct {
+	// Type of the Service. The Gateway's address is that of the load balancer, or else the cluster IP.
+	// Reason for the default: a Gateway is for clients outside the cluster.
+	Type string `yaml:"type" enum:"LoadBalancer|NodePort|ClusterIP" default:"LoadBalancer"`
+
+	// Local keeps the addresses of clients, and sends connections only to machines with a pod of sluice.
+	// Reason for the default: it works with every load balancer.
+	ExternalTrafficPolicy string `yaml:"external_traffic_policy" enum:"Cluster|Local" default:"Cluster"`
+
+	// Annotations of the Service, such as those for a cloud's load balancer. A Gateway cannot replace them.
+	Annotations map[string]string `yaml:"annotations"`
+}

@@ -1,0 +1,47 @@
+package conf
+
+// maxEventName is the longest event name that Stripe takes.
+const maxEventName = 100
+
+// usage checks the settings of usage and its exports.
+func (v *validator) usage() {
+	u := &v.doc.Usage
+	v.timeZone("usage.time_zone", u.TimeZone)
+	if u.KeepDays < u.KeepHours && !v.broken("usage.keep_hours") {
+		v.errorf("usage.keep_days", "keep days at least as long as hours",
+			"%v is less than keep_hours, %v", u.KeepDays, u.KeepHours)
+	}
+	if u.Mode == "off" && len(u.Exports) > 0 {
+		v.warnf("usage.exports", "write mode: on, or remove them", "nothing is exported while the mode is off")
+	}
+	for at, name := range members("usage.exports", u.Exports) {
+		v.usageExport(at, u.Exports[name])
+	}
+}
+
+func (v *validator) usageExport(at string, e UsageExport) {
+	v.withoutUser(at+".url", v.url(at+".url", e.URL, "https", "http"), "use token")
+	needsToken := e.Type == "lago" || e.Type == "stripe" || e.Type == "openmeter" && e.URL == ""
+	switch {
+	case v.broken(at+".url") || v.broken(at+".token"):
+	case e.Type == "cloudevents" && e.URL == "":
+		v.errorf(at, "add url", "the type cloudevents needs a url")
+	case needsToken && e.Token == "":
+		v.errorf(at, "add token, such as ${BILLING_KEY}", "%s needs an API key", e.Type)
+	}
+	if e.Type != "stripe" && v.given(at+".value") && !v.broken(at+".type") {
+		v.errorf(at+".value", "remove it, and choose the number in the receiver's meter",
+			"events for %s have all numbers", e.Type)
+	}
+	if e.Event == "" || len(e.Event) > maxEventName {
+		v.errorf(at+".event", "write the name that the receiver's meter has", "must have 1 to %d bytes", maxEventName)
+	}
+	v.unique(at+".by", e.By, same)
+}
+
+// timeZone checks the name of a time zone.
+func (v *validator) timeZone(path, name string) {
+	if _, err := TimeZone(name); err != nil {
+		v.errorf(path, faultOf(err).Hint, "there is no time zone %s", v.quote(path, name))
+	}
+}
