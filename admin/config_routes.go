@@ -37,6 +37,7 @@ type Route struct {
 	Split      []Split           `json:"split,omitempty"`
 	Mirrors    []string          `json:"mirrors,omitempty"` // services that get copies
 	Answer     *OwnAnswer        `json:"answer,omitempty"`  // absent: a service answers
+	HTTPSOnly  bool              `json:"https_only,omitempty"`
 	Auth       string            `json:"auth"`
 	Require    []string          `json:"require,omitempty"` // permissions
 	Authorizer string            `json:"authorizer,omitempty"`
@@ -128,7 +129,9 @@ func (s *Server) matchRoute(c *call) error {
 	if u, err := url.Parse(text); given.Get("url") == "" || err != nil {
 		faults.parameter("url", "is not a URL: write https://api.example.com/items/7, or the path alone")
 	} else {
-		q.Host, q.Path, q.Query = u.Host, cmp.Or(u.EscapedPath(), "/"), u.RawQuery
+		q.Host = u.Host
+		q.Path = cmp.Or(u.EscapedPath(), "/")
+		q.Query = u.RawQuery
 	}
 	if strings.ContainsAny(q.Method, " \t/") {
 		faults.parameter("method", "is not a method")

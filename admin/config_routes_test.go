@@ -2,11 +2,15 @@ package admin
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"net/http/httptest"
+	"reflect"
 	"strings"
 	"testing"
+
+	"sluice/conf"
 )
 
 // oneRoute is a gateway with one route to a service with two endpoints.
@@ -115,4 +119,19 @@ func compact(t *testing.T, w *httptest.ResponseRecorder) string {
 		t.Errorf("%v: %s", err, w.Body)
 	}
 	return b.String()
+}
+
+// Operators must see every setting by which a route turns callers away.
+func TestTheRouteViewHasEverySettingThatRejectsCallers(t *testing.T) {
+	shown := map[string]bool{}
+	for f := range reflect.TypeFor[Route]().Fields() {
+		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		shown[name] = true
+	}
+	otherNames := map[string]string{"allow": "rule", "ip": "deny"}
+	for _, key := range conf.RouteKeys(conf.Access | conf.Transport) {
+		if !shown[cmp.Or(otherNames[key], key)] {
+			t.Errorf("Route has no field for the setting %s", key)
+		}
+	}
 }

@@ -1,11 +1,6 @@
 package conf
 
-import (
-	"maps"
-	"slices"
-)
-
-// Limits, services and routes of the document; [Document] says what the tags mean.
+// Limits, services and the HTTP rules of the document; [Document] says what the tags mean.
 
 // Limit is a number of requests per window, with an optional burst limit.
 type Limit struct {
@@ -350,131 +345,6 @@ type OpenAPI struct {
 	Refresh Duration `yaml:"refresh" min:"1s" max:"24h" default:"30s"`
 }
 
-// Route sends the requests that it matches to a service.
-type Route struct {
-	// Name in logs and metrics. Default: its methods, host and path.
-	Name string `yaml:"name"`
-
-	// /exact, /prefix/*, or with {segments}: /orgs/{org}/items/*.
-	Path string `yaml:"path" need:"true"`
-
-	// Host name, *.example.com for every name below, or a list of them. Absent: any.
-	Hosts Hosts `yaml:"host" empty:"name a host, or remove the key for any host"`
-
-	// Methods. Absent: any.
-	Methods []string `yaml:"methods"`
-
-	// Headers that must have these values; * means any value.
-	Headers map[string]string `yaml:"headers"`
-
-	// Only for these tenants. Needs auth required or optional.
-	Tenants []string `yaml:"tenants"`
-
-	// Only for tenants of these tiers.
-	Tiers []string `yaml:"tiers"`
-
-	// The service that answers. Required, unless the route has redirect, respond or maintenance.
-	Service string `yaml:"service"`
-
-	// Sends clients to another path or URL.
-	Redirect *Redirect `yaml:"redirect"`
-
-	// A fixed response.
-	Respond *Respond `yaml:"respond"`
-
-	// Answers 503 to everybody, as in maintenance: 30m. The service may stay in the route meanwhile.
-	Maintained *Maintenance `yaml:"maintenance"`
-
-	// Another service for some tenants or tiers.
-	ServiceFor ServiceFor `yaml:"service_for"`
-
-	// Other services for a part of the callers, such as a new version. A caller stays at its service.
-	Split []Split `yaml:"split"`
-
-	// Services that get a copy of each request, after the real one. Their answers are discarded, and no client waits
-	// for them.
-	Mirror []Mirror `yaml:"mirror"`
-
-	// Prefix removed from the path; the service gets it in X-Forwarded-Prefix.
-	Strip string `yaml:"strip"`
-
-	// Which of the service's own addresses in its responses are changed into those that clients use: redirects
-	// (Location, Content-Location, Refresh) by host, scheme and strip; cookies (their Path) by strip.
-	// Reason for the default: a client that follows a redirect must reach the service again.
-	Rewrites []string `yaml:"rewrite_response" enum:"redirects|cookies" default:"[redirects]"`
-
-	// Requests that did not come by HTTPS get a permanent redirect to it, as from a listener with redirect. For a
-	// listener on which other routes answer plain requests.
-	HTTPSOnly bool `yaml:"https_only" json:",omitempty"`
-
-	// required: 401 without a valid credential; optional: a missing credential is accepted, an invalid one gets 401;
-	// none: credentials are not checked. A route without a service and without conditions for callers has none.
-	// Reason for the default: a route is open only by an explicit decision.
-	Auth string `yaml:"auth" enum:"required|optional|none" default:"required"`
-
-	// Where a credential may be besides the header, because pages cannot set a header for a WebSocket or an
-	// EventSource: subprotocol, query or cookie, with a name as in query:token, or without one for access_token.
-	// Default: [subprotocol] with auth: required, else none.
-	TokenFrom []string `yaml:"token_from"`
-
-	// Permissions that the caller must have, all of them.
-	Require []string `yaml:"require"`
-
-	// The authorizer that is asked whether a request may pass.
-	Authorizer string `yaml:"authorizer" json:",omitempty"`
-
-	// Rule in CEL that must be true, or the request gets 403. It knows tenant, tier, subject, permissions, claims,
-	// request.method, request.host, request.path and request.headers.
-	Allow string `yaml:"allow" json:",omitempty" lines:"true"`
-
-	// A further limit for this route.
-	Limit *RouteLimit `yaml:"limit"`
-
-	// How much of the quota one request uses: a number, or where its answer says it. 0 uses nothing, which holds for
-	// routes without a service.
-	// Reason for the default: one request counts as one.
-	Cost Cost `yaml:"cost" default:"1"`
-
-	// How long the service may take to answer. Default: the service's timeout.request
-	Timeout Duration `yaml:"timeout" min:"1ms"`
-
-	// When a failed request of this route is tried again. It replaces the service's retry completely. Absent: as the
-	// service says.
-	Retry *Retry `yaml:"retry"`
-
-	// Address lists of this route. Only the route's own allow list admits an address that is denied; to admit only some
-	// networks, deny 0.0.0.0/0 and ::/0.
-	IP IPLists `yaml:"ip"`
-
-	// Largest request body; larger ones get 413. Absent: any size.
-	MaxBody Size `yaml:"max_body" min:"1B"`
-
-	// Headers set on the request to the service; an empty value removes one.
-	SetHeaders map[string]string `yaml:"set_headers"`
-
-	// Changes to the request on its way to the service.
-	Request *RequestChanges `yaml:"request"`
-
-	// Changes to the service's answer on its way to the client.
-	Response *ResponseChanges `yaml:"response"`
-
-	// Firewall settings of this route.
-	WAF *RouteWAF `yaml:"waf"`
-
-	// What a request may look like. Absent: the top-level accept.
-	Accept *Accept `yaml:"accept"`
-
-	// Cross-origin rules of this route, which replace the top-level ones completely. Absent: the top-level cors;
-	// origins: [] for none.
-	CORS *CORS `yaml:"cors"`
-
-	// Compression of this route's responses: on, off, or settings that replace the top-level ones completely. Absent:
-	// the top-level compress.
-	Compress *Compress `yaml:"compress"`
-
-	Rule *Rule `json:"-"` // nil: a route of the file
-}
-
 // Compress says which responses are compressed.
 type Compress struct {
 	// on: with gzip or zstd, as the client accepts; off: not at all.
@@ -516,57 +386,6 @@ type Accept struct {
 	// control character; any: no check.
 	// Reason for the default: services interpret other bytes in different ways.
 	Encoding string `yaml:"encoding" enum:"utf8|any" default:"utf8"`
-}
-
-// ServiceFor chooses another service by tenant, then by tier.
-type ServiceFor struct {
-	// Service by tenant.
-	Tenants map[string]string `yaml:"tenants"`
-
-	// Service by tier.
-	Tiers map[string]string `yaml:"tiers"`
-}
-
-// Split sends a part of a route's requests to another service. Callers that service_for names are not affected.
-type Split struct {
-	// The service that gets them.
-	Service string `yaml:"service" need:"true"`
-
-	// Share of the callers: tenants, or subjects without a tenant, or anonymous browsers, which get a cookie. A larger
-	// share keeps all callers of the smaller one. Absent: none.
-	Weight Percent `yaml:"weight"`
-
-	// Requests with these headers get the service, too, whoever sends them; * means any value.
-	Headers map[string]string `yaml:"headers"`
-}
-
-// Services returns the names of all services that may get requests of the route.
-func (r *Route) Services() []string {
-	var names []string
-	if r.Service != "" {
-		names = append(names, r.Service)
-	}
-	for _, other := range []map[string]string{r.ServiceFor.Tenants, r.ServiceFor.Tiers} {
-		names = slices.AppendSeq(names, maps.Values(other))
-	}
-	for _, s := range r.Split {
-		names = append(names, s.Service)
-	}
-	if r.Rule != nil {
-		for i := range r.Rule.Backends {
-			names = append(names, r.Rule.Backends[i].Route.Services()...)
-		}
-	}
-	return names
-}
-
-// Receivers is [Route.Services] with the services that get copies.
-func (r *Route) Receivers() []string {
-	names := r.Services()
-	for _, m := range r.Mirror {
-		names = append(names, m.Service)
-	}
-	return names
 }
 
 // CORS says what browsers on other origins may do.

@@ -30,13 +30,6 @@ func (v *validator) kubernetes() {
 	}
 }
 
-// PolicyKeys are the settings of a route that a RoutePolicy may have. None of them names a file or a service, because
-// whoever may write a policy in one namespace must reach nothing outside it.
-var PolicyKeys = []string{
-	"auth", "token_from", "require", "tenants", "tiers", "limit", "cost", "timeout", "retry", "ip", "max_body", "waf",
-	"accept", "cors", "compress", "set_headers", "authorizer", "allow",
-}
-
 // PolicyRoute reads the settings of a RoutePolicy, a JSON object, and checks them as those of a route in d. Variables
 // are not expanded. Where the policy is silent, the route is as the Gateway API specifies it: it needs no credential,
 // uses no quota and does not change redirects.
@@ -58,11 +51,13 @@ func (d *Document) PolicyRoute(settings []byte) (Route, Problems) {
 		root.Content = append(root.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: word})
 	}
 	one := *d
-	one.Routes, one.Services = make([]Route, 1), map[string]Service{"backend": Defaults[Service]()}
-	rt, dec := &one.Routes[0], newDecoder(r, newSources(file), nil)
+	one.Routes = make([]Route, 1)
+	one.Services = map[string]Service{"backend": Defaults[Service]()}
+	rt := &one.Routes[0]
+	dec := newDecoder(r, newSources(file), nil)
 	dec.section(root, reflect.ValueOf(rt).Elem(), path)
 	one.positions, one.given = dec.positions, dec.given
-	if !dec.given[path+".auth"] && len(rt.Tenants)+len(rt.Tiers)+len(rt.Require)+len(rt.TokenFrom) == 0 {
+	if !dec.given[path+".auth"] && !rt.uses(Identity) {
 		rt.Auth = "none"
 	}
 	if !dec.given[path+".cost"] && rt.Auth == "none" && rt.Limit == nil {
@@ -80,7 +75,9 @@ func (d *Document) PolicyRoute(settings []byte) (Route, Problems) {
 	for i := range problems {
 		problems[i].Path = strings.TrimPrefix(problems[i].Path, path+".")
 	}
-	rt.Path, rt.Service, rt.Rewrites = "", "", nil
+	rt.Path = ""
+	rt.Service = ""
+	rt.Rewrites = nil
 	return *rt, problems
 }
 

@@ -139,6 +139,9 @@ func (r *reference) table(title string, t reflect.Type) {
 		}
 		fmt.Fprintf(&r.out, "A plain %s stands for `%s` alone.\n\n", kind, f.key)
 	}
+	if t == reflect.TypeFor[Route]() {
+		fmt.Fprintf(&r.out, "A [`RoutePolicy`](gateway-api.md#policies) may have `%s`.\n\n", strings.Join(PolicyKeys, "`, `"))
+	}
 	r.out.WriteString("| key | type | default | meaning |\n| --- | --- | --- | --- |\n")
 	base := strings.Trim(title, "`")
 	if t == reflect.TypeFor[Document]() {

@@ -49,7 +49,8 @@ func (r *routeIndex) matching(found []int, shape, rest string) []int {
 	} else if r.below[shape] || r.byShape[shape+"/"] != nil {
 		segment, _, _ := strings.Cut(rest[1:], "/")
 		rest = rest[1+len(segment):]
-		if found = r.matching(found, shape+"/"+segment, rest); segment != "" {
+		found = r.matching(found, shape+"/"+segment, rest)
+		if segment != "" {
 			found = r.matching(found, shape+"/{}", rest)
 		}
 	}
@@ -99,12 +100,10 @@ func shareMethod(meant, other []string) bool {
 
 // within reports whether the condition outer admits all that inner does. An empty one admits everything.
 func within(inner, outer []string) bool {
-	return len(outer) == 0 || len(inner) > 0 && subset(inner, outer)
-}
-
-// subset reports whether all has every item of some.
-func subset[T comparable](some, all []T) bool {
-	return !slices.ContainsFunc(some, func(item T) bool { return !slices.Contains(all, item) })
+	if len(outer) == 0 {
+		return true
+	}
+	return len(inner) > 0 && subset(inner, outer)
 }
 
 // protectsMore reports whether rt keeps somebody from a service whom other lets through.
@@ -117,7 +116,8 @@ func protectsMore(rt, other *Route) bool {
 	case rt.answersItself():
 		return false
 	}
-	return rt.Auth == "required" && other.Auth != "required" ||
-		rt.Authorizer != "" && rt.Authorizer != other.Authorizer || rt.Allow != "" && rt.Allow != other.Allow ||
-		!subset(rt.Require, other.Require) || !subset(rt.IP.Deny, other.IP.Deny)
+	// Released versions load a file whose routes differ only in ip.allow, so that must not become an error.
+	compared := *other
+	compared.IP.Allow = nil
+	return rt.LostIn(&compared).Has(Access)
 }

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"net/http"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -13,9 +12,12 @@ import (
 // Services read some requests in different ways. This file keeps invariant 7 of the package for them.
 
 // refusedAmbiguous refuses a request that a service could read as another one, for which other rules apply.
-var refusedAmbiguous = &refusal{code: codeBadRequest, detail: "Some services would read this request as one for which other rules hold here: " +
-	"leave path parameters (;…) and encoded slashes out, and send the method itself rather than in a header. " +
-	"The setting encoded_slash of the listener decides about slashes."}
+var refusedAmbiguous = &refusal{
+	code: codeBadRequest,
+	detail: "Some services would read this request as one for which other rules hold here: " +
+		"leave path parameters (;…) and encoded slashes out, and send the method itself rather than in a header. " +
+		"The setting encoded_slash of the listener decides about slashes.",
+}
 
 // findRoutes finds the candidate routes of a request. If its readings lead to two routes of which one has all rules
 // of the other, that one applies, and req.otherRoute is the other.
@@ -28,10 +30,10 @@ func (req *request) findRoutes(host, path, method string, h http.Header) router.
 	}
 	found := m.Candidates()[0]
 	switch routes := snap.doc.Routes; {
-	case covers(routes[other], routes[found], byParameters):
+	case covers(&routes[other], &routes[found], byParameters):
 		m.Swap()
 		req.otherRoute = snap.routes[found]
-	case covers(routes[found], routes[other], false):
+	case covers(&routes[found], &routes[other], false):
 		req.otherRoute = snap.routes[other]
 	default:
 		return router.Ambiguous
@@ -40,41 +42,16 @@ func (req *request) findRoutes(host, path, method string, h http.Header) router.
 }
 
 // covers reports whether route a may serve a request of route b: it refuses whatever b refuses, and does the same
-// with the rest. With elsewhere, it may send that to another service. A setting that is not named here must be the
-// same in both.
-func covers(a, b conf.Route, elsewhere bool) bool {
+// with the rest. With elsewhere, it may send that to another service.
+func covers(a, b *conf.Route, elsewhere bool) bool {
 	if a.Service == "" || a.Request != nil { // placeholders belong to a's pattern
 		return false
 	}
-	b.Name, b.Path, b.Hosts, b.Methods, b.Headers = a.Name, a.Path, a.Hosts, a.Methods, a.Headers
-	b.Rule = a.Rule // beside the conditions, it has nothing that does not show in other settings
-	b.Timeout, b.Retry, b.Compress, b.Rewrites = a.Timeout, a.Retry, a.Compress, a.Rewrites
+	lost := b.LostIn(a)
 	if elsewhere && b.Service != "" {
-		b.Service, b.ServiceFor, b.Split, b.Strip = a.Service, a.ServiceFor, a.Split, a.Strip
+		lost &^= conf.Destination
 	}
-	if b.Auth == "none" || a.Auth == "required" {
-		b.Auth = a.Auth
-	}
-	if !slices.ContainsFunc(b.Require, func(p string) bool { return !slices.Contains(a.Require, p) }) {
-		b.Require = a.Require
-	}
-	if b.Authorizer == "" {
-		b.Authorizer = a.Authorizer
-	}
-	if b.Allow == "" {
-		b.Allow = a.Allow
-	}
-	if b.Limit == nil {
-		b.Limit = a.Limit
-	}
-	if b.MaxBody == 0 || 0 < a.MaxBody && a.MaxBody < b.MaxBody {
-		b.MaxBody = a.MaxBody
-	}
-	if len(b.IP.Deny) == 0 && len(a.IP.Allow) == 0 {
-		b.IP = a.IP
-	}
-	b.Cost.Each = max(b.Cost.Each, a.Cost.Each)
-	return reflect.DeepEqual(a, b)
+	return lost == 0
 }
 
 // checkOtherRoute refuses a caller whom operators keep from the route of another reading, by an address list, a ban
@@ -84,11 +61,15 @@ func (req *request) checkOtherRoute() *refusal {
 	if other == nil {
 		return nil
 	}
+	if req.snapshot.security.routes[other.index].addressLists.Denied(req.origin.client) {
+		return refusedAmbiguous
+	}
+	if req.key != nil && !req.key.AllowsRoute(other.name, other.path) {
+		return refusedAmbiguous
+	}
 	id := req.banIdentity(&req.banCheck.bans)
 	id.Route = other.name
-	if req.snapshot.security.routes[other.index].addressLists.Denied(req.origin.client) ||
-		req.key != nil && !req.key.AllowsRoute(other.name, other.path) ||
-		refuses(req.banCheck.bans.AfterAuth(&id, req.start)) {
+	if refuses(req.banCheck.bans.AfterAuth(&id, req.start)) {
 		return refusedAmbiguous
 	}
 	return nil
@@ -105,8 +86,11 @@ func (req *request) forwardedPath() string {
 	case router.OtherMeaning:
 		return req.path
 	case router.OtherSegments: // an OpenAPI document and bans have paths, too
-		if rules := req.service.openAPI; rules != nil && rules.refuses ||
-			req.snapshot.addressBan(&req.banCheck.bans, req.origin.client, written, req.record.UserAgent, req.start) != nil {
+		if rules := req.service.openAPI; rules != nil && rules.refuses {
+			return req.path
+		}
+		ban := req.snapshot.addressBan(&req.banCheck.bans, req.origin.client, written, req.record.UserAgent, req.start)
+		if ban != nil {
 			return req.path
 		}
 	}
@@ -133,7 +117,8 @@ func (req *request) readings(list []reading) (_ []reading, ok bool) {
 			for _, read := range router.Readings(req.match.AsWritten) {
 				add(reading{req.r.Method, read(list[i].path)})
 			}
-			if slash := strings.ReplaceAll(list[i].path, "%2F", "/"); !req.match.AsWritten && slash != list[i].path {
+			slash := strings.ReplaceAll(list[i].path, "%2F", "/")
+			if !req.match.AsWritten && slash != list[i].path {
 				slash, _ = router.Normalize(slash) // for services to which a backslash is none
 				add(reading{req.r.Method, slash})
 			}
@@ -145,5 +130,6 @@ func (req *request) readings(list []reading) (_ []reading, ok bool) {
 			add(reading{method, list[i].path})
 		}
 	}
-	return list, len(list) <= maxReadings && !slices.ContainsFunc(list, func(r reading) bool { return r.path == "" })
+	invalid := slices.ContainsFunc(list, func(r reading) bool { return r.path == "" })
+	return list, len(list) <= maxReadings && !invalid
 }

@@ -79,6 +79,7 @@ routes:
   - {path: /shop/*, service: app}
   - {path: /shop/free, service: app, auth: none}
   - {path: /shop/limited, service: app, auth: none, limit: {requests: 5}}
+  - {path: /secure, service: app, auth: none, https_only: true}
   - {path: /beta, service: app, tenants: [acme]}
 `)
 	for _, c := range []struct {
@@ -86,7 +87,7 @@ routes:
 		want   int
 	}{
 		{"/login;jsessionid=1", 200}, {"/login", 200}, {"/login;jsessionid=2", 429},
-		{"/shop/free;x", 401},
+		{"/shop/free;x", 401}, {"/secure;x", 308},
 		{"/gone;x", 400}, {"/hidden;x", 400}, {"/shop/limited;x", 400}, {"/beta;x", 400}, // neither has all rules of the other
 	} {
 		if status, got := g.sendPath(c.target); status != c.want || status == 200 && got != c.target {

@@ -2,7 +2,6 @@ package draft
 
 import (
 	"net/url"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -45,8 +44,8 @@ func (d *Draft) keepClosed() {
 
 // guarded reports whether a route refuses or authenticates callers.
 func guarded(e *Route) bool {
-	r := &e.Value
-	return r.Auth == "required" || r.Authorizer != "" || len(r.IP.Deny) > 0 || refuses(e)
+	open := conf.Route{Auth: "none"}
+	return e.Value.LostIn(&open).Has(conf.Access) || refuses(e)
 }
 
 func refuses(e *Route) bool {
@@ -54,19 +53,14 @@ func refuses(e *Route) bool {
 	return a != nil && a.Status >= 400 && a.Status != 410 && !e.Absent
 }
 
-// stricter reports whether b would pass requests to its service that a refuses.
+// stricter reports whether b would pass requests to its service that a refuses. Whether they may come without HTTPS is
+// decided by [Draft.Schemes].
 func stricter(a, b *Route) bool {
-	switch x, y := &a.Value, &b.Value; {
-	case y.Service == "" || y.Respond != nil || y.Redirect != nil || b.Closed:
+	forwards := b.Value.Service != "" && b.Value.Respond == nil && b.Value.Redirect == nil
+	if !forwards || b.Closed {
 		return false
-	case refuses(a) || a.Closed:
-		return true
-	default:
-		return x.Auth == "required" && (y.Auth != "required" ||
-			len(x.Require) > 0 && !slices.Equal(x.Require, y.Require)) ||
-			x.Authorizer != "" && x.Authorizer != y.Authorizer ||
-			len(x.IP.Deny) > 0 && !reflect.DeepEqual(x.IP, y.IP)
 	}
+	return refuses(a) || a.Closed || a.Value.LostIn(&b.Value).Has(conf.Access)
 }
 
 // Guard finds the requests that would pass because the conditions of a route are not quite those of its source. It
@@ -75,43 +69,59 @@ func (d *Draft) Guard(elements []*Route) (all []*Route) {
 	for i, e := range elements {
 		later := elements[i+1:]
 		if !e.Off && e.Fit.Wider {
-			for _, other := range behind(&e.Value, later) {
-				both, _ := meet(&e.Value, &other.Value)
-				if other.From != e.From && stricter(other, e) &&
-					(specific(&e.Value, &other.Value) <= 0 || e.answers(both.Path)) {
-					Close(e, e.From, "its pattern also matches requests that "+other.From.String()+" protects")
-				}
-			}
+			closeIfWider(e, later)
 		}
 		if !e.Off && e.Fit.Narrower && !e.Vague {
 			d.narrower(e, later)
 		}
 		all = append(all, e)
-		if !e.Vague || !guarded(e) {
-			continue
-		}
-		others := behind(&e.Value, later)
-		if !slices.ContainsFunc(others, func(other *Route) bool { return stricter(e, other) }) {
-			continue
-		}
-		for _, other := range others {
-			part := within(other, &e.Value) // also of those that stay as they are, to keep their order
-			part.Heading, part.Remarks = other.Heading, other.Remarks
-			if all = append(all, part); stricter(e, other) {
-				Close(part, e.From, "sluice cannot tell the requests that this protects from others")
-			}
+		if e.Vague && guarded(e) {
+			all = append(all, closedParts(e, later)...)
 		}
 	}
 	return all
 }
 
+// closeIfWider closes a route whose pattern is wider than its source's, if it takes requests of a stricter route.
+func closeIfWider(e *Route, later []*Route) {
+	for _, other := range behind(&e.Value, later) {
+		if other.From == e.From || !stricter(other, e) {
+			continue
+		}
+		both, _ := meet(&e.Value, &other.Value)
+		if specific(&e.Value, &other.Value) <= 0 || e.answers(both.Path) {
+			Close(e, e.From, "its pattern also matches requests that "+other.From.String()+" protects")
+		}
+	}
+}
+
+// closedParts returns the parts of later routes that overlap a vague one, with those closed that protect less. It
+// returns none if all protect as much.
+func closedParts(vague *Route, later []*Route) (parts []*Route) {
+	others := behind(&vague.Value, later)
+	if !slices.ContainsFunc(others, func(other *Route) bool { return stricter(vague, other) }) {
+		return nil
+	}
+	for _, other := range others {
+		part := within(other, &vague.Value) // also of those that stay as they are, to keep their order
+		part.Heading, part.Remarks = other.Heading, other.Remarks
+		if stricter(vague, other) {
+			Close(part, vague.From, "sluice cannot tell the requests that this protects from others")
+		}
+		parts = append(parts, part)
+	}
+	return parts
+}
+
 // behind returns the routes among later that get requests which match r.
 func behind(r *conf.Route, later []*Route) (found []*Route) {
 	for _, other := range later {
-		if _, ok := meet(r, &other.Value); ok && !other.Off {
-			if found = append(found, other); covers(&other.Value, r) {
-				break
-			}
+		if _, ok := meet(r, &other.Value); !ok || other.Off {
+			continue
+		}
+		found = append(found, other)
+		if covers(&other.Value, r) {
+			break
 		}
 	}
 	return found

@@ -22,35 +22,35 @@ type Kind struct {
 	New      func() Object
 }
 
-func kind[T any, P interface {
+// Kinds are the kinds that sluice watches: those below, and the policies. It is complete when the package has been
+// initialised.
+var Kinds []*Kind
+
+// watch declares a kind whose objects have the type T, and adds it to [Kinds].
+func watch[T any, P interface {
 	*T
 	Object
 }](name, api, resource, query string) *Kind {
-	return &Kind{name, api, resource, query, func() Object { return P(new(T)) }}
+	k := &Kind{Name: name, api: api, resource: resource, Query: query, New: func() Object { return P(new(T)) }}
+	Kinds = append(Kinds, k)
+	return k
 }
 
 const coreAPI, gatewayAPI = "/api/v1", "/apis/" + GatewayGroup + "/v1"
 
-// The kinds that sluice watches.
+// The kinds that are not policies.
 var (
-	Namespaces         = kind[Namespace]("Namespace", coreAPI, "namespaces", "")
-	Services           = kind[Service]("Service", coreAPI, "services", "")
-	Secrets            = kind[Secret]("Secret", coreAPI, "secrets", "fieldSelector=type%3Dkubernetes.io%2Ftls")
-	ConfigMaps         = kind[ConfigMap]("ConfigMap", coreAPI, "configmaps", "")
-	EndpointSlices     = kind[EndpointSlice]("EndpointSlice", "/apis/discovery.k8s.io/v1", "endpointslices", "")
-	GatewayClasses     = kind[GatewayClass]("GatewayClass", gatewayAPI, "gatewayclasses", "")
-	Gateways           = kind[Gateway]("Gateway", gatewayAPI, "gateways", "")
-	ListenerSets       = kind[ListenerSet]("ListenerSet", gatewayAPI, "listenersets", "")
-	HTTPRoutes         = kind[Route]("HTTPRoute", gatewayAPI, "httproutes", "")
-	GRPCRoutes         = kind[Route]("GRPCRoute", gatewayAPI, "grpcroutes", "")
-	ReferenceGrants    = kind[ReferenceGrant]("ReferenceGrant", gatewayAPI+"beta1", "referencegrants", "")
-	BackendTLSPolicies = kind[BackendTLSPolicy]("BackendTLSPolicy", gatewayAPI, "backendtlspolicies", "")
-	RoutePolicies      = kind[RoutePolicy]("RoutePolicy", "/apis/"+SluiceGroup+"/v1alpha1", "routepolicies", "")
-
-	Kinds = []*Kind{
-		Namespaces, Services, Secrets, ConfigMaps, EndpointSlices, GatewayClasses, Gateways, ListenerSets, HTTPRoutes,
-		GRPCRoutes, ReferenceGrants, BackendTLSPolicies, RoutePolicies,
-	}
+	Namespaces      = watch[Namespace]("Namespace", coreAPI, "namespaces", "")
+	Services        = watch[Service]("Service", coreAPI, "services", "")
+	Secrets         = watch[Secret]("Secret", coreAPI, "secrets", "fieldSelector=type%3Dkubernetes.io%2Ftls")
+	ConfigMaps      = watch[ConfigMap]("ConfigMap", coreAPI, "configmaps", "")
+	EndpointSlices  = watch[EndpointSlice]("EndpointSlice", "/apis/discovery.k8s.io/v1", "endpointslices", "")
+	GatewayClasses  = watch[GatewayClass]("GatewayClass", gatewayAPI, "gatewayclasses", "")
+	Gateways        = watch[Gateway]("Gateway", gatewayAPI, "gateways", "")
+	ListenerSets    = watch[ListenerSet]("ListenerSet", gatewayAPI, "listenersets", "")
+	HTTPRoutes      = watch[Route]("HTTPRoute", gatewayAPI, "httproutes", "")
+	GRPCRoutes      = watch[Route]("GRPCRoute", gatewayAPI, "grpcroutes", "")
+	ReferenceGrants = watch[ReferenceGrant]("ReferenceGrant", gatewayAPI+"beta1", "referencegrants", "")
 )
 
 // Path returns the path of the objects of all namespaces.

@@ -130,33 +130,3 @@ type CORS struct {
 	AllowCredentials bool     `json:"allowCredentials,omitempty"`
 	MaxAge           int      `json:"maxAge,omitempty"`
 }
-
-// PolicyStatus is the status of a policy.
-type PolicyStatus struct {
-	Ancestors []ParentStatus `json:"ancestors"`
-}
-
-// BackendTLSPolicy says how the pods of a Service are verified.
-type BackendTLSPolicy struct {
-	Meta `json:"metadata"`
-	Spec struct {
-		TargetRefs []Ref `json:"targetRefs"`
-		Validation struct {
-			CACertificateRefs       []Ref  `json:"caCertificateRefs,omitempty"`
-			WellKnownCACertificates string `json:"wellKnownCACertificates,omitempty"`
-			Hostname                string `json:"hostname"`
-			SubjectAltNames         []struct {
-				Hostname string `json:"hostname,omitempty"`
-				URI      string `json:"uri,omitempty"`
-			} `json:"subjectAltNames,omitempty"`
-		} `json:"validation"`
-	} `json:"spec"`
-	Status PolicyStatus `json:"status"`
-}
-
-// RoutePolicy gives routes the settings that only sluice has. Its spec has targetRefs and keys of a route.
-type RoutePolicy struct {
-	Meta   `json:"metadata"`
-	Spec   map[string]json.RawMessage `json:"spec"`
-	Status PolicyStatus               `json:"status"`
-}

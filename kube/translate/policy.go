@@ -29,9 +29,9 @@ type routePolicy struct {
 
 var (
 	// callerKeys are the settings that need to know the caller.
-	callerKeys = []string{"require", "tenants", "tiers", "token_from"}
-	// accessKeys are the settings that keep callers out. Without them, a route must not be served.
-	accessKeys = append([]string{"auth", "ip", "authorizer", "allow"}, callerKeys...)
+	callerKeys = conf.RouteKeys(conf.Identity)
+	// protectingKeys are the settings without which a route must not be served.
+	protectingKeys = conf.RouteKeys(conf.Access | conf.Identity | conf.Transport)
 
 	policyTargets = []*object.Kind{object.Gateways, object.ListenerSets, object.HTTPRoutes, object.GRPCRoutes}
 )
@@ -101,13 +101,16 @@ func (t *translation) settingsOf(policies []*routePolicy) (conf.Route, error) {
 	}
 	settings := map[string]json.RawMessage{}
 	for _, p := range policies {
+		if p.invalid != nil {
+			if p.mayProtect() {
+				return plain, fmt.Errorf("%s is invalid", p.key)
+			}
+			continue
+		}
 		open := string(settings["auth"]) == `"none"`
 		for key, value := range p.settings {
-			switch {
-			case p.invalid != nil && (slices.Contains(accessKeys, key) || !slices.Contains(conf.PolicyKeys, key)):
-				return plain, fmt.Errorf("%s is invalid", p.key)
-			case p.invalid != nil, settings[key] != nil, open && slices.Contains(callerKeys, key):
-			default:
+			dropped := open && slices.Contains(callerKeys, key)
+			if settings[key] == nil && !dropped {
 				settings[key] = value
 			}
 		}
@@ -121,6 +124,16 @@ func (t *translation) settingsOf(policies []*routePolicy) (conf.Route, error) {
 		return plain, fmt.Errorf("its RoutePolicies do not fit together: %w", err)
 	}
 	return route, nil
+}
+
+// mayProtect reports whether the policy has a key that keeps callers out, or an unknown one, which may be meant to.
+func (p *routePolicy) mayProtect() bool {
+	for key := range p.settings {
+		if slices.Contains(protectingKeys, key) || !slices.Contains(conf.PolicyKeys, key) {
+			return true
+		}
+	}
+	return false
 }
 
 // reportRoutePolicy sets the status of a policy at each target that is missing or sluice's.

@@ -48,14 +48,23 @@ func TestPermissionsOfARouteNeedACredentialOnAnOpenGateway(t *testing.T) {
 	}
 }
 
+func TestAPolicyMayDemandHTTPS(t *testing.T) {
+	c := newCluster(t, httpRoute("app/r", ""), policy("app/p", onRoute, "https_only: true"))
+	c.wantStatus("RoutePolicy app/p", "")
+	if r := c.route("GET h/"); !r.HTTPSOnly || r.Auth != "none" || r.Service == "" {
+		t.Errorf("the route: %+v", r)
+	}
+}
+
 func TestAnInvalidPolicyClosesARouteOnlyIfItMayHaveProtectedIt(t *testing.T) {
 	for settings, closed := range map[string]bool{
-		"timeout: soon":                 false,
-		"limit: {requests: 0}":          false,
-		"auth: required, timeout: soon": true,
-		"allow: '1 +'":                  true,
-		"allow: tenant == 'a'":          true,
-		"authorizer: missing":           true,
+		"timeout: soon":                                      false,
+		"limit: {requests: 0}":                               false,
+		"auth: required, timeout: soon":                      true,
+		"allow: '1 +'":                                       true,
+		"allow: tenant == 'a'":                               true,
+		"https_only: true, timeout: soon":                    true,
+		"authorizer: missing":                                true,
 		"limit: {requests: 1, per: day, time_zone: Nowhere}": false,
 		"cost: {from: bytes}":                                false,
 		"tiers: [no-such-tier]":                              true,

@@ -103,10 +103,8 @@ func (s *stamper) changed(o object.Object, wanted any) any {
 		}
 	case *object.Route:
 		return s.parents("parents", wanted, o.Status.Parents, 2*maxAncestors)
-	case *object.BackendTLSPolicy:
-		return s.parents("ancestors", wanted, o.Status.Ancestors, maxAncestors)
-	case *object.RoutePolicy:
-		return s.parents("ancestors", wanted, o.Status.Ancestors, maxAncestors)
+	case object.Policy:
+		return s.parents("ancestors", wanted, o.AncestorStatuses(), maxAncestors)
 	}
 	return nil
 }

@@ -1,0 +1,186 @@
+package conf
+
+import (
+	"net/netip"
+	"reflect"
+	"slices"
+	"strings"
+)
+
+// Role says what a setting of a [Route] does to requests. Roles combine as bits. The conditions, the name and tuning
+// such as timeouts have none.
+type Role uint8
+
+// The roles. All but Destination protect.
+const (
+	Access      Role = 1 << iota // rejects some callers
+	Identity                     // depends on who the caller is, or says how that is found out
+	Transport                    // demands a secure connection
+	Traffic                      // limits, inspects, changes or answers the requests of admitted callers
+	Destination                  // chooses the service
+
+	AllRoles = Access | Identity | Transport | Traffic | Destination
+)
+
+var roleNames = map[string]Role{
+	"none": 0, "access": Access, "identity": Identity, "transport": Transport, "traffic": Traffic,
+	"destination": Destination,
+}
+
+// Has reports whether r has one of the roles.
+func (r Role) Has(roles Role) bool { return r&roles != 0 }
+
+// routeSetting is the declaration of one field of [Route].
+type routeSetting struct {
+	key      string // "": no file can set it
+	index    int
+	role     Role
+	inPolicy bool
+}
+
+var routeSettings = declaredSettings(reflect.TypeFor[Route]())
+
+func declaredSettings(t reflect.Type) (all []routeSetting) {
+	for f := range t.Fields() {
+		all = append(all, routeSetting{
+			key:      f.Tag.Get("yaml"),
+			index:    f.Index[0],
+			role:     parseRole(f.Tag.Get("role")),
+			inPolicy: f.Tag.Get("in") == "file,policy",
+		})
+	}
+	return all
+}
+
+// parseRole fails closed: a tag that is missing or misspelt means all roles.
+func parseRole(tag string) (role Role) {
+	for name := range strings.SplitSeq(tag, ",") {
+		one, known := roleNames[name]
+		if !known {
+			return AllRoles
+		}
+		role |= one
+	}
+	return role
+}
+
+// RouteKeys returns the keys of the settings that have one of the roles.
+func RouteKeys(roles Role) (keys []string) {
+	for _, s := range routeSettings {
+		if s.role.Has(roles) {
+			keys = append(keys, s.key)
+		}
+	}
+	return keys
+}
+
+// PolicyKeys are the keys of the settings that a RoutePolicy may have.
+var PolicyKeys = policyKeys()
+
+func policyKeys() (keys []string) {
+	for _, s := range routeSettings {
+		if s.inPolicy {
+			keys = append(keys, s.key)
+		}
+	}
+	return keys
+}
+
+// uses reports whether r has a setting with one of the roles.
+func (r *Route) uses(roles Role) bool {
+	fields := reflect.ValueOf(r).Elem()
+	return slices.ContainsFunc(routeSettings, func(s routeSetting) bool {
+		return s.role.Has(roles) && !empty(fields.Field(s.index))
+	})
+}
+
+// LostIn returns the roles of what r does and other does not: what is lost when other serves a request of r. It is the
+// only comparison of the strictness of routes. A setting is lost whenever it differs, unless [orderedSettings] knows
+// that the value in other is at least as strict.
+func (r *Route) LostIn(other *Route) (lost Role) {
+	own, others := reflect.ValueOf(r).Elem(), reflect.ValueOf(other).Elem()
+	for _, s := range routeSettings {
+		if s.role == 0 {
+			continue
+		}
+		mine, theirs := own.Field(s.index), others.Field(s.index)
+		if reflect.DeepEqual(mine.Addr().Interface(), theirs.Addr().Interface()) {
+			continue
+		}
+		if compare := orderedSettings[s.key]; compare != nil {
+			lost |= compare(r, other, s.role)
+		} else {
+			lost |= s.role
+		}
+	}
+	return lost
+}
+
+// orderedSettings has the settings of which one value can be stricter than another. Each function gets two routes that
+// differ in the setting, and returns what is lost of its role.
+var orderedSettings = map[string]func(r, other *Route, role Role) Role{
+	"auth":       lostAuth,
+	"ip":         lostAddressLists,
+	"authorizer": lostIf(func(r, _ *Route) bool { return r.Authorizer != "" }),
+	"allow":      lostIf(func(r, _ *Route) bool { return r.Allow != "" }),
+	"https_only": lostIf(func(r, _ *Route) bool { return r.HTTPSOnly }),
+	"limit":      lostIf(func(r, _ *Route) bool { return r.Limit != nil }),
+	"require":    lostIf(func(r, other *Route) bool { return !subset(r.Require, other.Require) }),
+	"max_body":   lostIf(admitsLargerBody),
+	"cost":       lostIf(chargesLess),
+}
+
+func lostIf(weaker func(r, other *Route) bool) func(r, other *Route, role Role) Role {
+	return func(r, other *Route, role Role) Role {
+		if weaker(r, other) {
+			return role
+		}
+		return 0
+	}
+}
+
+func lostAuth(r, other *Route, role Role) Role {
+	switch {
+	case r.Auth == "none" || other.Auth == "required":
+		return 0
+	case r.Auth == "required":
+		return role
+	}
+	return Identity // optional admits everybody, but knows those with a credential
+}
+
+func lostAddressLists(r, other *Route, role Role) Role {
+	if len(r.IP.Deny) == 0 && len(other.IP.Allow) == 0 {
+		return 0
+	}
+	exempted := func(p Prefix) bool { return !coveredBy(r.IP.Allow, p.Prefix) }
+	exemptsMore := len(r.IP.Deny) > 0 && slices.ContainsFunc(other.IP.Allow, exempted)
+	if !subset(r.IP.Deny, other.IP.Deny) || exemptsMore {
+		return role
+	}
+	return Traffic // other denies all that r does, but its allow list also overrides the lists of the firewall
+}
+
+// coveredBy reports whether one of the networks contains all of p.
+func coveredBy(networks []Prefix, p netip.Prefix) bool {
+	return slices.ContainsFunc(networks, func(n Prefix) bool { return n.Bits() <= p.Bits() && n.Contains(p.Addr()) })
+}
+
+func admitsLargerBody(r, other *Route) bool {
+	if r.MaxBody == 0 { // any size
+		return false
+	}
+	return other.MaxBody == 0 || other.MaxBody > r.MaxBody
+}
+
+// chargesLess also reports true for costs that cannot be compared, because they differ in more than the fixed part.
+func chargesLess(r, other *Route) bool {
+	raised := r.Cost
+	raised.Each = max(r.Cost.Each, other.Cost.Each)
+	return !reflect.DeepEqual(raised, other.Cost)
+}
+
+// subset reports whether all has every item of some.
+func subset[T comparable](some, all []T) bool {
+	return !slices.ContainsFunc(some, func(item T) bool { return !slices.Contains(all, item) })
+}
