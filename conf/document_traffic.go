@@ -256,7 +256,7 @@ type Health struct {
 	Healthy int `yaml:"healthy" min:"1" default:"1"`
 }
 
-// Eject is passive outlier detection.
+// Eject is another spelling of a [Breaker]: see [Service.CircuitBreaker].
 type Eject struct {
 	// Failures in a row (no connection, reset, timeout, 502, 503, 504) that eject an upstream.
 	// Reason for the default: five failures in a row are not chance.
@@ -295,6 +295,22 @@ type Breaker struct {
 	// ten times this value, but not when the circuits of all upstreams are open.
 	// Reason for the default: a trial costs at most one request, so it may come soon.
 	For Duration `yaml:"for" min:"100ms" default:"5s"`
+
+	// EjectOnly marks a breaker that was written as eject. It has no half-open state, and counts neither a share of
+	// failures nor other statuses than 502, 503 and 504.
+	EjectOnly bool `json:"-"`
+
+	// MaxOpen is the largest share of circuits that a breaker with EjectOnly opens.
+	MaxOpen Percent `json:"-"`
+}
+
+// CircuitBreaker returns the breaker of the service in either spelling, or nil. The document keeps the spelling of the
+// file, because its hash must be the same in all versions.
+func (s *Service) CircuitBreaker() *Breaker {
+	if s.Breaker != nil || s.Eject == nil {
+		return s.Breaker
+	}
+	return &Breaker{Errors: s.Eject.Errors, For: s.Eject.For, EjectOnly: true, MaxOpen: s.Eject.Max}
 }
 
 // UpstreamTLS says how an https upstream is verified.

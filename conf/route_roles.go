@@ -158,7 +158,7 @@ func lostAddressLists(r, other *Route, role Role) Role {
 	if !subset(r.IP.Deny, other.IP.Deny) || exemptsMore {
 		return role
 	}
-	return Traffic // other denies all that r does, but its allow list also overrides the lists of the firewall
+	return Traffic // other admits nobody whom r denies, but allow lists also override those of the firewall
 }
 
 // coveredBy reports whether one of the networks contains all of p.

@@ -13,7 +13,8 @@ func (v *validator) services() {
 		v.upstreams(path, &s)
 		v.balance(path, &s)
 		v.timeouts(path, &s)
-		v.checks(path, &s)
+		v.health(path+".health", s.Health)
+		v.breaker(path, &s)
 		if s.Host != "" {
 			bare, _, _ := strings.Cut(s.Host, ":")
 			if _, _, err := hostPort(s.Host); err != nil && !validHost(s.Host) ||
@@ -139,27 +140,36 @@ func (v *validator) retry(path string, r *Retry) {
 // maxRetryBudget is the largest budget that has an effect.
 const maxRetryBudget = 0.2
 
-func (v *validator) checks(path string, s *Service) {
-	if h := s.Health; h != nil {
-		at := path + ".health"
-		if h.Path != "" && !strings.HasPrefix(h.Path, "/") {
-			v.invalid(at+".path", h.Path, "does not begin with a slash", "write /health")
-		} else if strings.ContainsAny(h.Path, " #") {
-			v.invalid(at+".path", h.Path, "is not a path", "write it as it stands in a URL")
-		}
-		if h.Timeout > h.Interval && h.Interval > 0 {
-			v.warnf(v.eitherGiven(at+".timeout", at+".interval"), "write a shorter timeout or a longer interval",
-				"a check may take %v, but the next begins after %v", h.Timeout, h.Interval)
-		}
+func (v *validator) health(path string, h *Health) {
+	if h == nil {
+		return
 	}
+	if h.Path != "" && !strings.HasPrefix(h.Path, "/") {
+		v.invalid(path+".path", h.Path, "does not begin with a slash", "write /health")
+	} else if strings.ContainsAny(h.Path, " #") {
+		v.invalid(path+".path", h.Path, "is not a path", "write it as it stands in a URL")
+	}
+	if h.Timeout > h.Interval && h.Interval > 0 {
+		v.warnf(v.eitherGiven(path+".timeout", path+".interval"), "write a shorter timeout or a longer interval",
+			"a check may take %v, but the next begins after %v", h.Timeout, h.Interval)
+	}
+}
+
+// breaker checks the circuit breaker of a service in both of its spellings.
+func (v *validator) breaker(path string, s *Service) {
+	at := path + ".eject"
 	if s.Eject != nil && s.Breaker != nil && !v.broken(path+".breaker") {
-		v.errorf(path+".eject", "remove eject", "breaker does the same, and more")
+		v.errorf(at, "remove eject", "breaker does the same, and more")
 	}
-	at, n := path+".eject", len(s.Upstreams)
-	if e := s.Eject; e != nil && n > 0 && float64(e.Max)*float64(n) < 1 && !v.broken(at) &&
-		!slices.ContainsFunc(s.Upstreams, func(u Upstream) bool { return named(u) || u.Backup }) {
+	b := s.CircuitBreaker()
+	if b == nil || !b.EjectOnly || v.broken(at) {
+		return
+	}
+	n := len(s.Upstreams)
+	hasSpare := slices.ContainsFunc(s.Upstreams, func(u Upstream) bool { return named(u) || u.Backup })
+	if n > 0 && float64(b.MaxOpen)*float64(n) < 1 && !hasSpare {
 		v.warnf(v.eitherGiven(at+".max", at), "add upstreams, write a larger max, or remove eject",
-			"%v of %s is none, so nothing is ever ejected", e.Max, counted(n, "upstream"))
+			"%v of %s is none, so nothing is ever ejected", b.MaxOpen, counted(n, "upstream"))
 	}
 }
 
