@@ -95,8 +95,9 @@ func (p *alertParser) readKind() {
 	if _, named := alertKinds[p.peek()]; named {
 		p.rule.Kind = p.next()
 	}
-	var known bool
-	if p.kind, known = alertKinds[p.rule.Kind]; known {
+	kind, known := alertKinds[p.rule.Kind]
+	p.kind = kind
+	if known {
 		return
 	}
 	what := fmt.Sprintf("%q is not a kind of alert", p.rule.Name)
@@ -112,14 +113,17 @@ func (p *alertParser) readScope() {
 	if p.peek() != "of" && p.peek() != "by" {
 		return
 	}
-	r, word := &p.rule, p.next()
-	switch r.By = p.next(); {
+	r := &p.rule
+	word := p.next()
+	r.By = p.next()
+	switch {
 	case !p.kind.scoped:
 		p.fail("leave "+word+" out", "%s is not measured by route or tenant", r.Kind)
 	case word == "of" && r.By != "route" && r.By != "tenant":
 		p.fail("write of route or of tenant", "has %q after of", r.By)
 	case word == "of":
-		if r.Only = p.next(); r.Only == "" || isComparison(r.Only) {
+		r.Only = p.next()
+		if r.Only == "" || isComparison(r.Only) {
 			p.fail("write of "+r.By+" NAME", "does not say of which %s", r.By)
 		}
 	case !slices.Contains([]string{"route", "tenant", "operation", "tenant,route"}, r.By):
@@ -150,10 +154,14 @@ func (p *alertParser) readBounds() {
 		p.fail(`write it as "> 5% for 2m until < 2% for 5m"`, "has no bound after until")
 	}
 	b, share := p.bound()
+	overlaps := b.Value < r.Fire.Value
+	if b.Below {
+		overlaps = b.Value > r.Fire.Value
+	}
 	switch {
 	case share != r.Share:
 		p.fail("use one unit for both bounds", "has bounds of two units")
-	case b.Below == r.Fire.Below || b.Below && b.Value > r.Fire.Value || !b.Below && b.Value < r.Fire.Value:
+	case b.Below == r.Fire.Below || overlaps:
 		p.fail(`let until be on the other side, as in "> 5% until < 2%"`, "would begin and end at the same values")
 	}
 	r.Clear = b
@@ -219,17 +227,20 @@ func (p *alertParser) readOptions() {
 		case (word == "over" || word == "min") && !p.kind.scoped && r.Kind != "traffic":
 			p.fail("leave "+word+" out", "%s does not look at requests", r.Kind)
 		case word == "over":
-			if r.Over = p.duration(word); r.Over < time.Second || r.Over > maxAlertOver {
+			r.Over = p.duration(word)
+			if r.Over < time.Second || r.Over > maxAlertOver {
 				p.fail("write over 1s to over 24h", "looks too far back or not at all")
 			}
 		case word == "min":
 			text := p.next()
 			n, err := strconv.ParseUint(text, 10, 32)
-			if r.Requests = n; err != nil || n == 0 {
+			r.Requests = n
+			if err != nil || n == 0 {
 				p.fail("write how many requests there have to be at least, such as min 20", "has %q after min", text)
 			}
 		case word == "severity":
-			if r.Severity = p.next(); !slices.Contains(AlertSeverities, r.Severity) {
+			r.Severity = p.next()
+			if !slices.Contains(AlertSeverities, r.Severity) {
 				p.fail("write page, ticket or info", "has %q as severity", r.Severity)
 			}
 		default:

@@ -67,7 +67,8 @@ func (d *decoder) value(n *yaml.Node, v reflect.Value, path string, f field) boo
 		}
 		return true
 	}
-	composite := t.Kind() == reflect.Slice && t != hostsType || t.Kind() == reflect.Map || isSection(t)
+	list := t.Kind() == reflect.Slice && t != hostsType
+	composite := list || t.Kind() == reflect.Map || isSection(t)
 	if composite && isNull(n) {
 		if !f.need { // otherwise the error "is missing" follows
 			d.warnAt(d.pos(n), path, "has no value and counts as absent", "remove the key, or give it a value")
@@ -250,7 +251,8 @@ func (d *decoder) entries(n *yaml.Node, path string) []entry {
 // merged returns the pairs that <<: n adds.
 func (d *decoder) merged(n *yaml.Node, path string) (all []entry) {
 	for _, item := range itemsOf(n) {
-		if item = resolved(item); item.Kind == yaml.MappingNode {
+		item = resolved(item)
+		if item.Kind == yaml.MappingNode {
 			all = append(all, d.entries(item, path)...)
 		} else {
 			d.at(d.pos(item), "", "<< can only merge groups of settings", "write <<: *name, or <<: [*one, *two]")

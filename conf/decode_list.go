@@ -21,7 +21,7 @@ func (d *decoder) list(n *yaml.Node, v reflect.Value, path string, f field) bool
 	case n.Kind == yaml.SequenceNode:
 	case n.Kind == yaml.ScalarNode && t == hostsType && n.Value == "" && !isNull(n):
 		return false
-	case n.Kind == yaml.ScalarNode && (oneOrMore(t) || holdsTexts(t) && isExpression(n.Value)):
+	case n.Kind == yaml.ScalarNode && standsForList(n.Value, t):
 		items = []*yaml.Node{n}
 	default:
 		d.wrongKind(n, path, "a list", "write [a, b], or lines that begin with a dash")
@@ -45,7 +45,9 @@ func (d *decoder) list(n *yaml.Node, v reflect.Value, path string, f field) bool
 		// A variable in place of the list has its items. So has one in place of an item, unless commas may be a part of
 		// it.
 		whole := item == n && t != oneOrMoreType
-		if item.Kind != yaml.ScalarNode || !isExpression(item.Value) || !whole && freeText(element) {
+		isVariable := item.Kind == yaml.ScalarNode && isExpression(item.Value)
+		mayHaveCommas := !whole && freeText(element)
+		if !isVariable || mayHaveCommas {
 			add(item)
 			continue
 		}
@@ -70,8 +72,10 @@ func (d *decoder) list(n *yaml.Node, v reflect.Value, path string, f field) bool
 			continue
 		}
 		// An empty list of conditions or of permissions admits everybody, so it must be meant.
+		anyHost := t == hostsType && !e.fromFile
+		optional := strings.HasSuffix(item.Value, ":-}")
 		switch {
-		case whole && (t == hostsType && !e.fromFile || strings.HasSuffix(item.Value, ":-}")):
+		case whole && (anyHost || optional):
 			return false
 		case whole:
 			d.at(d.pos(item), path, "the list is empty",
@@ -130,6 +134,14 @@ func freeText(f field) bool {
 	}, f.key)
 }
 
+// standsForList reports whether a plain text may be written in place of a list of type t.
+func standsForList(text string, t reflect.Type) bool {
+	if oneOrMore(t) {
+		return true
+	}
+	return holdsTexts(t) && isExpression(text)
+}
+
 // splitList returns the items of a list in one text: an array of JSON, as pydantic's settings have it, or items with
 // commas or line breaks between them, and with spaces if they cannot be a part of an item.
 func splitList(text string, bySpaces bool) []string {
@@ -141,7 +153,7 @@ func splitList(text string, bySpaces bool) []string {
 		}
 	}
 	var items []string
-	separates := func(c rune) bool { return c == ',' || bySpaces && unicode.IsSpace(c) }
+	separates := func(c rune) bool { return c == ',' || (bySpaces && unicode.IsSpace(c)) }
 	for line := range strings.Lines(text) {
 		if blankLine(line) {
 			continue

@@ -31,7 +31,8 @@ func deriveDefaults(d *Document) {
 	for i := range d.Listeners {
 		l := &d.Listeners[i]
 		if l.MinRate > 0 || l.Timeout.Body > 0 { // either turns the rule on
-			l.MinRate, l.Timeout.Body = cmp.Or(l.MinRate, 240), cmp.Or(l.Timeout.Body, Duration(10*time.Second))
+			l.MinRate = cmp.Or(l.MinRate, 240)
+			l.Timeout.Body = cmp.Or(l.Timeout.Body, Duration(10*time.Second))
 		}
 		if l.TLS != nil && l.TLS.ACME != nil {
 			deriveACME(l.TLS.ACME)
@@ -60,8 +61,10 @@ func deriveDetector(d *Detector) {
 		&d.Throttled:          {1000, minute, "challenge", 5 * minute},
 		&d.Malformed:          {30, minute, "block", 15 * minute},
 	} {
-		rule.Count, rule.Per = cmp.Or(rule.Count, usual.Count), cmp.Or(rule.Per, usual.Per)
-		rule.Action, rule.For = cmp.Or(rule.Action, usual.Action), cmp.Or(rule.For, usual.For)
+		rule.Count = cmp.Or(rule.Count, usual.Count)
+		rule.Per = cmp.Or(rule.Per, usual.Per)
+		rule.Action = cmp.Or(rule.Action, usual.Action)
+		rule.For = cmp.Or(rule.For, usual.For)
 	}
 }
 

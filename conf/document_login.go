@@ -99,8 +99,11 @@ func (a *Auth) IssuerOf(l *Login) Issuer {
 			is = listed
 		}
 	}
-	is.Issuer, is.Audience, is.JWKSURL = l.Issuer, cmp.Or(l.Audience, is.Audience), cmp.Or(is.JWKSURL, l.DiscoveryURL)
-	is.TenantClaim, is.TierClaim = cmp.Or(l.TenantClaim, is.TenantClaim), cmp.Or(l.TierClaim, is.TierClaim)
+	is.Issuer = l.Issuer
+	is.Audience = cmp.Or(l.Audience, is.Audience)
+	is.JWKSURL = cmp.Or(is.JWKSURL, l.DiscoveryURL)
+	is.TenantClaim = cmp.Or(l.TenantClaim, is.TenantClaim)
+	is.TierClaim = cmp.Or(l.TierClaim, is.TierClaim)
 	if len(l.PermissionsClaim) > 0 {
 		is.PermissionsClaim = l.PermissionsClaim
 	}

@@ -60,9 +60,10 @@ func (d *Document) deriveAnswer(path string, r *Route) {
 	if !r.answersItself() {
 		return
 	}
-	callers := len(r.Tenants)+len(r.Tiers)+len(r.Require) > 0 || r.Limit != nil && r.Limit.By == "subject" ||
-		r.Allow != "" || r.Authorizer != ""
-	if !d.given[path+".auth"] && !callers {
+	hasAudience := len(r.Tenants)+len(r.Tiers)+len(r.Require) > 0
+	limitsSubjects := r.Limit != nil && r.Limit.By == "subject"
+	needsCaller := hasAudience || limitsSubjects || r.Allow != "" || r.Authorizer != ""
+	if !d.given[path+".auth"] && !needsCaller {
 		r.Auth = "none"
 	}
 	if !d.given[path+".cost"] {

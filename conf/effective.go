@@ -70,8 +70,12 @@ func (d *Document) digest() (sum [sha256.Size]byte) {
 // use variables.
 func (d *Document) withoutNode() *Document {
 	c := *d
-	c.Node.Name, c.Node.DataDir, c.Admin.Address = "", "", ""
-	c.Logs.Access.File, c.Logs.Security.File, c.Logs.Payload.File = "", "", ""
+	c.Node.Name = ""
+	c.Node.DataDir = ""
+	c.Admin.Address = ""
+	c.Logs.Access.File = ""
+	c.Logs.Security.File = ""
+	c.Logs.Payload.File = ""
 	c.Listeners = slices.Clone(d.Listeners)
 	for i := range c.Listeners {
 		c.Listeners[i].Address = ""
@@ -82,7 +86,9 @@ func (d *Document) withoutNode() *Document {
 	}
 	if d.Cluster != nil {
 		c.Cluster = new(*d.Cluster)
-		c.Cluster.Bind, c.Cluster.Advertise, c.Cluster.Join = "", "", nil // each node names the others
+		c.Cluster.Bind = ""
+		c.Cluster.Advertise = ""
+		c.Cluster.Join = nil // each node names the others
 	}
 	return &c
 }
@@ -103,7 +109,7 @@ func (e encoder) section(v reflect.Value, path string) *yaml.Node {
 	for _, f := range fieldsOf(v.Type()) {
 		fv := v.FieldByIndex(f.index)
 		at := keyPath(path, f.key)
-		if fv.IsZero() && (e.sparse || fv.Kind() == reflect.Pointer) || !e.sparse && f.preset == nil && empty(fv) {
+		if e.omits(f, fv) {
 			continue
 		}
 		child := e.value(fv, at, f)
@@ -118,6 +124,14 @@ func (e encoder) section(v reflect.Value, path string) *yaml.Node {
 	return n
 }
 
+// omits reports whether the setting f with the value v counts as absent.
+func (e encoder) omits(f field, v reflect.Value) bool {
+	if e.sparse || v.Kind() == reflect.Pointer {
+		return v.IsZero()
+	}
+	return f.preset == nil && empty(v)
+}
+
 func empty(v reflect.Value) bool {
 	if v.Kind() == reflect.Slice || v.Kind() == reflect.Map {
 		return v.Len() == 0
@@ -126,20 +140,14 @@ func empty(v reflect.Value) bool {
 }
 
 // composite reports whether t contains settings that are marked one by one.
-func composite(t reflect.Type) bool {
-	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice || t.Kind() == reflect.Map {
-		t = t.Elem()
-	}
-	return isSection(t)
-}
+func composite(t reflect.Type) bool { return isSection(innermost(t)) }
 
 func (e encoder) value(v reflect.Value, path string, f field) *yaml.Node {
 	t := v.Type()
 	switch {
 	case t.Kind() == reflect.Pointer:
 		return e.value(v.Elem(), path, f)
-	// People keep in files what they do not want to be shown, and a rule may compare a header with a secret.
-	case e.redact && (e.doc.fromFile[path] || f.owner == "Route" && f.key == "allow" && e.doc.written[path] != ""):
+	case e.redactsValue(path, f):
 		return &yaml.Node{Kind: yaml.ScalarNode, Value: redacted, Style: yaml.SingleQuotedStyle}
 	case t == reflect.TypeFor[Cost]() && v.Interface().(Cost).From == "":
 		return e.scalar(v.FieldByName("Each"))
@@ -171,9 +179,7 @@ func (e encoder) value(v reflect.Value, path string, f field) *yaml.Node {
 		for _, k := range keys {
 			name, at := k.String(), keyPath(path, k.String())
 			child := e.value(v.MapIndex(k), at, f)
-			if (e.redact && f.setsHeaders() || e.public && f.key == "headers" && child.Value != "*") &&
-				e.doc.secretHeader(name, at) ||
-				e.public && f.goesToService(path) && hasPlainText(child) {
+			if e.redactsMember(path, f, name, child) {
 				child.SetString(redacted)
 			}
 			key := &yaml.Node{}
@@ -184,6 +190,26 @@ func (e encoder) value(v reflect.Value, path string, f field) *yaml.Node {
 		return n
 	}
 	return e.scalar(v)
+}
+
+// redactsValue reports whether the whole value at path is hidden. People keep in files what they do not want to be
+// shown, and a rule may compare a header with a secret.
+func (e encoder) redactsValue(path string, f field) bool {
+	if !e.redact {
+		return false
+	}
+	ruleWithVariable := f.owner == "Route" && f.key == "allow" && e.doc.written[path] != ""
+	return e.doc.fromFile[path] || ruleWithVariable
+}
+
+// redactsMember reports whether the value of one name in the table at path is hidden.
+func (e encoder) redactsMember(path string, f field, name string, value *yaml.Node) bool {
+	sentHeader := e.redact && f.setsHeaders()
+	expectedHeader := e.public && f.key == "headers" && value.Value != "*"
+	if (sentHeader || expectedHeader) && e.doc.secretHeader(name, keyPath(path, name)) {
+		return true
+	}
+	return e.public && f.goesToService(path) && hasPlainText(value)
 }
 
 // origin returns a comment with the file of a route, a service or another item of a section, when there are several
@@ -224,8 +250,11 @@ func (f field) setsHeaders() bool {
 
 // goesToService reports whether f, which is at path, maps names to values that only a service gets.
 func (f field) goesToService(path string) bool {
+	if f.key == "set_headers" {
+		return true
+	}
 	changes := (f.owner == "FieldChanges" || f.owner == "BodyChanges") && f.key != "rename"
-	return f.key == "set_headers" || changes && strings.Contains(path, "].request.")
+	return changes && strings.Contains(path, "].request.")
 }
 
 // hasPlainText reports whether a value has a letter or a digit outside of its placeholders, or in their defaults.

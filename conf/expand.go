@@ -149,8 +149,10 @@ func (e *expansion) variable(name string, hasDefault bool) (value string, missin
 	}
 	value, set := e.env(name)
 	path, _ := e.env(name + "_FILE")
+	emptySecret := e.secret && value == ""
+	noValue := !set && !hasDefault
 	switch {
-	case path != "" && (e.secret && value == "" || !set && !hasDefault):
+	case path != "" && (emptySecret || noValue):
 		value, missing, err = e.content(path, "the file that "+name+"_FILE names")
 		if missing != nil {
 			err = missing // a default must not replace a secret that somebody meant to give
@@ -191,8 +193,9 @@ func (e *expansion) cleaned(name, value string) string {
 		value = strings.TrimRight(value, "\r\n")
 	}
 	inner, quoted := unquote(value)
+	quotedURL := quoted && !e.verbatim && urlBegins.MatchString(inner)
 	switch {
-	case quoted && (e.unquoted || !e.verbatim && urlBegins.MatchString(inner)):
+	case quoted && e.unquoted, quotedURL:
 		return inner
 	case quoted:
 		e.warnings = append(e.warnings, valueError{

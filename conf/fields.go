@@ -139,6 +139,17 @@ func holdsTexts(t reflect.Type) bool {
 	return short || !isSection(t.Elem())
 }
 
+// isCollection reports whether t is a list or a table.
+func isCollection(t reflect.Type) bool { return t.Kind() == reflect.Slice || t.Kind() == reflect.Map }
+
+// innermost returns the type of the values in t, through all pointers, lists and tables.
+func innermost(t reflect.Type) reflect.Type {
+	for t.Kind() == reflect.Pointer || isCollection(t) {
+		t = t.Elem()
+	}
+	return t
+}
+
 // isUnit reports whether values of t are read by their own UnmarshalText.
 func isUnit(t reflect.Type) bool { return reflect.PointerTo(t).Implements(textUnmarshaler) }
 

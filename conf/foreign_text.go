@@ -85,7 +85,8 @@ func foreignFormOf(s scalarText, f field) *foreignForm {
 		return &foreignForm{what: "a variable in the content of a variable",
 			hint: "set the variable to the value itself, or write ${A:-${B}}"}
 	}
-	if f.typ != secretType && !strings.ContainsAny(s.text, `{$%\`) || f.key == "match" {
+	plain := f.typ != secretType && !strings.ContainsAny(s.text, `{$%\`)
+	if plain || f.key == "match" {
 		return nil
 	}
 	for i := range foreignForms {
@@ -168,7 +169,8 @@ const includeHint = "write include: FILE at the top level; that file has whole s
 
 // tagHint returns what to write in place of a tag of YAML that other tools have.
 func tagHint(tag string) string {
-	switch tag = strings.ToLower(tag); {
+	tag = strings.ToLower(tag)
+	switch {
 	case strings.HasPrefix(tag, "!include"):
 		return includeHint
 	case strings.HasPrefix(tag, "!env"), tag == "!secret", tag == "!file", tag == "!vault":

@@ -43,8 +43,11 @@ func CanonicalHost(pattern string) string {
 
 // HostCovers reports whether a pattern matches every name that host does. "" stands for any.
 func HostCovers(pattern, host string) bool {
+	if pattern == "" || pattern == host {
+		return true
+	}
 	below, wildcard := strings.CutPrefix(pattern, "*")
-	return pattern == "" || pattern == host || wildcard && strings.HasSuffix(host, below)
+	return wildcard && strings.HasSuffix(host, below)
 }
 
 // HostPrecision is greater for the pattern that the router prefers: a name, then the longer wildcard, then any.

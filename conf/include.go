@@ -68,7 +68,10 @@ func (i *includer) filesOf(item *yaml.Node, folder string) []string {
 	var name string
 	delete(i.failed, "include") // each item has its own errors
 	i.scalar(item, reflect.ValueOf(&name).Elem(), "include", field{key: "include", typ: reflect.TypeFor[string]()})
-	if i.whole = i.whole && !i.failed["include"]; name == "" {
+	if i.failed["include"] {
+		i.whole = false
+	}
+	if name == "" {
 		return nil
 	}
 	dir, base := filepath.Split(name)
@@ -106,7 +109,8 @@ func (i *includer) read(item *yaml.Node, file string) {
 		return
 	}
 	i.seen[real] = true
-	switch i.bytes += len(text); {
+	i.bytes += len(text)
+	switch {
 	case os.IsNotExist(err):
 		i.fail(item, "there is no file "+file, "create it; a relative name counts from the folder of this file")
 	case err != nil:

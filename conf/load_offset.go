@@ -32,7 +32,8 @@ func (s *Sources) offsetPos(pos Position, value string, offset int) Position {
 	case '|', '>':
 		rest = ""
 	case '"', '\'':
-		at.Column, rest = at.Column+1, rest[1:]
+		at.Column++
+		rest = rest[1:]
 	}
 	// Only white space differs between the value and its lines.
 	last := at
@@ -42,10 +43,13 @@ func (s *Sources) offsetPos(pos Position, value string, offset int) Position {
 		}
 		for blank := 0; ; blank++ {
 			text := strings.TrimLeft(rest, " \t\r")
-			if at.Column, rest = at.Column+len(rest)-len(text), text; rest != "" || blank > len(value) {
+			at.Column += len(rest) - len(text)
+			rest = text
+			if rest != "" || blank > len(value) {
 				break
 			}
-			at.Line, at.Column = at.Line+1, 1
+			at.Line++
+			at.Column = 1
 			rest = s.line(at)
 		}
 		got, size := utf8.DecodeRuneInString(rest)
@@ -55,7 +59,8 @@ func (s *Sources) offsetPos(pos Position, value string, offset int) Position {
 		case i >= offset:
 			return at
 		}
-		at.Column, rest = at.Column+1, rest[size:]
+		at.Column++
+		rest = rest[size:]
 		last = at
 	}
 	return last

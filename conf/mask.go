@@ -84,14 +84,15 @@ func (m *masker) add(line, start, end int) { m.spans[line] = append(m.spans[line
 // typed walks n together with its expected type and masks what is a secret by type or by name. It tolerates
 // errors: for a secret in the wrong place it assumes the type that was probably meant.
 func (m *masker) typed(n *yaml.Node, t reflect.Type, depth int) {
-	if n = resolved(n); !m.first(n, t, depth) {
+	n = resolved(n)
+	if !m.first(n, t, depth) {
 		return
 	}
-	for t.Kind() == reflect.Pointer ||
-		(t.Kind() == reflect.Slice || t.Kind() == reflect.Map) && n.Kind == yaml.ScalarNode {
+	scalar := n.Kind == yaml.ScalarNode
+	for t.Kind() == reflect.Pointer || (scalar && isCollection(t)) {
 		t = t.Elem()
 	}
-	if t == secretType || n.Kind == yaml.ScalarNode && holdsSecret(t) {
+	if t == secretType || (scalar && holdsSecret(t)) {
 		m.hide(n, depth)
 		return
 	}
@@ -129,7 +130,8 @@ func holdsSecret(t reflect.Type) bool {
 
 // hide masks n and everything in it.
 func (m *masker) hide(n *yaml.Node, depth int) {
-	if n = resolved(n); !m.first(n, nil, depth) {
+	n = resolved(n)
+	if !m.first(n, nil, depth) {
 		return
 	}
 	for _, c := range n.Content {

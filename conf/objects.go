@@ -33,7 +33,10 @@ func (d *Document) With(o *Objects) *Document {
 	}
 	for _, l := range o.Listeners {
 		if !slices.ContainsFunc(d.Listeners, func(own Listener) bool { return own.Address == l.Address }) {
-			like.Address, like.TLS, like.Gateway, like.Redirect = l.Address, l.TLS, l.Gateway, ""
+			like.Address = l.Address
+			like.TLS = l.TLS
+			like.Gateway = l.Gateway
+			like.Redirect = ""
 			all.Listeners = append(all.Listeners, like)
 		}
 	}

@@ -55,7 +55,8 @@ func (s Severity) MarshalText() ([]byte, error) { return []byte(s.String()), nil
 
 // UnmarshalText takes any word but "warning" for an error.
 func (s *Severity) UnmarshalText(text []byte) error {
-	if *s = SeverityError; string(text) == SeverityWarning.String() {
+	*s = SeverityError
+	if string(text) == SeverityWarning.String() {
 		*s = SeverityWarning
 	}
 	return nil

@@ -175,7 +175,10 @@ func tokenLength(line []rune) int {
 			n = min(n+1, len(line))
 			continue
 		}
-		if c == ',' || c == ']' || c == '}' || c == ':' && unicode.IsSpace(next) || unicode.IsSpace(c) && next == '#' {
+		endsItem := c == ',' || c == ']' || c == '}'
+		endsKey := c == ':' && unicode.IsSpace(next)
+		beginsComment := unicode.IsSpace(c) && next == '#'
+		if endsItem || endsKey || beginsComment {
 			break
 		}
 		n++

@@ -40,11 +40,7 @@ func TestNoSettingOfAPolicyNamesAFileOrAService(t *testing.T) {
 		if f.file || f.key == "service" {
 			t.Errorf("%s reaches outside the namespace of a policy", path)
 		}
-		inner := f.typ
-		for inner.Kind() == reflect.Pointer || inner.Kind() == reflect.Slice || inner.Kind() == reflect.Map {
-			inner = inner.Elem()
-		}
-		for _, child := range fieldsOf(inner) {
+		for _, child := range fieldsOf(innermost(f.typ)) {
 			check(path+"."+child.key, child)
 		}
 	}

@@ -183,7 +183,12 @@ func (d *decoder) text(s scalarText, v reflect.Value, path string, f field) bool
 
 // control reports whether c ends a line or controls a terminal. No setting needs such a character, and it would
 // get into logs, headers and metrics.
-func control(c rune) bool { return unicode.IsControl(c) && c != '\t' || c == '\u2028' || c == '\u2029' }
+func control(c rune) bool {
+	if c == '\t' {
+		return false
+	}
+	return unicode.IsControl(c) || c == '\u2028' || c == '\u2029'
+}
 
 func (d *decoder) boolean(s scalarText, v reflect.Value, path string) {
 	if s.tag != "!!bool" {
@@ -205,7 +210,9 @@ func (d *decoder) integer(s scalarText, v reflect.Value, path string, f field) {
 	value, err := strconv.ParseInt(number, 0, 64)
 	float, notFloat := strconv.ParseFloat(number, 64)
 	if s.tag == "!!float" && notFloat == nil && float == math.Trunc(float) && math.Abs(float) <= 1<<53 {
-		value, err, s.tag = int64(float), nil, "!!int" // templates write 1000.0 and 1e+06
+		// Templates write 1000.0 and 1e+06.
+		value, err = int64(float), nil
+		s.tag = "!!int"
 	}
 	plainDigits := strings.Trim(number, digits) == ""
 	switch {
@@ -257,7 +264,10 @@ func (d *decoder) warnMasked(s scalarText, p Prefix, path string) {
 
 // bounds checks v against the min and max tags of f.
 func (d *decoder) bounds(s scalarText, v reflect.Value, path string, f field) {
-	if p, ok := v.Interface().(Period); !v.CanInt() || ok && p.Calendar() {
+	if !v.CanInt() {
+		return
+	}
+	if p, ok := v.Interface().(Period); ok && p.Calendar() {
 		return
 	}
 	bound := func(tag string) int64 {

@@ -211,7 +211,8 @@ func Walk(n *yaml.Node, visit func(*yaml.Node)) {
 
 // itemsOf returns the items of a list, or any other node as the only one.
 func itemsOf(n *yaml.Node) []*yaml.Node {
-	if n = resolved(n); n.Kind == yaml.SequenceNode {
+	n = resolved(n)
+	if n.Kind == yaml.SequenceNode {
 		return n.Content
 	}
 	return []*yaml.Node{n}

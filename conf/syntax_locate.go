@@ -17,8 +17,9 @@ import (
 func locateInJSON(file string, data []byte) (pos Position, message string, ok bool) {
 	plain := textfile.PlainJSON(data)
 	commented := bytes.Count(plain, []byte("/")) < bytes.Count(data, []byte("/"))
+	meantAsJSON := commented || strings.HasSuffix(file, ".json")
 	wrong, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(plain, new(json.RawMessage)))
-	if !ok || plain == nil || !commented && !strings.HasSuffix(file, ".json") {
+	if !ok || plain == nil || !meantAsJSON {
 		return pos, "", false
 	}
 	before := plain[:max(wrong.Offset-1, 0)]
@@ -99,7 +100,8 @@ type locator struct {
 const searchBytes = 16 << 20
 
 func (l *locator) parse(text []byte) error {
-	if l.budget -= len(text); l.budget < 0 {
+	l.budget -= len(text)
+	if l.budget < 0 {
 		return errors.New("out of budget")
 	}
 	_, err := parseYAML(text)

@@ -65,9 +65,13 @@ func validHost(host string) bool {
 	wrong := func(label string) bool {
 		return !consistsOf(label, letters+digits+"-_") || len(label) > 63 || strings.Trim(label, "-") != label
 	}
-	// 10.0.0.300 is a mistyped address, not a name.
-	return isAddress(host) || len(host) <= 253 && !consistsOf(host, digits+".") &&
-		!slices.ContainsFunc(strings.Split(strings.TrimSuffix(host, "."), "."), wrong)
+	if isAddress(host) {
+		return true
+	}
+	if len(host) > 253 || consistsOf(host, digits+".") { // 10.0.0.300 is a mistyped address, not a name
+		return false
+	}
+	return !slices.ContainsFunc(strings.Split(strings.TrimSuffix(host, "."), "."), wrong)
 }
 
 // webURL parses an absolute URL with one of the schemes. A file URL has no host; every other URL has one.

@@ -92,7 +92,8 @@ func ParseDuration(text string) (Duration, error) {
 		if total >= math.MaxInt64 {
 			return 0, wrongText(text, "is too long", "write less than 106751d")
 		}
-		if rest = rest[end:]; rest == "" {
+		rest = rest[end:]
+		if rest == "" {
 			return Duration(math.Round(total)), nil
 		}
 	}
@@ -239,7 +240,8 @@ const (
 func ParseRate(text string) (Rate, error) {
 	number, unit, found := strings.Cut(text, "/")
 	leading, value, ok := leadingNumber(number)
-	if !ok || leading != number || found && unit == "" {
+	endsWithSlash := found && unit == ""
+	if !ok || leading != number || endsWithSlash {
 		return 0, wrongText(text, "is not a rate", "write a number per unit of time, such as 50/s, 600/m or 1000/h")
 	}
 	if !found {

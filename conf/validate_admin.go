@@ -65,7 +65,8 @@ const minToken = 16
 func guessable(secret []byte) bool {
 	values, steps := map[byte]bool{}, map[byte]bool{}
 	for i, c := range secret {
-		if values[c] = true; i > 0 {
+		values[c] = true
+		if i > 0 {
 			steps[c-secret[i-1]] = true
 		}
 	}
@@ -76,7 +77,8 @@ func guessable(secret []byte) bool {
 // stops no start, reload or upgrade, but it fails sluice check.
 func (v *validator) unsafef(path, hint, format string, args ...any) {
 	before := len(v.dec.problems)
-	if v.warnf(path, hint, format, args...); len(v.dec.problems) > before {
+	v.warnf(path, hint, format, args...)
+	if len(v.dec.problems) > before {
 		v.dec.problems[before].Unsafe = true
 	}
 }

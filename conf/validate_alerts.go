@@ -88,7 +88,7 @@ func (v *validator) email(at string, m *Email) {
 	const hint = "write it as smtp://mail.example.com:587 or smtps://mail.example.com:465"
 	switch u, err := url.Parse(m.SMTP); {
 	case m.SMTP == "":
-	case err != nil || u.Scheme != "smtp" && u.Scheme != "smtps" || u.Hostname() == "":
+	case err != nil || (u.Scheme != "smtp" && u.Scheme != "smtps") || u.Hostname() == "":
 		v.invalid(at+".smtp", m.SMTP, "is not a mail server", hint)
 	case u.User != nil:
 		v.withoutUser(at+".smtp", u, "use username and password")

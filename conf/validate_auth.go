@@ -87,8 +87,11 @@ func (v *validator) algorithm(path, name string) {
 
 // Names reports whether tokens with this iss claim are of the issuer.
 func (i *Issuer) Names(iss string) bool {
+	if i.Issuer == iss {
+		return true
+	}
 	before, after, all := strings.Cut(i.Issuer, "{tenantid}")
-	return i.Issuer == iss || all && strings.HasPrefix(iss, before) && strings.HasSuffix(iss, after)
+	return all && strings.HasPrefix(iss, before) && strings.HasSuffix(iss, after)
 }
 
 // ofOneOrganization returns an example of the issuers that one for all organizations of Entra ID stands for.
@@ -115,8 +118,11 @@ func (v *validator) issuerURL(path, issuer string) {
 }
 
 func loopback(host string) bool {
+	if host == "localhost" {
+		return true
+	}
 	addr, err := netip.ParseAddr(host)
-	return host == "localhost" || err == nil && addr.IsLoopback()
+	return err == nil && addr.IsLoopback()
 }
 
 // headerName checks the name of a header.

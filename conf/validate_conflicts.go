@@ -22,13 +22,14 @@ func (v *validator) routeNames() {
 			continue
 		}
 		j, taken := first[rt.Name]
+		bothLimited := taken && rt.Limit != nil && v.doc.Routes[j].Limit != nil
 		switch {
 		case !taken:
 			first[rt.Name] = i
 		case named(i) && named(j):
 			v.errorf(at+".name", "give each route its own name",
 				"%s is already the name of %s", v.quote(at+".name", rt.Name), indexPath("routes", j))
-		case named(i) || named(j) || rt.Limit != nil && v.doc.Routes[j].Limit != nil:
+		case named(i) || named(j) || bothLimited:
 			v.warnf(at+".name", "give each of them a name",
 				"logs and metrics cannot tell this route, and its limit, from %s: both are called %s",
 				v.routeAt(j, at), v.quote(at+".name", rt.Name))
@@ -55,9 +56,10 @@ func (v *validator) sameRequests() {
 		if rt.Path == "" || v.broken(at+".path") || v.broken(at+".host") || v.broken(at+".host[0]") || v.broken(at) {
 			continue
 		}
-		rival, dissent := -1, -1
+		duplicate, otherAuth := -1, -1
 		var requests []request
-		path, headers := fmt.Sprintf("%#v", SplitPath(rt.Path)), headerShape(rt.Headers)
+		path := fmt.Sprintf("%#v", SplitPath(rt.Path))
+		headers := headerShape(rt.Headers)
 		for _, host := range OrAny(rt.Hosts) {
 			for _, method := range OrAny(rt.Methods) {
 				requests = append(requests, request{strings.ToLower(host), path, headers, method})
@@ -71,28 +73,28 @@ func (v *validator) sameRequests() {
 			r.host = CanonicalHost(r.host)
 			if j, ok := wants[spelt]; !ok {
 				wants[spelt] = i
-			} else if v.doc.Routes[j].Auth != rt.Auth && dissent < 0 {
-				dissent = j
+			} else if v.doc.Routes[j].Auth != rt.Auth && otherAuth < 0 {
+				otherAuth = j
 			}
 			for _, tenant := range OrAny(rt.Tenants) {
 				for _, tier := range OrAny(rt.Tiers) {
 					a := audience{r, tenant, tier}
 					if j, ok := taken[a]; !ok {
 						taken[a] = i
-					} else if j != i && (rival < 0 || j < rival) {
-						rival = j
+					} else if j != i && (duplicate < 0 || j < duplicate) {
+						duplicate = j
 					}
 				}
 			}
 		}
 		switch {
-		case rival >= 0:
+		case duplicate >= 0:
 			v.errorf(at+".path", "give them different hosts, paths, methods, headers, tenants or tiers",
-				"matches the same requests as %s", v.routeAt(rival, at))
-		case dissent >= 0 && !v.broken(at+".auth") && !v.broken(indexPath("routes", dissent)+".auth"):
+				"matches the same requests as %s", v.routeAt(duplicate, at))
+		case otherAuth >= 0 && !v.broken(at+".auth") && !v.broken(indexPath("routes", otherAuth)+".auth"):
 			v.errorf(v.eitherGiven(at+".auth", at+".path"), "write the same auth in both",
 				"auth is %s here but %s in %s, which only tenant or tier tells apart",
-				rt.Auth, v.doc.Routes[dissent].Auth, v.routeAt(dissent, at))
+				rt.Auth, v.doc.Routes[otherAuth].Auth, v.routeAt(otherAuth, at))
 		}
 	}
 }

@@ -58,8 +58,9 @@ func coveredSuffix(origin string) string {
 	}
 	name := strings.ToLower(u.Hostname())
 	suffix, icann := publicsuffix.PublicSuffix(name)
-	if suffix != name || !icann && !strings.Contains(suffix, ".") {
-		return "" // not on the list: a private top-level domain
+	privateTLD := !icann && !strings.Contains(suffix, ".") // not on the list
+	if suffix != name || privateTLD {
+		return ""
 	}
 	return suffix
 }
@@ -88,7 +89,7 @@ func originPattern(origin string) *valueError {
 	if err != nil || !validHost(u.Hostname()) || strings.HasSuffix(host, ":") {
 		return &valueError{"has no valid host", hint}
 	}
-	if scheme == "https" && u.Port() == "443" || scheme == "http" && u.Port() == "80" {
+	if (scheme == "https" && u.Port() == "443") || (scheme == "http" && u.Port() == "80") {
 		return &valueError{"names the default port, which browsers leave out", "write it without the port"}
 	}
 	return nil

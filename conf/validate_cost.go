@@ -15,7 +15,8 @@ func (v *validator) costs(path string, rt *Route, tiers []string) {
 		v.quotaUnit(path+".cost", rt)
 	}
 	l := rt.Limit
-	if path += ".limit"; l == nil || v.broken(path) {
+	path += ".limit"
+	if l == nil || v.broken(path) {
 		return
 	}
 	v.period(path, &l.Limit)

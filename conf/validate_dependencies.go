@@ -3,6 +3,7 @@ package conf
 import (
 	"encoding/base64"
 	"net/url"
+	"slices"
 	"strings"
 )
 
@@ -48,12 +49,11 @@ func (v *validator) database(address string) {
 	switch {
 	case strings.HasPrefix(address, "postgresql+"), strings.HasPrefix(address, "jdbc:postgresql:"):
 		v.errorf(at, "begin it with postgres://", "the address names a driver of Python or Java")
-	case err != nil || u.Scheme != "sqlite" && u.Scheme != "postgres" && u.Scheme != "postgresql":
+	case err != nil || !slices.Contains([]string{"sqlite", "postgres", "postgresql"}, u.Scheme):
 		v.errorf(at, hint, "the address is of no known database")
 	case u.Host+u.Path == "":
 		v.errorf(at, hint, "the address names no database")
-	case u.Scheme == "sqlite" &&
-		(strings.HasPrefix(address, "sqlite:///.") || u.Host == "" && strings.Count(u.Path, "/") == 1):
+	case u.Scheme == "sqlite" && meantAsRelative(address, u):
 		v.warnf(at, "write sqlite://FILE, with two slashes, for a relative name",
 			"unlike in SQLAlchemy, this name counts from the root folder")
 	case u.Scheme == "sqlite" && u.RawQuery != "":
@@ -68,12 +68,18 @@ func (v *validator) database(address string) {
 	}
 }
 
+// meantAsRelative reports whether the URL of a SQLite file has the three slashes of a relative name in SQLAlchemy.
+func meantAsRelative(address string, u *url.URL) bool {
+	inRootFolder := u.Host == "" && strings.Count(u.Path, "/") == 1
+	return inRootFolder || strings.HasPrefix(address, "sqlite:///.")
+}
+
 func (v *validator) gossipSecret(path string, s Secret) {
 	if s == "" {
 		return
 	}
 	key, err := base64.StdEncoding.DecodeString(s.Reveal())
-	if n := len(key); err != nil || n != 16 && n != 24 && n != 32 {
+	if err != nil || !slices.Contains([]int{16, 24, 32}, len(key)) {
 		v.errorf(path, "use the output of: openssl rand -base64 32", "the key is not 16, 24 or 32 bytes in base64")
 	} else if guessable(key) && path == "cluster.secret" {
 		v.unsafef(path, "replace it by the output of: openssl rand -base64 32; see sluice cluster keyring",

@@ -89,9 +89,10 @@ func (v *validator) mediaTypes(path string, list []string) {
 	for at, name := range v.texts(path, list) {
 		parsed, parameters, err := mime.ParseMediaType(name)
 		kind, subtype, slash := strings.Cut(parsed, "/")
+		malformed := err != nil || !slash || kind == "" || subtype == ""
+		partialWildcard := strings.Contains(subtype, "*") && subtype != "*"
 		switch {
-		case err != nil || !slash || kind == "" || subtype == "" || strings.Contains(kind, "*") ||
-			strings.Contains(subtype, "*") && subtype != "*":
+		case malformed || strings.Contains(kind, "*") || partialWildcard:
 			v.invalid(at, name, "is not a media type", "write application/json, or image/* for all below it")
 		case len(parameters) > 0:
 			v.errorf(at, "write "+parsed, "%s has a parameter; they are not looked at", v.quote(at, name))

@@ -98,6 +98,13 @@ func (b binding) includes(other binding) bool {
 	}
 	own, _ := netip.ParseAddr(b.host)
 	its, _ := netip.ParseAddr(other.host)
-	return strings.EqualFold(b.host, other.host) || own == its && own.IsValid() ||
-		b.host == "" || own == netip.IPv6Unspecified() || own == netip.IPv4Unspecified() && !its.Is6()
+	switch {
+	case b.host == "" || own == netip.IPv6Unspecified():
+		return true
+	case own == netip.IPv4Unspecified():
+		return !its.Is6()
+	case own.IsValid() && own == its:
+		return true
+	}
+	return strings.EqualFold(b.host, other.host)
 }

@@ -71,7 +71,8 @@ func (v *validator) output(path string, o LogOutput) {
 	case !slices.Equal(o.Streams, []string{"security"}):
 		v.errorf(path+".format", "write streams: [security]", "CEF is a format of security events")
 	}
-	if v.signingKey(path+".secret", o.Secret); o.Secret != "" && o.Type != "webhook" {
+	v.signingKey(path+".secret", o.Secret)
+	if o.Secret != "" && o.Type != "webhook" {
 		v.errorf(path+".secret", "write type: webhook, or remove secret", "only webhooks are signed")
 	}
 	if of := protocolTypes[o.Protocol]; of != "" && of != o.Type && !v.broken(path+".type") {
@@ -84,16 +85,27 @@ func (v *validator) output(path string, o LogOutput) {
 	case o.URL == "":
 		v.errorf(path, "add url", "an output of this type needs a url")
 	case o.Type == "syslog":
-		// The address may be secret, so no message quotes it.
-		u, err := url.Parse(o.URL.Reveal())
-		if err != nil || !slices.Contains([]string{"udp", "tcp", "tls", "unix"}, u.Scheme) ||
-			u.Scheme != "unix" && u.Port() == "" || u.Scheme == "unix" && u.Path == "" {
+		if !isSyslogAddress(o.URL.Reveal()) { // it may be secret, so no message quotes it
 			v.errorf(at, "write udp://host:514, tcp://host:601, tls://host:6514 or unix:///dev/log",
 				"is not the address of a syslog receiver")
 		}
 	default:
 		v.withoutUser(at, v.secretURL(at, o.URL, "http", "https"), "give them as username and password")
 	}
+}
+
+func isSyslogAddress(address string) bool {
+	u, err := url.Parse(address)
+	if err != nil {
+		return false
+	}
+	switch u.Scheme {
+	case "udp", "tcp", "tls":
+		return u.Port() != ""
+	case "unix":
+		return u.Path != ""
+	}
+	return false
 }
 
 // maxIndex is the longest name of an index in Elasticsearch, in bytes.

@@ -19,7 +19,8 @@ type doubt struct {
 // its requests go to a less specific route. That is a warning, unless the other route lets in whom this one was to keep
 // out. Then the route gets the path that was meant, or is an error when nobody can know that path.
 func (v *validator) misreadRoutes() {
-	index, changed := newRouteIndex(v.doc.Routes), false
+	index := newRouteIndex(v.doc.Routes)
+	changed := false
 	for i := range v.doc.Routes {
 		rt, at := &v.doc.Routes[i], indexPath("routes", i)
 		if !strings.HasPrefix(rt.Path, "/") || v.broken(at) || v.broken(at+".path") {
@@ -32,7 +33,8 @@ func (v *validator) misreadRoutes() {
 				v.warnf(d.at, d.hint, "%s has the syntax of another router; it is read as a parameter, "+
 					"because otherwise %s would serve these requests without this route's protection",
 					v.quote(d.at, rt.Path), v.routeAt(open, d.at))
-				rt.Path, changed = d.same, true
+				rt.Path = d.same
+				changed = true
 				index.add(i)
 			case open >= 0 && d.certain:
 				v.errorf(d.at, d.hint, "%s, so %s serves these requests without this route's protection", d.message,
@@ -127,10 +129,12 @@ func (v *validator) pathDoubt(route string, rt *Route) (d doubt, ok bool) {
 	for i, s := range segments {
 		for _, form := range foreignSegments {
 			if match := form.pattern.FindStringSubmatch(s); match != nil && !slices.Contains(odataSegments, s) {
-				if segments[i] = "{" + cmp.Or(match[1], "name") + "}"; form.kind == restParameter {
+				segments[i] = "{" + cmp.Or(match[1], "name") + "}"
+				if form.kind == restParameter {
 					segments[i] = "*"
 				}
-				ok, exact = true, exact && form.kind <= restParameter
+				ok = true
+				exact = exact && form.kind <= restParameter
 				d.certain = d.certain || form.kind != maybeParameter
 				break
 			}
@@ -138,7 +142,8 @@ func (v *validator) pathDoubt(route string, rt *Route) (d doubt, ok bool) {
 	}
 	meant := strings.Join(segments, "/")
 	if ok {
-		d.at, d.request = at, samplePath(meant)
+		d.at = at
+		d.request = samplePath(meant)
 		if exact {
 			d.same = meant
 		}
@@ -169,19 +174,23 @@ func (v *validator) pathDoubt(route string, rt *Route) (d doubt, ok bool) {
 
 // prefixDoubt finds a path that is a prefix for nginx, Kong and Traefik, and an exact path here.
 func (v *validator) prefixDoubt(route string, rt *Route, index *routeIndex) (doubt, bool) {
-	at, stem := route+".path", strings.TrimSuffix(rt.Path, "/")
+	at := route + ".path"
+	stem := strings.TrimSuffix(rt.Path, "/")
 	whole := rt.Strip != "" && rt.Strip == stem
-	if strings.HasSuffix(rt.Path, "*") || !whole && stem == rt.Path {
+	looksLikePrefix := whole || strings.HasSuffix(rt.Path, "/")
+	if strings.HasSuffix(rt.Path, "*") || !looksLikePrefix {
 		return doubt{}, false
 	}
 	if index.below[decodedShape(stem)] {
 		return doubt{}, false // the author has thought of the paths below
 	}
 	d := doubt{at: at, message: v.quote(at, rt.Path) + " matches only this one path", request: samplePath(stem) + "/1"}
-	if d.hint = "end it with /* for everything below"; !v.expanded(at) {
+	d.hint = "end it with /* for everything below"
+	if !v.expanded(at) {
 		d.hint = "write " + stem + "/* for everything below"
 	}
-	return d, whole || rt.Service != "" && index.users[rt.Service] == 1 || index.moreOpen(rt, d.request) >= 0
+	onlyRouteOfService := rt.Service != "" && index.users[rt.Service] == 1
+	return d, whole || onlyRouteOfService || index.moreOpen(rt, d.request) >= 0
 }
 
 // samplePath returns a path that a pattern matches.

@@ -18,7 +18,8 @@ func (v *validator) redirectTarget(at, to string, rt *Route) {
 	for i := range parts {
 		p := &parts[i]
 		scheme, host, absolute := strings.Cut(begin, "://")
-		if strings.HasPrefix(begin, "/") || absolute && strings.ContainsAny(host, "/?#") {
+		hostEnded := absolute && strings.ContainsAny(host, "/?#")
+		if strings.HasPrefix(begin, "/") || hostEnded {
 			break
 		}
 		switch {

@@ -8,7 +8,9 @@ import (
 )
 
 func (v *validator) routes() {
-	services, tiers, authorizers := sortedKeys(v.doc.Services), sortedKeys(v.doc.Tiers), sortedKeys(v.doc.Authorizers)
+	services := sortedKeys(v.doc.Services)
+	tiers := sortedKeys(v.doc.Tiers)
+	authorizers := sortedKeys(v.doc.Authorizers)
 	for i := range v.doc.Routes {
 		rt := &v.doc.Routes[i]
 		path := indexPath("routes", i)
@@ -71,7 +73,8 @@ func (v *validator) split(path string, rt *Route, services []string) {
 		if len(s.Headers) == 0 && !v.given(at+".weight") {
 			v.errorf(at, "add weight: 10%, or headers", "no request goes to this service")
 		}
-		if total += s.Weight; total > 1+1e-9 {
+		total += s.Weight
+		if total > 1+1e-9 {
 			v.errorf(at+".weight", "write smaller weights", "the weights add up to %v", total)
 		}
 	}

@@ -15,13 +15,9 @@ func (v *validator) services() {
 		v.timeouts(path, &s)
 		v.health(path+".health", s.Health)
 		v.breaker(path, &s)
-		if s.Host != "" {
-			bare, _, _ := strings.Cut(s.Host, ":")
-			if _, _, err := hostPort(s.Host); err != nil && !validHost(s.Host) ||
-				!validHost(bare) && !strings.HasPrefix(s.Host, "[") {
-				v.invalid(path+".host", s.Host, "is not a host",
-					"write a host name, with a port if need be, such as api.internal")
-			}
+		if s.Host != "" && !validHostHeader(s.Host) {
+			v.invalid(path+".host", s.Host, "is not a host",
+				"write a host name, with a port if need be, such as api.internal")
 		}
 		v.retry(path+".retry", &s.Retry)
 		if s.MaxIdle > s.MaxConns && s.MaxConns > 0 && v.given(path+".max_idle") {
@@ -33,6 +29,15 @@ func (v *validator) services() {
 			v.warnf(path, "name it in a route, or remove it", "no route uses this service")
 		}
 	}
+}
+
+// validHostHeader reports whether value is a host with or without a port. An IPv6 address needs brackets.
+func validHostHeader(value string) bool {
+	if _, _, err := hostPort(value); err != nil && !validHost(value) {
+		return false
+	}
+	name, _, _ := strings.Cut(value, ":")
+	return validHost(name) || strings.HasPrefix(value, "[")
 }
 
 // usedServices returns the services that routes name. It returns nil when a route names a service that does not

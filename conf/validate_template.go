@@ -64,14 +64,21 @@ func (v *validator) placeholder(p *placeholder.Part, rt *Route, groups *regexp.R
 		if groups == nil {
 			return wrong("add match, or write {path.NAME}", "%s is a group of match, which is not here", p)
 		}
-		n, err := strconv.Atoi(p.Name)
-		if err == nil && n >= 0 && n <= groups.NumSubexp() || err != nil && groups.SubexpIndex(p.Name) > 0 {
+		if hasGroup(groups, p.Name) {
 			return nil
 		}
 		return wrong(fmt.Sprintf("it has %s; write (…) or (?<name>…)", counted(groups.NumSubexp(), "group")),
 			"match has no group %s", p.Name)
 	}
 	return nil
+}
+
+// hasGroup reports whether re has a group with this number or name.
+func hasGroup(re *regexp.Regexp, name string) bool {
+	if n, err := strconv.Atoi(name); err == nil {
+		return n >= 0 && n <= re.NumSubexp()
+	}
+	return re.SubexpIndex(name) > 0
 }
 
 // knownAs returns what to write in place of a header that sluice does not take from clients, "" for any other.

@@ -21,7 +21,8 @@ func (v *validator) usage() {
 
 func (v *validator) usageExport(at string, e UsageExport) {
 	v.withoutUser(at+".url", v.url(at+".url", e.URL, "https", "http"), "use token")
-	needsToken := e.Type == "lago" || e.Type == "stripe" || e.Type == "openmeter" && e.URL == ""
+	openMeterCloud := e.Type == "openmeter" && e.URL == ""
+	needsToken := e.Type == "lago" || e.Type == "stripe" || openMeterCloud
 	switch {
 	case v.broken(at+".url") || v.broken(at+".token"):
 	case e.Type == "cloudevents" && e.URL == "":

@@ -28,7 +28,8 @@ func (s *Store) Get(key Key) Object { return s.byKind[key.Kind][key] }
 func (s *Store) Put(key Key, o Object) {
 	if was, ok := s.Get(key).(*EndpointSlice); ok {
 		service := was.Service()
-		if delete(s.slices[service], key.Name); len(s.slices[service]) == 0 {
+		delete(s.slices[service], key.Name)
+		if len(s.slices[service]) == 0 {
 			delete(s.slices, service)
 		}
 	}

@@ -38,8 +38,10 @@ func (r *routeTranslation) action(out *conf.Route, rule *object.Rule) error {
 	backends := make([]conf.Backend, 0, len(rule.BackendRefs))
 	for i := range rule.BackendRefs {
 		ref := &rule.BackendRefs[i]
-		b, own := conf.Backend{Weight: 1, Route: *out}, *out.Rule
-		if b.Route.Rule = &own; ref.Weight != nil {
+		own := *out.Rule
+		b := conf.Backend{Weight: 1, Route: *out}
+		b.Route.Rule = &own
+		if ref.Weight != nil {
 			b.Weight = *ref.Weight
 		}
 		b.Route.Service, own.Unusable = r.backend(&ref.Ref)
@@ -85,7 +87,9 @@ func (r *routeTranslation) timing(out *conf.Route, rule *object.Rule) (err error
 		for _, code := range asked.Codes {
 			retry.On = append(retry.On, strconv.Itoa(code))
 		}
-		out.Retry, out.Rule.Retries, tries = &retry, true, conf.Duration(retry.Attempts)
+		out.Retry = &retry
+		out.Rule.Retries = true
+		tries = conf.Duration(retry.Attempts)
 	}
 	try := min(duration(rule.Timeouts.BackendRequest, noTimeout), noTimeout)
 	out.Rule.TryTimeout = try
@@ -146,7 +150,9 @@ func plainText(text string) string { return strings.ReplaceAll(text, "{", "{{") 
 // responses.
 func headerChanges(before *conf.FieldChanges, m *object.HeaderModifier, host *string) (*conf.FieldChanges, error) {
 	c := copyOf(before)
-	c.Set, c.Append, c.Remove = merged(c.Set, nil), merged(c.Append, nil), slices.Clone(c.Remove)
+	c.Set = merged(c.Set, nil)
+	c.Append = merged(c.Append, nil)
+	c.Remove = slices.Clone(c.Remove)
 	for _, name := range m.Remove {
 		name = http.CanonicalHeaderKey(name)
 		delete(c.Set, name)
@@ -156,7 +162,9 @@ func headerChanges(before *conf.FieldChanges, m *object.HeaderModifier, host *st
 		}
 	}
 	for i, h := range slices.Concat(m.Set, m.Add) {
-		name, value, set := http.CanonicalHeaderKey(h.Name), plainText(h.Value), i < len(m.Set)
+		name := http.CanonicalHeaderKey(h.Name)
+		value := plainText(h.Value)
+		set := i < len(m.Set)
 		switch {
 		case !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(value):
 			return nil, fmt.Errorf("the header %q or its value is malformed", h.Name)
@@ -218,7 +226,8 @@ func redirect(out *conf.Route, f *object.URLChange) error {
 // mirror adds a mirror, unless its backend cannot be used.
 func (r *routeTranslation) mirror(out *conf.Route, f *object.Mirror) {
 	m := r.defaults.mirror
-	if m.Service, _ = r.backend(&f.BackendRef); m.Service == "" {
+	m.Service, _ = r.backend(&f.BackendRef)
+	if m.Service == "" {
 		return
 	}
 	switch {

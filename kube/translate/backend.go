@@ -98,7 +98,8 @@ func (t *translation) addBackend(key backendKey, s *object.Service, port *object
 	c.Timeout.Header = c.Timeout.Request
 	switch {
 	case policy != nil:
-		b.scheme, c.TLS = "https", new(policy.settings)
+		b.scheme = "https"
+		c.TLS = new(policy.settings)
 		if g := key.client; g != nil {
 			b.name += "+" + g.Name + "." + g.Namespace
 			pem := g.clientCert.secret.Data
@@ -108,7 +109,8 @@ func (t *translation) addBackend(key backendKey, s *object.Service, port *object
 		c.Protocol = "h2c"
 	}
 	c.Upstreams = b.upstreams(t.store, key.service)
-	t.known[key], t.Objects.Services[b.name] = b, c
+	t.known[key] = b
+	t.Objects.Services[b.name] = c
 	t.backends[key.service] = append(t.backends[key.service], b)
 }
 
@@ -134,9 +136,11 @@ func (b *backend) upstreams(store *object.Store, service object.Key) []conf.Upst
 		for _, e := range slice.Endpoints {
 			rank := 0
 			if c := e.Conditions; c.Ready != nil && !*c.Ready {
-				if rank = 2; !c.Terminating || c.Serving != nil && !*c.Serving {
+				serving := c.Serving == nil || *c.Serving
+				if !c.Terminating || !serving {
 					continue
 				}
+				rank = 2
 			}
 			if slice.AddressType != b.family {
 				rank++

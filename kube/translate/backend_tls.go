@@ -54,7 +54,9 @@ const maxAncestors = 16
 func (t *translation) tlsPolicyFor(service object.Key, port string, g *gateway) (chosen *tlsPolicy) {
 	policies := t.tlsPolicies[service]
 	for _, p := range policies {
-		if p.port == "" && chosen == nil || p.port == port && (chosen == nil || chosen.port != port) {
+		oldestForService := p.port == "" && chosen == nil
+		oldestForPort := p.port == port && (chosen == nil || chosen.port != port)
+		if oldestForService || oldestForPort {
 			chosen = p
 		}
 		statuses, _ := t.statuses[p.key].([]object.ParentStatus)

@@ -158,16 +158,19 @@ func (t *translation) checkListener(l *listener, siblings []object.Listener) {
 		}
 	}
 	l.conflict = g.conflictOf(l, siblings)
-	if l.refused = l.conflict; l.refused == nil && !supported {
+	l.refused = l.conflict
+	if l.refused == nil && !supported {
 		l.refused = faultf("UnsupportedProtocol", "the protocol %s is not supported; use HTTP or HTTPS", l.Protocol)
 	}
-	if l.invalid = l.refused; l.invalid != nil {
+	l.invalid = l.refused
+	if l.invalid != nil {
 		return
 	}
 	p := g.ports[l.Port]
 	if p == nil {
 		p = &port{protocol: l.Protocol, listeners: map[string]*listener{}}
-		if g.ports[l.Port] = p; l.Protocol == "HTTPS" {
+		g.ports[l.Port] = p
+		if l.Protocol == "HTTPS" {
 			p.clients = t.clientValidation(g, l.Port)
 		}
 	}
@@ -271,7 +274,9 @@ func (p *parent) report() (list []object.ListenerStatus) {
 		}
 		conflicted := object.Condition{Type: "Conflicted", Status: "False", Reason: "NoConflicts"}
 		if c := l.conflict; c != nil {
-			conflicted.Status, conflicted.Reason, conflicted.Message = "True", c.reason, c.message
+			conflicted.Status = "True"
+			conflicted.Reason = c.reason
+			conflicted.Message = c.message
 		}
 		list = append(list, object.ListenerStatus{
 			Name: l.Name, SupportedKinds: append([]object.GroupKind{}, l.kinds...), AttachedRoutes: l.routes,

@@ -124,7 +124,8 @@ func (t *translation) place(listeners []*listener) (placements []*placement) {
 			return p.gateway == g && slices.Equal(p.policies, policies)
 		})
 		if i < 0 {
-			i, placements = len(placements), append(placements, &placement{gateway: g, policies: policies, first: l})
+			i = len(placements)
+			placements = append(placements, &placement{gateway: g, policies: policies, first: l})
 		}
 		placements[i].scopes = append(placements[i].scopes, l.scope)
 	}
@@ -148,10 +149,12 @@ func (r *routeTranslation) rules(suffix string) {
 		}
 		var scopes []string
 		if r.at != nil {
-			policies, scopes = slices.Concat(policies, r.at.policies), r.at.scopes
+			policies = slices.Concat(policies, r.at.policies)
+			scopes = r.at.scopes
 		}
 		base, unprotected := r.settingsOf(policies)
-		base.Name, base.Hosts = prefix+name+suffix, r.Spec.Hostnames
+		base.Name = prefix + name + suffix
+		base.Hosts = r.Spec.Hostnames
 		matches := rule.Matches
 		if len(matches) == 0 {
 			matches = make([]object.Match, 1)
@@ -170,7 +173,8 @@ func (r *routeTranslation) rules(suffix string) {
 			}
 			if err != nil {
 				r.invalid = cmp.Or(r.invalid, faultf("UnsupportedValue", "rule %s answers 500: %v", name, err))
-				out, plainRule.Unusable = plain, err.Error()
+				out = plain
+				plainRule.Unusable = err.Error()
 				out.Rule = &plainRule
 			} else {
 				r.valid = true

@@ -60,7 +60,9 @@ func (t *translation) expose() {
 	var owned []*object.Service
 	for key, o := range t.store.All(object.Services) {
 		if s := o.(*object.Service); key.Namespace == t.namespace && t.Owns(s) {
-			owned, t.services[key], t.used[key] = append(owned, s), nil, true
+			owned = append(owned, s)
+			t.services[key] = nil
+			t.used[key] = true
 		}
 	}
 	// A Service stays while its Gateway is only wrong, or its class is missing: a new one would have another address.
@@ -126,11 +128,13 @@ func (t *translation) exposeGateway(g *gateway, holders map[object.PortNumber]po
 		if i >= 0 {
 			target = have.Spec.Ports[i].TargetPort
 			t.listen(p, number, target)
-		} else if target = freePort(holders, me); target != 0 {
-			p.closed = faultf("Pending", "%s has no port %d yet", key, number)
 		} else {
-			p.closed = faultf("Pending", "all %d ports for Gateways are in use", portCount)
-			continue
+			target = freePort(holders, me)
+			if target == 0 {
+				p.closed = faultf("Pending", "all %d ports for Gateways are in use", portCount)
+				continue
+			}
+			p.closed = faultf("Pending", "%s has no port %d yet", key, number)
 		}
 		want.Spec.Ports = append(want.Spec.Ports, object.ServicePort{
 			Name: "port-" + strconv.Itoa(number), Protocol: "TCP", Port: number, TargetPort: target,

@@ -138,7 +138,8 @@ func (s *stamper) conditions(want, have []object.Condition) []object.Condition {
 }
 
 func (s *stamper) listeners(want, have object.ListenersStatus) object.ListenersStatus {
-	want.Conditions, want.Listeners = s.conditions(want.Conditions, have.Conditions), slices.Clone(want.Listeners)
+	want.Conditions = s.conditions(want.Conditions, have.Conditions)
+	want.Listeners = slices.Clone(want.Listeners)
 	for i := range want.Listeners {
 		l := &want.Listeners[i]
 		var before []object.Condition

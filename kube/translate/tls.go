@@ -111,7 +111,8 @@ func (t *translation) checkTLS(l *listener, p *port) {
 	var wrong *fault
 	for i := range l.TLS.CertificateRefs {
 		pair, f := t.keyPair(l.parent.key, &l.TLS.CertificateRefs[i], "InvalidCertificateRef")
-		if wrong = cmp.Or(wrong, f); pair != nil {
+		wrong = cmp.Or(wrong, f)
+		if pair != nil {
 			l.certificates = append(l.certificates, &pair.Certificate)
 		}
 	}

@@ -103,7 +103,8 @@ func (t *Translator) Translate(store *object.Store, file *conf.Document, unopene
 		tlsPolicies: map[object.Key][]*tlsPolicy{}, targets: map[target][]*routePolicy{},
 		known: make(map[backendKey]*backend, size),
 	}
-	run.defaults.service, run.defaults.mirror = conf.Defaults[conf.Service](), conf.Defaults[conf.Mirror]()
+	run.defaults.service = conf.Defaults[conf.Service]()
+	run.defaults.mirror = conf.Defaults[conf.Mirror]()
 	for key, grant := range store.All(object.ReferenceGrants) {
 		run.grants[key.Namespace] = append(run.grants[key.Namespace], grant.(*object.ReferenceGrant))
 	}
@@ -144,11 +145,14 @@ func (t *translation) permitted(from, to object.Key) *fault {
 	for _, grant := range t.grants[to.Namespace] {
 		var fromNamed, toNamed bool
 		for _, f := range grant.Spec.From {
-			fromNamed = fromNamed ||
-				f.Group == object.GatewayGroup && f.Kind == from.Kind.Name && f.Namespace == from.Namespace
+			if f.Group == object.GatewayGroup && f.Kind == from.Kind.Name && f.Namespace == from.Namespace {
+				fromNamed = true
+			}
 		}
 		for _, g := range grant.Spec.To {
-			toNamed = toNamed || g.Group == "" && g.Kind == to.Kind.Name && cmp.Or(g.Name, to.Name) == to.Name
+			if g.Group == "" && g.Kind == to.Kind.Name && cmp.Or(g.Name, to.Name) == to.Name {
+				toNamed = true
+			}
 		}
 		if fromNamed && toNamed {
 			return nil
@@ -183,13 +187,17 @@ func faultf(reason, format string, args ...any) *fault {
 type memo[K comparable, V any] struct{ before, now map[K]func() (V, error) }
 
 // turn begins a translation.
-func (m *memo[K, V]) turn() { m.before, m.now = m.now, make(map[K]func() (V, error), len(m.now)) }
+func (m *memo[K, V]) turn() {
+	m.before = m.now
+	m.now = make(map[K]func() (V, error), len(m.before))
+}
 
 func (m *memo[K, V]) get(key K, compute func() (V, error)) (V, error) {
 	if m.now[key] == nil {
-		if m.now[key] = m.before[key]; m.now[key] == nil {
-			m.now[key] = sync.OnceValues(compute)
-		}
+		m.now[key] = m.before[key]
+	}
+	if m.now[key] == nil {
+		m.now[key] = sync.OnceValues(compute)
 	}
 	return m.now[key]()
 }

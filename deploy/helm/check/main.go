@@ -221,7 +221,9 @@ func (o *objects) links() error {
 		found := false
 		for _, s := range o.services {
 			for _, p := range s.Spec.Ports {
-				found = found || selects(m.Spec.Selector.MatchLabels, s.Labels) && p.Name == m.Spec.Endpoints[0].Port
+				if selects(m.Spec.Selector.MatchLabels, s.Labels) && p.Name == m.Spec.Endpoints[0].Port {
+					found = true
+				}
 			}
 		}
 		need(found, "the ServiceMonitor finds no Service with its port")
