@@ -15,10 +15,9 @@ import (
 // Routing gives access to routes, services and their endpoints.
 type Routing interface {
 	Routes() []Route // in order of precedence
-	// Which returns the route that would answer a request, and which conditions the others miss.
+	// Which returns the route that would serve a request, and which conditions the others miss.
 	Which(*RouteQuery) RouteAnswer
-	// Services returns the services of the configuration, with the state of their endpoints on each node that
-	// answers.
+	// Services returns the services of the configuration, with the state of their endpoints on each node that responds.
 	Services(context.Context) (all []Service, nodes, missing []string)
 }
 
@@ -36,7 +35,7 @@ type Route struct {
 	ServiceFor *ServiceFor       `json:"service_for,omitempty"`
 	Split      []Split           `json:"split,omitempty"`
 	Mirrors    []string          `json:"mirrors,omitempty"` // services that get copies
-	Answer     *OwnAnswer        `json:"answer,omitempty"`  // absent: a service answers
+	Answer     *OwnAnswer        `json:"answer,omitempty"`  // absent: a service responds
 	HTTPSOnly  bool              `json:"https_only,omitempty"`
 	Auth       string            `json:"auth"`
 	Require    []string          `json:"require,omitempty"` // permissions
@@ -58,7 +57,7 @@ type Route struct {
 	Compress        bool     `json:"compress,omitempty"`
 }
 
-// OwnAnswer is what the gateway answers in place of a service.
+// OwnAnswer is what the gateway returns in place of a service.
 type OwnAnswer struct {
 	Kind       string  `json:"kind"` // redirect, respond or maintenance, as in the configuration
 	Status     int     `json:"status"`
@@ -102,7 +101,7 @@ type RouteAnswer struct {
 	Service       string         `json:"service,omitempty"`
 	ServiceReason string         `json:"service_reason,omitempty"` // if the route has several services
 	Answer        *OwnAnswer     `json:"answer,omitempty"`         // of a route without a service
-	Status        int            `json:"status,omitempty"`         // of the refusal; absent: the route answers
+	Status        int            `json:"status,omitempty"`         // of the refusal; absent: the route serves it
 	Reason        string         `json:"reason,omitempty"`         // for the refusal
 	Items         []RouteVerdict `json:"items"`                    // all routes, in order of precedence
 }

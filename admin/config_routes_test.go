@@ -54,7 +54,7 @@ func (o *oneRoute) Services(context.Context) (all []Service, nodes, missing []st
 	return []Service{s}, []string{"gw-1"}, nil
 }
 
-func TestRoutesAndWhichWouldAnswer(t *testing.T) {
+func TestRoutesAndWhichWouldServe(t *testing.T) {
 	s, _ := newServer(t, new(bool))
 	for path, want := range map[string]string{
 		"routes":             `"items":[{"name":"/items/*","place":"sluice.yaml:7"`,
@@ -111,7 +111,7 @@ func TestEndpointsAreDrainedAndUndrained(t *testing.T) {
 	}
 }
 
-// compact returns the answer's JSON without spaces, or "" for an empty answer.
+// compact returns the response's JSON without spaces, or "" for an empty response.
 func compact(t *testing.T, w *httptest.ResponseRecorder) string {
 	t.Helper()
 	var b bytes.Buffer

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// letsEncrypt reports whether the authority is the default one.
+// letsEncrypt reports whether the CA is the default one.
 func (a *ACME) letsEncrypt() bool {
 	url, _ := fieldOf(reflect.TypeFor[ACME](), "url")
 	return a.URL == url.preset.Value
@@ -54,7 +54,7 @@ func TenantsACME(listeners []Listener) *ACME {
 	return nil
 }
 
-// Key decodes the MAC key. Some authorities show it in plain base64, or with padding.
+// Key decodes the MAC key. Some CAs show it in plain base64, or with padding.
 func (e ACMEEAB) Key() ([]byte, error) {
 	text := strings.NewReplacer("+", "-", "/", "_", "=", "").Replace(e.MACKey.Reveal())
 	return base64.RawURLEncoding.DecodeString(text)
@@ -94,14 +94,14 @@ func certifiable(name string) bool {
 	return len(name) <= 253 && validHost(host) && !strings.ContainsAny(host, "_:") && strings.Trim(last, digits) != ""
 }
 
-// privateSuffixes are the last labels of names that no public authority can check (RFC 6761, RFC 6762, RFC 7686,
-// and ICANN's resolution on .internal).
+// privateSuffixes are the last labels of names that no public CA can check (RFC 6761, RFC 6762, RFC 7686, and ICANN's
+// resolution on .internal).
 var privateSuffixes = []string{"example", "internal", "invalid", "local", "localhost", "onion", "test"}
 
-// Orderable returns why the authority issues no certificate for a name or address, or nil. The error completes a
-// sentence that begins with the name.
+// Orderable returns why the CA issues no certificate for a name or address, or nil. The error completes a sentence that
+// begins with the name.
 func (a *ACME) Orderable(name string) error {
-	const elsewhere = "name the directory of your own authority in url, or give certificate files"
+	const elsewhere = "name the directory of your own CA in url, or give certificate files"
 	last := name[strings.LastIndexByte(name, '.')+1:]
 	address, notAddress := netip.ParseAddr(name)
 	switch public := a.letsEncrypt(); {

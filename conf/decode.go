@@ -26,7 +26,7 @@ type decoder struct {
 	origin   map[*yaml.Node]string    // the files of the nodes that are not from the main file
 	parts    map[*yaml.Node]listPart
 	names    map[string]Position // of the names in tables
-	doubtful map[string]bool     // paths whose value is probably not what was meant
+	suspect  map[string]bool     // paths whose value is probably not what was meant
 	defaults bool                // decoding a default: nothing is recorded
 }
 
@@ -37,7 +37,7 @@ func newDecoder(r *report, sources *Sources, env func(string) (string, bool)) *d
 	}
 	return &decoder{
 		report: r, env: env, origin: map[*yaml.Node]string{}, parts: map[*yaml.Node]listPart{},
-		names: map[string]Position{}, doubtful: map[string]bool{},
+		names: map[string]Position{}, suspect: map[string]bool{},
 		provenance: provenance{sources: sources, positions: map[string]Position{}, given: map[string]bool{},
 			written: map[string]string{}, fromFile: map[string]bool{}},
 	}

@@ -42,7 +42,7 @@ func deriveDefaults(d *Document) {
 	for i := range d.Routes {
 		rt := &d.Routes[i]
 		rt.Name = cmp.Or(rt.Name, routeName(rt))
-		d.deriveAnswer(indexPath("routes", i), rt)
+		d.deriveOwnResponse(indexPath("routes", i), rt)
 		if rt.Limit != nil {
 			d.deriveLimit(indexPath("routes", i)+".limit", &rt.Limit.Limit)
 		}

@@ -42,16 +42,16 @@ type Document struct {
 	// Who may call: token issuers, API keys, the tenant header.
 	Auth Auth `yaml:"auth"`
 
-	// Files with your own certificate authorities. All connections that sluice makes trust them beside those of the
-	// system, unless they have a ca of their own: to issuers, ACME authorities, services, webhooks, mail servers,
-	// receivers of logs, Redis and the database. Read at the start. Absent: only those of the system.
+	// Files with your own CAs. All connections that sluice makes trust them beside those of the system, unless they
+	// have a ca of their own: to issuers, ACME CAs, services, webhooks, mail servers, receivers of logs, Redis and the
+	// database. Read at the start. Absent: only those of the system.
 	TrustedCA OneOrMore `yaml:"trusted_ca" file:"true"`
 
 	// Quotas by tier name. Absent: standard, premium and enterprise at 1,000, 5,000 and 10,000 requests an hour.
 	// Reason for the default: three common sizes; your own tiers replace them all.
 	Tiers map[string]Limit `yaml:"tiers" default:"{standard: {requests: 1000}, premium: {requests: 5000}, enterprise: {requests: 10000}}"`
 
-	// Which limits apply to whom.
+	// Which rate limits apply to whom.
 	Limits Limits `yaml:"limits"`
 
 	// Upstream services by name.
@@ -117,7 +117,7 @@ type Node struct {
 	// Reason for the default: next to the process, so that a first start needs no rights elsewhere.
 	DataDir string `yaml:"data_dir" default:"./data"`
 
-	// How long a process that was told to stop still accepts connections while /readyz already answers 503, so that
+	// How long a process that was told to stop still accepts connections while /readyz already returns 503, so that
 	// load balancers take it out before it refuses connections. Not used in upgrades.
 	// Reason for the default: without a load balancer in front, a node can stop at once; otherwise use the time that
 	// the balancer takes to notice.
@@ -139,7 +139,7 @@ type Listener struct {
 	// host:port to listen on; an empty host means every address.
 	Address string `yaml:"address" need:"true"`
 
-	// Answer with a permanent redirect to HTTPS, unless one of trusted_proxies says that the request came by HTTPS.
+	// Respond with a permanent redirect to HTTPS, unless one of trusted_proxies says that the request came by HTTPS.
 	Redirect string `yaml:"redirect" enum:"https"`
 
 	// Networks whose forwarding headers (trusted_headers) and PROXY protocol headers are trusted. Default: none.
@@ -170,8 +170,8 @@ type Listener struct {
 	Engine string `yaml:"engine" enum:"auto|nethttp" default:"auto"`
 
 	// What happens to a path with %2F or %5C, which some services read as a slash: same_route accepts it if the same
-	// route matches either way, or one that has all rules of the other, and otherwise answers 400; refuse always
-	// answers 400; keep matches and forwards it unchanged.
+	// route matches either way, or one that has all rules of the other, and otherwise returns 400; refuse always
+	// returns 400; keep matches and forwards it unchanged.
 	// Reason for the default: GitLab, npm and others have such paths, and no service gets a path that belongs to
 	// another route.
 	EncodedSlash string `yaml:"encoded_slash" enum:"same_route|refuse|keep" default:"same_route"`
@@ -246,7 +246,7 @@ type TLS struct {
 
 // ClientTLS says which certificates of clients a listener accepts, and whom they name.
 type ClientTLS struct {
-	// PEM file with the authorities that issue the certificates; reloaded when it changes.
+	// PEM file with the CAs that issue the certificates; reloaded when it changes.
 	CA string `yaml:"ca" file:"true" need:"true"`
 
 	// File with their revocation lists, in PEM, or with one in DER; reloaded when it changes.
@@ -285,7 +285,7 @@ type Admin struct {
 	// listed.
 	Hosts []string `yaml:"hosts"`
 
-	// Public URL of the web page, such as https://sluice.example.com; alerts link to it. Its name need not be in hosts.
+	// Public URL of the admin UI, such as https://sluice.example.com; alerts link to it. Its name need not be in hosts.
 	URL string `yaml:"url"`
 
 	// Bearer token of the bootstrap operator. Absent: sluice makes one at the first start and keeps it in
@@ -298,7 +298,7 @@ type Admin struct {
 	// The audit log of what operators did.
 	Audit AdminAudit `yaml:"audit"`
 
-	// How long operators stay signed in to the web page.
+	// How long operators stay signed in to the admin UI.
 	Session AdminSession `yaml:"session"`
 
 	// Serve TLS with this certificate, which is reloaded when its files change. Without TLS, other machines then get
@@ -310,7 +310,7 @@ type Admin struct {
 	TrustedProxies []Prefix `yaml:"trusted_proxies"`
 }
 
-// AdminSession bounds the sessions of the web page.
+// AdminSession bounds the sessions of the admin UI.
 type AdminSession struct {
 	// How long a session lasts while the operator does not use the page.
 	// Reason for the default: after that time without use, the operator has probably left.
@@ -333,7 +333,7 @@ type AdminOIDC struct {
 	// Issuer URL.
 	Issuer string `yaml:"issuer" need:"true"`
 
-	// Client id of the web page. The provider must know ADMIN/ui/signin as a redirect (callback) URL of this client.
+	// Client id of the admin UI. The provider must know ADMIN/ui/signin as a redirect (callback) URL of this client.
 	ClientID string `yaml:"client_id" need:"true"`
 
 	// Secret of that client. Absent: it is a public client, which the provider verifies by PKCE alone.
@@ -417,9 +417,9 @@ type Auth struct {
 	ExpiredStreams string `yaml:"expired_streams" enum:"end|keep" default:"end"`
 }
 
-// Issuer is one OpenID Connect or OAuth 2.0 authority, such as an Auth0 tenant.
+// Issuer is one OpenID Connect or OAuth 2.0 provider, such as an Auth0 tenant.
 type Issuer struct {
-	// Exact value of the iss claim, including the final slash of Auth0's. {tenantid} in an issuer of Entra ID stands
+	// Exact value of the iss claim, including the trailing slash of Auth0's. {tenantid} in an issuer of Entra ID stands
 	// for every organization.
 	Issuer string `yaml:"issuer" need:"true"`
 

@@ -1,6 +1,6 @@
 package conf
 
-// ACME is an account at an authority that issues certificates automatically.
+// ACME is an account at a CA that issues certificates automatically.
 type ACME struct {
 	// Contact of the account. Absent: it has none.
 	Email string `yaml:"email"`
@@ -9,18 +9,18 @@ type ACME struct {
 	// are in the database.
 	Domains []string `yaml:"domains"`
 
-	// Directory of the authority.
+	// Directory of the CA.
 	// Reason for the default: Let's Encrypt, whose certificates every browser accepts.
 	URL string `yaml:"url" default:"https://acme-v02.api.letsencrypt.org/directory"`
 
-	// PEM file with the authorities that verify the certificate of the directory. Absent: those of the system.
+	// PEM file with the CAs that verify the certificate of the directory. Absent: those of the system.
 	CA string `yaml:"ca" file:"true"`
 
-	// Credentials from the authority's web page or API, which some ask for, such as ZeroSSL and Google (external
-	// account binding). Absent: none.
+	// Credentials from the CA's website or API, which some ask for, such as ZeroSSL and Google (external account
+	// binding). Absent: none.
 	EAB ACMEEAB `yaml:"eab"`
 
-	// Kind of certificates, as the authority names it, such as tlsserver or shortlived. Absent: the authority chooses.
+	// Kind of certificates, as the CA names it, such as tlsserver or shortlived. Absent: the CA chooses.
 	Profile string `yaml:"profile"`
 
 	// Name of the gateway, to which the domains of tenants must lead (CNAME). Absent: the first host name in domains.
@@ -37,23 +37,23 @@ type ACME struct {
 	// DNS servers that are asked for the records of domains, as IP or IP:port. Absent: those of the system.
 	Resolvers []string `yaml:"resolvers"`
 
-	// The limits of the authority, which orders keep.
+	// The rate limits of the CA, which orders stay within.
 	Limits ACMELimits `yaml:"limits"`
 
 	// How TXT records are set for the DNS challenge, which wildcards need. Absent: there are no wildcards.
 	DNS *ACMEDNS `yaml:"dns"`
 }
 
-// ACMEEAB binds the account to one that the authority knows already (RFC 8555 §7.3.4).
+// ACMEEAB binds the account to one that the CA knows already (RFC 8555 §7.3.4).
 type ACMEEAB struct {
 	// Key identifier (EAB KID).
 	KeyID string `yaml:"key_id" need:"true"`
 
-	// HMAC key in base64url, as the authority shows it.
+	// HMAC key in base64url, as the CA shows it.
 	MACKey Secret `yaml:"mac_key" need:"true"`
 }
 
-// ACMELimits are the limits of an authority. nil is no limit.
+// ACMELimits are the rate limits of a CA. nil is no limit.
 type ACMELimits struct {
 	// Orders of the account. Absent: 300 per 3h at Let's Encrypt, otherwise no limit.
 	Orders *ACMELimit `yaml:"orders"`
@@ -90,8 +90,7 @@ type ACMEDNS struct {
 	// Reason for the default: most providers publish a record within a minute.
 	Wait Duration `yaml:"wait" min:"1s" max:"1h" default:"2m"`
 
-	// Use the DNS challenge for all names in domains, not only for wildcards. The authority then need not reach the
-	// gateway.
+	// Use the DNS challenge for all names in domains, not only for wildcards. The CA then need not reach the gateway.
 	Always bool `yaml:"always"`
 
 	// Your zone to which tenants delegate the challenges of their wildcards by CNAME, such as acme.example.net. Absent:

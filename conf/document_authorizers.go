@@ -19,7 +19,7 @@ type Authorizer struct {
 	Service string `yaml:"service" need:"true"`
 
 	// Path that is asked, with a query if it needs one. With ext_authz, the client's path follows it.
-	// Reason for the default: small authorizers answer on every path.
+	// Reason for the default: small authorizers respond on every path.
 	Path string `yaml:"path" default:"/"`
 
 	// How it is asked: as by Traefik's forwardAuth and Caddy's forward_auth, by nginx's auth_request, by Envoy's
@@ -27,7 +27,7 @@ type Authorizer struct {
 	// Reason for the default: most authorizers speak it, and it leaves the refusal to them.
 	Protocol string `yaml:"protocol" enum:"forward_auth|auth_request|ext_authz|opa" default:"forward_auth"`
 
-	// How long the whole answer may take. After that the request gets 503.
+	// How long the whole response may take. After that the request gets 503.
 	// Reason for the default: enough to renew a session at an identity provider; every request waits this long for one
 	// that hangs.
 	Timeout Duration `yaml:"timeout" min:"1ms" max:"10m" default:"5s"`
@@ -44,28 +44,28 @@ type Authorizer struct {
 	// The authorizer gets the body, which may be this large; larger ones get 413. Absent: it gets no body.
 	Body Size `yaml:"body" min:"1B" max:"64MiB"`
 
-	// Headers of an answer that allows, which the route's service gets. It never gets them from a client. A name may
+	// Headers of a response that allows, which the route's service gets. It never gets them from a client. A name may
 	// end with *.
 	CopyHeaders []string `yaml:"copy_headers"`
 
 	// Cookies that the authorizer may set at the client when it allows. A name may end with *, and * alone means all.
 	Cookies []string `yaml:"cookies"`
 
-	// Where clients are sent with 302 when the authorizer answers 401: a path or URL with {placeholders}, such as
-	// /oauth2/start?rd={uri}; or the word location, for the Location of the answer. Absent: they get the 401.
+	// Where clients are sent with 302 when the authorizer returns 401: a path or URL with {placeholders}, such as
+	// /oauth2/start?rd={uri}; or the word location, for the Location of the response. Absent: they get the 401.
 	SignIn string `yaml:"sign_in"`
 
-	// Keep answers for each verified caller, as in cache: 30s. Absent: the authorizer is asked about every request.
+	// Cache decisions for each verified caller, as in cache: 30s. Absent: the authorizer is asked about every request.
 	Cache *AuthorizerCache `yaml:"cache"`
 }
 
-// AuthorizerCache says for how long, and for which requests, an answer holds.
+// AuthorizerCache says for how long, and for which requests, a cached decision holds.
 type AuthorizerCache struct {
-	// How long an answer is kept.
+	// How long a decision is cached.
 	For Duration `yaml:"for" need:"true" short:"true" min:"1ms" max:"24h"`
 
-	// request: an answer holds for the same credential, address, method, URL, headers and body; caller: for all
+	// request: a cached decision holds for the same credential, address, method, URL, headers and body; caller: for all
 	// requests with the same credential on the route, which is right only if the authorizer looks at nothing else.
-	// Reason for the default: an answer about one request must not open another.
+	// Reason for the default: a decision about one request must not open another.
 	By string `yaml:"by" enum:"request|caller" default:"request"`
 }

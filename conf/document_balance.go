@@ -27,7 +27,7 @@ type Sticky struct {
 	HTTPOnly bool `yaml:"http_only" default:"true"`
 }
 
-// Mirror sends copies of a route's requests to another service, whose answers nobody gets.
+// Mirror sends copies of a route's requests to another service, whose responses nobody gets.
 type Mirror struct {
 	// The service that gets the copies.
 	Service string `yaml:"service" need:"true" short:"true"`
@@ -44,7 +44,7 @@ type Mirror struct {
 	// Reason for the default: a copy is held in memory, and larger bodies are uploads.
 	MaxBody Size `yaml:"max_body" min:"1B" max:"16MiB" default:"1MiB"`
 
-	// Most copies under way at once, at each node; further requests are not copied.
+	// Most copies in flight at once, at each node; further requests are not copied.
 	// Reason for the default: a mirror that hangs holds no more connections than that.
 	Concurrent int `yaml:"concurrent" min:"1" max:"10000" default:"256"`
 }

@@ -10,12 +10,12 @@ import (
 
 // What requests cost. docs/cost.md has examples.
 
-// Cost is what a request costs: a fixed number, or what its answer says.
+// Cost is what a request costs: a fixed number, or what its response says.
 type Cost struct {
-	// What each request costs. With from, it is added to what the answer says. Absent: 0.
+	// What each request costs. With from, it is added to what the response says. Absent: 0.
 	Each int64 `yaml:"each" short:"true" min:"0" max:"2147483647"`
 
-	// What is counted in the answer: usage (the tokens of a language model, as OpenAI and Anthropic report them),
+	// What is counted in the response: usage (the tokens of a language model, as OpenAI and Anthropic report them),
 	// header:NAME (a header or trailer), json:PATH (a member, such as json:meta.rows), or bytes (of the body that the
 	// client is sent). Absent: nothing.
 	From string `yaml:"from"`
@@ -37,7 +37,7 @@ type Cost struct {
 	// For how many tokens, bytes or other things the prices are, such as 1_000_000. Absent: 1.
 	Per int64 `yaml:"per" min:"1" max:"1000000000000"`
 
-	// What is held until the answer ends. recent: what the caller's requests have cost of late, or the rest of the
+	// What is held until the response ends. recent: what the caller's requests have cost of late, or the rest of the
 	// budget. max_tokens: the most that the request can cost, with from: usage. A number: so much of the unit. With the
 	// last two, a request that does not fit is refused. Absent: recent.
 	Hold string `yaml:"hold"`
@@ -48,7 +48,7 @@ type Prices struct {
 	// Price of tokens of the prompt.
 	Input Amount `yaml:"input" need:"true"`
 
-	// Price of tokens of the answer, including reasoning. Absent: 0.
+	// Price of tokens of the response, including reasoning. Absent: 0.
 	Output Amount `yaml:"output"`
 
 	// Price of tokens of the prompt that came from the cache. Absent: as input.

@@ -19,7 +19,7 @@ type Kubernetes struct {
 	// File with the token for the API server; read again for each request. Absent: that of the service account.
 	TokenFile string `yaml:"token_file" file:"true"`
 
-	// PEM file with the authorities that verify the API server. Absent: that of the service account.
+	// PEM file with the CAs that verify the API server. Absent: that of the service account.
 	CA string `yaml:"ca" file:"true"`
 
 	// IP address on which the ports of Gateways are opened. Absent: every address.

@@ -44,13 +44,13 @@ type Login struct {
 	// Reason for the default: it is the token that is meant for services.
 	SendToken string `yaml:"send_token" enum:"access|id|none" default:"access"`
 
-	// Prefix of the paths that the gateway answers itself on the hosts of the routes: login, callback, logout,
+	// Prefix of the paths that the gateway serves itself on the hosts of the routes: login, callback, logout,
 	// logged-out, session and backchannel-logout.
 	// Reason for the default: as oauth2-proxy, whose callback URL the provider may know already.
 	Path string `yaml:"path" default:"/oauth2"`
 
 	// issuer: a log-out ends the session at the provider, too; local: only at the gateway.
-	// Reason for the default: otherwise the next visit logs the same person in again without a question.
+	// Reason for the default: otherwise the next visit logs the same person in again without a prompt.
 	Logout string `yaml:"logout" enum:"issuer|local" default:"issuer"`
 
 	// Path or URL that a browser goes to after the log-out. The provider must know it as a log-out URL. Absent: the

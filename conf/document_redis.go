@@ -23,17 +23,17 @@ type Redis struct {
 	// Password of the sentinels; that of the servers is not used for them. Absent: they need none.
 	SentinelPassword Secret `yaml:"sentinel_password"`
 
-	// Use TLS, also with the sentinels; {} is enough for a certificate of a public authority. Absent: no TLS.
+	// Use TLS, also with the sentinels; {} is enough for a certificate of a public CA. Absent: no TLS.
 	TLS *RedisTLS `yaml:"tls"`
 
-	// Longest wait for an answer; a new connection may take a second more.
+	// Longest wait for a response; a new connection may take a second more.
 	// Reason for the default: far above a healthy round trip, and too short for a client to notice.
 	Timeout Duration `yaml:"timeout" min:"1ms" default:"50ms"`
 }
 
 // RedisTLS says how Redis is verified, and which client certificate it gets.
 type RedisTLS struct {
-	// PEM file with the authorities to trust; reloaded when it changes. Default: the system's
+	// PEM file with the CAs to trust; reloaded when it changes. Default: the system's
 	CA string `yaml:"ca" file:"true"`
 
 	// Name to verify and to send as SNI, when the certificates do not contain the addresses. Default: the address's

@@ -1,6 +1,6 @@
 package conf
 
-// Answers that sluice gives itself. docs/responses.md has an example of each.
+// Responses that sluice gives itself. docs/responses.md has an example of each.
 
 // Redirect sends clients to another address.
 type Redirect struct {
@@ -13,7 +13,7 @@ type Redirect struct {
 	Status string `yaml:"status" enum:"301|302|303|307|308" default:"307"`
 }
 
-// Respond is a fixed answer.
+// Respond is a fixed response.
 type Respond struct {
 	// Status of the response.
 	// Reason for the default: the usual one.
@@ -49,15 +49,15 @@ func (r *Route) RefusesEverybody() bool {
 	return r.Maintained != nil && len(r.Tenants)+len(r.Tiers) == 0
 }
 
-// answersItself reports whether sluice answers the requests of the route in place of a service.
-func (r *Route) answersItself() bool {
+// respondsItself reports whether sluice responds to the requests of the route in place of a service.
+func (r *Route) respondsItself() bool {
 	return r.Service == "" && (r.Redirect != nil || r.Respond != nil || r.Maintained != nil)
 }
 
-// deriveAnswer fills in the settings of a route without a service. Its answer is in the configuration, and costs
+// deriveOwnResponse fills in the settings of a route without a service. Its response is in the configuration, and costs
 // nothing, so it is open to everybody unless the route has conditions for callers.
-func (d *Document) deriveAnswer(path string, r *Route) {
-	if !r.answersItself() {
+func (d *Document) deriveOwnResponse(path string, r *Route) {
+	if !r.respondsItself() {
 		return
 	}
 	hasAudience := len(r.Tenants)+len(r.Tiers)+len(r.Require) > 0

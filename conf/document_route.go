@@ -7,7 +7,7 @@ import (
 
 // Route sends the requests that it matches to a service.
 //
-// Beside the tags of all settings (see [Document]), each field has these:
+// Besides the tags of all settings (see [Document]), each field has these:
 //
 //	role  whether and how the setting protects: none, or the names of [Role] constants. A field without it has all
 //	      roles, so any difference in it counts as protection.
@@ -35,7 +35,7 @@ type Route struct {
 	// Only for tenants of these tiers.
 	Tiers []string `yaml:"tiers" role:"identity" in:"file,policy"`
 
-	// The service that answers. Required, unless the route has redirect, respond or maintenance.
+	// The service that gets the requests. Required, unless the route has redirect, respond or maintenance.
 	Service string `yaml:"service" role:"destination" in:"file"`
 
 	// Sends clients to another path or URL.
@@ -44,7 +44,7 @@ type Route struct {
 	// A fixed response.
 	Respond *Respond `yaml:"respond" role:"traffic" in:"file"`
 
-	// Answers 503 to everybody, as in maintenance: 30m. The service may stay in the route meanwhile.
+	// Returns 503 to everybody, as in maintenance: 30m. The service may stay in the route meanwhile.
 	Maintained *Maintenance `yaml:"maintenance" role:"traffic" in:"file"`
 
 	// Another service for some tenants or tiers.
@@ -53,7 +53,7 @@ type Route struct {
 	// Other services for a part of the callers, such as a new version. A caller stays at its service.
 	Split []Split `yaml:"split" role:"destination" in:"file"`
 
-	// Services that get a copy of each request, after the real one. Their answers are discarded, and no client waits
+	// Services that get a copy of each request, after the real one. Their responses are discarded, and no client waits
 	// for them.
 	Mirror []Mirror `yaml:"mirror" role:"traffic" in:"file"`
 
@@ -66,7 +66,7 @@ type Route struct {
 	Rewrites []string `yaml:"rewrite_response" role:"none" in:"file" enum:"redirects|cookies" default:"[redirects]"`
 
 	// Requests that did not come by HTTPS get a permanent redirect to it, as from a listener with redirect. For a
-	// listener on which other routes answer plain requests.
+	// listener on which other routes serve plain requests.
 	HTTPSOnly bool `yaml:"https_only" role:"transport" in:"file,policy" json:",omitempty"`
 
 	// required: 401 without a valid credential; optional: a missing credential is accepted, an invalid one gets 401;
@@ -89,15 +89,15 @@ type Route struct {
 	// request.method, request.host, request.path and request.headers.
 	Allow string `yaml:"allow" role:"access" in:"file,policy" json:",omitempty" lines:"true"`
 
-	// A further limit for this route.
+	// A further rate limit for this route.
 	Limit *RouteLimit `yaml:"limit" role:"traffic" in:"file,policy"`
 
-	// How much of the quota one request uses: a number, or where its answer says it. 0 uses nothing, which holds for
+	// How much of the quota one request uses: a number, or where its response says it. 0 uses nothing, which holds for
 	// routes without a service.
 	// Reason for the default: one request counts as one.
 	Cost Cost `yaml:"cost" role:"traffic" in:"file,policy" default:"1"`
 
-	// How long the service may take to answer. Default: the service's timeout.request
+	// How long the service may take to respond. Default: the service's timeout.request
 	Timeout Duration `yaml:"timeout" role:"none" in:"file,policy" min:"1ms"`
 
 	// When a failed request of this route is tried again. It replaces the service's retry completely. Absent: as the
@@ -117,7 +117,7 @@ type Route struct {
 	// Changes to the request on its way to the service.
 	Request *RequestChanges `yaml:"request" role:"traffic" in:"file"`
 
-	// Changes to the service's answer on its way to the client.
+	// Changes to the service's response on its way to the client.
 	Response *ResponseChanges `yaml:"response" role:"traffic" in:"file"`
 
 	// Firewall settings of this route.

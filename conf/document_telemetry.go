@@ -36,7 +36,7 @@ type AccessLog struct {
 	File string `yaml:"file" default:"stdout"`
 
 	// How long rotated files are kept.
-	// Reason for the default: a fortnight answers most questions, and is acceptable for data protection.
+	// Reason for the default: a fortnight covers most investigations, and is acceptable for data protection.
 	Keep Duration `yaml:"keep" min:"1m" default:"14d"`
 
 	// Total size of the files.
@@ -255,7 +255,7 @@ type Webhook struct {
 	// Reason for the default: all alerts.
 	Severity string `yaml:"severity" enum:"info|ticket|page" default:"info"`
 
-	// Longest wait for an answer.
+	// Longest wait for a response.
 	// Reason for the default: chat services can take that long on a bad day.
 	Timeout Duration `yaml:"timeout" min:"100ms" default:"10s"`
 }
@@ -281,7 +281,7 @@ type Alertmanager struct {
 	// Reason for the default: it routes alerts itself.
 	Severity string `yaml:"severity" enum:"info|ticket|page" default:"info"`
 
-	// Longest wait for an answer.
+	// Longest wait for a response.
 	// Reason for the default: the same as for webhooks.
 	Timeout Duration `yaml:"timeout" min:"100ms" default:"10s"`
 }

@@ -2,7 +2,7 @@ package conf
 
 // Limits, services and the HTTP rules of the document; [Document] says what the tags mean.
 
-// Limit is a number of requests per window, with an optional burst limit.
+// Limit is a rate limit: a number of requests per window, with an optional burst limit.
 type Limit struct {
 	// Requests per window.
 	Requests int64 `yaml:"requests" need:"true" or:"budget" min:"1" max:"2147483647"`
@@ -24,7 +24,7 @@ type Limit struct {
 	// How fast the quota may be used. Absent: at any speed.
 	Burst *Burst `yaml:"burst"`
 
-	// Most requests under way at once, at each node; further ones get 429. WebSockets and other streams no longer count
+	// Most requests in flight at once, at each node; further ones get 429. WebSockets and other streams no longer count
 	// once their response has begun. Absent: any number.
 	Concurrent int64 `yaml:"concurrent" json:",omitempty" min:"1" max:"1000000"`
 }
@@ -53,11 +53,11 @@ type RouteLimit struct {
 	// Another budget, or number of requests, for tenants of these tiers.
 	Tiers map[string]Amount `yaml:"tiers" json:",omitempty"`
 
-	// What a request takes from this limit alone: a number, or where its answer says it. Absent: the route's cost.
+	// What a request takes from this limit alone: a number, or where its response says it. Absent: the route's cost.
 	Cost *Cost `yaml:"cost" json:",omitempty"`
 }
 
-// Limits says which limits apply to whom.
+// Limits says which rate limits apply to whom.
 type Limits struct {
 	// Tier of a tenant whose token names none, or one that does not exist.
 	// Reason for the default: the smallest tier.
@@ -111,8 +111,8 @@ type Service struct {
 	// tenant.
 	HashOn OneOrMore `yaml:"hash_on"`
 
-	// Sticky sessions: a cookie keeps a client at the upstream that answered it first. Write {}, the name of the
-	// cookie, or a mapping. Absent: no cookie.
+	// Sticky sessions: a cookie keeps a client at the upstream that served it first. Write {}, the name of the cookie,
+	// or a mapping. Absent: no cookie.
 	Sticky *Sticky `yaml:"sticky"`
 
 	// Host header that the upstream gets. Default: the client's.
@@ -133,7 +133,8 @@ type Service struct {
 	// Active health checks. Absent: none.
 	Health *Health `yaml:"health"`
 
-	// When an upstream is taken out of service after errors. Absent: never.
+	// A simpler spelling of breaker, without a half-open state: it takes an upstream out of service after errors.
+	// Absent: never.
 	Eject *Eject `yaml:"eject"`
 
 	// Circuit breaker of each upstream, in place of eject. When the circuits of all upstreams are open, requests get
@@ -222,20 +223,20 @@ type Retry struct {
 	// Reason for the default: a failing service must not get twice the load.
 	Budget Percent `yaml:"budget" default:"20%"`
 
-	// Pause before a request goes to an upstream at which it has failed already. It doubles with each try, up to 1s,
-	// and varies at random; Retry-After of a 503 extends it up to 2s. Another upstream is tried at once.
+	// Pause before a request goes to an upstream at which it has failed already. It is an exponential backoff with
+	// jitter, up to 1s; Retry-After of a 503 extends it up to 2s. Another upstream is tried at once.
 	// Reason for the default: long enough for a worker to restart its event loop, too short to notice.
 	Backoff Duration `yaml:"backoff" min:"1ms" max:"1s" default:"25ms"`
 
 	// Which failures are retried: connect (nothing was sent) for every method, the others for idempotent methods whose
 	// body is still complete.
-	// Reason for the default: in both cases the upstream has not answered.
+	// Reason for the default: in both cases the upstream has not responded.
 	On []string `yaml:"on" enum:"connect|500|502|503|504|reset|timeout" default:"[connect, reset]"`
 }
 
 // Health is an active health check.
 type Health struct {
-	// Path that answers 2xx or 3xx when the upstream is healthy.
+	// Path that returns 2xx or 3xx when the upstream is healthy.
 	// Reason for the default: the usual path.
 	Path string `yaml:"path" default:"/health"`
 
@@ -243,8 +244,8 @@ type Health struct {
 	// Reason for the default: an outage is noticed within ten seconds.
 	Interval Duration `yaml:"interval" min:"100ms" default:"5s"`
 
-	// Longest wait for the answer to one check.
-	// Reason for the default: a healthy answer takes milliseconds.
+	// Longest wait for the response to one check.
+	// Reason for the default: a healthy response takes milliseconds.
 	Timeout Duration `yaml:"timeout" min:"1ms" default:"2s"`
 
 	// Failures in a row that take the upstream out of service.
@@ -271,10 +272,10 @@ type Eject struct {
 	Max Percent `yaml:"max" default:"50%"`
 }
 
-// Breaker opens the circuit of an upstream that fails, and closes it after trial requests.
+// Breaker opens the circuit of an upstream that fails, and closes it after good responses while it is half-open.
 type Breaker struct {
 	// Failures in a row (no connection, reset, timeout, 5xx) that open the circuit of an upstream, unless the others
-	// fail as often. As many good answers in a row close it.
+	// fail as often. As many good responses in a row close it.
 	// Reason for the default: five failures in a row are not chance.
 	Errors int `yaml:"errors" min:"1" default:"5"`
 
@@ -286,14 +287,14 @@ type Breaker struct {
 	// Reason for the default: fewer say little about a share.
 	Requests int `yaml:"requests" min:"1" default:"20"`
 
-	// The time over which failures counts. An upstream that has not given one good answer for as long may lose its
+	// The time over which failures counts. An upstream that has not given one good response for as long may lose its
 	// circuit even if it is the last.
 	// Reason for the default: long enough for a judgement, short enough to forget a hiccup.
 	Window Duration `yaml:"window" min:"1s" max:"10m" default:"10s"`
 
-	// How long a circuit is open before it admits trial requests. The time doubles each time that a trial fails, up to
-	// ten times this value, but not when the circuits of all upstreams are open.
-	// Reason for the default: a trial costs at most one request, so it may come soon.
+	// How long a circuit is open before it is half-open and admits a few requests. The time doubles each time that one
+	// of these fails, up to ten times this value, but not when the circuits of all upstreams are open.
+	// Reason for the default: a half-open circuit fails at most one request, so it may come soon.
 	For Duration `yaml:"for" min:"100ms" default:"5s"`
 
 	// EjectOnly marks a breaker that was written as eject. It has no half-open state, and counts neither a share of
@@ -315,7 +316,7 @@ func (s *Service) CircuitBreaker() *Breaker {
 
 // UpstreamTLS says how an https upstream is verified.
 type UpstreamTLS struct {
-	// PEM file with the authorities to trust; reloaded when it changes. Default: the system's
+	// PEM file with the CAs to trust; reloaded when it changes. Default: the system's
 	CA string `yaml:"ca" file:"true"`
 
 	// PEM file with the certificate that sluice presents to the service, and its chain; reloaded when it changes.
@@ -352,7 +353,7 @@ type OpenAPI struct {
 	// Reason for the default: a document may lag behind its service, so first read what would be refused.
 	Validate string `yaml:"validate" enum:"off|report|enforce|requests" default:"report"`
 
-	// What enforce does with a path or method that is not in the document: refuse answers 404 or 405; pass forwards it.
+	// What enforce does with a path or method that is not in the document: refuse returns 404 or 405; pass forwards it.
 	// Reason for the default: a path that nobody documented may be open by mistake.
 	Undocumented string `yaml:"undocumented" enum:"refuse|pass" default:"refuse"`
 
@@ -423,7 +424,7 @@ type CORS struct {
 	// Whether cookies and credentials may be sent.
 	Credentials bool `yaml:"credentials"`
 
-	// How long a browser caches these answers.
+	// How long a browser caches the response to a preflight request.
 	// Reason for the default: the most that some browsers allow.
 	MaxAge Duration `yaml:"max_age" default:"10m"`
 

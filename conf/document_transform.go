@@ -1,6 +1,6 @@
 package conf
 
-// Changes to requests and answers of a route. docs/transformation.md has an example of each.
+// Changes to requests and responses of a route. docs/transformation.md has an example of each.
 
 // RequestChanges say what a service gets in place of what the client sent.
 type RequestChanges struct {
@@ -23,7 +23,7 @@ type RequestChanges struct {
 	Body *BodyChanges `yaml:"body"`
 }
 
-// ResponseChanges say what a client gets in place of what the service answered.
+// ResponseChanges say what a client gets in place of what the service returned.
 type ResponseChanges struct {
 	// New status by the service's: a number such as 404, or 5xx for all others of a class.
 	Status map[string]int `yaml:"status"`
@@ -96,7 +96,7 @@ type BodyChanges struct {
 	// Reason for the default: larger bodies are uploads and exports, whose members nobody changes.
 	Max Size `yaml:"max" min:"1KiB" max:"64MiB" default:"1MiB"`
 
-	// What happens to a JSON body that cannot be changed, because it is larger or malformed: refuse answers with an
+	// What happens to a JSON body that cannot be changed, because it is larger or malformed: refuse responds with an
 	// error; pass forwards it unchanged.
 	// Reason for the default: a member that must not pass does not pass in a large body either.
 	Over string `yaml:"over" enum:"refuse|pass" default:"refuse"`

@@ -65,7 +65,7 @@ type WAFLimits struct {
 	Body Size `yaml:"body" min:"1KiB" max:"16MiB" default:"1MiB"`
 
 	// What happens to a body above limits.body whose type is inspected: pass inspects the beginning, forwards the body
-	// if that has no attack, and says so in the log; deny answers 413.
+	// if that has no attack, and says so in the log; deny returns 413.
 	// Reason for the default: large requests are ordinary, and the log tells which had more than was inspected.
 	Over string `yaml:"over" enum:"deny|pass" default:"pass"`
 
@@ -105,7 +105,7 @@ type WAFEngine struct {
 	// Reason for the default: several large requests at once may wait for each other.
 	Time Duration `yaml:"time" min:"1ms" max:"1m" default:"5s"`
 
-	// What happens to a request that was not inspected in that time: refuse answers 503; pass forwards it without
+	// What happens to a request that was not inspected in that time: refuse returns 503; pass forwards it without
 	// inspection and says so in the log.
 	// Reason for the default: a request that is not inspected may contain anything.
 	Overload string `yaml:"overload" enum:"refuse|pass" default:"refuse"`
@@ -214,7 +214,7 @@ type Ban struct {
 	// agent=sqlmap.
 	Target string `yaml:"target" need:"true"`
 
-	// block answers 403; challenge answers 429 with the remaining time; tarpit delays requests by 3 seconds.
+	// block returns 403; challenge returns 429 with the remaining time; tarpit delays requests by 3 seconds.
 	// Reason for the default: a ban is meant to stop something.
 	Action string `yaml:"action" enum:"block|challenge|tarpit" default:"block"`
 

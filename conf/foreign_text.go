@@ -99,7 +99,7 @@ func foreignFormOf(s scalarText, f field) *foreignForm {
 
 // misread warns about a value, and notes it for [validator.misreadRoutes].
 func (d *decoder) misread(n *yaml.Node, path, message, hint string) {
-	d.doubtful[path] = true
+	d.suspect[path] = true
 	d.warnAt(d.pos(n), path, message, hint)
 }
 
@@ -157,10 +157,10 @@ func foreignKeyHint(key string, keys []string) string {
 	if key == "include" || key == "import" || key == "$ref" {
 		return includeHint
 	}
-	// The section of an issuer, or of a receiver of alerts or traces, has no authorities of its own.
+	// The section of an issuer, or of a receiver of alerts or traces, has no CAs of its own.
 	if slices.Contains([]string{"ca", "cafile", "cacert", "tls"}, folded(key)) &&
 		slices.ContainsFunc(keys, func(k string) bool { return k == "issuer" || k == "severity" || k == "otlp" }) {
-		return "to trust an authority of your own, write trusted_ca: FILE at the top level"
+		return "to trust a CA of your own, write trusted_ca: FILE at the top level"
 	}
 	return ""
 }

@@ -29,7 +29,7 @@ func findInURL(address Secret, find func(string) string) Secret {
 	}
 	found := false
 	for _, name := range []string{"sslrootcert", "sslcert", "sslkey"} {
-		if was := query.Get(name); was != "" && was != "system" { // the system's own authorities
+		if was := query.Get(name); was != "" && was != "system" { // the system's own CAs
 			now := find(was)
 			query.Set(name, now)
 			found = found || now != was

@@ -96,7 +96,7 @@ func TestDesignExample(t *testing.T) {
 	}
 }
 
-// An empty file is a gateway that answers 404 on :8080, with every default.
+// An empty file is a gateway that returns 404 on :8080, with every default.
 func TestEmptyDocumentIsUsable(t *testing.T) {
 	for _, text := range []string{"", "\n", "# nothing yet\n", "---\n", "{}", "null", "\ufeff"} {
 		d, ps := Parse("empty.yaml", []byte(text), nil)

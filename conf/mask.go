@@ -29,7 +29,7 @@ var (
 
 // secretSpans returns, by line, the parts of source that an excerpt must not show.
 func secretSpans(source []byte) map[int][]span {
-	m := masker{lines: strings.Split(string(source), "\n"), spans: map[int][]span{}, seen: map[visit]bool{}}
+	m := masker{lines: strings.Split(string(source), "\n"), spans: map[int][]span{}, seen: map[typedNode]bool{}}
 	for i, line := range m.lines {
 		users, queries := userInfo.FindAllStringSubmatchIndex(line, -1), query.FindAllStringSubmatchIndex(line, -1)
 		for _, at := range append(users, queries...) {
@@ -58,24 +58,24 @@ func secretSpans(source []byte) map[int][]span {
 type masker struct {
 	lines []string
 	spans map[int][]span
-	begin [][2]int       // line and column of every node, sorted
-	seen  map[visit]bool // so that each alias is followed only once
+	begin [][2]int           // line and column of every node, sorted
+	seen  map[typedNode]bool // so that each alias is followed only once
 }
 
 func byPlace(a, b [2]int) int { return slices.Compare(a[:], b[:]) }
 
-// visit is a node that was visited as a value of some type.
-type visit struct {
+// typedNode is a node that was visited as a value of some type.
+type typedNode struct {
 	node *yaml.Node
 	typ  reflect.Type
 }
 
 // first reports whether n is visited as a t for the first time. It is false for a node that is nested too deeply.
 func (m *masker) first(n *yaml.Node, t reflect.Type, depth int) bool {
-	if depth > maxDepth || m.seen[visit{n, t}] {
+	if depth > maxDepth || m.seen[typedNode{n, t}] {
 		return false
 	}
-	m.seen[visit{n, t}] = true
+	m.seen[typedNode{n, t}] = true
 	return true
 }
 

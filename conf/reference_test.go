@@ -140,7 +140,8 @@ func (r *reference) table(title string, t reflect.Type) {
 		fmt.Fprintf(&r.out, "A plain %s stands for `%s` alone.\n\n", kind, f.key)
 	}
 	if t == reflect.TypeFor[Route]() {
-		fmt.Fprintf(&r.out, "A [`RoutePolicy`](gateway-api.md#policies) may have `%s`.\n\n", strings.Join(PolicyKeys, "`, `"))
+		keys := strings.Join(PolicyKeys, "`, `")
+		fmt.Fprintf(&r.out, "A [`RoutePolicy`](gateway-api.md#policies) may have `%s`.\n\n", keys)
 	}
 	r.out.WriteString("| key | type | default | meaning |\n| --- | --- | --- | --- |\n")
 	base := strings.Trim(title, "`")

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// routeIndex finds the routes of a document by their paths, for checks that ask which route would answer.
+// routeIndex finds the routes of a document by their paths, for checks that ask which route would serve a request.
 type routeIndex struct {
 	routes  []Route
 	byShape map[string][]int
@@ -57,7 +57,7 @@ func (r *routeIndex) matching(found []int, shape, rest string) []int {
 	return append(found, r.byShape[shape+"/*"]...)
 }
 
-// moreOpen returns a route that answers requests for path in place of rt and protects them less, or -1.
+// moreOpen returns a route that serves requests for path in place of rt and protects them less, or -1.
 func (r *routeIndex) moreOpen(rt *Route, path string) int {
 	matching := slices.DeleteFunc(r.matching(nil, "", decodedShape(path)), func(i int) bool {
 		other := &r.routes[i]
@@ -109,11 +109,11 @@ func within(inner, outer []string) bool {
 // protectsMore reports whether rt keeps somebody from a service whom other lets through.
 func protectsMore(rt, other *Route) bool {
 	switch {
-	case other.answersItself():
+	case other.respondsItself():
 		return false
 	case rt.Respond != nil:
 		return rt.Respond.Status >= 400
-	case rt.answersItself():
+	case rt.respondsItself():
 		return false
 	}
 	// Released versions load a file whose routes differ only in ip.allow, so that must not become an error.

@@ -16,7 +16,7 @@ const (
 	Access      Role = 1 << iota // rejects some callers
 	Identity                     // depends on who the caller is, or says how that is found out
 	Transport                    // demands a secure connection
-	Traffic                      // limits, inspects, changes or answers the requests of admitted callers
+	Traffic                      // limits, inspects, changes or responds to the requests of admitted callers
 	Destination                  // chooses the service
 
 	AllRoles = Access | Identity | Transport | Traffic | Destination

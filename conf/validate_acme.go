@@ -16,7 +16,7 @@ func (v *validator) acme(path string, a *ACME) {
 	}
 	v.withoutUser(path+".url", v.url(path+".url", a.URL, "https"), "leave user and password out")
 	if key, err := a.EAB.Key(); a.EAB.MACKey != "" && (err != nil || len(key) == 0) {
-		v.errorf(path+".eab.mac_key", "copy the HMAC key that the authority shows with the key identifier",
+		v.errorf(path+".eab.mac_key", "copy the HMAC key that the CA shows with the key identifier",
 			"the key is not base64url")
 	}
 	v.acmeNames(path, a)

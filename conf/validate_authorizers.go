@@ -19,7 +19,7 @@ func (v *validator) authorizers() {
 			continue
 		}
 		v.reference(path+".service", a.Service, "service", services)
-		v.question(path, &a)
+		v.authorizerRequest(path, &a)
 		v.namePatterns(path+".cookies", a.Cookies)
 		v.copiedHeaders(path+".copy_headers", a.CopyHeaders)
 		if a.SignIn != "" && a.SignIn != SignInAtLocation {
@@ -31,16 +31,16 @@ func (v *validator) authorizers() {
 		case a.Cache == nil:
 		case a.Cache.By == "caller" && a.Body > 0:
 			v.errorf(path+".cache.by", "write request, or remove body",
-				"the answer about one body would hold for every other")
+				"the decision about one body would hold for every other")
 		case used[name] && !verified[name]:
 			v.warnf(path+".cache", "remove it, or let sluice verify a token or key on the routes",
-				"answers are kept for verified callers, but all routes of this authorizer have auth: none")
+				"decisions are cached for verified callers, but all routes of this authorizer have auth: none")
 		}
 	}
 }
 
-// question checks what an authorizer gets.
-func (v *validator) question(path string, a *Authorizer) {
+// authorizerRequest checks what an authorizer gets.
+func (v *validator) authorizerRequest(path string, a *Authorizer) {
 	at := path + ".path"
 	u, err := url.ParseRequestURI(a.Path)
 	switch {

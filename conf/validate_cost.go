@@ -22,7 +22,7 @@ func (v *validator) costs(path string, rt *Route, tiers []string) {
 	v.period(path, &l.Limit)
 	if l.Cost != nil && v.cost(path+".cost", l.Cost, rt) && rt.Cost.From != "" {
 		v.errorf(path+".cost.from", "remove one of them; a number may stand in its place",
-			"the route's cost comes from the answer already")
+			"the route's cost comes from the response already")
 	}
 	if v.given(path+".budget") && v.given(path+".requests") {
 		v.errorf(path+".budget", "remove one of them", "the limit has both requests and a budget")
@@ -45,8 +45,8 @@ func (v *validator) costs(path string, rt *Route, tiers []string) {
 
 var unitName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_./-]{0,23}$`)
 
-// cost checks one cost, and reports whether it comes from the answer.
-func (v *validator) cost(path string, c *Cost, rt *Route) (fromAnswer bool) {
+// cost checks one cost, and reports whether it comes from the response.
+func (v *validator) cost(path string, c *Cost, rt *Route) (fromResponse bool) {
 	if v.broken(path) || v.broken(path+".from") {
 		return false
 	}
@@ -72,8 +72,8 @@ func (v *validator) cost(path string, c *Cost, rt *Route) (fromAnswer bool) {
 		v.errorf(path+".from", "write usage, header:NAME, json:PATH or bytes",
 			"unknown value %s", v.quote(path+".from", c.From))
 	}
-	if rt.answersItself() {
-		v.errorf(path+".from", "write a number as the cost", "the route has no service whose answer could say it")
+	if rt.respondsItself() {
+		v.errorf(path+".from", "write a number as the cost", "the route has no service whose response could say it")
 	}
 	if c.Unit != "" && !unitName.MatchString(c.Unit) {
 		v.invalid(path+".unit", c.Unit, "cannot stand in a header",

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// doubt is a condition of a route that probably does not match what its author meant.
-type doubt struct {
+// suspectCondition is a condition of a route that probably does not match what its author meant.
+type suspectCondition struct {
 	at, message, hint string
 	certain           bool   // nobody means the text as it stands
 	same              string // the path with exactly the meaning that the other router gives it; "": there is none
@@ -26,7 +26,7 @@ func (v *validator) misreadRoutes() {
 		if !strings.HasPrefix(rt.Path, "/") || v.broken(at) || v.broken(at+".path") {
 			continue
 		}
-		for _, d := range v.doubts(at, rt, index) {
+		for _, d := range v.suspectConditions(at, rt, index) {
 			open := index.moreOpen(rt, cmp.Or(d.request, samplePath(rt.Path)))
 			switch {
 			case open >= 0 && d.same != "" && routePath(d.same) == nil && !protectsMore(&v.doc.Routes[open], rt):
@@ -42,7 +42,7 @@ func (v *validator) misreadRoutes() {
 			case open >= 0:
 				v.warnf(d.at, d.hint, "%s, so %s serves the others without this route's protection", d.message,
 					v.routeAt(open, d.at))
-			case !v.dec.doubtful[d.at]: // otherwise the decoder has warned
+			case !v.dec.suspect[d.at]: // otherwise the decoder has warned
 				v.warnf(d.at, d.hint, "%s", d.message)
 			}
 		}
@@ -55,20 +55,23 @@ func (v *validator) misreadRoutes() {
 // globOrExpression matches the value of a header or a tenant that is meant as a pattern.
 var globOrExpression = regexp.MustCompile(`^[~^].|.\$$|^[^*/]+\*$|^\*[^*/]+$|\.[*+]|\[\w-\w|\(\w+\|`)
 
-func (v *validator) doubts(at string, rt *Route, index *routeIndex) (all []doubt) {
-	if d, ok := v.pathDoubt(at, rt); ok {
+func (v *validator) suspectConditions(at string, rt *Route, index *routeIndex) (all []suspectCondition) {
+	if d, ok := v.suspectPath(at, rt); ok {
 		all = append(all, d)
-	} else if d, ok := v.prefixDoubt(at, rt, index); ok {
+	} else if d, ok := v.suspectPrefix(at, rt, index); ok {
 		all = append(all, d)
 	}
 	condition := func(path, value, hint string, pattern bool) {
 		switch {
 		case v.broken(path):
-		case v.dec.doubtful[path]:
-			all = append(all, doubt{at: path, message: "no request has this value", hint: "correct it", certain: true})
+		case v.dec.suspect[path]:
+			all = append(all, suspectCondition{
+				at: path, message: "no request has this value", hint: "correct it", certain: true,
+			})
 		case pattern:
-			all = append(all, doubt{at: path, message: v.quote(path, value) + " matches only this very text",
-				hint: hint})
+			all = append(all, suspectCondition{
+				at: path, message: v.quote(path, value) + " matches only this very text", hint: hint,
+			})
 		}
 	}
 	for path, name := range members(at+".headers", rt.Headers) {
@@ -81,14 +84,14 @@ func (v *validator) doubts(at string, rt *Route, index *routeIndex) (all []doubt
 	}
 	for j, method := range rt.Methods {
 		if upper := strings.ToUpper(method); upper == "ANY" || upper == "ALL" {
-			all = append(all, doubt{
+			all = append(all, suspectCondition{
 				at: indexPath(at+".methods", j), message: "no request has the method " + upper,
 				hint: "remove methods: without it every method matches", certain: true,
 			})
 		}
 	}
 	if slices.Equal(rt.Hosts, Hosts{"_"}) {
-		all = append(all, doubt{at: at + ".host[0]", message: "no request has the host _",
+		all = append(all, suspectCondition{at: at + ".host[0]", message: "no request has the host _",
 			hint: "remove host: without it every host matches"})
 	}
 	return all
@@ -120,8 +123,8 @@ var foreignSegments = []struct {
 // odataSegments begin with $ and are meant as they are.
 var odataSegments = []string{"$metadata", "$batch", "$count", "$value", "$ref", "$all", "$entity", "$query"}
 
-// pathDoubt finds what is doubtful about the path of a route.
-func (v *validator) pathDoubt(route string, rt *Route) (d doubt, ok bool) {
+// suspectPath finds what is suspect about the path of a route.
+func (v *validator) suspectPath(route string, rt *Route) (d suspectCondition, ok bool) {
 	at := route + ".path"
 	shown := v.quote(at, rt.Path)
 	segments := strings.Split(rt.Path, "/")
@@ -155,36 +158,40 @@ func (v *validator) pathDoubt(route string, rt *Route) (d doubt, ok bool) {
 		d.hint += "; for the text itself, escape its signs, as in %3A"
 		return d, true
 	}
-	if v.dec.doubtful[at] {
+	if v.dec.suspect[at] {
 		visible := strings.Map(func(c rune) rune {
 			if invisible(' ', c) {
 				return -1
 			}
 			return c
 		}, rt.Path)
-		return doubt{at: at, message: "no request has this path", hint: "correct it", certain: true,
+		return suspectCondition{at: at, message: "no request has this path", hint: "correct it", certain: true,
 			request: samplePath(visible)}, true
 	}
 	if first, _, several := strings.Cut(strings.ReplaceAll(rt.Path, "|/", ",/"), ",/"); several {
-		return doubt{at: at, message: shown + " is several paths in one text", hint: "write a route for each",
-			certain: true, request: samplePath(first)}, true
+		return suspectCondition{
+			at: at, message: shown + " is several paths in one text", hint: "write a route for each",
+			certain: true, request: samplePath(first),
+		}, true
 	}
-	return doubt{}, false
+	return suspectCondition{}, false
 }
 
-// prefixDoubt finds a path that is a prefix for nginx, Kong and Traefik, and an exact path here.
-func (v *validator) prefixDoubt(route string, rt *Route, index *routeIndex) (doubt, bool) {
+// suspectPrefix finds a path that is a prefix for nginx, Kong and Traefik, and an exact path here.
+func (v *validator) suspectPrefix(route string, rt *Route, index *routeIndex) (suspectCondition, bool) {
 	at := route + ".path"
 	stem := strings.TrimSuffix(rt.Path, "/")
 	whole := rt.Strip != "" && rt.Strip == stem
 	looksLikePrefix := whole || strings.HasSuffix(rt.Path, "/")
 	if strings.HasSuffix(rt.Path, "*") || !looksLikePrefix {
-		return doubt{}, false
+		return suspectCondition{}, false
 	}
 	if index.below[decodedShape(stem)] {
-		return doubt{}, false // the author has thought of the paths below
+		return suspectCondition{}, false // the author has thought of the paths below
 	}
-	d := doubt{at: at, message: v.quote(at, rt.Path) + " matches only this one path", request: samplePath(stem) + "/1"}
+	d := suspectCondition{
+		at: at, message: v.quote(at, rt.Path) + " matches only this one path", request: samplePath(stem) + "/1",
+	}
 	d.hint = "end it with /* for everything below"
 	if !v.expanded(at) {
 		d.hint = "write " + stem + "/* for everything below"

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// answer checks that a route has exactly one answer: that of a service, or its own. A service can stay while its
+// responder checks that a route has exactly one source of responses: a service, or itself. A service can stay while its
 // route is under maintenance.
-func (v *validator) answer(path string, rt *Route) {
+func (v *validator) responder(path string, rt *Route) {
 	used := map[string]bool{
 		"redirect": rt.Redirect != nil, "respond": rt.Respond != nil,
 		"maintenance": rt.Maintained != nil && rt.Service == "", "service": rt.Service != "",
@@ -20,12 +20,12 @@ func (v *validator) answer(path string, rt *Route) {
 	case v.broken(path):
 		return
 	case len(given) == 0:
-		v.errorf(path+".service", "add it: the service that answers; or write redirect, respond or maintenance",
+		v.errorf(path+".service", "add it: the service that gets the requests; or write redirect, respond or maintenance",
 			"is missing")
 	case len(given) > 1:
 		v.errorf(path+"."+given[0], "keep one of them", "%s and %s are both given", given[0], given[1])
 	}
-	if rt.answersItself() {
+	if rt.respondsItself() {
 		v.withoutService(path, rt)
 	}
 	if rt.Redirect != nil && !v.broken(path+".redirect") {

@@ -36,7 +36,7 @@ func (v *validator) routes() {
 				v.warnf(at, "write a list for several: [a, b]", "%s is one permission", v.quote(at, permission))
 			}
 		}
-		v.answer(path, rt)
+		v.responder(path, rt)
 		v.split(path, rt, services)
 		v.mirrors(path+".mirror", rt, services)
 		v.match(path, rt)
@@ -85,7 +85,7 @@ func (v *validator) split(path string, rt *Route, services []string) {
 func (v *validator) unreachable() {
 	if len(v.doc.Routes) == 0 && v.doc.Kubernetes == nil && v.dec.problems.Err() == nil {
 		v.warnf("routes", "add one, such as {path: /*, service: NAME}",
-			"there are no routes, so every request is answered with 404")
+			"there are no routes, so every request gets 404")
 	}
 }
 
@@ -195,7 +195,7 @@ func (v *validator) strip(path string, rt *Route) {
 	prefix := strings.TrimSuffix(rt.Path, "*")
 	switch {
 	case rt.Strip == "/" || strings.HasSuffix(rt.Strip, "/"):
-		v.invalid(at, rt.Strip, "ends with a slash", "write it without the closing slash, or remove it")
+		v.invalid(at, rt.Strip, "ends with a slash", "write it without the trailing slash, or remove it")
 	case strings.ContainsAny(rt.Strip, "{}*"):
 		v.invalid(at, rt.Strip, "is a pattern", "write the plain beginning of the path")
 	case rt.Strip != rt.Path && !strings.HasPrefix(prefix, rt.Strip+"/"):

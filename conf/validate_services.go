@@ -48,7 +48,7 @@ func (v *validator) usedServices() map[string]bool {
 		used[a.Service] = true
 	}
 	for i, rt := range v.doc.Routes {
-		if rt.answersItself() {
+		if rt.respondsItself() {
 			continue
 		}
 		if _, ok := v.doc.Services[rt.Service]; !ok || v.broken(indexPath("routes", i)) {
@@ -96,7 +96,7 @@ func (v *validator) upstreams(path string, s *Service) {
 	}
 	v.keyPair(path+".tls", s.TLS.Cert, s.TLS.Key)
 	if s.TLS.InsecureSkipVerify {
-		v.warnf(path+".tls.insecure_skip_verify", "name the authority in tls.ca instead",
+		v.warnf(path+".tls.insecure_skip_verify", "name the CA in tls.ca instead",
 			"whoever stands between can read and change everything")
 	}
 }
@@ -120,7 +120,7 @@ func (v *validator) timeouts(path string, s *Service) {
 	t := s.Timeout
 	if t.Connect > t.Request && t.Request > 0 {
 		v.warnf(v.eitherGiven(path+".timeout.connect", path+".timeout.request"),
-			"write a shorter connect or a longer request", "connecting may take %v, but the whole answer only %v",
+			"write a shorter connect or a longer request", "connecting may take %v, but the whole request only %v",
 			t.Connect, t.Request)
 	}
 	if t.Header > t.Request && t.Request > 0 {

@@ -24,10 +24,10 @@ var GatewayFields = append([]string{
 // identityFields are those that name the caller, besides the tenant header.
 var identityFields = []string{"X-Tenant-Tier", "X-Auth-Subject", "X-Auth-Permissions"}
 
-// ownAnswerFields are the response headers that sluice writes to every answer, or the beginnings of their names.
-var ownAnswerFields = []string{"X-Request-Id", "X-Ratelimit-", "Ratelimit", "X-Sluice-Explain"}
+// ownResponseFields are the response headers that sluice writes to every response, or the beginnings of their names.
+var ownResponseFields = []string{"X-Request-Id", "X-Ratelimit-", "Ratelimit", "X-Sluice-Explain"}
 
-// changes checks how a route changes its requests and answers.
+// changes checks how a route changes its requests and responses.
 func (v *validator) changes(path string, rt *Route) {
 	if c, at := rt.Request, path+".request"; c != nil && !v.broken(at) {
 		v.newPath(at+".path", c.Path, rt)
@@ -54,7 +54,7 @@ func (v *validator) newMethod(path, method string) {
 	switch method {
 	case "":
 	case http.MethodHead, http.MethodConnect, http.MethodTrace:
-		v.errorf(path, "write another method", "an answer to %s has no content for the client", method)
+		v.errorf(path, "write another method", "a response to %s has no content for the client", method)
 	default:
 		v.method(path, method)
 	}
@@ -180,8 +180,8 @@ func (v *validator) responseHeaders(path string, c *FieldChanges, rt *Route) {
 	v.headerChanges(path, c, rt, responseFraming)
 	own := func(at, name string) {
 		canonical := textproto.CanonicalMIMEHeaderKey(name)
-		if slices.ContainsFunc(ownAnswerFields, func(own string) bool { return strings.HasPrefix(canonical, own) }) {
-			v.keyErrorf(at, "remove it", "sluice writes %s to every answer itself", canonical)
+		if slices.ContainsFunc(ownResponseFields, func(own string) bool { return strings.HasPrefix(canonical, own) }) {
+			v.keyErrorf(at, "remove it", "sluice writes %s to every response itself", canonical)
 		}
 	}
 	for i, name := range c.Remove {
@@ -202,8 +202,8 @@ func (v *validator) responseHeaders(path string, c *FieldChanges, rt *Route) {
 	}
 }
 
-// headerChanges checks what holds for changes to the headers of requests and of answers. The rules for names are those
-// of set_headers.
+// headerChanges checks what holds for changes to the headers of requests and of responses. The rules for names are
+// those of set_headers.
 func (v *validator) headerChanges(path string, c *FieldChanges, rt *Route, framing []string) {
 	changeable := func(at, name string) {
 		v.headerName(at, name)
@@ -268,19 +268,19 @@ func (c *BodyChanges) Changes() (changes []jsonedit.Change) {
 
 var statusPattern = regexp.MustCompile(`^[2-5]([0-9][0-9]|xx)$`)
 
-// newStatus checks that no new status changes whether an answer has content: then its end would be elsewhere.
+// newStatus checks that no new status changes whether a response has content: then its end would be elsewhere.
 func (v *validator) newStatus(path string, table map[string]int) {
 	for at, from := range members(path, table) {
 		switch to := table[from]; {
 		case !statusPattern.MatchString(from):
 			v.keyErrorf(at, "write a number from 200 to 599, or 2xx to 5xx", "%s is not a status", strconv.Quote(from))
 		case from == "206" || from == "304":
-			v.keyErrorf(at, "remove it", "a client that gets %s has a part of the answer already", from)
+			v.keyErrorf(at, "remove it", "a client that gets %s has a part of the response already", from)
 		case to < 200 || to > 599:
-			v.errorf(at, "write a number from 200 to 599", "%d is not the status of an answer", to)
+			v.errorf(at, "write a number from 200 to 599", "%d is not the status of a response", to)
 		case to == http.StatusNoContent || to == http.StatusResetContent || to == http.StatusPartialContent ||
 			to == http.StatusNotModified:
-			v.errorf(at, "write another status", "an answer with status %d has no content, or only a part of it", to)
+			v.errorf(at, "write another status", "a response with status %d has no content, or only a part of it", to)
 		}
 	}
 }

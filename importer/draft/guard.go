@@ -64,7 +64,7 @@ func stricter(a, b *Route) bool {
 }
 
 // Guard finds the requests that would pass because the conditions of a route are not quite those of its source. It
-// takes and returns routes of which the first one that matches a request answers.
+// takes and returns routes of which the first one that matches a request serves it.
 func (d *Draft) Guard(elements []*Route) (all []*Route) {
 	for i, e := range elements {
 		later := elements[i+1:]

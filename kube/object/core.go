@@ -20,7 +20,7 @@ type Secret struct {
 	} `json:"data"`
 }
 
-// ConfigMap matters for its certificate authorities.
+// ConfigMap matters for its CAs.
 type ConfigMap struct {
 	Meta `json:"metadata"`
 	Data struct {

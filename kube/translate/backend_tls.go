@@ -27,7 +27,7 @@ func (t *translation) readTLSPolicies() {
 			names = append(names, cmp.Or(name.Hostname, name.URI))
 		}
 		p.settings.Backend.Names = strings.Join(names, "\n")
-		p.settings.Backend.Authorities, p.unresolved = t.authorities(p.key, v.CACertificateRefs, "InvalidKind")
+		p.settings.Backend.Authorities, p.unresolved = t.caBundle(p.key, v.CACertificateRefs, "InvalidKind")
 		switch {
 		case len(v.CACertificateRefs) > 0 && p.settings.Backend.Authorities == "":
 			p.refused = &fault{"NoValidCACertificate", p.unresolved.message}

@@ -119,7 +119,7 @@ func TestABackendIsNeverReachedWithoutItsTLS(t *testing.T) {
 		httpRoute("app/r", "backendRefs: [{name: a, port: 80}, {name: a, port: 81}, {name: b, port: 80}]"))
 	for name, want := range map[string]string{"a.app.svc:80": "whole.test", "a.app.svc:81": "port.test"} {
 		if got := c.Objects.Services[name].TLS; got == nil || got.ServerName != want || got.Backend == (conf.BackendTLS{}) {
-			t.Errorf("%s has %+v, want the authority and the name %s", name, got, want)
+			t.Errorf("%s has %+v, want the CA and the name %s", name, got, want)
 		}
 	}
 	if b := c.route("GET h/").Rule.Backends[2].Route; b.Service != "" || b.Rule.Unusable == "" {

@@ -45,9 +45,9 @@ func (t *translation) keyPair(from object.Key, ref *object.Ref, invalid string) 
 	return pair, nil
 }
 
-// authorities returns the text of the valid authorities among refs, and the first fault. wrongKind is the reason for
-// an object that is neither a ConfigMap nor a Secret.
-func (t *translation) authorities(from object.Key, refs []object.Ref, wrongKind string) (all string, first *fault) {
+// caBundle returns the text of the valid CAs among refs, and the first fault. wrongKind is the reason for an object
+// that is neither a ConfigMap nor a Secret.
+func (t *translation) caBundle(from object.Key, refs []object.Ref, wrongKind string) (all string, first *fault) {
 	for i := range refs {
 		ref, kind := &refs[i], object.ConfigMaps
 		if ref.Is(object.Secrets) {
@@ -81,8 +81,8 @@ func (t *translation) authorities(from object.Key, refs []object.Ref, wrongKind 
 type clientValidation struct {
 	asked      bool
 	insecure   bool           // any client is admitted
-	pool       *x509.CertPool // nil: there is no valid authority
-	digest     string         // of the authorities
+	pool       *x509.CertPool // nil: there is no valid CA
+	digest     string         // of the CAs
 	unresolved *fault
 }
 
@@ -97,7 +97,7 @@ func (t *translation) clientValidation(g *gateway, port int) clientValidation {
 	if v == nil {
 		return clientValidation{}
 	}
-	text, unresolved := t.authorities(g.Key(object.Gateways), v.CACertificateRefs, "InvalidCACertificateKind")
+	text, unresolved := t.caBundle(g.Key(object.Gateways), v.CACertificateRefs, "InvalidCACertificateKind")
 	c := clientValidation{
 		asked: true, insecure: v.Mode == "AllowInsecureFallback", unresolved: unresolved,
 		digest: fmt.Sprintf("%x", sha256.Sum256([]byte(text))),
@@ -122,7 +122,7 @@ func (t *translation) checkTLS(l *listener, p *port) {
 	}
 	l.unresolved = cmp.Or(wrong, p.clients.unresolved, l.unresolved)
 	if p.clients.asked && p.clients.pool == nil {
-		l.refused = faultf("NoValidCACertificate", "no authority for the certificates of clients is valid")
+		l.refused = faultf("NoValidCACertificate", "no CA for the certificates of clients is valid")
 		l.invalid = l.refused
 	}
 }

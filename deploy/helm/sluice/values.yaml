@@ -92,7 +92,7 @@ persistence:
   storageClass: ""
   size: 1Gi
 
-# One slow answer changes nothing. A pod that stops is taken out at once, whatever its probe returns. Its probe must go on
+# One slow response changes nothing. A pod that stops is taken out at once, whatever its probe returns. Its probe must go on
 # passing: otherwise kube-proxy drops the connections that a load balancer still sends to its machine.
 readinessProbe:
   httpGet: {path: "/readyz?exclude=draining", port: admin}

@@ -17,7 +17,7 @@ metadata:
   name: {{ $global }}
   labels: {{- include "sluice.labels" . | nindent 4 }}
 rules:
-  # Labels of namespaces for allowedRoutes, backends, certificates, and authorities that TLS trusts.
+  # Labels of namespaces for allowedRoutes, backends, certificates, and CAs that TLS trusts.
   - apiGroups: [""]
     resources: [namespaces, services, secrets, configmaps]
     verbs: [list, watch]
