@@ -2,7 +2,7 @@ module sluice
 
 go 1.26.8
 
-// Old authorities wrote such numbers. They say nothing about trust, and OpenSSL accepts them.
+// Old CAs wrote such numbers. They say nothing about trust, and OpenSSL accepts them.
 godebug x509negativeserial=1
 
 ignore ./admin/ui/node_modules

@@ -147,7 +147,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 	traces := trace.NewMemory()
 	a.gateway = proxy.New(proxy.Deps{
 		Usage: a.newMeter(doc), Limiter: a.limits, LimitsRevision: revision.New(doc, a.replicated, log).Of,
-		Keys: a.keys, Logins: a.logins, Domains: &a.certs.ACME.Domains, Challenge: a.certs.ACME.AnswerHTTP,
+		Keys: a.keys, Logins: a.logins, Domains: &a.certs.ACME.Domains, Challenge: a.certs.ACME.HTTPChallengeResponse,
 		Upstreams: a.upstreams, UpstreamTLS: a.certs.Service, OpenAPI: a.apiDocuments,
 		RuleSet: ruleSet, Bans: a.bans, GeoIP: a.geo, Detector: a.detector, SecurityLog: a.events,
 		Log: log, AccessLog: a.logs.access, Payloads: a.captures.recorder, Tracer: a.logs.tracer,
@@ -183,8 +183,11 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		Drains: a.shared.Drains, LastSeen: a.lastSeen, Traffic: a.traffic, Bans: a.bans, Detector: a.detector,
 		Traces: traces, AccessLog: a.logs.access, LogFile: a.logs.file, Log: log,
 	}
-	a.cluster, a.tenancy, a.routing = view.NewCluster(shown), view.NewTenancy(shown), view.NewRouting(shown)
-	a.explainer, a.banNodes = view.NewExplainer(shown), view.NewBanNodes(shown)
+	a.cluster = view.NewCluster(shown)
+	a.tenancy = view.NewTenancy(shown)
+	a.routing = view.NewRouting(shown)
+	a.explainer = view.NewExplainer(shown)
+	a.banNodes = view.NewBanNodes(shown)
 	if a.oidc, err = signin.New(doc.Admin.OIDC, auth.KeyStoreOptions{Logger: log}, a.clientAudiences); err != nil {
 		return nil, err
 	}
@@ -207,7 +210,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 		background("upstreams", a.upstreams.Run, time.Second),
 		background("certificates", a.certs.Run, time.Second),
 		{"cluster", func(context.Context) error { return a.gossip.Bind() }, a.gossip.Stop, 6 * time.Second},
-		{"sessions", a.logins.Store.Start, a.logins.Store.Stop, 5 * time.Second}, // a renewal under way tells the cluster
+		{"sessions", a.logins.Store.Start, a.logins.Store.Stop, 5 * time.Second}, // a renewal in flight tells the cluster
 		background("GeoIP", a.geo.Run, time.Second),
 		background("API descriptions", a.apiDocuments.Run, time.Second),
 		background("detector", a.detector.Run, time.Second),
@@ -219,7 +222,7 @@ func newApp(doc *conf.Document, log *slog.Logger, level *slog.LevelVar, o Option
 			return chain.ServePredecessor(ctx, a.logins.Store.AnswerPredecessor(a.limits.Answer), a.parts(), log)
 		}, time.Second),
 		{"proxy", a.startProxy, a.drain, 0},                 // it has its own limit, node.drain_timeout
-		background("ACME", a.certs.ACME.Run, 2*time.Second), // the proxy answers challenges
+		background("ACME", a.certs.ACME.Run, 2*time.Second), // the proxy responds to challenges
 		background("keys of issuers", a.finishKeys, time.Second),
 		background("alerts", a.alerts.Run, time.Second),
 		background("configuration", a.reloader.Run, time.Second),

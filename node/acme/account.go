@@ -9,20 +9,20 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strconv"
 	"sync"
 	"time"
 
 	"github.com/mholt/acmez/v3/acme"
 
 	"sluice/conf"
+	"sluice/internal/backoff"
 	"sluice/tls/tlsconfig"
 )
 
 const userAgent = "sluice"
 
-// server is an authority that speaks ACME. It keeps the connections and the account from one order to the next.
-type server struct {
+// acmeClient talks to a CA by ACME. It reuses the connections and the account from one order to the next.
+type acmeClient struct {
 	m *Manager
 	*setup
 
@@ -34,14 +34,14 @@ type server struct {
 	known    acme.Account // without a location: none yet
 }
 
-// directory returns the client and what the authority offers.
-func (s *server) directory(ctx context.Context) (*acme.Client, acme.Directory, error) {
+// directory returns the client and what the CA offers.
+func (s *acmeClient) directory(ctx context.Context) (*acme.Client, acme.Directory, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.client != nil {
 		return s.client, s.dir, nil
 	}
-	if time.Since(s.failedAt) < downPause { // so that thousands of names do not wait for it one after the other
+	if time.Since(s.failedAt) < outagePause { // so that thousands of names do not wait for it one after the other
 		return nil, s.dir, s.failed
 	}
 	transport, err := transportTo(s.ACME)
@@ -50,10 +50,12 @@ func (s *server) directory(ctx context.Context) (*acme.Client, acme.Directory, e
 	}
 	client := &acme.Client{
 		Directory: s.URL, UserAgent: userAgent,
-		HTTPClient: &http.Client{Transport: noting{transport}, Timeout: 30 * time.Second},
+		HTTPClient: &http.Client{Transport: retryAfterTransport{transport}, Timeout: 30 * time.Second},
 	}
-	if s.dir, err = client.GetDirectory(ctx); err != nil {
-		if transport.CloseIdleConnections(); ctx.Err() == nil {
+	s.dir, err = client.GetDirectory(ctx)
+	if err != nil {
+		transport.CloseIdleConnections()
+		if ctx.Err() == nil {
 			s.failed, s.failedAt = err, time.Now()
 		}
 		return nil, s.dir, err
@@ -63,27 +65,27 @@ func (s *server) directory(ctx context.Context) (*acme.Client, acme.Directory, e
 }
 
 // open returns the client and the account.
-func (s *server) open(ctx context.Context) (*acme.Client, acme.Account, error) {
+func (s *acmeClient) open(ctx context.Context) (*acme.Client, acme.Account, error) {
 	client, _, err := s.directory(ctx)
 	if err != nil {
 		return nil, acme.Account{}, err
 	}
 	account, err := s.accountAt(ctx, client)
 	if err != nil {
-		s.forget()
+		s.reset()
 	}
 	return client, account, err
 }
 
-// forget makes the next order begin anew, with the file of authorities as it is then.
-func (s *server) forget() {
+// reset makes the next order begin anew, with the CA file as it is then.
+func (s *acmeClient) reset() {
 	s.close()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.client, s.known = nil, acme.Account{}
 }
 
-func (s *server) close() {
+func (s *acmeClient) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.client != nil {
@@ -92,7 +94,7 @@ func (s *server) close() {
 }
 
 // accountAt returns the account, and creates it if there is none.
-func (s *server) accountAt(ctx context.Context, client *acme.Client) (account acme.Account, err error) {
+func (s *acmeClient) accountAt(ctx context.Context, client *acme.Client) (account acme.Account, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.known.Location != "" {
@@ -102,21 +104,24 @@ func (s *server) accountAt(ctx context.Context, client *acme.Client) (account ac
 	if s.Email != "" {
 		account.Contact = []string{"mailto:" + s.Email}
 	}
-	if account.PrivateKey, err = s.accountKey(ctx); err != nil {
+	account.PrivateKey, err = s.accountKey(ctx)
+	if err != nil {
 		return account, err
 	}
-	if account, err = s.register(ctx, client, account); err == nil {
-		s.known = account
+	account, err = s.register(ctx, client, account)
+	if err != nil {
+		return account, err
 	}
-	return account, err
+	s.known = account
+	return account, nil
 }
 
-func (s *server) register(ctx context.Context, client *acme.Client, account acme.Account) (acme.Account, error) {
+func (s *acmeClient) register(ctx context.Context, client *acme.Client, account acme.Account) (acme.Account, error) {
 	if s.EAB.KeyID == "" {
 		return client.NewAccount(ctx, account) // returns the one that there is (RFC 8555 §7.3.1)
 	}
-	// Google accepts the credentials only once, so one node at a time looks whether there is an account.
-	_, unlock, err := s.m.locker.lock(ctx, "accounts/"+s.authority)
+	// Google accepts the credentials only once, so one node at a time checks whether there is an account.
+	_, unlock, err := s.m.locker.lock(ctx, "accounts/"+s.caID)
 	if err != nil {
 		return account, err
 	}
@@ -137,7 +142,7 @@ func (s *server) register(ctx context.Context, client *acme.Client, account acme
 }
 
 // accountKey returns the key of the account, which all nodes share. The first caller makes it.
-func (s *server) accountKey(ctx context.Context) (crypto.Signer, error) {
+func (s *acmeClient) accountKey(ctx context.Context) (crypto.Signer, error) {
 	path := "accounts/" + s.account + ".key"
 	text, err := s.m.storage.load(path)
 	if err != nil {
@@ -165,19 +170,19 @@ func Check(settings conf.ACME) error {
 }
 
 func transportTo(settings conf.ACME) (*http.Transport, error) {
-	config, err := tlsconfig.Client(conf.UpstreamTLS{CA: settings.CA}, "authority")
+	config, err := tlsconfig.Client(conf.UpstreamTLS{CA: settings.CA}, "ca")
 	if err != nil {
 		return nil, err
 	}
 	config.ServerName = "" // that of each URL, because the directory may name other hosts
 	return &http.Transport{
 		Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, ForceAttemptHTTP2: true,
-		MaxIdleConnsPerHost: ordersAtOnce, IdleConnTimeout: 30 * time.Second,
+		MaxIdleConnsPerHost: maxConcurrentOrders, IdleConnTimeout: 30 * time.Second,
 	}, nil
 }
 
-// noting tells the caller of a request for how long the authority refuses it, which the client's errors leave out.
-type noting struct{ *http.Transport }
+// retryAfterTransport passes the Retry-After of an error response to the caller; the errors of acmez leave it out.
+type retryAfterTransport struct{ *http.Transport }
 
 type retryAfterKey struct{}
 
@@ -186,25 +191,28 @@ func withRetryAfter(ctx context.Context, at *time.Time) context.Context {
 }
 
 // RoundTrip implements http.RoundTripper.
-func (n noting) RoundTrip(req *http.Request) (*http.Response, error) {
-	resp, err := n.Transport.RoundTrip(req)
-	if at, ok := req.Context().Value(retryAfterKey{}).(*time.Time); ok && err == nil {
-		if *at = (time.Time{}); resp.StatusCode >= http.StatusBadRequest {
-			*at = retryAfter(resp)
-		}
+func (t retryAfterTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	resp, err := t.Transport.RoundTrip(req)
+	at, ok := req.Context().Value(retryAfterKey{}).(*time.Time)
+	if err != nil || !ok {
+		return resp, err
 	}
-	return resp, err
+	*at = time.Time{}
+	if resp.StatusCode >= http.StatusBadRequest {
+		*at = retryAfter(resp)
+	}
+	return resp, nil
 }
 
-// longestPause is the longest Retry-After that is believed: the longest period of Let's Encrypt's limits.
-const longestPause = 7 * 24 * time.Hour
+// maxRetryAfter is the longest Retry-After that is honoured: the longest period of Let's Encrypt's limits.
+const maxRetryAfter = 7 * 24 * time.Hour
 
-// retryAfter returns the time in the field Retry-After (RFC 9110 §10.2.3), or the zero time.
+// retryAfter returns the time until which a response asks to wait, or the zero time.
 func retryAfter(resp *http.Response) time.Time {
-	text, now := resp.Header.Get("Retry-After"), time.Now()
-	at, _ := http.ParseTime(text) // zero if it is no date
-	if seconds, err := strconv.ParseUint(text, 10, 32); err == nil {
-		at = now.Add(time.Duration(seconds) * time.Second)
+	now := time.Now()
+	delay := backoff.RetryAfter(resp.Header, now)
+	if delay == 0 {
+		return time.Time{}
 	}
-	return earliest(at, now.Add(longestPause))
+	return now.Add(min(delay, maxRetryAfter))
 }

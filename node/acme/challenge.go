@@ -16,13 +16,13 @@ import (
 	"sluice/tls/acmedns"
 )
 
-// ALPN is the protocol by which an authority asks for a challenge (RFC 8737).
+// ALPN is the protocol by which a CA asks for a challenge (RFC 8737).
 const ALPN = acmez.ACMETLS1Protocol
 
-// challengeLife is how long a challenge is answered if the node that has caused it ends.
-const challengeLife = orderTimeout
+// challengeTTL is how long the response to a challenge is served if the node that has caused it ends.
+const challengeTTL = orderTimeout
 
-// present gives the answer to a challenge to all nodes or to DNS, and waits until they have it. The caller calls
+// present gives the response to a challenge to all nodes or to DNS, and waits until they have it. The caller calls
 // remove, also after an error.
 func (m *Manager) present(ctx context.Context, s *setup, c acme.Challenge, r request) (remove func(), err error) {
 	if c.Type == acme.ChallengeTypeDNS01 {
@@ -34,43 +34,44 @@ func (m *Manager) present(ctx context.Context, s *setup, c acme.Challenge, r req
 			}
 		}, err
 	}
-	key := answerKey(c)
+	key := challengeKey(c)
 	remove = func() { _ = m.o.Entries.Delete(challengeKind, key) } // otherwise it expires
-	if err := m.o.Entries.Set(challengeKind, key, []byte(c.KeyAuthorization), time.Now().Add(challengeLife)); err != nil {
+	if err := m.o.Entries.Set(challengeKind, key, []byte(c.KeyAuthorization), time.Now().Add(challengeTTL)); err != nil {
 		return remove, err
 	}
-	return remove, wait.Sleep(ctx, m.locker.arrival)
+	return remove, wait.Sleep(ctx, m.locker.replicationDelay)
 }
 
-func answerKey(c acme.Challenge) string {
+func challengeKey(c acme.Challenge) string {
 	if c.Type == acme.ChallengeTypeTLSALPN01 {
 		return hashOf(c.Type + " " + canonical(c.Identifier.Value))
 	}
 	return hashOf(c.Type + " " + c.Token)
 }
 
-func (m *Manager) answer(c acme.Challenge) (string, bool) {
-	e, ok := m.o.Entries.Get(challengeKind, answerKey(c))
+func (m *Manager) keyAuthorization(c acme.Challenge) (string, bool) {
+	e, ok := m.o.Entries.Get(challengeKind, challengeKey(c))
 	return string(e.Value), ok
 }
 
-// AnswerHTTP returns the answer to an HTTP challenge, whichever node has caused it. It returns false for a token that
-// is not known, because a service may have challenges of its own.
-func (m *Manager) AnswerHTTP(token string) (string, bool) {
-	return m.answer(acme.Challenge{Type: acme.ChallengeTypeHTTP01, Token: token})
+// HTTPChallengeResponse returns the response to an HTTP challenge, whichever node has caused it. It returns false for a
+// token that is not known, because a service may have challenges of its own.
+func (m *Manager) HTTPChallengeResponse(token string) (string, bool) {
+	return m.keyAuthorization(acme.Challenge{Type: acme.ChallengeTypeHTTP01, Token: token})
 }
 
-// AnswerTLS returns the certificate that answers a TLS-ALPN challenge.
-func (m *Manager) AnswerTLS(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+// TLSChallengeCertificate returns the certificate that responds to a TLS-ALPN challenge.
+func (m *Manager) TLSChallengeCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	c := acme.Challenge{Type: acme.ChallengeTypeTLSALPN01, Identifier: m.identifier(strings.ToLower(hello.ServerName))}
-	var ok bool
-	if c.KeyAuthorization, ok = m.answer(c); !ok {
+	keyAuthorization, ok := m.keyAuthorization(c)
+	if !ok {
 		return nil, fmt.Errorf("no ACME challenge for %q", hello.ServerName)
 	}
+	c.KeyAuthorization = keyAuthorization
 	return acmez.TLSALPN01ChallengeCert(c)
 }
 
-// identifier returns what the authority asks about. For an IP address it sends the reverse name (RFC 8738 §6).
+// identifier returns what the CA asks about. For an IP address it sends the reverse name (RFC 8738 §6).
 func (m *Manager) identifier(serverName string) acme.Identifier {
 	if strings.HasSuffix(serverName, ".arpa") {
 		m.mu.Lock()

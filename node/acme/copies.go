@@ -23,8 +23,8 @@ const (
 	handshakeWait = 2 * time.Second
 )
 
-// copies has the certificates of tenants on this node: all of them on disk, so that they are served while the database
-// is down, and those in use in memory. The time of a file says which certificate it has.
+// copies caches the certificates of tenants on this node: all of them on disk, so that they are served while the
+// database is down, and those in use in memory. The time of a file says which certificate it has.
 type copies struct {
 	dir     string
 	db      *store.Store
@@ -33,7 +33,7 @@ type copies struct {
 	outdated sync.Map      // the domains whose file is missing, or older than the certificate in the database
 	cache    sync.Map      // domain → *cached
 	size     atomic.Int64  // of cache
-	changes  atomic.Uint64 // counts the calls of forget
+	changes  atomic.Uint64 // counts the calls of invalidate
 	evicting sync.Mutex
 }
 
@@ -123,7 +123,7 @@ func (c *copies) drop(domain string) {
 	}
 }
 
-func (c *copies) forget(domain string) {
+func (c *copies) invalidate(domain string) {
 	c.changes.Add(1)
 	c.drop(domain)
 }
@@ -136,7 +136,7 @@ func (c *copies) expect(domain string, at time.Time) {
 	} else if was, _ := c.outdated.Swap(domain, at); was == at {
 		return
 	}
-	c.forget(domain)
+	c.invalidate(domain)
 }
 
 // fetch copies the certificate that is expected. It does not wait for the disk: a copy that a crash has left empty is
@@ -149,10 +149,10 @@ func (c *copies) fetch(ctx context.Context, domain string, at time.Time) error {
 	if errors.Is(err, store.ErrAbsent) {
 		return nil // somebody has deleted the row
 	}
-	if err == nil {
-		err = os.MkdirAll(c.dir, 0o700)
-	}
 	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(c.dir, 0o700); err != nil {
 		return err
 	}
 	temp, err := os.CreateTemp(c.dir, "*.tmp")
@@ -160,14 +160,15 @@ func (c *copies) fetch(ctx context.Context, domain string, at time.Time) error {
 		return err
 	}
 	_, err = temp.Write(pem)
-	if err = errors.Join(err, temp.Close(), os.Chtimes(temp.Name(), at, at)); err == nil {
+	err = errors.Join(err, temp.Close(), os.Chtimes(temp.Name(), at, at))
+	if err == nil {
 		err = os.Rename(temp.Name(), c.file(domain))
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(temp.Name()))
 	}
 	c.outdated.Delete(domain)
-	c.forget(domain)
+	c.invalidate(domain)
 	return nil
 }
 

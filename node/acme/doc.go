@@ -1,9 +1,9 @@
-// Package acme obtains certificates from an ACME authority and renews them: for the names in the configuration, and
+// Package acme obtains certificates from a CA by ACME and renews them: for the names in the configuration, and
 // for the domains of tenants.
 //
-//	configuration ─┐          ┌─ look:  DNS records, renewal information
+//	configuration ─┐          ┌─ poll:  DNS records, renewal information
 //	               ├─ names ──┤                                             on the leader
-//	database ──────┘    ▲     └─ queue ── ledger ── order ── authority
+//	database ──────┘    ▲     └─ queue ── limits ── order ── CA
 //	                    │                             │
 //	                    ├── replicated entries ◄──────┤  own names, challenges, limits
 //	                    └── database ◄────────────────┘  domains of tenants
@@ -17,16 +17,16 @@
 //
 //  1. A certificate stays in use until its successor is complete, or until its domain is removed.
 //  2. One node of a cluster, the leader, checks and orders, as far as the nodes can reach each other. What it has
-//     taken from the authority's limits is known to the others before it orders.
-//  3. Any node answers any challenge, and nothing but the gateway's own listeners does.
+//     taken from the CA's rate limits is known to the others before it orders.
+//  3. Any node responds to any challenge, and nothing but the gateway's own listeners does.
 //  4. Nothing is ordered before [Manager.Run], so a process that takes over from another one leaves that to it.
 //  5. No handshake causes an order, and none for a certificate that the node has copied waits for another machine.
 //
 // # Failure
 //
-// Without the authority, DNS or the database, certificates stay in force. A domain is given up only after an answer
-// of DNS. Nodes that cannot reach each other may order a certificate twice; if that exceeds a limit, they pause as long
-// as the authority asks. A leader that is killed holds up the others for [lockLife].
+// Without the CA, DNS or the database, certificates stay in force. A domain is given up only after a DNS
+// response. Nodes that cannot reach each other may order a certificate twice; if that exceeds a limit, they pause as
+// long as the CA asks. A leader that is killed holds up the others for [lockTTL].
 //
 // # What it does not do
 //

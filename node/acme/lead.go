@@ -15,13 +15,13 @@ import (
 )
 
 const (
-	ordersAtOnce = 16
-	extraOrders  = 4 // for own names, while the other orders wait for the database
-	looksAtOnce  = 32
-	idleRound    = time.Minute // how often all names are looked at, at least
+	maxConcurrentOrders = 16
+	extraOrders         = 4 // for own names, while the other orders wait for the database
+	maxConcurrentPolls  = 32
+	maxScanInterval     = time.Minute // the longest time between two scans of all names
 
-	// lookSpacing spreads the first looks of a new leader at names that have their certificates.
-	lookSpacing = 500 * time.Millisecond
+	// pollSpacing spreads the first polls of a new leader for names that have their certificates.
+	pollSpacing = 500 * time.Millisecond
 )
 
 // leader starts the jobs for all names while this node holds the lock.
@@ -29,8 +29,8 @@ type leader struct {
 	*Manager
 	began         time.Time
 	jobs          sync.WaitGroup
-	orders, looks atomic.Int32 // that are running
-	cutOff        atomic.Bool  // the last order has not reached the authority
+	orders, polls atomic.Int32 // that are running
+	caUnreachable atomic.Bool  // the last order has not reached the CA
 	notBefore     time.Time    // of the next order, after the entries have refused a write
 }
 
@@ -46,26 +46,28 @@ func (m *Manager) lead(ctx context.Context) {
 	defer cancel()
 	m.wakeFollower.Send()
 	for spread := false; m.tenants() != nil && !m.o.Entries.Frozen(); {
-		if m.o.Clustered && l.cutOff.Load() && l.orders.Load() == 0 {
-			return // another node may reach the authority
+		if m.o.Clustered && l.caUnreachable.Load() && l.orders.Load() == 0 {
+			return // another node may reach the CA
 		}
 		m.mu.Lock()
 		now := time.Now()
-		// Nothing is ordered that the leader before has obtained, or that could not be kept.
+		// Nothing is ordered that the leader before has obtained, or that could not be stored.
 		withTenants := m.db != nil && m.db.Up() && !m.syncedAt.Before(l.began)
 		if withTenants && !spread {
-			l.spreadLooksLocked(now)
+			l.spreadPollsLocked(now)
 			spread = true
 		}
-		next := earliest(l.startLooksLocked(ctx, now, withTenants, true), l.startOrdersLocked(ctx, now, withTenants),
-			l.startLooksLocked(ctx, now, withTenants, false))
+		l.startPollsLocked(ctx, l.requestedLocked(), withTenants, true)
+		nextOrder := l.startOrdersLocked(ctx, now, withTenants)
+		due, nextPoll := l.dueForPollLocked(now)
+		l.startPollsLocked(ctx, due, withTenants, false)
 		m.mu.Unlock()
 		select {
-		case <-time.After(time.Until(next)):
+		case <-time.After(time.Until(earliest(nextOrder, nextPoll))):
 		case <-m.wakeLeader:
 		case <-ctx.Done():
 		}
-		if wait.Sleep(ctx, breath) != nil {
+		if wait.Sleep(ctx, minScanInterval) != nil {
 			return
 		}
 	}
@@ -80,12 +82,13 @@ func (l *leader) disconnect() {
 	}
 }
 
-// spreadLooksLocked keeps a new leader from asking DNS and the authority about thousands of finished domains at once.
-func (l *leader) spreadLooksLocked(now time.Time) {
+// spreadPollsLocked keeps a new leader from polling DNS and the CA for thousands of finished domains at once.
+func (l *leader) spreadPollsLocked(now time.Time) {
 	for _, n := range l.domains {
-		if v := n.view(); v.managed() && v.valid(now) && v.checked.IsZero() {
-			delay := rand.N(time.Duration(len(l.domains)) * lookSpacing)
-			n.askAt, n.checked = now.Add(delay), now.Add(min(delay-v.checkEvery(now), 0))
+		if v := n.view(); v.managed() && v.valid(now) && v.dnsCheckedAt.IsZero() {
+			delay := rand.N(time.Duration(len(l.domains)) * pollSpacing)
+			n.renewalInfoAt = now.Add(delay)
+			n.dnsCheckedAt = now.Add(min(delay-v.dnsCheckInterval(now), 0))
 		}
 	}
 }
@@ -111,25 +114,26 @@ func (l *leader) startOrdersLocked(ctx context.Context, now time.Time, withTenan
 	}
 	queue, next := l.queueLocked(now)
 	for _, w := range queue {
-		most := int32(ordersAtOnce)
+		most := int32(maxConcurrentOrders)
 		if w.own() {
 			most += extraOrders
 		}
-		if l.orders.Load() >= most || w.busy || !w.own() && !withTenants {
+		mayStart := w.own() || withTenants
+		if l.orders.Load() >= most || w.busy || !mayStart {
 			continue // the end of a job wakes the leader
 		}
-		if at := l.ledger.allowedAt(&w.name, now); at.After(now) {
+		if at := l.rateLimits.allowedAt(&w.name, now); at.After(now) {
 			next = earliest(next, at)
 			continue
 		}
 		c := w.cost(now)
-		if err := errors.Join(l.ledger.hold(c.orders), l.ledger.hold(c.certificates)); err != nil {
-			l.ledger.release(c.orders, false)
-			l.ledger.release(c.certificates, false)
+		if err := errors.Join(l.rateLimits.hold(c.orders), l.rateLimits.hold(c.certificates)); err != nil {
+			l.rateLimits.release(c.orders, false)
+			l.rateLimits.release(c.certificates, false)
 			if !errors.Is(err, replicated.ErrFrozen) {
 				l.o.Log.Warn("orders of certificates wait, because they cannot be counted", telemetry.KeyError, err)
 			}
-			l.notBefore = now.Add(idleRound)
+			l.notBefore = now.Add(maxScanInterval)
 			break
 		}
 		l.startLocked(w.of, &l.orders, func() { l.order(ctx, w.of, &w.name, c) })
@@ -137,36 +141,47 @@ func (l *leader) startOrdersLocked(ctx context.Context, now time.Time, withTenan
 	return next
 }
 
-// startLooksLocked starts the looks that an operator has asked for, or else those that are due. It returns when the
-// next one is due.
-func (l *leader) startLooksLocked(ctx context.Context, now time.Time, withTenants, asked bool) time.Time {
-	next := now.Add(idleRound)
-	var due []*name
-	if asked {
-		for _, e := range l.o.Entries.List(checkKind) {
-			if n := l.findLocked(string(e.Value)); n != nil {
-				due = append(due, n)
-			}
+// requestedLocked returns the names that an operator wants to be polled now.
+func (l *leader) requestedLocked() (names []*name) {
+	for _, e := range l.o.Entries.List(checkKind) {
+		if n := l.findLocked(string(e.Value)); n != nil {
+			names = append(names, n)
 		}
-	} else {
-		for n := range l.namesLocked {
-			v := n.view()
-			switch at := earliest(v.checkAt(now), v.adviceAt(now)); {
-			case !at.After(now):
-				due = append(due, n)
-			case at.Before(next) && (!v.valid(now.Add(time.Hour)) || v.checkEvery(now) <= idleRound):
-				next = at // finished names wait for the next round, because a round for each would keep a core busy
-			}
-		}
-		slices.SortFunc(due, func(a, b *name) int { return a.checked.Compare(b.checked) })
 	}
+	return names
+}
+
+// dueForPollLocked returns the names whose poll is due, the longest unchecked first, and when the next other one is.
+func (l *leader) dueForPollLocked(now time.Time) (due []*name, next time.Time) {
+	next = now.Add(maxScanInterval)
+	for n := range l.namesLocked {
+		v := n.view()
+		at := earliest(v.nextDNSCheckAt(now), v.nextRenewalInfoAt(now))
+		if !at.After(now) {
+			due = append(due, n)
+			continue
+		}
+		if !at.Before(next) {
+			continue
+		}
+		// Finished names wait for the next scan, because a scan for each would keep a core busy.
+		finished := v.valid(now.Add(time.Hour)) && v.dnsCheckInterval(now) > maxScanInterval
+		if !finished {
+			next = at
+		}
+	}
+	slices.SortFunc(due, func(a, b *name) int { return a.dnsCheckedAt.Compare(b.dnsCheckedAt) })
+	return due, next
+}
+
+// startPollsLocked starts polls for names, up to maxConcurrentPolls. forced says that an operator has requested them.
+func (l *leader) startPollsLocked(ctx context.Context, due []*name, withTenants, forced bool) {
 	for _, n := range due {
-		if l.looks.Load() >= looksAtOnce {
+		if l.polls.Load() >= maxConcurrentPolls {
 			break
 		}
 		if v := n.view(); !v.busy && (v.own() || withTenants) {
-			l.startLocked(n, &l.looks, func() { l.look(ctx, n, &v, asked) })
+			l.startLocked(n, &l.polls, func() { l.poll(ctx, n, &v, forced) })
 		}
 	}
-	return next
 }

@@ -12,20 +12,20 @@ import (
 )
 
 const (
-	lockLife = 15 * time.Second       // of a node that has ended without unlocking
+	lockTTL  = 15 * time.Second       // of a node that has ended without unlocking
 	lockPoll = 500 * time.Millisecond // how often a lock is tried that somebody else has
 
-	// arrival is how long it takes until the other nodes of a cluster have an entry, with a wide margin.
-	arrival = 500 * time.Millisecond
+	// replicationDelay is how long it takes until the other nodes of a cluster have an entry, with a wide margin.
+	replicationDelay = 500 * time.Millisecond
 )
 
 // locker locks names for the whole cluster as well as entries can. When two nodes take a lock at the same time, one
 // entry wins, and both see that after a moment.
 type locker struct {
-	entries *replicated.Store
-	node    string        // the name of this node
-	arrival time.Duration // 0 for a single node
-	held    sync.Map      // the names that a goroutine of this process holds, or is taking
+	entries          *replicated.Store
+	node             string        // the name of this node
+	replicationDelay time.Duration // 0 for a single node
+	held             sync.Map      // the names that a goroutine of this process holds, or is taking
 }
 
 // lock waits until this caller holds the lock. held ends when another node has it, as after a partition.
@@ -35,23 +35,23 @@ func (l *locker) lock(ctx context.Context, name string) (held context.Context, u
 			return nil, nil, err
 		}
 	}
-	if l.arrival == 0 {
+	if l.replicationDelay == 0 {
 		return ctx, func() { l.held.Delete(name) }, nil
 	}
-	c := claim{l.entries, hashOf(name), l.node + " " + rand.Text()}
+	c := lockEntry{l.entries, hashOf(name), l.node + " " + rand.Text()}
 	if err := l.take(ctx, c); err != nil {
 		l.held.Delete(name)
 		return nil, nil, err
 	}
 	held, cancel := context.WithCancel(ctx)
-	var keeper sync.WaitGroup
-	keeper.Go(func() {
+	var renewer sync.WaitGroup
+	renewer.Go(func() {
 		defer cancel()
-		c.keep(held)
+		c.renew(held)
 	})
 	return held, func() {
 		cancel()
-		keeper.Wait()
+		renewer.Wait()
 		if c.holder() == c.token {
 			_ = l.entries.Delete(lockKind, c.key) // otherwise it expires
 		}
@@ -59,17 +59,19 @@ func (l *locker) lock(ctx context.Context, name string) (held context.Context, u
 	}, nil
 }
 
-func (l *locker) take(ctx context.Context, c claim) error {
+func (l *locker) take(ctx context.Context, c lockEntry) error {
 	for {
 		pause := lockPoll
-		switch holder := c.holder(); {
-		case holder == c.token:
+		holder := c.holder()
+		if holder == c.token {
 			return nil
-		case holder == "", holder[:strings.LastIndexByte(holder, ' ')+1] == l.node+" ": // the process before this one had it
+		}
+		heldByPredecessor := holder[:strings.LastIndexByte(holder, ' ')+1] == l.node+" "
+		if holder == "" || heldByPredecessor {
 			if err := c.write(); err != nil {
 				return err
 			}
-			pause = l.arrival
+			pause = l.replicationDelay
 		}
 		if err := wait.Sleep(ctx, pause); err != nil {
 			return err
@@ -83,28 +85,30 @@ func (l *locker) reserve(name string) bool {
 	return !busy
 }
 
-// claim is the entry by which one caller holds a lock.
-type claim struct {
+// lockEntry is the entry by which one caller holds a lock.
+type lockEntry struct {
 	entries    *replicated.Store
 	key, token string
 }
 
-func (c claim) holder() string {
+func (c lockEntry) holder() string {
 	e, _ := c.entries.Get(lockKind, c.key)
 	return string(e.Value)
 }
 
-func (c claim) write() error {
-	return c.entries.Set(lockKind, c.key, []byte(c.token), time.Now().Add(lockLife))
+func (c lockEntry) write() error {
+	return c.entries.Set(lockKind, c.key, []byte(c.token), time.Now().Add(lockTTL))
 }
 
-// keep keeps the entry alive until ctx ends, or until the lock is lost.
-func (c claim) keep(ctx context.Context) {
-	for written := time.Now(); wait.Sleep(ctx, lockPoll) == nil && c.holder() == c.token; {
-		if time.Since(written) < lockLife/3 {
+// renew keeps the entry alive until ctx ends, or until the lock is lost.
+func (c lockEntry) renew(ctx context.Context) {
+	written := time.Now()
+	for wait.Sleep(ctx, lockPoll) == nil && c.holder() == c.token {
+		if time.Since(written) < lockTTL/3 {
 			continue
 		}
-		if written = time.Now(); c.write() != nil {
+		written = time.Now()
+		if c.write() != nil {
 			return
 		}
 	}

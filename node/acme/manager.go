@@ -42,16 +42,16 @@ type Manager struct {
 	// Domains has the tenant of each domain.
 	Domains auth.Domains
 
-	o       Options
-	db      *store.Store // nil: none
-	storage *storage
-	locker  *locker
-	ledger  *ledger
-	copies  *copies
-	connect func(*setup) authority
-	inspect func(context.Context, *name) (acmedns.Finding, error)
-	issued  atomic.Uint64
-	failed  atomic.Uint64
+	o          Options
+	db         *store.Store // nil: none
+	storage    *storage
+	locker     *locker
+	rateLimits *rateLimits
+	copies     *copies
+	connect    func(*setup) caClient
+	lookUpDNS  func(context.Context, *name) (acmedns.Finding, error)
+	issued     atomic.Uint64
+	failed     atomic.Uint64
 
 	wakeFollower wait.Signal // signals that settings, entries or the database have changed
 	wakeLeader   wait.Signal // signals that there may be work
@@ -61,30 +61,34 @@ type Manager struct {
 	syncMu sync.Mutex // held while rows are read from the database; taken before mu
 	cursor int64      // guarded by syncMu; the revision up to which they are read
 
-	mu       sync.Mutex        // guards the fields below, and the names
-	setups   []*setup          // the first one is for the domains of tenants
-	own      []*name           // in the order of the configuration
-	domains  map[string]*name  // of tenants; also removed ones that still have a row
-	loaded   map[string]loaded // certificates of own names, by path
-	syncedAt time.Time         // all rows from before this time are known
-	replaced bool              // the database may be another one
-	untidy   bool              // there may be copies for removed domains
+	mu             sync.Mutex        // guards the fields below, and the names
+	setups         []*setup          // the first one is for the domains of tenants
+	own            []*name           // in the order of the configuration
+	domains        map[string]*name  // of tenants; also removed ones that still have a row
+	loaded         map[string]loaded // certificates of own names, by path
+	syncedAt       time.Time         // all rows from before this time are known
+	replaced       bool              // the database may be another one
+	hasStaleCopies bool              // there may be copies for removed domains
 }
 
 // New returns a Manager without settings.
 func New(o Options) *Manager {
 	m := &Manager{
-		o: o, storage: &storage{o.Entries}, ledger: &ledger{entries: o.Entries, open: make(map[string]tab)},
+		o:            o,
+		storage:      &storage{o.Entries},
+		rateLimits:   &rateLimits{entries: o.Entries, open: make(map[string]bucketState)},
 		locker:       &locker{entries: o.Entries, node: o.Node},
 		copies:       &copies{dir: o.Dir, reading: semaphore.NewWeighted(2)},
-		wakeFollower: wait.NewSignal(), wakeLeader: wait.NewSignal(),
-		domains: make(map[string]*name), loaded: make(map[string]loaded),
+		wakeFollower: wait.NewSignal(),
+		wakeLeader:   wait.NewSignal(),
+		domains:      make(map[string]*name),
+		loaded:       make(map[string]loaded),
 	}
 	if o.Clustered {
-		m.locker.arrival = arrival
+		m.locker.replicationDelay = replicationDelay
 	}
-	m.inspect = inspect
-	m.connect = func(s *setup) authority { return &server{m: m, setup: s} }
+	m.lookUpDNS = lookUpDNS
+	m.connect = func(s *setup) caClient { return &acmeClient{m: m, setup: s} }
 	return m
 }
 
@@ -113,7 +117,7 @@ func (m *Manager) Use(listeners []conf.Listener) {
 		}
 		m.setups = append(m.setups, s)
 		for _, domain := range s.Domains {
-			path := servedPath(s.authority, domain)
+			path := servedPath(s.caID, domain)
 			if named[path] {
 				continue
 			}
@@ -123,14 +127,15 @@ func (m *Manager) Use(listeners []conf.Listener) {
 			}
 			n.use(s)
 			m.readOwnLocked(n)
-			m.own, named[path] = append(m.own, n), true
+			m.own = append(m.own, n)
+			named[path] = true
 		}
 	}
 	maps.DeleteFunc(m.loaded, func(path string, _ loaded) bool { return !named[path] })
 	for _, n := range m.domains {
 		if n.setup != m.tenantsLocked() {
 			n.use(m.tenantsLocked())
-			n.checked = time.Time{}
+			n.dnsCheckedAt = time.Time{}
 		}
 	}
 }
@@ -166,8 +171,8 @@ func (m *Manager) namesLocked(yield func(*name) bool) {
 const (
 	// followEvery is how often the database is read when no other node has announced a change.
 	followEvery = 10 * time.Second
-	// breath is the shortest time between two passes over all names.
-	breath = 100 * time.Millisecond
+	// minScanInterval is the shortest time between two scans of all names.
+	minScanInterval = 100 * time.Millisecond
 )
 
 // Run keeps the certificates of this node up to date, and orders them while it is the leader, until ctx ends.

@@ -21,7 +21,7 @@ const day = 24 * time.Hour
 
 func TestACertificateIsRenewedWhenAThirdOfItsLifeIsLeft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		began, o := time.Now(), newOffice(t, 9*day)
+		began, o := time.Now(), newFakeCA(t, 9*day)
 		n := startNodes(t, o, "a")[0]
 		time.Sleep(time.Minute)
 		first := n.serial()
@@ -42,7 +42,7 @@ func TestACertificateIsRenewedWhenAThirdOfItsLifeIsLeft(t *testing.T) {
 
 func TestAFailureLeavesTheCertificateInForceAndIsTriedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := newOffice(t, 9*day)
+		o := newFakeCA(t, 9*day)
 		n := startNodes(t, o, "a")[0]
 		time.Sleep(5 * day)
 		first := n.serial()
@@ -63,9 +63,9 @@ func TestAFailureLeavesTheCertificateInForceAndIsTriedAgain(t *testing.T) {
 			t.Errorf("another certificate: %v, %d tries, %+v, %v", n.serial() != first, len(got), f, n.Trouble())
 		}
 		o.close(nil)
-		time.Sleep(longestWait + time.Minute)
+		time.Sleep(maxBackoff + time.Minute)
 		if f, _ := n.Signals(); n.serial() == first || len(f) > 0 || n.Trouble() != nil {
-			t.Errorf("renewed when the authority is back: %v; %+v", n.serial() != first, f)
+			t.Errorf("renewed when the CA is back: %v; %+v", n.serial() != first, f)
 		}
 		n.end(t)
 	})
@@ -74,7 +74,7 @@ func TestAFailureLeavesTheCertificateInForceAndIsTriedAgain(t *testing.T) {
 // TestClocksThatDisagree: a certificate that is due at once must not cause one order after the other.
 func TestClocksThatDisagree(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		began, o := time.Now(), newOffice(t, -day)
+		began, o := time.Now(), newFakeCA(t, -day)
 		n := startNodes(t, o, "a")[0]
 		time.Sleep(time.Hour)
 		if got := o.since(began); len(got) > 5 || n.Trouble() == nil {
@@ -94,7 +94,7 @@ func TestAFullStore(t *testing.T) {
 		if err := entries.Set("other", "x", nil, time.Time{}); err != nil {
 			t.Fatal(err)
 		}
-		m := newOffice(t, day).manager(Options{Entries: entries})
+		m := newFakeCA(t, day).manager(Options{Entries: entries})
 		run := task.Start(m.Run)
 		time.Sleep(time.Hour)
 		if n := m.failed.Load(); n != 5 {
@@ -108,12 +108,12 @@ func TestAFullStore(t *testing.T) {
 
 func TestOneNodeOrdersForAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		began, o := time.Now(), newOffice(t, 90*day)
+		began, o := time.Now(), newFakeCA(t, 90*day)
 		o.close(errors.New("closed"))
 		nodes := startNodes(t, o, "a", "b", "c")
 		time.Sleep(90 * time.Second)
 		if got := o.since(began); len(got) != 1 {
-			t.Errorf("orders %v while the authority fails, want one", got)
+			t.Errorf("orders %v while the CA fails, want one", got)
 		}
 		o.close(nil)
 		time.Sleep(2 * time.Minute)
@@ -134,7 +134,7 @@ func TestOneNodeOrdersForAll(t *testing.T) {
 // TestAnotherNodeTakesOver: the node that orders a certificate is killed, so it never unlocks the domain.
 func TestAnotherNodeTakesOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := newOffice(t, 90*day)
+		o := newFakeCA(t, 90*day)
 		nodes := startNodes(t, o, "a", "b")
 		time.Sleep(joinWait + 3*time.Second)
 		killed, other := nodes[0], nodes[1]
@@ -146,7 +146,7 @@ func TestAnotherNodeTakesOver(t *testing.T) {
 		}
 		killed.o.Entries.OnChange(nil)
 		killed.o.Entries.Freeze()
-		time.Sleep(lockLife + 10*time.Second)
+		time.Sleep(lockTTL + 10*time.Second)
 		if other.serial() == 0 {
 			t.Error("no certificate after the other node was killed")
 		}
@@ -176,15 +176,15 @@ func TestASuccessorTakesItsLocks(t *testing.T) {
 		defer release()
 		<-lost.Done()
 		unlock()
-		if time.Sleep(2 * lockLife); held.Err() != nil {
+		if time.Sleep(2 * lockTTL); held.Err() != nil {
 			t.Error("the process before has ended the lock of its successor")
 		}
 	})
 }
 
-func TestACertificateStaysUntilAnotherAuthorityHasIssuedOne(t *testing.T) {
+func TestACertificateStaysUntilAnotherCAHasIssuedOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := newOffice(t, 9*day)
+		o := newFakeCA(t, 9*day)
 		n := startNodes(t, o, "a")[0]
 		time.Sleep(time.Minute)
 		first, next := n.serial(), settings
@@ -194,12 +194,12 @@ func TestACertificateStaysUntilAnotherAuthorityHasIssuedOne(t *testing.T) {
 		serial := func() int64 { return n.Certificates(next)[0].Leaf.SerialNumber.Int64() }
 		time.Sleep(time.Minute)
 		if got := serial(); got != first {
-			t.Errorf("certificate %d while the new authority has issued none, want %d", got, first)
+			t.Errorf("certificate %d while the new CA has issued none, want %d", got, first)
 		}
 		o.close(nil)
 		time.Sleep(time.Hour)
 		if got := serial(); got == first {
-			t.Error("the new authority's certificate is not used")
+			t.Error("the new CA's certificate is not used")
 		}
 		n.end(t)
 	})
@@ -207,7 +207,7 @@ func TestACertificateStaysUntilAnotherAuthorityHasIssuedOne(t *testing.T) {
 
 func TestRemovedDomainsAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := startNodes(t, newOffice(t, 9*day), "a")[0]
+		n := startNodes(t, newFakeCA(t, 9*day), "a")[0]
 		time.Sleep(time.Minute)
 		n.Use(nil)
 		time.Sleep(9*day + keepExpired + 2*day)
@@ -225,11 +225,11 @@ func TestRemovedDomainsAreForgotten(t *testing.T) {
 // TestPathsAreThoseOfEarlierVersions: nodes of two versions share certificates and the account.
 func TestPathsAreThoseOfEarlierVersions(t *testing.T) {
 	s := newSetup(&conf.ACME{URL: "https://acme-v02.api.letsencrypt.org/directory", Email: "ops@example.com"}, false)
-	const authority, account = "5e76d31517ecd6640e53c916ed3788eb", "af3c82544f648b38dc7d403473bb4b95"
-	if got, want := servedPath(s.authority, "API.example.com"), "certificates/"+authority+"/api.example.com/served.pem"; got != want {
+	const caID, account = "5e76d31517ecd6640e53c916ed3788eb", "af3c82544f648b38dc7d403473bb4b95"
+	if got, want := servedPath(s.caID, "API.example.com"), "certificates/"+caID+"/api.example.com/served.pem"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
-	if want := authority + "/" + account; s.account != want {
+	if want := caID + "/" + account; s.account != want {
 		t.Errorf("%s, want %s", s.account, want)
 	}
 }
@@ -237,7 +237,7 @@ func TestPathsAreThoseOfEarlierVersions(t *testing.T) {
 // TestRefusedChallenges: each try fails twice, and Let's Encrypt allows five failures in an hour.
 func TestRefusedChallenges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := newOffice(t, 9*day)
+		o := newFakeCA(t, 9*day)
 		o.refuse(true)
 		n, strict := startNodes(t, o, "a")[0], settings
 		defer n.end(t)
@@ -268,10 +268,10 @@ func TestRefusedChallenges(t *testing.T) {
 	})
 }
 
-// TestRenewalInformation: the authority is asked twice a day, and a replacement passes a limit that is used up.
+// TestRenewalInformation: the CA is asked twice a day, and a replacement passes a limit that is used up.
 func TestRenewalInformation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := newOffice(t, 90*day)
+		o := newFakeCA(t, 90*day)
 		n, limited := startNodes(t, o, "a")[0], settings
 		defer n.end(t)
 		limited.Limits.Orders = &conf.ACMELimit{Count: 1, Per: conf.Duration(30 * day)}
@@ -279,8 +279,8 @@ func TestRenewalInformation(t *testing.T) {
 		o.suggest(time.Now().Add(59*day), time.Now().Add(61*day))
 		time.Sleep(2*day + 10*time.Minute)
 		first := n.serial()
-		if asked := o.asked.Load(); asked != 4 || len(o.requests()) != 1 {
-			t.Errorf("%d questions and %d orders in two days, want 4 and 1", asked, len(o.requests()))
+		if requests := o.windowRequests.Load(); requests != 4 || len(o.requests()) != 1 {
+			t.Errorf("%d requests for renewal information and %d orders in two days, want 4 and 1", requests, len(o.requests()))
 		}
 		o.suggest(time.Now().Add(-time.Hour), time.Now())
 		time.Sleep(12*time.Hour + 10*time.Minute)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mholt/acmez/v3/acme"
 
+	"sluice/internal/backoff"
 	"sluice/store"
 	"sluice/tls/acmedns"
 )
@@ -18,10 +19,10 @@ import (
 // name is a host name, wildcard or IP address that needs a certificate. Its methods only decide; they are called on
 // the copy that [name.view] returns.
 type name struct {
-	domain     string // in lower case
-	registered string // the domain for which the authority counts its certificates
-	setup      *setup // nil: no listener has acme
-	refused    error  // why it cannot be ordered with that setup
+	domain      string // in lower case
+	registered  string // the domain for which the CA counts its certificates
+	setup       *setup // nil: no listener has acme
+	unorderable error  // why it cannot be ordered with that setup
 
 	path string // of its certificate in the entries; "": it is the domain of a tenant
 
@@ -32,49 +33,55 @@ type name struct {
 	revision int64 // of the domain's object
 
 	row   int64 // revision of cert and state in the database
-	cert  issued
+	cert  certInfo
 	state state
 
 	// Known only to this process.
-	busy    bool      // a job works on it
-	checked time.Time // when DNS was asked
-	askAt   time.Time // when the authority is asked for renewal information
-	copied  string    // the ID of the certificate on disk
+	busy          bool      // a job works on it
+	dnsCheckedAt  time.Time // when DNS was asked
+	renewalInfoAt time.Time // when the CA is asked for renewal information
+	copied        string    // the ID of the certificate on disk
 }
 
-// issued describes a certificate. The zero value is none.
-type issued struct {
+// certInfo describes a certificate. The zero value is none.
+type certInfo struct {
 	ID        string    `json:"id"` // RFC 9773 §4.1
-	Authority string    `json:"authority"`
+	CA        string    `json:"authority"`
 	At        time.Time `json:"at"` // when it arrived
 	NotBefore time.Time `json:"not_before"`
 	NotAfter  time.Time `json:"not_after"`
 }
 
-func describe(leaf *x509.Certificate, authority string, at time.Time) issued {
+func describe(leaf *x509.Certificate, caID string, at time.Time) certInfo {
 	id, err := acme.ARIUniqueIdentifier(leaf)
 	if err != nil {
 		id = hashOf(string(leaf.Raw))
 	}
-	return issued{id, authority, at.UTC().Truncate(time.Millisecond), leaf.NotBefore, leaf.NotAfter}
+	return certInfo{
+		ID:        id,
+		CA:        caID,
+		At:        at.UTC().Truncate(time.Millisecond),
+		NotBefore: leaf.NotBefore,
+		NotAfter:  leaf.NotAfter,
+	}
 }
 
-// life counts the last second, too (RFC 5280 §4.1.2.5).
-func (i *issued) life() time.Duration { return i.NotAfter.Add(time.Second).Sub(i.NotBefore) }
+// lifetime counts the last second, too (RFC 5280 §4.1.2.5).
+func (i *certInfo) lifetime() time.Duration { return i.NotAfter.Add(time.Second).Sub(i.NotBefore) }
 
-// renewal returns when a third of the life is left.
-func (i *issued) renewal() time.Time { return i.NotBefore.Add(i.life() / 3 * 2) }
+// renewal returns when a third of the lifetime is left.
+func (i *certInfo) renewal() time.Time { return i.NotBefore.Add(i.lifetime() / 3 * 2) }
 
 // state is what the leader has found out about a name.
 type state struct {
-	Watch   watch    `json:"dns,omitzero"`
-	For     string   `json:"for,omitempty"` // the ID of the certificate that Failure and Advice are about
-	Failure *failure `json:"failure,omitempty"`
-	Advice  *advice  `json:"advice,omitempty"`
+	DNS         dnsState     `json:"dns,omitzero"`
+	For         string       `json:"for,omitempty"` // the ID of the certificate that Failure and RenewalInfo are about
+	Failure     *failure     `json:"failure,omitempty"`
+	RenewalInfo *renewalInfo `json:"advice,omitempty"`
 }
 
-// watch is what DNS has said.
-type watch struct {
+// dnsState is what DNS has said.
+type dnsState struct {
 	Of      int64           `json:"of,omitempty"` // the revision of the domain; one that is added again begins anew
 	Verdict acmedns.Verdict `json:"verdict,omitempty"`
 	Problem string          `json:"problem,omitempty"` // without a verdict, why there is none
@@ -102,19 +109,19 @@ func (f *failure) reason() string {
 	return f.First + "; then: " + f.Last
 }
 
-// advice is the time in which the authority wants a certificate to be replaced. It is immutable.
-type advice struct {
+// renewalInfo is the time in which the CA wants a certificate to be replaced. It is immutable.
+type renewalInfo struct {
 	Start  time.Time `json:"start"`
 	End    time.Time `json:"end"`
 	At     time.Time `json:"at"`               // chosen between them
-	Denied bool      `json:"denied,omitempty"` // the authority has refused an order as the replacement
+	Denied bool      `json:"denied,omitempty"` // the CA has refused an order as the replacement
 }
 
-// advise chooses a random time of the window (RFC 9773 §4.2). It is as early as the usual one if the window allows,
-// and always leaves a sixth of the life for failures.
-func (i *issued) advise(start, end time.Time) *advice {
+// scheduleRenewal chooses a random time of the window (RFC 9773 §4.2). It is as early as the usual one if the window
+// allows, and always leaves a sixth of the lifetime for failures.
+func (i *certInfo) scheduleRenewal(start, end time.Time) *renewalInfo {
 	at := earliest(start.Add(rand.N(end.Sub(start))), latest(start, i.renewal()))
-	return &advice{Start: start, End: end, At: earliest(at, i.NotAfter.Add(-i.life()/6))}
+	return &renewalInfo{Start: start, End: end, At: earliest(at, i.NotAfter.Add(-i.lifetime()/6))}
 }
 
 func latest(times ...time.Time) time.Time   { return slices.MaxFunc(times, time.Time.Compare) }
@@ -124,10 +131,10 @@ func earliest(times ...time.Time) time.Time { return slices.MinFunc(times, time.
 func (n *name) view() name {
 	v := *n
 	if v.state.For != v.cert.ID {
-		v.state.For, v.state.Failure, v.state.Advice = v.cert.ID, nil, nil
+		v.state = state{DNS: v.state.DNS, For: v.cert.ID}
 	}
-	if v.state.Watch.Of != v.revision {
-		v.state.Watch = watch{Of: v.revision}
+	if v.state.DNS.Of != v.revision {
+		v.state.DNS = dnsState{Of: v.revision}
 	}
 	return v
 }
@@ -141,30 +148,35 @@ func (n *name) isAddress() bool {
 }
 
 func (n *name) use(s *setup) {
-	n.setup, n.refused, n.registered = s, nil, n.domain
+	n.setup = s
+	n.unorderable = nil
+	n.registered = n.domain
 	if !n.isAddress() {
 		n.registered = cmp.Or(acmedns.Registered(n.domain), n.domain)
 	}
 	if s != nil {
-		n.refused = s.Orderable(n.domain)
+		n.unorderable = s.Orderable(n.domain)
 	}
 }
 
 func (n *name) assign(d store.Domain) {
-	n.tenant, n.proxied, n.added, n.revision = d.Tenant, d.Proxied, d.UpdatedAt, d.Revision
+	n.tenant = d.Tenant
+	n.proxied = d.Proxied
+	n.added = d.UpdatedAt
+	n.revision = d.Revision
 }
 
 // managed reports whether it is sluice's task to obtain the certificate.
-func (n *name) managed() bool { return n.setup != nil && n.refused == nil && !n.covered }
+func (n *name) managed() bool { return n.setup != nil && n.unorderable == nil && !n.covered }
 
 func (n *name) valid(now time.Time) bool { return now.Before(n.cert.NotAfter) }
 
-// renews reports whether the next order is a renewal in the eyes of the authority.
-func (n *name) renews() bool { return n.cert.Authority == n.setup.authority }
+// renews reports whether the next order is a renewal in the eyes of the CA.
+func (n *name) renews() bool { return n.cert.CA == n.setup.caID }
 
-// replaces reports whether the authority has asked for the next order, which then counts for no limit.
+// replaces reports whether the CA has asked for the next order, which then counts for no rate limit.
 func (n *name) replaces(now time.Time) bool {
-	a := n.state.Advice
+	a := n.state.RenewalInfo
 	return a != nil && !a.Denied && !now.Before(a.Start) && n.renews() && n.valid(now)
 }
 
@@ -173,8 +185,8 @@ func (n *name) renewal() time.Time {
 	switch {
 	case !n.renews():
 		return time.Time{}
-	case n.state.Advice != nil:
-		return n.state.Advice.At
+	case n.state.RenewalInfo != nil:
+		return n.state.RenewalInfo.At
 	}
 	return n.cert.renewal()
 }
@@ -183,13 +195,15 @@ func (n *name) renewal() time.Time {
 func (n *name) corrected() bool { return n.state.Failure.Setup != n.setup.hash }
 
 // due returns when the name must be ordered, or false if it must not. A renewal is tried whatever DNS says here,
-// because the authority may see more.
+// because the CA may see more.
 func (n *name) due(now time.Time) (at time.Time, ok bool) {
-	w := &n.state.Watch
-	if !n.managed() || !w.GivenUp.IsZero() || !n.own() && !n.valid(now) && w.Verdict != acmedns.Right {
-		return at, false
+	w := &n.state.DNS
+	waitsForDNS := !n.own() && !n.valid(now) && w.Verdict != acmedns.Right
+	if !n.managed() || !w.GivenUp.IsZero() || waitsForDNS {
+		return time.Time{}, false
 	}
-	if at = n.renewal(); n.state.Failure != nil && !n.corrected() {
+	at = n.renewal()
+	if n.state.Failure != nil && !n.corrected() {
 		at = latest(at, n.state.Failure.Next)
 	}
 	return at, true
@@ -224,39 +238,50 @@ func (n *name) delegate() string {
 	return hashOf(n.tenant + " " + n.domain)[:20] + "." + strings.ToLower(strings.TrimSuffix(d.Delegation, "."))
 }
 
-// After a failure the next try follows after firstWait, then after twice as long, up to longestWait. Let's Encrypt
-// pauses a name after about a thousand failed challenges in a row, so after manyTries of those it follows after
-// rareWait.
+// retryBackoff is the delay after a failed try.
+var retryBackoff = backoff.Exponential{Min: 2 * time.Minute, Max: maxBackoff}
+
 const (
-	firstWait   = 2 * time.Minute
-	longestWait = time.Hour
+	maxBackoff = time.Hour
+
+	// Let's Encrypt pauses a name after about a thousand failed challenges in a row. So after manyTries, a failed
+	// challenge is followed by a delay of slowBackoff.
 	manyTries   = 30
-	rareWait    = 12 * time.Hour
+	slowBackoff = 12 * time.Hour
 )
 
-// failed returns the failure after one more order. challenge is the kind that the authority has refused, or "" if the
-// order has failed otherwise. notBefore is when the authority allows the next one.
+// failed returns the failure after one more order. challenge is the kind that the CA has refused, or "" if the
+// order has failed otherwise. notBefore is when the CA allows the next one.
 func (n *name) failed(reason, challenge string, now, notBefore time.Time) *failure {
 	var f failure
 	if was := n.state.Failure; was != nil {
 		f = *was
 	}
 	if f.First == "" || n.corrected() {
-		f.First, f.Refused, f.Challenge = reason, nil, false
+		f = failure{Tries: f.Tries, First: reason}
 	}
-	if f.Last = reason; reason == f.First {
-		f.Last = ""
+	f.Last = ""
+	if reason != f.First {
+		f.Last = reason
 	}
-	f.At, f.Setup, f.Challenge = now.UTC().Truncate(time.Millisecond), n.setup.hash, f.Challenge || challenge != ""
-	if challenge != "" && len(n.challenges()) > 1 {
-		f.Refused, f.Next = append(slices.Clone(f.Refused), challenge), f.At
+	f.At = now.UTC().Truncate(time.Millisecond)
+	f.Setup = n.setup.hash
+
+	challengeFailed := challenge != ""
+	f.Challenge = f.Challenge || challengeFailed
+	if challengeFailed && len(n.challenges()) > 1 { // the try goes on at once, with the next challenge
+		f.Refused = append(slices.Clone(f.Refused), challenge)
+		f.Next = f.At
 		return &f
 	}
-	wait := min(firstWait<<min(f.Tries, 10), longestWait)
-	if challenge != "" && f.Tries >= manyTries {
-		wait = rareWait
+
+	f.Tries++
+	f.Refused = nil
+	delay := retryBackoff.After(f.Tries)
+	if challengeFailed && f.Tries > manyTries {
+		delay = slowBackoff
 	}
-	f.Tries, f.Refused, f.Next = f.Tries+1, nil, latest(now.Add(wait), notBefore).UTC().Truncate(time.Second)
+	f.Next = latest(now.Add(delay), notBefore).UTC().Truncate(time.Second)
 	return &f
 }
 
@@ -267,13 +292,13 @@ func (n *name) status(now time.Time) string {
 	switch {
 	case n.setup == nil, n.covered:
 		return store.DomainActive
-	case !n.state.Watch.GivenUp.IsZero():
+	case !n.state.DNS.GivenUp.IsZero():
 		return store.DomainGivenUp
 	case n.valid(now):
 		return store.DomainActive
-	case n.refused != nil:
+	case n.unorderable != nil:
 		return store.DomainFailed
-	case !n.own() && n.state.Watch.Verdict != acmedns.Right:
+	case !n.own() && n.state.DNS.Verdict != acmedns.Right:
 		return store.DomainWaiting
 	case n.failing() && !n.corrected():
 		return store.DomainFailed

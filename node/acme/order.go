@@ -17,8 +17,8 @@ import (
 	"sluice/telemetry"
 )
 
-// downPause is how long all orders wait after one that the authority has not answered.
-const downPause = 20 * time.Second
+// outagePause is how long all orders wait after one that the CA has not responded to.
+const outagePause = 20 * time.Second
 
 // order orders the certificate of n with one challenge, and records the result. v is the view of n, and c is held.
 func (l *leader) order(ctx context.Context, n, v *name, c cost) {
@@ -28,28 +28,30 @@ func (l *leader) order(ctx context.Context, n, v *name, c cost) {
 	}
 	var out outcome
 	defer func() {
-		l.ledger.release(c.orders, out.ordered)
-		l.ledger.release(c.certificates, out.finalized)
+		l.rateLimits.release(c.orders, out.ordered)
+		l.rateLimits.release(c.certificates, out.finalized)
 	}()
 	ctx, end, err := l.begin(ctx, n, v)
 	if err == nil {
 		defer end()
 		began := time.Now()
-		if out, err = v.setup.ca.issue(ctx, r); err == nil {
+		out, err = v.setup.ca.issue(ctx, r)
+		if err == nil {
 			v.setup.preferTLS.Store(r.challenge == acme.ChallengeTypeTLSALPN01)
 			err = l.accept(ctx, n, v, out.pem, began)
 		}
 	}
-	if out.refused {
-		_ = l.ledger.take(v.failures()) // the wait after the failure is the second guard
+	if out.challengeFailed {
+		_ = l.rateLimits.take(v.failures()) // the backoff after the failure is the second guard
 	}
 	switch {
 	case err == nil:
-		l.cutOff.Store(false)
+		l.caUnreachable.Store(false)
 	case ctx.Err() != nil, errors.Is(err, errNotDue), errors.Is(err, replicated.ErrFrozen):
 	case errors.Is(err, errNoReplacement):
-		denied := *v.state.Advice
-		denied.Denied, v.state.Advice = true, &denied
+		denied := *v.state.RenewalInfo
+		denied.Denied = true
+		v.state.RenewalInfo = &denied
 		l.saveState(ctx, n, v)
 	default:
 		l.fail(ctx, n, v, r, out, err)
@@ -63,7 +65,7 @@ var errNotDue = errors.New("the certificate is not due any more")
 // order those without a leader.
 func (l *leader) begin(ctx context.Context, n, v *name) (_ context.Context, end func(), err error) {
 	if !v.own() {
-		return ctx, func() {}, wait.Sleep(ctx, l.locker.arrival)
+		return ctx, func() {}, wait.Sleep(ctx, l.locker.replicationDelay)
 	}
 	held, unlock, err := l.locker.lock(ctx, "issue_cert_"+v.domain)
 	if err != nil {
@@ -80,25 +82,27 @@ func (l *leader) begin(ctx context.Context, n, v *name) (_ context.Context, end 
 	return held, unlock, nil
 }
 
-// accept keeps a new certificate, and makes v the view with it.
+// accept stores a new certificate, and makes v the view with it.
 func (l *leader) accept(ctx context.Context, n, v *name, pem []byte, began time.Time) error {
 	pair, err := tls.X509KeyPair(pem, pem)
 	if err != nil {
-		return fmt.Errorf("the authority's certificate: %w", err)
+		return fmt.Errorf("the CA's certificate: %w", err)
 	}
-	cert := describe(pair.Leaf, v.setup.authority, time.Now())
+	cert := describe(pair.Leaf, v.setup.caID, time.Now())
 	if err := l.saveCertificate(ctx, n, cert, pem); err != nil {
 		return err
 	}
 	l.issued.Add(1)
 	l.o.Log.Info("certificate issued", v.attrs()...)
 	l.mu.Lock()
-	n.askAt = time.Now().Add(cert.adviceEvery())
+	n.renewalInfoAt = time.Now().Add(cert.renewalInfoInterval())
 	l.mu.Unlock()
-	v.cert, v.state.For, v.state.Advice = cert, cert.ID, nil
+	v.cert = cert
+	v.state.For = cert.ID
+	v.state.RenewalInfo = nil
 	if cert.renewal().Before(began) {
 		return errors.New("the new certificate should have been renewed already: compare the clocks of this node and " +
-			"the authority")
+			"the CA")
 	}
 	return nil
 }
@@ -114,37 +118,41 @@ func (n *name) attrs(more ...any) []any {
 
 // fail records that an order has failed, and pauses the other orders that would fail likewise.
 func (l *leader) fail(ctx context.Context, n, v *name, r request, out outcome, cause error) {
-	now, reason, challenge := time.Now(), humanize.Shorten(reasonOf(cause), 1000), ""
-	p, answered := errors.AsType[acme.Problem](cause)
-	var scope string
+	now := time.Now()
+	reason := humanize.Shorten(reasonOf(cause), 1000)
+	p, isProblem := errors.AsType[acme.Problem](cause)
+	var challenge, scope string
 	until := out.retryAfter
 	switch {
-	case out.refused:
+	case out.challengeFailed:
 		challenge = r.challenge
-	case answered && p.Type == acme.ProblemTypeRateLimited:
-		if scope = limited(v, p.Detail); until.IsZero() {
-			until = now.Add(longestWait)
+	case isProblem && p.Type == acme.ProblemTypeRateLimited:
+		scope = rateLimitScope(v, p.Detail)
+		if until.IsZero() {
+			until = now.Add(maxBackoff)
 		}
 	case out.down:
-		scope, until = v.setup.hash, latest(until, now.Add(downPause))
+		scope = v.setup.hash
+		until = latest(until, now.Add(outagePause))
 	}
-	l.cutOff.Store(out.down)
+	l.caUnreachable.Store(out.down)
 	if scope != "" {
-		_ = l.ledger.pause(scope, until, reason) // otherwise each name finds it out by itself
+		_ = l.rateLimits.pause(scope, until, reason) // otherwise each name finds it out by itself
 	}
 	before := v.state.Failure
 	f := v.failed(reason, challenge, now, until)
-	if v.state.Failure = f; out.refused && !v.isAddress() {
-		if found, err := l.inspect(ctx, v); err == nil { // so that a correction is noticed, however soon it comes
-			v.state.Watch.Seen = found.Seen
+	v.state.Failure = f
+	if out.challengeFailed && !v.isAddress() {
+		if found, err := l.lookUpDNS(ctx, v); err == nil { // so that a correction is noticed, however soon it comes
+			v.state.DNS.Seen = found.Seen
 		}
 	}
 	l.saveState(ctx, n, v)
 	if len(f.Refused) > 0 {
 		return // the try goes on with the next challenge
 	}
-	if reason = f.reason(); before == nil || len(before.Refused) == 0 {
-		reason = humanize.Shorten(reasonOf(cause), 1000)
+	if before != nil && len(before.Refused) > 0 { // the try had several orders
+		reason = f.reason()
 	}
 	served := "none for this name"
 	if v.cert.ID != "" {
@@ -155,10 +163,11 @@ func (l *leader) fail(ctx context.Context, n, v *name, r request, out outcome, c
 		v.attrs(telemetry.KeyError, reason, "next_try", f.Next, "served", served)...)
 }
 
-// limited returns the scope of the limit that the authority says is reached, or "" if it concerns only the name. The
-// protocol has no field for that, but authorities name what they count.
-func limited(n *name, detail string) (scope string) {
-	switch detail = strings.ToLower(detail); {
+// rateLimitScope returns the scope of the rate limit that the CA says is reached, or "" if it concerns only the name.
+// The protocol has no field for that, but CAs name what they count.
+func rateLimitScope(n *name, detail string) (scope string) {
+	detail = strings.ToLower(detail)
+	switch {
 	case strings.Contains(detail, "too many certificates") && strings.Contains(detail, `"`+n.registered+`"`):
 		return n.certificates().of
 	case strings.Contains(detail, strings.TrimPrefix(n.domain, "*.")), strings.Contains(detail, "exact set"):
@@ -167,7 +176,7 @@ func limited(n *name, detail string) (scope string) {
 	return n.orders().of
 }
 
-// reasonOf returns the authority's own words, if it has answered.
+// reasonOf returns the CA's own words, if it has responded.
 func reasonOf(err error) string {
 	p, ok := errors.AsType[acme.Problem](err)
 	if !ok || p.Detail == "" {
@@ -182,7 +191,7 @@ func reasonOf(err error) string {
 
 // saveCertificate gives a certificate to all nodes. It waits for a database that is down, because another order would
 // count against the limits.
-func (m *Manager) saveCertificate(ctx context.Context, n *name, cert issued, pem []byte) error {
+func (m *Manager) saveCertificate(ctx context.Context, n *name, cert certInfo, pem []byte) error {
 	if n.own() {
 		err := m.storage.store(n.path, pem)
 		m.mu.Lock()
@@ -191,7 +200,7 @@ func (m *Manager) saveCertificate(ctx context.Context, n *name, cert issued, pem
 		return err
 	}
 	for {
-		// A node that stops or upgrades at this moment still keeps the certificate.
+		// A node that stops or upgrades at this moment still stores the certificate.
 		m.writeMu.Lock()
 		row, err := m.db.SetCertificate(context.WithoutCancel(ctx), n.domain, must.JSON(cert), pem)
 		m.writeMu.Unlock()

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// waiting is a name that is due.
-type waiting struct {
+// queuedName is a name that is due.
+type queuedName struct {
 	name
 	of *name // that it is a view of
 
@@ -24,8 +24,8 @@ const (
 
 // queueLocked returns the names that are due, in the order in which they are served, and when the next other one is
 // due.
-func (m *Manager) queueLocked(now time.Time) (queue []*waiting, next time.Time) {
-	next = now.Add(idleRound)
+func (m *Manager) queueLocked(now time.Time) (queue []*queuedName, next time.Time) {
+	next = now.Add(maxScanInterval)
 	served := make(map[string]time.Time)
 	for n := range m.namesLocked {
 		v := n.view()
@@ -38,36 +38,39 @@ func (m *Manager) queueLocked(now time.Time) (queue []*waiting, next time.Time) 
 		case at.After(now):
 			next = earliest(next, at)
 		default:
-			queue = append(queue, &waiting{name: v, of: n})
+			queue = append(queue, &queuedName{name: v, of: n})
 			if v.busy {
 				last = now
 			}
 		}
 		served[v.tenant] = last
 	}
-	arrange(queue, served, now)
+	sortQueue(queue, served, now)
 	return queue, next
 }
 
-// arrange sorts the queue. Renewals come first, by expiry. Then tenants take turns, beginning with the one that has
+// sortQueue sorts the queue. Renewals come first, by expiry. Then tenants take turns, beginning with the one that has
 // waited longest since its last order, so that one with a thousand domains delays another by one order.
-func arrange(queue []*waiting, served map[string]time.Time, now time.Time) {
-	slices.SortFunc(queue, func(a, b *waiting) int {
+func sortQueue(queue []*queuedName, served map[string]time.Time, now time.Time) {
+	slices.SortFunc(queue, func(a, b *queuedName) int {
 		return cmp.Or(a.added.Compare(b.added), cmp.Compare(a.domain, b.domain))
 	})
 	turns := make(map[string]int)
 	for _, w := range queue {
 		switch {
 		case w.renews() && w.valid(now):
-			w.class, w.served = classRenewal, w.cert.NotAfter
+			w.class = classRenewal
+			w.served = w.cert.NotAfter
 		case w.own():
 			w.class = classOwn
 		default:
-			w.class, w.turn, w.served = classNew, turns[w.tenant], served[w.tenant]
+			w.class = classNew
+			w.turn = turns[w.tenant]
+			w.served = served[w.tenant]
 			turns[w.tenant]++
 		}
 	}
-	slices.SortStableFunc(queue, func(a, b *waiting) int {
+	slices.SortStableFunc(queue, func(a, b *queuedName) int {
 		return cmp.Or(a.class-b.class, a.turn-b.turn, a.served.Compare(b.served))
 	})
 }
@@ -87,7 +90,7 @@ func (n *name) cost(now time.Time) (c cost) {
 }
 
 // pausedUntil returns when the last pause that concerns a name ends, and its reason.
-func (l *ledger) pausedUntil(n *name, now time.Time) (until time.Time, why string) {
+func (l *rateLimits) pausedUntil(n *name, now time.Time) (until time.Time, why string) {
 	c := n.cost(now)
 	for _, scope := range []string{n.setup.hash, c.orders.of, c.certificates.of} {
 		if end, reason := l.paused(scope); end.After(until) && end.After(now) {
@@ -99,7 +102,7 @@ func (l *ledger) pausedUntil(n *name, now time.Time) (until time.Time, why strin
 
 // notBefore returns when pauses and the limit of failures allow an order. A try that only repeats the one before leaves
 // one failure for the try after a correction.
-func (l *ledger) notBefore(n *name, now time.Time) time.Time {
+func (l *rateLimits) notBefore(n *name, now time.Time) time.Time {
 	until, _ := l.pausedUntil(n, now)
 	failures, need := n.failures(), 1
 	if f := n.state.Failure; f != nil && !n.corrected() && len(f.Refused) == 0 && failures.limit != nil {
@@ -109,7 +112,7 @@ func (l *ledger) notBefore(n *name, now time.Time) time.Time {
 }
 
 // allowedAt returns when all limits allow an order.
-func (l *ledger) allowedAt(n *name, now time.Time) time.Time {
+func (l *rateLimits) allowedAt(n *name, now time.Time) time.Time {
 	c := n.cost(now)
 	if at := l.freeAt(c.orders, 1, now); at.After(now) {
 		return at // in a long queue, the other limits need not be read
@@ -117,28 +120,28 @@ func (l *ledger) allowedAt(n *name, now time.Time) time.Time {
 	return latest(l.notBefore(n, now), l.freeAt(c.certificates, 1, now))
 }
 
-// usualOrder is about how long an order takes.
-const usualOrder = 5 * time.Second
+// typicalOrderTime is about how long an order takes.
+const typicalOrderTime = 5 * time.Second
 
 // forecast returns when each name of a queue will have its certificate, if no order fails and nothing is added.
-func (l *ledger) forecast(queue []*waiting, now time.Time) []time.Time {
+func (l *rateLimits) forecast(queue []*queuedName, now time.Time) []time.Time {
 	times, before := make([]time.Time, len(queue)), make(map[string]int)
 	started := 0
 	for i, w := range queue {
 		if w.busy {
-			times[i] = now.Add(usualOrder)
+			times[i] = now.Add(typicalOrderTime)
 			continue
 		}
 		c := w.cost(now)
 		before[c.certificates.of]++
 		own := latest(l.notBefore(&w.name, now), l.freeAt(c.certificates, before[c.certificates.of], now))
 		common := latest(l.freeAt(c.orders, before["account "+c.orders.of]+1, now),
-			now.Add(time.Duration(started/ordersAtOnce)*usualOrder))
+			now.Add(time.Duration(started/maxConcurrentOrders)*typicalOrderTime))
 		if !own.After(common) { // otherwise the names behind it pass it
 			before["account "+c.orders.of]++
 			started++
 		}
-		times[i] = latest(own, common).Add(usualOrder)
+		times[i] = latest(own, common).Add(typicalOrderTime)
 	}
 	return times
 }

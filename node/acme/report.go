@@ -63,17 +63,17 @@ func (m *Manager) Owns(domain string) bool {
 // recheckWait is how long Recheck waits for the leader.
 const recheckWait = 10 * time.Second
 
-// Recheck makes the leader ask DNS and the authority about a name now, and end the wait after a failure. It waits a
+// Recheck makes the leader ask DNS and the CA about a name now, and end the backoff after a failure. It waits a
 // moment for the result.
 func (m *Manager) Recheck(ctx context.Context, domain string) error {
 	if m.tenants() == nil {
 		return nil
 	}
 	key := hashOf(domain)
-	if err := m.o.Entries.Set(checkKind, key, []byte(domain), time.Now().Add(idleRound)); err != nil {
+	if err := m.o.Entries.Set(checkKind, key, []byte(domain), time.Now().Add(maxScanInterval)); err != nil {
 		return err
 	}
-	for began := time.Now(); time.Since(began) < recheckWait && wait.Sleep(ctx, breath) == nil; {
+	for began := time.Now(); time.Since(began) < recheckWait && wait.Sleep(ctx, minScanInterval) == nil; {
 		if _, waits := m.o.Entries.Get(checkKind, key); !waits {
 			break
 		}
@@ -113,7 +113,7 @@ func (m *Manager) Status(d store.Domain) string {
 func (m *Manager) Reports(ctx context.Context, domains []store.Domain) []store.DomainReport {
 	covered, now := m.coveredBy(), time.Now()
 	views, expected := make([]name, len(domains)), make(map[string]time.Time)
-	var queue []*waiting
+	var queue []*queuedName
 	m.mu.Lock()
 	for i, d := range domains {
 		views[i] = m.viewLocked(d)
@@ -123,7 +123,7 @@ func (m *Manager) Reports(ctx context.Context, domains []store.Domain) []store.D
 		}
 	}
 	m.mu.Unlock()
-	for i, at := range m.ledger.forecast(queue, now) {
+	for i, at := range m.rateLimits.forecast(queue, now) {
 		expected[queue[i].domain] = at
 	}
 	reports := make([]store.DomainReport, len(domains))
@@ -134,20 +134,20 @@ func (m *Manager) Reports(ctx context.Context, domains []store.Domain) []store.D
 			r.Unicode = text
 		}
 		if v.setup != nil {
-			d, _ := v.expectation(ctx) // the records that are known are better than none
+			d, _ := v.expectedRecords(ctx) // the records that are known are better than none
 			for _, record := range d.Records() {
 				r.Records = append(r.Records, store.DNSRecord(record))
 			}
 		}
 		if r.Status == store.DomainQueued {
-			r.Expected = latest(expected[v.domain], now.Add(usualOrder)).UTC().Truncate(time.Second)
-			if _, why := m.ledger.pausedUntil(v, now); why != "" {
+			r.Expected = latest(expected[v.domain], now.Add(typicalOrderTime)).UTC().Truncate(time.Second)
+			if _, why := m.rateLimits.pausedUntil(v, now); why != "" {
 				r.Detail = "Orders are paused: " + why
 			}
 		}
 		v.explain(&r, now)
-		if r.Status == store.DomainFailed && v.refused == nil {
-			r.NextTry = latest(r.NextTry, m.ledger.notBefore(v, now)).UTC().Truncate(time.Second)
+		if r.Status == store.DomainFailed && v.unorderable == nil {
+			r.NextTry = latest(r.NextTry, m.rateLimits.notBefore(v, now)).UTC().Truncate(time.Second)
 		}
 		reports[i] = r
 	}
@@ -156,9 +156,10 @@ func (m *Manager) Reports(ctx context.Context, domains []store.Domain) []store.D
 
 // explain fills in the times and the words of a report.
 func (n *name) explain(r *store.DomainReport, now time.Time) {
-	w, f := &n.state.Watch, n.state.Failure
+	w, f := &n.state.DNS, n.state.Failure
 	if n.managed() && n.cert.ID != "" {
-		if r.Expires = n.cert.NotAfter; w.GivenUp.IsZero() {
+		r.Expires = n.cert.NotAfter
+		if w.GivenUp.IsZero() {
 			r.Renews = latest(n.renewal(), now).UTC().Truncate(time.Second)
 		}
 	}
@@ -176,11 +177,12 @@ func (n *name) explain(r *store.DomainReport, now time.Time) {
 		r.Detail = "A certificate of the configuration serves it, so sluice checks no records."
 	case r.Status == store.DomainGivenUp:
 		r.Message = fmt.Sprintf("We have given up %s, because it has not led to us since %s. %s%s", shown,
-			w.Since.Format(day), w.Problem, please(r.Records))
-	case n.refused != nil:
-		r.Message, r.Detail = "We cannot obtain a certificate for "+shown+".", n.domain+" "+n.refused.Error()+"."
+			w.Since.Format(day), w.Problem, recordInstructions(r.Records))
+	case n.unorderable != nil:
+		r.Message = "We cannot obtain a certificate for " + shown + "."
+		r.Detail = n.domain + " " + n.unorderable.Error() + "."
 	case r.Status == store.DomainActive && w.Verdict == acmedns.Elsewhere:
-		r.Message = fmt.Sprintf("%s%s Otherwise we give the domain up on %s.", w.Problem, please(r.Records),
+		r.Message = fmt.Sprintf("%s%s Otherwise we give the domain up on %s.", w.Problem, recordInstructions(r.Records),
 			w.Since.Add(n.setup.GiveUp.Std()).Format(day))
 	case r.Status == store.DomainActive && w.Verdict == acmedns.Flawed:
 		r.Message = w.Problem + " Otherwise the certificate may not be renewed."
@@ -201,23 +203,24 @@ func (n *name) explain(r *store.DomainReport, now time.Time) {
 
 func (n *name) explainWait(r *store.DomainReport, shown string) {
 	const watching = " We notice the change by ourselves; it can take as long as the old record's TTL."
-	switch w := &n.state.Watch; {
+	switch w := &n.state.DNS; {
 	case w.Verdict == acmedns.Flawed:
 		r.Message = w.Problem + watching
 	case w.Verdict == acmedns.Elsewhere:
-		r.Message = w.Problem + please(r.Records) + watching
+		r.Message = w.Problem + recordInstructions(r.Records) + watching
 	case w.Problem != "":
-		r.Message = "We cannot look up the DNS records of " + shown + " at the moment, and keep trying." + please(r.Records)
+		r.Message = "We cannot look up the DNS records of " + shown + " at the moment, and keep trying." +
+			recordInstructions(r.Records)
 		r.Detail = "DNS has failed: " + w.Problem
 	case len(r.Records) == 0:
 		r.Message = shown + " must lead to us. We then obtain its certificate."
 	default:
-		r.Message = strings.TrimSpace(please(r.Records)) + " We then obtain the certificate by ourselves."
+		r.Message = strings.TrimSpace(recordInstructions(r.Records)) + " We then obtain the certificate by ourselves."
 	}
 }
 
-// please returns the sentence that asks for records, with a space before it.
-func please(records []store.DNSRecord) string {
+// recordInstructions returns the sentence that asks for records, with a space before it.
+func recordInstructions(records []store.DNSRecord) string {
 	var each []string
 	for _, r := range records {
 		each = append(each, fmt.Sprintf("name %s, type %s, value %s", r.Name, r.Type, r.Value))
@@ -243,7 +246,8 @@ func (m *Manager) Queue(more int) store.DomainQueue {
 	if next.setup == nil {
 		return q
 	}
-	end, counted := latest(append(m.ledger.forecast(queue, now), now)...), 0
+	end := latest(append(m.rateLimits.forecast(queue, now), now)...)
+	counted := 0
 	for _, w := range queue {
 		if w.class == classRenewal {
 			q.Renewals++
@@ -254,14 +258,14 @@ func (m *Manager) Queue(more int) store.DomainQueue {
 			counted++
 		}
 	}
-	until, why := m.ledger.pausedUntil(&next, now)
+	until, why := m.rateLimits.pausedUntil(&next, now)
 	if why != "" {
 		q.Paused = fmt.Sprintf("until %s: %s", until.UTC().Format(time.RFC3339), why)
 	}
 	if more > 0 {
-		rounds := time.Duration((len(queue) + more - 1) / ordersAtOnce)
-		last := latest(m.ledger.freeAt(next.orders(), counted+more, now), latest(until, now).Add(rounds*usualOrder))
-		end = latest(end, last.Add(usualOrder))
+		rounds := time.Duration((len(queue) + more - 1) / maxConcurrentOrders)
+		last := latest(m.rateLimits.freeAt(next.orders(), counted+more, now), latest(until, now).Add(rounds*typicalOrderTime))
+		end = latest(end, last.Add(typicalOrderTime))
 	}
 	if l := next.setup.Limits.Orders; l != nil {
 		q.Limit = fmt.Sprintf("%d orders per %s", l.Count, l.Per)

@@ -22,8 +22,8 @@ const servedName = "/served.pem"
 
 var pathSafe = strings.NewReplacer("*", "wildcard_", ":", "-")
 
-func servedPath(authority, domain string) string {
-	return "certificates/" + authority + "/" + pathSafe.Replace(canonical(domain)) + servedName
+func servedPath(caID, domain string) string {
+	return "certificates/" + caID + "/" + pathSafe.Replace(canonical(domain)) + servedName
 }
 
 // loaded is a certificate that was read from the storage.
@@ -33,13 +33,13 @@ type loaded struct {
 }
 
 // Certificates returns the certificates that there are for the settings, in the order of the domains. Until the first
-// one of an authority is there, that of another authority stays in use.
+// one of a CA is there, that of another CA stays in use.
 func (m *Manager) Certificates(settings conf.ACME) (list []*tls.Certificate) {
 	byDomain := sync.OnceValue(m.storage.served)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, domain := range settings.Domains {
-		path := servedPath(authorityOf(&settings), domain)
+		path := servedPath(caIDOf(&settings), domain)
 		cert := m.loadLocked(path)
 		if cert == nil {
 			cert = m.storage.latest(byDomain()[domainOf(path)])
@@ -51,7 +51,7 @@ func (m *Manager) Certificates(settings conf.ACME) (list []*tls.Certificate) {
 	return list
 }
 
-// served returns the files with certificates of all authorities by domain.
+// served returns the files with certificates of all CAs by domain.
 func (s *storage) served() map[string][]file {
 	all := make(map[string][]file)
 	for _, f := range s.files() {
@@ -63,7 +63,7 @@ func (s *storage) served() map[string][]file {
 }
 
 // keepExpired is how long an expired certificate is kept. It is that of a domain that is configured no more, or the
-// authority fails.
+// CA fails.
 const keepExpired = 30 * 24 * time.Hour
 
 // clean removes the files of certificates that have expired long ago. Any number of nodes may do that at the same time.
@@ -108,7 +108,7 @@ func (m *Manager) loadLocked(path string) *tls.Certificate {
 // readOwnLocked reads the certificate and the state of an own name from the entries.
 func (m *Manager) readOwnLocked(n *name) {
 	if cert := m.loadLocked(n.path); cert != nil {
-		n.cert = describe(cert.Leaf, n.setup.authority, cert.Leaf.NotBefore)
+		n.cert = describe(cert.Leaf, n.setup.caID, cert.Leaf.NotBefore)
 	}
 	var read state
 	if e, ok := m.o.Entries.Get(stateKind, hashOf(n.path)); ok && json.Unmarshal(e.Value, &read) == nil {

@@ -17,11 +17,11 @@ import (
 // setup is the acme section of a listener, and what is learned while it is in force.
 type setup struct {
 	conf.ACME
-	plain     bool   // a listener without TLS can answer HTTP challenges
-	hash      string // of all the above
-	authority string // names the authority in paths and keys
-	account   string // likewise
-	ca        authority
+	plain   bool   // a listener without TLS can respond to HTTP challenges
+	hash    string // of all the above
+	caID    string // names the CA in paths and keys
+	account string // likewise
+	ca      caClient
 
 	preferTLS atomic.Bool // the last challenge that has succeeded was TLS-ALPN
 
@@ -31,11 +31,11 @@ type setup struct {
 	notFound error
 }
 
-func authorityOf(settings *conf.ACME) string { return hashOf(settings.URL) }
+func caIDOf(settings *conf.ACME) string { return hashOf(settings.URL) }
 
 func newSetup(settings *conf.ACME, plain bool) *setup {
-	s := &setup{ACME: *settings, plain: plain, authority: authorityOf(settings)}
-	s.account = s.authority + "/" + hashOf(s.Email+s.EAB.KeyID)
+	s := &setup{ACME: *settings, plain: plain, caID: caIDOf(settings)}
+	s.account = s.caID + "/" + hashOf(s.Email+s.EAB.KeyID)
 	secrets := s.EAB.MACKey.Reveal()
 	if d := s.DNS; d != nil && d.RFC2136 != nil {
 		secrets += d.RFC2136.Key.Reveal()

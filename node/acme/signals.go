@@ -17,7 +17,7 @@ type Failure struct {
 }
 
 const (
-	// maxSignals is how many domains of tenants have an alert of one kind. When an authority fails, thousands would.
+	// maxSignals is how many domains of tenants have an alert of one kind. When a CA fails, thousands would.
 	maxSignals = 20
 	// givenUpAlert is how long a domain that was given up has an alert.
 	givenUpAlert = 24 * time.Hour
@@ -36,7 +36,7 @@ func (m *Manager) Signals() (failures []Failure, givenUp []string) {
 			failures = append(failures, Failure{v.domain, v.state.Failure.Tries})
 		case wanted && v.failing():
 			ofTenants = append(ofTenants, Failure{v.domain, v.state.Failure.Tries})
-		case v.managed() && now.Before(v.state.Watch.GivenUp.Add(givenUpAlert)):
+		case v.managed() && now.Before(v.state.DNS.GivenUp.Add(givenUpAlert)):
 			givenUp = append(givenUp, v.domain)
 		}
 	}
@@ -63,10 +63,10 @@ func (m *Manager) Trouble() error {
 		more = fmt.Sprintf(" (and for %d more domains)", len(failing)-1)
 	}
 	return fmt.Errorf("no certificate for %s%s: %s; next try at %s", failing[0].domain, more, f.reason(),
-		latest(f.Next, m.ledger.notBefore(&failing[0], time.Now())).UTC().Format(time.RFC3339))
+		latest(f.Next, m.rateLimits.notBefore(&failing[0], time.Now())).UTC().Format(time.RFC3339))
 }
 
-// Renews reports whether the certificate for an own name comes from an authority and its renewal is not overdue.
+// Renews reports whether the certificate for an own name comes from a CA and its renewal is not overdue.
 func (m *Manager) Renews(domain string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

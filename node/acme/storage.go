@@ -19,10 +19,10 @@ const (
 	fileKind      = "acme.file"      // path → file
 	partKind      = "acme.part"      // content, number → part of the content
 	lockKind      = "acme.lock"      // name → holder
-	challengeKind = "acme.challenge" // token or domain → answer
+	challengeKind = "acme.challenge" // token or domain → key authorization
 	stateKind     = "acme.state"     // path of an own name → state
 	limitKind     = "acme.limit"     // bucket → when it is full; pause → its end and reason
-	checkKind     = "acme.check"     // domain → domain, until the leader has looked at it
+	checkKind     = "acme.check"     // domain → domain, until the leader has polled it
 	changeKind    = "acme.change"    // set anew when a row in the database has changed
 )
 
@@ -44,8 +44,8 @@ type content struct {
 	Size int    `json:"s"`
 }
 
-// oldContents is how long the content of a replaced file is kept, for nodes that do not have the new one yet.
-const oldContents = time.Hour
+// oldContentTTL is how long the content of a replaced file is kept, for nodes that do not have the new one yet.
+const oldContentTTL = time.Hour
 
 func hashOf(text string) string {
 	sum := sha256.Sum256([]byte(text))
@@ -92,7 +92,7 @@ func (s *storage) expire(contents []content) {
 	for _, c := range contents {
 		for _, key := range c.keys() {
 			if e, ok := s.entries.Get(partKind, key); ok {
-				_ = s.entries.Set(partKind, key, e.Value, time.Now().Add(oldContents)) // otherwise it takes up a little memory
+				_ = s.entries.Set(partKind, key, e.Value, time.Now().Add(oldContentTTL)) // otherwise it takes up a little memory
 			}
 		}
 	}

@@ -48,7 +48,8 @@ func (m *Manager) UseObjects(objects []store.Object, all bool) {
 		}
 		n := m.domainLocked(d.Name)
 		n.assign(d)
-		n.checked, tenants[d.Name] = time.Time{}, d.Tenant
+		n.dnsCheckedAt = time.Time{}
+		tenants[d.Name] = d.Tenant
 	}
 	if len(tenants)+len(gone) == 0 && !all {
 		return
@@ -56,10 +57,14 @@ func (m *Manager) UseObjects(objects []store.Object, all bool) {
 	var removed []string
 	for domain := range gone {
 		if n := m.domains[domain]; n != nil {
-			n.tenant, n.copied, removed = "", "", append(removed, domain)
+			n.tenant = ""
+			n.copied = ""
+			removed = append(removed, domain)
 		}
 	}
-	m.untidy = m.untidy || all || len(removed) > 0
+	if all || len(removed) > 0 {
+		m.hasStaleCopies = true
+	}
 	m.Domains.Change(tenants, removed)
 	m.wakeFollower.Send()
 }
@@ -98,9 +103,9 @@ func (m *Manager) followDatabase(ctx context.Context) {
 		return
 	}
 	defer m.o.Entries.Watch(changeKind, func([]replicated.Change) { m.wakeFollower.Send() })()
-	for warned := false; wait.Sleep(ctx, breath) == nil; {
+	for warned := false; wait.Sleep(ctx, minScanInterval) == nil; {
 		var again <-chan time.Time
-		m.tidy()
+		m.removeStaleCopies()
 		if !m.Domains.Empty() {
 			again = time.After(followEvery)
 			m.cover()
@@ -133,7 +138,7 @@ func (m *Manager) sync(ctx context.Context) error {
 	if m.replaced {
 		m.replaced, m.cursor = false, 0
 		for _, n := range m.domains {
-			n.row, n.cert, n.state = 0, issued{}, state{}
+			n.resetRow(0)
 		}
 	}
 	m.mu.Unlock()
@@ -159,11 +164,19 @@ func (m *Manager) sync(ctx context.Context) error {
 
 // read takes a row, unless a later one is known. What cannot be read counts as missing, and is found out anew.
 func (n *name) read(row store.Certificate) {
-	if row.Revision >= n.row {
-		n.row, n.cert, n.state = row.Revision, issued{}, state{}
-		_ = json.Unmarshal(row.Issued, &n.cert)
-		_ = json.Unmarshal(row.State, &n.state)
+	if row.Revision < n.row {
+		return
 	}
+	n.resetRow(row.Revision)
+	_ = json.Unmarshal(row.Issued, &n.cert)
+	_ = json.Unmarshal(row.State, &n.state)
+}
+
+// resetRow makes the name that of an empty row with this revision.
+func (n *name) resetRow(revision int64) {
+	n.row = revision
+	n.cert = certInfo{}
+	n.state = state{}
 }
 
 // coverMargin is how long before a certificate file expires the domains that it serves get certificates of their own.
@@ -198,7 +211,7 @@ func (m *Manager) cover() {
 
 // copyAll copies the certificates that this node does not have from the database.
 func (m *Manager) copyAll(ctx context.Context) error {
-	missing := make(map[*name]issued)
+	missing := make(map[*name]certInfo)
 	m.mu.Lock()
 	for _, n := range m.domains {
 		if n.tenant != "" && n.copied != n.cert.ID && n.cert.ID != "" {
@@ -222,10 +235,10 @@ func (m *Manager) copyAll(ctx context.Context) error {
 	return nil
 }
 
-// tidy deletes the copies for domains that were removed.
-func (m *Manager) tidy() {
+// removeStaleCopies deletes the copies for domains that were removed.
+func (m *Manager) removeStaleCopies() {
 	m.mu.Lock()
-	if !m.untidy {
+	if !m.hasStaleCopies {
 		m.mu.Unlock()
 		return
 	}
@@ -233,7 +246,7 @@ func (m *Manager) tidy() {
 	for n := range m.namesLocked {
 		domains = append(domains, n.domain)
 	}
-	m.untidy = false
+	m.hasStaleCopies = false
 	m.mu.Unlock()
 	m.copies.retain(domains)
 }

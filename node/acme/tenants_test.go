@@ -28,7 +28,7 @@ type platform struct {
 }
 
 // startPlatform is called in a bubble of synctest.
-func startPlatform(t *testing.T, o *office, change func(*conf.ACME)) *platform {
+func startPlatform(t *testing.T, o *fakeCA, change func(*conf.ACME)) *platform {
 	t.Helper()
 	db, err := store.Open(store.Options{URL: "sqlite://" + filepath.Join(t.TempDir(), "db")})
 	if err != nil {
@@ -85,7 +85,7 @@ func perMinute(count int) *conf.ACMELimit {
 // TestTheQueueIsFairAndRenewsFirst allows one order a minute. A certificate is due for renewal after ten.
 func TestTheQueueIsFairAndRenewsFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := newOffice(t, 15*time.Minute)
+		o := newFakeCA(t, 15*time.Minute)
 		p := startPlatform(t, o, func(a *conf.ACME) { a.Limits.Orders = perMinute(1) })
 		p.add("big", numbered("big%02d.test", 12)...)
 		time.Sleep(90 * time.Second)
@@ -105,7 +105,7 @@ func TestTheQueueIsFairAndRenewsFirst(t *testing.T) {
 // TestTheForecastComesTrue has names that wait for their registered domain, and others that pass them.
 func TestTheForecastComesTrue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := newOffice(t, 90*day)
+		o := newFakeCA(t, 90*day)
 		p := startPlatform(t, o, func(a *conf.ACME) {
 			a.Limits.Orders, a.Limits.Certificates = perMinute(3), &conf.ACMELimit{Count: 2, Per: conf.Duration(20 * time.Minute)}
 		})
@@ -131,9 +131,9 @@ func TestTheForecastComesTrue(t *testing.T) {
 	})
 }
 
-func TestAPauseOfTheAuthorityStopsAllOrders(t *testing.T) {
+func TestAPauseOfTheCAStopsAllOrders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := newOffice(t, 90*day)
+		o := newFakeCA(t, 90*day)
 		o.until = time.Now().Add(20 * time.Minute)
 		o.close(acme.Problem{Type: acme.ProblemTypeRateLimited, Detail: "too many new orders (300) from this account"})
 		p := startPlatform(t, o, func(*conf.ACME) {})
@@ -162,15 +162,15 @@ func TestWhatALimitConcerns(t *testing.T) {
 		`too many failed authorizations (5) for "api.acme.com" in the last 1h0m0s`:            "",
 		`Your account is temporarily prevented from requesting certificates for api.acme.com`: "",
 	} {
-		if got := limited(&n, detail); got != want {
+		if got := rateLimitScope(&n, detail); got != want {
 			t.Errorf("%s: %q, want %q", detail, got, want)
 		}
 	}
 }
 
-func TestOnlyAnAnswerOfDNSGivesADomainUp(t *testing.T) {
+func TestOnlyADNSResponseGivesADomainUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := newOffice(t, 90*day)
+		o := newFakeCA(t, 90*day)
 		p := startPlatform(t, o, func(a *conf.ACME) { a.GiveUp = conf.Duration(10 * time.Minute) })
 		d := p.add("acme", "api.acme.test")[0]
 		for _, step := range []struct {

@@ -10,7 +10,7 @@ import (
 	"sluice/conf"
 )
 
-func TestABackendNeedsAKnownAuthorityAndOneOfTheNames(t *testing.T) {
+func TestABackendNeedsAKnownCAAndOneOfTheNames(t *testing.T) {
 	server := httptest.NewTLSServer(nil) // its certificate is for example.com
 	defer server.Close()
 	ca := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
@@ -18,9 +18,9 @@ func TestABackendNeedsAKnownAuthorityAndOneOfTheNames(t *testing.T) {
 		backend conf.BackendTLS
 		refused bool
 	}{
-		"one of the names":  {conf.BackendTLS{Authorities: ca, Names: "a.test\nexample.com"}, false},
-		"other names":       {conf.BackendTLS{Authorities: ca, Names: "a.test"}, true},
-		"unknown authority": {conf.BackendTLS{Names: "example.com"}, true},
+		"one of the names": {conf.BackendTLS{Authorities: ca, Names: "a.test\nexample.com"}, false},
+		"other names":      {conf.BackendTLS{Authorities: ca, Names: "a.test"}, true},
+		"unknown CA":       {conf.BackendTLS{Names: "example.com"}, true},
 	} {
 		config := &tls.Config{ServerName: "sni.test"}
 		if err := useBackendTLS(config, c.backend); err != nil {

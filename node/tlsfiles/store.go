@@ -1,4 +1,4 @@
-// Package tlsfiles has the certificates and authorities that the configuration names, and makes the TLS configurations
+// Package tlsfiles has the certificates and CAs that the configuration names, and makes the TLS configurations
 // of listeners and of connections to services from them.
 package tlsfiles
 
@@ -22,7 +22,7 @@ import (
 	"sluice/tls/tlsconfig"
 )
 
-// Store has the certificates of all TLS listeners and those for services, and the authorities of clients and
+// Store has the certificates of all TLS listeners and those for services, and the CAs of clients and
 // services. It loads each set of files once, and keeps it while the configuration names it.
 type Store struct {
 	log     *slog.Logger
@@ -34,7 +34,7 @@ type Store struct {
 	watched map[string]*watchedFiles // by their names and settings
 }
 
-// reloader follows files. It is a *certs.Store, *certs.Clients or *certs.Authorities.
+// reloader follows files. It is a *certs.Store, *certs.Clients or *certs.CAs.
 type reloader interface{ Run(context.Context) error }
 
 type watchedFiles struct {
@@ -42,7 +42,7 @@ type watchedFiles struct {
 	watch *task.Task // nil: not started
 }
 
-// New returns a store without certificates. Those that an authority has issued are in entries.
+// New returns a store without certificates. Those that a CA has issued are in entries.
 func New(doc *conf.Document, entries *replicated.Store, log *slog.Logger) *Store {
 	s := &Store{log: log, Tickets: tlsconfig.NewTickets(time.Now()), watched: make(map[string]*watchedFiles)}
 	s.ACME = acme.New(acme.Options{
@@ -63,7 +63,7 @@ func (s *Store) stores(yield func(string, *certs.Store) bool) {
 	}
 }
 
-// refresh is called when an authority has issued certificates.
+// refresh is called when a CA has issued certificates.
 func (s *Store) refresh() {
 	for _, store := range s.stores {
 		store.Refresh()
@@ -131,7 +131,7 @@ func (s *Store) Listener(t conf.TLS) (*tls.Config, error) {
 		config = &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: clients.Config}
 	}
 	if t.ACME != nil {
-		config = tlsconfig.WithProtocol(config, acme.ALPN, s.ACME.AnswerTLS)
+		config = tlsconfig.WithProtocol(config, acme.ALPN, s.ACME.TLSChallengeCertificate)
 	}
 	return config, nil
 }
@@ -140,7 +140,7 @@ func (s *Store) Listener(t conf.TLS) (*tls.Config, error) {
 const adminKey = "admin"
 
 // Admin returns the TLS configuration of the admin listener. It offers HTTP/2, because browsers open only six
-// connections without it, and the web page has streams.
+// connections without it, and the admin UI has streams.
 func (s *Store) Admin(own conf.Certificate) (*tls.Config, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -169,13 +169,13 @@ func (s *Store) Service(t conf.UpstreamTLS, host string) (*tls.Config, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if file != "" && !t.InsecureSkipVerify {
-		authorities, err := openLocked(s, authoritiesKey(file), func() (*certs.Authorities, error) {
-			return certs.OpenAuthorities(file, certs.Options{Logger: s.log})
+		cas, err := openLocked(s, caKey(file), func() (*certs.CAs, error) {
+			return certs.OpenCAs(file, certs.Options{Logger: s.log})
 		})
 		if err != nil {
 			return nil, err
 		}
-		tlsconfig.Verify(config, authorities.Pool, t.Legacy)
+		tlsconfig.Verify(config, cas.Pool, t.Legacy)
 	}
 	if t.Cert == "" {
 		return config, nil
@@ -214,7 +214,7 @@ func clientsKey(t conf.TLS) string { return fmt.Sprintf("%s %q", ticketScope(t),
 
 func clientCertKey(cert, key string) string { return fmt.Sprintf("client %q %q", cert, key) }
 
-func authoritiesKey(file string) string { return "authorities " + file }
+func caKey(file string) string { return "CAs " + file }
 
 // Retain removes the certificates that doc does not name.
 func (s *Store) Retain(doc *conf.Document) {
@@ -229,11 +229,11 @@ func (s *Store) Retain(doc *conf.Document) {
 	}
 	for _, service := range doc.Services {
 		if t := service.TLS; t != nil {
-			named[clientCertKey(t.Cert, t.Key)], named[authoritiesKey(t.CA)] = true, true
+			named[clientCertKey(t.Cert, t.Key)], named[caKey(t.CA)] = true, true
 		}
 	}
 	if r := doc.Redis; r != nil && r.TLS != nil {
-		named[clientCertKey(r.TLS.Cert, r.TLS.Key)], named[authoritiesKey(r.TLS.CA)] = true, true
+		named[clientCertKey(r.TLS.Cert, r.TLS.Key)], named[caKey(r.TLS.CA)] = true, true
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

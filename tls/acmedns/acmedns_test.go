@@ -65,12 +65,12 @@ func serve(t *testing.T, lines ...string) *zone {
 func (z *zone) ServeDNS(w dns.ResponseWriter, m *dns.Msg) {
 	z.mu.Lock()
 	defer z.mu.Unlock()
-	answer, q := new(dns.Msg).SetReply(m), m.Question[0]
+	response, q := new(dns.Msg).SetReply(m), m.Question[0]
 	switch {
 	case strings.HasSuffix(q.Name, "down.test."):
-		answer.Rcode = dns.RcodeServerFailure
+		response.Rcode = dns.RcodeServerFailure
 	case m.Opcode == dns.OpcodeUpdate && (m.IsTsig() == nil || w.TsigStatus() != nil || q.Name != "us.test."):
-		answer.Rcode = dns.RcodeNotAuth
+		response.Rcode = dns.RcodeNotAuth
 	case m.Opcode == dns.OpcodeUpdate && m.Ns[0].Header().Class == dns.ClassNONE:
 		m.Ns[0].Header().Class = dns.ClassINET
 		z.records = slices.DeleteFunc(z.records, func(rr dns.RR) bool { return dns.IsDuplicate(rr, m.Ns[0]) })
@@ -85,11 +85,11 @@ func (z *zone) ServeDNS(w dns.ResponseWriter, m *dns.Msg) {
 		for _, rr := range z.records {
 			if h := rr.Header(); h.Name == owner && (h.Rrtype == q.Qtype || h.Rrtype == dns.TypeCNAME) {
 				rr = dns.Copy(rr)
-				rr.Header().Name, answer.Answer = q.Name, append(answer.Answer, rr)
+				rr.Header().Name, response.Answer = q.Name, append(response.Answer, rr)
 			}
 		}
 	}
-	w.WriteMsg(answer)
+	w.WriteMsg(response)
 }
 
 func TestCheck(t *testing.T) {

@@ -33,7 +33,8 @@ func (r Resolver) Locate(ctx context.Context, target string, addresses []string)
 	if err == nil && len(found) == 0 {
 		err = fmt.Errorf("the target %s has no address in DNS", target)
 	}
-	if g.others = found; len(g.Addresses) == 0 {
+	g.others = found
+	if len(g.Addresses) == 0 {
 		g.Addresses = found
 	}
 	return g, err
@@ -50,7 +51,7 @@ func Registered(name string) string {
 	return registered
 }
 
-// ChallengeName returns the name at which the authority looks for the TXT record of a name or wildcard.
+// ChallengeName returns the name at which the CA looks for the TXT record of a name or wildcard.
 func ChallengeName(name string) string { return "_acme-challenge." + strings.TrimPrefix(name, "*.") }
 
 // Domain is a name and what is expected of its records.
@@ -58,7 +59,7 @@ type Domain struct {
 	Name     string
 	Gateway  Gateway  // zero: its addresses are not checked
 	Delegate string   // the alias that its challenge must have; "": none
-	Issuers  []string // the authority's names in CAA records; none: CAA is not checked
+	Issuers  []string // the CA's names in CAA records; none: CAA is not checked
 }
 
 // Record is a DNS record that a domain must have.
@@ -95,7 +96,7 @@ type Verdict string
 
 // The verdicts.
 const (
-	Unknown   Verdict = ""          // DNS has not answered
+	Unknown   Verdict = ""          // DNS has not responded
 	Right     Verdict = "right"     // a certificate can be ordered
 	Flawed    Verdict = "flawed"    // the domain leads to the gateway, but an order would fail
 	Elsewhere Verdict = "elsewhere" // it does not lead to the gateway
@@ -125,13 +126,15 @@ func (r Resolver) Check(ctx context.Context, d Domain) (Finding, error) {
 			return Finding{}, err
 		}
 		if d.Delegate != "" && !slices.Contains(aliases, d.Delegate) {
-			f.Verdict, f.Problem = Flawed, fmt.Sprintf("%s is not yet an alias (CNAME) of %s. A certificate for a "+
+			f.Verdict = Flawed
+			f.Problem = fmt.Sprintf("%s is not yet an alias (CNAME) of %s. A certificate for a "+
 				"wildcard needs this record, too.", ChallengeName(d.Name), d.Delegate)
 		}
 	}
 	if f.Verdict == Right && len(d.Issuers) > 0 {
-		// When the records cannot be read here, the authority decides.
-		if f.Problem, _ = r.forbidden(ctx, d); f.Problem != "" {
+		// When the records cannot be read here, the CA decides.
+		f.Problem, _ = r.forbidden(ctx, d)
+		if f.Problem != "" {
 			f.Verdict = Flawed
 		}
 	}
@@ -142,7 +145,8 @@ func (r Resolver) Check(ctx context.Context, d Domain) (Finding, error) {
 // judge says whether the aliases and addresses of the domain are those of the gateway.
 func (d Domain) judge(aliases []string, addresses []netip.Addr) Finding {
 	g := d.Gateway
-	if g.Target == "" && len(g.Addresses) == 0 || slices.Contains(aliases, g.Target) {
+	gatewayUnknown := g.Target == "" && len(g.Addresses) == 0
+	if gatewayUnknown || slices.Contains(aliases, g.Target) {
 		return Finding{Verdict: Right}
 	}
 	var foreign []string

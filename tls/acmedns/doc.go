@@ -1,9 +1,9 @@
 // Package acmedns has what certificates by ACME need of DNS. It finds out whether a customer's domain leads to the
-// gateway and allows the authority ([Resolver.Check]), and it sets the TXT records of challenges ([Publisher]).
+// gateway and allows the CA ([Resolver.Check]), and it sets the TXT records of challenges ([Publisher]).
 //
 // # Invariants
 //
-//  1. A DNS server that fails or does not answer gives the verdict [Unknown], never [Elsewhere]. So does a target
+//  1. A DNS server that fails or does not respond gives the verdict [Unknown], never [Elsewhere]. So does a target
 //     without addresses, because that is the operator's fault.
 //  2. A problem is told in words for the owner of the domain, and says what to change.
 //  3. No connection is made to the addresses that a domain has.

@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	changeTimeout = 2 * time.Minute // some providers answer only when all their servers have the record
+	changeTimeout = 2 * time.Minute // some providers respond only when all their servers have the record
 	pollInterval  = time.Second
 	maxOutput     = 300 // bytes of a program's or webhook's complaint that are shown
 )
@@ -85,8 +85,8 @@ func (p Publisher) fromWildcard(ctx context.Context, name, alias string) bool {
 	return len(aliases) > 0 && aliases[0] == alias
 }
 
-// await waits until the name servers have a record. When the time is up, the authority may see it all the same,
-// because a private network can have other answers than the internet.
+// await waits until the name servers have a record. When the time is up, the CA may see it all the same,
+// because a private network can have other responses than the internet.
 func (p Publisher) await(ctx context.Context, name, value string) {
 	ctx, cancel := context.WithTimeout(ctx, p.Settings.Wait.Std())
 	defer cancel()
@@ -143,10 +143,10 @@ func update(ctx context.Context, u *conf.DNSUpdate, action, name, value string) 
 	key := dns.CanonicalName(u.KeyName)
 	m.SetTsig(key, dns.Fqdn(u.Algorithm), 300, time.Now().Unix())
 	client := &dns.Client{Net: "tcp", Timeout: 10 * time.Second, TsigSecret: map[string]string{key: u.Key.Reveal()}}
-	answer, err := exchange(ctx, client, m, u.Server)
-	if answer != nil && answer.Rcode != dns.RcodeSuccess {
-		return fmt.Errorf("%s answers %s; compare key_name, key, algorithm and the clock, and let the key update TXT "+
-			"records in %s", u.Server, dns.RcodeToString[answer.Rcode], zone)
+	response, err := exchange(ctx, client, m, u.Server)
+	if response != nil && response.Rcode != dns.RcodeSuccess {
+		return fmt.Errorf("%s returns %s; compare key_name, key, algorithm and the clock, and let the key update TXT "+
+			"records in %s", u.Server, dns.RcodeToString[response.Rcode], zone)
 	}
 	return err
 }
@@ -154,7 +154,9 @@ func update(ctx context.Context, u *conf.DNSUpdate, action, name, value string) 
 func run(ctx context.Context, command []string, action, name, value string) error {
 	cmd := exec.CommandContext(ctx, command[0], slices.Concat(command[1:], []string{action, dns.Fqdn(name), value})...)
 	var output tail
-	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &output, &output, time.Second
+	cmd.Stdout = &output
+	cmd.Stderr = &output
+	cmd.WaitDelay = time.Second
 	if err := cmd.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
 		return fmt.Errorf("%s: %w: %s", command[0], err, bytes.TrimSpace(output))
 	}
@@ -172,15 +174,15 @@ func (t *tail) Write(p []byte) (int, error) {
 
 func post(ctx context.Context, w *conf.DNSWebhook, action string, r record) error {
 	address, _ := url.JoinPath(w.URL, action) // conf has checked it
-	answer, err := webhook.Post{
+	response, err := webhook.Post{
 		URL: address, ContentType: "application/json", Body: must.JSON(r), Header: http.Header{"Connection": {"close"}},
 		Token: w.Token.Reveal(), Username: w.Username, Password: w.Password.Reveal(),
 	}.Send(ctx, nil, maxOutput)
 	if err != nil {
 		return fmt.Errorf("the webhook: %w", err)
 	}
-	if answer.StatusCode/100 != 2 {
-		return fmt.Errorf("the webhook answers %s: %s", answer.Status, bytes.TrimSpace(answer.Body))
+	if response.StatusCode/100 != 2 {
+		return fmt.Errorf("the webhook returns %s: %s", response.Status, bytes.TrimSpace(response.Body))
 	}
 	return nil
 }

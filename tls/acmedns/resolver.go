@@ -30,8 +30,8 @@ func withPort(server string) string {
 	return net.JoinHostPort(strings.Trim(server, "[]"), "53")
 }
 
-// ask returns the first answer that says what there is, or that there is nothing.
-func (r Resolver) ask(ctx context.Context, name string, kind uint16) (answer *dns.Msg, err error) {
+// ask returns the first response that says what there is, or that there is nothing.
+func (r Resolver) ask(ctx context.Context, name string, kind uint16) (response *dns.Msg, err error) {
 	servers := r.Servers
 	if len(servers) == 0 {
 		system, err := dns.ClientConfigFromFile("/etc/resolv.conf")
@@ -42,17 +42,18 @@ func (r Resolver) ask(ctx context.Context, name string, kind uint16) (answer *dn
 	}
 	err = errors.New("there is no DNS server")
 	for _, server := range servers {
-		question := new(dns.Msg).SetQuestion(dns.Fqdn(name), kind).SetEdns0(1232, false)
+		query := new(dns.Msg).SetQuestion(dns.Fqdn(name), kind).SetEdns0(1232, false)
 		udp, tcp := dns.Client{Timeout: queryTimeout}, dns.Client{Timeout: queryTimeout, Net: "tcp"}
-		if answer, err = exchange(ctx, &udp, question, server); err != nil || answer.Truncated {
-			answer, err = exchange(ctx, &tcp, question, server)
+		response, err = exchange(ctx, &udp, query, server)
+		if err != nil || response.Truncated {
+			response, err = exchange(ctx, &tcp, query, server)
 		}
 		switch {
 		case err != nil:
-		case answer.Rcode == dns.RcodeSuccess, answer.Rcode == dns.RcodeNameError:
-			return answer, nil
+		case response.Rcode == dns.RcodeSuccess, response.Rcode == dns.RcodeNameError:
+			return response, nil
 		default:
-			err = fmt.Errorf("%s answers %s", server, dns.RcodeToString[answer.Rcode])
+			err = fmt.Errorf("%s returns %s", server, dns.RcodeToString[response.Rcode])
 		}
 	}
 	return nil, fmt.Errorf("look up %s of %s: %w", dns.TypeToString[kind], name, err)
@@ -66,8 +67,8 @@ func exchange(ctx context.Context, c *dns.Client, m *dns.Msg, server string) (*d
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	answer, _, err := c.ExchangeWithConnContext(ctx, m, conn)
-	return answer, err
+	response, _, err := c.ExchangeWithConnContext(ctx, m, conn)
+	return response, err
 }
 
 // plain returns a name in lower case without the final dot.
@@ -76,13 +77,13 @@ func plain(name string) string { return strings.ToLower(strings.TrimSuffix(name,
 // lookup returns the names to which CNAME records lead, in order, and the records at their end.
 func (r Resolver) lookup(ctx context.Context, name string, kind uint16) (aliases []string, found []dns.RR, err error) {
 	for {
-		answer, err := r.ask(ctx, name, kind)
+		response, err := r.ask(ctx, name, kind)
 		if err != nil {
 			return nil, nil, err
 		}
 		asked := name
 		for len(aliases) <= maxAliases {
-			alias := recordsOf(answer, name, dns.TypeCNAME)
+			alias := recordsOf(response, name, dns.TypeCNAME)
 			if len(alias) == 0 {
 				break
 			}
@@ -90,14 +91,15 @@ func (r Resolver) lookup(ctx context.Context, name string, kind uint16) (aliases
 			aliases = append(aliases, name)
 		}
 		// A server that does not recurse leaves the rest of the chain to us.
-		if found = recordsOf(answer, name, kind); len(found) > 0 || name == asked || len(aliases) > maxAliases {
+		found = recordsOf(response, name, kind)
+		if len(found) > 0 || name == asked || len(aliases) > maxAliases {
 			return aliases, found, nil
 		}
 	}
 }
 
-func recordsOf(answer *dns.Msg, name string, kind uint16) (list []dns.RR) {
-	for _, rr := range answer.Answer {
+func recordsOf(response *dns.Msg, name string, kind uint16) (list []dns.RR) {
+	for _, rr := range response.Answer {
 		if h := rr.Header(); h.Rrtype == kind && plain(h.Name) == name {
 			list = append(list, rr)
 		}
@@ -127,11 +129,11 @@ func (r Resolver) addresses(ctx context.Context, name string) (aliases []string,
 // zone returns the zone that has a name.
 func (r Resolver) zone(ctx context.Context, name string) (string, error) {
 	for at := name; at != ""; _, at, _ = strings.Cut(at, ".") {
-		answer, err := r.ask(ctx, at, dns.TypeSOA)
+		response, err := r.ask(ctx, at, dns.TypeSOA)
 		if err != nil {
 			return "", err
 		}
-		if len(recordsOf(answer, at, dns.TypeSOA)) > 0 {
+		if len(recordsOf(response, at, dns.TypeSOA)) > 0 {
 			return at, nil
 		}
 	}

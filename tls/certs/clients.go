@@ -24,19 +24,19 @@ type Clients struct {
 	settings conf.ClientTLS
 	base     *tls.Config
 	current  atomic.Pointer[tls.Config]
-	lists    []listEnd // guarded by bundle.mu; of the lists that were not out of date yet
+	lists    []crlExpiry // guarded by bundle.mu; of the lists that were not out of date yet
 }
 
-// listEnd says until when a revocation list is up to date.
-type listEnd struct {
+// crlExpiry says until when a revocation list is up to date.
+type crlExpiry struct {
 	issuer     string
 	nextUpdate time.Time
 }
 
-// OpenClients loads the authorities and revocation lists. base has the other settings of the listener.
+// OpenClients loads the CAs and revocation lists. base has the other settings of the listener.
 func OpenClients(settings conf.ClientTLS, base *tls.Config, o Options) (*Clients, error) {
 	c := &Clients{settings: settings, base: base}
-	files := []file{{"client authorities", settings.CA, maxFile}}
+	files := []file{{"client CAs", settings.CA, maxFile}}
 	if settings.CRL != "" {
 		files = append(files, file{"revocation lists", settings.CRL, maxRevocations})
 	}
@@ -63,7 +63,7 @@ func (c *Clients) Check() {
 func (c *Clients) warnOfOldLists() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.lists = slices.DeleteFunc(c.lists, func(list listEnd) bool {
+	c.lists = slices.DeleteFunc(c.lists, func(list crlExpiry) bool {
 		old := time.Now().After(list.nextUpdate)
 		if old {
 			c.o.Logger.Warn("the revocation list is out of date, but still in force",
@@ -75,20 +75,20 @@ func (c *Clients) warnOfOldLists() {
 
 // use makes the configuration from the content of the files.
 func (c *Clients) use(contents [][]byte) error {
-	authorities, err := parseChain(c.settings.CA, contents[0])
+	cas, err := parseChain(c.settings.CA, contents[0])
 	if err != nil {
 		return err
 	}
 	var lists []*x509.RevocationList
 	if len(contents) > 1 {
-		if lists, err = c.parseLists(contents[1], authorities); err != nil {
+		if lists, err = c.parseLists(contents[1], cas); err != nil {
 			return err
 		}
 	}
-	revoked, ends := revocations{}, []listEnd(nil)
+	revoked, ends := revocations{}, []crlExpiry(nil)
 	for _, list := range lists {
 		if !list.NextUpdate.IsZero() {
-			ends = append(ends, listEnd{list.Issuer.String(), list.NextUpdate})
+			ends = append(ends, crlExpiry{list.Issuer.String(), list.NextUpdate})
 		}
 		for _, e := range list.RevokedCertificateEntries {
 			revoked[revocation{string(list.RawIssuer), string(e.SerialNumber.Bytes())}] = struct{}{}
@@ -96,7 +96,7 @@ func (c *Clients) use(contents [][]byte) error {
 	}
 	next := c.base.Clone()
 	next.ClientCAs = x509.NewCertPool()
-	for _, a := range authorities {
+	for _, a := range cas {
 		next.ClientCAs.AddCert(a)
 	}
 	next.ClientAuth = tls.RequireAndVerifyClientCert
@@ -117,8 +117,8 @@ type revocation struct{ issuer, serial string }
 // revocations has the revoked certificates of all lists.
 type revocations map[revocation]struct{}
 
-// parseLists reads revocation lists in PEM, or one in DER, which is how authorities publish them.
-func (c *Clients) parseLists(data []byte, authorities []*x509.Certificate) (lists []*x509.RevocationList, err error) {
+// parseLists reads revocation lists in PEM, or one in DER, which is how CAs publish them.
+func (c *Clients) parseLists(data []byte, cas []*x509.Certificate) (lists []*x509.RevocationList, err error) {
 	var all [][]byte
 	for block := range pemBlocks(data) {
 		if block.Type == "X509 CRL" {
@@ -135,8 +135,8 @@ func (c *Clients) parseLists(data []byte, authorities []*x509.Certificate) (list
 				c.settings.CRL, i+1, err)
 		}
 		signed := func(by *x509.Certificate) bool { return list.CheckSignatureFrom(by) == nil }
-		if !slices.ContainsFunc(authorities, signed) {
-			return nil, fmt.Errorf("revocation lists: %s: list %d of %s is signed by no authority in %s",
+		if !slices.ContainsFunc(cas, signed) {
+			return nil, fmt.Errorf("revocation lists: %s: list %d of %s is signed by no CA in %s",
 				c.settings.CRL, i+1, list.Issuer, c.settings.CA)
 		}
 		lists = append(lists, list)
@@ -146,7 +146,7 @@ func (c *Clients) parseLists(data []byte, authorities []*x509.Certificate) (list
 
 var errRevoked = errors.New("the client's certificate has been revoked")
 
-// check refuses a client whose certificate, or an authority above it, has been revoked. A client without a
+// check refuses a client whose certificate, or a CA above it, has been revoked. A client without a
 // certificate has no chain.
 func (r revocations) check(state tls.ConnectionState) error {
 	if len(r) == 0 || len(state.VerifiedChains) == 0 {

@@ -22,14 +22,14 @@ import (
 	"sluice/internal/must"
 )
 
-// authority issues certificates.
-type authority struct {
+// testCert is a certificate with its key: that of a CA, or one that a CA has issued.
+type testCert struct {
 	cert *x509.Certificate
 	pair tls.Certificate
 	pem  []byte
 }
 
-func newAuthority(t *testing.T, name string, parent *authority) *authority {
+func newCA(t *testing.T, name string, parent *testCert) *testCert {
 	t.Helper()
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(serial.Add(1)), Subject: pkix.Name{CommonName: name},
@@ -40,28 +40,28 @@ func newAuthority(t *testing.T, name string, parent *authority) *authority {
 }
 
 // sign issues a certificate; nil signs it with its own key.
-func sign(template *x509.Certificate, parent *authority) *authority {
+func sign(template *x509.Certificate, parent *testCert) *testCert {
 	key := newKey("ecdsa")
 	by, signer := template, key
 	if parent != nil {
 		by, signer = parent.cert, parent.pair.PrivateKey.(crypto.Signer)
 	}
 	der := must.Get(x509.CreateCertificate(rand.Reader, template, by, key.Public(), signer))
-	return &authority{
+	return &testCert{
 		cert: must.Get(x509.ParseCertificate(der)), pair: tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key},
 		pem: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),
 	}
 }
 
 // issueTo returns a certificate for host or client name.
-func (a *authority) issueTo(name string) *authority {
+func (a *testCert) issueTo(name string) *testCert {
 	return sign(&x509.Certificate{
 		SerialNumber: big.NewInt(serial.Add(1)), Subject: pkix.Name{CommonName: name}, DNSNames: []string{name},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
 	}, a)
 }
 
-func (a *authority) revoke(revoked ...*authority) []byte {
+func (a *testCert) revoke(revoked ...*testCert) []byte {
 	template := &x509.RevocationList{Number: big.NewInt(serial.Add(1)), ThisUpdate: time.Now(), NextUpdate: time.Now().Add(time.Hour)}
 	for _, r := range revoked {
 		template.RevokedCertificateEntries = append(template.RevokedCertificateEntries,
@@ -114,7 +114,7 @@ func connectBoth(t *testing.T, server, client *tls.Config) (ofServer, ofClient e
 
 func TestClientsAreVerifiedByTheFilesOfTheMoment(t *testing.T) {
 	dir := t.TempDir()
-	first, second := newAuthority(t, "first", nil), newAuthority(t, "second", nil)
+	first, second := newCA(t, "first", nil), newCA(t, "second", nil)
 	settings := conf.ClientTLS{CA: filepath.Join(dir, "ca.pem"), CRL: filepath.Join(dir, "crl")}
 	write(t, settings.CA, append([]byte("\ufeff"), first.pem...))
 	write(t, settings.CRL, first.revoke()) // DER
@@ -126,7 +126,7 @@ func TestClientsAreVerifiedByTheFilesOfTheMoment(t *testing.T) {
 	}
 	server := &tls.Config{GetConfigForClient: c.Config}
 	sessions := tls.NewLRUClientSessionCache(8)
-	as := func(who *authority) *tls.Config {
+	as := func(who *testCert) *tls.Config {
 		return &tls.Config{InsecureSkipVerify: true, ServerName: "server", ClientSessionCache: sessions, //nolint:gosec // a test of the server
 			GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 				if who == nil {
@@ -136,7 +136,7 @@ func TestClientsAreVerifiedByTheFilesOfTheMoment(t *testing.T) {
 			}}
 	}
 	ann, bob := first.issueTo("ann"), second.issueTo("bob")
-	want := func(when string, who *authority, reason string) {
+	want := func(when string, who *testCert, reason string) {
 		t.Helper()
 		err := connect(t, server, as(who))
 		if (err != nil) != (reason != "") || err != nil && !strings.Contains(err.Error(), reason) {
@@ -144,7 +144,7 @@ func TestClientsAreVerifiedByTheFilesOfTheMoment(t *testing.T) {
 		}
 	}
 	want("a good certificate", ann, "")
-	want("of another authority", bob, "unknown authority")
+	want("of another CA", bob, "unknown authority")
 	want("none", nil, "didn't provide a certificate")
 
 	write(t, settings.CRL, pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: first.revoke(ann)}))
@@ -155,19 +155,19 @@ func TestClientsAreVerifiedByTheFilesOfTheMoment(t *testing.T) {
 	c.Check()
 	c.Check()
 	want("after a list that nobody in the bundle signed", ann, "has been revoked")
-	if n := strings.Count(log.String(), "signed by no authority"); n != 1 {
+	if n := strings.Count(log.String(), "signed by no CA"); n != 1 {
 		t.Errorf("%d warnings, want 1: %s", n, log.String())
 	}
 
 	write(t, settings.CA, slices.Concat(first.pem, second.pem))
 	c.Check()
-	want("of an authority that was added", bob, "")
+	want("of a CA that was added", bob, "")
 	want("no longer revoked", ann, "")
 }
 
 func TestOutdatedRevocationListsAreReportedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dir, a := t.TempDir(), newAuthority(t, "first", nil)
+		dir, a := t.TempDir(), newCA(t, "first", nil)
 		settings := conf.ClientTLS{CA: filepath.Join(dir, "ca.pem"), CRL: filepath.Join(dir, "crl")}
 		write(t, settings.CA, a.pem)
 		write(t, settings.CRL, a.revoke())
@@ -187,9 +187,9 @@ func TestOutdatedRevocationListsAreReportedOnce(t *testing.T) {
 }
 
 func TestAChainInAnyOrder(t *testing.T) {
-	root := newAuthority(t, "root", nil)
-	upper := newAuthority(t, "upper", root)
-	lower := newAuthority(t, "lower", upper)
+	root := newCA(t, "root", nil)
+	upper := newCA(t, "upper", root)
+	lower := newCA(t, "lower", upper)
 	leaf := lower.issueTo("a.example")
 	key := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must.Get(x509.MarshalPKCS8PrivateKey(leaf.pair.PrivateKey))})
 	roots := x509.NewCertPool()
@@ -220,7 +220,7 @@ func TestAReplacedCertificateResumesNoSession(t *testing.T) {
 	var seen []*big.Int
 	var resumed []bool
 	server := &tls.Config{
-		Certificates: []tls.Certificate{newAuthority(t, "x", nil).issueTo("server").pair}, ClientAuth: tls.RequireAnyClientCert,
+		Certificates: []tls.Certificate{newCA(t, "x", nil).issueTo("server").pair}, ClientAuth: tls.RequireAnyClientCert,
 		VerifyConnection: func(state tls.ConnectionState) error {
 			seen, resumed = append(seen, state.PeerCertificates[0].SerialNumber), append(resumed, state.DidResume)
 			return nil

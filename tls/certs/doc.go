@@ -1,8 +1,8 @@
 // Package certs serves certificates from PEM files, and reloads the files when they change. It does the same for
-// the authorities that issue certificates of clients ([Clients]) and of services ([Authorities]).
+// the CAs that issue certificates of clients ([Clients]) and of services ([CAs]).
 //
 //	files ── polling ── load, check ── set ── atomic pointer
-//	authority ── Refresh ───────────────┘           │
+//	ACME CA ──── Refresh ───────────────┘           │
 //	handshake: SNI, signature algorithms ── GetCertificate
 //
 // # Invariants
@@ -15,9 +15,9 @@
 //  3. The certificate for a name covers it exactly, or else by a wildcard of one label. Otherwise it is the
 //     default certificate, which the client may refuse. Among several, one is preferred that the client
 //     supports and that has not expired, and ECDSA before RSA, because signing costs a fraction. Those of an
-//     authority are used after those from files, and [Options].Others after both.
+//     CA are used after those from files, and [Options].Others after both.
 //
-//  4. A client's certificate is verified in each handshake by the authorities and revocation lists of that moment.
+//  4. A client's certificate is verified in each handshake by the CAs and revocation lists of that moment.
 //     Sessions are not resumed there.
 //
 // # Concurrency

@@ -8,7 +8,7 @@ import (
 	"sluice/conf"
 )
 
-// pairOf returns a certificate as an authority issues it.
+// pairOf returns a certificate as a CA issues it.
 func pairOf(t *testing.T, i issued) *tls.Certificate {
 	t.Helper()
 	c, err := tls.X509KeyPair(i.cert, i.key)

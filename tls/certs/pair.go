@@ -87,7 +87,7 @@ func sortChain(certs []*x509.Certificate, own int) []*x509.Certificate {
 // timestamps is the extension with the timestamps of Certificate Transparency (RFC 6962 §3.3).
 var timestamps = asn1.ObjectIdentifier{1, 3, 6, 1, 4, 1, 11129, 2, 4, 2}
 
-// lacksIssuer reports whether a chain lacks the certificate with which clients find a root. A public authority, whose
+// lacksIssuer reports whether a chain lacks the certificate with which clients find a root. A public CA, whose
 // certificates have timestamps, never issues them with its root. A private one may, so there nobody knows.
 func lacksIssuer(cert *tls.Certificate) bool {
 	if !slices.ContainsFunc(cert.Leaf.Extensions, func(e pkix.Extension) bool { return e.Id.Equal(timestamps) }) {
@@ -129,16 +129,16 @@ func parseChain(path string, data []byte) ([]*x509.Certificate, error) {
 	case len(chain) > 0:
 		return chain, nil
 	case other != "":
-		return nil, fmt.Errorf("certificate: %s holds a %s and no certificate; %s", path, other, insteadOf(other))
+		return nil, fmt.Errorf("certificate: %s holds a %s and no certificate; %s", path, other, adviceFor(other))
 	}
 	return nil, notPEM("certificate", path, data)
 }
 
-// insteadOf says what to do about a file that has a block of another kind than a certificate.
-func insteadOf(kind string) string {
+// adviceFor says what to do about a file that has a block of another kind than a certificate.
+func adviceFor(kind string) string {
 	switch kind {
 	case "CERTIFICATE REQUEST", "NEW CERTIFICATE REQUEST":
-		return "the authority makes the certificate from the request"
+		return "the CA makes the certificate from the request"
 	case "TRUSTED CERTIFICATE":
 		return "convert it (openssl x509 -in FILE -out FILE.pem)"
 	case "PKCS7":

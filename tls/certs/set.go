@@ -15,9 +15,9 @@ import (
 // certSet is the immutable set from which handshakes choose.
 type certSet struct {
 	byName   map[string][]*tls.Certificate // by lower-case name; wildcards as *.example.com
-	issued   map[string][]*tls.Certificate // likewise, those of an authority, which are used after those from files
+	issued   map[string][]*tls.Certificate // likewise, those of a CA, which are used after those from files
 	others   func(string) *tls.Certificate // used after those; nil: none
-	byIP     []*tls.Certificate            // those of an authority for IP addresses, to which clients send no name
+	byIP     []*tls.Certificate            // those of a CA for IP addresses, to which clients send no name
 	fallback []*tls.Certificate            // for a client that names no host, or an unknown one
 	expiries []Expiry                      // by name
 }
@@ -47,7 +47,8 @@ func newCertSet(pairs []*pair, issued []*tls.Certificate) *certSet {
 	}
 	for _, c := range issued {
 		if len(c.Leaf.IPAddresses) > 0 {
-			s.byIP, s.expiries = append(s.byIP, c), append(s.expiries, Expiry{c.Leaf.IPAddresses[0].String(), c.Leaf.NotAfter})
+			s.byIP = append(s.byIP, c)
+			s.expiries = append(s.expiries, Expiry{c.Leaf.IPAddresses[0].String(), c.Leaf.NotAfter})
 		}
 	}
 	slices.SortFunc(s.expiries, func(a, b Expiry) int { return strings.Compare(a.Name, b.Name) })
@@ -57,7 +58,8 @@ func newCertSet(pairs []*pair, issued []*tls.Certificate) *certSet {
 		s.fallback = all[:1]
 		if names := all[0].Leaf.DNSNames; len(names) > 0 {
 			name := strings.ToLower(names[0])
-			if s.fallback = s.byName[name]; s.fallback == nil {
+			s.fallback = s.byName[name]
+			if s.fallback == nil {
 				s.fallback = s.issued[name]
 			}
 		}

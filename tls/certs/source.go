@@ -72,7 +72,8 @@ func (s *source) load(use func(contents [][]byte) error) (changed bool, err erro
 func (s *source) reload(use func(contents [][]byte) error) (changed bool, newFault error) {
 	changed, err := s.load(use)
 	was := s.lastFault
-	if s.lastFault = ""; err != nil {
+	s.lastFault = ""
+	if err != nil {
 		s.lastFault = err.Error()
 	}
 	if s.lastFault == was {

@@ -15,13 +15,13 @@ import (
 
 // Options configure a Store. The zero value is safe.
 type Options struct {
-	// Poll is how often Run looks for changed files. Default: 400ms
+	// Poll is how often Run polls for changed files. Default: 400ms
 	Poll time.Duration
 	// Logger gets a warning for files that cannot be used, and a line for each reload. Default: none
 	Logger *slog.Logger
 	// ForClient says that the certificates identify sluice to servers, so they need no host names.
 	ForClient bool
-	// Issued returns the certificates that an authority has issued, which may be none yet. They serve the names that
+	// Issued returns the certificates that a CA has issued, which may be none yet. They serve the names that
 	// no file has. nil: all certificates are in files.
 	Issued func() []*tls.Certificate
 	// Others returns the certificate for a name that neither files nor Issued serve, or nil. It is called during
@@ -57,7 +57,9 @@ func Open(list []conf.Certificate, o Options) (*Store, error) {
 	var errs []error
 	for _, files := range list {
 		p := newPair(files)
-		s.pairs, s.files, errs = append(s.pairs, p), append(s.files, p.paths()...), append(errs, s.openPair(p))
+		s.pairs = append(s.pairs, p)
+		s.files = append(s.files, p.paths()...)
+		errs = append(errs, s.openPair(p))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
@@ -77,7 +79,8 @@ func (s *Store) replaceSetLocked() {
 	if len(next.fallback) == 0 {
 		if s.standIn == nil {
 			s.standIn = selfSigned(time.Now())
-			s.o.Logger.Warn("there is no certificate yet: until the authority has issued one, clients get one that sluice has signed itself")
+			s.o.Logger.Warn("there is no certificate yet: until the CA has issued one, " +
+				"clients get one that sluice has signed itself")
 		}
 		next.fallback = []*tls.Certificate{s.standIn}
 	}

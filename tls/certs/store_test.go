@@ -95,8 +95,8 @@ func TestMetricsTellWhenNamesExpire(t *testing.T) {
 
 // TestAMissingIssuerIsReported: browsers often find the certificate of the issuer by themselves, and curl does not.
 func TestAMissingIssuerIsReported(t *testing.T) {
-	root := newAuthority(t, "root", nil)
-	lower := newAuthority(t, "lower", root)
+	root := newCA(t, "root", nil)
+	lower := newCA(t, "lower", root)
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(serial.Add(1)), DNSNames: []string{"a.example"}, NotAfter: time.Now().Add(time.Hour),
 		ExtraExtensions: []pkix.Extension{{Id: timestamps, Value: []byte{4, 0}}},
@@ -105,12 +105,12 @@ func TestAMissingIssuerIsReported(t *testing.T) {
 	template.ExtraExtensions = nil
 	private := sign(template, lower)
 	for name, c := range map[string]struct {
-		leaf *authority
+		leaf *testCert
 		rest []byte
 		want bool
 	}{
 		"alone": {public, nil, true}, "with another": {public, root.pem, true}, "complete": {public, lower.pem, false},
-		"complete, in another order": {public, slices.Concat(root.pem, lower.pem), false}, "of a private authority": {private, nil, false},
+		"complete, in another order": {public, slices.Concat(root.pem, lower.pem), false}, "of a private CA": {private, nil, false},
 	} {
 		key := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must.Get(x509.MarshalPKCS8PrivateKey(c.leaf.pair.PrivateKey))})
 		files := put(t, t.TempDir(), "a", issued{cert: slices.Concat(c.leaf.pem, c.rest), key: key})

@@ -24,7 +24,7 @@ func (s *Store) Run(ctx context.Context) error {
 //
 // It polls, because file systems report too little: nothing over a network, and nothing here when a link further
 // up in the path changes. A certificate and its key are written one after the other, and do not match in between.
-// So they are checked when they have stayed the same from one look to the next.
+// So they are checked when they have stayed the same from one poll to the next.
 func follow(ctx context.Context, poll time.Duration, paths []string, check func()) error {
 	last := make([]os.FileInfo, len(paths))
 	var checked time.Time // zero: check at once, because the files may have changed since they were opened
@@ -33,18 +33,21 @@ func follow(ctx context.Context, poll time.Duration, paths []string, check func(
 		steady := true
 		for i, path := range paths {
 			now, _ := os.Stat(path) // nil for a missing file
-			steady, last[i] = steady && sameState(now, last[i]), now
+			steady = steady && sameState(now, last[i])
+			last[i] = now
 		}
 		changed = changed || !steady
-		if changed && steady || time.Since(checked) >= recheckAfter {
+		settled := changed && steady
+		if settled || time.Since(checked) >= recheckAfter {
 			check()
-			checked, changed = time.Now(), !steady
+			checked = time.Now()
+			changed = !steady
 		}
 	}
 	return nil
 }
 
-// sameState reports whether a file has not been written or replaced between two looks.
+// sameState reports whether a file has not been written or replaced between two polls.
 func sameState(a, b os.FileInfo) bool {
 	if a == nil || b == nil {
 		return a == nil && b == nil

@@ -61,7 +61,7 @@ func Server(t conf.TLS, certificate func(*tls.ClientHelloInfo) (*tls.Certificate
 }
 
 // WithProtocol returns c for all clients except those that offer only the given protocol. They get the certificate of
-// that protocol, and are not asked for one. That is how an ACME authority checks a domain (RFC 8737 §3).
+// that protocol, and are not asked for one. That is how an ACME CA checks a domain (RFC 8737 §3).
 func WithProtocol(
 	c *tls.Config, protocol string, certificate func(*tls.ClientHelloInfo) (*tls.Certificate, error),
 ) *tls.Config {
@@ -81,11 +81,11 @@ func WithProtocol(
 	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: choose}
 }
 
-// sessions is how many TLS sessions with an upstream are kept, so that new connections can resume them.
+// sessions is how many TLS sessions with an upstream are cached, so that new connections can resume them.
 const sessions = 64
 
 // Client returns the TLS configuration for the upstream at host, which is a name or address with or without a
-// port. The zero t means the system's certificate authorities and the name in host.
+// port. The zero t means the system's CAs and the name in host.
 func Client(t conf.UpstreamTLS, host string) (*tls.Config, error) {
 	c := &tls.Config{
 		MinVersion:         tls.VersionTLS12,
@@ -101,7 +101,7 @@ func Client(t conf.UpstreamTLS, host string) (*tls.Config, error) {
 	if t.CA != "" {
 		text, err := os.ReadFile(t.CA)
 		if err != nil {
-			return nil, fmt.Errorf("authorities: %w", err)
+			return nil, fmt.Errorf("CAs: %w", err)
 		}
 		if c.RootCAs, err = pemtext.Pool(t.CA, text); err != nil {
 			return nil, err
@@ -116,14 +116,14 @@ func Client(t conf.UpstreamTLS, host string) (*tls.Config, error) {
 	return c, nil
 }
 
-// Verify makes connections with c verify the server by the authorities that roots returns at that moment; nil stands
+// Verify makes connections with c verify the server by the CAs that roots returns at that moment; nil stands
 // for the system's. With legacy, a certificate without alternative names may have the name as its common name
 // (RFC 6125 §6.4.4).
 func Verify(c *tls.Config, roots func() *x509.CertPool, legacy bool) {
 	name := c.ServerName
 	VerifyBy(c, func(leaf x509.Certificate, intermediates *x509.CertPool) error {
 		if legacy && len(leaf.DNSNames)+len(leaf.IPAddresses)+len(leaf.URIs) == 0 {
-			// As an alternative name, it is also checked against the name constraints of the authorities.
+			// As an alternative name, it is also checked against the name constraints of the CAs.
 			if ip := net.ParseIP(leaf.Subject.CommonName); ip != nil {
 				leaf.IPAddresses = []net.IP{ip}
 			} else {

@@ -174,7 +174,7 @@ func TestUpstreamsAreVerified(t *testing.T) {
 		"by address":          {conf.UpstreamTLS{CA: ca}, "127.0.0.1", current, ""},
 		"by another name":     {conf.UpstreamTLS{CA: ca, ServerName: "localhost"}, "10.0.0.1:8443", current, ""},
 		"name does not match": {conf.UpstreamTLS{CA: ca}, "items.example", current, "items.example"},
-		"unknown authority":   {conf.UpstreamTLS{}, "localhost:8443", current, "unknown authority"},
+		"unknown CA":          {conf.UpstreamTLS{}, "localhost:8443", current, "unknown authority"},
 		"not verified":        {conf.UpstreamTLS{InsecureSkipVerify: true}, "items.example", current, ""},
 		"TLS 1.1 alone": {conf.UpstreamTLS{CA: ca}, "localhost", &tls.Config{Certificates: []tls.Certificate{cert}, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS11},
 			"protocol version"},
@@ -208,7 +208,7 @@ func TestClientNamesTheHost(t *testing.T) {
 	}
 }
 
-func TestAuthoritiesThatCannotBeRead(t *testing.T) {
+func TestCAsThatCannotBeRead(t *testing.T) {
 	dir := t.TempDir()
 	empty := filepath.Join(dir, "empty.pem")
 	if err := os.WriteFile(empty, []byte("hello"), 0o600); err != nil {

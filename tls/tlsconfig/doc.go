@@ -11,7 +11,7 @@
 //
 // # Concurrency
 //
-// The functions are pure, except that they read a file of certificate authorities. The returned configurations
+// The functions are pure, except that they read a file of CAs. The returned configurations
 // must not be modified while they are in use.
 //
 // # What it does not do

@@ -63,7 +63,7 @@ func TestLegacyAcceptsOldPeersAndNoWrongOnes(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := shake(t, &tls.Config{Certificates: []tls.Certificate{oldCertificate(t, key)}}, unknown); err == nil {
-		t.Error("legacy accepts a certificate of an unknown authority")
+		t.Error("legacy accepts a certificate of an unknown CA")
 	}
 	for _, legacy := range []bool{false, true} {
 		client := &tls.Config{InsecureSkipVerify: true, CipherSuites: onlyRSA, MaxVersion: tls.VersionTLS12}

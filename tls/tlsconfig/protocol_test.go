@@ -7,7 +7,7 @@ import (
 	"sluice/conf"
 )
 
-// TestOneProtocolHasACertificateOfItsOwn checks who gets which certificate. An ACME authority offers only acme-tls/1,
+// TestOneProtocolHasACertificateOfItsOwn checks who gets which certificate. An ACME CA offers only acme-tls/1,
 // and has no certificate where clients need one.
 func TestOneProtocolHasACertificateOfItsOwn(t *testing.T) {
 	usual, other := certificate(t), certificate(t)
@@ -20,9 +20,9 @@ func TestOneProtocolHasACertificateOfItsOwn(t *testing.T) {
 		offered []string
 		want    *tls.Certificate // nil: refused
 	}{
-		{"an authority", plain, []string{"acme-tls/1"}, &other},
-		{"an authority, chosen", chosen, []string{"acme-tls/1"}, &other},
-		{"an authority without a certificate", asking, []string{"acme-tls/1"}, &other},
+		{"a CA", plain, []string{"acme-tls/1"}, &other},
+		{"a CA, chosen", chosen, []string{"acme-tls/1"}, &other},
+		{"a CA without a certificate", asking, []string{"acme-tls/1"}, &other},
 		{"a browser", plain, []string{"h2", "http/1.1"}, &usual},
 		{"a browser, chosen", chosen, []string{"h2", "http/1.1"}, &usual},
 		{"a browser without a certificate", asking, []string{"h2", "http/1.1"}, nil},

@@ -10,7 +10,7 @@ import (
 	"sluice/telemetry"
 )
 
-// bundle follows files with authorities and revocation lists. While their content cannot be used, what was made of the
+// bundle follows files with CAs and revocation lists. While their content cannot be used, what was made of the
 // content before stays in force.
 type bundle struct {
 	o   Options
@@ -22,7 +22,9 @@ type bundle struct {
 
 // open loads the files for the first time.
 func (b *bundle) open(o Options, use func(contents [][]byte) error, files ...file) error {
-	b.o, b.use, b.files = o.withDefaults(), use, files
+	b.o = o.withDefaults()
+	b.use = use
+	b.files = files
 	_, err := b.load(use)
 	return err
 }
@@ -32,34 +34,34 @@ func (b *bundle) Check() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if changed, fault := b.reload(b.use); changed {
-		b.o.Logger.Info("authorities reloaded", telemetry.KeyFile, b.files[0].path)
+		b.o.Logger.Info("CAs reloaded", telemetry.KeyFile, b.files[0].path)
 	} else if fault != nil {
-		b.o.Logger.Warn("authorities not reloaded, those before are still in force", telemetry.KeyError, fault)
+		b.o.Logger.Warn("CAs not reloaded, those before are still in force", telemetry.KeyError, fault)
 	}
 }
 
-// Authorities has the authorities that verify servers. It lives as long as the configuration names the file.
-type Authorities struct {
+// CAs is a file of CA certificates that verify servers. It lives as long as the configuration names the file.
+type CAs struct {
 	bundle
 	pool atomic.Pointer[x509.CertPool]
 }
 
-// OpenAuthorities loads the authorities from a PEM file.
-func OpenAuthorities(path string, o Options) (*Authorities, error) {
-	a := new(Authorities)
+// OpenCAs loads the CAs from a PEM file.
+func OpenCAs(path string, o Options) (*CAs, error) {
+	a := new(CAs)
 	return a, a.open(o, func(contents [][]byte) error {
 		pool, err := pemtext.Pool(path, contents[0])
 		if err == nil {
 			a.pool.Store(pool)
 		}
 		return err
-	}, file{"authorities", path, maxFile})
+	}, file{"CAs", path, maxFile})
 }
 
 // Run reloads the file when it changes, until ctx is done.
-func (a *Authorities) Run(ctx context.Context) error {
+func (a *CAs) Run(ctx context.Context) error {
 	return follow(ctx, a.o.Poll, a.paths(), a.Check)
 }
 
-// Pool returns the authorities of this moment.
-func (a *Authorities) Pool() *x509.CertPool { return a.pool.Load() }
+// Pool returns the CAs of this moment.
+func (a *CAs) Pool() *x509.CertPool { return a.pool.Load() }

@@ -14,7 +14,7 @@ import (
 )
 
 // selfSigned returns a certificate for clients that verify none, such as the health checks of a load balancer, until
-// an authority has issued one. It names no host, and its subject says why it is there.
+// a CA has issued one. It names no host, and its subject says why it is there.
 func selfSigned(now time.Time) *tls.Certificate {
 	key := must.Get(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
 	template := &x509.Certificate{

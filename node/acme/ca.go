@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -24,13 +25,13 @@ import (
 	"sluice/internal/must"
 )
 
-// authority issues certificates. The jobs of the leader call it, several at a time.
-type authority interface {
+// caClient obtains certificates from a CA. The jobs of the leader call it, several at a time.
+type caClient interface {
 	// issue places one order. The outcome counts with an error, too.
 	issue(context.Context, request) (outcome, error)
 	// window returns when a certificate should be replaced, or errors.ErrUnsupported.
 	window(ctx context.Context, id string) (window, error)
-	// issuers returns the authority's names in CAA records, if they are known.
+	// issuers returns the CA's names in CAA records, if they are known.
 	issuers(context.Context) []string
 	// close ends idle connections.
 	close()
@@ -44,12 +45,12 @@ type request struct {
 
 // outcome says how far an order has come.
 type outcome struct {
-	ordered    bool      // the authority may have counted the order
-	refused    bool      // it has counted a failed challenge
-	finalized  bool      // it may have counted a certificate
-	down       bool      // it has not answered, or cannot serve the account
-	retryAfter time.Time // what its refusal says
-	pem        []byte    // the chain and its key
+	ordered         bool      // the CA may have counted the order
+	challengeFailed bool      // it has counted a failed challenge
+	finalized       bool      // it may have counted a certificate
+	down            bool      // it has not responded, or cannot serve the account
+	retryAfter      time.Time // from its error response
+	pem             []byte    // the chain and its key
 }
 
 type window struct {
@@ -58,14 +59,14 @@ type window struct {
 	retryAfter  time.Time
 }
 
-// errNoReplacement says that the authority refuses an order as the replacement of a certificate. It may accept it as an
+// errNoReplacement says that the CA refuses an order as the replacement of a certificate. It may accept it as an
 // ordinary one.
 var errNoReplacement = errors.New("the order is not accepted as a replacement")
 
 // orderTimeout bounds an order, apart from the wait for a DNS record.
 const orderTimeout = 10 * time.Minute
 
-func (s *server) issue(ctx context.Context, r request) (out outcome, err error) {
+func (s *acmeClient) issue(ctx context.Context, r request) (out outcome, err error) {
 	timeout := orderTimeout
 	if s.DNS != nil {
 		timeout += s.DNS.Wait.Std()
@@ -78,19 +79,28 @@ func (s *server) issue(ctx context.Context, r request) (out outcome, err error) 
 		return out, err
 	}
 	err = s.order(ctx, client, account, r, &out)
-	p, answered := errors.AsType[acme.Problem](err)
-	_, unreached := errors.AsType[*url.Error](err)
-	if !out.refused && (unreached || answered && (p.Status >= 500 || p.Type == acme.ProblemTypeAccountDoesNotExist)) {
+	if !out.challengeFailed && isOutage(err) {
 		out.down = true
-		s.forget()
+		s.reset()
 	}
 	return out, err
 }
 
-func (s *server) order(ctx context.Context, c *acme.Client, account acme.Account, r request, out *outcome) error {
-	id, template := acme.Identifier{Type: "dns", Value: r.domain}, &x509.CertificateRequest{DNSNames: []string{r.domain}}
+// isOutage reports whether err says that the CA cannot be reached, or cannot serve the account.
+func isOutage(err error) bool {
+	if _, unreachable := errors.AsType[*url.Error](err); unreachable {
+		return true
+	}
+	p, ok := errors.AsType[acme.Problem](err)
+	return ok && (p.Status >= 500 || p.Type == acme.ProblemTypeAccountDoesNotExist)
+}
+
+func (s *acmeClient) order(ctx context.Context, c *acme.Client, account acme.Account, r request, out *outcome) error {
+	id := acme.Identifier{Type: "dns", Value: r.domain}
+	template := &x509.CertificateRequest{DNSNames: []string{r.domain}}
 	if address, err := netip.ParseAddr(r.domain); err == nil {
-		id.Type, template.DNSNames, template.IPAddresses = "ip", nil, append(template.IPAddresses, address.AsSlice())
+		id.Type = "ip"
+		template = &x509.CertificateRequest{IPAddresses: []net.IP{address.AsSlice()}}
 	}
 	if err := s.checkProfile(ctx, c); err != nil {
 		return err
@@ -98,8 +108,9 @@ func (s *server) order(ctx context.Context, c *acme.Client, account acme.Account
 	out.ordered = true
 	order, err := c.NewOrder(ctx, account,
 		acme.Order{Identifiers: []acme.Identifier{id}, Profile: s.Profile, Replaces: r.replaces})
-	if p, ok := errors.AsType[acme.Problem](err); ok && r.replaces != "" && out.retryAfter.IsZero() &&
-		p.Type != acme.ProblemTypeRateLimited {
+	p, rejected := errors.AsType[acme.Problem](err)
+	rateLimited := p.Type == acme.ProblemTypeRateLimited || !out.retryAfter.IsZero()
+	if rejected && !rateLimited && r.replaces != "" {
 		return errNoReplacement
 	}
 	if err != nil {
@@ -124,14 +135,14 @@ func (s *server) order(ctx context.Context, c *acme.Client, account acme.Account
 		return err
 	}
 	if len(chains) == 0 {
-		return errors.New("the authority has sent no certificate")
+		return errors.New("the CA has sent no certificate")
 	}
 	out.pem = slices.Concat(chains[0].ChainPEM, []byte("\n"), keyPEM)
 	return nil
 }
 
-// authorize proves control of the name, unless the authority remembers an earlier proof.
-func (s *server) authorize(
+// authorize proves control of the name, unless the CA remembers an earlier proof.
+func (s *acmeClient) authorize(
 	ctx context.Context, c *acme.Client, account acme.Account, location string, r request, out *outcome,
 ) error {
 	authz, err := c.GetAuthorization(ctx, account, location)
@@ -140,8 +151,8 @@ func (s *server) authorize(
 	}
 	i := slices.IndexFunc(authz.Challenges, func(c acme.Challenge) bool { return c.Type == r.challenge })
 	if i < 0 {
-		out.refused = true
-		return fmt.Errorf("the authority does not offer the challenge %s", r.challenge)
+		out.challengeFailed = true
+		return fmt.Errorf("the CA does not offer the challenge %s", r.challenge)
 	}
 	remove, err := s.m.present(ctx, s.setup, authz.Challenges[i], r)
 	defer remove()
@@ -152,11 +163,11 @@ func (s *server) authorize(
 		return err
 	}
 	authz, err = c.PollAuthorization(ctx, account, authz)
-	out.refused = authz.Status == acme.StatusInvalid
+	out.challengeFailed = authz.Status == acme.StatusInvalid
 	return err
 }
 
-func (s *server) checkProfile(ctx context.Context, c *acme.Client) error {
+func (s *acmeClient) checkProfile(ctx context.Context, c *acme.Client) error {
 	dir, err := c.GetDirectory(ctx)
 	if err != nil || s.Profile == "" {
 		return err
@@ -166,7 +177,7 @@ func (s *server) checkProfile(ctx context.Context, c *acme.Client) error {
 		offered = slices.Sorted(maps.Keys(dir.Meta.Profiles))
 	}
 	if !slices.Contains(offered, s.Profile) {
-		return fmt.Errorf("the authority has no profile %q; it has %q", s.Profile, offered)
+		return fmt.Errorf("the CA has no profile %q; it has %q", s.Profile, offered)
 	}
 	return nil
 }
@@ -177,7 +188,7 @@ func newKey() (*ecdsa.PrivateKey, []byte) {
 	return key, pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: must.Get(x509.MarshalECPrivateKey(key))})
 }
 
-func (s *server) window(ctx context.Context, id string) (window, error) {
+func (s *acmeClient) window(ctx context.Context, id string) (window, error) {
 	client, dir, err := s.directory(ctx)
 	if err != nil {
 		return window{}, err
@@ -197,14 +208,19 @@ func (s *server) window(ctx context.Context, id string) (window, error) {
 	defer resp.Body.Close()
 	var info acme.RenewalInfo
 	err = json.NewDecoder(io.LimitReader(resp.Body, 64<<10)).Decode(&info)
-	w := window{info.SuggestedWindow.Start.UTC(), info.SuggestedWindow.End.UTC(), info.ExplanationURL, retryAfter(resp)}
+	w := window{
+		Start:       info.SuggestedWindow.Start.UTC(),
+		End:         info.SuggestedWindow.End.UTC(),
+		explanation: info.ExplanationURL,
+		retryAfter:  retryAfter(resp),
+	}
 	if resp.StatusCode != http.StatusOK || err != nil || !info.HasWindow() || !w.Start.Before(w.End) {
-		return window{}, fmt.Errorf("the answer %s has no window", resp.Status)
+		return window{}, fmt.Errorf("the response %s has no window", resp.Status)
 	}
 	return w, nil
 }
 
-func (s *server) issuers(ctx context.Context) []string {
+func (s *acmeClient) issuers(ctx context.Context) []string {
 	if _, dir, err := s.directory(ctx); err == nil && dir.Meta != nil {
 		return dir.Meta.CAAIdentities
 	}

@@ -21,45 +21,45 @@ import (
 	"sluice/tls/acmedns"
 )
 
-// office is an authority and a DNS in simulated time. The tests with real ones are in test/.
-type office struct {
-	life  time.Duration
-	dir   func() string
-	asked atomic.Int64 // for renewal information
+// fakeCA is a CA and a DNS server in simulated time. The tests with real ones are in test/.
+type fakeCA struct {
+	lifetime       time.Duration
+	dir            func() string
+	windowRequests atomic.Int64 // for renewal information
 
-	mu       sync.Mutex
-	closed   error     // why it issues nothing now
-	until    time.Time // what it says with that
-	refusing bool      // challenges fail
-	advice   window
-	verdict  acmedns.Verdict // of all names
-	orders   []time.Time     // also those that it refused
-	all      []request
+	mu          sync.Mutex
+	closed      error     // why it issues nothing now
+	until       time.Time // what it says with that
+	refusing    bool      // challenges fail
+	renewalInfo window
+	verdict     acmedns.Verdict // of all names
+	orders      []time.Time     // also those that it refused
+	all         []request
 }
 
-func newOffice(t *testing.T, life time.Duration) *office {
-	return &office{life: life, dir: t.TempDir, verdict: acmedns.Right}
+func newFakeCA(t *testing.T, lifetime time.Duration) *fakeCA {
+	return &fakeCA{lifetime: lifetime, dir: t.TempDir, verdict: acmedns.Right}
 }
 
-func (o *office) change(f func()) {
+func (o *fakeCA) change(f func()) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	f()
 }
 
-func (o *office) close(err error) { o.change(func() { o.closed = err }) }
-func (o *office) refuse(all bool) { o.change(func() { o.refusing = all }) }
-func (o *office) suggest(start, end time.Time) {
-	o.change(func() { o.advice = window{Start: start, End: end} })
+func (o *fakeCA) close(err error) { o.change(func() { o.closed = err }) }
+func (o *fakeCA) refuse(all bool) { o.change(func() { o.refusing = all }) }
+func (o *fakeCA) suggest(start, end time.Time) {
+	o.change(func() { o.renewalInfo = window{Start: start, End: end} })
 }
 
-func (o *office) requests() (list []request) {
+func (o *fakeCA) requests() (list []request) {
 	o.change(func() { list = slices.Clone(o.all) })
 	return list
 }
 
 // since returns when orders came, and forgets them.
-func (o *office) since(began time.Time) (after []time.Duration) {
+func (o *fakeCA) since(began time.Time) (after []time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, at := range o.orders {
@@ -69,21 +69,21 @@ func (o *office) since(began time.Time) (after []time.Duration) {
 	return after
 }
 
-// desk is the office as the manager sees it.
-type desk struct{ *office }
+// fakeClient is the fakeCA as the manager sees it.
+type fakeClient struct{ *fakeCA }
 
-func (desk) issuers(context.Context) []string { return nil }
-func (desk) close()                           {}
+func (fakeClient) issuers(context.Context) []string { return nil }
+func (fakeClient) close()                           {}
 
-func (d desk) window(context.Context, string) (w window, err error) {
-	d.asked.Add(1)
-	if d.change(func() { w = d.advice }); w.End.IsZero() {
+func (d fakeClient) window(context.Context, string) (w window, err error) {
+	d.windowRequests.Add(1)
+	if d.change(func() { w = d.renewalInfo }); w.End.IsZero() {
 		err = errors.ErrUnsupported
 	}
 	return w, err
 }
 
-func (d desk) issue(ctx context.Context, r request) (outcome, error) {
+func (d fakeClient) issue(ctx context.Context, r request) (outcome, error) {
 	if err := wait.Sleep(ctx, 3*time.Second); err != nil { // an order takes a while
 		return outcome{}, err
 	}
@@ -95,16 +95,16 @@ func (d desk) issue(ctx context.Context, r request) (outcome, error) {
 	case d.closed != nil:
 		return outcome{ordered: true, retryAfter: d.until}, d.closed
 	case d.refusing:
-		return outcome{ordered: true, refused: true}, errors.New(r.challenge + " is refused")
+		return outcome{ordered: true, challengeFailed: true}, errors.New(r.challenge + " is refused")
 	}
-	text, err := certificateFor(r.domain, int64(len(d.all)), now, d.life)
+	text, err := certificateFor(r.domain, int64(len(d.all)), now, d.lifetime)
 	return outcome{ordered: true, finalized: true, pem: text}, err
 }
 
-func certificateFor(domain string, serial int64, from time.Time, life time.Duration) ([]byte, error) {
+func certificateFor(domain string, serial int64, from time.Time, lifetime time.Duration) ([]byte, error) {
 	key, text := newKey()
 	template := &x509.Certificate{
-		SerialNumber: big.NewInt(serial), DNSNames: []string{domain}, NotBefore: from, NotAfter: from.Add(life),
+		SerialNumber: big.NewInt(serial), DNSNames: []string{domain}, NotBefore: from, NotAfter: from.Add(lifetime),
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	return append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), text...), err
@@ -114,15 +114,15 @@ var settings = conf.ACME{
 	Domains: []string{"API.example.com"}, URL: "https://127.0.0.1:1/nobody", GiveUp: conf.Duration(7 * day),
 }
 
-// manager returns a manager with the settings that asks nobody but the office.
-func (o *office) manager(options Options) *Manager {
+// manager returns a manager with the settings that asks nobody but the fakeCA.
+func (o *fakeCA) manager(options Options) *Manager {
 	options.Log, options.Changed, options.Dir = slog.New(slog.DiscardHandler), func() {}, o.dir()
 	options.Served = func() map[string]time.Time { return nil }
 	m := New(options)
-	m.connect = func(*setup) authority { return desk{o} }
-	m.inspect = func(context.Context, *name) (f acmedns.Finding, err error) {
+	m.connect = func(*setup) caClient { return fakeClient{o} }
+	m.lookUpDNS = func(context.Context, *name) (f acmedns.Finding, err error) {
 		if o.change(func() { f.Verdict = o.verdict }); f.Verdict == acmedns.Unknown {
-			err = errors.New("no answer")
+			err = errors.New("no response")
 		}
 		return f, err
 	}
@@ -136,7 +136,7 @@ type node struct {
 }
 
 // startNodes starts managers whose entries reach each other at once. It is called in a bubble of synctest.
-func startNodes(t *testing.T, o *office, names ...string) []*node {
+func startNodes(t *testing.T, o *fakeCA, names ...string) []*node {
 	t.Helper()
 	nodes := make([]*node, len(names))
 	for i, name := range names {

@@ -12,7 +12,7 @@ import (
 	"sluice/internal/humanize"
 )
 
-// bucket is a token bucket of the authority. Its whole state is the time at which it is full again (GCRA).
+// bucket is a token bucket of the CA. Its whole state is the time at which it is full again (GCRA).
 type bucket struct {
 	of    string          // what it counts
 	limit *conf.ACMELimit // nil: it never runs out
@@ -24,26 +24,27 @@ func (b bucket) key() string { return hashOf(fmt.Sprint(b.of, *b.limit)) }
 func (n *name) orders() bucket { return bucket{"orders " + n.setup.account, n.setup.Limits.Orders} }
 
 func (n *name) certificates() bucket {
-	return bucket{"certificates " + n.setup.authority + " " + n.registered, n.setup.Limits.Certificates}
+	return bucket{"certificates " + n.setup.caID + " " + n.registered, n.setup.Limits.Certificates}
 }
 
 func (n *name) failures() bucket {
 	return bucket{"failures " + n.setup.account + " " + strings.TrimPrefix(n.domain, "*."), n.setup.Limits.Failures}
 }
 
-// ledger mirrors the buckets of the authority, and knows its pauses. It is in the replicated entries, so the next
+// rateLimits mirrors the rate limits of the CA, and knows its pauses. It is in the replicated entries, so the next
 // leader goes on where this one has ended.
 //
-// The authority takes a token at some moment of an order. Here it is held from before the order and taken after it, so
+// The CA takes a token at some moment of an order. Here it is held from before the order and taken after it, so
 // a bucket here never has more tokens than the one there.
-type ledger struct {
+type rateLimits struct {
 	entries *replicated.Store
 
 	mu   sync.Mutex
-	open map[string]tab // guarded by mu; the buckets with held tokens
+	open map[string]bucketState // guarded by mu; the buckets with held tokens
 }
 
-type tab struct {
+// bucketState is a bucket together with the tokens that orders in flight hold.
+type bucketState struct {
 	full time.Time // without the held tokens
 	held int
 }
@@ -51,14 +52,14 @@ type tab struct {
 // heldFor is when the next leader takes held tokens to have been used.
 const heldFor = 3 * time.Second
 
-func (t tab) fullAt(b bucket, taken time.Time) time.Time {
+func (t bucketState) fullAt(b bucket, taken time.Time) time.Time {
 	if t.held == 0 {
 		return t.full
 	}
 	return latest(t.full, taken).Add(time.Duration(t.held) * b.limit.Interval())
 }
 
-func (l *ledger) tabLocked(key string) tab {
+func (l *rateLimits) stateLocked(key string) bucketState {
 	t, ok := l.open[key]
 	if !ok {
 		t.full, _ = l.read(key)
@@ -67,39 +68,40 @@ func (l *ledger) tabLocked(key string) tab {
 }
 
 // freeAt returns when the bucket has n tokens, or will have given them if it is too small for them.
-func (l *ledger) freeAt(b bucket, n int, now time.Time) time.Time {
+func (l *rateLimits) freeAt(b bucket, n int, now time.Time) time.Time {
 	if b.limit == nil {
 		return now
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	full := latest(l.tabLocked(b.key()).fullAt(b, now), now)
+	full := latest(l.stateLocked(b.key()).fullAt(b, now), now)
 	return latest(now, full.Add(b.limit.Takes(n)-time.Duration(max(0, b.limit.Count-n))*b.limit.Interval()))
 }
 
 // hold holds a token until release is called, which is also necessary after an error.
-func (l *ledger) hold(b bucket) error { return l.change(b, 1, false) }
+func (l *rateLimits) hold(b bucket) error { return l.change(b, 1, false) }
 
 // release takes a held token if it was used, and otherwise returns it.
-func (l *ledger) release(b bucket, used bool) {
+func (l *rateLimits) release(b bucket, used bool) {
 	_ = l.change(b, -1, used) // the entry still counts the token as taken
 }
 
 // take takes a token that was not held.
-func (l *ledger) take(b bucket) error { return l.change(b, 0, true) }
+func (l *rateLimits) take(b bucket) error { return l.change(b, 0, true) }
 
-func (l *ledger) change(b bucket, held int, take bool) error {
+func (l *rateLimits) change(b bucket, held int, take bool) error {
 	if b.limit == nil {
 		return nil
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now, key := time.Now(), b.key()
-	t := l.tabLocked(key)
+	t := l.stateLocked(key)
 	if take {
 		t.full = latest(t.full, now).Add(b.limit.Interval())
 	}
-	if t.held += held; t.held > 0 {
+	t.held += held
+	if t.held > 0 {
 		l.open[key] = t
 	} else {
 		delete(l.open, key)
@@ -108,16 +110,16 @@ func (l *ledger) change(b bucket, held int, take bool) error {
 }
 
 // pause stops the orders of a scope for a while.
-func (l *ledger) pause(scope string, until time.Time, why string) error {
+func (l *rateLimits) pause(scope string, until time.Time, why string) error {
 	return l.write(hashOf("pause "+scope), until, humanize.Shorten(why, replicated.MaxValueLen/2))
 }
 
 // paused returns until when the orders of a scope are stopped, and why.
-func (l *ledger) paused(scope string) (until time.Time, why string) {
+func (l *rateLimits) paused(scope string) (until time.Time, why string) {
 	return l.read(hashOf("pause " + scope))
 }
 
-func (l *ledger) read(key string) (at time.Time, text string) {
+func (l *rateLimits) read(key string) (at time.Time, text string) {
 	e, _ := l.entries.Get(limitKind, key)
 	number, text, _ := strings.Cut(string(e.Value), " ")
 	if ns, err := strconv.ParseInt(number, 10, 64); err == nil {
@@ -127,7 +129,7 @@ func (l *ledger) read(key string) (at time.Time, text string) {
 }
 
 // write sets an entry that ends at its own time.
-func (l *ledger) write(key string, at time.Time, text string) error {
+func (l *rateLimits) write(key string, at time.Time, text string) error {
 	if !at.After(time.Now()) {
 		return l.entries.Delete(limitKind, key)
 	}
