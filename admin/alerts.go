@@ -48,7 +48,9 @@ func (s *Server) listAlerts(c *call) error {
 	items := []alert.View{}
 	for _, a := range s.deps.Alerts.List() {
 		active := a.State == alert.Firing || a.State == alert.Recovering
-		if (state == "" || state == string(a.State) || state == "active" && active) && (rule == "" || rule == a.Rule) {
+		stateMatches := state == "" || state == string(a.State) || (state == "active" && active)
+		ruleMatches := rule == "" || rule == a.Rule
+		if stateMatches && ruleMatches {
 			items = append(items, a)
 		}
 	}
@@ -66,7 +68,7 @@ func (s *Server) listAlertRules(c *call) error {
 		items = append(items,
 			AlertRule{Name: r.Name, Kind: r.Kind, Condition: r.Text, Severity: r.Severity, Source: r.Source})
 	}
-	return answerPage(c, items, "name", func(r AlertRule) []string { return []string{r.Name} })
+	return respondWithPage(c, items, "name", func(r AlertRule) []string { return []string{r.Name} })
 }
 
 func (s *Server) listReceivers(c *call) error {
@@ -79,7 +81,7 @@ func (s *Server) testAlerts(c *call) error {
 
 func (s *Server) listSilences(c *call) error {
 	key := func(x alert.Silence) []string { return []string{sortable(x.Until), x.ID} }
-	return answerPage(c, s.deps.Alerts.Silences(), "until", key)
+	return respondWithPage(c, s.deps.Alerts.Silences(), "until", key)
 }
 
 type silenceBody struct {
@@ -105,7 +107,7 @@ func (s *Server) startSilence(c *call, body silenceBody) error {
 	}
 	id := c.newID()
 	if made, there := s.silence(id).(alert.Silence); there {
-		return c.answerRepeated(made, made.Rule == body.Rule && maps.Equal(made.Labels, body.Labels))
+		return c.respondToRepeat(made, made.Rule == body.Rule && maps.Equal(made.Labels, body.Labels))
 	}
 	x := alert.Silence{
 		ID: id, Rule: body.Rule, Labels: body.Labels, Reason: body.Reason, By: c.by.Name,
@@ -118,7 +120,7 @@ func (s *Server) startSilence(c *call, body silenceBody) error {
 		return unavailable(asSentence(err))
 	}
 	c.recordChange("silence", x.ID, nil, x)
-	return c.answer(http.StatusCreated, x)
+	return c.respond(http.StatusCreated, x)
 }
 
 func (s *Server) endSilence(c *call) error {

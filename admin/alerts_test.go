@@ -41,7 +41,7 @@ func (a *fakeAlerts) EndSilence(id string) (bool, error) {
 	return true, nil
 }
 func (*fakeAlerts) Test(context.Context) []alert.Delivery {
-	return []alert.Delivery{{Receiver: "ops"}, {Receiver: "mail", Error: "answered 500"}}
+	return []alert.Delivery{{Receiver: "ops"}, {Receiver: "mail", Error: "returned 500"}}
 }
 
 func TestAlertsAreListedAndSilenced(t *testing.T) {
@@ -62,7 +62,7 @@ func TestAlertsAreListedAndSilenced(t *testing.T) {
 			t.Errorf("%s: %d items, %v, want %d", path, len(list.Items), err, want)
 		}
 	}
-	if w := send(t, s, "POST", "/api/v1/alerts:test", token, ""); w.Code != 200 || !strings.Contains(w.Body.String(), "answered 500") {
+	if w := send(t, s, "POST", "/api/v1/alerts:test", token, ""); w.Code != 200 || !strings.Contains(w.Body.String(), "returned 500") {
 		t.Errorf("test: %d %s", w.Code, w.Body)
 	}
 

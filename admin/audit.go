@@ -13,7 +13,7 @@ import (
 )
 
 // Audit is the audit log of operators' actions. Record is called once for every call that may have changed
-// something, after its answer. It must be safe for concurrent use and return within ctx.
+// something, after its response. It must be safe for concurrent use and return within ctx.
 type Audit interface {
 	Record(ctx context.Context, e store.Entry)
 }
@@ -54,11 +54,13 @@ func (c *call) audit(now time.Time) {
 func (c *call) auditRefusal(now time.Time, err error) {
 	refused, ok := errors.AsType[*APIError](err)
 	signIn := c.pattern == "POST /api/v1/session" && c.status == http.StatusUnauthorized
-	if !ok || refused.Word != "cross-origin" && !signIn || c.s.refusals.wait(c.from) > 0 {
+	suspicious := ok && (signIn || refused.Word == "cross-origin")
+	if !suspicious || c.s.refusals.wait(c.from) > 0 {
 		return
 	}
 	c.s.refusals.failed(c.from)
-	c.by, c.entry = Operator{Name: "unknown"}, store.Entry{Reason: "refused: " + refused.Detail}
+	c.by = Operator{Name: "unknown"}
+	c.entry = store.Entry{Reason: "refused: " + refused.Detail}
 	if !signIn {
 		c.entry.Reason = "refused: it came from a page of " + shorten(cmp.Or(c.r.Header.Get("Origin"), "another site"))
 		if x := c.s.sessionOf(c.r); x != nil {
@@ -71,7 +73,13 @@ func (c *call) auditRefusal(now time.Time, err error) {
 // entryAt returns the call's entry with who made it, from where, and its result.
 func (c *call) entryAt(now time.Time, status int) store.Entry {
 	e := c.entry
-	e.Time, e.Operator, e.Role, e.Method = now, c.by.Name, c.by.Role.String(), c.by.Method
-	e.Address, e.RequestID, e.Action, e.Status = c.from.String(), c.id, c.pattern, status
+	e.Time = now
+	e.Operator = c.by.Name
+	e.Role = c.by.Role.String()
+	e.Method = c.by.Method
+	e.Address = c.from.String()
+	e.RequestID = c.id
+	e.Action = c.pattern
+	e.Status = status
 	return e
 }

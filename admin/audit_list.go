@@ -16,7 +16,8 @@ func (s *Server) listAudit(c *call) error {
 	}
 	before := int64(0)
 	if p.after != nil {
-		if before, err = strconv.ParseInt(p.after[0], 10, 64); err != nil || before < 1 {
+		before, err = strconv.ParseInt(p.after[0], 10, 64)
+		if err != nil || before < 1 {
 			return badParameter("after", notNext)
 		}
 	}

@@ -16,9 +16,9 @@ import (
 
 // ClusterBans asks all nodes about bans. All methods are safe for concurrent use.
 type ClusterBans interface {
-	Hits(context.Context) map[string]uint64 // by target, on all nodes that answer
+	Hits(context.Context) map[string]uint64 // by target, on all nodes that respond
 	NodesWith(context.Context, bans.List, bans.Target) BanNodes
-	Suspects(context.Context) (items []Suspect, missing []string) // of all nodes that answer
+	Suspects(context.Context) (items []Suspect, missing []string) // of all nodes that respond
 }
 
 // Ban is a ban or an allowlist entry in the API.
@@ -103,70 +103,97 @@ type banBody struct {
 // add writes an entry to a list on every node, and replaces an existing entry of the target.
 func (s *Server) add(kind string, l bans.List) handler {
 	return withBody(func(c *call, body banBody) error {
-		e := bans.Entry{Reason: body.Reason, By: c.by.Name, List: l}
-		var faults faultList
-		var ban *bans.Entry
-		if body.Ban == "" {
-			e.Until, faults = parseEnd(body.For, body.Until, bans.MaxFor)
-		} else if ban = s.findBan(body.Ban); ban == nil || body.For != "" || body.Until != nil {
-			faults.member("#/ban", "Name a ban that is in force, and give neither for nor until.")
-		}
-		var err error
-		if e.Target, err = bans.ParseTarget(body.Target); err == nil {
-			err = e.Target.Misread()
-		}
-		if err != nil {
-			faults.member("#/target", asSentence(err))
-		}
-		if e.Action, err = bans.ParseAction(body.Action); err != nil {
-			faults.member("#/action", asSentence(err))
-		}
-		if ban != nil {
-			e = s.exception(e, ban)
-		}
-		exceptions, wrong := s.newExceptions(&e, body.Except)
-		if faults = append(faults, wrong...); len(faults) > 0 {
+		e, exceptions, faults := s.parseBanBody(&body, l, c.by.Name)
+		if len(faults) > 0 {
 			return invalid(faults...)
 		}
 		var before any
 		if was := s.deps.Bans.Find(l, e.Target); was != nil {
 			before = banOf(was)
 		}
-		write, status := s.deps.Bans.Add, http.StatusCreated
-		if c.dry {
-			write, status = s.deps.Bans.Check, http.StatusOK
+		e, err := s.writeBan(e, exceptions, c.dry)
+		if err != nil {
+			return banError(err)
 		}
-		if err = s.checkBan(e); err == nil {
-			for i := 0; i < len(exceptions) && err == nil; i++ { // first, so that the ban never refuses them
-				_, err = write(exceptions[i])
-			}
-		}
-		if err == nil {
-			e, err = write(e)
-		}
-		if err == nil && !c.dry && l == bans.Banned {
-			err = s.followBan(e.Target, &e)
-		}
-		if err == nil && !c.dry {
-			err = s.saveBans()
-		}
-		switch _, bad := errors.AsType[*bans.BadEntry](err); {
-		case bad:
-			return badMember("#/target", asSentence(err))
-		case errors.Is(err, bans.ErrFull):
-			return conflict(asSentence(err))
-		case err != nil:
-			return unavailable(asSentence(err))
-		}
-		answer := banOf(&e)
+		written := banOf(&e)
 		for _, x := range exceptions {
-			answer.Except = append(answer.Except, x.Target.String())
+			written.Except = append(written.Except, x.Target.String())
 		}
-		if status == http.StatusCreated {
-			c.recordChange(kind, e.Target.String(), before, answer)
+		if c.dry {
+			return c.ok(written)
 		}
-		return c.answer(status, answer)
+		c.recordChange(kind, e.Target.String(), before, written)
+		return c.respond(http.StatusCreated, written)
 	})
+}
+
+// parseBanBody returns the entry that an operator asks for, and the allowances that are exceptions from it.
+func (s *Server) parseBanBody(body *banBody, l bans.List, operator string) (bans.Entry, []bans.Entry, faultList) {
+	e := bans.Entry{Reason: body.Reason, By: operator, List: l}
+	var faults faultList
+	var ban *bans.Entry // from which e is an exception
+	if body.Ban == "" {
+		e.Until, faults = parseEnd(body.For, body.Until, bans.MaxFor)
+	} else {
+		ban = s.findBan(body.Ban)
+		if ban == nil || body.For != "" || body.Until != nil {
+			faults.member("#/ban", "Name a ban that is in force, and give neither for nor until.")
+		}
+	}
+	var err error
+	e.Target, err = bans.ParseTarget(body.Target)
+	if err == nil {
+		err = e.Target.Misread()
+	}
+	if err != nil {
+		faults.member("#/target", asSentence(err))
+	}
+	e.Action, err = bans.ParseAction(body.Action)
+	if err != nil {
+		faults.member("#/action", asSentence(err))
+	}
+	if ban != nil {
+		e = s.exception(e, ban)
+	}
+	exceptions, exceptionFaults := s.newExceptions(&e, body.Except)
+	return e, exceptions, append(faults, exceptionFaults...)
+}
+
+// writeBan writes an entry and its exceptions, and returns the entry as it is in force. A dry run only checks them.
+func (s *Server) writeBan(e bans.Entry, exceptions []bans.Entry, dry bool) (bans.Entry, error) {
+	if err := s.checkBan(e); err != nil {
+		return e, err
+	}
+	write := s.deps.Bans.Add
+	if dry {
+		write = s.deps.Bans.Check
+	}
+	for _, exception := range exceptions { // first, so that the ban never applies to them
+		if _, err := write(exception); err != nil {
+			return e, err
+		}
+	}
+	written, err := write(e)
+	if err != nil || dry {
+		return written, err
+	}
+	if e.List == bans.Banned {
+		if err := s.followBan(written.Target, &written); err != nil {
+			return written, err
+		}
+	}
+	return written, s.saveBans()
+}
+
+// banError returns the API's error for one of writeBan.
+func banError(err error) *APIError {
+	if _, bad := errors.AsType[*bans.BadEntry](err); bad {
+		return badMember("#/target", asSentence(err))
+	}
+	if errors.Is(err, bans.ErrFull) {
+		return conflict(asSentence(err))
+	}
+	return unavailable(asSentence(err))
 }
 
 // remove removes a target from lists on every node. Removing it from those recently banned resets its strikes.

@@ -39,7 +39,8 @@ func (s *Server) exceptions() map[string][]string {
 // exception returns the allowance e so that it lasts at least as long as ban. It never shortens the allowance that the
 // target already has, and one with an end of its own does not become an exception.
 func (s *Server) exception(e bans.Entry, ban *bans.Entry) bans.Entry {
-	e.Until, e.Bans = allowedUntil(ban), []string{ban.Target.String()}
+	e.Until = allowedUntil(ban)
+	e.Bans = []string{ban.Target.String()}
 	was := s.deps.Bans.Find(bans.Allowed, e.Target)
 	if was == nil {
 		return e
@@ -47,7 +48,8 @@ func (s *Server) exception(e bans.Entry, ban *bans.Entry) bans.Entry {
 	if was.Until.After(e.Until) {
 		e.Until = was.Until
 	}
-	e.Reason, e.Bans = was.Reason, slices.Compact(slices.Sorted(slices.Values(append(e.Bans, was.Bans...))))
+	e.Reason = was.Reason
+	e.Bans = slices.Compact(slices.Sorted(slices.Values(append(e.Bans, was.Bans...))))
 	size := 0
 	for _, target := range e.Bans {
 		size += len(target) + len(`"",`)
@@ -104,7 +106,8 @@ func (s *Server) followBan(t bans.Target, now *bans.Entry) error {
 			if ban == nil {
 				continue
 			}
-			if e.Bans = append(e.Bans, target); allowedUntil(ban).After(e.Until) {
+			e.Bans = append(e.Bans, target)
+			if allowedUntil(ban).After(e.Until) {
 				e.Until = allowedUntil(ban)
 			}
 		}

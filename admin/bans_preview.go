@@ -16,7 +16,7 @@ import (
 type BanNodes struct {
 	Nodes   []string `json:"nodes"`   // on which it applies
 	Waiting []string `json:"waiting"` // on which it does not apply yet
-	Missing []string `json:"missing"` // that did not answer
+	Missing []string `json:"missing"` // that did not respond
 }
 
 // Suspect is a target for which the detector counts faults.
@@ -57,7 +57,8 @@ func (s *Server) previewBan(c *call) error {
 	window := previewSpan
 	if text := c.query("window"); text != "" {
 		d, err := conf.ParseDuration(text)
-		if window = d.Std(); err != nil || window <= 0 || window > maxPreview {
+		window = d.Std()
+		if err != nil || window <= 0 || window > maxPreview {
 			return badParameter("window", "is not how long, from 1s to 24h, such as 15m")
 		}
 	}
@@ -81,7 +82,7 @@ func (s *Server) previewBan(c *call) error {
 	return c.ok(p)
 }
 
-// showBan answers with the entry of a target, and the nodes on which it applies.
+// showBan responds with the entry of a target, and the nodes on which it applies.
 func (s *Server) showBan(kind string, lists ...bans.List) handler {
 	return func(c *call) error {
 		t, err := bans.ParseTarget(c.path("target"))

@@ -141,12 +141,12 @@ func TestBansOfTheDetectorAreLiftedTogether(t *testing.T) {
 		{"", `{"last":"5m","reason":"bad deploy"}`, 200, 0, "203.0.113.7 key=k1", "bad deploy"},
 	} {
 		w := send(t, s, "POST", "/api/v1/bans:lift"+c.query, asOperator, c.body)
-		var answer struct{ Lifted []Ban }
-		if err := json.Unmarshal(w.Body.Bytes(), &answer); err != nil {
+		var response struct{ Lifted []Ban }
+		if err := json.Unmarshal(w.Body.Bytes(), &response); err != nil {
 			t.Fatal(err)
 		}
 		var names []string
-		for _, b := range answer.Lifted {
+		for _, b := range response.Lifted {
 			names = append(names, b.Target)
 		}
 		left := len(book.Entries(bans.Detected))

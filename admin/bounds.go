@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 )
 
@@ -14,28 +15,36 @@ import (
 const (
 	maxBody        = 4 << 20 // bytes of a body
 	maxDepth       = 32      // nesting of lists and objects; no call needs more than 6
-	maxFaults      = 50      // in one answer
+	maxValues      = 500_000 // in the lists and objects of a body; the validator needs memory for each invalid one
+	maxFaults      = 50      // in one response
 	maxDetailBytes = 500     // bytes of one of them
 )
 
-// readable returns a body that JSON can be parsed from in time and memory that grow with its size. Otherwise
-// the error says what is wrong. The body must be UTF-8, with or without a byte-order mark, and nested no deeper
-// than maxDepth.
-func readable(body []byte) ([]byte, error) {
+// checkedBody returns a body that JSON can be parsed from in time and memory that grow with its size. Otherwise
+// the error says what is wrong. The body must be UTF-8, with or without a byte-order mark, be nested no
+// deeper than maxDepth, and have at most maxValues values.
+func checkedBody(body []byte) ([]byte, error) {
 	body = bytes.TrimPrefix(body, []byte("\uFEFF"))
 	for at, r := range string(body) {
 		if r == utf8.RuneError && !bytes.HasPrefix(body[at:], []byte("\uFFFD")) {
 			return nil, fmt.Errorf("byte %d, 0x%X, is not UTF-8; send the text in this encoding", at, body[at])
 		}
 	}
-	for depth, rest := 0, body; len(rest) > 0; rest = rest[tokenLength(rest):] {
+	var depth, commas int
+	for rest := body; len(rest) > 0; rest = rest[tokenLength(rest):] {
 		switch rest[0] {
 		case '[', '{':
-			if depth++; depth > maxDepth {
+			depth++
+			if depth > maxDepth {
 				return nil, fmt.Errorf("it is nested more than %d levels deep", maxDepth)
 			}
 		case ']', '}':
 			depth--
+		case ',':
+			commas++
+			if commas >= maxValues {
+				return nil, fmt.Errorf("it has more than %d values", maxValues)
+			}
 		}
 	}
 	return body, nil
@@ -45,7 +54,9 @@ func readable(body []byte) ([]byte, error) {
 // cannot handle: a control character that is neither a tab nor the end of a line, or a noncharacter.
 func unprintable(text string) (r rune, found bool) {
 	for _, r := range text {
-		if r < ' ' && r != '\t' && r != '\n' && r != '\r' || r >= 0x7f && r < 0xa0 || r&0xfffe == 0xfffe {
+		control := unicode.IsControl(r) && r != '\t' && r != '\n' && r != '\r'
+		noncharacter := r&0xfffe == 0xfffe
+		if control || noncharacter {
 			return r, true
 		}
 	}
@@ -86,7 +97,9 @@ func unprintableTexts(faults faultList, value any, at ...string) faultList {
 func boundedFaults(faults []Fault) []Fault {
 	var shown []Fault
 	for _, f := range faults[:min(len(faults), maxFaults)] {
-		f.Pointer, f.Parameter, f.Detail = shorten(f.Pointer), shorten(f.Parameter), shorten(f.Detail)
+		f.Pointer = shorten(f.Pointer)
+		f.Parameter = shorten(f.Parameter)
+		f.Detail = shorten(f.Detail)
 		shown = append(shown, f)
 	}
 	if tooManyFaults(faults) {

@@ -11,7 +11,7 @@ import (
 )
 
 // A page that points its own name at the listener can read nothing and try no token.
-func TestTheListenerAnswersOnlyToItsOwnNames(t *testing.T) {
+func TestTheListenerRespondsOnlyToItsOwnNames(t *testing.T) {
 	s, _ := newServer(t, new(bool))
 	for host, own := range map[string]bool{
 		"127.0.0.1:9090": true, "[::1]:9090": true, "[fe80::1%25eth0]:9090": true, "10.1.2.3": true, "localhost:9090": true, "LOCALHOST": true,
@@ -60,7 +60,8 @@ func TestTheCostOfABodyIsBoundedByItsSize(t *testing.T) {
 		"networks that are none": {
 			"/api/v1/address-lists/x", `{"reason":"r","networks":["x"` + strings.Repeat(`,"10.0.0.x"`, 19_999) + `]}`, 422,
 		},
-		"too large": {"/api/v1/tenants/x", `{"notes":"` + strings.Repeat("n", maxBody) + `"}`, 413},
+		"too many values": {"/api/v1/address-lists/x", `{"networks":[1` + strings.Repeat(",1", maxValues) + `]}`, 400},
+		"too large":       {"/api/v1/tenants/x", `{"notes":"` + strings.Repeat("n", maxBody) + `"}`, 413},
 	} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
@@ -70,7 +71,7 @@ func TestTheCostOfABodyIsBoundedByItsSize(t *testing.T) {
 			t.Errorf("%s: %d, want %d: %.300s", name, w.Code, c.status, w.Body)
 		}
 		if w.Body.Len() > 64<<10 {
-			t.Errorf("%s: an answer of %d bytes", name, w.Body.Len())
+			t.Errorf("%s: a response of %d bytes", name, w.Body.Len())
 		}
 		if took := after.TotalAlloc - before.TotalAlloc; took > 1<<30 {
 			t.Errorf("%s: %d MB allocated for a body of %d KB", name, took>>20, len(c.body)>>10)
@@ -83,7 +84,7 @@ func TestBodiesAreReadInTheUsualEncodings(t *testing.T) {
 	for name, c := range map[string]struct {
 		body   string
 		status int
-		said   string // part of the answer
+		said   string // part of the response
 	}{
 		"byte-order mark":             {"\uFEFF" + `{"name":"Müller"}`, 201, "Müller"},
 		"ISO-8859-1":                  {"{\"name\":\"M\xfcller\"}", 400, "not UTF-8"},

@@ -22,7 +22,7 @@ const maxBypass = 24 * time.Hour
 
 func (s *Server) listBypasses(c *call) error {
 	key := func(b Bypass) []string { return []string{sortable(b.Until), b.ID} }
-	return answerPage(c, s.deps.Bypasses.List(), "until", key)
+	return respondWithPage(c, s.deps.Bypasses.List(), "until", key)
 }
 
 type bypassBody struct {
@@ -46,7 +46,7 @@ func (s *Server) startBypass(c *call, body bypassBody) error {
 	}
 	id := c.newID()
 	if made, there := s.deps.Bypasses.find(id).(Bypass); there {
-		return c.answerRepeated(made, made.Tenant == body.Tenant && made.Route == body.Route)
+		return c.respondToRepeat(made, made.Tenant == body.Tenant && made.Route == body.Route)
 	}
 	return s.deps.Bypasses.start(c, Bypass{
 		ID: id, Tenant: body.Tenant, Route: body.Route, Reason: body.Reason, By: c.by.Name,

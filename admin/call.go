@@ -15,7 +15,7 @@ import (
 	"sluice/telemetry"
 )
 
-// handler answers one call or returns an error. An *APIError is sent to the caller as it is.
+// handler responds to one call or returns an error. An *APIError is sent to the caller as it is.
 type handler func(*call) error
 
 // call is one request to the API. It belongs to the goroutine that serves it.
@@ -30,7 +30,7 @@ type call struct {
 	session *operatorSession // nil: authenticated by a token
 	entry   store.Entry      // for the audit log
 	audited bool             // entry is already recorded
-	dry     bool             // answer what would be written, but write nothing
+	dry     bool             // respond with what would be written, but write nothing
 	status  int
 	tiers   map[string]Tier // read once for all tenants of the call; nil: not yet
 }
@@ -40,7 +40,8 @@ func (s *Server) serve(pattern string, needed Role, h handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		now := time.Now()
 		c := &call{s: s, w: w, r: r, pattern: pattern, from: s.addressOf(r), status: http.StatusOK}
-		if c.id = r.Header.Get("X-Request-Id"); !telemetry.ValidRequestID(c.id) {
+		c.id = r.Header.Get("X-Request-Id")
+		if !telemetry.ValidRequestID(c.id) {
 			c.id = telemetry.NewRequestID(now)
 		}
 		w.Header().Set("X-Request-Id", c.id)
@@ -94,10 +95,10 @@ func (c *call) path(name string) string { return c.r.PathValue(name) }
 // query returns the value of a query parameter, or "" when it is absent.
 func (c *call) query(name string) string { return c.r.URL.Query().Get(name) }
 
-// ok answers 200 with value as JSON.
-func (c *call) ok(value any) error { return c.answer(http.StatusOK, value) }
+// ok responds with 200 and value as JSON.
+func (c *call) ok(value any) error { return c.respond(http.StatusOK, value) }
 
-// result answers 200 with value, unless there is an error.
+// result responds with 200 and value, unless there is an error.
 func (c *call) result(value any, err error) error {
 	if err != nil {
 		return err
@@ -105,8 +106,8 @@ func (c *call) result(value any, err error) error {
 	return c.ok(value)
 }
 
-// answer answers with value as JSON.
-func (c *call) answer(status int, value any) error {
+// respond sends value as JSON.
+func (c *call) respond(status int, value any) error {
 	body, err := json.MarshalIndent(value, "", "  ")
 	if err != nil {
 		return err
@@ -114,14 +115,14 @@ func (c *call) answer(status int, value any) error {
 	return c.send(status, "application/json", append(body, '\n'))
 }
 
-// noContent answers 204.
+// noContent responds with 204.
 func (c *call) noContent() error {
 	c.status = http.StatusNoContent
 	c.w.WriteHeader(http.StatusNoContent)
 	return nil
 }
 
-// text answers 200 with a document that is not JSON.
+// text responds with 200 and a document that is not JSON.
 func (c *call) text(contentType string, body []byte) error {
 	return c.send(http.StatusOK, contentType, body)
 }
@@ -134,12 +135,12 @@ func (c *call) send(status int, contentType string, body []byte) error {
 		return nil
 	}
 	if _, err := c.w.Write(body); err != nil {
-		c.s.deps.Log.Debug("answer not sent", telemetry.KeyError, err)
+		c.s.deps.Log.Debug("response not sent", telemetry.KeyError, err)
 	}
 	return nil
 }
 
-// stream begins an answer without an end of its own. Its context ends when the caller has gone, or with
+// stream begins a response without an end of its own. Its context ends when the caller has gone, or with
 // [Server.EndStreams].
 func (c *call) stream(contentType string) (context.Context, context.CancelFunc) {
 	c.w.Header().Set("Content-Type", contentType)
@@ -172,12 +173,12 @@ func withBody[T any](h func(*call, T) error) handler {
 
 // decodeAs reads body into v by the schema of the operation with this pattern. It keeps the reason for the audit log.
 func (c *call) decodeAs(pattern string, body []byte, v any) error {
-	body, err := readable(body)
+	body, err := checkedBody(body)
 	if err != nil {
 		return malformedError(err)
 	}
 	body = wholeNumbers(body)
-	faults, err := openAPI().check(pattern, body)
+	faults, err := bodyFaults(pattern, body)
 	if err != nil {
 		return malformedError(err)
 	}

@@ -21,7 +21,7 @@ type Capture struct {
 
 func (s *Server) listCaptures(c *call) error {
 	key := func(r Capture) []string { return []string{r.Name, r.Source} }
-	return answerPage(c, s.deps.ActiveCaptures(), "name", key)
+	return respondWithPage(c, s.deps.ActiveCaptures(), "name", key)
 }
 
 func (s *Server) startCapture(c *call) error {
@@ -33,7 +33,8 @@ func (s *Server) startCapture(c *call) error {
 		return err
 	}
 	until, faults := parseEnd(body.For, nil, conf.MaxCapture)
-	if s.checkOptionalRoute(&faults, body.Route); len(faults) > 0 {
+	s.checkOptionalRoute(&faults, body.Route)
+	if len(faults) > 0 {
 		return invalid(faults...)
 	}
 	return s.deps.Captures.start(c, Capture{

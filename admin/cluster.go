@@ -24,7 +24,7 @@ type Cluster interface {
 	// Usage returns the state of all limits that count the tenant as a whole, its quota first. It never fails:
 	// what cannot be read across the cluster is this node's view.
 	Usage(ctx context.Context, tenant, tier string) []Usage
-	// Dependencies returns what the nodes depend on, as seen by all that answer.
+	// Dependencies returns what the nodes depend on, as seen by all that respond.
 	Dependencies(ctx context.Context) Dependencies
 }
 
@@ -37,7 +37,7 @@ func (s *Server) showDependencies(c *call) error {
 	return c.ok(s.deps.Cluster.Dependencies(c.r.Context()))
 }
 
-// gossipKeys makes a change, and answers with the keys of all members.
+// gossipKeys makes a change, and responds with the keys of all members.
 func (c *call) gossipKeys(change KeyChange) error {
 	return c.okOrConflict(c.s.deps.Cluster.Keys(c.r.Context(), change))
 }
@@ -58,7 +58,7 @@ func (s *Server) changeKey(action string) handler {
 	})
 }
 
-// okOrConflict answers with value, or with err as a conflict.
+// okOrConflict responds with value, or with err as a conflict.
 func (c *call) okOrConflict(value any, err error) error {
 	if err != nil {
 		return conflict(err.Error())

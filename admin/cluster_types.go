@@ -17,7 +17,7 @@ type ClusterStatus struct {
 	ReplicatedAlias int `json:"replicated_entries"`
 }
 
-// ClusterMember is a member of the cluster, as seen by the node that answers.
+// ClusterMember is a member of the cluster, as seen by the node that responds.
 type ClusterMember struct {
 	Name       string    `json:"name"`
 	Address    string    `json:"address"`
@@ -35,7 +35,7 @@ type ClusterPeer struct {
 	RTTMS  float64 `json:"rtt_ms"`
 }
 
-// GossipTraffic is the gossip of the process that answers.
+// GossipTraffic is the gossip of the process that responds.
 type GossipTraffic struct {
 	BytesIn  uint64  `json:"bytes_in"`
 	BytesOut uint64  `json:"bytes_out"`
@@ -45,7 +45,7 @@ type GossipTraffic struct {
 // LimitsStatus is the authority of limits, and the node's state as its client.
 type LimitsStatus struct {
 	Authority string       `json:"authority"` // redis, home, none
-	Epoch     uint64       `json:"epoch"`
+	Term      uint64       `json:"term"`
 	Ready     bool         `json:"ready"` // the authority grants tokens
 	Fenced    bool         `json:"fenced"`
 	Keys      int          `json:"keys"`  // with tokens or uses on this node
@@ -56,7 +56,7 @@ type LimitsStatus struct {
 	Reclaims  uint64       `json:"reclaims"`
 	Redis     *RedisStatus `json:"redis,omitempty"`
 
-	EpochAlias  uint64 `json:"term"`
+	Epoch       uint64 `json:"epoch"` // the released name of Term
 	TablesAlias int    `json:"allocation_tables"`
 }
 
@@ -116,7 +116,7 @@ type Dependencies struct {
 // Dependency is a service that all nodes share.
 type Dependency struct {
 	Engine  string `json:"engine,omitempty"` // of the database
-	Without int    `json:"nodes_without"`    // number of nodes that get no answer from it
+	Without int    `json:"nodes_without"`    // number of nodes that get no response from it
 }
 
 // Certificate is the certificate for a name by which clients reach the gateway.

@@ -17,7 +17,7 @@ type Reloaded struct {
 	Replaced bool `json:"-"`
 }
 
-// config answers with the configuration in the form of a file, or as JSON.
+// config responds with the configuration in the form of a file, or as JSON.
 func (s *Server) config(c *call) error {
 	text := s.deps.Config()
 	if part := c.query("part"); part != "" {
@@ -42,11 +42,11 @@ func (s *Server) config(c *call) error {
 func (s *Server) reload(c *call) error {
 	outcome, ok := s.deps.Reload(c.r.Context())
 	if outcome.Replaced {
-		return unavailable("An upgrade has replaced this process. Try again: the new process answers.")
+		return unavailable("An upgrade has replaced this process. Try again: the new process responds.")
 	}
 	c.recordChange("config", outcome.Hash, nil, outcome)
 	if !ok {
-		return c.answer(http.StatusUnprocessableEntity, outcome)
+		return c.respond(http.StatusUnprocessableEntity, outcome)
 	}
 	return c.ok(outcome)
 }

@@ -79,7 +79,7 @@ func (s *Server) listServices(c *call) error {
 
 func (s *Server) listDrains(c *call) error {
 	key := func(d Drain) []string { return []string{sortable(d.Since), d.ID} }
-	return answerPage(c, s.deps.Drains.List(), "since", key)
+	return respondWithPage(c, s.deps.Drains.List(), "since", key)
 }
 
 // maxDrain is how long a drain with an end can last.
@@ -102,7 +102,8 @@ func (s *Server) startDrain(c *call, body drainBody) error {
 	}
 	all, _, _ := s.deps.Routing.Services(c.r.Context())
 	left, wrong := undrained(all, &d)
-	if faults = append(faults, wrong...); len(faults) > 0 {
+	faults = append(faults, wrong...)
+	if len(faults) > 0 {
 		return invalid(faults...)
 	}
 	if left == 0 {
@@ -137,7 +138,8 @@ func undrained(all []Service, d *Drain) (left int, faults []Fault) {
 	}
 	var urls []string
 	for _, e := range all[i].Endpoints {
-		if urls = append(urls, e.URL); e.URL != d.Endpoint && e.Drain == nil {
+		urls = append(urls, e.URL)
+		if e.URL != d.Endpoint && e.Drain == nil {
 			left++
 		}
 	}

@@ -14,13 +14,13 @@ import (
 	"sluice/internal/testkit/pgtest"
 )
 
-// contract checks every answer in these tests against the document.
+// contract checks every response in these tests against the document.
 var contract struct {
 	sync.Mutex
 	*apicontract.Contract
 }
 
-// TestMain fails when no test has seen an answer of some operation, because its schema was then never checked.
+// TestMain fails when no test has seen a response of some operation, because its schema was then never checked.
 func TestMain(m *testing.M) {
 	var err error
 	if contract.Contract, err = apicontract.New(Document()); err != nil {
@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 	if only := flag.Lookup("test.run").Value.String(); code == 0 && only == "" && flag.Lookup("test.list").Value.String() == "" {
 		for o := range openAPI().operations {
 			if !contract.Seen(o.pattern()) {
-				fmt.Printf("FAIL: no test has seen an answer of %s\n", o.pattern())
+				fmt.Printf("FAIL: no test has seen a response of %s\n", o.pattern())
 				code = 1
 			}
 		}
@@ -38,7 +38,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// do serves r and checks the answer against the document.
+// do serves r and checks the response against the document.
 func do(t testing.TB, s *Server, r *http.Request) *httptest.ResponseRecorder {
 	t.Helper()
 	w := httptest.NewRecorder()
@@ -117,7 +117,7 @@ func (d *document) hasParameter(o operation, name string) bool {
 	return false
 }
 
-// TestTheContractIsHeld shows that do notices answers that do not match the document.
+// TestTheContractIsHeld shows that do notices responses that do not match the document.
 func TestTheContractIsHeld(t *testing.T) {
 	for _, c := range []struct {
 		what, path, body string

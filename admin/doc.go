@@ -1,4 +1,4 @@
-// Package admin is the private listener, which answers operators and their tools.
+// Package admin is the private listener, which responds to operators and their tools.
 //
 //	GET  /healthz  /readyz  /metrics   for monitoring, without a token
 //	     /api/v1/…                     the API; openapi.json is the list
@@ -6,19 +6,19 @@
 //	GET  /debug/pprof/…                profiles of the process
 //
 // A call passes these steps: login, check of the role, handler, and the audit log if it may have changed
-// something. A handler gets a call, and answers or returns an error. An [*APIError] is sent to the caller as it
+// something. A handler gets a call, and responds or returns an error. An [*APIError] is sent to the caller as it
 // is.
 //
 // # To add a resource
 //
 // Put its handlers into a file of their own, its routes into routes.go, and its part of the document into a file in
-// openapi/. The contract tests fail when routes and document differ, or when an answer does not match the document.
-// The schema of a request's body can use the keywords that schema.go knows.
+// openapi/. The contract tests fail when routes and document differ, or when a response does not match the document.
+// Request bodies are validated against their schemas in the document; body_faults.go words the errors.
 //
 // # Invariants
 //
 //  1. A call that changes or reveals anything needs an operator with the right role, who sends a
-//     bearer token or has a session of the web page. The bootstrap token is compared in constant
+//     bearer token or has a session of the admin UI. The bootstrap token is compared in constant
 //     time. Health, metrics and the document of the API need no token and contain no secrets.
 //  2. Every error is application/problem+json (RFC 9457). An error about a body has a pointer
 //     to the wrong member.
@@ -26,13 +26,13 @@
 //     from that address is checked.
 //  4. Every call by an operator that may have changed something is in the audit log, including
 //     refused ones.
-//  5. The listener shares no queue with client traffic, so it answers while the data path is
+//  5. The listener shares no queue with client traffic, so it responds while the data path is
 //     saturated.
 //  6. The document has exactly the routes of the API, each with its role.
-//  7. Except for probes, the listener answers only to names that nobody else can point at it.
+//  7. Except for probes, the listener responds only to names that nobody else can point at it.
 //  8. Pages of other origins cannot use a session: its cookie is strict, and calls that change
 //     something must come from this listener's own page.
 //  9. The time and memory for a request are bounded by its size: see bounds.go.
 //
-// admin imports no package of the data path. Package node passes functions that answer.
+// admin imports no package of the data path. Package node passes functions that respond.
 package admin

@@ -19,13 +19,15 @@ type Domains interface {
 	Reports(context.Context, []store.Domain) []store.DomainReport
 	Status(store.Domain) string
 	Owns(name string) bool // whether the name is in acme.domains
-	// Recheck asks DNS and the authority now, and waits some seconds for the result.
+	// Recheck asks DNS and the CA now, and waits some seconds for the result.
 	Recheck(ctx context.Context, name string) error
 	Queue(more int) store.DomainQueue
 }
 
 func (s *Server) listDomains(c *call) error {
-	tenant, status, q := c.query("tenant"), c.query("status"), strings.ToLower(c.query("q"))
+	tenant := c.query("tenant")
+	status := c.query("status")
+	q := strings.ToLower(c.query("q"))
 	if name, err := conf.DomainName(q); err == nil {
 		q = name
 	}
@@ -65,7 +67,7 @@ func (s *Server) addDomain(c *call, body domainBody) error {
 	case err != nil:
 		return err
 	case was.Tenant == d.Tenant && (body.Proxied == nil || was.Proxied == d.Proxied):
-		return c.answerDomain(http.StatusOK, was)
+		return c.respondWithDomain(http.StatusOK, was)
 	case was.Tenant != d.Tenant && s.deps.Domains.Status(was) != store.DomainGivenUp:
 		return conflict(fmt.Sprintf("%s belongs to the tenant %s. Remove it there first.", name, was.Tenant))
 	default:
@@ -80,12 +82,12 @@ func (s *Server) addDomain(c *call, body domainBody) error {
 	if d, err = store.Parse[store.Domain](o); err != nil {
 		return err
 	}
-	return c.answerDomain(status, d)
+	return c.respondWithDomain(status, d)
 }
 
-// ofDomain returns a handler that passes on the domain in the path, if it is that of the tenant in the query. With
+// withDomain returns a handler that passes on the domain in the path, if it is that of the tenant in the query. With
 // orOwn, it may also be a name of the configuration.
-func ofDomain(orOwn bool, h func(*call, store.Domain) error) handler {
+func withDomain(orOwn bool, h func(*call, store.Domain) error) handler {
 	return func(c *call) error {
 		name, err := conf.DomainName(c.path("name"))
 		if err != nil {
@@ -105,11 +107,13 @@ func ofDomain(orOwn bool, h func(*call, store.Domain) error) handler {
 	}
 }
 
-func (c *call) answerDomain(status int, d store.Domain) error {
-	return c.answer(status, c.s.deps.Domains.Reports(c.r.Context(), []store.Domain{d})[0])
+func (c *call) respondWithDomain(status int, d store.Domain) error {
+	return c.respond(status, c.s.deps.Domains.Reports(c.r.Context(), []store.Domain{d})[0])
 }
 
-func (s *Server) getDomain(c *call, d store.Domain) error { return c.answerDomain(http.StatusOK, d) }
+func (s *Server) getDomain(c *call, d store.Domain) error {
+	return c.respondWithDomain(http.StatusOK, d)
+}
 
 func (s *Server) removeDomain(c *call, d store.Domain) error {
 	return c.remove(store.KindDomain, d.Name, d.Revision)
@@ -119,7 +123,7 @@ func (s *Server) checkDomain(c *call, d store.Domain) error {
 	if err := s.deps.Domains.Recheck(c.r.Context(), d.Name); err != nil {
 		return unavailable(asSentence(err))
 	}
-	return c.answerDomain(http.StatusOK, d)
+	return c.respondWithDomain(http.StatusOK, d)
 }
 
 func (s *Server) domainQueue(c *call) error {

@@ -13,7 +13,7 @@ import (
 type Fault = problem.Fault
 
 // APIError is an error that is sent to the caller as it is. Handlers return it. Any other error is logged and
-// answered with 500.
+// returned as 500.
 type APIError struct {
 	Status int
 	Word   string // last part of the problem type's URL
@@ -85,7 +85,7 @@ func hasStatus(err error, status int) bool {
 	return ok && refused.Status == status
 }
 
-// write answers a request with the error. requestID is empty for one that has not become a call.
+// write responds to a request with the error. requestID is empty for one that has not become a call.
 func (e *APIError) write(w http.ResponseWriter, r *http.Request, requestID string) {
 	switch e.Status {
 	case http.StatusUnauthorized:
@@ -100,7 +100,7 @@ func (e *APIError) write(w http.ResponseWriter, r *http.Request, requestID strin
 	p.Write(w, r.Method == http.MethodHead)
 }
 
-// writeError answers with the error, and returns the status.
+// writeError responds with the error, and returns the status.
 func (c *call) writeError(err error) int {
 	refusal, ok := errors.AsType[*APIError](err)
 	if !ok {

@@ -15,7 +15,7 @@ const (
 	noIfMatch   = -2                // there is no If-Match
 )
 
-// etag sends the revision of the object in the answer. Revisions begin at 1.
+// etag sends the revision of the object in the response. Revisions begin at 1.
 func (c *call) etag(revision int64) {
 	c.w.Header().Set("ETag", strconv.Quote(strconv.FormatInt(revision, 10)))
 }

@@ -5,7 +5,7 @@ import (
 	"sluice/telemetry/trace"
 )
 
-// Explained is the answer to GET /api/v1/requests/{id}.
+// Explained is the response to GET /api/v1/requests/{id}.
 type Explained struct {
 	trace.Explanation
 	Missing []string `json:"missing"`
@@ -21,7 +21,7 @@ func (s *Server) explainRequest(c *call) error {
 	return c.ok(Explained{*x, NotNil(missing)})
 }
 
-// explanationOf returns the explanation of a request, and the nodes that did not answer.
+// explanationOf returns the explanation of a request, and the nodes that did not respond.
 func (s *Server) explanationOf(c *call, id string) (*trace.Explanation, []string, error) {
 	if !telemetry.ValidRequestID(id) {
 		return nil, nil, notFound("request", id)

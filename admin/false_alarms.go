@@ -214,7 +214,8 @@ func (s *Server) othersOf(ctx context.Context, x *FalseAlarm, id string) (Others
 			if json.Unmarshal(item, &line) != nil || line.ID == id || !x.covers(&line) {
 				continue
 			}
-			if others.Requests++; len(others.Latest) < othersListed {
+			others.Requests++
+			if len(others.Latest) < othersListed {
 				others.Latest = append(others.Latest, line.OtherRequest)
 			}
 			clients[line.Client] = true

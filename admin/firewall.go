@@ -60,9 +60,12 @@ func (s *Server) listFirewallRules(c *call) error {
 	q, family := strings.ToLower(c.query("q")), c.query("family")
 	found := slices.DeleteFunc(s.deps.FirewallRules(), func(r FirewallRule) bool {
 		text := strings.ToLower(strconv.Itoa(r.ID) + " " + r.Message + " " + strings.Join(r.Tags, " "))
-		return family != "" && r.Family != family || !strings.Contains(text, q)
+		otherFamily := family != "" && r.Family != family
+		return otherFamily || !strings.Contains(text, q)
 	})
-	return answerPage(c, found, "id", func(r FirewallRule) []string { return []string{fmt.Sprintf("%010d", r.ID), ""} })
+	return respondWithPage(c, found, "id", func(r FirewallRule) []string {
+		return []string{fmt.Sprintf("%010d", r.ID), ""}
+	})
 }
 
 func (s *Server) dryRunFirewall(c *call, t FirewallRequest) error {
@@ -77,7 +80,8 @@ func (s *Server) dryRunFirewall(c *call, t FirewallRequest) error {
 		return badMember("#/tenant", "No credential can name such a tenant.")
 	}
 	if t.Method == "" {
-		if t.Method = http.MethodGet; t.Body != "" {
+		t.Method = http.MethodGet
+		if t.Body != "" {
 			t.Method = http.MethodPost
 		}
 	}

@@ -26,6 +26,6 @@ func (s *Server) drainGeneration(c *call) error {
 		return conflict("No process of generation " + text + " drains: it has ended, or is the one that serves.")
 	default:
 		c.recordChange("generation", text, nil, drained)
-		return c.answer(http.StatusAccepted, drained)
+		return c.respond(http.StatusAccepted, drained)
 	}
 }

@@ -12,8 +12,8 @@ import (
 // RFC 6762, RFC 8375), .internal, and services of Kubernetes.
 var privateNames = []string{".localhost", ".local", ".internal", ".home.arpa", ".svc"}
 
-// allowsHost reports whether the listener answers to a Host. A page in an operator's browser can point its own
-// name at this address (DNS rebinding). It could then read the answers that need no token, and use up the
+// allowsHost reports whether the listener responds to a Host. A page in an operator's browser can point its own
+// name at this address (DNS rebinding). It could then read the responses that need no token, and use up the
 // failed logins of the address. It can use only its own name for that. So IP addresses, names without a dot and
 // private names are allowed, and of the others only those in the configuration.
 func (s *Server) allowsHost(host string) bool {
@@ -36,8 +36,10 @@ func (s *Server) allowsHost(host string) bool {
 		return true
 	}
 	return slices.ContainsFunc(own.Hosts, func(name string) bool {
-		below, wild := strings.CutPrefix(name, "*")
-		return name == host || wild && strings.HasSuffix(host, below)
+		if suffix, isWildcard := strings.CutPrefix(name, "*"); isWildcard {
+			return strings.HasSuffix(host, suffix)
+		}
+		return name == host
 	})
 }
 

@@ -103,7 +103,7 @@ func TestARaiseOnARouteKeepsTheRestOfItsLimit(t *testing.T) {
 	stored, _ := s.deps.Store.Get(t.Context(), store.KindTenant, "acme")
 	kept, err := store.Parse[store.Tenant](stored)
 	if until := kept.RouteRaises["export"].Until; strings.Contains(w.Body.String(), "route_raises") || until.IsZero() || until.After(time.Now()) {
-		t.Errorf("after its end, the answer is %s and the store has %s, %v", w.Body, stored.Body, err)
+		t.Errorf("after its end, the response is %s and the store has %s, %v", w.Body, stored.Body, err)
 	}
 }
 
@@ -115,8 +115,8 @@ func TestTheLimitThatRefusesIsNamed(t *testing.T) {
 		`"status":429,"origin":"upstream","route":"api","limit":"tenant"`:                                   "service route:api",
 		`"status":200,"origin":"upstream","limit":"tenant"`:                                                 "",
 	} {
-		if f := readFields([]byte("{" + line + "}")); string(f.refuser()) != want {
-			t.Errorf("%s: %q, want %q", line, f.refuser(), want)
+		if f := readFields([]byte("{" + line + "}")); string(f.rejectedBy()) != want {
+			t.Errorf("%s: %q, want %q", line, f.rejectedBy(), want)
 		}
 	}
 }
@@ -177,16 +177,16 @@ func TestEndpointsAreOperationsOrElseRoutes(t *testing.T) {
 		"route=shop":       "60: GET /search; acme shop; shop",
 		"window=1h&tenant=acme&until=" + time.Now().Add(-20*time.Minute).UTC().Format(time.RFC3339): "2400: acme shop",
 	} {
-		var answer struct {
+		var response struct {
 			Seconds float64
 			Items   []endpointTraffic
 		}
-		err := json.Unmarshal(ask(t, s, "GET", "/api/v1/live/endpoints?"+query, asOperator).Body.Bytes(), &answer)
+		err := json.Unmarshal(ask(t, s, "GET", "/api/v1/live/endpoints?"+query, asOperator).Body.Bytes(), &response)
 		var names []string
-		for _, e := range answer.Items {
+		for _, e := range response.Items {
 			names = append(names, strings.TrimSpace(e.Tenant+" "+e.Route+e.Operation))
 		}
-		if got := fmt.Sprint(answer.Seconds, ": ", strings.Join(names, "; ")); err != nil || got != want {
+		if got := fmt.Sprint(response.Seconds, ": ", strings.Join(names, "; ")); err != nil || got != want {
 			t.Errorf("%s: %q, %v; want %q", query, got, err, want)
 		}
 	}

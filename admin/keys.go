@@ -19,7 +19,7 @@ import (
 type Key struct {
 	store.Key
 	LastUsed time.Time `json:"last_used,omitzero"`
-	Text     string    `json:"key,omitempty"` // only in the answer to the call that makes or rotates it
+	Text     string    `json:"key,omitempty"` // only in the response to the call that makes or rotates it
 }
 
 func keyOf(o store.Object) (Key, error) {
@@ -29,7 +29,8 @@ func keyOf(o store.Object) (Key, error) {
 		k.Raise = nil
 	}
 	if k.Rotated != nil {
-		if k.Rotated.Hash = nil; !k.Rotated.Until.After(time.Now()) {
+		k.Rotated.Hash = nil
+		if !k.Rotated.Until.After(time.Now()) {
 			k.Rotated = nil
 		}
 	}
@@ -63,8 +64,8 @@ func (c *call) addLastUse(keys []Key) {
 	}
 }
 
-// keyShowing shows a key with its last use, and with its text unless that is empty.
-func keyShowing(text string) stored[Key] {
+// keyView shows a key with its last use, and with its text unless that is empty.
+func keyView(text string) stored[Key] {
 	return stored[Key]{store.KindKey, func(c *call, o store.Object) (Key, error) {
 		k, err := keyOf(o)
 		k.Text = text
@@ -113,18 +114,24 @@ func (s *Server) applyKeyBody(k *store.Key, b *keyBody) faultList {
 		}
 	}
 	checkNetworks(&faults, "#/addresses", b.Addresses)
-	switch same := b.Expires != nil && b.Expires.Equal(k.Expires); {
+	sameExpiry := b.Expires != nil && b.Expires.Equal(k.Expires)
+	switch {
 	case b.Expires == nil && b.For == "":
 		k.Expires = time.Time{}
-	case !same || b.For != "":
+	case !sameExpiry || b.For != "":
 		until, wrong := parseEnd(b.For, b.Expires, maxKeyLifetime)
 		k.Expires = until
 		for _, f := range wrong {
 			faults.member(strings.Replace(f.Pointer, "until", "expires", 1), f.Detail)
 		}
 	}
-	k.Name, k.Tenant, k.Limit, k.Notes = b.Name, b.Tenant, b.Limit, b.Notes
-	k.Permissions, k.Routes, k.Addresses = b.Permissions, b.Routes, b.Addresses
+	k.Name = b.Name
+	k.Tenant = b.Tenant
+	k.Limit = b.Limit
+	k.Notes = b.Notes
+	k.Permissions = b.Permissions
+	k.Routes = b.Routes
+	k.Addresses = b.Addresses
 	return faults
 }
 
@@ -156,7 +163,7 @@ func (s *Server) createKey(c *call) error {
 		return c.importKey(&k, prefix, &body)
 	}
 	id := auth.NewKeyID()
-	if sum, ok := c.once(); ok {
+	if sum, ok := c.idempotencyHash(); ok {
 		// The same call again gives the id of the existing key.
 		text := strings.NewReplacer("-", "a", "_", "b").Replace(base64.RawURLEncoding.EncodeToString(sum[:]))
 		id = text[:len(id)]
@@ -164,7 +171,7 @@ func (s *Server) createKey(c *call) error {
 	text := auth.NewKey(prefix, id)
 	hash := auth.HashKey(text)
 	k.Hash = hash[:]
-	err = keyShowing(text).write(c, id, store.NoRevision, http.StatusCreated, &k)
+	err = keyView(text).write(c, id, store.NoRevision, http.StatusCreated, &k)
 	if hasStatus(err, http.StatusPreconditionFailed) {
 		return conflict("A call with this Idempotency-Key has already created the key " + id + ". " +
 			"Its text was shown only then; rotate the key to get a new one.")
@@ -172,8 +179,8 @@ func (s *Server) createKey(c *call) error {
 	return err
 }
 
-// updateKey reads a key, calls change, writes the key and answers with it, unless the call is a DELETE. text is its new
-// text, or "".
+// updateKey reads a key, calls change, writes the key and responds with it, unless the call is a DELETE. text is its
+// new text, or "".
 func (c *call) updateKey(text string, change func(*store.Key) error) error {
 	id := c.path("id")
 	match, err := c.ifMatchOrAny()
@@ -192,7 +199,7 @@ func (c *call) updateKey(text string, change func(*store.Key) error) error {
 		return err
 	}
 	if c.r.Method != http.MethodDelete {
-		return keyShowing(text).write(c, id, match, http.StatusOK, store.Body(k))
+		return keyView(text).write(c, id, match, http.StatusOK, store.Body(k))
 	}
 	if _, err := c.put(store.KindKey, id, match, http.StatusOK, store.Body(k)); err != nil {
 		return err

@@ -15,7 +15,7 @@ type newKeyBody struct {
 	Hash *string `json:"hash,omitempty"`
 }
 
-// KeyExists begins the answer to the import of a key that the gateway has. The id of the key follows.
+// KeyExists begins the response to the import of a key that the gateway has. The id of the key follows.
 const KeyExists = "This key exists already, with the id "
 
 // importKey stores k with the text or the hash in body.
@@ -39,7 +39,7 @@ func (c *call) importKey(k *store.Key, prefix string, body *newKeyBody) error {
 		return badMember(pointer, asSentence(err))
 	}
 	k.Hash = hash[:]
-	err = keyShowing("").write(c, id, store.NoRevision, http.StatusCreated, k)
+	err = keyView("").write(c, id, store.NoRevision, http.StatusCreated, k)
 	if hasStatus(err, http.StatusPreconditionFailed) {
 		return conflict(KeyExists + id + ".")
 	}

@@ -10,7 +10,7 @@ import (
 	"sluice/telemetry/series"
 )
 
-// Live gives access to the traffic of the last day. With cluster, it covers every node that answers within a
+// Live gives access to the traffic of the last day. With cluster, it covers every node that responds within a
 // second; the others are returned as missing.
 type Live interface {
 	// Window covers the time d up to now, without its last part, whose length is skip.
@@ -99,7 +99,7 @@ func (c *call) window(byDefault time.Duration) (d time.Duration, cluster bool, e
 	return d, cluster, faults.err()
 }
 
-// LiveTraffic is the answer to GET /api/v1/live.
+// LiveTraffic is the response to GET /api/v1/live.
 type LiveTraffic struct {
 	Time    time.Time `json:"time"`
 	Seconds float64   `json:"seconds"` // that the numbers cover
@@ -171,7 +171,7 @@ var liveKinds = map[string]series.Kind{
 	"total": series.Total, "route": series.Route, "tenant": series.Tenant, "operation": series.Operation,
 }
 
-// TrafficHistory is the answer to GET /api/v1/live/history.
+// TrafficHistory is the response to GET /api/v1/live/history.
 type TrafficHistory struct {
 	Seconds float64       `json:"step_seconds"`
 	Nodes   []string      `json:"nodes"`

@@ -46,18 +46,24 @@ func (s *Server) liveEndpoints(c *call) error {
 			all = append(all, e)
 		}
 	}
-	tenant, route, service := c.query("tenant"), c.query("route"), c.query("service")
+	tenant := c.query("tenant")
+	route := c.query("route")
+	service := c.query("service")
 	items := slices.DeleteFunc(NotNil(all), func(e endpointTraffic) bool {
+		if service != "" && e.Service != service {
+			return true
+		}
 		var wanted bool
 		switch {
 		case tenant != "":
 			wanted = e.Tenant == tenant && (route == "" || e.Route == route)
 		case route != "":
-			wanted = e.Route == route || e.Operation != "" && e.Service == services[route]
+			operationOfRoute := e.Operation != "" && e.Service == services[route]
+			wanted = e.Route == route || operationOfRoute
 		default:
 			wanted = e.Tenant == "" && (e.Operation != "" || !described[e.Service])
 		}
-		return !wanted || service != "" && e.Service != service
+		return !wanted
 	})
 	slices.SortFunc(items, func(a, b endpointTraffic) int {
 		return cmp.Or(cmp.Compare(b.P95, a.P95), cmp.Compare(a.Service, b.Service), cmp.Compare(a.Operation, b.Operation),

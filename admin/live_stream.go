@@ -90,7 +90,7 @@ func (s *Server) liveStream(c *call) error {
 		if _, err := fmt.Fprintf(c.w, "id: %d\nevent: traffic\ndata: %s\n\n", last, text); err != nil || out.Flush() != nil {
 			return nil //nolint:nilerr // the caller has gone
 		}
-		if wait.For(ctx, tick.C) != nil || !s.mayGoOn(c, "the stream of live figures has ended") {
+		if wait.For(ctx, tick.C) != nil || !s.stillAuthorized(c, "the stream of live figures has ended") {
 			return nil
 		}
 	}

@@ -18,7 +18,7 @@ var ErrStaleToken = errors.New("the token has expired")
 // ErrNoKeys marks a token that cannot be verified because the provider's keys were never loaded.
 var ErrNoKeys = errors.New("the identity provider's keys are not available")
 
-// login identifies the caller by a bearer token or by the session of the web page. An error is an *APIError.
+// login identifies the caller by a bearer token or by the session of the admin UI. An error is an *APIError.
 func (s *Server) login(c *call) (err error) {
 	given := c.r.Header.Get("Authorization")
 	if given == "" {
@@ -84,9 +84,9 @@ func forbidden(by Operator, needed Role) *APIError {
 	return roleMissing(fmt.Sprintf("This needs the role %s; %s has the role %s.", needed, by.Name, by.Role))
 }
 
-// mayGoOn reports whether the operator who began a stream could begin it now, and otherwise logs why not. A token
-// that cannot be verified because keys are missing was valid before, so it is accepted.
-func (s *Server) mayGoOn(c *call, message string) bool {
+// stillAuthorized reports whether the operator who began a stream could begin it now, and otherwise logs why not. A
+// token that cannot be verified because keys are missing was valid before, so it is accepted.
+func (s *Server) stillAuthorized(c *call, message string) bool {
 	_, token, _ := strings.Cut(c.r.Header.Get("Authorization"), " ")
 	by, err := s.operatorOf(c, token)
 	if err == nil && by.Role < c.by.Role {

@@ -83,12 +83,15 @@ func (c *call) logQuery(conditions url.Values) (name string, q segment.Query, er
 
 // fileQuery is logQuery for the log of this node, whose file it also returns.
 func (c *call) fileQuery() (name, path string, q segment.Query, err error) {
-	if name, q, err = c.logQuery(c.r.URL.Query()); err == nil {
-		if path = c.s.deps.LogFile(name); path == "" {
-			err = notInFile(name)
-		}
+	name, q, err = c.logQuery(c.r.URL.Query())
+	if err != nil {
+		return name, "", q, err
 	}
-	return name, path, q, err
+	path = c.s.deps.LogFile(name)
+	if path == "" {
+		return name, "", q, notInFile(name)
+	}
+	return name, path, q, nil
 }
 
 func notInFile(name string) error {
@@ -106,22 +109,22 @@ func (s *Server) searchLog(c *call) error {
 	if err != nil {
 		return err
 	}
-	answer := struct {
+	response := struct {
 		Items   []json.RawMessage `json:"items"`
 		Next    string            `json:"next,omitempty"`
 		Scanned segment.Result    `json:"scanned"`
 	}{Items: []json.RawMessage{}}
-	answer.Scanned, err = segment.Search(ctx, path, q, InLog, func(line []byte) bool {
+	response.Scanned, err = segment.Search(ctx, path, q, InLog, func(line []byte) bool {
 		if json.Valid(line) { // false for a line that is being written
-			answer.Items = append(answer.Items, slices.Clone(line))
+			response.Items = append(response.Items, slices.Clone(line))
 		}
 		return true
 	})
 	if err != nil {
 		return searchError(err)
 	}
-	answer.Next, answer.Scanned.Next = answer.Scanned.Next, ""
-	return c.ok(answer)
+	response.Next, response.Scanned.Next = response.Scanned.Next, ""
+	return c.ok(response)
 }
 
 // searchError turns the error of a search into one of the API.
@@ -145,7 +148,7 @@ func (s *Server) searchLogs(ctx context.Context, c *call) error {
 		return err
 	}
 	for name, at := range map[string]time.Time{"since": q.Since, "until": q.Until} {
-		if !at.IsZero() { // a relative time must mean the same for all parts of the answer
+		if !at.IsZero() { // a relative time must mean the same for all parts of the response
 			conditions.Set(name, at.UTC().Format(time.RFC3339Nano))
 		}
 	}
@@ -198,7 +201,7 @@ func (s *Server) followLog(c *call) error {
 	})
 	helpers.Go(func() {
 		for range wait.Ticks(ctx, loginEvery) {
-			if !s.mayGoOn(c, "the stream of a log has ended") {
+			if !s.stillAuthorized(c, "the stream of a log has ended") {
 				cancel()
 			}
 		}

@@ -13,7 +13,7 @@ import (
 	"sluice/telemetry/segment"
 )
 
-// LogNode reads the logs of a node, this one or another one. An error means that the node does not answer.
+// LogNode reads the logs of a node, this one or another one. An error means that the node does not respond.
 type LogNode struct {
 	Name   string
 	Search func(context.Context, LogQuery) (*LogSlice, error) // for a short time
@@ -21,7 +21,7 @@ type LogNode struct {
 }
 
 // LogQuery is the query that one node sends to another: a log, the parameters of GET /api/v1/logs/{log}, and,
-// in after, the end of its last answer. Fields may be added, but never removed or changed.
+// in after, the end of its last response. Fields may be added, but never removed or changed.
 type LogQuery struct {
 	Log        string     `json:"log"`
 	Conditions url.Values `json:"conditions"`
@@ -43,7 +43,7 @@ type LogSource struct {
 	GeoIP  GeoIP
 }
 
-// LogSlice is a part of a node's answer, with the newest lines first.
+// LogSlice is a part of a node's response, with the newest lines first.
 type LogSlice struct {
 	Lines     []LogLine      `json:"lines"`
 	Scanned   segment.Result `json:"scanned"` // its next is the position to continue from; empty: the search is complete
@@ -55,15 +55,15 @@ type LogSlice struct {
 	Sample bool       `json:"sample,omitempty"` // the lines are those in memory, which are not all
 }
 
-// askNodes calls ask for all nodes at once, and returns the answers in their order.
+// askNodes calls ask for all nodes at once, and returns the responses in their order.
 func askNodes[T any](nodes []LogNode, ask func(LogNode) T) []T {
 	var asking sync.WaitGroup
-	answers := make([]T, len(nodes))
+	responses := make([]T, len(nodes))
 	for i, n := range nodes {
-		asking.Go(func() { answers[i] = ask(n) })
+		asking.Go(func() { responses[i] = ask(n) })
 	}
 	asking.Wait()
-	return answers
+	return responses
 }
 
 // from returns the query that continues after a position. It does not change the conditions, which nodes share.
@@ -81,11 +81,11 @@ type LogLine struct {
 
 const (
 	sliceTime  = 250 * time.Millisecond
-	sliceBytes = 400 << 10 // of lines, so that an answer with their cursors is smaller than the largest message
+	sliceBytes = 400 << 10 // of lines, so that a response with their cursors is smaller than the largest message
 	sliceParts = 1000      // each with at most six texts of a line
 )
 
-// SearchSlice answers a query from a log.
+// SearchSlice responds to a query from a log.
 func SearchSlice(ctx context.Context, log LogSource, query LogQuery) (*LogSlice, error) {
 	s := &LogSlice{Lines: []LogLine{}}
 	remembered := log.Recent != nil && isTrue(query.Conditions.Get("memory"))
@@ -148,13 +148,13 @@ type LogPage struct {
 	Items   []json.RawMessage `json:"items"`
 	Next    string            `json:"next,omitempty"`
 	Scanned segment.Result    `json:"scanned"`
-	Nodes   []string          `json:"nodes"`   // that answered
+	Nodes   []string          `json:"nodes"`   // that responded
 	Missing []string          `json:"missing"` // that did not
 	Sample  bool              `json:"sample"`  // some node does not write the log to a file, and searched its memory
 }
 
-// source is the log of one node while lines are merged.
-type source struct {
+// nodeLog is the log of one node while lines are merged.
+type nodeLog struct {
 	LogNode
 	query     LogQuery
 	lines     []LogLine
@@ -166,7 +166,7 @@ type source struct {
 }
 
 // fill queries the node until it returns a line or has no more.
-func (s *source) fill(ctx context.Context, scanned *segment.Result, mu *sync.Mutex) {
+func (s *nodeLog) fill(ctx context.Context, scanned *segment.Result, mu *sync.Mutex) {
 	after := s.next
 	for len(s.lines) == 0 && !s.exhausted && s.err == nil {
 		slice, err := s.Search(ctx, s.query.from(after))
@@ -174,11 +174,14 @@ func (s *source) fill(ctx context.Context, scanned *segment.Result, mu *sync.Mut
 			s.err = err
 			return
 		}
-		s.lines, after = slice.Lines, slice.Scanned.Next
+		s.lines = slice.Lines
+		after = slice.Scanned.Next
 		if s.query.Matches != nil {
 			s.lines = slices.DeleteFunc(s.lines, func(l LogLine) bool { return !s.query.Matches(l.Text) })
 		}
-		s.exhausted, s.notInFile, s.sampled = after == "", slice.NotInFile, slice.Sample
+		s.exhausted = after == ""
+		s.notInFile = slice.NotInFile
+		s.sampled = slice.Sample
 		mu.Lock()
 		scanned.Lines += slice.Scanned.Lines
 		scanned.Files += slice.Scanned.Files
@@ -197,11 +200,11 @@ func SearchNodes(ctx context.Context, nodes []LogNode, q LogQuery, limit int, af
 		return nil, badParameter("after", "is not the next of a page with this scope")
 	}
 	page := &LogPage{Items: []json.RawMessage{}, Nodes: []string{}, Missing: []string{}}
-	var sources []*source
+	var sources []*nodeLog
 	for _, n := range nodes {
 		next, there := positions[n.Name]
 		if after == "" || there {
-			sources = append(sources, &source{LogNode: n, query: q, next: next})
+			sources = append(sources, &nodeLog{LogNode: n, query: q, next: next})
 		}
 	}
 	var mu sync.Mutex // guards page.Scanned
@@ -213,7 +216,7 @@ func SearchNodes(ctx context.Context, nodes []LogNode, q LogQuery, limit int, af
 			}
 		}
 		asking.Wait()
-		newest, at := (*source)(nil), int64(0)
+		newest, at := (*nodeLog)(nil), int64(0)
 		for _, s := range sources {
 			if len(s.lines) == 0 {
 				continue

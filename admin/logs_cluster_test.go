@@ -16,7 +16,7 @@ import (
 
 func logNodes() []LogNode { return []LogNode{loggedNode("gw-1", logFile("access"))} }
 
-// loggedNode returns a node whose log is in a file. Without a file, the node does not answer.
+// loggedNode returns a node whose log is in a file. Without a file, the node does not respond.
 func loggedNode(name, file string) LogNode {
 	return LogNode{Name: name, Search: func(ctx context.Context, q LogQuery) (*LogSlice, error) {
 		if file == "" {

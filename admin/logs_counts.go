@@ -108,15 +108,15 @@ type counter struct {
 	result    LogCounts
 	step      int64 // milliseconds
 	geoIP     GeoIP
-	addresses map[string]addressed
+	addresses map[string]addressLocation
 }
 
-// addressed has the locations of an address.
-type addressed struct{ network, country, asn []byte }
+// addressLocation has the locations of an address.
+type addressLocation struct{ network, country, asn []byte }
 
 func newCounter(q *CountQuery, geoIP GeoIP) *counter {
 	c := &counter{
-		order: q.Order, step: max(q.StepMS, 1), geoIP: geoIP, result: newLogCounts(), addresses: map[string]addressed{},
+		order: q.Order, step: max(q.StepMS, 1), geoIP: geoIP, result: newLogCounts(), addresses: map[string]addressLocation{},
 	}
 	for _, name := range q.By {
 		if slices.Contains(dimensionNames, name) { // otherwise it is one of a later version
@@ -144,19 +144,19 @@ func (c *counter) count(line []byte) {
 				values.at(strconv.Itoa(id))[kind]++
 			}
 		case "network":
-			note(values, c.address(l.client).network, kind)
+			countValue(values, c.address(l.client).network, kind)
 		case "country":
-			note(values, c.address(l.client).country, kind)
+			countValue(values, c.address(l.client).country, kind)
 		case "asn":
-			note(values, c.address(l.client).asn, kind)
+			countValue(values, c.address(l.client).asn, kind)
 		default:
-			note(values, l.value(name), kind)
+			countValue(values, l.value(name), kind)
 		}
 	}
 }
 
-// note counts a value in the encoding of the log.
-func note(values counts[string], value []byte, kind int) {
+// countValue counts a value in the encoding of the log.
+func countValue(values counts[string], value []byte, kind int) {
 	if n := values[string(value)]; n != nil { // this makes no copy of the value
 		n[kind]++
 	} else if len(value) > 0 {
@@ -177,7 +177,7 @@ func networkOf(a netip.Addr) []byte {
 	return []byte(p.String())
 }
 
-func (c *counter) address(text []byte) addressed {
+func (c *counter) address(text []byte) addressLocation {
 	known, ok := c.addresses[string(text)]
 	if ok {
 		return known

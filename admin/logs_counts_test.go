@@ -59,7 +59,7 @@ func where(a netip.Addr) (country, asn string) {
 }
 
 // attacked returns a server whose cluster has four nodes: one with a log, one without, one of an earlier
-// version and one that does not answer.
+// version and one that does not respond.
 func attacked(t *testing.T) *Server {
 	t.Helper()
 	dir := t.TempDir()
@@ -85,13 +85,13 @@ func attacked(t *testing.T) *Server {
 	return s
 }
 
-func get[T any](t *testing.T, s *Server, path string) (answer T) {
+func get[T any](t *testing.T, s *Server, path string) (response T) {
 	t.Helper()
 	w := ask(t, s, http.MethodGet, path, "Bearer oidc-viewer")
-	if err := json.Unmarshal(w.Body.Bytes(), &answer); err != nil || w.Code != http.StatusOK {
+	if err := json.Unmarshal(w.Body.Bytes(), &response); err != nil || w.Code != http.StatusOK {
 		t.Fatalf("%s: %d %v %s", path, w.Code, err, w.Body)
 	}
-	return answer
+	return response
 }
 
 func TestRequestsAreCountedByOutcome(t *testing.T) {

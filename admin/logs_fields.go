@@ -81,7 +81,7 @@ func (f *logFields) value(dimension string) []byte {
 	case "node":
 		return f.node
 	case "limit":
-		return f.refuser()
+		return f.rejectedBy()
 	}
 	return nil
 }
@@ -143,9 +143,9 @@ func (f *logFields) outcome() int {
 	return outcomeGood
 }
 
-// refuser returns what answered with 429, or nil: quota, burst or concurrent, a space and the limit, such as tenant,
-// route:NAME or key:ID. It is service and a route when the service did, and ban for a ban.
-func (f *logFields) refuser() []byte {
+// rejectedBy returns what responded with 429, or nil: quota, burst or concurrent, a space and the limit, such as
+// tenant, route:NAME or key:ID. It is service and a route when the service did, and ban for a ban.
+func (f *logFields) rejectedBy() []byte {
 	switch origin := string(f.origin); {
 	case f.status != http.StatusTooManyRequests:
 		return nil

@@ -44,7 +44,8 @@ func filterLines(q *segment.Query, v url.Values, geoIP GeoIP, fault func(paramet
 			}
 		}
 	}
-	switch f.kind = v.Get("kind"); {
+	f.kind = v.Get("kind")
+	switch {
 	case f.kind == "", f.kind == anyRefused, f.kind == anySuspect, slices.Contains(Outcomes, f.kind):
 	case slices.Contains(eventKinds, f.kind):
 		q.Texts = append(q.Texts, `"kind":"`+f.kind+`"`)
@@ -55,7 +56,8 @@ func filterLines(q *segment.Query, v url.Values, geoIP GeoIP, fault func(paramet
 	}
 	if text := v.Get("rule"); text != "" {
 		var err error
-		if f.rule, err = strconv.Atoi(text); err != nil || f.rule < 1 {
+		f.rule, err = strconv.Atoi(text)
+		if err != nil || f.rule < 1 {
 			fault("rule", "is not the number of a rule, such as 942100")
 		}
 		q.Texts = append(q.Texts, text)
@@ -120,8 +122,15 @@ const (
 
 // isOf reports whether an outcome has that name, or belongs to that group.
 func isOf(outcome int, name string) bool {
-	return Outcomes[outcome] == name ||
-		isRefused(outcome) && (name == anyRefused || name == anySuspect && outcome != outcomeLimit)
+	switch name {
+	case Outcomes[outcome]:
+		return true
+	case anyRefused:
+		return isRefused(outcome)
+	case anySuspect:
+		return isRefused(outcome) && outcome != outcomeLimit
+	}
+	return false
 }
 
 func isRefused(kind int) bool { return kind >= outcomeAuth }

@@ -61,10 +61,10 @@ type TalliedItem struct {
 // counted is the complete result of one node.
 type counted struct {
 	LogCounts
-	parts    tally
-	from     int64 // Unix milliseconds; 0: the whole log was read
-	sampled  bool
-	answered bool
+	parts     tally
+	from      int64 // Unix milliseconds; 0: the whole log was read
+	sampled   bool
+	responded bool
 }
 
 // countLines queries a node until it has counted everything, or ctx is done.
@@ -73,15 +73,18 @@ func countLines(ctx context.Context, n LogNode, q LogQuery) (c counted) {
 	for {
 		slice, err := n.Search(ctx, q)
 		switch {
-		case ctx.Err() != nil && c.answered:
+		case ctx.Err() != nil && c.responded:
 			c.from = c.First
 			return c
-		case err != nil || slice.NotInFile || q.Count != nil && (slice.Gone || slice.Counts == nil):
-			// The node does not answer, has no log, or has another version.
-			c.answered = false
+		case err != nil, slice.NotInFile:
+			c.responded = false
+			return c
+		case q.Count != nil && (slice.Gone || slice.Counts == nil): // the file is gone, or the node has another version
+			c.responded = false
 			return c
 		}
-		c.answered, c.sampled = true, c.sampled || slice.Sample
+		c.responded = true
+		c.sampled = c.sampled || slice.Sample
 		c.add(cmp.Or(slice.Counts, new(LogCounts)))
 		c.parts.add(slice.Parts)
 		if slice.Scanned.Next == "" {
@@ -109,7 +112,7 @@ func countNodes(
 	}
 	all, query := newLogCounts(), LogQuery{Log: "access", Conditions: conditions, Count: &q}
 	for i, a := range askNodes(nodes, func(n LogNode) counted { return countLines(ctx, n, query) }) {
-		if !a.answered {
+		if !a.responded {
 			s.Missing = append(s.Missing, nodes[i].Name)
 			continue
 		}

@@ -18,7 +18,7 @@ type TailQuery struct {
 	Position string `json:"place"`
 }
 
-// TailSlice is the answer to a TailQuery: lines, with the oldest first, and the position after them.
+// TailSlice is the response to a TailQuery: lines, with the oldest first, and the position after them.
 type TailSlice struct {
 	Lines    []json.RawMessage `json:"lines"`
 	Position string            `json:"place"`
@@ -27,10 +27,10 @@ type TailSlice struct {
 // Intervals for following the logs of all nodes.
 const (
 	tailInterval = 300 * time.Millisecond
-	tailRetry    = 5 * time.Second // for a node that did not answer, such as one of an earlier version
+	tailRetry    = 5 * time.Second // for a node that did not respond, such as one of an earlier version
 )
 
-// ReadTail answers a query from the file of a log.
+// ReadTail responds to a query from the file of a log.
 func ReadTail(log LogSource, q TailQuery) (*TailSlice, error) {
 	s := &TailSlice{Lines: []json.RawMessage{}}
 	if log.File == "" {
@@ -71,7 +71,7 @@ func (t *tailedNode) next(ctx context.Context, n LogNode, q LogQuery) []json.Raw
 }
 
 // followNodes calls emit with every line that a node writes to a log from now on, until emit returns false or
-// ctx ends. A node that did not answer for a while continues at its last position. A new node begins with its
+// ctx ends. A node that did not respond for a while continues at its last position. A new node begins with its
 // first query.
 func (s *Server) followNodes(ctx context.Context, q LogQuery, emit func(line []byte) bool) error {
 	nodes := map[string]*tailedNode{}

@@ -16,7 +16,7 @@ import (
 	"sluice/internal/must"
 )
 
-// written is a node whose log is in a file, and that can stop answering.
+// written is a node whose log is in a file, and that can stop responding.
 type written struct {
 	name, file string
 	silent     atomic.Bool

@@ -30,10 +30,11 @@ func namedRoutes[T any, P store.Policy[T]](
 func (n named[T, P]) list(c *call) error {
 	q := strings.ToLower(c.query("q"))
 	return c.result(objectsOf(c, store.Query{Kind: n.kind}, func(o store.Object) (v T, wanted bool, err error) {
-		if wanted = strings.Contains(strings.ToLower(o.ID+"\n"+string(o.Body)), q); wanted {
-			v, err = n.read(c, o)
+		if !strings.Contains(strings.ToLower(o.ID+"\n"+string(o.Body)), q) {
+			return v, false, nil
 		}
-		return v, wanted, err
+		v, err = n.read(c, o)
+		return v, true, err
 	}))
 }
 
@@ -65,8 +66,8 @@ func (n named[T, P]) put(c *call) error {
 	return n.write(c, name, match, status, store.Body[T, P](given))
 }
 
-// ofObject returns a handler that passes on the id in a wildcard of the path, and the revision that the call is for.
-func ofObject(kind, wildcard string, h func(c *call, id string, match int64) error) handler {
+// withObject returns a handler that passes on the id in a wildcard of the path, and the revision that the call is for.
+func withObject(kind, wildcard string, h func(c *call, id string, match int64) error) handler {
 	return func(c *call) error {
 		c.setSubject(kind, c.path(wildcard))
 		match, err := c.ifMatchOrAny()
@@ -79,7 +80,7 @@ func ofObject(kind, wildcard string, h func(c *call, id string, match int64) err
 
 // deleteObject returns the handler that deletes the object which a wildcard of the path names.
 func deleteObject(kind, wildcard string) handler {
-	return ofObject(kind, wildcard, func(c *call, id string, match int64) error { return c.remove(kind, id, match) })
+	return withObject(kind, wildcard, func(c *call, id string, match int64) error { return c.remove(kind, id, match) })
 }
 
 // objectName returns the name in the path, if it is valid.

@@ -12,18 +12,18 @@ type NodeState string
 // The states of a node.
 const (
 	NodeReady   NodeState = "ready"
-	NodeUnready NodeState = "unready" // it answers, but must not get traffic
-	NodeSilent  NodeState = "silent"  // a member that did not answer the last query
+	NodeUnready NodeState = "unready" // it responds, but must not get traffic
+	NodeSilent  NodeState = "silent"  // a member that did not respond to the last query
 	NodeDead    NodeState = "dead"    // it has crashed, hangs, or cannot be reached
 	NodeLeft    NodeState = "left"    // it was stopped
-	NodeAlive   NodeState = "alive"   // it answers, but its version does not report more
+	NodeAlive   NodeState = "alive"   // it responds, but its version does not report more
 )
 
 // Node is the state of a node in the cluster. Nodes send it to each other in this form, so fields may be added,
 // but never removed or changed.
 type Node struct {
 	Name    string    `json:"name"`
-	Self    bool      `json:"self,omitempty"` // the node that answers the call
+	Self    bool      `json:"self,omitempty"` // the node that responds to the call
 	Address string    `json:"address,omitempty"`
 	State   NodeState `json:"state"`
 	Since   time.Time `json:"since,omitzero"`

@@ -19,7 +19,7 @@ func threeNodes(context.Context) []Node {
 	}
 }
 
-// TestViewersSeeNodes also checks the answer against the document.
+// TestViewersSeeNodes also checks the response against the document.
 func TestViewersSeeNodes(t *testing.T) {
 	s, _ := newServer(t, new(bool))
 	w := ask(t, s, "GET", "/api/v1/cluster/nodes", "Bearer oidc-viewer")

@@ -36,7 +36,7 @@ func tokenLength(b []byte) int {
 			return end
 		}
 		return len(b)
-	case c == '-' || '0' <= c && c <= '9':
+	case c == '-', '0' <= c && c <= '9':
 		return len(b) - len(bytes.TrimLeft(b, "-+.eE0123456789"))
 	}
 	return 1

@@ -36,7 +36,8 @@ func (c *call) page(sorts ...string) (page, error) {
 	}
 	if text := c.query("after"); text != "" {
 		var ok bool
-		if p.after, ok = parseCursor(text, p.order()); !ok {
+		p.after, ok = parseCursor(text, p.order())
+		if !ok {
 			faults.parameter("after", notNext)
 		}
 	}
@@ -72,7 +73,7 @@ func decodeCursor(text string, v any) bool {
 	return err == nil && json.Unmarshal(raw, v) == nil
 }
 
-// list is one page of an answer.
+// list is one page of a response.
 type list[T any] struct {
 	Items []T    `json:"items"`
 	Next  string `json:"next,omitempty"` // the after of the next page; absent: this is the last one
@@ -95,8 +96,9 @@ func paginate[T any](items []T, p page, key func(T) []string) list[T] {
 	return list[T]{wanted[:p.limit], p.next(key(wanted[p.limit-1])...)}
 }
 
-// answerPage answers with the page that the call asks for, of a list with one sort key. key is that of [paginate].
-func answerPage[T any](c *call, items []T, sort string, key func(T) []string) error {
+// respondWithPage responds with the page that the call asks for, of a list with one sort key. key is that of
+// [paginate].
+func respondWithPage[T any](c *call, items []T, sort string, key func(T) []string) error {
 	p, err := c.page(sort)
 	if err != nil {
 		return err

@@ -13,7 +13,7 @@ import (
 )
 
 // put writes an object and the call's entry in the audit log in one transaction. status is the status of the
-// answer. A nil body deletes the object.
+// respond. A nil body deletes the object.
 func (c *call) put(kind, id string, match int64, status int, body any) (store.Object, error) {
 	c.setSubject(kind, id)
 	o, err := c.s.deps.Store.Put(c.r.Context(), c.entryAt(time.Now(), status), match, kind, id, asJSON(body))
@@ -21,7 +21,7 @@ func (c *call) put(kind, id string, match int64, status int, body any) (store.Ob
 	return o, storeError(kind, o, id, err)
 }
 
-// remove deletes an object, and answers.
+// remove deletes an object, and responds.
 func (c *call) remove(kind, id string, match int64) error {
 	if _, err := c.put(kind, id, match, http.StatusNoContent, nil); err != nil {
 		return err
@@ -39,7 +39,9 @@ func (c *call) objects(q store.Query) iter.Seq2[store.Object, error] {
 				return
 			}
 			for _, o := range batch {
-				if q.AfterID, q.AfterRevision = o.ID, o.Revision; !yield(o, nil) {
+				q.AfterID = o.ID
+				q.AfterRevision = o.Revision
+				if !yield(o, nil) {
 					return
 				}
 			}
@@ -110,14 +112,14 @@ type stored[T any] struct {
 	read func(*call, store.Object) (T, error)
 }
 
-// answer answers with an object and its revision.
-func (s stored[T]) answer(c *call, status int, o store.Object) error {
+// respond sends an object and its revision.
+func (s stored[T]) respond(c *call, status int, o store.Object) error {
 	v, err := s.read(c, o)
 	if err != nil {
 		return err
 	}
 	c.etag(o.Revision)
-	return c.answer(status, v)
+	return c.respond(status, v)
 }
 
 // get returns the handler that shows the object which a wildcard of the path names.
@@ -127,17 +129,17 @@ func (s stored[T]) get(wildcard string) handler {
 		if err != nil {
 			return err
 		}
-		return s.answer(c, http.StatusOK, o)
+		return s.respond(c, http.StatusOK, o)
 	}
 }
 
-// write is [call.put] that answers with the new object.
+// write is [call.put] that responds with the new object.
 func (s stored[T]) write(c *call, id string, match int64, status int, body any) error {
 	o, err := c.put(s.kind, id, match, status, body)
 	if err != nil {
 		return err
 	}
-	return s.answer(c, status, o)
+	return s.respond(c, status, o)
 }
 
 // objectsOf returns a page of a list in the store, with the objects that keep accepts. By q, the store leaves out most
@@ -147,7 +149,9 @@ func objectsOf[T any](c *call, q store.Query, keep func(store.Object) (T, bool, 
 	if err != nil {
 		return nil, err
 	}
-	q.ByRevision, q.Descending, q.Limit = p.sort == "updated", p.descending, p.limit+1
+	q.ByRevision = p.sort == "updated"
+	q.Descending = p.descending
+	q.Limit = p.limit + 1
 	if p.after != nil && !q.ByRevision {
 		q.AfterID = p.after[0]
 	} else if p.after != nil {
@@ -161,7 +165,8 @@ func objectsOf[T any](c *call, q store.Query, keep func(store.Object) (T, bool, 
 		if err != nil {
 			return nil, err
 		}
-		switch item, wanted, err := keep(o); {
+		item, wanted, err := keep(o)
+		switch {
 		case err != nil:
 			return nil, err
 		case !wanted:
@@ -169,7 +174,9 @@ func objectsOf[T any](c *call, q store.Query, keep func(store.Object) (T, bool, 
 			out.Next = p.next(last...)
 			return out, nil
 		default:
-			if out.Items, last = append(out.Items, item), []string{o.ID}; q.ByRevision {
+			out.Items = append(out.Items, item)
+			last = []string{o.ID}
+			if q.ByRevision {
 				last = []string{strconv.FormatInt(o.Revision, 10), o.ID}
 			}
 		}

@@ -17,7 +17,7 @@ import (
 	"sluice/waf/bans"
 )
 
-// fakeGateway gives fixed answers.
+// fakeGateway gives fixed responses.
 type fakeGateway struct{}
 
 func openStore(t testing.TB, url string) *store.Store {
@@ -58,7 +58,7 @@ func with(t testing.TB, s *Server, method, path, authorization, body string, hea
 	return do(t, s, r)
 }
 
-// expect fails unless the answer has the status. It returns the body.
+// expect fails unless the response has the status. It returns the body.
 func expect(t testing.TB, w *httptest.ResponseRecorder, status int) string {
 	t.Helper()
 	if w.Code != status {
@@ -67,7 +67,7 @@ func expect(t testing.TB, w *httptest.ResponseRecorder, status int) string {
 	return w.Body.String()
 }
 
-// faults returns the places at which an answer reports faults.
+// faults returns the places at which a response reports faults.
 func faults(t testing.TB, w *httptest.ResponseRecorder) string {
 	t.Helper()
 	expect(t, w, http.StatusUnprocessableEntity)

@@ -8,8 +8,8 @@ import (
 	"sluice/telemetry"
 )
 
-// readyz answers 200 in spite of the reasons that ?exclude=NAME names, as the API server of Kubernetes does. The probe
-// of a pod excludes "draining", because kube-proxy drops connections to a pod that stops and is not ready.
+// readyz responds with 200 in spite of the reasons that ?exclude=NAME names, as the API server of Kubernetes does. The
+// probe of a pod excludes "draining", because kube-proxy drops connections to a pod that stops and is not ready.
 func (s *Server) readyz(c *call) error {
 	excluded := c.r.URL.Query()["exclude"]
 	status, body := s.deps.Health.Readyz()

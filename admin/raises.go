@@ -23,12 +23,16 @@ func (s *Server) raise(b *raiseBody, usual *store.Limit) (*store.Raise, error) {
 	l := b.Limit
 	if usual != nil {
 		if l.Per == 0 || l.Per == usual.Per {
-			l.Per, l.TimeZone, l.Window = usual.Per, cmp.Or(l.TimeZone, usual.TimeZone), cmp.Or(l.Window, usual.Window)
+			l.Per = usual.Per
+			l.TimeZone = cmp.Or(l.TimeZone, usual.TimeZone)
+			l.Window = cmp.Or(l.Window, usual.Window)
 		}
-		l.Burst, l.Concurrent = cmp.Or(l.Burst, usual.Burst), cmp.Or(l.Concurrent, usual.Concurrent)
+		l.Burst = cmp.Or(l.Burst, usual.Burst)
+		l.Concurrent = cmp.Or(l.Concurrent, usual.Concurrent)
 	}
 	until, faults := parseEnd(b.For, b.Until, maxRaise)
-	if s.checkLimit(&faults, "#/limit", &l); len(faults) > 0 {
+	s.checkLimit(&faults, "#/limit", &l)
+	if len(faults) > 0 {
 		return nil, invalid(faults...)
 	}
 	return &store.Raise{Limit: l, Until: until, Reason: b.Reason}, nil

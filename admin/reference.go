@@ -20,7 +20,7 @@ var referenceTemplate string
 //go:embed reference/page.css
 var referenceCSS []byte
 
-// serveReference answers with a page that is made from the OpenAPI document, and needs no script.
+// serveReference responds with a page that is made from the OpenAPI document, and needs no script.
 func serveReference(c *call) error {
 	c.w.Header().Set("Content-Security-Policy",
 		"default-src 'none'; style-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
@@ -29,16 +29,16 @@ func serveReference(c *call) error {
 
 func serveReferenceCSS(c *call) error { return c.text("text/css; charset=utf-8", referenceCSS) }
 
-// shown is an operation in the form in which the page shows it.
-type shown struct {
+// operationView is an operation in the form in which the page shows it.
+type operationView struct {
 	Anchor, Method, Path, Summary, Description, Role string
 	Parameters                                       []member
 	Body                                             value
-	Answers                                          []answer
+	Responses                                        []response
 }
 
-// answer is one possible answer of an operation.
-type answer struct {
+// response describes one possible response of an operation.
+type response struct {
 	Status, Description string
 	Body                value
 }
@@ -59,7 +59,7 @@ type member struct {
 }
 
 var referencePage = sync.OnceValue(func() []byte {
-	d, byTag := openAPI(), map[string][]shown{}
+	d, byTag := openAPI(), map[string][]operationView{}
 	for o := range d.operations {
 		tag := fmt.Sprint(o.tree.list("tags")[0])
 		byTag[tag] = append(byTag[tag], d.show(o))
@@ -76,9 +76,9 @@ var referencePage = sync.OnceValue(func() []byte {
 	return page.Bytes()
 })
 
-func (d *document) show(o operation) shown {
+func (d *document) show(o operation) operationView {
 	anchor := strings.NewReplacer("/", "-", "{", "", "}", "", ":", "-", ".", "-").Replace(o.method + o.path)
-	v := shown{
+	v := operationView{
 		Anchor: strings.Trim(anchor, "-"), Method: strings.ToUpper(o.method), Path: o.path,
 		Summary: o.tree.text("summary"), Description: o.tree.text("description"), Role: o.tree.text("x-role"),
 		Body: valueOf(o.body()),
@@ -95,11 +95,11 @@ func (d *document) show(o operation) shown {
 			continue
 		}
 		r := d.resolve(responses[status])
-		a := answer{Status: status, Description: r.text("description")}
+		a := response{Status: status, Description: r.text("description")}
 		for _, media := range r.object("content").names() {
 			a.Body = valueOf(r.object("content", media, "schema"))
 		}
-		v.Answers = append(v.Answers, a)
+		v.Responses = append(v.Responses, a)
 	}
 	return v
 }

@@ -64,7 +64,7 @@ func (s *Server) operatorRoutes() {
 	s.viewer("GET /api/v1/audit", s.listAudit)
 	s.viewer("GET /api/v1/operators", s.listOperators)
 
-	// The web page contains no secrets and needs no login, because it gets all data from the API.
+	// The admin UI contains no secrets and needs no login, because it gets all data from the API.
 	s.mux.Handle("GET /ui/", ui.Handler())
 	s.mux.HandleFunc("GET /{$}", toPage)
 	s.public("GET /api/v1/openapi.json", func(c *call) error { return c.text("application/json", openAPI().json) })
@@ -76,27 +76,27 @@ func (s *Server) operatorRoutes() {
 func (s *Server) tenantRoutes() {
 	s.viewer("GET /api/v1/tenants", s.listTenants)
 	s.viewer("GET /api/v1/tenants/{id}", tenants.get("id"))
-	s.operator("PUT /api/v1/tenants/{id}", ofTenant(s.putTenant))
-	s.operator("PATCH /api/v1/tenants/{id}", ofTenant(s.patchTenant))
+	s.operator("PUT /api/v1/tenants/{id}", withTenant(s.putTenant))
+	s.operator("PATCH /api/v1/tenants/{id}", withTenant(s.patchTenant))
 	s.operator("POST /api/v1/tenants:change", s.changeTenants)
-	s.admin("DELETE /api/v1/tenants/{id}", ofObject(store.KindTenant, "id", s.deleteTenant))
-	s.operator("POST /api/v1/tenants/{id}/suspend", ofTenant(s.suspendTenant))
-	s.operator("POST /api/v1/tenants/{id}/resume", ofTenant(s.resumeTenant))
-	s.operator("POST /api/v1/tenants/{id}/raise", ofTenant(s.raiseTenant))
+	s.admin("DELETE /api/v1/tenants/{id}", withObject(store.KindTenant, "id", s.deleteTenant))
+	s.operator("POST /api/v1/tenants/{id}/suspend", withTenant(s.suspendTenant))
+	s.operator("POST /api/v1/tenants/{id}/resume", withTenant(s.resumeTenant))
+	s.operator("POST /api/v1/tenants/{id}/raise", withTenant(s.raiseTenant))
 
-	s.viewer("GET /api/v1/tenants/{id}/usage", ofTenant(s.tenantUsage))
-	s.viewer("GET /api/v1/tenants/{id}/history", ofTenant(s.tenantHistory))
+	s.viewer("GET /api/v1/tenants/{id}/usage", withTenant(s.tenantUsage))
+	s.viewer("GET /api/v1/tenants/{id}/history", withTenant(s.tenantHistory))
 	s.viewer("GET /api/v1/usage", s.listTenantUsages)
 	s.viewer("GET /api/v1/usage/report", s.usageReport)
 
 	s.viewer("GET /api/v1/tiers", s.listTiers)
 	s.viewer("GET /api/v1/tiers/{name}", s.getTier)
 	s.admin("PUT /api/v1/tiers/{name}", s.putTier)
-	s.admin("DELETE /api/v1/tiers/{name}", ofObject(store.KindTier, "name", s.deleteTier))
+	s.admin("DELETE /api/v1/tiers/{name}", withObject(store.KindTier, "name", s.deleteTier))
 
 	s.viewer("GET /api/v1/keys", s.listKeys)
 	s.admin("POST /api/v1/keys", s.createKey)
-	s.viewer("GET /api/v1/keys/{id}", keyShowing("").get("id"))
+	s.viewer("GET /api/v1/keys/{id}", keyView("").get("id"))
 	s.admin("PATCH /api/v1/keys/{id}", s.patchKey)
 	s.admin("POST /api/v1/keys/{id}/rotate", withBody(s.rotateKey))
 	s.operator("POST /api/v1/keys/{id}/raise", withBody(s.raiseKey))
@@ -105,9 +105,9 @@ func (s *Server) tenantRoutes() {
 
 	s.viewer("GET /api/v1/domains", s.listDomains)
 	s.admin("POST /api/v1/domains", withBody(s.addDomain))
-	s.viewer("GET /api/v1/domains/{name}", ofDomain(true, s.getDomain))
-	s.admin("DELETE /api/v1/domains/{name}", ofDomain(false, s.removeDomain))
-	s.operator("POST /api/v1/domains/{name}/check", ofDomain(true, s.checkDomain))
+	s.viewer("GET /api/v1/domains/{name}", withDomain(true, s.getDomain))
+	s.admin("DELETE /api/v1/domains/{name}", withDomain(false, s.removeDomain))
+	s.operator("POST /api/v1/domains/{name}/check", withDomain(true, s.checkDomain))
 	s.viewer("GET /api/v1/domain-queue", s.domainQueue)
 
 	s.viewer("GET /api/v1/bypasses", s.listBypasses)

@@ -27,7 +27,7 @@ type Deps struct {
 	Gateway        Gateway
 	TLS            bool      // other machines must use it
 	Operators      Operators // nil: only the bootstrap token is accepted
-	Sessions       Sessions  // of the web page
+	Sessions       Sessions  // of the admin UI
 	Audit          Audit
 	Metrics        io.WriterTo
 	Health         *telemetry.Health
@@ -51,7 +51,7 @@ type Deps struct {
 	LogNodes       func() []LogNode        // this node, and the others of its cluster
 	// EndGeneration tells the draining process of a generation to end its streams now; false: no such process drains.
 	EndGeneration func(generation int) (Drained, bool, error)
-	// Explain returns how a request came to its answer; nil: no node knows the request.
+	// Explain returns how a request came to its response; nil: no node knows the request.
 	Explain func(ctx context.Context, requestID string) (x *trace.Explanation, missing []string, err error)
 	// Replay inspects a refused request again; nil: no node has it.
 	Replay func(ctx context.Context, requestID string) *Replay
@@ -71,7 +71,7 @@ type Gateway interface {
 	CheckExclusion(rule int, tag string) error
 }
 
-// Server answers the requests to the private listener. It is an http.Handler and safe for concurrent use.
+// Server responds to the requests to the private listener. It is an http.Handler and safe for concurrent use.
 type Server struct {
 	deps     Deps
 	token    [sha256.Size]byte
@@ -122,7 +122,7 @@ func plain(h http.HandlerFunc) handler {
 	}
 }
 
-// ServeHTTP answers one request.
+// ServeHTTP responds to one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("X-Content-Type-Options", "nosniff")
@@ -131,7 +131,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Referrer-Policy", "no-referrer")
 	switch {
 	case !isProbe(r.URL.Path) && !s.allowsHost(r.Host):
-		unknownHost("The admin listener does not answer to the name "+shorten(r.Host)+
+		unknownHost("The admin listener does not respond to the name "+shorten(r.Host)+
 			": use the machine's address, or add the name to admin.hosts of the configuration.").write(w, r, "")
 	case s.needsTLS(r):
 		tlsRequired("Other machines must call the admin listener with TLS: use https://"+shorten(r.Host)+".").
@@ -146,7 +146,7 @@ func (s *Server) Collect(emit telemetry.Emit) {
 	emit("sluice_admin_login_failures_total", float64(s.failures.Load()))
 }
 
-// unrouted answers requests without a route.
+// unrouted responds to requests without a route.
 func (s *Server) unrouted(w http.ResponseWriter, r *http.Request) {
 	var allowed []string
 	for _, method := range methods {
@@ -163,13 +163,13 @@ func (s *Server) unrouted(w http.ResponseWriter, r *http.Request) {
 	wrongMethod("The path exists, but not for this method; see the Allow header.").write(w, r, "")
 }
 
-// toPage sends a browser to the web page. A script gets an error that it can read.
+// toPage sends a browser to the admin UI. A script gets an error that it can read.
 func toPage(w http.ResponseWriter, r *http.Request) {
 	if strings.Contains(r.Header.Get("Accept"), "text/html") {
 		http.Redirect(w, r, "/ui/", http.StatusFound)
 		return
 	}
-	absent("The web page is at /ui/, the API's reference at /api/v1/reference.").write(w, r, "")
+	absent("The admin UI is at /ui/, the API's reference at /api/v1/reference.").write(w, r, "")
 }
 
 // EndStreams ends streams that have no end of their own, such as a log that is followed. Pass it to

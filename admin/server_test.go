@@ -126,7 +126,7 @@ func (oneNode) Status() (ClusterStatus, error) {
 	return ClusterStatus{
 		Node: "gw-1", Address: "127.0.0.1:1", Members: []ClusterMember{}, Peers: []ClusterPeer{},
 		Gossip: GossipTraffic{BytesIn: 1, BytesOut: 2, LagMS: 0.5},
-		Limits: LimitsStatus{Authority: "home", Epoch: 1, Ready: true},
+		Limits: LimitsStatus{Authority: "home", Term: 1, Epoch: 1, Ready: true},
 	}, nil
 }
 
@@ -332,7 +332,7 @@ func TestEveryMutatingCallIsAudited(t *testing.T) {
 		t.Errorf("%+v", e)
 	}
 	if e.RequestID != "0123456789abcdef" || w.Header().Get("X-Request-ID") != e.RequestID {
-		t.Errorf("request id %q in the audit, %q in the answer", e.RequestID, w.Header().Get("X-Request-ID"))
+		t.Errorf("request id %q in the audit, %q in the response", e.RequestID, w.Header().Get("X-Request-ID"))
 	}
 	ask(t, s, "POST", "/api/v1/config:reload", "Bearer oidc-viewer")
 	if e := j.last(t); e.Status != 403 || e.Operator != "the viewer" {

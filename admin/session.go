@@ -11,7 +11,7 @@ import (
 	"sluice/login/session"
 )
 
-// Sessions configures how operators sign in to the web page, and for how long.
+// Sessions configures how operators sign in to the admin UI, and for how long.
 type Sessions struct {
 	Store        *session.Store // has the sessions of users, too
 	Idle, MaxAge time.Duration
@@ -61,7 +61,7 @@ func (s *Server) findGrant(r *http.Request, kind, text string) *operatorSession 
 	return x
 }
 
-// maxSessionCookies is how many cookies of a request are tried. Each may cost a question to the other nodes.
+// maxSessionCookies is how many cookies of a request are tried. Each may cost a request to the other nodes.
 const maxSessionCookies = 8
 
 // sessionOf returns the valid session in a request's cookies, or nil. Its operator may have no role.
@@ -75,7 +75,8 @@ func (s *Server) sessionOf(r *http.Request) *operatorSession {
 			x.cookie = cookie.Name
 			return x
 		}
-		if tried++; tried == maxSessionCookies {
+		tried++
+		if tried == maxSessionCookies {
 			break
 		}
 	}
@@ -136,7 +137,7 @@ func (c *call) setCookie(name, value string, age time.Duration) {
 func (s *Server) resumeSession(c *call) error {
 	x := s.sessionOf(c.r)
 	if x == nil || x.Operator.Role == RoleNone {
-		return unauthenticated("An operator's bearer token, or a session of the web page, is required.")
+		return unauthenticated("An operator's bearer token, or a session of the admin UI, is required.")
 	}
 	if err := sameOrigin(c.r); err != nil {
 		return err

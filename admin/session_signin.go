@@ -30,15 +30,15 @@ const (
 	maxLinkTime = 24 * time.Hour
 )
 
-// sessionAnswer says who is signed in, and how operators can sign in.
-type sessionAnswer struct {
-	Operator  *operatorAnswer `json:"operator,omitempty"`
-	IdleUntil *time.Time      `json:"idle_until,omitempty"`
-	Until     *time.Time      `json:"until,omitempty"`
-	Login     loginMethods    `json:"login"`
+// sessionResponse says who is signed in, and how operators can sign in.
+type sessionResponse struct {
+	Operator  *operatorResponse `json:"operator,omitempty"`
+	IdleUntil *time.Time        `json:"idle_until,omitempty"`
+	Until     *time.Time        `json:"until,omitempty"`
+	Login     loginMethods      `json:"login"`
 }
 
-type operatorAnswer struct {
+type operatorResponse struct {
 	Name    string `json:"name"`
 	Display string `json:"display_name"`
 	Role    string `json:"role"`
@@ -54,13 +54,13 @@ type oidcMethod struct {
 	Issuer string `json:"issuer"`
 }
 
-func (s *Server) sessionInfo(c *call) sessionAnswer {
-	a := sessionAnswer{Login: loginMethods{Token: true}}
+func (s *Server) sessionInfo(c *call) sessionResponse {
+	a := sessionResponse{Login: loginMethods{Token: true}}
 	if p := s.deps.Sessions.Provider; p != nil {
 		a.Login.OIDC = &oidcMethod{p.Issuer()}
 	}
 	if c.by.Role != RoleNone {
-		a.Operator = &operatorAnswer{c.by.Name, displayName(c.by), c.by.Role.String(), c.by.Method}
+		a.Operator = &operatorResponse{c.by.Name, displayName(c.by), c.by.Role.String(), c.by.Method}
 	}
 	if c.session != nil {
 		r := c.session.Record()
@@ -69,7 +69,7 @@ func (s *Server) sessionInfo(c *call) sessionAnswer {
 	return a
 }
 
-// whoAmI also answers without credentials, because it is the first call of the page.
+// whoAmI also responds without credentials, because it is the first call of the page.
 func (s *Server) whoAmI(c *call) error {
 	if err := s.login(c); err != nil && c.r.Header.Get("Authorization") != "" {
 		return err
@@ -128,7 +128,7 @@ func (s *Server) signIn(c *call, body struct{ Token, Link, Code, State string })
 // displayName returns the operator's name for people.
 func displayName(by Operator) string { return cmp.Or(by.Display, by.Name) }
 
-// signOut ends the session on every node. If the operator has logged in at the provider, it answers where to end the
+// signOut ends the session on every node. If the operator has logged in at the provider, it returns where to end the
 // session there. It does not depend on the provider, which may be down.
 func (s *Server) signOut(c *call) error {
 	x := s.endSession(c)
@@ -191,7 +191,9 @@ func (s *Server) authorize(c *call) error {
 }
 
 func (s *Server) redeem(c *call, state, code string) (g grant, err error) {
-	o, ctx, key := &s.deps.Sessions, c.r.Context(), browserKey(c.r)
+	o := &s.deps.Sessions
+	ctx := c.r.Context()
+	key := browserKey(c.r)
 	if o.Provider == nil {
 		return g, errNoProvider
 	}
@@ -231,7 +233,7 @@ func (s *Server) makeLink(c *call) error {
 	}
 	c.setSubject("session", "")
 	// The link is after #, so the browser sends it to no server and it is in no log.
-	return c.answer(http.StatusCreated, map[string]any{"path": signInPath + "#link=" + text, "until": l.Record().Until})
+	return c.respond(http.StatusCreated, map[string]any{"path": signInPath + "#link=" + text, "until": l.Record().Until})
 }
 
 // useLink returns the operator of a link to the first who asks, at whichever node.

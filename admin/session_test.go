@@ -67,7 +67,7 @@ func (b *browser) call(method, path, body string, headers ...string) *httptest.R
 	return w
 }
 
-func (b *browser) session() (a sessionAnswer) {
+func (b *browser) session() (a sessionResponse) {
 	b.t.Helper()
 	w := b.call("GET", "/api/v1/session", "")
 	if err := json.Unmarshal(w.Body.Bytes(), &a); err != nil || w.Code != 200 {
@@ -86,7 +86,7 @@ func TestASessionHasTheRightsOfItsToken(t *testing.T) {
 	expect(t, b.call("POST", "/api/v1/session", `{"token":"wrong"}`), 401)
 	expect(t, b.call("POST", "/api/v1/session", `{}`), 422)
 	expect(t, b.call("POST", "/api/v1/session", `{"token":"`+token+`"}`), 200)
-	if a := b.session(); a.Operator == nil || *a.Operator != (operatorAnswer{"bootstrap", "bootstrap", "admin", "token"}) || !a.Until.After(*a.IdleUntil) {
+	if a := b.session(); a.Operator == nil || *a.Operator != (operatorResponse{"bootstrap", "bootstrap", "admin", "token"}) || !a.Until.After(*a.IdleUntil) {
 		t.Fatalf("signed in: %+v", a)
 	}
 	expect(t, b.call("GET", "/api/v1/status", ""), 200)
@@ -346,13 +346,13 @@ func TestTheProvidersLogInBeginsASession(t *testing.T) {
 	begin := func() (state string) {
 		t.Helper()
 		w := b.call("POST", "/api/v1/session:authorize", "")
-		var answer struct{ URL string }
-		if err := json.Unmarshal(w.Body.Bytes(), &answer); err != nil || w.Code != 200 {
+		var response struct{ URL string }
+		if err := json.Unmarshal(w.Body.Bytes(), &response); err != nil || w.Code != 200 {
 			t.Fatalf("%d %s", w.Code, w.Body)
 		}
-		u, err := url.Parse(answer.URL)
+		u, err := url.Parse(response.URL)
 		if err != nil || u.Query().Get("redirect_uri") != "https://sluice.example.com/ui/signin" {
-			t.Fatalf("the provider is given %s", answer.URL)
+			t.Fatalf("the provider is given %s", response.URL)
 		}
 		return u.Query().Get("state")
 	}
@@ -360,7 +360,7 @@ func TestTheProvidersLogInBeginsASession(t *testing.T) {
 	expect(t, newBrowser(t, s).call("POST", "/api/v1/session", `{"code":"good","state":"`+first+`"}`), 401)
 	expect(t, b.call("POST", "/api/v1/session", `{"code":"wrong","state":"`+second+`"}`), 401)
 	expect(t, b.call("POST", "/api/v1/session", `{"code":"good","state":"`+first+`"}`), 200)
-	if a := b.session(); a.Operator == nil || *a.Operator != (operatorAnswer{"u1", "ada@example.com", "operator", "oidc"}) || a.Login.OIDC.Issuer != "https://id.example/" {
+	if a := b.session(); a.Operator == nil || *a.Operator != (operatorResponse{"u1", "ada@example.com", "operator", "oidc"}) || a.Login.OIDC.Issuer != "https://id.example/" {
 		t.Errorf("signed in: %+v", a)
 	}
 	for _, c := range b.cookies {

@@ -65,16 +65,16 @@ func (t Temporary[T]) find(id string) any {
 	return first(t.List(), func(v T) bool { return t.id(v) == id })
 }
 
-// start puts v in force on every node, in place of one with its id, and answers. A zero until is for ever.
+// start puts v in force on every node, in place of one with its id, and responds. A zero until is for ever.
 func (t Temporary[T]) start(c *call, v T, until time.Time) error {
 	if err := t.entries.Set(t.kind, t.id(v), must.JSON(v), until); err != nil {
 		return unavailable(asSentence(err))
 	}
 	c.recordChange(t.kind, t.id(v), nil, v)
-	return c.answer(http.StatusCreated, v)
+	return c.respond(http.StatusCreated, v)
 }
 
-// end ends an object on every node, and answers.
+// end ends an object on every node, and responds.
 func (t Temporary[T]) end(c *call, id string) error {
 	return c.endTemporary(t.kind, id, t.find(id), func(id string) (bool, error) {
 		if _, ok := t.entries.Get(t.kind, id); !ok {

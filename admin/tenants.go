@@ -17,16 +17,19 @@ import (
 )
 
 func (s *Server) listTenants(c *call) error {
-	q, tier, suspended := strings.ToLower(c.query("q")), c.query("tier"), c.query("suspended")
+	q := strings.ToLower(c.query("q"))
+	tier := c.query("tier")
+	suspended := c.query("suspended")
 	query := store.Query{Kind: store.KindTenant, Words: plainWords(q, strings.ToLower(tier))}
 	if isTrue(suspended) {
 		query.Words = append(query.Words, `"suspended":`)
 	}
 	return c.result(objectsOf(c, query, func(o store.Object) (store.Tenant, bool, error) {
 		t, err := readTenant(c, o)
-		wanted := (q == "" || strings.Contains(strings.ToLower(t.ID+"\n"+t.Name), q)) && (tier == "" || t.Tier == tier) &&
-			(suspended == "" || isTrue(suspended) == (t.Suspended != ""))
-		return t, wanted, err
+		nameMatches := q == "" || strings.Contains(strings.ToLower(t.ID+"\n"+t.Name), q)
+		tierMatches := tier == "" || t.Tier == tier
+		stateMatches := suspended == "" || isTrue(suspended) == (t.Suspended != "")
+		return t, nameMatches && tierMatches && stateMatches, err
 	}))
 }
 
@@ -37,9 +40,8 @@ func plainWords(words ...string) []string {
 
 // plainWord reports whether JSON writes s unchanged.
 func plainWord(s string) bool {
-	return s != "" && !strings.ContainsFunc(s, func(r rune) bool {
-		return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._- ", r))
-	})
+	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._- "
+	return s != "" && strings.Trim(s, plain) == ""
 }
 
 var tenants = stored[store.Tenant]{store.KindTenant, readTenant}
@@ -54,8 +56,8 @@ func readTenant(_ *call, o store.Object) (store.Tenant, error) {
 	return t, err
 }
 
-// ofTenant returns a handler that passes on the id in the path, if it is valid.
-func ofTenant(h func(c *call, id string) error) handler {
+// withTenant returns a handler that passes on the id in the path, if it is valid.
+func withTenant(h func(c *call, id string) error) handler {
 	return func(c *call) error {
 		id := c.path("id")
 		c.setSubject(store.KindTenant, id)
@@ -180,13 +182,17 @@ func (c *call) updateTenant(id string, change func(*store.Tenant) error) error {
 	}
 	for try := 0; ; try++ {
 		o, err := c.get(store.KindTenant, id)
-		t, at, status := store.Tenant{}, int64(store.NoRevision), http.StatusCreated
+		var t store.Tenant
+		at := int64(store.NoRevision)
+		status := http.StatusCreated
 		switch {
 		case err == nil:
 			if t, err = readTenant(c, o); err != nil {
 				return err
 			}
-			t, at, status = store.Body(t), o.Revision, http.StatusOK
+			t = store.Body(t)
+			at = o.Revision
+			status = http.StatusOK
 		case !hasStatus(err, http.StatusNotFound):
 			return err
 		}

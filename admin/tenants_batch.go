@@ -62,7 +62,7 @@ func (s *Server) changeTenants(c *call) error {
 	return c.changeTenants(changes)
 }
 
-// changeTenants makes changes in one transaction with the call's entries in the audit log, and answers.
+// changeTenants makes changes in one transaction with the call's entries in the audit log, and responds.
 func (c *call) changeTenants(changes []store.TenantChange) error {
 	changed, err := c.s.deps.Store.ChangeTenants(c.r.Context(), c.entryAt(time.Now(), http.StatusNoContent), changes)
 	if err != nil {

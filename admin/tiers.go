@@ -57,7 +57,7 @@ func (s *Server) listTiers(c *call) error {
 	if err != nil {
 		return err
 	}
-	return answerPage(c, slices.Collect(maps.Values(all)), "name", func(t Tier) []string { return []string{t.Name} })
+	return respondWithPage(c, slices.Collect(maps.Values(all)), "name", func(t Tier) []string { return []string{t.Name} })
 }
 
 func (s *Server) getTier(c *call) error {
@@ -85,7 +85,8 @@ func (s *Server) putTier(c *call) error {
 		return err
 	}
 	var faults faultList
-	if s.checkLimit(&faults, "#", &body.Limit); len(faults) > 0 {
+	s.checkLimit(&faults, "#", &body.Limit)
+	if len(faults) > 0 {
 		return invalid(faults...)
 	}
 	match, status, err := c.putRevision(store.KindTier, name)

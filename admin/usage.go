@@ -30,14 +30,14 @@ type Usage struct {
 	Unit     string `json:"unit,omitempty"`     // what the limit counts; absent: requests
 	Decimals uint8  `json:"decimals,omitempty"` // the numbers are in so many decimal places of Unit
 
-	Concurrent int64 `json:"concurrent,omitempty"` // most requests under way at each node; absent: any number
-	UnderWay   int64 `json:"under_way,omitempty"`  // of these, at the answering node
+	Concurrent int64 `json:"concurrent,omitempty"` // most requests in flight at each node; absent: any number
+	UnderWay   int64 `json:"under_way,omitempty"`  // of these, at the responding node
 }
 
 // Scopes of a usage.
 const (
 	ScopeCluster = "cluster" // read from the allocation table of the limit
-	ScopeNode    = "node"    // what the answering node knows, because it is alone or cannot reach the allocation table
+	ScopeNode    = "node"    // what the responding node knows, because it is alone or cannot reach the allocation table
 )
 
 // NodeUsage is the part of one incarnation of a node.
@@ -47,7 +47,7 @@ type NodeUsage struct {
 	Held int64  `json:"held"` // tokens that it may spend without asking
 }
 
-// TenantLimits is the answer to GET /api/v1/tenants/{id}/usage.
+// TenantLimits is the response to GET /api/v1/tenants/{id}/usage.
 type TenantLimits struct {
 	Tenant string  `json:"tenant"`
 	Items  []Usage `json:"items"`
@@ -60,13 +60,13 @@ func (s *Server) tenantUsage(c *call, id string) (err error) {
 	if len(faults) > 0 {
 		return invalid(faults...)
 	}
-	answer := TenantLimits{Tenant: id, Items: s.deps.Cluster.Usage(c.r.Context(), id, s.tierOf(c, id))}
-	if len(by) > 0 && len(answer.Items) > 0 {
+	response := TenantLimits{Tenant: id, Items: s.deps.Cluster.Usage(c.r.Context(), id, s.tierOf(c, id))}
+	if len(by) > 0 && len(response.Items) > 0 {
 		ctx, cancel := context.WithTimeout(c.r.Context(), maxSearch)
 		defer cancel()
-		answer.UsageParts, err = s.usageParts(ctx, id, by, answer.Items[0].since(time.Now()))
+		response.UsageParts, err = s.usageParts(ctx, id, by, response.Items[0].since(time.Now()))
 	}
-	return c.result(answer, searchError(err))
+	return c.result(response, searchError(err))
 }
 
 // since returns when the window began.
@@ -131,7 +131,7 @@ func (s *Server) usageParts(ctx context.Context, tenant string, by []string, sin
 		Conditions: url.Values{"tenant": {tenant}, "since": {u.Since.Format(time.RFC3339)}}}
 	all, nodes := tally{}, s.deps.LogNodes()
 	for i, a := range askNodes(nodes, func(n LogNode) counted { return countLines(ctx, n, q) }) {
-		if a.answered {
+		if a.responded {
 			all.add(a.parts.largest(len(a.parts)))
 		} else {
 			u.Missing = append(u.Missing, nodes[i].Name)
@@ -158,7 +158,9 @@ func (t tally) part(of []string) *UsagePart {
 func (t tally) add(parts []UsagePart) {
 	for _, more := range parts {
 		p := t.part(more.Of)
-		p.Requests, p.Used, p.Refused = p.Requests+more.Requests, p.Used+more.Used, p.Refused+more.Refused
+		p.Requests += more.Requests
+		p.Used += more.Used
+		p.Refused += more.Refused
 	}
 }
 

@@ -30,7 +30,7 @@ type TenantUsage struct {
 	TokenTier  string  `json:"token_tier,omitempty"` // in its last token
 	Limit      int64   `json:"limit"`
 	Per        string  `json:"per"`
-	Used       int64   `json:"used"` // in the window, on the nodes that answered
+	Used       int64   `json:"used"` // in the window, on the nodes that responded
 	UsedRatio  float64 `json:"used_ratio"`
 	Refused    int64   `json:"refused"` // with 429 in the last hour
 
@@ -111,7 +111,7 @@ type usageFilter struct {
 	configured, suspended, raised string  // booleans; "": all
 }
 
-func (f *usageFilter) takes(t *TenantUsage) bool {
+func (f *usageFilter) matches(t *TenantUsage) bool {
 	is := func(wanted string, yes bool) bool { return wanted == "" || isTrue(wanted) == yes }
 	return (f.tenant == "" || t.Tenant == f.tenant) && (f.tier == "" || t.Tier == f.tier) && t.UsedRatio > f.above &&
 		is(f.configured, t.Configured) && is(f.suspended, t.Suspended != "") && is(f.raised, !t.RaisedUntil.IsZero()) &&
@@ -129,17 +129,25 @@ func containsFold(s, part string) bool {
 }
 
 func (c *call) usageFilter() (f usageFilter, err error) {
-	f = usageFilter{q: strings.ToLower(c.query("q")), tier: c.query("tier"), tenant: c.query("tenant"), above: -1}
+	f = usageFilter{
+		q:          strings.ToLower(c.query("q")),
+		tier:       c.query("tier"),
+		tenant:     c.query("tenant"),
+		configured: c.query("configured"),
+		suspended:  c.query("suspended"),
+		raised:     c.query("raised"),
+		above:      -1,
+	}
 	if text := c.query("above"); text != "" {
-		if f.above, err = strconv.ParseFloat(text, 64); err != nil || f.above < 0 || f.above > 1000 {
+		f.above, err = strconv.ParseFloat(text, 64)
+		if err != nil || f.above < 0 || f.above > 1000 {
 			return f, badParameter("above", "is not a share of the quota, such as 0.8")
 		}
 	}
-	f.configured, f.suspended, f.raised = c.query("configured"), c.query("suspended"), c.query("raised")
 	return f, nil
 }
 
-// listTenantUsages answers with a page of the tenants, and with their number on all pages.
+// listTenantUsages responds with a page of the tenants, and with their number on all pages.
 func (s *Server) listTenantUsages(c *call) error {
 	p, err := c.page(usageSortKeys...)
 	if err != nil {
@@ -151,7 +159,8 @@ func (s *Server) listTenantUsages(c *call) error {
 	}
 	var afterKey float64 // of the last tenant of the page before, whose id follows it in the cursor
 	if p.after != nil {
-		if afterKey, err = strconv.ParseFloat(p.after[0], 64); err != nil || len(p.after) != 2 {
+		afterKey, err = strconv.ParseFloat(p.after[0], 64)
+		if err != nil || len(p.after) != 2 {
 			return badParameter("after", notNext)
 		}
 	}
@@ -159,7 +168,7 @@ func (s *Server) listTenantUsages(c *call) error {
 	if err != nil {
 		return unavailable(asSentence(err))
 	}
-	answer := struct {
+	response := struct {
 		Time    time.Time `json:"time"`
 		Nodes   []string  `json:"nodes"`
 		Missing []string  `json:"missing"`
@@ -168,21 +177,21 @@ func (s *Server) listTenantUsages(c *call) error {
 	}{all.At.UTC(), all.Nodes, NotNil(all.Missing), 0, list[TenantUsage]{Items: []TenantUsage{}}}
 	for _, i := range all.order(&p) {
 		t := &all.Tenants[i]
-		if !f.takes(t) {
+		if !f.matches(t) {
 			continue
 		}
-		answer.Total++
+		response.Total++
 		switch {
 		case p.after != nil &&
 			p.compareUsage(cmp.Compare(afterKey, t.key(p.sort)), cmp.Compare(p.after[1], t.Tenant)) >= 0:
-		case len(answer.Items) < p.limit:
-			answer.Items = append(answer.Items, *t)
-		case answer.Next == "":
-			last := &answer.Items[p.limit-1]
-			answer.Next = p.next(strconv.FormatFloat(last.key(p.sort), 'g', -1, 64), last.Tenant)
+		case len(response.Items) < p.limit:
+			response.Items = append(response.Items, *t)
+		case response.Next == "":
+			last := &response.Items[p.limit-1]
+			response.Next = p.next(strconv.FormatFloat(last.key(p.sort), 'g', -1, 64), last.Tenant)
 		}
 	}
-	return c.ok(answer)
+	return c.ok(response)
 }
 
 // compareUsage combines the comparisons of two tenants by their sort keys and by their ids.
@@ -224,7 +233,7 @@ func (s *Server) tenantHistory(c *call, id string) error {
 		Requests uint64 `json:"requests"`
 		Steps    []step `json:"steps"`
 	}
-	answer := struct {
+	response := struct {
 		Tenant  string   `json:"tenant"`
 		By      string   `json:"by"`
 		Seconds float64  `json:"step_seconds"`
@@ -241,10 +250,10 @@ func (s *Server) tenantHistory(c *call, id string) error {
 				rounded(p.Latency.Quantile(.95).Seconds() * 1000),
 			})
 		}
-		answer.Items = append(answer.Items, of)
+		response.Items = append(response.Items, of)
 	}
-	slices.SortFunc(answer.Items, func(a, b part) int {
+	slices.SortFunc(response.Items, func(a, b part) int {
 		return cmp.Or(cmp.Compare(b.Requests, a.Requests), cmp.Compare(a.Name, b.Name))
 	})
-	return c.ok(answer)
+	return c.ok(response)
 }

@@ -64,8 +64,8 @@ components:
       required: [condition, reason]
       additionalProperties: false
       properties:
-        name: {type: string, description: Only in answers.}
-        revision: {type: integer, description: Only in answers.}
+        name: {type: string, description: Only in responses.}
+        revision: {type: integer, description: Only in responses.}
         condition: {type: string, minLength: 1, maxLength: 256, description: "As in the configuration, such as \"by route > 2% for 2m until < 1% for 5m severity page\"; off disables the alert."}
         reason: {type: string, pattern: '\S', maxLength: 1000, description: why this is needed.}
         updated_at: {type: string, format: date-time}

@@ -52,7 +52,7 @@ paths:
                         role: {type: string, description: When last seen.}
                         method: {type: string}
                         last_seen: {type: string, format: date-time}
-                        signed_in: {type: string, format: date-time, description: The last sign-in to the web page.}
+                        signed_in: {type: string, format: date-time, description: The last sign-in to the admin UI.}
 components:
   schemas:
     AuditEntry:

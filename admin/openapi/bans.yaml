@@ -40,7 +40,7 @@ paths:
               additionalProperties: false
               properties:
                 target: &target {type: string, minLength: 1, maxLength: 256, description: "An address or a network, or country=KP, asn=64496, tenant=, subject=, key=, route=, path=/api/export/* or agent=sqlmap. For a ban, also several that must all match: path=/api/login and agent=curl."}
-                action: {enum: [block, challenge, tarpit], description: "block answers 403; challenge answers 429 with the remaining time; tarpit delays requests. Default: block."}
+                action: {enum: [block, challenge, tarpit], description: "block returns 403; challenge returns 429 with the remaining time; tarpit delays requests. Default: block."}
                 reason: &reason {type: string, pattern: '\S', maxLength: 300, description: why this is needed.}
                 for: &for {type: string, description: "Duration, such as 30m, 12h or 7d; a year at most. Give either for or until."}
                 until: &until {type: string, format: date-time}
@@ -76,7 +76,7 @@ paths:
                 type: object
                 required: [items, missing]
                 properties:
-                  missing: {type: array, items: {type: string}, description: Members that did not answer.}
+                  missing: {type: array, items: {type: string}, description: Members that did not respond.}
                   items:
                     type: array
                     items:
@@ -212,7 +212,7 @@ components:
         strikes: {type: integer, description: How many times in a row a rule of the detector has matched the target.}
         bans: {type: array, items: {type: string}, description: "Of an allowance: the bans with which it ends."}
         except: {type: array, items: {type: string}, description: "Of a ban: the allowances that end with it."}
-        hits: {type: integer, description: "Requests to which it applied on all nodes that answer; for a ban of the configuration, only on this node."}
+        hits: {type: integer, description: "Requests to which it applied on all nodes that respond; for a ban of the configuration, only on this node."}
     BanOnNodes:
       type: object
       required: [target, kind, reason, source, until, hits, nodes, waiting, missing]
@@ -220,5 +220,5 @@ components:
       properties:
         nodes: {type: array, items: {type: string}, description: Nodes on which it applies.}
         waiting: {type: array, items: {type: string}, description: Nodes on which it does not apply yet.}
-        missing: {type: array, items: {type: string}, description: Members that did not answer.}
+        missing: {type: array, items: {type: string}, description: Members that did not respond.}
         <<: *entry

@@ -22,7 +22,7 @@ paths:
                   next: {$ref: "#/components/schemas/Next"}
     post:
       summary: Stop refusing requests because of limits for a while
-      description: Requests are still counted, and answers still say how much is left.
+      description: Requests are still counted, and responses still say how much is left.
       x-role: operator
       tags: [bypasses]
       parameters:

@@ -16,7 +16,7 @@ paths:
       tags: [cluster]
       responses:
         "200":
-          description: The state on all nodes that answer within a second.
+          description: The state on all nodes that respond within a second.
           content:
             application/json:
               schema:
@@ -94,7 +94,7 @@ components:
       additionalProperties: false
       properties:
         engine: {type: string, description: Of the database.}
-        nodes_without: {type: integer, description: Number of nodes that get no answer from it.}
+        nodes_without: {type: integer, description: Number of nodes that get no response from it.}
     Certificate:
       type: object
       required: [name, not_after]

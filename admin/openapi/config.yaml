@@ -1,10 +1,10 @@
 paths:
   /healthz:
     get:
-      summary: Whether the process runs and answers
+      summary: Whether the process runs and responds
       tags: [node]
       responses:
-        "200": {description: The process answers., content: {application/json: {schema: {$ref: "#/components/schemas/Healthy"}}}}
+        "200": {description: The process responds., content: {application/json: {schema: {$ref: "#/components/schemas/Healthy"}}}}
   /readyz:
     get:
       summary: Whether load balancers may send traffic to the node

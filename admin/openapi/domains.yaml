@@ -26,7 +26,7 @@ paths:
                   next: {$ref: "#/components/schemas/Next"}
     post:
       summary: Give a tenant a domain
-      description: The answer has the DNS records to set. The call can be repeated. A domain of another tenant is refused with 409, unless it was given up.
+      description: The response has the DNS records to set. The call can be repeated. A domain of another tenant is refused with 409, unless it was given up.
       x-role: admin
       tags: [domains]
       requestBody:
@@ -68,7 +68,7 @@ paths:
   /api/v1/domains/{name}/check:
     post:
       summary: Check a domain now
-      description: Asks DNS for its records and the authority whether to replace its certificate, and ends the wait after a failed order. The authority's limits still apply. Answers within ten seconds.
+      description: Asks DNS for its records and the CA whether to replace its certificate, and ends the backoff after a failed order. The CA's rate limits still apply. Responds within ten seconds.
       x-role: operator
       tags: [domains]
       parameters:
@@ -126,4 +126,4 @@ components:
         new: {type: integer, description: First certificates that can be ordered.}
         seconds: {type: integer, description: "Until all are issued, if no order fails."}
         limit: {type: string, description: The limit of orders. Absent if there is none.}
-        paused: {type: string, description: Until when and why the authority takes no orders.}
+        paused: {type: string, description: Until when and why the CA takes no orders.}

@@ -1,5 +1,5 @@
 tags:
-  - {name: keys, description: API keys of external integrations. The text of a key is only in the answer to the call that makes or rotates it.}
+  - {name: keys, description: API keys of external integrations. The text of a key is only in the response to the call that makes or rotates it.}
 paths:
   /api/v1/keys:
     get:
@@ -28,7 +28,7 @@ paths:
       x-role: admin
       tags: [keys]
       parameters:
-        - {name: Idempotency-Key, in: header, description: "A text of the caller's choice. The same call again creates no second key, but answers 409 with the id of the first one.", schema: {type: string, maxLength: 200}}
+        - {name: Idempotency-Key, in: header, description: "A text of the caller's choice. The same call again creates no second key, but returns 409 with the id of the first one.", schema: {type: string, maxLength: 200}}
       requestBody:
         required: true
         content:
@@ -47,7 +47,7 @@ paths:
                 expires: {type: string, format: date-time}
                 for: {type: string, description: "How long the key is valid, instead of expires: 90d."}
                 notes: {type: string, maxLength: 4000}
-                key: {type: string, description: "The text of a key that another gateway has made, which then is valid here. The answer does not repeat it. A key that exists already gives 409."}
+                key: {type: string, description: "The text of a key that another gateway has made, which then is valid here. The response does not repeat it. A key that exists already gives 409."}
                 hash: {type: string, description: "Instead of key: its SHA-256 in hexadecimal or Base64, or Tyk's hash after murmur128:, murmur64: or murmur32:."}
       responses:
         "201": {description: The key with its text., content: {application/json: {schema: {$ref: "#/components/schemas/Key"}}}}

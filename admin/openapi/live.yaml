@@ -5,7 +5,7 @@ paths:
     get:
       summary: Recent traffic, with the busiest routes and tenants first
       description: |
-        Percentiles are within 6.25 % of the true value, also after merging. A node that does not answer within a second
+        Percentiles are within 6.25 % of the true value, also after merging. A node that does not respond within a second
         is listed as missing, and its requests are not counted.
       x-role: viewer
       tags: [live]
@@ -45,7 +45,7 @@ paths:
                 required: [seconds, missing, items]
                 properties:
                   seconds: {type: number, description: The time that the numbers cover.}
-                  missing: {type: array, items: {type: string}, description: Members that did not answer.}
+                  missing: {type: array, items: {type: string}, description: Members that did not respond.}
                   items: {type: array, items: {$ref: "#/components/schemas/EndpointTraffic"}}
   /api/v1/live/stream:
     get:
@@ -87,7 +87,7 @@ paths:
                 properties:
                   step_seconds: {type: number, description: "1 for up to a minute, 10 for up to ten minutes, 60 for up to an hour, otherwise 600."}
                   nodes: {type: array, items: {type: string}, description: Nodes whose requests are counted.}
-                  missing: {type: array, items: {type: string}, description: Members that did not answer.}
+                  missing: {type: array, items: {type: string}, description: Members that did not respond.}
                   steps: {type: array, items: {$ref: "#/components/schemas/LiveStep"}}
 components:
   parameters:
@@ -102,7 +102,7 @@ components:
         time: {type: string, format: date-time}
         seconds: {type: number, description: The time that the numbers cover. It is shorter than the window when no node has run that long.}
         nodes: {type: array, items: {type: string}, description: Nodes whose requests are counted.}
-        missing: {type: array, items: {type: string}, description: Members that did not answer.}
+        missing: {type: array, items: {type: string}, description: Members that did not respond.}
         total: {$ref: "#/components/schemas/Traffic"}
         routes: {type: array, items: {$ref: "#/components/schemas/Traffic"}}
         tenants: {type: array, items: {$ref: "#/components/schemas/Traffic"}}
@@ -130,10 +130,10 @@ components:
         requests: {type: integer}
         rate: {type: number, description: Requests per second.}
         status: {type: object, description: "Requests by class of status: 2xx, 4xx and so on.", additionalProperties: {type: integer}}
-        error_ratio: {type: number, description: Share of answers with 5xx.}
-        limited: {type: integer, description: Answers with 429.}
-        unauthenticated: {type: integer, description: Answers with 401.}
-        forbidden: {type: integer, description: Answers with 403.}
+        error_ratio: {type: number, description: Share of responses with 5xx.}
+        limited: {type: integer, description: Responses with 429.}
+        unauthenticated: {type: integer, description: Responses with 401.}
+        forbidden: {type: integer, description: Responses with 403.}
         bytes_in: {type: integer, description: Bytes of request bodies.}
         bytes_out: {type: integer, description: Bytes of response bodies.}
         p50_ms: {type: number}

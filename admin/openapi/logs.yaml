@@ -6,7 +6,7 @@ paths:
       summary: The newest lines that match all conditions
       description: |
         The newest lines come first, in the order of the log. A request is logged when it ends. The payload log needs the
-        role operator. The answer is 409 when the log is not written to a file. With scope=cluster the lines of all nodes are
+        role operator. The response is 409 when the log is not written to a file. With scope=cluster the lines of all nodes are
         merged by their time, and the next page continues where the part of each node ended.
       x-role: viewer
       tags: [logs]
@@ -45,7 +45,7 @@ paths:
                   items: {type: array, items: {type: object}, description: "Lines of the log, unchanged."}
                   next: {$ref: "#/components/schemas/Next"}
                   nodes: {type: array, items: {type: string}, description: "With scope=cluster: the nodes whose lines these are."}
-                  missing: {type: array, items: {type: string}, description: "With scope=cluster: members that did not answer."}
+                  missing: {type: array, items: {type: string}, description: "With scope=cluster: members that did not respond."}
                   sample: {type: boolean, description: "With scope=cluster: some node does not write the log to a file, and only searched the requests in its memory."}
                   scanned:
                     type: object

@@ -3,7 +3,7 @@ paths:
     get:
       summary: The state and the problems of each node
       description: |
-        This node queries all others, which have a second to answer. A node without a cluster reports only itself.
+        This node queries all others, which have a second to respond. A node without a cluster reports only itself.
       x-role: viewer
       tags: [cluster]
       responses:
@@ -22,13 +22,13 @@ components:
       required: [name, state, reasons, degraded]
       properties:
         name: {type: string}
-        self: {type: boolean, description: Whether it is the node that answers this call.}
+        self: {type: boolean, description: Whether it is the node that responds to this call.}
         address: {type: string, description: Its address for gossip.}
         state:
           enum: [ready, unready, silent, dead, left, alive]
           description: |
-            `unready` answers, but must not get traffic; `silent` is a member that did not answer in time; `dead` has crashed, hangs or cannot be reached;
-            `left` was stopped; `alive` answers, but has an earlier version that does not report more.
+            `unready` responds, but must not get traffic; `silent` is a member that did not respond in time; `dead` has crashed, hangs or cannot be reached;
+            `left` was stopped; `alive` responds, but has an earlier version that does not report more.
         since: {type: string, format: date-time, description: "When the state began, by the clock of the node that reports it."}
         version: {type: string}
         reasons: {type: array, items: {$ref: "#/components/schemas/Reason"}, description: Why the node is not ready.}

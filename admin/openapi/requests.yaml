@@ -1,5 +1,5 @@
 tags:
-  - {name: requests, description: How requests came to their answers.}
+  - {name: requests, description: How requests came to their responses.}
 paths:
   /api/v1/requests:count:
     get:
@@ -12,7 +12,7 @@ paths:
       parameters:
         - {name: since, in: query, description: "A time (RFC 3339), or how long ago: 1h, 7d. Default: 15m.", schema: {type: string}}
         - {name: until, in: query, description: "The same. Default: now", schema: {type: string}}
-        - {name: by, in: query, description: "Dimensions, separated by commas: address, network, country, asn, path, agent, tenant, route, subject, key, rule, node, limit. limit is what answered with 429: quota, burst or concurrent, and the limit, as in burst route:export or quota key:ID; or service and the route; or ban.", schema: {type: string}}
+        - {name: by, in: query, description: "Dimensions, separated by commas: address, network, country, asn, path, agent, tenant, route, subject, key, rule, node, limit. limit is what responded with 429: quota, burst or concurrent, and the limit, as in burst route:export or quota key:ID; or service and the route; or ban.", schema: {type: string}}
         - {name: top, in: query, description: "Values of each dimension, 8 by default.", schema: {type: integer, minimum: 1, maximum: 100}}
         - {name: order, in: query, description: "What the values are sorted by: refused (the default), suspect, requests, or one of the outcomes.", schema: {type: string}}
         - {name: tenant, in: query, description: Only requests of this tenant., schema: {type: string}}
@@ -57,8 +57,8 @@ components:
       properties:
         node: {type: string, description: The node that has this information.}
         source: {enum: [memory, log]}
-        missing: {type: array, items: {type: string}, description: Members that did not answer.}
-        request: {type: object, description: "The request's line in the access log: route, identity, status, and who answered and why."}
+        missing: {type: array, items: {type: string}, description: Members that did not respond.}
+        request: {type: object, description: "The request's line in the access log: route, identity, status, and who responded and why."}
         notes:
           type: array
           items: {type: string}
@@ -72,7 +72,7 @@ components:
             required: [policy, limit, remaining, reset_seconds, refused, decided]
             properties:
               policy: {type: string}
-              zone: {type: string, enum: [green, amber, red], description: "How the limit was decided: green with local tokens, amber after a question to the authority, red because the quota was known to be used up."}
+              zone: {type: string, enum: [green, amber, red], description: "How the limit was decided: green with local tokens, amber after a request to the authority, red because the quota was known to be used up."}
               limit: {type: integer}
               remaining: {type: integer}
               decimals: {type: integer, description: "Limit and remaining are in so many decimal places of the unit: with 4, 12500 is 1.25. Absent: 0."}
@@ -84,7 +84,7 @@ components:
               refused: {type: boolean}
               by_burst: {type: boolean, description: "The burst limit refused the request, not the quota."}
               shadow: {type: boolean, description: The limit only counts and never refuses.}
-              decided: {type: boolean, description: The answer's headers have the numbers of this limit.}
+              decided: {type: boolean, description: The response's headers have the numbers of this limit.}
         tries:
           type: array
           description: Each try at an upstream.
@@ -96,7 +96,7 @@ components:
               method: {type: string, description: "The method that the service got, if the route changes it."}
               path: {type: string, description: "The path that the service got, if the route changes it."}
               at_ms: {type: number, description: Time since the request began.}
-              took_ms: {type: number, description: "Time until the header of the answer, or until the failure."}
+              took_ms: {type: number, description: "Time until the header of the response, or until the failure."}
               status: {type: integer}
               error: {type: string}
         firewall:
@@ -139,11 +139,11 @@ components:
       properties: &tallies
         requests: {type: integer, description: All requests.}
         refused: {type: integer, description: "The sum of auth, limit, attack, ban and invalid."}
-        good: {type: integer, description: Answered with a status below 400.}
-        failed: {type: integer, description: "Answered with 5xx, or cancelled by the client."}
+        good: {type: integer, description: Responses with a status below 400.}
+        failed: {type: integer, description: "Responses with 5xx, or cancelled by the client."}
         auth: {type: integer, description: "Refused with 401 or 403 because credentials were missing, wrong or not sufficient."}
         limit: {type: integer, description: Refused by a limit.}
-        attack: {type: integer, description: The firewall found an attack. In the mode detect such requests were still answered.}
+        attack: {type: integer, description: The firewall found an attack. In the mode detect such requests were still served.}
         ban: {type: integer, description: "Refused by a ban, an address list or a country."}
         invalid: {type: integer, description: "Malformed, or for something that does not exist: other 4xx."}
     TalliedItem:
@@ -160,7 +160,7 @@ components:
         complete: {type: boolean, description: "false: there was no time to count the requests before since."}
         sample: {type: boolean, description: Some node counted only the requests in its memory.}
         nodes: {type: array, items: {type: string}}
-        missing: {type: array, items: {type: string}, description: Members that did not answer.}
+        missing: {type: array, items: {type: string}, description: Members that did not respond.}
         total: {$ref: "#/components/schemas/Tally"}
         steps:
           type: array

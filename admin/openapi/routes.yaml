@@ -4,7 +4,7 @@ paths:
   /api/v1/routes:
     get:
       summary: The routes, in order of precedence
-      description: If several routes match a request, the first one answers. Routes that cannot match the same request are sorted by host and path.
+      description: If several routes match a request, the first one responds. Routes that cannot match the same request are sorted by host and path.
       x-role: viewer
       tags: [routes]
       responses:
@@ -20,7 +20,7 @@ paths:
                   items: {type: array, items: {$ref: "#/components/schemas/Route"}}
   /api/v1/routes/match:
     get:
-      summary: Which route would answer a request, and why
+      summary: Which route would respond to a request, and why
       description: Nothing is sent to a service, and nothing is counted.
       x-role: viewer
       tags: [routes]
@@ -52,7 +52,7 @@ paths:
                 additionalProperties: false
                 properties:
                   nodes: {type: array, items: {type: string}}
-                  missing: {type: array, items: {type: string}, description: Nodes that did not answer.}
+                  missing: {type: array, items: {type: string}, description: Nodes that did not respond.}
                   items: {type: array, items: {$ref: "#/components/schemas/Service"}}
   /api/v1/drains:
     get:
@@ -117,11 +117,11 @@ components:
       properties:
         path: {type: string, description: The path after normalisation.}
         tier: {type: string, description: The tier that applies to the tenant.}
-        route: {type: string, description: "The route that answers; absent: none."}
+        route: {type: string, description: "The route that responds; absent: none."}
         service: {type: string}
         service_reason: {type: string, description: "Why it is this service, when the route has several."}
         answer: {$ref: "#/components/schemas/OwnAnswer"}
-        status: {type: integer, description: "Status of the refusal; absent: the route answers, if nothing else refuses the request."}
+        status: {type: integer, description: "Status of the refusal; absent: the route responds, if nothing else refuses the request."}
         reason: {type: string, description: Reason of the refusal.}
         items:
           type: array
@@ -150,7 +150,7 @@ components:
         headers: {type: object, additionalProperties: {type: string}, description: Headers that requests must have; * means any value.}
         tenants: {type: array, items: {type: string}, description: "Absent: all callers."}
         tiers: {type: array, items: {type: string}}
-        service: {type: string, description: "Empty: the gateway answers."}
+        service: {type: string, description: "Empty: the gateway responds."}
         service_for:
           type: object
           description: Other services for some callers.
@@ -185,11 +185,11 @@ components:
             time_zone: {type: string}
             window: {enum: [sliding, fixed]}
             burst: {$ref: "#/components/schemas/Burst"}
-            concurrent: {type: integer, description: "Most requests under way at once, at each node."}
+            concurrent: {type: integer, description: "Most requests in flight at once, at each node."}
             by: {enum: [tenant, subject, address, route], description: What is counted separately.}
             unit: {type: string, description: "What the limit counts, such as tokens or USD; absent: requests. A budget with a fraction is rounded up in requests."}
         cost: {type: integer, description: How much of the quota one request uses.}
-        cost_from: {type: string, description: "Where the answer says what a request costs, such as usage or header:X-Cost."}
+        cost_from: {type: string, description: "Where the response says what a request costs, such as usage or header:X-Cost."}
         timeout_ms: {type: number}
         max_body_bytes: {type: integer, description: "Absent: any size."}
         strip: {type: string, description: Prefix that is removed from the path.}
@@ -208,7 +208,7 @@ components:
         compress: {type: boolean, description: Whether responses are compressed.}
     OwnAnswer:
       type: object
-      description: "What the gateway answers in place of a service. Absent: a service answers."
+      description: "The response that the gateway sends in place of a service. Absent: a service responds."
       required: [kind, status]
       additionalProperties: false
       properties:

@@ -115,8 +115,8 @@ components:
       required: [action, networks, reason]
       additionalProperties: false
       properties:
-        name: {type: string, description: Only in answers.}
-        revision: {type: integer, description: Only in answers.}
+        name: {type: string, description: Only in responses.}
+        revision: {type: integer, description: Only in responses.}
         action: {enum: [deny, allow]}
         networks:
           type: array
@@ -132,8 +132,8 @@ components:
       required: [reason]
       additionalProperties: false
       properties:
-        name: {type: string, description: Only in answers.}
-        revision: {type: integer, description: Only in answers.}
+        name: {type: string, description: Only in responses.}
+        revision: {type: integer, description: Only in responses.}
         route: {type: string, maxLength: 500, description: "Name of a route. Absent: every route."}
         tenant: {type: string, maxLength: 128, description: "Absent: every tenant."}
         rule: {type: integer, minimum: 1, maximum: 2147483647, description: The id of a rule to disable.}

@@ -1,11 +1,11 @@
 tags:
-  - {name: session, description: "Signing in to the web page. From the page's own origin, the cookie of a session works like a bearer token for every call of the API."}
+  - {name: session, description: "Signing in to the admin UI. From the page's own origin, the cookie of a session works like a bearer token for every call of the API."}
 paths:
   /api/v1/session:
     get:
       summary: Who is signed in, and how operators can sign in
       description: |
-        Also answers without credentials; then there is no operator. A call with the header X-Sluice-Idle: true does not count
+        Also responds without credentials; then there is no operator. A call with the header X-Sluice-Idle: true does not count
         as activity of the operator, so it does not extend the session.
       tags: [session]
       responses: &session
@@ -50,7 +50,7 @@ paths:
         "409": {$ref: "#/components/responses/Problem"}
   /api/v1/session:link:
     post:
-      summary: Make a link that signs the caller in to the web page, once
+      summary: Make a link that signs the caller in to the admin UI, once
       x-role: viewer
       tags: [session]
       requestBody:

@@ -58,7 +58,7 @@ paths:
   /api/v1/sessions:renew-secret:
     post:
       summary: Replace the secret that seals the cookies of sessions
-      description: This ends all sessions of users and operators, all links, and the log-ins that are under way.
+      description: This ends all sessions of users and operators, all links, and the log-ins that are in flight.
       x-role: admin
       tags: [sessions]
       requestBody:

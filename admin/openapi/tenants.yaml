@@ -205,7 +205,7 @@ components:
             properties:
               policy: {type: string, description: "tenant, or route: and the name of the route."}
               tier: {type: string}
-              scope: {enum: [cluster, node], description: "node: only what the answering node knows, because it is alone or cannot read the allocation table."}
+              scope: {enum: [cluster, node], description: "node: only what the responding node knows, because it is alone or cannot read the allocation table."}
               limit: {type: integer}
               used: {type: integer, description: "In the window."}
               remaining: {type: integer}
@@ -213,7 +213,7 @@ components:
               decimals: {type: integer, description: "Limit, used, remaining and held are in so many decimal places of the unit: with 4, 12500 is 1.25. Absent: 0."}
               window: {type: string}
               per: {enum: [day, week, month], description: Only for a calendar window.}
-              reset: {type: string, format: date-time, description: "When some of it becomes free again; absent: nothing is used, or the answering node does not know the tenant."}
+              reset: {type: string, format: date-time, description: "When some of it becomes free again; absent: nothing is used, or the responding node does not know the tenant."}
               nodes:
                 type: array
                 description: The part of each node; empty when the node is alone. A node that was restarted is listed once for each incarnation.
@@ -225,9 +225,9 @@ components:
                     node: {type: string}
                     used: {type: integer, description: Used since this incarnation of the node began.}
                     held: {type: integer, description: Tokens that it may spend without asking.}
-              concurrent: {type: integer, description: "Most requests under way at each node; absent: any number."}
-              under_way: {type: integer, description: Requests that count for concurrent and are under way at the answering node.}
-              silent: {type: array, items: {type: string}, description: Nodes that did not answer. What they have used since their last report is missing.}
+              concurrent: {type: integer, description: "Most requests in flight at each node; absent: any number."}
+              under_way: {type: integer, description: Requests that count for concurrent and are in flight at the responding node.}
+              silent: {type: array, items: {type: string}, description: Nodes that did not respond. What they have used since their last report is missing.}
     Limit:
       type: object
       required: [requests]
@@ -238,7 +238,7 @@ components:
         time_zone: {type: string, maxLength: 64, description: "Time zone of a day, week or month, such as Europe/Berlin. Default: UTC"}
         window: {enum: [sliding, fixed], description: A calendar window is always fixed.}
         burst: {$ref: "#/components/schemas/Burst"}
-        concurrent: {type: integer, minimum: 1, maximum: 1000000, description: "Most requests under way at once, at each node. Default: for a tenant, that of its tier; otherwise any number"}
+        concurrent: {type: integer, minimum: 1, maximum: 1000000, description: "Most requests in flight at once, at each node. Default: for a tenant, that of its tier; otherwise any number"}
     Burst:
       type: object
       required: [rate]
@@ -250,8 +250,8 @@ components:
       type: object
       additionalProperties: false
       properties:
-        id: {type: string, description: Only in answers.}
-        revision: &revision {type: integer, description: Only in answers; the same as the ETag.}
+        id: {type: string, description: Only in responses.}
+        revision: &revision {type: integer, description: Only in responses; the same as the ETag.}
         name: {type: string, maxLength: 200}
         tier: {type: string, minLength: 1, maxLength: 64, description: It replaces the tier in the credential.}
         limit: {$ref: "#/components/schemas/Limit"}

@@ -63,15 +63,15 @@ components:
       required: [requests]
       additionalProperties: false
       properties:
-        name: {type: string, description: Only in answers.}
-        revision: {type: integer, description: "Only in answers, for tiers in the database."}
-        source: {enum: [file, api], description: Only in answers.}
+        name: {type: string, description: Only in responses.}
+        revision: {type: integer, description: "Only in responses, for tiers in the database."}
+        source: {enum: [file, api], description: Only in responses.}
         requests: {type: integer, minimum: 1, maximum: 2147483647}
         per: {type: string, format: sluice-period, description: "The window, 1s to 366d; or day, week or month for a calendar window. Default: 1h"}
         time_zone: {type: string, maxLength: 64, description: "Time zone of a day, week or month, such as Europe/Berlin. Default: UTC"}
         window: {enum: [sliding, fixed], description: A calendar window is always fixed.}
         burst: {$ref: "#/components/schemas/Burst"}
-        concurrent: {type: integer, minimum: 1, maximum: 1000000, description: "Most requests under way at once, at each node. Default: any number"}
+        concurrent: {type: integer, minimum: 1, maximum: 1000000, description: "Most requests in flight at once, at each node. Default: any number"}
         notes: {type: string, maxLength: 4000}
         updated_at: {type: string, format: date-time}
         updated_by: {type: string}

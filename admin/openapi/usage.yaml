@@ -4,7 +4,7 @@ paths:
       summary: All tenants by their use of their quotas
       description: >-
         Lists tenants that have sent requests since the nodes started, and those with settings. Their use is the sum over the
-        nodes that answer, and some seconds old. The usage of a single tenant is read from the allocation tables.
+        nodes that respond, and some seconds old. The usage of a single tenant is read from the allocation tables.
       x-role: viewer
       tags: [tenants]
       parameters:
@@ -30,7 +30,7 @@ paths:
                 properties:
                   time: {type: string, format: date-time, description: When they were counted.}
                   nodes: {type: array, items: {type: string}}
-                  missing: {type: array, items: {type: string}, description: Nodes that did not answer. What was used there is missing.}
+                  missing: {type: array, items: {type: string}, description: Nodes that did not respond. What was used there is missing.}
                   total: {type: integer, description: Number on all pages.}
                   items: {type: array, items: {$ref: "#/components/schemas/TenantUse"}}
                   next: {$ref: "#/components/schemas/Next"}
@@ -39,7 +39,7 @@ paths:
       summary: Requests, bytes and cost of any period, for invoices
       description: >-
         Adds up what all nodes have counted, including requests that have just ended. The range is widened to whole hours.
-        A report has at most 500,000 rows. The answer is 409 when usage is off.
+        A report has at most 500,000 rows. The response is 409 when usage is off.
       x-role: viewer
       tags: [tenants]
       parameters:
@@ -126,7 +126,7 @@ components:
         by: {enum: [route, node]}
         step_seconds: {type: number}
         nodes: {type: array, items: {type: string}}
-        missing: {type: array, items: {type: string}, description: Nodes that did not answer.}
+        missing: {type: array, items: {type: string}, description: Nodes that did not respond.}
         items:
           type: array
           items:
@@ -146,8 +146,8 @@ components:
                   properties:
                     time: {type: string, format: date-time, description: When the step began.}
                     requests: {type: integer}
-                    errors: {type: integer, description: Answers with 5xx.}
-                    limited: {type: integer, description: Answers with 429.}
+                    errors: {type: integer, description: Responses with 5xx.}
+                    limited: {type: integer, description: Responses with 429.}
                     p95_ms: {type: number}
     TenantUse:
       type: object

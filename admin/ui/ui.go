@@ -1,4 +1,4 @@
-// Package ui serves the operators' web page: one HTML page for every path below /ui/, and its script and style.
+// Package ui serves the admin UI: one HTML page for every path below /ui/, and its script and style.
 // make ui builds them from src, and they are compiled into the binary.
 //
 // The page uses only the admin API, so a script can do everything that the page can.
@@ -77,7 +77,7 @@ func compress(plain map[string][]byte) map[string]file {
 	return all
 }
 
-// Handler answers GET and HEAD below /ui/. It is safe for concurrent use.
+// Handler responds to GET and HEAD below /ui/. It is safe for concurrent use.
 func Handler() http.Handler { return handler(embedded) }
 
 // HandlerOf is Handler with files from a function, which is called for every request.

@@ -7,20 +7,20 @@ import (
 	"sluice/limiter"
 )
 
-// TestQuestionsAboutKeysStayReadable holds the bytes that nodes of released versions send and expect.
-func TestQuestionsAboutKeysStayReadable(t *testing.T) {
+// TestRequestsAboutKeysStayReadable holds the bytes that nodes of released versions send and expect.
+func TestRequestsAboutKeysStayReadable(t *testing.T) {
 	key := limiter.Key{0x0102030405060708, 0x1112131415161718}
 	text := "\x01\x02\x03\x04\x05\x06\x07\x08\x11\x12\x13\x14\x15\x16\x17\x18"
 	for _, kind := range []byte{1, 3} {
-		if k, got := encodeAllocationQuestion(&allocationQuestion{kind, key}); k != kind || string(got) != text {
+		if k, got := encodeAllocationRequest(&allocationRequest{kind, key}); k != kind || string(got) != text {
 			t.Errorf("kind %d: %d %q", kind, k, got)
 		}
-		if q := decodeAllocationQuestion(kind, []byte(text)); q == nil || q.kind != kind || q.key != key {
+		if q := decodeAllocationRequest(kind, []byte(text)); q == nil || q.kind != kind || q.key != key {
 			t.Errorf("kind %d: %+v", kind, q)
 		}
 	}
-	if q := decodeAllocationQuestion(1, []byte("short")); q != nil {
-		t.Errorf("half a key is a question: %+v", q)
+	if q := decodeAllocationRequest(1, []byte("short")); q != nil {
+		t.Errorf("half a key is a request: %+v", q)
 	}
 }
 

@@ -14,32 +14,32 @@ import (
 	"sluice/waf/bans"
 )
 
-// bansTopic is the topic for questions between nodes about bans in force and suspects of the detector.
-// Versions that do not know it do not answer.
+// bansTopic is the topic for requests between nodes about bans in force and suspects of the detector.
+// Versions that do not know it do not respond.
 const bansTopic = "bans"
 
 // BanNodes finds out on which nodes a ban is in force, and collects the suspects of all detectors.
 type BanNodes struct {
 	d     *Deps
-	topic *query.Topic[banQuestion, banAnswer]
+	topic *query.Topic[banRequest, banResponse]
 }
 
 // NewBanNodes returns the view of the bans on all nodes.
 func NewBanNodes(d *Deps) *BanNodes {
 	n := &BanNodes{d: d}
 	d.Traffic.hits = n.localHits
-	n.topic = member.AddTopic(d.Member, query.Options[banQuestion, banAnswer]{Name: bansTopic, Local: n.local})
+	n.topic = member.AddTopic(d.Member, query.Options[banRequest, banResponse]{Name: bansTopic, Local: n.local})
 	return n
 }
 
-// banQuestion is a question to another node. Fields can be added, but never changed or removed.
-type banQuestion struct {
+// banRequest is a request to another node. Fields can be added, but never changed or removed.
+type banRequest struct {
 	List     bans.List    `json:"list"`
 	Target   *bans.Target `json:"target,omitempty"` // whether it is on the list
 	Suspects bool         `json:"suspects,omitempty"`
 }
 
-type banAnswer struct {
+type banResponse struct {
 	InForce  bool            `json:"in_force"`
 	Suspects []admin.Suspect `json:"suspects,omitempty"`
 }
@@ -47,8 +47,8 @@ type banAnswer struct {
 // nodeSuspects is how many suspects one node returns, at most.
 const nodeSuspects = 100
 
-func (n *BanNodes) local(_ context.Context, q *banQuestion) *banAnswer {
-	a := new(banAnswer)
+func (n *BanNodes) local(_ context.Context, q *banRequest) *banResponse {
+	a := new(banResponse)
 	if q.Target != nil {
 		a.InForce = n.d.Bans.Find(q.List, *q.Target) != nil
 	}
@@ -66,9 +66,9 @@ func (n *BanNodes) local(_ context.Context, q *banQuestion) *banAnswer {
 
 // NodesWith returns the nodes on which a target is on a list.
 func (n *BanNodes) NodesWith(ctx context.Context, l bans.List, t bans.Target) admin.BanNodes {
-	answers, missing := n.topic.Ask(ctx, &banQuestion{List: l, Target: &t})
+	responses, missing := n.topic.Ask(ctx, &banRequest{List: l, Target: &t})
 	b := admin.BanNodes{Nodes: []string{}, Waiting: []string{}, Missing: admin.NotNil(missing)}
-	for name, a := range answers {
+	for name, a := range responses {
 		if a.InForce {
 			b.Nodes = append(b.Nodes, name)
 		} else {
@@ -80,20 +80,20 @@ func (n *BanNodes) NodesWith(ctx context.Context, l bans.List, t bans.Target) ad
 	return b
 }
 
-// Suspects returns the suspects of all detectors, and the nodes that did not answer.
+// Suspects returns the suspects of all detectors, and the nodes that did not respond.
 func (n *BanNodes) Suspects(ctx context.Context) (items []admin.Suspect, missing []string) {
-	answers, missing := n.topic.Ask(ctx, &banQuestion{Suspects: true})
-	for _, a := range answers {
+	responses, missing := n.topic.Ask(ctx, &banRequest{Suspects: true})
+	for _, a := range responses {
 		items = append(items, a.Suspects...)
 	}
 	return items, missing
 }
 
-// Hits returns the hits of bans on all nodes that answer, by target.
+// Hits returns the hits of bans on all nodes that respond, by target.
 func (n *BanNodes) Hits(ctx context.Context) map[string]uint64 {
-	answers, _, _ := n.d.Traffic.Ask(ctx, &TrafficQuestion{Hits: true}, true)
+	responses, _, _ := n.d.Traffic.Ask(ctx, &TrafficRequest{Hits: true}, true)
 	all := map[string]uint64{}
-	for _, a := range answers {
+	for _, a := range responses {
 		for target, hits := range a.Hits {
 			all[target] += hits
 		}

@@ -11,7 +11,7 @@ import (
 	"sluice/telemetry/lastseen"
 )
 
-// BudgetUse is how much a tenant has spent under a limit whose cost comes from answers.
+// BudgetUse is how much a tenant has spent under a limit whose cost comes from responses.
 type BudgetUse struct {
 	Tenant, Limit string
 	Budget        string // with its unit: 20 USD

@@ -1,5 +1,5 @@
-// Package view answers operators for all nodes of the cluster: it asks the others and merges their answers with those
-// of this node. It implements interfaces of package admin.
+// Package view responds to operators for all nodes of the cluster: it asks the others and merges their responses with
+// those of this node. It implements interfaces of package admin.
 package view
 
 import (
@@ -28,7 +28,7 @@ import (
 type Cluster struct {
 	*member.Membership
 	d     *Deps
-	topic *query.Topic[allocationQuestion, json.RawMessage]
+	topic *query.Topic[allocationRequest, json.RawMessage]
 }
 
 // Deps are the components whose state operators see.
@@ -52,9 +52,9 @@ type Deps struct {
 // NewCluster returns the view of the cluster.
 func NewCluster(d *Deps) *Cluster {
 	v := &Cluster{Membership: d.Member, d: d}
-	v.topic = member.AddTopic(d.Member, query.Options[allocationQuestion, json.RawMessage]{
-		Name: allocationsTopic, Timeout: quotaQueryTimeout, Local: v.answerAbout,
-		Encode: encodeAllocationQuestion, Decode: decodeAllocationQuestion, AnswerKind: allocationAnswer,
+	v.topic = member.AddTopic(d.Member, query.Options[allocationRequest, json.RawMessage]{
+		Name: allocationsTopic, Timeout: quotaQueryTimeout, Local: v.respondAbout,
+		Encode: encodeAllocationRequest, Decode: decodeAllocationRequest, AnswerKind: allocationResponse,
 	})
 	return v
 }
@@ -77,7 +77,10 @@ func (v *Cluster) Status() (admin.ClusterStatus, error) {
 
 func (v *Cluster) fill(s *admin.ClusterStatus, n *cluster.Node) {
 	stats := n.Stats()
-	s.Node, s.Address, s.Dropped, s.Replicated = n.Name(), n.Addr().String(), stats.Dropped, stats.Replicated.Live
+	s.Node = n.Name()
+	s.Address = n.Addr().String()
+	s.Dropped = stats.Dropped
+	s.Replicated = stats.Replicated.Live
 	s.ReplicatedAlias = s.Replicated
 	s.Gossip = admin.GossipTraffic{BytesIn: stats.BytesIn, BytesOut: stats.BytesOut, LagMS: milliseconds(stats.Lag)}
 	for _, m := range n.Members() {
@@ -94,9 +97,9 @@ func (v *Cluster) fill(s *admin.ClusterStatus, n *cluster.Node) {
 func (v *Cluster) limits() admin.LimitsStatus {
 	c := v.d.Limits.Stats().Cluster
 	s := admin.LimitsStatus{
-		Authority: c.Authority, Epoch: c.Epoch, Ready: c.Ready, Fenced: c.Fenced, Keys: c.Keys, Tables: c.Tables,
+		Authority: c.Authority, Term: c.Epoch, Ready: c.Ready, Fenced: c.Fenced, Keys: c.Keys, Tables: c.Tables,
 		Takes: c.Takes, Reports: c.Reports, Recalls: c.Recalls, Reclaims: c.Reclaimed,
-		EpochAlias: c.Epoch, TablesAlias: c.Tables,
+		Epoch: c.Epoch, TablesAlias: c.Tables,
 	}
 	if r := v.d.Config.Redis; r != nil {
 		s.Redis = &admin.RedisStatus{

@@ -15,8 +15,8 @@ func (v *Cluster) Dependencies(ctx context.Context) admin.Dependencies {
 	now := time.Now().UTC().Truncate(time.Second)
 	d := admin.Dependencies{Certificates: []admin.Certificate{}, Disks: []admin.Disk{}}
 	ends := map[string]time.Time{}
-	answers, _, _ := v.d.Traffic.Ask(ctx, &TrafficQuestion{Signals: true}, true)
-	for _, a := range answers {
+	responses, _, _ := v.d.Traffic.Ask(ctx, &TrafficRequest{Signals: true}, true)
+	for _, a := range responses {
 		for _, s := range a.Signals {
 			switch s.Kind {
 			case alert.RedisDown:

@@ -15,7 +15,7 @@ import (
 	"sluice/telemetry/trace"
 )
 
-// explainTopic is the topic for questions between nodes about requests.
+// explainTopic is the topic on which nodes ask each other to explain a request.
 const explainTopic = "explain"
 
 // Explainer finds out why a request got its response. It uses this node's memory, that of the other nodes,
@@ -23,7 +23,7 @@ const explainTopic = "explain"
 type Explainer struct {
 	d        *Deps
 	LogNodes func() []admin.LogNode                // this node and the others
-	topic    *query.Topic[string, json.RawMessage] // the question is the id of a request
+	topic    *query.Topic[string, json.RawMessage] // the payload is a request ID
 }
 
 // NewExplainer returns the explainer of this node.
@@ -31,7 +31,7 @@ func NewExplainer(d *Deps) *Explainer {
 	x := &Explainer{d: d}
 	x.LogNodes = newLogNodes(d.Config.Node.Name, x.source, d.Member)
 	x.topic = member.AddTopic(d.Member, query.Options[string, json.RawMessage]{
-		Name: explainTopic, Local: x.answer, AnswerKind: query.Answer,
+		Name: explainTopic, Local: x.respond, AnswerKind: query.Answer,
 		// The id is sent as it is, not as JSON.
 		Encode: func(id *string) (kind byte, text []byte) { return query.Question, []byte(*id) },
 		Decode: func(kind byte, text []byte) *string {
@@ -67,8 +67,8 @@ func (x *Explainer) local(id string) *trace.Explanation {
 	return e
 }
 
-// answer answers another node's question, with null when this node does not know the request.
-func (x *Explainer) answer(_ context.Context, id *string) *json.RawMessage {
+// respond returns the explanation for another node, or null if this node does not know the request ID.
+func (x *Explainer) respond(_ context.Context, id *string) *json.RawMessage {
 	text, err := json.Marshal(x.local(*id))
 	if err != nil || len(text) > cluster.MaxMessage-1024 {
 		text = []byte("null")
@@ -81,8 +81,8 @@ func (x *Explainer) Explain(ctx context.Context, id string) (e *trace.Explanatio
 	if e := x.local(id); e != nil {
 		return e, nil, nil
 	}
-	answers, missing := x.topic.AskOthers(ctx, &id)
-	for name, text := range answers {
+	responses, missing := x.topic.AskOthers(ctx, &id)
+	for name, text := range responses {
 		var remote *trace.Explanation
 		if json.Unmarshal(*text, &remote) == nil && remote != nil {
 			remote.Node = name

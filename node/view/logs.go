@@ -10,7 +10,7 @@ import (
 	"sluice/node/member"
 )
 
-// Topics for questions between nodes about their logs. Versions that do not know them do not answer.
+// Topics for requests between nodes about their logs. Versions that do not know them do not respond.
 const (
 	logsTopic    = "logs"
 	logTailTopic = "logs onward" // new lines
@@ -32,10 +32,10 @@ func newLogNodes(node string, source func(log string) admin.LogSource, g *member
 		},
 	}
 	search := member.AddTopic(g, query.Options[admin.LogQuery, admin.LogSlice]{
-		Name: logsTopic, Timeout: logQueryTimeout, Local: answerBy(own.Search),
+		Name: logsTopic, Timeout: logQueryTimeout, Local: respondWith(own.Search),
 	})
 	tail := member.AddTopic(g, query.Options[admin.TailQuery, admin.TailSlice]{
-		Name: logTailTopic, Local: answerBy(own.Tail),
+		Name: logTailTopic, Local: respondWith(own.Tail),
 	})
 	return func() []admin.LogNode {
 		nodes := []admin.LogNode{own}
@@ -48,8 +48,8 @@ func newLogNodes(node string, source func(log string) admin.LogSource, g *member
 	}
 }
 
-// answerBy answers other nodes with read. A question that it cannot answer comes from another version.
-func answerBy[Q, A any](read func(context.Context, Q) (*A, error)) func(context.Context, *Q) *A {
+// respondWith responds to other nodes with read. A request that read rejects comes from another version.
+func respondWith[Q, A any](read func(context.Context, Q) (*A, error)) func(context.Context, *Q) *A {
 	return func(ctx context.Context, q *Q) *A {
 		if a, err := read(ctx, *q); err == nil {
 			return a

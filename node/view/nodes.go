@@ -17,17 +17,17 @@ func distinct(names []string) []string { return slices.Compact(slices.Sorted(sli
 
 // Nodes returns the state of every node of the cluster, sorted by name.
 func (t *Traffic) Nodes(ctx context.Context) []admin.Node {
-	answers, answering, _ := t.Ask(ctx, &TrafficQuestion{Node: true}, true)
-	answered, lost := map[string]*admin.Node{}, map[string]admin.Node{}
-	for _, answer := range answers {
-		if answer.Node != nil {
-			answered[answer.Node.Name] = answer.Node
+	responses, responding, _ := t.Ask(ctx, &TrafficRequest{Node: true}, true)
+	responded, lost := map[string]*admin.Node{}, map[string]admin.Node{}
+	for _, response := range responses {
+		if response.Node != nil {
+			responded[response.Node.Name] = response.Node
 		}
-		for _, n := range answer.Lost { // a node that started later does not know them
+		for _, n := range response.Lost { // a node that started later does not know them
 			lost[n.Name] = n
 		}
 	}
-	self := *answered[t.node]
+	self := *responded[t.node]
 	self.Self = true
 	if g := t.member.Current(); g != nil {
 		self.Address = g.Addr().String()
@@ -36,7 +36,7 @@ func (t *Traffic) Nodes(ctx context.Context) []admin.Node {
 	for _, m := range t.member.Members() {
 		delete(lost, m.Name)
 		if !m.Self {
-			list = append(list, nodeOf(&m, answered[m.Name], slices.Contains(answering, m.Name)))
+			list = append(list, nodeOf(&m, responded[m.Name], slices.Contains(responding, m.Name)))
 		}
 	}
 	delete(lost, self.Name)
@@ -48,7 +48,7 @@ func (t *Traffic) Nodes(ctx context.Context) []admin.Node {
 }
 
 // nodeOf returns the state of another member: its own report or, without one, what the gossip knows.
-func nodeOf(m *cluster.Member, reported *admin.Node, answered bool) admin.Node {
+func nodeOf(m *cluster.Member, reported *admin.Node, responded bool) admin.Node {
 	n := admin.Node{
 		Name: m.Name, Address: m.Address.String(), Since: m.Since.UTC().Truncate(time.Second), Version: m.Version,
 		Reasons: []telemetry.Reason{}, Degraded: []telemetry.Reason{},
@@ -63,13 +63,16 @@ func nodeOf(m *cluster.Member, reported *admin.Node, answered bool) admin.Node {
 		n.State = admin.NodeDead
 		because("no member reaches it: it has died, hangs, or is cut off")
 	case reported != nil:
-		n.State, n.Since, n.Config = reported.State, reported.Since, reported.Config
-		n.Reasons, n.Degraded = admin.NotNil(reported.Reasons), admin.NotNil(reported.Degraded)
-	case answered:
+		n.State = reported.State
+		n.Since = reported.Since
+		n.Config = reported.Config
+		n.Reasons = admin.NotNil(reported.Reasons)
+		n.Degraded = admin.NotNil(reported.Degraded)
+	case responded:
 		n.State = admin.NodeAlive
 	default:
 		n.State, n.Since = admin.NodeSilent, m.Heard.UTC().Truncate(time.Second)
-		because("it did not answer within a second: it has just ended, hangs, or is overloaded")
+		because("it did not respond within a second: it has just ended, hangs, or is overloaded")
 	}
 	return n
 }

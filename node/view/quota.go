@@ -19,7 +19,7 @@ import (
 	"sluice/telemetry"
 )
 
-// quotaQueryTimeout bounds a question to another node. A quota may need three, one after the other: to its owner,
+// quotaQueryTimeout bounds a request to another node. A quota may need three, one after the other: to its owner,
 // to its replica, and to all members.
 const (
 	quotaQueryTimeout = time.Second
@@ -35,7 +35,11 @@ func (v *Cluster) Quota(ctx context.Context, tenant, tier, route string) (admin.
 	s := admin.QuotaStatus{Tenant: tenant, Name: q.Name, Nodes: []admin.Allocation{}}
 	if !v.d.Limits.Shared() {
 		u := v.d.Limits.Usage(q.Rule, q.Key)
-		s.Authority, s.Known, s.Limit, s.Used, s.Free = "local", u.Known, u.Limit, u.Used, u.Remaining
+		s.Authority = "local"
+		s.Known = u.Known
+		s.Limit = u.Limit
+		s.Used = u.Used
+		s.Free = u.Remaining
 		return s, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, quotaTimeout)
@@ -44,7 +48,11 @@ func (v *Cluster) Quota(ctx context.Context, tenant, tier, route string) (admin.
 	if err != nil {
 		return s, err
 	}
-	s.Authority, s.Known, s.Limit, s.Used, s.Leased = h.Authority, h.Known, h.Limit, h.Used, h.Held
+	s.Authority = h.Authority
+	s.Known = h.Known
+	s.Limit = h.Limit
+	s.Used = h.Used
+	s.Leased = h.Held
 	s.Owner, s.Replica = v.nameOf(h.Owner), v.nameOf(h.Replica)
 	s.OwnerAlias, s.ReplicaAlias = s.Owner, s.Replica
 	s.Free = max(0, h.Limit-h.Used-h.Held)
@@ -64,7 +72,7 @@ func (v *Cluster) readAllocations(ctx context.Context, k limiter.Key) (limiter.A
 	if err != nil {
 		return h, fmt.Errorf("the allocation table of this quota cannot be read: %w", err)
 	}
-	here := func(keeper uint64) bool { return cluster.NodeID(keeper).Stable() == v.ID().Stable() }
+	here := func(owner uint64) bool { return cluster.NodeID(owner).Stable() == v.ID().Stable() }
 	if h.Known || h.Owner == 0 || here(h.Owner) {
 		return h, nil
 	}
@@ -77,7 +85,7 @@ func (v *Cluster) readAllocations(ctx context.Context, k limiter.Key) (limiter.A
 		there, err = v.allocationsAt(ctx, h.Replica, k)
 	}
 	if err != nil {
-		return h, fmt.Errorf("the allocation table is on %s, which does not answer: %w", v.nameOf(h.Owner), err)
+		return h, fmt.Errorf("the allocation table is on %s, which does not respond: %w", v.nameOf(h.Owner), err)
 	}
 	return there, nil
 }
@@ -127,7 +135,9 @@ func (v *Cluster) usage(ctx context.Context, q proxy.Bucket) admin.Usage {
 	u.Scope = admin.ScopeCluster
 	soonest, silent := v.addUnreported(ctx, q.Key, &h)
 	soonest = q.Rule.ResetAfter(limiter.Now(), soonest)
-	if u.Silent = silent; here.ResetAfter == 0 || soonest > 0 && soonest < here.ResetAfter {
+	u.Silent = silent
+	soonerElsewhere := soonest > 0 && soonest < here.ResetAfter
+	if here.ResetAfter == 0 || soonerElsewhere {
 		reset(soonest)
 	}
 	u.Used, u.Remaining = h.Used, max(0, u.Limit-h.Used)
@@ -157,7 +167,7 @@ func byNode(entries []admin.NodeUsage) []admin.NodeUsage {
 }
 
 // addUnreported adds to a key's allocation table what nodes have used and not reported yet. It returns when
-// the oldest use leaves the window, and the names of the nodes that do not answer.
+// the oldest use leaves the window, and the names of the nodes that do not respond.
 func (v *Cluster) addUnreported(
 	ctx context.Context, k limiter.Key, h *limiter.Allocations,
 ) (reset time.Duration, silent []string) {

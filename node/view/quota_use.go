@@ -15,10 +15,10 @@ import (
 // the uses of nodes that have ended. Cluster.usage reads that for one quota, with the part of each node, and
 // Tenancy.used for many at once.
 
-// countsEach is how many keys fit into one question.
+// countsEach is how many keys fit into one request.
 const countsEach = 8192
 
-// used returns how much of each bucket is used, on all nodes together. missing are the nodes that did not answer:
+// used returns how much of each bucket is used, on all nodes together. missing are the nodes that did not respond:
 // the numbers lack their last few requests. When older is true, some nodes are of a version that cannot tell what it
 // has not reported, which may be much.
 func (t *Tenancy) used(
@@ -39,10 +39,10 @@ func (t *Tenancy) used(
 		if err != nil {
 			return nil, nil, false, err
 		}
-		answers, names := t.topic.Ask(ctx, &tenancyQuestion{Counts: keys})
+		responses, names := t.topic.Ask(ctx, &tenancyRequest{Counts: keys})
 		missing = append(missing, names...)
 		all := [][]limiter.Count{inRedis}
-		for _, a := range answers {
+		for _, a := range responses {
 			all, older = append(all, a.Counts), older || len(a.Counts) != len(keys)
 		}
 		used = append(used, sumCounts(len(keys), all)...)

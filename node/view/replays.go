@@ -10,31 +10,33 @@ import (
 	"sluice/telemetry/trace"
 )
 
-// replayTopic is the topic for questions between nodes about requests that the firewall refused.
+// replayTopic is the topic on which nodes ask each other about requests that the firewall refused.
 const replayTopic = "replay"
 
-// replayQuestion and replayAnswer go between nodes. Fields can be added, but never changed or removed.
+// replayRequest and replayResponse go between nodes. Fields can be added, but never changed or removed.
 type (
-	replayQuestion struct {
+	replayRequest struct {
 		ID string `json:"id"`
 	}
-	replayAnswer struct {
+	replayResponse struct {
 		Replay *admin.Replay `json:"replay,omitempty"`
 	}
 )
 
 // NewReplay returns a function that has a refused request inspected again by the node that keeps it, for [admin.Deps].
 func NewReplay(gateway *proxy.Gateway, g *member.Membership) func(ctx context.Context, id string) *admin.Replay {
-	topic := member.AddTopic(g, query.Options[replayQuestion, replayAnswer]{
-		Name:  replayTopic,
-		Local: func(_ context.Context, q *replayQuestion) *replayAnswer { return &replayAnswer{replay(gateway, q.ID)} },
+	topic := member.AddTopic(g, query.Options[replayRequest, replayResponse]{
+		Name: replayTopic,
+		Local: func(_ context.Context, q *replayRequest) *replayResponse {
+			return &replayResponse{replay(gateway, q.ID)}
+		},
 	})
 	return func(ctx context.Context, id string) *admin.Replay {
 		if own := replay(gateway, id); own != nil {
 			return own
 		}
-		answers, _ := topic.AskOthers(ctx, &replayQuestion{id})
-		for _, a := range answers {
+		responses, _ := topic.AskOthers(ctx, &replayRequest{id})
+		for _, a := range responses {
 			if a.Replay != nil {
 				return a.Replay
 			}

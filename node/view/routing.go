@@ -25,13 +25,13 @@ import (
 // implements admin.Routing.
 type Routing struct {
 	d     *Deps
-	topic *query.Topic[servicesQuestion, servicesAnswer]
+	topic *query.Topic[servicesRequest, servicesResponse]
 }
 
-// servicesQuestion asks for the state of all services.
-type servicesQuestion struct{}
+// servicesRequest asks for the state of all services.
+type servicesRequest struct{}
 
-type servicesAnswer struct {
+type servicesResponse struct {
 	Services   []upstream.ServiceStatus  `json:"services"`
 	Capacities map[string]inflight.Stats `json:"capacities,omitempty"` // of the services that have one
 }
@@ -39,10 +39,10 @@ type servicesAnswer struct {
 // NewRouting returns the view of routes and services, and applies drains.
 func NewRouting(d *Deps) *Routing {
 	r := &Routing{d: d}
-	r.topic = member.AddTopic(d.Member, query.Options[servicesQuestion, servicesAnswer]{
+	r.topic = member.AddTopic(d.Member, query.Options[servicesRequest, servicesResponse]{
 		Name: "services",
-		Local: func(context.Context, *servicesQuestion) *servicesAnswer {
-			return &servicesAnswer{d.Upstreams.Status(), d.Gateway.Capacities()}
+		Local: func(context.Context, *servicesRequest) *servicesResponse {
+			return &servicesResponse{d.Upstreams.Status(), d.Gateway.Capacities()}
 		},
 	})
 	d.Drains.Watch(func(drains []admin.Drain) {
@@ -96,8 +96,11 @@ func routeOf(doc *conf.Document, i int) admin.Route {
 		Deny: conf.NetPrefixes(c.IP.Deny), Allow: conf.NetPrefixes(c.IP.Allow),
 		TimeoutMS: milliseconds(cmp.Or(c.Timeout, doc.Services[c.Service].Timeout.Request).Std()),
 	}
-	if out.Answer = ownAnswer(c); c.RefusesEverybody() {
-		out.Auth, out.Require, out.Cost = "none", nil, 0
+	out.Answer = ownAnswer(c)
+	if c.RefusesEverybody() {
+		out.Auth = "none"
+		out.Require = nil
+		out.Cost = 0
 	}
 	if c.Rule != nil && len(c.Rule.Headers) > 0 {
 		out.Headers = map[string]string{}
@@ -133,7 +136,7 @@ func routeOf(doc *conf.Document, i int) admin.Route {
 	return out
 }
 
-// ownAnswer returns what the gateway answers in place of a service, or nil.
+// ownAnswer returns the response that the gateway sends in place of a service, or nil.
 func ownAnswer(c *conf.Route) *admin.OwnAnswer {
 	switch {
 	case c.Maintained != nil:
@@ -191,8 +194,8 @@ func (r *Routing) Which(q *admin.RouteQuery) admin.RouteAnswer {
 // Services implements admin.Services.
 func (r *Routing) Services(ctx context.Context) (all []admin.Service, nodes, missing []string) {
 	doc, order := r.d.Gateway.RoutesInOrder()
-	answers, missing := r.topic.Ask(ctx, new(servicesQuestion))
-	nodes = slices.Sorted(maps.Keys(answers))
+	responses, missing := r.topic.Ask(ctx, new(servicesRequest))
+	nodes = slices.Sorted(maps.Keys(responses))
 	drains := r.d.Drains.List()
 	users := map[string][]string{}
 	for _, i := range order {
@@ -217,12 +220,12 @@ func (r *Routing) Services(ctx context.Context) (all []admin.Service, nodes, mis
 			one.Location = "EndpointSlices"
 		}
 		for _, node := range nodes {
-			if c, ok := answers[node].Capacities[name]; ok {
+			if c, ok := responses[node].Capacities[name]; ok {
 				one.Capacity = append(one.Capacity, admin.CapacitySeen{
 					Node: node, Requests: c.Capacity, UnderWay: c.UnderWay, Waiting: c.Waiting, Refused: c.Full + c.Late,
 				})
 			}
-			for _, reported := range answers[node].Services {
+			for _, reported := range responses[node].Services {
 				if reported.Name == name {
 					for _, e := range reported.Endpoints {
 						addEndpointView(&one, node, &e, drains)

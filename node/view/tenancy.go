@@ -26,7 +26,7 @@ import (
 // It updates the list only while somebody requests it.
 type Tenancy struct {
 	d     *Deps
-	topic *query.Topic[tenancyQuestion, tenancyAnswer]
+	topic *query.Topic[tenancyRequest, tenancyResponse]
 
 	budgets    atomic.Pointer[[]BudgetUse] // nil: there are none
 	budgetPart int                         // of seen, which updateBudgetUse has read last
@@ -43,24 +43,24 @@ type Tenancy struct {
 	overridesRead shardmap.Map[store.Object] // the settings from which overrides was read
 }
 
-// tenancyQuestion is a question to another node.
-type tenancyQuestion struct {
-	Uses    *int            `json:"uses,omitempty"` // asks for the tenants of the parts from this one on
-	History *tenantQuestion `json:"history,omitempty"`
-	Counts  []limiter.Key   `json:"counts,omitempty"`
+// tenancyRequest is a request to another node.
+type tenancyRequest struct {
+	Uses    *int           `json:"uses,omitempty"` // asks for the tenants of the parts from this one on
+	History *tenantRequest `json:"history,omitempty"`
+	Counts  []limiter.Key  `json:"counts,omitempty"`
 }
 
-type tenantQuestion struct {
+type tenantRequest struct {
 	Tenant string        `json:"tenant"`
 	Window time.Duration `json:"window"`
 	Whole  bool          `json:"whole,omitempty"` // all routes together
 }
 
-type tenancyAnswer struct {
+type tenancyResponse struct {
 	// Uses has as many parts as fit a message.
 	Uses    [][]localTenantUse       `json:"uses,omitempty"`
 	History map[string][]series.Step `json:"history,omitempty"` // by route
-	Counts  []limiter.Count          `json:"counts,omitempty"`  // of the keys in the question
+	Counts  []limiter.Count          `json:"counts,omitempty"`  // of the keys in the request
 }
 
 // localTenantUse is what one node knows about a tenant.
@@ -69,18 +69,18 @@ type localTenantUse struct {
 	Used int64 `json:"u,omitempty"` // in the window, on this node
 }
 
-// maxUsesBytes is the largest size of the tenants in an answer, so that it fits a message.
+// maxUsesBytes is the largest size of the tenants in a response, so that it fits a message.
 const maxUsesBytes = 600 << 10
 
 // NewTenancy returns the list of this node.
 func NewTenancy(d *Deps) *Tenancy {
 	t := &Tenancy{d: d, wanted: wait.NewSignal(), built: make(chan struct{})}
-	t.topic = member.AddTopic(d.Member, query.Options[tenancyQuestion, tenancyAnswer]{Name: "tenancy", Local: t.local})
+	t.topic = member.AddTopic(d.Member, query.Options[tenancyRequest, tenancyResponse]{Name: "tenancy", Local: t.local})
 	return t
 }
 
-func (t *Tenancy) local(ctx context.Context, q *tenancyQuestion) *tenancyAnswer {
-	a := new(tenancyAnswer)
+func (t *Tenancy) local(ctx context.Context, q *tenancyRequest) *tenancyResponse {
+	a := new(tenancyResponse)
 	if q.Uses != nil {
 		quotaOf, size := t.d.Gateway.TenantQuotas(), 0
 		for i := max(0, *q.Uses); i < lastseen.Parts && size < maxUsesBytes; i++ {
@@ -136,7 +136,9 @@ func (t *Tenancy) Uses(ctx context.Context) (*admin.TenantUsages, error) {
 		overrides := t.d.Gateway.TenantPolicies()
 		t.mu.Lock()
 		t.lastAsked = time.Now()
-		latest, made, same := t.latest, t.built, t.latestOverrides == overrides
+		latest := t.latest
+		made := t.built
+		same := t.latestOverrides == overrides
 		t.mu.Unlock()
 		if latest != nil && (same || !waiting || latest.At.After(began)) {
 			return latest, nil
@@ -189,17 +191,17 @@ func (t *Tenancy) build(ctx context.Context, overrides shardmap.Map[store.Object
 	all := map[string]*localTenantUse{}
 	var nodes, missing []string
 	for from := 0; from < lastseen.Parts && ctx.Err() == nil; {
-		answers, silent := t.topic.Ask(ctx, &tenancyQuestion{Uses: &from})
+		responses, silent := t.topic.Ask(ctx, &tenancyRequest{Uses: &from})
 		missing = append(missing, silent...)
 		parts := lastseen.Parts
-		for name, a := range answers {
+		for name, a := range responses {
 			if len(a.Uses) == 0 { // the node has another version
 				missing = append(missing, name)
 			} else {
 				nodes, parts = append(nodes, name), min(parts, len(a.Uses))
 			}
 		}
-		for _, a := range answers {
+		for _, a := range responses {
 			for _, part := range a.Uses[:min(parts, len(a.Uses))] {
 				for i := range part {
 					merge(all, &part[i])
@@ -276,13 +278,18 @@ func (t *Tenancy) fill(ctx context.Context, u *admin.TenantUsages, all map[strin
 			one.RaisedUntil = d.raised
 		}
 		if here != nil {
-			one.Used, one.Refused, one.TokenTier = here.Used, here.Limited, here.Tier
+			one.Used = here.Used
+			one.Refused = here.Limited
+			one.TokenTier = here.Tier
 			one.LastSeen = time.Unix(here.LastSec, 0).UTC()
 		}
 		if s, ok := quotaOf(id, one.TokenTier); ok {
-			one.Tier, one.Limit, one.Per = s.Tier, s.Rule.Limit(), s.Per.String()
+			one.Tier = s.Tier
+			one.Limit = s.Rule.Limit()
+			one.Per = s.Per.String()
 			if here == nil || t.d.Limits.Shared() {
-				counted, buckets = append(counted, len(u.Tenants)), append(buckets, s.RuleKey)
+				counted = append(counted, len(u.Tenants))
+				buckets = append(buckets, s.RuleKey)
 			}
 		}
 		u.Tenants = append(u.Tenants, one)
@@ -314,7 +321,7 @@ func (t *Tenancy) fill(ctx context.Context, u *admin.TenantUsages, all map[strin
 }
 
 // localHistory returns a tenant's traffic on this node.
-func (t *Tenancy) localHistory(q *tenantQuestion) map[string][]series.Step {
+func (t *Tenancy) localHistory(q *tenantRequest) map[string][]series.Step {
 	now, out := time.Now().Truncate(time.Second), map[string][]series.Step{}
 	if q.Whole {
 		out[""] = t.d.Traffic.Store.History(series.Key{Kind: series.Tenant, Name: q.Tenant}, now, q.Window)
@@ -333,11 +340,11 @@ func (t *Tenancy) localHistory(q *tenantQuestion) map[string][]series.Step {
 
 // History implements [admin.Tenancy].
 func (t *Tenancy) History(ctx context.Context, tenant string, d time.Duration, byNode bool) admin.TenantHistory {
-	q := &tenantQuestion{Tenant: tenant, Window: d, Whole: byNode}
-	answers, missing := t.topic.Ask(ctx, &tenancyQuestion{History: q})
+	q := &tenantRequest{Tenant: tenant, Window: d, Whole: byNode}
+	responses, missing := t.topic.Ask(ctx, &tenancyRequest{History: q})
 	h := admin.TenantHistory{Series: map[string]admin.LiveHistory{}, Missing: missing}
 	parts := map[string][][]series.Step{}
-	for node, a := range answers {
+	for node, a := range responses {
 		h.Nodes = append(h.Nodes, node)
 		for name, steps := range a.History {
 			if len(steps) > 0 {

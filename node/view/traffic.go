@@ -12,7 +12,7 @@ import (
 	"sluice/telemetry/series"
 )
 
-// trafficTopic is the topic for questions between nodes about their traffic.
+// trafficTopic is the topic for requests between nodes about their traffic.
 const trafficTopic = "traffic"
 
 // Traffic returns the traffic of the last day, of this node and of the others.
@@ -20,7 +20,7 @@ type Traffic struct {
 	node   string
 	member *member.Membership
 	Store  *series.Store
-	topic  *query.Topic[TrafficQuestion, TrafficAnswer]
+	topic  *query.Topic[TrafficRequest, TrafficResponse]
 
 	// Signals returns this node's state for alerts, except its requests.
 	Signals func() []alert.Signal
@@ -31,32 +31,32 @@ type Traffic struct {
 // NewTraffic returns the traffic of this node, whose series are in store.
 func NewTraffic(node string, store *series.Store, g *member.Membership) *Traffic {
 	t := &Traffic{node: node, member: g, Store: store}
-	t.topic = member.AddTopic(g, query.Options[TrafficQuestion, TrafficAnswer]{Name: trafficTopic, Local: t.local})
+	t.topic = member.AddTopic(g, query.Options[TrafficRequest, TrafficResponse]{Name: trafficTopic, Local: t.local})
 	return t
 }
 
-// TrafficQuestion is a question to another node. Each node answers by its own clock.
-type TrafficQuestion struct {
-	Windows []time.Duration  `json:"windows,omitempty"`
-	Skip    time.Duration    `json:"skip,omitempty"`  // the last part of each window, which is left out
-	Kinds   []series.Kind    `json:"kinds,omitempty"` // of the series in Windows; none: all, which earlier versions send
-	History *historyQuestion `json:"history,omitempty"`
-	Signals bool             `json:"signals,omitempty"`
-	Hits    bool             `json:"hits,omitempty"`
-	Totals  []time.Duration  `json:"totals,omitempty"` // windows for which only the total of all requests is needed
-	Node    bool             `json:"node,omitempty"`   // asks for the node's state
+// TrafficRequest is a request to another node. Each node responds by its own clock.
+type TrafficRequest struct {
+	Windows []time.Duration `json:"windows,omitempty"`
+	Skip    time.Duration   `json:"skip,omitempty"`  // the last part of each window, which is left out
+	Kinds   []series.Kind   `json:"kinds,omitempty"` // of the series in Windows; none: all, which earlier versions send
+	History *historyRequest `json:"history,omitempty"`
+	Signals bool            `json:"signals,omitempty"`
+	Hits    bool            `json:"hits,omitempty"`
+	Totals  []time.Duration `json:"totals,omitempty"` // windows for which only the total of all requests is needed
+	Node    bool            `json:"node,omitempty"`   // asks for the node's state
 }
 
-type historyQuestion struct {
+type historyRequest struct {
 	Kind   string        `json:"kind"`
 	Name   string        `json:"name"`
 	Window time.Duration `json:"window"`
 }
 
-// TrafficAnswer has a report for each requested window, in the order of the question.
-type TrafficAnswer struct {
+// TrafficResponse has a report for each requested window, in the order of the request.
+type TrafficResponse struct {
 	Windows []*series.Report `json:"windows,omitempty"`
-	Skip    time.Duration    `json:"skip,omitempty"` // that of the question; earlier versions ignore it
+	Skip    time.Duration    `json:"skip,omitempty"` // that of the request; earlier versions ignore it
 	History []series.Step    `json:"history,omitempty"`
 	Signals []alert.Signal   `json:"signals,omitempty"`
 
@@ -66,9 +66,9 @@ type TrafficAnswer struct {
 	Lost   []admin.Node      `json:"lost,omitempty"`
 }
 
-func (t *Traffic) local(_ context.Context, q *TrafficQuestion) *TrafficAnswer {
+func (t *Traffic) local(_ context.Context, q *TrafficRequest) *TrafficResponse {
 	now := time.Now().Truncate(time.Second) // the data up to this second is complete
-	a := &TrafficAnswer{Skip: q.Skip}
+	a := &TrafficResponse{Skip: q.Skip}
 	for _, d := range q.Windows {
 		a.Windows = append(a.Windows, t.Store.Past(now, d, q.Skip, q.Kinds...))
 	}
@@ -92,13 +92,13 @@ func (t *Traffic) local(_ context.Context, q *TrafficQuestion) *TrafficAnswer {
 	return a
 }
 
-// Ask asks this node and, with others set, all other nodes. It returns the answers that arrive in time.
+// Ask asks this node and, with others set, all other nodes. It returns the responses that arrive in time.
 func (t *Traffic) Ask(
-	ctx context.Context, q *TrafficQuestion, others bool,
-) (answers []*TrafficAnswer, nodes, missing []string) {
-	answers, nodes = []*TrafficAnswer{t.local(ctx, q)}, []string{t.node}
+	ctx context.Context, q *TrafficRequest, others bool,
+) (responses []*TrafficResponse, nodes, missing []string) {
+	responses, nodes = []*TrafficResponse{t.local(ctx, q)}, []string{t.node}
 	if !others {
-		return answers, nodes, nil
+		return responses, nodes, nil
 	}
 	replies, missing := t.topic.AskOthers(ctx, q)
 	for name, a := range replies {
@@ -106,28 +106,28 @@ func (t *Traffic) Ask(
 			missing = append(missing, name)
 			continue
 		}
-		answers, nodes = append(answers, a), append(nodes, name)
+		responses, nodes = append(responses, a), append(nodes, name)
 	}
 	slices.Sort(nodes)
 	slices.Sort(missing)
-	return answers, nodes, missing
+	return responses, nodes, missing
 }
 
 // Window implements [admin.Live].
 func (t *Traffic) Window(ctx context.Context, d, skip time.Duration, others bool) admin.LiveWindow {
-	return t.window(ctx, &TrafficQuestion{Windows: []time.Duration{d}, Skip: skip}, others)
+	return t.window(ctx, &TrafficRequest{Windows: []time.Duration{d}, Skip: skip}, others)
 }
 
 // Report returns the cluster's traffic of the last d. It has at least the series of these kinds.
 func (t *Traffic) Report(ctx context.Context, d time.Duration, kinds []series.Kind) *series.Report {
-	return t.window(ctx, &TrafficQuestion{Windows: []time.Duration{d}, Kinds: kinds}, true).Report
+	return t.window(ctx, &TrafficRequest{Windows: []time.Duration{d}, Kinds: kinds}, true).Report
 }
 
 // window merges the reports of the one window in q.
-func (t *Traffic) window(ctx context.Context, q *TrafficQuestion, others bool) admin.LiveWindow {
-	answers, nodes, missing := t.Ask(ctx, q, others)
+func (t *Traffic) window(ctx context.Context, q *TrafficRequest, others bool) admin.LiveWindow {
+	responses, nodes, missing := t.Ask(ctx, q, others)
 	w := admin.LiveWindow{Report: new(series.Report), Nodes: nodes, Missing: missing}
-	for _, a := range answers {
+	for _, a := range responses {
 		w.Report.Merge(a.Windows[0])
 	}
 	return w
@@ -135,16 +135,16 @@ func (t *Traffic) window(ctx context.Context, q *TrafficQuestion, others bool) a
 
 // History implements [admin.Live].
 func (t *Traffic) History(ctx context.Context, k series.Key, d time.Duration, others bool) admin.LiveHistory {
-	q := &TrafficQuestion{History: &historyQuestion{string(rune(k.Kind)), k.Name, d}}
-	answers, nodes, missing := t.Ask(ctx, q, others)
-	return mergeHistories(t.node, answers, nodes, missing)
+	q := &TrafficRequest{History: &historyRequest{string(rune(k.Kind)), k.Name, d}}
+	responses, nodes, missing := t.Ask(ctx, q, others)
+	return mergeHistories(t.node, responses, nodes, missing)
 }
 
-// mergeHistories adds the histories of the nodes. The first answer is that of node, which asked.
-func mergeHistories(node string, answers []*TrafficAnswer, nodes, missing []string) admin.LiveHistory {
+// mergeHistories adds the histories of the nodes. The first response is that of node, which asked.
+func mergeHistories(node string, responses []*TrafficResponse, nodes, missing []string) admin.LiveHistory {
 	h := admin.LiveHistory{Nodes: nodes, Missing: missing}
-	histories := make([][]series.Step, len(answers))
-	for i, a := range answers {
+	histories := make([][]series.Step, len(responses))
+	for i, a := range responses {
 		histories[i] = a.History
 	}
 	var err error

@@ -1,4 +1,4 @@
-// Command build builds the web UI from its sources: the types of the admin API from its OpenAPI document, and
+// Command build builds the admin UI from its sources: the types of the admin API from its OpenAPI document, and
 // the bundle in dist.
 //
 //	go run ./admin/ui/build          # write both
@@ -35,7 +35,7 @@ const (
 )
 
 func main() {
-	root := flag.String("dir", "admin/ui", "directory of the web UI")
+	root := flag.String("dir", "admin/ui", "directory of the admin UI")
 	check := flag.Bool("check", false, "write nothing, and fail when the types or the bundle are not current")
 	listen := flag.String("serve", "", "serve the page at this address, for those who change it")
 	gateway := flag.String("gateway", "http://127.0.0.1:9090", "with -serve: the admin address of a gateway")
@@ -127,7 +127,8 @@ func bundle() (map[string][]byte, error) {
 			style = strings.TrimSpace(string(f.Contents))
 			continue
 		}
-		if files[name] = f.Contents; filepath.Ext(name) == ".js" {
+		files[name] = f.Contents
+		if filepath.Ext(name) == ".js" {
 			script = name
 		}
 	}

@@ -46,12 +46,12 @@ async function call<T>(method: string, path: string, body?: object): Promise<T |
       ...(body && { body: JSON.stringify(body) }),
     });
   } catch {
-    throw new Error("The gateway does not answer. It may be restarting, or the connection is lost.");
+    throw new Error("The gateway does not respond. It may be restarting, or the connection is lost.");
   }
   if (response.status === 204) return undefined;
-  const answer = (await response.json()) as unknown;
-  if (response.ok) return answer as T;
-  const problem = answer as Schema<"Problem">;
+  const result = (await response.json()) as unknown;
+  if (response.ok) return result as T;
+  const problem = result as Schema<"Problem">;
   throw new Error(problem.detail ?? problem.title);
 }
 
@@ -92,18 +92,18 @@ export async function signIn(proof: { token: string } | { link: string } | { cod
 
 /** The address of the provider's log-in. The provider then redirects to /ui/signin. */
 export async function providerLogin(): Promise<string> {
-  const answer = await call<{ url: string }>("POST", "/api/v1/session:authorize");
-  return answer?.url ?? "";
+  const result = await call<{ url: string }>("POST", "/api/v1/session:authorize");
+  return result?.url ?? "";
 }
 
 export async function signOut(): Promise<void> {
-  const answer = await call<{ url: string }>("DELETE", "/api/v1/session");
-  providerLogout.set(answer?.url ?? "");
+  const result = await call<{ url: string }>("DELETE", "/api/v1/session");
+  providerLogout.set(result?.url ?? "");
   leave();
   tabs.postMessage("ended");
 }
 
-/** Called when the API answers that nobody is signed in. */
+/** Called when the API responds that nobody is signed in. */
 export function signedOut(): void {
   if (operator.get()) away.set(operator.get());
   operator.set(undefined);

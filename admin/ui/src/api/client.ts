@@ -36,18 +36,18 @@ export interface Fault {
   detail: string;
 }
 
-/** Whether the gateway answered the last call. */
-export const answering = createStore(true);
+/** Whether the gateway responded to the last call. */
+export const responding = createStore(true);
 
 async function send(request: Request): Promise<Response> {
   try {
     const response = await fetch(request);
-    answering.set(true);
+    responding.set(true);
     return response;
   } catch (error) {
     if (request.signal.aborted) throw error;
-    answering.set(false);
-    throw new ApiError(0, "No answer", "The gateway does not answer. It may be restarting, or the connection is lost.");
+    responding.set(false);
+    throw new ApiError(0, "No response", "The gateway does not respond. It may be restarting, or the connection is lost.");
   }
 }
 
@@ -88,7 +88,7 @@ async function problem(response: Response): Promise<ApiError> {
     if ("problems" in p) return new ApiError(response.status, "The file was refused", `The file was refused: ${(p.problems ?? []).map((x) => x.message).join("; ")}`);
     return new ApiError(response.status, p.title, p.detail, p.errors ?? [], p.request_id ?? "", wait);
   } catch {
-    return new ApiError(response.status, `The gateway answered ${response.status} ${response.statusText}`, "", [], "", wait);
+    return new ApiError(response.status, `The gateway returned ${response.status} ${response.statusText}`, "", [], "", wait);
   }
 }
 

@@ -811,7 +811,7 @@ export interface paths {
                 content: {
                     "application/json": {
                         /**
-                         * @description block answers 403; challenge answers 429 with the remaining time; tarpit delays requests. Default: block.
+                         * @description block returns 403; challenge returns 429 with the remaining time; tarpit delays requests. Default: block.
                          * @enum {unknown}
                          */
                         action?: "block" | "challenge" | "tarpit";
@@ -1060,7 +1060,7 @@ export interface paths {
         put?: never;
         /**
          * Stop refusing requests because of limits for a while
-         * @description Requests are still counted, and answers still say how much is left.
+         * @description Requests are still counted, and responses still say how much is left.
          */
         post: {
             parameters: {
@@ -1336,7 +1336,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The state on all nodes that answer within a second. */
+                /** @description The state on all nodes that respond within a second. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -1541,7 +1541,7 @@ export interface paths {
         };
         /**
          * The state and the problems of each node
-         * @description This node queries all others, which have a second to answer. A node without a cluster reports only itself.
+         * @description This node queries all others, which have a second to respond. A node without a cluster reports only itself.
          */
         get: {
             parameters: {
@@ -1797,7 +1797,7 @@ export interface paths {
         put?: never;
         /**
          * Give a tenant a domain
-         * @description The answer has the DNS records to set. The call can be repeated. A domain of another tenant is refused with 409, unless it was given up.
+         * @description The response has the DNS records to set. The call can be repeated. A domain of another tenant is refused with 409, unless it was given up.
          */
         post: {
             parameters: {
@@ -1927,7 +1927,7 @@ export interface paths {
         put?: never;
         /**
          * Check a domain now
-         * @description Asks DNS for its records and the authority whether to replace its certificate, and ends the wait after a failed order. The authority's limits still apply. Answers within ten seconds.
+         * @description Asks DNS for its records and the CA whether to replace its certificate, and ends the backoff after a failed order. The CA's rate limits still apply. Responds within ten seconds.
          */
         post: {
             parameters: {
@@ -2244,7 +2244,7 @@ export interface paths {
             parameters: {
                 query?: never;
                 header?: {
-                    /** @description A text of the caller's choice. The same call again creates no second key, but answers 409 with the id of the first one. */
+                    /** @description A text of the caller's choice. The same call again creates no second key, but returns 409 with the id of the first one. */
                     "Idempotency-Key"?: string;
                 };
                 path?: never;
@@ -2261,7 +2261,7 @@ export interface paths {
                         for?: string;
                         /** @description Instead of key: its SHA-256 in hexadecimal or Base64, or Tyk's hash after murmur128:, murmur64: or murmur32:. */
                         hash?: string;
-                        /** @description The text of a key that another gateway has made, which then is valid here. The answer does not repeat it. A key that exists already gives 409. */
+                        /** @description The text of a key that another gateway has made, which then is valid here. The response does not repeat it. A key that exists already gives 409. */
                         key?: string;
                         limit?: components["schemas"]["Limit"];
                         name: string;
@@ -2543,7 +2543,7 @@ export interface paths {
         };
         /**
          * Recent traffic, with the busiest routes and tenants first
-         * @description Percentiles are within 6.25 % of the true value, also after merging. A node that does not answer within a second
+         * @description Percentiles are within 6.25 % of the true value, also after merging. A node that does not respond within a second
          *     is listed as missing, and its requests are not counted.
          */
         get: {
@@ -2626,7 +2626,7 @@ export interface paths {
                     content: {
                         "application/json": {
                             items: components["schemas"]["EndpointTraffic"][];
-                            /** @description Members that did not answer. */
+                            /** @description Members that did not respond. */
                             missing: string[];
                             /** @description The time that the numbers cover. */
                             seconds: number;
@@ -2681,7 +2681,7 @@ export interface paths {
                     };
                     content: {
                         "application/json": {
-                            /** @description Members that did not answer. */
+                            /** @description Members that did not respond. */
                             missing: string[];
                             /** @description Nodes whose requests are counted. */
                             nodes: string[];
@@ -2760,7 +2760,7 @@ export interface paths {
         /**
          * The newest lines that match all conditions
          * @description The newest lines come first, in the order of the log. A request is logged when it ends. The payload log needs the
-         *     role operator. The answer is 409 when the log is not written to a file. With scope=cluster the lines of all nodes are
+         *     role operator. The response is 409 when the log is not written to a file. With scope=cluster the lines of all nodes are
          *     merged by their time, and the next page continues where the part of each node ended.
          */
         get: {
@@ -2826,7 +2826,7 @@ export interface paths {
                         "application/json": {
                             /** @description Lines of the log, unchanged. */
                             items: Record<string, never>[];
-                            /** @description With scope=cluster: members that did not answer. */
+                            /** @description With scope=cluster: members that did not respond. */
                             missing?: string[];
                             next?: components["schemas"]["Next"];
                             /** @description With scope=cluster: the nodes whose lines these are. */
@@ -3157,7 +3157,7 @@ export interface paths {
                                 role: string;
                                 /**
                                  * Format: date-time
-                                 * @description The last sign-in to the web page.
+                                 * @description The last sign-in to the admin UI.
                                  */
                                 signed_in?: string;
                             }[];
@@ -3304,7 +3304,7 @@ export interface paths {
         put?: never;
         /**
          * Let a request pass that the firewall took for an attack
-         * @description Writes a security rule for each rule that matches the request, for its route and the part in which the rule matches. The node that got the request tries them against it first; if it is still refused, nothing is written and the answer is 409. When no node has the request any more, the exclusions follow its line in the access log.
+         * @description Writes a security rule for each rule that matches the request, for its route and the part in which the rule matches. The node that got the request tries them against it first; if it is still refused, nothing is written and the response is 409. When no node has the request any more, the exclusions follow its line in the access log.
          */
         post: {
             parameters: {
@@ -3367,7 +3367,7 @@ export interface paths {
                     since?: string;
                     /** @description The same. Default: now */
                     until?: string;
-                    /** @description Dimensions, separated by commas: address, network, country, asn, path, agent, tenant, route, subject, key, rule, node, limit. limit is what answered with 429: quota, burst or concurrent, and the limit, as in burst route:export or quota key:ID; or service and the route; or ban. */
+                    /** @description Dimensions, separated by commas: address, network, country, asn, path, agent, tenant, route, subject, key, rule, node, limit. limit is what responded with 429: quota, burst or concurrent, and the limit, as in burst route:export or quota key:ID; or service and the route; or ban. */
                     by?: string;
                     /** @description Values of each dimension, 8 by default. */
                     top?: number;
@@ -3437,7 +3437,7 @@ export interface paths {
         };
         /**
          * The routes, in order of precedence
-         * @description If several routes match a request, the first one answers. Routes that cannot match the same request are sorted by host and path.
+         * @description If several routes match a request, the first one responds. Routes that cannot match the same request are sorted by host and path.
          */
         get: {
             parameters: {
@@ -3478,7 +3478,7 @@ export interface paths {
             cookie?: never;
         };
         /**
-         * Which route would answer a request, and why
+         * Which route would respond to a request, and why
          * @description Nothing is sent to a service, and nothing is counted.
          */
         get: {
@@ -3711,7 +3711,7 @@ export interface paths {
                     content: {
                         "application/json": {
                             items: components["schemas"]["Service"][];
-                            /** @description Nodes that did not answer. */
+                            /** @description Nodes that did not respond. */
                             missing: string[];
                             nodes: string[];
                         };
@@ -3737,7 +3737,7 @@ export interface paths {
         };
         /**
          * Who is signed in, and how operators can sign in
-         * @description Also answers without credentials; then there is no operator. A call with the header X-Sluice-Idle: true does not count
+         * @description Also responds without credentials; then there is no operator. A call with the header X-Sluice-Idle: true does not count
          *     as activity of the operator, so it does not extend the session.
          */
         get: {
@@ -3890,7 +3890,7 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Make a link that signs the caller in to the web page, once */
+        /** Make a link that signs the caller in to the admin UI, once */
         post: {
             parameters: {
                 query?: never;
@@ -4089,7 +4089,7 @@ export interface paths {
         put?: never;
         /**
          * Replace the secret that seals the cookies of sessions
-         * @description This ends all sessions of users and operators, all links, and the log-ins that are under way.
+         * @description This ends all sessions of users and operators, all links, and the log-ins that are in flight.
          */
         post: {
             parameters: {
@@ -4341,7 +4341,7 @@ export interface paths {
                                 /** @description What is counted. */
                                 what: string;
                             }[];
-                            /** @description Members that did not answer. */
+                            /** @description Members that did not respond. */
                             missing: string[];
                         };
                     };
@@ -5061,7 +5061,7 @@ export interface paths {
         };
         /**
          * All tenants by their use of their quotas
-         * @description Lists tenants that have sent requests since the nodes started, and those with settings. Their use is the sum over the nodes that answer, and some seconds old. The usage of a single tenant is read from the allocation tables.
+         * @description Lists tenants that have sent requests since the nodes started, and those with settings. Their use is the sum over the nodes that respond, and some seconds old. The usage of a single tenant is read from the allocation tables.
          */
         get: {
             parameters: {
@@ -5101,7 +5101,7 @@ export interface paths {
                     content: {
                         "application/json": {
                             items: components["schemas"]["TenantUse"][];
-                            /** @description Nodes that did not answer. What was used there is missing. */
+                            /** @description Nodes that did not respond. What was used there is missing. */
                             missing: string[];
                             next?: components["schemas"]["Next"];
                             nodes: string[];
@@ -5135,7 +5135,7 @@ export interface paths {
         };
         /**
          * Requests, bytes and cost of any period, for invoices
-         * @description Adds up what all nodes have counted, including requests that have just ended. The range is widened to whole hours. A report has at most 500,000 rows. The answer is 409 when usage is off.
+         * @description Adds up what all nodes have counted, including requests that have just ended. The range is widened to whole hours. A report has at most 500,000 rows. The response is 409 when usage is off.
          */
         get: {
             parameters: {
@@ -5256,7 +5256,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** Whether the process runs and answers */
+        /** Whether the process runs and responds */
         get: {
             parameters: {
                 query?: never;
@@ -5266,7 +5266,7 @@ export interface paths {
             };
             requestBody?: never;
             responses: {
-                /** @description The process answers. */
+                /** @description The process responds. */
                 200: {
                     headers: {
                         [name: string]: unknown;
@@ -5376,12 +5376,12 @@ export interface components {
         AddressList: {
             /** @enum {unknown} */
             action: "deny" | "allow";
-            /** @description Only in answers. */
+            /** @description Only in responses. */
             name?: string;
             networks: string[];
             /** @description why this is needed. */
             reason: string;
-            /** @description Only in answers. */
+            /** @description Only in responses. */
             revision?: number;
             /** @description Name of a route. Absent: every route. */
             route?: string;
@@ -5458,11 +5458,11 @@ export interface components {
         AlertRule: {
             /** @description As in the configuration, such as "by route > 2% for 2m until < 1% for 5m severity page"; off disables the alert. */
             condition: string;
-            /** @description Only in answers. */
+            /** @description Only in responses. */
             name?: string;
             /** @description why this is needed. */
             reason: string;
-            /** @description Only in answers. */
+            /** @description Only in responses. */
             revision?: number;
             /** Format: date-time */
             updated_at?: string;
@@ -5499,7 +5499,7 @@ export interface components {
             by?: string;
             /** @description Of a ban: the allowances that end with it. */
             except?: string[];
-            /** @description Requests to which it applied on all nodes that answer; for a ban of the configuration, only on this node. */
+            /** @description Requests to which it applied on all nodes that respond; for a ban of the configuration, only on this node. */
             hits: number;
             kind: components["schemas"]["BanKind"];
             reason: string;
@@ -5527,10 +5527,10 @@ export interface components {
             by?: string;
             /** @description Of a ban: the allowances that end with it. */
             except?: string[];
-            /** @description Requests to which it applied on all nodes that answer; for a ban of the configuration, only on this node. */
+            /** @description Requests to which it applied on all nodes that respond; for a ban of the configuration, only on this node. */
             hits: number;
             kind: components["schemas"]["BanKind"];
-            /** @description Members that did not answer. */
+            /** @description Members that did not respond. */
             missing: string[];
             /** @description Nodes on which it applies. */
             nodes: string[];
@@ -5558,7 +5558,7 @@ export interface components {
             hit: {
                 [key: string]: components["schemas"]["TalliedItem"][];
             };
-            /** @description Members that did not answer. */
+            /** @description Members that did not respond. */
             missing: string[];
             nodes: string[];
             /** @description Some node counted only the requests in its memory. */
@@ -5569,15 +5569,15 @@ export interface components {
             since: string;
             step_seconds: number;
             steps: {
-                /** @description The firewall found an attack. In the mode detect such requests were still answered. */
+                /** @description The firewall found an attack. In the mode detect such requests were still served. */
                 attack: number;
                 /** @description Refused with 401 or 403 because credentials were missing, wrong or not sufficient. */
                 auth: number;
                 /** @description Refused by a ban, an address list or a country. */
                 ban: number;
-                /** @description Answered with 5xx, or cancelled by the client. */
+                /** @description Responses with 5xx, or cancelled by the client. */
                 failed: number;
-                /** @description Answered with a status below 400. */
+                /** @description Responses with a status below 400. */
                 good: number;
                 /** @description Malformed, or for something that does not exist: other 4xx. */
                 invalid: number;
@@ -5784,7 +5784,7 @@ export interface components {
         Dependency: {
             /** @description Of the database. */
             engine?: string;
-            /** @description Number of nodes that get no answer from it. */
+            /** @description Number of nodes that get no response from it. */
             nodes_without: number;
         };
         Domain: {
@@ -5841,7 +5841,7 @@ export interface components {
             limit?: string;
             /** @description First certificates that can be ordered. */
             new: number;
-            /** @description Until when and why the authority takes no orders. */
+            /** @description Until when and why the CA takes no orders. */
             paused?: string;
             /** @description Renewals that are due. */
             renewals: number;
@@ -5916,7 +5916,7 @@ export interface components {
                 burst_remaining?: number;
                 /** @description The burst limit refused the request, not the quota. */
                 by_burst?: boolean;
-                /** @description The answer's headers have the numbers of this limit. */
+                /** @description The response's headers have the numbers of this limit. */
                 decided: boolean;
                 /** @description Limit and remaining are in so many decimal places of the unit: with 4, 12500 is 1.25. Absent: 0. */
                 decimals?: number;
@@ -5933,18 +5933,18 @@ export interface components {
                 /** @description Time until the request would have been admitted. */
                 wait_seconds?: number;
                 /**
-                 * @description How the limit was decided: green with local tokens, amber after a question to the authority, red because the quota was known to be used up.
+                 * @description How the limit was decided: green with local tokens, amber after a request to the authority, red because the quota was known to be used up.
                  * @enum {string}
                  */
                 zone?: "green" | "amber" | "red";
             }[];
-            /** @description Members that did not answer. */
+            /** @description Members that did not respond. */
             missing: string[];
             /** @description The node that has this information. */
             node: string;
             /** @description Hints for operators, for example about a load balancer that is missing in the configuration. */
             notes?: string[];
-            /** @description The request's line in the access log: route, identity, status, and who answered and why. */
+            /** @description The request's line in the access log: route, identity, status, and who responded and why. */
             request: Record<string, never>;
             /** @description Why the request went to this service, when its route has several. */
             service_reason?: string;
@@ -5960,7 +5960,7 @@ export interface components {
                 /** @description The path that the service got, if the route changes it. */
                 path?: string;
                 status?: number;
-                /** @description Time until the header of the answer, or until the failure. */
+                /** @description Time until the header of the response, or until the failure. */
                 took_ms: number;
                 upstream: string;
             }[];
@@ -6074,7 +6074,7 @@ export interface components {
         };
         Limit: {
             burst?: components["schemas"]["Burst"];
-            /** @description Most requests under way at once, at each node. Default: for a tenant, that of its tier; otherwise any number */
+            /** @description Most requests in flight at once, at each node. Default: for a tenant, that of its tier; otherwise any number */
             concurrent?: number;
             /**
              * Format: sluice-period
@@ -6091,7 +6091,7 @@ export interface components {
             window?: "sliding" | "fixed";
         };
         Live: {
-            /** @description Members that did not answer. */
+            /** @description Members that did not respond. */
             missing: string[];
             /** @description Nodes whose requests are counted. */
             nodes: string[];
@@ -6146,7 +6146,7 @@ export interface components {
             name: string;
             /** @description Why the node is not ready. */
             reasons: components["schemas"]["Reason"][];
-            /** @description Whether it is the node that answers this call. */
+            /** @description Whether it is the node that responds to this call. */
             self?: boolean;
             /**
              * Format: date-time
@@ -6154,14 +6154,14 @@ export interface components {
              */
             since?: string;
             /**
-             * @description `unready` answers, but must not get traffic; `silent` is a member that did not answer in time; `dead` has crashed, hangs or cannot be reached;
-             *     `left` was stopped; `alive` answers, but has an earlier version that does not report more.
+             * @description `unready` responds, but must not get traffic; `silent` is a member that did not respond in time; `dead` has crashed, hangs or cannot be reached;
+             *     `left` was stopped; `alive` responds, but has an earlier version that does not report more.
              * @enum {unknown}
              */
             state: "ready" | "unready" | "silent" | "dead" | "left" | "alive";
             version?: string;
         };
-        /** @description What the gateway answers in place of a service. Absent: a service answers. */
+        /** @description The response that the gateway sends in place of a service. Absent: a service responds. */
         OwnAnswer: {
             /** @enum {unknown} */
             kind: "redirect" | "respond" | "maintenance";
@@ -6221,7 +6221,7 @@ export interface components {
             };
             /** @description false: there was no time to count the requests before since. */
             complete: boolean;
-            /** @description Members that did not answer. */
+            /** @description Members that did not respond. */
             missing: string[];
             nodes: string[];
             /** @description Some node counted only the requests in its memory. */
@@ -6230,15 +6230,15 @@ export interface components {
             since: string;
             step_seconds: number;
             steps: {
-                /** @description The firewall found an attack. In the mode detect such requests were still answered. */
+                /** @description The firewall found an attack. In the mode detect such requests were still served. */
                 attack: number;
                 /** @description Refused with 401 or 403 because credentials were missing, wrong or not sufficient. */
                 auth: number;
                 /** @description Refused by a ban, an address list or a country. */
                 ban: number;
-                /** @description Answered with 5xx, or cancelled by the client. */
+                /** @description Responses with 5xx, or cancelled by the client. */
                 failed: number;
-                /** @description Answered with a status below 400. */
+                /** @description Responses with a status below 400. */
                 good: number;
                 /** @description Malformed, or for something that does not exist: other 4xx. */
                 invalid: number;
@@ -6268,7 +6268,7 @@ export interface components {
             cors_origins?: string[];
             /** @description How much of the quota one request uses. */
             cost: number;
-            /** @description Where the answer says what a request costs, such as usage or header:X-Cost. */
+            /** @description Where the response says what a request costs, such as usage or header:X-Cost. */
             cost_from?: string;
             /** @description Networks. */
             deny?: string[];
@@ -6287,7 +6287,7 @@ export interface components {
                  * @enum {unknown}
                  */
                 by: "tenant" | "subject" | "address" | "route";
-                /** @description Most requests under way at once, at each node. */
+                /** @description Most requests in flight at once, at each node. */
                 concurrent?: number;
                 per?: string;
                 requests: number;
@@ -6316,7 +6316,7 @@ export interface components {
             response_changes?: ("body" | "cookies" | "headers" | "location" | "status")[];
             /** @description The rule in CEL that must allow a request. */
             rule?: string;
-            /** @description Empty: the gateway answers. */
+            /** @description Empty: the gateway responds. */
             service: string;
             /** @description Other services for some callers. */
             service_for?: {
@@ -6357,12 +6357,12 @@ export interface components {
             path: string;
             /** @description Reason of the refusal. */
             reason?: string;
-            /** @description The route that answers; absent: none. */
+            /** @description The route that responds; absent: none. */
             route?: string;
             service?: string;
             /** @description Why it is this service, when the route has several. */
             service_reason?: string;
-            /** @description Status of the refusal; absent: the route answers, if nothing else refuses the request. */
+            /** @description Status of the refusal; absent: the route responds, if nothing else refuses the request. */
             status?: number;
             /** @description The tier that applies to the tenant. */
             tier?: string;
@@ -6372,11 +6372,11 @@ export interface components {
             argument?: string;
             /** @enum {unknown} */
             mode?: "off" | "detect" | "block";
-            /** @description Only in answers. */
+            /** @description Only in responses. */
             name?: string;
             /** @description why this is needed. */
             reason: string;
-            /** @description Only in answers. */
+            /** @description Only in responses. */
             revision?: number;
             /** @description Name of a route. Absent: every route. */
             route?: string;
@@ -6511,15 +6511,15 @@ export interface components {
             uptime: string;
         };
         TalliedItem: {
-            /** @description The firewall found an attack. In the mode detect such requests were still answered. */
+            /** @description The firewall found an attack. In the mode detect such requests were still served. */
             attack: number;
             /** @description Refused with 401 or 403 because credentials were missing, wrong or not sufficient. */
             auth: number;
             /** @description Refused by a ban, an address list or a country. */
             ban: number;
-            /** @description Answered with 5xx, or cancelled by the client. */
+            /** @description Responses with 5xx, or cancelled by the client. */
             failed: number;
-            /** @description Answered with a status below 400. */
+            /** @description Responses with a status below 400. */
             good: number;
             /** @description Malformed, or for something that does not exist: other 4xx. */
             invalid: number;
@@ -6532,15 +6532,15 @@ export interface components {
             value: string;
         };
         Tally: {
-            /** @description The firewall found an attack. In the mode detect such requests were still answered. */
+            /** @description The firewall found an attack. In the mode detect such requests were still served. */
             attack: number;
             /** @description Refused with 401 or 403 because credentials were missing, wrong or not sufficient. */
             auth: number;
             /** @description Refused by a ban, an address list or a country. */
             ban: number;
-            /** @description Answered with 5xx, or cancelled by the client. */
+            /** @description Responses with 5xx, or cancelled by the client. */
             failed: number;
-            /** @description Answered with a status below 400. */
+            /** @description Responses with a status below 400. */
             good: number;
             /** @description Malformed, or for something that does not exist: other 4xx. */
             invalid: number;
@@ -6554,13 +6554,13 @@ export interface components {
         Tenant: {
             /** @description Its name in exported usage events, such as a customer id of Stripe. Default: its id */
             billing_id?: string;
-            /** @description Only in answers. */
+            /** @description Only in responses. */
             id?: string;
             limit?: components["schemas"]["Limit"];
             name?: string;
             notes?: string;
             raise?: components["schemas"]["Raise"];
-            /** @description Only in answers; the same as the ETag. */
+            /** @description Only in responses; the same as the ETag. */
             revision?: number;
             /** @description Raises by the name of the route. */
             route_raises?: {
@@ -6586,9 +6586,9 @@ export interface components {
                 requests: number;
                 /** @description Steps with traffic, the oldest first. */
                 steps: {
-                    /** @description Answers with 5xx. */
+                    /** @description Responses with 5xx. */
                     errors: number;
-                    /** @description Answers with 429. */
+                    /** @description Responses with 429. */
                     limited: number;
                     p95_ms: number;
                     requests: number;
@@ -6599,7 +6599,7 @@ export interface components {
                     time: string;
                 }[];
             }[];
-            /** @description Nodes that did not answer. */
+            /** @description Nodes that did not respond. */
             missing: string[];
             nodes: string[];
             step_seconds: number;
@@ -6609,7 +6609,7 @@ export interface components {
             /** @description The properties in which the parts differ. */
             by?: string[];
             items: {
-                /** @description Most requests under way at each node; absent: any number. */
+                /** @description Most requests in flight at each node; absent: any number. */
                 concurrent?: number;
                 /** @description Limit, used, remaining and held are in so many decimal places of the unit: with 4, 12500 is 1.25. Absent: 0. */
                 decimals?: number;
@@ -6632,18 +6632,18 @@ export interface components {
                 remaining: number;
                 /**
                  * Format: date-time
-                 * @description When some of it becomes free again; absent: nothing is used, or the answering node does not know the tenant.
+                 * @description When some of it becomes free again; absent: nothing is used, or the responding node does not know the tenant.
                  */
                 reset?: string;
                 /**
-                 * @description node: only what the answering node knows, because it is alone or cannot read the allocation table.
+                 * @description node: only what the responding node knows, because it is alone or cannot read the allocation table.
                  * @enum {unknown}
                  */
                 scope: "cluster" | "node";
-                /** @description Nodes that did not answer. What they have used since their last report is missing. */
+                /** @description Nodes that did not respond. What they have used since their last report is missing. */
                 silent?: string[];
                 tier?: string;
-                /** @description Requests that count for concurrent and are under way at the answering node. */
+                /** @description Requests that count for concurrent and are in flight at the responding node. */
                 under_way?: number;
                 /** @description What the limit counts, such as tokens or USD; absent: requests. */
                 unit?: string;
@@ -6699,9 +6699,9 @@ export interface components {
         };
         Tier: {
             burst?: components["schemas"]["Burst"];
-            /** @description Most requests under way at once, at each node. Default: any number */
+            /** @description Most requests in flight at once, at each node. Default: any number */
             concurrent?: number;
-            /** @description Only in answers. */
+            /** @description Only in responses. */
             name?: string;
             notes?: string;
             /**
@@ -6710,10 +6710,10 @@ export interface components {
              */
             per?: string;
             requests: number;
-            /** @description Only in answers, for tiers in the database. */
+            /** @description Only in responses, for tiers in the database. */
             revision?: number;
             /**
-             * @description Only in answers.
+             * @description Only in responses.
              * @enum {unknown}
              */
             source?: "file" | "api";
@@ -6733,11 +6733,11 @@ export interface components {
             bytes_in: number;
             /** @description Bytes of response bodies. */
             bytes_out: number;
-            /** @description Share of answers with 5xx. */
+            /** @description Share of responses with 5xx. */
             error_ratio: number;
-            /** @description Answers with 403. */
+            /** @description Responses with 403. */
             forbidden: number;
-            /** @description Answers with 429. */
+            /** @description Responses with 429. */
             limited: number;
             name?: string;
             p50_ms: number;
@@ -6751,7 +6751,7 @@ export interface components {
             status: {
                 [key: string]: number;
             };
-            /** @description Answers with 401. */
+            /** @description Responses with 401. */
             unauthenticated: number;
         };
         UsageReport: {

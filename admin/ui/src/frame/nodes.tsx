@@ -6,7 +6,7 @@ import { Badge, useLoad } from "../kit";
 export function Nodes() {
   const href = useHref();
   const nodes = useLoad((signal) => ok(api.GET("/api/v1/cluster/nodes", { signal })), [], { every: 10_000 });
-  if (nodes.error) return <a class="nodes" href={href("/cluster")}><Badge state="bad">no answer</Badge></a>;
+  if (nodes.error) return <a class="nodes" href={href("/cluster")}><Badge state="bad">no response</Badge></a>;
   if (!nodes.data) return <span class="nodes" />;
   const all = nodes.data.nodes.filter((n) => n.state !== "left"); // these were stopped on purpose
   const up = all.filter((n) => n.state === "ready" || n.state === "alive").length;

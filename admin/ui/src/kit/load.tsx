@@ -98,7 +98,7 @@ export function Skeleton({ lines }: { lines: number }) {
 }
 
 /**
- * Shows why something failed. If there are older data because the gateway does not answer, a notice says so once for
+ * Shows why something failed. If there are older data because the gateway does not respond, a notice says so once for
  * the whole page.
  */
 export function Failure({ error, retry, stale = false }: { error: Error; retry?: () => void; stale?: boolean }) {

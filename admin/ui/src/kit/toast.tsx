@@ -1,4 +1,4 @@
-import { answering } from "../api/client";
+import { responding } from "../api/client";
 import { createStore, useStore } from "../store";
 import { Icon } from "./icon";
 
@@ -34,10 +34,10 @@ export function toastError(error: unknown): void {
 
 export function Toasts() {
   const all = useStore(toasts);
-  const answers = useStore(answering);
+  const responds = useStore(responding);
   return (
     <div class="toasts" role="status" aria-live="polite">
-      {!answers && (
+      {!responds && (
         <div class="toast bad"><Icon name="warning" /><span>The gateway does not answer. What you see is older. This page keeps trying.</span></div>
       )}
       {all.map((t) => (

@@ -9,10 +9,10 @@ type Node = Schema<"Node">;
 const states: Record<Node["state"], [State, string]> = {
   ready: ["good", "serves"],
   unready: ["bad", "not ready"],
-  silent: ["warn", "does not answer"],
+  silent: ["warn", "does not respond"],
   dead: ["bad", "lost"],
   left: ["idle", "stopped"],
-  alive: ["good", "answers"],
+  alive: ["good", "responds"],
 };
 
 /** The state of the nodes, whether they agree, and the state of their dependencies. */
@@ -116,9 +116,9 @@ function Dependencies() {
             <h2>Dependencies</h2>
             <dl>
               <dt>Redis</dt>
-              <dd>{redis ? <Down nodes={redis.nodes_without} fine="answers" bad="the nodes count quotas themselves until it does" /> : <Badge state="idle">none: the nodes count quotas themselves</Badge>}</dd>
+              <dd>{redis ? <Down nodes={redis.nodes_without} fine="responds" bad="the nodes count quotas themselves until it does" /> : <Badge state="idle">none: the nodes count quotas themselves</Badge>}</dd>
               <dt>Database</dt>
-              <dd>{database ? <><Down nodes={database.nodes_without} fine="answers" bad="settings stay in force, but cannot be changed" /> <small>{database.engine}</small></> : <Badge state="idle">none</Badge>}</dd>
+              <dd>{database ? <><Down nodes={database.nodes_without} fine="responds" bad="settings stay in force, but cannot be changed" /> <small>{database.engine}</small></> : <Badge state="idle">none</Badge>}</dd>
             </dl>
           </section>
           <section>
@@ -138,7 +138,7 @@ function Dependencies() {
 }
 
 function Down({ nodes, fine, bad }: { nodes: number; fine: string; bad: string }) {
-  return nodes === 0 ? <Badge state="good">{fine}</Badge> : <Badge state="bad">does not answer {exact(nodes)} {nodes > 1 ? "nodes" : "node"}; {bad}</Badge>;
+  return nodes === 0 ? <Badge state="good">{fine}</Badge> : <Badge state="bad">does not respond to {exact(nodes)} {nodes > 1 ? "nodes" : "node"}; {bad}</Badge>;
 }
 
 const day = 86_400_000;
@@ -154,7 +154,7 @@ function Certificate({ name, not_after: end }: Schema<"Certificate">) {
   );
 }
 
-/** The processes of the node that answers, and how to upgrade it. */
+/** The processes of the node that responds, and how to upgrade it. */
 function Upgrade() {
   const load = useLoad((signal) => ok(api.GET("/api/v1/status", { signal })), [], { every: 5000 });
   const end = async (generation: number) => {

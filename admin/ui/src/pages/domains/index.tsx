@@ -81,7 +81,7 @@ function Queue() {
           </label>
         } />
       </div>
-      {queue?.paused && <p class="tenant-preview bad below" role="status">The authority takes no orders {queue.paused}</p>}
+      {queue?.paused && <p class="tenant-preview bad below" role="status">The CA takes no orders {queue.paused}</p>}
     </>
   );
 }

@@ -87,7 +87,7 @@ export function RevokeKey({ of: k, onClose, onDone }: { of: Key; onClose: () => 
   return (
     <Dialog title={`Revoke ${k.name}`} onClose={onClose}>
       <Form submit="Revoke" look="danger" onSubmit={revoke} onCancel={onClose}>
-        <p>Every node answers requests with this key with 401 at once. This cannot be undone.</p>
+        <p>Every node rejects requests with this key with 401 at once. This cannot be undone.</p>
         <Field label="Reason" name="reason" autoFocus help="For the audit log." />
       </Form>
     </Dialog>

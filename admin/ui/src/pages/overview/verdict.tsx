@@ -6,7 +6,7 @@ import { Failure, Icon, percent, Time, useLoad } from "../../kit";
 interface VerdictProps {
   /** Figures of the last minute. */
   traffic: Schema<"Traffic"> | undefined;
-  /** Nodes that did not answer. */
+  /** Nodes that did not respond. */
   missing: readonly string[];
 }
 
@@ -51,7 +51,7 @@ export function Verdict({ traffic, missing }: VerdictProps) {
     });
   }
   if (lines.length === 0 && missing.length > 0) {
-    lines.push({ key: "missing", level: "ticket", text: <>The figures do not include <a href={href("/cluster")}>{missing.join(", ")}</a>, which did not answer.</> });
+    lines.push({ key: "missing", level: "ticket", text: <>The figures do not include <a href={href("/cluster")}>{missing.join(", ")}</a>, which did not respond.</> });
   }
   if (lines.length === 0) {
     return <p class="verdict good"><Icon name="ok" /> <span>Everything works: no alert is firing, and every node serves requests.</span></p>;
@@ -71,7 +71,7 @@ export function Verdict({ traffic, missing }: VerdictProps) {
 }
 
 const words: Partial<Record<Schema<"Node">["state"], string>> = {
-  unready: "is not ready", silent: "does not answer", dead: "has failed or cannot be reached",
+  unready: "is not ready", silent: "does not respond", dead: "has failed or cannot be reached",
 };
 
 /** A link to the page that shows the cause of an alert. */

@@ -55,7 +55,7 @@ const origins: Record<string, string> = {
   "no-route": "no route matches",
   "no-upstream": "no endpoint available",
   "connect-failed": "the endpoint cannot be reached",
-  "upstream-timeout": "the endpoint did not answer in time",
+  "upstream-timeout": "the endpoint did not respond in time",
 };
 
 export function originWords(origin: string): string {

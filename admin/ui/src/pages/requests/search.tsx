@@ -51,7 +51,7 @@ export function Search() {
         </div>
       )}
       {(sample || missing.length > 0) && (
-        <p><Badge state="warn">Incomplete</Badge> {missing.length > 0 && `${missing.join(", ")} did not answer. `}
+        <p><Badge state="warn">Incomplete</Badge> {missing.length > 0 && `${missing.join(", ")} did not respond. `}
           {sample && "The access log is not written to a file, so these are only the latest requests, which the nodes keep in memory. Set logs.access.file to search further back."}</p>
       )}
       {!counts.error && (!counts.data ? <Skeleton lines={6} /> : counts.data.total.requests > 0 && (
@@ -92,7 +92,7 @@ export function Search() {
           { title: "Tenant", cell: (l) => l.tenant && <a href={href("/tenants", l.tenant)}><TenantName id={l.tenant} /></a>, text: (l) => l.tenant, minor: true },
           { title: "Address", cell: (l) => <a class="address" href={href("/requests", undefined, { ...query, address: l.client_ip })}>{l.client_ip}</a>, text: (l) => l.client_ip, minor: true },
           { title: "Route", cell: (l) => l.route && <Name>{l.route}</Name>, text: (l) => l.route, minor: true },
-          { title: "Answered by", cell: (l) => (l.origin === "upstream" ? <Name title={l.upstream}>{l.upstream?.replace(/^\w+:\/\//, "") ?? ""}</Name> : originWords(l.origin)), text: (l) => l.origin, minor: true },
+          { title: "Served by", cell: (l) => (l.origin === "upstream" ? <Name title={l.upstream}>{l.upstream?.replace(/^\w+:\/\//, "") ?? ""}</Name> : originWords(l.origin)), text: (l) => l.origin, minor: true },
           { title: "Duration", cell: (l) => duration(l.duration_ms), text: (l) => l.duration_ms, number: true },
         ]} />
     </>

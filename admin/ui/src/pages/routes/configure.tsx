@@ -20,7 +20,7 @@ const recipes = {
     ["Limit each tenant here", "limit: {requests: 100, per: 1m}"],
     ["Require a permission", "require: [orders:write]"],
     ["Send requests to another service", "service: orders-next"],
-    ["Answer 503 during maintenance", "maintenance: 30m"],
+    ["Return 503 during maintenance", "maintenance: 30m"],
   ],
   services: [
     ["Add or remove an upstream", `upstreams: ["http://10.0.0.7:8000", "http://10.0.0.8:8000"]`],

@@ -29,7 +29,7 @@ function All() {
       <h1>Routes and services</h1>
       <Tester />
       <section class="tenant-part">
-        <header><h2>Routes</h2><span class="tenant-quiet">the first match answers{live.data && `; figures ${measuredWords(range, live.data.seconds)}`}</span></header>
+        <header><h2>Routes</h2><span class="tenant-quiet">the first match wins{live.data && `; figures ${measuredWords(range, live.data.seconds)}`}</span></header>
         <Loaded of={routes} lines={6}>
           {({ items }) => items.length > 0 ? <RouteTable items={items} traffic={live.data?.routes ?? []} /> : <Empty title="There are no routes"><p>See below how to add one.</p></Empty>}
         </Loaded>
@@ -50,7 +50,7 @@ function RouteTable({ items, traffic }: { items: readonly Route[]; traffic: read
           <tr>
             <th scope="col" class="number minor">#</th><th scope="col">Request</th>
             <th scope="col" class="number minor">Requests/s</th><th scope="col" class="number">Errors</th><th scope="col" class="number">p95</th>
-            <th scope="col" class="minor">Callers</th><th scope="col" class="minor">Limits</th><th scope="col" class="minor">Firewall</th><th scope="col" class="minor">Answered by</th>
+            <th scope="col" class="minor">Callers</th><th scope="col" class="minor">Limits</th><th scope="col" class="minor">Firewall</th><th scope="col" class="minor">Served by</th>
           </tr>
         </thead>
         <tbody>
@@ -94,8 +94,8 @@ export function Request({ of: r }: { of: Route }) {
   );
 }
 
-/** What the gateway answers in place of a service. */
-export function answerWords(a: Schema<"OwnAnswer">): string {
+/** The response that the gateway sends in place of a service. */
+export function responseWords(a: Schema<"OwnAnswer">): string {
   if (a.kind === "redirect") return `redirect ${a.status} to ${a.to ?? ""}`;
   return a.kind === "respond" ? `fixed response ${a.status}` : `maintenance, ${a.status}`;
 }
@@ -107,7 +107,7 @@ function Does({ of: r }: { of: Route }) {
   const note = notes.filter(Boolean).join("; ");
   return (
     <>
-      {r.answer?.kind === "maintenance" ? <Badge state="warn">{answerWords(r.answer)}</Badge> : r.answer ? answerWords(r.answer) : r.service}
+      {r.answer?.kind === "maintenance" ? <Badge state="warn">{responseWords(r.answer)}</Badge> : r.answer ? responseWords(r.answer) : r.service}
       {note && <small class="below">{note}</small>}
     </>
   );

@@ -5,7 +5,7 @@ import { loadSteps, measuredWords } from "../../api/history";
 import { bytes, Chart, duration, Empty, exact, Loaded, percent, short, Stat, useLoad } from "../../kit";
 import { limitWords } from "../tiers/limit";
 import { Configure } from "./configure";
-import { answerWords, Callers, quotas, Request } from "./index";
+import { responseWords, Callers, quotas, Request } from "./index";
 import { Latency } from "./latency";
 
 /** One route: its settings, and figures about its requests. */
@@ -75,8 +75,8 @@ function Facts({ of: r, at, count }: { of: Schema<"Route">; at: number; count: n
     ["Credentials", r.auth === "none" && (r.authorizer ? `left to the authorizer ${r.authorizer}` : "not checked")],
     ["Rule", r.rule && <code key="rule">{r.rule}</code>],
     ["Limit", r.limit ? `${limitWords(r.limit)}, counted by ${r.limit.by}${r.cost > 0 ? `, in addition to ${quotas[r.auth]}` : ""}` : r.cost > 0 ? `only ${quotas[r.auth]}` : "none"],
-    ["Cost of a request", r.cost_from ? `from its answer: ${r.cost_from}` : r.cost > 0 && `${exact(r.cost)} of the quota`],
-    ["Answer", r.answer && `${answerWords(r.answer)}${r.answer.retry_after_seconds ? `; clients should try again after ${duration(r.answer.retry_after_seconds * 1000)}` : ""}`],
+    ["Cost of a request", r.cost_from ? `from its response: ${r.cost_from}` : r.cost > 0 && `${exact(r.cost)} of the quota`],
+    ["Response", r.answer && `${responseWords(r.answer)}${r.answer.retry_after_seconds ? `; clients should try again after ${duration(r.answer.retry_after_seconds * 1000)}` : ""}`],
     ["Service", r.service && <a href={href("/routes", undefined, { service: r.service })}>{r.service}</a>],
     ["Other services for", services.map(([who, s]) => `${who ?? ""}: ${s ?? ""}`).join(", ")],
     ["Split", r.split?.map((s) => splitWords(s)).join("; ")],

@@ -45,7 +45,7 @@ export function Services({ only }: { only?: string }) {
       <Loaded of={services} lines={6}>
         {({ items, missing }) => (
           <>
-            {missing.length > 0 && <p><Badge state="warn">{missing.join(", ")} did not answer</Badge></p>}
+            {missing.length > 0 && <p><Badge state="warn">{missing.join(", ")} did not respond</Badge></p>}
             {items.length === 0 && <Empty title="There are no services"><p>See below how to add one.</p></Empty>}
             {items.filter((s) => !only || s.name === only).map((s) => (
               <div key={s.name} class="routes-service">

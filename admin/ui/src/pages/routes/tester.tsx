@@ -1,16 +1,16 @@
 import { useHref, useQuery } from "../../address";
 import { api, ok, type Schema } from "../../api/client";
 import { Badge, exact, Field, Form, Loaded, useLoad } from "../../kit";
-import { answerWords } from "./index";
+import { responseWords } from "./index";
 
-type Answer = Schema<"RouteMatch">;
+type Match = Schema<"RouteMatch">;
 
 const methods = ["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD", "OPTIONS"];
 
 /** Shows which route would match a request, and why. The request is in the page's address. */
 export function Tester() {
   const [{ url, method = "GET", tenant, tier }, setQuery] = useQuery();
-  const answer = useLoad(async (signal) => url ? ok(api.GET("/api/v1/routes/match", {
+  const match = useLoad(async (signal) => url ? ok(api.GET("/api/v1/routes/match", {
     params: { query: { url, method, ...(tenant && { tenant }), ...(tier && { tier }) } }, signal,
   })) : undefined, [url, method, tenant, tier]);
   return (
@@ -22,17 +22,17 @@ export function Tester() {
         <Field label="Tenant" name="tenant" value={tenant} placeholder="anonymous" />
         <Field label="Tier in the token" name="tier" value={tier} placeholder="none" />
       </Form>
-      {url && <Loaded of={answer} lines={2}>{(a) => a && <Verdict of={a} />}</Loaded>}
+      {url && <Loaded of={match} lines={2}>{(a) => a && <Verdict of={a} />}</Loaded>}
     </section>
   );
 }
 
-const conditions: Record<Answer["items"][number]["misses"][number], string> = {
+const conditions: Record<Match["items"][number]["misses"][number], string> = {
   host: "it is for another host", path: "its path differs", methods: "it is for other methods", headers: "it needs other headers",
   tenants: "it is for other tenants", tiers: "it is for other tiers",
 };
 
-function Verdict({ of: a }: { of: Answer }) {
+function Verdict({ of: a }: { of: Match }) {
   const href = useHref();
   const link = (name: string) => <a href={href("/routes", name)}>{name}</a>;
   // Routes before the matching one that fail only one condition, other than the path.
@@ -42,9 +42,9 @@ function Verdict({ of: a }: { of: Answer }) {
   return (
     <div class="routes-answer" role="status">
       <div class="routes-verdict">
-        {a.status ? <Badge state="bad">{a.status}</Badge> : <Badge state="good">answered</Badge>}
+        {a.status ? <Badge state="bad">{a.status}</Badge> : <Badge state="good">served</Badge>}
         <span>
-          {a.route && <>by the route {link(a.route)}{a.service && <>, service <strong>{a.service}</strong>{a.service_reason && ` (${a.service_reason})`}</>}{a.answer && `, ${answerWords(a.answer)}`}{a.tier && <>, with the quota of {a.tier}</>}. </>}
+          {a.route && <>by the route {link(a.route)}{a.service && <>, service <strong>{a.service}</strong>{a.service_reason && ` (${a.service_reason})`}</>}{a.answer && `, ${responseWords(a.answer)}`}{a.tier && <>, with the quota of {a.tier}</>}. </>}
           {a.reason}
         </span>
       </div>

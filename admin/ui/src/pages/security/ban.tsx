@@ -180,7 +180,7 @@ function Verdict({ previews, done, except, letIn }: Omit<HitsProps, "targets"> &
 }
 
 function gaps(p: Preview): string {
-  if (p.missing.length > 0) return `The numbers do not include ${p.missing.join(", ")}, which did not answer.`;
+  if (p.missing.length > 0) return `The numbers do not include ${p.missing.join(", ")}, which did not respond.`;
   return p.sample ? "Only the latest requests that the nodes keep in memory are counted. There may be more good ones." : "There were too many requests to count them all.";
 }
 
@@ -207,7 +207,7 @@ function Spread({ kind, target }: { kind: "bans" | "allowances"; target: string 
             <code>{target}</code><br />
             <Badge state={nodes.length === all ? "good" : "warn"}>In force on {nodes.length} of {all} {all === 1 ? "node" : "nodes"}</Badge>{" "}
             until {new Date(until).toLocaleString([], { dateStyle: "medium", timeStyle: "short" })}
-            {missing.length > 0 && <><br /><Icon name="warning" /> {missing.join(", ")} did not answer; they get it when they are back.</>}
+            {missing.length > 0 && <><br /><Icon name="warning" /> {missing.join(", ")} did not respond; they get it when they are back.</>}
           </p>
         );
       }}

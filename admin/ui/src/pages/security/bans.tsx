@@ -180,7 +180,7 @@ function Suspects({ onBan }: { onBan: (target: string) => void }) {
       <Loaded of={suspects} lines={3}>
         {({ items, missing }) => (
           <>
-            {missing.length > 0 && <p><Badge state="warn">Incomplete</Badge> {missing.join(", ")} did not answer.</p>}
+            {missing.length > 0 && <p><Badge state="warn">Incomplete</Badge> {missing.join(", ")} did not respond.</p>}
             {items.length === 0 ? <p class="none">No caller has had several violations lately.</p> : (
               <ul>
                 {items.slice(0, 20).map((s) => (

@@ -93,7 +93,7 @@ function Kinds({ total, at }: { total: Tally; at: Kind }) {
 /** Says what the numbers do not include. */
 function Coverage({ counts }: { counts: Counts }) {
   const notes = [
-    counts.missing.length > 0 && `${counts.missing.join(", ")} did not answer.`,
+    counts.missing.length > 0 && `${counts.missing.join(", ")} did not respond.`,
     !counts.complete && `There were too many requests to count: the numbers begin at ${new Date(counts.since).toLocaleTimeString([], { hourCycle: "h23" })}.`,
     counts.sample && "The access log is not written to a file, so only the latest requests that the nodes keep in memory are counted, and not all good ones.",
   ].filter(Boolean);

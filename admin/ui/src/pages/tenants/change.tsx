@@ -56,7 +56,7 @@ export function Suspend({ id, onClose, onDone }: ChangeProps) {
   return (
     <Dialog title={`Suspend ${id}`} onClose={onClose}>
       <Form submit="Suspend" look="danger" onSubmit={suspend} onCancel={onClose}>
-        <p>All requests of {id} are answered with 403 on every node, until you resume it.</p>
+        <p>All requests of {id} are rejected with 403 on every node, until you resume it.</p>
         <Field label="Reason" name="reason" required autoFocus help="Its callers see it, too." placeholder="Unpaid since November" />
       </Form>
     </Dialog>

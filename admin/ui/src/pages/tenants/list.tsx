@@ -47,15 +47,15 @@ export function TenantList() {
         <Choice name="tier" label="Tier" options={[["", "all"], ...(tiers.data?.items ?? []).map((t): [string, string] => [t.name ?? "", t.name ?? ""])]} />
         <Choice name="state" label="State" options={[["", "all"], ["suspended", "suspended"], ["raised", "limit raised"], ["unknown", "not set up"]]} />
       </Filters>
-      {seen && seen.missing.length > 0 && <p role="status"><Badge state="warn">{seen.missing.join(", ")} did not answer: the figures do not include it</Badge></p>}
+      {seen && seen.missing.length > 0 && <p role="status"><Badge state="warn">{seen.missing.join(", ")} did not respond: the figures do not include it</Badge></p>}
       <Table
         name="tenants" columns={shown} id={(t) => t.tenant} deps={[q, above, tier, state]} order="-used_ratio" every={10_000}
         load={async (page, signal) => {
-          const answer = await ok(api.GET("/api/v1/usage", {
+          const result = await ok(api.GET("/api/v1/usage", {
             params: { query: { ...page, ...(q && { q }), ...(above && { above: Number(above) }), ...(tier && { tier }), ...states[state ?? ""] } }, signal,
           }));
-          setSeen({ total: answer.total, missing: answer.missing });
-          return answer;
+          setSeen({ total: result.total, missing: result.missing });
+          return result;
         }}
         empty={filtered ? <Empty title="No matching tenants"><p><a href={href("/tenants")}>Show all</a></p></Empty> : (
           <Empty title="No tenants yet">

@@ -18,7 +18,7 @@ export interface Applied {
   raise: Schema<"Raise"> | undefined;
 }
 
-/** What has answered some of a tenant's requests with 429. */
+/** What has rejected some of a tenant's requests with 429. */
 export interface Refuser {
   /** quota, burst or concurrent of a limit; or service, or ban. */
   part: string;
@@ -69,7 +69,7 @@ function partWords({ part }: Refuser, limit: Applied["limit"]): string {
   return limitWords({ requests: limit.requests, per: limit.per, unit: limit.unit });
 }
 
-/** Says which limits answer with 429, each with a button to raise it. */
+/** Says which limits reject requests with 429, each with a button to raise it. */
 export function Refusals({ tenant, refusers, applied, onRaise }: {
   tenant: string;
   refusers: { items: readonly Refuser[]; sample: boolean };

@@ -154,7 +154,7 @@ function Limits({ items, tenant, change }: { items: readonly Usage[]; tenant: Te
                 <td><Meter value={u.used} of={u.limit} label={`Used on ${route || "all routes"}`} /></td>
                 <td class="minor">
                   {u.nodes.length > 0 ? u.nodes.map((n) => `${n.node}: ${amount(n.used, u)}`).join(", ") : <small>only this node</small>}
-                  {u.silent && <Badge state="warn">{u.silent.join(", ")} did not answer</Badge>}
+                  {u.silent && <Badge state="warn">{u.silent.join(", ")} did not respond</Badge>}
                 </td>
               </tr>
             );

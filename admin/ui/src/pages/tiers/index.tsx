@@ -85,7 +85,7 @@ function ChangeTier({ tier, onClose, onDone }: TierProps) {
         {!tier.name && <Field label="Name" name="name" required autoFocus placeholder="premium" help="As in the tokens." />}
         <LimitFields pointer="#" limit={tier} required onInput={(l) => setNext({ ...l })} />
         <Field label="Requests at once" name="concurrent" type="whole" pointer="#/concurrent" value={tier.concurrent}
-          help="Most that are under way for one tenant, at each node. Empty: any number." />
+          help="Most that are in flight for one tenant, at each node. Empty: any number." />
         {tier.name && <Concerned tier={tier.name} requests={next.requests} />}
         <Field label="Notes" name="notes" type="area" value={tier.notes} />
       </Form>
