@@ -73,7 +73,7 @@ func causes(b, a *Alert, services map[string]string, tenants map[string]int) boo
 		}
 		ofTenant, ofOperation := a.Labels["tenant"] != "", a.Labels["operation"] != ""
 		switch {
-		case b.Kind != ErrorRate || !ofTenant && !ofOperation:
+		case b.Kind != ErrorRate, !ofTenant && !ofOperation:
 			return false
 		case b.Labels["tenant"] != "":
 			return ofOperation && tenants[service] <= fewTenants
@@ -95,14 +95,16 @@ func causes(b, a *Alert, services map[string]string, tenants map[string]int) boo
 	return false
 }
 
-// pendingGrace is how long a pending alert waits for a node that does not answer.
+// pendingGrace is how long a pending alert waits for a node that does not respond.
 const pendingGrace = time.Minute
 
-// keepPending returns the next state of an alert while a node does not answer. A pending alert stays pending,
+// keepPending returns the next state of an alert while a node does not respond. A pending alert stays pending,
 // so that its time does not start again only because that node's values are missing.
 func keepPending(was, next *Alert, now time.Time) *Alert {
-	if was == nil || was.State != Pending || next != nil && next.State != Resolved || now.Sub(was.Seen) > pendingGrace {
-		return next
+	wasPending := was != nil && was.State == Pending
+	wouldEnd := next == nil || next.State == Resolved
+	if wasPending && wouldEnd && now.Sub(was.Seen) <= pendingGrace {
+		return was
 	}
-	return was
+	return next
 }

@@ -64,7 +64,7 @@ func TestOneCauseGivesOneMessage(t *testing.T) {
 	}
 }
 
-// While a node does not answer, its values are missing, but a pending alert keeps its time.
+// While a node does not respond, its values are missing, but a pending alert keeps its time.
 func TestANodeThatPausesDoesNotRestartTheClock(t *testing.T) {
 	r := Rule{AlertRule: conf.AlertRule{
 		Name: "disk", Kind: Disk, Fire: conf.AlertBound{Value: .9, For: time.Minute}, Clear: conf.AlertBound{Below: true, Value: .9},

@@ -169,7 +169,9 @@ func (e *Evaluator) notification(
 	}
 	add(firing)
 	add(ended)
-	n.Severity, n.Condition, n.Summary = n.Alerts[0].Severity, n.Alerts[0].Condition, n.summary()
+	n.Severity = n.Alerts[0].Severity
+	n.Condition = n.Alerts[0].Condition
+	n.Summary = n.summary()
 	return n
 }
 

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/internal/backoff"
 	"sluice/internal/wait"
 )
 
@@ -97,7 +98,8 @@ func (e *Evaluator) Run(ctx context.Context) error {
 			e.evaluate(ctx, c)
 			for _, r := range c.Receivers {
 				s := cmp.Or(senders[r.key], new(sender))
-				if senders[r.key] = s; s.busy.CompareAndSwap(false, true) {
+				senders[r.key] = s
+				if s.busy.CompareAndSwap(false, true) {
 					sending.Go(func() { s.done(ctx, e.deliver(ctx, c, r)) })
 				}
 			}
@@ -115,25 +117,22 @@ const (
 
 // sender is the state of the deliveries to one receiver.
 type sender struct {
-	busy  atomic.Bool   // a delivery, or the delay after its failure, is under way
-	delay time.Duration // belongs to the goroutine that has set busy
+	busy     atomic.Bool // a delivery, or the delay after its failure, is in flight
+	failures int         // in a row; belongs to the goroutine that has set busy
 }
 
-// The delay doubles from the minimum to the maximum.
-const (
-	minRetryDelay = time.Second
-	maxRetryDelay = time.Minute
-)
+// retryBackoff is the delay after a failed delivery.
+var retryBackoff = backoff.Exponential{Min: time.Second, Max: time.Minute}
 
 // done allows the next delivery, after a delay if this one has failed.
 func (s *sender) done(ctx context.Context, err error) {
 	defer s.busy.Store(false)
 	if err == nil {
-		s.delay = 0
+		s.failures = 0
 		return
 	}
-	s.delay = min(max(2*s.delay, minRetryDelay), maxRetryDelay)
-	_ = wait.Sleep(ctx, s.delay) // Run notices the end of ctx
+	s.failures++
+	_ = wait.Sleep(ctx, retryBackoff.After(s.failures)) // Run notices the end of ctx
 }
 
 // How many alerts are kept, and for how long.
@@ -151,7 +150,7 @@ func (e *Evaluator) evaluate(ctx context.Context, c *Config) {
 	baselineRate := e.updateBaseline(ctx, now)
 	measured := e.o.Measure(ctx, e.periods(c, now))
 	if ctx.Err() != nil {
-		return // answers may be missing only because of the cancellation
+		return // responses may be missing only because of the cancellation
 	}
 	e.addPasts(c, measured, now)
 	e.outliers.Store(newOutliers(measured.Signals))
@@ -226,7 +225,7 @@ type View struct {
 	Summary   string `json:"summary"`
 	Command   string `json:"command,omitempty"` // the command that helps to find the cause
 	Runbook   string `json:"runbook,omitempty"` // the section of the manual
-	URL       string `json:"url,omitempty"`     // the page of the web UI with more details
+	URL       string `json:"url,omitempty"`     // the page of the admin UI with more details
 	Silenced  bool   `json:"silenced"`
 }
 

@@ -13,7 +13,7 @@ import (
 
 // guide says where an operator finds the cause of an alert.
 type guide struct {
-	page    string // of the web UI, with its filter; "": the list of alerts
+	page    string // of the admin UI, with its filter; "": the list of alerts
 	status  string // of the requests that sluice logs shows for it
 	command string // if sluice logs does not help, and the command is the same for all alerts of the kind
 }
@@ -55,7 +55,7 @@ var guides = map[string]guide{
 // "for" was over.
 const pageLead = 15 * time.Minute
 
-// Page returns the path of the web page with more details about the alert, on the admin listener.
+// Page returns the path of the page in the admin UI with more details about the alert, on the admin listener.
 func (a *Alert) Page() string {
 	since := a.Since
 	if !a.Fired.IsZero() && a.Fired.Before(since) {

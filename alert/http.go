@@ -16,9 +16,9 @@ import (
 // post sends JSON. The error contains neither the address nor the body, as both may be secret.
 func post(ctx context.Context, p webhook.Post) error {
 	p.ContentType = "application/json"
-	answer, err := p.Send(ctx, nil, 64<<10) // it is read so that the connection can be used again
-	if err == nil && answer.StatusCode/100 != 2 {
-		return fmt.Errorf("answered %d%s", answer.StatusCode, webhook.Hint(p.Header, answer.StatusCode))
+	response, err := p.Send(ctx, nil, 64<<10) // it is read so that the connection can be used again
+	if err == nil && response.StatusCode/100 != 2 {
+		return fmt.Errorf("returned %d%s", response.StatusCode, webhook.Hint(p.Header, response.StatusCode))
 	}
 	return err
 }

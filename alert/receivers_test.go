@@ -329,7 +329,7 @@ func TestGreeting(t *testing.T) {
 	}
 }
 
-// TestMailIsGivenUpInTime uses a server that never answers.
+// TestMailIsGivenUpInTime uses a server that never responds.
 func TestMailIsGivenUpInTime(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

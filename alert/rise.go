@@ -177,16 +177,18 @@ func (r *Rule) rise(
 	lasts := evidence(k, n*bad(long)/float64(max(long.Requests(), 1)), n*expected)
 	from := longPeriod
 	switch {
-	case unlikely(k, n, expected):
+	case isSignificant(k, n, expected):
 		from = period
 	case was != nil && was.isFiring():
-		if lasts < -3 || was.State == Recovering && lasts < 0 {
+		stillRecovering := was.State == Recovering && lasts < 0
+		if lasts < -3 || stillRecovering {
 			from = period
 		}
-	case k == 0 || lasts < 0 || !unlikely(bad(long), float64(long.Requests()), expected):
+	case k == 0 || lasts < 0 || !isSignificant(bad(long), float64(long.Requests()), expected):
 		return s, false
 	}
-	s.Value, s.Covered = level(r.Kind, pointOf(from, key))/usual, from.Covered
+	s.Value = level(r.Kind, pointOf(from, key)) / usual
+	s.Covered = from.Covered
 	return s, true
 }
 
@@ -206,9 +208,9 @@ func usualLevel(kind string, usual float64) float64 {
 	return max(usual, leastErrors)
 }
 
-// unlikely reports whether k bad requests of n are too many for the probability p, by Chernoff's bound on the tail of
-// the binomial distribution.
-func unlikely(k, n, p float64) bool {
+// isSignificant reports whether k bad requests of n are too many for the probability p, by Chernoff's bound on the tail
+// of the binomial distribution.
+func isSignificant(k, n, p float64) bool {
 	if k < leastBad || k <= n*p {
 		return false
 	}
@@ -245,8 +247,9 @@ func explainsRise(b, a *Alert, services map[string]string) bool {
 		return false
 	}
 	if b.Kind != a.Kind {
-		return b.Kind == UpstreamDown || a.Kind == ErrorRise && b.Kind == ErrorRate ||
-			a.Kind == LatencyRise && quantiles[b.Kind] > 0
+		errorBound := a.Kind == ErrorRise && b.Kind == ErrorRate
+		latencyBound := a.Kind == LatencyRise && quantiles[b.Kind] > 0
+		return b.Kind == UpstreamDown || errorBound || latencyBound
 	}
 	order := []string{"tenant", "operation", "route"}
 	if a.Kind == LatencyRise {

@@ -14,18 +14,18 @@ import (
 
 // The kinds of rules, with the value that each one measures.
 const (
-	ErrorRate       = "error_rate"       // share of answers that are 5xx
+	ErrorRate       = "error_rate"       // share of responses that are 5xx
 	P50             = "p50"              // median of the request times, in seconds
 	P90             = "p90"              // likewise, the 90th percentile
 	P95             = "p95"              // likewise, the 95th percentile
 	P99             = "p99"              // likewise, the 99th percentile
 	Traffic         = "traffic"          // requests, as a share of the baseline of this hour
-	AuthFailures    = "auth_failures"    // answers with 401: per second, or as a share
-	LimitViolations = "limit_violations" // answers with 429: per second, or as a share
+	AuthFailures    = "auth_failures"    // responses with 401: per second, or as a share
+	LimitViolations = "limit_violations" // responses with 429: per second, or as a share
 	UpstreamDown    = "upstream_down"    // number of nodes that regard the upstream as unhealthy or ejected
 	NodeLost        = "node_lost"        // 1 for a member that died
-	RedisDown       = "redis_down"       // number of nodes that Redis does not answer
-	StoreDown       = "store_down"       // number of nodes that the database does not answer
+	RedisDown       = "redis_down"       // number of nodes that Redis does not respond
+	StoreDown       = "store_down"       // number of nodes that the database does not respond
 	Certificate     = "certificate"      // seconds until the certificate expires
 	ACME            = "acme"             // how often in a row a certificate could not be obtained
 	DomainGivenUp   = "domain_given_up"  // 1 for a domain of a tenant that was given up within the last day
@@ -47,7 +47,7 @@ const (
 	Budget           = "budget"            // share of a tenant's budget that is spent
 
 	// Signals without rules, which are used to find outliers.
-	NodeErrors     = "node_errors"     // answers of a node with 5xx within a minute
+	NodeErrors     = "node_errors"     // responses of a node with 5xx within a minute
 	UpstreamErrors = "upstream_errors" // exchanges with an upstream that failed within a minute
 	AddressAttacks = "address_attacks" // recent attacks from one address
 	NetworkGuesses = "network_guesses" // recent guesses of credentials from one network
@@ -139,7 +139,7 @@ type Measurements struct {
 	Reports map[time.Duration]*series.Report // key: the length of the period
 	Signals []Signal                         // of all nodes, merged
 	pasts   map[time.Duration]*series.Report // what rises are compared with; key: Rule.Over
-	Partial bool                             // a node that is not known to be lost did not answer
+	Partial bool                             // a node that is not known to be lost did not respond
 }
 
 // Sample is one value that a rule is compared with.

@@ -60,11 +60,16 @@ func (r *Rule) next(was *Alert, labels map[string]string, s *Sample, now time.Ti
 	if was != nil {
 		next = *was
 	}
-	next.Rule, next.Kind, next.Severity, next.Share = r.Name, r.Kind, r.Severity, r.Share
+	next.Rule = r.Name
+	next.Kind = r.Kind
+	next.Severity = r.Severity
+	next.Share = r.Share
 	beyond := s != nil && r.Fire.Matches(s.Value)
 	clear := s == nil || r.Clear.Matches(s.Value)
-	if s != nil && (beyond || next.isFiring() && !clear) { // a resolved alert keeps its last value
-		next.Value, next.Seconds = s.Value, int64(math.Ceil(s.Covered.Seconds()))
+	stillFiring := next.isFiring() && !clear
+	if beyond || stillFiring { // a resolved alert keeps its last value
+		next.Value = s.Value
+		next.Seconds = int64(math.Ceil(s.Covered.Seconds()))
 	}
 	if next.State != Resolved {
 		next.Seen = now
@@ -164,7 +169,9 @@ func (a *Alert) end(now time.Time) *Alert {
 	}
 	next := *a
 	if a.isFiring() {
-		next.State, next.Since, next.Ended = Resolved, now, now
+		next.State = Resolved
+		next.Since = now
+		next.Ended = now
 	} else if a.State == Pending {
 		next.State, next.Since = Resolved, a.Ended
 	}
@@ -174,8 +181,12 @@ func (a *Alert) end(now time.Time) *Alert {
 // changed reports whether next must be written, because its state or cause is new or because it was last
 // written too long ago. Operators compare a budget with the tenant's usage, so it follows in steps of budgetStep.
 func changed(was, next *Alert) bool {
-	return was == nil || was.State != next.State || was.Cause != next.Cause || next.Seen.Sub(was.Seen) >= refresh ||
-		next.Kind == Budget && math.Abs(next.Value-was.Value) >= budgetStep
+	if was == nil || was.State != next.State || was.Cause != next.Cause {
+		return true
+	}
+	stale := next.Seen.Sub(was.Seen) >= refresh
+	budgetMoved := next.Kind == Budget && math.Abs(next.Value-was.Value) >= budgetStep
+	return stale || budgetMoved
 }
 
 const budgetStep = 0.002

@@ -19,7 +19,7 @@ func sketched(n, bad int, d time.Duration) *series.Point {
 	return p
 }
 
-var epoch = time.Date(2026, 11, 26, 12, 0, 0, 0, time.UTC)
+var startTime = time.Date(2026, 11, 26, 12, 0, 0, 0, time.UTC)
 
 // TestAnAlertGoesThroughItsStates checks invariant 1. It evaluates a rule with one value every 10 s and
 // compares the states.
@@ -46,7 +46,7 @@ func TestAnAlertGoesThroughItsStates(t *testing.T) {
 		var a *Alert
 		var got strings.Builder
 		for i, v := range c.values {
-			now := epoch.Add(time.Duration(i) * 10 * time.Second)
+			now := startTime.Add(time.Duration(i) * 10 * time.Second)
 			var s *Sample
 			if v != none {
 				s = &Sample{Value: v}
@@ -73,15 +73,15 @@ func TestAnAlertGoesThroughItsStates(t *testing.T) {
 }
 
 func TestAnAlertWhoseRuleIsGoneEnds(t *testing.T) {
-	fired := &Alert{State: Firing, Fired: epoch}
-	if got := fired.end(epoch.Add(time.Minute)); got.State != Resolved || got.Ended != epoch.Add(time.Minute) {
+	fired := &Alert{State: Firing, Fired: startTime}
+	if got := fired.end(startTime.Add(time.Minute)); got.State != Resolved || got.Ended != startTime.Add(time.Minute) {
 		t.Errorf("a firing one: %+v", got)
 	}
-	if got := (&Alert{State: Pending}).end(epoch); got != nil {
+	if got := (&Alert{State: Pending}).end(startTime); got != nil {
 		t.Errorf("a pending one: %+v", got)
 	}
-	again := &Alert{State: Pending, Fired: epoch, Ended: epoch.Add(time.Minute)}
-	if got := again.end(epoch.Add(time.Hour)); got.State != Resolved || got.Since != again.Ended {
+	again := &Alert{State: Pending, Fired: startTime, Ended: startTime.Add(time.Minute)}
+	if got := again.end(startTime.Add(time.Hour)); got.State != Resolved || got.Since != again.Ended {
 		t.Errorf("one that fired before: %+v", got)
 	}
 }
@@ -97,7 +97,7 @@ func TestRulesMeasureRequests(t *testing.T) {
 	}}
 	report.Series[of(series.Total, "")].Limited = 30
 	report.Series[of(series.Total, "")].Unauthenticated = 120
-	look := &Measurements{Reports: map[time.Duration]*series.Report{time.Minute: report}}
+	measured := &Measurements{Reports: map[time.Duration]*series.Report{time.Minute: report}}
 	for _, c := range []struct {
 		name  string
 		rule  conf.AlertRule
@@ -117,7 +117,7 @@ func TestRulesMeasureRequests(t *testing.T) {
 		{"traffic that is usually little", conf.AlertRule{Kind: Traffic, Requests: 20}, .1, nil},
 	} {
 		c.rule.Over = time.Minute
-		got := (&Rule{AlertRule: c.rule}).samples(look, c.usual)
+		got := (&Rule{AlertRule: c.rule}).samples(measured, c.usual)
 		if len(got) != len(c.want) {
 			t.Errorf("%s: %v, want %v", c.name, got, c.want)
 		}
@@ -128,8 +128,8 @@ func TestRulesMeasureRequests(t *testing.T) {
 		}
 	}
 	late := Rule{AlertRule: conf.AlertRule{Kind: Traffic, Over: 5 * time.Minute}}
-	look.Reports[late.Over] = report // from a node that has run for a minute
-	if got := late.samples(look, 5); got != nil {
+	measured.Reports[late.Over] = report // from a node that has run for a minute
+	if got := late.samples(measured, 5); got != nil {
 		t.Errorf("traffic of less than the window: %v", got)
 	}
 	idle := &Measurements{Reports: map[time.Duration]*series.Report{time.Minute: {Covered: time.Minute}}}
@@ -157,7 +157,7 @@ func TestSignalsOfNodesMerge(t *testing.T) {
 func TestTheLargestAlertFitsAReplicatedEntry(t *testing.T) {
 	const maxValue = 768 // of cluster/replicated
 	for _, name := range []string{strings.Repeat("x", 500), strings.Repeat("\x00", 500), strings.Repeat("<é\xff", 200), strings.Repeat("漢", 200)} {
-		late := epoch.Add(123 * time.Millisecond)
+		late := startTime.Add(123 * time.Millisecond)
 		a := &Alert{
 			ID: identify("x", nil), Rule: strings.Repeat("r", 64), Kind: LimitViolations, Severity: "ticket",
 			Labels: clipped(map[string]string{"service": name, "upstream": name}),
@@ -173,7 +173,7 @@ func TestTheLargestAlertFitsAReplicatedEntry(t *testing.T) {
 func TestTheBaselineFollowsDaysButNotAttacks(t *testing.T) {
 	var u *baseline
 	for day := range 10 {
-		u = u.withDay(10, epoch.AddDate(0, 0, day).Format(time.DateOnly))
+		u = u.withDay(10, startTime.AddDate(0, 0, day).Format(time.DateOnly))
 	}
 	if u.Rate != 10 || u.Days != baselineDays {
 		t.Errorf("after ten days of 10/s: %+v", u)
@@ -228,10 +228,10 @@ func TestSummariesSayWhatIsWrong(t *testing.T) {
 // alert which takes long to end is written now and then, so that it does not expire.
 func TestAResolvedAlertIsNotifiedWithItsLastValue(t *testing.T) {
 	rule := Rule{AlertRule: conf.AlertRule{Name: "r", Kind: RedisDown, Clear: conf.AlertBound{Below: true, Equal: true, For: time.Hour}}}
-	a := rule.next(nil, nil, &Sample{Value: 2}, epoch)
+	a := rule.next(nil, nil, &Sample{Value: 2}, startTime)
 	for i, s := range []*Sample{{Value: 3}, {Value: 0}, nil, nil} {
 		was := a
-		a = rule.next(was, nil, s, epoch.Add(time.Duration(i+1)*refresh))
+		a = rule.next(was, nil, s, startTime.Add(time.Duration(i+1)*refresh))
 		if !changed(was, a) {
 			t.Errorf("step %d is not written", i)
 		}

@@ -6,7 +6,7 @@ import "fmt"
 type object = map[string]any
 
 // maxTeamsText bounds the lines of a card, in bytes of JSON. Teams drops a message of more than 28 KB after its
-// workflow has answered 202.
+// workflow has responded with 202.
 const maxTeamsText = 20_000
 
 // teamsOf returns an Adaptive Card for the trigger "When a Teams webhook request is received". Its texts are text
@@ -23,7 +23,8 @@ func teamsOf(n *Notification) object {
 		for _, c := range line {
 			size += jsonSize(c)
 		}
-		if size += 100; size > maxTeamsText { // with the JSON around it
+		size += 100 // the JSON around it
+		if size > maxTeamsText {
 			body = append(body, paragraph(object{"text": fmt.Sprintf("and %d more", len(n.Alerts)-i)}))
 			break
 		}

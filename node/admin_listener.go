@@ -49,7 +49,7 @@ func (a *app) startAdmin(context.Context) error {
 		ErrorLog:          slog.NewLogLogger(a.log.Handler(), slog.LevelDebug),
 	}
 	a.adminServer.RegisterOnShutdown(api.EndStreams)
-	if !a.chain.HasPredecessor() { // otherwise the predecessor still answers
+	if !a.chain.HasPredecessor() { // otherwise the predecessor still responds
 		a.serveAdmin()
 	}
 	return nil
@@ -63,7 +63,7 @@ func (a *app) serveAdmin() {
 	bounds.Use(connlimit.Rules{Max: adminMaxConns, PerAddress: adminMaxPerAddress, Loopback: true})
 	socket := net.Listener(bounds.Listen(a.adminSocket))
 	if a.adminTLS != nil {
-		socket = newEitherListener(socket, a.adminTLS, a.adminServer.ReadHeaderTimeout)
+		socket = newOptionalTLSListener(socket, a.adminTLS, a.adminServer.ReadHeaderTimeout)
 	}
 	go func() {
 		if err := a.adminServer.Serve(socket); !errors.Is(err, http.ErrServerClosed) {

@@ -12,10 +12,10 @@ import (
 // tlsHandshake is the first byte of a client that speaks TLS (RFC 8446 §5.1). No method of HTTP begins with it.
 const tlsHandshake = 22
 
-// eitherListener accepts connections with and without TLS on one port, so that probes, Prometheus and commands on the
-// machine need no certificate. A server knows TLS by the type of a connection, so Accept returns one only after its
+// optionalTLSListener accepts connections with and without TLS on one port, so that probes, Prometheus and commands on
+// the machine need no certificate. A server knows TLS by the type of a connection, so Accept returns one only after its
 // first byte has come.
-type eitherListener struct {
+type optionalTLSListener struct {
 	net.Listener
 	config *tls.Config
 	wait   time.Duration // for the first byte
@@ -31,22 +31,22 @@ type accepted struct {
 	err  error
 }
 
-func newEitherListener(inner net.Listener, config *tls.Config, wait time.Duration) *eitherListener {
-	l := &eitherListener{Listener: inner, config: config, wait: wait, ready: make(chan accepted)}
+func newOptionalTLSListener(inner net.Listener, config *tls.Config, wait time.Duration) *optionalTLSListener {
+	l := &optionalTLSListener{Listener: inner, config: config, wait: wait, ready: make(chan accepted)}
 	l.closing, l.close = context.WithCancel(context.Background())
 	l.workers.Go(func() {
 		for l.closing.Err() == nil {
 			if c, err := inner.Accept(); err != nil {
 				l.deliver(accepted{err: err}) // the server decides whether to go on
 			} else {
-				l.workers.Go(func() { l.recognise(c) })
+				l.workers.Go(func() { l.detectTLS(c) })
 			}
 		}
 	})
 	return l
 }
 
-func (l *eitherListener) deliver(a accepted) bool {
+func (l *optionalTLSListener) deliver(a accepted) bool {
 	select {
 	case l.ready <- a:
 		return true
@@ -55,7 +55,7 @@ func (l *eitherListener) deliver(a accepted) bool {
 	}
 }
 
-func (l *eitherListener) recognise(c net.Conn) {
+func (l *optionalTLSListener) detectTLS(c net.Conn) {
 	waiting, cancel := context.WithTimeout(l.closing, l.wait)
 	defer cancel()
 	keep := context.AfterFunc(waiting, func() { c.Close() })
@@ -73,7 +73,7 @@ func (l *eitherListener) recognise(c net.Conn) {
 	}
 }
 
-func (l *eitherListener) Accept() (net.Conn, error) {
+func (l *optionalTLSListener) Accept() (net.Conn, error) {
 	select {
 	case a := <-l.ready:
 		return a.conn, a.err
@@ -82,7 +82,7 @@ func (l *eitherListener) Accept() (net.Conn, error) {
 	}
 }
 
-func (l *eitherListener) Close() error {
+func (l *optionalTLSListener) Close() error {
 	l.close()
 	defer l.workers.Wait()
 	return l.Listener.Close()

@@ -142,7 +142,7 @@ func (a *alerts) signals() (list []alert.Signal) {
 	}
 	now := time.Now()
 	app.certs.Collect(func(_ string, notAfter float64, labels ...string) {
-		if !app.certs.ACME.Renews(labels[0]) { // some authorities issue certificates for a day
+		if !app.certs.ACME.Renews(labels[0]) { // some CAs issue certificates for a day
 			add(alert.Certificate, notAfter-float64(now.Unix()), map[string]string{"name": labels[0]})
 		}
 	})

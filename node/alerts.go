@@ -94,18 +94,18 @@ func (a *alerts) isLeader() bool {
 	return n != nil && !slices.ContainsFunc(a.members(cluster.Alive), before)
 }
 
-// measure collects measurements from all nodes. It asks for each time span separately, so that an answer
+// measure collects measurements from all nodes. It asks for each time span separately, so that a response
 // fits a message.
 func (a *alerts) measure(ctx context.Context, periods alert.Periods) *alert.Measurements {
 	l := &alert.Measurements{Reports: map[time.Duration]*series.Report{}}
-	answers, _, missing := a.app.traffic.Ask(ctx, &view.TrafficQuestion{Signals: true, Totals: comparedWindows[:]},
+	responses, _, missing := a.app.traffic.Ask(ctx, &view.TrafficRequest{Signals: true, Totals: comparedWindows[:]},
 		true)
 	l.Partial = len(missing) > 0
-	lists := make([][]alert.Signal, len(answers))
+	lists := make([][]alert.Signal, len(responses))
 	var totals [len(comparedWindows)]series.Point
-	for i, answer := range answers {
-		lists[i] = answer.Signals
-		for k, short := range answer.Totals[:min(len(answer.Totals), len(totals))] {
+	for i, response := range responses {
+		lists[i] = response.Signals
+		for k, short := range response.Totals[:min(len(response.Totals), len(totals))] {
 			if err := totals[k].Add(short); err != nil {
 				a.app.log.Debug("a node's total cannot be read", telemetry.KeyError, err)
 			}

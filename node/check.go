@@ -51,7 +51,8 @@ func Check(doc *conf.Document) conf.Problems {
 		}
 		path := fmt.Sprintf("listeners[%d].tls", i)
 		_, err := certs.Listener(*l.TLS)
-		if refuse(path, err); err == nil {
+		refuse(path, err)
+		if err == nil {
 			problems = append(problems, checkCertificates(doc, path, l.TLS, certs)...)
 		}
 	}
@@ -74,15 +75,15 @@ func warning(doc *conf.Document, path, text, hint string) conf.Problem {
 	return conf.Problem{Position: doc.Pos(path), Path: path, Severity: conf.SeverityWarning, Message: text, Hint: hint}
 }
 
-// checkCertificates warns when the authority's limits do not allow all first certificates of a listener at once, and
+// checkCertificates warns when the CA's limits do not allow all first certificates of a listener at once, and
 // about its files.
 func checkCertificates(doc *conf.Document, path string, t *conf.TLS, certs *tlsfiles.Store) (warnings conf.Problems) {
 	if t.ACME != nil {
 		if wait, limit := acme.Delay(t.ACME); wait > 0 {
 			warnings = append(warnings, warning(doc, path+".acme.domains",
-				fmt.Sprintf("the first certificates for these %d domains take %s, because of the authority's "+
+				fmt.Sprintf("the first certificates for these %d domains take %s, because of the CA's "+
 					"limit of %s", len(t.ACME.Domains), humanize.About(wait), limit),
-				"use a wildcard; if the authority has raised the limit for you, write it in acme.limits."+limit))
+				"use a wildcard; if the CA has raised the limit for you, write it in acme.limits."+limit))
 		}
 	}
 	store := certs.Certificates(*t)
@@ -96,13 +97,13 @@ func checkCertificates(doc *conf.Document, path string, t *conf.TLS, certs *tlsf
 	for _, file := range store.Incomplete() {
 		warnings = append(warnings, warning(doc, path+".certificates",
 			file+" lacks the certificate of its issuer, so clients other than browsers refuse the connection",
-			"append it to the file, or use the authority's fullchain.pem"))
+			"append it to the file, or use the CA's fullchain.pem"))
 	}
 	return warnings
 }
 
 // checkRedis loads the TLS files for Redis. A running process does that for the first connection, and treats an
-// error like a Redis that does not answer.
+// error like a Redis that does not respond.
 func checkRedis(doc *conf.Document, certs *tlsfiles.Store) error {
 	if doc.Redis == nil || doc.Redis.TLS == nil {
 		return nil

@@ -8,5 +8,5 @@
 //	serve.go      signals, and the end of the process
 //
 // The packages below it have what a node needs beside requests: its place in the cluster, policies, certificates,
-// reloads and upgrades, and the answers for operators.
+// reloads and upgrades, and the responses for operators.
 package node

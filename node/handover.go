@@ -23,7 +23,7 @@ func (a *app) parts() []upgrade.Part {
 		a.limitsPart(), // before gossip, which is needed to return tokens
 		a.clusterLimitsPart(),
 		{Name: "limiters", Export: whole(a.gossip.Limiters), Restore: a.gossip.Inherit},
-		{ // before gossip, so that no question of it is lost
+		{ // before gossip, so that no request of it is lost
 			Name: "sessions", Optional: true, Export: whole(sessions.Pause), Restore: sessions.Restore,
 			Resume: sessions.Resume, HandedOver: sessions.HandedOver,
 		},

@@ -103,7 +103,8 @@ func (s *served) Apply(objects *conf.Objects) (unopened map[string]string, _ err
 	defer s.mu.Unlock()
 	a, doc := s.app, s.file.With(objects)
 	if s.proxy == starting {
-		if s.objects = objects; a.gateway.Document() == nil { // otherwise the start has not seen them
+		s.objects = objects
+		if a.gateway.Document() == nil { // otherwise the start has not seen them
 			a.health.Set("kubernetes", nil)
 		}
 		return nil, nil

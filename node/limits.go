@@ -39,7 +39,9 @@ func (a *app) newLimits(doc *conf.Document) (*limiter.Limiter, error) {
 		Waited: a.metrics.Timing("sluice_limit_wait_seconds"), RedisTook: a.metrics.Timing("sluice_redis_seconds"),
 	}}
 	if c := doc.Cluster; c != nil {
-		o.Cluster.Peers, o.Cluster.Nodes, o.Cluster.Prefix = a.gossip.Peers(), c.Nodes, "sluice:"+c.Label
+		o.Cluster.Peers = a.gossip.Peers()
+		o.Cluster.Nodes = c.Nodes
+		o.Cluster.Prefix = "sluice:" + c.Label
 	}
 	return limiter.New(o), nil
 }
@@ -59,7 +61,8 @@ func limitsSecret(doc *conf.Document) (secret [16]byte, err error) {
 	if text == "" {
 		path := filepath.Join(doc.Node.DataDir, limitsKeyFile)
 		data, err := os.ReadFile(path)
-		switch text = strings.TrimSpace(string(data)); {
+		text = strings.TrimSpace(string(data))
+		switch {
 		case err != nil && !errors.Is(err, fs.ErrNotExist):
 			return secret, fmt.Errorf("read the key of limits: %w", err)
 		case len(text) < 16:
@@ -95,7 +98,7 @@ func (a *app) watchLimits(ctx context.Context) error {
 	}
 	began := time.Now()
 	started := a.chain.HasPredecessor() // it continues with its predecessor's state
-	var shares shareWatch
+	var shares ownShareWatch
 	for range wait.Poll(ctx, limitsPoll) {
 		s := a.limits.Stats().Cluster
 		a.health.Degrade("limits shares", shares.update(time.Now(), s, a.log))
@@ -140,7 +143,7 @@ func limitsTrouble(s limiter.ClusterStats) error {
 	case s.Fenced && s.Epoch != 0:
 		return errors.New("this node reaches neither Redis nor a majority of the cluster")
 	case s.Authority == "none":
-		return errors.New("no authority of limits is known: neither Redis nor a majority of the cluster answers")
+		return errors.New("no authority of limits is known: neither Redis nor a majority of the cluster responds")
 	case !s.Ready && s.Authority == "home":
 		return errors.New("the owner nodes of the quotas grant nothing at the moment")
 	case !s.Ready:
@@ -149,20 +152,20 @@ func limitsTrouble(s limiter.ClusterStats) error {
 	return nil
 }
 
-// shareWatch detects when this node uses its own share of quotas.
-type shareWatch struct {
+// ownShareWatch detects when this node uses its own share of quotas.
+type ownShareWatch struct {
 	spent int64
-	at    time.Time // when spent last increased; zero: an authority answers
+	at    time.Time // when spent last increased; zero: an authority responds
 }
 
 // shareReportTime is how long the use of a share is reported.
 const shareReportTime = 10 * time.Second
 
 // update logs when the use of shares begins and ends. In between, it returns the problem for operators.
-func (w *shareWatch) update(now time.Time, s limiter.ClusterStats, log *slog.Logger) error {
+func (w *ownShareWatch) update(now time.Time, s limiter.ClusterStats, log *slog.Logger) error {
 	if s.Lent > w.spent {
 		if w.at.IsZero() {
-			log.Warn("no authority answers about some quotas; this node spends its own share of them", "authority", s.Authority)
+			log.Warn("no authority responds about some quotas; this node spends its own share of them", "authority", s.Authority)
 		}
 		w.spent, w.at = s.Lent, now
 	}
@@ -171,10 +174,11 @@ func (w *shareWatch) update(now time.Time, s limiter.ClusterStats, log *slog.Log
 	}
 	if now.Sub(w.at) > shareReportTime {
 		w.at = time.Time{}
-		log.Info("an authority answers about all quotas again", "authority", s.Authority, "spent", s.Lent)
+		log.Info("an authority responds about all quotas again", "authority", s.Authority, "spent", s.Lent)
 		return nil
 	}
-	return errors.New("no authority answers about some quotas: each node spends its own share of them, so that up to twice a quota may be admitted")
+	return errors.New("no authority responds about some quotas: each node spends its own share of them, " +
+		"so that up to twice a quota may be admitted")
 }
 
 // runLimits runs the limiter after this process has joined the cluster and taken over: before that, the

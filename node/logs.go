@@ -31,7 +31,9 @@ func openLogs(doc *conf.Document, version string, generation int, log *slog.Logg
 	if l.redactor, err = newRedactor(&doc.Logs.Redact); err != nil {
 		return nil, fmt.Errorf("%s: logs.redact: %w", doc.Pos("logs.redact"), err)
 	}
-	access, security, bodies := &doc.Logs.Access, &doc.Logs.Security, &doc.Logs.Payload
+	access := &doc.Logs.Access
+	security := &doc.Logs.Security
+	bodies := &doc.Logs.Payload
 	streams := map[string]*telemetry.Stream{}
 	for _, o := range []telemetry.StreamOptions{
 		{Name: "access", File: access.File, Keep: access.Keep.Std(), MaxSize: int64(access.MaxSize)},
@@ -95,7 +97,7 @@ func (l *logs) collect(emit telemetry.Emit) {
 }
 
 // redisLog logs the messages of the Redis client at debug level. The limiter reports once when Redis does
-// not answer.
+// not respond.
 type redisLog struct{ *slog.Logger }
 
 // Printf implements the client's logger.

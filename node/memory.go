@@ -66,7 +66,8 @@ func followHeap(ctx context.Context) error {
 			return nil
 		case <-collected:
 			sendAfterCollection(collected)
-			if collections++; collections == 2 { // a burst has begun; it gets all room until it is measured
+			collections++
+			if collections == 2 { // a burst has begun; it gets all room until it is measured
 				adjust(math.MaxUint64)
 			}
 		case <-tick.C:

@@ -45,7 +45,9 @@ func openOutputs(doc *conf.Document, version, stream string, log *slog.Logger) (
 	if c == nil {
 		return sinks, nil
 	}
-	c.Stream, c.Node, c.Labels = stream, doc.Node.Name, otelResource(nil, log)
+	c.Stream = stream
+	c.Node = doc.Node.Name
+	c.Labels = otelResource(nil, log)
 	out, err := export.Open(export.Options{
 		Name: "OTEL", Protocol: export.NewOTLP(c.HTTPOptions), Timeout: c.Timeout, Logger: log,
 	})

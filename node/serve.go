@@ -128,7 +128,7 @@ func (a *app) serve(ctx context.Context, signals <-chan os.Signal, withStdin boo
 				a.upgrader.Request()
 				continue
 			}
-			a.log.Info("stopping: requests under way may finish", telemetry.KeySignal, s.String())
+			a.log.Info("stopping: requests in flight may finish", telemetry.KeySignal, s.String())
 			return a.stop(signals)
 		}
 	}
@@ -188,8 +188,9 @@ func (a *app) shutDown(signals <-chan os.Signal, interruptsLeft int, delay time.
 			return err
 		case s := <-signals:
 			if s == syscall.SIGINT {
-				if interruptsLeft--; interruptsLeft == 0 {
-					return fmt.Errorf("stopped at once by a second interrupt; requests under way were cut off")
+				interruptsLeft--
+				if interruptsLeft == 0 {
+					return fmt.Errorf("stopped at once by a second interrupt; requests in flight were cut off")
 				}
 			}
 			a.handleLateSignal(s)

@@ -42,7 +42,7 @@ func (p sessionPeers) Names() (names []string) {
 }
 
 func (p sessionPeers) Ask(ctx context.Context, name string, q *session.Question) *session.Answer {
-	a, _ := p.topic.AskByName(ctx, name, q) // its only error is that there is no answer
+	a, _ := p.topic.AskByName(ctx, name, q) // its only error is that there is no response
 	return a
 }
 

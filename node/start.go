@@ -47,7 +47,9 @@ func (a *app) startProxy(ctx context.Context) (err error) {
 			prepared.Close()
 		}
 	}()
-	if a.keysLater = !a.chain.HasPredecessor() && len(doc.Auth.Issuers)+len(doc.Auth.Logins) > 0; a.keysLater {
+	needsKeys := len(doc.Auth.Issuers)+len(doc.Auth.Logins) > 0
+	a.keysLater = needsKeys && !a.chain.HasPredecessor()
+	if a.keysLater {
 		a.health.Set("keys", errors.New("waiting for the keys of issuers"))
 	} else { // there are none, or the predecessor serves meanwhile
 		a.chain.ReportWaiting("the keys of issuers")

@@ -9,7 +9,7 @@ import (
 	"sluice/internal/pemtext"
 )
 
-// useTrustedCA makes every connection of the process that has no authorities of its own trust those of trusted_ca,
+// useTrustedCA makes every connection of the process that has no CAs of its own trust those of trusted_ca,
 // too, whichever library makes it. It replaces the roots of crypto/x509, which the directive go:debug in main.go
 // permits. That works only once, so a change needs an upgrade or a restart.
 func useTrustedCA(doc *conf.Document) error {
@@ -23,7 +23,7 @@ func useTrustedCA(doc *conf.Document) error {
 	return nil
 }
 
-// trustedRoots returns the authorities of the system together with those in the files, or nil without files.
+// trustedRoots returns the CAs of the system together with those in the files, or nil without files.
 func trustedRoots(files []string) (*x509.CertPool, error) {
 	if len(files) == 0 {
 		return nil, nil

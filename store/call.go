@@ -15,7 +15,7 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 )
 
-// call runs f, which has no effect when it fails, until it gets an answer or the timeout has passed. Before, it
+// call runs f, which has no effect when it fails, until it gets a response or the timeout has passed. Before, it
 // makes sure that the schema fits. When a change fails because of the database, call triggers a check of the
 // database.
 func (s *Store) call(caller context.Context, changes bool, f func(*txn)) error {
@@ -62,15 +62,18 @@ func (s *Store) inReadTransaction(ctx context.Context, f func(*txn)) error {
 func (s *Store) transact(ctx context.Context, options *sql.TxOptions, f func(*txn)) error {
 	return s.call(ctx, !options.ReadOnly, func(tx *txn) {
 		begun, err := s.db.BeginTx(tx.ctx, options)
-		if tx.db, tx.err = begun, err; err != nil {
+		if err != nil {
+			tx.err = err
 			return
 		}
+		tx.db = begun
 		defer begun.Rollback() //nolint:errcheck // after Commit it does nothing
 		f(tx)
 		if tx.err != nil || options.ReadOnly {
 			return
 		}
-		if tx.err = begun.Commit(); tx.err != nil && publicText(tx.err) == noAnswer {
+		tx.err = begun.Commit()
+		if tx.err != nil && publicText(tx.err) == noResponse {
 			tx.err = fmt.Errorf("%w: %w", errUncertain, tx.err)
 		}
 	})
@@ -127,7 +130,8 @@ const maxTries = maxConns + 1
 func retry(ctx context.Context, f func() error) (err error) {
 	for i := range maxTries {
 		began := time.Now()
-		if err = f(); err == nil || ctx.Err() != nil {
+		err = f()
+		if err == nil || ctx.Err() != nil {
 			return err
 		}
 		if busyAtOnce(err, time.Since(began)) {

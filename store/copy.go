@@ -104,7 +104,8 @@ func (s *Store) copyAudit(ctx context.Context, to *Store) error {
 func (s *Store) wholeAudit(ctx context.Context) (all []Entry, err error) {
 	for before := int64(0); ; before = all[len(all)-1].N {
 		page, err := s.Audit(ctx, before, pageSize, Filter{})
-		if all = append(all, page...); err != nil || len(page) < pageSize {
+		all = append(all, page...)
+		if err != nil || len(page) < pageSize {
 			return all, err
 		}
 	}

@@ -72,7 +72,7 @@ func (n *node) says(t *testing.T, text, objects string) {
 	n.await(t, objects)
 }
 
-// Whatever a server answers, the current policies stay, the operator gets the server's message, and everything
+// Whatever a server responds, the current policies stay, the operator gets the server's message, and everything
 // works again when the cause is gone. Nodes have a role that cannot create tables.
 func TestAnErrorNeverReplacesKnownPolicies(t *testing.T) {
 	url := pgtest.Database(t)

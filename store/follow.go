@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"sluice/internal/backoff"
 	"sluice/internal/wait"
 )
 
@@ -20,6 +21,9 @@ const compareInterval = 10 * time.Minute
 // its recovery.
 const maxRetryInterval = 4 * time.Second
 
+// pollBackoff is the time between two reads: pollInterval, doubled for each failure in a row.
+var pollBackoff = backoff.Exponential{Min: pollInterval, Max: maxRetryInterval}
+
 // Follow calls f with all objects, and then with those that change, until ctx ends; it then returns nil.
 // Deleted objects have a nil body. The calls do not overlap. While the database cannot be read, f is not
 // called, and its objects stay valid. Only when no objects are known yet, f gets those in the file of last known
@@ -32,7 +36,7 @@ func (s *Store) Follow(ctx context.Context, f func(objects []Object, all bool)) 
 	}
 	helpers.Go(func() { s.probeWrites(ctx) })
 	changed := wait.NewSignal()
-	helpers.Go(func() { s.keepSaving(ctx, changed) })
+	helpers.Go(func() { s.saveOnChange(ctx, changed) })
 	defer close(changed)
 	deliver := func(objects []Object, all bool) (isNew bool) {
 		if !all && len(objects) == 0 {
@@ -43,7 +47,7 @@ func (s *Store) Follow(ctx context.Context, f func(objects []Object, all bool)) 
 	}
 	var n int64            // read up to this number; 0: nothing yet
 	var compared time.Time // zero: not since the database last failed
-	at := time.Now()       // time of the last answer
+	at := time.Now()       // time of the last response
 	for failed := 0; ; {
 		if time.Since(at) > deletedTTL/2 { // later, some deletions may no longer be reported
 			n = 0
@@ -87,7 +91,7 @@ func (s *Store) Follow(ctx context.Context, f func(objects []Object, all bool)) 
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(min(pollInterval<<min(failed, 10), maxRetryInterval)):
+		case <-time.After(pollBackoff.After(failed + 1)):
 		case <-s.wakeup:
 		}
 	}
@@ -169,10 +173,12 @@ const pageSize = 5000
 // objects are returned. With an error it returns nothing.
 func (s *Store) changesSince(ctx context.Context, n int64) (list []Object, all bool, now int64, err error) {
 	// Read the number first: everything up to this number is visible from now on.
-	if now, err = s.lastNumber(ctx); err != nil || now == n {
+	now, err = s.lastNumber(ctx)
+	if err != nil || now == n {
 		return nil, false, now, err
 	}
-	if all = n == 0 || now < n; all {
+	all = n == 0 || now < n
+	if all {
 		n = 0
 	}
 	for until := time.Now().UnixMilli(); ; {
@@ -183,7 +189,8 @@ func (s *Store) changesSince(ctx context.Context, n int64) (list []Object, all b
 			return nil, false, 0, err
 		}
 		// An object that changes meanwhile is returned twice, the newer version last.
-		if list = append(list, part...); len(part) < pageSize {
+		list = append(list, part...)
+		if len(part) < pageSize {
 			return list, all, now, nil
 		}
 		n = part[len(part)-1].Revision

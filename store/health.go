@@ -36,11 +36,11 @@ type health struct {
 	onChange func(error) // may be nil
 
 	mu             sync.Mutex
-	reads, changes finding // guarded by mu
+	reads, changes outcome // guarded by mu
 }
 
-// finding is the result of the last read or the last change.
-type finding struct {
+// outcome is the result of the last read or the last change.
+type outcome struct {
 	tried bool
 	wrong string // the public text of the error; "": none
 }
@@ -61,10 +61,10 @@ func (h *health) isReadable() bool {
 
 // update stores the result of f, which is one of h's findings, and reports it when it differs from the last
 // one.
-func (h *health) update(f *finding, err error) (changed bool) {
+func (h *health) update(f *outcome, err error) (changed bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	is := finding{tried: true}
+	is := outcome{tried: true}
 	if err != nil {
 		is.wrong = publicText(err)
 	}
@@ -75,11 +75,11 @@ func (h *health) update(f *finding, err error) (changed bool) {
 	*f = is
 	var now error
 	switch reads, changes := h.reads.wrong, h.changes.wrong; {
-	case reads == noAnswer:
+	case reads == noResponse:
 		now = errors.New("the database does not answer; the policies in force stay, changes are refused")
 	case reads != "":
 		now = fmt.Errorf("the policies in the database cannot be read: %s; those in force stay, changes are refused", reads)
-	case changes == noAnswer:
+	case changes == noResponse:
 		now = errors.New("the database does not answer changes, as when a table is locked; policies are read")
 	case changes != "":
 		now = fmt.Errorf("the database refuses changes: %s; policies are read", changes)
@@ -114,10 +114,10 @@ func (e *databaseError) Error() string {
 
 func (e *databaseError) Unwrap() error { return e.cause }
 
-// noAnswer is the public text for a database that did not answer.
-const noAnswer = "no answer"
+// noResponse is the public text for a database that did not respond.
+const noResponse = "no answer"
 
-// publicText returns the text of an error for operators. If the server has answered, it is the server's
+// publicText returns the text of an error for operators. If the server has responded, it is the server's
 // message. It has no address and no part of the URL, and stays the same while the cause is the same.
 func publicText(err error) string {
 	if own, ok := errors.AsType[*databaseError](err); ok {
@@ -138,7 +138,7 @@ func publicText(err error) string {
 	_, network := errors.AsType[net.Error](err)
 	connecting, ok := errors.AsType[*pgconn.ConnectError](err)
 	if !ok || network || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return noAnswer
+		return noResponse
 	}
 	return rootCause(connecting).Error() // only errors about TLS remain
 }
@@ -166,7 +166,7 @@ func Explain(err error) string {
 	switch text := publicText(err); {
 	case errors.Is(err, errUncertain):
 		return "The database did not confirm the change. Check whether it was made."
-	case text == noAnswer:
+	case text == noResponse:
 		return "The database does not answer. Nothing was changed, and the current policies still apply."
 	default:
 		return "The database refuses: " + text + ". Nothing was changed, and the current policies still apply."
@@ -175,7 +175,7 @@ func Explain(err error) string {
 
 // Reason says why a read has failed with [ErrDown].
 func Reason(err error) string {
-	if text := publicText(err); text != noAnswer {
+	if text := publicText(err); text != noResponse {
 		return "the database refuses: " + text
 	}
 	return "the database does not answer"

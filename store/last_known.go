@@ -22,10 +22,10 @@ import (
 // that writing takes at most a twentieth of the time.
 const saveInterval = time.Second
 
-// keepSaving writes the file after each change until the channel is closed, and then writes what is left.
+// saveOnChange writes the file after each change until the channel is closed, and then writes what is left.
 // It tries again after an error. Otherwise a key that was revoked since would be valid after a start without
 // the database.
-func (s *Store) keepSaving(ctx context.Context, changed <-chan struct{}) {
+func (s *Store) saveOnChange(ctx context.Context, changed <-chan struct{}) {
 	for range changed {
 		for failed := false; ; failed = true {
 			began := time.Now()
@@ -140,7 +140,8 @@ func (s *Store) listLastKnown(q Query, first bool) []Object {
 func (s *Store) updateLastKnown(fresh []Object, all bool) (changed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if changed = all; all || s.lastKnown == nil {
+	changed = all
+	if all || s.lastKnown == nil {
 		s.lastKnown = make(map[[2]string]Object, len(fresh))
 	}
 	for _, o := range fresh {

@@ -25,10 +25,11 @@ type Query struct {
 // List returns the current objects. While the database is down it returns the last known ones, or ErrDown when
 // none are known.
 func (s *Store) List(ctx context.Context, q Query) (list []Object, err error) {
-	column, after, compare, order := "id", any(q.AfterID), ">", "ASC"
+	column, after := "id", any(q.AfterID)
 	if q.ByRevision {
 		column, after = "revision", any(q.AfterRevision)
 	}
+	compare, order := ">", "ASC"
 	if q.Descending {
 		compare, order = "<", "DESC"
 	}
@@ -46,7 +47,7 @@ func (s *Store) List(ctx context.Context, q Query) (list []Object, err error) {
 		args = append(args, clean(q.Tenant))
 		where += fmt.Sprintf(" AND kind = '%s' AND %s = $%d", q.Kind, tenant, len(args))
 	}
-	like := s.pick("LIKE", "ILIKE") // both ignore the case of ASCII letters
+	like := s.byDialect("LIKE", "ILIKE") // both ignore the case of ASCII letters
 	for _, word := range q.Words {
 		args = append(args, "%"+word+"%")
 		where += fmt.Sprintf(" AND (id %[1]s $%[2]d OR body %[1]s $%[2]d)", like, len(args))

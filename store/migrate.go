@@ -30,7 +30,8 @@ const migrationLock = 0x736c75696365
 // necessary, because that needs rights that a node may not have.
 func (s *Store) ensureSchema(ctx context.Context, changes bool) error {
 	seen := s.schema.Load()
-	if seen >= schemaVersion || seen >= schemaReadable && !changes {
+	enoughToRead := !changes && seen >= schemaReadable
+	if seen >= schemaVersion || enoughToRead {
 		return nil
 	}
 	tx := &txn{ctx: ctx, db: s.db}
@@ -42,7 +43,8 @@ func (s *Store) ensureSchema(ctx context.Context, changes bool) error {
 		return &databaseError{"its tables are gone; restore them, or start this node again to make new ones", nil}
 	case have > schemaVersion:
 		var needs int64 // the lowest version that it requires of nodes
-		if tx.row("SELECT MAX(needs) FROM sluice_schema", nil, &needs); tx.err != nil || needs > schemaVersion {
+		tx.row("SELECT MAX(needs) FROM sluice_schema", nil, &needs)
+		if tx.err != nil || needs > schemaVersion {
 			text := "its schema has version %d, and this sluice knows %d; upgrade this node"
 			return &databaseError{fmt.Sprintf(text, have, schemaVersion), nil}
 		}
@@ -61,9 +63,10 @@ func (s *Store) ensureSchema(ctx context.Context, changes bool) error {
 
 // version returns the version of the schema; 0: there is none yet.
 func (s *Store) version(tx *txn) (have int64) {
-	there := s.pick("SELECT COUNT(*) FROM sqlite_master WHERE name = 'sluice_schema'",
+	there := s.byDialect("SELECT COUNT(*) FROM sqlite_master WHERE name = 'sluice_schema'",
 		"SELECT COUNT(to_regclass('sluice_schema'))")
-	if tx.row(there, nil, &have); have > 0 {
+	tx.row(there, nil, &have)
+	if have > 0 {
 		tx.row(versionQuery, nil, &have)
 	}
 	return have

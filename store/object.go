@@ -44,11 +44,12 @@ func (u *Update) setUpdate(to Update) { *u = to }
 
 // Parse reads a policy from its object.
 func Parse[T any, P Policy[T]](o Object) (policy T, err error) {
-	if err = json.Unmarshal(o.Body, &policy); err == nil {
-		P(&policy).setID(o.ID, o.Revision)
-		P(&policy).setUpdate(Update{time.UnixMilli(o.UpdatedMS).UTC(), o.UpdatedBy})
+	if err := json.Unmarshal(o.Body, &policy); err != nil {
+		return policy, err
 	}
-	return policy, err
+	P(&policy).setID(o.ID, o.Revision)
+	P(&policy).setUpdate(Update{time.UnixMilli(o.UpdatedMS).UTC(), o.UpdatedBy})
+	return policy, nil
 }
 
 // Body returns a policy without the properties that its object keeps outside the body.

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// pick returns the words of the database's dialect.
-func (s *Store) pick(sqlite, postgres string) string {
+// byDialect returns the words of the database's dialect.
+func (s *Store) byDialect(sqlite, postgres string) string {
 	if s.postgres {
 		return postgres
 	}
@@ -21,7 +21,7 @@ func (s *Store) pick(sqlite, postgres string) string {
 
 // deleteSome returns a statement that deletes at most so many rows of a table, which needs no key.
 func (s *Store) deleteSome(table, where string, most int) string {
-	form := s.pick("rowid IN (SELECT rowid FROM %s WHERE %s LIMIT %d)",
+	form := s.byDialect("rowid IN (SELECT rowid FROM %s WHERE %s LIMIT %d)",
 		"ctid = ANY (ARRAY (SELECT ctid FROM %s WHERE %s LIMIT %d))")
 	return "DELETE FROM " + table + " WHERE " + fmt.Sprintf(form, table, where, most)
 }
@@ -49,10 +49,12 @@ func (t *txn) exec(text string, args ...any) (rows int64) {
 	if t.err != nil {
 		return 0
 	}
-	var done sql.Result
-	if done, t.err = t.db.ExecContext(t.ctx, text, args...); t.err == nil {
-		rows, t.err = done.RowsAffected()
+	result, err := t.db.ExecContext(t.ctx, text, args...)
+	if err != nil {
+		t.err = err
+		return 0
 	}
+	rows, t.err = result.RowsAffected()
 	return rows
 }
 
@@ -69,13 +71,15 @@ func (t *txn) rows(text string, args []any, columns ...any) func(yield func() bo
 		if t.err != nil {
 			return
 		}
-		var rows *sql.Rows
-		if rows, t.err = t.db.QueryContext(t.ctx, text, args...); t.err != nil {
+		rows, err := t.db.QueryContext(t.ctx, text, args...)
+		if err != nil {
+			t.err = err
 			return
 		}
 		defer rows.Close()
 		for t.err == nil && rows.Next() {
-			if t.err = rows.Scan(columns...); t.err == nil && !yield() {
+			t.err = rows.Scan(columns...)
+			if t.err == nil && !yield() {
 				return
 			}
 		}

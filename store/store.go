@@ -93,8 +93,8 @@ func (s *Store) Configured() bool { return s.db != nil }
 // Up reports whether policies could be read and changed at the last try.
 func (s *Store) Up() bool { return s.health.isGood() }
 
-// Errors returns how many calls the database refused or did not answer.
+// Errors returns how many calls the database refused or did not respond.
 func (s *Store) Errors() uint64 { return s.errors.Load() }
 
 // Dialect returns sqlite or postgres.
-func (s *Store) Dialect() string { return s.pick("sqlite", "postgres") }
+func (s *Store) Dialect() string { return s.byDialect("sqlite", "postgres") }

@@ -30,10 +30,12 @@ func (s *Store) CopyUsageTo(ctx context.Context, to *Store, zone *time.Location,
 		tx.row("SELECT EXISTS (SELECT 1 FROM usage_writers WHERE state = $1 AND through >= $2)",
 			[]any{WriterRunning, now.Unix() - silentAfter}, &running)
 		c := usageCopy{from: tx, to: to, zone: zone, writer: "copy-" + id, now: now.Unix(), until: math.MaxInt64}
-		if all = !running; running {
+		all = !running
+		if running {
 			c.until = usage.HourStart(c.now-silentAfter, zone)
 		}
-		if last := c.copyHours(); all {
+		last := c.copyHours()
+		if all {
 			c.once(last+1, c.copyRest)
 		}
 	})
@@ -73,7 +75,8 @@ func (c *usageCopy) copyHours() (last int64) {
 	const kept = `SELECT start, day, day < hours_from FROM usage_hours, usage_state
 		WHERE day >= hours_from OR start IN (SELECT MIN(start) FROM usage_hours GROUP BY day)`
 	for range c.from.rows(kept, nil, &hour, &day, &expired) {
-		if rowsOf[hour] = (period{spanHour, hour}); expired {
+		rowsOf[hour] = period{spanHour, hour}
+		if expired {
 			rowsOf[hour] = period{spanDay, day}
 		}
 	}

@@ -31,7 +31,7 @@ func (s *Store) FoldUsage(ctx context.Context, zone *time.Location) error {
 	return s.drain(ctx, toRows, func(tx *txn, part int64, cells []usage.Cell) {
 		tx.addToRows(cells, zone)
 		tx.exec(`INSERT INTO usage_queue (export, part, closed, cells)
-			SELECT name, CAST($1 AS BIGINT), 0, `+s.pick("$2", "CAST($2 AS BYTEA)")+` FROM usage_exports`,
+			SELECT name, CAST($1 AS BIGINT), 0, `+s.byDialect("$2", "CAST($2 AS BYTEA)")+` FROM usage_exports`,
 			part, usage.Encode(cells))
 	})
 }

@@ -61,7 +61,7 @@ func (s *Store) AddUsage(ctx context.Context, b *UsageBatch) error {
 		}
 		// The lock keeps the hour open until this transaction has ended.
 		var closed int64
-		tx.row("SELECT closed FROM usage_state"+s.pick("", " FOR SHARE"), nil, &closed)
+		tx.row("SELECT closed FROM usage_state"+s.byDialect("", " FOR SHARE"), nil, &closed)
 		var values []any
 		for part, cells := range byPart(b.Cells) {
 			if len(cells) > 0 {
@@ -101,16 +101,18 @@ func (t *txn) advanceWriter(b *UsageBatch) (isNew bool) {
 		state = excluded.state, lost = excluded.lost, lost_from = excluded.lost_from, lost_to = excluded.lost_to
 		RETURNING batch`,
 		[]any{b.Writer, clean(b.Node), b.Through, b.State, b.Lost.Requests, b.Lost.From, b.Lost.To}, &last)
-	if isNew = b.Number > last; isNew {
-		t.exec("UPDATE usage_writers SET batch = $1 WHERE id = $2", b.Number, b.Writer)
+	if b.Number <= last {
+		return false
 	}
-	return isNew
+	t.exec("UPDATE usage_writers SET batch = $1 WHERE id = $2", b.Number, b.Writer)
+	return true
 }
 
 // UsageID returns a name of the database, by which nodes tell whether they share it.
 func (s *Store) UsageID(ctx context.Context) (id string, err error) {
 	read := func() error { return s.queryRow(ctx, "SELECT id FROM usage_state", nil, &id) }
-	if err = read(); err != nil || id != "" {
+	err = read()
+	if err != nil || id != "" {
 		return id, err
 	}
 	if _, err = s.exec(ctx, "UPDATE usage_state SET id = $1 WHERE id = ''", rand.Text()); err != nil {
@@ -144,7 +146,9 @@ func (s *Store) PruneUsage(ctx context.Context, hoursFrom, daysFrom, exportsFrom
 		}
 	}
 	const abandoned = "export IN (SELECT name FROM usage_exports WHERE until < $1)"
-	hours, days, exports := []any{hoursFrom}, []any{daysFrom}, []any{exportsFrom}
+	hours := []any{hoursFrom}
+	days := []any{daysFrom}
+	exports := []any{exportsFrom}
 	_, err := s.prune(ctx, []expired{
 		{"usage_rows", "span = 'h' AND start < $1", hours},
 		{"usage_rows", "span = 'd' AND start < $1", days},

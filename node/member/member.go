@@ -1,5 +1,5 @@
 // Package member makes this process a member of the cluster while it serves. It connects the limiters and detectors
-// of all nodes, and gives the other packages topics for questions.
+// of all nodes, and gives the other packages topics for requests.
 package member
 
 import (
@@ -41,8 +41,8 @@ type Membership struct {
 	// onNewMember has functions that are called with each new member before it runs, to register topics.
 	onNewMember []func(*cluster.Node)
 
-	// member is nil while this process is not a member. Questions of other nodes read it, and a member ends only when
-	// they are answered, so reading must never wait for mu.
+	// member is nil while this process is not a member. Requests of other nodes read it, and a member ends only when
+	// they have their responses, so reading must never wait for mu.
 	member atomic.Pointer[cluster.Node]
 
 	mu            sync.Mutex // held while the member changes; guards the fields below
@@ -61,7 +61,7 @@ func New(
 	}
 }
 
-// AddTopic returns a topic on which this node asks the others, and answers them.
+// AddTopic returns a topic on which this node asks the others, and responds to them.
 func AddTopic[Q, A any](g *Membership, o query.Options[Q, A]) *query.Topic[Q, A] {
 	o.Node = g.node.Name
 	t := query.New(o)

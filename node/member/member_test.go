@@ -18,7 +18,7 @@ import (
 // chain is this process's position in its chain, of which it can have only one.
 var chain = sync.OnceValues(func() (*upgrade.Chain, error) { return upgrade.Join("test", time.Minute) })
 
-// TestHandoverWhileAnotherNodeAsks hands a member over while it answers a question for which it must look at itself.
+// TestHandoverWhileAnotherNodeAsks hands a member over while it responds to a request for which it must look at itself.
 func TestHandoverWhileAnotherNodeAsks(t *testing.T) {
 	log := slog.New(slog.DiscardHandler)
 	chain, err := chain()
@@ -67,7 +67,7 @@ func TestHandoverWhileAnotherNodeAsks(t *testing.T) {
 	topic.Attach(peer)
 	run := task.Start(peer.Run)
 	defer run.Stop(context.Background()) //nolint:errcheck // the other node has gone
-	// A question that arrives before gw-1 knows gw-2 gets no answer, so ask again.
+	// A request that arrives before gw-1 knows gw-2 gets no response, so ask again.
 	for waits := true; waits; {
 		go topic.AskOthers(t.Context(), new(int))
 		select {

@@ -43,7 +43,9 @@ func (g *Membership) NewerMembers() error { return newerAmong(g.Members()) }
 func newerAmong(members []cluster.Member) error {
 	var names []string
 	for _, m := range members {
-		if m.State == cluster.Alive && (m.API > cluster.APIVersion || len(m.Meta) > 0 && m.Meta[0] > nodeMetaVersion) {
+		newerAPI := m.API > cluster.APIVersion
+		newerMeta := len(m.Meta) > 0 && m.Meta[0] > nodeMetaVersion
+		if m.State == cluster.Alive && (newerAPI || newerMeta) {
 			names = append(names, fmt.Sprintf("%s (version %s)", m.Name, m.Version))
 		}
 	}

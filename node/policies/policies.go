@@ -79,12 +79,14 @@ func New(doc *conf.Document, o Options) (*Policies, error) {
 		return p, err
 	}
 	o.Gateway.AwaitPolicies()
-	o.Health.Degrade("store", errors.New("the database has not answered yet"))
+	o.Health.Degrade("store", errors.New("the database has not responded yet"))
 	if o.Successor {
 		o.Health.Set("policies", errors.New("the policies are neither in the database nor on the disk to be read"))
 	}
 	o.Replicated.Watch(storeKind, func([]replicated.Change) { p.Store.Wake() })
-	p.mirror.store, p.mirror.replicated, p.mirror.log = p.Store, o.Replicated, o.Log
+	p.mirror.store = p.Store
+	p.mirror.replicated = o.Replicated
+	p.mirror.log = o.Log
 	return p, nil
 }
 

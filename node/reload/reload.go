@@ -126,9 +126,9 @@ func (r *Reloader) reload() (admin.Reloaded, bool) {
 	if r.replaced {
 		return admin.Reloaded{Replaced: true}, false
 	}
-	doc, problems, unfit := r.load()
-	if unfit != nil {
-		problems = unfit
+	doc, problems, unusable := r.load()
+	if unusable != nil {
+		problems = unusable
 	}
 	if problems.Err() == nil && doc.Same(r.inForce) {
 		r.inForce, r.refusal = doc, nil // the settings may be in other files now
@@ -143,7 +143,9 @@ func (r *Reloader) reload() (admin.Reloaded, bool) {
 		r.o.Log.Error("configuration refused; the one in force stays", telemetry.KeyFile, r.o.File, telemetry.KeyError, err)
 		return admin.Reloaded{Hash: r.inForce.Hash(), Problems: problems}, false
 	}
-	r.inForce, r.refusal, r.appliedAt = doc, nil, time.Now()
+	r.inForce = doc
+	r.refusal = nil
+	r.appliedAt = time.Now()
 	r.o.Log.Info("configuration applied", telemetry.KeyFile, r.o.File, telemetry.KeyHash, doc.Hash())
 	for _, p := range problems {
 		r.o.Log.Warn("configuration warning", telemetry.KeyPath, p.Path, "warning", p.Error())
@@ -178,7 +180,9 @@ func (r *Reloader) State() *admin.NodeConfig {
 	defer r.mu.Unlock()
 	c := &admin.NodeConfig{Hash: r.inForce.Hash(), Since: r.appliedAt.UTC().Truncate(time.Second)}
 	if r.refusal != nil {
-		c.Refused, c.Error, c.Since = true, r.refusal.Error(), r.refusedAt.UTC().Truncate(time.Second)
+		c.Refused = true
+		c.Error = r.refusal.Error()
+		c.Since = r.refusedAt.UTC().Truncate(time.Second)
 	}
 	return c
 }
@@ -205,7 +209,7 @@ func (r *Reloader) Run(ctx context.Context) error {
 
 // follow reloads when a file was saved with new content, or saved again after it was refused.
 func (r *Reloader) follow(ctx context.Context, watch *filewatch.Watcher) error {
-	gone, open := false, false
+	warnedUnreadable, warnedWriting := false, false
 	r.Reload(ctx) // the files may have changed since the start
 	polled := r.lastRead().Digest()
 	ticker := time.NewTicker(pollInterval)
@@ -225,26 +229,28 @@ func (r *Reloader) follow(ctx context.Context, watch *filewatch.Watcher) error {
 			saved = true
 		}
 		if watch.State().Writing { // an event reports when the writer closes the file
-			if !saved && !open {
+			if !saved && !warnedWriting {
 				r.o.Log.Warn("configuration file is still being written; the one in force stays", telemetry.KeyFile, r.o.File)
 			}
-			open = open || !saved
+			warnedWriting = warnedWriting || !saved
 			continue
 		}
-		open = false
+		warnedWriting = false
 		if !readable(r.o.File) {
-			if !gone {
+			if !warnedUnreadable {
 				r.o.Log.Warn("configuration file cannot be read; the one in force stays", telemetry.KeyFile, r.o.File)
 			}
-			gone = true
+			warnedUnreadable = true
 			continue
 		}
-		gone = false
+		warnedUnreadable = false
 		read := r.lastRead()
 		now := read.DigestNow()
-		twice := now == polled
+		stable := now == polled // the same in two polls in a row
 		polled = now
-		if saved && r.Refused() || now != read.Digest() && (saved || twice) {
+		savedAfterRefusal := saved && r.Refused()
+		changed := now != read.Digest() && (saved || stable)
+		if savedAfterRefusal || changed {
 			r.Reload(ctx)
 		}
 	}

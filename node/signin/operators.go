@@ -34,7 +34,8 @@ func New(o *conf.AdminOIDC, options auth.KeyStoreOptions, clients func() []strin
 	}
 	s := &Operators{conf: o, clients: clients, keys: auth.NewKeyStore(options)}
 	var err error
-	if s.verifier, err = compileOIDCVerifier(o, cmp.Or(o.Audience, o.ClientID), s.keys); err == nil {
+	s.verifier, err = compileOIDCVerifier(o, cmp.Or(o.Audience, o.ClientID), s.keys)
+	if err == nil {
 		s.idTokens, err = compileOIDCVerifier(o, o.ClientID, s.keys)
 	}
 	if err != nil {

@@ -54,7 +54,7 @@ func logIn(t *testing.T, o conf.AdminOIDC, clients []string, tokens func(i *issu
 	answer.Body.Close()
 	back, err := url.Parse(answer.Header.Get("Location"))
 	if err != nil || back.Query().Get("state") != "s" || !strings.HasPrefix(back.String(), a.Redirect) {
-		t.Fatalf("the provider answers %s, %v", answer.Status, answer.Header)
+		t.Fatalf("the provider responds %s, %v", answer.Status, answer.Header)
 	}
 	by, logout, err := p.Redeem(ctx, a, back.Query().Get("code"))
 	if err != nil {

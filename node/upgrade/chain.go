@@ -32,7 +32,7 @@ type Chain struct {
 	predecessor      hello
 	early            map[string][]byte // the early parts of its state
 	streamCounts     atomic.Pointer[map[string]int]
-	tookOver         chan struct{} // closed when this process has taken over and can answer the predecessor's questions
+	tookOver         chan struct{} // closed when this process has taken over and can respond to the predecessor's requests
 	predecessorEnded atomic.Bool   // the predecessor process has ended
 	requestUpgrade   func()        // called when an operator asked the predecessor for another upgrade
 }
@@ -144,7 +144,7 @@ func (c *Chain) Ready() error { return c.upgrades.Ready() }
 // Stop ends a successor that is starting, and prevents others.
 func (c *Chain) Stop() { c.upgrades.Stop() }
 
-// TookOver makes ServePredecessor answer. Call it once, when this process can answer the predecessor's questions.
+// TookOver makes ServePredecessor respond. Call it once, when this process can respond to the predecessor's requests.
 func (c *Chain) TookOver() { close(c.tookOver) }
 
 // TakeOver makes this process the one that serves, instead of its predecessor. Before the call, the components must be
@@ -202,10 +202,10 @@ func (c *Chain) ReportServing() {
 	}
 }
 
-// ServePredecessor answers the predecessor while it drains, and restores what follows of its state, starting when this
-// process has taken over. It returns when the predecessor has ended.
+// ServePredecessor responds to the predecessor while it drains, and restores what follows of its state, starting when
+// this process has taken over. It returns when the predecessor has ended.
 func (c *Chain) ServePredecessor(
-	ctx context.Context, answer func([]byte) ([]byte, error), parts []Part, log *slog.Logger,
+	ctx context.Context, handle func([]byte) ([]byte, error), parts []Part, log *slog.Logger,
 ) error {
 	if c.wire == nil || wait.For(ctx, c.tookOver) != nil {
 		return nil
@@ -224,14 +224,16 @@ func (c *Chain) ServePredecessor(
 			break
 		}
 		switch kind {
-		case msgQuestion:
+		case msgRequest:
 			var text []byte
-			if text, err = answer(content); err == nil {
-				err = c.wire.send(msgAnswer, text)
+			text, err = handle(content)
+			if err == nil {
+				err = c.wire.send(msgResponse, text)
 			}
 		case msgStreams:
 			var n map[string]int
-			if err = json.Unmarshal(content, &n); err == nil {
+			err = json.Unmarshal(content, &n)
+			if err == nil {
 				c.streamCounts.Store(&n)
 			}
 		case msgPart:

@@ -116,11 +116,11 @@ func servedHistory(from, to int) *History {
 // TestTheSuccessorsVariablesAreTheProcesss: the shell of the user who upgrades does not have the secrets of
 // the gateway's service.
 func TestTheSuccessorsVariablesAreTheProcesss(t *testing.T) {
-	look := variablesOf(startSleep(t, []string{"DB_PASSWORD_OF=x", "DB_PASSWORD=a=b"}))
-	if value, ok := look("DB_PASSWORD"); value != "a=b" || !ok {
+	lookup := variablesOf(startSleep(t, []string{"DB_PASSWORD_OF=x", "DB_PASSWORD=a=b"}))
+	if value, ok := lookup("DB_PASSWORD"); value != "a=b" || !ok {
 		t.Errorf("DB_PASSWORD is %q, %t", value, ok)
 	}
-	if value, ok := look("PATH"); ok {
+	if value, ok := lookup("PATH"); ok {
 		t.Errorf("it has our PATH: %s", value)
 	}
 }

@@ -18,8 +18,8 @@
 //	ready                              ──▶        restores them; tells tableflip
 //	go         take over               ──▶        accepts, writes the pid file
 //	           … to here
-//	question   of a last connection    ──▶
-//	                                   ◀── answer
+//	request    of a last connection    ──▶
+//	                                   ◀── response
 //	may end from here on               ◀── serves  the service manager knows, too
 //	streams, part…  what it counts yet ──▶
 //	                                   ◀── end     end your streams now

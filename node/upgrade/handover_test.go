@@ -220,7 +220,7 @@ func TestAnotherProtocolIsRefused(t *testing.T) {
 	}
 }
 
-func TestQuestionsAreAnsweredWhileThePredecessorDrains(t *testing.T) {
+func TestTheSuccessorRespondsWhileThePredecessorDrains(t *testing.T) {
 	w, other := newWires(t)
 	log := slog.New(slog.DiscardHandler)
 	former := newSuccessor(newTestUpgrader(t, 3), w, nil)
@@ -270,7 +270,7 @@ func TestQuestionsAreAnsweredWhileThePredecessorDrains(t *testing.T) {
 	if _, there, err := l.EndStreams(4); err != nil || there {
 		t.Errorf("the generation that serves was told to end its streams: %v", err)
 	}
-	if _, err := former.ask(nil); err != nil { // the end of streams arrives between two answers
+	if _, err := former.ask(nil); err != nil { // the end of streams arrives between two responses
 		t.Fatal(err)
 	}
 	w.conn.Close()
@@ -281,22 +281,22 @@ func TestQuestionsAreAnsweredWhileThePredecessorDrains(t *testing.T) {
 		t.Errorf("a process that has ended was told to end its streams: %v", err)
 	}
 	if _, err := former.ask(nil); err == nil {
-		t.Error("a successor that has ended answered")
+		t.Error("a successor that has ended responded")
 	}
 }
 
-func TestASuccessorThatDoesNotAnswerIsGivenUp(t *testing.T) {
+func TestASuccessorThatDoesNotRespondIsGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ours, peerEnd := net.Pipe()
 		defer peerEnd.Close()
 		s := newSuccessor(nil, &wire{conn: ours}, nil)
 		go s.listen()
 		go io.Copy(io.Discard, peerEnd) //nolint:errcheck // ends with the pipe
-		if _, err := s.ask([]byte("?")); !errors.Is(err, errNoAnswer) {
+		if _, err := s.ask([]byte("?")); !errors.Is(err, errNoResponse) {
 			t.Errorf("err = %v", err)
 		}
 		if _, err := s.ask([]byte("?")); err == nil {
-			t.Error("the next question was answered")
+			t.Error("the next request got a response")
 		}
 	})
 }

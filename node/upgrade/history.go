@@ -27,7 +27,7 @@ type History struct {
 
 // attempt is one upgrade.
 type attempt struct {
-	Covers      int       `json:"covers"` // answers the requests up to this number
+	Covers      int       `json:"covers"` // serves the requests up to this number
 	OK          bool      `json:"ok"`
 	Reason      string    `json:"reason,omitempty"` // why it failed
 	From        int       `json:"from"`             // process ids
@@ -51,13 +51,13 @@ func (h *History) add(a attempt) {
 	h.Attempts = append(slices.Clone(h.Attempts[max(0, len(h.Attempts)+1-maxAttempts):]), a)
 }
 
-// waiting reports whether there is a request that no attempt has answered.
+// waiting reports whether there is a request that no attempt has served.
 func (h *History) waiting() bool {
 	_, ok := h.attemptFor(h.Requested)
 	return h.Requested > 0 && !ok
 }
 
-// attemptFor returns the attempt that answered request n.
+// attemptFor returns the attempt that served request n.
 func (h *History) attemptFor(n int) (attempt, bool) {
 	for _, a := range h.Attempts {
 		if a.Covers >= n {

@@ -30,8 +30,8 @@ type Successor struct {
 	wire     *wire
 	done     chan struct{} // closed when handOver has returned
 
-	askMu   sync.Mutex  // one question at a time
-	answers chan []byte // closed when the successor can send no more answers
+	askMu     sync.Mutex  // one request at a time
+	responses chan []byte // closed when the successor can send no more responses
 
 	serving chan struct{} // closed when the successor serves, or the connection to it has ended
 
@@ -45,7 +45,7 @@ type Successor struct {
 func newSuccessor(u *Upgrader, w *wire, parts []Part) *Successor {
 	return &Successor{
 		upgrader: u, parts: parts, wire: w,
-		done: make(chan struct{}), answers: make(chan []byte), serving: make(chan struct{}),
+		done: make(chan struct{}), responses: make(chan []byte), serving: make(chan struct{}),
 	}
 }
 
@@ -212,17 +212,17 @@ func (s *Successor) commit() error {
 func (s *Successor) listen() {
 	serves := sync.OnceFunc(func() { close(s.serving) })
 	defer serves()
-	defer close(s.answers)
+	defer close(s.responses)
 	for {
 		kind, content, err := s.wire.receive()
 		if err != nil {
 			return
 		}
 		switch kind {
-		case msgAnswer:
+		case msgResponse:
 			select {
-			case s.answers <- content:
-			case <-time.After(askTimeout): // nobody waits for it: a question that timed out closes the wire
+			case s.responses <- content:
+			case <-time.After(askTimeout): // nobody waits for it: a request that timed out closes the wire
 				return
 			}
 		case msgServes:
@@ -268,31 +268,31 @@ func (s *Successor) ForwardTERM() {
 	}
 }
 
-// askTimeout bounds a question: the successor answers in microseconds unless it has ended.
+// askTimeout bounds a request: the successor responds in microseconds unless it has ended.
 const askTimeout = 2 * time.Second
 
-var errNoAnswer = errors.New("the successor does not answer")
+var errNoResponse = errors.New("the successor does not respond")
 
-// ask sends a question and waits for its answer. It sends one question at a time. They are few, because
+// ask sends a request and waits for its response. It sends one request at a time. They are few, because
 // only connections that are being closed cause them.
-func (s *Successor) ask(question []byte) ([]byte, error) {
+func (s *Successor) ask(request []byte) ([]byte, error) {
 	s.askMu.Lock()
 	defer s.askMu.Unlock()
 	if err := s.wire.conn.SetWriteDeadline(time.Now().Add(askTimeout)); err != nil {
 		return nil, err
 	}
-	if err := s.wire.send(msgQuestion, question); err != nil {
+	if err := s.wire.send(msgRequest, request); err != nil {
 		return nil, err
 	}
 	select {
-	case answer, ok := <-s.answers:
+	case response, ok := <-s.responses:
 		if !ok {
-			return nil, errNoAnswer
+			return nil, errNoResponse
 		}
-		return answer, s.wire.conn.SetWriteDeadline(time.Time{})
+		return response, s.wire.conn.SetWriteDeadline(time.Time{})
 	case <-time.After(askTimeout):
-		s.wire.conn.Close() // a late answer must not be taken for that of the next question
-		return nil, errNoAnswer
+		s.wire.conn.Close() // a late response must not be taken for that of the next request
+		return nil, errNoResponse
 	}
 }
 

@@ -212,10 +212,12 @@ func (u *Upgrader) attempt() *Successor {
 	u.o.Log.Info("upgrade begins", telemetry.KeyGeneration, u.o.Chain.Generation+1)
 	notifyUpgrading(u.o.Log)
 
-	s, err := (*Successor)(nil), error(errContainer)
+	var s *Successor
+	err := errContainer
 	if !u.endsContainer {
 		var resume func(replaced bool)
-		if resume, err = u.o.Pause(); err == nil {
+		resume, err = u.o.Pause()
+		if err == nil {
 			s, err = u.startSuccessor()
 		}
 		resume(s != nil)
@@ -265,10 +267,14 @@ func (u *Upgrader) Successor() *Successor {
 func (u *Upgrader) handOverHistory(next introduction) *History {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.writesHistory, u.handedRequests = false, u.history.Requested
+	u.writesHistory = false
+	u.handedRequests = u.history.Requested
 	l := u.history
 	a := u.current
-	a.OK, a.To, a.ToVersion, a.Generation = true, next.PID, next.Version, u.o.Chain.Generation+1
+	a.OK = true
+	a.To = next.PID
+	a.ToVersion = next.Version
+	a.Generation = u.o.Chain.Generation + 1
 	a.TookMS = time.Since(a.Began).Milliseconds()
 	l.add(a)
 	return &l

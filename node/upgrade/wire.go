@@ -26,8 +26,8 @@ const (
 	msgGo       = 'g'
 	msgAbort    = 'x' // the predecessor continues
 	msgFailed   = 'f' // the successor has failed; has the reason
-	msgQuestion = 'q'
-	msgAnswer   = 'a'
+	msgRequest  = 'q'
+	msgResponse = 'a'
 	msgStreams  = 's'
 	msgAgain    = 'u' // another upgrade was requested
 	msgEnd      = 'e' // the predecessor ends its streams now
