@@ -171,6 +171,7 @@ components:
               share: {type: number, description: Share of the callers, from 0 to 1.}
               headers: {type: object, additionalProperties: {type: string}, description: "Requests with these headers get the service, too; * means any value."}
         answer: {$ref: "#/components/schemas/OwnAnswer"}
+        https_only: {type: boolean, description: Plain requests are redirected to HTTPS.}
         auth: {enum: [required, optional, none]}
         require: {type: array, items: {type: string}, description: Permissions that callers need.}
         authorizer: {type: string, description: The authorizer that is asked about each request.}
